@@ -47,6 +47,15 @@ func (l *eventLog) text() []string {
 	return out
 }
 
+// expect waits for the events: clients may hear of a change before the room's owner does.
+func (l *eventLog) expect(t *testing.T, want []string) {
+	t.Helper()
+	until(t, "all events", func() bool { return len(l.text()) >= len(want) })
+	if d := cmp.Diff(want, l.text()); d != "" {
+		t.Error(d)
+	}
+}
+
 // until polls for what no client sees.
 func until(t *testing.T, what string, ok func() bool) {
 	t.Helper()
@@ -92,9 +101,7 @@ func TestLife(t *testing.T) {
 		"endpoint a map[name:a]", "endpoint b map[name:b]", "added a a:1 video VP8", "track a a:1 new", "endpoint a me", "removed a a:1",
 		"added a a:2 video VP8", "removed a a:2",
 	}
-	if d := cmp.Diff(want, log.text()); d != "" {
-		t.Error(d)
-	}
+	log.expect(t, want)
 	lab.Sound(b, "a:1")
 	lab.Sound(b, "a:2")
 }
@@ -270,7 +277,5 @@ func TestPeerComesBackAtOnce(t *testing.T) {
 		"endpoint b map[name:b]", "endpoint a map[name:a]", "added a a:1 video VP8", "removed a a:1",
 		"endpoint a map[name:a]", "added a a:2 video VP8",
 	}
-	if d := cmp.Diff(want, log.text()); d != "" {
-		t.Error(d)
-	}
+	log.expect(t, want)
 }

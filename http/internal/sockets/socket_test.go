@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/internal/access"
+	"github.com/fjord-media/fjord/internal/testkit"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
 )
@@ -334,10 +335,15 @@ func TestFirstMessageIsSmall(t *testing.T) {
 // TestTooManyWithoutAToken: the one that has waited longest makes room, so that new
 // clients can always say who they are.
 func TestTooManyWithoutAToken(t *testing.T) {
-	_, url := startSockets(t, func(s *Sockets) { s.waiting.most = 3 })
+	s, url := startSockets(t, func(s *Sockets) { s.waiting.most = 3 })
 	known := listener(t, url) // does not count
 	defer known.CloseNow()
 	first := startWaiting(t, url)
+	testkit.Within(t, 5*time.Second, "the first socket is counted", func() bool { // that follows its handshake
+		s.waiting.mu.Lock()
+		defer s.waiting.mu.Unlock()
+		return s.waiting.sockets.Len() == 1
+	})
 	for range 3 {
 		startWaiting(t, url)
 	}
