@@ -36,6 +36,11 @@ func (c *capacity) RemovePeer(ctx context.Context, id room.ID, peer, reason stri
 	return room.RemovePeer(ctx, c.Local, id, peer, reason)
 }
 
+// Moderate implements room.Moderator.
+func (c *capacity) Moderate(ctx context.Context, id room.ID, action room.Action) error {
+	return room.Moderate(ctx, c.Local, id, action)
+}
+
 func newCapacity(local Local, limits Limits) *capacity {
 	return &capacity{Local: local, limits: limits, reserved: map[room.ID]int{}}
 }

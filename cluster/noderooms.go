@@ -115,6 +115,13 @@ func (m *Member) RemovePeer(ctx context.Context, id room.ID, peer, reason string
 	return m.client.RemovePeer(ctx, m.server, id, peer, reason)
 }
 
+// Moderate implements room.Moderator.
+func (m *Member) Moderate(ctx context.Context, id room.ID, action room.Action) error {
+	ctx, cancel := context.WithTimeout(ctx, forwardLimit)
+	defer cancel()
+	return m.client.Moderate(ctx, m.server, id, action)
+}
+
 // AddComponent adds a component to a room.
 func (m *Member) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
 	ctx, cancel := context.WithTimeout(ctx, forwardLimit)

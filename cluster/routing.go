@@ -191,6 +191,12 @@ func (r *Router) RemovePeer(ctx context.Context, id room.ID, peer, reason string
 		})
 }
 
+// Moderate implements room.Moderator.
+func (r *Router) Moderate(ctx context.Context, id room.ID, action room.Action) error {
+	return routedError(ctx, r, id, func() error { return room.Moderate(ctx, r.local, id, action) },
+		func(ctx context.Context, on fishjam.Remote) error { return r.client.Moderate(ctx, on, id, action) })
+}
+
 // Join connects a peer's socket; the room must live on this node, whose address
 // the client was given.
 func (r *Router) Join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {

@@ -86,6 +86,7 @@ func (a *api) nodeRoutes(auth gin.IRoutes) {
 	auth.DELETE(path, a.onNode((*api).deleteRoom))
 	auth.POST(path+"/peer", a.onNode((*api).addPeer))
 	auth.DELETE(path+"/peer/:id", a.onNode((*api).deletePeer))
+	moderationRoutes(auth, path, a.onNode)
 	auth.POST(path+"/component", a.onNode((*api).addComponent))
 	auth.DELETE(path+"/component/:id", a.onNode((*api).deleteComponent))
 	auth.POST(path+"/invitation", a.onNode(func(a *api, c *gin.Context) {
@@ -154,6 +155,11 @@ func (e remoteRooms) RemovePeer(ctx context.Context, id room.ID, peer, reason st
 		return r.RemovePeer(ctx, id, peer, reason)
 	}
 	return e.node.DeletePeer(ctx, id, peer)
+}
+
+// Moderate implements room.Moderator.
+func (e remoteRooms) Moderate(ctx context.Context, id room.ID, action room.Action) error {
+	return room.Moderate(ctx, e.node, id, action)
 }
 
 // signer makes peer tokens and invitations; *token.Signer does.

@@ -46,6 +46,11 @@ func (a *api) addPeer(c *gin.Context) {
 		a.peerOptionsFailed(c, id)
 		return
 	}
+	var err error
+	if cfg.Permissions, err = readPermissions(p); err != nil {
+		writeError(c.Writer, http.StatusBadRequest, err.Error())
+		return
+	}
 	added, err := a.addPeerAt(c.Request.Context(), id, cfg)
 	if err != nil {
 		a.peerFailed(c, id, "", err)
@@ -134,6 +139,8 @@ func (a *api) deletePeer(c *gin.Context) {
 
 func (a *api) peerFailed(c *gin.Context, id room.ID, peer string, err error) {
 	switch {
+	case errors.Is(err, room.ErrNoModeration):
+		writeError(c.Writer, http.StatusNotImplemented, fmt.Sprintf("The node that holds room %s is too old for permissions, muting and messages", id))
 	case errors.Is(err, room.ErrPeerNotFound):
 		writeError(c.Writer, http.StatusNotFound, fmt.Sprintf("Peer %s does not exist", peer))
 	case errors.Is(err, room.ErrPeersDisabled):

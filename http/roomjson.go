@@ -33,16 +33,19 @@ type (
 	}
 
 	peerJSON struct {
-		ID       string      `json:"id"`
-		Metadata any         `json:"metadata"`
-		Status   string      `json:"status"`
-		Tracks   []trackJSON `json:"tracks"`
-		Type     string      `json:"type"`
+		ID          string                     `json:"id"`
+		Metadata    any                        `json:"metadata"`
+		Permissions *room.EffectivePermissions `json:"permissions,omitempty"`
+		Status      string                     `json:"status"`
+		Tracks      []trackJSON                `json:"tracks"`
+		Type        string                     `json:"type"`
 	}
 
 	trackJSON struct {
 		ID       string `json:"id"`
 		Metadata any    `json:"metadata"`
+		MutedBy  string `json:"mutedBy,omitempty"`
+		Speaking bool   `json:"speaking,omitempty"`
 		Type     string `json:"type"`
 	}
 )
@@ -72,7 +75,11 @@ func toJSON(r room.Room) roomJSON {
 }
 
 func peerToJSON(p room.Peer) peerJSON {
-	return peerJSON{p.ID, p.Metadata, p.Status, tracksToJSON(p.Tracks), p.Type}
+	j := peerJSON{ID: p.ID, Metadata: p.Metadata, Status: p.Status, Tracks: tracksToJSON(p.Tracks), Type: p.Type}
+	if p.Permissions.IsSet() {
+		j.Permissions = new(p.Permissions.Effective())
+	}
+	return j
 }
 
 // componentToJSON shows no password.
@@ -92,7 +99,7 @@ func componentToJSON(c room.Component) componentJSON {
 func tracksToJSON(tracks []room.Track) []trackJSON {
 	list := make([]trackJSON, 0, len(tracks))
 	for _, t := range tracks {
-		list = append(list, trackJSON{t.ID, t.Metadata, t.Type})
+		list = append(list, trackJSON{t.ID, t.Metadata, t.MutedBy, t.Speaking, t.Type})
 	}
 	return list
 }

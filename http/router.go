@@ -117,6 +117,9 @@ func (a *api) routes() *gin.Engine {
 		auth.POST("/room/:room_id/peer", a.addPeer)
 		auth.DELETE("/room/:room_id/peer/:id", a.deletePeer)
 		auth.POST("/room/:room_id/invitation", a.createInvitation)
+		moderationRoutes(auth, "/room/:room_id", func(handle func(*api, *gin.Context)) gin.HandlerFunc {
+			return func(c *gin.Context) { handle(a, c) }
+		})
 		r.POST(joinPath, a.joinCall)
 	}
 	if a.Components != nil {

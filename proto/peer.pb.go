@@ -162,7 +162,10 @@ func (*PeerMessage_Authenticated) Descriptor() ([]byte, []int) {
 type PeerMessage_AuthRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The peer token that REST answered.
-	Token         string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	// Optional, Fjord's own: a random text that a client keeps for its life. Its
+	// next socket then replaces the old one at once.
+	ClientId      string `protobuf:"bytes,100,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -200,6 +203,13 @@ func (*PeerMessage_AuthRequest) Descriptor() ([]byte, []int) {
 func (x *PeerMessage_AuthRequest) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *PeerMessage_AuthRequest) GetClientId() string {
+	if x != nil {
+		return x.ClientId
 	}
 	return ""
 }
@@ -255,15 +265,16 @@ var File_peer_proto protoreflect.FileDescriptor
 const file_peer_proto_rawDesc = "" +
 	"\n" +
 	"\n" +
-	"peer.proto\x12\afishjam\"\xc7\x02\n" +
+	"peer.proto\x12\afishjam\"\xe4\x02\n" +
 	"\vPeerMessage\x12J\n" +
 	"\rauthenticated\x18\x01 \x01(\v2\".fishjam.PeerMessage.AuthenticatedH\x00R\rauthenticated\x12E\n" +
 	"\fauth_request\x18\x02 \x01(\v2 .fishjam.PeerMessage.AuthRequestH\x00R\vauthRequest\x12B\n" +
 	"\vmedia_event\x18\x03 \x01(\v2\x1f.fishjam.PeerMessage.MediaEventH\x00R\n" +
 	"mediaEvent\x1a\x0f\n" +
-	"\rAuthenticated\x1a#\n" +
+	"\rAuthenticated\x1a@\n" +
 	"\vAuthRequest\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\x1a \n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1b\n" +
+	"\tclient_id\x18d \x01(\tR\bclientId\x1a \n" +
 	"\n" +
 	"MediaEvent\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\tR\x04dataB\t\n" +

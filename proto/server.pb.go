@@ -1217,7 +1217,11 @@ type ServerMessage_PeerMetadataUpdated struct {
 	RoomId string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	PeerId string                 `protobuf:"bytes,2,opt,name=peer_id,json=peerId,proto3" json:"peer_id,omitempty"`
 	// JSON text.
-	Metadata      string `protobuf:"bytes,3,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	Metadata string `protobuf:"bytes,3,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	// Set when it is the peer's permissions that have changed: all of them, as a
+	// JSON object. Fjord adds fields, from 100 on, and no kinds of messages:
+	// existing readers pass over the former, but may fail at the latter.
+	Permissions   string `protobuf:"bytes,100,opt,name=permissions,proto3" json:"permissions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1273,12 +1277,21 @@ func (x *ServerMessage_PeerMetadataUpdated) GetMetadata() string {
 	return ""
 }
 
+func (x *ServerMessage_PeerMetadataUpdated) GetPermissions() string {
+	if x != nil {
+		return x.Permissions
+	}
+	return ""
+}
+
 type ServerMessage_Track struct {
 	state protoimpl.MessageState  `protogen:"open.v1"`
 	Id    string                  `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Type  ServerMessage_TrackType `protobuf:"varint,2,opt,name=type,proto3,enum=fishjam.ServerMessage_TrackType" json:"type,omitempty"`
 	// JSON text; "null" when there is none.
-	Metadata      string `protobuf:"bytes,3,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	Metadata string `protobuf:"bytes,3,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	// "peer" or "server" while it is muted. TrackMetadataUpdated tells of changes.
+	MutedBy       string `protobuf:"bytes,100,opt,name=muted_by,json=mutedBy,proto3" json:"muted_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1330,6 +1343,13 @@ func (x *ServerMessage_Track) GetType() ServerMessage_TrackType {
 func (x *ServerMessage_Track) GetMetadata() string {
 	if x != nil {
 		return x.Metadata
+	}
+	return ""
+}
+
+func (x *ServerMessage_Track) GetMutedBy() string {
+	if x != nil {
+		return x.MutedBy
 	}
 	return ""
 }
@@ -1652,7 +1672,7 @@ var File_server_proto protoreflect.FileDescriptor
 
 const file_server_proto_rawDesc = "" +
 	"\n" +
-	"\fserver.proto\x12\afishjam\"\xcf\x1c\n" +
+	"\fserver.proto\x12\afishjam\"\x8e\x1d\n" +
 	"\rServerMessage\x12G\n" +
 	"\froom_crashed\x18\x01 \x01(\v2\".fishjam.ServerMessage.RoomCrashedH\x00R\vroomCrashed\x12M\n" +
 	"\x0epeer_connected\x18\x02 \x01(\v2$.fishjam.ServerMessage.PeerConnectedH\x00R\rpeerConnected\x12V\n" +
@@ -1714,15 +1734,17 @@ const file_server_proto_rawDesc = "" +
 	"\vHlsUploaded\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x1a+\n" +
 	"\x10HlsUploadCrashed\x12\x17\n" +
-	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x1ac\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x1a\x85\x01\n" +
 	"\x13PeerMetadataUpdated\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x17\n" +
 	"\apeer_id\x18\x02 \x01(\tR\x06peerId\x12\x1a\n" +
-	"\bmetadata\x18\x03 \x01(\tR\bmetadata\x1ai\n" +
+	"\bmetadata\x18\x03 \x01(\tR\bmetadata\x12 \n" +
+	"\vpermissions\x18d \x01(\tR\vpermissions\x1a\x84\x01\n" +
 	"\x05Track\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x124\n" +
 	"\x04type\x18\x02 \x01(\x0e2 .fishjam.ServerMessage.TrackTypeR\x04type\x12\x1a\n" +
-	"\bmetadata\x18\x03 \x01(\tR\bmetadata\x1a\xbc\x01\n" +
+	"\bmetadata\x18\x03 \x01(\tR\bmetadata\x12\x19\n" +
+	"\bmuted_by\x18d \x01(\tR\amutedBy\x1a\xbc\x01\n" +
 	"\n" +
 	"TrackAdded\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x1c\n" +

@@ -87,6 +87,8 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 		a.err = r.subscribeComponent(m)
 	case callComponent:
 		a.err = r.callComponent(m)
+	case Action:
+		a.err = m.apply(r)
 	case findPeer:
 		if a.value = r.state.member(m.id); a.value == (*member)(nil) {
 			a.err = ErrPeerNotFound

@@ -32,6 +32,14 @@ var (
 	ErrNoMedia = errors.New("this node carries no media")
 )
 
+// Errors of a Moderator.
+var (
+	ErrTrackNotFound    = errors.New("track does not exist")
+	ErrPeerNotConnected = errors.New("peer is not connected")
+	// ErrNoModeration says that the room's node knows no permissions, muting or messages.
+	ErrNoModeration = errors.New("the room's node cannot moderate")
+)
+
 // Errors of a ComponentService.
 var (
 	ErrComponentsDisabled = errors.New("components of this type are disabled on this node")

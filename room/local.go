@@ -183,7 +183,7 @@ func (l *Local) start(e *entry, cfg Config) error {
 func (l *Local) Get(_ context.Context, id ID) (Room, error) {
 	if e, ok := l.rooms.get(id); ok {
 		if r := e.snap.Load(); r != nil {
-			return *r, nil
+			return e.withSpeech(*r), nil
 		}
 	}
 	return Room{}, fmt.Errorf("room %s: %w", id, ErrNotFound)
@@ -195,7 +195,7 @@ func (l *Local) List(context.Context) ([]Room, error) {
 	rooms := make([]Room, 0, len(entries))
 	for _, e := range entries {
 		if r := e.snap.Load(); r != nil {
-			rooms = append(rooms, *r)
+			rooms = append(rooms, e.withSpeech(*r))
 		}
 	}
 	return rooms, nil

@@ -30,6 +30,13 @@ func (e *entry) mediaRoom() (MediaRoom, error) {
 	return media, nil
 }
 
+// startedMedia is the room's media, nil if nobody has wanted it yet.
+func (e *entry) startedMedia() MediaRoom {
+	e.mediaMu.Lock()
+	defer e.mediaMu.Unlock()
+	return e.media
+}
+
 // closeMedia comes after the room has ended: no media begins later.
 func (e *entry) closeMedia() {
 	e.mediaMu.Lock()

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 // Websocket close codes and the texts that clients know.
@@ -46,6 +47,7 @@ type member struct {
 	ended   bool
 	session *session
 	media   MediaPeer
+	rules   sfu.Rules
 }
 
 // hold notes the joined socket and its media. It reports false, and holds
@@ -57,7 +59,23 @@ func (m *member) hold(s *session, media MediaPeer) bool {
 		return false
 	}
 	m.session, m.media = s, media
+	m.enforceRules()
 	return true
+}
+
+// changeRules changes them for the media that is joined, and for all that comes.
+func (m *member) changeRules(change func(*sfu.Rules)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	change(&m.rules)
+	m.enforceRules()
+}
+
+// enforceRules is called with m.mu held, so that the newest rules arrive last.
+func (m *member) enforceRules() {
+	if media, ok := m.media.(moderatedPeer); ok {
+		media.SetRules(m.rules)
+	}
 }
 
 // drop lets socket and media go, and returns the socket's session if there is

@@ -41,6 +41,17 @@ type PeerMetadataUpdated struct {
 	Metadata any
 }
 
+// PeerPermissionsUpdated says that a peer may do more or less than before.
+type PeerPermissionsUpdated struct {
+	ID          ID
+	Peer        string
+	Permissions Permissions
+	Metadata    any // the peer's, unchanged
+}
+
+// Room is the id of the room.
+func (e PeerPermissionsUpdated) Room() ID { return e.ID }
+
 // Room is the id of the room.
 func (e PeerAdded) Room() ID { return e.ID }
 
@@ -59,9 +70,10 @@ func (e PeerCrashed) Room() ID { return e.ID }
 // Room is the id of the room.
 func (e PeerMetadataUpdated) Room() ID { return e.ID }
 
-func (PeerAdded) event()           {}
-func (PeerDeleted) event()         {}
-func (PeerConnected) event()       {}
-func (PeerDisconnected) event()    {}
-func (PeerCrashed) event()         {}
-func (PeerMetadataUpdated) event() {}
+func (PeerAdded) event()              {}
+func (PeerDeleted) event()            {}
+func (PeerConnected) event()          {}
+func (PeerDisconnected) event()       {}
+func (PeerCrashed) event()            {}
+func (PeerMetadataUpdated) event()    {}
+func (PeerPermissionsUpdated) event() {}

@@ -44,7 +44,7 @@ func (l *Local) Join(ctx context.Context, id ID, peer string, sink PeerSink) (Pe
 		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, err)
 	}
 	s, err := l.join(ctx, v.(*member).pid, sink, nil)
-	for errors.Is(err, ErrPeerConnected) && !s.alive(ctx) { // s is another one each time: whoever replaced the last one
+	for errors.Is(err, ErrPeerConnected) && s.yieldsTo(ctx, sink) { // s is another one each time: whoever replaced the last one
 		s, err = l.join(ctx, v.(*member).pid, sink, s)
 	}
 	if err != nil {

@@ -62,7 +62,7 @@ func say(s PeerSession, events ...string) {
 func (p *people) events(names ...string) []string {
 	var list []string
 	for _, e := range p.seen(p.room) {
-		text := fmt.Sprintf("%T%v", e, e)
+		text := strings.Replace(fmt.Sprintf("%T%v", e, e), "  false}", "}", 1) // a track that is neither muted nor speaks
 		text = strings.ReplaceAll(strings.TrimPrefix(text, "room."), string(p.room)+" ", "")
 		for i, name := range names {
 			text = strings.ReplaceAll(text, name, string(rune('a'+i)))
@@ -116,7 +116,7 @@ func TestPeerLifeByREST(t *testing.T) {
 		"TrackAdded{{a } {t1 audio <nil>}}", "TrackAdded{{a } {t2 audio <nil>}}",
 		"TrackMetadataUpdated{{a } {t1 audio new}}", "TrackRemoved{{a } {t2 audio <nil>}}")
 	r, err := p.Get(timeout(t), "r")
-	want := []Peer{{ID: a, Type: "webrtc", Status: Connected, Tracks: []Track{{"t1", "audio", "new"}}, Metadata: "ann"}}
+	want := []Peer{{ID: a, Type: "webrtc", Status: Connected, Tracks: []Track{{ID: "t1", Type: "audio", Metadata: "new"}}, Metadata: "ann"}}
 	if diff := cmp.Diff(want, r.Peers); diff != "" || err != nil {
 		t.Error(diff, err)
 	}

@@ -13,7 +13,10 @@ type phone struct {
 	fakeSocket
 	away  atomic.Bool
 	asked atomic.Int64
+	id    string
 }
+
+func (s *phone) ClientID() string { return s.id }
 
 func (s *phone) Answers(context.Context) bool {
 	s.asked.Add(1)
@@ -68,4 +71,20 @@ func TestSocketThatDoesNotAnswerIsReplaced(t *testing.T) {
 		t.Error(err)
 	}
 	until(t, "disconnected", func() bool { r, _ := p.Get(timeout(t), p.room); return r.Peers[0].Status == Disconnected })
+}
+
+func TestSameClientReplacesItsSocketAtOnce(t *testing.T) {
+	p := startPeople(t, Config{})
+	a, old := p.add(), &phone{id: "one"}
+	for _, c := range []struct {
+		socket *phone
+		want   error
+	}{{old, nil}, {&phone{id: "one"}, nil}, {&phone{id: "other"}, ErrPeerConnected}} {
+		if _, err := p.Join(timeout(t), p.room, a, c.socket); !errors.Is(err, c.want) {
+			t.Fatalf("client %s: %v, want %v", c.socket.id, err, c.want)
+		}
+	}
+	if old.asked.Load() != 0 {
+		t.Error("the client had to wait for its old socket")
+	}
 }

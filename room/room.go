@@ -33,11 +33,12 @@ type Component struct {
 
 // Peer is a user of a room.
 type Peer struct {
-	ID       string
-	Type     string
-	Status   string // Connected or Disconnected
-	Tracks   []Track
-	Metadata any
+	ID          string
+	Type        string
+	Status      string // Connected or Disconnected
+	Tracks      []Track
+	Metadata    any
+	Permissions Permissions
 }
 
 // Track is a published track.
@@ -45,6 +46,8 @@ type Track struct {
 	ID       string
 	Type     string // "audio" or "video"
 	Metadata any
+	MutedBy  string // "peer" or "server"; empty: it is not muted
+	Speaking bool   // set by Get and List only
 }
 
 // Created is the answer to a creation: the room and where it lives.

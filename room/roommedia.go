@@ -62,8 +62,10 @@ type publisher struct {
 	endpoint Endpoint
 }
 
-func (p publisher) find(id string) int {
-	return slices.IndexFunc(*p.tracks, func(t Track) bool { return t.ID == id })
+func (p publisher) find(id string) int { return findTrack(*p.tracks, id) }
+
+func findTrack(tracks []Track, id string) int {
+	return slices.IndexFunc(tracks, func(t Track) bool { return t.ID == id })
 }
 
 func (r *roomActor) trackAdded(p publisher, t Track) {
@@ -92,7 +94,7 @@ func (r *roomActor) trackUpdated(p publisher, t Track) {
 		return
 	}
 	*p.tracks = slices.Clone(*p.tracks)
-	(*p.tracks)[i].Metadata = t.Metadata
+	(*p.tracks)[i].Metadata, (*p.tracks)[i].MutedBy = t.Metadata, t.MutedBy
 	r.publish()
 	r.entry.local.dispatch(TrackMetadataUpdated{r.entry.id, p.endpoint, (*p.tracks)[i]})
 }

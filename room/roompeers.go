@@ -51,10 +51,11 @@ func (r *roomActor) addPeer(self *actor.Self, m addPeer) (any, error) {
 	}
 	id := string(NewID())
 	mem := &member{room: r.entry, id: id, simulcast: m.config.EnableSimulcast, invited: m.config.Invited}
+	mem.rules.Permissions = m.config.Permissions.Effective()
 	if err := r.startPeer(self, mem); err != nil {
 		return nil, err
 	}
-	p := Peer{ID: id, Type: PeerWebRTC, Status: Disconnected, Metadata: m.config.Metadata}
+	p := Peer{ID: id, Type: PeerWebRTC, Status: Disconnected, Metadata: m.config.Metadata, Permissions: m.config.Permissions}
 	r.state.add(p, mem)
 	r.publish()
 	r.entry.logPeer(slog.LevelInfo, id, "Added peer %q", id)

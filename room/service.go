@@ -28,7 +28,8 @@ type PeerConfig struct {
 	// Invited marks a peer that whoever holds an invitation has added: it goes
 	// InvitedTimeout after it was last connected, and while it is not connected
 	// it makes room for others.
-	Invited bool
+	Invited     bool
+	Permissions Permissions
 }
 
 // Limits of invited peers, so that invitations cannot fill a room with peers that
@@ -87,6 +88,13 @@ type PeerSink interface {
 type Prober interface {
 	// Answers asks the client, and waits about a second for an answer.
 	Answers(ctx context.Context) bool
+}
+
+// Identified is a PeerSink whose client has an id of its own that outlasts its sockets. Its next
+// socket replaces the old one without waiting for a Prober.
+type Identified interface {
+	// ClientID is empty for a client that has none.
+	ClientID() string
 }
 
 // OneOffer is a PeerSink of a client that offers once, over HTTP, and cannot be asked again.

@@ -70,10 +70,21 @@ func (s *session) Gone(error) {
 	})
 }
 
-// alive reports whether the client of the socket is still there.
-func (s *session) alive(ctx context.Context) bool {
+// yieldsTo reports whether the socket makes room for another one: that is of the same client, or
+// its own client is gone.
+func (s *session) yieldsTo(ctx context.Context, next PeerSink) bool {
+	if id := clientID(next); id != "" && id == clientID(s.sink) {
+		return true
+	}
 	p, ok := s.sink.(Prober)
-	return !ok || p.Answers(ctx)
+	return ok && !p.Answers(ctx)
+}
+
+func clientID(sink PeerSink) string {
+	if i, ok := sink.(Identified); ok {
+		return i.ClientID()
+	}
+	return ""
 }
 
 func (s *session) end() { s.endOnce.Do(func() { close(s.over) }) }

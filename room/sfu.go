@@ -64,5 +64,5 @@ func fromSFU(e sfu.Event) (MediaEvent, bool) {
 }
 
 func trackOf(t sfu.TrackInfo) Track {
-	return Track{ID: t.ID, Type: string(t.Kind), Metadata: t.Metadata}
+	return Track{ID: t.ID, Type: string(t.Kind), Metadata: t.Metadata, MutedBy: string(t.MutedBy)}
 }

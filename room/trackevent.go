@@ -20,7 +20,7 @@ type TrackRemoved struct {
 	Track    Track
 }
 
-// TrackMetadataUpdated carries a track with its new metadata.
+// TrackMetadataUpdated carries a track that has new metadata, or was muted or unmuted.
 type TrackMetadataUpdated struct {
 	ID       ID
 	Endpoint Endpoint

@@ -101,12 +101,15 @@ func (d *downlink) divide() {
 // choice.
 func (d *downTrack) demand() (demand bwe.Demand, variants []int) {
 	list := d.track.variants
+	d.mu.Lock()
+	target, current, paused := d.choice.target, d.choice.current, d.choice.paused
+	d.mu.Unlock()
+	if paused {
+		return demand, nil
+	}
 	if !d.track.Simulcast() {
 		return bwe.Demand{Bitrates: []int{list[0].expected()}}, nil
 	}
-	d.mu.Lock()
-	target, current := d.choice.target, d.choice.current
-	d.mu.Unlock()
 	for i, v := range list {
 		if v.Active() && v.Bitrate() <= list[target].Bitrate() {
 			variants = append(variants, i)

@@ -15,9 +15,10 @@ const spare = 10
 
 // choice is which variant a subscriber gets, and why.
 type choice struct {
-	target  int // wished for
-	current int // sent; none: nothing yet
-	pending int // waits for its key frame; none: no change
+	target  int  // wished for
+	current int  // sent; none: nothing yet
+	pending int  // waits for its key frame; none: no change
+	paused  bool // by the subscriber: current and pending are none
 	reason  string
 	limit   int // bit/s that the subscriber's bandwidth leaves for the track, by declared bitrates
 }
@@ -47,6 +48,16 @@ func (d *downTrack) setTarget(rid string) {
 	}
 }
 
+// setPaused stops the track, or lets it go on from a key frame.
+func (d *downTrack) setPaused(paused bool) {
+	d.mu.Lock()
+	if d.choice.paused = paused; paused {
+		d.choice.current, d.choice.pending, d.behind, d.stalled = none, none, 0, false
+	}
+	d.mu.Unlock()
+	d.choose(d.session.transport.Now())
+}
+
 // setLimit changes what the track may take of the bandwidth.
 func (d *downTrack) setLimit(bps int) {
 	d.mu.Lock()
@@ -72,7 +83,7 @@ func (d *downTrack) choose(now int64) (settled bool) {
 	if pending == none && d.stalled {
 		pending = c.current
 	}
-	settled = pending == none && c.current != none && !d.track.Simulcast()
+	settled = c.paused || pending == none && c.current != none && !d.track.Simulcast()
 	d.mu.Unlock()
 	if pending != none {
 		d.track.variants[pending].RequestKeyFrame(now)
@@ -84,6 +95,9 @@ func (d *downTrack) choose(now int64) (settled bool) {
 // else the best that is and does; of those that do not fit, the smallest.
 func (d *downTrack) best() (variant int, reason string) {
 	c, list := &d.choice, d.track.variants
+	if c.paused {
+		return none, signal.ReasonOther
+	}
 	if !d.track.Simulcast() {
 		return 0, signal.ReasonOther
 	}

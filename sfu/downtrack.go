@@ -53,6 +53,7 @@ func newDownTrack(s *session, l *slot) *downTrack {
 	}
 	d.rewrite.begin(l.codec.clockRate)
 	d.choice = newChoice(l.track)
+	d.choice.paused = l.paused
 	if l.codec.rtx != 0 {
 		d.repair = repair{stream: sealer.Stream(), sequence: randomUint32() & 0x7fff}
 	}

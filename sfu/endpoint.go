@@ -52,7 +52,7 @@ type Endpoint interface {
 
 // Notice is what a room tells its endpoints. One of Joined, EndpointAdded,
 // EndpointRemoved, EndpointUpdated, TracksPublished, TracksUnpublished,
-// TrackUpdated and EncodingToggled.
+// TrackUpdated, EncodingToggled, TrackMuted and Message.
 type Notice interface{ notice() }
 
 // Joined is the first notice of an endpoint.
@@ -106,6 +106,12 @@ type EncodingToggled struct {
 	Disabled bool
 }
 
+// TrackMuted says that a track (possibly the receiver's own) was muted or unmuted.
+type TrackMuted struct {
+	Track *Track
+	By    MutedBy
+}
+
 func (Joined) notice()            {}
 func (EndpointAdded) notice()     {}
 func (EndpointRemoved) notice()   {}
@@ -114,3 +120,5 @@ func (TracksPublished) notice()   {}
 func (TracksUnpublished) notice() {}
 func (TrackUpdated) notice()      {}
 func (EncodingToggled) notice()   {}
+func (TrackMuted) notice()        {}
+func (Message) notice()           {}

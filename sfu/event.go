@@ -19,6 +19,8 @@ type TrackInfo struct {
 	Kind     Kind
 	Codec    string // "VP8", "H264", "opus", …
 	Metadata any    // as encoding/json decodes it, or see EngineOptions.RawMetadata; nil: none
+	Source   string // "microphone", "camera" or "screen"; empty: its publisher does not say
+	MutedBy  MutedBy
 }
 
 // TrackAdded says that an endpoint published a track.
@@ -33,7 +35,7 @@ type TrackRemoved struct {
 	Track    TrackInfo
 }
 
-// TrackMetadataUpdated says that a track has new metadata.
+// TrackMetadataUpdated says that a track has new metadata, or was muted or unmuted.
 type TrackMetadataUpdated struct {
 	Endpoint string
 	Track    TrackInfo

@@ -15,10 +15,13 @@ func (s *session) handleEvent(e signal.Event) error {
 			s.member.UpdateMetadata(metadata)
 		}
 	case signal.UpdateTrackMetadata:
-		if s.published[e.TrackID] == nil {
+		u := s.published[e.TrackID]
+		if u == nil {
 			return nil
 		}
 		if metadata, ok := s.newMetadata(e.TrackID, e.Metadata); ok {
+			u.metadata = metadata
+			s.enforce([]*upTrack{u}) // they may call it a screen now
 			s.member.UpdateTrackMetadata(e.TrackID, metadata)
 		}
 	case signal.ToggleTrackEncoding:
@@ -35,18 +38,19 @@ func (s *session) handleEvent(e signal.Event) error {
 			u.setBitrates(e.Bitrates)
 		}
 	case signal.Candidate, signal.Ignored: // nothing to learn from them
+	default:
+		s.handleExtension(e)
 	}
 	return nil
 }
 
 // target is the variant that the client wishes to receive.
 func (s *session) target(e signal.SetTargetTrackVariant) {
-	at := slices.IndexFunc(s.slots, func(l *slot) bool { return l.track != nil && l.track.ID() == e.TrackID })
-	if at < 0 || !slices.Contains([]string{"l", "m", "h"}, e.Variant) {
+	l := s.slotOfID(e.TrackID)
+	if l == nil || !slices.Contains([]string{"l", "m", "h"}, e.Variant) {
 		s.log.Debug("target variant ignored", "track_id", e.TrackID, "variant", e.Variant)
 		return
 	}
-	l := s.slots[at]
 	s.targets[l.track] = e.Variant
 	if l.down != nil {
 		l.down.setTarget(e.Variant)
@@ -75,6 +79,12 @@ func (s *session) notice(n Notice) {
 		}
 	case EncodingToggled:
 		s.toggled(n)
+	case TrackMuted:
+		if n.Track.Owner() == s.peer.id || s.slotOf(n.Track) != nil {
+			s.tellExtension(signal.TrackMuted{EndpointID: n.Track.Owner(), TrackID: n.Track.ID(), MutedBy: string(n.By)})
+		}
+	case Message:
+		s.tellExtension(signal.MessageReceived{From: n.From, Private: n.To != "", Message: n.JSON})
 	}
 }
 
@@ -94,10 +104,13 @@ func (s *session) toggled(n EncodingToggled) {
 func (s *session) joined(n Joined) {
 	s.member = n.Member
 	c := signal.Connected{ID: s.peer.id, Others: []signal.Endpoint{}}
+	if s.extended {
+		c.Permissions = &s.peer.rules.Permissions
+	}
 	for i, o := range n.Others {
 		o.Tracks = s.admit(o.Tracks)
 		n.Others[i] = o
-		metadata, tracks := describe(o.Tracks)
+		metadata, tracks := s.describe(o.Tracks)
 		c.Others = append(c.Others, signal.Endpoint{
 			ID: o.ID, Type: string(o.Type), Metadata: o.Metadata, TrackMetadata: metadata, Tracks: tracks,
 		})
@@ -117,7 +130,7 @@ var (
 )
 
 // describe writes tracks as clients read them. Most people in a large room have none.
-func describe(list []*Track) (map[string]any, map[string]signal.TrackInfo) {
+func (s *session) describe(list []*Track) (map[string]any, map[string]signal.TrackInfo) {
 	if len(list) == 0 {
 		return noMetadata, noTracks
 	}
@@ -126,6 +139,9 @@ func describe(list []*Track) (map[string]any, map[string]signal.TrackInfo) {
 		info := signal.TrackInfo{Metadata: t.Metadata(), Simulcast: signal.Simulcast{Active: []string{"h"}, Disabled: []string{}}}
 		if t.Simulcast() {
 			info.Simulcast = signal.Simulcast{Enabled: true, Active: t.config.RIDs, Disabled: append([]string{}, t.Disabled()...)}
+		}
+		if s.extended {
+			info.Source, info.MutedBy = t.config.Source, string(t.MutedBy())
 		}
 		metadata[t.ID()], tracks[t.ID()] = info.Metadata, info
 	}
@@ -144,7 +160,7 @@ func (s *session) introduce(endpoint string, list []*Track) {
 	if len(list) == 0 {
 		return
 	}
-	metadata, tracks := describe(list)
+	metadata, tracks := s.describe(list)
 	s.tell(signal.TracksAdded{EndpointID: endpoint, TrackMetadata: metadata, Tracks: tracks})
 }
 

@@ -94,7 +94,7 @@ func (s *session) admit(list []*Track) []*Track {
 		if once != nil && (s.negotiation.version > 0 || !once.Takes(t.Owner())) {
 			continue
 		}
-		if s.vacancy(t.Kind()) == nil && !s.fits(t.Kind()) {
+		if !s.peer.rules.Permissions.Subscribe || s.stillLeaving(t) || s.vacancy(t.Kind()) == nil && !s.fits(t.Kind()) {
 			s.waiting = append(s.waiting, t)
 			continue
 		}
@@ -107,7 +107,7 @@ func (s *session) admit(list []*Track) []*Track {
 // admitWaiting gives places to tracks that wait, after an answer: it has shown what
 // fits, and which places are free.
 func (s *session) admitWaiting() {
-	if len(s.waiting) == 0 {
+	if len(s.waiting) == 0 || !s.peer.rules.Permissions.Subscribe {
 		s.leftOut = false
 		return
 	}
@@ -124,7 +124,7 @@ func (s *session) admitWaiting() {
 		}
 		waiting = waiting[n:]
 	}
-	if len(s.waiting) > 0 && !s.leftOut {
+	if len(s.waiting) > 0 && !s.leftOut && !s.stillLeaving(s.waiting[0]) {
 		s.leftOut = true
 		first := s.waiting[0]
 		s.log.Warn("not all tracks are sent to the client: its offer would grow too large", "m_lines", len(s.slots),

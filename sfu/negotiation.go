@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/signal"
+	"github.com/fjord-media/fjord/sfu/transport"
 )
 
 // state says where a negotiation round is.
@@ -43,6 +44,8 @@ type negotiation struct {
 	took       int64 // from the newest answer with which the client has connected until it had
 	round      int   // number of timers set
 	timer      *time.Timer
+	remote     transport.Remote // of the newest offer
+	local      transport.Local  // of its answer
 }
 
 func (n *negotiation) stop() {

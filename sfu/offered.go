@@ -24,7 +24,7 @@ func (s *session) offered(e signal.SDPOffer) error {
 	a := &answering{session: s, offer: o, event: e, mids: map[string]string{}, config: s.up.next()}
 	a.replies()
 	s.refused = a.refused
-	local, err := s.transport.Answer(transport.Remote{Fragment: o.Fragment, Password: o.Password, Fingerprint: o.Fingerprint})
+	local, err := s.localFor(transport.Remote{Fragment: o.Fragment, Password: o.Password, Fingerprint: o.Fingerprint})
 	if err != nil {
 		return err
 	}
@@ -44,6 +44,17 @@ func (s *session) offered(e signal.SDPOffer) error {
 	s.publish(a)
 	s.afterAnswer()
 	return nil
+}
+
+// localFor gives an answer its ICE credentials. A client with Fjord's extensions keeps them unless
+// it restarts ICE; of the others only a new path shows that they have applied an answer.
+func (s *session) localFor(remote transport.Remote) (local transport.Local, err error) {
+	n := &s.negotiation
+	if !s.extended || n.version == 0 || remote != n.remote {
+		n.remote = remote
+		n.local, err = s.transport.Answer(remote)
+	}
+	return n.local, err
 }
 
 // afterAnswer tells of tracks that were gone before the client had them in its
@@ -172,9 +183,10 @@ func (a *answering) incoming(line jsep.Line) jsep.Reply {
 	if u == nil {
 		metadata, _ := a.session.newMetadata(id, a.event.Metadata[id])
 		u = newUpTrack(a.session, TrackConfig{
-			TrackInfo: TrackInfo{ID: id, Kind: Kind(line.Kind), Codec: c.Name, Metadata: metadata},
+			TrackInfo: TrackInfo{ID: id, Kind: Kind(line.Kind), Codec: c.Name, Metadata: metadata, Source: a.event.Sources[id]},
 			ClockRate: c.ClockRate, FMTP: c.FMTP, RIDs: line.RIDs, Bitrates: a.event.Bitrates[id],
 		})
+		u.mutedByPeer = a.event.Muted[id]
 		a.fresh = append(a.fresh, u)
 	}
 	a.kept = append(a.kept, id)
@@ -219,20 +231,12 @@ func (s *session) publish(a *answering) {
 	if len(gone) > 0 {
 		s.member.Unpublish(gone...)
 	}
-	var configs []TrackConfig
 	for _, u := range a.fresh {
-		configs = append(configs, u.config)
+		s.published[u.config.ID] = u
 	}
-	if len(configs) == 0 {
-		return
+	var offered []*upTrack
+	for _, id := range a.kept {
+		offered = append(offered, s.published[id])
 	}
-	tracks, err := s.member.Publish(configs...)
-	if err != nil {
-		s.log.Warn("tracks not published", "error", err)
-		return
-	}
-	for i, t := range tracks {
-		a.fresh[i].track.Store(t)
-		s.published[t.ID()] = a.fresh[i]
-	}
+	s.enforce(offered)
 }

@@ -36,15 +36,14 @@ func (b *backlog) stands(arrival, now int64) bool {
 	return b.since != 0 && arrival-b.since > standing
 }
 
-// leaveOut reports whether a packet is not forwarded. The numbers of a stream in which
+// leaveOut reports whether a packet is not forwarded: its track is muted or not permitted, or
+// the machine is overloaded. The numbers of a stream in which
 // frames are left out go on in a new epoch: to subscribers that is another stream, which
 // begins with a key frame and has no gap.
 func (u *uplink) leaveOut(s *source, p *rtp.Packet, overloaded bool) bool {
 	t := s.line.track
-	if t.config.Kind != Video {
-		return false
-	}
-	if !overloaded {
+	published := t.live()
+	if published != nil && (!overloaded || t.config.Kind != Video) {
 		if s.skipped = s.skipped && !p.Frame.KeyFrame; s.skipped {
 			s.requestKeyFrame(p.Arrival)
 		}
@@ -54,8 +53,11 @@ func (u *uplink) leaveOut(s *source, p *rtp.Packet, overloaded bool) bool {
 		s.skipped, s.epoch = true, t.epochs[s.variant]
 		t.epochs[s.variant]++
 	}
+	if published == nil {
+		return true
+	}
 	u.tally.Dropped.Add(1)
-	if published := t.track.Load(); published != nil && published.Simulcast() {
+	if published.Simulcast() {
 		published.lowestUntil.Store(p.Arrival + lowestFor)
 	}
 	return true

@@ -45,12 +45,13 @@ type Peer struct {
 	// of the mailbox's goroutine
 	send       func([]byte) // nil: no socket
 	session    *session     // nil: not connected
+	rules      Rules
 	allowance  allowance
 	complaints logx.Quota
 }
 
 func newPeer(r *Room, o PeerOptions) *Peer {
-	p := &Peer{id: o.ID, room: r, options: o, log: r.log.With("peer_id", o.ID)}
+	p := &Peer{id: o.ID, room: r, options: o, log: r.log.With("peer_id", o.ID), rules: Rules{Permissions: DefaultPermissions()}}
 	p.box.tasks, p.box.delayed, p.box.name, p.box.failed = r.engine.tasks, &r.engine.delayed, "peer "+o.ID, p.crash
 	return p
 }
@@ -153,6 +154,9 @@ func (p *Peer) handleEvent(e signal.Event) {
 	case signal.Connect:
 		p.connect(e)
 		return
+	case signal.Ping:
+		p.tell(signal.Pong{})
+		return
 	case signal.Disconnect:
 		p.end(nil)
 		return
@@ -193,6 +197,7 @@ func (p *Peer) connect(e signal.Connect) {
 		return
 	}
 	s := newSession(p, metadata)
+	s.extended = e.Extensions
 	m, err := p.room.join(s)
 	if err != nil {
 		p.log.Warn("peer cannot connect", "error", err)

@@ -17,9 +17,10 @@ const (
 )
 
 // replay begins with the newest key frame that the history holds: a subscriber
-// that comes while no new one may be asked for need not wait. d.mu is held.
+// that comes while no new one may be asked for need not wait. One that resumes does wait:
+// it may have had those frames. d.mu is held.
 func (d *downTrack) replay(variant int, batch []*rtp.Packet, out *transport.Batch) bool {
-	if d.track.Kind() != Video || d.choice.current != none || len(batch) == 0 {
+	if d.track.Kind() != Video || d.rewrite.any || len(batch) == 0 {
 		return false
 	}
 	h := d.track.variants[variant].history

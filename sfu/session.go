@@ -23,14 +23,15 @@ type session struct {
 	log      *slog.Logger
 	metadata any
 	member   *Member
+	extended bool // the client understands Fjord's extensions; set before it joins
 	closed   bool
 
 	negotiation negotiation
 	slots       []*slot
 	cost        offerCost
-	waiting     []*Track            // do not fit into the client's offer
+	waiting     []*Track            // do not fit into the client's offer, or it may not subscribe
 	leftOut     bool                // and that is in the log
-	published   map[string]*upTrack // by track id
+	published   map[string]*upTrack // by track id, with those that the rules hold back
 	weights     map[string]int      // bytes of metadata by track id
 	refused     []string            // tracks that have no codec for the room, by the newest offer
 	targets     map[*Track]string   // wishes that came before the track was sent

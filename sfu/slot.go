@@ -11,6 +11,7 @@ type slot struct {
 	leaving bool   // the track is gone, but the client must be told later
 	idle    bool   // answered as inactive since it became free, or never answered
 	counted bool   // the client has been asked to offer it
+	paused  bool   // the client does not want the track for now
 	down    *downTrack
 	stream  string // msid of the track
 	ssrc    uint32
@@ -41,7 +42,7 @@ func (s *session) place(t *Track) {
 		l = &slot{kind: t.Kind(), idle: true}
 		s.slots = append(s.slots, l)
 	}
-	l.track, l.mapped, l.leaving, l.idle, l.sending = t, false, false, false, false
+	l.track, l.mapped, l.leaving, l.idle, l.sending, l.paused = t, false, false, false, false, false
 	l.stream, l.ssrc, l.rtx = randomName(16), s.freshSSRC(), s.freshSSRC()
 }
 
@@ -75,6 +76,22 @@ func (s *session) slotOf(t *Track) *slot {
 		}
 	}
 	return nil
+}
+
+func (s *session) slotOfID(id string) *slot {
+	for _, l := range s.slots {
+		if l.track != nil && l.track.ID() == id {
+			return l
+		}
+	}
+	return nil
+}
+
+// stillLeaving reports whether the client has yet to be told that an earlier track of the same id
+// is gone. It would take that for the end of the new one.
+func (s *session) stillLeaving(t *Track) bool {
+	l := s.slotOfID(t.ID())
+	return l != nil && l.leaving
 }
 
 // free takes the track off the slot.

@@ -23,7 +23,7 @@ func (u *uplink) find(c *uplinkConfig, p *rtp.Packet) *source {
 	if s == nil {
 		return u.discover(c, p)
 	}
-	if s.line.track.track.Load() == nil || !s.fits(c, p) {
+	if !s.fits(c, p) {
 		return nil
 	}
 	s.heard = p.Arrival

@@ -33,6 +33,20 @@ func (t *Track) Speech() (on, known bool) {
 	return v == speechOn, v != speechUnknown
 }
 
+// Speaking lists the tracks on which somebody speaks.
+func (r *Room) Speaking() (tracks []*Track) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, m := range r.members {
+		for _, t := range m.tracks {
+			if on, _ := t.Speech(); on {
+				tracks = append(tracks, t)
+			}
+		}
+	}
+	return tracks
+}
+
 // Tick judges which variants of a simulcast track are active. Its publisher
 // calls it a few times a second on the goroutine of Write, with the monotonic
 // time of the packets' arrival.

@@ -47,6 +47,7 @@ type Track struct {
 	config      TrackConfig
 	variants    []*Variant
 	metadata    atomic.Pointer[any]
+	mutedBy     atomic.Pointer[MutedBy]
 	forwarded   func(int)
 	tally       *tally.Shard           // of its taps
 	subs        atomic.Pointer[[]Sink] // copied when changed
@@ -71,6 +72,7 @@ type Sink interface {
 func newTrack(owner string, c TrackConfig, forwarded func(int)) *Track {
 	t := &Track{id: c.ID, owner: owner, config: c, forwarded: forwarded}
 	t.metadata.Store(&c.Metadata)
+	t.mutedBy.Store(&c.MutedBy)
 	t.subs.Store(new([]Sink))
 	names := c.RIDs
 	if len(names) == 0 {
@@ -105,7 +107,7 @@ func (t *Track) Simulcast() bool { return len(t.config.RIDs) > 0 }
 
 func (t *Track) infoLocked() TrackInfo {
 	info := t.config.TrackInfo
-	info.Metadata = t.Metadata()
+	info.Metadata, info.MutedBy = t.Metadata(), t.MutedBy()
 	return info
 }
 

@@ -36,6 +36,8 @@ type uplink struct {
 	due     []uint16
 	backlog backlog
 	report  int64 // when receiver reports are due
+
+	heartbeatAt int64
 }
 
 // uplinkConfig is what the newest answer says about incoming packets. It is
@@ -208,10 +210,8 @@ func (u *uplink) note(s *source, p *rtp.Packet) {
 		if hopeless {
 			s.requestKeyFrame(p.Arrival)
 		}
-	} else if b := p.Extension(s.line.level); len(b) > 0 && t.vad.Level(b[0]&0x7f, p.Timestamp) {
-		if published := t.track.Load(); published != nil {
-			published.SetSpeech(t.vad.Speech())
-		}
+	} else if b := p.Extension(s.line.level); len(b) > 0 {
+		t.detectSpeech(b[0]&0x7f, p)
 	}
 	p.Frame = t.parse(p.Payload())
 	if s.fresh {

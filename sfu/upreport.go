@@ -14,6 +14,7 @@ const maxBlocks = 31
 // tick sends what is due: feedback for congestion control, NACKs again,
 // receiver reports. And it judges the activity of variants.
 func (u *uplink) tick(now int64) {
+	u.heartbeat(now)
 	if u.any {
 		u.any = false
 		u.send(u.arrived.BuildFeedbackPacket()...)

@@ -1,6 +1,7 @@
 package sfu
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/pion/rtcp"
@@ -15,8 +16,12 @@ type upTrack struct {
 	session *session
 	config  TrackConfig
 	parse   codec.Parser
-	track   atomic.Pointer[Track] // nil: not published yet
+	track   atomic.Pointer[Track] // nil: not published yet, or not permitted
 	ssrcs   []atomic.Uint32       // by variant; 0: nothing came yet
+
+	// of the mailbox
+	metadata    any
+	mutedByPeer bool
 
 	// of the media goroutine
 	vad    vad.Detector
@@ -28,8 +33,21 @@ func newUpTrack(s *session, c TrackConfig) *upTrack {
 	u := &upTrack{
 		session: s, config: c, parse: codec.For(c.Codec), ssrcs: make([]atomic.Uint32, variants), epochs: make([]uint32, variants),
 	}
-	u.config.KeyFrame = u.requestKeyFrame
+	u.metadata, u.config.KeyFrame = c.Metadata, u.requestKeyFrame
 	return u
+}
+
+// info describes the track as it is now.
+func (u *upTrack) info(r Rules) TrackInfo {
+	info := u.config.TrackInfo
+	info.Metadata = u.metadata
+	switch {
+	case slices.Contains(r.Muted, info.ID):
+		info.MutedBy = MutedByServer
+	case u.mutedByPeer:
+		info.MutedBy = MutedByPeer
+	}
+	return info
 }
 
 func (u *upTrack) simulcast() bool { return len(u.config.RIDs) > 0 }

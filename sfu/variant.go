@@ -117,7 +117,7 @@ func (v *Variant) RequestKeyFrame(now int64) {
 	if last != 0 && now-last < int64(keyFrameSpacing) {
 		return
 	}
-	if v.track.config.KeyFrame != nil && v.requested.CompareAndSwap(last, now) {
+	if v.track.config.KeyFrame != nil && v.track.MutedBy() == "" && v.requested.CompareAndSwap(last, now) {
 		v.track.config.KeyFrame(v.index)
 	}
 }
@@ -152,6 +152,11 @@ func (v *Variant) tick(now int64) bool {
 		if v.packets > 0 {
 			v.since = now
 		}
+		return false
+	}
+	if v.track.MutedBy() != "" { // it goes on as it was when it is unmuted
+		v.packets, v.bytes, v.since = 0, 0, now
+		v.measured.Store(0)
 		return false
 	}
 	elapsed := now - v.since

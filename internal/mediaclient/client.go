@@ -27,6 +27,8 @@ type Options struct {
 	// KeepPath has the client go on with its path in later rounds, where the SDKs
 	// restart ICE.
 	KeepPath bool
+	// Extensions has it ask for Fjord's extensions of the protocol.
+	Extensions bool
 	// Hoard has it make a TURN allocation over UDP and TCP in each round, beside its
 	// own, and keep them for a minute, as browsers do.
 	Hoard bool
@@ -153,7 +155,11 @@ func (c *Client) Close() {
 
 // Connect says connect.
 func (c *Client) Connect(metadata any) error {
-	return c.say("connect", map[string]any{"metadata": metadata})
+	data := map[string]any{"metadata": metadata}
+	if c.options.Extensions {
+		data["fjordExtensions"] = true
+	}
+	return c.say("connect", data)
 }
 
 // Say sends a plain media event.

@@ -4,7 +4,10 @@ package signal
 type Event interface{ event() }
 
 // Connect asks to join the room.
-type Connect struct{ Metadata any }
+type Connect struct {
+	Metadata   any
+	Extensions bool // the client understands Fjord's extensions
+}
 
 // Disconnect ends the media session; the socket stays.
 type Disconnect struct{}
@@ -35,6 +38,8 @@ type SDPOffer struct {
 	Metadata  map[string]any      // by track id; an absent one is nil
 	Bitrates  map[string]Bitrates // by track id
 	MidTracks map[string]string   // mid → id of the client's own live tracks
+	Sources   map[string]string   // by track id; an extension
+	Muted     map[string]bool     // likewise
 }
 
 // Candidate is an ICE candidate of the client. It carries nothing of use: an

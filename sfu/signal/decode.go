@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 )
 
@@ -33,7 +34,7 @@ func decoders(name string) decoder {
 	case "enableTrackEncoding":
 		return toggle(false)
 	}
-	return nil
+	return extensionDecoders(name)
 }
 
 // customDecoders is the table of wrapped events.
@@ -113,10 +114,11 @@ func fields(data json.RawMessage, into any) error {
 
 func decodeConnect(data json.RawMessage) (Event, error) {
 	var f struct {
-		Metadata json.RawMessage `json:"metadata"`
+		Metadata   json.RawMessage `json:"metadata"`
+		Extensions bool            `json:"fjordExtensions"`
 	}
 	err := fields(data, &f)
-	return Connect{Metadata: metadata(f.Metadata)}, err
+	return Connect{Metadata: metadata(f.Metadata), Extensions: f.Extensions}, err
 }
 
 func decodeEndpointMetadata(data json.RawMessage) (Event, error) {
@@ -174,6 +176,8 @@ func decodeOffer(data json.RawMessage) (Event, error) {
 		Metadata  members[json.RawMessage] `json:"trackIdToTrackMetadata"`
 		Bitrates  members[Bitrates]        `json:"trackIdToTrackBitrates"`
 		MidTracks members[string]          `json:"midToTrackId"`
+		Sources   members[string]          `json:"trackIdToSource"`
+		Muted     members[bool]            `json:"trackIdToMuted"`
 	}
 	if err := fields(data, &f); err != nil {
 		return nil, err
@@ -188,7 +192,8 @@ func decodeOffer(data json.RawMessage) (Event, error) {
 	for id, m := range f.Metadata {
 		tracks[id] = metadata(m)
 	}
-	return SDPOffer{SDP: f.Offer.SDP, Metadata: tracks, Bitrates: f.Bitrates, MidTracks: f.MidTracks}, nil
+	maps.DeleteFunc(f.Sources, func(_, s string) bool { return s != SourceMicrophone && s != SourceCamera && s != SourceScreen })
+	return SDPOffer{SDP: f.Offer.SDP, Metadata: tracks, Bitrates: f.Bitrates, MidTracks: f.MidTracks, Sources: f.Sources, Muted: f.Muted}, nil
 }
 
 // maxBitrates is the longest text that is read for those of a track.

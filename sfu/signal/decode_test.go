@@ -134,6 +134,8 @@ func TestEncodeRefuses(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte(`{"type":"connect","data":{"metadata":null}}`))
 	f.Add([]byte(`{"type":"custom","data":{"type":"sdpOffer","data":{"sdpOffer":{"sdp":""},"trackIdToTrackBitrates":{"a":{"h":1e99}}}}}`))
+	f.Add([]byte(`{"type":"sendMessage","data":{"ref":1,"to":"b","message":{"a":[1]}}}`))
+	f.Add([]byte(`{"type":"muteTrack","data":{"trackId":"a","muted":true}}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		e, err := Decode(text)
 		if (e == nil) == (err == nil) {

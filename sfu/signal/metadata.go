@@ -133,7 +133,8 @@ func Value(m any) any {
 func withValues(e Event) Event {
 	switch e := e.(type) {
 	case Connect:
-		return Connect{Metadata: Value(e.Metadata)}
+		e.Metadata = Value(e.Metadata)
+		return e
 	case UpdateEndpointMetadata:
 		return UpdateEndpointMetadata{Metadata: Value(e.Metadata)}
 	case UpdateTrackMetadata:

@@ -10,6 +10,8 @@ type Message interface {
 type Connected struct {
 	ID     string     `json:"id"`
 	Others []Endpoint `json:"otherEndpoints"`
+	// Permissions are there for a client that has asked for Fjord's extensions.
+	Permissions *Permissions `json:"permissions,omitempty"`
 }
 
 // Endpoint is another endpoint and its tracks.
@@ -25,6 +27,8 @@ type Endpoint struct {
 type TrackInfo struct {
 	Metadata  any       `json:"metadata"`
 	Simulcast Simulcast `json:"simulcastConfig"`
+	Source    string    `json:"source,omitempty"`  // an extension
+	MutedBy   string    `json:"mutedBy,omitempty"` // likewise
 }
 
 // Simulcast lists a track's variants.

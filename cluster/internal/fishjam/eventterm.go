@@ -93,6 +93,7 @@ func peerForms() []eventForm {
 			func(id room.ID, p string) room.Event { return room.PeerDisconnected{ID: id, Peer: p} }),
 		{"peer_crashed", 4, writeCrashed, readCrashed},
 		{"peer_metadata_updated", 4, writeMetadata, readMetadata},
+		permissionsForm(),
 	}
 }
 
@@ -206,8 +207,7 @@ func parseAnyTrack(t etf.Term) (room.Track, error) {
 }
 
 // eventTerm is {server_notification, Tuple} with a product's structs; nil for
-// an event that the original does not know, which must never be sent: its
-// subscribers crash.
+// an event without a form.
 func eventTerm(product string, e room.Event) etf.Term {
 	for _, form := range eventForms() {
 		if rest, ok := form.write(product, e); ok {

@@ -43,11 +43,13 @@ func failures() []struct {
 		{room.ErrNoCredentials, "missing_s3_credentials", false},
 		{room.ErrTwoCredentials, "overridding_credentials", false},
 		{room.ErrTwoPrefixes, "overridding_path_prefix", false},
-		{room.ErrRegistrar, "invalid_registrar", false},       // of Fjord nodes
-		{room.ErrPhoneNumber, "invalid_phone_number", false},  // likewise
-		{room.ErrInCall, "already_in_call", false},            // likewise
-		{room.ErrSourceURI, "invalid_source_uri", false},      // of Fjord nodes
-		{room.ErrNoDiskSpace, "not_enough_disk_space", false}, // likewise
+		{room.ErrRegistrar, "invalid_registrar", false},         // of Fjord nodes
+		{room.ErrPhoneNumber, "invalid_phone_number", false},    // likewise
+		{room.ErrInCall, "already_in_call", false},              // likewise
+		{room.ErrSourceURI, "invalid_source_uri", false},        // of Fjord nodes
+		{room.ErrNoDiskSpace, "not_enough_disk_space", false},   // likewise
+		{room.ErrTrackNotFound, "track_not_found", false},       // likewise
+		{room.ErrPeerNotConnected, "peer_not_connected", false}, // likewise
 	}
 }
 
@@ -119,6 +121,9 @@ func peerOptions(cfg room.PeerConfig) map[string]any {
 	options := map[string]any{"enableSimulcast": cfg.EnableSimulcast}
 	if cfg.Invited {
 		options["invited"] = true // of Fjord nodes
+	}
+	if cfg.Permissions.IsSet() {
+		options["permissions"] = permissionsJSON(cfg.Permissions) // likewise
 	}
 	return options
 }

@@ -153,6 +153,12 @@ func (s *PubSub) Event(e room.Event) {
 	if created, ok := e.(room.RoomCreated); ok && created.WebhookURL != "" {
 		s.tell(etf.Tuple{atomRoom, []byte(e.Room()), []byte(created.WebhookURL)})
 	}
+	if _, ok := e.(room.PeerPermissionsUpdated); ok { // the original's subscribers crash on what they don't know
+		for _, name := range s.fjords() {
+			s.direct(s.fishjam, name, topicEvents, eventTerm(productFishjam, e))
+		}
+		return
+	}
 	s.send(topicEvents, func(product string) etf.Term { return eventTerm(product, e) })
 }
 

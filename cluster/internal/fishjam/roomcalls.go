@@ -77,6 +77,9 @@ func (s *Server) serveRooms(n Node) {
 	for _, op := range roomOperations() {
 		n.Handle(Main.modules().room, op.name, op.arity, main.function(op))
 	}
+	for _, op := range moderationOperations() {
+		n.Handle(moduleFjord, op.name, op.arity, main.function(op))
+	}
 	for _, d := range Dialects() {
 		m := d.modules()
 		own := &roomServer{s, m.product}
@@ -148,6 +151,7 @@ func addPeerOf(ctx context.Context, s *roomServer, id room.ID, args []etf.Term) 
 	simulcast, isSet := options["enableSimulcast"].(bool)
 	invited, _ := options["invited"].(bool)
 	cfg := room.PeerConfig{Type: kind, EnableSimulcast: simulcast || !isSet, Metadata: options["metadata"], Invited: invited}
+	cfg.Permissions = parsePermissions(options["permissions"])
 	p, err := s.rooms().AddPeer(ctx, id, cfg)
 	if err != nil {
 		return nil, err

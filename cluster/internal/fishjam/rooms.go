@@ -88,8 +88,15 @@ func (c Client) AddPeer(ctx context.Context, on Remote, id room.ID, cfg room.Pee
 	if cfg.Invited && !on.Fjord {
 		return room.Peer{}, room.ErrPeersDisabled
 	}
+	if cfg.Permissions.IsSet() && !on.Fjord {
+		return room.Peer{}, room.ErrNoModeration
+	}
 	m := on.inRooms()
-	return get(ctx, c, on, parsePeer, m.room, funAddPeer, []byte(id), moduleOf(m.product+peerTypes, cfg.Type), optionsTerm(peerOptions(cfg)))
+	p, err := get(ctx, c, on, parsePeer, m.room, funAddPeer, []byte(id), moduleOf(m.product+peerTypes, cfg.Type), optionsTerm(peerOptions(cfg)))
+	if err == nil && cfg.Permissions.IsSet() && !p.Permissions.IsSet() { // an older node would let it do everything
+		return room.Peer{}, errors.Join(room.ErrNoModeration, c.RemovePeer(ctx, on, id, p.ID, ""))
+	}
+	return p, err
 }
 
 // RemovePeer removes a peer. Its client is told the reason by Fjord nodes that know how.

@@ -140,7 +140,7 @@ func parseEach[T any](t etf.Term, parse func(etf.Term) (T, error)) ([]T, error) 
 }
 
 func peerTerm(product string, p room.Peer) etf.Term {
-	return etf.Map{
+	m := etf.Map{
 		{Key: etf.Atom("__struct__"), Value: etf.Atom(product + structPeer)},
 		{Key: etf.Atom("id"), Value: []byte(p.ID)},
 		{Key: etf.Atom("type"), Value: moduleOf(product+peerTypes, p.Type)},
@@ -151,6 +151,10 @@ func peerTerm(product string, p room.Peer) etf.Term {
 		{Key: etf.Atom("metadata"), Value: jsonTerm(p.Metadata)},
 		{Key: etf.Atom("last_time_connected"), Value: atomNil},
 	}
+	if p.Permissions.IsSet() {
+		m = append(m, etf.MapEntry{Key: keyPermissions, Value: permissionsTerm(p.Permissions)})
+	}
+	return m
 }
 
 func parsePeer(t etf.Term) (room.Peer, error) {
@@ -174,6 +178,7 @@ func parsePeer(t etf.Term) (room.Peer, error) {
 		return room.Peer{}, fmt.Errorf("%s: %w", structPeer, err)
 	}
 	p.Metadata = termJSON(field(m, "metadata"))
+	p.Permissions = parsePermissions(termJSON(field(m, keyPermissions)))
 	return p, nil
 }
 
@@ -227,12 +232,19 @@ func tracksTerm(product string, tracks []room.Track) etf.Term {
 }
 
 func trackTerm(product string, t room.Track) etf.Term {
-	return etf.Map{
+	m := etf.Map{
 		{Key: etf.Atom("__struct__"), Value: etf.Atom(product + structTrack)},
 		{Key: etf.Atom("id"), Value: []byte(t.ID)},
 		{Key: etf.Atom("type"), Value: etf.Atom(t.Type)},
 		{Key: etf.Atom("metadata"), Value: jsonTerm(t.Metadata)},
 	}
+	if t.MutedBy != "" {
+		m = append(m, etf.MapEntry{Key: keyMutedBy, Value: []byte(t.MutedBy)})
+	}
+	if t.Speaking {
+		m = append(m, etf.MapEntry{Key: keySpeaking, Value: etf.Bool(true)})
+	}
+	return m
 }
 
 func parseTracks(m etf.Map) ([]room.Track, error) {
@@ -254,7 +266,10 @@ func parseTrack(t etf.Term) (room.Track, error) {
 	if err != nil || kind == nil {
 		return room.Track{}, fmt.Errorf("%s: %w: no type", structTrack, ErrTerm)
 	}
-	return room.Track{ID: id, Type: *kind, Metadata: termJSON(field(m, "metadata"))}, nil
+	mutedBy, _ := field(m, keyMutedBy).([]byte)
+	return room.Track{
+		ID: id, Type: *kind, Metadata: termJSON(field(m, "metadata")), MutedBy: string(mutedBy), Speaking: isAtom(field(m, keySpeaking), "true"),
+	}, nil
 }
 
 func parseID(m etf.Map) (string, error) {

@@ -75,6 +75,10 @@ func setPeerEvent(m *pb.ServerMessage, e room.Event) bool {
 		}
 	case room.PeerCrashed:
 		m.Content = &pb.ServerMessage_PeerCrashed_{PeerCrashed: &pb.ServerMessage_PeerCrashed{RoomId: id, PeerId: e.Peer, Reason: e.Reason}}
+	case room.PeerPermissionsUpdated:
+		m.Content = &pb.ServerMessage_PeerMetadataUpdated_{PeerMetadataUpdated: &pb.ServerMessage_PeerMetadataUpdated{
+			RoomId: id, PeerId: e.Peer, Metadata: jsonText(e.Metadata), Permissions: jsonText(e.Permissions.Effective()),
+		}}
 	case room.PeerMetadataUpdated:
 		m.Content = &pb.ServerMessage_PeerMetadataUpdated_{
 			PeerMetadataUpdated: &pb.ServerMessage_PeerMetadataUpdated{RoomId: id, PeerId: e.Peer, Metadata: jsonText(e.Metadata)},
@@ -124,7 +128,7 @@ func encodeTrack(t room.Track) *pb.ServerMessage_Track {
 	case "audio":
 		kind = pb.ServerMessage_TRACK_TYPE_AUDIO
 	}
-	return &pb.ServerMessage_Track{Id: t.ID, Type: kind, Metadata: jsonText(t.Metadata)}
+	return &pb.ServerMessage_Track{Id: t.ID, Type: kind, Metadata: jsonText(t.Metadata), MutedBy: t.MutedBy}
 }
 
 // jsonText is a value as JSON; null when it has none.

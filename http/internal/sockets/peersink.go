@@ -14,8 +14,9 @@ import (
 // peerSink is the socket as the room sees it. What the room sends before the
 // client was told that it is authenticated waits.
 type peerSink struct {
-	socket *socket
-	log    *slog.Logger
+	socket   *socket
+	log      *slog.Logger
+	clientID string
 
 	mu     sync.Mutex
 	opened bool
@@ -53,6 +54,9 @@ func (s *peerSink) Close(code int, reason string) {
 
 // Answers implements room.Prober.
 func (s *peerSink) Answers(ctx context.Context) bool { return s.socket.answers(ctx) }
+
+// ClientID implements room.Identified.
+func (s *peerSink) ClientID() string { return s.clientID }
 
 func lowerFirst(s string) string {
 	if s == "" {

@@ -104,7 +104,7 @@ func (p *peerSession) authenticate(ctx context.Context, request *pb.PeerMessage_
 	}
 	claims, err := p.sockets.Tokens.Verify(request.GetToken(), time.Now())
 	if err == nil {
-		err = p.join(ctx, claims)
+		err = p.join(ctx, claims, request.GetClientId())
 	}
 	if err == nil {
 		return true
@@ -131,9 +131,9 @@ var joinErrors = []struct {
 	{room.ErrPeerConnected, "peer already connected"},
 }
 
-func (p *peerSession) join(ctx context.Context, c token.Claims) error {
+func (p *peerSession) join(ctx context.Context, c token.Claims, clientID string) error {
 	p.log = p.sockets.Logger.With(slog.String("room_id", c.Room), slog.String("peer_id", c.Peer))
-	sink := &peerSink{socket: p.socket, log: p.log}
+	sink := &peerSink{socket: p.socket, log: p.log, clientID: clientID}
 	session, err := p.sockets.Join(ctx, room.ID(c.Room), c.Peer, sink)
 	if err != nil {
 		return err

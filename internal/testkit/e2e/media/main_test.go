@@ -102,7 +102,11 @@ type account struct{ room, id, token string }
 var errStatus = errors.New("unexpected status")
 
 func (n *node) addPeer(room string) (account, error) {
-	status, body, err := n.Do(http.MethodPost, "/room/"+room+"/peer", `{"type":"webrtc","options":{"enableSimulcast":true}}`)
+	return n.addPeerAs(room, `{"type":"webrtc","options":{"enableSimulcast":true}}`)
+}
+
+func (n *node) addPeerAs(room, request string) (account, error) {
+	status, body, err := n.Do(http.MethodPost, "/room/"+room+"/peer", request)
 	if err != nil {
 		return account{}, err
 	}
@@ -130,8 +134,14 @@ func (n *node) mustAddPeer(t testing.TB, room string) account {
 
 func (n *node) mustDelete(t testing.TB, path string) {
 	t.Helper()
-	if status, body, err := n.Do(http.MethodDelete, path, ""); err != nil || status != http.StatusNoContent {
-		t.Fatalf("delete %s: %d %s %v", path, status, body, err)
+	n.mustDo(t, http.MethodDelete, path, "")
+}
+
+// mustDo makes a request that is answered without a body.
+func (n *node) mustDo(t testing.TB, method, path, request string) {
+	t.Helper()
+	if status, body, err := n.Do(method, path, request); err != nil || status != http.StatusNoContent {
+		t.Fatalf("%s %s: %d %s %v", method, path, status, body, err)
 	}
 }
 

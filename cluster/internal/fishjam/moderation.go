@@ -1,0 +1,109 @@
+package fishjam
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/fjord-media/fjord/node"
+	"github.com/fjord-media/fjord/node/etf"
+	"github.com/fjord-media/fjord/room"
+)
+
+// Functions of module fjord. Each takes the ids of room and peer first.
+const (
+	funSetPermissions = "set_permissions" // #{<<"publishAudio">> => false}
+	funMuteTrack      = "mute_track"      // TrackId, true | false
+	funSendMessage    = "send_message"    // Json; the peer <<>> is everybody
+)
+
+// Keys that the original's structs have besides, where there is something to say.
+const (
+	keyPermissions = etf.Atom("fjord_permissions")
+	keyMutedBy     = etf.Atom("fjord_muted_by")
+	keySpeaking    = etf.Atom("fjord_speaking")
+)
+
+// Moderate carries an action out. room.ErrNoModeration on nodes of the original, and older ones of
+// Fjord.
+func (c Client) Moderate(ctx context.Context, on Remote, id room.ID, action room.Action) (err error) {
+	switch a := action.(type) {
+	case room.SetPermissions:
+		err = c.do(ctx, on, moduleFjord, funSetPermissions, []byte(id), []byte(a.Peer), permissionsTerm(a.Permissions))
+	case room.MuteTrack:
+		err = c.do(ctx, on, moduleFjord, funMuteTrack, []byte(id), []byte(a.Peer), []byte(a.Track), etf.Bool(a.Muted))
+	case room.SendMessage:
+		err = c.do(ctx, on, moduleFjord, funSendMessage, []byte(id), []byte(a.Peer), []byte(a.Message))
+	}
+	if errors.Is(err, node.ErrUndef) {
+		return room.ErrNoModeration
+	}
+	return err
+}
+
+func moderationOperations() []operation {
+	action := func(name string, arity int, parse func(peer string, args []etf.Term) (room.Action, bool)) operation {
+		return operation{name, arity, nil, onName(func(ctx context.Context, s *roomServer, id room.ID, peer string, args []etf.Term) error {
+			a, ok := parse(peer, args[1:])
+			if !ok {
+				return errBadArgument
+			}
+			return room.Moderate(ctx, s.rooms(), id, a)
+		})}
+	}
+	return []operation{
+		action(funSetPermissions, 3, func(peer string, args []etf.Term) (room.Action, bool) {
+			p := parsePermissions(termJSON(args[0]))
+			return room.SetPermissions{Peer: peer, Permissions: p}, p.IsSet()
+		}),
+		action(funMuteTrack, 4, func(peer string, args []etf.Term) (room.Action, bool) {
+			track, isID := args[0].([]byte)
+			muted, isBool := termJSON(args[1]).(bool)
+			return room.MuteTrack{Peer: peer, Track: string(track), Muted: muted}, isID && isBool
+		}),
+		action(funSendMessage, 3, func(peer string, args []etf.Term) (room.Action, bool) {
+			text, _ := args[0].([]byte)
+			return room.SendMessage{Peer: peer, Message: text}, len(text) <= room.MaxMessage && json.Valid(text)
+		}),
+	}
+}
+
+// permissionsJSON has those that are set.
+func permissionsJSON(p room.Permissions) map[string]any {
+	set := map[string]any{}
+	for name, field := range p.ByName() {
+		if *field != nil {
+			set[name] = **field
+		}
+	}
+	return set
+}
+
+func permissionsTerm(p room.Permissions) etf.Term { return jsonTerm(permissionsJSON(p)) }
+
+func parsePermissions(v any) (p room.Permissions) {
+	given, _ := v.(map[string]any)
+	for name, field := range p.ByName() {
+		if value, ok := given[name].(bool); ok {
+			*field = &value
+		}
+	}
+	return p
+}
+
+// permissionsForm is that of an event which only Fjord nodes are sent.
+func permissionsForm() eventForm {
+	return eventForm{"peer_permissions_updated", 5,
+		func(_ string, e room.Event) ([]etf.Term, bool) {
+			x, ok := e.(room.PeerPermissionsUpdated)
+			if !ok {
+				return nil, false
+			}
+			return []etf.Term{[]byte(x.Peer), permissionsTerm(x.Permissions), jsonTerm(x.Metadata)}, true
+		},
+		func(id room.ID, rest []etf.Term) (room.Event, error) {
+			peer, err := parseText(rest[0])
+			return room.PeerPermissionsUpdated{ID: id, Peer: peer, Permissions: parsePermissions(termJSON(rest[1])), Metadata: termJSON(rest[2])}, err
+		},
+	}
+}

@@ -1,0 +1,69 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+func TestModerationIsRouted(t *testing.T) {
+	t.Parallel()
+	all, ids := routingLab(t, RouteTransparent)
+	within(t, 5*time.Second, "notifications flow", func() bool { return all[1].pubsub.Nodes() == 3 })
+	asked, id := all[0].Service(), ids[1]
+	p, err := asked.AddPeer(t.Context(), id, room.PeerConfig{Type: room.PeerWebRTC, Permissions: room.Permissions{PublishVideo: new(false)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		action room.Action
+		want   error
+	}{
+		{room.SetPermissions{Peer: p.ID, Permissions: room.Permissions{SendMessages: new(true)}}, nil},
+		{room.MuteTrack{Peer: p.ID, Track: "none", Muted: true}, room.ErrTrackNotFound},
+		{room.MuteTrack{Peer: "none"}, room.ErrPeerNotFound},
+		{room.SendMessage{Peer: p.ID, Message: []byte("1")}, room.ErrPeerNotConnected},
+		{room.SendMessage{Message: []byte("1")}, nil},
+	} {
+		if err := room.Moderate(t.Context(), asked, id, c.action); !errors.Is(err, c.want) {
+			t.Errorf("%+v: %v, want %v", c.action, err, c.want)
+		}
+	}
+	r, err := asked.Get(t.Context(), id)
+	if want := (room.EffectivePermissions{PublishAudio: true, Subscribe: true, SendMessages: true}); err != nil || r.Peers[0].Permissions.Effective() != want {
+		t.Errorf("%+v, %v", r, err)
+	}
+	within(t, 5*time.Second, "a third node hears of it", func() bool {
+		return slices.Contains(all[2].heard.events(id), "PeerPermissionsUpdated f2@localhost")
+	})
+}
+
+// withoutPermissions are the rooms of a node that passes over options it does not know.
+type withoutPermissions struct{ Local }
+
+func (w withoutPermissions) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
+	cfg.Permissions = room.Permissions{}
+	return w.Local.AddPeer(ctx, id, cfg)
+}
+
+func TestOlderNodeGetsNoRestrictedPeer(t *testing.T) {
+	t.Parallel()
+	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing, o.Local = RouteTransparent, withoutPermissions{o.Local} })
+	all[1].erl.Handle("fjord", "mute_track", 4, nil)
+	created, err := all[1].router.createHere(t.Context(), room.Config{}, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	asked, id := all[0].Service(), created.Room.ID
+	_, err = asked.AddPeer(t.Context(), id, room.PeerConfig{Type: room.PeerWebRTC, Permissions: room.Permissions{Subscribe: new(false)}})
+	if r, _ := asked.Get(t.Context(), id); !errors.Is(err, room.ErrNoModeration) || len(r.Peers) > 0 {
+		t.Errorf("%v, peers %v", err, r.Peers)
+	}
+	if err := room.Moderate(t.Context(), asked, id, room.MuteTrack{Peer: "p"}); !errors.Is(err, room.ErrNoModeration) {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,119 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+// moderationRoutes adds the routes of this file below the path of a room. bind says whose rooms
+// a handler works with.
+func moderationRoutes(r gin.IRoutes, path string, bind func(func(*api, *gin.Context)) gin.HandlerFunc) {
+	r.PATCH(path+"/peer/:id", bind(moderate(permissionsAction)))
+	r.PATCH(path+"/peer/:id/track/:track_id", bind(moderate(muteAction)))
+	r.POST(path+"/peer/:id/message", bind(moderate(messageAction)))
+	r.POST(path+"/message", bind(moderate(messageAction)))
+}
+
+// moderate is the handler that carries out what parse makes of a request. The text of its error
+// is the answer's.
+func moderate(parse func(*gin.Context, params) (room.Action, error)) func(*api, *gin.Context) {
+	return func(a *api, c *gin.Context) {
+		action, err := parse(c, paramsOf(c.Request))
+		if err != nil {
+			writeError(c.Writer, http.StatusBadRequest, err.Error())
+			return
+		}
+		id, peer := room.ID(c.Param("room_id")), c.Param("id")
+		switch err := room.Moderate(c.Request.Context(), a.Peers, id, action); {
+		case err == nil:
+			noContent(c)
+		case errors.Is(err, room.ErrTrackNotFound):
+			writeError(c.Writer, http.StatusNotFound, fmt.Sprintf("Peer %s has no track %s", peer, c.Param("track_id")))
+		case errors.Is(err, room.ErrPeerNotConnected):
+			writeError(c.Writer, http.StatusConflict, fmt.Sprintf("Peer %s is not connected", peer))
+		default:
+			a.peerFailed(c, id, peer, err)
+		}
+	}
+}
+
+// missing names the usual cause, too: curl sends JSON as a form unless it is told otherwise.
+func missing(example string) error {
+	return fmt.Errorf("Expected a body such as %s, with content-type: application/json", example)
+}
+
+func permissionsAction(c *gin.Context, p params) (room.Action, error) {
+	permissions, err := readPermissions(p)
+	if err == nil && !permissions.IsSet() {
+		err = missing(`{"permissions": {"publishAudio": false}}`)
+	}
+	return room.SetPermissions{Peer: c.Param("id"), Permissions: permissions}, err
+}
+
+// readPermissions takes them from beside or among a peer's options. It refuses names that it does
+// not know: a typing error must not leave something allowed.
+func readPermissions(p params) (permissions room.Permissions, err error) {
+	given, _ := p.get("permissions")
+	if options, ok := p.body["options"].(map[string]any); ok && given == nil {
+		given = options["permissions"]
+	}
+	values, ok := given.(map[string]any)
+	if !ok && given != nil {
+		return permissions, fmt.Errorf("Expected permissions to be an object, got: %s", inspect(given))
+	}
+	fields := permissions.ByName()
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if fields[name] == nil {
+			return permissions, fmt.Errorf("Unknown permission %.64q, expected one of: %s", name, strings.Join(slices.Sorted(maps.Keys(fields)), ", "))
+		}
+		if values[name] == nil {
+			continue
+		}
+		value, ok := boolean(values[name])
+		if !ok {
+			return permissions, fmt.Errorf("Expected %s to be true or false, got: %s", name, inspect(values[name]))
+		}
+		*fields[name] = &value
+	}
+	return permissions, nil
+}
+
+func muteAction(c *gin.Context, p params) (room.Action, error) {
+	given, _ := p.get("muted")
+	if given == nil {
+		return nil, missing(`{"muted": true}`)
+	}
+	muted, ok := boolean(given)
+	if !ok {
+		return nil, fmt.Errorf("Expected muted to be true or false, got: %s", inspect(given))
+	}
+	return room.MuteTrack{Peer: c.Param("id"), Track: c.Param("track_id"), Muted: muted}, nil
+}
+
+func messageAction(c *gin.Context, p params) (room.Action, error) {
+	given, ok := p.get("message")
+	if !ok {
+		return nil, missing(`{"message": "Hello"}`)
+	}
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false) // the limit is for what the sender wrote
+	if err := e.Encode(given); err != nil {
+		return nil, err
+	}
+	text := bytes.TrimSpace(b.Bytes())
+	if len(text) > room.MaxMessage {
+		return nil, fmt.Errorf("Expected a message of at most %d bytes as JSON, got %d", room.MaxMessage, len(text))
+	}
+	return room.SendMessage{Peer: c.Param("id"), Message: text}, nil
+}

@@ -1,0 +1,142 @@
+package room
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/fjord-media/fjord/sfu"
+	"github.com/fjord-media/fjord/sfu/signal"
+)
+
+// Moderator is what a PeerService may have besides: control over the people in a room.
+type Moderator interface {
+	// Moderate carries an action out. ErrNotFound, ErrPeerNotFound, ErrTrackNotFound,
+	// ErrPeerNotConnected, ErrNoModeration.
+	Moderate(ctx context.Context, id ID, action Action) error
+}
+
+// Moderate has a service carry an action out; ErrNoModeration if it is no Moderator.
+func Moderate(ctx context.Context, service any, id ID, action Action) error {
+	if m, ok := service.(Moderator); ok {
+		return m.Moderate(ctx, id, action)
+	}
+	return ErrNoModeration
+}
+
+// Action is SetPermissions, MuteTrack or SendMessage.
+type Action interface{ apply(*roomActor) error }
+
+// SetPermissions changes those permissions of a peer that are set in it.
+type SetPermissions struct {
+	Peer        string
+	Permissions Permissions
+}
+
+// MuteTrack mutes a track of a peer, or takes that back. A track that its peer has muted stays so.
+type MuteTrack struct {
+	Peer, Track string
+	Muted       bool
+}
+
+// SendMessage sends a message to a connected peer, or to all of them.
+type SendMessage struct {
+	Peer    string          // empty: all
+	Message json.RawMessage // at most MaxMessage bytes
+}
+
+// MaxMessage is the size of the largest message, in bytes of JSON.
+const MaxMessage = signal.MaxMessage
+
+// maxMutedTracks is how many muted tracks of a peer are remembered. They outlast its connection,
+// since a client may come back with the same tracks.
+const maxMutedTracks = 128
+
+// What AdaptSFU's rooms and peers have besides the methods of MediaRoom and MediaPeer.
+type (
+	moderatedRoom interface {
+		Send(sfu.Message) bool
+		Speaking() []*sfu.Track
+	}
+	moderatedPeer interface{ SetRules(sfu.Rules) }
+)
+
+// Moderate implements Moderator.
+func (l *Local) Moderate(ctx context.Context, id ID, action Action) error {
+	if _, err := l.ask(ctx, id, action); err != nil {
+		return fmt.Errorf("moderate room %s: %w", id, err)
+	}
+	return nil
+}
+
+func (a SetPermissions) apply(r *roomActor) error {
+	i := r.state.find(a.Peer)
+	if i < 0 {
+		return ErrPeerNotFound
+	}
+	p := r.state.edit(i)
+	before := p.Permissions.Effective()
+	p.Permissions.Update(a.Permissions)
+	r.publish()
+	if now := p.Permissions.Effective(); now != before {
+		r.state.members[i].changeRules(func(rules *sfu.Rules) { rules.Permissions = now })
+		r.entry.local.dispatch(PeerPermissionsUpdated{r.entry.id, p.ID, p.Permissions, p.Metadata})
+	}
+	return nil
+}
+
+// The room's state follows when the media plane tells that the track is muted.
+func (a MuteTrack) apply(r *roomActor) error {
+	i := r.state.find(a.Peer)
+	if i < 0 {
+		return ErrPeerNotFound
+	}
+	if findTrack(r.state.peers[i].Tracks, a.Track) < 0 {
+		return ErrTrackNotFound
+	}
+	r.state.members[i].changeRules(func(rules *sfu.Rules) {
+		muted := slices.DeleteFunc(slices.Clone(rules.Muted), func(id string) bool { return id == a.Track })
+		if a.Muted {
+			muted = append(muted, a.Track)
+		}
+		rules.Muted = muted[max(0, len(muted)-maxMutedTracks):]
+	})
+	return nil
+}
+
+func (a SendMessage) apply(r *roomActor) error {
+	if a.Peer != "" && r.state.find(a.Peer) < 0 {
+		return ErrPeerNotFound
+	}
+	media, ok := r.entry.startedMedia().(moderatedRoom)
+	if sent := ok && media.Send(sfu.Message{To: a.Peer, JSON: a.Message}); !sent && a.Peer != "" {
+		return ErrPeerNotConnected
+	}
+	return nil
+}
+
+// withSpeech marks the tracks on which somebody speaks. That changes too often to be part of the
+// room's state.
+func (e *entry) withSpeech(r Room) Room {
+	media, ok := e.startedMedia().(moderatedRoom)
+	if !ok {
+		return r
+	}
+	speaking := media.Speaking()
+	if len(speaking) > 0 {
+		r.Peers = slices.Clone(r.Peers)
+	}
+	for _, t := range speaking {
+		i := slices.IndexFunc(r.Peers, func(p Peer) bool { return p.ID == t.Owner() })
+		if i < 0 {
+			continue
+		}
+		p := &r.Peers[i]
+		if j := findTrack(p.Tracks, t.ID()); j >= 0 {
+			p.Tracks = slices.Clone(p.Tracks)
+			p.Tracks[j].Speaking = true
+		}
+	}
+	return r
+}

@@ -1,0 +1,55 @@
+package sfu
+
+import (
+	"bytes"
+	"encoding/json"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu/signal"
+)
+
+// leastMessageCost is what a small message takes of its sender's allowance, in bytes: it is
+// written to every socket of the room.
+const leastMessageCost = 2 << 10
+
+// Message is a message for one endpoint of a room, or for all but its sender.
+type Message struct {
+	From string // empty: the room's owner
+	To   string // empty: all
+	JSON json.RawMessage
+}
+
+// Send delivers a message. It reports false when its one receiver is not in the room.
+func (r *Room) Send(m Message) bool {
+	m.JSON = bytes.ToValidUTF8(m.JSON, []byte("\uFFFD"))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if m.To == "" {
+		r.broadcast(r.member(m.From), m)
+		return true
+	}
+	to := r.member(m.To)
+	if to != nil {
+		to.endpoint.Notify(m)
+	}
+	return to != nil
+}
+
+// sendMessage passes a message of the client on. It returns why not, or "".
+func (s *session) sendMessage(e signal.SendMessage) string {
+	p := s.peer
+	if len(e.Message) == 0 {
+		e.Message = json.RawMessage("null")
+	}
+	switch {
+	case !p.rules.Permissions.SendMessages:
+		return signal.MessageNotPermitted
+	case len(e.Message) > signal.MaxMessage:
+		return signal.MessageTooLarge
+	case !p.allowance.take(max(len(e.Message), leastMessageCost), time.Now()):
+		return signal.MessageTooFast
+	case !p.room.Send(Message{From: p.id, To: e.To, JSON: e.Message}):
+		return signal.MessageNoReceiver
+	}
+	return ""
+}

@@ -1,0 +1,121 @@
+package sfu
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/fjord-media/fjord/sfu/signal"
+)
+
+// Permissions says what a peer may do.
+type Permissions = signal.Permissions
+
+// DefaultPermissions are those of a peer without rules: all that the original's peers can do.
+func DefaultPermissions() Permissions {
+	return Permissions{PublishAudio: true, PublishVideo: true, PublishScreen: true, Subscribe: true}
+}
+
+// Rules are what the room's owner has decided about a peer. They hold whatever its client does.
+//
+// A track that the peer may not publish is negotiated like any other, but not announced, and its
+// packets are dropped. So SDKs that know no permissions don't hang, and a permission takes effect
+// without the client's help.
+type Rules struct {
+	Permissions Permissions
+	Muted       []string // ids of its tracks
+}
+
+// SetRules replaces the peer's rules. Those that are set before Attach hold from the start.
+func (p *Peer) SetRules(r Rules) {
+	p.box.post(func() {
+		before := p.rules.Permissions
+		p.rules = r
+		s := p.session
+		if s == nil || s.closed {
+			return
+		}
+		if r.Permissions != before {
+			s.tellExtension(r.Permissions)
+		}
+		s.enforce(slices.Collect(maps.Values(s.published)))
+		if r.Permissions.Subscribe != before.Subscribe {
+			s.enforceSubscribe()
+		}
+	})
+}
+
+// permits reports whether a track may be published. Only the client knows what a track shows, so
+// a screen's sound needs both permissions: else a microphone could pass for it.
+func (r Rules) permits(t TrackInfo) bool {
+	p := r.Permissions
+	switch {
+	case t.Kind == Audio:
+		return p.PublishAudio && (p.PublishScreen || !isScreen(t))
+	case p.PublishScreen != p.PublishVideo && isScreen(t):
+		return p.PublishScreen
+	}
+	return p.PublishVideo
+}
+
+// isScreen goes by the track's source, and by the convention of applications on the published
+// SDKs: metadata such as {"type": "screensharing"}.
+func isScreen(t TrackInfo) bool {
+	var metadata struct {
+		Type string `json:"type"`
+	}
+	text, _ := json.Marshal(t.Metadata) // they came as JSON
+	_ = json.Unmarshal(text, &metadata) // other shapes name no screen
+	return t.Source == signal.SourceScreen || strings.Contains(strings.ToLower(metadata.Type), "screen")
+}
+
+// enforce publishes, takes back and mutes tracks of the client as the rules say.
+func (s *session) enforce(tracks []*upTrack) {
+	var added []*upTrack
+	var configs []TrackConfig
+	for _, u := range tracks {
+		info := u.info(s.peer.rules)
+		permitted, published := s.peer.rules.permits(info), u.track.Load() != nil
+		switch {
+		case permitted && published:
+			s.member.MuteTrack(info.ID, info.MutedBy)
+		case permitted:
+			c := u.config
+			c.TrackInfo = info
+			added, configs = append(added, u), append(configs, c)
+		case published:
+			u.track.Store(nil)
+			s.member.Unpublish(info.ID)
+		}
+	}
+	if len(configs) == 0 {
+		return
+	}
+	published, err := s.member.Publish(configs...)
+	if err != nil {
+		s.log.Warn("tracks not published", "error", err)
+		return
+	}
+	for i, t := range published {
+		added[i].track.Store(t)
+		s.tellExtension(signal.TrackMuted{EndpointID: t.Owner(), TrackID: t.ID(), MutedBy: string(t.MutedBy())})
+	}
+}
+
+// enforceSubscribe takes all tracks from a client that may not subscribe, or gives them back.
+// Meanwhile they wait like those that don't fit into its offer.
+func (s *session) enforceSubscribe() {
+	if s.peer.rules.Permissions.Subscribe {
+		s.admitWaiting()
+		s.trigger()
+		return
+	}
+	for _, l := range s.slots {
+		if t := l.track; t != nil && !l.leaving {
+			s.withdraw(t.Owner(), []*Track{t})
+			s.waiting = append(s.waiting, t)
+		}
+	}
+	s.trigger()
+}

@@ -1,0 +1,117 @@
+package signal
+
+import "encoding/json"
+
+// Fjord's extensions of the protocol. The server sends them only to clients that ask for them in
+// Connect; docs/protocol.md describes them.
+
+// Sources that a client may name for its tracks.
+const (
+	SourceMicrophone = "microphone"
+	SourceCamera     = "camera"
+	SourceScreen     = "screen"
+)
+
+// MaxMessage is the size of the largest message between people, in bytes of JSON.
+const MaxMessage = 16 << 10
+
+// Ping asks for a Pong: pages cannot send the pings of websockets.
+type Ping struct{}
+
+// AnswerApplied says that the client can receive the tracks of the newest answer. It ends a
+// round without an ICE restart.
+type AnswerApplied struct{}
+
+// MuteTrack mutes or unmutes a track of the client.
+type MuteTrack struct {
+	TrackID string `json:"trackId"`
+	Muted   bool   `json:"muted"`
+}
+
+// PauseTrack stops or resumes the forwarding of a track to this client.
+type PauseTrack struct {
+	TrackID string `json:"trackId"`
+	Paused  bool   `json:"paused"`
+}
+
+// SendMessage is a message for other peers. MessageResult answers it.
+type SendMessage struct {
+	Ref     int             `json:"ref"`
+	To      string          `json:"to"` // empty: everybody else
+	Message json.RawMessage `json:"message"`
+}
+
+func (Ping) event()          {}
+func (AnswerApplied) event() {}
+func (MuteTrack) event()     {}
+func (PauseTrack) event()    {}
+func (SendMessage) event()   {}
+
+// extensionDecoders is the table of these events.
+func extensionDecoders(name string) decoder {
+	switch name {
+	case "ping":
+		return constant(Ping{})
+	case "answerApplied":
+		return constant(AnswerApplied{})
+	case "muteTrack":
+		return decodeTagged[MuteTrack]
+	case "pauseTrack":
+		return decodeTagged[PauseTrack]
+	case "sendMessage":
+		return decodeTagged[SendMessage]
+	}
+	return nil
+}
+
+func decodeTagged[E Event](data json.RawMessage) (Event, error) {
+	var e E
+	err := fields(data, &e)
+	return e, err
+}
+
+// Pong answers Ping.
+type Pong struct{}
+
+// Permissions says what the client may do.
+type Permissions struct {
+	PublishAudio  bool `json:"publishAudio"`
+	PublishScreen bool `json:"publishScreen"`
+	PublishVideo  bool `json:"publishVideo"`
+	SendMessages  bool `json:"sendMessages"`
+	Subscribe     bool `json:"subscribe"`
+}
+
+// TrackMuted says that a track, perhaps the client's own, was muted or unmuted.
+type TrackMuted struct {
+	EndpointID string `json:"endpointId"`
+	TrackID    string `json:"trackId"`
+	MutedBy    string `json:"mutedBy,omitempty"` // empty: it is not muted
+}
+
+// MessageReceived is a message of another peer or of the application's backend.
+type MessageReceived struct {
+	From    string          `json:"from,omitempty"` // empty: the backend
+	Private bool            `json:"private"`
+	Message json.RawMessage `json:"message"`
+}
+
+// MessageResult answers SendMessage.
+type MessageResult struct {
+	Ref   int    `json:"ref"`
+	Error string `json:"error,omitempty"`
+}
+
+// Errors in a MessageResult.
+const (
+	MessageNotPermitted = "not-permitted"
+	MessageTooLarge     = "message-too-large"
+	MessageTooFast      = "too-many-messages"
+	MessageNoReceiver   = "no-such-peer"
+)
+
+func (Pong) name() (string, bool)            { return "pong", false }
+func (Permissions) name() (string, bool)     { return "permissions", false }
+func (TrackMuted) name() (string, bool)      { return "trackMuted", false }
+func (MessageReceived) name() (string, bool) { return "message", false }
+func (MessageResult) name() (string, bool)   { return "messageResult", false }
