@@ -16,13 +16,16 @@ export FJORD_BIN   := $(BIN)
 SUITES := CGO_ENABLED=0 $(GO) run -trimpath ./internal/testkit/suites
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo run test verify race fuzz bench interop e2e soak lint golangci deps tidy generate install release image image-ffmpeg clean
+.PHONY: help build client demo run test verify race fuzz bench interop e2e soak lint golangci deps tidy generate install release image image-ffmpeg clean
 
 help: ## show this list
 	@awk 'BEGIN {FS = ":.*## "} /^[a-z0-9-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## build the static binary bin/fjord
 	CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/fjord
+
+client: ## build the browser packages in client/, and the copy that the server serves (needs Node)
+	scripts/client.sh embed
 
 demo: build ## start two nodes that form a cluster, and a call with a test picture to open in a browser, until Ctrl-C
 	@CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w' -o bin/testpicture ./internal/testkit/testpicture
@@ -66,7 +69,8 @@ soak: deps build ## the long forms, against OTP 23, 25, 27 and 29: about an hour
 	roots=$$(internal/testkit/otp/trees.sh 23 27 29) && eval "export $$roots" && \
 	  FJORD_SOAK=1 FJORD_OTP_ROOTS="25=$$(command -v erl) $$FJORD_OTP_ROOTS" $(SUITES) interop mixed netns image e2e media components browser rest
 
-lint: bin/tools/staticcheck-$(STATICCHECK_VERSION) ## gofmt, go vet and staticcheck
+lint: bin/tools/staticcheck-$(STATICCHECK_VERSION) ## gofmt, go vet, staticcheck; tsc and Biome for the browser code
+	scripts/client.sh lint
 	@unformatted=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go')); [ -z "$$unformatted" ] || { echo "not gofmt-ed:"; echo "$$unformatted"; exit 1; }
 	$(GO) vet -tags $(TAGS),interop,e2e,bench ./...
 	bin/tools/staticcheck-$(STATICCHECK_VERSION) -tags $(TAGS),interop,e2e,bench ./...
@@ -98,7 +102,7 @@ install: ## install the program, its manual page, shell completions and systemd 
 	@if command -v $(GO) >/dev/null; then $(MAKE) --no-print-directory build; fi
 	@scripts/install.sh
 
-release: ## make archives, Debian packages, image, SBOM and checksums in dist/ (docs/release.md)
+release: ## make archives, Debian and npm packages, image, SBOM and checksums in dist/ (docs/release.md)
 	cd release && GOWORK=off $(GO) run . -version '$(VERSION)'
 
 image: build ## build the container image from bin/fjord, without a network
@@ -110,4 +114,4 @@ image-ffmpeg: image ## the same as $(IMAGE):ffmpeg, with this machine's ffmpeg: 
 	docker build --target ffmpeg -t $(IMAGE):ffmpeg .
 
 clean: ## remove bin, build and dist
-	rm -rf bin build dist
+	rm -rf bin build dist client/dist client/react/dist

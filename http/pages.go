@@ -29,6 +29,7 @@ func pages() []page {
 		{"/docs/swagger-ui-bundle.js", "swagger/swagger-ui-bundle.js.gz", script},
 		{"/dashboard", "dashboard/index.html", html},
 		{"/dashboard/hls.js", "hls/hls.light.min.js.gz", script},
+		{"/client.js", "client/fjord.js", script},
 		{"/call", "call/index.html", html},
 		{"/call/style.css", "call/style.css", style},
 		{"/call/app.js", "call/app.js", script},
@@ -45,7 +46,7 @@ func pages() []page {
 	}
 	for _, user := range []string{"/dashboard/", "/call/"} {
 		list = append(list, page{user + "base.css", "client/base.css", style})
-		for _, module := range []string{"api.js", "dom.js", "media.js", "peer.js", "wire.js"} {
+		for _, module := range []string{"api.js", "dom.js", "fjord.js", "media.js", "wire.js"} {
 			list = append(list, page{user + module, "client/" + module, script})
 		}
 	}

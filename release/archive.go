@@ -58,13 +58,17 @@ func writeArchive(s source, b binary, texts map[string][]byte, out string) error
 		}
 		entries = append(entries, entry{name: name + "/" + file, content: texts[file], mode: 0o644})
 	}
-	f, err := os.Create(filepath.Join(out, name+".tar.gz"))
+	return writeTarGz(filepath.Join(out, name+".tar.gz"), entries, s.time)
+}
+
+func writeTarGz(file string, entries []entry, at time.Time) error {
+	f, err := os.Create(file)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 	z := gzip.NewWriter(f)
-	if err := writeTar(z, entries, s.time); err != nil {
+	if err := writeTar(z, entries, at); err != nil {
 		return err
 	}
 	return z.Close()

@@ -1,5 +1,5 @@
 // Command release makes what a release consists of: static binaries in archives,
-// Debian packages, a container image, checksums, a list of components (SBOM) and
+// Debian packages, a container image, npm packages, checksums, a list of components (SBOM) and
 // the licences of all of them. `make release` runs it; see docs/release.md.
 //
 // It is a module of its own, outside of the workspace, so that its libraries have
@@ -81,6 +81,9 @@ func release(root, out, version string, targets []string) error {
 		if err := writeImage(s, images, out); err != nil {
 			return fmt.Errorf("image: %w", err)
 		}
+	}
+	if err := writeNPM(s, out); err != nil {
+		return err
 	}
 	if err := writeSBOM(s, parts, out); err != nil {
 		return err

@@ -17,6 +17,8 @@ func (s *session) handleExtension(e signal.Event) {
 	switch e := e.(type) {
 	case signal.AnswerApplied:
 		s.settle()
+	case signal.PathRestored:
+		s.requestKeyFrames()
 	case signal.MuteTrack:
 		if u := s.published[e.TrackID]; u != nil {
 			u.mutedByPeer = e.Muted
@@ -30,6 +32,21 @@ func (s *session) handleExtension(e signal.Event) {
 		}
 	case signal.SendMessage:
 		s.tell(signal.MessageResult{Ref: e.Ref, Error: s.sendMessage(e)})
+	}
+}
+
+// requestKeyFrames asks for those of all that the client sends and receives.
+func (s *session) requestKeyFrames() {
+	now := s.up.now()
+	for _, d := range *s.down.list.Load() {
+		s.down.keyFrame(d.ssrc, now)
+	}
+	for _, u := range s.published {
+		if t := u.live(); t != nil {
+			for _, v := range t.variants {
+				v.RequestKeyFrame(now)
+			}
+		}
 	}
 }
 

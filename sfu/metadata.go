@@ -80,11 +80,13 @@ func (s *session) weigh(except string) (sum int) {
 	return sum
 }
 
-// refuse answers a connect whose metadata are not taken. Nobody else hears of it. SDKs
+// refuse answers a connect whose metadata are not taken. Nobody else hears of it. The published SDKs
 // read errors after connected only: they emit joinError with the text and disconnect.
-func (p *Peer) refuse(err error) {
+func (p *Peer) refuse(err error, extended bool) {
 	p.complain(err)
-	p.tell(signal.Connected{ID: p.id, Others: []signal.Endpoint{}})
+	if !extended {
+		p.tell(signal.Connected{ID: p.id, Others: []signal.Endpoint{}})
+	}
 	p.tell(signal.Error{Message: err.Error()})
 }
 

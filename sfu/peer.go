@@ -193,7 +193,7 @@ func (p *Peer) connect(e signal.Connect) {
 	}
 	metadata, err := p.metadataOf(e.Metadata)
 	if err != nil {
-		p.refuse(err)
+		p.refuse(err, e.Extensions)
 		return
 	}
 	s := newSession(p, metadata)

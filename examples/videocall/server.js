@@ -2,11 +2,10 @@
 // each visitor. The API token stays here.
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
-import { buildSync } from "esbuild";
 
 const { FJORD_URL = "http://localhost:5002", FJORD_TOKEN = "development", HOST = "localhost", PORT = 3000 } = process.env;
 const page = await readFile("page.html");
-const script = buildSync({ entryPoints: ["page.js"], bundle: true, format: "esm", write: false }).outputFiles[0].text;
+const script = await readFile("page.js");
 
 async function post(server, path, body) {
   const headers = { authorization: `Bearer ${FJORD_TOKEN}`, "content-type": "application/json" };

@@ -96,7 +96,7 @@ func pages(t *testing.T) []string {
 	var list []string
 	walk(t, func(path string) {
 		folder, _, _ := strings.Cut(path, "/")
-		if strings.HasSuffix(path, ".md") && (folder == path || slices.Contains([]string{"docs", "compose", "examples"}, folder)) {
+		if strings.HasSuffix(path, ".md") && (folder == path || slices.Contains([]string{"docs", "client", "compose", "examples"}, folder)) {
 			list = append(list, path)
 		}
 	})

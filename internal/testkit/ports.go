@@ -12,7 +12,8 @@ import (
 
 // Ports that FreePorts chooses from: below those that the kernel gives to
 // outgoing connections, so that none of these takes one before its listener does.
-const firstPort, lastPort = 10_000, 19_999
+// Browsers refuse port 10080.
+const firstPort, lastPort = 10_100, 19_999
 
 // handedOut are the ports that FreePorts has returned: programs may be slow to
 // take theirs.

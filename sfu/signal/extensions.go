@@ -22,6 +22,10 @@ type Ping struct{}
 // round without an ICE restart.
 type AnswerApplied struct{}
 
+// PathRestored asks for key frames in both directions, after an outage. Browsers would wait up to
+// three seconds before they ask.
+type PathRestored struct{}
+
 // MuteTrack mutes or unmutes a track of the client.
 type MuteTrack struct {
 	TrackID string `json:"trackId"`
@@ -43,6 +47,7 @@ type SendMessage struct {
 
 func (Ping) event()          {}
 func (AnswerApplied) event() {}
+func (PathRestored) event()  {}
 func (MuteTrack) event()     {}
 func (PauseTrack) event()    {}
 func (SendMessage) event()   {}
@@ -54,6 +59,8 @@ func extensionDecoders(name string) decoder {
 		return constant(Ping{})
 	case "answerApplied":
 		return constant(AnswerApplied{})
+	case "pathRestored":
+		return constant(PathRestored{})
 	case "muteTrack":
 		return decodeTagged[MuteTrack]
 	case "pauseTrack":

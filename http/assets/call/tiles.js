@@ -2,47 +2,52 @@
 import { $, el } from "./dom.js";
 
 const tiles = new Map(); // key → tile
-let blocked = () => {}; // called when the browser plays no sound without a click
 
-// take makes the tracks of a media element's stream these.
-function take(element, tracks) {
-  const stream = (element.srcObject ??= new MediaStream());
-  const have = stream.getTracks();
-  const same = have.length === tracks.length && tracks.every((t) => have.includes(t));
-  if (same) return;
-  have.forEach((t) => stream.removeTrack(t));
-  tracks.forEach((t) => stream.addTrack(t));
-  if (tracks.length) element.play().catch((e) => e.name === "NotAllowedError" && blocked());
+// play has a tile play these tracks and no others, by id.
+function play(call, t, video, audio = []) {
+  const ids = video ? [video, ...audio] : audio;
+  for (const [id, stop] of t.playing) {
+    if (ids.includes(id)) continue;
+    stop();
+    t.playing.delete(id);
+  }
+  for (const id of ids.filter((id) => !t.playing.has(id))) {
+    const element = id === video ? t.video : t.item.appendChild(el("audio"));
+    const detach = call.attach(id, element);
+    t.playing.set(id, () => {
+      detach();
+      if (element !== t.video) element.remove();
+    });
+  }
 }
 
 // Firefox would stop at each video with the Tab key, though none has controls.
 function tile(key, list) {
   const t = {
     video: el("video", { muted: true, autoplay: true, playsInline: true, tabIndex: -1 }),
-    audio: el("audio", { autoplay: true }),
+    playing: new Map(), // id of a track → what ends it
     face: el("span", { className: "face", ariaHidden: "true" }),
     name: el("span", { className: "name" }),
   };
-  t.item = el("li", {}, t.face, t.video, t.audio, t.name);
+  t.item = el("li", {}, t.face, t.video, t.name);
   list.append(t.item);
   tiles.set(key, t);
   return t;
 }
 
 // show has a tile for each of these, and for nobody else: {key, name, note, video
-// and audio (tracks, or nothing), screen, whole, mirrored, speaks}.
-export function show(people, whenBlocked) {
-  blocked = whenBlocked;
+// and audio (ids of tracks), screen, whole, mirrored, speaks}.
+export function show(call, people) {
   const keys = new Set(people.map((p) => p.key));
   for (const [key, t] of tiles) {
     if (keys.has(key)) continue;
+    play(call, t);
     t.item.remove();
     tiles.delete(key);
   }
   for (const p of people) {
     const t = tiles.get(p.key) ?? tile(p.key, $(p.screen ? "screens" : "people"));
-    take(t.video, p.video ? [p.video] : []);
-    take(t.audio, p.audio ?? []);
+    play(call, t, p.video, p.audio);
     t.video.hidden = !p.video;
     t.video.className = `${p.mirrored ? "mirrored" : ""} ${p.whole ? "whole" : ""}`;
     t.face.textContent = [...p.name][0].toUpperCase();
@@ -50,16 +55,6 @@ export function show(people, whenBlocked) {
     t.item.className = p.speaks ? "speaks" : "";
   }
   fit();
-}
-
-// unblock is for when the browser has got its click.
-export function unblock() {
-  for (const { audio } of tiles.values()) if (audio.srcObject?.getTracks().length) audio.play().catch(() => {});
-}
-
-// height is that of a tile in pixels of the screen.
-export function height(key) {
-  return (tiles.get(key)?.item.clientHeight ?? 0) * devicePixelRatio;
 }
 
 // fit gives the tiles of both lists the size at which they fill the window best.

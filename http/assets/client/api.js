@@ -1,5 +1,4 @@
 // REST and the server websocket of this page's node.
-import { refused } from "./peer.js";
 import { field, fields, number, string } from "./wire.js";
 
 export const names = {
@@ -66,7 +65,7 @@ export function listen(token, { notification, report, state = () => {} }) {
       }
     };
     ws.onclose = ({ reason }) => {
-      state(reason || (opened ? "connection lost, trying again" : refused(location.host)));
+      state(reason || (opened ? "connection lost, trying again" : `websocket refused: does FJ_CHECK_ORIGIN of ${location.host} allow this page, ${location.host}?`));
       if (reason !== "invalid token") timer = setTimeout(open, 2000);
     };
   };

@@ -1,39 +1,33 @@
 // What a peer of a page sends: camera and microphone, or a test picture with a tone.
 
-// source takes a function that returns what is written on the test picture.
-export async function source(kind, label) {
-  return kind === "camera" ? camera({ width: 640, height: 360 }) : synthetic(label);
-}
-
 // noCamera says why this page cannot ask for a camera at all; "" if it can.
 export const noCamera = navigator.mediaDevices ? "" : "Cameras need HTTPS. Use the test picture instead.";
 
-// camera takes camera and microphone, or whichever of the two is there.
-export async function camera(video) {
+// startDevices turns on a call's camera and microphone, or whichever of the two is there.
+export async function startDevices(call) {
   if (noCamera) throw new Error(noCamera);
-  let stream;
-  for (const wish of [{ audio: true, video }, { audio: true }, { video }]) {
-    try {
-      stream = await navigator.mediaDevices.getUserMedia(wish);
-      break;
-    } catch (e) {
-      if (e.name !== "NotFoundError" || !wish.audio) throw new Error(sentence(e));
-    }
-  }
-  return { stream, stop: () => stream.getTracks().forEach((t) => t.stop()) };
+  const results = await Promise.allSettled([call.camera.start(), call.microphone.start()]);
+  if (results.every(({ reason }) => reason)) throw new Error(`${results[0].reason} Or use the test picture.`);
 }
 
-// sentence is what the browser's error means.
-export function sentence(e) {
-  switch (e.name) {
-    case "NotAllowedError":
-      return "The browser does not let this page use camera and microphone. Allow it beside the address, or use the test picture.";
-    case "NotFoundError":
-      return "There is no camera and no microphone. Use the test picture instead.";
-    case "NotReadableError":
-      return "Another program uses the camera or the microphone. Close it, or use the test picture.";
-  }
-  return e.message;
+// startTestPicture has a call send a picture with the text that label returns, and a tone.
+// It returns {restart, stop}; restart gives one of the call's devices its part again.
+export function startTestPicture(call, label) {
+  const { stream, stop } = synthetic(label);
+  const restart = (device) => {
+    const [track] = device === call.camera ? stream.getVideoTracks() : stream.getAudioTracks();
+    device.use(new MediaStream([track.clone()]));
+  };
+  Object.assign(call.camera, { simulcast: false, metadata: { type: "test picture" } });
+  restart(call.camera);
+  restart(call.microphone);
+  return { restart, stop };
+}
+
+// endCall leaves a call, joined or not, and ends its test picture if it has one.
+export function endCall(call, testPicture) {
+  call?.removeAllListeners().leave();
+  testPicture?.stop();
 }
 
 function synthetic(label) {
@@ -77,7 +71,7 @@ function synthetic(label) {
       clearInterval(timer);
       tone.stop();
       audio.close();
-      stream.getTracks().forEach((t) => t.stop());
+      for (const track of stream.getTracks()) track.stop();
     },
   };
 }

@@ -1,4 +1,4 @@
-// The protobuf of both websockets: as much of it as this page needs.
+// The protobuf of the server websocket: as much of it as this page needs.
 
 const text = new TextEncoder();
 

@@ -16,7 +16,7 @@ function state({ type, properties: p, tracks }) {
   return ["", "dim"];
 }
 
-export function componentItem(room, c, { remove, watch }) {
+export function componentItem(c, { remove, watch }) {
   const [word, kind] = state(c);
   return el("li", {},
     el("div", { className: "row" },
@@ -65,7 +65,9 @@ export const play = (title, path) => guarded(async () => {
   $("player-link").href = $("player-link").textContent = here(path);
   $("player").showModal();
   const hls = new Hls({ enableWorker: false });
-  hls.on(Hls.Events.ERROR, (_, e) => e.fatal && ($("player-fault").textContent = e.response?.code === 404 ? "The stream is over." : `It doesn't play: ${e.details}`));
+  hls.on(Hls.Events.ERROR, (_, e) => {
+    if (e.fatal) $("player-fault").textContent = e.response?.code === 404 ? "The stream is over." : `It doesn't play: ${e.details}`;
+  });
   hls.loadSource(here(path));
   hls.attachMedia(video);
   $("player").onclose = () => hls.destroy();

@@ -64,7 +64,9 @@ export function qr(text) {
   if (!version) return undefined;
   const size = 4 * version + 17;
   const rows = Array.from({ length: size }, () => Array(size)); // undefined: free for the text
-  const set = (x, y, dark) => x >= 0 && y >= 0 && x < size && y < size && (rows[y][x] = Boolean(dark));
+  const set = (x, y, dark) => {
+    if (x >= 0 && y >= 0 && x < size && y < size) rows[y][x] = Boolean(dark);
+  };
   const square = (x, y, radius, dark) => {
     for (let dy = -radius; dy <= radius; dy++) {
       for (let dx = -radius; dx <= radius; dx++) set(x + dx, y + dy, dark(Math.max(Math.abs(dx), Math.abs(dy))));

@@ -34,13 +34,24 @@ function card({ node, address, room }) {
   const at = node === ownNode() ? location.host : address;
   const place = node && at ? `${node} (${at})` : node || at;
   const remove = (what) => guarded(() => request("DELETE", what).then(refreshRooms));
+  const peerPath = (id) => `${path}/peer/${encodeURIComponent(id)}`;
   return roomCard(place, room, {
     invite: () => invite(path),
     join: () => joinWith({ id: room.id, path, place }),
     add: () => addComponent((what) => request("POST", `${path}/component`, what).then(refreshRooms)),
     watch: () => (node === ownNode() ? play(room.id, `/hls/${encodeURIComponent(room.id)}/index.m3u8`) : say(`Open the dashboard of ${place} to watch it.`)),
     removeComponent: (id) => remove(`${path}/component/${encodeURIComponent(id)}`),
-    removePeer: (id) => remove(`${path}/peer/${encodeURIComponent(id)}`),
+    change: (id, what, track) => guarded(() => request("PATCH", peerPath(id) + (track ? `/track/${encodeURIComponent(track)}` : ""), what).then(refreshRooms)),
+    message: (id) => guarded(async () => {
+      const message = prompt(id ? "Message to this peer" : "Message to everybody in the room");
+      if (!message) return;
+      await request("POST", `${id ? peerPath(id) : path}/message`, { message });
+      say("The message is sent.");
+    }),
+    removePeer(id, withReason) {
+      const reason = withReason ? prompt("Why? The peer reads it.") : "";
+      if (reason !== null) remove(`${peerPath(id)}?reason=${encodeURIComponent(reason)}`);
+    },
     removeRoom: () => remove(path),
   });
 }

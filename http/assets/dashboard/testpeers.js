@@ -1,8 +1,8 @@
 // Peers in this page: they send a test picture or the camera, and show what they get.
 import { $, el } from "./dom.js";
+import { Call } from "./fjord.js";
 import { short } from "./format.js";
-import { noCamera, source } from "./media.js";
-import { Peer } from "./peer.js";
+import { endCall, noCamera, startDevices, startTestPicture } from "./media.js";
 import { invite } from "./rooms.js";
 import { request } from "./session.js";
 import { action, guarded, say } from "./view.js";
@@ -18,51 +18,44 @@ export function join(room) {
 // enter has the picture first: without a camera nobody is left in the room.
 async function enter(room) {
   let label = "a peer";
-  const sent = await source($("source").value, () => label);
-  let added;
+  const call = new Call({ adaptive: false }); // it is traffic to look at in the other parts of the page
+  call.camera.constraints = { video: { width: 640, height: 360 } };
+  const testPicture = $("source").value === "camera" ? await startDevices(call) : startTestPicture(call, () => label);
+  const end = () => endCall(call, testPicture);
   try {
-    added = await request("POST", `${room.path}/peer`, { type: "webrtc" });
+    const added = await request("POST", `${room.path}/peer`, { type: "webrtc" });
+    label = `peer ${short(added.peer.id)}`;
+    await call.join(added.peer_websocket_url, added.token, { name: label });
   } catch (e) {
-    sent.stop();
-    throw e;
+    end();
+    throw e.remedy ? new Error(e) : e;
   }
-  label = `peer ${short(added.peer.id)}`;
-  show(room, added, sent, label);
+  show(room, call, label, end);
 }
 
-function show(room, added, sent, label) {
-  const url = `${location.protocol.replace("http", "ws")}//${added.peer_websocket_url}`;
-  const own = el("video", { muted: true, autoplay: true, playsInline: true, tabIndex: -1, srcObject: sent.stream });
-  const state = el("span", { role: "status" }, "connecting");
-  const videos = el("div", { className: "videos" }, own);
+function show(room, call, label, end) {
+  const videos = el("div", { className: "videos" });
+  const state = el("span", { role: "status" }, "joined");
   const traffic = el("span");
-  const elements = new Map();
-  const peer = new Peer(url, added.token, sent.stream, { name: label }, {
-    joined: () => (state.textContent = "joined"),
-    media(id, stream, kind) {
-      const e = el(kind, { autoplay: true, playsInline: true, tabIndex: -1, srcObject: stream });
-      elements.set(id, e);
-      videos.append(e);
-    },
-    gone(id) {
-      elements.get(id)?.remove();
-      elements.delete(id);
-    },
-    closed(reason) {
-      clearInterval(timer);
-      sent.stop();
-      card.remove();
-      tidy(room.id);
-      say(`${label}: ${reason}`, reason === "closed" ? "" : "bad");
-    },
-  });
-  const timer = setInterval(async () => {
-    const rates = await peer.bitrates();
-    traffic.textContent = rates && `, ${rates}`;
-  }, 1000);
   const card = el("li", {}, el("h4", {}, label), videos, el("div", { className: "dim" }, state, traffic),
-    el("div", { className: "row" }, action(`leave ${added.peer.id}`, "Leave", () => peer.close())));
+    el("div", { className: "row" }, action(`leave ${label}`, "Leave", call.leave)));
   groupOf(room).append(card);
+  const hide = call.show(videos);
+  const timer = setInterval(async () => {
+    const { sendKbps, receiveKbps } = await call.getQuality();
+    traffic.textContent = `, ${sendKbps} kbit/s up, ${receiveKbps} kbit/s down`;
+  }, 1000);
+  call.on("message", ({ message }) => (state.textContent = `got a message: ${JSON.stringify(message)}`));
+  call.on("stateChanged", ({ status, text, error }) => {
+    state.textContent = status === "connected" ? "joined" : text;
+    if (status !== "disconnected") return;
+    clearInterval(timer);
+    hide();
+    end();
+    card.remove();
+    tidy(room.id);
+    say(`${label}: ${error?.cause ?? error ?? "closed"}`, error ? "bad" : "");
+  });
 }
 
 // groupOf is the list of a room's peers, below the room's name.

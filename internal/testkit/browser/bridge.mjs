@@ -9,7 +9,10 @@ import { launch, modules, require } from "./browsers.mjs";
 
 const esbuild = require("esbuild");
 
-const packages = { "ts-client-0.5.0": "@fishjam-dev/ts-client", "ts-client-sdk-0.4.0": "sdk040", "ts-client-sdk-0.2.2": "sdk022" };
+const packages = {
+  fjord: fileURLToPath(new URL("../../../http/assets/client/fjord.js", import.meta.url)),
+  "ts-client-0.5.0": "@fishjam-dev/ts-client", "ts-client-sdk-0.4.0": "sdk040", "ts-client-sdk-0.2.2": "sdk022",
+};
 
 // bundle makes one script of the page's program and a client SDK.
 async function bundle(sdk) {
@@ -27,7 +30,7 @@ const script = (sdk) => {
 };
 
 // Pages come from a server: only a trustworthy origin may use the camera.
-const server = createServer((request, response) => {
+const server = createServer((_, response) => {
   response.setHeader("content-type", "text/html; charset=utf-8");
   response.end("<!doctype html><title>peer</title><body></body>");
 });
@@ -60,7 +63,7 @@ const operations = {
   },
 };
 
-const answer = (line) => process.stdout.write(JSON.stringify(line) + "\n");
+const answer = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
 
 async function serve({ id, op, ...rest }) {
   try {

@@ -90,7 +90,7 @@ func (v *visitor) level(name string, d time.Duration) (level float64) {
 	v.t.Helper()
 	v.do("evaluate", map[string]any{"code": fmt.Sprintf(`(async () => {
 		const heard = async () => {
-			const track = %s?.querySelector("audio").srcObject?.getTracks()[0]?.id;
+			const track = %s?.querySelector("audio")?.srcObject?.getTracks()[0]?.id;
 			for (const connection of connections) {
 				for (const report of (await connection.getStats()).values()) {
 					if (report.type === "inbound-rtp" && report.trackIdentifier === track) return report.totalAudioEnergy ?? 0;

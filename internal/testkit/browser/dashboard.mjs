@@ -51,7 +51,7 @@ const operations = {
   },
 };
 
-const answer = (line) => process.stdout.write(JSON.stringify(line) + "\n");
+const answer = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
 
 async function serve({ id, op, ...rest }) {
   try {

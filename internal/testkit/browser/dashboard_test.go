@@ -149,6 +149,7 @@ func useDashboard(t *testing.T, browser string) {
 	d.shoot("phone-dark", 390, 844, "dark")
 
 	d.part("rooms")
+	d.moderate()
 	d.click("Invite")
 	d.says("#link-to-call", "/call#")
 	var scanned, link string
@@ -176,6 +177,24 @@ func useDashboard(t *testing.T, browser string) {
 	d.says("#login", "API token")
 }
 
+// moderate presses the buttons at a peer that sends the test picture.
+func (d *dashboard) moderate() {
+	d.t.Helper()
+	d.click("Mute audio")
+	d.says("#rooms", "muted by the host", "Unmute audio")
+	d.do("evaluate", map[string]any{"code": `(() => {
+		globalThis.prompt = () => "Quiet, <b>please</b>";
+		document.querySelector("#rooms details").open = true;
+		document.querySelector("[data-key^=publishVideo]").click();
+	})()`}, nil)
+	d.says("#rooms", "may speak", "may not use a camera", "may not share a screen")
+	d.shoot("moderation", 390, 844, "light")
+	d.click("Send a message")
+	d.part("test-peers")
+	d.says("#here", `got a message: "Quiet, <b>please</b>"`)
+	d.part("rooms")
+}
+
 func (d *dashboard) fill(token string) {
 	d.do("fill", map[string]any{"selector": "#token", "text": token}, nil)
 	d.click("Open")
@@ -190,7 +209,7 @@ func (d *dashboard) part(name string) {
 // decodes waits until n pictures of other peers move.
 func (d *dashboard) decodes(n int) {
 	d.t.Helper()
-	const frames = `[...document.querySelectorAll("#here video")].filter((v) => !v.muted).map(` + framesOf + `)`
+	const frames = `[...document.querySelectorAll("#here video:not([data-local])")].map(` + framesOf + `)`
 	var counts []int
 	start := time.Now()
 	for moving := 0; moving < n; {

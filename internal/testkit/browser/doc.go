@@ -4,7 +4,7 @@
 // and firefox.mjs in a stock Firefox; page.js is a peer's side. Its npm packages are
 // those of package-lock.json, which make deps installs outside the repository.
 //
-// One SDK runs through everything; with FJORD_SOAK=1 all three do, and a
+// The newest of them and our own run through everything; with FJORD_SOAK=1 all do, and a
 // meeting lasts three minutes. Cameras are small and slow: the browser shares
 // the machine's cores with the server.
 package browser

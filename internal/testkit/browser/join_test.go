@@ -38,7 +38,7 @@ func twoPeers(t *testing.T, with client) {
 	}
 }
 
-// The three SDKs meet in one room.
+// All SDKs meet in one room.
 func TestAllSDKsInOneRoom(t *testing.T) {
 	m := meet(t, newest, "")
 	var pages []*page

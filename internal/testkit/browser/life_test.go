@@ -101,7 +101,7 @@ func refused(t *testing.T, with client, i invitation, reason string) {
 }
 
 // The socket's connection breaks: the SDK comes back by itself with its
-// tracks, under new ids. The oldest SDK cannot; there the peer is gone.
+// tracks: a published one under new ids, ours under the same. The oldest SDK cannot; there the peer is gone.
 func TestSocketDrop(t *testing.T) {
 	eachClient(t, func(t *testing.T, with client) {
 		m := meet(t, with, "")
@@ -123,8 +123,8 @@ func TestSocketDrop(t *testing.T) {
 		a.until(joinLimit, "is back", func(v view) bool { return v.emitted("joined", "") == 2 })
 		v := b.until(mediaLimit, "has a's camera again", func(v view) bool { return len(v.from(invitation.Peer, "video")) == 1 })
 		for id := range v.from(invitation.Peer, "video") {
-			if id == lost {
-				t.Errorf("the track came back as %s, which was removed", id)
+			if (id == lost) != (with.sdk == ownSDK) {
+				t.Errorf("track %s came back as %s", lost, id)
 			}
 			b.progress(id)
 		}
@@ -153,7 +153,7 @@ func TestNetworkChange(t *testing.T) {
 		b.until(mediaLimit, "has a's new camera only", func(v view) bool {
 			cameras := v.from(invitation.Peer, "video")
 			_, old := cameras[lost]
-			return len(cameras) == 1 && !old
+			return len(cameras) == 1 && old == (with.sdk == ownSDK) && v.emitted("trackRemoved", lost) == 1
 		})
 		for id := range b.look().from(invitation.Peer, "video") {
 			b.progress(id)

@@ -11,6 +11,7 @@ let tcpPort; // where TURN over TCP is, if not where the server says
 globalThis.RTCPeerConnection = class extends globalThis.RTCPeerConnection {
   constructor(configuration) {
     super({ ...configuration, ...path(configuration) });
+    if (configuration.iceTransportPolicy !== "relay") return; // our SDK asks whether the server is back
     connections.push(this);
     this.addEventListener("icecandidateerror", ({ errorCode, errorText }) => note("refused", `${errorCode} ${errorText}`));
   }
@@ -43,6 +44,11 @@ function play(context) {
   document.body.append(element);
 }
 
+function remember(peer) {
+  peers.set(peer.id, peer.metadata);
+  return peer.id;
+}
+
 const handlers = {
   socketOpen: () => "",
   socketError: () => "",
@@ -59,9 +65,13 @@ const handlers = {
   },
   joinError: (metadata) => JSON.stringify(metadata),
   connectionError: (message) => message,
-  peerJoined: (peer) => (peers.set(peer.id, peer.metadata), peer.id),
-  peerUpdated: (peer) => (peers.set(peer.id, peer.metadata), peer.id),
-  peerLeft: (peer) => (peers.delete(peer.id), peer.id),
+  peerJoined: remember,
+  peerUpdated: remember,
+  peerLeft(peer) {
+    peers.delete(peer.id);
+    return peer.id;
+  },
+  stateChanged: ({ status, text }) => `${status} ${Date.now() % 1e6} ${text}`, // of our own SDK
   trackAdded: (context) => context.trackId,
   trackUpdated: (context) => context.trackId,
   trackReady(context) {
@@ -216,7 +226,7 @@ globalThis.peer = {
     const { inbound, outbound, relay, arrived } = await statistics();
     const tracks = Object.values(client?.getRemoteTracks() ?? {});
     return {
-      id, events, outbound, relay, arrived, peers: Object.fromEntries(peers),
+      id, status: client?.state?.status, events, outbound, relay, arrived, peers: Object.fromEntries(peers),
       tracks: Object.fromEntries(tracks.map((context) => [context.trackId, remote(context, inbound)])),
     };
   },

@@ -23,6 +23,7 @@ type page struct {
 // view is what a page knows of its room (page.js, look).
 type view struct {
 	ID       string
+	Status   string // of our own SDK
 	Events   []event
 	Peers    map[string]any // other peers' metadata
 	Tracks   map[string]remote
@@ -63,8 +64,12 @@ type outbound struct {
 // open opens a page with a client.
 func open(t *testing.T, with client, name string) *page {
 	t.Helper()
-	b := theBridge(t, with.browser)
-	result, err := b.ask("open", map[string]any{"sdk": with.sdk})
+	return theBridge(t, with.browser).open(t, with.sdk, name)
+}
+
+func (b *bridge) open(t *testing.T, sdk, name string) *page {
+	t.Helper()
+	result, err := b.ask("open", map[string]any{"sdk": sdk})
 	if err != nil {
 		t.Fatalf("open a page: %v", err)
 	}

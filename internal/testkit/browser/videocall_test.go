@@ -44,9 +44,9 @@ func TestVideocall(t *testing.T) {
 	anna.shoot("videocall-phone", 390, 844, "dark")
 
 	watcher, elsewhere := anna.another(url), anna.another(url+"elsewhere")
-	watcher.do("evaluate", map[string]any{"code": `navigator.mediaDevices.getUserMedia = async () => { throw new DOMException("Permission denied"); }`}, nil)
+	watcher.do("evaluate", map[string]any{"code": `navigator.mediaDevices.getUserMedia = async () => { throw new DOMException("Permission denied", "NotAllowedError"); }`}, nil)
 	watcher.enterCall("Cleo")
-	watcher.says("[role=status]", "You can watch and listen, but have no camera and microphone here: Permission denied.")
+	watcher.says("[role=status]", "You can watch and listen. The browser does not let this page use the camera. Allow it")
 	watcher.seesAndHears(2)
 	elsewhere.enterCall("Dora")
 	elsewhere.says("main", "Dora")
@@ -65,17 +65,15 @@ func TestVideocall(t *testing.T) {
 		}
 	}
 
-	node.Stop(t)
-	anna.says("[role=status]", "The connection is lost")
+	node.Kill(t)
+	anna.says("[role=status]", "Connection lost")
 	late := anna.another(url)
 	late.enterCall("Late")
 	late.says("[role=status]", "The call cannot be reached. Please try again in a moment.")
 	backend.WaitLog(t, 5*time.Second, "No token from Fjord at "+node.API+": .*ECONNREFUSED")
 }
 
-// startVideocall runs the commands of the example's README in a copy of it. The
-// packages that npm install would bring are those of make deps, if they are of
-// the versions that the example asks for.
+// startVideocall runs the commands of the example's README in a copy of it.
 func startVideocall(t *testing.T, api string, port int) *testkit.Process {
 	t.Helper()
 	source, folder := filepath.Join(testkit.Root(t), "examples", "videocall"), t.TempDir()
@@ -93,26 +91,12 @@ func startVideocall(t *testing.T, api string, port int) *testkit.Process {
 	if lines >= videocallLines {
 		t.Errorf("the example has %d lines, want fewer than %d", lines, videocallLines)
 	}
-	commands := testkit.Doc(t, "examples/videocall/README.md", "videocall", 2)
-	if !slices.Equal(commands, []string{"npm install", "npm start"}) {
+	commands := testkit.Doc(t, "examples/videocall/README.md", "videocall", 1)
+	if !slices.Equal(commands, []string{"npm start"}) {
 		t.Fatalf("the README's commands are %q; this test runs others", commands)
 	}
-	installed := modules(t)
-	if err := os.Symlink(filepath.Join(installed, "node_modules"), filepath.Join(folder, "node_modules")); err != nil {
-		t.Fatal(err)
-	}
-	var manifest struct {
-		Scripts      struct{ Start string }
-		Dependencies map[string]string
-	}
+	var manifest struct{ Scripts struct{ Start string } }
 	readJSON(t, filepath.Join(folder, "package.json"), &manifest)
-	for name, version := range manifest.Dependencies {
-		var got struct{ Version string }
-		readJSON(t, filepath.Join(folder, "node_modules", name, "package.json"), &got)
-		if got.Version != version {
-			t.Errorf("the example asks for %s %s, make deps installs %s", name, version, got.Version)
-		}
-	}
 	// Not through npm, which leaves the backend running when it is told to end.
 	return testkit.Start(t, testkit.Command{
 		Name: "npm start", Path: "sh", Args: []string{"-c", "exec " + manifest.Scripts.Start}, Dir: folder,
@@ -150,12 +134,13 @@ func (d *dashboard) enterCall(name string) {
 func (d *dashboard) seesAndHears(n int) {
 	d.t.Helper()
 	const listen = `(async () => {
-		const others = [...document.querySelectorAll("main video")].filter((v) => !v.muted);
+		const others = [...document.querySelectorAll("main video")].slice(1);
 		globalThis.ears ??= new Map();
 		const counts = others.map((video) => {
-			if (!ears.has(video) && video.srcObject.getAudioTracks().length) {
+			const audio = video.nextElementSibling;
+			if (!ears.has(video) && audio.srcObject) {
 				const context = new AudioContext(), ear = context.createAnalyser();
-				context.createMediaStreamSource(video.srcObject).connect(ear);
+				context.createMediaStreamSource(audio.srcObject).connect(ear);
 				ears.set(video, { ear, loudest: 0 });
 			}
 			const heard = ears.get(video);
@@ -164,7 +149,7 @@ func (d *dashboard) seesAndHears(n int) {
 				heard.ear.getFloatTimeDomainData(samples);
 				heard.loudest = Math.max(heard.loudest, ...samples.map(Math.abs));
 			}
-			return { frames: video.getVideoPlaybackQuality().totalVideoFrames, loudest: heard?.loudest ?? 0, paused: video.paused };
+			return { frames: video.getVideoPlaybackQuality().totalVideoFrames, loudest: heard?.loudest ?? 0, paused: video.paused || audio.paused };
 		});
 		return counts;
 	})()`

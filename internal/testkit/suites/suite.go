@@ -71,9 +71,9 @@ var suites = map[string]suite{
 		packages: []string{"./internal/testkit/compat"},
 	},
 	"browser": {
-		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "30m", fresh: true, alone: true,
+		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^TestOutages",
 		quick:    "TestTwoPeers",
-		takes:    [3]time.Duration{11 * time.Minute, 10 * time.Second, 11 * time.Minute},
+		takes:    [3]time.Duration{19 * time.Minute, 15 * time.Second, 19 * time.Minute},
 		packages: []string{"./internal/testkit/browser"},
 	},
 	"mixed": {
@@ -124,7 +124,7 @@ var suites = map[string]suite{
 }
 
 // soakTimeout is that of each package in the long forms, against four releases.
-const soakTimeout = "25m"
+const soakTimeout = "75m"
 
 // soak says whether the long forms were asked for.
 func soak() bool { return os.Getenv("FJORD_SOAK") == "1" }

@@ -60,7 +60,7 @@ func TestSameBytes(t *testing.T) {
 	first, archive, again := made(t), t.TempDir(), filepath.Join(t.TempDir(), "dist")
 	command(t, filepath.Join(shared, "clone"), "sh", "-c", `git archive HEAD | tar -x -C "$0"`, archive)
 	release(t, archive, again)
-	if got, want := sums(t, again), sums(t, first); got != want || strings.Count(want, "\n") != 4 {
+	if got, want := sums(t, again), sums(t, first); got != want || strings.Count(want, "\n") != 6 {
 		t.Errorf("a clone gives\n%sa source archive\n%s", want, got)
 	}
 	command(t, first, "sha256sum", "--check", "--quiet", "SHA256SUMS")
@@ -166,5 +166,19 @@ func TestImage(t *testing.T) {
 	const env = `{{join .Config.Env "\n"}}`
 	if got, want := d.Run("inspect", "--format", env, name), strings.TrimSpace(d.Run("inspect", "--format", env, built)); !strings.HasPrefix(got, want) {
 		t.Errorf("the image sets\n%sthat of the Dockerfile\n%s", got, want)
+	}
+}
+
+// The browser suite runs these packages; here they install as released, without a registry.
+func TestNPMPackages(t *testing.T) {
+	project := t.TempDir()
+	command(t, project, "npm", "install", "--prefix", ".", "--offline", "--legacy-peer-deps", "--no-audit", only(t, "fjord-media-client-*.tgz"), only(t, "fjord-media-react-*.tgz"))
+	got := command(t, project, "node", "--input-type=module", "-e", `
+		import { readFileSync } from "node:fs";
+		import { FishjamClient } from "@fjord-media/client";
+		const [client, react] = ["client", "react"].map((name) => JSON.parse(readFileSync("node_modules/@fjord-media/" + name + "/package.json")));
+		console.log(new FishjamClient().status, client.version !== "0.0.0", react.peerDependencies[client.name] === client.version);`)
+	if strings.TrimSpace(got) != "new true true" {
+		t.Error(got)
 	}
 }

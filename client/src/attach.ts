@@ -1,0 +1,98 @@
+import type { TrackEncoding } from "./types.js";
+
+/** What the elements that show a track need of it; "paused" when none is visible. */
+export type Demand = TrackEncoding | "paused";
+
+// The layers of a 720p camera are 180, 360 and 720 pixels high. Each may be stretched by a quarter.
+const layerFor = (height: number): Demand => (height > 450 ? "h" : height > 225 ? "m" : height > 0 ? "l" : "paused");
+const SETTLE_MS = 150; // scrolling and resizing should not ask for key frames all the way
+
+/** The elements that play one track. They follow its id through outages and changes of device. */
+export class Attachment {
+  readonly elements = new Map<HTMLMediaElement, { inView: boolean; detached: AbortController }>();
+  /** The browser wants a click or a key before it plays. */
+  blocked = false;
+  private track: MediaStreamTrack | null = null;
+  private demand?: Demand;
+  private timer?: number;
+  private readonly schedule = () => {
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => this.measure(), SETTLE_MS);
+  };
+  private readonly sizes = new ResizeObserver(this.schedule);
+  private readonly views = new IntersectionObserver((entries) => {
+    for (const { target, isIntersecting } of entries) {
+      const state = this.elements.get(target as HTMLMediaElement);
+      if (state) state.inView = isIntersecting;
+    }
+    this.schedule();
+  });
+
+  constructor(
+    private readonly demanded: (demand: Demand) => void,
+    private readonly blockedChanged: () => void,
+  ) {}
+
+  add(element: HTMLMediaElement): void {
+    this.elements.get(element)?.detached.abort();
+    const detached = new AbortController();
+    const { signal } = detached;
+    this.elements.set(element, { inView: true, detached });
+    Object.assign(element, { autoplay: true, playsInline: true });
+    this.sizes.observe(element);
+    this.views.observe(element);
+    for (const event of ["visibilitychange", "enterpictureinpicture", "leavepictureinpicture"]) {
+      element.ownerDocument.addEventListener(event, () => this.schedule(), { signal });
+    }
+    this.feed(element, signal);
+  }
+
+  remove(element: HTMLMediaElement): void {
+    this.elements.get(element)?.detached.abort();
+    if (!this.elements.delete(element)) return;
+    this.sizes.unobserve(element);
+    this.views.unobserve(element);
+    element.srcObject = null;
+    this.schedule();
+  }
+
+  setTrack(track: MediaStreamTrack | null): void {
+    if (track === this.track) return;
+    this.track = track;
+    this.demand = undefined; // the server has forgotten it
+    for (const [element, { detached }] of this.elements) this.feed(element, detached.signal);
+    this.schedule();
+  }
+
+  private feed(element: HTMLMediaElement, signal: AbortSignal): void {
+    element.srcObject = this.track && new MediaStream([this.track]);
+    if (this.track?.kind === "video") element.muted = true; // may play without a click
+    if (this.track) void this.play(element, signal);
+  }
+
+  private async play(element: HTMLMediaElement, signal: AbortSignal): Promise<void> {
+    const blocked = await element.play().then(
+      () => false,
+      (error) => error.name === "NotAllowedError",
+    );
+    if (blocked !== this.blocked) this.blockedChanged();
+    this.blocked = blocked;
+    if (!blocked) return;
+    await new Promise((resolve) => {
+      for (const gesture of ["click", "keydown"]) addEventListener(gesture, resolve, { signal, once: true, capture: true });
+    });
+    await this.play(element, signal);
+  }
+
+  private measure(): void {
+    if (this.track?.kind !== "video") return;
+    const heights = [...this.elements].map(([element, { inView }]) => {
+      const page = element.ownerDocument;
+      if (page.pictureInPictureElement === element) return Infinity;
+      return inView && !page.hidden ? element.clientHeight * devicePixelRatio : 0;
+    });
+    const demand = layerFor(Math.max(0, ...heights));
+    if (demand !== this.demand) this.demanded(demand);
+    this.demand = demand;
+  }
+}

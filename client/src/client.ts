@@ -1,0 +1,278 @@
+import { Attachment } from "./attach.js";
+import { SOCKET_PATH, socketUrl } from "./dialer.js";
+import { Emitter } from "./emitter.js";
+import { WebRTCEndpoint } from "./endpoint.js";
+import { FjordError } from "./errors.js";
+import type { ConnectionState, MessageEvents, WebRTCEndpointEvents } from "./events.js";
+import type { PublishOptions } from "./localtrack.js";
+import { describeQuality, type Quality } from "./quality.js";
+import { type ReconnectConfig, Session } from "./session.js";
+import type {
+  BandwidthLimit,
+  Component,
+  Endpoint,
+  MetadataParser,
+  Peer,
+  Permissions,
+  SimulcastConfig,
+  TrackBandwidthLimit,
+  TrackContext,
+  TrackEncoding,
+  Untyped,
+} from "./types.js";
+
+/** Defaults: "ws", "localhost:5002" and "/socket/peer/websocket". */
+export type SignalingUrl = { protocol?: string; host?: string; path?: string };
+
+export interface ConnectConfig<P> {
+  token: string;
+  peerMetadata: P;
+  signaling?: SignalingUrl;
+  /** In place of `signaling`: the `peer_websocket_url` of REST, or addresses to try in turn. */
+  url?: string | string[];
+}
+
+export type CreateConfig<P, T> = {
+  peerMetadataParser?: MetadataParser<P>;
+  trackMetadataParser?: MetadataParser<T>;
+  /** True comes back after any outage. Default: false, but true for `join`. */
+  reconnect?: ReconnectConfig | boolean;
+  /** Attached videos follow the size and visibility of their elements. Default: true. */
+  adaptive?: boolean;
+};
+
+const isPeer = <P, T>(endpoint: Endpoint<P, T>): endpoint is Peer<P, T> => endpoint.type === "webrtc";
+const isComponent = <P, T>(endpoint: Endpoint<P, T>): endpoint is Component<P, T> => endpoint.type !== "webrtc";
+const byId = <E extends { id: string }>(list: E[]) => Object.fromEntries(list.map((e) => [e.id, e]));
+
+/** A peer in a room, with the interface of the published ts-client 0.5 and more. */
+export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEvents<P, T>> {
+  status: "new" | "initialized" = "new";
+  /** What the client is doing; `stateChanged` tells of changes. */
+  state: ConnectionState = { status: "disconnected", text: "Not connected." };
+  protected readonly endpoint: WebRTCEndpoint<P, T>;
+  protected failFast = false;
+  /** The published SDK has no track events for cameras, files and phones. */
+  protected componentTrackEvents = false;
+  private session?: Session<P, T>;
+  private readonly reconnect: ReconnectConfig;
+  private readonly adaptive: boolean;
+  private readonly attachments = new Map<string, Attachment>();
+
+  constructor({ peerMetadataParser, trackMetadataParser, reconnect, adaptive = true }: CreateConfig<P, T> = {}) {
+    super();
+    this.adaptive = adaptive;
+    this.reconnect = reconnect === true ? {} : reconnect || { maxAttempts: 0 };
+    this.endpoint = new WebRTCEndpoint({ endpointMetadataParser: peerMetadataParser, trackMetadataParser });
+    this.endpoint.observer = (event, args) => this.passOn(event, args);
+    this.endpoint
+      .on("sendMediaEvent", (event) => this.session?.send(event))
+      .on("connected", (id, others) => {
+        this.session?.joined();
+        this.emit("joined", id, others.filter(isPeer), others.filter(isComponent));
+      })
+      .on("refused", (message) => {
+        this.emit("joinError", message);
+        this.session?.end(new FjordError("refused", `The server does not let us in: ${message}.`));
+      })
+      .on("disconnected", () => this.session?.end())
+      .on("endpointAdded", (e) => (isPeer(e) ? this.emit("peerJoined", e) : isComponent(e) && this.emit("componentAdded", e)))
+      .on("endpointUpdated", (e) => (isPeer(e) ? this.emit("peerUpdated", e) : isComponent(e) && this.emit("componentUpdated", e)))
+      .on("endpointRemoved", (e) => (isPeer(e) ? this.emit("peerLeft", e) : isComponent(e) && this.emit("componentRemoved", e)))
+      .on("changed", () => this.updateAttachments());
+  }
+
+  /** Passes SharedEvents on. */
+  private passOn(event: keyof WebRTCEndpointEvents<P, T>, args: unknown[]): void {
+    if (/^(sendMediaEvent|connected|refused|disconnected|endpoint.*|trackEncoding.*)$/.test(event)) return;
+    if (/^track[A-Z]/.test(event) && !this.componentTrackEvents && isComponent((args[0] as TrackContext<P, T>).endpoint)) return;
+    Reflect.apply(this.emit, this, [event, ...args]);
+  }
+
+  override emit<E extends keyof MessageEvents<P, T>>(event: E, ...args: Parameters<MessageEvents<P, T>[E]>): boolean {
+    if (event !== "stateChanged") return super.emit(event, ...args);
+    const state = args[0] as ConnectionState;
+    this.state = state;
+    this.endpoint.markChanged();
+    const heard = super.emit(event, ...args);
+    if (state.status === "disconnected" && state.error) super.emit("disconnected");
+    return heard;
+  }
+
+  /** Joins a room; `joined` follows. An earlier connection is ended first. */
+  connect({ token, peerMetadata, signaling = {}, url }: ConnectConfig<P>): void {
+    const { protocol = "ws", host = "localhost:5002", path = SOCKET_PATH } = signaling;
+    const urls = url === undefined ? [`${protocol}://${host}${path}`] : [url].flat().map(socketUrl);
+    if (this.session) this.disconnect();
+    this.endpoint.setMetadata(peerMetadata);
+    this.status = "initialized";
+    this.session = new Session(this.endpoint, this, {
+      urls,
+      token: String(token).trim(),
+      reconnect: this.reconnect,
+      failFast: this.failFast,
+    });
+    this.session.start();
+  }
+
+  /** Leaves the room and closes the websocket. */
+  disconnect(): void {
+    const { session, state } = this;
+    if (this.endpoint.joined) this.endpoint.disconnect();
+    this.session = undefined;
+    session?.end();
+    if (session && !(state.status === "disconnected" && state.error)) this.emit("disconnected");
+  }
+
+  /** Leaves the room but keeps the websocket, so the peer still counts as connected. */
+  leave = (): void => {
+    this.endpoint.disconnect();
+    this.session?.end(undefined, true);
+  };
+
+  /** What the server lets this peer do; `permissionsChanged` tells of changes. */
+  get permissions(): Permissions {
+    return this.endpoint.permissions;
+  }
+
+  /** The browser holds attached sound back until the next click or key. `changed` tells of changes. */
+  get soundBlocked(): boolean {
+    return [...this.attachments.values()].some(({ blocked, elements }) => blocked && elements.size);
+  }
+
+  /** The ids of those who speak now, with our own. */
+  getSpeakers(): string[] {
+    return this.endpoint.getSpeakers();
+  }
+
+  getRemoteTracks(): Readonly<Record<string, TrackContext<P, T>>> {
+    return this.endpoint.getRemoteTracks();
+  }
+
+  getRemoteEndpoints(): Record<string, Endpoint<P, T>> {
+    return this.endpoint.getRemoteEndpoints();
+  }
+
+  getRemotePeers(): Record<string, Peer<P, T>> {
+    return byId(Object.values(this.getRemoteEndpoints()).filter(isPeer));
+  }
+
+  getRemoteComponents(): Record<string, Component<P, T>> {
+    return byId(Object.values(this.getRemoteEndpoints()).filter(isComponent));
+  }
+
+  getLocalEndpoint(): Endpoint<P, T> | null {
+    return this.session ? this.endpoint.getLocalEndpoint() : null;
+  }
+
+  /** What the server thinks this client can receive, in bit/s. */
+  getBandwidthEstimation(): bigint {
+    return this.endpoint.getBandwidthEstimation();
+  }
+
+  /** The browser's own statistics. */
+  getStatistics(selector?: MediaStreamTrack | null): Promise<RTCStatsReport> {
+    return this.endpoint.getStatistics(selector);
+  }
+
+  /** Watches the connection for a second and says how it did. */
+  async getQuality(): Promise<Quality> {
+    const before = await this.getStatistics();
+    const began = performance.now();
+    await new Promise((resolve) => setTimeout(resolve, 1000));
+    const quality = describeQuality(before, await this.getStatistics(), performance.now() - began);
+    return this.state.status === "reconnecting" ? { ...quality, level: "bad", text: this.state.text } : quality;
+  }
+
+  /** Publishes a track. Resolves to its id when the server has taken it, after an outage if need be. */
+  addTrack(
+    track: MediaStreamTrack,
+    stream: MediaStream,
+    trackMetadata?: T,
+    simulcastConfig?: SimulcastConfig,
+    maxBandwidth?: TrackBandwidthLimit,
+  ): Promise<string> {
+    return this.endpoint.addTrack(track, stream, trackMetadata, simulcastConfig, maxBandwidth);
+  }
+
+  /** `addTrack` with named options, and with the id at once. */
+  publish(track: MediaStreamTrack, options?: PublishOptions<T>): { trackId: string; accepted: Promise<void> } {
+    return this.endpoint.publish(track, options);
+  }
+
+  /** Sends other media, or none, under the same id. The metadata stay unless you pass some. */
+  replaceTrack(trackId: string, newTrack: MediaStreamTrack | null, newTrackMetadata?: T): Promise<void> {
+    return this.endpoint.replaceTrack(trackId, newTrack, newTrackMetadata);
+  }
+
+  removeTrack(trackId: string): Promise<void> {
+    return this.endpoint.removeTrack(trackId);
+  }
+
+  /** Mutes a track of ours, and tells everybody. */
+  setTrackMuted(trackId: string, muted: boolean): void {
+    this.endpoint.setTrackMuted(trackId, muted);
+  }
+
+  /** Limits a track of ours, in kbit/s. Its layers share that by their numbers of pixels. */
+  setTrackBandwidth(trackId: string, bandwidth: BandwidthLimit): Promise<boolean> {
+    return this.endpoint.setTrackBandwidth(trackId, bandwidth);
+  }
+
+  /** Limits one layer, in kbit/s. */
+  setEncodingBandwidth(trackId: string, rid: string, bandwidth: BandwidthLimit): Promise<boolean> {
+    return this.endpoint.setEncodingBandwidth(trackId, rid, bandwidth);
+  }
+
+  /** Asks for a layer of somebody's video. Another comes while that is missing or does not fit. */
+  setTargetTrackEncoding(trackId: string, encoding: TrackEncoding): void {
+    this.endpoint.setTargetTrackEncoding(trackId, encoding);
+  }
+
+  enableTrackEncoding(trackId: string, encoding: TrackEncoding): void {
+    this.endpoint.enableTrackEncoding(trackId, encoding);
+  }
+
+  disableTrackEncoding(trackId: string, encoding: TrackEncoding): void {
+    this.endpoint.disableTrackEncoding(trackId, encoding);
+  }
+
+  updatePeerMetadata = (peerMetadata: P): void => this.endpoint.updateEndpointMetadata(peerMetadata);
+
+  updateTrackMetadata = (trackId: string, trackMetadata: T): void => this.endpoint.updateTrackMetadata(trackId, trackMetadata);
+
+  /** Sends any JSON value to everybody else, or to one peer. Resolves when the server has passed it on. */
+  sendMessage(message: unknown, to?: string): Promise<void> {
+    return this.endpoint.sendMessage(message, to);
+  }
+
+  /**
+   * Plays a track in an element, also after outages. Video arrives in the layer that fits the
+   * largest of its elements, and not at all while none is visible. Returns what undoes it.
+   */
+  attach(trackId: string, element: HTMLMediaElement): () => void {
+    const attachment =
+      this.attachments.get(trackId) ??
+      new Attachment(
+        (demand) => {
+          if (!this.adaptive || !(trackId in this.getRemoteTracks())) return;
+          if (demand !== "paused") this.setTargetTrackEncoding(trackId, demand);
+          this.endpoint.setTrackPaused(trackId, demand === "paused");
+        },
+        () => this.endpoint.markChanged(),
+      );
+    this.attachments.set(trackId, attachment);
+    attachment.add(element);
+    this.updateAttachments();
+    return () => attachment.remove(element);
+  }
+
+  private updateAttachments(): void {
+    const remote = this.getRemoteTracks();
+    for (const [id, attachment] of this.attachments) {
+      const context = this.endpoint.getLocalEndpoint().tracks.get(id) ?? remote[id];
+      attachment.setTrack(context?.track ?? null);
+      if (!context && !attachment.elements.size) this.attachments.delete(id);
+    }
+  }
+}

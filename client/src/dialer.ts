@@ -1,0 +1,89 @@
+import { FjordError } from "./errors.js";
+
+export const SOCKET_PATH = "/socket/peer/websocket";
+const OPEN_TIMEOUT_MS = 10_000;
+
+/** The peer websocket of a server: takes `peer_websocket_url`, a host, or an http(s) or ws(s) address. */
+export function socketUrl(address: string): string {
+  const secure = location.protocol === "https:";
+  try {
+    const given = address.trim().replace(/^http(s?):\/\//i, "ws$1://");
+    const url = new URL(given.includes("://") ? given : `${secure ? "wss" : "ws"}://${given}`);
+    if (!/^wss?:$/.test(url.protocol)) throw new TypeError(`scheme ${url.protocol}`);
+    const path = url.pathname.replace(/\/+$/, "");
+    return url.origin + (path.endsWith("/websocket") ? path : path + SOCKET_PATH) + url.search;
+  } catch (error) {
+    throw new FjordError("bad-url", `${JSON.stringify(address)} is not the address of a server.`, error);
+  }
+}
+
+/** Closes a websocket without hearing of it again. */
+export function abandon(socket?: WebSocket): void {
+  if (!socket) return;
+  socket.onopen = socket.onerror = socket.onclose = socket.onmessage = null;
+  socket.close();
+}
+
+interface Hooks {
+  opened(socket: WebSocket, event: Event): void;
+  error(event: Event): void;
+  /** Without an event, the time has run out. */
+  failed(event?: CloseEvent): void;
+  forbidden(error: FjordError): void;
+}
+
+/** Opens one websocket at a time, to the next address after each failure. */
+export class Dialer {
+  failures = 0;
+  private socket?: WebSocket;
+  private timer?: number;
+
+  constructor(
+    public urls: string[],
+    private readonly hooks: Hooks,
+  ) {}
+
+  /** An attempt is planned or under way. */
+  get busy(): boolean {
+    return this.timer !== undefined;
+  }
+
+  /** Replaces what is planned or under way. An open socket is held for `holdMs` before it is handed over. */
+  dial(delayMs: number, holdMs = 0): void {
+    this.cancel();
+    this.timer = setTimeout(() => this.open(holdMs), delayMs);
+  }
+
+  cancel(): void {
+    clearTimeout(this.timer);
+    abandon(this.socket);
+    this.socket = this.timer = undefined;
+  }
+
+  private open(holdMs: number): void {
+    const url = this.urls[this.failures % this.urls.length] ?? "";
+    try {
+      this.socket = new WebSocket(url);
+    } catch (error) {
+      this.hooks.forbidden(new FjordError("bad-url", `The browser does not open ${url}; pages on HTTPS need wss.`, error));
+      return;
+    }
+    const { socket } = this;
+    const fail = (event?: CloseEvent) => {
+      this.cancel();
+      this.failures++;
+      this.hooks.failed(event);
+    };
+    this.timer = setTimeout(() => fail(), OPEN_TIMEOUT_MS);
+    socket.binaryType = "arraybuffer";
+    socket.onerror = this.hooks.error;
+    socket.onclose = fail;
+    socket.onopen = (event) => {
+      clearTimeout(this.timer);
+      this.timer = setTimeout(() => {
+        this.socket = this.timer = undefined;
+        this.hooks.opened(socket, event);
+      }, holdMs);
+    };
+  }
+}

@@ -1,0 +1,356 @@
+import { Emitter } from "./emitter.js";
+import { FjordError } from "./errors.js";
+import type { WebRTCEndpointEvents } from "./events.js";
+import { ENCODINGS, LocalTrack, type PublishOptions } from "./localtrack.js";
+import { messageError, Outbox } from "./messages.js";
+import { Negotiation } from "./negotiation.js";
+import { deserialize, type Send, type SerializedMediaEvent, type ServerEvent, serialize, type TurnServer, uuid } from "./protocol.js";
+import { Roster } from "./roster.js";
+import type {
+  BandwidthLimit,
+  Endpoint,
+  MetadataParser,
+  Permissions,
+  SimulcastConfig,
+  TrackBandwidthLimit,
+  TrackContext,
+  TrackEncoding,
+  Untyped,
+} from "./types.js";
+
+export type Config<P, T> = { endpointMetadataParser?: MetadataParser<P>; trackMetadataParser?: MetadataParser<T> };
+
+const defaultPermissions: Permissions = {
+  publishAudio: true,
+  publishScreen: true,
+  publishVideo: true,
+  sendMessages: false,
+  subscribe: true,
+};
+
+/** A peer without its websocket: you carry its media events. FishjamClient documents the methods. */
+export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndpointEvents<P, T>> {
+  /** The server has let us in, and the connection has not been given up since. */
+  joined = false;
+  /** The server has Fjord's extensions. */
+  extended = false;
+  permissions = defaultPermissions;
+  negotiation?: Negotiation<P, T>;
+  /** Sees every event after its listeners. */
+  observer?: (event: keyof WebRTCEndpointEvents<P, T>, args: unknown[]) => void;
+  private readonly roster: Roster<P, T>;
+  private readonly targets = new Map<string, TrackEncoding>();
+  private connecting = false;
+  private estimation = 0n;
+  private changePending = false;
+  // Nothing is queued during an outage: the next connect and offer tell the state as it is then.
+  private readonly send: Send = (type, data) => {
+    if (this.joined || this.connecting) this.emit("sendMediaEvent", serialize(type, data));
+  };
+  private readonly outbox = new Outbox(this.send);
+
+  constructor(config: Config<P, T> = {}) {
+    super();
+    this.roster = new Roster(this, config.endpointMetadataParser, config.trackMetadataParser);
+  }
+
+  override emit<E extends keyof WebRTCEndpointEvents<P, T>>(event: E, ...args: Parameters<WebRTCEndpointEvents<P, T>[E]>): boolean {
+    const heard = super.emit(event, ...args);
+    this.observer?.(event, args);
+    if (event !== "changed" && event !== "sendMediaEvent") this.markChanged();
+    return heard;
+  }
+
+  /** Emits `changed` soon, once for all that happens until then. */
+  markChanged(): void {
+    if (this.changePending) return;
+    this.changePending = true;
+    queueMicrotask(() => {
+      this.changePending = false;
+      this.emit("changed");
+    });
+  }
+
+  connect = (metadata: P): void => {
+    this.setMetadata(metadata);
+    this.connecting = true;
+    this.send("connect", { metadata: this.roster.local.metadata ?? null, fjordExtensions: true });
+  };
+
+  /** Sets our metadata without telling anybody; throws what the parser throws. */
+  setMetadata(rawMetadata: unknown): void {
+    Object.assign(this.roster.local, { rawMetadata, metadata: this.roster.parsePeer(rawMetadata) });
+  }
+
+  receiveMediaEvent = (mediaEvent: SerializedMediaEvent): void => {
+    const event = deserialize(mediaEvent);
+    if (event.type === "pong" || !(this.joined || this.connecting)) return;
+    this.handle(event);
+    this.roster.apply(event);
+    this.markChanged();
+  };
+
+  private handle({ type, data }: ServerEvent): void {
+    switch (type) {
+      case "connected":
+        this.joined = true;
+        this.extended = data.permissions !== undefined;
+        this.setPermissions(data.permissions ?? defaultPermissions);
+        // With tracks of others a round begins anyway, and ours go with it.
+        if (this.roster.local.tracks.size && !data.otherEndpoints.some((e) => Object.keys(e.tracks ?? {}).length))
+          this.send("renegotiateTracks");
+        break;
+      case "offerData":
+        this.negotiation ??= this.negotiate(data.integratedTurnServers);
+        this.negotiation.offer(data);
+        break;
+      case "sdpAnswer":
+        this.negotiation?.answer(data);
+        break;
+      case "candidate":
+        this.negotiation?.candidate(data);
+        break;
+      case "bandwidthEstimation":
+        this.estimation = BigInt(Math.round(data.estimation));
+        this.emit("bandwidthEstimationChanged", this.estimation);
+        break;
+      case "permissions":
+        this.setPermissions(data);
+        break;
+      case "message":
+        this.emit("message", data);
+        break;
+      case "messageResult":
+        this.outbox.settle(data.ref, data.error);
+        break;
+      case "metadataRefused":
+        console.warn(`Fjord: ${data.message}`);
+        break;
+      case "endpointRemoved":
+        if (data.id !== this.roster.local.id) break;
+        this.cleanUp();
+        this.emit("disconnected");
+        break;
+      case "error":
+        this.emit("refused", data.message);
+        this.emit("connectionError", data.message);
+        this.disconnect();
+    }
+  }
+
+  private negotiate(turnServers: TurnServer[]): Negotiation<P, T> {
+    return new Negotiation(turnServers, this.extended, this.roster, {
+      send: this.send,
+      failed: (message) => this.emit("connectionError", message),
+      ready: (track) => {
+        const variant = this.targets.get(track.trackId); // of before an outage, ours or its publisher's
+        if (variant) this.send("setTargetTrackVariant", { trackId: track.trackId, variant });
+        this.emit("trackReady", track);
+      },
+    });
+  }
+
+  private setPermissions(permissions: Permissions): void {
+    if (JSON.stringify(permissions) === JSON.stringify(this.permissions)) return;
+    this.permissions = permissions;
+    this.emit("permissionsChanged", permissions);
+  }
+
+  async getStatistics(selector?: MediaStreamTrack | null): Promise<RTCStatsReport> {
+    return this.negotiation?.connection.getStats(selector) ?? new Map();
+  }
+
+  getRemoteTracks(): Record<string, TrackContext<P, T>> {
+    return Object.fromEntries(this.roster.remoteTracks());
+  }
+
+  getRemoteEndpoints(): Record<string, Endpoint<P, T>> {
+    return Object.fromEntries(this.roster.others);
+  }
+
+  getLocalEndpoint(): Endpoint<P, T> {
+    return this.roster.local;
+  }
+
+  getBandwidthEstimation(): bigint {
+    return this.estimation;
+  }
+
+  getSpeakers(): string[] {
+    return this.roster.speakers;
+  }
+
+  async addTrack(
+    track: MediaStreamTrack,
+    stream: MediaStream,
+    metadata?: T,
+    simulcastConfig?: SimulcastConfig,
+    maxBandwidth?: TrackBandwidthLimit,
+  ): Promise<string> {
+    const { trackId, accepted } = this.publish(track, { stream, metadata, simulcastConfig, maxBandwidth });
+    await accepted;
+    return trackId;
+  }
+
+  publish(track: MediaStreamTrack, options: PublishOptions<T> = {}): { trackId: string; accepted: Promise<void> } {
+    const { local, parseTrack } = this.roster;
+    // Applications that publish on `joined` do so again after an outage.
+    const known = [...local.tracks.values()].find((own) => own.track === track);
+    if (known) return { trackId: known.trackId, accepted: Promise.resolve() };
+    const trackId = local.id ? `${local.id}:${uuid()}` : uuid();
+    const own = new LocalTrack(local, trackId);
+    const {
+      stream = new MediaStream([track]),
+      metadata: rawMetadata,
+      simulcastConfig = own.simulcastConfig,
+      maxBandwidth = 0,
+      source,
+    } = options;
+    const metadata = parseTrack(rawMetadata);
+    Object.assign(own, { track, kind: track.kind, stream, rawMetadata, metadata, simulcastConfig, maxBandwidth, source });
+    const accepted = new Promise<void>((resolve, reject) => {
+      own.settle = (error) => {
+        if (!error) return resolve();
+        reject(error);
+        if (local.tracks.has(trackId)) void this.removeTrack(trackId);
+      };
+    });
+    local.tracks.set(trackId, own);
+    this.send("renegotiateTracks");
+    this.emit("localTrackAdded", { trackId, track, stream, trackMetadata: rawMetadata, simulcastConfig, maxBandwidth });
+    return { trackId, accepted };
+  }
+
+  async removeTrack(trackId: string): Promise<void> {
+    const own = this.own(trackId);
+    this.roster.local.tracks.delete(trackId);
+    own.settle();
+    const connection = this.negotiation?.connection;
+    if (own.transceiver && connection?.signalingState !== "closed") {
+      connection?.removeTrack(own.transceiver.sender);
+      this.send("renegotiateTracks");
+    }
+    this.emit("localTrackRemoved", { trackId });
+  }
+
+  async replaceTrack(trackId: string, track: MediaStreamTrack | null, metadata?: Untyped): Promise<void> {
+    const own = this.own(trackId);
+    if (track && track.kind !== own.kind) throw new TypeError(`Track ${trackId} is ${own.kind}, not ${track.kind}.`);
+    if (metadata !== undefined) this.updateTrackMetadata(trackId, metadata);
+    own.track = track;
+    if (track && !own.stream?.getTracks().includes(track)) own.stream = new MediaStream([track]);
+    if (track && own.muted) track.enabled = false;
+    await own.transceiver?.sender.replaceTrack(track);
+    if (track) this.emit("localTrackReplaced", { trackId, track, metadata });
+  }
+
+  setTrackMuted(trackId: string, muted: boolean): void {
+    const own = this.own(trackId);
+    if (own.track) own.track.enabled = !muted;
+    if (own.muted === muted) return;
+    own.muted = muted;
+    if (this.extended) this.send("muteTrack", { trackId, muted });
+  }
+
+  setTrackPaused(trackId: string, paused: boolean): void {
+    if (this.extended) this.send("pauseTrack", { trackId, paused });
+  }
+
+  async setTrackBandwidth(trackId: string, bandwidth: BandwidthLimit): Promise<boolean> {
+    const done = await this.setLimit(this.own(trackId), bandwidth);
+    if (done) this.emit("localTrackBandwidthSet", { trackId, bandwidth });
+    return done;
+  }
+
+  async setEncodingBandwidth(trackId: string, rid: string, bandwidth: BandwidthLimit): Promise<boolean> {
+    const own = this.own(trackId);
+    if (!own.simulcastConfig.enabled || !ENCODINGS.includes(rid as TrackEncoding))
+      throw new TypeError(`Track ${trackId} has no layer "${rid}".`);
+    const done = await this.setLimit(own, new Map(ENCODINGS.map((e) => [e, e === rid ? bandwidth : own.limit(e)])));
+    if (done) this.emit("localTrackEncodingBandwidthSet", { trackId, rid, bandwidth });
+    return done;
+  }
+
+  private setLimit(own: LocalTrack<P, T>, limit: TrackBandwidthLimit): Promise<boolean> {
+    own.maxBandwidth = limit;
+    this.send("trackVariantBitrates", { trackId: own.trackId, variantBitrates: own.bitrates() });
+    return own.updateSender();
+  }
+
+  setTargetTrackEncoding(trackId: string, variant: TrackEncoding): void {
+    if (!this.roster.remoteTracks().get(trackId)?.simulcastConfig.enabled) return;
+    this.targets.set(trackId, variant);
+    this.send("setTargetTrackVariant", { trackId, variant });
+    this.emit("targetTrackEncodingRequested", { trackId, variant });
+  }
+
+  enableTrackEncoding(trackId: string, encoding: TrackEncoding): void {
+    this.setEncodingActive(trackId, encoding, true);
+  }
+
+  disableTrackEncoding(trackId: string, encoding: TrackEncoding): void {
+    this.setEncodingActive(trackId, encoding, false);
+  }
+
+  private setEncodingActive(trackId: string, encoding: TrackEncoding, active: boolean): void {
+    const own = this.own(trackId);
+    own.setEncodingActive(encoding, active);
+    void own.updateSender();
+    this.send(active ? "enableTrackEncoding" : "disableTrackEncoding", { trackId, encoding });
+    this.emit(active ? "localTrackEncodingEnabled" : "localTrackEncodingDisabled", { trackId, encoding });
+  }
+
+  updateEndpointMetadata = (metadata: Untyped): void => {
+    this.setMetadata(metadata);
+    this.send("updateEndpointMetadata", { metadata: this.roster.local.metadata ?? null });
+    this.emit("localEndpointMetadataChanged", { metadata });
+  };
+
+  updateTrackMetadata = (trackId: string, metadata: Untyped): void => {
+    const own = Object.assign(this.own(trackId), { rawMetadata: metadata, metadata: this.roster.parseTrack(metadata) });
+    this.send("updateTrackMetadata", { trackId, trackMetadata: own.metadata ?? null });
+    this.emit("localTrackMetadataChanged", { trackId, metadata });
+  };
+
+  async sendMessage(message: unknown, to?: string): Promise<void> {
+    if (!this.joined) throw messageError("not-connected");
+    if (!this.extended) throw messageError("not-permitted");
+    return this.outbox.post(message, to);
+  }
+
+  disconnect = (): void => {
+    this.send("disconnect");
+    this.emit("disconnectRequested", {});
+    this.cleanUp();
+  };
+
+  /** Gives the connection up, but keeps our tracks for the next `connect`. */
+  suspend(): void {
+    this.joined = this.connecting = false;
+    this.negotiation?.connection.close();
+    this.negotiation = undefined;
+    this.outbox.failAll();
+    for (const own of this.roster.local.tracks.values()) own.detach();
+  }
+
+  /** Gives the connection up, and forgets the room and our tracks. */
+  cleanUp = (): void => {
+    this.suspend();
+    const { local, others } = this.roster;
+    for (const own of local.tracks.values()) {
+      local.tracks.delete(own.trackId);
+      own.settle(new FjordError("not-connected", "The call ended before the track was published."));
+    }
+    local.id = "";
+    others.clear();
+    this.roster.speakers = [];
+    this.targets.clear();
+    this.markChanged();
+  };
+
+  private own(trackId: string): LocalTrack<P, T> {
+    const own = this.roster.local.tracks.get(trackId);
+    if (!own) throw new FjordError("no-such-track", `This peer has no track ${trackId}.`);
+    return own;
+  }
+}

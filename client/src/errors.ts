@@ -1,0 +1,90 @@
+import type { TrackSource } from "./types.js";
+
+export const AUTH_ERROR_REASONS = [
+  "missing token",
+  "invalid token",
+  "expired token",
+  "room not found",
+  "peer not found",
+  "peer already connected",
+] as const;
+export type AuthErrorReason = (typeof AUTH_ERROR_REASONS)[number];
+
+export const isAuthError = (reason: string): reason is AuthErrorReason => (AUTH_ERROR_REASONS as readonly string[]).includes(reason);
+
+const remedies = {
+  "no-https": "Open this page over HTTPS, or on localhost.",
+  "device-denied": "Allow it beside the address bar, or in the system's privacy settings.",
+  "device-missing": "Plug one in, or choose another.",
+  "device-busy": "Close other programs that use it.",
+  unsupported: "Use another browser or device.",
+  "bad-url": "Pass the peer_websocket_url that came with the token.",
+  unreachable: "Check the address and the network, and that the server's FJ_CHECK_ORIGIN allows this page.",
+  "bad-token": "Get a new peer token from your backend.",
+  "already-connected": "Close the other tab, or get a token for another peer.",
+  "room-ended": "",
+  removed: "",
+  refused: "Change the metadata and join again.",
+  "media-blocked": "Open that port, or set FJ_WEBRTC_TURN_TCP_PORT for networks that block UDP.",
+  "media-address": "FJ_WEBRTC_TURN_IP must be an address of the server that you can reach.",
+  "track-refused": "Check the room's videoCodec and the peer's enableSimulcast.",
+  "not-permitted": "Ask the host for permission.",
+  "not-connected": "Try again when the client is connected.",
+  "no-such-track": "Use an id that addTrack or an event gave you.",
+  "no-such-peer": "",
+  "message-too-large": "Send at most 16 KiB of JSON.",
+  "too-many-messages": "Send at most 64 messages and 128 KiB a second.",
+};
+
+export type ErrorCode = keyof typeof remedies;
+
+/** `message` says what has happened and `remedy` what helps, if anything does. Branch on `code`. */
+export class FjordError extends Error {
+  override readonly name = "FjordError";
+  readonly remedy: string;
+
+  constructor(
+    readonly code: ErrorCode,
+    message: string,
+    cause?: unknown,
+  ) {
+    super(message, { cause });
+    this.remedy = remedies[code];
+  }
+
+  override toString(): string {
+    return `${this.message} ${this.remedy}`.trim();
+  }
+}
+
+/** The meaning of a websocket's close reason; undefined if another attempt may succeed. */
+export function closeError(reason: string): FjordError | undefined {
+  const removed = /^Peer removed(: .*)?$/s.exec(reason);
+  if (removed) return new FjordError("removed", `You were removed from this call${removed[1] ?? "."}`, reason);
+  if (reason === "Room stopped" || reason === "room not found") return new FjordError("room-ended", "This call has ended.", reason);
+  if (reason === "peer already connected") return new FjordError("already-connected", "This peer is connected elsewhere.", reason);
+  return isAuthError(reason) ? new FjordError("bad-token", `The server does not let us in: ${reason}.`, reason) : undefined;
+}
+
+/** The meaning of what getUserMedia or getDisplayMedia has thrown. */
+export function deviceError(error: unknown, source: TrackSource): FjordError {
+  if (error instanceof FjordError) return error;
+  switch ((error as Error).name) {
+    case "NotAllowedError":
+    case "SecurityError":
+      return new FjordError("device-denied", `The browser does not let this page use the ${source}.`, error);
+    case "NotFoundError":
+    case "OverconstrainedError":
+      return new FjordError("device-missing", `No matching ${source} was found.`, error);
+    case "NotReadableError":
+    case "AbortError":
+      return new FjordError("device-busy", `The ${source} does not start.`, error);
+  }
+  return new FjordError("unsupported", `The ${source} cannot be used: ${(error as Error).message}.`, error);
+}
+
+export function noMediaError({ serverAddr, serverPort }: { serverAddr: string; serverPort: number }): FjordError {
+  const loopback = (host: string) => /^(localhost$|127\.|\[::1\])/.test(host);
+  const code = loopback(serverAddr) && !loopback(location.hostname) ? "media-address" : "media-blocked";
+  return new FjordError(code, `No media arrives: is UDP port ${serverPort} of ${serverAddr} open?`);
+}

@@ -1,0 +1,12 @@
+export { Call, type CallOptions, join } from "./call.js";
+export { Capture, listDevices } from "./capture.js";
+export { type ConnectConfig, type CreateConfig, FishjamClient, FishjamClient as JellyfishClient, type SignalingUrl } from "./client.js";
+export type { Device } from "./device.js";
+export { type Config, WebRTCEndpoint } from "./endpoint.js";
+export { AUTH_ERROR_REASONS, type AuthErrorReason, type ErrorCode, FjordError, isAuthError } from "./errors.js";
+export type { ConnectionState, MessageEvents, WebRTCEndpointEvents } from "./events.js";
+export type { PublishOptions } from "./localtrack.js";
+export type { MediaEvent, SerializedMediaEvent } from "./protocol.js";
+export type { Quality } from "./quality.js";
+export type { ReconnectConfig } from "./session.js";
+export type * from "./types.js";

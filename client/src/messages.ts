@@ -1,0 +1,40 @@
+import { FjordError } from "./errors.js";
+import type { MessageFailure, Send } from "./protocol.js";
+
+const MAX_BYTES = 16 << 10;
+
+const failures = {
+  "not-permitted": "This peer may not send messages.",
+  "message-too-large": "The message is too large.",
+  "too-many-messages": "Messages are sent too fast.",
+  "no-such-peer": "The receiver is not in the call.",
+  "not-connected": "There is no connection; the message may not have arrived.",
+};
+
+export const messageError = (code: keyof typeof failures): FjordError => new FjordError(code, failures[code]);
+
+/** Messages that wait for the server's result. */
+export class Outbox {
+  private readonly waiting = new Map<number, (error?: FjordError) => void>();
+  private lastRef = 0;
+
+  constructor(private readonly send: Send) {}
+
+  post(message: unknown, to?: string): Promise<void> {
+    return new Promise((resolve, reject) => {
+      // The server would close the socket on a very large one.
+      if (new Blob([JSON.stringify(message)]).size > MAX_BYTES) throw messageError("message-too-large");
+      this.waiting.set(++this.lastRef, (error) => (error ? reject(error) : resolve()));
+      this.send("sendMessage", { ref: this.lastRef, to, message });
+    });
+  }
+
+  settle(ref: number, failure?: MessageFailure | "not-connected"): void {
+    this.waiting.get(ref)?.(failure && messageError(failure));
+    this.waiting.delete(ref);
+  }
+
+  failAll(): void {
+    for (const ref of this.waiting.keys()) this.settle(ref, "not-connected");
+  }
+}

@@ -1,0 +1,76 @@
+// The media events of the server; docs/protocol.md has Fjord's extensions.
+import type { MutedBy, Permissions, ReceivedMessage, SimulcastConfig, TrackEncoding, TrackSource, Untyped, VadStatus } from "./types.js";
+
+export type SerializedMediaEvent = string;
+
+export interface MediaEvent {
+  type: string;
+  key?: string;
+  data?: Untyped;
+}
+
+export type Send = (type: string, data?: object) => void;
+
+export interface TurnServer {
+  serverAddr: string;
+  serverPort: number;
+  transport: "udp" | "tcp" | "tls";
+  username: string;
+  password: string;
+}
+
+export type TrackInfos = Record<string, { metadata: unknown; simulcastConfig: SimulcastConfig; source?: TrackSource; mutedBy?: MutedBy }>;
+export type EndpointInfo = { id: string; type: string; metadata: unknown; tracks?: TrackInfos };
+export type OfferData = { tracksTypes: { audio?: number; video?: number }; integratedTurnServers: TurnServer[] };
+export type SdpAnswer = { sdp: string; midToTrackId: Record<string, string> };
+export type MessageFailure = "not-permitted" | "message-too-large" | "too-many-messages" | "no-such-peer";
+
+interface ServerEvents {
+  connected: { id: string; otherEndpoints: EndpointInfo[]; permissions?: Permissions };
+  error: { message: string };
+  endpointAdded: EndpointInfo;
+  endpointRemoved: { id: string };
+  endpointUpdated: { id: string; metadata: unknown };
+  tracksAdded: { endpointId: string; tracks: TrackInfos };
+  tracksRemoved: { endpointId: string; trackIds: string[] };
+  trackUpdated: { endpointId: string; trackId: string; metadata: unknown };
+  trackMuted: { endpointId: string; trackId: string; mutedBy?: MutedBy };
+  trackEncodingEnabled: { endpointId: string; trackId: string; encoding: TrackEncoding };
+  trackEncodingDisabled: { endpointId: string; trackId: string; encoding: TrackEncoding };
+  encodingSwitched: { endpointId: string; trackId: string; encoding: TrackEncoding; reason: string };
+  vadNotification: { trackId: string; status: VadStatus };
+  offerData: OfferData;
+  sdpAnswer: SdpAnswer;
+  candidate: RTCIceCandidateInit;
+  bandwidthEstimation: { estimation: number };
+  metadataRefused: { message: string };
+  permissions: Permissions;
+  message: ReceivedMessage;
+  messageResult: { ref: number; error?: MessageFailure };
+  pong: undefined;
+}
+
+export type ServerEvent = { [Type in keyof ServerEvents]: { type: Type; data: ServerEvents[Type] } }[keyof ServerEvents];
+
+// These travel inside an event of type "custom".
+const wrapped = ["renegotiateTracks", "sdpOffer", "setTargetTrackVariant", "trackVariantBitrates"];
+
+export function serialize(type: string, data?: object): SerializedMediaEvent {
+  return JSON.stringify(wrapped.includes(type) ? { type: "custom", data: { type, data } } : { type, data });
+}
+
+export function deserialize(text: SerializedMediaEvent): ServerEvent {
+  const event = JSON.parse(text);
+  return event.type === "custom" ? event.data : event;
+}
+
+export function iceServer({ serverAddr, serverPort, transport, username, password }: TurnServer): RTCIceServer {
+  const urls = `${transport === "tls" ? "turns" : "turn"}:${serverAddr}:${serverPort}?transport=${transport === "udp" ? "udp" : "tcp"}`;
+  return { urls, username, credential: password };
+}
+
+/** A version 4 UUID. Pages without HTTPS have no crypto.randomUUID. */
+export function uuid(): string {
+  const random = crypto.getRandomValues(new Uint8Array(36));
+  return "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx".replace(/x/g, (_, at) => ((random[at] ?? 0) % 16).toString(16));
+}

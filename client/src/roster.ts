@@ -1,0 +1,136 @@
+import type { Emitter } from "./emitter.js";
+import type { WebRTCEndpointEvents } from "./events.js";
+import type { LocalTrack } from "./localtrack.js";
+import type { EndpointInfo, ServerEvent, TrackInfos } from "./protocol.js";
+import { parseMetadata, Track } from "./track.js";
+import type { EncodingReason, Endpoint, MetadataParser } from "./types.js";
+
+type Member<P, T, Tracks = Track<P, T>> = Omit<Endpoint<P, T>, "tracks"> & { tracks: Map<string, Tracks> };
+
+const reasons: Record<string, EncodingReason> = { low_bandwidth: "lowBandwidth", encoding_inactive: "encodingInactive" };
+
+/** Who is in the room with which tracks, as the server tells it. */
+export class Roster<P, T> {
+  readonly local: Member<P, T, LocalTrack<P, T>> = { id: "", type: "webrtc", rawMetadata: undefined, tracks: new Map() };
+  readonly others = new Map<string, Member<P, T>>();
+  speakers: string[] = [];
+
+  constructor(
+    private readonly events: Emitter<WebRTCEndpointEvents<P, T>>,
+    readonly parsePeer: MetadataParser<P> = (raw) => raw as P,
+    readonly parseTrack: MetadataParser<T> = (raw) => raw as T,
+  ) {}
+
+  remoteTracks(): Map<string, Track<P, T>> {
+    return new Map([...this.others.values()].flatMap((other) => [...other.tracks]));
+  }
+
+  apply(event: ServerEvent): void {
+    const { type, data } = event;
+    switch (type) {
+      case "connected":
+        this.enter(data.id, data.otherEndpoints);
+        break;
+      case "endpointAdded":
+        if (data.id !== this.local.id) this.events.emit(type, this.add(data));
+        break;
+      case "endpointUpdated": {
+        const other = this.others.get(data.id);
+        if (other) this.events.emit(type, Object.assign(other, parseMetadata(data.metadata, this.parsePeer)));
+        break;
+      }
+      case "endpointRemoved":
+        this.remove(data.id);
+        break;
+      case "tracksAdded":
+        for (const track of this.addTracks(data.endpointId, data.tracks)) this.events.emit("trackAdded", track);
+        break;
+      case "tracksRemoved":
+        for (const id of data.trackIds) this.removeTrack(this.others.get(data.endpointId)?.tracks.get(id));
+        break;
+      default:
+        this.applyToTrack(event);
+    }
+    this.updateSpeakers();
+  }
+
+  private applyToTrack({ type, data }: ServerEvent): void {
+    if (!data || !("trackId" in data)) return;
+    const owners = [this.local, ...this.others.values()].filter(({ id }) => !("endpointId" in data) || id === data.endpointId);
+    const track = owners.find(({ tracks }) => tracks.has(data.trackId))?.tracks.get(data.trackId);
+    if (!track) return;
+    switch (type) {
+      case "trackUpdated":
+        this.events.emit(type, Object.assign(track, parseMetadata(data.metadata, this.parseTrack)));
+        break;
+      case "trackMuted":
+        if (track.mutedBy === data.mutedBy) break;
+        track.mutedBy = data.mutedBy;
+        track.vadStatus = "silence";
+        this.events.emit("trackMuteChanged", track);
+        break;
+      case "trackEncodingEnabled":
+      case "trackEncodingDisabled":
+        track.setEncodingDisabled(data.encoding, type === "trackEncodingDisabled");
+        this.events.emit(type, track, data.encoding);
+        break;
+      case "encodingSwitched":
+        track.encoding = data.encoding;
+        track.encodingReason = reasons[data.reason] ?? "other";
+        track.emit("encodingChanged", track);
+        break;
+      case "vadNotification":
+        track.vadStatus = data.status;
+        track.emit("voiceActivityChanged", track);
+    }
+  }
+
+  // After an outage all tracks come anew, and some people may have left.
+  private enter(id: string, present: EndpointInfo[]): void {
+    for (const track of this.remoteTracks().values()) this.removeTrack(track);
+    const ids = new Set(present.map((other) => other.id));
+    for (const known of this.others.keys()) if (!ids.has(known)) this.remove(known);
+    this.local.id = id;
+    const others = present.map((other) => this.add(other));
+    this.events.emit("connected", id, others);
+    for (const track of this.remoteTracks().values()) this.events.emit("trackAdded", track);
+  }
+
+  private add({ id, type, metadata, tracks = {} }: EndpointInfo): Member<P, T> {
+    const other = { id, type, tracks: new Map(), ...parseMetadata(metadata, this.parsePeer) };
+    this.others.set(id, other);
+    this.addTracks(id, tracks);
+    return other;
+  }
+
+  private remove(id: string): void {
+    const other = this.others.get(id);
+    if (!other) return;
+    for (const track of other.tracks.values()) this.removeTrack(track);
+    this.others.delete(id);
+    this.events.emit("endpointRemoved", other);
+  }
+
+  /** Returns those that are new. */
+  private addTracks(endpointId: string, infos: TrackInfos): Track<P, T>[] {
+    const owner = this.others.get(endpointId);
+    return Object.entries(infos).flatMap(([id, { metadata, simulcastConfig, source, mutedBy }]) => {
+      if (!owner || owner.tracks.has(id)) return [];
+      const track = Object.assign(new Track(owner, id), { simulcastConfig, source, mutedBy }, parseMetadata(metadata, this.parseTrack));
+      owner.tracks.set(id, track);
+      return [track];
+    });
+  }
+
+  private removeTrack(track?: Track<P, T>): void {
+    if (track?.endpoint.tracks.delete(track.trackId)) this.events.emit("trackRemoved", track);
+  }
+
+  private updateSpeakers(): void {
+    const speaks = ({ vadStatus, source }: Track<P, T>) => vadStatus === "speech" && source !== "screen";
+    const speakers = [this.local, ...this.others.values()].filter(({ tracks }) => [...tracks.values()].some(speaks)).map(({ id }) => id);
+    if (speakers.join() === this.speakers.join()) return;
+    this.speakers = speakers;
+    this.events.emit("speakersChanged", speakers);
+  }
+}

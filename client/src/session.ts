@@ -1,0 +1,246 @@
+import { abandon, Dialer, socketUrl } from "./dialer.js";
+import type { Emitter } from "./emitter.js";
+import type { WebRTCEndpoint } from "./endpoint.js";
+import { closeError, FjordError, isAuthError, noMediaError } from "./errors.js";
+import type { ConnectionState, SessionEvents } from "./events.js";
+import { authFrame, mediaEventFrame, readFrame } from "./frames.js";
+import { ReachabilityProbe } from "./probe.js";
+import { serialize, type TurnServer, uuid } from "./protocol.js";
+
+export type ReconnectConfig = {
+  /** Attempts in one outage. Default: no limit. */
+  maxAttempts?: number;
+  /** Milliseconds before the first attempt. Default: 0. */
+  initialDelay?: number;
+  /** Milliseconds that each pause is longer than the one before. Default: pauses double, up to 30 s. */
+  delay?: number;
+  /** Publish our tracks again, under the same ids. Default: true. */
+  addTracksOnReconnect?: boolean;
+  /** Fetches another token when the server refuses ours. Null ends the call; if it throws, it is asked again later. */
+  renewToken?: () => Promise<{ token: string; url?: string | string[] } | null>;
+};
+
+export interface SessionOptions {
+  urls: string[];
+  token: string;
+  reconnect: ReconnectConfig;
+  /** Give up when no address opens at the start: that is more likely a mistake than an outage. */
+  failFast: boolean;
+}
+
+const TICK_MS = 200;
+const PING_AFTER_MS = 5000;
+const ANSWER_TIMEOUT_MS = 12_000; // above the 10 s that a server may hold an authentication
+const NO_MEDIA_MS = 8000;
+const HOLD_MS = 250; // for the old socket's answer, once a new one shows that the network works
+const MAX_PAUSE_MS = 30_000;
+
+/**
+ * Keeps an endpoint connected from `connect` to the end of the call.
+ *
+ * When media stall, the websocket is pinged and a second one is opened. If media come back, nothing
+ * has changed. If the ping is answered, ICE is restarted. If that fails, or the second socket wins,
+ * we join anew.
+ */
+export class Session<P, T> {
+  private socket?: WebSocket;
+  private readonly clientId = uuid();
+  private readonly ticker = setInterval(() => this.tick(), TICK_MS);
+  private readonly dialer: Dialer;
+  private readonly networkReturned = () => {
+    if (this.stall || !this.socket) this.dialer.dial(0, this.socket ? HOLD_MS : 0);
+  };
+  private readonly probe = new ReachabilityProbe(this.networkReturned);
+  private turnServers: TurnServer[] = [];
+  private state?: ConnectionState;
+  private attempts = 0;
+  private everJoined = false;
+  private heardAt = 0;
+  private askedAt?: number; // of the ping or authentication that waits for its answer
+  private stall?: { since: number; restartDeadline?: number };
+
+  constructor(
+    private readonly endpoint: WebRTCEndpoint<P, T>,
+    private readonly events: Pick<Emitter<SessionEvents>, "emit">,
+    private readonly options: SessionOptions,
+  ) {
+    this.dialer = new Dialer(options.urls, {
+      opened: (socket, event) => this.adopt(socket, event),
+      error: (event) => this.socket || events.emit("socketError", event),
+      failed: (event) => (this.socket ? this.retry() : this.closed(event)),
+      forbidden: (error) => this.end(error),
+    });
+  }
+
+  start(): void {
+    addEventListener("online", this.networkReturned);
+    this.dialer.dial(0);
+    this.setState("connecting", "Connecting…");
+  }
+
+  send(mediaEvent: string): void {
+    if (this.socket?.readyState === WebSocket.OPEN) this.socket.send(mediaEventFrame(mediaEvent));
+  }
+
+  /** The server has let the endpoint in. */
+  joined(): void {
+    if (!this.everJoined) this.recovered();
+    this.everJoined = true;
+  }
+
+  /** Ends the call. `leave` of the published SDK keeps the socket open. */
+  end(error?: FjordError, keepSocket = false): void {
+    if (!keepSocket) this.dropSocket();
+    if (this.ended) return;
+    clearInterval(this.ticker);
+    removeEventListener("online", this.networkReturned);
+    this.dialer.cancel();
+    this.probe.reset();
+    this.endpoint.cleanUp();
+    this.setState("disconnected", error?.toString() ?? "You have left the call.", error);
+  }
+
+  private get ended(): boolean {
+    return this.state?.status === "disconnected";
+  }
+
+  private adopt(socket: WebSocket, opened: Event): void {
+    this.dropSocket();
+    this.socket = socket;
+    socket.onerror = (event) => this.events.emit("socketError", event);
+    socket.onclose = (event) => this.closed(event);
+    socket.onmessage = ({ data }) => data instanceof ArrayBuffer && this.receive(data);
+    this.askedAt = performance.now();
+    socket.send(authFrame(this.options.token, this.clientId));
+    if (this.everJoined && !this.state?.error) this.setState("reconnecting", "Connection lost. Joining again…");
+    this.events.emit("socketOpen", opened);
+  }
+
+  private dropSocket(): void {
+    if (!this.socket) return;
+    abandon(this.socket);
+    this.socket = this.stall = this.askedAt = undefined;
+    this.endpoint.suspend();
+  }
+
+  private receive(frame: ArrayBuffer): void {
+    this.heardAt = performance.now();
+    this.askedAt = undefined;
+    if (this.stall && !this.stall.restartDeadline) {
+      const roundTrip = this.heardAt - this.stall.since;
+      this.stall.restartDeadline = this.heardAt + Math.min(300 + 8 * roundTrip, NO_MEDIA_MS);
+      this.dialer.cancel();
+      this.attempts = Math.max(0, this.attempts - 1); // that one was not needed
+      this.endpoint.negotiation?.restartIce();
+      if (!this.state?.error) this.setState("reconnecting", "Connection lost. Looking for another path…");
+    }
+    const { authenticated, mediaEvent } = readFrame(frame);
+    if (mediaEvent) this.endpoint.receiveMediaEvent(mediaEvent);
+    if (!authenticated) return;
+    const { tracks, rawMetadata } = this.endpoint.getLocalEndpoint();
+    if (this.everJoined && this.options.reconnect.addTracksOnReconnect === false) {
+      for (const id of tracks.keys()) void this.endpoint.removeTrack(id);
+    }
+    this.askedAt = this.heardAt;
+    this.endpoint.connect(rawMetadata);
+    this.events.emit("authSuccess");
+  }
+
+  private closed(event?: CloseEvent): void {
+    this.dropSocket();
+    const reason = event?.reason ?? "";
+    // After an outage, the peer that is "already connected" is our own dead socket.
+    const error = this.everJoined && reason === "peer already connected" ? undefined : closeError(reason);
+    if (error && isAuthError(reason)) this.events.emit("authError", reason);
+    if (event) this.events.emit("socketClose", event);
+    if (!error) this.retry();
+    else if (this.options.reconnect.renewToken && ["bad-token", "already-connected"].includes(error.code)) void this.renew(error);
+    else this.end(error);
+  }
+
+  private async renew(refusal: FjordError): Promise<void> {
+    try {
+      const renewed = await this.options.reconnect.renewToken?.();
+      if (!renewed) return this.end(refusal);
+      this.options.token = renewed.token;
+      if (renewed.url) this.dialer.urls = [renewed.url].flat().map(socketUrl);
+    } catch {
+      // The backend may be as far away as the server was. The next refusal asks it again.
+    }
+    this.retry();
+  }
+
+  private retry(): void {
+    if (this.ended) return;
+    const { maxAttempts = Infinity, initialDelay = 0, delay } = this.options.reconnect;
+    const { dialer } = this;
+    if (this.attempts >= maxAttempts || (this.options.failFast && !this.everJoined && dialer.failures >= dialer.urls.length)) {
+      if (!this.socket) this.end(new FjordError("unreachable", `There is no connection to ${dialer.urls[0]}.`));
+      return;
+    }
+    const n = this.attempts++;
+    // The random part keeps the clients of a server from coming back all at once.
+    const pause = delay === undefined ? Math.min(250 * (2 ** n - 1), MAX_PAUSE_MS) * (0.75 + Math.random() / 4) : n * delay;
+    // Each attempt without a network would delay the one that can succeed.
+    const offline = this.probe.result === "offline";
+    dialer.dial(offline ? MAX_PAUSE_MS : initialDelay + pause, this.socket ? HOLD_MS : 0);
+    this.probe.start(this.turnServers);
+    if (this.everJoined && !this.socket)
+      this.setState("reconnecting", `Connection lost. ${offline ? "Waiting for a network" : "Trying again"}…`);
+  }
+
+  private tick(): void {
+    const now = performance.now();
+    const { negotiation, joined } = this.endpoint;
+    if (this.askedAt && now - this.askedAt > ANSWER_TIMEOUT_MS) {
+      this.closed(new CloseEvent("close", { code: 1006 }));
+      return;
+    }
+    if (!joined) return;
+    if (now - this.heardAt > PING_AFTER_MS) this.ping();
+    this.turnServers = negotiation?.turnServers ?? this.turnServers;
+    void negotiation?.liveness.poll();
+    const health = negotiation?.liveness.health() ?? (this.endpoint.getLocalEndpoint().tracks.size ? "starting" : "alive");
+    if (health === "alive") this.recovered();
+    else if (health !== "starting") this.stalled(now, health === "blocked");
+  }
+
+  private stalled(now: number, blocked: boolean): void {
+    const overdue = now - (this.stall?.restartDeadline ?? now);
+    const { result } = this.probe;
+    if (!this.stall) {
+      this.stall = { since: now };
+      this.ping();
+      this.retry();
+      if (!blocked) this.setState("reconnecting", "Connection lost. Trying again…");
+    } else if (!this.dialer.busy && overdue > (result === "reachable" ? 0 : result === "unknown" ? NO_MEDIA_MS : Infinity)) {
+      this.retry();
+    }
+    const [server] = this.turnServers;
+    if (server && (blocked || overdue > NO_MEDIA_MS)) {
+      const error = noMediaError(server);
+      this.setState("reconnecting", error.toString(), error);
+    }
+  }
+
+  private recovered(): void {
+    if (this.stall && this.endpoint.extended) this.send(serialize("pathRestored"));
+    this.stall = undefined;
+    this.attempts = 0;
+    this.dialer.cancel();
+    this.probe.reset();
+    this.setState("connected", "Connected.");
+  }
+
+  private ping(): void {
+    if (this.askedAt || !this.endpoint.extended) return;
+    this.askedAt = performance.now();
+    this.send(serialize("ping"));
+  }
+
+  private setState(status: ConnectionState["status"], text: string, error?: FjordError): void {
+    if (this.ended || (this.state?.status === status && this.state.text === text)) return;
+    this.state = { status, text, error };
+    this.events.emit("stateChanged", this.state);
+  }
+}

@@ -1,0 +1,82 @@
+// Throughout, P is the type of peers' metadata and T that of tracks' metadata.
+import type { Emitter } from "./emitter.js";
+
+// biome-ignore lint/suspicious/noExplicitAny: where the published SDK has any, applications rely on it
+export type Untyped = any;
+
+/** Checks metadata, and throws if they have the wrong shape. */
+export type MetadataParser<M> = (rawMetadata: unknown) => M;
+export type VadStatus = "speech" | "silence";
+/** A simulcast layer: a quarter, half and all of the camera's width. */
+export type TrackEncoding = "l" | "m" | "h";
+export type EncodingReason = "other" | "encodingInactive" | "lowBandwidth";
+/** In kbit/s; 0 is no limit. */
+export type BandwidthLimit = number;
+export type SimulcastBandwidthLimit = Map<TrackEncoding, BandwidthLimit>;
+export type TrackBandwidthLimit = BandwidthLimit | SimulcastBandwidthLimit;
+export type TrackSource = "microphone" | "camera" | "screen";
+/** What the server has muted, only the server can unmute. */
+export type MutedBy = "peer" | "server";
+
+export interface SimulcastConfig {
+  enabled: boolean;
+  activeEncodings: TrackEncoding[];
+  disabledEncodings: TrackEncoding[];
+}
+
+export interface Permissions {
+  publishAudio: boolean;
+  publishVideo: boolean;
+  publishScreen: boolean;
+  subscribe: boolean;
+  sendMessages: boolean;
+}
+
+export interface WithMetadata<M> {
+  /** Undefined if the parser has thrown. */
+  metadata?: M;
+  rawMetadata: Untyped;
+  metadataParsingError?: Untyped;
+}
+
+/** A peer or a component. */
+export interface Endpoint<P, T> extends WithMetadata<P> {
+  id: string;
+  type: string;
+  tracks: Map<string, TrackContext<P, T>>;
+}
+
+export type Peer<P, T> = Endpoint<P, T> & { type: "webrtc" };
+export type Component<P, T> = Omit<Endpoint<P, T>, "type"> & { type: "recording" | "hls" | "file" | "rtsp" | "sip" };
+
+export interface TrackContextEvents<P, T> {
+  encodingChanged: (context: TrackContext<P, T>) => void;
+  voiceActivityChanged: (context: TrackContext<P, T>) => void;
+}
+
+/** A track, our own or somebody else's. */
+export interface TrackContext<P, T> extends Readonly<WithMetadata<T>>, Emitter<TrackContextEvents<P, T>> {
+  readonly trackId: string;
+  readonly endpoint: Endpoint<P, T>;
+  /** Null until `trackReady`. */
+  readonly track: MediaStreamTrack | null;
+  readonly stream: MediaStream | null;
+  readonly simulcastConfig?: SimulcastConfig;
+  readonly maxBandwidth?: TrackBandwidthLimit;
+  readonly vadStatus: VadStatus;
+  /** The layer that arrives. */
+  readonly encoding?: TrackEncoding;
+  readonly encodingReason?: EncodingReason;
+  /** Undefined if its publisher does not say. */
+  readonly source?: TrackSource;
+  /** Undefined unless it is muted. */
+  readonly mutedBy?: MutedBy;
+}
+
+export interface ReceivedMessage {
+  message: unknown;
+  /** The sender's peer id; undefined for your backend. */
+  from?: string;
+  /** Nobody else has got it. */
+  private: boolean;
+}
