@@ -4,6 +4,10 @@ const ROUND_MS = 1000;
 // Chromium lets a page have 500 RTCPeerConnections, closed ones included until they are collected.
 const MAX_ROUNDS = 300;
 
+// How far a round gets. Firefox does not report that expired credentials were refused: there, the
+// only sign of an answer is that gathering ends early.
+const [NOTHING, ADDRESS, GATHERED, ANSWER] = [0, 1, 2, 3];
+
 /**
  * Notices when the server can be reached again, by asking its TURN ports. Websockets cannot be
  * tried this often: browsers delay them after repeated failures, and TCP backs off by itself.
@@ -14,8 +18,9 @@ export class ReachabilityProbe {
   private connection?: RTCPeerConnection;
   private timer?: number;
   private rounds = 0;
+  private progress?: number; // of the last round, if that ended without an answer
 
-  /** `returned` is called at the first answer after a round without one. */
+  /** `returned` is called when a round gets further than the one before, which had no answer. */
   constructor(private readonly returned: () => void) {}
 
   /** Asks until the first answer. */
@@ -27,18 +32,26 @@ export class ReachabilityProbe {
     }
     const connection = new RTCPeerConnection({ iceServers: servers.map(iceServer), bundlePolicy: "max-bundle" });
     this.connection = connection;
-    let hasAddress = false;
+    let progress = NOTHING;
+    const reach = (step: number) => {
+      progress = Math.max(progress, step);
+      const further = progress > (this.progress ?? ANSWER);
+      if (further) this.progress = undefined;
+      if (step === ANSWER) this.endRound("reachable");
+      if (further) this.returned();
+    };
     connection.onicecandidate = ({ candidate }) => {
       const [, , , , address, , , type] = candidate?.candidate.split(" ") ?? [];
-      hasAddress ||= address !== undefined && !/^(127\.|::1$|fe80:)/i.test(address);
-      if (type === "srflx" || type === "relay") this.answered();
+      if (type === "srflx" || type === "relay") reach(ANSWER);
+      else if (address && !/^(127\.|::1$|fe80:)/i.test(address)) reach(ADDRESS);
+      else if (!candidate && progress === ADDRESS) reach(GATHERED);
     };
     // A refusal of credentials that have expired is an answer, too. Codes from 700 on are the browser's own.
-    connection.onicecandidateerror = ({ errorCode }) => errorCode >= 400 && errorCode < 600 && this.answered();
+    connection.onicecandidateerror = ({ errorCode }) => errorCode >= 400 && errorCode < 600 && reach(ANSWER);
     connection.createDataChannel("probe");
     connection.setLocalDescription().catch(() => {}); // closed meanwhile
     this.timer = setTimeout(() => {
-      this.endRound(hasAddress ? "unreachable" : "offline");
+      this.endRound(progress === NOTHING ? "offline" : "unreachable", progress);
       this.start(servers);
     }, ROUND_MS);
   }
@@ -49,16 +62,11 @@ export class ReachabilityProbe {
     this.rounds = 0;
   }
 
-  private answered(): void {
-    const before = this.result;
-    this.endRound("reachable");
-    if (before === "unreachable" || before === "offline") this.returned();
-  }
-
-  private endRound(result: ReachabilityProbe["result"]): void {
+  private endRound(result: ReachabilityProbe["result"], progress?: number): void {
     clearTimeout(this.timer);
     this.connection?.close();
     this.connection = undefined;
     this.result = result;
+    this.progress = progress;
   }
 }

@@ -31,6 +31,8 @@ export interface SessionOptions {
 const TICK_MS = 200;
 const PING_AFTER_MS = 5000;
 const ANSWER_TIMEOUT_MS = 12_000; // above the 10 s that a server may hold an authentication
+const STALLED_TIMEOUT_MS = 2500; // from then on, joining anew is quicker than the old connection recovers
+const SERVER_TIMEOUT_MS = 60_000;
 const NO_MEDIA_MS = 8000;
 const HOLD_MS = 250; // for the old socket's answer, once a new one shows that the network works
 const MAX_PAUSE_MS = 30_000;
@@ -192,7 +194,7 @@ export class Session<P, T> {
   private tick(): void {
     const now = performance.now();
     const { negotiation, joined } = this.endpoint;
-    if (this.askedAt && now - this.askedAt > ANSWER_TIMEOUT_MS) {
+    if (this.askedAt && now - this.askedAt > this.answerTimeout()) {
       this.closed(new CloseEvent("close", { code: 1006 }));
       return;
     }
@@ -203,6 +205,12 @@ export class Session<P, T> {
     const health = negotiation?.liveness.health() ?? (this.endpoint.getLocalEndpoint().tracks.size ? "starting" : "alive");
     if (health === "alive") this.recovered();
     else if (health !== "starting") this.stalled(now, health === "blocked");
+  }
+
+  /** A client that may run out of attempts holds on to its socket for as long as the server does. */
+  private answerTimeout(): number {
+    if (Number.isFinite(this.options.reconnect.maxAttempts)) return SERVER_TIMEOUT_MS;
+    return this.stall ? STALLED_TIMEOUT_MS : ANSWER_TIMEOUT_MS;
   }
 
   private stalled(now: number, blocked: boolean): void {

@@ -42,7 +42,7 @@ func TestOutages(t *testing.T) {
 
 	outages, calm := []time.Duration{5 * time.Second, 15 * time.Second}, time.Second
 	if soak() {
-		outages, calm = []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute}, 14*time.Second
+		outages, calm = []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute}, 20*time.Second
 	}
 	// survive lets a fault last. Without mend it stays, and the time counts from its start.
 	survive := func(what string, lasts time.Duration, fault, mend func()) {

@@ -71,7 +71,7 @@ const handlers = {
     peers.delete(peer.id);
     return peer.id;
   },
-  stateChanged: ({ status, text }) => `${status} ${Date.now() % 1e6} ${text}`, // of our own SDK
+  stateChanged: ({ status, text }) => `${status} ${text}`, // of our own SDK
   trackAdded: (context) => context.trackId,
   trackUpdated: (context) => context.trackId,
   trackReady(context) {
