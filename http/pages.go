@@ -46,7 +46,7 @@ func pages() []page {
 	}
 	for _, user := range []string{"/dashboard/", "/call/"} {
 		list = append(list, page{user + "base.css", "client/base.css", style})
-		for _, module := range []string{"api.js", "dom.js", "fjord.js", "media.js", "wire.js"} {
+		for _, module := range []string{"api.js", "dom.js", "fjord.js", "media.js", "peer.js", "wire.js"} {
 			list = append(list, page{user + module, "client/" + module, script})
 		}
 	}
