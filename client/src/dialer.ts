@@ -2,6 +2,7 @@ import { FjordError } from "./errors.js";
 
 export const SOCKET_PATH = "/socket/peer/websocket";
 const OPEN_TIMEOUT_MS = 10_000;
+const NEXT_ADDRESS_MS = 2000; // instead, while there are addresses that have not been tried
 
 /** The peer websocket of a server: takes `peer_websocket_url`, a host, or an http(s) or ws(s) address. */
 export function socketUrl(address: string): string {
@@ -35,6 +36,7 @@ interface Hooks {
 /** Opens one websocket at a time, to the next address after each failure. */
 export class Dialer {
   failures = 0;
+  private failuresAtOpen = 0;
   private socket?: WebSocket;
   private timer?: number;
 
@@ -74,11 +76,12 @@ export class Dialer {
       this.failures++;
       this.hooks.failed(event);
     };
-    this.timer = setTimeout(() => fail(), OPEN_TIMEOUT_MS);
+    this.timer = setTimeout(() => fail(), this.failures - this.failuresAtOpen < this.urls.length - 1 ? NEXT_ADDRESS_MS : OPEN_TIMEOUT_MS);
     socket.binaryType = "arraybuffer";
     socket.onerror = this.hooks.error;
     socket.onclose = fail;
     socket.onopen = (event) => {
+      this.failuresAtOpen = this.failures;
       clearTimeout(this.timer);
       this.timer = setTimeout(() => {
         this.socket = this.timer = undefined;
