@@ -87,6 +87,7 @@ func (l *link) begin(peer dist.Peer) error {
 	l.peer = peer
 	l.dist = dist.NewLink(l.conn, n.local(), peer, dist.LinkOptions{
 		TickTime:   n.opts.NetTickTime,
+		MaxRTO:     n.opts.MaxRTO,
 		MaxMessage: n.opts.Limits.Bytes,
 		Limits:     n.opts.Limits,
 		Logger:     n.log.With("node", l.name),

@@ -49,6 +49,7 @@ type Options struct {
 	MaxPort     int           // last port to try; 0 = MinPort
 	PeerPort    int           // without EPMD: the port all other nodes listen on; 0 = MinPort
 	NetTickTime time.Duration // silence after which a link is given up; default 60 s; must be that of the peers
+	MaxRTO      time.Duration // longest pause between TCP retransmissions, 1 s or more, on Linux 6.15 and later; default 120 s
 	SetupTime   time.Duration // bound of one connection attempt or handshake; default 7 s
 	EPMD        string        // embedded (default), auto, external or off
 	EPMDPort    int           // default 4369

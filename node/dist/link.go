@@ -16,6 +16,7 @@ import (
 // LinkOptions configure a link; zero values mean defaults.
 type LinkOptions struct {
 	TickTime   time.Duration // net_ticktime: default 60 s; ticks go out at a quarter of it
+	MaxRTO     time.Duration // longest pause between TCP retransmissions, 1 s or more; 0: the system's
 	MaxMessage int           // bytes of one incoming message, default 512 MiB
 	Limits     etf.Limits    // of a control message or payload; defaults DefaultMaxElements and DefaultMaxInflated; Bytes is MaxMessage
 	Buffer     int           // bytes queued to the socket before Send blocks, default 1 MiB; twice that with messages over 128 KiB
@@ -107,6 +108,7 @@ func NewLink(conn net.Conn, local Local, peer Peer, opts LinkOptions) *Link {
 		queue: l.queue, stats: &l.stats, clock: l.clock,
 	}
 	limitUnsent(conn)
+	limitRTO(conn, l.opts.MaxRTO)
 	return l
 }
 

@@ -2,7 +2,10 @@
 
 package dist
 
-import "net"
+import (
+	"net"
+	"time"
+)
 
 // maxUnsent bounds what the socket takes ahead of what it has sent.
 const maxUnsent = 512 << 10
@@ -16,3 +19,6 @@ func limitUnsent(conn net.Conn) {
 		_ = tcp.SetWriteBuffer(maxUnsent) // without it the link works, too
 	}
 }
+
+// limitRTO is for Linux.
+func limitRTO(net.Conn, time.Duration) {}
