@@ -127,10 +127,6 @@ func (d *downTrack) begun(variant int, first *rtp.Packet) {
 	d.replayed, d.behind, d.stalled = 0, 0, false
 }
 
-// maxPadding is how many bytes a packet of a frame may get. Browsers cut frames into
-// packets that differ by one.
-const maxPadding = 3
-
 // add rewrites and protects one packet into the batch. d.mu is held.
 func (d *downTrack) add(p *rtp.Packet, out *transport.Batch) {
 	if p.Extended <= d.replayed {
@@ -142,19 +138,16 @@ func (d *downTrack) add(p *rtp.Packet, out *transport.Batch) {
 	}
 	h := d.header(p, numbers)
 	payload := p.Payload()
-	missing := out.Even - len(payload)
-	h.Padding = missing > 0 && missing <= maxPadding
-	buffer, from := out.Open(rtp.MaxHeader + len(payload) + maxPadding + srtp.Overhead)
+	padding := rtp.Padding(len(payload), out.Even)
+	h.Padding = len(padding) > 0
+	buffer, from := out.Open(rtp.MaxHeader + len(payload) + len(padding) + srtp.Overhead)
 	buffer = h.Append(buffer)
 	size := len(buffer) - from
 	buffer = append(buffer, payload...)
 	if d.vp8 {
 		codec.ShiftVP8(buffer[from+size:], p.Frame, numbers.shift)
 	}
-	if h.Padding { // RFC 3550 §5.1: the last byte says how much it is
-		var zeros [maxPadding]byte
-		buffer = append(append(buffer, zeros[:missing-1]...), byte(missing))
-	}
+	buffer = append(buffer, padding...)
 	out.Add(d.stream.Seal(buffer, from, size))
 	d.packets.Add(1)
 	d.octets.Add(uint32(len(payload)))

@@ -32,7 +32,7 @@ func (m *Member) Publish(configs ...TrackConfig) ([]*Track, error) {
 	added := make([]*Track, 0, len(configs))
 	for _, c := range configs {
 		t := newTrack(m.info.ID, c, m.room.addForwarded)
-		t.tally = m.room.engine.tally.Shard()
+		t.tally, t.shadow = m.room.engine.tally.Shard(), m.isShadow()
 		added = append(added, t)
 		m.tracks = append(m.tracks, t)
 	}
@@ -40,7 +40,7 @@ func (m *Member) Publish(configs ...TrackConfig) ([]*Track, error) {
 		m.room.broadcast(m, TracksPublished{Endpoint: m.info.ID, Tracks: added})
 	}
 	for _, t := range added {
-		m.room.events(TrackAdded{Endpoint: m.info.ID, Track: t.infoLocked()})
+		m.report(TrackAdded{Endpoint: m.info.ID, Track: t.infoLocked()})
 	}
 	return added, nil
 }
@@ -91,7 +91,7 @@ func (m *Member) Unpublish(ids ...string) {
 func (r *Room) removed(m *Member, tracks []*Track) {
 	for _, t := range tracks {
 		t.close()
-		r.events(TrackRemoved{Endpoint: m.info.ID, Track: t.infoLocked()})
+		m.report(TrackRemoved{Endpoint: m.info.ID, Track: t.infoLocked()})
 	}
 }
 
@@ -105,7 +105,7 @@ func (m *Member) UpdateMetadata(metadata any) {
 	}
 	m.info.Metadata = metadata
 	m.room.broadcast(nil, EndpointUpdated{Endpoint: m.info}) // the original tells the sender too
-	m.room.events(EndpointMetadataUpdated{Endpoint: m.info.ID, Metadata: metadata})
+	m.report(EndpointMetadataUpdated{Endpoint: m.info.ID, Metadata: metadata})
 }
 
 // UpdateTrackMetadata replaces a track's metadata; an unknown track is ignored.
@@ -118,7 +118,7 @@ func (m *Member) UpdateTrackMetadata(id string, metadata any) {
 	}
 	t.metadata.Store(&metadata)
 	m.room.broadcast(m, TrackUpdated{Track: t, Metadata: metadata})
-	m.room.events(TrackMetadataUpdated{Endpoint: m.info.ID, Track: t.infoLocked()})
+	m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: t.infoLocked()})
 }
 
 // ToggleEncoding tells the others that a variant is paused or resumed. It only
@@ -132,6 +132,22 @@ func (m *Member) ToggleEncoding(id, rid string, disabled bool) {
 		return
 	}
 	m.room.broadcast(m, EncodingToggled{Track: t, RID: rid, Disabled: disabled})
+	m.changed()
+}
+
+// report tells the room's owner of a change. What shadows do is told on their own node.
+func (m *Member) report(e Event) {
+	if !m.isShadow() {
+		m.room.events(e)
+		m.changed()
+	}
+}
+
+// changed has the room's other nodes told.
+func (m *Member) changed() {
+	if relay := m.room.relay.Load(); relay != nil && !m.isShadow() {
+		relay.later(m, nil)
+	}
 }
 
 // Leave takes the endpoint out of the room, with all its tracks.
@@ -163,8 +179,9 @@ func (m *Member) leaveLocked(crash error) {
 	m.tracks = nil
 	r.broadcast(nil, EndpointRemoved{ID: m.info.ID, Tracks: tracks})
 	r.removed(m, tracks)
+	m.changed()
 	if crash != nil {
-		r.events(EndpointCrashed{Endpoint: m.info.ID, Err: crash})
+		m.report(EndpointCrashed{Endpoint: m.info.ID, Err: crash})
 	}
 	m.endpoint.Evicted(crash)
 }

@@ -22,6 +22,12 @@ type Message struct {
 // Send delivers a message. It reports false when its one receiver is not in the room.
 func (r *Room) Send(m Message) bool {
 	m.JSON = bytes.ToValidUTF8(m.JSON, []byte("\uFFFD"))
+	r.relayMessage(m)
+	return r.deliver(m)
+}
+
+// deliver is Send for the endpoints of this node.
+func (r *Room) deliver(m Message) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if m.To == "" {

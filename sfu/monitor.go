@@ -116,22 +116,27 @@ type present struct {
 	tracks []*Track
 }
 
-func (r *Room) present() []present {
+// present lists the endpoints of this node, and the tracks of other nodes.
+func (r *Room) present() (list []present, relayed []*Track) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	list := make([]present, 0, len(r.members))
+	list = make([]present, 0, len(r.members))
 	for _, m := range r.members {
+		if m.isShadow() {
+			relayed = append(relayed, m.tracks...)
+			continue
+		}
 		p := present{info: m.info, tracks: slices.Clone(m.tracks)}
 		if s, ok := m.endpoint.(*session); ok {
 			p.down = s.down
 		}
 		list = append(list, p)
 	}
-	return list
+	return list, relayed
 }
 
 func (m *Monitor) room(r *Room) RoomStats {
-	members := r.present()
+	members, tracks := r.present()
 	stats := RoomStats{ID: r.id, Endpoints: make([]EndpointStats, len(members))}
 	place := make(map[*downlink]*EndpointStats, len(members))
 	for i, p := range members {
@@ -156,14 +161,13 @@ func (m *Monitor) room(r *Room) RoomStats {
 		m.total.Tracks += len(p.tracks)
 		for _, t := range p.tracks {
 			stats.Endpoints[i].Published = append(stats.Endpoints[i].Published, m.published(t)...)
-			for _, sink := range *t.subs.Load() {
-				d, ok := sink.(*downTrack)
-				if !ok {
-					continue
-				}
-				if e := place[d.down]; e != nil {
-					e.Receives = append(e.Receives, m.received(d))
-				}
+		}
+		tracks = append(tracks, p.tracks...)
+	}
+	for _, t := range tracks {
+		for _, sink := range *t.subs.Load() {
+			if d, ok := sink.(*downTrack); ok && place[d.down] != nil {
+				place[d.down].Receives = append(place[d.down].Receives, m.received(d))
 			}
 		}
 	}

@@ -28,7 +28,7 @@ func (m *Member) MuteTrack(id string, by MutedBy) {
 		t.SetSpeech(false)
 	}
 	m.room.broadcast(nil, TrackMuted{Track: t, By: by})
-	m.room.events(TrackMetadataUpdated{Endpoint: m.info.ID, Track: t.infoLocked()})
+	m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: t.infoLocked()})
 }
 
 // live is the track if its packets are forwarded: nil while it is muted or not published.

@@ -20,16 +20,15 @@ const (
 // that comes while no new one may be asked for need not wait. One that resumes does wait:
 // it may have had those frames. d.mu is held.
 func (d *downTrack) replay(variant int, batch []*rtp.Packet, out *transport.Batch) bool {
-	if d.track.Kind() != Video || d.rewrite.any || len(batch) == 0 {
+	if d.rewrite.any || len(batch) == 0 {
 		return false
 	}
-	h := d.track.variants[variant].history
-	key, arrival, ok := h.Key()
-	last := batch[len(batch)-1]
-	if !ok || h.Newest()-key > maxReplay || last.Arrival-arrival > int64(keyFrameSpacing) {
+	v := d.track.variants[variant]
+	key, ok := v.freshKeyFrame(batch[len(batch)-1].Arrival)
+	if !ok {
 		return false
 	}
-	p := h.Get(key)
+	p := v.history.Get(key)
 	if p == nil {
 		return false
 	}
@@ -42,6 +41,12 @@ func (d *downTrack) replay(variant int, batch []*rtp.Packet, out *transport.Batc
 		d.live()
 	}
 	return true
+}
+
+// freshKeyFrame is where the newest key frame of a video begins, if a subscriber may begin there.
+func (v *Variant) freshKeyFrame(now int64) (extended uint64, ok bool) {
+	key, arrival, ok := v.history.Key()
+	return key, ok && v.track.Kind() == Video && v.history.Newest()-key <= maxReplay && now-arrival <= int64(keyFrameSpacing)
 }
 
 // follow sends what comes next in the history, up to a burst. d.mu is held.

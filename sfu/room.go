@@ -38,7 +38,8 @@ type Room struct {
 	events    func(Event)
 	forwarded func(int)
 	crashed   func(error)
-	pairs     atomic.Int64 // forwarded tracks
+	pairs     atomic.Int64          // forwarded tracks
+	relay     atomic.Pointer[Relay] // nil: it is shared with no other node
 
 	mu      sync.Mutex // also orders notices and events
 	closed  bool
@@ -98,18 +99,18 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 	r.broadcast(m, EndpointAdded{Endpoint: info})
 	r.added = nil
 	r.members = append(r.members, m)
-	r.events(EndpointMetadataUpdated{Endpoint: info.ID, Metadata: info.Metadata})
+	m.report(EndpointMetadataUpdated{Endpoint: info.ID, Metadata: info.Metadata})
 	return m, nil
 }
 
 // vacant reports whether an id is free. A closed peer leaves the room in its own
-// time; one that comes under the same id does not wait for it.
+// time; one that comes under the same id does not wait for it, nor for its own shadow.
 func (r *Room) vacant(id string) bool {
 	m := r.member(id)
 	if m == nil {
 		return true
 	}
-	if !ofClosedPeer(m.endpoint) {
+	if !ofClosedPeer(m.endpoint) && !m.isShadow() {
 		return false
 	}
 	m.leaveLocked(nil)

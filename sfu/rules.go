@@ -65,8 +65,7 @@ func isScreen(t TrackInfo) bool {
 	var metadata struct {
 		Type string `json:"type"`
 	}
-	text, _ := json.Marshal(t.Metadata) // they came as JSON
-	_ = json.Unmarshal(text, &metadata) // other shapes name no screen
+	_ = json.Unmarshal(rawJSON(t.Metadata), &metadata) // other shapes name no screen
 	return t.Source == signal.SourceScreen || strings.Contains(strings.ToLower(metadata.Type), "screen")
 }
 

@@ -44,6 +44,7 @@ type TrackConfig struct {
 type Track struct {
 	id          string
 	owner       string
+	shadow      bool // its own node says which variants are active
 	config      TrackConfig
 	variants    []*Variant
 	metadata    atomic.Pointer[any]

@@ -79,8 +79,13 @@ type clockOffset struct {
 
 func (c *clockOffset) local(ntp uint64, arrival int64) int64 {
 	nanos := int64(ntp>>32)*int64(time.Second) + int64((ntp&0xffffffff)*uint64(time.Second)>>32)
-	if d := arrival - nanos; !c.known || d < c.offset || d > c.offset+int64(10*time.Second) {
+	return nanos + c.observe(nanos, arrival)
+}
+
+// observe takes when something was sent, by the other clock, and returns the offset.
+func (c *clockOffset) observe(sent, arrival int64) int64 {
+	if d := arrival - sent; !c.known || d < c.offset || d > c.offset+int64(10*time.Second) {
 		c.known, c.offset = true, d
 	}
-	return nanos + c.offset
+	return c.offset
 }

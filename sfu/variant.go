@@ -140,7 +140,7 @@ func (v *Variant) take(batch []*rtp.Packet) []*rtp.Packet {
 		v.bytes += len(p.Bytes())
 		kept = append(kept, p)
 	}
-	if v.track.Simulcast() && !v.active.Load() && v.since == 0 && len(kept) > 0 {
+	if v.track.Simulcast() && !v.track.shadow && !v.active.Load() && v.since == 0 && len(kept) > 0 {
 		v.active.Store(true) // a new variant counts from its first packet
 	}
 	return kept

@@ -170,6 +170,9 @@ func (c *Client) answer(data []byte) error {
 	c.busy = false
 	c.touch()
 	c.mu.Unlock()
+	if err == nil && c.options.Extensions {
+		return c.say("answerApplied", struct{}{})
+	}
 	return err
 }
 

@@ -71,6 +71,12 @@ func (m *Missing) find(extended uint64) (int, bool) {
 	})
 }
 
+// Has reports whether a packet is missing.
+func (m *Missing) Has(extended uint64) bool {
+	_, found := m.find(extended)
+	return found
+}
+
 // Any reports whether something is missing.
 func (m *Missing) Any() bool { return len(m.list) > 0 }
 

@@ -45,3 +45,15 @@ func (h Header) Append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, h.TransportSequence)
 	return append(dst, 0)
 }
+
+// paddings are those of 0 to 3 bytes: the last byte says how many (RFC 3550 §5.1).
+var paddings = [...]string{"", "\x01", "\x00\x02", "\x00\x00\x03"}
+
+// Padding is what brings a payload to the size of the others in its frame, if that takes only a few
+// bytes. Browsers cut frames into packets that differ by one.
+func Padding(size, even int) string {
+	if missing := even - size; missing > 0 && missing < len(paddings) {
+		return paddings[missing]
+	}
+	return ""
+}

@@ -173,7 +173,7 @@ func (d *dtlsEnd) verify(raw [][]byte, _ [][]*x509.Certificate) error {
 	return nil
 }
 
-// handshake runs DTLS as its server, then reads until the client closes or has used its
+// handshake runs DTLS, then reads until the client closes or has used its
 // keys.
 func (c *Session) handshake(ctx context.Context) error {
 	conn, err := c.secure(ctx)
@@ -207,18 +207,32 @@ func (c *Session) handshake(ctx context.Context) error {
 	}
 }
 
-func (c *Session) secure(ctx context.Context) (*dtls.Conn, error) {
-	conn, err := dtls.ServerWithOptions(c.dtls, c.socket.udp.LocalAddr(),
-		dtls.WithCertificates(c.socket.cert),
+func (c *Session) newDTLS() (*dtls.Conn, error) {
+	var client []dtls.ClientOption
+	server := []dtls.ServerOption{
 		dtls.WithClientAuth(dtls.RequireAnyClientCert),
+		dtls.WithInsecureSkipVerifyHello(true), // ICE has verified the address
+	}
+	for _, o := range []dtls.Option{
+		dtls.WithCertificates(c.socket.cert),
 		dtls.WithInsecureSkipVerify(true), // the fingerprint is what counts (RFC 8122)
 		dtls.WithVerifyPeerCertificate(c.dtls.verify),
 		dtls.WithExtendedMasterSecret(dtls.RequestExtendedMasterSecret),
 		dtls.WithCipherSuites(dtls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256),
 		dtls.WithSRTPProtectionProfiles(dtls.SRTP_AEAD_AES_128_GCM, dtls.SRTP_AES128_CM_HMAC_SHA1_80),
-		dtls.WithFlightInterval(100*time.Millisecond),
-		dtls.WithInsecureSkipVerifyHello(true), // ICE has verified the address
-		dtls.WithMTU(dtlsMTU))
+		dtls.WithFlightInterval(100 * time.Millisecond),
+		dtls.WithMTU(dtlsMTU),
+	} {
+		client, server = append(client, o), append(server, o)
+	}
+	if c.dials {
+		return dtls.ClientWithOptions(c.dtls, c.socket.udp.LocalAddr(), client...)
+	}
+	return dtls.ServerWithOptions(c.dtls, c.socket.udp.LocalAddr(), server...)
+}
+
+func (c *Session) secure(ctx context.Context) (*dtls.Conn, error) {
+	conn, err := c.newDTLS()
 	if err != nil {
 		return nil, err
 	}
@@ -252,23 +266,26 @@ func (c *Session) useKeys(conn *dtls.Conn) error {
 		return err
 	}
 	defer clear(material)
-	client, server, err := profile.Split(material)
+	theirs, ours, err := profile.Split(material)
 	if err != nil {
 		return err
 	}
-	sealer, err := srtp.NewSealer(server)
+	if c.dials {
+		theirs, ours = ours, theirs
+	}
+	sealer, err := srtp.NewSealer(ours)
 	if err != nil {
 		return err
 	}
-	opener, err := srtp.NewOpener(client)
+	opener, err := srtp.NewOpener(theirs)
 	if err != nil {
 		return err
 	}
 	k := &control{}
-	if k.in, err = psrtp.CreateContext(client.Key, client.Salt, psrtp.ProtectionProfile(profile), psrtp.SRTCPReplayProtection(64)); err != nil {
+	if k.in, err = psrtp.CreateContext(theirs.Key, theirs.Salt, psrtp.ProtectionProfile(profile), psrtp.SRTCPReplayProtection(64)); err != nil {
 		return err
 	}
-	if k.out, err = psrtp.CreateContext(server.Key, server.Salt, psrtp.ProtectionProfile(profile)); err != nil {
+	if k.out, err = psrtp.CreateContext(ours.Key, ours.Salt, psrtp.ProtectionProfile(profile)); err != nil {
 		return err
 	}
 	c.sealer.Store(sealer)

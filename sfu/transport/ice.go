@@ -59,10 +59,14 @@ func (c *Session) Answer(r Remote) (Local, error) {
 	if err := c.dtls.expect(r.Fingerprint); err != nil {
 		return Local{}, err
 	}
+	return c.newGeneration(r)
+}
+
+func (c *Session) newGeneration(r Remote) (Local, error) {
 	password := randomText(passwordSize)
 	g := &generation{
 		session: c, fragment: randomText(fragmentSize), integrity: stun.NewShortTermIntegrity(password),
-		remote: &remote{fragment: r.Fragment, integrity: stun.NewShortTermIntegrity(r.Password)},
+		remote: newRemote(r),
 	}
 	s := c.socket
 	s.mu.Lock()

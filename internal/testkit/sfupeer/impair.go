@@ -15,6 +15,7 @@ import (
 // Impairment is what happens to datagrams in one direction.
 type Impairment struct {
 	Loss    float64       // share that is lost, 0–1
+	Delay   time.Duration // of each
 	Jitter  time.Duration // each is delayed by a random time up to this: they overtake each other
 	Bitrate int           // bit/s that pass, 0: no limit
 	Queue   time.Duration // what waits at most when Bitrate is exceeded; 0: 200 ms
@@ -158,7 +159,7 @@ func (p *Path) pass(direction int, b []byte, send func([]byte)) {
 	if i.Jitter > 0 {
 		delay += rand.N(i.Jitter)
 	}
-	if delay == 0 {
+	if delay += i.Delay; delay == 0 {
 		send(b)
 		return
 	}

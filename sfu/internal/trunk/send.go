@@ -1,0 +1,119 @@
+package trunk
+
+import (
+	"sync"
+
+	"github.com/pion/rtcp"
+
+	"github.com/fjord-media/fjord/sfu/rtp"
+	"github.com/fjord-media/fjord/sfu/srtp"
+	"github.com/fjord-media/fjord/sfu/transport"
+)
+
+// remembered is how many packets of a lane can be repeated, as far as their histories have them.
+const remembered = 1024
+
+type sending struct {
+	lanes  [lanes]outLane
+	repair writer // of the media goroutine
+}
+
+type outLane struct {
+	mu sync.Mutex // never held while sending
+	writer
+	sent []sent // a ring, made with the first packet
+}
+
+type sent struct {
+	tag
+	history *rtp.History
+}
+
+// writer is the one writer of an SSRC.
+type writer struct {
+	ssrc   uint32
+	next   uint16
+	stream *srtp.Stream
+}
+
+func newSending(sealer *srtp.Sealer) *sending {
+	s := &sending{repair: writer{ssrc: repairSSRC, stream: sealer.Stream()}}
+	for i := range s.lanes {
+		s.lanes[i].writer = writer{ssrc: uint32(i), stream: sealer.Stream()}
+	}
+	return s
+}
+
+func (w *writer) add(p *rtp.Packet, t tag, out *transport.Batch) {
+	payload := p.Payload()
+	padding := rtp.Padding(len(payload), out.Even)
+	h := rtp.Header{PayloadType: typeAudio, Marker: p.Marker, Padding: len(padding) > 0, Sequence: w.next, Timestamp: p.Timestamp, SSRC: w.ssrc}
+	if w.next++; out.Video {
+		h.PayloadType = typeVideo
+	}
+	buffer, from := out.Open(headerSize + len(payload) + len(padding) + srtp.Overhead)
+	buffer = append(append(appendHeader(buffer, h, t), payload...), padding...)
+	out.Add(w.stream.Seal(buffer, from, headerSize))
+}
+
+// Send adds packets to a batch, which the caller flushes. history has them for repetitions. Any
+// goroutine may call it.
+func (t *Trunk) Send(s Stream, history *rtp.History, packets []*rtp.Packet, out *transport.Batch) {
+	sending, route := t.sending.Load(), t.Route()
+	if sending == nil || route == nil {
+		return
+	}
+	out.Aim(route)
+	lane, bytes := &sending.lanes[s.Label%lanes], 0
+	lane.mu.Lock()
+	defer lane.mu.Unlock()
+	if lane.sent == nil {
+		lane.sent = make([]sent, remembered)
+	}
+	for _, p := range packets {
+		tag := tag{s, lane.next, p.Extended}
+		lane.sent[tag.sequence%remembered] = sent{tag, history}
+		lane.add(p, tag, out)
+		bytes += len(p.Payload())
+	}
+	t.counters.PacketsSent.Add(int64(len(packets)))
+	t.counters.BytesSent.Add(int64(bytes))
+}
+
+// repeat answers a NACK.
+func (t *Trunk) repeat(nack *rtcp.TransportLayerNack) {
+	sending, route := t.sending.Load(), t.Route()
+	if sending == nil || route == nil || nack.MediaSSRC >= lanes {
+		return
+	}
+	out := transport.NewBatch(false) // as sound: the receiver waits for no rest of a frame
+	defer out.Release()
+	out.Aim(route)
+	for _, pair := range nack.Nacks {
+		for sequence := range pair.Range {
+			if p, tag := sending.lanes[nack.MediaSSRC].find(sequence); p != nil {
+				sending.repair.add(p, tag, out)
+				t.counters.PacketsSent.Add(1)
+				t.counters.BytesSent.Add(int64(len(p.Payload())))
+				p.Release()
+			}
+		}
+		if out.Full() {
+			out.Flush()
+		}
+	}
+}
+
+// find returns a packet that was sent, with a reference for the caller; nil: it is too old.
+func (l *outLane) find(sequence uint16) (*rtp.Packet, tag) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.sent == nil {
+		return nil, tag{}
+	}
+	s := l.sent[sequence%remembered]
+	if s.history == nil || s.sequence != sequence {
+		return nil, tag{}
+	}
+	return s.history.Get(s.extended), s.tag
+}

@@ -1,0 +1,202 @@
+package sfu
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu/transport"
+)
+
+const (
+	relayTick = 50 * time.Millisecond
+	// maxRelayed bounds what waits for the relay's goroutine and may be dropped: messages between
+	// people, and requests for key frames.
+	maxRelayed = 1 << 14
+)
+
+// Relay joins rooms of this engine with those of the same id on other nodes. Each endpoint there
+// has a shadow here, which clients cannot tell from a local one. Media cross on a trunk, only the
+// variants that somebody here gets, and once however many do.
+//
+// Its methods don't block. The order of locks is Relay.mu, Room.mu, Relay.pendingMu.
+type Relay struct {
+	engine *Engine
+	addrs  []netip.AddrPort // under which other nodes may reach the media port, the best first
+
+	mu    sync.Mutex
+	self  string
+	post  func(node string, message []byte)
+	nodes map[string]*relayNode
+	rooms map[string]*sharedRoom
+
+	pendingMu sync.Mutex
+	changed   map[*Member]struct{}
+	pending   []func()
+	wake      chan struct{} // has a value while something is pending
+}
+
+// relayMessage goes between relays, as JSON, in order. Fields may be added, but not renamed.
+type relayMessage struct {
+	Trunk  string            // tells a trunk from earlier ones
+	Offer  *transport.Remote `json:",omitzero"`
+	Answer *transport.Remote `json:",omitzero"`
+	Addrs  []netip.AddrPort  `json:",omitzero"`
+
+	Room string `json:",omitzero"`
+	// Hello says that the sender shares the room. If the receiver does, too, it answers with Welcome.
+	// Whoever gets either describes all its endpoints.
+	Hello    bool            `json:",omitzero"`
+	Welcome  bool            `json:",omitzero"`
+	Bye      bool            `json:",omitzero"`
+	Endpoint *remoteEndpoint `json:",omitzero"`
+	Present  []uint32        `json:",omitzero"` // the serials of all endpoints
+	Message  *Message        `json:",omitzero"`
+
+	Now   int64        `json:",omitzero"` // by the sender's clock
+	Facts []trackFacts `json:",omitzero"`
+	Wish  *wish        `json:",omitzero"`
+}
+
+// NewRelay makes the engine's relay. Other nodes try the hosts given, and then the address that
+// clients are told.
+func (e *Engine) NewRelay(hosts ...netip.Addr) *Relay {
+	r := &Relay{engine: e, nodes: map[string]*relayNode{}, rooms: map[string]*sharedRoom{}, changed: map[*Member]struct{}{}, wake: make(chan struct{}, 1)}
+	bound := e.socket.LocalAddr()
+	if !bound.Addr().IsUnspecified() {
+		hosts = []netip.Addr{bound.Addr()}
+	}
+	for _, host := range append(slices.Clip(hosts), e.socket.Candidate().Addr()) {
+		if addr := netip.AddrPortFrom(host.Unmap(), bound.Port()); !slices.Contains(r.addrs, addr) {
+			r.addrs = append(r.addrs, addr)
+		}
+	}
+	return r
+}
+
+// Start comes first. post takes a message to the Receive of another node's relay, without blocking.
+func (r *Relay) Start(self string, post func(node string, message []byte)) {
+	r.self, r.post = self, post
+	r.engine.tasks.Go("relay", r.run)
+}
+
+func (r *Relay) run(ctx context.Context) error {
+	ticker := time.NewTicker(relayTick)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-r.wake:
+			r.workOff()
+		case <-ticker.C:
+			r.tick()
+		}
+	}
+}
+
+func (r *Relay) tick() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := r.engine.socket.Now()
+	for _, n := range r.nodes {
+		n.tick(now)
+	}
+}
+
+// later has the relay's goroutine describe a member anew, or run a function; either may be nil.
+func (r *Relay) later(m *Member, fn func()) {
+	r.pendingMu.Lock()
+	if m != nil {
+		r.changed[m] = struct{}{}
+	}
+	if fn != nil && len(r.pending) < maxRelayed {
+		r.pending = append(r.pending, fn)
+	}
+	r.pendingMu.Unlock()
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (r *Relay) workOff() {
+	r.pendingMu.Lock()
+	changed, pending := r.changed, r.pending
+	r.changed, r.pending = map[*Member]struct{}{}, nil
+	r.pendingMu.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for m := range changed {
+		if shared := r.rooms[m.room.id]; shared != nil && shared.room == m.room {
+			shared.memberChanged(m)
+		}
+	}
+	for _, fn := range pending {
+		fn()
+	}
+}
+
+// Receive takes a message of another node's relay.
+func (r *Relay) Receive(node string, text []byte) {
+	var m relayMessage
+	err := json.Unmarshal(text, &m)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n := r.nodes[node]
+	if n == nil {
+		return
+	}
+	if err == nil {
+		err = n.receive(m)
+	}
+	if err != nil {
+		n.drop("its message is not understood: " + err.Error())
+	}
+}
+
+func (n *relayNode) send(m relayMessage) {
+	m.Trunk = n.trunkID
+	var text bytes.Buffer
+	e := json.NewEncoder(&text)
+	e.SetEscapeHTML(false) // metadata stay as they are
+	if e.Encode(m) == nil {
+		n.relay.post(n.name, text.Bytes())
+	}
+}
+
+// Share says with which nodes a room exchanges media. That happens while they say the same of this
+// one, and a trunk is up.
+func (r *Relay) Share(id string, nodes []string) {
+	r.engine.mu.Lock()
+	room := r.engine.rooms[id]
+	r.engine.mu.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	shared := r.rooms[id]
+	if shared != nil && (shared.room != room || len(nodes) == 0) {
+		shared.shareWith(nil)
+		shared.room.relay.Store(nil)
+		delete(r.rooms, id)
+	}
+	if room == nil || len(nodes) == 0 {
+		return
+	}
+	if r.rooms[id] == nil {
+		r.rooms[id] = &sharedRoom{relay: r, room: room, links: map[string]*roomLink{}}
+		room.relay.Store(r)
+	}
+	r.rooms[id].shareWith(nodes)
+}
+
+// Synced reports whether a room has the endpoints of all nodes with which it is shared.
+func (r *Relay) Synced(id string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.rooms[id]
+	return s == nil || !slices.ContainsFunc(s.nodes, func(name string) bool { return s.links[name] == nil || !s.links[name].synced })
+}

@@ -1,0 +1,195 @@
+package sfu
+
+import (
+	"encoding/json"
+	"slices"
+	"sync/atomic"
+
+	"github.com/fjord-media/fjord/sfu/internal/trunk"
+	"github.com/fjord-media/fjord/sfu/rtp"
+	"github.com/fjord-media/fjord/sfu/transport"
+)
+
+// maxVariants is how many a relayed track may have.
+const maxVariants = 3
+
+// variantBit stands for a variant in a set of them; for none it is 0.
+func variantBit(variant int) uint32 {
+	if variant == none {
+		return 0
+	}
+	return 1 << variant
+}
+
+// wish is what a node wants of a track, as sets of variants.
+type wish struct {
+	Label     uint32
+	Variants  uint32
+	KeyFrames uint32 `json:",omitzero"`
+}
+
+// trackFacts are what a shadow cannot tell from the packets that it gets.
+type trackFacts struct {
+	Label    uint32
+	Speech   int32
+	Variants []variantFacts
+}
+
+type variantFacts struct {
+	Active                    bool
+	Declared, Measured, Heard int64
+	Clock                     *Clock `json:",omitzero"`
+}
+
+// exportedMember is an endpoint of this node as one other node knows it.
+type exportedMember struct {
+	node   *relayNode
+	serial uint32
+	tracks map[*Track]*export
+}
+
+// describe tells the node how a local endpoint is now.
+func (l *roomLink) describe(m *Member) {
+	l.room.mu.Lock()
+	info, tracks, gone := m.info, slices.Clone(m.tracks), m.gone
+	l.room.mu.Unlock()
+	n, e := l.node, l.exports[m]
+	switch {
+	case m.isShadow() || gone && e == nil:
+		return
+	case gone:
+		tracks = nil
+		delete(l.exports, m)
+	case e == nil:
+		n.lastLabel++
+		e = &exportedMember{node: n, serial: n.lastLabel, tracks: map[*Track]*export{}}
+		l.exports[m] = e
+	}
+	e.keepOnly(tracks)
+	remote := remoteEndpoint{Serial: e.serial, Gone: gone, ID: info.ID, Type: info.Type, Metadata: rawJSON(info.Metadata)}
+	for _, t := range tracks {
+		if e.tracks[t] == nil {
+			n.lastLabel++
+			e.tracks[t] = &export{label: n.lastLabel, track: t, trunk: n.trunk}
+			n.exports[n.lastLabel] = e.tracks[t]
+		}
+		c := t.config
+		remote.Tracks = append(remote.Tracks, remoteTrack{
+			Label: e.tracks[t].label, ID: c.ID, Kind: c.Kind, Codec: c.Codec, ClockRate: c.ClockRate, FMTP: c.FMTP, Source: c.Source,
+			MutedBy: t.MutedBy(), Metadata: rawJSON(t.Metadata()), RIDs: c.RIDs, Disabled: t.Disabled(),
+		})
+	}
+	l.send(relayMessage{Endpoint: &remote})
+}
+
+func rawJSON(metadata any) json.RawMessage {
+	if raw, ok := metadata.(json.RawMessage); ok {
+		return raw
+	}
+	text, _ := json.Marshal(metadata) // they came as JSON
+	return text
+}
+
+func (e *exportedMember) keepOnly(tracks []*Track) {
+	for t, x := range e.tracks {
+		if !slices.Contains(tracks, t) {
+			x.grant(wish{})
+			delete(e.tracks, t)
+			delete(e.node.exports, x.label)
+		}
+	}
+}
+
+// export is the Sink that sends a track over a trunk. It is subscribed while anything is wanted.
+type export struct {
+	label  uint32
+	track  *Track
+	trunk  *trunk.Trunk
+	wanted atomic.Uint32 // variants
+	fresh  atomic.Uint32 // those of which nothing was sent yet
+
+	// guarded by Relay.mu
+	told   uint32 // active variants and speech
+	toldAt int64
+}
+
+func (e *export) grant(w wish) {
+	before := e.wanted.Load()
+	e.fresh.Or(w.Variants &^ before)
+	e.wanted.Store(w.Variants)
+	switch {
+	case before == 0 && w.Variants != 0:
+		e.track.Subscribe(e)
+	case w.Variants == 0:
+		e.track.Unsubscribe(e)
+	}
+	for i, v := range e.track.variants {
+		if (w.KeyFrames|w.Variants&^before)&variantBit(i) != 0 {
+			v.RequestKeyFrame(e.trunk.Now())
+		}
+	}
+}
+
+// Forward implements Sink.
+func (e *export) Forward(variant int, batch []*rtp.Packet) {
+	out := transport.NewBatch(e.track.Kind() == Video)
+	defer out.Release()
+	e.forward(variant, batch, out)
+}
+
+// forward implements batcher.
+func (e *export) forward(variant int, batch []*rtp.Packet, out *transport.Batch) {
+	bit := variantBit(variant)
+	if e.wanted.Load()&bit == 0 {
+		return
+	}
+	stream, history := trunk.Stream{Label: e.label, Variant: uint8(variant)}, e.track.variants[variant].history
+	if e.fresh.Load()&bit != 0 {
+		e.fresh.And(^bit)
+		e.replay(stream, batch[0], out)
+	}
+	if e.trunk.Send(stream, history, batch, out); out.Full() {
+		out.Flush()
+	}
+}
+
+// replay begins a variant with a key frame that is too recent for another to be asked for.
+func (e *export) replay(stream trunk.Stream, next *rtp.Packet, out *transport.Batch) {
+	v := e.track.variants[stream.Variant]
+	key, ok := v.freshKeyFrame(next.Arrival)
+	for n := key; ok && n < next.Extended; n++ {
+		if p := v.history.Get(n); p != nil {
+			e.trunk.Send(stream, v.history, []*rtp.Packet{p}, out)
+			p.Release()
+		}
+	}
+}
+
+// Ended implements Sink. The description of its endpoint does the rest.
+func (e *export) Ended() {}
+
+// tellFacts sends those of each track every second, and at once when speech or activity change.
+func (n *relayNode) tellFacts(now int64) {
+	var list []trackFacts
+	for _, e := range n.exports {
+		speech := e.track.speech.Load()
+		state := uint32(speech) << maxVariants
+		for i, v := range e.track.variants {
+			if v.Active() {
+				state |= variantBit(i)
+			}
+		}
+		if state == e.told && e.toldAt != 0 && now-e.toldAt < reportPeriod {
+			continue
+		}
+		e.told, e.toldAt = state, now
+		facts := trackFacts{Label: e.label, Speech: speech}
+		for _, v := range e.track.variants {
+			facts.Variants = append(facts.Variants, variantFacts{v.Active(), v.declared.Load(), v.measured.Load(), v.heard.Load(), v.Clock()})
+		}
+		list = append(list, facts)
+	}
+	if list != nil {
+		n.send(relayMessage{Now: now, Facts: list})
+	}
+}

@@ -1,0 +1,244 @@
+package sfu
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/sfu/internal/trunk"
+	"github.com/fjord-media/fjord/sfu/rtp"
+)
+
+const (
+	trunkSilence = 3 * time.Second               // after which a trunk is down
+	trunkSetup   = int64(3 * time.Second)        // for one attempt
+	addressTurn  = int64(500 * time.Millisecond) // before the next address is tried
+
+	udpBlocked = "UDP does not get through between the media ports"
+)
+
+// relayNode is another node, and the trunk to it. The one with the lesser name dials. All but
+// imports is guarded by Relay.mu.
+type relayNode struct {
+	relay    *Relay
+	name     string
+	counters trunk.Counters
+	reason   string // why the trunk is not up
+
+	trunk   *trunk.Trunk // nil: none
+	trunkID string
+	since   int64 // of this attempt
+	addrs   []netip.AddrPort
+	up      bool
+
+	// These end with the trunk.
+	lastLabel uint32
+	exports   map[uint32]*export
+	imports   *importTable
+	clock     clockOffset
+}
+
+// importTable finds shadow tracks by label. It is changed with Relay.mu held, too.
+type importTable struct {
+	mu     sync.RWMutex
+	tracks map[uint32]*shadowTrack
+}
+
+func (t *importTable) set(label uint32, s *shadowTrack) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.tracks[label] = s; s == nil {
+		delete(t.tracks, label)
+	}
+}
+
+func (t *importTable) deliver(stream trunk.Stream, packets []*rtp.Packet) {
+	t.mu.RLock()
+	s := t.tracks[stream.Label]
+	t.mu.RUnlock()
+	if s == nil {
+		return
+	}
+	for _, p := range packets {
+		p.Frame = s.parse(p.Payload())
+	}
+	s.track.Write(int(stream.Variant), packets)
+}
+
+// Connect keeps a trunk to a node from now on. It is called again when messages may have been lost.
+func (r *Relay) Connect(name string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.nodes[name] == nil {
+		r.nodes[name] = &relayNode{relay: r, name: name, reason: "it is being opened"}
+	}
+	r.nodes[name].greetRooms()
+}
+
+// Disconnect ends the trunk to a node for good.
+func (r *Relay) Disconnect(name string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if n := r.nodes[name]; n != nil {
+		n.close()
+		delete(r.nodes, name)
+	}
+}
+
+func (n *relayNode) tick(now int64) {
+	switch t := n.trunk; {
+	case t == nil:
+		if n.relay.self < n.name && (n.since == 0 || now-n.since > addressTurn) {
+			n.dial()
+		}
+	case t.Err() != nil:
+		n.drop(t.Err().Error())
+	case n.up && t.Silence() > int64(trunkSilence) && !run.JustWoke(trunkSilence):
+		n.drop(fmt.Sprintf("nothing has come over it for %s", trunkSilence))
+	case n.up:
+		n.tellFacts(now)
+		for _, s := range n.imports.tracks {
+			s.updateWish(now, 0)
+		}
+	case t.Connected():
+		n.up, n.reason = true, ""
+		n.relay.engine.log.Info("trunk is up", "node", n.name)
+		n.greetRooms()
+	case now-n.since > trunkSetup && len(n.addrs) == 0:
+		n.drop("the node does not answer over its link")
+	case now-n.since > trunkSetup:
+		n.drop(fmt.Sprintf("%s, %v here and %v there", udpBlocked, n.relay.addrs, n.addrs))
+	case n.relay.self < n.name && len(n.addrs) > 0:
+		t.Check(n.addrs[int((now-n.since)/addressTurn)%len(n.addrs)])
+	}
+}
+
+func (n *relayNode) open(id string) (err error) {
+	n.close()
+	socket := n.relay.engine.socket
+	n.trunkID, n.since, n.clock = id, socket.Now(), clockOffset{}
+	n.exports, n.imports = map[uint32]*export{}, &importTable{tracks: map[uint32]*shadowTrack{}}
+	n.trunk, err = trunk.New(socket, n.name, &n.counters, n.imports.deliver)
+	return err
+}
+
+func (n *relayNode) dial() {
+	if n.open(randomName(8)) != nil {
+		return // the engine is closed
+	}
+	if offer, err := n.trunk.Offer(); err == nil {
+		n.send(relayMessage{Offer: &offer, Addrs: n.relay.addrs})
+	}
+}
+
+func (n *relayNode) accept(m relayMessage) error {
+	if err := n.open(m.Trunk); err != nil {
+		return err
+	}
+	local, err := n.trunk.Answer(*m.Offer)
+	if err == nil {
+		// The dialling end gives up first, and its next offer must not hide why.
+		n.addrs, n.since = m.Addrs, n.since-addressTurn
+		n.send(relayMessage{Answer: new(local.Remote()), Addrs: n.relay.addrs})
+	}
+	return err
+}
+
+// drop ends a trunk that has failed. The log has each reason once.
+func (n *relayNode) drop(reason string) {
+	if reason != n.reason {
+		n.relay.engine.log.Warn("no trunk, so no room is shared with the node: "+reason, "node", n.name)
+	}
+	n.reason = reason
+	n.close()
+}
+
+// close ends the trunk, and all shadows with it: after a long gap their packets could not be told
+// from old ones.
+func (n *relayNode) close() {
+	if n.trunk == nil {
+		return
+	}
+	for _, shared := range n.relay.rooms {
+		shared.unlink(n.name)
+	}
+	n.trunk.Close()
+	n.trunk, n.addrs, n.up, n.reason = nil, nil, false, cmp.Or(n.reason, "it is being opened again")
+}
+
+func (n *relayNode) greetRooms() {
+	for id, shared := range n.relay.rooms {
+		if n.up && slices.Contains(shared.nodes, n.name) {
+			n.send(relayMessage{Room: id, Hello: true})
+		}
+	}
+}
+
+func (n *relayNode) receive(m relayMessage) error {
+	switch {
+	case m.Offer != nil:
+		return n.accept(m)
+	case n.trunk == nil || m.Trunk != n.trunkID:
+	case m.Answer != nil:
+		n.addrs = m.Addrs
+		return n.trunk.Answered(*m.Answer)
+	case !n.up:
+	case m.Wish != nil:
+		if e := n.exports[m.Wish.Label]; e != nil {
+			e.grant(*m.Wish)
+		}
+	case m.Facts != nil:
+		n.takeFacts(m.Now, m.Facts)
+	case n.relay.rooms[m.Room] != nil:
+		return n.relay.rooms[m.Room].receive(n, m)
+	}
+	return nil
+}
+
+// TrunkStatus is the state of the trunk to a node. Counts are of all trunks to it since Connect.
+type TrunkStatus struct {
+	Node      string
+	Up        bool
+	Reason    string // why not
+	Blocked   bool   // the node answers, but UDP does not get through
+	RoundTrip time.Duration
+	// Sending counts what crosses from here now: "audio", and video by variant.
+	Sending        map[string]int
+	Sent, Received Flow
+	Lost, Repaired int64 // packets, on their way here
+}
+
+// Trunks are sorted by node.
+func (r *Relay) Trunks() (list []TrunkStatus) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, n := range r.nodes {
+		c := &n.counters
+		s := TrunkStatus{
+			Node: n.name, Up: n.up, Reason: n.reason, Blocked: strings.HasPrefix(n.reason, udpBlocked),
+			RoundTrip: time.Duration(c.RoundTrip.Load()), Sending: map[string]int{},
+			Sent:     Flow{Packets: c.PacketsSent.Load(), Bytes: c.BytesSent.Load()},
+			Received: Flow{Packets: c.PacketsReceived.Load(), Bytes: c.BytesReceived.Load()},
+			Lost:     c.Lost.Load(), Repaired: c.Repaired.Load(),
+		}
+		for _, e := range n.exports {
+			for i, v := range e.track.variants {
+				switch {
+				case e.wanted.Load()&variantBit(i) == 0:
+				case e.track.Kind() == Audio:
+					s.Sending[string(Audio)]++
+				default:
+					s.Sending[v.rid]++
+				}
+			}
+		}
+		list = append(list, s)
+	}
+	slices.SortFunc(list, func(a, b TrunkStatus) int { return cmp.Compare(a.Node, b.Node) })
+	return list
+}

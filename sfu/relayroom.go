@@ -1,0 +1,198 @@
+package sfu
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+)
+
+// sharedRoom is a room that exchanges media with other nodes. It is guarded by Relay.mu.
+type sharedRoom struct {
+	relay *Relay
+	room  *Room
+	nodes []string
+	links map[string]*roomLink // with those that agree
+}
+
+// roomLink is what a room sends to one node, and gets from it.
+type roomLink struct {
+	node    *relayNode
+	room    *Room
+	exports map[*Member]*exportedMember
+	shadows map[uint32]*shadow // by serial
+	synced  bool               // the node has described all its endpoints
+}
+
+// remoteEndpoint is all about an endpoint. It is sent again with each change.
+type remoteEndpoint struct {
+	Serial   uint32 // tells it from an earlier one of the same id
+	Gone     bool   `json:",omitzero"`
+	ID       string
+	Type     EndpointType
+	Metadata json.RawMessage
+	Tracks   []remoteTrack
+}
+
+type remoteTrack struct {
+	Label     uint32
+	ID        string
+	Kind      Kind
+	Codec     string
+	ClockRate int
+	FMTP      string
+	Source    string
+	MutedBy   MutedBy
+	Metadata  json.RawMessage
+	RIDs      []string
+	Disabled  []string
+}
+
+func (s *sharedRoom) shareWith(nodes []string) {
+	before := s.nodes
+	s.nodes = nodes
+	for name, n := range s.relay.nodes {
+		if was, is := slices.Contains(before, name), slices.Contains(nodes, name); n.up && was != is {
+			s.unlink(name)
+			n.send(relayMessage{Room: s.room.id, Hello: is, Bye: was})
+		}
+	}
+}
+
+func (s *sharedRoom) unlink(name string) {
+	l := s.links[name]
+	if l == nil {
+		return
+	}
+	delete(s.links, name)
+	for _, e := range l.exports {
+		e.keepOnly(nil)
+	}
+	for serial := range l.shadows {
+		s.removeShadow(l, serial)
+	}
+}
+
+func (s *sharedRoom) receive(n *relayNode, m relayMessage) error {
+	switch l := s.links[n.name]; {
+	case m.Hello || m.Welcome:
+		s.link(n, m.Hello)
+	case l == nil:
+	case m.Bye:
+		s.unlink(n.name)
+	case m.Message != nil:
+		s.room.deliver(*m.Message)
+	case m.Present != nil:
+		l.synced = true
+		for serial := range l.shadows {
+			if !slices.Contains(m.Present, serial) {
+				s.removeShadow(l, serial)
+			}
+		}
+	case m.Endpoint == nil:
+	case m.Endpoint.Gone:
+		s.removeShadow(l, m.Endpoint.Serial)
+	default:
+		return l.updateShadow(*m.Endpoint)
+	}
+	return nil
+}
+
+// link tells a node everything. What it has already stays as it is, so media go on meanwhile.
+func (s *sharedRoom) link(n *relayNode, hello bool) {
+	if !slices.Contains(s.nodes, n.name) {
+		return
+	}
+	if s.links[n.name] == nil {
+		s.links[n.name] = &roomLink{node: n, room: s.room, exports: map[*Member]*exportedMember{}, shadows: map[uint32]*shadow{}}
+	}
+	l := s.links[n.name]
+	if hello {
+		l.send(relayMessage{Welcome: true})
+	}
+	s.room.mu.Lock()
+	members := slices.Clone(s.room.members)
+	s.room.mu.Unlock()
+	for _, m := range members {
+		l.describe(m)
+	}
+	present := []uint32{}
+	for _, e := range l.exports {
+		present = append(present, e.serial)
+	}
+	l.send(relayMessage{Present: present})
+	for _, shadow := range l.shadows {
+		for label, t := range shadow.tracks {
+			n.send(relayMessage{Wish: &wish{Label: label, Variants: t.wished}})
+		}
+	}
+}
+
+func (l *roomLink) send(m relayMessage) {
+	m.Room = l.room.id
+	l.node.send(m)
+}
+
+func (l *roomLink) updateShadow(e remoteEndpoint) error {
+	if len(e.Tracks) > maxTracks || slices.ContainsFunc(e.Tracks, func(t remoteTrack) bool { return len(t.RIDs) > maxVariants }) {
+		return fmt.Errorf("endpoint %.64q: %w", e.ID, ErrTrackLimit)
+	}
+	s := l.shadows[e.Serial]
+	if s == nil {
+		s = &shadow{link: l, state: e, tracks: map[uint32]*shadowTrack{}}
+		l.shadows[e.Serial] = s
+		s.enter()
+		return nil
+	}
+	s.state = e
+	s.follow()
+	return nil
+}
+
+func (s *sharedRoom) removeShadow(l *roomLink, serial uint32) {
+	if shadow := l.shadows[serial]; shadow != nil {
+		delete(l.shadows, serial)
+		shadow.leave()
+		s.fill(shadow.state.ID)
+	}
+}
+
+func (s *sharedRoom) memberChanged(m *Member) {
+	for _, l := range s.links {
+		l.describe(m)
+	}
+	s.fill(m.info.ID)
+}
+
+// fill gives an id that is free to a shadow that waits for it. A peer that moves is on two nodes
+// for a moment: its place goes to a local endpoint, or else to the shadow that came last.
+func (s *sharedRoom) fill(id string) {
+	s.room.mu.Lock()
+	taken := s.room.member(id) != nil
+	s.room.mu.Unlock()
+	if taken {
+		return
+	}
+	for _, l := range s.links {
+		for _, shadow := range l.shadows {
+			if shadow.state.ID == id {
+				shadow.enter()
+				return
+			}
+		}
+	}
+}
+
+// relayMessage passes a message between people on to the room's other nodes.
+func (r *Room) relayMessage(m Message) {
+	relay := r.relay.Load()
+	if relay == nil {
+		return
+	}
+	relay.later(nil, func() {
+		if shared := relay.rooms[r.id]; shared != nil {
+			for _, l := range shared.links {
+				l.send(relayMessage{Message: &m})
+			}
+		}
+	})
+}

@@ -1,0 +1,193 @@
+package sfu
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu/codec"
+	"github.com/fjord-media/fjord/sfu/signal"
+)
+
+// wishLinger is how long a variant still crosses when nobody gets it: subscribers come and go in bursts.
+const wishLinger = int64(2 * time.Second)
+
+// shadow is an endpoint of another node in a room of this one. It is guarded by Relay.mu.
+type shadow struct {
+	link   *roomLink
+	state  remoteEndpoint
+	member *Member // nil, or gone, while another endpoint has its id
+	tracks map[uint32]*shadowTrack
+}
+
+func (m *Member) isShadow() bool {
+	_, is := m.endpoint.(*shadow)
+	return is
+}
+
+// Info implements Endpoint.
+func (s *shadow) Info() EndpointInfo {
+	return EndpointInfo{ID: s.state.ID, Type: s.state.Type, Metadata: s.metadata(s.state.Metadata)}
+}
+
+// Notify implements Endpoint. The endpoint itself is told on its own node.
+func (s *shadow) Notify(Notice) {}
+
+// Evicted implements Endpoint.
+func (s *shadow) Evicted(error) {}
+
+func (s *shadow) metadata(raw json.RawMessage) any {
+	if len(raw) == 0 || string(raw) == "null" || !s.link.room.engine.rawMetadata {
+		return signal.Value(raw)
+	}
+	return raw
+}
+
+func (s *shadow) enter() {
+	s.leave()
+	s.member, _ = s.link.room.join(s) // else it waits, see sharedRoom.fill
+	s.follow()
+}
+
+func (s *shadow) leave() {
+	if s.member != nil {
+		s.member.Leave()
+	}
+	for label := range s.tracks {
+		s.forget(label)
+	}
+}
+
+func (s *shadow) forget(label uint32) {
+	n := s.link.node
+	if s.tracks[label].wished != 0 {
+		n.send(relayMessage{Wish: &wish{Label: label}})
+	}
+	n.imports.set(label, nil)
+	delete(s.tracks, label)
+}
+
+// follow brings the member in line with what its node has said last.
+func (s *shadow) follow() {
+	m := s.member
+	if m == nil {
+		return
+	}
+	m.UpdateMetadata(s.metadata(s.state.Metadata))
+	for label, t := range s.tracks {
+		if !slices.ContainsFunc(s.state.Tracks, func(r remoteTrack) bool { return r.Label == label }) {
+			m.Unpublish(t.track.id)
+			s.forget(label)
+		}
+	}
+	s.publish()
+	for _, r := range s.state.Tracks {
+		m.UpdateTrackMetadata(r.ID, s.metadata(r.Metadata))
+		m.MuteTrack(r.ID, r.MutedBy)
+		for _, rid := range r.RIDs {
+			m.ToggleEncoding(r.ID, rid, slices.Contains(r.Disabled, rid))
+		}
+	}
+}
+
+// publish publishes the new tracks together, so that clients negotiate once.
+func (s *shadow) publish() {
+	var added []*shadowTrack
+	var configs []TrackConfig
+	for _, r := range s.state.Tracks {
+		if s.tracks[r.Label] != nil {
+			continue
+		}
+		t := &shadowTrack{node: s.link.node, label: r.Label, parse: codec.For(r.Codec)}
+		added, configs = append(added, t), append(configs, TrackConfig{
+			TrackInfo: TrackInfo{ID: r.ID, Kind: r.Kind, Codec: r.Codec, Metadata: s.metadata(r.Metadata), Source: r.Source, MutedBy: r.MutedBy},
+			ClockRate: r.ClockRate, FMTP: r.FMTP, RIDs: r.RIDs, KeyFrame: t.requestKeyFrame,
+		})
+	}
+	tracks, _ := s.member.Publish(configs...) // none if it has lost its place
+	for i, track := range tracks {
+		t := added[i]
+		t.track, s.tracks[t.label] = track, t
+		t.node.imports.set(t.label, t)
+	}
+}
+
+// shadowTrack is a track into which a trunk writes.
+type shadowTrack struct {
+	node  *relayNode
+	label uint32
+	track *Track
+	parse codec.Parser
+
+	// guarded by Relay.mu
+	wished      uint32
+	wantedUntil [maxVariants]int64
+}
+
+// selective is a Sink that takes some variants only: those that it gets, or waits for.
+type selective interface{ wants() uint32 }
+
+func (d *downTrack) wants() uint32 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return variantBit(d.choice.current) | variantBit(d.choice.pending)
+}
+
+func (p *Tap) wants() uint32 { return variantBit(p.best()) }
+
+func (t *shadowTrack) requestKeyFrame(variant int) {
+	relay := t.node.relay
+	relay.later(nil, func() {
+		if t.node.imports.tracks[t.label] == t {
+			t.updateWish(relay.engine.socket.Now(), variantBit(variant))
+		}
+	})
+}
+
+// updateWish asks for the variants that subscribers want, and for key frames of some.
+func (t *shadowTrack) updateWish(now int64, keyFrames uint32) {
+	var wanted, wished uint32
+	for _, sink := range *t.track.subs.Load() {
+		if s, ok := sink.(selective); ok {
+			wanted |= s.wants()
+		} else {
+			wanted = ^uint32(0)
+		}
+	}
+	for i := range t.track.variants {
+		if wanted&variantBit(i) != 0 {
+			t.wantedUntil[i] = now + wishLinger
+		}
+		if now < t.wantedUntil[i] {
+			wished |= variantBit(i)
+		}
+	}
+	if wished != t.wished || keyFrames != 0 {
+		t.wished = wished
+		t.node.send(relayMessage{Wish: &wish{Label: t.label, Variants: wished, KeyFrames: keyFrames}})
+	}
+}
+
+// takeFacts translates times by one offset for the whole trunk, which keeps sound and picture together.
+func (n *relayNode) takeFacts(sent int64, list []trackFacts) {
+	offset := n.clock.observe(sent, n.trunk.Now())
+	for _, facts := range list {
+		s := n.imports.tracks[facts.Label]
+		if s == nil || len(facts.Variants) != len(s.track.variants) {
+			continue
+		}
+		if facts.Speech != speechUnknown {
+			s.track.SetSpeech(facts.Speech == speechOn)
+		}
+		for i, f := range facts.Variants {
+			v := s.track.variants[i]
+			v.active.Store(f.Active)
+			v.SetBitrate(int(f.Declared))
+			v.measured.Store(f.Measured)
+			v.heard.Store(f.Heard) // only compared with each other
+			if f.Clock != nil {
+				v.SetClock(Clock{Timestamp: f.Clock.Timestamp, At: f.Clock.At + offset, Epoch: f.Clock.Epoch})
+			}
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package transport
+
+import (
+	"fmt"
+	"net/netip"
+
+	"github.com/pion/stun/v4"
+)
+
+// A session may dial the media port of another node, to which it is one more client.
+// The order is Offer here, Answer there, Answered here, and Check until the handler is Ready.
+
+// Offer makes the session one that dials, and returns what the other end needs for Answer.
+func (c *Session) Offer() (Remote, error) {
+	c.dials = true
+	local, err := c.newGeneration(Remote{})
+	return local.Remote(), err
+}
+
+// Remote is the same as the other end sees it.
+func (l Local) Remote() Remote {
+	return Remote{Fragment: l.Fragment, Password: l.Password, Fingerprint: l.Fingerprint}
+}
+
+// Answered takes the answer to Offer, once. Errors wrap ErrRemote.
+func (c *Session) Answered(r Remote) error {
+	if err := c.dtls.expect(r.Fingerprint); err != nil {
+		return err
+	}
+	c.socket.mu.Lock()
+	defer c.socket.mu.Unlock()
+	if !c.dials || len(c.known) != 1 || c.known[0].remote.fragment != "" || r.Fragment == "" {
+		return fmt.Errorf("%w: no answer is due", ErrRemote)
+	}
+	c.known[0].remote = newRemote(r)
+	return nil
+}
+
+// Check sends a connectivity check. The other end checks back, which begins DTLS at both.
+func (c *Session) Check(to netip.AddrPort) {
+	var message []byte
+	c.socket.mu.RLock()
+	if len(c.known) > 0 && c.path.Load() == nil {
+		message = newCheck(c.known[0], c.known[0].remote).message
+	}
+	c.socket.mu.RUnlock()
+	if message != nil {
+		newRoute(c.socket, to, via{}).transmit(message)
+	}
+}
+
+func newRemote(r Remote) *remote {
+	return &remote{fragment: r.Fragment, integrity: stun.NewShortTermIntegrity(r.Password)}
+}
