@@ -77,6 +77,8 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 		return actor.ErrNormal // the end is the answer
 	case addPeer:
 		a.value, a.err = r.addPeer(self, m)
+	case putPeer:
+		a.err = r.putPeer(self, m)
 	case deletePeer:
 		a.value, a.err = r.deletePeer(self, m)
 	case addComponent:

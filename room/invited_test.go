@@ -73,8 +73,7 @@ func TestInvitedPeerTimer(t *testing.T) {
 		{nil, false, nil}, {ptr(5), false, ptr(5)}, {ptr(500), false, ptr(500)},
 		{nil, true, ptr(InvitedTimeout)}, {ptr(5), true, ptr(5)}, {ptr(500), true, ptr(InvitedTimeout)},
 	} {
-		r := &roomActor{state: state{config: Config{PeerDisconnectedTimeout: c.room}}}
-		if got := r.awayLimit(&member{invited: c.invited}); (got == nil) != (c.want == nil) || got != nil && *got != *c.want {
+		if got := AwayLimit(Config{PeerDisconnectedTimeout: c.room}, c.invited); (got == nil) != (c.want == nil) || got != nil && *got != *c.want {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}

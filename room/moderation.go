@@ -95,25 +95,28 @@ func (a MuteTrack) apply(r *roomActor) error {
 	if findTrack(r.state.peers[i].Tracks, a.Track) < 0 {
 		return ErrTrackNotFound
 	}
-	r.state.members[i].changeRules(func(rules *sfu.Rules) {
-		muted := slices.DeleteFunc(slices.Clone(rules.Muted), func(id string) bool { return id == a.Track })
-		if a.Muted {
-			muted = append(muted, a.Track)
-		}
-		rules.Muted = muted[max(0, len(muted)-maxMutedTracks):]
-	})
+	r.state.members[i].changeRules(func(rules *sfu.Rules) { rules.Muted = a.Update(rules.Muted) })
 	return nil
 }
 
+// Update returns the ids of the peer's muted tracks after the action.
+func (a MuteTrack) Update(muted []string) []string {
+	muted = slices.DeleteFunc(slices.Clone(muted), func(id string) bool { return id == a.Track })
+	if a.Muted {
+		muted = append(muted, a.Track)
+	}
+	return muted[max(0, len(muted)-maxMutedTracks):]
+}
+
 func (a SendMessage) apply(r *roomActor) error {
-	if a.Peer != "" && r.state.find(a.Peer) < 0 {
+	media, ok := r.entry.startedMedia().(moderatedRoom)
+	switch sent := ok && media.Send(sfu.Message{To: a.Peer, JSON: a.Message}); {
+	case sent || a.Peer == "":
+		return nil
+	case r.state.find(a.Peer) < 0:
 		return ErrPeerNotFound
 	}
-	media, ok := r.entry.startedMedia().(moderatedRoom)
-	if sent := ok && media.Send(sfu.Message{To: a.Peer, JSON: a.Message}); !sent && a.Peer != "" {
-		return ErrPeerNotConnected
-	}
-	return nil
+	return ErrPeerNotConnected
 }
 
 // withSpeech marks the tracks on which somebody speaks. That changes too often to be part of the

@@ -17,7 +17,7 @@ func (l *Local) AddPeer(ctx context.Context, id ID, cfg PeerConfig) (Peer, error
 	if l.noPeers {
 		return Peer{}, fmt.Errorf("room %s: %w", id, ErrPeersDisabled)
 	}
-	v, err := l.ask(ctx, id, addPeer{cfg})
+	v, err := l.ask(ctx, id, addPeer{string(NewID()), cfg})
 	if err != nil {
 		return Peer{}, fmt.Errorf("add peer to room %s: %w", id, err)
 	}

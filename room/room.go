@@ -39,6 +39,7 @@ type Peer struct {
 	Tracks      []Track
 	Metadata    any
 	Permissions Permissions
+	Node        string // that carries its media, while it is connected to a room that spans nodes
 }
 
 // Track is a published track.

@@ -10,7 +10,10 @@ import (
 
 // Requests of the service to a room.
 type (
-	addPeer    struct{ config PeerConfig }
+	addPeer struct {
+		id     string
+		config PeerConfig
+	}
 	deletePeer struct{ id, reason string }
 	findPeer   struct{ id string }
 )
@@ -49,7 +52,7 @@ func (r *roomActor) addPeer(self *actor.Self, m addPeer) (any, error) {
 		r.entry.log(slog.LevelWarn, "Unable to add peer: Reached %s peers limit", PeerWebRTC)
 		return nil, ErrPeerLimit
 	}
-	id := string(NewID())
+	id := m.id
 	mem := &member{room: r.entry, id: id, simulcast: m.config.EnableSimulcast, invited: m.config.Invited}
 	mem.rules.Permissions = m.config.Permissions.Effective()
 	if err := r.startPeer(self, mem); err != nil {
@@ -207,22 +210,22 @@ func (r *roomActor) peerDue(self *actor.Self, m peerDue) {
 		return
 	}
 	r.entry.logPeer(slog.LevelInfo, m.member.id, "Removing peer because it was disconnected for %d seconds",
-		*r.awayLimit(m.member))
+		*AwayLimit(r.state.config, m.member.invited))
 	r.dropPeer(self, m.member, false, "")
 }
 
-// awayLimit is how many seconds a peer may be disconnected; nil: any time.
-func (r *roomActor) awayLimit(m *member) *int {
-	seconds := r.state.config.PeerDisconnectedTimeout
-	if invited := InvitedTimeout; m.invited && (seconds == nil || *seconds > invited) {
-		return &invited
+// AwayLimit is how many seconds a peer may be disconnected; nil: any time.
+func AwayLimit(cfg Config, invited bool) *int {
+	seconds := cfg.PeerDisconnectedTimeout
+	if invited && (seconds == nil || *seconds > InvitedTimeout) {
+		return new(InvitedTimeout)
 	}
 	return seconds
 }
 
 // armPeer starts the peer's purge timer anew, if it has one.
 func (r *roomActor) armPeer(self *actor.Self, m *member) {
-	seconds := r.awayLimit(m)
+	seconds := AwayLimit(r.state.config, m.invited)
 	i := r.state.index(m)
 	if seconds == nil || i < 0 {
 		return

@@ -73,14 +73,18 @@ func (s *session) Gone(error) {
 // yieldsTo reports whether the socket makes room for another one: that is of the same client, or
 // its own client is gone.
 func (s *session) yieldsTo(ctx context.Context, next PeerSink) bool {
-	if id := clientID(next); id != "" && id == clientID(s.sink) {
-		return true
-	}
-	p, ok := s.sink.(Prober)
-	return ok && !p.Answers(ctx)
+	id := ClientID(next)
+	return id != "" && id == ClientID(s.sink) || !Answers(ctx, s.sink)
 }
 
-func clientID(sink PeerSink) string {
+// Answers asks a sink that is a Prober. Others count as answering.
+func Answers(ctx context.Context, sink PeerSink) bool {
+	p, ok := sink.(Prober)
+	return !ok || p.Answers(ctx)
+}
+
+// ClientID is that of a sink that is Identified, else "".
+func ClientID(sink PeerSink) string {
 	if i, ok := sink.(Identified); ok {
 		return i.ClientID()
 	}

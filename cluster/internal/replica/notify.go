@@ -1,0 +1,185 @@
+package replica
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+// Audience is a set of those who hear of events.
+type Audience int
+
+const (
+	// Listeners are this node's server sockets.
+	Listeners Audience = 1 << iota
+	// Outside are the room's webhook, and nodes without a replica.
+	Outside
+	// Metrics are this node's. To them a room begins and ends when its home comes and goes.
+	Metrics
+)
+
+// Notification is an event, and who is to hear it.
+type Notification struct {
+	Event   room.Event
+	To      Audience
+	Webhook string // of the room; "": none
+	Home    Node
+}
+
+// maxHeld bounds the notifications of a room that wait for proof of its former home's end.
+const maxHeld = 10_000
+
+var errLastNode = errors.New("its last node has stopped")
+
+func audience(authored, home bool) Audience {
+	to := Listeners
+	if authored {
+		to |= Outside
+	}
+	if home {
+		to |= Metrics
+	}
+	return to
+}
+
+// Announce notifies of an event that changes no record; false when the room is not known.
+func (r *Replica) Announce(e room.Event, authored bool) bool {
+	s := r.rooms[e.Room()]
+	if s != nil {
+		r.notifier(s, audience(authored, authored))(e)
+	}
+	return s != nil
+}
+
+func (r *Replica) notifier(s *state, to Audience) func(room.Event) {
+	return func(e room.Event) {
+		n := Notification{Event: e, To: to, Webhook: s.webhook(), Home: s.Home.Value}
+		if len(s.held) >= maxHeld {
+			r.release(s)
+		}
+		if to&Outside != 0 && s.doubted != "" {
+			held := n
+			held.To, n.To = Outside, to&^Outside
+			s.held = append(s.held, held)
+		}
+		r.world.Notify(n)
+	}
+}
+
+func (r *Replica) release(s *state) {
+	for _, n := range s.held {
+		r.world.Notify(n)
+	}
+	s.doubted, s.held = "", nil
+}
+
+func (s *state) webhook() string {
+	if url := s.Life.Value.WebhookURL; url != nil {
+		return *url
+	}
+	return ""
+}
+
+// The events below come in the order in which package room dispatches them.
+
+func (s *state) tellStart(tell func(room.Event)) {
+	tell(room.RoomCreated{ID: s.ID, WebhookURL: s.webhook()})
+	for _, p := range s.sorted() {
+		tellPeer(tell, s.ID, Peer{}, p.Peer)
+	}
+	tellComponents(tell, s.ID, Components{}, s.running())
+}
+
+func (s *state) tellEnd(tell func(room.Event), crashed bool) {
+	tellComponents(tell, s.ID, s.running(), Components{})
+	for _, p := range s.sorted() {
+		if p.visible() {
+			tellTracks(tell, s.ID, room.Endpoint{Peer: p.ID}, p.Presence.Tracks, nil)
+			tell(room.PeerDeleted{ID: s.ID, Peer: p.ID})
+		}
+	}
+	if crashed {
+		tell(room.RoomCrashed{ID: s.ID, Reason: errLastNode})
+	} else {
+		tell(room.RoomDeleted{ID: s.ID})
+	}
+}
+
+func tellPeer(tell func(room.Event), id room.ID, before, after Peer) {
+	switch {
+	case !after.visible():
+		if before.visible() {
+			tellRemoval(tell, id, before, after.Removed.Value)
+		}
+		return
+	case !before.visible():
+		tell(room.PeerAdded{ID: id, Peer: after.ID})
+		before = Peer{Permissions: after.Permissions}
+	}
+	was, is, owner := before.Presence, after.Presence, room.Endpoint{Peer: after.ID}
+	switch {
+	case is.Connected && !was.Connected:
+		tell(room.PeerConnected{ID: id, Peer: after.ID})
+	case was.Connected && !is.Connected:
+		tell(room.PeerDisconnected{ID: id, Peer: after.ID})
+	}
+	if !bytes.Equal(was.Metadata, is.Metadata) {
+		tell(room.PeerMetadataUpdated{ID: id, Peer: after.ID, Metadata: value(is.Metadata)})
+	}
+	tellTracks(tell, id, owner, was.Tracks, is.Tracks)
+	if permissions := after.Permissions.Value; permissions.Effective() != before.Permissions.Value.Effective() {
+		tell(room.PeerPermissionsUpdated{ID: id, Peer: after.ID, Permissions: permissions, Metadata: value(is.Metadata)})
+	}
+}
+
+func tellRemoval(tell func(room.Event), id room.ID, p Peer, why *Removal) {
+	tellTracks(tell, id, room.Endpoint{Peer: p.ID}, p.Presence.Tracks, nil)
+	if why != nil && why.Crashed {
+		tell(room.PeerCrashed{ID: id, Peer: p.ID, Reason: why.Reason})
+		return
+	}
+	if p.Presence.Connected {
+		tell(room.PeerDisconnected{ID: id, Peer: p.ID})
+	}
+	tell(room.PeerDeleted{ID: id, Peer: p.ID})
+}
+
+func tellTracks(tell func(room.Event), id room.ID, owner room.Endpoint, before, after []Track) {
+	for _, t := range before {
+		if findTrack(after, t.ID) < 0 {
+			tell(room.TrackRemoved{ID: id, Endpoint: owner, Track: t.snapshot()})
+		}
+	}
+	for _, t := range after {
+		switch i := findTrack(before, t.ID); {
+		case i < 0:
+			tell(room.TrackAdded{ID: id, Endpoint: owner, Track: t.snapshot()})
+		case before[i].MutedBy != t.MutedBy || !bytes.Equal(before[i].Metadata, t.Metadata):
+			tell(room.TrackMetadataUpdated{ID: id, Endpoint: owner, Track: t.snapshot()})
+		}
+	}
+}
+
+func findTrack(tracks []Track, id string) int {
+	return slices.IndexFunc(tracks, func(t Track) bool { return t.ID == id })
+}
+
+// tellComponents: those of a node that has lost the room have crashed.
+func tellComponents(tell func(room.Event), id room.ID, before, after Components) {
+	tracks := map[string][]Track{}
+	for _, c := range before.List {
+		if slices.ContainsFunc(after.List, func(o Component) bool { return o.ID == c.ID }) {
+			tracks[c.ID] = c.Tracks
+			continue
+		}
+		tellTracks(tell, id, room.Endpoint{Component: c.ID}, c.Tracks, nil)
+		if after.Node != "" && after.Node != before.Node {
+			tell(room.ComponentCrashed{ID: id, Component: c.ID})
+		}
+	}
+	for _, c := range after.List {
+		tellTracks(tell, id, room.Endpoint{Component: c.ID}, tracks[c.ID], c.Tracks)
+	}
+}

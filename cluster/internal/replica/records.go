@@ -1,0 +1,172 @@
+package replica
+
+import (
+	"cmp"
+	"encoding/json"
+	"strconv"
+	"strings"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+// These types go between nodes as JSON: their fields may be added to, but not renamed. What they
+// point to is never changed in place.
+
+// Node is one run of a node: a node that is started again is another.
+type Node string
+
+// NodeOf names the run that has an Erlang creation.
+func NodeOf(name string, creation uint32) Node {
+	return Node(name + " " + strconv.FormatUint(uint64(creation), 10))
+}
+
+// Name is the Erlang node name.
+func (n Node) Name() string {
+	name, _, _ := strings.Cut(string(n), " ")
+	return name
+}
+
+// Stamp is a reading of a hybrid logical clock: later than all that its node had heard of.
+type Stamp struct {
+	Time int64
+	Node Node
+}
+
+// Compare orders stamps.
+func (s Stamp) Compare(o Stamp) int {
+	return cmp.Or(cmp.Compare(s.Time, o.Time), cmp.Compare(s.Node, o.Node))
+}
+
+// Register is a value of which the last write wins.
+type Register[T any] struct {
+	At    Stamp
+	Value T
+}
+
+// Each merge takes over what is newer in its argument, and reports whether anything was.
+func (r *Register[T]) merge(o Register[T]) bool {
+	newer := o.At.Compare(r.At) > 0
+	if newer {
+		*r = o
+	}
+	return newer
+}
+
+// Header is what a room is apart from those in it. An id may have many lives, one after the other.
+// Two that began on the sides of a split become one.
+type Header struct {
+	ID      room.ID
+	Life    Register[room.Config] // its stamp names the life
+	Deleted Register[bool]        `json:",omitzero"` // all lives up to its stamp are over; true: by a crash
+	Purged  Register[bool]        `json:",omitzero"` // by its timer, which a connected peer takes back
+	Home    Register[Node]
+}
+
+func (h *Header) merge(o Header) bool {
+	purged := h.Life.At == o.Life.At && h.Purged.merge(o.Purged)
+	life, deleted, home := h.Life.merge(o.Life), h.Deleted.merge(o.Deleted), h.Home.merge(o.Home)
+	if life {
+		h.Purged = o.Purged
+	}
+	return purged || life || deleted || home
+}
+
+// over reports whether a life has ended for good.
+func (h *Header) over(life Stamp) bool { return life.Compare(h.Deleted.At) <= 0 }
+
+func (h *Header) visible() bool { return !h.over(h.Life.At) && !h.Purged.Value }
+
+// Peer is a peer of a room.
+type Peer struct {
+	ID        string
+	Life      Stamp // of the room when it was added
+	Added     Stamp
+	Simulcast bool
+	Invited   bool
+
+	Permissions Register[room.Permissions] `json:",omitzero"`
+	Muted       Register[[]string]         `json:",omitzero"` // ids of tracks
+	Removed     Register[*Removal]         `json:",omitzero"` // for good
+	Expired     Register[bool]             `json:",omitzero"` // by a timer, which a connection takes back
+	Presence    Presence                   `json:",omitzero"`
+}
+
+// Removal says why a peer is gone.
+type Removal struct {
+	Reason  string
+	Crashed bool
+}
+
+func (p *Peer) merge(o Peer) bool {
+	permissions, muted := p.Permissions.merge(o.Permissions), p.Muted.merge(o.Muted)
+	removed, expired := p.Removed.merge(o.Removed), p.Expired.merge(o.Expired)
+	presence := o.Presence.compare(p.Presence) > 0
+	if presence {
+		p.Presence = o.Presence
+	}
+	return permissions || muted || removed || expired || presence
+}
+
+func (p *Peer) visible() bool   { return p.ID != "" && p.Removed.Value == nil && !p.Expired.Value }
+func (p *Peer) connected() bool { return p.visible() && p.Presence.Connected }
+
+// Presence is what a seat says of a peer's connection.
+type Presence struct {
+	Generation Stamp // of the connection
+	// Doubts grows when a home takes the seat for dead, and again when the seat contradicts it.
+	Doubts  int `json:",omitzero"`
+	Version int // counts the seat's changes
+
+	Seat      Node
+	Connected bool
+	Crash     *Removal        `json:",omitzero"`
+	Metadata  json.RawMessage `json:",omitzero"`
+	Tracks    []Track         `json:",omitzero"`
+}
+
+func (p Presence) compare(o Presence) int {
+	return cmp.Or(p.Generation.Compare(o.Generation), cmp.Compare(p.Doubts, o.Doubts), cmp.Compare(p.Version, o.Version))
+}
+
+// Track is a room.Track whose metadata cross links to the digit.
+type Track struct {
+	ID, Type string
+	MutedBy  string          `json:",omitzero"`
+	Metadata json.RawMessage `json:",omitzero"`
+}
+
+// Components are those that run on one node.
+type Components struct {
+	Life Stamp
+	Node Node
+	List []Component
+}
+
+// Component is a component with what it takes to start it again.
+type Component struct {
+	ID         string
+	Config     room.ComponentConfig
+	Properties map[string]any
+	Tracks     []Track
+}
+
+// Update is some or all records of a room.
+type Update struct {
+	Header
+	Peers      []Peer               `json:",omitzero"`
+	Components Register[Components] `json:",omitzero"`
+}
+
+// Report is what a seat tells the home.
+type Report struct {
+	Room     room.ID
+	Peer     string
+	Presence Presence
+}
+
+// Message goes from one replica to another.
+type Message struct {
+	Clock  int64
+	Update *Update `json:",omitzero"`
+	Report *Report `json:",omitzero"`
+}

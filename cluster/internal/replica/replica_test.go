@@ -1,0 +1,231 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+// Requests, clients, restarts, splits and wrong proofs of death in random order, with skewed clocks
+// and with messages lost, repeated and reordered. Each event is checked when it is heard.
+func TestRandomHistories(t *testing.T) {
+	seeds := 400
+	if os.Getenv("FJORD_SOAK") == "1" {
+		seeds = 20_000
+	}
+	seed := 0
+	defer func() { t.Logf("up to seed %d", seed) }()
+	for ; seed < seeds; seed++ {
+		random := rand.New(rand.NewPCG(uint64(seed), 0))
+		s := newSim(t, 2+random.IntN(3))
+		removed := map[*simNode][]string{}
+		for step := range 300 {
+			s.randomStep(random, fmt.Sprint(step), removed)
+		}
+		s.flush()
+		s.heal()
+		s.run(30)
+		s.checkAgreement(removed)
+	}
+}
+
+func (s *sim) randomStep(random *rand.Rand, name string, removed map[*simNode][]string) {
+	i := random.IntN(len(s.nodes))
+	n, id, peer := s.nodes[i], room.ID(fmt.Sprint("r", random.IntN(2))), ""
+	if r, _ := n.Get(id); len(r.Peers) > 0 {
+		peer = r.Peers[random.IntN(len(r.Peers))].ID
+	}
+	switch x := random.IntN(100); {
+	case x < 4:
+		_ = n.Create(room.Config{RoomID: id, MaxPeers: new(4), PeerlessPurgeTimeout: new(6), PeerDisconnectedTimeout: new(5)})
+	case x < 5:
+		_ = n.Delete(id, false)
+	case x < 13:
+		_, _ = n.AddPeer(id, "p"+name, room.PeerConfig{Invited: x%2 == 0})
+	case x < 15:
+		if n.RemovePeer(id, peer, "") == nil {
+			removed[n] = append(removed[n], string(id)+"/"+peer)
+		}
+	case x < 17:
+		_ = n.SetPermissions(id, room.SetPermissions{Peer: peer, Permissions: room.Permissions{Subscribe: new(x%2 == 0)}})
+	case x < 26:
+		n.Demand(id)
+		n.connect(id, peer)
+	case x < 32:
+		n.Observe(peer, room.TrackAdded{ID: id, Track: room.Track{ID: "t" + name}})
+	case x < 35:
+		n.Observe(peer, room.PeerDisconnected{ID: id})
+	case x < 36:
+		n.Observe(peer, room.PeerCrashed{ID: id})
+	case x < 37:
+		s.start(i)
+		s.nodes[i].skew = time.Duration(random.IntN(200)-100) * time.Second
+	case x < 40:
+		n.side = random.IntN(2)
+	case x < 41:
+		s.heal()
+	case x < 44:
+		n.prove()
+	case x < 45:
+		n.draining = !n.draining
+	case x < 57:
+		s.now = s.now.Add(time.Second)
+		n.tick()
+	case len(s.queue) == 0:
+	case x < 60:
+		s.queue = s.queue[1:]
+	case x < 62:
+		s.queue = append(s.queue, s.queue[0])
+	case x < 67:
+		s.flush()
+	default:
+		s.deliver(random.IntN(len(s.queue)))
+	}
+}
+
+// checkAgreement: each room has one home; all nodes and listeners agree with it; the connected peers
+// are those with a socket; and what a surviving node has removed is gone.
+func (s *sim) checkAgreement(removed map[*simNode][]string) {
+	var rooms []room.Room
+	var sockets []string
+	same := func(what string, want, got any) {
+		if diff := cmp.Diff(want, got); diff != "" {
+			s.t.Fatalf("%s:\n%s", what, diff)
+		}
+	}
+	for _, n := range s.nodes {
+		rooms = append(rooms, n.Hosted()...)
+		same("metrics", factsOf(n.Hosted()), n.metrics.facts())
+		for k := range n.sockets {
+			sockets = append(sockets, k[0]+"/"+k[1]+"/connected")
+		}
+	}
+	slices.Sort(sockets)
+	same("sockets", fmt.Sprint(slices.DeleteFunc(factsOf(rooms), func(f string) bool { return !strings.HasSuffix(f, "/connected") })), fmt.Sprint(sockets))
+	for _, n := range s.nodes {
+		same("listener", factsOf(rooms), n.heard.facts())
+		for _, want := range rooms {
+			got, _ := n.Get(want.ID)
+			same("room", want, got)
+		}
+		for _, path := range removed[n] {
+			same(path+" is back", false, n.heard[path])
+		}
+	}
+}
+
+// meeting has room r at home on the first node, and a peer named after each node.
+func meeting(t *testing.T, nodes int, cfg room.Config) *sim {
+	s := newSim(t, nodes)
+	cfg.RoomID = "r"
+	_ = s.nodes[0].Create(cfg)
+	for _, n := range s.nodes {
+		if _, err := s.nodes[0].AddPeer("r", n.self.Name(), room.PeerConfig{}); err != nil {
+			t.Fatal(err)
+		}
+		s.flush()
+		n.connect("r", n.self.Name())
+		s.flush()
+	}
+	s.webhooks("RoomCreated" + strings.Repeat(" PeerAdded PeerConnected", nodes))
+	return s
+}
+
+// webhooks checks those since the last call.
+func (s *sim) webhooks(want string) {
+	s.t.Helper()
+	if got := strings.Join(s.outside, " "); got != want {
+		s.t.Errorf("webhooks %q, want %q", got, want)
+	}
+	s.outside = nil
+}
+
+func TestWebhooksWaitForProofOfDeath(t *testing.T) {
+	s := meeting(t, 3, room.Config{})
+	s.start(0)
+	s.nodes[0].side = 1
+	s.nodes[1].Observe("n1", room.TrackAdded{ID: "r", Track: room.Track{ID: "t"}}) // reported to a dead home
+	s.run(5)
+	if heard := s.nodes[2].heard; !heard["r/n1/t"] || !heard["r/n0/connected"] {
+		t.Errorf("before the proof: %v", heard.facts())
+	}
+	s.webhooks("")
+	s.heal()
+	s.run(2)
+	s.webhooks("TrackAdded PeerDisconnected")
+	s.checkAgreement(nil)
+}
+
+func TestMistakenTakeoverIsNotNoticed(t *testing.T) {
+	s := meeting(t, 3, room.Config{PeerlessPurgeTimeout: new(1), PeerDisconnectedTimeout: new(1)})
+	s.nodes[0].side = 1
+	s.run(30)
+	s.heal()
+	s.run(2)
+	s.webhooks("")
+	if s.checkAgreement(nil); len(s.nodes[0].Hosted()) != 0 || len(s.nodes[0].sockets) != 1 {
+		t.Error("the former home does not go on as a seat")
+	}
+}
+
+func TestWhatOnlyATimerRemovedComesBack(t *testing.T) {
+	s := meeting(t, 3, room.Config{PeerlessPurgeTimeout: new(1), PeerDisconnectedTimeout: new(1)})
+	alone := s.nodes[0]
+	alone.side = 1
+	alone.prove()
+	_ = alone.RemovePeer("r", "n0", "")
+	_ = alone.RemovePeer("r", "n1", "")
+	s.run(10)
+	if len(alone.heard) != 0 {
+		t.Fatal(alone.heard.facts())
+	}
+	s.heal()
+	s.run(5)
+	if s.checkAgreement(nil); fmt.Sprint(alone.heard.facts()) != "[r r/n2 r/n2/connected]" {
+		t.Error(alone.heard.facts())
+	}
+}
+
+func TestNodeThatIsCutOffTakesOnlyWhatItIsAskedFor(t *testing.T) {
+	s := newSim(t, 3)
+	_ = errors.Join(s.nodes[0].Create(room.Config{RoomID: "a"}), s.nodes[1].Create(room.Config{RoomID: "b"}))
+	s.flush()
+	s.nodes[2].side = 1
+	s.nodes[2].Demand("b")
+	s.run(30)
+	if got := factsOf(s.nodes[2].Hosted()); !slices.Equal(got, []string{"b"}) {
+		t.Error(got)
+	}
+}
+
+func TestRoomEndsWithItsLastNode(t *testing.T) {
+	s := meeting(t, 2, room.Config{})
+	s.nodes[0].Leave(true)
+	s.flush()
+	s.webhooks("")
+	s.nodes = s.nodes[1:]
+	s.nodes[0].Leave(true)
+	s.webhooks("PeerDeleted PeerDeleted RoomCrashed")
+	if s.run(3601); len(s.nodes[0].rooms) != 0 {
+		t.Error("it is remembered for ever")
+	}
+}
+
+func TestInvitedPeersMakeRoom(t *testing.T) {
+	s := meeting(t, 1, room.Config{MaxPeers: new(2)})
+	for i, want := range []error{nil, nil, room.ErrPeerLimit} {
+		if _, err := s.nodes[0].AddPeer("r", fmt.Sprint(i), room.PeerConfig{Invited: i == 0}); !errors.Is(err, want) {
+			t.Errorf("peer %d: %v", i, err)
+		}
+	}
+	s.webhooks("PeerAdded PeerDeleted PeerAdded")
+}

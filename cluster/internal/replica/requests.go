@@ -1,0 +1,128 @@
+package replica
+
+import (
+	"reflect"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+// What REST asks for. It goes to the home, which keeps maxPeers exact, but any node can do it when
+// the home is away. Errors are those of package room.
+
+// Create makes a room whose home is this node.
+func (r *Replica) Create(cfg room.Config) error {
+	h := Header{ID: cfg.RoomID, Life: write(r, cfg), Home: write(r, r.self)}
+	if s := r.rooms[h.ID]; s != nil {
+		if s.visible() {
+			return room.ErrExists
+		}
+		h.Deleted.At = s.Life.At // if it was only purged
+	}
+	r.commit(h)
+	return nil
+}
+
+// Delete ends a room.
+func (r *Replica) Delete(id room.ID, crashed bool) error {
+	s, err := r.find(id)
+	if err != nil {
+		return err
+	}
+	h := s.Header
+	h.Deleted = Register[bool]{h.Life.At, crashed}
+	r.commit(h)
+	return nil
+}
+
+// AddPeer adds a peer under a new id.
+func (r *Replica) AddPeer(id room.ID, peer string, cfg room.PeerConfig) (room.Peer, error) {
+	s, err := r.find(id)
+	if err != nil {
+		return room.Peer{}, err
+	}
+	if !r.makeRoom(s, cfg.Invited) {
+		return room.Peer{}, room.ErrPeerLimit
+	}
+	p := Peer{ID: peer, Life: s.Life.At, Added: r.Stamp(), Simulcast: cfg.EnableSimulcast, Invited: cfg.Invited}
+	p.Permissions.Value = cfg.Permissions
+	if cfg.Metadata != nil {
+		p.Presence.Metadata = Raw(cfg.Metadata)
+	}
+	r.commit(s.Header, p)
+	return p.snapshot(), nil
+}
+
+// makeRoom reports whether one more peer fits, if need be in place of an invited one that is away.
+func (r *Replica) makeRoom(s *state, invited bool) bool {
+	limit := s.Life.Value.MaxPeers
+	if limit == nil && !invited {
+		return true
+	}
+	var away []Peer
+	count := 0
+	for _, p := range s.sorted() {
+		if !p.visible() {
+			continue
+		}
+		if count++; p.Invited && !p.connected() {
+			away = append(away, p.Peer)
+		}
+	}
+	full := limit != nil && count >= *limit
+	if len(away) > 0 && (full || invited && len(away) >= room.MaxInvitedAway) {
+		r.expire(s, away[0])
+		return true
+	}
+	return !full
+}
+
+func (r *Replica) expire(s *state, p Peer) {
+	p.Expired = write(r, true)
+	r.commit(s.Header, p)
+}
+
+// RemovePeer removes a peer for good.
+func (r *Replica) RemovePeer(id room.ID, peer, reason string) error {
+	return r.changePeer(id, peer, func(p *Peer) error {
+		p.Removed = write(r, &Removal{Reason: reason})
+		return nil
+	})
+}
+
+// SetPermissions changes those that are set.
+func (r *Replica) SetPermissions(id room.ID, a room.SetPermissions) error {
+	return r.changePeer(id, a.Peer, func(p *Peer) error {
+		p.Permissions.At = r.Stamp()
+		p.Permissions.Value.Update(a.Permissions)
+		return nil
+	})
+}
+
+// MuteTrack has the peer's seat mute a track, and any later seat too.
+func (r *Replica) MuteTrack(id room.ID, a room.MuteTrack) error {
+	return r.changePeer(id, a.Peer, func(p *Peer) error {
+		if findTrack(p.Presence.Tracks, a.Track) < 0 {
+			return room.ErrTrackNotFound
+		}
+		p.Muted = write(r, a.Update(p.Muted.Value))
+		return nil
+	})
+}
+
+func (r *Replica) changePeer(id room.ID, peer string, change func(*Peer) error) error {
+	s, p, err := r.findPeer(id, peer)
+	if err == nil {
+		err = change(&p)
+	}
+	if err == nil {
+		r.commit(s.Header, p)
+	}
+	return err
+}
+
+// SetComponents says which components run on this node. It counts while that is the home.
+func (r *Replica) SetComponents(id room.ID, list []Component) {
+	if d := r.Duties(id); d.Home && !reflect.DeepEqual(d.Components.List, list) {
+		r.apply(r.self, Update{Header: r.rooms[id].Header, Components: write(r, Components{Life: d.Life, Node: r.self, List: list})})
+	}
+}

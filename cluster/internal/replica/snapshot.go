@@ -1,0 +1,125 @@
+package replica
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+// Raw is metadata as records keep them.
+func Raw(metadata any) json.RawMessage {
+	text, _ := json.Marshal(metadata) // they came as JSON
+	return text
+}
+
+func value(metadata json.RawMessage) any {
+	if len(metadata) == 0 || string(metadata) == "null" {
+		return nil
+	}
+	return metadata
+}
+
+// TrackOf is a track as records keep it.
+func TrackOf(t room.Track) Track {
+	return Track{ID: t.ID, Type: t.Type, MutedBy: t.MutedBy, Metadata: Raw(t.Metadata)}
+}
+
+func (t Track) snapshot() room.Track {
+	return room.Track{ID: t.ID, Type: t.Type, MutedBy: t.MutedBy, Metadata: value(t.Metadata)}
+}
+
+func snapshots(tracks []Track) (list []room.Track) {
+	for _, t := range tracks {
+		list = append(list, t.snapshot())
+	}
+	return list
+}
+
+func (p *Peer) snapshot() room.Peer {
+	s := room.Peer{ID: p.ID, Type: room.PeerWebRTC, Status: room.Disconnected, Metadata: value(p.Presence.Metadata), Permissions: p.Permissions.Value}
+	if p.Presence.Connected {
+		s.Status, s.Node, s.Tracks = room.Connected, p.Presence.Seat.Name(), snapshots(p.Presence.Tracks)
+	}
+	return s
+}
+
+func (s *state) snapshot() room.Room {
+	r := room.Room{ID: s.ID, Config: s.Life.Value}
+	for _, p := range s.sorted() {
+		if p.visible() {
+			r.Peers = append(r.Peers, p.snapshot())
+		}
+	}
+	for _, c := range s.running().List {
+		r.Components = append(r.Components, room.Component{ID: c.ID, Type: c.Config.Type, Properties: c.Properties, Tracks: snapshots(c.Tracks)})
+	}
+	return r
+}
+
+// Get reads a room. room.ErrNotFound.
+func (r *Replica) Get(id room.ID) (room.Room, error) {
+	s, err := r.find(id)
+	if err != nil {
+		return room.Room{}, err
+	}
+	return s.snapshot(), nil
+}
+
+// Hosted reads the rooms whose home is this node.
+func (r *Replica) Hosted() (rooms []room.Room) {
+	for _, s := range r.rooms {
+		if s.visible() && s.Home.Value == r.self {
+			rooms = append(rooms, s.snapshot())
+		}
+	}
+	return rooms
+}
+
+// IDs are those of all rooms, with the ones that have ended lately.
+func (r *Replica) IDs() []room.ID { return slices.Sorted(maps.Keys(r.rooms)) }
+
+// Home is the home of a room; false when there is no such room.
+func (r *Replica) Home(id room.ID) (Node, bool) {
+	s, err := r.find(id)
+	if err != nil {
+		return "", false
+	}
+	return s.Home.Value, true
+}
+
+// Peer finds a peer. room.ErrNotFound, room.ErrPeerNotFound.
+func (r *Replica) Peer(id room.ID, peer string) (Peer, error) {
+	_, p, err := r.findPeer(id, peer)
+	return p, err
+}
+
+// Nodes are those that take part in the media of a room: its home and its seats, sorted.
+func (r *Replica) Nodes(id room.ID) []Node {
+	s := r.rooms[id]
+	if s == nil {
+		return nil
+	}
+	nodes := s.seats()
+	nodes[s.Home.Value]++
+	return slices.Sorted(maps.Keys(nodes))
+}
+
+// Duties are what this node has to run of a room.
+type Duties struct {
+	Config     room.Config
+	Life       Stamp
+	Deleted    Stamp // what runs of a life up to this one has to end
+	Home       bool
+	Components Components
+}
+
+// Duties are zero for a room that is not known.
+func (r *Replica) Duties(id room.ID) Duties {
+	s := r.rooms[id]
+	if s == nil {
+		return Duties{}
+	}
+	return Duties{Config: s.Life.Value, Life: s.Life.At, Deleted: s.Deleted.At, Home: s.visible() && s.Home.Value == r.self, Components: s.running()}
+}
