@@ -48,6 +48,7 @@ func rules() []rule {
 		{"cluster/internal/discovery", []string{"cluster/internal/discovery/heartbeat", "internal/run", "internal/logx"}},
 		{"cluster/internal/discovery/heartbeat", []string{"node", "node/etf"}},
 		{"cluster/internal/replica", []string{"room"}},
+		{"cluster/internal/span", []string{"cluster/internal/replica", "room", "internal/run"}},
 		{"cluster/internal/placement", []string{"room"}},
 		{"cluster/internal/fishjam", []string{"node/...", "room"}},
 		{"cluster/internal/mesh", []string{"cluster/internal/discovery", "node", "internal/run"}},

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/room"
@@ -36,6 +37,8 @@ type Bus struct {
 	out  outward          // nil: not distributed
 
 	announceWait time.Duration
+	// divert gets the events of local rooms first, and keeps those for which it reports true.
+	divert atomic.Pointer[func(room.Event) bool]
 }
 
 type listener struct{ fn func(Notification) }
@@ -57,6 +60,9 @@ func NewBus() *Bus { return &Bus{announceWait: announceWait, tap: func(room.Even
 // Publish takes an event of a room of this node: give it to
 // room.LocalOptions.Events. It does not block.
 func (b *Bus) Publish(e room.Event) {
+	if divert := b.divert.Load(); divert != nil && (*divert)(e) {
+		return
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.tap(e)
@@ -107,6 +113,15 @@ func (b *Bus) relay(fn func(tell func(Notification))) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	fn(b.hand)
+}
+
+// broadcast sends an event to the other nodes only.
+func (b *Bus) broadcast(e room.Event) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.out != nil {
+		b.out.Event(e)
+	}
 }
 
 // announced waits until the other nodes will hear of what was published, even if

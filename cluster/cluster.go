@@ -38,6 +38,7 @@ type Options struct {
 	// do not count.
 	PlainRule bool
 	Routing   Routing
+	Spanning  *Spanning // nil: a room is on one node
 	Limits    Limits
 	// UsageLimit bounds the question for a member's usage; default 500 ms. A
 	// creation takes 1.5 s at most, or three times UsageLimit if that is more.
@@ -71,6 +72,7 @@ type Cluster struct {
 	metrics func() map[string]any
 	reportDemand
 	others   *otherRooms
+	spanning *spanning // nil: a room is on one node
 	webhooks *failover.Webhooks
 	log      *slog.Logger
 	group    *run.Group
@@ -122,6 +124,10 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 		return nil, fmt.Errorf("start cluster: %w", err)
 	}
 	if n != nil {
+		if err := c.spanning.listen(); err != nil {
+			c.group.Stop()
+			return nil, fmt.Errorf("start cluster: %w", err)
+		}
 		c.cancel = n.Subscribe(c.event)
 	}
 	return c, nil
@@ -152,6 +158,11 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	c.gateway = newGateway(c.node, c.system, c.log)
 	c.webhooks = failover.NewWebhooks(opts.Orphan)
 	c.others = &otherRooms{Rooms: failover.New(opts.Grace), bus: c.bus, after: c.afterChange}
+	if opts.Spanning != nil {
+		if err := c.startSpanning(opts); err != nil {
+			return err
+		}
+	}
 	c.router = newRouter(c.node, c.local, c.others, c.bus.announced, opts, c.group)
 	c.server = fishjam.Serve(c.node, &roomServer{
 		ids: c.router.ids, local: c.local, router: c.router, signer: opts.Signer, questions: opts.Questions, log: c.log,

@@ -61,6 +61,7 @@ func (c *Cluster) event(ev node.NodeEvent) {
 			c.router.members.up(ev.Node)
 			c.others.change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Up(ev.Node, ev.Creation, now) })
 		}
+		c.spanning.link(ev)
 		_ = c.system.SendName(membershipName, mesh.LinkUp{Node: ev.Node})
 		return
 	}
@@ -68,5 +69,6 @@ func (c *Cluster) event(ev node.NodeEvent) {
 	c.router.members.down(ev.Node)
 	c.reportDemand.forget(ev.Node)
 	c.others.Down(ev.Node, time.Now())
+	c.spanning.link(ev)
 	_ = c.system.SendName(membershipName, mesh.LinkDown{Node: ev.Node, Reason: ev.Reason, Server: server, Left: before.Leaving})
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/failover"
@@ -16,15 +17,16 @@ import (
 // of this one.
 type otherRooms struct {
 	*failover.Rooms
-	bus   *Bus
-	after func([]failover.Change) // what a change asks of this node besides; the bus is locked
+	spanning *spanning
+	bus      *Bus
+	after    func([]failover.Change) // what a change asks of this node besides; the bus is locked
 }
 
 // change tells this node's listeners what a change of other nodes' rooms means, in the
 // order of changes.
 func (o *otherRooms) change(fn func(*failover.Rooms, time.Time) []failover.Change) {
 	o.bus.relay(func(tell func(Notification)) {
-		changes := fn(o.Rooms, time.Now())
+		changes := slices.DeleteFunc(fn(o.Rooms, time.Now()), func(c failover.Change) bool { return o.spanning.includes(c.Node) })
 		for _, c := range changes {
 			tell(Notification{Event: c.Event, Origin: c.Node})
 		}

@@ -60,6 +60,7 @@ type Router struct {
 	address       string // FJ_HOST
 	limits        deadlines
 	others        *otherRooms
+	spanning      *spanning
 	waitAnnounced func() // waits until others will hear of a new room
 	members       *members
 	balancer      *placement.Balancer
@@ -79,7 +80,7 @@ func newRouter(n erlang, local *capacity, others *otherRooms, announced func(), 
 	client, members, limits := fishjam.NewClient(n), newMembers(), deadlinesFor(opts.UsageLimit)
 	return &Router{
 		self: n.Name(), client: client, local: local, routing: opts.Routing, address: opts.Address, limits: limits,
-		others: others, waitAnnounced: announced, members: members,
+		others: others, spanning: others.spanning, waitAnnounced: announced, members: members,
 		balancer: placement.New(n.Name(), opts.PlainRule, local.Usage, limits.total),
 		ids: &ids{
 			self: n.Name(), client: client, members: members, claims: newClaims(local.Has),

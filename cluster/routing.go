@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,11 @@ const (
 // owner finds the node that has a room: this one, or another member.
 // room.ErrInvalidID, room.ErrNotFound.
 func (r *Router) owner(ctx context.Context, id room.ID) (string, error) {
+	if r.spanning != nil {
+		if name, exists := r.spanning.Owner(ctx, id); exists {
+			return name, nil
+		}
+	}
 	if r.routing == RouteNone || r.local.Has(id) {
 		return r.self, nil
 	}
@@ -164,7 +170,7 @@ func (r *Router) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (
 // AddPeerAt adds a peer to a room and says where it connects. That is "" when the peer's
 // node does not tell.
 func (r *Router) AddPeerAt(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.AddedPeer, error) {
-	return routed(ctx, r, id, func() (room.AddedPeer, error) {
+	added, err := routed(ctx, r, id, func() (room.AddedPeer, error) {
 		p, err := r.local.AddPeer(ctx, id, cfg)
 		return room.AddedPeer{Peer: p, Address: r.address}, err
 	}, func(ctx context.Context, on fishjam.Remote) (room.AddedPeer, error) {
@@ -175,6 +181,10 @@ func (r *Router) AddPeerAt(ctx context.Context, id room.ID, cfg room.PeerConfig)
 		address, _ := r.client.PeerAddress(ctx, on)
 		return room.AddedPeer{Peer: p, Address: address}, nil
 	})
+	if address, spans := r.spanning.peerAddress(id); spans && err == nil {
+		added.Address = address
+	}
+	return added, err
 }
 
 // DeletePeer removes a peer.
@@ -197,8 +207,8 @@ func (r *Router) Moderate(ctx context.Context, id room.ID, action room.Action) e
 		func(ctx context.Context, on fishjam.Remote) error { return r.client.Moderate(ctx, on, id, action) })
 }
 
-// Join connects a peer's socket; the room must live on this node, whose address
-// the client was given.
+// Join connects a peer's socket. Unless rooms span, the room must live on this node, whose
+// address the client was given.
 func (r *Router) Join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
 	return r.local.Join(ctx, id, peer, sink)
 }
@@ -248,6 +258,8 @@ func (r *Router) EndCall(ctx context.Context, id room.ID, component string) erro
 func (r *Router) Elsewhere(ctx context.Context, id room.ID) (address string, elsewhere bool, err error) {
 	name, known := r.self, true
 	switch {
+	case r.spanning != nil && r.local.Has(id):
+		name = cmp.Or(r.spanning.Home(id), r.self)
 	case r.local.Has(id):
 	case r.routing == RouteByID:
 		name, err = r.owner(ctx, id)
@@ -267,6 +279,9 @@ func (r *Router) Elsewhere(ctx context.Context, id room.ID) (address string, els
 
 // Address is the FJ_HOST of the node that has a room: where its peers connect.
 func (r *Router) Address(ctx context.Context, id room.ID) (string, error) {
+	if address, spans := r.spanning.peerAddress(id); spans {
+		return address, nil
+	}
 	return routed(ctx, r, id, func() (string, error) { return r.address, nil },
 		func(ctx context.Context, on fishjam.Remote) (string, error) { return r.client.PeerAddress(ctx, on) })
 }

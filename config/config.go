@@ -59,7 +59,9 @@ type Config struct {
 
 	// FeatureRequestRouting routes requests to the node that holds the room.
 	FeatureRequestRouting bool
-	RoomRouting           string // RoutingOff or RoutingTransparent
+	RoomRouting           string // RoutingOff, RoutingTransparent or RoutingSpanning
+	PeerHost              string // where peers of spanning rooms connect; "": at their node
+	Region                string // in lower case
 	RoomPlacement         string // PlacementReserved or PlacementPlain
 
 	sources map[string]string // variable → the name it was read by, absent: default

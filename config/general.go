@@ -127,7 +127,9 @@ const noAncestor = "-"
 
 // readHost takes a URL too: clients put the scheme before what they are told, and the
 // origins of web pages are compared with the host alone.
-func readHost(r *reader, v value) {
+func readHost(r *reader, v value) { readHostInto(r, v, &r.c.Host) }
+
+func readHostInto(r *reader, v value, into *string) {
 	host := strings.TrimSpace(strings.TrimPrefix(v.text, byteOrderMark))
 	if scheme, rest, ok := strings.Cut(host, "://"); ok && !strings.ContainsAny(scheme, "./:[") {
 		host = strings.TrimRight(rest, "/")
@@ -142,7 +144,7 @@ func readHost(r *reader, v value) {
 	case host != v.text:
 		r.note(slog.LevelWarn, v.name, fmt.Sprintf("%s is host[:port][/path], without a scheme or white space: taken as %s", v.name, host))
 	}
-	r.c.Host = host
+	*into = host
 }
 
 func readLogLevel(r *reader, v value) {

@@ -59,19 +59,27 @@ func limitVariables() []Variable {
 const (
 	RoutingOff         = "off"         // a room answers on its node only
 	RoutingTransparent = "transparent" // every node answers for every room of a Fjord node
+	RoutingSpanning    = "spanning"    // that, and rooms span nodes and survive them
 )
 
 func readRoomRouting(r *reader, v value) {
-	if v.text != RoutingOff && v.text != RoutingTransparent {
-		r.problem(v.name, fmt.Sprintf("Expected off or transparent, got: %s", v.text), "set %s to one of these, or unset it", v.name)
+	if v.text != RoutingOff && v.text != RoutingTransparent && v.text != RoutingSpanning {
+		r.problem(v.name, fmt.Sprintf("Expected off, transparent or spanning, got: %s", v.text), "set %s to one of these, or unset it", v.name)
 		return
 	}
 	r.c.RoomRouting = v.text
 }
 
-// finishRouting: the two ways of routing make different room ids.
+// finishRouting: the two ways of routing make different room ids, and spanning rooms have needs.
 func finishRouting(r *reader) {
-	if r.c.FeatureRequestRouting && r.c.RoomRouting == RoutingTransparent {
+	spanning := r.c.RoomRouting == RoutingSpanning
+	if spanning && !r.c.WebRTC.Used {
+		r.problem(r.nameOf("FJ_ROOM_ROUTING"), "Rooms span nodes over the media port, which FJ_WEBRTC_USED=false closes.", "unset one of the two")
+	}
+	if !spanning && r.c.PeerHost != "" {
+		r.problem(r.nameOf("FJ_PEER_HOST"), "Peers can join through any node only where rooms span nodes.", "set FJ_ROOM_ROUTING=spanning on all nodes, or unset it")
+	}
+	if r.c.FeatureRequestRouting && (spanning || r.c.RoomRouting == RoutingTransparent) {
 		r.problem(r.nameOf("FJ_ROOM_ROUTING"), "FJ_FEATURE_FLAG_REQUEST_ROUTING_ENABLED routes requests in another way.", "unset one of the two")
 	}
 }
@@ -100,11 +108,23 @@ func featureVariables() []Variable {
 			show: func(c Config) string { return strconv.FormatBool(c.FeatureRequestRouting) },
 		},
 		{
-			Name: "FJ_ROOM_ROUTING", Ancestor: noAncestor, Type: "off or transparent", Default: "off",
+			Name: "FJ_ROOM_ROUTING", Ancestor: noAncestor, Type: "off, transparent or spanning", Default: "off",
 			Doc: "With `transparent`, every Fjord node answers REST requests for the rooms of all Fjord nodes, with ids of your own too. " +
-				"With `off`, a room is found on its own node only, as in Fishjam 0.6.",
+				"With `spanning`, rooms also span nodes and survive them. With `off`, a room is found on its own node only, as in Fishjam 0.6.",
 			read: readRoomRouting,
 			show: func(c Config) string { return c.RoomRouting },
+		},
+		{
+			Name: "FJ_PEER_HOST", Ancestor: noAncestor, Type: "host[:port][/path]", Default: "`FJ_HOST` of the peer's node",
+			Doc:  "Where peers of spanning rooms connect: a load balancer, floating address or DNS name of all Fjord nodes. Clients need it to come back when their node dies.",
+			read: func(r *reader, v value) { readHostInto(r, v, &r.c.PeerHost) },
+			show: func(c Config) string { return c.PeerHost },
+		},
+		{
+			Name: "FJ_REGION", Ancestor: noAncestor, Type: "text", Default: "none",
+			Doc:  "Label of nodes that are near each other. In spanning rooms, a peer's media stay in the region of the node that it connects to.",
+			read: func(r *reader, v value) { r.c.Region = strings.ToLower(strings.TrimSpace(v.text)) },
+			show: func(c Config) string { return c.Region },
 		},
 		{
 			Name: "FJ_ROOM_PLACEMENT", Ancestor: noAncestor, Type: "reserved or plain", Default: "reserved",

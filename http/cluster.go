@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/internal/overview"
 )
 
 // ClusterView is what GET /cluster shows and what draining is done by.
@@ -46,17 +48,18 @@ var ErrNotUndone = errors.New("the node is ending")
 
 // ClusterReport is this node and those that it knows.
 type ClusterReport struct {
-	Node          string        `json:"node"` // "" when not distributed
-	Release       string        `json:"release"`
-	Draining      bool          `json:"draining"`
-	Refusing      bool          `json:"refusing"` // takes no new rooms: drains or is full
-	NotReady      string        `json:"notReady"` // why; "" when it is ready
-	Usage         UsageJSON     `json:"usage"`
-	Peers         int           `json:"peers"`         // in the rooms of this node
-	Members       int           `json:"members"`       // media servers, this one included
-	ExpectedNodes int           `json:"expectedNodes"` // 0: not known
-	Warnings      []string      `json:"warnings"`
-	Nodes         []ClusterNode `json:"nodes"` // the others, by name
+	Node          string           `json:"node"` // "" when not distributed
+	Release       string           `json:"release"`
+	Draining      bool             `json:"draining"`
+	Refusing      bool             `json:"refusing"` // takes no new rooms: drains or is full
+	NotReady      string           `json:"notReady"` // why; "" when it is ready
+	Usage         UsageJSON        `json:"usage"`
+	Peers         int              `json:"peers"`         // in the rooms of this node
+	Members       int              `json:"members"`       // media servers, this one included
+	ExpectedNodes int              `json:"expectedNodes"` // 0: not known
+	Warnings      []string         `json:"warnings"`
+	Nodes         []ClusterNode    `json:"nodes"`            // the others, by name
+	Trunks        []overview.Trunk `json:"trunks,omitempty"` // where rooms span nodes
 }
 
 // UsageJSON is a node's load.

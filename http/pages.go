@@ -40,7 +40,7 @@ func pages() []page {
 	}
 	for _, module := range []string{
 		"app", "chart", "cluster", "components", "events", "format", "graphs", "history", "invite", "links", "nodes", "older", "pager", "peers",
-		"poll", "qr", "rates", "recordings", "roomcard", "rooms", "session", "tabs", "testpeers", "verdict", "view",
+		"poll", "qr", "rates", "recordings", "roomcard", "rooms", "session", "tabs", "testpeers", "trunks", "verdict", "view",
 	} {
 		list = append(list, page{"/dashboard/" + module + ".js", "dashboard/" + module + ".js", script})
 	}

@@ -35,6 +35,7 @@ type (
 	peerJSON struct {
 		ID          string                     `json:"id"`
 		Metadata    any                        `json:"metadata"`
+		Node        string                     `json:"node,omitempty"`
 		Permissions *room.EffectivePermissions `json:"permissions,omitempty"`
 		Status      string                     `json:"status"`
 		Tracks      []trackJSON                `json:"tracks"`
@@ -75,7 +76,7 @@ func toJSON(r room.Room) roomJSON {
 }
 
 func peerToJSON(p room.Peer) peerJSON {
-	j := peerJSON{ID: p.ID, Metadata: p.Metadata, Status: p.Status, Tracks: tracksToJSON(p.Tracks), Type: p.Type}
+	j := peerJSON{ID: p.ID, Metadata: p.Metadata, Node: p.Node, Status: p.Status, Tracks: tracksToJSON(p.Tracks), Type: p.Type}
 	if p.Permissions.IsSet() {
 		j.Permissions = new(p.Permissions.Effective())
 	}

@@ -19,7 +19,7 @@ func (v clusterView) Cluster(ctx context.Context, ask bool) httpapi.ClusterRepor
 	r := httpapi.ClusterReport{
 		Release: ownVersion(), Draining: s.rooms.Draining(), Refusing: refuses, Members: 1,
 		Usage:         httpapi.UsageJSON{ForwardedTracks: usage.ForwardedTracks, Rooms: usage.Rooms},
-		ExpectedNodes: s.cfg.Dist.ExpectedNodes, Warnings: s.warnings(), Nodes: []httpapi.ClusterNode{},
+		ExpectedNodes: s.cfg.Dist.ExpectedNodes, Warnings: s.warnings(), Nodes: []httpapi.ClusterNode{}, Trunks: s.trunks(),
 	}
 	if s.node != nil {
 		r.Node = s.node.Name()
@@ -39,7 +39,7 @@ func (v clusterView) Cluster(ctx context.Context, ask bool) httpapi.ClusterRepor
 
 // peerCount is how many peers this node's rooms have.
 func (s *server) peerCount(ctx context.Context) (n int) {
-	rooms, _ := s.rooms.List(ctx) // never fails
+	rooms, _ := s.cluster.Hosted().List(ctx) // never fails
 	for _, r := range rooms {
 		n += len(r.Peers)
 	}

@@ -25,6 +25,8 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 		opts.Routing = cluster.RouteByID
 	case s.cfg.RoomRouting == config.RoutingTransparent:
 		opts.Routing = cluster.RouteTransparent
+	case s.cfg.RoomRouting == config.RoutingSpanning && s.node != nil:
+		opts.Routing, opts.Spanning = cluster.RouteTransparent, s.spanning(ctx)
 	}
 	opts.Strategies, opts.Topology = strategies(d, name, s.node != nil && s.node.OnLoopback(), s.log.Slog("cluster"))
 	c, err := cluster.Start(ctx, opts)

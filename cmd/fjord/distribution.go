@@ -54,7 +54,7 @@ func startNode(ctx context.Context, cfg config.Config, name string, log *logx.Lo
 	}
 	n, err := node.Start(ctx, node.Options{
 		Name: name, LongNames: d.LongNames, Cookie: string(d.Cookie), OldCookie: string(d.OldCookie),
-		ListenIP: d.ListenIP, MinPort: d.MinPort, MaxPort: d.MaxPort, NetTickTime: d.NetTickTime,
+		ListenIP: d.ListenIP, MinPort: d.MinPort, MaxPort: d.MaxPort, NetTickTime: d.NetTickTime, MaxRTO: maxRTO(cfg),
 		EPMD: d.EPMD, EPMDPort: d.EPMDPort, EPMDAddress: d.EPMDAddress, PeerPort: d.PeerPort,
 		SetupTime: d.ConnectTimeout, Hidden: d.Hidden, TLS: distTLS(d), Allow: distAllow(d), Logger: log.Slog("node"),
 	})

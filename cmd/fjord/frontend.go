@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
+	"strings"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -107,7 +109,7 @@ func (f *frontend) openMedia() error {
 
 // join is asked by sockets only, which are served after the rooms began.
 func (f *frontend) join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
-	return f.server.rooms.Join(ctx, id, peer, sink)
+	return f.server.cluster.Service().Join(ctx, id, peer, sink)
 }
 
 // roomOptions are those of this node's rooms.
@@ -128,13 +130,18 @@ func (f *frontend) roomOptions() room.LocalOptions {
 func (f *frontend) event(e room.Event) {
 	f.sockets.Notify(e)
 	f.hooks.Notify(e)
+	f.count(e)
+}
+
+// count takes those for the metrics.
+func (f *frontend) count(e room.Event) {
 	f.meter.Notify(e)
 	f.counts.notify(e)
 }
 
 // collectors are the metrics of the frontend.
 func (f *frontend) collectors() []prometheus.Collector {
-	list := []prometheus.Collector{f.meter, f.traffic, f.hooks}
+	list := []prometheus.Collector{f.meter, f.traffic, f.hooks, spanningMetrics{f.server}}
 	if f.monitor != nil {
 		list = append(list, httpapi.NewMediaMetrics(f.monitor.Read))
 	}
@@ -181,6 +188,10 @@ func origins(cfg config.Config) httpapi.Origins {
 	case config.OriginList:
 		o.Allowed = check.Allowed
 	case config.OriginHost:
+	}
+	if cfg.PeerHost != "" { // invitations lead there
+		host, _, _ := strings.Cut(cfg.PeerHost, "/")
+		o.Allowed = append(slices.Clip(o.Allowed), "//"+host)
 	}
 	return o
 }

@@ -19,7 +19,7 @@ func (v nodeRooms) Rooms(ctx context.Context) []httpapi.NodeRooms {
 	if v.s.node != nil {
 		own.Node = v.s.node.Name()
 	}
-	own.Rooms, own.Err = v.s.rooms.List(ctx)
+	own.Rooms, own.Err = v.s.cluster.Hosted().List(ctx)
 	list := []httpapi.NodeRooms{own}
 	for _, n := range v.s.cluster.MemberRooms(ctx) {
 		list = append(list, httpapi.NodeRooms(n))

@@ -70,7 +70,7 @@ func namesOnly(names map[string][]string) (reports []overview.Report) {
 
 // own is the report of this node. With ask it asks the others for their load first.
 func (v overviews) own(ctx context.Context, ask bool) overview.Report {
-	r := overview.Report{Node: v.self(ctx), Expected: v.s.cfg.Dist.ExpectedNodes, Sees: []overview.Sighting{}, Secrets: v.s.sharedSecrets()}
+	r := overview.Report{Node: v.self(ctx), Expected: v.s.cfg.Dist.ExpectedNodes, Sees: []overview.Sighting{}, Secrets: v.s.sharedSecrets(), Trunks: v.s.trunks()}
 	nodes := v.s.cluster.Report(ctx, ask)
 	var (
 		g     errgroup.Group
@@ -93,13 +93,13 @@ func (v overviews) own(ctx context.Context, ask bool) overview.Report {
 
 // self is this node.
 func (v overviews) self(ctx context.Context) overview.Node {
-	usage, peers := v.s.rooms.Usage(), v.s.peerCount(ctx)
+	usage, peers := v.s.cluster.Hosted().Usage(), v.s.peerCount(ctx)
 	n := overview.Node{
 		Node: v.s.name(), Kind: "fjord", Release: ownVersion(), Address: v.s.cfg.Host, State: overview.NodeUp, Since: timeOf(v.s.began),
 		Rooms: &usage.Rooms, Peers: &peers, ForwardedTracks: &usage.ForwardedTracks,
 	}
 	switch {
-	case v.s.rooms.Draining() && usage.Rooms == 0:
+	case v.s.rooms.Draining() && v.s.rooms.Usage().Rooms == 0: // nor peers of rooms that span
 		n.State = overview.NodeDrained
 	case v.s.rooms.Draining():
 		n.State = overview.NodeDraining

@@ -29,7 +29,7 @@ func (v roomPages) answer(ctx context.Context, args []byte) ([]byte, error) {
 }
 
 func (v roomPages) own(ctx context.Context, q overview.RoomQuery) overview.RoomList {
-	rooms, _ := v.s.rooms.List(ctx) // never fails
+	rooms, _ := v.s.cluster.Hosted().List(ctx) // never fails
 	list := q.Find(idsOf(rooms))
 	list.Node = v.s.name()
 	return list
@@ -121,7 +121,7 @@ func (v roomPages) get(ctx context.Context, ref overview.RoomRef) (httpapi.NodeR
 	found := httpapi.NodeRoom{Node: ref.Node, Address: v.s.cfg.Host}
 	var err error
 	if ref.Node == v.s.name() {
-		found.Room, err = v.s.rooms.Get(ctx, room.ID(ref.ID))
+		found.Room, err = v.s.cluster.Hosted().Get(ctx, room.ID(ref.ID))
 		return found, err
 	}
 	m, ok := v.s.cluster.Member(ref.Node)

@@ -138,7 +138,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	rooms.Events = s.bus.Publish
 	s.rooms = room.NewLocal(rooms)
 	s.frontend.resumeUploads()
-	s.drainer = newDrainer(ctx, s.rooms, s.frontend.uploads.Waiting, s.main)
+	s.drainer = newDrainer(ctx, drainedRooms{s.rooms, s}, s.frontend.uploads.Waiting, s.main)
 	s.measurer = newMeasurer(s)
 	if s.node, err = startNode(ctx, s.cfg, nodeName, s.log); err != nil {
 		return err
@@ -185,7 +185,10 @@ func (s *server) stopServing(ctx context.Context) error {
 			errs = append(errs, stop(ctx))
 		}
 	}
-	try(s.cluster != nil, func(ctx context.Context) error { return s.rooms.StopAll(ctx, !s.drainer.drained()) })
+	try(s.cluster != nil, func(ctx context.Context) error {
+		s.cluster.HandOver(true, !s.drainer.drained())
+		return s.rooms.StopAll(ctx, !s.drainer.drained())
+	})
 	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })
 	try(s.listeners != nil, func(ctx context.Context) error { return s.listeners.close(ctx) })
 	try(s.cluster != nil, func(ctx context.Context) error { return s.cluster.Stop(ctx) })

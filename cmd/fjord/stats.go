@@ -9,7 +9,7 @@ import (
 type stats struct{ s *server }
 
 // Usage is the load of this node.
-func (s stats) Usage() room.Usage { return s.s.rooms.Usage() }
+func (s stats) Usage() room.Usage { return s.s.cluster.Hosted().Usage() }
 
 // Links lists the distribution links that are up.
 func (s stats) Links() []httpapi.LinkStats {

@@ -11,6 +11,9 @@ import (
 func Merge(reports []Report) View {
 	c := gather(reports)
 	v := View{Problems: c.problems(), Nodes: c.nodes(), Links: c.links()}
+	for _, r := range reports {
+		v.Trunks = append(v.Trunks, r.Trunks...)
+	}
 	v.Verdict = verdict(v.Nodes, v.Problems, len(c.lost())+c.unnamed())
 	return v
 }

@@ -14,11 +14,25 @@ func (c cluster) problems() []Problem {
 			p.Node = r.Node.Node
 			all = append(all, p)
 		}
+		all = append(all, c.blockedTrunks(r)...)
 	}
 	for _, name := range c.names {
 		all = append(all, c.reach(name)...)
 	}
 	return sorted(once(append(append(all, c.fewer()...), c.replaced()...)))
+}
+
+// blockedTrunks are those that fail between nodes that are linked.
+func (c cluster) blockedTrunks(r Report) (list []Problem) {
+	for _, t := range r.Trunks {
+		if t.Blocked && slices.Contains(c.linked(t.To, ""), t.From) {
+			list = append(list, Problem{
+				Severity: SeverityError, Kind: KindLink, Node: t.From, About: t.To,
+				Text: t.From + " can't share rooms with " + t.To + ": " + t.Reason + ".", Fix: "Let UDP pass between the media ports of the two.",
+			})
+		}
+	}
+	return list
 }
 
 // reach is what is wrong with the links to one node.

@@ -7,6 +7,7 @@ import "time"
 
 // Report is what one node knows: of itself, of the other nodes, and what is wrong with it.
 type Report struct {
+	Trunks   []Trunk    `json:"trunks,omitempty"`
 	Node     Node       `json:"node"`
 	Sees     []Sighting `json:"sees"`
 	Problems []Problem  `json:"problems"`
@@ -50,6 +51,20 @@ type View struct {
 	Problems []Problem `json:"problems"` // worst first
 	Nodes    []Node    `json:"nodes"`    // those with problems first
 	Links    []Link    `json:"links"`
+	Trunks   []Trunk   `json:"trunks,omitempty"`
+}
+
+// Trunk is what one node says of its media connection to another, where rooms span nodes.
+type Trunk struct {
+	From        string         `json:"from"`
+	To          string         `json:"to"`
+	State       string         `json:"state"`     // LinkUp or LinkDown
+	Reason      string         `json:"reason"`    // why it is down
+	Blocked     bool           `json:"blocked"`   // the last attempt to open it has found no way
+	RoundTrip   float64        `json:"roundTrip"` // seconds
+	Sending     map[string]int `json:"sending"`   // "audio", and video by layer
+	PacketsSent int64          `json:"packetsSent"`
+	BytesSent   int64          `json:"bytesSent"`
 }
 
 // Verdict is the state of the whole cluster in one sentence.

@@ -143,6 +143,14 @@ func (r *Rooms) Down(node string, now time.Time) {
 	}
 }
 
+// Dead reports whether a node has been given up, and has not come back.
+func (r *Rooms) Dead(node string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	m := r.nodes[node]
+	return m == nil || m.dead
+}
+
 // Unknown takes the answer of a node's port mapper that it does not know the name.
 func (r *Rooms) Unknown(node string, now time.Time) []Change {
 	r.mu.Lock()

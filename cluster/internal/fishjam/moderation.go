@@ -20,6 +20,7 @@ const (
 // Keys that the original's structs have besides, where there is something to say.
 const (
 	keyPermissions = etf.Atom("fjord_permissions")
+	keyNode        = etf.Atom("fjord_node")
 	keyMutedBy     = etf.Atom("fjord_muted_by")
 	keySpeaking    = etf.Atom("fjord_speaking")
 )

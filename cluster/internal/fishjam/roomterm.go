@@ -151,6 +151,9 @@ func peerTerm(product string, p room.Peer) etf.Term {
 		{Key: etf.Atom("metadata"), Value: jsonTerm(p.Metadata)},
 		{Key: etf.Atom("last_time_connected"), Value: atomNil},
 	}
+	if p.Node != "" {
+		m = append(m, etf.MapEntry{Key: keyNode, Value: []byte(p.Node)})
+	}
 	if p.Permissions.IsSet() {
 		m = append(m, etf.MapEntry{Key: keyPermissions, Value: permissionsTerm(p.Permissions)})
 	}
@@ -178,6 +181,7 @@ func parsePeer(t etf.Term) (room.Peer, error) {
 		return room.Peer{}, fmt.Errorf("%s: %w", structPeer, err)
 	}
 	p.Metadata = termJSON(field(m, "metadata"))
+	p.Node, _ = parseText(field(m, keyNode)) // "" without
 	p.Permissions = parsePermissions(termJSON(field(m, keyPermissions)))
 	return p, nil
 }

@@ -4,6 +4,7 @@ import { clock } from "./format.js";
 import { showLinks } from "./links.js";
 import { showNodes } from "./nodes.js";
 import { clusterView } from "./older.js";
+import { showTrunks } from "./trunks.js";
 import { showVerdict, tell } from "./verdict.js";
 
 let nodes = [];
@@ -29,6 +30,7 @@ export async function refreshCluster() {
   showVerdict(view);
   showNodes(view);
   showLinks(view);
+  showTrunks(view);
 }
 
 // silent says that what the page shows is old. It goes on asking.

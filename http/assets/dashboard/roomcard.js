@@ -46,7 +46,7 @@ function peer(room, p, { change, message, removePeer }) {
   };
   return el("li", {},
     el("div", { className: "row" },
-      el("span", { title: p.id }, el("span", { className: "id" }, short(p.id)), name, " ", el("span", { className: p.status === "connected" ? "good" : "dim" }, p.status)),
+      el("span", { title: p.id }, el("span", { className: "id" }, short(p.id)), name, " ", el("span", { className: p.status === "connected" ? "good" : "dim" }, p.status), p.node && ` on ${p.node}`),
       action(`peer ${p.id}`, "Remove", () => removePeer(p.id), "bad small")),
     ...(p.tracks.length ? p.tracks.map(track) : [el("div", { className: "dim" }, "no tracks")]),
     unfold(`moderate ${p.id}`, "Permissions and messages", ...permissions.map(permission),

@@ -9,6 +9,7 @@ import { pager } from "./pager.js";
 import { watch } from "./rates.js";
 import { roomCard } from "./roomcard.js";
 import { request } from "./session.js";
+import { shareRooms } from "./trunks.js";
 import { fill, guarded, say } from "./view.js";
 
 const pages = pager("rooms-pages", 24, refreshRooms);
@@ -16,7 +17,7 @@ let joinWith; // puts a peer of this page into a room
 
 // pathOf is where this page's node takes requests about a room of a node.
 function pathOf(node, id) {
-  return `${node === ownNode() ? "" : `/cluster/nodes/${encodeURIComponent(node)}`}/room/${encodeURIComponent(id)}`;
+  return `${node === ownNode() || shareRooms(ownNode(), node) ? "" : `/cluster/nodes/${encodeURIComponent(node)}`}/room/${encodeURIComponent(id)}`;
 }
 
 export async function refreshRooms() {

@@ -165,13 +165,13 @@ const remote = (context, inbound) => {
 };
 
 globalThis.peer = {
-  join({ host, token, metadata, reconnect, ...over }) {
+  join({ host, url, token, metadata, reconnect, ...over }) {
     ({ transport, tcpPort } = over);
     client = new Client({ reconnect });
     for (const [name, handler] of Object.entries(handlers)) {
       client.on(name, (...args) => note(name, handler(...args)));
     }
-    client.connect({ token, peerMetadata: metadata, signaling: { host } });
+    client.connect({ token, peerMetadata: metadata, ...(url ? { url } : { signaling: { host } }) });
   },
 
   async publish(wish) {

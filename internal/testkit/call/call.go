@@ -150,7 +150,7 @@ func enter(from *testkit.Host, api, token, room, picture string, w way) (*person
 	if err := json.Unmarshal([]byte(body), &added); err != nil || status != http.StatusCreated {
 		return nil, fmt.Errorf("add a peer at %s: status %d: %s", api, status, body)
 	}
-	o, err := options(from)
+	o, err := Options(from)
 	if err != nil {
 		return nil, err
 	}
@@ -167,8 +167,8 @@ func enter(from *testkit.Host, api, token, room, picture string, w way) (*person
 	return p, nil
 }
 
-// options are those of a client on a machine.
-func options(from *testkit.Host) (sfupeer.Options, error) {
+// Options are those of a client on a machine.
+func Options(from *testkit.Host) (sfupeer.Options, error) {
 	if from == nil {
 		return sfupeer.Options{}, nil
 	}

@@ -71,15 +71,15 @@ var suites = map[string]suite{
 		packages: []string{"./internal/testkit/compat"},
 	},
 	"browser": {
-		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^TestOutages",
+		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^Test(Outages|Spanning)",
 		quick:    "TestTwoPeers",
-		takes:    [3]time.Duration{19 * time.Minute, 15 * time.Second, 19 * time.Minute},
+		takes:    [3]time.Duration{21 * time.Minute, 15 * time.Second, 21 * time.Minute},
 		packages: []string{"./internal/testkit/browser"},
 	},
 	"mixed": {
-		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "12m", fresh: true, root: true,
+		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "20m", fresh: true, root: true,
 		quick:    "TestBalance",
-		takes:    [3]time.Duration{3 * time.Minute, 10 * time.Second, 3 * time.Minute},
+		takes:    [3]time.Duration{5 * time.Minute, 10 * time.Second, 5 * time.Minute},
 		packages: []string{"./internal/testkit/e2e/mixed"},
 	},
 	"media": {

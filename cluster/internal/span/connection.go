@@ -1,0 +1,36 @@
+package span
+
+import (
+	"context"
+	"sync"
+
+	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/room"
+)
+
+// Close codes of websockets. After 1012, "service restart", clients that reconnect come back at once.
+const (
+	closeNormal  = 1000
+	closeRestart = 1012
+	reasonMoved  = "Node lost, connect again"
+)
+
+// connection is the socket of a peer whose seat is here. Both the Service and the local room close
+// sockets; the first reason counts.
+type connection struct {
+	room.PeerSink
+	generation replica.Stamp
+	closed     sync.Once
+}
+
+func (c *connection) Close(code int, reason string) {
+	c.closed.Do(func() { c.PeerSink.Close(code, reason) })
+}
+
+func (c *connection) ClientID() string                 { return room.ClientID(c.PeerSink) }
+func (c *connection) Answers(ctx context.Context) bool { return room.Answers(ctx, c.PeerSink) }
+
+type oneOfferConnection struct {
+	*connection
+	room.OneOffer
+}

@@ -1,0 +1,204 @@
+package span
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/room"
+)
+
+// part is what runs of a room on this node: a local room without limits, timers or webhook. There
+// is one while the node is the room's home or a seat. It follows the replica.
+type part struct {
+	id room.ID
+
+	// guarded by Service.mu
+	connections map[string]*connection
+	joining     map[string][]*connection
+	scheduled   bool
+
+	work       sync.Mutex // held while the local room is changed; guards what follows
+	life       replica.Stamp
+	peers      map[string]rulesVersion
+	components map[string]room.ComponentConfig
+}
+
+type rulesVersion struct{ permissions, muted replica.Stamp }
+
+// partOf finds or makes one. s.mu is held.
+func (s *Service) partOf(id room.ID) *part {
+	if s.parts[id] == nil {
+		s.parts[id] = &part{id: id, connections: map[string]*connection{}, joining: map[string][]*connection{}}
+	}
+	return s.parts[id]
+}
+
+// schedule has a room's part brought in line soon. s.mu is held.
+func (s *Service) schedule(id room.ID) {
+	if s.leaving || s.parts[id] == nil && !s.replica.Duties(id).Home {
+		return
+	}
+	p := s.partOf(id)
+	if p.scheduled {
+		return
+	}
+	p.scheduled = true
+	s.opts.Group.Go("room part", func(ctx context.Context) error {
+		p.work.Lock()
+		defer p.work.Unlock()
+		if err := s.reconcile(ctx, p); err != nil && !s.Draining() && ctx.Err() == nil {
+			s.opts.Logger.Warn("cannot run this node's part of a room", "room_id", id, "error", err)
+		}
+		return nil
+	})
+}
+
+// plan is what a part is to be.
+type plan struct {
+	replica.Duties
+	peers   map[string]replica.Peer
+	reasons map[string]string // for peers that were removed
+	others  []string          // nodes in the room
+}
+
+// plan reads the replica, and closes connections that a later one has replaced. False: the part is
+// not in use any more.
+func (s *Service) plan(p *part) (plan, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p.scheduled = false
+	w := plan{Duties: s.replica.Duties(p.id), peers: map[string]replica.Peer{}, reasons: map[string]string{}}
+	for peer, c := range p.connections {
+		record, stays := s.replica.Seated(p.id, peer)
+		switch {
+		case stays:
+			w.peers[peer] = record
+			continue
+		case record.Removed.Value != nil:
+			w.reasons[peer] = record.Removed.Value.Reason
+		case record.ID != "" && record.Presence.Seat != s.opts.Self:
+			c.Close(closeNormal, room.ErrPeerConnected.Error())
+		}
+		delete(p.connections, peer)
+	}
+	for peer := range p.joining {
+		if record, err := s.replica.Peer(p.id, peer); err == nil {
+			w.peers[peer] = record
+		}
+	}
+	for _, n := range s.replica.Nodes(p.id) {
+		if n.Name() != s.opts.Self.Name() {
+			w.others = append(w.others, n.Name())
+		}
+	}
+	return w, s.parts[p.id] == p
+}
+
+// reconcile brings the local room in line with the replica. p.work is held.
+func (s *Service) reconcile(ctx context.Context, p *part) error {
+	local := s.opts.Local
+	w, current := s.plan(p)
+	if !current {
+		return room.ErrUnreachable
+	}
+	if p.life.Compare(w.Deleted) <= 0 {
+		_ = local.Delete(ctx, p.id) // if it is there
+	}
+	for peer := range p.peers {
+		if _, stays := w.peers[peer]; !stays {
+			_ = local.RemovePeer(ctx, p.id, peer, w.reasons[peer]) // likewise
+			delete(p.peers, peer)
+		}
+	}
+	if !w.Home && len(w.peers) == 0 {
+		s.dissolve(ctx, p)
+		return nil
+	}
+	if !local.Has(p.id) {
+		if _, err := local.Create(ctx, room.Config{RoomID: p.id, VideoCodec: w.Config.VideoCodec}); err != nil {
+			return err
+		}
+		p.peers, p.components = map[string]rulesVersion{}, map[string]room.ComponentConfig{}
+	}
+	p.life = w.Life
+	var errs []error
+	if len(w.others) > 0 {
+		errs = append(errs, local.StartMedia(p.id))
+	}
+	s.opts.Relay.Share(string(p.id), w.others)
+	for id, peer := range w.peers {
+		version := rulesVersion{peer.Permissions.At, peer.Muted.At}
+		if have, ok := p.peers[id]; !ok || have != version {
+			cfg := room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: peer.Simulcast, Permissions: peer.Permissions.Value}
+			errs = append(errs, local.PutPeer(ctx, p.id, id, cfg, peer.Muted.Value))
+			p.peers[id] = version
+		}
+	}
+	s.reconcileComponents(ctx, p, w.Duties)
+	return errors.Join(errs...)
+}
+
+func (s *Service) dissolve(ctx context.Context, p *part) {
+	s.opts.Relay.Share(string(p.id), nil)
+	_ = s.opts.Local.Delete(ctx, p.id) // if it is there
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !p.scheduled && len(p.joining) == 0 {
+		delete(s.parts, p.id)
+	}
+}
+
+// Event takes an event of a local room. It reports false for one of no spanning room.
+func (s *Service) Event(e room.Event) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	id := e.Room()
+	if n := noticeOf(e); n != nil {
+		s.schedule(id)
+		s.links.send(envelope{Notice: n}, s.members.linked()...)
+		return s.replica.Announce(e, true)
+	}
+	p := s.parts[id]
+	if p == nil {
+		return true
+	}
+	switch e := e.(type) {
+	case room.PeerConnected:
+		if sockets := p.joining[e.Peer]; len(sockets) > 0 {
+			newest := slices.MaxFunc(sockets, func(a, b *connection) int { return a.generation.Compare(b.generation) })
+			s.replica.Connected(id, e.Peer, newest.generation)
+		}
+	case room.RoomCrashed:
+		for peer := range p.connections {
+			s.replica.Observe(peer, room.PeerDisconnected{ID: id, Peer: peer})
+		}
+	default:
+		s.replica.Observe(peerOf(e), e)
+	}
+	s.schedule(id)
+	return true
+}
+
+// peerOf is the peer whose presence an event changes; "": none.
+func peerOf(e room.Event) string {
+	switch e := e.(type) {
+	case room.PeerDisconnected:
+		return e.Peer
+	case room.PeerDeleted:
+		return e.Peer
+	case room.PeerCrashed:
+		return e.Peer
+	case room.PeerMetadataUpdated:
+		return e.Peer
+	case room.TrackAdded:
+		return e.Endpoint.Peer
+	case room.TrackRemoved:
+		return e.Endpoint.Peer
+	case room.TrackMetadataUpdated:
+		return e.Endpoint.Peer
+	}
+	return ""
+}

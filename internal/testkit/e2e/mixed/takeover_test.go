@@ -1,0 +1,300 @@
+//go:build e2e
+
+package mixed
+
+// Rooms that span nodes, when nodes and networks fail.
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/pion/webrtc/v4"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+)
+
+// threeSeats is a call with a peer on each node; a is on the home.
+type threeSeats struct {
+	*spanlab.Cluster
+	audience
+	room                string
+	home, second, third *spanlab.Node
+	a, b, c             *spanlab.Peer
+}
+
+func meetOnThree(t *testing.T, env map[string]string) *threeSeats {
+	m := &threeSeats{Cluster: spanlab.Start(t, env)}
+	m.audience = newAudience(t, m.Cluster)
+	m.room, m.home, m.second, m.third = m.Room(m.config())
+	m.a, m.b, m.c = m.Join(m.home, m.room, camera("a")), m.Join(m.second, m.room, camera("b")), m.Join(m.third, m.room, camera("c"))
+	m.a.Sees("b", "c")
+	m.b.Sees("a", "c")
+	m.c.Sees("a", "b")
+	return m
+}
+
+// oneHome waits until exactly one of the nodes is the home of the only room.
+func oneHome(t *testing.T, limit time.Duration, nodes ...*spanlab.Node) {
+	t.Helper()
+	testkit.Within(t, limit, "the room has one home", func() bool {
+		homes := 0.0
+		for _, n := range nodes {
+			homes += n.Metric("fishjam_rooms ")
+		}
+		return homes == 1
+	})
+}
+
+// undisturbed checks that b and c have lost nothing of each other.
+func (m *threeSeats) undisturbed(t *testing.T) {
+	t.Helper()
+	for track, p := range map[string]*spanlab.Peer{"b": m.c, "c": m.b} {
+		p.Sees(track)
+		decodes(t, p, track)
+		if missing, _ := p.Missing(track); missing > 0 || !p.Open() {
+			t.Errorf("%s: %d packets are missing; open: %v", track, missing, p.Open())
+		}
+		for _, e := range p.Events() {
+			if strings.HasSuffix(e.Type, "Removed") && (strings.Contains(string(e.Data), m.b.Peer.ID) || strings.Contains(string(e.Data), m.c.Peer.ID)) {
+				t.Errorf("%s %s", e.Type, e.Data)
+			}
+		}
+		m.heard(t, m.room, p.Peer.ID, cameIn, m.second, m.third)
+	}
+	m.heard(t, m.room, "room_", "room_created", m.second, m.third)
+}
+
+func TestTakeoverOfAKilledHome(t *testing.T) {
+	m := meetOnThree(t, nil)
+	gone := m.Join(m.home, m.room, camera("gone"))
+	m.b.Sees("gone")
+	m.home.Kill(t)
+	oneHome(t, time.Second, m.second, m.third)
+	late := m.Join(m.third, m.room, camera("late"))
+	back := m.Rejoin(m.second, m.a.Account, camera("a2"))
+	back.Sees("b", "c", "late")
+	m.c.Sees("a2")
+	m.heard(t, m.room, gone.Peer.ID, cameIn+" peer_disconnected track_removed", m.second, m.third)
+	m.heard(t, m.room, m.a.Peer.ID, cameIn+" track_removed track_added", m.second, m.third)
+	m.heard(t, m.room, late.Peer.ID, cameIn, m.second, m.third)
+	m.undisturbed(t)
+
+	m.home.Start()
+	m.WaitTrunks(spanlab.Limit)
+	m.Rejoin(m.home, gone.Account).Sees("a2", "b", "c")
+}
+
+func TestTakeoverOfAnUnpluggedHome(t *testing.T) {
+	m := meetOnThree(t, nil)
+	m.Unplug(m.home)
+	oneHome(t, 4*time.Second, m.second, m.third)
+	back := m.Rejoin(m.second, m.a.Account, camera("a2"))
+	m.c.Sees("a2")
+	m.home.Host.Mend()
+	oneHome(t, 5*time.Second, m.Nodes...)
+	m.a.Closes("1000 peer already connected")
+	m.WaitTrunks(5 * time.Second)
+	m.Join(m.home, m.room).Sees("a2", "b", "c")
+	if back.Sees("b", "c"); !back.Open() {
+		t.Error("the newer connection has lost")
+	}
+	m.heard(t, m.room, m.a.Peer.ID, cameIn+" track_removed track_added", m.Nodes...)
+	m.undisturbed(t)
+}
+
+func TestTakeoverInASplit(t *testing.T) {
+	m := meetOnThree(t, nil)
+	doomed := m.Join(m.home, m.room, camera("doomed"))
+	m.b.Sees("doomed")
+	m.Split(m.home)
+	end := time.Now().Add(map[bool]time.Duration{false: 5 * time.Second, true: 30 * time.Second}[testkit.Soak()])
+	oneHome(t, 4*time.Second, m.second, m.third)
+	m.second.Request(http.MethodDelete, "/room/"+m.room+"/peer/"+doomed.Peer.ID, "", nil)
+	here, there := m.Join(m.home, m.room, camera("here")), m.Join(m.third, m.room, camera("there"))
+	here.Sees("a", "doomed")
+	there.Sees("b", "c")
+	time.Sleep(time.Until(end))
+	m.home.Host.Mend()
+	oneHome(t, spanlab.Limit, m.Nodes...)
+	doomed.Closes("1000 Peer removed")
+	here.Sees("a", "b", "c", "there")
+	m.b.Sees("a", "here")
+	m.a.Sees("b", "there")
+	for _, p := range []*spanlab.Peer{m.a, here, there} {
+		m.heard(t, m.room, p.Peer.ID, cameIn, m.Nodes...)
+	}
+	m.heard(t, m.room, doomed.Peer.ID, cameIn+" track_removed peer_disconnected peer_deleted", m.Nodes...)
+	m.undisturbed(t)
+}
+
+func TestTakeoverByTheSecondHeir(t *testing.T) {
+	m := meetOnThree(t, nil)
+	m.Join(m.second, m.room).Sees("a") // the node with most peers is the first heir
+	m.home.Kill(t)
+	time.Sleep(rand.N(500 * time.Millisecond))
+	m.second.Kill(t)
+	oneHome(t, 2*time.Second, m.third)
+	m.Rejoin(m.third, m.a.Account, camera("a2")).Sees("c")
+	m.c.Sees("a2")
+	m.heard(t, m.room, m.b.Peer.ID, cameIn+" peer_disconnected track_removed", m.third)
+	m.heard(t, m.room, "room_", "room_created", m.third)
+}
+
+// A node that drains or stops hands its rooms over. They end with the last one.
+func TestTakeoverInOrder(t *testing.T) {
+	m := meetOnThree(t, nil)
+	m.home.Request(http.MethodPost, "/drain", "", nil)
+	oneHome(t, 2*time.Second, m.second, m.third)
+	m.b.Sees("a")
+	m.a.Leave()
+	m.home.WaitExit(t, spanlab.Limit)
+	m.undisturbed(t)
+	m.second.Signal(t, syscall.SIGTERM)
+	m.b.Closes("1012 Node lost, connect again")
+	m.Rejoin(m.third, m.b.Account).Sees("c")
+	m.third.Signal(t, syscall.SIGTERM)
+	m.c.Closes("1000 Room stopped")
+	m.heard(t, m.room, "room_", "room_created room_crashed")
+}
+
+func TestTakeoverStartsComponentsAgain(t *testing.T) {
+	resources := t.TempDir()
+	if err := os.Mkdir(filepath.Join(resources, "file_component_sources"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Terminal{Dir: resources}.Run(t, "ffmpeg -v error -f lavfi -i sine=d=60 -c:a libopus file_component_sources/tone.ogg")
+	c := spanlab.Start(t, map[string]string{"FJ_COMPONENTS_USED": "file", "FJ_RESOURCES_BASE_PATH": resources})
+	ears := newAudience(t, c)
+	room, home, second, third := c.Room(ears.config())
+	var first struct{ ID string }
+	third.Request(http.MethodPost, "/room/"+room+"/component", `{"type":"file","options":{"filePath":"tone.ogg"}}`, &first)
+	var heard sync.Map
+	p, err := c.Connect(second.Address, second.AddPeer(room), func(o *sfupeer.Options) {
+		o.Take = func(id string, track *webrtc.TrackRemote) {
+			if _, _, err := track.ReadRTP(); err == nil {
+				heard.Store(id, true)
+			}
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	hears := func(fromFirst bool) {
+		testkit.Within(t, spanlab.Limit, "the file plays", func() bool {
+			for track, owner := range p.Tracks() {
+				if _, ok := heard.Load(track); ok && (owner == first.ID) == fromFirst {
+					return true
+				}
+			}
+			return false
+		})
+	}
+	hears(true)
+	home.Kill(t)
+	hears(false)
+	ears.heard(t, room, first.ID, "track_added track_removed component_crashed", second, third)
+}
+
+// Random kills, pauses, splits and moves. After each, all see each other and every listener's
+// history is legal; at the end nothing is left. The long form takes 30 minutes.
+func TestTakeoverChaos(t *testing.T) {
+	c := spanlab.Start(t, nil)
+	ears := newAudience(t, c)
+	goroutines := c.Nodes[0].Metric("go_goroutines")
+	room, _, _, _ := c.Room("")
+	random := rand.New(rand.NewPCG(1, 1))
+	peers, tracks, serial := make([]*spanlab.Peer, 4), make([]string, 4), 0
+	connect := func(i int, a spanlab.Account) {
+		serial++
+		tracks[i] = fmt.Sprint("camera ", serial)
+		peers[i] = c.Rejoin(c.Nodes[random.IntN(3)], a, camera(tracks[i]))
+	}
+	for i := range peers {
+		connect(i, c.Nodes[0].AddPeer(room))
+	}
+	end := time.Now().Add(map[bool]time.Duration{true: 30 * time.Minute}[testkit.Soak()])
+	for round := 0; round < 5 || time.Now().Before(end); round++ {
+		n, lasts := c.Nodes[random.IntN(3)], time.Duration(random.IntN(6000))*time.Millisecond
+		t.Logf("round %d: fault %d of %s for %s", round, round%5, n.Name, lasts)
+		mend := n.Host.Mend
+		switch round % 5 {
+		case 0:
+			n.Kill(t)
+			mend = func() { n.Start(); ears.sockets[n] = listen(t, n.Fjord) }
+		case 1:
+			c.Split(n)
+		case 2:
+			n.Signal(t, syscall.SIGSTOP)
+			mend = func() { n.Signal(t, syscall.SIGCONT) }
+		case 3:
+			for _, o := range slices.DeleteFunc(slices.Clone(c.Nodes), func(o *spanlab.Node) bool { return o == n })[:1+random.IntN(2)] {
+				n.Host.Reset(o.Host)
+			}
+		case 4:
+			i := random.IntN(len(peers))
+			n.Request(http.MethodDelete, "/room/"+room+"/peer/"+peers[i].Peer.ID, "", nil)
+			peers[i].Closes("1000 Peer removed")
+			peers[i].Account, mend, lasts = n.AddPeer(room), func() {}, 0
+		}
+		time.Sleep(lasts)
+		mend()
+		testkit.WaitMesh(t, spanlab.Limit, c.Nodes[0].Fjord, c.Nodes[1].Fjord, c.Nodes[2].Fjord)
+		c.WaitTrunks(spanlab.Limit)
+		oneHome(t, spanlab.Limit, c.Nodes...)
+		testkit.Within(t, spanlab.Limit, "all see each other", func() bool {
+			all := true
+			for i, p := range peers {
+				if !p.Open() {
+					p.Leave()
+					connect(i, p.Account)
+				}
+				for j, track := range tracks {
+					all = all && (i == j || time.Since(peers[i].Received(track).Last) < 200*time.Millisecond && len(peers[i].Tracks()) == len(peers)-1)
+				}
+			}
+			return all
+		})
+		for _, l := range ears.sockets {
+			checkAlternation(t, l.of(room))
+		}
+	}
+	fresh := c.Join(c.Nodes[0], room)
+	for _, track := range tracks {
+		fresh.Sees(track)
+		decodes(t, fresh, track)
+	}
+	c.Nodes[0].Request(http.MethodDelete, "/room/"+room, "", nil)
+	for _, n := range c.Nodes {
+		testkit.Within(t, spanlab.Limit, "nothing is left", func() bool {
+			return n.Metric("go_goroutines") <= goroutines+10 && n.Metric("fjord_trunk_variants")+n.Metric("fjord_rooms_spanning")+n.Metric("fishjam_rooms ") == 0
+		})
+	}
+}
+
+// checkAlternation: of peers with one track each, nothing begins or ends twice in a row.
+func checkAlternation(t *testing.T, events []string) {
+	t.Helper()
+	subjects := map[string]string{
+		"room_created": "room", "peer_added": "peer", "peer_deleted": "peer", "peer_connected": "socket", "peer_disconnected": "socket",
+		"track_added": "track", "track_removed": "track", "peer_metadata_updated": "metadata",
+	}
+	last := map[string]string{}
+	for _, event := range events {
+		kind, about, _ := strings.Cut(event, " ")
+		if subjects[kind] == "" || last[subjects[kind]+about] == kind {
+			t.Fatalf("%s is illegal in %q", event, events)
+		}
+		last[subjects[kind]+about] = kind
+	}
+}
