@@ -77,7 +77,11 @@ func (r *Relay) Connect(name string) {
 	if r.nodes[name] == nil {
 		r.nodes[name] = &relayNode{relay: r, name: name, reason: "it is being opened"}
 	}
-	r.nodes[name].greetRooms()
+	n := r.nodes[name]
+	if !n.up && len(n.addrs) == 0 && r.engine.socket.Now()-n.since > addressTurn {
+		n.close() // our offer was among them
+	}
+	n.greetRooms()
 }
 
 // Disconnect ends the trunk to a node for good.

@@ -25,9 +25,10 @@ func (s *server) spanning(ctx context.Context) *cluster.Spanning {
 }
 
 // maxRTO is short where rooms span, since calls stay apart after a split until the links go on.
+// Without a route Linux gives up after 15 attempts, which have to last as long as the ticks allow.
 func maxRTO(cfg config.Config) time.Duration {
 	if cfg.RoomRouting == config.RoutingSpanning {
-		return time.Second
+		return max(time.Second, cfg.Dist.NetTickTime/12)
 	}
 	return 0
 }

@@ -113,9 +113,9 @@ func (p *Peer) connected() bool { return p.visible() && p.Presence.Connected }
 // Presence is what a seat says of a peer's connection.
 type Presence struct {
 	Generation Stamp // of the connection
-	// Doubts grows when a home takes the seat for dead, and again when the seat contradicts it.
-	Doubts  int `json:",omitzero"`
-	Version int // counts the seat's changes
+	Version    int   // counts the seat's changes
+	// Doubts becomes odd when a home takes the seat for dead, and even when that is refuted.
+	Doubts int `json:",omitzero"`
 
 	Seat      Node
 	Connected bool
@@ -125,7 +125,7 @@ type Presence struct {
 }
 
 func (p Presence) compare(o Presence) int {
-	return cmp.Or(p.Generation.Compare(o.Generation), cmp.Compare(p.Doubts, o.Doubts), cmp.Compare(p.Version, o.Version))
+	return cmp.Or(p.Generation.Compare(o.Generation), cmp.Compare(p.Version, o.Version), cmp.Compare(p.Doubts, o.Doubts))
 }
 
 // Track is a room.Track whose metadata cross links to the digit.

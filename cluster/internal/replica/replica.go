@@ -56,7 +56,8 @@ type state struct {
 
 type peerState struct {
 	Peer
-	since time.Time // when it was last connected, disconnected, added or removed
+	since   time.Time // when it was last connected, disconnected, added or removed
+	givenUp Stamp     // the connection that we have declared dead
 }
 
 // New makes an empty one.
@@ -105,7 +106,7 @@ func (r *Replica) apply(from Node, u Update) {
 		s = &state{Header: Header{ID: u.ID}, peers: map[string]*peerState{}, seated: map[string]Presence{}}
 		r.rooms[u.ID] = s
 	}
-	formerHome := s.Home
+	formerHome, refuted := s.Home, from != r.self && r.refute(s, &u)
 	news, changed := r.merge(s, u, from == r.self)
 	if !changed {
 		return
@@ -115,7 +116,7 @@ func (r *Replica) apply(from Node, u Update) {
 		news, s.orphaned = s.whole(), time.Time{}
 	}
 	switch {
-	case from == r.self || home == r.self:
+	case from == r.self || home == r.self || refuted:
 		r.world.Broadcast(r.message(news))
 	case from != home || moved:
 		r.world.Send(home, r.message(news))
@@ -148,8 +149,7 @@ func (r *Replica) merge(s *state, u Update, authored bool) (news Update, changed
 
 	components := s.running()
 	s.Header, news.Header = after, after
-	tell := r.notifier(s, audience(authored, isHome))
-	tellChange := tell
+	tellChange := r.notifier(s, audience(authored, isHome))
 	if !goesOn {
 		tellChange = func(room.Event) {}
 	}
@@ -157,7 +157,11 @@ func (r *Replica) merge(s *state, u Update, authored bool) (news Update, changed
 		s.dropEndedLives(tellChange)
 	}
 	for _, p := range u.Peers {
-		if s.mergePeer(p, now, tellChange) {
+		tellPeerChange := tellChange
+		if known := s.peers[p.ID]; known != nil && known.retracts(p, r.self) && goesOn {
+			tellPeerChange = r.notifier(s, audience(true, isHome))
+		}
+		if s.mergePeer(p, now, tellPeerChange) {
 			news.Peers, changed = append(news.Peers, s.peers[p.ID].Peer), true
 		}
 	}
@@ -166,7 +170,8 @@ func (r *Replica) merge(s *state, u Update, authored bool) (news Update, changed
 	}
 	tellComponents(tellChange, s.ID, components, s.running())
 	if after.visible() && !goesOn {
-		s.tellStart(tell)
+		retracted := before.Purged.Value && before.Purged.At.Node == r.self && before.Life.At == after.Life.At
+		s.tellStart(r.notifier(s, audience(authored || retracted, isHome)))
 	}
 	return news, changed
 }

@@ -195,6 +195,35 @@ func TestWhatOnlyATimerRemovedComesBack(t *testing.T) {
 	}
 }
 
+func TestReturningNodeDisturbsNobody(t *testing.T) {
+	for _, c := range []struct {
+		config    room.Config
+		retracted string
+	}{
+		{room.Config{}, "PeerConnected PeerConnected"},
+		{room.Config{PeerDisconnectedTimeout: new(1)}, "PeerAdded PeerConnected PeerAdded PeerConnected"},
+		{room.Config{PeerlessPurgeTimeout: new(1)}, "RoomCreated PeerAdded PeerConnected PeerAdded PeerConnected"},
+	} {
+		s := meeting(t, 3, c.config)
+		_ = s.nodes[0].RemovePeer("r", "n0", "")
+		s.flush()
+		s.nodes[0].side = 1
+		for _, n := range s.nodes {
+			n.prove()
+			n.events = nil
+		}
+		s.run(10)
+		s.outside = nil
+		s.heal()
+		s.run(5)
+		s.checkAgreement(nil)
+		s.webhooks(c.retracted)
+		if heard := slices.Concat(s.nodes[1].events, s.nodes[2].events); len(heard) > 0 {
+			t.Errorf("the side that stayed together has heard %#v", heard)
+		}
+	}
+}
+
 func TestNodeThatIsCutOffTakesOnlyWhatItIsAskedFor(t *testing.T) {
 	s := newSim(t, 3)
 	_ = errors.Join(s.nodes[0].Create(room.Config{RoomID: "a"}), s.nodes[1].Create(room.Config{RoomID: "b"}))

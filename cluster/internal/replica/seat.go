@@ -71,7 +71,7 @@ func (r *Replica) report(s *state, peer string) {
 		return
 	}
 	if own.compare(p.Presence) < 0 { // we were taken for dead
-		own.Doubts = p.Presence.Doubts + 1
+		own.Doubts = p.Presence.Doubts + p.Presence.Doubts%2
 		s.seated[peer] = own
 	}
 	report := Report{s.ID, peer, own}

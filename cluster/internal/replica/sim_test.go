@@ -37,6 +37,7 @@ type simNode struct {
 	sockets  map[[2]string]bool // by room and peer
 	heard    listener
 	metrics  listener
+	events   []room.Event // as its listeners have heard them
 }
 
 func newSim(t *testing.T, n int) *sim {
@@ -89,6 +90,9 @@ func (n *simNode) Notify(x Notification) {
 		if x.To&to != 0 && !l.hear(x.Event) {
 			n.sim.t.Fatalf("%s, audience %d: %#v is illegal after %v", n.self, to, x.Event, l.facts())
 		}
+	}
+	if x.To&Listeners != 0 {
+		n.events = append(n.events, x.Event)
 	}
 	if x.To&Outside != 0 {
 		n.sim.outside = append(n.sim.outside, strings.TrimPrefix(fmt.Sprintf("%T", x.Event), "room."))

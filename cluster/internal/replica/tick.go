@@ -45,6 +45,7 @@ func (r *Replica) runTimers(s *state, now time.Time) {
 		case p.connected() && r.lost(p.Presence.Seat) && r.world.Dead(p.Presence.Seat):
 			p.Presence.Connected, p.Presence.Tracks = false, nil
 			p.Presence.Doubts++
+			state.givenUp = p.Presence.Generation
 			r.commit(s.Header, p)
 		case p.connected():
 			peerless = false

@@ -138,6 +138,25 @@ func TestTakeoverInASplit(t *testing.T) {
 	m.undisturbed(t)
 }
 
+// The split lasts until each side has taken the other for dead.
+func TestTakeoverInALongSplit(t *testing.T) {
+	m := meetOnThree(t, map[string]string{"FJ_DIST_NET_TICKTIME": "6"})
+	m.Split(m.home)
+	testkit.Within(t, 2*spanlab.Limit, "the sides give each other up", func() bool {
+		return strings.Count(fmt.Sprint(m.hook.of(m.room)), "peer_disconnected") == 3
+	})
+	m.home.Host.Mend()
+	m.a.Sees("b", "c")
+	m.b.Sees("a")
+	oneHome(t, spanlab.Limit, m.Nodes...)
+	const back = cameIn + " peer_disconnected track_removed peer_connected track_added"
+	m.heard(t, m.room, m.a.Peer.ID, back, m.second, m.third)
+	m.heard(t, m.room, m.b.Peer.ID, back, m.home)
+	if n := m.c.Count("endpointRemoved"); n != 1 || strings.Count(fmt.Sprint(m.sockets[m.second].of(m.room)), "peer_disconnected") != 1 {
+		t.Errorf("those who stayed together have lost %d peers: %v", n, m.sockets[m.second].of(m.room))
+	}
+}
+
 func TestTakeoverByTheSecondHeir(t *testing.T) {
 	m := meetOnThree(t, nil)
 	m.Join(m.second, m.room).Sees("a") // the node with most peers is the first heir
