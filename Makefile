@@ -65,7 +65,8 @@ compat-pin: build ## add what is new to the lists that make compat checks, under
 	@[ "$(origin VERSION)" = "command line" ] || { echo "usage: make compat-pin VERSION=v1.0.0"; exit 1; }
 	$(GO) test -tags $(TAGS),e2e -count=1 ./internal/testkit/compat -pin "$(VERSION)"
 
-soak: deps build ## the long forms, against OTP 23, 25, 27 and 29: about an hour (makes Debian trees once; needs root)
+soak: deps build ## the long forms, against OTP 23, 25, 27 and 29: about two hours (makes Debian trees once; needs root)
+	FJORD_SOAK=1 $(GO) test -timeout 20m ./cluster/internal/replica
 	roots=$$(internal/testkit/otp/trees.sh 23 27 29) && eval "export $$roots" && \
 	  FJORD_SOAK=1 FJORD_OTP_ROOTS="25=$$(command -v erl) $$FJORD_OTP_ROOTS" $(SUITES) interop mixed netns image e2e media components browser rest
 

@@ -3,6 +3,8 @@
 package browser
 
 import (
+	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -126,6 +128,20 @@ func TestSpanningListOfAddresses(t *testing.T) {
 	c.Unplug(c.home)
 	mover.until(6*time.Second, "is back", func(v view) bool { return v.emitted("joined", "") == 2 })
 	everyoneSees(pages, tracks)
+}
+
+// Components run on the home, and get the media of all nodes.
+func TestSpanningRecording(t *testing.T) {
+	terminal := testkit.Terminal{Dir: t.TempDir()}
+	c := newSpanningCall(t, map[string]string{"FJ_COMPONENTS_USED": "recording", "FJ_RESOURCES_BASE_PATH": terminal.Dir})
+	c.room, c.home, c.second, c.third = c.Room(`{"videoCodec":"h264"}`)
+	c.joinAt(t, c.second.Address, newest.sdk).both()
+	c.third.Request(http.MethodPost, "/room/"+c.room+"/component", `{"type":"recording","options":{"format":"mp4"}}`, nil)
+	testkit.Within(t, 2*mediaLimit, "ten pictures and sound decode", func() bool {
+		time.Sleep(time.Second)
+		frames := terminal.Run(t, "ffprobe -v quiet -count_frames -show_entries stream=codec_type,nb_read_frames -of csv raw_recordings/*/*/*.mp4 | cat")
+		return len(regexp.MustCompile(`(audio|video),\d\d`).FindAllString(frames, -1)) == 2
+	})
 }
 
 func TestSpanningRecipe(t *testing.T) {

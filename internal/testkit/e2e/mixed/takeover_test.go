@@ -228,7 +228,11 @@ func TestTakeoverStartsComponentsAgain(t *testing.T) {
 // Random kills, pauses, splits and moves. After each, all see each other and every listener's
 // history is legal; at the end nothing is left. The long form takes 30 minutes.
 func TestTakeoverChaos(t *testing.T) {
-	c := spanlab.Start(t, nil)
+	env := map[string]string{}
+	if testkit.Soak() { // so that nodes are taken for dead by mistake, too
+		env["FJ_DIST_NET_TICKTIME"], env["FJ_DIST_GRACE_PERIOD"] = "4", "1"
+	}
+	c := spanlab.Start(t, env)
 	ears := newAudience(t, c)
 	goroutines := c.Nodes[0].Metric("go_goroutines")
 	room, _, _, _ := c.Room("")
