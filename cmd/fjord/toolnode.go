@@ -96,7 +96,9 @@ func setupTime(ctx context.Context) time.Duration {
 	if !ok {
 		return node.DefaultSetupTime
 	}
-	return max(time.Until(deadline)*9/10, time.Millisecond)
+	left := time.Until(deadline)
+	margin := max(left/10, min(left/2, 500*time.Millisecond)) // the node has yet to start
+	return max(left-margin, time.Millisecond)
 }
 
 // uniqueAlive is the part of a tool's node name before the host. EPMD may still

@@ -77,7 +77,7 @@ func TestToolsSayWhatDoesNotAnswer(t *testing.T) {
 	} {
 		l := toolLab{env: map[string]string{"ERL_EPMD_PORT": strconv.Itoa(c.epmd), "HOME": t.TempDir()}}
 		for _, tool := range []string{"ping", "nodes"} {
-			status, _, stderr := l.fjord(tool, "--timeout=500ms", c.target)
+			status, _, stderr := l.fjord(tool, "--timeout=1s", c.target)
 			if status != exitFailure || !strings.HasPrefix(stderr, "fjord "+tool+": "+c.want) {
 				t.Errorf("fjord %s %s: status %d, %s\nwant %s", tool, c.target, status, stderr, c.want)
 			}
