@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -206,18 +205,5 @@ func (p *person) sees(ctx context.Context, other *person) error {
 	if err := p.Await(ctx, func() bool { return picture().Packets >= enough }); err != nil {
 		return fmt.Errorf("%v has %d packets of %v; its connection is %v, the other's %v", p, picture().Packets, other, p.State(), other.State())
 	}
-	r := picture()
-	if faults := slices.DeleteFunc(slices.Clone(r.Faults), func(f string) bool { return f == sfupeer.NoKeyFrame }); len(faults) > 0 {
-		return fmt.Errorf("%v cannot decode what it gets: %v", p, faults)
-	}
-	if r.Keys > 0 {
-		return nil
-	}
-	if err := p.RequestKeyFrame(r.TrackID); err != nil { // as decoders do
-		return err
-	}
-	if err := p.Await(ctx, func() bool { return picture().Keys > 0 }); err != nil {
-		return fmt.Errorf("%v gets no key frame of %v", p, other)
-	}
-	return nil
+	return sfupeer.Decodes(ctx, p.Client, picture().TrackID)
 }

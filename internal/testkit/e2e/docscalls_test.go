@@ -26,6 +26,6 @@ func TestDocsInvitePeople(t *testing.T) {
 	terminal.Run(t, "PEER="+peer[1]+"\n"+testkit.Doc(t, "docs/calls.md", "Remove somebody", 1)[0])
 	mustMatch(t, "nobody is left", terminal.Run(t, `curl -s -H "authorization: Bearer development" http://localhost:5002/room/standup`), `"peers":\[\]`)
 
-	moderated := terminal.Run(t, strings.Join(testkit.Doc(t, "docs/moderation.md", "Permissions", 4), "\n")+"\napi GET")
+	moderated := terminal.Run(t, strings.Join(testkit.Doc(t, "docs/moderation.md", "Permissions", 4), "\n")+" && api GET")
 	mustMatch(t, "permissions", moderated, `^{"data":.*"permissions":{"publishAudio":true,"publishScreen":false,"publishVideo":false,`)
 }

@@ -27,8 +27,8 @@ func TestPaths(t *testing.T) {
 			publish(t, b, video("b:v"), audio("b:a"))
 			for track, p := range map[string]*peer{"a:v": b, "a:a": b, "b:v": a, "b:a": a} {
 				flows(t, p, track, 20)
-				if f := p.Received(track).Faults; len(f) > 0 {
-					t.Errorf("%s: %v", track, f)
+				if err := sfupeer.Decodes(t.Context(), p.Client, track); err != nil {
+					t.Error(err)
 				}
 			}
 		})

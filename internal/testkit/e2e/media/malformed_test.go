@@ -45,8 +45,8 @@ func (s bystanders) unharmed(t *testing.T) {
 		default:
 		}
 	}
-	if f := s.b.Received("calm:v").Faults; len(f) > 0 {
-		t.Errorf("%v", f)
+	if err := sfupeer.Decodes(t.Context(), s.b.Client, "calm:v"); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -46,8 +46,8 @@ func TestSecurePath(t *testing.T) {
 			n.gauge(t, "fjord_sfu_jitter_seconds_count") > 0 && n.gauge(t, "fjord_sfu_dropped_packets_total") == 0
 	})
 	for _, p := range []*peer{b, c} {
-		if f := p.Received("a:v").Faults; len(f) > 0 {
-			t.Errorf("%s: %v", p.id, f)
+		if err := sfupeer.Decodes(t.Context(), p.Client, "a:v"); err != nil {
+			t.Error(err)
 		}
 	}
 }

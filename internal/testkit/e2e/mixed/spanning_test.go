@@ -179,8 +179,8 @@ func TestSpanningLayersCrossOnDemand(t *testing.T) {
 
 func decodes(t *testing.T, p *spanlab.Peer, track string) {
 	t.Helper()
-	if faults := slices.DeleteFunc(p.Received(track).Faults, func(f string) bool { return f == sfupeer.NoKeyFrame }); len(faults) > 0 {
-		t.Errorf("%s: %v", track, faults)
+	if err := sfupeer.Decodes(t.Context(), p.Client, track); err != nil {
+		t.Error(err)
 	}
 }
 
