@@ -258,9 +258,10 @@ func (r *Router) EndCall(ctx context.Context, id room.ID, component string) erro
 func (r *Router) Elsewhere(ctx context.Context, id room.ID) (address string, elsewhere bool, err error) {
 	name, known := r.self, true
 	switch {
-	case r.spanning != nil && r.local.Has(id):
-		name = cmp.Or(r.spanning.Home(id), r.self)
 	case r.local.Has(id):
+		if r.spanning != nil {
+			name = cmp.Or(r.spanning.Home(id), r.self)
+		}
 	case r.routing == RouteByID:
 		name, err = r.owner(ctx, id)
 	case r.routing == RouteTransparent:

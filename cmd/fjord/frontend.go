@@ -133,7 +133,7 @@ func (f *frontend) event(e room.Event) {
 	f.count(e)
 }
 
-// count takes those for the metrics.
+// count updates the metrics with a room event.
 func (f *frontend) count(e room.Event) {
 	f.meter.Notify(e)
 	f.counts.notify(e)
@@ -189,7 +189,7 @@ func origins(cfg config.Config) httpapi.Origins {
 		o.Allowed = check.Allowed
 	case config.OriginHost:
 	}
-	if cfg.PeerHost != "" { // invitations lead there
+	if cfg.PeerHost != "" { // invitation links open the call page on this host
 		host, _, _ := strings.Cut(cfg.PeerHost, "/")
 		o.Allowed = append(slices.Clip(o.Allowed), "//"+host)
 	}

@@ -99,7 +99,7 @@ func (v overviews) self(ctx context.Context) overview.Node {
 		Rooms: &usage.Rooms, Peers: &peers, ForwardedTracks: &usage.ForwardedTracks,
 	}
 	switch {
-	case v.s.rooms.Draining() && v.s.rooms.Usage().Rooms == 0: // nor peers of rooms that span
+	case v.s.rooms.Draining() && v.s.rooms.Usage().Rooms == 0: // also counts local parts of spanning rooms
 		n.State = overview.NodeDrained
 	case v.s.rooms.Draining():
 		n.State = overview.NodeDraining

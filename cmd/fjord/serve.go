@@ -186,8 +186,9 @@ func (s *server) stopServing(ctx context.Context) error {
 		}
 	}
 	try(s.cluster != nil, func(ctx context.Context) error {
-		s.cluster.HandOver(true, !s.drainer.drained())
-		return s.rooms.StopAll(ctx, !s.drainer.drained())
+		crashed := !s.drainer.drained()
+		s.cluster.HandOver(true, crashed)
+		return s.rooms.StopAll(ctx, crashed)
 	})
 	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })
 	try(s.listeners != nil, func(ctx context.Context) error { return s.listeners.close(ctx) })

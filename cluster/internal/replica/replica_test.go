@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -19,7 +19,7 @@ import (
 // and with messages lost, repeated and reordered. Each event is checked when it is heard.
 func TestRandomHistories(t *testing.T) {
 	seeds := 400
-	if os.Getenv("FJORD_SOAK") == "1" {
+	if testkit.Soak() {
 		seeds = 20_000
 	}
 	seed := 0

@@ -20,7 +20,7 @@ const (
 	probeWait      = 1500 * time.Millisecond
 )
 
-// toSeat is what a door says about a websocket.
+// toSeat is a message from the node with a peer's websocket (its door) to the node with its media (its seat).
 type toSeat struct {
 	Socket  uint64
 	Join    *joining `json:",omitzero"`
@@ -29,7 +29,7 @@ type toSeat struct {
 	Gone    bool     `json:",omitzero"`
 }
 
-// toDoor is what a seat says about it.
+// toDoor is a message in the other direction.
 type toDoor struct {
 	Socket  uint64
 	Joining bool   `json:",omitzero"`

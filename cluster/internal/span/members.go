@@ -42,7 +42,7 @@ type member struct {
 	node     replica.Node
 	linked   bool
 	gone     bool // proven: it has said goodbye, was started anew, or Options.Dead says so
-	buried   bool // and that was acted on
+	buried   bool // its trunk has been closed since
 	heardAt  time.Time
 	unsynced []room.ID
 }

@@ -119,7 +119,7 @@ func (s *Service) Moderate(ctx context.Context, id room.ID, action room.Action) 
 		return s.atHome(ctx, id, func(*part) error {
 			err := s.opts.Local.Moderate(ctx, id, a)
 			if err != nil && locked(s, func() error { _, err := s.replica.Peer(id, a.Peer); return err }) == nil {
-				return room.ErrPeerNotConnected // the part does not know those
+				return room.ErrPeerNotConnected // the local room only knows connected peers
 			}
 			return err
 		})
