@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +25,7 @@ type report struct {
 	out     io.Writer
 	clock   *clock
 	lines   []string // go test's line of each package
+	causes  []string // what failed tests said last
 	leftOut []string // suites that were not run, and why
 	times   []string // how long each suite took
 
@@ -147,10 +149,27 @@ func (r *report) test(e event, output []string) {
 	case "fail":
 		r.failed++
 		fmt.Fprint(r.out, strings.Join(output, ""))
+		for _, line := range lastMessages(output) {
+			r.causes = append(r.causes, fmt.Sprintf("%s: %.300s\n", e.Test, line))
+		}
 	case "skip":
 		r.skipped++
 		fmt.Fprint(r.out, strings.Join(output, ""))
 	}
+}
+
+// testMessage matches the first line of a t.Log or t.Error, unless it heads a dump ("---- output of").
+var testMessage = regexp.MustCompile(`^\s+\w+\.go:\d+: [^-]`)
+
+// lastMessages are repeated in the sum: in a test's output, the logs of its processes bury them.
+func lastMessages(output []string) []string {
+	var lines []string
+	for _, line := range output {
+		if testMessage.MatchString(line) {
+			lines = append(lines, strings.TrimSpace(line))
+		}
+	}
+	return lines[max(0, len(lines)-3):]
 }
 
 func (r *report) problem(text string) {
@@ -172,7 +191,7 @@ func (r *report) addTo(file string) error {
 // failures of skipped tests and of suites that were left out.
 func (r *report) sum(strict bool) int {
 	fmt.Fprintln(r.out)
-	for _, line := range r.lines {
+	for _, line := range slices.Concat(r.lines, r.causes) {
 		fmt.Fprint(r.out, line)
 	}
 	for _, suite := range r.leftOut {

@@ -31,6 +31,12 @@ func TestReport(t *testing.T) {
 {"Action":"fail","Package":"p"}`,
 			want: "shown\nFAIL\tp\t0.1s\n\nFAIL\tp\t0.1s\n0 passed, 1 failed\n", code: 1,
 		},
+		"the cause is repeated": {
+			events: `{"Action":"output","Package":"p","Test":"TestA","Output":"  a_test.go:1: wrong\n"}
+{"Action":"output","Package":"p","Test":"TestA","Output":"  b.go:2: ---- output\n"}
+{"Action":"fail","Package":"p","Test":"TestA"}`,
+			want: "  a_test.go:1: wrong\n  b.go:2: ---- output\n\nTestA: a_test.go:1: wrong\n0 passed, 1 failed\n", code: 1,
+		},
 		"does not build": {
 			events: `{"ImportPath":"p","Action":"build-output","Output":"p.go:1: bad\n"}
 {"Action":"output","Package":"p","Output":"FAIL\tp [build failed]\n"}
