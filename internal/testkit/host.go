@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -66,6 +67,16 @@ func (h *Host) Run(name string, args ...string) string {
 func (h *Host) Try(name string, args ...string) (string, error) {
 	out, err := exec.Command("ip", append([]string{"netns", "exec", h.netns, name}, args...)...).CombinedOutput()
 	return string(out), err
+}
+
+// WaitSteady waits until the kernel has given a new host its link-local IPv6 address, which takes up
+// to three seconds. When an address appears, Chromium fails all open requests (ERR_NETWORK_CHANGED).
+func (h *Host) WaitSteady() {
+	h.t.Helper()
+	Within(h.t, 30*time.Second, "the host has all its addresses", func() bool {
+		state := h.Run("ip", "address", "show", "eth0")
+		return strings.Contains(state, "state UP") && !strings.Contains(state, "tentative")
+	})
 }
 
 // Nft feeds rules to nft(8) on the host.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -103,6 +104,7 @@ func startBridge(t *testing.T, browser, script string, host *testkit.Host) *brid
 	}
 	start := b.cmd.Start
 	if host != nil {
+		host.WaitSteady()
 		start = func() error { return host.Inside(b.cmd.Start) }
 	}
 	if err := start(); err != nil {
@@ -184,6 +186,15 @@ func (b *bridge) wait(answer chan reply, what string) (json.RawMessage, error) {
 		return r.Result, nil
 	case <-time.After(callLimit):
 		return nil, fmt.Errorf("%s: no answer within %s", what, callLimit)
+	}
+}
+
+// logConsole logs what a page has written to its console.
+func (b *bridge) logConsole(t *testing.T, page int, name string) {
+	var lines []string
+	said, err := b.ask("console", map[string]any{"page": page})
+	if err == nil && json.Unmarshal(said, &lines) == nil {
+		t.Logf("---- console of %s ----\n%s", name, strings.Join(lines, "\n"))
 	}
 }
 

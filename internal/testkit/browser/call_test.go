@@ -23,9 +23,7 @@ type visitor struct {
 // visit opens a link in a browser of its own kind of memory: another person's.
 func (d *dashboard) visit(name, url string, width, height int) *visitor {
 	d.t.Helper()
-	v := &visitor{&dashboard{t: d.t, bridge: d.bridge}, name}
-	v.do("open", map[string]any{"url": url, "width": width, "height": height, "scheme": "light"}, &v.page)
-	return v
+	return &visitor{d.bridge.openURL(d.t, url, width, height), name}
 }
 
 // join enters the call, and sees its own picture there.

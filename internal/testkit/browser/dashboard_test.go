@@ -36,8 +36,19 @@ func openOn(t *testing.T, browser string, host *testkit.Host, url string) *dashb
 	t.Helper()
 	b := startBridge(t, browser, "dashboard.mjs", host)
 	t.Cleanup(b.close)
+	return b.openURL(t, url, 1280, 900)
+}
+
+// openURL opens a page that shares no storage with others. A test that fails shows its console.
+func (b *bridge) openURL(t *testing.T, url string, width, height int) *dashboard {
+	t.Helper()
 	d := &dashboard{t: t, bridge: b}
-	d.do("open", map[string]any{"url": url, "width": 1280, "height": 900, "scheme": "light"}, &d.page)
+	d.do("open", map[string]any{"url": url, "width": width, "height": height, "scheme": "light"}, &d.page)
+	t.Cleanup(func() {
+		if t.Failed() {
+			b.logConsole(t, d.page, url)
+		}
+	})
 	return d
 }
 

@@ -85,11 +85,7 @@ func (p *page) close() {
 	if p.t.Failed() {
 		state, err := p.bridge.ask("call", map[string]any{"page": p.number, "name": "look"})
 		p.t.Logf("---- %s ----\n%s %v", p.name, state, err)
-		var lines []string
-		said, err := p.bridge.ask("console", map[string]any{"page": p.number})
-		if err == nil && json.Unmarshal(said, &lines) == nil {
-			p.t.Logf("---- console of %s ----\n%s", p.name, strings.Join(lines, "\n"))
-		}
+		p.bridge.logConsole(p.t, p.number, p.name)
 	}
 	if _, err := p.bridge.ask("close", map[string]any{"page": p.number}); err != nil {
 		p.t.Errorf("%s: %v", p.name, err)

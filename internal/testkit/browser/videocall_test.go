@@ -118,9 +118,7 @@ func readJSON(t *testing.T, path string, v any) {
 // another opens a second page in the same browser, as somebody else.
 func (d *dashboard) another(url string) *dashboard {
 	d.t.Helper()
-	other := &dashboard{t: d.t, bridge: d.bridge}
-	other.do("open", map[string]any{"url": url, "width": 1280, "height": 900, "scheme": "light"}, &other.page)
-	return other
+	return d.bridge.openURL(d.t, url, 1280, 900)
 }
 
 func (d *dashboard) enterCall(name string) {
