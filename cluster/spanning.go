@@ -15,16 +15,18 @@ import (
 // Relay carries media between nodes; *sfu.Relay is one.
 type Relay = span.Relay
 
+// WebhookSender posts the webhooks of spanning rooms; *httpapi.Webhooks is one.
+type WebhookSender = span.Webhooks
+
 // Spanning are the options of rooms that span nodes and survive them. They go with
 // RouteTransparent, and a Local that is a *room.Local. The functions must not block.
 //
-// The Bus marks no event of such a room as Own: Webhook and Hosted take their place.
+// The Bus marks no event of such a room as Own: Webhooks and Hosted take their place.
 type Spanning struct {
 	Relay    Relay
 	Region   string // FJ_REGION
 	PeerHost string // FJ_PEER_HOST
-	// Webhook sends an event to a room's webhook.
-	Webhook func(url string, e room.Event)
+	Webhooks WebhookSender
 	// Hosted gets the events of the rooms whose home is this node. To it a room is created when its
 	// home comes, and deleted when that goes.
 	Hosted func(room.Event)
@@ -55,7 +57,7 @@ func (c *Cluster) startSpanning(opts Options) error {
 	o, channel, limit := opts.Spanning, fishjam.NewChannel(opts.Node), opts.Limits.ForwardedTracks
 	s := &spanning{relay: o.Relay, channel: channel}
 	s.Service = span.New(span.Options{
-		Self: replica.NodeOf(opts.Node.Name(), opts.Node.Creation()), Local: local, Relay: o.Relay,
+		Self: replica.NodeOf(opts.Node.Name(), opts.Node.Creation()), Local: local, Relay: o.Relay, Webhooks: o.Webhooks,
 		Region: o.Region, Address: opts.Address, PeerHost: o.PeerHost, Post: channel.Post, Dead: c.others.Dead,
 		Full:   func() bool { return limit > 0 && local.Usage().ForwardedTracks >= limit },
 		Notify: func(n replica.Notification) { c.notifySpanning(o, n) },
@@ -87,9 +89,6 @@ func (c *Cluster) notifySpanning(o *Spanning, n replica.Notification) {
 		o.Hosted(n.Event)
 	}
 	if n.To&replica.Outside != 0 {
-		if n.Webhook != "" {
-			o.Webhook(n.Webhook, n.Event)
-		}
 		c.bus.broadcast(n.Event)
 	}
 }

@@ -14,8 +14,10 @@ type Audience int
 const (
 	// Listeners are this node's server sockets.
 	Listeners Audience = 1 << iota
-	// Outside are the room's webhook, and nodes without a replica.
+	// Outside are nodes without a replica. They hear nothing while the room's former home is in doubt.
 	Outside
+	// Webhook is the room's. It gets the same events at once, to keep until Notification.Doubted is settled.
+	Webhook
 	// Metrics are this node's. To them a room begins and ends when its home comes and goes.
 	Metrics
 )
@@ -26,6 +28,7 @@ type Notification struct {
 	To      Audience
 	Webhook string // of the room; "": none
 	Home    Node
+	Doubted Node // the home before it, while that is neither dead nor back
 }
 
 // maxHeld bounds the notifications of a room that wait for proof of its former home's end.
@@ -36,7 +39,7 @@ var errLastNode = errors.New("its last node has stopped")
 func audience(authored, home bool) Audience {
 	to := Listeners
 	if authored {
-		to |= Outside
+		to |= Outside | Webhook
 	}
 	if home {
 		to |= Metrics
@@ -55,7 +58,7 @@ func (r *Replica) Announce(e room.Event, authored bool) bool {
 
 func (r *Replica) notifier(s *state, to Audience) func(room.Event) {
 	return func(e room.Event) {
-		n := Notification{Event: e, To: to, Webhook: s.webhook(), Home: s.Home.Value}
+		n := Notification{Event: e, To: to, Webhook: s.webhook(), Home: s.Home.Value, Doubted: s.doubted}
 		if len(s.held) >= maxHeld {
 			r.release(s)
 		}

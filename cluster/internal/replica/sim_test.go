@@ -19,7 +19,7 @@ type sim struct {
 	nodes   []*simNode
 	queue   []letter
 	starts  uint32
-	outside []string // what a webhook gets
+	outside []string // what webhooks and nodes without a replica get
 }
 
 type letter struct {
@@ -119,7 +119,7 @@ func (n *simNode) prove() {
 	for i := range n.sim.nodes {
 		for creation := range n.sim.starts + 1 {
 			o := NodeOf(fmt.Sprint("n", i), creation)
-			n.proven[o] = n.lost(o)
+			n.proven[o] = n.Lost(o)
 		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 // no harm: the later claim wins.
 const heirDelay = 500 * time.Millisecond
 
-// lost reports whether neither this node nor any that it hears has signs of life from a node.
-func (r *Replica) lost(n Node) bool {
+// Lost reports whether neither this node nor any that it hears has signs of life from a node.
+func (r *Replica) Lost(n Node) bool {
 	for other, m := range r.world.Heard() {
 		if other == n || slices.Contains(m.Hears, n) {
 			return false
@@ -28,7 +28,7 @@ func (r *Replica) lost(n Node) bool {
 func (r *Replica) considerTakeover(s *state, draining bool) (waiting bool) {
 	home := s.Home.Value
 	// A node that hears nobody is more likely cut off itself. It must not take all the rooms.
-	if !r.lost(home) || len(s.seated) == 0 && (!s.visible() || len(r.world.Heard()) == 0 && !r.world.Dead(home)) {
+	if !r.Lost(home) || len(s.seated) == 0 && (!s.visible() || len(r.world.Heard()) == 0 && !r.world.Dead(home)) {
 		s.orphaned = time.Time{}
 		return false
 	}

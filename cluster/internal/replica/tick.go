@@ -21,7 +21,7 @@ func (r *Replica) Tick(c Conditions) (pending bool) {
 	for _, id := range r.IDs() {
 		s := r.rooms[id]
 		pending = r.considerTakeover(s, c.Draining) || pending
-		if s.doubted != "" && (r.world.Dead(s.doubted) || !r.lost(s.doubted)) {
+		if s.doubted != "" && (r.world.Dead(s.doubted) || !r.Lost(s.doubted)) {
 			r.release(s)
 		}
 		r.repeatReports(s)
@@ -42,7 +42,7 @@ func (r *Replica) runTimers(s *state, now time.Time) {
 	}
 	for _, state := range s.sorted() {
 		switch p := state.Peer; {
-		case p.connected() && r.lost(p.Presence.Seat) && r.world.Dead(p.Presence.Seat):
+		case p.connected() && r.Lost(p.Presence.Seat) && r.world.Dead(p.Presence.Seat):
 			p.Presence.Connected, p.Presence.Tracks = false, nil
 			p.Presence.Doubts++
 			state.givenUp = p.Presence.Generation

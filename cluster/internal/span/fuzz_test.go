@@ -15,6 +15,15 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
+// stuckWebhooks are never delivered, so nothing that a fuzzer makes up is dialled.
+type stuckWebhooks struct{}
+
+func (stuckWebhooks) Send(context.Context, room.Webhook, func()) bool { return true }
+
+func (stuckWebhooks) Prepare(url string, e room.Event) (room.Webhook, bool) {
+	return room.Webhook{Room: e.Room(), URL: url}, true
+}
+
 // startService starts a node's Service, whose messages go to post.
 func startService(t testing.TB, self replica.Node, post func(string, []byte) error) *Service {
 	t.Helper()
@@ -38,7 +47,7 @@ func startService(t testing.TB, self replica.Node, post func(string, []byte) err
 		must(engine.Close())
 	})
 	return New(Options{
-		Self: self, Local: local, Relay: engine.NewRelay(), Post: post, Group: group, Logger: log,
+		Self: self, Local: local, Relay: engine.NewRelay(), Webhooks: stuckWebhooks{}, Post: post, Group: group, Logger: log,
 		Dead: func(string) bool { return true }, Full: func() bool { return false }, Notify: func(replica.Notification) {},
 	})
 }
@@ -49,7 +58,7 @@ func FuzzReceive(f *testing.F) {
 	var said []byte
 	other := startService(f, b, func(_ string, m []byte) error { said = append(said, m...); return nil })
 	other.Receive(a, []byte(`{"Hello":true,"Beat":{}}`))
-	_, _ = other.Create(f.Context(), room.Config{RoomID: "r"})
+	_, _ = other.Create(f.Context(), room.Config{RoomID: "r", WebhookURL: new("http://localhost")})
 	peer, _ := other.AddPeer(f.Context(), "r", room.PeerConfig{Type: room.PeerWebRTC})
 	other.mu.Lock()
 	other.replica.Connected("r", peer.ID, other.replica.Stamp())

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"sync"
 
+	"github.com/fjord-media/fjord/cluster/internal/outbox"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 )
 
@@ -18,6 +19,7 @@ type envelope struct {
 
 	Beat    *beat            `json:",omitzero"`
 	Replica *replica.Message `json:",omitzero"`
+	Outbox  *outbox.Message  `json:",omitzero"`
 	Notice  *notice          `json:",omitzero"`
 	ToSeat  *toSeat          `json:",omitzero"`
 	ToDoor  *toDoor          `json:",omitzero"`
@@ -129,6 +131,9 @@ func (s *Service) receiveLocked(from replica.Node, e envelope) bool {
 	if e.Replica != nil {
 		s.replica.Receive(from, *e.Replica)
 	}
+	if e.Outbox != nil {
+		s.outbox.Receive(from, *e.Outbox)
+	}
 	if e.Notice != nil {
 		if event := e.Notice.event(); event != nil {
 			s.replica.Announce(event, false)
@@ -150,6 +155,7 @@ func (s *Service) greet(n replica.Node, hello bool) {
 		s.doors.lose(name)
 		s.links.send(envelope{Welcome: true, Beat: s.ownBeat()}, name)
 	}
+	s.outbox.Sync(n)
 	s.opts.Relay.Connect(name)
 }
 

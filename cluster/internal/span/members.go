@@ -100,6 +100,12 @@ func (ms *members) dead(n replica.Node, started time.Time) bool {
 	return time.Since(started) > strangerWait
 }
 
+// justLost reports whether other nodes may not have noticed yet that a node has gone silent.
+func (ms *members) justLost(n replica.Node) bool {
+	m := ms.byName[n.Name()]
+	return m != nil && (m.node != n || time.Since(m.heardAt) < 2*suspectAfter)
+}
+
 func (ms *members) remember() time.Duration {
 	if len(ms.heard) < len(ms.byName) {
 		return rememberWhileAway

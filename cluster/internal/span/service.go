@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/outbox"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
@@ -41,6 +42,7 @@ type Options struct {
 	Self     replica.Node
 	Local    *room.Local
 	Relay    Relay
+	Webhooks Webhooks
 	Region   string
 	Address  string // FJ_HOST
 	PeerHost string // FJ_PEER_HOST
@@ -61,10 +63,13 @@ type Service struct {
 	started time.Time
 	links   *links
 	doors   *doors
+	// stopDelivering leaves the webhooks that wait to other nodes.
+	stopDelivering func()
 
 	// mu is never held while the local rooms are asked: their events take it.
 	mu        sync.Mutex
 	replica   *replica.Replica
+	outbox    *outbox.Outbox
 	members   *members
 	parts     map[room.ID]*part
 	hosted    int // rooms whose home is here
@@ -84,6 +89,8 @@ type Takeovers struct {
 func New(opts Options) *Service {
 	s := &Service{opts: opts, started: time.Now(), links: newLinks(opts.Post), members: newMembers(), parts: map[room.ID]*part{}}
 	s.replica, s.doors = replica.New(opts.Self, world{s}), newDoors(s)
+	delivering, stop := context.WithCancel(context.Background()) // the last node delivers after its Group has ended
+	s.outbox, s.stopDelivering = outbox.New(outboxWorld{world{s}, delivering}), stop
 	opts.Relay.Start(opts.Self.Name(), func(name string, message []byte) { s.links.send(envelope{Relay: message}, name) })
 	opts.Group.Go("spanning rooms", s.run)
 	return s
@@ -114,6 +121,7 @@ func (s *Service) tick(now time.Time) {
 		s.beat(now)
 	}
 	s.sync()
+	s.outbox.Tick()
 	if changed || now.After(s.scanAt) {
 		s.scanAt = now.Add(scanPeriod)
 		if s.replica.Tick(replica.Conditions{Draining: s.Draining(), Remember: s.members.remember()}) {
@@ -126,9 +134,11 @@ func (s *Service) tick(now time.Time) {
 // rooms end. The local rooms are to be stopped next.
 func (s *Service) Leave(crashed bool) {
 	s.Evacuate(crashed)
+	s.await(context.Background(), webhookGrace, s.outbox.Empty)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.leaving = true
+	s.leaveWebhooks()
 	s.links.send(envelope{Goodbye: true}, s.members.linked()...)
 }
 
@@ -206,6 +216,7 @@ func (w world) Notify(n replica.Notification) {
 			w.hosted--
 		}
 	}
+	w.addWebhook(n)
 	w.opts.Notify(n)
 }
 

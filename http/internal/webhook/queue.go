@@ -50,33 +50,36 @@ type roomQueue struct {
 
 // queued is an event that waits.
 type queued struct {
-	id        string // the same at each attempt; "": webhooks are not signed
+	id        string // the same at each attempt; "": none is sent
 	body      []byte
 	since     time.Time
 	triesLeft int // 0: not attempted yet
+	withdrawn <-chan struct{}
+	done      func()
 }
 
 func (e queued) size() int { return len(e.body) + overhead }
 
 // queue takes an event unless too much waits. The backlog of one URL may
 // not exceed the memory that is still free, so that a silent receiver never takes all; the
-// end of a room may have twice that, because a backend acts on it. The caller holds mu.
-func (w *Sender) queue(url string, e room.Event, body []byte) bool {
-	event := queued{id: signingKeys(w.Secrets).newID(), body: body, since: time.Now()}
-	to, left := w.urls[url], maxMemory-w.bytes-event.size()
-	switch e.(type) {
-	case room.RoomDeleted, room.RoomCrashed:
+// end of a room may have twice that, because a backend acts on it.
+func (w *Sender) queue(hook room.Webhook, withdrawn <-chan struct{}, done func()) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	event := queued{id: hook.ID, body: hook.Body, since: time.Now(), withdrawn: withdrawn, done: done}
+	to, left := w.urls[hook.URL], maxMemory-w.bytes-event.size()
+	if hook.Final {
 		left *= 2
 	}
-	if left < 0 || to != nil && to.bytes > left {
+	if w.closed || left < 0 || to != nil && to.bytes > left {
 		return false
 	}
 	if to == nil {
-		to = w.open(url)
+		to = w.open(hook.URL)
 	}
-	q := to.rooms[e.Room()]
+	q := to.rooms[hook.Room]
 	if q == nil {
-		q = &roomQueue{to: to, room: e.Room()}
+		q = &roomQueue{to: to, room: hook.Room}
 		to.rooms[q.room] = q
 		to.ready = append(to.ready, q)
 	}
@@ -128,11 +131,20 @@ func (w *Sender) send(ctx context.Context, host *hostQueue) error {
 		if q == nil {
 			return nil
 		}
+		select {
+		case <-event.withdrawn:
+			w.skip(q)
+			continue
+		default:
+		}
 		err := w.post(ctx, q.to.url, event)
 		if err != nil && ctx.Err() != nil {
 			return nil // it was cut off, and still waits
 		}
-		if w.finish(q, err) && err != nil {
+		if !w.finish(q, err) {
+			continue
+		}
+		if event.done(); err != nil {
 			w.Logger.Warn("Sending notification through webhook fails", slog.String("url", originOf(q.to.url)), slog.Any("error", err))
 		}
 	}
@@ -167,6 +179,15 @@ func (w *Sender) next(host *hostQueue) (*roomQueue, queued) {
 		}
 	}
 	return q, *event
+}
+
+// skip is finish for an event that is not to be sent any more.
+func (w *Sender) skip(q *roomQueue) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	q.to.sending--
+	w.remove(q)
+	w.schedule(q.to)
 }
 
 // finish takes the outcome of a request. It reports true when the event is

@@ -4,6 +4,7 @@ package webhook
 
 import (
 	"context"
+	"crypto/rand"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -29,7 +30,7 @@ type Options struct {
 	// each further one. Zero: 1 s.
 	Backoff time.Duration
 	// Secrets are the keys that sign what is sent, by the convention of Standard
-	// Sender: one, or two while one replaces the other. None: it is not signed.
+	// Webhooks: one, or two while one replaces the other. None: it is not signed.
 	Secrets [][]byte
 }
 
@@ -118,21 +119,48 @@ func (w *Sender) urlOf(e room.Event) string {
 // dropped, counted and logged.
 func (w *Sender) Deliver(url string, e room.Event) {
 	if !w.Offer(url, e) {
-		w.counts.Dropped.Add(1)
-		w.drops.add(url)
+		w.drop(url)
 	}
+}
+
+func (w *Sender) drop(url string) {
+	w.counts.Dropped.Add(1)
+	w.drops.add(url)
 }
 
 // Offer queues an event for a URL, like Deliver, but leaves it to the caller
 // when it reports false: too much waits, or the node stops.
 func (w *Sender) Offer(url string, e room.Event) bool {
-	body, ok := notification.Encode(e)
+	hook, ok := w.Prepare(url, e)
 	if !ok {
 		return true // there is nothing to send
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return !w.closed && w.queue(url, e, body)
+	if len(w.Secrets) == 0 {
+		hook.ID = "" // Fishjam sends no such header
+	}
+	return w.queue(hook, nil, func() {})
+}
+
+// Prepare encodes an event for Send. It reports false for one that has no notification.
+func (w *Sender) Prepare(url string, e room.Event) (room.Webhook, bool) {
+	body, ok := notification.Encode(e)
+	hook := room.Webhook{ID: "msg_" + rand.Text(), Room: e.Room(), URL: url, Body: body}
+	switch e.(type) {
+	case room.RoomDeleted, room.RoomCrashed:
+		hook.Final = true
+	}
+	return hook, ok
+}
+
+// Send is Deliver for a webhook that another node may have prepared. It reports false when that is
+// dropped. Otherwise done is called, on another goroutine, once it is delivered or given up. After ctx
+// has ended no attempt begins, and the webhook is forgotten without that call.
+func (w *Sender) Send(ctx context.Context, hook room.Webhook, done func()) bool {
+	ok := w.queue(hook, ctx.Done(), done)
+	if !ok {
+		w.drop(hook.URL)
+	}
+	return ok
 }
 
 // Waiting is how many deliveries wait, and how long the oldest has.

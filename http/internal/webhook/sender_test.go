@@ -252,3 +252,23 @@ func TestAddressRule(t *testing.T) {
 		t.Error("a forbidden address was reached")
 	}
 }
+
+// When its context ends, a request on its way is finished and reported; the rest is left to others.
+func TestSendUntilWithdrawn(t *testing.T) {
+	ctx, withdraw := context.WithCancel(t.Context())
+	defer withdraw()
+	got, done := make(chan string, 3), make(chan string, 3)
+	rc := startReceiver(t, func(_ int, _ http.ResponseWriter, r *http.Request) {
+		got <- r.Header.Get(headerID)
+		withdraw()
+	})
+	w := startWebhooks(t, nil, AddressRule{})
+	for range 3 {
+		hook, _ := w.Prepare(rc.URL, room.PeerAdded{ID: "r", Peer: "p"})
+		w.Send(ctx, hook, func() { done <- hook.ID })
+	}
+	until(t, "nothing waits", func() bool { return w.left() == 0 && len(done) > 0 })
+	if sent, reported := <-got, <-done; sent == "" || sent != reported || len(got)+len(done) > 0 {
+		t.Errorf("sent %q and %d more, reported %q and %d more", sent, len(got), reported, len(done))
+	}
+}

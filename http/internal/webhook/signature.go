@@ -2,7 +2,6 @@ package webhook
 
 import (
 	"crypto/hmac"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"net/http"
@@ -11,7 +10,7 @@ import (
 	"time"
 )
 
-// Headers of Standard Sender (https://www.standardwebhooks.com), for which receivers
+// Headers of Standard Webhooks (https://www.standardwebhooks.com), for which receivers
 // have libraries.
 const (
 	headerID        = "Webhook-Id"
@@ -22,18 +21,12 @@ const (
 // signingKeys sign webhooks, each of them: a receiver may know any one.
 type signingKeys [][]byte
 
-// newID is what a receiver knows a notification by when it comes again; "" when
-// webhooks are not signed.
-func (k signingKeys) newID() string {
-	if len(k) == 0 {
-		return ""
-	}
-	return "msg_" + rand.Text()
-}
-
 // sign adds the headers to an attempt made now: receivers refuse old timestamps, so that
 // nobody can send them again what he has recorded.
 func (k signingKeys) sign(h http.Header, id string, body []byte, now time.Time) {
+	if id != "" {
+		h.Set(headerID, id)
+	}
 	if len(k) == 0 {
 		return
 	}
@@ -45,7 +38,6 @@ func (k signingKeys) sign(h http.Header, id string, body []byte, now time.Time) 
 		mac.Write(body)
 		signatures[i] = "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
 	}
-	h.Set(headerID, id)
 	h.Set(headerTimestamp, timestamp)
 	h.Set(headerSignature, strings.Join(signatures, " "))
 }

@@ -1,5 +1,5 @@
-// Package spanlab is a cluster whose rooms span nodes: three machines in network namespaces, and a
-// fourth with the clients and a load balancer.
+// Package spanlab is a cluster whose rooms span nodes: machines in network namespaces, and one
+// more with the clients and a load balancer.
 package spanlab
 
 import (
@@ -32,7 +32,7 @@ type Cluster struct {
 	t       testing.TB
 }
 
-// Node is one of the three. Each is a region of its own, so peers sit where they connect.
+// Node is one of its nodes. Each is a region of its own, so peers sit where they connect.
 type Node struct {
 	*testkit.Fjord
 	Host    *testkit.Host
@@ -42,13 +42,19 @@ type Node struct {
 	t       testing.TB
 }
 
-// Start starts it, with further variables, and waits for all trunks.
+// Start starts three nodes, with further variables, and waits for all trunks.
 func Start(t testing.TB, env map[string]string) *Cluster {
+	t.Helper()
+	return StartN(t, 3, env)
+}
+
+// StartN is Start for three to eight nodes.
+func StartN(t testing.TB, nodes int, env map[string]string) *Cluster {
 	t.Helper()
 	lab := testkit.NewLab(t)
 	c := &Cluster{Clients: lab.AddHost("10.77.0.9/24"), t: t}
 	c.Clients.Run("ip", "route", "add", "default", "dev", "eth0") // browsers look for one
-	for i := 1; i <= 3; i++ {
+	for i := 1; i <= nodes; i++ {
 		host := lab.AddHost(fmt.Sprintf("10.77.0.%d/24", i))
 		n := &Node{Host: host, Name: fmt.Sprintf("n%d@%s", i, host.Addr()), Address: host.Addr() + ":8080", t: t}
 		n.env = map[string]string{
@@ -111,7 +117,7 @@ func (c *Cluster) Room(config string) (id string, home, second, third *Node) {
 	r := c.Nodes[0].MustPostRoom(c.t, config)
 	for i, n := range c.Nodes {
 		if n.Address == r.Address {
-			return r.ID, n, c.Nodes[(i+1)%3], c.Nodes[(i+2)%3]
+			return r.ID, n, c.Nodes[(i+1)%len(c.Nodes)], c.Nodes[(i+2)%len(c.Nodes)]
 		}
 	}
 	c.t.Fatalf("a room at %s", r.Address)

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -180,7 +181,19 @@ func (l *listener) onceWithin(t *testing.T, limit time.Duration, event string) {
 // hooks is a web server that counts webhooks.
 type hooks struct {
 	listener
-	url string
+	url     string
+	ids     sync.Map // a webhook whose id is known counts as a repeat, and not as an event
+	repeats atomic.Int32
+	delay   atomic.Int64 // of answers, as a time.Duration
+	stalled sync.RWMutex
+}
+
+// stall has webhooks taken but not answered, until resume.
+func (h *hooks) stall(t testing.TB) (resume func()) {
+	h.stalled.Lock()
+	resume = sync.OnceFunc(h.stalled.Unlock)
+	t.Cleanup(resume)
+	return resume
 }
 
 // webhooks starts one on a loopback port.
@@ -216,5 +229,13 @@ func (h *hooks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}
-	h.take(&m)
+	id := r.Header.Get("Webhook-Id")
+	if _, known := h.ids.LoadOrStore(id, true); known && id != "" {
+		h.repeats.Add(1)
+	} else {
+		h.take(&m)
+	}
+	h.stalled.RLock()
+	defer h.stalled.RUnlock()
+	time.Sleep(time.Duration(h.delay.Load()))
 }

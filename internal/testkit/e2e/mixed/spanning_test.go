@@ -101,6 +101,9 @@ func TestSpanningAnyDoor(t *testing.T) {
 	ears.heard(t, room, a.Peer.ID, cameIn+" track_removed peer_disconnected peer_deleted", c.Nodes...)
 	ears.heard(t, room, b.Peer.ID, cameIn+" track_removed peer_deleted", c.Nodes...)
 	ears.heard(t, room, "room_", "room_created room_deleted", c.Nodes...)
+	if n := ears.hook.repeats.Load(); n > 0 {
+		t.Errorf("%d webhooks came twice", n)
+	}
 	if _, err := c.Connect(third.Address, b.Account, nil); err == nil || !strings.Contains(err.Error(), "room not found") {
 		t.Error(err)
 	}

@@ -226,29 +226,30 @@ func TestTakeoverStartsComponentsAgain(t *testing.T) {
 }
 
 // Random kills, pauses, splits and moves. After each, all see each other and every listener's
-// history is legal; at the end nothing is left. The long form takes 30 minutes.
+// history is legal; at the end nothing is left. The long form takes 30 minutes, on five nodes.
 func TestTakeoverChaos(t *testing.T) {
-	env := map[string]string{}
+	nodes, env := 3, map[string]string{}
 	if testkit.Soak() { // so that nodes are taken for dead by mistake, too
 		env["FJ_DIST_NET_TICKTIME"], env["FJ_DIST_GRACE_PERIOD"] = "4", "1"
+		nodes = 5
 	}
-	c := spanlab.Start(t, env)
+	c := spanlab.StartN(t, nodes, env)
 	ears := newAudience(t, c)
 	goroutines := c.Nodes[0].Metric("go_goroutines")
-	room, _, _, _ := c.Room("")
+	room, _, _, _ := c.Room(ears.config())
 	random := rand.New(rand.NewPCG(1, 1))
 	peers, tracks, serial := make([]*spanlab.Peer, 4), make([]string, 4), 0
 	connect := func(i int, a spanlab.Account) {
 		serial++
 		tracks[i] = fmt.Sprint("camera ", serial)
-		peers[i] = c.Rejoin(c.Nodes[random.IntN(3)], a, camera(tracks[i]))
+		peers[i] = c.Rejoin(c.Nodes[random.IntN(nodes)], a, camera(tracks[i]))
 	}
 	for i := range peers {
 		connect(i, c.Nodes[0].AddPeer(room))
 	}
 	end := time.Now().Add(map[bool]time.Duration{true: 30 * time.Minute}[testkit.Soak()])
 	for round := 0; round < 5 || time.Now().Before(end); round++ {
-		n, lasts := c.Nodes[random.IntN(3)], time.Duration(random.IntN(6000))*time.Millisecond
+		n, lasts := c.Nodes[random.IntN(nodes)], time.Duration(random.IntN(6000))*time.Millisecond
 		t.Logf("round %d: fault %d of %s for %s", round, round%5, n.Name, lasts)
 		mend := n.Host.Mend
 		switch round % 5 {
@@ -272,7 +273,11 @@ func TestTakeoverChaos(t *testing.T) {
 		}
 		time.Sleep(lasts)
 		mend()
-		testkit.WaitMesh(t, spanlab.Limit, c.Nodes[0].Fjord, c.Nodes[1].Fjord, c.Nodes[2].Fjord)
+		var running []*testkit.Fjord
+		for _, n := range c.Nodes {
+			running = append(running, n.Fjord)
+		}
+		testkit.WaitMesh(t, spanlab.Limit, running...)
 		c.WaitTrunks(spanlab.Limit)
 		oneHome(t, spanlab.Limit, c.Nodes...)
 		testkit.Within(t, spanlab.Limit, "all see each other", func() bool {
@@ -298,6 +303,7 @@ func TestTakeoverChaos(t *testing.T) {
 		decodes(t, fresh, track)
 	}
 	c.Nodes[0].Request(http.MethodDelete, "/room/"+room, "", nil)
+	ears.heard(t, room, "room_", "room_created room_deleted")
 	for _, n := range c.Nodes {
 		testkit.Within(t, spanlab.Limit, "nothing is left", func() bool {
 			return n.Metric("go_goroutines") <= goroutines+10 && n.Metric("fjord_trunk_variants")+n.Metric("fjord_rooms_spanning")+n.Metric("fishjam_rooms ") == 0

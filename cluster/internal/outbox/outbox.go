@@ -1,0 +1,226 @@
+// Package outbox keeps the webhooks of spanning rooms until they are delivered, as a state machine
+// without sockets, goroutines or a clock.
+//
+// A node sends its own webhooks, and every other node has copies of them. When it dies, one of those
+// adopts the copies. So a webhook is lost only with all nodes that know it, and repeated only when its
+// node was lost before it could report the delivery.
+//
+// Invariant: a webhook waits while another node is known to have an older one of the same room.
+package outbox
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	// adoptDelay is how much longer each node waits than the one before it. That one may lack the copies.
+	adoptDelay = 2 * time.Second
+	// In bytes:
+	maxWaiting = 32 << 20  // beyond it, webhooks go out ahead of their turn
+	maxCopies  = 128 << 20 // beyond it, no more are kept
+	batchSize  = 256 << 10 // of a sync or an adoption, per node and Tick, so that a link's queue holds them
+)
+
+// Health is what is known of a node.
+type Health int
+
+const (
+	Up        Health = iota // this node hears it, or is it
+	Indirect                // only other nodes hear it, so our copies may be out of date
+	Suspected               // nobody hears it
+	Dead                    // and there is proof of its end
+)
+
+// World is all that is outside of an Outbox. No method may call the Outbox.
+type World interface {
+	Now() time.Time
+	Health(replica.Node) Health
+	// Rank is this node's place among those that are up, from 0, in an order that they share.
+	Rank() int
+	// Send keeps the order, but may lose messages. Then Sync has to follow.
+	Send(to replica.Node, m Message)
+	// Broadcast is Send to all other nodes.
+	Broadcast(Message)
+	// Deliver queues a webhook behind those of its room. Done follows, unless it reports false.
+	Deliver(Entry) bool
+}
+
+// Message tells of its sender's own webhooks. It goes between nodes as JSON: fields may be added, but
+// not renamed.
+type Message struct {
+	Reset bool         `json:",omitzero"` // forget all earlier messages
+	Added []Entry      `json:",omitzero"`
+	From  replica.Node `json:",omitzero"` // the dead node whose webhooks those were
+	Done  *Entry       `json:",omitzero"` // without URL and body
+}
+
+// Outbox is that of one node. Its methods are called one at a time.
+type Outbox struct {
+	world World
+	clock int64
+
+	waiting, sending *queues // our own, before and after World.Deliver
+	copies           map[replica.Node]*queues
+	deadSince        map[replica.Node]time.Time
+	unsynced         map[replica.Node][]Entry
+	detached         bool
+}
+
+// New makes an empty one.
+func New(world World) *Outbox {
+	return &Outbox{
+		world: world, waiting: newQueues(), sending: newQueues(), copies: map[replica.Node]*queues{},
+		deadSince: map[replica.Node]time.Time{}, unsynced: map[replica.Node][]Entry{},
+	}
+}
+
+// Add takes a webhook of this node. It waits while the node doubted, if there is one, is Suspected.
+func (o *Outbox) Add(w room.Webhook, doubted replica.Node) {
+	o.clock = max(o.clock+1, o.world.Now().UnixMicro())
+	e := Entry{Webhook: w, Time: o.clock, Doubted: doubted}
+	o.waiting.add(e)
+	o.broadcast(Message{Added: []Entry{e}})
+	o.deliverDue(w.Room)
+}
+
+// Done says that a webhook was delivered or given up.
+func (o *Outbox) Done(e Entry) {
+	o.sending.remove(e)
+	e.URL, e.Body = "", nil
+	o.broadcast(Message{Done: &e})
+}
+
+// Empty reports whether this node has nothing to deliver.
+func (o *Outbox) Empty() bool { return o.waiting.bytes+o.sending.bytes == 0 }
+
+// Detach is for a node that stops without an heir. It delivers at once what it has and what lost nodes
+// have left, and others forget their copies of its own.
+func (o *Outbox) Detach() {
+	for n := range o.copies {
+		if o.world.Health(n) >= Suspected {
+			o.adopt(n, maxCopies)
+		}
+	}
+	o.broadcast(Message{Reset: true})
+	o.detached = true
+	o.deliverAllDue()
+}
+
+func (o *Outbox) broadcast(m Message) {
+	if !o.detached {
+		o.world.Broadcast(m)
+	}
+}
+
+// Receive takes a message of another Outbox.
+func (o *Outbox) Receive(from replica.Node, m Message) {
+	if m.Reset || o.copies[from] == nil {
+		o.copies[from] = newQueues()
+	}
+	for _, e := range m.Added {
+		o.clock = max(o.clock, e.Time)
+		if former := o.copies[m.From]; former != nil {
+			former.remove(e)
+			delete(o.deadSince, m.From) // the sender is at it
+		}
+		if o.copiedBytes()+e.size() <= maxCopies {
+			o.copies[from].add(e)
+		}
+	}
+	if m.Done != nil {
+		o.copies[from].remove(*m.Done)
+		o.deliverDue(m.Done.Room)
+	}
+}
+
+func (o *Outbox) copiedBytes() (n int) {
+	for _, q := range o.copies {
+		n += q.bytes
+	}
+	return n
+}
+
+// Sync begins to renew the copies of a node that may have missed messages.
+func (o *Outbox) Sync(to replica.Node) {
+	o.unsynced[to] = slices.AppendSeq(slices.Collect(o.sending.all()), o.waiting.all())
+	o.syncBatch(to, true)
+}
+
+func (o *Outbox) syncBatch(to replica.Node, first bool) {
+	batch := take(slices.Values(o.unsynced[to]), batchSize)
+	if o.unsynced[to] = o.unsynced[to][len(batch):]; len(o.unsynced[to]) == 0 {
+		delete(o.unsynced, to)
+	}
+	batch = slices.DeleteFunc(batch, func(e Entry) bool { return o.detached || !o.sending.has(e) && !o.waiting.has(e) })
+	o.world.Send(to, Message{Reset: first, Added: batch})
+}
+
+// Tick does what is due. It is called several times a second.
+func (o *Outbox) Tick() {
+	for n := range o.unsynced {
+		o.syncBatch(n, false)
+	}
+	for _, n := range slices.Sorted(maps.Keys(o.copies)) {
+		o.considerAdoption(n)
+	}
+	o.deliverAllDue()
+}
+
+func (o *Outbox) considerAdoption(n replica.Node) {
+	if o.copies[n].bytes == 0 {
+		delete(o.copies, n)
+	}
+	if o.copies[n] == nil || o.world.Health(n) != Dead {
+		delete(o.deadSince, n)
+		return
+	}
+	now := o.world.Now()
+	if o.deadSince[n].IsZero() {
+		o.deadSince[n] = now
+	}
+	if now.Sub(o.deadSince[n]) >= time.Duration(o.world.Rank())*adoptDelay {
+		o.adopt(n, batchSize)
+	}
+}
+
+func (o *Outbox) adopt(from replica.Node, bytes int) {
+	batch := take(o.copies[from].all(), bytes)
+	for _, e := range batch {
+		if o.copies[from].remove(e); !o.sending.has(e) {
+			o.waiting.add(e)
+		}
+	}
+	o.broadcast(Message{Added: batch, From: from})
+}
+
+func (o *Outbox) deliverAllDue() {
+	for _, id := range o.waiting.rooms() {
+		o.deliverDue(id)
+	}
+}
+
+func (o *Outbox) deliverDue(id room.ID) {
+	for e, ok := o.waiting.first(id); ok && o.due(e); e, ok = o.waiting.first(id) {
+		o.waiting.remove(e)
+		if o.sending.add(e); !o.world.Deliver(e) {
+			o.Done(e)
+		}
+	}
+}
+
+func (o *Outbox) due(e Entry) bool {
+	if o.detached || o.waiting.bytes > maxWaiting {
+		return true
+	}
+	for n, q := range o.copies {
+		if other, ok := q.first(e.Room); ok && compare(other, e) < 0 && o.world.Health(n) != Indirect {
+			return false
+		}
+	}
+	return e.Doubted == "" || o.world.Health(e.Doubted) != Suspected
+}

@@ -1,0 +1,97 @@
+package outbox
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/room"
+)
+
+// Entry is a webhook that has not been delivered yet.
+type Entry struct {
+	room.Webhook
+	Time    int64        // of a hybrid logical clock: later than all entries that its node had heard of
+	Doubted replica.Node `json:",omitzero"` // the room's former home, if that was neither dead nor back
+}
+
+// overhead is about what an entry takes in memory beside its texts, in bytes.
+const overhead = 256
+
+func (e Entry) size() int {
+	return len(e.ID) + len(e.Room) + len(e.URL) + len(e.Body) + len(e.Doubted) + overhead
+}
+
+func compare(a, b Entry) int { return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.ID, b.ID)) }
+
+// queues is a set of entries.
+type queues struct {
+	byRoom map[room.ID][]Entry // sorted, never empty
+	bytes  int
+}
+
+func newQueues() *queues { return &queues{byRoom: map[room.ID][]Entry{}} }
+
+func (q *queues) has(e Entry) bool {
+	_, found := slices.BinarySearchFunc(q.byRoom[e.Room], e, compare)
+	return found
+}
+
+func (q *queues) add(e Entry) {
+	list := q.byRoom[e.Room]
+	if i, found := slices.BinarySearchFunc(list, e, compare); !found {
+		q.byRoom[e.Room] = slices.Insert(list, i, e)
+		q.bytes += e.size()
+	}
+}
+
+func (q *queues) remove(e Entry) {
+	list := q.byRoom[e.Room]
+	i, found := slices.BinarySearchFunc(list, e, compare)
+	if !found {
+		return
+	}
+	q.bytes -= list[i].size()
+	switch {
+	case len(list) == 1:
+		delete(q.byRoom, e.Room)
+	case i == 0: // the usual case must not move a whole backlog
+		list[0], q.byRoom[e.Room] = Entry{}, list[1:]
+	default:
+		q.byRoom[e.Room] = slices.Delete(list, i, i+1)
+	}
+}
+
+func (q *queues) first(id room.ID) (Entry, bool) {
+	if list := q.byRoom[id]; list != nil {
+		return list[0], true
+	}
+	return Entry{}, false
+}
+
+func (q *queues) rooms() []room.ID { return slices.Sorted(maps.Keys(q.byRoom)) }
+
+func (q *queues) all() iter.Seq[Entry] {
+	return func(yield func(Entry) bool) {
+		for _, id := range q.rooms() {
+			for _, e := range q.byRoom[id] {
+				if !yield(e) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// take collects entries until they have a size.
+func take(entries iter.Seq[Entry], bytes int) (batch []Entry) {
+	for e := range entries {
+		batch = append(batch, e)
+		if bytes -= e.size(); bytes <= 0 {
+			break
+		}
+	}
+	return batch
+}
