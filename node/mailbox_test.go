@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -38,4 +39,23 @@ func TestMailboxIsReadyAtOnce(t *testing.T) {
 	}
 	close(stop)
 	sender.Wait()
+}
+
+// What watches a process of its own node learns the reason of an end that follows at once.
+func TestLocalWatchersAreNotOvertaken(t *testing.T) {
+	n := newLab(t).start(t, "n@localhost")
+	monitors, linked, reason := mailbox(t, n, ""), mailbox(t, n, ""), etf.Term(etf.Atom("done"))
+	for range 100 {
+		target := mailbox(t, n, "")
+		_, monitorErr := monitors.Monitor(t.Context(), target.Pid())
+		_, postErr := monitors.PostMonitor(target.Pid())
+		if err := errors.Join(monitorErr, postErr, linked.Link(t.Context(), target.Pid())); err != nil {
+			t.Fatal(err)
+		}
+		target.Terminate(reason)
+		a, b, c := receive[DownSignal](t, monitors), receive[DownSignal](t, monitors), receive[ExitSignal](t, linked)
+		if a.Reason != reason || b.Reason != reason || c.Reason != reason {
+			t.Fatalf("reasons %v, %v, %v", a.Reason, b.Reason, c.Reason)
+		}
+	}
 }

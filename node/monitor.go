@@ -57,7 +57,7 @@ func monitorTarget(what etf.Term) (to etf.Term, where etf.Atom, err error) {
 }
 
 func (p *Process) monitorBy(ctx context.Context, send func(context.Context, dist.Signal) error, ref etf.Ref, m monitor) error {
-	if err := p.node.addMonitor(p, ref, m); err != nil {
+	if err := p.node.addMonitor(p, ref, m); err != nil || p.node.monitorLocal(p, ref, m) {
 		return err
 	}
 	if err := send(ctx, dist.SigMonitor{From: p.pid, To: m.to, Ref: ref}); err != nil {
@@ -65,6 +65,16 @@ func (p *Process) monitorBy(ctx context.Context, send func(context.Context, dist
 		return err
 	}
 	return nil
+}
+
+// monitorLocal sets up a monitor of a living process of this node at once, and reports whether it has.
+// A signal could be overtaken by a later Terminate, and the monitor would say noproc.
+func (n *Node) monitorLocal(p *Process, ref etf.Ref, m monitor) bool {
+	if m.link != n.self {
+		return false
+	}
+	target := n.target(m.to)
+	return target != nil && n.addWatcher(target, ref, watcher{link: m.link, by: p.pid, named: m.to}) == ""
 }
 
 // Demonitor stops a monitor. Down is not called any more, unless it runs now.
@@ -248,11 +258,13 @@ func (p *Process) postMonitor(way func(where etf.Atom) (*link, error), what etf.
 	case l.out.full():
 		return etf.Ref{}, ErrBusy
 	}
-	ref := p.node.ids.ref()
-	if err := p.node.addMonitor(p, ref, monitor{link: l, what: what, to: to}); err != nil {
+	ref, m := p.node.ids.ref(), monitor{link: l, what: what, to: to}
+	if err := p.node.addMonitor(p, ref, m); err != nil {
 		return etf.Ref{}, err
 	}
-	l.post(dist.SigMonitor{From: p.pid, To: to, Ref: ref})
+	if !p.node.monitorLocal(p, ref, m) {
+		l.post(dist.SigMonitor{From: p.pid, To: to, Ref: ref})
+	}
 	return ref, nil
 }
 

@@ -37,7 +37,7 @@ func (p *Process) Link(ctx context.Context, other etf.Pid) error {
 		return fmt.Errorf("link to %s: %w", etf.String(other), err)
 	}
 	news, err := p.node.activateLink(p, l, other)
-	if err != nil || !news {
+	if err != nil || !news || l == p.node.self && p.node.linkLocal(p, other) {
 		return err
 	}
 	if err := l.send(ctx, dist.SigLink{From: p.pid, To: other}); err != nil {
@@ -45,6 +45,20 @@ func (p *Process) Link(ctx context.Context, other etf.Pid) error {
 		return fmt.Errorf("link to %s: %w", etf.String(other), err)
 	}
 	return nil
+}
+
+// linkLocal is monitorLocal for the other end of a link. While an unlink is on its way, the link has to
+// follow that as a signal.
+func (n *Node) linkLocal(p *Process, other etf.Pid) bool {
+	target := n.process(other)
+	n.relations.Lock()
+	defer n.relations.Unlock()
+	ours := p.links[other]
+	if target == nil || target.ended || target.links[p.pid] != nil || ours == nil || ours.pending != 0 || n.self.closed {
+		return false
+	}
+	n.linkOf(target, n.self, p.pid).active = true
+	return true
 }
 
 // Unlink removes a link, as erlang:unlink. Exit is not called for it any more,

@@ -91,7 +91,7 @@ func New(o Options) *Reconciler {
 	return &Reconciler{options: o, log: o.Links.log}
 }
 
-// Start takes over what a predecessor left on the targets.
+// Start takes over the targets of a predecessor.
 func (r *Reconciler) Start() {
 	r.peers, r.dials, r.count = map[string]*peer{}, map[string]pace{}, [2]int{}
 	for name := range r.options.Links.All() {
