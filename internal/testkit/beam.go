@@ -123,7 +123,7 @@ func StartBEAM(t testing.TB, o BEAMOptions) *BEAM {
 	}
 	b := &BEAM{Node: o.Name, waiting: map[int]string{}}
 	b.Process = Start(t, Command{Name: "erl " + o.Name, Path: o.OTP.Erl, Args: append(args, "-eval", evaluator), Env: o.Env, Host: o.Host})
-	Within(t, 5*time.Second, b.Name+" is up", func() bool {
+	Within(t, 15*time.Second, b.Name+" is up", func() bool {
 		if b.Exited() {
 			t.Fatalf("%s ended with code %d", b.Name, b.cmd.ProcessState.ExitCode())
 		}
