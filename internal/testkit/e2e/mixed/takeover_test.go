@@ -101,6 +101,9 @@ func TestTakeoverOfAnUnpluggedHome(t *testing.T) {
 	oneHome(t, 4*time.Second, m.second, m.third)
 	back := m.Rejoin(m.second, m.a.Account, camera("a2"))
 	m.c.Sees("a2")
+	if got := fmt.Sprint(m.hook.of(m.room)); strings.Contains(got, "track_removed") {
+		t.Errorf("the heir sent webhooks while the home was neither dead nor back: %s", got)
+	}
 	m.home.Host.Mend()
 	oneHome(t, 5*time.Second, m.Nodes...)
 	m.a.Closes("1000 peer already connected")
