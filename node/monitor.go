@@ -57,8 +57,11 @@ func monitorTarget(what etf.Term) (to etf.Term, where etf.Atom, err error) {
 }
 
 func (p *Process) monitorBy(ctx context.Context, send func(context.Context, dist.Signal) error, ref etf.Ref, m monitor) error {
-	if err := p.node.addMonitor(p, ref, m); err != nil || p.node.monitorLocal(p, ref, m) {
+	if err := p.node.addMonitor(p, ref, m); err != nil {
 		return err
+	}
+	if p.node.monitorLocal(p, ref, m) {
+		return nil
 	}
 	if err := send(ctx, dist.SigMonitor{From: p.pid, To: m.to, Ref: ref}); err != nil {
 		p.node.takeMonitor(p, ref)
@@ -258,14 +261,12 @@ func (p *Process) postMonitor(way func(where etf.Atom) (*link, error), what etf.
 	case l.out.full():
 		return etf.Ref{}, ErrBusy
 	}
-	ref, m := p.node.ids.ref(), monitor{link: l, what: what, to: to}
-	if err := p.node.addMonitor(p, ref, m); err != nil {
-		return etf.Ref{}, err
+	post := func(_ context.Context, s dist.Signal) error {
+		l.post(s)
+		return nil
 	}
-	if !p.node.monitorLocal(p, ref, m) {
-		l.post(dist.SigMonitor{From: p.pid, To: to, Ref: ref})
-	}
-	return ref, nil
+	ref := p.node.ids.ref()
+	return ref, p.monitorBy(context.Background(), post, ref, monitor{link: l, what: what, to: to})
 }
 
 // MonitorOver is PostMonitor over one link, as PostOver is Post.

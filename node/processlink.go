@@ -37,8 +37,11 @@ func (p *Process) Link(ctx context.Context, other etf.Pid) error {
 		return fmt.Errorf("link to %s: %w", etf.String(other), err)
 	}
 	news, err := p.node.activateLink(p, l, other)
-	if err != nil || !news || l == p.node.self && p.node.linkLocal(p, other) {
+	if err != nil || !news {
 		return err
+	}
+	if l == p.node.self && p.node.linkLocal(p, other) {
+		return nil
 	}
 	if err := l.send(ctx, dist.SigLink{From: p.pid, To: other}); err != nil {
 		p.node.deactivateLink(p, other)
@@ -47,8 +50,8 @@ func (p *Process) Link(ctx context.Context, other etf.Pid) error {
 	return nil
 }
 
-// linkLocal is monitorLocal for the other end of a link. While an unlink is on its way, the link has to
-// follow that as a signal.
+// linkLocal activates the other end of a link within this node at once, for the same reason as
+// monitorLocal. It reports false while an unlink is pending: the link must not overtake it.
 func (n *Node) linkLocal(p *Process, other etf.Pid) bool {
 	target := n.process(other)
 	n.relations.Lock()

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// adoptDelay is how much longer each node waits than the one before it. That one may lack the copies.
+	// adoptDelay staggers adoption by Rank: the next node steps in if the first lacks the copies.
 	adoptDelay = 2 * time.Second
 	// In bytes:
 	maxWaiting = 32 << 20  // beyond it, webhooks go out ahead of their turn
@@ -59,7 +59,7 @@ type Message struct {
 	Done  *Entry       `json:",omitzero"` // without URL and body
 }
 
-// Outbox is that of one node. Its methods are called one at a time.
+// Outbox holds a node's pending webhooks and its copies of the others'. Its methods are called one at a time.
 type Outbox struct {
 	world World
 	clock int64
@@ -79,7 +79,7 @@ func New(world World) *Outbox {
 	}
 }
 
-// Add takes a webhook of this node. It waits while the node doubted, if there is one, is Suspected.
+// Add queues a webhook of this node. If doubted names a node, delivery waits while that is Suspected.
 func (o *Outbox) Add(w room.Webhook, doubted replica.Node) {
 	o.clock = max(o.clock+1, o.world.Now().UnixMicro())
 	e := Entry{Webhook: w, Time: o.clock, Doubted: doubted}
@@ -126,7 +126,7 @@ func (o *Outbox) Receive(from replica.Node, m Message) {
 		o.clock = max(o.clock, e.Time)
 		if former := o.copies[m.From]; former != nil {
 			former.remove(e)
-			delete(o.deadSince, m.From) // the sender is at it
+			delete(o.deadSince, m.From) // the sender is adopting them, so restart our delay
 		}
 		if o.copiedBytes()+e.size() <= maxCopies {
 			o.copies[from].add(e)
@@ -191,7 +191,8 @@ func (o *Outbox) considerAdoption(n replica.Node) {
 func (o *Outbox) adopt(from replica.Node, bytes int) {
 	batch := take(o.copies[from].all(), bytes)
 	for _, e := range batch {
-		if o.copies[from].remove(e); !o.sending.has(e) {
+		o.copies[from].remove(e)
+		if !o.sending.has(e) {
 			o.waiting.add(e)
 		}
 	}
@@ -207,7 +208,8 @@ func (o *Outbox) deliverAllDue() {
 func (o *Outbox) deliverDue(id room.ID) {
 	for e, ok := o.waiting.first(id); ok && o.due(e); e, ok = o.waiting.first(id) {
 		o.waiting.remove(e)
-		if o.sending.add(e); !o.world.Deliver(e) {
+		o.sending.add(e)
+		if !o.world.Deliver(e) {
 			o.Done(e)
 		}
 	}

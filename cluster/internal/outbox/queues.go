@@ -85,7 +85,7 @@ func (q *queues) all() iter.Seq[Entry] {
 	}
 }
 
-// take collects entries until they have a size.
+// take collects entries until their total size reaches bytes.
 func take(entries iter.Seq[Entry], bytes int) (batch []Entry) {
 	for e := range entries {
 		batch = append(batch, e)

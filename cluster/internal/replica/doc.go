@@ -9,5 +9,5 @@
 //
 // Notifications are not sent between replicas. Each derives them from the changes of its own copy,
 // so its listeners hear a legal history, each event once. Webhooks come from the node that made the
-// change, and from no other.
+// change; package outbox delivers them.
 package replica

@@ -16,7 +16,7 @@ const (
 	Listeners Audience = 1 << iota
 	// Outside are nodes without a replica. They hear nothing while the room's former home is in doubt.
 	Outside
-	// Webhook is the room's. It gets the same events at once, to keep until Notification.Doubted is settled.
+	// Webhook gets the same events as Outside, but at once: package outbox does the holding back.
 	Webhook
 	// Metrics are this node's. To them a room begins and ends when its home comes and goes.
 	Metrics

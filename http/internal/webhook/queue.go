@@ -144,7 +144,8 @@ func (w *Sender) send(ctx context.Context, host *hostQueue) error {
 		if !w.finish(q, err) {
 			continue
 		}
-		if event.done(); err != nil {
+		event.done()
+		if err != nil {
 			w.Logger.Warn("Sending notification through webhook fails", slog.String("url", originOf(q.to.url)), slog.Any("error", err))
 		}
 	}
@@ -181,7 +182,7 @@ func (w *Sender) next(host *hostQueue) (*roomQueue, queued) {
 	return q, *event
 }
 
-// skip is finish for an event that is not to be sent any more.
+// skip removes a withdrawn event without sending or counting it.
 func (w *Sender) skip(q *roomQueue) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
