@@ -19,7 +19,10 @@ const (
 )
 
 const (
-	roundLimit   = 5 * time.Second // for each half of a round
+	offerLimit = 5 * time.Second // from offerData to the offer
+	// connectLimit runs from the answer. Firefox declares ICE failed 5 s after an answer
+	// for which it has no candidate, and a restart that is under way just then fails too.
+	connectLimit = 6 * time.Second
 	roundRetries = 4
 	// restartLimit is how long new tracks wait for a path with the newest
 	// credentials. Clients may check their new one with older credentials, or find
@@ -54,6 +57,14 @@ func (n *negotiation) stop() {
 		n.timer.Stop()
 		n.timer = nil
 	}
+}
+
+// limit is how long this half of the round may take.
+func (n *negotiation) limit() time.Duration {
+	if n.state == answered {
+		return connectLimit
+	}
+	return offerLimit
 }
 
 // patience is how long a client that is heard may take to connect with the newest
@@ -165,7 +176,7 @@ func (s *session) look() {
 	case heard:
 		s.linkAll()
 		s.wait(time.Duration(n.patience() - elapsed))
-	case elapsed >= int64(roundLimit):
+	case elapsed >= int64(n.limit()):
 		s.late()
 	default:
 		s.wait(restartLimit)

@@ -201,15 +201,20 @@ func TestJoinSaysWhatIsWrong(t *testing.T) {
 }
 
 // The first TURN servers that the client is told of are dead, and it takes later ones into the
-// connection that it has.
+// connection that it has. Its line is slow, so that the ICE restart takes a while: Firefox must
+// not give up on the dead servers in the middle of it.
 func TestNewTURNServers(t *testing.T) {
 	eachBrowser(t, func(t *testing.T, browser string) {
 		_, ana, ben := twoCallers(t, browser)
 		ben.run(fmt.Sprintf(`const { endpoint } = call, receive = endpoint.receiveMediaEvent;
-			endpoint.receiveMediaEvent = (text) => receive(endpoint.negotiation ? text : text.replace(/"serverPort":\d+/g, '"serverPort":%d'));
+			let rounds = 0;
+			endpoint.receiveMediaEvent = (text) => {
+				if (!text.includes('"offerData"')) setTimeout(receive, 100 * rounds, text);
+				else receive(rounds++ ? text : text.replace(/"serverPort":\d+/g, '"serverPort":%d'));
+			};
 			await call.microphone.start();
 			globalThis.first = endpoint.negotiation`, testkit.FreePorts(t, 1)[0]))
 		ana.until("Ben is heard", `!!remote("microphone")?.track && arrives(remote("microphone"))`)
-		ben.until("it is the same connection", `call.endpoint.negotiation === first`)
+		ben.run(`if (call.endpoint.negotiation !== first) throw new Error("Ben has joined anew")`)
 	})
 }
