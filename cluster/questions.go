@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Questions are those that the Fjord nodes of a cluster ask each other to show all of it
-// in one place. Arguments and answers are JSON.
+// Questions are those that the Fjord nodes of a cluster ask each other, mostly to show
+// all of it in one place. Arguments and answers are JSON.
 type Questions map[string]func(ctx context.Context, args []byte) ([]byte, error)
 
 // Answer is that of one node.

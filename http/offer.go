@@ -27,13 +27,7 @@ const (
 	sdpType    = "application/sdp"
 )
 
-// offers are the peers that came with an offer.
-type offers struct {
-	mu    sync.Mutex
-	peers map[string]*offerer // by room and peer
-}
-
-// offerRequest is a request for one of them.
+// offerRequest is a request of such a peer.
 type offerRequest struct {
 	watch  bool // WHEP
 	claims token.Claims
@@ -71,7 +65,7 @@ func (a *api) serveOffer(w http.ResponseWriter, r *http.Request, watch bool, pat
 	case r.Method == http.MethodPost && len(path) == 1:
 		a.takeOffer(ctx, w, r, request)
 	case r.Method == http.MethodDelete && len(path) == 2:
-		if !a.offers.end(claims) {
+		if !a.Offers.End(claims) && (a.EndOfferElsewhere == nil || !a.EndOfferElsewhere(ctx, claims)) {
 			writeError(w, http.StatusNotFound, "Peer "+claims.Peer+" is not connected")
 			return
 		}
@@ -95,7 +89,7 @@ func (a *api) takeOffer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		return
 	}
 	o := &offerer{events: make(chan serverEvent, 64), over: make(chan struct{}), origin: r.URL.Query().Get("origin")}
-	o.forget = func() { a.offers.forget(request.claims, o) }
+	o.forget = func() { a.Offers.forget(request.claims, o) }
 	if request.watch && o.origin == "" {
 		o.origin = a.oldestSource(ctx, room.ID(request.claims.Room))
 	}
@@ -104,7 +98,7 @@ func (a *api) takeOffer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		a.offerFailed(ctx, w, r, id, err)
 		return
 	}
-	a.offers.add(request.claims, o)
+	a.Offers.add(request.claims, o)
 	answer, err := o.negotiate(ctx, string(text), request)
 	if err != nil {
 		o.end(err)
@@ -160,35 +154,6 @@ func (a *api) offerFailed(ctx context.Context, w http.ResponseWriter, r *http.Re
 		return
 	}
 	writeError(w, http.StatusServiceUnavailable, "The peer cannot join")
-}
-
-func (o *offers) add(c token.Claims, p *offerer) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.peers == nil {
-		o.peers = map[string]*offerer{}
-	}
-	o.peers[c.Room+"\x00"+c.Peer] = p
-}
-
-func (o *offers) forget(c token.Claims, p *offerer) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if key := c.Room + "\x00" + c.Peer; o.peers[key] == p {
-		delete(o.peers, key)
-	}
-}
-
-// end ends a peer's session, if it has one.
-func (o *offers) end(c token.Claims) bool {
-	o.mu.Lock()
-	p := o.peers[c.Room+"\x00"+c.Peer]
-	o.mu.Unlock()
-	if p == nil {
-		return false
-	}
-	p.end(nil)
-	return true
 }
 
 // offerer is the client as its room sees it: a room.PeerSink and a room.OneOffer.

@@ -51,6 +51,11 @@ type Options struct {
 	Streams       Streams  // nil: no room is streamed
 	LogLevel      LogLevel // nil: no /log/level
 	Traffic       *Traffic // counts requests; nil: one that nobody reads
+
+	Offers *OfferSessions // nil: only the handler knows them
+	// EndOfferElsewhere has the other nodes call OfferSessions.End, and reports whether one
+	// had the session. nil: a DELETE comes to the node that took the POST.
+	EndOfferElsewhere func(context.Context, token.Claims) bool
 }
 
 // Distribution is what /health says of the cluster.
@@ -67,7 +72,6 @@ type api struct {
 	uptime          func() int64 // whole seconds since the API was made
 	unauthenticated unauthenticatedBodies
 	wrongLinks      wrongLinks
-	offers          offers
 }
 
 // New makes the handler of the public listener.
@@ -91,6 +95,9 @@ func newAPI(opts Options) *api {
 	}
 	if opts.Traffic == nil {
 		opts.Traffic = NewTraffic()
+	}
+	if opts.Offers == nil {
+		opts.Offers = &OfferSessions{}
 	}
 	return &api{Options: opts, tokens: opts.Tokens, uptime: startClock()}
 }

@@ -2,13 +2,13 @@ package main
 
 import "github.com/fjord-media/fjord/cluster"
 
-// questions are what this node answers other Fjord nodes, whose dashboards show the
-// whole cluster.
+// questions are what this node answers other Fjord nodes.
 func (s *server) questions() cluster.Questions {
 	return cluster.Questions{
 		questionOverview: overviews{s}.answer,
 		questionRooms:    roomPages{s}.answer,
 		questionHistory:  measurements{s}.answerHistory,
 		questionPeers:    measurements{s}.answerPeers,
+		questionEndOffer: s.answerEndOffer,
 	}
 }

@@ -58,6 +58,7 @@ type server struct {
 	oldToken     oldTokenUse
 	measurer     *measurer
 	reverseDials reverseDials
+	offers       httpapi.OfferSessions
 }
 
 // serve runs the server until it is told to stop, a listener fails or the
@@ -150,7 +151,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		Rooms: s.cluster.Service(), Distribution: s.cluster, Token: string(s.cfg.ServerAPIToken), OldToken: s.oldAPIToken(),
 		Version: apiVersion, GitCommit: s.cfg.GitCommit, Logger: s.log.Slog("http"), Ready: s.ready,
 		Cluster: clusterView{s}, Nodes: nodeRooms{s}, Overview: overviews{s}, RoomPages: roomPages{s}, Measurements: measurements{s},
-		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere,
+		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere, Offers: &s.offers, EndOfferElsewhere: s.endOfferElsewhere,
 	}))
 	s.frontend.group.Go("measurements", s.measurer.run)
 	s.listeners.serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(clusterView{s}))...))

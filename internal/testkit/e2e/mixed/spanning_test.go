@@ -263,11 +263,23 @@ func TestSpanningPlayer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer := c.Clients.Run("curl", "-s", "--noproxy", "*", "-H", "content-type: application/sdp", "-H", "authorization: Bearer "+home.AddPeer(room).Token,
-		"--data-binary", offer.SDP, "http://"+third.Address+"/whep/"+room)
-	if !strings.Contains(answer, "a=sendonly") {
-		t.Error(answer)
+	account := home.AddPeer(room)
+	curl := func(want, token, url string, args ...string) {
+		t.Helper()
+		got := c.Clients.Run("curl", append(args, "-si", "--noproxy", "*", "-H", "authorization: Bearer "+token, url)...)
+		if !strings.Contains(got, want) {
+			t.Fatalf("want %q in %s", want, got)
+		}
 	}
+	curl("a=sendonly", account.Token, third.Address+"/whep/"+room, "-H", "content-type: application/sdp", "--data-binary", offer.SDP)
+	testkit.Within(t, spanlab.Limit, "the player has a seat", func() bool { return home.Seats(room)[account.Peer.ID] != "" })
+
+	// Behind a load balancer, its DELETE comes to any node.
+	session := second.Address + "/whep/" + room + "/" + account.Peer.ID
+	curl("401 Unauthorized", home.AddPeer(room).Token, session, "-XDELETE")
+	curl("200 OK", account.Token, session, "-XDELETE")
+	curl("404 Not Found", account.Token, session, "-XDELETE")
+	testkit.Within(t, spanlab.Limit, "it has left", func() bool { return home.Seats(room)[account.Peer.ID] == "" })
 }
 
 func TestSpanningWithoutATrunk(t *testing.T) {
