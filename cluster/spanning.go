@@ -38,6 +38,7 @@ type SpanningStatus struct {
 	SharedRooms  int // those whose media cross between this node and others
 	Takeovers    int
 	TakeoverTime time.Duration // from the last sign of life of the former homes, summed up
+	HeldWebhooks int           // those that may not be sent yet
 }
 
 // spanning is a span.Service in its cluster. Methods other than the Service's may be called on nil.
@@ -135,7 +136,7 @@ func (c *Cluster) Spanning() (SpanningStatus, bool) {
 		return SpanningStatus{}, false
 	}
 	t := s.Takeovers()
-	return SpanningStatus{Trunks: s.relay.Trunks(), SharedRooms: s.Shared(), Takeovers: t.Count, TakeoverTime: t.Took}, true
+	return SpanningStatus{Trunks: s.relay.Trunks(), SharedRooms: s.Shared(), Takeovers: t.Count, TakeoverTime: t.Took, HeldWebhooks: s.HeldWebhooks()}, true
 }
 
 // HandOver gives spanning rooms to other nodes, and has their clients connect again. It comes before

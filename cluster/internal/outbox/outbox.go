@@ -98,6 +98,14 @@ func (o *Outbox) Done(e Entry) {
 // Empty reports whether this node has nothing to deliver.
 func (o *Outbox) Empty() bool { return o.waiting.bytes+o.sending.bytes == 0 }
 
+// Held counts this node's webhooks that wait for proof of a death, or for older ones of another node.
+func (o *Outbox) Held() (n int) {
+	for _, list := range o.waiting.byRoom {
+		n += len(list)
+	}
+	return n
+}
+
 // Detach is for a node that stops without an heir. It delivers at once what it has and what lost nodes
 // have left, and others forget their copies of its own.
 func (o *Outbox) Detach() {

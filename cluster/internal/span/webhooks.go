@@ -31,6 +31,9 @@ func (s *Service) addWebhook(n replica.Notification) {
 	}
 }
 
+// HeldWebhooks counts those that may not be sent yet.
+func (s *Service) HeldWebhooks() int { return locked(s, s.outbox.Held) }
+
 // leaveWebhooks decides who sends the rest when this node stops: a node that stays, or else this one.
 func (s *Service) leaveWebhooks() {
 	s.watchMembers(time.Now())
