@@ -39,6 +39,8 @@ type Replica struct {
 	world World
 	clock int64
 	rooms map[room.ID]*state
+
+	claimedAt time.Time // when an orphaned room last got a home, here or elsewhere
 }
 
 // state is a room: its records, and what only this node knows of it.
@@ -113,6 +115,9 @@ func (r *Replica) apply(from Node, u Update) {
 	}
 	home, moved := s.Home.Value, formerHome.Value != "" && formerHome != s.Home
 	if moved {
+		if !s.orphaned.IsZero() {
+			r.claimedAt = r.world.Now()
+		}
 		news, s.orphaned = s.whole(), time.Time{}
 	}
 	switch {

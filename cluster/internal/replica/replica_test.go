@@ -236,6 +236,41 @@ func TestNodeThatIsCutOffTakesOnlyWhatItIsAskedFor(t *testing.T) {
 	}
 }
 
+// Making the claims takes longer than heirDelay, and so does reading those of the other heir.
+func TestBusyHeirsClaimEachRoomOnce(t *testing.T) {
+	const rooms = 100
+	for _, silent := range []bool{false, true} {
+		s := newSim(t, 3)
+		for i := range rooms {
+			_ = s.nodes[2].Create(room.Config{RoomID: room.ID(fmt.Sprint("room-", i*i))})
+		}
+		s.flush()
+		s.nodes, s.claimTime = s.nodes[:2], heirDelay/10
+		a, b := s.nodes[0], s.nodes[1]
+		a.tick()
+		a.tick()    // before it has read anything
+		if silent { // b is heard, but never takes its turn
+			s.now = s.now.Add(heirDelay)
+			a.tick()
+		} else {
+			b.tick()
+			// Both links carry a message per tick.
+			for len(s.queue) > 0 {
+				for _, n := range s.nodes {
+					if i := slices.IndexFunc(s.queue, func(l letter) bool { return l.to == n }); i >= 0 {
+						s.deliver(i)
+					}
+					n.tick()
+				}
+				s.now = s.now.Add(heirDelay / 5)
+			}
+		}
+		if x, y := len(a.Hosted()), len(b.Hosted()); s.claims != rooms || x+y != rooms || (y == 0) != silent {
+			t.Errorf("silent %t: %d claims, %d and %d rooms", silent, s.claims, x, y)
+		}
+	}
+}
+
 func TestRoomEndsWithItsLastNode(t *testing.T) {
 	s := meeting(t, 2, room.Config{})
 	s.nodes[0].Leave(true)

@@ -20,6 +20,9 @@ type sim struct {
 	queue   []letter
 	starts  uint32
 	outside []string // what webhooks and nodes without a replica get
+
+	claims    int
+	claimTime time.Duration // how long each takes
 }
 
 type letter struct {
@@ -56,10 +59,14 @@ func (s *sim) start(i int) {
 	s.nodes[i] = n
 }
 
-func (n *simNode) Now() time.Time         { return n.sim.now.Add(n.skew) }
-func (n *simNode) Dead(o Node) bool       { return n.proven[o] }
-func (n *simNode) Changed(room.ID)        {}
-func (n *simNode) TookOver(room.ID, Node) {}
+func (n *simNode) Now() time.Time   { return n.sim.now.Add(n.skew) }
+func (n *simNode) Dead(o Node) bool { return n.proven[o] }
+func (n *simNode) Changed(room.ID)  {}
+
+func (n *simNode) TookOver(room.ID, Node) {
+	n.sim.claims++
+	n.sim.now = n.sim.now.Add(n.sim.claimTime)
+}
 
 func (n *simNode) Heard() map[Node]Member {
 	heard := map[Node]Member{}

@@ -25,7 +25,10 @@ func (r *Replica) Lost(n Node) bool {
 
 // considerTakeover claims a room whose home is lost, when it is this node's turn. It reports
 // whether that turn is still to come.
-func (r *Replica) considerTakeover(s *state, draining bool) (waiting bool) {
+//
+// The wait starts again with every claim: thousands take longer than heirDelay to make and to read,
+// and each heir would claim the rooms of the others too.
+func (r *Replica) considerTakeover(s *state, draining bool, sinceClaim time.Duration) (waiting bool) {
 	home := s.Home.Value
 	// A node that hears nobody is more likely cut off itself. It must not take all the rooms.
 	if !r.Lost(home) || len(s.seated) == 0 && (!s.visible() || len(r.world.Heard()) == 0 && !r.world.Dead(home)) {
@@ -37,7 +40,7 @@ func (r *Replica) considerTakeover(s *state, draining bool) (waiting bool) {
 		s.orphaned = now
 	}
 	heirs := r.heirs(s, !draining)
-	if turn := slices.Index(append(heirs, r.self), r.self); now.Sub(s.orphaned) < time.Duration(turn)*heirDelay {
+	if turn := slices.Index(append(heirs, r.self), r.self); min(now.Sub(s.orphaned), sinceClaim) < time.Duration(turn)*heirDelay {
 		return true
 	}
 	r.claim(s)

@@ -18,9 +18,10 @@ type Conditions struct {
 // and soon again while it reports that a takeover is pending.
 func (r *Replica) Tick(c Conditions) (pending bool) {
 	now := r.world.Now()
+	sinceClaim := now.Sub(r.claimedAt) // read once, or each claim of this pass would put the next one off
 	for _, id := range r.IDs() {
 		s := r.rooms[id]
-		pending = r.considerTakeover(s, c.Draining) || pending
+		pending = r.considerTakeover(s, c.Draining, sinceClaim) || pending
 		if s.doubted != "" && (r.world.Dead(s.doubted) || !r.Lost(s.doubted)) {
 			r.release(s)
 		}
