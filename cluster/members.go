@@ -31,6 +31,7 @@ type member struct {
 	fishjam.Remote               // how to talk to it; as with Fishjam 0.6.3 before the probe
 	info           fishjam.Info  // of a Fjord node
 	probed         bool          // asked for what it is
+	identified     bool          // a probe has found a media server, and which kind
 	leftOutUntil   time.Time     // not asked before
 	responseTime   time.Duration // last measured usage latency; 0: not slow
 	server         bool          // it has answered as a media server on this link
@@ -162,7 +163,7 @@ func (m *members) recordProbe(name string, dialect fishjam.Dialect, fjord *fishj
 	if !x.probed {
 		x.leftOutUntil = time.Time{} // it was starting then
 	}
-	x.probed, x.Dialect, x.notServerUntil = true, dialect, time.Time{}
+	x.probed, x.identified, x.Dialect, x.notServerUntil = true, true, dialect, time.Time{}
 	if fjord != nil {
 		x.Fjord, x.Address, x.info = true, fjord.Address, *fjord
 	}
@@ -211,6 +212,14 @@ func (m *members) probeSettled(name string) bool {
 	defer m.mu.Unlock()
 	x := m.nodes[name]
 	return x == nil || x.probeSettled()
+}
+
+// isIdentified says whether a probe has found which kind of media server a linked node is.
+func (m *members) isIdentified(name string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	x := m.nodes[name]
+	return x != nil && x.identified
 }
 
 // isServer says whether a linked node has shown on this link that it is a media

@@ -95,7 +95,7 @@ func routed[T any](ctx context.Context, r *Router, id room.ID, local func() (T, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, forwardLimit)
 	defer cancel()
-	value, err := remote(ctx, r.remote(name))
+	value, err := remote(ctx, r.remote(ctx, name))
 	if err != nil {
 		return none, fmt.Errorf("room %s on %s: %w", id, name, err)
 	}
@@ -103,11 +103,23 @@ func routed[T any](ctx context.Context, r *Router, id room.ID, local func() (T, 
 }
 
 // remote is how to talk to a node. One whose link has just gone fails when it is called.
-func (r *Router) remote(name string) fishjam.Remote {
-	if to, linked := r.members.find(name); linked {
-		return to
+//
+// A node that was still starting at its first probe may have rooms before its second, so it is
+// asked here. The answer is not kept: the probe has more to do, and must still run.
+func (r *Router) remote(ctx context.Context, name string) fishjam.Remote {
+	identified := r.members.isIdentified(name) // before find, since the probe may end in between
+	to, linked := r.members.find(name)
+	if !linked {
+		return fishjam.Remote{Node: name, Dialect: fishjam.Main}
 	}
-	return fishjam.Remote{Node: name, Dialect: fishjam.Main}
+	if !identified {
+		ctx, cancel := context.WithTimeout(ctx, findLimit)
+		defer cancel()
+		if info, err := r.client.Info(ctx, name); err == nil {
+			to.Fjord, to.Address = true, info.Address
+		}
+	}
+	return to
 }
 
 // routedError is routed for operations without a result.
@@ -140,6 +152,9 @@ func (r *Router) listOthers(ctx context.Context) []room.Room {
 	defer cancel()
 	var asked []fishjam.Remote
 	for _, c := range r.members.candidates(time.Now()) {
+		if !c.Fjord && r.members.isServer(c.Node) {
+			c.Remote = r.remote(ctx, c.Node)
+		}
 		if c.Fjord || r.routing == RouteByID && c.Dialect == fishjam.Main {
 			asked = append(asked, c.Remote)
 		}
@@ -272,7 +287,7 @@ func (r *Router) Elsewhere(ctx context.Context, id room.ID) (address string, els
 	}
 	ctx, cancel := context.WithTimeout(ctx, forwardLimit)
 	defer cancel()
-	if address, err = r.client.PeerAddress(ctx, r.remote(name)); err != nil {
+	if address, err = r.client.PeerAddress(ctx, r.remote(ctx, name)); err != nil {
 		return "", false, fmt.Errorf("room %s on %s: %w", id, name, err)
 	}
 	return address, true, nil

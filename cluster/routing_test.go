@@ -157,3 +157,17 @@ func TestUnreachableOwner(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A node that was still starting at its first probe gets rooms before its second.
+func TestRoutingBeforeTheProbe(t *testing.T) {
+	all, ids := routingLab(t, RouteTransparent)
+	r, owner := all[2].router, all[0].router.self
+	r.members.up(owner) // forgets the probe
+	r.members.answered(owner)
+	if rooms, err := r.List(t.Context()); err != nil || len(rooms) != len(ids) {
+		t.Errorf("list: %v, %v", rooms, err)
+	}
+	if added, err := r.AddPeerAt(t.Context(), ids[0], room.PeerConfig{Type: room.PeerWebRTC}); err != nil || added.Address != all[0].router.address {
+		t.Errorf("add a peer: %+v, %v", added, err)
+	}
+}
