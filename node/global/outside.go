@@ -3,6 +3,7 @@ package global
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/node"
@@ -89,7 +90,7 @@ func (s *Server) demonitor(id uint64) {
 	}
 }
 
-// connect implements outside. The link's Up comes before the dial returns.
+// connect implements outside.
 func (s *Server) connect(to etf.Atom) {
 	if s.dialling[to] {
 		return
@@ -103,7 +104,10 @@ func (s *Server) connect(to etf.Atom) {
 		}
 		s.inbox.push(func() {
 			delete(s.dialling, to)
-			s.core.connectFailed(to) // which looks whether there is a link
+			// When the peer has just dialled us, Connect returns before the link's Up is here.
+			if !slices.Contains(s.node.Nodes(), string(to)) {
+				s.core.connectFailed(to)
+			}
 		})
 		return nil
 	})

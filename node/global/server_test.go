@@ -51,3 +51,26 @@ func TestThreeNodes(t *testing.T) {
 		t.Fatal(got)
 	}
 }
+
+// A member that is forgotten here is adopted later without its version, and nodes of OTP that
+// hear of it from us take it for an old one.
+func TestDialThatEndsBeforeTheLinkIsAnnounced(t *testing.T) {
+	l := lab.New(t)
+	a, b := startNode(t, l, "a@localhost"), startNode(t, l, "b@localhost")
+	connect(t, a, b.Name())
+	a.sync(t)
+	s, peer := a.global, atom(b.Name())
+	holds := func(condition func() bool) bool {
+		answer := make(chan bool)
+		s.inbox.push(func() { answer <- condition() })
+		return <-answer
+	}
+	s.inbox.push(func() {
+		delete(s.core.links, peer) // as if its Up were on its way
+		s.connect(peer)
+	})
+	lab.Within(t, time.Second, "the dial ends", func() bool { return holds(func() bool { return !s.dialling[peer] }) })
+	if !holds(func() bool { s.core.up(peer); return s.core.known[peer] == ourVersion }) {
+		t.Error("the member was forgotten")
+	}
+}
