@@ -104,8 +104,8 @@ func routed[T any](ctx context.Context, r *Router, id room.ID, local func() (T, 
 
 // remote is how to talk to a node. One whose link has just gone fails when it is called.
 //
-// A node that was still starting at its first probe may have rooms before its second, so it is
-// asked here. The answer is not kept: the probe has more to do, and must still run.
+// A node that was still starting at its first probe may have rooms before its second, so remote asks
+// whether it is a Fjord node. Caching the answer could skip the probe, which also fetches its rooms.
 func (r *Router) remote(ctx context.Context, name string) fishjam.Remote {
 	identified := r.members.isIdentified(name) // before find, since the probe may end in between
 	to, linked := r.members.find(name)

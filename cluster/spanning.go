@@ -38,7 +38,7 @@ type SpanningStatus struct {
 	SharedRooms  int // those whose media cross between this node and others
 	Takeovers    int
 	TakeoverTime time.Duration // from the last sign of life of the former homes, summed up
-	HeldWebhooks int           // those that may not be sent yet
+	HeldWebhooks int           // waiting for proof of a death, or for older webhooks of another node
 }
 
 // spanning is a span.Service in its cluster. Methods other than the Service's may be called on nil.

@@ -27,7 +27,7 @@ const (
 	sdpType    = "application/sdp"
 )
 
-// offerRequest is a request of such a peer.
+// offerRequest is an authenticated WHIP or WHEP request.
 type offerRequest struct {
 	watch  bool // WHEP
 	claims token.Claims

@@ -52,9 +52,9 @@ type Options struct {
 	LogLevel      LogLevel // nil: no /log/level
 	Traffic       *Traffic // counts requests; nil: one that nobody reads
 
-	Offers *OfferSessions // nil: only the handler knows them
+	Offers *OfferSessions // WHIP and WHEP sessions; nil: the handler keeps its own
 	// EndOfferElsewhere has the other nodes call OfferSessions.End, and reports whether one
-	// had the session. nil: a DELETE comes to the node that took the POST.
+	// had the session. nil: DELETE ends only local sessions.
 	EndOfferElsewhere func(context.Context, token.Claims) bool
 }
 

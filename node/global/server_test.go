@@ -60,17 +60,12 @@ func TestDialThatEndsBeforeTheLinkIsAnnounced(t *testing.T) {
 	connect(t, a, b.Name())
 	a.sync(t)
 	s, peer := a.global, atom(b.Name())
-	holds := func(condition func() bool) bool {
-		answer := make(chan bool)
-		s.inbox.push(func() { answer <- condition() })
-		return <-answer
-	}
 	s.inbox.push(func() {
 		delete(s.core.links, peer) // as if its Up were on its way
 		s.connect(peer)
 	})
-	lab.Within(t, time.Second, "the dial ends", func() bool { return holds(func() bool { return !s.dialling[peer] }) })
-	if !holds(func() bool { s.core.up(peer); return s.core.known[peer] == ourVersion }) {
+	lab.Within(t, time.Second, "the dial ends", func() bool { return look(s, func(*core) bool { return !s.dialling[peer] }) })
+	if !look(s, func(c *core) bool { c.up(peer); return c.known[peer] == ourVersion }) {
 		t.Error("the member was forgotten")
 	}
 }

@@ -26,8 +26,8 @@ func (r *Replica) Lost(n Node) bool {
 // considerTakeover claims a room whose home is lost, when it is this node's turn. It reports
 // whether that turn is still to come.
 //
-// The wait starts again with every claim: thousands take longer than heirDelay to make and to read,
-// and each heir would claim the rooms of the others too.
+// Every claim restarts the wait. Sending and receiving thousands of claims takes longer than
+// heirDelay, so otherwise each heir would also claim the other heirs' rooms.
 func (r *Replica) considerTakeover(s *state, draining bool, sinceClaim time.Duration) (waiting bool) {
 	home := s.Home.Value
 	// A node that hears nobody is more likely cut off itself. It must not take all the rooms.

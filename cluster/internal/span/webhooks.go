@@ -31,7 +31,7 @@ func (s *Service) addWebhook(n replica.Notification) {
 	}
 }
 
-// HeldWebhooks counts those that may not be sent yet.
+// HeldWebhooks counts the webhooks that the outbox holds back.
 func (s *Service) HeldWebhooks() int { return locked(s, s.outbox.Held) }
 
 // leaveWebhooks decides who sends the rest when this node stops: a node that stays, or else this one.

@@ -75,6 +75,11 @@ func (m *threeSeats) undisturbed(t *testing.T) {
 	m.heard(t, m.room, "room_", "room_created", m.second, m.third)
 }
 
+// heirsMetric sums a metric over the two nodes that outlive the first home.
+func (m *threeSeats) heirsMetric(prefix string) float64 {
+	return m.second.Metric(prefix) + m.third.Metric(prefix)
+}
+
 func TestTakeoverOfAKilledHome(t *testing.T) {
 	m := meetOnThree(t, nil)
 	gone := m.Join(m.home, m.room, camera("gone"))
@@ -101,8 +106,7 @@ func TestTakeoverOfAnUnpluggedHome(t *testing.T) {
 	oneHome(t, 4*time.Second, m.second, m.third)
 	back := m.Rejoin(m.second, m.a.Account, camera("a2"))
 	m.c.Sees("a2")
-	held := func() float64 { return m.second.Metric("fjord_webhook_held") + m.third.Metric("fjord_webhook_held") }
-	testkit.Within(t, spanlab.Limit, "the heir counts the webhooks that it holds back", func() bool { return held() >= 2 })
+	testkit.Within(t, spanlab.Limit, "the heir counts the webhooks that it holds back", func() bool { return m.heirsMetric("fjord_webhook_held") >= 2 })
 	if got := fmt.Sprint(m.hook.of(m.room)); strings.Contains(got, "track_removed") {
 		t.Errorf("the heir sent webhooks while the home was neither dead nor back: %s", got)
 	}
@@ -115,7 +119,7 @@ func TestTakeoverOfAnUnpluggedHome(t *testing.T) {
 		t.Error("the newer connection has lost")
 	}
 	m.heard(t, m.room, m.a.Peer.ID, cameIn+" track_removed track_added", m.Nodes...)
-	if n := held(); n != 0 {
+	if n := m.heirsMetric("fjord_webhook_held"); n != 0 {
 		t.Errorf("%v webhooks still count as held back", n)
 	}
 	m.undisturbed(t)

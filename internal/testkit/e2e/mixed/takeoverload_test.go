@@ -90,15 +90,14 @@ func TestTakeoverOfManyRooms(t *testing.T) {
 			}
 		})
 	}
-	sum := func(metric string) float64 { return m.second.Metric(metric) + m.third.Metric(metric) }
 	lost := m.home.Metric("fishjam_rooms ")
 	m.home.Kill(t)
 	testkit.Within(t, spanlab.Limit, fmt.Sprint(lost, " rooms have a new home"), func() bool {
-		return sum("fishjam_rooms ") == float64(rooms)
+		return m.heirsMetric("fishjam_rooms ") == float64(rooms)
 	})
 	stop()
-	claims := sum("fjord_takeovers_total")
-	t.Logf("%.0f claims, on average %.2f s after the home's last sign of life", claims, sum("fjord_takeover_seconds_total")/claims)
+	claims := m.heirsMetric("fjord_takeovers_total")
+	t.Logf("%.0f claims, on average %.2f s after the home's last sign of life", claims, m.heirsMetric("fjord_takeover_seconds_total")/claims)
 	m.Rejoin(m.second, m.a.Account, camera("a2")).Sees("b", "c")
 	m.undisturbed(t)
 
