@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"sync"
 	"time"
@@ -31,7 +32,8 @@ type member struct {
 	fishjam.Remote               // how to talk to it; as with Fishjam 0.6.3 before the probe
 	info           fishjam.Info  // of a Fjord node
 	probed         bool          // asked for what it is
-	identified     bool          // a probe has found a media server, and which kind
+	identified     bool          // a probe has found a media server and asked for its rooms
+	probing        chan struct{} // semaphore: one probe at a time
 	leftOutUntil   time.Time     // not asked before
 	responseTime   time.Duration // last measured usage latency; 0: not slow
 	server         bool          // it has answered as a media server on this link
@@ -51,7 +53,7 @@ func newMembers() *members { return &members{nodes: map[string]*member{}} }
 func (m *members) up(name string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.nodes[name] = &member{Remote: fishjam.Remote{Node: name}}
+	m.nodes[name] = &member{Remote: fishjam.Remote{Node: name}, probing: make(chan struct{}, 1)}
 }
 
 func (m *members) down(name string) {
@@ -62,7 +64,11 @@ func (m *members) down(name string) {
 
 // candidates lists the members that may be asked for their usage, sorted by name.
 func (m *members) candidates(now time.Time) []candidate {
-	return m.list(func(x *member) bool { return !x.notServerUntil.After(now) && !x.leftOutUntil.After(now) })
+	return m.list(func(x *member) bool { return x.available(now) })
+}
+
+func (x *member) available(now time.Time) bool {
+	return !x.notServerUntil.After(now) && !x.leftOutUntil.After(now)
 }
 
 // availableMaybeFjord lists the Fjord members that may be asked, sorted. Nodes that were not
@@ -87,10 +93,7 @@ func (m *members) arbiters(now time.Time) []string {
 func (m *members) list(want func(*member) bool) []candidate {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.nodes) == 0 {
-		return nil
-	}
-	list := make([]candidate, 0, len(m.nodes))
+	var list []candidate
 	for _, x := range m.nodes {
 		if want(x) {
 			list = append(list, candidate{Remote: x.Remote, responseTime: x.responseTime})
@@ -163,7 +166,7 @@ func (m *members) recordProbe(name string, dialect fishjam.Dialect, fjord *fishj
 	if !x.probed {
 		x.leftOutUntil = time.Time{} // it was starting then
 	}
-	x.probed, x.identified, x.Dialect, x.notServerUntil = true, true, dialect, time.Time{}
+	x.probed, x.Dialect, x.notServerUntil = true, dialect, time.Time{}
 	if fjord != nil {
 		x.Fjord, x.Address, x.info = true, fjord.Address, *fjord
 	}
@@ -214,12 +217,29 @@ func (m *members) probeSettled(name string) bool {
 	return x == nil || x.probeSettled()
 }
 
-// isIdentified says whether a probe has found which kind of media server a linked node is.
-func (m *members) isIdentified(name string) bool {
+// runProbe calls probe, which reports whether it found a media server, once earlier probes
+// on the same link have ended. It does nothing if they left nothing to find out.
+func (m *members) runProbe(ctx context.Context, name string, probe func() bool) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
 	x := m.nodes[name]
-	return x != nil && x.identified
+	m.mu.Unlock()
+	if x == nil {
+		return
+	}
+	select {
+	case x.probing <- struct{}{}:
+		defer func() { <-x.probing }()
+	case <-ctx.Done():
+		return
+	}
+	m.mu.Lock()
+	needed := m.nodes[name] == x && (!x.identified || x.roomsUnknown || !x.notServerUntil.IsZero())
+	m.mu.Unlock()
+	if needed && probe() {
+		m.mu.Lock()
+		x.identified = true
+		m.mu.Unlock()
+	}
 }
 
 // isServer says whether a linked node has shown on this link that it is a media
@@ -231,7 +251,7 @@ func (m *members) isServer(name string) bool {
 	return x != nil && (x.Fjord || x.server)
 }
 
-func (x *member) probeSettled() bool { return x.Fjord || x.probed && x.server }
+func (x *member) probeSettled() bool { return x.Fjord || x.identified && x.server }
 
 // needsProbe says whether it is time to find out what a node is.
 func (m *members) needsProbe(name string, now time.Time) bool {

@@ -26,7 +26,7 @@ func (r *Router) neighboursOf(ctx context.Context, name string) ([]string, error
 // more after probeSoon and after probeAgain: nodes of either kind are linked
 // before all of them has started.
 func (r *Router) find(ctx context.Context, name string) {
-	if r.probeWithin(ctx, name); !r.members.needsSecondProbe(name) {
+	if r.probe(ctx, name); !r.members.needsSecondProbe(name) {
 		return
 	}
 	for _, pause := range []time.Duration{probeSoon, probeAgain} {
@@ -35,43 +35,71 @@ func (r *Router) find(ctx context.Context, name string) {
 			return
 		case <-time.After(pause):
 		}
-		if r.probeWithin(ctx, name); r.members.probeSettled(name) {
+		if r.probe(ctx, name); r.members.probeSettled(name) {
 			return
 		}
 	}
 }
 
-func (r *Router) probeWithin(ctx context.Context, name string) {
-	ctx, cancel := context.WithTimeout(ctx, mesh.NeighboursLimit)
+// awaitProbes probes the chosen members that are not identified yet, and waits for findLimit
+// at most. A node that was still starting at one probe may serve rooms seconds before the next.
+func (r *Router) awaitProbes(ctx context.Context, chosen func(*member) bool) {
+	pending := r.members.list(func(x *member) bool { return !x.identified && chosen(x) })
+	if len(pending) == 0 {
+		return
+	}
+	done := make(chan struct{}, len(pending))
+	for _, c := range pending {
+		// Not with the caller's context: a probe that ends halfway leaves the rooms unread.
+		if !r.group.Go("probe", func(ctx context.Context) error {
+			r.probe(ctx, c.Node)
+			done <- struct{}{}
+			return nil
+		}) {
+			return
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, findLimit)
 	defer cancel()
-	r.probe(ctx, name)
+	for range pending {
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // probe finds out whether a node is a Fjord, a Fishjam of either generation, a
 // Jellyfish or no media server at all.
 func (r *Router) probe(ctx context.Context, name string) {
-	if r.probeFjord(ctx, name) {
-		return
-	}
+	ctx, cancel := context.WithTimeout(ctx, mesh.NeighboursLimit)
+	defer cancel()
+	r.members.runProbe(ctx, name, func() bool { return r.probeFjord(ctx, name) || r.probeDialects(ctx, name) })
+}
+
+// probeDialects says whether a node answers the calls of Fishjam or Jellyfish, and notes that.
+func (r *Router) probeDialects(ctx context.Context, name string) bool {
 	for _, d := range fishjam.Dialects() {
 		server := fishjam.Remote{Node: name, Dialect: d}
 		switch _, err := r.client.Usage(ctx, server); {
 		case err == nil:
 			if r.probeFjord(ctx, name) {
-				return // it was just starting when it was asked first
+				return true // it was just starting when it was asked first
 			}
 			r.members.recordProbe(name, d, nil)
 			r.members.answered(name)
 			r.fetchRooms(ctx, server)
 			r.deleteStaleRooms(name)
-			return
+			return true
 		case !errors.Is(err, node.ErrUndef) && !errors.Is(err, fishjam.ErrTerm):
-			return // it is asked again at the next visit
+			return false // it is asked again at the next visit
 		}
 	}
 	if r.members.probedNone(name, time.Now()) {
 		r.log.Info("node is no media server and is left alone", "node", name)
 	}
+	return false
 }
 
 // probeFjord says whether a node is a Fjord, and if so notes it.

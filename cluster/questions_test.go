@@ -35,3 +35,19 @@ func TestAsk(t *testing.T) {
 		}
 	}
 }
+
+// A node that was still starting at its last probe is neither missed nor taken for a Fishjam.
+func TestViewsBeforeTheProbe(t *testing.T) {
+	nodes := newLab(t).fjordsWith(t, 2, func(*Options) {})
+	c, other := nodes[0], "f2@localhost"
+	within(t, 5*time.Second, "the nodes have met", func() bool { return len(c.Ask(t.Context(), "name", nil)) == 1 })
+
+	c.router.members.up(other) // forgets the probe
+	if answers := c.Ask(t.Context(), "name", nil); len(answers) != 1 {
+		t.Errorf("answers: %+v", answers)
+	}
+	c.router.members.up(other)
+	if report := c.Report(t.Context(), true); len(report) != 1 || !report[0].Fjord {
+		t.Errorf("report: %+v", report)
+	}
+}

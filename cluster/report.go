@@ -21,7 +21,7 @@ type NodeReport struct {
 }
 
 // Report lists all known nodes, linked or not, by name. With ask the members are
-// asked for their usage, which takes up to half a second.
+// asked for their usage, which takes up to half a second, or twice that when one has just joined.
 func (c *Cluster) Report(ctx context.Context, ask bool) []NodeReport {
 	if c.node == nil {
 		return nil
@@ -61,12 +61,13 @@ func (c *Cluster) Report(ctx context.Context, ask bool) []NodeReport {
 	return list
 }
 
-// usageOfAll asks all members that can be asked now.
+// usageOfAll asks all members that can be asked now, and identifies the new ones among them.
 func (r *Router) usageOfAll(ctx context.Context) map[string]room.Usage {
 	usages := map[string]room.Usage{}
 	for _, l := range r.answers(ctx, r.members.candidates(time.Now())) {
 		usages[l.Node] = l.Usage
 	}
+	r.awaitProbes(ctx, func(x *member) bool { return x.server || x.Fjord })
 	return usages
 }
 

@@ -103,23 +103,12 @@ func routed[T any](ctx context.Context, r *Router, id room.ID, local func() (T, 
 }
 
 // remote is how to talk to a node. One whose link has just gone fails when it is called.
-//
-// A node that was still starting at its first probe may have rooms before its second, so remote asks
-// whether it is a Fjord node. Caching the answer could skip the probe, which also fetches its rooms.
 func (r *Router) remote(ctx context.Context, name string) fishjam.Remote {
-	identified := r.members.isIdentified(name) // before find, since the probe may end in between
-	to, linked := r.members.find(name)
-	if !linked {
-		return fishjam.Remote{Node: name, Dialect: fishjam.Main}
+	r.awaitProbes(ctx, func(x *member) bool { return x.Node == name })
+	if to, linked := r.members.find(name); linked {
+		return to
 	}
-	if !identified {
-		ctx, cancel := context.WithTimeout(ctx, findLimit)
-		defer cancel()
-		if info, err := r.client.Info(ctx, name); err == nil {
-			to.Fjord, to.Address = true, info.Address
-		}
-	}
-	return to
+	return fishjam.Remote{Node: name, Dialect: fishjam.Main}
 }
 
 // routedError is routed for operations without a result.

@@ -48,6 +48,8 @@ func TestLostLinkIsNoDeath(t *testing.T) {
 	testkit.Within(t, 20*time.Second, "the rooms are given up", func() bool { return hook.count("room_crashed "+room.ID) == 1 })
 	all[0].Mend()
 	testkit.WaitMesh(t, 35*time.Second, f1, f2)
+	// A room that is deleted before f1 has read f2's list is not announced again.
+	testkit.Within(t, 5*time.Second, "the room is back", func() bool { return hook.count("room_created "+room.ID) == 2 })
 	if status, body, err := f2.Do(http.MethodDelete, "/room/"+room.ID, ""); err != nil || status != http.StatusNoContent {
 		t.Fatal(status, body, err)
 	}
