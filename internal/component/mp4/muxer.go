@@ -117,6 +117,9 @@ func (m *Muxer) AddPicture(unit [][]byte, sampled int64) (due bool, err error) {
 			return false, err
 		}
 	}
+	if keyFrame { // ffmpeg, and players built on it, ignore every init segment but the first
+		payload = append([][]byte{m.sps, m.pps}, payload...)
+	}
 	body, err := h264.AVCC(payload).Marshal()
 	if err != nil {
 		return false, fmt.Errorf("H264: %w", err)
@@ -125,7 +128,7 @@ func (m *Muxer) AddPicture(unit [][]byte, sampled int64) (due bool, err error) {
 	return at-m.segmentAt >= m.least, nil
 }
 
-// sort keeps what belongs into samples; parameter sets are in the init segment.
+// sort returns the slices of an access unit, and remembers its parameter sets.
 func (m *Muxer) sort(unit [][]byte) (payload [][]byte, keyFrame bool) {
 	for _, nal := range unit {
 		if len(nal) == 0 {

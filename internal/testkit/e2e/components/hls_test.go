@@ -174,6 +174,7 @@ func TestSeveralPictures(t *testing.T) {
 	room := n.room("wall")
 	red := n.add(room, "file", map[string]any{"filePath": "red.h264", "framerate": 10, "loop": true})
 	n.add(room, "file", map[string]any{"filePath": "blue.h264", "framerate": 10, "loop": true})
+	began := time.Now()
 	n.playable(room, n.add(room, "hls", map[string]any{"lowLatency": true}))
 	stream := n.API + "/hls/" + room + "/"
 	resolution := func(want string) {
@@ -198,4 +199,10 @@ func TestSeveralPictures(t *testing.T) {
 	})
 	n.do(http.MethodDelete, "/room/"+room+"/component/"+red.ID, "", http.StatusNoContent)
 	resolution("320x180")
+	// ffmpeg reads only the first init segment.
+	widths := tool(t, "ffprobe", "-live_start_index", "0", "-read_intervals", fmt.Sprintf("%%+%.1f", time.Since(began).Seconds()+1),
+		"-select_streams", "v:0", "-show_entries", "frame=width", "-of", "csv=p=0", stream+mediaPlaylist)
+	if !strings.Contains(widths, "1920\n320\n") {
+		t.Errorf("ffmpeg does not follow the change of size: widths %q", widths)
+	}
 }
