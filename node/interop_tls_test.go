@@ -61,10 +61,13 @@ func (s *secured) beam(t *testing.T, alive string, o *TLSOptions, args ...string
 	if !strings.Contains(strings.Join(args, " "), "-ssl_dist_opt") {
 		args = append(args, "-ssl_dist_optfile", s.optFile(t, o, ""))
 	}
-	return testkit.StartBEAM(t, testkit.BEAMOptions{
+	b := testkit.StartBEAM(t, testkit.BEAMOptions{
 		OTP: s.otp, Name: s.kind.name(alive), Long: s.kind.long, Cookie: testCookie, Args: args,
 		Env: []string{fmt.Sprintf("ERL_EPMD_PORT=%d", s.epmdPort)},
 	})
+	// erl would load these during the first handshake, which on a busy machine outlasts the setup time.
+	b.Expect(t, "[begin application:load(A), {ok, Ms} = application:get_key(A, modules), code:ensure_modules_loaded(Ms) end || A <- [crypto, public_key, ssl]].", "[ok,ok,ok]")
+	return b
 }
 
 // visibleDir is a new folder and its path as erl sees it: the OTPs of

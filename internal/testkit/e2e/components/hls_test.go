@@ -195,6 +195,9 @@ func TestSeveralPictures(t *testing.T) {
 	testkit.Within(t, limit, "one is red and one is blue", func() bool {
 		r1, _, b1 := pixel(480)
 		r2, _, b2 := pixel(1440)
+		if r1 < r2 { // components start concurrently, so either may be on the left
+			r1, b1, r2, b2 = r2, b2, r1, b1
+		}
 		return r1 > 200 && b1 < 60 && b2 > 200 && r2 < 60
 	})
 	n.do(http.MethodDelete, "/room/"+room+"/component/"+red.ID, "", http.StatusNoContent)
