@@ -429,3 +429,16 @@ func TestSlowMemberGetsItsShare(t *testing.T) {
 		}
 	})
 }
+
+// A request that was sent before the probe, in the wrong dialect, times out after it.
+func TestMissedDeadlineInAnotherDialect(t *testing.T) {
+	r := newFakeNet().mesh(t, "f1@h")[0].router
+	r.members.up("main@h")
+	asked, _ := r.members.find("main@h")
+	r.members.recordProbe("main@h", fishjam.Main, nil)
+	r.members.answered("main@h")
+	r.failed(t.Context(), asked, context.DeadlineExceeded, time.Now())
+	if st := r.members.status(time.Now()); st[0].LeftOut {
+		t.Errorf("status %+v", st[0])
+	}
+}

@@ -132,7 +132,10 @@ func (r *Router) read(ctx context.Context, answers []fishjam.Answer[fishjam.Usag
 
 func (r *Router) failed(ctx context.Context, of fishjam.Remote, err error, now time.Time) {
 	name := of.Node
+	current, linked := r.members.find(name)
 	switch {
+	case linked && current.Dialect != of.Dialect:
+		// It was asked before its probe, for a function that it does not have.
 	case ctx.Err() != nil:
 		// This node is stopping: that says nothing about the member.
 	case errors.Is(err, node.ErrUndef), errors.Is(err, fishjam.ErrTerm):
