@@ -6,6 +6,7 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -15,12 +16,12 @@ import (
 // Browsers refuse port 10080.
 const firstPort, lastPort = 10_100, 19_999
 
-// handedOut are the ports that FreePorts has returned: programs may be slow to
-// take theirs.
-var handedOut sync.Map
+// portLocks keeps the locks of reservePort open until the process ends: programs may be slow
+// to take their ports, and take them again after a restart.
+var portLocks sync.Map
 
 // FreePorts returns n different TCP ports that nobody listens on. They are not
-// held, but none is returned twice in a test process.
+// held, but none is returned twice, also by test processes that run side by side.
 func FreePorts(t testing.TB, n int) []int {
 	t.Helper()
 	ports := make([]int, 0, n)
@@ -28,18 +29,27 @@ func FreePorts(t testing.TB, n int) []int {
 		if len(ports) == n {
 			return ports
 		}
-		port := firstPort + rand.IntN(lastPort-firstPort+1)
-		l, err := net.Listen("tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
-		if err != nil {
-			continue
-		}
-		_ = l.Close()
-		if _, taken := handedOut.LoadOrStore(port, true); !taken {
+		if port := firstPort + rand.IntN(lastPort-firstPort+1); reservePort(port) {
 			ports = append(ports, port)
 		}
 	}
 	t.Fatalf("no %d free ports from %d to %d", n, firstPort, lastPort)
 	return nil
+}
+
+// reservePort locks a port number for this process, with an abstract Unix socket, and
+// reports whether the port is free.
+func reservePort(port int) bool {
+	lock, err := net.ListenPacket("unixgram", "@fjord-test-port-"+strconv.Itoa(port))
+	if err != nil {
+		return false
+	}
+	portLocks.Store(port, lock)
+	// A child that is forked now would keep the listener open until its exec.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	l, err := net.Listen("tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
+	return err == nil && l.Close() == nil
 }
 
 // PortOpen says whether something accepts TCP connections on an address,

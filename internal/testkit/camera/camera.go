@@ -3,9 +3,12 @@
 package camera
 
 import (
+	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os/exec"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -35,7 +38,6 @@ type Camera struct {
 	t       testing.TB
 	options Options
 	port    int
-	udp     int
 	server  *gortsplib.Server
 	source  *testkit.Process
 
@@ -53,7 +55,6 @@ func Start(t testing.TB, o Options) *Camera {
 	if c.port == 0 {
 		c.port = ports[0]
 	}
-	c.udp = 40000 + c.port%10000*2 // RTP has an even port, RTCP the next
 	c.PlugIn()
 	t.Cleanup(c.PullOut)
 	c.Look()
@@ -66,13 +67,19 @@ func (c *Camera) URL() string { return fmt.Sprintf("rtsp://127.0.0.1:%d/camera",
 // PlugIn starts the server, after PullOut.
 func (c *Camera) PlugIn() {
 	c.t.Helper()
-	c.server = &gortsplib.Server{Handler: c, RTSPAddress: fmt.Sprintf("127.0.0.1:%d", c.port)}
-	if c.options.UDP {
-		c.server.UDPRTPAddress, c.server.UDPRTCPAddress = fmt.Sprintf("127.0.0.1:%d", c.udp), fmt.Sprintf("127.0.0.1:%d", c.udp+1)
-	}
-	if err := c.server.Start(); err != nil {
-		c.t.Fatalf("start camera: %v", err)
-	}
+	// A child process holds a copy of the closed listener between fork and exec.
+	testkit.Within(c.t, time.Second, "the camera's ports are free", func() bool {
+		c.server = &gortsplib.Server{Handler: c, RTSPAddress: fmt.Sprintf("127.0.0.1:%d", c.port)}
+		if c.options.UDP {
+			udp := 40000 + 2*rand.IntN(5000) // RTP has an even port, RTCP the next
+			c.server.UDPRTPAddress, c.server.UDPRTCPAddress = fmt.Sprintf("127.0.0.1:%d", udp), fmt.Sprintf("127.0.0.1:%d", udp+1)
+		}
+		err := c.server.Start()
+		if err != nil && !errors.Is(err, syscall.EADDRINUSE) {
+			c.t.Fatalf("start camera: %v", err)
+		}
+		return err == nil
+	})
 }
 
 // PullOut stops all of it.

@@ -177,10 +177,19 @@ func spread(t testing.TB, f *testkit.Fjord, rooms int) map[string]int {
 	return got
 }
 
-// members waits until a node knows so many media servers, itself included.
+// members waits until a node knows so many media servers, itself included, and leaves
+// none of them out: one that has just started may miss its first deadline.
 func members(t testing.TB, limit time.Duration, count int, nodes ...*testkit.Fjord) {
 	t.Helper()
 	for _, f := range nodes {
-		testkit.Within(t, limit, fmt.Sprintf("%s knows %d members", f.Name, count), func() bool { return clusterOf(f).Members == count })
+		testkit.Within(t, limit, fmt.Sprintf("%s knows %d members", f.Name, count), func() bool {
+			report := clusterOf(f)
+			for _, n := range report.Nodes {
+				if n.LeftOut {
+					return false
+				}
+			}
+			return report.Members == count
+		})
 	}
 }
