@@ -175,13 +175,14 @@ func (c *chaos) look(owner *place, before int64, r testkit.Room) {
 	c.rooms[r.ID] = &kept{owner: owner, life: life}
 }
 
-// remove deletes a room that lives.
+// remove deletes a room that lives and that the listeners know. Nobody hears of one that
+// begins and ends on a restarted node before that has joined the cluster.
 func (c *chaos) remove() {
 	c.mu.Lock()
 	var id string
 	var k *kept
 	for id, k = range c.rooms { // any
-		if !k.gone && k.life == k.owner.kills.Load() {
+		if !k.gone && k.life == k.owner.kills.Load() && c.told("room_created "+id) {
 			break
 		}
 		k = nil
@@ -206,15 +207,15 @@ func (c *chaos) remove() {
 	}
 	// Killed at once, the owner may not have told of it: then some hear that the
 	// room crashed with it.
-	for end := time.Now().Add(time.Second); time.Now().Before(end) && !c.told(id); {
+	for end := time.Now().Add(time.Second); time.Now().Before(end) && !c.told("room_deleted "+id); {
 		time.Sleep(time.Millisecond)
 	}
 }
 
-// told says whether all listeners have heard that a room was deleted.
-func (c *chaos) told(id string) bool {
+// told says whether all listeners have heard a notification.
+func (c *chaos) told(notification string) bool {
 	for _, l := range c.ears {
-		if l.count("room_deleted "+id) == 0 {
+		if l.count(notification) == 0 {
 			return false
 		}
 	}
