@@ -217,8 +217,8 @@ func (m *members) probeSettled(name string) bool {
 	return x == nil || x.probeSettled()
 }
 
-// runProbe calls probe, which reports whether it found a media server, once earlier probes
-// on the same link have ended. It does nothing if they left nothing to find out.
+// runProbe serializes the probes of one link, and skips a probe when the member's kind and rooms
+// are already known. probe reports whether it found a media server.
 func (m *members) runProbe(ctx context.Context, name string, probe func() bool) {
 	m.mu.Lock()
 	x := m.nodes[name]
@@ -248,8 +248,10 @@ func (m *members) isServer(name string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	x := m.nodes[name]
-	return x != nil && (x.Fjord || x.server)
+	return x != nil && x.isServer()
 }
+
+func (x *member) isServer() bool { return x.Fjord || x.server }
 
 func (x *member) probeSettled() bool { return x.Fjord || x.identified && x.server }
 

@@ -67,7 +67,7 @@ func (r *Router) usageOfAll(ctx context.Context) map[string]room.Usage {
 	for _, l := range r.answers(ctx, r.members.candidates(time.Now())) {
 		usages[l.Node] = l.Usage
 	}
-	r.awaitProbes(ctx, func(x *member) bool { return x.server || x.Fjord })
+	r.awaitProbes(ctx, (*member).isServer)
 	return usages
 }
 

@@ -139,11 +139,10 @@ func (r *Router) List(ctx context.Context) ([]room.Room, error) {
 func (r *Router) listOthers(ctx context.Context) []room.Room {
 	ctx, cancel := context.WithTimeout(ctx, forwardLimit)
 	defer cancel()
+	now := time.Now()
+	r.awaitProbes(ctx, func(x *member) bool { return x.server && !x.Fjord && x.available(now) })
 	var asked []fishjam.Remote
-	for _, c := range r.members.candidates(time.Now()) {
-		if !c.Fjord && r.members.isServer(c.Node) {
-			c.Remote = r.remote(ctx, c.Node)
-		}
+	for _, c := range r.members.candidates(now) {
 		if c.Fjord || r.routing == RouteByID && c.Dialect == fishjam.Main {
 			asked = append(asked, c.Remote)
 		}

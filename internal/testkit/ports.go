@@ -21,7 +21,7 @@ const firstPort, lastPort = 10_100, 19_999
 var portLocks sync.Map
 
 // FreePorts returns n different TCP ports that nobody listens on. They are not
-// held, but none is returned twice, also by test processes that run side by side.
+// held, but none is returned twice, even across concurrent test processes.
 func FreePorts(t testing.TB, n int) []int {
 	t.Helper()
 	ports := make([]int, 0, n)
