@@ -37,9 +37,12 @@ func CheckCommands(run Program, epmdPort string, lines []string) []Result {
 	return results
 }
 
+// operands are the arguments that a command requires even with --help.
+var operands = map[string][]string{"loadtest": {"http://localhost:5002"}}
+
 func checkFlags(run Program, command string, flags []string) []Result {
 	accepted := func(flags ...string) (string, bool) {
-		output, status := run(nil, slices.Concat([]string{command}, flags, []string{"--help"})...)
+		output, status := run(nil, slices.Concat([]string{command}, flags, []string{"--help"}, operands[command])...)
 		return strings.TrimSpace(output), status == 0
 	}
 	_, all := accepted(flags...)

@@ -118,8 +118,12 @@ func newScene(t *testing.T) *scene {
 	t.Helper()
 	dir := t.TempDir()
 	testkit.WriteCertificate(t, filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), 1)
-	if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(strings.Repeat("0123456789", 7)), 0o600); err != nil {
-		t.Fatal(err)
+	for name, text := range map[string]string{
+		"secret": strings.Repeat("0123456789", 7), "webhook-secret": "whsec_" + strings.Repeat("0123", 10), "address": "127.0.0.1",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	ports := testkit.FreePorts(t, 6)
 	port := func(i int) string { return strconv.Itoa(ports[i]) }
