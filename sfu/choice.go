@@ -1,8 +1,11 @@
 package sfu
 
 import (
+	"cmp"
 	"math"
+	"time"
 
+	"github.com/fjord-media/fjord/sfu/internal/svc"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
 
@@ -13,19 +16,33 @@ const none = -1
 // percent.
 const spare = 10
 
+// switchPointWait is how long a higher temporal layer waits for a switch point before it asks for
+// a keyframe. Some encoders mark none.
+const switchPointWait = int64(2 * time.Second)
+
 // choice is which variant a subscriber gets, and why.
 type choice struct {
-	target  int  // wished for
+	wanted  target
+	target  int  // the variant for wanted
 	current int  // sent; none: nothing yet
 	pending int  // waits for its key frame; none: no change
 	paused  bool // by the subscriber: current and pending are none
 	reason  string
-	limit   int // bit/s that the subscriber's bandwidth leaves for the track, by declared bitrates
+
+	// What the allocator has granted.
+	limit       int  // bit/s, compared with declared bitrates
+	granted     step // its variant is none if all is granted
+	grantedRate int
+	suspended   bool // nothing: current and pending are none
+	notified    bool // the value of suspended that the client knows
+
+	raisingSince int64 // when the wait for a higher layer began; 0: none is awaited
 }
 
 // newChoice wishes for the middle one, as Fishjam does.
 func newChoice(t *Track) choice {
-	c := choice{current: none, pending: none, limit: math.MaxInt, reason: signal.ReasonOther}
+	c := choice{current: none, pending: none, reason: signal.ReasonOther}
+	c.grantAll()
 	for i, v := range t.variants {
 		if v.rid == "m" || !t.Simulcast() {
 			c.target = i
@@ -34,17 +51,17 @@ func newChoice(t *Track) choice {
 	return c
 }
 
-// setTarget changes the wish.
-func (d *downTrack) setTarget(rid string) {
-	for i, v := range d.track.variants {
-		if v.rid == rid {
-			d.mu.Lock()
-			d.choice.target = i
-			d.mu.Unlock()
-			if t := d.down.transport.Load(); t != nil {
-				d.choose(t.Now())
-			}
-		}
+func (c *choice) grantAll() {
+	c.limit, c.granted, c.grantedRate, c.suspended = math.MaxInt, step{none, svc.All()}, math.MaxInt, false
+}
+
+// setTarget changes what the subscriber asks for.
+func (d *downTrack) setTarget(wanted target) {
+	d.mu.Lock()
+	d.choice.wanted = wanted
+	d.mu.Unlock()
+	if t := d.down.transport.Load(); t != nil {
+		d.choose(t.Now())
 	}
 }
 
@@ -52,17 +69,74 @@ func (d *downTrack) setTarget(rid string) {
 func (d *downTrack) setPaused(paused bool) {
 	d.mu.Lock()
 	if d.choice.paused = paused; paused {
-		d.choice.current, d.choice.pending, d.behind, d.stalled = none, none, 0, false
+		d.choice.pending = none
+		d.stop()
 	}
 	d.mu.Unlock()
 	d.choose(d.session.transport.Now())
 }
 
-// setLimit changes what the track may take of the bandwidth.
-func (d *downTrack) setLimit(bps int) {
+// stop ends the current variant at once. d.mu is held.
+func (d *downTrack) stop() {
+	d.choice.current, d.behind, d.stalled = none, 0, false
+	d.down.pacing.discard(d)
+}
+
+// suspend pauses the video because not even its lowest layer fits.
+func (d *downTrack) suspend() {
 	d.mu.Lock()
-	d.choice.limit = bps
-	d.mu.Unlock()
+	defer d.mu.Unlock()
+	if c := &d.choice; !c.suspended {
+		c.suspended, c.pending = true, none
+		d.stop()
+		d.session.tally.Pauses.Add(1)
+	}
+}
+
+// setGrant changes what the track may take of the bandwidth.
+func (d *downTrack) setGrant(s step, rate int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := &d.choice
+	c.limit, c.granted, c.grantedRate, c.suspended = d.track.variants[s.variant].Bitrate()/100*(101+spare), s, rate, false
+}
+
+// bridge limits the current variant to a bitrate while another waits for its keyframe: it drops
+// temporal layers, or stops.
+func (d *downTrack) bridge(rate int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := &d.choice
+	if c.current == none || c.pending == none {
+		return
+	}
+	rates, layer := d.track.variants[c.current].rates(), &d.rewrite.target
+	for rates.UpTo(*layer) > rate+rate/4 {
+		if layer.Temporal == 0 {
+			d.stop()
+			return
+		}
+		layer.Temporal--
+	}
+}
+
+// selection is the layers of a variant that are granted and wanted. d.mu is held.
+func (d *downTrack) selection(variant int) svc.Layer {
+	layer := d.choice.granted.layer
+	layer.Spatial = min(layer.Spatial, d.targetSpatial(d.track.variants[variant]))
+	return layer
+}
+
+// rate is the bitrate of what is forwarded now, or is about to be.
+func (d *downTrack) rate() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	variant := max(d.choice.current, d.choice.pending)
+	if variant == none || d.track.MutedBy() != "" {
+		return 0
+	}
+	rates := d.track.variants[variant].rates()
+	return rates.UpTo(d.rewrite.target)
 }
 
 // choose looks for the best variant and asks for its key frame. It may be
@@ -70,8 +144,9 @@ func (d *downTrack) setLimit(bps int) {
 // wants for good.
 func (d *downTrack) choose(now int64) (settled bool) {
 	d.mu.Lock()
-	best, reason := d.best()
 	c := &d.choice
+	d.retarget()
+	best, reason := d.best()
 	switch {
 	case best == none: // nothing is better: what there is may come back
 	case best == c.current:
@@ -79,23 +154,67 @@ func (d *downTrack) choose(now int64) (settled bool) {
 	case best != c.pending:
 		c.pending, c.reason = best, reason
 	}
-	pending := c.pending
-	if pending == none && d.stalled {
-		pending = c.current
+	needed := c.pending
+	if needed == none && c.current != none && d.needsKeyFrame(now) {
+		needed = c.current
 	}
-	settled = c.paused || pending == none && c.current != none && !d.track.Simulcast()
+	settled = c.paused || needed == none && c.current != none && !d.keyFrames.wanted && !d.track.Simulcast()
+	if suspended := c.suspended; suspended != c.notified {
+		c.notified = suspended
+		d.session.post(func() {
+			d.session.tellExtension(signal.TrackSuspended{EndpointID: d.track.Owner(), TrackID: d.track.ID(), Suspended: suspended})
+		})
+	}
 	d.mu.Unlock()
-	if pending != none {
-		d.track.variants[pending].RequestKeyFrame(now)
+	if needed != none {
+		d.track.variants[needed].RequestKeyFrame(now)
 	}
 	return settled
+}
+
+// retarget brings the target and the grant up to date. d.mu is held.
+func (d *downTrack) retarget() {
+	c := &d.choice
+	if !d.down.bandwidth.limited.Load() {
+		c.grantAll()
+	}
+	if variant := d.track.variantFor(c.wanted); variant != none {
+		c.target = variant
+	}
+	rank := 0
+	if !c.paused {
+		rank = rankOf(d.track.variants[c.target].rid)
+	}
+	d.rank.Store(int32(rank))
+}
+
+// needsKeyFrame sets the layers of the current variant, and reports whether the subscriber needs a
+// keyframe of it. d.mu is held.
+func (d *downTrack) needsKeyFrame(now int64) bool {
+	c, r := &d.choice, &d.rewrite
+	r.target = d.selection(c.current)
+	if d.stalled {
+		return true
+	}
+	s, _ := r.now()
+	if s.layer == r.target {
+		c.raisingSince = 0
+		return d.keyFrames.due(now)
+	}
+	rates := d.track.variants[c.current].rates()
+	top := rates.Top()
+	c.raisingSince = cmp.Or(c.raisingSince, now)
+	if s.layer.Temporal < min(r.target.Temporal, top.Temporal) && now-c.raisingSince > switchPointWait {
+		d.keyFrames.want(now)
+	}
+	return d.keyFrames.due(now) || s.layer.Spatial < min(r.target.Spatial, top.Spatial)
 }
 
 // best is the variant that should be sent: the wish if it is sent to us and fits,
 // else the best that is and does; of those that do not fit, the smallest.
 func (d *downTrack) best() (variant int, reason string) {
 	c, list := &d.choice, d.track.variants
-	if c.paused {
+	if c.paused || c.suspended {
 		return none, signal.ReasonOther
 	}
 	if !d.track.Simulcast() {

@@ -23,6 +23,8 @@ func (s *session) control(packet []byte, arrival int64) {
 			}
 		case *rtcp.TransportLayerNack:
 			s.down.resend(p, arrival)
+		case *rtcp.ExtendedReport:
+			s.down.referenceTime(p, arrival)
 		case *rtcp.TransportLayerCC:
 			s.down.congestion(p, arrival)
 		}

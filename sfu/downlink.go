@@ -8,8 +8,8 @@ import (
 
 	"github.com/pion/rtcp"
 
-	"github.com/fjord-media/fjord/sfu/bwe"
 	"github.com/fjord-media/fjord/sfu/feedback"
+	"github.com/fjord-media/fjord/sfu/internal/red"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
@@ -31,17 +31,16 @@ type downlink struct {
 	// of the client's media goroutine
 	report    int64
 	numbers   []uint16
-	budget    int // retransmissions left of the period
-	budgetAt  int64
+	rrtrAt    int64 // when the next reference time report is answered
 	bandwidth bandwidth
+
+	pacing pacing
 }
 
 func newDownlink(s *session) *downlink {
 	d := &downlink{session: s, cname: randomName(8), used: map[uint32]bool{}}
 	d.list.Store(new([]*downTrack))
-	if s.peer.options.Simulcast {
-		d.bandwidth.estimator = bwe.New(firstEstimate)
-	}
+	d.pacing.down = d
 	return d
 }
 
@@ -71,21 +70,6 @@ func (d *downlink) find(ssrc uint32) *downTrack {
 // nextTransport is the next transport-wide sequence number.
 func (d *downlink) nextTransport() uint16 { return uint16(d.sequence.Add(1)) }
 
-// keyFrame passes a client's request on to the variant it receives.
-func (d *downlink) keyFrame(ssrc uint32, now int64) {
-	t := d.find(ssrc)
-	if t == nil {
-		return
-	}
-	d.session.tally.KeyFrames.Add(1)
-	t.mu.Lock()
-	current := t.choice.current
-	t.mu.Unlock()
-	if current != none {
-		t.track.variants[current].RequestKeyFrame(now)
-	}
-}
-
 // received takes what a client reports of the tracks it gets.
 func (d *downlink) received(reports []rtcp.ReceptionReport, arrival int64) {
 	for _, r := range reports {
@@ -101,37 +85,23 @@ func (d *downlink) received(reports []rtcp.ReceptionReport, arrival int64) {
 		t.line.lost.Store(t.lost)
 		t.line.jitter.Store(int64(r.Jitter) * int64(time.Second) / int64(max(1, t.codec.clockRate)))
 		d.measure(r, arrival)
+		if t.audio != nil && (!d.bandwidth.seen || t.codec.transportID == 0) { // the estimator does not see its loss
+			t.audio.distance.Store(int32(red.Distance(float64(r.FractionLost) / 256)))
+		}
 	}
 }
 
-// At most resendLimit packets are repeated per resendPeriod.
-const (
-	resendLimit  = 300
-	resendPeriod = int64(50 * time.Millisecond)
-)
-
-// resend answers a NACK.
-func (d *downlink) resend(n *rtcp.TransportLayerNack, now int64) {
-	t := d.find(n.MediaSSRC)
-	if t == nil {
+// referenceTime lets a client that only receives measure its RTT, by which it times its NACKs and
+// sizes its jitter buffer. Browsers ask for each track, and one answer serves all.
+func (d *downlink) referenceTime(report *rtcp.ExtendedReport, arrival int64) {
+	if arrival < d.rrtrAt {
 		return
 	}
-	d.numbers = d.numbers[:0]
-	for _, pair := range n.Nacks {
-		d.numbers = append(d.numbers, pair.PacketID)
-		for i := range 16 {
-			if pair.LostPackets&(1<<i) != 0 {
-				d.numbers = append(d.numbers, pair.PacketID+uint16(i)+1)
-			}
-		}
+	up := d.session.up
+	if answer := feedback.AnswerRRTR(up.ssrc, report, time.Duration(up.now()-arrival)); answer != nil {
+		d.rrtrAt = arrival + reportPeriod/4
+		up.send(&rtcp.ReceiverReport{SSRC: up.ssrc}, answer)
 	}
-	d.session.tally.Wanted.Add(int64(len(d.numbers)))
-	if now >= d.budgetAt {
-		d.budget, d.budgetAt = resendLimit, now+resendPeriod
-	}
-	d.numbers = d.numbers[:min(len(d.numbers), d.budget)]
-	d.budget -= len(d.numbers)
-	t.resend(d.numbers, now)
 }
 
 // tick chooses variants and sends sender reports.
@@ -142,7 +112,7 @@ func (d *downlink) tick(now int64) {
 		settled = t.choose(now) && settled
 	}
 	if t := d.transport.Load(); t != nil {
-		t.SetPeriod(d.pace(settled))
+		t.SetPeriod(d.period(settled))
 	}
 	if now < d.report {
 		return
@@ -151,12 +121,12 @@ func (d *downlink) tick(now int64) {
 	d.reports(now, time.Now())
 }
 
-// pace is how often there is something to decide for the client; 0: as usual.
-func (d *downlink) pace(settled bool) time.Duration {
+// period is how often there is something to decide for the client; 0: as usual.
+func (d *downlink) period(settled bool) time.Duration {
 	switch {
-	case d.bandwidth.wanted > 0:
+	case d.bandwidth.state.Probing:
 		return probeTick
-	case settled:
+	case settled && !d.bandwidth.state.Limited:
 		return settledTick
 	}
 	return 0

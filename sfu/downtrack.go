@@ -4,8 +4,11 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/fjord-media/fjord/sfu/codec"
+	"github.com/fjord-media/fjord/sfu/internal/allocator"
+	"github.com/fjord-media/fjord/sfu/internal/svc"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/signal"
 	"github.com/fjord-media/fjord/sfu/srtp"
@@ -21,7 +24,8 @@ type downTrack struct {
 	codec   outCodec
 	ssrc    uint32
 	rtx     uint32
-	vp8     bool
+	audio   *downAudio   // nil for video
+	rank    atomic.Int32 // of the target layer, for dynacast
 
 	mu       sync.Mutex // never held while sending
 	stream   *srtp.Stream
@@ -30,10 +34,15 @@ type downTrack struct {
 	replayed uint64 // of the current variant: numbers up to here were sent from history
 	behind   uint64 // from here on all is sent from history; 0: nothing is
 	stalled  bool   // the variant comes from a new stream, of which no key frame came yet
+	repair   repair
+	retries  retries
+
+	keyFrame  rewritten // the first packet of the newest keyframe
+	keyFrames keyFrameBackoff
 
 	// of the subscriber's media goroutine
-	repair repair
-	lost   int64 // that the client has reported
+	upgrades allocator.Backoff
+	lost     int64 // that the client has reported
 
 	line lineCount // as the client reports it
 
@@ -49,11 +58,18 @@ func newDownTrack(s *session, l *slot) *downTrack {
 	}
 	d := &downTrack{
 		session: s, down: s.down, track: l.track, codec: l.codec, ssrc: l.ssrc, rtx: l.rtx,
-		vp8: strings.EqualFold(l.codec.name, "VP8"), stream: sealer.Stream(),
+		stream: sealer.Stream(),
 	}
 	d.rewrite.begin(l.codec.clockRate)
+	d.rewrite.renumber = strings.EqualFold(l.codec.name, "VP8")
 	d.choice = newChoice(l.track)
 	d.choice.paused = l.paused
+	if s.down.bandwidth.limited.Load() { // it starts small, until the next allocation
+		d.choice.limit, d.choice.grantedRate = 0, 0
+	}
+	if l.kind == Audio {
+		d.audio = &downAudio{}
+	}
 	if l.codec.rtx != 0 {
 		d.repair = repair{stream: sealer.Stream(), sequence: randomUint32() & 0x7fff}
 	}
@@ -122,12 +138,34 @@ func (d *downTrack) change(variant int, batch []*rtp.Packet, out *transport.Batc
 }
 
 func (d *downTrack) begun(variant int, first *rtp.Packet) {
-	d.rewrite.change(variant, first)
+	d.rewrite.target = d.selection(variant)
+	d.rewrite.change(variant, first, d.elapsed(variant, first))
 	d.choice.current, d.choice.pending = variant, none
 	d.replayed, d.behind, d.stalled = 0, 0, false
 }
 
-// add rewrites and protects one packet into the batch. d.mu is held.
+// maxSkew bounds by how much sender reports may contradict arrival times.
+const maxSkew = int64(5 * time.Second)
+
+// elapsed is the time from the last forwarded frame to the first packet of another stream. Arrival
+// times would add the change of the uplink's queueing delay, and move the video against its audio,
+// so sender reports count if both streams have one.
+func (d *downTrack) elapsed(variant int, first *rtp.Packet) int64 {
+	r := &d.rewrite
+	byArrival := first.Arrival - r.lastAt
+	s, ok := r.now()
+	if !ok {
+		return byArrival
+	}
+	last, knownLast := d.track.variants[s.variant].sampledAt(s.first, r.lastRTP-s.timestamp)
+	next, knownNext := d.track.variants[variant].sampledAt(first.Extended, first.Timestamp)
+	if skew := next - last - byArrival; !knownLast || !knownNext || max(skew, -skew) > maxSkew {
+		return byArrival
+	}
+	return next - last
+}
+
+// add rewrites one packet, and protects it into the batch or hands it to the pacer. d.mu is held.
 func (d *downTrack) add(p *rtp.Packet, out *transport.Batch) {
 	if p.Extended <= d.replayed {
 		return // late: who misses it asks for it
@@ -136,25 +174,64 @@ func (d *downTrack) add(p *rtp.Packet, out *transport.Batch) {
 	if !ok {
 		return
 	}
-	h := d.header(p, numbers)
-	payload := p.Payload()
-	padding := rtp.Padding(len(payload), out.Even)
-	h.Padding = len(padding) > 0
-	buffer, from := out.Open(rtp.MaxHeader + len(payload) + len(padding) + srtp.Overhead)
-	buffer = h.Append(buffer)
-	size := len(buffer) - from
-	buffer = append(buffer, payload...)
-	if d.vp8 {
-		codec.ShiftVP8(buffer[from+size:], p.Frame, numbers.shift)
-	}
-	buffer = append(buffer, padding...)
-	out.Add(d.stream.Seal(buffer, from, size))
-	d.packets.Add(1)
-	d.octets.Add(uint32(len(payload)))
 	d.newest.Store(uint64(p.Arrival))
-	if h.TransportID != 0 {
-		d.down.sent(h.TransportSequence, size+len(payload))
+	if d.audio != nil {
+		d.writeAudio(p, numbers, out)
+		return
 	}
+	// H.264 marks several packets of one keyframe.
+	if k := d.keyFrame; p.Frame.KeyFrame && numbers.extended > k.extended && (k.extended == 0 || numbers.timestamp != k.timestamp) {
+		d.keyFrame, d.keyFrames.wanted = numbers, false
+	}
+	if !d.down.pacing.hold(pacedPacket{d, p, numbers, false}) {
+		d.writeVideo(p, numbers, out)
+	}
+}
+
+// writeVideo protects a video packet into the batch. d.mu is held.
+func (d *downTrack) writeVideo(p *rtp.Packet, numbers rewritten, out *transport.Batch) {
+	h, length := d.header(numbers), len(p.Payload())
+	padding := rtp.Padding(length, out.Even)
+	if numbers.filler {
+		h.Marker, length, padding = false, 0, rtp.Padding(0, 1)
+	}
+	h.Padding = len(padding) > 0
+	buffer, from := out.Open(maxHeader + length + len(padding) + srtp.Overhead)
+	buffer = d.appendHeader(buffer, h, p, numbers)
+	size := len(buffer) - from
+	if !numbers.filler {
+		buffer = appendPayload(buffer, p, numbers)
+	}
+	out.Add(d.stream.SealCycle(append(buffer, padding...), from, size, numbers.cycle()))
+	d.count(h, size, length)
+}
+
+// count notes a packet for sender reports and for the estimator.
+func (d *downTrack) count(h rtp.Header, header, payload int) {
+	d.packets.Add(1)
+	d.octets.Add(uint32(payload))
+	d.down.sent(h, header+payload)
+}
+
+// maxHeader is the size of the largest header that appendHeader writes.
+const maxHeader = rtp.MaxHeader + 2 + rtp.MaxExtension + 3
+
+// appendHeader writes a header, with the packet's dependency descriptor if the client takes it.
+func (d *downTrack) appendHeader(buffer []byte, h rtp.Header, p *rtp.Packet, numbers rewritten) []byte {
+	if d.codec.descriptorID == 0 || p.Frame.Descriptor == 0 || numbers.filler {
+		return h.Append(buffer)
+	}
+	var scratch [rtp.MaxExtension]byte
+	descriptor := append(scratch[:0], p.Extension(p.Frame.Descriptor)...)
+	svc.ShiftDescriptor(descriptor, numbers.shift.Picture)
+	return h.AppendWith(buffer, rtp.HeaderExtension{ID: d.codec.descriptorID, Data: descriptor})
+}
+
+func appendPayload(buffer []byte, p *rtp.Packet, numbers rewritten) []byte {
+	at := len(buffer)
+	buffer = append(buffer, p.Payload()...)
+	codec.ShiftVP8(buffer[at:], p.Frame, numbers.shift)
+	return buffer
 }
 
 // place gives a packet of the current variant its numbers. A new stream of the
@@ -164,14 +241,14 @@ func (d *downTrack) place(p *rtp.Packet) (out rewritten, ok bool) {
 		if d.stalled = !p.Frame.KeyFrame; d.stalled {
 			return out, false
 		}
-		d.rewrite.change(d.choice.current, p)
+		d.rewrite.change(d.choice.current, p, d.elapsed(d.choice.current, p))
 	}
 	return d.rewrite.packet(p)
 }
 
-func (d *downTrack) header(p *rtp.Packet, out rewritten) rtp.Header {
+func (d *downTrack) header(out rewritten) rtp.Header {
 	h := rtp.Header{
-		PayloadType: d.codec.payloadType, Marker: p.Marker, Sequence: uint16(out.extended), Timestamp: out.timestamp, SSRC: d.ssrc,
+		PayloadType: d.codec.payloadType, Marker: out.marker, Sequence: uint16(out.extended), Timestamp: out.timestamp, SSRC: d.ssrc,
 	}
 	if d.codec.transportID != 0 {
 		h.TransportID, h.TransportSequence = d.codec.transportID, d.down.nextTransport()
@@ -208,4 +285,5 @@ func (d *downTrack) Failed(err error) { d.session.fail(err) }
 func (d *downTrack) end() {
 	d.track.Unsubscribe(d)
 	d.down.remove(d)
+	d.down.pacing.discard(d)
 }

@@ -35,7 +35,7 @@ func (s *session) handleEvent(e signal.Event) error {
 		s.target(e)
 	case signal.TrackVariantBitrates:
 		if u := s.published[e.TrackID]; u != nil {
-			u.setBitrates(e.Bitrates)
+			u.declare(e)
 		}
 	case signal.Candidate, signal.Ignored: // nothing to learn from them
 	default:
@@ -51,9 +51,9 @@ func (s *session) target(e signal.SetTargetTrackVariant) {
 		s.log.Debug("target variant ignored", "track_id", e.TrackID, "variant", e.Variant)
 		return
 	}
-	s.targets[l.track] = e.Variant
+	s.targets[l.track] = target{e.Variant, e.Height}
 	if l.down != nil {
-		l.down.setTarget(e.Variant)
+		l.down.setTarget(s.targets[l.track])
 	}
 }
 

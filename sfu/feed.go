@@ -1,7 +1,6 @@
 package sfu
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
@@ -72,25 +71,10 @@ func (f *Feed) begin(epoch uint32) {
 // Write publishes a packet. Those of a picture are handed on together, with the last one,
 // which has the marker (RFC 3551 §4.1). Error: ErrPacketSize.
 func (f *Feed) Write(payload []byte, timestamp uint32, marker bool) error {
-	size := rtp.HeaderSize + len(payload)
-	if size > rtp.MaxSize {
-		return fmt.Errorf("track %s: %d bytes: %w", f.track.id, len(payload), ErrPacketSize)
-	}
 	socket := f.member.room.engine.socket
-	p := socket.Pool().Fit(size)
-	b := p.Buffer()
-	b[0], b[1] = 0x80, feedPayloadType
-	if marker {
-		b[1] |= 0x80
-	}
-	binary.BigEndian.PutUint16(b[2:], uint16(f.next))
-	binary.BigEndian.PutUint32(b[4:], timestamp)
-	binary.BigEndian.PutUint32(b[8:], f.ssrc)
-	copy(b[rtp.HeaderSize:], payload)
-	p.SetSize(size)
-	if err := p.Parse(); err != nil {
-		p.Release()
-		return err
+	p, err := socket.Pool().New(rtp.Header{PayloadType: feedPayloadType, Marker: marker, Sequence: uint16(f.next), Timestamp: timestamp, SSRC: f.ssrc}, payload)
+	if err != nil {
+		return fmt.Errorf("track %s: %d bytes: %w", f.track.id, len(payload), ErrPacketSize)
 	}
 	p.Extended, p.Arrival, p.Frame = f.next, socket.Now(), f.parse(payload)
 	f.next++

@@ -34,9 +34,13 @@ func testDownTrack(t testing.TB, track *Track) *downTrack {
 	s := &session{peer: &Peer{}, tally: &tally.Shard{}}
 	d := &downTrack{
 		session: s, down: newDownlink(s), track: track, codec: outCodec{name: "VP8", payloadType: 100, rtx: 101, clockRate: 90000, transportID: 4},
-		ssrc: 7, vp8: true, stream: sealer.Stream(), choice: newChoice(track),
+		ssrc: 7, stream: sealer.Stream(), choice: newChoice(track),
 	}
 	d.rewrite.begin(90000)
+	d.rewrite.renumber = track.config.Codec == "VP8"
+	if track.Kind() == Audio {
+		d.audio = &downAudio{}
+	}
 	return d
 }
 

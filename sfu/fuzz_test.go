@@ -56,7 +56,7 @@ func testUplink(t *testing.T) *uplink {
 	t.Helper()
 	s := &session{peer: &Peer{}, tally: &tally.Shard{}}
 	u := newUplink(s)
-	s.up = u
+	s.up, u.pool = u, &rtp.Pool{}
 	extensions := map[string]uint8{jsep.ExtMid: 1, jsep.ExtRID: 2, jsep.ExtRepairedRID: 3, jsep.ExtTransport: 4, jsep.ExtAudioLevel: 5}
 	config := u.next()
 	for i, c := range []TrackConfig{
@@ -68,7 +68,6 @@ func testUplink(t *testing.T) *uplink {
 		track := newTrack("p", up.config, func(int) {})
 		up.track.Store(track)
 		d := testDownTrack(t, track)
-		d.vp8 = c.Codec == "VP8"
 		if !track.Subscribe(&writer{t: t, down: d, last: map[uint64]bool{}}) {
 			t.Fatal("not subscribed")
 		}
@@ -76,7 +75,11 @@ func testUplink(t *testing.T) *uplink {
 		if i == 1 {
 			line.SSRC, line.RTX = 11, 12
 		}
-		config.add(up, line, jsep.Codec{Name: c.Codec, PayloadType: uint8(96 + 2*i), RTX: uint8(97 + 2*i)})
+		format := jsep.Codec{Name: c.Codec, PayloadType: uint8(96 + 2*i), RTX: uint8(97 + 2*i)}
+		if c.Kind == Audio {
+			format.RED = 63
+		}
+		config.add(up, line, format)
 	}
 	u.use(config)
 	return u
@@ -153,7 +156,8 @@ func seedPackets(f *testing.F) [][][]byte {
 			build(2, 96, n, payload, map[uint8]string{1: "0", 2: "h"}),
 			build(3, 97, i, append([]byte{0xff, byte(0xf0 + i)}, payload...), map[uint8]string{1: "0", 3: "l"}))
 		plain = append(plain, build(11, 98, 100-i, []byte{0x67, 1, 2}, nil), build(12, 99, i, []byte{0, byte(90 + i), 0x61, 1}, nil))
-		sound = append(sound, build(21, 100, i*i, []byte{1, 2, 3}, map[uint8]string{1: "2", 5: string([]byte{byte(20 * i)})}))
+		sound = append(sound, build(21, 100, i*i, []byte{1, 2, 3}, map[uint8]string{1: "2", 5: string([]byte{byte(20 * i)})}),
+			build(21, 63, i*i+3, []byte{0x80 | 100, 0, 0x3c, 1, 100, 7, 8}, nil))
 	}
 	changing := [][]byte{} // other SSRCs of the same tracks, to and fro
 	for i := range uint16(12) {

@@ -241,8 +241,8 @@ func (s *session) link(l *slot) {
 	if d == nil {
 		return
 	}
-	if target := s.targets[l.track]; target != "" {
-		d.setTarget(target)
+	if wanted, ok := s.targets[l.track]; ok {
+		d.setTarget(wanted)
 	}
 	if !l.track.Subscribe(d) {
 		return

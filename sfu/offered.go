@@ -124,6 +124,7 @@ func (a *answering) outgoing(line jsep.Line) jsep.Reply {
 	l.sending = true
 	l.codec = outCodec{
 		name: c.Name, payloadType: c.PayloadType, rtx: c.RTX, clockRate: c.ClockRate, transportID: line.Extensions[jsep.ExtTransport],
+		red: c.RED, descriptorID: a.offer.Dependency(line, c),
 	}
 	if l.codec.transportID > 14 { // only one-byte headers are written
 		l.codec.transportID = 0
@@ -191,8 +192,8 @@ func (a *answering) incoming(line jsep.Line) jsep.Reply {
 	}
 	a.kept = append(a.kept, id)
 	a.mids[line.Mid] = id
-	a.config.add(u, line, c)
-	return jsep.Reply{Direction: jsep.RecvOnly, Codec: c, RIDs: line.RIDs}
+	a.config.add(u, line, c).descriptor = a.offer.Dependency(line, c)
+	return jsep.Reply{Direction: jsep.RecvOnly, Codec: c, RIDs: line.RIDs, PreferRED: a.session.adaptive}
 }
 
 // names lists codecs for the log, each once.

@@ -16,7 +16,6 @@ import (
 func TestPadding(t *testing.T) {
 	track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{ID: "t", Kind: Video, Codec: "H264"}, ClockRate: 90000}, func(int) {})
 	d := testDownTrack(t, track)
-	d.vp8 = false
 	keys := testKeys(t)
 	client, err := psrtp.CreateContext(keys.Key, keys.Salt, psrtp.ProtectionProfileAeadAes128Gcm)
 	if err != nil {

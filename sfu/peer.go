@@ -14,8 +14,8 @@ import (
 // PeerOptions configures a peer.
 type PeerOptions struct {
 	ID string
-	// Simulcast allows the peer to publish simulcast tracks and turns on
-	// bandwidth estimation towards it.
+	// Simulcast allows the peer to publish simulcast tracks, and has it notified of its
+	// bandwidth estimate.
 	Simulcast bool
 	// Metadata is shown until the client connects with its own.
 	Metadata any
@@ -197,7 +197,7 @@ func (p *Peer) connect(e signal.Connect) {
 		return
 	}
 	s := newSession(p, metadata)
-	s.extended = e.Extensions
+	s.extended, s.adaptive = e.Extensions, e.AdaptiveUplink
 	m, err := p.room.join(s)
 	if err != nil {
 		p.log.Warn("peer cannot connect", "error", err)

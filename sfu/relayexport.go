@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/fjord-media/fjord/sfu/internal/svc"
 	"github.com/fjord-media/fjord/sfu/internal/trunk"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/transport"
@@ -26,6 +27,8 @@ type wish struct {
 	Label     uint32
 	Variants  uint32
 	KeyFrames uint32 `json:",omitzero"`
+	// Highest is the highest layer that a subscriber targets, for dynacast. Older nodes omit it.
+	Highest string `json:",omitzero"`
 }
 
 // trackFacts are what a shadow cannot tell from the packets that it gets.
@@ -38,7 +41,9 @@ type trackFacts struct {
 type variantFacts struct {
 	Active                    bool
 	Declared, Measured, Heard int64
-	Clock                     *Clock `json:",omitzero"`
+	Clock                     *Clock     `json:",omitzero"`
+	Layers                    *svc.Rates `json:",omitzero"`
+	Height                    int32      `json:",omitzero"`
 }
 
 // exportedMember is an endpoint of this node as one other node knows it.
@@ -106,6 +111,7 @@ type export struct {
 	track  *Track
 	trunk  *trunk.Trunk
 	wanted atomic.Uint32 // variants
+	rank   atomic.Int32
 	fresh  atomic.Uint32 // those of which nothing was sent yet
 
 	// guarded by Relay.mu
@@ -117,6 +123,7 @@ func (e *export) grant(w wish) {
 	before := e.wanted.Load()
 	e.fresh.Or(w.Variants &^ before)
 	e.wanted.Store(w.Variants)
+	e.rank.Store(int32(rankOf(w.Highest)))
 	switch {
 	case before == 0 && w.Variants != 0:
 		e.track.Subscribe(e)
@@ -185,7 +192,9 @@ func (n *relayNode) tellFacts(now int64) {
 		e.told, e.toldAt = state, now
 		facts := trackFacts{Label: e.label, Speech: speech}
 		for _, v := range e.track.variants {
-			facts.Variants = append(facts.Variants, variantFacts{v.Active(), v.declared.Load(), v.measured.Load(), v.heard.Load(), v.Clock()})
+			facts.Variants = append(facts.Variants, variantFacts{
+				v.Active(), v.declared.Load(), v.measured.Load(), v.heard.Load(), v.Clock(), v.layers.Load(), v.height.Load(),
+			})
 		}
 		list = append(list, facts)
 	}

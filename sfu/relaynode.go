@@ -65,7 +65,7 @@ func (t *importTable) deliver(stream trunk.Stream, packets []*rtp.Packet) {
 		return
 	}
 	for _, p := range packets {
-		p.Frame = s.parse(p.Payload())
+		s.frames.parse(p, trunk.DescriptorID) // the publisher's node has dropped malformed packets
 	}
 	s.track.Write(int(stream.Variant), packets)
 }

@@ -2,74 +2,174 @@ package sfu
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/sfu/codec"
+	"github.com/pion/rtcp"
+
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/srtp"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 
-// repair sends retransmissions of one track (RFC 4588). A packet is never sent
-// again under its own number: its nonce would be used twice.
+const (
+	// maxRetries is how many NACKs for one packet are answered.
+	maxRetries = 3
+	// repeatSpacing is the least time between two answers while the RTT is unknown or shorter.
+	repeatSpacing = int64(20 * time.Millisecond)
+)
+
+// repair sends retransmissions of one video track (RFC 4588). A packet is never protected
+// again under its own number: its nonce would be used twice. It is guarded by downTrack.mu.
 type repair struct {
 	stream   *srtp.Stream // nil: the client knows no retransmissions
 	sequence uint32
-	recent   [64]repeated // by number, so that a flood of NACKs repeats little
 }
 
-type repeated struct {
+// retries limits the answers to NACKs, by sequence number. It is nil until the first NACK.
+type retries []retry
+
+type retry struct {
 	sequence uint16
+	count    uint8
 	at       int64
 }
 
-// repeatSpacing is the least time between two repetitions of a packet.
-const repeatSpacing = int64(20 * time.Millisecond)
+// of is the entry of a packet.
+func (r *retries) of(sequence uint16) *retry {
+	if *r == nil {
+		*r = make(retries, historySize)
+	}
+	e := &(*r)[sequence%historySize]
+	if e.sequence != sequence {
+		*e = retry{sequence: sequence}
+	}
+	return e
+}
 
-// resend repeats packets by their outgoing numbers.
-func (d *downTrack) resend(numbers []uint16, now int64) {
+// resend answers a NACK.
+func (d *downlink) resend(n *rtcp.TransportLayerNack, now int64) {
+	t, route := d.find(n.MediaSSRC), d.transport.Load().Route()
+	if t == nil || route == nil {
+		return
+	}
+	d.numbers = d.numbers[:0]
+	for _, pair := range n.Nacks {
+		d.numbers = slices.AppendSeq(d.numbers, pair.Range)
+	}
+	d.session.tally.Wanted.Add(int64(len(d.numbers)))
+	out := transport.NewBatch(t.track.Kind() == Video)
+	defer out.Release()
+	out.Aim(route)
+	d.refillRepairs(now)
+	if t.resend(d.numbers[:min(len(d.numbers), historySize)], now, out) {
+		t.choose(now)
+	}
+}
+
+// resend repeats packets by their outgoing numbers, each at most once per RTT. It reports
+// whether the video needs a keyframe, because one of them cannot be repeated.
+func (d *downTrack) resend(numbers []uint16, now int64, out *transport.Batch) (broken bool) {
+	spacing := max(d.down.roundTrip.Load()*3/4, repeatSpacing) // the client's RTT may be lower than ours
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i, n := range numbers {
+		r := d.retries.of(n)
+		switch {
+		case r.count > 0 && now-r.at < spacing:
+		case r.count >= maxRetries:
+			d.session.tally.Refused.Add(1)
+			broken = broken || d.needs(n)
+		case d.audio != nil:
+			d.resendAudio(numbers[i:], r, now, out)
+		case d.needs(n):
+			broken = !d.resendVideo(n, r, now, out) || broken
+		}
+	}
+	if broken {
+		d.keyFrames.want(now)
+	}
+	return broken
+}
+
+// needs reports whether the client's video decoder still has a use for a packet. d.mu is held.
+func (d *downTrack) needs(sequence uint16) bool {
+	out := d.rewrite.extend(sequence)
+	return d.audio == nil && d.repair.stream != nil && d.choice.current != none && out >= d.keyFrame.extended && out <= d.rewrite.last
+}
+
+// resendVideo reports false if the packet is too old to be kept. d.mu is held.
+func (d *downTrack) resendVideo(sequence uint16, r *retry, now int64, out *transport.Batch) bool {
+	s, extended, ok := d.rewrite.origin(sequence)
+	if !ok {
+		return false
+	}
+	history := d.track.variants[s.variant].history
+	p := history.Get(extended)
+	if p == nil {
+		return !history.Expired(extended) // otherwise it is missing here too, and forwarded if it arrives
+	}
+	defer p.Release()
+	numbers, b := s.apply(p), &d.down.bandwidth
+	if numbers.filler {
+		return true
+	}
+	sent := 0
+	for ; (sent == 0 || sent < b.copies && b.spares.Take(wireSize(p))) && b.repairs.Take(wireSize(p)); sent++ {
+		if !d.down.pacing.hold(pacedPacket{d, p, numbers, true}) {
+			d.repeat(p, numbers, out)
+		}
+	}
+	if sent == 0 {
+		d.session.tally.Refused.Add(1)
+		return true
+	}
+	r.count, r.at = r.count+1, now
+	return true
+}
+
+// repeat protects a retransmission into the batch. d.mu is held.
+func (d *downTrack) repeat(p *rtp.Packet, numbers rewritten, out *transport.Batch) {
+	h := d.header(numbers)
+	d.repair.sequence++
+	h.PayloadType, h.SSRC, h.Sequence = d.codec.rtx, d.rtx, uint16(d.repair.sequence)
+	buffer, from := out.Open(maxHeader + 2 + len(p.Payload()) + srtp.Overhead)
+	buffer = d.appendHeader(buffer, h, p, numbers)
+	size := len(buffer) - from
+	buffer = appendPayload(binary.BigEndian.AppendUint16(buffer, uint16(numbers.extended)), p, numbers)
+	d.down.sent(h, len(buffer)-from)
+	out.Add(d.repair.stream.Seal(buffer, from, size))
+	d.session.tally.Repeated.Add(1)
+}
+
+// paddingSize is the largest padding of an RTP packet (RFC 3550 §5.1).
+const paddingSize = 255
+
+// canProbe reports whether the track can carry padding that the client reports on.
+func (d *downTrack) canProbe() bool { return d.codec.rtx != 0 && d.codec.transportID != 0 }
+
+// pad sends about so many bytes of nothing as retransmissions: they disturb no
+// decoder.
+func (d *downTrack) pad(bytes int) {
 	route := d.down.transport.Load().Route()
-	if d.repair.stream == nil || route == nil {
+	if route == nil {
 		return
 	}
 	out := transport.NewBatch(d.track.Kind() == Video)
 	defer out.Release()
 	out.Aim(route)
-	for _, n := range numbers {
-		seen := &d.repair.recent[n%uint16(len(d.repair.recent))]
-		if seen.sequence == n && seen.at != 0 && now-seen.at < repeatSpacing {
-			continue
-		}
-		d.mu.Lock()
-		s, extended, ok := d.rewrite.origin(n)
-		d.mu.Unlock()
-		if !ok {
-			continue
-		}
-		if p := d.track.variants[s.variant].history.Get(extended); p != nil {
-			*seen = repeated{sequence: n, at: now}
-			d.repeat(p, s.apply(p), out)
-			p.Release()
-		}
-	}
-}
-
-func (d *downTrack) repeat(p *rtp.Packet, numbers rewritten, out *transport.Batch) {
-	h := d.header(p, numbers)
-	d.repair.sequence++
-	h.PayloadType, h.SSRC, h.Sequence = d.codec.rtx, d.rtx, uint16(d.repair.sequence)
-	payload := p.Payload()
-	buffer, from := out.Open(rtp.MaxHeader + 2 + len(payload) + srtp.Overhead)
-	buffer = h.Append(buffer)
-	size := len(buffer) - from
-	buffer = binary.BigEndian.AppendUint16(buffer, uint16(numbers.extended))
-	buffer = append(buffer, payload...)
-	if d.vp8 {
-		codec.ShiftVP8(buffer[from+size+2:], p.Frame, numbers.shift)
-	}
-	out.Add(d.repair.stream.Seal(buffer, from, size))
-	d.session.tally.Repeated.Add(1)
-	if h.TransportID != 0 {
-		d.down.sent(h.TransportSequence, size+2+len(payload))
+	var padding [paddingSize]byte
+	padding[paddingSize-1] = paddingSize
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for ; bytes > 0; bytes -= rtp.MaxHeader + paddingSize + packetOverhead {
+		d.repair.sequence++
+		h := d.header(rewritten{timestamp: d.rewrite.lastRTP})
+		h.PayloadType, h.SSRC, h.Sequence, h.Padding = d.codec.rtx, d.rtx, uint16(d.repair.sequence), true
+		buffer, from := out.Open(rtp.MaxHeader + paddingSize + srtp.Overhead)
+		buffer = h.Append(buffer)
+		size := len(buffer) - from
+		out.Add(d.repair.stream.Seal(append(buffer, padding[:]...), from, size))
+		d.down.sent(h, size+paddingSize)
 	}
 }

@@ -88,7 +88,7 @@ func checkRewrite(t interface {
 		p := feeds[current].next()
 		p.Arrival = now
 		if change {
-			r.change(current, p)
+			r.change(current, p, p.Arrival-r.lastAt)
 		} else {
 			switch choose("fate", 9) {
 			case 0:
@@ -144,7 +144,7 @@ func TestPictureNumbers(t *testing.T) {
 		p := f.next()
 		p.Arrival = int64(i+1) * 33_000_000
 		if i%5 == 0 {
-			r.change(i/5%2, p)
+			r.change(i/5%2, p, p.Arrival-r.lastAt)
 		}
 		out, ok := r.packet(p)
 		if !ok {

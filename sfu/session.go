@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/sfu/bwe"
 	"github.com/fjord-media/fjord/sfu/signal"
 	"github.com/fjord-media/fjord/sfu/tally"
 	"github.com/fjord-media/fjord/sfu/transport"
@@ -24,6 +25,7 @@ type session struct {
 	metadata any
 	member   *Member
 	extended bool // the client understands Fjord's extensions; set before it joins
+	adaptive bool // and follows LayersWanted and AudioRedundancy
 	closed   bool
 
 	negotiation negotiation
@@ -34,7 +36,7 @@ type session struct {
 	published   map[string]*upTrack // by track id, with those that the rules hold back
 	weights     map[string]int      // bytes of metadata by track id
 	refused     []string            // tracks that have no codec for the room, by the newest offer
-	targets     map[*Track]string   // wishes that came before the track was sent
+	targets     map[*Track]target   // they may be set before the track is sent
 	transport   *transport.Session  // nil before the first offerData
 	credentials turn.Credentials
 	number      uint64 // identifies the session in SDP
@@ -50,11 +52,13 @@ type session struct {
 func newSession(p *Peer, metadata any) *session {
 	s := &session{
 		peer: p, log: p.log, metadata: metadata,
-		published: map[string]*upTrack{}, weights: map[string]int{}, targets: map[*Track]string{}, number: uint64(randomUint32()),
+		published: map[string]*upTrack{}, weights: map[string]int{}, targets: map[*Track]target{}, number: uint64(randomUint32()),
 		tally: p.room.engine.tally.Shard(), cost: usualCost(),
 	}
 	s.up = newUplink(s)
+	s.up.pool = p.room.engine.socket.Pool()
 	s.down = newDownlink(s)
+	s.down.bandwidth.estimator = bwe.New(firstEstimate)
 	return s
 }
 

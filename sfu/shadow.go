@@ -98,7 +98,7 @@ func (s *shadow) publish() {
 		if s.tracks[r.Label] != nil {
 			continue
 		}
-		t := &shadowTrack{node: s.link.node, label: r.Label, parse: codec.For(r.Codec)}
+		t := &shadowTrack{node: s.link.node, label: r.Label, frames: frameParser{payload: codec.For(r.Codec)}}
 		added, configs = append(added, t), append(configs, TrackConfig{
 			TrackInfo: TrackInfo{ID: r.ID, Kind: r.Kind, Codec: r.Codec, Metadata: s.metadata(r.Metadata), Source: r.Source, MutedBy: r.MutedBy},
 			ClockRate: r.ClockRate, FMTP: r.FMTP, RIDs: r.RIDs, KeyFrame: t.requestKeyFrame,
@@ -114,13 +114,14 @@ func (s *shadow) publish() {
 
 // shadowTrack is a track into which a trunk writes.
 type shadowTrack struct {
-	node  *relayNode
-	label uint32
-	track *Track
-	parse codec.Parser
+	node   *relayNode
+	label  uint32
+	track  *Track
+	frames frameParser
 
 	// guarded by Relay.mu
 	wished      uint32
+	rank        int
 	wantedUntil [maxVariants]int64
 }
 
@@ -132,6 +133,8 @@ func (d *downTrack) wants() uint32 {
 	defer d.mu.Unlock()
 	return variantBit(d.choice.current) | variantBit(d.choice.pending)
 }
+
+func (e *export) wants() uint32 { return e.wanted.Load() }
 
 func (p *Tap) wants() uint32 { return variantBit(p.best()) }
 
@@ -162,9 +165,9 @@ func (t *shadowTrack) updateWish(now int64, keyFrames uint32) {
 			wished |= variantBit(i)
 		}
 	}
-	if wished != t.wished || keyFrames != 0 {
-		t.wished = wished
-		t.node.send(relayMessage{Wish: &wish{Label: t.label, Variants: wished, KeyFrames: keyFrames}})
+	if rank := t.track.highestRank(); wished != t.wished || rank != t.rank || keyFrames != 0 {
+		t.wished, t.rank = wished, rank
+		t.node.send(relayMessage{Wish: &wish{Label: t.label, Variants: wished, KeyFrames: keyFrames, Highest: ridOf(rank)}})
 	}
 }
 
@@ -184,6 +187,8 @@ func (n *relayNode) takeFacts(sent int64, list []trackFacts) {
 			v.active.Store(f.Active)
 			v.SetBitrate(int(f.Declared))
 			v.measured.Store(f.Measured)
+			v.layers.Store(f.Layers)
+			v.height.Store(f.Height)
 			v.heard.Store(f.Heard) // only compared with each other
 			if f.Clock != nil {
 				v.SetClock(Clock{Timestamp: f.Clock.Timestamp, At: f.Clock.At + offset, Epoch: f.Clock.Epoch})

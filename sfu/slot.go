@@ -22,11 +22,13 @@ type slot struct {
 
 // outCodec is how a subscriber wants a track.
 type outCodec struct {
-	name        string
-	payloadType uint8
-	rtx         uint8 // payload type, 0: none
-	clockRate   int
-	transportID uint8 // of the transport-wide sequence number, 0: none
+	name         string
+	payloadType  uint8
+	rtx          uint8 // payload type, 0: none
+	red          uint8 // payload type, 0: none
+	clockRate    int
+	transportID  uint8 // of the transport-wide sequence number, 0: none
+	descriptorID uint8 // of the dependency descriptor, 0: none
 }
 
 // place gives a track a slot: a free one, or a new one.

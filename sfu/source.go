@@ -46,7 +46,7 @@ func (s *source) fits(c *uplinkConfig, p *rtp.Packet) bool {
 		}
 		s.line = l
 	}
-	return s.repair == (p.PayloadType != s.line.payloadType)
+	return s.repair == s.line.repairs(p)
 }
 
 // discover takes a new SSRC in.
@@ -55,7 +55,7 @@ func (u *uplink) discover(c *uplinkConfig, p *rtp.Packet) *source {
 	if line == nil || len(u.sources) >= maxSources {
 		return nil
 	}
-	s := &source{line: line, repair: line.rtxType != 0 && p.PayloadType == line.rtxType, heard: p.Arrival}
+	s := &source{line: line, repair: line.repairs(p), heard: p.Arrival}
 	if !u.identify(s, p) {
 		return nil
 	}
@@ -133,11 +133,15 @@ func (c *uplinkConfig) line(p *rtp.Packet) *upLine {
 
 // accepting is the line, if the payload type is one of its.
 func (l *upLine) accepting(p *rtp.Packet) *upLine {
-	if l == nil || (p.PayloadType != l.payloadType && (l.rtxType == 0 || p.PayloadType != l.rtxType)) {
+	if l == nil || (p.PayloadType != l.payloadType && !l.repairs(p) && !l.redundant(p)) {
 		return nil
 	}
 	return l
 }
+
+func (l *upLine) repairs(p *rtp.Packet) bool { return l.rtxType != 0 && p.PayloadType == l.rtxType }
+
+func (l *upLine) redundant(p *rtp.Packet) bool { return l.redType != 0 && p.PayloadType == l.redType }
 
 // identify finds the variant of a source, and what a repair source repairs.
 func (u *uplink) identify(s *source, p *rtp.Packet) bool {

@@ -282,12 +282,11 @@ func (p *Tap) sort(finished bool) (wait time.Duration) {
 // sampled is when a packet was sampled: by the publisher's reports, until there is one by
 // its arrival.
 func (p *Tap) sampled(t tapped) int64 {
-	rate := p.track.config.ClockRate
-	if c := t.variant.Clock(); c != nil && c.Epoch == rtp.Epoch(t.packet.Extended) {
-		return c.At + ticksToTime(t.packet.Timestamp-c.Timestamp, rate)
+	if at, ok := t.variant.sampledAt(t.packet.Extended, t.packet.Timestamp); ok {
+		return at
 	}
 	if p.fresh {
 		p.sampler = sampler{}
 	}
-	return p.sampler.sampled(t.packet.Timestamp, rate, t.packet.Arrival)
+	return p.sampler.sampled(t.packet.Timestamp, p.track.config.ClockRate, t.packet.Arrival)
 }

@@ -53,6 +53,7 @@ type Track struct {
 	tally       *tally.Shard           // of its taps
 	subs        atomic.Pointer[[]Sink] // copied when changed
 	speech      atomic.Int32
+	screen      atomic.Bool  // it is of a screen share
 	lowestUntil atomic.Int64 // until when subscribers get the smallest variant: the machine is overloaded
 
 	mu       sync.Mutex
@@ -74,6 +75,7 @@ func newTrack(owner string, c TrackConfig, forwarded func(int)) *Track {
 	t := &Track{id: c.ID, owner: owner, config: c, forwarded: forwarded}
 	t.metadata.Store(&c.Metadata)
 	t.mutedBy.Store(&c.MutedBy)
+	t.screen.Store(isScreen(c.TrackInfo))
 	t.subs.Store(new([]Sink))
 	names := c.RIDs
 	if len(names) == 0 {

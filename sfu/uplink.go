@@ -1,12 +1,16 @@
 package sfu
 
 import (
+	"encoding/binary"
+	"slices"
 	"sync/atomic"
 
 	"github.com/pion/interceptor/pkg/twcc"
 	"github.com/pion/rtcp"
 
+	"github.com/fjord-media/fjord/sfu/bwe"
 	"github.com/fjord-media/fjord/sfu/feedback"
+	"github.com/fjord-media/fjord/sfu/internal/red"
 	"github.com/fjord-media/fjord/sfu/jsep"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/tally"
@@ -37,6 +41,15 @@ type uplink struct {
 	backlog backlog
 	report  int64 // when receiver reports are due
 
+	inbound     bwe.Inbound
+	limit       int // bit/s of the last REMB; 0: none
+	everLimited bool
+
+	pool          *rtp.Pool
+	recovered     []*rtp.Packet // from RED; released when the batch is done
+	redundancy    red.Switch
+	gaps, packets int // since the last tick
+
 	heartbeatAt int64
 }
 
@@ -47,6 +60,7 @@ type uplinkConfig struct {
 	declared map[uint32]*upLine // by SSRC, media and retransmissions
 
 	transportNumber uint8 // id of the header extension: one for all m-lines (RFC 8843 §9.1.1)
+	sendTime        uint8 // likewise
 }
 
 // upLine is one m-line on which the client sends.
@@ -55,22 +69,25 @@ type upLine struct {
 	payloadType, rtxType uint8
 	ssrc, rtx            uint32
 	mid, rid, rrid       uint8 // ids of header extensions
-	level                uint8
+	level, descriptor    uint8
+	redType              uint8 // 0: none
+	nack                 bool  // the client answers NACKs
 }
 
 // source is one SSRC.
 type source struct {
-	line    *upLine
-	variant int
-	repair  bool
-	of      *source // of a repair stream: what it repairs, nil: not known yet
-	heard   int64   // when the newest packet came
-	retired int64   // when another took its place; 0: not
-	fresh   bool    // took another's place, nothing was noted yet
-	epoch   uint32  // of the numbers that subscribers see
-	skipped bool    // frames were left out, and no key frame has come since
-	repeats int64   // packets that came as retransmissions
-	told    int64   // lost packets that the statistics know of
+	line      *upLine
+	variant   int
+	repair    bool
+	of        *source // of a repair stream: what it repairs, nil: not known yet
+	timestamp uint32  // of the packet with the highest number
+	heard     int64   // when the newest packet came
+	retired   int64   // when another took its place; 0: not
+	fresh     bool    // took another's place, nothing was noted yet
+	epoch     uint32  // of the numbers that subscribers see
+	skipped   bool    // frames were left out, and no key frame has come since
+	repeats   int64   // packets that came as retransmissions
+	told      int64   // lost packets that the statistics know of
 
 	unwrap    rtp.Unwrapper
 	missing   feedback.Missing
@@ -104,13 +121,14 @@ func (u *uplink) use(c *uplinkConfig) {
 }
 
 // add notes an m-line.
-func (c *uplinkConfig) add(t *upTrack, l jsep.Line, codec jsep.Codec) {
+func (c *uplinkConfig) add(t *upTrack, l jsep.Line, codec jsep.Codec) *upLine {
 	line := &upLine{
 		track: t, payloadType: codec.PayloadType, rtxType: codec.RTX, mid: l.Extensions[jsep.ExtMid], rid: l.Extensions[jsep.ExtRID],
 		rrid: l.Extensions[jsep.ExtRepairedRID], level: l.Extensions[jsep.ExtAudioLevel],
+		redType: codec.RED, nack: t.config.Kind == Video || codec.AudioNACK(),
 	}
 	if id := l.Extensions[jsep.ExtTransport]; id != 0 {
-		c.transportNumber = id
+		c.transportNumber, c.sendTime = id, max(c.sendTime, l.Extensions[jsep.ExtSendTime])
 	}
 	c.mids[l.Mid] = line
 	if len(l.RIDs) == 0 && l.SSRC != 0 {
@@ -120,6 +138,7 @@ func (c *uplinkConfig) add(t *upTrack, l jsep.Line, codec jsep.Codec) {
 			c.declared[l.RTX] = line
 		}
 	}
+	return line
 }
 
 // take handles packets in the order of arrival, handing runs of one stream to
@@ -144,13 +163,17 @@ func (u *uplink) take(batch []*rtp.Packet) {
 			u.flush(current)
 			current = s
 		}
-		u.note(s, p)
-		if u.leaveOut(s, p, overloaded) {
-			continue
+		if s.line.redundant(p) {
+			u.takeRED(s, p, overloaded)
+		} else if u.note(s, p) && !u.leaveOut(s, p, overloaded) {
+			u.run = append(u.run, p)
 		}
-		u.run = append(u.run, p)
 	}
 	u.flush(current)
+	for _, p := range u.recovered {
+		p.Release()
+	}
+	u.recovered = u.recovered[:0]
 	now := u.now()
 	for _, s := range u.order {
 		if s.missing.Any() {
@@ -180,9 +203,15 @@ func (u *uplink) flush(s *source) {
 // not reported counts as lost, and a client that probes with padding would find
 // no bandwidth.
 func (u *uplink) stamp(c *uplinkConfig, p *rtp.Packet) {
-	if b := p.Extension(c.transportNumber); len(b) == 2 {
-		u.arrived.Record(p.SSRC, uint16(b[0])<<8|uint16(b[1]), p.Arrival/1000)
-		u.any = true
+	b := p.Extension(c.transportNumber)
+	if len(b) != 2 {
+		return
+	}
+	sequence := binary.BigEndian.Uint16(b)
+	u.arrived.Record(p.SSRC, sequence, p.Arrival/1000)
+	u.any = true
+	if b = p.Extension(c.sendTime); len(b) == 3 {
+		u.inbound.Arrived(sequence, uint32(b[0])<<16|uint32(b[1])<<8|uint32(b[2]), len(p.Bytes())+packetOverhead, p.Arrival)
 	}
 }
 
@@ -199,43 +228,71 @@ func (u *uplink) restore(s *source, p *rtp.Packet) *source {
 	return s.of
 }
 
-// note does the book-keeping of one packet of media.
-func (u *uplink) note(s *source, p *rtp.Packet) {
-	extended, _ := s.unwrap.Unwrap(p.Sequence)
-	p.Extended = rtp.InEpoch(extended, s.epoch)
-	s.reception.Arrived(extended, p.Timestamp, p.Arrival)
+// note does the book-keeping of one packet of media. It reports false for a malformed one, which
+// then counts as lost.
+func (u *uplink) note(s *source, p *rtp.Packet) bool {
 	t := s.line.track
+	if !t.frames.parse(p, s.line.descriptor) {
+		u.tally.Malformed.Add(1)
+		return false
+	}
+	extended, newest := s.unwrap.Unwrap(p.Sequence)
+	p.Extended = rtp.InEpoch(extended, s.epoch)
+	if newest {
+		s.timestamp = p.Timestamp
+	}
+	// Receiver reports must show audio loss in spite of retransmissions: it turns Opus FEC on.
+	if t.config.Kind == Audio && s.line.nack && s.missing.Asked(extended) {
+		u.tally.Restored.Add(1)
+	} else {
+		s.reception.Arrived(extended, p.Timestamp, p.Arrival)
+	}
+	found := s.missing.Found
 	hopeless := s.missing.Arrived(extended, p.Arrival)
+	u.gaps, u.packets = u.gaps+int(s.missing.Found-found), u.packets+1
 	if t.config.Kind == Video {
-		if hopeless {
+		if hopeless && s.worthRepairing() {
 			s.requestKeyFrame(p.Arrival)
 		}
-	} else if b := p.Extension(s.line.level); len(b) > 0 {
+	} else if b := p.Extension(s.line.level); len(b) > 0 && newest {
 		t.detectSpeech(b[0]&0x7f, p)
 	}
-	p.Frame = t.parse(p.Payload())
 	if s.fresh {
 		s.fresh = false
 		if published := t.track.Load(); published != nil && !p.Frame.KeyFrame {
 			published.variants[s.variant].renewed(p.Arrival)
 		}
 	}
+	return true
 }
 
-// ask sends a NACK for what is missing. Sound that is missing is only counted.
+// ask sends a NACK for what is missing, if the client answers NACKs.
 func (u *uplink) ask(s *source, now int64) {
 	var lost bool
 	u.due, lost = s.missing.Due(u.due[:0], now)
-	if s.line.track.config.Kind != Video {
+	if len(u.due) == 0 && !lost || !s.line.nack || !s.worthRepairing() {
 		return
 	}
 	if len(u.due) > 0 {
 		u.tally.Asked.Add(int64(len(u.due)))
 		u.send(feedback.NACK(u.ssrc, s.reception.SSRC, u.due))
 	}
-	if lost {
+	if lost && s.line.track.config.Kind == Video {
 		s.requestKeyFrame(now)
 	}
+}
+
+// worthRepairing reports false for a simulcast layer that is inactive or that no subscriber gets.
+// Its retransmissions and keyframes would only take uplink bandwidth from the other layers.
+func (s *source) worthRepairing() bool {
+	t := s.line.track.track.Load()
+	if t == nil || !t.Simulcast() {
+		return true
+	}
+	return !t.variants[s.variant].superseded() && slices.ContainsFunc(*t.subs.Load(), func(sink Sink) bool {
+		some, ok := sink.(selective)
+		return !ok || some.wants()&variantBit(s.variant) != 0
+	})
 }
 
 // requestKeyFrame asks for one, not more often than subscribers may.

@@ -1,9 +1,12 @@
 package sfu
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/pion/rtcp"
+
+	"github.com/fjord-media/fjord/sfu/bwe"
 )
 
 const reportPeriod = int64(time.Second)
@@ -15,6 +18,8 @@ const maxBlocks = 31
 // receiver reports. And it judges the activity of variants.
 func (u *uplink) tick(now int64) {
 	u.heartbeat(now)
+	u.followLoss(now)
+	u.limitBitrate(now)
 	if u.any {
 		u.any = false
 		u.send(u.arrived.BuildFeedbackPacket()...)
@@ -27,6 +32,9 @@ func (u *uplink) tick(now int64) {
 	for _, l := range u.config.Load().mids {
 		if t := l.track.track.Load(); t != nil {
 			t.Tick(now)
+			if t.Simulcast() && u.session.adaptive {
+				l.track.followSubscribers(t, now)
+			}
 		}
 	}
 	if now < u.report {
@@ -46,6 +54,29 @@ func (u *uplink) tick(now int64) {
 	if len(blocks) > 0 {
 		u.send(&rtcp.ReceiverReport{SSRC: u.ssrc, Reports: blocks})
 	}
+}
+
+// limitBitrate sends REMB while the publisher overloads its uplink. Browsers keep the last value as
+// an upper bound, so from then on each receiver report comes with one that lifts it.
+func (u *uplink) limitBitrate(now int64) {
+	limit := u.inbound.Limit(now)
+	changed := limit != u.limit
+	u.limit, u.everLimited = limit, u.everLimited || changed
+	if !changed && limit == 0 && (!u.everLimited || now < u.report) {
+		return
+	}
+	if changed && limit > 0 { // the upper layers are damaged, and about to stop
+		for _, s := range u.order {
+			if t := s.line.track.live(); t != nil {
+				t.keepLowestVariant()
+			}
+		}
+	}
+	remb := &rtcp.ReceiverEstimatedMaximumBitrate{SenderSSRC: u.ssrc, Bitrate: float32(cmp.Or(limit, bwe.Most))}
+	for _, s := range u.order {
+		remb.SSRCs = append(remb.SSRCs, s.reception.SSRC)
+	}
+	u.send(remb)
 }
 
 // count moves what a source has counted to the node's counters.

@@ -15,7 +15,6 @@ import (
 type upTrack struct {
 	session *session
 	config  TrackConfig
-	parse   codec.Parser
 	track   atomic.Pointer[Track] // nil: not published yet, or not permitted
 	ssrcs   []atomic.Uint32       // by variant; 0: nothing came yet
 
@@ -24,14 +23,16 @@ type upTrack struct {
 	mutedByPeer bool
 
 	// of the media goroutine
-	vad    vad.Detector
-	epochs []uint32 // by variant: how many streams it has come from
+	frames   frameParser
+	dynacast dynacast
+	vad      vad.Detector
+	epochs   []uint32 // by variant: how many streams it has come from
 }
 
 func newUpTrack(s *session, c TrackConfig) *upTrack {
 	variants := max(1, len(c.RIDs))
 	u := &upTrack{
-		session: s, config: c, parse: codec.For(c.Codec), ssrcs: make([]atomic.Uint32, variants), epochs: make([]uint32, variants),
+		session: s, config: c, frames: frameParser{payload: codec.For(c.Codec)}, ssrcs: make([]atomic.Uint32, variants), epochs: make([]uint32, variants),
 	}
 	u.metadata, u.config.KeyFrame = c.Metadata, u.requestKeyFrame
 	return u
@@ -63,13 +64,14 @@ func (u *upTrack) requestKeyFrame(variant int) {
 	}
 }
 
-// setBitrates notes what the client means to send.
-func (u *upTrack) setBitrates(b signal.Bitrates) {
+// declare notes what the client means to send.
+func (u *upTrack) declare(e signal.TrackVariantBitrates) {
 	t := u.track.Load()
 	if t == nil {
 		return
 	}
 	for _, v := range t.Variants() {
-		v.SetBitrate(b[v.RID()])
+		v.SetBitrate(e.Bitrates[v.RID()])
 	}
+	t.setHeights(e.Heights)
 }

@@ -1,9 +1,12 @@
 package sfu
 
 import (
+	"cmp"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/sfu/internal/svc"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
 
@@ -16,6 +19,11 @@ const (
 	// quietSpread is by how much the newest packets of the layers of a quiet picture
 	// may differ in age.
 	quietSpread = int64(5 * time.Second)
+
+	// A layer has stopped when a lower one has flowed without it for stopTime, and for stopFrames
+	// frames. Encoders skip a few frames after a keyframe.
+	stopTime   = int64(300 * time.Millisecond)
+	stopFrames = 5
 )
 
 // Variant is one encoding of a track: the only one, or one of the simulcast
@@ -32,12 +40,21 @@ type Variant struct {
 	heard     atomic.Int64 // end of the newest period with a packet, monotonic ns; 0: none
 	requested atomic.Int64 // when a key frame was asked for last, ns
 	clock     atomic.Pointer[Clock]
+	layers    atomic.Pointer[svc.Rates] // on a subscriber's link; nil: not measured yet
+	height    atomic.Int32              // pixels, as the publisher declares; 0: not known
 	line      lineCount
 
 	// of the publisher's goroutine
 	packets, bytes int
 	since          int64
 	good           int
+	meter          svc.Meter
+	frames         int    // in this period
+	frameTime      int64  // between frames in the last period
+	highest        uint64 // extended sequence number
+	newest         int64  // its arrival
+	flowing        int64  // since when packets arrive without a gap of stopTime
+	expected       bool   // dynacast has restarted it: it is active from its next keyframe
 }
 
 // Clock relates a variant's RTP timestamps to the node's monotonic time.
@@ -101,6 +118,15 @@ func (v *Variant) SetBitrate(bps int) {
 // Measured is what arrived in the last second, in bit/s.
 func (v *Variant) Measured() int { return int(v.measured.Load()) }
 
+// rates are the bitrates of the variant's layers. Until they are measured, the declared bitrate
+// counts.
+func (v *Variant) rates() svc.Rates {
+	if r := v.layers.Load(); r != nil {
+		return *r
+	}
+	return svc.Rates{{cmp.Or(v.Measured(), v.Bitrate())}}
+}
+
 // History keeps the variant's newest packets.
 func (v *Variant) History() *rtp.History { return v.history }
 
@@ -109,6 +135,16 @@ func (v *Variant) SetClock(c Clock) { v.clock.Store(&c) }
 
 // Clock is the newest clock, nil before the first sender report.
 func (v *Variant) Clock() *Clock { return v.clock.Load() }
+
+// sampledAt is when a timestamp of the stream with an extended sequence number was sampled. ok is
+// false before that stream's first sender report.
+func (v *Variant) sampledAt(extended uint64, timestamp uint32) (at int64, ok bool) {
+	c := v.Clock()
+	if c == nil || c.Epoch != rtp.Epoch(extended) {
+		return 0, false
+	}
+	return c.At + ticksToTime(timestamp-c.Timestamp, v.track.config.ClockRate), true
+}
 
 // RequestKeyFrame asks the publisher for a key frame, unless it was asked less
 // than half a second ago (now: monotonic nanoseconds).
@@ -136,8 +172,7 @@ func (v *Variant) take(batch []*rtp.Packet) []*rtp.Packet {
 		if !v.history.Add(p) {
 			continue
 		}
-		v.packets++
-		v.bytes += len(p.Bytes())
+		v.count(p)
 		kept = append(kept, p)
 	}
 	if v.track.Simulcast() && !v.track.shadow && !v.active.Load() && v.since == 0 && len(kept) > 0 {
@@ -146,7 +181,68 @@ func (v *Variant) take(batch []*rtp.Packet) []*rtp.Packet {
 	return kept
 }
 
-// tick judges the activity once per period. It reports whether it changed.
+func (v *Variant) count(p *rtp.Packet) {
+	if v.expected && p.Frame.KeyFrame && !v.active.Load() {
+		v.expected = false
+		v.restartPeriod(p.Arrival)
+		v.active.Store(true)
+	}
+	v.packets++
+	v.bytes += len(p.Bytes())
+	v.meter.Add(p.Frame, wireSize(p))
+	if p.Extended < v.highest || len(p.Payload()) == 0 {
+		return // retransmissions and padding continue after a layer has stopped
+	}
+	if p.Arrival-v.newest > stopTime {
+		v.flowing = p.Arrival
+	}
+	v.highest, v.newest = p.Extended, p.Arrival
+	if p.Marker {
+		v.frames++
+	}
+}
+
+func (v *Variant) restartPeriod(now int64) {
+	v.packets, v.bytes, v.frames, v.since = 0, 0, 0, now
+	v.meter.Discard()
+}
+
+// stopped reports whether a lower variant flows without this one.
+func (v *Variant) stopped() bool {
+	return slices.ContainsFunc(v.track.variants, func(lower *Variant) bool {
+		return lower.Bitrate() < v.Bitrate() && lower.frameTime > 0 &&
+			lower.newest-max(v.newest, lower.flowing) > max(stopTime, stopFrames*lower.frameTime)
+	})
+}
+
+// superseded reports whether subscribers should use another variant.
+func (v *Variant) superseded() bool { return !v.Active() && v.track.quietSince() == 0 }
+
+// keepLowestVariant moves subscribers to the lowest active variant, until the others have flowed
+// for two more periods. It runs on the publisher's goroutine.
+func (t *Track) keepLowestVariant() {
+	for _, v := range t.variants {
+		if slices.ContainsFunc(t.variants, func(o *Variant) bool { return o.Active() && o.Bitrate() < v.Bitrate() }) {
+			v.good, v.expected = -1, false
+			v.active.Store(false)
+		}
+	}
+}
+
+// measure ends a period. A simulcast layer that is not sent keeps its last rates, which are the
+// best guess for when it returns.
+func (v *Variant) measure(elapsed int64) {
+	v.measured.Store(int64(v.bytes) * 8 * int64(time.Second) / elapsed)
+	if v.frames > 0 {
+		v.frameTime = elapsed / int64(v.frames)
+	}
+	if !v.track.Simulcast() || v.packets > 0 && !v.stopped() && (v.Active() || v.good > 0 || v.packets < activityLeast) {
+		rates := v.meter.Measure(elapsed)
+		v.layers.Store(&rates)
+	}
+}
+
+// tick judges the activity: once per period, and at once when a layer stops. It reports whether it changed.
 func (v *Variant) tick(now int64) bool {
 	if v.since == 0 {
 		if v.packets > 0 {
@@ -155,20 +251,25 @@ func (v *Variant) tick(now int64) bool {
 		return false
 	}
 	if v.track.MutedBy() != "" { // it goes on as it was when it is unmuted
-		v.packets, v.bytes, v.since = 0, 0, now
+		v.restartPeriod(now)
 		v.measured.Store(0)
 		return false
+	}
+	if v.Active() && v.stopped() {
+		v.good = 0
+		v.active.Store(false)
+		return true
 	}
 	elapsed := now - v.since
 	if elapsed < int64(activityPeriod) {
 		return false
 	}
-	v.measured.Store(int64(v.bytes) * 8 * int64(time.Second) / elapsed)
+	v.measure(elapsed)
 	if v.packets > 0 {
 		v.heard.Store(now)
 	}
-	enough := v.packets >= activityLeast
-	v.packets, v.bytes, v.since = 0, 0, now
+	enough := v.packets >= activityLeast && !v.stopped()
+	v.restartPeriod(now)
 	if !v.track.Simulcast() {
 		return false
 	}

@@ -1,14 +1,16 @@
-// Package bwe estimates how much a path to a subscriber can take, from the
-// transport-wide feedback its client sends, and shares the estimate among the
-// subscriber's tracks.
+// Package bwe estimates the bandwidth of the path to a subscriber from its transport-wide
+// congestion control feedback (draft-holmer-rmcat-transport-wide-cc-extensions-01).
 //
-// The estimate is the smaller of two: one that watches how the spacing of
-// packets grows on the way (a queue is filling), one that watches loss. Both
-// follow "A Google Congestion Control Algorithm for Real-Time Communication"
-// (draft-ietf-rmcat-gcc-02); feedback is that of
-// draft-holmer-rmcat-transport-wide-cc-extensions-01. Padding that Probe asks
-// for finds out whether more would fit than media needs at the moment.
+// The estimate falls only on evidence of congestion:
 //
-// The package has no goroutines and reads no clock: all times are monotonic
-// nanoseconds that the caller passes.
+//   - A standing queue. While packets wait at a bottleneck, their arrival rate is its capacity.
+//     If a cut does not shorten the queue, another flow fills it, and the estimate follows loss
+//     as TCP does.
+//   - Loss without a queue, if sending more delivers no more, as with a policer. Other loss is
+//     random, and lowers nothing.
+//
+// It rises by short probes of padding, which Probe schedules.
+//
+// The package has no goroutines and reads no clock: all times are monotonic nanoseconds that
+// the caller passes.
 package bwe

@@ -3,7 +3,6 @@ package bwe
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/pion/rtcp"
 )
@@ -14,42 +13,50 @@ const (
 	Most  = 100_000_000
 )
 
-// Rules by which the two estimates move.
-const (
-	decrease    = 0.85 // of what arrives, on overuse
-	growth      = 0.08 // per second
-	ahead       = 1.5  // of what arrives: more is a guess that nothing supports
-	proven      = 0.95 // of what arrives without trouble is at least there
-	lossPeriod  = int64(200 * time.Millisecond)
-	lossPackets = 20   // fewer say nothing
-	lossLittle  = 0.02 // below: more fits
-	lossMuch    = 0.10 // above: less does
-	lossGrowth  = 1.05
-)
-
 // Estimator estimates one path. Sent may be called from any goroutine, and
 // allocates nothing; the other methods lock.
 type Estimator struct {
 	ledger   ledger
 	estimate atomic.Int64
 
-	mu      sync.Mutex
-	times   arrivalTimes
-	trend   trend
+	mu         sync.Mutex
+	times      arrivalTimes
+	nextSeq    uint16 // after the newest reported packet
+	gap        losses // since the newest packet that arrived
+	newestSent int64  // of the packets that arrived
+	feedbackAt int64
+
 	arrives throughput
-	delay   float64 // bit/s
-	loss    float64
-	moved   int64 // when delay was
-	judged  int64 // when loss was
-	got     int
-	missed  int
-	trouble int64 // last overuse or loss
-	probe   probe
+	queue   queueMonitor
+	loss    lossMeter
+	bursts  burstDetector
+	probing probing
+	controller
+}
+
+// State is what is known about a path besides its bandwidth.
+type State struct {
+	// Limited is set while there is recent evidence of congestion. Otherwise the estimate is
+	// only a lower bound.
+	Limited bool
+	// Competing is set while another flow keeps the bottleneck's queue full.
+	Competing bool
+	// Draining is set from a cut until the queue that caused it is gone.
+	Draining bool
+	// Probing is set while Probe may ask for padding.
+	Probing bool
+	// Loss is the share of packets (0 to 1) lost for other reasons than our own send rate.
+	Loss float64
+	// RandomLoss is the part of Loss that sending more does not increase.
+	RandomLoss float64
+	// Pace is set on a link that drops the tails of bursts: the multiple of the average bitrate
+	// at which to send frames.
+	Pace float64
 }
 
 // New makes an estimator that begins at start bit/s.
 func New(start int) *Estimator {
-	e := &Estimator{trend: newTrend(), delay: float64(start), loss: float64(start)}
+	e := &Estimator{controller: controller{rate: float64(start)}}
 	e.publish()
 	return e
 }
@@ -58,95 +65,119 @@ func New(start int) *Estimator {
 // number.
 func (e *Estimator) Sent(seq uint16, size int, now int64) { e.ledger.sent(seq, size, now) }
 
+// Resent notes that a packet left again with the same sequence number. Its arrival time then
+// says nothing about the queue.
+func (e *Estimator) Resent(seq uint16) { e.ledger.arrived(seq) }
+
 // Estimate is what the path can take, in bit/s.
 func (e *Estimator) Estimate() int { return int(e.estimate.Load()) }
+
+// State describes the path.
+func (e *Estimator) State() State {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return State{
+		Limited: e.limited, Competing: e.competing, Probing: e.probing.start != 0,
+		Draining: e.queue.since != 0 && e.congestedAt > e.queue.since && !e.competing,
+		Loss:     e.loss.rate(), RandomLoss: e.randomLoss(), Pace: e.bursts.pace,
+	}
+}
 
 // Feedback takes a client's report about when packets arrived. What it says
 // about packets that were not sent is passed over.
 func (e *Estimator) Feedback(fb *rtcp.TransportLayerCC, now int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	seen := normal
+	elapsed := max(now-e.feedbackAt, 0)
+	e.feedbackAt = now
+	e.loss.decay(elapsed)
+	if int16(fb.BaseSequenceNumber-e.nextSeq) > 0 { // a report was lost: the window lacks its bytes
+		e.queue.window = window{}
+	}
+	e.nextSeq = fb.BaseSequenceNumber + fb.PacketStatusCount
 	e.times.walk(fb, func(seq uint16, at int64, received bool) {
-		if !received {
-			if e.ledger.missing(seq) {
-				e.missed++
-			}
-			return
-		}
-		p, ok := e.ledger.arrived(seq)
-		if !ok {
-			return
-		}
-		if p.lost {
-			e.missed-- // it was only late
-		}
-		e.got++
-		e.arrives.add(at, p.size)
-		if e.probe.covers(p.at) {
-			e.probe.cluster.add(p.at, at, p.size)
-		}
-		if s := e.trend.add(p.at, at); s == overuse || seen == normal {
-			seen = s
+		if received {
+			e.arrived(seq, at)
+		} else {
+			e.missing(seq)
 		}
 	})
-	e.followDelay(seen, now)
+	if e.bursts.judge(now, elapsed); e.bursts.startedAt == now {
+		e.loss.restart(now)
+	}
+	e.followQueue(now)
 	e.followLoss(now)
-	e.followProbe()
+	e.judgeProbe(now)
+	e.grow(now, elapsed)
 	e.publish()
 }
 
-// followDelay is the controller of draft-ietf-rmcat-gcc-02 §5.5 with a
-// multiplicative increase only.
-func (e *Estimator) followDelay(s signal, now int64) {
-	elapsed := min(now-e.moved, int64(time.Second))
-	if e.moved == 0 {
-		elapsed = 0
-	}
-	e.moved = now
-	arrives := float64(e.arrives.rate())
-	switch s {
-	case overuse:
-		e.blame(now)
-		e.trouble = now
-		if arrives > 0 {
-			e.delay = min(e.delay, decrease*arrives)
-		} else {
-			e.delay *= decrease
-		}
-	case underuse: // the queue drains: wait
-	case normal:
-		if arrives == 0 {
-			return
-		}
-		if grown := e.delay * (1 + growth*float64(elapsed)/float64(time.Second)); grown <= ahead*arrives {
-			e.delay = grown
-		}
-		e.delay = max(e.delay, proven*arrives)
-	}
-}
-
-// followLoss is §6 of the same draft, with the growth that Fishjam uses.
-func (e *Estimator) followLoss(now int64) {
-	total := e.got + e.missed
-	if now-e.judged < lossPeriod || total < lossPackets {
+func (e *Estimator) missing(seq uint16) {
+	p, ok := e.ledger.missing(seq)
+	if !ok {
 		return
 	}
-	lost := float64(max(e.missed, 0)) / float64(total)
-	e.judged, e.got, e.missed = now, 0, 0
-	switch {
-	case lost < lossLittle:
-		e.loss = max(e.loss*lossGrowth, proven*float64(e.arrives.rate()))
-	case lost > lossMuch:
-		e.blame(now)
-		e.trouble = now
-		e.loss *= 1 - lost/2
+	e.gap = losses{e.gap.packets + 1, e.gap.bytes + p.size}
+	if e.probing.covers(p.at) {
+		e.probing.cluster.loss.add(p.size, p.size)
 	}
-	e.loss = min(e.loss, ahead*e.delay)
+	if e.queue.since == 0 {
+		e.bursts.add(p.at, p.size, true)
+	}
 }
 
+func (e *Estimator) arrived(seq uint16, at int64) {
+	p, ok := e.ledger.arrived(seq)
+	if !ok {
+		return
+	}
+	d := delivery{sent: p.at, arrived: at}
+	e.arrives.add(at, p.size)
+	probed := e.probing.covers(p.at)
+	if probed {
+		e.probing.cluster.add(d, p.size)
+	}
+	if p.lost {
+		e.reordered(p, probed)
+		return
+	}
+	if probed {
+		e.probing.cluster.loss.add(0, p.size)
+	}
+	gap := e.gap
+	e.gap, e.newestSent = losses{}, max(e.newestSent, p.at)
+	standing := e.queue.add(d, p.size, gap)
+	if !standing {
+		e.bursts.add(p.at, p.size, false)
+	}
+	if (!standing || e.competing) && p.at > max(e.congestedAt, e.bursts.startedAt) {
+		e.loss.add(p.size, gap)
+	}
+}
+
+// reordered takes a packet that an earlier report called lost.
+func (e *Estimator) reordered(p found, probed bool) {
+	e.loss.late(p.size)
+	if probed {
+		e.probing.cluster.loss.add(-p.size, 0)
+	}
+	if w := &e.queue.window; w.lost > 0 {
+		w.lost, w.lostBytes, w.bytes = w.lost-1, max(w.lostBytes-p.size, 0), w.bytes+p.size
+	}
+}
+
+// randomLoss is the part of the loss that sending more does not increase.
+func (e *Estimator) randomLoss() float64 {
+	if e.bursts.pace > 0 {
+		return min(e.loss.rate(), e.loss.verified)
+	}
+	return min(e.loss.rate(), max(e.loss.verified, harmlessLoss))
+}
+
+// received is the arrival rate of the last half second in bit/s.
+func (e *Estimator) received() float64 { return float64(e.arrives.rate()) }
+
 func (e *Estimator) publish() {
-	e.delay = min(max(e.delay, Least), Most)
-	e.loss = min(max(e.loss, Least), Most)
-	e.estimate.Store(int64(min(e.delay, e.loss)))
+	e.rate = min(max(e.rate, Least), Most)
+	e.estimate.Store(int64(e.rate))
 }

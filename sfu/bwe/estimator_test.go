@@ -1,116 +1,199 @@
 package bwe
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/pion/rtcp"
 	"pgregory.net/rapid"
+
+	"github.com/fjord-media/fjord/sfu/internal/allocator"
 )
 
-// A subscriber is moved down within 3 s of a limit, and up again within 10 s of
-// its end.
-func TestLimitComesAndGoes(t *testing.T) {
-	p := newPath(t, 20_000_000, simulcast())
-	p.at(2, 10*time.Second)
+// wide is a path that has carried the top step for a while.
+func wide(t *testing.T, steps ...int) *path {
+	p := newPath(t, 20_000_000, steps...)
 	p.run(10*time.Second, nil)
+	return p
+}
+
+// A subscriber is moved down within a second of a limit, and up again within 5 s of its end.
+func TestLimitComesAndGoes(t *testing.T) {
+	p := wide(t, simulcast...)
 	p.capacity = 750_000
-	p.at(1, 3*time.Second)
-	p.run(20*time.Second, func() bool { return p.demands[0].Current == 2 })
-	if p.demands[0].Current == 2 {
-		t.Fatalf("went up although only %d fit (estimate %d)", p.capacity, p.e.Estimate())
+	p.at(1, time.Second)
+	if shares, _ := p.shares(20 * time.Second); shares[1] < 0.99 {
+		t.Fatalf("only %d fit", p.capacity)
 	}
 	p.capacity = 20_000_000
-	p.at(2, 10*time.Second)
+	p.at(2, 5*time.Second)
+	if p.run(35*time.Second, nil); p.e.State().Limited {
+		t.Error("the limit is never forgotten")
+	}
 }
 
 func TestNarrowPathSettles(t *testing.T) {
-	p := newPath(t, 400_000, simulcast())
-	p.at(0, 10*time.Second)
-	changes, last := 0, 0
-	p.run(60*time.Second, func() bool {
-		if c := p.demands[0].Current; c != last {
-			changes, last = changes+1, c
+	for _, queue := range []int64{20, 100, 300, 3000} {
+		p := newPath(t, 400_000, simulcast...)
+		p.queue = queue * millisecond
+		p.run(10*time.Second, nil)
+		if shares, changes := p.shares(time.Minute); changes > 4 || shares[0] < 0.95 {
+			t.Errorf("queue of %d ms: the lowest step does not hold", queue)
 		}
-		return false
-	})
-	if changes > 12 {
-		t.Fatalf("%d changes of variant in a minute", changes)
-	}
-	if e := p.e.Estimate(); e < 150_000 || e > 700_000 {
-		t.Fatalf("estimate %d on a path of %d", e, p.capacity)
-	}
-}
-
-// Random loss of 5 % is no congestion.
-func TestRandomLoss(t *testing.T) {
-	p := newPath(t, 20_000_000, simulcast())
-	p.at(2, 10*time.Second)
-	p.loss = 0.05
-	p.run(30*time.Second, nil)
-	if p.demands[0].Current != 2 {
-		t.Fatalf("variant %d, estimate %d", p.demands[0].Current, p.e.Estimate())
-	}
-}
-
-// A machine that does nothing for a moment every second delays packets as a full
-// queue does; bandwidth that is ample is found all the same, and found again.
-func TestStalls(t *testing.T) {
-	p := newPath(t, 20_000_000, simulcast())
-	p.stalls = [2]int64{1000 * millisecond, 70 * millisecond}
-	p.at(2, 5*time.Second)
-	best := 0
-	p.run(60*time.Second, func() bool {
-		if p.demands[0].Current == 2 {
-			best++
+		if e := p.e.Estimate(); e < 200_000 || e > 400_000 {
+			t.Errorf("queue of %d ms: estimate %d on a path of %d", queue, e, p.capacity)
 		}
-		return false
-	})
-	t.Logf("the best variant for %v of a minute", time.Duration(best)*10*time.Millisecond)
-	if best < 4500 {
-		t.Errorf("the best variant for %d of 6000 steps", best)
 	}
 }
 
-// A path that always fits the best variant is found within a second or two.
+// Without audio, feedback stops while the video is paused.
+func TestVideoPausesAndResumes(t *testing.T) {
+	for _, silent := range []bool{false, true} {
+		p := wide(t, simulcast...)
+		p.capacity, p.silent = 120_000, silent
+		p.at(allocator.Paused, 1500*time.Millisecond)
+		if shares, _ := p.shares(30 * time.Second); shares[allocator.Paused] < 0.99 {
+			t.Error("video resumes on a link that cannot carry it")
+		}
+		p.capacity = 20_000_000
+		p.at(2, 6*time.Second)
+	}
+}
+
+// None of these is congestion, so a video with a single step is never paused.
+func TestImpairmentsWithoutCongestion(t *testing.T) {
+	for name, impair := range map[string]func(*path){
+		"5 % loss":        func(p *path) { p.loss = 0.05 },
+		"20 % loss":       func(p *path) { p.loss = 0.2 },
+		"30 % loss":       func(p *path) { p.loss = 0.3 },
+		"jitter":          func(p *path) { p.jitter = 60 * millisecond },
+		"much jitter":     func(p *path) { p.jitter = 150 * millisecond },
+		"a longer route":  func(p *path) { p.delay += 120 * millisecond },
+		"short outages":   func(p *path) { p.outages = [2]int64{2000 * millisecond, 120 * millisecond} },
+		"long outages":    func(p *path) { p.outages = [2]int64{15_000 * millisecond, 2000 * millisecond} },
+		"receiver stalls": func(p *path) { p.stalls = [2]int64{1000 * millisecond, 70 * millisecond} },
+		"long stalls":     func(p *path) { p.stalls = [2]int64{3000 * millisecond, 400 * millisecond} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			for seed := range uint64(5) {
+				p := wide(t, 1_500_000)
+				p.random = rand.New(rand.NewPCG(seed, 1))
+				impair(p)
+				if _, changes := p.shares(time.Minute); changes > 0 {
+					t.Errorf("seed %d: the video was paused", seed)
+				}
+			}
+		})
+	}
+}
+
+func TestLossIsMeasured(t *testing.T) {
+	p := wide(t, simulcast...)
+	if s := p.e.State(); s != (State{}) {
+		t.Errorf("a clean path: %+v", s)
+	}
+	p.loss = 0.2
+	if p.run(400*time.Millisecond, nil); p.e.State().Loss < 0.05 {
+		t.Errorf("after 400 ms: %+v", p.e.State())
+	}
+	if p.run(20*time.Second, nil); p.e.State().RandomLoss < 0.15 || p.e.State().Loss > 0.27 || p.e.State().Pace != 0 {
+		t.Errorf("after 20 s: %+v", p.e.State())
+	}
+	p.loss = 0
+	if p.run(20*time.Second, nil); p.e.State().Loss > 0.005 {
+		t.Errorf("20 s after the loss: %+v", p.e.State())
+	}
+}
+
+func TestRandomLossOnANarrowPath(t *testing.T) {
+	p := wide(t, simulcast...)
+	p.capacity, p.loss = 800_000, 0.1
+	p.at(1, 2*time.Second)
+	if shares, _ := p.shares(time.Minute); shares[1] < 0.9 {
+		t.Error("the middle step does not hold")
+	}
+}
+
+// A policer drops what exceeds its rate and never queues, and its bucket lets probes pass.
+func TestPolicer(t *testing.T) {
+	for rate, step := range map[int]int{300_000: 0, 1_100_000: 1} {
+		p := wide(t, simulcast...)
+		p.policer = rate
+		p.at(step, 2*time.Second)
+		if shares, changes := p.shares(time.Minute); shares[step] < 0.85 || changes > 12 {
+			t.Errorf("%d bit/s: step %d does not hold", rate, step)
+		}
+	}
+}
+
+func TestFairShareBesideTCP(t *testing.T) {
+	for _, c := range []struct {
+		capacity int
+		queue    int64
+	}{{3_000_000, 150}, {1_500_000, 150}, {2_000_000, 500}} {
+		p := newPath(t, 20_000_000, 60_000, 90_000, 150_000, 300_000, 500_000, 900_000, 1_500_000, 2_500_000)
+		p.delay = 80 * millisecond // feedback is instant here, so this is the RTT, as for the download
+		p.run(10*time.Second, nil)
+		p.capacity, p.queue, p.tcp = c.capacity, c.queue*millisecond, &reno{window: 10, threshold: 40}
+		p.run(10*time.Second, nil)
+		p.delivered, p.tcp.delivered = 0, 0
+		p.shares(2 * time.Minute)
+		share := float64(p.delivered) / float64(p.delivered+p.tcp.delivered)
+		t.Logf("%+v: share %.2f", c, share)
+		if share < 0.3 || share > 0.7 {
+			t.Errorf("%+v: the call has %.2f of the link", c, share)
+		}
+		p.tcp = nil
+		if p.run(15*time.Second, nil); p.e.State().Competing || p.free-p.now > 100*millisecond {
+			t.Errorf("%+v: 15 s after the download, the queue is %d ms and %+v", c, (p.free-p.now)/millisecond, p.e.State())
+		}
+	}
+}
+
+func TestTailDropsStartPacing(t *testing.T) {
+	p := wide(t, 2_500_000)
+	p.capacity, p.queue = 6_000_000, 10*millisecond
+	p.run(2*time.Second, func() bool { return p.e.State().Pace > 0 })
+	if s := p.e.State(); s.Pace != firstPace {
+		t.Fatalf("%+v", s)
+	}
+	p.queue = 300 * millisecond
+	if p.run(65*time.Second, nil); p.e.State().Pace != 0 {
+		t.Errorf("pacing never ends: %+v", p.e.State())
+	}
+}
+
+// Probes find a wide path within a second or two.
 func TestClimb(t *testing.T) {
 	for _, high := range []int{1_500_000, 2_500_000, 6_000_000} {
-		p := newPath(t, 50_000_000, Demand{Bitrates: []int{150_000, 500_000, high}})
-		p.at(2, 2*time.Second)
+		p := newPath(t, 50_000_000, audioRate)
+		p.run(2*time.Second, func() bool {
+			p.wanted = high
+			return p.e.Estimate() >= high
+		})
+		if p.e.Estimate() < high {
+			t.Errorf("estimate %d, want %d", p.e.Estimate(), high)
+		}
 	}
 }
 
-// After a probe has failed, the next ones are careful: the queue is full only
-// for a small part of the time.
+// Probes that fail do not fill the queue.
 func TestFailedProbesAreCareful(t *testing.T) {
-	p := newPath(t, 700_000, simulcast())
+	p := newPath(t, 700_000, simulcast...)
 	p.run(5*time.Second, nil)
-	probed := p.probed
-	full, steps := 0, 0
+	probed, longest := p.probed, int64(0)
 	p.run(60*time.Second, func() bool {
-		steps++
-		if p.free-p.now > 150*millisecond {
-			full++
-		}
+		longest = max(longest, p.free-p.now)
 		return false
 	})
-	t.Logf("the queue is long for %d of %d steps; %d bytes of padding", full, steps, p.probed-probed)
-	if full*10 > steps {
-		t.Errorf("the queue is long for %d of %d steps", full, steps)
+	if longest > 100*millisecond || p.probed == probed {
+		t.Errorf("a queue of %d ms, after %d bytes of padding", longest/millisecond, p.probed-probed)
 	}
-}
-
-func TestHeavyLoss(t *testing.T) {
-	p := newPath(t, 20_000_000, simulcast())
-	p.at(2, 10*time.Second)
-	p.loss = 0.3
-	p.at(0, 10*time.Second)
 }
 
 func TestNoProbeWithoutWish(t *testing.T) {
-	p := newPath(t, 20_000_000, Demand{Bitrates: []int{50_000}})
-	p.run(10*time.Second, nil)
-	if p.probed != 0 {
+	if p := wide(t, simulcast...); p.probed != 0 {
 		t.Fatalf("%d bytes of padding though nobody wants more", p.probed)
 	}
 }

@@ -51,11 +51,11 @@ func (l *ledger) arrived(seq uint16) (found, bool) {
 
 // missing marks a packet as lost. It reports false if it was before, or is not
 // known.
-func (l *ledger) missing(seq uint16) bool {
+func (l *ledger) missing(seq uint16) (found, bool) {
 	e := &l.entries[seq%ledgerSize]
 	w := e.word.Load()
 	if w&entryValid == 0 || uint16(w>>32) != seq || w&entryLost != 0 {
-		return false
+		return found{}, false
 	}
-	return e.word.CompareAndSwap(w, w|entryLost)
+	return found{at: e.at.Load(), size: int(uint32(w))}, e.word.CompareAndSwap(w, w|entryLost)
 }

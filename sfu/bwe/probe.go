@@ -2,143 +2,198 @@ package bwe
 
 import "time"
 
-// Probes ask for more than the estimate, in steps of their own length, and
-// follow each other with a pause. A path of which nothing bad is known is
-// probed boldly; one on which a probe has failed, carefully, until one succeeds.
+// A probe is short, so that one that exceeds the capacity queues audio for only about 50 ms.
 const (
-	boldTime  = int64(200 * time.Millisecond)
-	boldPause = int64(100 * time.Millisecond)
-	boldQuiet = int64(1500 * time.Millisecond) // after trouble
-	boldRatio = 2.5                            // of the estimate
-
-	carefulTime  = int64(500 * time.Millisecond)
-	carefulPause = int64(500 * time.Millisecond)
-	carefulQuiet = int64(3 * time.Second)
+	probeLength = int64(120 * time.Millisecond)
+	// Probe rates as multiples of the estimate: after a successful probe, and otherwise.
+	boldRatio    = 2.2
 	carefulRatio = 1.5
+	probeStep    = 80_000 // bit/s above the estimate, at least
+	probeMost    = 20_000 // bytes of padding at once
+	probeTimeout = int64(1500 * time.Millisecond)
+	// probeMargin is the share of a probe's measured rate that becomes the estimate.
+	probeMargin = 0.9
 
-	probeStep  = 200_000                       // bit/s that a probe asks for at least
-	probeMost  = 20_000                        // bytes of padding at once
-	probeBlame = int64(500 * time.Millisecond) // trouble so soon after a probe is its fault
-)
+	// The interval after a failed probe doubles after steadyProbes failures in a row.
+	probeInterval = int64(1200 * time.Millisecond)
+	steadyProbes  = 12
 
-// A probe shows something when so much of it has arrived.
-const (
-	shownPackets = 8
+	// A token bucket lets a probe pass but not the video that follows. So the wait after
+	// congestion doubles each time that congestion follows a raise.
+	firstHold   = int64(time.Second)
+	longestHold = int64(16 * time.Second)
+	raiseBlame  = int64(4 * time.Second)
+
+	// A loss test sends half as much again. If the loss is random, the same share arrives.
+	lossTestLength = int64(300 * time.Millisecond)
+	lossTestRatio  = 1.5
+	reorderWait    = int64(150 * time.Millisecond)
+
+	// A probe measures a rate only if this much of it arrived.
+	shownPackets = 5
 	shownTime    = int64(50 * time.Millisecond)
 )
 
-// probe is padding that is sent to see whether it arrives.
+// probe is a period in which padding fills the send rate up to a target.
 type probe struct {
-	start   int64 // 0: there was none
-	end     int64 // 0: under way
-	rate    int   // bit/s, media included
-	base    int64 // bytes that had been sent at the start
-	careful bool  // the path has failed a probe
-	cluster cluster
+	start, end int64 // start is 0 if there is no probe
+	rate       float64
+	base       int64   // bytes sent before the start
+	paddedAt   int64   // when padding was last due
+	tested     float64 // the loss that a loss test examines; 0 for other probes
+	cluster    cluster
 }
 
-// Probe says how many bytes of padding to send now in order to find out
-// whether wanted bit/s would fit; 0 for none. It is meant to be called about
-// every 10 ms, and to see the padding through Sent. A probe ends at the first
-// sign of trouble.
+// probing schedules probes.
+type probing struct {
+	probe
+	next     int64 // earliest start
+	bold     bool  // the last probe was successful
+	failures int
+	raisedAt int64
+	hold     int64
+}
+
+// Probe returns how many bytes of padding to send now in order to find out whether wanted
+// bit/s would fit, or whether loss is random. wanted is 0 if the estimate is enough. Call it
+// regularly, about every 10 ms while State reports Probing, and pass the padding to Sent.
 func (e *Estimator) Probe(now int64, wanted int) int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	p := &e.probe
-	if p.start == 0 || p.end != 0 {
-		if wanted > e.Estimate() && e.mayProbe(now) {
-			e.begin(now, wanted)
-		}
+	e.wanted = float64(wanted)
+	e.expire(now)
+	p := &e.probing
+	switch {
+	case p.start == 0:
+		e.startProbe(now)
 		return 0
-	}
-	if now-p.start > p.length() || e.trouble > p.start {
-		p.end = now
+	case now > p.end:
+		e.judgeProbe(now)
+		e.publish()
 		return 0
 	}
 	due := int64(p.rate) * (now - p.start) / (8 * int64(time.Second))
-	return int(min(max(due-(e.ledger.bytes.Load()-p.base), 0), probeMost))
-}
-
-// covers reports whether a packet that was sent at a time is of the probe.
-func (p *probe) covers(sent int64) bool {
-	return p.start != 0 && sent >= p.start && (p.end == 0 || sent <= p.end)
-}
-
-func (p *probe) length() int64 {
-	if p.careful {
-		return carefulTime
+	bytes := int(min(max(due-(e.ledger.bytes.Load()-p.base), 0), probeMost))
+	if bytes > 0 {
+		p.paddedAt = now
 	}
-	return boldTime
+	return bytes
 }
 
-// mayProbe reports whether the last probe and the last trouble are long enough
-// ago.
-func (e *Estimator) mayProbe(now int64) bool {
-	pause, quiet := boldPause, boldQuiet
-	if e.probe.careful {
-		pause, quiet = carefulPause, carefulQuiet
+// SkipProbes replaces Probe for a sender that cannot send padding. Persistent loss then counts as
+// random, and a limit expires instead of being probed.
+func (e *Estimator) SkipProbes(now int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if p := e.probing.probe; p.tested > 0 {
+		e.judgeLossTest(&p, now)
 	}
-	return (e.trouble == 0 || now-e.trouble > quiet) && (e.probe.end == 0 || now-e.probe.end >= pause)
+	e.wanted, e.probing.probe = 0, probe{}
+	e.expire(now)
 }
 
-func (e *Estimator) begin(now int64, wanted int) {
-	ratio, careful := boldRatio, e.probe.careful
-	if careful {
-		ratio = carefulRatio
-	}
-	estimate := e.Estimate()
-	rate := min(wanted, max(int(ratio*float64(estimate)), estimate+probeStep))
-	e.probe = probe{start: now, rate: rate + rate/20, base: e.ledger.bytes.Load(), careful: careful}
-}
-
-// blame makes the next probes careful if trouble came of one.
-func (e *Estimator) blame(now int64) {
-	p := &e.probe
-	if p.start != 0 && now > p.start && (p.end == 0 || now-p.end < probeBlame) {
-		p.careful = true
-	}
-}
-
-// followProbe believes what a probe has shown: what arrived as fast as it was
-// sent fits. Nothing is believed of one that made trouble.
-func (e *Estimator) followProbe() {
-	p := &e.probe
-	if p.end == 0 || e.trouble > p.start {
+func (e *Estimator) startProbe(now int64) {
+	p := &e.probing
+	if e.wanted <= e.rate || now < p.next || e.competing || e.queue.since != 0 {
 		return
 	}
-	shown := min(p.cluster.rate(), float64(p.rate))
-	if shown == 0 {
+	ratio := carefulRatio
+	if p.bold || !e.limited {
+		ratio = boldRatio
+	}
+	rate := min(1.15*e.wanted/probeMargin, max(ratio*e.rate, e.rate+probeStep))
+	p.probe = probe{start: now, end: now + probeLength, rate: rate, base: e.ledger.bytes.Load(), paddedAt: now}
+}
+
+// startLossTest replaces any other probe.
+func (e *Estimator) startLossTest(loss float64, now int64) {
+	rate := lossTestRatio * e.received() / (1 - loss)
+	e.probing.probe = probe{start: now, end: now + lossTestLength, rate: rate, base: e.ledger.bytes.Load(), tested: loss}
+}
+
+// covers reports whether a packet with this send time belongs to the probe.
+func (p *probe) covers(sent int64) bool { return p.start != 0 && sent >= p.start && sent <= p.end }
+
+// judgeProbe ends a probe whose feedback is complete or overdue.
+func (e *Estimator) judgeProbe(now int64) {
+	p := e.probing.probe
+	complete := e.newestSent >= p.paddedAt
+	if p.tested > 0 {
+		complete = e.newestSent >= p.end+reorderWait
+	}
+	if p.start == 0 || now <= p.end || !complete && now-p.end < probeTimeout {
 		return
 	}
-	e.delay, e.loss = max(e.delay, proven*shown), max(e.loss, proven*shown)
-	if shown > proven*proven*float64(p.rate) {
-		p.careful = false
+	e.probing.probe = probe{}
+	if p.tested > 0 {
+		e.judgeLossTest(&p, now)
+		return
+	}
+	shown := min(p.cluster.rate()/(1-e.randomLoss()), p.rate)
+	if probeMargin*shown > e.rate {
+		e.rate, e.probing.raisedAt = probeMargin*shown, now
+	}
+	e.probing.finished(shown > 0.85*p.rate, now)
+}
+
+// judgeLossTest compares the share that arrived with the geometric mean of the shares that
+// random loss and a fixed capacity predict. Without padding, the two predict the same, and the
+// loss counts as random.
+func (e *Estimator) judgeLossTest(p *probe, now int64) {
+	c := &p.cluster
+	if p.paddedAt != 0 && c.packets >= shownPackets && 1-c.loss.value() < (1-p.tested)/1.22 {
+		e.cut(overloadCut, min(c.rate(), p.rate*(1-p.tested)/lossTestRatio), now)
+		return
+	}
+	e.loss.verified = p.tested
+	e.loss.restart(now)
+}
+
+func (p *probing) finished(successful bool, now int64) {
+	if p.bold = successful; successful {
+		p.failures = 0
+		return
+	}
+	p.next = now + probeInterval
+	if p.failures++; p.failures > steadyProbes {
+		p.next += probeInterval
 	}
 }
 
-// cluster is what arrived of the packets that were sent during a probe.
+// congested cancels a probe and postpones the next one.
+func (p *probing) congested(now, previous int64) {
+	switch {
+	case p.raisedAt > previous && now-p.raisedAt < raiseBlame:
+		p.hold = min(2*max(p.hold, firstHold), longestHold)
+	case now-previous > 2*longestHold || p.hold == 0:
+		p.hold = firstHold
+	}
+	p.probe, p.bold, p.next = probe{}, false, now+p.hold
+}
+
+// cluster is the feedback about the packets of a probe.
 type cluster struct {
-	packets, bytes int
+	packets, bytes int // that arrived
 	firstSize      int
-	sent, arrived  [2]int64 // first and last
+	first, last    delivery
+	loss           ratio // bytes
 }
 
-// add notes a packet. Those of one probe come in order, but for a few.
-func (c *cluster) add(sent, arrived int64, size int) {
+func (c *cluster) add(d delivery, size int) {
 	if c.packets == 0 {
-		c.firstSize, c.sent, c.arrived = size, [2]int64{sent, sent}, [2]int64{arrived, arrived}
+		c.firstSize, c.first, c.last = size, d, d
 	}
 	c.packets++
 	c.bytes += size
-	c.sent[1], c.arrived[1] = max(c.sent[1], sent), max(c.arrived[1], arrived)
+	c.last = delivery{max(c.last.sent, d.sent), max(c.last.arrived, d.arrived)}
 }
 
-// rate is in bit/s: the smaller one of what was sent and what arrived, which
-// may have come in a burst; 0 while it shows nothing.
+// rate is a lower bound of the capacity in bit/s: the smaller of the send rate and the arrival
+// rate. It is 0 if too little arrived.
 func (c *cluster) rate() float64 {
-	span := max(c.sent[1]-c.sent[0], c.arrived[1]-c.arrived[0])
+	span := max(c.last.sent-c.first.sent, c.last.arrived-c.first.arrived)
 	if c.packets < shownPackets || span < shownTime {
 		return 0
 	}
-	return float64(c.bytes-c.firstSize) * 8 * float64(time.Second) / float64(span)
+	return bitrate(c.bytes-c.firstSize, span)
 }

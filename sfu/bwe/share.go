@@ -1,6 +1,8 @@
 package bwe
 
 // Demand is one track of a subscriber.
+//
+// Deprecated: the SFU no longer uses it. It knows neither priorities nor temporal layers.
 type Demand struct {
 	// Bitrates are those of the variants that can be had, ascending, in bit/s;
 	// the last is the one wished for. One alone cannot be lowered.
@@ -27,6 +29,8 @@ const (
 // when clearly too much is sent (the cheapest track first, never to nothing),
 // up when more fits with room to spare. In between nothing moves, so that
 // tracks do not swing.
+//
+// Deprecated: the SFU no longer uses it. It knows neither priorities nor temporal layers.
 func Share(estimate int, demands []Demand) {
 	total := 0
 	for i := range demands {
@@ -80,6 +84,8 @@ func cheapest(demands []Demand, may func(*Demand) bool) (best *Demand) {
 
 // Wanted is what all wishes together need, in bit/s with headroom: how far it
 // is worth probing. It is 0 when every wish is met.
+//
+// Deprecated: the SFU no longer uses it. It knows neither priorities nor temporal layers.
 func Wanted(demands []Demand) int {
 	total, short := 0, false
 	for i := range demands {

@@ -74,6 +74,7 @@ func FuzzParse(f *testing.F) {
 			}
 		}
 		shiftBack(t, b)
+		ShiftVP8(b, ParseVP9(b), Shift{1, 1, 1}) // its offsets are within the payload
 	})
 }
 
@@ -98,5 +99,25 @@ func TestParseAllocatesNothing(t *testing.T) {
 	var f rtp.Frame
 	if n := testing.AllocsPerRun(100, func() { f = parse(b); ShiftVP8(b, f, Shift{1, 1, 1}) }); n != 0 {
 		t.Errorf("%v allocations", n)
+	}
+}
+
+func TestLayers(t *testing.T) {
+	for name, c := range map[string]struct {
+		parse   Parser
+		payload []byte
+		want    rtp.Frame
+	}{
+		"VP8 sync frame of layer 2": {ParseVP8, []byte{0x90, 0x20, 0xa0, 1}, rtp.Frame{Start: true, Temporal: 2, LayerSync: true}},
+		"VP8 without T":             {ParseVP8, []byte{0x80, 0x10, 0xe1, 1}, rtp.Frame{KeyIndexAt: 2, KeyIndex: 1}},
+		"VP9 non-flexible": {ParseVP9, []byte{0xe4, 0x81, 2, 0x34, 9}, rtp.Frame{
+			End: true, Spatial: 2, Temporal: 1, SwitchUp: true, PictureAt: 1, PictureWide: true, PictureID: 258, TL0At: 4, TL0: 9,
+		}},
+		"VP9 flexible":  {ParseVP9, []byte{0xf8, 5, 0x42, 2}, rtp.Frame{Start: true, Spatial: 1, Temporal: 2, PictureAt: 1, PictureID: 5}},
+		"VP9 truncated": {ParseVP9, []byte{0xe8, 0x81, 2}, rtp.Frame{}},
+	} {
+		if got := c.parse(c.payload); got != c.want {
+			t.Errorf("%s: %+v", name, got)
+		}
 	}
 }

@@ -33,18 +33,8 @@ func extendVP8(b []byte, f *rtp.Frame) (at int, ok bool) {
 	flags := b[1]
 	at = 2
 	if flags&0x80 != 0 { // I
-		if len(b) < at+1 {
+		if at, ok = readPictureID(b, at, f); !ok {
 			return 0, false
-		}
-		f.PictureAt, f.PictureWide = uint8(at), b[at]&0x80 != 0
-		f.PictureID = uint16(b[at])
-		at++
-		if f.PictureWide {
-			if len(b) < at+1 {
-				return 0, false
-			}
-			f.PictureID = binary.BigEndian.Uint16(b[at-1:]) & 0x7fff
-			at++
 		}
 	}
 	if flags&0x40 != 0 { // L
@@ -58,12 +48,31 @@ func extendVP8(b []byte, f *rtp.Frame) (at int, ok bool) {
 		if len(b) < at+1 {
 			return 0, false
 		}
+		if flags&0x20 != 0 {
+			f.Temporal, f.LayerSync = b[at]>>6, b[at]&0x20 != 0
+		}
 		if flags&0x10 != 0 {
 			f.KeyIndexAt, f.KeyIndex = uint8(at), b[at]&0x1f
 		}
 		at++
 	}
 	return at, true
+}
+
+// readPictureID reads the 7 or 15 bits that VP8 and VP9 encode alike, and returns the next offset.
+func readPictureID(b []byte, at int, f *rtp.Frame) (next int, ok bool) {
+	if len(b) <= at {
+		return 0, false
+	}
+	f.PictureAt, f.PictureWide, f.PictureID = uint8(at), b[at]&0x80 != 0, uint16(b[at])
+	if !f.PictureWide {
+		return at + 1, true
+	}
+	if len(b) <= at+1 {
+		return 0, false
+	}
+	f.PictureID = binary.BigEndian.Uint16(b[at:]) & 0x7fff
+	return at + 2, true
 }
 
 // Shift is what is added to VP8's picture numbers.
@@ -74,7 +83,7 @@ type Shift struct {
 }
 
 // ShiftVP8 rewrites the picture numbers of a payload in place. f is what
-// ParseVP8 said of it.
+// ParseVP8 or ParseVP9 said of it.
 func ShiftVP8(payload []byte, f rtp.Frame, s Shift) {
 	if f.PictureAt > 0 {
 		id := f.PictureID + s.Picture

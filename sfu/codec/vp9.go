@@ -9,26 +9,27 @@ func ParseVP9(b []byte) rtp.Frame {
 	if len(b) == 0 {
 		return rtp.Frame{}
 	}
-	start := b[0]&0x08 != 0 // B
-	predicted, layered := b[0]&0x40 != 0, b[0]&0x20 != 0
+	f := rtp.Frame{Start: b[0]&0x08 != 0, End: b[0]&0x04 != 0} // B, E
+	predicted, layered, flexible := b[0]&0x40 != 0, b[0]&0x20 != 0, b[0]&0x10 != 0
 	at := 1
 	if b[0]&0x80 != 0 { // I
-		if len(b) < 2 {
+		var ok bool
+		if at, ok = readPictureID(b, at, &f); !ok {
 			return rtp.Frame{}
-		}
-		at = 2
-		if b[1]&0x80 != 0 {
-			at = 3
 		}
 	}
 	if layered {
 		if len(b) <= at {
 			return rtp.Frame{}
 		}
-		spatial, dependent := b[at]>>1&0x07, b[at]&0x01 != 0
-		predicted = predicted || dependent || spatial != 0
+		f.Temporal, f.SwitchUp, f.Spatial = b[at]>>5, b[at]&0x10 != 0, b[at]>>1&0x07
+		predicted = predicted || b[at]&0x01 != 0 || f.Spatial != 0 // D
+		if !flexible && len(b) > at+1 {
+			f.TL0At, f.TL0 = uint8(at+1), b[at+1]
+		}
 	}
-	return rtp.Frame{Start: start, KeyFrame: start && !predicted}
+	f.KeyFrame = f.Start && !predicted
+	return f
 }
 
 // ParseAV1 reads the aggregation header (AV1 RTP payload §4.4): a coded video

@@ -77,3 +77,21 @@ func TestNACK(t *testing.T) {
 		t.Errorf("%+v", n)
 	}
 }
+
+func TestNACKsFollowTheRTT(t *testing.T) {
+	const ms = int64(1e6)
+	var m Missing
+	m.Arrived(1, ms)
+	m.Arrived(3, ms)
+	m.Due(nil, 10*ms)
+	m.Arrived(2, 310*ms)
+	m.Arrived(5, 400*ms)
+	nacks := 0
+	for now := 400 * ms; now < 1200*ms; now += ms {
+		due, _ := m.Due(nil, now)
+		nacks += len(due)
+	}
+	if nacks != 5 { // every 160 ms
+		t.Errorf("%d NACKs in 800 ms, at an RTT of 300 ms", nacks)
+	}
+}

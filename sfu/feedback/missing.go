@@ -1,6 +1,7 @@
 package feedback
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -21,6 +22,7 @@ type Missing struct {
 	Found, Lost int64
 
 	list  []hole // ascending
+	rtt   int64  // from the first NACK to the retransmission; 0: not known
 	begun bool
 	next  uint64
 }
@@ -28,6 +30,7 @@ type Missing struct {
 type hole struct {
 	extended uint64
 	since    int64
+	first    int64 // when it was first asked for
 	asked    int64 // 0: not yet
 }
 
@@ -40,6 +43,7 @@ func (m *Missing) Arrived(extended uint64, now int64) (hopeless bool) {
 	}
 	if extended < m.next {
 		if at, found := m.find(extended); found {
+			m.measure(m.list[at], now)
 			m.list = slices.Delete(m.list, at, at+1)
 		}
 		return false
@@ -57,6 +61,28 @@ func (m *Missing) Arrived(extended uint64, now int64) (hopeless bool) {
 	}
 	m.next = extended + 1
 	return false
+}
+
+// measure follows the shortest answers: longer ones needed a second NACK.
+func (m *Missing) measure(h hole, now int64) {
+	switch sample := now - h.first; {
+	case h.asked == 0:
+	case m.rtt == 0 || sample < m.rtt:
+		m.rtt = sample
+	default:
+		m.rtt += (sample - m.rtt) / 16
+	}
+}
+
+// retryDelay is a little over half the RTT. Senders ignore a NACK within one RTT of their
+// answer, so the third NACK is the first that can replace a lost retransmission, and the second
+// replaces a lost NACK.
+func (m *Missing) retryDelay() int64 { return max(repeatDelay, m.rtt/2+2*firstDelay) }
+
+// Asked reports whether a packet is missing and a NACK has named it.
+func (m *Missing) Asked(extended uint64) bool {
+	at, found := m.find(extended)
+	return found && m.list[at].asked != 0
 }
 
 func (m *Missing) find(extended uint64) (int, bool) {
@@ -90,8 +116,8 @@ func (m *Missing) Due(into []uint16, now int64) (due []uint16, lost bool) {
 			m.Lost++
 			continue
 		}
-		if now-h.since >= firstDelay && (h.asked == 0 || now-h.asked >= repeatDelay) {
-			h.asked = now
+		if now-h.since >= firstDelay && (h.asked == 0 || now-h.asked >= m.retryDelay()) {
+			h.first, h.asked = cmp.Or(h.first, now), now
 			into = append(into, uint16(h.extended))
 		}
 		kept = append(kept, h)

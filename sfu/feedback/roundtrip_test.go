@@ -25,3 +25,15 @@ func TestRoundTrip(t *testing.T) {
 		t.Errorf("%v is believed", d)
 	}
 }
+
+func TestAnswerRRTR(t *testing.T) {
+	report := &rtcp.ExtendedReport{SenderSSRC: 7}
+	if answer := AnswerRRTR(1, report, 0); answer != nil {
+		t.Errorf("no reference time: %v", answer)
+	}
+	report.Reports = append(report.Reports, &rtcp.ReceiverReferenceTimeReportBlock{NTPTimestamp: 0x1111_2222_3333_4444})
+	got := AnswerRRTR(1, report, time.Second/2).Reports[0].(*rtcp.DLRRReportBlock).Reports[0]
+	if got != (rtcp.DLRRReport{SSRC: 7, LastRR: 0x2222_3333, DLRR: 0x8000}) {
+		t.Errorf("%+v", got)
+	}
+}

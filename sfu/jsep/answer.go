@@ -24,6 +24,7 @@ type Reply struct {
 	Track     string
 	SSRC, RTX uint32 // of what is sent; RTX 0: none
 	CNAME     string
+	PreferRED bool // list RED first, which makes a browser send it
 }
 
 // Answer writes the answer to an offer, with a reply for each of its lines.
@@ -61,7 +62,7 @@ func Answer(o Offer, local Local, replies []Reply) string {
 			w("a=inactive")
 			continue
 		}
-		writeLine(w, l, local, r)
+		writeLine(w, o, l, local, r)
 	}
 	return b.String()
 }
@@ -73,13 +74,20 @@ func (l Line) refused() bool {
 
 type writer func(format string, args ...any)
 
-func writeLine(w writer, l Line, local Local, r Reply) {
+func writeLine(w writer, o Offer, l Line, local Local, r Reply) {
 	if r.Direction != SendOnly && r.Direction != RecvOnly {
 		r.Direction, r.Codec = Inactive, l.Codecs[0]
+		r.Codec.RED = 0
 	}
 	formats := fmt.Sprint(r.Codec.PayloadType)
 	if r.Codec.RTX != 0 {
 		formats += fmt.Sprintf(" %d", r.Codec.RTX)
+	}
+	switch red := r.Codec.RED; {
+	case red != 0 && r.PreferRED:
+		formats = fmt.Sprintf("%d %s", red, formats)
+	case red != 0:
+		formats += fmt.Sprintf(" %d", red)
 	}
 	w("m=%s 9 %s %s", l.Kind, l.Protocol, formats)
 	w("c=IN IP4 0.0.0.0")
@@ -99,6 +107,12 @@ func writeLine(w writer, l Line, local Local, r Reply) {
 	}
 	writeCodec(w, l, r.Codec)
 	writeExtensions(w, l)
+	if id := l.Extensions[ExtSendTime]; id != 0 && r.Direction == RecvOnly && l.Extensions[ExtTransport] != 0 {
+		w("a=extmap:%d %s", id, ExtSendTime)
+	}
+	if id := o.Dependency(l, r.Codec); id != 0 {
+		w("a=extmap:%d %s", id, ExtDependency)
+	}
 	if r.Direction == RecvOnly && len(r.RIDs) > 0 {
 		for _, rid := range r.RIDs {
 			w("a=rid:%s recv", rid)
@@ -134,6 +148,13 @@ func writeCodec(w writer, l Line, c Codec) {
 		if slices.Contains(c.Feedback, f) || (f == "transport-cc" && l.Extensions[ExtTransport] != 0) {
 			w("a=rtcp-fb:%d %s", c.PayloadType, f)
 		}
+	}
+	if l.Kind == "audio" && c.AudioNACK() {
+		w("a=rtcp-fb:%d nack", c.PayloadType)
+	}
+	if c.RED != 0 {
+		w("a=rtpmap:%d red/%d%s", c.RED, c.ClockRate, channels)
+		w("a=fmtp:%d %d/%[2]d", c.RED, c.PayloadType)
 	}
 	if c.RTX != 0 {
 		w("a=rtpmap:%d rtx/%d", c.RTX, c.ClockRate)

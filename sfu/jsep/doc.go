@@ -1,7 +1,7 @@
 // Package jsep reads the offers of clients and writes the answers to them
 // (RFC 8829, RFC 8866), the way the SDKs of Fishjam expect them: one BUNDLE,
 // ICE-lite, the client sends or receives on an m-line but never both, and
-// exactly one codec on each. What is wrong with one m-line costs that m-line alone.
+// exactly one codec on each, with its RTX or RED. What is wrong with one m-line costs that m-line alone.
 //
 // Codecs of what a client publishes: in a room with a codec, that one, H264
 // only in profiles that every browser decodes. Without, the first offered of
@@ -39,3 +39,10 @@ const (
 	ExtAudioLevel  = "urn:ietf:params:rtp-hdrext:ssrc-audio-level"
 	ExtTransport   = "http://www.ietf.org/id/draft-holmer-rmcat-transport-wide-cc-extensions-01"
 )
+
+// ExtSendTime is the header extension in which publishers say when they sent a packet.
+const ExtSendTime = "http://www.webrtc.org/experiments/rtp-hdrext/abs-send-time"
+
+// ExtDependency is the header extension of AV1's dependency descriptor, which names each
+// packet's layers.
+const ExtDependency = "https://aomediacodec.github.io/av1-rtp-spec/#dependency-descriptor-rtp-header-extension"

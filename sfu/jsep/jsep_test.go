@@ -159,7 +159,7 @@ func TestAnswer(t *testing.T) {
 	text := Answer(o, Local{Fragment: "f", Password: "p", Fingerprint: "sha-256 BB", Candidate: "candidate:1 1 udp 1 127.0.0.1 5 typ host", Session: 3, Version: 4}, replies(o))
 	for _, want := range []string{
 		"a=group:BUNDLE 0 1 2 3\r\n", "a=ice-lite\r\n", "a=extmap-allow-mixed\r\n",
-		"m=audio 9 UDP/TLS/RTP/SAVPF 111\r\n", "m=video 9 UDP/TLS/RTP/SAVPF 96 97\r\n", "a=rtpmap:111 opus/48000/2\r\n", "a=fmtp:97 apt=96\r\n",
+		"m=audio 9 UDP/TLS/RTP/SAVPF 111 63\r\n", "a=fmtp:63 111/111\r\n", "a=rtcp-fb:111 nack\r\n", "m=video 9 UDP/TLS/RTP/SAVPF 96 97\r\n", "a=rtpmap:111 opus/48000/2\r\n", "a=fmtp:97 apt=96\r\n",
 		"a=rtcp-fb:111 transport-cc\r\n", "a=rtcp-fb:96 nack pli\r\n", "a=extmap:1 " + ExtAudioLevel + " vad=on\r\n", "a=simulcast:recv l;m;h\r\n", "a=rid:m recv\r\n",
 		"a=ssrc-group:FID 77 78\r\n", "a=ssrc:77 cname:c\r\n", "a=msid:s t\r\n", "a=setup:passive\r\n", "a=candidate:1 1 udp 1 127.0.0.1 5 typ host\r\n",
 	} {
@@ -167,7 +167,7 @@ func TestAnswer(t *testing.T) {
 			t.Errorf("missing: %s", want)
 		}
 	}
-	for _, bad := range []string{"goog-remb", "H264", "red/"} {
+	for _, bad := range []string{"goog-remb", "H264", "red/90000"} {
 		if strings.Contains(text, bad) {
 			t.Errorf("too much: %s", bad)
 		}
@@ -289,4 +289,23 @@ func FuzzOffer(f *testing.F) {
 			t.Fatalf("%d m-lines for %d", len(d.MediaDescriptions), len(o.Lines))
 		}
 	})
+}
+
+// RED is answered only if it carries Opus alone, and comes first only on request.
+func TestRED(t *testing.T) {
+	for name, c := range map[string]struct {
+		fmtp   string
+		prefer bool
+		want   string
+	}{
+		"preferred":     {"a=fmtp:63 111/111\r\n", true, "63 111"},
+		"distance 2":    {"a=fmtp:63 111/111/111\r\n", false, "111 63"},
+		"another codec": {"a=fmtp:63 111/0\r\n", true, "111"},
+	} {
+		o := mustParse(t, strings.Replace(offerText(), "red/48000/2\r\n", "red/48000/2\r\n"+c.fmtp, 1))
+		text := Answer(o, Local{}, []Reply{{Direction: RecvOnly, Codec: o.Lines[0].Codecs[0], PreferRED: c.prefer}})
+		if !strings.Contains(text, "m=audio 9 UDP/TLS/RTP/SAVPF "+c.want+"\r\n") || strings.Contains(text, "rtcp-fb:111 nack") != (c.want != "111") {
+			t.Errorf("%s:\n%s", name, text)
+		}
+	}
 }

@@ -52,6 +52,7 @@ type Codec struct {
 	Channels    string // "2", "" for one
 	FMTP        string
 	RTX         uint8 // payload type of retransmissions, 0: none
+	RED         uint8 // payload type of redundant audio (RFC 2198), 0: none
 	Feedback    []string
 }
 
@@ -227,6 +228,7 @@ func parseSSRC(text string) uint32 {
 func (p *lineParser) codecs() []Codec {
 	var list []Codec
 	repair := map[string]uint8{} // payload type → of its retransmissions
+	var redundant []Codec
 	for _, f := range p.line.Formats {
 		pt, err := strconv.ParseUint(f, 10, 7)
 		if err != nil || len(list) >= maxCodecs {
@@ -246,7 +248,9 @@ func (p *lineParser) codecs() []Codec {
 			if apt, ok := parameter(c.FMTP, "apt"); ok {
 				repair[apt] = c.PayloadType
 			}
-		case "", "red", "ulpfec", "flexfec-03", "telephone-event", "cn":
+		case "red":
+			redundant = append(redundant, c)
+		case "", "ulpfec", "flexfec-03", "telephone-event", "cn":
 		default:
 			if c.ClockRate > 0 {
 				list = append(list, c)
@@ -255,8 +259,37 @@ func (p *lineParser) codecs() []Codec {
 	}
 	for i := range list {
 		list[i].RTX = repair[strconv.Itoa(int(list[i].PayloadType))]
+		if at := slices.IndexFunc(redundant, list[i].repeatedBy); at >= 0 {
+			list[i].RED = redundant[at].PayloadType
+		}
 	}
 	return list
+}
+
+// repeatedBy reports whether a RED format carries this codec, which must be Opus, and no other.
+func (c Codec) repeatedBy(red Codec) bool {
+	if !named("opus")(c) || red.ClockRate != c.ClockRate {
+		return false
+	}
+	for format := range strings.SplitSeq(red.FMTP, "/") {
+		if format = strings.TrimSpace(format); format != "" && format != strconv.Itoa(int(c.PayloadType)) {
+			return false
+		}
+	}
+	return true
+}
+
+// AudioNACK reports whether the answer enables NACK for an audio codec. Browsers built on
+// libwebrtc, which offer RED, do not offer audio NACK but use it when the answer has it.
+func (c Codec) AudioNACK() bool { return c.RED != 0 || slices.Contains(c.Feedback, "nack") }
+
+// Dependency is the ID of the dependency descriptor if the answer accepts it for a codec, else 0.
+// A keyframe's descriptor needs the two-byte header form (RFC 8285 §6).
+func (o Offer) Dependency(l Line, c Codec) uint8 {
+	if !o.AllowMixed || !named("AV1")(c) {
+		return 0
+	}
+	return l.Extensions[ExtDependency]
 }
 
 func has(list []sdp.Attribute, key string) bool {

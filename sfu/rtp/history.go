@@ -30,7 +30,7 @@ func NewHistory(size int) *History { return &History{slots: make([]*Packet, size
 func (h *History) Add(p *Packet) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if p.Extended <= h.gone || h.last >= p.Extended+uint64(len(h.slots)) {
+	if h.expired(p.Extended) {
 		return false
 	}
 	at := p.Extended & uint64(len(h.slots)-1)
@@ -80,6 +80,17 @@ func (h *History) Get(extended uint64) *Packet {
 	}
 	p.Retain()
 	return p
+}
+
+// Expired reports whether a packet is too old to be kept.
+func (h *History) Expired(extended uint64) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.expired(extended)
+}
+
+func (h *History) expired(extended uint64) bool {
+	return extended <= h.gone || h.last >= extended+uint64(len(h.slots))
 }
 
 // Newest is the highest extended number that was added, 0: none yet.

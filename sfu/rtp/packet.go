@@ -53,12 +53,19 @@ type Frame struct {
 	Start    bool // first packet of a frame
 	KeyFrame bool // the packet belongs to a key frame and begins it
 
-	// VP8 only (RFC 7741 §4.2): offsets into the payload, 0: absent.
-	PictureAt   uint8 // of the picture id
-	PictureWide bool  // 15 bits, not 7
-	TL0At       uint8 // of TL0PICIDX
-	KeyIndexAt  uint8 // of the byte with KEYIDX
-	PictureID   uint16
+	// Layers of scalable video; 0 without them.
+	Spatial, Temporal uint8
+	End               bool  // last packet of a spatial layer's frame
+	LayerSync         bool  // the frame depends on the base temporal layer only
+	SwitchUp          bool  // later frames of higher temporal layers depend on no earlier one of theirs
+	Descriptor        uint8 // ID of the header extension with AV1's dependency descriptor; 0: none
+
+	// VP8 (RFC 7741 §4.2) and VP9 (RFC 9628 §4.2): offsets into the payload, 0: absent.
+	PictureAt   uint8  // of the picture id
+	PictureWide bool   // 15 bits, not 7
+	TL0At       uint8  // of TL0PICIDX
+	KeyIndexAt  uint8  // of the byte with KEYIDX
+	PictureID   uint16 // of AV1: the frame number of the dependency descriptor
 	TL0         uint8
 	KeyIndex    uint8
 }
@@ -149,15 +156,19 @@ func (p *Packet) Restore(ssrc uint32, payloadType uint8) error {
 	if p.payload.to-p.payload.from < 2 {
 		return ErrMalformed // padding: a probe
 	}
-	n := p.payload.from
-	original := binary.BigEndian.Uint16(p.data[n:])
-	copy(p.data[n:], p.data[n+2:p.payload.to])
-	p.size = int(p.payload.to) - 2
-	p.payload.to -= 2
-	p.data[0] &^= 0x20
-	p.data[1] = p.data[1]&0x80 | payloadType
+	original := binary.BigEndian.Uint16(p.Payload())
+	p.Unwrap(p.Payload()[2:], payloadType)
 	binary.BigEndian.PutUint16(p.data[2:], original)
 	binary.BigEndian.PutUint32(p.data[8:], ssrc)
-	p.PayloadType, p.Sequence, p.SSRC = payloadType, original, ssrc
+	p.Sequence, p.SSRC = original, ssrc
 	return nil
+}
+
+// Unwrap replaces the payload by a part of it, which has another payload type.
+func (p *Packet) Unwrap(inner []byte, payloadType uint8) {
+	p.payload.to = p.payload.from + uint16(copy(p.Payload(), inner))
+	p.size = int(p.payload.to)
+	p.data[0] &^= 0x20
+	p.data[1] = p.data[1]&0x80 | payloadType
+	p.PayloadType = payloadType
 }

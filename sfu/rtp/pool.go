@@ -60,3 +60,15 @@ func (p *Packet) Release() {
 		p.pool.Put(p)
 	}
 }
+
+// New takes a packet with one reference and fills it. Error: ErrMalformed, if it is too large.
+func (o *Pool) New(h Header, payload []byte) (*Packet, error) {
+	h.TransportID, h.Padding = 0, false
+	size := HeaderSize + len(payload)
+	if size > MaxSize {
+		return nil, ErrMalformed
+	}
+	p := o.Fit(size)
+	p.SetSize(len(append(h.Append(p.Buffer()[:0]), payload...)))
+	return p, p.Parse()
+}

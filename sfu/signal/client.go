@@ -7,6 +7,8 @@ type Event interface{ event() }
 type Connect struct {
 	Metadata   any
 	Extensions bool // the client understands Fjord's extensions
+	// AdaptiveUplink says that the client follows LayersWanted and AudioRedundancy.
+	AdaptiveUplink bool
 }
 
 // Disconnect ends the media session; the socket stays.
@@ -51,12 +53,16 @@ type Candidate struct{}
 type SetTargetTrackVariant struct {
 	TrackID string
 	Variant string // "l", "m" or "h"
+	// Height is an extension: the pixels at which the client shows the video. It replaces Variant
+	// if the publisher has declared its heights.
+	Height int
 }
 
 // TrackVariantBitrates says how much the client means to send.
 type TrackVariantBitrates struct {
 	TrackID  string
 	Bitrates Bitrates
+	Heights  Heights // an extension
 }
 
 // Ignored is an event that old SDKs send and that has no effect: priorities

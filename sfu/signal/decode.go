@@ -116,9 +116,10 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 	var f struct {
 		Metadata   json.RawMessage `json:"metadata"`
 		Extensions bool            `json:"fjordExtensions"`
+		Adaptive   bool            `json:"fjordAdaptiveUplink"`
 	}
 	err := fields(data, &f)
-	return Connect{Metadata: metadata(f.Metadata), Extensions: f.Extensions}, err
+	return Connect{Metadata: metadata(f.Metadata), Extensions: f.Extensions, AdaptiveUplink: f.Extensions && f.Adaptive}, err
 }
 
 func decodeEndpointMetadata(data json.RawMessage) (Event, error) {
@@ -151,20 +152,22 @@ func toggle(disabled bool) decoder {
 
 func decodeTarget(data json.RawMessage) (Event, error) {
 	var f struct {
-		TrackID string `json:"trackId"`
-		Variant string `json:"variant"`
+		TrackID string  `json:"trackId"`
+		Variant string  `json:"variant"`
+		Height  float64 `json:"height"`
 	}
 	err := fields(data, &f)
-	return SetTargetTrackVariant{TrackID: f.TrackID, Variant: f.Variant}, err
+	return SetTargetTrackVariant{TrackID: f.TrackID, Variant: f.Variant, Height: int(min(max(f.Height, 0), maxHeight))}, err
 }
 
 func decodeBitrates(data json.RawMessage) (Event, error) {
 	var f struct {
 		TrackID  string   `json:"trackId"`
 		Bitrates Bitrates `json:"variantBitrates"`
+		Heights  Heights  `json:"variantHeights"`
 	}
 	err := fields(data, &f)
-	return TrackVariantBitrates{TrackID: f.TrackID, Bitrates: f.Bitrates}, err
+	return TrackVariantBitrates{TrackID: f.TrackID, Bitrates: f.Bitrates, Heights: f.Heights}, err
 }
 
 func decodeOffer(data json.RawMessage) (Event, error) {

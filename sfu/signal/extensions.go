@@ -15,6 +15,27 @@ const (
 // MaxMessage is the size of the largest message between people, in bytes of JSON.
 const MaxMessage = 16 << 10
 
+const maxHeight = 1<<16 - 1
+
+// Heights are those of a track's variants in pixels, 0 for one that is not sent. That of a track
+// without simulcast is H.
+type Heights struct {
+	L uint16 `json:"l"`
+	M uint16 `json:"m"`
+	H uint16 `json:"h"`
+}
+
+// Of is the height of a variant.
+func (h Heights) Of(rid string) int {
+	switch rid {
+	case "l":
+		return int(h.L)
+	case "m":
+		return int(h.M)
+	}
+	return int(h.H)
+}
+
 // Ping asks for a Pong: pages cannot send the pings of websockets.
 type Ping struct{}
 
@@ -96,6 +117,25 @@ type TrackMuted struct {
 	MutedBy    string `json:"mutedBy,omitempty"` // empty: it is not muted
 }
 
+// TrackSuspended reports that the server has paused a video because the client's bandwidth is too
+// low, or has resumed it.
+type TrackSuspended struct {
+	EndpointID string `json:"endpointId"`
+	TrackID    string `json:"trackId"`
+	Suspended  bool   `json:"suspended"`
+}
+
+// LayersWanted names the highest simulcast layer of the client's track that has a subscriber.
+type LayersWanted struct {
+	TrackID string `json:"trackId"`
+	Highest string `json:"highest"`
+}
+
+// AudioRedundancy reports whether the client's uplink loses enough packets to need RED.
+type AudioRedundancy struct {
+	Enabled bool `json:"enabled"`
+}
+
 // MessageReceived is a message of another peer or of the application's backend.
 type MessageReceived struct {
 	From    string          `json:"from,omitempty"` // empty: the backend
@@ -120,5 +160,8 @@ const (
 func (Pong) name() (string, bool)            { return "pong", false }
 func (Permissions) name() (string, bool)     { return "permissions", false }
 func (TrackMuted) name() (string, bool)      { return "trackMuted", false }
+func (TrackSuspended) name() (string, bool)  { return "trackSuspended", false }
+func (LayersWanted) name() (string, bool)    { return "layersWanted", false }
+func (AudioRedundancy) name() (string, bool) { return "audioRedundancy", false }
 func (MessageReceived) name() (string, bool) { return "message", false }
 func (MessageResult) name() (string, bool)   { return "messageResult", false }

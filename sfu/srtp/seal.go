@@ -34,8 +34,13 @@ func (s *Sealer) Stream() *Stream {
 // tag appended. A sequence number must not be sealed twice. Spare capacity of
 // Overhead bytes avoids an allocation.
 func (t *Stream) Seal(buffer []byte, from, headerLen int) []byte {
+	return t.SealCycle(buffer, from, headerLen, t.rollover(binary.BigEndian.Uint16(buffer[from+sequence:])))
+}
+
+// SealCycle is Seal for a caller that counts the wraps of the sequence number itself, so that
+// no gap between sealed packets can repeat a nonce. A stream uses only one of the two.
+func (t *Stream) SealCycle(buffer []byte, from, headerLen int, roc uint32) []byte {
 	packet := buffer[from:]
-	roc := t.rollover(binary.BigEndian.Uint16(packet[sequence:]))
 	header, payload := packet[:headerLen:headerLen], packet[headerLen:]
 	if s := t.session; s.aead != nil {
 		sealed := s.aead.Seal(payload[:0], s.nonce(&t.work, header, roc), payload, header)

@@ -29,6 +29,13 @@ type Shard struct {
 	Unread     atomic.Int64 // packets that a component did not take in time
 	KeyFrames  atomic.Int64 // requests of subscribers for key frames (RFC 4585 §6.3.1, RFC 5104 §4.3.1)
 
+	Malformed atomic.Int64 // packets of publishers with a malformed RED payload or dependency descriptor
+	Recovered atomic.Int64 // missing audio packets of publishers that RED supplied (RFC 2198)
+	Redundant atomic.Int64 // audio packets sent to subscribers with RED
+	Refused   atomic.Int64 // retransmissions that exceeded a subscriber's budget or the retry limit
+	Paced     atomic.Int64 // video packets that waited in a subscriber's pacer
+	Pauses    atomic.Int64 // times that a video was paused for a subscriber's bandwidth
+
 	Jitter  Histogram // of publishers' streams (RFC 3550 §6.4.1), once a second each
 	Queue   Histogram // how long the oldest packet of a batch waited for its client's goroutine; a sample
 	Latency Histogram // from its arrival until all of the batch was sent on; a sample
@@ -39,6 +46,7 @@ type Shard struct {
 // Sums is what all shards count together.
 type Sums struct {
 	Missing, Lost, Restored, Dropped, Asked, Wanted, Repeated, Unreceived, Unsent, Unread, KeyFrames int64
+	Malformed, Recovered, Redundant, Refused, Paced, Pauses                                          int64
 	Jitter, Queue, Latency                                                                           Distribution
 }
 
@@ -50,7 +58,8 @@ func (s *Set) Sum() Sums {
 		for total, count := range map[*int64]*atomic.Int64{
 			&t.Missing: &c.Missing, &t.Lost: &c.Lost, &t.Restored: &c.Restored, &t.Dropped: &c.Dropped, &t.Asked: &c.Asked,
 			&t.Wanted: &c.Wanted, &t.Repeated: &c.Repeated, &t.Unreceived: &c.Unreceived, &t.Unsent: &c.Unsent,
-			&t.Unread: &c.Unread, &t.KeyFrames: &c.KeyFrames,
+			&t.Unread: &c.Unread, &t.KeyFrames: &c.KeyFrames, &t.Malformed: &c.Malformed, &t.Recovered: &c.Recovered,
+			&t.Redundant: &c.Redundant, &t.Refused: &c.Refused, &t.Paced: &c.Paced, &t.Pauses: &c.Pauses,
 		} {
 			*total += count.Load()
 		}

@@ -50,6 +50,12 @@ func paths(stats func() room.MediaStats) Collectors {
 		count("unsent_packets_total", "RTP packets to subscribers dropped: not accepted by the kernel", func(p room.MediaPath) int64 { return p.Unsent }),
 		count("unread_packets_total", "RTP packets dropped: a stream, recording or phone call did not read them in time", func(p room.MediaPath) int64 { return p.Unread }),
 		count("key_frame_requests_received_total", "Key frame requests from subscribers (PLI, FIR)", func(p room.MediaPath) int64 { return p.KeyFrames }),
+		count("malformed_packets_total", "RTP packets from publishers dropped: malformed RED payload or dependency descriptor", func(p room.MediaPath) int64 { return p.Malformed }),
+		count("red_recovered_packets_total", "Missing audio packets recovered from a publisher's RED", func(p room.MediaPath) int64 { return p.Recovered }),
+		count("red_sent_packets_total", "Audio packets sent to subscribers with RED", func(p room.MediaPath) int64 { return p.Redundant }),
+		count("refused_retransmissions_total", "Retransmissions not sent: over the subscriber's send budget or the retry limit", func(p room.MediaPath) int64 { return p.Refused }),
+		count("paced_packets_total", "Video packets that waited in a subscriber's pacer", func(p room.MediaPath) int64 { return p.Paced }),
+		count("video_pauses_total", "Times that a video was paused because a subscriber's bandwidth was too low", func(p room.MediaPath) int64 { return p.Pauses }),
 	}
 }
 

@@ -2,6 +2,7 @@ package sfupeer
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -33,6 +34,7 @@ type Path struct {
 	watch    func(down bool, datagram []byte)
 	free     [2]time.Time // when the limited link is idle again
 	clients  map[netip.AddrPort]*net.UDPConn
+	spared   map[netip.AddrPort]*net.UDPConn
 	closed   bool
 	delayed  sync.WaitGroup
 	tasks    *run.Group
@@ -45,7 +47,12 @@ const Advertised = "127.0.0.2"
 // Advertised. Nothing is impaired at first.
 func NewPath(t testing.TB, l *Lab) *Path {
 	t.Helper()
-	server := l.Engine.MediaAddr()
+	return NewPathTo(t, l.Engine.MediaAddr())
+}
+
+// NewPathTo is NewPath for any media socket on 127.0.0.1.
+func NewPathTo(t testing.TB, server netip.AddrPort) *Path {
+	t.Helper()
 	socket, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.AddrPortFrom(netip.MustParseAddr(Advertised), server.Port())))
 	if err != nil {
 		t.Fatal(err)
@@ -61,6 +68,13 @@ func (p *Path) Impair(up, down Impairment) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.up, p.down = up, down
+}
+
+// Spare exempts the clients that have sent something so far from Impair and Watch.
+func (p *Path) Spare() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.spared = maps.Clone(p.clients)
 }
 
 // Watch has each datagram shown to a function before anything happens to it;
@@ -95,7 +109,7 @@ func (p *Path) fromClients(context.Context) error {
 			return nil // closed
 		}
 		if c := p.client(from); c != nil {
-			p.pass(0, append([]byte(nil), b[:n]...), func(b []byte) { _, _ = c.WriteToUDPAddrPort(b, p.server) })
+			p.pass(from, 0, append([]byte(nil), b[:n]...), func(b []byte) { _, _ = c.WriteToUDPAddrPort(b, p.server) })
 		}
 	}
 }
@@ -119,15 +133,20 @@ func (p *Path) client(from netip.AddrPort) *net.UDPConn {
 			if err != nil {
 				return nil // closed
 			}
-			p.pass(1, append([]byte(nil), b[:n]...), func(b []byte) { _, _ = p.socket.WriteToUDPAddrPort(b, from) })
+			p.pass(from, 1, append([]byte(nil), b[:n]...), func(b []byte) { _, _ = p.socket.WriteToUDPAddrPort(b, from) })
 		}
 	})
 	return c
 }
 
 // pass sends a datagram on, or not, or later.
-func (p *Path) pass(direction int, b []byte, send func([]byte)) {
+func (p *Path) pass(client netip.AddrPort, direction int, b []byte, send func([]byte)) {
 	p.mu.Lock()
+	if p.spared[client] != nil {
+		p.mu.Unlock()
+		send(b)
+		return
+	}
 	if p.watch != nil {
 		p.watch(direction == 1, b)
 	}

@@ -51,9 +51,10 @@ func (w *writer) add(p *rtp.Packet, t tag, out *transport.Batch) {
 	if w.next++; out.Video {
 		h.PayloadType = typeVideo
 	}
-	buffer, from := out.Open(headerSize + len(payload) + len(padding) + srtp.Overhead)
-	buffer = append(append(appendHeader(buffer, h, t), payload...), padding...)
-	out.Add(w.stream.Seal(buffer, from, headerSize))
+	buffer, from := out.Open(maxHeader + len(payload) + len(padding) + srtp.Overhead)
+	buffer = appendHeader(buffer, h, t, p.Extension(p.Frame.Descriptor))
+	size := len(buffer) - from
+	out.Add(w.stream.Seal(append(append(buffer, payload...), padding...), from, size))
 }
 
 // Send adds packets to a batch, which the caller flushes. history has them for repetitions. Any

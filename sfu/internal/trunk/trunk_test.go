@@ -46,7 +46,7 @@ func connect(t testing.TB, deliver func(Stream, []*rtp.Packet)) *Trunk {
 // FuzzReceive: decrypted packets from the other node. What is delivered has the number of its tag.
 func FuzzReceive(f *testing.F) {
 	packet := func(sequence uint16) []byte {
-		return append(appendHeader(nil, rtp.Header{PayloadType: typeVideo}, tag{Stream{1, 2}, sequence, 1 << 40}), "payload"...)
+		return append(appendHeader(nil, rtp.Header{PayloadType: typeVideo}, tag{Stream{1, 2}, sequence, 1 << 40}, make([]byte, sequence%40)), "payload"...)
 	}
 	f.Add(packet(1), packet(9), []byte("\x81\xcd\x00\x03\x00\x00\x00\x00\x00\x00\x00\x01\x00\x01\xff\xff"))
 	f.Add(packet(9), packet(40000), []byte("\x80\xcc\x00\x02\x00\x00\x00\x00ping"))

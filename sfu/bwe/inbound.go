@@ -1,0 +1,58 @@
+package bwe
+
+import "time"
+
+const (
+	// inboundLoss in a standing queue means that the publisher overloads its uplink.
+	inboundLoss = 0.15
+	inboundCut  = 0.7
+	// A limit lasts long enough to drain the queue. Limits are rare, so that random loss on a
+	// link with much jitter cannot lower the bitrate step by step.
+	inboundLimitTime = int64(1200 * time.Millisecond)
+	inboundSpacing   = int64(10 * time.Second)
+
+	// abs-send-time has 24 bits, 18 of them fractions of a second.
+	sendTimeFraction = 18
+)
+
+// Inbound watches a publisher's uplink for a sudden overload. The publisher's own estimator reacts
+// to growing delay, so once the queue is full it keeps it full for seconds. The zero value is
+// ready. It allocates nothing, and is not safe for concurrent use.
+type Inbound struct {
+	queue    queueMonitor
+	begun    bool
+	sequence uint16
+	sendTime uint32
+	ticks    int64 // sendTime without wrap-around
+
+	limit     int
+	limitedAt int64
+}
+
+// Arrived takes a packet with its transport-wide sequence number and its abs-send-time.
+func (in *Inbound) Arrived(sequence uint16, sendTime uint32, size int, now int64) {
+	if !in.begun {
+		in.begun, in.sequence, in.sendTime, in.ticks = true, sequence-1, sendTime, 1<<sendTimeFraction
+	}
+	step := int(int16(sequence - in.sequence))
+	if step <= 0 {
+		return
+	}
+	in.ticks += int64(int32((sendTime-in.sendTime)<<8) >> 8)
+	in.sequence, in.sendTime = sequence, sendTime
+	sent := int64(float64(in.ticks) * float64(time.Second) / (1 << sendTimeFraction))
+	in.queue.add(delivery{sent, now}, size, losses{packets: step - 1})
+}
+
+// Limit is the bitrate that the publisher should not exceed now, or 0 for no limit.
+func (in *Inbound) Limit(now int64) int {
+	w, ok := in.queue.take(queueWindow)
+	overloaded := ok && float64(w.lost) > inboundLoss*float64(w.lost+w.packets)
+	if overloaded && (in.limitedAt == 0 || now-in.limitedAt > inboundSpacing) {
+		in.limit, in.limitedAt = max(int(inboundCut*w.rate()), Least), now
+	}
+	if now-in.limitedAt > inboundLimitTime {
+		in.limit = 0
+	}
+	return in.limit
+}

@@ -1,0 +1,46 @@
+package bwe
+
+import (
+	"math/rand/v2"
+	"testing"
+)
+
+// uplink sends 2 Mbit/s for 100 s, so that abs-send-time wraps. From second 70 on, the link has a
+// capacity and random loss. It returns the limits, one every 50 ms from then on.
+func uplink(capacity int64, loss float64) (limits []int) {
+	const size, start = 1000, 70_000 * millisecond
+	var in Inbound
+	var free int64
+	random := rand.New(rand.NewPCG(1, 2))
+	for i := range int64(25_000) {
+		now, serialization := 4*i*millisecond, int64(0)
+		if now >= start {
+			serialization = size * 8 * 1e9 / capacity
+		}
+		if now < start || free-now < 200*millisecond && random.Float64() >= loss {
+			free = max(free, now) + serialization
+			in.Arrived(uint16(i), uint32(now<<sendTimeFraction/1e9)&0xffffff, size, free+1e12)
+		}
+		if i%12 == 0 {
+			if limit := in.Limit(free + 1e12); now >= start {
+				limits = append(limits, limit)
+			}
+		}
+	}
+	return limits
+}
+
+func TestInboundLimitsAnOverload(t *testing.T) {
+	limits := uplink(600_000, 0)
+	if limits[10] < 380_000 || limits[10] > 460_000 || limits[60] != 0 {
+		t.Errorf("after 0.5 s %d bit/s, after 3 s %d", limits[10], limits[60])
+	}
+}
+
+func TestInboundIgnoresRandomLoss(t *testing.T) {
+	for i, limit := range uplink(10_000_000, 0.3) {
+		if limit != 0 {
+			t.Fatalf("limit %d at step %d", limit, i)
+		}
+	}
+}

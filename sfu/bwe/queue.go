@@ -1,0 +1,103 @@
+package bwe
+
+import "time"
+
+const (
+	// standingDelay is the queueing delay above which a packet counts as having waited at a
+	// bottleneck. Wi-Fi jitter and the serialization of one frame stay below it.
+	standingDelay = int64(50 * time.Millisecond)
+
+	// The one-way delay of an empty path is the minimum of the last half minute, which follows
+	// clock drift and route changes.
+	basePeriod  = int64(5 * time.Second)
+	basePeriods = 6
+)
+
+// queueMonitor measures the queue at the bottleneck.
+type queueMonitor struct {
+	minima   [basePeriods]int64 // of the one-way delay, newest first
+	periodAt int64              // 0 before the first packet
+
+	since  int64 // send time of the first packet of the standing queue; 0: there is none
+	window window
+}
+
+// window is a run of consecutive packets that all waited in the queue.
+type window struct {
+	first, last       delivery
+	packets, bytes    int // that arrived after the first
+	lost, lostBytes   int
+	least, finalDelay int64 // queueing delays
+}
+
+type delivery struct{ sent, arrived int64 }
+
+// add takes a packet that arrived, with the packets that were lost just before it. It reports
+// whether the packet waited in a standing queue.
+func (q *queueMonitor) add(d delivery, size int, before losses) (standing bool) {
+	delay := q.delay(d)
+	if delay < standingDelay {
+		q.clear()
+		return false
+	}
+	if q.since == 0 {
+		q.since = d.sent
+	}
+	w := &q.window
+	if w.first == (delivery{}) {
+		*w = window{first: d, last: d, least: delay, finalDelay: delay}
+		return true
+	}
+	w.last = delivery{d.sent, max(w.last.arrived, d.arrived)}
+	w.packets, w.bytes = w.packets+1, w.bytes+size
+	w.lost, w.lostBytes = w.lost+before.packets, w.lostBytes+before.bytes
+	w.least, w.finalDelay = min(w.least, delay), delay
+	return true
+}
+
+func (q *queueMonitor) clear() { q.since, q.window = 0, window{} }
+
+func (q *queueMonitor) delay(d delivery) int64 {
+	oneWay := d.arrived - d.sent // includes the offset between the two clocks
+	switch {
+	case q.periodAt == 0:
+		for i := range q.minima {
+			q.minima[i] = oneWay
+		}
+		q.periodAt = d.sent
+	case d.sent-q.periodAt > basePeriod:
+		copy(q.minima[1:], q.minima[:])
+		q.minima[0], q.periodAt = oneWay, d.sent
+	}
+	q.minima[0] = min(q.minima[0], oneWay)
+	base := oneWay
+	for _, m := range q.minima {
+		base = min(base, m)
+	}
+	return oneWay - base
+}
+
+// take returns the window once its arrivals span a duration, and starts the next one.
+func (q *queueMonitor) take(span int64) (w window, ok bool) {
+	w = q.window
+	if w.packets < 2 || w.span() < span {
+		return w, false
+	}
+	q.window = window{first: w.last, last: w.last, least: w.finalDelay, finalDelay: w.finalDelay}
+	return w, true
+}
+
+func (w *window) span() int64 { return w.last.arrived - w.first.arrived }
+
+// rate is the arrival rate in bit/s.
+func (w *window) rate() float64 { return bitrate(w.bytes, w.span()) }
+
+// loss is the share of the bytes that were lost.
+func (w *window) loss() float64 { return float64(w.lostBytes) / float64(w.lostBytes+w.bytes) }
+
+// growing reports whether the packets were sent at least a fifth faster than they arrived.
+func (w *window) growing() bool { return 6*(w.last.sent-w.first.sent) < 5*w.span() }
+
+func bitrate(bytes int, span int64) float64 {
+	return float64(bytes) * 8 * float64(time.Second) / float64(span)
+}
