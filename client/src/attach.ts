@@ -1,10 +1,8 @@
 import type { TrackEncoding } from "./types.js";
 
-/** What the elements that show a track need of it; "paused" when none is visible. */
-export type Demand = TrackEncoding | "paused";
-
-// The layers of a 720p camera are 180, 360 and 720 pixels high. Each may be stretched by a quarter.
-const layerFor = (height: number): Demand => (height > 450 ? "h" : height > 225 ? "m" : height > 0 ? "l" : "paused");
+/** For publishers that do not declare their sizes: a 720p camera has 180, 360 and 720 pixels, each stretched by up to a quarter. */
+export const layerFor = (height: number): TrackEncoding => (height > 450 ? "h" : height > 225 ? "m" : "l");
+const LARGEST = 10_000; // pixels
 const SETTLE_MS = 150; // scrolling and resizing should not ask for key frames all the way
 
 /** The elements that play one track. They follow its id through outages and changes of device. */
@@ -13,7 +11,7 @@ export class Attachment {
   /** The browser wants a click or a key before it plays. */
   blocked = false;
   private track: MediaStreamTrack | null = null;
-  private demand?: Demand;
+  private height?: number;
   private timer?: number;
   private readonly schedule = () => {
     clearTimeout(this.timer);
@@ -29,7 +27,8 @@ export class Attachment {
   });
 
   constructor(
-    private readonly demanded: (demand: Demand) => void,
+    /** Gets the height in pixels of the largest visible element, or 0. */
+    private readonly demanded: (height: number) => void,
     private readonly blockedChanged: () => void,
   ) {}
 
@@ -59,7 +58,7 @@ export class Attachment {
   setTrack(track: MediaStreamTrack | null): void {
     if (track === this.track) return;
     this.track = track;
-    this.demand = undefined; // the server has forgotten it
+    this.height = undefined; // the server has forgotten it
     for (const [element, { detached }] of this.elements) this.feed(element, detached.signal);
     this.schedule();
   }
@@ -88,11 +87,11 @@ export class Attachment {
     if (this.track?.kind !== "video") return;
     const heights = [...this.elements].map(([element, { inView }]) => {
       const page = element.ownerDocument;
-      if (page.pictureInPictureElement === element) return Infinity;
+      if (page.pictureInPictureElement === element) return LARGEST;
       return inView && !page.hidden ? element.clientHeight * devicePixelRatio : 0;
     });
-    const demand = layerFor(Math.max(0, ...heights));
-    if (demand !== this.demand) this.demanded(demand);
-    this.demand = demand;
+    const height = Math.ceil(Math.max(0, ...heights));
+    if (height !== this.height) this.demanded(height);
+    this.height = height;
   }
 }

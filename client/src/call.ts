@@ -67,7 +67,7 @@ export class Call<P = Untyped> extends FishjamClient<P> {
 
   /**
    * Keeps a video or audio element in the container for each track but our own sound. They have
-   * the attributes data-peer, data-source, data-local and data-speaking. Returns what undoes it.
+   * the attributes data-peer, data-source, data-local, data-speaking and data-suspended. Returns what undoes it.
    */
   show(container: Element): () => void {
     const shown = new Map<string, { element: HTMLMediaElement; detach(): void }>();
@@ -86,7 +86,7 @@ export class Call<P = Untyped> extends FishjamClient<P> {
         ({ track, mutedBy }) => track && (!mutedBy || track.kind === "audio"),
       );
       keepOnly(new Set(tracks.map(({ trackId }) => trackId)));
-      for (const { trackId, track, endpoint, source = "" } of tracks) {
+      for (const { trackId, track, endpoint, source = "", suspended = false } of tracks) {
         let element = shown.get(trackId)?.element;
         if (!element) {
           // Without a width, the element's size would follow the layer, and the layer the size.
@@ -97,6 +97,7 @@ export class Call<P = Untyped> extends FishjamClient<P> {
         }
         Object.assign(element.dataset, { peer: endpoint.id, source });
         element.toggleAttribute("data-local", endpoint === local);
+        element.toggleAttribute("data-suspended", suspended);
         element.toggleAttribute("data-speaking", this.getSpeakers().includes(endpoint.id));
       }
     };

@@ -1,4 +1,4 @@
-import { Attachment } from "./attach.js";
+import { Attachment, layerFor } from "./attach.js";
 import { SOCKET_PATH, socketUrl } from "./dialer.js";
 import { Emitter } from "./emitter.js";
 import { WebRTCEndpoint } from "./endpoint.js";
@@ -254,10 +254,10 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
     const attachment =
       this.attachments.get(trackId) ??
       new Attachment(
-        (demand) => {
+        (height) => {
           if (!this.adaptive || !(trackId in this.getRemoteTracks())) return;
-          if (demand !== "paused") this.setTargetTrackEncoding(trackId, demand);
-          this.endpoint.setTrackPaused(trackId, demand === "paused");
+          if (height) this.endpoint.setTargetTrackEncoding(trackId, layerFor(height), height);
+          this.endpoint.setTrackPaused(trackId, !height);
         },
         () => this.endpoint.markChanged(),
       );

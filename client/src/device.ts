@@ -1,8 +1,8 @@
 import { Capture } from "./capture.js";
 import type { WebRTCEndpoint } from "./endpoint.js";
 import { FjordError } from "./errors.js";
-import { ENCODINGS } from "./localtrack.js";
-import type { MutedBy, TrackEncoding, TrackSource } from "./types.js";
+import { ENCODINGS } from "./layers.js";
+import type { MutedBy, SvcConfig, TrackEncoding, TrackSource } from "./types.js";
 
 const permissionFor = { camera: "publishVideo", microphone: "publishAudio", screen: "publishScreen" } as const;
 const cameraKbps = new Map<TrackEncoding, number>([
@@ -13,8 +13,10 @@ const cameraKbps = new Map<TrackEncoding, number>([
 
 /** A Capture that a call publishes. A camera or microphone keeps its track id while it is off. */
 export class Device extends Capture {
-  /** Send three layers. Set it before the first start. */
+  /** Send up to three layers. Set it before the first start. */
   simulcast: boolean;
+  /** Send scalable VP9 or AV1 in place of simulcast. Set it before the first start. */
+  svc?: SvcConfig;
   /** Those of its tracks; `active` is added, as applications of the published SDKs expect. */
   metadata: Record<string, unknown>;
   private readonly trackIds = new Map<string, string>(); // by kind
@@ -73,12 +75,12 @@ export class Device extends Capture {
     this.trackIds.delete(kind);
     if (own) return endpoint.removeTrack(own.trackId);
     if (!track) return;
-    const layered = this.simulcast && kind === "video";
+    const layered = this.simulcast && !this.svc && kind === "video";
     const layers = layered && {
       simulcastConfig: { enabled: true, activeEncodings: ENCODINGS, disabledEncodings: [] },
       maxBandwidth: cameraKbps,
     };
-    const { trackId, accepted } = endpoint.publish(track, { metadata, source, ...layers });
+    const { trackId, accepted } = endpoint.publish(track, { metadata, source, svc: this.svc, ...layers });
     this.trackIds.set(kind, trackId);
     endpoint.setTrackMuted(trackId, this.muted);
     return accepted.catch((error) => {

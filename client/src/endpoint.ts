@@ -1,7 +1,8 @@
 import { Emitter } from "./emitter.js";
 import { FjordError } from "./errors.js";
 import type { WebRTCEndpointEvents } from "./events.js";
-import { ENCODINGS, LocalTrack, type PublishOptions } from "./localtrack.js";
+import { ENCODINGS } from "./layers.js";
+import { LocalTrack, type PublishOptions } from "./localtrack.js";
 import { messageError, Outbox } from "./messages.js";
 import { Negotiation } from "./negotiation.js";
 import { deserialize, type Send, type SerializedMediaEvent, type ServerEvent, serialize, type TurnServer, uuid } from "./protocol.js";
@@ -39,7 +40,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   /** Sees every event after its listeners. */
   observer?: (event: keyof WebRTCEndpointEvents<P, T>, args: unknown[]) => void;
   private readonly roster: Roster<P, T>;
-  private readonly targets = new Map<string, TrackEncoding>();
+  private readonly targets = new Map<string, { variant: TrackEncoding; height?: number }>();
   private connecting = false;
   private estimation = 0n;
   private changePending = false;
@@ -74,7 +75,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   connect = (metadata: P): void => {
     this.setMetadata(metadata);
     this.connecting = true;
-    this.send("connect", { metadata: this.roster.local.metadata ?? null, fjordExtensions: true });
+    this.send("connect", { metadata: this.roster.local.metadata ?? null, fjordExtensions: true, fjordAdaptiveUplink: true });
   };
 
   /** Sets our metadata without telling anybody; throws what the parser throws. */
@@ -114,6 +115,16 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
         this.estimation = BigInt(Math.round(data.estimation));
         this.emit("bandwidthEstimationChanged", this.estimation);
         break;
+      case "layersWanted": {
+        const own = this.roster.local.tracks.get(data.trackId);
+        if (!own) break;
+        own.highestWanted = data.highest;
+        void own.updateSender();
+        break;
+      }
+      case "audioRedundancy":
+        this.negotiation?.setRedundancy(data.enabled);
+        break;
       case "permissions":
         this.setPermissions(data);
         break;
@@ -143,8 +154,8 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
       send: this.send,
       failed: (message) => this.emit("connectionError", message),
       ready: (track) => {
-        const variant = this.targets.get(track.trackId); // of before an outage, ours or its publisher's
-        if (variant) this.send("setTargetTrackVariant", { trackId: track.trackId, variant });
+        const target = this.targets.get(track.trackId); // of before an outage, ours or its publisher's
+        if (target) this.send("setTargetTrackVariant", { trackId: track.trackId, ...target });
         this.emit("trackReady", track);
       },
     });
@@ -205,9 +216,10 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
       simulcastConfig = own.simulcastConfig,
       maxBandwidth = 0,
       source,
+      svc,
     } = options;
     const metadata = parseTrack(rawMetadata);
-    Object.assign(own, { track, kind: track.kind, stream, rawMetadata, metadata, simulcastConfig, maxBandwidth, source });
+    Object.assign(own, { track, kind: track.kind, stream, rawMetadata, metadata, simulcastConfig, maxBandwidth, source, svc });
     const accepted = new Promise<void>((resolve, reject) => {
       own.settle = (error) => {
         if (!error) return resolve();
@@ -241,6 +253,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     if (track && !own.stream?.getTracks().includes(track)) own.stream = new MediaStream([track]);
     if (track && own.muted) track.enabled = false;
     await own.transceiver?.sender.replaceTrack(track);
+    await this.negotiation?.refit(own);
     if (track) this.emit("localTrackReplaced", { trackId, track, metadata });
   }
 
@@ -273,15 +286,18 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
 
   private setLimit(own: LocalTrack<P, T>, limit: TrackBandwidthLimit): Promise<boolean> {
     own.maxBandwidth = limit;
-    this.send("trackVariantBitrates", { trackId: own.trackId, variantBitrates: own.bitrates() });
+    this.send("trackVariantBitrates", own.declaration());
     return own.updateSender();
   }
 
-  setTargetTrackEncoding(trackId: string, variant: TrackEncoding): void {
-    if (!this.roster.remoteTracks().get(trackId)?.simulcastConfig.enabled) return;
-    this.targets.set(trackId, variant);
-    this.send("setTargetTrackVariant", { trackId, variant });
-    this.emit("targetTrackEncodingRequested", { trackId, variant });
+  /** With a height in pixels, Fjord chooses by that if it knows the sizes of the layers. */
+  setTargetTrackEncoding(trackId: string, variant: TrackEncoding, height?: number): void {
+    const track = this.roster.remoteTracks().get(trackId);
+    const simulcast = track?.simulcastConfig.enabled;
+    if (!track || !(simulcast || this.extended)) return; // any track may have spatial layers
+    this.targets.set(trackId, { variant, height });
+    this.send("setTargetTrackVariant", { trackId, variant, height });
+    if (simulcast) this.emit("targetTrackEncodingRequested", { trackId, variant });
   }
 
   enableTrackEncoding(trackId: string, encoding: TrackEncoding): void {

@@ -32,6 +32,8 @@ export interface SharedEvents<P, T> {
   trackUpdated: (context: TrackContext<P, T>) => void;
   /** A track was muted or unmuted, perhaps one of our own. */
   trackMuteChanged: (context: TrackContext<P, T>) => void;
+  /** The server has paused or resumed a video for our bandwidth: see `suspended`. */
+  trackSuspendedChanged: (context: TrackContext<P, T>) => void;
   /** The ids of those who speak now, with our own. */
   speakersChanged: (peerIds: string[]) => void;
   permissionsChanged: (permissions: Permissions) => void;

@@ -1,6 +1,7 @@
 import type { FjordError } from "./errors.js";
+import { ENCODINGS, fitLadder, type Ladder, layersToSend, shareOfPixels } from "./layers.js";
 import { Track } from "./track.js";
-import type { SimulcastConfig, TrackBandwidthLimit, TrackEncoding, TrackSource } from "./types.js";
+import type { SimulcastConfig, SvcConfig, TrackBandwidthLimit, TrackEncoding, TrackSource } from "./types.js";
 
 export interface PublishOptions<T> {
   stream?: MediaStream;
@@ -8,11 +9,10 @@ export interface PublishOptions<T> {
   simulcastConfig?: SimulcastConfig;
   maxBandwidth?: TrackBandwidthLimit;
   source?: TrackSource;
+  /** Scalable video, in place of simulcast. */
+  svc?: SvcConfig;
 }
 
-export const ENCODINGS: TrackEncoding[] = ["l", "m", "h"];
-const scale = { l: 4, m: 2, h: 1 };
-const shareOfPixels = { l: 1 / 21, m: 4 / 21, h: 16 / 21 };
 // What the server is told to expect where there is no limit, in bit/s.
 const usualBitrate = { audio: 50_000, l: 150_000, m: 500_000, h: 2_500_000 };
 
@@ -21,19 +21,44 @@ export class LocalTrack<P, T> extends Track<P, T> {
   kind = "";
   muted = false;
   transceiver?: RTCRtpTransceiver;
+  svc?: SvcConfig;
+  /** The highest simulcast layer that has a subscriber. */
+  highestWanted: TrackEncoding = "h";
+  private size: MediaTrackSettings = {};
   /** Settles the promise of addTrack; later calls do nothing. */
   settle: (error?: FjordError) => void = () => {};
   // Browsers refuse a setParameters while another one runs.
   private updates: Promise<unknown> = Promise.resolve();
 
   addTo(connection: RTCPeerConnection): void {
-    const sendEncodings = this.simulcastConfig.enabled ? ENCODINGS.map((rid) => ({ rid, scaleResolutionDownBy: scale[rid] })) : [{}];
+    this.resized();
+    const svc = this.simulcastConfig.enabled ? undefined : this.svc;
+    const isWanted = ({ mimeType }: RTCRtpCodec) => mimeType.toLowerCase() === `video/${svc?.codec}`;
+    const codecs = (svc && RTCRtpSender.getCapabilities(this.kind)?.codecs) || [];
+    const scalable = codecs.some(isWanted) ? { scalabilityMode: svc?.scalabilityMode ?? "L3T3_KEY" } : undefined;
+    const sendEncodings: object[] = this.simulcastConfig.enabled ? ENCODINGS.map((rid) => ({ rid })) : [{ ...scalable }];
     for (const encoding of sendEncodings) this.configure(encoding);
     this.transceiver = connection.addTransceiver(this.track ?? this.kind, {
       direction: "sendonly",
       streams: this.stream ? [this.stream] : [],
       sendEncodings,
     });
+    if (scalable) this.transceiver.setCodecPreferences([...codecs.filter(isWanted), ...codecs.filter((codec) => !isWanted(codec))]);
+  }
+
+  /** Reads the source's size, and returns whether it has changed. A source that is off keeps its last size. */
+  resized(): boolean {
+    const { width, height } = this.track?.getSettings() ?? {};
+    if (!width || !height || (width === this.size.width && height === this.size.height)) return false;
+    this.size = { width, height };
+    return true;
+  }
+
+  /** What the server is to expect: bitrates, and the heights by which it serves subscribers. */
+  declaration(): object {
+    const layers: Ladder = this.simulcastConfig.enabled ? this.ladder() : { h: 1 };
+    const heights = Object.entries(layers).map(([rid, scale]) => [rid, Math.round((this.size.height ?? 0) / scale)]);
+    return { trackId: this.trackId, variantBitrates: this.bitrates(), variantHeights: Object.fromEntries(heights) };
   }
 
   /** Brings the sender in line with the layers and limits. Resolves to whether the browser took them. */
@@ -56,6 +81,7 @@ export class LocalTrack<P, T> extends Track<P, T> {
   detach(): void {
     this.transceiver = undefined;
     this.vadStatus = "silence";
+    this.highestWanted = "h";
     this.updates = Promise.resolve(); // those of a closed connection may never settle
   }
 
@@ -68,7 +94,7 @@ export class LocalTrack<P, T> extends Track<P, T> {
   /** The limit of a layer in kbit/s. A single limit for all is divided by their numbers of pixels. */
   limit(rid: TrackEncoding = "h"): number {
     if (typeof this.maxBandwidth !== "number") return this.maxBandwidth.get(rid) ?? 0;
-    return this.maxBandwidth * (this.simulcastConfig.enabled ? shareOfPixels[rid] : 1);
+    return this.maxBandwidth * (this.simulcastConfig.enabled ? shareOfPixels(this.ladder(), rid) : 1);
   }
 
   /** What the server is to expect, in bit/s. */
@@ -82,13 +108,28 @@ export class LocalTrack<P, T> extends Track<P, T> {
     return ENCODINGS.filter((rid) => enabled && (!activeEncodings.includes(rid) || disabledEncodings.includes(rid)));
   }
 
+  /** The simulcast layers to encode now. */
+  sentEncodings(): TrackEncoding[] {
+    const [ladder, inactive] = [this.ladder(), this.inactiveEncodings()];
+    return layersToSend(
+      ENCODINGS.filter((rid) => ladder[rid] && !inactive.includes(rid)),
+      this.highestWanted,
+    );
+  }
+
+  private ladder(): Ladder {
+    return fitLadder(this.size, this.inactiveEncodings());
+  }
+
   private maxBitrate(rid: TrackEncoding): number | undefined {
     return Math.round(this.limit(rid) * 1000) || undefined;
   }
 
   private configure(encoding: RTCRtpEncodingParameters): void {
     const rid = (encoding.rid || "h") as TrackEncoding;
-    encoding.active = !this.inactiveEncodings().includes(rid);
     encoding.maxBitrate = this.maxBitrate(rid);
+    if (!this.simulcastConfig.enabled) return;
+    encoding.active = this.sentEncodings().includes(rid);
+    encoding.scaleResolutionDownBy = this.ladder()[rid] ?? 1;
   }
 }

@@ -1,9 +1,14 @@
 import { FjordError } from "./errors.js";
+import { ENCODINGS } from "./layers.js";
 import { Liveness } from "./liveness.js";
 import type { LocalTrack } from "./localtrack.js";
 import { iceServer, type OfferData, type SdpAnswer, type Send, type TurnServer } from "./protocol.js";
 import type { Roster } from "./roster.js";
+import { withLipSync, withoutRedundancy, withReceiverRtt } from "./sdp.js";
 import type { Track } from "./track.js";
+
+// Tracks have no event for a new size, as after applyConstraints or when a shared window is resized.
+const RESIZE_POLL_MS = 1000;
 
 /** One RTCPeerConnection and its rounds of offerData, sdpOffer and sdpAnswer. The server begins each. */
 export class Negotiation<P, T> {
@@ -11,8 +16,10 @@ export class Negotiation<P, T> {
   readonly liveness: Liveness;
   // Steps run in the order of the server's events, though each waits for the browser.
   private steps: Promise<void> = Promise.resolve();
-  private unanswered?: { offer: object; tracks: LocalTrack<P, T>[]; askedAgain: boolean };
+  private unanswered?: { offer: { sdpOffer: RTCSessionDescriptionInit }; tracks: LocalTrack<P, T>[]; askedAgain: boolean };
   private restartWanted = false;
+  private redundancy = true;
+  private settled?: { offer: RTCSessionDescriptionInit; answer: string };
 
   constructor(
     public turnServers: TurnServer[],
@@ -29,6 +36,32 @@ export class Negotiation<P, T> {
     this.connection.onconnectionstatechange = () => {
       if (this.connection.connectionState === "failed") hooks.failed("The media connection has failed.");
     };
+    const poll = setInterval(() => {
+      if (this.closed()) clearInterval(poll);
+      else for (const track of roster.local.tracks.values()) void this.refit(track);
+    }, RESIZE_POLL_MS);
+  }
+
+  /** Fits a track's layers to the size of its source. */
+  async refit(track: LocalTrack<P, T>): Promise<void> {
+    if (!track.transceiver || !track.resized()) return;
+    this.declare(track);
+    if (track.simulcastConfig.enabled) await track.updateSender();
+  }
+
+  /**
+   * Turns RED for our audio on or off. setParameters cannot do that, so the browser reads the last
+   * offer and answer again. The server accepts both formats, and needs no new round.
+   */
+  setRedundancy(enabled: boolean): void {
+    this.enqueue(async () => {
+      if (this.redundancy === enabled) return;
+      this.redundancy = enabled;
+      const { settled } = this;
+      if (this.unanswered || !settled || withoutRedundancy(settled.answer) === settled.answer) return;
+      await this.applyOffer(settled.offer);
+      await this.applyAnswer(settled.answer);
+    });
   }
 
   restartIce(): void {
@@ -51,7 +84,8 @@ export class Negotiation<P, T> {
     this.enqueue(async () => {
       const round = this.unanswered;
       if (!round) return;
-      await this.connection.setRemoteDescription({ type: "answer", sdp: withLipSync(sdp, trackOf) });
+      this.settled = { offer: round.offer.sdpOffer, answer: withLipSync(sdp, trackOf) };
+      await this.applyAnswer(this.settled.answer);
       if (this.closed()) return;
       this.unanswered = undefined;
       for (const { mid, receiver, currentDirection } of this.connection.getTransceivers()) {
@@ -62,8 +96,6 @@ export class Negotiation<P, T> {
         this.hooks.ready(track);
       }
       for (const track of round.tracks) this.confirm(track, midToTrackId[track.transceiver?.mid ?? ""] === track.trackId);
-      // Chromium turns all layers on that an answer names.
-      for (const track of this.roster.local.tracks.values()) if (track.inactiveEncodings().length) void track.updateSender();
       if (this.extended) this.hooks.send("answerApplied");
       if (round.askedAgain) this.hooks.send("renegotiateTracks");
     });
@@ -72,6 +104,24 @@ export class Negotiation<P, T> {
   candidate(candidate: RTCIceCandidateInit): void {
     // That of an answer which we have passed over is refused, and not needed.
     this.enqueue(() => this.connection.addIceCandidate(candidate).catch(() => {}));
+  }
+
+  private async applyOffer(offer: RTCSessionDescriptionInit): Promise<void> {
+    const changed = { type: offer.type, sdp: this.extended ? withReceiverRtt(offer.sdp ?? "") : offer.sdp };
+    // The standard lets a browser refuse a changed offer.
+    await this.connection.setLocalDescription(changed).catch(() => this.connection.setLocalDescription(offer));
+  }
+
+  private async applyAnswer(sdp: string): Promise<void> {
+    await this.connection.setRemoteDescription({ type: "answer", sdp: this.redundancy ? sdp : withoutRedundancy(sdp) });
+    // Chromium turns all layers on that an answer names.
+    for (const track of this.roster.local.tracks.values()) {
+      if (track.simulcastConfig.enabled && track.sentEncodings().length < ENCODINGS.length) void track.updateSender();
+    }
+  }
+
+  private declare(track: LocalTrack<P, T>): void {
+    if (this.extended && track.kind === "video") this.hooks.send("trackVariantBitrates", track.declaration());
   }
 
   private async createOffer({ tracksTypes, integratedTurnServers }: OfferData) {
@@ -93,7 +143,7 @@ export class Negotiation<P, T> {
     // An offer needs an m-line, even if the track that we asked for is gone again.
     if (!connection.getTransceivers().length) connection.addTransceiver("audio", { direction: "inactive" });
     const sdpOffer = await connection.createOffer({ iceRestart: restart && connection.remoteDescription !== null });
-    await connection.setLocalDescription(sdpOffer);
+    await this.applyOffer(sdpOffer);
     const tracks = [...this.roster.local.tracks.values()].filter((track) => track.transceiver?.mid);
     const byId = (value: (track: LocalTrack<P, T>) => unknown) => Object.fromEntries(tracks.map((t) => [t.trackId, value(t)]));
     const offer = {
@@ -113,6 +163,7 @@ export class Negotiation<P, T> {
       return;
     }
     for (const encoding of track.inactiveEncodings()) this.hooks.send("disableTrackEncoding", { trackId: track.trackId, encoding });
+    this.declare(track);
     track.settle();
   }
 
@@ -129,17 +180,4 @@ export class Negotiation<P, T> {
         this.hooks.failed(`The negotiation has failed: ${error}`);
       });
   }
-}
-
-// Browsers keep sound and picture in step only within one stream, and the server gives each track
-// its own. This puts a peer's camera and microphone into one, and its screen into another.
-function withLipSync<P, T>(sdp: string, trackOf: (mid?: string) => Track<P, T> | undefined): string {
-  const sections = sdp.split(/^(?=m=)/m).map((section) => {
-    const track = trackOf(/^a=mid:(\S+)/m.exec(section)?.[1]);
-    if (!track) return section;
-    const type = track.source ?? (track.rawMetadata as { type?: unknown } | null)?.type;
-    const screen = typeof type === "string" && /screen/i.test(type);
-    return section.replace(/^a=msid:\S+/m, `a=msid:${track.endpoint.id}${screen ? "-screen" : ""}`);
-  });
-  return sections.join("");
 }

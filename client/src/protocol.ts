@@ -35,6 +35,9 @@ interface ServerEvents {
   tracksRemoved: { endpointId: string; trackIds: string[] };
   trackUpdated: { endpointId: string; trackId: string; metadata: unknown };
   trackMuted: { endpointId: string; trackId: string; mutedBy?: MutedBy };
+  trackSuspended: { endpointId: string; trackId: string; suspended: boolean };
+  layersWanted: { trackId: string; highest: TrackEncoding };
+  audioRedundancy: { enabled: boolean };
   trackEncodingEnabled: { endpointId: string; trackId: string; encoding: TrackEncoding };
   trackEncodingDisabled: { endpointId: string; trackId: string; encoding: TrackEncoding };
   encodingSwitched: { endpointId: string; trackId: string; encoding: TrackEncoding; reason: string };

@@ -69,6 +69,10 @@ export class Roster<P, T> {
         track.vadStatus = "silence";
         this.events.emit("trackMuteChanged", track);
         break;
+      case "trackSuspended":
+        track.suspended = data.suspended;
+        this.events.emit("trackSuspendedChanged", track);
+        break;
       case "trackEncodingEnabled":
       case "trackEncodingDisabled":
         track.setEncodingDisabled(data.encoding, type === "trackEncodingDisabled");

@@ -36,6 +36,7 @@ export class Track<P, T> extends Emitter<TrackContextEvents<P, T>> implements Tr
   encodingReason?: EncodingReason;
   source?: TrackSource;
   mutedBy?: MutedBy;
+  suspended = false;
 
   constructor(
     readonly endpoint: Endpoint<P, T>,

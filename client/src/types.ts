@@ -7,7 +7,7 @@ export type Untyped = any;
 /** Checks metadata, and throws if they have the wrong shape. */
 export type MetadataParser<M> = (rawMetadata: unknown) => M;
 export type VadStatus = "speech" | "silence";
-/** A simulcast layer: a quarter, half and all of the camera's width. */
+/** A simulcast layer: a quarter, half and all of the source's width. Below 960×540, "m" is all of it; below 480×270, "l" is. */
 export type TrackEncoding = "l" | "m" | "h";
 export type EncodingReason = "other" | "encodingInactive" | "lowBandwidth";
 /** In kbit/s; 0 is no limit. */
@@ -22,6 +22,13 @@ export interface SimulcastConfig {
   enabled: boolean;
   activeEncodings: TrackEncoding[];
   disabledEncodings: TrackEncoding[];
+}
+
+/** Scalable video coding. A browser or a room without the codec uses its usual one. */
+export interface SvcConfig {
+  codec: "vp9" | "av1";
+  /** Default: "L3T3_KEY". */
+  scalabilityMode?: string;
 }
 
 export interface Permissions {
@@ -71,6 +78,8 @@ export interface TrackContext<P, T> extends Readonly<WithMetadata<T>>, Emitter<T
   readonly source?: TrackSource;
   /** Undefined unless it is muted. */
   readonly mutedBy?: MutedBy;
+  /** The server has paused this video because our bandwidth is too low. It resumes by itself. */
+  readonly suspended?: boolean;
 }
 
 export interface ReceivedMessage {

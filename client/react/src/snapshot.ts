@@ -3,9 +3,22 @@ import type { Endpoint, TrackContext } from "@fjord-media/client";
 import type { PeerState, Track } from "./types.js";
 
 export function trackState<P, T>(context: TrackContext<P, T>): Track<T> {
-  const { trackId, track, stream, metadata, rawMetadata, metadataParsingError, vadStatus, source, mutedBy } = context;
+  const { trackId, track, stream, metadata, rawMetadata, metadataParsingError, vadStatus, source, mutedBy, suspended } = context;
   const { encoding = null, simulcastConfig = null } = context;
-  return { trackId, track, stream, metadata, rawMetadata, metadataParsingError, vadStatus, source, mutedBy, encoding, simulcastConfig };
+  return {
+    trackId,
+    track,
+    stream,
+    metadata,
+    rawMetadata,
+    metadataParsingError,
+    vadStatus,
+    source,
+    mutedBy,
+    suspended,
+    encoding,
+    simulcastConfig,
+  };
 }
 
 export function peerState<P, T>(endpoint: Endpoint<P, T>): PeerState<P, T> {

@@ -27,6 +27,8 @@ export interface Track<T> extends WithMetadata<T> {
   vadStatus: VadStatus;
   source?: TrackSource;
   mutedBy?: MutedBy;
+  /** The server has paused this video because our bandwidth is too low. */
+  suspended?: boolean;
 }
 
 export type Origin<P> = WithMetadata<P> & { id: string; type: string };

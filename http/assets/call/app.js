@@ -125,16 +125,18 @@ function tilesOf(endpoint, own) {
   const name = own ? "You" : nameOf(endpoint);
   const person = { key: endpoint.id, name, audio: [], speaks: call.getSpeakers().includes(endpoint.id), mirrored: own && !testPicture };
   const screens = [];
-  for (const { trackId, track, metadata, mutedBy } of endpoint.tracks.values()) {
+  for (const { trackId, track, metadata, mutedBy, suspended } of endpoint.tracks.values()) {
     const active = metadata?.active !== false && !mutedBy;
     const screen = typeof metadata?.type === "string" && /screen/i.test(metadata.type);
+    const note = suspended ? "video paused: your connection is too slow" : undefined;
     if (track?.kind === "audio") {
       if (!own) person.audio.push(trackId);
       if (!active && !screen) person.note = "muted";
     } else if (track && active && screen) {
-      screens.push({ key: trackId, name: own ? "Your screen" : `${name}’s screen`, video: trackId, screen, whole: true });
+      screens.push({ key: trackId, name: own ? "Your screen" : `${name}’s screen`, note, video: trackId, screen, whole: true });
     } else if (track && active) {
       Object.assign(person, { video: trackId, whole: metadata?.type === "test picture" });
+      person.note ??= note;
     }
   }
   return [person, ...screens];

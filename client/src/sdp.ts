@@ -1,0 +1,40 @@
+// Changes to offers and answers before the browser applies them.
+import type { Track } from "./track.js";
+
+const sectionsOf = (sdp: string) => sdp.split(/^(?=m=)/m);
+
+/**
+ * Has libwebrtc measure its RTT with extended reports (RFC 3611), which it supports but does not
+ * offer. Otherwise a client that sends nothing leaves no room for retransmissions in its jitter buffer.
+ */
+export function withReceiverRtt(sdp: string): string {
+  if (/^o=mozilla/m.test(sdp)) return sdp;
+  const isReceivedVideo = (section: string) => section.startsWith("m=video") && /^a=recvonly/m.test(section) && !/ rrtr/.test(section);
+  return sectionsOf(sdp)
+    .map((section) => (isReceivedVideo(section) ? `${section}a=rtcp-fb:* rrtr\r\n` : section))
+    .join("");
+}
+
+/** A browser sends RED if the answer lists it before Opus. This moves it to the end. */
+export function withoutRedundancy(sdp: string): string {
+  const sections = sectionsOf(sdp).map((section) => {
+    const red = /^a=rtpmap:(\d+) red\//im.exec(section)?.[1];
+    return red ? section.replace(new RegExp(`^(m=audio \\S+ \\S+) ${red} ([\\d ]+)`), `$1 $2 ${red}`) : section;
+  });
+  return sections.join("");
+}
+
+/**
+ * Browsers synchronize audio and video only within one stream, and the server gives each track its
+ * own. This puts a peer's camera and microphone into one, and its screen into another.
+ */
+export function withLipSync<P, T>(sdp: string, trackOf: (mid?: string) => Track<P, T> | undefined): string {
+  const sections = sectionsOf(sdp).map((section) => {
+    const track = trackOf(/^a=mid:(\S+)/m.exec(section)?.[1]);
+    if (!track) return section;
+    const type = track.source ?? (track.rawMetadata as { type?: unknown } | null)?.type;
+    const screen = typeof type === "string" && /screen/i.test(type);
+    return section.replace(/^a=msid:\S+/m, `a=msid:${track.endpoint.id}${screen ? "-screen" : ""}`);
+  });
+  return sections.join("");
+}
