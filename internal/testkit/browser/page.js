@@ -118,6 +118,7 @@ const figures = (report) => ({
   frames: report.framesDecoded ?? 0, width: report.frameWidth ?? 0, height: report.frameHeight ?? 0,
   freezes: report.freezeCount ?? 0, frozen: report.totalFreezesDuration ?? 0,
   energy: report.totalAudioEnergy ?? 0, packets: report.packetsReceived ?? 0, lost: report.packetsLost ?? 0,
+  samples: report.totalSamplesReceived ?? 0, concealed: report.concealedSamples ?? 0,
 });
 
 // statsOf returns nothing when the connection closes before it has answered: Firefox
@@ -160,6 +161,7 @@ const remote = (context, inbound) => {
   return {
     peer: (context.endpoint ?? context.peer).id, metadata: context.metadata ?? null, encoding: context.encoding ?? "",
     simulcast: context.simulcastConfig ?? null, ready: !!track, kind: track?.kind ?? "", voice: context.vadStatus ?? "",
+    suspended: context.suspended ?? false,
     ...inbound.get(track?.id),
   };
 };
@@ -180,7 +182,9 @@ globalThis.peer = {
     const simulcast = active.length
       ? { enabled: true, activeEncodings: active, disabledEncodings: [] } : undefined;
     const limits = simulcast && new Map([["l", 150], ["m", 500], ["h", 1500]]);
-    const trackId = await client.addTrack(track, stream, wish.metadata, simulcast, limits);
+    const trackId = wish.svc
+      ? client.publish(track, { svc: { codec: wish.svc } }).trackId
+      : await client.addTrack(track, stream, wish.metadata, simulcast, limits);
     local.set(trackId, track);
     return trackId;
   },

@@ -50,6 +50,9 @@ type remote struct {
 	Frozen        float64 // seconds
 	Energy        float64 // of the audio
 	Packets, Lost int
+
+	Samples, Concealed int // of the audio
+	Suspended          bool
 }
 
 // outbound is a stream that the page sends.
