@@ -16,10 +16,10 @@ export FJORD_BIN   := $(BIN)
 SUITES := CGO_ENABLED=0 $(GO) run -trimpath ./internal/testkit/suites
 
 .DEFAULT_GOAL := help
-.PHONY: help build client demo run test verify race fuzz bench interop e2e soak lint golangci deps tidy generate install release image image-ffmpeg clean
+.PHONY: help build client demo run test verify race fuzz bench bench-quality interop e2e soak lint golangci deps tidy generate install release image image-ffmpeg clean
 
 help: ## show this list
-	@awk 'BEGIN {FS = ":.*## "} /^[a-z0-9-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk 'BEGIN {FS = ":.*## "} /^[a-z0-9-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## build the static binary bin/fjord
 	CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/fjord
@@ -50,6 +50,11 @@ fuzz: ## run every fuzz target for FUZZTIME (10s) each
 
 bench: build ## print the figures of a node: latencies, creations per second, memory, start-up
 	$(GO) test -tags $(TAGS),bench -count=1 -timeout 30m -v -run '^TestBench' ./internal/testkit/bench
+	@$(MAKE) --no-print-directory bench-quality
+
+bench-quality: build ## compare what browsers decode on bad networks with LiveKit (needs root)
+	@scripts/deps.sh test
+	internal/testkit/bench/quality/run.sh
 
 interop: deps build ## tests against real BEAM nodes (FJORD_OTP_ROOTS chooses them) and OTP's own epmd_SUITE
 	$(SUITES) interop epmdsuite

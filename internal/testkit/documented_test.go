@@ -22,7 +22,7 @@ var notRun = []struct {
 	why     string
 }{
 	{regexp.MustCompile(`^(make (test|verify|interop)|go test .*|go run \./internal/testkit/suites .*)$`), "runs the tests themselves"},
-	{regexp.MustCompile(`^make bench$`), "prints figures, and takes minutes of a quiet machine"},
+	{regexp.MustCompile(`^(make bench(-quality)?|.*/run\.sh)( .*)?$`), "prints figures, and takes minutes of a quiet machine"},
 	{regexp.MustCompile(`^(helm|kubectl) `), "takes a Kubernetes cluster; the folder deploy has tests of the chart"},
 	{regexp.MustCompile(`^eval .*/otp/trees\.sh `), "fetches other releases of OTP"},
 }

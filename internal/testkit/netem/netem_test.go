@@ -1,0 +1,46 @@
+package netem
+
+import (
+	"syscall"
+	"testing"
+	"time"
+)
+
+// carry offers 1 Mbit/s of UDP for ten simulated seconds, and returns how many of the 1,000 packets
+// arrived and their longest delay.
+func carry(s Shape) (arrived int, longest time.Duration) {
+	var l Link
+	start := time.Unix(1000, 0)
+	l.Set(s, 1, 1, start)
+	for tick := range 11_000 {
+		now := start.Add(time.Duration(tick) * time.Millisecond)
+		if tick%10 == 0 && tick < 10_000 {
+			packet := make([]byte, 1250)
+			packet[9], packet[20], packet[21] = syscall.IPPROTO_UDP, byte(tick>>8), byte(tick)
+			l.Admit(packet, now)
+		}
+		for data, _ := l.Next(now); data != nil; data, _ = l.Next(now) {
+			arrived++
+			longest = max(longest, time.Duration(tick-int(data[20])<<8-int(data[21]))*time.Millisecond)
+		}
+	}
+	return arrived, longest
+}
+
+func TestShapes(t *testing.T) {
+	for name, c := range map[string]struct {
+		shape       Shape
+		least, most int
+		longest     time.Duration
+	}{
+		"delay":      {Shape{Delay: 40}, 1000, 1000, 40 * time.Millisecond},
+		"jitter":     {Shape{Jitter: 60}, 1000, 1000, 60 * time.Millisecond},
+		"loss":       {Shape{Loss: 20}, 760, 840, 0},
+		"outages":    {Shape{Burst: 100, BurstEvery: 1000}, 870, 930, 0},
+		"bottleneck": {Shape{Kbps: 500, Queue: 200}, 505, 515, 220 * time.Millisecond},
+	} {
+		if arrived, longest := carry(c.shape); arrived < c.least || arrived > c.most || longest != c.longest {
+			t.Errorf("%s: %d packets arrived, after up to %v", name, arrived, longest)
+		}
+	}
+}
