@@ -134,20 +134,29 @@ func (d *downlink) allocate(now int64) {
 		d.pacing.rate.Store(int64(b.state.Pace * float64(d.videoRate())))
 		return
 	}
+	d.skipBacklog(now)
 	retransmitted := b.state.RandomLoss / (1 - b.state.RandomLoss)
 	video, wanted := d.allocateVideo(int(float64(b.estimate-audio)/(1+retransmitted)), now)
 	if wanted > 0 {
 		b.wanted = audio + int(float64(wanted)*(1+retransmitted))
 	}
-	room := int(usable*float64(b.estimate)) - audio
+	room := max(int(usable*float64(b.estimate))-audio, bwe.Least)
 	b.repairRate = max(room-video, b.estimate/20)
 	b.copies = min(b.copies, int(float64(b.repairRate)/(1.2*retransmitted*float64(video)+1)))
+	d.pacing.rate.Store(int64(b.paceRate(audio, video, room)))
+}
 
-	pace := int(b.state.Pace * float64(video))
-	if wanted > 0 && !b.state.Competing && (pace == 0 || room < pace) {
-		pace = max(room, video+video/10) // keyframes wait here, where audio can pass them
+// paceRate is the pacer's rate on a limited link. Keyframes then wait in the pacer, where audio can
+// pass them, and not in the link's queue.
+func (b *bandwidth) paceRate(audio, video, room int) int {
+	if slices.ContainsFunc(b.tracks, func(t allocator.Track) bool { return t.Priority == allocator.Screen }) {
+		return max(b.estimate-audio, bwe.Least) // a slide keeps the pacer busy for seconds, so the margin stays free
 	}
-	d.pacing.rate.Store(int64(pace))
+	spread, fitted := int(b.state.Pace*float64(video)), max(room, video+video/20)
+	if b.state.Competing || spread > 0 && spread < fitted { // beside another flow the queue is full anyway
+		return spread
+	}
+	return fitted
 }
 
 // copiesFor is how often a video retransmission is sent. Under random loss a lost retransmission

@@ -89,3 +89,26 @@ func TestPacing(t *testing.T) {
 		return b.Received("a:v").Gaps == before.Gaps && monitor.Read().Path.Paced > 0
 	})
 }
+
+// A screen share whose frames each take more than a second of the link arrives whole, and the
+// audio beside it loses nothing.
+func TestLargeSlidesOnANarrowLink(t *testing.T) {
+	t.Parallel()
+	const packets = 100
+	lab := sfupeer.NewLab(t, behindPath)
+	path, room := sfupeer.NewPath(t, lab), lab.Room(sfu.RoomOptions{})
+	a, _ := lab.Join(room, "a", sfupeer.Options{})
+	publish(t, a, &sfupeer.Source{ID: "a:audio", Kind: "audio", Codec: "opus", Size: 80}, &sfupeer.Source{
+		ID: "a:screen", Kind: "video", Codec: "VP8", Metadata: map[string]any{"type": "screen"}, Interval: 3 * time.Second, Packets: packets, Size: 1100,
+	})
+	lab.Until("the publisher connects", a, a.Connected)
+	path.Spare()
+	b, _ := lab.Join(room, "b", sfupeer.Options{})
+	lab.Flows(b, "a:audio", 50)
+	path.Impair(sfupeer.Impairment{}, sfupeer.Impairment{Bitrate: 700_000})
+	testkit.Within(t, sfupeer.Limit, "a slide arrives without loss", func() bool {
+		screen, audio := b.Received("a:screen"), b.Received("a:audio")
+		lab.Flows(b, "a:screen", packets)
+		return b.Received("a:screen").Gaps == screen.Gaps && b.Received("a:audio").Gaps == audio.Gaps
+	})
+}

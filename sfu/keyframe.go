@@ -43,6 +43,9 @@ func (d *downlink) keyFrame(ssrc uint32, now int64) {
 		return
 	}
 	d.session.tally.KeyFrames.Add(1)
+	if t.track.screen.Load() && d.pacing.backlog(now) > int64(keyFrameSpacing) {
+		return // the client waits for a frame that is in the pacer, and asks again if that does not help
+	}
 	t.mu.Lock()
 	t.keyFrames.want(now)
 	t.mu.Unlock()

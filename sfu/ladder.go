@@ -34,6 +34,7 @@ func (l *ladder) build(d *downTrack) bool {
 	defer d.mu.Unlock()
 	c, list := &d.choice, d.track.variants
 	if c.paused || d.track.MutedBy() != "" {
+		c.suspended = false
 		return false
 	}
 	since, screen := d.track.quietSince(), d.track.screen.Load()

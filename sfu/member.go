@@ -117,7 +117,7 @@ func (m *Member) UpdateTrackMetadata(id string, metadata any) {
 		return
 	}
 	t.metadata.Store(&metadata)
-	t.screen.Store(isScreen(t.infoLocked()))
+	t.classify()
 	m.room.broadcast(m, TrackUpdated{Track: t, Metadata: metadata})
 	m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: t.infoLocked()})
 }

@@ -34,6 +34,21 @@ type pacedPacket struct {
 	retransmission bool
 }
 
+// class lets a screen share wait. One slide can take seconds on a narrow link, and is worth that.
+func (p pacedPacket) class() pacer.Class {
+	if p.track.track.screen.Load() && !p.retransmission {
+		return pacer.Bulk
+	}
+	return pacer.Live
+}
+
+// backlog is how far the screen shares are behind, in nanoseconds.
+func (p *pacing) backlog(now int64) int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.queue.Backlog(now)
+}
+
 // hold queues a packet, with a reference of its own. It reports false if the caller must send it now.
 func (p *pacing) hold(packet pacedPacket) bool {
 	rate := int(p.rate.Load())
@@ -44,7 +59,7 @@ func (p *pacing) hold(packet pacedPacket) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	idle := !p.draining.Load()
-	if idle && (rate == 0 || p.queue.Admit(size, rate, now)) || !p.queue.Push(packet, size, now) {
+	if idle && (rate == 0 || p.queue.Admit(size, rate, now)) || !p.queue.Push(packet, packet.class(), size, now) {
 		return false
 	}
 	packet.packet.Retain()
@@ -110,4 +125,26 @@ func (p *pacing) discard(track *downTrack) {
 		}
 		return queued.track == track
 	})
+}
+
+// maxBacklog is how far a screen share may fall behind. Its history must last longer, for
+// retransmissions.
+const (
+	maxBacklog    = int64(5 * time.Second)
+	screenHistory = 7 * time.Second
+)
+
+// skipBacklog restarts screen shares that are too far behind at a new keyframe.
+func (d *downlink) skipBacklog(now int64) {
+	if d.pacing.backlog(now) <= maxBacklog {
+		return
+	}
+	for _, t := range *d.list.Load() {
+		if t.audio == nil && t.track.screen.Load() {
+			t.mu.Lock()
+			t.stop()
+			t.mu.Unlock()
+			d.session.tally.Pauses.Add(1)
+		}
+	}
 }

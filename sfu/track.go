@@ -75,7 +75,6 @@ func newTrack(owner string, c TrackConfig, forwarded func(int)) *Track {
 	t := &Track{id: c.ID, owner: owner, config: c, forwarded: forwarded}
 	t.metadata.Store(&c.Metadata)
 	t.mutedBy.Store(&c.MutedBy)
-	t.screen.Store(isScreen(c.TrackInfo))
 	t.subs.Store(new([]Sink))
 	names := c.RIDs
 	if len(names) == 0 {
@@ -84,7 +83,19 @@ func newTrack(owner string, c TrackConfig, forwarded func(int)) *Track {
 	for i, rid := range names {
 		t.variants = append(t.variants, newVariant(t, i, rid))
 	}
+	t.classify()
 	return t
+}
+
+// classify notes whether the track is of a screen share, which its metadata may say.
+func (t *Track) classify() {
+	screen := isScreen(t.infoLocked())
+	t.screen.Store(screen)
+	for _, v := range t.variants {
+		if screen && t.Kind() == Video {
+			v.history.KeepFor(screenHistory)
+		}
+	}
 }
 
 // ID is the name its publisher gave it. Two endpoints may use the same one.

@@ -237,6 +237,7 @@ func (v *Variant) measure(elapsed int64) {
 		v.frameTime = elapsed / int64(v.frames)
 	}
 	if !v.track.Simulcast() || v.packets > 0 && !v.stopped() && (v.Active() || v.good > 0 || v.packets < activityLeast) {
+		v.meter.Slow = v.track.screen.Load()
 		rates := v.meter.Measure(elapsed)
 		v.layers.Store(&rates)
 	}

@@ -42,7 +42,10 @@ const (
 	growth     = 0.08
 	ahead      = 1.5
 	settleTime = int64(1500 * time.Millisecond)
-	// limitLifetime is how long congestion is remembered while the estimate is enough.
+	// A limit ends when probes find twice the capacity of the last cut, and at least wideRate:
+	// enough for the bursts of a screen share.
+	wideRate = 3_000_000
+	// limitLifetime is how long a limit lasts that no probe can test.
 	limitLifetime = int64(30 * time.Second)
 )
 
@@ -213,7 +216,7 @@ func (e *Estimator) expire(now int64) {
 		e.queue.clear()
 		e.competing = false
 	}
-	if e.wanted == 0 && !e.competing && now-e.congestedAt > limitLifetime {
-		e.limited = false
-	}
 }
+
+// wide is the estimate at which the path is no longer limited.
+func (e *Estimator) wide() float64 { return max(2*e.capacity, wideRate) }

@@ -36,7 +36,7 @@ type Estimator struct {
 
 // State is what is known about a path besides its bandwidth.
 type State struct {
-	// Limited is set while there is recent evidence of congestion. Otherwise the estimate is
+	// Limited is set from congestion until probes show that the path is wide. Otherwise the estimate is
 	// only a lower bound.
 	Limited bool
 	// Competing is set while another flow keeps the bottleneck's queue full.
@@ -104,6 +104,9 @@ func (e *Estimator) Feedback(fb *rtcp.TransportLayerCC, now int64) {
 	})
 	if e.bursts.judge(now, elapsed); e.bursts.startedAt == now {
 		e.loss.restart(now)
+	}
+	if e.limited {
+		e.loss.forgetEnded()
 	}
 	e.followQueue(now)
 	e.followLoss(now)

@@ -28,8 +28,23 @@ func TestLimitComesAndGoes(t *testing.T) {
 	}
 	p.capacity = 20_000_000
 	p.at(2, 5*time.Second)
-	if p.run(35*time.Second, nil); p.e.State().Limited {
+	if p.run(3*time.Second, nil); p.e.State().Limited {
 		t.Error("the limit is never forgotten")
+	}
+}
+
+// A limit lasts while it is real, even if everything fits: the next burst would overload the link.
+func TestLimitOutlastsTheDemand(t *testing.T) {
+	p := wide(t, simulcast...)
+	p.capacity = 750_000
+	p.at(1, time.Second)
+	p.video = allocator.Track{Steps: []int{30_000}}
+	if p.run(2*time.Minute, nil); !p.e.State().Limited || p.e.Estimate() > p.capacity || p.probed > 250_000 {
+		t.Errorf("estimate %d after %d bytes of padding, %+v", p.e.Estimate(), p.probed, p.e.State())
+	}
+	p.capacity = 20_000_000
+	if p.run(15*time.Second, nil); p.e.State().Limited {
+		t.Errorf("a wide path is limited at %d", p.e.Estimate())
 	}
 }
 

@@ -42,6 +42,7 @@ func (r ratio) value() float64 {
 type lossMeter struct {
 	fast, slow ratio // packets
 	verified   float64
+	clean      int // packets since the last loss
 
 	interval, previous ratio // bytes; previous is empty unless its loss was high
 	packets            int
@@ -54,6 +55,17 @@ func (m *lossMeter) add(size int, before losses) {
 	m.slow.add(before.packets, before.packets+1)
 	m.interval.add(before.bytes, before.bytes+size)
 	m.packets += before.packets + 1
+	if m.clean++; before.packets > 0 {
+		m.clean = 0
+	}
+}
+
+// forgetEnded halves the loss rate after a run without loss that it makes improbable (under 1 %).
+// On a limited path, redundancy that is no longer needed costs video.
+func (m *lossMeter) forgetEnded() {
+	if float64(m.clean)*m.rate() > 5 {
+		m.fast.lost, m.slow.lost, m.clean = m.fast.lost/2, m.slow.lost/2, 0
+	}
 }
 
 // late takes back the loss of a packet that was only reordered.

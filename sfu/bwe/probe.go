@@ -17,6 +17,7 @@ const (
 	// The interval after a failed probe doubles after steadyProbes failures in a row.
 	probeInterval = int64(1200 * time.Millisecond)
 	steadyProbes  = 12
+	idleInterval  = int64(8 * time.Second)
 
 	// A token bucket lets a probe pass but not the video that follows. So the wait after
 	// congestion doubles each time that congestion follows a raise.
@@ -62,6 +63,7 @@ func (e *Estimator) Probe(now int64, wanted int) int {
 	defer e.mu.Unlock()
 	e.wanted = float64(wanted)
 	e.expire(now)
+	e.limited = e.limited && (wanted > 0 || e.competing || e.rate < e.wide())
 	p := &e.probing
 	switch {
 	case p.start == 0:
@@ -90,18 +92,25 @@ func (e *Estimator) SkipProbes(now int64) {
 	}
 	e.wanted, e.probing.probe = 0, probe{}
 	e.expire(now)
+	e.limited = e.limited && (e.competing || now-e.congestedAt < limitLifetime)
 }
 
 func (e *Estimator) startProbe(now int64) {
 	p := &e.probing
-	if e.wanted <= e.rate || now < p.next || e.competing || e.queue.since != 0 {
+	target, next := e.wanted, p.next
+	if target <= e.rate && e.limited { // nothing waits for it, so failed probes are repeated rarely
+		if target = e.wide(); !p.bold {
+			next += idleInterval
+		}
+	}
+	if target <= e.rate || now < next || e.competing || e.queue.since != 0 {
 		return
 	}
 	ratio := carefulRatio
 	if p.bold || !e.limited {
 		ratio = boldRatio
 	}
-	rate := min(1.15*e.wanted/probeMargin, max(ratio*e.rate, e.rate+probeStep))
+	rate := min(1.15*target/probeMargin, max(ratio*e.rate, e.rate+probeStep))
 	p.probe = probe{start: now, end: now + probeLength, rate: rate, base: e.ledger.bytes.Load(), paddedAt: now}
 }
 

@@ -14,6 +14,7 @@ const maxAge = int64(time.Second)
 // use.
 type History struct {
 	mu    sync.Mutex
+	age   int64     // replaces maxAge if it is larger
 	slots []*Packet // by extended sequence number modulo length
 	last  uint64    // highest extended number, 0: none
 	tail  uint64    // nothing is kept below
@@ -23,6 +24,13 @@ type History struct {
 
 // NewHistory makes a history of size packets (a power of two).
 func NewHistory(size int) *History { return &History{slots: make([]*Packet, size)} }
+
+// KeepFor extends the time for which packets are kept beyond one second.
+func (h *History) KeepFor(age time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.age = int64(age)
+}
 
 // Add keeps a packet, taking a reference. It reports false for one that is
 // kept already or too old to be: subscribers protect what is new under a number
@@ -47,7 +55,7 @@ func (h *History) Add(p *Packet) bool {
 	if old != nil {
 		old.Release()
 	}
-	h.expire(p.Arrival - maxAge)
+	h.expire(p.Arrival - max(h.age, maxAge))
 	return true
 }
 

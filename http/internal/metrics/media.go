@@ -55,7 +55,7 @@ func paths(stats func() room.MediaStats) Collectors {
 		count("red_sent_packets_total", "Audio packets sent to subscribers with RED", func(p room.MediaPath) int64 { return p.Redundant }),
 		count("refused_retransmissions_total", "Retransmissions not sent: over the subscriber's send budget or the retry limit", func(p room.MediaPath) int64 { return p.Refused }),
 		count("paced_packets_total", "Video packets that waited in a subscriber's pacer", func(p room.MediaPath) int64 { return p.Paced }),
-		count("video_pauses_total", "Times that a video was paused because a subscriber's bandwidth was too low", func(p room.MediaPath) int64 { return p.Pauses }),
+		count("video_pauses_total", "Times that a video was paused, or skipped ahead, because a subscriber's bandwidth was too low", func(p room.MediaPath) int64 { return p.Pauses }),
 	}
 }
 

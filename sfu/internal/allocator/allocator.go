@@ -30,6 +30,8 @@ type Track struct {
 	Barred int
 	// Granted is the result: a step, or Paused.
 	Granted int
+
+	delayed bool // its lowest step is granted although it does not fit
 }
 
 // Hysteresis, in percent of the budget.
@@ -41,6 +43,9 @@ const (
 	// A pause costs far more than a short queue.
 	keepShare = 115
 )
+
+// leastScreen is the bitrate at which a slide still arrives within a few seconds.
+const leastScreen = 200_000
 
 // Rate is the bitrate of the granted step.
 func (t *Track) Rate() int {
@@ -57,11 +62,12 @@ func (t *Track) top() int { return len(t.Steps) - 1 }
 // of the budget raises the speaker and then the others. Tracks of one priority rise in turns.
 func Allocate(budget int, tracks []Track) (total int) {
 	for i := range tracks {
-		tracks[i].Granted = Paused
+		tracks[i].Granted, tracks[i].delayed = Paused, false
 	}
 	a := allocation{budget: budget, tracks: tracks}
 	base := func(t *Track) int { return t.Base }
 	a.raise(Screen, (*Track).top)
+	a.delayScreen()
 	a.raise(Speaker, base)
 	a.raise(Other, base)
 	a.raise(Speaker, (*Track).top)
@@ -84,6 +90,21 @@ func Reserve(budget, percent int, tracks []Track) int {
 type allocation struct {
 	budget, spent int
 	tracks        []Track
+}
+
+// delayScreen gives the rest of the budget to the first screen share of which no step fits. The
+// pacer then delays its frames.
+func (a *allocation) delayScreen() {
+	for i := range a.tracks {
+		t := &a.tracks[i]
+		if t.Priority != Screen || t.Granted != Paused {
+			continue
+		}
+		if rest := a.budget - a.spent; rest >= leastScreen || t.Current != Paused && rest >= leastScreen/2 {
+			t.Granted, t.delayed, a.spent = 0, true, a.budget
+		}
+		return
+	}
 }
 
 // raise moves the tracks of a priority up, one step each per round. In a round, tracks that
@@ -125,7 +146,7 @@ func Wanted(tracks []Track) int {
 	for i := range tracks {
 		t := &tracks[i]
 		total += t.Steps[t.top()]
-		short = short || t.Granted < t.top()
+		short = short || t.Granted < t.top() || t.delayed
 	}
 	if !short {
 		return 0

@@ -39,6 +39,8 @@ func TestAllocate(t *testing.T) {
 		"a step stays with its holder":  {700_000, []Track{camera(Other, 2), camera(Other, 3)}, []int{2, 3}},
 		"no upgrade without headroom":   {510_000, []Track{camera(Other, 2)}, []int{2}},
 		"no downgrade for a little":     {490_000, []Track{camera(Other, 3)}, []int{3}},
+		"a screen that does not fit":    {300_000, []Track{camera(Speaker, 4), {Priority: Screen, Steps: []int{900_000}}}, []int{Paused, 0}},
+		"too little for a screen":       {90_000, []Track{camera(Speaker, 4), {Priority: Screen, Steps: []int{900_000}}}, []int{1, Paused}},
 		"a barred step":                 {5_000_000, []Track{{Steps: []int{1, 2, 3}, Barred: 1}}, []int{1}},
 		"no pause for a little":         {55_000, []Track{camera(Other, 0)}, []int{0}},
 	} {

@@ -24,7 +24,7 @@ func TestBurstLeavesAtTheRate(t *testing.T) {
 	for i := range 50 {
 		if p.Admit(size, rate, now) {
 			admitted++
-		} else if !p.Push(i, size, now) {
+		} else if !p.Push(i, Live, size, now) {
 			t.Fatal("the queue is full")
 		}
 	}
@@ -40,7 +40,7 @@ func TestBurstLeavesAtTheRate(t *testing.T) {
 func TestDelayAndMemoryAreBounded(t *testing.T) {
 	var p Pacer[int]
 	queued := 0
-	for p.Push(queued, 1200, 1) {
+	for p.Push(queued, Live, 1200, 1) {
 		queued++
 	}
 	if _, after := drain(&p, 10_000, 1); queued != maxPackets || after[len(after)-1] > time.Duration(maxDelay)+Interval {
@@ -51,19 +51,19 @@ func TestDelayAndMemoryAreBounded(t *testing.T) {
 func TestRemoveKeepsTheOrder(t *testing.T) {
 	var p Pacer[int]
 	for i := range 26 { // wraps around the ring
-		if p.Push(i, 100, 1); i < 12 {
+		if p.Push(i, Live, 100, 1); i < 12 {
 			p.Pop(0, 1)
 		}
 	}
 	p.Remove(func(i int) bool { return i%2 == 0 })
-	if packets, _ := drain(&p, 0, 1); !slices.Equal(packets, []int{13, 15, 17, 19, 21, 23, 25}) || p.bytes != 0 {
-		t.Errorf("%v, %d bytes left", packets, p.bytes)
+	if packets, _ := drain(&p, 0, 1); !slices.Equal(packets, []int{13, 15, 17, 19, 21, 23, 25}) || p.queues[Live].bytes != 0 {
+		t.Errorf("%v, %d bytes left", packets, p.queues[Live].bytes)
 	}
 }
 
 func TestPacerAllocatesNothing(t *testing.T) {
 	var p Pacer[int]
-	if n := testing.AllocsPerRun(100, func() { p.Push(1, 100, 1); p.Pop(0, 1) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { p.Push(1, Live, 100, 1); p.Pop(0, 1) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }
@@ -78,5 +78,21 @@ func TestBucket(t *testing.T) {
 	}
 	if sent < 109_000 || sent > 111_000 { // ten seconds, and the full bucket
 		t.Errorf("%d bytes", sent)
+	}
+}
+
+func TestBulkYieldsAndNeverExceedsTheRate(t *testing.T) {
+	const now = int64(time.Hour)
+	var p Pacer[int]
+	for i := range 200 {
+		p.Push(i, Bulk, 1000, now)
+	}
+	p.Push(-1, Live, 1000, now)
+	if backlog := p.Backlog(now + 7); backlog != 7 {
+		t.Errorf("backlog %d", backlog)
+	}
+	packets, after := drain(&p, 800_000, now)
+	if last := after[len(after)-1]; !slices.IsSorted(packets) || last < 1990*time.Millisecond || last > 2100*time.Millisecond {
+		t.Errorf("%v, the last after %v", packets, last)
 	}
 }

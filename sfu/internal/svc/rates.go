@@ -34,6 +34,9 @@ func (r *Rates) Top() (top Layer) {
 
 // Meter measures Rates. The zero value is ready.
 type Meter struct {
+	// Slow averages over about five periods, for a stream that comes in bursts.
+	Slow bool
+
 	bytes [Layers][Layers]int
 	rates Rates
 }
@@ -48,12 +51,15 @@ func (m *Meter) Add(f rtp.Frame, size int) {
 func (m *Meter) Discard() { m.bytes = [Layers][Layers]int{} }
 
 // Measure ends a period of elapsed nanoseconds. The rates are smoothed, so that one keyframe
-// does not make a layer look too expensive. A layer without packets has the rate 0.
+// does not make a layer look too expensive. Unless Slow is set, a layer without packets has
+// the rate 0.
 func (m *Meter) Measure(elapsed int64) Rates {
 	for s := range Layers {
 		for t := range Layers {
 			rate := int(int64(m.bytes[s][t]) * 8 * int64(time.Second) / elapsed)
 			switch before := m.rates[s][t]; {
+			case m.Slow && before > 0:
+				rate = (4*before + rate) / 5
 			case before == 0 || rate == 0:
 			case rate > before:
 				rate = (before + rate) / 2
