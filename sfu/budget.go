@@ -188,7 +188,8 @@ func (d *downlink) allocateAudio(now int64) int {
 		b.distance, b.distanceAt = needed, now
 	}
 	distance := b.distance
-	for b.state.Limited && distance > 0 && plain+distance*copied > b.estimate {
+	// Audio alone cannot probe, so the estimate may be far too low. One copy is always allowed.
+	for b.state.Limited && distance > 1 && plain+distance*copied > b.estimate {
 		distance--
 	}
 	for _, t := range *d.list.Load() {

@@ -95,6 +95,9 @@ func (e *Estimator) followQueue(now int64) {
 	}
 	random := e.randomLoss()
 	capacity, excess := w.rate()/(1-random), w.loss()-random
+	if e.afterCut(w.first.sent) && w.loss() < 2*overloadLoss {
+		excess = 0 // the cut has not ended this loss, so followLoss must find its cause
+	}
 	suspect := e.suspect
 	if e.suspect = 0; w.growing() || excess > overloadLoss/2 {
 		e.suspect = capacity
@@ -114,6 +117,11 @@ func (e *Estimator) followQueue(now int64) {
 	default:
 		e.cutGently(&w, random, now)
 	}
+}
+
+// afterCut reports whether a packet with this send time shows the effect of the last cut.
+func (e *Estimator) afterCut(sent int64) bool {
+	return e.limited && sent > e.congestedAt && (sent-e.congestedAt < refillTime || e.congestedAt > e.queue.since)
 }
 
 // cutGently handles a queue that does not grow. It may be jitter or a longer route, so the cut is
@@ -137,8 +145,6 @@ func (e *Estimator) awaitDrain(w *window, random float64, now int64) {
 	case now-e.lowestAt <= drainTime:
 	case e.sharesLink(random):
 		e.startCompeting(w, now)
-	case w.loss() > 2*random:
-		e.cut(overloadCut, w.rate()/(1-random), now)
 	}
 }
 
@@ -204,7 +210,7 @@ func (e *Estimator) grow(now, elapsed int64) {
 	if e.wanted > 0 {
 		return
 	}
-	if grown := e.rate * (1 + growth*seconds); grown <= ahead*delivered {
+	if grown := e.rate * (1 + growth*seconds); grown <= max(ahead*delivered, delivered+probeStep) {
 		e.rate = grown
 	}
 }

@@ -153,7 +153,7 @@ func (e *Estimator) arrived(seq uint16, at int64) {
 	if !standing {
 		e.bursts.add(p.at, p.size, false)
 	}
-	if (!standing || e.competing) && p.at > max(e.congestedAt, e.bursts.startedAt) {
+	if (!standing || e.competing || e.afterCut(p.at)) && p.at > max(e.congestedAt, e.bursts.startedAt) {
 		e.loss.add(p.size, gap)
 	}
 }

@@ -121,6 +121,33 @@ func TestLossIsMeasured(t *testing.T) {
 	}
 }
 
+// A handover adds delay and loss at once, which looks like a full queue. The loss must still be
+// reported, for RED, and video must return.
+func TestLongerRouteWithLoss(t *testing.T) {
+	for _, added := range []int64{49, 80} {
+		for seed := range uint64(5) {
+			for _, steps := range [][]int{{1}, simulcast} {
+				p := wide(t, steps...)
+				p.random, p.delay, p.loss = rand.New(rand.NewPCG(seed, 1)), p.delay+added*millisecond, 0.2
+				p.run(3*time.Second, nil)
+				reported, paused := 0, 0
+				p.run(20*time.Second, func() bool {
+					if p.e.State().Loss > 0.03 {
+						reported++
+					}
+					if p.video.Current == allocator.Paused && len(steps) > 1 {
+						paused++
+					}
+					return false
+				})
+				if reported < 1800 || paused > 100 {
+					t.Errorf("%d ms more, seed %d, steps %v: of 2000 ticks, loss is reported in %d and video paused in %d", added, seed, steps, reported, paused)
+				}
+			}
+		}
+	}
+}
+
 func TestRandomLossOnANarrowPath(t *testing.T) {
 	p := wide(t, simulcast...)
 	p.capacity, p.loss = 800_000, 0.1
