@@ -34,8 +34,11 @@ const (
 	competingTime   = int64(10 * time.Second)
 	competingGrowth = int64(200 * time.Millisecond)
 
-	// heavyLoss without a queue causes a cut at once, without a loss test.
-	heavyLoss = 0.45
+	// heavyLoss without a queue causes a cut at once, without a loss test. That needs enough
+	// packets to be sure, and no reordering, because late packets count as lost at first.
+	heavyLoss     = 0.45
+	heavyPackets  = 30
+	maxRandomLoss = 0.6
 
 	// While the estimate is enough, it grows by growth per second, up to ahead times the
 	// arrival rate. That leaves room for the bitrate to vary.
@@ -181,12 +184,12 @@ func (e *Estimator) followLoss(now int64) {
 	case e.bursts.pace == 0 && e.bursts.suspicious():
 		e.bursts.slowDown(now)
 	case e.lossAtCut > 0 && now-e.congestedAt < competingEnd && loss > 0.7*e.lossAtCut:
-		e.loss.verified, e.lossAtCut = min(loss, 0.6), 0 // the cut did not lower the loss
-	case loss > heavyLoss:
+		e.loss.verified, e.lossAtCut = min(loss, maxRandomLoss), 0 // the cut did not lower the loss
+	case loss > heavyLoss && e.loss.fast.lost > heavyPackets && e.loss.fast.value() > heavyLoss && e.queue.jitter() < standingDelay:
 		e.cut(overloadCut, e.received(), now)
 		e.lossAtCut = loss
 	default:
-		e.startLossTest(loss, now)
+		e.startLossTest(min(loss, maxRandomLoss), now)
 	}
 }
 

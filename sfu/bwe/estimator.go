@@ -94,7 +94,9 @@ func (e *Estimator) Feedback(fb *rtcp.TransportLayerCC, now int64) {
 	if int16(fb.BaseSequenceNumber-e.nextSeq) > 0 { // a report was lost: the window lacks its bytes
 		e.queue.window = window{}
 	}
-	e.nextSeq = fb.BaseSequenceNumber + fb.PacketStatusCount
+	if next := fb.BaseSequenceNumber + fb.PacketStatusCount; int16(next-e.nextSeq) > 0 {
+		e.nextSeq = next
+	}
 	e.times.walk(fb, func(seq uint16, at int64, received bool) {
 		if received {
 			e.arrived(seq, at)
@@ -141,6 +143,7 @@ func (e *Estimator) arrived(seq uint16, at int64) {
 		e.probing.cluster.add(d, p.size)
 	}
 	if p.lost {
+		e.queue.compare(d, e.queue.newest)
 		e.reordered(p, probed)
 		return
 	}
@@ -153,7 +156,7 @@ func (e *Estimator) arrived(seq uint16, at int64) {
 	if !standing {
 		e.bursts.add(p.at, p.size, false)
 	}
-	if (!standing || e.competing || e.afterCut(p.at)) && p.at > max(e.congestedAt, e.bursts.startedAt) {
+	if !probed && (!standing || e.competing || e.afterCut(p.at)) && p.at > max(e.congestedAt, e.bursts.startedAt) {
 		e.loss.add(p.size, gap)
 	}
 }

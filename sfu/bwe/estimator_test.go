@@ -84,6 +84,7 @@ func TestImpairmentsWithoutCongestion(t *testing.T) {
 		"30 % loss":       func(p *path) { p.loss = 0.3 },
 		"jitter":          func(p *path) { p.jitter = 60 * millisecond },
 		"much jitter":     func(p *path) { p.jitter = 150 * millisecond },
+		"reordering":      func(p *path) { p.jitter, p.reorder, p.loss = 200*millisecond, true, 0.05 },
 		"a longer route":  func(p *path) { p.delay += 120 * millisecond },
 		"short outages":   func(p *path) { p.outages = [2]int64{2000 * millisecond, 120 * millisecond} },
 		"long outages":    func(p *path) { p.outages = [2]int64{15_000 * millisecond, 2000 * millisecond} },
@@ -91,8 +92,8 @@ func TestImpairmentsWithoutCongestion(t *testing.T) {
 		"long stalls":     func(p *path) { p.stalls = [2]int64{3000 * millisecond, 400 * millisecond} },
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(5) {
-				p := wide(t, 1_500_000)
+			for seed := range uint64(10) {
+				p := wide(t, []int{1_500_000, 150_000}[seed%2])
 				p.random = rand.New(rand.NewPCG(seed, 1))
 				impair(p)
 				if _, changes := p.shares(time.Minute); changes > 0 {

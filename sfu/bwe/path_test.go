@@ -26,6 +26,7 @@ type path struct {
 	stalls   [2]int64 // every so often the receiver's machine does nothing for so long
 	outages  [2]int64 // every so often all packets are lost for so long
 	policer  int      // bit/s; a token bucket of 100 ms, without a queue
+	reorder  bool     // jitter lets packets overtake
 	silent   bool     // there is no audio
 	tcp      *reno    // another flow at the bottleneck
 	random   *rand.Rand
@@ -87,7 +88,9 @@ func (p *path) send(size int) {
 		at += length - at%every
 	}
 	p.newest = max(p.newest, at)
-	p.arrived[seq] = p.newest
+	if p.arrived[seq] = p.newest; p.reorder {
+		p.arrived[seq] = at
+	}
 	p.delivered += size
 }
 
@@ -158,6 +161,16 @@ func (p *path) feedback() {
 		fb.PacketStatusCount++
 	}
 	p.base = newest + 1
+	for s := p.base - 200; s != p.base; s++ { // a late packet is reported on its own
+		if at, ok := p.arrived[s]; ok && at <= p.now {
+			delete(p.arrived, s)
+			p.e.Feedback(&rtcp.TransportLayerCC{
+				BaseSequenceNumber: s, PacketStatusCount: 1, ReferenceTime: uint32(at / referenceUnit),
+				PacketChunks: []rtcp.PacketStatusChunk{&rtcp.RunLengthChunk{PacketStatusSymbol: rtcp.TypeTCCPacketReceivedLargeDelta, RunLength: 1}},
+				RecvDeltas:   []*rtcp.RecvDelta{{Delta: at % referenceUnit / 1000}},
+			}, p.now)
+		}
+	}
 	p.e.Feedback(fb, p.now)
 }
 

@@ -1,6 +1,9 @@
 package bwe
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // A probe is short, so that one that exceeds the capacity queues audio for only about 50 ms.
 const (
@@ -28,7 +31,7 @@ const (
 	// A loss test sends half as much again. If the loss is random, the same share arrives.
 	lossTestLength = int64(300 * time.Millisecond)
 	lossTestRatio  = 1.5
-	reorderWait    = int64(150 * time.Millisecond)
+	lossTestStep   = 250_000 // bit/s more, at least, so that there are enough packets to compare
 
 	// A probe measures a rate only if this much of it arrived.
 	shownPackets = 5
@@ -42,6 +45,7 @@ type probe struct {
 	base       int64   // bytes sent before the start
 	paddedAt   int64   // when padding was last due
 	tested     float64 // the loss that a loss test examines; 0 for other probes
+	ratio      float64 // of a loss test's rate to the rate before it
 	cluster    cluster
 }
 
@@ -116,8 +120,9 @@ func (e *Estimator) startProbe(now int64) {
 
 // startLossTest replaces any other probe.
 func (e *Estimator) startLossTest(loss float64, now int64) {
-	rate := lossTestRatio * e.received() / (1 - loss)
-	e.probing.probe = probe{start: now, end: now + lossTestLength, rate: rate, base: e.ledger.bytes.Load(), tested: loss}
+	sending := e.received() / (1 - loss)
+	rate := max(lossTestRatio*sending, sending+lossTestStep)
+	e.probing.probe = probe{start: now, end: now + lossTestLength, rate: rate, base: e.ledger.bytes.Load(), tested: loss, ratio: rate / sending}
 }
 
 // covers reports whether a packet with this send time belongs to the probe.
@@ -128,7 +133,7 @@ func (e *Estimator) judgeProbe(now int64) {
 	p := e.probing.probe
 	complete := e.newestSent >= p.paddedAt
 	if p.tested > 0 {
-		complete = e.newestSent >= p.end+reorderWait
+		complete = e.newestSent >= p.end+e.queue.jitter()
 	}
 	if p.start == 0 || now <= p.end || !complete && now-p.end < probeTimeout {
 		return
@@ -150,8 +155,8 @@ func (e *Estimator) judgeProbe(now int64) {
 // loss counts as random.
 func (e *Estimator) judgeLossTest(p *probe, now int64) {
 	c := &p.cluster
-	if p.paddedAt != 0 && c.packets >= shownPackets && 1-c.loss.value() < (1-p.tested)/1.22 {
-		e.cut(overloadCut, min(c.rate(), p.rate*(1-p.tested)/lossTestRatio), now)
+	if p.paddedAt != 0 && c.packets >= shownPackets && 1-c.loss.value() < (1-p.tested)/math.Sqrt(p.ratio) {
+		e.cut(overloadCut, min(c.rate(), p.rate*(1-p.tested)/p.ratio), now)
 		return
 	}
 	e.loss.verified = p.tested

@@ -11,12 +11,19 @@ const (
 	// clock drift and route changes.
 	basePeriod  = int64(5 * time.Second)
 	basePeriods = 6
+
+	// maxReordering bounds the allowance for links on which packets overtake each other.
+	maxReordering = int64(300 * time.Millisecond)
 )
 
 // queueMonitor measures the queue at the bottleneck.
 type queueMonitor struct {
 	minima   [basePeriods]int64 // of the one-way delay, newest first
 	periodAt int64              // 0 before the first packet
+
+	// A queue keeps the order, so delay by which packets overtake each other is jitter.
+	reordering [2]int64 // the largest, in this base period and in the last
+	newest     delivery // in the order of sending
 
 	since  int64 // send time of the first packet of the standing queue; 0: there is none
 	window window
@@ -36,7 +43,8 @@ type delivery struct{ sent, arrived int64 }
 // whether the packet waited in a standing queue.
 func (q *queueMonitor) add(d delivery, size int, before losses) (standing bool) {
 	delay := q.delay(d)
-	if delay < standingDelay {
+	q.compare(q.newest, d)
+	if q.newest = d; delay < standingDelay+q.jitter() {
 		q.clear()
 		return false
 	}
@@ -55,6 +63,19 @@ func (q *queueMonitor) add(d delivery, size int, before losses) (standing bool) 
 	return true
 }
 
+// compare notes whether the second of two packets has overtaken the first.
+func (q *queueMonitor) compare(first, second delivery) {
+	if first.sent != 0 && second.arrived < first.arrived {
+		q.reordering[0] = max(q.reordering[0], (first.arrived-first.sent)-(second.arrived-second.sent))
+	}
+}
+
+// jitter is how much of a packet's delay may come from reordering. Twice the observed value covers
+// the first moments, before the extremes have occurred.
+func (q *queueMonitor) jitter() int64 {
+	return min(2*max(q.reordering[0], q.reordering[1]), maxReordering)
+}
+
 func (q *queueMonitor) clear() { q.since, q.window = 0, window{} }
 
 func (q *queueMonitor) delay(d delivery) int64 {
@@ -68,6 +89,7 @@ func (q *queueMonitor) delay(d delivery) int64 {
 	case d.sent-q.periodAt > basePeriod:
 		copy(q.minima[1:], q.minima[:])
 		q.minima[0], q.periodAt = oneWay, d.sent
+		q.reordering = [2]int64{0, q.reordering[0]}
 	}
 	q.minima[0] = min(q.minima[0], oneWay)
 	base := oneWay
