@@ -28,7 +28,10 @@ func TestLoss(t *testing.T) {
 	bad := sfupeer.Impairment{Loss: 0.05, Jitter: 200 * time.Millisecond}
 	path.Impair(bad, bad)
 	before := b.Received("a:v")
-	lab.Flows(b, "a:v", 400)
+	lab.Until("500 packets, not counting retransmissions", b, func() bool {
+		_, span := b.Missing("a:v")
+		return span >= 500
+	})
 	path.Impair(sfupeer.Impairment{}, sfupeer.Impairment{})
 	lab.Flows(b, "a:v", 60)
 	after := b.Received("a:v")
