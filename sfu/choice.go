@@ -82,44 +82,6 @@ func (d *downTrack) stop() {
 	d.down.pacing.discard(d)
 }
 
-// suspend pauses the video because not even its lowest layer fits.
-func (d *downTrack) suspend() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if c := &d.choice; !c.suspended {
-		c.suspended, c.pending = true, none
-		d.stop()
-		d.session.tally.Pauses.Add(1)
-	}
-}
-
-// setGrant changes what the track may take of the bandwidth.
-func (d *downTrack) setGrant(s step, rate int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c := &d.choice
-	c.limit, c.granted, c.grantedRate, c.suspended = d.track.variants[s.variant].Bitrate()/100*(101+spare), s, rate, false
-}
-
-// bridge limits the current variant to a bitrate while another waits for its keyframe: it drops
-// temporal layers, or stops.
-func (d *downTrack) bridge(rate int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c := &d.choice
-	if c.current == none || c.pending == none {
-		return
-	}
-	rates, layer := d.track.variants[c.current].rates(), &d.rewrite.target
-	for rates.UpTo(*layer) > rate+rate/4 {
-		if layer.Temporal == 0 {
-			d.stop()
-			return
-		}
-		layer.Temporal--
-	}
-}
-
 // selection is the layers of a variant that are granted and wanted. d.mu is held.
 func (d *downTrack) selection(variant int) svc.Layer {
 	layer := d.choice.granted.layer

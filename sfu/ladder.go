@@ -136,3 +136,41 @@ func (l *ladder) grant(result *allocator.Track, spare int, now int64) {
 	d.choose(now)
 	d.bridge(result.Rate() + spare)
 }
+
+// suspend pauses the video because not even its lowest layer fits.
+func (d *downTrack) suspend() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if c := &d.choice; !c.suspended {
+		c.suspended, c.pending = true, none
+		d.stop()
+		d.session.tally.Pauses.Add(1)
+	}
+}
+
+// setGrant changes what the track may take of the bandwidth.
+func (d *downTrack) setGrant(s step, rate int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := &d.choice
+	c.limit, c.granted, c.grantedRate, c.suspended = d.track.variants[s.variant].Bitrate()/100*(101+spare), s, rate, false
+}
+
+// bridge limits the current variant to a bitrate while another waits for its keyframe: it drops
+// temporal layers, or stops.
+func (d *downTrack) bridge(rate int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := &d.choice
+	if c.current == none || c.pending == none {
+		return
+	}
+	rates, layer := d.track.variants[c.current].rates(), &d.rewrite.target
+	for rates.UpTo(*layer) > rate+rate/4 {
+		if layer.Temporal == 0 {
+			d.stop()
+			return
+		}
+		layer.Temporal--
+	}
+}

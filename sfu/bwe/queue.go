@@ -12,7 +12,7 @@ const (
 	basePeriod  = int64(5 * time.Second)
 	basePeriods = 6
 
-	// maxReordering bounds the allowance for links on which packets overtake each other.
+	// maxReordering bounds the jitter that is assumed on links on which packets overtake each other.
 	maxReordering = int64(300 * time.Millisecond)
 )
 
