@@ -153,7 +153,7 @@ func (b *bandwidth) paceRate(audio, video, room int) int {
 		return max(b.estimate-audio, bwe.Least) // a slide keeps the pacer busy for seconds, so the margin stays free
 	}
 	spread, fitted := int(b.state.Pace*float64(video)), max(room, video+video/20)
-	if b.state.Competing || spread > 0 && spread < fitted { // beside another flow the queue is full anyway
+	if spread > 0 && spread < fitted {
 		return spread
 	}
 	return fitted

@@ -26,7 +26,7 @@ const (
 	// Beside another flow the estimate moves as CUBIC does in its Reno-friendly region
 	// (RFC 9438 §4.3), a little less steeply because video cannot follow every step.
 	competingWindow   = int64(400 * time.Millisecond)
-	competingDecrease = 0.78
+	competingDecrease = 0.85
 	competingIncrease = 0.5 * 1500 * 8 // bits per RTT, each RTT
 	competingEnd      = int64(3 * time.Second)
 	// The other flow may have ended, and the queue be our own. Another cut tests that after
