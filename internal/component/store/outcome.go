@@ -1,0 +1,21 @@
+package store
+
+// Outcome reports that a recording has reached its destination, or has failed to.
+type Outcome struct {
+	Room      string
+	Component string // ID; empty for an upload that a version 1 journal describes
+	Kind      string // component type: "hls" or "recording"
+	// Location is "s3://bucket/prefix" after an upload. For files that are only on this node,
+	// it is their directory relative to FJ_RESOURCES_BASE_PATH.
+	Location string
+	// Uploaded is whether Location is in a bucket.
+	Uploaded bool
+	// Err is nil when the recording is complete at Location.
+	Err error
+	// Retrying means that the files are intact and that the node keeps trying to upload them.
+	// A second Outcome follows when it succeeds.
+	Retrying bool
+	// Webhook is the value that component.Seat.Webhook had when the recording began. It outlives
+	// the room and the process.
+	Webhook string
+}
