@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -33,6 +34,17 @@ type StreamFile interface {
 // anew for longer than that.
 const keepSegments = "public, max-age=60"
 
+// isStreamFile reports whether a name is that of a playlist or of media, as Fjord and Fishjam
+// write them. Viewers get nothing else: a stream's folder also holds the upload journal, with
+// credentials, and files that are half written.
+func isStreamFile(name string) bool {
+	switch filepath.Ext(name) {
+	case ".m3u8", ".m4s", ".mp4":
+		return !strings.HasPrefix(name, ".")
+	}
+	return false
+}
+
 // streams reports whether a room is streamed now.
 func (a *api) streams(id string) bool { return a.Streams != nil && a.Streams.Live(id) }
 
@@ -43,6 +55,8 @@ func (a *api) hlsFile(c *gin.Context) {
 	switch {
 	case !isPlainFilename(name):
 		writeError(c.Writer, http.StatusBadRequest, "Invalid filename, got "+name)
+	case !isStreamFile(name):
+		fileNotFound(c)
 	case a.streams(string(id)):
 		a.streamFile(c, string(id), name)
 	case a.RoomElsewhere == nil:

@@ -61,6 +61,8 @@ func (a *api) recordingFile(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, "Invalid recording, got: "+id)
 	case !isPlainFilename(name):
 		writeError(c.Writer, http.StatusBadRequest, "Invalid filename, got: "+name)
+	case !isStreamFile(name):
+		fileNotFound(c)
 	case a.streams(id):
 		fileNotFound(c) // for now it is below /hls
 	default:
