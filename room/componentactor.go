@@ -94,11 +94,11 @@ func (a *componentActor) Terminate(*actor.Self, error) {
 }
 
 // newSeat makes the seat of a component, which reaches its room by messages.
-func (m *seated) newSeat() *component.Seat {
+func (m *seated) newSeat(webhook string) *component.Seat {
 	e := m.room
 	mode, _ := m.config.Options["subscribeMode"].(string)
 	return component.NewSeat(component.SeatOptions{
-		Room: string(e.id), ID: m.id, Type: sfu.EndpointType(m.config.Type), Manual: mode == "manual",
+		Room: string(e.id), ID: m.id, Type: sfu.EndpointType(m.config.Type), Manual: mode == "manual", Webhook: webhook,
 		Set:    func(property string, v any) { _ = e.local.system.Send(e.actor(), componentSet{m, property, v}) }, // no actor: the room has ended
 		Tell:   func(event component.Event) { _ = e.local.system.Send(e.actor(), componentTold{m, event}) },       // likewise
 		Logger: e.local.logger.With(slog.String("room_id", string(e.id)), slog.String("component_id", m.id)),

@@ -59,11 +59,7 @@ func (e *entry) started(r *Room) {
 	e.mu.Lock()
 	e.created = true
 	e.mu.Unlock()
-	created := RoomCreated{ID: e.id}
-	if url := r.Config.WebhookURL; url != nil {
-		created.WebhookURL = *url
-	}
-	e.local.dispatch(created)
+	e.local.dispatch(RoomCreated{ID: e.id, WebhookURL: r.Config.webhook()})
 	e.mu.Lock()
 	e.announced = true
 	e.mu.Unlock()

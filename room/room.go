@@ -15,6 +15,13 @@ type Config struct {
 	PeerDisconnectedTimeout *int // seconds
 }
 
+func (c Config) webhook() string {
+	if c.WebhookURL == nil {
+		return ""
+	}
+	return *c.WebhookURL
+}
+
 // Room is a snapshot of a room.
 type Room struct {
 	ID         ID

@@ -55,7 +55,7 @@ func (r *roomActor) addComponent(self *actor.Self, m addComponent) (any, error) 
 		return nil, err
 	}
 	member := &seated{room: r.entry, id: string(NewID()), kind: m.kind, config: m.config, stopped: make(chan struct{})}
-	member.seat = member.newSeat()
+	member.seat = member.newSeat(r.state.config.webhook())
 	if err := r.startComponent(self, member); err != nil {
 		return nil, err
 	}

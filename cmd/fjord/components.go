@@ -65,13 +65,7 @@ func (f *frontend) newUploads(ctx context.Context) *store.Uploads {
 	o := store.Options{
 		Key: []byte(cfg.SecretKeyBase), Logger: f.server.log.Slog("room"),
 		Told: func(id, kind string, err error) {
-			switch {
-			case kind != room.ComponentHLS: // nobody is told of recordings
-			case err != nil:
-				f.server.bus.Publish(room.HLSUploadCrashed{ID: room.ID(id)})
-			default:
-				f.server.bus.Publish(room.HLSUploaded{ID: room.ID(id)})
-			}
+			f.recordingOutcome(store.Outcome{Room: id, Kind: kind, Uploaded: err == nil, Err: err, Retrying: err != nil})
 		},
 	}
 	if s3 := cfg.S3; s3.Used() {

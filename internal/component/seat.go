@@ -25,6 +25,8 @@ type SeatOptions struct {
 	Set    func(property string, v any) // shown by the room from now on
 	Tell   func(Event)
 	Logger *slog.Logger
+	// Webhook is what Seat.Webhook returns.
+	Webhook string
 }
 
 // Seat is a component's place in a room.
@@ -146,6 +148,10 @@ func (s *Seat) ID() string { return s.options.ID }
 
 // Room is the room's id.
 func (s *Seat) Room() string { return s.options.Room }
+
+// Webhook identifies the room's webhook, or is "" if the room has none. It stays valid after the
+// room and the process have ended, and it may contain credentials.
+func (s *Seat) Webhook() string { return s.options.Webhook }
 
 // Log is where the component tells operators what they should know.
 func (s *Seat) Log() *slog.Logger { return s.log }

@@ -10,8 +10,8 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// part is what runs of a room on this node: a local room without limits, timers or webhook. There
-// is one while the node is the room's home or a seat. It follows the replica.
+// part is what runs of a room on this node: a local room without limits or timers, whose webhook URL
+// only its components use. It exists while this node is the room's owner or a media node, and follows the replica.
 type part struct {
 	id room.ID
 
@@ -118,7 +118,7 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 		return nil
 	}
 	if !local.Has(p.id) {
-		if _, err := local.Create(ctx, room.Config{RoomID: p.id, VideoCodec: w.Config.VideoCodec}); err != nil {
+		if _, err := local.Create(ctx, room.Config{RoomID: p.id, VideoCodec: w.Config.VideoCodec, WebhookURL: w.Config.WebhookURL}); err != nil {
 			return err
 		}
 		p.peers, p.components = map[string]rulesVersion{}, map[string]room.ComponentConfig{}
