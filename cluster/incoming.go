@@ -14,6 +14,10 @@ type incoming struct{ *Cluster }
 var _ fishjam.Listener = incoming{}
 
 func (c incoming) Event(from string, e room.Event) {
+	if room.OutlivesRoom(e) { // it is valid whatever became of its room, and changes no room's state
+		c.bus.relay(func(tell func(Notification)) { tell(Notification{Event: e, Origin: from}) })
+		return
+	}
 	c.others.change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Event(from, e, now) })
 }
 

@@ -21,7 +21,8 @@ type WebhookSender = span.Webhooks
 // Spanning are the options of rooms that span nodes and survive them. They go with
 // RouteTransparent, and a Local that is a *room.Local. The functions must not block.
 //
-// The Bus marks no event of such a room as Own: Webhooks and Hosted take their place.
+// The Bus marks no event of such a room as Own, except those that outlive it (room.OutlivesRoom):
+// Webhooks and Hosted take their place.
 type Spanning struct {
 	Relay    Relay
 	Region   string // FJ_REGION

@@ -44,8 +44,9 @@ type Config struct {
 	MaxForwardedTracks int           // forwarded tracks on this node from which it takes no rooms; 0: no limit
 	DrainTimeout       time.Duration // how long SIGTERM lets rooms end by themselves; 0: not at all
 	WebhookAllow       WebhookAllow
-	WebhookSecret      Secret // key that signs webhooks, as bytes; empty: they are not signed
-	OldWebhookSecret   Secret // signs them as well; empty: none
+	WebhookSecret      Secret   // key that signs webhooks, as bytes; empty: they are not signed
+	OldWebhookSecret   Secret   // signs them as well; empty: none
+	WebhookTopics      []string // opt-in notifications that webhooks get; no repetitions
 
 	ComponentsUsed []string // of hls, rtsp, file, sip, recording; no repetitions
 	SIPIP          string   // external address of SIP components; empty unless sip is used

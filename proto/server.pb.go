@@ -30,19 +30,23 @@ const (
 	ServerMessage_EVENT_TYPE_UNSPECIFIED         ServerMessage_EventType = 0
 	ServerMessage_EVENT_TYPE_SERVER_NOTIFICATION ServerMessage_EventType = 1
 	ServerMessage_EVENT_TYPE_METRICS             ServerMessage_EventType = 2
+	// RecordingFinished and RecordingFailed.
+	ServerMessage_EVENT_TYPE_RECORDING ServerMessage_EventType = 100
 )
 
 // Enum value maps for ServerMessage_EventType.
 var (
 	ServerMessage_EventType_name = map[int32]string{
-		0: "EVENT_TYPE_UNSPECIFIED",
-		1: "EVENT_TYPE_SERVER_NOTIFICATION",
-		2: "EVENT_TYPE_METRICS",
+		0:   "EVENT_TYPE_UNSPECIFIED",
+		1:   "EVENT_TYPE_SERVER_NOTIFICATION",
+		2:   "EVENT_TYPE_METRICS",
+		100: "EVENT_TYPE_RECORDING",
 	}
 	ServerMessage_EventType_value = map[string]int32{
 		"EVENT_TYPE_UNSPECIFIED":         0,
 		"EVENT_TYPE_SERVER_NOTIFICATION": 1,
 		"EVENT_TYPE_METRICS":             2,
+		"EVENT_TYPE_RECORDING":           100,
 	}
 )
 
@@ -147,6 +151,8 @@ type ServerMessage struct {
 	//	*ServerMessage_TrackMetadataUpdated_
 	//	*ServerMessage_PeerAdded_
 	//	*ServerMessage_PeerDeleted_
+	//	*ServerMessage_RecordingFinished_
+	//	*ServerMessage_RecordingFailed_
 	Content       isServerMessage_Content `protobuf_oneof:"content"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -378,6 +384,24 @@ func (x *ServerMessage) GetPeerDeleted() *ServerMessage_PeerDeleted {
 	return nil
 }
 
+func (x *ServerMessage) GetRecordingFinished() *ServerMessage_RecordingFinished {
+	if x != nil {
+		if x, ok := x.Content.(*ServerMessage_RecordingFinished_); ok {
+			return x.RecordingFinished
+		}
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetRecordingFailed() *ServerMessage_RecordingFailed {
+	if x != nil {
+		if x, ok := x.Content.(*ServerMessage_RecordingFailed_); ok {
+			return x.RecordingFailed
+		}
+	}
+	return nil
+}
+
 type isServerMessage_Content interface {
 	isServerMessage_Content()
 }
@@ -466,6 +490,14 @@ type ServerMessage_PeerDeleted_ struct {
 	PeerDeleted *ServerMessage_PeerDeleted `protobuf:"bytes,21,opt,name=peer_deleted,json=peerDeleted,proto3,oneof"`
 }
 
+type ServerMessage_RecordingFinished_ struct {
+	RecordingFinished *ServerMessage_RecordingFinished `protobuf:"bytes,200,opt,name=recording_finished,json=recordingFinished,proto3,oneof"`
+}
+
+type ServerMessage_RecordingFailed_ struct {
+	RecordingFailed *ServerMessage_RecordingFailed `protobuf:"bytes,201,opt,name=recording_failed,json=recordingFailed,proto3,oneof"`
+}
+
 func (*ServerMessage_RoomCrashed_) isServerMessage_Content() {}
 
 func (*ServerMessage_PeerConnected_) isServerMessage_Content() {}
@@ -507,6 +539,10 @@ func (*ServerMessage_TrackMetadataUpdated_) isServerMessage_Content() {}
 func (*ServerMessage_PeerAdded_) isServerMessage_Content() {}
 
 func (*ServerMessage_PeerDeleted_) isServerMessage_Content() {}
+
+func (*ServerMessage_RecordingFinished_) isServerMessage_Content() {}
+
+func (*ServerMessage_RecordingFailed_) isServerMessage_Content() {}
 
 type ServerMessage_RoomCrashed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1219,8 +1255,8 @@ type ServerMessage_PeerMetadataUpdated struct {
 	// JSON text.
 	Metadata string `protobuf:"bytes,3,opt,name=metadata,proto3" json:"metadata,omitempty"`
 	// Set when it is the peer's permissions that have changed: all of them, as a
-	// JSON object. Fjord adds fields, from 100 on, and no kinds of messages:
-	// existing readers pass over the former, but may fail at the latter.
+	// JSON object. Fjord's additions are numbered from 100. Existing readers skip
+	// new fields but may fail on new kinds of messages, so those are opt-in.
 	Permissions   string `protobuf:"bytes,100,opt,name=permissions,proto3" json:"permissions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1668,11 +1704,186 @@ func (x *ServerMessage_PeerDeleted) GetPeerId() string {
 	return ""
 }
 
+// A recording or a stored HLS stream is complete. It may follow RoomDeleted.
+type ServerMessage_RecordingFinished struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	RoomId      string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	ComponentId string                 `protobuf:"bytes,2,opt,name=component_id,json=componentId,proto3" json:"component_id,omitempty"`
+	// The component's type: "recording" or "hls".
+	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
+	// "s3://bucket/prefix", or a directory relative to FJ_RESOURCES_BASE_PATH.
+	Location string `protobuf:"bytes,4,opt,name=location,proto3" json:"location,omitempty"`
+	// FJ_HOST of the node that recorded it.
+	NodeAddress   string `protobuf:"bytes,5,opt,name=node_address,json=nodeAddress,proto3" json:"node_address,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServerMessage_RecordingFinished) Reset() {
+	*x = ServerMessage_RecordingFinished{}
+	mi := &file_server_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServerMessage_RecordingFinished) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServerMessage_RecordingFinished) ProtoMessage() {}
+
+func (x *ServerMessage_RecordingFinished) ProtoReflect() protoreflect.Message {
+	mi := &file_server_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServerMessage_RecordingFinished.ProtoReflect.Descriptor instead.
+func (*ServerMessage_RecordingFinished) Descriptor() ([]byte, []int) {
+	return file_server_proto_rawDescGZIP(), []int{0, 22}
+}
+
+func (x *ServerMessage_RecordingFinished) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *ServerMessage_RecordingFinished) GetComponentId() string {
+	if x != nil {
+		return x.ComponentId
+	}
+	return ""
+}
+
+func (x *ServerMessage_RecordingFinished) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *ServerMessage_RecordingFinished) GetLocation() string {
+	if x != nil {
+		return x.Location
+	}
+	return ""
+}
+
+func (x *ServerMessage_RecordingFinished) GetNodeAddress() string {
+	if x != nil {
+		return x.NodeAddress
+	}
+	return ""
+}
+
+// Writing or uploading failed. Fields 1 to 5 are those of RecordingFinished.
+type ServerMessage_RecordingFailed struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	RoomId      string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	ComponentId string                 `protobuf:"bytes,2,opt,name=component_id,json=componentId,proto3" json:"component_id,omitempty"`
+	Type        string                 `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
+	Location    string                 `protobuf:"bytes,4,opt,name=location,proto3" json:"location,omitempty"`
+	NodeAddress string                 `protobuf:"bytes,5,opt,name=node_address,json=nodeAddress,proto3" json:"node_address,omitempty"`
+	Reason      string                 `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The files are intact, and the node keeps trying to upload them.
+	// RecordingFinished follows when it succeeds.
+	Retrying      bool `protobuf:"varint,7,opt,name=retrying,proto3" json:"retrying,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServerMessage_RecordingFailed) Reset() {
+	*x = ServerMessage_RecordingFailed{}
+	mi := &file_server_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServerMessage_RecordingFailed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServerMessage_RecordingFailed) ProtoMessage() {}
+
+func (x *ServerMessage_RecordingFailed) ProtoReflect() protoreflect.Message {
+	mi := &file_server_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServerMessage_RecordingFailed.ProtoReflect.Descriptor instead.
+func (*ServerMessage_RecordingFailed) Descriptor() ([]byte, []int) {
+	return file_server_proto_rawDescGZIP(), []int{0, 23}
+}
+
+func (x *ServerMessage_RecordingFailed) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *ServerMessage_RecordingFailed) GetComponentId() string {
+	if x != nil {
+		return x.ComponentId
+	}
+	return ""
+}
+
+func (x *ServerMessage_RecordingFailed) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *ServerMessage_RecordingFailed) GetLocation() string {
+	if x != nil {
+		return x.Location
+	}
+	return ""
+}
+
+func (x *ServerMessage_RecordingFailed) GetNodeAddress() string {
+	if x != nil {
+		return x.NodeAddress
+	}
+	return ""
+}
+
+func (x *ServerMessage_RecordingFailed) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ServerMessage_RecordingFailed) GetRetrying() bool {
+	if x != nil {
+		return x.Retrying
+	}
+	return false
+}
+
 var File_server_proto protoreflect.FileDescriptor
 
 const file_server_proto_rawDesc = "" +
 	"\n" +
-	"\fserver.proto\x12\afishjam\"\x8e\x1d\n" +
+	"\fserver.proto\x12\afishjam\"\xd6!\n" +
 	"\rServerMessage\x12G\n" +
 	"\froom_crashed\x18\x01 \x01(\v2\".fishjam.ServerMessage.RoomCrashedH\x00R\vroomCrashed\x12M\n" +
 	"\x0epeer_connected\x18\x02 \x01(\v2$.fishjam.ServerMessage.PeerConnectedH\x00R\rpeerConnected\x12V\n" +
@@ -1697,7 +1908,9 @@ const file_server_proto_rawDesc = "" +
 	"\x16track_metadata_updated\x18\x13 \x01(\v2+.fishjam.ServerMessage.TrackMetadataUpdatedH\x00R\x14trackMetadataUpdated\x12A\n" +
 	"\n" +
 	"peer_added\x18\x14 \x01(\v2 .fishjam.ServerMessage.PeerAddedH\x00R\tpeerAdded\x12G\n" +
-	"\fpeer_deleted\x18\x15 \x01(\v2\".fishjam.ServerMessage.PeerDeletedH\x00R\vpeerDeleted\x1a&\n" +
+	"\fpeer_deleted\x18\x15 \x01(\v2\".fishjam.ServerMessage.PeerDeletedH\x00R\vpeerDeleted\x12Z\n" +
+	"\x12recording_finished\x18\xc8\x01 \x01(\v2(.fishjam.ServerMessage.RecordingFinishedH\x00R\x11recordingFinished\x12T\n" +
+	"\x10recording_failed\x18\xc9\x01 \x01(\v2&.fishjam.ServerMessage.RecordingFailedH\x00R\x0frecordingFailed\x1a&\n" +
 	"\vRoomCrashed\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x1aA\n" +
 	"\rPeerConnected\x12\x17\n" +
@@ -1775,11 +1988,26 @@ const file_server_proto_rawDesc = "" +
 	"\apeer_id\x18\x02 \x01(\tR\x06peerId\x1a?\n" +
 	"\vPeerDeleted\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x17\n" +
-	"\apeer_id\x18\x02 \x01(\tR\x06peerId\"c\n" +
+	"\apeer_id\x18\x02 \x01(\tR\x06peerId\x1a\xa2\x01\n" +
+	"\x11RecordingFinished\x12\x17\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
+	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x12\n" +
+	"\x04type\x18\x03 \x01(\tR\x04type\x12\x1a\n" +
+	"\blocation\x18\x04 \x01(\tR\blocation\x12!\n" +
+	"\fnode_address\x18\x05 \x01(\tR\vnodeAddress\x1a\xd4\x01\n" +
+	"\x0fRecordingFailed\x12\x17\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
+	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x12\n" +
+	"\x04type\x18\x03 \x01(\tR\x04type\x12\x1a\n" +
+	"\blocation\x18\x04 \x01(\tR\blocation\x12!\n" +
+	"\fnode_address\x18\x05 \x01(\tR\vnodeAddress\x12\x16\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x1a\n" +
+	"\bretrying\x18\a \x01(\bR\bretrying\"}\n" +
 	"\tEventType\x12\x1a\n" +
 	"\x16EVENT_TYPE_UNSPECIFIED\x10\x00\x12\"\n" +
 	"\x1eEVENT_TYPE_SERVER_NOTIFICATION\x10\x01\x12\x16\n" +
-	"\x12EVENT_TYPE_METRICS\x10\x02\"S\n" +
+	"\x12EVENT_TYPE_METRICS\x10\x02\x12\x18\n" +
+	"\x14EVENT_TYPE_RECORDING\x10d\"S\n" +
 	"\tTrackType\x12\x1a\n" +
 	"\x16TRACK_TYPE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10TRACK_TYPE_VIDEO\x10\x01\x12\x14\n" +
@@ -1799,7 +2027,7 @@ func file_server_proto_rawDescGZIP() []byte {
 }
 
 var file_server_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_server_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_server_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_server_proto_goTypes = []any{
 	(ServerMessage_EventType)(0),               // 0: fishjam.ServerMessage.EventType
 	(ServerMessage_TrackType)(0),               // 1: fishjam.ServerMessage.TrackType
@@ -1826,6 +2054,8 @@ var file_server_proto_goTypes = []any{
 	(*ServerMessage_TrackMetadataUpdated)(nil), // 22: fishjam.ServerMessage.TrackMetadataUpdated
 	(*ServerMessage_PeerAdded)(nil),            // 23: fishjam.ServerMessage.PeerAdded
 	(*ServerMessage_PeerDeleted)(nil),          // 24: fishjam.ServerMessage.PeerDeleted
+	(*ServerMessage_RecordingFinished)(nil),    // 25: fishjam.ServerMessage.RecordingFinished
+	(*ServerMessage_RecordingFailed)(nil),      // 26: fishjam.ServerMessage.RecordingFailed
 }
 var file_server_proto_depIdxs = []int32{
 	3,  // 0: fishjam.ServerMessage.room_crashed:type_name -> fishjam.ServerMessage.RoomCrashed
@@ -1849,17 +2079,19 @@ var file_server_proto_depIdxs = []int32{
 	22, // 18: fishjam.ServerMessage.track_metadata_updated:type_name -> fishjam.ServerMessage.TrackMetadataUpdated
 	23, // 19: fishjam.ServerMessage.peer_added:type_name -> fishjam.ServerMessage.PeerAdded
 	24, // 20: fishjam.ServerMessage.peer_deleted:type_name -> fishjam.ServerMessage.PeerDeleted
-	0,  // 21: fishjam.ServerMessage.SubscribeRequest.event_type:type_name -> fishjam.ServerMessage.EventType
-	0,  // 22: fishjam.ServerMessage.SubscribeResponse.event_type:type_name -> fishjam.ServerMessage.EventType
-	1,  // 23: fishjam.ServerMessage.Track.type:type_name -> fishjam.ServerMessage.TrackType
-	19, // 24: fishjam.ServerMessage.TrackAdded.track:type_name -> fishjam.ServerMessage.Track
-	19, // 25: fishjam.ServerMessage.TrackRemoved.track:type_name -> fishjam.ServerMessage.Track
-	19, // 26: fishjam.ServerMessage.TrackMetadataUpdated.track:type_name -> fishjam.ServerMessage.Track
-	27, // [27:27] is the sub-list for method output_type
-	27, // [27:27] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	25, // 21: fishjam.ServerMessage.recording_finished:type_name -> fishjam.ServerMessage.RecordingFinished
+	26, // 22: fishjam.ServerMessage.recording_failed:type_name -> fishjam.ServerMessage.RecordingFailed
+	0,  // 23: fishjam.ServerMessage.SubscribeRequest.event_type:type_name -> fishjam.ServerMessage.EventType
+	0,  // 24: fishjam.ServerMessage.SubscribeResponse.event_type:type_name -> fishjam.ServerMessage.EventType
+	1,  // 25: fishjam.ServerMessage.Track.type:type_name -> fishjam.ServerMessage.TrackType
+	19, // 26: fishjam.ServerMessage.TrackAdded.track:type_name -> fishjam.ServerMessage.Track
+	19, // 27: fishjam.ServerMessage.TrackRemoved.track:type_name -> fishjam.ServerMessage.Track
+	19, // 28: fishjam.ServerMessage.TrackMetadataUpdated.track:type_name -> fishjam.ServerMessage.Track
+	29, // [29:29] is the sub-list for method output_type
+	29, // [29:29] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_server_proto_init() }
@@ -1889,6 +2121,8 @@ func file_server_proto_init() {
 		(*ServerMessage_TrackMetadataUpdated_)(nil),
 		(*ServerMessage_PeerAdded_)(nil),
 		(*ServerMessage_PeerDeleted_)(nil),
+		(*ServerMessage_RecordingFinished_)(nil),
+		(*ServerMessage_RecordingFailed_)(nil),
 	}
 	file_server_proto_msgTypes[18].OneofWrappers = []any{}
 	file_server_proto_msgTypes[19].OneofWrappers = []any{}
@@ -1899,7 +2133,7 @@ func file_server_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_server_proto_rawDesc), len(file_server_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   23,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -7,5 +7,5 @@ type Webhook struct {
 	Room  ID
 	URL   string
 	Body  []byte
-	Final bool `json:",omitzero"` // room_deleted or room_crashed: dropped last when queues are full
+	Final bool `json:",omitzero"` // the end of a room or of a recording: dropped last when queues are full
 }

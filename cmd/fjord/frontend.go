@@ -65,7 +65,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 	f.hooks = httpapi.NewWebhooks(ctx, httpapi.WebhookOptions{
 		Logger:  s.log.Slog("webhook"),
 		Allow:   httpapi.AddressRule{Public: allow.Public, Prefixes: allow.Prefixes, Hosts: allow.Hosts},
-		Secrets: s.webhookSecrets(),
+		Secrets: s.webhookSecrets(), Topics: s.cfg.WebhookTopics,
 	})
 	if s.cfg.WebRTC.Used || len(s.cfg.ComponentsUsed) > 0 {
 		if err := f.openMedia(); err != nil {
@@ -129,7 +129,9 @@ func (f *frontend) roomOptions() room.LocalOptions {
 // event takes the events of this node's rooms, in the rooms' goroutines.
 func (f *frontend) event(e room.Event) {
 	f.sockets.Notify(e)
-	f.hooks.Notify(e)
+	if !room.OutlivesRoom(e) { // recordingOutcome posts those to the URL that the recording stored
+		f.hooks.Notify(e)
+	}
 	f.count(e)
 }
 

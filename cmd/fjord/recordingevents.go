@@ -1,17 +1,35 @@
 package main
 
 import (
+	"strings"
+
 	"github.com/fjord-media/fjord/internal/component/store"
 	"github.com/fjord-media/fjord/room"
 )
 
 // recordingOutcome notifies backends that a recording is complete or has failed. It does not block.
 func (f *frontend) recordingOutcome(o store.Outcome) {
-	switch id := room.ID(o.Room); {
-	case o.Kind != room.ComponentHLS:
-	case o.Err == nil && o.Uploaded:
-		f.server.bus.Publish(room.HLSUploaded{ID: id})
-	case o.Err != nil && o.Retrying:
-		f.server.bus.Publish(room.HLSUploadCrashed{ID: id})
+	for _, e := range outcomeEvents(o, f.server.cfg.Host) {
+		f.server.bus.Publish(e)
+		if o.Webhook != "" {
+			f.hooks.DeliverLate(o.Webhook, e)
+		}
 	}
+}
+
+// outcomeEvents returns Fishjam's event for an outcome, if it has one, and then Fjord's.
+func outcomeEvents(o store.Outcome, address string) (events []room.Event) {
+	// Protobuf refuses invalid UTF-8, which a file name or a store's error text may contain.
+	valid := func(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
+	r := room.Recording{ID: room.ID(o.Room), Component: o.Component, Type: o.Kind, Location: valid(o.Location), NodeAddress: address}
+	if o.Err != nil {
+		if o.Kind == room.ComponentHLS && o.Retrying {
+			events = append(events, room.HLSUploadCrashed{ID: r.ID})
+		}
+		return append(events, room.RecordingFailed{Recording: r, Reason: valid(o.Err.Error()), Retrying: o.Retrying})
+	}
+	if o.Kind == room.ComponentHLS && o.Uploaded {
+		events = append(events, room.HLSUploaded{ID: r.ID})
+	}
+	return append(events, room.RecordingFinished{Recording: r})
 }

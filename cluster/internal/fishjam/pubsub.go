@@ -59,6 +59,7 @@ type PubSub struct {
 	scope     *pg.Scope
 	fishjam   *pubsub.PubSub
 	jellyfish *pubsub.PubSub
+	fjord     *pubsub.PubSub
 }
 
 // StartPubSub starts them; global is left out on a hidden node, which has no
@@ -84,8 +85,13 @@ func StartPubSub(n *node.Node, fjords func() []string, log *slog.Logger) (s *Pub
 	if s.jellyfish, err = pubsub.Start(s.scope, pubsub.Options{Name: pubsubJellyfish, PeerQueue: peerQueue, PeerBytes: peerBytes, Logger: log}); err != nil {
 		return s, err
 	}
+	if s.fjord, err = pubsub.Start(s.scope, pubsub.Options{Name: pubsubFjord, PeerQueue: peerQueue, PeerBytes: peerBytes, Logger: log}); err != nil {
+		return s, err
+	}
 	return s, nil
 }
+
+func (s *PubSub) servers() []*pubsub.PubSub { return []*pubsub.PubSub{s.fishjam, s.jellyfish, s.fjord} }
 
 // Listen gives l what other nodes send from now on. It is called once.
 func (s *PubSub) Listen(l Listener) {
@@ -94,6 +100,9 @@ func (s *PubSub) Listen(l Listener) {
 		s.listen(s.fishjam, topic, func(string) bool { return true })
 		// Who is in both groups is heard in the first.
 		s.listen(s.jellyfish, topic, func(name string) bool { return !s.inFishjam()[name] })
+	}
+	for _, topic := range room.Topics() {
+		s.listen(s.fjord, topic, func(string) bool { return true })
 	}
 }
 
@@ -129,12 +138,7 @@ func (s *PubSub) inFishjam() map[string]bool {
 func (s *PubSub) receive(from, topic string, t etf.Term) {
 	switch topic {
 	case topicEvents:
-		e, err := parseEvent(t)
-		if err != nil {
-			s.log.Debug("notification of another node not understood", "node", from, "error", err)
-			return
-		}
-		s.listener.Event(from, e)
+		s.receiveEvent(from, t, parseEvent)
 	case topicMetrics:
 		tuple, ok := t.(etf.Tuple)
 		if !ok || len(tuple) != 2 || !isAtom(tuple[0], atomMetrics) {
@@ -145,11 +149,29 @@ func (s *PubSub) receive(from, topic string, t etf.Term) {
 		}
 	case topicFjord:
 		receiveFjord(s.listener, from, t)
+	default:
+		s.receiveEvent(from, t, parseTopicEvent)
 	}
 }
 
-// Event sends an event to all nodes. Fjord nodes learn the webhook of a new room first.
+func (s *PubSub) receiveEvent(from string, t etf.Term, parse func(etf.Term) (room.Event, error)) {
+	e, err := parse(t)
+	if err != nil {
+		s.log.Debug("notification of another node not understood", "node", from, "error", err)
+		return
+	}
+	s.listener.Event(from, e)
+}
+
+// Event sends an event to all nodes, or to those that opted in if it has a topic.
+// Fjord nodes learn the webhook of a new room first.
 func (s *PubSub) Event(e room.Event) {
+	if topic := room.TopicOf(e); topic != "" {
+		if err := s.fjord.Broadcast(topic, topicTerm(e)); err != nil {
+			s.log.Warn("notification not sent", "topic", topic, "error", err)
+		}
+		return
+	}
 	if created, ok := e.(room.RoomCreated); ok && created.WebhookURL != "" {
 		s.tell(etf.Tuple{atomRoom, []byte(e.Room()), []byte(created.WebhookURL)})
 	}
@@ -229,8 +251,11 @@ func (s *PubSub) onlyJellyfish() (names []string) {
 func (s *PubSub) Nodes() int { return len(s.inFishjam()) }
 
 // Queues are those of the other nodes that something was sent to.
-func (s *PubSub) Queues() []pubsub.PeerStats {
-	return append(s.fishjam.Stats().Peers, s.jellyfish.Stats().Peers...)
+func (s *PubSub) Queues() (queues []pubsub.PeerStats) {
+	for _, p := range s.servers() {
+		queues = append(queues, p.Stats().Peers...)
+	}
+	return queues
 }
 
 // slowPeer is how many notifications may wait for a node that reads.
@@ -238,7 +263,7 @@ const slowPeer = 1 << 10
 
 // Sent waits until what was sent before is on its way to all nodes that read, or ctx is done.
 func (s *PubSub) Sent(ctx context.Context) {
-	for _, p := range []*pubsub.PubSub{s.fishjam, s.jellyfish} {
+	for _, p := range s.servers() {
 		_ = p.Flush(ctx, slowPeer) // an error means that the time is over
 	}
 }
@@ -277,7 +302,7 @@ func (s *PubSub) Flush(ctx context.Context, patience time.Duration) {
 // Stop ends what was started.
 func (s *PubSub) Stop(ctx context.Context) error {
 	var errs []error
-	for _, p := range []*pubsub.PubSub{s.jellyfish, s.fishjam} {
+	for _, p := range s.servers() {
 		if p != nil {
 			errs = append(errs, p.Stop(ctx))
 		}

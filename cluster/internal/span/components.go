@@ -108,8 +108,9 @@ func (s *Service) EndCall(ctx context.Context, id room.ID, component string) err
 
 // notice is an event that no record of the replica shows.
 type notice struct {
-	Crashed       *room.ComponentCrashed `json:",omitzero"`
-	Playable      *room.HLSPlayable      `json:",omitzero"`
+	Crashed  *room.ComponentCrashed `json:",omitzero"`
+	Playable *room.HLSPlayable      `json:",omitzero"`
+	// Only older releases read these two. This one takes them from the sender's broadcast.
 	Uploaded      *room.HLSUploaded      `json:",omitzero"`
 	UploadCrashed *room.HLSUploadCrashed `json:",omitzero"`
 }
@@ -134,10 +135,6 @@ func (n *notice) event() room.Event {
 		return *n.Crashed
 	case n.Playable != nil:
 		return *n.Playable
-	case n.Uploaded != nil:
-		return *n.Uploaded
-	case n.UploadCrashed != nil:
-		return *n.UploadCrashed
 	}
 	return nil
 }

@@ -156,9 +156,15 @@ func (s *Service) Event(e room.Event) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	id := e.Room()
-	if n := noticeOf(e); n != nil {
+	n := noticeOf(e)
+	if n != nil {
 		s.schedule(id)
 		s.links.send(envelope{Notice: n}, s.members.linked()...)
+	}
+	if room.OutlivesRoom(e) { // the replica may not know the room, so the bus broadcasts it
+		return false
+	}
+	if n != nil {
 		return s.replica.Announce(e, true)
 	}
 	p := s.parts[id]

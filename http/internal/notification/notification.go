@@ -15,7 +15,7 @@ import (
 // that has none, or whose ids are no UTF-8, which the protocol demands.
 func Encode(e room.Event) ([]byte, bool) {
 	m := &pb.ServerMessage{}
-	if !(setRoomEvent(m, e) || setPeerEvent(m, e) || setTrackEvent(m, e)) {
+	if !(setRoomEvent(m, e) || setPeerEvent(m, e) || setTrackEvent(m, e) || setRecordingEvent(m, e)) {
 		return nil, false
 	}
 	b := Marshal(m)
@@ -54,6 +54,23 @@ func setRoomEvent(m *pb.ServerMessage, e room.Event) bool {
 		m.Content = &pb.ServerMessage_HlsUploaded_{HlsUploaded: &pb.ServerMessage_HlsUploaded{RoomId: id}}
 	case room.HLSUploadCrashed:
 		m.Content = &pb.ServerMessage_HlsUploadCrashed_{HlsUploadCrashed: &pb.ServerMessage_HlsUploadCrashed{RoomId: id}}
+	default:
+		return false
+	}
+	return true
+}
+
+func setRecordingEvent(m *pb.ServerMessage, e room.Event) bool {
+	switch e := e.(type) {
+	case room.RecordingFinished:
+		m.Content = &pb.ServerMessage_RecordingFinished_{RecordingFinished: &pb.ServerMessage_RecordingFinished{
+			RoomId: string(e.ID), ComponentId: e.Component, Type: e.Type, Location: e.Location, NodeAddress: e.NodeAddress,
+		}}
+	case room.RecordingFailed:
+		m.Content = &pb.ServerMessage_RecordingFailed_{RecordingFailed: &pb.ServerMessage_RecordingFailed{
+			RoomId: string(e.ID), ComponentId: e.Component, Type: e.Type, Location: e.Location, NodeAddress: e.NodeAddress,
+			Reason: e.Reason, Retrying: e.Retrying,
+		}}
 	default:
 		return false
 	}

@@ -6,6 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	pb "github.com/fjord-media/fjord/proto"
+	"github.com/fjord-media/fjord/room"
 )
 
 // Pace of a topic's rounds. With 2,000 listeners a round takes some 60 ms, so
@@ -29,10 +32,33 @@ const maxBehind = 32 << 20
 type topics struct {
 	notifications topic
 	reports       topic
+	recordings    topic
 }
 
 func newTopics() topics {
-	return topics{topic{wake: make(chan struct{}, 1), limit: maxBehind}, topic{wake: make(chan struct{}, 1), limit: maxBehind}}
+	return topics{newTopic(), newTopic(), newTopic()}
+}
+
+func newTopic() topic { return topic{wake: make(chan struct{}, 1), limit: maxBehind} }
+
+// byEventType are the topics that a socket can subscribe to.
+func (t *topics) byEventType() map[pb.ServerMessage_EventType]*topic {
+	return map[pb.ServerMessage_EventType]*topic{
+		pb.ServerMessage_EVENT_TYPE_SERVER_NOTIFICATION: &t.notifications,
+		pb.ServerMessage_EVENT_TYPE_METRICS:             &t.reports,
+		pb.ServerMessage_EVENT_TYPE_RECORDING:           &t.recordings,
+	}
+}
+
+// of is the topic that carries an event, or nil if sockets cannot subscribe to it.
+func (t *topics) of(e room.Event) *topic {
+	switch room.TopicOf(e) {
+	case "":
+		return &t.notifications
+	case room.TopicRecording:
+		return &t.recordings
+	}
+	return nil
 }
 
 // topic is a stream and who listens to it. What sending costs does not depend

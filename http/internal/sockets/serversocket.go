@@ -44,8 +44,9 @@ type serverSession struct {
 
 // end waits for the last words.
 func (s *serverSession) end() {
-	s.sockets.topics.notifications.remove(s.socket.outbox)
-	s.sockets.topics.reports.remove(s.socket.outbox)
+	for _, topic := range s.sockets.topics.byEventType() {
+		topic.remove(s.socket.outbox)
+	}
 	s.socket.close(closeNormal, "")
 	<-s.socket.done
 }
@@ -99,12 +100,7 @@ func (s *serverSession) authenticate(request *pb.ServerMessage_AuthRequest) bool
 
 // subscribe answers before the first notification.
 func (s *serverSession) subscribe(kind pb.ServerMessage_EventType) bool {
-	hub := &s.sockets.topics
-	topics := map[pb.ServerMessage_EventType]*topic{
-		pb.ServerMessage_EVENT_TYPE_SERVER_NOTIFICATION: &hub.notifications,
-		pb.ServerMessage_EVENT_TYPE_METRICS:             &hub.reports,
-	}
-	topic, ok := topics[kind]
+	topic, ok := s.sockets.topics.byEventType()[kind]
 	if !ok {
 		return s.unexpected()
 	}

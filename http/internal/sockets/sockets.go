@@ -55,11 +55,12 @@ func New(ctx context.Context, opts Options) *Sockets {
 // Notify sends a server notification, of a room of whatever node, to all that
 // subscribed. It does not block; notifications of one room stay in order.
 func (s *Sockets) Notify(e room.Event) {
-	if s.topics.notifications.empty() {
+	topic := s.topics.of(e)
+	if topic == nil || topic.empty() {
 		return
 	}
 	if message, ok := notification.Encode(e); ok {
-		s.topics.notifications.send(frame(message))
+		topic.send(frame(message))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +33,8 @@ type Options struct {
 	// Secrets are the keys that sign what is sent, by the convention of Standard
 	// Webhooks: one, or two while one replaces the other. None: it is not signed.
 	Secrets [][]byte
+	// Topics are those of room.Topics that receivers accept. Events of other topics are not sent.
+	Topics []string
 }
 
 // WebhookOptions is the name by which a Sender's options are known outside.
@@ -123,6 +126,15 @@ func (w *Sender) Deliver(url string, e room.Event) {
 	}
 }
 
+// DeliverLate is Deliver for an event that outlives its room. The request always has a webhook-id,
+// because the room may have spanned nodes, and it is dropped last, like the end of a room.
+func (w *Sender) DeliverLate(url string, e room.Event) {
+	if hook, ok := w.Prepare(url, e); ok {
+		hook.Final = true
+		w.Send(context.Background(), hook, func() {})
+	}
+}
+
 func (w *Sender) drop(url string) {
 	w.counts.Dropped.Add(1)
 	w.drops.add(url)
@@ -141,8 +153,12 @@ func (w *Sender) Offer(url string, e room.Event) bool {
 	return w.queue(hook, nil, func() {})
 }
 
-// Prepare encodes an event for Send. It reports false for one that has no notification.
+// Prepare encodes an event for Send. It reports false for one that has no notification, or whose
+// topic is not enabled.
 func (w *Sender) Prepare(url string, e room.Event) (room.Webhook, bool) {
+	if topic := room.TopicOf(e); topic != "" && !slices.Contains(w.Topics, topic) {
+		return room.Webhook{}, false
+	}
 	body, ok := notification.Encode(e)
 	hook := room.Webhook{ID: "msg_" + rand.Text(), Room: e.Room(), URL: url, Body: body}
 	switch e.(type) {

@@ -1,0 +1,65 @@
+package fishjam
+
+import (
+	"fmt"
+
+	"github.com/fjord-media/fjord/node/etf"
+	"github.com/fjord-media/fjord/room"
+)
+
+// pubsubFjord carries the events of room.Topics, each under its topic's name. A node opts in by
+// joining this PubSub, so nodes of Fishjam and of older releases are sent nothing.
+const pubsubFjord = "Fjord.PubSub"
+
+// Each message is {Tag, Map}. Readers ignore keys that they do not know.
+const (
+	atomRecordingFinished = etf.Atom("recording_finished")
+	atomRecordingFailed   = etf.Atom("recording_failed")
+)
+
+// topicTerm encodes an event that has a topic.
+func topicTerm(e room.Event) etf.Term {
+	switch e := e.(type) {
+	case room.RecordingFinished:
+		return etf.Tuple{atomRecordingFinished, recordingMap(e.Recording)}
+	case room.RecordingFailed:
+		return etf.Tuple{atomRecordingFailed, append(recordingMap(e.Recording), etf.Map{
+			{Key: etf.Atom("reason"), Value: []byte(e.Reason)},
+			{Key: etf.Atom("retrying"), Value: etf.Bool(e.Retrying)},
+		}...)}
+	}
+	return nil
+}
+
+func recordingMap(r room.Recording) etf.Map {
+	return etf.Map{
+		{Key: etf.Atom("room_id"), Value: []byte(r.ID)},
+		{Key: etf.Atom("component_id"), Value: []byte(r.Component)},
+		{Key: etf.Atom("type"), Value: []byte(r.Type)},
+		{Key: etf.Atom("location"), Value: []byte(r.Location)},
+		{Key: etf.Atom("node_address"), Value: []byte(r.NodeAddress)},
+	}
+}
+
+func parseTopicEvent(t etf.Term) (room.Event, error) {
+	tuple, ok := t.(etf.Tuple)
+	if !ok || len(tuple) != 2 {
+		return nil, fmt.Errorf("notification: %w", ErrTerm)
+	}
+	m, _ := tuple[1].(etf.Map)
+	text := func(key etf.Atom) string { b, _ := field(m, key).([]byte); return string(b) }
+	r := room.Recording{
+		ID: room.ID(text("room_id")), Component: text("component_id"), Type: text("type"),
+		Location: text("location"), NodeAddress: text("node_address"),
+	}
+	switch {
+	case r.ID == "":
+		return nil, fmt.Errorf("notification: %w: no room_id", ErrTerm)
+	case isAtom(tuple[0], atomRecordingFinished):
+		return room.RecordingFinished{Recording: r}, nil
+	case isAtom(tuple[0], atomRecordingFailed):
+		retrying, _ := termJSON(field(m, "retrying")).(bool)
+		return room.RecordingFailed{Recording: r, Reason: text("reason"), Retrying: retrying}, nil
+	}
+	return nil, fmt.Errorf("notification: %w: %s", ErrTerm, etf.String(tuple[0]))
+}

@@ -1,0 +1,38 @@
+package room
+
+// Recording identifies a recording or a stored HLS stream, and says where its files are.
+type Recording struct {
+	ID        ID
+	Component string
+	Type      string // ComponentRecording or ComponentHLS
+	// Location is "s3://bucket/prefix", or a directory relative to the node's FJ_RESOURCES_BASE_PATH.
+	Location    string
+	NodeAddress string // FJ_HOST of the node that recorded it
+}
+
+// RecordingFinished says that a recording is complete at its location. It may follow RoomDeleted.
+type RecordingFinished struct{ Recording }
+
+// RecordingFailed says that writing or uploading a recording failed. It may follow RoomDeleted.
+type RecordingFailed struct {
+	Recording
+	Reason string
+	// Retrying means that the files are intact and that the node keeps trying to upload them.
+	Retrying bool
+}
+
+// Room is the id of the room.
+func (r Recording) Room() ID { return r.ID }
+
+func (RecordingFinished) event() {}
+func (RecordingFailed) event()   {}
+
+// OutlivesRoom reports whether an event may follow the end of its room, or a restart of its node.
+// Another room may have the same id by then, so such an event must not be routed by that id.
+func OutlivesRoom(e Event) bool {
+	switch e.(type) {
+	case HLSUploaded, HLSUploadCrashed, RecordingFinished, RecordingFailed:
+		return true
+	}
+	return false
+}
