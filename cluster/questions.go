@@ -2,14 +2,23 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/fjord-media/fjord/node"
+	"github.com/fjord-media/fjord/room"
 )
 
 // Questions are those that the Fjord nodes of a cluster ask each other, mostly to show
 // all of it in one place. Arguments and answers are JSON.
 type Questions map[string]func(ctx context.Context, args []byte) ([]byte, error)
+
+// ErrUnknownQuestion is the error of a node whose release does not support a request. Its text
+// identifies it between nodes.
+var ErrUnknownQuestion = errUnknownQuestion
 
 // Answer is that of one node.
 type Answer struct {
@@ -33,10 +42,25 @@ func (c *Cluster) Ask(ctx context.Context, question string, args []byte) []Answe
 	for i, member := range asked {
 		g.Go(func() error {
 			list[i].Node = member.Node
-			list[i].JSON, list[i].Err = c.router.client.Ask(ctx, member.Node, question, args)
+			list[i].JSON, list[i].Err = c.AskNode(ctx, member.Node, question, args)
 			return nil
 		})
 	}
 	_ = g.Wait() // never fails: errors are in list
 	return list
+}
+
+// AskNode sends a request to one Fjord node, for forwardLimit at most.
+func (c *Cluster) AskNode(ctx context.Context, name, question string, args []byte) ([]byte, error) {
+	if c.node == nil {
+		return nil, room.ErrUnreachable
+	}
+	ctx, cancel := context.WithTimeout(ctx, forwardLimit)
+	defer cancel()
+	answer, err := c.router.client.Ask(ctx, name, question, args)
+	unknown := fmt.Errorf("%s: %w", question, ErrUnknownQuestion)
+	if err != nil && (errors.Is(err, node.ErrUndef) || err.Error() == unknown.Error()) {
+		return nil, unknown
+	}
+	return answer, err
 }

@@ -26,6 +26,9 @@ func TestAsk(t *testing.T) {
 		if len(answers) != 1 || answers[0].Node != "f2@localhost" {
 			t.Fatalf("%s: %+v", question, answers)
 		}
+		if unknown := errors.Is(answers[0].Err, ErrUnknownQuestion); unknown != (question == "no such") {
+			t.Errorf("%s: unknown is %v", question, unknown)
+		}
 		got := string(answers[0].JSON)
 		if answers[0].Err != nil {
 			got = answers[0].Err.Error()
