@@ -65,7 +65,7 @@ func rules() []rule {
 		{"http/internal/metrics", []string{"room"}},
 		{"http/internal/webhook", []string{"http/internal/metrics", "http/internal/notification", "room", "internal/run"}},
 		{"http/internal/sockets", []string{"http/internal/...", "http/token", "proto", "room", "internal/run", "internal/logx"}},
-		{"http/...", []string{"http/...", "room", "proto/...", "internal/history", "internal/overview", "internal/run", "internal/logx"}},
+		{"http/...", []string{"http/...", "room", "proto/...", "internal/archive", "internal/history", "internal/overview", "internal/run", "internal/logx"}},
 		{"proto/...", nil},
 		{"internal/actor", []string{"internal/run"}},
 		{"internal/actor/...", nil}, // build tools of the façade
@@ -74,6 +74,7 @@ func rules() []rule {
 		{"internal/rawio", nil},
 		{"internal/logqueue", []string{"internal/run"}},
 		{"internal/overview", nil},
+		{"internal/archive", nil},
 		{"internal/mediaclient", []string{"sfu/rtp", "proto", "internal/run"}},
 		{"internal/loadtest", []string{"internal/mediaclient", "internal/run", "internal/rawio"}},
 		{"internal/history", nil},

@@ -1,0 +1,268 @@
+// Package archive finds, reads and deletes what the nodes of a cluster have recorded on their
+// disks: persistent HLS streams, and the files of the component "recording".
+//
+// Nodes keep no shared index. Each request goes to the node's own disk (node.go) and to the
+// other nodes, which answer from theirs.
+package archive
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// State is that of a recording.
+type State string
+
+// States of a recording.
+const (
+	Running   State = "recording" // the node writes it
+	Uploading State = "uploading" // it is complete, and has not reached its bucket yet
+	Finished  State = "finished"
+)
+
+// Recording is the output of one recording component.
+type Recording struct {
+	Node    string    `json:"node"`
+	Room    string    `json:"room"`
+	Part    string    `json:"part"` // name of its folder
+	Started time.Time `json:"started"`
+	State   State     `json:"state"`
+	Files   []File    `json:"files"`
+}
+
+// File is a file of a recording.
+type File struct {
+	Name string `json:"name"`
+	Size int64  `json:"size"` // bytes
+}
+
+// Errors of an Archive, beside fs.ErrNotExist.
+var (
+	ErrRunning     = errors.New("the recording is still being written")
+	ErrUploading   = errors.New("the recording has not been uploaded yet")
+	ErrNodeFailed  = errors.New("not all nodes answered")
+	ErrBusy        = errors.New("too many downloads from other nodes")
+	ErrUnsupported = errors.New("the node runs a release without this request")
+)
+
+// Peers are the other connected Fjord nodes.
+type Peers interface {
+	// AskAll sends a request to all of them.
+	AskAll(ctx context.Context, question string, args []byte) []Reply
+	// Ask sends a request to one.
+	Ask(ctx context.Context, node, question string, args []byte) ([]byte, error)
+}
+
+// Reply is the response of one node. Err is ErrUnsupported for a node of an older release.
+type Reply struct {
+	Node string
+	Body []byte
+	Err  error
+}
+
+// Archive is the recordings of a cluster as one node sees them.
+type Archive struct {
+	Own   Node
+	Peers Peers // nil: no cluster
+	// Spanning says that rooms span nodes. Only then are the persistent streams that nodes have
+	// of a room id parts of one stream: otherwise they may be of unrelated rooms.
+	Spanning bool
+	Logger   *slog.Logger
+
+	relays atomic.Int32 // open files of other nodes
+}
+
+// Failure is a node that did not answer, and why.
+type Failure struct {
+	Node string
+	Err  error
+}
+
+// Page is a range of the recordings of all nodes, the newest first.
+type Page struct {
+	Recordings []Recording
+	Total      int
+	Missing    []Failure // nodes whose recordings are not in it
+}
+
+// List returns limit recordings from offset on: those of a room, or of all if room is "".
+func (a *Archive) List(ctx context.Context, room string, offset, limit int) Page {
+	r := request{Room: room, Limit: offset + limit}
+	lists, missing := askOthers[listing](ctx, a, questionList, r)
+	if own, err := a.Own.list(r); err != nil {
+		missing = append(missing, Failure{a.Own.Name, err})
+	} else {
+		lists = append(lists, answer[listing]{a.Own.Name, own})
+	}
+	page := Page{Missing: missing}
+	for _, l := range lists {
+		page.Total += l.value.Total
+		for _, found := range l.value.Recordings {
+			found.Node = l.node
+			page.Recordings = append(page.Recordings, found)
+		}
+	}
+	slices.SortFunc(page.Recordings, newestFirst)
+	// Nodes that share a volume list the same recordings.
+	unique := slices.CompactFunc(page.Recordings, func(x, y Recording) bool { return x.Room == y.Room && x.Part == y.Part })
+	page.Total -= len(page.Recordings) - len(unique)
+	page.Recordings = unique[min(offset, len(unique)):min(offset+limit, len(unique))]
+	return page
+}
+
+// newestFirst is a total order, so that pages neither overlap nor skip. Among entries of one
+// recording, that of the node that writes it comes first.
+func newestFirst(x, y Recording) int {
+	idle := func(r Recording) int {
+		if r.State == Running {
+			return 0
+		}
+		return 1
+	}
+	return cmp.Or(y.Started.Compare(x.Started), cmp.Compare(x.Room, y.Room), cmp.Compare(x.Part, y.Part), idle(x)-idle(y), cmp.Compare(x.Node, y.Node))
+}
+
+// StreamAddress is the HTTP address of a node that serves the stored stream of a room: this
+// node's if it does. fs.ErrNotExist, ErrNodeFailed.
+func (a *Archive) StreamAddress(ctx context.Context, room string) (string, error) {
+	r := request{Room: room}
+	if own, _ := a.Own.status(r); own.stored() {
+		return own.Address, nil
+	}
+	others, failures := askOthers[status](ctx, a, questionStatus, r)
+	for _, other := range others {
+		if other.value.stored() {
+			return other.value.Address, nil
+		}
+	}
+	return "", cmp.Or(failed(failures), fs.ErrNotExist)
+}
+
+// DeleteStream deletes the stored stream of a room, on all nodes if rooms span them. It
+// deletes nothing if any node refuses: ErrRunning, or ErrUploading without force.
+// fs.ErrNotExist also covers a stream that is only live. With ErrNodeFailed, the nodes that
+// answered have deleted their parts.
+func (a *Archive) DeleteStream(ctx context.Context, room string, force bool) error {
+	r := request{Room: room, Force: force}
+	holders, failures, err := a.holders(ctx, r, a.Spanning)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(holders, func(h answer[status]) bool { return h.value.stored() }) {
+		return cmp.Or(failed(failures), fs.ErrNotExist)
+	}
+	if err := a.delete(ctx, r, holders); err != nil {
+		return err
+	}
+	for _, f := range failures {
+		if errors.Is(f.Err, ErrUnsupported) {
+			a.Logger.WarnContext(ctx, "Deleted a stream, but a node of an older release may still have a part of it: send the request to that node too",
+				"room", room, "node", f.Node)
+		}
+	}
+	return failed(failures)
+}
+
+// Delete deletes a recording on the node that has it. fs.ErrNotExist, ErrRunning,
+// ErrUploading without force, ErrNodeFailed.
+func (a *Archive) Delete(ctx context.Context, room, part string, force bool) error {
+	if part == "" {
+		return fs.ErrNotExist
+	}
+	r := request{Room: room, Part: part, Force: force}
+	holders, failures, err := a.holders(ctx, r, true)
+	if err != nil {
+		return err
+	}
+	if len(holders) == 0 {
+		return cmp.Or(failed(failures), fs.ErrNotExist)
+	}
+	return a.delete(ctx, r, holders)
+}
+
+// holders are the nodes that have what a request names.
+func (a *Archive) holders(ctx context.Context, r request, others bool) (holders []answer[status], failures []Failure, err error) {
+	own, err := a.Own.status(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	if others {
+		holders, failures = askOthers[status](ctx, a, questionStatus, r)
+	}
+	holders = append(holders, answer[status]{a.Own.Name, own})
+	return slices.DeleteFunc(holders, func(h answer[status]) bool { return h.value.State == "" }), failures, nil
+}
+
+// delete has all holders delete, unless one of them would refuse.
+func (a *Archive) delete(ctx context.Context, r request, holders []answer[status]) error {
+	for _, h := range holders {
+		if err := h.value.refusal(r.Force); err != nil {
+			return onNode(h.node, err)
+		}
+	}
+	var failures []Failure
+	var own error
+	for _, h := range holders {
+		if h.node == a.Own.Name {
+			_, own = a.Own.delete(r)
+		} else if _, err := a.Peers.Ask(ctx, h.node, questionDelete, r.encode()); err != nil {
+			failures = append(failures, Failure{h.node, err})
+		}
+	}
+	return cmp.Or(own, failed(failures))
+}
+
+func onNode(node string, err error) error {
+	if node == "" {
+		return err
+	}
+	return fmt.Errorf("%w (on node %s)", err, node)
+}
+
+// failed is ErrNodeFailed with the nodes and their reasons, or nil. Older releases do not
+// count: no retry would change their answer.
+func failed(failures []Failure) error {
+	var reasons []string
+	for _, f := range failures {
+		if !errors.Is(f.Err, ErrUnsupported) {
+			reasons = append(reasons, fmt.Sprintf("%s: %v", f.Node, f.Err))
+		}
+	}
+	if reasons == nil {
+		return nil
+	}
+	return fmt.Errorf("%w (%s)", ErrNodeFailed, strings.Join(reasons, "; "))
+}
+
+// answer is the decoded response of a node.
+type answer[T any] struct {
+	node  string
+	value T
+}
+
+func askOthers[T any](ctx context.Context, a *Archive, question string, r request) (answers []answer[T], failures []Failure) {
+	if a.Peers == nil {
+		return nil, nil
+	}
+	for _, reply := range a.Peers.AskAll(ctx, question, r.encode()) {
+		var value T
+		if reply.Err == nil {
+			reply.Err = json.Unmarshal(reply.Body, &value)
+		}
+		if reply.Err != nil {
+			failures = append(failures, Failure{reply.Node, reply.Err})
+		} else {
+			answers = append(answers, answer[T]{reply.Node, value})
+		}
+	}
+	return answers, failures
+}

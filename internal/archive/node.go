@@ -1,0 +1,177 @@
+package archive
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// Library is the output of this node's recording components.
+type Library interface {
+	// List returns all recordings, without their Node.
+	List() ([]Recording, error)
+	// Open opens a file of a recording. fs.ErrNotExist.
+	Open(room, part, name string) (*os.File, error)
+	// Delete deletes a recording, and cancels its upload. fs.ErrNotExist, ErrRunning.
+	Delete(room, part string) error
+}
+
+// Node is what one node has recorded.
+type Node struct {
+	Name    string  // "" when it is not distributed
+	Address string  // of its HTTP listener
+	Library Library // nil: no recordings
+
+	Streams string                   // folder of persistent streams, which has one for each room
+	Live    func(room string) bool   // whether a room is streamed now
+	Pending func(folder string) bool // whether a folder waits for its upload; nil: none does
+}
+
+// Requests between nodes. Their names and fields are shared with other releases.
+const (
+	questionList   = "recordings_list"
+	questionStatus = "recordings_status"
+	questionDelete = "recordings_delete"
+	questionStat   = "recordings_stat"
+	questionRead   = "recordings_read"
+)
+
+// request holds the arguments of any of them.
+type request struct {
+	Room   string `json:"room"`
+	Part   string `json:"part,omitempty"` // "": the room's persistent stream
+	Name   string `json:"name,omitempty"`
+	Force  bool   `json:"force,omitempty"`
+	Limit  int    `json:"limit,omitempty"`
+	Offset int64  `json:"offset,omitempty"`
+	File   stat   `json:"file,omitzero"` // what the file was when the download began
+}
+
+func (r request) encode() []byte {
+	b, _ := json.Marshal(r) // strings and numbers
+	return b
+}
+
+// Handlers serve the requests of other nodes.
+func (n *Node) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
+	return map[string]func(context.Context, []byte) ([]byte, error){
+		questionList:   handler(inJSON(n.list)),
+		questionStatus: handler(inJSON(n.status)),
+		questionDelete: handler(inJSON(n.delete)),
+		questionStat:   handler(inJSON(n.stat)),
+		questionRead:   handler(n.read),
+	}
+}
+
+func handler(handle func(request) ([]byte, error)) func(context.Context, []byte) ([]byte, error) {
+	return func(_ context.Context, args []byte) ([]byte, error) {
+		var r request
+		if err := json.Unmarshal(args, &r); err != nil {
+			return nil, err
+		}
+		return handle(r)
+	}
+}
+
+func inJSON[T any](handle func(request) (T, error)) func(request) ([]byte, error) {
+	return func(r request) ([]byte, error) {
+		value, err := handle(r)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(value)
+	}
+}
+
+// listing is the newest recordings of a node, and how many it has.
+type listing struct {
+	Recordings []Recording `json:"recordings"`
+	Total      int         `json:"total"`
+}
+
+func (n *Node) list(r request) (listing, error) {
+	all, err := n.recordings(r.Room)
+	slices.SortFunc(all, newestFirst)
+	return listing{all[:min(max(r.Limit, 0), len(all))], len(all)}, err
+}
+
+// recordings are those of a room, or of all if room is "".
+func (n *Node) recordings(room string) ([]Recording, error) {
+	if n.Library == nil {
+		return nil, nil
+	}
+	all, err := n.Library.List()
+	return slices.DeleteFunc(all, func(r Recording) bool { return room != "" && r.Room != room }), err
+}
+
+// status is what a node has of a recording or a persistent stream.
+type status struct {
+	State   State  `json:"state"` // "": nothing
+	Address string `json:"address"`
+}
+
+// stored reports whether the node has it, and no longer writes it.
+func (s status) stored() bool { return s.State != "" && s.State != Running }
+
+// refusal is why the node must not delete it, or nil.
+func (s status) refusal(force bool) error {
+	switch {
+	case s.State == Running:
+		return ErrRunning
+	case s.State == Uploading && !force:
+		return ErrUploading
+	}
+	return nil
+}
+
+func (n *Node) status(r request) (status, error) {
+	if r.Part == "" {
+		return status{n.streamState(r.Room), n.Address}, nil
+	}
+	all, err := n.recordings(r.Room)
+	for _, found := range all {
+		if found.Room == r.Room && found.Part == r.Part {
+			return status{found.State, n.Address}, nil
+		}
+	}
+	return status{}, err
+}
+
+func (n *Node) streamState(room string) State {
+	if !filepath.IsLocal(room) || room == "." || filepath.Base(room) != room {
+		return ""
+	}
+	folder := filepath.Join(n.Streams, room)
+	switch info, err := os.Lstat(folder); {
+	case err != nil || !info.IsDir():
+		return ""
+	case n.Live(room):
+		return Running
+	case n.Pending != nil && n.Pending(folder):
+		return Uploading
+	}
+	return Finished
+}
+
+// delete reports whether there was something to delete. It checks the state again, which may
+// have changed since the requesting node saw it.
+func (n *Node) delete(r request) (bool, error) {
+	s, err := n.status(r)
+	if err != nil || s.State == "" {
+		return false, err
+	}
+	if err := s.refusal(r.Force); err != nil {
+		return false, err
+	}
+	if r.Part == "" {
+		return true, os.RemoveAll(filepath.Join(n.Streams, r.Room))
+	}
+	if err = n.Library.Delete(r.Room, r.Part); errors.Is(err, fs.ErrNotExist) {
+		return false, nil // its upload has just finished
+	}
+	return true, err
+}
