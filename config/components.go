@@ -25,6 +25,12 @@ func componentVariables() []Variable {
 			show: func(c Config) string { return strings.Join(c.ComponentsUsed, " ") },
 		},
 		{
+			Name: "FJ_REQUIRE_SIGNED_URLS", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Doc:  "Serve live and stored HLS streams only for a signed URL or the API token, not to every client that knows the room's id.",
+			read: boolean("FJ_REQUIRE_SIGNED_URLS", func(c *Config) *bool { return &c.RequireSignedURLs }),
+			show: func(c Config) string { return strconv.FormatBool(c.RequireSignedURLs) },
+		},
+		{
 			Name: "FJ_SIP_IP", Type: "IP address", Default: "unset",
 			Doc:  "Address for SIP and SDP; required with the component `sip`.",
 			read: func(*reader, value) {}, // checked by finishComponents

@@ -58,6 +58,9 @@ type Config struct {
 	WebRTC WebRTC
 	Dist   Dist
 
+	// RequireSignedURLs closes streams to requests without a signature or the API token.
+	RequireSignedURLs bool
+
 	// FeatureRequestRouting routes requests to the node that holds the room.
 	FeatureRequestRouting bool
 	RoomRouting           string // RoutingOff, RoutingTransparent or RoutingSpanning

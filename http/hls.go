@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -30,9 +31,22 @@ type StreamFile interface {
 	ModTime() time.Time
 }
 
-// keepSegments is for caches in front of the server. The numbers of segments do not begin
-// anew for longer than that.
-const keepSegments = "public, max-age=60"
+// keepSegments is how long caches in front of the server may keep a segment. Segment numbers
+// are not reused for longer than that.
+const keepSegments = time.Minute
+
+// segmentCaching is the Cache-Control of a segment. A shared cache must not serve it to a
+// client that this node would refuse.
+func segmentCaching(v viewer) string {
+	scope, age := "public", keepSegments
+	if v.byToken {
+		scope = "private"
+	}
+	if !v.until.IsZero() {
+		age = max(0, min(age, time.Until(v.until)))
+	}
+	return scope + ", max-age=" + strconv.Itoa(int(age.Seconds()))
+}
 
 // isStreamFile reports whether a name is that of a playlist or of media, as Fjord and Fishjam
 // write them. Viewers get nothing else: a stream's folder also holds the upload journal, with
@@ -48,25 +62,47 @@ func isStreamFile(name string) bool {
 // streams reports whether a room is streamed now.
 func (a *api) streams(id string) bool { return a.Streams != nil && a.Streams.Live(id) }
 
-// hlsFile is GET /hls/:room_id/:filename, for anybody. The files of another node's room are
-// redirected to.
+func liveStream(id room.ID) resource {
+	return resource{folder: []string{"hls", string(id)}, stream: true}
+}
+
+// signStream is POST /hls/:room_id/url. The room need not have a stream yet.
+func (a *api) signStream(c *gin.Context) {
+	id := room.ID(c.Param("room_id"))
+	until, ok := urlExpiry(c)
+	if !ok {
+		return
+	}
+	if _, err := a.Rooms.Get(c.Request.Context(), id); err != nil {
+		a.roomFailed(c, id, err)
+		return
+	}
+	a.writeSignedURL(c, a.peerAddress(id), liveStream(id), indexPlaylist, until)
+}
+
+// hlsFile is GET /hls/:room_id/:filename, and its signed form. The files of another node's
+// room are redirected to.
 func (a *api) hlsFile(c *gin.Context) {
 	id, name := room.ID(c.Param("room_id")), c.Param("filename")
+	v, ok := a.admit(c, liveStream(id))
+	if !ok {
+		return
+	}
 	switch {
 	case !isPlainFilename(name):
 		writeError(c.Writer, http.StatusBadRequest, "Invalid filename, got "+name)
 	case !isStreamFile(name):
 		fileNotFound(c)
 	case a.streams(string(id)):
-		a.streamFile(c, string(id), name)
+		a.streamFile(c, v, string(id), name)
 	case a.RoomElsewhere == nil:
 		fileNotFound(c)
 	default:
-		a.hlsElsewhere(c, id)
+		a.hlsElsewhere(c, v, id, name)
 	}
 }
 
-func (a *api) streamFile(c *gin.Context, id, name string) {
+func (a *api) streamFile(c *gin.Context, v viewer, id, name string) {
 	file, status := a.Streams.Open(c.Request.Context(), id, name, c.Request.URL.Query())
 	switch {
 	case file != nil:
@@ -83,18 +119,24 @@ func (a *api) streamFile(c *gin.Context, id, name string) {
 	}
 	defer file.Close()
 	if filepath.Ext(name) != ".m3u8" {
-		c.Header("Cache-Control", keepSegments)
+		c.Header("Cache-Control", segmentCaching(v))
 	}
 	serveContent(c, name, file.ModTime(), file)
 }
 
-func (a *api) hlsElsewhere(c *gin.Context, id room.ID) {
+func (a *api) hlsElsewhere(c *gin.Context, v viewer, id room.ID, name string) {
 	address, elsewhere, err := a.RoomElsewhere(c.Request.Context(), id)
 	switch {
 	case err != nil:
 		a.roomFailed(c, id, err)
 	case !elsewhere:
 		fileNotFound(c)
+	case v.byToken && a.Tokens != nil: // most clients drop the token when they follow a redirect
+		to := access.PublicScheme(c.Request) + "://" + address + a.signedPath(liveStream(id), name, time.Now().Add(defaultURLValidity))
+		if query := c.Request.URL.RawQuery; query != "" {
+			to += "?" + query
+		}
+		c.Redirect(http.StatusTemporaryRedirect, to)
 	default:
 		c.Redirect(http.StatusMovedPermanently, elsewhereURL(c.Request, address))
 	}

@@ -75,6 +75,21 @@ var described = []struct {
 	{"get_recording_content", "GET", "/recording/one/index.m3u8", "", 200},
 	{"get_recording_content", "GET", "/recording/one/other", "", 404},
 	{"get_recording_content", "GET", "/recording/one/..", "", 400},
+	{"sign_recording_url", "POST", "/recording/one/url", "", 201},
+	{"sign_recording_url", "POST", "/recording/other/url", "", 404},
+	{"get_signed_recording_content", "GET", "/recording/one/signed/x/index.m3u8", "", 200},
+	{"sign_hls_url", "POST", "/hls/r/url", `{"validSeconds":60}`, 201},
+	{"sign_hls_url", "POST", "/hls/r/url", `{"validSeconds":0}`, 400},
+	{"sign_hls_url", "POST", "/hls/x/url", "", 404},
+	{"get_signed_hls_content", "GET", "/hls/r/signed/x/index.m3u8", "", 404},
+	{"get_local_recordings", "GET", "/local-recording", "", 200},
+	{"get_local_recordings", "GET", "/local-recording?limit=0", "", 400},
+	{"get_local_recording_file", "GET", "/local-recording/r/finished/a.mp4", "", 200},
+	{"get_signed_local_recording_file", "GET", "/local-recording/r/finished/signed/x/b.mp4", "", 404},
+	{"sign_local_recording_url", "POST", "/local-recording/r/finished/a.mp4/url", "", 201},
+	{"delete_local_recording", "DELETE", "/local-recording/r/uploading", "", 409},
+	{"delete_local_recording", "DELETE", "/local-recording/r/finished", "", 204},
+	{"delete_local_recording", "DELETE", "/local-recording/r/finished", "", 404},
 	{"delete_recording", "DELETE", "/recording/one", "", 204},
 	{"delete_recording", "DELETE", "/recording/one", "", 404},
 	{"delete_recording", "DELETE", "/recording/..", "", 400},
@@ -191,6 +206,7 @@ func TestOpenAPIDescribesTheServer(t *testing.T) {
 	api := newTestAPI(func(o *httpapi.Options) {
 		o.Rooms, o.Tokens, o.Host, o.Resources = s.rooms, s.tokens, "test:1234", resources
 		o.Cluster, o.LogLevel, o.Ready = lonely{}, level{}, func() error { return errors.New("starting") }
+		o.Archive = testArchive(t, resources)
 		o.ComponentsUsed, o.Nodes = []string{"file"}, nodes{s}
 		o.Overview, o.RoomPages, o.Measurements = pictured{}, pictured{}, pictured{}
 	})

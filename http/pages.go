@@ -39,8 +39,8 @@ func pages() []page {
 		list = append(list, page{"/dashboard/" + sheet + ".css", "dashboard/" + sheet + ".css", style})
 	}
 	for _, module := range []string{
-		"app", "chart", "cluster", "components", "events", "format", "graphs", "history", "invite", "links", "nodes", "older", "pager", "peers",
-		"poll", "qr", "rates", "recordings", "roomcard", "rooms", "session", "tabs", "testpeers", "trunks", "verdict", "view",
+		"app", "chart", "cluster", "components", "events", "format", "graphs", "history", "invite", "links", "localrecordings", "nodes", "older",
+		"pager", "peers", "poll", "qr", "rates", "recordings", "roomcard", "rooms", "session", "tabs", "testpeers", "trunks", "verdict", "view",
 	} {
 		list = append(list, page{"/dashboard/" + module + ".js", "dashboard/" + module + ".js", script})
 	}

@@ -2,12 +2,16 @@ package httpapi
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 
 	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/internal/archive"
 )
 
 // recordings is the folder of recordings below the resources.
@@ -41,21 +45,76 @@ func (a *api) deleteRecording(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, "Invalid recording id, got: "+id)
 		return
 	}
-	folder := filepath.Join(a.recordings(), id)
-	if info, err := os.Lstat(folder); err != nil || !info.IsDir() || a.streams(id) {
-		writeError(c.Writer, http.StatusNotFound, "Recording not found")
+	force, ok := forced(c)
+	if !ok {
 		return
 	}
-	if err := os.RemoveAll(folder); err != nil {
-		a.internalError(c, err)
+	if err := a.Archive.DeleteStream(c.Request.Context(), id, force); err != nil {
+		a.archiveFailed(c, err, recordingNotFound)
 		return
 	}
 	noContent(c)
 }
 
-// recordingFile is GET /recording/:recording_id/:filename, for anybody.
+// forced reads the parameter force. If that is invalid, it responds and returns false for ok.
+func forced(c *gin.Context) (force, ok bool) {
+	v, given := paramsOf(c.Request).get("force")
+	if !given || v == nil {
+		return false, true
+	}
+	force, err := strconv.ParseBool(fmt.Sprint(v))
+	if err != nil {
+		writeError(c.Writer, http.StatusBadRequest, "Expected force to be true or false, got: "+inspect(v))
+	}
+	return force, err == nil
+}
+
+// archiveFailed responds with an error of the archive.
+func (a *api) archiveFailed(c *gin.Context, err error, notFound gin.HandlerFunc) {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		notFound(c)
+	case errors.Is(err, archive.ErrRunning):
+		writeError(c.Writer, http.StatusConflict, fmt.Sprintf("Not deleted: %v. Delete its component first", err))
+	case errors.Is(err, archive.ErrUploading):
+		writeError(c.Writer, http.StatusConflict, fmt.Sprintf("Not deleted: %v. Wait for the upload, or add ?force=true to discard it", err))
+	case errors.Is(err, archive.ErrNodeFailed), errors.Is(err, archive.ErrBusy):
+		c.Header("Retry-After", "1")
+		writeError(c.Writer, http.StatusServiceUnavailable, "Try again: "+err.Error())
+	default:
+		a.internalError(c, err)
+	}
+}
+
+func recordingNotFound(c *gin.Context) {
+	writeError(c.Writer, http.StatusNotFound, "Recording not found")
+}
+
+func storedStream(id string) resource {
+	return resource{folder: []string{"recording", id}, stream: true}
+}
+
+// signRecording is POST /recording/:recording_id/url.
+func (a *api) signRecording(c *gin.Context) {
+	id := c.Param("recording_id")
+	until, ok := urlExpiry(c)
+	if !ok {
+		return
+	}
+	address, err := a.Archive.StreamAddress(c.Request.Context(), id)
+	if err != nil {
+		a.archiveFailed(c, err, recordingNotFound)
+		return
+	}
+	a.writeSignedURL(c, address, storedStream(id), indexPlaylist, until)
+}
+
+// recordingFile is GET /recording/:recording_id/:filename, and its signed form.
 func (a *api) recordingFile(c *gin.Context) {
 	id, name := c.Param("recording_id"), c.Param("filename")
+	if _, ok := a.admit(c, storedStream(id)); !ok {
+		return
+	}
 	switch {
 	case !isPlainFilename(id):
 		writeError(c.Writer, http.StatusBadRequest, "Invalid recording, got: "+id)

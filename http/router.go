@@ -8,6 +8,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/archive"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -51,6 +52,11 @@ type Options struct {
 	Streams       Streams  // nil: no room is streamed
 	LogLevel      LogLevel // nil: no /log/level
 	Traffic       *Traffic // counts requests; nil: one that nobody reads
+
+	// Archive is the recordings of the cluster; nil: only the streams below Resources.
+	Archive *archive.Archive
+	// RequireSignedURLs closes /hls and /recording to requests without a signature or the token.
+	RequireSignedURLs bool
 
 	Offers *OfferSessions // WHIP and WHEP sessions; nil: the handler keeps its own
 	// EndOfferElsewhere has the other nodes call OfferSessions.End, and reports whether one
@@ -99,7 +105,11 @@ func newAPI(opts Options) *api {
 	if opts.Offers == nil {
 		opts.Offers = &OfferSessions{}
 	}
-	return &api{Options: opts, tokens: opts.Tokens, uptime: startClock()}
+	a := &api{Options: opts, tokens: opts.Tokens, uptime: startClock()}
+	if a.Archive == nil {
+		a.Archive = &archive.Archive{Own: archive.Node{Address: a.Host, Streams: a.recordings(), Live: a.streams}, Logger: a.Logger}
+	}
+	return a
 }
 
 // routes is the whole route table.
@@ -145,6 +155,13 @@ func (a *api) routes() *gin.Engine {
 	auth.DELETE("/recording/:recording_id", a.deleteRecording)
 	r.GET("/recording/:recording_id/:filename", a.recordingFile)
 	r.GET("/hls/:room_id/:filename", a.hlsFile)
+	if a.Tokens != nil {
+		auth.POST("/recording/:recording_id/url", a.signRecording)
+		auth.POST("/hls/:room_id/url", a.signStream)
+		r.GET("/recording/:recording_id"+signedFile, a.recordingFile)
+		r.GET("/hls/:room_id"+signedFile, a.hlsFile)
+	}
+	a.localRecordingRoutes(r, auth)
 	if a.LogLevel != nil {
 		auth.GET("/log/level", a.showLogLevel)
 		auth.PUT("/log/level", a.setLogLevel)

@@ -14,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/archive"
 	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
@@ -59,6 +60,7 @@ type server struct {
 	measurer     *measurer
 	reverseDials reverseDials
 	offers       httpapi.OfferSessions
+	archive      *archive.Archive
 }
 
 // serve runs the server until it is told to stop, a listener fails or the
@@ -144,6 +146,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	if s.node, err = startNode(ctx, s.cfg, nodeName, s.log); err != nil {
 		return err
 	}
+	s.archive = s.newArchive()
 	if s.cluster, err = s.startCluster(ctx, nodeName); err != nil {
 		return err
 	}
@@ -152,6 +155,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		Version: apiVersion, GitCommit: s.cfg.GitCommit, Logger: s.log.Slog("http"), Ready: s.ready,
 		Cluster: clusterView{s}, Nodes: nodeRooms{s}, Overview: overviews{s}, RoomPages: roomPages{s}, Measurements: measurements{s},
 		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere, Offers: &s.offers, EndOfferElsewhere: s.endOfferElsewhere,
+		Archive: s.archive, RequireSignedURLs: s.cfg.RequireSignedURLs,
 	}))
 	s.frontend.group.Go("measurements", s.measurer.run)
 	s.listeners.serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(clusterView{s}))...))

@@ -3,6 +3,7 @@ import { refreshCluster } from "./cluster.js";
 import { $ } from "./dom.js";
 import { linked, note } from "./events.js";
 import { refreshGraphs, startGraphs } from "./graphs.js";
+import { refreshLocalRecordings } from "./localrecordings.js";
 import { refreshPeers, startPeers } from "./peers.js";
 import { poll } from "./poll.js";
 import { watch } from "./rates.js";
@@ -15,7 +16,7 @@ import { join, startTestPeers } from "./testpeers.js";
 // What each part asks for, and every how many ms. The state of the cluster is seen in all.
 const parts = {
   cluster: [[refreshGraphs, 10_000, "graphs-trouble"], [refreshPeers, 5000, "peers-trouble"]],
-  rooms: [[refreshRooms, 5000, "rooms-trouble"], [refreshRecordings, 10_000, "recordings-trouble"]],
+  rooms: [[refreshRooms, 5000, "rooms-trouble"], [refreshRecordings, 10_000, "recordings-trouble"], [refreshLocalRecordings, 10_000, "local-recordings-trouble"]],
 };
 
 let polls = []; // those of the part that is seen

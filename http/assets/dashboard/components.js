@@ -1,6 +1,8 @@
 // The components of a room: cameras, files and streams.
 import { here } from "./api.js";
 import { $, el } from "./dom.js";
+import { dateTime } from "./format.js";
+import { request } from "./session.js";
 import { action, guarded } from "./view.js";
 
 const names = { rtsp: "Camera", file: "File", hls: "Stream", recording: "Recording", sip: "Phone" };
@@ -56,13 +58,16 @@ const load = () => (library ??= new Promise((done, failed) => {
   document.head.append(el("script", { src: here("/dashboard/hls.js"), onload: () => done(globalThis.Hls), onerror: () => failed(new Error("The player can't be loaded.")) }));
 }));
 
-// play shows a stream or a recording of this page's node.
-export const play = (title, path) => guarded(async () => {
-  const Hls = await load();
+// play shows the live or stored stream in a folder of this page's node. It prefers the address
+// that does not expire, if the node allows it.
+export const play = (title, folder) => guarded(async () => {
+  const [Hls, signed] = await Promise.all([load(), request("POST", `${folder}/url`, { validSeconds: 24 * 60 * 60 })]);
+  const path = signed.required ? signed.path : `${folder}/index.m3u8`;
   const video = $("player-video");
   $("player-title").textContent = title;
   $("player-fault").textContent = "";
   $("player-link").href = $("player-link").textContent = here(path);
+  $("player-expiry").textContent = signed.required ? `(valid until ${dateTime(signed.expiresAt)})` : "";
   $("player").showModal();
   const hls = new Hls({ enableWorker: false });
   hls.on(Hls.Events.ERROR, (_, e) => {

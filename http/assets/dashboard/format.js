@@ -18,6 +18,9 @@ export const rate = (n) => (n >= 1e6 ? scaled(n, 1e-6, "Mbit/s") : scaled(n, 1e-
 export const share = (n) => scaled(n && n < 0.0005 ? 0 : n, 100, "%");
 export const delay = (n) => scaled(n, 1000, "ms");
 
+// bytes is the size of a file.
+export const bytes = (n) => (n >= 1e9 ? scaled(n, 1e-9, "GB") : n >= 1e6 ? scaled(n, 1e-6, "MB") : scaled(n, 1e-3, "kB"));
+
 export const count = (n, what) => `${whole(n)} ${what}${n === 1 ? "" : "s"}`;
 
 // span is how long ago a time of the node's was.
@@ -33,6 +36,9 @@ export function span(time) {
 // clock is the time of day, here.
 export const clock = (time, seconds = false) =>
   new Date(time).toLocaleTimeString("en-GB", { hour: "2-digit", minute: "2-digit", ...(seconds ? { second: "2-digit" } : {}) });
+
+// dateTime is the date and time in the browser's time zone.
+export const dateTime = (time) => new Date(time).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" });
 
 // short is the beginning of an id that a server made; clients may choose others.
 export function short(id) {

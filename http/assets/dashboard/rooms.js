@@ -40,7 +40,7 @@ function card({ node, address, room }) {
     invite: () => invite(path),
     join: () => joinWith({ id: room.id, path, place }),
     add: () => addComponent((what) => request("POST", `${path}/component`, what).then(refreshRooms)),
-    watch: () => (node === ownNode() ? play(room.id, `/hls/${encodeURIComponent(room.id)}/index.m3u8`) : say(`Open the dashboard of ${place} to watch it.`)),
+    watch: () => (node === ownNode() ? play(room.id, `/hls/${encodeURIComponent(room.id)}`) : say(`Open the dashboard of ${place} to watch it.`)),
     removeComponent: (id) => remove(`${path}/component/${encodeURIComponent(id)}`),
     change: (id, what, track) => guarded(() => request("PATCH", peerPath(id) + (track ? `/track/${encodeURIComponent(track)}` : ""), what).then(refreshRooms)),
     message: (id) => guarded(async () => {

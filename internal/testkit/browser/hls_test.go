@@ -83,7 +83,7 @@ func TestHLSPlayer(t *testing.T) {
 }
 
 // TestDashboardComponents: a file and a stream are added to a room by clicks, the stream
-// plays in the page, and so does the recording that is left of it.
+// plays in the page, and so does the recording that is left of it. The node requires signed URLs.
 func TestDashboardComponents(t *testing.T) {
 	resources := t.TempDir()
 	sources := filepath.Join(resources, "file_component_sources")
@@ -95,7 +95,7 @@ func TestDashboardComponents(t *testing.T) {
 		"-preset", "ultrafast", "-tune", "zerolatency", "-g", "15", "-pix_fmt", "yuv420p", filepath.Join(sources, "bars.h264")).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	node := startNode(t, map[string]string{"FJ_COMPONENTS_USED": "hls,file,rtsp", "FJ_RESOURCES_BASE_PATH": resources})
+	node := startNode(t, map[string]string{"FJ_COMPONENTS_USED": "hls,file,rtsp", "FJ_RESOURCES_BASE_PATH": resources, "FJ_REQUIRE_SIGNED_URLS": "true"})
 	node.MustPostRoom(t, `{"roomId":"stage","videoCodec":"h264"}`)
 	d := openDashboard(t, node.API+"/dashboard")
 	d.fill(testkit.Token)
@@ -133,6 +133,7 @@ func TestDashboardComponents(t *testing.T) {
 	}
 	d.click("Watch")
 	moves("the stream plays in the page")
+	d.says("#player", "/hls/stage/signed/", "valid until")
 	d.shoot("watch", 1280, 900, "dark")
 	d.click("Close")
 	d.click("End the room")

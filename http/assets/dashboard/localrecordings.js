@@ -1,0 +1,40 @@
+// The files that recording components have left on the disks of all nodes.
+import { here } from "./api.js";
+import { $, el } from "./dom.js";
+import { bytes, dateTime } from "./format.js";
+import { pager } from "./pager.js";
+import { deleteRecording } from "./recordings.js";
+import { request } from "./session.js";
+import { action, fill, guarded, mark } from "./view.js";
+
+const pages = pager("local-recordings-pages", 12, () => guarded(refreshLocalRecordings));
+const marks = { recording: "good", uploading: "warn", finished: "dim" };
+
+export async function refreshLocalRecordings() {
+  const { total, recordings, missingNodes } = await request("GET", `/local-recording?limit=${pages.limit}&offset=${pages.offset}`);
+  $("local-recordings-section").hidden = !total;
+  $("local-recordings-missing").textContent = missingNodes.map(({ node, reason }) => `Recordings of ${node || "this node"} are not listed: ${reason}.`).join(" ");
+  pages.show(total);
+  fill($("local-recordings"), recordings.map(card));
+}
+
+function card({ node, roomId, path, startedAt, state, size, files }) {
+  const started = dateTime(startedAt);
+  const remove = () => deleteRecording(`the recording of ${roomId} from ${started}`, path, refreshLocalRecordings);
+  return el("li", {},
+    el("h3", { className: "id" }, roomId),
+    el("div", {}, mark(marks[state], state), ` ${[started, bytes(size), node].filter(Boolean).join(" · ")}`),
+    el("ul", { className: "peers" }, ...files.map(fileItem)),
+    state === "recording" ? "" : el("div", { className: "row" }, action(`delete ${path}`, "Delete the recording", remove, "bad small")));
+}
+
+const fileItem = ({ name, path, size }) => el("li", {},
+  el("div", { className: "row" },
+    el("span", {}, name, " ", el("span", { className: "dim" }, bytes(size))),
+    action(`download ${path}`, "Download", () => download(path), "small")));
+
+// download uses a signed URL, because a link cannot carry the API token.
+const download = (path) => guarded(async () => {
+  const signed = await request("POST", `${path}/url`);
+  el("a", { href: here(signed.path), download: "" }).click();
+});

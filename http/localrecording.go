@@ -1,0 +1,153 @@
+package httpapi
+
+import (
+	"mime"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/internal/archive"
+)
+
+// Local recordings are the files that recording components leave on the nodes' disks. Unlike
+// streams they are never public.
+
+type (
+	localRecordingsJSON struct {
+		Total        int                  `json:"total"`
+		Recordings   []localRecordingJSON `json:"recordings"`
+		MissingNodes []missingNodeJSON    `json:"missingNodes"`
+	}
+	localRecordingJSON struct {
+		Node      string          `json:"node"`
+		RoomID    string          `json:"roomId"`
+		Part      string          `json:"part"`
+		Path      string          `json:"path"`
+		StartedAt time.Time       `json:"startedAt"`
+		State     archive.State   `json:"state"`
+		Size      int64           `json:"size"`
+		Files     []localFileJSON `json:"files"`
+	}
+	localFileJSON struct {
+		Name string `json:"name"`
+		Path string `json:"path"`
+		Size int64  `json:"size"`
+	}
+	missingNodeJSON struct {
+		Node   string `json:"node"`
+		Reason string `json:"reason"`
+	}
+)
+
+func localRecording(room, part, file string) resource {
+	return resource{folder: []string{"local-recording", room, part}, file: file}
+}
+
+// listLocalRecordings is GET /local-recording.
+func (a *api) listLocalRecordings(c *gin.Context) {
+	offset, limit, err := pageOf(c)
+	if err != nil {
+		writeError(c.Writer, http.StatusBadRequest, err.Error())
+		return
+	}
+	page := a.Archive.List(c.Request.Context(), c.Query("roomId"), offset, limit)
+	list := localRecordingsJSON{page.Total, []localRecordingJSON{}, []missingNodeJSON{}}
+	for _, r := range page.Recordings {
+		folder := localRecording(r.Room, r.Part, "")
+		j := localRecordingJSON{
+			Node: r.Node, RoomID: r.Room, Part: r.Part, Path: folder.path(), StartedAt: r.Started.UTC(), State: r.State, Files: []localFileJSON{},
+		}
+		for _, f := range r.Files {
+			j.Size += f.Size
+			j.Files = append(j.Files, localFileJSON{f.Name, folder.path(f.Name), f.Size})
+		}
+		list.Recordings = append(list.Recordings, j)
+	}
+	for _, f := range page.Missing {
+		list.MissingNodes = append(list.MissingNodes, missingNodeJSON{f.Node, f.Err.Error()})
+	}
+	writeJSON(c.Writer, http.StatusOK, data{list})
+}
+
+// deleteLocalRecording is DELETE /local-recording/:room_id/:part.
+func (a *api) deleteLocalRecording(c *gin.Context) {
+	force, ok := forced(c)
+	if !ok {
+		return
+	}
+	if err := a.Archive.Delete(c.Request.Context(), c.Param("room_id"), c.Param("part"), force); err != nil {
+		a.archiveFailed(c, err, recordingNotFound)
+		return
+	}
+	noContent(c)
+}
+
+// localRecordingFile is GET /local-recording/:room_id/:part/:filename, and its signed form.
+func (a *api) localRecordingFile(c *gin.Context) {
+	room, part, name := c.Param("room_id"), c.Param("part"), c.Param("filename")
+	if _, ok := a.admit(c, localRecording(room, part, name)); !ok {
+		return
+	}
+	file, err := a.Archive.Open(c.Request.Context(), room, part, name)
+	if err != nil {
+		a.archiveFailed(c, err, fileNotFound)
+		return
+	}
+	defer file.Close()
+	c.Header("Content-Type", localFileType(name))
+	c.Header("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+	c.Header("X-Content-Type-Options", "nosniff")
+	// Each of many small ranges would cost a whole chunk from another node. A server may
+	// ignore the header (RFC 9110 §14.2).
+	if strings.Contains(c.GetHeader("Range"), ",") {
+		c.Request.Header.Del("Range")
+	}
+	// Last-Modified has whole seconds, so it would declare a file that still grows unchanged.
+	if time.Since(file.Modified) < time.Second {
+		file.Modified = time.Time{}
+	}
+	http.ServeContent(c.Writer, c.Request, name, file.Modified, file)
+}
+
+// localFileType does not use package mime, whose types depend on the host.
+func localFileType(name string) string {
+	switch filepath.Ext(name) {
+	case ".mp4":
+		return "video/mp4"
+	case ".json":
+		return jsonType
+	}
+	return "application/octet-stream"
+}
+
+// signLocalRecording is POST /local-recording/:room_id/:part/:filename/url.
+func (a *api) signLocalRecording(c *gin.Context) {
+	room, part, name := c.Param("room_id"), c.Param("part"), c.Param("filename")
+	until, ok := urlExpiry(c)
+	if !ok {
+		return
+	}
+	file, err := a.Archive.Open(c.Request.Context(), room, part, name)
+	if err != nil {
+		a.archiveFailed(c, err, fileNotFound)
+		return
+	}
+	defer file.Close()
+	a.writeSignedURL(c, a.Host, localRecording(room, part, name), name, until)
+}
+
+// localRecordingRoutes adds what this file serves. Files are not in the group auth, which
+// refuses clients that do not accept JSON: their handler checks the token.
+func (a *api) localRecordingRoutes(r, auth gin.IRoutes) {
+	const path = "/local-recording/:room_id/:part"
+	auth.GET("/local-recording", a.listLocalRecordings)
+	auth.DELETE(path, a.deleteLocalRecording)
+	r.GET(path+"/:filename", a.localRecordingFile)
+	if a.Tokens != nil {
+		auth.POST(path+"/:filename/url", a.signLocalRecording)
+		r.GET(path+signedFile, a.localRecordingFile)
+	}
+}

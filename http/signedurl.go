@@ -1,0 +1,120 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/http/internal/access"
+	"github.com/fjord-media/fjord/http/token"
+)
+
+// How long a signed URL is valid. The longest is as long as operators keep a replaced key.
+const (
+	defaultURLValidity = time.Hour
+	maxURLValidity     = token.MaxAge
+)
+
+// signedFile is the end of every signed route. The signature is a segment before the file's
+// name, so that players keep it when they resolve the relative URIs of a playlist.
+const signedFile = "/signed/:signature/:filename"
+
+// indexPlaylist is the file that players begin with.
+const indexPlaylist = "index.m3u8"
+
+// resource is what one signature opens.
+type resource struct {
+	folder []string // segments of the path
+	file   string   // the only file that it opens, unless it is a stream
+	stream bool
+}
+
+// isPublic reports whether clients may read a resource without a signature or the API token.
+func (a *api) isPublic(r resource) bool { return r.stream && !a.RequireSignedURLs }
+
+func (r resource) signed() []string { return append([]string{r.file}, r.folder...) }
+
+// path is the escaped path of the folder, followed by more segments.
+func (r resource) path(more ...string) (path string) {
+	for _, segments := range [][]string{r.folder, more} {
+		for _, segment := range segments {
+			path += "/" + url.PathEscape(segment)
+		}
+	}
+	return path
+}
+
+// signedPath is the path of a file of a resource, with a signature.
+func (a *api) signedPath(r resource, file string, until time.Time) string {
+	return r.path("signed", a.Tokens.SignURL(until, r.signed()...), file)
+}
+
+type signedURLJSON struct {
+	URL       string    `json:"url"`
+	Path      string    `json:"path"` // of the URL, for a client with its own address of the server
+	ExpiresAt time.Time `json:"expiresAt"`
+	Required  bool      `json:"required"` // false: the file is also served without a signature
+}
+
+// writeSignedURL responds with the signed URL of a file at an address.
+func (a *api) writeSignedURL(c *gin.Context, address string, r resource, file string, until time.Time) {
+	path := a.signedPath(r, file, until)
+	writeJSON(c.Writer, http.StatusCreated, data{signedURLJSON{
+		URL: access.PublicScheme(c.Request) + "://" + address + path, Path: path, ExpiresAt: until, Required: !a.isPublic(r),
+	}})
+}
+
+// urlExpiry reads validSeconds. If that is invalid, it responds and returns false.
+func urlExpiry(c *gin.Context) (until time.Time, ok bool) {
+	const longest = int(maxURLValidity / time.Second)
+	validity := defaultURLValidity
+	if v, _ := paramsOf(c.Request).get("validSeconds"); v != nil {
+		seconds, _ := integer(v)
+		if text, ok := v.(string); ok { // of a query or a form
+			seconds, _ = strconv.Atoi(text)
+		}
+		if seconds < 1 || seconds > longest {
+			writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Expected validSeconds to be a number from 1 to %d, got: %s", longest, inspect(v)))
+			return time.Time{}, false
+		}
+		validity = time.Duration(seconds) * time.Second
+	}
+	// Rounded up: signatures have whole seconds, and none may be valid for less than requested.
+	return time.Now().Add(validity + time.Second - 1).UTC().Truncate(time.Second), true
+}
+
+// viewer is a client that may read a resource.
+type viewer struct {
+	byToken bool      // only the API token permits it, so the URL alone must not open a cached copy
+	until   time.Time // when its signature expires; zero: it has none
+}
+
+// admit checks that a request may read a resource: by its signature, by the API token, or
+// because the resource is public. Otherwise it responds and returns false.
+func (a *api) admit(c *gin.Context, r resource) (v viewer, ok bool) {
+	signature, signed := c.Params.Get("signature")
+	var err error
+	if signed {
+		if v.until, err = a.Tokens.VerifyURL(signature, time.Now(), r.signed()...); err == nil {
+			return v, true
+		}
+	} else if a.isPublic(r) {
+		return viewer{}, true
+	}
+	switch fault := a.tokenFault(c.Request); {
+	case fault == "":
+		return viewer{byToken: true}, true
+	case errors.Is(err, token.ErrExpired):
+		writeError(c.Writer, http.StatusForbidden, "The signed URL expired at "+v.until.Format(time.RFC3339))
+	case signed:
+		writeError(c.Writer, http.StatusForbidden, "Invalid signature: the URL was changed, or signed with a key that this node does not have (FJ_SECRET_KEY_BASE)")
+	default:
+		writeError(c.Writer, http.StatusUnauthorized, fault+": this file requires a signed URL or the API token")
+	}
+	return viewer{}, false
+}
