@@ -41,6 +41,11 @@ func (c *capacity) Moderate(ctx context.Context, id room.ID, action room.Action)
 	return room.Moderate(ctx, c.Local, id, action)
 }
 
+// Life implements room.Lives.
+func (c *capacity) Life(ctx context.Context, id room.ID) (int64, error) {
+	return room.LifeOf(ctx, c.Local, id)
+}
+
 func newCapacity(local Local, limits Limits) *capacity {
 	return &capacity{Local: local, limits: limits, reserved: map[room.ID]int{}}
 }

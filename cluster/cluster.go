@@ -166,7 +166,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	c.router = newRouter(c.node, c.local, c.others, c.bus.announced, opts, c.group)
 	c.server = fishjam.Serve(c.node, &roomServer{
 		ids: c.router.ids, local: c.local, router: c.router, signer: opts.Signer, questions: opts.Questions, log: c.log,
-		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Keys: opts.Keys},
+		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Keys: opts.Keys, Lives: true},
 		ready: c.ready,
 	}, c.gateway.anyPid, c.log)
 	var out outward

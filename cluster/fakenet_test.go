@@ -493,7 +493,7 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 	m.router = newRouter(n, capacity, others, func() {}, Options{Address: m.local.address, Logger: log}, group)
 	server := fishjam.Serve(n, &roomServer{
 		ids: m.router.ids, local: capacity, router: m.router, log: log,
-		info: fishjam.Info{Version: "test", Address: m.local.address}, ready: func() bool { return true },
+		info: fishjam.Info{Version: "test", Address: m.local.address, Lives: true}, ready: func() bool { return true },
 	}, func() etf.Pid { return etf.Pid{Node: etf.Atom(name)} }, log)
 	for _, d := range fishjam.Dialects() {
 		if d.Registered() == "" {

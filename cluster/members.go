@@ -168,7 +168,7 @@ func (m *members) recordProbe(name string, dialect fishjam.Dialect, fjord *fishj
 	}
 	x.probed, x.Dialect, x.notServerUntil = true, dialect, time.Time{}
 	if fjord != nil {
-		x.Fjord, x.Address, x.info = true, fjord.Address, *fjord
+		x.Fjord, x.Address, x.Lives, x.info = true, fjord.Address, fjord.Lives, *fjord
 	}
 }
 

@@ -150,3 +150,11 @@ func (m *Member) Invitation(ctx context.Context, id room.ID, until time.Time) (s
 	defer cancel()
 	return m.client.Invitation(ctx, m.server, id, until)
 }
+
+// BindsInvitations reports whether every node that may receive an invitation of this node reads
+// those that are bound to the life of a room. With routing, that is every connected Fjord node.
+func (c *Cluster) BindsInvitations() bool { return c.node == nil || c.router.bindsInvitations() }
+
+func (r *Router) bindsInvitations() bool {
+	return r.routing == RouteNone || len(r.members.list(func(x *member) bool { return x.Fjord && !x.Lives })) == 0
+}

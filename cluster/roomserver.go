@@ -17,6 +17,12 @@ type Signer interface {
 	Invitation(id room.ID, until time.Time) string
 }
 
+// BindingSigner is a Signer whose invitations end with their room.
+type BindingSigner interface {
+	// BoundInvitation is Invitation for the room with this life only (see room.Lives).
+	BoundInvitation(id room.ID, life int64, until time.Time) string
+}
+
 // Errors that other nodes get.
 var (
 	errNotReady        = errors.New("room service is not running")
@@ -81,7 +87,15 @@ func (s *roomServer) Invitation(id room.ID, until time.Time) (string, error) {
 	if s.signer == nil {
 		return "", errNoSigner
 	}
-	return s.signer.Invitation(id, until), nil
+	binder, ok := s.signer.(BindingSigner)
+	if !ok || !s.router.bindsInvitations() {
+		return s.signer.Invitation(id, until), nil
+	}
+	life, err := s.local.Life(context.Background(), id)
+	if err != nil {
+		return "", err
+	}
+	return binder.BoundInvitation(id, life, until), nil
 }
 
 // Answer answers a question about the cluster.

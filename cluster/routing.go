@@ -124,6 +124,12 @@ func (r *Router) Get(ctx context.Context, id room.ID) (room.Room, error) {
 		func(ctx context.Context, on fishjam.Remote) (room.Room, error) { return r.client.Get(ctx, on, id) })
 }
 
+// Life implements room.Lives.
+func (r *Router) Life(ctx context.Context, id room.ID) (int64, error) {
+	return routed(ctx, r, id, func() (int64, error) { return r.local.Life(ctx, id) },
+		func(ctx context.Context, on fishjam.Remote) (int64, error) { return r.client.Life(ctx, on, id) })
+}
+
 // List reads all rooms: of this node, or with routing of all members that
 // answer.
 func (r *Router) List(ctx context.Context) ([]room.Room, error) {
@@ -177,6 +183,9 @@ func (r *Router) AddPeerAt(ctx context.Context, id room.ID, cfg room.PeerConfig)
 		p, err := r.local.AddPeer(ctx, id, cfg)
 		return room.AddedPeer{Peer: p, Address: r.address}, err
 	}, func(ctx context.Context, on fishjam.Remote) (room.AddedPeer, error) {
+		if cfg.Life != 0 && !on.Lives && !r.spanning.continues(id, cfg.Life) {
+			return room.AddedPeer{}, room.ErrNotFound // that node would ignore the life
+		}
 		p, err := r.client.AddPeer(ctx, on, id, cfg)
 		if err != nil {
 			return room.AddedPeer{}, err

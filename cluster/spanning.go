@@ -127,6 +127,9 @@ func (s *spanning) peerAddress(id room.ID) (string, bool) {
 	return s.PeerAddress(id)
 }
 
+// continues is false for a room that does not span.
+func (s *spanning) continues(id room.ID, life int64) bool { return s != nil && s.Continues(id, life) }
+
 // Hosted are the rooms of this node: with Options.Spanning, those whose home it is.
 func (c *Cluster) Hosted() Local { return c.local }
 

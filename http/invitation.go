@@ -50,7 +50,15 @@ func (a *api) createInvitation(c *gin.Context) {
 		return
 	}
 	until := time.Now().Add(time.Duration(seconds) * time.Second).UTC().Truncate(time.Second)
-	invitation := a.tokens.SignInvitation(string(id), until)
+	grant := token.Invitation{Room: string(id), Until: until}
+	var err error
+	if a.BindsInvitations != nil && !a.BindsInvitations() {
+		a.warn(c, "deleting the room does not revoke this invitation, because the cluster has a node of an older release")
+	} else if grant.Life, err = room.LifeOf(c.Request.Context(), a.Rooms, id); err != nil {
+		a.roomFailed(c, id, err)
+		return
+	}
+	invitation := a.tokens.Invite(grant)
 	if invitation == "" {
 		writeError(c.Writer, http.StatusBadRequest, "The room's id is too long for an invitation")
 		return
@@ -73,7 +81,7 @@ type joinedJSON struct {
 // before its signature is checked.
 func (a *api) joinCall(c *gin.Context) {
 	invitation, _ := paramsOf(c.Request).body["invitation"].(string)
-	invited, err := a.Tokens.VerifyInvitation(invitation, time.Now())
+	invited, err := a.Tokens.ReadInvitation(invitation, time.Now())
 	if errors.Is(err, token.ErrInvalid) {
 		if wait := a.wrongLinks.add(c.Request, time.Now()); wait > 0 {
 			c.Header("Retry-After", strconv.Itoa(int(wait.Seconds())+1))
@@ -86,15 +94,15 @@ func (a *api) joinCall(c *gin.Context) {
 		a.joinFailed(c, err)
 		return
 	}
-	id := room.ID(invited)
-	added, err := a.addPeerAt(c.Request.Context(), id, room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true, Invited: true})
+	id := room.ID(invited.Room)
+	added, err := a.addPeerAt(c.Request.Context(), id, room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true, Invited: true, Life: invited.Life})
 	if err != nil {
 		a.joinFailed(c, err)
 		return
 	}
 	answer := joinedJSON{
 		PeerWebsocketURL: added.Address + peerSocketPath,
-		Token:            a.Tokens.Sign(token.Claims{Room: invited, Peer: added.Peer.ID}, time.Now()),
+		Token:            a.Tokens.Sign(token.Claims{Room: invited.Room, Peer: added.Peer.ID}, time.Now()),
 	}
 	answer.Peer.ID = added.Peer.ID
 	writeJSON(c.Writer, http.StatusCreated, data{answer})

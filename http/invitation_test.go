@@ -267,3 +267,34 @@ func FuzzInvitationRequest(f *testing.F) {
 		}
 	})
 }
+
+// A new invitation ends with its room. One of an earlier release names only the id.
+func TestInvitationEndsWithItsRoom(t *testing.T) {
+	s := startSurface(t, nil)
+	api := surfaceAPI(s, nil)
+	mixed := surfaceAPI(s, func(o *httpapi.Options) { o.BindsInvitations = func() bool { return false } })
+	issue := func(api http.Handler) string {
+		link, _ := invite(t, api, "standup", "")
+		_, invitation, _ := strings.Cut(link, "#")
+		return invitation
+	}
+	expect := func(name, invitation string, want int) {
+		t.Helper()
+		if status, body := exchange(api, invitationBody(invitation)); status != want {
+			t.Errorf("%s: %d %s, want %d", name, status, body, want)
+		}
+	}
+	newRoom(t, s, room.Config{RoomID: "standup"})
+	first, unbound := issue(api), issue(mixed)
+	expect("first room", first, http.StatusCreated)
+	if warning := drive(t, mixed, http.MethodPost, "/room/standup/invitation", "").Header.Get("Warning"); !strings.Contains(warning, "does not revoke") {
+		t.Errorf("warning %q", warning)
+	}
+	if err := s.rooms.Delete(t.Context(), "standup"); err != nil {
+		t.Fatal(err)
+	}
+	newRoom(t, s, room.Config{RoomID: "standup"})
+	expect("second room, old link", first, http.StatusNotFound)
+	expect("second room, new link", issue(api), http.StatusCreated)
+	expect("second room, unbound link", unbound, http.StatusCreated)
+}

@@ -108,7 +108,7 @@ func (a *api) onNode(handle func(*api, *gin.Context)) gin.HandlerFunc {
 			return
 		}
 		rooms := remoteRooms{node: node}
-		b := &api{Options: a.Options, tokens: nodeSigner{ctx, node}, uptime: a.uptime}
+		b := &api{Options: a.Options, tokens: nodeSigner{ctx, node}, uptime: a.uptime, warnings: a.warnings}
 		b.Rooms, b.Peers, b.PeersDisabled = rooms, rooms, false // the node knows
 		b.Components, b.ComponentsUsed = rooms, nil             // likewise
 		b.PeerAddress = func(room.ID) string { return node.Address(ctx) }
@@ -165,7 +165,7 @@ func (e remoteRooms) Moderate(ctx context.Context, id room.ID, action room.Actio
 // signer makes peer tokens and invitations; *token.Signer does.
 type signer interface {
 	Sign(c token.Claims, now time.Time) string
-	SignInvitation(room string, until time.Time) string
+	Invite(token.Invitation) string
 }
 
 // nodeSigner has another node sign, for one request.
@@ -175,6 +175,8 @@ type nodeSigner struct {
 }
 
 func (s nodeSigner) Sign(c token.Claims, _ time.Time) string { return s.node.Sign(s.ctx, c) }
-func (s nodeSigner) SignInvitation(room string, until time.Time) string {
-	return s.node.SignInvitation(s.ctx, room, until)
+
+// Invite leaves it to the node to bind the invitation to its room's life.
+func (s nodeSigner) Invite(i token.Invitation) string {
+	return s.node.SignInvitation(s.ctx, i.Room, i.Until)
 }

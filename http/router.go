@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/archive"
+	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -57,6 +58,9 @@ type Options struct {
 	Archive *archive.Archive
 	// RequireSignedURLs closes /hls and /recording to requests without a signature or the token.
 	RequireSignedURLs bool
+	// BindsInvitations reports whether a new invitation may be bound to the life of its room,
+	// which older nodes cannot read. nil: always.
+	BindsInvitations func() bool
 
 	Offers *OfferSessions // WHIP and WHEP sessions; nil: the handler keeps its own
 	// EndOfferElsewhere has the other nodes call OfferSessions.End, and reports whether one
@@ -78,6 +82,7 @@ type api struct {
 	uptime          func() int64 // whole seconds since the API was made
 	unauthenticated unauthenticatedBodies
 	wrongLinks      wrongLinks
+	warnings        *logx.Repeats
 }
 
 // New makes the handler of the public listener.
@@ -105,7 +110,7 @@ func newAPI(opts Options) *api {
 	if opts.Offers == nil {
 		opts.Offers = &OfferSessions{}
 	}
-	a := &api{Options: opts, tokens: opts.Tokens, uptime: startClock()}
+	a := &api{Options: opts, tokens: opts.Tokens, uptime: startClock(), warnings: logx.NewRepeats(opts.Logger)}
 	if a.Archive == nil {
 		a.Archive = &archive.Archive{Own: archive.Node{Address: a.Host, Streams: a.recordings(), Live: a.streams}, Logger: a.Logger}
 	}

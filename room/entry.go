@@ -16,6 +16,7 @@ import (
 type entry struct {
 	local *Local
 	id    ID
+	life  int64
 	snap  atomic.Pointer[Room] // published by the actor, never changed; nil before and after
 
 	mu        sync.Mutex

@@ -135,7 +135,7 @@ func (l *Local) Create(ctx context.Context, cfg Config) (Created, error) {
 	if cfg.RoomID == "" {
 		cfg.RoomID = NewID()
 	}
-	e := &entry{local: l, id: cfg.RoomID}
+	e := &entry{local: l, id: cfg.RoomID, life: newLife()}
 	if err := l.admit(e); err != nil {
 		return Created{}, fmt.Errorf("create room %s: %w", e.id, err)
 	}

@@ -44,6 +44,9 @@ type (
 )
 
 func (r *roomActor) addPeer(self *actor.Self, m addPeer) (any, error) {
+	if life := m.config.Life; life != 0 && life != r.entry.life {
+		return nil, ErrNotFound
+	}
 	if m.config.Invited && len(r.state.invitedAway()) >= MaxInvitedAway {
 		r.replaceInvited(self)
 	}

@@ -30,6 +30,8 @@ type PeerConfig struct {
 	// it makes room for others.
 	Invited     bool
 	Permissions Permissions
+	// Life restricts the peer to the room with this life (see Lives): any other is ErrNotFound. 0: any.
+	Life int64
 }
 
 // Limits of invited peers, so that invitations cannot fill a room with peers that

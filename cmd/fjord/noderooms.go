@@ -64,3 +64,8 @@ func (f *frontend) PeerToken(id room.ID, peer string) string {
 func (f *frontend) Invitation(id room.ID, until time.Time) string {
 	return f.tokens.SignInvitation(string(id), until)
 }
+
+// BoundInvitation implements cluster.BindingSigner.
+func (f *frontend) BoundInvitation(id room.ID, life int64, until time.Time) string {
+	return f.tokens.Invite(token.Invitation{Room: string(id), Life: life, Until: until})
+}

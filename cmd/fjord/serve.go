@@ -156,6 +156,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		Cluster: clusterView{s}, Nodes: nodeRooms{s}, Overview: overviews{s}, RoomPages: roomPages{s}, Measurements: measurements{s},
 		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere, Offers: &s.offers, EndOfferElsewhere: s.endOfferElsewhere,
 		Archive: s.archive, RequireSignedURLs: s.cfg.RequireSignedURLs,
+		BindsInvitations: s.cluster.BindsInvitations,
 	}))
 	s.frontend.group.Go("measurements", s.measurer.run)
 	s.listeners.serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(clusterView{s}))...))

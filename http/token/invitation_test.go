@@ -85,3 +85,23 @@ func FuzzInvitation(f *testing.F) {
 		}
 	})
 }
+
+func TestBoundInvitation(t *testing.T) {
+	signer, err := New("secret")
+	if err != nil {
+		t.Fatal(err)
+	}
+	now := time.Unix(1e9, 0)
+	for _, want := range []Invitation{
+		{Room: "r", Life: 1<<63 - 1, Until: now.Add(time.Hour)},
+		{Room: "longer-than-a-life", Until: now.Add(time.Hour)},
+	} {
+		text := signer.Invite(want)
+		if got, err := signer.ReadInvitation(text, now); err != nil || got != want {
+			t.Errorf("%+v, %v, want %+v", got, err, want)
+		}
+		if _, err := signer.ReadInvitation(text, want.Until); !errors.Is(err, ErrExpired) {
+			t.Errorf("%+v at its end: %v", want, err)
+		}
+	}
+}

@@ -40,6 +40,7 @@ type Remote struct {
 	Dialect Dialect
 	Fjord   bool   // it knows Fjord's own calls, too
 	Address string // FJ_HOST of a Fjord node
+	Lives   bool   // as in Info
 }
 
 // Client calls other media servers. Each call lasts as long as its context allows.

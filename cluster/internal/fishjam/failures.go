@@ -3,6 +3,7 @@ package fishjam
 import (
 	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
@@ -121,6 +122,9 @@ func peerOptions(cfg room.PeerConfig) map[string]any {
 	options := map[string]any{"enableSimulcast": cfg.EnableSimulcast}
 	if cfg.Invited {
 		options["invited"] = true // of Fjord nodes
+	}
+	if cfg.Life != 0 {
+		options["life"] = strconv.FormatInt(cfg.Life, 10) // likewise; text keeps all 64 bits
 	}
 	if cfg.Permissions.IsSet() {
 		options["permissions"] = permissionsJSON(cfg.Permissions) // likewise

@@ -21,6 +21,7 @@ const (
 
 	funPeerToken  = "peer_token" // peer_token(Id, Peer) -> Token | {error, room_not_found}
 	funInvitation = "invitation" // invitation(Id, EndsAtSecond) -> Invitation | {error, room_not_found}
+	funLife       = "room_life"  // room_life(Id) -> {ok, Integer} | {error, room_not_found}
 
 	funAsk = "ask" // ask(Question, Json) -> Json | {error, Reason}, all binaries
 
@@ -37,6 +38,10 @@ const (
 // invitations that are signed with them.
 const abilityKey = "key_"
 
+// abilityLives says that the node reads invitations that are bound to the life of a room, answers
+// room_life/1, and checks the option "life" of add_peer.
+const abilityLives = etf.Atom("room_lives")
+
 // maxKeys bounds those that are kept of a node.
 const maxKeys = 16
 
@@ -44,10 +49,14 @@ const maxKeys = 16
 type Info struct {
 	Version, Address string
 	Keys             []string // marks of the keys that it accepts (token.Signer)
+	Lives            bool     // it has abilityLives
 }
 
 func infoTerm(i Info) etf.Term {
 	abilities := etf.List{}
+	if i.Lives {
+		abilities = append(abilities, abilityLives)
+	}
 	for _, mark := range i.Keys {
 		abilities = append(abilities, etf.Atom(abilityKey+mark))
 	}
@@ -69,6 +78,7 @@ func parseInfo(t etf.Term) (Info, error) {
 	abilities, _ := field(m, "abilities").(etf.List) // none: a release before there were any
 	for _, a := range abilities {
 		name, _ := a.(etf.Atom)
+		info.Lives = info.Lives || name == abilityLives
 		if mark, ok := strings.CutPrefix(string(name), abilityKey); ok && len(info.Keys) < maxKeys {
 			info.Keys = append(info.Keys, mark)
 		}

@@ -3,6 +3,7 @@ package fishjam
 import (
 	"context"
 	"errors"
+	"strconv"
 
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
@@ -80,6 +81,7 @@ func (s *Server) serveRooms(n Node) {
 	for _, op := range moderationOperations() {
 		n.Handle(moduleFjord, op.name, op.arity, main.function(op))
 	}
+	n.Handle(moduleFjord, funLife, 1, main.function(operation{run: lifeOf}))
 	for _, d := range Dialects() {
 		m := d.modules()
 		own := &roomServer{s, m.product}
@@ -152,6 +154,12 @@ func addPeerOf(ctx context.Context, s *roomServer, id room.ID, args []etf.Term) 
 	invited, _ := options["invited"].(bool)
 	cfg := room.PeerConfig{Type: kind, EnableSimulcast: simulcast || !isSet, Metadata: options["metadata"], Invited: invited}
 	cfg.Permissions = parsePermissions(options["permissions"])
+	if life, ok := options["life"].(string); ok {
+		var err error
+		if cfg.Life, err = strconv.ParseInt(life, 10, 64); err != nil {
+			return nil, errBadArgument
+		}
+	}
 	p, err := s.rooms().AddPeer(ctx, id, cfg)
 	if err != nil {
 		return nil, err
@@ -200,6 +208,11 @@ func getRoom(ctx context.Context, s *roomServer, id room.ID, _ []etf.Term) (etf.
 		return nil, err
 	}
 	return okTerm(stateTerm(s.product, r)), nil
+}
+
+func lifeOf(ctx context.Context, s *roomServer, id room.ID, _ []etf.Term) (etf.Term, error) {
+	life, err := room.LifeOf(ctx, s.rooms(), id)
+	return okTerm(life), err
 }
 
 func (s *roomServer) list(ctx context.Context) (etf.Term, error) {

@@ -62,6 +62,20 @@ func (c Client) Get(ctx context.Context, on Remote, id room.ID) (room.Room, erro
 	return get(ctx, c, on, parseState, on.inRooms().rooms, funGet, []byte(id))
 }
 
+// Life reads the life of a room; 0 on a node that has no lives.
+func (c Client) Life(ctx context.Context, on Remote, id room.ID) (int64, error) {
+	if !on.Lives {
+		return 0, nil
+	}
+	return get(ctx, c, on, func(t etf.Term) (int64, error) {
+		life, ok := t.(int64)
+		if !ok {
+			return 0, fmt.Errorf("%w: no life", ErrTerm)
+		}
+		return life, nil
+	}, moduleFjord, funLife, []byte(id))
+}
+
 // List reads all rooms of a server.
 func (c Client) List(ctx context.Context, on Remote) ([]room.Room, error) {
 	return get(ctx, c, on, parseStates, on.inRooms().rooms, funList)

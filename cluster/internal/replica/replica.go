@@ -54,6 +54,7 @@ type state struct {
 	orphaned time.Time           // since when nobody hears the home
 	doubted  Node                // the home before us, while it is neither dead nor back
 	held     []Notification      // for the Outside, until then
+	absorbed []Stamp             // lives that began in a network partition and merged into the present one
 }
 
 type peerState struct {
@@ -154,6 +155,7 @@ func (r *Replica) merge(s *state, u Update, authored bool) (news Update, changed
 
 	components := s.running()
 	s.Header, news.Header = after, after
+	s.absorb(before.Life.At, u.Life.At)
 	tellChange := r.notifier(s, audience(authored, isHome))
 	if !goesOn {
 		tellChange = func(room.Event) {}

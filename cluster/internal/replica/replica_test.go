@@ -293,3 +293,35 @@ func TestInvitedPeersMakeRoom(t *testing.T) {
 	}
 	s.webhooks("PeerAdded PeerDeleted PeerAdded")
 }
+
+// A life continues through a takeover and through the merge of two rooms, but not through a deletion.
+func TestLifeContinues(t *testing.T) {
+	s := newSim(t, 2)
+	s.nodes[1].side = 1
+	var lives []int64
+	for _, n := range s.nodes {
+		_ = n.Create(room.Config{RoomID: "r"})
+		life, _ := n.Life("r")
+		lives = append(lives, life)
+		s.run(1)
+	}
+	expect := func(when string, want error) {
+		t.Helper()
+		for i, life := range lives {
+			if _, err := s.nodes[1].AddPeer("r", fmt.Sprint(when, i), room.PeerConfig{Life: life}); !errors.Is(err, want) {
+				t.Errorf("%s, life %d: %v, want %v", when, i, err, want)
+			}
+		}
+	}
+	s.heal()
+	s.run(5)
+	expect("merged", nil)
+	s.start(0)
+	s.heal()
+	s.run(5)
+	expect("after a restart of the other node", nil)
+	_ = s.nodes[0].Delete("r", false)
+	_ = s.nodes[0].Create(room.Config{RoomID: "r"})
+	s.flush()
+	expect("created again", room.ErrNotFound)
+}

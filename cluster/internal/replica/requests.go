@@ -40,6 +40,9 @@ func (r *Replica) AddPeer(id room.ID, peer string, cfg room.PeerConfig) (room.Pe
 	if err != nil {
 		return room.Peer{}, err
 	}
+	if !s.continues(cfg.Life) {
+		return room.Peer{}, room.ErrNotFound
+	}
 	if !r.makeRoom(s, cfg.Invited) {
 		return room.Peer{}, room.ErrPeerLimit
 	}

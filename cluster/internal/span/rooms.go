@@ -40,6 +40,18 @@ func (s *Service) Home(id room.ID) string {
 // Has reports whether there is such a spanning room, wherever its home is.
 func (s *Service) Has(id room.ID) bool { return s.Home(id) != "" }
 
+// Life implements room.Lives.
+func (s *Service) Life(_ context.Context, id room.ID) (int64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.replica.Life(id)
+}
+
+// Continues reports whether a spanning room exists and is the one with this life.
+func (s *Service) Continues(id room.ID, life int64) bool {
+	return locked(s, func() bool { return s.replica.Continues(id, life) })
+}
+
 // Draining says whether the node takes nothing new.
 func (s *Service) Draining() bool { return s.opts.Local.Draining() }
 

@@ -1,0 +1,68 @@
+//go:build e2e
+
+package mixed
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+)
+
+// An invitation works on every node, also after a takeover, until its room is deleted.
+func TestInvitationIsBoundToItsRoom(t *testing.T) {
+	t.Parallel()
+	for _, routing := range []string{"transparent", "spanning"} {
+		t.Run(routing, func(t *testing.T) {
+			t.Parallel()
+			names := []string{"f1@localhost", "f2@localhost"}
+			nodes := newWorld(t).fjords(names, "FJ_ROOM_ROUTING", routing, "FJ_SECRET_KEY_BASE", strings.Repeat("a", 64))
+			members(t, 10*time.Second, 2, nodes...)
+			home, other, name := nodes[0], nodes[1], names[0]
+			if home.MustPostRoom(t, `{"roomId":"standup"}`).Address != addressOf(name) {
+				home, other, name = other, home, names[1]
+			}
+			answers := func(f *testkit.Fjord, method, path, body string, want int) (answer string) {
+				t.Helper()
+				testkit.Within(t, 10*time.Second, method+" "+path+" "+body+": "+http.StatusText(want), func() bool {
+					status, text, err := f.Do(method, path, body)
+					answer = text
+					return err == nil && status == want
+				})
+				return answer
+			}
+			var bodies []string
+			for _, path := range []string{"/room/standup/invitation", "/cluster/nodes/" + name + "/room/standup/invitation"} {
+				var made struct{ Data struct{ URL string } }
+				if err := json.Unmarshal([]byte(answers(other, http.MethodPost, path, "", http.StatusCreated)), &made); err != nil {
+					t.Fatal(err)
+				}
+				_, invitation, _ := strings.Cut(made.Data.URL, "#")
+				bodies = append(bodies, `{"invitation":"`+invitation+`"}`)
+			}
+			join := func(want int, at ...*testkit.Fjord) {
+				t.Helper()
+				for _, f := range at {
+					for _, body := range bodies {
+						answers(f, http.MethodPost, "/call/join", body, want)
+					}
+				}
+			}
+			join(http.StatusCreated, nodes...)
+			if routing == "spanning" {
+				home.Kill(t)
+				nodes = []*testkit.Fjord{other}
+				join(http.StatusCreated, other)
+			}
+			answers(other, http.MethodDelete, "/room/standup", "", http.StatusNoContent)
+			answers(other, http.MethodPost, "/room", `{"roomId":"standup"}`, http.StatusCreated)
+			for _, f := range nodes {
+				answers(f, http.MethodGet, "/room/standup", "", http.StatusOK)
+			}
+			join(http.StatusNotFound, nodes...)
+		})
+	}
+}
