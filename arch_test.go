@@ -31,7 +31,7 @@ type rule struct {
 func rules() []rule {
 	return []rule{
 		{"cmd/...", []string{"..."}},
-		{"config", nil},
+		{"config", []string{"internal/s3config"}},
 		{"config/internal/...", []string{"config"}},
 		{"epmd", []string{"internal/run", "internal/logqueue"}},
 		{"beam", []string{"node/...", "epmd", "internal/run"}}, // the short way to all of these
@@ -57,7 +57,8 @@ func rules() []rule {
 		{"room", []string{"sfu/...", "internal/component", "internal/run", "internal/logx", "internal/actor"}},
 		{"internal/component/sound", nil},
 		{"internal/component/recording", []string{"internal/component/...", "sfu/...", "node/etf", "internal/run"}},
-		{"internal/component/...", []string{"internal/component/...", "sfu/...", "internal/run"}},
+		{"internal/component/...", []string{"internal/component/...", "sfu/...", "internal/run", "internal/s3config"}},
+		{"internal/s3config", nil},
 		{"sfu/...", []string{"sfu/...", "internal/run", "internal/rawio", "internal/logx"}},
 		{"http/token", []string{"node/etf"}},
 		{"http/internal/access", nil},

@@ -51,6 +51,18 @@ func componentVariables() []Variable {
 		s3("FJ_S3_SECRET_ACCESS_KEY", "Secret of the access key.", true,
 			func(c *Config) *string { return (*string)(&c.S3.SecretAccessKey) }),
 		{
+			Name: "FJ_S3_SESSION_TOKEN", Ancestor: noAncestor, Type: "string", Default: "unset", Secret: true,
+			Doc:  "Session token of a temporary access key.",
+			read: secret(func(c *Config) *Secret { return &c.S3.SessionToken }),
+			show: func(c Config) string { return string(c.S3.SessionToken) },
+		},
+		{
+			Name: "FJ_S3_USE_ROLE", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Doc:  "Use the AWS role of the pod, task or instance instead of an access key.",
+			read: boolean("FJ_S3_USE_ROLE", func(c *Config) *bool { return &c.S3.UseRole }),
+			show: func(c Config) string { return strconv.FormatBool(c.S3.UseRole) },
+		},
+		{
 			Name: "FJ_S3_ENDPOINT", Ancestor: noAncestor, Type: "URL", Default: "Amazon's in the region",
 			Doc:  "The store, such as `https://minio.example:9000`.",
 			read: text(func(c *Config) *string { return &c.S3.Endpoint }),
@@ -131,28 +143,4 @@ func finishComponents(r *reader) {
 		return
 	}
 	r.c.SIPIP = v.text
-}
-
-// finishS3 checks that the credentials are complete. Four empty ones, which a
-// compose file makes of unset variables, are none.
-func finishS3(r *reader) {
-	var missing []string
-	present := false
-	names := []string{"FJ_S3_BUCKET", "FJ_S3_REGION", "FJ_S3_ACCESS_KEY_ID", "FJ_S3_SECRET_ACCESS_KEY"}
-	for _, name := range names {
-		if strings.TrimSpace(r.seen[name].text) == "" {
-			missing = append(missing, name)
-		} else {
-			present = true
-		}
-	}
-	if !present {
-		r.c.S3 = S3{PathPrefix: r.c.S3.PathPrefix, Endpoint: r.c.S3.Endpoint}
-		return
-	}
-	if len(missing) > 0 {
-		r.problem(missing[0], "Either all S3 credentials have to be set: `FJ_S3_BUCKET`, `FJ_S3_REGION`, `FJ_S3_ACCESS_KEY_ID`, `FJ_S3_SECRET_ACCESS_KEY`, or none must be set.\n"+
-			"Currently, the following required credentials are missing: "+inspectStrings(missing)+".",
-			"set %s, or unset the others", strings.Join(missing, ", "))
-	}
 }

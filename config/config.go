@@ -89,7 +89,7 @@ func (c Config) IsSet(variable string) bool {
 }
 
 // S3 holds the node-wide storage credentials for recordings. Either all of
-// Bucket, Region, AccessKeyID and SecretAccessKey are set or none.
+// Bucket, Region, AccessKeyID and SecretAccessKey are set or none; UseRole replaces the last two.
 type S3 struct {
 	Bucket          string
 	Region          string
@@ -97,6 +97,8 @@ type S3 struct {
 	SecretAccessKey Secret
 	PathPrefix      string
 	Endpoint        string // URL; "": Amazon's
+	SessionToken    Secret // of temporary keys
+	UseRole         bool   // look up the credentials of the machine's or container's role
 }
 
 // Used reports whether credentials are set.

@@ -82,6 +82,7 @@ func componentRefusal(err error, id room.ID, kind string) (status int, text stri
 		{room.ErrFramerateForAudio, http.StatusBadRequest, "Attempted to set framerate for audio component which is not supported."},
 		{room.ErrSourceURI, http.StatusBadRequest, "Invalid source URI" + reasonIn(err, room.ErrSourceURI)},
 		{room.ErrRegistrar, http.StatusBadRequest, "Invalid address of the registrar"},
+		{room.ErrS3Settings, http.StatusBadRequest, "Invalid S3 settings" + reasonIn(err, room.ErrS3Settings)},
 		{room.ErrNoCredentials, http.StatusBadRequest, "S3 credentials has to be passed either by request or at application startup as envs"},
 		{room.ErrTwoCredentials, http.StatusBadRequest, fmt.Sprintf(conflicting, "credentials")},
 		{room.ErrTwoPrefixes, http.StatusBadRequest, fmt.Sprintf(conflicting, "path prefix")},

@@ -175,9 +175,9 @@ func s3Credentials(v any) (any, bool) {
 			return nil, false
 		}
 	}
-	if endpoint, given := fields["endpoint"]; given { // of a store that is not Amazon's
-		_, isString := endpoint.(string)
-		ok = ok && isString
+	for _, name := range []string{"endpoint", "sessionToken"} {
+		_, isString := fields[name].(string)
+		ok = ok && (isString || fields[name] == nil)
 	}
 	return fields, ok
 }

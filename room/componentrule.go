@@ -1,5 +1,7 @@
 package room
 
+import "github.com/fjord-media/fjord/internal/component"
+
 // The types of components.
 const (
 	ComponentHLS       = "hls"
@@ -34,9 +36,12 @@ func (r ComponentRule) Admits(cfg Config, there []Component, kind string) error 
 		return ErrComponentCodec
 	}
 	for _, c := range there {
-		if r.Single && c.Type == kind {
+		if r.Single && c.Type == kind && !c.waiting() {
 			return ErrComponentLimit
 		}
 	}
 	return nil
 }
+
+// waiting reports whether a component only waits for publishers, so that a new one replaces it.
+func (c Component) waiting() bool { return c.Properties[component.Waiting] == true }

@@ -68,5 +68,6 @@ var (
 	ErrInCall            = component.ErrInCall
 	ErrNoCredentials     = component.ErrNoCredentials
 	ErrTwoCredentials    = component.ErrTwoCredentials
+	ErrS3Settings        = component.ErrS3Settings
 	ErrTwoPrefixes       = component.ErrTwoPrefixes
 )

@@ -54,6 +54,9 @@ func (r *roomActor) addComponent(self *actor.Self, m addComponent) (any, error) 
 	if err := RuleOfComponent(kind).Admits(r.state.config, r.state.components, kind); err != nil {
 		return nil, err
 	}
+	if i := slices.IndexFunc(r.state.components, func(c Component) bool { return c.Type == kind && c.waiting() }); i >= 0 {
+		_ = r.deleteComponent(self, deleteComponent{r.state.components[i].ID}) // it exists
+	}
 	member := &seated{room: r.entry, id: string(NewID()), kind: m.kind, config: m.config, stopped: make(chan struct{})}
 	member.seat = member.newSeat(r.state.config.webhook())
 	if err := r.startComponent(self, member); err != nil {

@@ -82,6 +82,7 @@ func runCheck(c call) int {
 	report, err := askCluster(ctx, cfg)
 	if err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord check:", err)
+		printPendingUploads(c.stderr, cfg.ResourcesBasePath)
 		return exitFailure
 	}
 	view, known := askView(ctx, cfg)

@@ -49,13 +49,7 @@ func (c counted) Run(ctx context.Context, s *component.Seat, o component.Options
 
 // collectors are those of the components, and of what they have stored in a folder.
 func (m componentMetrics) collectors(uploads *store.Uploads, folder string) []prometheus.Collector {
-	waiting := func() float64 { return float64(uploads.Waiting()) }
-	failed := func() float64 { return float64(uploads.Failed()) }
 	free := func() float64 { bytes, _ := store.Free(folder); return float64(bytes) }
-	return []prometheus.Collector{
-		m.running, m.crashed,
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_uploads_waiting", Help: "Recordings that are being uploaded, or wait for it"}, waiting),
-		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "fjord_uploads_failed_total", Help: "Uploads given up until the next start"}, failed),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_disk_free_bytes", Help: "Space left at FJ_RESOURCES_BASE_PATH"}, free),
-	}
+	return append(uploadCollectors(uploads), m.running, m.crashed,
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_disk_free_bytes", Help: "Space left at FJ_RESOURCES_BASE_PATH"}, free))
 }

@@ -37,7 +37,7 @@ func (f *frontend) components() map[string]component.Kind {
 			kinds[name] = sip.Kind{Agent: f.phones}
 		case room.ComponentRecording:
 			kinds[name] = recording.Kind{
-				Resources: cfg.ResourcesBasePath, Environment: cfg.S3.Used(), Prefix: cfg.S3.PathPrefix, Uploads: f.uploads, HasSpace: hasSpace,
+				Library: f.recordings, Environment: cfg.S3.Used(), Prefix: cfg.S3.PathPrefix, Uploads: f.uploads, HasSpace: hasSpace,
 			}
 		}
 		kinds[name] = f.counts.count(name, kinds[name])
@@ -57,33 +57,6 @@ func (f *frontend) ffmpeg() string {
 		return ""
 	}
 	return path
-}
-
-// newUploads goes on with what earlier runs have not uploaded, once there are rooms to tell of it.
-func (f *frontend) newUploads(ctx context.Context) *store.Uploads {
-	cfg := f.server.cfg
-	o := store.Options{
-		Key: []byte(cfg.SecretKeyBase), Logger: f.server.log.Slog("room"),
-		Told: func(id, kind string, err error) {
-			f.recordingOutcome(store.Outcome{Room: id, Kind: kind, Uploaded: err == nil, Err: err, Retrying: err != nil})
-		},
-	}
-	if s3 := cfg.S3; s3.Used() {
-		o.Environment = &store.Target{
-			Endpoint: s3.Endpoint, Region: s3.Region, Bucket: s3.Bucket,
-			AccessKeyID: string(s3.AccessKeyID), SecretAccessKey: string(s3.SecretAccessKey),
-		}
-	}
-	return store.New(context.WithoutCancel(ctx), o)
-}
-
-// resumeUploads begins with what is left of earlier runs.
-func (f *frontend) resumeUploads() {
-	resources := f.server.cfg.ResourcesBasePath
-	hls.Tidy(resources)
-	for _, folder := range []string{hls.TemporaryFolder, hls.RecordingsFolder, recording.Folder} {
-		f.uploads.Resume(filepath.Join(resources, folder))
-	}
 }
 
 // streams are HLS streams as the API wants them.

@@ -22,13 +22,20 @@ type drainable interface {
 	StopAll(ctx context.Context, crashed bool) error
 }
 
+// drainedUploads are the uploads that a drain waits for: *store.Uploads.
+type drainedUploads interface {
+	Unfinished() int
+	Retry()
+	Deadline(remaining time.Duration)
+}
+
 // drainer lets the rooms of this node end by themselves while it takes no new
 // ones. It is done when none is left and all recordings are uploaded, since the
 // disk may go with the node, or when the time is over; then the program ends,
 // unless it was told to stay.
 type drainer struct {
 	rooms   drainable
-	uploads func() int // that are not done yet
+	uploads drainedUploads
 	log     *slog.Logger
 	group   *run.Group
 	done    chan struct{} // closed when the drain is over
@@ -38,7 +45,7 @@ type drainer struct {
 	final  bool               // it cannot be taken back
 }
 
-func newDrainer(ctx context.Context, rooms drainable, uploads func() int, log *slog.Logger) *drainer {
+func newDrainer(ctx context.Context, rooms drainable, uploads drainedUploads, log *slog.Logger) *drainer {
 	return &drainer{
 		rooms: rooms, uploads: uploads, log: log, group: run.NewGroup(context.WithoutCancel(ctx), "drain", log), done: make(chan struct{}),
 	}
@@ -57,7 +64,7 @@ func (d *drainer) begin(wait time.Duration, final bool) {
 	text := "Draining: no new rooms are taken"
 	if final && wait > 0 {
 		text += fmt.Sprintf(". Whoever stops this process must wait %s before killing it "+
-			"(Docker: stop_grace_period, Kubernetes: terminationGracePeriodSeconds, systemd: TimeoutStopSec)", wait+stopTime+hookTime)
+			"(Docker: stop_grace_period, Kubernetes: terminationGracePeriodSeconds, systemd: TimeoutStopSec)", wait+stopTime+hookTime+drainedUploadTime)
 	}
 	d.start(text, wait, d.finish)
 }
@@ -82,6 +89,7 @@ func (d *drainer) start(text string, wait time.Duration, then func(context.Conte
 	ctx, cancel := context.WithCancel(d.group.Context())
 	d.cancel = cancel
 	d.rooms.Drain(true)
+	d.uploads.Retry()
 	d.log.Info(text, "rooms", d.rooms.Usage().Rooms, "limit", limitText(wait))
 	d.group.Go("watch", func(context.Context) error {
 		d.watch(ctx, wait)
@@ -105,7 +113,12 @@ func (d *drainer) watch(ctx context.Context, wait time.Duration) {
 		defer cancel()
 		ctx = limited
 	}
-	for (d.rooms.Usage().Rooms > 0 || d.uploads() > 0) && ctx.Err() == nil {
+	var announced time.Time // the deadline to the uploads, which then measure their files
+	for (d.rooms.Usage().Rooms > 0 || d.uploads.Unfinished() > 0) && ctx.Err() == nil {
+		if end, limited := ctx.Deadline(); limited && time.Since(announced) >= time.Second {
+			announced = time.Now()
+			d.uploads.Deadline(time.Until(end))
+		}
 		select {
 		case <-ctx.Done():
 		case <-time.After(drainLook):
@@ -121,7 +134,7 @@ func (d *drainer) finish(ctx context.Context) {
 		return
 	}
 	d.final = true
-	d.log.Info("Drained", "rooms left", d.rooms.Usage().Rooms, "uploads left", d.uploads())
+	d.log.Info("Drained", "rooms left", d.rooms.Usage().Rooms, "uploads left", d.uploads.Unfinished())
 	close(d.done)
 }
 

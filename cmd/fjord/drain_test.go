@@ -16,13 +16,22 @@ import (
 
 // fakeRooms are rooms that are drained.
 type fakeRooms struct {
-	mu       sync.Mutex
-	rooms    int
-	uploads  int
-	draining bool
+	mu        sync.Mutex
+	rooms     int
+	uploads   int
+	draining  bool
+	remaining time.Duration
 }
 
-func (f *fakeRooms) uploading() int {
+func (f *fakeRooms) Retry() {}
+
+func (f *fakeRooms) Deadline(remaining time.Duration) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.remaining = remaining
+}
+
+func (f *fakeRooms) Unfinished() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.uploads
@@ -58,7 +67,7 @@ func drainTest(t *testing.T, fn func(d *drainer, rooms *fakeRooms, took func() t
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		rooms := &fakeRooms{rooms: 3}
-		d := newDrainer(t.Context(), rooms, rooms.uploading, slog.New(slog.DiscardHandler))
+		d := newDrainer(t.Context(), rooms, rooms, slog.New(slog.DiscardHandler))
 		defer func() {
 			if err := d.stop(t.Context()); err != nil {
 				t.Error(err)
@@ -194,12 +203,12 @@ func TestSignalDuringDrain(t *testing.T) {
 func TestDrainTellsHowLongToWait(t *testing.T) {
 	for final, want := range map[bool]bool{true: true, false: false} {
 		var out output
-		d := newDrainer(t.Context(), &fakeRooms{rooms: 1}, func() int { return 0 }, slog.New(slog.NewTextHandler(&out, nil)))
+		d := newDrainer(t.Context(), &fakeRooms{rooms: 1}, &fakeRooms{}, slog.New(slog.NewTextHandler(&out, nil)))
 		d.begin(10*time.Minute, final)
 		if err := d.stop(t.Context()); err != nil {
 			t.Error(err)
 		}
-		if strings.Contains(out.String(), "must wait 10m7s") != want || !strings.Contains(out.String(), "limit=10m0s") {
+		if strings.Contains(out.String(), "must wait 10m27s") != want || !strings.Contains(out.String(), "limit=10m0s") {
 			t.Errorf("by a signal: %v, log: %s", final, out.String())
 		}
 	}
@@ -218,4 +227,15 @@ func TestDrainWords(t *testing.T) {
 			t.Errorf("%q is taken", bad)
 		}
 	}
+}
+
+func TestDrainAnnouncesItsDeadlineToUploads(t *testing.T) {
+	drainTest(t, func(d *drainer, rooms *fakeRooms, _ func() time.Duration) {
+		d.begin(10*time.Minute, false)
+		time.Sleep(4 * time.Minute)
+		synctest.Wait()
+		if got := rooms.remaining; got < 6*time.Minute || got > 6*time.Minute+2*time.Second {
+			t.Errorf("the uploads expect %s more", got)
+		}
+	})
 }

@@ -15,6 +15,7 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/component/store"
 	"github.com/fjord-media/fjord/internal/run"
@@ -25,22 +26,23 @@ import (
 // frontend is what clients meet beside REST: both websockets, peer tokens,
 // and the media that peers connect to.
 type frontend struct {
-	server  *server
-	tokens  *token.Signer
-	pages   httpapi.Origins
-	sockets *httpapi.Sockets
-	hooks   *httpapi.Webhooks
-	meter   *httpapi.Meter
-	traffic *httpapi.Traffic
-	media   *sfu.Engine // nil: FJ_WEBRTC_USED=false, and no components
-	tlsName string      // host by which clients are told of media over TLS; "": by address
-	monitor *sfu.Monitor
-	streams hls.Streams
-	uploads *store.Uploads
-	phones  *sip.Agent // nil: no SIP
-	counts  componentMetrics
-	reports *httpapi.Reporter
-	group   *run.Group
+	server     *server
+	tokens     *token.Signer
+	pages      httpapi.Origins
+	sockets    *httpapi.Sockets
+	hooks      *httpapi.Webhooks
+	meter      *httpapi.Meter
+	traffic    *httpapi.Traffic
+	media      *sfu.Engine // nil: FJ_WEBRTC_USED=false, and no components
+	tlsName    string      // host by which clients are told of media over TLS; "": by address
+	monitor    *sfu.Monitor
+	streams    hls.Streams
+	uploads    *store.Uploads
+	recordings *recording.Library
+	phones     *sip.Agent // nil: no SIP
+	counts     componentMetrics
+	reports    *httpapi.Reporter
+	group      *run.Group
 
 	stoppingMu sync.RWMutex
 	stopping   bool // the node stops
@@ -52,7 +54,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		server: s, pages: origins(s.cfg).Told(s.log.Slog("http")), group: run.NewGroup(context.WithoutCancel(ctx), "frontend", s.main),
 		counts: newComponentMetrics(), meter: httpapi.NewMeter(), traffic: httpapi.NewTraffic(), reports: httpapi.NewReporter(nil),
 	}
-	f.uploads = f.newUploads(ctx)
+	f.uploads, f.recordings = f.newUploads(ctx), &recording.Library{Root: s.cfg.ResourcesBasePath}
 	var err error
 	if f.tokens, err = s.tokenSigner(); err != nil {
 		return nil, err

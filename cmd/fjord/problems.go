@@ -27,7 +27,7 @@ func (p *problems) look(ctx context.Context, s *server) []overview.Problem {
 		return p.found
 	}
 	found := []overview.Problem{}
-	for _, check := range []func(context.Context, *server) []overview.Problem{settingProblems, diskProblems, certificateProblems, nameServerProblems, mediaProblems} {
+	for _, check := range []func(context.Context, *server) []overview.Problem{settingProblems, diskProblems, certificateProblems, nameServerProblems, mediaProblems, uploadProblems} {
 		found = append(found, check(ctx, s)...)
 	}
 	p.looked, p.found = time.Now(), found

@@ -22,14 +22,14 @@ func outcomeEvents(o store.Outcome, address string) (events []room.Event) {
 	// Protobuf refuses invalid UTF-8, which a file name or a store's error text may contain.
 	valid := func(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 	r := room.Recording{ID: room.ID(o.Room), Component: o.Component, Type: o.Kind, Location: valid(o.Location), NodeAddress: address}
+	if o.Kind == room.ComponentHLS && o.Uploaded { // also with missing segments
+		events = append(events, room.HLSUploaded{ID: r.ID})
+	}
 	if o.Err != nil {
 		if o.Kind == room.ComponentHLS && o.Retrying {
 			events = append(events, room.HLSUploadCrashed{ID: r.ID})
 		}
 		return append(events, room.RecordingFailed{Recording: r, Reason: valid(o.Err.Error()), Retrying: o.Retrying})
-	}
-	if o.Kind == room.ComponentHLS && o.Uploaded {
-		events = append(events, room.HLSUploaded{ID: r.ID})
 	}
 	return append(events, room.RecordingFinished{Recording: r})
 }

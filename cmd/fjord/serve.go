@@ -28,8 +28,8 @@ const apiVersion = "0.6.3"
 // Ctrl-C wait for it.
 const stopTime = 2 * time.Second
 
-// Webhooks tell backends of the rooms that end with the server. With stopTime they
-// stay below the 10 s after which `docker stop` kills.
+// Webhooks tell backends of the rooms that end with the server. With stopTime and
+// store.FlushIdle they stay below the 10 s after which `docker stop` kills.
 const (
 	hookTime  = 5 * time.Second // for all that wait
 	hookQuiet = time.Second     // without a delivery that succeeds
@@ -141,7 +141,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	rooms.Events = s.bus.Publish
 	s.rooms = room.NewLocal(rooms)
 	s.frontend.resumeUploads()
-	s.drainer = newDrainer(ctx, drainedRooms{s.rooms, s}, s.frontend.uploads.Waiting, s.main)
+	s.drainer = newDrainer(ctx, drainedRooms{s.rooms, s}, s.frontend.uploads, s.main)
 	s.measurer = newMeasurer(s)
 	if s.node, err = startNode(ctx, s.cfg, nodeName, s.log); err != nil {
 		return err
@@ -178,17 +178,18 @@ func (s *server) stop(ctx context.Context) error {
 	return err
 }
 
-// stopServing ends, within stopTime, all but the webhooks. Rooms end first, so
-// that everybody hears of it before the links close.
+// stopServing ends all but the webhooks, within stopTime plus the time for uploads. Rooms end
+// first, so that their notifications are sent before the connections close.
 func (s *server) stopServing(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, stopTime)
-	defer cancel()
+	left := stopTime
 	var errs []error
 	try := func(started bool, stop func(context.Context) error) {
 		if started {
-			ctx, cancel := context.WithTimeout(ctx, stopShare)
+			began := time.Now()
+			ctx, cancel := context.WithTimeout(ctx, min(stopShare, left))
 			defer cancel()
 			errs = append(errs, stop(ctx))
+			left -= time.Since(began)
 		}
 	}
 	try(s.cluster != nil, func(ctx context.Context) error {
@@ -196,6 +197,9 @@ func (s *server) stopServing(ctx context.Context) error {
 		s.cluster.HandOver(true, crashed)
 		return s.rooms.StopAll(ctx, crashed)
 	})
+	if s.cluster != nil {
+		s.flushUploads(ctx)
+	}
 	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })
 	try(s.listeners != nil, func(ctx context.Context) error { return s.listeners.close(ctx) })
 	try(s.cluster != nil, func(ctx context.Context) error { return s.cluster.Stop(ctx) })

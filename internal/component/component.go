@@ -16,7 +16,7 @@ const Grace = 3 * time.Second
 // Kind is a type of component.
 type Kind interface {
 	// Check refuses options that cannot work, before there is a component, and says what
-	// the room shows of it. It uses no network and answers at once.
+	// the room shows of it. It returns within 2 s, also if it asks a server.
 	Check(Options) (properties map[string]any, err error)
 	// Run is the component. It returns nil when its work is done, and soon when ctx is
 	// done; an error or a panic is a crash.
@@ -35,8 +35,13 @@ var (
 	ErrRegistrar         = errors.New("invalid address of the registrar")
 	ErrNoCredentials     = errors.New("no credentials for S3")
 	ErrTwoCredentials    = errors.New("credentials for S3 in the request and in the environment")
+	ErrS3Settings        = errors.New("invalid S3 settings")
 	ErrTwoPrefixes       = errors.New("a path prefix for S3 in the request and in the environment")
 )
+
+// Waiting is a property that is true while a component only waits for publishers to return.
+// A new component of its type replaces it.
+const Waiting = "waiting"
 
 // Event is what a component tells the room's owner.
 type Event int

@@ -111,6 +111,7 @@ const (
 	KindOverload      = "overload"
 	KindDefaultCookie = "default_cookie"
 	KindConfiguration = "configuration"
+	KindUpload        = "upload"
 	KindOldSecret     = "old_secret"
 )
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
@@ -54,9 +55,16 @@ func failures() []struct {
 	}
 }
 
+// atomS3Settings is a reason of Fjord nodes. It comes with the option and the cause.
+const atomS3Settings etf.Atom = "invalid_s3_settings"
+
 // failureTerm is {error, Reason}; ok is false for errors that the original has
 // no word for: the caller raises those.
 func failureTerm(err error, kind string) (t etf.Term, ok bool) {
+	if errors.Is(err, room.ErrS3Settings) {
+		_, cause, _ := strings.Cut(err.Error(), room.ErrS3Settings.Error()+": ")
+		return etf.Tuple{atomError, etf.Tuple{atomS3Settings, []byte(cause)}}, true
+	}
 	for _, f := range failures() {
 		switch {
 		case !errors.Is(err, f.err):
@@ -94,6 +102,9 @@ func parseFailure(reason etf.Term) error {
 	word := reason
 	if tuple, ok := reason.(etf.Tuple); ok && len(tuple) > 0 {
 		word = tuple[0]
+		if cause, ok := termJSON(tuple[len(tuple)-1]).(string); ok && isAtom(word, atomS3Settings) {
+			return fmt.Errorf("%w: %s", room.ErrS3Settings, cause)
+		}
 	}
 	for _, f := range failures() {
 		if isAtom(word, f.reason) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -44,6 +45,7 @@ type scaled struct {
 // ffmpeg starts the program. Both ends of the pipe are closed when ctx is done.
 func ffmpeg(ctx context.Context, program string, args ...string) (in io.WriteCloser, out io.Reader, wait func() error, err error) {
 	cmd := exec.CommandContext(ctx, program, append([]string{"-nostdin", "-loglevel", "error"}, args...)...)
+	cmd.Env = toolEnvironment(os.Environ())
 	var complaints strings.Builder
 	cmd.Stderr = &limited{to: &complaints, left: 1000}
 	if in, err = cmd.StdinPipe(); err != nil {
@@ -62,6 +64,19 @@ func ffmpeg(ctx context.Context, program string, args ...string) (in io.WriteClo
 		}
 		return nil
 	}, nil
+}
+
+// toolEnvironment keeps the variables that a program needs to start. ffmpeg decodes what guests
+// send, so it must not inherit the node's secrets.
+func toolEnvironment(all []string) []string {
+	kept := []string{} // nil would inherit everything
+	for _, variable := range all {
+		switch name, _, _ := strings.Cut(variable, "="); name {
+		case "PATH", "LD_LIBRARY_PATH", "DYLD_LIBRARY_PATH", "HOME", "TMPDIR":
+			kept = append(kept, variable)
+		}
+	}
+	return kept
 }
 
 // limited keeps the first bytes of what a program complains about.
@@ -164,13 +179,16 @@ func (c *canvas) show(list []*scaled) {
 	c.frame = nil // what was shown elsewhere goes
 }
 
+// maxPixels, those of 8K, bounds the memory that a forged SPS makes a decoder allocate.
+const maxPixels = "35389440"
+
 // scale decodes a track into frames of the tile's size.
 func (s *scaled) scale(ctx context.Context, w *watcher, t *sfu.Track) error {
 	s.mu.Lock()
 	width, height := s.width, s.height
 	s.mu.Unlock()
 	size := fmt.Sprintf("%d:%d", width, height)
-	in, out, wait, err := ffmpeg(ctx, w.ffmpeg, "-threads", "1", "-flags", "low_delay", "-fflags", "nobuffer", "-probesize", "32", "-f", "h264", "-i", "pipe:0",
+	in, out, wait, err := ffmpeg(ctx, w.ffmpeg, "-threads", "1", "-max_pixels", maxPixels, "-flags", "low_delay", "-fflags", "nobuffer", "-probesize", "32", "-f", "h264", "-i", "pipe:0",
 		"-vf", "scale="+size+":force_original_aspect_ratio=decrease:force_divisible_by=2,pad="+size+":(ow-iw)/4*2:(oh-ih)/4*2",
 		"-pix_fmt", "yuv420p", "-vsync", "passthrough", "-f", "rawvideo", "pipe:1")
 	if err != nil {
@@ -194,7 +212,7 @@ func (s *scaled) scale(ctx context.Context, w *watcher, t *sfu.Track) error {
 		s.mu.Unlock()
 	}
 	if err := wait(); err != nil && ctx.Err() == nil {
-		w.seat.Log().Debug("a picture is not shown", "track_id", t.ID(), "reason", err)
+		w.seat.Problem(fmt.Sprintf("video of %s is left out: %v", t.Owner(), err))
 	}
 	return nil
 }
@@ -288,7 +306,7 @@ func (c *canvas) read(out io.Reader, times <-chan int64, w *watcher) error {
 		case at = <-times:
 		default: // more came out than went in
 		}
-		w.emit(unit, at)
+		_, _ = w.emit(unit, at)
 	}
 }
 

@@ -3,10 +3,8 @@ package hls
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"sync"
 )
 
@@ -16,10 +14,10 @@ const maxQueued = 16 << 20
 // errSlowDisk says that the disk does not keep up.
 var errSlowDisk = errors.New("the disk is too slow")
 
-// disk writes a stream's files, without anybody waiting for it.
+// disk runs the writes of a stream in order, so that the stream never waits for them.
 type disk struct {
-	folder string
-	failed func(error) // of what nobody else asked about; may be nil
+	archive
+	failed func(error) // of any job
 
 	mu     sync.Mutex
 	jobs   []job
@@ -29,40 +27,25 @@ type disk struct {
 }
 
 type job struct {
-	name string
-	data []byte // nil: to be removed
-	done func(error)
+	size int // of the data that it keeps in memory
+	do   func() error
 }
 
-// newDisk makes the folder.
-func newDisk(folder string, failed func(error)) (*disk, error) {
-	if err := os.MkdirAll(folder, 0o755); err != nil {
-		return nil, fmt.Errorf("folder of the stream: %w", err)
-	}
-	return &disk{folder: folder, failed: failed, wake: make(chan struct{}, 1)}, nil
+func newDisk(a archive, failed func(error)) *disk {
+	return &disk{archive: a, failed: failed, wake: make(chan struct{}, 1)}
 }
 
-// write queues a file; done, which may be nil, is told when it is there, or why not.
-func (d *disk) write(name string, data []byte, done func(error)) {
-	if done == nil {
-		done = func(error) {}
-	}
+// full reports whether size more bytes would exceed maxQueued.
+func (d *disk) full(size int) bool {
 	d.mu.Lock()
-	full := d.queued+len(data) > maxQueued
-	d.mu.Unlock()
-	if full {
-		d.add(job{"", nil, func(error) { d.fail(errSlowDisk); done(errSlowDisk) }}) // later: the caller may hold a lock
-		return
-	}
-	d.add(job{name, data, done})
+	defer d.mu.Unlock()
+	return d.queued+size > maxQueued
 }
 
-func (d *disk) remove(name string) { d.add(job{name, nil, func(error) {}}) }
-
-func (d *disk) add(j job) {
+func (d *disk) add(size int, do func() error) {
 	d.mu.Lock()
-	d.jobs = append(d.jobs, j)
-	d.queued += len(j.data)
+	d.jobs = append(d.jobs, job{size, do})
+	d.queued += size
 	d.mu.Unlock()
 	d.signal()
 }
@@ -71,12 +54,6 @@ func (d *disk) signal() {
 	select {
 	case d.wake <- struct{}{}:
 	default:
-	}
-}
-
-func (d *disk) fail(err error) {
-	if err != nil && d.failed != nil {
-		d.failed(err)
 	}
 }
 
@@ -94,36 +71,17 @@ func (d *disk) run(context.Context) error {
 				break
 			}
 			j := d.jobs[0]
-			d.jobs = d.jobs[1:]
+			d.jobs[0], d.jobs = job{}, d.jobs[1:]
 			d.mu.Unlock()
-			err := d.do(j)
+			if err := j.do(); err != nil {
+				d.failed(err)
+			}
 			d.mu.Lock()
-			d.queued -= len(j.data)
+			d.queued -= j.size
 			d.mu.Unlock()
-			j.done(err)
 		}
 	}
 	return nil
-}
-
-func (d *disk) do(j job) error {
-	path := filepath.Join(d.folder, j.name)
-	switch {
-	case j.name == "":
-		return nil
-	case j.data == nil:
-		_ = os.Remove(path) // it is of no use, but harms nobody
-		return nil
-	}
-	err := os.WriteFile(path+".new", j.data, 0o644)
-	if err == nil {
-		err = os.Rename(path+".new", path)
-	}
-	if err != nil {
-		_ = os.Remove(path + ".new")
-		d.fail(err)
-	}
-	return err
 }
 
 // close has run return once everything is written.

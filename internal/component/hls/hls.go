@@ -5,16 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/mp4"
 	"github.com/fjord-media/fjord/internal/component/roommix"
 	"github.com/fjord-media/fjord/internal/component/sound"
 	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 // Kind is the component type "hls".
@@ -41,6 +42,13 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 		"playable": false, "s3": nil, "lowLatency": o.Is("lowLatency"), "persistent": o.Is("persistent"), "targetWindowDuration": nil,
 		"subscribeMode": cmp.Or(o.Text("subscribeMode"), "auto"),
 	}
+	warning, err := store.CheckTarget("s3", store.TargetOf(o["s3"]), "")
+	if err != nil {
+		return nil, err
+	}
+	if warning != "" {
+		properties["problem"] = warning
+	}
 	if window, ok := o.Number("targetWindowDuration"); ok {
 		properties["targetWindowDuration"] = window
 	}
@@ -49,38 +57,68 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 
 // Run implements component.Kind.
 func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
-	options := streamOptions{playable: func() {
+	playable := sync.OnceFunc(func() {
 		s.Set("playable", true)
 		s.Tell(component.Playable)
-	}}
-	options.lowLatency, options.persistent = o.Is("lowLatency"), o.Is("persistent")
-	options.window = float64(o.Or("targetWindowDuration", 0))
-	folder := filepath.Join(k.Resources, TemporaryFolder, s.Room(), s.ID())
-	target := store.TargetOf(o["s3"])
-	options.whole = options.persistent || target != nil
-	failed := func(error) {} // players are told of the gap
-	if options.persistent {
-		folder = filepath.Join(k.Resources, RecordingsFolder, s.Room())
-		failed = func(err error) { s.Crash(fmt.Errorf("recording of the stream: %w", err)) }
-	}
-	var err error
-	if options.disk, err = newDisk(folder, failed); err != nil {
-		return err
-	}
-	if options.persistent {
-		if err := options.resume(folder); err != nil {
+	})
+	for n, name := 2, s.ID(); ; n, name = n+1, fmt.Sprintf("%s-%d", s.ID(), n) {
+		if err := k.runStream(ctx, s, o, name, playable); err != nil || ctx.Err() != nil {
 			return err
 		}
 	}
-	switch {
-	case target != nil:
-		if err := k.Uploads.Begin(folder, store.Entry{Room: s.Room(), Kind: "hls", Prefix: s.Room(), Keep: options.persistent, Target: target}); err != nil {
+}
+
+// runStream streams until ctx is done or a drain splits the upload. name is that of the
+// directory, unless the stream is persistent.
+func (k Kind) runStream(ctx context.Context, s *component.Seat, o component.Options, name string, playable func()) (err error) {
+	options := streamOptions{playable: playable, lowLatency: o.Is("lowLatency"), persistent: o.Is("persistent"), window: float64(o.Or("targetWindowDuration", 0))}
+	a := archive{folder: filepath.Join(k.Resources, TemporaryFolder, s.Room(), name)}
+	if options.persistent {
+		a.folder = filepath.Join(k.Resources, RecordingsFolder, s.Room())
+	}
+	var failure error // the first of the disk, whose goroutine has ended when this function returns
+	var split <-chan struct{}
+	if target := store.TargetOf(o["s3"]); target != nil || options.persistent {
+		upload, failed := k.Uploads.Begin(a.folder, store.Entry{
+			Room: s.Room(), Component: s.ID(), Kind: "hls", Webhook: s.Webhook(),
+			Prefix: s.Room(), Keep: options.persistent, Target: target, Local: target == nil,
+		})
+		if failed != nil {
+			return fmt.Errorf("folder of the stream: %w", failed)
+		}
+		defer func() {
+			if err == nil && failure == nil && (options.disk == nil || options.disk.parts == 0) {
+				failure = store.ErrNoMedia
+			}
+			upload.Finish(cmp.Or(failure, err))
+		}()
+		if split = upload.Split(); target != nil {
+			a.playlists = append(a.playlists, &storedPlaylist{path: filepath.Join(a.folder, upload.Playlist(mediaName)), indexPath: filepath.Join(a.folder, upload.Playlist(indexName))})
+		}
+	} else {
+		if err := store.MakeFolder(a.folder); err != nil {
+			return fmt.Errorf("folder of the stream: %w", err)
+		}
+		defer store.Hold(a.folder)()
+		defer func() { _ = store.RemoveFolder(a.folder) }()
+		options.lowOnDisk = k.diskWatch(s)
+	}
+	if options.persistent {
+		if err := options.resume(&a); err != nil {
 			return err
 		}
-		defer k.Uploads.Finish(folder)
-	case !options.persistent:
-		defer remove(folder)
 	}
+	options.disk = newDisk(a, func(err error) {
+		switch {
+		case failure != nil:
+		case options.persistent:
+			failure = fmt.Errorf("recording of the stream: %w", err)
+			s.Crash(failure)
+		default:
+			failure = fmt.Errorf("segments of the stream are missing: %w", err)
+			s.Problem(failure.Error())
+		}
+	})
 	stream := newStream(options)
 	k.Streams.begin(s.Room(), stream)
 	defer k.Streams.end(s.Room(), stream)
@@ -92,13 +130,21 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 		options.disk.close()
 		<-written
 	}()
-	return k.stream(ctx, s, stream)
+	return k.stream(ctx, s, stream, split)
 }
 
-// remove deletes a temporary stream, and the room's folder with the last one.
-func remove(folder string) {
-	_ = os.RemoveAll(folder)
-	_ = os.Remove(filepath.Dir(folder))
+// diskWatch reports whether the disk is below FJ_MIN_FREE_DISK, and says so the first time.
+func (k Kind) diskWatch(s *component.Seat) func() bool {
+	report := sync.OnceFunc(func() {
+		s.Problem(fmt.Sprintf("less than FJ_MIN_FREE_DISK is free, so the stream keeps only its last %d s", shortWindow))
+	})
+	return func() bool {
+		low := k.HasSpace != nil && !k.HasSpace(k.Resources)
+		if low {
+			report()
+		}
+		return low
+	}
 }
 
 // Tidy deletes what a node that was killed has left of temporary streams, but for those that
@@ -106,51 +152,55 @@ func remove(folder string) {
 func Tidy(resources string) {
 	folders, _ := filepath.Glob(filepath.Join(resources, TemporaryFolder, "*", "*"))
 	for _, folder := range folders {
-		if !store.Pending(folder) {
-			remove(folder)
+		if !store.Pending(folder) && !store.Held(folder) {
+			_ = store.RemoveFolder(folder)
 		}
 	}
 }
 
-// resume goes on with the numbers of a recording that is there.
-func (o *streamOptions) resume(folder string) error {
-	text, err := os.ReadFile(filepath.Join(folder, mediaName))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
-		return fmt.Errorf("recording to go on with: %w", err)
-	}
-	if o.before, err = readPlaylist(string(text)); err != nil {
+// resume adds the stream to the recording that is there, and continues with its numbers.
+func (o *streamOptions) resume(a *archive) error {
+	before, err := readStored(a.folder)
+	if err != nil {
 		return err
 	}
-	if len(o.before) > 0 {
-		last := o.before[len(o.before)-1]
+	a.playlists = append(a.playlists, &storedPlaylist{
+		path: filepath.Join(a.folder, mediaName), indexPath: filepath.Join(a.folder, indexName), segments: before, earlier: len(before),
+	})
+	if o.continues = len(before) > 0; o.continues {
+		last := before[len(before)-1]
 		o.next, o.init = last.number+1, last.init+1
 	}
 	return nil
 }
 
-// stream muxes picture and sound of the room until ctx is done.
-func (k Kind) stream(ctx context.Context, s *component.Seat, stream *stream) error {
+// audioLead covers the wait for a first keyframe: after quiet, the stream begins with black.
+const audioLead = quiet + 2*time.Second
+
+// stream muxes the video and audio of the room until ctx is done or split is closed.
+func (k Kind) stream(ctx context.Context, s *component.Seat, stream *stream, split <-chan struct{}) error {
 	encoder, err := sound.NewStreamEncoder()
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	var mu sync.Mutex
-	m := &mp4.Muxer{Sink: stream, Sound: encoder.Codec(), SoundName: sound.PlayerCodec}
-	w := &watcher{seat: s, now: s.Now, ffmpeg: k.FFmpeg, emit: func(unit [][]byte, at int64) bool {
+	m := &mp4.Muxer{Sink: stream, Sound: encoder.Codec(), SoundName: sound.PlayerCodec, Lead: audioLead}
+	w := &watcher{seat: s, now: s.Now, ffmpeg: k.FFmpeg, emit: func(unit [][]byte, at int64) (bool, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		due, err := m.AddPicture(unit, at)
-		if err != nil {
+		if err != nil && !errors.Is(err, mp4.ErrDamaged) {
 			s.Crash(err)
 		}
-		return due
+		return due, err
 	}}
-	s.Go("picture", w.run)
+	s.Go("picture", func(context.Context) error { return w.run(ctx) })
 	encoded := int64(0) // frame of what the encoder gives next
 	expected := int64(0)
-	s.Go("mixer", func(ctx context.Context) error {
+	heard := false // an audio track
+	s.Go("mixer", func(context.Context) error {
 		return roommix.Mix(ctx, s, func(pcm []byte, frame int64) error {
 			if expected == 0 {
 				encoded = frame - int64(encoder.Delay())
@@ -158,16 +208,26 @@ func (k Kind) stream(ctx context.Context, s *component.Seat, stream *stream) err
 				encoded += frame - expected
 			}
 			expected = frame + roommix.Piece
+			if !heard {
+				tracks, _ := s.Tracks()
+				heard = slices.ContainsFunc(tracks, func(t *sfu.Track) bool { return t.Kind() == sfu.Audio })
+			}
 			return encoder.Encode(pcm, func(unit []byte, frames int) error {
 				mu.Lock()
 				defer mu.Unlock()
 				at := roommix.Time(encoded)
 				encoded += int64(frames)
+				if !heard && !m.Begun() { // the silence of an empty room is no lead
+					return nil
+				}
 				return m.AddSound(unit, frames, at)
 			})
 		})
 	})
-	<-ctx.Done()
+	select {
+	case <-ctx.Done():
+	case <-split:
+	}
 	mu.Lock()
 	defer mu.Unlock()
 	return m.Close()

@@ -6,7 +6,9 @@ import (
 	_ "embed" // the picture of a room without one
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -54,9 +56,11 @@ func blackPictures() (units [][][]byte, err error) {
 type watcher struct {
 	seat  *component.Seat
 	now   func() int64
-	emit  func(unit [][]byte, at int64) (keyFrameDue bool)
+	emit  func(unit [][]byte, at int64) (keyFrameDue bool, err error)
 	black [][][]byte
 	shown int // black pictures
+	// damaged has the tracks whose last keyframe was unusable, and when it came.
+	damaged map[*sfu.Track]time.Time
 
 	ffmpeg string // shows several pictures in one; "": there is none, or it fails
 }
@@ -67,6 +71,7 @@ func (w *watcher) run(ctx context.Context) error {
 	if w.black, err = blackPictures(); err != nil {
 		return err
 	}
+	w.damaged = map[*sfu.Track]time.Time{}
 	since := time.Time{} // when the room had sound first
 	for ctx.Err() == nil {
 		tracks, changed := w.seat.Tracks()
@@ -77,7 +82,7 @@ func (w *watcher) run(ctx context.Context) error {
 			}
 			continue
 		}
-		if track := choose(tracks, nil); track != nil {
+		if track := choose(w.usable(tracks), nil); track != nil {
 			if err := w.watch(ctx, track); err != nil {
 				return err
 			}
@@ -99,7 +104,7 @@ func (w *watcher) run(ctx context.Context) error {
 }
 
 func (w *watcher) showBlack() {
-	w.emit(w.black[w.shown%len(w.black)], w.now())
+	_, _ = w.emit(w.black[w.shown%len(w.black)], w.now())
 	w.shown++
 }
 
@@ -116,7 +121,7 @@ func (w *watcher) watch(ctx context.Context, track *sfu.Track) error {
 	for {
 		if tracks, _ := w.seat.Tracks(); w.ffmpeg != "" && len(pictures(tracks)) > 1 {
 			return nil
-		} else if time.Since(begun) > hold || !slices.Contains(tracks, track) {
+		} else if tracks = w.usable(tracks); time.Since(begun) > hold || !slices.Contains(tracks, track) {
 			if choose(tracks, track) != track {
 				return nil
 			}
@@ -125,7 +130,7 @@ func (w *watcher) watch(ctx context.Context, track *sfu.Track) error {
 		}
 		wait := quiet - time.Since(last)
 		if wait <= 0 {
-			wait, black = blackPeriod, true
+			last, wait, black = time.Now().Add(blackPeriod-quiet), blackPeriod, true
 			w.showBlack()
 		}
 		limited, cancel := context.WithTimeout(ctx, min(wait, time.Second))
@@ -139,18 +144,47 @@ func (w *watcher) watch(ctx context.Context, track *sfu.Track) error {
 		case err != nil:
 			return err
 		}
-		last = time.Now()
 		for _, m := range media {
 			unit := units.Add(m.Packet)
 			if unit == nil {
 				continue
 			}
-			black = black && !h264.IsRandomAccess(unit)
-			if black || w.emit(unit, m.Sampled) {
+			if black && !h264.IsRandomAccess(unit) {
 				tap.RequestKeyFrame()
+				continue
+			}
+			due, err := w.emit(unit, m.Sampled)
+			if due {
+				tap.RequestKeyFrame()
+			}
+			if black = err != nil; black {
+				w.noteDamage(track, err)
+			} else {
+				last = time.Now()
+				delete(w.damaged, track)
 			}
 		}
 	}
+}
+
+// damagePenalty is how long other videos are preferred to one that was damaged.
+const damagePenalty = time.Minute
+
+func (w *watcher) noteDamage(track *sfu.Track, err error) {
+	if _, known := w.damaged[track]; !known {
+		w.seat.Problem(fmt.Sprintf("video of %s is left out: %v", track.Owner(), err))
+	}
+	w.damaged[track] = time.Now()
+}
+
+// usable leaves out recently damaged videos, unless there is no other.
+func (w *watcher) usable(tracks []*sfu.Track) []*sfu.Track {
+	maps.DeleteFunc(w.damaged, func(t *sfu.Track, _ time.Time) bool { return !slices.Contains(tracks, t) })
+	rest := slices.DeleteFunc(slices.Clone(tracks), func(t *sfu.Track) bool { return time.Since(w.damaged[t]) < damagePenalty })
+	if len(pictures(rest)) == 0 {
+		return tracks
+	}
+	return rest
 }
 
 // choose says what to show: the screen that was shared last, else who speaks, else what is

@@ -79,18 +79,15 @@ func mediaPlaylist(segments []*segment, left int, l listing) string {
 		fmt.Fprintf(&b, "#EXT-X-SKIP:SKIPPED-SEGMENTS=%d\n", skipped)
 	}
 	for i := skipped; i < len(segments); i++ {
-		s := segments[i]
-		if i > 0 && s.discontinuity {
-			b.WriteString("#EXT-X-DISCONTINUITY\n")
+		var previous *segment
+		if i > 0 {
+			previous = segments[i-1]
 		}
-		if i == 0 || s.init != segments[i-1].init {
-			fmt.Fprintf(&b, "#EXT-X-MAP:URI=\"%s\"\n", initName(s.init))
-		}
-		s.list(&b, l.lowLatency && i >= len(segments)-segmentsWithParts)
+		segments[i].listAfter(&b, previous, l.lowLatency && i >= len(segments)-segmentsWithParts)
 	}
 	switch {
 	case l.ended:
-		b.WriteString("#EXT-X-ENDLIST\n")
+		b.WriteString(endList)
 	case l.lowLatency && len(segments) > 0:
 		s := segments[len(segments)-1]
 		next := partName(s.number, len(s.parts))
@@ -102,7 +99,14 @@ func mediaPlaylist(segments []*segment, left int, l listing) string {
 	return b.String()
 }
 
-func (s *segment) list(b *strings.Builder, parts bool) {
+// listAfter writes the entry of a segment. previous is nil for the first of a playlist.
+func (s *segment) listAfter(b *strings.Builder, previous *segment, parts bool) {
+	if previous != nil && s.discontinuity {
+		b.WriteString("#EXT-X-DISCONTINUITY\n")
+	}
+	if previous == nil || s.init != previous.init {
+		fmt.Fprintf(b, "#EXT-X-MAP:URI=\"%s\"\n", initName(s.init))
+	}
 	if parts || s.complete {
 		fmt.Fprintf(b, "#EXT-X-PROGRAM-DATE-TIME:%s\n", s.begun.UTC().Format("2006-01-02T15:04:05.000Z"))
 	}

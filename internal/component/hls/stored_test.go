@@ -20,14 +20,16 @@ func TestStoredRecordings(t *testing.T) {
 	}
 	for _, folder := range found {
 		var o streamOptions
-		if err := o.resume(folder); err != nil {
+		a := archive{folder: folder}
+		if err := o.resume(&a); err != nil {
 			t.Fatal(err)
 		}
-		if len(o.before) != 2 || o.next != 2 || o.init != 1 {
+		before := a.playlists[0].segments
+		if len(before) != 2 || o.next != 2 || o.init != 1 {
 			t.Fatalf("%s: %+v", folder, o)
 		}
 		length := 0.0
-		for _, s := range o.before {
+		for _, s := range before {
 			length += s.duration
 			text, err := os.ReadFile(filepath.Join(folder, segmentName(s.number)))
 			if err != nil {
@@ -53,7 +55,7 @@ func TestStoredRecordings(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again := mediaPlaylist(o.before, 0, listing{ended: true}); !strings.HasPrefix(again, strings.Split(string(text), "#EXT-X-PROGRAM")[0]) {
+		if again := mediaPlaylist(before, 0, listing{ended: true}); !strings.HasPrefix(again, strings.Split(string(text), "#EXT-X-PROGRAM")[0]) {
 			t.Errorf("the playlist became\n%s", again)
 		}
 	}

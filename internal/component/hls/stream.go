@@ -43,11 +43,12 @@ type streamOptions struct {
 	lowLatency bool
 	window     float64 // seconds that players can go back; 0: all
 	persistent bool
-	whole      bool // the playlist is on disk, too
+	// lowOnDisk is set if the stream gives up old segments for disk space, and says when.
+	lowOnDisk  func() bool
 	disk       *disk
-	playable   func()     // is called once
-	before     []*segment // of the recording that goes on
-	next, init int        // numbers to begin with
+	playable   func() // is called once
+	continues  bool   // a recording of an earlier stream
+	next, init int    // numbers to begin with
 }
 
 // stream is what viewers see of a component.
@@ -62,6 +63,8 @@ type stream struct {
 	waiting  int
 	ended    bool
 	told     bool
+	short    bool               // of disk space
+	removed  int                // number of the first segment that may still be on disk
 	text     map[listing]string // playlists as they are now
 }
 
@@ -80,15 +83,17 @@ func (s *stream) change() {
 func (s *stream) Begin(header *mp4.Header, discontinuity bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	next := &segment{number: s.next, begun: time.Now(), discontinuity: discontinuity || header != nil && len(s.segments) == 0 && len(s.before) > 0}
+	next := &segment{number: s.next, begun: time.Now(), discontinuity: discontinuity || header != nil && len(s.segments) == 0 && s.continues}
 	s.next++
 	if header != nil {
 		s.headers[s.init] = header
-		s.disk.write(initName(s.init), header.Data, nil)
 		s.init++
 	}
 	next.init = s.init - 1
 	s.segments = append(s.segments, next)
+	stored := *next
+	stored.complete = true
+	s.disk.add(0, func() error { s.disk.begin(stored, header); return nil })
 }
 
 // Part implements mp4.Sink.
@@ -102,6 +107,12 @@ func (s *stream) Part(p mp4.Part) {
 	now.parts = append(now.parts, p)
 	now.duration += p.Duration
 	now.size += len(p.Data)
+	if s.disk.full(len(p.Data)) {
+		lost := mp4.Part{Duration: p.Duration}
+		s.disk.add(0, func() error { s.disk.broken = errSlowDisk; return s.disk.part(lost) })
+	} else {
+		s.disk.add(len(p.Data), func() error { return s.disk.part(p) })
+	}
 	s.change()
 }
 
@@ -110,15 +121,15 @@ func (s *stream) End() {
 	s.mu.Lock()
 	now := s.segments[len(s.segments)-1]
 	now.complete = true
-	data := now.data()
-	s.disk.write(segmentName(now.number), data, func(err error) { s.wrote(now, err) })
+	s.disk.add(0, func() error {
+		err := s.disk.end()
+		s.wrote(now, s.disk.broken, s.lowOnDisk != nil && s.lowOnDisk())
+		return err
+	})
 	s.trim()
 	first := !s.told
 	s.told = true
 	s.change()
-	if s.whole {
-		s.save()
-	}
 	s.mu.Unlock()
 	if first {
 		s.playable()
@@ -134,11 +145,13 @@ func (s *segment) data() []byte {
 }
 
 // wrote notes that a segment is on disk, or why not.
-func (s *stream) wrote(done *segment, err error) {
+func (s *stream) wrote(done *segment, err error, short bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	done.written, done.missing = err == nil, err != nil
-	s.forget()
+	s.short = short
+	s.trim()
+	s.change()
 }
 
 // forget drops what is on disk, but for the newest segments. s.mu is held.
@@ -154,41 +167,41 @@ func (s *stream) forget() {
 // little later: somebody may be reading them. s.mu is held.
 func (s *stream) trim() {
 	s.forget()
-	if s.window <= 0 {
+	window := s.window
+	if s.short && (window <= 0 || window > shortWindow) {
+		window = shortWindow
+	}
+	if window <= 0 {
 		return
 	}
 	length := 0.0
 	for _, o := range s.segments {
 		length += o.duration
 	}
-	for len(s.segments) > 1 && length-s.segments[0].duration >= s.window {
-		gone := s.segments[0]
-		length -= gone.duration
+	before := len(s.segments)
+	for len(s.segments) > 1 && length-s.segments[0].duration >= window {
+		length -= s.segments[0].duration
 		s.segments = s.segments[1:]
 		if s.segments[0].discontinuity {
 			s.left++
 		}
-		if s.persistent {
-			s.before = append(s.before, gone)
-		} else if old := gone.number - segmentsWithParts; old >= 0 {
-			s.disk.remove(segmentName(old))
-		}
 	}
-}
-
-// save writes the playlists of a recording: complete at any time, so that a node that is
-// killed leaves one that plays. s.mu is held.
-func (s *stream) save() {
-	all := slices.Concat(s.before, s.segments)
-	all = slices.DeleteFunc(all, func(o *segment) bool { return !o.complete })
-	if len(all) == 0 {
+	if s.persistent || len(s.segments) == before {
 		return
 	}
-	s.disk.write(mediaName, []byte(mediaPlaylist(all, 0, listing{ended: true})), nil)
-	if header := s.headers[s.init-1]; header != nil {
-		s.disk.write(indexName, []byte(indexPlaylist(header, s.segments)), nil)
-	}
+	first, from := s.segments[0].number, s.removed
+	s.removed = max(from, first-segmentsWithParts)
+	s.disk.add(0, func() error {
+		err := s.disk.drop(first)
+		for number := from; number < first-segmentsWithParts; number++ {
+			s.disk.remove(number)
+		}
+		return err
+	})
 }
+
+// shortWindow is the window, in seconds, of a temporary stream while the disk is nearly full.
+const shortWindow = 6 * targetDuration
 
 // end has viewers that wait go, and answers nobody any more.
 func (s *stream) end() {
@@ -240,6 +253,9 @@ func (s *stream) open(ctx context.Context, name string, query url.Values) (*File
 		if f := s.recent(number); f != nil {
 			return f, http.StatusOK
 		}
+		if s.growing(number) {
+			return nil, http.StatusNotFound
+		}
 	}
 	if n, _ := fmt.Sscanf(name, "muxed_header_"+track+"_part_%d.mp4", &number); n == 1 && name == initName(number) {
 		s.mu.Lock()
@@ -262,6 +278,13 @@ func (s *stream) recent(number int) *File {
 		}
 	}
 	return nil
+}
+
+// growing reports whether the file of a segment may be incomplete, and must not reach a cache.
+func (s *stream) growing(number int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.segments, func(o *segment) bool { return o.number == number && !o.written })
 }
 
 // playlist gives the media playlist, once it has what the query names.
@@ -407,6 +430,7 @@ func (l *Streams) begin(room string, s *stream) {
 	if e, ok := l.ended[room]; ok {
 		s.next, s.init = max(s.next, e.next), max(s.init, e.init)
 	}
+	s.removed = s.next
 	l.live[room] = s
 }
 

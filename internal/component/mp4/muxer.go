@@ -5,7 +5,6 @@ package mp4
 import (
 	"bytes"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
@@ -73,12 +72,17 @@ type Muxer struct {
 	Sound     codecs.Codec // nil: there is none
 	SoundName string       // as in RFC 6381
 	NoPicture bool
+	// Lead is how much audio is kept from before the first keyframe. That frame is shown meanwhile.
+	Lead time.Duration
 
 	begun    bool
 	over     bool
 	zero     int64 // when the stream began
 	sps, pps []byte
 	used     []byte // parameter sets of the newest init segment
+	damaged  error  // why frames are dropped until the next valid keyframe
+	held     []heldAudio
+	videoEnd uint64 // of the last sample that has its duration
 
 	pending    *fmp4.Sample // its duration is known with the next picture
 	pendingAt  uint64
@@ -95,25 +99,43 @@ type Muxer struct {
 	soundNext uint64
 }
 
-// AddPicture takes the next access unit. It reports whether a key frame is due.
+// AddPicture takes the next access unit. It reports whether a key frame is due. After
+// ErrDamaged the muxer stays usable, and drops frames until a keyframe with valid parameter sets.
 func (m *Muxer) AddPicture(unit [][]byte, sampled int64) (due bool, err error) {
 	payload, keyFrame := m.sort(unit)
-	if len(payload) == 0 || m.over {
+	if len(payload) == 0 || m.over || m.NoPicture {
 		return false, nil
 	}
-	if !m.begun {
-		if !keyFrame || m.sps == nil || m.pps == nil {
-			return true, nil
-		}
-		m.begun, m.zero = true, sampled
-		if err := m.open(0, false); err != nil {
-			return false, err
+	var renewed *Header
+	if keyFrame {
+		m.damaged = nil
+		if !bytes.Equal(m.used, m.parameterSets()) || !m.begun {
+			if renewed, err = m.header(); err != nil {
+				m.damaged = fmt.Errorf("%w: %w", ErrDamaged, err)
+			}
 		}
 	}
-	at := uint64(max(0, sampled-m.zero)) * videoRate / uint64(time.Second)
+	if m.damaged != nil || !m.begun && !keyFrame {
+		return true, m.damaged
+	}
+	if !m.begun {
+		if err := m.begin(renewed, payload, sampled); err != nil {
+			return false, err
+		}
+		renewed = nil
+	}
+	return m.addFrame(payload, keyFrame, renewed, sampled)
+}
+
+// addFrame adds a frame to a stream that has begun. renewed is its init segment, if that is new.
+func (m *Muxer) addFrame(payload [][]byte, keyFrame bool, renewed *Header, sampled int64) (due bool, err error) {
+	at := max(videoTicks(sampled-m.zero), m.videoEnd)
 	if m.pending != nil {
 		at = max(at, m.pendingAt+1)
-		if err := m.cut(at, keyFrame); err != nil {
+		m.complete(at)
+	}
+	if m.videoEnd > 0 {
+		if err := m.cut(at, keyFrame, renewed); err != nil {
 			return false, err
 		}
 	}
@@ -150,19 +172,18 @@ func (m *Muxer) sort(unit [][]byte) (payload [][]byte, keyFrame bool) {
 	return payload, keyFrame
 }
 
-// cut ends the pending picture where the next one begins, and the part or segment if it is
-// time.
-func (m *Muxer) cut(at uint64, keyFrame bool) error {
-	m.complete(at)
-	age := at - m.segmentAt
-	renewed := keyFrame && !bytes.Equal(m.used, bytes.Join([][]byte{m.sps, m.pps}, nil))
-	switch {
-	case renewed, keyFrame && age >= m.least, age >= segmentMost:
+// videoTicks converts nanoseconds, in steps that do not overflow after days.
+func videoTicks(ns int64) uint64 { return uint64(max(0, ns)) / 1000 * videoRate / 1_000_000 }
+
+// cut ends the part or segment before the frame that begins now, if it is time.
+func (m *Muxer) cut(at uint64, keyFrame bool, renewed *Header) error {
+	switch age := at - m.segmentAt; {
+	case renewed != nil, keyFrame && age >= m.least, age >= segmentMost:
 		if err := m.endPart(at); err != nil {
 			return err
 		}
 		m.Sink.End()
-		return m.open(at, renewed)
+		m.open(at, renewed)
 	case at >= m.partAt+partLeast:
 		return m.endPart(at)
 	}
@@ -174,57 +195,38 @@ func (m *Muxer) complete(at uint64) {
 	if len(m.pictures) == 0 {
 		m.picturesAt, m.keyFrame = m.pendingAt, !m.pending.IsNonSyncSample
 	}
-	m.pending.Duration = uint32(at - m.pendingAt)
+	m.pending.Duration, m.videoEnd = uint32(at-m.pendingAt), at
 	m.pictures, m.pending = append(m.pictures, m.pending), nil
 }
 
-// open begins a segment, with an init segment if the picture has new parameters.
-func (m *Muxer) open(at uint64, renewed bool) error {
+// open begins a segment, with a new init segment unless h is nil.
+func (m *Muxer) open(at uint64, h *Header) {
 	m.segmentAt, m.partAt = at, max(at, m.partAt)
-	if m.least = segmentLeast; m.used == nil {
+	first := m.used == nil
+	if m.least = segmentLeast; first {
 		m.least = firstLeast
 	}
-	if !renewed && m.used != nil {
-		m.Sink.Begin(nil, false)
-		return nil
+	if h != nil {
+		m.used = m.parameterSets()
 	}
-	m.used = append([]byte{}, bytes.Join([][]byte{m.sps, m.pps}, nil)...)
-	h := &Header{}
-	var tracks []*fmp4.InitTrack
-	if !m.NoPicture {
-		var sps h264.SPS
-		if err := sps.Unmarshal(m.sps); err != nil {
-			return fmt.Errorf("parameters of the picture: %w", err)
-		}
-		h.Width, h.Height, h.Codecs = sps.Width(), sps.Height(), fmt.Sprintf("avc1.%02x%02x%02x", m.sps[1], m.sps[2], m.sps[3])
-		tracks = append(tracks, &fmp4.InitTrack{ID: videoTrack, TimeScale: videoRate, Codec: &codecs.H264{SPS: m.sps, PPS: m.pps}})
-	}
-	if m.Sound != nil {
-		h.Codecs = strings.TrimPrefix(h.Codecs+","+m.SoundName, ",")
-		tracks = append(tracks, &fmp4.InitTrack{ID: soundTrack, TimeScale: soundRate, Codec: m.Sound})
-	}
-	var b seekablebuffer.Buffer
-	if err := (fmp4.Init{Tracks: tracks}).Marshal(&b); err != nil {
-		return fmt.Errorf("init segment: %w", err)
-	}
-	h.Data = b.Bytes()
-	m.Sink.Begin(h, renewed)
-	return nil
+	m.Sink.Begin(h, h != nil && !first)
 }
 
 // AddSound takes encoded sound of so many frames (samples of each channel).
 func (m *Muxer) AddSound(unit []byte, frames int, sampled int64) error {
-	if m.over {
+	switch {
+	case m.over || m.Sound == nil || frames <= 0:
 		return nil
-	}
-	if !m.begun {
-		if !m.NoPicture {
-			return nil
-		}
-		m.begun, m.zero = true, sampled
-		if err := m.open(0, false); err != nil {
+	case !m.begun && !m.NoPicture:
+		m.hold(unit, frames, sampled)
+		return nil
+	case !m.begun:
+		h, err := m.header()
+		if err != nil {
 			return err
 		}
+		m.begun, m.zero = true, sampled
+		m.open(0, h)
 	}
 	ticks := (sampled - m.zero) / 1000 * soundRate / int64(time.Second/1000)
 	if ticks < 0 {
@@ -270,20 +272,28 @@ func (m *Muxer) endPart(at uint64) error {
 	return nil
 }
 
-// Close hands on what is left.
-func (m *Muxer) Close() error {
+// Flush passes on everything as a part, also the newest frame, whose duration is then a guess.
+// It is for sources that have stopped sending.
+func (m *Muxer) Flush() error {
 	if m.over || !m.begun {
 		return nil
 	}
-	m.over = true
 	at := max(m.partAt, m.soundNext*videoRate/soundRate)
 	if m.pending != nil {
 		at = m.pendingAt + videoRate/30
 		m.complete(at)
 	}
-	if err := m.endPart(at); err != nil {
-		return err
+	return m.endPart(at)
+}
+
+// Close hands on what is left.
+func (m *Muxer) Close() error {
+	if m.over || !m.begun {
+		return nil
 	}
-	m.Sink.End()
-	return nil
+	err := m.Flush()
+	if m.over = true; err == nil {
+		m.Sink.End()
+	}
+	return err
 }

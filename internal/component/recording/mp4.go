@@ -1,11 +1,13 @@
 package recording
 
 import (
-	"bufio"
+	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,8 +19,14 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-// gather is how long picture and sound of one origin are waited for: they go into one file.
-const gather = time.Second
+const (
+	// gather is how long the video and audio of one origin are waited for: they go into one file.
+	gather = time.Second
+	// maxLead is how much later than its audio a video may begin and still share its file.
+	maxLead = 5 * time.Second
+	// idleFlush is how long a source may send nothing before its newest media is written.
+	idleFlush = time.Second
+)
 
 // origins are the files of those who send.
 type origins struct {
@@ -29,43 +37,53 @@ type origins struct {
 
 func newOrigins(r *recording) *origins { return &origins{recording: r, open: map[string]*film{}} }
 
-// film is the picture and the sound of an origin, in one file after the other.
+// film is the video and the audio of an origin, in one file after the other.
 type film struct {
 	recording *recording
 	name      string
-	begun     time.Time
-	ready     chan struct{} // closed when all tracks are known
 
 	mu             sync.Mutex
 	picture, sound bool // it has
-	muxer          *mp4.Muxer
 	users          int
-	file           *os.File
-	out            *bufio.Writer
 	files          int
-	err            error
-	source         *sfu.Track // of what the report says
-	media          sfu.Media
+	current        track          // describes the packet that is being added
+	backlog        []func() error // adds what came before start
+	main           *output        // nil before start
+	// early has the audio from before the first keyframe. It is deleted if main gets all of it.
+	early    *output
+	earlyAt  int64 // when that audio began
+	reported bool  // that the video is damaged
 }
 
 // add finds the file of a track. It returns what writes it.
 func (o *origins) add(t *sfu.Track) func(context.Context, *sfu.Tap) error {
+	maps.DeleteFunc(o.open, func(_ string, f *film) bool { return f.started() })
 	f := o.open[t.Owner()]
 	if f == nil || !f.take(t.Kind()) {
 		o.count++
-		f = &film{recording: o.recording, name: fmt.Sprintf("%s_%d", t.Owner(), o.count), begun: time.Now(), ready: make(chan struct{})}
+		f = &film{recording: o.recording, name: fmt.Sprintf("%s_%d", t.Owner(), o.count)}
 		f.take(t.Kind())
 		o.open[t.Owner()] = f
-		time.AfterFunc(gather, f.start)
+		time.AfterFunc(gather, func() {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.start()
+		})
 	}
 	return f.write
+}
+
+func (f *film) started() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.main != nil
 }
 
 // take adds a track of a kind. It reports false when there is no room for it.
 func (f *film) take(kind sfu.Kind) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.muxer != nil || kind == sfu.Video && f.picture || kind == sfu.Audio && f.sound {
+	if f.main != nil || kind == sfu.Video && f.picture || kind == sfu.Audio && f.sound {
 		return false
 	}
 	f.picture, f.sound = f.picture || kind == sfu.Video, f.sound || kind == sfu.Audio
@@ -73,115 +91,142 @@ func (f *film) take(kind sfu.Kind) bool {
 	return true
 }
 
+// start closes the film for further tracks, and begins to write. f.mu is held.
 func (f *film) start() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.muxer = &mp4.Muxer{Sink: f, NoPicture: !f.picture}
-	if f.sound {
-		f.muxer.Sound, f.muxer.SoundName = &codecs.Opus{ChannelCount: 2}, "opus"
+	if f.main != nil {
+		return
 	}
-	close(f.ready)
+	f.main = f.newOutput(f.picture)
+	for _, add := range f.backlog {
+		f.main.err = cmp.Or(add(), f.main.err)
+	}
+	f.backlog = nil
+}
+
+func (f *film) newOutput(video bool) *output {
+	o := &output{film: f}
+	o.muxer = mp4.Muxer{Sink: o, NoPicture: !video, Lead: maxLead}
+	if f.sound {
+		o.muxer.Sound, o.muxer.SoundName = &codecs.Opus{ChannelCount: 2}, "opus"
+	}
+	return o
 }
 
 // write writes a track into the file.
 func (f *film) write(ctx context.Context, tap *sfu.Tap) (err error) {
-	defer func() {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		if f.users--; f.users == 0 && f.muxer != nil {
-			if failed := f.muxer.Close(); failed != nil && f.err == nil {
-				f.err = failed
-			}
-			f.close()
-			if f.err != nil {
-				err = f.err
-			}
-		}
-	}()
-	select {
-	case <-f.ready:
-	case <-ctx.Done():
-		return nil
-	}
+	defer func() { err = cmp.Or(f.leave(), err) }()
 	units, err := component.NewUnits()
-	if err != nil {
-		return err
-	}
-	for {
-		media, err := tap.Read(ctx)
-		if err != nil {
-			return err
+	for err == nil {
+		limited, cancel := context.WithTimeout(ctx, idleFlush)
+		var media []sfu.Media
+		media, err = tap.Read(limited)
+		cancel()
+		if errors.Is(err, context.DeadlineExceeded) {
+			err = f.flush()
 		}
 		for _, m := range media {
-			if err := f.add(tap, m, units); err != nil {
-				return err
+			if err == nil {
+				err = f.add(tap, m, units)
 			}
 		}
-	}
-}
-
-func (f *film) add(tap *sfu.Tap, m sfu.Media, units *component.Units) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.source, f.media = tap.Track(), m
-	var due bool
-	var err error
-	if payload := m.Packet.Payload(); tap.Track().Kind() == sfu.Audio {
-		err = f.muxer.AddSound(payload, int(opus.PacketDuration2(payload)), m.Sampled)
-	} else if unit := units.Add(m.Packet); unit != nil {
-		due, err = f.muxer.AddPicture(unit, m.Sampled)
-	}
-	if due {
-		tap.RequestKeyFrame()
-	}
-	if err == nil {
-		err = f.err
 	}
 	return err
 }
 
-// Begin implements mp4.Sink: a picture with other parameters goes into another file.
-func (f *film) Begin(h *mp4.Header, _ bool) {
-	if h == nil || f.err != nil {
-		return
+// each calls do for the outputs that there are, with f.mu held.
+func (f *film) each(do func(*output) error) (err error) {
+	for _, o := range slices.DeleteFunc([]*output{f.main, f.early}, func(o *output) bool { return o == nil }) {
+		err = cmp.Or(err, do(o), o.err)
 	}
-	f.close()
-	f.files++
-	name := fmt.Sprintf("%s_%d.mp4", f.name, f.files)
-	if f.file, f.err = os.Create(filepath.Join(f.recording.folder, name)); f.err != nil {
-		return
-	}
-	f.out = bufio.NewWriterSize(f.file, 64<<10)
-	f.put(h.Data)
-	entry := f.recording.began(name, f.source, f.media)
-	if f.picture && f.sound {
-		entry.Encoding = "H264,OPUS"
-	}
+	return err
 }
 
-// Part implements mp4.Sink.
-func (f *film) Part(p mp4.Part) { f.put(p.Data) }
-
-// End implements mp4.Sink: what is written can be watched.
-func (f *film) End() {
-	if f.out != nil && f.err == nil {
-		f.err = f.out.Flush()
-	}
+// flush writes what waits for the next packet, unless the other track keeps sending.
+func (f *film) flush() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.each(func(o *output) error {
+		if time.Since(o.written) < idleFlush {
+			return nil
+		}
+		return o.muxer.Flush()
+	})
 }
 
-func (f *film) put(data []byte) {
-	if f.out != nil && f.err == nil {
-		_, f.err = f.out.Write(data)
+// leave closes the files when the last track has ended.
+func (f *film) leave() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.users--; f.users > 0 {
+		return nil
 	}
+	f.start()
+	return f.each((*output).finish)
 }
 
-func (f *film) close() {
-	if f.out == nil {
-		return
+func (f *film) add(tap *sfu.Tap, m sfu.Media, units *component.Units) error {
+	var unit [][]byte
+	if tap.Track().Kind() == sfu.Audio {
+		unit = [][]byte{bytes.Clone(m.Packet.Payload())}
+	} else if unit = units.Add(m.Packet); unit == nil {
+		return nil
 	}
-	f.End()
-	if err := f.file.Close(); f.err == nil {
-		f.err = err
+	entry := newTrack(tap.Track(), m.Packet.Timestamp, m.Sampled, f.recording.seat.Now())
+	add := func() error {
+		if f.current = entry; tap.Track().Kind() == sfu.Audio {
+			return f.addAudio(unit[0], m.Sampled)
+		}
+		return f.addVideo(tap, unit, m.Sampled)
 	}
-	f.out = nil
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.main == nil {
+		f.backlog = append(f.backlog, add)
+		return nil
+	}
+	return add()
+}
+
+func (f *film) addAudio(packet []byte, sampled int64) error {
+	if f.picture && f.early == nil && !f.main.muxer.Begun() {
+		f.early, f.earlyAt = f.newOutput(false), sampled
+	}
+	return f.each(func(o *output) error { return o.muxer.AddSound(packet, int(opus.PacketDuration2(packet)), sampled) })
+}
+
+// addVideo leaves damaged video out, which is no failure of the recording.
+func (f *film) addVideo(tap *sfu.Tap, unit [][]byte, sampled int64) error {
+	due, err := f.addFrame(unit, sampled)
+	if due {
+		tap.RequestKeyFrame()
+	}
+	if errors.Is(err, mp4.ErrDamaged) {
+		if !f.reported {
+			f.reported = true
+			f.recording.seat.Problem(fmt.Sprintf("video of %s is left out: %v", tap.Track().Owner(), err))
+		}
+		return nil
+	}
+	return cmp.Or(err, f.main.err)
+}
+
+// addFrame adds a video frame. With the first keyframe, the early audio ends up in one file.
+func (f *film) addFrame(unit [][]byte, sampled int64) (due bool, err error) {
+	early := f.early
+	shared := early != nil && sampled-f.earlyAt < int64(maxLead)
+	if !shared {
+		f.main.muxer.Lead = 0
+	} else if lead := sampled - f.earlyAt; lead > 0 {
+		f.current.sampled, f.current.Wallclock = f.earlyAt, f.current.Wallclock-lead
+	}
+	if due, err = f.main.muxer.AddPicture(unit, sampled); early == nil || !f.main.muxer.Begun() {
+		f.main.muxer.Lead = maxLead
+		return due, err
+	}
+	f.early = nil
+	if shared {
+		early.discard()
+		return due, err
+	}
+	return due, cmp.Or(err, early.finish())
 }

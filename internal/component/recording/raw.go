@@ -1,12 +1,11 @@
 package recording
 
 import (
-	"bufio"
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
-	"os"
-	"path/filepath"
 
 	"github.com/google/uuid"
 
@@ -17,44 +16,37 @@ import (
 // rawMagic begins a file of Membrane's stream format, version 1.
 var rawMagic = []byte{'M', 'S', 'R', 1}
 
+// termMagic precedes the length of each term.
+var termMagic = []byte("TERM")
+
 // writeRaw writes a track's packets as Fishjam's recordings have them: terms of Erlang, for
-// its recording converter.
+// its recording converter. Each write is a number of whole terms.
 func (r *recording) writeRaw(ctx context.Context, tap *sfu.Tap) (err error) {
-	name := uuid.NewString() + ".msr"
-	file, err := os.Create(filepath.Join(r.folder, name))
+	media, err := tap.Read(ctx)
 	if err != nil {
-		return fmt.Errorf("recording: %w", err)
-	}
-	out := bufio.NewWriterSize(file, 64<<10)
-	defer func() {
-		failed := out.Flush()
-		if closed := file.Close(); failed == nil {
-			failed = closed
-		}
-		if failed != nil {
-			err = fmt.Errorf("recording: %w", failed)
-		}
-	}()
-	_, _ = out.Write(rawMagic)
-	if err := writeTerm(out, etf.Tuple{etf.Atom("caps"), etf.Struct("Elixir.Membrane.RTP")}); err != nil {
 		return err
 	}
-	var entry *track
-	for {
-		media, err := tap.Read(ctx)
-		if err != nil {
-			return err
-		}
+	name := uuid.NewString() + ".msr"
+	file, err := r.folder.create(name)
+	if err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(r.folder.close(file), err) }()
+	r.report.add(name, newTrack(tap.Track(), media[0].Packet.Timestamp, media[0].Sampled, r.seat.Now()))
+	out, err := appendTerm(bytes.Clone(rawMagic), etf.Tuple{etf.Atom("caps"), etf.Struct("Elixir.Membrane.RTP")})
+	for ; err == nil; media, err = tap.Read(ctx) {
 		for _, m := range media {
-			if entry == nil {
-				entry = r.began(name, tap.Track(), m)
-			}
-			if err := writeTerm(out, buffer(m)); err != nil {
+			if out, err = appendTerm(out, buffer(m)); err != nil {
 				return err
 			}
 		}
-		r.ended(entry, media[len(media)-1].Packet.Timestamp)
+		if err := file.Append(out); err != nil {
+			return fmt.Errorf("recording: %w", err)
+		}
+		out = out[:0]
+		r.report.extend(name, media[len(media)-1].Packet.Timestamp)
 	}
+	return err
 }
 
 // buffer is a packet as Membrane's elements pass it on.
@@ -71,15 +63,11 @@ func buffer(m sfu.Media) etf.Term {
 	)}
 }
 
-func writeTerm(out *bufio.Writer, t etf.Term) error {
+func appendTerm(out []byte, t etf.Term) ([]byte, error) {
 	text, err := etf.Encode(t)
 	if err != nil {
-		return fmt.Errorf("recording: %w", err)
+		return out, fmt.Errorf("recording: %w", err)
 	}
-	head := binary.BigEndian.AppendUint32([]byte("TERM"), uint32(len(text)))
-	_, _ = out.Write(head)
-	if _, err := out.Write(text); err != nil { // that of the head, too
-		return fmt.Errorf("recording: %w", err)
-	}
-	return nil
+	out = binary.BigEndian.AppendUint32(append(out, termMagic...), uint32(len(text)))
+	return append(out, text...), nil
 }

@@ -4,13 +4,11 @@ package recording
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"os"
+	"maps"
 	"path"
-	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,12 +17,9 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-// Folder is where recordings are before they are uploaded, below the resources.
-const Folder = "raw_recordings"
-
 // Kind is the component type "recording".
 type Kind struct {
-	Resources   string // folder of all media
+	Library     *Library
 	Environment bool   // the node has credentials for S3
 	Prefix      string // FJ_S3_PATH_PREFIX
 	Uploads     *store.Uploads
@@ -41,73 +36,123 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 		return nil, component.ErrTwoPrefixes
 	case !given && !k.Environment && o.Text("format") != "mp4":
 		return nil, component.ErrNoCredentials
-	case k.HasSpace != nil && !k.HasSpace(k.Resources):
+	case k.HasSpace != nil && !k.HasSpace(k.Library.Root):
 		return nil, component.ErrNoDiskSpace
 	}
-	return map[string]any{"subscribeMode": cmp.Or(o.Text("subscribeMode"), "auto")}, nil
+	if err := store.CheckPrefix(prefix); err != nil {
+		return nil, err
+	}
+	warning, err := store.CheckTarget("credentials", store.TargetOf(o["credentials"]), cmp.Or(prefix, k.Prefix))
+	if err != nil {
+		return nil, err
+	}
+	properties := map[string]any{"subscribeMode": cmp.Or(o.Text("subscribeMode"), "auto")}
+	if warning != "" {
+		properties["problem"] = warning
+	}
+	return properties, nil
 }
 
-// track is an entry of the report: what the recording converter reads.
-type track struct {
-	Type      string `json:"type"`
-	Encoding  string `json:"encoding"`
-	ClockRate int    `json:"clock_rate"`
-	Offset    int64  `json:"offset"` // ns since the first packet of all
-	Start     uint32 `json:"start_timestamp"`
-	End       uint32 `json:"end_timestamp"`
-	Wallclock int64  `json:"start_timestamp_wallclock"` // ns since 1970
-	Metadata  any    `json:"metadata"`
-	Origin    string `json:"origin"`
-}
-
-// recording is a running one.
+// recording is one part that is being written.
 type recording struct {
 	seat   *component.Seat
-	folder string
+	folder *folder
+	report report
 	mp4    bool
 
-	mu     sync.Mutex
-	first  int64             // when the first packet was sampled; 0: none yet
-	tracks map[string]*track // by file
+	writers sync.WaitGroup
+	mu      sync.Mutex
+	failure error // the first
 }
 
-// reportPeriod is how often the report is written: a node that is killed leaves one that is
-// nearly right.
-const reportPeriod = 5 * time.Second
+const (
+	// rejoinWait is how long a recording waits for a publisher after the last one has left.
+	rejoinWait = 15 * time.Second
+	// checkpointPeriod is how often the report is written, and syncEvery how many checkpoints
+	// pass between two syncs to disk.
+	checkpointPeriod = time.Second
+	syncEvery        = 5
+)
 
-// Run implements component.Kind. It ends by itself when the last track has.
+// Run implements component.Kind. It ends by itself when no track has been published for rejoinWait.
 func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
-	part := "part_" + time.Now().UTC().Format("2006-01-02 15:04:05.000000Z")
-	r := &recording{seat: s, folder: filepath.Join(k.Resources, Folder, s.Room(), part), mp4: o.Text("format") == "mp4", tracks: map[string]*track{}}
-	if err := os.MkdirAll(r.folder, 0o755); err != nil {
-		return fmt.Errorf("folder of the recording: %w", err)
-	}
-	target := store.TargetOf(o["credentials"])
-	if target != nil || k.Environment {
-		prefix := cmp.Or(o.Text("pathPrefix"), k.Prefix)
-		entry := store.Entry{Room: s.Room(), Kind: "recording", Prefix: path.Join(prefix, s.Room(), part), Target: target}
-		if err := k.Uploads.Begin(r.folder, entry); err != nil {
+	for {
+		if split, err := k.recordPart(ctx, s, o); !split || err != nil {
 			return err
 		}
-		defer k.Uploads.Finish(r.folder)
 	}
-	err := r.record(ctx)
-	return errors.Join(err, r.report())
 }
 
-// record writes tracks as they come, until all have ended.
-func (r *recording) record(ctx context.Context) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var writing sync.WaitGroup
-	defer writing.Wait()
-	defer cancel(nil) // before waiting
+// recordPart writes one directory. split reports that the recording continues in another.
+func (k Kind) recordPart(ctx context.Context, s *component.Seat, o component.Options) (split bool, err error) {
+	part := time.Now().UTC().Format(partLayout)
+	r := &recording{seat: s, folder: k.Library.begin(s.Room(), part, s.Log()), mp4: o.Text("format") == "mp4"}
+	target := store.TargetOf(o["credentials"])
+	upload, err := k.Uploads.Begin(r.folder.path, store.Entry{
+		Room: s.Room(), Component: s.ID(), Kind: "recording", Webhook: s.Webhook(), Mirror: r.folder.mirrorName,
+		Prefix: path.Join(cmp.Or(o.Text("pathPrefix"), k.Prefix), s.Room(), part), Target: target, Local: target == nil && !k.Environment,
+	})
+	if err != nil {
+		r.folder.removeIfEmpty()
+		k.Library.end(s.Room(), part)
+		return false, err
+	}
+	defer func() {
+		k.Library.end(s.Room(), part)
+		upload.Finish(err)
+	}()
+	split = r.record(ctx, upload.Split())
+	r.fail(r.checkpoint(true))
+	return split, r.failure
+}
+
+// fail notes an error and ends the component.
+func (r *recording) fail(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err != nil && r.failure == nil {
+		r.failure = err
+		r.seat.Crash(err)
+	}
+}
+
+// start runs a writer until ctx is done. It reports false if the component has ended.
+func (r *recording) start(ctx context.Context, name string, write func() error) bool {
+	r.writers.Add(1)
+	started := r.seat.Go(name, func(context.Context) error {
+		defer r.writers.Done()
+		if err := write(); !errors.Is(err, io.EOF) && !errors.Is(err, ctx.Err()) {
+			r.fail(err)
+		}
+		return nil
+	})
+	if !started {
+		r.writers.Done()
+	}
+	return started
+}
+
+// record writes tracks as they come. It returns when all files are closed, and reports whether
+// split has ended it.
+func (r *recording) record(ctx context.Context, split <-chan struct{}) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer r.writers.Wait()
+	defer cancel()
+	r.start(ctx, "checkpoints", func() error { return r.checkpoints(ctx) })
 	begun := map[*sfu.Track]bool{}
-	tick := time.NewTicker(reportPeriod)
-	defer tick.Stop()
 	origins := newOrigins(r)
+	var gaveUp <-chan time.Time // nil unless the last track has left
 	for {
 		tracks, changed := r.seat.Tracks()
+		switch {
+		case len(tracks) == 0 && len(begun) > 0:
+			gaveUp = time.After(rejoinWait)
+			r.seat.Set(component.Waiting, true)
+		case len(tracks) > 0 && gaveUp != nil:
+			gaveUp = nil
+			r.seat.Set(component.Waiting, nil)
+		}
+		maps.DeleteFunc(begun, func(t *sfu.Track, _ bool) bool { return !slices.Contains(tracks, t) })
 		for _, t := range tracks {
 			if begun[t] {
 				continue
@@ -118,86 +163,47 @@ func (r *recording) record(ctx context.Context) error {
 				write = origins.add(t)
 			}
 			tap := t.Tap(sfu.TapOptions{Packets: 2048, Reorder: 150 * time.Millisecond})
-			writing.Add(1)
-			if !r.seat.Go("track", func(context.Context) error {
-				defer writing.Done()
-				defer tap.Close()
-				err := write(ctx, tap)
-				if errors.Is(err, io.EOF) || ctx.Err() != nil {
-					return nil
-				}
-				return err
-			}) {
-				writing.Done()
+			if !r.start(ctx, "track", func() error { defer tap.Close(); return write(ctx, tap) }) {
+				tap.Close()
 			}
-		}
-		if len(begun) > 0 && len(tracks) == 0 {
-			writing.Wait() // for the last packets
-			return nil
 		}
 		select {
 		case <-ctx.Done():
-			return nil
+			return false
+		case <-gaveUp:
+			return false
+		case <-split:
+			return gaveUp == nil
 		case <-changed:
+		}
+	}
+}
+
+func (r *recording) checkpoints(ctx context.Context) error {
+	tick := time.NewTicker(checkpointPeriod)
+	defer tick.Stop()
+	for n := 1; ; n++ {
+		select {
+		case <-ctx.Done():
+			return nil
 		case <-tick.C:
-			if err := r.report(); err != nil {
-				return err
-			}
+		}
+		if err := r.checkpoint(n%syncEvery == 0); err != nil {
+			return err
 		}
 	}
 }
 
-// began notes the first packet of a file.
-func (r *recording) began(file string, t *sfu.Track, m sfu.Media) *track {
-	config := t.Config()
-	entry := &track{
-		Type: string(t.Kind()), Encoding: "H264", ClockRate: config.ClockRate, Start: m.Packet.Timestamp, End: m.Packet.Timestamp,
-		Wallclock: time.Now().UnixNano() - (r.seat.Now() - m.Sampled), Metadata: t.Metadata(), Origin: t.Owner(),
-	}
-	if t.Kind() == sfu.Audio {
-		entry.Encoding = "OPUS"
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.first == 0 {
-		r.first = m.Sampled
-	}
-	entry.Offset = m.Sampled - r.first
-	for _, o := range r.tracks { // a track that began earlier, and came later
-		if entry.Offset < 0 {
-			o.Offset -= entry.Offset
+// checkpoint writes the report. With durable set, it syncs all files to disk.
+func (r *recording) checkpoint(durable bool) error {
+	if durable {
+		if err := r.folder.sync(); err != nil {
+			return err
 		}
 	}
-	if entry.Offset < 0 {
-		r.first, entry.Offset = m.Sampled, 0
+	text, err := r.report.marshal(r.seat.Room())
+	if text == nil {
+		return err
 	}
-	r.tracks[file] = entry
-	return entry
-}
-
-func (r *recording) ended(t *track, timestamp uint32) {
-	r.mu.Lock()
-	t.End = timestamp
-	r.mu.Unlock()
-}
-
-// report writes what the files are.
-func (r *recording) report() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.tracks) == 0 {
-		return nil
-	}
-	text, err := json.Marshal(map[string]any{"recording_id": r.seat.Room(), "tracks": r.tracks})
-	if err != nil {
-		return fmt.Errorf("report: %w", err)
-	}
-	name := filepath.Join(r.folder, "report.json")
-	if err := os.WriteFile(name+".new", text, 0o644); err != nil {
-		return fmt.Errorf("report: %w", err)
-	}
-	if err := os.Rename(name+".new", name); err != nil {
-		return fmt.Errorf("report: %w", err)
-	}
-	return nil
+	return r.folder.replace(reportName, text, durable)
 }

@@ -1,132 +1,206 @@
 package store
 
 import (
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/rand"
-	"crypto/sha256"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
 )
 
-// journalName is the file that says where the others of its folder are to go.
-const journalName = "upload.json"
+// A journal says where the files of its directory go. The first is upload.json. A persistent
+// stream that begins while that one is pending gets upload-2.json, and so on.
+const (
+	journalStem    = "upload"
+	progressSuffix = ".progress"
+	maxJournalSize = 1 << 20
+)
 
-// newSuffix is of files that are being written.
-const newSuffix = ".new"
+var journalPattern = regexp.MustCompile(`^upload(-[0-9]+)?\.json$`)
 
-// journalVersion is that of the journal's format: see docs/formats.md.
-const journalVersion = 1
+// journalVersion is the version of the journal's format: see docs/formats.md.
+const journalVersion = 2
 
-// Entry is what is uploaded.
+// Entry is the content of a journal.
 type Entry struct {
-	Version int    `json:"version"`
-	Room    string `json:"room"`
-	Kind    string `json:"kind"`   // type of component
-	Prefix  string `json:"prefix"` // of the names in the bucket
-	Keep    bool   `json:"keep"`   // the files stay here, too
+	Version   int       `json:"version"`
+	Room      string    `json:"room"`
+	Component string    `json:"component,omitempty"`
+	Kind      string    `json:"kind"` // type of component
+	Began     time.Time `json:"began"`
+	Prefix    string    `json:"prefix"` // of the keys in the bucket
+	Keep      bool      `json:"keep"`   // the files stay on disk, in a directory that streams share
+	// Local recordings have no bucket. Their journal lets a restarted node report them.
+	Local bool `json:"local,omitempty"`
+	// Mirror is a directory below Options.Root with hard links to the files.
+	Mirror string `json:"mirror,omitempty"`
 	// Target is given by a request; nil: that of the node's environment.
-	Target *Target `json:"target"`
-	Sealed []byte  `json:"sealed,omitempty"` // the target's secret
+	Target  *Target `json:"target"`
+	Webhook string  `json:"-"`                // see Outcome
+	Sealed  []byte  `json:"sealed,omitempty"` // secrets
+
+	Closed   bool   `json:"closed,omitempty"`   // the component has finished its files
+	Failure  string `json:"failure,omitempty"`  // why the recording is incomplete
+	Migrated bool   `json:"migrated,omitempty"` // from version 1
 }
 
-// Pending reports whether a folder is still to be uploaded.
+// secrets are the sealed fields of an Entry. Version 1 sealed the bare secret access key.
+type secrets struct {
+	SecretAccessKey string `json:"secretAccessKey,omitempty"`
+	SessionToken    string `json:"sessionToken,omitempty"`
+	Webhook         string `json:"webhook,omitempty"`
+}
+
+// label binds the secrets to the access key.
+func (e Entry) label() string {
+	if e.Target == nil {
+		return ""
+	}
+	return e.Target.AccessKeyID
+}
+
+// Pending reports whether a directory has a recording that is running or not yet uploaded.
 func Pending(folder string) bool {
-	_, err := os.Lstat(filepath.Join(folder, journalName))
-	return err == nil
+	entries, _ := os.ReadDir(folder)
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return journalPattern.MatchString(e.Name()) })
+}
+
+// FindJournals lists the journals below some directories of root that no running node holds.
+func FindJournals(root string, folders ...string) (journals []string, first error) {
+	for _, folder := range folders {
+		// The separator makes WalkDir follow a folder that is a symbolic link.
+		_ = filepath.WalkDir(filepath.Join(root, folder)+string(filepath.Separator), func(name string, d fs.DirEntry, err error) error {
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				first = cmp.Or(first, err)
+			} else if err == nil && d.Type().IsRegular() && journalPattern.MatchString(d.Name()) && !Held(filepath.Dir(name)) {
+				journals = append(journals, name)
+			}
+			return nil
+		})
+	}
+	return journals, first
 }
 
 // Errors of entries.
 var (
 	errVersion     = errors.New("the journal is of a newer version")
 	errEnvironment = errors.New("the node has no credentials for S3 any more: set FJ_S3_BUCKET and the others again")
-	errSealed      = errors.New("the credentials cannot be read: FJ_SECRET_KEY_BASE is another one now. Set the old one, or upload the files by hand")
 )
 
-func (u *Uploads) write(folder string, e Entry) error {
-	e.Version = journalVersion
+// write stores the entry, sealed with the current key.
+func (up *Upload) write() error {
+	e := up.entry
+	e.Version, e.Sealed = journalVersion, nil
+	s := secrets{Webhook: e.Webhook}
 	if e.Target != nil {
-		sealer, err := u.sealer()
-		if err != nil {
+		s.SecretAccessKey, s.SessionToken = e.Target.SecretAccessKey, e.Target.SessionToken
+	}
+	if s != (secrets{}) {
+		text, _ := json.Marshal(s)
+		var err error
+		if e.Sealed, err = up.uploads.keys.seal(text, e.label()); err != nil {
 			return err
 		}
-		nonce := make([]byte, sealer.NonceSize())
-		_, _ = rand.Read(nonce)
-		e.Sealed = sealer.Seal(nonce, nonce, []byte(e.Target.SecretAccessKey), []byte(e.Target.AccessKeyID))
 	}
 	text, err := json.Marshal(e)
+	if err == nil {
+		err = WriteFile(up.journal, text, 0o600, true)
+	}
 	if err != nil {
-		return fmt.Errorf("journal: %w", err)
-	}
-	name := filepath.Join(folder, journalName)
-	if err := os.WriteFile(name+newSuffix, text, 0o600); err != nil {
-		return fmt.Errorf("journal: %w", err)
-	}
-	if err := os.Rename(name+newSuffix, name); err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
 	return nil
 }
 
-// read finds out where a folder goes.
-func (u *Uploads) read(folder string) (e Entry, t Target, err error) {
-	text, err := os.ReadFile(filepath.Join(folder, journalName))
-	if err != nil {
-		return e, t, fmt.Errorf("journal: %w", err)
-	}
-	if err := json.Unmarshal(text, &e); err != nil {
-		return e, t, fmt.Errorf("journal: %w", err)
+// parseEntry reads a journal, leaving its secrets sealed.
+func parseEntry(r io.Reader) (e Entry, err error) {
+	if err := json.NewDecoder(io.LimitReader(r, maxJournalSize)).Decode(&e); err != nil {
+		return Entry{}, fmt.Errorf("journal: %w", err)
 	}
 	switch {
 	case e.Version > journalVersion:
-		return e, t, errVersion
-	case e.Target == nil && u.options.Environment == nil:
-		return e, t, errEnvironment
+		return e, errVersion
+	case e.Version < 1:
+		return e, errors.New("journal: no version")
+	case e.Mirror != "" && (!filepath.IsLocal(e.Mirror) || strings.Count(filepath.Clean(e.Mirror), string(filepath.Separator)) != 2):
+		return e, errors.New("journal: mirror is not the directory of a recording") // it is deleted after the upload
+	}
+	return e, nil
+}
+
+// read loads the entry. stale reports that it should be written again: it is of version 1, or
+// sealed with a key that the operator may soon remove.
+func (up *Upload) read() (stale bool, err error) {
+	f, err := os.Open(up.journal)
+	if err != nil {
+		return false, fmt.Errorf("journal: %w", err)
+	}
+	defer f.Close()
+	if up.entry, err = parseEntry(f); err != nil {
+		return false, err
+	}
+	e := &up.entry
+	if info, err := f.Stat(); err == nil && e.Version == 1 {
+		e.Migrated, e.Began = true, info.ModTime()
+	}
+	if e.Target == nil && len(e.Sealed) == 0 {
+		return e.Version == 1, nil
+	}
+	if e.Target != nil && e.Target.AccessKeyID == "" && len(e.Sealed) == 0 { // anonymous
+		return false, nil
+	}
+	text, stale, err := up.uploads.keys.open(e.Sealed, e.label())
+	s := secrets{SecretAccessKey: string(text)}
+	switch own := up.uploads.options.Environment; {
+	case err == nil && e.Version > 1:
+		s = secrets{}
+		if err := json.Unmarshal(text, &s); err != nil {
+			return false, fmt.Errorf("journal: %w", err)
+		}
+	case err == nil:
 	case e.Target == nil:
-		return e, *u.options.Environment, nil
+		up.log().Warn("The webhook of a recording will not be called", "reason", err)
+	case own != nil && own.AccessKeyID == e.Target.AccessKeyID && own.Endpoint == e.Target.Endpoint:
+		s = secrets{SecretAccessKey: own.SecretAccessKey, SessionToken: own.SessionToken}
+	default:
+		return false, err
 	}
-	sealer, err := u.sealer()
-	if err != nil {
-		return e, t, err
+	if e.Webhook = s.Webhook; e.Target != nil {
+		e.Target.SecretAccessKey, e.Target.SessionToken = s.SecretAccessKey, s.SessionToken
 	}
-	size := sealer.NonceSize()
-	if len(e.Sealed) < size {
-		return e, t, errSealed
-	}
-	secret, err := sealer.Open(nil, e.Sealed[:size], e.Sealed[size:], []byte(e.Target.AccessKeyID))
-	if err != nil {
-		return e, t, errSealed
-	}
-	t = *e.Target
-	t.SecretAccessKey = string(secret)
-	return e, t, nil
+	return stale || e.Version == 1, nil
 }
 
-// sealer keeps secrets from whoever reads the disk alone.
-func (u *Uploads) sealer() (cipher.AEAD, error) {
-	key := sha256.Sum256(append([]byte("credentials of uploads\x00"), u.options.Key...))
-	block, err := aes.NewCipher(key[:])
-	if err != nil {
-		return nil, fmt.Errorf("journal: %w", err)
+// copyPlaylists gives an upload of version 1 playlists of its own, before another stream is
+// added to the shared ones.
+func (up *Upload) copyPlaylists() error {
+	entries, err := os.ReadDir(up.Folder())
+	for _, e := range entries {
+		if err != nil || !strings.HasSuffix(e.Name(), ".m3u8") {
+			continue
+		}
+		var text []byte
+		if text, err = os.ReadFile(filepath.Join(up.Folder(), e.Name())); err == nil {
+			err = WriteFile(filepath.Join(up.Folder(), up.Playlist(e.Name())), text, 0o644, true)
+		}
 	}
-	sealer, err := cipher.NewGCM(block)
-	if err != nil {
-		return nil, fmt.Errorf("journal: %w", err)
-	}
-	return sealer, nil
+	return err
 }
 
-// done forgets a folder whose files have arrived, and deletes them if they are not kept.
-func (e Entry) done(folder string) error {
-	if e.Keep {
-		return os.Remove(filepath.Join(folder, journalName))
+// target is the bucket of the entry.
+func (up *Upload) target() (Target, error) {
+	switch own := up.uploads.options.Environment; {
+	case up.entry.Target != nil:
+		return *up.entry.Target, nil
+	case own != nil:
+		return *own, nil
 	}
-	if err := os.RemoveAll(folder); err != nil {
-		return err
-	}
-	_ = os.Remove(filepath.Dir(folder)) // the room's, if it is empty
-	return nil
+	return Target{}, errEnvironment
 }

@@ -1,280 +1,236 @@
-// Package store uploads what components have made to buckets of S3, and forgets nothing: an
-// entry of a journal lies beside the files from before the first byte goes out until all of
-// them have arrived. What a node did not finish, it goes on with when it starts again.
+// Package store brings recordings to their destination and reports the outcome. A journal lies
+// beside the files from before the first is written until the last is in the S3 bucket, so a
+// restarted node continues what it did not finish.
 package store
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
-
 	"github.com/fjord-media/fjord/internal/run"
 )
 
-// Target is a bucket, and who may write to it.
-type Target struct {
-	Endpoint        string `json:"endpoint"` // URL or host; "": Amazon's of the region
-	Region          string `json:"region"`
-	Bucket          string `json:"bucket"`
-	AccessKeyID     string `json:"accessKeyId"`
-	SecretAccessKey string `json:"-"`
-}
-
 // Options configure Uploads.
 type Options struct {
+	Root        string  // FJ_RESOURCES_BASE_PATH
 	Environment *Target // of the node; nil: none
-	// Key seals the credentials of requests in the journal.
-	Key []byte
-	// Told gets how the upload of a room's files ended: after a few attempts, if it failed.
-	Told   func(room, kind string, err error)
-	Pause  time.Duration // before the second attempt, doubled each time; 0: a second
-	Logger *slog.Logger
+	// Key seals the secrets in journals; nil: a key that is kept in a file below Root.
+	Key     []byte
+	OldKeys [][]byte // open the journals of earlier runs
+	Report  func(Outcome)
+	Logger  *slog.Logger
 }
 
-const (
-	attempts = 5
-	atOnce   = 4 // uploads
-	partSize = 5 << 20
-)
+// atOnce is the number of uploads that send data at the same time.
+const atOnce = 4
 
-// Uploads are the uploads of a node.
+// Uploads are the recordings of a node that have not reached their destination yet.
 type Uploads struct {
 	options Options
+	keys    keyring
 	group   *run.Group
 	slots   chan struct{}
+	failed  atomic.Int64
+	moved   atomic.Int64 // when data last moved, in Unix nanoseconds
 
-	mu        sync.Mutex
-	written   map[string]bool // folders that Begin was told of, and Finish was not
-	uploading map[string]bool
-
-	failed atomic.Int64
+	mu               sync.Mutex
+	open             map[string]*Upload // by journal
+	environmentFault error
 }
 
-// Waiting is how many folders are being uploaded, or wait for it.
-func (u *Uploads) Waiting() int {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return len(u.uploading)
+// Upload is one recording, from its beginning until it has reached its destination.
+type Upload struct {
+	uploads *Uploads
+	journal string // path
+	entry   Entry
+	invalid error         // why the journal cannot be used
+	split   chan struct{} // see Split
+	wake    chan struct{} // ends a backoff
+	release func()        // see Hold
+	failing atomic.Bool   // no progress since an attempt failed
+
+	// guarded by uploads.mu
+	writing     bool
+	splitting   bool
+	destination string    // store, bucket and prefix, once it is queued
+	failure     error     // of the last attempt
+	failedAt    time.Time // of the last attempt
+	refused     bool      // waiting does not fix failure
 }
 
-// Failed is how many uploads were given up.
-func (u *Uploads) Failed() int64 { return u.failed.Load() }
-
-// New makes it; uploads end with ctx, and go on at the next start.
+// New makes it. Uploads end with ctx, and continue after the next Resume.
 func New(ctx context.Context, o Options) *Uploads {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	if o.Pause == 0 {
-		o.Pause = time.Second
+	if o.Report == nil {
+		o.Report = func(Outcome) {}
 	}
-	if o.Told == nil {
-		o.Told = func(string, string, error) {}
+	return &Uploads{
+		options: o, keys: keyring{key: o.Key, older: o.OldKeys, file: filepath.Join(o.Root, keyName)},
+		group: run.NewGroup(ctx, "uploads", o.Logger), slots: make(chan struct{}, atOnce), open: map[string]*Upload{},
 	}
-	return &Uploads{options: o, group: run.NewGroup(ctx, "uploads", o.Logger), slots: make(chan struct{}, atOnce), written: map[string]bool{}, uploading: map[string]bool{}}
 }
 
-// Begin notes that a folder will be uploaded, before anything is in it.
-func (u *Uploads) Begin(folder string, e Entry) error {
+func (u *Uploads) newUpload(journal string) *Upload {
+	return &Upload{uploads: u, journal: journal, split: make(chan struct{}), wake: make(chan struct{}, 1), release: func() {}}
+}
+
+// Folder is the directory of the recording's files.
+func (up *Upload) Folder() string { return filepath.Dir(up.journal) }
+
+func (up *Upload) log() *slog.Logger {
+	return up.uploads.options.Logger.With("room_id", up.entry.Room, "folder", up.Folder())
+}
+
+// Begin creates the directory and the journal of a recording. It reports a failure as the outcome.
+func (u *Uploads) Begin(folder string, e Entry) (*Upload, error) {
+	up := u.newUpload(filepath.Join(folder, journalStem+".json"))
+	up.entry, up.writing = e, true
+	up.entry.Began = time.Now()
 	u.mu.Lock()
-	u.written[folder] = true
-	u.mu.Unlock()
-	return u.write(folder, e)
-}
-
-// Finish uploads a folder that Begin was told of: nothing more is written there.
-func (u *Uploads) Finish(folder string) {
-	u.mu.Lock()
-	delete(u.written, folder)
-	u.mu.Unlock()
-	u.group.Go("upload", func(ctx context.Context) error {
-		for !u.claim(folder) { // an earlier stream of the room is still on its way
-			select {
-			case <-time.After(100 * time.Millisecond):
-			case <-ctx.Done():
-				return nil
-			}
-		}
-		defer func() {
-			u.mu.Lock()
-			delete(u.uploading, folder)
-			u.mu.Unlock()
-		}()
-		select {
-		case u.slots <- struct{}{}:
-			defer func() { <-u.slots }()
-		case <-ctx.Done():
-			return nil
-		}
-		u.upload(ctx, folder)
-		return nil
-	})
-}
-
-func (u *Uploads) claim(folder string) bool {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if u.uploading[folder] {
-		return false
-	}
-	u.uploading[folder] = true
-	return true
-}
-
-// Resume uploads what earlier runs of the node have left below some folders.
-func (u *Uploads) Resume(roots ...string) {
-	u.group.Go("resume", func(context.Context) error {
-		u.resume(roots)
-		return nil
-	})
-}
-
-func (u *Uploads) resume(roots []string) {
-	for _, root := range roots {
-		_ = filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
-			if err != nil || d.IsDir() || d.Name() != journalName {
-				return nil // what cannot be read is not lost
-			}
-			folder := filepath.Dir(name)
-			u.mu.Lock()
-			busy := u.written[folder] || u.uploading[folder]
-			u.mu.Unlock()
-			if !busy {
-				u.options.Logger.Info("Going on with an upload", "folder", folder)
-				u.Finish(folder)
-			}
-			return nil
-		})
-	}
-}
-
-// Close ends the uploads; those that are not done go on at the next start.
-func (u *Uploads) Close(ctx context.Context) error { return u.group.StopAndWait(ctx) }
-
-// upload tries a few times, and tells how it ended.
-func (u *Uploads) upload(ctx context.Context, folder string) {
-	log := u.options.Logger.With("folder", folder)
-	e, target, err := u.read(folder)
-	for try, pause := 1, u.options.Pause; err == nil; try, pause = try+1, 2*pause {
-		err = send(ctx, folder, e.Prefix, target)
-		if err == nil || ctx.Err() != nil || try == attempts || refused(err) {
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(up.journal); err != nil && u.open[up.journal] == nil {
 			break
 		}
-		log.Warn("Upload failed", "reason", err, "next_try_in", pause)
-		select {
-		case <-time.After(pause):
-			err = nil
-		case <-ctx.Done():
-		}
+		up.journal = filepath.Join(folder, fmt.Sprintf("%s-%d.json", journalStem, n))
 	}
-	switch {
-	case ctx.Err() != nil:
-		return
-	case err != nil:
-		u.failed.Add(1)
-		log.Error("Upload given up. The files stay, and the next start tries again", "reason", err)
-	default:
-		log.Info("Uploaded", "bucket", target.Bucket, "prefix", e.Prefix)
-		if u.again(folder) {
-			return // the rest follows
-		}
-		err = e.done(folder)
+	u.open[up.journal] = up
+	u.mu.Unlock()
+	err := MakeFolder(folder)
+	if err == nil {
+		up.release = Hold(folder)
+		up.removeCompanions()
+		err = up.write()
 	}
-	u.options.Told(e.Room, e.Kind, err)
+	if err != nil {
+		_ = os.Remove(folder) // if it is empty
+		up.end(up.outcome(err))
+		return nil, err
+	}
+	return up, nil
 }
 
-// again reports whether a folder is being written once more.
-func (u *Uploads) again(folder string) bool {
+// ErrNoMedia is the failure of a recording that has no files.
+var ErrNoMedia = errors.New("no media was received")
+
+// Finish says that nothing more is written, and queues the upload. failure is why the recording
+// is incomplete, if it is; what was written is uploaded all the same.
+func (up *Upload) Finish(failure error) {
+	up.entry.Closed = true
+	if failure != nil {
+		up.entry.Failure = failure.Error()
+	}
+	syncFolder(up.Folder())
+	if !up.entry.Local {
+		_ = up.write() // on a full disk the first version of the journal is enough
+	}
+	up.queue()
+}
+
+// queue ends a recording that has nothing to upload, and starts the upload of any other.
+func (up *Upload) queue() {
+	u, e := up.uploads, up.entry
+	if up.invalid == nil {
+		empty := up.empty()
+		if empty || e.Local {
+			o := up.outcome(nil)
+			if empty && o.Err == nil {
+				o.Err = ErrNoMedia
+			}
+			if err := up.forget(empty && !e.Keep); err != nil {
+				up.log().Warn("Cannot delete the journal of a recording", "reason", err)
+			}
+			up.end(o)
+			return
+		}
+	}
+	target, _ := up.target()
+	destination := fmt.Sprint(target.Endpoint, "\x00", target.Bucket, "\x00", e.Prefix)
+	u.mu.Lock()
+	second := false
+	for _, other := range u.open {
+		second = second || other.destination == destination && !other.refused
+	}
+	up.writing, up.destination, up.failure, up.refused = false, destination, up.invalid, up.invalid != nil
+	u.mu.Unlock()
+	u.group.Go("upload", func(ctx context.Context) error {
+		up.run(ctx, second)
+		return nil
+	})
+}
+
+// outcome describes the files on disk.
+func (up *Upload) outcome(err error) Outcome {
+	e := up.entry
+	o := Outcome{Room: e.Room, Component: e.Component, Kind: e.Kind, Webhook: e.Webhook, Location: e.Mirror, Err: err}
+	if o.Location == "" {
+		o.Location, _ = filepath.Rel(up.uploads.options.Root, up.Folder())
+	}
+	if err == nil && e.Failure != "" {
+		o.Err = errors.New(e.Failure)
+	}
+	return o
+}
+
+// end reports the last outcome. The upload counts as pending until then, so that a node that
+// stops still sends the notification.
+func (up *Upload) end(o Outcome) {
+	u := up.uploads
+	up.release()
+	u.options.Report(o)
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.written[folder]
+	delete(u.open, up.journal)
 }
 
-// refused reports whether to ask again is of no use.
-func refused(err error) bool {
-	switch minio.ToErrorResponse(err).StatusCode {
-	case 400, 401, 403, 404:
-		return true
-	}
-	return false
-}
-
-// client is for a bucket of Amazon's, or of an address.
-func client(t Target) (*minio.Client, error) {
-	host, secure := t.Endpoint, true
-	if scheme, rest, ok := strings.Cut(host, "://"); ok {
-		host, secure = strings.TrimSuffix(rest, "/"), !strings.EqualFold(scheme, "http")
-	}
-	if host == "" {
-		host = "s3." + t.Region + ".amazonaws.com"
-	}
-	c, err := minio.New(host, &minio.Options{Creds: credentials.NewStaticV4(t.AccessKeyID, t.SecretAccessKey, ""), Secure: secure, Region: t.Region, MaxRetries: 1})
+// Resume continues with what earlier runs have left below some directories of the root. It
+// must return before a component begins. repair is called for each recording that its
+// component did not finish.
+func (u *Uploads) Resume(repair func(folder string, e Entry) error, folders ...string) {
+	journals, err := FindJournals(u.options.Root, folders...)
 	if err != nil {
-		return nil, fmt.Errorf("bucket %s: %w", t.Bucket, err)
+		u.options.Logger.Warn("Cannot look for all unfinished uploads", "reason", err)
 	}
-	return c, nil
+	var found []*Upload
+	for _, journal := range journals {
+		found = append(found, u.load(journal))
+	}
+	slices.SortFunc(found, func(a, b *Upload) int { return a.entry.Began.Compare(b.entry.Began) })
+	for _, up := range found {
+		up.release = Hold(up.Folder())
+		up.log().Info("Continuing with a recording of an earlier run")
+		if up.invalid == nil && !up.entry.Closed {
+			if err := repair(up.Folder(), up.entry); err != nil {
+				up.log().Warn("Cannot repair an interrupted recording", "reason", err)
+			}
+		}
+		u.mu.Lock()
+		u.open[up.journal] = up
+		u.mu.Unlock()
+		up.queue()
+	}
 }
 
-// send uploads the files of a folder that are not in the bucket yet, playlists last: whoever
-// finds one finds what it names.
-func send(ctx context.Context, folder, prefix string, t Target) error {
-	c, err := client(t)
-	if err != nil {
-		return err
+// load reads a journal and migrates it.
+func (u *Uploads) load(journal string) *Upload {
+	up := u.newUpload(journal)
+	stale, err := up.read()
+	if err == nil && up.entry.Version == 1 && up.entry.Keep {
+		err = up.copyPlaylists()
 	}
-	entries, err := os.ReadDir(folder)
-	if err != nil {
-		return fmt.Errorf("files to upload: %w", err)
-	}
-	slices.SortStableFunc(entries, func(a, b fs.DirEntry) int { return last(a.Name()) - last(b.Name()) })
-	for _, f := range entries {
-		info, err := f.Info()
-		if err != nil || !info.Mode().IsRegular() || f.Name() == journalName || strings.HasSuffix(f.Name(), newSuffix) {
-			continue
-		}
-		key := path.Join(prefix, f.Name())
-		if there, err := c.StatObject(ctx, t.Bucket, key, minio.StatObjectOptions{}); err == nil && there.Size == info.Size() && last(f.Name()) == 0 {
-			continue
-		}
-		options := minio.PutObjectOptions{PartSize: partSize, NumThreads: 1}
-		if last(f.Name()) > 0 {
-			options.ContentType = "application/vnd.apple.mpegurl"
-		}
-		if _, err := c.FPutObject(ctx, t.Bucket, key, filepath.Join(folder, f.Name()), options); err != nil {
-			return fmt.Errorf("upload %s: %w", key, err)
-		}
-		there, err := c.StatObject(ctx, t.Bucket, key, minio.StatObjectOptions{})
-		if err != nil {
-			return fmt.Errorf("upload %s: %w", key, err)
-		}
-		if there.Size != info.Size() {
-			return fmt.Errorf("upload %s: %w", key, errSize)
+	if up.invalid = err; err == nil && stale {
+		if err := up.write(); err != nil {
+			up.log().Warn("Cannot seal a journal with the current key", "reason", err)
 		}
 	}
-	return nil
-}
-
-var errSize = errors.New("the bucket has another size")
-
-func last(name string) int {
-	switch {
-	case name == "index.m3u8":
-		return 2
-	case strings.HasSuffix(name, ".m3u8"):
-		return 1
-	}
-	return 0
+	return up
 }

@@ -1,41 +1,82 @@
 package store
 
 import (
-	"os"
-	"path/filepath"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/s3config"
 )
 
-// TargetOf is the bucket that a request names, as the API has checked it; nil: none.
+// Target is a bucket and the credentials that may write to it.
+type Target struct {
+	Endpoint        string `json:"endpoint"` // URL or host; "": Amazon's of the region
+	Region          string `json:"region"`
+	Bucket          string `json:"bucket"`
+	AccessKeyID     string `json:"accessKeyId"`
+	SecretAccessKey string `json:"-"`
+	SessionToken    string `json:"-"`
+	// Role replaces the keys, see Role. Only the node's own target has one.
+	Role *credentials.Credentials `json:"-"`
+}
+
+// TargetOf reads the bucket that a request names; nil: none. It drops the white space that
+// copying a value or reading it from a file adds.
 func TargetOf(v any) *Target {
 	fields, ok := v.(map[string]any)
 	if !ok {
 		return nil
 	}
-	text := func(name string) string { s, _ := fields[name].(string); return s }
+	text := func(name string) string { s, _ := fields[name].(string); return strings.TrimSpace(s) }
 	return &Target{
 		Endpoint: text("endpoint"), Region: text("region"), Bucket: text("bucket"),
-		AccessKeyID: text("accessKeyId"), SecretAccessKey: text("secretAccessKey"),
+		AccessKeyID: text("accessKeyId"), SecretAccessKey: text("secretAccessKey"), SessionToken: text("sessionToken"),
 	}
 }
 
-// HasSpace says whether the disk of a folder has so many bytes left. It has where nobody can
-// tell.
-func HasSpace(folder string, least uint64) bool {
-	free, ok := Free(folder)
-	return !ok || free >= least
+// settingError names the field of a Target that cannot work.
+type settingError struct {
+	field string // as in requests
+	cause error
 }
 
-// Free is how many bytes the disk of a folder has left, which need not be there yet.
-func Free(folder string) (bytes uint64, ok bool) {
-	for {
-		free, err := freeSpace(folder)
-		if err == nil {
-			return free, true
-		}
-		above := filepath.Dir(folder)
-		if !os.IsNotExist(err) || above == folder {
-			return 0, false
-		}
-		folder = above
+func (e *settingError) Error() string { return e.field + " " + e.cause.Error() }
+
+// validate finds what is wrong without asking the store.
+func (t Target) validate() *settingError {
+	var endpoint error
+	if t.Endpoint != "" {
+		_, _, endpoint = s3config.Endpoint(t.Endpoint)
 	}
+	anonymous := t.Endpoint != "" && t.AccessKeyID == "" && t.SecretAccessKey == ""
+	key := func(text string) error {
+		if text == "" && !anonymous {
+			return errors.New("is empty")
+		}
+		return s3config.CheckCredential(text)
+	}
+	for _, e := range []settingError{
+		{"endpoint", endpoint},
+		{"bucket", s3config.CheckBucket(t.Bucket)},
+		{"region", s3config.CheckRegion(t.Region, t.Endpoint != "")},
+		{"accessKeyId", key(t.AccessKeyID)},
+		{"secretAccessKey", key(t.SecretAccessKey)},
+		{"sessionToken", s3config.CheckCredential(t.SessionToken)},
+	} {
+		if e.cause != nil {
+			return &e
+		}
+	}
+	return nil
+}
+
+// CheckPrefix refuses a pathPrefix option that cannot work.
+func CheckPrefix(prefix string) error {
+	if err := s3config.CheckPrefix(prefix); err != nil {
+		return fmt.Errorf("%w: pathPrefix %w", component.ErrS3Settings, err)
+	}
+	return nil
 }

@@ -1,0 +1,130 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/internal/component/recording"
+	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/room"
+)
+
+// drainedUploadTime is how long uploads that make progress may continue after a drain.
+const drainedUploadTime = 20 * time.Second
+
+// uploadFolders are where journals can be, below FJ_RESOURCES_BASE_PATH.
+func uploadFolders() []string {
+	return []string{hls.TemporaryFolder, hls.RecordingsFolder, recording.KeptFolder, recording.Folder}
+}
+
+func (f *frontend) newUploads(ctx context.Context) *store.Uploads {
+	cfg := f.server.cfg
+	o := store.Options{Root: cfg.ResourcesBasePath, Logger: f.server.log.Slog("room"), Report: f.recordingOutcome}
+	if cfg.IsSet("FJ_SECRET_KEY_BASE") {
+		o.Key = []byte(cfg.SecretKeyBase)
+	}
+	// Without a configured key, journals of version 1 were sealed with the derived one.
+	derived, _ := cluster.ChooseSecret(cluster.SecretInput{
+		Clustered: true, Development: true, APIToken: string(cfg.ServerAPIToken), Cookie: string(cfg.Dist.Cookie),
+	})
+	o.OldKeys = [][]byte{[]byte(derived)}
+	for _, key := range f.server.keys {
+		o.OldKeys = append(o.OldKeys, []byte(key.secret))
+	}
+	if s3 := cfg.S3; s3.Used() {
+		o.Environment = &store.Target{
+			Endpoint: s3.Endpoint, Region: s3.Region, Bucket: s3.Bucket,
+			AccessKeyID: string(s3.AccessKeyID), SecretAccessKey: string(s3.SecretAccessKey), SessionToken: string(s3.SessionToken),
+		}
+		if s3.UseRole {
+			o.Environment.Role = store.Role(s3.Region)
+		}
+	}
+	return store.New(context.WithoutCancel(ctx), o)
+}
+
+// resumeUploads continues with what earlier runs have left.
+func (f *frontend) resumeUploads() {
+	cfg := f.server.cfg
+	hls.Tidy(cfg.ResourcesBasePath)
+	f.uploads.Resume(func(folder string, e store.Entry) error {
+		switch {
+		case e.Kind == room.ComponentHLS:
+			return hls.Repair(folder)
+		case e.Mirror != "":
+			_ = recording.Repair(filepath.Join(cfg.ResourcesBasePath, e.Mirror)) // it may have been deleted
+		}
+		return recording.Repair(folder)
+	}, uploadFolders()...)
+	f.uploads.CheckEnvironment(cfg.S3.PathPrefix)
+}
+
+// flushUploads runs after the rooms have ended, while backends can still be notified.
+func (s *server) flushUploads(ctx context.Context) {
+	limit := store.FlushIdle
+	if s.drainer.drained() {
+		limit = drainedUploadTime
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	s.frontend.uploads.Flush(ctx)
+}
+
+func uploadCollectors(uploads *store.Uploads) []prometheus.Collector {
+	waiting := func() float64 { return float64(uploads.Waiting()) }
+	failing := func() float64 { return float64(uploads.Failing()) }
+	failed := func() float64 { return float64(uploads.Failed()) }
+	return []prometheus.Collector{
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_uploads_waiting", Help: "Finished recordings that are not in their bucket yet"}, waiting),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_uploads_failing", Help: "Waiting uploads without progress since an attempt failed"}, failing),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "fjord_uploads_failed_total", Help: "Uploads that were refused, or failed for a minute. The node keeps trying"}, failed),
+	}
+}
+
+// maxUploadProblems bounds the list: an outage affects all uploads alike.
+const maxUploadProblems = 10
+
+// uploadProblems are the uploads that fail, and a fault of the FJ_S3_ settings.
+func uploadProblems(_ context.Context, s *server) (list []overview.Problem) {
+	add := func(text, fix string) {
+		list = append(list, overview.Problem{Severity: overview.SeverityError, Kind: overview.KindUpload, Text: text, Fix: fix})
+	}
+	if err := s.frontend.uploads.EnvironmentFault(); err != nil {
+		add(fmt.Sprintf("Recordings cannot be uploaded: %v.", err), "Check the FJ_S3_ variables and the store. Recordings wait on disk meanwhile.")
+	}
+	failing := 0
+	for _, up := range s.frontend.uploads.Status() {
+		if up.Failure == nil {
+			continue
+		}
+		if failing++; failing <= maxUploadProblems {
+			add(fmt.Sprintf("The upload of room %s in %s fails: %v.", up.Room, up.Folder, up.Failure),
+				"The node keeps trying. Keep its disk, and check the store, the credentials and the bucket policy.")
+		}
+	}
+	if failing > maxUploadProblems {
+		add(fmt.Sprintf("%d more uploads fail.", failing-maxUploadProblems), "The log names them.")
+	}
+	return list
+}
+
+// printPendingUploads lists what a node that is not running has left to upload.
+func printPendingUploads(out io.Writer, resources string) {
+	journals, err := store.FindJournals(resources, uploadFolders()...)
+	for _, journal := range journals {
+		_, _ = fmt.Fprintf(out, "fjord check: a recording is pending in %s; the node continues with it at its next start\n", filepath.Dir(journal))
+	}
+	if err != nil && !errors.Is(err, fs.ErrPermission) {
+		_, _ = fmt.Fprintln(out, "fjord check: cannot look for pending uploads:", err)
+	}
+}

@@ -1,0 +1,217 @@
+package hls
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/fjord-media/fjord/internal/component/mp4"
+	"github.com/fjord-media/fjord/internal/component/store"
+)
+
+// archive writes the files of a stream. Only the disk's goroutine uses it.
+//
+// Each part is appended to its segment at once, and the playlists list the segment with the
+// duration that it has so far. So a node that is killed leaves a stream that plays.
+type archive struct {
+	folder    string
+	playlists []*storedPlaylist // none: the files are only for live viewers
+
+	header  *mp4.Header // of the current segment
+	unsaved bool        // header is not on disk
+	current *segment
+	file    *store.Appender
+	broken  error // why the current segment takes no more parts
+	parts   int   // that were written, in all
+}
+
+// begin starts a segment; header is nil unless it has a new init segment.
+func (a *archive) begin(s segment, header *mp4.Header) {
+	if header != nil {
+		a.header, a.unsaved = header, true
+	}
+	a.current, a.broken = &s, nil
+}
+
+// part appends to the current segment. After a failure, the segment ends with its last whole part.
+func (a *archive) part(p mp4.Part) error {
+	s := a.current
+	if a.broken == nil {
+		a.broken = a.append(p.Data)
+	}
+	if a.broken != nil {
+		if s.size == 0 {
+			s.missing, s.duration = true, s.duration+p.Duration
+		}
+		return a.broken
+	}
+	first := s.size == 0
+	if first {
+		s.independent = p.Independent
+	}
+	s.size, s.duration = s.size+len(p.Data), s.duration+p.Duration
+	a.parts++
+	var err error
+	for _, list := range a.playlists {
+		err = cmp.Or(err, list.update(s, false))
+		if !list.indexed {
+			err = cmp.Or(err, list.writeIndex(a.header, s))
+		}
+	}
+	return err
+}
+
+func (a *archive) append(data []byte) (err error) {
+	if a.unsaved {
+		if err := store.WriteFile(filepath.Join(a.folder, initName(a.current.init)), a.header.Data, 0o644, len(a.playlists) > 0); err != nil {
+			return err
+		}
+		a.unsaved = false
+	}
+	if a.file == nil {
+		if a.file, err = store.NewAppender(filepath.Join(a.folder, segmentName(a.current.number))); err != nil {
+			return err
+		}
+	}
+	return a.file.Append(data)
+}
+
+// end finishes the current segment, and says why it is not whole.
+func (a *archive) end() (err error) {
+	s := a.current
+	if a.file != nil {
+		if len(a.playlists) > 0 {
+			err = a.file.Sync()
+		}
+		err, a.file = cmp.Or(err, a.file.Close()), nil
+		if s.size == 0 {
+			a.remove(s.number)
+		}
+	}
+	for _, list := range a.playlists {
+		if s.duration > 0 {
+			err = cmp.Or(err, list.update(s, true), list.writeIndex(a.header, s))
+		}
+	}
+	return cmp.Or(a.broken, err)
+}
+
+// drop takes the segments before a number out of the playlists.
+func (a *archive) drop(before int) (err error) {
+	for _, list := range a.playlists {
+		list.segments = slices.DeleteFunc(list.segments, func(s *segment) bool { return s.number < before })
+		err = cmp.Or(err, list.rewrite(nil))
+	}
+	return err
+}
+
+func (a *archive) remove(number int) { _ = os.Remove(filepath.Join(a.folder, segmentName(number))) }
+
+// storedPlaylist is a media playlist on disk, with its index playlist. It changes only its end,
+// so the cost of an update does not grow with the stream.
+type storedPlaylist struct {
+	path, indexPath string
+	segments        []*segment // that are complete
+	earlier         int        // how many of them are of earlier streams
+	indexed         bool       // the index playlist has been written
+
+	offset int64  // where the file's entries of segments end; 0: it has to be written whole
+	tail   string // what follows
+}
+
+const endList = "#EXT-X-ENDLIST\n"
+
+// update writes the entry of the newest segment.
+func (p *storedPlaylist) update(s *segment, complete bool) error {
+	var previous *segment
+	if n := len(p.segments); n > 0 {
+		previous = p.segments[n-1]
+	}
+	if complete {
+		p.segments = append(p.segments, s)
+	}
+	if p.offset == 0 || previous == nil {
+		if complete {
+			s = nil
+		}
+		return p.rewrite(s)
+	}
+	var entry strings.Builder
+	s.listAfter(&entry, previous, false)
+	if err := p.writeTail(entry.String()+endList, complete); err != nil {
+		_ = p.writeTail(p.tail, false) // needs no new space
+		p.offset = 0
+		return err
+	}
+	if p.tail = entry.String() + endList; complete {
+		p.offset, p.tail = p.offset+int64(entry.Len()), endList
+	}
+	return nil
+}
+
+func (p *storedPlaylist) writeTail(text string, durable bool) error {
+	f, err := os.OpenFile(p.path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	if _, err = f.WriteAt([]byte(text), p.offset); err == nil {
+		err = f.Truncate(p.offset + int64(len(text)))
+	}
+	if err == nil && durable {
+		err = f.Sync()
+	}
+	return cmp.Or(err, f.Close())
+}
+
+// rewrite replaces the file. open is a segment that is still growing, or nil.
+func (p *storedPlaylist) rewrite(open *segment) error {
+	complete := mediaPlaylist(p.segments, 0, listing{ended: true})
+	text := complete
+	if open != nil {
+		text = mediaPlaylist(append(slices.Clip(p.segments), open), 0, listing{ended: true})
+	}
+	p.offset = 0
+	if err := store.WriteFile(p.path, []byte(text), 0o644, open == nil || p.earlier > 0); err != nil {
+		return err
+	}
+	if len(p.segments) > 0 {
+		p.offset = int64(len(complete) - len(endList))
+		p.tail = text[p.offset:]
+	}
+	return nil
+}
+
+func (p *storedPlaylist) writeIndex(header *mp4.Header, newest *segment) error {
+	own := p.segments[p.earlier:]
+	if !slices.Contains(own, newest) {
+		own = append(slices.Clip(own), newest)
+	}
+	err := store.WriteFile(p.indexPath, []byte(indexPlaylist(header, own)), 0o644, false)
+	p.indexed = p.indexed || err == nil
+	return err
+}
+
+// readStored reads the segments of the persistent stream in a directory, if there is one.
+func readStored(folder string) ([]*segment, error) {
+	text, err := os.ReadFile(filepath.Join(folder, mediaName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, fmt.Errorf("playlist of the earlier stream: %w", err)
+	}
+	return readPlaylist(string(text))
+}
+
+// Repair cuts the last segment of an interrupted stream back to its last whole part.
+func Repair(folder string) error {
+	segments, err := readStored(folder)
+	if err != nil || len(segments) == 0 || segments[len(segments)-1].missing {
+		return err
+	}
+	return mp4.Repair(filepath.Join(folder, segmentName(segments[len(segments)-1].number)))
+}

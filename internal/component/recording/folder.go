@@ -1,0 +1,92 @@
+package recording
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/fjord-media/fjord/internal/component/store"
+)
+
+// folder writes the files of one part, each with a hard link in the mirror.
+type folder struct {
+	path       string
+	mirror     string // "": there is none
+	mirrorName string // mirror, relative to the library's root
+
+	mu   sync.Mutex
+	open map[*store.Appender]bool
+}
+
+// create makes a file. The caller passes it to close in the end.
+func (f *folder) create(name string) (*store.Appender, error) {
+	file, err := store.NewAppender(filepath.Join(f.path, name))
+	if err != nil {
+		return nil, fmt.Errorf("recording: %w", err)
+	}
+	f.link(name)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.open[file] = true
+	return file, nil
+}
+
+func (f *folder) close(file *store.Appender) error {
+	f.mu.Lock()
+	delete(f.open, file)
+	f.mu.Unlock()
+	return cmp.Or(file.Sync(), file.Close())
+}
+
+// sync syncs the files that are open.
+func (f *folder) sync() error {
+	f.mu.Lock()
+	files := slices.Collect(maps.Keys(f.open))
+	f.mu.Unlock()
+	for _, file := range files {
+		if err := file.Sync(); err != nil {
+			return fmt.Errorf("recording: %w", err)
+		}
+	}
+	return nil
+}
+
+// replace writes a whole file atomically.
+func (f *folder) replace(name string, text []byte, durable bool) error {
+	if err := store.WriteFile(filepath.Join(f.path, name), text, 0o644, durable); err != nil {
+		return fmt.Errorf("recording: %w", err)
+	}
+	f.link(name)
+	return nil
+}
+
+// link ignores errors: the mirror is only a second name, and may have been deleted.
+func (f *folder) link(name string) {
+	if f.mirror == "" {
+		return
+	}
+	next := filepath.Join(f.path, name+".link.new")
+	if os.Link(filepath.Join(f.path, name), next) == nil {
+		_ = os.Rename(next, filepath.Join(f.mirror, name))
+		_ = os.Remove(next) // rename keeps it if both are one file already
+	}
+}
+
+func (f *folder) remove(name string) {
+	_ = os.Remove(filepath.Join(f.path, name))
+	if f.mirror != "" {
+		_ = os.Remove(filepath.Join(f.mirror, name))
+	}
+}
+
+func (f *folder) removeIfEmpty() {
+	for _, dir := range []string{f.path, f.mirror} {
+		if dir != "" && os.Remove(dir) == nil {
+			_ = os.Remove(filepath.Dir(dir))
+		}
+	}
+}

@@ -1,0 +1,189 @@
+package recording
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component/store"
+)
+
+// Recordings are in KeptFolder/{room}/{part}, with hard links in Folder/{room}/{part}. Users
+// expect them in Folder, but Fishjam deletes everything there after an hour.
+const (
+	Folder     = "raw_recordings"
+	KeptFolder = "kept_recordings"
+)
+
+const (
+	partPrefix = "part_"
+	partLayout = partPrefix + "2006-01-02 15:04:05.000000Z"
+)
+
+// States of a stored recording.
+const (
+	StateRecording = "recording"
+	StateUploading = "uploading"
+	StateFinished  = "finished"
+)
+
+// ErrRunning says that a recording is still being written.
+var ErrRunning = errors.New("the recording is running")
+
+// Library is the recordings on this node's disk.
+type Library struct {
+	Root string // FJ_RESOURCES_BASE_PATH
+
+	mu      sync.Mutex
+	running map[[2]string]bool // by room and part
+	warning sync.Once
+}
+
+// Stored is one part of a room's recording.
+type Stored struct {
+	Room, Part string
+	Started    time.Time
+	State      string
+	Files      []StoredFile
+}
+
+// StoredFile is a media file or the report.
+type StoredFile struct {
+	Name string
+	Size int64
+}
+
+// begin chooses the directory of a new part. Where hard links between the two folders are
+// impossible, the part is in Folder alone: that may be the only persistent volume.
+func (l *Library) begin(room, part string, log *slog.Logger) *folder {
+	l.mu.Lock()
+	if l.running == nil {
+		l.running = map[[2]string]bool{}
+	}
+	l.running[[2]string{room, part}] = true
+	l.mu.Unlock()
+	dirs := l.dirs(room, part)
+	f := &folder{path: dirs[0], mirror: dirs[1], mirrorName: filepath.Join(Folder, room, part), open: map[*store.Appender]bool{}}
+	trial := filepath.Join(f.path, "link.new")
+	err := cmp.Or(store.MakeFolder(f.path), store.MakeFolder(f.mirror), os.WriteFile(trial, nil, 0o644), os.Link(trial, filepath.Join(f.mirror, "link.new")))
+	f.remove("link.new")
+	if err != nil {
+		l.warning.Do(func() {
+			log.Warn("Recordings are in "+Folder+" only, where Fishjam would delete them: cannot link them from "+KeptFolder, "reason", err)
+		})
+		f.removeIfEmpty()
+		f.path, f.mirror, f.mirrorName = dirs[1], "", ""
+	}
+	return f
+}
+
+func (l *Library) end(room, part string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.running, [2]string{room, part})
+}
+
+func (l *Library) isRunning(room, part string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.running[[2]string{room, part}]
+}
+
+func (l *Library) dirs(room, part string) []string {
+	return []string{filepath.Join(l.Root, KeptFolder, room, part), filepath.Join(l.Root, Folder, room, part)}
+}
+
+// find lists the directories that a part has, the kept one first. Names come from clients.
+func (l *Library) find(room, part string) []string {
+	if !plain(room) || !plain(part) || !strings.HasPrefix(part, partPrefix) {
+		return nil
+	}
+	return slices.DeleteFunc(l.dirs(room, part), func(dir string) bool {
+		info, err := os.Lstat(dir)
+		return err != nil || !info.IsDir()
+	})
+}
+
+func plain(name string) bool {
+	return filepath.IsLocal(name) && name != "." && filepath.Base(name) == name
+}
+
+func listed(name string) bool {
+	return plain(name) && (name == reportName || strings.HasSuffix(name, ".mp4") || strings.HasSuffix(name, ".msr"))
+}
+
+// List returns the recordings, the newest first.
+func (l *Library) List() ([]Stored, error) {
+	list := []Stored{}
+	seen := map[[2]string]bool{}
+	for _, top := range []string{KeptFolder, Folder} {
+		rooms, err := os.ReadDir(filepath.Join(l.Root, top))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		for _, room := range rooms {
+			parts, _ := os.ReadDir(filepath.Join(l.Root, top, room.Name())) // an upload may just have removed it
+			for _, part := range parts {
+				key := [2]string{room.Name(), part.Name()}
+				if dirs := l.find(key[0], key[1]); len(dirs) > 0 && !seen[key] {
+					seen[key] = true
+					list = append(list, l.describe(key[0], key[1], dirs[0]))
+				}
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b Stored) int { return cmp.Or(b.Started.Compare(a.Started), strings.Compare(a.Room, b.Room)) })
+	return list, nil
+}
+
+func (l *Library) describe(room, part, dir string) Stored {
+	s := Stored{Room: room, Part: part, State: StateFinished, Files: []StoredFile{}}
+	s.Started, _ = time.Parse(partLayout, part)
+	if l.isRunning(room, part) {
+		s.State = StateRecording
+	} else if store.Pending(dir) {
+		s.State = StateUploading
+	}
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && info.Mode().IsRegular() && listed(e.Name()) {
+			s.Files = append(s.Files, StoredFile{e.Name(), info.Size()})
+		}
+	}
+	return s
+}
+
+// Open opens a file that List names. Any other name is fs.ErrNotExist.
+func (l *Library) Open(room, part, name string) (*os.File, error) {
+	dirs := l.find(room, part)
+	if len(dirs) == 0 || !listed(name) {
+		return nil, fs.ErrNotExist
+	}
+	if info, err := os.Lstat(filepath.Join(dirs[0], name)); err != nil || !info.Mode().IsRegular() {
+		return nil, fs.ErrNotExist
+	}
+	return os.OpenInRoot(dirs[0], name)
+}
+
+// Delete deletes a recording, which cancels its upload. It returns fs.ErrNotExist or ErrRunning.
+func (l *Library) Delete(room, part string) error {
+	dirs := l.find(room, part)
+	if len(dirs) == 0 {
+		return fs.ErrNotExist
+	}
+	if l.isRunning(room, part) {
+		return ErrRunning
+	}
+	var errs []error
+	for _, dir := range dirs {
+		errs = append(errs, store.RemoveFolder(dir))
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,90 @@
+package recording
+
+import (
+	"encoding/json"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu"
+)
+
+const reportName = "report.json"
+
+// track is an entry of the report: what the recording converter reads.
+type track struct {
+	Type      string `json:"type"`
+	Encoding  string `json:"encoding"`
+	ClockRate int    `json:"clock_rate"`
+	Offset    int64  `json:"offset"` // ns since the first packet of all
+	Start     uint32 `json:"start_timestamp"`
+	End       uint32 `json:"end_timestamp"`
+	Wallclock int64  `json:"start_timestamp_wallclock"` // ns since 1970
+	Metadata  any    `json:"metadata"`
+	Origin    string `json:"origin"`
+
+	sampled int64 // when its first packet was
+}
+
+// newTrack describes a file by its first packet. now is the node's monotonic time.
+func newTrack(t *sfu.Track, timestamp uint32, sampled, now int64) track {
+	entry := track{
+		Type: string(t.Kind()), Encoding: "H264", ClockRate: t.Config().ClockRate, Start: timestamp, End: timestamp,
+		Wallclock: time.Now().UnixNano() - (now - sampled), Metadata: t.Metadata(), Origin: t.Owner(), sampled: sampled,
+	}
+	if t.Kind() == sfu.Audio {
+		entry.Encoding = "OPUS"
+	}
+	return entry
+}
+
+// report says what each file of a recording is. The zero value is empty.
+type report struct {
+	mu     sync.Mutex
+	tracks map[string]*track // by file
+}
+
+func (r *report) add(file string, t track) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.tracks == nil {
+		r.tracks = map[string]*track{}
+	}
+	r.tracks[file] = &t
+}
+
+func (r *report) remove(file string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.tracks, file)
+}
+
+// extend notes the newest RTP timestamp of a file.
+func (r *report) extend(file string, timestamp uint32) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tracks[file].End = timestamp
+}
+
+// marshal returns nil while there is no file.
+func (r *report) marshal(room string) ([]byte, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var first *track
+	for _, t := range r.tracks {
+		if first == nil || t.sampled < first.sampled {
+			first = t
+		}
+	}
+	if first == nil {
+		return nil, nil
+	}
+	for _, t := range r.tracks {
+		t.Offset = t.sampled - first.sampled
+	}
+	text, err := json.Marshal(map[string]any{"recording_id": room, "tracks": r.tracks})
+	if err != nil {
+		return nil, fmt.Errorf("report: %w", err)
+	}
+	return text, nil
+}

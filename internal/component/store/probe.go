@@ -1,0 +1,120 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/fjord-media/fjord/internal/component"
+)
+
+// probeTimeout stays below the 5 s for which another node waits for a response.
+const probeTimeout = 2 * time.Second
+
+// CheckTarget refuses the bucket of a request option if it cannot work. A store that does not
+// respond may be back when the recording ends, so it only causes a warning.
+func CheckTarget(option string, t *Target, prefix string) (warning string, err error) {
+	if t == nil {
+		return "", nil
+	}
+	wrong := t.validate()
+	if wrong == nil {
+		if err := probe(context.Background(), *t, prefix); err != nil && !errors.As(err, &wrong) {
+			return fmt.Sprintf("the S3 store was unreachable when the component was added: %v", err), nil
+		}
+	}
+	if wrong != nil {
+		return "", fmt.Errorf("%w: %s.%w", component.ErrS3Settings, option, wrong)
+	}
+	return "", nil
+}
+
+// probe reads a key that does not exist. S3 checks credentials, region and bucket before the
+// policy, so this finds their faults under a write-only policy too, and stores nothing. It
+// returns a *settingError, or another error if the store did not respond.
+func probe(ctx context.Context, t Target, prefix string) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	b, err := openBucket(t)
+	if err != nil {
+		return &settingError{"endpoint", err}
+	}
+	body, _, _, err := b.core.GetObject(ctx, b.name, path.Join(prefix, "fjord-probe"), minio.GetObjectOptions{})
+	if err == nil {
+		return body.Close()
+	}
+	response := responseOf(err)
+	rejected := func(field string) error {
+		return &settingError{field, fmt.Errorf("was rejected by the store (%s)", response.Code)}
+	}
+	switch response.Code {
+	case "InvalidAccessKeyId":
+		return rejected("accessKeyId")
+	case "SignatureDoesNotMatch":
+		return rejected("secretAccessKey")
+	case "ExpiredToken", "InvalidToken", "InvalidTokenId":
+		return rejected("sessionToken")
+	case "NoSuchBucket", "InvalidBucketName":
+		return rejected("bucket")
+	case "AuthorizationHeaderMalformed", "PermanentRedirect", "InvalidRegion":
+		return rejected("region")
+	}
+	if response.StatusCode == 0 || response.StatusCode >= 500 {
+		return err
+	}
+	return nil
+}
+
+// CheckEnvironment asks the store about the node's own bucket, until it responds. A fault is
+// logged and kept for EnvironmentFault. Recordings are still accepted: their files wait on disk
+// until the operator has corrected the variables.
+func (u *Uploads) CheckEnvironment(prefix string) {
+	if u.options.Environment == nil {
+		return
+	}
+	u.group.Go("probe", func(ctx context.Context) error {
+		for first := true; ; first = false {
+			err := probe(ctx, *u.options.Environment, prefix)
+			if ctx.Err() != nil {
+				return nil
+			}
+			if wrong := (*settingError)(nil); errors.As(err, &wrong) {
+				err = fmt.Errorf("%s %w", variableOf(wrong.field), wrong.cause)
+			} else if err != nil {
+				err = fmt.Errorf("the store of FJ_S3_BUCKET is unreachable: %w", err)
+			}
+			u.mu.Lock()
+			u.environmentFault = err
+			u.mu.Unlock()
+			if err == nil {
+				return nil
+			}
+			if first {
+				u.options.Logger.Error("Recordings cannot be uploaded with the FJ_S3_ settings", "reason", err)
+			}
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-time.After(maxBackoff):
+			}
+		}
+	})
+}
+
+// EnvironmentFault is why the node's own bucket does not work; nil: no fault is known.
+func (u *Uploads) EnvironmentFault() error {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.environmentFault
+}
+
+func variableOf(field string) string {
+	return map[string]string{
+		"endpoint": "FJ_S3_ENDPOINT", "bucket": "FJ_S3_BUCKET", "region": "FJ_S3_REGION", "accessKeyId": "FJ_S3_ACCESS_KEY_ID",
+		"secretAccessKey": "FJ_S3_SECRET_ACCESS_KEY", "sessionToken": "FJ_S3_SESSION_TOKEN",
+	}[field]
+}

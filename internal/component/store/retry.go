@@ -1,0 +1,153 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"time"
+)
+
+const (
+	firstBackoff = 250 * time.Millisecond
+	maxBackoff   = 30 * time.Second
+	// maxRefusedBackoff applies while the store refuses: an operator has to act first.
+	maxRefusedBackoff = 5 * time.Minute
+	// reportAfter is how long an upload fails without progress before the backend is notified.
+	reportAfter = time.Minute
+)
+
+// backoff is the retry schedule of one upload.
+type backoff struct {
+	delay time.Duration
+	since time.Time // of the first failure without progress
+}
+
+// next is the delay after a failed attempt; the first one counts as progressed. overdue reports that the failure should be reported.
+func (b *backoff) next(now time.Time, progressed, refused bool) (delay time.Duration, overdue bool) {
+	if progressed {
+		b.delay, b.since = firstBackoff/2, now
+	}
+	limit := maxBackoff
+	if refused {
+		limit = maxRefusedBackoff
+	}
+	b.delay = min(2*b.delay, limit)
+	return b.delay - rand.N(b.delay/4), refused || now.Sub(b.since) >= reportAfter
+}
+
+// run uploads until it succeeds, the operator deletes the recording, or ctx is done. second says
+// that an earlier stream with the same destination is pending, and should get the prefix.
+func (up *Upload) run(ctx context.Context, second bool) {
+	u := up.uploads
+	var x *transfer
+	var schedule backoff
+	for reported := false; ; {
+		if _, err := os.Lstat(up.journal); errors.Is(err, fs.ErrNotExist) {
+			up.log().Warn("Upload cancelled: the recording was deleted")
+			up.end(up.outcome(errors.New("the recording was deleted before it was uploaded")))
+			return
+		}
+		var err error
+		if x == nil {
+			x, err = up.prepare(second)
+		}
+		if err == nil {
+			err = u.inSlot(ctx, x.attempt)
+		}
+		if err == nil {
+			up.arrived(x)
+			return
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		permanent := x == nil || refused(err) || errors.Is(err, errTaken)
+		if errors.Is(err, fs.ErrNotExist) { // a file was deleted, so the count of sent files is void
+			x, _ = nil, os.Remove(up.journal+progressSuffix)
+		}
+		delay, overdue := schedule.next(time.Now(), !up.failing.Swap(true), permanent)
+		if overdue && !reported {
+			reported = true
+			u.failed.Add(1)
+			up.log().Error("Upload failed. The files stay on disk, and the node keeps trying", "reason", err)
+			o := up.outcome(err)
+			o.Retrying = true
+			u.options.Report(o)
+		} else {
+			up.log().Warn("Upload attempt failed", "reason", err, "next_try_in", delay.Round(time.Millisecond))
+		}
+		u.mu.Lock()
+		up.failure, up.failedAt, up.refused = err, time.Now(), permanent
+		u.mu.Unlock()
+		select {
+		case <-time.After(delay):
+		case <-up.wake:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (up *Upload) prepare(second bool) (*transfer, error) {
+	if up.invalid != nil {
+		return nil, up.invalid
+	}
+	target, err := up.target()
+	if err != nil {
+		return nil, err
+	}
+	x, err := newTransfer(up, target)
+	if err != nil {
+		return nil, err
+	}
+	x.bucket.moved = up.moved
+	if second && x.shared() && x.Sent == 0 {
+		x.Apart = true
+		x.save()
+	}
+	return x, nil
+}
+
+// moved notes that data moves, unless the upload only repeats a request that has failed.
+func (up *Upload) moved() {
+	if !up.failing.Load() {
+		up.uploads.moved.Store(time.Now().UnixNano())
+	}
+}
+
+// progressed notes that a file or a part has arrived.
+func (up *Upload) progressed() {
+	up.failing.Store(false)
+	up.moved()
+	up.uploads.mu.Lock()
+	defer up.uploads.mu.Unlock()
+	up.failure, up.refused = nil, false
+}
+
+// inSlot runs an attempt. An upload holds no slot during its backoff.
+func (u *Uploads) inSlot(ctx context.Context, attempt func(context.Context) error) error {
+	select {
+	case u.slots <- struct{}{}:
+		defer func() { <-u.slots }()
+		return attempt(ctx)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// arrived deletes what is not kept, now that the bucket has all files.
+func (up *Upload) arrived(x *transfer) {
+	if err := up.forget(!up.entry.Keep); err != nil {
+		up.log().Warn("Cannot delete an uploaded recording", "reason", err)
+	}
+	o := up.outcome(nil)
+	o.Location, o.Uploaded = "s3://"+x.bucket.name+"/"+x.prefix(), true
+	if o.Err != nil {
+		up.log().Error("Uploaded an incomplete recording", "bucket", x.bucket.name, "prefix", x.prefix(), "reason", o.Err)
+	} else {
+		up.log().Info("Uploaded", "bucket", x.bucket.name, "prefix", x.prefix())
+	}
+	up.end(o)
+}

@@ -1,0 +1,148 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+)
+
+// progress is how far a transfer is. Losing it is safe: the transfer then compares or sends
+// files again.
+type progress struct {
+	// Apart says that an earlier stream has the entry's prefix.
+	Apart bool      `json:"apart,omitempty"`
+	Sent  int       `json:"sent"` // number of files, in the order of Upload.files
+	Parts multipart `json:"parts,omitzero"`
+}
+
+// transfer copies the files of one recording to a bucket, over as many attempts as it takes.
+//
+// It never replaces an object that is not its own. All streams of a room ID share one prefix,
+// so a stream first claims the prefix by creating its media playlist. If another stream has
+// the prefix, this one moves to a prefix of its own.
+type transfer struct {
+	upload *Upload
+	bucket *bucket
+	files  []file
+	progress
+	// repeated says that the next file may be in the bucket from an attempt whose response was lost.
+	repeated bool
+	// writeOnly is set for the rest of an attempt once the store refuses a read.
+	writeOnly bool
+}
+
+var errTaken = errors.New("the bucket has another object under this key")
+
+func newTransfer(up *Upload, t Target) (*transfer, error) {
+	b, err := openBucket(t)
+	if err != nil {
+		return nil, err
+	}
+	x := &transfer{upload: up, bucket: b}
+	if x.files, err = up.files(); err != nil {
+		return nil, err
+	}
+	var stored progress
+	text, err := os.ReadFile(up.journal + progressSuffix)
+	if x.repeated = err == nil; x.repeated && json.Unmarshal(text, &stored) == nil && stored.Sent >= 0 && stored.Sent <= len(x.files) {
+		x.progress = stored
+	}
+	return x, nil
+}
+
+// save ignores errors: a full disk must not stop the upload that frees it.
+func (x *transfer) save() {
+	text, _ := json.Marshal(x.progress)
+	_ = WriteFile(x.upload.journal+progressSuffix, text, 0o600, false)
+}
+
+func (x *transfer) prefix() string {
+	e := x.upload.entry
+	if x.Apart {
+		return path.Join(e.Prefix, "stream_"+e.Began.UTC().Format("2006-01-02T15-04-05.000000Z"))
+	}
+	return e.Prefix
+}
+
+// shared reports whether another recording may have written below the prefix.
+func (x *transfer) shared() bool { return x.upload.entry.Kind == kindHLS && !x.Apart }
+
+// attempt sends what is left, up to the first request that fails.
+func (x *transfer) attempt(ctx context.Context) error {
+	x.writeOnly = false
+	for x.Sent < len(x.files) {
+		key := path.Join(x.prefix(), x.files[x.Sent].name)
+		err := x.send(ctx, key, x.files[x.Sent])
+		switch {
+		case errors.Is(err, errTaken) && x.shared():
+			x.bucket.abort(ctx, key, &x.Parts)
+			x.progress = progress{Apart: true}
+		case err != nil:
+			x.repeated = true
+			return fmt.Errorf("upload %s: %w", key, err)
+		default:
+			x.Sent++
+			x.upload.progressed()
+			x.Parts = multipart{}
+		}
+		x.repeated = false
+		x.save()
+	}
+	return nil
+}
+
+func (x *transfer) send(ctx context.Context, key string, f file) error {
+	source, err := os.Open(f.path)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	info, err := source.Stat()
+	if err != nil {
+		return err
+	}
+	data := io.NewSectionReader(source, 0, info.Size())
+	claim := x.shared() && x.Sent == 0
+
+	// Reading first protects earlier objects in a store that ignores If-None-Match.
+	if !x.writeOnly {
+		found, err := x.bucket.compare(ctx, key, data)
+		if err == nil && found == absent && claim { // other servers name the media playlist differently
+			found, err = x.bucket.compare(ctx, path.Join(x.prefix(), indexName), nil)
+		}
+		switch x.writeOnly = found == unreadable; {
+		case err != nil:
+			return err
+		case found == identical:
+			x.bucket.abort(ctx, key, &x.Parts)
+			return nil
+		case found == different:
+			return errTaken
+		}
+	}
+
+	partSent := func() { x.upload.progressed(); x.save() }
+	if err := x.bucket.put(ctx, key, data, false, &x.Parts, partSent); !exists(err) {
+		return err
+	}
+	found, err := x.bucket.compare(ctx, key, data)
+	switch {
+	case err != nil:
+		return err
+	case found == different, found != identical && claim:
+		// An unreadable claim may be this stream's own. Assuming so could lose the stream.
+		return errTaken
+	case found == identical, !x.shared(), x.repeated:
+		x.bucket.abort(ctx, key, &x.Parts)
+		return nil
+	case x.upload.entry.Migrated && f.name != indexName:
+		// Version 1 sent media before playlists. The claim has shown that no playlist refers
+		// to this object, and the uploader of version 1 kept its files in that case.
+		return x.bucket.put(ctx, key, data, true, &x.Parts, partSent)
+	}
+	return errTaken
+}
