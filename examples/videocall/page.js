@@ -7,7 +7,7 @@ function show(peer) {
   if (figureOf(peer)) return;
   const figure = find("template").content.firstChild.cloneNode(true);
   figure.id = peer.id;
-  figure.querySelector("figcaption").textContent = peer.metadata?.name ?? "Guest";
+  figure.querySelector("figcaption").textContent = typeof peer.metadata?.name === "string" ? peer.metadata.name : "Guest";
   find("main").append(figure);
 }
 

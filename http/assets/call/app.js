@@ -116,7 +116,11 @@ function restriction() {
 
 // What is seen.
 
-const nameOf = (other) => String(other.metadata?.name ?? "").trim().slice(0, 60) || (other.type === "webrtc" ? "Guest" : other.type);
+// Metadata is any JSON value that a peer chooses, and converting an object to a string can throw.
+function nameOf({ metadata, type }) {
+  const name = typeof metadata?.name === "string" ? metadata.name.trim().slice(0, 60) : "";
+  return name || (type === "webrtc" ? "Guest" : type);
+}
 
 let before = new Map(); // who was there: key → name
 

@@ -144,7 +144,8 @@ export class Peer {
     const sections = sdp.split(/^(?=m=)/m).map((section) => {
       const id = midToTrackId[section.match(/^a=mid:(.*)$/m)?.[1]];
       const owner = [...this.others.values()].find(({ tracks }) => tracks.has(id));
-      if (!owner || /screen/i.test(owner.tracks.get(id).metadata?.type)) return section;
+      const type = owner?.tracks.get(id).metadata?.type;
+      if (!owner || (typeof type === "string" && /screen/i.test(type))) return section;
       return section.replace(/^a=msid:\S+/m, `a=msid:${owner.id}`);
     });
     return sections.join("");
