@@ -1,9 +1,18 @@
-import type { TrackEncoding } from "./types.js";
+import { LocalTrack } from "./localtrack.js";
+import type { TrackContext, TrackEncoding } from "./types.js";
 
 /** For publishers that do not declare their sizes: a 720p camera has 180, 360 and 720 pixels, each stretched by up to a quarter. */
 export const layerFor = (height: number): TrackEncoding => (height > 450 ? "h" : height > 225 ? "m" : "l");
 const LARGEST = 10_000; // pixels
 const SETTLE_MS = 150; // scrolling and resizing should not ask for key frames all the way
+
+/** What elements play of a track. A muted video sends no frames, so an element that kept it would show the last one. */
+export function playable<P, T>(context?: TrackContext<P, T>): MediaStreamTrack | null {
+  // For our own track, `mutedBy: "peer"` is the server's echo, which is out of date during an outage.
+  const muted = context instanceof LocalTrack ? context.muted || context.mutedBy === "server" : context?.mutedBy;
+  const track = context?.track ?? null;
+  return muted && track?.kind === "video" ? null : track;
+}
 
 /** The elements that play one track. They follow its id through outages and changes of device. */
 export class Attachment {

@@ -18,7 +18,7 @@ export class Call<P = Untyped> extends FishjamClient<P> {
 
   constructor(options: CallOptions<P> = {}) {
     super({ ...options, reconnect: options.reconnect ?? true });
-    this.on("disconnected", () => this.stopDevices());
+    this.on("stateChanged", ({ status }) => status === "disconnected" && this.stopDevices());
   }
 
   /** Resolves when we are in the room; rejects with a FjordError. */

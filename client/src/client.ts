@@ -1,4 +1,4 @@
-import { Attachment, layerFor } from "./attach.js";
+import { Attachment, layerFor, playable } from "./attach.js";
 import { SOCKET_PATH, socketUrl } from "./dialer.js";
 import { Emitter } from "./emitter.js";
 import { WebRTCEndpoint } from "./endpoint.js";
@@ -248,7 +248,8 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
 
   /**
    * Plays a track in an element, also after outages. Video arrives in the layer that fits the
-   * largest of its elements, and not at all while none is visible. Returns what undoes it.
+   * largest of its elements, and not at all while none is visible. The element is blank while the
+   * video is muted. Returns what undoes it.
    */
   attach(trackId: string, element: HTMLMediaElement): () => void {
     const attachment =
@@ -271,7 +272,7 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
     const remote = this.getRemoteTracks();
     for (const [id, attachment] of this.attachments) {
       const context = this.endpoint.getLocalEndpoint().tracks.get(id) ?? remote[id];
-      attachment.setTrack(context?.track ?? null);
+      attachment.setTrack(playable(context));
       if (!context && !attachment.elements.size) this.attachments.delete(id);
     }
   }

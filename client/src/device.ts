@@ -1,10 +1,9 @@
-import { Capture } from "./capture.js";
+import type { Capture } from "./capture.js";
 import type { WebRTCEndpoint } from "./endpoint.js";
-import { FjordError } from "./errors.js";
+import { GuardedCapture } from "./guard.js";
 import { ENCODINGS } from "./layers.js";
 import type { MutedBy, SvcConfig, TrackEncoding, TrackSource } from "./types.js";
 
-const permissionFor = { camera: "publishVideo", microphone: "publishAudio", screen: "publishScreen" } as const;
 const cameraKbps = new Map<TrackEncoding, number>([
   ["l", 150],
   ["m", 500],
@@ -12,7 +11,7 @@ const cameraKbps = new Map<TrackEncoding, number>([
 ]);
 
 /** A Capture that a call publishes. A camera or microphone keeps its track id while it is off. */
-export class Device extends Capture {
+export class Device extends GuardedCapture {
   /** Send up to three layers. Set it before the first start. */
   simulcast: boolean;
   /** Send scalable VP9 or AV1 in place of simulcast. Set it before the first start. */
@@ -26,15 +25,9 @@ export class Device extends Capture {
     source: TrackSource,
     private readonly endpoint: WebRTCEndpoint,
   ) {
-    super(source);
+    super(source, endpoint);
     this.simulcast = source === "camera";
     this.metadata = { type: source };
-    // Off, so that it does not go live unasked when the permission returns.
-    endpoint.on("permissionsChanged", () => this.permitted || this.stop());
-  }
-
-  get permitted(): boolean {
-    return this.endpoint.permissions[permissionFor[this.source]];
   }
 
   /** For `attach`; undefined before the first start. */
@@ -47,7 +40,6 @@ export class Device extends Capture {
   }
 
   override async start(deviceId?: string): Promise<void> {
-    if (!this.permitted) throw new FjordError("not-permitted", `You may not use the ${this.source} in this call.`);
     await super.start(deviceId);
     if (this.endpoint.joined) await this.accepted;
   }

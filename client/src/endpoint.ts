@@ -262,6 +262,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     if (own.track) own.track.enabled = !muted;
     if (own.muted === muted) return;
     own.muted = muted;
+    this.markChanged();
     if (this.extended) this.send("muteTrack", { trackId, muted });
   }
 
@@ -361,6 +362,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     others.clear();
     this.roster.speakers = [];
     this.targets.clear();
+    this.permissions = defaultPermissions; // those of this call must not block a device before the next
     this.markChanged();
   };
 

@@ -5,6 +5,7 @@ export type { Device } from "./device.js";
 export { type Config, WebRTCEndpoint } from "./endpoint.js";
 export { AUTH_ERROR_REASONS, type AuthErrorReason, type ErrorCode, FjordError, isAuthError } from "./errors.js";
 export type { ConnectionState, MessageEvents, WebRTCEndpointEvents } from "./events.js";
+export { GuardedCapture, type PermissionSource } from "./guard.js";
 export type { PublishOptions } from "./localtrack.js";
 export type { MediaEvent, SerializedMediaEvent } from "./protocol.js";
 export type { Quality } from "./quality.js";

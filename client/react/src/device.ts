@@ -1,7 +1,7 @@
 import {
-  Capture,
   type FishjamClient,
   FjordError,
+  GuardedCapture,
   listDevices,
   type SimulcastConfig,
   type TrackBandwidthLimit,
@@ -13,14 +13,15 @@ import type { DeviceActions, DeviceConfig, DeviceState } from "./types.js";
 
 export type DeviceMemory = { load(): MediaDeviceInfo | null | undefined; save(device: MediaDeviceInfo): void };
 
-/** A camera, microphone or screen. As in the published React client, starting and publishing are two steps. */
+/** The published React client's interface to a GuardedCapture. Unlike with a Device, starting and publishing are two steps. */
 export class DeviceController<P, T> {
   config: DeviceConfig<T> = {};
   memory?: DeviceMemory;
-  readonly capture: Capture;
+  readonly capture: GuardedCapture;
   private stream: MediaStream | null = null; // as of the last change
   private devices: MediaDeviceInfo[] | null = null;
   private publishError: FjordError | null = null;
+  private stopPending = false;
 
   // The same functions in every snapshot: applications list them as dependencies of effects.
   readonly actions: DeviceActions<T> = {
@@ -42,7 +43,7 @@ export class DeviceController<P, T> {
     private readonly client: FishjamClient<P, T>,
     private readonly changed: () => void,
   ) {
-    this.capture = new Capture(source).on("changed", () => {
+    this.capture = new GuardedCapture(source, client).on("changed", () => {
       this.followCapture().catch(this.failed);
       changed();
     });
@@ -59,6 +60,16 @@ export class DeviceController<P, T> {
   /** The room was joined; not called again after an outage. */
   joined(): void {
     if (this.config.broadcastOnConnect && this.stream) this.addTrack().catch(this.failed);
+  }
+
+  /**
+   * Turns the device off after a call. If the application ended the call and, in the same task,
+   * connects again or starts the device, the device stays on: an effect that changes rooms does that.
+   */
+  callEnded(byApplication: boolean): void {
+    this.stopPending = byApplication;
+    if (!byApplication) this.capture.stop();
+    queueMicrotask(() => this.stopPending && this.client.state.status === "disconnected" && this.capture.stop());
   }
 
   addTrack = async (
@@ -108,6 +119,7 @@ export class DeviceController<P, T> {
     const wish = this.config.trackConstraints;
     if (typeof wish === "object") this.capture.constraints = { [this.source === "microphone" ? "audio" : "video"]: wish };
     this.publishError = null;
+    this.stopPending = false;
     await this.capture.start(deviceId).then(
       () => this.refreshList(),
       () => {},
@@ -117,12 +129,18 @@ export class DeviceController<P, T> {
   private async followCapture(): Promise<void> {
     const before = this.stream;
     this.stream = this.capture.stream;
-    if (before === this.stream) return;
+    if (before === this.stream) return this.removeDroppedAudio();
     const { onDeviceChange, onDeviceStop, broadcastOnDeviceStart } = this.config;
     if (this.source === "screen" || (before && (this.stream ? onDeviceChange : onDeviceStop) === "remove"))
       await this.actions.removeTrack();
     if (this.published().length) await this.replace();
     else if (this.stream && broadcastOnDeviceStart && this.client.getLocalEndpoint()?.id) await this.addTrack();
+  }
+
+  /** The capture drops a screen's audio when that is forbidden. */
+  private async removeDroppedAudio(): Promise<void> {
+    if (this.source !== "screen" || this.stream?.getAudioTracks().length !== 0) return;
+    for (const { trackId, track } of this.published()) if (track?.kind === "audio") await this.client.removeTrack(trackId);
   }
 
   private async replace(metadata?: T): Promise<void> {

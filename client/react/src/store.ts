@@ -47,6 +47,8 @@ export class Store<P, T> {
           this.everJoined = false;
           this.setStatus(status);
         } else if (status === "disconnected") {
+          // After a join that failed, the preview stays on for the next attempt.
+          if (this.everJoined) for (const device of this.devices()) device.callEnded(!error);
           this.setStatus(error ? (this.everJoined ? "closed" : "error") : null);
         }
       });

@@ -88,6 +88,8 @@ func TestPackages(t *testing.T) {
 	t.Run("import replaced", func(t *testing.T) { eachBrowser(t, p.importReplaced) })
 	t.Run("READMEs", p.readmes)
 	t.Run("hooks", p.hooks)
+	t.Run("devices of hooks", p.devicesOfHooks)
+	t.Run("track ref", p.trackRef)
 }
 
 func (p *project) importReplaced(t *testing.T, browser string) {

@@ -9,10 +9,10 @@ function Hooks() {
   const device = { trackConstraints: true, defaultTrackMetadata: { by: "default" }, onDeviceStop: "remove" };
   fjord.useMessages(({ message }) => messages.push(message));
   globalThis.hooks = {
-    ...fjord.useSetupMedia({ microphone: device, screenShare: { broadcastOnDeviceStart: true }, storage: true }),
+    ...fjord.useSetupMedia({ camera: { trackConstraints: { width: 160, frameRate: 2 } }, microphone: device, screenShare: { broadcastOnDeviceStart: true }, storage: true }),
     connect: fjord.useConnect(), disconnect: fjord.useDisconnect(), status: fjord.useStatus(), reconnection: fjord.useReconnection(),
-    microphone: fjord.useMicrophone(), screen: fjord.useScreenShare(), permissions: fjord.usePermissions(), speakers: fjord.useSpeakers(),
-    connection: fjord.useConnectionState(), names: fjord.useSelector((s) => Object.values(s.remote).map((peer) => peer.metadata.name)),
+    camera: fjord.useCamera(), microphone: fjord.useMicrophone(), screen: fjord.useScreenShare(), permissions: fjord.usePermissions(), speakers: fjord.useSpeakers(),
+    connection: fjord.useConnectionState(), names: fjord.useSelector((s) => Object.values(s.remote).map((peer) => peer.metadata?.name)),
   };
 }
 
