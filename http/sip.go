@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -29,10 +30,13 @@ func (a *api) dial(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Component %s is not a SIP component", component))
 		return
 	} else if errors.Is(err, room.ErrPhoneNumber) {
-		writeError(c.Writer, http.StatusBadRequest, "Invalid phone number: "+inspect(number))
+		writeError(c.Writer, http.StatusBadRequest, "Invalid phone number: "+cmp.Or(inspect(number), "it is empty"))
 		return
 	} else if errors.Is(err, room.ErrInCall) {
 		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Component %s is already in a call", component))
+		return
+	} else if errors.Is(err, room.ErrCallLimit) {
+		writeError(c.Writer, http.StatusServiceUnavailable, "Reached the limit of phone calls on this node"+reasonIn(err, room.ErrCallLimit))
 		return
 	} else if err != nil {
 		a.noComponent(c, http.StatusBadRequest, id, component, err)

@@ -37,12 +37,12 @@ func (l *Local) Subscribe(ctx context.Context, id ID, component string, origins 
 
 // Dial implements ComponentService.
 func (l *Local) Dial(ctx context.Context, id ID, component, phoneNumber string) error {
-	return l.askComponent(ctx, id, component, callComponent{component, phoneNumber})
+	return l.askComponent(ctx, id, component, callComponent{id: component, number: phoneNumber})
 }
 
 // EndCall implements ComponentService.
 func (l *Local) EndCall(ctx context.Context, id ID, component string) error {
-	return l.askComponent(ctx, id, component, callComponent{id: component})
+	return l.askComponent(ctx, id, component, callComponent{id: component, hangUp: true})
 }
 
 func (l *Local) askComponent(ctx context.Context, id ID, component string, msg any) error {

@@ -64,6 +64,8 @@ var (
 	ErrSourceURI         = component.ErrSourceURI
 	ErrNoDiskSpace       = component.ErrNoDiskSpace
 	ErrRegistrar         = component.ErrRegistrar
+	ErrSIPCredentials    = component.ErrSIPCredentials
+	ErrCallLimit         = component.ErrCallLimit
 	ErrPhoneNumber       = component.ErrPhoneNumber
 	ErrInCall            = component.ErrInCall
 	ErrNoCredentials     = component.ErrNoCredentials

@@ -23,8 +23,11 @@ type (
 		id      string
 		origins []string
 	}
-	// callComponent has a SIP component call a number, or end its call: "".
-	callComponent struct{ id, number string }
+	// callComponent has a SIP component call a number, or end its call.
+	callComponent struct {
+		id, number string
+		hangUp     bool
+	}
 )
 
 // Messages of a component to its room.
@@ -106,7 +109,7 @@ func (r *roomActor) callComponent(m callComponent) error {
 		return ErrComponentNotFound
 	case r.state.components[i].Type != ComponentSIP:
 		return ErrComponentType
-	case m.number == "":
+	case m.hangUp:
 		r.state.seated[i].seat.HangUp()
 		return nil
 	}
@@ -114,7 +117,7 @@ func (r *roomActor) callComponent(m callComponent) error {
 	if err != nil {
 		return err
 	}
-	return r.state.seated[i].seat.Dial(number)
+	return r.state.seated[i].seat.Dial(r.state.seated[i].kind, number)
 }
 
 func (r *roomActor) subscribeComponent(m subscribeComponent) error {

@@ -40,6 +40,9 @@ type counted struct {
 	running prometheus.Gauge
 }
 
+// Unwrap gives a seat the optional methods of the kind.
+func (c counted) Unwrap() component.Kind { return c.Kind }
+
 // Run implements component.Kind.
 func (c counted) Run(ctx context.Context, s *component.Seat, o component.Options) error {
 	c.running.Inc()

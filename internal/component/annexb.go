@@ -22,7 +22,7 @@ type AnnexB struct {
 // NewAnnexB reads a stream.
 func NewAnnexB(r io.Reader) *AnnexB {
 	u := &AnnexB{nals: bufio.NewScanner(r)}
-	u.nals.Buffer(make([]byte, 64<<10), h264.MaxAccessUnitSize)
+	u.nals.Buffer(make([]byte, 64<<10), maxUnitBytes)
 	u.nals.Split(splitNAL)
 	return u
 }
@@ -48,12 +48,13 @@ func splitNAL(data []byte, end bool) (advance int, token []byte, err error) {
 	return from, nil, nil
 }
 
-// trimZeros: zeros at the end belong to the next start code.
-func trimZeros(nal []byte) []byte { return bytes.TrimRight(nal, "\x00") }
+// trimZeros: zeros at the end belong to the next start code. The result is never nil, which
+// would end the scanner at the end of its input.
+func trimZeros(nal []byte) []byte { return nal[:len(bytes.TrimRight(nal, "\x00"))] }
 
-// Next returns io.EOF after the last unit.
+// Next returns io.EOF after the last unit, and ErrFrameSize for one beyond the limits.
 func (u *AnnexB) Next() (unit [][]byte, err error) {
-	pictured := false
+	pictured, size := false, len(u.held)
 	if u.held != nil {
 		unit, pictured = append(unit, u.held), isSlice(u.held)
 		u.held = nil
@@ -68,11 +69,19 @@ func (u *AnnexB) Next() (unit [][]byte, err error) {
 			u.held = nal
 			return unit, nil
 		}
+		if size += len(nal); size > maxUnitBytes {
+			return nil, errUnitBytes
+		}
+		if len(unit) == maxUnitNALs {
+			return nil, errUnitNALs
+		}
 		pictured = pictured || isSlice(nal)
 		unit = append(unit, nal)
 	}
 	switch {
-	case errors.Is(u.nals.Err(), bufio.ErrTooLong), !u.any && u.nals.Err() == nil:
+	case errors.Is(u.nals.Err(), bufio.ErrTooLong):
+		return nil, errUnitBytes
+	case !u.any && u.nals.Err() == nil:
 		return nil, errAnnexB
 	case u.nals.Err() != nil:
 		return nil, u.nals.Err()

@@ -33,6 +33,7 @@ var (
 	ErrSourceURI         = errors.New("invalid source URI")
 	ErrNoDiskSpace       = errors.New("not enough disk space")
 	ErrRegistrar         = errors.New("invalid address of the registrar")
+	ErrSIPCredentials    = errors.New("invalid username or password for the registrar")
 	ErrNoCredentials     = errors.New("no credentials for S3")
 	ErrTwoCredentials    = errors.New("credentials for S3 in the request and in the environment")
 	ErrS3Settings        = errors.New("invalid S3 settings")

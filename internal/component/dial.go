@@ -2,6 +2,8 @@ package component
 
 import (
 	"errors"
+	"io"
+	"regexp"
 	"strings"
 )
 
@@ -9,7 +11,14 @@ import (
 var (
 	ErrPhoneNumber = errors.New("invalid phone number")
 	ErrInCall      = errors.New("already in a call")
+	ErrCallLimit   = errors.New("the node carries no more calls")
 )
+
+// maxDigits is well above the 15 digits of E.164, for the prefixes of providers and exchanges.
+const maxDigits = 64
+
+// trunkPrefix matches the (0) behind a country code, which only national calls dial.
+var trunkPrefix = regexp.MustCompile(`^([^0-9]*[0-9]+[^(]*)\( *0 *\)`)
 
 // PhoneNumber reads a number as people write it: with blanks, dots, hyphens and brackets.
 func PhoneNumber(text string) (string, error) {
@@ -18,28 +27,73 @@ func PhoneNumber(text string) (string, error) {
 			return -1
 		}
 		return r
-	}, text)
+	}, trunkPrefix.ReplaceAllString(text, "$1"))
 	digits := strings.TrimPrefix(number, "+")
-	if digits == "" || strings.Trim(digits, "0123456789") != "" {
+	if digits == "" || len(digits) > maxDigits || strings.Trim(digits, "0123456789") != "" {
 		return "", ErrPhoneNumber
 	}
 	return number, nil
 }
 
-// Dial has the component call a number. It makes one call in its life.
-func (s *Seat) Dial(number string) error {
-	if s.dialled.Swap(true) {
+// Caller is a Kind that makes calls.
+type Caller interface {
+	// Reserve takes what one call needs, without waiting. Error: ErrCallLimit.
+	Reserve() (io.Closer, error)
+}
+
+// Call is a request to call a number.
+type Call struct {
+	Number   string
+	Reserved io.Closer // of Caller.Reserve; the receiver closes it
+}
+
+// Dial has the component call a number. It makes one call in its life; after ErrCallLimit it
+// may try again.
+func (s *Seat) Dial(k Kind, number string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.dialled {
 		return ErrInCall
 	}
-	s.calls <- number
+	call := Call{Number: number}
+	if caller, ok := unwrap(k).(Caller); ok {
+		var err error
+		if call.Reserved, err = caller.Reserve(); err != nil {
+			return err
+		}
+	}
+	s.dialled = true
+	s.calls <- call
 	return nil
+}
+
+// unwrap is the Kind inside of those that decorate it.
+func unwrap(k Kind) Kind {
+	if outer, ok := k.(interface{ Unwrap() Kind }); ok {
+		return unwrap(outer.Unwrap())
+	}
+	return k
+}
+
+// endCalls releases what a call has reserved that the component never took, and refuses later ones.
+func (s *Seat) endCalls() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dialled = true
+	select {
+	case call := <-s.calls:
+		if call.Reserved != nil {
+			_ = call.Reserved.Close()
+		}
+	default:
+	}
 }
 
 // HangUp ends the component's call, or the wish for one.
 func (s *Seat) HangUp() { s.hangUp.Do(func() { close(s.hungUp) }) }
 
 // Calls has the number to call, when there is one.
-func (s *Seat) Calls() <-chan string { return s.calls }
+func (s *Seat) Calls() <-chan Call { return s.calls }
 
 // HungUp is closed when the call is to end.
 func (s *Seat) HungUp() <-chan struct{} { return s.hungUp }

@@ -1,14 +1,13 @@
 package component
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/bluenviron/gortsplib/v5/pkg/format/rtph264"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
-	prtp "github.com/pion/rtp"
 
 	"github.com/fjord-media/fjord/sfu"
-	"github.com/fjord-media/fjord/sfu/rtp"
 )
 
 // FMTP are the format parameters of all pictures that components publish (RFC 6184 §8.1):
@@ -24,16 +23,17 @@ type H264 struct {
 	Feed     *sfu.Feed
 	SPS, PPS []byte // the newest; a source may have them beside its stream
 
-	packets *rtph264.Encoder
+	packets  *rtph264.Encoder
+	problems *Problems
 }
 
-// NewH264 publishes to a feed.
-func NewH264(feed *sfu.Feed) (*H264, error) {
+// NewH264 publishes to a feed, and reports an SPS that does not parse.
+func NewH264(feed *sfu.Feed, problems *Problems) (*H264, error) {
 	e := &rtph264.Encoder{PayloadType: 96, PayloadMaxSize: payloadSize, PacketizationMode: 1}
 	if err := e.Init(); err != nil {
 		return nil, fmt.Errorf("H264: %w", err)
 	}
-	return &H264{Feed: feed, packets: e}, nil
+	return &H264{Feed: feed, packets: e, problems: problems}, nil
 }
 
 // Write publishes an access unit: the NAL units of one picture.
@@ -46,7 +46,8 @@ func (h *H264) Write(unit [][]byte, timestamp uint32) error {
 		}
 		switch h264.NALUType(nal[0] & 0x1f) {
 		case h264.NALUTypeSPS:
-			h.SPS = append([]byte(nil), nal...)
+			h.SPS = bytes.Clone(nal)
+			h.problems.Report("SPS", checkSPS(nal)) // still published: a browser may decode it
 		case h264.NALUTypePPS:
 			h.PPS = append([]byte(nil), nal...)
 		case h264.NALUTypeAccessUnitDelimiter, h264.NALUTypeFillerData:
@@ -75,26 +76,10 @@ func (h *H264) Write(unit [][]byte, timestamp uint32) error {
 	return nil
 }
 
-// Units puts the packets of a picture together. One goroutine uses it.
-type Units struct{ decoder *rtph264.Decoder }
-
-// NewUnits is for one stream.
-func NewUnits() (*Units, error) {
-	d := &rtph264.Decoder{PacketizationMode: 1}
-	if err := d.Init(); err != nil {
-		return nil, fmt.Errorf("H264: %w", err)
+func checkSPS(nal []byte) error {
+	var sps h264.SPS
+	if err := sps.Unmarshal(nal); err != nil {
+		return fmt.Errorf("the H264 sequence parameter set (SPS) does not parse: %w", err)
 	}
-	return &Units{d}, nil
-}
-
-// Add takes the next packet. It returns the access unit that the packet completes, or nil.
-func (u *Units) Add(p *rtp.Packet) [][]byte {
-	unit, err := u.decoder.Decode(&prtp.Packet{
-		Header:  prtp.Header{Version: 2, Marker: p.Marker, SequenceNumber: p.Sequence, Timestamp: p.Timestamp, SSRC: p.SSRC},
-		Payload: append([]byte(nil), p.Payload()...),
-	})
-	if err != nil {
-		return nil // not complete yet, or damaged: a key frame follows
-	}
-	return unit
+	return nil
 }

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu"
@@ -36,12 +35,12 @@ type Seat struct {
 	group   *run.Group
 	cancel  context.CancelCauseFunc
 
-	dialled atomic.Bool
-	calls   chan string
-	hungUp  chan struct{}
-	hangUp  sync.Once
+	calls  chan Call
+	hungUp chan struct{}
+	hangUp sync.Once
 
 	mu      sync.Mutex
+	dialled bool
 	member  *sfu.Member
 	tracks  []*sfu.Track // of the others, in the order of their coming
 	origins map[string]bool
@@ -56,7 +55,7 @@ func NewSeat(o SeatOptions) *Seat {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Seat{options: o, log: o.Logger, origins: map[string]bool{}, changed: make(chan struct{}), calls: make(chan string, 1), hungUp: make(chan struct{})}
+	return &Seat{options: o, log: o.Logger, origins: map[string]bool{}, changed: make(chan struct{}), calls: make(chan Call, 1), hungUp: make(chan struct{})}
 }
 
 // Run has a component take its seat, and returns when it and all it has begun have ended:
@@ -64,6 +63,7 @@ func NewSeat(o SeatOptions) *Seat {
 func (s *Seat) Run(ctx context.Context, room Room, k Kind, o Options) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	defer s.endCalls()
 	s.cancel = cancel
 	s.group = run.NewGroup(ctx, string(s.options.Type), s.log)
 	if err := room.AddEndpoint(s); err != nil {

@@ -45,13 +45,15 @@ func failures() []struct {
 		{room.ErrNoCredentials, "missing_s3_credentials", false},
 		{room.ErrTwoCredentials, "overridding_credentials", false},
 		{room.ErrTwoPrefixes, "overridding_path_prefix", false},
-		{room.ErrRegistrar, "invalid_registrar", false},         // of Fjord nodes
-		{room.ErrPhoneNumber, "invalid_phone_number", false},    // likewise
-		{room.ErrInCall, "already_in_call", false},              // likewise
-		{room.ErrSourceURI, "invalid_source_uri", false},        // of Fjord nodes
-		{room.ErrNoDiskSpace, "not_enough_disk_space", false},   // likewise
-		{room.ErrTrackNotFound, "track_not_found", false},       // likewise
-		{room.ErrPeerNotConnected, "peer_not_connected", false}, // likewise
+		{room.ErrRegistrar, "invalid_registrar", false},            // of Fjord nodes
+		{room.ErrPhoneNumber, "invalid_phone_number", false},       // likewise
+		{room.ErrSIPCredentials, "invalid_sip_credentials", false}, // likewise
+		{room.ErrCallLimit, "reached_calls_limit", false},          // likewise
+		{room.ErrInCall, "already_in_call", false},                 // likewise
+		{room.ErrSourceURI, "invalid_source_uri", false},           // of Fjord nodes
+		{room.ErrNoDiskSpace, "not_enough_disk_space", false},      // likewise
+		{room.ErrTrackNotFound, "track_not_found", false},          // likewise
+		{room.ErrPeerNotConnected, "peer_not_connected", false},    // likewise
 	}
 }
 

@@ -2,7 +2,6 @@
 package file
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -11,10 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
-
-	"github.com/bluenviron/mediacommon/v2/pkg/codecs/opus"
-	"github.com/thesyncim/gopus/container/ogg"
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/sfu"
@@ -23,6 +20,11 @@ import (
 // defaultRate is how many pictures a second a video file has, unless somebody says
 // otherwise: H264 alone does not tell.
 const defaultRate = 30
+
+const (
+	maxRate = 1000 // frames a second
+	maxPath = 4096 // bytes
+)
 
 // Kind is the component type "file".
 type Kind struct {
@@ -43,6 +45,9 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := k.probe(r); err != nil {
+		return nil, err
+	}
 	properties := map[string]any{"filePath": o.Text("filePath"), "framerate": nil}
 	if !r.sound {
 		properties["framerate"] = r.rate
@@ -52,6 +57,25 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 	}
 	return properties, nil
 }
+
+// probe refuses a video file whose first frame exceeds the limits. Run reports all other damage.
+func (k Kind) probe(r request) error {
+	if r.sound {
+		return nil
+	}
+	file, err := k.open(&r)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if _, err := component.NewAnnexB(io.LimitReader(file, maxProbe)).Next(); errors.Is(err, component.ErrFrameSize) {
+		return fmt.Errorf("%w: %w", component.ErrFileType, err)
+	}
+	return nil
+}
+
+// maxProbe is how many bytes probe reads at most: more than the largest frame.
+const maxProbe = 9 << 20
 
 // read checks in the original's order: the path, the framerate, the type.
 func (k Kind) read(o component.Options) (request, error) {
@@ -65,6 +89,9 @@ func (k Kind) read(o component.Options) (request, error) {
 	rate, given := o.Number("framerate")
 	if given && rate <= 0 {
 		return r, component.ErrFramerate
+	}
+	if given && rate > maxRate {
+		return r, fmt.Errorf("%w: the maximum is %d", component.ErrFramerate, maxRate)
 	}
 	switch strings.ToLower(filepath.Ext(r.path)) {
 	case ".h264":
@@ -90,6 +117,9 @@ func (k Kind) open(r *request) (*os.File, error) {
 		return nil, component.ErrFileNotFound
 	}
 	defer root.Close()
+	if len(r.path) > maxPath {
+		return nil, openError(syscall.ENAMETOOLONG)
+	}
 	name := strings.TrimLeft(r.path, "/")
 	if _, err := root.Stat(name); err != nil {
 		name = strings.ReplaceAll(name, `\`, "/")
@@ -98,20 +128,30 @@ func (k Kind) open(r *request) (*os.File, error) {
 		return nil, component.ErrFilePath
 	}
 	r.path = name
-	file, err := root.Open(name)
+	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a named pipe would block until it has a writer
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
 		return nil, component.ErrFileNotFound
 	case err != nil && strings.Contains(err.Error(), "escapes"): // there is no name for it
 		return nil, component.ErrFilePath
 	case err != nil:
-		return nil, fmt.Errorf("open source: %w", err)
+		return nil, openError(err)
 	}
 	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
 		_ = file.Close()
 		return nil, component.ErrFileNotFound
 	}
 	return file, nil
+}
+
+// openError tells a path that cannot work from a failure of the node.
+func openError(err error) error {
+	for _, cause := range []syscall.Errno{syscall.ENAMETOOLONG, syscall.ELOOP, syscall.EINVAL, syscall.EACCES, syscall.ENXIO, syscall.EOPNOTSUPP} {
+		if errors.Is(err, cause) {
+			return fmt.Errorf("%w: %w", component.ErrFilePath, cause)
+		}
+	}
+	return fmt.Errorf("open source: %w", err)
 }
 
 // Run implements component.Kind.
@@ -129,14 +169,16 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 	if err != nil {
 		return err
 	}
-	clock := &pace{begun: time.Now()}
+	clock, problems := &pace{begun: time.Now()}, component.NewProblems(s)
 	for {
 		file, err := k.open(&r)
 		if err != nil {
 			return err
 		}
 		before := clock.played
-		err = play(ctx, file, feed, clock, r)
+		stop := context.AfterFunc(ctx, func() { _ = file.Close() }) // a reader may be skipping gigabytes of damage
+		err = play(ctx, file, feed, clock, problems, r)
+		stop()
 		_ = file.Close()
 		switch {
 		case ctx.Err() != nil:
@@ -173,8 +215,8 @@ func (p *pace) ticks(rate int) uint32 {
 	return uint32(int64(p.played/time.Microsecond) * int64(rate) / 1_000_000)
 }
 
-func playVideo(ctx context.Context, file io.Reader, feed *sfu.Feed, clock *pace, r request) error {
-	out, err := component.NewH264(feed)
+func playVideo(ctx context.Context, file io.Reader, feed *sfu.Feed, clock *pace, problems *component.Problems, r request) error {
+	out, err := component.NewH264(feed, problems)
 	if err != nil {
 		return err
 	}
@@ -198,13 +240,13 @@ func playVideo(ctx context.Context, file io.Reader, feed *sfu.Feed, clock *pace,
 	}
 }
 
-func playSound(ctx context.Context, file io.Reader, feed *sfu.Feed, clock *pace, _ request) error {
-	packets, err := ogg.NewReader(bufio.NewReader(file))
+func playSound(ctx context.Context, file io.Reader, feed *sfu.Feed, clock *pace, problems *component.Problems, _ request) error {
+	packets, err := newOggReader(file, func(err error) { problems.Report("audio", fmt.Errorf("part of the file is skipped: %w", err)) })
 	if err != nil {
 		return err
 	}
 	for {
-		packet, _, err := packets.ReadPacket()
+		packet, samples, err := packets.next()
 		if errors.Is(err, io.EOF) {
 			clock.wait(ctx, 0)
 			return nil
@@ -212,11 +254,8 @@ func playSound(ctx context.Context, file io.Reader, feed *sfu.Feed, clock *pace,
 		if err != nil {
 			return err
 		}
-		if len(packet) == 0 {
-			continue
-		}
 		timestamp := clock.ticks(48000)
-		if !clock.wait(ctx, time.Duration(opus.PacketDuration2(packet))*time.Second/48000) {
+		if !clock.wait(ctx, time.Duration(samples)*time.Second/48000) {
 			return nil
 		}
 		if err := feed.Write(packet, timestamp, false); err != nil {

@@ -2,17 +2,17 @@
 package rtsp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
-	"net/url"
-	"strings"
+	"math"
 	"sync"
 	"time"
 
 	"github.com/bluenviron/gortsplib/v5"
-	"github.com/bluenviron/gortsplib/v5/pkg/base"
 	"github.com/bluenviron/gortsplib/v5/pkg/description"
 	"github.com/bluenviron/gortsplib/v5/pkg/format"
 	"github.com/pion/rtp"
@@ -31,63 +31,23 @@ type Kind struct{}
 
 // Check implements component.Kind.
 func (Kind) Check(o component.Options) (map[string]any, error) {
-	text := o.Text("sourceUri")
-	if _, err := parse(text); err != nil {
+	source, err := parse(o.Text("sourceUri"))
+	if err != nil {
 		return nil, err
 	}
 	return map[string]any{
-		"sourceUri": masked(text), "rtpPort": o.Or("rtpPort", defaultPort), "reconnectDelay": o.Or("reconnectDelay", defaultDelay),
+		"sourceUri": source.shown, "rtpPort": o.Or("rtpPort", defaultPort), "reconnectDelay": o.Or("reconnectDelay", defaultDelay),
 		"keepAliveInterval": o.Or("keepAliveInterval", 15000), "pierceNat": o["pierceNat"] == nil || o.Is("pierceNat"),
 	}, nil
 }
 
-// parse reads a URI as people type it: with blanks around it, or with characters in the
-// password that a URI has other uses for.
-func parse(text string) (*base.URL, error) {
-	text = strings.TrimSpace(text)
-	scheme, rest, ok := strings.Cut(text, "://")
-	scheme = strings.ToLower(scheme)
-	if !ok || scheme != "rtsp" && scheme != "rtsps" {
-		return nil, fmt.Errorf("%w: it has to begin with rtsp:// or rtsps://", component.ErrSourceURI)
-	}
-	u, err := base.ParseURL(scheme + "://" + rest)
-	if at := strings.LastIndex(rest, "@"); err != nil && at > 0 {
-		name, password, _ := strings.Cut(rest[:at], ":")
-		u, err = base.ParseURL(scheme + "://" + url.UserPassword(name, password).String() + rest[at:])
-	}
-	switch {
-	case err != nil:
-		var reason *url.Error // which quotes the URI, and its password
-		if errors.As(err, &reason) {
-			err = reason.Err
-		}
-		return nil, fmt.Errorf("%w: %w", component.ErrSourceURI, err)
-	case u.Hostname() == "":
-		return nil, fmt.Errorf("%w: it names no host", component.ErrSourceURI)
-	}
-	if u.Port() == "" {
-		u.Host = strings.TrimSuffix(u.Host, ":") + map[string]string{"rtsp": ":554", "rtsps": ":322"}[scheme]
-	}
-	return u, nil
-}
-
-// masked is the URI without its password.
-func masked(text string) string {
-	scheme, rest, _ := strings.Cut(text, "://")
-	at := strings.LastIndex(rest, "@")
-	name, _, ok := strings.Cut(rest[:max(at, 0)], ":")
-	if !ok {
-		return text
-	}
-	return scheme + "://" + name + ":********" + rest[at:]
-}
-
 // camera is a source, whose tracks stay published while it is away.
 type camera struct {
-	seat    *component.Seat
-	uri     *base.URL
-	port    int
-	onlyTCP bool // UDP has failed
+	source
+	seat     *component.Seat
+	problems *component.Problems
+	port     int
+	onlyTCP  bool // UDP has failed
 
 	video *component.H264
 	sound *sfu.Feed
@@ -95,22 +55,23 @@ type camera struct {
 
 // Run implements component.Kind.
 func (Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
-	uri, err := parse(o.Text("sourceUri"))
+	source, err := parse(o.Text("sourceUri"))
 	if err != nil {
 		return err
 	}
-	c := &camera{seat: s, uri: uri, port: o.Or("rtpPort", defaultPort)}
+	c := &camera{source: source, seat: s, problems: component.NewProblems(s), port: o.Or("rtpPort", defaultPort)}
 	for {
 		played, err := c.play(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
-		wait := time.Duration(o.Or("reconnectDelay", defaultDelay)) * time.Millisecond
+		wait := time.Duration(min(o.Or("reconnectDelay", defaultDelay), math.MaxInt32)) * time.Millisecond
 		if !played && !c.onlyTCP && errors.Is(err, errPorts) {
 			c.onlyTCP, wait = true, 0
 		}
-		s.Set("problem", fmt.Sprint(err))
-		s.Log().Warn("camera is not there", "host", uri.Host, "reason", err, slog.Duration("next_try_in", wait))
+		err = c.redact(err)
+		c.problems.Disconnected(err)
+		s.Log().Warn("camera is not there", "host", c.host(), "reason", err, slog.Duration("next_try_in", wait))
 		select {
 		case <-ctx.Done():
 			return nil
@@ -124,16 +85,7 @@ var errPorts = errors.New("UDP is not possible")
 
 // play connects to the camera, and returns when it is gone.
 func (c *camera) play(ctx context.Context) (played bool, err error) {
-	client := &gortsplib.Client{
-		Scheme: c.uri.Scheme, Host: c.uri.Host, UserAgent: "fjord",
-		OnTransportSwitch: func(err error) { c.seat.Log().Info("camera sends over TCP", "host", c.uri.Host, "reason", err) },
-		OnPacketsLost:     func(uint64) {},
-		OnDecodeError:     func(error) {},
-	}
-	if c.onlyTCP {
-		tcp := gortsplib.ProtocolTCP
-		client.Protocol = &tcp
-	}
+	client := c.newClient()
 	if err := client.Start(); err != nil {
 		return false, fmt.Errorf("start: %w", err)
 	}
@@ -147,15 +99,21 @@ func (c *camera) play(ctx context.Context) (played bool, err error) {
 	if err := c.setupVideo(client, session, times); err != nil {
 		return false, err
 	}
-	if err := c.setupSound(client, session, times); err != nil {
-		return false, err
+	media, form, convert, unusable := findSound(session)
+	if media != nil {
+		if err := c.setupSound(client, session, media, form, convert, times); err != nil {
+			return false, err
+		}
 	}
 	if _, err := client.Play(nil); err != nil {
 		return false, fmt.Errorf("play: %w", err)
 	}
-	c.seat.Set("problem", nil)
-	c.seat.Log().Info("camera plays", "host", c.uri.Host)
-	return true, client.Wait()
+	c.problems.Report(component.Connection, nil)
+	if unusable != nil {
+		c.problems.Report("audio", fmt.Errorf("the camera's audio is left out: %w", c.redact(unusable)))
+	}
+	c.seat.Log().Info("camera plays", "host", c.host())
+	return true, cmp.Or(client.Wait(), io.EOF)
 }
 
 func (c *camera) setupVideo(client *gortsplib.Client, session *description.Session, times *times) error {
@@ -164,11 +122,14 @@ func (c *camera) setupVideo(client *gortsplib.Client, session *description.Sessi
 	if media == nil {
 		return errors.New("it has no picture in H264, which rooms need")
 	}
-	decoder, err := h264.CreateDecoder()
-	if err != nil {
-		return fmt.Errorf("H264: %w", err)
+	if h264.PacketizationMode > 1 {
+		return fmt.Errorf("H264: unsupported packetization mode: %d", h264.PacketizationMode)
 	}
-	if _, err := client.Setup(session.BaseURL, media, c.port, c.port+1); err != nil {
+	units, err := component.NewUnits()
+	if err != nil {
+		return err
+	}
+	if err := setup(client, session, media, h264, c.port, c.port+1); err != nil {
 		if !c.onlyTCP {
 			err = fmt.Errorf("%w: %w", errPorts, err)
 		}
@@ -181,7 +142,7 @@ func (c *camera) setupVideo(client *gortsplib.Client, session *description.Sessi
 		if err != nil {
 			return err
 		}
-		if c.video, err = component.NewH264(feed); err != nil {
+		if c.video, err = component.NewH264(feed, c.problems); err != nil {
 			return err
 		}
 	} else {
@@ -191,26 +152,20 @@ func (c *camera) setupVideo(client *gortsplib.Client, session *description.Sessi
 	if h264.SPS != nil && h264.PPS != nil {
 		video.SPS, video.PPS = h264.SPS, h264.PPS
 	}
-	c.receive(client, media, h264, "picture", func(p *rtp.Packet) error {
-		unit, err := decoder.Decode(p)
-		if err != nil {
-			return nil // not complete yet, or damaged: the next key frame mends it
+	c.receive(client, media, h264, "video", func(p *rtp.Packet) (bool, error) {
+		unit, err := units.Decode(p.Header, p.Payload)
+		if unit == nil {
+			return false, err
 		}
 		times.tell(client, media, p, video.Feed)
-		return video.Write(unit, p.Timestamp)
+		return true, video.Write(unit, p.Timestamp)
 	})
 	return nil
 }
 
-func (c *camera) setupSound(client *gortsplib.Client, session *description.Session, times *times) error {
-	media, form, convert, err := findSound(session)
+func (c *camera) setupSound(client *gortsplib.Client, session *description.Session, media *description.Media, form format.Format, convert converter, times *times) error {
+	err := setup(client, session, media, form, 0, 0)
 	if err != nil {
-		c.seat.Log().Warn("camera's sound is left out", "host", c.uri.Host, "reason", err)
-	}
-	if media == nil || err != nil {
-		return nil
-	}
-	if _, err := client.Setup(session.BaseURL, media, 0, 0); err != nil {
 		return fmt.Errorf("set up sound: %w", err)
 	}
 	if c.sound == nil {
@@ -221,21 +176,45 @@ func (c *camera) setupSound(client *gortsplib.Client, session *description.Sessi
 		c.sound.Restart()
 	}
 	feed := c.sound
-	c.receive(client, media, form, "sound", func(p *rtp.Packet) error {
+	c.receive(client, media, form, "audio", func(p *rtp.Packet) (published bool, err error) {
 		if form.ClockRate() == 48000 { // else the timestamps are others
 			times.tell(client, media, p, feed)
 		}
-		return convert(p, func(packet []byte, timestamp uint32) error { return feed.Write(packet, timestamp, false) })
+		err = convert(p, func(packet []byte, timestamp uint32) error {
+			published = true
+			return feed.Write(packet, timestamp, false)
+		})
+		return published, err
 	})
 	return nil
 }
 
-// receive has a function take packets. What a library calls could end the program.
-func (c *camera) receive(client *gortsplib.Client, media *description.Media, form format.Format, what string, take func(*rtp.Packet) error) {
+// setup requests one format of a media. The library would also keep time for the others, with
+// clock rates that nothing has checked.
+func setup(client *gortsplib.Client, session *description.Session, media *description.Media, form format.Format, rtpPort, rtcpPort int) error {
+	media.Formats = []format.Format{form}
+	_, err := client.Setup(session.BaseURL, media, rtpPort, rtcpPort)
+	return err
+}
+
+// damageTime is how long a track must fail without a good frame before that is a problem.
+// Packet loss causes shorter failures.
+const damageTime = time.Second
+
+// receive passes packets to take, on a goroutine of the library, where a panic would end the node.
+func (c *camera) receive(client *gortsplib.Client, media *description.Media, form format.Format, part string, take func(*rtp.Packet) (published bool, err error)) {
+	var failing time.Time
 	client.OnPacketRTP(media, form, func(p *rtp.Packet) {
-		c.seat.Guard(what, func() {
-			if err := take(p); err != nil {
-				c.seat.Log().Debug("camera's packet", "reason", err)
+		c.seat.Guard(part, func() {
+			switch published, err := take(p); {
+			case err == nil && published:
+				failing = time.Time{}
+				c.problems.Report(part, nil)
+			case err == nil:
+			case errors.Is(err, component.ErrFrameSize), !failing.IsZero() && time.Since(failing) >= damageTime:
+				c.problems.Report(part, fmt.Errorf("the camera's %s is dropped: %w", part, err))
+			case failing.IsZero():
+				failing = time.Now()
 			}
 		})
 	})

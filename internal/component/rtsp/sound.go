@@ -6,6 +6,7 @@ import (
 
 	"github.com/bluenviron/gortsplib/v5/pkg/description"
 	"github.com/bluenviron/gortsplib/v5/pkg/format"
+	"github.com/bluenviron/gortsplib/v5/pkg/format/rtpmpeg4audio"
 	"github.com/pion/rtp"
 
 	"github.com/fjord-media/fjord/internal/component/sound"
@@ -32,6 +33,9 @@ func findSound(session *description.Session) (media *description.Media, form for
 func newConverter(f format.Format) (converter, error) {
 	switch f := f.(type) {
 	case *format.Opus:
+		if f.ChannelCount > 2 {
+			return nil, fmt.Errorf("audio with %d channels is not supported", f.ChannelCount)
+		}
 		return func(p *rtp.Packet, emit func([]byte, uint32) error) error { return emit(p.Payload, p.Timestamp) }, nil
 	case *format.G711:
 		return convertG711(f)
@@ -51,9 +55,15 @@ func convertG711(f *format.G711) (converter, error) {
 	}, nil
 }
 
+// maxFragments is how many packets one AAC frame may have.
+const maxFragments = 64
+
 func convertAAC(f *format.MPEG4Audio) (converter, error) {
 	if f.Config == nil || f.Config.ChannelConfig < 1 || f.Config.ChannelConfig > 2 {
 		return nil, errors.New("AAC without a configuration, or with more than two channels")
+	}
+	if max(f.SizeLength, f.IndexLength, f.IndexDeltaLength) > 32 { // the decoder's lengths would overflow
+		return nil, errors.New("AAC with header fields of more than 32 bits")
 	}
 	count := int(f.Config.ChannelConfig) // the same, up to two
 	units, err := f.CreateDecoder()
@@ -68,11 +78,24 @@ func convertAAC(f *format.MPEG4Audio) (converter, error) {
 	if err != nil {
 		return nil, err
 	}
+	fragments := 0
 	return func(p *rtp.Packet, emit func([]byte, uint32) error) error {
-		list, err := units.Decode(p)
-		if err != nil {
-			return nil // not complete yet
+		// The decoder keeps thousands of one-byte fragments, each with its whole packet.
+		if fragments++; fragments > maxFragments {
+			fragments = 0
+			if units, err = f.CreateDecoder(); err != nil {
+				return fmt.Errorf("AAC: %w", err)
+			}
+			return fmt.Errorf("an AAC frame has more than %d packets", maxFragments)
 		}
+		list, err := units.Decode(p)
+		if errors.Is(err, rtpmpeg4audio.ErrMorePacketsNeeded) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("AAC: %w", err)
+		}
+		fragments = 0
 		at := p.Timestamp
 		for _, unit := range list {
 			pcm, err := decode(unit)

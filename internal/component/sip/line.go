@@ -32,10 +32,7 @@ const (
 	pieceSize = phoneRate / 50 // 20 ms
 )
 
-var (
-	errNoPort = fmt.Errorf("all ports from %d to %d are taken", firstPort, lastPort)
-	errSound  = errors.New("the phone speaks neither A-law nor µ-law")
-)
+var errSound = errors.New("the phone speaks neither A-law nor µ-law")
 
 // line carries the sound of a call.
 type line struct {
@@ -52,7 +49,7 @@ func openLine() (*line, error) {
 			return &line{UDPConn: conn, port: port}, nil
 		}
 	}
-	return nil, errNoPort
+	return nil, fmt.Errorf("%w: no even UDP port from %d to %d is free", component.ErrCallLimit, firstPort, lastPort)
 }
 
 // offer describes our side (RFC 3264).

@@ -6,9 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"strconv"
-	"strings"
+	"io"
+	"maps"
 	"time"
 
 	"github.com/emiago/sipgo"
@@ -27,41 +26,19 @@ const (
 // Kind is the component type "sip".
 type Kind struct{ Agent *Agent }
 
-// account is what a provider knows the room by.
-type account struct {
-	host               string
-	port               int
-	username, password string
-}
-
-func (a account) uri(user string) sip.Uri {
-	return sip.Uri{Scheme: "sip", User: user, Host: a.host, Port: a.port}
-}
-
-func read(o component.Options) (account, error) {
-	given, _ := o["registrarCredentials"].(map[string]any)
-	fields := component.Options(given)
-	a := account{host: strings.TrimPrefix(strings.TrimSpace(fields.Text("address")), "sip:"), port: defaultPort, username: fields.Text("username"), password: fields.Text("password")}
-	if host, port, err := net.SplitHostPort(a.host); err == nil {
-		n, err := strconv.ParseUint(port, 10, 16)
-		if err != nil || n == 0 {
-			return a, component.ErrRegistrar
-		}
-		a.host, a.port = host, int(n)
-	}
-	if a.host == "" || strings.ContainsAny(a.host, " /@:") {
-		return a, component.ErrRegistrar
-	}
-	return a, nil
-}
-
 // Check implements component.Kind.
 func (Kind) Check(o component.Options) (map[string]any, error) {
 	if _, err := read(o); err != nil {
 		return nil, err
 	}
-	return map[string]any{"registrarCredentials": o["registrarCredentials"]}, nil
+	given, _ := o["registrarCredentials"].(map[string]any)
+	shown := maps.Clone(given)
+	shown["password"] = "********" // other nodes read the properties, and Fishjam shows them as they are
+	return map[string]any{"registrarCredentials": shown}, nil
 }
+
+// Reserve implements component.Caller: a call needs a UDP port.
+func (Kind) Reserve() (io.Closer, error) { return openLine() }
 
 // Run implements component.Kind: it ends with the call.
 func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
@@ -93,9 +70,9 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 		}
 	})
 	select {
-	case number := <-s.Calls():
+	case dialed := <-s.Calls():
 		c := call{seat: s, account: account, cache: cache, ip: k.Agent.IP}
-		return c.make(ctx, number)
+		return c.make(ctx, dialed.Number, dialed.Reserved.(*line))
 	case <-s.HungUp():
 	case <-ctx.Done():
 	}
@@ -113,11 +90,11 @@ type registration struct {
 func (r registration) renew(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, registerLimit)
 	defer cancel()
-	request := sip.NewRequest(sip.REGISTER, r.account.uri(r.account.username))
-	from := &sip.FromHeader{Address: sip.Uri{Scheme: "sip", User: r.account.username, Host: r.account.host}}
+	request := sip.NewRequest(sip.REGISTER, r.account.uri(r.account.user()))
+	from := &sip.FromHeader{Address: sip.Uri{Scheme: "sip", User: r.account.user(), Host: r.account.host}}
 	from.Params.Add("tag", sip.GenerateTagN(16))
 	request.AppendHeader(from)
-	request.AppendHeader(&sip.ContactHeader{Address: sip.Uri{Scheme: "sip", User: r.account.username, Host: r.ip, Port: r.port}})
+	request.AppendHeader(&sip.ContactHeader{Address: sip.Uri{Scheme: "sip", User: r.account.user(), Host: r.ip, Port: r.port}})
 	answer, err := r.client.Do(ctx, request, sipgo.ClientRequestRegisterBuild)
 	if err == nil && (answer.StatusCode == sip.StatusUnauthorized || answer.StatusCode == sip.StatusProxyAuthRequired) {
 		answer, err = r.client.DoDigestAuth(ctx, request, answer, sipgo.DigestAuth{Username: r.account.username, Password: r.account.password})
@@ -140,11 +117,7 @@ type call struct {
 }
 
 // make calls a number, and returns when the call is over, however that came.
-func (c call) make(ctx context.Context, number string) error {
-	line, err := openLine()
-	if err != nil {
-		return err
-	}
+func (c call) make(ctx context.Context, number string, line *line) error {
 	defer line.Close()
 	ringing, cancel := context.WithCancel(ctx)
 	defer cancel()

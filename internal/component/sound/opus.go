@@ -23,8 +23,19 @@ func NewDecoder() (*Decoder, error) {
 	return &Decoder{opus: d, pcm: make([]float32, config.MaxPacketSamples*channels)}, nil
 }
 
-// Decode returns interleaved samples, valid until the next call.
-func (d *Decoder) Decode(packet []byte) ([]float32, error) {
+// Decode returns interleaved samples, valid until the next call. A panic of the codec is an
+// error: one peer's packet must not end the mix of a whole room.
+func (d *Decoder) Decode(packet []byte) (pcm []float32, err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			d.opus.Reset()
+			pcm, err = nil, fmt.Errorf("opus: the decoder failed: %v", v)
+		}
+	}()
+	return d.decode(packet)
+}
+
+func (d *Decoder) decode(packet []byte) ([]float32, error) {
 	n, err := d.opus.Decode(packet, d.pcm)
 	if err != nil {
 		return nil, fmt.Errorf("opus: %w", err)
@@ -51,10 +62,13 @@ type Encoder struct {
 // NewEncoder makes one for sound of so many samples a second and channels.
 func NewEncoder(rate, count int) (*Encoder, error) {
 	e := &Encoder{rate: rate, packet: make([]byte, 1275)}
+	if count < 1 || count > channels {
+		return nil, fmt.Errorf("audio with %d channels is not supported", count)
+	}
 	own := rate
 	if !slices.Contains([]int{8000, 12000, 16000, 24000, 48000}, rate) {
 		if rate < 4000 || rate > 192000 {
-			return nil, fmt.Errorf("sound of %d Hz is not supported", rate)
+			return nil, fmt.Errorf("audio of %d Hz is not supported", rate)
 		}
 		own = Rate
 		e.resampler = NewResampler(rate, own, count)

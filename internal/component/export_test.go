@@ -1,0 +1,4 @@
+package component
+
+// CheckSPS is for the fuzz targets.
+var CheckSPS = checkSPS

@@ -1,0 +1,78 @@
+package component
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	maxProblem = 500 // bytes of one cause: it may quote what a source sent
+	// problemLogPeriod is the least time between two log lines about one part.
+	problemLogPeriod = time.Minute
+)
+
+// Connection is the part that Disconnected reports.
+const Connection = "connection"
+
+// Problems shows what is wrong with the parts of a source in the component's "problem"
+// property. Any goroutine may use it.
+type Problems struct {
+	seat *Seat
+
+	mu     sync.Mutex
+	causes map[string]string // by part
+	logged map[string]time.Time
+}
+
+// NewProblems starts with no problem.
+func NewProblems(s *Seat) *Problems {
+	return &Problems{seat: s, causes: map[string]string{}, logged: map[string]time.Time{}}
+}
+
+// Report shows and logs the problem of a part; nil clears it. The first cause stays until it
+// is cleared, so a caller may report each packet.
+func (p *Problems) Report(part string, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if _, shown := p.causes[part]; shown == (err != nil) {
+		return
+	}
+	if err == nil {
+		delete(p.causes, part)
+	} else {
+		p.causes[part] = cause(err)
+		if time.Since(p.logged[part]) >= problemLogPeriod {
+			p.logged[part] = time.Now()
+			p.seat.Log().Warn("source has a problem", "reason", p.causes[part])
+		}
+	}
+	p.show()
+}
+
+// Disconnected replaces all problems with one of the part Connection. It does not log.
+func (p *Problems) Disconnected(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	clear(p.causes)
+	p.causes[Connection] = cause(err)
+	p.show()
+}
+
+func (p *Problems) show() {
+	if len(p.causes) == 0 {
+		p.seat.Set("problem", nil)
+		return
+	}
+	p.seat.Set("problem", strings.Join(slices.Sorted(maps.Values(p.causes)), "; "))
+}
+
+func cause(err error) string {
+	text := err.Error()
+	if len(text) > maxProblem {
+		text = text[:maxProblem] + "…"
+	}
+	return strings.ToValidUTF8(text, "?")
+}
