@@ -17,6 +17,13 @@ import (
 // limit is how many bytes wait for a reader: some thousand lines.
 const limit = 1 << 20
 
+// maxLine is where a line is cut. Any line then fits the empty queue, so lines are only
+// lost while the writer has work, after which it reports them.
+const (
+	maxLine = limit / 8
+	cutMark = " [cut]\n"
+)
+
 // syncTime is how long Sync waits for a reader.
 const syncTime = time.Second
 
@@ -56,16 +63,20 @@ func New(out io.Writer, notice func(lost int) []byte) *Writer {
 
 // Write queues a line. It neither waits nor fails.
 func (w *Writer) Write(line []byte) (int, error) {
+	n := len(line)
+	if n > maxLine {
+		line = append(line[:maxLine:maxLine], cutMark...)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.lost > 0 || w.size+len(line) > limit {
 		w.lost++
-		return len(line), nil
+		return n, nil
 	}
 	w.lines = append(w.lines, append([]byte(nil), line...))
 	w.size += len(line)
 	w.changed.Broadcast()
-	return len(line), nil
+	return n, nil
 }
 
 // write writes each line by itself, so that those of several processes do not

@@ -106,3 +106,21 @@ func TestLinesAreWhole(t *testing.T) {
 		t.Errorf("lines: %v", next)
 	}
 }
+
+// TestLongLine: a line beyond the queue's size is cut, and the log continues.
+func TestLongLine(t *testing.T) {
+	p := &pipe{reading: make(chan struct{})}
+	close(p.reading)
+	w := New(p, notice)
+	long := strings.Repeat("x", 2*limit) + "\n"
+	if n, err := w.Write([]byte(long)); n != len(long) || err != nil {
+		t.Fatal(n, err)
+	}
+	_, _ = w.Write([]byte("next\n"))
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if want := long[:maxLine] + cutMark + "next\n"; p.text.String() != want {
+		t.Errorf("%d bytes, want %d", p.text.Len(), len(want))
+	}
+}

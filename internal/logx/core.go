@@ -30,7 +30,8 @@ func (c *core) Check(entry zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.Che
 // Write writes one line.
 func (c *core) Write(entry zapcore.Entry, fields []zapcore.Field) error {
 	all := append(c.fields[:len(c.fields):len(c.fields)], fields...)
-	_, err := c.out.Write(c.render(entry, pairs(all)))
+	entry.Message = cut(entry.Message, maxMessage)
+	_, err := c.out.Write(c.render(entry, cutValues(pairs(all))))
 	return err
 }
 

@@ -38,7 +38,7 @@ func NewRepeats(log *slog.Logger) *Repeats {
 // Log writes the line unless one about the same cause was written within the hour. It
 // says whether it did.
 func (r *Repeats) Log(level slog.Level, cause, message string, args ...any) (written bool) {
-	hidden, written := r.due(cause, time.Now())
+	hidden, written := r.due(cut(cause, maxValue), time.Now())
 	if hidden > 0 {
 		args = append(args, "repeated", hidden)
 	}
