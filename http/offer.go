@@ -10,6 +10,7 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -84,8 +85,16 @@ func (a *api) takeOffer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		return
 	}
 	text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxOffer))
-	if err != nil {
-		writeError(w, http.StatusRequestEntityTooLarge, "The offer is too large")
+	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
+		writeError(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("The offer is too large: at most %d KiB are allowed", maxOffer>>10))
+		return
+	} else if err != nil {
+		writeError(w, http.StatusBadRequest, "Invalid offer: its body is incomplete")
+		return
+	}
+	offer, fault := readOffer(string(text), request)
+	if fault != nil && a.isDisconnected(ctx, request.claims) { // so the room reports no connection
+		refuseOffer(w, fault)
 		return
 	}
 	o := &offerer{events: make(chan serverEvent, 64), over: make(chan struct{}), origin: r.URL.Query().Get("origin")}
@@ -98,8 +107,13 @@ func (a *api) takeOffer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		a.offerFailed(ctx, w, r, id, err)
 		return
 	}
+	if fault != nil { // after the join, whose 404, 409 or redirect comes first
+		o.end(fault)
+		refuseOffer(w, fault)
+		return
+	}
 	a.Offers.add(request.claims, o)
-	answer, err := o.negotiate(ctx, string(text), request)
+	answer, err := o.negotiate(ctx, offer, request)
 	if err != nil {
 		o.end(err)
 		writeError(w, http.StatusNotAcceptable, err.Error())
@@ -113,6 +127,41 @@ func (a *api) takeOffer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	w.Header().Set("Location", url.PathEscape(request.claims.Room)+"/"+url.PathEscape(request.claims.Peer))
 	w.WriteHeader(http.StatusCreated)
 	_, _ = io.WriteString(w, answer)
+}
+
+// checkedOffer is the data of the media event sdpOffer.
+type checkedOffer struct {
+	sdp    string
+	tracks map[string]string // ids by mid
+}
+
+// readOffer checks an offer, and gives its tracks their ids.
+func readOffer(text string, request offerRequest) (checkedOffer, error) {
+	own := "a=sendonly"
+	if request.watch {
+		own = "a=recvonly"
+	}
+	offer := checkedOffer{sdp: strings.ReplaceAll(text, "a=sendrecv", own), tracks: map[string]string{}}
+	// The room must parse the bytes that are checked here, and JSON replaces invalid UTF-8.
+	offer.sdp = strings.ToValidUTF8(offer.sdp, "?")
+	if encoded, _ := json.Marshal(offer.sdp); len(encoded) > 3*maxOffer { // a media event has 1 MiB at most
+		return offer, errors.New("it is not SDP")
+	}
+	mids, err := room.CheckOffer(offer.sdp, !request.watch)
+	for _, mid := range mids {
+		offer.tracks[mid] = request.claims.Peer + ":" + mid
+	}
+	return offer, err
+}
+
+func refuseOffer(w http.ResponseWriter, fault error) {
+	writeError(w, http.StatusBadRequest, fmt.Sprintf("Invalid offer: %.300v", fault))
+}
+
+// isDisconnected reports whether a peer exists and is not connected.
+func (a *api) isDisconnected(ctx context.Context, c token.Claims) bool {
+	r, err := a.Rooms.Get(ctx, room.ID(c.Room))
+	return err == nil && slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.ID == c.Peer && p.Status == room.Disconnected })
 }
 
 // oldestSource is who has published for longest.
@@ -208,7 +257,7 @@ func (o *offerer) stop() {
 func (o *offerer) Takes(owner string) bool { return owner == o.origin }
 
 // Lost implements room.OneOffer.
-func (o *offerer) Lost() { o.end(errors.New("nothing comes from the client")) }
+func (o *offerer) Lost() { o.end(errors.New("the media connection has ended")) }
 
 func (o *offerer) end(reason error) {
 	o.stop()
@@ -223,10 +272,10 @@ var (
 )
 
 // negotiate says what a client of the peer socket would, and returns the answer.
-func (o *offerer) negotiate(ctx context.Context, offer string, request offerRequest) (string, error) {
-	own, wanted, client, failed := "sendonly", "a=recvonly", "WHIP", errOfferRefused
+func (o *offerer) negotiate(ctx context.Context, offer checkedOffer, request offerRequest) (string, error) {
+	wanted, client, failed := "a=recvonly", "WHIP", errOfferRefused
 	if request.watch {
-		own, wanted, client, failed = "recvonly", "a=sendonly", "WHEP", errNobodyThere
+		wanted, client, failed = "a=sendonly", "WHEP", errNobodyThere
 	}
 	o.say("connect", map[string]any{"metadata": map[string]any{"client": client}})
 	if _, err := o.await(ctx, "connected"); err != nil {
@@ -238,15 +287,8 @@ func (o *offerer) negotiate(ctx context.Context, offer string, request offerRequ
 		return "", err
 	}
 	o.links = iceServers(asked)
-	offer = strings.ReplaceAll(offer, "a=sendrecv", "a="+own)
-	tracks := map[string]string{}
-	for line := range strings.Lines(offer) {
-		if mid, ok := strings.CutPrefix(strings.TrimSpace(line), "a=mid:"); ok && !request.watch {
-			tracks[mid] = request.claims.Peer + ":" + mid
-		}
-	}
 	o.say("custom", map[string]any{"type": "sdpOffer", "data": map[string]any{
-		"sdpOffer": map[string]any{"type": "offer", "sdp": offer}, "midToTrackId": tracks, "trackIdToTrackMetadata": map[string]any{},
+		"sdpOffer": map[string]any{"type": "offer", "sdp": offer.sdp}, "midToTrackId": offer.tracks, "trackIdToTrackMetadata": map[string]any{},
 	}})
 	text, err := o.await(ctx, "sdpAnswer")
 	if err != nil {

@@ -66,3 +66,9 @@ func fromSFU(e sfu.Event) (MediaEvent, bool) {
 func trackOf(t sfu.TrackInfo) Track {
 	return Track{ID: t.ID, Type: string(t.Kind), Metadata: t.Metadata, MutedBy: string(t.MutedBy)}
 }
+
+// CheckOffer says why the offer of a OneOffer client cannot work in any room. Otherwise it returns
+// the mids of the tracks that the client publishes.
+func CheckOffer(sdp string, publishes bool) (mids []string, err error) {
+	return sfu.CheckOffer(sdp, publishes)
+}

@@ -85,11 +85,17 @@ type answering struct {
 	config  *uplinkConfig
 	fresh   []*upTrack // to be published
 	kept    []string   // ids of tracks that the client still publishes
-	refused []string   // ids of those that have no codec for the room
+	refused []string   // ids of those that have no codec for the room, or exceed maxTracks
+	staying int        // m-lines with tracks of earlier offers, which go before new ones
 }
 
 // replies decides about every m-line.
 func (a *answering) replies() {
+	for _, l := range a.offer.Lines {
+		if !l.Rejected && l.Direction == jsep.SendOnly && a.session.published[a.event.MidTracks[l.Mid]] != nil {
+			a.staying++
+		}
+	}
 	for _, l := range a.offer.Lines {
 		reply := jsep.Reply{Direction: jsep.Inactive}
 		switch {
@@ -181,6 +187,13 @@ func (a *answering) incoming(line jsep.Line) jsep.Reply {
 		return inactive
 	}
 	u := a.session.published[id]
+	if u == nil && a.staying+len(a.fresh) >= maxTracks {
+		a.refused = append(a.refused, id)
+		if !slices.Contains(a.session.refused, id) {
+			a.session.log.Warn("track refused: the peer has too many", "track_id", id, "limit", maxTracks)
+		}
+		return inactive
+	}
 	if u == nil {
 		metadata, _ := a.session.newMetadata(id, a.event.Metadata[id])
 		u = newUpTrack(a.session, TrackConfig{

@@ -27,7 +27,8 @@ type PeerOptions struct {
 type OneOffer struct {
 	// Takes says whose tracks the client receives, of those that are there when it offers.
 	Takes func(owner string) bool
-	// Lost is told, once, that nothing has come from the client for ten seconds.
+	// Lost is called once, when the client has closed its connection, has failed to set it up,
+	// or has been silent for ten seconds.
 	Lost func()
 }
 
@@ -142,6 +143,11 @@ func (p *Peer) crash(err error) {
 	if errors.As(err, &panicked) {
 		p.log.Error("peer crashed", "error", err, "stack", string(panicked.Stack))
 		err = ErrInternal
+	} else if p.options.OneOffer != nil && p.session != nil {
+		// A crash deletes the peer, and an encoder has no way to get another token.
+		p.log.Warn("media connection failed", "error", err)
+		p.session.lose()
+		err = nil
 	} else {
 		p.log.Warn("peer crashed", "error", err)
 	}

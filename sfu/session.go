@@ -47,6 +47,7 @@ type session struct {
 	down  *downlink
 	tally *tally.Shard
 	last  atomic.Int64 // when silence was last answered with an ICE restart
+	lost  atomic.Bool  // OneOffer.Lost was called
 }
 
 func newSession(p *Peer, metadata any) *session {
@@ -168,6 +169,9 @@ func (s *session) Confirmed(generation int) {
 func (s *session) Failed(err error) {
 	if errors.Is(err, transport.ErrClosed) {
 		s.log.Debug("media connection closed", "error", err) // its socket says what comes next
+		if s.peer.options.OneOffer != nil {                  // it has no socket
+			s.lose()
+		}
 		return
 	}
 	s.fail(err)

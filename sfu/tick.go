@@ -29,9 +29,9 @@ func (s *session) Tick(now int64) {
 	s.up.tick(now)
 	s.down.tick(now)
 	t := s.up.transport.Load()
-	if once := s.peer.options.OneOffer; once != nil {
-		if t != nil && t.Silence() > lostLimit && !run.JustWoke(wakeLimit) && s.last.Swap(now) == 0 {
-			once.Lost()
+	if s.peer.options.OneOffer != nil {
+		if t != nil && t.Silence() > lostLimit && !run.JustWoke(wakeLimit) {
+			s.lose()
 		}
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/pion/dtls/v3"
 	"github.com/pion/dtls/v3/pkg/crypto/fingerprint"
 	"github.com/pion/dtls/v3/pkg/crypto/selfsign"
+	"github.com/pion/dtls/v3/pkg/protocol/alert"
 	psrtp "github.com/pion/srtp/v3"
 	"github.com/pion/transport/v4/deadline"
 
@@ -69,11 +71,10 @@ func newDTLSEnd(c *Session) *dtlsEnd {
 // expect notes the fingerprint of the offer. That of a connection never
 // changes.
 func (d *dtlsEnd) expect(text string) error {
-	hash, value, _ := strings.Cut(strings.TrimSpace(text), " ")
-	if !strings.EqualFold(hash, "sha-256") || len(value) != 95 {
-		return fmt.Errorf("%w: fingerprint %.80q", ErrRemote, text)
+	value, err := parseFingerprint(text)
+	if err != nil {
+		return err
 	}
-	value = strings.ToUpper(value)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.print != "" && d.print != value {
@@ -81,6 +82,15 @@ func (d *dtlsEnd) expect(text string) error {
 	}
 	d.print = value
 	return nil
+}
+
+// parseFingerprint reads "sha-256 aa:bb:…" as "AA:BB:…".
+func parseFingerprint(text string) (string, error) {
+	hash, value, _ := strings.Cut(strings.TrimSpace(text), " ")
+	if !strings.EqualFold(hash, "sha-256") || len(value) != 95 {
+		return "", fmt.Errorf("%w: fingerprint %.80q", ErrRemote, text)
+	}
+	return strings.ToUpper(value), nil
 }
 
 func (d *dtlsEnd) push(b []byte) {
@@ -181,6 +191,9 @@ func (c *Session) handshake(ctx context.Context) error {
 		select {
 		case <-c.done:
 		default:
+			if isCloseNotify(err) {
+				err = fmt.Errorf("%w by the client", ErrClosed)
+			}
 			c.handler.Failed(fmt.Errorf("%w: %w", ErrHandshake, err))
 		}
 		c.dtls.shut()
@@ -205,6 +218,18 @@ func (c *Session) handshake(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// isCloseNotify reports whether the other end has closed the connection. Pion does not export
+// the type of its alert errors.
+func isCloseNotify(err error) bool {
+	var content interface{ Marshal() ([]byte, error) }
+	if !errors.As(err, &content) {
+		return false
+	}
+	var a alert.Alert
+	raw, err := content.Marshal()
+	return err == nil && a.Unmarshal(raw) == nil && a.Description == alert.CloseNotify
 }
 
 func (c *Session) newDTLS() (*dtls.Conn, error) {

@@ -53,13 +53,22 @@ const (
 
 // Answer implements Transport.
 func (c *Session) Answer(r Remote) (Local, error) {
-	if r.Fragment == "" || len(r.Fragment) > 256 {
-		return Local{}, fmt.Errorf("%w: ice-ufrag", ErrRemote)
+	if err := r.Check(); err != nil {
+		return Local{}, err
 	}
 	if err := c.dtls.expect(r.Fingerprint); err != nil {
 		return Local{}, err
 	}
 	return c.newGeneration(r)
+}
+
+// Check says why no session takes these parameters. Error: ErrRemote.
+func (r Remote) Check() error {
+	if r.Fragment == "" || len(r.Fragment) > 256 {
+		return fmt.Errorf("%w: ice-ufrag", ErrRemote)
+	}
+	_, err := parseFingerprint(r.Fingerprint)
+	return err
 }
 
 func (c *Session) newGeneration(r Remote) (Local, error) {

@@ -1,0 +1,54 @@
+package sfu
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/transport"
+)
+
+// CheckOffer says why the only offer of a publisher or a player (see OneOffer) cannot work in any
+// room. Otherwise it returns the mids of the tracks that the client publishes.
+func CheckOffer(sdp string, publishes bool) (mids []string, err error) {
+	if sdp == "" {
+		return nil, errors.New("it is empty")
+	}
+	o, err := jsep.ParseOffer(sdp)
+	if errors.Is(err, jsep.ErrTooMany) {
+		return nil, fmt.Errorf("%w, at most %d are allowed", err, jsep.MaxLines)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := (transport.Remote{Fragment: o.Fragment, Password: o.Password, Fingerprint: o.Fingerprint}).Check(); err != nil {
+		return nil, err
+	}
+	direction := jsep.RecvOnly
+	if publishes {
+		direction = jsep.SendOnly
+	}
+	lines := slices.DeleteFunc(o.Lines, func(l jsep.Line) bool {
+		return l.Rejected || l.Direction != direction || l.Kind != string(Audio) && l.Kind != string(Video)
+	})
+	switch {
+	case len(lines) == 0:
+		return nil, fmt.Errorf("it has no audio or video m-line with a mid that is %s or sendrecv", direction)
+	case !publishes:
+		return nil, nil
+	case len(lines) > maxTracks:
+		return nil, fmt.Errorf("it has %d tracks, at most %d are allowed", len(lines), maxTracks)
+	}
+	for _, l := range lines {
+		mids = append(mids, l.Mid)
+	}
+	return mids, nil
+}
+
+// lose reports, once, that a client with OneOffer is gone. Any goroutine may call it.
+func (s *session) lose() {
+	if !s.lost.Swap(true) {
+		s.peer.options.OneOffer.Lost()
+	}
+}
