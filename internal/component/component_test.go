@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 	"testing"
@@ -290,4 +291,59 @@ func TestManualSubscription(t *testing.T) {
 			t.Fatal("takes nothing")
 		}
 	}
+}
+
+// caller has as many ports as its channel takes, and never makes its call.
+type caller struct {
+	kind
+	ports chan struct{}
+}
+
+func (c caller) Reserve() (io.Closer, error) {
+	select {
+	case c.ports <- struct{}{}:
+		return c, nil
+	default:
+		return nil, component.ErrCallLimit
+	}
+}
+
+func (c caller) Close() error { <-c.ports; return nil }
+
+// decorated hides the optional methods of a kind, as the node's metrics do.
+type decorated struct{ component.Kind }
+
+func (d decorated) Unwrap() component.Kind { return d.Kind }
+
+// TestRefusedCall: an empty number or a full node leaves the component ready for its call.
+func TestRefusedCall(t *testing.T) {
+	wait := kind(func(ctx context.Context, s *component.Seat) error {
+		select {
+		case <-ctx.Done():
+		case <-s.HungUp():
+		}
+		return nil
+	})
+	l := newLab(t, map[string]component.Kind{"sip": decorated{caller{wait, make(chan struct{}, 1)}}})
+	id := l.room()
+	for range 2 {
+		if _, err := l.AddComponent(t.Context(), id, room.ComponentConfig{Type: "sip"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	first, second := l.components(id)[0].ID, l.components(id)[1].ID
+	dial := func(component, number string, want error) {
+		t.Helper()
+		if err := l.Dial(t.Context(), id, component, number); !errors.Is(err, want) {
+			t.Fatalf("%q: %v, want %v", number, err, want)
+		}
+	}
+	dial(first, "", room.ErrPhoneNumber)
+	dial(first, "1", nil)
+	dial(second, "2", room.ErrCallLimit)
+	if err := l.EndCall(t.Context(), id, first); err != nil {
+		t.Fatal(err)
+	}
+	l.until("the first call is over", func() bool { return len(l.components(id)) == 1 })
+	dial(second, "2", nil)
 }

@@ -61,7 +61,9 @@ func TestPhone(t *testing.T) {
 	}
 	ear := n.ear(room)
 	call := "/sip/" + room + "/" + phone.ID + "/call"
-	n.do(http.MethodPost, call, `{"phoneNumber":"call me"}`, http.StatusBadRequest)
+	for _, number := range []string{`"call me"`, `""`, `null`} {
+		n.do(http.MethodPost, call, `{"phoneNumber":`+number+`}`, http.StatusBadRequest)
+	}
 	if text := n.do(http.MethodPost, call, `{"phoneNumber":"+48 (123) 45-67"}`, http.StatusCreated); text != "Successfully schedule calling phone_number: +48 (123) 45-67" {
 		t.Error(text)
 	}
