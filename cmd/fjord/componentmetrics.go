@@ -40,7 +40,7 @@ type counted struct {
 	running prometheus.Gauge
 }
 
-// Unwrap gives a seat the optional methods of the kind.
+// Unwrap exposes the optional methods of the kind.
 func (c counted) Unwrap() component.Kind { return c.Kind }
 
 // Run implements component.Kind.

@@ -12,6 +12,9 @@ const (
 	maxProblem = 500 // bytes of one cause: it may quote what a source sent
 	// problemLogPeriod is the least time between two log lines about one part.
 	problemLogPeriod = time.Minute
+	// problemHold is the least time that a problem shows. Each change is a message to the room,
+	// and a source may alternate between good and bad packets.
+	problemHold = time.Second
 )
 
 // Connection is the part that Disconnected reports.
@@ -24,12 +27,13 @@ type Problems struct {
 
 	mu     sync.Mutex
 	causes map[string]string // by part
+	since  map[string]time.Time
 	logged map[string]time.Time
 }
 
 // NewProblems starts with no problem.
 func NewProblems(s *Seat) *Problems {
-	return &Problems{seat: s, causes: map[string]string{}, logged: map[string]time.Time{}}
+	return &Problems{seat: s, causes: map[string]string{}, since: map[string]time.Time{}, logged: map[string]time.Time{}}
 }
 
 // Report shows and logs the problem of a part; nil clears it. The first cause stays until it
@@ -40,10 +44,13 @@ func (p *Problems) Report(part string, err error) {
 	if _, shown := p.causes[part]; shown == (err != nil) {
 		return
 	}
-	if err == nil {
+	switch {
+	case err == nil && time.Since(p.since[part]) < problemHold:
+		return
+	case err == nil:
 		delete(p.causes, part)
-	} else {
-		p.causes[part] = cause(err)
+	default:
+		p.causes[part], p.since[part] = cause(err), time.Now()
 		if time.Since(p.logged[part]) >= problemLogPeriod {
 			p.logged[part] = time.Now()
 			p.seat.Log().Warn("source has a problem", "reason", p.causes[part])

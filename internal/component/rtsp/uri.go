@@ -96,8 +96,9 @@ func misread(before string, u *base.URL, after string) bool {
 	if u.Hostname() == "" || strings.HasSuffix(u.Host, ":") || u.Port() != "" && !validPort(u.Port()) {
 		return true
 	}
-	_, err := netip.ParseAddr((&url.URL{Host: authority(after)}).Hostname())
-	return err == nil && !strings.ContainsAny(u.Hostname(), ".:") && u.Hostname() != "localhost" && !strings.Contains(before, "=")
+	other := url.URL{Host: authority(after)}
+	_, err := netip.ParseAddr(other.Hostname())
+	return (err == nil || validPort(other.Port())) && !strings.ContainsAny(u.Hostname(), ".:") && u.Hostname() != "localhost" && !strings.Contains(before, "=")
 }
 
 // span is the part text[from:to] of a text.

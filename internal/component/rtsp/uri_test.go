@@ -26,6 +26,7 @@ func TestPasswordIsHidden(t *testing.T) {
 		{"admin:987987?Zq@cam/x", "admin:*@cam/x", "cam:554"},
 		{"admin:987/Zq@10.0.0.5/x", "admin:*@10.0.0.5/x", "10.0.0.5:554"},
 		{"admin:Zq@Xj/987@10.0.0.5:81/x", "admin:*@10.0.0.5:81/x", "10.0.0.5:81"},
+		{"admin:987/Zq@cam:81/x", "admin:*@cam:81/x", "cam:81"},
 		{"admin:987/Zq@cam/x", "admin:*@cam/x", mask},
 		{"admin:Zq@Xj/987@cam/x", "admin:*@cam/x", mask},
 		{"cam/x?username=admin&password=ZqXj", "cam/x?username=admin&password=*", "cam:554"},
