@@ -1,5 +1,6 @@
 // Lets a Go test drive our own pages in a headless browser (see browsers.mjs),
 // with the requests and answers of bridge.mjs.
+import { readFile } from "node:fs/promises";
 import { createInterface } from "node:readline";
 import { launch, require } from "./browsers.mjs";
 
@@ -25,6 +26,10 @@ const operations = {
   reload: ({ page }) => on(page).reload(),
   press: ({ page, key }) => on(page).keyboard.press(key),
   click: ({ page, name, nth }) => on(page).getByRole("button", { name, exact: true }).nth(nth ?? 0).click({ timeout: 20000 }),
+  async download({ page, name }) { // clicks a button, and returns the file that the browser saves
+    const [file] = await Promise.all([on(page).waitForEvent("download", { timeout: 20000 }), operations.click({ page, name })]);
+    return { name: file.suggestedFilename(), text: await readFile(await file.path(), "utf8") };
+  },
   evaluate: ({ page, code }) => on(page).evaluate(code),
   async shoot({ page, path, width, height, scheme }) {
     if (width) await on(page).setViewportSize({ width, height });
