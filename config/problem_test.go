@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -154,5 +155,26 @@ func TestWhatIsNotInEffectIsNotChecked(t *testing.T) {
 		{"FJ_S3_BUCKET": "", "FJ_S3_REGION": "", "FJ_S3_ACCESS_KEY_ID": "", "FJ_S3_SECRET_ACCESS_KEY": "", "FJ_S3_PATH_PREFIX": ""},
 	} {
 		mustLoad(t, e)
+	}
+}
+
+func TestS3SettingsThatCannotWork(t *testing.T) {
+	load := func(more map[string]string) (Config, error) {
+		env := map[string]string{"FJ_COMPONENTS_USED": "recording", "FJ_S3_BUCKET": "media", "FJ_S3_REGION": "eu-west-1", "FJ_S3_ACCESS_KEY_ID": "id", "FJ_S3_SECRET_ACCESS_KEY": "secret"}
+		maps.Copy(env, more)
+		c, _, err := Load(Env(env), nil)
+		return c, err
+	}
+	for name, value := range map[string]string{
+		"FJ_S3_ENDPOINT": "http://store.test:7070/path", "FJ_S3_BUCKET": "s3://media", "FJ_S3_REGION": "EU (Ireland)", "FJ_S3_PATH_PREFIX": "../other",
+		"FJ_S3_USE_ROLE": "true",
+	} {
+		if _, err := load(map[string]string{name: value}); err == nil || !strings.Contains(err.Error(), name) {
+			t.Errorf("%s=%s: %v", name, value, err)
+		}
+	}
+	c, err := load(map[string]string{"FJ_S3_USE_ROLE": "true", "FJ_S3_ACCESS_KEY_ID": "", "FJ_S3_SECRET_ACCESS_KEY": "", "FJ_S3_BUCKET": "media\r"})
+	if err != nil || !c.S3.UseRole || c.S3.Bucket != "media" {
+		t.Errorf("%+v %v", c.S3, err)
 	}
 }

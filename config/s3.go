@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/s3config"
@@ -59,7 +60,8 @@ func checkS3(r *reader) {
 		{"FJ_S3_SESSION_TOKEN", (*string)(&s.SessionToken), s3config.CheckCredential},
 		{"FJ_S3_PATH_PREFIX", &s.PathPrefix, s3config.CheckPrefix},
 	} {
-		unused := v.name == "FJ_S3_ENDPOINT" && !s.Used()
+		// Placeholders that no upload will use must not keep a node from starting.
+		unused := v.name == "FJ_S3_ENDPOINT" && !s.Used() || v.name == "FJ_S3_BUCKET" && !slices.Contains(r.c.ComponentsUsed, "recording")
 		if *v.value = strings.TrimSpace(*v.value); *v.value == "" || unused {
 			continue
 		}

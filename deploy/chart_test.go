@@ -177,6 +177,26 @@ func TestPods(t *testing.T) {
 	}
 }
 
+// TestPersistence: pods that may record keep their files.
+func TestPersistence(t *testing.T) {
+	records := values{"FJ_COMPONENTS_USED": "rtsp recording"}
+	for i, c := range []struct {
+		values values
+		claims int
+	}{
+		{nil, 0},
+		{values{"env": records}, 1},
+		{values{"env": records, "persistence": values{"enabled": false}}, 0},
+		{values{"persistence": values{"enabled": true, "storageClass": "fast"}}, 1},
+	} {
+		spec := find(t, release(t, with(c.values)), func(*appsv1.StatefulSet) bool { return true }).Spec
+		temporary := slices.ContainsFunc(spec.Template.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == "files" })
+		if len(spec.VolumeClaimTemplates) != c.claims || temporary != (c.claims == 0) || c.claims > 0 && spec.VolumeClaimTemplates[0].Name != "files" {
+			t.Errorf("case %d: %+v, emptyDir: %v", i, spec.VolumeClaimTemplates, temporary)
+		}
+	}
+}
+
 // TestRefused: a release that anybody could get into, or with a misspelt value, is none.
 func TestRefused(t *testing.T) {
 	for want, v := range map[string]values{

@@ -163,6 +163,9 @@ func (t *Track) Subscribe(s Sink) bool {
 	return true
 }
 
+// Subscribers is the number of sinks that get the track's packets.
+func (t *Track) Subscribers() int { return len(*t.subs.Load()) }
+
 // Unsubscribe removes a sink; one that is not there is ignored. A Forward that
 // runs at the moment may still finish.
 func (t *Track) Unsubscribe(s Sink) {

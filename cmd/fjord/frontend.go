@@ -34,7 +34,7 @@ type frontend struct {
 	meter      *httpapi.Meter
 	traffic    *httpapi.Traffic
 	media      *sfu.Engine // nil: FJ_WEBRTC_USED=false, and no components
-	tlsName    string      // host by which clients are told of media over TLS; "": by address
+	tlsName    string      // host that is advertised for media over TLS; "": the address
 	monitor    *sfu.Monitor
 	streams    hls.Streams
 	uploads    *store.Uploads

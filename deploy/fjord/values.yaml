@@ -38,6 +38,12 @@ epmd: false
 # How long calls may go on when a pod is to end. It takes no new rooms meanwhile.
 drainSeconds: 3600
 
+# A PersistentVolumeClaim per pod for recordings and pending uploads. Without it they are deleted with the pod.
+persistence:
+  enabled: auto # true, false, or auto: if env.FJ_COMPONENTS_USED has hls or recording. An existing StatefulSet keeps what it has.
+  size: 20Gi
+  storageClass: "" # default: the cluster's
+
 # Further variables (docs/config.md), such as FJ_WEBHOOK_ALLOW: public
 env: {}
 

@@ -20,7 +20,7 @@ const (
 // Connection is the part that Disconnected reports.
 const Connection = "connection"
 
-// Problems shows what is wrong with the parts of a source in the component's "problem"
+// Problems shows what is wrong with the parts of a component in its "problem"
 // property. Any goroutine may use it.
 type Problems struct {
 	seat *Seat
@@ -53,7 +53,7 @@ func (p *Problems) Report(part string, err error) {
 		p.causes[part], p.since[part] = cause(err), time.Now()
 		if time.Since(p.logged[part]) >= problemLogPeriod {
 			p.logged[part] = time.Now()
-			p.seat.Log().Warn("source has a problem", "reason", p.causes[part])
+			p.seat.Log().Warn("component has a problem", "reason", p.causes[part])
 		}
 	}
 	p.show()

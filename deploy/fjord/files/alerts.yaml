@@ -31,3 +31,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Your backend misses notifications of {{ $labels.instance }}: it doesn't take webhooks, or too slowly."
+      - alert: FjordUploadsFailing
+        expr: fjord_uploads_failing > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot upload recordings. Keep its disk; fjord check names the directories and the cause."

@@ -115,9 +115,21 @@ spec:
       volumes:
         - name: secrets
           secret: {secretName: {{ include "fjord.secret" . }}}
+        {{- if not (include "fjord.persistent" .) }}
         - name: files
           emptyDir: {}
+        {{- end }}
         {{- if .Values.publicAddresses }}
         - name: addresses
           configMap: {name: {{ include "fjord.name" . }}-addresses}
         {{- end }}
+  {{- if include "fjord.persistent" . }}
+  volumeClaimTemplates:
+    - metadata: {name: files}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: {{ dig "persistence" "size" "20Gi" .Values.AsMap | quote }}}}
+        {{- with dig "persistence" "storageClass" "" .Values.AsMap }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+  {{- end }}

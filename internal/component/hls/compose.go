@@ -212,7 +212,7 @@ func (s *scaled) scale(ctx context.Context, w *watcher, t *sfu.Track) error {
 		s.mu.Unlock()
 	}
 	if err := wait(); err != nil && ctx.Err() == nil {
-		w.seat.Problem(fmt.Sprintf("video of %s is left out: %v", t.Owner(), err))
+		w.report(t, err)
 	}
 	return nil
 }

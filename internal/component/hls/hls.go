@@ -78,6 +78,7 @@ func (k Kind) runStream(ctx context.Context, s *component.Seat, o component.Opti
 	}
 	var failure error // the first of the disk, whose goroutine has ended when this function returns
 	var split <-chan struct{}
+	problems := component.NewProblems(s)
 	if target := store.TargetOf(o["s3"]); target != nil || options.persistent {
 		upload, failed := k.Uploads.Begin(a.folder, store.Entry{
 			Room: s.Room(), Component: s.ID(), Kind: "hls", Webhook: s.Webhook(),
@@ -101,7 +102,7 @@ func (k Kind) runStream(ctx context.Context, s *component.Seat, o component.Opti
 		}
 		defer store.Hold(a.folder)()
 		defer func() { _ = store.RemoveFolder(a.folder) }()
-		options.lowOnDisk = k.diskWatch(s)
+		options.lowOnDisk = func() bool { return k.lowOnDisk(problems) }
 	}
 	if options.persistent {
 		if err := options.resume(&a); err != nil {
@@ -116,7 +117,7 @@ func (k Kind) runStream(ctx context.Context, s *component.Seat, o component.Opti
 			s.Crash(failure)
 		default:
 			failure = fmt.Errorf("segments of the stream are missing: %w", err)
-			s.Problem(failure.Error())
+			problems.Report("write", failure)
 		}
 	})
 	stream := newStream(options)
@@ -130,21 +131,17 @@ func (k Kind) runStream(ctx context.Context, s *component.Seat, o component.Opti
 		options.disk.close()
 		<-written
 	}()
-	return k.stream(ctx, s, stream, split)
+	return k.stream(ctx, s, problems, stream, split)
 }
 
-// diskWatch reports whether the disk is below FJ_MIN_FREE_DISK, and says so the first time.
-func (k Kind) diskWatch(s *component.Seat) func() bool {
-	report := sync.OnceFunc(func() {
-		s.Problem(fmt.Sprintf("less than FJ_MIN_FREE_DISK is free, so the stream keeps only its last %d s", shortWindow))
-	})
-	return func() bool {
-		low := k.HasSpace != nil && !k.HasSpace(k.Resources)
-		if low {
-			report()
-		}
-		return low
+// lowOnDisk reports whether less than FJ_MIN_FREE_DISK is free, and shows that as a problem.
+func (k Kind) lowOnDisk(problems *component.Problems) bool {
+	var low error
+	if k.HasSpace != nil && !k.HasSpace(k.Resources) {
+		low = fmt.Errorf("less than FJ_MIN_FREE_DISK is free, so the stream keeps only its last %d s", shortWindow)
 	}
+	problems.Report("space", low)
+	return low != nil
 }
 
 // Tidy deletes what a node that was killed has left of temporary streams, but for those that
@@ -178,7 +175,7 @@ func (o *streamOptions) resume(a *archive) error {
 const audioLead = quiet + 2*time.Second
 
 // stream muxes the video and audio of the room until ctx is done or split is closed.
-func (k Kind) stream(ctx context.Context, s *component.Seat, stream *stream, split <-chan struct{}) error {
+func (k Kind) stream(ctx context.Context, s *component.Seat, problems *component.Problems, stream *stream, split <-chan struct{}) error {
 	encoder, err := sound.NewStreamEncoder()
 	if err != nil {
 		return err
@@ -187,7 +184,7 @@ func (k Kind) stream(ctx context.Context, s *component.Seat, stream *stream, spl
 	defer cancel()
 	var mu sync.Mutex
 	m := &mp4.Muxer{Sink: stream, Sound: encoder.Codec(), SoundName: sound.PlayerCodec, Lead: audioLead}
-	w := &watcher{seat: s, now: s.Now, ffmpeg: k.FFmpeg, emit: func(unit [][]byte, at int64) (bool, error) {
+	w := &watcher{seat: s, problems: problems, now: s.Now, ffmpeg: k.FFmpeg, emit: func(unit [][]byte, at int64) (bool, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		due, err := m.AddPicture(unit, at)

@@ -54,11 +54,12 @@ func blackPictures() (units [][][]byte, err error) {
 
 // watcher chooses a picture of the room and takes it, one after the other.
 type watcher struct {
-	seat  *component.Seat
-	now   func() int64
-	emit  func(unit [][]byte, at int64) (keyFrameDue bool, err error)
-	black [][][]byte
-	shown int // black pictures
+	seat     *component.Seat
+	problems *component.Problems
+	now      func() int64
+	emit     func(unit [][]byte, at int64) (keyFrameDue bool, err error)
+	black    [][][]byte
+	shown    int // black pictures
 	// damaged has the tracks whose last keyframe was unusable, and when it came.
 	damaged map[*sfu.Track]time.Time
 
@@ -158,11 +159,12 @@ func (w *watcher) watch(ctx context.Context, track *sfu.Track) error {
 				tap.RequestKeyFrame()
 			}
 			if black = err != nil; black {
-				w.noteDamage(track, err)
+				w.damaged[track] = time.Now()
 			} else {
 				last = time.Now()
 				delete(w.damaged, track)
 			}
+			w.report(track, err)
 		}
 	}
 }
@@ -170,11 +172,12 @@ func (w *watcher) watch(ctx context.Context, track *sfu.Track) error {
 // damagePenalty is how long other videos are preferred to one that was damaged.
 const damagePenalty = time.Minute
 
-func (w *watcher) noteDamage(track *sfu.Track, err error) {
-	if _, known := w.damaged[track]; !known {
-		w.seat.Problem(fmt.Sprintf("video of %s is left out: %v", track.Owner(), err))
+// report shows why the video of a track is left out; nil clears that.
+func (w *watcher) report(track *sfu.Track, err error) {
+	if err != nil {
+		err = fmt.Errorf("video of %s is left out: %w", track.Owner(), err)
 	}
-	w.damaged[track] = time.Now()
+	w.problems.Report(track.Owner(), err)
 }
 
 // usable leaves out recently damaged videos, unless there is no other.

@@ -13,7 +13,7 @@ type heldAudio struct {
 }
 
 const (
-	// maxHeld bounds held audio whose timestamps stand still: 20 s of 2.5 ms packets.
+	// maxHeld bounds held audio whose timestamps do not advance: 20 s of 2.5 ms packets.
 	maxHeld = 8000
 	// repeatEvery is the interval at which the first keyframe is repeated during the lead. It is
 	// the length of a part, so that players find video in each.

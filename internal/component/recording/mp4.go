@@ -50,9 +50,8 @@ type film struct {
 	backlog        []func() error // adds what came before start
 	main           *output        // nil before start
 	// early has the audio from before the first keyframe. It is deleted if main gets all of it.
-	early    *output
-	earlyAt  int64 // when that audio began
-	reported bool  // that the video is damaged
+	early   *output
+	earlyAt int64 // when that audio began
 }
 
 // add finds the file of a track. It returns what writes it.
@@ -200,13 +199,11 @@ func (f *film) addVideo(tap *sfu.Tap, unit [][]byte, sampled int64) error {
 	if due {
 		tap.RequestKeyFrame()
 	}
+	var problem error
 	if errors.Is(err, mp4.ErrDamaged) {
-		if !f.reported {
-			f.reported = true
-			f.recording.seat.Problem(fmt.Sprintf("video of %s is left out: %v", tap.Track().Owner(), err))
-		}
-		return nil
+		problem, err = fmt.Errorf("video of %s is left out: %w", tap.Track().Owner(), err), nil
 	}
+	f.recording.problems.Report(tap.Track().Owner(), problem)
 	return cmp.Or(err, f.main.err)
 }
 

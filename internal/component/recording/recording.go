@@ -55,10 +55,11 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 
 // recording is one part that is being written.
 type recording struct {
-	seat   *component.Seat
-	folder *folder
-	report report
-	mp4    bool
+	seat     *component.Seat
+	problems *component.Problems
+	folder   *folder
+	report   report
+	mp4      bool
 
 	writers sync.WaitGroup
 	mu      sync.Mutex
@@ -86,7 +87,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 // recordPart writes one directory. split reports that the recording continues in another.
 func (k Kind) recordPart(ctx context.Context, s *component.Seat, o component.Options) (split bool, err error) {
 	part := time.Now().UTC().Format(partLayout)
-	r := &recording{seat: s, folder: k.Library.begin(s.Room(), part, s.Log()), mp4: o.Text("format") == "mp4"}
+	r := &recording{seat: s, problems: component.NewProblems(s), folder: k.Library.begin(s.Room(), part, s.Log()), mp4: o.Text("format") == "mp4"}
 	target := store.TargetOf(o["credentials"])
 	upload, err := k.Uploads.Begin(r.folder.path, store.Entry{
 		Room: s.Room(), Component: s.ID(), Kind: "recording", Webhook: s.Webhook(), Mirror: r.folder.mirrorName,

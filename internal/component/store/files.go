@@ -155,7 +155,7 @@ func RemoveFolder(dir string) error {
 	return err
 }
 
-// MakeFolder creates the directory of a recording. It tries again if RemoveFolder deletes the
+// MakeFolder creates the directory of a recording. It retries if RemoveFolder deletes the
 // room's directory in between.
 func MakeFolder(dir string) (err error) {
 	for range 3 {

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 )
 
-// HasSpace says whether the disk of a folder has so many bytes left. It has where nobody can
-// tell.
+// HasSpace says whether the disk of a folder has so many bytes left. It is true if the
+// free space is unknown.
 func HasSpace(folder string, least uint64) bool {
 	free, ok := Free(folder)
 	return !ok || free >= least

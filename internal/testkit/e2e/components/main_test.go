@@ -27,6 +27,8 @@ import (
 // limit is for what takes a second or so on a quiet machine.
 const limit = 40 * time.Second
 
+const firstKey = "the same at each start, and long enough for any reader of this"
+
 // node is a server with components.
 type node struct {
 	*testkit.Fjord
@@ -51,7 +53,7 @@ func (n *node) restart() {
 	env := map[string]string{
 		"FJ_METRICS_PORT":    fmt.Sprint(n.metrics),
 		"FJ_COMPONENTS_USED": "hls rtsp file recording", "FJ_RESOURCES_BASE_PATH": n.resources,
-		"FJ_SECRET_KEY_BASE": "the same at each start, and long enough for everybody who reads this",
+		"FJ_SECRET_KEY_BASE": firstKey,
 	}
 	maps.Copy(env, n.env)
 	n.Fjord = testkit.StartFjord(n.t, testkit.FjordOptions{Env: env}).WaitUp(n.t)

@@ -31,10 +31,15 @@ func files(t *testing.T, folder string) map[string][32]byte {
 	t.Helper()
 	sums := map[string][32]byte{}
 	err := filepath.WalkDir(folder, func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
+		var text []byte
+		if err == nil && d.IsDir() {
+			return nil
+		} else if err == nil {
+			text, err = os.ReadFile(name)
 		}
-		text, err := os.ReadFile(name)
+		if os.IsNotExist(err) { // the node has just deleted or renamed it
+			return nil
+		}
 		relative, _ := filepath.Rel(folder, name)
 		sums[relative] = sha256.Sum256(text)
 		return err
@@ -45,8 +50,8 @@ func files(t *testing.T, folder string) map[string][32]byte {
 	return sums
 }
 
-// TestUploads: a stream is in the bucket when its room is over, and stays on disk until it
-// is: if the secret is wrong, and if the node is killed.
+// TestUploads: a stream is in the bucket when its room is over, also if the node is
+// killed. Settings that the store rejects are refused at once.
 func TestUploads(t *testing.T) {
 	t.Parallel()
 	cam, bucket, n := camera.Start(t, camera.Options{Sound: "libopus"}), testkit.StartBucket(t), start(t)
@@ -75,18 +80,24 @@ func TestUploads(t *testing.T) {
 
 	n.counts(`fjord_components{type="rtsp"} 0`, "fjord_uploads_waiting 0", "fjord_uploads_failed_total 0")
 
-	stream("wrong", "not the secret", false)
-	n.do(http.MethodDelete, "/room/wrong", "", http.StatusNoContent)
-	n.WaitLog(t, limit, "Upload given up")
-	n.counts("fjord_uploads_failed_total 1")
+	n.room("wrong")
+	for field, value := range map[string]string{"secretAccessKey": "not the secret", "accessKeyId": "other", "bucket": "missing", "endpoint": bucket.URL + "/media"} {
+		s3 := credentials(bucket, testkit.BucketSecret)
+		s3[field] = value
+		for kind, option := range map[string]string{"hls": "s3", "recording": "credentials"} {
+			body, _ := json.Marshal(map[string]any{"type": kind, "options": map[string]any{option: s3}})
+			if text := n.do(http.MethodPost, "/room/wrong/component", string(body), http.StatusBadRequest); !strings.Contains(text, "Invalid S3 settings: "+option+"."+field) {
+				t.Errorf("%s of %s: %s", field, kind, text)
+			}
+		}
+	}
 	stream("killed", testkit.BucketSecret, false)
 	testkit.Within(t, limit, "the stream is on disk", func() bool { // it can be played a moment before
 		return strings.Contains(strings.Join(names(files(t, filepath.Join(n.resources, "temporary_hls", "killed"))), " "), "index.m3u8")
 	})
 	n.Kill(t)
-	left := files(t, filepath.Join(n.resources, "temporary_hls"))
-	if !strings.Contains(strings.Join(names(left), " "), "wrong/") || bytes.Contains(all(t, n.resources), []byte(testkit.BucketSecret)) {
-		t.Errorf("on disk: %v, or the secret", names(left))
+	if bytes.Contains(all(t, n.resources), []byte(testkit.BucketSecret)) {
+		t.Error("the secret is on disk")
 	}
 	n.restart()
 	testkit.Within(t, limit, "the stream of the killed node is in the bucket", func() bool {
@@ -132,7 +143,7 @@ func all(t *testing.T, folder string) (text []byte) {
 }
 
 // TestRecordings: what each peer sends is in the bucket as Erlang reads it, or in films that
-// play at once; the component is gone when nobody sends any more.
+// play at once; a new recording replaces one that waits for publishers.
 func TestRecordings(t *testing.T) {
 	t.Parallel()
 	testkit.NeedTools(t, "erl")
@@ -147,7 +158,16 @@ func TestRecordings(t *testing.T) {
 		seen := v.seen("video")
 		testkit.Within(t, limit, "five seconds are recorded", func() bool { return v.seen("video") > seen+75 })
 		n.do(http.MethodDelete, "/room/"+room+"/component/"+source.ID, "", http.StatusNoContent)
-		testkit.Within(t, limit, "the recording has ended", func() bool { _, there := n.component(room, c.ID); return !there })
+		testkit.Within(t, limit, "the recording waits", func() bool { c, _ := n.component(room, c.ID); return c.Properties["waiting"] == true })
+		next := n.add(room, "recording", options)
+		if _, there := n.component(room, c.ID); there {
+			t.Error("a new recording has not ended the wait")
+		}
+		n.do(http.MethodDelete, "/room/"+room+"/component/"+next.ID, "", http.StatusNoContent)
+		testkit.Within(t, limit, "both have finished their files", func() bool {
+			journals, _ := filepath.Glob(filepath.Join(n.resources, "kept_recordings", id, "*", "upload.json"))
+			return len(journals) == 0
+		})
 		return source.ID
 	}
 	origin := record("raw", map[string]any{"credentials": credentials(bucket, testkit.BucketSecret), "pathPrefix": "archive"})

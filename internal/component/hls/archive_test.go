@@ -1,0 +1,155 @@
+package hls
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/mp4"
+	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/seatlab"
+)
+
+// settle runs the jobs of a stream's disk.
+func settle(s *stream) {
+	s.disk.close()
+	_ = s.disk.run(context.Background())
+}
+
+func testStream(t *testing.T, folder string, o streamOptions) *stream {
+	a := archive{folder: folder}
+	if o.persistent {
+		if err := o.resume(&a); err != nil {
+			t.Fatal(err)
+		}
+	}
+	o.playable, o.disk = func() {}, newDisk(a, func(err error) { t.Error(err) })
+	return newStream(o)
+}
+
+// TestEachPartIsStored: after each part, the directory is what a killed node would leave.
+func TestEachPartIsStored(t *testing.T) {
+	folder, parts := t.TempDir(), 0
+	for range 2 { // the second stream continues one that was killed
+		s := testStream(t, folder, streamOptions{persistent: true, window: 6})
+		for number, header := range []*mp4.Header{{Data: []byte("a")}, nil, {Data: []byte("b")}} {
+			if number > 0 {
+				s.End()
+			}
+			s.Begin(header, number == 2)
+			for range 22 {
+				s.Part(mp4.Part{Data: []byte("p"), Duration: 0.5})
+				parts++
+				settle(s)
+				stored, err := readStored(folder)
+				text, _ := os.ReadFile(filepath.Join(folder, mediaName))
+				if err != nil || string(text) != mediaPlaylist(stored, 0, listing{ended: true}) {
+					t.Fatalf("%v\n%s", err, text)
+				}
+				size, seconds := 0, 0.0
+				for _, o := range stored {
+					data, _ := os.ReadFile(filepath.Join(folder, segmentName(o.number)))
+					size, seconds = size+len(data), seconds+o.duration
+				}
+				if _, err := os.Stat(filepath.Join(folder, indexName)); err != nil || size != parts || seconds != float64(parts)/2 {
+					t.Fatalf("after %d parts: %d bytes, %v s, %v", parts, size, seconds, err)
+				}
+				if _, status := s.open(t.Context(), segmentName(s.next-1), nil); status != http.StatusNotFound {
+					t.Fatalf("a growing segment is served: %d", status)
+				}
+			}
+		}
+	}
+}
+
+func TestTemporaryStreamYieldsDiskSpace(t *testing.T) {
+	folder, low := t.TempDir(), false
+	s := testStream(t, folder, streamOptions{lowOnDisk: func() bool { return low }})
+	for number := range 41 {
+		low = number == 40
+		s.Begin(&mp4.Header{Data: []byte("a")}, false)
+		s.Part(mp4.Part{Data: []byte("p"), Duration: 6})
+		s.End()
+		settle(s)
+		want := number + 1
+		if low {
+			want = shortWindow/6 + segmentsWithParts
+		}
+		if files, _ := filepath.Glob(filepath.Join(folder, "*.m4s")); len(files) != want {
+			t.Fatalf("after segment %d: %d files, want %d", number, len(files), want)
+		}
+	}
+}
+
+// runHLS starts a stream in a room.
+func runHLS(t *testing.T, r *seatlab.Room, o component.Options) (*seatlab.Component, string) {
+	root := t.TempDir()
+	k := Kind{Resources: root, Streams: &Streams{}, Uploads: store.New(context.Background(), store.Options{Root: root})}
+	return r.Start("hls", k, o), root
+}
+
+func TestDamagedSourceIsReplaced(t *testing.T) {
+	r := seatlab.NewRoom(t)
+	bad, good := r.NewSource("bad"), r.NewSource("good")
+	c, root := runHLS(t, r, component.Options{"persistent": true})
+	marked := seatlab.Keyframe()
+	marked[2] = append(marked[2], "of the good source"...)
+	testkit.Within(t, seatlab.Limit, "the other video is stored", func() bool {
+		bad.Frame(bad.Elapsed(), seatlab.DamagedKeyframe())
+		good.Frame(good.Elapsed(), marked)
+		time.Sleep(50 * time.Millisecond)
+		names, _ := filepath.Glob(filepath.Join(root, RecordingsFolder, "r", "*.m4s"))
+		for _, name := range names {
+			if text, _ := os.ReadFile(name); strings.Contains(string(text), "of the good source") {
+				return true
+			}
+		}
+		return false
+	})
+	if err := c.Stop(); err != nil || !strings.Contains(fmt.Sprint(c.Property("problem")), "video of bad is left out") {
+		t.Errorf("%v; problem: %v", err, c.Property("problem"))
+	}
+}
+
+func TestFFmpegInheritsNoSecret(t *testing.T) {
+	t.Setenv("FJ_SERVER_API_TOKEN", "the secret")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "the secret")
+	dir := t.TempDir()
+	program := filepath.Join(dir, "ffmpeg")
+	if err := os.WriteFile(program, []byte("#!/bin/sh\nenv > "+dir+"/env\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	_, _, wait, err := ffmpeg(t.Context(), program)
+	if err == nil {
+		err = wait()
+	}
+	if text, _ := os.ReadFile(filepath.Join(dir, "env")); err != nil || strings.Contains(string(text), "the secret") || !strings.Contains(string(text), "PATH=") {
+		t.Errorf("%v\n%s", err, text)
+	}
+}
+
+// FuzzReadPlaylist: what is read can be written and read again.
+func FuzzReadPlaylist(f *testing.F) {
+	sample, err := os.ReadFile("../../../testdata/formats/recording-1/" + mediaName)
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add(string(sample))
+	f.Fuzz(func(t *testing.T, text string) {
+		segments, err := readPlaylist(text)
+		if err != nil {
+			return
+		}
+		again, err := readPlaylist(mediaPlaylist(segments, 0, listing{ended: true}))
+		if err != nil || len(again) != len(segments) {
+			t.Errorf("%d segments, then %d: %v", len(segments), len(again), err)
+		}
+	})
+}
