@@ -18,7 +18,7 @@ func (s *server) newArchive() *archive.Archive {
 	return &archive.Archive{
 		Own: archive.Node{
 			Name: s.name(), Address: s.cfg.Host, Library: archiveLibrary{s.frontend.recordings},
-			Streams: filepath.Join(s.cfg.ResourcesBasePath, hls.RecordingsFolder), Live: s.frontend.streams.Live, Pending: store.Pending,
+			Streams: filepath.Join(s.cfg.ResourcesBasePath, hls.RecordingsFolder), Live: s.frontend.streams.Live, Pending: store.AwaitsUpload,
 		},
 		Peers: archivePeers{s}, Spanning: s.cfg.RoomRouting == config.RoutingSpanning, Logger: s.log.Slog("http"),
 	}

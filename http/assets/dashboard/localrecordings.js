@@ -23,7 +23,8 @@ function card({ node, roomId, path, startedAt, state, size, files }) {
   const remove = () => deleteRecording(`the recording of ${roomId} from ${started}`, path, refreshLocalRecordings);
   return el("li", {},
     el("h3", { className: "id" }, roomId),
-    el("div", {}, mark(marks[state], state), ` ${[started, bytes(size), node].filter(Boolean).join(" · ")}`),
+    el("div", {}, mark(marks[state], state), ` · ${bytes(size)}`),
+    el("div", { className: "dim" }, node ? `${started} on ${node}` : started),
     el("ul", { className: "peers" }, ...files.map(fileItem)),
     state === "recording" ? "" : el("div", { className: "row" }, action(`delete ${path}`, "Delete the recording", remove, "bad small")));
 }

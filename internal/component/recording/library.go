@@ -148,7 +148,7 @@ func (l *Library) describe(room, part, dir string) Stored {
 	s.Started, _ = time.Parse(partLayout, part)
 	if l.isRunning(room, part) {
 		s.State = StateRecording
-	} else if store.Pending(dir) {
+	} else if store.AwaitsUpload(dir) {
 		s.State = StateUploading
 	}
 	entries, _ := os.ReadDir(dir)
