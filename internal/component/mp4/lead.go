@@ -43,6 +43,7 @@ func (m *Muxer) begin(h *Header, keyFrame [][]byte, sampled int64) error {
 		m.zero = min(sampled, m.held[0].sampled)
 	}
 	m.open(0, h)
+	m.least += videoTicks(sampled - m.zero) // repeated frames do not count
 	held := m.held
 	m.held = nil
 	for at := m.zero; at < sampled || len(held) > 0; {

@@ -52,7 +52,7 @@ func probe(ctx context.Context, t Target, prefix string) error {
 		return &settingError{field, fmt.Errorf("was rejected by the store (%s)", response.Code)}
 	}
 	switch response.Code {
-	case "InvalidAccessKeyId":
+	case "InvalidAccessKeyId", "XAdminUserNotFound": // the second is the Versity gateway's
 		return rejected("accessKeyId")
 	case "SignatureDoesNotMatch":
 		return rejected("secretAccessKey")

@@ -217,7 +217,7 @@ func TestDrainUploads(t *testing.T) {
 	n.counts("fjord_uploads_waiting 1", "fjord_uploads_failing 1")
 	testkit.Within(t, limit, "fjord check names it", func() bool { return strings.Contains(check(), "The upload of room stranded in "+n.resources) })
 	n.Signal(t, syscall.SIGTERM)
-	if n.WaitExit(t, limit); len(n.Matches(`Stopping with a pending upload.*kept_recordings/stranded/part_`)) != 1 {
+	if n.WaitExit(t, limit); len(n.Matches(`kept_recordings/stranded/part_.*Stopping with a pending upload`)) != 1 {
 		t.Error("the log does not name the pending upload")
 	}
 	if out := check(); !strings.Contains(out, "is pending in "+filepath.Join(n.resources, "kept_recordings", "stranded")) {
@@ -271,7 +271,7 @@ func TestFullDiskOfAStream(t *testing.T) {
 		return strings.Contains(fmt.Sprint(c.Properties["problem"]), "no space left")
 	})
 	n.do(http.MethodDelete, "/room/full", "", http.StatusNoContent)
-	n.WaitLog(t, limit, "Uploaded an incomplete recording.*no space left")
+	n.WaitLog(t, limit, "no space left.*Uploaded an incomplete recording")
 	if _, err := os.Stat(filepath.Join(bucket.Folder, "full", "index.m3u8")); err != nil {
 		t.Error(err)
 	}

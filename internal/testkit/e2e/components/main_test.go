@@ -34,7 +34,7 @@ type node struct {
 	*testkit.Fjord
 	t         *testing.T
 	resources string
-	env       map[string]string // more variables
+	env       map[string]string // more variables; "" unsets one
 	metrics   int               // port
 }
 
@@ -56,6 +56,7 @@ func (n *node) restart() {
 		"FJ_SECRET_KEY_BASE": firstKey,
 	}
 	maps.Copy(env, n.env)
+	maps.DeleteFunc(env, func(_, value string) bool { return value == "" })
 	n.Fjord = testkit.StartFjord(n.t, testkit.FjordOptions{Env: env}).WaitUp(n.t)
 }
 
