@@ -37,7 +37,7 @@ func StartBucket(t testing.TB) *Bucket {
 	address := fmt.Sprintf("127.0.0.1:%d", FreePorts(t, 1)[0])
 	b.URL = "http://" + address
 	b.Process = Start(t, Command{
-		Name: "bucket", Path: program, Args: []string{"--port", address, "--access", BucketKey, "--secret", BucketSecret, "posix", "--nometa", root},
+		Name: "bucket", Path: program, Args: []string{"--port", address, "--access", BucketKey, "--secret", BucketSecret, "posix", "--sidecar", t.TempDir(), root},
 	})
 	Within(t, 15*time.Second, "the store is up", func() bool { return PortOpen(nil, address) })
 	return b

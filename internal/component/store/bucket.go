@@ -36,7 +36,6 @@ type bucket struct {
 	core  *minio.Core
 	name  string
 	stall time.Duration
-	moved func() // is called whenever a request begins or data moves
 	// unconditional is set once the store has said that it does not implement If-None-Match.
 	unconditional bool
 }
@@ -57,7 +56,7 @@ func openBucket(t Target) (*bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("bucket %s: %w", t.Bucket, err)
 	}
-	return &bucket{core: core, name: t.Bucket, stall: stallTimeout, moved: func() {}}, nil
+	return &bucket{core: core, name: t.Bucket, stall: stallTimeout}, nil
 }
 
 // responseOf is the store's error response within err. Its status is 0 if there was none.
@@ -87,19 +86,18 @@ func exists(err error) bool { return responseOf(err).StatusCode == http.StatusPr
 func (b *bucket) request(ctx context.Context, do func(ctx context.Context, watch func(io.Reader) io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	b.moved()
 	stall := b.stall
 	timer := time.AfterFunc(stall, func() { cancel(errStalled) })
 	defer timer.Stop()
 	err := do(ctx, func(r io.Reader) io.Reader {
-		return watchedReader{r, func() { timer.Reset(stall); b.moved() }}
+		return watchedReader{r, func() { timer.Reset(stall) }}
 	})
 	if err != nil && errors.Is(context.Cause(ctx), errStalled) {
 		b.stall = min(2*stall, maxStallTimeout)
 		return fmt.Errorf("%w for %s", errStalled, stall)
 	}
-	if code := responseOf(err).Code; code != "" {
-		return fmt.Errorf("%s: %w", code, err)
+	if response := responseOf(err); response.Code != response.Message && response.Code != "" {
+		return fmt.Errorf("%s: %w", response.Code, err)
 	}
 	return err
 }

@@ -67,7 +67,10 @@ func (up *Upload) run(ctx context.Context, second bool) {
 		if errors.Is(err, fs.ErrNotExist) { // a file was deleted, so the count of sent files is void
 			x, _ = nil, os.Remove(up.journal+progressSuffix)
 		}
-		delay, overdue := schedule.next(time.Now(), !up.failing.Swap(true), permanent)
+		u.mu.Lock()
+		progressed := up.failure == nil || schedule.since.IsZero()
+		u.mu.Unlock()
+		delay, overdue := schedule.next(time.Now(), progressed, permanent)
 		if overdue && !reported {
 			reported = true
 			u.failed.Add(1)
@@ -102,7 +105,6 @@ func (up *Upload) prepare(second bool) (*transfer, error) {
 	if err != nil {
 		return nil, err
 	}
-	x.bucket.moved = up.moved
 	if second && x.shared() && x.Sent == 0 {
 		x.Apart = true
 		x.save()
@@ -110,17 +112,8 @@ func (up *Upload) prepare(second bool) (*transfer, error) {
 	return x, nil
 }
 
-// moved notes that data moves, unless the upload only repeats a request that has failed.
-func (up *Upload) moved() {
-	if !up.failing.Load() {
-		up.uploads.moved.Store(time.Now().UnixNano())
-	}
-}
-
 // progressed notes that a file or a part has arrived.
 func (up *Upload) progressed() {
-	up.failing.Store(false)
-	up.moved()
 	up.uploads.mu.Lock()
 	defer up.uploads.mu.Unlock()
 	up.failure, up.refused = nil, false

@@ -11,7 +11,7 @@ const (
 	assumedRate = 2_500_000
 	// splitMargin is added to the expected duration of the uploads.
 	splitMargin = 10 * time.Second
-	// FlushIdle is how long Flush waits while no data moves.
+	// FlushIdle is how long Flush retries uploads that fail.
 	FlushIdle = 2500 * time.Millisecond
 )
 
@@ -42,13 +42,15 @@ func (u *Uploads) Deadline(remaining time.Duration) {
 	}
 }
 
-// Flush gives the uploads a last chance before the node stops. It returns when none is left
-// that could succeed, no data has moved for FlushIdle, or ctx is done.
+// Flush gives the uploads a last chance before the node stops. It returns when none is left that
+// could succeed, when all have been failing for FlushIdle, or when ctx is done.
 func (u *Uploads) Flush(ctx context.Context) {
 	began := time.Now()
-	u.moved.Store(began.UnixNano())
 	hopeful := func(up *Upload) bool { return !up.refused || up.failedAt.Before(began) }
-	for retried := (time.Time{}); len(u.matching(hopeful)) > 0 && time.Since(time.Unix(0, u.moved.Load())) < FlushIdle; {
+	for working, retried := began, (time.Time{}); len(u.matching(hopeful)) > 0 && time.Since(working) < FlushIdle; {
+		if len(u.matching(func(up *Upload) bool { return up.failure == nil })) > 0 {
+			working = time.Now()
+		}
 		if time.Since(retried) >= firstBackoff {
 			u.Retry()
 			retried = time.Now()

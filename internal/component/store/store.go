@@ -39,7 +39,6 @@ type Uploads struct {
 	group   *run.Group
 	slots   chan struct{}
 	failed  atomic.Int64
-	moved   atomic.Int64 // when data last moved, in Unix nanoseconds
 
 	mu               sync.Mutex
 	open             map[string]*Upload // by journal
@@ -55,7 +54,6 @@ type Upload struct {
 	split   chan struct{} // see Split
 	wake    chan struct{} // ends a backoff
 	release func()        // see Hold
-	failing atomic.Bool   // no progress since an attempt failed
 
 	// guarded by uploads.mu
 	writing     bool

@@ -33,6 +33,7 @@ type transfer struct {
 	repeated bool
 	// writeOnly is set for the rest of an attempt once the store refuses a read.
 	writeOnly bool
+	mostParts int // of the next file that have ever arrived
 }
 
 var errTaken = errors.New("the bucket has another object under this key")
@@ -89,7 +90,7 @@ func (x *transfer) attempt(ctx context.Context) error {
 			x.upload.progressed()
 			x.Parts = multipart{}
 		}
-		x.repeated = false
+		x.repeated, x.mostParts = false, 0
 		x.save()
 	}
 	return nil
@@ -125,7 +126,13 @@ func (x *transfer) send(ctx context.Context, key string, f file) error {
 		}
 	}
 
-	partSent := func() { x.upload.progressed(); x.save() }
+	partSent := func() {
+		if len(x.Parts.ETags) > x.mostParts { // parts that are sent again are no progress
+			x.mostParts = len(x.Parts.ETags)
+			x.upload.progressed()
+		}
+		x.save()
+	}
 	if err := x.bucket.put(ctx, key, data, false, &x.Parts, partSent); !exists(err) {
 		return err
 	}

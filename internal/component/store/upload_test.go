@@ -138,9 +138,28 @@ func TestMultipartContinuesAfterARestart(t *testing.T) {
 	}
 }
 
+// TestRepeatedPartsAreNoProgress: a store that never completes a file gets a growing backoff.
+func TestRepeatedPartsAreNoProgress(t *testing.T) {
+	s, n := newFakeStore(t), startNode(t, Options{})
+	var failing []int // when each part arrives
+	s.fault = func(r *http.Request) (int, string, bool) {
+		if r.URL.Query().Get("partNumber") == "2" {
+			failing = append(failing, n.Failing())
+		}
+		return map[bool]int{true: 400}[r.Method == http.MethodPost && r.URL.Query().Has("uploadId")], "InvalidPart", false
+	}
+	n.record("one", Entry{Kind: "recording", Target: &s.target}, map[string]string{"a.mp4": strings.Repeat("a", minPartSize+1)})
+	n.await("it starts again", func() bool { return s.count("partNumber=2") >= 2 })
+	s.set(func() {
+		if failing[0] != 0 || failing[1] != 1 {
+			t.Error(failing)
+		}
+	})
+}
+
 func TestStalledRequestIsCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, began := &bucket{stall: stallTimeout, moved: func() {}}, time.Now()
+		b, began := &bucket{stall: stallTimeout}, time.Now()
 		err := b.request(t.Context(), func(ctx context.Context, watch func(io.Reader) io.Reader) error {
 			body := watch(strings.NewReader("slow, but moving"))
 			for range 10 {
