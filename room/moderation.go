@@ -38,6 +38,8 @@ type SetPermissions struct {
 type MuteTrack struct {
 	Peer, Track string
 	Muted       bool
+
+	source string // see WithSource
 }
 
 // SendMessage sends a message to a connected peer, or to all of them.
@@ -58,6 +60,9 @@ type (
 	moderatedRoom interface {
 		Send(sfu.Message) bool
 		Speaking() []*sfu.Track
+	}
+	sourcedRoom interface {
+		MutedSource(endpoint, track string) string
 	}
 	moderatedPeer interface{ SetRules(sfu.Rules) }
 )
@@ -95,15 +100,36 @@ func (a MuteTrack) apply(r *roomActor) error {
 	if findTrack(r.state.peers[i].Tracks, a.Track) < 0 {
 		return ErrTrackNotFound
 	}
+	a = r.entry.withSource(a)
 	r.state.members[i].changeRules(func(rules *sfu.Rules) { rules.Muted = a.Update(rules.Muted) })
 	return nil
 }
 
-// Update returns the ids of the peer's muted tracks after the action.
+// WithSource extends an action to the source of its track, such as the microphone, if the media of
+// the local room have that track.
+func (l *Local) WithSource(id ID, a MuteTrack) MuteTrack {
+	if e, ok := l.rooms.get(id); ok {
+		return e.withSource(a)
+	}
+	return a
+}
+
+func (e *entry) withSource(a MuteTrack) MuteTrack {
+	if media, ok := e.startedMedia().(sourcedRoom); ok {
+		a.source = media.MutedSource(a.Peer, a.Track)
+	}
+	return a
+}
+
+// Update returns the peer's sfu.Rules.Muted after the action.
 func (a MuteTrack) Update(muted []string) []string {
-	muted = slices.DeleteFunc(slices.Clone(muted), func(id string) bool { return id == a.Track })
+	names := []string{a.Track}
+	if a.source != "" {
+		names = append(names, a.source)
+	}
+	muted = slices.DeleteFunc(slices.Clone(muted), func(id string) bool { return slices.Contains(names, id) })
 	if a.Muted {
-		muted = append(muted, a.Track)
+		muted = append(muted, names...)
 	}
 	return muted[max(0, len(muted)-maxMutedTracks):]
 }

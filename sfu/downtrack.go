@@ -37,6 +37,8 @@ type downTrack struct {
 	repair   repair
 	retries  retries
 
+	superseded bool // another downTrack continues its SSRCs
+
 	keyFrame  rewritten // the first packet of the newest keyframe
 	keyFrames keyFrameBackoff
 
@@ -167,6 +169,9 @@ func (d *downTrack) elapsed(variant int, first *rtp.Packet) int64 {
 
 // add rewrites one packet, and protects it into the batch or hands it to the pacer. d.mu is held.
 func (d *downTrack) add(p *rtp.Packet, out *transport.Batch) {
+	if d.superseded {
+		return
+	}
 	if p.Extended <= d.replayed {
 		return // late: who misses it asks for it
 	}

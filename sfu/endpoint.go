@@ -90,6 +90,7 @@ type TracksPublished struct {
 type TracksUnpublished struct {
 	Endpoint string
 	Tracks   []*Track
+	Withheld bool // the endpoint has lost a permission, and the tracks return with it
 }
 
 // TrackUpdated says that a track of another endpoint has new metadata.

@@ -52,6 +52,7 @@ type Engine struct {
 	tasks       *run.Group
 	delayed     delayedMailboxes
 	tally       *tally.Set
+	messages    messageRates
 
 	mu     sync.Mutex
 	closed bool

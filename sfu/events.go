@@ -1,6 +1,7 @@
 package sfu
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/fjord-media/fjord/sfu/signal"
@@ -174,6 +175,9 @@ func (s *session) withdraw(endpoint string, list []*Track) {
 		l := s.slotOf(t)
 		if l == nil {
 			continue
+		}
+		if s.peer.options.OneOffer != nil && l.mapped {
+			l.former, l.ended = t, cmp.Or(l.down, l.ended)
 		}
 		l.unlink()
 		if !l.mapped {

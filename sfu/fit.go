@@ -90,8 +90,12 @@ func (s *session) fits(kind Kind) bool {
 func (s *session) admit(list []*Track) []*Track {
 	var admitted []*Track
 	once := s.peer.options.OneOffer
+	if once != nil && s.negotiation.version > 0 {
+		s.resume(list)
+		return nil
+	}
 	for _, t := range list {
-		if once != nil && (s.negotiation.version > 0 || !once.Takes(t.Owner())) {
+		if once != nil && !once.Takes(t.Owner()) {
 			continue
 		}
 		if !s.peer.rules.Permissions.Subscribe || s.stillLeaving(t) || s.vacancy(t.Kind()) == nil && !s.fits(t.Kind()) {

@@ -19,6 +19,8 @@ type Member struct {
 	info   EndpointInfo
 	tracks []*Track
 	gone   bool
+	// withheld is TracksUnpublished.Withheld of its last such notice, for other nodes.
+	withheld bool
 }
 
 // Publish announces tracks to the others; media may be written at once.
@@ -70,7 +72,10 @@ func (m *Member) track(id string) *Track {
 }
 
 // Unpublish takes tracks back; unknown ids are ignored.
-func (m *Member) Unpublish(ids ...string) {
+func (m *Member) Unpublish(ids ...string) { m.unpublish(false, ids...) }
+
+// unpublish is Unpublish that says whether a permission is the cause.
+func (m *Member) unpublish(withheld bool, ids ...string) {
 	m.room.mu.Lock()
 	defer m.room.mu.Unlock()
 	var removed []*Track
@@ -83,7 +88,8 @@ func (m *Member) Unpublish(ids ...string) {
 	if len(removed) == 0 {
 		return
 	}
-	m.room.broadcast(m, TracksUnpublished{Endpoint: m.info.ID, Tracks: removed})
+	m.withheld = withheld
+	m.room.broadcast(m, TracksUnpublished{Endpoint: m.info.ID, Tracks: removed, Withheld: withheld})
 	m.room.removed(m, removed)
 }
 

@@ -47,12 +47,13 @@ func (s *session) sendMessage(e signal.SendMessage) string {
 	if len(e.Message) == 0 {
 		e.Message = json.RawMessage("null")
 	}
+	cost, now := max(len(e.Message), leastMessageCost), time.Now()
 	switch {
 	case !p.rules.Permissions.SendMessages:
 		return signal.MessageNotPermitted
 	case len(e.Message) > signal.MaxMessage:
 		return signal.MessageTooLarge
-	case !p.allowance.take(max(len(e.Message), leastMessageCost), time.Now()):
+	case !p.room.engine.messages.take(sender{p.room.id, p.id}, cost, now) || !p.allowance.take(cost, now):
 		return signal.MessageTooFast
 	case !p.room.Send(Message{From: p.id, To: e.To, JSON: e.Message}):
 		return signal.MessageNoReceiver

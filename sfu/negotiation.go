@@ -241,6 +241,10 @@ func (s *session) link(l *slot) {
 	if d == nil {
 		return
 	}
+	if l.ended != nil {
+		d.succeed(l.ended)
+		l.ended = d // it holds the numbers now, even if the track is over already
+	}
 	if wanted, ok := s.targets[l.track]; ok {
 		d.setTarget(wanted)
 	}

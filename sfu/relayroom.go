@@ -27,6 +27,7 @@ type roomLink struct {
 type remoteEndpoint struct {
 	Serial   uint32 // tells it from an earlier one of the same id
 	Gone     bool   `json:",omitzero"`
+	Withheld bool   `json:",omitzero"` // a permission is why tracks are missing
 	ID       string
 	Type     EndpointType
 	Metadata json.RawMessage

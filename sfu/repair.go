@@ -130,6 +130,9 @@ func (d *downTrack) resendVideo(sequence uint16, r *retry, now int64, out *trans
 
 // repeat protects a retransmission into the batch. d.mu is held.
 func (d *downTrack) repeat(p *rtp.Packet, numbers rewritten, out *transport.Batch) {
+	if d.superseded {
+		return
+	}
 	h := d.header(numbers)
 	d.repair.sequence++
 	h.PayloadType, h.SSRC, h.Sequence = d.codec.rtx, d.rtx, uint16(d.repair.sequence)
@@ -162,7 +165,7 @@ func (d *downTrack) pad(bytes int) {
 	padding[paddingSize-1] = paddingSize
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for ; bytes > 0; bytes -= rtp.MaxHeader + paddingSize + packetOverhead {
+	for ; bytes > 0 && !d.superseded; bytes -= rtp.MaxHeader + paddingSize + packetOverhead {
 		d.repair.sequence++
 		h := d.header(rewritten{timestamp: d.rewrite.lastRTP})
 		h.PayloadType, h.SSRC, h.Sequence, h.Padding = d.codec.rtx, d.rtx, uint16(d.repair.sequence), true

@@ -24,7 +24,28 @@ func DefaultPermissions() Permissions {
 // without the client's help.
 type Rules struct {
 	Permissions Permissions
-	Muted       []string // ids of its tracks
+	Muted       []string // ids of its tracks, and results of Room.MutedSource
+}
+
+// MutedSource is the entry of Rules.Muted that mutes every track with the kind and source of this
+// one, because a reloaded page publishes its microphone under a new id. It is empty for an unknown
+// track and for one without a source.
+func (r *Room) MutedSource(endpoint, track string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if m := r.member(endpoint); m != nil {
+		if t := m.track(track); t != nil && t.config.Source != "" {
+			return mutedSource(t.config.TrackInfo)
+		}
+	}
+	return ""
+}
+
+func mutedSource(t TrackInfo) string { return "\x00" + string(t.Kind) + " " + t.Source }
+
+// mutes reports whether the server has muted a track.
+func (r Rules) mutes(t TrackInfo) bool {
+	return slices.Contains(r.Muted, t.ID) || t.Source != "" && slices.Contains(r.Muted, mutedSource(t))
 }
 
 // SetRules replaces the peer's rules. Those that are set before Attach hold from the start.
@@ -85,7 +106,7 @@ func (s *session) enforce(tracks []*upTrack) {
 			added, configs = append(added, u), append(configs, c)
 		case published:
 			u.track.Store(nil)
-			s.member.Unpublish(info.ID)
+			s.member.unpublish(true, info.ID)
 		}
 	}
 	if len(configs) == 0 {

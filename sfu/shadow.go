@@ -76,7 +76,7 @@ func (s *shadow) follow() {
 	m.UpdateMetadata(s.metadata(s.state.Metadata))
 	for label, t := range s.tracks {
 		if !slices.ContainsFunc(s.state.Tracks, func(r remoteTrack) bool { return r.Label == label }) {
-			m.Unpublish(t.track.id)
+			m.unpublish(s.state.Withheld, t.track.id)
 			s.forget(label)
 		}
 	}

@@ -18,6 +18,10 @@ type slot struct {
 	rtx     uint32
 	codec   outCodec // of the newest answer
 	sending bool     // the newest answer says sendonly
+
+	// Set for a client that offers once; see resume.
+	former *Track     // the last track that the slot carried
+	ended  *downTrack // its subscription, if it had one
 }
 
 // outCodec is how a subscriber wants a track.

@@ -1,7 +1,6 @@
 package sfu
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"github.com/pion/rtcp"
@@ -43,7 +42,7 @@ func (u *upTrack) info(r Rules) TrackInfo {
 	info := u.config.TrackInfo
 	info.Metadata = u.metadata
 	switch {
-	case slices.Contains(r.Muted, info.ID):
+	case r.mutes(info):
 		info.MutedBy = MutedByServer
 	case u.mutedByPeer:
 		info.MutedBy = MutedByPeer

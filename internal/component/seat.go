@@ -39,12 +39,13 @@ type Seat struct {
 	hungUp chan struct{}
 	hangUp sync.Once
 
-	mu      sync.Mutex
-	dialled bool
-	member  *sfu.Member
-	tracks  []*sfu.Track // of the others, in the order of their coming
-	origins map[string]bool
-	changed chan struct{} // closed when the tracks have changed
+	mu       sync.Mutex
+	dialled  bool
+	member   *sfu.Member
+	tracks   []*sfu.Track // of the others, in the order of their coming
+	origins  map[string]bool
+	withheld map[string]bool // endpoints whose tracks wait for a permission
+	changed  chan struct{}   // closed when the tracks have changed
 }
 
 // Room is a room's media, as seats need it.
@@ -55,7 +56,10 @@ func NewSeat(o SeatOptions) *Seat {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Seat{options: o, log: o.Logger, origins: map[string]bool{}, changed: make(chan struct{}), calls: make(chan Call, 1), hungUp: make(chan struct{})}
+	return &Seat{
+		options: o, log: o.Logger, origins: map[string]bool{}, withheld: map[string]bool{},
+		changed: make(chan struct{}), calls: make(chan Call, 1), hungUp: make(chan struct{}),
+	}
 }
 
 // Run has a component take its seat, and returns when it and all it has begun have ended:
@@ -199,6 +203,19 @@ func (s *Seat) Tracks() (now []*sfu.Track, changed <-chan struct{}) {
 	return now, s.changed
 }
 
+// Withheld reports whether an origin of the component has lost a track to a permission, and has
+// neither published since nor left. The channel of Tracks is closed when that changes.
+func (s *Seat) Withheld() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id := range s.withheld {
+		if !s.options.Manual || s.origins[id] {
+			return true
+		}
+	}
+	return false
+}
+
 // Manual reports whether the component takes only what it is told to.
 func (s *Seat) Manual() bool { return s.options.Manual }
 
@@ -211,6 +228,13 @@ func (s *Seat) Subscribe(origins []string) {
 		s.origins[id] = true
 	}
 	s.change()
+}
+
+// Origins counts those that Subscribe has named.
+func (s *Seat) Origins() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.origins)
 }
 
 // change tells of a change; s.mu is held.
@@ -236,10 +260,14 @@ func (s *Seat) Notify(n sfu.Notice) {
 		}
 	case sfu.TracksPublished:
 		s.tracks = append(s.tracks, n.Tracks...)
+		delete(s.withheld, n.Endpoint)
 	case sfu.TracksUnpublished:
-		s.forget(n.Tracks)
+		if s.forget(n.Tracks); n.Withheld {
+			s.withheld[n.Endpoint] = true
+		}
 	case sfu.EndpointRemoved:
 		s.forget(n.Tracks)
+		delete(s.withheld, n.ID)
 	case sfu.TrackUpdated:
 	default:
 		return

@@ -135,18 +135,22 @@ func addReceivers(pc *webrtc.PeerConnection, audio, video int) error {
 func (c *Client) sendOffer(sdp string) error {
 	c.mu.Lock()
 	metadata, bitrates, mids := map[string]any{}, map[string]any{}, map[string]string{}
+	devices := map[string]string{}
 	for _, s := range c.local {
 		if s.transceiver != nil && s.transceiver.Mid() != "" && !s.removed {
 			mids[s.transceiver.Mid()] = s.ID
 			metadata[s.ID] = s.Metadata
 			bitrates[s.ID] = s.bitrates()
+			if s.Device != "" {
+				devices[s.ID] = s.Device
+			}
 		}
 	}
 	c.busy = true
 	c.mu.Unlock()
 	return c.say("custom", map[string]any{"type": "sdpOffer", "data": map[string]any{
 		"sdpOffer":               map[string]any{"type": "offer", "sdp": sdp},
-		"trackIdToTrackMetadata": metadata, "trackIdToTrackBitrates": bitrates, "midToTrackId": mids,
+		"trackIdToTrackMetadata": metadata, "trackIdToTrackBitrates": bitrates, "midToTrackId": mids, "trackIdToSource": devices,
 	}})
 }
 

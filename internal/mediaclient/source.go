@@ -22,6 +22,7 @@ import (
 type Source struct {
 	ID       string
 	Metadata any
+	Device   string        // "microphone", "camera" or "screen", as Fjord's browser client names it; "": not named
 	Kind     string        // "audio" or "video"
 	Codec    string        // "opus", "VP8", "H264", "VP9", "AV1" or "H265"
 	RIDs     []string      // simulcast; nil: none

@@ -126,6 +126,7 @@ func (s *Service) Moderate(ctx context.Context, id room.ID, action room.Action) 
 	case room.SetPermissions:
 		return locked(s, func() error { return s.replica.SetPermissions(id, a) })
 	case room.MuteTrack:
+		a = s.opts.Local.WithSource(id, a) // the owner's media have the tracks of all nodes
 		return locked(s, func() error { return s.replica.MuteTrack(id, a) })
 	case room.SendMessage:
 		return s.atHome(ctx, id, func(*part) error {

@@ -73,7 +73,7 @@ func (w *watcher) run(ctx context.Context) error {
 		return err
 	}
 	w.damaged = map[*sfu.Track]time.Time{}
-	since := time.Time{} // when the room had sound first
+	since := time.Time{} // when the room had audio first, or its video ended
 	for ctx.Err() == nil {
 		tracks, changed := w.seat.Tracks()
 		if w.ffmpeg != "" && len(pictures(tracks)) > 1 {
@@ -81,12 +81,14 @@ func (w *watcher) run(ctx context.Context) error {
 				w.seat.Log().Error("Streams show one picture at a time from now on", "reason", err)
 				w.ffmpeg = ""
 			}
+			since = time.Now()
 			continue
 		}
 		if track := choose(w.usable(tracks), nil); track != nil {
 			if err := w.watch(ctx, track); err != nil {
 				return err
 			}
+			since = time.Now()
 			continue
 		}
 		if since.IsZero() && len(tracks) > 0 {

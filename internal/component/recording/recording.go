@@ -143,10 +143,11 @@ func (r *recording) record(ctx context.Context, split <-chan struct{}) bool {
 	begun := map[*sfu.Track]bool{}
 	origins := newOrigins(r)
 	var gaveUp <-chan time.Time // nil unless the last track has left
+	recorded := false
 	for {
 		tracks, changed := r.seat.Tracks()
 		switch {
-		case len(tracks) == 0 && len(begun) > 0:
+		case len(tracks) == 0 && recorded && gaveUp == nil && !r.seat.Withheld():
 			gaveUp = time.After(rejoinWait)
 			r.seat.Set(component.Waiting, true)
 		case len(tracks) > 0 && gaveUp != nil:
@@ -158,7 +159,7 @@ func (r *recording) record(ctx context.Context, split <-chan struct{}) bool {
 			if begun[t] {
 				continue
 			}
-			begun[t] = true
+			begun[t], recorded = true, true
 			write := r.writeRaw
 			if r.mp4 {
 				write = origins.add(t)

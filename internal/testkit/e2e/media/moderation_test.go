@@ -240,3 +240,60 @@ func TestMessages(t *testing.T) {
 	}
 	told(t, a, "messageResult", "too-many-messages")
 }
+
+// A reloaded page is the same peer with new track ids.
+func TestMuteOutlastsAReload(t *testing.T) {
+	n := start(t)
+	room := n.MustPostRoom(t, "").ID
+	a, b := n.join(t, room, extended), n.join(t, room, extended)
+	load := func(id string) (microphone *sfupeer.Source) {
+		microphone, screen := audio(id), audio("screen-"+id)
+		microphone.Device, screen.Device = "microphone", "screen"
+		publish(t, a, microphone, screen)
+		flows(t, b, screen.ID, 10)
+		return microphone
+	}
+	reload := func(id string) *sfupeer.Source {
+		a.Leave()
+		n.shows(t, room, `"disconnected"`)
+		a = n.mustConnect(t, a.account, extended)
+		return load(id)
+	}
+	load("first")
+	n.shows(t, room, `"id":"first"`)
+	n.mustDo(t, http.MethodPatch, a.path()+"/track/first", `{"muted":true}`)
+	second := reload("second")
+	told(t, a, "trackMuted", `second","mutedBy":"server"`)
+	stops(t, b, second)
+	n.mustDo(t, http.MethodPatch, a.path()+"/track/second", `{"muted":false}`)
+	flows(t, b, "second", 10)
+	flows(t, b, reload("third").ID, 10)
+}
+
+func TestMessageRateOutlastsAReconnect(t *testing.T) {
+	n := start(t)
+	room := n.MustPostRoom(t, "").ID
+	added, err := n.addPeerAs(room, `{"type":"webrtc","permissions":{"sendMessages":true}}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const burst, perSecond = 1024, 64
+	began, passed := time.Now(), 0
+	for range 2 {
+		a := n.mustConnect(t, added, extended)
+		for ref := range burst {
+			tell(t, a, "sendMessage", map[string]any{"ref": ref + 1})
+		}
+		testkit.Within(t, limit, "all results arrive", func() bool { return a.Count("messageResult") == burst })
+		for _, e := range a.Events() {
+			if e.Type == "messageResult" && !strings.Contains(string(e.Data), "error") {
+				passed++
+			}
+		}
+		a.Leave()
+		n.shows(t, room, `"disconnected"`)
+	}
+	if most := burst + int(perSecond*time.Since(began).Seconds()) + 1; passed < burst || passed > most {
+		t.Errorf("%d messages passed, want %d to %d", passed, burst, most)
+	}
+}

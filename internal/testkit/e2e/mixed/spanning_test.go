@@ -327,3 +327,20 @@ func TestSpanningAmongOthers(t *testing.T) {
 		t.Errorf("a node without the variable has trunks: %s", report)
 	}
 }
+
+func TestSpanningMuteOutlastsAReload(t *testing.T) {
+	c := spanlab.Start(t, nil)
+	room, home, second, third := c.Room("")
+	microphone := func(id string) *sfupeer.Source {
+		return &sfupeer.Source{ID: id, Device: "microphone", Kind: "audio", Codec: "opus"}
+	}
+	a := c.Join(second, room, microphone("first"))
+	c.Join(home, room).Sees("first")
+	home.Request(http.MethodPatch, "/room/"+room+"/peer/"+a.Peer.ID+"/track/first", `{"muted":true}`, nil)
+	a.Leave()
+	c.Rejoin(third, a.Account, microphone("second"))
+	testkit.Within(t, spanlab.Limit, "the new track is muted", func() bool {
+		_, body, _ := home.Do(http.MethodGet, "/room/"+room, "")
+		return strings.Contains(body, `{"id":"second","metadata":null,"mutedBy":"server"`)
+	})
+}

@@ -1,0 +1,59 @@
+package sfu
+
+import (
+	"slices"
+	"strings"
+)
+
+// A client that offers once (WHEP) cannot negotiate again. When a track that it receives is taken
+// away, its slot keeps the negotiated SSRC and codec, and a returning track continues that stream.
+
+// resume gives the slots of such a client to tracks that replace their former ones.
+func (s *session) resume(list []*Track) {
+	sameID := func(l *slot, t *Track) bool { return l.former.ID() == t.ID() }
+	sameRole := func(l *slot, t *Track) bool { return l.former.screen.Load() == t.screen.Load() }
+	rest := slices.Clone(list)
+	for _, preferred := range []func(*slot, *Track) bool{sameID, sameRole} {
+		rest = slices.DeleteFunc(rest, func(t *Track) bool {
+			at := slices.IndexFunc(s.slots, func(l *slot) bool { return l.continuesWith(t) && preferred(l, t) })
+			switch {
+			case at < 0:
+				return false
+			case s.peer.rules.Permissions.Subscribe:
+				s.slots[at].track, s.slots[at].mapped = t, true
+			default:
+				s.waiting = append(s.waiting, t)
+			}
+			return true
+		})
+	}
+	s.settle()
+}
+
+// continuesWith reports whether the slot is free, and its client can decode the track with the
+// codec that it negotiated for the former one.
+func (l *slot) continuesWith(t *Track) bool {
+	if l.track != nil || l.former == nil || !l.sending {
+		return false
+	}
+	was, is := l.former.config, t.config
+	return l.former.Owner() == t.Owner() && was.Kind == is.Kind &&
+		strings.EqualFold(was.Codec, is.Codec) && was.ClockRate == is.ClockRate && was.FMTP == is.FMTP
+}
+
+// succeed continues the sequence numbers and timestamps of an ended subscription with the same
+// SSRCs. It is called before d is subscribed.
+//
+// Invariant: after this, old numbers no packet, although a Forward, a NACK or the pacer may still
+// reach it. Otherwise both would protect packets under the same SRTP nonce.
+func (d *downTrack) succeed(old *downTrack) {
+	old.mu.Lock()
+	defer old.mu.Unlock()
+	old.superseded = true
+	from, to := &old.rewrite, &d.rewrite
+	to.last, to.lastRTP, to.lastAt, to.picture, to.any = from.last, from.lastRTP, from.lastAt, from.picture, from.any
+	d.repair = old.repair
+	d.packets.Store(old.packets.Load())
+	d.octets.Store(old.octets.Load())
+	d.lost = old.line.lost.Load()
+}
