@@ -58,12 +58,24 @@ func (s *roomServer) Create(ctx context.Context, o fishjam.CreateRequest) (room.
 	if o.Routed && s.router.routing == RouteByID {
 		cfg.RoomID = "" // ids name their owner
 	}
+	if err := s.checkLimits(cfg); err != nil {
+		s.log.Warn("room for another node not created", "node", o.From, "error", err)
+		return room.Created{}, err
+	}
 	custom := o.Custom || cfg.RoomID != "" && !serverMade(cfg.RoomID)
 	created, err := s.router.createHere(ctx, cfg, custom)
 	if err != nil && !errors.Is(err, room.ErrExists) {
 		s.log.Warn("room for another node not created", "node", o.From, "room_id", cfg.RoomID, "error", err)
 	}
 	return created, err
+}
+
+// checkLimits exempts an id of request routing, whose length follows from this node's name.
+func (s *roomServer) checkLimits(cfg room.Config) error {
+	if name, _ := fishjam.NodeOfID(cfg.RoomID); name == s.router.self && len(cfg.RoomID) == len(fishjam.RoutedID(name)) {
+		cfg.RoomID = ""
+	}
+	return cfg.CheckLimits()
 }
 
 // Usage is what placement on other nodes works with.

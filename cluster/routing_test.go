@@ -193,3 +193,19 @@ func TestLifeOnAnOlderNode(t *testing.T) {
 		t.Errorf("with a life: %v; without: %v; binds: %v", bound, unbound, x.BindsInvitations())
 	}
 }
+
+// Other nodes and Erlang programs bypass the checks of the HTTP layer.
+func TestLimitsOfCalls(t *testing.T) {
+	t.Parallel()
+	all, ids := routingLab(t, RouteTransparent)
+	client, to := all[2].router.client, all[2].router.remote(t.Context(), all[0].name)
+	long := strings.Repeat("x", 300<<10)
+	for _, cfg := range []room.Config{{RoomID: room.ID(long[:room.MaxID+1])}, {RoomID: "hook", WebhookURL: &long}} {
+		if _, err := client.Create(t.Context(), to, cfg, true); err == nil || all[0].rooms.Has(cfg.RoomID) {
+			t.Errorf("room %.10s was created: %v", cfg.RoomID, err)
+		}
+	}
+	if err := client.Subscribe(t.Context(), to, ids[0], "c", []string{long}); !errors.Is(err, room.ErrTooLarge) {
+		t.Errorf("a long origin: %v", err)
+	}
+}

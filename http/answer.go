@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 )
@@ -50,7 +51,13 @@ type detail struct {
 	} `json:"errors"`
 }
 
+// maxErrorText bounds the text of an error, which may quote the request.
+const maxErrorText = 2048
+
 func writeError(w http.ResponseWriter, status int, text string) {
+	if len(text) > maxErrorText { // the end often has the cause
+		text = strings.ToValidUTF8(text[:maxErrorText/2]+"..."+text[len(text)-maxErrorText/2:], "")
+	}
 	if !plain(text) {
 		writeJSON(w, status, failure{text})
 		return

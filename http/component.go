@@ -12,6 +12,8 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
+const componentTypes = "'type' must be hls, rtsp, file, sip or recording"
+
 // addComponent is POST /room/:room_id/component. The checks come in the
 // original's order, all before the room is touched.
 func (a *api) addComponent(c *gin.Context) {
@@ -19,11 +21,12 @@ func (a *api) addComponent(c *gin.Context) {
 	id := room.ID(c.Param("room_id"))
 	kind, ok := p.get("type")
 	if !ok {
-		writeError(c.Writer, http.StatusBadRequest, invalidBody)
+		a.refuseBody(c, componentTypes)
 		return
 	}
 	rules, ok := componentRules(kind)
 	if !ok {
+		a.warn(c, componentTypes)
 		writeError(c.Writer, http.StatusBadRequest, "Invalid component type")
 		return
 	}
@@ -33,15 +36,25 @@ func (a *api) addComponent(c *gin.Context) {
 		return
 	}
 	if fault := a.componentFault(rules, r); fault != "" {
+		if len(r.Components) >= room.MaxComponents {
+			a.warn(c, fmt.Sprintf("a room has at most %d components", room.MaxComponents))
+		}
 		writeError(c.Writer, http.StatusBadRequest, fault)
 		return
 	}
 	options, fault := rules.read(p)
-	if fault != "" {
-		writeError(c.Writer, http.StatusBadRequest, fault)
+	if fault != nil {
+		if fault.cause != "" {
+			a.warn(c, fault.cause)
+		}
+		writeError(c.Writer, http.StatusBadRequest, fault.text)
 		return
 	}
-	added, err := a.Components.AddComponent(c.Request.Context(), id, room.ComponentConfig{Type: rules.name, Options: options})
+	cfg := room.ComponentConfig{Type: rules.name, Options: options}
+	if refuseTooLarge(c, cfg.CheckLimits()) {
+		return
+	}
+	added, err := a.Components.AddComponent(c.Request.Context(), id, cfg)
 	if err != nil {
 		a.componentFailed(c, id, rules.name, err)
 		return
@@ -141,10 +154,17 @@ func (a *api) subscribe(c *gin.Context) {
 	id, component := room.ID(c.Param("room_id")), c.Param("id")
 	origins, ok := paramsOf(c.Request).get("origins")
 	if !ok {
-		writeError(c.Writer, http.StatusBadRequest, invalidBody)
+		a.refuseBody(c, "'origins' must be a list of peer and component ids")
 		return
 	}
-	switch err := a.Components.Subscribe(c.Request.Context(), id, component, texts(origins)); {
+	ids := texts(origins)
+	if list, ok := origins.([]any); !ok || len(ids) < len(list) {
+		a.warn(c, "'origins' must be a list of peer and component ids; other values are ignored")
+	}
+	if refuseTooLarge(c, room.CheckOrigins(ids)) {
+		return
+	}
+	switch err := a.Components.Subscribe(c.Request.Context(), id, component, ids); {
 	case errors.Is(err, room.ErrSubscribeMode):
 		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Component %s option `subscribe_mode` is set to :auto", component))
 		return

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+
+	"github.com/fjord-media/fjord/http/internal/fields"
 )
 
 // componentRule says what a type of component asks for.
@@ -12,13 +14,17 @@ type componentRule struct {
 	options []option
 }
 
-// option is one option of a component. Unknown ones are ignored.
+// option is one option of a component. Unknown ones are ignored, with a warning.
 type option struct {
 	name     string
 	required bool
 	nullable bool
 	initial  any
 	check    func(v any) (any, bool)
+	allowed  string        // what check accepts, for messages
+	members  fields.Schema // of an object
+	// named puts the allowed values into the error's text. The other options keep Fishjam's text.
+	named bool
 }
 
 func componentRules(kind any) (componentRule, bool) {
@@ -31,45 +37,79 @@ func componentRules(kind any) (componentRule, bool) {
 }
 
 func allComponentRules() []componentRule {
-	mode := option{name: "subscribeMode", initial: "auto", check: oneOf("auto", "manual")}
+	flag := func(name string, initial bool) option {
+		return option{name: name, initial: initial, check: asBoolean, allowed: "true or false"}
+	}
+	millis := func(name string) option {
+		return option{name: name, initial: 15000, check: atLeast(0), allowed: "a whole number of milliseconds, 0 or more"}
+	}
+	s3 := func(name string) option {
+		return option{
+			name: name, nullable: true, check: s3Credentials,
+			allowed: "an object with the strings accessKeyId, secretAccessKey, region and bucket, and optionally endpoint and sessionToken",
+			members: fields.Of("accessKeyId", "secretAccessKey", "region", "bucket", "endpoint", "sessionToken"),
+		}
+	}
+	mode := option{name: "subscribeMode", initial: "auto", check: oneOf("auto", "manual"), allowed: "'auto' or 'manual'"}
 	return []componentRule{
 		{name: "hls", options: []option{
-			{name: "lowLatency", initial: false, check: asBoolean},
-			{name: "targetWindowDuration", nullable: true, check: atLeast(1)},
-			{name: "persistent", initial: false, check: asBoolean},
-			{name: "s3", nullable: true, check: s3Credentials}, mode,
+			flag("lowLatency", false),
+			{name: "targetWindowDuration", nullable: true, check: atLeast(1), allowed: "a whole number of seconds, 1 or more"},
+			flag("persistent", false), s3("s3"), mode,
 		}},
 		{name: "rtsp", options: []option{
-			{name: "sourceUri", required: true, check: asString},
-			{name: "rtpPort", initial: 20000, check: port},
-			{name: "reconnectDelay", initial: 15000, check: atLeast(0)},
-			{name: "keepAliveInterval", initial: 15000, check: atLeast(0)},
-			{name: "pierceNat", initial: true, check: asBoolean},
+			{name: "sourceUri", required: true, check: asString, allowed: "a string"},
+			{name: "rtpPort", initial: 20000, check: port, allowed: "a port from 1 to 65535"},
+			millis("reconnectDelay"), millis("keepAliveInterval"), flag("pierceNat", true),
 		}},
 		{name: "file", options: []option{
-			{name: "filePath", required: true, check: asString},
-			{name: "framerate", nullable: true, check: atLeast(-1 << 31)},
-			{name: "loop", initial: false, check: asBoolean},
+			{name: "filePath", required: true, check: asString, allowed: "a string"},
+			{name: "framerate", nullable: true, check: atLeast(-1 << 31), allowed: "a whole number from 1 to 1000", named: true},
+			{name: "loop", initial: false, check: asBoolean, allowed: "true or false", named: true},
 		}},
-		{name: "sip", options: []option{{name: "registrarCredentials", required: true, check: asObject}}},
+		{name: "sip", options: []option{{
+			name: "registrarCredentials", required: true, check: asObject,
+			allowed: "an object with the strings address, username and password", members: fields.Of("address", "username", "password"),
+		}}},
 		{name: "recording", options: []option{
-			{name: "pathPrefix", nullable: true, check: asString},
-			{name: "credentials", nullable: true, check: s3Credentials}, mode,
-			{name: "format", initial: "msr", check: oneOf("msr", "mp4")},
+			{name: "pathPrefix", nullable: true, check: asString, allowed: "a string"},
+			s3("credentials"), mode,
+			{name: "format", initial: "msr", check: oneOf("msr", "mp4"), allowed: "'msr' or 'mp4'", named: true},
 		}},
 	}
 }
 
-// read checks the options; fault is the answer's text.
-func (c componentRule) read(p params) (options map[string]any, fault string) {
-	given, ok := p.get("options")
-	fields, isObject := given.(map[string]any)
-	if ok && !isObject {
-		return nil, invalidBody
+// fields are those of the options; nil for the zero rule.
+func (c componentRule) fields() (s fields.Schema) {
+	if len(c.options) > 0 {
+		s = fields.Schema{}
 	}
-	options = map[string]any{}
 	for _, o := range c.options {
-		v, ok := fields[o.name]
+		s[o.name] = o.members
+	}
+	return s
+}
+
+// optionFault is why options are refused.
+type optionFault struct {
+	text  string // of the error
+	cause string // for a warning, if the text does not have it
+}
+
+func wrongOption(name, allowed string) *optionFault {
+	return &optionFault{text: invalidBody, cause: fmt.Sprintf("'%s' must be %s", name, allowed)}
+}
+
+// read checks the options.
+func (c componentRule) read(p params) (map[string]any, *optionFault) {
+	v, ok := p.get("options")
+	given, isObject := v.(map[string]any)
+	if ok && !isObject {
+		return nil, wrongOption("options", "an object")
+	}
+	options := map[string]any{}
+	for _, o := range c.options {
+		v, ok := given[o.name]
 		switch {
 		case !ok && o.required:
 			return nil, missingField(o.name)
@@ -79,19 +119,29 @@ func (c componentRule) read(p params) (options map[string]any, fault string) {
 			options[o.name] = nil
 		default:
 			if options[o.name], ok = o.check(v); !ok {
-				return nil, invalidBody
+				return nil, o.fault()
 			}
 		}
 	}
 	if c.name == "sip" {
 		return options, registrarFault(options)
 	}
-	return options, ""
+	return options, nil
 }
 
-func missingField(name string) string { return fmt.Sprintf("Required field %q missing", name) }
+func (o option) fault() *optionFault {
+	f := wrongOption("options."+o.name, o.allowed)
+	if o.named {
+		f.text += ": " + f.cause
+	}
+	return f
+}
 
-func registrarFault(options map[string]any) string {
+func missingField(name string) *optionFault {
+	return &optionFault{text: fmt.Sprintf("Required field %q missing", name)}
+}
+
+func registrarFault(options map[string]any) *optionFault {
 	credentials, _ := options["registrarCredentials"].(map[string]any)
 	for _, name := range []string{"address", "username", "password"} {
 		v, ok := credentials[name]
@@ -99,10 +149,10 @@ func registrarFault(options map[string]any) string {
 			return missingField(name)
 		}
 		if _, ok := v.(string); !ok {
-			return invalidBody
+			return wrongOption("options.registrarCredentials."+name, "a string")
 		}
 	}
-	return ""
+	return nil
 }
 
 // boolean takes the words of booleans, too, as the original does.

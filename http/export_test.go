@@ -13,3 +13,12 @@ func RoutesForTest(opts Options) []string {
 	}
 	return list
 }
+
+// FieldWarnings are those of a body on a route.
+func FieldWarnings(method, route string, body map[string]any) []string {
+	known := fieldsOf(method, route, params{body: body})
+	if known == nil {
+		return nil
+	}
+	return known.Warnings(body)
+}

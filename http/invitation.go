@@ -80,7 +80,10 @@ type joinedJSON struct {
 // joinCall is POST /call/join, for anybody who has an invitation. Nothing is done
 // before its signature is checked.
 func (a *api) joinCall(c *gin.Context) {
-	invitation, _ := paramsOf(c.Request).body["invitation"].(string)
+	invitation, given := paramsOf(c.Request).body["invitation"].(string)
+	if !given { // the other fields of a request without a token are not kept
+		a.warn(c, "send the field 'invitation' in a JSON object, with Content-Type: application/json")
+	}
 	invited, err := a.Tokens.ReadInvitation(invitation, time.Now())
 	if errors.Is(err, token.ErrInvalid) {
 		if wait := a.wrongLinks.add(c.Request, time.Now()); wait > 0 {

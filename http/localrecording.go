@@ -12,6 +12,8 @@ import (
 	"github.com/fjord-media/fjord/internal/archive"
 )
 
+const localRecordingPath = "/local-recording/:room_id/:part"
+
 // Local recordings are the files that recording components leave on the nodes' disks. Unlike
 // streams they are never public.
 
@@ -142,7 +144,7 @@ func (a *api) signLocalRecording(c *gin.Context) {
 // localRecordingRoutes adds what this file serves. Files are not in the group auth, which
 // refuses clients that do not accept JSON: their handler checks the token.
 func (a *api) localRecordingRoutes(r, auth gin.IRoutes) {
-	const path = "/local-recording/:room_id/:part"
+	const path = localRecordingPath
 	auth.GET("/local-recording", a.listLocalRecordings)
 	auth.DELETE(path, a.deleteLocalRecording)
 	r.GET(path+"/:filename", a.localRecordingFile)

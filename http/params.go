@@ -41,6 +41,8 @@ var (
 type params struct {
 	query map[string]any
 	body  map[string]any
+	// ignored says that the request has a body from which no fields are read.
+	ignored bool
 }
 
 // get looks a parameter up; the body wins over the query.
@@ -70,7 +72,9 @@ func (a *api) readParams(w http.ResponseWriter, r *http.Request) (params, error)
 	if err != nil || len(body) == 0 {
 		return p, err
 	}
-	p.body, err = parseBody(r.Header.Get("Content-Type"), body)
+	kind, boundary := kindOfBody(r.Header.Get("Content-Type"))
+	p.ignored = isIgnored(kind, body)
+	p.body, err = parseBody(kind, boundary, body)
 	return p, err
 }
 
@@ -137,8 +141,8 @@ func kindOfBody(contentType string) (kind bodyKind, boundary string) {
 	return otherBody, ""
 }
 
-func parseBody(contentType string, body []byte) (map[string]any, error) {
-	switch kind, boundary := kindOfBody(contentType); kind {
+func parseBody(kind bodyKind, boundary string, body []byte) (map[string]any, error) {
+	switch kind {
 	case jsonBody:
 		return parseJSON(body)
 	case formBody:

@@ -17,6 +17,8 @@ import (
 
 const invalidBody = "Invalid request body structure"
 
+const peerTypes = "'type' must be webrtc"
+
 // peerSocketPath is where peers connect to.
 const peerSocketPath = "/socket/peer/websocket"
 
@@ -35,9 +37,10 @@ func (a *api) addPeer(c *gin.Context) {
 	kind, ok := p.get("type")
 	switch {
 	case !ok:
-		writeError(c.Writer, http.StatusBadRequest, invalidBody)
+		a.refuseBody(c, peerTypes)
 		return
 	case kind != any(room.PeerWebRTC):
+		a.warn(c, peerTypes)
 		writeError(c.Writer, http.StatusBadRequest, "Invalid peer type")
 		return
 	}
@@ -117,7 +120,7 @@ func (a *api) peerOptionsFailed(c *gin.Context, id room.ID) {
 	case limit != nil && len(r.Peers) >= *limit:
 		a.peerFailed(c, id, "", room.ErrPeerLimit)
 	default:
-		writeError(c.Writer, http.StatusBadRequest, invalidBody)
+		a.refuseBody(c, "'options' must be an object, and 'options.enableSimulcast' true or false")
 	}
 }
 

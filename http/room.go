@@ -25,6 +25,9 @@ func (a *api) createRoom(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
 		return
 	}
+	if refuseTooLarge(c, cfg.CheckLimits()) {
+		return
+	}
 	created, err := a.Rooms.Create(c.Request.Context(), cfg)
 	if err != nil {
 		if cfg.RoomID == "" {
@@ -98,6 +101,7 @@ func (a *api) deleteRoom(c *gin.Context) {
 
 func (a *api) roomFailed(c *gin.Context, id room.ID, err error) {
 	switch {
+	case refuseTooLarge(c, err):
 	case errors.Is(err, room.ErrNotFound):
 		writeError(c.Writer, http.StatusNotFound, "Room "+string(id)+" does not exist")
 	case errors.Is(err, room.ErrInvalidID):

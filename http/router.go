@@ -129,7 +129,7 @@ func (a *api) routes() *gin.Engine {
 	r.GET("/livez", a.livez)
 	r.GET("/readyz", a.readyz)
 
-	auth := r.Group("/", acceptJSON, a.bearer)
+	auth := r.Group("/", acceptJSON, a.bearer, a.checkFields)
 	auth.GET("/health", a.health)
 	auth.POST("/room", a.createRoom)
 	auth.GET("/room", a.listRooms)

@@ -23,7 +23,7 @@ func (a *api) dial(c *gin.Context) {
 		ok = false
 	}
 	if !ok {
-		writeError(c.Writer, http.StatusBadRequest, invalidBody)
+		a.refuseBody(c, "'phoneNumber' must be a string of digits")
 		return
 	}
 	if err := a.Components.Dial(c.Request.Context(), id, component, inspect(number)); errors.Is(err, room.ErrComponentType) {

@@ -35,6 +35,9 @@ func (r ComponentRule) Admits(cfg Config, there []Component, kind string) error 
 	if r.VideoCodec != "" && (cfg.VideoCodec == nil || *cfg.VideoCodec != r.VideoCodec) {
 		return ErrComponentCodec
 	}
+	if len(there) >= MaxComponents {
+		return ErrComponentLimit
+	}
 	for _, c := range there {
 		if r.Single && c.Type == kind && !c.waiting() {
 			return ErrComponentLimit

@@ -14,6 +14,12 @@ func (l *Local) AddComponent(ctx context.Context, id ID, cfg ComponentConfig) (C
 	if kind == nil {
 		return Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, ErrComponentsDisabled)
 	}
+	if RuleOfComponent(cfg.Type).Subscribes && !id.namesDirectory() {
+		return Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, ErrInvalidID)
+	}
+	if err := cfg.CheckLimits(); err != nil {
+		return Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
+	}
 	properties, err := kind.Check(cfg.Options)
 	if err != nil {
 		return Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
@@ -32,6 +38,9 @@ func (l *Local) DeleteComponent(ctx context.Context, id ID, component string) er
 
 // Subscribe implements ComponentService.
 func (l *Local) Subscribe(ctx context.Context, id ID, component string, origins []string) error {
+	if err := CheckOrigins(origins); err != nil {
+		return err
+	}
 	return l.askComponent(ctx, id, component, subscribeComponent{component, origins})
 }
 

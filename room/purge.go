@@ -1,6 +1,9 @@
 package room
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // purge is a timer of which the latest arming wins.
 type purge struct {
@@ -12,10 +15,11 @@ type purge struct {
 type purgeDue struct{ n uint64 }
 
 // arm starts the timer anew: after has the message of arming n delivered after d.
+// It waits 68 years at most, because much longer durations overflow and expire at once.
 func (p *purge) arm(seconds int, after func(d time.Duration, n uint64) (cancel func())) {
 	p.disarm()
 	p.armed++
-	p.cancel = after(time.Duration(seconds)*time.Second, p.armed)
+	p.cancel = after(time.Duration(min(seconds, math.MaxInt32))*time.Second, p.armed)
 }
 
 func (p *purge) disarm() {

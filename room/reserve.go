@@ -47,8 +47,11 @@ func NewReservations(live func(ID) bool) *Reservations {
 // Reserve takes id for one lease on behalf of token, which tells the creations
 // apart. The same token may call again, which renews its lease. ErrExists
 // when a live room, another token or a committed creation holds the id;
-// ErrReservations when too many are reserved.
+// ErrReservations when too many are reserved; ErrTooLarge.
 func (r *Reservations) Reserve(id ID, token string) error {
+	if err := atMost("roomId", len(id), MaxID); err != nil {
+		return err
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()

@@ -2,6 +2,7 @@ package room
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -130,7 +131,11 @@ func (r *roomActor) subscribeComponent(m subscribeComponent) error {
 	case !r.state.seated[i].seat.Manual():
 		return ErrSubscribeMode
 	}
-	r.state.seated[i].seat.Subscribe(m.origins)
+	seat := r.state.seated[i].seat
+	if seat.Origins()+len(m.origins) > MaxOrigins {
+		return fmt.Errorf("%w: a component may have at most %d origins", ErrTooLarge, MaxOrigins)
+	}
+	seat.Subscribe(m.origins)
 	return nil
 }
 

@@ -54,6 +54,8 @@ func failures() []struct {
 		{room.ErrNoDiskSpace, "not_enough_disk_space", false},      // likewise
 		{room.ErrTrackNotFound, "track_not_found", false},          // likewise
 		{room.ErrPeerNotConnected, "peer_not_connected", false},    // likewise
+		{room.ErrTooLarge, "input_too_large", false},               // likewise
+		{room.ErrInvalidID, "invalid_room_id", false},              // likewise
 	}
 }
 

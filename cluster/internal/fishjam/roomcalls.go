@@ -160,6 +160,9 @@ func addPeerOf(ctx context.Context, s *roomServer, id room.ID, args []etf.Term) 
 			return nil, errBadArgument
 		}
 	}
+	if err := cfg.CheckLimits(); err != nil {
+		return nil, err
+	}
 	p, err := s.rooms().AddPeer(ctx, id, cfg)
 	if err != nil {
 		return nil, err

@@ -44,8 +44,8 @@ func TestServerThatStopsReading(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for i := range 200 { // more than the system holds for a client
-		node.MustPostRoom(t, fmt.Sprintf(`{"roomId":"%d-%s"}`, i, strings.Repeat("x", 4000)))
+	for i := range 3200 { // more than the system holds for a client
+		node.MustPostRoom(t, fmt.Sprintf(`{"roomId":"%d-%s"}`, i, strings.Repeat("x", 250)))
 	}
 	node.WaitLog(t, 30*time.Second, "server WebSocket was closed because its client does not read")
 	read := 0

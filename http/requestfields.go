@@ -1,0 +1,98 @@
+package httpapi
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/http/internal/fields"
+	"github.com/fjord-media/fjord/room"
+)
+
+// fieldsOf are the fields that a route reads from its body or query; nil if it reads none.
+func fieldsOf(method, route string, p params) fields.Schema {
+	switch method + " " + strings.TrimPrefix(route, "/cluster/nodes/:node") {
+	case "POST /room":
+		s := fields.Schema{}
+		for _, f := range roomFields {
+			s[f.name] = nil
+		}
+		return s
+	case "POST /room/:room_id/peer":
+		return fields.Schema{"type": nil, "permissions": permissionFields(), "options": {"enableSimulcast": nil, "permissions": permissionFields()}}
+	case "PATCH /room/:room_id/peer/:id":
+		return fields.Schema{"permissions": permissionFields(), "options": {"permissions": permissionFields()}}
+	case "DELETE /room/:room_id/peer/:id":
+		return fields.Of("reason")
+	case "PATCH /room/:room_id/peer/:id/track/:track_id":
+		return fields.Of("muted")
+	case "POST /room/:room_id/message", "POST /room/:room_id/peer/:id/message":
+		return fields.Of("message")
+	case "POST /room/:room_id/component":
+		kind, _ := p.get("type")
+		rule, _ := componentRules(kind)
+		return fields.Schema{"type": nil, "options": rule.fields()}
+	case "POST /room/:room_id/component/:id/subscribe":
+		return fields.Of("origins")
+	case "POST /sip/:room_id/:component_id/call":
+		return fields.Of("phoneNumber")
+	case "POST /drain":
+		return fields.Of("timeout", "stay")
+	case "PUT /log/level":
+		return fields.Of("level")
+	case "POST /room/:room_id/invitation", "POST /hls/:room_id/url", "POST /recording/:recording_id/url", "POST " + localRecordingPath + "/:filename/url":
+		return fields.Of("validSeconds")
+	case "DELETE /recording/:recording_id", "DELETE " + localRecordingPath:
+		return fields.Of("force")
+	}
+	return nil
+}
+
+func permissionFields() fields.Schema {
+	return fields.Of(slices.Collect(maps.Keys(new(room.Permissions).ByName()))...)
+}
+
+// checkFields warns of what a request sends but its route does not read. It refuses nothing,
+// because Fishjam accepts such requests.
+func (a *api) checkFields(c *gin.Context) {
+	p := paramsOf(c.Request)
+	if len(p.body)+len(p.query) == 0 && !p.ignored {
+		return
+	}
+	known := fieldsOf(c.Request.Method, c.FullPath(), p)
+	if known == nil {
+		return
+	}
+	warnings := known.Warnings(p.query, "_format")
+	if p.ignored {
+		warnings = append(warnings, ignoredBody(known))
+	} else {
+		warnings = append(warnings, known.Warnings(p.body, "_format", "_method")...)
+	}
+	for _, text := range warnings {
+		a.warn(c, text)
+	}
+}
+
+func ignoredBody(known fields.Schema) string {
+	return "the body is ignored; send " + strings.Join(slices.Sorted(maps.Keys(known)), ", ") +
+		" in a JSON object, with Content-Type: application/json"
+}
+
+// isIgnored reports whether a body has content from which no fields are read. That includes JSON
+// sent as a form, which is curl's default.
+func isIgnored(kind bodyKind, body []byte) bool {
+	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte(byteOrderMark)))
+	switch {
+	case len(body) == 0, string(body) == "null", string(body) == "{}":
+		return false
+	case kind == jsonBody:
+		return body[0] != '{'
+	case kind == formBody:
+		return bytes.ContainsAny(body[:1], `{["'`)
+	}
+	return kind == otherBody
+}

@@ -1,0 +1,81 @@
+package room
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// Limits of what a client may store in a room.
+const (
+	// MaxID is the length of a room id in bytes. Streams and recordings use it as a directory name.
+	MaxID = 255
+	// MaxWebhookURL is the length of Config.WebhookURL in bytes.
+	MaxWebhookURL = 8 << 10
+	// MaxComponents is how many components a room has at once.
+	MaxComponents = 256
+	// MaxOrigins is how many origins a component subscribes to in all. Each has at most MaxID bytes.
+	MaxOrigins = 65536
+
+	maxOptions  = 64 << 10  // bytes
+	maxMetadata = 256 << 10 // bytes; the same as a client may send
+)
+
+// ErrTooLarge says that an input is beyond its limit. The error that wraps it names both.
+var ErrTooLarge = errors.New("input too large")
+
+func atMost(what string, size, limit int) error {
+	if size > limit {
+		return fmt.Errorf("%w: %s may have at most %d bytes, got %d", ErrTooLarge, what, limit, size)
+	}
+	return nil
+}
+
+// CheckLimits returns ErrTooLarge if the id or the webhook URL is too long.
+func (c Config) CheckLimits() error {
+	if err := atMost("roomId", len(c.RoomID), MaxID); err != nil || c.WebhookURL == nil {
+		return err
+	}
+	return atMost("webhookUrl", len(*c.WebhookURL), MaxWebhookURL)
+}
+
+// CheckLimits returns ErrTooLarge if the metadata are too large.
+func (c PeerConfig) CheckLimits() error { return atMost("metadata", sizeOf(c.Metadata), maxMetadata) }
+
+// CheckLimits returns ErrTooLarge if the options are too large.
+func (c ComponentConfig) CheckLimits() error { return atMost("options", sizeOf(c.Options), maxOptions) }
+
+// CheckOrigins returns ErrTooLarge if an origin of Subscribe is too long.
+func CheckOrigins(origins []string) error {
+	for _, id := range origins {
+		if err := atMost("an origin", len(id), MaxID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sizeOf estimates the length of a decoded JSON value as text.
+func sizeOf(v any) (size int) {
+	switch v := v.(type) {
+	case string:
+		size = len(v)
+	case fmt.Stringer: // json.Number
+		size = len(v.String())
+	case []any:
+		for _, e := range v {
+			size += sizeOf(e)
+		}
+	case map[string]any:
+		for name, e := range v {
+			size += len(name) + sizeOf(e)
+		}
+	}
+	return size + 2
+}
+
+// namesDirectory reports whether the id is a valid name of one directory. Ids from Erlang calls
+// may have any bytes.
+func (id ID) namesDirectory() bool {
+	return len(id) <= MaxID && id != "." && id != ".." && !strings.ContainsAny(string(id), "/\x00")
+}

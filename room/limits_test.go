@@ -1,0 +1,78 @@
+package room
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/sfu"
+)
+
+// idle is a component that does nothing.
+type idle struct{ component.Kind }
+
+func (idle) Check(component.Options) (map[string]any, error) { return map[string]any{}, nil }
+
+func (idle) Run(ctx context.Context, _ *component.Seat, _ component.Options) error {
+	<-ctx.Done()
+	return nil
+}
+
+// seatsOnly is media that accepts components.
+type seatsOnly struct{ MediaRoom }
+
+func (seatsOnly) NewRoom(MediaRoomOptions) (MediaRoom, error) { return seatsOnly{}, nil }
+func (seatsOnly) AddEndpoint(sfu.Endpoint) error              { return nil }
+func (seatsOnly) Close()                                      {}
+
+func TestComponentLimits(t *testing.T) {
+	n := start(t)
+	n.media, n.kinds = seatsOnly{}, map[string]component.Kind{ComponentFile: idle{}, ComponentHLS: idle{}}
+	for _, id := range []ID{"r", "../r"} {
+		if _, err := n.Create(timeout(t), Config{RoomID: id, VideoCodec: ptr("h264")}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(what string, err, want error) {
+		t.Helper()
+		if !errors.Is(err, want) {
+			t.Fatalf("%s: %v, want %v", what, err, want)
+		}
+	}
+	stream := ComponentConfig{Type: ComponentHLS, Options: map[string]any{"subscribeMode": "manual"}}
+	_, err := n.AddComponent(timeout(t), "../r", stream)
+	expect("a stream outside of its directory", err, ErrInvalidID)
+	_, err = n.AddComponent(timeout(t), "r", ComponentConfig{Type: ComponentFile, Options: map[string]any{"a": []any{strings.Repeat("x", maxOptions)}}})
+	expect("large options", err, ErrTooLarge)
+
+	hls, err := n.AddComponent(timeout(t), "r", stream)
+	expect("a stream", err, nil)
+	origins := make([]string, MaxOrigins)
+	for i := range origins {
+		origins[i] = strconv.Itoa(i)
+	}
+	expect("all origins", n.Subscribe(timeout(t), "r", hls.ID, origins), nil)
+	expect("one more origin", n.Subscribe(timeout(t), "r", hls.ID, []string{"x"}), ErrTooLarge)
+
+	for range MaxComponents - 1 {
+		_, err = n.AddComponent(timeout(t), "r", ComponentConfig{Type: ComponentFile})
+		expect("a component within the limit", err, nil)
+	}
+	_, err = n.AddComponent(timeout(t), "r", ComponentConfig{Type: ComponentFile})
+	expect("one more component", err, ErrComponentLimit)
+}
+
+func TestLongTimeoutDoesNotOverflow(t *testing.T) {
+	var p purge
+	p.arm(math.MaxInt, func(d time.Duration, _ uint64) func() {
+		if d < 24*time.Hour {
+			t.Errorf("the timer expires after %v", d)
+		}
+		return nil
+	})
+}
