@@ -59,7 +59,7 @@ type watcher struct {
 	now      func() int64
 	emit     func(unit [][]byte, at int64) (keyFrameDue bool, err error)
 	black    [][][]byte
-	shown    int // black pictures
+	shown    int // black frames
 	// damaged has the tracks whose last keyframe was unusable, and when it came.
 	damaged map[*sfu.Track]time.Time
 

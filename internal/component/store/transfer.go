@@ -127,7 +127,7 @@ func (x *transfer) send(ctx context.Context, key string, f file) error {
 	}
 
 	partSent := func() {
-		if len(x.Parts.ETags) > x.mostParts { // parts that are sent again are no progress
+		if len(x.Parts.ETags) > x.mostParts { // repeating a part is not progress
 			x.mostParts = len(x.Parts.ETags)
 			x.upload.progressed()
 		}
