@@ -31,6 +31,7 @@ type rule struct {
 func rules() []rule {
 	return []rule{
 		{"cmd/...", []string{"..."}},
+		{"internal/listener", []string{"config", "sfu/transport", "internal/run", "internal/logx"}},
 		{"config", []string{"internal/s3config"}},
 		{"config/internal/...", []string{"config"}},
 		{"epmd", []string{"internal/run", "internal/logqueue"}},

@@ -18,6 +18,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/listener"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
@@ -71,7 +72,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 	})
 	if s.cfg.WebRTC.Used || len(s.cfg.ComponentsUsed) > 0 {
 		if err := f.openMedia(); err != nil {
-			return nil, errors.Join(adviseMedia(fmt.Errorf("start media: %w", err)), f.sockets.Close(ctx))
+			return nil, errors.Join(listener.AdviseMedia(fmt.Errorf("start media: %w", err)), f.sockets.Close(ctx))
 		}
 	}
 	return f, nil
@@ -89,12 +90,12 @@ func (f *frontend) openMedia() error {
 		RawMetadata: true, Logger: log,
 	}
 	if w.TurnTLSPort != 0 {
-		pair, err := newCertificate("FJ_WEBRTC_TURN_TLS_CERT_PATH", w.TurnTLSCertPath, w.TurnTLSKeyPath, log)
+		pair, err := listener.NewCertificate("FJ_WEBRTC_TURN_TLS_CERT_PATH", w.TurnTLSCertPath, w.TurnTLSKeyPath, log)
 		if err != nil {
 			return fmt.Errorf("TURN over TLS: %w", err)
 		}
-		f.tlsName = pair.hostName(f.server.cfg.Host)
-		options.TLS, options.TLSName = pair.config(), f.tlsName
+		f.tlsName = pair.HostName(f.server.cfg.Host)
+		options.TLS, options.TLSName = pair.Config(), f.tlsName
 	}
 	var err error
 	if f.media, err = sfu.NewEngine(options); err != nil {

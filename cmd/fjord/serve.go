@@ -15,6 +15,7 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/archive"
+	"github.com/fjord-media/fjord/internal/listener"
 	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
@@ -44,7 +45,7 @@ type server struct {
 	cfg          config.Config
 	log          *logx.Logger
 	main         *slog.Logger
-	listeners    *listeners
+	listeners    *listener.Listeners
 	system       *actor.System
 	frontend     *frontend
 	rooms        *room.Local
@@ -100,7 +101,7 @@ func (s *server) wait(signals shutdown) error {
 			return nil
 		case <-s.drainer.done:
 			return nil
-		case err := <-s.listeners.failed:
+		case err := <-s.listeners.Failed():
 			return err
 		case err := <-s.cluster.Failed():
 			return err
@@ -122,7 +123,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		s.main.Warn(text)
 	}
 	s.settleSecret()
-	if s.listeners, err = openListeners(ctx, s.cfg, s.main); err != nil {
+	if s.listeners, err = listener.Open(ctx, s.cfg, s.main); err != nil {
 		return err
 	}
 	nodeName, err := ownName(ctx, s.cfg, s.main) // after the ports are open: whoever looks at them sees a server that starts
@@ -159,7 +160,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		BindsInvitations: s.cluster.BindsInvitations,
 	}))
 	s.frontend.group.Go("measurements", s.measurer.run)
-	s.listeners.serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(clusterView{s}))...))
+	s.listeners.Serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(clusterView{s}))...))
 	s.main.Info(portsLine(clusterView{s}.Ports(ctx).Ports))
 	if text := s.cfg.DevelopmentLine(); text != "" { // last, where it is seen, and once the page is served
 		s.main.Info(text)
@@ -201,7 +202,7 @@ func (s *server) stopServing(ctx context.Context) error {
 		s.flushUploads(ctx)
 	}
 	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })
-	try(s.listeners != nil, func(ctx context.Context) error { return s.listeners.close(ctx) })
+	try(s.listeners != nil, func(ctx context.Context) error { return s.listeners.Close(ctx) })
 	try(s.cluster != nil, func(ctx context.Context) error { return s.cluster.Stop(ctx) })
 	try(s.drainer != nil, func(ctx context.Context) error { return s.drainer.stop(ctx) })
 	try(s.node != nil, func(ctx context.Context) error { return s.node.Stop(ctx) })

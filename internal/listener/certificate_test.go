@@ -1,4 +1,4 @@
-package main
+package listener
 
 import (
 	"crypto/x509"
@@ -14,11 +14,11 @@ import (
 func TestCertificateIsReadAgain(t *testing.T) {
 	dir := t.TempDir()
 	paths := []string{filepath.Join(dir, "cert"), filepath.Join(dir, "key")}
-	if _, err := newCertificate("FJ_SSL_CERT_PATH", paths[0], paths[1], slog.New(slog.DiscardHandler)); err == nil {
+	if _, err := NewCertificate("FJ_SSL_CERT_PATH", paths[0], paths[1], slog.New(slog.DiscardHandler)); err == nil {
 		t.Error("no files and no error")
 	}
 	testkit.WriteCertificate(t, paths[0], paths[1], 1)
-	c, err := newCertificate("FJ_SSL_CERT_PATH", paths[0], paths[1], slog.New(slog.DiscardHandler))
+	c, err := NewCertificate("FJ_SSL_CERT_PATH", paths[0], paths[1], slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func TestCertificateIsReadAgain(t *testing.T) {
 		if lookAgain {
 			c.checked = time.Time{}
 		}
-		pair, err := c.config().GetCertificate(nil)
+		pair, err := c.Config().GetCertificate(nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,11 +69,11 @@ func TestHostNameOfCertificate(t *testing.T) {
 		dir := t.TempDir()
 		cert, key := filepath.Join(dir, "cert"), filepath.Join(dir, "key")
 		testkit.WriteCertificate(t, cert, key, 1, c.names...)
-		pair, err := newCertificate("FJ_SSL_CERT_PATH", cert, key, slog.New(slog.DiscardHandler))
+		pair, err := NewCertificate("FJ_SSL_CERT_PATH", cert, key, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := pair.hostName(c.address); got != c.want {
+		if got := pair.HostName(c.address); got != c.want {
 			t.Errorf("certificate for %q at %s: %q, want %q", c.names, c.address, got, c.want)
 		}
 	}

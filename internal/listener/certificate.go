@@ -1,4 +1,4 @@
-package main
+package listener
 
 import (
 	"crypto/tls"
@@ -18,9 +18,9 @@ import (
 // most: when somebody connects.
 const certificateEvery = 2 * time.Second
 
-// certificate serves the key pair of two files, and a new one when they
+// Certificate serves the key pair of two files, and a new one when they
 // change: no restart is needed when a certificate is renewed.
-type certificate struct {
+type Certificate struct {
 	certPath, keyPath string
 	variable          string // that names certPath, for the log
 	log               *slog.Logger
@@ -31,9 +31,9 @@ type certificate struct {
 	checked time.Time // when they were looked at last
 }
 
-// newCertificate reads the files; variable is the one that names certPath.
-func newCertificate(variable, certPath, keyPath string, log *slog.Logger) (*certificate, error) {
-	c := &certificate{certPath: certPath, keyPath: keyPath, variable: variable, log: log}
+// NewCertificate reads the files; variable is the one that names certPath.
+func NewCertificate(variable, certPath, keyPath string, log *slog.Logger) (*Certificate, error) {
+	c := &Certificate{certPath: certPath, keyPath: keyPath, variable: variable, log: log}
 	c.stamp = c.fileStamp()
 	pair, err := c.read()
 	if err != nil {
@@ -43,15 +43,15 @@ func newCertificate(variable, certPath, keyPath string, log *slog.Logger) (*cert
 	return c, nil
 }
 
-// config is TLS 1.2 and later with what Go holds to be safe.
-func (c *certificate) config() *tls.Config {
+// Config is TLS 1.2 and later with what Go holds to be safe.
+func (c *Certificate) Config() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: c.get}
 }
 
-// hostName is the name under which clients find the certificate valid: that of an
+// HostName is the name under which clients find the certificate valid: that of an
 // address (host[:port][/path]) if it is, else one of the certificate's own; "" when
 // it has none.
-func (c *certificate) hostName(address string) string {
+func (c *Certificate) HostName(address string) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if u, err := url.Parse("//" + address); err == nil && net.ParseIP(u.Hostname()) == nil && c.pair.Leaf.VerifyHostname(u.Hostname()) == nil {
@@ -67,7 +67,7 @@ func (c *certificate) hostName(address string) string {
 
 // get keeps the old pair while the new one cannot be used, for instance
 // because only one of the files was written yet.
-func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (c *Certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.checked) < certificateEvery {
@@ -88,7 +88,7 @@ func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return c.pair, nil
 }
 
-func (c *certificate) read() (tls.Certificate, error) {
+func (c *Certificate) read() (tls.Certificate, error) {
 	chain, err := os.ReadFile(c.certPath)
 	if err != nil {
 		return tls.Certificate{}, err
@@ -101,7 +101,7 @@ func (c *certificate) read() (tls.Certificate, error) {
 }
 
 // fileStamp changes when one of the files does.
-func (c *certificate) fileStamp() string {
+func (c *Certificate) fileStamp() string {
 	stamp := ""
 	for _, path := range []string{c.certPath, c.keyPath} {
 		if info, err := os.Stat(path); err == nil {

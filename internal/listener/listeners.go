@@ -1,4 +1,6 @@
-package main
+// Package listener serves HTTP on the API and metrics ports. It bounds what slow or idle
+// clients can hold, and reloads certificates when their files change.
+package listener
 
 import (
 	"context"
@@ -50,8 +52,8 @@ const (
 	maxScrapes = 200
 )
 
-// listeners are the HTTP listeners: the API and the metrics.
-type listeners struct {
+// Listeners are the HTTP listeners: the API and the metrics.
+type Listeners struct {
 	cfg          config.Config
 	log          *slog.Logger
 	api, metrics net.Listener
@@ -61,10 +63,10 @@ type listeners struct {
 	limits       limits
 }
 
-// openListeners binds both ports. Nothing is answered before serve, but clients
+// Open binds both ports. Nothing is answered before Serve, but clients
 // can connect and wait.
-func openListeners(ctx context.Context, cfg config.Config, log *slog.Logger) (*listeners, error) {
-	f := &listeners{cfg: cfg, log: log, group: run.NewGroup(context.WithoutCancel(ctx), "http", log), failed: make(chan error, 2), limits: defaultLimits()}
+func Open(ctx context.Context, cfg config.Config, log *slog.Logger) (*Listeners, error) {
+	f := &Listeners{cfg: cfg, log: log, group: run.NewGroup(context.WithoutCancel(ctx), "http", log), failed: make(chan error, 2), limits: defaultLimits()}
 	var err error
 	if f.api, err = listen(ctx, "FJ_PORT", "FJ_IP", cfg.IP, cfg.Port); err != nil {
 		return nil, err
@@ -91,13 +93,13 @@ func listen(ctx context.Context, portName, ipName string, ip netip.Addr, port in
 	return l, nil
 }
 
-// serve answers on both ports.
-func (f *listeners) serve(api, metrics http.Handler) {
+// Serve answers on both ports.
+func (f *Listeners) Serve(api, metrics http.Handler) {
 	f.answer("api", f.api, api, f.cfg.TLS(), f.limits.open)
 	f.answer("metrics", f.metrics, metrics, false, min(f.limits.open, maxScrapes))
 }
 
-func (f *listeners) answer(name string, l net.Listener, h http.Handler, tls bool, most int) {
+func (f *Listeners) answer(name string, l net.Listener, h http.Handler, tls bool, most int) {
 	open := newOpenConns(most, f.log)
 	s := &http.Server{
 		Handler: open.count(takingStreams(h, f.limits.take)), ErrorLog: stdlog.New(strangers{f.log}, "", 0),
@@ -141,18 +143,24 @@ func (s strangers) Write(line []byte) (int, error) {
 }
 
 // serveTLS answers with the certificate that the files hold at the time.
-func (f *listeners) serveTLS(s *http.Server, l net.Listener) error {
-	pair, err := newCertificate("FJ_SSL_CERT_PATH", f.cfg.SSLCertPath, f.cfg.SSLKeyPath, f.log)
+func (f *Listeners) serveTLS(s *http.Server, l net.Listener) error {
+	pair, err := NewCertificate("FJ_SSL_CERT_PATH", f.cfg.SSLCertPath, f.cfg.SSLKeyPath, f.log)
 	if err != nil {
 		return err
 	}
-	s.TLSConfig = pair.config()
+	s.TLSConfig = pair.Config()
 	return s.ServeTLS(l, "", "")
 }
 
-// close lets requests under way finish, then cuts what is left.
-func (f *listeners) close(ctx context.Context) error {
-	grace, cancel := context.WithTimeout(ctx, stopTime/4)
+// Failed receives the error of a listener that has stopped serving.
+func (f *Listeners) Failed() <-chan error { return f.failed }
+
+// closeGrace is how long requests in flight may continue after Close.
+const closeGrace = 500 * time.Millisecond
+
+// Close lets requests under way finish, then cuts what is left.
+func (f *Listeners) Close(ctx context.Context) error {
+	grace, cancel := context.WithTimeout(ctx, closeGrace)
 	defer cancel()
 	for _, s := range f.servers {
 		if s.Shutdown(grace) != nil {

@@ -1,4 +1,4 @@
-package main
+package listener
 
 import (
 	"errors"
@@ -22,8 +22,8 @@ func advise(err error, port, ip string) error {
 	return err
 }
 
-// adviseMedia does so for the sockets of the media plane.
-func adviseMedia(err error) error {
+// AdviseMedia does so for the sockets of the media plane.
+func AdviseMedia(err error) error {
 	port := "FJ_WEBRTC_TURN_TCP_PORT or FJ_WEBRTC_TURN_TLS_PORT"
 	if errors.Is(err, transport.ErrNoPort) {
 		port = "FJ_WEBRTC_TURN_PORT_RANGE"

@@ -1,4 +1,4 @@
-package main
+package listener
 
 import (
 	"context"
@@ -27,13 +27,13 @@ func startFronts(t *testing.T, secure bool, change func(*limits), h http.Handler
 		cfg.SSLCertPath, cfg.SSLKeyPath = filepath.Join(dir, "cert"), filepath.Join(dir, "key")
 		testkit.WriteCertificate(t, cfg.SSLCertPath, cfg.SSLKeyPath, 1)
 	}
-	f, err := openListeners(t.Context(), cfg, slog.New(slog.DiscardHandler))
+	f, err := Open(t.Context(), cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	change(&f.limits)
-	f.serve(h, h)
-	t.Cleanup(func() { _ = f.close(t.Context()) }) // clients are still there
+	f.Serve(h, h)
+	t.Cleanup(func() { _ = f.Close(t.Context()) }) // clients are still there
 	return f.api.Addr().String()
 }
 

@@ -1,4 +1,4 @@
-package main
+package listener
 
 import (
 	"bufio"
@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -33,7 +34,7 @@ func TestStrangersAreInTheLog(t *testing.T) {
 	}
 	testkit.WriteCertificate(t, cfg.SSLCertPath, cfg.SSLKeyPath, 1)
 	var out output
-	f, err := openListeners(t.Context(), cfg, slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
+	f, err := Open(t.Context(), cfg, slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +42,7 @@ func TestStrangersAreInTheLog(t *testing.T) {
 		w.WriteHeader(http.StatusOK)
 		w.WriteHeader(http.StatusOK)
 	})
-	f.serve(twice, twice)
+	f.Serve(twice, twice)
 	stranger, err := net.Dial("tcp", f.api.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -59,7 +60,7 @@ func TestStrangersAreInTheLog(t *testing.T) {
 	for _, want := range []string{`level=DEBUG msg="http: TLS handshake error`, `level=WARN msg="http: superfluous`} {
 		testkit.Within(t, 5*time.Second, want, func() bool { return strings.Contains(out.String(), want) })
 	}
-	if err := f.close(context.Background()); err != nil {
+	if err := f.Close(context.Background()); err != nil {
 		t.Error(err)
 	}
 }
@@ -74,11 +75,11 @@ func TestProtocols(t *testing.T) {
 	for scheme, cfg := range map[string]config.Config{
 		"http": {IP: loopback, MetricsIP: loopback}, "https": {IP: loopback, MetricsIP: loopback, SSLCertPath: cert, SSLKeyPath: key},
 	} {
-		f, err := openListeners(t.Context(), cfg, slog.New(slog.DiscardHandler))
+		f, err := Open(t.Context(), cfg, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.serve(hello, hello)
+		f.Serve(hello, hello)
 		for want, enable := range map[string]func(*http.Protocols){
 			"HTTP/1.1": func(p *http.Protocols) { p.SetHTTP1(true) },
 			"HTTP/2.0": func(p *http.Protocols) { p.SetHTTP2(true); p.SetUnencryptedHTTP2(true) },
@@ -98,7 +99,7 @@ func TestProtocols(t *testing.T) {
 			_ = answer.Body.Close()
 			transport.CloseIdleConnections()
 		}
-		if err := f.close(context.Background()); err != nil {
+		if err := f.Close(context.Background()); err != nil {
 			t.Error(err)
 		}
 	}
@@ -125,7 +126,7 @@ func TestAdvice(t *testing.T) {
 	}
 	media := func(o sfu.EngineOptions) error {
 		_, err := sfu.NewEngine(o)
-		return adviseMedia(err)
+		return AdviseMedia(err)
 	}
 	for want, err := range map[string]error{
 		": set FJ_PORT to a free port":                          front(loopback, port),
@@ -146,7 +147,7 @@ func TestAdvice(t *testing.T) {
 func TestIdleConnectionsOutliveLoadBalancers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := slog.New(slog.DiscardHandler)
-		f := &listeners{log: log, group: run.NewGroup(context.Background(), "http", log), failed: make(chan error, 2), limits: defaultLimits()}
+		f := &Listeners{log: log, group: run.NewGroup(context.Background(), "http", log), failed: make(chan error, 2), limits: defaultLimits()}
 		l := pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 		f.answer("api", l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "here") }), false, 10)
 		client, server := net.Pipe()
@@ -168,7 +169,7 @@ func TestIdleConnectionsOutliveLoadBalancers(t *testing.T) {
 		if _, err := answers.ReadByte(); !errors.Is(err, io.EOF) { // and it is not kept for ever
 			t.Errorf("a connection that is not used any more: %v", err)
 		}
-		if err := f.close(context.Background()); err != nil {
+		if err := f.Close(context.Background()); err != nil {
 			t.Error(err)
 		}
 	})
@@ -195,3 +196,21 @@ func (l pipeListener) Close() error {
 }
 
 func (pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
+
+// output collects what the server writes while it runs.
+type output struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (o *output) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.Write(p)
+}
+
+func (o *output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.String()
+}
