@@ -31,6 +31,10 @@ type rule struct {
 func rules() []rule {
 	return []rule{
 		{"cmd/...", []string{"..."}},
+		{"internal/diagnostics", []string{
+			"config", "cluster", "http", "http/token", "node", "room", "sfu", "sfu/tally",
+			"internal/component/store", "internal/history", "internal/overview", "internal/run",
+		}},
 		{"internal/listener", []string{"config", "sfu/transport", "internal/run", "internal/logx"}},
 		{"config", []string{"internal/s3config"}},
 		{"config/internal/...", []string{"config"}},

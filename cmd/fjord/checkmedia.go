@@ -13,6 +13,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/diagnostics"
 	"github.com/fjord-media/fjord/internal/mediaclient"
 )
 
@@ -185,7 +186,7 @@ func (r *testRoom) enter(ctx context.Context, p httpapi.Port) (*mediaclient.Sock
 	}
 	o := mediaclient.Options{Relay: true, TCP: p.Protocol == "tcp"}
 	if p.TLS {
-		o.TLS = &tls.Config{ServerName: hostOf(p.Reached), MinVersion: tls.VersionTLS12}
+		o.TLS = &tls.Config{ServerName: diagnostics.HostOf(p.Reached), MinVersion: tls.VersionTLS12}
 	}
 	s, err := mediaclient.Enter(r.base.String(), added.Data.Token, o, nil)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/diagnostics"
 )
 
 // checkPorts is fjord check --ports=URL: it tries the ports of a server from this
@@ -42,7 +43,7 @@ func checkPorts(c call, cfg config.Config, address string) int {
 		if needed && tried[i] != nil && !errors.Is(tried[i], errNotTried) {
 			status = exitFailure
 		}
-		_, _ = fmt.Fprintf(c.stdout, "%-6s  %s %s, for %s%s\n", verdictOf(needed, tried[i]), strings.ToUpper(p.Protocol), numberOf(p), neederOf(p), remarkOn(needed, tried[i]))
+		_, _ = fmt.Fprintf(c.stdout, "%-6s  %s %s, for %s%s\n", verdictOf(needed, tried[i]), strings.ToUpper(p.Protocol), diagnostics.NumberOf(p), diagnostics.NeederOf(p), remarkOn(needed, tried[i]))
 	}
 	return status
 }
@@ -111,7 +112,7 @@ func tryFrom(ctx context.Context, base *url.URL, p httpapi.Port) error {
 // leadsHome says whether a server on another machine has named an address on loopback,
 // which is that of whoever reads it.
 func leadsHome(address string, server *url.URL) bool {
-	return isLoopback(hostOf(address)) && !isLoopback(server.Hostname())
+	return diagnostics.IsLoopback(diagnostics.HostOf(address)) && !diagnostics.IsLoopback(server.Hostname())
 }
 
 // tryAPI asks where clients are sent: the address that was given answers already.

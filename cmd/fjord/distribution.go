@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/diagnostics"
 	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/node"
 )
@@ -24,7 +25,7 @@ func ownName(ctx context.Context, cfg config.Config, log *slog.Logger) (string, 
 	if addr, err := netip.ParseAddr(host); err == nil {
 		return alive + "@" + addr.Unmap().String(), nil
 	}
-	query := strings.Join(ownQueries(d), " ")
+	query := strings.Join(diagnostics.OwnQueries(d), " ")
 	log.Info("Looking for this machine's address in DNS, to name the node after it", "query", query)
 	addr, err := cluster.ChooseOwnAddress(ctx, cluster.OwnAddressOptions{Query: query, Types: d.ResourceTypes, Host: host})
 	if err != nil {
@@ -33,17 +34,6 @@ func ownName(ctx context.Context, cfg config.Config, log *slog.Logger) (string, 
 	name := alive + "@" + addr.String()
 	log.Info("This node is called " + name)
 	return name, nil
-}
-
-// ownQueries are the DNS names among whose addresses this node's should be.
-func ownQueries(d config.Dist) (names []string) {
-	if d.Uses(config.StrategyDNS) {
-		names = append(names, d.Queries...)
-	}
-	if d.Uses(config.StrategyKubernetes) {
-		names = append(names, d.Kubernetes.Query())
-	}
-	return names
 }
 
 // startNode begins the Erlang node; nil when distribution is off.
@@ -62,7 +52,7 @@ func startNode(ctx context.Context, cfg config.Config, name string, log *logx.Lo
 		return nil, fmt.Errorf("Couldn't start Fjord node, reason: %w", err) // the original's text
 	}
 	warnOfCookie(d, n, log.Slog("node"))
-	warnOfEPMD(ctx, d, n, log.Slog("node"))
+	diagnostics.WarnOfEPMD(ctx, d, n, log.Slog("node"))
 	warnOfAddress(d, n, log.Slog("node"))
 	return n, nil
 }

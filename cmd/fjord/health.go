@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/diagnostics"
 )
 
 // runHealth asks the server of this machine for /health: the HEALTHCHECK of an
@@ -56,7 +57,7 @@ func serverURL(cfg config.Config) string {
 // pinnedTLS trusts exactly the certificate we serve with. Its name is a public
 // one, so that the usual check against 127.0.0.1 would always fail.
 func pinnedTLS(path string) (*tls.Config, error) {
-	leaf, err := firstCertificate(path)
+	leaf, err := diagnostics.FirstCertificate(path)
 	if err != nil {
 		return nil, err
 	}

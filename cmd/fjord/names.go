@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/netip"
 	"time"
 
 	"github.com/fjord-media/fjord/epmd"
+	"github.com/fjord-media/fjord/internal/diagnostics"
 )
 
 // toolTimeout bounds the tools that ask over the network.
@@ -45,7 +44,7 @@ func runNames(c call) int {
 
 // askNames asks the first address of host that answers.
 func askNames(ctx context.Context, host string, port uint16) (uint16, []epmd.NameEntry, error) {
-	addrs, err := addresses(ctx, host)
+	addrs, err := diagnostics.Addresses(ctx, host)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -59,25 +58,4 @@ func askNames(ctx context.Context, host string, port uint16) (uint16, []epmd.Nam
 		errs = append(errs, err)
 	}
 	return 0, nil, errors.Join(errs...)
-}
-
-// addresses resolves host; an address stands for itself. There is at least one.
-func addresses(ctx context.Context, host string) ([]netip.Addr, error) {
-	if addr, err := netip.ParseAddr(host); err == nil {
-		return []netip.Addr{addr}, nil
-	}
-	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	if err != nil && isLoopback(host) { // a minimal system has no /etc/hosts
-		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	if len(addrs) == 0 {
-		return nil, fmt.Errorf("%s has no address", host)
-	}
-	for i, addr := range addrs {
-		addrs[i] = addr.Unmap()
-	}
-	return addrs, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/diagnostics"
 )
 
 // runPorts lists the ports of the server on this machine, or those that the
@@ -30,11 +31,11 @@ func runPorts(c call) int {
 // listPorts shows them to people.
 func listPorts(c call, cfg config.Config) int {
 	report := portsHere(c, cfg)
-	if printPorts(c.stdout, report.Ports) != nil {
+	if diagnostics.PrintPorts(c.stdout, report.Ports) != nil {
 		return exitFailure
 	}
-	_, _ = fmt.Fprintln(c.stdout, "\n"+portsLine(report.Ports))
-	fixPorts(c.stdout, report.Ports)
+	_, _ = fmt.Fprintln(c.stdout, "\n"+diagnostics.PortsLine(report.Ports))
+	diagnostics.FixPorts(c.stdout, report.Ports)
 	return exitOK
 }
 
@@ -44,7 +45,7 @@ func portsHere(c call, cfg config.Config) httpapi.PortReport {
 	report, err := askPorts(ctx, cfg)
 	if err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "These are the ports that the settings stand for, not those of a running server: "+err.Error())
-		return httpapi.PortReport{Ports: configuredPorts(cfg)}
+		return httpapi.PortReport{Ports: diagnostics.ConfiguredPorts(cfg)}
 	}
 	return report
 }

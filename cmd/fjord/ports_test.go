@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/diagnostics"
 )
 
 // TestPortsOfTheSettings: which port to open, and for whom, before a server runs.
@@ -134,7 +135,7 @@ func TestRunningPorts(t *testing.T) {
 	if media.Name != "media" || media.Port != int(s.frontend.media.MediaAddr().Port()) || media.Port == 0 || media.Open {
 		t.Errorf("%+v", report)
 	}
-	if line := portsLine(report.Ports); !strings.HasSuffix(line, "All are open to this machine only.") {
+	if line := diagnostics.PortsLine(report.Ports); !strings.HasSuffix(line, "All are open to this machine only.") {
 		t.Error(line)
 	}
 }

@@ -9,7 +9,9 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
+	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/diagnostics"
 )
 
 // settleSecret decides about the key of peer tokens before anything uses it.
@@ -29,7 +31,7 @@ func (s *server) settleSecret() {
 		s.keys = []tokenKey{{key, false}, {old, true}}
 	}
 	severity := func(open slog.Level) slog.Level {
-		if isLoopback(c.IP.String()) && isLoopback(hostOf(c.Host)) {
+		if diagnostics.IsLoopback(c.IP.String()) && diagnostics.IsLoopback(diagnostics.HostOf(c.Host)) {
 			return slog.LevelInfo // whoever tries a cluster on one machine has nothing to do
 		}
 		return open
@@ -98,4 +100,9 @@ func (s *server) webhookSecrets() (keys [][]byte) {
 		}
 	}
 	return keys
+}
+
+// oldAPIToken is the one that is accepted beside FJ_SERVER_API_TOKEN.
+func (s *server) oldAPIToken() httpapi.OldToken {
+	return httpapi.OldToken{Token: string(s.cfg.OldAPIToken), Used: s.oldToken.Note}
 }

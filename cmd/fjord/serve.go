@@ -15,6 +15,7 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/archive"
+	"github.com/fjord-media/fjord/internal/diagnostics"
 	"github.com/fjord-media/fjord/internal/listener"
 	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/node"
@@ -42,26 +43,24 @@ const stopShare = stopTime / 2
 
 // server is a running Fjord: what serve starts and stop ends, in reverse order.
 type server struct {
-	cfg          config.Config
-	log          *logx.Logger
-	main         *slog.Logger
-	listeners    *listener.Listeners
-	system       *actor.System
-	frontend     *frontend
-	rooms        *room.Local
-	node         *node.Node // nil: not distributed
-	bus          *cluster.Bus
-	cluster      *cluster.Cluster
-	drainer      *drainer
-	keys         []tokenKey  // of peer tokens, the newest first
-	waitedFor    atomic.Bool // FJ_DIST_WAIT_FOR nodes have been linked
-	began        time.Time   // when it was started
-	problems     problems
-	oldToken     oldTokenUse
-	measurer     *measurer
-	reverseDials reverseDials
-	offers       httpapi.OfferSessions
-	archive      *archive.Archive
+	cfg       config.Config
+	log       *logx.Logger
+	main      *slog.Logger
+	listeners *listener.Listeners
+	system    *actor.System
+	frontend  *frontend
+	rooms     *room.Local
+	node      *node.Node // nil: not distributed
+	bus       *cluster.Bus
+	cluster   *cluster.Cluster
+	drainer   *drainer
+	keys      []tokenKey  // of peer tokens, the newest first
+	waitedFor atomic.Bool // FJ_DIST_WAIT_FOR nodes have been linked
+	began     time.Time   // when it was started
+	oldToken  diagnostics.OldTokenUse
+	reporter  *diagnostics.Reporter
+	offers    httpapi.OfferSessions
+	archive   *archive.Archive
 }
 
 // serve runs the server until it is told to stop, a listener fails or the
@@ -116,10 +115,10 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.main.Info(s.cfg.DistributionLine(""))
 	s.main.Info(s.cfg.WebRTCLine())
 	s.main.Info(s.cfg.ComponentsLine())
-	for _, text := range reachWarnings(s.cfg) {
+	for _, text := range diagnostics.ReachWarnings(s.cfg) {
 		s.main.Warn(text)
 	}
-	if text := webhookWarning(s.cfg); text != "" {
+	if text := diagnostics.WebhookWarning(s.cfg); text != "" {
 		s.main.Warn(text)
 	}
 	s.settleSecret()
@@ -143,25 +142,25 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.rooms = room.NewLocal(rooms)
 	s.frontend.resumeUploads()
 	s.drainer = newDrainer(ctx, drainedRooms{s.rooms, s}, s.frontend.uploads, s.main)
-	s.measurer = newMeasurer(s)
 	if s.node, err = startNode(ctx, s.cfg, nodeName, s.log); err != nil {
 		return err
 	}
-	s.archive = s.newArchive()
+	s.archive, s.reporter = s.newArchive(), s.newReporter()
 	if s.cluster, err = s.startCluster(ctx, nodeName); err != nil {
 		return err
 	}
-	api := httpapi.New(s.frontend.extend(httpapi.Options{
+	view := clusterView{s.reporter, s}
+	api := httpapi.New(s.reporter.Extend(s.frontend.extend(httpapi.Options{
 		Rooms: s.cluster.Service(), Distribution: s.cluster, Token: string(s.cfg.ServerAPIToken), OldToken: s.oldAPIToken(),
 		Version: apiVersion, GitCommit: s.cfg.GitCommit, Logger: s.log.Slog("http"), Ready: s.ready,
-		Cluster: clusterView{s}, Nodes: nodeRooms{s}, Overview: overviews{s}, RoomPages: roomPages{s}, Measurements: measurements{s},
+		Cluster: view, Nodes: nodeRooms{s},
 		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere, Offers: &s.offers, EndOfferElsewhere: s.endOfferElsewhere,
 		Archive: s.archive, RequireSignedURLs: s.cfg.RequireSignedURLs,
 		BindsInvitations: s.cluster.BindsInvitations,
-	}))
-	s.frontend.group.Go("measurements", s.measurer.run)
-	s.listeners.Serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(clusterView{s}))...))
-	s.main.Info(portsLine(clusterView{s}.Ports(ctx).Ports))
+	})))
+	s.frontend.group.Go("measurements", s.reporter.Run)
+	s.listeners.Serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(view))...))
+	s.main.Info(diagnostics.PortsLine(view.Ports(ctx).Ports))
 	if text := s.cfg.DevelopmentLine(); text != "" { // last, where it is seen, and once the page is served
 		s.main.Info(text)
 	}
@@ -208,4 +207,12 @@ func (s *server) stopServing(ctx context.Context) error {
 	try(s.node != nil, func(ctx context.Context) error { return s.node.Stop(ctx) })
 	try(s.system != nil, func(ctx context.Context) error { return s.system.Stop(ctx) })
 	return errors.Join(errs...)
+}
+
+// name is that of the node; "" when it is not distributed.
+func (s *server) name() string {
+	if s.node == nil {
+		return ""
+	}
+	return s.node.Name()
 }

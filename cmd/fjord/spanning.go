@@ -10,6 +10,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/diagnostics"
 	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/room"
 )
@@ -44,25 +45,6 @@ func (d drainedRooms) StopAll(ctx context.Context, crashed bool) error {
 	return d.Local.StopAll(ctx, crashed)
 }
 
-// trunks are those of this node; none when rooms don't span.
-func (s *server) trunks() (list []overview.Trunk) {
-	status, _ := s.cluster.Spanning()
-	for _, t := range status.Trunks {
-		list = append(list, overview.Trunk{
-			From: s.name(), To: t.Node, State: trunkState(t), Reason: t.Reason, Blocked: t.Blocked, RoundTrip: t.RoundTrip.Seconds(), Sending: t.Sending,
-			PacketsSent: t.Sent.Packets, BytesSent: t.Sent.Bytes,
-		})
-	}
-	return list
-}
-
-func trunkState(t room.Trunk) string {
-	if t.Up {
-		return overview.LinkUp
-	}
-	return overview.LinkDown
-}
-
 // spanningMetrics is a prometheus.Collector that has nothing while rooms don't span.
 type spanningMetrics struct{ s *server }
 
@@ -87,7 +69,7 @@ func (m spanningMetrics) Collect(out chan<- prometheus.Metric) {
 	put("fjord_webhook_held", "Notifications held back until a lost node is proven dead or another node has sent older ones.", float64(status.HeldWebhooks), nil)
 	states := map[string]float64{overview.LinkUp: 0, overview.LinkDown: 0}
 	for _, t := range status.Trunks {
-		states[trunkState(t)]++
+		states[diagnostics.TrunkState(t)]++
 		node := labels{"node": t.Node}
 		put("fjord_trunk_rtt_seconds", "Round trip time of the trunk to a node.", t.RoundTrip.Seconds(), node)
 		put("fjord_trunk_lost_total", "RTP packets from a node that were lost for good.", float64(t.Lost), node)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/diagnostics"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 
@@ -30,7 +31,7 @@ func tryPort(ctx context.Context, p httpapi.Port, address string) error {
 	}
 	conn, err := (&net.Dialer{}).DialContext(ctx, p.Protocol, address)
 	if err != nil {
-		return unreachable(hostOf(address), err)
+		return unreachable(diagnostics.HostOf(address), err)
 	}
 	defer func() { _ = conn.Close() }()
 	deadline, _ := ctx.Deadline()
@@ -38,7 +39,7 @@ func tryPort(ctx context.Context, p httpapi.Port, address string) error {
 		return nil
 	}
 	if p.TLS {
-		secure := tls.Client(conn, &tls.Config{ServerName: hostOf(address), MinVersion: tls.VersionTLS12})
+		secure := tls.Client(conn, &tls.Config{ServerName: diagnostics.HostOf(address), MinVersion: tls.VersionTLS12})
 		if err := secure.HandshakeContext(ctx); err != nil {
 			return fmt.Errorf("no TLS connection with %s: %w", address, err)
 		}

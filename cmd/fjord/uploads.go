@@ -15,7 +15,6 @@ import (
 	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/store"
-	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -89,33 +88,6 @@ func uploadCollectors(uploads *store.Uploads) []prometheus.Collector {
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_uploads_failing", Help: "Waiting uploads without progress since an attempt failed"}, failing),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "fjord_uploads_failed_total", Help: "Uploads that were refused, or failed for a minute. The node keeps trying"}, failed),
 	}
-}
-
-// maxUploadProblems bounds the list: an outage affects all uploads alike.
-const maxUploadProblems = 10
-
-// uploadProblems are the uploads that fail, and a fault of the FJ_S3_ settings.
-func uploadProblems(_ context.Context, s *server) (list []overview.Problem) {
-	add := func(text, fix string) {
-		list = append(list, overview.Problem{Severity: overview.SeverityError, Kind: overview.KindUpload, Text: text, Fix: fix})
-	}
-	if err := s.frontend.uploads.EnvironmentFault(); err != nil {
-		add(fmt.Sprintf("Recordings cannot be uploaded: %v.", err), "Check the FJ_S3_ variables and the store. Recordings wait on disk meanwhile.")
-	}
-	failing := 0
-	for _, up := range s.frontend.uploads.Status() {
-		if up.Failure == nil {
-			continue
-		}
-		if failing++; failing <= maxUploadProblems {
-			add(fmt.Sprintf("The upload of room %s in %s fails: %v.", up.Room, up.Folder, up.Failure),
-				"The node keeps trying. Keep its disk, and check the store, the credentials and the bucket policy.")
-		}
-	}
-	if failing > maxUploadProblems {
-		add(fmt.Sprintf("%d more uploads fail.", failing-maxUploadProblems), "The log names them.")
-	}
-	return list
 }
 
 // printPendingUploads lists what a node that is not running has left to upload.

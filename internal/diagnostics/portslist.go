@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"cmp"
@@ -15,8 +15,8 @@ import (
 // anyPort is the range of a port that the operating system chooses.
 const anyPort = "any"
 
-// configuredPorts are those that a server with this configuration opens.
-func configuredPorts(cfg config.Config) []httpapi.Port {
+// ConfiguredPorts are those that a server with this configuration opens.
+func ConfiguredPorts(cfg config.Config) []httpapi.Port {
 	list := []httpapi.Port{{
 		Name: "api", For: httpapi.ForClients, Protocol: "tcp", Port: cfg.Port, TLS: cfg.TLS(), Reached: toldHost(cfg.Host),
 		Listens: cfg.IP.String(), Variables: httpapi.PortVariables{Port: "FJ_PORT", Listens: "FJ_IP", Reached: "FJ_HOST"},
@@ -30,14 +30,14 @@ func configuredPorts(cfg config.Config) []httpapi.Port {
 		list = append(list, nodePorts(cfg.Dist)...)
 	}
 	for i, p := range list {
-		list[i].Open = !isLoopback(p.Listens)
+		list[i].Open = !IsLoopback(p.Listens)
 	}
 	return list
 }
 
 // toldHost is FJ_HOST, or "" while it is no address that leads anywhere.
 func toldHost(host string) string {
-	if addr, err := netip.ParseAddr(hostOf(host)); err == nil && addr.IsUnspecified() {
+	if addr, err := netip.ParseAddr(HostOf(host)); err == nil && addr.IsUnspecified() {
 		return ""
 	}
 	return host
@@ -75,7 +75,7 @@ func mediaPorts(w config.WebRTC) []httpapi.Port {
 func nodePorts(d config.Dist) []httpapi.Port {
 	_, host, _ := strings.Cut(d.NodeName, "@")
 	listens := d.ListenIP
-	if listens == "" && isLoopback(host) {
+	if listens == "" && IsLoopback(host) {
 		listens = "127.0.0.1"
 	}
 	var list []httpapi.Port

@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"context"
@@ -13,7 +13,7 @@ const (
 )
 
 // mediaProblems are those of peers' connections and of forwarding, by the newest measurement.
-func mediaProblems(_ context.Context, s *server) (list []overview.Problem) {
+func mediaProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	m := s.measurer
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -54,10 +54,10 @@ func mediaProblems(_ context.Context, s *server) (list []overview.Problem) {
 func named(p overview.Peer) string { return fmt.Sprintf("peer %s in room %s", p.Peer, p.Room) }
 
 // apiURL is where clients reach this server.
-func (s *server) apiURL() string {
+func (s *Reporter) apiURL() string {
 	scheme := "http://"
-	if s.cfg.TLS() {
+	if s.in.Config.TLS() {
 		scheme = "https://"
 	}
-	return scheme + s.cfg.Host
+	return scheme + s.in.Config.Host
 }

@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"context"
@@ -17,7 +17,7 @@ const (
 )
 
 // measurements are those of all Fjord nodes.
-type measurements struct{ s *server }
+type measurements struct{ s *Reporter }
 
 type (
 	historyQuery struct {
@@ -60,12 +60,12 @@ func (v measurements) Peers(ctx context.Context, offset, limit int) overview.Pee
 
 // asked is what the other Fjord nodes answer. Those that don't know the question, or are
 // too slow, are missing.
-func asked[T any](ctx context.Context, s *server, question string, query any, from func(*T, string)) (list []T) {
+func asked[T any](ctx context.Context, s *Reporter, question string, query any, from func(*T, string)) (list []T) {
 	args, err := json.Marshal(query)
 	if err != nil {
 		return nil
 	}
-	for _, a := range s.cluster.Ask(ctx, question, args) {
+	for _, a := range s.in.Cluster().Ask(ctx, question, args) {
 		var answer T
 		if a.Err == nil && json.Unmarshal(a.JSON, &answer) == nil {
 			from(&answer, a.Node)

@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"fmt"
@@ -9,8 +9,8 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 )
 
-// portsLine says shortly what firewalls have to let through.
-func portsLine(ports []httpapi.Port) string {
+// PortsLine says shortly what firewalls have to let through.
+func PortsLine(ports []httpapi.Port) string {
 	clients, nodes := neededBy(httpapi.ForClients, ports), neededBy(httpapi.ForNodes, ports)
 	text := "Clients need " + clients
 	if nodes != "" {
@@ -32,7 +32,7 @@ func neededBy(who string, ports []httpapi.Port) string {
 		if p.For != who {
 			continue
 		}
-		text := numberOf(p)
+		text := NumberOf(p)
 		if p.Protocol != protocol {
 			text = strings.ToUpper(p.Protocol) + " " + text
 		}
@@ -55,8 +55,8 @@ func toldElsewhere(p httpapi.Port) bool {
 	return told != "" && !strings.HasSuffix(told, fmt.Sprintf(":%d", p.Port))
 }
 
-// numberOf is a port's number, or what it will be chosen from.
-func numberOf(p httpapi.Port) string {
+// NumberOf is a port's number, or what it will be chosen from.
+func NumberOf(p httpapi.Port) string {
 	switch {
 	case p.Port != 0:
 		return fmt.Sprint(p.Port)
@@ -66,8 +66,8 @@ func numberOf(p httpapi.Port) string {
 	return "one of " + p.Range
 }
 
-// printPorts shows ports, a line each.
-func printPorts(w io.Writer, ports []httpapi.Port) error {
+// PrintPorts shows ports, a line each.
+func PrintPorts(w io.Writer, ports []httpapi.Port) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(table, "PORT\tNEEDED BY\tLISTENS ON\tOPEN TO\tVARIABLES")
 	for _, p := range ports {
@@ -79,12 +79,13 @@ func printPorts(w io.Writer, ports []httpapi.Port) error {
 			open = "other machines"
 		}
 		_, _ = fmt.Fprintf(table, "%s %s\t%s\t%s\t%s\t%s, %s\n",
-			strings.ToUpper(p.Protocol), numberOf(p), neederOf(p), listens, open, p.Variables.Port, p.Variables.Listens)
+			strings.ToUpper(p.Protocol), NumberOf(p), NeederOf(p), listens, open, p.Variables.Port, p.Variables.Listens)
 	}
 	return table.Flush()
 }
 
-func neederOf(p httpapi.Port) string {
+// NeederOf names the clients of a port.
+func NeederOf(p httpapi.Port) string {
 	switch p.For {
 	case httpapi.ForNodes:
 		return "other nodes"
@@ -94,8 +95,8 @@ func neederOf(p httpapi.Port) string {
 	return p.For
 }
 
-// fixPorts tells how to know beforehand which port to open.
-func fixPorts(w io.Writer, ports []httpapi.Port) {
+// FixPorts tells how to know beforehand which port to open.
+func FixPorts(w io.Writer, ports []httpapi.Port) {
 	for _, p := range ports {
 		if p.Range == "" {
 			continue

@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"context"
@@ -20,14 +20,14 @@ type problems struct {
 }
 
 // look returns what was found at most problemsEvery ago.
-func (p *problems) look(ctx context.Context, s *server) []overview.Problem {
+func (p *problems) look(ctx context.Context, s *Reporter) []overview.Problem {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if time.Since(p.looked) < problemsEvery {
 		return p.found
 	}
 	found := []overview.Problem{}
-	for _, check := range []func(context.Context, *server) []overview.Problem{settingProblems, diskProblems, certificateProblems, nameServerProblems, mediaProblems, uploadProblems} {
+	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, certificateProblems, nameServerProblems, mediaProblems, uploadProblems} {
 		found = append(found, check(ctx, s)...)
 	}
 	p.looked, p.found = time.Now(), found
@@ -35,11 +35,11 @@ func (p *problems) look(ctx context.Context, s *server) []overview.Problem {
 }
 
 // settingProblems are those of the configuration.
-func settingProblems(_ context.Context, s *server) (list []overview.Problem) {
+func settingProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	for _, text := range s.warnings() {
 		list = append(list, advised(overview.SeverityWarning, overview.KindDefaultCookie, text))
 	}
-	for _, text := range reachWarnings(s.cfg) {
+	for _, text := range ReachWarnings(s.in.Config) {
 		list = append(list, advised(overview.SeverityError, overview.KindConfiguration, text))
 	}
 	return list

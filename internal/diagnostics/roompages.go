@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 const questionRooms = "rooms"
 
 // roomPages is the rooms of all nodes, a page at a time.
-type roomPages struct{ s *server }
+type roomPages struct{ s *Reporter }
 
 // answer tells another node of the rooms here.
 func (v roomPages) answer(ctx context.Context, args []byte) ([]byte, error) {
@@ -29,7 +29,7 @@ func (v roomPages) answer(ctx context.Context, args []byte) ([]byte, error) {
 }
 
 func (v roomPages) own(ctx context.Context, q overview.RoomQuery) overview.RoomList {
-	rooms, _ := v.s.cluster.Hosted().List(ctx) // never fails
+	rooms, _ := v.s.in.Cluster().Hosted().List(ctx) // never fails
 	list := q.Find(idsOf(rooms))
 	list.Node = v.s.name()
 	return list
@@ -82,12 +82,12 @@ func (v roomPages) others(ctx context.Context, q overview.RoomQuery) (lists []ov
 		return nil, nil
 	}
 	var unable []string // to answer the question
-	for _, m := range v.s.cluster.Members() {
+	for _, m := range v.s.in.Cluster().Members() {
 		if m.Server && !m.Fjord {
 			unable = append(unable, m.Node)
 		}
 	}
-	for _, a := range v.s.cluster.Ask(ctx, questionRooms, args) {
+	for _, a := range v.s.in.Cluster().Ask(ctx, questionRooms, args) {
 		var list overview.RoomList
 		switch {
 		case a.Err == nil && json.Unmarshal(a.JSON, &list) == nil:
@@ -99,7 +99,7 @@ func (v roomPages) others(ctx context.Context, q overview.RoomQuery) (lists []ov
 	}
 	whole = map[overview.RoomRef]httpapi.NodeRoom{}
 	if len(unable) > 0 {
-		for _, n := range v.s.cluster.RoomsOf(ctx, unable) {
+		for _, n := range v.s.in.Cluster().RoomsOf(ctx, unable) {
 			lists = append(lists, take(n, q, whole))
 		}
 	}
@@ -118,13 +118,13 @@ func take(n cluster.NodeRooms, q overview.RoomQuery, whole map[overview.RoomRef]
 
 // get reads one room, here or elsewhere.
 func (v roomPages) get(ctx context.Context, ref overview.RoomRef) (httpapi.NodeRoom, error) {
-	found := httpapi.NodeRoom{Node: ref.Node, Address: v.s.cfg.Host}
+	found := httpapi.NodeRoom{Node: ref.Node, Address: v.s.in.Config.Host}
 	var err error
 	if ref.Node == v.s.name() {
-		found.Room, err = v.s.cluster.Hosted().Get(ctx, room.ID(ref.ID))
+		found.Room, err = v.s.in.Cluster().Hosted().Get(ctx, room.ID(ref.ID))
 		return found, err
 	}
-	m, ok := v.s.cluster.Member(ref.Node)
+	m, ok := v.s.in.Cluster().Member(ref.Node)
 	if !ok {
 		return found, room.ErrUnreachable
 	}

@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"slices"

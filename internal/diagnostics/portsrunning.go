@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"context"
@@ -8,11 +8,10 @@ import (
 )
 
 // Ports lists the ports of the running server: of each range, the one that it has taken.
-func (v clusterView) Ports(ctx context.Context) httpapi.PortReport {
-	s := v.s
-	report := httpapi.PortReport{Ports: configuredPorts(s.cfg)}
-	if s.node != nil {
-		report.Node = s.node.Name()
+func (s *Reporter) Ports(ctx context.Context) httpapi.PortReport {
+	report := httpapi.PortReport{Ports: ConfiguredPorts(s.in.Config)}
+	if s.in.Node != nil {
+		report.Node = s.in.Node.Name()
 	}
 	for i := range report.Ports {
 		s.observe(ctx, &report.Ports[i])
@@ -21,29 +20,29 @@ func (v clusterView) Ports(ctx context.Context) httpapi.PortReport {
 }
 
 // observe replaces what the configuration says of a port by what is the case.
-func (s *server) observe(ctx context.Context, p *httpapi.Port) {
+func (s *Reporter) observe(ctx context.Context, p *httpapi.Port) {
 	switch p.Name {
 	case "media":
-		p.Port = int(s.frontend.media.MediaAddr().Port())
-		p.Reached = joined(s.cfg.WebRTC.TurnIP.String(), p.Port)
+		p.Port = int(s.in.Media.MediaAddr().Port())
+		p.Reached = joined(s.in.Config.WebRTC.TurnIP.String(), p.Port)
 	case "media_tls":
-		if s.frontend.tlsName != "" {
-			p.Reached = joined(s.frontend.tlsName, p.Port)
+		if s.in.TLSName != "" {
+			p.Reached = joined(s.in.TLSName, p.Port)
 		}
 	case "distribution":
-		p.Port = s.node.Port()
-		p.Reached = joined(hostOfNode(s.node.Name()), p.Port)
+		p.Port = s.in.Node.Port()
+		p.Reached = joined(hostOfNode(s.in.Node.Name()), p.Port)
 		s.observeLoopback(p)
 	case "epmd": // maybe that of another program
-		p.Reached = joined(hostOfNode(s.node.Name()), p.Port)
+		p.Reached = joined(hostOfNode(s.in.Node.Name()), p.Port)
 		s.observeLoopback(p)
 		p.Open = p.Open && !refusedAtAll(ctx, ownAddresses(), p.Port)
 	}
 }
 
 // observeLoopback heeds that a node whose host name leads to loopback stays there.
-func (s *server) observeLoopback(p *httpapi.Port) {
-	if s.node.OnLoopback() && p.Open {
+func (s *Reporter) observeLoopback(p *httpapi.Port) {
+	if s.in.Node.OnLoopback() && p.Open {
 		p.Listens, p.Open = "127.0.0.1", false
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"context"
@@ -17,15 +17,7 @@ import (
 const questionOverview = "overview"
 
 // overviews is what the nodes of the cluster know, side by side.
-type overviews struct{ s *server }
-
-// name is that of the node; "" when it is not distributed.
-func (s *server) name() string {
-	if s.node == nil {
-		return ""
-	}
-	return s.node.Name()
-}
+type overviews struct{ s *Reporter }
 
 // answer tells another node what this one knows.
 func (v overviews) answer(ctx context.Context, _ []byte) ([]byte, error) {
@@ -42,8 +34,8 @@ func (v overviews) Overview(ctx context.Context) overview.View {
 		names   map[string][]string
 	)
 	g.Go(func() error { own = v.own(ctx, true); return nil })
-	g.Go(func() error { answers = v.s.cluster.Ask(ctx, questionOverview, nil); return nil })
-	g.Go(func() error { names = v.s.cluster.Neighbours(ctx, v.s.cluster.Nodes()); return nil })
+	g.Go(func() error { answers = v.s.in.Cluster().Ask(ctx, questionOverview, nil); return nil })
+	g.Go(func() error { names = v.s.in.Cluster().Neighbours(ctx, v.s.in.Cluster().Nodes()); return nil })
 	_ = g.Wait() // never fails
 	reports := []overview.Report{own}
 	for _, a := range answers {
@@ -70,15 +62,15 @@ func namesOnly(names map[string][]string) (reports []overview.Report) {
 
 // own is the report of this node. With ask it asks the others for their load first.
 func (v overviews) own(ctx context.Context, ask bool) overview.Report {
-	r := overview.Report{Node: v.self(ctx), Expected: v.s.cfg.Dist.ExpectedNodes, Sees: []overview.Sighting{}, Secrets: v.s.sharedSecrets(), Trunks: v.s.trunks()}
-	nodes := v.s.cluster.Report(ctx, ask)
+	r := overview.Report{Node: v.self(ctx), Expected: v.s.in.Config.Dist.ExpectedNodes, Sees: []overview.Sighting{}, Secrets: v.s.sharedSecrets(), Trunks: v.s.trunks()}
+	nodes := v.s.in.Cluster().Report(ctx, ask)
 	var (
 		g     errgroup.Group
 		wrong map[string]error
 	)
 	g.Go(func() error { r.Problems = v.s.problems.look(ctx, v.s); return nil })
-	if v.s.node != nil {
-		g.Go(func() error { wrong = v.s.reverseDials.check(ctx, nodes, v.s.node.Reach); return nil })
+	if v.s.in.Node != nil {
+		g.Go(func() error { wrong = v.s.reverseDials.check(ctx, nodes, v.s.in.Node.Reach); return nil })
 	}
 	_ = g.Wait() // never fails
 	for _, n := range nodes {
@@ -93,18 +85,18 @@ func (v overviews) own(ctx context.Context, ask bool) overview.Report {
 
 // self is this node.
 func (v overviews) self(ctx context.Context) overview.Node {
-	usage, peers := v.s.cluster.Hosted().Usage(), v.s.peerCount(ctx)
+	usage, peers := v.s.in.Cluster().Hosted().Usage(), v.s.peerCount(ctx)
 	n := overview.Node{
-		Node: v.s.name(), Kind: "fjord", Release: ownVersion(), Address: v.s.cfg.Host, State: overview.NodeUp, Since: timeOf(v.s.began),
+		Node: v.s.name(), Kind: "fjord", Release: v.s.in.Version, Address: v.s.in.Config.Host, State: overview.NodeUp, Since: timeOf(v.s.in.Started),
 		Rooms: &usage.Rooms, Peers: &peers, ForwardedTracks: &usage.ForwardedTracks,
 	}
 	switch {
-	case v.s.rooms.Draining() && v.s.rooms.Usage().Rooms == 0: // also counts local parts of spanning rooms
+	case v.s.in.Rooms.Draining() && v.s.in.Rooms.Usage().Rooms == 0: // also counts local parts of spanning rooms
 		n.State = overview.NodeDrained
-	case v.s.rooms.Draining():
+	case v.s.in.Rooms.Draining():
 		n.State = overview.NodeDraining
 	}
-	if err := v.s.ready(); err != nil {
+	if err := v.s.in.Ready(); err != nil {
 		n.Detail = "not ready: " + err.Error()
 	}
 	return n

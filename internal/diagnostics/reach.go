@@ -1,21 +1,19 @@
-package main
+package diagnostics
 
 import (
-	"net"
 	"net/netip"
-	"strings"
 
 	"github.com/fjord-media/fjord/config"
 )
 
-// reachWarnings say why clients on other machines would not get through, though the
+// ReachWarnings say why clients on other machines would not get through, though the
 // server is open to them: what they are told leads nowhere, or to themselves.
-func reachWarnings(cfg config.Config) (list []string) {
-	host := hostOf(cfg.Host)
+func ReachWarnings(cfg config.Config) (list []string) {
+	host := HostOf(cfg.Host)
 	if addr, err := netip.ParseAddr(host); err == nil && addr.IsUnspecified() {
 		list = append(list, "clients are told to connect to "+cfg.Host+", which is no address of a server: set FJ_HOST to the host and port where they reach this one")
 	}
-	if !cfg.WebRTC.Used || isLoopback(cfg.IP.String()) && isLoopback(host) {
+	if !cfg.WebRTC.Used || IsLoopback(cfg.IP.String()) && IsLoopback(host) {
 		return list
 	}
 	switch told, listens := cfg.WebRTC.TurnIP.Unmap(), cfg.WebRTC.TurnListenIP.Unmap(); {
@@ -29,28 +27,11 @@ func reachWarnings(cfg config.Config) (list []string) {
 	return list
 }
 
-// webhookWarning says that whoever has the API token can have this server send requests
+// WebhookWarning says that whoever has the API token can have this server send requests
 // to any host that it reaches; "" when that is only somebody on this machine.
-func webhookWarning(cfg config.Config) string {
-	if !cfg.WebhookAllow.Any() || isLoopback(cfg.IP.String()) && isLoopback(hostOf(cfg.Host)) {
+func WebhookWarning(cfg config.Config) string {
+	if !cfg.WebhookAllow.Any() || IsLoopback(cfg.IP.String()) && IsLoopback(HostOf(cfg.Host)) {
 		return ""
 	}
 	return "webhooks may go to any address, those of your own network included: set FJ_WEBHOOK_ALLOW to public, or to the hosts that receive them"
-}
-
-// hostOf is the host of host[:port][/path].
-func hostOf(text string) string {
-	text, _, _ = strings.Cut(text, "/")
-	if host, _, err := net.SplitHostPort(text); err == nil {
-		return host
-	}
-	return strings.Trim(text, "[]")
-}
-
-func isLoopback(host string) bool {
-	if addr, err := netip.ParseAddr(host); err == nil {
-		return addr.Unmap().IsLoopback()
-	}
-	host = strings.ToLower(strings.TrimSuffix(host, "."))
-	return host == "localhost" || strings.HasSuffix(host, ".localhost")
 }

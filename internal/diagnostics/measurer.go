@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 // measurer measures the node every ten seconds: for the graphs of the last half hour,
 // and for the quality of peers' connections.
 type measurer struct {
-	s       *server
+	s       *Reporter
 	history *history.History
 
 	// of the goroutine that measures
@@ -33,7 +33,7 @@ type measurer struct {
 	delays int             // measurements in a row with a delay that people notice
 }
 
-func newMeasurer(s *server) *measurer {
+func newMeasurer(s *Reporter) *measurer {
 	m := &measurer{s: s, history: history.New("peers", "rooms", "bitsIn", "bitsOut", "lossIn", "lossOut", "delayP99", "cpu"), before: map[peerKey]peerCount{}}
 	m.history.Mark("started")
 	return m
@@ -48,7 +48,7 @@ func (m *measurer) run(ctx context.Context) error {
 // measure returns the values of this moment. What is counted needs two of them.
 func (m *measurer) measure(now time.Time) map[string]float64 {
 	m.mark()
-	usage, peers := m.s.cluster.Hosted().Usage(), m.s.peerCount(context.Background())
+	usage, peers := m.s.in.Cluster().Hosted().Usage(), m.s.peerCount(context.Background())
 	values := map[string]float64{"rooms": float64(usage.Rooms), "peers": float64(peers)}
 	elapsed := now.Sub(m.at).Seconds()
 	first := m.at.IsZero()
@@ -58,10 +58,10 @@ func (m *measurer) measure(now time.Time) map[string]float64 {
 		values["cpu"] = (cpu - m.cpu).Seconds() / elapsed
 	}
 	m.cpu = cpu
-	if m.s.frontend.monitor == nil {
+	if m.s.in.Monitor == nil {
 		return values
 	}
-	stats := m.s.frontend.monitor.Read()
+	stats := m.s.in.Monitor.Read()
 	latency := minus(stats.Path.Latency, m.latency)
 	if !first && elapsed > 0 {
 		in, out := flowed(stats.Total.Received, m.total.Received), flowed(stats.Total.Sent, m.total.Sent)
@@ -89,7 +89,7 @@ func (m *measurer) measure(now time.Time) map[string]float64 {
 
 // mark notes drains.
 func (m *measurer) mark() {
-	if draining := m.s.rooms.Draining(); draining != m.draining {
+	if draining := m.s.in.Rooms.Draining(); draining != m.draining {
 		m.draining = draining
 		m.history.Mark(map[bool]string{true: "draining", false: "undrained"}[draining])
 	}

@@ -1,34 +1,29 @@
-package main
+package diagnostics
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
 	httpapi "github.com/fjord-media/fjord/http"
 )
 
-// clusterView is the server as GET /cluster and the metrics show it.
-type clusterView struct{ s *server }
-
 // Cluster describes this node and those that it knows.
-func (v clusterView) Cluster(ctx context.Context, ask bool) httpapi.ClusterReport {
-	s := v.s
-	usage, refuses := s.cluster.Usage()
+func (s *Reporter) Cluster(ctx context.Context, ask bool) httpapi.ClusterReport {
+	usage, refuses := s.in.Cluster().Usage()
 	r := httpapi.ClusterReport{
-		Release: ownVersion(), Draining: s.rooms.Draining(), Refusing: refuses, Members: 1,
+		Release: s.in.Version, Draining: s.in.Rooms.Draining(), Refusing: refuses, Members: 1,
 		Usage:         httpapi.UsageJSON{ForwardedTracks: usage.ForwardedTracks, Rooms: usage.Rooms},
-		ExpectedNodes: s.cfg.Dist.ExpectedNodes, Warnings: s.warnings(), Nodes: []httpapi.ClusterNode{}, Trunks: s.trunks(),
+		ExpectedNodes: s.in.Config.Dist.ExpectedNodes, Warnings: s.warnings(), Nodes: []httpapi.ClusterNode{}, Trunks: s.trunks(),
 	}
-	if s.node != nil {
-		r.Node = s.node.Name()
+	if s.in.Node != nil {
+		r.Node = s.in.Node.Name()
 	}
 	r.Peers = s.peerCount(ctx)
-	if err := s.ready(); err != nil {
+	if err := s.in.Ready(); err != nil {
 		r.NotReady = err.Error()
 	}
-	for _, n := range s.cluster.Report(ctx, ask) {
+	for _, n := range s.in.Cluster().Report(ctx, ask) {
 		if n.Server || n.Fjord {
 			r.Members++
 		}
@@ -38,8 +33,8 @@ func (v clusterView) Cluster(ctx context.Context, ask bool) httpapi.ClusterRepor
 }
 
 // peerCount is how many peers this node's rooms have.
-func (s *server) peerCount(ctx context.Context) (n int) {
-	rooms, _ := s.cluster.Hosted().List(ctx) // never fails
+func (s *Reporter) peerCount(ctx context.Context) (n int) {
+	rooms, _ := s.in.Cluster().Hosted().List(ctx) // never fails
 	for _, r := range rooms {
 		n += len(r.Peers)
 	}
@@ -47,9 +42,9 @@ func (s *server) peerCount(ctx context.Context) (n int) {
 }
 
 // warnings are lasting ones about the configuration.
-func (s *server) warnings() []string {
+func (s *Reporter) warnings() []string {
 	list := []string{}
-	if s.node != nil && !s.cfg.Dist.CookieSet && !s.node.OnLoopback() {
+	if s.in.Node != nil && !s.in.Config.Dist.CookieSet && !s.in.Node.OnLoopback() {
 		list = append(list, "FJ_DIST_COOKIE is not set: whoever reaches the distribution port can join this cluster")
 	}
 	return list
@@ -90,24 +85,3 @@ func timeOf(t time.Time) *time.Time {
 	t = t.UTC()
 	return &t
 }
-
-// Drain begins to drain this node.
-func (v clusterView) Drain(wait time.Duration) error {
-	v.s.drainer.begin(wait, false)
-	return nil
-}
-
-// Forget dismisses a lost node.
-func (v clusterView) Forget(name string) error {
-	err := v.s.cluster.Forget(name)
-	switch {
-	case errors.Is(err, cluster.ErrUnknownNode):
-		return httpapi.ErrUnknownNode
-	case errors.Is(err, cluster.ErrLinkedNode):
-		return httpapi.ErrLinkedNode
-	}
-	return err
-}
-
-// Undrain takes that back.
-func (v clusterView) Undrain() error { return v.s.drainer.undo() }

@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"context"
@@ -20,11 +20,11 @@ import (
 // epmdDialLimit bounds one question to an address of this machine.
 const epmdDialLimit = time.Second
 
-// warnOfEPMD tells who finds no node through the EPMD of this machine. One that a
+// WarnOfEPMD tells who finds no node through the EPMD of this machine. One that a
 // node on loopback has started outlives that node, and serves loopback only. One of
 // an earlier version, or one that ERL_EPMD_ADDRESS keeps to some addresses, may leave
 // out even a loopback address to which the machine's name leads.
-func warnOfEPMD(ctx context.Context, d config.Dist, n *node.Node, log *slog.Logger) {
+func WarnOfEPMD(ctx context.Context, d config.Dist, n *node.Node, log *slog.Logger) {
 	const again = "stop the nodes of this machine, end EPMD (fjord epmd -kill), and start them again"
 	if d.EPMD == node.EPMDOff {
 		return
@@ -57,7 +57,7 @@ func unansweredName(ctx context.Context, node string, port int) (host string, at
 	_, given, _ := strings.Cut(node, "@")
 	own, _ := os.Hostname() // without one there is nothing to look up
 	for _, host := range slices.Compact([]string{given, own}) {
-		found, _ := addresses(ctx, host) // as long as it does not resolve, nobody uses it
+		found, _ := Addresses(ctx, host) // as long as it does not resolve, nobody uses it
 		for _, addr := range found {
 			ours := addr.IsLoopback() || slices.Contains(ownAddresses(), addr)
 			if ours && refusedAtAll(ctx, []netip.Addr{addr}, port) {

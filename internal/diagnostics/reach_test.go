@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"strings"
@@ -30,7 +30,7 @@ func TestReachWarnings(t *testing.T) {
 			"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0", "FJ_HOST": "192.0.2.1:8080", "FJ_WEBRTC_TURN_IP": "192.0.2.1", "FJ_WEBRTC_TURN_LISTEN_IP": "0.0.0.0",
 		}, nil},
 	} {
-		got := reachWarnings(loaded(t, c.env))
+		got := ReachWarnings(loaded(t, c.env))
 		if len(got) != len(c.want) {
 			t.Errorf("%s: %q", name, got)
 			continue
@@ -67,7 +67,7 @@ func TestWebhookWarning(t *testing.T) {
 		"behind a proxy":    {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_HOST": "media.example.com"}, true},
 		"limited":           {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0", "FJ_WEBHOOK_ALLOW": "public"}, false},
 	} {
-		if text := webhookWarning(loaded(t, c.env)); (text != "") != c.want || c.want && !strings.Contains(text, "FJ_WEBHOOK_ALLOW") {
+		if text := WebhookWarning(loaded(t, c.env)); (text != "") != c.want || c.want && !strings.Contains(text, "FJ_WEBHOOK_ALLOW") {
 			t.Errorf("%s: %q", name, text)
 		}
 	}

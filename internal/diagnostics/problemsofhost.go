@@ -1,4 +1,4 @@
-package main
+package diagnostics
 
 import (
 	"context"
@@ -28,8 +28,8 @@ const (
 )
 
 // diskProblems looks at the disk that the server writes to.
-func diskProblems(_ context.Context, s *server) []overview.Problem {
-	path := existing(s.cfg.ResourcesBasePath)
+func diskProblems(_ context.Context, s *Reporter) []overview.Problem {
+	path := existing(s.in.Config.ResourcesBasePath)
 	var disk unix.Statfs_t
 	if unix.Statfs(path, &disk) != nil {
 		return nil // it is no disk, or nobody may look
@@ -62,10 +62,10 @@ func existing(path string) string {
 }
 
 // certificateProblems looks for certificates that end soon.
-func certificateProblems(_ context.Context, s *server) (list []overview.Problem) {
+func certificateProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	files := []struct{ variable, path string }{
-		{"FJ_SSL_CERT_PATH", s.cfg.SSLCertPath}, {"FJ_WEBRTC_TURN_TLS_CERT_PATH", s.cfg.WebRTC.TurnTLSCertPath},
-		{"FJ_DIST_TLS_CERT", s.cfg.Dist.TLS.CertPath}, {"FJ_DIST_TLS_CACERT", s.cfg.Dist.TLS.CACertPath},
+		{"FJ_SSL_CERT_PATH", s.in.Config.SSLCertPath}, {"FJ_WEBRTC_TURN_TLS_CERT_PATH", s.in.Config.WebRTC.TurnTLSCertPath},
+		{"FJ_DIST_TLS_CERT", s.in.Config.Dist.TLS.CertPath}, {"FJ_DIST_TLS_CACERT", s.in.Config.Dist.TLS.CACertPath},
 	}
 	seen := map[string]bool{"": true}
 	for _, f := range files {
@@ -73,7 +73,7 @@ func certificateProblems(_ context.Context, s *server) (list []overview.Problem)
 			continue
 		}
 		seen[f.path] = true
-		encoded, _ := firstCertificate(f.path) // the server has said at its start that it cannot read it
+		encoded, _ := FirstCertificate(f.path) // the server has said at its start that it cannot read it
 		if leaf, err := x509.ParseCertificate(encoded); err == nil {
 			list = append(list, ending(f.variable, f.path, leaf, time.Now())...)
 		}
@@ -111,8 +111,8 @@ func longTime(d time.Duration) string {
 	return overview.Count(int(d.Hours()), "hour")
 }
 
-// firstCertificate is the first one of a file, encoded; nil when there is none.
-func firstCertificate(path string) ([]byte, error) {
+// FirstCertificate is the first one of a file, encoded; nil when there is none.
+func FirstCertificate(path string) ([]byte, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -133,10 +133,10 @@ const maxLookups = 8
 
 // nameServerProblems asks for the names that the settings have: /etc/hosts may know some
 // of them. A name that doesn't exist is no fault of the server.
-func nameServerProblems(ctx context.Context, s *server) []overview.Problem {
+func nameServerProblems(ctx context.Context, s *Reporter) []overview.Problem {
 	ctx, cancel := context.WithTimeout(ctx, lookupLimit)
 	defer cancel()
-	names := namesToResolve(s.cfg)
+	names := namesToResolve(s.in.Config)
 	errs := make([]error, min(len(names), maxLookups))
 	var all sync.WaitGroup
 	for i := range errs {
@@ -165,14 +165,14 @@ func nameServerProblems(ctx context.Context, s *server) []overview.Problem {
 func namesToResolve(cfg config.Config) []string {
 	var all []string
 	if cfg.Dist.Enabled {
-		all = append(all, ownQueries(cfg.Dist)...)
+		all = append(all, OwnQueries(cfg.Dist)...)
 		for _, name := range cfg.Dist.Nodes {
 			all = append(all, hostOfNode(name))
 		}
 	}
-	all = append(all, hostOf(cfg.Host))
+	all = append(all, HostOf(cfg.Host))
 	return slices.DeleteFunc(all, func(host string) bool {
 		_, err := netip.ParseAddr(host)
-		return host == "" || err == nil || isLoopback(host) || !strings.Contains(host, ".") // short names are in /etc/hosts
+		return host == "" || err == nil || IsLoopback(host) || !strings.Contains(host, ".") // short names are in /etc/hosts
 	})
 }

@@ -1,0 +1,75 @@
+// Package diagnostics reports the state of a node and its cluster: problems, ports, load
+// history and peer quality. The dashboard, fjord check and the startup warnings use it.
+package diagnostics
+
+import (
+	"context"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/config"
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/node"
+	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/sfu"
+)
+
+// Inputs are the parts of a running server that a Reporter reads.
+type Inputs struct {
+	Config  config.Config
+	Version string
+	Started time.Time
+	// Cluster is a function because a cluster needs Questions before it can start.
+	Cluster  func() *cluster.Cluster
+	Node     *node.Node // nil without distribution
+	Rooms    *room.Local
+	Ready    func() error // why the node accepts no rooms, or nil
+	Media    *sfu.Engine  // nil without media
+	Monitor  *sfu.Monitor // nil without media
+	TLSName  string       // the host advertised for media over TLS, if any
+	Uploads  *store.Uploads
+	OldToken *OldTokenUse
+}
+
+// Reporter describes one node and, by querying the others, its cluster. It changes neither.
+type Reporter struct {
+	in           Inputs
+	problems     problems
+	measurer     *measurer
+	reverseDials reverseDials
+}
+
+// New returns a Reporter. Its history stays empty until Run is called.
+func New(in Inputs) *Reporter {
+	s := &Reporter{in: in}
+	s.measurer = newMeasurer(s)
+	return s
+}
+
+// Run samples the node's load and its peers' connection quality until ctx ends.
+func (s *Reporter) Run(ctx context.Context) error { return s.measurer.run(ctx) }
+
+// Questions are the handlers for requests from the Reporters of other nodes.
+func (s *Reporter) Questions() cluster.Questions {
+	return cluster.Questions{
+		questionOverview: overviews{s}.answer,
+		questionRooms:    roomPages{s}.answer,
+		questionHistory:  measurements{s}.answerHistory,
+		questionPeers:    measurements{s}.answerPeers,
+	}
+}
+
+// Extend adds the dashboard's data sources to the options of the API.
+func (s *Reporter) Extend(o httpapi.Options) httpapi.Options {
+	o.Overview, o.RoomPages, o.Measurements = overviews{s}, roomPages{s}, measurements{s}
+	return o
+}
+
+// name is empty without distribution.
+func (s *Reporter) name() string {
+	if s.in.Node == nil {
+		return ""
+	}
+	return s.in.Node.Name()
+}

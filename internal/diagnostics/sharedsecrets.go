@@ -1,0 +1,73 @@
+package diagnostics
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/overview"
+)
+
+// OldTokenUse notes who still uses an API token that is being replaced.
+type OldTokenUse struct {
+	mu     sync.Mutex
+	at     time.Time
+	client string
+}
+
+// Note records a request that used the old token.
+func (u *OldTokenUse) Note(client string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.at, u.client = time.Now(), HostOf(client)
+}
+
+// oldTokenMatters is how long the use of an old token is told.
+const oldTokenMatters = time.Hour
+
+func (u *OldTokenUse) recent() (at *time.Time, client string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if time.Since(u.at) > oldTokenMatters {
+		return nil, ""
+	}
+	return timeOf(u.at), u.client
+}
+
+// sharedSecrets are those that all nodes should have alike.
+func (s *Reporter) sharedSecrets() []overview.Secret {
+	api := secretPair("FJ_SERVER_API_TOKEN", s.in.Config.ServerAPIToken, s.in.Config.OldAPIToken)
+	api.Used, api.By = s.in.OldToken.recent()
+	list := []overview.Secret{api}
+	if s.in.Config.IsSet("FJ_SECRET_KEY_BASE") {
+		key := secretPair("FJ_SECRET_KEY_BASE", s.in.Config.SecretKeyBase, s.in.Config.OldSecretKeyBase)
+		key.Needed = time.Since(s.in.Started) < token.MaxAge // other nodes may have signed with it until then
+		list = append(list, key)
+	}
+	if s.in.Config.WebhookSecret != "" {
+		list = append(list, secretPair("FJ_WEBHOOK_SECRET", s.in.Config.WebhookSecret, s.in.Config.OldWebhookSecret))
+	}
+	if s.in.Config.Dist.Enabled {
+		list = append(list, secretPair("FJ_DIST_COOKIE", s.in.Config.Dist.Cookie, s.in.Config.Dist.OldCookie))
+	}
+	return list
+}
+
+func secretPair(name string, now, old config.Secret) overview.Secret {
+	return overview.Secret{Name: name, Now: markOf(name, now), Old: markOf(name, old)}
+}
+
+// markOf tells a secret from others; "" for none. Only linked nodes get it: they know the
+// cookie, and could ask for more.
+func markOf(name string, secret config.Secret) string {
+	if secret == "" {
+		return ""
+	}
+	h := hmac.New(sha256.New, []byte(secret))
+	h.Write([]byte(name))
+	return hex.EncodeToString(h.Sum(nil)[:8])
+}
