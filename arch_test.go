@@ -30,7 +30,15 @@ type rule struct {
 // rules is the table of docs/architecture.md. The first match counts.
 func rules() []rule {
 	return []rule{
-		{"cmd/...", []string{"..."}},
+		{"cmd/fjord", []string{"internal/cli"}},
+		{"internal/cli", []string{
+			"internal/server", "internal/diagnostics", "config", "epmd", "http", "node", "node/etf", "sfu/transport",
+			"internal/component/store", "internal/loadtest", "internal/mediaclient", "internal/overview", "internal/run", "internal/logx",
+		}},
+		{"internal/server", []string{
+			"internal/listener", "internal/diagnostics", "config", "cluster", "http", "http/token", "node", "room", "sfu",
+			"internal/actor", "internal/archive", "internal/component/...", "internal/overview", "internal/run", "internal/logx",
+		}},
 		{"internal/diagnostics", []string{
 			"config", "cluster", "http", "http/token", "node", "room", "sfu", "sfu/tally",
 			"internal/component/store", "internal/history", "internal/overview", "internal/run",
@@ -303,7 +311,7 @@ func termFiles() []string {
 		"cluster/internal/discovery/heartbeat", // packets of libcluster's gossip
 		"http/token",                           // the payload of Phoenix.Token
 		"internal/component/recording/raw.go",  // reports of raw recordings
-		"cmd/fjord",                            // fjord rpc
+		"internal/cli",                         // fjord rpc
 		"examples/...", "internal/testkit/...",
 	}
 }

@@ -3,28 +3,19 @@
 package main
 
 import (
-	"io"
+	_ "embed"
 	"os"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/cli"
 )
 
-// Exit statuses.
-const (
-	exitOK      = 0
-	exitFailure = 1
-	exitUsage   = 2
-)
+// version is set by the linker (-X main.version=…); the Makefile does.
+var version string
 
-// call is one invocation of the program.
-type call struct {
-	args   []string // after the sub-command
-	stdout io.Writer
-	stderr io.Writer
-	sys    config.System
-	getenv func(string) string
-}
+// archived has a tag and a commit where `git archive` has filled them in, as
+// it does for the source archives of a release (.gitattributes).
+//
+//go:embed archived.txt
+var archived string
 
-func main() {
-	os.Exit(dispatch(os.Args, call{stdout: os.Stdout, stderr: os.Stderr, sys: config.OS(), getenv: os.Getenv}))
-}
+func main() { os.Exit(cli.Main(os.Args, cli.Version(version, archived))) }

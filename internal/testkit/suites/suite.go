@@ -53,7 +53,7 @@ var suites = map[string]suite{
 		what: "against real BEAM nodes", tags: "interop", timeout: "10m", fresh: true, patient: true, rootOnly: "^TestNetSplit",
 		quick:    "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
 		takes:    [3]time.Duration{4 * time.Minute, 20 * time.Second, 4 * time.Minute},
-		packages: []string{"./node/...", "./epmd/...", "./cmd/...", "./examples/...", "./internal/testkit", "./internal/testkit/interop"},
+		packages: []string{"./node/...", "./epmd/...", "./internal/cli", "./examples/...", "./internal/testkit", "./internal/testkit/interop"},
 	},
 	"epmdsuite": {
 		what: "OTP's own epmd_SUITE", tags: "interop", timeout: "12m", fresh: true, beside: true,

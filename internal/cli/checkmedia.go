@@ -1,0 +1,212 @@
+package cli
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/fjord-media/fjord/config"
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/mediaclient"
+)
+
+const (
+	callLimit   = 10 * time.Second // until the first picture arrives
+	callPackets = 20               // that show that it goes on
+)
+
+// checkMedia is fjord check --media=URL: two clients meet in a room of a server, once by
+// each way that it offers for media. Status 0: they see each other by all of them.
+func checkMedia(c call, cfg config.Config, address string) int {
+	base, err := serverAt(address)
+	if err != nil {
+		_, _ = fmt.Fprintln(c.stderr, "fjord check:", err)
+		return exitUsage
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	room, err := openTestRoom(ctx, base, string(cfg.ServerAPIToken))
+	if err != nil {
+		_, _ = fmt.Fprintf(c.stdout, "FAILED  API: %v\n", err)
+		return exitFailure
+	}
+	defer room.end()
+	_, _ = fmt.Fprintf(c.stdout, "ok      API, at %s\n", room.base.Host)
+	report, err := portsAt(ctx, room.base, room.token)
+	if err != nil {
+		_, _ = fmt.Fprintln(c.stdout, "FAILED  API:", err)
+		return exitFailure
+	}
+	status := exitOK
+	for _, p := range report.Ports {
+		if !strings.HasPrefix(p.Name, "media") {
+			continue
+		}
+		way := fmt.Sprintf("media over %s, at %s", wayOf(p), p.Reached)
+		took, err := room.meet(ctx, p)
+		if errors.Is(err, errNotOffered) {
+			_, _ = fmt.Fprintf(c.stdout, "-       %s: %v\n", way, err)
+			continue
+		}
+		if err != nil {
+			status = exitFailure
+			_, _ = fmt.Fprintf(c.stdout, "FAILED  %s: %v\n", way, err)
+			continue
+		}
+		_, _ = fmt.Fprintf(c.stdout, "ok      %s: the first picture after %d ms\n", way, took.Milliseconds())
+	}
+	return status
+}
+
+func wayOf(p httpapi.Port) string {
+	if p.TLS {
+		return "TLS"
+	}
+	return strings.ToUpper(p.Protocol)
+}
+
+// testRoom is a room at the node where its peers have to connect.
+type testRoom struct {
+	base      *url.URL
+	token, id string
+}
+
+// openTestRoom makes a room. Should this program be killed, it ends by itself.
+func openTestRoom(ctx context.Context, base *url.URL, token string) (*testRoom, error) {
+	answer, err := callAt(ctx, http.MethodPost, base, "/room", token, `{"peerlessPurgeTimeout":60}`)
+	if err != nil {
+		return nil, err
+	}
+	var made struct {
+		Data struct {
+			Address string `json:"fishjam_address"`
+			Room    struct{ ID string }
+		}
+	}
+	if err := json.Unmarshal(answer, &made); err != nil {
+		return nil, fmt.Errorf("the answer to POST /room: %w", err)
+	}
+	at, err := url.Parse(base.Scheme + "://" + made.Data.Address)
+	if err != nil {
+		return nil, err
+	}
+	if leadsHome(made.Data.Address, base) {
+		return nil, fmt.Errorf("Clients are sent to %s, which is their own machine. Set FJ_HOST there.", made.Data.Address)
+	}
+	return &testRoom{base: at, token: token, id: made.Data.Room.ID}, nil
+}
+
+func (r *testRoom) end() {
+	ctx, cancel := context.WithTimeout(context.Background(), toolTimeout)
+	defer cancel()
+	_, _ = callAt(ctx, http.MethodDelete, r.base, "/room/"+url.PathEscape(r.id), r.token, "") // else it ends by itself
+}
+
+// errNotOffered says that clients don't know of a port.
+var errNotOffered = errors.New("clients aren't told of it (FJ_WEBRTC_TURN_TLS_ADVERTISE)")
+
+// offered says whether the server has named a port to a client, which it does in its first
+// answer to one that publishes.
+func offered(ctx context.Context, s *mediaclient.Socket, p httpapi.Port) bool {
+	if !p.TLS {
+		return true
+	}
+	told := func() (text string) {
+		for _, e := range s.Events() {
+			if e.Type == "offerData" {
+				text = string(e.Data)
+			}
+		}
+		return text
+	}
+	_ = s.Await(ctx, func() bool { return told() != "" }) // without one there is nothing to wait for
+	return strings.Contains(told(), `"tls"`)
+}
+
+// meet has a client send a picture by a port, and another one receive it.
+func (r *testRoom) meet(ctx context.Context, p httpapi.Port) (took time.Duration, err error) {
+	began := time.Now()
+	sender, err := r.enter(ctx, p)
+	if err != nil {
+		return 0, err
+	}
+	defer sender.Leave()
+	picture := &mediaclient.Source{ID: "picture", Kind: "video", Codec: "VP8"}
+	if err := sender.Publish(picture); err != nil {
+		return 0, err
+	}
+	if !offered(ctx, sender, p) {
+		return 0, errNotOffered
+	}
+	viewer, err := r.enter(ctx, p)
+	if err != nil {
+		return 0, err
+	}
+	defer viewer.Leave()
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	received := func() (got mediaclient.Received) {
+		for track, owner := range viewer.Tracks() {
+			if owner == sender.ID() {
+				got = viewer.Received(track)
+			}
+		}
+		return got
+	}
+	if viewer.Await(ctx, func() bool { return received().Packets >= callPackets }) != nil {
+		return 0, r.stuck(p, sender, viewer)
+	}
+	if got := received(); got.Keys == 0 {
+		if err := viewer.RequestKeyFrame(got.TrackID); err != nil {
+			return 0, err
+		}
+		if viewer.Await(ctx, func() bool { return received().Keys > 0 }) != nil {
+			return 0, errors.New("packets arrive, but none that a decoder could begin with")
+		}
+	}
+	return received().First.Sub(began), nil
+}
+
+// enter adds a peer and connects it.
+func (r *testRoom) enter(ctx context.Context, p httpapi.Port) (*mediaclient.Socket, error) {
+	answer, err := callAt(ctx, http.MethodPost, r.base, "/room/"+url.PathEscape(r.id)+"/peer", r.token, `{"type":"webrtc","options":{}}`)
+	if err != nil {
+		return nil, err
+	}
+	var added struct{ Data struct{ Token string } }
+	if err := json.Unmarshal(answer, &added); err != nil {
+		return nil, fmt.Errorf("the answer to POST /room/%s/peer: %w", r.id, err)
+	}
+	o := mediaclient.Options{Relay: true, TCP: p.Protocol == "tcp"}
+	if p.TLS {
+		o.TLS = &tls.Config{ServerName: diagnostics.HostOf(p.Reached), MinVersion: tls.VersionTLS12}
+	}
+	s, err := mediaclient.Enter(r.base.String(), added.Data.Token, o, nil)
+	if err != nil {
+		return nil, fmt.Errorf("no websocket at %s: %w. Does a proxy in front of the server pass websockets on?", r.base.Host, err)
+	}
+	return s, nil
+}
+
+// stuck says why no picture has arrived.
+func (r *testRoom) stuck(p httpapi.Port, sender, viewer *mediaclient.Socket) error {
+	if leadsHome(p.Reached, r.base) {
+		return fmt.Errorf("That is every machine's own address. Set %s there.", p.Variables.Reached)
+	}
+	if err := tryPort(context.Background(), p, p.Reached); err != nil {
+		return err
+	}
+	for _, s := range []*mediaclient.Socket{sender, viewer} {
+		if !s.Connected() {
+			return fmt.Errorf("The port answers, but no connection came about: it is %s", s.State())
+		}
+	}
+	return errors.New("Both clients are connected, but no picture has arrived. Look at the server's log.")
+}

@@ -1,0 +1,31 @@
+// Package cli implements the commands of the fjord program.
+package cli
+
+import (
+	"io"
+	"os"
+
+	"github.com/fjord-media/fjord/config"
+)
+
+// Exit statuses.
+const (
+	exitOK      = 0
+	exitFailure = 1
+	exitUsage   = 2
+)
+
+// call is one invocation of the program.
+type call struct {
+	args    []string // after the sub-command
+	stdout  io.Writer
+	stderr  io.Writer
+	sys     config.System
+	getenv  func(string) string
+	version string
+}
+
+// Main runs the command that argv names and returns its exit status.
+func Main(argv []string, version string) int {
+	return dispatch(argv, call{stdout: os.Stdout, stderr: os.Stderr, sys: config.OS(), getenv: os.Getenv, version: version})
+}

@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+// fjord drain, taken back, and again.
+func TestDrainByRequest(t *testing.T) {
+	r := startServer(t, nil)
+	r.ask(t, http.MethodPost, "/room", http.StatusCreated)
+	r.drain(t, drainArgs{timeout: -1}, "Draining: 1 room, 0 peers left. The server ends after the last room.\n")
+	r.ask(t, http.MethodPost, "/room", http.StatusServiceUnavailable)
+	r.drain(t, drainArgs{undo: true}, "The server takes new rooms again.\n")
+	r.ask(t, http.MethodGet, "/readyz", http.StatusOK)
+	r.drain(t, drainArgs{timeout: time.Millisecond}, // a second at least
+		"Draining: 1 room, 0 peers left. The server ends after the last room. Rooms left after 1s are ended.\n")
+	r.over(t)
+}
+
+func (r *running) drain(t *testing.T, d drainArgs, want string) {
+	t.Helper()
+	var out output
+	if err := d.ask(r.cfg, &out); err != nil || out.String() != want {
+		t.Errorf("%+v: %v, printed %q", d, err, &out)
+	}
+}
+
+// TestDrainStays: fjord drain --stay --wait shows what is left as that changes, and the
+// server goes on without rooms until the drain is taken back.
+func TestDrainStays(t *testing.T) {
+	r := startServer(t, map[string]string{"FJ_WEBRTC_USED": "true"})
+	r.ask(t, http.MethodPost, "/room", http.StatusCreated)
+	for range 2 {
+		r.send(t, http.MethodPost, "/room/mine/peer", `{"type":"webrtc","options":{}}`, http.StatusCreated)
+	}
+	r.send(t, http.MethodPost, "/room", `{"roomId":"other"}`, http.StatusCreated)
+	var out output
+	done := make(chan error, 1)
+	go func() { done <- drainArgs{stay: true, wait: true, timeout: 0}.ask(r.cfg, &out) }()
+	printed := func(line string) {
+		t.Helper()
+		eventually(t, "printed: "+line, func() bool { return strings.HasSuffix(out.String(), line+"\n") })
+	}
+	printed("Draining: 2 rooms, 2 peers left. The server stays up after the last room.")
+	r.ask(t, http.MethodDelete, "/room/other", http.StatusNoContent)
+	printed("1 room, 2 peers left")
+	r.ask(t, http.MethodDelete, "/room/mine", http.StatusNoContent)
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
+	printed("Drained: no rooms left. The server stays up.")
+	r.ask(t, http.MethodPost, "/room", http.StatusServiceUnavailable)
+	r.drain(t, drainArgs{stay: true, wait: true}, "Drained: no rooms left. The server stays up.\n")
+	r.drain(t, drainArgs{undo: true}, "The server takes new rooms again.\n")
+	r.ask(t, http.MethodPost, "/room", http.StatusCreated)
+	r.stop()
+	r.over(t)
+}
+
+// TestDrainWaitsForTheEnd: of the server, and no longer than the drain goes on.
+func TestDrainWaitsForTheEnd(t *testing.T) {
+	r := startServer(t, nil)
+	r.ask(t, http.MethodPost, "/room", http.StatusCreated)
+	done := make(chan error, 1)
+	go func() { done <- drainArgs{wait: true}.ask(r.cfg, &output{}) }()
+	eventually(t, "draining", func() bool { return r.draining(t) })
+	r.drain(t, drainArgs{undo: true}, "The server takes new rooms again.\n")
+	if err := <-done; !errors.Is(err, errTakenBack) {
+		t.Error("taken back:", err)
+	}
+	r.ask(t, http.MethodDelete, "/room/mine", http.StatusNoContent)
+	var out output
+	go func() { done <- drainArgs{wait: true}.ask(r.cfg, &out) }()
+	r.over(t)
+	if err := <-done; err != nil || out.String() != "No rooms left. The server ends now.\nThe server has ended.\n" {
+		t.Errorf("%v, printed %q", err, &out)
+	}
+}
+
+func TestDrainWords(t *testing.T) {
+	d, rest, err := splitDrain([]string{"--wait", "--stay", "--timeout=10m", "--port=5"})
+	if err != nil || !d.wait || !d.stay || d.undo || d.timeout != 10*time.Minute || len(rest) != 1 {
+		t.Errorf("%+v %v %v", d, rest, err)
+	}
+	if d, _, err := splitDrain([]string{"--undo"}); err != nil || !d.undo || d.timeout >= 0 {
+		t.Errorf("%+v %v", d, err)
+	}
+	for _, bad := range []string{"now", "--timeout=x", "--timeout=-1s", "--timeout"} {
+		if _, _, err := splitDrain([]string{bad}); err == nil {
+			t.Errorf("%q is taken", bad)
+		}
+	}
+}

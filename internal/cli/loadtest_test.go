@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"encoding/json"
+	"encoding/xml"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/loadtest"
+)
+
+// TestLoadtest: a meeting at a real server, as a table with advice, as JSON and as a
+// picture.
+func TestLoadtest(t *testing.T) {
+	s := startServer(t, map[string]string{"FJ_WEBRTC_USED": "true", "FJ_WEBRTC_TURN_IP": "127.0.0.1", "FJ_WEBRTC_TURN_LISTEN_IP": "127.0.0.1"})
+	at := net.JoinHostPort("127.0.0.1", strconv.Itoa(s.cfg.Port))
+	l := toolLab{env: map[string]string{"FJ_SERVER_API_TOKEN": string(s.cfg.ServerAPIToken)}}
+	plot := filepath.Join(t.TempDir(), "load.svg")
+	status, stdout, stderr := l.fjord("loadtest", "--meeting", "--people=2,3", "--time=1", "--video=300", "--json", "--plot="+plot, at)
+	var steps []loadtest.Step
+	if err := json.Unmarshal([]byte(stdout), &steps); err != nil || status != exitOK || len(steps) != 2 {
+		t.Fatalf("status %d, %v\n%s\n%s", status, err, stdout, stderr)
+	}
+	for i, people := range []int{2, 3} {
+		step := steps[i]
+		// Each camera sends 30 frames of two packets, and 50 packets of sound.
+		want := float64(people * (people - 1) * 110)
+		if step.People != people || step.Packets < want/2 || step.Packets > want*1.5 || step.Delay.P50 <= 0 || step.Server == nil || step.Server.Cores <= 0 {
+			t.Errorf("%+v, not about %.0f packets", step, want)
+		}
+	}
+	picture, err := os.ReadFile(plot)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for d := xml.NewDecoder(strings.NewReader(string(picture))); ; {
+		if _, err := d.Token(); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			t.Fatalf("%v\n%s", err, picture)
+		}
+	}
+	if !strings.Contains(stderr, "people packets/s") {
+		t.Error("no table", stderr)
+	}
+}
+
+// TestLoadtestWords: what is mistyped gets an answer that helps.
+func TestLoadtestWords(t *testing.T) {
+	for _, c := range []struct {
+		args []string
+		want string
+	}{
+		{nil, "where is the server?"},
+		{[]string{"--people=many", "x:1"}, `--people=many: "many" is no number of people`},
+		{[]string{"--loss=200%", "x:1"}, `"200%" is no share in percent`},
+		{[]string{"--rooms=0", "x:1"}, `"0" is no number from 1 on`},
+		{[]string{"--time=soon", "x:1"}, `"soon" is no time`},
+		{[]string{"a:1", "b:1"}, `"b:1" is one address too many`},
+		{[]string{"--plot", "a:1"}, "into which file?"},
+	} {
+		status, _, stderr := (&toolLab{}).fjord(append([]string{"loadtest"}, c.args...)...)
+		if status != exitUsage || !strings.Contains(stderr, c.want) {
+			t.Errorf("%q: status %d, %s", c.args, status, stderr)
+		}
+	}
+	args, _, err := splitLoad([]string{"--people=20, 80;200", "--loss=2.5", "--time=30", "n1:8080"})
+	if err != nil || len(args.load.People) != 3 || args.load.Loss != 0.025 || args.load.Window.Seconds() != 30 {
+		t.Errorf("%+v, %v", args, err)
+	}
+}

@@ -1,0 +1,82 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"syscall"
+
+	"github.com/fjord-media/fjord/config"
+)
+
+// maxAnswer bounds what is read of an answer.
+const maxAnswer = 16 << 20
+
+// askServer makes a request to the server of this machine. A status other than
+// want is an error that shows the answer.
+func askServer(ctx context.Context, cfg config.Config, method, path string, body []byte, want int) ([]byte, error) {
+	transport := &http.Transport{DisableKeepAlives: true} // no proxy: it is ourselves
+	if cfg.TLS() {
+		pinned, err := pinnedTLS(cfg.SSLCertPath)
+		if err != nil {
+			return nil, err
+		}
+		transport.TLSClientConfig = pinned
+	}
+	answer, status, err := fetch(ctx, transport, method, serverURL(cfg)+path, string(cfg.ServerAPIToken), body)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return nil, &otherSettingsError{fmt.Sprintf("Nothing on port %d. Is the server using other settings? Try --port.", cfg.Port), err}
+	}
+	if err != nil || status == want {
+		return answer, err
+	}
+	err = fmt.Errorf("status %d %s: %s", status, http.StatusText(status), answer)
+	if status == http.StatusUnauthorized {
+		return nil, &otherSettingsError{fmt.Sprintf("The server on port %d refuses the token. Is it using another one? Try --server-api-token.", cfg.Port), err}
+	}
+	return nil, err
+}
+
+// dataOf reads what an answer of the API has in its envelope; err is that of the request.
+func dataOf[T any](answer []byte, err error) (T, error) {
+	var body struct{ Data T }
+	if err == nil {
+		err = json.Unmarshal(answer, &body)
+	}
+	return body.Data, err
+}
+
+// fetch makes one request and returns its answer, whatever the status.
+func fetch(ctx context.Context, transport *http.Transport, method, url, token string, body []byte) (answer []byte, status int, err error) {
+	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+	if err != nil {
+		return nil, 0, err
+	}
+	if token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	}
+	if len(body) > 0 {
+		request.Header.Set("Content-Type", "application/json")
+	}
+	response, err := transport.RoundTrip(request) // no client: it would follow redirects, with the token
+	if err != nil {
+		return nil, 0, err
+	}
+	defer func() { _ = response.Body.Close() }()
+	answer, err = io.ReadAll(io.LimitReader(response.Body, maxAnswer))
+	return answer, response.StatusCode, err
+}
+
+// otherSettingsError says which setting of a tool is probably not the server's: most
+// who see it have not loaded the server's variables.
+type otherSettingsError struct {
+	text  string
+	cause error
+}
+
+func (e *otherSettingsError) Error() string { return e.text }
+func (e *otherSettingsError) Unwrap() error { return e.cause }

@@ -1,0 +1,141 @@
+package cli
+
+import (
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"testing"
+
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/diagnostics"
+)
+
+// TestPortsOfTheSettings: which port to open, and for whom, before a server runs.
+func TestPortsOfTheSettings(t *testing.T) {
+	l := toolLab{env: map[string]string{
+		"FJ_SERVER_API_TOKEN": "t", "FJ_PORT": unusedPort(t), "FJ_IP": "0.0.0.0", "FJ_HOST": "media.example.com",
+		"FJ_WEBRTC_TURN_IP": "192.0.2.1", "FJ_WEBRTC_TURN_LISTEN_IP": "0.0.0.0", "FJ_WEBRTC_TURN_TCP_PORT": "443",
+		"FJ_DIST_ENABLED": "true", "FJ_DIST_MODE": "name", "FJ_DIST_NODE_NAME": "f1@10.0.0.1", "FJ_DIST_MIN_PORT": "9000",
+	}}
+	for _, args := range [][]string{{"ports"}, {"check", "--ports"}} {
+		status, stdout, stderr := l.fjord(args...)
+		want := "Clients need TCP " + l.env["FJ_PORT"] + " (through media.example.com), UDP one of 50000-59999 and TCP 443; other nodes TCP 4369 and 9000.\n"
+		if status != exitOK || !strings.Contains(stdout, want) || !strings.Contains(stdout, "To open just one: FJ_WEBRTC_TURN_PORT_RANGE=50000-50000") {
+			t.Errorf("%q: status %d\n%s\n%s", args, status, stdout, stderr)
+		}
+	}
+	status, stdout, _ := l.fjord("ports", "--json")
+	var report httpapi.PortReport
+	if err := json.Unmarshal([]byte(stdout), &report); err != nil || status != exitOK || len(report.Ports) != 6 {
+		t.Errorf("status %d, %v\n%s", status, err, stdout)
+	}
+}
+
+// TestPortsOfAStranger: what answers at a port has to be what belongs there. A lab with
+// real servers and firewalls is in the suite netns.
+func TestPortsOfAStranger(t *testing.T) {
+	page := httptest.NewServer(http.NotFoundHandler())
+	defer page.Close()
+	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = silent.Close() }()
+	closed := net.JoinHostPort("127.0.0.1", unusedPort(t))
+	port := func(name, who, protocol, at string) httpapi.Port {
+		_, text, _ := net.SplitHostPort(at)
+		n, _ := strconv.Atoi(text)
+		return httpapi.Port{Name: name, For: who, Protocol: protocol, Port: n, Reached: at}
+	}
+	ports := []httpapi.Port{
+		port("media", httpapi.ForClients, "udp", silent.LocalAddr().String()),
+		port("media_tcp", httpapi.ForClients, "tcp", page.Listener.Addr().String()),
+		port("distribution", httpapi.ForNodes, "tcp", closed),
+		port("gossip", httpapi.ForNodes, "udp", "127.0.0.1:45892"),
+	}
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") != "Bearer t" {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(map[string]any{"data": httpapi.PortReport{Ports: ports}})
+	}))
+	defer api.Close()
+	l := toolLab{env: map[string]string{"FJ_SERVER_API_TOKEN": "t"}}
+	status, stdout, stderr := l.fjord("check", "--ports="+api.URL+"/")
+	for _, want := range []string{
+		"for clients: No answer from " + ports[0].Reached + ". Is a firewall blocking it?",
+		"for clients: " + ports[1].Reached + " is no media port: it doesn't speak STUN",
+		"closed  TCP " + strconv.Itoa(ports[2].Port) + ", for other nodes, which this machine is not.",
+		"?       UDP 45892, for other nodes: not tried",
+	} {
+		if status != exitFailure || !strings.Contains(stdout, want) {
+			t.Errorf("misses %q: status %d\n%s\n%s", want, status, stdout, stderr)
+		}
+	}
+	l.env["FJ_SERVER_API_TOKEN"] = "u"
+	if _, _, stderr := l.fjord("check", "--ports", api.URL); !strings.Contains(stderr, "refuses the token. Set FJ_SERVER_API_TOKEN") {
+		t.Error(stderr)
+	}
+	if status, _, stderr := l.fjord("check", "--ports", "ftp://n1"); status != exitUsage || !strings.Contains(stderr, "write --ports=https://") {
+		t.Errorf("status %d, %s", status, stderr)
+	}
+}
+
+// TestPortsOfAnotherProtocol: whatever a server of another protocol does with a request
+// that it does not understand, the answer is the same.
+func TestPortsOfAnotherProtocol(t *testing.T) {
+	for name, answer := range map[string]func(net.Conn){
+		"objects": func(conn net.Conn) { _, _ = conn.Write([]byte("HTTP/1.1 400 Bad Request\r\n\r\n")) },
+		"closes":  func(conn net.Conn) { _ = conn.Close() },
+		"resets":  func(conn net.Conn) { _ = conn.(*net.TCPConn).SetLinger(0); _ = conn.Close() },
+		"waits":   func(net.Conn) {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			listener, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer func() { _ = listener.Close() }()
+			served := make(chan struct{})
+			go func() {
+				defer close(served)
+				conn, err := listener.Accept()
+				if err != nil {
+					return
+				}
+				defer func() { _ = conn.Close() }()
+				_, _ = conn.Read(make([]byte, 1500))
+				answer(conn)
+				_, _ = io.Copy(io.Discard, conn)
+			}()
+			at := listener.Addr().String()
+			err = tryPort(t.Context(), httpapi.Port{Name: "media_tcp", Protocol: "tcp"}, at)
+			if err == nil || err.Error() != at+" is no media port: it doesn't speak STUN" {
+				t.Error(err)
+			}
+			<-served
+		})
+	}
+}
+
+// TestRunningPorts: a server names the port that it has taken of a range.
+func TestRunningPorts(t *testing.T) {
+	s := startServer(t, map[string]string{"FJ_WEBRTC_USED": "true"})
+	report, err := askPorts(t.Context(), s.cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	media := report.Ports[1]
+	if media.Name != "media" || media.Port == 0 || media.Open {
+		t.Errorf("%+v", report)
+	}
+	if line := diagnostics.PortsLine(report.Ports); !strings.HasSuffix(line, "All are open to this machine only.") {
+		t.Error(line)
+	}
+}

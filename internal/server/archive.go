@@ -1,0 +1,65 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+
+	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/archive"
+	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/internal/component/recording"
+	"github.com/fjord-media/fjord/internal/component/store"
+)
+
+// newArchive connects the recordings of this node with those of the others.
+func (s *server) newArchive() *archive.Archive {
+	return &archive.Archive{
+		Own: archive.Node{
+			Name: s.name(), Address: s.cfg.Host, Library: archiveLibrary{s.frontend.recordings},
+			Streams: filepath.Join(s.cfg.ResourcesBasePath, hls.RecordingsFolder), Live: s.frontend.streams.Live, Pending: store.AwaitsUpload,
+		},
+		Peers: archivePeers{s}, Spanning: s.cfg.RoomRouting == config.RoutingSpanning, Logger: s.log.Slog("http"),
+	}
+}
+
+// archiveLibrary implements archive.Library.
+type archiveLibrary struct{ *recording.Library }
+
+func (l archiveLibrary) List() ([]archive.Recording, error) {
+	stored, err := l.Library.List()
+	list := make([]archive.Recording, len(stored))
+	for i, s := range stored {
+		list[i] = archive.Recording{Room: s.Room, Part: s.Part, Started: s.Started, State: archive.State(s.State)}
+		for _, f := range s.Files {
+			list[i].Files = append(list[i].Files, archive.File(f))
+		}
+	}
+	return list, err
+}
+
+func (l archiveLibrary) Delete(room, part string) error {
+	err := l.Library.Delete(room, part)
+	if errors.Is(err, recording.ErrRunning) {
+		return archive.ErrRunning
+	}
+	return err
+}
+
+// archivePeers implements archive.Peers.
+type archivePeers struct{ s *server }
+
+func (p archivePeers) AskAll(ctx context.Context, question string, args []byte) (replies []archive.Reply) {
+	for _, a := range p.s.cluster.Ask(ctx, question, args) {
+		if errors.Is(a.Err, cluster.ErrUnknownQuestion) {
+			a.Err = archive.ErrUnsupported
+		}
+		replies = append(replies, archive.Reply{Node: a.Node, Body: a.JSON, Err: a.Err})
+	}
+	return replies
+}
+
+func (p archivePeers) Ask(ctx context.Context, node, question string, args []byte) ([]byte, error) {
+	return p.s.cluster.AskNode(ctx, node, question, args)
+}

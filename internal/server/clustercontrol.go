@@ -1,0 +1,46 @@
+package server
+
+import (
+	"errors"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster"
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/diagnostics"
+)
+
+// clusterView adds to the reports of GET /cluster the requests that change this node.
+type clusterView struct {
+	*diagnostics.Reporter
+	s *server
+}
+
+// Drain begins to drain this node.
+func (v clusterView) Drain(wait time.Duration) error {
+	v.s.drainer.begin(wait, false)
+	return nil
+}
+
+// Forget dismisses a lost node.
+func (v clusterView) Forget(name string) error {
+	err := v.s.cluster.Forget(name)
+	switch {
+	case errors.Is(err, cluster.ErrUnknownNode):
+		return httpapi.ErrUnknownNode
+	case errors.Is(err, cluster.ErrLinkedNode):
+		return httpapi.ErrLinkedNode
+	}
+	return err
+}
+
+// Undrain takes that back.
+func (v clusterView) Undrain() error { return v.s.drainer.undo() }
+
+func (s *server) newReporter() *diagnostics.Reporter {
+	f := s.frontend
+	return diagnostics.New(diagnostics.Inputs{
+		Config: s.cfg, Version: s.version, Started: s.began, Ready: s.ready, OldToken: &s.oldToken,
+		Cluster: func() *cluster.Cluster { return s.cluster }, Node: s.node, Rooms: s.rooms,
+		Media: f.media, Monitor: f.monitor, TLSName: f.tlsName, Uploads: f.uploads,
+	})
+}

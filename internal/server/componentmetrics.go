@@ -1,0 +1,58 @@
+package server
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/room"
+)
+
+// componentMetrics is what a node counts of its components.
+type componentMetrics struct {
+	running *prometheus.GaugeVec
+	crashed prometheus.Counter
+}
+
+func newComponentMetrics() componentMetrics {
+	return componentMetrics{
+		running: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fjord_components", Help: "Running components"}, []string{"type"}),
+		crashed: prometheus.NewCounter(prometheus.CounterOpts{Name: "fjord_component_crashes_total", Help: "Component crashes"}),
+	}
+}
+
+// notify takes the events of this node's rooms.
+func (m componentMetrics) notify(e room.Event) {
+	if _, crashed := e.(room.ComponentCrashed); crashed {
+		m.crashed.Inc()
+	}
+}
+
+// count counts the components of a type from now on.
+func (m componentMetrics) count(name string, k component.Kind) component.Kind {
+	return counted{k, m.running.WithLabelValues(name)}
+}
+
+type counted struct {
+	component.Kind
+	running prometheus.Gauge
+}
+
+// Unwrap exposes the optional methods of the kind.
+func (c counted) Unwrap() component.Kind { return c.Kind }
+
+// Run implements component.Kind.
+func (c counted) Run(ctx context.Context, s *component.Seat, o component.Options) error {
+	c.running.Inc()
+	defer c.running.Dec()
+	return c.Kind.Run(ctx, s, o)
+}
+
+// collectors are those of the components, and of what they have stored in a folder.
+func (m componentMetrics) collectors(uploads *store.Uploads, folder string) []prometheus.Collector {
+	free := func() float64 { bytes, _ := store.Free(folder); return float64(bytes) }
+	return append(uploadCollectors(uploads), m.running, m.crashed,
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_disk_free_bytes", Help: "Space left at FJ_RESOURCES_BASE_PATH"}, free))
+}

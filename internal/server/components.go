@@ -1,0 +1,72 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/file"
+	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/internal/component/recording"
+	"github.com/fjord-media/fjord/internal/component/rtsp"
+	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/room"
+)
+
+// components are the types of components that rooms of this node may have.
+func (f *frontend) components() map[string]component.Kind {
+	cfg := f.server.cfg
+	kinds := map[string]component.Kind{}
+	hasSpace := func(folder string) bool { return store.HasSpace(folder, uint64(cfg.MinFreeDisk)<<20) }
+	for _, name := range cfg.ComponentsUsed {
+		switch name {
+		case room.ComponentFile:
+			kinds[name] = file.Kind{Folder: filepath.Join(cfg.ResourcesBasePath, "file_component_sources")}
+		case room.ComponentRTSP:
+			kinds[name] = rtsp.Kind{}
+		case room.ComponentHLS:
+			kinds[name] = hls.Kind{Resources: cfg.ResourcesBasePath, Streams: &f.streams, Uploads: f.uploads, HasSpace: hasSpace, FFmpeg: f.ffmpeg()}
+		case room.ComponentSIP:
+			f.phones = &sip.Agent{IP: cfg.SIPIP, Port: cfg.SIPPort, Logger: f.server.log.Slog("room")}
+			kinds[name] = sip.Kind{Agent: f.phones}
+		case room.ComponentRecording:
+			kinds[name] = recording.Kind{
+				Library: f.recordings, Environment: cfg.S3.Used(), Prefix: cfg.S3.PathPrefix, Uploads: f.uploads, HasSpace: hasSpace,
+			}
+		}
+		kinds[name] = f.counts.count(name, kinds[name])
+	}
+	return kinds
+}
+
+// ffmpeg is the program that shows several pictures in one; "": none.
+func (f *frontend) ffmpeg() string {
+	name := cmp.Or(f.server.cfg.FFmpeg, "ffmpeg")
+	if strings.EqualFold(name, "off") {
+		return ""
+	}
+	path, err := exec.LookPath(name)
+	if err != nil {
+		f.server.main.Warn("ffmpeg isn't installed: HLS streams show one picture at a time. Install it, or set FJ_FFMPEG to its path or to `off`")
+		return ""
+	}
+	return path
+}
+
+// streams are HLS streams as the API wants them.
+type streams struct{ *hls.Streams }
+
+// Open implements httpapi.Streams.
+func (s streams) Open(ctx context.Context, room, name string, query url.Values) (httpapi.StreamFile, int) {
+	file, status := s.Streams.Open(ctx, room, name, query)
+	if file == nil {
+		return nil, status // no interface around nil
+	}
+	return file, status
+}

@@ -1,0 +1,201 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/room"
+)
+
+// drainLook is the pause between two looks at what is left.
+const drainLook = 100 * time.Millisecond
+
+// drainable is what is drained: *room.Local.
+type drainable interface {
+	Drain(on bool)
+	Usage() room.Usage
+	StopAll(ctx context.Context, crashed bool) error
+}
+
+// drainedUploads are the uploads that a drain waits for: *store.Uploads.
+type drainedUploads interface {
+	Unfinished() int
+	Retry()
+	Deadline(remaining time.Duration)
+}
+
+// drainer lets the rooms of this node end by themselves while it takes no new
+// ones. It is done when none is left and all recordings are uploaded, since the
+// disk may go with the node, or when the time is over; then the program ends,
+// unless it was told to stay.
+type drainer struct {
+	rooms   drainable
+	uploads drainedUploads
+	log     *slog.Logger
+	group   *run.Group
+	done    chan struct{} // closed when the drain is over
+
+	mu     sync.Mutex
+	cancel context.CancelFunc // of the drain under way
+	final  bool               // it cannot be taken back
+}
+
+func newDrainer(ctx context.Context, rooms drainable, uploads drainedUploads, log *slog.Logger) *drainer {
+	return &drainer{
+		rooms: rooms, uploads: uploads, log: log, group: run.NewGroup(context.WithoutCancel(ctx), "drain", log), done: make(chan struct{}),
+	}
+}
+
+// begin drains for at most wait (0: without limit), then the program ends. A
+// drain under way gets the new limit. final: it was asked for by a signal, and is
+// not taken back.
+func (d *drainer) begin(wait time.Duration, final bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.over() {
+		return
+	}
+	d.final = d.final || final
+	text := "Draining: no new rooms are taken"
+	if final && wait > 0 {
+		text += fmt.Sprintf(". Whoever stops this process must wait %s before killing it "+
+			"(Docker: stop_grace_period, Kubernetes: terminationGracePeriodSeconds, systemd: TimeoutStopSec)", wait+stopTime+hookTime+drainedUploadTime)
+	}
+	d.start(text, wait, d.finish)
+}
+
+// beginStaying is begin for a program that goes on without rooms, until the drain
+// is taken back or the program is stopped. ErrNotUndone when it is ending.
+func (d *drainer) beginStaying(wait time.Duration) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.final {
+		return httpapi.ErrNotUndone
+	}
+	d.start("Draining: no new rooms are taken; the node stays up without rooms", wait, d.rest)
+	return nil
+}
+
+// start puts a drain in the place of the one under way. Call with mu held.
+func (d *drainer) start(text string, wait time.Duration, then func(context.Context)) {
+	if d.cancel != nil {
+		d.cancel()
+	}
+	ctx, cancel := context.WithCancel(d.group.Context())
+	d.cancel = cancel
+	d.rooms.Drain(true)
+	d.uploads.Retry()
+	d.log.Info(text, "rooms", d.rooms.Usage().Rooms, "limit", limitText(wait))
+	d.group.Go("watch", func(context.Context) error {
+		d.watch(ctx, wait)
+		then(ctx)
+		return nil
+	})
+}
+
+func limitText(wait time.Duration) string {
+	if wait <= 0 {
+		return "none"
+	}
+	return wait.String()
+}
+
+// watch waits for the end of the last room and upload, of the time, or of the drain:
+// then ctx is done.
+func (d *drainer) watch(ctx context.Context, wait time.Duration) {
+	if wait > 0 {
+		limited, cancel := context.WithTimeout(ctx, wait)
+		defer cancel()
+		ctx = limited
+	}
+	var announced time.Time // the deadline to the uploads, which then measure their files
+	for (d.rooms.Usage().Rooms > 0 || d.uploads.Unfinished() > 0) && ctx.Err() == nil {
+		if end, limited := ctx.Deadline(); limited && time.Since(announced) >= time.Second {
+			announced = time.Now()
+			d.uploads.Deadline(time.Until(end))
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(drainLook):
+		}
+	}
+}
+
+// finish has the program end, which ends the rooms that are left.
+func (d *drainer) finish(ctx context.Context) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if ctx.Err() != nil || d.over() { // taken back, or begun anew
+		return
+	}
+	d.final = true
+	d.log.Info("Drained", "rooms left", d.rooms.Usage().Rooms, "uploads left", d.uploads.Unfinished())
+	close(d.done)
+}
+
+// rest ends the rooms that are left, as if by DELETE, and leaves the program running.
+func (d *drainer) rest(ctx context.Context) {
+	if ctx.Err() != nil {
+		return
+	}
+	left := d.rooms.Usage().Rooms
+	// StopAll keeps other calls of it waiting, that at the program's end too.
+	limited, cancel := context.WithTimeout(ctx, stopTime)
+	defer cancel()
+	err := d.rooms.StopAll(limited, false)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch {
+	case d.cancel == nil:
+		d.rooms.Drain(false) // taken back meanwhile, and StopAll drains
+	case ctx.Err() != nil: // begun anew
+	case err != nil:
+		d.log.Warn("Drained, but rooms do not end", "error", err)
+	default:
+		d.log.Info("Drained: the node stays up, and takes new rooms after fjord drain --undo", "rooms ended", left)
+	}
+}
+
+// over says whether done is closed. Call with mu held.
+func (d *drainer) over() bool {
+	select {
+	case <-d.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// undo takes a drain back.
+func (d *drainer) undo() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.final {
+		return httpapi.ErrNotUndone
+	}
+	if d.cancel != nil {
+		d.cancel()
+		d.cancel = nil
+		d.log.Info("Drain taken back: new rooms are taken again")
+	}
+	d.rooms.Drain(false)
+	return nil
+}
+
+// drained says whether a drain has begun that was not taken back: rooms that are
+// left are then ended properly, as if by DELETE.
+func (d *drainer) drained() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.cancel != nil
+}
+
+// DrainAndStay begins to drain this node, which stays up. It implements httpapi.Stayer.
+func (v clusterView) DrainAndStay(wait time.Duration) error { return v.s.drainer.beginStaying(wait) }
+
+func (d *drainer) stop(ctx context.Context) error { return d.group.StopAndWait(ctx) }

@@ -1,0 +1,202 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/fjord-media/fjord/config"
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/internal/component/recording"
+	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/listener"
+	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/sfu"
+)
+
+// frontend is what clients meet beside REST: both websockets, peer tokens,
+// and the media that peers connect to.
+type frontend struct {
+	server     *server
+	tokens     *token.Signer
+	pages      httpapi.Origins
+	sockets    *httpapi.Sockets
+	hooks      *httpapi.Webhooks
+	meter      *httpapi.Meter
+	traffic    *httpapi.Traffic
+	media      *sfu.Engine // nil: FJ_WEBRTC_USED=false, and no components
+	tlsName    string      // host that is advertised for media over TLS; "": the address
+	monitor    *sfu.Monitor
+	streams    hls.Streams
+	uploads    *store.Uploads
+	recordings *recording.Library
+	phones     *sip.Agent // nil: no SIP
+	counts     componentMetrics
+	reports    *httpapi.Reporter
+	group      *run.Group
+
+	stoppingMu sync.RWMutex
+	stopping   bool // the node stops
+}
+
+// openFrontend comes before the rooms: their events need somewhere to go.
+func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
+	f := &frontend{
+		server: s, pages: origins(s.cfg).Told(s.log.Slog("http")), group: run.NewGroup(context.WithoutCancel(ctx), "frontend", s.main),
+		counts: newComponentMetrics(), meter: httpapi.NewMeter(), traffic: httpapi.NewTraffic(), reports: httpapi.NewReporter(nil),
+	}
+	f.uploads, f.recordings = f.newUploads(ctx), &recording.Library{Root: s.cfg.ResourcesBasePath}
+	var err error
+	if f.tokens, err = s.tokenSigner(); err != nil {
+		return nil, err
+	}
+	f.sockets = httpapi.NewSockets(ctx, httpapi.SocketOptions{
+		Join: f.join, Tokens: f.tokens, Token: string(s.cfg.ServerAPIToken), Old: s.oldAPIToken(),
+		Origins: f.pages, Logger: s.log.Slog("http"), Traffic: f.traffic,
+	})
+	allow := s.cfg.WebhookAllow
+	f.hooks = httpapi.NewWebhooks(ctx, httpapi.WebhookOptions{
+		Logger:  s.log.Slog("webhook"),
+		Allow:   httpapi.AddressRule{Public: allow.Public, Prefixes: allow.Prefixes, Hosts: allow.Hosts},
+		Secrets: s.webhookSecrets(), Topics: s.cfg.WebhookTopics,
+	})
+	if s.cfg.WebRTC.Used || len(s.cfg.ComponentsUsed) > 0 {
+		if err := f.openMedia(); err != nil {
+			return nil, errors.Join(listener.AdviseMedia(fmt.Errorf("start media: %w", err)), f.sockets.Close(ctx))
+		}
+	}
+	return f, nil
+}
+
+// openMedia starts the media plane.
+func (f *frontend) openMedia() error {
+	w, log := f.server.cfg.WebRTC, f.server.log.Slog("sfu")
+	if !w.Used { // components need rooms with media, and no port
+		w = config.WebRTC{TurnIP: netip.AddrFrom4([4]byte{127, 0, 0, 1}), TurnListenIP: netip.AddrFrom4([4]byte{127, 0, 0, 1}), TurnPortMin: w.TurnPortMin, TurnPortMax: w.TurnPortMax}
+	}
+	options := sfu.EngineOptions{
+		AdvertiseIP: w.TurnIP, ListenIP: w.TurnListenIP, PortMin: w.TurnPortMin, PortMax: w.TurnPortMax,
+		TCPPort: w.TurnTCPPort, TLSPort: w.TurnTLSPort, TLSAdvertise: w.TurnTLSAdvertise,
+		RawMetadata: true, Logger: log,
+	}
+	if w.TurnTLSPort != 0 {
+		pair, err := listener.NewCertificate("FJ_WEBRTC_TURN_TLS_CERT_PATH", w.TurnTLSCertPath, w.TurnTLSKeyPath, log)
+		if err != nil {
+			return fmt.Errorf("TURN over TLS: %w", err)
+		}
+		f.tlsName = pair.HostName(f.server.cfg.Host)
+		options.TLS, options.TLSName = pair.Config(), f.tlsName
+	}
+	var err error
+	if f.media, err = sfu.NewEngine(options); err != nil {
+		return err
+	}
+	f.monitor = sfu.NewMonitor(f.media)
+	f.reports = httpapi.NewReporter(f.monitor.Read)
+	f.traffic.Media = func() (ingress, egress int64) {
+		total := f.monitor.Read().Total
+		return total.Received.Bytes, total.Sent.Bytes
+	}
+	return nil
+}
+
+// join is asked by sockets only, which are served after the rooms began.
+func (f *frontend) join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
+	return f.server.cluster.Service().Join(ctx, id, peer, sink)
+}
+
+// roomOptions are those of this node's rooms.
+func (f *frontend) roomOptions() room.LocalOptions {
+	s := f.server
+	opts := room.LocalOptions{
+		Address: s.cfg.Host, System: s.system, Logger: s.log.Slog("room"),
+		Events: f.event, PeersDisabled: !s.cfg.WebRTC.Used,
+	}
+	if f.media != nil {
+		opts.Media = room.AdaptSFU(f.media, s.log.Slog("sfu"))
+		opts.Components = f.components()
+	}
+	return opts
+}
+
+// event takes the events of this node's rooms, in the rooms' goroutines.
+func (f *frontend) event(e room.Event) {
+	f.sockets.Notify(e)
+	if !room.OutlivesRoom(e) { // recordingOutcome posts those to the URL that the recording stored
+		f.hooks.Notify(e)
+	}
+	f.count(e)
+}
+
+// count updates the metrics with a room event.
+func (f *frontend) count(e room.Event) {
+	f.meter.Notify(e)
+	f.counts.notify(e)
+}
+
+// collectors are the metrics of the frontend.
+func (f *frontend) collectors() []prometheus.Collector {
+	list := []prometheus.Collector{f.meter, f.traffic, f.hooks, spanningMetrics{f.server}}
+	if f.monitor != nil {
+		list = append(list, httpapi.NewMediaMetrics(f.monitor.Read))
+	}
+	return append(list, f.counts.collectors(f.uploads, f.server.cfg.ResourcesBasePath)...)
+}
+
+// report is this node's metrics report; the cluster asks for it each second.
+func (f *frontend) report() map[string]any { return f.reports.Report() }
+
+// extend adds to the API what the frontend serves.
+func (f *frontend) extend(o httpapi.Options) httpapi.Options {
+	cfg := f.server.cfg
+	o.PeerAddress = f.peerAddress
+	o.PeersDisabled, o.ComponentsUsed = !cfg.WebRTC.Used, cfg.ComponentsUsed
+	if cfg.RESTChecksOrigin() {
+		o.Pages = &f.pages
+	}
+	o.Host, o.Resources, o.Streams = cfg.Host, cfg.ResourcesBasePath, streams{&f.streams}
+	o.Tokens, o.Sockets, o.Traffic, o.LogLevel = f.tokens, f.sockets, f.traffic, f.server.log
+	return o
+}
+
+// close ends sockets and media. Webhooks go on, see endWebhooks.
+func (f *frontend) close(ctx context.Context) error {
+	f.refuseLostRooms()
+	errs := []error{f.sockets.Close(ctx), f.uploads.Close(ctx), f.group.StopAndWait(ctx)}
+	if f.phones != nil {
+		errs = append(errs, f.phones.Close(ctx))
+	}
+	if f.media != nil {
+		errs = append(errs, f.media.Close())
+	}
+	return errors.Join(errs...)
+}
+
+// origins translates FJ_CHECK_ORIGIN.
+func origins(cfg config.Config) httpapi.Origins {
+	o := httpapi.Origins{Host: cfg.Host, Local: cfg.RESTChecksOrigin()}
+	switch check := cfg.CheckOrigin; check.Mode {
+	case config.OriginAny:
+		o.Any = true
+	case config.OriginConn:
+		o.SameHost = true
+	case config.OriginList:
+		o.Allowed = check.Allowed
+	case config.OriginHost:
+	}
+	if cfg.PeerHost != "" { // invitation links open the call page on this host
+		host, _, _ := strings.Cut(cfg.PeerHost, "/")
+		o.Allowed = append(slices.Clip(o.Allowed), "//"+host)
+	}
+	return o
+}

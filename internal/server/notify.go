@@ -1,0 +1,79 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/room"
+)
+
+// addressWait bounds the question where a room of another node is.
+const addressWait = 2 * time.Second
+
+// subscribe brings the notifications of all nodes to our sockets; those of this node
+// to whatever else wants them.
+func (f *frontend) subscribe(bus *cluster.Bus) {
+	bus.Subscribe(func(n cluster.Notification) {
+		switch {
+		case n.Event == nil:
+			f.sockets.Report(n.Metrics)
+		case n.Own:
+			f.event(n.Event)
+		default:
+			f.sockets.Notify(n.Event)
+		}
+	})
+}
+
+// sendLostRoom sends a webhook for a room whose node died; false: too much waits already,
+// or this node stops and leaves that to others.
+func (f *frontend) sendLostRoom(url string, e room.Event) bool {
+	f.stoppingMu.RLock()
+	defer f.stoppingMu.RUnlock()
+	return !f.stopping && f.hooks.Offer(url, e)
+}
+
+// refuseLostRooms has orphan take no more.
+func (f *frontend) refuseLostRooms() {
+	f.stoppingMu.Lock()
+	defer f.stoppingMu.Unlock()
+	f.stopping = true
+}
+
+// endWebhooks sends what waits, as long as receivers take it and hookTime allows.
+func (f *frontend) endWebhooks(ctx context.Context) error {
+	limit, cancel := context.WithTimeout(ctx, hookTime)
+	defer cancel()
+	f.hooks.Flush(limit, hookQuiet)
+	ending, cancel := context.WithTimeout(ctx, stopShare)
+	defer cancel()
+	return f.hooks.Close(ending, 0)
+}
+
+// peerAddress is where the peers of a room connect.
+func (f *frontend) peerAddress(id room.ID) string {
+	s := f.server
+	ctx, cancel := context.WithTimeout(context.Background(), addressWait)
+	defer cancel()
+	if address, err := s.cluster.Address(ctx, id); err == nil && address != "" {
+		return address
+	}
+	return s.cfg.Host
+}
+
+// ready is why the node takes no work, or nil.
+func (s *server) ready() error {
+	if s.rooms.Draining() {
+		return room.ErrDraining
+	}
+	if n := s.cfg.Dist.WaitFor; n > 0 && !s.waitedFor.Load() {
+		have := len(s.cluster.Nodes())
+		if have < n {
+			return fmt.Errorf("waiting for other nodes: %d of %d are linked", have, n)
+		}
+		s.waitedFor.Store(true)
+	}
+	return nil
+}

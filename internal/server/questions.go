@@ -1,0 +1,15 @@
+package server
+
+import (
+	"maps"
+
+	"github.com/fjord-media/fjord/cluster"
+)
+
+// questions are what this node answers other Fjord nodes.
+func (s *server) questions() cluster.Questions {
+	questions := s.reporter.Questions()
+	questions[questionEndOffer] = s.answerEndOffer
+	maps.Copy(questions, s.archive.Own.Handlers())
+	return questions
+}

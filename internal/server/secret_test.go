@@ -1,0 +1,48 @@
+package server
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/logx"
+)
+
+// TestLevelOfAMissingKey: what is logged of FJ_SECRET_KEY_BASE is an error only where
+// clients of other machines are concerned.
+func TestLevelOfAMissingKey(t *testing.T) {
+	for name, tc := range map[string]struct {
+		env  map[string]string
+		want string // level; "": no line
+	}{
+		"default cookie on loopback":            {map[string]string{"FJ_SERVER_API_TOKEN": "t"}, "[info]"},
+		"well-known token on loopback":          {map[string]string{"FJ_SERVER_API_TOKEN": "development", "FJ_DIST_COOKIE": "c"}, "[info]"},
+		"default cookie, open to all":           {map[string]string{"FJ_SERVER_API_TOKEN": "t", "FJ_IP": "0.0.0.0"}, "[error]"},
+		"default cookie, behind a proxy":        {map[string]string{"FJ_SERVER_API_TOKEN": "t", "FJ_HOST": "media.example.com"}, "[error]"},
+		"development mode":                      {nil, "[info]"},
+		"secrets, open to all":                  {map[string]string{"FJ_SERVER_API_TOKEN": "t", "FJ_DIST_COOKIE": "c", "FJ_IP": "0.0.0.0"}, "[warning]"},
+		"a key":                                 {map[string]string{"FJ_SERVER_API_TOKEN": "t", "FJ_IP": "0.0.0.0", "FJ_SECRET_KEY_BASE": "k"}, ""},
+		"without a cluster, with a known token": {map[string]string{"FJ_SERVER_API_TOKEN": "development", "FJ_DIST_ENABLED": "false"}, ""},
+	} {
+		env := map[string]string{"FJ_DIST_ENABLED": "true"}
+		for variable, value := range tc.env {
+			env[variable] = value
+		}
+		cfg, _, err := config.Load(config.Env(env), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		out := &output{}
+		log, err := logx.New(logx.Options{Writer: out, Level: cfg.LogLevel})
+		if err != nil {
+			t.Fatal(err)
+		}
+		(&server{cfg: cfg, log: log, main: log.Slog("main")}).settleSecret()
+		if err := log.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if got := out.String(); tc.want == "" && got != "" || !strings.Contains(got, tc.want) {
+			t.Errorf("%s: %q, want %s", name, got, tc.want)
+		}
+	}
+}

@@ -1,0 +1,227 @@
+// Package server wires rooms, media, the cluster and the HTTP API into one node, and
+// starts, drains and stops it.
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"runtime/debug"
+	"sync/atomic"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/config"
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/archive"
+	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/listener"
+	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/node"
+	"github.com/fjord-media/fjord/room"
+)
+
+// APIVersion is the version of Fishjam whose interface this is; /health tells
+// it, because clients look at it.
+const APIVersion = "0.6.3"
+
+// stopTime bounds the end of a server, but for its webhooks: `docker stop` and
+// Ctrl-C wait for it.
+const stopTime = 2 * time.Second
+
+// Webhooks tell backends of the rooms that end with the server. With stopTime and
+// store.FlushIdle they stay below the 10 s after which `docker stop` kills.
+const (
+	hookTime  = 5 * time.Second // for all that wait
+	hookQuiet = time.Second     // without a delivery that succeeds
+)
+
+// stopShare bounds each step of that: a client that hangs must not cost the
+// others their last notifications.
+const stopShare = stopTime / 2
+
+// server is a running Fjord: what serve starts and stop ends, in reverse order.
+type server struct {
+	version   string
+	cfg       config.Config
+	log       *logx.Logger
+	main      *slog.Logger
+	listeners *listener.Listeners
+	system    *actor.System
+	frontend  *frontend
+	rooms     *room.Local
+	node      *node.Node // nil: not distributed
+	bus       *cluster.Bus
+	cluster   *cluster.Cluster
+	drainer   *drainer
+	keys      []tokenKey  // of peer tokens, the newest first
+	waitedFor atomic.Bool // FJ_DIST_WAIT_FOR nodes have been linked
+	began     time.Time   // when it was started
+	oldToken  diagnostics.OldTokenUse
+	reporter  *diagnostics.Reporter
+	offers    httpapi.OfferSessions
+	archive   *archive.Archive
+}
+
+// Serve runs the server until it is told to stop, a listener fails or the
+// supervisor tree gives up.
+func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger) (err error) {
+	ctx := signals.Graceful
+	if os.Getenv("GOGC") == "" {
+		// The heap is small, for packets live outside of it: collecting it twice as
+		// often costs no processor time that shows, and saves memory for each peer.
+		debug.SetGCPercent(50)
+	}
+	s := &server{cfg: cfg, version: version, log: log, main: log.Slog("main"), began: time.Now()}
+	defer func() { err = errors.Join(err, s.stop(ctx)) }()
+	if err := s.start(ctx); err != nil {
+		if ctx.Err() != nil {
+			return nil // told to stop while starting
+		}
+		return err
+	}
+	return s.wait(signals)
+}
+
+// wait returns when the server is told to stop, and the rooms have had the time
+// to end that FJ_DRAIN_TIMEOUT gives them; when a drain is over; or the error
+// after which there is no going on.
+func (s *server) wait(signals Shutdown) error {
+	stop := signals.Graceful.Done()
+	for {
+		select {
+		case <-stop:
+			if s.cfg.DrainTimeout <= 0 {
+				return nil
+			}
+			s.drainer.begin(s.cfg.DrainTimeout, true)
+			stop = nil
+		case <-signals.Force.Done():
+			return nil
+		case <-s.drainer.done:
+			return nil
+		case err := <-s.listeners.Failed():
+			return err
+		case err := <-s.cluster.Failed():
+			return err
+		}
+	}
+}
+
+// start begins everything in the order of the original's start-up lines: ports
+// are open before the cluster forms, and answer once it is asked for.
+func (s *server) start(ctx context.Context) (err error) {
+	s.main.Info("Starting Fjord " + s.version + " (" + s.cfg.GitCommit + ")")
+	s.main.Info(s.cfg.DistributionLine(""))
+	s.main.Info(s.cfg.WebRTCLine())
+	s.main.Info(s.cfg.ComponentsLine())
+	for _, text := range diagnostics.ReachWarnings(s.cfg) {
+		s.main.Warn(text)
+	}
+	if text := diagnostics.WebhookWarning(s.cfg); text != "" {
+		s.main.Warn(text)
+	}
+	s.settleSecret()
+	if s.listeners, err = listener.Open(ctx, s.cfg, s.main); err != nil {
+		return err
+	}
+	nodeName, err := ownName(ctx, s.cfg, s.main) // after the ports are open: whoever looks at them sees a server that starts
+	if err != nil {
+		return err
+	}
+	if s.system, err = actor.Start(ctx, "fjord", s.log.Slog("actor")); err != nil {
+		return fmt.Errorf("start actors: %w", err)
+	}
+	if s.frontend, err = s.openFrontend(ctx); err != nil {
+		return err
+	}
+	s.bus = cluster.NewBus()
+	s.frontend.subscribe(s.bus)
+	rooms := s.frontend.roomOptions()
+	rooms.Events = s.bus.Publish
+	s.rooms = room.NewLocal(rooms)
+	s.frontend.resumeUploads()
+	s.drainer = newDrainer(ctx, drainedRooms{s.rooms, s}, s.frontend.uploads, s.main)
+	if s.node, err = startNode(ctx, s.cfg, nodeName, s.log); err != nil {
+		return err
+	}
+	s.archive, s.reporter = s.newArchive(), s.newReporter()
+	if s.cluster, err = s.startCluster(ctx, nodeName); err != nil {
+		return err
+	}
+	view := clusterView{s.reporter, s}
+	api := httpapi.New(s.reporter.Extend(s.frontend.extend(httpapi.Options{
+		Rooms: s.cluster.Service(), Distribution: s.cluster, Token: string(s.cfg.ServerAPIToken), OldToken: s.oldAPIToken(),
+		Version: APIVersion, GitCommit: s.cfg.GitCommit, Logger: s.log.Slog("http"), Ready: s.ready,
+		Cluster: view, Nodes: nodeRooms{s},
+		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere, Offers: &s.offers, EndOfferElsewhere: s.endOfferElsewhere,
+		Archive: s.archive, RequireSignedURLs: s.cfg.RequireSignedURLs,
+		BindsInvitations: s.cluster.BindsInvitations,
+	})))
+	s.frontend.group.Go("measurements", s.reporter.Run)
+	s.listeners.Serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(view))...))
+	s.main.Info(diagnostics.PortsLine(view.Ports(ctx).Ports))
+	if text := s.cfg.DevelopmentLine(); text != "" { // last, where it is seen, and once the page is served
+		s.main.Info(text)
+	}
+	return nil
+}
+
+// stop ends whatever start has begun. Webhooks are sent all the while, and go on
+// when nothing else does: a slow receiver delays neither clients nor other nodes.
+func (s *server) stop(ctx context.Context) error {
+	ctx = context.WithoutCancel(ctx)
+	err := s.stopServing(ctx)
+	if s.frontend != nil {
+		err = errors.Join(err, s.frontend.endWebhooks(ctx))
+	}
+	return err
+}
+
+// stopServing ends all but the webhooks, within stopTime plus the time for uploads. Rooms end
+// first, so that their notifications are sent before the connections close.
+func (s *server) stopServing(ctx context.Context) error {
+	left := stopTime
+	var errs []error
+	try := func(started bool, stop func(context.Context) error) {
+		if started {
+			began := time.Now()
+			ctx, cancel := context.WithTimeout(ctx, min(stopShare, left))
+			defer cancel()
+			errs = append(errs, stop(ctx))
+			left -= time.Since(began)
+		}
+	}
+	try(s.cluster != nil, func(ctx context.Context) error {
+		crashed := !s.drainer.drained()
+		s.cluster.HandOver(true, crashed)
+		return s.rooms.StopAll(ctx, crashed)
+	})
+	if s.cluster != nil {
+		s.flushUploads(ctx)
+	}
+	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })
+	try(s.listeners != nil, func(ctx context.Context) error { return s.listeners.Close(ctx) })
+	try(s.cluster != nil, func(ctx context.Context) error { return s.cluster.Stop(ctx) })
+	try(s.drainer != nil, func(ctx context.Context) error { return s.drainer.stop(ctx) })
+	try(s.node != nil, func(ctx context.Context) error { return s.node.Stop(ctx) })
+	try(s.system != nil, func(ctx context.Context) error { return s.system.Stop(ctx) })
+	return errors.Join(errs...)
+}
+
+// name is that of the node; "" when it is not distributed.
+func (s *server) name() string {
+	if s.node == nil {
+		return ""
+	}
+	return s.node.Name()
+}
+
+// Shutdown is what signals have said so far.
+type Shutdown struct {
+	Graceful context.Context // done: end
+	Force    context.Context // done: do not wait for rooms
+}

@@ -1,0 +1,89 @@
+package server
+
+import (
+	"context"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/room"
+)
+
+// spanning are the options of FJ_ROOM_ROUTING=spanning. Trunks prefer the network of the links.
+func (s *server) spanning(ctx context.Context) *cluster.Spanning {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_, host, _ := strings.Cut(s.name(), "@")
+	own, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // without any, the address for clients is left
+	f := s.frontend
+	return &cluster.Spanning{Relay: f.media.NewRelay(own...), Region: s.cfg.Region, PeerHost: s.cfg.PeerHost, Webhooks: f.hooks, Hosted: f.count}
+}
+
+// maxRTO is short where rooms span, since calls stay apart after a split until the links go on.
+// Without a route Linux gives up after 15 attempts, which have to last as long as the ticks allow.
+func maxRTO(cfg config.Config) time.Duration {
+	if cfg.RoomRouting == config.RoutingSpanning {
+		return max(time.Second, cfg.Dist.NetTickTime/12)
+	}
+	return 0
+}
+
+// drainedRooms are the rooms as a drain sees them: those that span go on elsewhere.
+type drainedRooms struct {
+	*room.Local
+	s *server
+}
+
+func (d drainedRooms) StopAll(ctx context.Context, crashed bool) error {
+	d.s.cluster.HandOver(false, crashed)
+	return d.Local.StopAll(ctx, crashed)
+}
+
+// spanningMetrics is a prometheus.Collector that has nothing while rooms don't span.
+type spanningMetrics struct{ s *server }
+
+func (spanningMetrics) Describe(chan<- *prometheus.Desc) {}
+
+func (m spanningMetrics) Collect(out chan<- prometheus.Metric) {
+	status, ok := m.s.cluster.Spanning()
+	if !ok {
+		return
+	}
+	type labels = prometheus.Labels
+	put := func(name, help string, value float64, l labels) {
+		kind := prometheus.GaugeValue
+		if strings.HasSuffix(name, "_total") {
+			kind = prometheus.CounterValue
+		}
+		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, l), kind, value)
+	}
+	put("fjord_rooms_spanning", "Rooms in which this node takes part with other nodes.", float64(status.SharedRooms), nil)
+	put("fjord_takeovers_total", "Rooms taken over from lost nodes.", float64(status.Takeovers), nil)
+	put("fjord_takeover_seconds_total", "Time from a lost node's last sign of life to the takeover, summed over its rooms.", status.TakeoverTime.Seconds(), nil)
+	put("fjord_webhook_held", "Notifications held back until a lost node is proven dead or another node has sent older ones.", float64(status.HeldWebhooks), nil)
+	states := map[string]float64{overview.LinkUp: 0, overview.LinkDown: 0}
+	for _, t := range status.Trunks {
+		states[diagnostics.TrunkState(t)]++
+		node := labels{"node": t.Node}
+		put("fjord_trunk_rtt_seconds", "Round trip time of the trunk to a node.", t.RoundTrip.Seconds(), node)
+		put("fjord_trunk_lost_total", "RTP packets from a node that were lost for good.", float64(t.Lost), node)
+		put("fjord_trunk_repaired_total", "RTP packets from a node that were lost and retransmitted.", float64(t.Repaired), node)
+		for direction, flow := range map[string]room.MediaFlow{"sent": t.Sent, "received": t.Received} {
+			l := labels{"node": t.Node, "direction": direction}
+			put("fjord_trunk_packets_total", "RTP packets on the trunk to a node.", float64(flow.Packets), l)
+			put("fjord_trunk_bytes_total", "RTP payload bytes on the trunk to a node.", float64(flow.Bytes), l)
+		}
+		for _, variant := range []string{"audio", "l", "m", "h"} {
+			put("fjord_trunk_variants", "Audio tracks and video layers being sent to a node.", float64(t.Sending[variant]), labels{"node": t.Node, "variant": variant})
+		}
+	}
+	for state, n := range states {
+		put("fjord_trunks", "Trunks to other nodes, by state.", n, labels{"state": state})
+	}
+}

@@ -1,0 +1,102 @@
+package server
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "github.com/fjord-media/fjord/proto"
+	"github.com/fjord-media/fjord/room"
+)
+
+// backend receives webhooks; each takes a while.
+type backend struct {
+	*httptest.Server
+	mu               sync.Mutex
+	created, crashed map[string]bool
+}
+
+func startBackend(t *testing.T, while func()) *backend {
+	t.Helper()
+	b := &backend{created: map[string]bool{}, crashed: map[string]bool{}}
+	b.Server = httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		var m pb.ServerMessage
+		if err := proto.Unmarshal(body, &m); err != nil {
+			t.Error(err)
+		}
+		while()
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if x := m.GetRoomCreated(); x != nil {
+			b.created[x.GetRoomId()] = true
+		}
+		if x := m.GetRoomCrashed(); x != nil {
+			b.crashed[x.GetRoomId()] = true
+		}
+	}))
+	t.Cleanup(b.Close)
+	return b
+}
+
+func (b *backend) counts() (created, crashed int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.created), len(b.crashed)
+}
+
+// A signal ends the rooms, and their backend hears of each, though it takes its time.
+func TestSignalTellsWebhooks(t *testing.T) {
+	const rooms = 160 // 16 at once, 100 ms each: a second
+	b := startBackend(t, func() { time.Sleep(100 * time.Millisecond) })
+	r := startServer(t, nil)
+	for i := range rooms {
+		if _, err := r.rooms.Create(t.Context(), room.Config{RoomID: room.ID(fmt.Sprint(i)), WebhookURL: &b.URL}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	eventually(t, "told of all rooms", func() bool { created, _ := b.counts(); return created == rooms })
+	r.stop()
+	r.over(t)
+	if _, crashed := b.counts(); crashed != rooms {
+		t.Errorf("told of the end of %d rooms of %d", crashed, rooms)
+	}
+}
+
+// While too much waits, the webhook of a dead node's room is not taken, so that the
+// cluster asks again; once it is taken, it arrives.
+func TestOrphanSaysWhenItIsNotTaken(t *testing.T) {
+	release := make(chan struct{})
+	b := startBackend(t, func() { <-release })
+	r := startServer(t, nil)
+	for size := 1 << 20; size > 0; size /= 32 { // ends of rooms may take most memory
+		for r.frontend.hooks.Offer(b.URL, room.RoomDeleted{ID: room.ID(strings.Repeat("x", size))}) {
+		}
+	}
+	dead := room.RoomCrashed{ID: "dead"}
+	if r.frontend.sendLostRoom(b.URL, dead) {
+		t.Error("taken, though too much waits")
+	}
+	if n := r.frontend.hooks.Counts().Dropped.Load(); n != 0 {
+		t.Errorf("%d count as dropped, and are sent later", n)
+	}
+	close(release)
+	eventually(t, "taken later", func() bool { return r.frontend.sendLostRoom(b.URL, dead) })
+	eventually(t, "told", func() bool {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		return b.crashed["dead"]
+	})
+	r.stop()
+	r.over(t)
+	if r.frontend.sendLostRoom(b.URL, dead) {
+		t.Error("taken by a node that has stopped")
+	}
+}
