@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// refillTime is how long an empty allowance takes to fill.
+// refillTime is how long the token bucket takes to refill.
 const refillTime = metadataBurst / metadataRate * time.Second
 
 // messageRates limits the messages of each peer. It belongs to the engine because a Peer lasts for

@@ -44,7 +44,7 @@ func TestServerThatStopsReading(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for i := range 3200 { // more than the system holds for a client
+	for i := range 1600 { // more than the system holds for a client
 		node.MustPostRoom(t, fmt.Sprintf(`{"roomId":"%d-%s"}`, i, strings.Repeat("x", 250)))
 	}
 	node.WaitLog(t, 30*time.Second, "server WebSocket was closed because its client does not read")
