@@ -2,9 +2,11 @@ package component
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	"github.com/bluenviron/gortsplib/v5/pkg/format/rtph264"
+	"github.com/bluenviron/mediacommon/v2/pkg/bits"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 
 	"github.com/fjord-media/fjord/sfu"
@@ -49,7 +51,8 @@ func (h *H264) Write(unit [][]byte, timestamp uint32) error {
 			h.SPS = bytes.Clone(nal)
 			h.problems.Report("SPS", checkSPS(nal)) // still published: a browser may decode it
 		case h264.NALUTypePPS:
-			h.PPS = append([]byte(nil), nal...)
+			h.PPS = bytes.Clone(nal)
+			h.problems.Report("PPS", CheckPPS(nal))
 		case h264.NALUTypeAccessUnitDelimiter, h264.NALUTypeFillerData:
 		case h264.NALUTypeIDR:
 			key = true
@@ -60,6 +63,9 @@ func (h *H264) Write(unit [][]byte, timestamp uint32) error {
 	}
 	if key && h.SPS != nil && h.PPS != nil {
 		picture = append([][]byte{h.SPS, h.PPS}, picture...)
+		h.problems.Report("keyframe", nil)
+	} else if key {
+		h.problems.Report("keyframe", errors.New("an H264 keyframe has no SPS or PPS"))
 	}
 	if len(picture) == 0 {
 		return nil
@@ -80,6 +86,31 @@ func checkSPS(nal []byte) error {
 	var sps h264.SPS
 	if err := sps.Unmarshal(nal); err != nil {
 		return fmt.Errorf("the H264 sequence parameter set (SPS) does not parse: %w", err)
+	}
+	return nil
+}
+
+// CheckPPS checks the first fields of a picture parameter set against their ranges (H.264 §7.4.2.2).
+func CheckPPS(nal []byte) error {
+	data, at := h264.EmulationPreventionRemove(nal), 8
+	within := func(most uint32) (uint32, bool) {
+		if at >= 8*len(data) { // the reader panics beyond the end
+			return 0, false
+		}
+		v, err := bits.ReadGolombUnsigned(data, &at)
+		return v, err == nil && v <= most
+	}
+	_, id := within(255)
+	_, spsID := within(31)
+	at += 2 // flags
+	groups, valid := within(7)
+	if valid && groups == 0 { // else a map of slice groups comes first
+		_, forward := within(31)
+		_, backward := within(31)
+		valid = forward && backward
+	}
+	if !id || !spsID || !valid {
+		return errors.New("the H264 picture parameter set (PPS) does not parse")
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -96,25 +97,26 @@ func runHLS(t *testing.T, r *seatlab.Room, o component.Options) (*seatlab.Compon
 }
 
 func TestDamagedSourceIsReplaced(t *testing.T) {
-	r := seatlab.NewRoom(t)
-	bad, good := r.NewSource("bad"), r.NewSource("good")
-	c, root := runHLS(t, r, component.Options{"persistent": true})
-	marked := seatlab.Keyframe()
-	marked[2] = append(marked[2], "of the good source"...)
-	testkit.Within(t, seatlab.Limit, "the other video is stored", func() bool {
-		bad.Frame(bad.Elapsed(), seatlab.DamagedKeyframe())
-		good.Frame(good.Elapsed(), marked)
-		time.Sleep(50 * time.Millisecond)
-		names, _ := filepath.Glob(filepath.Join(root, RecordingsFolder, "r", "*.m4s"))
-		for _, name := range names {
-			if text, _ := os.ReadFile(name); strings.Contains(string(text), "of the good source") {
-				return true
-			}
+	withoutPPS := slices.Delete(seatlab.Keyframe(), 1, 2)
+	for problem, damaged := range map[string][][]byte{"SPS": seatlab.DamagedKeyframe(), "no SPS or PPS": withoutPPS} {
+		r := seatlab.NewRoom(t)
+		bad, good := r.NewSource("bad"), r.NewSource("good")
+		c, root := runHLS(t, r, component.Options{"persistent": true})
+		marked := seatlab.Keyframe()
+		marked[2] = append(marked[2], "of the good source"...)
+		testkit.Within(t, seatlab.Limit, "the other video is stored", func() bool {
+			bad.Frame(bad.Elapsed(), damaged)
+			good.Frame(good.Elapsed(), marked)
+			time.Sleep(50 * time.Millisecond)
+			names, _ := filepath.Glob(filepath.Join(root, RecordingsFolder, "r", "*.m4s"))
+			return slices.ContainsFunc(names, func(name string) bool {
+				text, _ := os.ReadFile(name)
+				return strings.Contains(string(text), "of the good source")
+			})
+		})
+		if err := c.Stop(); err != nil || !strings.Contains(fmt.Sprint(bad.Property("problem")), problem) {
+			t.Errorf("%v; problem: %v", err, bad.Property("problem"))
 		}
-		return false
-	})
-	if err := c.Stop(); err != nil || !strings.Contains(fmt.Sprint(c.Property("problem")), "video of bad is left out") {
-		t.Errorf("%v; problem: %v", err, c.Property("problem"))
 	}
 }
 

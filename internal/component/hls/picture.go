@@ -60,7 +60,7 @@ type watcher struct {
 	emit     func(unit [][]byte, at int64) (keyFrameDue bool, err error)
 	black    [][][]byte
 	shown    int // black frames
-	// damaged has the tracks whose last keyframe was unusable, and when it came.
+	// damaged has the tracks that have no usable keyframe, and when that was last seen.
 	damaged map[*sfu.Track]time.Time
 
 	ffmpeg string // shows several pictures in one; "": there is none, or it fails
@@ -120,6 +120,7 @@ func (w *watcher) watch(ctx context.Context, track *sfu.Track) error {
 		return err
 	}
 	begun, last := time.Now(), time.Now()
+	started := false
 	black := false // is shown, while the track is quiet
 	for {
 		if tracks, _ := w.seat.Tracks(); w.ffmpeg != "" && len(pictures(tracks)) > 1 {
@@ -133,6 +134,9 @@ func (w *watcher) watch(ctx context.Context, track *sfu.Track) error {
 		}
 		wait := quiet - time.Since(last)
 		if wait <= 0 {
+			if !started { // it may never have a keyframe, and must not keep other videos out
+				w.damaged[track] = time.Now()
+			}
 			last, wait, black = time.Now().Add(blackPeriod-quiet), blackPeriod, true
 			w.showBlack()
 		}
@@ -163,7 +167,7 @@ func (w *watcher) watch(ctx context.Context, track *sfu.Track) error {
 			if black = err != nil; black {
 				w.damaged[track] = time.Now()
 			} else {
-				last = time.Now()
+				last, started = time.Now(), true
 				delete(w.damaged, track)
 			}
 			w.report(track, err)

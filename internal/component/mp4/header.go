@@ -11,6 +11,8 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
+
+	"github.com/fjord-media/fjord/internal/component"
 )
 
 // ErrDamaged says that a keyframe has no usable parameter sets. It is a fault of the source.
@@ -36,6 +38,9 @@ func (m *Muxer) header() (*Header, error) {
 		var sps h264.SPS
 		if err := sps.Unmarshal(m.sps); err != nil {
 			return nil, fmt.Errorf("SPS: %w", err)
+		}
+		if err := component.CheckPPS(m.pps); err != nil {
+			return nil, err
 		}
 		h.Width, h.Height, h.Codecs = sps.Width(), sps.Height(), fmt.Sprintf("avc1.%02x%02x%02x", m.sps[1], m.sps[2], m.sps[3])
 		if min(h.Width, h.Height) < 1 || max(h.Width, h.Height) > MaxSide {

@@ -61,12 +61,14 @@ func TestDamagedParameterSets(t *testing.T) {
 	m, s := newMuxer()
 	delta, longPPS := [][]byte{{0x41, 0x9a}}, seatlab.Keyframe()
 	longPPS[1] = append(longPPS[1], make([]byte, 1<<16)...)
+	badPPS := seatlab.Keyframe()
+	badPPS[1] = []byte{0x68, 0, 0, 3, 0, 0x80}
 	for i, step := range []struct {
 		unit    [][]byte
 		dropped bool
 	}{
 		{seatlab.Keyframe()[2:], true}, {seatlab.DamagedKeyframe(), true}, {delta, true}, {seatlab.Keyframe(), false}, {delta, false},
-		{seatlab.DamagedKeyframe(), true}, {delta, true}, {longPPS, true}, {seatlab.Keyframe(), false},
+		{seatlab.DamagedKeyframe(), true}, {delta, true}, {longPPS, true}, {badPPS, true}, {seatlab.Keyframe(), false},
 	} {
 		due, err := m.AddPicture(step.unit, int64(i)*second/10)
 		if errors.Is(err, ErrDamaged) != step.dropped || step.dropped && !due {

@@ -2,8 +2,10 @@ package store
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net/http"
 	"path"
 	"time"
 
@@ -46,6 +48,12 @@ func probe(ctx context.Context, t Target, prefix string) error {
 	body, _, _, err := b.core.GetObject(ctx, b.name, path.Join(prefix, "fjord-probe"), minio.GetObjectOptions{})
 	if err == nil {
 		return body.Close()
+	}
+	if certificate := (*tls.CertificateVerificationError)(nil); errors.As(err, &certificate) {
+		return &settingError{"endpoint", fmt.Errorf("has a certificate that this node does not accept: %w", certificate.Err)}
+	}
+	if errors.Is(err, http.ErrSchemeMismatch) {
+		return &settingError{"endpoint", errors.New("must begin with http://: the store does not use HTTPS")}
 	}
 	response := responseOf(err)
 	rejected := func(field string) error {

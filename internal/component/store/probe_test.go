@@ -38,6 +38,13 @@ func TestCheckTarget(t *testing.T) {
 	if s.count("") > 0 {
 		t.Error("invalid settings have reached the store")
 	}
+	untrusted := httptest.NewTLSServer(s)
+	defer untrusted.Close()
+	for endpoint, cause := range map[string]string{strings.TrimPrefix(s.target.Endpoint, "http://"): "must begin with http://", untrusted.URL: "has a certificate"} {
+		if _, err := check("endpoint", endpoint); !strings.Contains(fmt.Sprint(err), "s3.endpoint "+cause) {
+			t.Errorf("%s: %v", endpoint, err)
+		}
+	}
 	s.set(func() { s.writeOnly = true })
 	for field, value := range map[string]any{"endpoint": " " + strings.ToUpper(s.target.Endpoint) + "/\n", "bucket": "media\r\n", "sessionToken": nil} {
 		if warning, err := check(field, value); warning != "" || err != nil {

@@ -147,6 +147,11 @@ func (up *Upload) queue() {
 			if err := up.forget(empty && !e.Keep); err != nil {
 				up.log().Warn("Cannot delete the journal of a recording", "reason", err)
 			}
+			if o.Err != nil {
+				up.log().Warn("Recording failed", "reason", o.Err)
+			} else {
+				up.log().Info("Recording finished")
+			}
 			up.end(o)
 			return
 		}
