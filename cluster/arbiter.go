@@ -184,7 +184,7 @@ func (d *ids) claimAll(ctx context.Context, names []string, id room.ID, token st
 			each(res.Value)
 		case errors.Is(res.Err, context.DeadlineExceeded) && ctx.Err() == nil:
 			d.members.missed(res.Node, time.Now())
-			d.log.Warn("member left out of a question for a room id", "node", res.Node, "error", res.Err)
+			d.log.Warn("room ID check failed, skipping member", "node", res.Node, "error", res.Err)
 		}
 	}
 }

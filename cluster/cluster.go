@@ -245,7 +245,7 @@ func (c *Cluster) Accepts(mark string, originals bool) bool {
 // Errors of Forget.
 var (
 	ErrUnknownNode = errors.New("no such node is known")
-	ErrLinkedNode  = errors.New("the node is linked")
+	ErrLinkedNode  = errors.New("the node is linked") // words:ok: a REST error
 )
 
 // Forget dismisses a node that is lost and will not be back: no node misses it any

@@ -125,7 +125,7 @@ func (r *Router) reportTwins(ctx context.Context, name string) {
 	}
 	for _, id := range ids {
 		if r.local.Has(id) && !r.spanning.includes(name) { // copies of a spanning room merge
-			r.log.Error("room exists on two nodes, made during a split; both copies keep running",
+			r.log.Error("room exists on two nodes, created during a network partition; both copies keep running",
 				"room_id", id, "node", r.self, "other_node", name)
 		}
 	}

@@ -27,7 +27,7 @@ type BindingSigner interface {
 var (
 	errNotReady        = errors.New("room service is not running")
 	errNoSigner        = errors.New("this node signs nothing for others")
-	errUnknownQuestion = errors.New("unknown question")
+	errUnknownQuestion = errors.New("unknown question") // words:ok: sent to other nodes
 )
 
 // roomServer answers what other nodes ask of this node's rooms.

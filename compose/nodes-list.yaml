@@ -19,11 +19,11 @@ services:
     build: ..
     image: ${FJORD_IMAGE:-fjord}
     restart: on-failure
-    stop_grace_period: 11m # longer than FJ_DRAIN_TIMEOUT: then the container is killed, and its calls end without a word
+    stop_grace_period: 11m # longer than FJ_DRAIN_TIMEOUT: Docker then kills the container, and no notification is sent
     environment: &environment
       FJ_SERVER_API_TOKEN: "development"
       FJ_CHECK_ORIGIN: "localhost" # or any web page in your browser could use this token
-      FJ_DRAIN_TIMEOUT: "${FJ_DRAIN_TIMEOUT:-0}" # 10m lets calls go on for so long after docker compose stop
+      FJ_DRAIN_TIMEOUT: "${FJ_DRAIN_TIMEOUT:-0}" # with 10m, calls continue for up to 10 minutes after docker compose stop
       FJ_SECRET_KEY_BASE: "an-example-use-a-random-one-of-your-own"
       FJ_DIST_ENABLED: "true"
       FJ_DIST_COOKIE: "an-example-use-a-random-one-of-your-own"

@@ -38,7 +38,7 @@ func componentVariables() []Variable {
 		},
 		{
 			Name: "FJ_SIP_PORT", Ancestor: noAncestor, Type: "port", Default: "5060",
-			Doc:  "UDP port for SIP, opened with the first component `sip`. Sound takes the ports 21000 to 21100.",
+			Doc:  "UDP port for SIP, opened with the first component `sip`. Audio uses the UDP ports 21000 to 21100.",
 			read: port("FJ_SIP_PORT", func(c *Config) *int { return &c.SIPPort }),
 			show: func(c Config) string { return strconv.Itoa(c.SIPPort) },
 		},
@@ -70,7 +70,7 @@ func componentVariables() []Variable {
 		},
 		{
 			Name: "FJ_FFMPEG", Ancestor: noAncestor, Type: "path or `off`", Default: "`ffmpeg` on the `PATH`",
-			Doc:  "Shows all pictures of a room in an HLS stream. Without it, a stream shows one at a time.",
+			Doc:  "Composes all videos of a room into one HLS stream. Without it, a stream shows one video at a time.",
 			read: text(func(c *Config) *string { return &c.FFmpeg }),
 			show: func(c Config) string { return c.FFmpeg },
 		},

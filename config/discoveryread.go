@@ -137,6 +137,6 @@ func (r *reader) noteUnready() {
 	_, pod := r.sys.LookupEnv("KUBERNETES_SERVICE_HOST")
 	if d.WaitFor > 0 && (d.Uses(StrategyKubernetes) || pod && d.Uses(StrategyDNS)) {
 		r.note(slog.LevelWarn, "FJ_DIST_WAIT_FOR", "FJ_DIST_WAIT_FOR keeps this pod unready until it has met others: the headless service needs "+
-			"`publishNotReadyAddresses: true`, otherwise DNS names no pod that waits, and all wait for ever")
+			"`publishNotReadyAddresses: true`, otherwise DNS omits the waiting pods and all of them wait forever")
 	}
 }

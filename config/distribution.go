@@ -68,11 +68,11 @@ func discoveryVariables() []Variable {
 		},
 		{
 			Name: "FJ_DIST_COOKIE", Type: "string", Default: "fishjam_cookie", Secret: true, HasFile: true,
-			Doc:  "Erlang cookie, the same on all nodes. It keeps strangers out, but doesn't encrypt anything: keep the cluster inside one network.",
+			Doc:  "Erlang cookie, the same on all nodes. It authenticates nodes but encrypts nothing: keep the cluster in a private network, or use TLS.",
 			read: readCookie(func(d *Dist, cookie Secret) { d.Cookie, d.CookieSet = cookie, true }),
 			show: func(c Config) string { return string(c.Dist.Cookie) },
 		},
-		old("FJ_DIST_COOKIE", "Nodes that know one of the two can link up.",
+		old("FJ_DIST_COOKIE", "Nodes can connect with either cookie.",
 			readCookie(func(d *Dist, cookie Secret) { d.OldCookie = cookie }), func(c *Config) *Secret { return &c.Dist.OldCookie }),
 		{
 			Name: "FJ_DIST_NODES", Type: "node names separated by spaces or commas", Default: "none",
@@ -106,7 +106,7 @@ func listenVariables() []Variable {
 		},
 		{
 			Name: "FJ_DIST_EPMD", Ancestor: noAncestor, Type: "auto, embedded, external or off", Default: "auto",
-			Doc: "Erlang's port mapper. All but `off` use the one that answers. If there is none, `auto` starts one that outlives this node, `embedded` serves it in this " +
+			Doc: "How Fjord uses EPMD. Every mode except `off` uses an EPMD that is already running. If there is none, `auto` starts one that outlives this node, `embedded` serves it in this " +
 				"process, and `external` starts none. With `off`, all nodes listen on the same port, which `FJ_DIST_MIN_PORT` and `FJ_DIST_MAX_PORT` both name, " +
 				"as with `erl -start_epmd false -erl_epmd_port N`.",
 			read: readEPMD,

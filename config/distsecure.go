@@ -17,14 +17,14 @@ func secureVariables() []Variable {
 	return []Variable{
 		{
 			Name: "FJ_DIST_HIDDEN", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
-			Doc: "Be a hidden node, as with `erl -hidden`: link up only with the nodes that it is told of, stay out of their `nodes()`, take no part in `global`. " +
+			Doc: "Be a hidden node, as with `erl -hidden`: connect only to the configured nodes, stay out of their `nodes()`, take no part in `global`. " +
 				"For observers: Fishjam nodes place no rooms on it.",
 			read: whenDist(boolean("FJ_DIST_HIDDEN", func(c *Config) *bool { return &c.Dist.Hidden })),
 			show: func(c Config) string { return strconv.FormatBool(c.Dist.Hidden) },
 		},
 		{
 			Name: "FJ_DIST_ALLOW", Ancestor: noAncestor, Type: "networks and regular expressions separated by spaces or commas", Default: "unset: all",
-			Doc: "Nodes that may link up if they know the cookie: those in listed networks (`10.1.0.0/16`), and those whose whole name matches a listed " +
+			Doc: "Nodes that may connect if they know the cookie: those in listed networks (`10.1.0.0/16`), and those whose whole name matches a listed " +
 				"expression (`fishjam@.*`). If you list both, both have to fit.",
 			read: whenDist(readDistAllow),
 			show: func(c Config) string { return c.Dist.Allow.String() },

@@ -41,7 +41,7 @@ func (r *reader) parseFlags(args []string) error {
 		return nil
 	}
 	if set.NArg() > 0 {
-		r.problem("flags", fmt.Sprintf("%q is no flag.", set.Arg(0)), "write a flag's value after an equals sign, such as --dist-enabled=true")
+		r.problem("flags", fmt.Sprintf("Unexpected argument %q.", set.Arg(0)), "write a flag's value after an equals sign, such as --dist-enabled=true")
 	}
 	return nil
 }

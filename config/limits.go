@@ -38,10 +38,10 @@ func limitVariables() []Variable {
 		},
 		{
 			Name: "FJ_DRAIN_TIMEOUT", Ancestor: noAncestor, Type: "seconds, or a time such as 10m", Default: "0",
-			Doc: "How long calls may go on after SIGTERM. The node takes no new rooms meanwhile. Rooms that are left after this time, or at a second " +
-				"signal, are ended; with 0, at once. Whoever stops the process must wait some seconds longer, or it is killed and nobody is told that the rooms have " +
+			Doc: "How long calls may continue after SIGTERM (graceful shutdown). The node accepts no new rooms meanwhile. Rooms that are left after this time, or at a second " +
+				"signal, are ended; with 0, at once. The supervisor must wait longer, or it kills the process before Fjord reports that the rooms have " +
 				"ended. Docker waits 10 s (`stop_grace_period`, `docker run --stop-timeout`), Kubernetes 30 s (`terminationGracePeriodSeconds`), systemd 90 s " +
-				"(`TimeoutStopSec`), unless told otherwise.",
+				"(`TimeoutStopSec`) by default.",
 			read: duration(drain, func(c *Config) *time.Duration { return &c.DrainTimeout }),
 			show: func(c Config) string { return drain.show(c.DrainTimeout) },
 		},
@@ -129,7 +129,7 @@ func featureVariables() []Variable {
 		{
 			Name: "FJ_ROOM_PLACEMENT", Ancestor: noAncestor, Type: "reserved or plain", Default: "reserved",
 			Doc: "How the node for a new room is chosen. Both ways take the one with the fewest forwarded tracks, then the fewest rooms. `reserved` also counts rooms " +
-				"that are on their way, so that a burst spreads. `plain` counts only what nodes report, as Fishjam 0.6 does.",
+				"that are still being created, so that a burst spreads. `plain` counts only what nodes report, as Fishjam 0.6 does.",
 			read: readRoomPlacement,
 			show: func(c Config) string { return c.RoomPlacement },
 		},

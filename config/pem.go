@@ -51,7 +51,7 @@ func pairFault(certFile, chain, keyFile, key []byte) string {
 		return "the private key's file " + cause
 	}
 	if encrypted(key) {
-		return "the private key is encrypted, and nobody is asked for its password: save it without one (openssl pkey -in FILE -out NEW)"
+		return "the private key is encrypted, and Fjord cannot prompt for its password: save it without one (openssl pkey -in FILE -out NEW)"
 	}
 	for i, certificate := range certificates(chain) {
 		if _, err := tls.X509KeyPair(pem.EncodeToMemory(certificate), key); err != nil {

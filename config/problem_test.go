@@ -129,7 +129,7 @@ func TestAllProblemsAtOnceInTheOrderOfTheTable(t *testing.T) {
 		"FJ_DIST_ENABLED": "true", "FJ_DIST_NODE_NAME": "x", "FJ_DIST_COOKIE": " ", "FJ_COMPONENTS_USED": "sip foo", "FJ_IP": "x", "JF_PORT": "80a", "FJ_WEBRTC_TURN_PORT_RANGE": "z",
 	}, "--log-level=debug", "--metrics-port=x", "extra")
 	want := []string{
-		`flags: "extra" is no flag. Fix: write a flag's value after an equals sign, such as --dist-enabled=true`,
+		`flags: Unexpected argument "extra". Fix: write a flag's value after an equals sign, such as --dist-enabled=true`,
 		`FJ_IP: Bad FJ_IP environment variable value. Expected valid ip address, got: x" Fix: set FJ_IP to an IPv4 or IPv6 address such as 127.0.0.1`,
 		`JF_PORT: Bad FJ_PORT environment variable value. Expected valid port number, got: 80a Fix: set JF_PORT to a number from 1 to 65535`,
 		`--metrics-port: Bad FJ_METRICS_PORT environment variable value. Expected valid port number, got: x Fix: set --metrics-port to a number from 1 to 65535`,

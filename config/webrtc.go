@@ -75,7 +75,7 @@ func webrtcVariables() []Variable {
 		},
 		{
 			Name: "FJ_WEBRTC_TURN_TLS_ADVERTISE", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
-			Doc:  "Tell clients about the TLS port. Fishjam's mobile SDKs fail when they are told.",
+			Doc:  "Advertise the TLS port to clients. Fishjam's mobile SDKs fail when it is advertised.",
 			read: whenUsed(boolean("FJ_WEBRTC_TURN_TLS_ADVERTISE", func(c *Config) *bool { return &c.WebRTC.TurnTLSAdvertise })),
 			show: func(c Config) string { return strconv.FormatBool(c.WebRTC.TurnTLSAdvertise) },
 		},
@@ -144,7 +144,7 @@ func finishWebRTC(r *reader) {
 	}
 	if w.TurnTLSPort == 0 {
 		if w.TurnTLSAdvertise {
-			r.problem(r.nameOf("FJ_WEBRTC_TURN_TLS_ADVERTISE"), "There is no TLS port that clients could be told of.", "set FJ_WEBRTC_TURN_TLS_PORT too")
+			r.problem(r.nameOf("FJ_WEBRTC_TURN_TLS_ADVERTISE"), "There is no TLS port to advertise.", "set FJ_WEBRTC_TURN_TLS_PORT too")
 		}
 		return
 	}

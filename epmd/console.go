@@ -30,7 +30,7 @@ func newConsole(out io.Writer, debug int) *console {
 
 // lostLines tells of lines that nobody read in time.
 func lostLines(n int) []byte {
-	return fmt.Appendf(nil, "epmd: %s: lost %d lines of this log: nobody read them in time\r\n", time.Now().Format(time.ANSIC), n)
+	return fmt.Appendf(nil, "epmd: %s: lost %d lines of this log: the output was not read in time\r\n", time.Now().Format(time.ANSIC), n)
 }
 
 // Enabled implements slog.Handler.

@@ -40,7 +40,7 @@ type Stayer interface {
 // Errors of Forgetter.
 var (
 	ErrUnknownNode = errors.New("no such node is known")
-	ErrLinkedNode  = errors.New("the node is linked")
+	ErrLinkedNode  = errors.New("the node is linked") // words:ok: a REST error
 )
 
 // ErrNotUndone says that a drain cannot be taken back any more.

@@ -9,13 +9,13 @@ import (
 var (
 	clusterNodes            = clusterDesc("nodes", "Other nodes by the state of the link to them", "state")
 	clusterMembers          = clusterDesc("members", "Media servers in the cluster, this node included")
-	clusterExpectedNodes    = clusterDesc("expected_nodes", "Nodes that the cluster should have (FJ_DIST_EXPECTED_NODES), 0 when not told")
+	clusterExpectedNodes    = clusterDesc("expected_nodes", "Nodes that the cluster should have (FJ_DIST_EXPECTED_NODES), 0 when unset")
 	clusterDraining         = clusterDesc("draining", "Whether this node drains")
 	clusterRefusing         = clusterDesc("refusing", "Whether this node takes no new rooms")
-	clusterPeerUp           = clusterDesc("peer_up", "Whether another node is linked, with its kind and release", "peer", "kind", "release")
-	clusterPeerDown         = clusterDesc("peer_down", "Why another node is not linked", "peer", "reason")
+	clusterPeerUp           = clusterDesc("peer_up", "Whether another node is connected, with its kind and release", "peer", "kind", "release")
+	clusterPeerDown         = clusterDesc("peer_down", "Why another node is not connected", "peer", "reason")
 	clusterPeerAttempts     = clusterDesc("peer_attempts", "Failed attempts to link since the node was last linked", "peer")
-	clusterPeerLeftOut      = clusterDesc("peer_left_out", "Whether a member is not asked at present, since it missed a deadline", "peer")
+	clusterPeerLeftOut      = clusterDesc("peer_left_out", "1 while a member is excluded from placement, since it missed a deadline", "peer")
 	clusterPeerSinceSeconds = clusterDesc("peer_since_seconds", "Unix time since which the state of the link has been what it is", "peer")
 )
 

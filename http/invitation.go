@@ -121,7 +121,7 @@ var callErrors = []struct {
 	{token.ErrExpired, http.StatusGone, "This invitation has expired. Ask for a new link."},
 	{room.ErrNotFound, http.StatusNotFound, "This call has ended."},
 	{room.ErrInvalidID, http.StatusNotFound, "This call has ended."},
-	{room.ErrPeerLimit, http.StatusConflict, "This call is full. Try again when somebody has left."},
+	{room.ErrPeerLimit, http.StatusConflict, "This call is full. Try again when somebody has left."}, // words:ok: a REST error
 	{room.ErrPeersDisabled, http.StatusNotImplemented, "This server carries no calls: WebRTC is switched off."},
 	{room.ErrUnreachable, http.StatusServiceUnavailable, "The server that holds this call does not answer. Try again in a moment."},
 }

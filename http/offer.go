@@ -267,7 +267,7 @@ func (o *offerer) end(reason error) {
 // Errors of negotiations.
 var (
 	errOfferRefused = errors.New("The room takes none of the codecs of this offer")
-	errNobodyThere  = errors.New("Nobody publishes what this player asks for")
+	errNobodyThere  = errors.New("Nobody publishes what this player asks for") // words:ok: a REST error
 	errNoAnswer     = errors.New("The room does not answer")
 )
 

@@ -115,10 +115,10 @@ func (o Options) check() error {
 		errs = append(errs, errors.New("the old cookie must have at most 255 bytes"))
 	}
 	if o.MinPort < 0 || o.MaxPort > 65535 || o.MinPort > o.MaxPort {
-		errs = append(errs, fmt.Errorf("%d-%d is no port range", o.MinPort, o.MaxPort))
+		errs = append(errs, fmt.Errorf("%d-%d is not a valid port range", o.MinPort, o.MaxPort))
 	}
 	if o.PeerPort < 0 || o.PeerPort > 65535 {
-		errs = append(errs, fmt.Errorf("%d is no port", o.PeerPort))
+		errs = append(errs, fmt.Errorf("%d is not a valid port", o.PeerPort))
 	}
 	errs = append(errs, o.TLS.check())
 	if o.EPMDPort < 1 || o.EPMDPort > 65535 {

@@ -13,7 +13,7 @@ import (
 func (s *session) offered(e signal.SDPOffer) error {
 	n := &s.negotiation
 	if n.state == idle || s.transport == nil {
-		s.log.Debug("offer that nobody asked for")
+		s.log.Debug("unsolicited offer")
 		return nil
 	}
 	o, err := jsep.ParseOffer(e.SDP)

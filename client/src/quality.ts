@@ -39,7 +39,7 @@ export function describeQuality(before: RTCStatsReport, after: RTCStatsReport, m
     sendLoss > 0.02 && `${percent(sendLoss)} of outgoing packets are lost.`,
     roundTripMs > 300 && `The server takes ${roundTripMs} ms to answer.`,
     transport !== "udp" && `UDP is blocked, so media go over ${transport.toUpperCase()}.`,
-    limitedBy("cpu") && "This device is too busy to send the full picture.",
+    limitedBy("cpu") && "This device is too busy to send video at full quality.",
   ].filter(Boolean);
   const level = Math.max(sendLoss, receiveLoss) > 0.1 || roundTripMs > 800 ? "bad" : causes.length ? "fair" : "good";
   return {

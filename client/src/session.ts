@@ -188,7 +188,7 @@ export class Session<P, T> {
     dialer.dial(offline ? MAX_PAUSE_MS : initialDelay + pause, this.socket ? HOLD_MS : 0);
     this.probe.start(this.turnServers);
     if (this.everJoined && !this.socket)
-      this.setState("reconnecting", `Connection lost. ${offline ? "Waiting for a network" : "Trying again"}…`);
+      this.setState("reconnecting", `Connection lost. ${offline ? "Waiting for a network" : "Reconnecting"}…`);
   }
 
   private tick(): void {
@@ -220,7 +220,7 @@ export class Session<P, T> {
       this.stall = { since: now };
       this.ping();
       this.retry();
-      if (!blocked) this.setState("reconnecting", "Connection lost. Trying again…");
+      if (!blocked) this.setState("reconnecting", "Connection lost. Reconnecting…");
     } else if (!this.dialer.busy && overdue > (result === "reachable" ? 0 : result === "unknown" ? NO_MEDIA_MS : Infinity)) {
       this.retry();
     }

@@ -31,11 +31,11 @@ ports:
 #   node-a: 203.0.113.10
 publicAddresses: {}
 
-# Erlang's port mapper, on port 4369. Only needed if other Erlang or Elixir nodes are in the cluster. Another program on the
+# Run EPMD on port 4369. Only needed if other Erlang or Elixir nodes are in the cluster. Another program on the
 # machine, such as RabbitMQ, may have the port already.
 epmd: false
 
-# How long calls may go on when a pod is to end. It takes no new rooms meanwhile.
+# How long calls may continue on a terminating pod. It accepts no new rooms meanwhile.
 drainSeconds: 3600
 
 # A PersistentVolumeClaim per pod for recordings and pending uploads. Without it they are deleted with the pod.

@@ -25,7 +25,7 @@ type ended struct {
 
 func (s *System) tellWatchers(fns []func(error), reason error) {
 	if err := s.Send(s.watcher, ended{fns, reason}); err != nil && !s.torn.Load() {
-		s.log.Error("watchers of an actor were not told of its end", "error", err)
+		s.log.Error("watchers of an actor were not notified of its exit", "error", err)
 	}
 }
 

@@ -29,7 +29,7 @@ var (
 	ErrFilePath          = errors.New("file path leads out of the folder of sources")
 	ErrFileType          = errors.New("unsupported file type")
 	ErrFramerate         = errors.New("invalid framerate")
-	ErrFramerateForAudio = errors.New("sound has no framerate")
+	ErrFramerateForAudio = errors.New("audio has no framerate")
 	ErrSourceURI         = errors.New("invalid source URI")
 	ErrNoDiskSpace       = errors.New("not enough disk space")
 	ErrRegistrar         = errors.New("invalid address of the registrar")

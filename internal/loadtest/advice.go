@@ -9,18 +9,18 @@ import (
 func Advice(steps []Step) (lines []string) {
 	last := steps[len(steps)-1]
 	if last.Cores > 0.8*float64(runtime.NumCPU()) {
-		lines = append(lines, "This machine was busy itself. For more people run the test on several at once: delays may be theirs.")
+		lines = append(lines, "This machine was busy itself. It may have caused the delays: for more participants, run the test on several machines at once.")
 	}
 	carried := steps
 	if last.Overloaded {
-		lines = append(lines, fmt.Sprintf("%d people were too many: packets came late or not at all.", last.People))
+		lines = append(lines, fmt.Sprintf("%d participants were too many: packets came late or not at all.", last.People))
 		carried = steps[:len(steps)-1]
 	}
 	if len(carried) == 0 {
 		return lines
 	}
 	if s := carried[len(carried)-1]; s.Server != nil && s.Server.Cores > 0 {
-		lines = append(lines, fmt.Sprintf("One core of the server carries about %.0f people who watch like this. Plan for half of that.", float64(s.People)/s.Server.Cores))
+		lines = append(lines, fmt.Sprintf("One core of the server carries about %.0f such viewers. Plan for half of that.", float64(s.People)/s.Server.Cores))
 	}
 	return lines
 }

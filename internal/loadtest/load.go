@@ -57,11 +57,11 @@ func (l Load) complete() (Load, error) {
 	l.People = slices.Sorted(slices.Values(l.People))
 	switch {
 	case len(l.People) == 0 || l.People[0] < 1:
-		return l, errors.New("nobody would watch")
+		return l, errors.New("the test needs at least one viewer")
 	case l.Meeting && l.People[0] < 2:
-		return l, errors.New("a meeting has at least two people")
+		return l, errors.New("a meeting needs at least two participants")
 	case l.Video == 0 && !l.Audio:
-		return l, errors.New("neither picture nor sound would be sent")
+		return l, errors.New("neither video nor audio would be sent")
 	case l.Loss < 0 || l.Loss >= 1:
 		return l, fmt.Errorf("%v %% of the packets can't be lost", 100*l.Loss)
 	}

@@ -55,7 +55,7 @@ func Plot(w io.Writer, title string, steps []Step) error {
 	for i, c := range list {
 		c.draw(&b, plotTop+i*plotHeight, steps)
 	}
-	fmt.Fprintf(&b, `<text x="%d" y="%d" text-anchor="middle">people who watch</text>`+"\n</svg>\n", (plotLeft+plotWidth-plotRight)/2, plotTop+len(list)*plotHeight+10)
+	fmt.Fprintf(&b, `<text x="%d" y="%d" text-anchor="middle">viewers</text>`+"\n</svg>\n", (plotLeft+plotWidth-plotRight)/2, plotTop+len(list)*plotHeight+10)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

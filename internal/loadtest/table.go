@@ -25,7 +25,7 @@ var columns = []struct {
 	{"Mbit/s", 8, func(s Step) string { return fmt.Sprintf("%.1f", s.Bits/1e6) }},
 	{"lost %", 7, func(s Step) string { return fmt.Sprintf("%.2f", 100*s.Lost) }},
 	{"delay ms 50 / 95 / 99 %", 24, func(s Step) string { return fmt.Sprintf("%.1f / %.1f / %.1f", s.Delay.P50, s.Delay.P95, s.Delay.P99) }},
-	{"first picture", 14, func(s Step) string { return fmt.Sprintf("%.0f ms", s.FirstFrame.P50) }},
+	{"first frame", 14, func(s Step) string { return fmt.Sprintf("%.0f ms", s.FirstFrame.P50) }},
 	{"server cores", 13, ofServer(func(c *Cost) string { return fmt.Sprintf("%.2f", c.Cores) })},
 	{"µs/packet", 10, ofServer(func(c *Cost) string { return fmt.Sprintf("%.1f", c.PerPacket) })},
 	{"packets/CPU-s", 14, ofServer(func(c *Cost) string { return fmt.Sprintf("%.0f", c.PacketsPerSecond) })},

@@ -28,7 +28,7 @@ const (
 const syncTime = time.Second
 
 // ErrUnread says that lines wait for somebody to read them.
-var ErrUnread = errors.New("nobody reads the log")
+var ErrUnread = errors.New("the log output is not being read")
 
 // Writer hands lines to one goroutine that writes them, in order. When limit is
 // reached it drops lines until all that wait have been written, and then says

@@ -56,7 +56,7 @@ func New(opts Options) (*Logger, error) {
 	if opts.Queued {
 		queue := logqueue.New(out, func(lost int) []byte {
 			return render(zapcore.Entry{Level: zapcore.WarnLevel, Time: time.Now(),
-				Message: fmt.Sprintf("Lost %d lines of this log: nobody read them in time", lost)}, nil)
+				Message: fmt.Sprintf("Lost %d lines of this log: the output was not read in time", lost)}, nil)
 		})
 		out, l.close = queue, queue.Close
 	}

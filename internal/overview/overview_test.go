@@ -137,7 +137,7 @@ func TestQuality(t *testing.T) {
 	}
 	want := []string{
 		"silent bad Its media port or ours is blocked.", "lossier bad 50 % of what it sends is lost.", "lossy bad 12 % of what it is sent is lost.",
-		"far fair Packets take 300 ms to the peer and back.", "good good ", "new good ",
+		"far fair The round-trip time is 300 ms.", "good good ", "new good ",
 	}
 	if !slices.Equal(got, want) || page.Total != 6 {
 		t.Errorf("%d: %q", page.Total, got)

@@ -55,8 +55,8 @@ func (p *Peer) Judge() {
 	}{
 		{p.LossIn, fairLoss, badLoss, "%.0f %% of what it sends is lost.", 100},
 		{p.LossOut, fairLoss, badLoss, "%.0f %% of what it is sent is lost.", 100},
-		{p.RoundTrip, fairRoundTrip, badRoundTrip, "Packets take %.0f ms to the peer and back.", 1000},
-		{p.Jitter, fairJitter, badJitter, "Packets arrive up to %.0f ms apart.", 1000},
+		{p.RoundTrip, fairRoundTrip, badRoundTrip, "The round-trip time is %.0f ms.", 1000},
+		{p.Jitter, fairJitter, badJitter, "Jitter is %.0f ms.", 1000},
 	} {
 		quality := PeerGood
 		switch {

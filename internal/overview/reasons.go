@@ -34,9 +34,9 @@ func causeOf(s Sighting, from string) cause {
 	start := "Start it. If it won't be back, run `fjord forget " + s.Node + "`"
 	switch s.Reason {
 	case "not_registered":
-		return cause{KindMissingNode, network, "it isn't running (the port mapper on " + host + " doesn't know it)", start}
+		return cause{KindMissingNode, network, "it isn't running (EPMD on " + host + " doesn't know it)", start}
 	case "epmd_refused":
-		return cause{KindMissingNode, network, "nothing listens on TCP port " + port + " of " + host + ", where its port mapper should be", start}
+		return cause{KindMissingNode, network, "nothing listens on TCP port " + port + " of " + host + ", where its EPMD should be", start}
 	case "dial_refused":
 		return cause{KindMissingNode, network, "nothing listens on its TCP port " + port, start}
 	case "dial_timeout", "epmd_timeout":

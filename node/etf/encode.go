@@ -193,7 +193,7 @@ func (a Atom) Valid() bool {
 
 func atomError(a Atom) error {
 	if !utf8.ValidString(string(a)) {
-		return fmt.Errorf("%w: %.80q is no UTF-8", ErrAtom, string(a))
+		return fmt.Errorf("%w: %.80q is not valid UTF-8", ErrAtom, string(a))
 	}
 	return fmt.Errorf("%w: %.40q… has %d characters, 255 are allowed", ErrAtom, string(a), utf8.RuneCountInString(string(a)))
 }

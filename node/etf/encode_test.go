@@ -20,7 +20,7 @@ func TestEncodeErrors(t *testing.T) {
 		{"NaN", math.NaN(), ErrFloat, "NaN"},
 		{"infinity", List{math.Inf(-1)}, ErrFloat, "-Inf"},
 		{"atom of 256", long, ErrAtom, "256 characters"},
-		{"atom no UTF-8", Atom("\xff"), ErrAtom, "no UTF-8"},
+		{"atom no UTF-8", Atom("\xff"), ErrAtom, "not valid UTF-8"},
 		{"node of a pid", Pid{Node: long}, ErrAtom, ""},
 		{"struct", Tuple{struct{ X int }{}}, ErrType, "struct { X int }"},
 		{"nil", nil, ErrType, "<nil>"},

@@ -26,7 +26,7 @@ var (
 	// ErrFloat: NaN or an infinity, which Erlang does not have.
 	ErrFloat = errors.New("float is not finite")
 	// ErrType: a Go value that stands for no term.
-	ErrType = errors.New("Go value is no term")
+	ErrType = errors.New("Go value is not a term")
 	// ErrDuplicateKey: a map with the same key twice, which makes a BEAM node
 	// drop the connection it arrives on.
 	ErrDuplicateKey = errors.New("map has the same key twice")

@@ -85,7 +85,7 @@ func (p *parser) unexpected(wanted string) error {
 	}
 	c, n := utf8.DecodeRuneInString(p.s[p.off:])
 	if c == utf8.RuneError && n == 1 {
-		return p.fail(p.off, "byte %#x is no UTF-8", p.s[p.off])
+		return p.fail(p.off, "byte %#x is not valid UTF-8", p.s[p.off])
 	}
 	return p.fail(p.off, "%q where %s is expected", c, wanted)
 }

@@ -54,7 +54,7 @@ func (p *parser) wholeNumber(start int, digits string, base int, negative bool) 
 	}
 	n, ok := new(big.Int).SetString(digits, base)
 	if !ok {
-		return nil, p.fail(start, "%.20s is no number", digits)
+		return nil, p.fail(start, "%.20s is not a number", digits)
 	}
 	if negative {
 		n.Neg(n)

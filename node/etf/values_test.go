@@ -82,10 +82,10 @@ func TestFromGo(t *testing.T) {
 		}
 	}
 	for path, v := range map[string]any{
-		"Go value is no term: chan int":       make(chan int),
-		"items[1].price: float is not finite": map[string]any{"items": []any{1, map[string]float64{"price": math.NaN()}}},
-		"[0].f: Go value is no term: func()":  []struct{ F func() }{{func() {}}},
-		`Go value is no term: field X of struct { X int "etf:\"x,sometimes\"" } has the unknown option "sometimes" in its tag`: struct {
+		"Go value is not a term: chan int":      make(chan int),
+		"items[1].price: float is not finite":   map[string]any{"items": []any{1, map[string]float64{"price": math.NaN()}}},
+		"[0].f: Go value is not a term: func()": []struct{ F func() }{{func() {}}},
+		`Go value is not a term: field X of struct { X int "etf:\"x,sometimes\"" } has the unknown option "sometimes" in its tag`: struct {
 			X int `etf:"x,sometimes"`
 		}{},
 	} {

@@ -52,7 +52,7 @@ func (c *core) connectFailed(n etf.Atom) {
 		c.ended(id, etf.Atom("noconnection"))
 	}
 	if c.isKnown(n) {
-		c.log.Warn("a node that global told of cannot be reached", "node", n)
+		c.log.Warn("a node that global reported cannot be reached", "node", n)
 		c.forget(n)
 	}
 }

@@ -92,7 +92,7 @@ func (s *Server) resolveIt(ctx context.Context, _ node.Caller, args []etf.Term) 
 
 func (s *Server) notify(ctx context.Context, pid etf.Pid, msg etf.Term) {
 	if err := s.server.Send(ctx, pid, msg); err != nil {
-		s.log.Debug("global: a conflict could not be told", "process", etf.String(pid), "error", err)
+		s.log.Debug("global: a name conflict could not be reported", "process", etf.String(pid), "error", err)
 	}
 }
 

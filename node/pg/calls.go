@@ -156,7 +156,7 @@ func (s *Scope) tellObservers(g *group, what etf.Atom, pids []etf.Pid) {
 			continue
 		}
 		if err := s.proc.Post(o.pid, etf.Tuple{o.ref, what, g.term, pidList(pids)}); errors.Is(err, node.ErrBusy) {
-			s.log.Warn("a process that monitors a pg group does not read; it is told no more",
+			s.log.Warn("a process that monitors a pg group does not read; it gets no further updates",
 				"scope", s.name, "process", etf.String(o.pid))
 			s.dropObserver(o)
 		}

@@ -147,7 +147,7 @@ func (s *Scope) busy(p *peer, err error) bool {
 		return false
 	}
 	if !p.owesMonitor && !p.owesSync && !p.owesDiscover {
-		s.log.Warn("a peer of the pg scope does not read; it will be told later", "scope", s.name, "node", p.pid.Node)
+		s.log.Warn("a peer of the pg scope does not read; it will be updated later", "scope", s.name, "node", p.pid.Node)
 	}
 	select {
 	case s.arrears <- struct{}{}:

@@ -19,13 +19,13 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} takes more than 50 ms to forward media: its processors are short."
+          summary: "{{ $labels.instance }} takes more than 50 ms to forward media: its CPU is overloaded."
       - alert: FjordPacketLoss
         expr: rate(fjord_sfu_missing_packets_total[5m]) > 0.05 * rate(fjord_sfu_received_packets_total[5m])
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "5 % of the packets to {{ $labels.instance }} are lost on their way. Which peers it is says its dashboard."
+          summary: "5 % of the packets to {{ $labels.instance }} are lost. Its dashboard shows the affected peers."
       - alert: FjordWebhooksDropped
         expr: increase(fjord_webhook_dropped_total[5m]) + increase(fjord_webhook_failed_total[5m]) > 0
         labels: {severity: warning}

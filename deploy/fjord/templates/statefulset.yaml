@@ -21,7 +21,7 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet # else the nodes' service has no name
       {{- end }}
       automountServiceAccountToken: false
-      # Longer than the calls may go on: then the pod is killed, and nobody is told that its rooms have ended.
+      # Longer than the drain timeout: a pod that is killed cannot report that its rooms have ended.
       terminationGracePeriodSeconds: {{ add .Values.drainSeconds 30 }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}

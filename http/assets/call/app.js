@@ -21,7 +21,7 @@ async function preview() {
   const next = new Call({ reconnect: { renewToken } });
   const synthetic = $("join").elements.source.value === "synthetic";
   call = next;
-  testPicture = synthetic ? startTestPicture(call, () => $("name").value || "Test picture") : undefined;
+  testPicture = synthetic ? startTestPicture(call, () => $("name").value || "Test pattern") : undefined;
   explain(noCamera, "");
   if (!synthetic) await startDevices(next).catch((e) => call === next && explain(e.message));
   if (call !== next) return; // another choice came first
@@ -139,7 +139,7 @@ function tilesOf(endpoint, own) {
     } else if (track && active && screen) {
       screens.push({ key: trackId, name: own ? "Your screen" : `${name}’s screen`, note, video: trackId, screen, whole: true });
     } else if (track && active) {
-      Object.assign(person, { video: trackId, whole: metadata?.type === "test picture" });
+      Object.assign(person, { video: trackId, whole: metadata?.type === "test picture" }); // words:ok: metadata that released clients send
       person.note ??= note;
     }
   }

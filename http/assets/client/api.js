@@ -65,7 +65,7 @@ export function listen(token, { notification, report, state = () => {} }) {
       }
     };
     ws.onclose = ({ reason }) => {
-      state(reason || (opened ? "connection lost, trying again" : `websocket refused: does FJ_CHECK_ORIGIN of ${location.host} allow this page, ${location.host}?`));
+      state(reason || (opened ? "connection lost, reconnecting" : `websocket refused: does FJ_CHECK_ORIGIN of ${location.host} allow this page, ${location.host}?`));
       if (reason !== "invalid token") timer = setTimeout(open, 2000);
     };
   };

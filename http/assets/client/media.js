@@ -1,13 +1,13 @@
 // What a peer of a page sends: camera and microphone, or a test picture with a tone.
 
 // noCamera says why this page cannot ask for a camera at all; "" if it can.
-export const noCamera = navigator.mediaDevices ? "" : "Cameras need HTTPS. Use the test picture instead.";
+export const noCamera = navigator.mediaDevices ? "" : "Cameras need HTTPS. Use the test pattern instead.";
 
 // startDevices turns on a call's camera and microphone, or whichever of the two is there.
 export async function startDevices(call) {
   if (noCamera) throw new Error(noCamera);
   const results = await Promise.allSettled([call.camera.start(), call.microphone.start()]);
-  if (results.every(({ reason }) => reason)) throw new Error(`${results[0].reason} Or use the test picture.`);
+  if (results.every(({ reason }) => reason)) throw new Error(`${results[0].reason} Or use the test pattern.`);
 }
 
 // startTestPicture has a call send a picture with the text that label returns, and a tone.
@@ -18,7 +18,7 @@ export function startTestPicture(call, label) {
     const [track] = device === call.camera ? stream.getVideoTracks() : stream.getAudioTracks();
     device.use(new MediaStream([track.clone()]));
   };
-  Object.assign(call.camera, { simulcast: false, metadata: { type: "test picture" } });
+  Object.assign(call.camera, { simulcast: false, metadata: { type: "test picture" } }); // words:ok: released pages read it
   restart(call.camera);
   restart(call.microphone);
   return { restart, stop };

@@ -37,5 +37,5 @@ export async function refreshCluster() {
 function silent(e) {
   const since = told ? ` What you see is from ${clock(told, true)}.` : "";
   $("board").classList.add("stale");
-  tell("bad", `${e.message} Trying again.${since}`);
+  tell("bad", `${e.message} Retrying.${since}`);
 }

@@ -11,7 +11,7 @@ const names = { rtsp: "Camera", file: "File", hls: "Stream", recording: "Recordi
 function state({ type, properties: p, tracks }) {
   if (p.problem) return [p.problem, "bad"];
   switch (type) {
-    case "hls": return p.playable ? ["live", "good"] : ["waits for a picture or sound", "dim"];
+    case "hls": return p.playable ? ["live", "good"] : ["waiting for video or audio", "dim"];
     case "rtsp": return tracks.length ? ["plays", "good"] : ["connects", "dim"];
     case "file": return [tracks.length ? "plays" : "begins", "good"];
   }

@@ -41,10 +41,10 @@ func paths(stats func() room.MediaStats) Collectors {
 	return Collectors{
 		count("missing_packets_total", "RTP packets from publishers missing when later ones arrived", func(p room.MediaPath) int64 { return p.Missing }),
 		count("lost_packets_total", "Missing packets that never arrived", func(p room.MediaPath) int64 { return p.Lost }),
-		count("restored_packets_total", "Missing packets that publishers sent again (RTX)", func(p room.MediaPath) int64 { return p.Restored }),
+		count("restored_packets_total", "Missing packets that publishers retransmitted (RTX)", func(p room.MediaPath) int64 { return p.Restored }),
 		count("dropped_packets_total", "RTP packets from publishers dropped: server overloaded", func(p room.MediaPath) int64 { return p.Dropped }),
-		count("nacks_sent_total", "Packets that publishers were asked to send again (NACK)", func(p room.MediaPath) int64 { return p.Asked }),
-		count("nacks_received_total", "Packets that subscribers asked for again (NACK)", func(p room.MediaPath) int64 { return p.Wanted }),
+		count("nacks_sent_total", "Packets requested from publishers for retransmission (NACK)", func(p room.MediaPath) int64 { return p.Asked }),
+		count("nacks_received_total", "Packets that subscribers requested for retransmission (NACK)", func(p room.MediaPath) int64 { return p.Wanted }),
 		count("retransmitted_packets_total", "Packets sent to subscribers again (RTX)", func(p room.MediaPath) int64 { return p.Repeated }),
 		count("reported_lost_packets_total", "Packets that subscribers reported lost", func(p room.MediaPath) int64 { return p.Unreceived }),
 		count("unsent_packets_total", "RTP packets to subscribers dropped: not accepted by the kernel", func(p room.MediaPath) int64 { return p.Unsent }),

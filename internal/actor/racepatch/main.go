@@ -107,7 +107,7 @@ func (e edit) apply(dir string) error {
 		return err
 	}
 	if n := strings.Count(string(text), e.old); n != 1 {
-		return fmt.Errorf("%s: the text to mend occurs %d times instead of once: has Ergo changed?", e.file, n)
+		return fmt.Errorf("%s: the text to patch occurs %d times instead of once: has Ergo changed?", e.file, n)
 	}
 	return os.WriteFile(path, []byte(strings.Replace(string(text), e.old, e.new, 1)), 0o644)
 }

@@ -78,7 +78,7 @@ func (w *watcher) run(ctx context.Context) error {
 		tracks, changed := w.seat.Tracks()
 		if w.ffmpeg != "" && len(pictures(tracks)) > 1 {
 			if err := w.compose(ctx); err != nil {
-				w.seat.Log().Error("Streams show one picture at a time from now on", "reason", err)
+				w.seat.Log().Error("Streams show one video at a time from now on", "reason", err)
 				w.ffmpeg = ""
 			}
 			since = time.Now()

@@ -96,12 +96,12 @@ func decode(ctx context.Context, s *component.Seat, track *sfu.Track, mixer *sou
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("sound of %s: %w", track.Owner(), err)
+			return fmt.Errorf("audio of %s: %w", track.Owner(), err)
 		}
 		for _, m := range media {
 			pcm, err := decoder.Decode(m.Packet.Payload())
 			if err != nil {
-				s.Log().Debug("sound cannot be decoded", "track_id", track.ID(), "reason", err)
+				s.Log().Debug("audio cannot be decoded", "track_id", track.ID(), "reason", err)
 				continue
 			}
 			source.Write(Frame(m.Sampled), pcm)

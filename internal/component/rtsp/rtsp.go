@@ -120,7 +120,7 @@ func (c *camera) setupVideo(client *gortsplib.Client, session *description.Sessi
 	var h264 *format.H264
 	media := session.FindFormat(&h264)
 	if media == nil {
-		return errors.New("it has no picture in H264, which rooms need")
+		return errors.New("it has no video in H264, which rooms need")
 	}
 	if h264.PacketizationMode > 1 {
 		return fmt.Errorf("H264: unsupported packetization mode: %d", h264.PacketizationMode)
@@ -166,7 +166,7 @@ func (c *camera) setupVideo(client *gortsplib.Client, session *description.Sessi
 func (c *camera) setupSound(client *gortsplib.Client, session *description.Session, media *description.Media, form format.Format, convert converter, times *times) error {
 	err := setup(client, session, media, form, 0, 0)
 	if err != nil {
-		return fmt.Errorf("set up sound: %w", err)
+		return fmt.Errorf("set up audio: %w", err)
 	}
 	if c.sound == nil {
 		if c.sound, err = c.seat.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000}); err != nil {

@@ -170,7 +170,7 @@ func call(t *testing.T, browser string) {
 	node := callNode(t)
 	room, url := callLink(t, node, "", "")
 	about := openOn(t, browser, nil, strings.Split(url, "#")[0])
-	about.says("#about", "have been invited", "dashboard")
+	about.says("#about", "requires an invitation", "dashboard")
 	about.shoot("call-about", 390, 844, "dark")
 
 	ana, ben := about.visit("Ana", url, 1280, 800), about.visit("Ben", url, 390, 844)

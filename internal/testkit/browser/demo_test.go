@@ -26,8 +26,8 @@ func TestDemoCall(t *testing.T) {
 	demo.WaitLog(t, 15*time.Second, link)
 	ana := &visitor{openOn(t, "chromium", host, demo.Matches(link)[0]), "Ana"}
 	ana.join("camera")
-	ana.sees("Test picture")
-	ana.hears("Test picture")
+	ana.sees("Test pattern")
+	ana.hears("Test pattern")
 	ana.shoot("demo-call", 1280, 800, "light")
 	ana.quiet()
 }

@@ -22,7 +22,7 @@ func TestTestPicture(t *testing.T) {
 	node := startNode(t, map[string]string{"FJ_PORT": strconv.Itoa(port), "FJ_HOST": link.address()})
 	m := &meeting{t: t, node: node, with: newest, room: node.MustPostRoom(t, "").ID}
 	program := testkit.Start(t, testkit.Command{Name: "testpicture", Path: testkit.TestPicture(t), Args: []string{"-api", node.API, m.room}})
-	program.WaitLog(t, joinLimit, "The test picture is in room "+m.room)
+	program.WaitLog(t, joinLimit, "The test pattern is in room "+m.room)
 	join := func(name string) *page { // past the link
 		p, i := open(t, m.with, name), m.invite()
 		i.Host = strings.TrimPrefix(node.API, "http://")
@@ -47,7 +47,7 @@ func TestTestPicture(t *testing.T) {
 	if code := program.WaitExit(t, 5*time.Second); code != 0 {
 		t.Errorf("exit code %d after its peer was removed", code)
 	}
-	program.WaitLog(t, time.Second, "The test picture has left: removed by the server \\(Peer removed\\)")
+	program.WaitLog(t, time.Second, "The test pattern has left: removed by the server \\(Peer removed\\)")
 }
 
 // testPicture waits for the test picture's tracks, from another peer than the one
@@ -57,7 +57,7 @@ func (p *page) testPicture(was string) (peer, video, audio string) {
 	p.until(mediaLimit, "has the test picture", func(v view) bool {
 		for id, track := range v.Tracks {
 			about, _ := v.Peers[track.Peer].(map[string]any)
-			if about["name"] != "Test picture" || track.Peer == was || !track.Ready {
+			if about["name"] != "Test pattern" || track.Peer == was || !track.Ready {
 				continue
 			}
 			peer = track.Peer

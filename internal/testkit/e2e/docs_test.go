@@ -41,7 +41,7 @@ func TestDocsTryIt(t *testing.T) {
 	terminal := newTerminal(t).WithGo(t)
 	terminal.Dir = t.TempDir()
 	terminal.Env = append(terminal.Env, "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+published(t)+".insteadOf", "GIT_CONFIG_VALUE_0=https://github.com/")
-	lines := testkit.Doc(t, "README.md", "Try it", 3)
+	lines := append(testkit.Doc(t, "README.md", "Try it", 1), testkit.Doc(t, "README.md", "Extend the demo", 2)...)
 	demo := terminal.Type(t, lines[0])
 	demo.WaitLog(t, 40*time.Second, `(?m)^ +http://localhost:400\d/call\S+$`) // after the build
 	terminal.Dir = filepath.Join(terminal.Dir, "fjord")
@@ -152,8 +152,8 @@ func TestDocsJoinABEAM(t *testing.T) {
 func TestDocsOperating(t *testing.T) {
 	terminal := newTerminal(t)
 	join := testkit.Doc(t, "docs/fishjam.md", "Replace one node", 2)
-	look := testkit.Doc(t, "docs/cluster.md", "Looking at the links", 2)
-	drain := testkit.Doc(t, "docs/operations.md", "Stopping and upgrading", 4)
+	look := testkit.Doc(t, "docs/cluster.md", "Cluster status", 2)
+	drain := testkit.Doc(t, "docs/operations.md", "Draining and graceful shutdown", 4)
 	f := terminal.Serve(t, join[0], "127.0.0.1:5002")
 	testkit.StartBEAM(t, testkit.BEAMOptions{Host: terminal.Host, Name: "fishjam@localhost"})
 	f.WaitLog(t, 10*time.Second, `connected to :fishjam@localhost\n`)

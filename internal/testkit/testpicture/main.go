@@ -69,13 +69,13 @@ func (g guest) stay(ctx context.Context) error {
 	for failed := 0; ; failed++ {
 		err := g.visit(ctx, func() {
 			was, failed = true, 0
-			fmt.Fprintf(g.out, "The test picture is in room %s.\n", g.room)
+			fmt.Fprintf(g.out, "The test pattern is in room %s.\n", g.room)
 		})
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, errRemoved), was && errors.Is(err, errNoRoom):
-			fmt.Fprintf(g.out, "The test picture has left: %v.\n", err)
+			fmt.Fprintf(g.out, "The test pattern has left: %v.\n", err)
 			return nil
 		case errors.Is(err, errNoRoom), errors.Is(err, errRefused), failed == attempts:
 			return err

@@ -143,7 +143,7 @@ func (p *publisher) read(ctx context.Context) error {
 		return err
 	}
 	if m.GetAuthenticated() != nil {
-		return p.say(ctx, "connect", map[string]any{"metadata": map[string]any{"name": "Test picture"}})
+		return p.say(ctx, "connect", map[string]any{"metadata": map[string]any{"name": "Test pattern"}})
 	}
 	if m.GetMediaEvent() == nil {
 		return nil

@@ -13,10 +13,10 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/camera"
 )
 
-// TestDocsCamera types the README's way from a camera to players, word for word.
+// TestDocsCamera types the documented way from a camera to players, word for word.
 func TestDocsCamera(t *testing.T) {
 	camera.Start(t, camera.Options{Port: 8554, Sound: "aac"})
-	lines := testkit.Doc(t, "README.md", "Show a camera to everybody", 2)
+	lines := testkit.Doc(t, "docs/components.md", "Stream a camera to browsers", 2)
 	terminal := testkit.Terminal{Dir: t.TempDir()}
 	terminal.Serve(t, lines[0], "127.0.0.1:5002")
 	if answer := terminal.Run(t, lines[1]); strings.Contains(answer, "errors") || strings.Count(answer, `{"data":`) != 3 {

@@ -217,7 +217,7 @@ func connected(t *testing.T, c *testkit.Compose, expr string, services ...string
 func TestOneServer(t *testing.T) {
 	d := testkit.StartDocker(t)
 	text := strings.NewReplacer("image: fjord", "image: "+build(t, d), "192.0.2.1", "127.0.0.1").
-		Replace(testkit.Block(t, "docs/operations.md", "Docker", "yaml"))
+		Replace(testkit.Block(t, "docs/install.md", "Docker", "yaml"))
 	file := filepath.Join(t.TempDir(), "compose.yaml")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)

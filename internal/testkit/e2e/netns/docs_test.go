@@ -61,7 +61,7 @@ func TestDocsSecondServer(t *testing.T) {
 	one.Env = []string{
 		"FJ_SERVER_API_TOKEN=change-me", "FJ_DIST_ENABLED=true", "FJ_DIST_MODE=name", "FJ_DIST_NODE_NAME=f1@192.0.2.1", "FJ_DIST_COOKIE=change-me-too",
 	}
-	commands := testkit.Doc(t, "docs/operations.md", "Ports", 7)
+	commands := testkit.Doc(t, "docs/ports.md", "Ports", 7)
 	for i, want := range []string{"UDP 50000", "open    TCP 9000, for other nodes\n", "ok      media over UDP", "succeeded", "name f2 at port 9000", "succeeded", "pong"} {
 		if answer := one.Run(t, commands[i]); !strings.Contains(answer, want) {
 			t.Errorf("%s: %s", commands[i], answer)
@@ -95,11 +95,11 @@ func TestDocsSettingsFile(t *testing.T) {
 	lab := testkit.NewLab(t)
 	server, people := testkit.Terminal{Host: lab.AddHost("192.0.2.1/24"), Dir: t.TempDir()}, lab.AddHost("192.0.2.9/24")
 	people.SetHosts("192.0.2.1 media.example.com")
-	settings := testkit.Block(t, "docs/config.md", "The ones that people set", "env")
+	settings := testkit.Block(t, "docs/config.md", "Common settings", "env")
 	if err := os.WriteFile(filepath.Join(server.Dir, "fjord.env"), []byte(settings), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f := server.Serve(t, strings.Join(testkit.Doc(t, "docs/config.md", "The ones that people set", 2), "\n"), "192.0.2.1:8080")
+	f := server.Serve(t, strings.Join(testkit.Doc(t, "docs/config.md", "Common settings", 2), "\n"), "192.0.2.1:8080")
 	defer f.Kill(t) // it would wait for the end of the room
 	if at := call.Flows(t, people, "http://192.0.2.1:8080", "change-me"); at != "media.example.com:8080" {
 		t.Errorf("the call is at %s", at)
