@@ -15,9 +15,12 @@ type heldAudio struct {
 const (
 	// maxHeld bounds held audio whose timestamps do not advance: 20 s of 2.5 ms packets.
 	maxHeld = 8000
-	// repeatEvery is the interval at which the first keyframe is repeated during the lead. It is
-	// the length of a part, so that players find video in each.
-	repeatEvery = 500 * time.Millisecond
+	// leadStep is the unit of the lead, and the interval at which the first keyframe is repeated
+	// during it. It is a whole number of frames at the usual rates: ffmpeg rounds timestamps to
+	// the frame rate, and would give two frames the same one.
+	leadStep = 200 * time.Millisecond
+	// minLead is the lead below which audio is not worth a step.
+	minLead = 40 * time.Millisecond
 )
 
 // Begun reports whether the Sink has received its first init segment.
@@ -39,8 +42,9 @@ func (m *Muxer) trimHeld(now int64) {
 func (m *Muxer) begin(h *Header, keyFrame [][]byte, sampled int64) error {
 	m.trimHeld(sampled)
 	m.begun, m.zero = true, sampled
-	if len(m.held) > 0 {
-		m.zero = min(sampled, m.held[0].sampled)
+	if len(m.held) > 0 && m.held[0].sampled < sampled {
+		lead := min(time.Duration(sampled-m.held[0].sampled), m.Lead)
+		m.zero -= int64((lead + leadStep - minLead).Truncate(leadStep))
 	}
 	m.open(0, h)
 	m.least += videoTicks(sampled - m.zero) // repeated frames do not count
@@ -51,7 +55,7 @@ func (m *Muxer) begin(h *Header, keyFrame [][]byte, sampled int64) error {
 			if _, err := m.addFrame(keyFrame, true, nil, at); err != nil {
 				return err
 			}
-			at += int64(repeatEvery)
+			at += int64(leadStep)
 			continue
 		}
 		if err := m.AddSound(held[0].unit, held[0].frames, held[0].sampled); err != nil {
