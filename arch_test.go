@@ -105,6 +105,7 @@ func rules() []rule {
 func foreign() []rule {
 	return []rule{
 		{"ergo.services/ergo", []string{"internal/actor/..."}},
+		{"github.com/urfave", []string{"internal/cli"}},
 		{"go.uber.org/zap", []string{"internal/logx"}},
 		{"github.com/gin-gonic/gin", []string{"http", "http/internal/emptygin"}},
 		{"github.com/bluenviron/gortsplib", []string{"internal/component/...", "internal/testkit/..."}},

@@ -8,10 +8,10 @@ import (
 	"io/fs"
 	"net/http"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"text/tabwriter"
 	"time"
+
+	urfave "github.com/urfave/cli/v3"
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
@@ -20,7 +20,7 @@ import (
 	"github.com/fjord-media/fjord/internal/server"
 )
 
-// checkArgs are the words of fjord check.
+// checkArgs are the flags of fjord check.
 type checkArgs struct {
 	peers  bool
 	json   bool
@@ -30,49 +30,33 @@ type checkArgs struct {
 	expect int    // members; -1: as many as the server expects
 }
 
-// splitCheck takes the words of fjord check out of those of the configuration.
-func splitCheck(args []string) (a checkArgs, rest []string, err error) {
-	a.expect = -1
-	for i, arg := range args {
-		switch name, value, _ := strings.Cut(strings.TrimLeft(arg, "-"), "="); {
-		case !strings.HasPrefix(arg, "-") && i > 0 && strings.TrimLeft(args[i-1], "-") == "ports":
-			a.from = arg
-		case !strings.HasPrefix(arg, "-") && i > 0 && strings.TrimLeft(args[i-1], "-") == "media":
-			a.media = arg
-		case !strings.HasPrefix(arg, "-"):
-			return a, nil, fmt.Errorf("%q is no flag", arg)
-		case name == "peers":
-			a.peers = true
-		case name == "json":
-			a.json = true
-		case name == "media" && value == "" && (i+1 == len(args) || strings.HasPrefix(args[i+1], "-")):
-			return a, nil, errors.New("where is the server? Write --media=https://n1.example.com:8080")
-		case name == "media":
-			a.media = value
-		case name == "ports":
-			a.ports, a.from = true, value
-		case name == "expect":
-			if a.expect, err = strconv.Atoi(value); err != nil || a.expect < 0 {
-				return a, nil, fmt.Errorf("%q is no number of nodes; write --expect=3", value)
-			}
-		default:
-			rest = append(rest, arg)
-		}
+func checkCommand() command {
+	a := checkArgs{expect: -1}
+	return command{
+		name: "check", args: "[flags]", summary: "report whether the server on this machine is ready, and any problems in the cluster",
+		uses: localAPIVariables(), run: func(c call) int { return runCheck(c, a) },
+		flags: []urfave.Flag{
+			switchFlag("peers", "also list the other nodes; status 1 while one is missing", &a.peers),
+			numberFlag("expect", "number", "members that the cluster should have (default FJ_DIST_EXPECTED_NODES); no node is missing while that many are connected", &a.expect, 0),
+			switchFlag("json", "print the response of GET /cluster/view", &a.json),
+			valueFlag("ports", "URL", "test the ports of the server at this URL from here; without a URL, the same as fjord ports", func(value string) error {
+				a.ports, a.from = true, value
+				return nil
+			}),
+			nameFlag("media", "URL", "run a call between two test clients on the server at this URL, and report the step that fails", &a.media, "https://n1.example.com:8080"),
+		},
 	}
-	return a, rest, nil
 }
 
 // runCheck asks the server of this machine about itself and, with --peers, about
 // the other nodes. Status 0: it is ready, and nobody is missing.
-func runCheck(c call) int {
-	args, rest, err := splitCheck(c.args)
-	if err != nil {
-		_, _ = fmt.Fprintln(c.stderr, "fjord check:", err)
-		return exitUsage
+func runCheck(c call, args checkArgs) int {
+	if len(c.args) > 0 {
+		return unexpectedArgument(c, "check")
 	}
-	cfg, _, status, ok := load(c, "check", rest)
+	cfg, _, ok := load(c)
 	if !ok {
-		return status
+		return exitFailure
 	}
 	switch {
 	case args.media != "":
@@ -104,6 +88,7 @@ func runCheck(c call) int {
 	if known {
 		report.Warnings = nil // they are among the problems
 	}
+	status := exitOK
 	if !printSelf(c, report) {
 		status = exitFailure
 	}

@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 
+	urfave "github.com/urfave/cli/v3"
+
 	"github.com/fjord-media/fjord/config"
 )
 
@@ -17,12 +19,14 @@ const (
 
 // call is one invocation of the program.
 type call struct {
-	args    []string // after the sub-command
-	stdout  io.Writer
-	stderr  io.Writer
-	sys     config.System
-	getenv  func(string) string
-	version string
+	args     []string // the positional arguments of the subcommand
+	settings []string // its flags that override variables
+	root     *urfave.Command
+	stdout   io.Writer
+	stderr   io.Writer
+	sys      config.System
+	getenv   func(string) string
+	version  string
 }
 
 // Main runs the command that argv names and returns its exit status.

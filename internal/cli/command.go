@@ -1,75 +1,137 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
-	"strings"
+	"slices"
+
+	urfave "github.com/urfave/cli/v3"
+
+	"github.com/fjord-media/fjord/config"
 )
 
-// command is one sub-command.
+// command is one subcommand.
 type command struct {
 	name    string
 	args    string // for the help text
 	summary string
-	run     func(c call) int
+	flags   []urfave.Flag // its own, which override no variable
+	// uses reports whether a variable affects the command. A command that has it accepts the
+	// flags of all variables, so that the server's command line works for the tools too.
+	uses func(config.Variable) bool
+	run  func(c call) int
 }
 
-// commands is the table of sub-commands; the first is the default.
+// commands is the table of subcommands. The flags hold state: use a table for one run only.
 func commands() []command {
 	return []command{
-		{"serve", "[flags]", "run the media server (the default)", runServe},
-		{"config", "[flags]", "check the configuration and print what is in effect, secrets hidden", runConfig},
-		{"health", "[flags]", "ask the server on this machine whether it is up: status 0 or 1", runHealth},
-		{"check", "[--peers] [--expect=N] [--ports[=URL]] [--media=URL] [flags]", "say whether the server on this machine is ready, and what is wrong with the cluster", runCheck},
-		{"loadtest", "[flags] URL", "put people into rooms of a server, and measure delay, loss and what it costs the server", runLoadtest},
-		{"ports", "[--json] [flags]", "list the ports to open, and for whom", runPorts},
-		{"drain", "[--wait] [--stay] [--undo] [flags]", "have the server on this machine take no more rooms, and end with the last one", runDrain},
-		{"forget", "[flags] NODE", "have the cluster miss a lost node no more", runForget},
-		{"epmd", "[options]", "run the Erlang port mapper; takes the options of Erlang's epmd", runEPMD},
-		{"names", "[host]", "list the nodes registered with the port mapper of a host", runNames},
-		{"ping", "[flags] NODE", "connect to an Erlang node and say pong, or why not", runPing},
-		{"nodes", "[flags] NODE", "list the nodes that an Erlang node is connected to", runNodes},
-		{"rpc", "[flags] NODE MOD FUN [ARGS]", "call a function on an Erlang node and print the result", runRPC},
-		{"completion", "bash|zsh|fish", "print completions for a shell", runCompletion},
-		{"man", "", "print the manual page; to read it: fjord man | man -l -", runMan},
-		{"version", "", "print the version", runVersion},
-		{"help", "[command]", "print this list, or the flags of a command", runHelp},
+		{name: "serve", args: "[flags]", summary: "run the media server (the default)", uses: allVariables, run: runServe},
+		{name: "config", args: "[flags]", summary: "validate the configuration and print the effective values, with secrets hidden", uses: allVariables, run: runConfig},
+		{name: "health", args: "[flags]", summary: "check whether the server on this machine is up: status 0 or 1", uses: localAPIVariables(), run: runHealth},
+		checkCommand(),
+		loadtestCommand(),
+		portsCommand(),
+		drainCommand(),
+		forgetCommand(),
+		{name: "epmd", args: "[options]", summary: "run EPMD; takes the options of Erlang's epmd", run: runEPMD},
+		{name: "names", args: "[host]", summary: "list the nodes registered with the EPMD of a host", run: runNames},
+		nodeCommand("ping", "NODE", "connect to an Erlang node and print pong, or the reason for the failure", runPing),
+		nodeCommand("nodes", "NODE", "list the nodes that an Erlang node is connected to", runNodes),
+		nodeCommand("rpc", "NODE MOD FUN [ARGS]", "call a function on an Erlang node and print the result", runRPC),
+		{name: "man", summary: "print the manual page; to read it: fjord man | man -l -", run: runMan},
+		{name: "version", summary: "print the version", run: runVersion},
+		{name: "help", args: "[command]", summary: "print this list, or the flags of a command", run: runHelp},
 	}
 }
 
-// dispatch runs the sub-command that argv names. Called as epmd the program is
-// Erlang's port mapper: so it is found by that name in the list of processes.
+// program is the command tree for one run, and the exit status of that run.
+type program struct {
+	call
+	status    int
+	variables []config.Variable
+}
+
+// dispatch runs the subcommand that argv names. Invoked as epmd, the program is EPMD: that
+// is the name under which Erlang's tools and the process list know it.
 func dispatch(argv []string, c call) int {
-	name := "fjord"
 	if len(argv) > 0 {
-		name, c.args = filepath.Base(argv[0]), argv[1:]
-	}
-	if name == "epmd" {
-		return runEPMD(c)
-	}
-	table := commands()
-	if len(c.args) == 0 {
-		return table[0].run(c)
-	}
-	first := c.args[0]
-	switch first {
-	case "-h", "-help", "--help":
-		first = "help"
-	case "-version", "--version":
-		first = "version"
-	}
-	if strings.HasPrefix(first, "-") {
-		return table[0].run(c)
-	}
-	c.args = c.args[1:]
-	for _, cmd := range table {
-		if cmd.name == first && first != "epmd" && asksForHelp(c.args) {
-			return helpFor(c, first) // epmd has options of its own
-		}
-		if cmd.name == first {
-			return cmd.run(c)
+		c.args = argv[1:]
+		if filepath.Base(argv[0]) == "epmd" {
+			return runEPMD(c)
 		}
 	}
-	_, _ = fmt.Fprintf(c.stderr, "fjord: there is no command %q; see: fjord help\n", first)
+	p := &program{call: c, variables: config.Variables()}
+	p.root = p.tree()
+	if err := p.root.Run(context.Background(), append([]string{"fjord"}, normalize(c.args, p.variables)...)); err != nil {
+		_, _ = fmt.Fprintln(c.stderr, "fjord:", err)
+		return exitFailure
+	}
+	return p.status
+}
+
+func (p *program) tree() *urfave.Command {
+	root := &urfave.Command{
+		Name: "fjord", Usage: summary, Writer: p.stdout, ErrWriter: p.stderr, CustomRootCommandHelpTemplate: rootHelp,
+		SkipFlagParsing: true, HideHelpCommand: true, EnableShellCompletion: true, ConfigureShellCompletionCommand: p.configureCompletion,
+		ExitErrHandler: func(context.Context, *urfave.Command, error) {}, // the default calls os.Exit
+		Action: func(_ context.Context, parsed *urfave.Command) error {
+			p.status = unknownCommand(p.call, parsed.Args().First())
+			return nil
+		},
+	}
+	for _, cmd := range commands() {
+		root.Commands = append(root.Commands, p.subcommand(cmd))
+	}
+	return root
+}
+
+func (p *program) subcommand(cmd command) *urfave.Command {
+	sub := &urfave.Command{
+		Name: cmd.name, ArgsUsage: cmd.args, Usage: cmd.summary, Flags: slices.Concat(cmd.flags, variableFlags(cmd, p.variables)),
+		Action: func(_ context.Context, parsed *urfave.Command) error {
+			c := p.call
+			c.args, c.settings = parsed.Args().Slice(), settingsOf(parsed, cmd, p.variables)
+			p.status = cmd.run(c)
+			return nil
+		},
+		OnUsageError: p.usageError(cmd),
+	}
+	addHelp(sub, cmd)
+	switch cmd.name {
+	case "epmd": // Erlang's options follow their own rules
+		sub.SkipFlagParsing, sub.ShellComplete = true, completeEPMD
+	case "rpc": // a function or an argument may start with a dash
+		sub.StopOnNthArg = new(1)
+	case "man", "version": // they ignore their arguments
+		sub.OnUsageError = func(ctx context.Context, parsed *urfave.Command, _ error, _ bool) error {
+			return sub.Action(ctx, parsed)
+		}
+	case "help":
+		sub.ShellComplete = func(ctx context.Context, _ *urfave.Command) { urfave.DefaultCompleteWithFlags(ctx, p.root) }
+	}
+	return sub
+}
+
+// usageError prints an error of the parser and sets the exit status.
+func (p *program) usageError(cmd command) urfave.OnUsageErrorFunc {
+	return func(_ context.Context, _ *urfave.Command, err error, _ bool) error {
+		_, _ = fmt.Fprintf(p.stderr, "fjord %[1]s: %[2]v; see: fjord help %[1]s\n", cmd.name, err)
+		p.status = exitUsage
+		if cmd.uses != nil && isConfigurationError(err, p.variables) {
+			p.status = exitFailure
+		}
+		return nil
+	}
+}
+
+func unknownCommand(c call, name string) int {
+	_, _ = fmt.Fprintf(c.stderr, "fjord: there is no command %q; see: fjord help\n", name)
+	return exitUsage
+}
+
+// unexpectedArgument is for commands that take flags only.
+func unexpectedArgument(c call, command string) int {
+	_, _ = fmt.Fprintf(c.stderr, "fjord %[1]s: unexpected argument %[2]q; see: fjord help %[1]s\n", command, c.args[0])
 	return exitUsage
 }

@@ -7,9 +7,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"syscall"
 	"time"
+
+	urfave "github.com/urfave/cli/v3"
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
@@ -19,48 +20,40 @@ import (
 // drainPause is the pause between two looks at what the server has left.
 const drainPause = 500 * time.Millisecond
 
-// drainArgs are the words of fjord drain.
+// drainArgs are the flags of fjord drain.
 type drainArgs struct {
 	undo, wait, stay bool
 	timeout          time.Duration // < 0: FJ_DRAIN_TIMEOUT
 }
 
-// splitDrain takes the words of fjord drain out of those of the configuration.
-func splitDrain(args []string) (d drainArgs, rest []string, err error) {
-	d.timeout = -1
-	for _, arg := range args {
-		name, value, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-		switch {
-		case !strings.HasPrefix(arg, "-"):
-			return d, nil, fmt.Errorf("%q is no flag", arg)
-		case name == "undo":
-			d.undo = true
-		case name == "wait":
-			d.wait = true
-		case name == "stay":
-			d.stay = true
-		case name == "timeout":
-			if d.timeout, err = time.ParseDuration(value); err != nil || d.timeout < 0 {
-				return d, nil, fmt.Errorf("%q is no time; write --timeout=10m", value)
-			}
-		default:
-			rest = append(rest, arg)
-		}
+func drainCommand() command {
+	d := drainArgs{timeout: -1}
+	return command{
+		name: "drain", args: "[flags]", summary: "make the server on this machine refuse new rooms, and exit after the last one",
+		uses: localAPIVariables("FJ_DRAIN_TIMEOUT"), run: func(c call) int { return runDrain(c, d) },
+		flags: []urfave.Flag{
+			switchFlag("wait", "show the remaining rooms and peers, and return when the server has exited (with --stay: when no room is left)", &d.wait),
+			switchFlag("stay", "keep the server up after the last room, for platforms that restart a process when it exits", &d.stay),
+			valueFlag("timeout", "time", "end the remaining rooms after this time (default FJ_DRAIN_TIMEOUT; 0: no limit)", func(value string) (err error) {
+				if d.timeout, err = time.ParseDuration(value); err != nil || d.timeout < 0 {
+					return errors.New("want a time such as 10m")
+				}
+				return nil
+			}),
+			switchFlag("undo", "take new rooms again", &d.undo),
+		},
 	}
-	return d, rest, nil
 }
 
 // runDrain has the server of this machine take no more rooms, and end when the
 // last one has or stay up without rooms.
-func runDrain(c call) int {
-	d, rest, err := splitDrain(c.args)
-	if err != nil {
-		_, _ = fmt.Fprintln(c.stderr, "fjord drain:", err)
-		return exitUsage
+func runDrain(c call, d drainArgs) int {
+	if len(c.args) > 0 {
+		return unexpectedArgument(c, "drain")
 	}
-	cfg, _, status, ok := load(c, "drain", rest)
+	cfg, _, ok := load(c)
 	if !ok {
-		return status
+		return exitFailure
 	}
 	if err := d.ask(cfg, c.stdout); err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord drain:", err)

@@ -80,18 +80,3 @@ func TestDrainWaitsForTheEnd(t *testing.T) {
 		t.Errorf("%v, printed %q", err, &out)
 	}
 }
-
-func TestDrainWords(t *testing.T) {
-	d, rest, err := splitDrain([]string{"--wait", "--stay", "--timeout=10m", "--port=5"})
-	if err != nil || !d.wait || !d.stay || d.undo || d.timeout != 10*time.Minute || len(rest) != 1 {
-		t.Errorf("%+v %v %v", d, rest, err)
-	}
-	if d, _, err := splitDrain([]string{"--undo"}); err != nil || !d.undo || d.timeout >= 0 {
-		t.Errorf("%+v %v", d, err)
-	}
-	for _, bad := range []string{"now", "--timeout=x", "--timeout=-1s", "--timeout"} {
-		if _, _, err := splitDrain([]string{bad}); err == nil {
-			t.Errorf("%q is taken", bad)
-		}
-	}
-}

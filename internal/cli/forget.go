@@ -5,26 +5,32 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"time"
+
+	urfave "github.com/urfave/cli/v3"
 )
 
+func forgetCommand() command {
+	var timeout time.Duration
+	return command{
+		name: "forget", args: "[flags] NODE", summary: "stop reporting a dead node as missing",
+		flags: []urfave.Flag{timeoutFlag(&timeout)}, uses: localAPIVariables(), run: func(c call) int { return runForget(c, timeout) },
+	}
+}
+
 // runForget dismisses a lost node on all nodes of the cluster.
-func runForget(c call) int {
-	args, err := splitTool(c.args)
-	if err != nil {
-		_, _ = fmt.Fprintln(c.stderr, "fjord forget:", err)
-		return exitUsage
-	}
-	cfg, _, status, ok := load(c, "forget", args.flags)
+func runForget(c call, timeout time.Duration) int {
+	cfg, _, ok := load(c)
 	if !ok {
-		return status
+		return exitFailure
 	}
-	if len(args.words) != 1 {
+	if len(c.args) != 1 {
 		_, _ = fmt.Fprintln(c.stderr, "Usage: fjord forget [flags] NODE")
 		return exitUsage
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), toolTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	if _, err := askServer(ctx, cfg, http.MethodDelete, "/cluster/nodes/"+url.PathEscape(args.words[0]), nil, http.StatusNoContent); err != nil {
+	if _, err := askServer(ctx, cfg, http.MethodDelete, "/cluster/nodes/"+url.PathEscape(c.args[0]), nil, http.StatusNoContent); err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord forget:", err)
 		return exitFailure
 	}

@@ -18,9 +18,9 @@ import (
 // runHealth asks the server of this machine for /health: the HEALTHCHECK of an
 // image that has no curl.
 func runHealth(c call) int {
-	cfg, _, status, ok := load(c, "health", c.args)
+	cfg, _, ok := load(c, c.args...)
 	if !ok {
-		return status
+		return exitFailure
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), toolTimeout)
 	defer cancel()

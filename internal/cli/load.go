@@ -1,26 +1,21 @@
 package cli
 
 import (
-	"errors"
-	"flag"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/fjord-media/fjord/config"
 )
 
-// load reads the configuration. When ok is false the caller exits with status:
-// problems are printed, one a line, or help was asked for and is printed.
-func load(c call, name string, args []string) (cfg config.Config, notes []config.Note, status int, ok bool) {
-	cfg, notes, err := config.Load(c.sys, args)
-	switch {
-	case err == nil:
-		return cfg, notes, exitOK, true
-	case errors.Is(err, flag.ErrHelp):
-		return cfg, nil, helpFor(c, name), false
+// load reads the configuration. If it is invalid, load prints the problems and returns false.
+// Package config reports any extra arguments among them.
+func load(c call, extra ...string) (cfg config.Config, notes []config.Note, ok bool) {
+	cfg, notes, err := config.Load(c.sys, slices.Concat(c.settings, []string{"--"}, extra))
+	if err != nil {
+		_, _ = fmt.Fprintln(c.stderr, err)
 	}
-	_, _ = fmt.Fprintln(c.stderr, err)
-	return cfg, nil, exitFailure, false
+	return cfg, notes, err == nil
 }
 
 // printNotes shows notes where there is no log.

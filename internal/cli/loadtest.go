@@ -14,12 +14,14 @@ import (
 	"strings"
 	"time"
 
+	urfave "github.com/urfave/cli/v3"
+
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/loadtest"
 )
 
-// loadArgs are the words of fjord loadtest.
+// loadArgs are the arguments of fjord loadtest.
 type loadArgs struct {
 	load loadtest.Load
 	json bool
@@ -27,81 +29,36 @@ type loadArgs struct {
 	at   string // the server
 }
 
-// usualLoad is one camera with sound in one room, and ever more people.
+// usualLoad is one publisher in one room, with more viewers at each step.
 func usualLoad() loadtest.Load {
-	return loadtest.Load{People: []int{20, 80, 200}, Video: 1000, Audio: true, Relay: true, Settle: 2 * time.Second, Window: 10 * time.Second}
+	return loadtest.Load{People: []int{20, 80, 200}, Video: 1000, Settle: 2 * time.Second, Window: 10 * time.Second}
 }
 
-// splitLoad takes the words of fjord loadtest out of those of the configuration.
-func splitLoad(args []string) (a loadArgs, rest []string, err error) {
-	a.load = usualLoad()
-	for _, arg := range args {
-		if !strings.HasPrefix(arg, "-") {
-			if a.at != "" {
-				return a, nil, fmt.Errorf("%q is one address too many", arg)
-			}
-			a.at = arg
-			continue
-		}
-		name, value, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-		set := a.flag(name)
-		if set == nil {
-			rest = append(rest, arg)
-			continue
-		}
-		if err := set(value); err != nil {
-			return a, nil, fmt.Errorf("%s: %w", arg, err)
-		}
+func loadtestCommand() command {
+	a := &loadArgs{load: usualLoad()}
+	var noAudio, direct bool
+	return command{
+		name: "loadtest", args: "[flags] URL", summary: "run a load test against a server, and measure delay, loss, CPU and memory",
+		uses: someVariables("FJ_SERVER_API_TOKEN", "FJ_SERVER_API_TOKEN_FILE"),
+		flags: []urfave.Flag{
+			valueFlag("people", "numbers", "viewers in each room, one number for each step (default 20,80,200)", a.people),
+			numberFlag("publishers", "number", "publishers in each room (default 1)", &a.load.Publishers, 1),
+			numberFlag("rooms", "number", "concurrent rooms (default 1)", &a.load.Rooms, 1),
+			switchFlag("meeting", "every peer publishes and subscribes", &a.load.Meeting),
+			numberFlag("video", "kbit/s", "video bitrate of each publisher (default 1000; 0: audio only)", &a.load.Video, 0),
+			switchFlag("no-sound", "video only", &noAudio),
+			switchFlag("simulcast", "publish three simulcast layers", &a.load.Simulcast),
+			switchFlag("direct", "send media without TURN, which the SDKs use", &direct),
+			valueFlag("loss", "percent", "packet loss towards each viewer", a.loss),
+			valueFlag("time", "time", "how long to measure each step (default 10s)", a.time),
+			switchFlag("json", "print JSON", &a.json),
+			nameFlag("plot", "file", "plot the steps into this SVG file", &a.plot, "load.svg"),
+		},
+		run: func(c call) int {
+			a.load.Audio, a.load.Relay = !noAudio, !direct
+			return runLoadtest(c, *a)
+		},
 	}
-	if a.at == "" {
-		return a, nil, errors.New("where is the server? Write fjord loadtest https://n1.example.com:8080")
-	}
-	return a, rest, nil
-}
-
-// flag is what a flag of the command sets; nil: it has no such flag.
-func (a *loadArgs) flag(name string) func(value string) error {
-	number := func(to *int, least int) func(string) error {
-		return func(value string) (err error) {
-			if *to, err = strconv.Atoi(value); err != nil || *to < least {
-				return fmt.Errorf("%q is no number from %d on", value, least)
-			}
-			return nil
-		}
-	}
-	on := func(to *bool, value bool) func(string) error { return func(string) error { *to = value; return nil } }
-	switch name {
-	case "rooms":
-		return number(&a.load.Rooms, 1)
-	case "publishers":
-		return number(&a.load.Publishers, 1)
-	case "people":
-		return a.people
-	case "meeting":
-		return on(&a.load.Meeting, true)
-	case "video":
-		return number(&a.load.Video, 0)
-	case "no-sound":
-		return on(&a.load.Audio, false)
-	case "simulcast":
-		return on(&a.load.Simulcast, true)
-	case "direct":
-		return on(&a.load.Relay, false)
-	case "loss":
-		return a.loss
-	case "time":
-		return a.time
-	case "json":
-		return on(&a.json, true)
-	case "plot":
-		return func(value string) error {
-			if a.plot = value; value == "" {
-				return errors.New("into which file? Write --plot=load.svg")
-			}
-			return nil
-		}
-	}
-	return nil
 }
 
 func (a *loadArgs) people(value string) error {
@@ -109,7 +66,7 @@ func (a *loadArgs) people(value string) error {
 	for _, word := range strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' || r == ';' }) {
 		n, err := strconv.Atoi(word)
 		if err != nil || n < 1 {
-			return fmt.Errorf("%q is no number of people; write --people=20,80,200", word)
+			return errors.New("want numbers of viewers such as 20,80,200")
 		}
 		a.load.People = append(a.load.People, n)
 	}
@@ -119,36 +76,41 @@ func (a *loadArgs) people(value string) error {
 func (a *loadArgs) loss(value string) error {
 	percent, err := strconv.ParseFloat(strings.TrimSuffix(value, "%"), 64)
 	if err != nil || percent < 0 || percent >= 100 {
-		return fmt.Errorf("%q is no share in percent", value)
+		return errors.New("want a percentage below 100")
 	}
 	a.load.Loss = percent / 100
 	return nil
 }
 
 func (a *loadArgs) time(value string) (err error) {
-	if n, wrong := strconv.Atoi(value); wrong == nil {
-		value = strconv.Itoa(n) + "s"
-	}
-	if a.load.Window, err = time.ParseDuration(value); err != nil || a.load.Window < time.Second {
-		return fmt.Errorf("%q is no time of a second or more, as 10s", value)
+	if a.load.Window, err = durationOrSeconds(value); err != nil || a.load.Window < time.Second {
+		return errors.New("want a time of at least 1s, such as 10s")
 	}
 	return nil
 }
 
-// runLoadtest is fjord loadtest URL. Status 0: the server has carried every step.
-func runLoadtest(c call) int {
-	args, rest, err := splitLoad(c.args)
-	var at *url.URL
-	if err == nil {
-		at, err = serverAt(args.at)
+// target reads the server's address from the positional arguments.
+func (a *loadArgs) target(args []string) (*url.URL, error) {
+	switch {
+	case len(args) == 0 || args[0] == "":
+		return nil, errors.New("the server's URL is missing; write fjord loadtest https://n1.example.com:8080")
+	case len(args) > 1:
+		return nil, fmt.Errorf("unexpected argument %q", args[1])
 	}
+	a.at = args[0]
+	return serverAt(a.at)
+}
+
+// runLoadtest is fjord loadtest URL. Status 0: the server has carried every step.
+func runLoadtest(c call, args loadArgs) int {
+	at, err := args.target(c.args)
 	if err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord loadtest:", err)
 		return exitUsage
 	}
-	cfg, _, status, ok := load(c, "loadtest", rest)
+	cfg, _, ok := load(c)
 	if !ok {
-		return status
+		return exitFailure
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()

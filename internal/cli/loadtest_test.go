@@ -57,20 +57,21 @@ func TestLoadtestWords(t *testing.T) {
 		args []string
 		want string
 	}{
-		{nil, "where is the server?"},
-		{[]string{"--people=many", "x:1"}, `--people=many: "many" is no number of people`},
-		{[]string{"--loss=200%", "x:1"}, `"200%" is no share in percent`},
-		{[]string{"--rooms=0", "x:1"}, `"0" is no number from 1 on`},
-		{[]string{"--time=soon", "x:1"}, `"soon" is no time`},
-		{[]string{"a:1", "b:1"}, `"b:1" is one address too many`},
-		{[]string{"--plot", "a:1"}, "into which file?"},
+		{nil, "the server's URL is missing"},
+		{[]string{"--people=many", "x:1"}, `"many" for flag -people: want numbers of viewers`},
+		{[]string{"--loss=200%", "x:1"}, `"200%" for flag -loss: want a percentage`},
+		{[]string{"--rooms=0", "x:1"}, `"0" for flag -rooms: want a whole number of at least 1`},
+		{[]string{"--time=soon", "x:1"}, `"soon" for flag -time: want a time`},
+		{[]string{"a:1", "b:1"}, `unexpected argument "b:1"`},
+		{[]string{"--plot", "--json", "a:1"}, "the file is missing; write --plot=load.svg"},
 	} {
 		status, _, stderr := (&toolLab{}).fjord(append([]string{"loadtest"}, c.args...)...)
 		if status != exitUsage || !strings.Contains(stderr, c.want) {
 			t.Errorf("%q: status %d, %s", c.args, status, stderr)
 		}
 	}
-	args, _, err := splitLoad([]string{"--people=20, 80;200", "--loss=2.5", "--time=30", "n1:8080"})
+	var args loadArgs
+	err := errors.Join(args.people("20, 80;200"), args.loss("2.5"), args.time("30"))
 	if err != nil || len(args.load.People) != 3 || args.load.Loss != 0.025 || args.load.Window.Seconds() != 30 {
 		t.Errorf("%+v, %v", args, err)
 	}

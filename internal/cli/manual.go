@@ -5,59 +5,71 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/cpuguy83/go-md2man/v2/md2man"
+	docs "github.com/urfave/cli-docs/v3"
+	urfave "github.com/urfave/cli/v3"
+
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/epmd"
 )
 
-// runMan prints the manual page, in the man macros. It carries no date, so
-// that the same source makes the same page.
+const manDescription = `Fjord serves WebRTC rooms, alone or as a member of an Erlang cluster. It is a drop-in replacement for Fishjam 0.6.
+Without a command it runs the server. The server is configured by variables, or by flags of the same names.
+Without **FJ_SERVER_API_TOKEN** it starts in development mode: token "development", port 5002, loopback only.`
+
+const manEnd = `
+# EXIT STATUS
+
+0: success, or the server has shut down on request. 1: a failure, an invalid setting or an unknown flag. 2: any other invalid command line.
+
+# SIGNALS
+
+SIGTERM and SIGINT stop the server after it has drained for at most **FJ_DRAIN_TIMEOUT**. A second signal ends the remaining rooms at once.
+
+# SEE ALSO
+
+github.com/fjord-media/fjord
+`
+
+// runMan prints the manual page. It has no date, so that builds are reproducible.
 func runMan(c call) int {
-	writeManual(c)
+	page, err := manual(c.version)
+	if err == nil {
+		_, err = c.stdout.Write(page)
+	}
+	if err != nil {
+		_, _ = fmt.Fprintln(c.stderr, "fjord man:", err)
+		return exitFailure
+	}
 	return exitOK
 }
 
-func writeManual(c call) {
-	p := func(format string, args ...any) { _, _ = fmt.Fprintf(c.stdout, format, args...) }
-	p(".TH FJORD 1 \"\" \"Fjord %s\" \"Fjord\"\n", roff(c.version))
-	p(".SH NAME\nfjord \\- media server cluster over Erlang distribution\n")
-	p(".SH SYNOPSIS\n.B fjord\n.RI [ command ]\n.RI [ arguments ]\n")
-	p(".SH DESCRIPTION\nFjord serves WebRTC rooms, alone or as a member of an Erlang cluster. It takes the place of Fishjam 0.6.\n")
-	p("Without a command it runs the server. The server is configured by variables, or by flags of the same names.\n")
-	p("Without\n.B FJ_SERVER_API_TOKEN\nit starts in development mode: token \"development\", port 5002, loopback only.\n")
-	p(".SH COMMANDS\n")
-	for _, c := range commands() {
-		p(".TP\n.B %s\n%s\n", roff(strings.TrimSpace(c.name+" "+c.args)), roff(c.summary))
-		if own := ownFlags(c.name); len(own) > 0 {
-			p(".RS\n")
-			for _, f := range own {
-				p(".TP\n.B %s\n%s\n", roff(f.String()), roff(f.doc))
-			}
-			p(".RE\n")
-		}
+// manual lists the commands with their own flags only. The variables' flags, which most
+// commands share, follow once.
+func manual(version string) ([]byte, error) {
+	root := &urfave.Command{Name: "fjord", Usage: summary, UsageText: "fjord [command] [arguments]", Description: manDescription}
+	for _, cmd := range append(commands(), command{name: "completion", args: completionShells, summary: completionSummary}) {
+		root.Commands = append(root.Commands, &urfave.Command{Name: strings.TrimSpace(cmd.name + " " + cmd.args), Usage: cmd.summary, Flags: cmd.flags})
 	}
-	p(".SH VARIABLES\nA flag wins over its variable. Other users of the machine can read flags: keep secrets in variables or files.\n")
+	text, err := docs.ToMarkdown(root)
+	if err != nil {
+		return nil, err
+	}
+	title := fmt.Sprintf("%% FJORD 1 \"\" \"Fjord %s\" \"Fjord\"\n\n", version)
+	return md2man.Render([]byte(title + text + manVariables() + "\n# EPMD\n\n```\n" + epmd.Usage() + "```\n" + manEnd)), nil
+}
+
+func manVariables() string {
+	var text strings.Builder
+	text.WriteString("\n# VARIABLES\n\nA flag overrides its variable. Other users of the machine can read flags: keep secrets in variables or files.\n")
 	var group config.Group
 	for _, v := range config.Variables() {
 		if v.Group != group {
 			group = v.Group
-			p(".SS %s\n", roff(string(group)))
+			fmt.Fprintf(&text, "\n## %s\n", group)
 		}
-		p(".TP\n.BR %s \", \" \\-\\-%s\n%s\n.br\nType: %s. Default: %s.\n", roff(v.Name), roff(v.Flag()), markedRoff(v.Doc), markedRoff(v.Type), markedRoff(v.Default))
+		fmt.Fprintf(&text, "\n**%s**, **--%s**\n: %s Type: %s. Default: %s.\n", v.Name, v.Flag(), v.Doc, v.Type, v.Default)
 	}
-	p(".SH PORT MAPPER\n.nf\n%s.fi\n", roff(epmd.Usage()))
-	p(".SH EXIT STATUS\n0: done, or the server has ended as it was told. 1: something went wrong. 2: the command line was not understood.\n")
-	p(".SH SIGNALS\nSIGTERM and SIGINT end the server, after the calls that\n.B FJ_DRAIN_TIMEOUT\nleaves time for; a second one ends them at once.\n")
-	p(".SH SEE ALSO\nhttps://github.com/fjord\\-media/fjord\n")
-}
-
-// roff escapes text for troff: no line of it is taken for a request.
-func roff(text string) string {
-	text = strings.NewReplacer(`\`, `\e`, "-", `\-`).Replace(text)
-	return regexp.MustCompile(`(?m)^([.'])`).ReplaceAllString(text, `\&$1`)
-}
-
-// markedRoff sets what stands between backticks in bold.
-func markedRoff(text string) string {
-	text = regexp.MustCompile(`\[([^\]]*)\]\([^)]*\)`).ReplaceAllString(text, "$1") // links
-	return regexp.MustCompile("`([^`]*)`").ReplaceAllString(roff(text), `\fB$1\fR`)
+	// Links point to other pages of the docs, which a manual page cannot reach.
+	return regexp.MustCompile(`\[([^\]]*)\]\([^)]*\)`).ReplaceAllString(text.String(), "$1")
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
@@ -12,8 +13,8 @@ import (
 
 // runNodes prints the nodes that a node is connected to, one a line: those of
 // its nodes(), then the hidden ones, marked. The tool itself is left out.
-func runNodes(c call) int {
-	return runTool(c, tool{
+func runNodes(c call, timeout time.Duration) int {
+	return runTool(c, timeout, tool{
 		name: "nodes", usage: "[flags] [--timeout=5s] NODE", least: 1, most: 1,
 		run: func(ctx context.Context, n *node.Node, words []string) error {
 			return printNodes(ctx, c.stdout, n, words[0])

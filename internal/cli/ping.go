@@ -11,21 +11,16 @@ import (
 
 // runPing is net_adm:ping/1 for operators without Erlang: a hidden node of a
 // moment connects with the configured cookie and name mode.
-func runPing(c call) int {
-	args, err := splitTool(c.args)
-	if err != nil {
-		_, _ = fmt.Fprintln(c.stderr, "fjord ping:", err)
-		return exitUsage
-	}
-	cfg, _, status, ok := load(c, "ping", args.flags)
+func runPing(c call, timeout time.Duration) int {
+	cfg, _, ok := load(c)
 	if !ok {
-		return status
+		return exitFailure
 	}
-	if len(args.words) != 1 {
+	if len(c.args) != 1 {
 		_, _ = fmt.Fprintln(c.stderr, "Usage: fjord ping [flags] [--timeout=5s] NODE")
 		return exitUsage
 	}
-	if err := ping(cfg, args.words[0], args.timeout); err != nil {
+	if err := ping(cfg, c.args[0], timeout); err != nil {
 		_, _ = fmt.Fprintf(c.stdout, "pang\n")
 		_, _ = fmt.Fprintln(c.stderr, "fjord ping:", err)
 		return exitFailure

@@ -7,22 +7,30 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
+
+	urfave "github.com/urfave/cli/v3"
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/diagnostics"
 )
 
+func portsCommand() command {
+	var asJSON bool
+	return command{
+		name: "ports", args: "[flags]", summary: "list the ports to open, and for whom",
+		flags: []urfave.Flag{switchFlag("json", "print JSON", &asJSON)}, uses: allVariables, run: func(c call) int { return runPorts(c, asJSON) },
+	}
+}
+
 // runPorts lists the ports of the server on this machine, or those that the
 // configuration would open when none runs.
-func runPorts(c call) int {
-	args := slices.DeleteFunc(slices.Clone(c.args), func(arg string) bool { return arg == "--json" || arg == "-json" })
-	cfg, _, status, ok := load(c, "ports", args)
+func runPorts(c call, asJSON bool) int {
+	cfg, _, ok := load(c, c.args...)
 	switch {
 	case !ok:
-		return status
-	case len(args) < len(c.args):
+		return exitFailure
+	case asJSON:
 		return printJSON(c.stdout, portsHere(c, cfg))
 	}
 	return listPorts(c, cfg)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
@@ -12,9 +13,9 @@ import (
 
 // runRPC is erpc:call/4 for operators without Erlang. ARGS is a list in Erlang
 // syntax; the result is printed as the Erlang shell prints it, on one line.
-func runRPC(c call) int {
+func runRPC(c call, timeout time.Duration) int {
 	var request rpcRequest
-	return runTool(c, tool{
+	return runTool(c, timeout, tool{
 		name: "rpc", usage: "[flags] [--timeout=5s] NODE MODULE FUNCTION ['[ARG, …]']", least: 3, most: 4,
 		check: func(words []string) (err error) {
 			request, err = parseRPC(words[1:])

@@ -2,9 +2,9 @@ package cli
 
 // runConfig checks the configuration and prints what is in effect.
 func runConfig(c call) int {
-	cfg, notes, status, ok := load(c, "config", c.args)
+	cfg, notes, ok := load(c, c.args...)
 	if !ok {
-		return status
+		return exitFailure
 	}
 	printNotes(c, notes)
 	if err := cfg.Print(c.stdout); err != nil {

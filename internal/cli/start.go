@@ -12,9 +12,9 @@ import (
 // runServe reads the configuration, starts the log, and runs the server until
 // it fails or a signal ends it.
 func runServe(c call) int {
-	cfg, notes, status, ok := load(c, "serve", c.args)
+	cfg, notes, ok := load(c, c.args...)
 	if !ok {
-		return status
+		return exitFailure
 	}
 	log, err := logx.New(logx.Options{Writer: c.stdout, JSON: cfg.StructuredLogging, Level: cfg.LogLevel, Queued: true})
 	if err != nil {

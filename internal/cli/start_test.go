@@ -49,7 +49,7 @@ func TestServeLogsItsConfigurationAndEndsOnSIGTERM(t *testing.T) {
 	var stdout, stderr output
 	status := make(chan int, 1) // one answer
 	go func() {
-		status <- runServe(call{stdout: &stdout, stderr: &stderr, sys: sys, getenv: func(string) string { return "" }})
+		status <- dispatch([]string{"fjord"}, call{stdout: &stdout, stderr: &stderr, sys: sys, getenv: func(string) string { return "" }})
 	}()
 	started := time.Now()
 	for !strings.Contains(stdout.String(), "Development mode") {

@@ -129,33 +129,6 @@ func TestNodesMarksHiddenNodes(t *testing.T) {
 	}
 }
 
-func TestSplitTool(t *testing.T) {
-	for _, c := range []struct {
-		args    []string
-		flags   int
-		words   int
-		timeout time.Duration // 0: refused
-	}{
-		{nil, 0, 0, toolTimeout},
-		{[]string{"--timeout=2", "a"}, 0, 1, 2 * time.Second},
-		{[]string{"-timeout=150ms", "--dist-cookie=x", "a", "--b"}, 1, 2, 150 * time.Millisecond},
-		{[]string{"--timeout", "a"}, 0, 0, 0},
-		{[]string{"--timeout=0"}, 0, 0, 0},
-		{[]string{"--timeout=-1s"}, 0, 0, 0},
-	} {
-		a, err := splitTool(c.args)
-		if c.timeout == 0 {
-			if err == nil {
-				t.Errorf("%q is taken", c.args)
-			}
-			continue
-		}
-		if err != nil || len(a.flags) != c.flags || len(a.words) != c.words || a.timeout != c.timeout {
-			t.Errorf("%q: %+v, %v", c.args, a, err)
-		}
-	}
-}
-
 func TestExceptions(t *testing.T) {
 	for _, c := range []struct{ class, reason, stack, want string }{
 		{"error", "undef", "[{foo,bar,[1],[]}]", "** exception error: undefined function foo:bar/1"},

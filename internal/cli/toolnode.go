@@ -16,43 +16,6 @@ import (
 	"github.com/fjord-media/fjord/node"
 )
 
-// toolArgs are the arguments of a tool that talks to a node: first flags, then
-// words.
-type toolArgs struct {
-	flags   []string
-	words   []string
-	timeout time.Duration // --timeout=5s, or a number of seconds
-}
-
-// splitTool takes the arguments of a tool apart. --timeout is the tool's own
-// flag, all others are the configuration's.
-func splitTool(args []string) (toolArgs, error) {
-	a := toolArgs{timeout: toolTimeout}
-	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
-		name, value, _ := strings.Cut(strings.TrimLeft(args[0], "-"), "=")
-		if name != "timeout" {
-			a.flags = append(a.flags, args[0])
-		} else if err := a.setTimeout(value); err != nil {
-			return a, err
-		}
-		args = args[1:]
-	}
-	a.words = args
-	return a, nil
-}
-
-func (a *toolArgs) setTimeout(text string) error {
-	d, err := time.ParseDuration(text)
-	if seconds, notSeconds := strconv.ParseUint(text, 10, 31); notSeconds == nil {
-		d, err = time.Duration(seconds)*time.Second, nil
-	}
-	if err != nil || d <= 0 {
-		return fmt.Errorf("--timeout=%s: want a positive time such as 5s or 500ms", text)
-	}
-	a.timeout = d
-	return nil
-}
-
 // withTool calls f with a node of a moment, through which a tool talks to
 // target. The node is hidden and nobody calls it back, so that the cluster does
 // not notice it; its name is of target's kind, short or long.
