@@ -184,7 +184,7 @@ func detailOf(n httpapi.ClusterNode) string {
 	text := ""
 	switch {
 	case n.State != "up" && n.Left:
-		text = "left in order"
+		text = "shut down gracefully"
 	case n.State != "up" && n.Detail != "":
 		text = n.Reason + ": " + n.Detail
 	case n.Usage != nil && !n.Refusing:

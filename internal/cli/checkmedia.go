@@ -60,7 +60,7 @@ func checkMedia(c call, cfg config.Config, address string) int {
 			_, _ = fmt.Fprintf(c.stdout, "FAILED  %s: %v\n", way, err)
 			continue
 		}
-		_, _ = fmt.Fprintf(c.stdout, "ok      %s: the first picture after %d ms\n", way, took.Milliseconds())
+		_, _ = fmt.Fprintf(c.stdout, "ok      %s: first video frame after %d ms\n", way, took.Milliseconds())
 	}
 	return status
 }
@@ -110,7 +110,7 @@ func (r *testRoom) end() {
 }
 
 // errNotOffered says that clients don't know of a port.
-var errNotOffered = errors.New("clients aren't told of it (FJ_WEBRTC_TURN_TLS_ADVERTISE)")
+var errNotOffered = errors.New("not advertised to clients (FJ_WEBRTC_TURN_TLS_ADVERTISE)")
 
 // offered says whether the server has named a port to a client, which it does in its first
 // answer to one that publishes.
@@ -168,7 +168,7 @@ func (r *testRoom) meet(ctx context.Context, p httpapi.Port) (took time.Duration
 			return 0, err
 		}
 		if viewer.Await(ctx, func() bool { return received().Keys > 0 }) != nil {
-			return 0, errors.New("packets arrive, but none that a decoder could begin with")
+			return 0, errors.New("packets arrive, but no keyframe")
 		}
 	}
 	return received().First.Sub(began), nil
@@ -205,8 +205,8 @@ func (r *testRoom) stuck(p httpapi.Port, sender, viewer *mediaclient.Socket) err
 	}
 	for _, s := range []*mediaclient.Socket{sender, viewer} {
 		if !s.Connected() {
-			return fmt.Errorf("The port answers, but no connection came about: it is %s", s.State())
+			return fmt.Errorf("The port answers, but the peer connection is in state %s", s.State())
 		}
 	}
-	return errors.New("Both clients are connected, but no picture has arrived. Look at the server's log.")
+	return errors.New("Both clients are connected, but no video has arrived. Check the server's log.")
 }

@@ -84,7 +84,7 @@ func serverAt(text string) (*url.URL, error) {
 	}
 	base, err := url.Parse(strings.TrimRight(text, "/"))
 	if err != nil || base.Hostname() == "" || base.Scheme != "http" && base.Scheme != "https" {
-		return nil, fmt.Errorf("%q is no address of a server; write --ports=https://n1.example.com:8080", text)
+		return nil, fmt.Errorf("%q is not a server address; write --ports=https://n1.example.com:8080", text)
 	}
 	return base, nil
 }
@@ -151,7 +151,7 @@ func callAt(ctx context.Context, method string, base *url.URL, path, token, body
 	case status == http.StatusUnauthorized:
 		return nil, fmt.Errorf("The server at %s refuses the token. Set FJ_SERVER_API_TOKEN to the server's, or use --server-api-token.", base.Host)
 	case status == http.StatusNotFound:
-		return nil, fmt.Errorf("The server at %s doesn't know %s: it is no Fjord node, or an older one.", base.Host, path)
+		return nil, fmt.Errorf("The server at %s doesn't know %s: it is an older Fjord node, or another program.", base.Host, path)
 	case status >= http.StatusMultipleChoices:
 		return nil, fmt.Errorf("The server at %s answers %s with status %d: %s", base.Host, path, status, answer)
 	}

@@ -48,13 +48,13 @@ func printNodes(ctx context.Context, w io.Writer, n *node.Node, target string) e
 func atomNames(t etf.Term) ([]string, error) {
 	list, ok := etf.AsList(t)
 	if !ok {
-		return nil, fmt.Errorf("%s is no list of names", etf.String(t))
+		return nil, fmt.Errorf("%s is not a list of names", etf.String(t))
 	}
 	names := make([]string, 0, len(list))
 	for _, element := range list {
 		name, ok := etf.AsAtom(element)
 		if !ok {
-			return nil, fmt.Errorf("%s is no name", etf.String(element))
+			return nil, fmt.Errorf("%s is not a node name", etf.String(element))
 		}
 		names = append(names, string(name))
 	}

@@ -69,7 +69,7 @@ func TestPortsOfAStranger(t *testing.T) {
 	status, stdout, stderr := l.fjord("check", "--ports="+api.URL+"/")
 	for _, want := range []string{
 		"for clients: No answer from " + ports[0].Reached + ". Is a firewall blocking it?",
-		"for clients: " + ports[1].Reached + " is no media port: it doesn't speak STUN",
+		"for clients: " + ports[1].Reached + " is not a media port: it doesn't speak STUN",
 		"closed  TCP " + strconv.Itoa(ports[2].Port) + ", for other nodes, which this machine is not.",
 		"?       UDP 45892, for other nodes: not tried",
 	} {
@@ -116,7 +116,7 @@ func TestPortsOfAnotherProtocol(t *testing.T) {
 			}()
 			at := listener.Addr().String()
 			err = tryPort(t.Context(), httpapi.Port{Name: "media_tcp", Protocol: "tcp"}, at)
-			if err == nil || err.Error() != at+" is no media port: it doesn't speak STUN" {
+			if err == nil || err.Error() != at+" is not a media port: it doesn't speak STUN" {
 				t.Error(err)
 			}
 			<-served

@@ -75,7 +75,7 @@ func atomWord(word string) (string, error) {
 	}
 	atom, ok := etf.AsAtom(term)
 	if !ok {
-		return "", fmt.Errorf("%s is no atom", word)
+		return "", fmt.Errorf("%s is not an atom", word)
 	}
 	return string(atom), nil
 }

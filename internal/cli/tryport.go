@@ -56,11 +56,11 @@ func silence(at net.Addr, err error) error {
 	case at.Network() == "tcp":
 		// Something has taken the connection. Whether other servers then wait, object or
 		// close depends on what the random request happens to look like to them.
-		return fmt.Errorf("%s is no media port: %w", at, transport.ErrNoSTUN)
+		return fmt.Errorf("%s is not a media port: %w", at, transport.ErrNoSTUN)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return &unreachableError{fmt.Sprintf("No answer from %s. Is a firewall blocking it?", at), err}
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return &unreachableError{fmt.Sprintf("Nothing listens at %s. Does that address lead to the server?", at), err}
 	}
-	return fmt.Errorf("%s is no media port: %w", at, err)
+	return fmt.Errorf("%s is not a media port: %w", at, err)
 }

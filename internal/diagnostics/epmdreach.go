@@ -57,7 +57,7 @@ func unansweredName(ctx context.Context, node string, port int) (host string, at
 	_, given, _ := strings.Cut(node, "@")
 	own, _ := os.Hostname() // without one there is nothing to look up
 	for _, host := range slices.Compact([]string{given, own}) {
-		found, _ := Addresses(ctx, host) // as long as it does not resolve, nobody uses it
+		found, _ := Addresses(ctx, host) // no program uses a name that does not resolve
 		for _, addr := range found {
 			ours := addr.IsLoopback() || slices.Contains(ownAddresses(), addr)
 			if ours && refusedAtAll(ctx, []netip.Addr{addr}, port) {

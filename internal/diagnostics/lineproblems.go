@@ -29,7 +29,7 @@ func mediaProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	if n := len(silent); n > 0 {
 		list = append(list, overview.Problem{
 			Severity: overview.SeverityError, Kind: overview.KindNoMedia,
-			Text: fmt.Sprintf("No sound or picture arrives from %s of %d: %s.", overview.Count(n, "peer"), len(m.peers), named(silent[0])),
+			Text: fmt.Sprintf("No audio or video arrives from %s of %d: %s.", overview.Count(n, "peer"), len(m.peers), named(silent[0])),
 			Fix:  "Open the media port for clients. To see what is blocked, run `fjord check --ports=" + s.apiURL() + "` on a client's machine.",
 		})
 	}
@@ -43,7 +43,7 @@ func mediaProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	if m.delays >= slowFor {
 		list = append(list, overview.Problem{
 			Severity: overview.SeverityError, Kind: overview.KindOverload,
-			Text: fmt.Sprintf("Forwarding takes up to %.0f ms: the processors are short.", m.delay*1000),
+			Text: fmt.Sprintf("Forwarding takes up to %.0f ms: the CPU is overloaded.", m.delay*1000),
 			Fix:  "Add a node, and set FJ_MAX_FORWARDED_TRACKS so that this one takes fewer rooms.",
 		})
 	}

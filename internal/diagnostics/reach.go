@@ -11,17 +11,17 @@ import (
 func ReachWarnings(cfg config.Config) (list []string) {
 	host := HostOf(cfg.Host)
 	if addr, err := netip.ParseAddr(host); err == nil && addr.IsUnspecified() {
-		list = append(list, "clients are told to connect to "+cfg.Host+", which is no address of a server: set FJ_HOST to the host and port where they reach this one")
+		list = append(list, "the server advertises "+cfg.Host+", which clients cannot connect to: set FJ_HOST to the host and port where they reach this one")
 	}
 	if !cfg.WebRTC.Used || IsLoopback(cfg.IP.String()) && IsLoopback(host) {
 		return list
 	}
 	switch told, listens := cfg.WebRTC.TurnIP.Unmap(), cfg.WebRTC.TurnListenIP.Unmap(); {
 	case told.IsLoopback() || told.IsUnspecified():
-		list = append(list, "clients on other machines will have no sound and no picture, because they are told to send media to "+told.String()+
+		list = append(list, "clients on other machines will have no audio and no video, because the advertised media address is "+told.String()+
 			": set FJ_WEBRTC_TURN_IP to the address where they reach this server, and FJ_WEBRTC_TURN_LISTEN_IP to 0.0.0.0")
 	case listens.IsLoopback():
-		list = append(list, "clients on other machines will have no sound and no picture, because the media port is open on "+listens.String()+
+		list = append(list, "clients on other machines will have no audio and no video, because the media port is open on "+listens.String()+
 			" only: set FJ_WEBRTC_TURN_LISTEN_IP to 0.0.0.0")
 	}
 	return list

@@ -20,7 +20,7 @@ type Inputs struct {
 	Config  config.Config
 	Version string
 	Started time.Time
-	// Cluster is a function because a cluster needs Questions before it can start.
+	// Cluster is a function because a cluster needs the request handlers before it can start.
 	Cluster  func() *cluster.Cluster
 	Node     *node.Node // nil without distribution
 	Rooms    *room.Local
@@ -50,8 +50,8 @@ func New(in Inputs) *Reporter {
 // Run samples the node's load and its peers' connection quality until ctx ends.
 func (s *Reporter) Run(ctx context.Context) error { return s.measurer.run(ctx) }
 
-// Questions are the handlers for requests from the Reporters of other nodes.
-func (s *Reporter) Questions() cluster.Questions {
+// Handlers serve requests from the Reporters of other nodes.
+func (s *Reporter) Handlers() cluster.Questions {
 	return cluster.Questions{
 		questionOverview: overviews{s}.answer,
 		questionRooms:    roomPages{s}.answer,

@@ -53,7 +53,7 @@ func (f *frontend) ffmpeg() string {
 	}
 	path, err := exec.LookPath(name)
 	if err != nil {
-		f.server.main.Warn("ffmpeg isn't installed: HLS streams show one picture at a time. Install it, or set FJ_FFMPEG to its path or to `off`")
+		f.server.main.Warn("ffmpeg isn't installed: HLS streams show one video track at a time. Install it, or set FJ_FFMPEG to its path or to `off`")
 		return ""
 	}
 	return path

@@ -77,7 +77,7 @@ func distAllow(d config.Dist) func(string, netip.Addr) bool {
 // loopback (that of its host name, on many systems) can be called by nobody.
 func warnOfAddress(d config.Dist, n *node.Node, log *slog.Logger) {
 	if d.NamedByAddress() && n.OnLoopback() {
-		log.Warn("this node is named by an address on loopback, so other machines cannot link up with it: register its address "+
+		log.Warn("this node is named by an address on loopback, so other machines cannot connect to it: register its address "+
 			"under the name that is looked up, or set FJ_DIST_NODE_NAME to a name@address", "node", n.Name())
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 // questions are what this node answers other Fjord nodes.
 func (s *server) questions() cluster.Questions {
-	questions := s.reporter.Questions()
+	questions := s.reporter.Handlers()
 	questions[questionEndOffer] = s.answerEndOffer
 	maps.Copy(questions, s.archive.Own.Handlers())
 	return questions

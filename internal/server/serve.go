@@ -66,7 +66,7 @@ type server struct {
 	archive   *archive.Archive
 }
 
-// Serve runs the server until it is told to stop, a listener fails or the
+// Serve runs the server until signals stop it, a listener fails or the
 // supervisor tree gives up.
 func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger) (err error) {
 	ctx := signals.Graceful

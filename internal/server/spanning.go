@@ -65,7 +65,7 @@ func (m spanningMetrics) Collect(out chan<- prometheus.Metric) {
 	}
 	put("fjord_rooms_spanning", "Rooms in which this node takes part with other nodes.", float64(status.SharedRooms), nil)
 	put("fjord_takeovers_total", "Rooms taken over from lost nodes.", float64(status.Takeovers), nil)
-	put("fjord_takeover_seconds_total", "Time from a lost node's last sign of life to the takeover, summed over its rooms.", status.TakeoverTime.Seconds(), nil)
+	put("fjord_takeover_seconds_total", "Time from a lost node's last heartbeat to the takeover, summed over its rooms.", status.TakeoverTime.Seconds(), nil)
 	put("fjord_webhook_held", "Notifications held back until a lost node is proven dead or another node has sent older ones.", float64(status.HeldWebhooks), nil)
 	states := map[string]float64{overview.LinkUp: 0, overview.LinkDown: 0}
 	for _, t := range status.Trunks {

@@ -34,7 +34,7 @@ func TestUpgradeGate(t *testing.T) {
 
 	nodes[0].Signal(t, syscall.SIGTERM)
 	nodes[0].WaitExit(t, 10*time.Second)
-	expect("a node has left in order", 0, "left in order")
+	expect("a node has left in order", 0, "shut down gracefully")
 	f4 := w.fjord("f4@localhost", "FJ_DIST_NODES", "f2@localhost")
 	testkit.WaitMesh(t, 5*time.Second, nodes[1], nodes[2], f4)
 	expect("it was replaced", 0, "3 members")

@@ -35,7 +35,7 @@ func TestFaultsAreNamed(t *testing.T) {
 			want: `error on f1@192\.0\.2\.1: The name server 192\.0\.2\.2:53 doesn't answer\. It was asked for n2\.example\.com\.\n +Check the name servers in /etc/resolv\.conf`},
 		"a full disk": {under: []string{"sh", "-c", tmpfs, t.TempDir()}, one: map[string]string{"FJ_RESOURCES_BASE_PATH": ""},
 			want: `error on f1@192\.0\.2\.1: The disk with .* is full: [01] MB are left\.\n +Delete`},
-		"no address for media": {want: `error on f1@192\.0\.2\.1: Clients on other machines will have no sound and no picture.*\n +Set FJ_WEBRTC_TURN_IP`},
+		"no address for media": {want: `error on f1@192\.0\.2\.1: Clients on other machines will have no audio and no video.*\n +Set FJ_WEBRTC_TURN_IP`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -101,7 +101,7 @@ func TestBadLinesAreNamed(t *testing.T) {
 		_, err := call.Try(people, f.API, testkit.Token, 30*time.Second)
 		tried <- err
 	}()
-	says(`error: No sound or picture arrives from 2 peers of 2: peer .*\n  .* run .fjord check --ports=http://192\.0\.2\.1:8080. on a client's machine\.\n`)
+	says(`error: No audio or video arrives from 2 peers of 2: peer .*\n  .* run .fjord check --ports=http://192\.0\.2\.1:8080. on a client's machine\.\n`)
 	if err := <-tried; err == nil {
 		t.Error("the call worked")
 	}

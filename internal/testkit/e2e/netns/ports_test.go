@@ -69,7 +69,7 @@ func TestCallFromElsewhere(t *testing.T) {
 			t.Fatalf("%v\n%s", err, out)
 		}
 	}
-	look(true, "ok      API, at n1.test:8080\n", "ok      media over UDP, at 192.0.2.1:50000: the first picture after ",
+	look(true, "ok      API, at n1.test:8080\n", "ok      media over UDP, at 192.0.2.1:50000: first video frame after ",
 		"ok      media over TCP, at 192.0.2.1:3478: the first", "ok      media over TLS, at n1.test:3479: the first")
 	people.Nft("add table inet cut\nadd chain inet cut in { type filter hook input priority 0; }\nadd rule inet cut in meta l4proto udp drop\n")
 	look(false, "FAILED  media over UDP, at 192.0.2.1:50000: No answer from 192.0.2.1:50000. Is a firewall blocking it?\n", "ok      media over TCP")
