@@ -53,7 +53,7 @@ func (s *session) sendMessage(e signal.SendMessage) string {
 		return signal.MessageNotPermitted
 	case len(e.Message) > signal.MaxMessage:
 		return signal.MessageTooLarge
-	case !p.room.engine.messages.take(sender{p.room.id, p.id}, cost, now) || !p.allowance.take(cost, now):
+	case !p.room.engine.messages.take(sender{p.room.id, p.id}, cost, now) || !p.limiter.AllowN(now, cost):
 		return signal.MessageTooFast
 	case !p.room.Send(Message{From: p.id, To: e.To, JSON: e.Message}):
 		return signal.MessageNoReceiver

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 // refillTime is how long the token bucket takes to refill.
@@ -13,7 +15,7 @@ const refillTime = metadataBurst / metadataRate * time.Second
 // one connection only, and this node's part of a spanning room may end with that connection.
 type messageRates struct {
 	mu      sync.Mutex
-	senders map[sender]allowance
+	senders map[sender]*rate.Limiter
 	sweptAt time.Time
 }
 
@@ -24,14 +26,14 @@ func (m *messageRates) take(from sender, n int, now time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.senders == nil {
-		m.senders = map[sender]allowance{}
+		m.senders = map[sender]*rate.Limiter{}
 	}
 	if now.Sub(m.sweptAt) > refillTime {
-		maps.DeleteFunc(m.senders, func(_ sender, a allowance) bool { return now.Sub(a.at) > refillTime })
+		maps.DeleteFunc(m.senders, func(_ sender, l *rate.Limiter) bool { return l.TokensAt(now) >= metadataBurst })
 		m.sweptAt = now
 	}
-	a := m.senders[from]
-	ok := a.take(n, now)
-	m.senders[from] = a
-	return ok
+	if m.senders[from] == nil {
+		m.senders[from] = newByteLimiter()
+	}
+	return m.senders[from].AllowN(now, n)
 }

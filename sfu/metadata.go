@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/fjord-media/fjord/sfu/signal"
 )
 
@@ -20,22 +22,8 @@ const (
 // together. Who joins is told of them four times.
 const maxTracksMetadata = 1 << 20
 
-// allowance is what a peer may still change. It is used on the peer's mailbox.
-type allowance struct {
-	spent float64 // bytes
-	at    time.Time
-}
-
-// take reports whether n bytes fit.
-func (a *allowance) take(n int, now time.Time) bool {
-	a.spent = max(0, a.spent-metadataRate*now.Sub(a.at).Seconds())
-	a.at = now
-	if a.spent+float64(n) > metadataBurst {
-		return false
-	}
-	a.spent += float64(n)
-	return true
-}
+// newByteLimiter returns the token bucket for one peer's metadata and messages.
+func newByteLimiter() *rate.Limiter { return rate.NewLimiter(metadataRate, metadataBurst) }
 
 // metadataOf are metadata from signal.DecodeRaw as the engine keeps them; the error says
 // why they are not taken.
@@ -44,7 +32,7 @@ func (p *Peer) metadataOf(given any) (any, error) {
 		return nil, err
 	}
 	raw, _ := given.(json.RawMessage) // else there are none
-	if !p.allowance.take(len(raw), time.Now()) {
+	if !p.limiter.AllowN(time.Now(), len(raw)) {
 		return nil, &signal.MetadataError{Reason: fmt.Sprintf("change too fast: at most %d bytes a second are allowed", metadataRate)}
 	}
 	if p.room.engine.rawMetadata {

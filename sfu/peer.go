@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"golang.org/x/time/rate"
+
 	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/signal"
@@ -47,12 +49,12 @@ type Peer struct {
 	send       func([]byte) // nil: no socket
 	session    *session     // nil: not connected
 	rules      Rules
-	allowance  allowance
+	limiter    *rate.Limiter // bytes of metadata and messages
 	complaints logx.Quota
 }
 
 func newPeer(r *Room, o PeerOptions) *Peer {
-	p := &Peer{id: o.ID, room: r, options: o, log: r.log.With("peer_id", o.ID), rules: Rules{Permissions: DefaultPermissions()}}
+	p := &Peer{id: o.ID, room: r, options: o, log: r.log.With("peer_id", o.ID), rules: Rules{Permissions: DefaultPermissions()}, limiter: newByteLimiter()}
 	p.box.tasks, p.box.delayed, p.box.name, p.box.failed = r.engine.tasks, &r.engine.delayed, "peer "+o.ID, p.crash
 	return p
 }
