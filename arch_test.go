@@ -107,7 +107,7 @@ func foreign() []rule {
 		{"ergo.services/ergo", []string{"internal/actor/..."}},
 		{"github.com/urfave", []string{"internal/cli"}},
 		{"go.uber.org/zap", []string{"internal/logx"}},
-		{"github.com/gin-gonic/gin", []string{"http", "http/internal/emptygin"}},
+		{"github.com/gin-gonic/gin", []string{"http", "internal/testkit/bench/emptygin"}},
 		{"github.com/bluenviron/gortsplib", []string{"internal/component/...", "internal/testkit/..."}},
 		{"github.com/bluenviron/mediacommon", []string{"internal/component/..."}},
 		{"github.com/thesyncim/gopus", []string{"internal/component/sound", "internal/component/file"}},
