@@ -75,7 +75,9 @@ soak: deps build ## the long forms, against OTP 23, 25, 27 and 29: about two hou
 	roots=$$(internal/testkit/otp/trees.sh 23 27 29) && eval "export $$roots" && \
 	  FJORD_SOAK=1 FJORD_OTP_ROOTS="25=$$(command -v erl) $$FJORD_OTP_ROOTS" $(SUITES) interop mixed netns image e2e media components browser rest
 
-lint: bin/tools/staticcheck-$(STATICCHECK_VERSION) ## gofmt, go vet, staticcheck; tsc and Biome for the browser code
+lint: bin/tools/staticcheck-$(STATICCHECK_VERSION) ## gofmt, go vet, staticcheck; tsc and Biome for the browser code; the terms and links of the docs
+	scripts/lint-words.sh
+	CGO_ENABLED=0 $(GO) test -trimpath -tags $(TAGS) -count=1 -run '^TestDocumentedLinks$$' ./internal/testkit
 	scripts/client.sh lint
 	@unformatted=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go')); [ -z "$$unformatted" ] || { echo "not gofmt-ed:"; echo "$$unformatted"; exit 1; }
 	$(GO) vet -tags $(TAGS),interop,e2e,bench ./...

@@ -17,6 +17,7 @@ needs=(
   "more|the client SDKs and our pages in Firefox|firefox-esr"
   "more|the image and the compose files on a Docker engine|docker.io docker-compose iptables"
   "more|OTP's own test suite of the port mapper|erlang-dev erlang-common-test erlang-tools xz-utils"
+  "more|make lint|python3"
   "more|nodes behind a load balancer|haproxy"
   "more|phones|sip-tester baresip"
   "more|make race and make generate|gcc libc6-dev protobuf-compiler"
