@@ -75,7 +75,7 @@ linters:
         text: result 0 \(any\) is always nil
       - linters: # the answer to a websocket's handshake has no body to close
           - bodyclose
-        path: (_test\.go$|^internal/testkit/)
+        path: (_test\.go$|^internal/testkit/|^test/)
       - linters:
           - errcheck
         path: _test\.go$
@@ -90,7 +90,7 @@ linters:
           - gosec
           - revive
           - unparam
-      - path: ^(cmd|examples|config/internal|http/internal|internal/testkit)/
+      - path: ^(cmd|examples|config/internal|http/internal|internal/testkit|test)/
         linters:
           - forbidigo
 

@@ -49,12 +49,12 @@ fuzz: ## run every fuzz target for FUZZTIME (10s) each
 	FUZZTIME=$(FUZZTIME) scripts/fuzz.sh
 
 bench: build ## print the figures of a node: latencies, creations per second, memory, start-up
-	$(GO) test -tags $(TAGS),bench -count=1 -timeout 30m -v -run '^TestBench' ./internal/testkit/bench
+	$(GO) test -tags $(TAGS),bench -count=1 -timeout 30m -v -run '^TestBench' ./test/bench
 	@$(MAKE) --no-print-directory bench-quality
 
 bench-quality: build ## compare what browsers decode on bad networks with LiveKit (needs root)
 	@scripts/deps.sh test
-	internal/testkit/bench/quality/run.sh
+	test/bench/quality/run.sh
 
 interop: deps build ## tests against real BEAM nodes (FJORD_OTP_ROOTS chooses them) and OTP's own epmd_SUITE
 	$(SUITES) interop epmdsuite
@@ -68,7 +68,7 @@ compat: build ## what earlier versions offered still works: Go names, commands, 
 
 compat-pin: build ## add what is new to the lists that make compat checks, under VERSION=v1.0.0
 	@[ "$(origin VERSION)" = "command line" ] || { echo "usage: make compat-pin VERSION=v1.0.0"; exit 1; }
-	$(GO) test -tags $(TAGS),e2e -count=1 ./internal/testkit/compat -pin "$(VERSION)"
+	$(GO) test -tags $(TAGS),e2e -count=1 ./test/compat -pin "$(VERSION)"
 
 soak: deps build ## the long forms, against OTP 23, 25, 27 and 29: about two hours (makes Debian trees once; needs root)
 	FJORD_SOAK=1 $(GO) test -timeout 20m ./cluster/internal/replica

@@ -94,6 +94,7 @@ func rules() []rule {
 		{"internal/history", nil},
 		{"internal/logx", []string{"internal/logqueue"}},
 		{"internal/testkit/...", []string{"..."}},
+		{"test/...", []string{"..."}},
 		{"examples/...", []string{"beam", "node/...", "epmd"}},
 		{"release", nil}, // a module of its own
 		{"deploy", nil},  // likewise
@@ -107,15 +108,15 @@ func foreign() []rule {
 		{"ergo.services/ergo", []string{"internal/actor/..."}},
 		{"github.com/urfave", []string{"internal/cli"}},
 		{"go.uber.org/zap", []string{"internal/logx"}},
-		{"github.com/gin-gonic/gin", []string{"http", "internal/testkit/bench/emptygin"}},
-		{"github.com/bluenviron/gortsplib", []string{"internal/component/...", "internal/testkit/..."}},
+		{"github.com/gin-gonic/gin", []string{"http", "test/bench/emptygin"}},
+		{"github.com/bluenviron/gortsplib", []string{"internal/component/...", "internal/testkit/...", "test/..."}},
 		{"github.com/bluenviron/mediacommon", []string{"internal/component/..."}},
 		{"github.com/thesyncim/gopus", []string{"internal/component/sound", "internal/component/file"}},
 		{"github.com/emiago/sipgo", []string{"internal/component/sip"}},
 		{"github.com/minio/minio-go", []string{"internal/component/store"}},
 		{"github.com/tphakala/go-aac", []string{"internal/component/sound"}},
-		{"github.com/pion", []string{"sfu/...", "internal/component/...", "internal/logx", "internal/mediaclient", "internal/loadtest", "internal/testkit/..."}},
-		{"github.com/miekg/dns", []string{"cluster/internal/discovery", "internal/testkit/..."}},
+		{"github.com/pion", []string{"sfu/...", "internal/component/...", "internal/logx", "internal/mediaclient", "internal/loadtest", "internal/testkit/...", "test/..."}},
+		{"github.com/miekg/dns", []string{"cluster/internal/discovery", "internal/testkit/...", "test/..."}},
 	}
 }
 
@@ -249,7 +250,7 @@ func checkOwn(t *testing.T, f file, r rule, imported string) {
 		t.Errorf("%s imports %s; %s may import of ours: %s", f.path, folder, f.folder, orNothing(r.may))
 	}
 	forTests := anyMatches([]string{"internal/testkit/..."}, folder)
-	if forTests && !anyMatches([]string{"cmd/...", "examples/...", "internal/testkit/..."}, f.folder) {
+	if forTests && !anyMatches([]string{"cmd/...", "examples/...", "internal/testkit/...", "test/..."}, f.folder) {
 		t.Errorf("%s imports %s, which is for tests, cmd and examples", f.path, folder)
 	}
 	if matches("cmd/...", folder) {
@@ -313,7 +314,7 @@ func termFiles() []string {
 		"http/token",                           // the payload of Phoenix.Token
 		"internal/component/recording/raw.go",  // reports of raw recordings
 		"internal/cli",                         // fjord rpc
-		"examples/...", "internal/testkit/...",
+		"examples/...", "internal/testkit/...", "test/...",
 	}
 }
 
@@ -330,7 +331,7 @@ func checkTerms(t *testing.T, _ *token.FileSet, files []file) {
 func checkElixirNames(t *testing.T, set *token.FileSet, files []file) {
 	names := regexp.MustCompile(`Elixir\.[A-Z]`)
 	for _, f := range files {
-		if f.test || matches("internal/testkit/...", f.folder) || f.path == "cluster/internal/fishjam/dialect.go" ||
+		if f.test || anyMatches([]string{"internal/testkit/...", "test/..."}, f.folder) || f.path == "cluster/internal/fishjam/dialect.go" ||
 			f.path == "node/pubsub/names.go" || f.path == "node/etf/times.go" || f.path == "internal/component/recording/raw.go" || f.path == "examples/chat/broadcast.go" {
 			continue // tests play the other side
 		}

@@ -30,7 +30,7 @@ fi
 
 # browser installs the npm packages of the browser suite, outside the repository.
 browser() {
-  local source=internal/testkit/browser target=${FJORD_CACHE:-$HOME/.cache/fjord}/browser
+  local source=test/browser target=${FJORD_CACHE:-$HOME/.cache/fjord}/browser
   cmp -s "$source/package-lock.json" "$target/installed" && [ -d "$target/node_modules" ] && return
   echo "installing the client SDKs and drivers of browsers (npm) into $target"
   mkdir -p "$target"

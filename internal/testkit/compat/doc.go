@@ -1,7 +1,7 @@
 // Package compat holds a checkout against what earlier versions offered, so that
 // programs, scripts, dashboards and nodes that rely on it go on working.
 //
-// testdata has a folder for each version with lists, one thing a line:
+// test/compat/testdata has a folder for each version with lists, one thing a line:
 //
 //	go/*.go.txt    exported Go names with their exact types (package goapi)
 //	commands.txt   commands, and the flags of each with a value that it takes

@@ -41,7 +41,7 @@ var suites = map[string]suite{
 		takes: [3]time.Duration{150 * time.Second, 150 * time.Second},
 		// Many tests wait, so more packages than cores run; those that wait longest begin first.
 		flags:    []string{"-p=4", "-parallel=8"},
-		packages: []string{"./sfu", "./internal/testkit/rest", "./..."},
+		packages: []string{"./sfu", "./test/rest", "./..."},
 	},
 	"race": { // scripts/race.sh prepares race.mod
 		what: "unit tests under the race detector", packages: []string{"./..."}, timeout: "10m",
@@ -53,63 +53,63 @@ var suites = map[string]suite{
 		what: "against real BEAM nodes", tags: "interop", timeout: "10m", fresh: true, patient: true, rootOnly: "^TestNetSplit",
 		quick:    "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
 		takes:    [3]time.Duration{4 * time.Minute, 20 * time.Second, 4 * time.Minute},
-		packages: []string{"./node/...", "./epmd/...", "./internal/cli", "./examples/...", "./internal/testkit", "./internal/testkit/interop"},
+		packages: []string{"./node/...", "./epmd/...", "./internal/cli", "./examples/...", "./internal/testkit", "./test/interop"},
 	},
 	"epmdsuite": {
 		what: "OTP's own epmd_SUITE", tags: "interop", timeout: "12m", fresh: true, beside: true,
 		takes:    [3]time.Duration{5 * time.Minute, 0, 5 * time.Minute},
-		packages: []string{"./internal/testkit/epmdsuite"},
+		packages: []string{"./test/epmdsuite"},
 	},
 	"e2e": {
 		what: "the demo and the manual's recipes", tags: "e2e", timeout: "10m", fresh: true,
 		quick:    "TestDemo|TestDocsDevelopmentMode|TestDocsJoinABEAM",
 		takes:    [3]time.Duration{2 * time.Minute, 15 * time.Second, 2 * time.Minute},
-		packages: []string{"./internal/testkit/e2e"},
+		packages: []string{"./test/e2e"},
 	},
 	"compat": {
 		what: "what earlier versions offered", tags: "e2e", timeout: "5m", fresh: true,
-		packages: []string{"./internal/testkit/compat"},
+		packages: []string{"./test/compat"},
 	},
 	"browser": {
 		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^Test(Outages|Spanning)",
 		quick:    "TestTwoPeers",
 		takes:    [3]time.Duration{21 * time.Minute, 15 * time.Second, 21 * time.Minute},
-		packages: []string{"./internal/testkit/browser"},
+		packages: []string{"./test/browser"},
 	},
 	"mixed": {
 		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "20m", fresh: true, root: true,
 		quick:    "TestBalance",
 		takes:    [3]time.Duration{5 * time.Minute, 10 * time.Second, 5 * time.Minute},
-		packages: []string{"./internal/testkit/e2e/mixed"},
+		packages: []string{"./test/e2e/mixed"},
 	},
 	"media": {
 		what: "the media plane of the binary, with Pion clients", tags: "e2e", timeout: "10m", fresh: true, alone: true,
 		quick:    "TestPaths",
 		takes:    [3]time.Duration{time.Minute, 10 * time.Second, time.Minute},
-		packages: []string{"./internal/testkit/e2e/media"},
+		packages: []string{"./test/e2e/media"},
 	},
 	"components": {
 		what: "cameras, files and players, with ffmpeg", tags: "e2e", timeout: "10m", fresh: true, rootOnly: "^TestFullDisk",
 		quick:    "TestCameraToPlayers",
 		takes:    [3]time.Duration{time.Minute, 15 * time.Second, time.Minute},
-		packages: []string{"./internal/testkit/e2e/components"},
+		packages: []string{"./test/e2e/components"},
 	},
 	"netns": {
 		what: "clusters in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true,
 		quick:    "TestDocsSecondServer",
 		takes:    [3]time.Duration{time.Minute, 10 * time.Second, time.Minute},
-		packages: []string{"./internal/testkit", "./internal/testkit/e2e/netns"},
+		packages: []string{"./internal/testkit", "./test/e2e/netns"},
 	},
 	"rest": { // also among the unit tests, in the short form
 		what: "many requests, bad requests and many listeners at the REST interface", timeout: "10m", fresh: true, alone: true,
 		takes:    [3]time.Duration{time.Minute, 0, time.Minute},
-		packages: []string{"./internal/testkit/rest"},
+		packages: []string{"./test/rest"},
 	},
 	"image": {
 		what: "the image and the compose files on a Docker engine", tags: "e2e", timeout: "10m", fresh: true, root: true,
 		quick:    "TestImage",
 		takes:    [3]time.Duration{2 * time.Minute, time.Minute, time.Minute},
-		packages: []string{"./internal/testkit/e2e/image"},
+		packages: []string{"./test/e2e/image"},
 	},
 	"deploy": {
 		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, module: "deploy",
@@ -119,7 +119,7 @@ var suites = map[string]suite{
 	"release": {
 		what: "a release: the package in a fresh Debian system, the image", tags: "e2e", timeout: "20m", fresh: true, root: true,
 		takes:    [3]time.Duration{2 * time.Minute, 0, 2 * time.Minute},
-		packages: []string{"./internal/testkit/e2e/release"},
+		packages: []string{"./test/e2e/release"},
 	},
 }
 

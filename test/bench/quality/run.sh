@@ -2,7 +2,7 @@
 # Measures what browsers decode on bad networks, with Fjord and with LiveKit. See README.md.
 set -eu
 here=$(dirname "$(realpath "$0")")
-root=$(realpath "$here/../../../..")
+root=$(realpath "$here/../../..")
 cache=${FJORD_CACHE:-$HOME/.cache/fjord}
 export CACHE=$cache/bench-quality FJORD=${FJORD:-$root/bin/fjord} LIVEKIT=${LIVEKIT:-$cache/peers/livekit-server}
 [ "$(id -u)" = 0 ] || { echo "This benchmark creates network namespaces: run it as root." >&2; exit 2; }

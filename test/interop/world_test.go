@@ -85,7 +85,7 @@ var echoProgram = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	root := filepath.Join(dir, "..", "..", "..")
+	root := filepath.Join(dir, "..", "..")
 	path := filepath.Join(root, "build", "testkit", "echo")
 	aside := fmt.Sprintf("%s.%d", path, os.Getpid())
 	cmd := exec.Command("go", "build", "-trimpath", "-o", aside, "./examples/echo")

@@ -111,7 +111,7 @@ func skipAnswer(r *bufio.Reader, want []byte) error {
 func emptyGin(t *testing.T) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "emptygin")
-	build := exec.Command("go", "build", "-tags", "nomsgpack", "-o", program, "./internal/testkit/bench/emptygin")
+	build := exec.Command("go", "build", "-tags", "nomsgpack", "-o", program, "./test/bench/emptygin")
 	build.Dir = testkit.Root(t)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -10,7 +10,7 @@ import { launch, modules, require } from "./browsers.mjs";
 const esbuild = require("esbuild");
 
 const packages = {
-  fjord: fileURLToPath(new URL("../../../http/assets/client/fjord.js", import.meta.url)),
+  fjord: fileURLToPath(new URL("../../http/assets/client/fjord.js", import.meta.url)),
   "ts-client-0.5.0": "@fishjam-dev/ts-client", "ts-client-sdk-0.4.0": "sdk040", "ts-client-sdk-0.2.2": "sdk022",
 };
 

@@ -91,7 +91,7 @@ func startBridge(t *testing.T, browser, script string, host *testkit.Host) *brid
 	}
 	started := make(chan reply, 1)
 	b := &bridge{waiting: map[int]chan reply{0: started}}
-	b.cmd = exec.Command("node", filepath.Join(testkit.Root(t), "internal", "testkit", "browser", script))
+	b.cmd = exec.Command("node", filepath.Join(testkit.Root(t), "test", "browser", script))
 	b.cmd.Env = append(os.Environ(), "FJORD_BROWSER_MODULES="+folder, "FJORD_BROWSER="+browser, "FJORD_BROWSER_PROGRAM="+program)
 	b.cmd.Stderr = os.Stderr
 	b.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}

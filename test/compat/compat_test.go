@@ -174,7 +174,7 @@ func TestMessages(t *testing.T) {
 
 // TestServerEvents: the list has each media event that the server's own tests know.
 func TestServerEvents(t *testing.T) {
-	golden, err := os.ReadFile("../../../sfu/signal/testdata/server.golden")
+	golden, err := os.ReadFile("../../sfu/signal/testdata/server.golden")
 	if err != nil {
 		t.Fatal(err)
 	}
