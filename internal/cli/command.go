@@ -62,15 +62,18 @@ func dispatch(argv []string, c call) int {
 		}
 	}
 	p := &program{call: c, variables: config.Variables()}
-	p.root = p.tree()
-	if err := p.root.Run(context.Background(), append([]string{"fjord"}, normalize(c.args, p.variables)...)); err != nil {
+	args := normalize(c.args, p.variables)
+	p.root = p.tree(args[0])
+	if err := p.root.Run(context.Background(), append([]string{"fjord"}, args...)); err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord:", err)
 		return exitFailure
 	}
 	return p.status
 }
 
-func (p *program) tree() *urfave.Command {
+// tree declares all commands, but the variables' flags for the invoked one only: the server
+// keeps the tree in memory while it runs.
+func (p *program) tree(invoked string) *urfave.Command {
 	root := &urfave.Command{
 		Name: "fjord", Usage: summary, Writer: p.stdout, ErrWriter: p.stderr, CustomRootCommandHelpTemplate: rootHelp,
 		SkipFlagParsing: true, HideHelpCommand: true, EnableShellCompletion: true, ConfigureShellCompletionCommand: p.configureCompletion,
@@ -81,14 +84,18 @@ func (p *program) tree() *urfave.Command {
 		},
 	}
 	for _, cmd := range commands() {
-		root.Commands = append(root.Commands, p.subcommand(cmd))
+		sub := p.subcommand(cmd)
+		if cmd.name == invoked {
+			sub.Flags = slices.Concat(cmd.flags, variableFlags(cmd, p.variables))
+		}
+		root.Commands = append(root.Commands, sub)
 	}
 	return root
 }
 
 func (p *program) subcommand(cmd command) *urfave.Command {
 	sub := &urfave.Command{
-		Name: cmd.name, ArgsUsage: cmd.args, Usage: cmd.summary, Flags: slices.Concat(cmd.flags, variableFlags(cmd, p.variables)),
+		Name: cmd.name, ArgsUsage: cmd.args, Usage: cmd.summary,
 		Action: func(_ context.Context, parsed *urfave.Command) error {
 			c := p.call
 			c.args, c.settings = parsed.Args().Slice(), settingsOf(parsed, cmd, p.variables)
