@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -117,9 +118,24 @@ func (r *report) handle(e event, outputs map[string][]string, failedIn map[strin
 			r.test(e, outputs[key])
 			failedIn[e.Package] = failedIn[e.Package] || e.Action == "fail"
 			delete(outputs, key)
-		} else if e.Action == "fail" && !failedIn[e.Package] {
-			r.failed++ // did not build, or ended outside a test
+		} else if e.Action == "fail" {
+			r.unfinished(key, outputs)
+			if !failedIn[e.Package] {
+				r.failed++ // did not build, or ended outside a test
+				fmt.Fprint(r.out, strings.Join(outputs[key], ""))
+			}
+		}
+	}
+}
+
+// unfinished shows the tests of a package that have no result. After a timeout, the goroutine
+// dump is in their output.
+func (r *report) unfinished(pkg string, outputs map[string][]string) {
+	for _, key := range slices.Sorted(maps.Keys(outputs)) {
+		if test, ok := strings.CutPrefix(key, pkg); ok && test != "" {
 			fmt.Fprint(r.out, strings.Join(outputs[key], ""))
+			r.causes = append(r.causes, test+": did not finish\n")
+			delete(outputs, key)
 		}
 	}
 }

@@ -37,6 +37,11 @@ func TestReport(t *testing.T) {
 {"Action":"fail","Package":"p","Test":"TestA"}`,
 			want: "  a_test.go:1: wrong\n  b.go:2: ---- output\n\nTestA: a_test.go:1: wrong\n0 passed, 1 failed\n", code: 1,
 		},
+		"timed out": {
+			events: `{"Action":"output","Package":"p","Test":"TestA","Output":"panic: test timed out\n"}
+{"Action":"fail","Package":"p"}`,
+			want: "panic: test timed out\n\nTestA: did not finish\n0 passed, 1 failed\n", code: 1,
+		},
 		"does not build": {
 			events: `{"ImportPath":"p","Action":"build-output","Output":"p.go:1: bad\n"}
 {"Action":"output","Package":"p","Output":"FAIL\tp [build failed]\n"}
