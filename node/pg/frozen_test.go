@@ -21,6 +21,8 @@ func TestFrozenPeer(t *testing.T) {
 	lab.Within(t, limit, "known to the peer", func() bool { return frozen.members(atom("steady")) == one(p.Pid()) })
 
 	frozen.gate.Lock()
+	// The peer stops reading at its next pg message, which must precede the backlog.
+	join(t, sa, atom("first"), p.Pid())
 	// More than the link takes; pg's messages wait behind it.
 	if err := p.Post(tuple(atom("nobody"), atom("f@localhost")), make([]byte, 64<<20)); err != nil {
 		t.Fatal(err)
