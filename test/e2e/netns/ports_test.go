@@ -70,7 +70,7 @@ func TestCallFromElsewhere(t *testing.T) {
 		}
 	}
 	look(true, "ok      API, at n1.test:8080\n", "ok      media over UDP, at 192.0.2.1:50000: first video frame after ",
-		"ok      media over TCP, at 192.0.2.1:3478: the first", "ok      media over TLS, at n1.test:3479: the first")
+		"ok      media over TCP, at 192.0.2.1:3478: first video frame", "ok      media over TLS, at n1.test:3479: first video frame")
 	people.Nft("add table inet cut\nadd chain inet cut in { type filter hook input priority 0; }\nadd rule inet cut in meta l4proto udp drop\n")
 	look(false, "FAILED  media over UDP, at 192.0.2.1:50000: No answer from 192.0.2.1:50000. Is a firewall blocking it?\n", "ok      media over TCP")
 	if status, rooms, err := f.Do("GET", "/room", ""); err != nil || status != 200 || rooms != `{"data":[]}` {
