@@ -1,6 +1,7 @@
 package component
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -57,6 +58,14 @@ func (p *Problems) Report(part string, err error) {
 		}
 	}
 	p.show()
+}
+
+// ReportVideo shows why an output leaves out the video of an origin; nil clears that.
+func (p *Problems) ReportVideo(origin string, err error) {
+	if err != nil {
+		err = fmt.Errorf("video of %s is left out: %w", origin, err)
+	}
+	p.Report(origin, err)
 }
 
 // Disconnected replaces all problems with one of the part Connection. It does not log.

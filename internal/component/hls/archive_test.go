@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -117,6 +118,35 @@ func TestDamagedSourceIsReplaced(t *testing.T) {
 		if err := c.Stop(); err != nil || !strings.Contains(fmt.Sprint(bad.Property("problem")), problem) {
 			t.Errorf("%v; problem: %v", err, bad.Property("problem"))
 		}
+	}
+}
+
+// TestStreamContinuesAfterASplit: a drain queues the upload so far, and a second one begins.
+func TestStreamContinuesAfterASplit(t *testing.T) {
+	bucket := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
+	defer bucket.Close()
+	root, r := t.TempDir(), seatlab.NewRoom(t)
+	uploads := store.New(context.Background(), store.Options{Root: root})
+	defer uploads.Close(context.Background())
+	s3 := map[string]any{"endpoint": bucket.URL, "region": "us-east-1", "bucket": "media"}
+	source, c := r.NewSource("a"), r.Start("hls", Kind{Resources: root, Streams: &Streams{}, Uploads: uploads}, component.Options{"s3": s3})
+	stored := func(name string) string {
+		dir := filepath.Join(root, TemporaryFolder, "r", name)
+		testkit.Within(t, seatlab.Limit, name+" has a playlist", func() bool {
+			source.Frame(source.Elapsed(), seatlab.Keyframe())
+			time.Sleep(50 * time.Millisecond)
+			segments, _ := readStored(dir)
+			return len(segments) > 0
+		})
+		return dir
+	}
+	if err := os.WriteFile(filepath.Join(stored("hls"), "padding"), make([]byte, 8<<20), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	uploads.Deadline(time.Second)
+	stored("hls-2")
+	if waiting, err := uploads.Waiting(), c.Stop(); waiting != 1 || err != nil {
+		t.Errorf("%d uploads wait; %v", waiting, err)
 	}
 }
 

@@ -212,7 +212,7 @@ func (s *scaled) scale(ctx context.Context, w *watcher, t *sfu.Track) error {
 		s.mu.Unlock()
 	}
 	if err := wait(); err != nil && ctx.Err() == nil {
-		w.report(t, err)
+		w.problems.ReportVideo(t.Owner(), err)
 	}
 	return nil
 }

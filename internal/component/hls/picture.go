@@ -6,7 +6,6 @@ import (
 	_ "embed" // the picture of a room without one
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -170,21 +169,13 @@ func (w *watcher) watch(ctx context.Context, track *sfu.Track) error {
 				last, started = time.Now(), true
 				delete(w.damaged, track)
 			}
-			w.report(track, err)
+			w.problems.ReportVideo(track.Owner(), err)
 		}
 	}
 }
 
 // damagePenalty is how long other videos are preferred to one that was damaged.
 const damagePenalty = time.Minute
-
-// report shows why the video of a track is left out; nil clears that.
-func (w *watcher) report(track *sfu.Track, err error) {
-	if err != nil {
-		err = fmt.Errorf("video of %s is left out: %w", track.Owner(), err)
-	}
-	w.problems.Report(track.Owner(), err)
-}
 
 // usable leaves out recently damaged videos, unless there is no other.
 func (w *watcher) usable(tracks []*sfu.Track) []*sfu.Track {

@@ -201,9 +201,9 @@ func (f *film) addVideo(tap *sfu.Tap, unit [][]byte, sampled int64) error {
 	}
 	var problem error
 	if errors.Is(err, mp4.ErrDamaged) {
-		problem, err = fmt.Errorf("video of %s is left out: %w", tap.Track().Owner(), err), nil
+		problem, err = err, nil
 	}
-	f.recording.problems.Report(tap.Track().Owner(), problem)
+	f.recording.problems.ReportVideo(tap.Track().Owner(), problem)
 	return cmp.Or(err, f.main.err)
 }
 
