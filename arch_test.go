@@ -93,6 +93,7 @@ func rules() []rule {
 		{"internal/loadtest", []string{"internal/mediaclient", "internal/run", "internal/rawio"}},
 		{"internal/history", nil},
 		{"internal/logx", []string{"internal/logqueue"}},
+		{"internal/testkit/seed", nil},
 		{"internal/testkit/wait", nil}, // the tests of every package import it
 		{"internal/testkit/...", []string{"..."}},
 		{"test/...", []string{"..."}},

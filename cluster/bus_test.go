@@ -6,13 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
 
 // hearEach waits until all nodes know each other's PubSub.
 func hearEach(t *testing.T, all []*labNode) {
 	t.Helper()
-	within(t, 5*time.Second, "PubSub of all nodes", func() bool {
+	wait.For(t, "PubSub of all nodes", func() bool {
 		for _, x := range all {
 			if x.pubsub.Nodes() != len(all) {
 				return false
@@ -55,12 +56,12 @@ func TestNotificationsOfAllNodes(t *testing.T) {
 					want[j] += " own"
 				}
 			}
-			within(t, 2*time.Second, x.name+" hears of "+string(id), func() bool { return len(x.heard.events(id)) >= len(want) })
+			wait.For(t, x.name+" hears of "+string(id), func() bool { return len(x.heard.events(id)) >= len(want) })
 			if got := x.heard.events(id); !slices.Equal(got, want) {
 				t.Errorf("%s hears %q, want %q", x.name, got, want)
 			}
 		}
-		within(t, 3*time.Second, "reports", func() bool { return len(x.heard.reports()) == len(all) })
+		wait.For(t, "reports", func() bool { return len(x.heard.reports()) == len(all) })
 	}
 }
 
@@ -74,7 +75,7 @@ func TestRoomsOfALeavingNode(t *testing.T) {
 	if _, err := leaver.rooms.Create(t.Context(), room.Config{RoomID: "cut"}); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), slack*2*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	if err := leaver.rooms.StopAll(ctx, true); err != nil {
 		t.Fatal(err)
@@ -82,8 +83,8 @@ func TestRoomsOfALeavingNode(t *testing.T) {
 	leaver.stop()
 	stopNode(t, leaver.erl)
 	for _, x := range all[:2] {
-		within(t, time.Second, "told", func() bool { return len(x.heard.events("cut")) >= 2 })
-		within(t, 5*time.Second, "gone", func() bool { return !slices.Contains(x.Nodes(), leaver.name) })
+		wait.For(t, "told", func() bool { return len(x.heard.events("cut")) >= 2 })
+		wait.For(t, "gone", func() bool { return !slices.Contains(x.Nodes(), leaver.name) })
 		if got := x.heard.events("cut"); !slices.Equal(got, []string{"RoomCreated f3@localhost", "RoomCrashed f3@localhost"}) {
 			t.Errorf("%s hears %q", x.name, got)
 		}
@@ -108,14 +109,14 @@ func TestRoomsOfADeadNode(t *testing.T) {
 		}
 	}
 	for _, x := range all[:3] {
-		within(t, 2*time.Second, "known", func() bool { return len(x.heard.events("hooked"))+len(x.heard.events("plain")) == 2 })
+		wait.For(t, "known", func() bool { return len(x.heard.events("hooked"))+len(x.heard.events("plain")) == 2 })
 	}
 	dead.cancel() // it dies: nothing of it notices anything
 	stopNode(t, dead.erl)
 	for _, x := range all[:3] {
-		within(t, 5*time.Second, "announced", func() bool { return len(x.heard.events("hooked"))+len(x.heard.events("plain")) == 4 })
+		wait.For(t, "announced", func() bool { return len(x.heard.events("hooked"))+len(x.heard.events("plain")) == 4 })
 	}
-	within(t, 5*time.Second, "webhook", func() bool { return len(all[2].hooks.events("hooked")) == 1 })
+	wait.For(t, "webhook", func() bool { return len(all[2].hooks.events("hooked")) == 1 })
 	time.Sleep(5 * time.Second) // the turn of the next one would have come
 	for i, x := range all[:3] {
 		for _, id := range []room.ID{"hooked", "plain"} {
@@ -145,13 +146,13 @@ func TestLateNodeLearnsOfRooms(t *testing.T) {
 		t.Fatal(err)
 	}
 	late := l.fjord(t, "f2@localhost", "f1@localhost")
-	within(t, 5*time.Second, "learned", func() bool { owner, ok := late.others.Owner("old"); return ok && owner == first.name })
+	wait.For(t, "learned", func() bool { owner, ok := late.others.Owner("old"); return ok && owner == first.name })
 	first.cancel()
 	stopNode(t, first.erl)
-	within(t, 5*time.Second, "announced", func() bool {
+	wait.For(t, "announced", func() bool {
 		return slices.Equal(late.heard.events("old"), []string{"RoomCrashed f1@localhost"})
 	})
-	within(t, 5*time.Second, "webhook", func() bool { return len(late.hooks.events("old")) == 1 })
+	wait.For(t, "webhook", func() bool { return len(late.hooks.events("old")) == 1 })
 }
 
 func TestBusAlone(t *testing.T) {

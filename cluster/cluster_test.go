@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
@@ -129,13 +130,13 @@ func TestFrozenMember(t *testing.T) {
 	if _, err := mute.Connect(t.Context(), "f1@localhost"); err != nil {
 		t.Fatal(err)
 	}
-	within(t, time.Second, "mute is a member", func() bool {
+	wait.For(t, "mute is a member", func() bool {
 		m := x.Members()
 		return len(m) == 1 && m[0].Server
 	})
 	limited := func(what string) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), slack*1500*time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), 4500*time.Millisecond)
 		defer cancel()
 		begin := time.Now()
 		c, err := x.Service().Create(ctx, room.Config{})
@@ -171,7 +172,7 @@ func TestRoomServiceIsKilled(t *testing.T) {
 			if err := x.sys.Kill(pid); err != nil {
 				t.Fatal(err)
 			}
-			within(t, time.Second, "successor answers", func() bool {
+			wait.For(t, "successor answers", func() bool {
 				config := strings.TrimSuffix(name, "RoomService") + "Room.Config"
 				answer, err := peer.GenCall(t.Context(), x.name, name, term(t, "{create_room, #{'__struct__' => '"+config+"'}}"))
 				created, ok := answer.(etf.Tuple) // else noproc, or the DOWN of the old one
@@ -215,7 +216,7 @@ func TestReasonsAreTyped(t *testing.T) {
 	want := map[string]string{
 		"other@localhost": "cookie_mismatch", "none@localhost": "not_registered", "f9@no-such-host.invalid": "name_kind", "a@b.c": "name_kind",
 	}
-	within(t, 5*time.Second, "reasons", func() bool {
+	wait.For(t, "reasons", func() bool {
 		n := 0
 		for _, p := range x.Peers() {
 			if p.Reason.Kind == want[p.Node] {
@@ -236,11 +237,11 @@ func TestKilledNodeComesBack(t *testing.T) {
 	l := newLab(t)
 	x := l.fjord(t, "f1@localhost", "f2@localhost")
 	n := l.node(t, "f2@localhost", "cookie")
-	within(t, 5*time.Second, "linked", func() bool { return x.NodesInCluster() == 2 })
+	wait.For(t, "linked", func() bool { return x.NodesInCluster() == 2 })
 	stopNode(t, n)
-	within(t, time.Second, "gone", func() bool { return x.NodesInCluster() == 1 })
+	wait.For(t, "gone", func() bool { return x.NodesInCluster() == 1 })
 	l.node(t, "f2@localhost", "cookie")
-	within(t, 10*time.Second, "back", func() bool { return x.NodesInCluster() == 2 })
+	wait.For(t, "back", func() bool { return x.NodesInCluster() == 2 })
 }
 
 // crashing fails each time it runs.
@@ -296,7 +297,7 @@ func TestEndOfTheTreeIsTold(t *testing.T) {
 		if !errors.Is(err, actor.ErrKilled) {
 			t.Errorf("told %v", err)
 		}
-	case <-time.After(slack * 5 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatal("nobody is told")
 	}
 	if err := c.Stop(t.Context()); err != nil {
@@ -319,7 +320,7 @@ func TestCrashingStrategyIsRestarted(t *testing.T) {
 	for range 2 {
 		select {
 		case <-runs:
-		case <-time.After(slack * 2 * strategyRest):
+		case <-time.After(wait.Timeout):
 			t.Fatal("the strategy is not run again")
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/internal/logx/logtest"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
@@ -482,7 +483,7 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 	log := slog.New(m.log)
 	group := run.NewGroup(t.Context(), name, log)
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 		defer cancel()
 		if err := group.StopAndWait(ctx); err != nil {
 			t.Error(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -23,22 +24,6 @@ func term(t testing.TB, text string) etf.Term {
 	return x
 }
 
-// slack is how many times its limit a condition may take on a busy machine.
-const slack = 3
-
-// within polls cond until it holds.
-func within(t testing.TB, limit time.Duration, what string, cond func() bool) {
-	t.Helper()
-	begin := time.Now()
-	for !cond() {
-		if time.Since(begin) > slack*limit {
-			t.Fatalf("%s: not within %s", what, slack*limit)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
-	t.Logf("%s after %s", what, time.Since(begin).Round(time.Millisecond))
-}
-
 func newSystem(t testing.TB) *actor.System {
 	t.Helper()
 	s, err := actor.Start(t.Context(), "test", nil)
@@ -46,7 +31,7 @@ func newSystem(t testing.TB) *actor.System {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), slack*5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 		defer cancel()
 		if err := s.Stop(ctx); err != nil {
 			t.Error(err)
@@ -103,7 +88,7 @@ func echoes(t *testing.T) (*Gateway, *fakeNode, *actor.System) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	within(t, time.Second, "exposed", func() bool { return g.exposed("echo") })
+	wait.For(t, "exposed", func() bool { return g.exposed("echo") })
 	return g, n, sys
 }
 
@@ -112,7 +97,7 @@ func echoes(t *testing.T) (*Gateway, *fakeNode, *actor.System) {
 // link does not let a caller see; here the caller may be faster.
 func call(t *testing.T, n *fakeNode, what etf.Term) (etf.Term, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), slack*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	for {
 		a, err := n.net.find("peer@h").GenCall(ctx, "f1@h", "echo", what)
@@ -191,7 +176,7 @@ func TestGatewayActorIsKilled(t *testing.T) {
 		if pid, ok := sys.Whereis("echo"); ok {
 			_ = sys.Kill(pid)
 		}
-		within(t, time.Second, "successor", func() bool {
+		wait.For(t, "successor", func() bool {
 			a, err := call(t, n, etf.Atom("hello"))
 			return err == nil && a == etf.Term(round+1)
 		})
@@ -214,14 +199,14 @@ func TestNameIsFreedWithoutSuccessor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	within(t, time.Second, "exposed", func() bool { return g.exposed("echo") })
+	wait.For(t, "exposed", func() bool { return g.exposed("echo") })
 	n.mu.Lock()
 	p := n.procs["echo"]
 	n.mu.Unlock()
 	_ = sys.Exit(pid, actor.ErrShutdown)
 	select {
 	case <-p.ended:
-	case <-time.After(slack * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatal("the process stays")
 	}
 	if p.reason != etf.Term(etf.Atom("shutdown")) {
@@ -263,7 +248,7 @@ func TestActorThatDoesNotKeepUp(t *testing.T) {
 	if _, err := sys.Spawn("busy", func() actor.Behaviour { return a }); err != nil {
 		t.Fatal(err)
 	}
-	within(t, time.Second, "exposed", func() bool { return g.exposed("busy") })
+	wait.For(t, "exposed", func() bool { return g.exposed("busy") })
 	n.mu.Lock()
 	p := n.procs["busy"]
 	n.mu.Unlock()
@@ -274,7 +259,7 @@ func TestActorThatDoesNotKeepUp(t *testing.T) {
 		t.Errorf("answered %v, %v", answer, err)
 	}
 	close(a.step)
-	within(t, 5*time.Second, "room again", func() bool {
+	wait.For(t, "room again", func() bool {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		return len(g.live["busy"].queue) == 0

@@ -12,6 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -36,6 +37,11 @@ func storm(ms []*fakeMember, n int, id room.ID, delay func() time.Duration) (mad
 	return made, errs
 }
 
+// below is a random duration from 0 up to, but excluding, limit.
+func below(random *rand.Rand, limit time.Duration) time.Duration {
+	return time.Duration(random.Int64N(int64(limit)))
+}
+
 func copies(ms []*fakeMember, id room.ID) (n int) {
 	for _, m := range ms {
 		if m.local.Has(id) {
@@ -49,13 +55,14 @@ func TestOneIDStorm(t *testing.T) {
 	for _, slow := range []time.Duration{0, 5 * time.Millisecond, 100 * time.Millisecond} {
 		t.Run(slow.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
+				random := seed.Rand(t)
 				ms := newFakeNet().mesh(t, "f1@h", "f2@h", "f3@h", "f4@h")
 				for _, m := range ms {
-					m.hook(func(string) { time.Sleep(rand.N(slow + 1)) })
+					m.hook(func(string) { time.Sleep(below(random, slow+1)) })
 				}
 				for i := range 5 {
 					id := room.ID(fmt.Sprintf("room%d", i))
-					made, errs := storm(ms, 200, id, func() time.Duration { return rand.N(slow + 1) })
+					made, errs := storm(ms, 200, id, func() time.Duration { return below(random, slow+1) })
 					if made != 1 || copies(ms, id) != 1 {
 						t.Errorf("%s: %d made, %d copies", id, made, copies(ms, id))
 					}
@@ -73,25 +80,26 @@ func TestOneIDStorm(t *testing.T) {
 // The arbiter dies somewhere in the middle: at most one copy on those who live.
 func TestArbiterDiesInAStorm(t *testing.T) {
 	t.Parallel()
-	for seed := range 40 {
+	random := seed.Rand(t)
+	for round := range 40 {
 		synctest.Test(t, func(t *testing.T) {
 			net := newFakeNet()
 			names := []string{"f1@h", "f2@h", "f3@h", "f4@h", "f5@h"}
 			ms := net.mesh(t, names...)
-			id := room.ID(fmt.Sprintf("room%d", seed))
+			id := room.ID(fmt.Sprintf("room%d", round))
 			arbiter := arbiterOf(id, names[0], names[1:])
 			var living []*fakeMember
 			for _, m := range ms {
-				m.hook(func(string) { time.Sleep(rand.N(5 * time.Millisecond)) })
+				m.hook(func(string) { time.Sleep(below(random, 5*time.Millisecond)) })
 				if m.name != arbiter {
 					living = append(living, m)
 				}
 			}
 			go func() {
-				time.Sleep(rand.N(30 * time.Millisecond))
+				time.Sleep(below(random, 30*time.Millisecond))
 				net.kill(arbiter)
 			}()
-			made, _ := storm(living, 100, id, func() time.Duration { return rand.N(30 * time.Millisecond) })
+			made, _ := storm(living, 100, id, func() time.Duration { return below(random, 30*time.Millisecond) })
 			time.Sleep(time.Second)
 			if n := copies(living, id); n > 1 || made > 2 {
 				t.Errorf("%s: %d copies live, %d made", id, n, made)

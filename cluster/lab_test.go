@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/logx/logtest"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
 )
@@ -38,7 +39,7 @@ func (l *lab) node(t testing.TB, name, cookie string) *node.Node {
 
 func stopNode(t testing.TB, n *node.Node) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), slack*5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	if err := n.Stop(ctx); err != nil {
 		t.Error(err)
@@ -133,7 +134,7 @@ func (l *lab) fjordWith(t testing.TB, name, others string, change func(*Options)
 	var once sync.Once
 	x.stop = func() {
 		once.Do(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), slack*5*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 			defer cancel()
 			if err := c.Stop(ctx); err != nil {
 				t.Error(err)
@@ -141,7 +142,7 @@ func (l *lab) fjordWith(t testing.TB, name, others string, change func(*Options)
 		})
 	}
 	t.Cleanup(x.stop)
-	within(t, time.Second, name+" serves", func() bool { return c.ready() })
+	wait.For(t, name+" serves", func() bool { return c.ready() })
 	return x
 }
 
@@ -159,7 +160,7 @@ func (l *lab) fjordsWith(t testing.TB, n int, change func(*Options)) []*labNode 
 	for i := range n {
 		all = append(all, l.fjordWith(t, fmt.Sprintf("f%d@localhost", i+1), "f1@localhost", change))
 	}
-	within(t, 5*time.Second, "full mesh", func() bool {
+	wait.For(t, "full mesh", func() bool {
 		for _, x := range all {
 			if x.NodesInCluster() != n || x.fjordsKnown() != n-1 {
 				return false

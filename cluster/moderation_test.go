@@ -5,15 +5,15 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
 
 func TestModerationIsRouted(t *testing.T) {
 	t.Parallel()
 	all, ids := routingLab(t, RouteTransparent)
-	within(t, 5*time.Second, "notifications flow", func() bool { return all[1].pubsub.Nodes() == 3 })
+	wait.For(t, "notifications flow", func() bool { return all[1].pubsub.Nodes() == 3 })
 	asked, id := all[0].Service(), ids[1]
 	p, err := asked.AddPeer(t.Context(), id, room.PeerConfig{Type: room.PeerWebRTC, Permissions: room.Permissions{PublishVideo: new(false)}})
 	if err != nil {
@@ -37,7 +37,7 @@ func TestModerationIsRouted(t *testing.T) {
 	if want := (room.EffectivePermissions{PublishAudio: true, Subscribe: true, SendMessages: true}); err != nil || r.Peers[0].Permissions.Effective() != want {
 		t.Errorf("%+v, %v", r, err)
 	}
-	within(t, 5*time.Second, "a third node hears of it", func() bool {
+	wait.For(t, "a third node hears of it", func() bool {
 		return slices.Contains(all[2].heard.events(id), "PeerPermissionsUpdated f2@localhost")
 	})
 }

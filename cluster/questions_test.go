@@ -5,7 +5,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func TestAsk(t *testing.T) {
@@ -18,7 +19,7 @@ func TestAsk(t *testing.T) {
 		}
 	})
 	l.node(t, "other@localhost", "cookie") // no Fjord node: it is not asked
-	within(t, 5*time.Second, "both know what the other is", func() bool {
+	wait.For(t, "both know what the other is", func() bool {
 		return len(nodes[0].Ask(t.Context(), "name", nil)) == 1
 	})
 	for question, want := range map[string]string{"name": "f2@localhost {}", "fails": "fails: disk is full", "no such": "no such: unknown question"} {
@@ -43,7 +44,7 @@ func TestAsk(t *testing.T) {
 func TestViewsBeforeTheProbe(t *testing.T) {
 	nodes := newLab(t).fjordsWith(t, 2, func(*Options) {})
 	c, other := nodes[0], "f2@localhost"
-	within(t, 5*time.Second, "the nodes have met", func() bool { return len(c.Ask(t.Context(), "name", nil)) == 1 })
+	wait.For(t, "the nodes have met", func() bool { return len(c.Ask(t.Context(), "name", nil)) == 1 })
 
 	c.router.members.up(other) // forgets the probe
 	if answers := c.Ask(t.Context(), "name", nil); len(answers) != 1 {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -46,7 +47,7 @@ func TestRemovalReasonIsRouted(t *testing.T) {
 			if reason != want {
 				t.Errorf("room of node %d: the socket closes with %q, want %q", i, reason, want)
 			}
-		case <-time.After(5 * time.Second):
+		case <-time.After(wait.Timeout):
 			t.Errorf("room of node %d: the socket stays open", i)
 		}
 	}

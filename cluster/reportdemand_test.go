@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // TestReportsWhereSomebodyListens: metrics reports are made, and sent to a Fjord
@@ -23,7 +25,7 @@ func TestReportsWhereSomebodyListens(t *testing.T) {
 	hearEach(t, all)
 	heard := func(x, of int) int { return all[x].heard.reports()[all[of].name] }
 
-	within(t, 5*time.Second, "both know that nobody listens", func() bool {
+	wait.For(t, "both know that nobody listens", func() bool {
 		now := time.Now()
 		return all[0].reportDemand.refuses("f2@localhost", now) && all[1].reportDemand.refuses("f1@localhost", now)
 	})
@@ -36,7 +38,7 @@ func TestReportsWhereSomebodyListens(t *testing.T) {
 
 	wants[0].Store(true)
 	mine, others := heard(0, 0), heard(0, 1)
-	within(t, 5*time.Second, "reports of both nodes", func() bool { return heard(0, 0) > mine+1 && heard(0, 1) > others+1 })
+	wait.For(t, "reports of both nodes", func() bool { return heard(0, 0) > mine+1 && heard(0, 1) > others+1 })
 	if n := heard(1, 0); n > 3 { // those from before it said that nobody listens
 		t.Errorf("a node that wants no reports got %d", n)
 	}

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -15,7 +15,7 @@ import (
 func routingLab(t *testing.T, how Routing) ([]*labNode, []room.ID) {
 	t.Helper()
 	all := newLab(t).fjordsWith(t, 3, func(o *Options) { o.Routing = how })
-	within(t, 5*time.Second, "probed", func() bool { return all[2].fjordsKnown() == 2 })
+	wait.For(t, "probed", func() bool { return all[2].fjordsKnown() == 2 })
 	var ids []room.ID
 	for _, x := range all {
 		c, err := x.router.createHere(t.Context(), room.Config{}, false)
@@ -50,7 +50,7 @@ func TestRequestsAreRouted(t *testing.T) {
 					t.Errorf("address %q, %v", address, err)
 				}
 				// A transparent node tells only what it has heard of: the event may be on its way.
-				within(t, time.Second, "heard of", func() bool {
+				wait.For(t, "heard of", func() bool {
 					address, elsewhere, err := all[(i+2)%3].Elsewhere(t.Context(), id)
 					return err == nil && elsewhere && address == all[i].name+":4000"
 				})

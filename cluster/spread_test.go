@@ -3,11 +3,11 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -26,14 +26,15 @@ func TestBurstSpreads(t *testing.T) {
 }
 
 func burst(t *testing.T, entries int, delay, over time.Duration) {
+	random := seed.Rand(t)
 	ms := newFakeNet().mesh(t, "f1@h", "f2@h", "f3@h", "f4@h")
 	for _, m := range ms {
-		m.hook(func(string) { time.Sleep(rand.N(delay + 1)) })
+		m.hook(func(string) { time.Sleep(below(random, delay+1)) })
 	}
 	done := make(chan error, 200)
 	for i := range 200 {
 		go func() {
-			time.Sleep(rand.N(over + 1))
+			time.Sleep(below(random, over+1))
 			_, err := ms[i%entries].router.Create(context.Background(), room.Config{})
 			done <- err
 		}()

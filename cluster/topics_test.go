@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 	"testing"
-	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/pg"
 	"github.com/fjord-media/fjord/node/pubsub"
@@ -40,9 +40,9 @@ func TestTopicsReachOnlyNodesThatOptIn(t *testing.T) {
 		return got
 	}
 	old, app := subscribe("old@localhost", "Fishjam.PubSub", "server_notification"), subscribe("app@localhost", "Fjord.PubSub", "recording")
-	within(t, 5*time.Second, "the old node is in the PubSub", func() bool { return x.pubsub.Nodes() == 2 })
+	wait.For(t, "the old node is in the PubSub", func() bool { return x.pubsub.Nodes() == 2 })
 	failed := room.RecordingFailed{Recording: room.Recording{ID: "r", Component: "c", Type: "hls", Location: "l", NodeAddress: "n"}, Reason: "why", Retrying: true}
-	within(t, 5*time.Second, "the application is notified", func() bool {
+	wait.For(t, "the application is notified", func() bool {
 		x.bus.Publish(failed)
 		return len(app) > 0
 	})
@@ -51,7 +51,7 @@ func TestTopicsReachOnlyNodesThatOptIn(t *testing.T) {
 		t.Errorf("the application got %s, want %s", got, want)
 	}
 	x.bus.Publish(room.HLSUploaded{ID: "r"})
-	within(t, 5*time.Second, "the old node is notified", func() bool { return len(old) > 0 })
+	wait.For(t, "the old node is notified", func() bool { return len(old) > 0 })
 	if got := <-old; got != `{server_notification,{hls_uploaded,<<"r">>}}` {
 		t.Errorf("the old node got %s", got)
 	}

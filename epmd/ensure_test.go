@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func ensure(t *testing.T, opts EnsureOptions) *Mapper {
@@ -104,8 +106,8 @@ func TestEnsureEmbeddedTakeOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	group.Stop()
-	within(t, 2*time.Second, "taken over", func() bool { return second.Server() != nil && answers(port) })
-	within(t, 5*time.Second, "registered again", func() bool {
+	wait.For(t, "taken over", func() bool { return second.Server() != nil && answers(port) })
+	wait.For(t, "registered again", func() bool {
 		_, err := (&Client{Port: port}).Lookup(t.Context(), loopbacks()[0], "f1")
 		return err == nil && k.Registered()
 	})
@@ -123,7 +125,7 @@ func TestEnsureEmbeddedKilled(t *testing.T) {
 	if code := Main([]string{"-port", strconv.Itoa(int(port)), "-kill"}, &out, &out, noEnv); code != 0 {
 		t.Fatalf("kill: %d, %s", code, &out)
 	}
-	within(t, 2*time.Second, "serves again", func() bool { return m.Server() != nil && answers(port) })
+	wait.For(t, "serves again", func() bool { return m.Server() != nil && answers(port) })
 }
 
 // TestEnsureImpostor: something else on the port is an error, not an EPMD.
@@ -181,7 +183,7 @@ func endDaemon(t *testing.T, m *Mapper, pid int) {
 	if err := syscall.Kill(pid, syscall.SIGTERM); err != nil {
 		t.Error(err)
 	}
-	within(t, 5*time.Second, "ended", func() bool {
+	wait.For(t, "ended", func() bool {
 		_, ended := m.reap()
 		return ended
 	})
@@ -238,7 +240,7 @@ func TestEnsureAutoRevives(t *testing.T) {
 	if err := s.stop(); err != nil {
 		t.Fatal(err)
 	}
-	within(t, 2*daemonSilent*daemonCheck, "replaced", func() bool { return answers(port) })
+	wait.For(t, "replaced", func() bool { return answers(port) })
 	group.Stop()
 	if err := group.Wait(t.Context()); err != nil {
 		t.Fatal(err)

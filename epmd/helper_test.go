@@ -31,20 +31,6 @@ func TestMain(m *testing.M) {
 // patience bounds every wait of a test.
 const patience = 10 * time.Second
 
-// within polls until cond is true, fails after three times the limit and logs
-// how long it took.
-func within(t *testing.T, limit time.Duration, what string, cond func() bool) {
-	t.Helper()
-	start := time.Now()
-	for !cond() {
-		if time.Since(start) > 3*limit {
-			t.Fatalf("%s: not within %s", what, 3*limit)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	t.Logf("%s: %s (limit %s)", what, time.Since(start).Round(time.Millisecond), limit)
-}
-
 // serving is a server that runs for a test.
 type serving struct {
 	*Server

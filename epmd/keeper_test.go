@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func TestKeeperReregisters(t *testing.T) {
@@ -26,9 +27,9 @@ func TestKeeperReregisters(t *testing.T) {
 	if err := s.stop(); err != nil {
 		t.Fatal(err)
 	}
-	within(t, time.Second, "loss noticed", func() bool { return !k.Registered() })
+	wait.For(t, "loss noticed", func() bool { return !k.Registered() })
 	s = serve(t, port, ServerOptions{})
-	within(t, 5*time.Second, "registered again", func() bool { return s.names.find("f1") != nil && k.Registered() })
+	wait.For(t, "registered again", func() bool { return s.names.find("f1") != nil && k.Registered() })
 	if k.Creation() != first || k.Reregistrations() != 1 {
 		t.Errorf("creation %d after %d, %d times again", k.Creation(), first, k.Reregistrations())
 	}

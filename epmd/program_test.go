@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func noEnv(string) string { return "" }
@@ -176,7 +178,7 @@ func TestProgramEnvironment(t *testing.T) {
 	port := freePort(t)
 	shell := fmt.Sprintf("export ERL_EPMD_PORT=%d ERL_EPMD_ADDRESS=127.0.0.1 ERL_EPMD_RELAXED_COMMAND_CHECK=1;", port)
 	startProgram(t, shell)
-	within(t, 2*time.Second, "answers", func() bool { return answers(port) })
+	wait.For(t, "answers", func() bool { return answers(port) })
 	held, err := (&Client{Port: port}).Register(t.Context(), Registration{Name: "f1"})
 	if err != nil {
 		t.Fatal(err)
@@ -214,7 +216,7 @@ func TestOutOfDescriptors(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
 	startProgram(t, "ulimit -n 24;", "-port", fmt.Sprint(port), "-address", "127.0.0.1")
-	within(t, 2*time.Second, "answers", func() bool { return answers(port) })
+	wait.For(t, "answers", func() bool { return answers(port) })
 	var idle []io.Closer
 	for range 40 {
 		conn, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port))
@@ -230,7 +232,7 @@ func TestOutOfDescriptors(t *testing.T) {
 	for _, conn := range idle {
 		conn.Close()
 	}
-	within(t, 2*time.Second, "answers again", func() bool { return answers(port) })
+	wait.For(t, "answers again", func() bool { return answers(port) })
 	if stdout, _, code := call(port, "-kill"); code != 0 {
 		t.Errorf("status %d, %q", code, stdout)
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -215,7 +216,7 @@ func TestResetBeforeAnswer(t *testing.T) {
 	if _, err := conn.Write(aliveRequest("f1")); err != nil {
 		t.Fatal(err)
 	}
-	within(t, time.Second, "registered", func() bool { return s.names.find("f1") != nil })
+	wait.For(t, "registered", func() bool { return s.names.find("f1") != nil })
 	if err := conn.SetLinger(0); err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +243,7 @@ func TestIdleConnections(t *testing.T) {
 		t.Fatalf("%+v, %v", entry, err)
 	}
 	// The kernel may keep those back for a while of which nothing was heard.
-	within(t, 3*time.Second, "all are accepted", func() bool { return s.Stats().Connections > idle })
+	wait.For(t, "all are accepted", func() bool { return s.Stats().Connections > idle })
 }
 
 func TestManyNames(t *testing.T) {
@@ -287,7 +288,7 @@ func TestServeEnds(t *testing.T) {
 	s := serve(t, 0, ServerOptions{})
 	registered, _ := s.register("f1")
 	idle := s.dial()
-	within(t, 3*time.Second, "accepted", func() bool { return s.Stats().Connections == 2 })
+	wait.For(t, "accepted", func() bool { return s.Stats().Connections == 2 })
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 )
 
@@ -85,9 +86,9 @@ func mesh(b *testing.B, size int) {
 		nodes = append(nodes, l.start(b, fmt.Sprintf("n%d@localhost", i), patient))
 	}
 	begin := time.Now()
-	var wait sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, n := range nodes {
-		wait.Go(func() {
+		wg.Go(func() {
 			for _, to := range nodes[i+1:] {
 				if _, err := n.Connect(b.Context(), to.Name()); err != nil {
 					b.Error(err)
@@ -95,9 +96,9 @@ func mesh(b *testing.B, size int) {
 			}
 		})
 	}
-	wait.Wait()
+	wg.Wait()
 	for _, n := range nodes {
-		within(b, 5*time.Second, "full mesh", func() bool { return len(n.Nodes()) == size-1 })
+		wait.For(b, "full mesh", func() bool { return len(n.Nodes()) == size-1 })
 	}
 	b.Logf("mesh of %d nodes in %s", size, time.Since(begin))
 	for _, n := range nodes {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -142,7 +143,7 @@ func TestBuiltinFunctions(t *testing.T) {
 	hidden := l.start(t, "h@localhost", func(o *Options) { o.Hidden = true })
 	mustConnect(t, b, a.Name())
 	mustConnect(t, hidden, b.Name())
-	within(t, time.Second, "hidden is seen", func() bool { return len(b.HiddenNodes()) == 1 })
+	wait.For(t, "hidden is seen", func() bool { return len(b.HiddenNodes()) == 1 })
 	for call, want := range map[string]string{
 		"node": "b@localhost", "is_alive": "true", "nodes": "[a@localhost]",
 		"nodes visible": "[a@localhost]", "nodes hidden": "[h@localhost]",
@@ -184,29 +185,29 @@ func TestCallIsCancelled(t *testing.T) {
 		_, err := near.Call(ctx, far.Name(), "m", "block")
 		failed <- err
 	}()
-	within(t, time.Second, "call runs", func() bool { return running.Load() == 1 })
+	wait.For(t, "call runs", func() bool { return running.Load() == 1 })
 	cancel()
 	if err := <-failed; !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v", err)
 	}
-	within(t, time.Second, "work is given up", func() bool { return running.Load() == 0 })
+	wait.For(t, "work is given up", func() bool { return running.Load() == 0 })
 
 	go func() {
 		_, err := near.Call(t.Context(), far.Name(), "m", "block")
 		failed <- err
 	}()
-	within(t, time.Second, "call runs", func() bool { return running.Load() == 1 })
+	wait.For(t, "call runs", func() bool { return running.Load() == 1 })
 	near.reg.up(far.Name()).close(ErrReplaced)
 	if err := <-failed; !errors.Is(err, ErrNoConnection) {
 		t.Errorf("link lost: %v", err)
 	}
-	within(t, time.Second, "work is given up", func() bool { return running.Load() == 0 })
-	within(t, time.Second, "processes gone", func() bool {
+	wait.For(t, "work is given up", func() bool { return running.Load() == 0 })
+	wait.For(t, "processes gone", func() bool {
 		far.procs.mu.RLock()
 		defer far.procs.mu.RUnlock()
 		return len(far.procs.byPid) == services
 	})
-	within(t, time.Second, "places of calls free", func() bool { return runningCalls(far) == 0 })
+	wait.For(t, "places of calls free", func() bool { return runningCalls(far) == 0 })
 	near.relations.Lock()
 	defer near.relations.Unlock()
 	if len(near.client.monitors) != 0 || waiting(near) != 0 {
@@ -236,7 +237,7 @@ func TestCallLimit(t *testing.T) {
 	for range 4 {
 		go func() { _, _ = near.Call(ctx, far.Name(), "m", "block") }()
 	}
-	within(t, time.Second, "half of the limit runs", func() bool { return runningCalls(far) == 4 })
+	wait.For(t, "half of the limit runs", func() bool { return runningCalls(far) == 4 })
 	_, err := near.Call(t.Context(), far.Name(), "m", "echo", int64(1))
 	var remote *RemoteError
 	if !errors.As(err, &remote) || etf.String(remote.Reason) != "{erpc,system_limit}" {
@@ -304,7 +305,7 @@ func TestSpawnRequests(t *testing.T) {
 			}
 		})
 	}
-	within(t, time.Second, "only the services are left", func() bool {
+	wait.For(t, "only the services are left", func() bool {
 		far.procs.mu.RLock()
 		defer far.procs.mu.RUnlock()
 		return len(far.procs.byPid) == services
@@ -353,9 +354,9 @@ func TestSendRequest(t *testing.T) {
 			t.Error(v, err)
 		}
 	}
-	within(t, time.Second, "the first call is over", func() bool { return runningCalls(b) == 0 })
+	wait.For(t, "the first call is over", func() bool { return runningCalls(b) == 0 })
 	r := a.SendRequest(ctx, b.Name(), "m", "wait")
-	within(t, time.Second, "it runs", func() bool { return runningCalls(b) == 1 })
+	wait.For(t, "it runs", func() bool { return runningCalls(b) == 1 })
 	r.Abandon()
 	if _, err := r.Response(ctx); !errors.Is(err, context.Canceled) {
 		t.Error(err)
@@ -426,7 +427,7 @@ func TestPromptFunctionBlocks(t *testing.T) {
 		return near.Call(ctx, far.Name(), "m", "f", atom(arg))
 	}
 	for ends := range 2 {
-		within(t, 10*time.Second, "it is prompt", func() bool {
+		wait.For(t, "it is prompt", func() bool {
 			if v, err := call("x"); err != nil || v != etf.Term(atom("x")) {
 				t.Fatal(v, err)
 			}
@@ -445,7 +446,7 @@ func TestPromptFunctionBlocks(t *testing.T) {
 		_, err := call("wait")
 		waiting <- err
 	}()
-	within(t, 10*time.Second, "the claim", func() bool { return !prompt() })
+	wait.For(t, "the claim", func() bool { return !prompt() })
 	if _, err := near.Call(t.Context(), far.Name(), "m", "open"); err != nil {
 		t.Fatalf("the link is not read: %v", err)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/epmd"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 )
 
@@ -20,9 +21,9 @@ func TestConnectOnce(t *testing.T) {
 	a, b := l.start(t, "a@localhost"), l.start(t, "b@localhost")
 	heard := record(b)
 	var dialled atomic.Int32
-	var wait sync.WaitGroup
+	var wg sync.WaitGroup
 	for range 20 {
-		wait.Go(func() {
+		wg.Go(func() {
 			made, err := a.Connect(t.Context(), "b@localhost")
 			if err != nil {
 				t.Error(err)
@@ -32,11 +33,11 @@ func TestConnectOnce(t *testing.T) {
 			}
 		})
 	}
-	wait.Wait()
+	wg.Wait()
 	if dialled.Load() != 1 {
 		t.Errorf("%d calls say that they made the link, want 1", dialled.Load())
 	}
-	within(t, time.Second, "b knows a", func() bool { return len(b.Nodes()) == 1 && len(heard.all()) > 0 })
+	wait.For(t, "b knows a", func() bool { return len(b.Nodes()) == 1 && len(heard.all()) > 0 })
 	if got := heard.all(); len(got) != 1 || !got[0].Up || got[0].Dialled || got[0].Node != "a@localhost" {
 		t.Errorf("events of b: %+v", got)
 	}
@@ -63,7 +64,7 @@ func TestSubscribeTellsOfPresentLinks(t *testing.T) {
 	cancel := a.Subscribe(func(NodeEvent) { after.Add(1) })
 	cancel()
 	stop(t, b)
-	within(t, time.Second, "link gone", func() bool { return len(a.HiddenNodes()) == 0 })
+	wait.For(t, "link gone", func() bool { return len(a.HiddenNodes()) == 0 })
 	if after.Load() != 1 {
 		t.Errorf("%d events after the cancel of a subscription, want 1 before it", after.Load())
 	}
@@ -74,7 +75,7 @@ func TestStopClosesAllLinks(t *testing.T) {
 	a, b, c := l.start(t, "a@localhost"), l.start(t, "b@localhost"), l.start(t, "c@localhost")
 	mustConnect(t, a, b.Name())
 	mustConnect(t, c, a.Name())
-	within(t, time.Second, "a knows both", func() bool { return len(a.Nodes()) == 2 })
+	wait.For(t, "a knows both", func() bool { return len(a.Nodes()) == 2 })
 	ofA, ofB := record(a), record(b)
 	stop(t, a)
 	for _, name := range []string{"b@localhost", "c@localhost"} {
@@ -82,7 +83,7 @@ func TestStopClosesAllLinks(t *testing.T) {
 			t.Errorf("a about %s: %+v", name, e)
 		}
 	}
-	within(t, time.Second, "b hears of it", func() bool { _, ok := ofB.down("a@localhost"); return ok })
+	wait.For(t, "b hears of it", func() bool { _, ok := ofB.down("a@localhost"); return ok })
 	if e, _ := ofB.down("a@localhost"); ReasonOf(e.Reason) != "closed_by_peer" {
 		t.Errorf("b about a: %+v", e)
 	}
@@ -180,7 +181,7 @@ func TestAcceptRefusesWrongCookie(t *testing.T) {
 	if len(n.Nodes()) != 0 {
 		t.Errorf("nodes %v", n.Nodes())
 	}
-	within(t, time.Second, "slot freed", func() bool { n.reg.mu.Lock(); defer n.reg.mu.Unlock(); return len(n.reg.slots) == 0 })
+	wait.For(t, "slot freed", func() bool { n.reg.mu.Lock(); defer n.reg.mu.Unlock(); return len(n.reg.slots) == 0 })
 }
 
 func TestAcceptRefusesOwnNameAndMissingFlags(t *testing.T) {
@@ -232,7 +233,7 @@ func handshake(t *testing.T, n *Node, local dist.Local, alive func() bool) (net.
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	ctx, cancel := context.WithTimeout(t.Context(), slack*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	_, err = dist.Initiate(ctx, conn, local, n.Name(), alive)
 	return conn, err
@@ -246,7 +247,7 @@ func TestReplaceAlive(t *testing.T) {
 	if _, err := handshake(t, n, local, nil); err != nil {
 		t.Fatal(err)
 	}
-	within(t, time.Second, "up", func() bool { return len(heard.all()) == 1 })
+	wait.For(t, "up", func() bool { return len(heard.all()) == 1 })
 	if _, err := handshake(t, n, local, func() bool { return false }); err == nil {
 		t.Error("a second connection was made although the peer gave it up")
 	}
@@ -261,7 +262,7 @@ func TestReplaceAlive(t *testing.T) {
 	if e, ok := heard.down("x@localhost"); !ok || ReasonOf(e.Reason) != "replaced" {
 		t.Errorf("events at the ack: %+v", heard.all())
 	}
-	within(t, time.Second, "up again", func() bool { return len(heard.all()) == 3 && len(n.Nodes()) == 1 })
+	wait.For(t, "up again", func() bool { return len(heard.all()) == 3 && len(n.Nodes()) == 1 })
 	if up := n.reg.up("x@localhost"); up.peer.Creation != 10 {
 		t.Errorf("creation of the peer %d, want 10", up.peer.Creation)
 	}
@@ -277,7 +278,7 @@ func TestDialPeerThatBelievesInAnOldLink(t *testing.T) {
 	if _, err := handshake(t, n, ghost, nil); err != nil {
 		t.Fatal(err)
 	}
-	within(t, time.Second, "up", func() bool { return len(heard.all()) == 1 })
+	wait.For(t, "up", func() bool { return len(heard.all()) == 1 })
 	b := l.start(t, "b@localhost")
 	if made, err := b.Connect(t.Context(), n.Name()); err != nil || !made {
 		t.Fatal(made, err)
@@ -327,7 +328,7 @@ func TestOldCookie(t *testing.T) {
 			continue
 		}
 		from.Disconnect(to.Name(), nil)
-		within(t, time.Second, "both know that it is gone", func() bool { return len(from.Nodes()) == 0 && len(to.Nodes()) == 0 })
+		wait.For(t, "both know that it is gone", func() bool { return len(from.Nodes()) == 0 && len(to.Nodes()) == 0 })
 	}
 	if _, err := a.Connect(t.Context(), d.Name()); !errors.Is(err, ErrCookieMismatch) {
 		t.Errorf("the old cookie is enough: %v", err)

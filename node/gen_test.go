@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -212,7 +213,7 @@ func TestOldPeerWithoutNewerSignals(t *testing.T) {
 	n := newLab(t).start(t, "go@localhost")
 	old := dist.DefaultFlags &^ (dist.Alias | dist.Spawn | dist.UnlinkID | dist.V4NC | dist.ExitPayload | dist.SendSender)
 	r := rawPeerWith(t, n, old)
-	within(t, time.Second, "up", func() bool { return n.reg.up("raw@localhost") != nil })
+	wait.For(t, "up", func() bool { return n.reg.up("raw@localhost") != nil })
 	var missing *FlagsMissingError
 	if _, err := n.Call(t.Context(), "raw@localhost", "m", "f"); !errors.As(err, &missing) || missing.Flags[0] != "SPAWN" {
 		t.Errorf("call: %v", err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 )
 
@@ -28,7 +29,7 @@ func TestInteropTheyCall(t *testing.T) {
 		w.ask(t, `try erpc:call(GO, m, 'end', [chan]) catch error:X -> X end.`, "{exception,unencodable,[]}")
 		w.ask(t, `try erpc:call(GO, m, 'end', [panic]) catch error:{exception, X, _} -> X end.`, `{go_panic,<<"boom">>}`)
 		w.ask(t, `try erpc:call(GO, m, block, [], 200) catch error:X -> X end.`, "{erpc,timeout}")
-		within(t, time.Second, "an abandoned call is given up", func() bool { return runningCalls(w.n) == 0 })
+		wait.For(t, "an abandoned call is given up", func() bool { return runningCalls(w.n) == 0 })
 		w.ask(t, `try erpc:call(GO, fun() -> 1 end) catch error:{exception, X, _} -> X end.`, "undef")
 		w.ask(t, `erpc:cast(GO, m, echo, [1]).`, "ok")
 		w.ask(t, `P = spawn(GO, m, none, [1]), M = monitor(process, P), receive {'DOWN', M, _, _, R} -> R after 2000 -> late end.`, "noproc")
@@ -100,7 +101,7 @@ func TestInteropWeCallGenServer(t *testing.T) {
 		w.b.Load(t, echoServer)
 		w.b.Eval(t, `{ok, _} = echo_server:start().`)
 		call := func(req etf.Term) (etf.Term, error) {
-			ctx, cancel := context.WithTimeout(t.Context(), slack*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 			defer cancel()
 			return w.n.GenCall(ctx, w.b.Node, "echo", req)
 		}

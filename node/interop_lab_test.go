@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 )
 
@@ -63,7 +64,7 @@ func (w *world) beam(t *testing.T, alive string, args ...string) *testkit.BEAM {
 func (w *world) connect(t *testing.T) {
 	t.Helper()
 	w.b.Expect(t, w.expr(`net_adm:ping(GO).`), "pong")
-	within(t, time.Second, "link is known", func() bool { return len(w.n.Nodes()) == 1 })
+	wait.For(t, "link is known", func() bool { return len(w.n.Nodes()) == 1 })
 }
 
 // expr puts our node's name in the place of GO.
@@ -77,7 +78,13 @@ func (w *world) ask(t *testing.T, expr, want string) {
 }
 
 func short(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), slack*5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	t.Cleanup(cancel)
 	return ctx
+}
+
+// within is wait.For; the limit only records the usual time.
+func within(t testing.TB, _ time.Duration, what string, cond func() bool) {
+	t.Helper()
+	wait.For(t, what, cond)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 )
 
@@ -123,7 +124,7 @@ func TestInteropTLS(t *testing.T) {
 	eachTLS(t, func(t *testing.T, s *secured, args []string) {
 		b := s.beam(t, "beam", s.tls, args...)
 		b.Expect(t, fmt.Sprintf("net_adm:ping(%s).", goName(s.n)), "pong")
-		within(t, time.Second, "link is known", func() bool { return len(s.n.Nodes()) == 1 })
+		wait.For(t, "link is known", func() bool { return len(s.n.Nodes()) == 1 })
 		if _, ok := s.n.reg.up(b.Node).conn.(*secureConn); !ok {
 			t.Error("the link is not encrypted")
 		}
@@ -180,7 +181,7 @@ func TestInteropTLSVersions(t *testing.T) {
 						t.Errorf("%s: version %x", version, got)
 					}
 					b.Expect(t, "erlang:disconnect_node("+goName(s.n)+").", "true")
-					within(t, time.Second, "link gone", func() bool { return !slices.Contains(s.n.Nodes(), b.Node) })
+					wait.For(t, "link gone", func() bool { return !slices.Contains(s.n.Nodes(), b.Node) })
 					b.Expect(t, "net_adm:ping("+goName(s.n)+").", "pong")
 				}
 			}

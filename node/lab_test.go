@@ -5,10 +5,10 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/fjord-media/fjord/epmd"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 	"go.uber.org/goleak"
 )
@@ -18,9 +18,6 @@ func TestMain(m *testing.M) {
 }
 
 const testCookie = "monster"
-
-// slack is how many times its limit a condition may take on a busy machine.
-const slack = 3
 
 // lab is an EPMD of its own on loopback, for nodes of one test.
 type lab struct {
@@ -63,22 +60,10 @@ func (l *lab) try(t testing.TB, name string, change ...func(*Options)) (*Node, e
 
 func stop(t testing.TB, n *Node) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), slack*5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	if err := n.Stop(ctx); err != nil {
 		t.Error(err)
-	}
-}
-
-// within polls cond until it holds.
-func within(t testing.TB, limit time.Duration, what string, cond func() bool) {
-	t.Helper()
-	begin := time.Now()
-	for !cond() {
-		if time.Since(begin) > slack*limit {
-			t.Fatalf("%s: not within %s", what, slack*limit)
-		}
-		time.Sleep(2 * time.Millisecond)
 	}
 }
 
@@ -126,7 +111,7 @@ func (r *recorder) down(name string) (NodeEvent, bool) {
 // receive takes the next signal of a mailbox as a T.
 func receive[T any](t testing.TB, m *Mailbox) T {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), slack*2*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	got, err := m.Receive(ctx)
 	if err != nil {

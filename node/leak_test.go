@@ -6,8 +6,8 @@ import (
 	"os"
 	"runtime"
 	"testing"
-	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -40,7 +40,7 @@ func leaveNothing(t *testing.T, cycles int, tls func(*Options)) {
 		}
 		up.close(ErrReplaced)
 		<-up.gone
-		within(t, time.Second, "gone on the other side", func() bool {
+		wait.For(t, "gone on the other side", func() bool {
 			b.reg.mu.Lock()
 			defer b.reg.mu.Unlock()
 			return len(b.reg.slots) == 0
@@ -53,12 +53,12 @@ func leaveNothing(t *testing.T, cycles int, tls func(*Options)) {
 	for range cycles {
 		cycle()
 	}
-	within(t, time.Second, "goroutines ended", func() bool { return runtime.NumGoroutine() <= goroutines+2 })
-	within(t, time.Second, "files closed", func() bool { return openFiles(t) <= files+2 })
+	wait.For(t, "goroutines ended", func() bool { return runtime.NumGoroutine() <= goroutines+2 })
+	wait.For(t, "files closed", func() bool { return openFiles(t) <= files+2 })
 	// A few hundred bytes a cycle would show.
-	within(t, time.Second, "memory freed", func() bool { return heap() <= memory+cycles*256+(1<<20) })
+	wait.For(t, "memory freed", func() bool { return heap() <= memory+cycles*256+(1<<20) })
 	for _, n := range []*Node{a, b} {
-		within(t, time.Second, n.Name()+" has nothing left", func() bool {
+		wait.For(t, n.Name()+" has nothing left", func() bool {
 			return linksLeft(n)+pendingLeft(n)+watchedLeft(n)+waiting(n) == 0
 		})
 	}
@@ -170,14 +170,14 @@ func TestCallsObeyTheirCallers(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop(t, third) // the last link ends with noconnection
-	within(t, time.Second, "the third node has gone", func() bool { return linksLeft(n) == 1 })
+	wait.For(t, "the third node has gone", func() bool { return linksLeft(n) == 1 })
 	if !job.Alive() {
 		t.Fatal("the call was ended by another node")
 	}
 	if err := mailbox(t, caller, "").ExitProcess(t.Context(), job.Pid(), atomKill); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), slack*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	var remote *RemoteError
 	if _, err := call.Response(ctx); !errors.As(err, &remote) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -56,7 +57,7 @@ func TestIOResult(t *testing.T) {
 func TestGroupLeaderAnswers(t *testing.T) {
 	n := newLab(t).start(t, "go@localhost")
 	r := rawPeer(t, n)
-	within(t, time.Second, "link is known", func() bool { return len(n.Nodes()) == 1 })
+	wait.For(t, "link is known", func() bool { return len(n.Nodes()) == 1 })
 	r.send(t, dist.SigSend{From: r.self, To: n.client.pid, Message: tuple(atom("io_request"), r.self, atom("ref"), tuple(atom("put_chars"), atom("unicode"), []byte("hi")))})
 	if s, ok := r.must(t).(dist.SigSend); !ok || etf.String(s.Message) != "{io_reply,ref,ok}" {
 		t.Errorf("answer %+v", s)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -191,7 +192,7 @@ func TestLink(t *testing.T) {
 		if e := receive[ExitSignal](t, a); e.From != d.Pid() || e.Reason != etf.Term(atomNormal) {
 			t.Errorf("a normal end: %+v", e)
 		}
-		within(t, time.Second, "the link is gone", func() bool {
+		wait.For(t, "the link is gone", func() bool {
 			p.near.relations.Lock()
 			defer p.near.relations.Unlock()
 			return a.links[d.Pid()] == nil

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -71,7 +72,7 @@ func (r *rawLink) next(wait time.Duration) dist.Signal {
 
 func (r *rawLink) must(t *testing.T) dist.Signal {
 	t.Helper()
-	s := r.next(slack * 2 * time.Second)
+	s := r.next(wait.Timeout)
 	if s == nil {
 		t.Fatal("no signal came")
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 )
 
@@ -81,7 +82,7 @@ func TestSimultaneousByTheLetter(t *testing.T) {
 			made, err := n.Connect(context.Background(), name)
 			done <- result{made, err}
 		}()
-		within(t, time.Second, "our name is out", func() bool {
+		wait.For(t, "our name is out", func() bool {
 			n.reg.mu.Lock()
 			defer n.reg.mu.Unlock()
 			s := n.reg.slots[name]

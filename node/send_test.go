@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 )
 
@@ -100,7 +101,7 @@ func TestRelease(t *testing.T) {
 			select {
 			case i := <-got:
 				kept = append(kept, i)
-			case <-time.After(15 * time.Second):
+			case <-time.After(wait.Timeout):
 				t.Fatalf("%d of %d messages", len(kept), count)
 			}
 		}

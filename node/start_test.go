@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 )
 
@@ -120,7 +120,7 @@ func TestCreationComesFromEPMD(t *testing.T) {
 	}
 	stop(t, n)
 	if len(l.server.Names()) != 0 {
-		within(t, time.Second, "unregistered", func() bool { return len(l.server.Names()) == 0 })
+		wait.For(t, "unregistered", func() bool { return len(l.server.Names()) == 0 })
 	}
 	again := l.start(t, "f1@localhost")
 	if again.Creation() == n.Creation() {

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // TestSimultaneousConnects lets all nodes dial all others at once, again and
@@ -27,11 +29,11 @@ func storm(t *testing.T, size int) {
 		nodes, heard = append(nodes, n), append(heard, record(n))
 	}
 	begin := make(chan struct{})
-	var wait sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, n := range nodes {
 		for _, to := range nodes {
 			if n != to {
-				wait.Go(func() {
+				wg.Go(func() {
 					<-begin
 					if _, err := n.Connect(t.Context(), to.Name()); err != nil {
 						t.Errorf("%s: %v", n.Name(), err)
@@ -41,8 +43,8 @@ func storm(t *testing.T, size int) {
 		}
 	}
 	close(begin)
-	wait.Wait()
-	within(t, time.Second, "full mesh", func() bool {
+	wg.Wait()
+	wait.For(t, "full mesh", func() bool {
 		for _, n := range nodes {
 			if len(n.Nodes()) != size-1 {
 				return false
@@ -82,7 +84,7 @@ func checkOneLinkPerPair(t *testing.T, nodes []*Node, heard []*recorder) {
 				t.Errorf("%s had %d links to %s", n.Name(), count, name)
 			}
 		}
-		within(t, time.Second, "handshakes over", func() bool { return n.pending.size() == 0 })
+		wait.For(t, "handshakes over", func() bool { return n.pending.size() == 0 })
 	}
 	if want := len(nodes) * (len(nodes) - 1) / 2; len(dialled) != want {
 		t.Errorf("%d pairs, want %d", len(dialled), want)
@@ -101,16 +103,16 @@ func TestTwoDialEachOther(t *testing.T) {
 		a := l.start(t, fmt.Sprintf("a%d@localhost", i), patient)
 		b := l.start(t, fmt.Sprintf("b%d@localhost", i), patient)
 		ra, rb := record(a), record(b)
-		var wait sync.WaitGroup
+		var wg sync.WaitGroup
 		for _, pair := range [][2]*Node{{a, b}, {b, a}} {
-			wait.Go(func() {
+			wg.Go(func() {
 				if _, err := pair[0].Connect(t.Context(), pair[1].Name()); err != nil {
 					t.Error(err)
 				}
 			})
 		}
-		wait.Wait()
-		within(t, time.Second, "both up", func() bool { return len(ra.all()) > 0 && len(rb.all()) > 0 })
+		wg.Wait()
+		wait.For(t, "both up", func() bool { return len(ra.all()) > 0 && len(rb.all()) > 0 })
 		checkOneLinkPerPair(t, []*Node{a, b}, []*recorder{ra, rb})
 		stop(t, a)
 		stop(t, b)

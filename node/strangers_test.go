@@ -10,10 +10,10 @@ import (
 	"net"
 	"runtime"
 	"testing"
-	"time"
 
 	"github.com/fjord-media/fjord/epmd"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 )
 
@@ -65,7 +65,7 @@ func TestTenThousandStrangers(t *testing.T) {
 		open[i%kept] = conn
 		if i%1000 == 999 {
 			// Those that were cut off are about to end.
-			within(t, 5*time.Second, "one goroutine each", func() bool { return runtime.NumGoroutine()-goroutines <= maxPendingConns+10 })
+			wait.For(t, "one goroutine each", func() bool { return runtime.NumGoroutine()-goroutines <= maxPendingConns+10 })
 		}
 	}
 	if grown := heap() - before; grown > maxPendingConns*each {
@@ -78,11 +78,11 @@ func TestTenThousandStrangers(t *testing.T) {
 	for _, conn := range open {
 		_ = conn.Close()
 	}
-	within(t, 5*time.Second, "they are gone", func() bool { return n.pending.size() == 0 })
+	wait.For(t, "they are gone", func() bool { return n.pending.size() == 0 })
 	if nodes := n.Nodes(); len(nodes) != 2 {
 		t.Errorf("nodes %v", nodes)
 	}
-	within(t, 5*time.Second, "their names are forgotten", func() bool { return linksLeft(n) == 2 && pendingLeft(n) == 0 })
+	wait.For(t, "their names are forgotten", func() bool { return linksLeft(n) == 2 && pendingLeft(n) == 0 })
 }
 
 // TestStrangerReflectsChallenge: a stranger without the cookie connects to a node, has it

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -106,7 +107,7 @@ func TestTLSErrors(t *testing.T) {
 			if !found || !strings.Contains(err.Error(), tc.text) {
 				t.Errorf("%v", err)
 			}
-			within(t, time.Second, "both have forgotten it", func() bool { return b.pending.size() == 0 && len(a.ConnectedNodes()) == 0 })
+			wait.For(t, "both have forgotten it", func() bool { return b.pending.size() == 0 && len(a.ConnectedNodes()) == 0 })
 		})
 	}
 }
@@ -282,7 +283,7 @@ func TestPeersThatDoNotReadDelayNoEnd(t *testing.T) {
 	}
 	begin := time.Now()
 	_ = conn.Close()
-	if took := time.Since(begin); took > slack*time.Second {
+	if took := time.Since(begin); took > 3*time.Second {
 		t.Errorf("closing took %v", took)
 	}
 }
@@ -315,7 +316,7 @@ func TestStrangerCostsLittle(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			within(t, time.Second, "all are pending", func() bool { return n.pending.size() == strangers })
+			wait.For(t, "all are pending", func() bool { return n.pending.size() == strangers })
 			time.Sleep(50 * time.Millisecond) // lets them read what has come
 			each := (heap() - before) / strangers
 			extra := float64(runtime.NumGoroutine()-goroutines) / strangers
@@ -356,7 +357,7 @@ func TestStrangerIsNotWaitedFor(t *testing.T) {
 			if err == nil {
 				t.Error("never cut off")
 			}
-			within(t, time.Second, "none is pending", func() bool { return n.pending.size() == 0 })
+			wait.For(t, "none is pending", func() bool { return n.pending.size() == 0 })
 		})
 	}
 }

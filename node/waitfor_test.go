@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func TestWaitForNodesThatAreThere(t *testing.T) {
@@ -27,7 +29,7 @@ func TestWaitForNodesThatAreThere(t *testing.T) {
 func TestWaitForANodeThatComesLater(t *testing.T) {
 	l := newLab(t)
 	a := l.start(t, "a@localhost")
-	ctx, cancel := context.WithTimeout(t.Context(), slack*10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	done := make(chan error, 2)
 	for _, names := range [][]string{{"b@localhost"}, {"b@localhost", "c@localhost"}} {

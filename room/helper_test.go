@@ -7,16 +7,14 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-const limit = 10 * time.Second
 
 // node is a Local with everything around it.
 type node struct {
@@ -106,7 +104,7 @@ func (n *node) crash(t *testing.T, id ID) {
 func (n *node) crashed(t *testing.T, id ID) error {
 	t.Helper()
 	var reason error
-	until(t, "room_crashed of "+string(id), func() bool {
+	wait.For(t, "room_crashed of "+string(id), func() bool {
 		for _, e := range n.seen(id) {
 			if c, ok := e.(RoomCrashed); ok {
 				reason = c.Reason
@@ -118,18 +116,9 @@ func (n *node) crashed(t *testing.T, id ID) error {
 	return reason
 }
 
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(limit); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within %s: %s", limit, what)
-		}
-	}
-}
-
 func timeout(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func (p *people) invite() string {
@@ -57,7 +59,7 @@ func TestInvitedPeersAwayHoldNoPlace(t *testing.T) {
 		t.Errorf("a third: %v", err)
 	}
 	session.Gone(nil)
-	until(t, "a place is free", func() bool {
+	wait.For(t, "a place is free", func() bool {
 		_, err := p.AddPeer(timeout(t), p.room, PeerConfig{Type: PeerWebRTC, Invited: true})
 		return err == nil
 	})
@@ -84,7 +86,7 @@ func TestInvitedPeerTimer(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = p.sys.Send(p.pid(t, p.room), peerDue{v.(*member), 1}) // the timer runs, and is over
-	until(t, "removed", func() bool { return slices.Equal(p.ids(), []string{kept}) })
+	wait.For(t, "removed", func() bool { return slices.Equal(p.ids(), []string{kept}) })
 	if !strings.Contains(p.log(), "Removing peer because it was disconnected for 30 seconds") {
 		t.Error(p.log())
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func TestRoomFromCreationToDeletion(t *testing.T) {
@@ -173,7 +174,7 @@ func TestEventsOfSuccessorsComeLater(t *testing.T) {
 		}
 	})
 	for range 100 {
-		until(t, "room", func() bool { _, err := n.Get(ctx, "x"); return err == nil })
+		wait.For(t, "room", func() bool { _, err := n.Get(ctx, "x"); return err == nil })
 		if err := n.Delete(ctx, "x"); err != nil && !errors.Is(err, ErrNotFound) {
 			t.Error(err)
 		}
@@ -213,7 +214,7 @@ func TestOneRoomOfAThousandEnds(t *testing.T) {
 			if reason.Error() != way.reason {
 				t.Errorf("reason %q", reason)
 			}
-			until(t, "counted out", func() bool { return n.Usage() == Usage{ForwardedTracks: 2 * left, Rooms: left} })
+			wait.For(t, "counted out", func() bool { return n.Usage() == Usage{ForwardedTracks: 2 * left, Rooms: left} })
 			if list, _ := n.List(timeout(t)); len(list) != left || n.sys.Children(supervisorName) != left {
 				t.Errorf("%d rooms listed", len(list))
 			}
@@ -260,7 +261,7 @@ func TestPeerlessPurge(t *testing.T) {
 	n := start(t)
 	stays := n.create(t, Config{PeerlessPurgeTimeout: ptr(3600)})
 	id := n.create(t, Config{RoomID: "purged", PeerlessPurgeTimeout: ptr(1)})
-	until(t, "purged", func() bool { return len(n.seen(id)) == 2 && !n.Has(id) })
+	wait.For(t, "purged", func() bool { return len(n.seen(id)) == 2 && !n.Has(id) })
 	if diff := cmp.Diff([]Event{RoomCreated{ID: id}, RoomDeleted{id}}, n.seen(id)); diff != "" {
 		t.Error(diff)
 	}
@@ -286,7 +287,7 @@ func TestPurgeOfOldArmingIsIgnored(t *testing.T) {
 		t.Fatal("purged")
 	}
 	_ = n.sys.Send(n.pid(t, id), purgeDue{1})
-	until(t, "purged", func() bool { return !n.Has(id) })
+	wait.For(t, "purged", func() bool { return !n.Has(id) })
 }
 
 func TestRoomSupervisorDies(t *testing.T) {
@@ -302,7 +303,7 @@ func TestRoomSupervisorDies(t *testing.T) {
 			t.Error(reason)
 		}
 	}
-	until(t, "it is back", func() bool { _, err := n.Create(timeout(t), Config{}); return err == nil })
+	wait.For(t, "it is back", func() bool { _, err := n.Create(timeout(t), Config{}); return err == nil })
 }
 
 func TestStopAll(t *testing.T) {
@@ -329,12 +330,12 @@ func TestStopAll(t *testing.T) {
 					}
 				})
 			}
-			until(t, "some rooms", func() bool { return n.Usage().Rooms > 50 })
+			wait.For(t, "some rooms", func() bool { return n.Usage().Rooms > 50 })
 			if err := n.StopAll(timeout(t), crashed); err != nil {
 				t.Fatal(err)
 			}
 			wg.Wait()
-			until(t, "no room", func() bool { return n.Usage() == Usage{} })
+			wait.For(t, "no room", func() bool { return n.Usage() == Usage{} })
 			n.checkEnds(t, ids, crashed)
 		})
 	}
@@ -384,7 +385,7 @@ func TestStopAllGivesUp(t *testing.T) {
 		t.Error("an ended room is still shown")
 	}
 	close(wake)
-	until(t, "gone", func() bool { return n.Usage() == Usage{} })
+	wait.For(t, "gone", func() bool { return n.Usage() == Usage{} })
 }
 
 // Nothing is said of a room after its end, though peers come while it ends;
@@ -405,7 +406,7 @@ func TestStopAllWhilePeersCome(t *testing.T) {
 			}
 		})
 	}
-	until(t, "some peers", func() bool { return n.added() > 20 })
+	wait.For(t, "some peers", func() bool { return n.added() > 20 })
 	if err := n.StopAll(timeout(t), true); err != nil {
 		t.Fatal(err)
 	}

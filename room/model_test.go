@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"pgregory.net/rapid"
 )
 
@@ -32,7 +33,7 @@ func TestModel(t *testing.T) {
 			case 3:
 				if lives {
 					_ = n.sys.Kill(n.pid(t, id))
-					until(t, "killed", func() bool { return !n.Has(id) })
+					wait.For(t, "killed", func() bool { return !n.Has(id) })
 					delete(tracks, id)
 				}
 			case 4:
@@ -57,7 +58,7 @@ func (n *node) compare(t *testing.T, r *rapid.T, tracks map[ID]int) {
 	for _, n := range tracks {
 		want.ForwardedTracks += n
 	}
-	until(t, "usage of the model", func() bool { return n.Usage() == want })
+	wait.For(t, "usage of the model", func() bool { return n.Usage() == want })
 	list, err := n.List(timeout(t))
 	if err != nil || len(list) != len(tracks) {
 		r.Fatalf("list %v, %v", list, err)

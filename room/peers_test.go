@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // people is a node with a room and named peers in it.
@@ -74,7 +75,7 @@ func (p *people) events(names ...string) []string {
 
 func (p *people) expect(names []string, want ...string) {
 	p.t.Helper()
-	until(p.t, "events", func() bool { return len(p.events(names...)) >= len(want) })
+	wait.For(p.t, "events", func() bool { return len(p.events(names...)) >= len(want) })
 	if diff := cmp.Diff(want, p.events(names...)); diff != "" {
 		p.t.Error(diff)
 	}
@@ -82,7 +83,7 @@ func (p *people) expect(names []string, want ...string) {
 
 func (p *people) closed(s *fakeSocket, code int, reason string) {
 	p.t.Helper()
-	until(p.t, "socket closed", func() bool { return len(s.closings()) > 0 })
+	wait.For(p.t, "socket closed", func() bool { return len(s.closings()) > 0 })
 	if diff := cmp.Diff([]closing{{code, reason}}, s.closings()); diff != "" {
 		p.t.Error(diff)
 	}
@@ -111,7 +112,7 @@ func TestPeerLifeByREST(t *testing.T) {
 	a := p.add()
 	s, session := p.join(a)
 	say(session, "echo hello", "name ann", "name ann", "track t1", "track t2", "retrack t1", "untrack t2", "nonsense")
-	until(t, "echo", func() bool { return len(s.received()) == 1 })
+	wait.For(t, "echo", func() bool { return len(s.received()) == 1 })
 	p.expect([]string{a}, "PeerAdded{a}", "PeerConnected{a}", "PeerMetadataUpdated{a ann}",
 		"TrackAdded{{a } {t1 audio <nil>}}", "TrackAdded{{a } {t2 audio <nil>}}",
 		"TrackMetadataUpdated{{a } {t1 audio new}}", "TrackRemoved{{a } {t2 audio <nil>}}")
@@ -132,7 +133,7 @@ func TestPeerLifeByREST(t *testing.T) {
 	p.closed(s, 1000, "Peer removed")
 	session.Receive([]byte("echo late"))
 	session.Gone(nil)
-	until(t, "media closed", func() bool { return p.media.room("r").count() == 0 && p.Usage().ForwardedTracks == 0 })
+	wait.For(t, "media closed", func() bool { return p.media.room("r").count() == 0 && p.Usage().ForwardedTracks == 0 })
 	if err := p.DeletePeer(timeout(t), "r", a); !errors.Is(err, ErrPeerNotFound) {
 		t.Error(err)
 	}
@@ -156,7 +157,7 @@ func TestPeerReconnects(t *testing.T) {
 			t.Fatal(err)
 		}
 		session.Gone(nil)
-		until(t, "free", func() bool {
+		wait.For(t, "free", func() bool {
 			s := &fakeSocket{}
 			session, err := p.Join(timeout(t), p.room, a, s)
 			if err != nil {
@@ -165,7 +166,7 @@ func TestPeerReconnects(t *testing.T) {
 			session.Gone(nil)
 			return true
 		})
-		until(t, "left", func() bool { r, _ := p.Get(timeout(t), p.room); return r.Peers[0].Status == Disconnected })
+		wait.For(t, "left", func() bool { r, _ := p.Get(timeout(t), p.room); return r.Peers[0].Status == Disconnected })
 	}
 	events := p.events(a)
 	want := []string{"PeerConnected{a}", "TrackAdded{{a } {x audio <nil>}}", "PeerDisconnected{a}", "TrackRemoved{{a } {x audio <nil>}}", "PeerConnected{a}", "PeerDisconnected{a}"}
@@ -197,7 +198,7 @@ func TestRoomEndsWithItsPeers(t *testing.T) {
 			p.expect([]string{a, b}, "PeerAdded{a}", "PeerAdded{b}", "PeerConnected{a}", "TrackAdded{{a } {t audio <nil>}}")
 			way.end(p)
 			p.closed(s, way.code, way.reason)
-			until(t, "room gone", func() bool { return !p.Has("r") && p.media.open() == 0 && p.sys.Children(peerSupervisorName) == 0 })
+			wait.For(t, "room gone", func() bool { return !p.Has("r") && p.media.open() == 0 && p.sys.Children(peerSupervisorName) == 0 })
 			got := p.events(a, b)[4:]
 			last := got[len(got)-1]
 			if !strings.HasPrefix(last, way.lastName) {
@@ -238,17 +239,17 @@ func TestPeerCrashes(t *testing.T) {
 			sa, session := p.join(a)
 			sb, other := p.join(b)
 			say(session, "track t")
-			until(t, "track", func() bool { return len(p.events()) == 5 })
+			wait.For(t, "track", func() bool { return len(p.events()) == 5 })
 			way.end(p, a, session)
 			p.closed(sa, 1011, way.reason)
 			p.expect([]string{a, b}, "PeerAdded{a}", "PeerAdded{b}", "PeerConnected{a}", "PeerConnected{b}",
 				"TrackAdded{{a } {t audio <nil>}}", "TrackRemoved{{a } {t audio <nil>}}", "PeerCrashed{a "+way.told+"}")
 			say(other, "echo still here")
-			until(t, "the other one lives", func() bool { return len(sb.received()) == 1 })
+			wait.For(t, "the other one lives", func() bool { return len(sb.received()) == 1 })
 			if r, _ := p.Get(timeout(t), p.room); len(r.Peers) != 1 || len(sb.closings()) != 0 {
 				t.Errorf("peers %+v", r.Peers)
 			}
-			until(t, "media gone", func() bool { return p.media.room(p.room).count() == 1 && p.Usage().ForwardedTracks == 0 })
+			wait.For(t, "media gone", func() bool { return p.media.room(p.room).count() == 1 && p.Usage().ForwardedTracks == 0 })
 		})
 	}
 }
@@ -310,7 +311,7 @@ func TestPeerTimers(t *testing.T) {
 	_, session := p.join(b)
 	p.expect([]string{a, b}, "PeerAdded{a}", "PeerAdded{b}", "PeerConnected{b}", "PeerDeleted{a}") // never connected
 	session.Gone(nil)
-	until(t, "purged", func() bool { return !p.Has(p.room) })
+	wait.For(t, "purged", func() bool { return !p.Has(p.room) })
 	p.expect([]string{a, b}, "PeerAdded{a}", "PeerAdded{b}", "PeerConnected{b}", "PeerDeleted{a}",
 		"PeerDisconnected{b}", "PeerDeleted{b}", "RoomDeleted{"+string(p.room)+"}")
 	if !strings.Contains(p.log(), "Removing peer because it was disconnected for 1 seconds") {
@@ -328,13 +329,13 @@ func TestOldPeerTimersAreIgnored(t *testing.T) {
 	_, session := p.join(a)
 	_ = p.sys.Send(p.pid(t, p.room), peerDue{v.(*member), 1})
 	session.Gone(nil)
-	until(t, "left", func() bool { r, _ := p.Get(timeout(t), p.room); return r.Peers[0].Status == Disconnected })
+	wait.For(t, "left", func() bool { r, _ := p.Get(timeout(t), p.room); return r.Peers[0].Status == Disconnected })
 	_ = p.sys.Send(p.pid(t, p.room), peerDue{v.(*member), 1})
 	if r, _ := p.Get(timeout(t), p.room); len(r.Peers) != 1 {
 		t.Fatal("an old timer removed the peer")
 	}
 	_ = p.sys.Send(p.pid(t, p.room), peerDue{v.(*member), 2})
-	until(t, "purged", func() bool { r, _ := p.Get(timeout(t), p.room); return len(r.Peers) == 0 })
+	wait.For(t, "purged", func() bool { r, _ := p.Get(timeout(t), p.room); return len(r.Peers) == 0 })
 }
 
 // Peers come, meet, fail and go in many rooms at once; nothing is left over.
@@ -368,7 +369,7 @@ func TestPeerChurn(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	until(t, "all gone", func() bool { return p.sys.Children(peerSupervisorName) == 0 && p.Usage().ForwardedTracks == 0 })
+	wait.For(t, "all gone", func() bool { return p.sys.Children(peerSupervisorName) == 0 && p.Usage().ForwardedTracks == 0 })
 	for _, id := range rooms {
 		r, err := p.Get(timeout(t), id)
 		if err != nil || len(r.Peers) != 0 {
@@ -393,9 +394,9 @@ func TestPeerSupervisorDies(t *testing.T) {
 	s, _ := p.join(a)
 	old, _ := p.sys.Whereis(peerSupervisorName)
 	_ = p.sys.Kill(old)
-	until(t, "closed", func() bool { return len(s.closings()) == 1 })
+	wait.For(t, "closed", func() bool { return len(s.closings()) == 1 })
 	p.expect([]string{a}, "PeerAdded{a}", "PeerConnected{a}", "PeerCrashed{a }")
-	until(t, "it is back", func() bool { _, err := p.AddPeer(timeout(t), p.room, PeerConfig{}); return err == nil })
+	wait.For(t, "it is back", func() bool { _, err := p.AddPeer(timeout(t), p.room, PeerConfig{}); return err == nil })
 	if _, err := p.call(timeout(t), actor.PID{}, nil, ErrNotFound); !errors.Is(err, ErrNotFound) {
 		t.Error(err)
 	}
@@ -436,7 +437,7 @@ func TestComplaintsAreFew(t *testing.T) {
 		session.Receive(bytes.Repeat([]byte("x"), 10_000))
 	}
 	session.Receive([]byte("echo done"))
-	until(t, "echo", func() bool { return len(s.received()) == 1 })
+	wait.For(t, "echo", func() bool { return len(s.received()) == 1 })
 	n := 0
 	for line := range strings.Lines(p.log()) {
 		if strings.Contains(line, "Ignored media event") {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // phone is a socket that can tell whether its client answers.
@@ -49,7 +51,7 @@ func TestSocketThatDoesNotAnswerIsReplaced(t *testing.T) {
 	first.Gone(nil)
 	say(first, "track late")
 	say(second, "track y", "echo here")
-	until(t, "echo", func() bool { return len(next.received()) == 1 })
+	wait.For(t, "echo", func() bool { return len(next.received()) == 1 })
 	p.expect([]string{a}, "PeerAdded{a}", "PeerConnected{a}", "TrackAdded{{a } {x audio <nil>}}",
 		"TrackRemoved{{a } {x audio <nil>}}", "TrackAdded{{a } {y audio <nil>}}")
 	if r, _ := p.Get(timeout(t), p.room); r.Peers[0].Status != Connected || p.media.room(p.room).count() != 1 {
@@ -70,7 +72,7 @@ func TestSocketThatDoesNotAnswerIsReplaced(t *testing.T) {
 	if _, err := join(&phone{}); err == nil || errors.Is(err, ErrPeerConnected) {
 		t.Error(err)
 	}
-	until(t, "disconnected", func() bool { r, _ := p.Get(timeout(t), p.room); return r.Peers[0].Status == Disconnected })
+	wait.For(t, "disconnected", func() bool { r, _ := p.Get(timeout(t), p.room); return r.Peers[0].Status == Disconnected })
 }
 
 func TestSameClientReplacesItsSocketAtOnce(t *testing.T) {

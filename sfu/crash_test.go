@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
@@ -36,7 +37,7 @@ func TestCrashes(t *testing.T) {
 			lab.Flows(bad, "a:v", 10)
 			crash(peer)
 			lab.Until("the others are told", b, func() bool { return b.Count("endpointRemoved") == 1 })
-			until(t, "the owner is told", func() bool {
+			wait.For(t, "the owner is told", func() bool {
 				return slices.ContainsFunc(log.text(), func(s string) bool { return strings.HasPrefix(s, "crashed bad "+sfu.ErrInternal.Error()) })
 			})
 			lab.Flows(b, "a:v", 20)
@@ -84,7 +85,7 @@ func TestCrashOfSink(t *testing.T) {
 	if !published.Tracks[0].Subscribe(s) {
 		t.Fatal("not subscribed")
 	}
-	until(t, "its subscription ends", func() bool {
+	wait.For(t, "its subscription ends", func() bool {
 		select {
 		case <-s.ended:
 			return true
@@ -117,8 +118,8 @@ func TestNothingIsLeft(t *testing.T) {
 			p.Detach()
 		}
 	}
-	until(t, "one allocation and no subscription", func() bool { return lab.Engine.Allocations() == 1 && room.Forwarded() == 0 })
+	wait.For(t, "one allocation and no subscription", func() bool { return lab.Engine.Allocations() == 1 && room.Forwarded() == 0 })
 	stays.Close()
-	until(t, "no allocation", func() bool { return lab.Engine.Allocations() == 0 })
+	wait.For(t, "no allocation", func() bool { return lab.Engine.Allocations() == 0 })
 	room.Close()
 }

@@ -9,6 +9,7 @@ import (
 	prtp "github.com/pion/rtp"
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 	"github.com/fjord-media/fjord/sfu/codec"
 	"github.com/fjord-media/fjord/sfu/rtp"
@@ -113,7 +114,7 @@ func TestComponent(t *testing.T) {
 	if !published.Tracks[0].Subscribe(sink{f, "a:v"}) {
 		t.Fatal("not subscribed")
 	}
-	until(t, "packets to the component", func() bool { return f.count("a:v") > 20 })
+	wait.For(t, "packets to the component", func() bool { return f.count("a:v") > 20 })
 	joined.Member.Fail(errors.New("disk full"))
 	if err := <-f.evicted; err == nil {
 		t.Error("no reason")
@@ -180,7 +181,7 @@ func TestBitratesOfVariants(t *testing.T) {
 	are := func(what string, l, m, h int) {
 		t.Helper()
 		v := track.Variants()
-		until(t, what, func() bool { return v[0].Bitrate() == l && v[1].Bitrate() == m && v[2].Bitrate() == h })
+		wait.For(t, what, func() bool { return v[0].Bitrate() == l && v[1].Bitrate() == m && v[2].Bitrate() == h })
 	}
 	are("offered", 150_000, 500_000, 2_500_000)
 	for _, bitrates := range []any{"much", -1, map[string]any{"l": -5, "x": 7}, map[string]any{"l": 90_000, "h": 1_200_000.5}} {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -37,7 +38,7 @@ func TestFeed(t *testing.T) {
 	published, _ := screen.next(t).(sfu.TracksPublished)
 	tap := published.Tracks[0].Tap(sfu.TapOptions{Packets: 100, Reorder: 100 * time.Millisecond})
 	defer tap.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	timestamp := uint32(1000)
 	number := uint32(0)
@@ -75,7 +76,7 @@ func TestFeed(t *testing.T) {
 		feed.Restart()
 		timestamp *= 77
 	}
-	until(t, "the browser's peer gets it", func() bool {
+	wait.For(t, "the browser's peer gets it", func() bool {
 		frame(true)
 		return a.Received("v").Packets > 6
 	})

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -50,19 +50,9 @@ func (l *eventLog) text() []string {
 // expect waits for the events: clients may hear of a change before the room's owner does.
 func (l *eventLog) expect(t *testing.T, want []string) {
 	t.Helper()
-	until(t, "all events", func() bool { return len(l.text()) >= len(want) })
+	wait.For(t, "all events", func() bool { return len(l.text()) >= len(want) })
 	if d := cmp.Diff(want, l.text()); d != "" {
 		t.Error(d)
-	}
-}
-
-// until polls for what no client sees.
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for start := time.Now(); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Since(start) > sfupeer.Limit {
-			t.Fatalf("%s: not within %v", what, sfupeer.Limit)
-		}
 	}
 }
 
@@ -87,7 +77,7 @@ func TestLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	lab.Until("removed", b, func() bool { return b.Count("tracksRemoved") == 1 && len(b.Tracks()) == 0 })
-	until(t, "no forwarding", func() bool { return room.Forwarded() == 0 })
+	wait.For(t, "no forwarding", func() bool { return room.Forwarded() == 0 })
 	lab.Until("round after tracksRemoved", b, func() bool { return finished(b) })
 	publish(t, a, video("a:2"))
 	lab.Flows(b, "a:2", 10)
@@ -147,7 +137,7 @@ func TestOrder(t *testing.T) {
 	room := lab.Room(sfu.RoomOptions{})
 	a, _ := lab.Join(room, "a", sfupeer.Options{})
 	publish(t, a, video("a:v"))
-	until(t, "published", func() bool { return a.Count("sdpAnswer") == 1 })
+	wait.For(t, "published", func() bool { return a.Count("sdpAnswer") == 1 })
 	b, _ := lab.Join(room, "b", sfupeer.Options{})
 	lab.Flows(b, "a:v", 10)
 	lab.Until("encodingSwitched", b, func() bool { return b.Count("encodingSwitched") == 1 })

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -21,7 +22,7 @@ func TestTracksMetadata(t *testing.T) {
 		tracks = append(tracks, video(id))
 	}
 	publish(t, a, tracks...)
-	until(t, "all tracks are published", func() bool { return strings.Count(strings.Join(log.text(), "\n"), "added a") == len(tracks) })
+	wait.For(t, "all tracks are published", func() bool { return strings.Count(strings.Join(log.text(), "\n"), "added a") == len(tracks) })
 	large := json.RawMessage(`[1.0,"` + strings.Repeat("x", 250_000) + `"]`)
 	for _, track := range tracks {
 		say(t, a, "updateTrackMetadata", map[string]any{"trackId": track.ID, "trackMetadata": large})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -19,7 +20,7 @@ func TestMonitor(t *testing.T) {
 	publish(t, a, video("a:1"))
 	lab.Flows(b, "a:1", 10)
 	var stats sfu.Stats
-	until(t, "counters grow", func() bool {
+	wait.For(t, "counters grow", func() bool {
 		time.Sleep(200 * time.Millisecond)
 		stats = monitor.Read()
 		total := stats.Total
@@ -40,7 +41,7 @@ func TestMonitor(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	room.Close()
-	until(t, "the room is gone", func() bool { return len(monitor.Read().Rooms) == 0 })
+	wait.For(t, "the room is gone", func() bool { return len(monitor.Read().Rooms) == 0 })
 	if after := monitor.Read().Total; after.Sent.Packets < stats.Total.Sent.Packets || after.Tracks != 0 || after.Endpoints != 0 {
 		t.Errorf("%+v after %+v", after, stats.Total)
 	}

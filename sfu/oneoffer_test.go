@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -26,7 +27,7 @@ func offerByHand(t *testing.T, p *sfu.Peer, sdp string, tracks int) {
 	}
 	say(`{"type":"connect","data":{"metadata":{}}}`)
 	say(`{"type":"custom","data":{"type":"renegotiateTracks"}}`)
-	until(t, "the server requests an offer", func() bool { return len(asked) > 0 })
+	wait.For(t, "the server requests an offer", func() bool { return len(asked) > 0 })
 	var ids []string
 	for mid := range tracks {
 		ids = append(ids, fmt.Sprintf(`"%d":"t%[1]d"`, mid))
@@ -52,5 +53,5 @@ func TestTracksBeyondTheLimit(t *testing.T) {
 	}
 	offerByHand(t, p, "v=0\r\no=- 1 1 IN IP4 127.0.0.1\r\ns=-\r\nt=0 0\r\na=group:BUNDLE"+group+"\r\na=ice-ufrag:user\r\na=ice-pwd:password\r\n"+
 		"a=fingerprint:sha-256 "+strings.Repeat("AB:", 31)+"AB\r\n"+lines, 65)
-	until(t, "64 tracks are published", func() bool { return added.Load() == 64 })
+	wait.For(t, "64 tracks are published", func() bool { return added.Load() == 64 })
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -167,7 +168,7 @@ func TestFirstFrame(t *testing.T) {
 	room := lab.Room(sfu.RoomOptions{})
 	a, _ := lab.Join(room, "a", sfupeer.Options{})
 	publish(t, a, video("a:v"))
-	until(t, "published", func() bool { return a.Count("sdpAnswer") == 1 })
+	wait.For(t, "published", func() bool { return a.Count("sdpAnswer") == 1 })
 	for i := range tries {
 		c, p := lab.Join(room, "late"+string(rune('0'+i)), sfupeer.Options{})
 		lab.Until("connected", c, func() bool { return c.State().String() == "connected" })

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
@@ -144,7 +145,7 @@ func TestRelayRepairs(t *testing.T) {
 		}
 		return time.Duration(s.At - o.At - int64(int32(s.Timestamp-o.Timestamp))*int64(time.Second)/rate)
 	}
-	until(t, "sound and picture are within 20 ms", func() bool { return (shift(sfu.Audio, 48000) - shift(sfu.Video, 90000)).Abs() < 20*time.Millisecond })
+	wait.For(t, "sound and picture are within 20 ms", func() bool { return (shift(sfu.Audio, 48000) - shift(sfu.Video, 90000)).Abs() < 20*time.Millisecond })
 }
 
 // FuzzRelayMessages: lines of JSON from the other node, on a trunk that is up.
@@ -155,7 +156,7 @@ func FuzzRelayMessages(f *testing.F) {
 	f.Add([]byte(`"Wish":{"Label":1,"Variants":255}` + "\n" + `"Message":{}` + "\n" + `"Answer":{}` + "\n" + `"Offer":{}`))
 	f.Fuzz(func(t *testing.T, lines []byte) {
 		_, b, _ := shareRoom(t)
-		until(t, "the trunk is up", func() bool { return b.relay.Trunks()[0].Up })
+		wait.For(t, "the trunk is up", func() bool { return b.relay.Trunks()[0].Up })
 		id := b.trunk.Load()
 		for line := range bytes.Lines(append([]byte(`"Welcome":true`+"\n"), lines...)) {
 			b.relay.Receive("a", fmt.Appendf(nil, `{"Trunk":%q,"Room":"room",%s}`, id, line))

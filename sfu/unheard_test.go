@@ -9,6 +9,7 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -45,7 +46,7 @@ func TestClosedMediaPort(t *testing.T) {
 	}})
 	publish(t, closed, audio("closed:a"))
 	const told = "no media has arrived from the client"
-	until(t, "the log tells", func() bool { return strings.Contains(lines.String(), told) })
+	wait.For(t, "the log tells", func() bool { return strings.Contains(lines.String(), told) })
 	for line := range strings.Lines(lines.String()) {
 		if strings.Contains(line, told) && (!strings.Contains(line, "peer_id=closed") || !strings.Contains(line, "udp="+lab.Engine.MediaAddr().String())) {
 			t.Error(line)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
@@ -26,13 +27,12 @@ func freePort(ts *testscript.TestScript, neg bool, args []string) {
 // until is the script command "until TEXT PROGRAM ARG…": it runs the program
 // until it succeeds and its output contains the text.
 func until(ts *testscript.TestScript, neg bool, args []string) {
-	const limit = 10 * time.Second
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: until TEXT PROGRAM ARG…")
 	}
 	started := time.Now()
 	var out []byte
-	for time.Since(started) < 3*limit {
+	for time.Since(started) < wait.Timeout {
 		cmd := exec.Command(args[1], args[2:]...) // found in PATH, as the scripts' commands are
 		cmd.Env = append(cmd.Environ(), "ERL_EPMD_PORT="+ts.Getenv("ERL_EPMD_PORT"))
 		var err error

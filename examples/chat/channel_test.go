@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
-	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // TestChannel walks through the events of the protocol, in both versions.
@@ -122,7 +122,7 @@ func TestBadPages(t *testing.T) {
 			if websocket.CloseStatus(err) != code {
 				t.Errorf("%.10q: %v", text, err)
 			}
-		case <-time.After(testkit.Slack * 5 * time.Second):
+		case <-time.After(wait.Timeout):
 			t.Errorf("%.10q: not closed", text)
 		}
 	}
@@ -161,7 +161,7 @@ func TestSlowPage(t *testing.T) {
 		t.Error("the node has ended")
 	}
 	// What waits comes, then the end.
-	ctx, cancel := context.WithTimeout(t.Context(), testkit.Slack*10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	for {
 		if _, _, err = conn.Read(ctx); err != nil {

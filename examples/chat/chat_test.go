@@ -16,6 +16,7 @@ import (
 	"github.com/coder/websocket"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"go.uber.org/goleak"
 )
 
@@ -75,7 +76,7 @@ func (l *lab) linked(t *testing.T, i int, others ...int) {
 		want = append(want, l.names[o])
 	}
 	slices.Sort(want)
-	testkit.Within(t, 12*time.Second, fmt.Sprintf("%s is linked with %v", l.names[i], want), func() bool {
+	wait.For(t, fmt.Sprintf("%s is linked with %v", l.names[i], want), func() bool {
 		response, err := http.Get("http://" + l.address(i) + "/nodes")
 		if err != nil {
 			return false
@@ -178,7 +179,7 @@ func (b *browser) expect(t *testing.T, event, payload string) frame {
 		return f
 	case err := <-b.closed:
 		t.Fatalf("%s: closed: %v", b.name, err)
-	case <-time.After(testkit.Slack * 5 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatalf("%s: no %s came", b.name, event)
 	}
 	return frame{}
@@ -196,7 +197,7 @@ func everybodyHears(t *testing.T, label string, pages ...*browser) {
 	for i, from := range pages {
 		for j, to := range pages {
 			attempt := 0
-			testkit.Within(t, 5*time.Second, fmt.Sprintf("%s: page %d hears page %d", label, j, i), func() bool {
+			wait.For(t, fmt.Sprintf("%s: page %d hears page %d", label, j, i), func() bool {
 				attempt++
 				text := fmt.Sprintf("%s: try %d from %d to %d", label, attempt, i, j)
 				from.shout(t, text)
@@ -234,7 +235,7 @@ func (b *browser) next(t *testing.T) string {
 		return text
 	case err := <-b.closed:
 		t.Fatalf("%s: closed: %v", b.name, err)
-	case <-time.After(testkit.Slack * 5 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatalf("%s: hears nothing more", b.name)
 	}
 	return ""

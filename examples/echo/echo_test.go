@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"go.uber.org/goleak"
@@ -89,11 +89,11 @@ func TestServer(t *testing.T) {
 // and names of the other node as well.
 func restarted(t *testing.T, from, to *app) {
 	t.Helper()
-	testkit.Within(t, 2*time.Second, "the server runs again", func() bool {
+	wait.For(t, "the server runs again", func() bool {
 		answer, err := from.node.GenCall(t.Context(), to.node.Name(), "echo", etf.Tuple{etf.Atom("echo"), int64(1)})
 		return err == nil && answer == etf.Term(int64(1))
 	})
-	testkit.Within(t, 5*time.Second, "it is published again", func() bool {
+	wait.For(t, "it is published again", func() bool {
 		p := to.node.Whereis("echo")
 		named, ok := from.global.Whereis(globalName(to.node.Name()))
 		return p != nil && ok && named == p.Pid() && len(from.scope.Members(etf.Atom("echo"))) == 2
@@ -118,7 +118,7 @@ func TestWorkers(t *testing.T) {
 	}
 	receive := func() any {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), testkit.Slack*2*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 		defer cancel()
 		got, err := box.Receive(ctx)
 		if err != nil {
@@ -182,7 +182,7 @@ func TestCounter(t *testing.T) {
 	}
 	// The call comes from another process, so it may overtake the messages.
 	const want = "#{gaps => [{4,5},{8,9}],last => 10,late => 1,received => 7}"
-	testkit.Within(t, 2*time.Second, "all is counted", func() bool { return report("report") == want })
+	wait.For(t, "all is counted", func() bool { return report("report") == want })
 	if got := report("reset"); got != "ok" {
 		t.Errorf("reset: %s", got)
 	}

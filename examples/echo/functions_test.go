@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -50,7 +50,7 @@ func TestFunctions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	testkit.Within(t, time.Second, "the member is known", func() bool {
+	wait.For(t, "the member is known", func() bool {
 		list := b.scope.Members(group)
 		return len(list) == 1 && etf.Term(list[0]) == member
 	})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 var errBroken = errors.New("broken")
@@ -43,12 +44,12 @@ func TestActorEndsWithItsReason(t *testing.T) {
 			if err := tt.end(sys, pid); err != nil {
 				t.Fatal(err)
 			}
-			reason := recv(t, "watcher told", down)
+			reason := wait.Receive(t, "watcher told", down)
 			if reason.Error() != tt.text || tt.want != nil && !errors.Is(reason, tt.want) {
 				t.Errorf("reason %q, want %q", reason, tt.text)
 			}
 			if tt.terminates {
-				if got := recv(t, "terminated", terminated); got.Error() != tt.text {
+				if got := wait.Receive(t, "terminated", terminated); got.Error() != tt.text {
 					t.Errorf("Terminate got %q", got)
 				}
 			} else if len(terminated) > 0 {
@@ -78,7 +79,7 @@ func TestPanicIsLoggedWithItsStack(t *testing.T) {
 	down := watch(t, sys, pid)
 	_ = sys.Send(pid, boom("dry"))
 	var p *actor.PanicError
-	if reason := recv(t, "end", down); !errors.As(reason, &p) || p.Value != "dry" || !strings.Contains(string(p.Stack), "obey") {
+	if reason := wait.Receive(t, "end", down); !errors.As(reason, &p) || p.Value != "dry" || !strings.Contains(string(p.Stack), "obey") {
 		t.Errorf("reason %#v", reason)
 	}
 	for _, want := range []string{"actor panicked", "actor=kettle", "panic=dry", "obey", "level=ERROR"} {
@@ -96,7 +97,7 @@ func TestPanicInTerminateAndWatcher(t *testing.T) {
 	}
 	down := watch(t, sys, pid)
 	_ = sys.Exit(pid, nil)
-	_ = recv(t, "second watcher told", down)
+	_ = wait.Receive(t, "second watcher told", down)
 	if s := log.String(); !strings.Contains(s, "last words") || !strings.Contains(s, "bad watcher") {
 		t.Errorf("log: %s", s)
 	}
@@ -125,7 +126,7 @@ func TestSpawnErrors(t *testing.T) {
 		}
 	}
 	spawn(t, sys, "x", script{}) // the failed ones left nothing behind
-	until(t, "only two actors", func() bool { return sys.Actors() == 2 })
+	wait.For(t, "only two actors", func() bool { return sys.Actors() == 2 })
 }
 
 func TestMessagesKeepTheirOrder(t *testing.T) {
@@ -163,7 +164,7 @@ func TestSendAfter(t *testing.T) {
 		},
 		handle: func(_ *actor.Self, msg any) error { got <- msg; return nil },
 	})
-	if a, b := recv(t, "first", got), recv(t, "second", got); a != "now" || b != "later" {
+	if a, b := wait.Receive(t, "first", got), wait.Receive(t, "second", got); a != "now" || b != "later" {
 		t.Errorf("got %v, %v", a, b)
 	}
 }
@@ -200,7 +201,7 @@ func TestSignalsAreLeftAlone(t *testing.T) {
 		if err := syscall.Kill(os.Getpid(), syscall.SIGTERM); err != nil {
 			t.Fatal(err)
 		}
-		recv(t, "signal", signals)
+		wait.Receive(t, "signal", signals)
 	}
 	if _, err := sys.Call(timeout(t), pid, 1); err != nil {
 		t.Errorf("a signal reached the system: %v", err)
@@ -209,7 +210,7 @@ func TestSignalsAreLeftAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = syscall.Kill(os.Getpid(), syscall.SIGTERM)
-	recv(t, "signal after stop", signals)
+	wait.Receive(t, "signal after stop", signals)
 }
 
 func TestStop(t *testing.T) {
@@ -251,7 +252,7 @@ func TestStopNamesWhatIsStuck(t *testing.T) {
 		<-wake
 		return nil
 	}}), "sleep")
-	recv(t, "asleep", asleep)
+	wait.Receive(t, "asleep", asleep)
 	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
 	err = sys.Stop(ctx)
@@ -259,7 +260,7 @@ func TestStopNamesWhatIsStuck(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	close(wake)
-	until(t, "it ends by itself", func() bool { return sys.Actors() == 0 })
+	wait.For(t, "it ends by itself", func() bool { return sys.Actors() == 0 })
 	if log.String() != "" { // the error says it all, 100,000 lines would not
 		t.Errorf("logged %s", log)
 	}
@@ -297,7 +298,7 @@ func TestDiscard(t *testing.T) {
 			t.Error("takes messages")
 		}
 	}
-	until(t, "none is left", func() bool { return sys.Children("workers") == 0 })
+	wait.For(t, "none is left", func() bool { return sys.Children("workers") == 0 })
 	if log.String() != "" {
 		t.Error(log)
 	}

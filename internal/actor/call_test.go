@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func TestCall(t *testing.T) {
@@ -64,7 +65,7 @@ func TestCallFailsWhenTheActorDies(t *testing.T) {
 				}
 			}
 			for range 3 {
-				err := recv(t, "call fails", result)
+				err := wait.Receive(t, "call fails", result)
 				if err == nil || !strings.Contains(err.Error(), tt.want) && !errors.Is(err, actor.ErrNoActor) {
 					t.Errorf("got %v", err)
 				}
@@ -89,7 +90,7 @@ func TestCallFailsWhenABusyActorIsKilled(t *testing.T) {
 		t.Error("a killed actor keeps its name")
 	}
 	close(wake)
-	if err := recv(t, "call fails", result); !errors.Is(err, actor.ErrKilled) && !errors.Is(err, actor.ErrNoActor) {
+	if err := wait.Receive(t, "call fails", result); !errors.Is(err, actor.ErrKilled) && !errors.Is(err, actor.ErrNoActor) {
 		t.Errorf("got %v", err)
 	}
 }

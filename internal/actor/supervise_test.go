@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func supervise(t *testing.T, sys *actor.System, spec actor.Spec) actor.PID {
@@ -24,7 +25,7 @@ func supervise(t *testing.T, sys *actor.System, spec actor.Spec) actor.PID {
 func successor(t *testing.T, sys *actor.System, name string, old actor.PID) actor.PID {
 	t.Helper()
 	var now actor.PID
-	until(t, "successor of "+name, func() bool {
+	wait.For(t, "successor of "+name, func() bool {
 		p, ok := sys.Whereis(name)
 		now = p
 		return ok && p != old
@@ -56,7 +57,7 @@ func TestRestartPolicies(t *testing.T) {
 			b, _ := sys.Whereis("b")
 			down := watch(t, sys, a)
 			_ = sys.Send(a, tt.end)
-			_ = recv(t, "end", down)
+			_ = wait.Receive(t, "end", down)
 			if tt.again {
 				successor(t, sys, "a", a)
 			}
@@ -124,10 +125,10 @@ func TestIntensityEndsTheTree(t *testing.T) {
 		pid = successor(t, sys, "a", pid)
 	}
 	_ = sys.Send(pid, boom("x"))
-	if reason := recv(t, "supervisor gives up", down); !actor.Crashed(reason) {
+	if reason := wait.Receive(t, "supervisor gives up", down); !actor.Crashed(reason) {
 		t.Errorf("reason %v", reason)
 	}
-	until(t, "nobody left", func() bool { return sys.Actors() == 0 })
+	wait.For(t, "nobody left", func() bool { return sys.Actors() == 0 })
 }
 
 func TestNestedSupervisorIsRestartedWithItsChildren(t *testing.T) {
@@ -181,12 +182,12 @@ func TestFailingInit(t *testing.T) {
 	if !errors.Is(err, errBroken) {
 		t.Errorf("first start: %v", err)
 	}
-	until(t, "nobody left", func() bool { return sys.Actors() == 0 })
+	wait.For(t, "nobody left", func() bool { return sys.Actors() == 0 })
 
 	root := supervise(t, sys, actor.Spec{Name: "later", Children: []actor.Child{{Name: "a", Start: fails(2, 4)}}})
 	a, _ := sys.Whereis("a")
 	_ = sys.Kill(a)
-	until(t, "the fifth start succeeds", func() bool { return starts.Load() == 5 })
+	wait.For(t, "the fifth start succeeds", func() bool { return starts.Load() == 5 })
 	if _, err := sys.Call(timeout(t), successor(t, sys, "a", a), 1); err != nil {
 		t.Error(err)
 	}
@@ -237,7 +238,7 @@ func TestDynamicChildren(t *testing.T) {
 	var pids []actor.PID
 	for i := range 1000 {
 		pid, err := sys.StartChild("dyn", i)
-		if err != nil || recv(t, "argument", args) != i {
+		if err != nil || wait.Receive(t, "argument", args) != i {
 			t.Fatal(err)
 		}
 		pids = append(pids, pid)
@@ -245,7 +246,7 @@ func TestDynamicChildren(t *testing.T) {
 	_ = sys.Send(pids[17], boom("x"))
 	_ = sys.Kill(pids[18])
 	_ = sys.Send(pids[19], leave{})
-	until(t, "three have ended", func() bool { return sys.Children("dyn") == 997 })
+	wait.For(t, "three have ended", func() bool { return sys.Children("dyn") == 997 })
 	for i, pid := range pids {
 		if _, err := sys.Call(timeout(t), pid, i); (err == nil) == (i >= 17 && i <= 19) {
 			t.Errorf("child %d: %v", i, err)
@@ -279,7 +280,7 @@ func TestDynamicSupervisorTakesItsChildrenAlong(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, d := range downs {
-				if reason := recv(t, "child ended", d); !errors.Is(reason, actor.ErrShutdown) {
+				if reason := wait.Receive(t, "child ended", d); !errors.Is(reason, actor.ErrShutdown) {
 					t.Errorf("reason %v", reason)
 				}
 			}
@@ -334,6 +335,6 @@ func TestBroodModel(t *testing.T) {
 			}
 			alive = append(alive[:i], alive[i+1:]...)
 		}
-		until(t, "model agrees", func() bool { return sys.Children("dyn") == base+len(alive) })
+		wait.For(t, "model agrees", func() bool { return sys.Children("dyn") == base+len(alive) })
 	})
 }

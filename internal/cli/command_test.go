@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // TestCommandLines runs commands beside a server on $PORT. FJ_PORT and ERL_EPMD_PORT name
@@ -11,7 +13,7 @@ import (
 func TestCommandLines(t *testing.T) {
 	s := startServer(t, nil)
 	port := strconv.Itoa(s.cfg.Port)
-	l := toolLab{env: map[string]string{"FJ_PORT": unusedPort(t), "ERL_EPMD_PORT": unusedPort(t), "FJ_RESOURCES_BASE_PATH": t.TempDir()}}
+	l := toolLab{env: map[string]string{"FJ_PORT": testkit.FreePortText(t), "ERL_EPMD_PORT": testkit.FreePortText(t), "FJ_RESOURCES_BASE_PATH": t.TempDir()}}
 	for _, c := range []struct {
 		line   string
 		status int

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/logx/logtest"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // fjord drain, taken back, and again.
@@ -23,7 +26,7 @@ func TestDrainByRequest(t *testing.T) {
 
 func (r *running) drain(t *testing.T, d drainArgs, want string) {
 	t.Helper()
-	var out output
+	var out logtest.Buffer
 	if err := d.ask(r.cfg, &out); err != nil || out.String() != want {
 		t.Errorf("%+v: %v, printed %q", d, err, &out)
 	}
@@ -38,12 +41,12 @@ func TestDrainStays(t *testing.T) {
 		r.send(t, http.MethodPost, "/room/mine/peer", `{"type":"webrtc","options":{}}`, http.StatusCreated)
 	}
 	r.send(t, http.MethodPost, "/room", `{"roomId":"other"}`, http.StatusCreated)
-	var out output
+	var out logtest.Buffer
 	done := make(chan error, 1)
 	go func() { done <- drainArgs{stay: true, wait: true, timeout: 0}.ask(r.cfg, &out) }()
 	printed := func(line string) {
 		t.Helper()
-		eventually(t, "printed: "+line, func() bool { return strings.HasSuffix(out.String(), line+"\n") })
+		wait.For(t, "printed: "+line, func() bool { return strings.HasSuffix(out.String(), line+"\n") })
 	}
 	printed("Draining: 2 rooms, 2 peers left. The server stays up after the last room.")
 	r.ask(t, http.MethodDelete, "/room/other", http.StatusNoContent)
@@ -66,14 +69,14 @@ func TestDrainWaitsForTheEnd(t *testing.T) {
 	r := startServer(t, nil)
 	r.ask(t, http.MethodPost, "/room", http.StatusCreated)
 	done := make(chan error, 1)
-	go func() { done <- drainArgs{wait: true}.ask(r.cfg, &output{}) }()
-	eventually(t, "draining", func() bool { return r.draining(t) })
+	go func() { done <- drainArgs{wait: true}.ask(r.cfg, &logtest.Buffer{}) }()
+	wait.For(t, "draining", func() bool { return r.draining(t) })
 	r.drain(t, drainArgs{undo: true}, "The server takes new rooms again.\n")
 	if err := <-done; !errors.Is(err, errTakenBack) {
 		t.Error("taken back:", err)
 	}
 	r.ask(t, http.MethodDelete, "/room/mine", http.StatusNoContent)
-	var out output
+	var out logtest.Buffer
 	go func() { done <- drainArgs{wait: true}.ask(r.cfg, &out) }()
 	r.over(t)
 	if err := <-done; err != nil || out.String() != "No rooms left. The server ends now.\nThe server has ended.\n" {

@@ -12,12 +12,13 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // TestPortsOfTheSettings: which port to open, and for whom, before a server runs.
 func TestPortsOfTheSettings(t *testing.T) {
 	l := toolLab{env: map[string]string{
-		"FJ_SERVER_API_TOKEN": "t", "FJ_PORT": unusedPort(t), "FJ_IP": "0.0.0.0", "FJ_HOST": "media.example.com",
+		"FJ_SERVER_API_TOKEN": "t", "FJ_PORT": testkit.FreePortText(t), "FJ_IP": "0.0.0.0", "FJ_HOST": "media.example.com",
 		"FJ_WEBRTC_TURN_IP": "192.0.2.1", "FJ_WEBRTC_TURN_LISTEN_IP": "0.0.0.0", "FJ_WEBRTC_TURN_TCP_PORT": "443",
 		"FJ_DIST_ENABLED": "true", "FJ_DIST_MODE": "name", "FJ_DIST_NODE_NAME": "f1@10.0.0.1", "FJ_DIST_MIN_PORT": "9000",
 	}}
@@ -45,7 +46,7 @@ func TestPortsOfAStranger(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = silent.Close() }()
-	closed := net.JoinHostPort("127.0.0.1", unusedPort(t))
+	closed := net.JoinHostPort("127.0.0.1", testkit.FreePortText(t))
 	port := func(name, who, protocol, at string) httpapi.Port {
 		_, text, _ := net.SplitHostPort(at)
 		n, _ := strconv.Atoi(text)

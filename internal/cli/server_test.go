@@ -10,6 +10,8 @@ import (
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/internal/server"
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // running is a standalone server in this process.
@@ -22,7 +24,7 @@ type running struct {
 // startServer runs a server with further variables until the test ends.
 func startServer(t *testing.T, env map[string]string) *running {
 	t.Helper()
-	vars := map[string]string{"FJ_PORT": unusedPort(t), "FJ_METRICS_PORT": unusedPort(t), "FJ_WEBRTC_USED": "false", "FJ_RESOURCES_BASE_PATH": t.TempDir()}
+	vars := map[string]string{"FJ_PORT": testkit.FreePortText(t), "FJ_METRICS_PORT": testkit.FreePortText(t), "FJ_WEBRTC_USED": "false", "FJ_RESOURCES_BASE_PATH": t.TempDir()}
 	maps.Copy(vars, env)
 	cfg, _, err := config.Load(config.Env(vars), nil)
 	if err != nil {
@@ -41,7 +43,7 @@ func startServer(t *testing.T, env map[string]string) *running {
 		}
 	}()
 	t.Cleanup(func() { r.over(t) })
-	eventually(t, "up", func() bool {
+	wait.For(t, "up", func() bool {
 		_, err := askHealth(ctx, cfg)
 		return err == nil
 	})
@@ -74,16 +76,7 @@ func (r *running) over(t *testing.T) {
 	t.Helper()
 	select {
 	case <-r.ended:
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Error("the server is still running")
-	}
-}
-
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(15 * time.Second); !cond(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("not " + what)
-		}
 	}
 }

@@ -1,62 +1,30 @@
 package cli
 
 import (
-	"net"
-	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/logx/logtest"
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
-
-// output collects what the server writes while it runs.
-type output struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
-}
-
-func unusedPort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
-}
 
 // TestServeLogsItsConfigurationAndEndsOnSIGTERM runs the server in this process.
 func TestServeLogsItsConfigurationAndEndsOnSIGTERM(t *testing.T) {
-	const limit = 10 * time.Second
-	env := map[string]string{"JF_PORT": unusedPort(t), "FJ_METRICS_PORT": unusedPort(t), "FJ_WEBRTC_USED": "false", "HOME": t.TempDir()}
+	env := map[string]string{"JF_PORT": testkit.FreePortText(t), "FJ_METRICS_PORT": testkit.FreePortText(t), "FJ_WEBRTC_USED": "false", "HOME": t.TempDir()}
 	sys := config.Env(env)
 	sys.Getwd = func() (string, error) { return env["HOME"], nil }
-	var stdout, stderr output
+	var stdout, stderr logtest.Buffer
 	status := make(chan int, 1) // one answer
 	go func() {
 		status <- dispatch([]string{"fjord"}, call{stdout: &stdout, stderr: &stderr, sys: sys, getenv: func(string) string { return "" }})
 	}()
 	started := time.Now()
-	for !strings.Contains(stdout.String(), "Development mode") {
-		if time.Since(started) > 3*limit {
-			t.Fatalf("no start-up log: %s%s", &stdout, &stderr)
-		}
-		time.Sleep(5 * time.Millisecond)
+	if _, ok := wait.Poll(func() bool { return strings.Contains(stdout.String(), "Development mode") }); !ok {
+		t.Fatalf("no start-up log: %s%s", &stdout, &stderr)
 	}
 	if err := syscall.Kill(syscall.Getpid(), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
@@ -66,7 +34,7 @@ func TestServeLogsItsConfigurationAndEndsOnSIGTERM(t *testing.T) {
 		if got != exitOK {
 			t.Errorf("status %d: %s%s", got, &stdout, &stderr)
 		}
-	case <-time.After(3 * limit):
+	case <-time.After(wait.Timeout):
 		t.Fatal("still running after SIGTERM")
 	}
 	t.Logf("started and ended in %v", time.Since(started))

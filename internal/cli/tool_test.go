@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -37,11 +37,8 @@ func newToolLab(t *testing.T, host string, long bool) *toolLab {
 // linked waits until the node knows so many others.
 func (l *toolLab) linked(t *testing.T, count int) {
 	t.Helper()
-	const limit = 2 * time.Second
-	for started := time.Now(); len(l.node.Nodes())+len(l.node.HiddenNodes()) != count; time.Sleep(time.Millisecond) {
-		if time.Since(started) > 3*limit {
-			t.Fatalf("knows %v and %v", l.node.Nodes(), l.node.HiddenNodes())
-		}
+	if _, ok := wait.Poll(func() bool { return len(l.node.Nodes())+len(l.node.HiddenNodes()) == count }); !ok {
+		t.Fatalf("knows %v and %v", l.node.Nodes(), l.node.HiddenNodes())
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func TestTwoSignals(t *testing.T) {
@@ -79,7 +80,7 @@ func TestSignalEndsTheContextOnly(t *testing.T) {
 	}
 	select {
 	case <-signals.Graceful.Done():
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatal("the context goes on after SIGTERM")
 	}
 	if signals.Force.Err() != nil {
@@ -91,7 +92,7 @@ func TestSignalEndsTheContextOnly(t *testing.T) {
 	}
 	select {
 	case <-signals.Force.Done():
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatal("the second signal does not hurry")
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/epmd"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
 	"github.com/fjord-media/fjord/node"
 )
@@ -58,7 +59,7 @@ func TestToolsSayWhatDoesNotAnswer(t *testing.T) {
 		<-served
 	})
 	running, blocked := int(server.Port()), blockedPort(t)
-	closed, err := strconv.Atoi(unusedPort(t))
+	closed, err := strconv.Atoi(testkit.FreePortText(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -38,7 +39,7 @@ func newLab(t *testing.T, kinds map[string]component.Kind) *lab {
 	}
 	media := sfupeer.NewLab(t)
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 		defer cancel()
 		if err := sys.Stop(ctx); err != nil {
 			t.Error(err)
@@ -81,12 +82,10 @@ func (l *lab) room() room.ID {
 
 func (l *lab) until(what string, ok func() bool) {
 	l.t.Helper()
-	for end := time.Now().Add(20 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			l.t.Fatalf("%s: not within 20 s; events: %v", what, l.events)
-		}
+	if _, ok := wait.Poll(ok); !ok {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.t.Fatalf("%s: not within %s; events: %v", what, wait.Timeout, l.events)
 	}
 }
 
@@ -278,7 +277,7 @@ func TestManualSubscription(t *testing.T) {
 	if err := l.Subscribe(t.Context(), id, taker, []string{first, "nobody yet"}); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.After(10 * time.Second); ; {
+	for end := time.After(wait.Timeout); ; {
 		select {
 		case list := <-owners:
 			if slices.Equal(list, []string{first}) {

@@ -12,15 +12,16 @@ import (
 	"net/netip"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/logx/logtest"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -33,7 +34,7 @@ func TestStrangersAreInTheLog(t *testing.T) {
 		SSLCertPath: filepath.Join(dir, "cert"), SSLKeyPath: filepath.Join(dir, "key"),
 	}
 	testkit.WriteCertificate(t, cfg.SSLCertPath, cfg.SSLKeyPath, 1)
-	var out output
+	var out logtest.Buffer
 	f, err := Open(t.Context(), cfg, slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +59,7 @@ func TestStrangersAreInTheLog(t *testing.T) {
 	}
 	_ = answer.Body.Close()
 	for _, want := range []string{`level=DEBUG msg="http: TLS handshake error`, `level=WARN msg="http: superfluous`} {
-		testkit.Within(t, 5*time.Second, want, func() bool { return strings.Contains(out.String(), want) })
+		wait.For(t, want, func() bool { return strings.Contains(out.String(), want) })
 	}
 	if err := f.Close(context.Background()); err != nil {
 		t.Error(err)
@@ -196,21 +197,3 @@ func (l pipeListener) Close() error {
 }
 
 func (pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
-
-// output collects what the server writes while it runs.
-type output struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
-}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // untilClosed reads a connection to its end and says how long that took; more is sent
@@ -115,7 +116,7 @@ func TestQuietestConnectionMakesRoom(t *testing.T) {
 		}
 		get := func(conn net.Conn, path string) {
 			t.Helper()
-			_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
+			_ = conn.SetDeadline(time.Now().Add(wait.Timeout))
 			_, err := io.WriteString(conn, "GET "+path+" HTTP/1.1\r\nHost: x\r\n\r\n")
 			if err == nil {
 				_, err = http.ReadResponse(bufio.NewReader(conn), nil)
@@ -157,7 +158,7 @@ func TestRequestsOfOneConnectionCount(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	testkit.Within(t, 10*time.Second, "few answers wait to be taken", func() bool { return answers.Load() <= most })
+	wait.For(t, "few answers wait to be taken", func() bool { return answers.Load() <= most })
 	if n := answers.Load(); n < most/2 {
 		t.Errorf("%d answers wait, want those of the last connection at least", n)
 	}

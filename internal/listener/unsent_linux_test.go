@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // TestSystemKeepsLittleForClients: who asks for a large file and reads nothing of it
@@ -42,7 +44,7 @@ func TestSystemKeepsLittleForClients(t *testing.T) {
 		if n > most {
 			t.Errorf("%d bytes wait for a client that reads nothing, want at most %d", n, most)
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatal("the answer goes on")
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -33,7 +34,7 @@ func TestPanicNamesTheGoroutine(t *testing.T) {
 		others.Store(true)
 		return untilDone(ctx)
 	})
-	until(t, "error kept", func() bool { return g.Err() != nil })
+	wait.For(t, "error kept", func() bool { return g.Err() != nil })
 	var p *run.PanicError
 	if err := g.Err(); !errors.As(err, &p) {
 		t.Fatalf("error is %v", err)
@@ -169,14 +170,5 @@ func TestGoroutinesCarryALabel(t *testing.T) {
 	}
 	if err := g.StopAndWait(t.Context()); err != nil {
 		t.Error(err)
-	}
-}
-
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not in time: %s", what)
-		}
 	}
 }

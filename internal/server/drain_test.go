@@ -11,6 +11,7 @@ import (
 	"time"
 
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/logx/logtest"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -202,7 +203,7 @@ func TestSignalDuringDrain(t *testing.T) {
 // and nobody is told. Whoever drains by hand has no such limit.
 func TestDrainTellsHowLongToWait(t *testing.T) {
 	for final, want := range map[bool]bool{true: true, false: false} {
-		var out output
+		var out logtest.Buffer
 		d := newDrainer(t.Context(), &fakeRooms{rooms: 1}, &fakeRooms{}, slog.New(slog.NewTextHandler(&out, nil)))
 		d.begin(10*time.Minute, final)
 		if err := d.stop(t.Context()); err != nil {

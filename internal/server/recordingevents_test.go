@@ -20,6 +20,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/component/store"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
 )
@@ -60,7 +61,7 @@ func (b *inbox) matching(prefixes ...string) []string {
 
 func (b *inbox) await(t *testing.T, line string) {
 	t.Helper()
-	eventually(t, "received: "+line, func() bool { return len(b.matching(line)) > 0 })
+	wait.For(t, "received: "+line, func() bool { return len(b.matching(line)) > 0 })
 }
 
 // expectOutcomes waits for the last of the lines, and compares all outcomes with them.
@@ -139,7 +140,7 @@ func startPair(t *testing.T, routing string) (nodes [2]*running) {
 	for i, from := range nodes {
 		for _, kind := range []pb.ServerMessage_EventType{pb.ServerMessage_EVENT_TYPE_SERVER_NOTIFICATION, pb.ServerMessage_EVENT_TYPE_RECORDING} {
 			to := nodes[1-i].subscribe(t, kind)
-			eventually(t, "connected", func() bool {
+			wait.For(t, "connected", func() bool {
 				from.bus.Publish(room.HLSUploaded{ID: "probe"})
 				from.bus.Publish(room.RecordingFinished{Recording: room.Recording{ID: "probe"}})
 				return len(to.matching("hls_", "recording_")) > 0

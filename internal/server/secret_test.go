@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/logx/logtest"
 )
 
 // TestLevelOfAMissingKey: what is logged of FJ_SECRET_KEY_BASE is an error only where
@@ -32,7 +33,7 @@ func TestLevelOfAMissingKey(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		out := &output{}
+		out := &logtest.Buffer{}
 		log, err := logx.New(logx.Options{Writer: out, Level: cfg.LogLevel})
 		if err != nil {
 			t.Fatal(err)

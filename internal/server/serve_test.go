@@ -2,28 +2,28 @@ package server
 
 import (
 	"errors"
-	"net"
-	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/logx/logtest"
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // A supervisor tree that exceeded its restart limit ends the program: nothing restarts the root.
 func TestServeEndsWithTheSupervisorTree(t *testing.T) {
-	sys := config.Env(map[string]string{"FJ_PORT": unusedPort(t), "FJ_METRICS_PORT": unusedPort(t), "FJ_WEBRTC_USED": "false"})
+	sys := config.Env(map[string]string{"FJ_PORT": testkit.FreePortText(t), "FJ_METRICS_PORT": testkit.FreePortText(t), "FJ_WEBRTC_USED": "false"})
 	dir := t.TempDir()
 	sys.Getwd = func() (string, error) { return dir, nil }
 	cfg, _, err := config.Load(sys, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, err := logx.New(logx.Options{Writer: &output{}, Level: cfg.LogLevel})
+	log, err := logx.New(logx.Options{Writer: &logtest.Buffer{}, Level: cfg.LogLevel})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,35 +50,7 @@ func TestServeEndsWithTheSupervisorTree(t *testing.T) {
 		if !errors.Is(err, actor.ErrKilled) || !strings.Contains(err.Error(), "restart limit") {
 			t.Errorf("ended with %v", err)
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatal("goes on without its rooms")
 	}
-}
-
-// output collects what the server writes while it runs.
-type output struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
-}
-
-func unusedPort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
 }

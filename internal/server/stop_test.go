@@ -15,6 +15,9 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/logx/logtest"
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -29,7 +32,7 @@ type running struct {
 // startServer starts a standalone server with further variables.
 func startServer(t *testing.T, env map[string]string) *running {
 	t.Helper()
-	vars := map[string]string{"FJ_PORT": unusedPort(t), "FJ_METRICS_PORT": unusedPort(t), "FJ_WEBRTC_USED": "false"}
+	vars := map[string]string{"FJ_PORT": testkit.FreePortText(t), "FJ_METRICS_PORT": testkit.FreePortText(t), "FJ_WEBRTC_USED": "false"}
 	for name, value := range env {
 		vars[name] = value
 	}
@@ -40,7 +43,7 @@ func startServer(t *testing.T, env map[string]string) *running {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, err := logx.New(logx.Options{Writer: &output{}, Level: cfg.LogLevel})
+	log, err := logx.New(logx.Options{Writer: &logtest.Buffer{}, Level: cfg.LogLevel})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +117,7 @@ func (r *running) over(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Error("goes on")
 	}
 	if err := r.server.stop(t.Context()); err != nil {
@@ -138,7 +141,7 @@ func TestSignalDrains(t *testing.T) {
 	r := startServer(t, map[string]string{"FJ_DRAIN_TIMEOUT": "1h"})
 	r.ask(t, http.MethodPost, "/room", http.StatusCreated)
 	r.stop()
-	eventually(t, "draining", func() bool { return r.rooms.Draining() })
+	wait.For(t, "draining", func() bool { return r.rooms.Draining() })
 	r.ask(t, http.MethodPost, "/room", http.StatusServiceUnavailable)
 	if text := r.ask(t, http.MethodGet, "/readyz", http.StatusServiceUnavailable); !strings.Contains(text, "takes no new rooms") {
 		t.Errorf("not ready: %q", text)
@@ -157,20 +160,11 @@ func TestSecondSignalEndsADrain(t *testing.T) {
 	r := startServer(t, map[string]string{"FJ_DRAIN_TIMEOUT": "1h"})
 	r.ask(t, http.MethodPost, "/room", http.StatusCreated)
 	r.stop()
-	eventually(t, "draining", func() bool { return r.rooms.Draining() })
+	wait.For(t, "draining", func() bool { return r.rooms.Draining() })
 	r.hurry()
 	r.over(t)
 	if got := r.heard("mine"); !slices.Equal(got, []string{"deleted"}) {
 		t.Errorf("heard %q", got)
-	}
-}
-
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(15 * time.Second); !cond(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("not " + what)
-		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
 )
@@ -62,7 +63,7 @@ func TestSignalTellsWebhooks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "told of all rooms", func() bool { created, _ := b.counts(); return created == rooms })
+	wait.For(t, "told of all rooms", func() bool { created, _ := b.counts(); return created == rooms })
 	r.stop()
 	r.over(t)
 	if _, crashed := b.counts(); crashed != rooms {
@@ -88,8 +89,8 @@ func TestOrphanSaysWhenItIsNotTaken(t *testing.T) {
 		t.Errorf("%d count as dropped, and are sent later", n)
 	}
 	close(release)
-	eventually(t, "taken later", func() bool { return r.frontend.sendLostRoom(b.URL, dead) })
-	eventually(t, "told", func() bool {
+	wait.For(t, "taken later", func() bool { return r.frontend.sendLostRoom(b.URL, dead) })
+	wait.For(t, "told", func() bool {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		return b.crashed["dead"]

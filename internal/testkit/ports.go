@@ -67,3 +67,9 @@ func PortOpen(host *Host, address string) bool {
 	}
 	return conn.Close() == nil
 }
+
+// FreePortText is one port of FreePorts, as the value of a variable or a flag.
+func FreePortText(t testing.TB) string {
+	t.Helper()
+	return strconv.Itoa(FreePorts(t, 1)[0])
+}

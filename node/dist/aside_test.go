@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // asideLink is a link whose Deliver is given the receiving end, and the one that
@@ -38,7 +40,7 @@ func soon(t *testing.T, what string, c <-chan struct{}) {
 	t.Helper()
 	select {
 	case <-c:
-	case <-time.After(10 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatal(what)
 	}
 }

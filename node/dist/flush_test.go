@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 )
 
@@ -105,9 +106,9 @@ func TestFlushesKeepOrder(t *testing.T) {
 			close(over)
 		}
 	}})
-	var wait sync.WaitGroup
+	var wg sync.WaitGroup
 	for id := range uint32(senders) {
-		wait.Go(func() {
+		wg.Go(func() {
 			for n := range each {
 				if err := x.Send(t.Context(), sized(id, n)); err != nil {
 					t.Error(err)
@@ -119,10 +120,10 @@ func TestFlushesKeepOrder(t *testing.T) {
 			}
 		})
 	}
-	wait.Wait()
+	wg.Wait()
 	select {
 	case <-over:
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatal("not all came")
 	}
 }
@@ -181,7 +182,7 @@ func TestFlushIsFinishedByTheWriter(t *testing.T) {
 			if n >= count/2 && s.(SigSend).Message != etf.Term(int64(n-count/2)) {
 				t.Fatalf("%v, want %d", s, n-count/2)
 			}
-		case <-time.After(10 * time.Second):
+		case <-time.After(wait.Timeout):
 			t.Fatalf("%d came", n)
 		}
 	}

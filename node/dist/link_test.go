@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 	"go.uber.org/goleak"
 )
@@ -83,8 +84,8 @@ func (l *runningLink) next(t testing.TB) Signal {
 	select {
 	case s := <-l.got:
 		return s
-	case <-time.After(10 * time.Second):
-		t.Fatal("no signal within 10 s")
+	case <-time.After(wait.Timeout):
+		t.Fatal("no signal arrived")
 		return nil
 	}
 }

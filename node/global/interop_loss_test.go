@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/internal/lab"
 )
 
@@ -73,7 +74,7 @@ func TestInteropKill(t *testing.T) {
 		last.Kill(t)
 		w.beams = slices.Delete(w.beams, len(w.beams)-1, len(w.beams))
 		for _, n := range w.gos {
-			lab.Within(t, 2*time.Second, "it is forgotten", func() bool { return !slices.Contains(n.global.Known(), last.Node) })
+			wait.For(t, "it is forgotten", func() bool { return !slices.Contains(n.global.Known(), last.Node) })
 		}
 		again := w.beam(otps[len(otps)-1])
 		connect(t, w.gos[0], again.Node)

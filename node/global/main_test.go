@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/lab"
@@ -54,7 +55,7 @@ func connect(t testing.TB, from *testNode, to string) {
 // synced waits until a node is in sync with exactly the others.
 func (n *testNode) sync(t testing.TB) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), lab.Slack*5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	begin := time.Now()
 	if err := n.global.Sync(ctx); err != nil {

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/internal/lab"
 )
 
@@ -24,7 +24,7 @@ func TestThreeNodes(t *testing.T) {
 	}
 	connect(t, c, "b@localhost")
 	c.sync(t)
-	lab.Within(t, 5*time.Second, "the mesh is complete", func() bool {
+	wait.For(t, "the mesh is complete", func() bool {
 		return len(a.Nodes()) == 2 && len(c.global.Known()) == 2 && len(a.global.Known()) == 2 && len(c.global.Synced()) == 2
 	})
 	if pid, ok := c.global.Whereis(atom("x")); !ok || pid != p.Pid() {
@@ -45,7 +45,7 @@ func TestThreeNodes(t *testing.T) {
 	}
 	q.Close()
 	for _, n := range []*testNode{a, b, c} {
-		lab.Within(t, time.Second, "the name is gone", func() bool { return len(n.global.Names()) == 0 })
+		wait.For(t, "the name is gone", func() bool { return len(n.global.Names()) == 0 })
 	}
 	if got := c.global.Synced(); !slices.Equal(got, []string{"a@localhost", "b@localhost"}) {
 		t.Fatal(got)
@@ -64,7 +64,7 @@ func TestDialThatEndsBeforeTheLinkIsAnnounced(t *testing.T) {
 		delete(s.core.links, peer) // as if its Up were on its way
 		s.connect(peer)
 	})
-	lab.Within(t, time.Second, "the dial ends", func() bool { return look(s, func(*core) bool { return !s.dialling[peer] }) })
+	wait.For(t, "the dial ends", func() bool { return look(s, func(*core) bool { return !s.dialling[peer] }) })
 	if !look(s, func(c *core) bool { c.up(peer); return c.known[peer] == ourVersion }) {
 		t.Error("the member was forgotten")
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/internal/lab"
 	"github.com/fjord-media/fjord/node/pg"
 )
@@ -18,7 +19,7 @@ func TestFrozenPeer(t *testing.T) {
 	lab.Connect(t, a, b, f)
 	p, q := spawn(t, a), spawn(t, a)
 	join(t, sa, atom("steady"), p.Pid())
-	lab.Within(t, limit, "known to the peer", func() bool { return frozen.members(atom("steady")) == one(p.Pid()) })
+	wait.For(t, "known to the peer", func() bool { return frozen.members(atom("steady")) == one(p.Pid()) })
 
 	frozen.gate.Lock()
 	// The peer stops reading at its next pg message, which must precede the backlog.
@@ -55,7 +56,7 @@ func TestFrozenPeer(t *testing.T) {
 	frozen.gate.Unlock()
 
 	begin := time.Now()
-	lab.Within(t, 10*time.Second, "told everything", func() bool {
+	wait.For(t, "told everything", func() bool {
 		return frozen.members(atom("late")) == one(q.Pid()) && frozen.members(atom("steady")) == "" && frozen.members(often) == ""
 	})
 	t.Logf("told after %s", time.Since(begin))
@@ -63,5 +64,5 @@ func TestFrozenPeer(t *testing.T) {
 		t.Errorf("%d faults, the first: %.300s", len(faults), faults[0])
 	}
 	join(t, sa, atom("after"), p.Pid())
-	lab.Within(t, limit, "changes are told again", func() bool { return frozen.members(atom("after")) == one(p.Pid()) })
+	wait.For(t, "changes are told again", func() bool { return frozen.members(atom("after")) == one(p.Pid()) })
 }

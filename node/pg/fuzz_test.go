@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/lab"
@@ -86,7 +87,7 @@ func FuzzMessage(f *testing.F) {
 
 // judge looks at all that the peer was sent.
 func (x *fuzzed) judge(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), lab.Slack*limit)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	// Answered after all that was sent before.
 	if got, err := x.fake.node.GenCall(ctx, "a@localhost", "chat", tuple(atom("demonitor"), 0)); err != nil || got != etf.Term(atom("false")) {

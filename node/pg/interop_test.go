@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/lab"
@@ -26,8 +27,6 @@ type world struct {
 	first string // pid of the BEAM's scope
 }
 
-const patience = 5 * time.Second
-
 func eachOTP(t *testing.T, test func(w *world)) {
 	for _, otp := range testkit.OTPs(t) {
 		t.Run("otp"+otp.Release, func(t *testing.T) {
@@ -41,7 +40,7 @@ func eachOTP(t *testing.T, test func(w *world)) {
 
 func (w *world) startNode() {
 	w.t.Helper()
-	lab.Within(w.t, patience, "go@localhost starts", func() bool {
+	wait.For(w.t, "go@localhost starts", func() bool {
 		n, err := node.Start(w.t.Context(), node.Options{
 			Name: "go@localhost", Cookie: lab.Cookie, EPMD: node.EPMDExternal, EPMDPort: w.lab.EPMDPort,
 		})
@@ -55,7 +54,7 @@ func (w *world) startNode() {
 
 func (w *world) startBEAM() {
 	w.t.Helper()
-	lab.Within(w.t, patience, "the name is free", func() bool {
+	wait.For(w.t, "the name is free", func() bool {
 		w.beam = testkit.StartBEAM(w.t, testkit.BEAMOptions{OTP: w.otp, Name: "beam@localhost", Cookie: lab.Cookie, Env: w.lab.Env()})
 		return !w.beam.Exited()
 	})
@@ -70,7 +69,7 @@ func (w *world) startBEAM() {
 
 func (w *world) connect() {
 	w.t.Helper()
-	lab.Within(w.t, patience, "connected", func() bool {
+	wait.For(w.t, "connected", func() bool {
 		_, err := w.node.Connect(w.t.Context(), "beam@localhost")
 		return err == nil
 	})
@@ -97,7 +96,7 @@ func (w *world) sees(group string, nodes ...string) {
 	want, got := "["+strings.Join(nodes, ",")+"]", ""
 	for begin := time.Now(); got != want; time.Sleep(20 * time.Millisecond) {
 		got = w.beam.Eval(w.t, "(persistent_term:get(nodes))("+group+").")
-		if time.Since(begin) > lab.Slack*patience {
+		if time.Since(begin) > wait.Timeout {
 			w.t.Fatalf("OTP %s: group %s is %s, want %s", w.otp.Release, group, got, want)
 		}
 	}
@@ -107,7 +106,7 @@ func (w *world) sees(group string, nodes ...string) {
 func (w *world) has(group etf.Term, nodes ...string) {
 	w.t.Helper()
 	want := fmt.Sprint(nodes)
-	lab.Within(w.t, patience, fmt.Sprintf("group %v has %s", group, want), func() bool {
+	wait.For(w.t, fmt.Sprintf("group %v has %s", group, want), func() bool {
 		return fmt.Sprint(nodesOf(w.scope.Members(group))) == want
 	})
 }
@@ -252,7 +251,7 @@ func TestInteropSurvives(t *testing.T) {
 			_ = w.scope.Leave(atom("done"), pids[0])
 			join(t, w.scope, atom("done"), pids[0])
 		}
-		lab.Within(t, patience, "connected and known", func() bool {
+		wait.For(t, "connected and known", func() bool {
 			w.connect()
 			return w.beam.Eval(t, `(persistent_term:get(nodes))(g).`) == "["+strings.Repeat(goNode+",", 4)+goNode+"]"
 		})
@@ -277,7 +276,7 @@ func TestInteropCalls(t *testing.T) {
 		call(`whatever`, "{error,notsup}")
 		w.beam.Expect(t, fmt.Sprintf(`{R, M} = gen_server:call({chat, 'go@localhost'}, monitor), true = is_reference(R), true = is_map(M),
 			pg:join(chat, seen, self()), V = receive {R, join, seen, [P]} -> P =:= self() after %d -> late end,
-			{V, gen_server:call({chat, 'go@localhost'}, {demonitor, R})}.`, lab.Slack*patience.Milliseconds()), "{true,ok}")
+			{V, gen_server:call({chat, 'go@localhost'}, {demonitor, R})}.`, wait.Timeout.Milliseconds()), "{true,ok}")
 		w.survived()
 	})
 }

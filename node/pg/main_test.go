@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/lab"
@@ -17,8 +18,6 @@ import (
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-const limit = 2 * time.Second
 
 // start starts a scope that ends with the test.
 func start(t testing.TB, n *node.Node, name string) *pg.Scope {
@@ -66,7 +65,7 @@ func expect(t testing.TB, s *pg.Scope, group etf.Term, pids ...etf.Pid) {
 	var got string
 	begin := time.Now()
 	for got = members(s, group); got != want; got = members(s, group) {
-		if time.Since(begin) > lab.Slack*limit {
+		if time.Since(begin) > wait.Timeout {
 			t.Fatalf("%s on %s: group %s is %q, want %q", s.Name(), s.Node().Name(), etf.String(group), got, want)
 		}
 		time.Sleep(2 * time.Millisecond)
@@ -103,7 +102,7 @@ func (e *events) all() []string {
 
 func (e *events) expect(t testing.TB, want ...string) {
 	t.Helper()
-	lab.Within(t, limit, "events "+strings.Join(want, ", "), func() bool { return len(e.all()) >= len(want) })
+	wait.For(t, "events "+strings.Join(want, ", "), func() bool { return len(e.all()) >= len(want) })
 	if got := e.all(); !slices.Equal(got, want) {
 		t.Errorf("events\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
@@ -129,7 +128,7 @@ func newFake(t testing.TB, n *node.Node, name string) *fake {
 // next is the next thing that came, printed.
 func (f *fake) next(t testing.TB) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), lab.Slack*limit)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	item, err := f.Receive(ctx)
 	if err != nil {

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/lab"
@@ -44,15 +46,20 @@ type model struct {
 // TestModel changes groups, processes, links, scopes and nodes at random; all
 // scopes come to know the same.
 func TestModel(t *testing.T) {
-	old := flag.Lookup("rapid.checks").Value.String()
-	if err := flag.Set("rapid.checks", modelChecks); err != nil {
-		t.Fatal(err)
-	}
-	defer flag.Set("rapid.checks", old) //nolint:errcheck // it was its value
+	setFlag(t, "rapid.checks", modelChecks)
+	// Each failing attempt waits for a timeout, and rapid checks its time limit only
+	// between groups of attempts: shrinking would outlast the test's own timeout.
+	setFlag(t, "rapid.shrinktime", "0s")
 	l := lab.New(t)
 	run := 0
 	rapid.Check(t, func(r *rapid.T) {
 		run++
+		// Scope and node methods take no context, so only a timer can report a deadlock in them.
+		watchdog := time.AfterFunc(2*wait.Timeout, func() {
+			debug.SetTraceback("all")
+			panic("TestModel: one history is still running after " + (2 * wait.Timeout).String())
+		})
+		defer watchdog.Stop()
 		m := &model{t: t, lab: l}
 		defer m.end()
 		m.at = m.startNode(fmt.Sprintf("judge%d@localhost", run))
@@ -73,9 +80,18 @@ func TestModel(t *testing.T) {
 	})
 }
 
+// setFlag changes a flag until the test ends.
+func setFlag(t *testing.T, name, value string) {
+	old := flag.Lookup(name).Value.String()
+	if err := flag.Set(name, value); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = flag.Set(name, old) }) // it was valid before
+}
+
 func (m *model) startNode(name string) *node.Node {
 	var n *node.Node
-	lab.Within(m.t, limit, name+" starts", func() (ok bool) {
+	wait.For(m.t, name+" starts", func() (ok bool) {
 		var err error
 		n, err = node.Start(context.Background(), node.Options{
 			Name: name, Cookie: lab.Cookie, EPMD: node.EPMDExternal, EPMDPort: m.lab.EPMDPort,
@@ -121,7 +137,7 @@ func (m *model) connect() {
 			names = append(names, o.name)
 		}
 		for _, name := range names {
-			lab.Within(m.t, limit, "connected to "+name, func() bool {
+			wait.For(m.t, "connected to "+name, func() bool {
 				_, err := s.node.Connect(context.Background(), name)
 				return err == nil
 			})
@@ -179,7 +195,7 @@ func (m *model) endProcess(r *rapid.T) {
 		s.joined[g] = slices.DeleteFunc(s.joined[g], func(p etf.Pid) bool { return p == gone })
 	}
 	// The scope is told by a signal; until then the model would know more.
-	lab.Within(m.t, limit, "the process has left", func() bool {
+	wait.For(m.t, "the process has left", func() bool {
 		for _, g := range s.scope.Groups() {
 			if slices.Contains(s.scope.LocalMembers(g), gone) {
 				return false
@@ -229,7 +245,9 @@ func (m *model) converge(r *rapid.T) {
 func (m *model) await(r *rapid.T, where, g, want string, get func() string) {
 	begin := time.Now()
 	for got := get(); got != want; got = get() {
-		if time.Since(begin) > lab.Slack*limit {
+		if time.Since(begin) > wait.Timeout {
+			// Logged on the test too: rapid prints only what its replay logs, and a race may not recur.
+			m.t.Logf("%s: group %s is\n%s\nwant\n%s", where, g, got, want)
 			r.Fatalf("%s: group %s is\n%s\nwant\n%s", where, g, got, want)
 		}
 		m.connect() // one side may have seen a cut later than the other

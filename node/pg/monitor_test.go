@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/lab"
 	"github.com/fjord-media/fjord/node/pg"
@@ -38,11 +39,11 @@ func TestMonitor(t *testing.T) {
 	lab.Stop(t, "b's scope", sb.Stop)
 	expect(t, sa, g, p.Pid())
 	single.expect(t, "join g "+qs+" "+qs, "leave g "+qs, "leave g "+qs)
-	lab.Within(t, limit, "all events", func() bool { return len(every.all()) == 5 })
+	wait.For(t, "all events", func() bool { return len(every.all()) == 5 })
 	m.Cancel()
 	p.Terminate(atom("normal"))
 	expect(t, sa, g)
-	lab.Within(t, limit, "the last event", func() bool { return len(every.all()) == 6 })
+	wait.For(t, "the last event", func() bool { return len(every.all()) == 6 })
 	if len(single.all()) != 3 {
 		t.Errorf("told after Cancel: %v", single.all())
 	}
@@ -98,7 +99,7 @@ func TestSlowMonitorIsCutOff(t *testing.T) {
 		}
 	}
 	close(release)
-	lab.Within(t, limit, "told of the end", func() bool { return ends.Load() == 1 })
+	wait.For(t, "told of the end", func() bool { return ends.Load() == 1 })
 	if n := events.Load(); n < 1<<16 || n > 1<<16+1 {
 		t.Errorf("%d events came before the end", n)
 	}
@@ -117,9 +118,9 @@ func TestPanickingMonitorEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	join(t, s, atom("g"), p.Pid())
-	lab.Within(t, limit, "called", func() bool { return calls.Load() == 1 })
+	wait.For(t, "called", func() bool { return calls.Load() == 1 })
 	join(t, s, atom("g"), p.Pid())
-	lab.Within(t, limit, "the other lives", func() bool { return len(other.all()) == 2 })
+	wait.For(t, "the other lives", func() bool { return len(other.all()) == 2 })
 	if calls.Load() != 1 {
 		t.Error("called again")
 	}

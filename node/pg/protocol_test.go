@@ -3,6 +3,7 @@ package pg_test
 import (
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/lab"
@@ -99,8 +100,8 @@ func TestPeerChanges(t *testing.T) {
 	expect(t, x.scope, atom("i"), q)
 	f.Close()
 	expect(t, x.scope, g)
-	lab.Within(t, limit, "nothing is left", func() bool { return len(x.scope.Groups())+len(x.scope.Peers()) == 0 })
-	lab.Within(t, limit, "all events", func() bool { return len(seen.all()) >= 12 })
+	wait.For(t, "nothing is left", func() bool { return len(x.scope.Groups())+len(x.scope.Peers()) == 0 })
+	wait.For(t, "all events", func() bool { return len(seen.all()) >= 12 })
 }
 
 // TestForeignMembers: a peer speaks for its own node only, and nobody can play

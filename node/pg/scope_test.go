@@ -5,6 +5,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/lab"
@@ -40,7 +41,7 @@ func TestLocal(t *testing.T) {
 	expect(t, s, g)
 	expect(t, s, tuple(1, "x"), p.Pid())
 	p.Terminate(atom("normal"))
-	lab.Within(t, limit, "no group is left", func() bool { return len(s.Groups()) == 0 })
+	wait.For(t, "no group is left", func() bool { return len(s.Groups()) == 0 })
 	join(t, s, g, p.Pid()) // has ended: leaves at once
 	expect(t, s, g)
 }
@@ -163,7 +164,7 @@ func TestThreeNodes(t *testing.T) {
 	expect(t, sb, g, pa.Pid())
 	join(t, sb, g, pb.Pid())
 	lab.Stop(t, "c", c.Stop)
-	lab.Within(t, limit, "c is gone", func() bool { return len(sa.Peers()) == 1 })
+	wait.For(t, "c is gone", func() bool { return len(sa.Peers()) == 1 })
 	expect(t, sa, g, pa.Pid(), pb.Pid())
 	expect(t, sc, g)
 

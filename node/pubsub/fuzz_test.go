@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/lab"
 	"github.com/fjord-media/fjord/node/pubsub"
@@ -63,7 +64,7 @@ func next(t *testing.T, got <-chan pubsub.Message) pubsub.Message {
 	select {
 	case m := <-got:
 		return m
-	case <-time.After(lab.Slack * limit):
+	case <-time.After(wait.Timeout):
 		t.Fatal("the subscriber gets nothing any more")
 		return pubsub.Message{}
 	}

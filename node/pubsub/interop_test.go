@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/lab"
 	"github.com/fjord-media/fjord/node/pubsub"
@@ -58,7 +59,7 @@ func TestInteropPubSub(t *testing.T) {
 			b.Expect(t, "net_adm:ping('go@localhost').", "pong")
 			known(t, s, b)
 			b.Expect(t, `adapter:broadcast(<<"room:1">>, again, 1).`, "ok")
-			lab.Within(t, limit, "it arrives again", func() bool {
+			wait.For(t, "it arrives again", func() bool {
 				list := sub.all()
 				return strings.HasPrefix(list[len(list)-1], "again from beam@localhost")
 			})
@@ -70,8 +71,8 @@ func TestInteropPubSub(t *testing.T) {
 func known(t *testing.T, s *site, b *testkit.BEAM) {
 	t.Helper()
 	for _, g := range []etf.Atom{group, group + "_2"} {
-		lab.Within(t, limit, "workers are known", func() bool { return len(s.scope.Members(g)) == 2 })
-		testkit.Within(t, limit, "workers are known there", func() bool {
+		wait.For(t, "workers are known", func() bool { return len(s.scope.Members(g)) == 2 })
+		wait.For(t, "workers are known there", func() bool {
 			return b.Eval(t, fmt.Sprintf("length(pg:get_members('Elixir.Phoenix.PubSub', '%s')).", g)) == "2"
 		})
 	}
@@ -83,10 +84,10 @@ func fromBEAM(t *testing.T, s *site, b *testkit.BEAM, sub *inbox) {
 	sub.expect(t, `{hello,<<"du">>} from beam@localhost`)
 	b.Expect(t, `adapter:broadcast(<<"room:1">>, two, 2), adapter:broadcast(<<"room:2">>, no, 1).`, "ok")
 	b.Expect(t, `adapter:direct('go@localhost', <<"room:1">>, three, 1).`, "ok")
-	lab.Within(t, limit, "all three", func() bool { return len(sub.all()) == 3 }) // two workers: in any order
+	wait.For(t, "all three", func() bool { return len(sub.all()) == 3 }) // two workers: in any order
 	b.Expect(t, `adapter:broadcast(<<"room:1">>, #{'__struct__' => 'Elixir.Phoenix.Socket.Broadcast', topic => <<"room:1">>,
 		event => <<"shout">>, payload => #{<<"body">> => <<"hi">>}}, 'Elixir.Phoenix.Channel.Server', 1).`, "ok")
-	lab.Within(t, limit, "the channel's broadcast", func() bool { return len(sub.all()) == 4 })
+	wait.For(t, "the channel's broadcast", func() bool { return len(sub.all()) == 4 })
 	got := sub.all()[3]
 	for _, part := range []string{`'Elixir.Phoenix.Socket.Broadcast'`, `event => <<"shout">>`, " from beam@localhost by Elixir.Phoenix.Channel.Server"} {
 		if !strings.Contains(got, part) {
@@ -100,7 +101,7 @@ func fromGo(t *testing.T, s *site, b *testkit.BEAM) {
 	check(t, s.Broadcast("room:1", etf.Tuple{etf.Atom("shout"), []byte("hej")}))
 	check(t, s.DirectBroadcast("beam@localhost", "room:2", etf.Atom("direct"), pubsub.Via(pubsub.ChannelDispatcher)))
 	const all = `[{<<"room:1">>,{shout,<<"hej">>},'Elixir.Phoenix.PubSub'},{<<"room:2">>,direct,'Elixir.Phoenix.Channel.Server'}]`
-	testkit.Within(t, limit, "both arrive", func() bool { return b.Eval(t, "adapter:got().") == all })
+	wait.For(t, "both arrive", func() bool { return b.Eval(t, "adapter:got().") == all })
 	for i := range 1000 {
 		check(t, s.Broadcast("room:3", i))
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/lab"
@@ -19,7 +20,6 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
-	limit = 2 * time.Second
 	group = etf.Atom("Elixir.Chat.PubSub.Adapter")
 )
 
@@ -62,7 +62,7 @@ func two(t testing.TB, o pubsub.Options) (a, b *site) {
 // members waits until the first group has so many workers.
 func (s *site) members(t testing.TB, n int) {
 	t.Helper()
-	lab.Within(t, limit, "workers are known", func() bool { return len(s.scope.Members(group)) == n })
+	wait.For(t, "workers are known", func() bool { return len(s.scope.Members(group)) == n })
 }
 
 // inbox is what a subscriber got, printed.
@@ -106,7 +106,7 @@ func (in *inbox) expect(t testing.TB, want ...string) {
 		if slices.Equal(got, want) {
 			return
 		}
-		if time.Since(begin) > lab.Slack*limit {
+		if time.Since(begin) > wait.Timeout {
 			t.Fatalf("got %q, want %q", got, want)
 		}
 	}

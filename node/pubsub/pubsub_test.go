@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/lab"
@@ -61,7 +62,7 @@ func TestPool(t *testing.T) {
 	t.Cleanup(p.Close)
 	var list []string
 	for i, g := range []etf.Atom{group, group + "_2", group + "_3"} {
-		lab.Within(t, limit, "the pool is known", func() bool { return len(a.scope.Members(g)) == 2 })
+		wait.For(t, "the pool is known", func() bool { return len(a.scope.Members(g)) == 2 })
 		for _, pid := range a.scope.Members(g) {
 			if pid.Node == "b@localhost" {
 				check(t, p.Send(t.Context(), pid, etf.Tuple{etf.Atom("forward_to_local"), []byte("x"), i, pubsub.Dispatcher}))

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"golang.org/x/sys/unix"
 )
 
@@ -41,7 +42,7 @@ func sendBurst(t *testing.T, r *Route, conn *net.UDPConn, count int) (messages i
 	messages = len(b.trains)
 	b.Release()
 	in := make([]byte, 2000)
-	_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+	_ = conn.SetReadDeadline(time.Now().Add(wait.Timeout))
 	for i := range count {
 		if n, err := conn.Read(in); err != nil || n != 500 || in[0] != byte(i) {
 			t.Fatalf("packet %d: %d bytes of %d, %v", i, n, in[0], err)
@@ -90,7 +91,7 @@ func TestUnsentIsCounted(t *testing.T) {
 	b.Release()
 	in := make([]byte, 200)
 	for i := range 4 {
-		_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+		_ = conn.SetReadDeadline(time.Now().Add(wait.Timeout))
 		if _, err := conn.Read(in); err != nil {
 			t.Fatalf("packet %d: %v", i, err)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/pion/stun/v4"
 	"go.uber.org/goleak"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/turn"
 )
@@ -28,7 +29,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-const limit = 10 * time.Second
+const limit = wait.Timeout
 
 var loopback = netip.MustParseAddr("127.0.0.1")
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // crowd is many listeners of server notifications that cost next to nothing:
@@ -76,7 +77,7 @@ func subscribe(address string) (fd int, err error) {
 		return 0, err
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(30 * time.Second)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(wait.Timeout)); err != nil {
 		return 0, err
 	}
 	for _, step := range []struct{ send, until string }{

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // TestLoadListeners: listeners of a node where rooms come and go hear of
@@ -74,7 +75,7 @@ func TestLoadListeners(t *testing.T) {
 	sending.Wait()
 	took := time.Since(began)
 	all := int64(2*rooms) * int64(listeners)
-	testkit.Within(t, 20*time.Second, "all events arrive", func() bool { return crowd.total() >= all })
+	wait.For(t, "all events arrive", func() bool { return crowd.total() >= all })
 	crowd.check(t, 2*rooms)
 	t.Logf("%d events in %s (%.0f a second) to %d listeners: %d frames, %.0f a second; from request to delivery p50 %s, p99 %s, p99.9 %s; "+
 		"server: %.2f cores, %d MB resident, %d MB before the events", 2*rooms, took.Round(time.Millisecond), float64(2*rooms)/took.Seconds(), listeners,
@@ -174,7 +175,7 @@ func TestLoadSlowClients(t *testing.T) {
 	}
 	t.Logf("p99 of GET /health: %s alone, %s beside %d slow clients", alone, p99(), slow)
 	if testkit.Soak() {
-		testkit.Within(t, 20*time.Second, "all slow clients are cut off", func() bool { return cut.Load() == slow })
+		wait.For(t, "all slow clients are cut off", func() bool { return cut.Load() == slow })
 	}
 }
 
@@ -242,7 +243,7 @@ func TestLoadRooms(t *testing.T) {
 	f.Signal(t, syscall.SIGTERM)
 	code := f.WaitExit(t, endLimit(rooms))
 	t.Logf("ended %s after SIGTERM", time.Since(began).Round(time.Millisecond))
-	testkit.Within(t, 2*time.Second, "listeners read to the end", func() bool {
+	wait.For(t, "listeners read to the end", func() bool {
 		crowd.mu.Lock()
 		defer crowd.mu.Unlock()
 		return len(crowd.lost) == len(crowd.ears)
@@ -306,7 +307,7 @@ func TestLoadRoomsElsewhere(t *testing.T) {
 	if code != 0 && !testkit.Soak() { // with 100,000 rooms a busy machine needs more than the 2 s that it has
 		t.Errorf("status %d", code)
 	}
-	testkit.Within(t, 2*time.Second, "all ends are heard of", func() bool { return crowd.total() >= int64(3*rooms) })
+	wait.For(t, "all ends are heard of", func() bool { return crowd.total() >= int64(3*rooms) })
 	testkit.During(t, 200*time.Millisecond, "nothing comes twice", func() bool { return crowd.total() == int64(3*rooms) })
 	crowd.check(t, rooms)
 }

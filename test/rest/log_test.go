@@ -13,6 +13,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // life is a room with a peer that connects and is removed, and a server that
@@ -30,7 +31,7 @@ func life(t *testing.T, f *testkit.Fjord) string {
 	if err != nil || json.NewDecoder(bytes.NewReader([]byte(body))).Decode(&added) != nil || len(added.Data.Token) > 400 {
 		t.Fatalf("%s %v", body, err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	dial := func(kind, message string) *websocket.Conn {
 		ws, _, err := websocket.Dial(ctx, "ws"+strings.TrimPrefix(f.API, "http")+"/socket/"+kind+"/websocket", nil)

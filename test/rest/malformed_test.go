@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // TestMalformed sends requests and frames that are wrong in every way, 20,000
@@ -77,7 +78,7 @@ func exchange(address, request string) (string, error) {
 	defer conn.Close()
 	tcp := conn.(*net.TCPConn)
 	_ = tcp.SetLinger(0) // leaves no port behind
-	if err := conn.SetDeadline(time.Now().Add(30 * time.Second)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(wait.Timeout)); err != nil {
 		return "", err
 	}
 	_, _ = io.WriteString(conn, request) // it may have hung up already

@@ -12,6 +12,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // TestStrangePages: while the API token is the one of the manual, pages of other sites
@@ -87,7 +88,7 @@ func opens(t *testing.T, f *testkit.Fjord, origin string) bool {
 	if origin != "" {
 		header.Set("Origin", origin)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	ws, answer, err := websocket.Dial(ctx, "ws"+strings.TrimPrefix(f.API, "http")+"/socket/server/websocket", &websocket.DialOptions{HTTPHeader: header})
 	if err != nil {

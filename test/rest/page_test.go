@@ -7,12 +7,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/coder/websocket"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
 )
 
@@ -92,7 +92,7 @@ func TestPageOfAnotherOrigin(t *testing.T) {
 		}
 	}
 	p.ask("POST", path+"/peer", `{"type":"webrtc","options":{"enableSimulcast":true}}`, &added)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	ws, _, err := websocket.Dial(ctx, "ws://"+strings.Replace(added.Data.URL, "/peer/", "/server/", 1), &websocket.DialOptions{HTTPHeader: http.Header{"Origin": {origin}}})
 	if err != nil {

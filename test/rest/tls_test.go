@@ -14,6 +14,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // secure is a client of a node with TLS; each request has a connection of its
@@ -50,9 +51,9 @@ func TestTLS(t *testing.T) {
 		text, _ := io.ReadAll(answer.Body)
 		return answer, string(text)
 	}
-	testkit.Within(t, 5*time.Second, "it answers", func() bool { answer, _ := ask("GET", "/livez", ""); return answer != nil })
+	wait.For(t, "it answers", func() bool { answer, _ := ask("GET", "/livez", ""); return answer != nil })
 
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	ws, _, err := websocket.Dial(ctx, "wss"+strings.TrimPrefix(f.API, "http")+"/socket/server/websocket", &websocket.DialOptions{HTTPClient: secure(pool, false)})
 	if err != nil {
@@ -79,7 +80,7 @@ func TestTLS(t *testing.T) {
 	}
 
 	renewed := secure(testkit.WriteCertificate(t, cert, key, 2), false)
-	testkit.Within(t, 5*time.Second, "the new certificate is used", func() bool {
+	wait.For(t, "the new certificate is used", func() bool {
 		answer, err := renewed.Get(base + "/livez")
 		if err != nil {
 			return false

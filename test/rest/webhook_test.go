@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // hooked makes and deletes a room with a webhook.
@@ -40,7 +41,7 @@ func gets(t *testing.T, bodies <-chan string, want ...string) {
 			if got != "application/x-protobuf"+want {
 				t.Errorf("got %q, want %q", got, want)
 			}
-		case <-time.After(20 * time.Second):
+		case <-time.After(wait.Timeout):
 			t.Fatal("no webhook")
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/discovery/heartbeat"
 	"github.com/fjord-media/fjord/internal/logx/logtest"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // gossiper is a running Gossip on loopback.
@@ -83,7 +84,7 @@ func TestGossipWithElixir(t *testing.T) {
 			port := ports[i]
 			a, b := startGossip(t, "f1@h", secret, port), startGossip(t, "f2@h", secret, port)
 			heard := startElixir(t, "testdata/gossip.exs", strconv.Itoa(port), secret)
-			within(t, 10*time.Second, "all hear all", func() bool {
+			wait.For(t, "all hear all", func() bool {
 				return a.knows("f2@h") && b.knows("f1@h") && a.knows("elixir@h") && b.knows("elixir@h") &&
 					strings.Contains(heard(), "heard %{node: :f1@h}") && strings.Contains(heard(), "heard %{node: :f2@h}")
 			})
@@ -222,7 +223,7 @@ func TestStrictGossip(t *testing.T) {
 	for _, p := range packets {
 		g.take(packetOf(t, p.name), netip.MustParseAddr(p.from), names, time.Now())
 	}
-	within(t, time.Second, "they are looked up", func() bool { return asked.Load() == 8 })
+	wait.For(t, "they are looked up", func() bool { return asked.Load() == 8 })
 	if err := names.group.StopAndWait(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -14,19 +14,6 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// slack is for machines that are busy.
-const slack = 3
-
-// within waits until cond holds.
-func within(t testing.TB, limit time.Duration, what string, cond func() bool) {
-	t.Helper()
-	for begin := time.Now(); !cond(); time.Sleep(2 * time.Millisecond) {
-		if time.Since(begin) > slack*limit {
-			t.Fatalf("%s: not within %s", what, slack*limit)
-		}
-	}
-}
-
 func elapsed(fn func()) time.Duration {
 	start := time.Now()
 	fn()

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/miekg/dns"
 )
 
@@ -206,7 +206,7 @@ func TestLookup(t *testing.T) {
 			if conf == "" {
 				conf = oneServer
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 			defer cancel()
 			addrs, complete, err := s.resolver(t, conf).Lookup(ctx, tt.query)
 			if (err == nil) != (tt.err == nil) || errors.Is(tt.err, ErrNoSuchName) && !errors.Is(err, ErrNoSuchName) {

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/fjord-media/fjord/http/internal/access"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -67,12 +68,12 @@ func TestSocketThatStopsReading(t *testing.T) {
 			promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 			return w.Body.String()
 		}
-		until(t, "the client counts as slow", func() bool {
+		wait.For(t, "the client counts as slow", func() bool {
 			s.Notify(e)
 			sent++
 			return strings.Contains(scrape(), "\nfjord_sockets_slow_total 1\n")
 		})
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 		got := 0
 		var err error
 		for ; err == nil; got++ {
@@ -90,14 +91,5 @@ func TestSocketThatStopsReading(t *testing.T) {
 			t.Error(err)
 		}
 		server.Close()
-	}
-}
-
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within 10 s: %s", what)
-		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/internal/access"
-	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
 )
@@ -31,7 +31,7 @@ func startSockets(t *testing.T, change func(*Sockets)) (*Sockets, string) {
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.Handler(r.URL.Path)(w, r) }))
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 		defer cancel()
 		if err := s.Close(ctx); err != nil {
 			t.Error(err)
@@ -49,7 +49,7 @@ func listener(t *testing.T, url string) *websocket.Conn {
 
 func subscribe(t *testing.T, url string, options *websocket.DialOptions) *websocket.Conn {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	ws, _, err := websocket.Dial(ctx, url, options)
 	if err != nil {
@@ -69,7 +69,7 @@ func subscribe(t *testing.T, url string, options *websocket.DialOptions) *websoc
 
 func closeOf(t *testing.T, ws *websocket.Conn) (int, string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	for {
 		_, _, err := ws.Read(ctx)
@@ -101,7 +101,7 @@ func TestPingsKeepASocket(t *testing.T) {
 	s, url := startSockets(t, func(s *Sockets) {
 		s.clock = clock{pingEvery: 20 * time.Millisecond, maxSilent: 2 * time.Second, maxWait: 10 * time.Second}
 	})
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	pings := make(chan struct{}, 1000)
 	ws, _, err := websocket.Dial(ctx, url, &websocket.DialOptions{OnPingReceived: func(context.Context, []byte) bool { pings <- struct{}{}; return true }})
@@ -158,7 +158,7 @@ func TestSlowConsumerIsCutOff(t *testing.T) {
 	if code, reason := closeOf(t, slow); code != closeTryLater || reason != "slow consumer" {
 		t.Errorf("%d %q", code, reason)
 	}
-	until(t, "it is out", func() bool { return len(s.topics.notifications.all()) == 1 })
+	wait.For(t, "it is out", func() bool { return len(s.topics.notifications.all()) == 1 })
 	_ = quick.Close(websocket.StatusNormalClosure, "")
 	wg.Wait()
 	if got < sent/2 {
@@ -195,7 +195,7 @@ func TestCloseTellsClients(t *testing.T) {
 	s, url := startSockets(t, nil)
 	ws := listener(t, url)
 	s.Notify(room.RoomCrashed{ID: "r"})
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	if err := s.Close(ctx); err != nil {
 		t.Fatal(err)
@@ -259,7 +259,7 @@ func TestFrames(t *testing.T) {
 // startWaiting dials a socket that does not say who it is.
 func startWaiting(t *testing.T, url string) *websocket.Conn {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	ws, _, err := websocket.Dial(ctx, url, nil)
 	if err != nil {
@@ -297,7 +297,7 @@ func TestSocketsWithoutATokenEnd(t *testing.T) {
 	}
 	stop()
 	wg.Wait()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	alive := known.CloseRead(ctx)
 	if err := known.Ping(ctx); err != nil || alive.Err() != nil {
@@ -309,7 +309,7 @@ func TestSocketsWithoutATokenEnd(t *testing.T) {
 // the usual size fits, and later messages may be large.
 func TestFirstMessageIsSmall(t *testing.T) {
 	_, url := startSockets(t, nil)
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	for _, path := range []string{"server", "peer"} {
 		ws := startWaiting(t, strings.Replace(url, "server", path, 1))
@@ -339,7 +339,7 @@ func TestTooManyWithoutAToken(t *testing.T) {
 	known := listener(t, url) // does not count
 	defer known.CloseNow()
 	first := startWaiting(t, url)
-	testkit.Within(t, 5*time.Second, "the first socket is counted", func() bool { // that follows its handshake
+	wait.For(t, "the first socket is counted", func() bool { // that follows its handshake
 		s.waiting.mu.Lock()
 		defer s.waiting.mu.Unlock()
 		return s.waiting.sockets.Len() == 1

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -57,7 +58,7 @@ func TestWebhooksWaitAsAsked(t *testing.T) {
 
 func delivered(t *testing.T, w *Sender, n int64) {
 	t.Helper()
-	until(t, fmt.Sprintf("%d delivered", n), func() bool { return w.Counts().Delivered.Load() == n })
+	wait.For(t, fmt.Sprintf("%d delivered", n), func() bool { return w.Counts().Delivered.Load() == n })
 }
 
 func TestRetryAfter(t *testing.T) {
@@ -80,7 +81,7 @@ func TestWebhooksTryAgainAfter(t *testing.T) {
 		})
 		w := startWebhooks(t, nil, AddressRule{})
 		w.Deliver(rc.URL, room.RoomCreated{ID: "a"})
-		until(t, fmt.Sprint(code), func() bool { return w.Counts().Delivered.Load()+w.Counts().Failed.Load() == 1 })
+		wait.For(t, fmt.Sprint(code), func() bool { return w.Counts().Delivered.Load()+w.Counts().Failed.Load() == 1 })
 		if len(rc.got()) != 2 {
 			t.Errorf("%d: %d attempts", code, len(rc.got()))
 		}
@@ -127,7 +128,7 @@ func TestWebhooksUseTheProxy(t *testing.T) {
 	}
 	w := startWebhooks(t, nil, AddressRule{})
 	w.Deliver("https://hooks.test/", room.RoomCreated{ID: "a"})
-	until(t, "given up", func() bool { return w.Counts().Failed.Load() == 1 })
+	wait.For(t, "given up", func() bool { return w.Counts().Failed.Load() == 1 })
 	if got := asked(); !slices.Contains(got, "CONNECT hooks.test:443") {
 		t.Errorf("%q", got)
 	}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -15,6 +14,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/testkit/seed"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
 )
@@ -23,6 +24,7 @@ import (
 // them from four rooms; each room's events come in order.
 func TestWebhooksSendSeveralRoomsAtOnce(t *testing.T) {
 	const rooms, events = 20, 30
+	random := seed.Rand(t)
 	together := make(chan struct{})
 	next := map[string]int{}
 	rc := startReceiver(t, func(n int, _ http.ResponseWriter, _ *http.Request) {
@@ -34,7 +36,7 @@ func TestWebhooksSendSeveralRoomsAtOnce(t *testing.T) {
 		case <-time.After(8 * time.Second): // below that of an attempt: the events arrive, and the test says why it fails
 			t.Error("requests come one after the other")
 		}
-		time.Sleep(time.Duration(rand.IntN(1000)) * time.Microsecond)
+		time.Sleep(time.Duration(random.IntN(1000)) * time.Microsecond)
 	})
 	w := startWebhooks(t, nil, AddressRule{})
 	for i := range events {
@@ -42,7 +44,7 @@ func TestWebhooksSendSeveralRoomsAtOnce(t *testing.T) {
 			w.Deliver(rc.URL, room.PeerAdded{ID: room.ID(fmt.Sprint(id)), Peer: fmt.Sprint(i)})
 		}
 	}
-	until(t, "delivered", func() bool { return w.Counts().Delivered.Load() == rooms*events })
+	wait.For(t, "delivered", func() bool { return w.Counts().Delivered.Load() == rooms*events })
 	for _, body := range rc.got() {
 		var m pb.ServerMessage
 		if err := proto.Unmarshal([]byte(body), &m); err != nil {
@@ -109,13 +111,13 @@ func TestWebhooksLimitRequestsOfAHost(t *testing.T) {
 	for i := range rooms {
 		w.Deliver(fmt.Sprintf("%s/%d", silent.URL, i), room.RoomCreated{ID: room.ID(fmt.Sprint(i))})
 	}
-	until(t, "as many requests as allowed", func() bool { return now.Load() == perHost })
+	wait.For(t, "as many requests as allowed", func() bool { return now.Load() == perHost })
 	for i := range rooms {
 		w.Deliver(good.URL, room.RoomCreated{ID: room.ID(fmt.Sprint(i))})
 	}
-	until(t, "the others delivered", func() bool { return len(good.got()) == rooms })
+	wait.For(t, "the others delivered", func() bool { return len(good.got()) == rooms })
 	close(release)
-	until(t, "all delivered", func() bool { return len(silent.got()) == rooms && w.Counts().Delivered.Load() == 2*rooms })
+	wait.For(t, "all delivered", func() bool { return len(silent.got()) == rooms && w.Counts().Delivered.Load() == 2*rooms })
 	if tooMany.Load() {
 		t.Errorf("more than %d requests at once", perHost)
 	}
@@ -156,10 +158,10 @@ func TestWebhooksBoundMemory(t *testing.T) {
 		t.Error("the end of a room is dropped")
 	}
 	w.Deliver(good.URL, large)
-	until(t, "delivered to another", func() bool { return len(good.got()) == 1 })
+	wait.For(t, "delivered to another", func() bool { return len(good.got()) == 1 })
 	close(release)
 	for left := small; left >= 0; left -= 1000 { // each thousand has its time
-		until(t, fmt.Sprintf("delivered but for %d", left), func() bool { n, _ := w.Waiting(); return n <= left })
+		wait.For(t, fmt.Sprintf("delivered but for %d", left), func() bool { n, _ := w.Waiting(); return n <= left })
 	}
 	if got := len(silent.got()); got != small+100-int(dropped)+1 {
 		t.Errorf("%d arrived", got)

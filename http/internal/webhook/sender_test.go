@@ -17,6 +17,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
 )
@@ -69,15 +70,6 @@ func startWebhooks(t *testing.T, urls map[room.ID]string, rule AddressRule) *Sen
 	return w
 }
 
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within 10 s: %s", what)
-		}
-	}
-}
-
 func TestWebhooksKeepTheOrder(t *testing.T) {
 	good := startReceiver(t, nil)
 	release := make(chan struct{})
@@ -93,7 +85,7 @@ func TestWebhooksKeepTheOrder(t *testing.T) {
 	}
 	w.Notify(room.RoomDeleted{ID: "a"})
 	w.Notify(room.PeerAdded{ID: "a", Peer: "late"})
-	until(t, "all deliveries", func() bool { return len(good.got()) == 202 })
+	wait.For(t, "all deliveries", func() bool { return len(good.got()) == 202 })
 	for i, body := range good.got() {
 		var m pb.ServerMessage
 		if err := proto.Unmarshal([]byte(body), &m); err != nil {
@@ -103,7 +95,7 @@ func TestWebhooksKeepTheOrder(t *testing.T) {
 			t.Fatalf("delivery %d is %v", i, &m)
 		}
 	}
-	until(t, "only the dead one's waits", func() bool { n, oldest := w.Waiting(); return n == 1 && oldest > 0 })
+	wait.For(t, "only the dead one's waits", func() bool { n, oldest := w.Waiting(); return n == 1 && oldest > 0 })
 }
 
 func TestWebhooksTryAgain(t *testing.T) {
@@ -115,7 +107,7 @@ func TestWebhooksTryAgain(t *testing.T) {
 	w := startWebhooks(t, nil, AddressRule{})
 	w.Deliver(rc.URL, room.RoomCreated{ID: "a"})
 	w.Deliver(rc.URL, room.RoomDeleted{ID: "a"})
-	until(t, "delivered", func() bool { return w.Counts().Delivered.Load() == 2 })
+	wait.For(t, "delivered", func() bool { return w.Counts().Delivered.Load() == 2 })
 	if got := rc.got(); len(got) != 5 || got[0] != got[3] || got[3] == got[4] || w.Counts().Retried.Load() != 3 {
 		t.Errorf("%q", got)
 	}
@@ -133,7 +125,7 @@ func TestWebhooksTimeOut(t *testing.T) {
 	w := startWebhooks(t, nil, AddressRule{})
 	w.Timeout = 500 * time.Millisecond
 	w.Deliver(rc.URL, room.RoomCreated{ID: "a"})
-	until(t, "delivered", func() bool { return w.Counts().Delivered.Load() == 1 })
+	wait.For(t, "delivered", func() bool { return w.Counts().Delivered.Load() == 1 })
 	if w.Counts().Retried.Load() == 0 || len(rc.got()) < 2 {
 		t.Errorf("%d attempts", len(rc.got()))
 	}
@@ -150,7 +142,7 @@ func TestWebhooksGiveUp(t *testing.T) {
 	w.Deliver("ftp://x/y", room.RoomCreated{ID: "a"})
 	w.Deliver("http://a b/", room.RoomCreated{ID: "a"})
 	w.Deliver("http:///a", room.RoomCreated{ID: "a"})
-	until(t, "all given up", func() bool { n, _ := w.Waiting(); return n == 0 && w.Counts().Failed.Load() == 9 })
+	wait.For(t, "all given up", func() bool { n, _ := w.Waiting(); return n == 0 && w.Counts().Failed.Load() == 9 })
 	if len(broken.got()) != maxTries+2 || len(gone.got()) != 3 {
 		t.Errorf("%d and %d attempts", len(broken.got()), len(gone.got()))
 	}
@@ -176,7 +168,7 @@ func TestWebhooksKeepSecrets(t *testing.T) {
 	for _, url := range urls {
 		w.Deliver(url, room.RoomCreated{ID: "a"})
 	}
-	until(t, "failed", func() bool { return w.Counts().Failed.Load() == int64(len(urls)) })
+	wait.For(t, "failed", func() bool { return w.Counts().Failed.Load() == int64(len(urls)) })
 	if err := w.Close(context.Background(), 10*time.Second); err != nil {
 		t.Error(err)
 	}
@@ -200,7 +192,7 @@ func TestWebhooksSendCredentials(t *testing.T) {
 	})
 	w := startWebhooks(t, nil, AddressRule{})
 	w.Deliver("http://u:sesame@"+first.Listener.Addr().String(), room.RoomCreated{ID: "a"})
-	until(t, "delivered", func() bool { return w.Counts().Delivered.Load() == 1 })
+	wait.For(t, "delivered", func() bool { return w.Counts().Delivered.Load() == 1 })
 	if one, two := <-users, <-users; one != "u:sesame" || two != ":" {
 		t.Errorf("%q, then %q", one, two)
 	}
@@ -212,14 +204,14 @@ func TestWebhooksFollowRedirects(t *testing.T) {
 		rc := startReceiver(t, func(_ int, w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, final.URL, code) })
 		w := startWebhooks(t, nil, AddressRule{})
 		w.Deliver(rc.URL, room.RoomCreated{ID: "a"})
-		until(t, fmt.Sprint(code), func() bool { return w.Counts().Delivered.Load() == 1 })
+		wait.For(t, fmt.Sprint(code), func() bool { return w.Counts().Delivered.Load() == 1 })
 	}
 	circle := startReceiver(t, func(_ int, w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "/", http.StatusTemporaryRedirect)
 	})
 	w := startWebhooks(t, nil, AddressRule{})
 	w.Deliver(circle.URL, room.RoomCreated{ID: "a"})
-	until(t, "given up", func() bool { return w.Counts().Failed.Load() == 1 })
+	wait.For(t, "given up", func() bool { return w.Counts().Failed.Load() == 1 })
 	if len(final.got()) != 5 || len(circle.got()) != maxRedirects {
 		t.Errorf("%d, %d", len(final.got()), len(circle.got()))
 	}
@@ -247,7 +239,7 @@ func TestAddressRule(t *testing.T) {
 		t.Error(err)
 	}
 	w.Deliver(rc.URL, room.RoomCreated{ID: "a"})
-	until(t, "given up", func() bool { return w.Counts().Failed.Load() == 1 })
+	wait.For(t, "given up", func() bool { return w.Counts().Failed.Load() == 1 })
 	if len(rc.got()) != 0 {
 		t.Error("a forbidden address was reached")
 	}
@@ -267,7 +259,7 @@ func TestSendUntilWithdrawn(t *testing.T) {
 		hook, _ := w.Prepare(rc.URL, room.PeerAdded{ID: "r", Peer: "p"})
 		w.Send(ctx, hook, func() { done <- hook.ID })
 	}
-	until(t, "nothing waits", func() bool { return w.left() == 0 && len(done) > 0 })
+	wait.For(t, "nothing waits", func() bool { return w.left() == 0 && len(done) > 0 })
 	if sent, reported := <-got, <-done; sent == "" || sent != reported || len(got)+len(done) > 0 {
 		t.Errorf("sent %q and %d more, reported %q and %d more", sent, len(got), reported, len(done))
 	}

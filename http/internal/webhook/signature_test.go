@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -75,7 +76,10 @@ func TestDocumentedReceiver(t *testing.T) {
 	if err := os.WriteFile(source, code[1], 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("go", "build", "-o", program, source).CombinedOutput(); err != nil {
+	// The flags of the build: with others, Go compiles the standard library again.
+	build := exec.Command("go", "build", "-trimpath", "-o", program, source)
+	build.Env = append(build.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	key := bytes.Repeat([]byte{7}, 32)
@@ -131,5 +135,5 @@ func TestDocumentedReceiver(t *testing.T) {
 	w := startWebhooks(t, nil, AddressRule{})
 	w.Secrets = [][]byte{key}
 	w.Deliver(url, room.RoomCreated{ID: "a"})
-	until(t, "delivered", func() bool { return w.Counts().Delivered.Load() == 1 })
+	wait.For(t, "delivered", func() bool { return w.Counts().Delivered.Load() == 1 })
 }

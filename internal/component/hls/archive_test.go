@@ -15,8 +15,8 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/mp4"
 	"github.com/fjord-media/fjord/internal/component/store"
-	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/seatlab"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // settle runs the jobs of a stream's disk.
@@ -105,7 +105,7 @@ func TestDamagedSourceIsReplaced(t *testing.T) {
 		c, root := runHLS(t, r, component.Options{"persistent": true})
 		marked := seatlab.Keyframe()
 		marked[2] = append(marked[2], "of the good source"...)
-		testkit.Within(t, seatlab.Limit, "the other video is stored", func() bool {
+		wait.For(t, "the other video is stored", func() bool {
 			bad.Frame(bad.Elapsed(), damaged)
 			good.Frame(good.Elapsed(), marked)
 			time.Sleep(50 * time.Millisecond)
@@ -132,7 +132,7 @@ func TestStreamContinuesAfterASplit(t *testing.T) {
 	source, c := r.NewSource("a"), r.Start("hls", Kind{Resources: root, Streams: &Streams{}, Uploads: uploads}, component.Options{"s3": s3})
 	stored := func(name string) string {
 		dir := filepath.Join(root, TemporaryFolder, "r", name)
-		testkit.Within(t, seatlab.Limit, name+" has a playlist", func() bool {
+		wait.For(t, name+" has a playlist", func() bool {
 			source.Frame(source.Elapsed(), seatlab.Keyframe())
 			time.Sleep(50 * time.Millisecond)
 			segments, _ := readStored(dir)

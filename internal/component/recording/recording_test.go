@@ -17,8 +17,8 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/store"
-	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/seatlab"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 type lab struct {
@@ -75,7 +75,7 @@ func (l *lab) samples(origin string) (video, audio int) {
 // await waits, while the recording runs, until the files have so many samples.
 func (l *lab) await(origin string, video, audio int) {
 	l.t.Helper()
-	testkit.Within(l.t, seatlab.Limit, fmt.Sprintf("%d frames and %d packets of %s are on disk", video, audio, origin), func() bool {
+	wait.For(l.t, fmt.Sprintf("%d frames and %d packets of %s are on disk", video, audio, origin), func() bool {
 		v, a := l.samples(origin)
 		return v >= video && a == audio
 	})
@@ -114,7 +114,7 @@ func TestDamagedVideoEndsOnlyItself(t *testing.T) {
 	bad.Audio(0, time.Second)
 	good.Frame(0, seatlab.Keyframe())
 	l.await("bad", 0, 50)
-	testkit.Within(t, seatlab.Limit, "the problem is shown", func() bool {
+	wait.For(t, "the problem is shown", func() bool {
 		return strings.Contains(fmt.Sprint(c.Property("problem")), "video of bad is left out")
 	})
 	good.Frame(time.Second, seatlab.Keyframe())
@@ -140,7 +140,7 @@ func TestRecordingWaitsForAPublisher(t *testing.T) {
 		l.await(id, 0, 50)
 		left = time.Now()
 		_ = s.Stop()
-		testkit.Within(t, seatlab.Limit, "it waits", func() bool { return c.Property(component.Waiting) == true })
+		wait.For(t, "it waits", func() bool { return c.Property(component.Waiting) == true })
 	}
 	select {
 	case o := <-l.outcomes:
@@ -159,7 +159,7 @@ func TestRawIsWrittenAtOnce(t *testing.T) {
 	l.record("msr")
 	l.source("a").Audio(0, 100*time.Millisecond)
 	var text []byte
-	testkit.Within(t, seatlab.Limit, "five packets and the report are on disk", func() bool {
+	wait.For(t, "five packets and the report are on disk", func() bool {
 		if names := l.files("*.msr"); len(names) == 1 {
 			text, _ = os.ReadFile(names[0])
 		}
@@ -253,7 +253,7 @@ func TestTracksThatLeftAreForgotten(t *testing.T) {
 		s.Frame(0, seatlab.Keyframe())
 		_ = s.Stop()
 	}
-	testkit.Within(t, seatlab.Limit, "less than 40 kB stay for each source", func() bool {
+	wait.For(t, "less than 40 kB stay for each source", func() bool {
 		return len(l.files("*.mp4")) == sources && heap()-before < sources*40_000
 	})
 }

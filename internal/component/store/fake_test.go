@@ -197,15 +197,6 @@ func (n *testNode) uploaded() string {
 	return strings.TrimPrefix(o.Location, "s3://media/")
 }
 
-func (n *testNode) await(what string, done func() bool) {
-	n.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			n.t.Fatalf("not within a minute: %s", what)
-		}
-	}
-}
-
 // streamFiles are those of a stream. All streams have files of the same sizes.
 func streamFiles(number int) map[string]string {
 	segment, header := fmt.Sprintf("segment_%d.m4s", number), fmt.Sprintf("header_%d.mp4", number)

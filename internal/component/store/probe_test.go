@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func TestCheckTarget(t *testing.T) {
@@ -82,7 +83,7 @@ func TestEnvironmentFaultNamesTheVariable(t *testing.T) {
 	s.failAll(404, "NoSuchBucket")
 	n := startNode(t, Options{Environment: &s.target})
 	n.CheckEnvironment("")
-	n.await("the fault is known", func() bool { return strings.HasPrefix(fmt.Sprint(n.EnvironmentFault()), "FJ_S3_BUCKET was rejected") })
+	wait.For(n.t, "the fault is known", func() bool { return strings.HasPrefix(fmt.Sprint(n.EnvironmentFault()), "FJ_S3_BUCKET was rejected") })
 }
 
 // TestRole points every kind of lookup at a server of its own.

@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/minio/minio-go/v7"
 )
 
@@ -59,7 +60,7 @@ func TestPendingStreamsKeepTheirOrder(t *testing.T) {
 	e.Keep = true
 	n.record("one", e, streamFiles(0))
 	n.record("one", e, streamFiles(1))
-	n.await("both fail", func() bool { return n.Failing() == 2 })
+	wait.For(n.t, "both fail", func() bool { return n.Failing() == 2 })
 	n.stop()
 	s.failAll(0, "")
 	n = startNode(t, Options{Root: n.root})
@@ -71,7 +72,7 @@ func TestOutageIsSurvived(t *testing.T) {
 	s, n := newFakeStore(t), startNode(t, Options{})
 	s.failAll(400, "RequestTimeout")
 	n.record("one", s.hls(), streamFiles(0))
-	n.await("20 attempts", func() bool { n.Retry(); return s.count("PUT") >= 20 })
+	wait.For(n.t, "20 attempts", func() bool { n.Retry(); return s.count("PUT") >= 20 })
 	if n.Waiting() != 1 || n.Failing() != 1 || n.Unfinished() != 1 || len(n.outcomes) != 0 {
 		t.Errorf("during the outage: %+v", n.Status())
 	}
@@ -90,7 +91,7 @@ func TestRefusalIsReportedAndRetried(t *testing.T) {
 	if !o.Retrying || !strings.Contains(fmt.Sprint(o.Err), "AccessDenied") || o.Location != "streams/r/one" || o.Component != "c" || o.Webhook != "the hook" {
 		t.Errorf("%+v", o)
 	}
-	n.await("a drain does not wait", func() bool { return n.Unfinished() == 0 && n.Waiting() == 1 && n.Failed() == 1 })
+	wait.For(n.t, "a drain does not wait", func() bool { return n.Unfinished() == 0 && n.Waiting() == 1 && n.Failed() == 1 })
 	s.failAll(0, "")
 	n.Retry()
 	s.expect(t, map[string]map[string]string{n.uploaded(): streamFiles(0)})
@@ -110,7 +111,7 @@ func TestLostResponses(t *testing.T) {
 			return 500, "InternalError", true
 		}
 		n.record("one", s.hls(), streamFiles(0))
-		n.await("it arrives", func() bool { n.Retry(); return n.Waiting() == 0 })
+		wait.For(n.t, "it arrives", func() bool { n.Retry(); return n.Waiting() == 0 })
 		want := map[string]map[string]string{n.uploaded(): streamFiles(0)}
 		if writeOnly { // it cannot tell its own claim from another stream's
 			want["r"] = map[string]string{"media.m3u8": streamFiles(0)["media.m3u8"]}
@@ -129,7 +130,7 @@ func TestMultipartContinuesAfterARestart(t *testing.T) {
 	}
 	files := map[string]string{"a.mp4": strings.Repeat("0123456", 2*minPartSize/7+100), "report.json": "{}"}
 	n.record("one", Entry{Kind: "recording", Target: &s.target}, files)
-	n.await("part 2 fails twice", func() bool { return s.count("partNumber=2") >= 2 })
+	wait.For(n.t, "part 2 fails twice", func() bool { return s.count("partNumber=2") >= 2 })
 	n.stop()
 	s.failAll(0, "")
 	s.expect(t, map[string]map[string]string{startNode(t, Options{Root: n.root}).uploaded(): files})
@@ -149,7 +150,7 @@ func TestRepeatedPartsAreNoProgress(t *testing.T) {
 		return map[bool]int{true: 400}[r.Method == http.MethodPost && r.URL.Query().Has("uploadId")], "InvalidPart", false
 	}
 	n.record("one", Entry{Kind: "recording", Target: &s.target}, map[string]string{"a.mp4": strings.Repeat("a", minPartSize+1)})
-	n.await("it starts again", func() bool { return s.count("partNumber=2") >= 2 })
+	wait.For(n.t, "it starts again", func() bool { return s.count("partNumber=2") >= 2 })
 	s.set(func() {
 		if failing[0] != 0 || failing[1] != 1 {
 			t.Error(failing)
@@ -219,7 +220,7 @@ func TestDeletionCancelsAnUpload(t *testing.T) {
 	s, n := newFakeStore(t), startNode(t, Options{})
 	s.failAll(503, "ServiceUnavailable")
 	n.record("one", s.hls(), streamFiles(0))
-	n.await("it fails", func() bool { return n.Failing() == 1 })
+	wait.For(n.t, "it fails", func() bool { return n.Failing() == 1 })
 	if err := os.RemoveAll(filepath.Join(n.root, "streams")); err != nil {
 		t.Fatal(err)
 	}

@@ -6,18 +6,15 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/fjord-media/fjord/epmd"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 )
 
 // Cookie is that of all nodes of a lab.
 const Cookie = "monster"
-
-// Slack is how many times its limit a condition may take on a busy machine.
-const Slack = 3
 
 // Lab is an EPMD of its own, for nodes of one test.
 type Lab struct{ EPMDPort int }
@@ -59,7 +56,7 @@ func (l *Lab) Env() []string { return []string{fmt.Sprintf("ERL_EPMD_PORT=%d", l
 // Stop stops something within a time.
 func Stop(t testing.TB, what string, stop func(context.Context) error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), Slack*5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	if err := stop(ctx); err != nil {
 		t.Errorf("stop %s: %v", what, err)
@@ -73,17 +70,5 @@ func Connect(t testing.TB, n *node.Node, others ...*node.Node) {
 		if _, err := n.Connect(t.Context(), o.Name()); err != nil {
 			t.Fatal(err)
 		}
-	}
-}
-
-// Within polls cond until it holds.
-func Within(t testing.TB, limit time.Duration, what string, cond func() bool) {
-	t.Helper()
-	begin := time.Now()
-	for !cond() {
-		if time.Since(begin) > Slack*limit {
-			t.Fatalf("%s: not within %s", what, Slack*limit)
-		}
-		time.Sleep(2 * time.Millisecond)
 	}
 }
