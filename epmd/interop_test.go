@@ -56,7 +56,7 @@ func testBEAM(t *testing.T, otp testkit.OTP) {
 	if err := s.stop(); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Within(t, time.Second, "loss noticed", func() bool { return !k.Registered() })
+	testkit.Deadline(t, time.Second, "loss noticed", func() bool { return !k.Registered() })
 	s = serve(t, port, ServerOptions{})
 	if otp.Release == "23" { // its nodes never register again
 		testkit.Within(t, 5*time.Second, "keeper registered again", func() bool { return len(s.Names()) == 1 })

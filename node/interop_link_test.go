@@ -36,7 +36,7 @@ func TestInteropWeDial(t *testing.T) {
 			t.Error(err)
 		}
 		stop(t, w.n)
-		testkit.Within(t, time.Second, "erl notices our leaving", func() bool { return w.b.Eval(t, "nodes().") == "[]" })
+		testkit.Deadline(t, time.Second, "erl notices our leaving", func() bool { return w.b.Eval(t, "nodes().") == "[]" })
 	})
 }
 
@@ -116,7 +116,7 @@ func TestInteropKill(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.b.Signal(t, syscall.SIGKILL)
-		testkit.Within(t, time.Second, "nodedown of a killed erl", func() bool { _, ok := heard.down(w.b.Node); return ok })
+		testkit.Deadline(t, time.Second, "nodedown of a killed erl", func() bool { _, ok := heard.down(w.b.Node); return ok })
 		if d := receive[DownSignal](t, box); d.Reason != any(atomNoconnection) {
 			t.Errorf("monitor %+v", d)
 		}
@@ -157,7 +157,7 @@ func TestInteropTicks(t *testing.T) {
 		testkit.During(t, stay, "link stays up", func() bool { return len(heard.all()) == 1 })
 		w.ask(t, `nodes() =:= [GO].`, "true")
 		w.b.Signal(t, syscall.SIGSTOP)
-		testkit.Within(t, 7*time.Second, "a frozen erl is ticked out", func() bool {
+		testkit.Deadline(t, 7*time.Second, "a frozen erl is ticked out", func() bool {
 			e, ok := heard.down(w.b.Node)
 			return ok && ReasonOf(e.Reason) == "ticked_out"
 		})

@@ -179,7 +179,7 @@ func TestInteropMesh(t *testing.T) {
 		other.Expect(t, `length(nodes()).`, "2")
 		stop(t, w.n)
 		for _, b := range []*testkit.BEAM{w.b, other} {
-			testkit.Within(t, time.Second, "we have left "+b.Node, func() bool { return b.Eval(t, `length(nodes()).`) == "1" })
+			testkit.Deadline(t, time.Second, "we have left "+b.Node, func() bool { return b.Eval(t, `length(nodes()).`) == "1" })
 		}
 		testkit.During(t, 2*time.Second, "the others keep each other", func() bool {
 			return w.b.Eval(t, `length(nodes()).`) == "1" && other.Eval(t, `length(nodes()).`) == "1"

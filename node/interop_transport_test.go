@@ -141,7 +141,7 @@ func TestInteropAskForName(t *testing.T) {
 					t.Errorf("message %v", m)
 				}
 				stop(t, n)
-				testkit.Within(t, time.Second, "erl notices", func() bool { return b.Eval(t, "nodes(connected).") == "[]" })
+				testkit.Deadline(t, time.Second, "erl notices", func() bool { return b.Eval(t, "nodes(connected).") == "[]" })
 			}
 		})
 	}

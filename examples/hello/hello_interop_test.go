@@ -36,7 +36,7 @@ func TestOutsideModule(t *testing.T) {
 			if code := hello.WaitExit(t, 5*time.Second); code != 0 {
 				t.Errorf("ended with code %d", code)
 			}
-			testkit.Within(t, time.Second, "the node has left", func() bool { return erl.Eval(t, "nodes().") == "[]" })
+			testkit.Deadline(t, time.Second, "the node has left", func() bool { return erl.Eval(t, "nodes().") == "[]" })
 		})
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // OTP is one installation of Erlang/OTP.
@@ -153,10 +155,10 @@ func (b *BEAM) Try(limit time.Duration, expr string) (string, error) {
 	}
 }
 
-// Eval is Try with five seconds for expressions that must be answered.
+// Eval is Try for expressions that must be answered.
 func (b *BEAM) Eval(t testing.TB, expr string) string {
 	t.Helper()
-	value, err := b.Try(Slack*5*time.Second, expr)
+	value, err := b.Try(wait.Timeout, expr)
 	if err != nil {
 		t.Fatal(err)
 	}

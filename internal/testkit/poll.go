@@ -3,30 +3,45 @@ package testkit
 import (
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // pollEvery is the pause between two looks at a condition.
 const pollEvery = 20 * time.Millisecond
 
-// Slack is how many times its limit a condition may take before Within gives
-// up: the limits are those of a quiet machine, tests run on busy ones.
+// Slack is how many times its limit a promised duration may take in a test: the
+// limits are those of a quiet machine, and tests also run on busy ones.
 const Slack = 3
 
-// Within polls cond until it is true and returns how long that took, which it
-// also logs. The test fails when cond is still false after Slack times limit.
-func Within(t testing.TB, limit time.Duration, what string, cond func() bool) time.Duration {
+// Within waits for a state that a quiet machine reaches in about the usual time. That time is no
+// promise, so the test fails only after wait.Timeout, or Slack times usual if that is longer.
+// It logs and returns how long the wait took.
+func Within(t testing.TB, usual time.Duration, what string, cond func() bool) time.Duration {
 	t.Helper()
-	start := time.Now()
-	for {
+	return poll(t, usual, max(wait.Timeout, Slack*usual), what, cond)
+}
+
+// Deadline is Within for a time that the product promises, such as that of detecting a dead node.
+// The test fails after Slack times limit, before a slower fallback could reach the same state.
+func Deadline(t testing.TB, limit time.Duration, what string, cond func() bool) time.Duration {
+	t.Helper()
+	return poll(t, limit, Slack*limit, what, cond)
+}
+
+func poll(t testing.TB, expected, timeout time.Duration, what string, cond func() bool) time.Duration {
+	t.Helper()
+	for start := time.Now(); ; time.Sleep(pollEvery) {
+		// The clock is read first, so cond gets one more call after a pause of the process.
+		waited := time.Since(start)
 		if cond() {
 			took := time.Since(start)
-			t.Logf("%s: after %s (limit %s)", what, took.Round(time.Millisecond), limit)
+			t.Logf("%s: after %s (expected within %s)", what, took.Round(time.Millisecond), expected)
 			return took
 		}
-		if time.Since(start) > Slack*limit {
-			t.Fatalf("%s: not within %s (%d times the limit)", what, Slack*limit, Slack)
+		if waited > timeout {
+			t.Fatalf("%s: not within %s (expected within %s)", what, timeout, expected)
 		}
-		time.Sleep(pollEvery)
 	}
 }
 

@@ -60,7 +60,7 @@ func TestInteropFreeze(t *testing.T) {
 func (w *world) freeze(name string, signal func(syscall.Signal)) {
 	w.t.Helper()
 	signal(syscall.SIGSTOP)
-	testkit.Within(w.t, 2*tickTime, name+" is lost", func() bool {
+	testkit.Deadline(w.t, 2*tickTime, name+" is lost", func() bool {
 		w.together(name)
 		for _, b := range w.beams {
 			if b.Node != name && b.Eval(w.t, fmt.Sprintf("lists:member('%s', nodes()).", name)) == "true" {

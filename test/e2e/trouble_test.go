@@ -94,7 +94,7 @@ func TestKilledPeer(t *testing.T) {
 	b := c.Node(t, "b@localhost", "FJ_HOST", "b:1", "FJ_DIST_NODES", "a@localhost").WaitUp(t)
 	testkit.WaitMesh(t, 3*time.Second, a, b)
 	b.Kill(t)
-	testkit.Within(t, time.Second, "a notices", func() bool { return a.NodesInCluster() == 1 })
+	testkit.Deadline(t, time.Second, "a notices", func() bool { return a.NodesInCluster() == 1 })
 	answers(t, a)
 	b = c.Node(t, "b@localhost", "FJ_HOST", "b:1", "FJ_DIST_NODES", "a@localhost").WaitUp(t)
 	testkit.WaitMesh(t, 3*time.Second, a, b)

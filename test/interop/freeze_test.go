@@ -62,7 +62,7 @@ func (w *world) freeze(t *testing.T, p *testkit.Process, name string) {
 	t.Helper()
 	p.Signal(t, syscall.SIGSTOP)
 	t.Cleanup(func() { p.Signal(t, syscall.SIGCONT) })
-	testkit.Within(t, 6*time.Second, name+" is given up", func() bool {
+	testkit.Deadline(t, 6*time.Second, name+" is given up", func() bool {
 		return !slices.ContainsFunc(w.beams, func(b *testkit.BEAM) bool {
 			return b.Eval(t, "lists:member('"+name+"', nodes()).") == "true"
 		})

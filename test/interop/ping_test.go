@@ -32,7 +32,7 @@ func TestFjordDialsShell(t *testing.T) {
 				p.expect(t, b, `net_adm:ping($F).`, `pong`)
 				// A shell that comes back is dialled again.
 				b.Kill(t)
-				testkit.Within(t, time.Second, "Fjord notices the kill", func() bool { return p.fjord.NodesInCluster() == 1 })
+				testkit.Deadline(t, time.Second, "Fjord notices the kill", func() bool { return p.fjord.NodesInCluster() == 1 })
 				b = p.erl(t, "erl")
 				testkit.Within(t, 5*time.Second, "Fjord is back", func() bool {
 					return b.Eval(t, `nodes().`) == `[`+printed(p.fjordName)+`]`
@@ -67,12 +67,12 @@ func TestKillIsNoticed(t *testing.T) {
 	eachPair(t, func(t *testing.T, p *pair) {
 		b := p.connect(t)
 		b.Kill(t)
-		testkit.Within(t, time.Second, "Fjord notices the kill of the shell", func() bool { return p.fjord.NodesInCluster() == 1 })
+		testkit.Deadline(t, time.Second, "Fjord notices the kill of the shell", func() bool { return p.fjord.NodesInCluster() == 1 })
 		b = p.connect(t)
 		b.Eval(t, p.fill(`S = self(), spawn(fun() -> register(watcher, self()), erlang:monitor_node($F, true), S ! ok,
 			receive M -> register(result, spawn(fun() -> receive {ask, P} -> P ! M end end)) end end), receive ok -> ok end.`))
 		p.fjord.Kill(t)
-		testkit.Within(t, time.Second, "the shell notices the kill of Fjord", func() bool {
+		testkit.Deadline(t, time.Second, "the shell notices the kill of Fjord", func() bool {
 			return b.Eval(t, `nodes() =:= [] andalso whereis(result) =/= undefined.`) == "true"
 		})
 		p.expect(t, b, `result ! {ask, self()}, receive M -> M after 1000 -> none end.`, `{nodedown,`+printed(p.fjordName)+`}`)

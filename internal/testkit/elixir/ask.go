@@ -59,6 +59,12 @@ func (d *Double) Count(t testing.TB, kind, room string) int {
 	return n
 }
 
+// Listed counts the room lists that the node was asked for and that contained the room.
+func (d *Double) Listed(t testing.TB, room string) int {
+	t.Helper()
+	return strings.Count(strings.Join(d.log(t, "listed"), " "), `"`+room+`"`)
+}
+
 // Rooms is the number of its rooms.
 func (d *Double) Rooms(t testing.TB) int {
 	t.Helper()

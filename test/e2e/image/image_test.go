@@ -175,7 +175,7 @@ func nodesList(t *testing.T, d *testkit.Docker, commands []string) {
 
 	// Killed by hand and started by hand.
 	c.Stop(t, "fishjam1")
-	testkit.Within(t, 2*time.Second, "the other one notices", func() bool { return two.NodesInCluster() == 1 })
+	testkit.Deadline(t, 2*time.Second, "the other one notices", func() bool { return two.NodesInCluster() == 1 })
 	two.MustPostRoom(t, "")
 	c.Start(t, "fishjam1")
 	testkit.WaitMesh(t, 10*time.Second, one, two)
@@ -192,7 +192,7 @@ func dns(t *testing.T, d *testkit.Docker, commands []string) {
 	connected(t, c, `\[info\] \[libcluster:cluster\] connected to :"fishjam@[0-9.]+"`, "app1", "app2")
 	testkit.TwoAddresses(t, one, "localhost:4001", "localhost:4002")
 	c.Stop(t, "app1")
-	testkit.Within(t, 2*time.Second, "the other one notices", func() bool { return two.NodesInCluster() == 1 })
+	testkit.Deadline(t, 2*time.Second, "the other one notices", func() bool { return two.NodesInCluster() == 1 })
 	c.Start(t, "app1")
 	testkit.WaitMesh(t, 15*time.Second, one, two)
 	connected(t, c, `(?s)disconnected from :"fishjam@[0-9.]+": .*connect(ed to|ion from) :"fishjam@[0-9.]+"`, "app2")

@@ -3,7 +3,6 @@
 package media
 
 import (
-	"math/rand/v2"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 )
 
@@ -75,15 +75,17 @@ func churn(t *testing.T, n *node, rooms []string, period time.Duration) (visits,
 	slots := make(chan struct{}, churnAtOnce)
 	tick := time.NewTicker(time.Second / churnRate)
 	defer tick.Stop()
+	random := seed.Rand(t)
 	began = time.Now()
 	for i := 0; time.Since(began) < period; i++ {
 		<-tick.C
 		slots <- struct{}{}
+		stay := time.Duration(random.Int64N(int64(longestStay)))
 		wait.Add(1)
 		go func() {
 			defer wait.Done()
 			defer func() { <-slots }()
-			if n.visit(t, rooms[i%len(rooms)], i) {
+			if n.visit(t, rooms[i%len(rooms)], i, stay) {
 				saw.Add(1)
 			}
 			done.Add(1)
@@ -95,7 +97,7 @@ func churn(t *testing.T, n *node, rooms []string, period time.Duration) (visits,
 
 // visit joins, publishes perhaps, stays a moment and goes: with a word by
 // REST, or without. It reports whether media came.
-func (n *node) visit(t *testing.T, room string, i int) bool {
+func (n *node) visit(t *testing.T, room string, i int, stay time.Duration) bool {
 	a, err := n.addPeer(room)
 	if err != nil {
 		t.Errorf("visit %d: %v", i, err)
@@ -115,7 +117,7 @@ func (n *node) visit(t *testing.T, room string, i int) bool {
 			t.Errorf("visit %d: %v", i, err)
 		}
 	}
-	time.Sleep(rand.N(longestStay))
+	time.Sleep(stay)
 	for end := time.Now().Add(limit); i%waitEvery == 0 && p.Received("stay:v").Packets == 0 && time.Now().Before(end); {
 		time.Sleep(20 * time.Millisecond)
 	}

@@ -16,11 +16,18 @@ import (
 )
 
 const (
-	crowdRooms = 100
 	crowdPeers = 3 // per room
 	joining    = 4 // rooms at a time
 	crowdLimit = 90 * time.Second
 )
+
+// crowdRooms is the number of rooms in the test. A hundred keep two cores busy for over a minute.
+func crowdRooms() int {
+	if testkit.Soak() {
+		return 100
+	}
+	return 25
+}
 
 // narrow sends 100 kbit/s.
 func narrow(id string) *sfupeer.Source {
@@ -63,14 +70,14 @@ type crowdRoom struct {
 	members [crowdPeers]*member
 }
 
-// TestHundredRooms: a hundred rooms of three peers with sound and video, all of
+// TestManyRooms: many rooms of three peers with sound and video, all of
 // whom get what the others of the room send, at the same time; then all is
-// given back. While rooms fill, those that are full are quiet: three hundred
+// given back. While rooms fill, those that are full are quiet: the
 // clients take more of the machine than the node does.
-func TestHundredRooms(t *testing.T) {
+func TestManyRooms(t *testing.T) {
 	n := start(t)
 	goroutines, descriptors := n.gauge(t, "go_goroutines"), n.descriptors(t)
-	rooms := make([]*crowdRoom, crowdRooms)
+	rooms := make([]*crowdRoom, crowdRooms())
 	for i := range rooms {
 		rooms[i] = &crowdRoom{id: n.MustPostRoom(t, "").ID}
 	}
@@ -89,7 +96,7 @@ func TestHundredRooms(t *testing.T) {
 			m.pause(false)
 		}
 	}
-	each(crowdRooms, rooms, func(r *crowdRoom) {
+	each(len(rooms), rooms, func(r *crowdRoom) {
 		if err := r.flows(); err != nil {
 			t.Error(err)
 		}

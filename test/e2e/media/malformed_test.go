@@ -84,7 +84,7 @@ func offerChanges() []offerChange {
 		{"no codec that the room takes", func(sdp string) string { return strings.ReplaceAll(sdp, " VP8/", " VPX/") }, ""},
 		{"half of it", func(sdp string) string { return sdp[:len(sdp)/2] }, ""},
 		{"nothing", func(string) string { return "" }, ""},
-		{"noise", func(string) string { return noise(3000) }, ""},
+		{"noise", func(string) string { return noise(3000, 0) }, ""},
 		{"payload types out of range", func(sdp string) string { return strings.ReplaceAll(sdp, "a=rtpmap:9", "a=rtpmap:999999999999") }, ""},
 		{"extension ids out of range", func(sdp string) string { return strings.ReplaceAll(sdp, "a=extmap:", "a=extmap:25") }, ""},
 		{"all rejected", func(sdp string) string { return strings.ReplaceAll(sdp, "m=video 9", "m=video 0") }, ""},
@@ -92,10 +92,11 @@ func offerChanges() []offerChange {
 	}
 }
 
-func noise(n int) string {
-	b := make([]byte, n)
+// noise is n random bytes, the same for a variant in every run.
+func noise(n, variant int) string {
+	b, random := make([]byte, n), rand.New(rand.NewPCG(uint64(n), uint64(variant)))
 	for i := range b {
-		b[i] = byte(rand.Uint32())
+		b[i] = byte(random.Uint32())
 	}
 	return string(b)
 }
@@ -202,8 +203,8 @@ func read(ws *websocket.Conn) (websocket.MessageType, []byte, error) {
 func frames() [][]byte {
 	list := [][]byte{{}, {0}, {0xff}, {0x12}, {0x12, 0xff, 0xff, 0xff, 0xff, 0x0f}, {0x12, 5, 0x0a, 9, 'x'}, {0x1a, 2, 0x0a, 0},
 		bytes.Repeat([]byte{0x12, 0x80}, 2000), []byte(`{"type":"connect"}`)}
-	for range 10 {
-		list = append(list, []byte(noise(1+rand.IntN(400))))
+	for i := range 10 {
+		list = append(list, []byte(noise(1+i*43, i)))
 	}
 	return list
 }
@@ -226,8 +227,8 @@ func events() []string {
 	for range 2000 {
 		list = append(list, `{"type":"custom","data":{"type":"renegotiateTracks"}}`)
 	}
-	for range 20 {
-		list = append(list, strings.ToValidUTF8(noise(200), "?"))
+	for i := range 20 {
+		list = append(list, strings.ToValidUTF8(noise(200, i), "?"))
 	}
 	return append(list, `{"type":"disconnect"}`, `{"type":"disconnect"}`, `{"type":"connect","data":{}}`)
 }
@@ -307,11 +308,11 @@ func datagrams(n int) [][]byte {
 				stun.NewNonce("7f-0011223344556677"), stun.NewLongTermIntegrity("1:x", "turn.stun.localhost", "y"))
 		case 3: // channel data of nobody
 			b = binary.BigEndian.AppendUint16([]byte{0x40, byte(i)}, 100)
-			b = append(b, noise(100)...)
+			b = append(b, noise(100, i)...)
 		case 4: // RTP, RTCP, DTLS
-			b = append([]byte{[]byte{0x80, 0x90, 0x81, 22, 0xb0}[i/6%5], byte(i)}, noise(60)...)
+			b = append([]byte{[]byte{0x80, 0x90, 0x81, 22, 0xb0}[i/6%5], byte(i)}, noise(60, i)...)
 		default:
-			b = []byte(noise(1 + i%1400))
+			b = []byte(noise(1+i%1400, i))
 		}
 		if i%7 == 0 {
 			b = b[:len(b)/2]

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	meetingPeriod = 40 * time.Second
+	meetingPeriod = 25 * time.Second
 	meetingSoak   = 10 * time.Minute
 	comeEvery     = 2 * time.Second
 	guestStay     = 7 * time.Second

@@ -14,6 +14,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/elixir"
+	"github.com/fjord-media/fjord/internal/testkit/seed"
 )
 
 // place is one member of the chaos: a node that may be killed and started again.
@@ -47,6 +48,7 @@ type chaos struct {
 	places  map[string]*place // by address
 	entries []*place
 	ears    []*listener
+	random  *rand.Rand
 
 	mu     sync.Mutex
 	rooms  map[string]*kept
@@ -62,7 +64,7 @@ func TestChaos(t *testing.T) {
 	}
 	w := newWorld(t)
 	names := []string{"f1@localhost", "f2@localhost", "f3@localhost", "f4@localhost", "f5@localhost"}
-	c := &chaos{t: t, places: map[string]*place{}, rooms: map[string]*kept{}}
+	c := &chaos{t: t, places: map[string]*place{}, rooms: map[string]*kept{}, random: seed.Rand(t)}
 	for i, name := range names {
 		ports := testkit.FreePorts(t, 2)
 		p := &place{name: name, address: addressOf(name), mortal: i >= 2}
@@ -101,6 +103,11 @@ func TestChaos(t *testing.T) {
 	d.Clean(t)
 }
 
+// upTo is a random duration below the limit.
+func upTo(random *rand.Rand, limit time.Duration) time.Duration {
+	return time.Duration(random.Int64N(int64(limit)))
+}
+
 func (c *chaos) nodes() []*testkit.Fjord {
 	var all []*testkit.Fjord
 	for _, p := range c.entries {
@@ -116,9 +123,9 @@ func (c *chaos) work(stop chan struct{}, pause time.Duration) {
 		select {
 		case <-stop:
 			return
-		case <-time.After(rand.N(2 * pause)):
+		case <-time.After(upTo(c.random, 2*pause)):
 		}
-		if rand.N(5) == 0 {
+		if c.random.IntN(5) == 0 {
 			c.remove()
 		} else {
 			c.post()
@@ -128,7 +135,7 @@ func (c *chaos) work(stop chan struct{}, pause time.Duration) {
 
 // post makes a room and looks whether its owner has it.
 func (c *chaos) post() {
-	entry := c.entries[rand.N(len(c.entries))]
+	entry := c.entries[c.random.IntN(len(c.entries))]
 	f, life := entry.now()
 	lives := map[string]int64{}
 	for address, p := range c.places {
@@ -228,16 +235,16 @@ func (c *chaos) reap(stop chan struct{}) {
 		select {
 		case <-stop:
 			return
-		case <-time.After(200*time.Millisecond + rand.N(1500*time.Millisecond)):
+		case <-time.After(200*time.Millisecond + upTo(c.random, 1500*time.Millisecond)):
 		}
-		p := c.entries[rand.N(len(c.entries))]
+		p := c.entries[c.random.IntN(len(c.entries))]
 		if !p.mortal {
 			continue
 		}
 		p.mu.Lock()
 		p.kills.Add(1)
 		p.node.Kill(c.t)
-		time.Sleep(rand.N(time.Second))
+		time.Sleep(upTo(c.random, time.Second))
 		p.node = p.start()
 		p.node.WaitUp(c.t)
 		p.mu.Unlock()

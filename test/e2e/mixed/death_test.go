@@ -79,7 +79,9 @@ func TestOwnerKilled(t *testing.T) {
 	for _, l := range ears {
 		testkit.Within(t, 2*time.Second, "heard of the rooms", func() bool { return l.count("room_created "+ofDouble[len(ofDouble)-1]) == 1 })
 	}
-	time.Sleep(time.Second) // the others ask for them
+	testkit.Within(t, time.Second, "the surviving nodes have asked for the rooms' webhooks", func() bool {
+		return d.Listed(t, ofDouble[len(ofDouble)-1]) >= len(ears)
+	})
 	d.Kill(t)
 	for _, id := range ofDouble {
 		for _, l := range ears {

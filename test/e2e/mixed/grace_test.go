@@ -35,7 +35,7 @@ func TestLostLinkIsNoDeath(t *testing.T) {
 	testkit.Within(t, 2*time.Second, "heard of the room", func() bool { return ear.count("room_created "+room.ID) == 1 })
 
 	all[0].Reset(all[1])
-	testkit.Within(t, 15*time.Second, "the link is lost", func() bool { return f1.NodesInCluster() == 1 })
+	testkit.Deadline(t, 15*time.Second, "the link is lost", func() bool { return f1.NodesInCluster() == 1 })
 	time.Sleep(3 * time.Second)
 	all[0].Mend()
 	testkit.WaitMesh(t, 10*time.Second, f1, f2)
@@ -45,7 +45,7 @@ func TestLostLinkIsNoDeath(t *testing.T) {
 	}
 
 	all[0].Cut(all[1])
-	testkit.Within(t, 20*time.Second, "the rooms are given up", func() bool { return hook.count("room_crashed "+room.ID) == 1 })
+	testkit.Deadline(t, 20*time.Second, "the rooms are given up", func() bool { return hook.count("room_crashed "+room.ID) == 1 })
 	all[0].Mend()
 	testkit.WaitMesh(t, 35*time.Second, f1, f2)
 	// A room that is deleted before f1 has read f2's list is not announced again.

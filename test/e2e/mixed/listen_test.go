@@ -165,12 +165,13 @@ func (l *listener) metrics() int {
 // come again.
 func (l *listener) once(t *testing.T, event string) {
 	t.Helper()
+	testkit.Within(t, 2*time.Second, "heard: "+event, func() bool { return l.count(event) > 0 })
 	l.onceWithin(t, 2*time.Second, event)
 }
 
 func (l *listener) onceWithin(t *testing.T, limit time.Duration, event string) {
 	t.Helper()
-	testkit.Within(t, limit, "heard: "+event, func() bool { return l.count(event) > 0 })
+	testkit.Deadline(t, limit, "heard: "+event, func() bool { return l.count(event) > 0 })
 	t.Cleanup(func() {
 		if n := l.count(event); n != 1 {
 			t.Errorf("heard %d times: %s", n, event)

@@ -5,7 +5,6 @@ package mixed
 import (
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/elixir"
+	"github.com/fjord-media/fjord/internal/testkit/seed"
 )
 
 // The tests of this file make machines of network namespaces, each with its own
@@ -138,8 +138,9 @@ func TestPartialDNSAnswers(t *testing.T) {
 	for _, h := range all {
 		addresses = append(addresses, h.Addr())
 	}
+	random := seed.Rand(t)
 	shuffle := func() {
-		rand.Shuffle(len(addresses), func(i, j int) { addresses[i], addresses[j] = addresses[j], addresses[i] })
+		random.Shuffle(len(addresses), func(i, j int) { addresses[i], addresses[j] = addresses[j], addresses[i] })
 		dns.Set(t, dnsName, addresses[:3]...)
 	}
 	shuffle()
@@ -214,7 +215,7 @@ func netSplit(t *testing.T, one, other testkit.OTP) {
 		}
 	}
 	l := startLoad(t, 2, 50*time.Millisecond, f1, f3)
-	testkit.Within(t, 6*time.Second, "both sides notice", func() bool {
+	testkit.Deadline(t, 6*time.Second, "both sides notice", func() bool {
 		return !slices.ContainsFunc(nodes, func(f *testkit.Fjord) bool { return f.NodesInCluster() != 2 })
 	})
 	cut := 4 * time.Second
@@ -260,7 +261,7 @@ func TestHalfOpenLink(t *testing.T) {
 	all[0].Cut(all[1])
 	all[0].Cut(all[2])
 	l := startLoad(t, 4, 20*time.Millisecond, f1)
-	testkit.Within(t, 10*time.Second, "the links are gone after net_ticktime", func() bool { return f1.NodesInCluster() == 1 })
+	testkit.Deadline(t, 10*time.Second, "the links are gone after net_ticktime", func() bool { return f1.NodesInCluster() == 1 })
 	f1.WaitLog(t, time.Second, `disconnected from :"app@10.77.0.2": ticked_out`)
 	l.check(t)
 	all[0].Mend()

@@ -115,11 +115,13 @@ func TestSpanningRoomOutgrowsItsNode(t *testing.T) {
 	a, b := c.Join(home, room, camera("a")), c.Join(home, room, camera("b"))
 	a.Sees("b")
 	b.Sees("a")
-	time.Sleep(time.Second) // the others tell of their trunks with their next heartbeat
-	late := c.Join(home, room)
-	if late.Sees("a", "b"); home.Seats(room)[late.Peer.ID] == home.Name {
-		t.Error("the full node got another peer")
-	}
+	// The other nodes report their relay links with their next heartbeat. Until then the owner node keeps new peers.
+	testkit.Within(t, time.Second, "a new peer gets another node than the full one", func() bool {
+		late := c.Join(home, room)
+		defer late.Leave()
+		late.Sees("a", "b")
+		return home.Seats(room)[late.Peer.ID] != home.Name
+	})
 }
 
 func TestSpanningMediaCrossOnce(t *testing.T) {

@@ -121,6 +121,7 @@ func TestStopInEveryState(t *testing.T) {
 func stops(t *testing.T, f *testkit.Fjord) {
 	t.Helper()
 	f.Signal(t, syscall.SIGTERM)
+	testkit.Deadline(t, stopLimit, f.Name+" exits", f.Exited)
 	if code := f.WaitExit(t, stopLimit); code != 0 {
 		t.Errorf("%s: ended with status %d", f.Name, code)
 	}

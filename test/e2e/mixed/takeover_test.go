@@ -20,6 +20,7 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
@@ -47,7 +48,7 @@ func meetOnThree(t *testing.T, env map[string]string) *threeSeats {
 // oneHome waits until exactly one of the nodes is the home of the only room.
 func oneHome(t *testing.T, limit time.Duration, nodes ...*spanlab.Node) {
 	t.Helper()
-	testkit.Within(t, limit, "the room has one home", func() bool {
+	testkit.Deadline(t, limit, "the room has one home", func() bool {
 		homes := 0.0
 		for _, n := range nodes {
 			homes += n.Metric("fishjam_rooms ")
@@ -154,7 +155,7 @@ func TestTakeoverInASplit(t *testing.T) {
 func TestTakeoverInALongSplit(t *testing.T) {
 	m := meetOnThree(t, map[string]string{"FJ_DIST_NET_TICKTIME": "6"})
 	m.Split(m.home)
-	testkit.Within(t, 2*spanlab.Limit, "the sides give each other up", func() bool {
+	testkit.Deadline(t, 2*spanlab.Limit, "the sides give each other up", func() bool {
 		return strings.Count(fmt.Sprint(m.hook.of(m.room)), "peer_disconnected") == 3
 	})
 	m.home.Host.Mend()
@@ -173,7 +174,7 @@ func TestTakeoverByTheSecondHeir(t *testing.T) {
 	m := meetOnThree(t, nil)
 	m.Join(m.second, m.room).Sees("a") // the node with most peers is the first heir
 	m.home.Kill(t)
-	time.Sleep(rand.N(500 * time.Millisecond))
+	time.Sleep(upTo(seed.Rand(t), 500*time.Millisecond))
 	m.second.Kill(t)
 	oneHome(t, 2*time.Second, m.third)
 	m.Rejoin(m.third, m.a.Account, camera("a2")).Sees("c")

@@ -73,7 +73,7 @@ func dnsCluster(t *testing.T, prefix string) {
 	dns.Set(t, dnsName, addresses...)
 
 	nodes[1].Kill(t)
-	testkit.Within(t, time.Second, "the others notice", func() bool {
+	testkit.Deadline(t, time.Second, "the others notice", func() bool {
 		return nodes[0].NodesInCluster() == 3 && nodes[2].NodesInCluster() == 3 && nodes[3].NodesInCluster() == 3
 	})
 	nodes[1] = dnsNode(t, hosts[1])

@@ -83,7 +83,7 @@ func TestNetworkCut(t *testing.T) {
 	if room.Took > testkit.Slack*1500*time.Millisecond {
 		t.Errorf("POST /room took %s", room.Took)
 	}
-	testkit.Within(t, 6*time.Second, "both sides notice", func() bool {
+	testkit.Deadline(t, 6*time.Second, "both sides notice", func() bool {
 		return nodes[0].NodesInCluster() == 2 && nodes[1].NodesInCluster() == 2
 	})
 	nodes[0].WaitLog(t, time.Second, `disconnected from :"f@10.77.0.3": ticked_out`)
