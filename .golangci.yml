@@ -1,4 +1,4 @@
-# Modest on purpose: linters that people obey. `make golangci` runs them.
+# Modest on purpose: linters that people obey. scripts/lint-go.sh runs them for `make lint`.
 version: "2"
 
 run:

@@ -7,28 +7,30 @@ VERSION    ?= $(shell [ -e .git ] && git describe --tags --always --dirty 2>/dev
 BIN        := $(CURDIR)/bin/fjord
 IMAGE      ?= fjord
 FUZZTIME   ?= 10s
-STATICCHECK_VERSION := v0.7.0
-GOLANGCI_VERSION := v2.15.0
 
 export FJORD_CACHE ?= $(HOME)/.cache/fjord
 export FJORD_BIN   := $(BIN)
 
-SUITES := CGO_ENABLED=0 $(GO) run -trimpath ./internal/testkit/suites
+# One set of build settings for the program, its tests and the linters: they share the build cache.
+export CGO_ENABLED := 0
+export GOFLAGS     := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
+
+SUITES := $(GO) run ./internal/testkit/suites
 
 .DEFAULT_GOAL := help
-.PHONY: help build client demo run test verify race fuzz bench bench-quality interop e2e soak lint golangci deps tidy generate install release image image-ffmpeg clean
+.PHONY: help build client demo run test verify race fuzz bench bench-quality interop e2e soak lint deps tidy generate install release image image-ffmpeg clean
 
 help: ## show this list
 	@awk 'BEGIN {FS = ":.*## "} /^[a-z0-9-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## build the static binary bin/fjord
-	CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/fjord
+	$(GO) build -tags $(TAGS) -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/fjord
 
 client: ## build the browser packages in client/, and the copy that the server serves (needs Node)
 	scripts/client.sh embed
 
 demo: build ## start two nodes that form a cluster, and a call with a test picture to open in a browser, until Ctrl-C
-	@CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w' -o bin/testpicture ./internal/testkit/testpicture
+	@$(GO) build -tags $(TAGS) -ldflags '-s -w' -o bin/testpicture ./internal/testkit/testpicture
 	@scripts/demo.sh
 
 run: build ## run one node in development mode (port 5002, loopback only)
@@ -75,27 +77,12 @@ soak: deps build ## the long forms, against OTP 23, 25, 27 and 29: about two hou
 	roots=$$(internal/testkit/otp/trees.sh 23 27 29) && eval "export $$roots" && \
 	  FJORD_SOAK=1 FJORD_OTP_ROOTS="25=$$(command -v erl) $$FJORD_OTP_ROOTS" $(SUITES) interop mixed netns image e2e media components browser rest
 
-lint: bin/tools/staticcheck-$(STATICCHECK_VERSION) ## gofmt, go vet, staticcheck; tsc and Biome for the browser code; the terms and links of the docs
+lint: ## golangci-lint; tsc and Biome for the browser code; the terms and links of the docs
 	scripts/lint-words.sh
-	CGO_ENABLED=0 $(GO) test -trimpath -tags $(TAGS) -count=1 -run '^TestDocumentedLinks$$' ./internal/testkit
+	$(GO) test -vet=off -tags $(TAGS) -count=1 -run '^TestDocumentedLinks$$' ./internal/testkit
 	scripts/client.sh lint
-	@unformatted=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go')); [ -z "$$unformatted" ] || { echo "not gofmt-ed:"; echo "$$unformatted"; exit 1; }
-	$(GO) vet -tags $(TAGS),interop,e2e,bench ./...
-	bin/tools/staticcheck-$(STATICCHECK_VERSION) -tags $(TAGS),interop,e2e,bench ./...
-	for os in windows darwin; do GOOS=$$os CGO_ENABLED=0 $(GO) build ./beam ./node/... ./epmd || exit 1; done # the library is for all
-	cd release && GOWORK=off $(GO) vet ./... && GOWORK=off ../bin/tools/staticcheck-$(STATICCHECK_VERSION) ./...
-	cd deploy && export GOWORK=off GOFLAGS=-trimpath CGO_ENABLED=0 && $(GO) vet ./... && ../bin/tools/staticcheck-$(STATICCHECK_VERSION) ./...
-
-bin/tools/staticcheck-$(STATICCHECK_VERSION):
-	GOBIN=$(CURDIR)/bin/tools $(GO) install honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)
-	mv bin/tools/staticcheck $@
-
-golangci: bin/tools/golangci-lint-$(GOLANGCI_VERSION) ## the linters of .golangci.yml (builds golangci-lint once)
-	bin/tools/golangci-lint-$(GOLANGCI_VERSION) run ./...
-
-bin/tools/golangci-lint-$(GOLANGCI_VERSION):
-	GOBIN=$(CURDIR)/bin/tools $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
-	mv bin/tools/golangci-lint $@
+	scripts/lint-go.sh
+	for os in windows darwin; do GOOS=$$os $(GO) build ./beam ./node/... ./epmd || exit 1; done # the library is for all
 
 deps: ## install what the tests need (Debian packages; needs root)
 	@scripts/deps.sh

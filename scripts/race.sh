@@ -6,10 +6,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 trap 'rm -f race.mod race.sum' EXIT
+export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath" # as in the Makefile
 go run ./internal/actor/racepatch
 # Workspaces take no -modfile. Tests that run the go command themselves need go.work again.
 if [ $# = 0 ]; then
   go run ./internal/testkit/suites race
 else
-  GOWORK=off go test -race -modfile=race.mod -exec 'env GOWORK=' -tags nomsgpack -timeout 10m "$@"
+  GOWORK=off CGO_ENABLED=1 go test -race -vet=off -modfile=race.mod -exec 'env GOWORK= CGO_ENABLED=0' -tags nomsgpack -timeout 10m "$@"
 fi

@@ -8,9 +8,8 @@
 // out: together they run every test once. While a suite runs, a line now and
 // then says what it is doing and about how long all of them still need.
 //
-// With FJORD_SOAK=1 the tests run in their long forms; suites that mostly wait
-// then run beside the ones named after them, up to the first that has the machine
-// for itself.
+// Suites that mostly wait run beside the ones named after them, up to the first that
+// has the machine for itself. With FJORD_SOAK=1 the tests run in their long forms.
 //
 // The exit code is 1 when a test failed, or when CI=true and anything was
 // skipped or left out. With FJORD_TOTAL=FILE the counts are appended to FILE, too:
@@ -62,7 +61,7 @@ func runAll(names []string, p part) int {
 		case s.waits():
 			beside = append(beside, start(name, s, p))
 		default:
-			if soak() && s.alone {
+			if s.alone && p != quickPass {
 				r.readAll(beside)
 				beside = nil
 			}
@@ -77,5 +76,5 @@ func runAll(names []string, p part) int {
 			return 1
 		}
 	}
-	return r.sum(os.Getenv("CI") == "true")
+	return r.sum(inCI())
 }

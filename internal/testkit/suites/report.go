@@ -40,7 +40,7 @@ func (r *report) readAll(suites []*running) {
 		fmt.Fprintf(r.out, "== [%d/%d] %s: %s (%s)\n", r.clock.begun, r.clock.of, s.name, s.suite.what, r.clock)
 		r.read(s)
 		r.clock.end(s.took())
-		r.times = append(r.times, s.name+" "+s.took().Round(time.Second).String())
+		r.times = append(r.times, s.times())
 	}
 }
 

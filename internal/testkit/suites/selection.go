@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -32,8 +33,12 @@ type selection struct {
 // tag are those behind the tag, so that it does not repeat the unit tests of its
 // packages, and packages without any are not even built.
 func (s suite) selected(root string, p part, asRoot bool) (selection, error) {
-	if s.tags == "" {
+	if s.tags == "" && (s.except == nil || soak()) {
 		return selection{packages: s.packages}, nil
+	}
+	if s.tags == "" {
+		folders, err := s.folders(root)
+		return selection{packages: slices.DeleteFunc(folders, func(f string) bool { return matches(s.except, f) })}, err
 	}
 	tagged, err := taggedTests(root, s.tags)
 	if err != nil {
@@ -67,8 +72,23 @@ func (s suite) selected(root string, p part, asRoot bool) (selection, error) {
 }
 
 // has says whether a folder, such as ./node/pg, is among the suite's packages.
-func (s suite) has(folder string) bool {
-	return slices.ContainsFunc(s.packages, func(p string) bool {
+func (s suite) has(folder string) bool { return matches(s.packages, folder) }
+
+// folders lists the suite's packages that have tests.
+func (s suite) folders(root string) ([]string, error) {
+	const format = `{{if or .TestGoFiles .XTestGoFiles}}.{{slice .ImportPath (len .Module.Path)}}{{end}}`
+	cmd := exec.Command("go", slices.Concat([]string{"list", "-find", "-f", format}, s.packages)...)
+	cmd.Dir, cmd.Stderr = root, os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("go list: %w", err)
+	}
+	return strings.Fields(string(out)), nil
+}
+
+// matches says whether one of the package patterns matches a folder.
+func matches(patterns []string, folder string) bool {
+	return slices.ContainsFunc(patterns, func(p string) bool {
 		base, all := strings.CutSuffix(p, "/...")
 		return folder == base || all && strings.HasPrefix(folder, base+"/")
 	})

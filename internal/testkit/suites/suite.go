@@ -1,18 +1,13 @@
 package main
 
 import (
-	"bufio"
-	"context"
-	"encoding/json"
-	"fmt"
-	"io"
+	"cmp"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/fjord-media/fjord/internal/run"
 )
 
 // suite is one call of go test.
@@ -22,13 +17,15 @@ type suite struct {
 	takes    [3]time.Duration // on two quiet cores: the whole, the short pass, the rest
 	tags     string           // build tags beside nomsgpack
 	packages []string         // patterns
+	except   []string         // patterns of packages that it leaves to the long forms
 	module   string           // folder of a module of its own, in which they are; "": the root
 	timeout  string           // of each package
 	root     bool             // makes namespaces or containers
 	rootOnly string           // pattern of its tests that do; the others run for every user
 	beside   bool             // mostly waits: runs beside the suites that follow it
 	patient  bool             // mostly waits in the long forms: runs beside others then
-	alone    bool             // has the machine for itself in the long forms
+	alone    bool             // judges media in real time: starts when all earlier suites have ended
+	netns    bool             // needs no network: as root, each package runs in a network namespace of its own
 	flags    []string         // further ones of go test
 	env      []string         // further variables
 	fresh    bool             // runs programs that go test's cache does not know of
@@ -37,7 +34,7 @@ type suite struct {
 // suites is the table of all suites by name.
 var suites = map[string]suite{
 	"unit": {
-		what: "unit tests", timeout: "5m",
+		what: "unit tests", timeout: "10m",
 		takes: [3]time.Duration{150 * time.Second, 150 * time.Second},
 		// Many tests wait, so more packages than cores run; those that wait longest begin first.
 		flags:    []string{"-p=4", "-parallel=8"},
@@ -45,9 +42,19 @@ var suites = map[string]suite{
 	},
 	"race": { // scripts/race.sh prepares race.mod
 		what: "unit tests under the race detector", packages: []string{"./..."}, timeout: "10m",
-		takes: [3]time.Duration{8 * time.Minute},
-		// Workspaces take no -modfile. Tests that run the go command themselves need go.work again.
-		flags: []string{"-race", "-modfile=race.mod", "-exec", "env GOWORK="}, env: []string{"GOWORK=off"},
+		takes: [3]time.Duration{4 * time.Minute},
+		// The detector finds nothing in tests that run in one goroutine, or that run the server as a program.
+		except: []string{
+			".", "./cmd/...", "./config", "./examples/beam", "./test/...", "./internal/testkit", "./internal/testkit/compat/...", "./internal/testkit/suites",
+			"./cluster/internal/fishjam", "./cluster/internal/outbox", "./cluster/internal/replica", "./node/etf",
+			"./http/internal/fields", "./http/token", "./internal/component/mp4", "./internal/component/sound", "./internal/overview",
+			"./sfu/bwe", "./sfu/codec", "./sfu/feedback", "./sfu/jsep", "./sfu/signal", "./sfu/vad",
+			"./sfu/internal/allocator", "./sfu/internal/pacer", "./sfu/internal/red", "./sfu/internal/svc",
+		},
+		// Workspaces take no -modfile. Tests that run the go command themselves need go.work again, and no cgo.
+		flags: []string{"-p=3", "-parallel=4", "-race", "-modfile=race.mod", "-exec", "env GOWORK= CGO_ENABLED=0"},
+		// By default every test program sleeps for a second before it exits.
+		env: []string{"GOWORK=off", "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0"},
 	},
 	"interop": {
 		what: "against real BEAM nodes", tags: "interop", timeout: "10m", fresh: true, patient: true, rootOnly: "^TestNetSplit",
@@ -114,7 +121,7 @@ var suites = map[string]suite{
 	"deploy": {
 		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, module: "deploy",
 		takes:    [3]time.Duration{5 * time.Minute, 0, 5 * time.Minute}, // to compile Helm and Prometheus
-		packages: []string{"./..."}, env: []string{"CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=-trimpath"},
+		packages: []string{"./..."}, env: []string{"GOWORK=off"},
 	},
 	"release": {
 		what: "a release: the package in a fresh Debian system, the image", tags: "e2e", timeout: "20m", fresh: true, root: true,
@@ -129,19 +136,28 @@ const soakTimeout = "75m"
 // soak says whether the long forms were asked for.
 func soak() bool { return os.Getenv("FJORD_SOAK") == "1" }
 
-// waits says whether the suite runs beside others.
-func (s suite) waits() bool { return s.beside || s.patient && soak() }
+// inCI says whether this is a run of .ci/run, in which no result may come from go test's cache.
+func inCI() bool { return os.Getenv("CI") == "true" }
 
-// running is a started suite.
-type running struct {
-	name  string
-	suite suite
-	part  part
-	cmd   *exec.Cmd
-	json  io.ReadCloser
-	began time.Time
-	ended time.Time // zero: not known
-	err   error     // it could not be started
+// buildEnv has the Makefile's build settings, so that neither go test nor a test that calls
+// the go command compiles a package again.
+func buildEnv() []string {
+	return []string{"CGO_ENABLED=0", "GOFLAGS=" + strings.TrimSpace(os.Getenv("GOFLAGS")+" -trimpath")}
+}
+
+// seedEnv fixes the seed of rapid's property tests, as package seed does for the other tests.
+// In the long forms rapid draws a seed, and prints it when a test fails.
+func seedEnv() []string {
+	if soak() {
+		return nil
+	}
+	return []string{"RAPID_SEED=" + cmp.Or(os.Getenv("FJORD_SEED"), "1")}
+}
+
+// waits says whether the suite runs beside others. Without root it cannot have the network
+// namespace that it needs for that.
+func (s suite) waits() bool {
+	return s.beside && (!s.netns || os.Geteuid() == 0) || s.patient && soak()
 }
 
 // estimate is how long the part keeps others waiting on two quiet cores.
@@ -164,115 +180,26 @@ func (s suite) command(p part) (*exec.Cmd, error) {
 	}
 	// make lint has go vet check all code, once.
 	args := []string{"test", "-json", "-vet=off", "-tags", strings.Trim("nomsgpack,"+s.tags, ","), "-timeout", timeout}
-	env := s.env
-	if env == nil {
-		// As make build: what it has compiled is not compiled again.
-		args, env = append(args, "-trimpath"), []string{"CGO_ENABLED=0"}
+	if s.fresh || inCI() {
+		args = append(args, "-count=1")
 	}
 	if s.fresh {
 		// These tests wait more than they compute, so more may run than there are cores.
-		args = append(args, "-count=1", "-parallel=8")
+		args = append(args, "-parallel=8")
+	}
+	if s.netns && os.Geteuid() == 0 {
+		wrapper, err := filepath.Abs("scripts/in-netns.sh")
+		if err != nil {
+			return nil, err
+		}
+		args = append(args, "-exec", "'"+wrapper+"'")
 	}
 	if sel.names != nil {
 		args = append(args, "-run", "^("+strings.Join(sel.names, "|")+")$")
 	}
 	cmd := exec.Command("go", slices.Concat(args, s.flags, sel.packages)...)
 	cmd.Dir = s.module
-	cmd.Env = append(os.Environ(), env...)
+	cmd.Env = slices.Concat(seedEnv(), os.Environ(), buildEnv(), s.env)
 	cmd.Stderr = os.Stderr
 	return cmd, nil
-}
-
-// start runs go test. Its events go through a file for a suite that runs
-// beside others (nobody reads them until later), else through a pipe.
-func start(name string, s suite, p part) *running {
-	r := &running{name: name, suite: s, part: p, began: time.Now()}
-	if r.cmd, r.err = s.command(p); r.err != nil {
-		return r
-	}
-	if !s.waits() {
-		r.json, r.err = r.cmd.StdoutPipe()
-	} else {
-		r.json, r.err = r.toFile()
-	}
-	if r.err == nil {
-		r.err = r.cmd.Start()
-	}
-	return r
-}
-
-// events are go test's, until it ends. They are read in the background, so that
-// the report can tell what goes on while nothing arrives.
-func (r *running) events() <-chan event {
-	c := make(chan event)
-	run.NewGroup(context.Background(), "suites", nil).Go("read "+r.name, func(context.Context) error {
-		defer close(c)
-		for lines := bufio.NewReader(r.json); ; {
-			text, err := lines.ReadBytes('\n')
-			var e event
-			if len(text) > 0 && json.Unmarshal(text, &e) == nil {
-				c <- e
-			}
-			if err != nil {
-				return nil // the end of go test says whether that was right
-			}
-		}
-	})
-	return c
-}
-
-func (r *running) toFile() (io.ReadCloser, error) {
-	f, err := os.CreateTemp("", "fjord-suite-*.json")
-	if err != nil {
-		return nil, err
-	}
-	r.cmd.Stdout = f
-	return &waitedFile{name: f.Name(), run: r}, nil
-}
-
-// waitedFile reads a file once the command that writes it has ended.
-type waitedFile struct {
-	name string
-	run  *running
-	f    *os.File
-}
-
-func (w *waitedFile) Read(p []byte) (int, error) {
-	if w.f == nil {
-		w.run.err = w.run.cmd.Wait()
-		f, err := os.Open(w.name)
-		if err != nil {
-			return 0, fmt.Errorf("read the output of %s: %w", w.run.name, err)
-		}
-		w.f = f
-		if info, err := f.Stat(); err == nil {
-			w.run.ended = info.ModTime() // of the last line
-		}
-	}
-	return w.f.Read(p)
-}
-
-func (w *waitedFile) Close() error {
-	if w.f != nil {
-		_ = w.f.Close()
-	}
-	return os.Remove(w.name)
-}
-
-// wait returns how go test ended.
-func (r *running) wait() error {
-	if r.cmd.ProcessState != nil || r.err != nil {
-		return r.err
-	}
-	err := r.cmd.Wait()
-	r.ended = time.Now()
-	return err
-}
-
-// took is how long the suite ran.
-func (r *running) took() time.Duration {
-	if r.ended.IsZero() {
-		return time.Since(r.began)
-	}
-	return r.ended.Sub(r.began)
 }

@@ -77,3 +77,22 @@ func TestRootOnly(t *testing.T) {
 		t.Errorf("a test that matches %s runs without root", s.rootOnly)
 	}
 }
+
+// The race run covers new packages by default, and each of its exceptions names a package that exists.
+func TestRaceExceptions(t *testing.T) {
+	t.Setenv("FJORD_SOAK", "")
+	s := suites["race"]
+	all, err := s.folders(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, pattern := range s.except {
+		if !slices.ContainsFunc(all, func(folder string) bool { return matches([]string{pattern}, folder) }) {
+			t.Errorf("no package with tests matches %s", pattern)
+		}
+	}
+	sel, err := s.selected(root, whole, true)
+	if err != nil || !slices.Contains(sel.packages, "./sfu") || slices.Contains(sel.packages, "./sfu/bwe") {
+		t.Errorf("selected %v, %v", sel.packages, err)
+	}
+}
