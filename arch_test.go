@@ -55,7 +55,7 @@ func rules() []rule {
 		{"node/pg", []string{"node", "node/etf", "node/internal/feed", "internal/run"}},
 		{"node/pubsub", []string{"node", "node/etf", "node/pg", "node/internal/feed", "internal/run"}},
 		{"node/internal/feed", []string{"internal/run"}},
-		{"node/internal/lab", []string{"node", "epmd", "internal/run"}}, // for tests
+		{"node/internal/lab", []string{"node", "epmd", "internal/run", "internal/testkit/wait"}}, // for tests
 		{"node", []string{"node/etf", "node/dist", "node/internal/fast", "epmd", "internal/run"}},
 		{"cluster/internal/failover", []string{"room", "internal/run"}},
 		{"cluster/internal/discovery", []string{"cluster/internal/discovery/heartbeat", "internal/run", "internal/logx"}},
@@ -93,6 +93,7 @@ func rules() []rule {
 		{"internal/loadtest", []string{"internal/mediaclient", "internal/run", "internal/rawio"}},
 		{"internal/history", nil},
 		{"internal/logx", []string{"internal/logqueue"}},
+		{"internal/testkit/race", nil},
 		{"internal/testkit/seed", nil},
 		{"internal/testkit/wait", nil}, // the tests of every package import it
 		{"internal/testkit/...", []string{"..."}},
@@ -252,7 +253,7 @@ func checkOwn(t *testing.T, f file, r rule, imported string) {
 		t.Errorf("%s imports %s; %s may import of ours: %s", f.path, folder, f.folder, orNothing(r.may))
 	}
 	forTests := anyMatches([]string{"internal/testkit/..."}, folder)
-	if forTests && !anyMatches([]string{"cmd/...", "examples/...", "internal/testkit/...", "test/..."}, f.folder) {
+	if forTests && !anyMatches([]string{"cmd/...", "examples/...", "node/internal/lab", "internal/testkit/...", "test/..."}, f.folder) {
 		t.Errorf("%s imports %s, which is for tests, cmd and examples", f.path, folder)
 	}
 	if matches("cmd/...", folder) {

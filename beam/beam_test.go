@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/global"
@@ -159,7 +160,7 @@ func TestPanicIsLogged(t *testing.T) {
 	if err := n.ServerAt(s.Pid()).Cast(t.Context(), "ask"); err != nil {
 		t.Error(err)
 	}
-	for deadline := time.Now().Add(10 * time.Second); s.Process().Alive() && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(wait.Timeout); s.Process().Alive() && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
 	}
 	if err := n.Stop(context.Background()); err != nil { // nobody writes after it
 		t.Error(err)
@@ -224,7 +225,7 @@ func TestPubSub(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(10 * time.Second); len(heard) == 0 && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(wait.Timeout); len(heard) == 0 && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		_ = b.Broadcast("x", "hello") // until the nodes know each other
 	}
 	if len(heard) == 0 {

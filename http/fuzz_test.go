@@ -13,6 +13,7 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // FuzzRequest sends requests of any kind: each is answered, and none with a
@@ -70,7 +71,7 @@ func FuzzSockets(f *testing.F) {
 		server.Close()
 	})
 	f.Fuzz(func(t *testing.T, toServer bool, first, second []byte) {
-		ctx, cancel := context.WithTimeout(context.Background(), wait)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 		defer cancel()
 		path := "/socket/peer/websocket"
 		if toServer {

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
 )
 
@@ -18,7 +19,7 @@ import (
 func TestHalfOpenSocketMakesRoom(t *testing.T) {
 	s := startSurface(t, nil)
 	id, peer := s.person(t)
-	ctx, cancel := context.WithTimeout(context.Background(), 3*wait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	enter := func() (*websocket.Conn, error) {
 		ws, _, err := websocket.Dial(ctx, "ws"+strings.TrimPrefix(s.URL, "http")+"/socket/peer/websocket", nil)

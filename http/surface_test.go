@@ -11,10 +11,9 @@ import (
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/testkit/rest"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
-
-const wait = 10 * time.Second
 
 // surface is a server with real rooms and a media plane that does nothing.
 type surface struct {
@@ -52,7 +51,7 @@ func startSurface(t *testing.T, change func(*httpapi.SocketOptions)) *surface {
 		o.ComponentsUsed = []string{"hls", "rtsp", "file", "sip"}
 	}))
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), wait)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 		defer cancel()
 		if err := s.sockets.Close(ctx); err != nil {
 			t.Error(err)
@@ -82,7 +81,7 @@ func (mutePeer) Close()               {}
 // person is a room with a peer in it.
 func (s *surface) person(t *testing.T) (id room.ID, peer string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), wait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	created, err := s.rooms.Create(ctx, room.Config{})
 	if err != nil {

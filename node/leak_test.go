@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit/race"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
@@ -15,7 +16,7 @@ import (
 // TestCyclesLeaveNothing connects and disconnects many times: goroutines, file
 // descriptors, memory and tables must be as before.
 func TestCyclesLeaveNothing(t *testing.T) {
-	for name, cycles := range map[string]int{"plain": 1000, "TLS": 200} {
+	for name, cycles := range map[string]int{"plain": race.Size(1000, 200), "TLS": race.Size(200, 40)} {
 		t.Run(name, func(t *testing.T) {
 			var o *TLSOptions
 			if name == "TLS" {

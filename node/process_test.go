@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/race"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
@@ -464,7 +465,7 @@ func TestCallsOfAProcess(t *testing.T) {
 
 func TestOrderOf100k(t *testing.T) {
 	nearAndFar(t, func(t *testing.T, p pair) {
-		const count = 100_000
+		count := race.Size(100_000, 10_000)
 		box, from := mailbox(t, p.far, "counter"), mailbox(t, p.near, "")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()

@@ -53,6 +53,7 @@ type Engine struct {
 	delayed     delayedMailboxes
 	tally       *tally.Set
 	messages    messageRates
+	afterFunc   func(time.Duration, func()) (stop func()) // run.AfterFunc, except in tests
 
 	mu     sync.Mutex
 	closed bool
@@ -78,7 +79,7 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 	}
 	return &Engine{
 		log: o.Logger, socket: socket, namesTLS: o.TLSAdvertise, tlsName: o.TLSName, rawMetadata: o.RawMetadata, tally: counts, rooms: map[string]*Room{},
-		tasks: run.NewGroup(context.Background(), "sfu", o.Logger),
+		tasks: run.NewGroup(context.Background(), "sfu", o.Logger), afterFunc: run.AfterFunc,
 	}, nil
 }
 

@@ -1,5 +1,10 @@
 package sfu
 
+import "time"
+
+// SetAfterFunc replaces the timer for the warning about a client without media.
+func (e *Engine) SetAfterFunc(after func(time.Duration, func()) func()) { e.afterFunc = after }
+
 // Allocations is how many TURN allocations there are.
 func (e *Engine) Allocations() int { return e.socket.Turn().Allocations() }
 

@@ -1,10 +1,6 @@
 package sfu
 
-import (
-	"time"
-
-	"github.com/fjord-media/fjord/internal/run"
-)
+import "time"
 
 // unheardLimit is how long a client may take, after its first answer, until its media
 // connection stands. What does not stand then is closed to it, somewhere between.
@@ -14,7 +10,7 @@ const unheardLimit = 10 * time.Second
 // hears nobody, and knows no reason. Its ICE has tried every address several times by
 // then.
 func (s *session) watchFirst() {
-	run.AfterFunc(unheardLimit, func() {
+	s.peer.room.engine.afterFunc(unheardLimit, func() {
 		s.post(func() {
 			if s.ready || s.transport.Route() != nil {
 				return

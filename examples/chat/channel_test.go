@@ -146,10 +146,14 @@ func TestSlowPage(t *testing.T) {
 	if err := conn.Write(t.Context(), websocket.MessageText, joining); err != nil {
 		t.Fatal(err)
 	}
-	began, long := time.Now(), strings.Repeat("x", 24<<10)
-	for range 1800 { // some of them fill the sockets' buffers
-		a.shout(t, long)
-		if text := a.next(t); text != long {
+	began, message := time.Now(), strings.Repeat("x", 24<<10)
+	for i := range 1800 {
+		// About 7 MB fill the kernel's buffers. The queues behind them count messages, not bytes.
+		if i == 300 {
+			message = "x"
+		}
+		a.shout(t, message)
+		if text := a.next(t); text != message {
 			t.Fatalf("heard %.20s", text)
 		}
 	}

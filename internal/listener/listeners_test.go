@@ -143,6 +143,24 @@ func TestAdvice(t *testing.T) {
 	}
 }
 
+func TestDefaultHeaderTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := slog.New(slog.DiscardHandler)
+		f := &Listeners{log: log, group: run.NewGroup(context.Background(), "http", log), failed: make(chan error, 2), limits: defaultLimits()}
+		l := pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
+		f.answer("api", l, http.NotFoundHandler(), false, 10)
+		client, server := net.Pipe()
+		began := time.Now()
+		l.conns <- server
+		if _, err := io.Copy(io.Discard, client); err != nil || time.Since(began) != 10*time.Second {
+			t.Errorf("a silent connection ended after %v with %v, want 10 s", time.Since(began), err)
+		}
+		if err := f.Close(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // TestIdleConnectionsOutliveLoadBalancers: a request on a connection that has been
 // quiet for ten minutes, the longest that a load balancer keeps it, is answered.
 func TestIdleConnectionsOutliveLoadBalancers(t *testing.T) {

@@ -41,6 +41,7 @@ func untilClosed(t *testing.T, conn net.Conn, more string) time.Duration {
 
 // TestSilentConnectionsEnd: whatever a client leaves out, or never stops to send.
 func TestSilentConnectionsEnd(t *testing.T) {
+	t.Parallel()
 	const (
 		short   = 500 * time.Millisecond
 		preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + "\x00\x00\x00\x04\x00\x00\x00\x00\x00" // and SETTINGS
@@ -48,15 +49,16 @@ func TestSilentConnectionsEnd(t *testing.T) {
 		post    = "\x83\x86\x84\x41\x01x" // POST http://x/ in HPACK
 	)
 	shorten := func(l *limits) { l.body, l.idle = short, short }
+	header := func(l *limits) { l.header = short } // TestDefaultHeaderTimeout checks the default
 	for name, client := range map[string]struct {
 		secure      bool
 		limits      func(*limits)
 		first, more string
 		least       time.Duration
 	}{
-		"nothing":                    {false, func(*limits) {}, "", "", 9 * time.Second},
-		"no TLS handshake":           {true, func(*limits) {}, "", "", 9 * time.Second},
-		"a header without end":       {false, func(*limits) {}, "GET / HTTP/1.1\r\nA: ", "a", 9 * time.Second},
+		"nothing":                    {false, header, "", "", short},
+		"no TLS handshake":           {true, header, "", "", short},
+		"a header without end":       {false, header, "GET / HTTP/1.1\r\nA: ", "a", short},
 		"no second request":          {false, shorten, "GET / HTTP/1.1\r\nHost: x\r\n\r\n", "", short},
 		"no body":                    {false, shorten, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9999\r\n\r\n", "", short},
 		"a body without end":         {false, shorten, "POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n", "1\r\na\r\n", short},
@@ -69,6 +71,7 @@ func TestSilentConnectionsEnd(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			address := startFronts(t, client.secure, client.limits, func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })
+			began := time.Now() // before the server's timer starts, however busy the machine is
 			conn, err := net.Dial("tcp", address)
 			if err != nil {
 				t.Fatal(err)
@@ -77,7 +80,8 @@ func TestSilentConnectionsEnd(t *testing.T) {
 			if _, err := io.WriteString(conn, client.first); err != nil {
 				t.Fatal(err)
 			}
-			took := untilClosed(t, conn, client.more)
+			untilClosed(t, conn, client.more)
+			took := time.Since(began)
 			t.Log(took)
 			if took < client.least*9/10 {
 				t.Errorf("closed after %v, want at least %v", took, client.least)

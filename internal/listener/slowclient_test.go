@@ -42,6 +42,7 @@ func insecure() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }
 
 // TestClientsThatTakeNothingEnd: their answers end, and with them what these hold.
 func TestClientsThatTakeNothingEnd(t *testing.T) {
+	t.Parallel()
 	const limit = 600 * time.Millisecond
 	ask := func(t *testing.T, conn net.Conn, err error) {
 		t.Helper()
@@ -101,6 +102,7 @@ func TestClientsThatTakeNothingEnd(t *testing.T) {
 // TestSlowClientsGetEverything: they take far longer than the limit, but take something
 // all the time.
 func TestSlowClientsGetEverything(t *testing.T) {
+	t.Parallel()
 	const (
 		limit = 2 * time.Second
 		size  = 12 << 20 // more than all buffers on the way hold

@@ -15,6 +15,7 @@ import (
 // TestSystemKeepsLittleForClients: who asks for a large file and reads nothing of it
 // has the system hold no more than some hundred KB.
 func TestSystemKeepsLittleForClients(t *testing.T) {
+	t.Parallel()
 	const most = 1 << 20
 	taken := make(chan int, 1) // one answer
 	address := startFronts(t, false, func(l *limits) { l.take = 500 * time.Millisecond }, func(w http.ResponseWriter, _ *http.Request) {

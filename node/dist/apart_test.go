@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/race"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 	"pgregory.net/rapid"
 )
@@ -22,7 +24,7 @@ func TestApart(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
 				copied, apart := newOutbox(flags), newOutbox(flags)
 				apart.vectored = rapid.Bool().Draw(t, "vectored")
-				for range rapid.IntRange(1, 3).Draw(t, "messages") {
+				for range rapid.IntRange(1, race.Size(3, 1)).Draw(t, "messages") {
 					plain, shared := etf.Tuple{etf.Atom("x")}, etf.Tuple{etf.Atom("x")}
 					for k := range rapid.IntRange(0, 3).Draw(t, "parts") {
 						b := patterned(k, rapid.SampledFrom(sizes).Draw(t, "size"))
@@ -130,7 +132,7 @@ func TestApartToClosedLink(t *testing.T) {
 			}
 		}
 	}()
-	for end := time.Now().Add(10 * time.Second); l.queue.queued() <= l.opts.Buffer && time.Now().Before(end); {
+	for end := time.Now().Add(wait.Timeout); l.queue.queued() <= l.opts.Buffer && time.Now().Before(end); {
 		time.Sleep(time.Millisecond)
 	}
 	l.Close(ErrTickedOut)

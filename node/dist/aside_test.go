@@ -66,7 +66,7 @@ func TestAsideBlocks(t *testing.T) {
 		send(int64(i))
 	}
 	soon(t, "a function keeps the link from being read", came[n])
-	for deadline := time.Now().Add(10 * time.Second); waited.Load() < n; time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(wait.Timeout); waited.Load() < n; time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d of %d functions ended", waited.Load(), n)
 		}
@@ -96,7 +96,7 @@ func TestAsideReturns(t *testing.T) {
 	}
 	soon(t, "not all functions were called", done)
 	// One more: the writer's.
-	for deadline := time.Now().Add(10 * time.Second); runtime.NumGoroutine() > before+1; time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(wait.Timeout); runtime.NumGoroutine() > before+1; time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d goroutines, %d before", runtime.NumGoroutine(), before)
 		}

@@ -35,7 +35,7 @@ func begun(l *Link) bool {
 func TestSmallSignalsNeedNoWriter(t *testing.T) {
 	a, b := loopback(t)
 	x, y := pair(t, a, b, fullFlags, LinkOptions{})
-	for deadline := time.Now().Add(10 * time.Second); !begun(x.Link); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(wait.Timeout); !begun(x.Link); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("the link does not run")
 		}
@@ -65,7 +65,7 @@ func TestWriterEndsOnQuietLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	y.next(t)
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(wait.Timeout)
 	for hasWriter(x.Link) || y.Stats().Ticks == 0 {
 		if time.Now().After(deadline) {
 			t.Fatalf("writer is there: %v, ticks %d", hasWriter(x.Link), y.Stats().Ticks)

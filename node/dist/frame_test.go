@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/fjord-media/fjord/internal/testkit/race"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -75,7 +76,7 @@ func TestSplitEverywhere(t *testing.T) {
 	if len(want) != len(wires())+1 {
 		t.Fatalf("%d signals", len(want))
 	}
-	for cut := range stream {
+	for cut := 0; cut < len(stream); cut += race.Size(1, 7) {
 		got, l, err := feed(io.MultiReader(bytes.NewReader(stream[:cut]), bytes.NewReader(stream[cut:])), LinkOptions{})
 		if !errors.Is(err, ErrPeerClosed) || l.Stats().Dropped != 0 {
 			t.Errorf("cut at %d: %v, %d dropped", cut, err, l.Stats().Dropped)
@@ -222,7 +223,7 @@ func TestQueueKeepsOrder(t *testing.T) {
 		total := map[uint32]int{} // signals before the DOWN of each number
 		var downs []map[uint32]int
 		count := 0
-		for range rapid.IntRange(1, 60).Draw(t, "operations") {
+		for range rapid.IntRange(1, race.Size(60, 15)).Draw(t, "operations") {
 			switch rapid.IntRange(0, 19).Draw(t, "operation") {
 			case 0, 1, 2:
 				o.step(t)
@@ -340,7 +341,7 @@ func TestControlStaysInFirstFragment(t *testing.T) {
 		t.Errorf("%d frames", len(frames))
 	}
 	got, _, _ := feed(bytes.NewReader(o.out.Bytes()), LinkOptions{})
-	if d := cmp.Diff([]Signal{SigExit{From: alice, To: bob, Reason: make([]byte, 200_000)}}, got); d != "" {
+	if !reflect.DeepEqual(got, []Signal{SigExit{From: alice, To: bob, Reason: make([]byte, 200_000)}}) {
 		t.Error("exit changed")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/race"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 	"go.uber.org/goleak"
@@ -257,7 +258,7 @@ func TestLargeLeavesRoom(t *testing.T) {
 func TestOrder(t *testing.T) {
 	a, b := loopback(t)
 	x, y := pair(t, a, b, fullFlags, LinkOptions{})
-	const n = 100_000
+	n := race.Size(100_000, 10_000)
 	go func() {
 		for i := range n {
 			if err := x.Send(t.Context(), SigSend{From: alice, To: bob, Message: i}); err != nil {
@@ -271,7 +272,7 @@ func TestOrder(t *testing.T) {
 			t.Fatalf("message %d is %v", i, s.Message)
 		}
 	}
-	if s := x.Stats(); s.MessagesOut != n || s.BytesOut != y.Stats().BytesIn {
+	if s := x.Stats(); s.MessagesOut != uint64(n) || s.BytesOut != y.Stats().BytesIn {
 		t.Errorf("%+v", s)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/fjord-media/fjord/internal/testkit/race"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/fast"
 )
@@ -16,7 +17,7 @@ import (
 func borderSizes() []int {
 	var all []int
 	for _, border := range []int{0, 100, minRead, maxInPlace, fragmentSize, maxInBlock, fast.BlockSize, maxWhole, 3 * fragmentSize} {
-		for d := -130; d <= 130; d += 26 {
+		for d := -130; d <= 130; d += race.Size(26, 130) {
 			if border+d >= 0 {
 				all = append(all, border+d)
 			}
@@ -72,8 +73,10 @@ func TestStream(t *testing.T) {
 	rnd.Shuffle(len(sizes), func(i, j int) { sizes[i], sizes[j] = sizes[j], sizes[i] })
 	o := newOutbox(DefaultFlags)
 	var theirs []byte
+	var want [][]byte
 	for k, n := range sizes {
 		msg := patterned(k, n)
+		want = append(want, bytes.Clone(msg))
 		o.post(t, SigSend{From: alice, To: bob, Message: msg})
 		theirs = append(theirs, cut(t, byte(k), msg)...)
 	}
@@ -88,7 +91,7 @@ func TestStream(t *testing.T) {
 				t.Fatalf("%s %s: %d of %d messages, %d dropped", name, how, len(got), len(sizes), l.Stats().Dropped)
 			}
 			for k, n := range sizes {
-				if !bytes.Equal(got[k].(SigSend).Message.([]byte), patterned(k, n)) {
+				if !bytes.Equal(got[k].(SigSend).Message.([]byte), want[k]) {
 					t.Fatalf("%s %s: message %d of %d bytes differs", name, how, k, n)
 				}
 			}
@@ -148,7 +151,7 @@ func (h *hoarder) Write(b []byte) (int, error) {
 func TestQueuedAhead(t *testing.T) {
 	const limit = 1 << 20
 	for name, msgs := range map[string][]int{
-		"100 MB": {100 << 20}, "many of 64 KB": {65_000, 65_000, 65_000, 65_000, 65_000, 65_000},
+		"huge": {race.Size(100, 10) << 20}, "many of 64 KB": {65_000, 65_000, 65_000, 65_000, 65_000, 65_000},
 		"just whole": {maxWhole - 200, maxWhole - 200, maxWhole - 200}, "mixed": {100, 130_000, 1 << 20, 5 << 20, 60_000, 3},
 	} {
 		h := &hoarder{scripted: scripted{in: bytes.NewReader(nil)}}

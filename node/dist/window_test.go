@@ -3,12 +3,14 @@ package dist
 import (
 	"encoding/binary"
 	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit/race"
 )
 
 // TestWindow checks how much is read at a time: little while the reader keeps up,
 // more the longer it is behind, whatever is left over from read to read.
 func TestWindow(t *testing.T) {
-	for _, size := range []int{60, 146, 150, 252, 300, 1000} {
+	for _, size := range []int{60, 146, 150, 252, 300, 1000}[:race.Size(6, 2)] {
 		body := append([]byte{typePass, version, 106}, make([]byte, size)...) // makes no sense: dropped
 		frame := append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...)
 		in := &endless{frame: frame}

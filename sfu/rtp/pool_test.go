@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // Packets have room for what was asked, share nothing, and give their memory back to the
@@ -53,7 +55,7 @@ func TestPool(t *testing.T) {
 		}
 		return n
 	}
-	for end := time.Now().Add(30 * time.Second); blocks() > 0; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(wait.Timeout); blocks() > 0; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("%d blocks of memory are never given back", blocks())
 		}

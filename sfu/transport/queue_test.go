@@ -62,6 +62,7 @@ func TestQueue(t *testing.T) {
 // TestNarrowLine: a client that takes 64 kB/s and is sent three times as much
 // gets all of the sound, and nothing that is old.
 func TestNarrowLine(t *testing.T) {
+	t.Parallel()
 	const (
 		rate   = 64_000 // bytes a second
 		size   = 1000   // of a packet, pictures and sound alike

@@ -36,6 +36,7 @@ func tables(t *testing.T, pattern string) []string {
 
 // TestTables runs every conformance table, at least 150 cases in all.
 func TestTables(t *testing.T) {
+	t.Parallel()
 	f := startServer(t)
 	total := 0
 	for _, file := range tables(t, "rest/*.txt") {
@@ -55,6 +56,7 @@ func TestTables(t *testing.T) {
 
 // TestSockets plays the scripts of both websockets.
 func TestSockets(t *testing.T) {
+	t.Parallel()
 	f := startServer(t)
 	signer, err := token.New(secret)
 	if err != nil {
@@ -96,6 +98,7 @@ func words(t *testing.T, f *testkit.Fjord, signer *token.Signer) rest.SocketWord
 
 // TestSDKs runs the published server SDKs' way through a room's life.
 func TestSDKs(t *testing.T) {
+	t.Parallel()
 	f := startServer(t)
 	for _, sdk := range rest.SDKs() {
 		t.Run(sdk.Name, func(t *testing.T) {

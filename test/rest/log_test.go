@@ -60,6 +60,7 @@ func life(t *testing.T, f *testkit.Fjord) string {
 // TestLog: an operator finds the lines that Fishjam writes, those of start-up
 // in its order and those of rooms and peers with their ids.
 func TestLog(t *testing.T) {
+	t.Parallel()
 	f := startServer(t)
 	peer := life(t, f)
 	f.WaitLog(t, 5*time.Second, `Deleted room "logged"`)
@@ -89,6 +90,7 @@ func TestLog(t *testing.T) {
 
 // TestStructuredLog: each line is an object of the original's shape.
 func TestStructuredLog(t *testing.T) {
+	t.Parallel()
 	f := testkit.StartFjord(t, testkit.FjordOptions{Env: map[string]string{"FJ_STRUCTURED_LOGGING": "true"}}).WaitUp(t)
 	peer := life(t, f)
 	f.WaitLog(t, 5*time.Second, `Deleted room \\"logged\\"`)

@@ -139,7 +139,11 @@ func TestMetadataMemory(t *testing.T) {
 	for others := range peers {
 		c := enter(t, f, room)
 		c.say(t, connect("["+list+"]"))
-		if got := c.hear(t, "connected"); len(got) < others*maxMetadata*9/10 {
+		var got string // not decoded: that would take most of the test's CPU time
+		for !strings.Contains(got, `"type":"connected"`) {
+			got = c.next(t).GetMediaEvent().GetData()
+		}
+		if len(got) < others*maxMetadata*9/10 {
 			t.Fatalf("told of %d others in %d bytes", others, len(got))
 		}
 		go c.readOn()
@@ -153,6 +157,7 @@ func TestMetadataMemory(t *testing.T) {
 
 // TestMetadataText: everybody gets metadata as the peer wrote them.
 func TestMetadataText(t *testing.T) {
+	t.Parallel()
 	f := startMedia(t)
 	room := f.MustPostRoom(t, "").ID
 	const text = `{"z":1.0,"a":12345678901234567890,"b":[1e3,"<é>&"]}`
@@ -177,6 +182,7 @@ func TestMetadataText(t *testing.T) {
 
 // TestMetadataRefused: who sends too much is told why, and nobody else is disturbed.
 func TestMetadataRefused(t *testing.T) {
+	t.Parallel()
 	f := startMedia(t)
 	room := f.MustPostRoom(t, "").ID
 	calm := enter(t, f, room)
@@ -221,6 +227,7 @@ func TestMetadataRefused(t *testing.T) {
 // TestFloodMemory: peers that send the largest media events as fast as they can take a few
 // megabytes each.
 func TestFloodMemory(t *testing.T) {
+	t.Parallel()
 	const peers, events, mayMB = 6, 50, 200
 	f := startMedia(t)
 	room := f.MustPostRoom(t, "").ID

@@ -19,6 +19,7 @@ import (
 // cannot use a server of the visitor's machine, and the reader of page and log learns
 // what to set.
 func TestStrangePages(t *testing.T) {
+	t.Parallel()
 	const strange, listed = "http://strange.test", "https://app.test:5173"
 	ports := testkit.FreePorts(t, 2)
 	for name, env := range map[string]map[string]string{

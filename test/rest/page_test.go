@@ -72,6 +72,7 @@ func (p page) send(method, path, body string, header http.Header) *http.Response
 // loaded from elsewhere: rooms, peers, and notifications from the socket beside
 // that of the peers.
 func TestPageOfAnotherOrigin(t *testing.T) {
+	t.Parallel()
 	f := testkit.StartFjord(t, testkit.FjordOptions{Env: map[string]string{"FJ_CHECK_ORIGIN": "false"}}).WaitUp(t)
 	p := page{t, f}
 	var created struct {

@@ -27,6 +27,7 @@ func secure(pool *x509.CertPool, http2 bool) *http.Client {
 // TestTLS: REST over HTTP/2, a websocket over TLS, and a certificate that is
 // renewed while the node runs.
 func TestTLS(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	cert, key := filepath.Join(folder, "cert"), filepath.Join(folder, "key")
 	pool := testkit.WriteCertificate(t, cert, key, 1)

@@ -50,6 +50,7 @@ func gets(t *testing.T, bodies <-chan string, want ...string) {
 // TestWebhooks: a room's webhook gets the room's notifications in order, over
 // TLS too, while another one's receiver hangs.
 func TestWebhooks(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	dead := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-release }))
 	defer dead.Close()
@@ -73,6 +74,7 @@ func TestWebhooks(t *testing.T) {
 // TestWebhookAllow: no room reaches an address that FJ_WEBHOOK_ALLOW does not
 // name, also not by a name or a redirect.
 func TestWebhookAllow(t *testing.T) {
+	t.Parallel()
 	bodies, inner := make(chan string, 10), make(chan string, 10)
 	forbidden := httptest.NewServer(receiver(inner))
 	defer forbidden.Close()

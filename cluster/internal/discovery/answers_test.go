@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/miekg/dns"
 )
 
@@ -237,14 +238,28 @@ func TestServerThatAnswers(t *testing.T) {
 	}
 	defer func() { _ = hole.Close() }()
 	r := s.resolver(t, "nameserver 127.0.0.2\nnameserver 127.0.0.1\nsearch a.test b.test c.test d.test\noptions timeout:1 attempts:1\n")
-	for i, limit := range []time.Duration{3 * time.Second, time.Second} {
-		begin := time.Now()
+	for i := range 2 {
 		addrs, complete, err := r.Lookup(t.Context(), "app")
 		if err != nil || !complete || words(addrs) != "10.0.0.1" {
 			t.Fatalf("question %d: %v, %t, %v", i, addrs, complete, err)
 		}
-		if took := time.Since(begin); took > limit { // five domains, a second each: without memory it takes four
-			t.Errorf("question %d took %s", i, took)
+	}
+	// Only the first domain's queries, one for each record type, went to the silent server.
+	// Loopback keeps the order, so the marker arrives after all of them.
+	if _, err := hole.WriteTo([]byte{0}, hole.LocalAddr()); err != nil {
+		t.Fatal(err)
+	}
+	_ = hole.SetReadDeadline(time.Now().Add(wait.Timeout))
+	for queries, b := 0, make([]byte, 1500); ; queries++ {
+		n, _, err := hole.ReadFrom(b)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n == 1 {
+			if queries < 1 || queries > 2 {
+				t.Errorf("the silent server got %d queries, want 1 or 2", queries)
+			}
+			return
 		}
 	}
 }

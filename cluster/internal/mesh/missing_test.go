@@ -76,7 +76,10 @@ func TestMissing(t *testing.T) {
 func TestLostServersAreBounded(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		g := newRig(t)
-		for i := range 2 * maxLost {
+		const pods = maxLost + 20
+		// Slow dials mean fewer attempts, and each attempt makes the reconciler visit every node.
+		g.set(func() { g.silent = 2 * time.Minute })
+		for i := range pods {
 			name := fmt.Sprintf("pod%d@h", i)
 			g.set(func() { g.fails[name] = node.ErrNotRegistered })
 			g.up(name, false)
@@ -90,7 +93,7 @@ func TestLostServersAreBounded(t *testing.T) {
 		if n := len(*g.r.options.Status.Load()); n != maxLost {
 			t.Errorf("%d lost nodes are shown, want %d", n, maxLost)
 		}
-		if p := g.status(fmt.Sprintf("pod%d@h", 2*maxLost-1)); p.Node == "" {
+		if p := g.status(fmt.Sprintf("pod%d@h", pods-1)); p.Node == "" {
 			t.Error("the latest is not")
 		}
 	})

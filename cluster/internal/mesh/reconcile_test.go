@@ -16,6 +16,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/discovery"
 	"github.com/fjord-media/fjord/internal/logx/logtest"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit/race"
 	"github.com/fjord-media/fjord/node"
 )
 
@@ -492,19 +493,20 @@ func TestAbsenceDisconnectsNobody(t *testing.T) {
 
 func TestDialsAreBounded(t *testing.T) {
 	bubble(t, func(t *testing.T) {
+		const nodes = dialMax + slowMax + 20
 		var many []string
-		for i := range 500 {
+		for i := range nodes {
 			many = append(many, fmt.Sprintf("f%d@h", i))
 		}
 		g := newRig(t)
 		g.set(func() { g.takes = 30 * time.Second })
 		g.want(many...)
-		time.Sleep(5 * time.Minute)
+		time.Sleep(75 * time.Second) // two rounds of dials
 		synctest.Wait()
 		if g.most != dialMax+slowMax {
 			t.Errorf("%d dials at once", g.most)
 		}
-		if n := len(g.links.Visible()); n != 500 {
+		if n := len(g.links.Visible()); n != nodes {
 			t.Errorf("%d links", n)
 		}
 	})
@@ -514,11 +516,12 @@ func TestDialsAreBounded(t *testing.T) {
 // swallow packets.
 func TestNodesThatAreGoneHoldUpNobody(t *testing.T) {
 	bubble(t, func(t *testing.T) {
+		n := race.Size(500, 100)
 		var names []string
-		for i := range 500 {
+		for i := range n {
 			names = append(names, fmt.Sprintf("f%03d@h", i))
 		}
-		exist := []string{"f100@h", "f300@h", "f499@h"}
+		exist := []string{names[n/5], names[n*3/5], names[n-1]}
 		g := newRig(t)
 		g.set(func() {
 			g.silent = 7 * time.Second
@@ -534,11 +537,11 @@ func TestNodesThatAreGoneHoldUpNobody(t *testing.T) {
 		if got := g.links.Visible(); !slices.Equal(got, exist) {
 			t.Errorf("linked with %v after 20 s", got)
 		}
-		time.Sleep(time.Minute)
-		g.down("f300@h", node.ErrClosedByPeer)
+		time.Sleep(15 * time.Second)
+		g.down(exist[1], node.ErrClosedByPeer)
 		time.Sleep(3 * time.Second)
 		synctest.Wait()
-		if p := g.status("f300@h"); p.State != Up {
+		if p := g.status(exist[1]); p.State != Up {
 			t.Errorf("a node that was restarted is not back after 3 s: %+v", p)
 		}
 	})

@@ -35,6 +35,7 @@ func (l narrow) Accept() (net.Conn, error) {
 // TestSocketThatStopsReading: its server finds whole messages when it reads again, and
 // then why there are no more. The log and the metrics have it, too.
 func TestSocketThatStopsReading(t *testing.T) {
+	t.Parallel()
 	for _, secure := range []bool{false, true} {
 		var log strings.Builder // is read when the socket's last line is in it
 		s := New(context.Background(), Options{

@@ -269,10 +269,17 @@ func startWaiting(t *testing.T, url string) *websocket.Conn {
 	return ws
 }
 
-// TestSocketsWithoutATokenEnd: after ten seconds, of both kinds and whatever else they
-// send; those that have authenticated stay.
+// TestSocketsWithoutATokenEnd: unauthenticated sockets of both kinds time out whatever
+// else they send; authenticated ones stay open.
 func TestSocketsWithoutATokenEnd(t *testing.T) {
-	_, url := startSockets(t, nil)
+	t.Parallel()
+	const maxWait = 3 * time.Second
+	_, url := startSockets(t, func(s *Sockets) {
+		if s.clock.maxWait != 10*time.Second {
+			t.Errorf("the default timeout is %v, want 10 s", s.clock.maxWait)
+		}
+		s.clock.maxWait = maxWait
+	})
 	known := listener(t, url)
 	defer known.CloseNow()
 	began := time.Now()
@@ -291,8 +298,8 @@ func TestSocketsWithoutATokenEnd(t *testing.T) {
 		if code, reason := closeOf(t, ws); code != closeNormal || reason != "" {
 			t.Errorf("%s: %d %q", name, code, reason)
 		}
-		if took := time.Since(began); took < 9*time.Second {
-			t.Errorf("%s: ended after %v, want 10 s", name, took)
+		if took := time.Since(began); took < maxWait*9/10 {
+			t.Errorf("%s: ended after %v, want %v", name, took, maxWait)
 		}
 	}
 	stop()

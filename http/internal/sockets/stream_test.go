@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit/race"
 	"pgregory.net/rapid"
 )
 
@@ -29,7 +30,7 @@ func TestStream(t *testing.T) {
 				t.Fatalf("%d bytes of %d", len(r.got), len(r.want))
 			}
 		}
-		for i := range rapid.IntRange(1, 60).Draw(t, "steps") {
+		for i := range rapid.IntRange(1, race.Size(60, 20)).Draw(t, "steps") {
 			switch rapid.IntRange(0, 3).Draw(t, "step") {
 			case 0:
 				readers = append(readers, &reader{feed: s.here(nil)})

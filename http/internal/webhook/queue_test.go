@@ -61,6 +61,7 @@ func TestWebhooksSendSeveralRoomsAtOnce(t *testing.T) {
 // At the end, what waits is sent as long as the receiver takes it, though that is
 // longer than it may be silent. The log has how many were left.
 func TestWebhooksFlush(t *testing.T) {
+	t.Parallel()
 	var lines bytes.Buffer // read after Close only
 	release := make(chan struct{})
 	silent := startReceiver(t, func(int, http.ResponseWriter, *http.Request) { <-release })

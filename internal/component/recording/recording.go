@@ -24,6 +24,8 @@ type Kind struct {
 	Prefix      string // FJ_S3_PATH_PREFIX
 	Uploads     *store.Uploads
 	HasSpace    func(folder string) bool // nil: always
+
+	rejoinWait time.Duration // 0: the constant rejoinWait
 }
 
 // Check implements component.Kind.
@@ -102,7 +104,7 @@ func (k Kind) recordPart(ctx context.Context, s *component.Seat, o component.Opt
 		k.Library.end(s.Room(), part)
 		upload.Finish(err)
 	}()
-	split = r.record(ctx, upload.Split())
+	split = r.record(ctx, upload.Split(), cmp.Or(k.rejoinWait, rejoinWait))
 	r.fail(r.checkpoint(true))
 	return split, r.failure
 }
@@ -135,7 +137,7 @@ func (r *recording) start(ctx context.Context, name string, write func() error) 
 
 // record writes tracks as they come. It returns when all files are closed, and reports whether
 // split has ended it.
-func (r *recording) record(ctx context.Context, split <-chan struct{}) bool {
+func (r *recording) record(ctx context.Context, split <-chan struct{}, rejoin time.Duration) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer r.writers.Wait()
 	defer cancel()
@@ -148,7 +150,7 @@ func (r *recording) record(ctx context.Context, split <-chan struct{}) bool {
 		tracks, changed := r.seat.Tracks()
 		switch {
 		case len(tracks) == 0 && recorded && gaveUp == nil && !r.seat.Withheld():
-			gaveUp = time.After(rejoinWait)
+			gaveUp = time.After(rejoin)
 			r.seat.Set(component.Waiting, true)
 		case len(tracks) > 0 && gaveUp != nil:
 			gaveUp = nil

@@ -129,6 +129,7 @@ func TestDamagedVideoEndsOnlyItself(t *testing.T) {
 func TestRecordingWaitsForAPublisher(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
+	l.kind.rejoinWait = 3 * time.Second
 	c := l.record("mp4")
 	var left time.Time
 	for _, id := range []string{"first", "second"} {
@@ -144,10 +145,10 @@ func TestRecordingWaitsForAPublisher(t *testing.T) {
 	}
 	select {
 	case o := <-l.outcomes:
-		if time.Since(left) < rejoinWait || o.Err != nil || !strings.HasPrefix(o.Location, "raw_recordings/r/part_") || o.Component != "recorder" {
+		if time.Since(left) < l.kind.rejoinWait || o.Err != nil || !strings.HasPrefix(o.Location, "raw_recordings/r/part_") || o.Component != "recorder" {
 			t.Errorf("after %s: %+v", time.Since(left), o)
 		}
-	case <-time.After(rejoinWait + seatlab.Limit):
+	case <-time.After(wait.Timeout):
 		t.Error("it does not end")
 	}
 }
