@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -81,10 +80,4 @@ func short(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// within is wait.For; the limit only records the usual time.
-func within(t testing.TB, _ time.Duration, what string, cond func() bool) {
-	t.Helper()
-	wait.For(t, what, cond)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func TestInteropPing(t *testing.T) {
@@ -54,7 +55,7 @@ func TestInteropBothDialAtOnce(t *testing.T) {
 				t.Errorf("nodes %v", w.n.Nodes())
 			}
 			w.ask(t, `erlang:disconnect_node(GO).`, "true")
-			within(t, time.Second, "link gone", func() bool { return len(w.n.Nodes()) == 0 })
+			wait.For(t, "link gone", func() bool { return len(w.n.Nodes()) == 0 })
 		}
 		for i, e := range heard.all() {
 			if e.Up != (i%2 == 0) {

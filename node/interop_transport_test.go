@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 )
 
@@ -27,7 +28,7 @@ func TestInteropIPv6(t *testing.T) {
 			}
 			w.ask(t, `erpc:call(GO, erlang, node, []) =:= GO.`, "true")
 			w.ask(t, `erlang:disconnect_node(GO).`, "true")
-			within(t, time.Second, "link gone", func() bool { return len(w.n.Nodes()) == 0 })
+			wait.For(t, "link gone", func() bool { return len(w.n.Nodes()) == 0 })
 			if err := w.n.Ping(short(t), w.b.Node); err != nil {
 				t.Fatal(err)
 			}
@@ -88,7 +89,7 @@ func TestInteropNameless(t *testing.T) {
 			})
 			b.Expect(t, "node().", "nonode@nohost")
 			b.Expect(t, "net_kernel:connect_node('go@localhost').", "true")
-			within(t, time.Second, "link is known", func() bool { return len(n.ConnectedNodes()) == 1 })
+			wait.For(t, "link is known", func() bool { return len(n.ConnectedNodes()) == 1 })
 			name := n.ConnectedNodes()[0]
 			b.Expect(t, "node().", etf.String(etf.Atom(name)))
 			b.Expect(t, "nodes(connected).", "[go@localhost]")
@@ -105,7 +106,7 @@ func TestInteropNameless(t *testing.T) {
 				t.Errorf("event %+v", e)
 			}
 			b.Expect(t, "erlang:disconnect_node('go@localhost').", "true")
-			within(t, time.Second, "link gone", func() bool { return len(n.ConnectedNodes()) == 0 })
+			wait.For(t, "link gone", func() bool { return len(n.ConnectedNodes()) == 0 })
 			b.Expect(t, "net_kernel:connect_node('go@localhost').", "true")
 		})
 	}
@@ -222,9 +223,9 @@ func TestInteropRounds(t *testing.T) {
 						t.Fatalf("round %d: %v, nodes %v", round, err, w.n.Nodes())
 					}
 					w.ask(t, `erlang:disconnect_node(GO).`, "true")
-					within(t, time.Second, "link gone", func() bool { return len(w.n.Nodes()) == 0 })
+					wait.For(t, "link gone", func() bool { return len(w.n.Nodes()) == 0 })
 				}
-				within(t, time.Second, "the last end is told", func() bool { return len(heard.all()) >= 2*rounds })
+				wait.For(t, "the last end is told", func() bool { return len(heard.all()) >= 2*rounds })
 				checkRounds(t, heard.all(), rounds)
 			})
 		}
