@@ -41,7 +41,7 @@ func allocated(fn func()) uint64 {
 // the message they came in. What comes after it arrives.
 func TestBombIsDropped(t *testing.T) {
 	good := passFrame(t, etf.Tuple{int64(1), alice, bob})
-	b := bomb(t, "x", race.Size(60, 6)<<20)
+	b := bomb(t, "x", race.Size(60<<20, DefaultMaxInflated))
 	if len(b) > 64<<10 {
 		t.Fatalf("%d KB", len(b)>>10)
 	}
