@@ -85,27 +85,27 @@ func (v *Variant) measure(elapsed int64) {
 	}
 }
 
-// tick judges the activity: once per period, and at once when a layer stops. It reports whether it changed.
-func (v *Variant) tick(now int64) bool {
+// tick judges the activity: once per period, and at once when a layer stops.
+func (v *Variant) tick(now int64) {
 	if v.since == 0 {
 		if v.packets > 0 {
 			v.since = now
 		}
-		return false
+		return
 	}
 	if v.track.MutedBy() != "" { // it goes on as it was when it is unmuted
 		v.restartPeriod(now)
 		v.measured.Store(0)
-		return false
+		return
 	}
 	if v.Active() && v.stopped() {
 		v.good = 0
 		v.active.Store(false)
-		return true
+		return
 	}
 	elapsed := now - v.since
 	if elapsed < int64(activityPeriod) {
-		return false
+		return
 	}
 	v.measure(elapsed)
 	if v.packets > 0 {
@@ -114,17 +114,15 @@ func (v *Variant) tick(now int64) bool {
 	enough := v.packets >= activityLeast && !v.stopped()
 	v.restartPeriod(now)
 	if !v.track.Simulcast() {
-		return false
+		return
 	}
-	was := v.active.Load()
 	switch {
 	case !enough:
 		v.good = 0
 		v.active.Store(false)
-	case !was:
+	case !v.active.Load():
 		if v.good++; v.good >= activityProof {
 			v.active.Store(true)
 		}
 	}
-	return v.active.Load() != was
 }

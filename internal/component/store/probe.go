@@ -121,7 +121,7 @@ func (u *Uploads) EnvironmentFault() error {
 }
 
 func variableOf(field string) string {
-	return map[string]string{
+	return map[string]string{ //nolint:gosec // names of variables, not their values
 		"endpoint": "FJ_S3_ENDPOINT", "bucket": "FJ_S3_BUCKET", "region": "FJ_S3_REGION", "accessKeyId": "FJ_S3_ACCESS_KEY_ID",
 		"secretAccessKey": "FJ_S3_SECRET_ACCESS_KEY", "sessionToken": "FJ_S3_SESSION_TOKEN",
 	}[field]

@@ -104,9 +104,7 @@ defmodule Double.Service do
   end
 
   def list() do
-    rooms = :ets.tab2list(:double_rooms)
-    :lists.foreach(fn {id, _, _} -> Double.note(:listed, id) end, rooms)
-    :lists.map(fn {id, config, peers} -> state(Fishjam, id, config, peers) end, rooms)
+    :lists.map(fn {id, config, peers} -> state(Fishjam, id, config, peers) end, :ets.tab2list(:double_rooms))
   end
 
   def delete(id) do
