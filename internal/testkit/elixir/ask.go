@@ -59,10 +59,10 @@ func (d *Double) Count(t testing.TB, kind, room string) int {
 	return n
 }
 
-// Listed counts the room lists that the node was asked for and that contained the room.
-func (d *Double) Listed(t testing.TB, room string) int {
+// Lookups counts how often the node was asked for a room.
+func (d *Double) Lookups(t testing.TB, room string) int {
 	t.Helper()
-	return strings.Count(strings.Join(d.log(t, "listed"), " "), `"`+room+`"`)
+	return strings.Count(strings.Join(d.log(t, "lookup"), " "), `"`+room+`"`)
 }
 
 // Rooms is the number of its rooms.

@@ -80,7 +80,7 @@ func TestOwnerKilled(t *testing.T) {
 		testkit.Within(t, 2*time.Second, "heard of the rooms", func() bool { return l.count("room_created "+ofDouble[len(ofDouble)-1]) == 1 })
 	}
 	testkit.Within(t, time.Second, "the surviving nodes have asked for the rooms' webhooks", func() bool {
-		return d.Listed(t, ofDouble[len(ofDouble)-1]) >= len(ears)
+		return d.Lookups(t, ofDouble[len(ofDouble)-1]) >= len(ears)
 	})
 	d.Kill(t)
 	for _, id := range ofDouble {

@@ -3,7 +3,6 @@
 package mixed
 
 import (
-	"fmt"
 	"net"
 	"strings"
 	"syscall"
@@ -155,8 +154,8 @@ func TestStopWithoutNetwork(t *testing.T) {
 			all[0].Cut(all[1])
 			all[0].Cut(all[2])
 			f := on(t, all[0], "app", env)
-			testkit.Within(t, 5*time.Second, "it has begun", func() bool { return all[0].Has(fmt.Sprint(f.Pid)) })
-			time.Sleep(700 * time.Millisecond)
+			f.WaitLog(t, 5*time.Second, "Starting Fjord") // it handles SIGTERM from here on
+			time.Sleep(700 * time.Millisecond)            // so that its requests are pending
 			stops(t, f)
 		})
 	}

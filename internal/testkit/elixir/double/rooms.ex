@@ -97,6 +97,8 @@ defmodule Double.Service do
   end
 
   def find(id) do
+    Double.note(:lookup, id)
+
     case :ets.lookup(:double_rooms, id) do
       [{^id, config, peers}] -> {:ok, state(Fishjam, id, config, peers)}
       [] -> {:error, :room_not_found}
