@@ -18,7 +18,7 @@ export GOFLAGS     := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
 SUITES := $(GO) run ./internal/testkit/suites
 
 .DEFAULT_GOAL := help
-.PHONY: help build client demo run test verify race fuzz bench bench-quality interop e2e soak lint deps tidy generate install release image image-ffmpeg clean
+.PHONY: help build client demo run test verify race fuzz bench bench-quality interop e2e soak lint lint-web lint-go deps tidy generate install release image image-ffmpeg clean
 
 help: ## show this list
 	@awk 'BEGIN {FS = ":.*## "} /^[a-z0-9-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -36,13 +36,13 @@ demo: build ## start two nodes that form a cluster, and a call with a test pictu
 run: build ## run one node in development mode (port 5002, loopback only)
 	$(BIN)
 
-test: ## all unit tests and short passes of the other suites: at most 6 minutes on two cores
+test: ## all unit tests and short passes of the other suites: at most 5 minutes on two cores
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory build
-	@$(SUITES) -quick unit interop e2e media components browser mixed netns
+	@$(SUITES) -quick unit e2e mixed interop netns media components browser
 
-verify: deps build ## all that make test leaves out: at most 40 minutes on two cores
-	@$(SUITES) -rest interop epmdsuite e2e media components browser mixed netns image release deploy
+verify: deps build ## all that make test leaves out: about 20 minutes on two cores
+	@$(SUITES) -rest epmdsuite e2e mixed release image deploy interop netns components media browser
 
 race: build ## unit tests under the race detector, with Ergo's cron race mended in a copy
 	scripts/race.sh
@@ -59,10 +59,10 @@ bench-quality: build ## compare what browsers decode on bad networks with LiveKi
 	test/bench/quality/run.sh
 
 interop: deps build ## tests against real BEAM nodes (FJORD_OTP_ROOTS chooses them) and OTP's own epmd_SUITE
-	$(SUITES) interop epmdsuite
+	$(SUITES) epmdsuite interop
 
 e2e: deps build ## the manual's recipes, the SDKs in a browser, clusters in network namespaces, the compose files
-	$(SUITES) e2e media components browser mixed netns image
+	$(SUITES) e2e mixed netns image components media browser
 
 .PHONY: compat compat-pin
 compat: build ## what earlier versions offered still works: Go names, commands, variables, routes, messages, metrics, calls
@@ -76,13 +76,18 @@ soak: deps build ## the long forms, against OTP 23, 25, 27 and 29: about two hou
 	FJORD_SOAK=1 $(GO) test -timeout 20m ./cluster/internal/replica
 	roots=$$(internal/testkit/otp/trees.sh 23 27 29) && eval "export $$roots" && \
 	  FJORD_SOAK=1 FJORD_OTP_ROOTS="25=$$(command -v erl) $$FJORD_OTP_ROOTS" $(SUITES) interop mixed netns image e2e media components browser rest
+	FJORD_SOAK=1 scripts/race.sh
 
-lint: ## golangci-lint; tsc and Biome for the browser code; the terms and links of the docs
+lint: lint-web lint-go ## both of the following
+
+lint-web: ## the terms and links of the docs; tsc and Biome for the browser code
 	scripts/lint-words.sh
 	$(GO) test -vet=off -tags $(TAGS) -count=1 -run '^TestDocumentedLinks$$' ./internal/testkit
 	scripts/client.sh lint
+
+lint-go: ## golangci-lint, and the library's build for Windows and macOS
 	scripts/lint-go.sh
-	for os in windows darwin; do GOOS=$$os $(GO) build ./beam ./node/... ./epmd || exit 1; done # the library is for all
+	for os in windows darwin; do GOOS=$$os $(GO) build ./beam ./node/... ./epmd || exit 1; done
 
 deps: ## install what the tests need (Debian packages; needs root)
 	@scripts/deps.sh

@@ -57,7 +57,7 @@ var suites = map[string]suite{
 		env: []string{"GOWORK=off", "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0"},
 	},
 	"interop": {
-		what: "against real BEAM nodes", tags: "interop", timeout: "10m", fresh: true, patient: true, rootOnly: "^TestNetSplit",
+		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, patient: true, rootOnly: "^TestNetSplit",
 		quick:    "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
 		takes:    [3]time.Duration{4 * time.Minute, 20 * time.Second, 4 * time.Minute},
 		packages: []string{"./node/...", "./epmd/...", "./internal/cli", "./examples/...", "./internal/testkit", "./test/interop"},
@@ -68,7 +68,7 @@ var suites = map[string]suite{
 		packages: []string{"./test/epmdsuite"},
 	},
 	"e2e": {
-		what: "the demo and the manual's recipes", tags: "e2e", timeout: "10m", fresh: true,
+		what: "the demo and the manual's recipes", tags: "e2e", timeout: "20m", fresh: true, beside: true, netns: true,
 		quick:    "TestDemo|TestDocsDevelopmentMode|TestDocsJoinABEAM",
 		takes:    [3]time.Duration{2 * time.Minute, 15 * time.Second, 2 * time.Minute},
 		packages: []string{"./test/e2e"},
@@ -80,11 +80,11 @@ var suites = map[string]suite{
 	"browser": {
 		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^Test(Outages|Spanning)",
 		quick:    "TestTwoPeers",
-		takes:    [3]time.Duration{21 * time.Minute, 15 * time.Second, 21 * time.Minute},
+		takes:    [3]time.Duration{10 * time.Minute, 15 * time.Second, 10 * time.Minute},
 		packages: []string{"./test/browser"},
 	},
 	"mixed": {
-		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "20m", fresh: true, root: true,
+		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "30m", fresh: true, root: true, beside: true, netns: true,
 		quick:    "TestBalance",
 		takes:    [3]time.Duration{5 * time.Minute, 10 * time.Second, 5 * time.Minute},
 		packages: []string{"./test/e2e/mixed"},
@@ -96,13 +96,13 @@ var suites = map[string]suite{
 		packages: []string{"./test/e2e/media"},
 	},
 	"components": {
-		what: "cameras, files and players, with ffmpeg", tags: "e2e", timeout: "10m", fresh: true, rootOnly: "^TestFullDisk",
+		what: "cameras, files and players, with ffmpeg", tags: "e2e", timeout: "10m", fresh: true, alone: true, rootOnly: "^TestFullDisk",
 		quick:    "TestCameraToPlayers",
 		takes:    [3]time.Duration{time.Minute, 15 * time.Second, time.Minute},
 		packages: []string{"./test/e2e/components"},
 	},
 	"netns": {
-		what: "clusters in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true,
+		what: "clusters in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, netns: true,
 		quick:    "TestDocsSecondServer",
 		takes:    [3]time.Duration{time.Minute, 10 * time.Second, time.Minute},
 		packages: []string{"./internal/testkit", "./test/e2e/netns"},
@@ -120,7 +120,7 @@ var suites = map[string]suite{
 	},
 	"deploy": {
 		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, module: "deploy",
-		takes:    [3]time.Duration{5 * time.Minute, 0, 5 * time.Minute}, // to compile Helm and Prometheus
+		takes:    [3]time.Duration{20 * time.Second, 0, 20 * time.Second}, // 5 minutes more to compile Helm and Prometheus once
 		packages: []string{"./..."}, env: []string{"GOWORK=off"},
 	},
 	"release": {
