@@ -37,18 +37,31 @@ const server = createServer((_, response) => {
 await new Promise((done) => server.listen(0, "127.0.0.1", done));
 
 const browser = await launch();
-const context = await browser.newContext();
+const context = await browser.newContext({ viewport: { width: 400, height: 300 } }); // no test looks at these pages
+
+context.setDefaultTimeout?.(90_000); // ms; our Firefox driver has none
 
 const pages = new Map(); // id → {page, console}
 let lastPage = 0;
 
+// A closed page is reloaded, which ends its connections and devices, and then reused:
+// a new window takes Firefox about a second of CPU time.
+const spare = [];
+
+async function newPage() {
+  const page = await context.newPage();
+  const entry = { page, console: [] };
+  page.on("console", (message) => entry.console.push(`${message.type()}: ${message.text()}`));
+  page.on("pageerror", (error) => entry.console.push(`uncaught: ${error.message}`));
+  await page.goto(`http://127.0.0.1:${server.address().port}/`);
+  return entry;
+}
+
 const operations = {
   async open({ sdk }) {
-    const page = await context.newPage();
-    const entry = { page, console: [] };
-    page.on("console", (message) => entry.console.push(`${message.type()}: ${message.text()}`));
-    page.on("pageerror", (error) => entry.console.push(`uncaught: ${error.message}`));
-    await page.goto(`http://127.0.0.1:${server.address().port}/`);
+    const entry = spare.pop() ?? await newPage();
+    const { page } = entry;
+    entry.console = [];
     await page.addScriptTag({ content: await script(sdk) });
     pages.set(++lastPage, entry);
     return lastPage;
@@ -57,8 +70,10 @@ const operations = {
     pages.get(page).page.evaluate(([name, args]) => globalThis.peer[name](args), [name, args]),
   console: ({ page }) => pages.get(page).console,
   async close({ page }) {
-    await pages.get(page).page.close();
+    const entry = pages.get(page);
     pages.delete(page);
+    await entry.page.reload();
+    spare.push(entry);
     return null;
   },
 };

@@ -21,7 +21,7 @@ import (
 )
 
 // callLimit bounds every request to the browser. Starting it is the slowest.
-const callLimit = 60 * time.Second
+const callLimit = 2 * time.Minute
 
 // bridge is a running browser that pages are opened in.
 type bridge struct {
@@ -44,7 +44,7 @@ type reply struct {
 // programs are the browsers, as Debian calls them.
 var programs = map[string]string{"chromium": "chromium", "firefox": "firefox-esr"}
 
-// shared are the browsers of this test process, by name; TestMain ends them.
+// shared are the browsers of this test process, by name and script; TestMain ends them.
 var shared = struct {
 	sync.Mutex
 	bridges map[string]*bridge
@@ -59,14 +59,15 @@ func TestMain(m *testing.M) {
 }
 
 // theBridge returns a browser, started with the first test that needs it.
-func theBridge(t *testing.T, browser string) *bridge {
+func theBridge(t *testing.T, browser, script string) *bridge {
 	t.Helper()
 	shared.Lock()
 	defer shared.Unlock()
-	if shared.bridges[browser] == nil {
-		shared.bridges[browser] = startBridge(t, browser, "bridge.mjs", nil)
+	key := browser + " " + script
+	if shared.bridges[key] == nil {
+		shared.bridges[key] = startBridge(t, browser, script, nil)
 	}
-	return shared.bridges[browser]
+	return shared.bridges[key]
 }
 
 // modules is where scripts/deps.sh puts the npm packages.

@@ -12,12 +12,18 @@ const plainHost = "plain.test"; // of pages without the rights of HTTPS and loca
 
 export const launch = () => (process.env.FJORD_BROWSER === "firefox" ? stockFirefox() : chromium());
 
+// Each of these starts processes or loads pages of Chromium's own, at a cost in CPU time.
+const unusedFeatures = [
+  "WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "PreloadTopChromeWebUI", "InitialWebUI", "SpareRendererForSitePerProcess",
+  "MediaRouter", "GlobalMediaControls", "OptimizationHints", "Translate", "LensOverlay",
+];
+
 const chromium = () => require("playwright-core").chromium.launch({
-  executablePath: process.env.FJORD_BROWSER_PROGRAM, timeout: 55_000, // ms; a busy machine takes its time
+  executablePath: process.env.FJORD_BROWSER_PROGRAM, timeout: 110_000, // ms; a busy machine takes its time
   args: [
     "--use-fake-device-for-media-stream", "--use-fake-ui-for-media-stream", "--mute-audio",
     "--autoplay-policy=no-user-gesture-required", "--disable-gpu", "--disable-dev-shm-usage",
-    "--disable-features=LocalNetworkAccessChecks,WebRtcHideLocalIpsWithMdns",
+    `--disable-features=LocalNetworkAccessChecks,WebRtcHideLocalIpsWithMdns,${unusedFeatures}`,
     "--ignore-certificate-errors", // of TURN over TLS
     `--host-resolver-rules=MAP ${plainHost} 127.0.0.1`,
   ],
@@ -30,4 +36,7 @@ const stockFirefox = () => firefox.launch(require("ws"), process.env.FJORD_BROWS
   "media.peerconnection.video.lock_scaling": true, // a canvas keeps its size, as a shared screen does
   "media.gmp-manager.updateEnabled": false, // no OpenH264, as in the first minutes of a new profile
   "network.dns.localDomains": plainHost,
+  // These only save CPU: Firefox renders in software here, and starts processes ahead of need.
+  "layout.frame_rate": 10, "ui.prefersReducedMotion": 1, "dom.ipc.processPrelaunch.enabled": false,
+  "browser.newtab.preload": false, "accessibility.force_disabled": 1,
 });

@@ -52,11 +52,11 @@ func (v *visitor) enter(source string) {
 // until waits for a condition in the page.
 func (v *visitor) until(what, code string) {
 	v.t.Helper()
-	testkit.Within(v.t, dashLimit, v.name+": "+what, func() bool {
+	testkit.Within(v.t, dashLimit, v.name+": "+what, paced(func() bool {
 		var ok bool
 		v.do("evaluate", map[string]any{"code": code}, &ok)
 		return ok
-	})
+	}))
 }
 
 // tile is the page's code for the tile that shows a name.
@@ -105,7 +105,7 @@ func (v *visitor) level(name string, d time.Duration) (level float64) {
 
 func (v *visitor) hears(name string) {
 	v.t.Helper()
-	testkit.Within(v.t, dashLimit, v.name+" hears "+name, func() bool { return v.level(name, 2*time.Second) > 0.01 })
+	testkit.Within(v.t, dashLimit, v.name+" hears "+name, func() bool { return v.level(name, time.Second) > 0.01 })
 }
 
 // callLink makes a room and a link to it.
@@ -154,17 +154,9 @@ func peers(t *testing.T, n *testkit.Fjord, room string) (ids []string) {
 	return ids
 }
 
-// eachBrowser runs a test in one browser after the other.
-func eachBrowser(t *testing.T, test func(t *testing.T, browser string)) {
-	t.Helper()
-	for _, browser := range []string{newest.browser, firefox.browser} {
-		t.Run(browser, func(t *testing.T) { test(t, browser) })
-	}
-}
-
 // TestCall: two people open the same link, see and hear each other, and do what
 // people do in calls.
-func TestCall(t *testing.T) { eachBrowser(t, call) }
+func TestCall(t *testing.T) { eachBrowser(t, bothBrowsers, call) }
 
 func call(t *testing.T, browser string) {
 	node := callNode(t)
@@ -172,6 +164,7 @@ func call(t *testing.T, browser string) {
 	about := openOn(t, browser, nil, strings.Split(url, "#")[0])
 	about.says("#about", "requires an invitation", "dashboard")
 	about.shoot("call-about", 390, 844, "dark")
+	about.close()
 
 	ana, ben := about.visit("Ana", url, 1280, 800), about.visit("Ben", url, 390, 844)
 	ana.shoot("call-lobby", 1280, 800, "light")
@@ -216,9 +209,9 @@ func call(t *testing.T, browser string) {
 	t.Run("screen", func(*testing.T) {
 		if browser == firefox.browser { // without a display it has no screen to share
 			ana.do("evaluate", map[string]any{"code": `navigator.mediaDevices.getDisplayMedia = async () => {
-				const canvas = Object.assign(document.createElement("canvas"), { width: 1280, height: 720 });
+				const canvas = Object.assign(document.createElement("canvas"), { width: 640, height: 360 });
 				const pen = canvas.getContext("2d");
-				setInterval(() => pen.fillText(performance.now(), Math.random() * 1280, Math.random() * 720), 100);
+				setInterval(() => pen.fillText(performance.now(), Math.random() * 640, Math.random() * 360), 100);
 				return canvas.captureStream();
 			}`}, nil)
 		}
@@ -245,8 +238,12 @@ func call(t *testing.T, browser string) {
 		if after := peers(t, node, room); !slices.Equal(after, before) {
 			t.Errorf("peers %q became %q", before, after)
 		}
-		ben.do("evaluate", map[string]any{"code": `last.close()`}, nil) // the connection breaks
-		ben.says("#status", "Connection lost")
+		// The connection breaks. The page may reconnect between two polls, so it records its status.
+		ben.do("evaluate", map[string]any{"code": `(() => { const status = document.querySelector("#status");
+			globalThis.shown = "";
+			new MutationObserver(() => { shown += status.innerText; }).observe(status, { childList: true, characterData: true, subtree: true });
+			last.close(); })()`}, nil)
+		ben.until("the loss is reported", `shown.includes("Connection lost")`)
 		ben.until("all is well again", `document.querySelector("#status").textContent === ""`)
 		ana.sees("Ben")
 		ben.sees("Ana")
@@ -279,9 +276,11 @@ func call(t *testing.T, browser string) {
 
 // TestCallTrouble: the page says what is wrong, in words.
 func TestCallTrouble(t *testing.T) {
+	overlap(t, heavy)
 	node := callNode(t, "FJ_CHECK_ORIGIN", "false")
 	_, url := callLink(t, node, `{"maxPeers":1}`, "")
 	first := openDashboard(t, url)
+	first.close() // only its browser is needed
 
 	// Without HTTPS there is no camera, but a call; and names are text.
 	elsewhere := strings.NewReplacer("127.0.0.1", "plain.test", "localhost", "plain.test")
@@ -296,21 +295,26 @@ func TestCallTrouble(t *testing.T) {
 	full.enter("synthetic")
 	full.says("#trouble", "This call is full")
 	full.shoot("call-full", 390, 844, "dark")
+	full.close()
+	plain.close()
 
 	address, _, _ := strings.Cut(url, "#")
 	broken := first.visit("Ben", address+"#AAAA", 390, 844)
 	broken.enter("synthetic")
 	broken.says("#trouble", "This link is not complete")
+	broken.close()
 	_, short := callLink(t, node, "", `{"validSeconds":1}`)
 	time.Sleep(1100 * time.Millisecond)
 	expired := first.visit("Ben", short, 390, 844)
 	expired.enter("synthetic")
 	expired.says("#trouble", "This invitation has expired")
+	expired.close()
 
 	_, url = callLink(t, callNode(t, "FJ_CHECK_ORIGIN", "https://app.example", "FJ_SERVER_API_TOKEN", "own"), "", "") // with the known one this page is let in
 	refused := first.visit("Ben", elsewhere.Replace(url), 1280, 800)
 	refused.enter("synthetic")
 	refused.says("#trouble", "FJ_CHECK_ORIGIN")
+	refused.close()
 
 	_, url = callLink(t, callNode(t, "FJ_WEBRTC_TURN_IP", "127.0.0.9"), "", "")
 	deaf := first.visit("Ben", url, 390, 844)

@@ -18,6 +18,9 @@ var newest = client{allSDKs()[0], "chromium"}
 // firefox is a stock Firefox. It has no H264, whose codec it would download.
 var firefox = client{allSDKs()[0], "firefox"}
 
+// own and ownInFirefox have our SDK.
+var own, ownInFirefox = client{ownSDK, newest.browser}, client{ownSDK, firefox.browser}
+
 // ownSDK is the package in client/. Pages get it under the same import as the published ones.
 const ownSDK = "fjord"
 
@@ -32,27 +35,63 @@ func (c client) oldest() bool { return c.sdk == "ts-client-sdk-0.2.2" }
 
 func soak() bool { return testkit.Soak() }
 
-// eachSDK runs a test with the newest published SDK and with ours, in the long form with all of them.
-func eachSDK(t *testing.T, test func(t *testing.T, with client)) {
-	t.Helper()
-	each(t, newest.browser, test)
+// The clients that a test runs with outside make soak, by what can differ in it.
+var (
+	// Signaling, reconnecting and the API differ by SDK, and not by browser.
+	bothSDKs = []client{newest, own}
+	// ICE, SDP and encoders also differ by browser. Each of these pairs has both SDKs and both
+	// browsers, and related tests use different pairs.
+	oursInFirefox      = []client{newest, ownInFirefox}
+	publishedInFirefox = []client{own, firefox}
+)
+
+// only is for a test in which one client covers what can differ.
+func only(c client) []client { return []client{c} }
+
+// inChromium is every SDK in Chromium.
+func inChromium() (all []client) {
+	for _, sdk := range allSDKs() {
+		all = append(all, client{sdk, newest.browser})
+	}
+	return all
 }
 
-// eachClient is eachSDK, and then those two in Firefox.
-func eachClient(t *testing.T, test func(t *testing.T, with client)) {
+// eachSDK runs a test with the given clients, and in make soak with every SDK in Chromium.
+func eachSDK(t *testing.T, clients []client, test func(t *testing.T, with client)) {
 	t.Helper()
-	for _, browser := range []string{newest.browser, firefox.browser} {
-		t.Run(browser, func(t *testing.T) { each(t, browser, test) })
+	each(t, clients, inChromium(), test)
+}
+
+// eachClient is eachSDK, but make soak adds the newest published SDK and ours in Firefox.
+func eachClient(t *testing.T, clients []client, test func(t *testing.T, with client)) {
+	t.Helper()
+	each(t, clients, append(inChromium(), firefox, ownInFirefox), test)
+}
+
+func each(t *testing.T, clients, inSoak []client, test func(t *testing.T, with client)) {
+	t.Helper()
+	if soak() {
+		clients = inSoak
+	}
+	for _, with := range clients {
+		t.Run(with.browser+"/"+with.sdk, func(t *testing.T) { test(t, with) })
 	}
 }
 
-func each(t *testing.T, browser string, test func(t *testing.T, with client)) {
+// The browsers that a test of a page runs in outside make soak.
+var (
+	bothBrowsers = []string{newest.browser, firefox.browser}
+	onlyChromium = []string{newest.browser}
+	onlyFirefox  = []string{firefox.browser}
+)
+
+// eachBrowser runs a test in the given browsers, and in make soak in both.
+func eachBrowser(t *testing.T, browsers []string, test func(t *testing.T, browser string)) {
 	t.Helper()
-	sdks := allSDKs()[:2]
-	if soak() && browser == newest.browser {
-		sdks = allSDKs()
+	if soak() {
+		browsers = bothBrowsers
 	}
-	for _, sdk := range sdks {
-		t.Run(sdk, func(t *testing.T) { test(t, client{sdk, browser}) })
+	for _, browser := range browsers {
+		t.Run(browser, func(t *testing.T) { test(t, browser) })
 	}
 }

@@ -6,14 +6,33 @@ import { launch, require } from "./browsers.mjs";
 
 const browser = await launch();
 
+const timeout = 90_000; // ms; below callLimit in bridge_test.go
+
 const pages = new Map(); // id → {page, console}
 let last = 0;
 
 const on = (page) => pages.get(page).page;
 
+// smallCamera runs in each page. It gives 360p at 10 fps to a page that only prefers a size,
+// and a small screen to one that names none: encoding the defaults takes most of a core.
+function smallCamera() {
+  if (!navigator.mediaDevices) return;
+  const { getUserMedia, getDisplayMedia } = MediaDevices.prototype;
+  MediaDevices.prototype.getUserMedia = function (constraints) {
+    if (!constraints?.video?.width?.ideal) return getUserMedia.call(this, constraints);
+    return getUserMedia.call(this, { ...constraints, video: { ...constraints.video, width: 640, height: 360, frameRate: 10 } });
+  };
+  MediaDevices.prototype.getDisplayMedia = function (options) {
+    return getDisplayMedia.call(this, options?.video === true ? { ...options, video: { width: 640, height: 360, frameRate: 10 } } : options);
+  };
+}
+const fullSize = process.env.FJORD_SOAK === "1" || process.env.FJORD_SHOTS;
+
 const operations = {
   async open({ url, width, height, scheme }) {
     const context = await browser.newContext({ viewport: { width, height }, colorScheme: scheme });
+    context.setDefaultTimeout?.(timeout); // our Firefox driver has none
+    if (!fullSize) await context.addInitScript(smallCamera);
     const page = await context.newPage();
     const entry = { page, context, console: [] };
     page.on("console", (message) => entry.console.push(`${message.type()}: ${message.text()}`));
@@ -22,19 +41,20 @@ const operations = {
     pages.set(++last, entry);
     return last;
   },
-  fill: ({ page, selector, text }) => on(page).fill(selector, text, { timeout: 20000 }),
+  fill: ({ page, selector, text }) => on(page).fill(selector, text, { timeout }),
   reload: ({ page }) => on(page).reload(),
   press: ({ page, key }) => on(page).keyboard.press(key),
-  click: ({ page, name, nth }) => on(page).getByRole("button", { name, exact: true }).nth(nth ?? 0).click({ timeout: 20000 }),
+  click: ({ page, name, nth }) => on(page).getByRole("button", { name, exact: true }).nth(nth ?? 0).click({ timeout }),
   async download({ page, name }) { // clicks a button, and returns the file that the browser saves
-    const [file] = await Promise.all([on(page).waitForEvent("download", { timeout: 20000 }), operations.click({ page, name })]);
+    const [file] = await Promise.all([on(page).waitForEvent("download", { timeout }), operations.click({ page, name })]);
     return { name: file.suggestedFilename(), text: await readFile(await file.path(), "utf8") };
   },
   evaluate: ({ page, code }) => on(page).evaluate(code),
   async shoot({ page, path, width, height, scheme }) {
     if (width) await on(page).setViewportSize({ width, height });
     if (scheme) await on(page).emulateMedia({ colorScheme: scheme });
-    await on(page).screenshot({ path, fullPage: true });
+    if (path) await on(page).screenshot({ path, fullPage: true });
+    else await on(page).evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done())))"); // resize handlers run
   },
   async scan({ page, selector }) { // reads a canvas with a QR code, a pixel for each module
     const red = await on(page).evaluate((selector) => {
@@ -51,7 +71,7 @@ const operations = {
   },
   console: ({ page }) => pages.get(page).console,
   async close({ page }) {
-    await pages.get(page).context.close();
+    await pages.get(page)?.context.close(); // a test may have closed it already
     pages.delete(page);
   },
 };

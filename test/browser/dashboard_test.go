@@ -14,7 +14,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
-// dashLimit bounds what the dashboard may take to show something.
+// dashLimit is what a page may take to show something on a quiet machine.
 const dashLimit = 30 * time.Second
 
 // dashboard is a page with the dashboard of a node.
@@ -34,6 +34,9 @@ func openDashboard(t *testing.T, url string) *dashboard {
 // openOn is openDashboard with a browser by name, on another machine or on this one (nil).
 func openOn(t *testing.T, browser string, host *testkit.Host, url string) *dashboard {
 	t.Helper()
+	if browser == firefox.browser && host == nil { // it takes seconds of CPU time to start
+		return theBridge(t, browser, "dashboard.mjs").openURL(t, url, 1280, 900)
+	}
 	b := startBridge(t, browser, "dashboard.mjs", host)
 	t.Cleanup(b.close)
 	return b.openURL(t, url, 1280, 900)
@@ -47,6 +50,9 @@ func (b *bridge) openURL(t *testing.T, url string, width, height int) *dashboard
 	t.Cleanup(func() {
 		if t.Failed() {
 			b.logConsole(t, d.page, url)
+		}
+		if _, err := b.ask("close", map[string]any{"page": d.page}); err != nil {
+			t.Errorf("%s: %v", url, err)
 		}
 	})
 	return d
@@ -67,6 +73,9 @@ func (d *dashboard) do(op string, fields map[string]any, result any) {
 	}
 }
 
+// close closes the page before the test ends, so that it takes no more CPU time.
+func (d *dashboard) close() { d.do("close", map[string]any{}, nil) }
+
 func (d *dashboard) click(name string) { d.do("click", map[string]any{"name": name}, nil) }
 
 // says polls the text of an element until it has all of these.
@@ -84,7 +93,7 @@ func (d *dashboard) says(selector string, parts ...string) string {
 	}
 	start := time.Now()
 	for !ok() {
-		if time.Since(start) > dashLimit {
+		if time.Since(start) > testkit.Slack*dashLimit {
 			d.t.Fatalf("%s says %q, want %q in it", selector, text, parts)
 		}
 		time.Sleep(100 * time.Millisecond)
@@ -92,15 +101,15 @@ func (d *dashboard) says(selector string, parts ...string) string {
 	return text
 }
 
-// shoot takes a picture if $FJORD_SHOTS names a folder for them, and checks that
-// nothing is wider than the window.
+// shoot checks that nothing is wider than a window of that size, and takes a screenshot
+// if $FJORD_SHOTS names a folder for them.
 func (d *dashboard) shoot(name string, width, height int, scheme string) {
 	d.t.Helper()
-	folder := os.Getenv("FJORD_SHOTS")
-	if folder == "" {
-		folder = d.t.TempDir()
+	request := map[string]any{"width": width, "height": height, "scheme": scheme}
+	if folder := os.Getenv("FJORD_SHOTS"); folder != "" {
+		request["path"] = filepath.Join(folder, name+".png")
 	}
-	d.do("shoot", map[string]any{"path": filepath.Join(folder, name+".png"), "width": width, "height": height, "scheme": scheme}, nil)
+	d.do("shoot", request, nil)
 	var wide int
 	d.do("evaluate", map[string]any{"code": "document.documentElement.scrollWidth - document.documentElement.clientWidth"}, &wide)
 	if wide > 0 {
@@ -110,7 +119,7 @@ func (d *dashboard) shoot(name string, width, height int, scheme string) {
 
 // TestDashboard: the token is asked for, nodes and rooms are shown, a room is
 // made and says where it landed, and two peers of the page see each other.
-func TestDashboard(t *testing.T) { eachBrowser(t, useDashboard) }
+func TestDashboard(t *testing.T) { eachBrowser(t, bothBrowsers, useDashboard) }
 
 func useDashboard(t *testing.T, browser string) {
 	c := testkit.NewCluster(t)
@@ -224,7 +233,7 @@ func (d *dashboard) decodes(n int) {
 	var counts []int
 	start := time.Now()
 	for moving := 0; moving < n; {
-		if time.Since(start) > dashLimit {
+		if time.Since(start) > testkit.Slack*dashLimit {
 			d.t.Fatalf("frames of the pictures: %v, want %d that move", counts, n)
 		}
 		time.Sleep(200 * time.Millisecond)

@@ -14,6 +14,7 @@ import (
 // TestDemoCall opens the link that the demo ends with: the test picture is in the
 // call, moves and is heard.
 func TestDemoCall(t *testing.T) {
+	overlap(t, heavy)
 	var host *testkit.Host // nil: this machine
 	if os.Geteuid() == 0 {
 		host = testkit.NewLab(t).AddHost("192.0.2.1/24") // browsers send no media where there is only loopback

@@ -4,7 +4,8 @@
 // and firefox.mjs in a stock Firefox; page.js is a peer's side. Its npm packages are
 // those of package-lock.json, which make deps installs outside the repository.
 //
-// The newest of them and our own run through everything; with FJORD_SOAK=1 all do, and a
-// meeting lasts three minutes. Cameras are small and slow: the browser shares
+// Each test names the SDKs and browsers that can differ in it (client_test.go); with
+// FJORD_SOAK=1 it runs with all of them, and long tests run in their long form. Tests
+// run alone unless they call overlap. Cameras are small and slow: the browsers share
 // the machine's cores with the server.
 package browser

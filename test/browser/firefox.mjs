@@ -32,6 +32,31 @@ async function connect(WebSocket, url) {
 
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
+// fillInput runs in the page.
+function fillInput([selector, text]) {
+  const input = document.querySelector(selector);
+  if (!input) return false;
+  input.focus();
+  input.value = text;
+  input.dispatchEvent(new Event("input", { bubbles: true }));
+  input.dispatchEvent(new Event("change", { bubbles: true }));
+  return true;
+}
+
+// clickButton runs in the page. It finds a button by its accessible name in the DOM, because BiDi's
+// accessibility locator takes seconds per call. A real pointer would miss a button that moves.
+function clickButton([name, nth]) {
+  const label = (element) => element.getAttribute("aria-label") ?? element.textContent;
+  const scope = document.querySelector("dialog:modal") ?? document; // the rest is inert
+  const button = [...scope.querySelectorAll("button:not([role]), [role=button]")].filter((element) =>
+    label(element).replace(/\s+/g, " ").trim() === name &&
+    element.checkVisibility({ visibilityProperty: true }) && !element.closest("[aria-hidden=true], [inert]"))[nth];
+  if (!button || button.disabled) return false;
+  button.focus();
+  button.click();
+  return true;
+}
+
 class Page {
   constructor(send, context) {
     this.send = send;
@@ -57,16 +82,12 @@ class Page {
     return this.send("browsingContext.reload", { context: this.context, wait: "complete" });
   }
 
-  close() {
-    return this.send("browsingContext.close", { context: this.context });
-  }
-
   // evaluate runs a function with one argument, or code. Both ways values travel as JSON.
-  async evaluate(code, argument) {
+  async evaluate(code, argument, { userActivation = false } = {}) {
     const value = typeof code === "function" ? `(${code})(${JSON.stringify(argument) ?? ""})` : code;
     const { type, result, exceptionDetails } = await this.send("script.evaluate", {
       expression: `(async () => JSON.stringify(await (${value.trim().replace(/;$/, "")})))()`,
-      target: { context: this.context }, awaitPromise: true,
+      target: { context: this.context }, awaitPromise: true, userActivation,
     });
     if (type === "exception") throw new Error(exceptionDetails.text);
     return result.value === undefined ? undefined : JSON.parse(result.value);
@@ -83,47 +104,21 @@ class Page {
     });
   }
 
-  fill(selector, text) {
-    return this.find({ type: "css", value: selector }, 0, () => this.evaluate(([selector, text]) => {
-      const input = document.querySelector(selector);
-      input.focus();
-      input.value = text;
-      input.dispatchEvent(new Event("input", { bubbles: true }));
-      input.dispatchEvent(new Event("change", { bubbles: true }));
-    }, [selector, text]));
-  }
-
-  // find waits for an element and does something with it: again if it is replaced meanwhile.
-  async find(locator, nth, use) {
-    let missing = new Error(`nothing is ${JSON.stringify(locator)}`);
-    for (const end = Date.now() + 20_000; Date.now() < end; await pause(50)) {
-      const { nodes } = await this.send("browsingContext.locateNodes", { context: this.context, locator });
-      if (!nodes[nth]) continue;
-      try {
-        return await use(nodes[nth].sharedId);
-      } catch (error) {
-        missing = error;
-      }
-    }
-    throw missing;
-  }
-
-  // click is the user's for the page. A real pointer would miss what moves meanwhile.
-  async click(sharedId) {
-    const { type } = await this.send("script.callFunction", {
-      functionDeclaration: `(element) => {
-        if (element.disabled || !element.checkVisibility()) throw new Error();
-        element.focus();
-        element.click();
-      }`,
-      arguments: [{ sharedId }], target: { context: this.context }, awaitPromise: false, userActivation: true,
-    });
-    if (type === "exception") throw new Error("the element cannot be clicked");
+  fill(selector, text, { timeout }) {
+    return this.act(`fill ${selector}`, timeout, fillInput, [selector, text]);
   }
 
   getByRole(role, { name }) {
-    const locator = { type: "accessibility", value: { role, name } };
-    return { nth: (n) => ({ click: () => this.find(locator, n, (id) => this.click(id)) }) };
+    if (role !== "button") throw new Error(`getByRole supports only buttons, not ${role}`);
+    return { nth: (nth) => ({ click: ({ timeout }) => this.act(`click the button "${name}"`, timeout, clickButton, [name, nth]) }) };
+  }
+
+  // act polls a function in the page, as a user gesture, until it returns true.
+  async act(what, timeout, action, args) {
+    for (const end = Date.now() + timeout; Date.now() < end; await pause(100)) {
+      if (await this.evaluate(action, args, { userActivation: true })) return;
+    }
+    throw new Error(`cannot ${what} within ${timeout} ms`);
   }
 
   setViewportSize(viewport) {
@@ -167,6 +162,7 @@ export async function launch(WebSocket, executable, preferences) {
     async newContext({ viewport } = {}) {
       const { userContext } = await send("browser.createUserContext");
       return {
+        addInitScript: (script) => send("script.addPreloadScript", { functionDeclaration: String(script), userContexts: [userContext] }),
         async newPage() {
           // A window each: pages in the background are slowed down.
           const { context } = await send("browsingContext.create", { type: "window", userContext });

@@ -2,75 +2,74 @@
 
 package browser
 
-import (
-	"cmp"
-	"os"
-	"slices"
-	"strconv"
-	"strings"
-	"testing"
+import "fmt"
+
+// A browser that waits for a core reports freezes whatever the server does. These checks
+// count what a server's fault leaves behind instead, which does not depend on load: gaps in
+// the RTP sequence, keyframe requests, and frames that are never decoded.
+
+// What one video may lose in an interval: 0.2 s of a small camera, or a share of a long interval.
+const (
+	maxLostFrames       = 2
+	maxLostPackets      = 4
+	maxLostShare        = 0.05
+	maxKeyframeRequests = 1
 )
 
-// quiet is how much freeze counts as none, in seconds.
-const quiet = 0.2
-
-// minIdle is the share of the cores' time that must have been left over for
-// freezes to say anything of the server: decoders that wait for a core freeze.
-const minIdle = 0.1
-
-// interval is a part of a meeting.
-type interval struct {
-	frozen float64 // seconds, of all pictures
-	idle   float64 // share of the cores' time
+// watchedVideo is a video as one subscriber receives it, from the start of an interval.
+type watchedVideo struct {
+	publisher  *page // nil if it is not a browser; it sends no other video
+	subscriber *page
+	track      string
+	start      remote
+	encoded    int // by the publisher, at the start
 }
 
-// judgeFreezes fails the test when pictures stood still in half of the
-// intervals. Those in which they did while the machine was busy do not count.
-func judgeFreezes(t *testing.T, intervals []interval) {
-	t.Helper()
-	t.Logf("freezes and idle cores: %.2f", intervals)
-	counted := slices.DeleteFunc(intervals, func(i interval) bool { return i.frozen > quiet && i.idle < minIdle })
-	if len(counted) == 0 {
-		t.Log("the machine was too busy to judge freezes")
-		return
+// watch starts an interval.
+func (p *page) watch(track string, publisher *page) watchedVideo {
+	p.t.Helper()
+	w := watchedVideo{publisher: publisher, subscriber: p, track: track, start: p.look().Tracks[track]}
+	if publisher != nil {
+		w.encoded = publisher.look().encoded()
 	}
-	slices.SortFunc(counted, func(a, b interval) int { return cmp.Compare(a.frozen, b.frozen) })
-	if middle := counted[(len(counted)-1)/2]; middle.frozen > quiet {
-		t.Errorf("pictures stand still again and again: %.2f", counted)
-	}
+	return w
 }
 
-// cpuTime is what the cores have done since the machine started, in ticks.
-type cpuTime struct{ idle, all float64 }
-
-// cores reads /proc/stat (see proc_stat(5)).
-func cores(t *testing.T) cpuTime {
-	t.Helper()
-	text, err := os.ReadFile("/proc/stat")
-	if err != nil {
-		t.Fatal(err)
-	}
-	line, _, _ := strings.Cut(string(text), "\n")
-	var c cpuTime
-	for i, field := range strings.Fields(line)[1:] {
-		ticks, err := strconv.ParseFloat(field, 64)
-		if err != nil {
-			t.Fatalf("/proc/stat: %v", err)
+// judgeFreezes fails the test if a video was interrupted since watch.
+func judgeFreezes(videos ...watchedVideo) {
+	for _, w := range videos {
+		p := w.subscriber
+		p.t.Helper()
+		now := p.progress(w.track).Tracks[w.track]
+		p.t.Logf("%s: from %v to %v", p.name, w.start, now)
+		lost, received := now.Lost-w.start.Lost, now.Packets-w.start.Packets
+		if received <= 0 || lost > tolerated(maxLostPackets, received) {
+			p.t.Errorf("%s received %d packets of %s and lost %d", p.name, received, w.track, lost)
 		}
-		if i < 8 { // what follows are guests, which user time includes
-			c.all += ticks
+		if n := now.KeyframeRequests - w.start.KeyframeRequests; n > maxKeyframeRequests {
+			p.t.Errorf("%s requested %d keyframes of %s", p.name, n, w.track)
 		}
-		if i == 3 {
-			c.idle = ticks
+		if w.publisher != nil {
+			w.catchesUp()
 		}
 	}
-	return c
 }
 
-// idleSince is the share of the time since before in which cores were idle.
-func (c cpuTime) idleSince(before cpuTime) float64 {
-	if c.all == before.all {
-		return 0
+// catchesUp waits until the subscriber has decoded what the publisher has encoded. A slow
+// decoder gets there eventually, but frames that the server dropped are missing for good.
+func (w watchedVideo) catchesUp() {
+	p := w.subscriber
+	p.t.Helper()
+	// The limit is fixed before the wait, or waiting longer would excuse any loss.
+	encoded := w.publisher.look().encoded() - w.encoded
+	if encoded <= 0 {
+		p.t.Fatalf("%s reports %d encoded frames", w.publisher.name, encoded)
 	}
-	return (c.idle - before.idle) / (c.all - before.all)
+	limit := tolerated(maxLostFrames, encoded)
+	p.until(mediaLimit, fmt.Sprintf("misses at most %d frames of %s", limit, w.publisher.name), func(view) bool {
+		sent := w.publisher.look().encoded() - w.encoded
+		return sent-(p.look().Tracks[w.track].Frames-w.start.Frames) <= limit
+	})
 }
+
+func tolerated(atLeast, of int) int { return max(atLeast, int(maxLostShare*float64(of))) }

@@ -28,7 +28,6 @@ hls.attachMedia(video);
 // TestHLSPlayer: the picture and the sound of a camera play in a browser, a few seconds
 // after they were seen.
 func TestHLSPlayer(t *testing.T) {
-	t.Parallel()
 	cam := camera.Start(t, camera.Options{Sound: "libopus"})
 	node := startNode(t, map[string]string{"FJ_COMPONENTS_USED": "hls,rtsp", "FJ_RESOURCES_BASE_PATH": t.TempDir()})
 	room := node.MustPostRoom(t, `{"videoCodec":"h264"}`).ID
@@ -85,6 +84,7 @@ func TestHLSPlayer(t *testing.T) {
 // TestDashboardComponents: a file and a stream are added to a room by clicks, the stream
 // plays in the page, and so does the recording that is left of it. The node requires signed URLs.
 func TestDashboardComponents(t *testing.T) {
+	overlap(t, light)
 	resources := t.TempDir()
 	sources := filepath.Join(resources, "file_component_sources")
 	testkit.NeedTools(t, "ffmpeg")

@@ -10,10 +10,13 @@ import (
 )
 
 // Two peers see and hear each other, with one SDK and across SDKs.
-func TestTwoPeers(t *testing.T) { eachSDK(t, twoPeers) }
+func TestTwoPeers(t *testing.T) { eachSDK(t, bothSDKs, twoPeers) }
 
 // So do Firefox and Chromium. It is a test of its own since make test has no Firefox.
-func TestFirefoxMeetsChromium(t *testing.T) { each(t, firefox.browser, twoPeers) }
+func TestFirefoxMeetsChromium(t *testing.T) {
+	both := []client{firefox, ownInFirefox}
+	each(t, both, both, twoPeers)
+}
 
 func twoPeers(t *testing.T, with client) {
 	m := meet(t, with, "")
@@ -40,6 +43,7 @@ func twoPeers(t *testing.T, with client) {
 
 // All SDKs meet in one room.
 func TestAllSDKsInOneRoom(t *testing.T) {
+	overlap(t, heavy)
 	m := meet(t, newest, "")
 	var pages []*page
 	var tracks [][]string
@@ -53,34 +57,25 @@ func TestAllSDKsInOneRoom(t *testing.T) {
 }
 
 // A third peer joins, publishes and leaves; the other two do not notice in
-// their pictures. What the machine itself holds up now and then is told from
-// an interruption by the server by trying again.
+// their videos.
 func TestLateJoinFreezesNobody(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a, b := m.join("a"), m.join("b")
 		ofA, ofB := a.both(), b.both()
-		var attempts []interval
-		for range 3 {
-			start, before := cores(t), b.progress(ofA...).frozen()+a.progress(ofB...).frozen()
-			c := m.join("c")
-			ofC := c.both()
-			c.progress(slices.Concat(ofA, ofB)...)
-			a.progress(slices.Concat(ofB, ofC)...)
-			after := b.progress(slices.Concat(ofA, ofC)...).frozenOf(a) + a.progress(ofB...).frozenOf(b)
-			attempts = append(attempts, interval{frozen: after - before, idle: cores(t).idleSince(start)})
-			if after-before <= quiet {
-				break
-			}
-			left := c.id()
-			c.call("disconnect", nil, nil)
-			for _, p := range []*page{a, b} {
-				p.until(joinLimit, "sees c leave", func(v view) bool { return v.emitted("peerLeft", left) == 1 })
-			}
+		b.progress(ofA...)
+		a.progress(ofB...)
+		videos := []watchedVideo{b.watch(ofA[0], a), a.watch(ofB[0], b)}
+		c := m.join("c")
+		ofC := c.both()
+		c.progress(slices.Concat(ofA, ofB)...)
+		a.progress(slices.Concat(ofB, ofC)...)
+		b.progress(slices.Concat(ofA, ofC)...)
+		if with.browser == firefox.browser {
+			// Firefox restarts a video's receiver, and its counters, when it negotiates another video.
+			videos[1] = a.watch(ofB[0], b)
 		}
-		if attempts[len(attempts)-1].frozen > quiet {
-			judgeFreezes(t, attempts)
-		}
+		judgeFreezes(videos...)
 	})
 }
 

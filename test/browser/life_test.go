@@ -10,7 +10,8 @@ import (
 
 // A peer leaves and comes back with the same token.
 func TestRejoinWithTheSameToken(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	overlap(t, light)
+	eachClient(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		b := m.join("b")
 		other := b.camera(nil)
@@ -35,7 +36,8 @@ func TestRejoinWithTheSameToken(t *testing.T) {
 
 // Leaving the media ends them for others, though the socket stays open.
 func TestLeave(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	overlap(t, light)
+	eachClient(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a, b := m.join("a"), m.join("b")
 		b.progress(a.both()...)
@@ -51,7 +53,8 @@ func TestLeave(t *testing.T) {
 // A peer and then the room are removed by REST: sockets close with the
 // original's reasons, others lose the peer.
 func TestRemovalByREST(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	overlap(t, light)
+	eachClient(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a, b := m.join("a"), m.join("b")
 		b.progress(a.both()...)
@@ -66,7 +69,8 @@ func TestRemovalByREST(t *testing.T) {
 
 // Wrong tokens are refused with the reasons that the SDKs know.
 func TestRefusedTokens(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	overlap(t, light)
+	eachClient(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		used := m.invite()
 		a := open(t, with, "a")
@@ -103,7 +107,8 @@ func refused(t *testing.T, with client, i invitation, reason string) {
 // The socket's connection breaks: the SDK comes back by itself with its
 // tracks: a published one under new ids, ours under the same. The oldest SDK cannot; there the peer is gone.
 func TestSocketDrop(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	overlap(t, light)
+	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		b := m.join("b")
 		other := b.both()
@@ -135,7 +140,8 @@ func TestSocketDrop(t *testing.T) {
 // The client changes networks: it comes back while the server still takes the old
 // socket for alive.
 func TestNetworkChange(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	overlap(t, light)
+	eachClient(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		b := m.join("b")
 		link := throughLink(t, m.node.API)

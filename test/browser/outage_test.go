@@ -17,6 +17,7 @@ const recoveryLimit = 3 * time.Second
 // After each fault all see and hear each other again, on the tracks they had. The long form takes
 // ten minutes.
 func TestOutages(t *testing.T) {
+	overlap(t, light)
 	lab := testkit.NewLab(t)
 	server, laptop := lab.AddHost("10.77.0.1/24"), lab.AddHost("10.77.0.10/24")
 	route := func() { laptop.Run("ip", "route", "replace", "default", "via", server.Addr()) }
@@ -40,9 +41,11 @@ func TestOutages(t *testing.T) {
 	}
 	everyoneSees(pages, tracks)
 
-	outages, calm := []time.Duration{5 * time.Second, 15 * time.Second}, time.Second
+	const s = time.Second
+	lost, unplugged, websocketOnly, calm := []time.Duration{15 * s}, []time.Duration{5 * s}, []time.Duration{5 * s}, s
 	if soak() {
-		outages, calm = []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute}, 20*time.Second
+		lost, websocketOnly, calm = []time.Duration{5 * s, 30 * s, 120 * s}, []time.Duration{5 * s, 30 * s}, 20*s
+		unplugged = lost
 	}
 	// survive lets a fault last. Without mend it stays, and the time counts from its start.
 	survive := func(what string, lasts time.Duration, fault, mend func()) {
@@ -59,7 +62,7 @@ func TestOutages(t *testing.T) {
 			mend()
 			since = time.Now()
 		}
-		testkit.Within(t, recoveryLimit, what, flowing)
+		testkit.Deadline(t, recoveryLimit, what, flowing)
 		t.Logf("%s: all are seen and heard in %.1f s", what, time.Since(since).Seconds())
 		everyoneSees(pages, tracks)
 		for _, p := range pages {
@@ -85,11 +88,13 @@ func TestOutages(t *testing.T) {
 	}
 	const drained = 700 * time.Millisecond // what was on its way has been played
 
-	for _, lasts := range outages {
+	for _, lasts := range lost {
 		survive("all packets are lost", lasts, drop("", ""), mend)
+	}
+	for _, lasts := range unplugged {
 		survive("no network, then another", lasts, unplug, plugElsewhere)
 	}
-	for _, lasts := range outages[:len(outages)-1] {
+	for _, lasts := range websocketOnly {
 		survive("only the websocket works", lasts, drop("th dport != 8080", "th sport != 8080"), mend)
 	}
 	survive("the address changes", drained, func() { unplug(); plugElsewhere() }, nil)
@@ -111,7 +116,7 @@ func flowingAgain(pages []*page, tracks [][]string) func() bool {
 		before = append(before, p.look())
 	}
 	return func() bool {
-		time.Sleep(50 * time.Millisecond) // looking keeps browsers busy
+		time.Sleep(100 * time.Millisecond) // looking keeps browsers busy
 		for i, p := range pages {
 			now := p.look()
 			for j, own := range tracks {

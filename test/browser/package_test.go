@@ -71,6 +71,7 @@ func testdata(t *testing.T, name string) string {
 }
 
 func TestPackages(t *testing.T) {
+	overlap(t, heavy)
 	p := newProject(t)
 	original := testdata(t, "original.ts")
 	p.bundle("original.ts", original)
@@ -85,7 +86,7 @@ func TestPackages(t *testing.T) {
 		globalThis.root = createRoot(document.body.appendChild(document.createElement("div")));
 		root.render(<StrictMode><App url={url} token={token} /></StrictMode>);`)
 
-	t.Run("import replaced", func(t *testing.T) { eachBrowser(t, p.importReplaced) })
+	t.Run("import replaced", func(t *testing.T) { eachBrowser(t, onlyChromium, p.importReplaced) })
 	t.Run("READMEs", p.readmes)
 	t.Run("hooks", p.hooks)
 	t.Run("devices of hooks", p.devicesOfHooks)

@@ -107,9 +107,12 @@ function slides({ width, height }) {
   return [stream.getTracks()[0], stream];
 }
 
+// Processing a microphone takes more CPU time than sending it.
+const rawAudio = { echoCancellation: false, noiseSuppression: false, autoGainControl: false, channelCount: 1 };
+
 async function capture({ kind, width, height, rate, screen }) {
   if (screen) return slides({ width, height });
-  const wish = kind === "audio" ? { audio: true } : { video: { width, height, frameRate: rate } };
+  const wish = kind === "audio" ? { audio: rawAudio } : { video: { width, height, frameRate: rate } };
   const stream = await navigator.mediaDevices.getUserMedia(wish);
   return [stream.getTracks()[0], stream];
 }
@@ -118,6 +121,7 @@ const figures = (report) => ({
   frames: report.framesDecoded ?? 0, width: report.frameWidth ?? 0, height: report.frameHeight ?? 0,
   freezes: report.freezeCount ?? 0, frozen: report.totalFreezesDuration ?? 0,
   energy: report.totalAudioEnergy ?? 0, packets: report.packetsReceived ?? 0, lost: report.packetsLost ?? 0,
+  keyframeRequests: (report.pliCount ?? 0) + (report.firCount ?? 0),
   samples: report.totalSamplesReceived ?? 0, concealed: report.concealedSamples ?? 0,
 });
 

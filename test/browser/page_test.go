@@ -51,6 +51,7 @@ type remote struct {
 	Energy        float64 // of the audio
 	Packets, Lost int
 
+	KeyframeRequests   int
 	Samples, Concealed int // of the audio
 	Suspended          bool
 }
@@ -67,7 +68,7 @@ type outbound struct {
 // open opens a page with a client.
 func open(t *testing.T, with client, name string) *page {
 	t.Helper()
-	return theBridge(t, with.browser).open(t, with.sdk, name)
+	return theBridge(t, with.browser, "bridge.mjs").open(t, with.sdk, name)
 }
 
 func (b *bridge) open(t *testing.T, sdk, name string) *page {
@@ -118,11 +119,22 @@ func (p *page) look() view {
 func (p *page) until(limit time.Duration, what string, cond func(v view) bool) view {
 	p.t.Helper()
 	var v view
-	testkit.Within(p.t, limit, p.name+" "+what, func() bool {
+	testkit.Within(p.t, limit, p.name+" "+what, paced(func() bool {
 		v = p.look()
 		return cond(v)
-	})
+	}))
 	return v
+}
+
+// paced slows down the polling of a condition that queries a browser, which costs it much CPU time.
+func paced(cond func() bool) func() bool {
+	return func() bool {
+		if cond() {
+			return true
+		}
+		time.Sleep(100 * time.Millisecond)
+		return false
+	}
 }
 
 // emitted counts the events of a name whose detail begins with the given text.
@@ -147,15 +159,6 @@ func (v view) from(peer, kind string) map[string]remote {
 	return found
 }
 
-// frozen sums up for how long the page's videos stood still, in seconds.
-func (v view) frozen() float64 {
-	sum := 0.0
-	for _, track := range v.Tracks {
-		sum += track.Frozen
-	}
-	return sum
-}
-
 // said is how many packets the page has sent of the sound that it sends longest.
 func (v view) said() int {
 	most := 0
@@ -168,35 +171,15 @@ func (v view) said() int {
 }
 
 // encoded is how many frames of video the page has sent.
-func (v view) encoded() float64 {
+func (v view) encoded() int {
 	frames := 0
 	for _, o := range v.Outbound {
 		frames += o.Frames
 	}
-	return float64(frames)
-}
-
-// decoded is how many frames of video the page has shown.
-func (v view) decoded() float64 {
-	frames := 0
-	for _, track := range v.Tracks {
-		frames += track.Frames
-	}
-	return float64(frames)
-}
-
-// frozenOf is frozen for the tracks of one peer.
-func (v view) frozenOf(peer *page) float64 {
-	sum, id := 0.0, peer.id()
-	for _, track := range v.Tracks {
-		if track.Peer == id {
-			sum += track.Frozen
-		}
-	}
-	return sum
+	return frames
 }
 
 func (r remote) String() string {
-	return fmt.Sprintf("%s %s %dx%d, %d frames, %d freezes of %.1fs, energy %.4f, %d packets, %d lost",
-		r.Kind, r.Codec, r.Width, r.Height, r.Frames, r.Freezes, r.Frozen, r.Energy, r.Packets, r.Lost)
+	return fmt.Sprintf("%s %s %dx%d, %d frames, %d freezes of %.1fs, energy %.4f, %d packets, %d lost, %d keyframe requests",
+		r.Kind, r.Codec, r.Width, r.Height, r.Frames, r.Freezes, r.Frozen, r.Energy, r.Packets, r.Lost, r.KeyframeRequests)
 }

@@ -15,9 +15,10 @@ import (
 
 // A room's codec is what travels in both directions.
 func TestCodecs(t *testing.T) {
+	overlap(t, light)
 	for codec, mime := range map[string]string{"vp8": "video/VP8", "h264": "video/H264"} {
 		t.Run(codec, func(t *testing.T) {
-			eachSDK(t, func(t *testing.T, with client) {
+			eachSDK(t, bothSDKs, func(t *testing.T, with client) {
 				m := meet(t, with, fmt.Sprintf(`{"videoCodec":%q}`, codec))
 				a := m.join("a")
 				camera := a.camera(nil)
@@ -26,6 +27,9 @@ func TestCodecs(t *testing.T) {
 				sent, received := a.progress(back), b.progress(camera)
 				if got := received.Tracks[camera].Codec; got != mime {
 					t.Errorf("received %s, want %s", got, mime)
+				}
+				if len(sent.Outbound) == 0 {
+					t.Error("the publisher reports no outbound stream")
 				}
 				for _, o := range sent.Outbound {
 					if o.Codec != mime {
@@ -40,6 +44,7 @@ func TestCodecs(t *testing.T) {
 // A Firefox that has not loaded its H264 yet keeps its sound in a room that takes
 // nothing else, and stays; only its camera is refused.
 func TestWithoutTheRoomsCodec(t *testing.T) {
+	overlap(t, light)
 	m := meet(t, firefox, `{"videoCodec":"h264"}`)
 	a, b := m.join("a"), m.join("b")
 	ofB := b.both()
@@ -66,7 +71,8 @@ func TestWithoutTheRoomsCodec(t *testing.T) {
 
 // Media goes through TURN over UDP, TCP and TLS; who uses one meets who uses another.
 func TestTransports(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	overlap(t, heavy)
+	eachClient(t, publishedInFirefox, func(t *testing.T, with client) {
 		ports, folder := testkit.FreePorts(t, 2), t.TempDir()
 		cert, key := filepath.Join(folder, "cert.pem"), filepath.Join(folder, "key.pem")
 		testkit.WriteCertificate(t, cert, key, 1, "localhost")
@@ -93,7 +99,8 @@ func TestTransports(t *testing.T) {
 // Without TURN the server checks the address that a browser sends from before it
 // sends media there, and Chromium answers. (Firefox does not try a server on loopback.)
 func TestNoTURN(t *testing.T) {
-	eachSDK(t, func(t *testing.T, with client) {
+	overlap(t, light)
+	eachSDK(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		var pages []*page
 		var tracks [][]string
@@ -114,7 +121,7 @@ func TestNoTURN(t *testing.T) {
 // over the first; Firefox has nominated both.
 func TestLostPath(t *testing.T) {
 	const gap = 75 // packets of sound, of 20 ms each
-	eachClient(t, func(t *testing.T, with client) {
+	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
 		tcp := strconv.Itoa(testkit.FreePorts(t, 1)[0])
 		node := startNode(t, map[string]string{"FJ_WEBRTC_TURN_TCP_PORT": tcp})
 		m := &meeting{t: t, node: node, with: with, room: node.MustPostRoom(t, "").ID}
@@ -145,11 +152,12 @@ func TestLostPath(t *testing.T) {
 // Who finds no new path in round after round of negotiation, since its firewall
 // lets no new flow out, keeps the one it has, and hears who comes.
 func TestNoNewPath(t *testing.T) {
+	overlap(t, light)
 	const (
 		rounds  = 6
 		verdict = 20 * time.Second // after which a browser gives up a path whose checks are not answered
 	)
-	eachSDK(t, func(t *testing.T, with client) {
+	eachSDK(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a, b := m.join("a"), m.join("b")
 		own, first := a.microphone(), b.microphone()
@@ -171,7 +179,7 @@ func TestNoNewPath(t *testing.T) {
 // what another says all the while.
 func TestManyRounds(t *testing.T) {
 	const gap = 25 // packets of sound: half a second
-	eachClient(t, func(t *testing.T, with client) {
+	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
 		visits := 24 // two rounds each, of two allocations: more than a client may have
 		if with.browser == firefox.browser {
 			visits = 12 // of four; and each ICE restart takes longer than the one before
@@ -204,6 +212,7 @@ func TestManyRounds(t *testing.T) {
 // A room may be on another node than the one asked: peers join there, by the
 // address that was answered.
 func TestRoomOfAnotherNode(t *testing.T) {
+	overlap(t, light)
 	const secret = "shared by the nodes of this cluster, and long enough for that: 64 octets"
 	ports := testkit.FreePorts(t, 3)
 	var nodes []*testkit.Fjord

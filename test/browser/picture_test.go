@@ -32,13 +32,13 @@ func TestTestPicture(t *testing.T) {
 
 	a := join("a")
 	peer, video, audio := a.testPicture("")
-	var attempts []interval
+	a.progress(video, audio)
+	watched := a.watch(video, nil)
 	for i := range 3 {
-		start, before := cores(t), a.progress(video, audio).Tracks[video].Frozen
 		join(fmt.Sprint("b", i)).both()
-		attempts = append(attempts, interval{frozen: a.progress(video, audio).Tracks[video].Frozen - before, idle: cores(t).idleSince(start)})
+		a.progress(video, audio)
 	}
-	judgeFreezes(t, attempts)
+	judgeFreezes(watched)
 
 	link.cut()
 	peer, video, audio = a.testPicture(peer)

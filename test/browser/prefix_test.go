@@ -12,6 +12,7 @@ import (
 // TestPagesBelowAPath: the dashboard, the call page and the API's description work where a
 // proxy has the node below a path of its own, with and without a slash at the end.
 func TestPagesBelowAPath(t *testing.T) {
+	overlap(t, heavy)
 	_, proxy := testkit.StartBehindHAProxy(t, map[string]string{
 		"FJ_CHECK_ORIGIN": ":conn", "FJ_WEBRTC_TURN_IP": "127.0.0.1", "FJ_WEBRTC_TURN_LISTEN_IP": "127.0.0.1",
 	})

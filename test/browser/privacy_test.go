@@ -89,6 +89,7 @@ func (m *meeting) hidesInEveryWay(publisher *caller, viewers ...*visitor) {
 }
 
 func TestMutedVideoLeavesNoFrame(t *testing.T) {
+	overlap(t, heavy)
 	m, page := meet(t, newest, ""), emptyPage(t)
 	ana, ben := m.caller(openDashboard(t, page), "Ana", page), m.caller(openOn(t, firefox.browser, nil, page), "Ben", page)
 	const attach = `globalThis.call = await sdk.join(url, token);
@@ -183,6 +184,7 @@ func (p *project) trackRef(t *testing.T) {
 }
 
 func TestPagesDrawAnyMetadata(t *testing.T) {
+	overlap(t, light)
 	m, page := meet(t, newest, ""), emptyPage(t)
 	board := openDashboard(t, m.node.API+"/dashboard")
 	board.fill(testkit.Token)

@@ -12,7 +12,8 @@ import (
 // A track is published, taken back and published again, several times: others
 // get and lose it each time, and what else plays goes on.
 func TestUnpublishAndRepublish(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	overlap(t, light)
+	eachClient(t, publishedInFirefox, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a, b := m.join("a"), m.join("b")
 		microphone, other := a.microphone(), b.camera(nil)
@@ -32,7 +33,8 @@ func TestUnpublishAndRepublish(t *testing.T) {
 
 // Metadata of peers and tracks reach others, at once and when they join later.
 func TestMetadata(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	overlap(t, light)
+	eachClient(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a, b := m.join("a"), m.join("b")
 		camera := a.camera(nil)
@@ -53,7 +55,8 @@ func TestMetadata(t *testing.T) {
 // All publish everything at the same time: negotiations that cross each other
 // lose nothing.
 func TestPublishAtOnce(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	overlap(t, heavy)
+	eachClient(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		var pages []*page
 		for _, name := range []string{"a", "b", "c"} {
@@ -82,7 +85,8 @@ func TestPublishAtOnce(t *testing.T) {
 
 // Another picture on the same track reaches others without a new track.
 func TestReplaceTrack(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	overlap(t, light)
+	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a := m.join("a")
 		camera := a.camera(nil)

@@ -18,8 +18,6 @@ import (
 // adaptLimit covers probe backoff and a publisher's ramp-up.
 const adaptLimit = 30 * time.Second
 
-var own = client{ownSDK, "chromium"}
-
 // badNetwork is a meeting whose media pass an emulated link.
 type badNetwork struct {
 	*meeting
@@ -82,7 +80,7 @@ func TestRedundantAudio(t *testing.T) {
 
 // On a link that only carries audio, the video pauses. It is decoded again when the link recovers.
 func TestVideoPausesForAudio(t *testing.T) {
-	eachBrowser(t, func(t *testing.T, browser string) {
+	eachBrowser(t, onlyChromium, func(t *testing.T, browser string) {
 		n := meetBehindPath(t)
 		a := n.joinWith(own, "publisher")
 		tracks := []string{a.camera(map[string]any{"width": 640, "height": 360, "rate": 20}), a.microphone()}

@@ -14,6 +14,7 @@ import (
 // TestDashboardRecordings: the dashboard lists and downloads a local recording, and deletes it
 // only after a confirmation, or two if its upload is pending. A public stream's link is unsigned.
 func TestDashboardRecordings(t *testing.T) {
+	overlap(t, light)
 	resources := t.TempDir()
 	node := startNode(t, map[string]string{"FJ_RESOURCES_BASE_PATH": resources})
 	if err := os.CopyFS(filepath.Join(resources, "recordings", "stage"), os.DirFS(filepath.Join(testkit.Root(t), "testdata", "formats", "recording-1"))); err != nil {

@@ -92,7 +92,7 @@ func twoCallers(t *testing.T, browser string) (m *meeting, ana, ben *caller) {
 }
 
 func TestLayersFollowTheElement(t *testing.T) {
-	eachBrowser(t, func(t *testing.T, browser string) {
+	eachBrowser(t, onlyChromium, func(t *testing.T, browser string) {
 		_, ana, ben := twoCallers(t, browser)
 		ana.run(`await call.camera.start()`)
 		ben.moves("video")
@@ -114,6 +114,7 @@ func TestLayersFollowTheElement(t *testing.T) {
 }
 
 func TestDevices(t *testing.T) {
+	overlap(t, heavy)
 	_, ana, ben := twoCallers(t, "chromium")
 	ana.run(`await call.microphone.start(); await call.camera.start();
 		globalThis.first = { microphone: call.microphone.track, camera: call.camera.track, id: call.microphone.trackId }`)
@@ -134,6 +135,7 @@ func TestDevices(t *testing.T) {
 }
 
 func TestClientIsToldOfModeration(t *testing.T) {
+	overlap(t, light)
 	m, ana, ben := twoCallers(t, "firefox")
 	ana.run(`await call.microphone.start()`)
 	ben.until("Ana is heard", `!!remote("microphone")?.track && arrives(remote("microphone"))`)
@@ -163,6 +165,7 @@ func TestClientIsToldOfModeration(t *testing.T) {
 
 // The published SDK knows no permissions, and goes on sending.
 func TestPermissionsHoldAgainstThePublishedSDK(t *testing.T) {
+	overlap(t, light)
 	m := meet(t, newest, "")
 	a, b := m.join("a"), m.join("b")
 	tracks := a.both()
@@ -176,6 +179,7 @@ func TestPermissionsHoldAgainstThePublishedSDK(t *testing.T) {
 }
 
 func TestJoinSaysWhatIsWrong(t *testing.T) {
+	overlap(t, light)
 	m, page := meet(t, newest, ""), emptyPage(t)
 	d := openDashboard(t, page)
 	c := m.caller(d, "Ana", page)
@@ -204,7 +208,8 @@ func TestJoinSaysWhatIsWrong(t *testing.T) {
 // connection that it has. Its line is slow, so that the ICE restart takes a while: Firefox must
 // not give up on the dead servers in the middle of it.
 func TestNewTURNServers(t *testing.T) {
-	eachBrowser(t, func(t *testing.T, browser string) {
+	overlap(t, light)
+	eachBrowser(t, onlyFirefox, func(t *testing.T, browser string) {
 		_, ana, ben := twoCallers(t, browser)
 		ben.run(fmt.Sprintf(`const { endpoint } = call, receive = endpoint.receiveMediaEvent;
 			let rounds = 0;

@@ -28,7 +28,7 @@ func (p *page) gets(track, encoding string, width int) {
 
 // A subscriber chooses the encoding and gets that width.
 func TestSimulcast(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	eachClient(t, publishedInFirefox, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a := m.join("a")
 		camera := a.camera(wide("l", "m", "h"))
@@ -47,7 +47,7 @@ func TestSimulcast(t *testing.T) {
 // An encoding that the publisher disables is replaced by the best there is,
 // and comes back; two subscribers have different ones.
 func TestDisabledEncodings(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a := m.join("a")
 		camera := a.camera(wide("l", "m", "h"))
@@ -71,7 +71,7 @@ func TestDisabledEncodings(t *testing.T) {
 // A track that is published with only its smallest encoding shows that one;
 // a larger one comes once it is enabled.
 func TestPublishedWithDisabledEncodings(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	eachClient(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a := m.join("a")
 		camera := a.camera(wide("l"))
@@ -84,7 +84,8 @@ func TestPublishedWithDisabledEncodings(t *testing.T) {
 
 // Who joins while somebody shares a quiet screen in several encodings sees it.
 func TestQuietScreen(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	overlap(t, light)
+	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a := m.join("a")
 		share := wide("l", "m", "h")
@@ -99,7 +100,7 @@ func TestQuietScreen(t *testing.T) {
 // A large screen arrives as large as it is: Firefox scales it down to the limits of
 // an answer that repeats its own.
 func TestLargeScreen(t *testing.T) {
-	eachClient(t, func(t *testing.T, with client) {
+	eachClient(t, only(firefox), func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a := m.join("a")
 		screen := a.camera(map[string]any{"width": 2560, "height": 1440, "screen": true})

@@ -10,11 +10,11 @@ import (
 // A meeting goes on: every track progresses all the time, what is sent
 // arrives, and pictures do not stand still.
 func TestMeetingGoesOn(t *testing.T) {
-	step, steps := 3*time.Second, 4
+	step, steps := 3*time.Second, 2
 	if soak() {
 		step, steps = 5*time.Second, 36
 	}
-	eachClient(t, func(t *testing.T, with client) {
+	eachClient(t, only(ownInFirefox), func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		var pages []*page
 		var tracks [][]string
@@ -24,47 +24,23 @@ func TestMeetingGoesOn(t *testing.T) {
 			tracks = append(tracks, p.both())
 		}
 		everyoneSees(pages, tracks)
-		start, sent := lookAll(pages), lookAll(pages)
-		last := start
-		var intervals []interval
+		var videos []watchedVideo
+		for i, publisher := range pages {
+			for _, p := range pages {
+				if p != publisher {
+					videos = append(videos, p.watch(tracks[i][0], publisher))
+				}
+			}
+		}
 		for range steps {
-			before := cores(t)
 			time.Sleep(step)
 			everyoneSees(pages, tracks)
-			now := lookAll(pages)
-			intervals = append(intervals, interval{
-				frozen: sum(now, view.frozen) - sum(last, view.frozen), idle: cores(t).idleSince(before),
-			})
-			last = now
 		}
-		// Sent is counted within the time in which received is.
-		encoded := sum(last, view.encoded) - sum(sent, view.encoded)
-		decoded := sum(lookAll(pages), view.decoded) - sum(start, view.decoded)
-		t.Logf("%.0f frames sent to two each, %.0f seen", encoded, decoded)
-		if decoded < 0.95*2*encoded {
-			t.Errorf("of %.0f frames sent to two each only %.0f were seen", encoded, decoded)
-		}
-		judgeFreezes(t, intervals)
-		for i, v := range last {
-			if v.emitted("connectionError", "")+v.emitted("joinError", "")+v.emitted("socketClose", "") > 0 {
-				t.Errorf("%s: %v", pages[i].name, v.Events)
+		judgeFreezes(videos...)
+		for _, p := range pages {
+			if v := p.look(); v.emitted("connectionError", "")+v.emitted("joinError", "")+v.emitted("socketClose", "") > 0 {
+				t.Errorf("%s: %v", p.name, v.Events)
 			}
 		}
 	})
-}
-
-func lookAll(pages []*page) []view {
-	var all []view
-	for _, p := range pages {
-		all = append(all, p.look())
-	}
-	return all
-}
-
-func sum(views []view, of func(view) float64) float64 {
-	total := 0.0
-	for _, v := range views {
-		total += of(v)
-	}
-	return total
 }

@@ -40,6 +40,7 @@ func (c *spanningCall) joinAt(t *testing.T, address, sdk string) *page {
 
 // A client whose websocket is at another node than its media cannot tell.
 func TestSpanningDoors(t *testing.T) {
+	overlap(t, light)
 	c := newSpanningCall(t, map[string]string{"FJ_REGION": ""})
 	for _, sdk := range allSDKs() {
 		t.Run(sdk, func(t *testing.T) {
@@ -66,6 +67,7 @@ func TestSpanningDoors(t *testing.T) {
 
 // Clients of a lost home come back through the balancer with their tokens; the others go on.
 func TestSpanningLostHome(t *testing.T) {
+	overlap(t, heavy)
 	for fault, limit := range map[string]time.Duration{"killed": 3500 * time.Millisecond, "unplugged": 6 * time.Second} {
 		t.Run(fault, func(t *testing.T) {
 			c := newSpanningCall(t, nil)
@@ -85,12 +87,12 @@ func TestSpanningLostHome(t *testing.T) {
 			} else {
 				c.Unplug(c.home)
 			}
-			testkit.Within(t, limit, "its clients are back, with a picture", func() bool {
+			testkit.Deadline(t, limit, "its clients are back, with a picture", paced(func() bool {
 				return !slices.ContainsFunc(lost, func(p *page) bool {
 					v := p.look()
 					return v.emitted("joined", "") < 2 || v.Tracks[tracks[2][0]].Frames == 0
 				})
-			})
+			}))
 			// The published SDK publishes again under a new id.
 			safe[0].until(mediaLimit, "gets the new camera", func(v view) bool {
 				for id := range v.from(lost[0].id(), "video") {
@@ -120,6 +122,7 @@ func TestSpanningLostHome(t *testing.T) {
 
 // Our client needs no balancer when it is given all addresses.
 func TestSpanningListOfAddresses(t *testing.T) {
+	overlap(t, light)
 	c := newSpanningCall(t, nil)
 	mover, other := c.browser.open(t, ownSDK, "mover"), c.joinAt(t, c.third.Address, newest.sdk)
 	c.invite().enter(mover, map[string]any{"url": []string{c.home.Address, c.second.Address}, "reconnect": true})
@@ -132,6 +135,7 @@ func TestSpanningListOfAddresses(t *testing.T) {
 
 // Components run on the home, and get the media of all nodes.
 func TestSpanningRecording(t *testing.T) {
+	overlap(t, light)
 	terminal := testkit.Terminal{Dir: t.TempDir()}
 	c := newSpanningCall(t, map[string]string{"FJ_COMPONENTS_USED": "recording", "FJ_RESOURCES_BASE_PATH": terminal.Dir})
 	c.room, c.home, c.second, c.third = c.Room(`{"videoCodec":"h264"}`)
@@ -145,6 +149,7 @@ func TestSpanningRecording(t *testing.T) {
 }
 
 func TestSpanningRecipe(t *testing.T) {
+	overlap(t, heavy)
 	host := testkit.NewLab(t).AddHost("10.77.0.1/24")
 	host.Run("ip", "route", "add", "default", "dev", "eth0") // browsers look for one
 	terminal := testkit.Terminal{Host: host, Dir: t.TempDir()}

@@ -49,6 +49,7 @@ func (l *listener) told() string {
 // gets the API token, whatever is done in the dashboard, which shows that node's rooms all
 // the same.
 func TestDashboardKeepsTheToken(t *testing.T) {
+	overlap(t, light)
 	const token = "sesame-of-the-api"
 	stranger := startListener(t)
 	defer func() { // whatever else fails

@@ -22,6 +22,7 @@ const videocallLines = 150
 // TestVideocall runs examples/videocall as its README says: two visitors see
 // and hear each other, a third without a camera watches.
 func TestVideocall(t *testing.T) {
+	overlap(t, heavy)
 	free := testkit.FreePorts(t, 3)
 	node := testkit.StartFjord(t, testkit.FjordOptions{Bare: true, Env: map[string]string{ // development mode
 		"FJ_PORT": strconv.Itoa(free[0]), "FJ_METRICS_PORT": strconv.Itoa(free[1]),
@@ -54,7 +55,7 @@ func TestVideocall(t *testing.T) {
 		t.Errorf("another path is the same room: %q", others)
 	}
 
-	ben.do("close", map[string]any{}, nil)
+	ben.close()
 	testkit.Within(t, 10*time.Second, "Ben disappears", func() bool { return !strings.Contains(anna.says("main"), "Ben") })
 	for _, d := range []*dashboard{anna, watcher, elsewhere} {
 		d.quiet()
@@ -158,7 +159,7 @@ func (d *dashboard) seesAndHears(n int) {
 	}
 	start := time.Now()
 	for good := 0; good != n; {
-		if time.Since(start) > dashLimit {
+		if time.Since(start) > testkit.Slack*dashLimit {
 			d.t.Fatalf("pictures and sounds of others: %+v, want %d that move and are heard", others, n)
 		}
 		time.Sleep(50 * time.Millisecond)

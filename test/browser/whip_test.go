@@ -50,7 +50,7 @@ async function received() {
 // TestWHIPInBrowser: a page of another site publishes and watches with nothing but what the
 // browser has.
 func TestWHIPInBrowser(t *testing.T) {
-	t.Parallel()
+	overlap(t, light)
 	node := startNode(t, nil)
 	room := node.MustPostRoom(t, "").ID
 	token := func() (text string) {
