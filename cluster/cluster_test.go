@@ -91,7 +91,8 @@ func TestRealIDStorm(t *testing.T) {
 
 func TestRealBurst(t *testing.T) {
 	t.Parallel()
-	all := newLab(t).fjords(t, 4)
+	// A node that misses the deadline gets no rooms, which is not what this test is about.
+	all := newLab(t).fjordsWith(t, 4, func(o *Options) { o.UsageLimit = wait.Timeout })
 	var wg sync.WaitGroup
 	for i := range 200 {
 		wg.Go(func() {
