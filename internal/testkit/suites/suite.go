@@ -18,6 +18,7 @@ type suite struct {
 	tags     string           // build tags beside nomsgpack
 	packages []string         // patterns
 	except   []string         // patterns of packages that it leaves to the long forms
+	heavy    string           // names of tests that it leaves to the long forms, divided by |
 	module   string           // folder of a module of its own, in which they are; "": the root
 	timeout  string           // of each package
 	root     bool             // makes namespaces or containers
@@ -51,6 +52,8 @@ var suites = map[string]suite{
 			"./sfu/bwe", "./sfu/codec", "./sfu/feedback", "./sfu/jsep", "./sfu/signal", "./sfu/vad",
 			"./sfu/internal/allocator", "./sfu/internal/pacer", "./sfu/internal/red", "./sfu/internal/svc",
 		},
+		// These fill a limit with megabytes, which is slow under the detector. The unit suite runs them.
+		heavy: "TestRoomsAreBounded|TestSlowPage|TestWebhooksBoundMemory|TestStrangerBodies|TestBodyLimit|TestOggSkipsDamage|TestBombs|TestBombIsDropped",
 		// Workspaces take no -modfile. Tests that run the go command themselves need go.work again, and no cgo.
 		flags: []string{"-p=3", "-parallel=4", "-race", "-modfile=race.mod", "-exec", "env GOWORK= CGO_ENABLED=0"},
 		// By default every test program sleeps for a second before it exits.
@@ -193,6 +196,9 @@ func (s suite) command(p part) (*exec.Cmd, error) {
 			return nil, err
 		}
 		args = append(args, "-exec", "'"+wrapper+"'")
+	}
+	if s.heavy != "" && !soak() {
+		args = append(args, "-skip", "^("+s.heavy+")$")
 	}
 	if sel.names != nil {
 		args = append(args, "-run", "^("+strings.Join(sel.names, "|")+")$")
