@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/race"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
@@ -128,8 +129,9 @@ func TestRelayRepairs(t *testing.T) {
 
 	missing, of := viewer.Missing("v")
 	trunk := b.relay.Trunks()[0]
-	if t.Logf("%d of %d packets are missing; %d were repaired", missing, of, trunk.Repaired); (missing-missingBefore)*1000 > of || trunk.Repaired < 30 {
-		t.Error("want less than 0.1 %, by repairs")
+	oneIn := race.Size(1000, 100) // the race detector slows the relay so much that some repairs come too late
+	if t.Logf("%d of %d packets are missing; %d were repaired", missing, of, trunk.Repaired); (missing-missingBefore)*oneIn > of || trunk.Repaired < 30 {
+		t.Errorf("want less than one in %d missing, by repairs", oneIn)
 	}
 	late.mu.Lock()
 	longest := slices.Max(append(late.waits, 0))
