@@ -70,7 +70,7 @@ type crowdRoom struct {
 	members [crowdPeers]*member
 }
 
-// TestManyRooms: many rooms of three peers with sound and video, all of
+// TestManyRooms: many rooms of three peers with audio and video, all of
 // whom get what the others of the room send, at the same time; then all is
 // given back. While rooms fill, those that are full are quiet: the
 // clients take more of the machine than the node does.
