@@ -39,10 +39,10 @@ run: build ## run one node in development mode (port 5002, loopback only)
 test: ## all unit tests and short passes of the other suites: at most 5 minutes on two cores
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory build
-	@$(SUITES) -quick unit e2e mixed interop netns media components browser
+	@$(SUITES) -quick unit e2e mixed netns interop media components browser
 
 verify: deps build ## all that make test leaves out: about 20 minutes on two cores
-	@$(SUITES) -rest epmdsuite e2e mixed release image deploy interop netns components media browser
+	@$(SUITES) -rest epmdsuite e2e mixed netns release image deploy interop components media browser
 
 race: build ## unit tests under the race detector, with Ergo's cron race mended in a copy
 	scripts/race.sh

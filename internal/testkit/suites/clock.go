@@ -30,10 +30,11 @@ func (c *clock) begin(s suite, p part) {
 	c.current, c.since = s.estimate(p), time.Now()
 }
 
-func (c *clock) end(took time.Duration) {
+// end counts only the time since begin: before that, a suite ran beside others.
+func (c *clock) end() {
 	c.planned -= c.current
 	c.expected += c.current
-	c.actual += took
+	c.actual += time.Since(c.since)
 	c.current = 0
 }
 

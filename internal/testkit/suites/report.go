@@ -39,7 +39,7 @@ func (r *report) readAll(suites []*running) {
 		r.clock.begin(s.suite, s.part)
 		fmt.Fprintf(r.out, "== [%d/%d] %s: %s (%s)\n", r.clock.begun, r.clock.of, s.name, s.suite.what, r.clock)
 		r.read(s)
-		r.clock.end(s.took())
+		r.clock.end()
 		r.times = append(r.times, s.times())
 	}
 }

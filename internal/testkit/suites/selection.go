@@ -64,6 +64,7 @@ func (s suite) selected(root string, p part, asRoot bool) (selection, error) {
 			sel.packages = append(sel.packages, folder)
 		}
 	}
+	slices.SortStableFunc(sel.packages, func(a, b string) int { return firstMatch(s.packages, a) - firstMatch(s.packages, b) })
 	sel.names = slices.Sorted(maps.Keys(names))
 	if len(sel.names) == 0 {
 		return sel, fmt.Errorf("no test behind the tag %s is left to run", s.tags)
@@ -87,8 +88,11 @@ func (s suite) folders(root string) ([]string, error) {
 }
 
 // matches says whether one of the package patterns matches a folder.
-func matches(patterns []string, folder string) bool {
-	return slices.ContainsFunc(patterns, func(p string) bool {
+func matches(patterns []string, folder string) bool { return firstMatch(patterns, folder) >= 0 }
+
+// firstMatch is the index of the first package pattern that matches a folder, or -1.
+func firstMatch(patterns []string, folder string) int {
+	return slices.IndexFunc(patterns, func(p string) bool {
 		base, all := strings.CutSuffix(p, "/...")
 		return folder == base || all && strings.HasPrefix(folder, base+"/")
 	})

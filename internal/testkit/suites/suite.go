@@ -61,9 +61,11 @@ var suites = map[string]suite{
 	},
 	"interop": {
 		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, patient: true, rootOnly: "^TestNetSplit",
-		quick:    "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
-		takes:    [3]time.Duration{4 * time.Minute, 20 * time.Second, 4 * time.Minute},
-		packages: []string{"./node/...", "./epmd/...", "./internal/cli", "./examples/...", "./internal/testkit", "./test/interop"},
+		quick: "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
+		takes: [3]time.Duration{4 * time.Minute, 20 * time.Second, 4 * time.Minute},
+		// The packages that wait longest begin first.
+		packages: []string{"./test/interop", "./node/...", "./examples/...", "./epmd/...", "./internal/cli", "./internal/testkit"},
+		flags:    []string{"-p=3"},
 	},
 	"epmdsuite": {
 		what: "OTP's own epmd_SUITE", tags: "interop", timeout: "12m", fresh: true, beside: true,
@@ -105,7 +107,7 @@ var suites = map[string]suite{
 		packages: []string{"./test/e2e/components"},
 	},
 	"netns": {
-		what: "clusters in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, netns: true,
+		what: "clusters in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, beside: true, netns: true,
 		quick:    "TestDocsSecondServer",
 		takes:    [3]time.Duration{time.Minute, 10 * time.Second, time.Minute},
 		packages: []string{"./internal/testkit", "./test/e2e/netns"},
