@@ -40,6 +40,26 @@ type TermMaker interface{ MakeTerm() (Term, error) }
 //		SKU   string
 //	}
 //
+// Options after the name, as in `etf:"due,date"` or `etf:",atom"`, select another term:
+//
+//	atom         a string or an encoding.TextMarshaler is an atom; empty text is nil
+//	date         a time.Time is a Date, in the time's own location
+//	time         a time.Time is a Time, in the time's own location
+//	datetime     a time.Time is a DateTime, in UTC; without a time option, a *time.Time is text
+//	naive        a time.Time is a NaiveDateTime, in UTC
+//	precision=N  a time.Time has N fractional digits, from 0 to 6; the default is 6
+//	mapset       a slice, map[T]struct{} or map[T]bool is a MapSet
+//	nilempty     the zero value is nil
+//
+// The atom and time options also apply to the elements of pointers, slices, sets and map values.
+// With a time option, the zero time is nil. Tagged applies options to a value outside of a struct.
+// A MapSet has the field version, which Elixir 1.14 needs. Where Elixir's own sets lack that
+// field, compare them with MapSet.equal?/2 instead of ==.
+//
+// An Elixir struct gets only the keys that the Go struct has: Elixir does not add defaults, and
+// raises KeyError when code reads a missing key. Declare every field and avoid omitempty. A
+// field of type Term carries a value through unchanged.
+//
 // A *ValueError says where something is that stands for no term.
 func FromGo(v any) (Term, error) { return fromGo(v, encodeDepth) }
 
@@ -58,10 +78,10 @@ func fromGo(v any, depth int) (Term, error) {
 		}
 		return v, nil
 	case Tuple:
-		elements, err := fromSequence(reflect.ValueOf(v), depth)
+		elements, err := fromSequence(reflect.ValueOf(v), form{}, depth)
 		return Tuple(elements), err
 	case ImproperList:
-		head, err := fromSequence(reflect.ValueOf(v.Head), depth)
+		head, err := fromSequence(reflect.ValueOf(v.Head), form{}, depth)
 		if err != nil {
 			return nil, err
 		}
@@ -72,7 +92,7 @@ func fromGo(v any, depth int) (Term, error) {
 	case Record:
 		return v, nil
 	case time.Time:
-		return dateTime(v), nil
+		return timeStruct(v, structDateTime, maxPrecision), nil
 	case time.Duration:
 		return v.Milliseconds(), nil
 	case TermMaker:
@@ -114,14 +134,14 @@ func fromValue(v reflect.Value, depth int) (Term, error) {
 	}
 	switch v.Kind() {
 	case reflect.Map:
-		return fromMap(v, depth)
+		return fromMap(v, form{}, depth)
 	case reflect.Struct:
 		return fromStruct(v, depth)
 	case reflect.Slice, reflect.Array:
 		if v.Type().Elem().Kind() == reflect.Uint8 && v.Kind() == reflect.Slice {
 			return v.Bytes(), nil
 		}
-		elements, err := fromSequence(v, depth)
+		elements, err := fromSequence(v, form{}, depth)
 		return List(elements), err
 	}
 	return fromGo(v.Elem().Interface(), depth-1)
@@ -149,25 +169,25 @@ func fromSimple(v reflect.Value) (Term, error) {
 	return nil, &ValueError{Err: fmt.Errorf("%w: %s", ErrType, v.Type())}
 }
 
-func fromSequence(v reflect.Value, depth int) ([]Term, error) {
+func fromSequence(v reflect.Value, f form, depth int) ([]Term, error) {
 	out := make([]Term, v.Len())
 	for i := range out {
 		var err error
-		if out[i], err = fromGo(v.Index(i).Interface(), depth-1); err != nil {
+		if out[i], err = f.element(v.Index(i), depth-1); err != nil {
 			return nil, within(fmt.Sprintf("[%d]", i), err)
 		}
 	}
 	return out, nil
 }
 
-func fromMap(v reflect.Value, depth int) (Term, error) {
+func fromMap(v reflect.Value, f form, depth int) (Term, error) {
 	out := make(Map, 0, v.Len())
 	for it := v.MapRange(); it.Next(); {
 		key, err := fromGo(it.Key().Interface(), depth-1)
 		if err != nil {
 			return nil, err
 		}
-		value, err := fromGo(it.Value().Interface(), depth-1)
+		value, err := f.element(it.Value(), depth-1)
 		if err != nil {
 			return nil, within(keyText(key), err)
 		}
@@ -192,10 +212,10 @@ func fromStruct(v reflect.Value, depth int) (Term, error) {
 		if err != nil { // below a nil pointer
 			field = reflect.Zero(f.typ)
 		}
-		if f.omitEmpty && field.IsZero() && !info.tuple {
+		if f.form.omitEmpty && field.IsZero() && !info.tuple {
 			continue
 		}
-		value, err := fromGo(field.Interface(), depth-1)
+		value, err := f.form.field(field, depth-1)
 		if err != nil {
 			return nil, within(string(f.key), err)
 		}

@@ -17,10 +17,10 @@ type shape struct {
 }
 
 type shapeField struct {
-	key       Atom
-	index     []int
-	typ       reflect.Type
-	omitEmpty bool
+	key   Atom
+	index []int
+	typ   reflect.Type
+	form  form
 }
 
 var shapes sync.Map // by type: *shape
@@ -52,17 +52,11 @@ func (s *shape) read(t reflect.Type) error {
 		if name == "" {
 			name = snakeCase(f.Name)
 		}
-		field := shapeField{key: Atom(name), index: f.Index, typ: f.Type}
-		for option := range strings.SplitSeq(options, ",") {
-			switch option {
-			case "":
-			case "omitempty":
-				field.omitEmpty = true
-			default:
-				return &ValueError{Err: fmt.Errorf("%w: field %s of %s has the unknown option %q in its tag", ErrType, f.Name, t, option)}
-			}
+		form, err := parseForm(options, f.Type)
+		if err != nil {
+			return &ValueError{Err: fmt.Errorf("%w: field %s of %s %w in its tag", ErrType, f.Name, t, err)}
 		}
-		s.fields = append(s.fields, field)
+		s.fields = append(s.fields, shapeField{key: Atom(name), index: f.Index, typ: f.Type, form: form})
 	}
 	return nil
 }

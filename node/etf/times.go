@@ -1,25 +1,58 @@
 package etf
 
-import "time"
+import (
+	"math"
+	"slices"
+	"time"
+)
 
 // Elixir's types for times.
 const (
 	structDateTime Atom = "Elixir.DateTime"
+	structNaive    Atom = "Elixir.NaiveDateTime"
+	structDate     Atom = "Elixir.Date"
+	structTime     Atom = "Elixir.Time"
 	calendarISO    Atom = "Elixir.Calendar.ISO"
 )
 
-// dateTime is a DateTime in UTC, to the microsecond.
-func dateTime(t time.Time) Map {
-	t = t.UTC()
-	return Struct(structDateTime,
-		Atom("calendar"), calendarISO,
-		Atom("year"), int64(t.Year()), Atom("month"), int64(t.Month()), Atom("day"), int64(t.Day()),
-		Atom("hour"), int64(t.Hour()), Atom("minute"), int64(t.Minute()), Atom("second"), int64(t.Second()),
-		Atom("microsecond"), Tuple{int64(t.Nanosecond() / 1000), int64(6)},
-		Atom("time_zone"), "Etc/UTC", Atom("zone_abbr"), "UTC", Atom("utc_offset"), int64(0), Atom("std_offset"), int64(0))
+// timeTypeOf is the struct that an option of a tag selects; "" for other options.
+func timeTypeOf(option string) Atom {
+	switch option {
+	case "datetime":
+		return structDateTime
+	case "naive":
+		return structNaive
+	case "date":
+		return structDate
+	case "time":
+		return structTime
+	}
+	return ""
 }
 
-// timeOf reads a DateTime, NaiveDateTime or Date, ISO 8601 text, or Erlang's
+// timeStruct converts t to one of Elixir's time types, truncated to precision fractional digits.
+// A Date and a Time are not instants, so they keep t's location.
+func timeStruct(t time.Time, name Atom, precision int) Map {
+	if name == structDateTime || name == structNaive {
+		t = t.UTC()
+	}
+	kv := []Term{"calendar", calendarISO}
+	if name != structTime {
+		kv = append(kv, "year", int64(t.Year()), "month", int64(t.Month()), "day", int64(t.Day()))
+	}
+	if name != structDate {
+		micro := t.Nanosecond() / 1000
+		micro -= micro % int(math.Pow10(maxPrecision-precision))
+		kv = append(kv, "hour", int64(t.Hour()), "minute", int64(t.Minute()), "second", int64(t.Second()),
+			"microsecond", Tuple{int64(micro), int64(precision)})
+	}
+	if name == structDateTime {
+		kv = append(kv, "time_zone", "Etc/UTC", "zone_abbr", "UTC", "utc_offset", int64(0), "std_offset", int64(0))
+	}
+	return Struct(name, kv...)
+}
+
+// timeOf reads a DateTime, NaiveDateTime, Date or Time, ISO 8601 text, or Erlang's
 // {{Year, Month, Day}, {Hour, Minute, Second}}. What has no zone is in UTC.
 func timeOf(t Term) (time.Time, bool) {
 	switch t := t.(type) {
@@ -27,7 +60,7 @@ func timeOf(t Term) (time.Time, bool) {
 		return timeOfMap(t)
 	case Tuple:
 		var parts [2][3]int
-		if ToGo(t, &parts) != nil {
+		if ToGo(t, &parts) != nil || hasNil(t) {
 			return time.Time{}, false
 		}
 		d, c := parts[0], parts[1]
@@ -52,6 +85,9 @@ func timeOfMap(m Map) (time.Time, bool) {
 		UTCOffset, StdOffset                   int
 		ZoneAbbr                               string
 	}
+	if name, _ := m.StructName(); name == structTime {
+		parts.Month, parts.Day = 1, 1 // of year 0, as time.Parse does for a time of day
+	}
 	if m.Atom("calendar") != Term(calendarISO) || ToGo(m, &parts) != nil || parts.Month == 0 {
 		return time.Time{}, false
 	}
@@ -63,4 +99,16 @@ func timeOfMap(m Map) (time.Time, bool) {
 		micro = parts.Microsecond[0]
 	}
 	return time.Date(parts.Year, time.Month(parts.Month), parts.Day, parts.Hour, parts.Minute, parts.Second, micro*1000, zone), true
+}
+
+// hasNil reports whether t is nil or undefined, or has one of them in its tuples or lists.
+// ToGo reads those as 0, which would make {nil, nil} a valid time.
+func hasNil(t Term) bool {
+	switch t := t.(type) {
+	case Tuple:
+		return slices.ContainsFunc(t, hasNil)
+	case List:
+		return slices.ContainsFunc(t, hasNil)
+	}
+	return isNil(t)
 }

@@ -18,6 +18,12 @@ type TermTaker interface{ TakeTerm(t Term) error }
 // types for a time. Fields that the term does not have keep their value; further keys of a
 // map are passed over. A value of type Term takes the term as it is.
 //
+// A MapSet fits a slice, in Erlang's term order, a map[T]struct{} and a map[T]bool.
+//
+// In a field, a list element or a map value, nil and undefined set the zero value of any type
+// that cannot hold them. Use a pointer to distinguish nil from zero. If the whole term is nil,
+// it fits only a pointer, slice, map, Atom or Term, so that a missing record is not an empty one.
+//
 // The error is a *ValueError that names the place: items[3].price: float, want int.
 func ToGo(t Term, to any) error {
 	v := reflect.ValueOf(to)
@@ -61,6 +67,20 @@ func toValue(t Term, v reflect.Value, depth int) error {
 	return mismatch(t, v)
 }
 
+// toElement is toValue for a part of a term, where nil is the zero value. A TermTaker decides
+// for itself.
+func toElement(t Term, v reflect.Value, depth int) error {
+	err := toValue(t, v, depth)
+	if err == nil || !isNil(t) {
+		return err
+	}
+	if _, decides := v.Addr().Interface().(TermTaker); decides {
+		return err
+	}
+	v.SetZero()
+	return nil
+}
+
 // toSpecial serves types that are not read by their kind.
 func toSpecial(t Term, v reflect.Value) (done bool, err error) {
 	if v.Type() == reflect.TypeFor[Atom]() {
@@ -100,7 +120,7 @@ func toSpecial(t Term, v reflect.Value) (done bool, err error) {
 		return true, nil
 	case encoding.TextUnmarshaler:
 		text, ok := AsText(t)
-		if !ok {
+		if !ok || t == Term(Nil) {
 			return true, mismatch(t, v)
 		}
 		return true, to.UnmarshalText([]byte(text))
@@ -175,6 +195,12 @@ func toSequence(t Term, v reflect.Value, depth int) error {
 		elements = t
 	case Tuple:
 		elements = t
+	case Map:
+		members, ok := membersOf(t)
+		if !ok {
+			return mismatch(t, v)
+		}
+		elements = members
 	default:
 		if v.Kind() == reflect.Slice && isNil(t) {
 			v.SetZero()
@@ -188,7 +214,7 @@ func toSequence(t Term, v reflect.Value, depth int) error {
 		return &ValueError{Err: fmt.Errorf("%d elements, want %d", len(elements), v.Len())}
 	}
 	for i, e := range elements {
-		if err := toValue(e, v.Index(i), depth-1); err != nil {
+		if err := toElement(e, v.Index(i), depth-1); err != nil {
 			return within(fmt.Sprintf("[%d]", i), err)
 		}
 	}
@@ -222,6 +248,11 @@ func toMap(t Term, v reflect.Value, depth int) error {
 		v.SetZero()
 		return nil
 	}
+	if isSetMap(v.Type()) {
+		if members, ok := membersOf(t); ok {
+			return toSetMap(members, v, depth)
+		}
+	}
 	m, ok := entriesOf(t)
 	if !ok {
 		return mismatch(t, v)
@@ -235,7 +266,7 @@ func toMap(t Term, v reflect.Value, depth int) error {
 		if !key.Comparable() {
 			return &ValueError{Err: fmt.Errorf("key %s: %w", keyText(e.Key), ErrType)}
 		}
-		if err := toValue(e.Value, value, depth-1); err != nil {
+		if err := toElement(e.Value, value, depth-1); err != nil {
 			return within(keyText(e.Key), err)
 		}
 		out.SetMapIndex(key, value)
@@ -264,7 +295,7 @@ func toStruct(t Term, v reflect.Value, depth int) error {
 		if !ok {
 			continue
 		}
-		if err := toValue(value, fieldOf(v, f.index), depth-1); err != nil {
+		if err := toElement(value, fieldOf(v, f.index), depth-1); err != nil {
 			return within(string(f.key), err)
 		}
 	}
@@ -281,6 +312,10 @@ func valueOf(m Map, key Atom) (Term, bool) {
 			}
 		case []byte:
 			if string(k) == string(key) {
+				return e.Value, true
+			}
+		case string: // from FromGo, in a message that did not leave this node
+			if k == string(key) {
 				return e.Value, true
 			}
 		}
@@ -320,7 +355,7 @@ func toTupleStruct(t Term, v reflect.Value, info *shape, depth int) error {
 		return &ValueError{Err: fmt.Errorf("%d elements, want %d", len(elements), len(info.fields))}
 	}
 	for i, f := range info.fields {
-		if err := toValue(elements[i], fieldOf(v, f.index), depth-1); err != nil {
+		if err := toElement(elements[i], fieldOf(v, f.index), depth-1); err != nil {
 			return within(string(f.key), err)
 		}
 	}

@@ -1,0 +1,196 @@
+package etf
+
+import (
+	"encoding"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+)
+
+// maxPrecision is the number of fractional digits that Elixir's time types hold.
+const maxPrecision = 6
+
+// maxTypeDepth ends the search for the elements of a type that contains itself.
+const maxTypeDepth = 16
+
+// form holds the options of a tag, which select among the terms that a Go value can become.
+// The zero value selects FromGo's default.
+type form struct {
+	omitEmpty bool
+	nilEmpty  bool
+	mapSet    bool
+	atom      bool
+	timeType  Atom // the Elixir struct for a time.Time; "" without a time option
+	precision int
+}
+
+// Tagged applies the options of a struct tag to a value that is not a field, such as the
+// argument of a function. FromGo of Tagged(day, "date") is an Elixir Date.
+func Tagged(v any, options string) TermMaker { return tagged{v, options} }
+
+type tagged struct {
+	value   any
+	options string
+}
+
+// MakeTerm implements TermMaker.
+func (t tagged) MakeTerm() (Term, error) {
+	if t.value == nil {
+		return Nil, nil
+	}
+	v := reflect.ValueOf(t.value)
+	f, err := parseForm(t.options, v.Type())
+	if err != nil {
+		return nil, &ValueError{Err: fmt.Errorf("%w: %s %w", ErrType, v.Type(), err)}
+	}
+	return f.field(v, encodeDepth)
+}
+
+// parseForm reads the options for a value of type t. The text of an error continues a
+// sentence whose subject is the value.
+func parseForm(options string, t reflect.Type) (form, error) {
+	var f form
+	precision := -1
+	for option := range strings.SplitSeq(options, ",") {
+		option = strings.TrimSpace(option)
+		digits, isPrecision := strings.CutPrefix(option, "precision=")
+		switch {
+		case option == "":
+		case option == "omitempty":
+			f.omitEmpty = true
+		case option == "nilempty":
+			f.nilEmpty = true
+		case option == "mapset":
+			f.mapSet = true
+		case option == "atom":
+			f.atom = true
+		case timeTypeOf(option) != "":
+			if f.timeType != "" {
+				return f, errors.New("has more than one of the options datetime, naive, date and time")
+			}
+			f.timeType = timeTypeOf(option)
+		case isPrecision:
+			if len(digits) != 1 || digits[0] < '0' || digits[0] > '0'+maxPrecision {
+				return f, fmt.Errorf("has the option %q, want a precision from 0 to %d", option, maxPrecision)
+			}
+			precision = int(digits[0] - '0')
+		default:
+			return f, fmt.Errorf("has the unknown option %q", option)
+		}
+	}
+	switch {
+	case precision >= 0 && f.timeType == "":
+		f.timeType, f.precision = structDateTime, precision
+	case precision >= 0:
+		f.precision = precision
+	case f.timeType != "":
+		f.precision = maxPrecision
+	}
+	return f, f.check(t)
+}
+
+// check rejects options that do not apply to type t.
+func (f form) check(t reflect.Type) error {
+	if f.mapSet {
+		if t.Kind() == reflect.Pointer {
+			t = t.Elem()
+		}
+		switch {
+		case isSetMap(t):
+			t = t.Key()
+		case t.Kind() == reflect.Slice, t.Kind() == reflect.Array:
+			t = t.Elem()
+		default:
+			return errors.New(`is not a slice, a map[T]struct{} or a map[T]bool, but has the option "mapset"`)
+		}
+	}
+	for i := 0; i < maxTypeDepth && isContainer(t) && !f.isAtom(t); i++ {
+		t = t.Elem()
+	}
+	isTime := t == reflect.TypeFor[time.Time]()
+	switch {
+	case f.atom && (isTime || !f.isAtom(t)):
+		return errors.New(`is not text, but has the option "atom"`)
+	case f.timeType != "" && !isTime:
+		return errors.New("is not a time.Time, but has a date, time or precision option")
+	}
+	return nil
+}
+
+func isContainer(t reflect.Type) bool {
+	k := t.Kind()
+	return k == reflect.Pointer || k == reflect.Slice || k == reflect.Array || k == reflect.Map
+}
+
+// isAtom reports whether a value of type t becomes one atom.
+func (f form) isAtom(t reflect.Type) bool {
+	if !f.atom || t.Kind() == reflect.Pointer || t.Kind() == reflect.Interface {
+		return false
+	}
+	return t.Kind() == reflect.String || reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextMarshaler]())
+}
+
+// field converts a whole field.
+func (f form) field(v reflect.Value, depth int) (Term, error) {
+	if f.nilEmpty && v.IsZero() {
+		return Nil, nil
+	}
+	if f.mapSet {
+		return f.set(v, depth)
+	}
+	return f.element(v, depth)
+}
+
+// element converts a value, and applies the atom and time options inside of containers.
+func (f form) element(v reflect.Value, depth int) (Term, error) {
+	switch {
+	case !f.atom && f.timeType == "":
+		return fromGo(v.Interface(), depth)
+	case depth == 0:
+		return nil, &ValueError{Err: ErrTooDeep}
+	case f.isAtom(v.Type()):
+		return atomOf(v)
+	}
+	switch v.Kind() {
+	case reflect.Pointer:
+		if v.IsNil() {
+			return Nil, nil
+		}
+		return f.element(v.Elem(), depth-1)
+	case reflect.Map:
+		return fromMap(v, f, depth)
+	case reflect.Slice, reflect.Array:
+		elements, err := fromSequence(v, f, depth)
+		return List(elements), err
+	}
+	at := v.Interface().(time.Time) // check allows no other type
+	if at.IsZero() {
+		return Nil, nil
+	}
+	return timeStruct(at, f.timeType, f.precision), nil
+}
+
+// atomOf converts a string or an encoding.TextMarshaler. Empty text is nil.
+func atomOf(v reflect.Value) (Term, error) {
+	var a Atom
+	addressable := reflect.New(v.Type()) // MarshalText may have a pointer receiver
+	addressable.Elem().Set(v)
+	if m, ok := addressable.Interface().(encoding.TextMarshaler); ok {
+		text, err := m.MarshalText()
+		if err != nil {
+			return nil, err
+		}
+		a = Atom(text)
+	} else {
+		a = Atom(v.String())
+	}
+	switch {
+	case a == "":
+		return Nil, nil
+	case !a.Valid():
+		return nil, &ValueError{Err: atomError(a)}
+	}
+	return a, nil
+}
