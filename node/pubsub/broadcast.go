@@ -15,6 +15,9 @@ const maxBuffer = 1 << 16
 // Broadcast sends a message to all subscribers of a topic on all nodes. It does
 // not wait for anybody; see "Limits". msg must not be changed afterwards.
 //
+// msg is a term, or any Go value that etf.FromGo converts, such as a struct.
+// Subscribers on this node receive the converted term, too.
+//
 // Errors: ErrBadMessage, ErrStopped; nobody got the message then.
 func (p *PubSub) Broadcast(topic string, msg etf.Term, opts ...BroadcastOption) error {
 	s := sendingOf(opts)
@@ -24,7 +27,7 @@ func (p *PubSub) Broadcast(topic string, msg etf.Term, opts ...BroadcastOption) 
 	}
 	p.peersMu.Lock()
 	defer p.peersMu.Unlock()
-	p.dispatch(Message{Topic: topic, Term: msg, Dispatcher: s.dispatcher, Node: p.self}, s.except)
+	p.dispatch(Message{Topic: topic, Term: term[forwardedMessage], Dispatcher: s.dispatcher, Node: p.self}, s.except)
 	sent := map[etf.Pid]struct{}{}
 	for _, pid := range p.scope.Members(p.groups[0]) {
 		_, again := sent[pid]
@@ -38,8 +41,8 @@ func (p *PubSub) Broadcast(topic string, msg etf.Term, opts ...BroadcastOption) 
 	return nil
 }
 
-// LocalBroadcast sends a message to the subscribers on this node only. Errors:
-// ErrStopped.
+// LocalBroadcast sends a message to the subscribers on this node only. They
+// receive msg unconverted. Errors: ErrStopped.
 func (p *PubSub) LocalBroadcast(topic string, msg etf.Term, opts ...BroadcastOption) error {
 	if p.ended() {
 		return fmt.Errorf("local broadcast to %q: %w", topic, ErrStopped)
@@ -50,7 +53,7 @@ func (p *PubSub) LocalBroadcast(topic string, msg etf.Term, opts ...BroadcastOpt
 }
 
 // DirectBroadcast sends a message to the subscribers on one node. It makes no
-// link.
+// link. msg is converted as in Broadcast.
 //
 // Errors: node.ErrNoConnection, ErrBusy, ErrBadMessage, ErrStopped. That the node
 // has no such PubSub is none.
@@ -58,7 +61,7 @@ func (p *PubSub) DirectBroadcast(peer, topic string, msg etf.Term, opts ...Broad
 	s := sendingOf(opts)
 	term, size, err := p.forward(topic, msg, s.dispatcher)
 	if err == nil && peer == p.self {
-		return p.LocalBroadcast(topic, msg, opts...)
+		return p.LocalBroadcast(topic, term[forwardedMessage], opts...)
 	}
 	if err == nil {
 		err = p.direct(peer, parcel{to: etf.Tuple{p.groups[0], etf.Atom(peer)}, msg: term}, size)
@@ -80,8 +83,11 @@ func (p *PubSub) direct(name string, x parcel, size int) error {
 	return p.queue(name, x, size)
 }
 
+// forwardedMessage is the index of the broadcast message in the tuple that forward returns.
+const forwardedMessage = 2
+
 // forward makes the message to a worker, and its size in bytes.
-func (p *PubSub) forward(topic string, msg etf.Term, dispatcher etf.Atom) (etf.Term, int, error) {
+func (p *PubSub) forward(topic string, msg etf.Term, dispatcher etf.Atom) (etf.Tuple, int, error) {
 	if p.ended() {
 		return nil, 0, ErrStopped
 	}
@@ -94,6 +100,11 @@ func (p *PubSub) forward(topic string, msg etf.Term, dispatcher etf.Atom) (etf.T
 	}
 	defer p.buffers.Put(b)
 	encoded, err := etf.AppendBody((*b)[:0], term)
+	if errors.Is(err, etf.ErrType) { // converting only now spares terms a copy
+		if term[forwardedMessage], err = etf.FromGo(msg); err == nil {
+			encoded, err = etf.AppendBody((*b)[:0], term)
+		}
+	}
 	if err != nil {
 		return nil, 0, fmt.Errorf("%w: %w", ErrBadMessage, err)
 	}
