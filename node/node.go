@@ -64,6 +64,10 @@ func Start(ctx context.Context, opts Options) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start node %s: %w", opts.Name, err)
 	}
+	if err := n.KeepConnected(opts.KeepConnected...); err != nil {
+		n.abandon()
+		return nil, fmt.Errorf("start node %s: %w", opts.Name, err)
+	}
 	return n, nil
 }
 

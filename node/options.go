@@ -67,7 +67,10 @@ type Options struct {
 	// dropped, and its kind logged once per link. Defaults: 512 MiB, 16 Mi elements
 	// (dist.DefaultMaxElements), 16 MiB after inflating a compressed one, 10,000 levels.
 	Limits etf.Limits
-	Logger *slog.Logger // nil = no log
+	// KeepConnected names the nodes that this node connects and reconnects to in the
+	// background: see Node.KeepConnected.
+	KeepConnected []string
+	Logger        *slog.Logger // nil = no log; in package beam, warnings and errors go to slog.Default()
 }
 
 // withDefaults fills what is zero and checks the rest.
