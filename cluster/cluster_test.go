@@ -175,13 +175,13 @@ func TestRoomServiceIsKilled(t *testing.T) {
 			}
 			wait.For(t, "successor answers", func() bool {
 				config := strings.TrimSuffix(name, "RoomService") + "Room.Config"
-				answer, err := peer.GenCall(t.Context(), x.name, name, term(t, "{create_room, #{'__struct__' => '"+config+"'}}"))
+				answer, err := peer.Client().Call(t.Context(), etf.T(etf.Atom(name), etf.Atom(x.name)), term(t, "{create_room, #{'__struct__' => '"+config+"'}}"))
 				created, ok := answer.(etf.Tuple) // else noproc, or the DOWN of the old one
 				return err == nil && ok && len(created) == 3 && created[0] == etf.Term(etf.Atom("ok"))
 			})
 		}
 	}
-	if answer, err := peer.GenCall(t.Context(), x.name, fishjamService, etf.Atom("what")); err != nil || !etf.Equal(answer, term(t, "{error, unknown_call}")) {
+	if answer, err := peer.Client().Call(t.Context(), etf.T(etf.Atom(fishjamService), etf.Atom(x.name)), etf.Atom("what")); err != nil || !etf.Equal(answer, term(t, "{error, unknown_call}")) {
 		t.Errorf("unknown call: %v %v", answer, err)
 	}
 }

@@ -34,7 +34,7 @@
 //	})
 //
 // and `erpc:call('go@localhost', calc, add, [1, 2])` is 3. The other way round,
-// Call, Multicall and SendRequest call functions of other nodes, GenCall and
+// Call, Multicall and SendRequest call functions of other nodes, Process.Call and
 // GenMulticall servers. Every call has a deadline: that of its context, or
 // DefaultTimeout.
 //

@@ -82,8 +82,8 @@ func ExampleParseGen() {
 		}
 	}()
 
-	fmt.Println(n.GenCall(ctx, "go@localhost", "counter", etf.Atom("next")))
-	fmt.Println(n.GenCall(ctx, "go@localhost", "counter", etf.Atom("next")))
+	fmt.Println(n.Client().Call(ctx, etf.T(etf.Atom("counter"), etf.Atom("go@localhost")), etf.Atom("next")))
+	fmt.Println(n.Client().Call(ctx, etf.T(etf.Atom("counter"), etf.Atom("go@localhost")), etf.Atom("next")))
 
 	counter.Terminate(etf.Atom("normal"))
 	close(calls)

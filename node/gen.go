@@ -120,6 +120,8 @@ func (n *Node) GenMulticall(ctx context.Context, peers []string, name string, re
 // Errors: ErrNoProc (nothing has the name), ErrNoConnection, *RemoteError of
 // class exit with the reason for which the server ended, and ctx's; ctx without
 // a deadline gets DefaultTimeout.
+//
+// Deprecated: use Server.Call of package beam, or Client().Call with a Tuple{name, node}.
 func (n *Node) GenCall(ctx context.Context, peer, name string, request etf.Term) (etf.Term, error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
@@ -132,7 +134,10 @@ func (n *Node) GenCall(ctx context.Context, peer, name string, request etf.Term)
 
 // Call is gen_server:call(to, request) in the name of this process: the server sees its pid,
 // and may send to it later. to is a pid, a Tuple{name, node} or, on this node, an Atom.
-// Callbacks must not call it. Errors are those of GenCall.
+// Callbacks must not call it. It connects to the server's node if necessary.
+//
+// Errors: ErrNoProc, ErrNoConnection, a *RemoteError of class exit if the server ended, and
+// ctx's; ctx without a deadline gets DefaultTimeout.
 func (p *Process) Call(ctx context.Context, to, request etf.Term) (etf.Term, error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
@@ -222,6 +227,8 @@ func downError(reason etf.Term) error {
 
 // GenCast is gen_server:cast({name, peer}, request). That nothing has the name is
 // no error.
+//
+// Deprecated: use Server.Cast of package beam, or Client().Cast with a Tuple{name, node}.
 func (n *Node) GenCast(ctx context.Context, peer, name string, request etf.Term) error {
 	return n.client.Send(ctx, etf.Tuple{etf.Atom(name), etf.Atom(peer)}, etf.Tuple{atomGenCast, request})
 }

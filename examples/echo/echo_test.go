@@ -45,7 +45,7 @@ func term(t *testing.T, text string) etf.Term {
 // call calls the server echo of a node from another.
 func call(t *testing.T, from, to *app, request etf.Term) etf.Term {
 	t.Helper()
-	answer, err := from.node.GenCall(t.Context(), to.node.Name(), "echo", request)
+	answer, err := from.node.Client().Call(t.Context(), etf.T(etf.Atom("echo"), etf.Atom(to.node.Name())), request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func TestServer(t *testing.T) {
 		t.Errorf("telling a node that is not there: %v", text)
 	}
 	var remote *node.RemoteError
-	if _, err := b.node.GenCall(t.Context(), "a@localhost", "echo", term(t, "{crash, {my, reason}}")); !errors.As(err, &remote) || etf.String(remote.Reason) != "{my,reason}" {
+	if _, err := b.node.Client().Call(t.Context(), etf.T(etf.Atom("echo"), etf.Atom("a@localhost")), term(t, "{crash, {my, reason}}")); !errors.As(err, &remote) || etf.String(remote.Reason) != "{my,reason}" {
 		t.Errorf("crash: %v", err)
 	}
 	restarted(t, b, a)
@@ -90,7 +90,7 @@ func TestServer(t *testing.T) {
 func restarted(t *testing.T, from, to *app) {
 	t.Helper()
 	wait.For(t, "the server runs again", func() bool {
-		answer, err := from.node.GenCall(t.Context(), to.node.Name(), "echo", etf.Tuple{etf.Atom("echo"), int64(1)})
+		answer, err := from.node.Client().Call(t.Context(), etf.T(etf.Atom("echo"), etf.Atom(to.node.Name())), etf.Tuple{etf.Atom("echo"), int64(1)})
 		return err == nil && answer == etf.Term(int64(1))
 	})
 	wait.For(t, "it is published again", func() bool {
@@ -174,7 +174,7 @@ func TestCounter(t *testing.T) {
 	}
 	report := func(request string) string {
 		t.Helper()
-		answer, err := b.node.GenCall(t.Context(), "a@localhost", "counter", etf.Atom(request))
+		answer, err := b.node.Client().Call(t.Context(), etf.T(etf.Atom("counter"), etf.Atom("a@localhost")), etf.Atom(request))
 		if err != nil {
 			t.Fatal(err)
 		}

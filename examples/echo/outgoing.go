@@ -56,7 +56,7 @@ func (a *app) genCall(ctx context.Context, _ node.Caller, args []etf.Term) (etf.
 		return nil, node.Error(etf.Atom("badarg"))
 	}
 	defer cancel()
-	return result(a.node.GenCall(ctx, string(peer), string(name), args[2])), nil
+	return result(a.node.Client().Call(ctx, etf.T(name, peer), args[2])), nil
 }
 
 // limited bounds ctx by a number of milliseconds.

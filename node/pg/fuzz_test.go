@@ -90,7 +90,7 @@ func (x *fuzzed) judge(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	// Answered after all that was sent before.
-	if got, err := x.fake.node.GenCall(ctx, "a@localhost", "chat", tuple(atom("demonitor"), 0)); err != nil || got != etf.Term(atom("false")) {
+	if got, err := x.fake.node.Client().Call(ctx, etf.T(etf.Atom("chat"), etf.Atom("a@localhost")), tuple(atom("demonitor"), 0)); err != nil || got != etf.Term(atom("false")) {
 		t.Fatalf("the scope is dead: %v, %v", got, err)
 	}
 	done, stop := context.WithCancel(ctx)

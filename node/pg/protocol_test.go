@@ -149,7 +149,7 @@ func TestCalls(t *testing.T) {
 	p, q := x.p.Pid(), spawn(t, x.fake.node).Pid()
 	call := func(request etf.Term) string {
 		t.Helper()
-		got, err := x.fake.node.GenCall(t.Context(), "a@localhost", "chat", request)
+		got, err := x.fake.node.Client().Call(t.Context(), etf.T(etf.Atom("chat"), etf.Atom("a@localhost")), request)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -210,7 +210,7 @@ func TestObservers(t *testing.T) {
 	join(t, x.scope, atom("h"), p)
 	f.expect(t, "{"+str(all)+",join,h,["+str(p)+"]}")
 	for _, ref := range []etf.Ref{all, none} {
-		if got, err := f.node.GenCall(t.Context(), "a@localhost", "chat", tuple(atom("demonitor"), ref)); err != nil || got != etf.Term(atom("ok")) {
+		if got, err := f.node.Client().Call(t.Context(), etf.T(etf.Atom("chat"), etf.Atom("a@localhost")), tuple(atom("demonitor"), ref)); err != nil || got != etf.Term(atom("ok")) {
 			t.Fatal(got, err)
 		}
 	}

@@ -159,7 +159,7 @@ func TestGarbage(t *testing.T) {
 		check(t, p.Send(t.Context(), etf.Tuple{group, etf.Atom("b@localhost")}, msg))
 	}
 	there.expect(t, "good from a@localhost")
-	answer, err := a.node.GenCall(t.Context(), "b@localhost", string(group), etf.Atom("what"))
+	answer, err := a.node.Client().Call(t.Context(), etf.T(group, etf.Atom("b@localhost")), etf.Atom("what"))
 	check(t, err)
 	if got := etf.String(answer); got != "{error,notsup}" {
 		t.Error(got)

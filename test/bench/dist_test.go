@@ -136,7 +136,7 @@ func (p *peers) outgoing(t *testing.T, n int) float64 {
 	var all []time.Duration
 	for range n {
 		start := time.Now()
-		if _, err := p.own.GenCall(ctx, "from@localhost", "echo", etf.Atom("hello")); err != nil {
+		if _, err := p.own.Client().Call(ctx, etf.T(etf.Atom("echo"), etf.Atom("from@localhost")), etf.Atom("hello")); err != nil {
 			t.Fatal(err)
 		}
 		all = append(all, time.Since(start))

@@ -110,7 +110,7 @@ func TestTermsFromGo(t *testing.T) {
 					r.Fatalf("%s: %v\nsent %s\ngot  %s", b.Node, err, etf.String(want), etf.String(got))
 				}
 			}
-			got, err := n.GenCall(ctx, w.fjords[0].Node, "echo", etf.Tuple{etf.Atom("echo"), sent})
+			got, err := n.Client().Call(ctx, etf.T(etf.Atom("echo"), etf.Atom(w.fjords[0].Node)), etf.Tuple{etf.Atom("echo"), sent})
 			if err != nil || !etf.Equal(got, sent) {
 				r.Fatalf("%s: %v\nsent %s\ngot  %s", w.fjords[0].Node, err, etf.String(sent), etf.String(got))
 			}
