@@ -20,14 +20,20 @@
 // Requests and replies are ordinary Go values: etf.FromGo says which is which term. What is
 // below, processes, monitors, functions for erpc, links, is in package node, whose Node is
 // part of this one's.
+//
+// A node reconnects when it calls or sends. A program that only receives, such as a PubSub
+// subscriber, names its peers in Options.KeepConnected.
 package beam
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
@@ -41,20 +47,23 @@ import (
 
 // Options of Start. Start fills in more than node.Start does: without a host, Name gets that
 // of this machine; LongNames follows from the name; Cookie "" is that of ~/.erlang.cookie, as
-// for erl, which is made when there is none; EPMDPort is that of ERL_EPMD_PORT.
+// for erl, which is made when there is none; EPMDPort is that of ERL_EPMD_PORT. Without a
+// Logger, warnings and errors go to slog.Default(); slog.DiscardHandler silences them.
 type Options = node.Options
 
 // Node is a running node with all that others expect of one: a visible node has a global
 // name server.
 type Node struct {
 	*node.Node
-	log    *slog.Logger
-	global *global.Server // nil: hidden
+	log      *slog.Logger
+	warnings warnings
+	global   *global.Server // nil: hidden
 
 	mu       sync.Mutex
 	scope    *pg.Scope // of Phoenix.PubSub; nil: not needed yet
 	pubsubs  map[string]*pubsub.PubSub
-	services []*Service
+	services map[*Service]uint64 // running ones, with their position in the start order
+	started  uint64
 	stopped  bool
 }
 
@@ -66,17 +75,21 @@ func Start(ctx context.Context, opts Options) (*Node, error) {
 		return nil, fmt.Errorf("start node: %w", err)
 	}
 	if opts.Logger == nil {
-		opts.Logger = slog.New(slog.DiscardHandler)
+		opts.Logger = defaultLogger()
 	}
-	n := &Node{log: opts.Logger, pubsubs: map[string]*pubsub.PubSub{}}
+	n := &Node{log: opts.Logger, pubsubs: map[string]*pubsub.PubSub{}, services: map[*Service]uint64{}}
+	peers := opts.KeepConnected
+	opts.KeepConnected = nil // the global name server must run before the first connection
 	if n.Node, err = node.Start(ctx, opts); err != nil {
 		return nil, err
 	}
-	if n.Hidden() {
-		return n, nil
+	if !n.Hidden() {
+		if n.global, err = global.Start(n.Node, global.Options{Logger: opts.Logger}); err != nil {
+			return nil, errors.Join(err, n.Node.Stop(ctx))
+		}
 	}
-	if n.global, err = global.Start(n.Node, global.Options{Logger: opts.Logger}); err != nil {
-		return nil, errors.Join(err, n.Node.Stop(ctx))
+	if err := n.KeepConnected(peers...); err != nil {
+		return nil, errors.Join(fmt.Errorf("start node %s: %w", n.Name(), err), n.Stop(ctx))
 	}
 	return n, nil
 }
@@ -147,20 +160,49 @@ func (n *Node) PubSub(name string) (*pubsub.PubSub, error) {
 // stores what it returns in the value that result points to; nil: it is of no interest. An
 // Elixir module may be named with or without "Elixir.". Errors are those of node.Node.Call,
 // and an *etf.ValueError when the result does not fit.
+//
+// Apply does not interpret the result: {:error, reason} is a value like any other, and Apply
+// only logs a warning if result is nil. Use CallFunction for a function that returns
+// {:ok, value} or {:error, reason}.
 func (n *Node) Apply(ctx context.Context, peer, module, function string, result any, args ...any) error {
-	terms, err := etf.FromGo(args)
+	value, err := n.apply(ctx, peer, module, function, args)
 	if err != nil {
-		return fmt.Errorf("arguments of %s.%s: %w", module, function, err)
-	}
-	list, _ := terms.(etf.List)
-	value, err := n.Call(ctx, peer, string(etf.Module(module)), function, list...)
-	if err != nil || result == nil {
 		return err
+	}
+	if result == nil {
+		if take(value, nil) != nil {
+			n.warnings.warn(n.log, "Apply discarded an error result, use CallFunction to receive it",
+				"node", peer, "function", module+"."+function, "result", etf.Abbreviate(value, maxLoggedTerm))
+		}
+		return nil
 	}
 	if err := etf.ToGo(value, result); err != nil {
 		return fmt.Errorf("result of %s.%s: %w", module, function, err)
 	}
 	return nil
+}
+
+// CallFunction is Apply with the results of Server.Call: it stores the value of {:ok, value},
+// stores nothing for :ok, and returns a *ReplyError for :error and for a tuple that begins
+// with :error. It stores any other result whole.
+func (n *Node) CallFunction(ctx context.Context, peer, module, function string, result any, args ...any) error {
+	value, err := n.apply(ctx, peer, module, function, args)
+	if err != nil {
+		return err
+	}
+	if err := take(value, result); err != nil {
+		return fmt.Errorf("result of %s.%s: %w", module, function, err)
+	}
+	return nil
+}
+
+func (n *Node) apply(ctx context.Context, peer, module, function string, args []any) (etf.Term, error) {
+	terms, err := etf.FromGo(args)
+	if err != nil {
+		return nil, fmt.Errorf("arguments of %s.%s: %w", module, function, err)
+	}
+	list, _ := terms.(etf.List)
+	return n.Call(ctx, peer, string(etf.Module(module)), function, list...)
 }
 
 // Stop ends servers, services and links, in this order. ctx without a deadline gets 5 s.
@@ -176,7 +218,8 @@ func (n *Node) Stop(ctx context.Context) error {
 		ctx = limited
 	}
 	var errs []error
-	for _, s := range services {
+	byStart := func(a, b *Service) int { return cmp.Compare(services[a], services[b]) }
+	for _, s := range slices.SortedFunc(maps.Keys(services), byStart) {
 		s.Stop(etf.Atom("shutdown"))
 		errs = append(errs, s.wait(ctx))
 	}

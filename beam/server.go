@@ -28,20 +28,41 @@ func (n *Node) ServerAt(pid etf.Pid) *Server {
 	return &Server{n, pid.String(), func(context.Context) (etf.Term, error) { return pid, nil }}
 }
 
-// GlobalServer is {:global, name}. A name that is a string is a binary; see etf.Atom.
+// GlobalServer is {:global, name}. A name that is a string is a binary, so "Shop.Leader" is
+// {:global, "Shop.Leader"}. For a module or another atom, use GlobalServerNamed.
 func (n *Node) GlobalServer(name any) *Server {
 	return &Server{n, fmt.Sprintf("{:global, %v}", name), func(context.Context) (etf.Term, error) {
 		term, err := etf.FromGo(name)
 		if err != nil {
 			return nil, err
 		}
-		if n.global != nil {
-			if pid, ok := n.global.Whereis(term); ok {
-				return pid, nil
-			}
-		}
-		return nil, node.ErrNoProc
+		return n.whereisGlobal(term)
 	}}
+}
+
+// GlobalServerNamed is {:global, name} for a name that is an atom. Like Server, it reads
+// "Shop.Leader" as the module Shop.Leader and "leader" as the atom :leader.
+func (n *Node) GlobalServerNamed(name string) *Server {
+	atom := atomNamed(name)
+	return &Server{n, "{:global, " + etf.InspectAtom(atom) + "}", func(context.Context) (etf.Term, error) {
+		return n.whereisGlobal(atom)
+	}}
+}
+
+// whereisGlobal looks up a global name. Its error explains the two common mistakes.
+func (n *Node) whereisGlobal(name etf.Term) (etf.Term, error) {
+	if n.global == nil {
+		return nil, fmt.Errorf(`%w: a hidden node has no global names, use ViaServer with the module "global"`, node.ErrNoProc)
+	}
+	if pid, ok := n.global.Whereis(name); ok {
+		return pid, nil
+	}
+	if text, ok := name.(string); ok {
+		if _, ok := n.global.Whereis(atomNamed(text)); ok {
+			return nil, fmt.Errorf("%w: the name is registered as an atom, not as a binary, use GlobalServerNamed", node.ErrNoProc)
+		}
+	}
+	return nil, node.ErrNoProc
 }
 
 // ViaServer is {:via, module, name} as a node sees it, for instance with the module Registry
@@ -59,8 +80,9 @@ func (n *Node) ViaServer(peer, module string, name any) *Server {
 	}}
 }
 
-// ReplyError is a reply {:error, Reason}, or the atom error. Take the reason apart with
-// etf.ToGo, or compare it:
+// ReplyError is a reply that is :error or a tuple that begins with :error. The Reason of a
+// longer tuple, such as Ecto.Multi's {:error, step, value, changes}, is the tuple of the
+// remaining elements. Take the reason apart with etf.ToGo, or compare it:
 //
 //	errors.Is(err, beam.Reason("not_found"))
 type ReplyError struct{ Reason etf.Term }
@@ -90,9 +112,9 @@ func (e *ReplyError) Is(target error) bool {
 }
 
 // Call is GenServer.call. The reply is stored in the value that reply points to; nil: it is
-// of no interest. Of {:ok, value} that is value, and of :ok nothing; {:error, reason} is a
-// *ReplyError. In a handler of a Service, with its ctx, the call is made by that service: the
-// server sees its pid.
+// of no interest. Of {:ok, value} that is value, and of :ok nothing; :error and every tuple
+// that begins with it are a *ReplyError. In a handler of a Service, with its ctx, the call is
+// made by that service: the server sees its pid.
 //
 // Other errors: node.ErrNoProc, node.ErrNoConnection, a *node.RemoteError when the server
 // ended, an *etf.ValueError when request or reply do not fit, and ctx's; ctx without a
@@ -130,6 +152,10 @@ func take(answer etf.Term, reply any) error {
 		return &ReplyError{etf.Error}
 	case isTuple && len(t) == 2 && t[0] == etf.Term(etf.Error):
 		return &ReplyError{t[1]}
+	case isTuple && len(t) == 1 && t[0] == etf.Term(etf.Error):
+		return &ReplyError{etf.Error}
+	case isTuple && len(t) > 2 && t[0] == etf.Term(etf.Error):
+		return &ReplyError{t[1:]}
 	case isTuple && len(t) == 2 && t[0] == etf.Term(etf.OK):
 		answer = t[1]
 	}

@@ -14,13 +14,15 @@ import (
 )
 
 // Service is a gen_server in Go: a process whose handlers run one after the other, so that
-// what only they use needs no lock.
+// what only they use needs no lock. It logs an error when it crashes, and a warning when it
+// drops a cast or a message that no handler takes.
 type Service struct {
 	node     *Node
 	box      *node.Mailbox
 	handlers handlers
 	group    *run.Group
 	log      *slog.Logger
+	warnings warnings
 
 	once   sync.Once
 	reason etf.Term // why it ends; set before the process has ended
@@ -34,7 +36,7 @@ type handlers struct {
 }
 
 // Handler is one of the functions that a Service consists of: see OnCall, OnCast, OnInfo,
-// OnTerminate and State.
+// their variants for atoms such as OnCallAtom, OnTerminate and State.
 type Handler func(*handlers)
 
 // errOther says that a request is for another handler.
@@ -146,7 +148,8 @@ func (n *Node) Serve(name string, list ...Handler) (*Service, error) {
 	}
 	s.group = run.NewGroup(context.Background(), "service "+name, s.log)
 	s.group.Go("handlers", s.loop)
-	n.services = append(n.services, s)
+	n.started++
+	n.services[s] = n.started
 	return s, nil
 }
 
@@ -161,6 +164,7 @@ func (s *Service) Process() *node.Process { return s.box.Process }
 func (s *Service) Stop(reason any) {
 	term, err := etf.FromGo(reason)
 	if err != nil {
+		s.log.Warn("invalid stop reason, stopping with reason normal", "error", err)
 		term = etf.Atom("normal")
 	}
 	s.once.Do(func() {
@@ -177,22 +181,46 @@ func (s *Service) loop(ctx context.Context) error {
 	defer s.end()
 	for {
 		item, err := s.box.Receive(ctx)
+		if errors.Is(err, node.ErrMailboxFull) {
+			s.log.Error("service crashed", "reason", "mailbox_full")
+		}
 		if err != nil {
 			return nil // it was stopped or killed
 		}
 		if reason, ends := s.handle(ctx, item); ends {
+			s.logCrash(reason)
 			s.once.Do(func() { s.reason = reason })
 			return nil
 		}
 	}
 }
 
+// logCrash logs a reason that OTP does not count as a regular exit. handle logs panics itself.
+func (s *Service) logCrash(reason etf.Term) {
+	kind := reason
+	if t, ok := etf.AsTuple(reason, 2); ok && t[0] != etf.Term(etf.Atom("normal")) {
+		kind = t[0]
+	}
+	if a, _ := etf.AsAtom(kind); a != "normal" && a != "shutdown" && a != "go_panic" {
+		s.log.Error("service crashed", "reason", etf.Abbreviate(reason, maxLoggedTerm))
+	}
+}
+
 func (s *Service) end() {
 	s.once.Do(func() { s.reason = etf.Atom("killed") })
+	defer s.release() // also if OnTerminate panics, which the group logs
 	if s.handlers.terminate != nil {
 		s.handlers.terminate(s.reason)
 	}
+}
+
+// release ends the process and the context of the handlers, and drops the node's reference.
+func (s *Service) release() {
 	s.box.Terminate(s.reason)
+	s.group.Stop()
+	s.node.mu.Lock()
+	defer s.node.mu.Unlock()
+	delete(s.node.services, s)
 }
 
 // handle handles a signal. A handler that panics ends the service, as a crash does in Erlang.
@@ -214,13 +242,23 @@ func (s *Service) handle(ctx context.Context, item any) (reason etf.Term, ends b
 	ctx = context.WithValue(ctx, requestKey{}, request)
 	if gen, ok := node.ParseGen(m.Term); ok {
 		if gen.Cast {
-			return ending(first(ctx, s.handlers.casts, gen.Request))
+			return s.deliver(ctx, "cast", s.handlers.casts, gen.Request)
 		}
 		request.From, request.gen = gen.From, gen
 		s.answer(ctx, request)
 		return nil, false
 	}
-	return ending(first(ctx, s.handlers.infos, m.Term))
+	return s.deliver(ctx, "message", s.handlers.infos, m.Term)
+}
+
+// deliver handles a cast or a plain message. The sender gets no reply, so only the log can
+// show that no handler took it.
+func (s *Service) deliver(ctx context.Context, kind string, list []itemHandler, message etf.Term) (reason etf.Term, ends bool) {
+	_, err := first(ctx, list, message)
+	if errors.Is(err, errOther) {
+		s.warnings.warn(s.log, "service dropped a "+kind, "error", err, "term", etf.Abbreviate(message, maxLoggedTerm))
+	}
+	return ending(err)
 }
 
 func (s *Service) answer(ctx context.Context, r *Request) {
@@ -241,11 +279,11 @@ func (s *Service) signal(ctx context.Context, item any) (reason etf.Term, ends b
 	if errors.Is(err, errOther) && isExit && exit.Reason != etf.Term(etf.Atom("normal")) {
 		return exit.Reason, true
 	}
-	return ending(nil, err)
+	return ending(err)
 }
 
 // ending is what the error of a cast or message means.
-func ending(_ etf.Term, err error) (reason etf.Term, ends bool) {
+func ending(err error) (reason etf.Term, ends bool) {
 	if err == nil || errors.Is(err, errOther) {
 		return nil, false
 	}

@@ -59,6 +59,11 @@ func TestExamples(t *testing.T) {
 	subscriber := testkit.Start(t, testkit.Command{Name: "subscriber", Path: programs["subscriber"], Env: env})
 	subscriber.WaitLog(t, 10*time.Second, `heard \{order,\d+\}`)
 
+	shop.Kill(t)
+	subscriber.WaitLog(t, 10*time.Second, "reason=not_registered") // EPMD has released the name
+	shop = terminal.Type(t, commands[0])
+	subscriber.WaitLog(t, 10*time.Second, `(?s)reason=not_registered.*heard \{order,\d+\}`)
+
 	terminal.Type(t, commands[1]).WaitLog(t, time.Minute, "Shop.Prices is up")
 	expect(commands[2], `\{:ok, 3\}`)
 	expect(commands[3], `%\{"apple" => 3, "pear" => 4\}`)

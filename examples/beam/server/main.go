@@ -19,7 +19,7 @@ type Price struct {
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	n, err := beam.Start(ctx, beam.Options{Name: "go@localhost", Cookie: "secret"})
+	n, err := beam.Start(ctx, beam.Options{Name: "go@localhost", Cookie: "secret", KeepConnected: []string{"shop@localhost"}})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -16,7 +16,10 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	n, err := beam.Start(ctx, beam.Options{Name: "subscriber@localhost", Cookie: "secret"})
+	n, err := beam.Start(ctx, beam.Options{
+		Name: "subscriber@localhost", Cookie: "secret",
+		KeepConnected: []string{"shop@localhost"}, // reconnects when the shop restarts
+	})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -26,9 +29,6 @@ func main() {
 		_, err = shop.Subscribe("orders", func(m pubsub.Message) {
 			fmt.Println("heard", etf.String(m.Term))
 		})
-	}
-	if err == nil {
-		err = n.WaitFor(ctx, "shop@localhost") // links up
 	}
 	if err != nil {
 		log.Fatal(err)

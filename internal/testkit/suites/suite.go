@@ -64,7 +64,7 @@ var suites = map[string]suite{
 		quick: "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
 		takes: [3]time.Duration{4 * time.Minute, 20 * time.Second, 4 * time.Minute},
 		// The packages that wait longest begin first.
-		packages: []string{"./test/interop", "./node/...", "./examples/...", "./epmd/...", "./internal/cli", "./internal/testkit"},
+		packages: []string{"./test/interop", "./node/...", "./examples/...", "./beam", "./epmd/...", "./internal/cli", "./internal/testkit"},
 		flags:    []string{"-p=3"},
 	},
 	"epmdsuite": {
