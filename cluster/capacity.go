@@ -50,8 +50,12 @@ func newCapacity(local Local, limits Limits) *capacity {
 	return &capacity{Local: local, limits: limits, reserved: map[room.ID]int{}}
 }
 
-// Create makes a room unless the node is draining or full: room.ErrDraining.
+// Create makes a room unless the node is draining or full: room.ErrDraining. It validates cfg,
+// because requests of REST and of other nodes both pass here.
 func (c *capacity) Create(ctx context.Context, cfg room.Config) (room.Created, error) {
+	if err := cfg.Validate(); err != nil {
+		return room.Created{}, fmt.Errorf("create room: %w", err)
+	}
 	if cfg.RoomID == "" {
 		cfg.RoomID = room.NewID()
 	}

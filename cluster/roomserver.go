@@ -52,6 +52,11 @@ func (s *roomServer) Has(id room.ID) bool      { return s.local.Has(id) }
 func (s *roomServer) CustomRooms() []room.ID   { return s.router.custom.list() }
 func (s *roomServer) IsFjord(name string) bool { m, _ := s.router.members.find(name); return m.Fjord }
 
+// IsFishjam implements fishjam.Handler.
+func (s *roomServer) IsFishjam(name string) bool {
+	return s.router.members.isServer(name) && !s.IsFjord(name)
+}
+
 // Create makes a room for another node.
 func (s *roomServer) Create(ctx context.Context, o fishjam.CreateRequest) (room.Created, error) {
 	cfg := o.Config

@@ -19,13 +19,13 @@ const componentTypes = "'type' must be hls, rtsp, file, sip or recording"
 func (a *api) addComponent(c *gin.Context) {
 	p := paramsOf(c.Request)
 	id := room.ID(c.Param("room_id"))
-	kind, ok := p.get("type")
+	given, ok := p.get("type")
 	if !ok {
 		a.refuseBody(c, componentTypes)
 		return
 	}
-	rules, ok := componentRules(kind)
-	if !ok {
+	kind, _ := given.(string)
+	if len(room.ComponentOptionNames(kind)) == 0 {
 		a.warn(c, componentTypes)
 		writeError(c.Writer, http.StatusBadRequest, "Invalid component type")
 		return
@@ -35,28 +35,25 @@ func (a *api) addComponent(c *gin.Context) {
 		a.roomFailed(c, id, err)
 		return
 	}
-	if fault := a.componentFault(rules, r); fault != "" {
+	if fault := a.componentFault(kind, r); fault != "" {
 		if len(r.Components) >= room.MaxComponents {
 			a.warn(c, fmt.Sprintf("a room has at most %d components", room.MaxComponents))
 		}
 		writeError(c.Writer, http.StatusBadRequest, fault)
 		return
 	}
-	options, fault := rules.read(p)
-	if fault != nil {
-		if fault.cause != "" {
-			a.warn(c, fault.cause)
-		}
-		writeError(c.Writer, http.StatusBadRequest, fault.text)
+	options, err := room.ReadComponentOptions(kind, p.options())
+	if err != nil {
+		a.refuseOptions(c, err)
 		return
 	}
-	cfg := room.ComponentConfig{Type: rules.name, Options: options}
+	cfg := room.ComponentConfig{Type: kind, Options: options}
 	if refuseTooLarge(c, cfg.CheckLimits()) {
 		return
 	}
 	added, err := a.Components.AddComponent(c.Request.Context(), id, cfg)
 	if err != nil {
-		a.componentFailed(c, id, rules.name, err)
+		a.componentFailed(c, id, kind, err)
 		return
 	}
 	writeJSON(c.Writer, http.StatusCreated, data{componentToJSON(added)})
@@ -67,12 +64,12 @@ func disabledComponent(kind string) string {
 }
 
 // componentFault is what a room or this node has against a component.
-func (a *api) componentFault(rules componentRule, r room.Room) string {
-	if _, away := a.Rooms.(remoteRooms); !away && !slices.Contains(a.ComponentsUsed, rules.name) { // another node says itself
-		return disabledComponent(rules.name)
+func (a *api) componentFault(kind string, r room.Room) string {
+	if _, away := a.Rooms.(remoteRooms); !away && !slices.Contains(a.ComponentsUsed, kind) { // another node says itself
+		return disabledComponent(kind)
 	}
-	if err := room.RuleOfComponent(rules.name).Admits(r.Config, r.Components, rules.name); err != nil {
-		_, text := componentRefusal(err, r.ID, rules.name)
+	if err := room.RuleOfComponent(kind).Admits(r.Config, r.Components, kind); err != nil {
+		_, text := componentRefusal(err, r.ID, kind)
 		return text
 	}
 	return ""

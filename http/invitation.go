@@ -20,7 +20,7 @@ const joinPath = "/call/join"
 // How long an invitation is good, in seconds.
 const (
 	usualInvitation   = 24 * 60 * 60
-	longestInvitation = 30 * 24 * 60 * 60
+	longestInvitation = room.MaxInvitationSeconds
 )
 
 // invitationJSON is the answer to POST /room/:room_id/invitation.

@@ -5,10 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
-	"slices"
-	"strings"
 
 	"github.com/gin-gonic/gin"
 
@@ -60,32 +57,14 @@ func permissionsAction(c *gin.Context, p params) (room.Action, error) {
 	return room.SetPermissions{Peer: c.Param("id"), Permissions: permissions}, err
 }
 
-// readPermissions takes them from beside or among a peer's options. It refuses names that it does
-// not know: a typing error must not leave something allowed.
-func readPermissions(p params) (permissions room.Permissions, err error) {
+// readPermissions takes them from beside or among a peer's options.
+func readPermissions(p params) (room.Permissions, error) {
 	given, _ := p.get("permissions")
 	if options, ok := p.body["options"].(map[string]any); ok && given == nil {
 		given = options["permissions"]
 	}
-	values, ok := given.(map[string]any)
-	if !ok && given != nil {
-		return permissions, fmt.Errorf("Expected permissions to be an object, got: %s", inspect(given))
-	}
-	fields := permissions.ByName()
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if fields[name] == nil {
-			return permissions, fmt.Errorf("Unknown permission %.64q, expected one of: %s", name, strings.Join(slices.Sorted(maps.Keys(fields)), ", "))
-		}
-		if values[name] == nil {
-			continue
-		}
-		value, ok := boolean(values[name])
-		if !ok {
-			return permissions, fmt.Errorf("Expected %s to be true or false, got: %s", name, inspect(values[name]))
-		}
-		*fields[name] = &value
-	}
-	return permissions, nil
+	permissions, err := room.ReadPermissions(given)
+	return permissions, explainInput(err)
 }
 
 func muteAction(c *gin.Context, p params) (room.Action, error) {
@@ -93,7 +72,7 @@ func muteAction(c *gin.Context, p params) (room.Action, error) {
 	if given == nil {
 		return nil, missing(`{"muted": true}`)
 	}
-	muted, ok := boolean(given)
+	muted, ok := room.ReadBoolean(given)
 	if !ok {
 		return nil, fmt.Errorf("Expected muted to be true or false, got: %s", inspect(given))
 	}

@@ -9,16 +9,18 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"github.com/fjord-media/fjord/room"
 )
 
 // maxBody is the largest request body, in bytes.
-const maxBody = 8_000_000
+const maxBody = room.MaxRequestBytes
 
 // Bounds of a body with a valid token beside its size: decoded, each value takes
 // up to a hundred times the bytes of its text. Forms count their fields.
 const (
-	maxValues = 10_000
-	maxDepth  = 100
+	maxValues = room.MaxRequestValues
+	maxDepth  = room.MaxRequestDepth
 )
 
 // smallBody is up to where a body's announced length is believed: so much is
@@ -52,6 +54,14 @@ func (p params) get(name string) (any, bool) {
 	}
 	v, ok := p.query[name]
 	return v, ok
+}
+
+// options are those of a peer or component; an empty object if the request has none.
+func (p params) options() any {
+	if v, ok := p.get("options"); ok {
+		return v
+	}
+	return map[string]any{}
 }
 
 // readParams parses query and body of a request with a valid token; of others see

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -44,12 +43,11 @@ func (a *api) addPeer(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, "Invalid peer type")
 		return
 	}
-	cfg, ok := peerConfig(p)
-	if !ok {
+	cfg, err := room.ReadPeerOptions(p.options())
+	if err != nil {
 		a.peerOptionsFailed(c, id)
 		return
 	}
-	var err error
 	if cfg.Permissions, err = readPermissions(p); err != nil {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
 		return
@@ -92,23 +90,6 @@ func (a *api) peerAddress(id room.ID) string {
 	return a.PeerAddress(id)
 }
 
-// peerConfig reads the options.
-func peerConfig(p params) (room.PeerConfig, bool) {
-	cfg := room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true}
-	options, ok := p.get("options")
-	if !ok {
-		return cfg, true
-	}
-	fields, ok := options.(map[string]any)
-	if !ok {
-		return cfg, false
-	}
-	if simulcast, given := fields["enableSimulcast"]; given {
-		cfg.EnableSimulcast, ok = boolean(simulcast)
-	}
-	return cfg, ok
-}
-
 // peerOptionsFailed tells of the faults that come before wrong options.
 func (a *api) peerOptionsFailed(c *gin.Context, id room.ID) {
 	r, err := a.Rooms.Get(c.Request.Context(), id)
@@ -128,9 +109,9 @@ func (a *api) peerOptionsFailed(c *gin.Context, id room.ID) {
 func (a *api) deletePeer(c *gin.Context) {
 	id, peer := room.ID(c.Param("room_id")), c.Param("id")
 	given, _ := paramsOf(c.Request).get("reason")
-	reason, ok := given.(string)
-	if reason = strings.TrimSpace(reason); given != nil && !ok || len(reason) > room.MaxRemovalReason {
-		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Expected reason to be a text of at most %d bytes, got: %s", room.MaxRemovalReason, inspect(given)))
+	reason, err := room.ReadRemovalReason(given)
+	if err != nil {
+		writeError(c.Writer, http.StatusBadRequest, explainInput(err).Error())
 		return
 	}
 	if err := room.RemovePeer(c.Request.Context(), a.Peers, id, peer, reason); err != nil {

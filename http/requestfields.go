@@ -32,9 +32,9 @@ func fieldsOf(method, route string, p params) fields.Schema {
 	case "POST /room/:room_id/message", "POST /room/:room_id/peer/:id/message":
 		return fields.Of("message")
 	case "POST /room/:room_id/component":
-		kind, _ := p.get("type")
-		rule, _ := componentRules(kind)
-		return fields.Schema{"type": nil, "options": rule.fields()}
+		given, _ := p.get("type")
+		kind, _ := given.(string)
+		return fields.Schema{"type": nil, "options": optionFields(kind)}
 	case "POST /room/:room_id/component/:id/subscribe":
 		return fields.Of("origins")
 	case "POST /sip/:room_id/:component_id/call":
@@ -49,6 +49,21 @@ func fieldsOf(method, route string, p params) fields.Schema {
 		return fields.Of("force")
 	}
 	return nil
+}
+
+// optionFields is nil for an unknown type of component.
+func optionFields(kind string) fields.Schema {
+	names := room.ComponentOptionNames(kind)
+	if len(names) == 0 {
+		return nil
+	}
+	s := fields.Schema{}
+	for name, members := range names {
+		if s[name] = nil; members != nil {
+			s[name] = fields.Of(members...)
+		}
+	}
+	return s
 }
 
 func permissionFields() fields.Schema {

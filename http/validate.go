@@ -4,27 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 
 	"github.com/fjord-media/fjord/room"
 )
-
-// validRoomID wants letters, digits, hyphens and underscores only: the
-// original's check lets a trailing newline through.
-func validRoomID(id string) bool {
-	for i := range len(id) {
-		switch c := id[i]; {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '-', c == '_':
-		default:
-			return false
-		}
-	}
-	return id != ""
-}
-
-// webhookPattern wants a scheme and "//"; the original also wants a path.
-var webhookPattern = regexp.MustCompile(`\A[a-zA-Z][a-zA-Z0-9+.-]*://.`)
 
 // roomFields are the checks of POST /room in the original's order.
 var roomFields = []struct {
@@ -60,7 +43,7 @@ func roomConfig(p params, serverID bool) (room.Config, error) {
 
 func parseRoomID(cfg *room.Config, v any) error {
 	id, ok := v.(string)
-	if !ok || !validRoomID(id) {
+	if !ok || !room.ID(id).Valid() {
 		return errors.New(`Cannot add room with id "` + inspect(v) + // the original's text
 			`" - roomId may contain only alphanumeric characters, hyphens and underscores`)
 	}
@@ -70,38 +53,34 @@ func parseRoomID(cfg *room.Config, v any) error {
 
 func parseMaxPeers(cfg *room.Config, v any) error {
 	n, ok := integer(v)
-	if !ok || n < 0 {
+	if cfg.MaxPeers = &n; !ok || cfg.Validate() != nil {
 		return errors.New("Expected maxPeers to be a number, got: " + inspect(v)) // the original's text
 	}
-	cfg.MaxPeers = &n
 	return nil
 }
 
 func parseVideoCodec(cfg *room.Config, v any) error {
 	codec, ok := v.(string)
-	if !ok || codec != "h264" && codec != "vp8" {
+	if cfg.VideoCodec = &codec; !ok || cfg.Validate() != nil {
 		return errors.New("Expected videoCodec to be 'h264' or 'vp8', got: " + inspect(v)) // the original's text
 	}
-	cfg.VideoCodec = &codec
 	return nil
 }
 
 func parseWebhookURL(cfg *room.Config, v any) error {
 	url, ok := v.(string)
-	if !ok || !webhookPattern.MatchString(url) {
+	if cfg.WebhookURL = &url; !ok || cfg.Validate() != nil {
 		return errors.New("Expected webhookUrl to be valid URL, got: " + inspect(v)) // the original's text
 	}
-	cfg.WebhookURL = &url
 	return nil
 }
 
 func timeout(name string, field func(*room.Config) **int) func(*room.Config, any) error {
 	return func(cfg *room.Config, v any) error {
 		n, ok := integer(v)
-		if !ok || n <= 0 {
+		if *field(cfg) = &n; !ok || cfg.Validate() != nil {
 			return fmt.Errorf("Expected %s to be a positive integer, got: %s", name, inspect(v)) // the original's text
 		}
-		*field(cfg) = &n
 		return nil
 	}
 }

@@ -16,6 +16,15 @@ const (
 	MaxComponents = 256
 	// MaxOrigins is how many origins a component subscribes to in all. Each has at most MaxID bytes.
 	MaxOrigins = 65536
+	// MaxInvitationSeconds is how long an invitation may be valid.
+	MaxInvitationSeconds = 30 * 24 * 60 * 60
+
+	// MaxRequestBytes is the size of a request's body.
+	MaxRequestBytes = 8_000_000
+	// MaxRequestValues is how many JSON values a request has.
+	MaxRequestValues = 10_000
+	// MaxRequestDepth is how deeply those are nested.
+	MaxRequestDepth = 100
 
 	maxOptions  = 64 << 10  // bytes
 	maxMetadata = 256 << 10 // bytes; the same as a client may send

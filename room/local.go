@@ -124,8 +124,8 @@ func children[T any](name string, start func(T) actor.Behaviour) actor.Spec {
 	}
 }
 
-// Create starts a room on this node. It trusts the texts of cfg (the HTTP
-// layer checks them). ErrExists, ErrDraining, or that the room supervisor
+// Create starts a room on this node. It trusts the texts of cfg (see
+// Config.Validate). ErrExists, ErrDraining, or that the room supervisor
 // does not run (actor.ErrNoActor). RoomCreated is dispatched before it
 // returns.
 func (l *Local) Create(ctx context.Context, cfg Config) (Created, error) {

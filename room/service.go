@@ -120,7 +120,7 @@ type PeerSession interface {
 // ComponentConfig is what a component is asked to be.
 type ComponentConfig struct {
 	Type    string         // hls, rtsp, file, sip or recording
-	Options map[string]any // checked by the HTTP layer, in camel case
+	Options map[string]any // in camel case; see ReadComponentOptions
 }
 
 // ComponentService is the part of a room's operations that concerns

@@ -5,8 +5,7 @@ import (
 	"strconv"
 )
 
-// Options are what somebody asked a component to be, with the keys of the REST API. Those of
-// REST have been checked; nodes of the original pass on what their users said.
+// Options are the settings of a component, with the keys of the REST API.
 type Options map[string]any
 
 // Text is a string, "" if there is none.

@@ -83,6 +83,9 @@ const (
 	funAddress      = "address"
 )
 
+// ModuleAPI is the module whose functions applications call: Fjord, in Elixir.
+const ModuleAPI = "Elixir.Fjord"
+
 // Names of the original's Phoenix.PubSub, by product.
 const (
 	pubsubFishjam   = "Fishjam.PubSub"

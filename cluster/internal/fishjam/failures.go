@@ -126,15 +126,12 @@ func optionsTerm(options map[string]any) etf.Term {
 	return jsonTerm(options)
 }
 
-// parseOptions reads a map of options.
-func parseOptions(t etf.Term) map[string]any {
-	options, _ := termJSON(t).(map[string]any)
-	return options
-}
-
 // peerOptions are the options of a peer as REST has them.
 func peerOptions(cfg room.PeerConfig) map[string]any {
 	options := map[string]any{"enableSimulcast": cfg.EnableSimulcast}
+	if cfg.Metadata != nil {
+		options["metadata"] = cfg.Metadata
+	}
 	if cfg.Invited {
 		options["invited"] = true // of Fjord nodes
 	}

@@ -183,6 +183,9 @@ func (s *Server) serveReservations(handle fjordFunction) {
 	}))
 }
 
+// maxClockSkew is how far the clock of a node that requests an invitation may be ahead.
+const maxClockSkew = time.Hour
+
 // serveSigner has other Fjord nodes get tokens for rooms of this node only.
 func (s *Server) serveSigner(handle fjordFunction) {
 	sign := func(function string, text func(id room.ID, arg etf.Term) (string, error)) {
@@ -210,7 +213,7 @@ func (s *Server) serveSigner(handle fjordFunction) {
 	})
 	sign(funInvitation, func(id room.ID, arg etf.Term) (string, error) {
 		until, ok := arg.(int64)
-		if !ok {
+		if !ok || until > time.Now().Add(maxClockSkew).Unix()+room.MaxInvitationSeconds {
 			return "", errBadArgument
 		}
 		return s.handler.Invitation(id, time.Unix(until, 0))

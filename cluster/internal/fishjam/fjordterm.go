@@ -96,6 +96,9 @@ func idAndToken(args []etf.Term) (room.ID, string, error) {
 	if !isID || !isToken {
 		return "", "", fmt.Errorf("arguments: %w: not binaries", ErrTerm)
 	}
+	if len(id) > room.MaxID || len(token) > room.MaxID || !room.ID(id).Valid() {
+		return "", "", fmt.Errorf("arguments: %w: invalid room id or token", ErrTerm)
+	}
 	return room.ID(id), string(token), nil
 }
 

@@ -1,9 +1,11 @@
 package fishjam
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"unicode/utf8"
 
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
@@ -43,30 +45,45 @@ func (c Client) Moderate(ctx context.Context, on Remote, id room.ID, action room
 }
 
 func moderationOperations() []operation {
-	action := func(name string, arity int, parse func(peer string, args []etf.Term) (room.Action, bool)) operation {
+	action := func(name string, arity int, parse func(peer string, args []etf.Term) (room.Action, error)) operation {
 		return operation{name, arity, nil, onName(func(ctx context.Context, s *roomServer, id room.ID, peer string, args []etf.Term) error {
-			a, ok := parse(peer, args[1:])
-			if !ok {
-				return errBadArgument
+			a, err := parse(peer, args[1:])
+			if err != nil {
+				return err
 			}
 			return room.Moderate(ctx, s.rooms(), id, a)
 		})}
 	}
 	return []operation{
-		action(funSetPermissions, 3, func(peer string, args []etf.Term) (room.Action, bool) {
-			p := parsePermissions(termJSON(args[0]))
-			return room.SetPermissions{Peer: peer, Permissions: p}, p.IsSet()
+		action(funSetPermissions, 3, func(peer string, args []etf.Term) (room.Action, error) {
+			given, err := RequestValue("permissions", args[0])
+			if err != nil {
+				return nil, err
+			}
+			p, err := room.ReadPermissions(given)
+			return room.SetPermissions{Peer: peer, Permissions: p}, cmp.Or(err, require(p.IsSet()))
 		}),
-		action(funMuteTrack, 4, func(peer string, args []etf.Term) (room.Action, bool) {
+		action(funMuteTrack, 4, func(peer string, args []etf.Term) (room.Action, error) {
 			track, isID := args[0].([]byte)
 			muted, isBool := termJSON(args[1]).(bool)
-			return room.MuteTrack{Peer: peer, Track: string(track), Muted: muted}, isID && isBool
+			return room.MuteTrack{Peer: peer, Track: string(track), Muted: muted}, require(isID && isBool)
 		}),
-		action(funSendMessage, 3, func(peer string, args []etf.Term) (room.Action, bool) {
+		action(funSendMessage, 3, func(peer string, args []etf.Term) (room.Action, error) {
 			text, _ := args[0].([]byte)
-			return room.SendMessage{Peer: peer, Message: text}, len(text) <= room.MaxMessage && json.Valid(text)
+			if len(text) > room.MaxMessage || !json.Valid(text) || !utf8.Valid(text) {
+				return nil, errBadArgument
+			}
+			_, err := RequestValue("message", rawTerm(text)) // checks the depth
+			return room.SendMessage{Peer: peer, Message: text}, err
 		}),
 	}
+}
+
+func require(valid bool) error {
+	if !valid {
+		return errBadArgument
+	}
+	return nil
 }
 
 // permissionsJSON has those that are set.

@@ -41,8 +41,15 @@ func roomOperations() []operation {
 			return s.rooms().DeletePeer(ctx, id, name)
 		})},
 		{funRemovePeer, 3, nil, onName(func(ctx context.Context, s *roomServer, id room.ID, name string, args []etf.Term) error { // of Fjord nodes
-			reason, _ := args[1].([]byte)
-			return room.RemovePeer(ctx, s.rooms(), id, name, string(reason))
+			given, err := RequestValue("reason", args[1])
+			if err != nil {
+				return err
+			}
+			reason, err := room.ReadRemovalReason(given)
+			if err != nil {
+				return err
+			}
+			return room.RemovePeer(ctx, s.rooms(), id, name, reason)
 		})},
 		{funPeerStatus, 2, nil, peerStatusOf},
 		{funAddComponent, 3, componentKind, addComponentOf},
@@ -54,6 +61,9 @@ func roomOperations() []operation {
 		})},
 		{funDial, 3, nil, onName(func(ctx context.Context, s *roomServer, id room.ID, name string, args []etf.Term) error {
 			number, _ := args[1].([]byte)
+			if n, ok := args[1].(int64); ok { // Fishjam passes on a JSON number, which REST accepts
+				number = strconv.AppendInt(nil, n, 10)
+			}
 			return s.rooms().Dial(ctx, id, name, string(number))
 		})},
 		{funEndCall, 2, nil, onName(func(ctx context.Context, s *roomServer, id room.ID, name string, _ []etf.Term) error {
@@ -102,7 +112,7 @@ func (s *Server) serveRooms(n Node) {
 // function makes one of an operation: bounded, with the original's
 // errors; what it has no word for is raised.
 func (s *roomServer) function(op operation) Function {
-	return func(ctx context.Context, _ node.Caller, args []etf.Term) (etf.Term, error) {
+	return func(ctx context.Context, c node.Caller, args []etf.Term) (etf.Term, error) {
 		id, ok := args[0].([]byte)
 		if !ok {
 			return nil, errBadArgument
@@ -117,7 +127,10 @@ func (s *roomServer) function(op operation) Function {
 		if op.kind != nil {
 			kind = op.kind(args[1:])
 		}
-		if t, ok := failureTerm(err, kind); ok {
+		if t, ok := refusalTerm(err, kind, s.handler.IsFishjam(c.Node)); ok {
+			if isAtom(t, atomError) { // the response does not name the cause
+				s.log.Warn("request of another node refused", "node", c.Node, "function", op.name, "error", err)
+			}
 			return t, nil
 		}
 		var remote *node.RemoteError
@@ -145,17 +158,23 @@ func onName(fn func(ctx context.Context, s *roomServer, id room.ID, name string,
 func okTerm(value etf.Term) etf.Term { return etf.Tuple{atomOK, value} }
 
 func addPeerOf(ctx context.Context, s *roomServer, id room.ID, args []etf.Term) (etf.Term, error) {
-	kind := kindOf(args[0], peerTypes)
-	if kind == "" {
+	if kindOf(args[0], peerTypes) != room.PeerWebRTC {
 		return nil, errBadArgument
 	}
-	options := parseOptions(args[1])
-	simulcast, isSet := options["enableSimulcast"].(bool)
-	invited, _ := options["invited"].(bool)
-	cfg := room.PeerConfig{Type: kind, EnableSimulcast: simulcast || !isSet, Metadata: options["metadata"], Invited: invited}
-	cfg.Permissions = parsePermissions(options["permissions"])
+	given, err := RequestValue("options", args[1])
+	if err != nil {
+		return nil, err
+	}
+	cfg, err := room.ReadPeerOptions(given)
+	if err != nil {
+		return nil, err
+	}
+	options, _ := given.(map[string]any)
+	if cfg.Permissions, err = room.ReadPermissions(options["permissions"]); err != nil {
+		return nil, err
+	}
+	cfg.Metadata, cfg.Invited = options["metadata"], options["invited"] == true
 	if life, ok := options["life"].(string); ok {
-		var err error
 		if cfg.Life, err = strconv.ParseInt(life, 10, 64); err != nil {
 			return nil, errBadArgument
 		}
@@ -189,7 +208,15 @@ func addComponentOf(ctx context.Context, s *roomServer, id room.ID, args []etf.T
 	if kind == "" {
 		return nil, errBadArgument
 	}
-	c, err := s.rooms().AddComponent(ctx, id, room.ComponentConfig{Type: kind, Options: parseOptions(args[1])})
+	given, err := RequestValue("options", args[1])
+	if err != nil {
+		return nil, err
+	}
+	options, ok := given.(map[string]any)
+	if !ok {
+		return nil, &room.InputError{Field: "options", Expected: "a map"}
+	}
+	c, err := s.rooms().AddComponent(ctx, id, room.ComponentConfig{Type: kind, Options: options})
 	if err != nil {
 		return nil, err
 	}

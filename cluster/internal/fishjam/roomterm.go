@@ -46,7 +46,9 @@ func parseConfig(t etf.Term) (c room.Config, custom bool, err error) {
 		return fail(err)
 	}
 	if id != nil {
-		c.RoomID = room.ID(*id)
+		if c.RoomID = room.ID(*id); *id == "" {
+			return fail(fmt.Errorf("%w: room_id is empty", ErrTerm))
+		}
 	}
 	if c.MaxPeers, err = parseInt(m, "max_peers"); err != nil {
 		return fail(err)

@@ -43,6 +43,8 @@ type Handler interface {
 	Usage() (Usage, error)
 	// IsFjord says whether a linked node is known to be a Fjord node.
 	IsFjord(name string) bool
+	// IsFishjam reports whether a connected node is known to be a Fishjam or Jellyfish node.
+	IsFishjam(name string) bool
 
 	// What Fjord nodes ask.
 

@@ -93,7 +93,7 @@ func parseInt(m etf.Map, key etf.Atom) (*int, error) {
 		return nil, nil
 	}
 	n, ok := t.(int64)
-	if !ok || n < 0 || n > math.MaxInt32 {
+	if !ok || n < 0 || n > math.MaxInt {
 		return nil, fmt.Errorf("%w: %s is no count", ErrTerm, key)
 	}
 	i := int(n)

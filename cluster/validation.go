@@ -1,0 +1,23 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+// AddComponent validates the options, because requests of REST and of other nodes both pass here.
+func (c *capacity) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
+	err := cfg.CheckLimits()
+	if err == nil {
+		cfg.Options, err = room.ReadComponentOptions(cfg.Type, cfg.Options)
+	}
+	switch {
+	case err == nil:
+		return c.Local.AddComponent(ctx, id, cfg)
+	case !c.Has(id): // as in REST, this fault comes first
+		err = room.ErrNotFound
+	}
+	return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
+}

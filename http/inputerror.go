@@ -1,0 +1,41 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+// explainInput turns a room.InputError about permissions or a removal into the text of a response.
+func explainInput(err error) error {
+	var bad *room.InputError
+	switch {
+	case !errors.As(err, &bad):
+		return err
+	case bad.Fault == room.FieldUnknown:
+		return fmt.Errorf("Unknown permission %.64q, expected one of: %s", bad.Field, bad.Expected)
+	}
+	return fmt.Errorf("Expected %s to be %s, got: %s", bad.Field, bad.Expected, inspect(bad.Got))
+}
+
+// refuseOptions responds to invalid options of a component. Most keep Fishjam's text, which does not
+// name the cause.
+func (a *api) refuseOptions(c *gin.Context, err error) {
+	var bad *room.InputError
+	switch {
+	case !errors.As(err, &bad):
+		a.internalError(c, err)
+	case bad.Fault == room.FieldMissing:
+		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Required field %q missing", bad.Field))
+	case slices.Contains([]string{"options.format", "options.framerate", "options.loop"}, bad.Field):
+		a.warn(c, err.Error())
+		writeError(c.Writer, http.StatusBadRequest, invalidBody+": "+err.Error())
+	default:
+		a.refuseBody(c, err.Error())
+	}
+}

@@ -1,0 +1,183 @@
+package room
+
+import (
+	"encoding/json"
+	"math"
+	"strconv"
+)
+
+// option is one option of a component.
+type option struct {
+	name     string
+	required bool
+	nullable bool
+	initial  any
+	check    func(v any) (any, bool)
+	allowed  string   // what check accepts, for messages
+	members  []string // of an object
+}
+
+// optionsOf is nil for an unknown type of component.
+func optionsOf(kind string) []option {
+	flag := func(name string, initial bool) option {
+		return option{name: name, initial: initial, check: asBoolean, allowed: "true or false"}
+	}
+	millis := func(name string) option {
+		return option{name: name, initial: 15000, check: between(0, math.MaxInt), allowed: "a whole number of milliseconds, 0 or more"}
+	}
+	s3 := func(name string) option {
+		return option{
+			name: name, nullable: true, check: s3Credentials,
+			allowed: "an object with the strings accessKeyId, secretAccessKey, region and bucket, and optionally endpoint and sessionToken",
+			members: []string{"accessKeyId", "secretAccessKey", "region", "bucket", "endpoint", "sessionToken"},
+		}
+	}
+	mode := option{name: "subscribeMode", initial: "auto", check: oneOf("auto", "manual"), allowed: "'auto' or 'manual'"}
+	switch kind {
+	case ComponentHLS:
+		return []option{
+			flag("lowLatency", false),
+			{name: "targetWindowDuration", nullable: true, check: between(1, math.MaxInt), allowed: "a whole number of seconds, 1 or more"},
+			flag("persistent", false), s3("s3"), mode,
+		}
+	case ComponentRTSP:
+		return []option{
+			{name: "sourceUri", required: true, check: as[string], allowed: "a string"},
+			{name: "rtpPort", initial: 20000, check: between(1, 65535), allowed: "a port from 1 to 65535"},
+			millis("reconnectDelay"), millis("keepAliveInterval"), flag("pierceNat", true),
+		}
+	case ComponentFile:
+		return []option{
+			{name: "filePath", required: true, check: as[string], allowed: "a string"},
+			// The component checks the range itself, because Fishjam has a separate error for it.
+			{name: "framerate", nullable: true, check: between(math.MinInt32, math.MaxInt), allowed: "a whole number from 1 to 1000"},
+			flag("loop", false),
+		}
+	case ComponentSIP:
+		return []option{{
+			name: "registrarCredentials", required: true, check: as[map[string]any],
+			allowed: "an object with the strings address, username and password", members: registrarFields(),
+		}}
+	case ComponentRecording:
+		return []option{
+			{name: "pathPrefix", nullable: true, check: as[string], allowed: "a string"},
+			s3("credentials"), mode,
+			{name: "format", initial: "msr", check: oneOf("msr", "mp4"), allowed: "'msr' or 'mp4'"},
+		}
+	}
+	return nil
+}
+
+// ComponentOptionNames lists the options of a type of component, each with its fields if it is an
+// object. It is empty for an unknown type.
+func ComponentOptionNames(kind string) map[string][]string {
+	names := map[string][]string{}
+	for _, o := range optionsOf(kind) {
+		names[o.name] = o.members
+	}
+	return names
+}
+
+// ReadComponentOptions validates the options of a component, fills in the defaults and drops unknown
+// fields. It accepts its own result. Its error is an *InputError.
+func ReadComponentOptions(kind string, v any) (map[string]any, error) {
+	given, isObject := v.(map[string]any)
+	if !isObject {
+		return nil, invalid("options", "an object", v)
+	}
+	options := map[string]any{}
+	for _, o := range optionsOf(kind) {
+		v, ok := given[o.name]
+		switch {
+		case !ok && o.required:
+			return nil, &InputError{Fault: FieldMissing, Field: o.name}
+		case !ok:
+			options[o.name] = o.initial
+		case v == nil && o.nullable:
+			options[o.name] = nil
+		default:
+			if options[o.name], ok = o.check(v); !ok {
+				return nil, invalid("options."+o.name, o.allowed, v)
+			}
+		}
+	}
+	if credentials, ok := options["registrarCredentials"].(map[string]any); ok {
+		return options, checkRegistrar(credentials)
+	}
+	return options, nil
+}
+
+func registrarFields() []string { return []string{"address", "username", "password"} }
+
+func checkRegistrar(credentials map[string]any) error {
+	for _, name := range registrarFields() {
+		v, ok := credentials[name]
+		if !ok {
+			return &InputError{Fault: FieldMissing, Field: name}
+		}
+		if _, ok := v.(string); !ok {
+			return invalid("options.registrarCredentials."+name, "a string", v)
+		}
+	}
+	return nil
+}
+
+func asBoolean(v any) (any, bool) { return ReadBoolean(v) }
+
+func as[T any](v any) (any, bool) {
+	t, ok := v.(T)
+	return t, ok
+}
+
+func between(least, most int) func(any) (any, bool) {
+	return func(v any) (any, bool) {
+		n, ok := wholeNumber(v)
+		return n, ok && least <= n && n <= most
+	}
+}
+
+// wholeNumber accepts integers, also as text, and floats without a fraction.
+func wholeNumber(v any) (int, bool) {
+	switch v := v.(type) {
+	case int:
+		return v, true
+	case float64:
+		return int(v), float64(int(v)) == v
+	case string:
+		n, err := strconv.Atoi(v)
+		return n, err == nil
+	case json.Number:
+		if n, ok := wholeNumber(string(v)); ok {
+			return n, true
+		}
+		if f, err := v.Float64(); err == nil {
+			return wholeNumber(f)
+		}
+	}
+	return 0, false
+}
+
+func oneOf(words ...string) func(any) (any, bool) {
+	return func(v any) (any, bool) {
+		for _, word := range words {
+			if v == any(word) {
+				return word, true
+			}
+		}
+		return nil, false
+	}
+}
+
+func s3Credentials(v any) (any, bool) {
+	fields, ok := v.(map[string]any)
+	for _, name := range []string{"accessKeyId", "secretAccessKey", "region", "bucket"} {
+		if _, isString := fields[name].(string); !isString {
+			return nil, false
+		}
+	}
+	for _, name := range []string{"endpoint", "sessionToken"} {
+		_, isString := fields[name].(string)
+		ok = ok && (isString || fields[name] == nil)
+	}
+	return fields, ok
+}
