@@ -65,6 +65,7 @@ func rules() []rule {
 		{"cluster/internal/span", []string{"cluster/internal/outbox", "cluster/internal/replica", "room", "internal/run"}},
 		{"cluster/internal/placement", []string{"room"}},
 		{"cluster/internal/fishjam", []string{"node/...", "room"}},
+		{"cluster/internal/erlangapi", []string{"cluster/internal/fishjam", "node", "node/etf", "room", "internal/run"}},
 		{"cluster/internal/mesh", []string{"cluster/internal/discovery", "node", "internal/run"}},
 		{"cluster", []string{"cluster/internal/...", "node/...", "room", "internal/run", "internal/logx", "internal/actor"}},
 		{"room", []string{"sfu/...", "internal/component", "internal/run", "internal/logx", "internal/actor"}},
@@ -312,6 +313,7 @@ func termFiles() []string {
 	return []string{
 		"node/...", "beam",
 		"cluster/internal/fishjam",             // calls between media servers
+		"cluster/internal/erlangapi",           // calls of applications
 		"cluster/gateway.go",                   // actors behind registered names
 		"cluster/internal/discovery/heartbeat", // packets of libcluster's gossip
 		"http/token",                           // the payload of Phoenix.Token

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
@@ -81,6 +82,7 @@ type Cluster struct {
 	links    *mesh.Links
 	gateway  *Gateway
 	server   *fishjam.Server
+	api      *erlangapi.Server // nil without a real node
 	router   *Router
 	peers    atomic.Pointer[[]PeerStatus]
 	cancel   func() // ends the subscription
@@ -129,6 +131,9 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 			return nil, fmt.Errorf("start cluster: %w", err)
 		}
 		c.cancel = n.Subscribe(c.event)
+	}
+	if opts.Node != nil {
+		c.serveAPI(opts)
 	}
 	return c, nil
 }
@@ -304,6 +309,7 @@ const farewell = 300 * time.Millisecond
 func (c *Cluster) Stop(ctx context.Context) error {
 	c.stopped.Store(true)
 	var err error
+	c.stopAPI(ctx)
 	if c.pubsub != nil {
 		c.pubsub.TellLeaves()
 		c.pubsub.Flush(ctx, farewell)

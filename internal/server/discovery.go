@@ -29,11 +29,7 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 		opts.Routing, opts.Spanning = cluster.RouteTransparent, s.spanning(ctx)
 	}
 	opts.Strategies, opts.Topology = strategies(d, name, s.node != nil && s.node.OnLoopback(), s.log.Slog("cluster"))
-	c, err := cluster.Start(ctx, opts)
-	if err == nil {
-		s.waitForNodes(ctx, name)
-	}
-	return c, err
+	return cluster.Start(ctx, opts)
 }
 
 // waitForNodes is the wait of STATIC at start. Who does not come in time is no

@@ -152,6 +152,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	if s.cluster, err = s.startCluster(ctx, nodeName); err != nil {
 		return err
 	}
+	s.waitForNodes(ctx, nodeName) // other nodes can request tokens meanwhile, and signing needs s.cluster
 	view := clusterView{s.reporter, s}
 	api := httpapi.New(s.reporter.Extend(s.frontend.extend(httpapi.Options{
 		Rooms: s.cluster.Service(), Distribution: s.cluster, Token: string(s.cfg.ServerAPIToken), OldToken: s.oldAPIToken(),

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -247,6 +248,7 @@ func TestProgram(t *testing.T) {
 		}
 		report(t, results)
 	})
+	t.Run("pinnable functions", func(t *testing.T) { checkPinnable(t, caller) })
 	if *pin != "" {
 		s.pin(t, caller, answers, scrapes)
 	}
@@ -267,16 +269,46 @@ func (s *scene) routes(t *testing.T) (answers []string) {
 	return slices.Compact(answers)
 }
 
+// sources are the folders whose strings name what other nodes can call.
+func sources(t *testing.T) (folders []string) {
+	t.Helper()
+	for _, folder := range []string{"cluster", "cluster/internal/erlangapi", "cluster/internal/fishjam", "node", "node/global", "node/pg", "node/pubsub"} {
+		folders = append(folders, filepath.Join(testkit.Root(t), filepath.FromSlash(folder)))
+	}
+	return folders
+}
+
+// checkPinnable fails if the search of make compat-pin misses a function that is pinned or documented.
+func checkPinnable(t *testing.T, caller *node.Node) {
+	found, err := compat.Functions(t.Context(), caller, "p1@localhost", sources(t)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "erlang.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	documented := regexp.MustCompile("(?m)^\\| `Fjord\\.(\\w+)\\((.*?)\\)`").FindAllStringSubmatch(string(page), -1)
+	if len(documented) == 0 {
+		t.Error("docs/erlang.md lists no function of the module Fjord")
+	}
+	want := read(t, "functions.txt")
+	for _, m := range documented {
+		want = append(want, fmt.Sprintf("Elixir.Fjord:%s/%d", m[1], strings.Count(m[2], ",")+1))
+	}
+	for _, name := range want {
+		if !slices.Contains(found, name) {
+			t.Errorf("make compat-pin would not find %s", name)
+		}
+	}
+}
+
 // pin writes what is new.
 func (s *scene) pin(t *testing.T, caller *node.Node, answers, scrapes []string) {
 	t.Helper()
-	root := testkit.Root(t)
 	r := compat.Running{
 		Program: s.run, API: s.p1.API, Token: testkit.Token, Answers: answers, Scrapes: scrapes,
-		Node: caller, Peer: "p1@localhost",
-	}
-	for _, folder := range []string{"cluster", "node", "node/global", "node/pg", "node/pubsub"} {
-		r.Sources = append(r.Sources, filepath.Join(root, filepath.FromSlash(folder)))
+		Node: caller, Peer: "p1@localhost", Sources: sources(t),
 	}
 	all, err := r.Lists(t.Context(), lists)
 	if err == nil {

@@ -355,6 +355,19 @@ func (r *Rooms) Owner(id room.ID) (node string, ok bool) {
 	return "", false
 }
 
+// Disconnected reports whether a room is on a node that has lost its connection, but is not yet
+// declared dead.
+func (r *Rooms) Disconnected(id room.ID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, m := range r.nodes {
+		if m.rooms[id] != nil && !m.linked && !m.dead {
+			return true
+		}
+	}
+	return false
+}
+
 // giveUp ends the rooms of a node that is dead, as far as can be told.
 func (r *Rooms) giveUp(node string, m *member, now time.Time) []Change {
 	changes := r.lose(node, m, now)

@@ -1,0 +1,179 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
+	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/node"
+	"github.com/fjord-media/fjord/room"
+)
+
+// serveAPI lets applications call the module Fjord.
+func (c *Cluster) serveAPI(opts Options) {
+	api := erlangapi.Serve(opts.Node, allRooms{c.router, opts.Signer}, c.group, c.log)
+	c.api = api
+	c.bus.Subscribe(func(n Notification) {
+		if n.Event != nil {
+			api.Notify(n.Event, n.Origin)
+		}
+	})
+}
+
+// stopAPI delivers the last notifications, such as the ends of this node's rooms, to subscribers.
+func (c *Cluster) stopAPI(ctx context.Context) {
+	if c.api != nil {
+		ctx, cancel := context.WithTimeout(ctx, farewell)
+		defer cancel()
+		c.api.Stop(ctx)
+	}
+}
+
+// allRooms reaches a room on any member, regardless of Routing. Routing exists to keep REST as it is in
+// Fishjam, and these calls have no such history.
+type allRooms struct {
+	router *Router
+	signer Signer // nil: none
+}
+
+// roomHost is the rooms of one node: this one's, or a Member.
+type roomHost interface {
+	Get(ctx context.Context, id room.ID) (room.Room, error)
+	Delete(ctx context.Context, id room.ID) error
+	DeletePeer(ctx context.Context, id room.ID, peer string) error
+}
+
+func (a allRooms) Create(ctx context.Context, cfg room.Config) (room.Created, error) {
+	return a.router.Create(ctx, cfg)
+}
+
+func (a allRooms) Get(ctx context.Context, id room.ID) (found room.Room, err error) {
+	err = a.atOwner(ctx, id, func(host roomHost) (err error) {
+		found, err = host.Get(ctx, id)
+		return err
+	})
+	return found, err
+}
+
+func (a allRooms) Delete(ctx context.Context, id room.ID) error {
+	return a.atOwner(ctx, id, func(host roomHost) error { return host.Delete(ctx, id) })
+}
+
+func (a allRooms) DeletePeer(ctx context.Context, id room.ID, peer string) error {
+	return a.atOwner(ctx, id, func(host roomHost) error { return host.DeletePeer(ctx, id, peer) })
+}
+
+func (a allRooms) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (added erlangapi.Admission, err error) {
+	if a.signer == nil {
+		return added, errNoSigner
+	}
+	err = a.atOwner(ctx, id, func(host roomHost) (err error) {
+		if m, remote := host.(*Member); remote {
+			added, err = a.addRemotePeer(ctx, m, id, cfg)
+		} else if added.Peer, err = a.router.local.AddPeer(ctx, id, cfg); err == nil {
+			added.Address, added.Token = a.router.address, a.signer.PeerToken(id, added.Peer.ID)
+		}
+		return err
+	})
+	if address, spans := a.router.spanning.peerAddress(id); spans {
+		added.Address = address
+	}
+	return added, err
+}
+
+// addRemotePeer has the room's node sign the token, because that node may have another key.
+func (a allRooms) addRemotePeer(ctx context.Context, m *Member, id room.ID, cfg room.PeerConfig) (added erlangapi.Admission, err error) {
+	if added.Address = m.Address(ctx); added.Address == "" {
+		return added, fmt.Errorf("no address of %s: %w", m.server.Node, room.ErrUnreachable)
+	}
+	if added.Peer, err = m.AddPeer(ctx, id, cfg); err != nil {
+		return added, err
+	}
+	added.Token, err = m.PeerToken(ctx, id, added.Peer.ID)
+	if errors.Is(err, node.ErrUndef) { // an older release
+		added.Token, err = a.signer.PeerToken(id, added.Peer.ID), nil
+	}
+	return added, err
+}
+
+// atOwner runs do with the node that has a room.
+func (a allRooms) atOwner(ctx context.Context, id room.ID, do func(roomHost) error) error {
+	r := a.router
+	on := func(name string) error {
+		if name == r.self {
+			return do(r.local)
+		}
+		return do(&Member{r.client, r.remote(ctx, name)})
+	}
+	if r.spanning != nil {
+		if name, exists := r.spanning.Owner(ctx, id); exists {
+			return on(name)
+		}
+	}
+	if r.local.Has(id) {
+		return on(r.self)
+	}
+	// Notifications name the owner, but they may lag behind a creation or deletion.
+	if name, known := r.others.Owner(id); known {
+		if err := on(name); !errors.Is(err, room.ErrNotFound) {
+			return err
+		}
+	}
+	name, err := a.search(ctx, id)
+	if err != nil {
+		return err
+	}
+	return on(name)
+}
+
+// search queries all media servers for a room. It returns room.ErrUnreachable instead of
+// room.ErrNotFound if the room may be on a node that does not respond.
+func (a allRooms) search(ctx context.Context, id room.ID) (string, error) {
+	r, now := a.router, time.Now()
+	r.awaitProbes(ctx, func(x *member) bool { return x.available(now) })
+	servers := r.members.list(func(x *member) bool { return x.isServer() && x.available(now) })
+	ctx, cancel := context.WithTimeout(ctx, listLimit)
+	defer cancel()
+	errs := make([]error, len(servers))
+	var g errgroup.Group
+	for i, s := range servers {
+		g.Go(func() error {
+			if errs[i] = a.lookUp(ctx, s.Remote, id); errs[i] == nil {
+				cancel()
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // never fails: errors are in errs
+	failure := room.ErrNotFound
+	for i, err := range errs {
+		switch {
+		case err == nil:
+			return servers[i].Node, nil
+		case errors.Is(err, context.DeadlineExceeded):
+			failure = fmt.Errorf("%s: %w", servers[i].Node, room.ErrUnreachable)
+		}
+	}
+	if r.others.Disconnected(id) {
+		failure = room.ErrUnreachable
+	}
+	return "", fmt.Errorf("find room: %w", failure)
+}
+
+// lookUp returns nil if a server has a room.
+func (a allRooms) lookUp(ctx context.Context, server fishjam.Remote, id room.ID) error {
+	if !server.Fjord {
+		_, err := a.router.client.Get(ctx, server, id)
+		return err
+	}
+	has := a.router.client.Have(ctx, []string{server.Node}, id)[0]
+	if has.Err == nil && !has.Value {
+		return room.ErrNotFound
+	}
+	return has.Err
+}

@@ -1,0 +1,70 @@
+package erlangapi
+
+import (
+	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/node/etf"
+	"github.com/fjord-media/fjord/room"
+)
+
+const keyComponentID = etf.Atom("component_id")
+
+// notificationTerm is {fjord, Type, Map}, or nil for an event that subscribers do not receive.
+func notificationTerm(e room.Event, origin string) etf.Term {
+	kind, details := describe(e)
+	if kind == "" {
+		return nil
+	}
+	return etf.Tuple{etf.Atom("fjord"), kind, append(details, entry(keyRoomID, string(e.Room())), entry("node", atomOrNil(origin)))}
+}
+
+func describe(e room.Event) (kind etf.Atom, details etf.Map) {
+	switch e := e.(type) {
+	case room.RoomCreated:
+		return "room_created", nil
+	case room.RoomDeleted:
+		return "room_deleted", nil
+	case room.RoomCrashed:
+		return "room_crashed", nil
+	case room.PeerAdded:
+		return "peer_added", etf.Map{entry(keyPeerID, e.Peer)}
+	case room.PeerDeleted:
+		return "peer_deleted", etf.Map{entry(keyPeerID, e.Peer)}
+	case room.PeerConnected:
+		return "peer_connected", etf.Map{entry(keyPeerID, e.Peer)}
+	case room.PeerDisconnected:
+		return "peer_disconnected", etf.Map{entry(keyPeerID, e.Peer)}
+	case room.PeerCrashed:
+		return "peer_crashed", etf.Map{entry(keyPeerID, e.Peer), entry("reason", stringOrNil(e.Reason))}
+	case room.PeerMetadataUpdated:
+		return "peer_metadata_updated", etf.Map{entry(keyPeerID, e.Peer), entry("metadata", fishjam.JSONTerm(e.Metadata))}
+	case room.PeerPermissionsUpdated:
+		return "peer_permissions_updated", etf.Map{entry(keyPeerID, e.Peer), entry("permissions", permissionsTerm(e.Permissions))}
+	case room.TrackAdded:
+		return "track_added", trackDetails(e.Endpoint, e.Track)
+	case room.TrackRemoved:
+		return "track_removed", trackDetails(e.Endpoint, e.Track)
+	case room.TrackMetadataUpdated:
+		return "track_metadata_updated", trackDetails(e.Endpoint, e.Track)
+	case room.ComponentCrashed:
+		return "component_crashed", etf.Map{entry(keyComponentID, e.Component)}
+	case room.HLSPlayable:
+		return "hls_playable", etf.Map{entry(keyComponentID, e.Component)}
+	case room.HLSUploaded:
+		return "hls_uploaded", nil
+	case room.HLSUploadCrashed:
+		return "hls_upload_crashed", nil
+	case room.RecordingFinished:
+		return "recording_finished", recordingDetails(e.Recording)
+	case room.RecordingFailed:
+		return "recording_failed", append(recordingDetails(e.Recording), entry("reason", e.Reason), entry("retrying", e.Retrying))
+	}
+	return "", nil
+}
+
+func trackDetails(owner room.Endpoint, t room.Track) etf.Map {
+	return etf.Map{entry(keyPeerID, stringOrNil(owner.Peer)), entry(keyComponentID, stringOrNil(owner.Component)), entry("track", trackTerm(t))}
+}
+
+func recordingDetails(r room.Recording) etf.Map {
+	return etf.Map{entry(keyComponentID, r.Component), entry("type", atomOrNil(r.Type)), entry("location", r.Location), entry("node_address", r.NodeAddress)}
+}

@@ -1,0 +1,150 @@
+// Package erlangapi serves the module Fjord, whose functions Elixir and Erlang applications call with
+// erpc instead of using REST. docs/erlang.md specifies them. Functions, keys and reasons are stable:
+// a release may add some, but never changes or removes one.
+package erlangapi
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/node"
+	"github.com/fjord-media/fjord/node/etf"
+	"github.com/fjord-media/fjord/room"
+)
+
+// Rooms are the rooms of the whole cluster. Every method has a deadline of its own.
+type Rooms interface {
+	Create(ctx context.Context, cfg room.Config) (room.Created, error)
+	Get(ctx context.Context, id room.ID) (room.Room, error)
+	Delete(ctx context.Context, id room.ID) error
+	AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (Admission, error)
+	DeletePeer(ctx context.Context, id room.ID, peer string) error
+}
+
+// Admission is a new peer, with what its client needs to connect.
+type Admission struct {
+	room.AddedPeer
+	Token string
+}
+
+// Server responds to the calls.
+type Server struct {
+	node          *node.Node
+	rooms         Rooms
+	subscriptions *subscriptions
+}
+
+// Serve makes the functions callable. Subscriptions run in group.
+func Serve(n *node.Node, rooms Rooms, group *run.Group, log *slog.Logger) *Server {
+	spawn := func(cb node.Callbacks) (process, error) { return n.Spawn("", cb) }
+	s := &Server{node: n, rooms: rooms, subscriptions: newSubscriptions(spawn, group, log)}
+	for _, f := range []struct {
+		name  string
+		arity int
+		run   func(ctx context.Context, args []etf.Term) (etf.Term, error)
+	}{
+		{"create_room", 1, s.createRoom},
+		{"get_room", 1, s.getRoom},
+		{"delete_room", 1, s.deleteRoom},
+		{"add_peer", 2, s.addPeer},
+		{"delete_peer", 2, s.deletePeer},
+		{"subscribe", 1, s.subscribe},
+		{"unsubscribe", 1, s.unsubscribe},
+	} {
+		n.Handle(fishjam.ModuleAPI, f.name, f.arity, func(ctx context.Context, c node.Caller, args []etf.Term) (etf.Term, error) {
+			value, err := f.run(ctx, args)
+			if err == nil {
+				return etf.Tuple{etf.Atom("ok"), value}, nil
+			}
+			reason := reasonOf(err)
+			if (reason == etf.Term(atomUnreachable) || reason == etf.Term(atomInternal)) && ctx.Err() == nil {
+				log.Warn("call of an application failed", "node", c.Node, "function", f.name, "error", fishjam.Explain(err))
+			}
+			return etf.Tuple{etf.Atom("error"), reason}, nil
+		})
+	}
+	return s
+}
+
+// Notify sends an event of a room on the node origin to all subscribers. It does not block.
+func (s *Server) Notify(e room.Event, origin string) {
+	s.subscriptions.publish(func() etf.Term { return notificationTerm(e, origin) })
+}
+
+// Stop delivers the pending notifications and ends the subscriptions, until ctx is done.
+func (s *Server) Stop(ctx context.Context) {
+	// A response shows that a node has read what was sent before. Stopping our node discards the rest.
+	s.node.Multicall(ctx, s.subscriptions.drain(ctx), "erlang", "node")
+}
+
+func (s *Server) createRoom(ctx context.Context, args []etf.Term) (etf.Term, error) {
+	cfg, err := roomConfig(args[0])
+	if err != nil {
+		return nil, err
+	}
+	created, err := s.rooms.Create(ctx, cfg)
+	return append(roomTerm(created.Room), entry("address", created.Address)), err
+}
+
+func (s *Server) getRoom(ctx context.Context, args []etf.Term) (etf.Term, error) {
+	id, err := idOf(args[0], keyRoomID)
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.rooms.Get(ctx, room.ID(id))
+	return roomTerm(r), err
+}
+
+func (s *Server) deleteRoom(ctx context.Context, args []etf.Term) (etf.Term, error) {
+	id, err := idOf(args[0], keyRoomID)
+	if err != nil {
+		return nil, err
+	}
+	return etf.Map{entry("id", id)}, s.rooms.Delete(ctx, room.ID(id))
+}
+
+// peerSocketPath is the path of the peer websocket below a node's address.
+const peerSocketPath = "/socket/peer/websocket"
+
+func (s *Server) addPeer(ctx context.Context, args []etf.Term) (etf.Term, error) {
+	id, err := idOf(args[0], keyRoomID)
+	if err != nil {
+		return nil, err
+	}
+	cfg, err := peerConfig(args[1])
+	if err != nil {
+		return nil, err
+	}
+	a, err := s.rooms.AddPeer(ctx, room.ID(id), cfg)
+	return append(peerTerm(a.Peer), entry(keyRoomID, id), entry("token", a.Token), entry("peer_websocket_url", a.Address+peerSocketPath)), err
+}
+
+func (s *Server) deletePeer(ctx context.Context, args []etf.Term) (etf.Term, error) {
+	id, err := idOf(args[0], keyRoomID)
+	if err != nil {
+		return nil, err
+	}
+	peer, err := idOf(args[1], keyPeerID)
+	if err != nil {
+		return nil, err
+	}
+	return etf.Map{entry("id", peer), entry(keyRoomID, id)}, s.rooms.DeletePeer(ctx, room.ID(id), peer)
+}
+
+func (s *Server) subscribe(_ context.Context, args []etf.Term) (etf.Term, error) {
+	pid, ok := args[0].(etf.Pid)
+	if !ok || string(pid.Node) == s.node.Name() {
+		return nil, invalid("pid", "the pid of the receiving process")
+	}
+	return s.subscriptions.add(pid)
+}
+
+func (s *Server) unsubscribe(_ context.Context, args []etf.Term) (etf.Term, error) {
+	pid, ok := args[0].(etf.Pid)
+	if !ok {
+		return nil, invalid("pid", "the pid of the receiving process")
+	}
+	return s.subscriptions.remove(pid)
+}
