@@ -17,11 +17,12 @@ import (
 // material is what the files held when they were read.
 type material struct {
 	own         tls.Certificate
-	authorities *x509.CertPool // nil when there is no such file
+	client      tls.Certificate // for connections that we open; own unless one is configured
+	authorities *x509.CertPool  // nil when there is no such file
 }
 
 // stamp tells one state of the files from another.
-type stamp [3]struct {
+type stamp [5]struct {
 	modified time.Time
 	size     int64
 }
@@ -39,7 +40,9 @@ type certificates struct {
 func loadCertificates(o TLSOptions, log *slog.Logger) (*certificates, error) {
 	c := &certificates{options: o, log: log, seen: stampOf(o)}
 	var err error
-	c.good, err = c.read()
+	if c.good, err = c.read(); err == nil {
+		c.warnOfRoles()
+	}
 	return c, err
 }
 
@@ -60,22 +63,23 @@ func (c *certificates) current() *material {
 	}
 	c.log.Info("TLS certificates read again", "certificate", c.options.CertFile, "serial", serialOf(m), "until", m.own.Leaf.NotAfter)
 	c.good = m
+	c.warnOfRoles()
 	return m
 }
 
 func serialOf(m *material) string { return m.own.Leaf.SerialNumber.String() }
 
 func (c *certificates) read() (*material, error) {
-	own, err := readPair(c.options.CertFile, c.options.KeyFile)
+	own, err := readIdentity(c.options.CertFile, c.options.KeyFile)
 	if err != nil {
-		return nil, fmt.Errorf("certificate %s and key %s: %w", c.options.CertFile, c.options.KeyFile, err)
+		return nil, err
 	}
-	if own.Leaf == nil { // GODEBUG=x509keypairleaf=0
-		if own.Leaf, err = x509.ParseCertificate(own.Certificate[0]); err != nil {
-			return nil, fmt.Errorf("certificate %s: %w", c.options.CertFile, err)
+	m := &material{own: own, client: own}
+	if c.options.ClientCertFile != "" {
+		if m.client, err = readIdentity(c.options.ClientCertFile, c.options.ClientKeyFile); err != nil {
+			return nil, fmt.Errorf("client %w", err)
 		}
 	}
-	m := &material{own: own}
 	if c.options.CACertFile == "" {
 		return m, nil
 	}
@@ -87,6 +91,20 @@ func (c *certificates) read() (*material, error) {
 		return nil, fmt.Errorf("authorities' certificates %s: %w", c.options.CACertFile, err)
 	}
 	return m, nil
+}
+
+// readIdentity reads a certificate chain with its key, and parses the leaf.
+func readIdentity(certFile, keyFile string) (tls.Certificate, error) {
+	pair, err := readPair(certFile, keyFile)
+	if err != nil {
+		return pair, fmt.Errorf("certificate %s and key %s: %w", certFile, keyFile, err)
+	}
+	if pair.Leaf == nil { // GODEBUG=x509keypairleaf=0
+		if pair.Leaf, err = x509.ParseCertificate(pair.Certificate[0]); err != nil {
+			return pair, fmt.Errorf("certificate %s: %w", certFile, err)
+		}
+	}
+	return pair, nil
 }
 
 // pemBoundary is the first or the last line of a PEM block. Go overlooks a block whose
@@ -135,7 +153,7 @@ func poolOf(data []byte) (*x509.CertPool, error) {
 // stampOf looks at the files; a missing one has the zero stamp.
 func stampOf(o TLSOptions) stamp {
 	var s stamp
-	for i, path := range []string{o.CertFile, o.KeyFile, o.CACertFile} {
+	for i, path := range []string{o.CertFile, o.KeyFile, o.CACertFile, o.ClientCertFile, o.ClientKeyFile} {
 		if info, err := os.Stat(path); err == nil {
 			s[i].modified, s[i].size = info.ModTime(), info.Size()
 		}

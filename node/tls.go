@@ -40,6 +40,10 @@ type TLSOptions struct {
 	KeyFile    string // its private key
 	CACertFile string // the authorities' certificates; needed unless Verify is none
 	Verify     string // peer (default), chain or none
+	// ClientCertFile and ClientKeyFile replace CertFile and KeyFile on connections that this
+	// node opens, as the client section of an ssl_dist_optfile does. Set both or neither.
+	ClientCertFile string
+	ClientKeyFile  string
 }
 
 func (o *TLSOptions) check() error {
@@ -57,6 +61,9 @@ func (o *TLSOptions) check() error {
 	}
 	if o.CertFile == "" || o.KeyFile == "" {
 		return errors.New("TLS needs CertFile and KeyFile")
+	}
+	if (o.ClientCertFile == "") != (o.ClientKeyFile == "") {
+		return errors.New("a TLS client certificate needs both ClientCertFile and ClientKeyFile")
 	}
 	return nil
 }
@@ -101,7 +108,7 @@ func (s *security) dial(ctx context.Context, conn net.Conn, host string) (net.Co
 	config := s.common(now)
 	config.ServerName = host
 	config.Renegotiation = tls.RenegotiateFreelyAsClient // OTP does after many records of TLS 1.2
-	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &now.own, nil }
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &now.client, nil }
 	config.InsecureSkipVerify = true // VerifyConnection does it: crypto/tls cannot leave out the name
 	if s.verify != VerifyNone {
 		config.VerifyConnection = func(state tls.ConnectionState) error { return s.verifyDialled(state, now.authorities, host) }
