@@ -82,6 +82,7 @@
 //
 // Options.EPMD with EPMDOff does without the port mapper: all nodes listen on one
 // port. Options.Hidden makes a hidden node, which is not in nodes() of others.
+// With Options.Mesh, such nodes still share pg and PubSub among themselves.
 // Options.NameFrom asks another node for a name, as erl -sname undefined does;
 // such nodes are given names, too. Options.Allow keeps nodes out that know the
 // cookie.

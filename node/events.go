@@ -15,12 +15,16 @@ const eventWait = time.Second
 
 // NodeEvent tells of a link that came or went.
 type NodeEvent struct {
-	Node     string
-	Up       bool
-	Dialled  bool   // Up: we dialled
-	Hidden   bool   // the peer, or this node, is a hidden node
-	Reason   error  // !Up: why; see ReasonOf
-	Creation uint32 // of the peer, which is another after each of its starts; 0: not known
+	Node    string
+	Up      bool
+	Dialled bool // Up: we dialled
+	Hidden  bool // the peer, or this node, is a hidden node
+	Mesh    bool // both nodes have Options.Mesh
+	// PeerHidden is set with Up if the peer dialled us as a hidden node, as tools do. A BEAM
+	// node that a hidden node dials does not reveal whether it is hidden itself.
+	PeerHidden bool
+	Reason     error  // !Up: why; see ReasonOf
+	Creation   uint32 // of the peer, which is another after each of its starts; 0: not known
 	// Link tells a link from all others of this node, those to the same node
 	// included. It is never 0.
 	Link uint64

@@ -220,6 +220,9 @@ func (n *Node) local() dist.Local {
 	if n.opts.Hidden {
 		flags = dist.HiddenFlags
 	}
+	if n.opts.Mesh {
+		flags |= dist.Mesh
+	}
 	return dist.Local{
 		Name: n.opts.Name, Creation: n.ids.creation, Flags: flags, Cookie: n.opts.Cookie, OldCookie: n.opts.OldCookie,
 		Wide: n.tls != nil, Challenges: &n.challenges,

@@ -43,7 +43,10 @@ type Options struct {
 	OldCookie string
 	// Hidden makes a hidden node, as erl -hidden: it is not in nodes() of others,
 	// nor they in its Nodes, and nobody dials it because another node knows it.
-	Hidden      bool
+	Hidden bool
+	// Mesh makes this node a member for other nodes that set it, even if either is Hidden:
+	// see Node.Members. BEAM nodes ignore it, and it does not change Nodes or package global.
+	Mesh        bool
 	ListenIP    string        // "" = all addresses, or loopback when the host part of Name resolves to loopback
 	MinPort     int           // first port to try for the distribution; 0 = any free one
 	MaxPort     int           // last port to try; 0 = MinPort

@@ -68,6 +68,10 @@ func (n *Node) nodesOf(kind etf.Term) (etf.Term, error) {
 		return atoms(n.ConnectedNodes()), nil
 	case etf.Term(etf.Atom("this")):
 		return etf.List{n.ids.node}, nil
+	case etf.Term(etf.Atom("members")):
+		if n.opts.Mesh {
+			return atoms(n.Members()), nil
+		}
 	}
 	return nil, Error(atomBadarg)
 }

@@ -45,6 +45,10 @@ const (
 	NativeRecords      Flags = 1 << 38 // OTP 29
 )
 
+// Mesh is Fjord's own capability: two nodes that both offer it cluster with each other even
+// without Published. OTP assigns its bits upwards from 38, and ignores those it does not know.
+const Mesh Flags = 1 << 58
+
 // Mandatory25 is what Mandatory25Digest stands for.
 const Mandatory25 = ExtendedReferences | FunTags | NewFunTags | ExtendedPidsPorts |
 	ExportPtrTag | BitBinaries | NewFloats | UTF8Atoms | MapTag | BigCreation | Handshake23
@@ -67,7 +71,7 @@ var flagNames = [64]string{
 	17: "MAP_TAG", 18: "BIG_CREATION", 19: "SEND_SENDER", 20: "BIG_SEQTRACE_LABELS",
 	22: "EXIT_PAYLOAD", 23: "FRAGMENTS", 24: "HANDSHAKE_23", 25: "UNLINK_ID",
 	26: "MANDATORY_25_DIGEST", 32: "SPAWN", 33: "NAME_ME", 34: "V4_NC", 35: "ALIAS",
-	36: "LOCAL_EXT", 37: "ALTACT_SIG", 38: "NATIVE_RECORDS",
+	36: "LOCAL_EXT", 37: "ALTACT_SIG", 38: "NATIVE_RECORDS", 58: "FJORD_MESH",
 }
 
 // Has says whether all bits of g are in f.

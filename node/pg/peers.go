@@ -33,9 +33,9 @@ type peer struct {
 }
 
 // onNode greets the scope of a node that has connected. Hidden nodes have no
-// part in pg.
+// part in pg, unless both sides have node.Options.Mesh.
 func (s *Scope) onNode(e node.NodeEvent) {
-	if !e.Up || e.Hidden || s.node.Hidden() {
+	if !e.Up || !e.Member() {
 		return
 	}
 	s.mu.Lock()
