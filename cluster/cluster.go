@@ -29,6 +29,8 @@ type Options struct {
 	// Children go into the supervisor tree beside the rooms.
 	Children   []actor.Child
 	Strategies []Strategy
+	// NoConnectAll is erl -connect_all false: only the Strategies name nodes to connect to.
+	NoConnectAll bool
 	// Topology is the word in the log lines about links: TopologyNodesList or
 	// TopologyDNS.
 	Topology string
@@ -72,6 +74,7 @@ type Cluster struct {
 	bus     *Bus
 	metrics func() map[string]any
 	reportDemand
+	visibility
 	others   *otherRooms
 	spanning *spanning // nil: a room is on one node
 	webhooks *failover.Webhooks
@@ -159,7 +162,7 @@ func (c *Cluster) Failed() <-chan error { return c.failed }
 // distribute makes what a standalone node does not have: the way to other nodes' rooms,
 // and the answers to their calls.
 func (c *Cluster) distribute(opts Options) (err error) {
-	c.links = mesh.NewLinks(c.log, opts.Topology)
+	c.links, c.visibility = mesh.NewLinks(c.log, opts.Topology), visibilityOf(opts)
 	c.gateway = newGateway(c.node, c.system, c.log)
 	c.webhooks = failover.NewWebhooks(opts.Orphan)
 	c.others = &otherRooms{Rooms: failover.New(opts.Grace), bus: c.bus, after: c.afterChange}
@@ -176,7 +179,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	}, c.gateway.anyPid, c.log)
 	var out outward
 	if opts.Node != nil {
-		if c.pubsub, err = fishjam.StartPubSub(opts.Node, c.router.members.allMaybeFjord, c.log); err != nil {
+		if c.pubsub, err = fishjam.StartPubSub(opts.Node, !opts.NoConnectAll, c.router.members.allMaybeFjord, c.log); err != nil {
 			return err
 		}
 		out = outgoing{c.pubsub, &c.reportDemand}

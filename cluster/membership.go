@@ -29,11 +29,13 @@ func (a *membershipActor) Init(self *actor.Self) error {
 			}
 			return err
 		},
-		Neighbours: c.router.neighboursOf,
+		Neighbours: c.neighboursOf,
 		Post:       func(msg any) { _ = c.system.Send(pid, msg) }, // a successor starts from the targets
 		Run:        c.group.Go,
 		Random:     rand.Float64,
 		Status:     &c.peers,
+
+		HiddenFromBEAM: c.hiddenFromBEAM, NoConnectAll: c.noConnectAll,
 	})
 	a.r.Start()
 	return nil
@@ -57,9 +59,11 @@ func (c *Cluster) event(ev node.NodeEvent) {
 	c.router.balancer.Reset(ev.Node)
 	// A lost message does no harm: a new actor reads links.
 	if ev.Up {
-		if !ev.Hidden {
+		if ev.Member() {
 			c.router.members.up(ev.Node)
 			c.others.change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Up(ev.Node, ev.Creation, now) })
+		} else if c.hidden {
+			c.identifyNonMember(ev)
 		}
 		c.spanning.link(ev)
 		_ = c.system.SendName(membershipName, mesh.LinkUp{Node: ev.Node})

@@ -10,16 +10,14 @@ import (
 	"github.com/fjord-media/fjord/node"
 )
 
-// neighboursOf asks a linked node whom it knows (erlang:nodes/0, which every BEAM and
-// every Fjord node answers) and, when that is not known yet, what it is.
-func (r *Router) neighboursOf(ctx context.Context, name string) ([]string, error) {
+// startProbe finds out in the background what a member is, unless that is known.
+func (r *Router) startProbe(name string) {
 	if r.members.needsProbe(name, time.Now()) {
 		r.group.Go("probe", func(ctx context.Context) error {
 			r.find(ctx, name)
 			return nil
 		})
 	}
-	return r.client.Nodes(ctx, name)
 }
 
 // find probes a node, and when it is not known to be a media server then, once
@@ -39,6 +37,7 @@ func (r *Router) find(ctx context.Context, name string) {
 			return
 		}
 	}
+	r.warnIfApplication(name)
 }
 
 // awaitProbes probes the chosen members that are not identified yet, and waits for findLimit

@@ -18,6 +18,9 @@ type NodeReport struct {
 	Usage *room.Usage
 	// Refusing says that the node takes no new rooms: it drains or is full.
 	Refusing bool
+	// HiddenServer is "fjord" or the dialect of a media server that shares no rooms with this
+	// node because their connection is hidden. Only a hidden node finds that out.
+	HiddenServer string
 }
 
 // Report lists all known nodes, linked or not, by name. With ask the members are
@@ -44,7 +47,9 @@ func (c *Cluster) Report(ctx context.Context, ask bool) []NodeReport {
 		find(m.Node).MemberStatus = m
 	}
 	for name, link := range c.links.All() {
-		if r := find(name); r.State != Up { // the reconciler is about to learn of it
+		r := find(name)
+		r.HiddenServer = link.Server
+		if r.State != Up { // the reconciler is about to learn of it
 			r.State, r.Since, r.Dialled, r.Hidden = Up, link.Since, link.Dialled, link.Hidden
 		}
 	}

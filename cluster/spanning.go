@@ -108,7 +108,7 @@ func (s *spanning) includes(name string) bool {
 // link takes what the node tells of a link.
 func (s *spanning) link(ev node.NodeEvent) {
 	switch {
-	case s == nil || ev.Hidden:
+	case s == nil || !ev.Member():
 	case ev.Up:
 		if known, _ := s.nodes.Load(ev.Node); known != any(ev.Creation) {
 			s.nodes.CompareAndDelete(ev.Node, known) // it may have been started with other settings

@@ -62,6 +62,8 @@ type Dist struct {
 	NetTickTime time.Duration // whole seconds, ≥ 1 s
 
 	Hidden         bool          // a hidden node
+	HiddenFromBEAM bool          // a hidden node that still clusters with Fjord nodes; overrides Hidden
+	NoConnectAll   bool          // FJ_DIST_CONNECT_ALL is false
 	Allow          DistAllow     // which nodes may link up
 	TLS            DistTLS       // zero: no encryption
 	ConnectTimeout time.Duration // of one attempt to link up, > 0
@@ -79,12 +81,18 @@ func (d Dist) NamedByAddress() bool {
 	return (d.Uses(StrategyDNS) || d.Uses(StrategyKubernetes)) && !d.SRVHosts
 }
 
+// Observer reports whether the node is hidden from Fjord nodes too, and so shares no rooms.
+func (d Dist) Observer() bool { return d.Hidden && !d.HiddenFromBEAM }
+
 // DistTLS is distribution over TLS (Erlang's inet_tls).
 type DistTLS struct {
 	CertPath   string // PEM chain of this node; empty: no TLS
 	KeyPath    string // PEM private key; set exactly when CertPath is
 	CACertPath string // PEM certificates of the authorities; empty only with VerifyNone
 	Verify     string // VerifyPeer, VerifyChain or VerifyNone; empty without TLS
+
+	ClientCertPath string // PEM chain for connections that this node opens; empty: CertPath
+	ClientKeyPath  string // PEM private key; set exactly when ClientCertPath is
 }
 
 // Used reports whether links are encrypted.

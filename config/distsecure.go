@@ -18,9 +18,22 @@ func secureVariables() []Variable {
 		{
 			Name: "FJ_DIST_HIDDEN", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
 			Doc: "Be a hidden node, as with `erl -hidden`: connect only to the configured nodes, stay out of their `nodes()`, take no part in `global`. " +
-				"For observers: Fishjam nodes place no rooms on it.",
+				"For observers: it shares no rooms with any node.",
 			read: whenDist(boolean("FJ_DIST_HIDDEN", func(c *Config) *bool { return &c.Dist.Hidden })),
 			show: func(c Config) string { return strconv.FormatBool(c.Dist.Hidden) },
+		},
+		{
+			Name: "FJ_DIST_HIDDEN_FROM_BEAM", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Doc: "Be a hidden node for BEAM nodes, but form a full cluster with other Fjord nodes. Set it when you " +
+				"[join an application's cluster](cluster.md#hiding-from-an-application). Overrides `FJ_DIST_HIDDEN`.",
+			read: whenDist(boolean("FJ_DIST_HIDDEN_FROM_BEAM", func(c *Config) *bool { return &c.Dist.HiddenFromBEAM })),
+			show: func(c Config) string { return strconv.FormatBool(c.Dist.HiddenFromBEAM) },
+		},
+		{
+			Name: "FJ_DIST_CONNECT_ALL", Ancestor: noAncestor, Type: "boolean", Default: "true", Boolean: true,
+			Doc:  "`false` is `erl -connect_all false`: connect only to the nodes that discovery lists, and take no part in `global`.",
+			read: whenDist(readConnectAll),
+			show: func(c Config) string { return strconv.FormatBool(!c.Dist.NoConnectAll) },
 		},
 		{
 			Name: "FJ_DIST_ALLOW", Ancestor: noAncestor, Type: "networks and regular expressions separated by spaces or commas", Default: "unset: all",
@@ -33,6 +46,9 @@ func secureVariables() []Variable {
 			"all nodes of a cluster do, or none. Certificates are read again when their files change, without a restart.",
 			func(c *Config) *string { return &c.Dist.TLS.CertPath }),
 		path("FJ_DIST_TLS_KEY", "PEM private key of `FJ_DIST_TLS_CERT`.", func(c *Config) *string { return &c.Dist.TLS.KeyPath }),
+		path("FJ_DIST_TLS_CLIENT_CERT", "PEM certificate chain for connections that this node opens, if `FJ_DIST_TLS_CERT` is for servers only.",
+			func(c *Config) *string { return &c.Dist.TLS.ClientCertPath }),
+		path("FJ_DIST_TLS_CLIENT_KEY", "PEM private key of `FJ_DIST_TLS_CLIENT_CERT`.", func(c *Config) *string { return &c.Dist.TLS.ClientKeyPath }),
 		path("FJ_DIST_TLS_CACERT", "PEM certificates of the authorities that sign the nodes' certificates.", func(c *Config) *string { return &c.Dist.TLS.CACertPath }),
 		{
 			Name: "FJ_DIST_TLS_VERIFY", Ancestor: noAncestor, Type: "peer, chain or none", Default: "peer",
@@ -42,6 +58,13 @@ func secureVariables() []Variable {
 			show: func(c Config) string { return c.Dist.TLS.Verify },
 		},
 	}
+}
+
+// readConnectAll stores the negation, so that the zero Dist has the default.
+func readConnectAll(r *reader, v value) {
+	all := true
+	boolean("FJ_DIST_CONNECT_ALL", func(*Config) *bool { return &all })(r, v)
+	r.c.Dist.NoConnectAll = !all
 }
 
 func readTLSVerify(r *reader, v value) {
@@ -62,7 +85,7 @@ func finishDistTLS(r *reader) {
 	cert, key, ca := r.seen[certName], r.seen[keyName], r.seen[caName]
 	t := &r.c.Dist.TLS
 	if cert.text == "" && key.text == "" {
-		for _, name := range []string{caName, "FJ_DIST_TLS_VERIFY"} {
+		for _, name := range []string{caName, "FJ_DIST_TLS_VERIFY", "FJ_DIST_TLS_CLIENT_CERT", "FJ_DIST_TLS_CLIENT_KEY"} {
 			if r.seen[name].text != "" {
 				r.problem(r.nameOf(name), fmt.Sprintf("%s has been set but FJ_DIST_TLS_CERT and FJ_DIST_TLS_KEY remain unset.", name),
 					"set FJ_DIST_TLS_CERT and FJ_DIST_TLS_KEY, or unset %s", r.nameOf(name))
@@ -71,19 +94,24 @@ func finishDistTLS(r *reader) {
 		*t = DistTLS{}
 		return
 	}
-	if cert.text == "" || key.text == "" {
-		missing, present := certName, keyName
-		if key.text == "" {
-			missing, present = keyName, certName
-		}
-		r.problem(r.nameOf(missing), fmt.Sprintf("%s has been set but %s remains unset", present, missing), "set both or neither")
-	} else {
-		r.keyPair(cert, key)
-	}
+	r.optionalKeyPair(certName, keyName)
+	r.optionalKeyPair("FJ_DIST_TLS_CLIENT_CERT", "FJ_DIST_TLS_CLIENT_KEY")
 	if t.Verify == "" {
 		t.Verify = VerifyPeer
 	}
 	r.authorities(ca)
+}
+
+// optionalKeyPair checks that two variables name a certificate and its key, or are both empty.
+func (r *reader) optionalKeyPair(certName, keyName string) {
+	switch cert, key := r.seen[certName], r.seen[keyName]; {
+	case cert.text != "" && key.text != "":
+		r.keyPair(cert, key)
+	case cert.text != "":
+		r.problem(r.nameOf(keyName), fmt.Sprintf("%s has been set but %s remains unset", certName, keyName), "set both or neither")
+	case key.text != "":
+		r.problem(r.nameOf(certName), fmt.Sprintf("%s has been set but %s remains unset", keyName, certName), "set both or neither")
+	}
 }
 
 // authorities checks the file of certificates others are verified with.

@@ -73,6 +73,10 @@ func TestDistTLSFiles(t *testing.T) {
 		{but(env{"FJ_DIST_TLS_KEY": "/other"}), "FJ_DIST_TLS_CERT: Certificate and private key cannot be used: tls: private key does not match public key."},
 		{but(env{"FJ_DIST_TLS_KEY": "/none"}), "FJ_DIST_TLS_KEY: The private key cannot be read: open /none: file does not exist."},
 		{but(env{"FJ_DIST_TLS_KEY": ""}), "FJ_DIST_TLS_KEY: FJ_DIST_TLS_CERT has been set but FJ_DIST_TLS_KEY remains unset"},
+		{but(env{"FJ_DIST_TLS_CLIENT_CERT": "/cert", "FJ_DIST_TLS_CLIENT_KEY": "/key"}), ""},
+		{but(env{"FJ_DIST_TLS_CLIENT_CERT": "/cert"}), "FJ_DIST_TLS_CLIENT_KEY: FJ_DIST_TLS_CLIENT_CERT has been set but FJ_DIST_TLS_CLIENT_KEY remains unset"},
+		{but(env{"FJ_DIST_TLS_CLIENT_CERT": "/cert", "FJ_DIST_TLS_CLIENT_KEY": "/other"}), "FJ_DIST_TLS_CLIENT_CERT: Certificate and private key cannot be used"},
+		{on(env{"FJ_DIST_TLS_CLIENT_CERT": "/cert"}), "FJ_DIST_TLS_CLIENT_CERT: FJ_DIST_TLS_CLIENT_CERT has been set but FJ_DIST_TLS_CERT and FJ_DIST_TLS_KEY remain unset."},
 		{but(env{"FJ_DIST_TLS_VERIFY": "yes"}), "FJ_DIST_TLS_VERIFY: Expected peer, chain or none, got: yes"},
 		{on(env{"FJ_DIST_TLS_CACERT": "/cert"}), "FJ_DIST_TLS_CACERT: FJ_DIST_TLS_CACERT has been set but FJ_DIST_TLS_CERT and FJ_DIST_TLS_KEY remain unset."},
 	} {
@@ -86,6 +90,16 @@ func TestDistTLSFiles(t *testing.T) {
 		if err == nil || !strings.HasPrefix(err.Error(), tc.want) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%v:\n got %v\nwant %s", tc.env, err, tc.want)
 		}
+	}
+}
+
+func TestVisibility(t *testing.T) {
+	if d := mustLoad(t, on(env{"FJ_DIST_HIDDEN": "true", "FJ_DIST_CONNECT_ALL": "true"})).Dist; !d.Observer() || d.NoConnectAll {
+		t.Errorf("%+v", d)
+	}
+	d := mustLoad(t, on(env{"FJ_DIST_HIDDEN": "true", "FJ_DIST_HIDDEN_FROM_BEAM": "True", "FJ_DIST_CONNECT_ALL": "FALSE"})).Dist
+	if d.Observer() || !d.HiddenFromBEAM || !d.NoConnectAll {
+		t.Errorf("%+v", d)
 	}
 }
 

@@ -72,6 +72,8 @@ func kindOf(n cluster.NodeReport) string {
 		return "fjord"
 	case n.Server:
 		return n.Dialect
+	case n.HiddenServer != "":
+		return n.HiddenServer
 	case n.State == cluster.Up && (n.Hidden || n.NoServer):
 		return "other"
 	}

@@ -66,6 +66,7 @@ func certificateProblems(_ context.Context, s *Reporter) (list []overview.Proble
 	files := []struct{ variable, path string }{
 		{"FJ_SSL_CERT_PATH", s.in.Config.SSLCertPath}, {"FJ_WEBRTC_TURN_TLS_CERT_PATH", s.in.Config.WebRTC.TurnTLSCertPath},
 		{"FJ_DIST_TLS_CERT", s.in.Config.Dist.TLS.CertPath}, {"FJ_DIST_TLS_CACERT", s.in.Config.Dist.TLS.CACertPath},
+		{"FJ_DIST_TLS_CLIENT_CERT", s.in.Config.Dist.TLS.ClientCertPath},
 	}
 	seen := map[string]bool{"": true}
 	for _, f := range files {
@@ -77,6 +78,21 @@ func certificateProblems(_ context.Context, s *Reporter) (list []overview.Proble
 		if leaf, err := x509.ParseCertificate(encoded); err == nil {
 			list = append(list, ending(f.variable, f.path, leaf, time.Now())...)
 		}
+	}
+	return list
+}
+
+// roleProblems are distribution certificates that are not valid for their TLS role.
+func roleProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
+	if s.in.Node == nil {
+		return nil
+	}
+	for _, m := range s.in.Node.RoleMismatches() {
+		fix := "Set FJ_DIST_TLS_CERT and FJ_DIST_TLS_KEY to a server certificate and its key."
+		if m.Client {
+			fix = "Set FJ_DIST_TLS_CLIENT_CERT and FJ_DIST_TLS_CLIENT_KEY to a client certificate and its key."
+		}
+		list = append(list, overview.Problem{Severity: overview.SeverityWarning, Kind: overview.KindCertificate, Text: capital(m.String()) + ".", Fix: fix})
 	}
 	return list
 }

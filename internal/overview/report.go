@@ -113,6 +113,8 @@ const (
 	KindConfiguration = "configuration"
 	KindUpload        = "upload"
 	KindOldSecret     = "old_secret"
+	KindVisible       = "visible"
+	KindHidden        = "hidden"
 )
 
 // Node is one node of the cluster. Numbers that are not known are nil.

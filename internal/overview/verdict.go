@@ -65,6 +65,9 @@ func Verb(n int, one, more string) string {
 // maxNames is how many names a sentence has.
 const maxNames = 3
 
+// List joins names for a sentence, and shortens a long list.
+func List(names []string) string { return list(names) }
+
 // list joins names for a sentence.
 func list(names []string) string {
 	names = slices.Clone(names)

@@ -15,7 +15,7 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 	opts := cluster.Options{
 		Node: s.node, System: s.system, Local: s.rooms, Rooms: &spec, Bus: s.bus, Orphan: s.frontend.sendLostRoom, Signer: s.frontend, Questions: s.questions(),
 		Metrics: s.frontend.report, Listening: s.frontend.sockets.Reported, Address: s.cfg.Host, Version: s.version, Keys: s.frontend.tokens.Marks(),
-		UsageLimit: d.RPCTimeout, Grace: d.GracePeriod,
+		UsageLimit: d.RPCTimeout, Grace: d.GracePeriod, NoConnectAll: d.NoConnectAll,
 		PlainRule: s.cfg.RoomPlacement == config.PlacementPlain,
 		Limits:    cluster.Limits{Rooms: s.cfg.MaxRooms, ForwardedTracks: s.cfg.MaxForwardedTracks},
 		Logger:    s.log.Slog("cluster"),

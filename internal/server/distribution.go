@@ -46,7 +46,8 @@ func startNode(ctx context.Context, cfg config.Config, name string, log *logx.Lo
 		Name: name, LongNames: d.LongNames, Cookie: string(d.Cookie), OldCookie: string(d.OldCookie),
 		ListenIP: d.ListenIP, MinPort: d.MinPort, MaxPort: d.MaxPort, NetTickTime: d.NetTickTime, MaxRTO: maxRTO(cfg),
 		EPMD: d.EPMD, EPMDPort: d.EPMDPort, EPMDAddress: d.EPMDAddress, PeerPort: d.PeerPort,
-		SetupTime: d.ConnectTimeout, Hidden: d.Hidden, TLS: DistTLS(d), Allow: distAllow(d), Logger: log.Slog("node"),
+		SetupTime: d.ConnectTimeout, Hidden: d.Hidden || d.HiddenFromBEAM, Mesh: !d.Observer(),
+		TLS: DistTLS(d), Allow: distAllow(d), Logger: log.Slog("node"),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("Couldn't start Fjord node, reason: %w", err) // the original's text
@@ -54,6 +55,9 @@ func startNode(ctx context.Context, cfg config.Config, name string, log *logx.Lo
 	warnOfCookie(d, n, log.Slog("node"))
 	diagnostics.WarnOfEPMD(ctx, d, n, log.Slog("node"))
 	warnOfAddress(d, n, log.Slog("node"))
+	if d.Observer() {
+		log.Slog("node").Warn(diagnostics.ObserverWarning)
+	}
 	return n, nil
 }
 
@@ -62,7 +66,10 @@ func DistTLS(d config.Dist) *node.TLSOptions {
 	if !d.TLS.Used() {
 		return nil
 	}
-	return &node.TLSOptions{CertFile: d.TLS.CertPath, KeyFile: d.TLS.KeyPath, CACertFile: d.TLS.CACertPath, Verify: d.TLS.Verify}
+	return &node.TLSOptions{
+		CertFile: d.TLS.CertPath, KeyFile: d.TLS.KeyPath, CACertFile: d.TLS.CACertPath, Verify: d.TLS.Verify,
+		ClientCertFile: d.TLS.ClientCertPath, ClientKeyFile: d.TLS.ClientKeyPath,
+	}
 }
 
 // distAllow says which nodes may link up; nil: all.

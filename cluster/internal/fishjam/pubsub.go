@@ -63,15 +63,16 @@ type PubSub struct {
 }
 
 // StartPubSub starts them; global is left out on a hidden node, which has no
-// part in it. fjords lists the linked Fjord nodes. What other nodes send comes after Listen.
-func StartPubSub(n *node.Node, fjords func() []string, log *slog.Logger) (s *PubSub, err error) {
+// part in it, and without connectAll, because it connects all nodes.
+// fjords lists the connected Fjord nodes. What other nodes send comes after Listen.
+func StartPubSub(n *node.Node, connectAll bool, fjords func() []string, log *slog.Logger) (s *PubSub, err error) {
 	s = &PubSub{node: n, log: log, fjords: fjords}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.Stop(context.Background()))
 		}
 	}()
-	if !n.Hidden() {
+	if connectAll && !n.Hidden() {
 		if s.global, err = global.Start(n, global.Options{Logger: log.With("part", "global")}); err != nil {
 			return s, err
 		}
@@ -296,7 +297,7 @@ func (s *PubSub) Flush(ctx context.Context, patience time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	// An answer of each node shows that what was sent before has arrived.
-	s.node.Multicall(ctx, s.node.Nodes(), "erlang", "nodes")
+	s.node.Multicall(ctx, s.node.Members(), "erlang", "nodes")
 }
 
 // Stop ends what was started.

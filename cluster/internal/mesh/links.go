@@ -22,10 +22,16 @@ type Links struct {
 
 // Link is one that is up.
 type Link struct {
-	Dialled, Hidden bool
-	Leaving         bool // the other node has said so
-	Since           time.Time
-	creation        uint32 // of the other node
+	Dialled bool
+	// Hidden is true unless the node is one of node.Node.Members, which hidden Fjord nodes can be.
+	Hidden           bool
+	Mesh, PeerHidden bool   // as in node.NodeEvent
+	ID               uint64 // node.NodeEvent.Link
+	// Server is the kind of a media server that shares no rooms because the link is Hidden.
+	Server   string
+	Leaving  bool // the other node has said so
+	Since    time.Time
+	creation uint32 // of the other node
 }
 
 // NewLinks makes an empty set. Its log lines name a topology, as libcluster's do.
@@ -42,7 +48,7 @@ func (l *Links) Note(ev node.NodeEvent) bool {
 	switch now := time.Now(); {
 	case ev.Up:
 		quiet = l.short.quiet(ev, now)
-		l.up[ev.Node] = Link{Dialled: ev.Dialled, Hidden: ev.Hidden, Since: now, creation: ev.Creation}
+		l.up[ev.Node] = Link{Dialled: ev.Dialled, Hidden: !ev.Member(), Mesh: ev.Mesh, PeerHidden: ev.PeerHidden, ID: ev.Link, Since: now, creation: ev.Creation}
 	case was:
 		quiet, ended = l.short.end(ev.Node, before, now)
 		delete(l.up, ev.Node)
@@ -70,6 +76,16 @@ func (l *Links) Leaves(name string) {
 	defer l.mu.Unlock()
 	if x, ok := l.up[name]; ok {
 		x.Leaving = true
+		l.up[name] = x
+	}
+}
+
+// SetServer sets Link.Server, unless that link has ended.
+func (l *Links) SetServer(name string, id uint64, kind string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if x, ok := l.up[name]; ok && x.ID == id {
+		x.Server = kind
 		l.up[name] = x
 	}
 }

@@ -82,6 +82,8 @@ type peer struct {
 	lastSeen   time.Time // last moment at which it was up, reported or wanted
 	nextAsk    time.Time // next question for its nodes; Up only
 	asking     bool
+	visited    bool   // it is asked for its neighbours while it is up
+	guest      bool   // it is dialled only if a strategy lists it
 	newLink    bool   // a link came up during the visit: what it found is of the one before
 	early      int    // of Attempts, those that were followed by a short pause
 	met        bool   // it was linked
@@ -103,7 +105,7 @@ func (p *peer) sought(now time.Time) bool {
 	switch {
 	case p.State == Up, p.State == Dialling, p.Wanted, len(p.reportedBy) > 0:
 		return true
-	case p.Hidden, p.Left, p.dismissed, p.gone && !p.server:
+	case p.Hidden, p.guest, p.Left, p.dismissed, p.gone && !p.server:
 		return false
 	}
 	return p.recent(now)

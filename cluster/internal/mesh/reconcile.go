@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Options of a Reconciler. All are required.
+// Options of a Reconciler. All but the booleans are required.
 type Options struct {
 	Self    string // the own name
 	Targets *Targets
@@ -25,6 +25,13 @@ type Options struct {
 	Random func() float64
 	// Status is where snapshots are published.
 	Status *atomic.Pointer[[]PeerStatus]
+
+	// HiddenFromBEAM says that connections to BEAM nodes are hidden because this node is. It
+	// asks those nodes for their neighbours all the same.
+	HiddenFromBEAM bool
+	// NoConnectAll says that a lost node is dialled only if a strategy lists it or it is a
+	// media server.
+	NoConnectAll bool
 }
 
 // Reconciler makes links to what is wanted and not linked: the targets of all
@@ -157,6 +164,7 @@ func (r *Reconciler) linkUp(name string, now time.Time) {
 	p := r.peer(name, now)
 	p.set(Up, now)
 	p.Dialled, p.Hidden = l.Dialled, l.Hidden
+	p.visited = !l.Hidden || r.options.HiddenFromBEAM && !l.PeerHidden
 	p.Attempts, p.early, p.Reason, p.Next = 0, 0, Reason{}, time.Time{}
 	p.Left, p.dismissed, p.gone, p.answeredBy = false, false, false, ""
 	p.lastSeen, p.met = now, true
@@ -171,6 +179,7 @@ func (r *Reconciler) linkDown(m LinkDown, now time.Time) {
 	p.set(Down, now)
 	p.Reason = reasonOf(m.Reason)
 	p.server, p.Left = m.Server, m.Left
+	p.guest = r.options.NoConnectAll && !m.Server
 	p.Attempts, p.early = 0, 0
 	p.lastSeen = now
 	p.Next = now.Add(backoffMin + time.Duration(r.options.Random()*float64(backoffMin)/2))
@@ -314,7 +323,7 @@ func (r *Reconciler) connect(p *peer, now time.Time) {
 
 // askNeighbours asks a linked node for its nodes when that is due.
 func (r *Reconciler) askNeighbours(p *peer, now time.Time) {
-	if p.asking || p.Hidden || p.nextAsk.After(now) {
+	if p.asking || !p.visited || p.nextAsk.After(now) {
 		return
 	}
 	name := p.Node
@@ -333,7 +342,7 @@ func (r *Reconciler) setTimer(now time.Time) {
 	for _, p := range r.peers {
 		var t time.Time
 		switch {
-		case p.State == Up && !p.asking && !p.Hidden:
+		case p.State == Up && !p.asking && p.visited:
 			t = p.nextAsk
 		case p.State != Up && p.State != Dialling && r.count[quick] < dialMax && p.sought(now) && !r.dialling(p.Node):
 			t = p.Next

@@ -29,6 +29,7 @@ const Balancer = "10.77.0.9:8080"
 type Cluster struct {
 	Nodes   []*Node
 	Clients *testkit.Host
+	lab     *testkit.Lab
 	t       testing.TB
 }
 
@@ -51,11 +52,26 @@ func Start(t testing.TB, env map[string]string) *Cluster {
 // StartN is Start for three to eight nodes.
 func StartN(t testing.TB, nodes int, env map[string]string) *Cluster {
 	t.Helper()
+	c := New(t)
+	c.StartNodes(nodes, env)
+	return c
+}
+
+// New makes only the clients' machine, for a test that runs programs there before StartNodes.
+func New(t testing.TB) *Cluster {
+	t.Helper()
 	lab := testkit.NewLab(t)
-	c := &Cluster{Clients: lab.AddHost("10.77.0.9/24"), t: t}
+	c := &Cluster{Clients: lab.AddHost("10.77.0.9/24"), lab: lab, t: t}
 	c.Clients.Run("ip", "route", "add", "default", "dev", "eth0") // browsers look for one
+	return c
+}
+
+// StartNodes starts the nodes of a cluster from New, and waits for all trunks.
+func (c *Cluster) StartNodes(nodes int, env map[string]string) {
+	t := c.t
+	t.Helper()
 	for i := 1; i <= nodes; i++ {
-		host := lab.AddHost(fmt.Sprintf("10.77.0.%d/24", i))
+		host := c.lab.AddHost(fmt.Sprintf("10.77.0.%d/24", i))
 		n := &Node{Host: host, Name: fmt.Sprintf("n%d@%s", i, host.Addr()), Address: host.Addr() + ":8080", t: t}
 		n.env = map[string]string{
 			"FJ_IP": "0.0.0.0", "FJ_PORT": "8080", "FJ_METRICS_PORT": "9568", "FJ_HOST": n.Address, "FJ_CHECK_ORIGIN": "false",
@@ -69,7 +85,6 @@ func StartN(t testing.TB, nodes int, env map[string]string) *Cluster {
 		c.Nodes = append(c.Nodes, n)
 	}
 	c.WaitTrunks(Limit)
-	return c
 }
 
 // Start starts the node, again if it was killed.

@@ -127,7 +127,7 @@ func TestShellJoins(t *testing.T) {
 		}
 	}
 	for _, line := range f.Matches(`.*shell.*`) {
-		if !contains(line, "left alone", "connected", "connection") {
+		if !contains(line, "left alone", "is visible to", "connected", "connection") {
 			t.Errorf("log: %s", line)
 		}
 	}

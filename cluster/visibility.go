@@ -1,0 +1,108 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/mesh"
+	"github.com/fjord-media/fjord/node"
+)
+
+// visibility is how this node appears to others, and which of them it connects to.
+type visibility struct {
+	hidden         bool // BEAM nodes do not list it in nodes()
+	hiddenFromBEAM bool // it is hidden, and Fjord nodes are members all the same
+	noConnectAll   bool
+}
+
+func visibilityOf(opts Options) visibility {
+	hidden := opts.Node != nil && opts.Node.Hidden()
+	return visibility{hidden: hidden, hiddenFromBEAM: hidden && opts.Node.Mesh(), noConnectAll: opts.NoConnectAll}
+}
+
+// neighboursOf lists the nodes to connect to because a connected node knows them. It also
+// probes a member of unknown kind.
+func (c *Cluster) neighboursOf(ctx context.Context, name string) ([]string, error) {
+	c.router.startProbe(name)
+	link, up := c.links.Find(name)
+	switch {
+	case !up, c.noConnectAll:
+		return nil, nil
+	case link.Mesh:
+		return c.router.client.Members(ctx, name)
+	}
+	nodes, err := c.router.client.Nodes(ctx, name)
+	if err != nil || !c.hiddenFromBEAM {
+		return nodes, err
+	}
+	// Hidden Fjord nodes that were each given only a node of the application meet this way.
+	fjords, err := c.router.client.HiddenFjords(ctx, name, func(other string) bool {
+		_, connected := c.links.Find(other)
+		return connected || other == c.node.Name()
+	})
+	if err != nil { // older Fjord nodes do not serve erpc:multicall
+		c.log.Debug("could not list the hidden Fjord nodes of a node", "node", name, "error", err)
+	}
+	return append(nodes, fjords...), nil
+}
+
+// warnIfApplication follows the last probe, so that a media server has had time to start.
+func (r *Router) warnIfApplication(name string) {
+	for _, m := range r.members.status(time.Now()) {
+		if m.Node == name && m.NoServer {
+			r.log.Warn("this node is visible to a BEAM node that is not a media server, so libraries that distribute work over Node.list() "+
+				"count it: set FJ_DIST_HIDDEN_FROM_BEAM=true on all Fjord nodes, unless they share rooms with Fishjam nodes", "node", name)
+		}
+	}
+}
+
+// identifyNonMember finds out in the background whether a node that this hidden node is
+// connected to is a media server. If so, the operator probably expects them to share rooms.
+func (c *Cluster) identifyNonMember(ev node.NodeEvent) {
+	delays := []time.Duration{0, probeSoon, probeAgain}
+	if ev.PeerHidden { // a tool, or a Fjord node that dials only after it has started
+		delays = delays[:1]
+	}
+	c.group.Go("probe", func(ctx context.Context) error {
+		for _, delay := range delays {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-time.After(delay):
+			}
+			if link, up := c.links.Find(ev.Node); !up || link.ID != ev.Link {
+				return nil // a call would connect again
+			}
+			if kind := c.serverKind(ctx, ev.Node); kind != "" {
+				c.log.Warn("this node is hidden from a media server, so they share no rooms or notifications", "node", ev.Node, "kind", kind)
+				c.links.SetServer(ev.Node, ev.Link, kind)
+				return nil
+			}
+		}
+		return nil
+	})
+}
+
+// serverKind is "fjord" or a dialect; it is empty if the node does not respond as a media server.
+func (c *Cluster) serverKind(ctx context.Context, name string) string {
+	ctx, cancel := context.WithTimeout(ctx, mesh.NeighboursLimit)
+	defer cancel()
+	_, err := c.router.client.Info(ctx, name)
+	if err == nil {
+		return "fjord"
+	}
+	for _, d := range fishjam.Dialects() {
+		if !errors.Is(err, node.ErrUndef) {
+			break // the node is gone or does not respond
+		}
+		if _, err = c.router.client.Usage(ctx, fishjam.Remote{Node: name, Dialect: d}); err == nil {
+			if _, err := c.router.client.Info(ctx, name); err == nil {
+				return "fjord" // it finished starting between the two calls
+			}
+			return d.String()
+		}
+	}
+	return ""
+}
