@@ -141,10 +141,11 @@ func TestDocsJoinABEAM(t *testing.T) {
 	terminal := newTerminal(t)
 	lines := testkit.Doc(t, "docs/cluster.md", "Joining a BEAM cluster", 5)
 	f := terminal.Serve(t, lines[0], "127.0.0.1:5002")
-	fishjam := testkit.StartBEAM(t, testkit.BEAMOptions{Host: terminal.Host, Name: "fishjam@localhost"})
-	f.WaitLog(t, 10*time.Second, `connected to :fishjam@localhost\n`)
-	fishjam.Expect(t, `global:sync().`, "ok")
-	fishjam.Expect(t, `global:register_name(n, self()).`, "yes")
+	app := testkit.StartBEAM(t, testkit.BEAMOptions{Host: terminal.Host, Name: "app@localhost"})
+	f.WaitLog(t, 10*time.Second, `connected to :app@localhost\n`)
+	app.Expect(t, `{net_adm:ping(f1@localhost), nodes(), nodes(hidden)}.`, "{pong,[],[f1@localhost]}")
+	app.Expect(t, `global:sync().`, "ok")
+	app.Expect(t, `global:register_name(n, self()).`, "yes")
 	mustMatch(t, "the shell", terminal.Shell(t, lines[1], lines[2:]), `forwarded_tracks_number => 0`)
 }
 
