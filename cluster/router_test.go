@@ -309,8 +309,11 @@ func TestNodeThatStartsLate(t *testing.T) {
 		if n := shell.count(usage); n != 13 {
 			t.Errorf("asked %d times, want 3 and one for each visit", n)
 		}
-		if lines := m.log.Containing("shell@h"); len(lines) != 1 || !strings.HasPrefix(lines[0], "INFO") {
+		if lines := m.log.Containing("shell@h"); len(lines) != 2 || !strings.HasPrefix(lines[0], "INFO") || !strings.HasPrefix(lines[1], "WARN this node is visible") {
 			t.Errorf("log %q", lines)
+		}
+		if lines := m.log.Containing("WARN"); len(lines) != 1 {
+			t.Errorf("a media server that started late caused a warning: %q", lines)
 		}
 	})
 }

@@ -60,5 +60,17 @@ func (a *app) works() {
 	a.await("App.rounds() >= "+a.eval("App.rounds() + 2"), "true")
 }
 
+// subscribe runs the manual's code in the process that evaluates.
+func (a *app) subscribe(fjord string) {
+	a.t.Helper()
+	code := testkit.Block(a.t, "docs/cluster.md", "Notifications from hidden nodes", "elixir")
+	a.expect(fmt.Sprintf("fjord_node = :%q; %s:ok", fjord, strings.ReplaceAll(code, "\n", "; ")), ":ok")
+}
+
+// notifications is code that lists the types of those that a subscriber has received for a room.
+func notifications(room string) string {
+	return fmt.Sprintf("for({:fjord, type, %%{room_id: %q}} <- elem(Process.info(self(), :messages), 1), do: type)", room)
+}
+
 // noticed lists the node events and failures that the application saw, and OTP's log lines.
 func (a *app) noticed() []string { return a.Matches(`noticed: .*|.*\[(warning|error)\].*`) }

@@ -36,6 +36,7 @@ func TestApplicationNoticesNothing(t *testing.T) {
 	for _, n := range c.Nodes {
 		members(t, 3*time.Second, 3, n.Fjord)
 	}
+	b.subscribe(c.Nodes[0].Name)
 	ears := newAudience(t, c)
 	room, owner, second, third := c.Room(ears.config())
 	p, q := c.Join(second, room, camera("p")), c.Join(third, room, camera("q"))
@@ -45,6 +46,7 @@ func TestApplicationNoticesNothing(t *testing.T) {
 		t.Errorf("media nodes: %v", at)
 	}
 	ears.heard(t, room, p.Peer.ID, cameIn, c.Nodes...)
+	b.await(notifications(room)+" |> Enum.filter(&(&1 in [:room_created, :track_added]))", "[:room_created, :track_added, :track_added]")
 	a.works()
 	b.works()
 	if _, view, _ := owner.Do("GET", "/cluster/view", ""); !strings.Contains(view, "All 3 nodes are up.") || contains(view, `"kind":"visible"`, `"kind":"hidden"`) {
@@ -122,7 +124,9 @@ func TestSwitchToHiddenFromBEAM(t *testing.T) {
 	if code, out := check(t, nodes[2]); code != 0 || !strings.Contains(out, "3 members") || contains(out, "is visible", "shares no rooms") {
 		t.Errorf("fjord check: status %d: %s", code, out)
 	}
-	a.expect("Node.list()", "[]")
+	a.subscribe("f3@localhost") // the application dials
+	a.await(notifications(roomOn(t, nodes[1], "f1:1")), "[:room_created]")
+	a.expect("{Node.list(), length(Node.list(:hidden))}", "{[], 3}")
 }
 
 // A hidden node shares no rooms with Fishjam or with an observer, and says so. It does not dial
