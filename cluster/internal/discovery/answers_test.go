@@ -152,6 +152,23 @@ func TestSearchDomains(t *testing.T) {
 	}
 }
 
+// A failing AAAA query leaves a lookup incomplete only if the name has had IPv6 addresses.
+func TestUnusedFamilyMayFail(t *testing.T) {
+	var aaaa atomic.Value
+	r := newDNSServer(t, func(network string, q dns.Question, m *dns.Msg) {
+		behave(map[uint16]string{dns.TypeA: "10.0.0.1", dns.TypeAAAA: aaaa.Load().(string)}[q.Qtype], network, q, m)
+	}).resolver(t, "nameserver 127.0.0.1\n")
+	for i, step := range []struct {
+		aaaa     string
+		complete bool
+	}{{refused, false}, {refused, true}, {servFail, true}, {"fdaa::1", true}, {refused, false}} {
+		aaaa.Store(step.aaaa)
+		if _, complete, err := r.Lookup(t.Context(), "app.test."); err != nil || complete != step.complete {
+			t.Errorf("lookup %d, AAAA %s: complete %v, %v", i, step.aaaa, complete, err)
+		}
+	}
+}
+
 // A search domain that fails or knows nothing is passed by; if no other has the name
 // either, the failure is told, not that there is no such name.
 func TestFailingSearchDomain(t *testing.T) {

@@ -133,7 +133,7 @@ func (d *DNS) targets(found finding) Targets {
 	if err != nil {
 		d.opts.Logger.Debug("own addresses unknown", "error", err)
 	}
-	t := Targets{Complete: found.complete}
+	t := Targets{Complete: found.complete, Prefix: d.base}
 	for _, a := range found.addrs {
 		// netip prints IPv6 in lower case and compressed (RFC 5952), no brackets.
 		if !slices.Contains(own, a) {

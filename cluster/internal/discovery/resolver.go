@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,6 +52,7 @@ type systemResolver struct {
 	mu     sync.Mutex
 	server string            // that answered last
 	found  map[string]string // by name: what it was with its search domain when it had records
+	inUse  []uint16          // the types of all records so far
 }
 
 // SystemResolver asks the servers that /etc/resolv.conf names, which is read
@@ -116,7 +118,7 @@ func (r *systemResolver) search(ctx context.Context, name string, types ...uint1
 		a := r.askTypes(ctx, conf, fqdn, types)
 		if len(a.records) > 0 {
 			r.remember(name, fqdn)
-			return a.records, a.failure == nil && !a.cut, nil
+			return a.records, !r.mayLack(a) && !a.cut, nil
 		}
 		exists = exists || a.exists
 		if failure == nil {
@@ -146,6 +148,21 @@ func (r *systemResolver) remember(name, fqdn string) {
 	}
 }
 
+// mayLack reports whether a failed query may hide records. It does not once earlier lookups have
+// found only other types: dnsmasq without an upstream server refuses every AAAA query for an IPv4
+// host, and addresses that it has dropped would otherwise stay wanted.
+func (r *systemResolver) mayLack(a reply) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	lacks := slices.ContainsFunc(a.failed, func(t uint16) bool { return len(r.inUse) == 0 || slices.Contains(r.inUse, t) })
+	for _, rr := range a.records {
+		if t := rr.Header().Rrtype; !slices.Contains(r.inUse, t) {
+			r.inUse = append(r.inUse, t)
+		}
+	}
+	return lacks
+}
+
 func (r *systemResolver) wasFound(name, fqdn string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -155,9 +172,10 @@ func (r *systemResolver) wasFound(name, fqdn string) bool {
 // reply is what name servers say of one complete name.
 type reply struct {
 	records []dns.RR
-	exists  bool  // the name is known, with or without records
-	cut     bool  // there are more records
-	failure error // the first one, other than that the name does not exist
+	exists  bool     // the name is known, with or without records
+	cut     bool     // there are more records
+	failure error    // the first one, other than that the name does not exist
+	failed  []uint16 // the types whose queries failed
 }
 
 // askTypes asks for records of all types at once. Each counts on its own: there are
@@ -184,8 +202,8 @@ func (r *systemResolver) askTypes(ctx context.Context, conf *dns.ClientConfig, f
 					all.records = append(all.records, rr)
 				}
 			}
-		case !errors.Is(err, ErrNoSuchName) && all.failure == nil:
-			all.failure = err
+		case !errors.Is(err, ErrNoSuchName):
+			all.failure, all.failed = cmp.Or(all.failure, err), append(all.failed, t)
 		}
 	}
 	return all

@@ -12,6 +12,9 @@ type Targets struct {
 	// Complete says that Nodes is all there is. When it is false (a lookup
 	// succeeded in part) names published earlier stay wanted.
 	Complete bool
+	// Prefix, such as "app@", says that the strategy lists every node whose name begins with it.
+	// Such a node is gone, not missing, once it is neither listed nor connected.
+	Prefix string
 }
 
 // Strategy finds nodes. Nothing that it publishes ever ends a link.

@@ -34,10 +34,12 @@ type PeerStatus struct {
 	// Missing says that the node should be linked: it is wanted, or was lost as a
 	// media server, and has neither left in order nor been dismissed (Forget).
 	Missing bool
-	Left    bool   // its last link ended in order
-	Dialled bool   // Up: this node dialled
-	Hidden  bool   // the peer is a hidden node, or was when it was last up
-	Reason  Reason // Down or Dialling: why it is not up
+	// Delisted says that the node is gone: it is not connected, and DNS no longer lists it.
+	Delisted bool
+	Left     bool   // it shut down gracefully
+	Dialled  bool   // Up: this node dialled
+	Hidden   bool   // the peer is a hidden node, or was when it was last up
+	Reason   Reason // Down or Dialling: why it is not up
 	// Attempts counts failed dials since the node was last up.
 	Attempts int
 	// Next is the time of the next dial; zero when none is planned.
@@ -96,7 +98,7 @@ type peer struct {
 
 // relevant says whether the peer is still to be linked, or shown.
 func (p *peer) relevant(now time.Time) bool {
-	return p.sought(now) || p.server && !p.Left && !p.dismissed
+	return p.sought(now) || p.server && !p.Left && !p.dismissed && !p.Delisted
 }
 
 // sought says whether the peer is still to be linked. Shells and other nodes that
@@ -128,7 +130,13 @@ func (p *peer) recent(now time.Time) bool {
 // missing is PeerStatus.Missing. A node that no strategy has named for a while does
 // not count: a pod that has crashed never returns under its name.
 func (p *peer) missing(now time.Time) bool {
-	return p.State != Up && !p.Left && !p.dismissed && (p.Wanted || p.server && p.recent(now))
+	return p.State != Up && !p.Left && !p.dismissed && !p.Delisted && (p.Wanted || p.server && p.recent(now))
+}
+
+// delisted is PeerStatus.Delisted. A node that only other nodes have reported so far may be newer
+// than the last DNS response.
+func (p *peer) delisted(targets *Targets) bool {
+	return p.State != Up && !p.Wanted && (p.met || len(p.reportedBy) == 0) && targets.covers(p.Node)
 }
 
 func (p *peer) set(s State, now time.Time) {

@@ -251,6 +251,7 @@ func (r *Reconciler) reconcile(now time.Time) {
 	var due []*peer
 	for name, p := range r.peers {
 		p.Wanted = wanted[name]
+		p.Delisted = p.delisted(r.options.Targets)
 		if p.Wanted || len(p.reportedBy) > 0 || p.State == Up {
 			p.lastSeen = now
 		}

@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,12 +13,15 @@ import (
 // Targets keeps each strategy's last targets. It outlives the actors that write
 // and read it, so that a restarted one continues where its predecessor ended.
 type Targets struct {
-	mu      sync.Mutex
-	targets map[string]map[string]time.Time // by strategy and node: when it was named
+	mu       sync.Mutex
+	targets  map[string]map[string]time.Time // by strategy and node: when it was named
+	prefixes map[string]string               // by strategy: discovery.Targets.Prefix
 }
 
 // NewTargets makes an empty one.
-func NewTargets() *Targets { return &Targets{targets: map[string]map[string]time.Time{}} }
+func NewTargets() *Targets {
+	return &Targets{targets: map[string]map[string]time.Time{}, prefixes: map[string]string{}}
+}
 
 // Put stores what a strategy published and reports whether that changed anything.
 // What targets that are not complete leave out stays wanted for forgetAfter: a name
@@ -38,9 +42,21 @@ func (b *Targets) Put(strategy string, t discovery.Targets) bool {
 	for _, name := range t.Nodes {
 		names[name] = now
 	}
-	b.targets[strategy] = names
+	b.targets[strategy], b.prefixes[strategy] = names, t.Prefix
 	same := func(time.Time, time.Time) bool { return true }
 	return !known || !maps.EqualFunc(names, old, same)
+}
+
+// covers reports whether some strategy would list the node if it existed.
+func (b *Targets) covers(name string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, prefix := range b.prefixes {
+		if prefix != "" && strings.HasPrefix(name, prefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // union is every name that some strategy wants.
