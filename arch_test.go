@@ -60,6 +60,7 @@ func rules() []rule {
 		{"cluster/internal/failover", []string{"room", "internal/run"}},
 		{"cluster/internal/discovery", []string{"cluster/internal/discovery/heartbeat", "internal/run", "internal/logx"}},
 		{"cluster/internal/discovery/heartbeat", []string{"node", "node/etf"}},
+		{"cluster/internal/cordon", nil},
 		{"cluster/internal/replica", []string{"room"}},
 		{"cluster/internal/outbox", []string{"cluster/internal/replica", "room"}},
 		{"cluster/internal/span", []string{"cluster/internal/outbox", "cluster/internal/replica", "room", "internal/run"}},

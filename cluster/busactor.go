@@ -33,6 +33,7 @@ func (a *busActor) Handle(self *actor.Self, msg any) error {
 	if c.node != nil {
 		c.others.change((*failover.Rooms).Tick)
 		c.tellWebhooks(time.Now())
+		c.router.spreadCordons()
 	}
 	return nil
 }

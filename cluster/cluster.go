@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
@@ -43,6 +45,8 @@ type Options struct {
 	Routing   Routing
 	Spanning  *Spanning // nil: a room is on one node
 	Limits    Limits
+	// CordonFile keeps the cordons across restarts; "": only other Fjord nodes restore them.
+	CordonFile string
 	// UsageLimit bounds the question for a member's usage; default 500 ms. A
 	// creation takes 1.5 s at most, or three times UsageLimit if that is more.
 	UsageLimit time.Duration
@@ -91,6 +95,9 @@ type Cluster struct {
 	cancel   func() // ends the subscription
 	stopped  atomic.Bool
 	failed   chan error // why the supervisor tree gave up; room for that one
+
+	cordons   *cordon.Store
+	cordoning sync.Mutex // two cordons at once must not remove the last two nodes
 }
 
 // Start begins to serve other nodes and to look for them. The supervisor tree
@@ -116,7 +123,7 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 	c := &Cluster{
 		node: n, system: opts.System, local: newCapacity(opts.Local, opts.Limits), log: opts.Logger, targets: mesh.NewTargets(),
 		bus: opts.Bus, metrics: opts.Metrics, reportDemand: reportDemand{listening: opts.Listening}, cancel: func() {}, failed: make(chan error, 1),
-		group: run.NewGroup(context.WithoutCancel(ctx), "cluster", opts.Logger),
+		group: run.NewGroup(context.WithoutCancel(ctx), "cluster", opts.Logger), cordons: openCordons(opts, n != nil),
 	}
 	if n == nil {
 		c.bus.connect("", c.local.note, nil)
@@ -171,9 +178,9 @@ func (c *Cluster) distribute(opts Options) (err error) {
 			return err
 		}
 	}
-	c.router = newRouter(c.node, c.local, c.others, c.bus.announced, opts, c.group)
+	c.router = newRouter(c.node, c.local, c.others, c.cordons, c.bus.announced, opts, c.group)
 	c.server = fishjam.Serve(c.node, &roomServer{
-		ids: c.router.ids, local: c.local, router: c.router, signer: opts.Signer, questions: opts.Questions, log: c.log,
+		ids: c.router.ids, local: c.local, router: c.router, signer: opts.Signer, questions: c.router.withCordons(opts.Questions), log: c.log,
 		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Keys: opts.Keys, Lives: true},
 		ready: c.ready,
 	}, c.gateway.anyPid, c.log)
@@ -257,8 +264,19 @@ var (
 )
 
 // Forget dismisses a node that is lost and will not be back: no node misses it any
-// more. ErrUnknownNode, ErrLinkedNode.
+// more. It also lifts the node's cordon, so that a successor can use the name.
+// ErrUnknownNode, ErrLinkedNode.
 func (c *Cluster) Forget(name string) error {
+	err := c.forget(name)
+	if errors.Is(err, ErrLinkedNode) || !c.cordons.Has(name) || name == c.node.Name() {
+		return err
+	}
+	err = c.cordons.Decide(name, false)
+	c.router.spreadCordons()
+	return err
+}
+
+func (c *Cluster) forget(name string) error {
 	for _, p := range c.Peers() {
 		switch {
 		case p.Node != name:

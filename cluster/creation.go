@@ -52,8 +52,8 @@ func (r *Router) place(ctx context.Context, cfg room.Config, asked []candidate) 
 // fails and the id allows it.
 func (p *creation) tryAll(ctx context.Context) (room.Created, error) {
 	last := error(room.ErrUnreachable)
-	if p.local.refuses() && len(p.loads) == 0 {
-		last = room.ErrDraining
+	if p.local.refuses() && len(p.uncordonedLoads()) == 0 {
+		last = p.noNodeLeft()
 	}
 	for {
 		name, finish, ok := p.balancer.Choose(p.usageClock, p.remainingLoads(ctx))
@@ -99,11 +99,16 @@ func (p *creation) remainingLoads(ctx context.Context) []Load {
 	if p.attemptTimeout(ctx) < minAttempt && !p.localFailed {
 		p.loads = nil
 	}
-	loads := slices.Clone(p.loads) // the question's answers are shared
+	loads := p.uncordonedLoads()
 	if !p.localFailed && !p.local.refuses() {
 		loads = append(loads, Load{Node: p.self, Served: -1})
 	}
 	return loads
+}
+
+// uncordonedLoads returns a copy, because concurrent creations share the loads.
+func (p *creation) uncordonedLoads() []Load {
+	return slices.DeleteFunc(slices.Clone(p.loads), func(l Load) bool { return p.cordons.Has(l.Node) })
 }
 
 // attemptTimeout is how long an attempt on another member may last.

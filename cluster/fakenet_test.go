@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/internal/logx/logtest"
@@ -491,9 +492,9 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 	})
 	capacity := newCapacity(m.local, Limits{})
 	others := &otherRooms{Rooms: failover.New(0), bus: NewBus(), after: func([]failover.Change) {}}
-	m.router = newRouter(n, capacity, others, func() {}, Options{Address: m.local.address, Logger: log}, group)
+	m.router = newRouter(n, capacity, others, cordon.Open("", log), func() {}, Options{Address: m.local.address, Logger: log}, group)
 	server := fishjam.Serve(n, &roomServer{
-		ids: m.router.ids, local: capacity, router: m.router, log: log,
+		ids: m.router.ids, local: capacity, router: m.router, questions: m.router.withCordons(nil), log: log,
 		info: fishjam.Info{Version: "test", Address: m.local.address, Lives: true}, ready: func() bool { return true },
 	}, func() etf.Pid { return etf.Pid{Node: etf.Atom(name)} }, log)
 	for _, d := range fishjam.Dialects() {

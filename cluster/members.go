@@ -40,6 +40,7 @@ type member struct {
 	notServerUntil time.Time     // not a media server; not asked before
 	roomsUnknown   bool          // the list of its rooms could not be read yet
 	reprobed       bool          // it has had its second chance on this link
+	cordons        cordonSync
 }
 
 // candidate is a member that may be asked now.

@@ -107,6 +107,7 @@ func (r *Router) probeFjord(ctx context.Context, name string) bool {
 	if err != nil {
 		return false
 	}
+	r.fetchCordons(ctx, name)
 	r.members.recordProbe(name, fishjam.Released, &info)
 	r.fetchRooms(ctx, fishjam.Remote{Node: name, Fjord: true})
 	r.reportTwins(ctx, name)

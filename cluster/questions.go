@@ -55,9 +55,13 @@ func (c *Cluster) AskNode(ctx context.Context, name, question string, args []byt
 	if c.node == nil {
 		return nil, room.ErrUnreachable
 	}
+	return c.router.askNode(ctx, name, question, args)
+}
+
+func (r *Router) askNode(ctx context.Context, name, question string, args []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, forwardLimit)
 	defer cancel()
-	answer, err := c.router.client.Ask(ctx, name, question, args)
+	answer, err := r.client.Ask(ctx, name, question, args)
 	unknown := fmt.Errorf("%s: %w", question, ErrUnknownQuestion)
 	if err != nil && (errors.Is(err, node.ErrUndef) || err.Error() == unknown.Error()) {
 		return nil, unknown

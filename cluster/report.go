@@ -16,7 +16,7 @@ type NodeReport struct {
 	// Usage is what the node has answered just now; nil: it was not asked, or did
 	// not answer in time.
 	Usage *room.Usage
-	// Refusing says that the node takes no new rooms: it drains or is full.
+	// Refusing says that the node takes no new rooms: it drains, is full or is a cordoned Fjord node.
 	Refusing bool
 	// HiddenServer is "fjord" or the dialect of a media server that shares no rooms with this
 	// node because their connection is hidden. Only a hidden node finds that out.

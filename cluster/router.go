@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/internal/logx"
@@ -63,6 +65,7 @@ type Router struct {
 	spanning      *spanning
 	waitAnnounced func() // waits until others will hear of a new room
 	members       *members
+	cordons       *cordon.Store
 	balancer      *placement.Balancer
 	ids           *ids
 	custom        *customRooms
@@ -76,11 +79,12 @@ type Router struct {
 var _ Rooms = (*Router)(nil)
 
 // newRouter makes a Router with all that it owns.
-func newRouter(n erlang, local *capacity, others *otherRooms, announced func(), opts Options, group *run.Group) *Router {
+func newRouter(n erlang, local *capacity, others *otherRooms, cordons *cordon.Store, announced func(), opts Options, group *run.Group) *Router {
 	client, members, limits := fishjam.NewClient(n), newMembers(), deadlinesFor(opts.UsageLimit)
+	local.cordoned = func() bool { return cordons.Has(n.Name()) }
 	return &Router{
 		self: n.Name(), client: client, local: local, routing: opts.Routing, address: opts.Address, limits: limits,
-		others: others, spanning: others.spanning, waitAnnounced: announced, members: members,
+		others: others, spanning: others.spanning, waitAnnounced: announced, members: members, cordons: cordons,
 		balancer: placement.New(n.Name(), opts.PlainRule, local.Usage, limits.total),
 		ids: &ids{
 			self: n.Name(), client: client, members: members, claims: newClaims(local.Has),
@@ -99,6 +103,9 @@ func (r *Router) Create(ctx context.Context, cfg room.Config) (room.Created, err
 		cfg.RoomID = "" // ids end with their owner's name, so the server makes them
 	}
 	asked := r.members.candidates(time.Now())
+	if len(asked) == 0 && r.cordons.Has(r.self) {
+		return room.Created{}, r.noNodeLeft()
+	}
 	if len(asked) == 0 {
 		return r.createHere(ctx, cfg, cfg.RoomID != "")
 	}
@@ -108,6 +115,15 @@ func (r *Router) Create(ctx context.Context, cfg room.Config) (room.Created, err
 	ctx, cancel := context.WithTimeout(ctx, r.limits.total)
 	defer cancel()
 	return r.place(ctx, cfg, asked)
+}
+
+// noNodeLeft is the error of a creation that no node accepts. Its text is Fishjam's, so the log
+// names the cordons.
+func (r *Router) noNodeLeft() error {
+	if names := r.cordons.Set().Names(); len(names) > 0 {
+		r.trouble.Log(slog.LevelError, "cordons", "room refused: all nodes are cordoned, draining, full or unreachable", "cordoned", strings.Join(names, " "))
+	}
+	return room.ErrDraining
 }
 
 // createHere makes a room on this node; custom says that a client chose its id. It returns

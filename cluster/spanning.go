@@ -60,7 +60,7 @@ func (c *Cluster) startSpanning(opts Options) error {
 	s := &spanning{relay: o.Relay, channel: channel}
 	s.Service = span.New(span.Options{
 		Self: replica.NodeOf(opts.Node.Name(), opts.Node.Creation()), Local: local, Relay: o.Relay, Webhooks: o.Webhooks,
-		Region: o.Region, Address: opts.Address, PeerHost: o.PeerHost, Post: channel.Post, Dead: c.others.Dead,
+		Region: o.Region, Address: opts.Address, PeerHost: o.PeerHost, Post: channel.Post, Dead: c.others.Dead, Cordoned: c.cordons.Has,
 		Full:   func() bool { return limit > 0 && local.Usage().ForwardedTracks >= limit },
 		Notify: func(n replica.Notification) { c.notifySpanning(o, n) },
 		Group:  c.group, Logger: c.log,

@@ -73,7 +73,9 @@ func (r *Router) leave(q *usagePoll) {
 // usages asks all candidates at once for their usage; who takes no rooms, is
 // slow or fails is missing from the result.
 func (r *Router) usages(ctx context.Context, asked []candidate) []Load {
-	return slices.DeleteFunc(r.answers(ctx, asked), func(l Load) bool { return l.Usage.ForwardedTracks >= refusing })
+	loads := r.answers(ctx, asked)
+	r.catchUpOnCordons(ctx, loads)
+	return slices.DeleteFunc(loads, func(l Load) bool { return l.Usage.ForwardedTracks >= refusing })
 }
 
 // answers asks all candidates at once for their usage; who is slow or fails is

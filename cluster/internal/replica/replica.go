@@ -25,6 +25,8 @@ type World interface {
 	Changed(room.ID)
 	// TookOver says that this node has become the home in place of a lost one.
 	TookOver(id room.ID, from Node)
+	// Cordoned reports whether a node takes rooms over only after all others.
+	Cordoned(Node) bool
 }
 
 // Member is what a node says about itself.

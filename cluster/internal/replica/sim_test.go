@@ -21,6 +21,8 @@ type sim struct {
 	starts  uint32
 	outside []string // what webhooks and nodes without a replica get
 
+	cordoned Node
+
 	claims    int
 	claimTime time.Duration // how long each takes
 }
@@ -62,6 +64,8 @@ func (s *sim) start(i int) {
 func (n *simNode) Now() time.Time   { return n.sim.now.Add(n.skew) }
 func (n *simNode) Dead(o Node) bool { return n.proven[o] }
 func (n *simNode) Changed(room.ID)  {}
+
+func (n *simNode) Cordoned(o Node) bool { return o == n.sim.cordoned }
 
 func (n *simNode) TookOver(room.ID, Node) {
 	n.sim.claims++

@@ -67,7 +67,7 @@ func (r *Replica) moveHome(s *state, to Node) {
 }
 
 // heirs are the nodes that take rooms, in the order in which they do so for this one: those with
-// most of its peers, then by rendezvous hashing.
+// most of its peers, then by rendezvous hashing. Cordoned nodes come last.
 func (r *Replica) heirs(s *state, withSelf bool) (heirs []Node) {
 	for n, m := range r.world.Heard() {
 		if !m.Draining {
@@ -82,9 +82,15 @@ func (r *Replica) heirs(s *state, withSelf bool) (heirs []Node) {
 		_, _ = h.Write([]byte(string(n) + string(s.ID))) // never fails
 		return h.Sum32()
 	}
+	cordoned := func(n Node) int {
+		if r.world.Cordoned(n) {
+			return 1
+		}
+		return 0
+	}
 	seats := s.seats()
 	slices.SortFunc(heirs, func(a, b Node) int {
-		return cmp.Or(seats[b]-seats[a], cmp.Compare(weight(a), weight(b)), cmp.Compare(a, b))
+		return cmp.Or(cordoned(a)-cordoned(b), seats[b]-seats[a], cmp.Compare(weight(a), weight(b)), cmp.Compare(a, b))
 	})
 	return heirs
 }

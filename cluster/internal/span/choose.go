@@ -11,9 +11,10 @@ import (
 // candidate is a node that might carry a peer's media.
 type candidate struct {
 	beat
-	node   replica.Node
-	inRoom bool
-	home   bool
+	node     replica.Node
+	inRoom   bool
+	home     bool
+	cordoned bool
 }
 
 // chooseSeat keeps a meeting on one node per region until that is full. A node qualifies if it is
@@ -27,7 +28,7 @@ func chooseSeat(all []candidate, region string) (candidate, bool) {
 		return candidate{}, false
 	}
 	rank := func(c candidate) (n int) {
-		for _, worse := range []bool{c.Draining, c.Full, c.Region != region, !c.inRoom, !c.home} {
+		for _, worse := range []bool{c.Draining, c.cordoned, c.Full, c.Region != region, !c.inRoom, !c.home} {
 			if n *= 2; worse {
 				n++
 			}
@@ -44,7 +45,7 @@ func (s *Service) seatFor(id room.ID, except []replica.Node) (candidate, bool) {
 	var all []candidate
 	add := func(n replica.Node, b beat) {
 		if !slices.Contains(except, n) {
-			all = append(all, candidate{b, n, slices.Contains(present, n), n == home})
+			all = append(all, candidate{b, n, slices.Contains(present, n), n == home, s.opts.Cordoned(n.Name())})
 		}
 	}
 	add(s.opts.Self, *s.ownBeat())

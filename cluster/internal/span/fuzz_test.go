@@ -49,6 +49,7 @@ func startService(t testing.TB, self replica.Node, post func(string, []byte) err
 	return New(Options{
 		Self: self, Local: local, Relay: engine.NewRelay(), Webhooks: stuckWebhooks{}, Post: post, Group: group, Logger: log,
 		Dead: func(string) bool { return true }, Full: func() bool { return false }, Notify: func(replica.Notification) {},
+		Cordoned: func(string) bool { return false },
 	})
 }
 

@@ -151,6 +151,7 @@ func (s *Service) ownBeat() *beat {
 		Member: replica.Member{Hears: slices.Sorted(maps.Keys(s.members.heard)), Draining: s.Draining()},
 		Region: s.opts.Region, Address: s.opts.Address, Load: s.opts.Local.Usage().ForwardedTracks, Full: s.members.busy || s.opts.Full(),
 	}
+	b.Full = b.Full || s.opts.Cordoned(s.opts.Self.Name()) // for releases without cordons
 	for _, t := range s.opts.Relay.Trunks() {
 		if t.Up {
 			b.Trunks = append(b.Trunks, t.Node)

@@ -50,6 +50,8 @@ type Options struct {
 	Post func(name string, message []byte) error
 	// Dead reports whether there is proof of a node's end.
 	Dead func(name string) bool
+	// Cordoned reports whether a node gets peers and rooms only when no other node can take them.
+	Cordoned func(name string) bool
 	// Full reports whether the node should get no more peers.
 	Full   func() bool
 	Notify func(replica.Notification)
@@ -173,6 +175,19 @@ func (s *Service) Shared() (n int) {
 	return n
 }
 
+// Occupied counts the rooms that this node owns or carries peers of.
+func (s *Service) Occupied() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := s.hosted
+	for id, p := range s.parts {
+		if home, _ := s.replica.Home(id); home != s.opts.Self && len(p.connections)+len(p.joining) > 0 {
+			n++
+		}
+	}
+	return n
+}
+
 func locked[T any](s *Service, fn func() T) T {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -192,6 +207,8 @@ type world struct{ *Service }
 func (world) Now() time.Time                           { return time.Now() }
 func (w world) Heard() map[replica.Node]replica.Member { return w.members.heard }
 func (w world) Changed(id room.ID)                     { w.schedule(id) }
+
+func (w world) Cordoned(n replica.Node) bool { return w.opts.Cordoned(n.Name()) }
 
 func (w world) Dead(n replica.Node) bool {
 	return n != w.opts.Self && (n.Name() == w.opts.Self.Name() || w.members.dead(n, w.started))

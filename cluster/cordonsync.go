@@ -1,0 +1,148 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/fjord-media/fjord/cluster/internal/cordon"
+)
+
+// questionCordons carries the sender's cordon.Set, and its response the merged one. It is a request
+// and not a broadcast, so the sender learns which nodes have the cordons and which are too old.
+const questionCordons = "cordons"
+
+// catchUpLimit is how long a probe or a creation waits for the cordons of a node that has just connected.
+const catchUpLimit = 200 * time.Millisecond
+
+// cordonReply is the response to questionCordons.
+type cordonReply struct {
+	Cordons json.RawMessage `json:"cordons"`
+	Rooms   int             `json:"rooms"` // Router.occupied
+}
+
+// cordonSync is the state of the exchange with one member, on its current connection.
+type cordonSync struct {
+	agreed      cordon.Set // its last response; nil: none yet
+	unsupported bool
+	awaited     bool // a creation has waited for it
+	retrying    bool
+}
+
+// withCordons adds the handler of questionCordons.
+func (r *Router) withCordons(others Questions) Questions {
+	all := Questions{questionCordons: func(_ context.Context, args []byte) ([]byte, error) {
+		theirs, err := cordon.Decode(args)
+		if err != nil {
+			return nil, err
+		}
+		r.cordons.Merge(theirs)
+		return json.Marshal(cordonReply{Cordons: r.cordons.Set().Encode(), Rooms: r.occupied()})
+	}}
+	maps.Copy(all, others)
+	return all
+}
+
+// occupied counts the rooms that this node owns or carries media for.
+func (r *Router) occupied() int {
+	if r.spanning != nil {
+		return r.spanning.Occupied()
+	}
+	return r.local.Usage().Rooms
+}
+
+// exchangeCordons merges the cordons of this node and a member, and returns that member's
+// Router.occupied. ErrUnknownQuestion means that it has no cordons.
+func (r *Router) exchangeCordons(ctx context.Context, name string) (rooms int, err error) {
+	record := r.members.cordonRecorder(name)
+	text, err := r.askNode(ctx, name, questionCordons, r.cordons.Set().Encode())
+	if errors.Is(err, ErrUnknownQuestion) {
+		record(func(s *cordonSync) { s.unsupported = true })
+	}
+	if err != nil {
+		return 0, err
+	}
+	if len(text) > cordon.MaxEncoded {
+		return 0, errors.New("the response is too large")
+	}
+	var reply cordonReply
+	if err := json.Unmarshal(text, &reply); err != nil {
+		return 0, err
+	}
+	theirs, err := cordon.Decode(reply.Cordons)
+	if err != nil {
+		return 0, err
+	}
+	r.cordons.Merge(theirs)
+	record(func(s *cordonSync) { s.agreed, s.unsupported = theirs, false })
+	return reply.Rooms, nil
+}
+
+// spreadCordons starts an exchange with each Fjord member that is not known to have the current
+// cordons. It runs every second, which retries failures and relays a decision to nodes that its
+// origin cannot reach.
+func (r *Router) spreadCordons() {
+	current := r.cordons.Set()
+	behind := r.members.list(func(x *member) bool {
+		s := &x.cordons
+		due := x.Fjord && !s.unsupported && !s.retrying && (s.agreed == nil || !maps.Equal(s.agreed, current))
+		s.retrying = s.retrying || due
+		return due
+	})
+	for _, m := range behind {
+		record := r.members.cordonRecorder(m.Node)
+		r.group.Go("cordons", func(ctx context.Context) error {
+			defer record(func(s *cordonSync) { s.retrying = false })
+			_, err := r.exchangeCordons(ctx, m.Node)
+			if err != nil && len(current) > 0 && !errors.Is(err, ErrUnknownQuestion) && ctx.Err() == nil {
+				r.memberFailed(slog.LevelWarn, "member has not confirmed the cordons, retrying", m.Node, err)
+			}
+			return nil
+		})
+	}
+}
+
+// catchUpOnCordons covers the moment between a new connection and its probe, in which a node that
+// has just joined would otherwise place rooms without knowing the cordons.
+func (r *Router) catchUpOnCordons(ctx context.Context, answered []Load) {
+	fresh := r.members.list(func(x *member) bool {
+		s := &x.cordons
+		due := (x.Fjord || !x.probed) && s.agreed == nil && !s.unsupported && !s.awaited &&
+			slices.ContainsFunc(answered, func(l Load) bool { return l.Node == x.Node })
+		s.awaited = s.awaited || due
+		return due
+	})
+	var g errgroup.Group
+	for _, m := range fresh {
+		g.Go(func() error { r.fetchCordons(ctx, m.Node); return nil })
+	}
+	_ = g.Wait() // never fails
+}
+
+// fetchCordons is the first exchange on a connection.
+func (r *Router) fetchCordons(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpLimit)
+	defer cancel()
+	_, _ = r.exchangeCordons(ctx, name) // spreadCordons retries and logs
+}
+
+// cordonRecorder returns a function that updates a member's cordonSync. It is bound to the current
+// connection: a node that reconnects may have restarted without its cordons.
+func (m *members) cordonRecorder(name string) func(update func(*cordonSync)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	x := m.nodes[name]
+	return func(update func(*cordonSync)) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if x != nil {
+			update(&x.cordons)
+		}
+	}
+}
