@@ -51,15 +51,16 @@ type ClusterReport struct {
 	Node          string           `json:"node"` // "" when not distributed
 	Release       string           `json:"release"`
 	Draining      bool             `json:"draining"`
-	Refusing      bool             `json:"refusing"` // takes no new rooms: drains or is full
+	Refusing      bool             `json:"refusing"` // takes no new rooms: drains, is full or is cordoned
 	NotReady      string           `json:"notReady"` // why; "" when it is ready
 	Usage         UsageJSON        `json:"usage"`
 	Peers         int              `json:"peers"`         // in the rooms of this node
 	Members       int              `json:"members"`       // media servers, this one included
 	ExpectedNodes int              `json:"expectedNodes"` // 0: not known
 	Warnings      []string         `json:"warnings"`
-	Nodes         []ClusterNode    `json:"nodes"`            // the others, by name
-	Trunks        []overview.Trunk `json:"trunks,omitempty"` // where rooms span nodes
+	Cordons       []string         `json:"cordons,omitempty"` // the cordoned nodes, this one and unknown ones included
+	Nodes         []ClusterNode    `json:"nodes"`             // the others, by name
+	Trunks        []overview.Trunk `json:"trunks,omitempty"`  // where rooms span nodes
 }
 
 // UsageJSON is a node's load.
@@ -73,12 +74,14 @@ type ClusterNode struct {
 	Node      string     `json:"node"`
 	State     string     `json:"state"` // unknown, dialling, up or down
 	Since     *time.Time `json:"since"`
-	Kind      string     `json:"kind"`    // fjord, fishjam-0.6, fishjam-main, jellyfish-0.5, other or unknown
-	Release   string     `json:"release"` // of a Fjord node
-	Address   string     `json:"address"` // FJ_HOST of a Fjord node
-	Wanted    bool       `json:"wanted"`  // a discovery strategy names it
-	Missing   bool       `json:"missing"` // not linked, and it should be
-	Left      bool       `json:"left"`    // its last link ended in order
+	Kind      string     `json:"kind"`           // fjord, fishjam-0.6, fishjam-main, jellyfish-0.5, other or unknown
+	Release   string     `json:"release"`        // of a Fjord node
+	Address   string     `json:"address"`        // FJ_HOST of a Fjord node
+	Wanted    bool       `json:"wanted"`         // a discovery strategy names it
+	Missing   bool       `json:"missing"`        // not linked, and it should be
+	Gone      bool       `json:"gone,omitempty"` // not connected, and DNS no longer lists it
+	Cordoned  bool       `json:"cordoned,omitempty"`
+	Left      bool       `json:"left"` // it shut down gracefully
 	Hidden    bool       `json:"hidden"`
 	Dialled   bool       `json:"dialled"`  // up: this node dialled
 	LeftOut   bool       `json:"leftOut"`  // not asked at present, since it missed a deadline
@@ -178,6 +181,7 @@ func (a *api) clusterRoutes(auth gin.IRoutes) {
 	auth.GET("/cluster", a.showCluster)
 	auth.GET("/cluster/ports", a.listPorts)
 	auth.DELETE("/cluster/nodes/:node", a.forgetNode)
+	a.cordonRoutes(auth)
 	auth.POST("/drain", a.drain)
 	auth.DELETE("/drain", a.undrain)
 }

@@ -113,6 +113,11 @@ var described = []struct {
 	{"forgetNode", "DELETE", "/cluster/nodes/lost@h", "", 204},
 	{"forgetNode", "DELETE", "/cluster/nodes/linked@h", "", 409},
 	{"forgetNode", "DELETE", "/cluster/nodes/unheard-of@h", "", 404},
+	{"cordon_node", "POST", "/cluster/nodes/a@h/cordon", "", 200},
+	{"cordon_node", "POST", "/cluster/nodes/last@h/cordon", "", 409},
+	{"cordon_node", "POST", "/cluster/nodes/typo@h/cordon", "", 404},
+	{"get_cordon", "GET", "/cluster/nodes/a@h/cordon", "", 200},
+	{"uncordon_node", "DELETE", "/cluster/nodes/a@h/cordon", "", 200},
 	{"get_node_rooms", "GET", "/cluster/room", "", 200},
 	{"add_node_peer", "POST", "/cluster/nodes/other/room/r/peer", `{"type":"webrtc"}`, 201},
 	{"add_node_peer", "POST", "/cluster/nodes/other/room/r/peer", `{"type":"webrtc"}`, 503},
@@ -151,6 +156,21 @@ func (lonely) DrainAndStay(time.Duration) error { return httpapi.ErrNotUndone }
 
 func (lonely) Forget(node string) error {
 	return map[string]error{"linked@h": httpapi.ErrLinkedNode, "unheard-of@h": httpapi.ErrUnknownNode}[node]
+}
+
+func (lonely) Cordon(_ context.Context, node string) (httpapi.CordonStatus, error) {
+	if node != "a@h" {
+		return httpapi.CordonStatus{}, &httpapi.CordonError{UnknownNode: node == "typo@h", Text: "refused"}
+	}
+	return httpapi.CordonStatus{Node: node, IgnoredBy: []string{node}, Unconfirmed: []string{}, Warnings: []string{}}, nil
+}
+
+func (l lonely) Uncordon(ctx context.Context, node string) (httpapi.CordonStatus, error) {
+	return l.Cordon(ctx, node)
+}
+
+func (l lonely) CordonStatus(ctx context.Context, node string) (httpapi.CordonStatus, error) {
+	return l.Cordon(ctx, node)
 }
 
 // nodes are those of a cluster, all with the same rooms: "other", and "original", which has

@@ -140,6 +140,9 @@ func printSelf(c call, r httpapi.ClusterReport) bool {
 	for _, w := range r.Warnings {
 		_, _ = fmt.Fprintln(c.stdout, "warning:", w)
 	}
+	for _, node := range r.Cordons {
+		_, _ = fmt.Fprintf(c.stdout, "cordoned: %[1]s (to place rooms on it again: fjord cordon --undo %[1]s)\n", node)
+	}
 	return r.NotReady == "" && r.Members >= r.ExpectedNodes
 }
 
@@ -185,8 +188,12 @@ func detailOf(n httpapi.ClusterNode) string {
 	switch {
 	case n.State != "up" && n.Left:
 		text = "shut down gracefully"
+	case n.Gone:
+		return "gone: discovery no longer lists it"
 	case n.State != "up" && n.Detail != "":
 		text = n.Reason + ": " + n.Detail
+	case n.Usage != nil && n.Cordoned:
+		text = overview.Count(n.Usage.Rooms, "room") + ", cordoned"
 	case n.Usage != nil && !n.Refusing:
 		text = loadOf(*n.Usage)
 	case n.Usage != nil:

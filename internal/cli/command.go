@@ -33,6 +33,7 @@ func commands() []command {
 		loadtestCommand(),
 		portsCommand(),
 		drainCommand(),
+		cordonCommand(),
 		forgetCommand(),
 		{name: "epmd", args: "[options]", summary: "run EPMD; takes the options of Erlang's epmd", run: runEPMD},
 		{name: "names", args: "[host]", summary: "list the nodes registered with the EPMD of a host", run: runNames},

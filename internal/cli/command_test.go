@@ -97,6 +97,12 @@ func TestCommandLines(t *testing.T) {
 		{"drain --timeout=x", 2, "10m"},
 		{"drain --timeout=-1s", 2, "10m"},
 
+		{"cordon", 2, "Usage: fjord cordon"},
+		{"cordon --wait --undo a@localhost", 2, "Usage: fjord cordon"},
+		{"cordon --timeout=x a@localhost", 2, "10m"},
+		{"cordon a@localhost --wait --port $PORT", 1, "not in a cluster; to stop new rooms here, use fjord drain"},
+		{"cordon --undo a@localhost --port $PORT", 1, "not in a cluster"},
+
 		{"forget", 2, "Usage: fjord forget"},
 		{"forget --timeout=2 --port=$PORT a@localhost", 1, "404"},
 		{"forget a@localhost --port $PORT", 1, "404"},

@@ -13,7 +13,7 @@ import (
 func forgetCommand() command {
 	var timeout time.Duration
 	return command{
-		name: "forget", args: "[flags] NODE", summary: "stop reporting a dead node as missing",
+		name: "forget", args: "[flags] NODE", summary: "stop reporting a dead node as missing, and lift its cordon",
 		flags: []urfave.Flag{timeoutFlag(&timeout)}, uses: localAPIVariables(), run: func(c call) int { return runForget(c, timeout) },
 	}
 }

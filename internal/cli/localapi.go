@@ -34,11 +34,28 @@ func askServer(ctx context.Context, cfg config.Config, method, path string, body
 	if err != nil || status == want {
 		return answer, err
 	}
-	err = fmt.Errorf("status %d %s: %s", status, http.StatusText(status), answer)
+	err = &statusError{status, answer}
 	if status == http.StatusUnauthorized {
 		return nil, &otherSettingsError{fmt.Sprintf("The server on port %d refuses the token. Is it using another one? Try --server-api-token.", cfg.Port), err}
 	}
 	return nil, err
+}
+
+// statusError is a response with an unexpected status.
+type statusError struct {
+	status int
+	body   []byte
+}
+
+func (e *statusError) Error() string {
+	return fmt.Sprintf("status %d %s: %s", e.status, http.StatusText(e.status), e.body)
+}
+
+// message is the API's own text, or "" if the response has none, as for an unknown route.
+func (e *statusError) message() string {
+	var body struct{ Errors string }
+	_ = json.Unmarshal(e.body, &body)
+	return body.Errors
 }
 
 // dataOf reads what an answer of the API has in its envelope; err is that of the request.

@@ -2,6 +2,7 @@ package diagnostics
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
@@ -15,6 +16,7 @@ func (s *Reporter) Cluster(ctx context.Context, ask bool) httpapi.ClusterReport 
 		Release: s.in.Version, Draining: s.in.Rooms.Draining(), Refusing: refuses, Members: 1,
 		Usage:         httpapi.UsageJSON{ForwardedTracks: usage.ForwardedTracks, Rooms: usage.Rooms},
 		ExpectedNodes: s.in.Config.Dist.ExpectedNodes, Warnings: s.warnings(), Nodes: []httpapi.ClusterNode{}, Trunks: s.trunks(),
+		Cordons: s.in.Cluster().Cordoned(),
 	}
 	if s.in.Node != nil {
 		r.Node = s.in.Node.Name()
@@ -27,7 +29,9 @@ func (s *Reporter) Cluster(ctx context.Context, ask bool) httpapi.ClusterReport 
 		if n.Server || n.Fjord {
 			r.Members++
 		}
-		r.Nodes = append(r.Nodes, nodeJSON(n))
+		j := nodeJSON(n)
+		j.Cordoned = slices.Contains(r.Cordons, j.Node)
+		r.Nodes = append(r.Nodes, j)
 	}
 	return r
 }
@@ -53,7 +57,7 @@ func (s *Reporter) warnings() []string {
 func nodeJSON(n cluster.NodeReport) httpapi.ClusterNode {
 	j := httpapi.ClusterNode{
 		Node: n.PeerStatus.Node, State: n.State.String(), Since: timeOf(n.Since), Kind: kindOf(n), Release: n.Version,
-		Address: n.Address, Wanted: n.Wanted, Missing: n.Missing, Left: n.Left, Hidden: n.Hidden, Dialled: n.Dialled, LeftOut: n.LeftOut,
+		Address: n.Address, Wanted: n.Wanted, Missing: n.Missing, Gone: n.Delisted && n.State != cluster.Up, Left: n.Left, Hidden: n.Hidden, Dialled: n.Dialled, LeftOut: n.LeftOut,
 		Refusing: n.Refusing, Attempts: n.Attempts, NextRetry: timeOf(n.Next),
 	}
 	if n.Usage != nil {

@@ -65,6 +65,7 @@ func namesOnly(names map[string][]string) (reports []overview.Report) {
 func (v overviews) own(ctx context.Context, ask bool) overview.Report {
 	r := overview.Report{Node: v.self(ctx), Expected: v.s.in.Config.Dist.ExpectedNodes, Sees: []overview.Sighting{}, Secrets: v.s.sharedSecrets(), Trunks: v.s.trunks()}
 	nodes := v.s.in.Cluster().Report(ctx, ask)
+	r.Cordons = v.s.in.Cluster().Cordoned()
 	var (
 		g     errgroup.Group
 		wrong map[string]error
@@ -108,7 +109,7 @@ func (v overviews) self(ctx context.Context) overview.Node {
 func sighting(n cluster.NodeReport) overview.Sighting {
 	s := overview.Sighting{
 		Node: n.PeerStatus.Node, State: n.State.String(), Since: timeOf(n.Since), Kind: kindOf(n), Release: n.Version, Address: n.Address,
-		Missing: n.Missing, Left: n.Left && n.State != cluster.Up, Hidden: n.Hidden,
+		Missing: n.Missing, Gone: n.Delisted && n.State != cluster.Up, Left: n.Left && n.State != cluster.Up, Hidden: n.Hidden,
 	}
 	if n.Usage != nil {
 		s.Usage = &overview.Usage{ForwardedTracks: n.Usage.ForwardedTracks, Rooms: n.Usage.Rooms}

@@ -49,6 +49,9 @@ func gather(reports []Report) cluster {
 			c.names = append(c.names, s.Node)
 		}
 	}
+	if len(reports) > 0 {
+		c.names = append(c.names, reports[0].Cordons...) // a cordon outlives the memory of its node
+	}
 	slices.Sort(c.names)
 	c.names = slices.Compact(c.names)
 	return c
@@ -67,7 +70,7 @@ func (c cluster) nodes() []Node {
 }
 
 func stateRank(state string) int {
-	return slices.Index([]string{NodeDown, NodeUnknown, NodeDraining, NodeDrained, NodeUp, NodeLeft}, state)
+	return slices.Index([]string{NodeDown, NodeUnknown, NodeDraining, NodeDrained, NodeUp, NodeLeft, NodeGone}, state)
 }
 
 // node is what is known of one: what it says itself, or else what the others say.
@@ -85,7 +88,7 @@ func (c cluster) node(name string) Node {
 	if r := c.told[name]; r != nil && !r.NamesOnly {
 		n = r.Node
 	}
-	n.Detail = c.detail(name, n)
+	n.Detail, n.Cordoned = c.detail(name, n), c.cordoned(name)
 	return n
 }
 
@@ -105,13 +108,16 @@ func (c cluster) state(name string) string {
 	if c.told[name] != nil {
 		return NodeUp
 	}
+	if state != NodeLeft && len(c.losers(name)) == 0 && slices.ContainsFunc(c.seen[name], func(s sight) bool { return s.Gone }) {
+		return NodeGone
+	}
 	return state
 }
 
 // detail says why a node is down, or who has no link with it.
 func (c cluster) detail(name string, n Node) string {
 	switch n.State {
-	case NodeLeft, NodeUnknown:
+	case NodeLeft, NodeGone, NodeUnknown:
 		return ""
 	case NodeDown:
 		if s, ok := c.telling(name); ok {

@@ -19,6 +19,7 @@ func (c cluster) problems() []Problem {
 	for _, name := range c.names {
 		all = append(all, c.reach(name)...)
 	}
+	all = append(all, c.allCordoned()...)
 	return sorted(once(append(append(all, c.fewer()...), c.replaced()...)))
 }
 
@@ -48,7 +49,7 @@ func (c cluster) reach(name string) (list []Problem) {
 		switch {
 		case s.State == LinkUp && s.Reason != "":
 			list = append(list, oneWay(s))
-		case s.State != LinkUp && s.Missing:
+		case s.State != LinkUp && (s.Missing || s.Gone && c.state(name) == NodeUp):
 			list = append(list, c.apart(s))
 		}
 	}
@@ -173,7 +174,7 @@ func severityRank(severity string) int {
 // first, words of later releases last.
 func kindRank(kind string) int {
 	order := []string{
-		KindMissingNode, KindLink, KindCookie, KindNoMedia, KindDisk, KindCertificate, KindNameServer, KindOverload,
+		KindMissingNode, KindLink, KindCookie, KindCordon, KindNoMedia, KindDisk, KindCertificate, KindNameServer, KindOverload,
 		KindOneWay, KindBadLine, KindDefaultCookie, KindOldSecret, KindConfiguration,
 	}
 	if i := slices.Index(order, kind); i >= 0 {

@@ -12,6 +12,7 @@ type Report struct {
 	Sees     []Sighting `json:"sees"`
 	Problems []Problem  `json:"problems"`
 	Secrets  []Secret   `json:"secrets"`
+	Cordons  []string   `json:"cordons,omitempty"` // the cordoned nodes
 	// Expected is how many media servers the cluster should have (FJ_DIST_EXPECTED_NODES);
 	// 0: not known.
 	Expected int `json:"expected"`
@@ -29,6 +30,7 @@ type Sighting struct {
 	Release string     `json:"release"`
 	Address string     `json:"address"` // FJ_HOST
 	Missing bool       `json:"missing"` // it should be linked, and is not
+	Gone    bool       `json:"gone"`    // it is not connected, and DNS no longer lists it
 	Left    bool       `json:"left"`    // its last link ended in order
 	Hidden  bool       `json:"hidden"`
 	// Reason and Detail say why it is not linked: a word of node.ReasonOf, and the story.
@@ -112,6 +114,7 @@ const (
 	KindDefaultCookie = "default_cookie"
 	KindConfiguration = "configuration"
 	KindUpload        = "upload"
+	KindCordon        = "cordon"
 	KindOldSecret     = "old_secret"
 	KindVisible       = "visible"
 	KindHidden        = "hidden"
@@ -128,6 +131,7 @@ type Node struct {
 	Rooms           *int       `json:"rooms"`
 	Peers           *int       `json:"peers"`
 	ForwardedTracks *int       `json:"forwardedTracks"`
+	Cordoned        bool       `json:"cordoned"`
 	Here            bool       `json:"here"`   // it has made this View
 	Detail          string     `json:"detail"` // why it is not up, or not as it should be
 }
@@ -139,6 +143,7 @@ const (
 	NodeDraining = "draining" // takes no new rooms and has some left
 	NodeDrained  = "drained"  // has none left
 	NodeLeft     = "left"     // ended in order
+	NodeGone     = "gone"     // not connected, and DNS no longer lists it
 	NodeUnknown  = "unknown"  // nobody has reached it yet
 )
 

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster"
@@ -15,7 +16,7 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 	opts := cluster.Options{
 		Node: s.node, System: s.system, Local: s.rooms, Rooms: &spec, Bus: s.bus, Orphan: s.frontend.sendLostRoom, Signer: s.frontend, Questions: s.questions(),
 		Metrics: s.frontend.report, Listening: s.frontend.sockets.Reported, Address: s.cfg.Host, Version: s.version, Keys: s.frontend.tokens.Marks(),
-		UsageLimit: d.RPCTimeout, Grace: d.GracePeriod, NoConnectAll: d.NoConnectAll,
+		UsageLimit: d.RPCTimeout, Grace: d.GracePeriod, NoConnectAll: d.NoConnectAll, CordonFile: filepath.Join(s.cfg.ResourcesBasePath, cordonFile),
 		PlainRule: s.cfg.RoomPlacement == config.PlacementPlain,
 		Limits:    cluster.Limits{Rooms: s.cfg.MaxRooms, ForwardedTracks: s.cfg.MaxForwardedTracks},
 		Logger:    s.log.Slog("cluster"),

@@ -135,6 +135,12 @@ func useDashboard(t *testing.T, browser string) {
 	d.fill(testkit.Token)
 	d.says("#verdict", "Both nodes are up.")
 	d.says("#nodes", "a@localhost (this node)", "b@localhost", "up")
+	d.click("Cordon b@localhost")
+	d.says("#nodes", "cordoned")
+	d.click("Cordon a@localhost")
+	d.says("#said", "no other node accepts new rooms")
+	d.click("Undo cordon b@localhost")
+	d.says("#said", "b@localhost gets new rooms again.")
 	d.says("#link", "live")
 	d.says("#peers-none", "No peers.")
 

@@ -28,7 +28,7 @@ export async function refreshCluster() {
   ({ nodes } = view);
   told = Date.now();
   showVerdict(view);
-  showNodes(view);
+  showNodes(view, refreshCluster);
   showLinks(view);
   showTrunks(view);
 }

@@ -1,24 +1,39 @@
 // The nodes, and why they are as they are.
 import { $, el } from "./dom.js";
 import { count, span } from "./format.js";
-import { fill, mark, unfold } from "./view.js";
+import { request } from "./session.js";
+import { action, fill, guarded, mark, say, unfold } from "./view.js";
 
 const kinds = { up: "good", draining: "warn", drained: "dim", left: "dim", down: "bad" };
 
-export function showNodes({ nodes, links }) {
-  fill($("nodes"), nodes.map((n) => node(n, links.filter((l) => l.to === n.node && l.detail))));
+export function showNodes({ nodes, links }, refresh) {
+  fill($("nodes"), nodes.map((n) => node(n, links.filter((l) => l.to === n.node && l.detail), refresh)));
 }
 
-function node(n, troubles) {
+function node(n, troubles, refresh) {
   const reasons = [n.detail, ...troubles.map((l) => `${l.from}: ${l.detail}`)].filter(Boolean);
   return el("li", {},
     mark(kinds[n.state] ?? "dim", n.state),
     el("div", { className: "name" },
       el("b", {}, n.node || "This node"), n.here && n.node ? " (this node)" : "",
+      n.cordoned ? " " : "", n.cordoned ? mark("warn", "cordoned") : "",
       el("div", { className: "dim" }, [n.kind === "fjord" ? "" : n.kind, n.release, n.address].filter(Boolean).join(" · "))),
     el("span", {}, n.since ? `for ${span(n.since)}` : ""),
-    el("span", {}, load(n)),
+    el("span", { className: "load" }, el("span", {}, load(n)), cordonButton(n, refresh)),
     reasons.length ? unfold(`why ${n.node}`, "Why", ...Array.from(new Set(reasons), (r) => el("p", {}, r))) : "");
+}
+
+// cordonButton is omitted without a cluster, and when an older release answers, which sends no `cordoned`.
+function cordonButton({ node, kind, state, cordoned }, refresh) {
+  if (!node || cordoned === undefined || (!cordoned && (kind === "other" || state !== "up"))) return "";
+  const label = cordoned ? "Undo cordon" : "Cordon";
+  const button = action(`cordon ${node}`, label, () => guarded(async () => {
+    const status = await request(cordoned ? "DELETE" : "POST", `/cluster/nodes/${encodeURIComponent(node)}/cordon`);
+    say([`${node} ${status.cordoned ? "gets no new rooms" : "gets new rooms again"}.`, ...status.warnings].join(" "));
+    await refresh();
+  }), "small");
+  button.ariaLabel = `${label} ${node}`;
+  return button;
 }
 
 function load({ state, rooms, peers, forwardedTracks }) {
