@@ -130,7 +130,7 @@ func TestDocsJellyfish(t *testing.T) {
 	p.WaitLog(t, time.Second, `JF_DIST_NODE_NAME is the deprecated name of FJ_DIST_NODE_NAME`)
 	p.WaitLog(t, time.Second, `node_name: :j1@localhost`)
 	mustMatch(t, "the settings", terminal.Run(t, testkit.Doc(t, "docs/fishjam.md", "Before you start", 1)[0]), `FJ_PORT`)
-	terminal.Run(t, testkit.Doc(t, "docs/fishjam.md", "Go back", 1)[0])
+	terminal.Run(t, testkit.Doc(t, "docs/fishjam.md", "Go back", 2)[1])
 	if code := p.WaitExit(t, 3*time.Second); code != 0 {
 		t.Errorf("the drained node ends with %d: %s", code, p.Log())
 	}
@@ -152,7 +152,7 @@ func TestDocsJoinABEAM(t *testing.T) {
 // An operator adds a node to a cluster of the original, looks at it and drains it.
 func TestDocsOperating(t *testing.T) {
 	terminal := newTerminal(t)
-	join := testkit.Doc(t, "docs/fishjam.md", "Replace one node", 2)
+	join := testkit.Doc(t, "docs/fishjam.md", "Add a Fjord node", 2)
 	look := testkit.Doc(t, "docs/cluster.md", "Cluster status", 2)
 	drain := testkit.Doc(t, "docs/operations.md", "Draining and graceful shutdown", 4)
 	f := terminal.Serve(t, join[0], "127.0.0.1:5002")
