@@ -58,7 +58,7 @@ func (n *Node) keepConnected(ctx context.Context, name string) {
 	var logged string // the cause in the last warning; "" while connected
 	for delay := firstPause; ; delay = min(2*delay, lastPause) {
 		select {
-		case <-lost: // of a connection that the other node made and closed in the meantime
+		case <-lost: //nolint:errcheck // the reason is that of a connection that the other node made and closed in the meantime
 		default:
 		}
 		problem := "cannot connect to node, retrying"
