@@ -42,7 +42,7 @@ test: ## all unit tests and short passes of the other suites: at most 5 minutes 
 	@$(SUITES) -quick unit e2e mixed netns interop media components browser
 
 verify: deps build ## all that make test leaves out: about 20 minutes on two cores
-	@$(SUITES) -rest epmdsuite e2e mixed netns release image deploy interop components media browser
+	@$(SUITES) -rest epmdsuite e2e mixed netns interop release image deploy media components browser
 
 race: build ## unit tests under the race detector, with Ergo's cron race mended in a copy
 	scripts/race.sh
@@ -62,7 +62,7 @@ interop: deps build ## tests against real BEAM nodes (FJORD_OTP_ROOTS chooses th
 	$(SUITES) epmdsuite interop
 
 e2e: deps build ## the manual's recipes, the SDKs in a browser, clusters in network namespaces, the compose files
-	$(SUITES) e2e mixed netns image components media browser
+	$(SUITES) e2e mixed netns image media components browser
 
 .PHONY: compat compat-pin
 compat: build ## what earlier versions offered still works: Go names, commands, variables, routes, messages, metrics, calls
@@ -75,7 +75,7 @@ compat-pin: build ## add what is new to the lists that make compat checks, under
 soak: deps build ## the long forms, against OTP 23, 25, 27 and 29: about two hours (makes Debian trees once; needs root)
 	FJORD_SOAK=1 $(GO) test -timeout 20m ./cluster/internal/replica
 	roots=$$(internal/testkit/otp/trees.sh 23 27 29) && eval "export $$roots" && \
-	  FJORD_SOAK=1 FJORD_OTP_ROOTS="25=$$(command -v erl) $$FJORD_OTP_ROOTS" $(SUITES) interop mixed netns image e2e media components browser rest
+	  FJORD_SOAK=1 FJORD_OTP_ROOTS="25=$$(command -v erl) $$FJORD_OTP_ROOTS" $(SUITES) interop mixed netns e2e image media components browser rest
 	FJORD_SOAK=1 scripts/race.sh
 
 lint: lint-web lint-go ## both of the following

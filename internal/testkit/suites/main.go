@@ -9,7 +9,7 @@
 // then says what it is doing and about how long all of them still need.
 //
 // Suites that mostly wait run beside the ones named after them, up to the first that
-// has the machine for itself. With FJORD_SOAK=1 the tests run in their long forms.
+// judges media in real time. With FJORD_SOAK=1 the tests run in their long forms.
 //
 // The exit code is 1 when a test failed, or when CI=true and anything was
 // skipped or left out. With FJORD_TOTAL=FILE the counts are appended to FILE, too:
@@ -55,16 +55,16 @@ func runAll(names []string, p part) int {
 		if s.rootOnly != "" && os.Geteuid() != 0 {
 			r.leftOut = append(r.leftOut, fmt.Sprintf("%s of %s (makes network namespaces; needs root)", s.rootOnly, name))
 		}
+		if s.alone && p != quickPass {
+			r.readAll(beside)
+			beside = nil
+		}
 		switch {
 		case s.root && os.Geteuid() != 0:
 			r.leftOut = append(r.leftOut, fmt.Sprintf("%s (%s; needs root)", name, s.what))
 		case s.waits():
 			beside = append(beside, start(name, s, p))
 		default:
-			if s.alone && p != quickPass {
-				r.readAll(beside)
-				beside = nil
-			}
 			r.readAll([]*running{start(name, s, p)})
 		}
 	}
