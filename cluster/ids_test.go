@@ -177,7 +177,7 @@ func TestTwinsAreReportedAfterASplit(t *testing.T) {
 	net := newFakeNet()
 	a, b := net.addMember(t, "a@h"), net.addMember(t, "b@h")
 	for _, m := range []*fakeMember{a, b} {
-		for _, id := range []room.ID{"both", room.ID("only " + m.name)} {
+		for _, id := range []room.ID{"both", room.ID("only-" + m.name[:1])} {
 			if _, err := m.router.Create(t.Context(), room.Config{RoomID: id}); err != nil {
 				t.Fatal(err)
 			}
