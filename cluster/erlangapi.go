@@ -52,12 +52,16 @@ func (a allRooms) Create(ctx context.Context, cfg room.Config) (room.Created, er
 	return a.router.Create(ctx, cfg)
 }
 
-func (a allRooms) Get(ctx context.Context, id room.ID) (found room.Room, err error) {
+func (a allRooms) Get(ctx context.Context, id room.ID) (found room.Room, owner string, err error) {
 	err = a.atOwner(ctx, id, func(host roomHost) (err error) {
+		owner = a.router.self
+		if m, remote := host.(*Member); remote {
+			owner = m.server.Node
+		}
 		found, err = host.Get(ctx, id)
 		return err
 	})
-	return found, err
+	return found, owner, err
 }
 
 func (a allRooms) Delete(ctx context.Context, id room.ID) error {

@@ -18,8 +18,8 @@ func TestAllRoomsFindsTheOwner(t *testing.T) {
 		rooms := allRooms{router: ms[0].router}
 		expect := func(what string, id room.ID, want error) {
 			t.Helper()
-			if _, err := rooms.Get(t.Context(), id); !errors.Is(err, want) {
-				t.Errorf("%s: %v, want %v", what, err, want)
+			if _, owner, err := rooms.Get(t.Context(), id); !errors.Is(err, want) || err == nil && owner != "f3@h" {
+				t.Errorf("%s: on %q, %v, want %v", what, owner, err, want)
 			}
 		}
 		if _, err := ms[2].local.Create(t.Context(), room.Config{RoomID: "r"}); err != nil {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -32,6 +33,9 @@ func runForget(c call, timeout time.Duration) int {
 	defer cancel()
 	if _, err := askServer(ctx, cfg, http.MethodDelete, "/cluster/nodes/"+url.PathEscape(c.args[0]), nil, http.StatusNoContent); err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord forget:", err)
+		if refused := (*statusError)(nil); errors.As(err, &refused) && refused.status == http.StatusConflict {
+			_, _ = fmt.Fprintf(c.stderr, "Stop the node first. To empty it, run: fjord cordon --wait %s\n", c.args[0])
+		}
 		return exitFailure
 	}
 	return exitOK

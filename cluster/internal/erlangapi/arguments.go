@@ -89,6 +89,15 @@ func idOf(t etf.Term, key etf.Atom) (string, error) {
 	return string(id), nil
 }
 
+// isPeer reports whether t is a result of add_peer, which has an id besides that of its room.
+func isPeer(t etf.Term) bool {
+	m, _ := t.(etf.Map)
+	has := func(key etf.Atom) bool {
+		return slices.ContainsFunc(m, func(e etf.MapEntry) bool { return keyOf(e.Key) == key })
+	}
+	return has("id") && has(keyRoomID)
+}
+
 // maxLookup bounds an id that is sent to other nodes. Ids that name their node can exceed room.MaxID.
 const maxLookup = 4096
 
@@ -147,7 +156,9 @@ func peerConfig(t etf.Term) (room.PeerConfig, error) {
 	err := setters{
 		"enable_simulcast": into(options, "enableSimulcast"),
 		"metadata":         into(options, "metadata"),
-		"permissions":      permissionSetters.read,
+		// REST nests these two.
+		"options":     setters{"enable_simulcast": into(options, "enableSimulcast"), "metadata": into(options, "metadata")}.read,
+		"permissions": permissionSetters.read,
 		"type": func(key etf.Atom, value etf.Term) error {
 			if kind, _ := word(value); kind != room.PeerWebRTC {
 				return invalid(key, room.PeerWebRTC)

@@ -6,6 +6,7 @@ package erlangapi
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/internal/run"
@@ -17,7 +18,7 @@ import (
 // Rooms are the rooms of the whole cluster. Every method has a deadline of its own.
 type Rooms interface {
 	Create(ctx context.Context, cfg room.Config) (room.Created, error)
-	Get(ctx context.Context, id room.ID) (room.Room, error)
+	Get(ctx context.Context, id room.ID) (r room.Room, owner string, err error)
 	Delete(ctx context.Context, id room.ID) error
 	AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (Admission, error)
 	DeletePeer(ctx context.Context, id room.ID, peer string) error
@@ -36,6 +37,16 @@ type Server struct {
 	subscriptions *subscriptions
 }
 
+// function is one of the module's functions. It returns the value of {ok, Value}.
+type function func(ctx context.Context, args []etf.Term) (etf.Term, error)
+
+// withoutOptions calls f with empty options as its last argument.
+func withoutOptions(f function) function {
+	return func(ctx context.Context, args []etf.Term) (etf.Term, error) {
+		return f(ctx, append(slices.Clip(args), etf.Map{}))
+	}
+}
+
 // Serve makes the functions callable. Subscriptions run in group.
 func Serve(n *node.Node, rooms Rooms, group *run.Group, log *slog.Logger) *Server {
 	spawn := func(cb node.Callbacks) (process, error) { return n.Spawn("", cb) }
@@ -43,11 +54,13 @@ func Serve(n *node.Node, rooms Rooms, group *run.Group, log *slog.Logger) *Serve
 	for _, f := range []struct {
 		name  string
 		arity int
-		run   func(ctx context.Context, args []etf.Term) (etf.Term, error)
+		run   function
 	}{
+		{"create_room", 0, withoutOptions(s.createRoom)},
 		{"create_room", 1, s.createRoom},
 		{"get_room", 1, s.getRoom},
 		{"delete_room", 1, s.deleteRoom},
+		{"add_peer", 1, withoutOptions(s.addPeer)},
 		{"add_peer", 2, s.addPeer},
 		{"delete_peer", 2, s.deletePeer},
 		{"subscribe", 1, s.subscribe},
@@ -93,11 +106,14 @@ func (s *Server) getRoom(ctx context.Context, args []etf.Term) (etf.Term, error)
 	if err != nil {
 		return nil, err
 	}
-	r, err := s.rooms.Get(ctx, room.ID(id))
-	return roomTerm(r), err
+	r, owner, err := s.rooms.Get(ctx, room.ID(id))
+	return append(roomTerm(r), entry("node", etf.Atom(owner))), err
 }
 
 func (s *Server) deleteRoom(ctx context.Context, args []etf.Term) (etf.Term, error) {
+	if isPeer(args[0]) { // the caller probably meant delete_peer
+		return nil, invalid(keyRoomID, "a room or its id, not a peer")
+	}
 	id, err := idOf(args[0], keyRoomID)
 	if err != nil {
 		return nil, err

@@ -51,6 +51,11 @@ func TestSpellingsOfOptions(t *testing.T) {
 	if got, err := peerConfig(options); err != nil || !cmp.Equal(got, wantPeer) {
 		t.Errorf("%+v, %v", got, err)
 	}
+	options = term(t, `#{<<"type">> => <<"webrtc">>, <<"options">> => #{<<"enableSimulcast">> => false, <<"metadata">> => #{role => host}},
+		<<"permissions">> => #{<<"sendMessages">> => true}}`)
+	if got, err := peerConfig(options); err != nil || !cmp.Equal(got, wantPeer) {
+		t.Errorf("as a REST body: %+v, %v", got, err)
+	}
 }
 
 func TestErrorsNameTheKey(t *testing.T) {

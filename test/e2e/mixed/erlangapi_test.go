@@ -235,9 +235,10 @@ func TestErlangAPIReachesFishjam(t *testing.T) {
 	d := w.double("d1@localhost", elixir.Fishjam, "f1@localhost")
 	members(t, 3*time.Second, 2, f)
 	d.Expect(t, `Call = fun(F, Args) -> erpc:call(f1@localhost, 'Elixir.Fjord', F, Args) end,
-		{ok, #{address := <<"d1:1">>} = Room} = Call(create_room, [#{}]),
-		{ok, #{token := <<"double:", _/binary>>, peer_websocket_url := URL} = Peer} = Call(add_peer, [Room, #{}]),
-		{ok, #{peers := [_]}} = Call(get_room, [Room]),
+		{ok, #{address := <<"d1:1">>} = Room} = Call(create_room, []),
+		{ok, #{token := <<"double:", _/binary>>, peer_websocket_url := URL} = Peer} = Call(add_peer, [Room]),
+		{error, {invalid, room_id, _}} = Call(delete_room, [Peer]),
+		{ok, #{peers := [_], node := d1@localhost}} = Call(get_room, [Room]),
 		Refused = Call(add_peer, [Room, #{permissions => #{subscribe => false}}]),
 		{ok, _} = Call(delete_peer, [Room, Peer]), {ok, _} = Call(delete_room, [Room]),
 		{URL, Refused, Call(get_room, [Room])}.`,
