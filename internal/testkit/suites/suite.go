@@ -24,6 +24,7 @@ type suite struct {
 	root     bool             // makes namespaces or containers
 	rootOnly string           // pattern of its tests that do; the others run for every user
 	beside   bool             // mostly waits: runs beside the suites that follow it
+	patient  bool             // mostly waits in the long forms: runs beside others then
 	alone    bool             // judges media in real time: starts when all earlier suites have ended
 	netns    bool             // needs no network: as root, each package runs in a network namespace of its own
 	flags    []string         // further ones of go test
@@ -59,7 +60,7 @@ var suites = map[string]suite{
 		env: []string{"GOWORK=off", "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0"},
 	},
 	"interop": {
-		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, beside: true, rootOnly: "^TestNetSplit",
+		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, patient: true, rootOnly: "^TestNetSplit",
 		quick: "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
 		takes: [3]time.Duration{4 * time.Minute, 20 * time.Second, 4 * time.Minute},
 		// The packages that wait longest begin first.
@@ -161,7 +162,7 @@ func seedEnv() []string {
 // waits says whether the suite runs beside others. Without root it cannot have the network
 // namespace that it needs for that.
 func (s suite) waits() bool {
-	return s.beside && (!s.netns || os.Geteuid() == 0)
+	return s.beside && (!s.netns || os.Geteuid() == 0) || s.patient && soak()
 }
 
 // estimate is how long the part keeps others waiting on two quiet cores.
