@@ -46,8 +46,10 @@ func TestInteropTLSAsDocumented(t *testing.T) {
 				CertFile: filepath.Join(dir, "node.pem"), KeyFile: filepath.Join(dir, "node.key"), CACertFile: filepath.Join(dir, "ca.pem"),
 			}))
 			w.b = w.beam(t, "beam", strings.Fields(args)...)
+			w.b.LoadTLS(t)
 			w.connect(t)
 			c := w.beam(t, "other", strings.Fields(args)...)
+			c.LoadTLS(t)
 			mustConnect(t, w.n, c.Node)
 		})
 	}

@@ -66,8 +66,7 @@ func (s *secured) beam(t *testing.T, alive string, o *TLSOptions, args ...string
 		OTP: s.otp, Name: s.kind.name(alive), Long: s.kind.long, Cookie: testCookie, Args: args,
 		Env: []string{fmt.Sprintf("ERL_EPMD_PORT=%d", s.epmdPort)},
 	})
-	// erl would load these during the first handshake, which on a busy machine outlasts the setup time.
-	b.Expect(t, "[begin application:load(A), {ok, Ms} = application:get_key(A, modules), code:ensure_modules_loaded(Ms) end || A <- [crypto, public_key, ssl]].", "[ok,ok,ok]")
+	b.LoadTLS(t)
 	return b
 }
 

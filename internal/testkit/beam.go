@@ -186,6 +186,13 @@ func (b *BEAM) Load(t testing.TB, source string) {
 		{module, Module} = code:load_binary(Module, "loaded by a test", Code), ok.`, "ok")
 }
 
+// LoadTLS loads the code of TLS distribution. The node would otherwise load it during its first
+// handshake, which on a busy machine outlasts the setup time.
+func (b *BEAM) LoadTLS(t testing.TB) {
+	t.Helper()
+	b.Expect(t, "[begin application:load(A), {ok, Ms} = application:get_key(A, modules), code:ensure_modules_loaded(Ms) end || A <- [crypto, public_key, ssl]].", "[ok,ok,ok]")
+}
+
 func (b *BEAM) send(expr string) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -47,6 +47,7 @@ func TestSeparateTLSCertificates(t *testing.T) {
 	b := testkit.StartBEAM(t, testkit.BEAMOptions{
 		Name: "beam@localhost", Env: w.EPMDEnv(), Args: []string{"-connect_all", "false", "-proto_dist", "inet_tls", "-ssl_dist_optfile", file("ssl_dist.conf")},
 	})
+	b.LoadTLS(t)
 	w.Env["FJ_DIST_TLS_CERT"], w.Env["FJ_DIST_TLS_KEY"], w.Env["FJ_DIST_TLS_CACERT"] = file("server.pem"), file("server.key"), file("ca.pem")
 
 	single := w.fjord("single@localhost", "FJ_DIST_NODES", "beam@localhost")
