@@ -73,6 +73,8 @@ export function listen(token, { notification, report, state = () => {} }) {
   return () => {
     clearTimeout(timer);
     ws.onclose = ws.onmessage = null;
-    ws.close();
+    // Browsers log an error for a websocket that is closed while it connects.
+    if (ws.readyState === WebSocket.CONNECTING) ws.onopen = () => ws.close();
+    else ws.close();
   };
 }
