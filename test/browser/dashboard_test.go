@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -198,7 +199,8 @@ func useDashboard(t *testing.T, browser string) {
 	if status, rooms, err := a.Do(http.MethodGet, "/room", ""); err != nil || status != http.StatusOK || rooms != `{"data":[]}` {
 		t.Errorf("%d %s %v", status, rooms, err)
 	}
-	d.quiet() // before the page starts again: Firefox complains of a websocket that is being opened then
+	// 409 is the refused cordon. This comes before the page starts again: Firefox complains of a websocket that is being opened then.
+	d.quiet("409")
 	d.click("Sign out")
 	d.says("#login", "API token")
 }
@@ -271,13 +273,14 @@ func (d *dashboard) keyboard(button string) {
 	}
 }
 
-// quiet checks that the console has no errors but that of the wrong token.
-func (d *dashboard) quiet() {
+// quiet checks that the console has no errors but that of the wrong token, and of the other expected statuses.
+func (d *dashboard) quiet(statuses ...string) {
 	d.t.Helper()
 	var lines []string
 	d.do("console", map[string]any{}, &lines)
 	for _, line := range lines {
-		if !strings.Contains(line, "401") && (strings.HasPrefix(line, "error") || strings.HasPrefix(line, "uncaught")) {
+		expected := slices.ContainsFunc(append(statuses, "401"), func(status string) bool { return strings.Contains(line, status) })
+		if !expected && (strings.HasPrefix(line, "error") || strings.HasPrefix(line, "uncaught")) {
 			d.t.Error(line)
 		}
 	}
