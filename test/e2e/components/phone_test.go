@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/pion/webrtc/v4"
@@ -18,6 +19,12 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 )
+
+var rtpBlocks atomic.Int32
+
+// rtpPorts returns the first of 16 UDP ports for a phone. They lie below the kernel's ephemeral
+// range, so that no other test's client takes one.
+func rtpPorts() int { return 30000 + int(rtpBlocks.Add(1))%170*16 }
 
 // provider starts sipp as registrar and phone. Its address goes into the credentials.
 func provider(t *testing.T, scenario string) string {
@@ -29,7 +36,7 @@ func provider(t *testing.T, scenario string) string {
 	}
 	ports := testkit.FreePorts(t, 1)
 	testkit.Start(t, testkit.Command{Name: "provider", Path: "sipp", Dir: t.TempDir(), Args: []string{
-		"-sf", file, "-i", "127.0.0.1", "-p", fmt.Sprint(ports[0]), "-mi", "127.0.0.1", "-mp", fmt.Sprint(30000 + ports[0]%5000*2), "-rtp_echo", "-nostdin",
+		"-sf", file, "-i", "127.0.0.1", "-p", fmt.Sprint(ports[0]), "-mi", "127.0.0.1", "-mp", fmt.Sprint(rtpPorts()), "-rtp_echo", "-nostdin",
 	}})
 	return fmt.Sprintf("127.0.0.1:%d", ports[0])
 }
@@ -115,7 +122,7 @@ func TestSoftphone(t *testing.T) {
 		Name: "registrar", Path: filepath.Join(testkit.Cache(t), "tools/kamailio/usr/sbin/kamailio"), Dir: folder, Env: []string{"LD_LIBRARY_PATH=" + libraries[0]},
 		Args: []string{"-DD", "-E", "-f", config, "-L", filepath.Join(libraries[0], "modules"), "-l", "udp:" + address, "-Y", folder},
 	})
-	media := 40000 + ports[1]%5000*2
+	media := rtpPorts()
 	for name, text := range map[string]string{
 		"config":   fmt.Sprintf(softphone, ports[1], media, media+10),
 		"accounts": "<sip:123@" + address + ">;auth_user=123;auth_pass=secret;answermode=auto;regint=60;audio_codecs=PCMA\n",
