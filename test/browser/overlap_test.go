@@ -14,10 +14,10 @@ const (
 	heavy
 )
 
-// Three tests at a time leave two cores some idle time.
-var anySlot, heavySlot = make(chan struct{}, 3), make(chan struct{}, 1)
+// Two tests at a time leave two cores some idle time. With three, Firefox took minutes to start.
+var anySlot, heavySlot = make(chan struct{}, 2), make(chan struct{}, 1)
 
-// overlap runs a test beside others, after all tests that run alone. A test must run alone if it
+// overlap runs a test beside another, after all tests that run alone. A test must run alone if it
 // judges freezes, bandwidth or layers, needs the keyboard focus, or needs a large camera in the
 // shared Chromium, which gives all pages at most the size that was opened first.
 func overlap(t *testing.T, load cpuLoad) {
