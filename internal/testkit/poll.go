@@ -31,18 +31,12 @@ func Deadline(t testing.TB, limit time.Duration, what string, cond func() bool) 
 
 func poll(t testing.TB, expected, timeout time.Duration, what string, cond func() bool) time.Duration {
 	t.Helper()
-	for start := time.Now(); ; time.Sleep(pollEvery) {
-		// The clock is read first, so cond gets one more call after a pause of the process.
-		waited := time.Since(start)
-		if cond() {
-			took := time.Since(start)
-			t.Logf("%s: after %s (expected within %s)", what, took.Round(time.Millisecond), expected)
-			return took
-		}
-		if waited > timeout {
-			t.Fatalf("%s: not within %s (expected within %s)", what, timeout, expected)
-		}
+	took, ok := wait.PollFor(timeout, pollEvery, cond)
+	if !ok {
+		t.Fatalf("%s: not within %s (expected within %s)", what, timeout, expected)
 	}
+	t.Logf("%s: after %s (expected within %s)", what, took.Round(time.Millisecond), expected)
+	return took
 }
 
 // During polls cond for the whole duration and fails the test as soon as it

@@ -32,14 +32,20 @@ func For(t testing.TB, what string, cond func() bool) time.Duration {
 
 // Poll is For for callers that report the failure themselves.
 func Poll(cond func() bool) (took time.Duration, ok bool) {
+	return PollFor(Timeout, minInterval, cond)
+}
+
+// PollFor is Poll with a timeout of the caller's, and a shortest interval for conditions that are
+// costly to evaluate.
+func PollFor(timeout, interval time.Duration, cond func() bool) (took time.Duration, ok bool) {
 	begin := time.Now()
 	for {
 		// The clock is read first, so cond gets one more call after a pause of the process.
 		waited := time.Since(begin)
-		if ok := cond(); ok || waited >= Timeout {
+		if ok := cond(); ok || waited >= timeout {
 			return time.Since(begin), ok
 		}
-		time.Sleep(min(max(waited/20, minInterval), maxInterval))
+		time.Sleep(max(min(waited/20, maxInterval), interval))
 	}
 }
 
