@@ -26,19 +26,29 @@ import (
 // scrapes is how many there are in the storage, 30 s apart.
 const scrapes = 21
 
+// freePort returns a port below the ephemeral range, which no outgoing connection takes before the
+// node does. It holds the same lock as testkit.FreePorts, which this module cannot import.
+func freePort(t *testing.T) string {
+	t.Helper()
+	for port := 19_999; port >= 10_100; port-- {
+		text := strconv.Itoa(port)
+		lock, err := net.ListenPacket("unixgram", "@fjord-test-port-"+text)
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { _ = lock.Close() })
+		if l, err := net.Listen("tcp4", "127.0.0.1:"+text); err == nil && l.Close() == nil {
+			return text
+		}
+	}
+	t.Fatal("no free port")
+	return ""
+}
+
 // scraped is a storage with the metrics of a node, as if they had stayed the same for ten minutes.
 func scraped(t *testing.T) *teststorage.TestStorage {
 	t.Helper()
-	ports := make([]string, 4)
-	for i := range ports {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = l.Close() }()
-		ports[i] = strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
-		_ = l.Close()
-	}
+	ports := []string{freePort(t), freePort(t), freePort(t), freePort(t)}
 	node := exec.Command(os.Getenv("FJORD_BIN"))
 	node.Env = []string{
 		"FJ_SERVER_API_TOKEN=t", "FJ_PORT=" + ports[0], "FJ_METRICS_PORT=" + ports[1], "FJ_DIST_ENABLED=true", "FJ_DIST_EPMD=off",
