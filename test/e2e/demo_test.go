@@ -25,7 +25,8 @@ func TestDemo(t *testing.T) {
 	place := testkit.NewPlace(t)
 	p := demo(t, place)
 	p.WaitLog(t, 10*time.Second, `Both nodes stay up until Ctrl-C`)
-	p.WaitLog(t, 5*time.Second, `test pattern in it:\n\n  http://localhost:4001/call#\S+\n`)
+	// The shell writes line by line, so a node's log can come in between.
+	p.WaitLog(t, 5*time.Second, `test pattern in it:\n(.*\n)+  http://localhost:4001/call#\S+\n`)
 	p.WaitLog(t, time.Second, `f2 \| .*\[info\] \[libcluster:epmd_cluster\] connected to :f1@localhost\n`)
 	p.WaitLog(t, time.Second, `f1 \| .*accepted connection from :f2@localhost\n`)
 	if lines := p.Matches(`.*\[(warning|error)\].*`); len(lines) != 0 {

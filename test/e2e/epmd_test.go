@@ -49,7 +49,7 @@ func TestEPMDRestart(t *testing.T) {
 			testkit.During(t, time.Second, "the cluster without EPMD", func() bool { return a.NodesInCluster() == 2 })
 			answers(t, b)
 			mapperProcess(t, c.EPMDPort, program...)
-			testkit.Within(t, 5*time.Second, "both have registered again", func() bool {
+			testkit.Deadline(t, 5*time.Second, "both have registered again", func() bool {
 				names := registered(t, c.EPMDPort)
 				return strings.Contains(names, "name a at port") && strings.Contains(names, "name b at port")
 			})

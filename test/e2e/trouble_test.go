@@ -82,7 +82,9 @@ func TestFrozenPeerIsTickedOut(t *testing.T) {
 	b := c.Node(t, "b@localhost", "FJ_DIST_NODES", "a@localhost").WaitUp(t)
 	testkit.WaitMesh(t, 3*time.Second, a, b)
 	b.Signal(t, syscall.SIGSTOP)
-	a.WaitLog(t, 6*time.Second, `disconnected from :b@localhost: ticked_out`)
+	testkit.Deadline(t, 6*time.Second, "a gives the link up", func() bool {
+		return len(a.Matches(`disconnected from :b@localhost: ticked_out`)) > 0
+	})
 	answers(t, a)
 	b.Signal(t, syscall.SIGCONT)
 	testkit.WaitMesh(t, 10*time.Second, a, b)

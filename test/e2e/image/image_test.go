@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -200,17 +201,14 @@ func dns(t *testing.T, d *testkit.Docker, commands []string) {
 	used(t, commands[1], one, two)
 }
 
-// connected checks that one of the services has logged its connection (and
+// connected waits until one of the services has logged its connection (and
 // what else the expression says).
 func connected(t *testing.T, c *testkit.Compose, expr string, services ...string) {
 	t.Helper()
 	re := regexp.MustCompile(expr)
-	for _, s := range services {
-		if re.MatchString(c.Log(t, s)) {
-			return
-		}
-	}
-	t.Errorf("none of %v logs %s", services, expr)
+	testkit.Within(t, 5*time.Second, fmt.Sprintf("one of %v logs %s", services, expr), func() bool {
+		return slices.ContainsFunc(services, func(s string) bool { return re.MatchString(c.Log(t, s)) })
+	})
 }
 
 // The compose file that the page on operations shows, on this machine's own address.
