@@ -140,6 +140,7 @@ func newScene(t *testing.T) *scene {
 	})
 	testkit.WaitMesh(t, 10*time.Second, s.p1, s.p2)
 	s.single.WaitUp(t)
+	testkit.Within(t, time.Second, "the spare port mapper listens", func() bool { return testkit.PortOpen(nil, "127.0.0.1:"+s.spare) })
 	s.metrics = []string{port(3), port(4)}
 	s.run = program(testkit.Binary(t), dir, "ERL_EPMD_PORT="+s.epmdPort, "FJ_PORT="+port(2), "FJ_SERVER_API_TOKEN="+testkit.Token)
 	return s
