@@ -184,7 +184,7 @@ func call(t *testing.T, browser string) {
 	ben.sees("Ana")
 	ana.hears("Ben")
 	ben.hears("Ana")
-	ana.until("Ben speaks", tile("Ben")+`.className === "speaks"`)
+	ana.until("Ben speaks", tile("Ben")+`?.className === "speaks"`)
 	ana.until("the browser keeps Ben's lips and voice in step", `streams.some((s) => s.getAudioTracks().length === 1 && s.getVideoTracks().length === 1)`)
 	for _, v := range []*visitor{ana, ben} {
 		v.shoot("call-two-"+v.name+"-wide-light", 1280, 800, "light")
@@ -201,7 +201,7 @@ func call(t *testing.T, browser string) {
 	t.Run("camera", func(*testing.T) {
 		for _, v := range []struct{ who, other *visitor }{{ana, ben}, {ben, ana}} {
 			v.who.click("Camera off")
-			v.other.until(v.who.name+" is not seen", tile(v.who.name)+`.querySelector("video").hidden`)
+			v.other.until(v.who.name+" is not seen", tile(v.who.name)+`?.querySelector("video").hidden === true`)
 			v.who.click("Camera on")
 			v.other.sees(v.who.name)
 		}

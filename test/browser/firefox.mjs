@@ -147,13 +147,20 @@ export async function launch(WebSocket, executable, preferences) {
     rmSync(profile, { recursive: true, force: true, maxRetries: 5 });
   });
   for (const signal of ["SIGTERM", "SIGINT"]) process.on(signal, () => process.exit(1));
+  let output = "";
+  const slow = setTimeout(() => process.stderr.write(`Firefox has no session after a minute. Its output:\n${output}`), 60_000);
   const url = await new Promise((resolve, reject) => {
-    const said = createInterface({ input: program.stderr });
-    said.on("line", (line) => line.startsWith("WebDriver BiDi listening on ") && resolve(line.split(" ").at(-1)));
-    said.on("close", () => reject(new Error("Firefox has ended before it listened")));
+    // Firefox's child processes share the pipe: they can write into this line, and keep the pipe open after a crash.
+    createInterface({ input: program.stderr }).on("line", (line) => {
+      output = `${output}${line}\n`.slice(-10_000);
+      const listening = line.match(/WebDriver BiDi listening on (ws:\S+)/);
+      if (listening) resolve(listening[1]);
+    });
+    ended.then(() => reject(new Error(`Firefox has ended before it listened:\n${output}`)));
   });
   const { send, listen } = await connect(WebSocket, `${url}/session`);
   const { capabilities } = await send("session.new", { capabilities: { alwaysMatch: { acceptInsecureCerts: true } } });
+  clearTimeout(slow);
   await send("session.subscribe", { events: ["log.entryAdded"] });
   const pages = new Map(); // browsing context → Page
   listen((_, entry) => pages.get(entry.source.context)?.logged(entry));

@@ -160,7 +160,8 @@ func (p *page) progress(tracks ...string) view {
 				all = false
 				continue
 			}
-			if _, seen := first[id]; !seen {
+			// Counters restart with a new connection, and in Firefox also with a new receiver.
+			if before, seen := first[id]; !seen || track.Frames < before.Frames || track.Energy < before.Energy {
 				first[id] = track
 			}
 			moved := track.Frames >= first[id].Frames+5

@@ -137,7 +137,7 @@ func (p *project) hooks(t *testing.T) {
 	ben.run(`hooks.init(); hooks.connect({ signaling: { host: url }, token, peerMetadata: {} })`)
 	ben.until("it has joined", `hooks.status === "joined" && hooks.reconnection.isIdle && hooks.names[0] === "Ana" && !!hooks.microphone.deviceInfo`)
 	ben.run(`await hooks.microphone.addTrack(); hooks.microphone.start(hooks.microphone.devices.at(-1).deviceId)`)
-	ben.until("the choice is kept", `localStorage.getItem("fjord last Audio device").includes(hooks.microphone.devices.at(-1).deviceId)`)
+	ben.until("the choice is kept", `localStorage.getItem("fjord last Audio device")?.includes(hooks.microphone.devices.at(-1).deviceId) === true`)
 	ben.until("he speaks", `hooks.speakers.length === 1 && hooks.microphone.broadcast.metadata.by === "default"`)
 	ben.run(`await hooks.microphone.muteTrack({ by: "hand" })`)
 	ana.until("Ben is muted", `remote("microphone")?.mutedBy === "peer" && remote("microphone").metadata.by === "hand"`)
