@@ -104,8 +104,8 @@ func TestComponent(t *testing.T) {
 	}
 	stop := play(t, tracks[0], asked)
 	lab.Flows(a, "movie", 20)
-	stop()
 	lab.Sound(a, "movie")
+	stop()
 	publish(t, a, video("a:v"))
 	published, ok := f.next(t).(sfu.TracksPublished)
 	if !ok || len(published.Tracks) != 1 {

@@ -73,6 +73,7 @@ func TestLife(t *testing.T) {
 	say(t, a, "updateEndpointMetadata", map[string]any{"metadata": "me"})
 	lab.Until("metadata", b, func() bool { return b.Count("trackUpdated") == 1 && b.Count("endpointUpdated") == 1 })
 	say(t, a, "disableTrackEncoding", map[string]any{"trackId": "a:1", "encoding": "h"}) // not simulcast: ignored
+	lab.Sound(b, "a:1")
 	if err := a.Unpublish(first); err != nil {
 		t.Fatal(err)
 	}
@@ -84,6 +85,7 @@ func TestLife(t *testing.T) {
 	if counts := lastCounts(t, b); counts != (trackTypes{Video: 1}) {
 		t.Errorf("the m-line was not used again: %+v", counts)
 	}
+	lab.Sound(b, "a:2")
 	pa.Close()
 	lab.Until("a gone", b, func() bool { return b.Count("endpointRemoved") == 1 })
 	lab.Until("a:2 gone", b, func() bool { return b.Count("tracksRemoved") == 2 })
@@ -92,8 +94,6 @@ func TestLife(t *testing.T) {
 		"added a a:2 video VP8", "removed a a:2",
 	}
 	log.expect(t, want)
-	lab.Sound(b, "a:1")
-	lab.Sound(b, "a:2")
 }
 
 // finished reports whether a full round has followed the newest change of the

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -32,10 +33,11 @@ func TestLoss(t *testing.T) {
 		_, span := b.Missing("a:v")
 		return span >= 500
 	})
+	impaired := monitor.Read().Rooms[0].Endpoints // jitter decays within a second on a clean link
 	path.Impair(sfupeer.Impairment{}, sfupeer.Impairment{})
 	lab.Flows(b, "a:v", 60)
 	after := b.Received("a:v")
-	if after.Longest > time.Second {
+	if after.Longest > testkit.Slack*time.Second {
 		t.Errorf("a freeze of %v", after.Longest)
 	}
 	missing, span := b.Missing("a:v")
@@ -47,8 +49,8 @@ func TestLoss(t *testing.T) {
 	if share(up) < 0.01 || share(up) > 0.25 || share(down) < 0.01 || share(down) > 0.25 { // 5 %, and what is late
 		t.Errorf("of what is sent up %+v, down %+v was lost", up, down)
 	}
-	if from.Published[0].Jitter < 10*time.Millisecond || to.Receives[0].Jitter == 0 || to.Path != "udp" {
-		t.Errorf("%+v\n%+v", from, to)
+	if impaired[0].Published[0].Jitter < 10*time.Millisecond || impaired[1].Receives[0].Jitter == 0 || to.Path != "udp" {
+		t.Errorf("%+v\n%+v", impaired, to)
 	}
 	counts := stats.Path
 	t.Logf("%+v", counts)

@@ -149,6 +149,11 @@ func TestLateJoiner(t *testing.T) {
 	c, _ := lab.Join(room, "c", sfupeer.Options{})
 	publish(t, c, video("c:v"))
 	lab.Flows(b, "c:v", 20)
+	wait.For(t, "20 packets of the movie are counted", func() bool {
+		counted.mu.Lock()
+		defer counted.mu.Unlock()
+		return len(counted.seen[ssrc]) >= 20
+	})
 	path.Watch(nil)
 	counted.mu.Lock()
 	defer counted.mu.Unlock()

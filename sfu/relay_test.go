@@ -76,12 +76,17 @@ func awaitTracks(t *testing.T, c *component, n int) map[sfu.Kind]*sfu.Track {
 }
 
 // stalls is a Sink that notes how long a decoder would have waited for each packet that came late.
+// Its clock is the number of packets forwarded, which stops while the test process is stalled.
 type stalls struct {
 	mu     sync.Mutex
 	newest uint64
-	due    map[uint64]int64
+	now    time.Duration
+	due    map[uint64]time.Duration
 	waits  []time.Duration
 }
+
+// packetTime is the mean interval between the packets of TestRelayRepairs' camera.
+const packetTime = 33 * time.Millisecond / 10
 
 func (s *stalls) Ended() {}
 
@@ -89,12 +94,14 @@ func (s *stalls) Forward(_ int, batch []*rtp.Packet) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range batch {
+		s.now += packetTime
 		if at, late := s.due[p.Extended]; late {
-			s.waits = append(s.waits, time.Duration(p.Arrival-at))
+			s.waits = append(s.waits, s.now-at)
 			delete(s.due, p.Extended)
 		}
-		for n := s.newest + 1; s.newest > 0 && n < p.Extended; n++ {
-			s.due[n] = p.Arrival
+		// Under CPU overload the numbers jump to a new epoch, which is not loss.
+		for n := s.newest + 1; s.newest > 0 && rtp.Epoch(n) == rtp.Epoch(p.Extended) && n < p.Extended; n++ {
+			s.due[n] = s.now
 		}
 		s.newest = max(s.newest, p.Extended)
 	}
@@ -118,7 +125,7 @@ func TestRelayRepairs(t *testing.T) {
 	b.Flows(viewer, "v", 100)
 	b.Flows(viewer, "s", 10)
 	missingBefore, _ := viewer.Missing("v")
-	late := &stalls{due: map[uint64]int64{}}
+	late := &stalls{due: map[uint64]time.Duration{}}
 	shadows[sfu.Video].Subscribe(late)
 
 	bad := sfupeer.Impairment{Loss: 0.03, Delay: 40 * time.Millisecond}

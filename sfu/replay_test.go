@@ -3,6 +3,7 @@ package sfu
 import (
 	"context"
 	"encoding/binary"
+	"slices"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/run"
@@ -65,5 +66,39 @@ func TestReplay(t *testing.T) {
 	d.live()
 	if n := sent(live); n != 1 || total != int(number) {
 		t.Errorf("%d packets, %d of %d in all", n, total, number)
+	}
+}
+
+// A subscriber's first packet starts a keyframe: a recent one from the history, or else the next.
+// Tests with a Pion client cannot assert this, because Pion may drop the first packets of a track.
+func TestSubscriberStartsOnKeyFrame(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		age    int64 // of the keyframe in the history
+		frames []byte
+	}{
+		{"recent keyframe", 100 * ms, []byte{0, 1, 2, 0}},
+		{"old keyframe", int64(keyFrameSpacing) + ms, []byte{0}},
+	} {
+		s := newSubscriber(t, Video, "VP8")
+		number := 0
+		next := func(frame int) []*rtp.Packet {
+			number++
+			return s.track.variants[0].take([]*rtp.Packet{s.packet(number, uint32(3000*number), true, vp8Payload(frame, true, 10))})
+		}
+		next(0)
+		s.now += c.age
+		if s.begin(s.now); len(s.requested) != 1 {
+			t.Errorf("%s: %d keyframe requests, want 1", c.name, len(s.requested))
+		}
+		var frames []byte
+		for _, frame := range []int{1, 2, 0} { // frame 0 is a keyframe
+			for _, p := range s.receive(func(out *transport.Batch) { s.fill(0, next(frame), out) }) {
+				frames = append(frames, p.Payload[7])
+			}
+		}
+		if !slices.Equal(frames, c.frames) {
+			t.Errorf("%s: frames %v, want %v", c.name, frames, c.frames)
+		}
 	}
 }

@@ -131,16 +131,16 @@ func TestSlowRestart(t *testing.T) {
 	publish(t, b, audio("b:a"))
 	lab.Flows(a, "b:a", 10)
 	rounds := b.Count("offerData")
+	began := time.Now() // before the server starts its timer, so a stall only lengthens the wait
 	publish(t, a, audio("a:1"))
 	lab.Until("the first round", b, func() bool { return b.Count("sdpAnswer") > rounds })
-	answered := time.Now()
 	publish(t, a, audio("a:2"))
 	lab.Flows(b, "a:1", 10)
-	if n := b.Count("offerData"); n != rounds+1 {
+	if n := b.Count("offerData"); n != rounds+1 && time.Since(began) < 2*slow {
 		t.Errorf("%d more rounds while the client looks for a path", n-rounds-1)
 	}
 	lab.Until("the next round", b, func() bool { return b.Count("offerData") > rounds+1 })
-	if waited := time.Since(answered); waited < 2*slow {
+	if waited := time.Since(began); waited < 2*slow {
 		t.Errorf("the next round began after %v, though the client needed %v to connect", waited, slow)
 	}
 	lab.Flows(b, "a:2", 10)

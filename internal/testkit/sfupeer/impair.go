@@ -93,12 +93,12 @@ func (p *Path) close() {
 		_ = c.Close()
 	}
 	p.mu.Unlock()
-	p.delayed.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), Limit)
 	defer cancel()
 	if err := p.tasks.Wait(ctx); err != nil {
 		p.t.Error(err)
 	}
+	p.delayed.Wait() // after the tasks, which add to it
 }
 
 func (p *Path) fromClients(context.Context) error {

@@ -3,17 +3,18 @@ package sfupeer
 import (
 	"context"
 	"log/slog"
-	"net"
 	"net/netip"
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 )
 
 // Limit is how long a test waits for anything that has no limit of its own, on
 // a machine with twenty times as much to do as it can.
-const Limit = 30 * time.Second
+const Limit = wait.Timeout
 
 // Lab is an engine on loopback for one test.
 type Lab struct {
@@ -44,15 +45,10 @@ func NewLab(t testing.TB, change ...func(*sfu.EngineOptions)) *Lab {
 	return &Lab{Engine: e, Log: log, t: t}
 }
 
-// FreePort is a TCP port on loopback that is free at the moment.
+// FreePort is one port of testkit.FreePorts.
 func FreePort(t testing.TB) int {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().(*net.TCPAddr).Port
+	return testkit.FreePorts(t, 1)[0]
 }
 
 type testWriter struct{ t testing.TB }
@@ -138,7 +134,7 @@ func (l *Lab) Flows(c *Client, track string, packets int) {
 // Sound checks that what a client received of a track would have been decoded.
 func (l *Lab) Sound(c *Client, track string) {
 	l.t.Helper()
-	if r := c.Received(track); len(r.Faults) > 0 {
-		l.t.Errorf("%s to %s: %v", track, c.ID(), r.Faults)
+	if err := Decodes(context.Background(), c, track); err != nil {
+		l.t.Error(err)
 	}
 }
