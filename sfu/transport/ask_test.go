@@ -20,13 +20,9 @@ func dialed(t *testing.T, network string, to net.Addr) net.Conn {
 
 // TestAsk: a media port answers strangers over UDP and TCP.
 func TestAsk(t *testing.T) {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = free.Close()
-	s := listen(t, Options{TCPPort: free.Addr().(*net.TCPAddr).Port})
-	for network, to := range map[string]net.Addr{"udp": net.UDPAddrFromAddrPort(s.LocalAddr()), "tcp": free.Addr()} {
+	s := listen(t, Options{TCPPort: freePort(t)})
+	tcp, _ := s.TCP()
+	for network, to := range map[string]net.Addr{"udp": net.UDPAddrFromAddrPort(s.LocalAddr()), "tcp": net.TCPAddrFromAddrPort(tcp)} {
 		if err := Ask(dialed(t, network, to), time.Now().Add(limit)); err != nil {
 			t.Errorf("%s: %v", network, err)
 		}

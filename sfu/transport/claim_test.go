@@ -12,17 +12,11 @@ import (
 	"testing"
 )
 
-// freeRange is the first of n ports that UDP has free.
+// freeRange is the first of n ports that UDP has free, outside the ephemeral range.
 func freeRange(t *testing.T, n int) int {
 	t.Helper()
 	for range 100 {
-		first, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		from := first.LocalAddr().(*net.UDPAddr).Port
-		_ = first.Close()
-		free := from+n < 1<<16
+		from, free := freePort(t), true
 		for i := 0; free && i < n; i++ {
 			conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: from + i})
 			if free = err == nil; free {

@@ -13,6 +13,7 @@ import (
 	"github.com/pion/ice/v4"
 	"github.com/pion/stun/v4"
 
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
 
@@ -285,11 +286,21 @@ func TestConsent(t *testing.T) {
 			t.Parallel()
 			o := Options{consentLimit: 300 * time.Millisecond}
 			if kind == "TURN over TCP" {
-				o.TCPPort = freePort(t, loopback)
+				o.TCPPort = freePort(t)
 			}
 			s := listen(t, o)
 			c, w, local := connected(t, s, kind)
-			arrives(t, c, w)
+			flows := func() bool { // renews consent each time, because a stall can outlast it
+				consent(t, c, w, local)
+				sendPacket(c)
+				for b := w.next(20 * time.Millisecond); b != nil; b = w.next(20 * time.Millisecond) {
+					if isMedia(b) {
+						return true
+					}
+				}
+				return false
+			}
+			wait.For(t, "media arrives", flows)
 			for end := time.Now().Add(wireLimit); c.Route() != nil; time.Sleep(10 * time.Millisecond) {
 				if time.Now().After(end) {
 					t.Fatal("media go to nobody")
@@ -301,8 +312,7 @@ func TestConsent(t *testing.T) {
 			if b := w.next(200 * time.Millisecond); b != nil {
 				t.Errorf("%d bytes came", len(b))
 			}
-			consent(t, c, w, local)
-			arrives(t, c, w)
+			wait.For(t, "media resumes", flows)
 		})
 	}
 }

@@ -14,7 +14,7 @@ import (
 // as Firefox does with all that it checks, one over TCP.
 func twoPaths(t *testing.T, silence time.Duration) (c *Session, best *wire, local Local) {
 	t.Helper()
-	s := listen(t, Options{TCPPort: freePort(t, loopback), routeSilence: silence})
+	s := listen(t, Options{TCPPort: freePort(t), routeSilence: silence})
 	c, err := s.NewSession("x", &echo{ready: make(chan struct{})})
 	if err != nil {
 		t.Fatal(err)
@@ -43,14 +43,23 @@ func consent(t *testing.T, c *Session, w *wire, l Local) {
 	time.Sleep(20 * time.Millisecond)
 }
 
-// arrives sends a packet to the client and waits for it on a path.
-func arrives(t *testing.T, c *Session, w *wire) {
-	t.Helper()
+// sendPacket sends a packet to the client, if it has a route.
+func sendPacket(c *Session) {
+	r := c.Route()
+	if r == nil {
+		return
+	}
 	var batch Batch
-	batch.Begin(c.Route())
+	batch.Begin(r)
 	buffer, _ := batch.Open(100)
 	batch.Add(append(rtp.Header{PayloadType: 97, SSRC: 9}.Append(buffer), "down"...))
 	c.Transmit(&batch)
+}
+
+// arrives sends a packet to the client and waits for it on a path.
+func arrives(t *testing.T, c *Session, w *wire) {
+	t.Helper()
+	sendPacket(c)
 	for end := time.Now().Add(wireLimit); time.Now().Before(end); {
 		if b := w.next(time.Second); isMedia(b) {
 			return
@@ -97,7 +106,7 @@ func TestLostRoute(t *testing.T) {
 // clients are served, and those that use theirs keep it.
 func TestRoomForStreams(t *testing.T) {
 	const places = 4
-	s := listen(t, Options{TCPPort: freePort(t, loopback), maxStreams: places})
+	s := listen(t, Options{TCPPort: freePort(t), maxStreams: places})
 	c, err := s.NewSession("x", silent{make(chan int, 10)})
 	if err != nil {
 		t.Fatal(err)

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"net"
 	"net/http/httptest"
-	"net/netip"
 	"os"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // testTLS is a certificate for loopback.
@@ -30,14 +32,9 @@ func trusting(server *tls.Config) *tls.Config {
 	return &tls.Config{RootCAs: roots, ServerName: "example.com"} // httptest's certificate is for it
 }
 
-func freePort(t *testing.T, ip netip.Addr) int {
+func freePort(t *testing.T) int {
 	t.Helper()
-	l, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(netip.AddrPortFrom(ip, 0)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().(*net.TCPAddr).Port
+	return testkit.FreePorts(t, 1)[0]
 }
 
 // ended reports whether the other side has closed a connection.
@@ -53,7 +50,7 @@ func ended(t *testing.T, c net.Conn) bool {
 func TestHandshakesAreBounded(t *testing.T) {
 	t.Parallel()
 	const most = 3
-	s := listen(t, Options{TLSPort: freePort(t, loopback), TLS: testTLS(t), greetings: most, greetingLimit: 4 * time.Second})
+	s := listen(t, Options{TLSPort: freePort(t), TLS: testTLS(t), greetings: most, greetingLimit: 4 * time.Second})
 	addr, _ := s.TLS()
 	dial := func() net.Conn {
 		c, err := net.Dial("tcp", addr.String())
@@ -80,6 +77,7 @@ func TestHandshakesAreBounded(t *testing.T) {
 			t.Errorf("silent connection %d stays", i)
 		}
 	}
+	wait.For(t, "the handshake slots are released", func() bool { return len(s.greeting) == 0 })
 	c, err := tls.Dial("tcp", addr.String(), trusting(s.options.TLS))
 	if err != nil {
 		t.Fatal(err)
@@ -95,7 +93,7 @@ func TestHandshakesAreBounded(t *testing.T) {
 
 // TestTLSPort: that of the claim, and one in use.
 func TestTLSPort(t *testing.T) {
-	n := freePort(t, loopback)
+	n := freePort(t)
 	s := listen(t, Options{PortMin: n, PortMax: n, TLSPort: n, TLS: testTLS(t)})
 	addr, ok := s.TLS()
 	if !ok || int(addr.Port()) != n {
@@ -109,7 +107,7 @@ func TestTLSPort(t *testing.T) {
 	if _, err := Listen(Options{ListenIP: loopback, TLSPort: n, TLS: s.options.TLS}); err == nil {
 		t.Error("a port in use was taken")
 	}
-	if _, ok := listen(t, Options{TLSPort: freePort(t, loopback)}).TLS(); ok {
+	if _, ok := listen(t, Options{TLSPort: freePort(t)}).TLS(); ok {
 		t.Error("TLS without a certificate")
 	}
 }

@@ -74,12 +74,7 @@ func TestTCPPort(t *testing.T) {
 	if _, err := Listen(Options{ListenIP: loopback, TCPPort: busy}); err == nil || !strings.Contains(err.Error(), "TURN over TCP") {
 		t.Errorf("a port in use: %v", err)
 	}
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := free.Addr().(*net.TCPAddr).Port
-	_ = free.Close()
+	n := freePort(t)
 	for _, o := range []Options{{TCPPort: n}, {TCPPort: n, PortMin: n, PortMax: n}} {
 		func() {
 			s, err := Listen(Options{ListenIP: loopback, TCPPort: o.TCPPort, PortMin: o.PortMin, PortMax: o.PortMax})
@@ -124,12 +119,7 @@ func askTURN(t *testing.T, addr string) {
 
 // TestStreamsEnd: what is neither STUN nor channel data ends a connection.
 func TestStreamsEnd(t *testing.T) {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := free.Addr().(*net.TCPAddr).Port
-	_ = free.Close()
+	n := freePort(t)
 	s := listen(t, Options{TCPPort: n})
 	addr, _ := s.TCP()
 	for name, b := range map[string]string{

@@ -75,9 +75,9 @@ func checkWire(t *testing.T, ip, told netip.Addr, kind string) {
 	o := Options{ListenIP: ip, AdvertiseIP: told}
 	switch kind {
 	case "TURN over TCP":
-		o.TCPPort = freePort(t, ip)
+		o.TCPPort = freePort(t)
 	case "TURN over TLS":
-		o.TLSPort, o.TLS = freePort(t, ip), testTLS(t)
+		o.TLSPort, o.TLS = freePort(t), testTLS(t)
 	}
 	s := listen(t, o)
 	h := &echo{ready: make(chan struct{})}
@@ -373,8 +373,6 @@ func receiveOne(t *testing.T, c *Session, w *wire, in *psrtp.Context) {
 func receiveBatch(t *testing.T, c *Session, w *wire, in *psrtp.Context) {
 	t.Helper()
 	stream := c.Sealer().Stream()
-	for w.next(50*time.Millisecond) != nil { // what receiveOne has repeated
-	}
 	sizes := []int{300, 300, 300, 200, 400, 400, 50, 1100, 1100, 1101}
 	for range 40 {
 		sizes = append(sizes, 1000)
@@ -389,7 +387,10 @@ func receiveBatch(t *testing.T, c *Session, w *wire, in *psrtp.Context) {
 	}
 	batch.Release()
 	for n, size := range sizes {
-		got := w.next(2 * time.Second)
+		got := w.next(wireLimit)
+		for len(got) >= 12 && (!isMedia(got) || binary.BigEndian.Uint32(got[8:]) != 10) { // STUN, or what receiveOne has repeated
+			got = w.next(wireLimit)
+		}
 		if len(got) < 12 {
 			t.Fatalf("packet %d: %d bytes", n, len(got))
 		}
