@@ -57,6 +57,7 @@ func TestLife(t *testing.T) {
 
 	a.Leave()
 	testkit.Within(t, limit, "the other sees it leave", func() bool { return b.Count("endpointRemoved") == 1 })
+	n.shows(t, room, `"disconnected"`)
 	again := n.mustConnect(t, first, sfupeer.Options{})
 	publish(t, again, video("a:2"))
 	flows(t, b, "a:2", 20)
