@@ -166,6 +166,7 @@ type viewer struct {
 	*sfupeer.Socket
 	mu     sync.Mutex
 	frames map[string]int
+	first  map[string]time.Time // when the first frame arrived
 }
 
 func (n *node) viewer(room string) *viewer {
@@ -174,7 +175,7 @@ func (n *node) viewer(room string) *viewer {
 	if err := json.Unmarshal([]byte(n.do(http.MethodPost, "/room/"+room+"/peer", `{"type":"webrtc"}`, http.StatusCreated)), &added); err != nil {
 		n.t.Fatal(err)
 	}
-	v := &viewer{frames: map[string]int{}}
+	v := &viewer{frames: map[string]int{}, first: map[string]time.Time{}}
 	var err error
 	if v.Socket, err = sfupeer.Enter(n.API, added.Data.Token, sfupeer.Options{Take: v.take}, nil); err != nil {
 		n.t.Fatal(err)
@@ -192,7 +193,10 @@ func (v *viewer) take(_ string, t *webrtc.TrackRemote) {
 		if int64(p.Timestamp) != last && len(p.Payload) > 0 {
 			last = int64(p.Timestamp)
 			v.mu.Lock()
-			v.frames[t.Kind().String()]++
+			kind := t.Kind().String()
+			if v.frames[kind]++; v.frames[kind] == 1 {
+				v.first[kind] = time.Now()
+			}
 			v.mu.Unlock()
 		}
 	}
@@ -202,4 +206,11 @@ func (v *viewer) seen(kind string) int {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.frames[kind]
+}
+
+// delay is how long after began the first frame of a kind arrived.
+func (v *viewer) delay(kind string, began time.Time) time.Duration {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.first[kind].Sub(began)
 }

@@ -91,11 +91,12 @@ func TestPhone(t *testing.T) {
 	}
 }
 
-// softphone is a baresip at a kamailio. It answers, and repeats what it hears.
-const softphone = `sip_listen 127.0.0.1:%[1]d
+// softphone is a baresip at a kamailio. It answers, and repeats what it hears. The kernel chooses
+// its SIP ports: given one, baresip also takes the next, which may belong to another test.
+const softphone = `sip_listen 127.0.0.1:0
 audio_player aubridge,echo
 audio_source aubridge,echo
-rtp_ports %[2]d-%[3]d
+rtp_ports %d-%d
 module_path /usr/lib/baresip/modules
 module g711.so
 module aubridge.so
@@ -108,7 +109,7 @@ module_app menu.so
 func TestSoftphone(t *testing.T) {
 	t.Parallel()
 	testkit.NeedTools(t, "baresip")
-	folder, ports := t.TempDir(), testkit.FreePorts(t, 2)
+	folder, ports := t.TempDir(), testkit.FreePorts(t, 1)
 	address := fmt.Sprintf("127.0.0.1:%d", ports[0])
 	config, err := filepath.Abs("testdata/kamailio.cfg")
 	if err != nil {
@@ -124,7 +125,7 @@ func TestSoftphone(t *testing.T) {
 	})
 	media := rtpPorts()
 	for name, text := range map[string]string{
-		"config":   fmt.Sprintf(softphone, ports[1], media, media+10),
+		"config":   fmt.Sprintf(softphone, media, media+10),
 		"accounts": "<sip:123@" + address + ">;auth_user=123;auth_pass=secret;answermode=auto;regint=60;audio_codecs=PCMA\n",
 		"contacts": "",
 	} {

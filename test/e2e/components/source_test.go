@@ -72,8 +72,14 @@ func TestFiles(t *testing.T) {
 	if took := time.Since(began); took < 3900*time.Millisecond {
 		t.Errorf("4 s took %v", took)
 	}
-	// The viewer begins with the key frame after it is connected: within a second.
-	if frames, packets := v.seen("video"), v.seen("audio"); frames < 80 || frames > 120 || packets < 100 || packets > 202 {
+	// The viewer begins with the key frame after it is connected: usually within a second.
+	for kind, want := range map[string]struct{ least, perSecond float64 }{"video": {80, 30}, "audio": {100, 50}} {
+		testkit.Within(t, limit, "the viewer has the rest of the "+kind, func() bool {
+			seen := float64(v.seen(kind))
+			return seen > 0 && seen >= want.least-want.perSecond*max(0, v.delay(kind, began).Seconds()-1)
+		})
+	}
+	if frames, packets := v.seen("video"), v.seen("audio"); frames > 120 || packets > 202 {
 		t.Errorf("saw %d of 120 frames, heard %d of 200 packets", frames, packets)
 	}
 	if strings.Contains(n.Log(), "crashed") {

@@ -65,8 +65,8 @@ func TestUploads(t *testing.T) {
 	n.do(http.MethodDelete, "/room/kept", "", http.StatusNoContent)
 	kept := filepath.Join(n.resources, "recordings", "kept")
 	testkit.Within(t, limit, "the upload is confirmed", func() bool {
-		_, err := os.Stat(filepath.Join(kept, "upload.json"))
-		return os.IsNotExist(err)
+		left, _ := filepath.Glob(filepath.Join(kept, "upload.json*")) // the journal is deleted before its companions
+		return len(left) == 0
 	})
 	here, there := files(t, kept), files(t, filepath.Join(bucket.Folder, "kept"))
 	if len(here) < 4 || len(here) != len(there) {
@@ -248,6 +248,7 @@ func TestFullDisk(t *testing.T) {
 	v := n.viewer(room)
 	c := n.add(room, "recording", films)
 	testkit.Within(t, limit, "the recording has ended", func() bool { _, there := n.component(room, c.ID); return !there })
+	n.WaitLog(t, limit, `crashed: .*no space left`) // the room removes the component first
 	if n := len(n.Matches(`crashed: .*no space left`)); n != 1 {
 		t.Errorf("told %d times of the full disk", n)
 	}
