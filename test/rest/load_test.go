@@ -241,6 +241,7 @@ func TestLoadRooms(t *testing.T) {
 	crowd.read()
 	began = time.Now()
 	f.Signal(t, syscall.SIGTERM)
+	testkit.Deadline(t, endLimit(rooms), "the node ends", f.Exited)
 	code := f.WaitExit(t, endLimit(rooms))
 	t.Logf("ended %s after SIGTERM", time.Since(began).Round(time.Millisecond))
 	wait.For(t, "listeners read to the end", func() bool {
@@ -302,6 +303,7 @@ func TestLoadRoomsElsewhere(t *testing.T) {
 	crowd.read()
 	a.Signal(t, syscall.SIGTERM)
 	told := time.Now()
+	testkit.Deadline(t, endLimit(rooms), "the node ends", a.Exited)
 	code := a.WaitExit(t, endLimit(rooms))
 	t.Logf("ended %s after SIGTERM with status %d", time.Since(told).Round(time.Millisecond), code)
 	if code != 0 && !testkit.Soak() { // with 100,000 rooms a busy machine needs more than the 2 s that it has

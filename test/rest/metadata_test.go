@@ -174,10 +174,13 @@ func TestMetadataText(t *testing.T) {
 			t.Errorf("endpointUpdated: %s", got)
 		}
 	}
-	status, body, err := f.Do(http.MethodGet, "/room/"+room, "")
-	if err != nil || status != http.StatusOK || !strings.Contains(body, `"metadata":`+text) {
-		t.Errorf("GET /room: %d %s, %v", status, body, err)
-	}
+	wait.For(t, "GET /room has the text", func() bool { // peers may be told before the room
+		status, body, err := f.Do(http.MethodGet, "/room/"+room, "")
+		if err != nil || status != http.StatusOK {
+			t.Fatalf("GET /room: %d %s, %v", status, body, err)
+		}
+		return strings.Contains(body, `"metadata":`+text)
+	})
 }
 
 // TestMetadataRefused: who sends too much is told why, and nobody else is disturbed.
