@@ -146,11 +146,12 @@ func TestComponentsEndAlone(t *testing.T) {
 			}
 			l.until("it is gone", func() bool { return len(l.components(id)) == 1 })
 			l.until("the other one publishes", func() bool { return len(l.components(id)[0].Tracks) == 1 })
-			if n := l.count("room.ComponentCrashed"); n != c.crashes {
-				t.Errorf("told of %d crashes, want %d", n, c.crashes)
-			}
 			if err := l.Delete(t.Context(), id); err != nil {
 				t.Fatal(err)
+			}
+			// The room tells of a crash after it has removed the component, but before its own end.
+			if n := l.count("room.ComponentCrashed"); n != c.crashes {
+				t.Errorf("told of %d crashes, want %d", n, c.crashes)
 			}
 			if added, removed := l.count("room.TrackAdded"), l.count("room.TrackRemoved"); added != removed {
 				t.Errorf("%d tracks were added, %d removed", added, removed)

@@ -221,7 +221,8 @@ func TestDeletionCancelsAnUpload(t *testing.T) {
 	s.failAll(503, "ServiceUnavailable")
 	n.record("one", s.hls(), streamFiles(0))
 	wait.For(n.t, "it fails", func() bool { return n.Failing() == 1 })
-	if err := os.RemoveAll(filepath.Join(n.root, "streams")); err != nil {
+	// In one step: an attempt in the middle of RemoveAll could find a journal without files.
+	if err := os.Rename(filepath.Join(n.root, "streams"), filepath.Join(n.root, "deleted")); err != nil {
 		t.Fatal(err)
 	}
 	if o := n.outcome(); o.Err == nil || o.Retrying {
