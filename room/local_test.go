@@ -215,7 +215,8 @@ func TestOneRoomOfAThousandEnds(t *testing.T) {
 				t.Errorf("reason %q", reason)
 			}
 			wait.For(t, "counted out", func() bool { return n.Usage() == Usage{ForwardedTracks: 2 * left, Rooms: left} })
-			if list, _ := n.List(timeout(t)); len(list) != left || n.sys.Children(supervisorName) != left {
+			wait.For(t, "its supervisor has noticed", func() bool { return n.sys.Children(supervisorName) == left })
+			if list, _ := n.List(timeout(t)); len(list) != left {
 				t.Errorf("%d rooms listed", len(list))
 			}
 			if err := n.Delete(timeout(t), id); !errors.Is(err, ErrNotFound) {
@@ -364,20 +365,20 @@ func (n *node) checkEnds(t *testing.T, ids []ID, crashed bool) {
 func TestStopAllGivesUp(t *testing.T) {
 	n := start(t)
 	wake := make(chan struct{})
-	busy := make(chan struct{})
+	impatient, giveUp := context.WithCancel(timeout(t))
+	defer giveUp()
 	n.Local.events = func(e Event) { // a room whose last event blocks
 		if _, ok := e.(RoomDeleted); ok {
-			close(busy)
+			giveUp()
 			<-wake
 		}
 	}
 	id := n.create(t, Config{})
-	short, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
-	defer cancel()
-	if err := n.Delete(short, id); !errors.Is(err, context.DeadlineExceeded) {
+	if err := n.Delete(impatient, id); !errors.Is(err, context.Canceled) {
 		t.Errorf("delete: %v", err)
 	}
-	<-busy
+	short, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
+	defer cancel()
 	if err := n.StopAll(short, false); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "1 left") {
 		t.Errorf("stop: %v", err)
 	}

@@ -121,9 +121,7 @@ func TestPeerLifeByREST(t *testing.T) {
 	if diff := cmp.Diff(want, r.Peers); diff != "" || err != nil {
 		t.Error(diff, err)
 	}
-	if p.Usage().ForwardedTracks != 1 {
-		t.Errorf("usage %+v", p.Usage())
-	}
+	wait.For(t, "one track is counted", func() bool { return p.Usage().ForwardedTracks == 1 })
 	if err := p.DeletePeer(timeout(t), "r", a); err != nil {
 		t.Fatal(err)
 	}
