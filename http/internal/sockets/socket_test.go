@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -131,14 +132,14 @@ func TestSlowConsumerIsCutOff(t *testing.T) {
 	s, url := startSockets(t, func(s *Sockets) { s.topics.notifications.limit = limit })
 	slow, quick := listener(t, url), listener(t, url)
 	defer slow.CloseNow()
-	var got int
+	var got atomic.Int64
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for {
 			if _, _, err := quick.Read(context.Background()); err != nil {
 				return
 			}
-			got++
+			got.Add(1)
 		}
 	})
 	// A reason long enough to fill the buffers of the system, too.
@@ -159,11 +160,9 @@ func TestSlowConsumerIsCutOff(t *testing.T) {
 		t.Errorf("%d %q", code, reason)
 	}
 	wait.For(t, "it is out", func() bool { return len(s.topics.notifications.all()) == 1 })
+	wait.For(t, "the quick one has read everything", func() bool { return got.Load() == int64(sent) })
 	_ = quick.Close(websocket.StatusNormalClosure, "")
 	wg.Wait()
-	if got < sent/2 {
-		t.Errorf("%d of %d", got, sent)
-	}
 }
 
 // Notifications of one room reach everybody in order.
@@ -194,7 +193,9 @@ func TestNotificationsStayInOrder(t *testing.T) {
 func TestCloseTellsClients(t *testing.T) {
 	s, url := startSockets(t, nil)
 	ws := listener(t, url)
+	s.topics.notifications.mu.Lock() // the response is sent before the subscription is complete
 	s.Notify(room.RoomCrashed{ID: "r"})
+	s.topics.notifications.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	if err := s.Close(ctx); err != nil {

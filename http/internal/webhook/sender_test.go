@@ -17,6 +17,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
@@ -151,8 +152,8 @@ func TestWebhooksGiveUp(t *testing.T) {
 // TestWebhooksKeepSecrets: a receiver's token in the URL stays out of the log,
 // whatever fails.
 func TestWebhooksKeepSecrets(t *testing.T) {
-	away := startReceiver(t, nil)
-	away.Close()
+	address := "127.0.0.1:" + testkit.FreePortText(t) // reserved, and nobody listens
+	away := "http://" + address
 	lost := startReceiver(t, func(_ int, w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Location", "http://u:sesame/@x")
 		w.WriteHeader(http.StatusFound)
@@ -162,7 +163,7 @@ func TestWebhooksKeepSecrets(t *testing.T) {
 		Backoff: time.Millisecond, Logger: slog.New(slog.NewTextHandler(&lines, nil)),
 	})
 	urls := []string{
-		away.URL + "/services/sesame", away.URL + "/hook?k=sesame", "http://u:sesame@" + away.Listener.Addr().String(), "http://sesame@" + away.Listener.Addr().String(),
+		away + "/services/sesame", away + "/hook?k=sesame", "http://u:sesame@" + address, "http://sesame@" + address,
 		"http://[::/?k=sesame", "http://u:sesame/@x", "mailto:sesame@x", lost.URL + "/sesame",
 	}
 	for _, url := range urls {
@@ -173,7 +174,7 @@ func TestWebhooksKeepSecrets(t *testing.T) {
 		t.Error(err)
 	}
 	if text := lines.String(); strings.Contains(text, "sesame") || strings.Count(text, "fails") != len(urls) ||
-		!strings.Contains(text, "connection refused") || !strings.Contains(text, "url="+away.URL+" ") {
+		!strings.Contains(text, "connection refused") || !strings.Contains(text, "url="+away+" ") {
 		t.Error(text)
 	}
 }

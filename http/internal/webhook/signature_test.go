@@ -3,7 +3,6 @@ package webhook
 import (
 	"bytes"
 	"encoding/base64"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -14,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
@@ -83,12 +83,7 @@ func TestDocumentedReceiver(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	key := bytes.Repeat([]byte{7}, 32)
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := free.Addr().String()
-	_ = free.Close() // the receiver listens there
+	address := "127.0.0.1:" + testkit.FreePortText(t)
 	receiver := exec.Command(program)
 	receiver.Env = append(os.Environ(), "LISTEN="+address, "WEBHOOK_SECRET=whsec_"+base64.StdEncoding.EncodeToString(key))
 	if err := receiver.Start(); err != nil {
