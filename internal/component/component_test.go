@@ -149,7 +149,7 @@ func TestComponentsEndAlone(t *testing.T) {
 			if err := l.Delete(t.Context(), id); err != nil {
 				t.Fatal(err)
 			}
-			// The room tells of a crash after it has removed the component, but before its own end.
+			// The room reports a crash after it has removed the component, but before its own end.
 			if n := l.count("room.ComponentCrashed"); n != c.crashes {
 				t.Errorf("told of %d crashes, want %d", n, c.crashes)
 			}

@@ -174,7 +174,7 @@ func TestMetadataText(t *testing.T) {
 			t.Errorf("endpointUpdated: %s", got)
 		}
 	}
-	wait.For(t, "GET /room has the text", func() bool { // peers may be told before the room
+	wait.For(t, "GET /room has the text", func() bool { // peers may be notified before the room
 		status, body, err := f.Do(http.MethodGet, "/room/"+room, "")
 		if err != nil || status != http.StatusOK {
 			t.Fatalf("GET /room: %d %s, %v", status, body, err)
