@@ -152,7 +152,7 @@ func TestWebhooksGiveUp(t *testing.T) {
 // TestWebhooksKeepSecrets: a receiver's token in the URL stays out of the log,
 // whatever fails.
 func TestWebhooksKeepSecrets(t *testing.T) {
-	address := "127.0.0.1:" + testkit.FreePortText(t) // reserved, and nobody listens
+	address := "127.0.0.1:" + testkit.FreePortText(t) // reserved, without a listener
 	away := "http://" + address
 	lost := startReceiver(t, func(_ int, w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Location", "http://u:sesame/@x")
