@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
@@ -111,9 +112,7 @@ func TestEnsureEmbeddedTakeOver(t *testing.T) {
 		_, err := (&Client{Port: port}).Lookup(t.Context(), loopbacks()[0], "f1")
 		return err == nil && k.Registered()
 	})
-	if first.Server() != nil {
-		t.Error("the first one still has a server")
-	}
+	wait.For(t, "the first one has no server", func() bool { return first.Server() == nil })
 }
 
 // TestEnsureEmbeddedKilled: an embedded server that was killed comes back.
@@ -263,7 +262,7 @@ func TestEnsureAutoFails(t *testing.T) {
 // can neither be served nor be asked.
 func TestEnsureElsewhere(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.9:0")
+	l, err := net.Listen("tcp", "127.0.0.9:"+testkit.FreePortText(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"go.uber.org/goleak"
 )
@@ -144,13 +145,8 @@ func newGroup(t testing.TB) *run.Group {
 	return group
 }
 
-// freePort is a port that is free on all addresses of the host.
+// freePort is a free port outside the ephemeral range, where no other socket takes it.
 func freePort(t testing.TB) uint16 {
 	t.Helper()
-	server := NewServer(ServerOptions{})
-	if err := server.Listen(t.Context(), "", 0); err != nil {
-		t.Fatal(err)
-	}
-	defer server.Close()
-	return server.Port()
+	return uint16(testkit.FreePorts(t, 1)[0])
 }

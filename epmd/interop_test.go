@@ -26,7 +26,7 @@ func TestBEAM(t *testing.T) {
 }
 
 func testBEAM(t *testing.T, otp testkit.OTP) {
-	s := serve(t, 0, ServerOptions{})
+	s := serve(t, freePort(t), ServerOptions{})
 	port := s.Port()
 	k, err := Keep(newGroup(t), s.client(), Registration{Name: "keeper", Port: 9000}, nil)
 	if err != nil {
@@ -136,6 +136,11 @@ func TestSameAsOTP(t *testing.T) {
 			}
 			if got := ourTool(ours, args); !strings.HasPrefix(args, "-stop f") && !strings.HasPrefix(args, "-kill") && got != want {
 				t.Errorf("our tool, %q\n got %s\nwant %s", args, got, want)
+			}
+			if relaxed != nil && args == "-kill" { // both servers reply first and close their port later
+				for _, port := range []uint16{theirs, ours} {
+					testkit.Within(t, time.Second, "the port closes", func() bool { return !testkit.PortOpen(nil, fmt.Sprintf("127.0.0.1:%d", port)) })
+				}
 			}
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 func TestKeeperReregisters(t *testing.T) {
 	t.Parallel()
-	s := serve(t, 0, ServerOptions{})
+	s := serve(t, freePort(t), ServerOptions{})
 	port := s.Port()
 	k, err := Keep(newGroup(t), s.client(), Registration{Name: "f1", Port: 9000}, nil)
 	if err != nil {

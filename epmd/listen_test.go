@@ -97,7 +97,7 @@ func TestListenLocal(t *testing.T) {
 	t.Parallel()
 	hosts := []netip.Addr{netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2"), netip.IPv6Loopback()}
 	whole := append([]netip.Addr{netip.MustParseAddr("127.0.1.1"), netip.MustParseAddr("127.255.255.254")}, hosts...)
-	other, err := net.Listen("tcp", "127.0.0.9:0")
+	other, err := net.Listen("tcp", fmt.Sprintf("127.0.0.9:%d", freePort(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

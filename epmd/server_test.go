@@ -117,7 +117,7 @@ func (s *serving) untilGone(name string) {
 
 func TestRefusedRegistrationKeepsConnection(t *testing.T) {
 	t.Parallel()
-	s := serve(t, 0, ServerOptions{PacketTimeout: time.Millisecond})
+	s := serve(t, 0, ServerOptions{})
 	s.register("f1")
 	long := packet("x\x12\x67M\x00\x00\x05\x00\x05\x02\x58" + strings.Repeat("a", 600) + "\x00\x00")
 	extra := packet("x\x12\x67M\x00\x00\x05\x00\x05\x00\x01b\x03\xfd" + strings.Repeat("e", 1021))
@@ -285,7 +285,7 @@ func TestBothProtocols(t *testing.T) {
 // TestServeEnds: ending the server closes every connection and the port.
 func TestServeEnds(t *testing.T) {
 	t.Parallel()
-	s := serve(t, 0, ServerOptions{})
+	s := serve(t, freePort(t), ServerOptions{})
 	registered, _ := s.register("f1")
 	idle := s.dial()
 	wait.For(t, "accepted", func() bool { return s.Stats().Connections == 2 })
