@@ -2,25 +2,24 @@ package main
 
 import (
 	"bytes"
-	"net"
 	"os/exec"
-	"strconv"
+	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
 // freePort is the script command "freeport NAME…": it puts ports into variables.
-func freePort(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) == 0 {
-		ts.Fatalf("usage: freeport NAME…")
-	}
-	for _, name := range args {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		ts.Check(err)
-		ts.Setenv(name, strconv.Itoa(l.Addr().(*net.TCPAddr).Port))
-		ts.Check(l.Close())
+func freePort(t *testing.T) func(*testscript.TestScript, bool, []string) {
+	return func(ts *testscript.TestScript, neg bool, args []string) {
+		if neg || len(args) == 0 {
+			ts.Fatalf("usage: freeport NAME…")
+		}
+		for _, name := range args {
+			ts.Setenv(name, testkit.FreePortText(t))
+		}
 	}
 }
 
