@@ -140,6 +140,8 @@ func TestServiceAndServer(t *testing.T) {
 	if a, b, reason := <-heard, <-heard, <-ended; a != "info" || b != "cast stop" || reason != etf.Term(etf.Atom("told_to")) {
 		t.Errorf("%s, %s, ended with %v", a, b, reason)
 	}
+	// OnTerminate runs before the process ends.
+	wait.For(t, "the name is free", func() bool { return all[0].Whereis("Elixir.Shop") == nil })
 	if err := shop.Call(ctx, price{}, nil); !errors.Is(err, node.ErrNoProc) {
 		t.Errorf("a call of a service that has ended: %v", err)
 	}
