@@ -33,16 +33,16 @@ func TestElixirTakesPart(t *testing.T) {
 	l.linked(t, 0, 1, 2)
 	l.linked(t, 1, 0, 2)
 	a, b := l.open(t, 0, "1.0.0"), l.open(t, 1, "2.0.0")
+	elixirAnswers(t, "once", a, b) // first, because pg learns of the Elixir worker after the link is up
 	everybodyHears(t, "with Elixir", a, b)
-	first.WaitLog(t, 5*time.Second, `heard room:1 Phoenix\.Channel\.Server %\{"message" => "with Elixir: 1: 19"\}`)
 	for i := range 2 { // each shout of the last round exactly once
+		first.WaitLog(t, 5*time.Second, `heard room:1 Phoenix\.Channel\.Server %\{"message" => "with Elixir: `+fmt.Sprint(i)+`: 19"\}`)
 		for n := range 20 {
 			if lines := first.Matches(fmt.Sprintf(`"with Elixir: %d: %d"`, i, n)); len(lines) != 1 {
 				t.Errorf("Elixir heard shout %d of page %d %d times", n, i, len(lines))
 			}
 		}
 	}
-	elixirAnswers(t, "once", a, b)
 
 	first.Kill(t)
 	l.linked(t, 0, 1)

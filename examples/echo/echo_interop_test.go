@@ -91,7 +91,7 @@ func TestInteropWorkers(t *testing.T) {
 			{"{ok, P} = gen_server:call(S, spawn_worker), M = monitor(process, P), spawn(fun() -> link(P), exit(mine) end), receive {'DOWN', M, process, P, R} -> R after 3000 -> none end.", "mine"},
 			{"P = erpc:call(E, echo, spawn_worker, []), P ! {echo, self(), hi}, receive {P, X} -> X after 3000 -> none end.", "hi"},
 			{"P = erpc:call(E, echo, spawn_worker, []), P ! {tell, self(), hi}, receive X -> X after 3000 -> none end.", "hi"},
-			{"P = erpc:call(E, echo, spawn_worker, []), P ! {exit, done}, timer:sleep(50), M = monitor(process, P), receive {'DOWN', M, process, P, R} -> R after 3000 -> none end.", "noproc"},
+			{"P = erpc:call(E, echo, spawn_worker, []), D = monitor(process, P), P ! {exit, done}, receive {'DOWN', D, _, _, _} -> ok end, M = monitor(process, P), receive {'DOWN', M, process, P, R} -> R after 3000 -> none end.", "noproc"},
 			{"process_flag(trap_exit, true), spawn_link(fun() -> ok = gen_server:call(S, {exit, self(), shot}), receive after 3000 -> ok end end), receive {'EXIT', _, R} -> R after 5000 -> none end.", "shot"},
 		}...)
 	})
@@ -149,8 +149,11 @@ func TestInteropGroupsAndNames(t *testing.T) {
 			{"P = erpc:call(E, echo, register, [clerk]), P =:= global:whereis_name(clerk).", "true"},
 			{"try erpc:call(E, echo, register, [boss]) catch error:{exception, _, _} -> taken end.", "taken"},
 			{"erpc:call(E, echo, unregister, [clerk]), global:whereis_name(clerk).", "undefined"},
-			{"exit(whereis(mine), kill), timer:sleep(200), erpc:call(E, echo, whereis, [boss]).", "undefined"},
+			{"exit(whereis(mine), kill).", "true"},
 		}...)
+		testkit.Within(t, time.Second, "the name of the killed process is free", func() bool {
+			return w.beam.Eval(t, "erpc:call('echo@localhost', echo, whereis, [boss]).") == "undefined"
+		})
 	})
 }
 
@@ -160,7 +163,7 @@ func TestInteropSyncNodes(t *testing.T) {
 	for _, kind := range []string{"sync_nodes_mandatory", "sync_nodes_optional"} {
 		t.Run(kind, func(t *testing.T) {
 			eachOTP(t, func(t *testing.T, w *world) {
-				args := func(list string) []string { return []string{"-kernel", kind, list, "sync_nodes_timeout", "5000"} }
+				args := func(list string) []string { return []string{"-kernel", kind, list, "sync_nodes_timeout", "30000"} }
 				after := w.erl(t, "after@localhost", args("['echo@localhost']")...)
 				testkit.Within(t, 5*time.Second, "the mesh is complete", func() bool {
 					return after.Eval(t, "lists:sort(nodes()).") == "[beam@localhost,echo@localhost]"
