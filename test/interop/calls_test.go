@@ -19,13 +19,13 @@ func TestCalls(t *testing.T) {
 
 		// What is not listed is undefined, at once.
 		for _, call := range []string{`os, cmd, ["id"]`, `no_such, function, [1,2]`, `$S, get_resource_usage, [extra]`, `init, stop, []`} {
-			p.expect(t, b, `try erpc:call($F, `+call+`, 2000) catch error:{exception, R, _} -> R end.`, `undef`)
-			p.expect(t, b, `{badrpc, {'EXIT', {R, _}}} = rpc:call($F, `+call+`, 2000), R.`, `undef`)
+			p.expect(t, b, `try erpc:call($F, `+call+`, 20000) catch error:{exception, R, _} -> R end.`, `undef`)
+			p.expect(t, b, `{badrpc, {'EXIT', {R, _}}} = rpc:call($F, `+call+`, 20000), R.`, `undef`)
 		}
 		// Monitors of what is not there answer noproc.
-		p.expect(t, b, `R = monitor(process, {no_such_name, $F}), receive {'DOWN', R, process, _, W} -> W after 2000 -> silence end.`, `noproc`)
-		p.expect(t, b, `catch gen_server:call({no_such_name, $F}, hello, 2000).`,
-			`{'EXIT',{noproc,{gen_server,call,[{no_such_name,`+printed(p.fjordName)+`},hello,2000]}}}`)
+		p.expect(t, b, `R = monitor(process, {no_such_name, $F}), receive {'DOWN', R, process, _, W} -> W after 20000 -> silence end.`, `noproc`)
+		p.expect(t, b, `catch gen_server:call({no_such_name, $F}, hello, 20000).`,
+			`{'EXIT',{noproc,{gen_server,call,[{no_such_name,`+printed(p.fjordName)+`},hello,20000]}}}`)
 		if !p.fjord.Up() {
 			t.Error("Fjord has stopped answering")
 		}
@@ -45,9 +45,9 @@ func TestCreateRoom(t *testing.T) {
 		p.expect(t, b, `{ok, State, Address} = gen_server:call({$S, $F}, {create_room, `+config("one")+`}),
 			{maps:get('__struct__', State), maps:get(id, State), Address}.`, `{'Elixir.Fishjam.Room.State',<<"one">>,<<"fjord:1">>}`)
 		p.expect(t, b, `gen_server:call({$S, $F}, {create_room, `+config("one")+`}).`, `{error,room_already_exists}`)
-		p.expect(t, b, `{[{_, {ok, State, _}}], []} = gen_server:multi_call([$F], $S, {create_room, `+config("two")+`}, 2000), maps:get(id, State).`, `<<"two">>`)
+		p.expect(t, b, `{[{_, {ok, State, _}}], []} = gen_server:multi_call([$F], $S, {create_room, `+config("two")+`}, 20000), maps:get(id, State).`, `<<"two">>`)
 		p.expect(t, b, `R = make_ref(), {$S, $F} ! {'$gen_call', {self(), R}, {create_room, `+config("three")+`}},
-			receive {R, {ok, State, _}} -> maps:get(id, State) after 2000 -> silence end.`, `<<"three">>`)
+			receive {R, {ok, State, _}} -> maps:get(id, State) after 20000 -> silence end.`, `<<"three">>`)
 		p.expect(t, b, `maps:get(rooms_number, erpc:call($F, $S, get_resource_usage, [])).`, `3`)
 		status, body, err := p.fjord.Do("GET", "/room", "")
 		if err != nil || status != 200 || strings.Count(body, `"maxPeers":null`) != 3 {

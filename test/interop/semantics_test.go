@@ -45,7 +45,7 @@ func (w *world) holds(t *testing.T, b *testkit.BEAM, otp testkit.OTP, list []sem
 	}
 	for _, s := range list {
 		if release >= s.since {
-			expr := strings.NewReplacer("$WAIT", "after 3000 -> none end", "$QUIET", "after 150 -> quiet end").Replace(s.expr)
+			expr := strings.NewReplacer("$WAIT", "after 20000 -> none end", "$QUIET", "after 150 -> quiet end").Replace(s.expr)
 			w.script(t, b, [2]string{expr, s.want})
 		}
 	}

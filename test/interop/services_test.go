@@ -175,7 +175,7 @@ func genServer(t *testing.T, w *world) {
 			{"gen_server:call({nobody, $F}, hi) =:= x.", w.noproc("nobody")},
 			// A late reply does not get into the caller's mailbox, unless its release is
 			// older than aliases.
-			{"try gen_server:call({echo, $F}, {delay, 200, late}, 20) catch exit:{timeout, _} -> receive {_, late} -> not erlang:function_exported(erlang, alias, 0) after 500 -> true end end.", "true"},
+			{"try gen_server:call({echo, $F}, {delay, 200, late}, 0) catch exit:{timeout, _} -> receive {_, late} -> not erlang:function_exported(erlang, alias, 0) after 500 -> true end end.", "true"},
 			{slowServer, "true"},
 			{"erpc:call($F, echo, gen_call, [node(), slow, hi, 3000]).", "{ok,{got,hi}}"},
 			{"erpc:call($F, echo, gen_call, [node(), slow, {sleep, 800, late}, 50]).", "{error,timeout}"},

@@ -45,7 +45,9 @@ func TestApartNodes(t *testing.T) {
 		for _, c := range apart {
 			c.Kill(t)
 		}
-		b.Expect(t, fmt.Sprintf("erpc:call('%s', erlang, nodes, [connected]) -- [node()].", f.Node), "[]")
+		testkit.Within(t, time.Second, "Fjord drops the killed nodes", func() bool {
+			return b.Eval(t, fmt.Sprintf("erpc:call('%s', erlang, nodes, [connected]) -- [node()].", f.Node)) == "[]"
+		})
 		w.complete(t, syncLimit)
 	})
 }

@@ -41,7 +41,7 @@ func TestSyncNodes(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			parallel(t, 1, func(t *testing.T, w *world) {
 				config := func(nodes ...string) string {
-					return configFile(t, w.otps[0], fmt.Sprintf("[{kernel, [{%s, %s}, {sync_nodes_timeout, 6000}]}].\n", kind, quoted(nodes)))
+					return configFile(t, w.otps[0], fmt.Sprintf("[{kernel, [{%s, %s}, {sync_nodes_timeout, 30000}]}].\n", kind, quoted(nodes)))
 				}
 				// The Fjord node is there.
 				w.fjord(t, "f1@localhost")

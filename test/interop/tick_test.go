@@ -29,5 +29,7 @@ func TestSilentShell(t *testing.T) {
 	p := newPair(t, testkit.OTPs(t)[0], bothKinds()[0], "FJ_DIST_NET_TICKTIME", "4")
 	b := p.connect(t)
 	b.Signal(t, syscall.SIGSTOP)
-	p.fjord.WaitLog(t, 6*time.Second, `disconnected from :erl@localhost: ticked_out`)
+	testkit.Deadline(t, 6*time.Second, "Fjord gives up the shell", func() bool {
+		return len(p.fjord.Matches(`disconnected from :erl@localhost: ticked_out`)) > 0
+	})
 }
