@@ -155,17 +155,22 @@ func TestMessagesKeepTheirOrder(t *testing.T) {
 func TestSendAfter(t *testing.T) {
 	sys := start(t)
 	got := make(chan any, 3)
+	began := time.Now()
 	spawn(t, sys, "", script{
 		init: func(self *actor.Self) error {
 			cancel := self.SendAfter(time.Hour, "never")
 			cancel()
+			err := self.System().Send(self.PID(), "now")
 			self.SendAfter(20*time.Millisecond, "later")
-			return self.System().Send(self.PID(), "now")
+			return err
 		},
 		handle: func(_ *actor.Self, msg any) error { got <- msg; return nil },
 	})
 	if a, b := wait.Receive(t, "first", got), wait.Receive(t, "second", got); a != "now" || b != "later" {
 		t.Errorf("got %v, %v", a, b)
+	}
+	if took := time.Since(began); took < 20*time.Millisecond {
+		t.Errorf("the delayed message came after %v", took)
 	}
 }
 

@@ -26,17 +26,13 @@ func blockedPort(t *testing.T) int {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = syscall.Close(fd) })
-	if err := syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 2}}); err != nil {
+	port := testkit.FreePorts(t, 1)[0] // free on 127.0.0.1, too, where a tool starts its EPMD
+	if err := syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 2}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := syscall.Listen(fd, 0); err != nil {
 		t.Fatal(err)
 	}
-	at, err := syscall.Getsockname(fd)
-	if err != nil {
-		t.Fatal(err)
-	}
-	port := at.(*syscall.SockaddrInet4).Port
 	conn, err := net.Dial("tcp4", net.JoinHostPort("127.0.0.2", strconv.Itoa(port)))
 	if err != nil {
 		t.Fatal(err)

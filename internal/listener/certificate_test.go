@@ -6,50 +6,60 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 func TestCertificateIsReadAgain(t *testing.T) {
-	dir := t.TempDir()
-	paths := []string{filepath.Join(dir, "cert"), filepath.Join(dir, "key")}
-	if _, err := NewCertificate("FJ_SSL_CERT_PATH", paths[0], paths[1], slog.New(slog.DiscardHandler)); err == nil {
-		t.Error("no files and no error")
-	}
-	testkit.WriteCertificate(t, paths[0], paths[1], 1)
-	c, err := NewCertificate("FJ_SSL_CERT_PATH", paths[0], paths[1], slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	serial := func(lookAgain bool) int64 {
-		if lookAgain {
-			c.checked = time.Time{}
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		paths := []string{filepath.Join(dir, "cert"), filepath.Join(dir, "key")}
+		if _, err := NewCertificate("FJ_SSL_CERT_PATH", paths[0], paths[1], slog.New(slog.DiscardHandler)); err == nil {
+			t.Error("no files and no error")
 		}
-		pair, err := c.Config().GetCertificate(nil)
+		write := func(serial int64) {
+			testkit.WriteCertificate(t, paths[0], paths[1], serial)
+			// Two writes within one tick of the kernel's clock would get the same time.
+			if err := os.Chtimes(paths[0], time.Time{}, time.Unix(serial, 0)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write(1)
+		c, err := NewCertificate("FJ_SSL_CERT_PATH", paths[0], paths[1], slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
-		leaf, err := x509.ParseCertificate(pair.Certificate[0])
-		if err != nil {
+		serial := func(lookAgain bool) int64 {
+			if lookAgain {
+				c.checked = time.Time{}
+			}
+			pair, err := c.Config().GetCertificate(nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			leaf, err := x509.ParseCertificate(pair.Certificate[0])
+			if err != nil {
+				t.Fatal(err)
+			}
+			return leaf.SerialNumber.Int64()
+		}
+		write(2)
+		if serial(false) != 1 || serial(true) != 2 || serial(true) != 2 {
+			t.Error("the new pair was not taken, or too early")
+		}
+		if err := os.WriteFile(paths[0], []byte("half written"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		return leaf.SerialNumber.Int64()
-	}
-	testkit.WriteCertificate(t, paths[0], paths[1], 2)
-	if serial(false) != 1 || serial(true) != 2 || serial(true) != 2 {
-		t.Error("the new pair was not taken, or too early")
-	}
-	if err := os.WriteFile(paths[0], []byte("half written"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if serial(true) != 2 {
-		t.Error("the old pair is gone")
-	}
-	testkit.WriteCertificate(t, paths[0], paths[1], 3)
-	if serial(true) != 3 {
-		t.Error("the next pair was not taken")
-	}
+		if serial(true) != 2 {
+			t.Error("the old pair is gone")
+		}
+		write(3)
+		if serial(true) != 3 {
+			t.Error("the next pair was not taken")
+		}
+	})
 }
 
 func TestHostNameOfCertificate(t *testing.T) {

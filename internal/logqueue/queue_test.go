@@ -79,48 +79,52 @@ func TestCloseUnread(t *testing.T) {
 
 // TestLinesAreWhole: each line is one write, in the order of its writer.
 func TestLinesAreWhole(t *testing.T) {
-	p := &pipe{reading: make(chan struct{})}
-	close(p.reading)
-	w := New(p, notice)
-	var all sync.WaitGroup
-	for i := range 4 {
-		all.Go(func() {
-			for n := range 500 {
-				_, _ = fmt.Fprintf(w, "%d %d\n", i, n)
-			}
-		})
-	}
-	all.Wait()
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	var next [4]int
-	for line := range strings.Lines(p.text.String()) {
-		var i, n int
-		if _, err := fmt.Sscanf(line, "%d %d\n", &i, &n); err != nil || n != next[i] {
-			t.Fatalf("line %q, want number %d (%v)", line, next[i], err)
+	synctest.Test(t, func(t *testing.T) {
+		p := &pipe{reading: make(chan struct{})}
+		close(p.reading)
+		w := New(p, notice)
+		var all sync.WaitGroup
+		for i := range 4 {
+			all.Go(func() {
+				for n := range 500 {
+					_, _ = fmt.Fprintf(w, "%d %d\n", i, n)
+				}
+			})
 		}
-		next[i]++
-	}
-	if next != [4]int{500, 500, 500, 500} {
-		t.Errorf("lines: %v", next)
-	}
+		all.Wait()
+		if err := w.Close(); err != nil {
+			t.Fatal(err)
+		}
+		var next [4]int
+		for line := range strings.Lines(p.text.String()) {
+			var i, n int
+			if _, err := fmt.Sscanf(line, "%d %d\n", &i, &n); err != nil || n != next[i] {
+				t.Fatalf("line %q, want number %d (%v)", line, next[i], err)
+			}
+			next[i]++
+		}
+		if next != [4]int{500, 500, 500, 500} {
+			t.Errorf("lines: %v", next)
+		}
+	})
 }
 
 // TestLongLine: a line beyond the queue's size is cut, and the log continues.
 func TestLongLine(t *testing.T) {
-	p := &pipe{reading: make(chan struct{})}
-	close(p.reading)
-	w := New(p, notice)
-	long := strings.Repeat("x", 2*limit) + "\n"
-	if n, err := w.Write([]byte(long)); n != len(long) || err != nil {
-		t.Fatal(n, err)
-	}
-	_, _ = w.Write([]byte("next\n"))
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if want := long[:maxLine] + cutMark + "next\n"; p.text.String() != want {
-		t.Errorf("%d bytes, want %d", p.text.Len(), len(want))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		p := &pipe{reading: make(chan struct{})}
+		close(p.reading)
+		w := New(p, notice)
+		long := strings.Repeat("x", 2*limit) + "\n"
+		if n, err := w.Write([]byte(long)); n != len(long) || err != nil {
+			t.Fatal(n, err)
+		}
+		_, _ = w.Write([]byte("next\n"))
+		if err := w.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if want := long[:maxLine] + cutMark + "next\n"; p.text.String() != want {
+			t.Errorf("%d bytes, want %d", p.text.Len(), len(want))
+		}
+	})
 }

@@ -54,7 +54,6 @@ func bePatient() {
 		last = time.Now()
 		time.Sleep(time.Millisecond)
 	}
-	woke := time.Now()
 	fmt.Println("at once", over.Load() != 0 || run.Silence(heard) >= patience)
 	fmt.Println("just woke", run.JustWoke(patience))
 	time.Sleep(100 * time.Millisecond) // the limit of the write has passed by now, for who does not know better
@@ -63,7 +62,7 @@ func bePatient() {
 	for over.Load() == 0 {
 		time.Sleep(time.Millisecond)
 	}
-	fmt.Println("after its time", time.Duration(over.Load()) >= woke.Sub(heard)+patience-100*time.Millisecond)
+	fmt.Println("after its time", time.Duration(over.Load()) >= last.Sub(heard)+stopped+patience)
 	fmt.Println("then silent", run.Silence(heard) >= patience)
 	fmt.Println("just woke", run.JustWoke(patience))
 }
