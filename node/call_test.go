@@ -399,10 +399,11 @@ func TestPromptFunctionBlocks(t *testing.T) {
 	l := newLab(t)
 	near, far := l.start(t, "near@localhost"), l.start(t, "far@localhost")
 	mustConnect(t, near, far.Name())
-	open := make(chan struct{})
+	entered, open := make(chan struct{}), make(chan struct{})
 	far.Handle("m", "f", 1, func(_ context.Context, _ Caller, args []etf.Term) (etf.Term, error) {
 		switch args[0] {
 		case atom("wait"):
+			close(entered)
 			<-open
 		case atom("end"):
 			runtime.Goexit()
@@ -446,6 +447,7 @@ func TestPromptFunctionBlocks(t *testing.T) {
 		_, err := call("wait")
 		waiting <- err
 	}()
+	wait.Receive(t, "the function runs", entered) // before that, prompt could take the claim from the call
 	wait.For(t, "the claim", func() bool { return !prompt() })
 	if _, err := near.Call(t.Context(), far.Name(), "m", "open"); err != nil {
 		t.Fatalf("the link is not read: %v", err)

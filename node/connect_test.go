@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/epmd"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 )
@@ -105,7 +106,7 @@ func TestConnectErrors(t *testing.T) {
 	l.start(t, "other@localhost", func(o *Options) { o.Cookie = "another" })
 	deaf := deafPort(t)
 	hold(t, l, "deaf", deaf)
-	hold(t, l, "closed", freePort(t))
+	hold(t, l, "closed", testkit.FreePorts(t, 1)[0])
 	quick := func(o *Options) { o.SetupTime = time.Second } // half of it for each address
 	for i, f := range []failure{
 		{"me0@localhost", nil, ErrSelf, "self"},
@@ -150,7 +151,7 @@ func hold(t *testing.T, l *lab, name string, port int) {
 func TestConnectWithoutEPMD(t *testing.T) {
 	l := newLab(t)
 	n := l.start(t, "a@localhost", func(o *Options) { o.SetupTime = time.Second })
-	n.epmd = &epmd.Client{Port: uint16(freePort(t))}
+	n.epmd = &epmd.Client{Port: uint16(testkit.FreePorts(t, 1)[0])}
 	if _, err := n.Connect(t.Context(), "b@localhost"); !errors.Is(err, ErrEPMDRefused) {
 		t.Errorf("no EPMD: %v", err)
 	}

@@ -32,10 +32,10 @@ func TestInteropWeDial(t *testing.T) {
 		if made, err := w.n.Connect(short(t), w.b.Node); err != nil || !made {
 			t.Fatal(made, err)
 		}
-		w.ask(t, `nodes() =:= [GO].`, "true")
-		if err := w.n.Ping(short(t), w.b.Node); err != nil {
+		if err := w.n.Ping(short(t), w.b.Node); err != nil { // erl sends its ack before it lists the link
 			t.Error(err)
 		}
+		w.ask(t, `nodes() =:= [GO].`, "true")
 		stop(t, w.n)
 		testkit.Deadline(t, time.Second, "erl notices our leaving", func() bool { return w.b.Eval(t, "nodes().") == "[]" })
 	})
@@ -133,6 +133,7 @@ func TestInteropOwnRestart(t *testing.T) {
 		w.connect(t)
 		for range 3 {
 			stop(t, w.n)
+			wait.For(t, "EPMD has only erl's name", func() bool { return len(w.server.Names()) == 1 })
 			w.n = w.start(t, w.kind.name("go"), w.kind.set)
 			if err := w.n.Ping(short(t), w.b.Node); err != nil {
 				t.Error(err)

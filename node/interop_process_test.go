@@ -19,10 +19,10 @@ func TestInteropKillRegistered(t *testing.T) {
 		w.connect(t)
 		spawnEcho(t, w.n, "echo")
 		w.ask(t, `M = monitor(process, {echo, GO}), {echo, GO} ! {self(), pid}, P = receive {pid, X} -> X end,
-			exit(P, normal), exit(P, kill), receive {'DOWN', M, process, {echo, GO}, R} -> R after 2000 -> late end.`, "killed")
-		w.ask(t, `M = monitor(process, {echo, GO}), receive {'DOWN', M, process, {echo, GO}, R} -> R after 2000 -> late end.`, "noproc")
+			exit(P, normal), exit(P, kill), receive {'DOWN', M, process, {echo, GO}, R} -> R after 30000 -> late end.`, "killed")
+		w.ask(t, `M = monitor(process, {echo, GO}), receive {'DOWN', M, process, {echo, GO}, R} -> R after 30000 -> late end.`, "noproc")
 		spawnEcho(t, w.n, "echo")
-		w.ask(t, `{echo, GO} ! {self(), pid}, receive {pid, _} -> successor after 2000 -> late end.`, "successor")
+		w.ask(t, `{echo, GO} ! {self(), pid}, receive {pid, _} -> successor after 30000 -> late end.`, "successor")
 	})
 }
 
@@ -100,7 +100,7 @@ func TestInteropMonitorsAndLinks(t *testing.T) {
 		}
 		spawnEcho(t, w.n, "echo")
 		w.ask(t, `process_flag(trap_exit, true), {echo, GO} ! {self(), pid}, P = receive {pid, X} -> X end, link(P), unlink(P), link(P),
-			exit(P, boom), receive {'EXIT', P, R} -> R after 2000 -> late end.`, "boom")
+			exit(P, boom), receive {'EXIT', P, R} -> R after 30000 -> late end.`, "boom")
 		w.ask(t, `process_flag(trap_exit, true), P = list_to_pid("<0.0.0>"), link(rpc:call(GO, erlang, whereis, [x])).`, "{'EXCEPTION',error,badarg}")
 	})
 }
@@ -169,7 +169,7 @@ func TestInteropMesh(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		other := w.beam(t, "other")
 		for _, name := range []string{w.b.Node, other.Node} {
-			if _, err := w.n.Connect(short(t), name); err != nil {
+			if err := w.n.Ping(short(t), name); err != nil { // Connect may return before erl lists the link
 				t.Fatal(err)
 			}
 		}

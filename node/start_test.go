@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -135,7 +136,7 @@ func TestFixedPortWithoutEPMD(t *testing.T) {
 	l := newLab(t)
 	port := l.start(t, "probe@localhost").Port()
 	_ = port
-	free := freePort(t)
+	free := testkit.FreePorts(t, 1)[0]
 	off := func(ip string) func(*Options) {
 		return func(o *Options) {
 			o.EPMD, o.MinPort, o.ListenIP, o.LongNames = EPMDOff, free, ip, true
@@ -147,16 +148,6 @@ func TestFixedPortWithoutEPMD(t *testing.T) {
 	if len(l.server.Names()) != 1 {
 		t.Errorf("registered: %v", l.server.Names())
 	}
-}
-
-func freePort(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().(*net.TCPAddr).Port
 }
 
 func TestIdentifiersAreUniqueAndNarrow(t *testing.T) {

@@ -79,6 +79,7 @@ func TestTenThousandStrangers(t *testing.T) {
 		_ = conn.Close()
 	}
 	wait.For(t, "they are gone", func() bool { return n.pending.size() == 0 })
+	wait.For(t, "the late node is listed", func() bool { return n.reg.up(late.Name()) != nil })
 	if nodes := n.Nodes(); len(nodes) != 2 {
 		t.Errorf("nodes %v", nodes)
 	}

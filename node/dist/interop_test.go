@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/google/go-cmp/cmp"
 )
@@ -56,7 +57,7 @@ type beam struct {
 func startBeam(t *testing.T, args ...string) beam {
 	t.Helper()
 	dir := t.TempDir()
-	b := beam{name: fmt.Sprintf("dist%d@127.0.0.1", os.Getpid()), cookie: "monster", epmdPort: freePort(t)}
+	b := beam{name: fmt.Sprintf("dist%d@127.0.0.1", os.Getpid()), cookie: "monster", epmdPort: testkit.FreePorts(t, 1)[0]}
 	env := append(os.Environ(), "ERL_EPMD_PORT="+strconv.Itoa(b.epmdPort), "ERL_EPMD_ADDRESS=127.0.0.1", "HOME="+dir)
 	start(t, dir, env, nil, "epmd")
 	waitFor(t, "epmd", func() bool {
@@ -155,16 +156,6 @@ func (b beam) connect(t *testing.T, name string, flags Flags, opts LinkOptions) 
 	go func() { l.reason <- l.Run(context.Background()); close(done) }()
 	t.Cleanup(func() { l.Close(nil); <-done })
 	return l
-}
-
-func freePort(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
 }
 
 func waitFor(t *testing.T, what string, ok func() bool) {
@@ -515,6 +506,8 @@ func TestBeamCookie(t *testing.T) {
 func TestBeamAlive(t *testing.T) {
 	b := startBeam(t)
 	first := b.connect(t, "twin@127.0.0.1", fullFlags, LinkOptions{})
+	first.ask(t, me("twin@127.0.0.1"), etf.Atom("echo"), etf.OK)
+	first.message(t) // erl sends its ack before it counts the link as up
 	conn := b.dial(t)
 	defer conn.Close()
 	var refused *RefusedError

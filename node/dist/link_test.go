@@ -272,6 +272,8 @@ func TestOrder(t *testing.T) {
 			t.Fatalf("message %d is %v", i, s.Message)
 		}
 	}
+	// The writer counts after its write, so the reader may be first.
+	wait.For(t, "all are counted", func() bool { return x.Stats().MessagesOut >= uint64(n) })
 	if s := x.Stats(); s.MessagesOut != uint64(n) || s.BytesOut != y.Stats().BytesIn {
 		t.Errorf("%+v", s)
 	}
@@ -336,10 +338,7 @@ func TestCyclesLeakNothing(t *testing.T) {
 		<-reasons
 		<-reasons
 	}
-	for i := 0; runtime.NumGoroutine() > before; i++ {
-		if i == 100 {
-			t.Fatalf("%d goroutines, %d before", runtime.NumGoroutine(), before)
-		}
-		time.Sleep(10 * time.Millisecond)
+	if _, ok := wait.Poll(func() bool { return runtime.NumGoroutine() <= before }); !ok {
+		t.Fatalf("%d goroutines, %d before", runtime.NumGoroutine(), before)
 	}
 }

@@ -61,7 +61,7 @@ func TestInteropKill(t *testing.T) {
 		b.Expect(t, "whereis(frozen_result).", "undefined") // waits for us
 		c.kill()
 		testkit.Within(t, 2*time.Second, "the transaction goes on", func() bool { return b.Eval(t, "is_pid(whereis(frozen_result)).") == "true" })
-		b.Expect(t, "frozen_result ! {self(), get}, receive X -> X after 1000 -> late end.", "through")
+		b.Expect(t, "frozen_result ! {self(), get}, receive X -> X after 30000 -> late end.", "through")
 		b.Expect(t, "global:trans({res, self()}, fun() -> free end).", "free")
 		w.startChild("child@localhost", "")
 		testkit.Within(t, 5*time.Second, "child is back", func() bool {

@@ -164,7 +164,7 @@ func TestThreeNodes(t *testing.T) {
 	expect(t, sb, g, pa.Pid())
 	join(t, sb, g, pb.Pid())
 	lab.Stop(t, "c", c.Stop)
-	wait.For(t, "c is gone", func() bool { return len(sa.Peers()) == 1 })
+	wait.For(t, "c is gone", func() bool { return len(sa.Peers()) == 1 && len(b.Nodes()) == 1 })
 	expect(t, sa, g, pa.Pid(), pb.Pid())
 	expect(t, sc, g)
 

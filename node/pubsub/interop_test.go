@@ -56,6 +56,7 @@ func TestInteropPubSub(t *testing.T) {
 			// The link goes and comes.
 			s.node.Disconnect("beam@localhost", nil)
 			s.members(t, 1)
+			wait.For(t, "erl has lost the link", func() bool { return b.Eval(t, "nodes().") == "[]" })
 			b.Expect(t, "net_adm:ping('go@localhost').", "pong")
 			known(t, s, b)
 			b.Expect(t, `adapter:broadcast(<<"room:1">>, again, 1).`, "ok")
