@@ -32,9 +32,10 @@ func TestTwoNodesPlaceRooms(t *testing.T) {
 	if lines := all[0].log.Containing("accepted connection from :f2@localhost"); len(lines) != 1 {
 		t.Errorf("accepting side logs %q", all[0].log.All())
 	}
-	if p := all[1].Peers(); len(p) != 1 || p[0].State != Up || !p[0].Wanted {
-		t.Errorf("peers %+v", p)
-	}
+	wait.For(t, "the wanted peer is shown as up", func() bool {
+		p := all[1].Peers()
+		return len(p) == 1 && p[0].State == Up && p[0].Wanted
+	})
 	if !all[0].Up() || !all[0].Enabled() || !slices.Equal(all[0].Nodes(), []string{"f2@localhost"}) {
 		t.Error("status is wrong")
 	}
@@ -91,8 +92,7 @@ func TestRealIDStorm(t *testing.T) {
 
 func TestRealBurst(t *testing.T) {
 	t.Parallel()
-	// A node that misses the deadline gets no rooms, which is not what this test is about.
-	all := newLab(t).fjordsWith(t, 4, func(o *Options) { o.UsageLimit = wait.Timeout })
+	all := newLab(t).fjords(t, 4)
 	var wg sync.WaitGroup
 	for i := range 200 {
 		wg.Go(func() {
@@ -113,7 +113,7 @@ func TestRealBurst(t *testing.T) {
 func TestFrozenMember(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
-	x := l.fjord(t, "f1@localhost", "")
+	x := l.fjordWith(t, "f1@localhost", "", func(o *Options) { o.UsageLimit = usageLimit })
 	mute := l.node(t, "mute@localhost", "cookie")
 	freeze := make(chan struct{})
 	mute.Handle(fishjamService, "get_resource_usage", 0, func(ctx context.Context, _ node.Caller, _ []etf.Term) (etf.Term, error) {
@@ -151,8 +151,11 @@ func TestFrozenMember(t *testing.T) {
 	for range 3 {
 		limited("left out")
 	}
-	x.router.members.up("mute@localhost") // as after a new link
-	limited("frozen at usage")
+	x.router.members.up("mute@localhost")               // as after a new link
+	wait.For(t, "the node is left alone", func() bool { // a deadline that passes during a pause of the process does not count
+		limited("frozen at usage")
+		return len(x.log.Containing("INFO node did not say")) > 0
+	})
 	// Of a node that has not shown yet what it is, nobody is warned.
 	if len(x.log.Containing("member left out")) != 1 || len(x.log.Containing("INFO node did not say")) != 1 {
 		t.Errorf("log %q", x.log.All())

@@ -181,9 +181,7 @@ func TestGatewayActorIsKilled(t *testing.T) {
 			return err == nil && a == etf.Term(round+1)
 		})
 	}
-	if !g.exposed("echo") {
-		t.Error("not exposed")
-	}
+	wait.For(t, "exposed", func() bool { return g.exposed("echo") }) // it answers a moment earlier
 }
 
 // An actor that ends for good takes its name along after the hand-over.

@@ -120,6 +120,7 @@ func (l *lab) fjordWith(t testing.TB, name, others string, change func(*Options)
 	opts := Options{
 		Node: x.erl, System: x.sys, Local: x.rooms, Rooms: &spec, Topology: TopologyNodesList, Address: name + ":4000",
 		Version: "test", Logger: slog.New(x.log), Grace: time.Second, Strategies: []Strategy{NewNodesList(others, name)}, Bus: bus,
+		UsageLimit: wait.Timeout, // with the default, a member that stalls for half a second gets no rooms
 		Orphan: func(url string, e room.Event) bool {
 			x.hooks.hear(Notification{Event: e, Origin: url})
 			return true

@@ -30,7 +30,7 @@ func TestReportsWhereSomebodyListens(t *testing.T) {
 		return all[0].reportDemand.refuses("f2@localhost", now) && all[1].reportDemand.refuses("f1@localhost", now)
 	})
 	time.Sleep(reportEvery)
-	before := made.Load()
+	before, unwanted := made.Load(), heard(1, 0)
 	time.Sleep(2 * reportEvery)
 	if n := made.Load() - before; n != 0 {
 		t.Errorf("%d reports are made for nobody", n)
@@ -39,7 +39,7 @@ func TestReportsWhereSomebodyListens(t *testing.T) {
 	wants[0].Store(true)
 	mine, others := heard(0, 0), heard(0, 1)
 	wait.For(t, "reports of both nodes", func() bool { return heard(0, 0) > mine+1 && heard(0, 1) > others+1 })
-	if n := heard(1, 0); n > 3 { // those from before it said that nobody listens
+	if n := heard(1, 0) - unwanted; n > 1 { // one may have been in flight
 		t.Errorf("a node that wants no reports got %d", n)
 	}
 }

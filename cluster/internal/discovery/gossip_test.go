@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
 	"net/netip"
 	"os/exec"
 	"slices"
@@ -22,6 +21,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/discovery/heartbeat"
 	"github.com/fjord-media/fjord/internal/logx/logtest"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
@@ -60,24 +60,10 @@ func startGossip(t *testing.T, name, secret string, port int) *gossiper {
 	return g
 }
 
-// unusedUDPPorts are two different ones.
-func unusedUDPPorts(t *testing.T) (ports [2]int) {
-	t.Helper()
-	for i := range ports {
-		conn, err := net.ListenPacket("udp4", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = conn.Close() }()
-		ports[i] = conn.LocalAddr().(*net.UDPAddr).Port
-	}
-	return ports
-}
-
 // Two Fjord nodes and an Elixir node that speaks as libcluster does hear each
 // other, with and without a secret.
 func TestGossipWithElixir(t *testing.T) {
-	ports := unusedUDPPorts(t) // what has one secret does not understand the other
+	ports := testkit.FreePorts(t, 2) // what has one secret does not understand the other
 	for i, secret := range []string{"", "s3cret"} {
 		t.Run("secret "+secret, func(t *testing.T) {
 			t.Parallel()
@@ -269,7 +255,7 @@ func TestGossipNamesTheRemedies(t *testing.T) {
 		"on loopback":  {GossipOptions{Loopback: true}, 0},
 	} {
 		book := &logtest.Book{}
-		tt.opts.Self, tt.opts.Port, tt.opts.Interface, tt.opts.Logger = "f1@h", unusedUDPPorts(t)[0], netip.MustParseAddr("127.0.0.1"), slog.New(book)
+		tt.opts.Self, tt.opts.Port, tt.opts.Interface, tt.opts.Logger = "f1@h", testkit.FreePorts(t, 1)[0], netip.MustParseAddr("127.0.0.1"), slog.New(book)
 		g := NewGossip(tt.opts)
 		for range 2 { // as after a failure
 			ctx, cancel := context.WithCancel(t.Context())
