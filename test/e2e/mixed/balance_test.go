@@ -33,6 +33,7 @@ func balance(t *testing.T, dialect elixir.Dialect, kind, first string) {
 	w := newWorld(t)
 	nodes := w.fjords([]string{"f1@localhost", "f2@localhost"})
 	testkit.WaitMesh(t, 3*time.Second, nodes...)
+	members(t, 3*time.Second, 2, nodes...)
 	testkit.TwoAddresses(t, nodes[1], "f1:1", "f2:1")
 	nodes[1].Kill(t)
 	d := w.double("f2@localhost", dialect, "f1@localhost")

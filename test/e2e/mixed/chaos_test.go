@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/elixir"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // place is one member of the chaos: a node that may be killed and started again.
@@ -62,7 +63,7 @@ func TestChaos(t *testing.T) {
 	if testkit.Soak() {
 		t.Parallel() // others wait even longer
 	}
-	w := newWorld(t)
+	w := newImpatientWorld(t)
 	names := []string{"f1@localhost", "f2@localhost", "f3@localhost", "f4@localhost", "f5@localhost"}
 	c := &chaos{t: t, places: map[string]*place{}, rooms: map[string]*kept{}, random: seed.Rand(t)}
 	for i, name := range names {
@@ -214,9 +215,7 @@ func (c *chaos) remove() {
 	}
 	// Killed at once, the owner may not have told of it: then some hear that the
 	// room crashed with it.
-	for end := time.Now().Add(time.Second); time.Now().Before(end) && !c.told("room_deleted "+id); {
-		time.Sleep(time.Millisecond)
-	}
+	wait.Poll(func() bool { return c.told("room_deleted " + id) }) // the audit reports a failure
 }
 
 // told says whether all listeners have heard a notification.
@@ -315,9 +314,7 @@ func (c *chaos) announced(who string, l *listener, held map[string]bool) {
 		}
 		return list
 	}
-	for end := time.Now().Add(15 * time.Second); len(wrong()) > 0 && time.Now().Before(end); {
-		time.Sleep(100 * time.Millisecond)
-	}
+	wait.Poll(func() bool { return len(wrong()) == 0 })
 	list := wrong()
 	for i, line := range list {
 		if i == 10 {

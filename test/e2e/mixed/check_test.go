@@ -37,12 +37,14 @@ func TestUpgradeGate(t *testing.T) {
 	expect("a node has left in order", 0, "shut down gracefully")
 	f4 := w.fjord("f4@localhost", "FJ_DIST_NODES", "f2@localhost")
 	testkit.WaitMesh(t, 5*time.Second, nodes[1], nodes[2], f4)
+	members(t, 3*time.Second, 3, nodes[1], f4)
 	expect("it was replaced", 0, "3 members")
 
 	nodes[2].Kill(t)
 	expect("a node has crashed", 1, "missing: f3@localhost (if it won't be back: fjord forget f3@localhost)")
 	expect("as many as expected are there", 0, "", "--expect=2")
 	expect("one is missing", 1, "missing: 1 member of 3", "--expect=3")
+	testkit.Within(t, time.Second, "f4 has noticed the crash too", func() bool { return peerOf(f4, "f3@localhost").Missing })
 	command(t, f4, "forget", "f3@localhost").ok(t)
 	expect("it was dismissed", 0, "2 members")
 	if code := command(t, f4, "forget", "f2@localhost").code; code != 1 {

@@ -47,6 +47,7 @@ func TestGossip(t *testing.T) {
 			if n := stranger.NodesInCluster(); n != 1 {
 				t.Errorf("a node of another secret is in a cluster of %d", n)
 			}
+			members(t, 3*time.Second, 3, nodes[0])
 			if got := spread(t, nodes[0], 3); len(got) != 3 {
 				t.Errorf("rooms: %v", got)
 			}
@@ -107,6 +108,7 @@ func TestWaitForNodes(t *testing.T) {
 	answers(t, f)
 	second := w.fjord("f2@localhost", "FJ_DIST_NODES", "f1@localhost")
 	testkit.WaitMesh(t, 3*time.Second, f, second)
+	members(t, 3*time.Second, 2, f)
 	if got := status("/readyz"); !strings.HasPrefix(got, "503") || !strings.Contains(got, "1 of 2") {
 		t.Errorf("/readyz with one: %s", got)
 	}

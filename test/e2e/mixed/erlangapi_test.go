@@ -44,9 +44,6 @@ func connectAs(t *testing.T, owner *testkit.Fjord, url, token string) {
 	}
 }
 
-// slowPlacement keeps a busy machine from excluding a member.
-var slowPlacement = []string{"FJ_RPC_TIMEOUT", "5s"}
-
 // The example runs against default settings: REST would not find the room on the called node, and
 // the two nodes sign tokens with different keys.
 func TestElixirExample(t *testing.T) {
@@ -64,7 +61,7 @@ func TestElixirExample(t *testing.T) {
 		t.Errorf("docs/erlang.md does not show the example: %v", err)
 	}
 	w := newWorld(t)
-	_, owner := w.busyAndIdle(t, "f1@localhost", "f2@localhost", slowPlacement...)
+	_, owner := w.busyAndIdle(t, "f1@localhost", "f2@localhost")
 	app := testkit.Start(t, testkit.Command{
 		Name: "elixir", Path: "elixir", Env: w.EPMDEnv(),
 		Args: []string{"--sname", "app@localhost", "--cookie", "fishjam_cookie", "--erl", "-start_epmd false", path, "f1@localhost"},
@@ -151,7 +148,7 @@ func TestErlangAPI(t *testing.T) {
 	} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			_, owner := w.busyAndIdle(t, mode+"1@localhost", mode+"2@localhost", slices.Concat(env, slowPlacement)...)
+			_, owner := w.busyAndIdle(t, mode+"1@localhost", mode+"2@localhost", env...)
 			app.lifeOfRoom(t, mode+"1@localhost", mode, owner)
 		})
 	}
@@ -230,7 +227,7 @@ func (a application) endsOfSubscriptions(t *testing.T, node string, f *testkit.F
 func TestErlangAPIReachesFishjam(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	f := w.fjord("f1@localhost", slowPlacement...)
+	f := w.fjord("f1@localhost")
 	f.MustPostRoom(t, "")
 	d := w.double("d1@localhost", elixir.Fishjam, "f1@localhost")
 	members(t, 3*time.Second, 2, f)

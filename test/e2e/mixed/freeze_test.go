@@ -16,7 +16,7 @@ import (
 // that were given up, are deleted there.
 func TestFrozenMembers(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newImpatientWorld(t)
 	nodes := w.fjords([]string{"f1@localhost", "f2@localhost", "f3@localhost"})
 	d := w.double("d1@localhost", elixir.Fishjam, "f1@localhost")
 	testkit.WaitMesh(t, 5*time.Second, append(nodes, d.REST)...)
@@ -45,7 +45,7 @@ func TestFrozenBetweenUsageAndCreate(t *testing.T) {
 		for _, moment := range []string{"create", "usage"} {
 			t.Run(string(dialect)+" "+moment, func(t *testing.T) {
 				t.Parallel()
-				w := newWorld(t)
+				w := newImpatientWorld(t)
 				f := w.fjord("f1@localhost")
 				answers(t, f) // the double has less
 				d := w.double("d1@localhost", dialect, "f1@localhost")
@@ -57,6 +57,15 @@ func TestFrozenBetweenUsageAndCreate(t *testing.T) {
 						t.Errorf("the room is at %s", r.Address)
 					}
 				}
+				// A SIGCONT that came first would leave it stopped. If it has missed an earlier
+				// deadline, it takes another request to reach the moment.
+				testkit.Within(t, time.Second, "the double has stopped itself", func() bool {
+					if testkit.Stopped(d.Pid) {
+						return true
+					}
+					answers(t, f)
+					return false
+				})
 				d.Signal(t, syscall.SIGCONT)
 				testkit.Within(t, 15*time.Second, "it gets rooms again", func() bool { return answers(t, f).Address == d.Address })
 				// The late room, if any, is gone: the double has what was answered.
@@ -76,7 +85,7 @@ func TestFrozenBetweenUsageAndCreate(t *testing.T) {
 // A client that chose the id gets 503 when the outcome is not known, in time.
 func TestFrozenWithAnIDOfTheClient(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newImpatientWorld(t)
 	f := w.fjord("f1@localhost")
 	answers(t, f)
 	d := w.double("d1@localhost", elixir.Fishjam, "f1@localhost")
@@ -89,6 +98,7 @@ func TestFrozenWithAnIDOfTheClient(t *testing.T) {
 	if err != nil || status != 503 || time.Since(begin) > testkit.Slack*answerLimit {
 		t.Errorf("status %d %v after %s, want 503", status, err, time.Since(begin))
 	}
+	testkit.Within(t, time.Second, "the double has stopped itself", func() bool { return testkit.Stopped(d.Pid) })
 	d.Signal(t, syscall.SIGCONT)
 	testkit.Within(t, 5*time.Second, "the late room is deleted", func() bool { return d.Count(t, "room_deleted", "hall") == 1 })
 	testkit.Within(t, 15*time.Second, "the id can be used", func() bool {

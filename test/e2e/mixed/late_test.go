@@ -23,7 +23,7 @@ func TestServerThatStartsLate(t *testing.T) {
 	b.Expect(t, "net_kernel:connect_node(f1@localhost).", "true")
 	testkit.Within(t, 3*time.Second, "it is known to be none", func() bool { return peerOf(f, "late@localhost").Kind == "other" })
 	b.Expect(t, `code:load_binary('Elixir.Fishjam.RoomService', "late", persistent_term:get(code)).`, "{module,'Elixir.Fishjam.RoomService'}")
-	testkit.Within(t, 8*time.Second, "it is a member", func() bool { return peerOf(f, "late@localhost").Kind == "fishjam-0.6" })
+	testkit.Deadline(t, 8*time.Second, "it is a member", func() bool { return peerOf(f, "late@localhost").Kind == "fishjam-0.6" })
 	if r := answers(t, f); r.Address != "f1:1" { // it is busier
 		t.Errorf("a room at %s", r.Address)
 	}

@@ -59,10 +59,7 @@ func TestGracefulLeave(t *testing.T) {
 		t.Fatalf("%d rooms on the node that leaves", len(ids))
 	}
 	begin := time.Now()
-	nodes[1].Signal(t, syscall.SIGTERM)
-	if code := nodes[1].WaitExit(t, 2*time.Second); code != 0 {
-		t.Errorf("ended with code %d", code)
-	}
+	stops(t, nodes[1])
 	t.Logf("ended after %s", time.Since(begin).Round(time.Millisecond))
 	for _, id := range ids {
 		everywhere(t, []*listener{ears, &hook.listener}, doubles, "room_crashed", id)
@@ -148,14 +145,14 @@ func TestSecondSignalForces(t *testing.T) {
 	f.Signal(t, syscall.SIGTERM)
 	testkit.During(t, time.Second, "the drain", func() bool { return !f.Exited() })
 	f.Signal(t, syscall.SIGTERM)
-	f.WaitExit(t, 2*time.Second)
+	testkit.Deadline(t, stopLimit, "the node exits", f.Exited)
 }
 
 // Rolling replacement: three nodes of the original give way to three Fjord
 // nodes, one after the other, while rooms are made through all that are in
 // service.
 func TestRollingReplacement(t *testing.T) {
-	w := newWorld(t)
+	w := newImpatientWorld(t)
 	names := []string{"d1@localhost", "d2@localhost", "d3@localhost"}
 	doubles := w.doubles(names)
 	for i, d := range doubles {

@@ -41,6 +41,10 @@ import (
 // answerLimit is how long POST /room of a Fjord node may take whatever others do.
 const answerLimit = 1500 * time.Millisecond
 
+// longRPCTimeout is FJ_RPC_TIMEOUT where a test does not depend on it. With the default, a member that
+// stalls for half a second is left out, and rooms go elsewhere than the test expects.
+const longRPCTimeout = "5s"
+
 // world is a cluster on this machine with a port mapper of its own, which is a
 // process: it outlives every node.
 type world struct {
@@ -53,7 +57,16 @@ func newWorld(t testing.TB) *world {
 	t.Helper()
 	w := &world{Cluster: testkit.NewCluster(t), t: t}
 	w.Env["FJ_DIST_EPMD"], w.Env["FJ_WEBRTC_TURN_PORT_RANGE"] = "external", "20000-29999"
+	w.Env["FJ_RPC_TIMEOUT"] = longRPCTimeout
 	w.startMapper()
+	return w
+}
+
+// newImpatientWorld has the default deadlines, for tests of members that do not answer.
+func newImpatientWorld(t testing.TB) *world {
+	t.Helper()
+	w := newWorld(t)
+	delete(w.Env, "FJ_RPC_TIMEOUT")
 	return w
 }
 

@@ -43,7 +43,7 @@ func on(t *testing.T, h *testkit.Host, base string, more map[string]string) *tes
 	}
 	env := map[string]string{
 		"FJ_IP": any, "FJ_HOST": net.JoinHostPort(h.Addr(), "8080"), "FJ_DIST_ENABLED": "true", "FJ_DIST_MODE": "name",
-		"FJ_DIST_NODE_NAME": base + "@" + h.Addr(), "FJ_DIST_EPMD": "embedded",
+		"FJ_DIST_NODE_NAME": base + "@" + h.Addr(), "FJ_DIST_EPMD": "embedded", "FJ_RPC_TIMEOUT": longRPCTimeout,
 	}
 	maps.Copy(env, more)
 	return testkit.StartFjord(t, testkit.FjordOptions{Name: base + "@" + h.Addr(), Host: h, IP: h.Addr(), Env: env})
@@ -195,7 +195,7 @@ func netSplit(t *testing.T, one, other testkit.OTP) {
 	lab := testkit.NewLab(t)
 	all := hosts(lab, nil, "10.77.0.%d/24", 4)
 	list := "app@10.77.0.1 app@10.77.0.2 app@10.77.0.3 app@10.77.0.4"
-	env := map[string]string{"FJ_DIST_NODES": list, "FJ_DIST_NET_TICKTIME": "4"}
+	env := map[string]string{"FJ_DIST_NODES": list, "FJ_DIST_NET_TICKTIME": "4", "FJ_RPC_TIMEOUT": "500ms"}
 	tick := []string{"-kernel", "net_ticktime", "4"}
 	left, right := doubleOn(t, all[1], "app", tick), doubleOn(t, all[3], "app", tick)
 	left.OTP, right.OTP = one, other
@@ -253,7 +253,7 @@ func TestHalfOpenLink(t *testing.T) {
 	t.Parallel()
 	lab := testkit.NewLab(t)
 	all := hosts(lab, nil, "10.77.0.%d/24", 3)
-	env := map[string]string{"FJ_DIST_NODES": "app@10.77.0.1 app@10.77.0.2 app@10.77.0.3", "FJ_DIST_NET_TICKTIME": "8"}
+	env := map[string]string{"FJ_DIST_NODES": "app@10.77.0.1 app@10.77.0.2 app@10.77.0.3", "FJ_DIST_NET_TICKTIME": "8", "FJ_RPC_TIMEOUT": "500ms"}
 	d := elixir.Start(t, doubleOn(t, all[2], "app", []string{"-kernel", "net_ticktime", "8"}))
 	f1, f2 := on(t, all[0], "app", env).WaitUp(t), on(t, all[1], "app", env).WaitUp(t)
 	testkit.WaitMesh(t, 5*time.Second, f1, f2, d.REST)
@@ -282,7 +282,7 @@ func TestEPMDRestart(t *testing.T) {
 	answers(t, f)
 	d.Kill(t)
 	epmdOn(t, all[0])
-	testkit.Within(t, 5*time.Second, "the node is registered again", func() bool {
+	testkit.Deadline(t, 5*time.Second, "the node is registered again", func() bool {
 		out, err := all[1].Try(testkit.Binary(t), "names", all[0].Addr())
 		return err == nil && strings.Contains(out, "name app at port")
 	})

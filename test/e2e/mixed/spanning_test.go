@@ -143,11 +143,13 @@ func TestSpanningMediaCrossOnce(t *testing.T) {
 		_, _ = fmt.Sscan(text, &bytes)
 		return bytes
 	}
-	bytes, sent := onWire(), source.Sent()
+	// nft takes a while, so the packets that were sent are counted before and after each run.
+	first, bytes, begin := source.Sent(), onWire(), source.Sent()
 	time.Sleep(5 * time.Second)
+	end, total, last := source.Sent(), onWire(), source.Sent()
 	const size = 300 + 32 + 16 + 28/2 // payload, header, tag; the two packets of a frame share UDP's header here
-	copies := float64(onWire()-bytes) / float64((source.Sent()-sent)*size)
-	if t.Logf("%.2f copies for 20 viewers", copies); copies < 0.9 || copies > 1.1 || home.Trunk(third).PacketsSent != 0 {
+	least, most := float64(total-bytes)/float64((last-first)*size), float64(total-bytes)/float64((end-begin)*size)
+	if t.Logf("%.2f to %.2f copies for 20 viewers", least, most); most < 0.9 || least > 1.1 || home.Trunk(third).PacketsSent != 0 {
 		t.Errorf("want one copy there, and none where nobody watches: %+v", home.Trunk(third))
 	}
 	for _, v := range viewers {

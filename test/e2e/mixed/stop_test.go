@@ -111,7 +111,7 @@ func TestStopInEveryState(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			stops(t, enter(t, newWorld(t)))
+			stops(t, enter(t, newImpatientWorld(t)))
 		})
 	}
 }

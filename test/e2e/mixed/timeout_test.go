@@ -33,7 +33,7 @@ func TestRPCTimeout(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t)
+			w := newImpatientWorld(t)
 			patient := w.fjord("f1@localhost", "FJ_RPC_TIMEOUT", "20s", "FJ_DIST_NODES", "f2@localhost")
 			usual := w.fjord("f2@localhost", "FJ_DIST_NODES", "f1@localhost")
 			testkit.WaitMesh(t, 3*time.Second, patient, usual)
@@ -110,9 +110,14 @@ func TestConnectTimeout(t *testing.T) {
 	a := w.fjord("f1@localhost", "FJ_DIST_CONNECT_TIMEOUT", "300ms", "FJ_DIST_NODES", "quick@localhost")
 	b := w.fjord("f2@localhost", "FJ_DIST_CONNECT_TIMEOUT", "2m", "FJ_DIST_NODES", "slow@localhost")
 	testkit.Within(t, 8*time.Second, "the impatient node has tried three times", func() bool { return quick.calls.Load() >= 3 })
-	if p := peerOf(a, "quick@localhost"); p.Reason != "dial_timeout" || p.Attempts < 2 {
-		t.Errorf("the impatient node shows %+v", p)
-	}
+	// On a busy machine an attempt may time out at EPMD instead.
+	testkit.Within(t, time.Second, "the impatient node shows dial_timeout", func() bool {
+		p := peerOf(a, "quick@localhost")
+		return p.Reason == "dial_timeout" && p.Attempts >= 2
+	})
+	testkit.Within(t, time.Second, "the patient node is dialling", func() bool {
+		return slow.calls.Load() > 0 && peerOf(b, "slow@localhost").State == "dialling"
+	})
 	if p := peerOf(b, "slow@localhost"); p.State != "dialling" || p.Attempts != 0 || slow.calls.Load() != 1 {
 		t.Errorf("the patient node shows %+v after %d connections", p, slow.calls.Load())
 	}

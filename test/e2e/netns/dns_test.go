@@ -85,11 +85,15 @@ func dnsCluster(t *testing.T, prefix string) {
 // by the node that dialled.
 func oneLinePerLink(t *testing.T, nodes ...*testkit.Fjord) {
 	t.Helper()
-	lines := 0
-	for _, n := range nodes {
-		lines += len(n.Matches(`\[info\] \[libcluster:cluster\] connected to :"fishjam@[0-9a-f.:]+"\n`))
-	}
-	if want := len(nodes) * (len(nodes) - 1) / 2; lines != want {
+	lines, want := 0, len(nodes)*(len(nodes)-1)/2
+	testkit.Within(t, time.Second, "all links are logged", func() bool {
+		lines = 0
+		for _, n := range nodes {
+			lines += len(n.Matches(`\[info\] \[libcluster:cluster\] connected to :"fishjam@[0-9a-f.:]+"\n`))
+		}
+		return lines >= want
+	})
+	if lines != want {
 		t.Errorf("%d lines say connected to, want %d", lines, want)
 	}
 }
@@ -98,6 +102,7 @@ func oneLinePerLink(t *testing.T, nodes ...*testkit.Fjord) {
 // checks that each node got one more.
 func spread(t *testing.T, nodes ...*testkit.Fjord) {
 	t.Helper()
+	members(t, nodes[0], len(nodes))
 	got := map[string]int{}
 	for range nodes {
 		got[nodes[0].MustPostRoom(t, "").Address]++
@@ -160,7 +165,7 @@ func TestStartBeforeRegistration(t *testing.T) {
 	testkit.StartDNS(t, ns).Set(t, dnsName, "10.77.0.2")
 	a.SetResolver(ns.Addr())
 	n := node(t, a, map[string]string{"FJ_DIST_STRATEGY_NAME": "DNS", "FJ_DIST_QUERY": dnsName, "FJ_DIST_POLLING_INTERVAL": "60000"})
-	n.WaitLog(t, 10*time.Second, `This node is called fishjam@10\.77\.0\.1`)
+	testkit.Deadline(t, 10*time.Second, "the node has its name", func() bool { return len(n.Matches(`This node is called fishjam@10\.77\.0\.1`)) > 0 })
 	log := n.Log()
 	opened, looked, named := strings.Index(log, "Running Fjord API"), strings.Index(log, "Looking for this machine's address"), strings.Index(log, "This node is called")
 	if opened < 0 || looked < opened || named < looked {

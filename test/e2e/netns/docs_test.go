@@ -23,6 +23,7 @@ var onSecond = strings.NewReplacer("192.0.2.1", "192.0.2.2", "192.0.2.2", "192.0
 // callsOnBoth has calls on both servers, which one of them is asked for.
 func callsOnBoth(t *testing.T, people *testkit.Host, token string) {
 	t.Helper()
+	members(t, testkit.ReachFrom(people, "http://192.0.2.1:8080", nil).As(token), 2)
 	at := map[string]bool{}
 	for range 2 {
 		at[call.Flows(t, people, "http://192.0.2.1:8080", token)] = true

@@ -55,8 +55,8 @@ func TestPortMapping(t *testing.T) {
 	lab.Publish(r1, c1, 4369, 9000)
 	lab.Publish(r2, c2, 4369, 9000)
 	list := "f1@10.77.0.1 f2@10.77.0.2"
-	a := node(t, c1, map[string]string{"FJ_DIST_NODE_NAME": "f1@10.77.0.1", "FJ_DIST_NODES": list}).WaitUp(t)
-	b := node(t, c2, map[string]string{"FJ_DIST_NODE_NAME": "f2@10.77.0.2", "FJ_DIST_NODES": list}).WaitUp(t)
+	a := node(t, c1, map[string]string{"FJ_DIST_NODE_NAME": "f1@10.77.0.1", "FJ_DIST_NODES": list, "FJ_RPC_TIMEOUT": longRPCTimeout}).WaitUp(t)
+	b := node(t, c2, map[string]string{"FJ_DIST_NODE_NAME": "f2@10.77.0.2", "FJ_DIST_NODES": list, "FJ_RPC_TIMEOUT": longRPCTimeout}).WaitUp(t)
 	testkit.WaitMesh(t, 5*time.Second, a, b)
 	spread(t, a, b)
 	if testkit.PortOpen(r2, "10.77.0.1:8080") {

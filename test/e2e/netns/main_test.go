@@ -4,15 +4,25 @@
 package netns
 
 import (
+	"encoding/json"
+	"fmt"
 	"maps"
 	"net"
+	"net/http"
+	"slices"
 	"testing"
+	"time"
 
+	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // dnsName is the name that the labs' name server resolves to all nodes.
 const dnsName = "app.internal"
+
+// longRPCTimeout is FJ_RPC_TIMEOUT where a test asserts which node gets a room. With the default, a
+// member that stalls for half a second is left out.
+const longRPCTimeout = "5s"
 
 // node starts a node on a host, reachable from the others.
 func node(t *testing.T, h *testkit.Host, more map[string]string) *testkit.Fjord {
@@ -40,5 +50,17 @@ func nodeUnder(t *testing.T, h *testkit.Host, more map[string]string, under ...s
 // its address.
 func dnsNode(t *testing.T, h *testkit.Host) *testkit.Fjord {
 	t.Helper()
-	return node(t, h, map[string]string{"FJ_DIST_STRATEGY_NAME": "DNS", "FJ_DIST_QUERY": dnsName})
+	return node(t, h, map[string]string{"FJ_DIST_STRATEGY_NAME": "DNS", "FJ_DIST_QUERY": dnsName, "FJ_RPC_TIMEOUT": longRPCTimeout})
+}
+
+// members waits until a node knows so many media servers, itself included, and leaves none of them
+// out. A node connects before it has started its services, and gets no rooms until it is probed again.
+func members(t *testing.T, f *testkit.Fjord, count int) {
+	t.Helper()
+	testkit.Within(t, 3*time.Second, fmt.Sprintf("%s knows %d members", f.API, count), func() bool {
+		var answer struct{ Data httpapi.ClusterReport }
+		_, body, err := f.Do(http.MethodGet, "/cluster", "")
+		return err == nil && json.Unmarshal([]byte(body), &answer) == nil && answer.Data.Members == count &&
+			!slices.ContainsFunc(answer.Data.Nodes, func(n httpapi.ClusterNode) bool { return n.LeftOut })
+	})
 }

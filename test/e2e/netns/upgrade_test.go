@@ -22,10 +22,13 @@ func TestDocsUpgrade(t *testing.T) {
 	start := func(h *testkit.Host) *testkit.Fjord {
 		return node(t, h, map[string]string{
 			"FJ_DIST_NODE_NAME": "f@" + h.Addr(), "FJ_DIST_NODES": "f@192.0.2.1 f@192.0.2.2", "FJ_WEBRTC_TURN_IP": h.Addr(), "FJ_WEBRTC_TURN_LISTEN_IP": "0.0.0.0",
+			"FJ_RPC_TIMEOUT": longRPCTimeout,
 		}).WaitUp(t)
 	}
 	nodes := []*testkit.Fjord{start(hosts[0]), start(hosts[1])}
-	testkit.WaitMesh(t, 10*time.Second, nodes...)
+	for _, n := range nodes {
+		members(t, n, len(nodes))
+	}
 	var (
 		held     testkit.Room
 		drain    *testkit.Process
