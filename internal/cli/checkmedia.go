@@ -163,13 +163,8 @@ func (r *testRoom) meet(ctx context.Context, p httpapi.Port) (took time.Duration
 	if viewer.Await(ctx, func() bool { return received().Packets >= callPackets }) != nil {
 		return 0, r.stuck(p, sender, viewer)
 	}
-	if got := received(); got.Keys == 0 {
-		if err := viewer.RequestKeyFrame(got.TrackID); err != nil {
-			return 0, err
-		}
-		if viewer.Await(ctx, func() bool { return received().Keys > 0 }) != nil {
-			return 0, errors.New("packets arrive, but no keyframe")
-		}
+	if viewer.AwaitKeyFrame(ctx, received().TrackID) != nil {
+		return 0, errors.New("packets arrive, but no keyframe")
 	}
 	return received().First.Sub(began), nil
 }
