@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"pgregory.net/rapid"
@@ -65,7 +66,7 @@ func TestTerms(t *testing.T) {
 	}
 	parallel(t, 2, func(t *testing.T, w *world) {
 		w.cluster(t)
-		seed := time.Now().UnixNano() % 1e9
+		seed := seed.Rand(t).Int64N(1e9)
 		for i, b := range w.beams {
 			run := fmt.Sprintf(`rand:seed(exsss, {%d, %d, 3}), W = erpc:call($F, echo, spawn_worker, []),`+generator+`
 				Echo = fun(0, T) -> gen_server:call({echo, $Z}, {echo, T}, 30000); (1, T) -> erpc:call($F, echo, echo, [T], 30000);

@@ -10,9 +10,9 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/seed"
 )
 
 // tool runs a sub-command of the binary, as an operator without Erlang does.
@@ -112,7 +112,7 @@ func (w *world) printing(t *testing.T, b *testkit.BEAM) {
 	if testkit.Soak() {
 		count = 60
 	}
-	seed := time.Now().UnixNano() % 1e9
+	seed := seed.Rand(t).Int64N(1e9)
 	// Releases before 25 write some floats in another way: there the text only has to read as the same term.
 	same := b.Eval(t, `list_to_integer(erlang:system_info(otp_release)) >= 25.`) == "true"
 	// The generator's leaves that have a form to type: no pids, ports, references and funs.
