@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/race"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
@@ -292,7 +293,7 @@ func TestPeersThatDoNotReadDelayNoEnd(t *testing.T) {
 // without a certificate can bring a node to.
 func TestStrangerCostsLittle(t *testing.T) {
 	const strangers = 60
-	const limit = 64 << 10
+	limit := race.Size(64<<10, 96<<10) // the race detector doubles the stacks
 	ca := newAuthority(t)
 	for name, o := range map[string]*TLSOptions{"plain": nil, "TLS": ca.issue(t, t.TempDir(), leaf{})} {
 		t.Run(name, func(t *testing.T) {
