@@ -123,6 +123,10 @@ func (a *answering) outgoing(line jsep.Line) jsep.Reply {
 	a.mids[line.Mid] = l.track.ID()
 	l.mapped = true
 	c, ok := jsep.Match(line, jsep.Codec{Name: l.track.config.Codec, ClockRate: l.track.config.ClockRate, FMTP: l.track.config.FMTP})
+	if !ok && !l.leaving && !l.unsupported {
+		l.unsupported = true
+		a.session.reportUnsupported(l.track)
+	}
 	if l.leaving || !ok {
 		l.sending = false
 		return jsep.Reply{Direction: jsep.Inactive}
@@ -142,6 +146,12 @@ func (a *answering) outgoing(line jsep.Line) jsep.Reply {
 		reply.RTX = l.rtx
 	}
 	return reply
+}
+
+// reportUnsupported says why a subscriber does not get a track.
+func (s *session) reportUnsupported(t *Track) {
+	s.log.Warn("track not forwarded: the subscriber does not support its codec", "track_id", t.ID(), "codec", t.config.Codec)
+	s.tellExtension(signal.TrackUnsupported{EndpointID: t.Owner(), TrackID: t.ID(), Kind: string(t.Kind()), Codec: t.config.Codec})
 }
 
 // slot finds the slot of an m-line: that which had it before, or the first one
@@ -173,7 +183,11 @@ func (a *answering) incoming(line jsep.Line) jsep.Reply {
 		a.session.log.Info("track refused", "track_id", id, "rids", line.RIDs)
 		return inactive
 	}
-	c, err := jsep.Choose(line, a.session.peer.room.codec)
+	choose := jsep.Choose
+	if a.session.peer.options.OneOffer != nil {
+		choose = jsep.ChooseInOrder
+	}
+	c, err := choose(line, a.session.peer.room.codec)
 	if err != nil {
 		a.refused = append(a.refused, id)
 		if !slices.Contains(a.session.refused, id) { // each offer repeats it

@@ -19,6 +19,8 @@ type slot struct {
 	codec   outCodec // of the newest answer
 	sending bool     // the newest answer says sendonly
 
+	unsupported bool // it was reported that the client cannot decode the track
+
 	// Set for a client that offers once; see resume.
 	former *Track     // the last track that the slot carried
 	ended  *downTrack // its subscription, if it had one
@@ -49,6 +51,7 @@ func (s *session) place(t *Track) {
 		s.slots = append(s.slots, l)
 	}
 	l.track, l.mapped, l.leaving, l.idle, l.sending, l.paused = t, false, false, false, false, false
+	l.unsupported = false
 	l.stream, l.ssrc, l.rtx = randomName(16), s.freshSSRC(), s.freshSSRC()
 }
 

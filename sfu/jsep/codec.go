@@ -8,8 +8,16 @@ import (
 )
 
 // Choose picks the codec of an m-line that the client publishes on. room is
-// the room's video codec, "vp8", "h264" or empty. Errors: ErrNoCodec.
-func Choose(l Line, room string) (Codec, error) {
+// the room's video codec, "vp8", "h264" or empty. Without one, VP8 goes before
+// H264, because every browser decodes it. Errors: ErrNoCodec.
+func Choose(l Line, room string) (Codec, error) { return choose(l, rules(l, room, named("VP8"))) }
+
+// ChooseInOrder is Choose for an encoder, which may be able to send only the codec that it lists first.
+func ChooseInOrder(l Line, room string) (Codec, error) {
+	return choose(l, rules(l, room, func(c Codec) bool { return named("VP8")(c) || everywhereH264(c) }))
+}
+
+func choose(l Line, rules []func(Codec) bool) (Codec, error) {
 	pick := func(ok func(Codec) bool) (Codec, bool) {
 		at := slices.IndexFunc(l.Codecs, ok)
 		if at < 0 {
@@ -17,7 +25,7 @@ func Choose(l Line, room string) (Codec, error) {
 		}
 		return l.Codecs[at], true
 	}
-	for _, rule := range rules(l, room) {
+	for _, rule := range rules {
 		if c, ok := pick(rule); ok {
 			return c, nil
 		}
@@ -26,7 +34,7 @@ func Choose(l Line, room string) (Codec, error) {
 }
 
 // rules are what Choose tries, one after the other.
-func rules(l Line, room string) []func(Codec) bool {
+func rules(l Line, room string, usual func(Codec) bool) []func(Codec) bool {
 	switch {
 	case l.Kind == "audio":
 		return []func(Codec) bool{named("opus")}
@@ -35,11 +43,10 @@ func rules(l Line, room string) []func(Codec) bool {
 	case strings.EqualFold(room, "h264"):
 		return []func(Codec) bool{everywhereH264}
 	}
-	usual := func(c Codec) bool { return named("VP8")(c) || everywhereH264(c) }
 	if len(l.RIDs) == 0 && len(l.Codecs) > 0 && passThrough(l.Codecs[0]) {
 		return []func(Codec) bool{passThrough}
 	}
-	return []func(Codec) bool{usual, named("H264"), passThrough}
+	return []func(Codec) bool{usual, everywhereH264, named("H264"), passThrough}
 }
 
 func named(name string) func(Codec) bool {

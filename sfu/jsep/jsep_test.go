@@ -96,7 +96,7 @@ func TestChoose(t *testing.T) {
 		{"no room codec", o.Lines[1], "", 96, nil},
 		{"vp8", o.Lines[1], "vp8", 96, nil},
 		{"h264: the profile that everybody decodes", o.Lines[1], "h264", 106, nil},
-		{"H264 first", reorder(o.Lines[1], "H264"), "", 106, nil},
+		{"H264 first, as in Safari", reorder(o.Lines[1], "H264"), "", 96, nil},
 		{"VP9 first", reorder(o.Lines[1], "VP9"), "", 98, nil},
 		{"VP9 first, with simulcast", reorder(o.Lines[2], "VP9"), "", 96, nil},
 		{"VP9 only", only(o.Lines[1], "VP9"), "", 98, nil},
@@ -107,6 +107,9 @@ func TestChoose(t *testing.T) {
 		if !errors.Is(err, c.err) || got.PayloadType != c.want {
 			t.Errorf("%s: %d, %v", c.name, got.PayloadType, err)
 		}
+	}
+	if got, err := ChooseInOrder(reorder(o.Lines[1], "H264"), ""); err != nil || got.PayloadType != 106 {
+		t.Errorf("an encoder that lists H264 first: %d, %v", got.PayloadType, err)
 	}
 }
 

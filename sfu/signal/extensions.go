@@ -125,6 +125,16 @@ type TrackSuspended struct {
 	Suspended  bool   `json:"suspended"`
 }
 
+// TrackUnsupported reports that the client's offer lacks the codec of a track, so it does not get it.
+type TrackUnsupported struct {
+	EndpointID string `json:"endpointId"`
+	TrackID    string `json:"trackId"`
+	Kind       string `json:"kind"`
+	Codec      string `json:"codec"`
+}
+
+func (TrackUnsupported) name() (string, bool) { return "trackUnsupported", false }
+
 // LayersWanted names the highest simulcast layer of the client's track that has a subscriber.
 type LayersWanted struct {
 	TrackID string `json:"trackId"`
