@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -14,8 +15,20 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// joinPath is where holders of an invitation get a peer token.
-const joinPath = "/call/join"
+const (
+	// callPrefix begins the paths that take an invitation in place of the API token.
+	callPrefix = "/call/"
+	// joinPath is where holders of an invitation get a peer token.
+	joinPath = callPrefix + "join"
+)
+
+// ErrNoInvitationOptions says that a node which may receive an invitation cannot read its options.
+var ErrNoInvitationOptions = errors.New("host and chat need all nodes upgraded")
+
+// takesInvitation reports whether a request is authorized by an invitation.
+func takesInvitation(r *http.Request) bool {
+	return strings.HasPrefix(trimSlashes(r.URL.Path), callPrefix)
+}
 
 // How long an invitation is good, in seconds.
 const (
@@ -32,13 +45,10 @@ type invitationJSON struct {
 // createInvitation is POST /room/:room_id/invitation. The invitation stands in the
 // link's fragment, which browsers send to nobody.
 func (a *api) createInvitation(c *gin.Context) {
-	seconds := usualInvitation
-	if v, ok := paramsOf(c.Request).get("validSeconds"); ok && v != nil {
-		if seconds, ok = integer(v); !ok || seconds < 1 || seconds > longestInvitation {
-			writeError(c.Writer, http.StatusBadRequest,
-				fmt.Sprintf("Expected validSeconds to be a number from 1 to %d, got: %s", longestInvitation, inspect(v)))
-			return
-		}
+	grant, fault := readInvitation(paramsOf(c.Request))
+	if fault != "" {
+		writeError(c.Writer, http.StatusBadRequest, fault)
+		return
 	}
 	id := room.ID(c.Param("room_id"))
 	if _, err := a.Rooms.Get(c.Request.Context(), id); err != nil {
@@ -49,23 +59,68 @@ func (a *api) createInvitation(c *gin.Context) {
 		a.peerFailed(c, id, "", room.ErrPeersDisabled)
 		return
 	}
-	until := time.Now().Add(time.Duration(seconds) * time.Second).UTC().Truncate(time.Second)
-	grant := token.Invitation{Room: string(id), Until: until}
-	var err error
-	if a.BindsInvitations != nil && !a.BindsInvitations() {
-		a.warn(c, "deleting the room does not revoke this invitation, because the cluster has a node of an older release")
-	} else if grant.Life, err = room.LifeOf(c.Request.Context(), a.Rooms, id); err != nil {
+	grant.Room = string(id)
+	invitation, err := a.signInvitation(c, grant)
+	switch {
+	case errors.Is(err, ErrNoInvitationOptions):
+		writeError(c.Writer, http.StatusNotImplemented, "The cluster has a node that is too old for the options host and chat")
+	case err != nil:
 		a.roomFailed(c, id, err)
-		return
-	}
-	invitation := a.tokens.Invite(grant)
-	if invitation == "" {
+	case invitation == "":
 		writeError(c.Writer, http.StatusBadRequest, "The room's id is too long for an invitation")
-		return
+	default:
+		writeJSON(c.Writer, http.StatusCreated, data{invitationJSON{
+			ExpiresAt: grant.Until, URL: access.PublicScheme(c.Request) + "://" + a.peerAddress(id) + "/call#" + invitation,
+		}})
 	}
-	writeJSON(c.Writer, http.StatusCreated, data{invitationJSON{
-		ExpiresAt: until, URL: access.PublicScheme(c.Request) + "://" + a.peerAddress(id) + "/call#" + invitation,
-	}})
+}
+
+// readInvitation reads what a request wants an invitation to grant, or what is wrong with it.
+func readInvitation(p params) (grant token.Invitation, fault string) {
+	seconds := usualInvitation
+	if v, ok := p.get("validSeconds"); ok && v != nil {
+		if seconds, ok = integer(v); !ok || seconds < 1 || seconds > longestInvitation {
+			return grant, fmt.Sprintf("Expected validSeconds to be a number from 1 to %d, got: %s", longestInvitation, inspect(v))
+		}
+	}
+	grant.Until = time.Now().Add(time.Duration(seconds) * time.Second).UTC().Truncate(time.Second)
+	flag := func(name string, initial bool) bool {
+		v, _ := p.get(name)
+		if v == nil {
+			return initial
+		}
+		value, ok := room.ReadBoolean(v)
+		if !ok {
+			fault = fmt.Sprintf("Expected %s to be true or false, got: %s", name, inspect(v))
+		}
+		return value
+	}
+	grant.Host = flag("host", false)
+	grant.Chat = flag("chat", grant.Host)
+	return grant, fault
+}
+
+// signInvitation binds an invitation to the life of its room, where all nodes can read that.
+func (a *api) signInvitation(c *gin.Context, grant token.Invitation) (signed string, err error) {
+	ctx := c.Request.Context()
+	if remote, ok := a.Rooms.(remoteRooms); ok && grant.HasOptions() {
+		if inviter, ok := remote.node.(NodeInviter); ok {
+			return inviter.Invite(ctx, grant)
+		}
+		return "", ErrNoInvitationOptions
+	}
+	switch {
+	case a.BindsInvitations == nil || a.BindsInvitations():
+		if grant.Life, err = room.LifeOf(ctx, a.Rooms, room.ID(grant.Room)); err != nil {
+			return "", err
+		}
+	case !grant.HasOptions():
+		a.warn(c, "deleting the room does not revoke this invitation, because the cluster has a node of an older release")
+	}
+	if grant.HasOptions() && grant.Life == 0 { // it would also be valid for a later room with this id
+		return "", ErrNoInvitationOptions
+	}
+	return a.tokens.Invite(grant), nil
 }
 
 // joinedJSON is the answer to POST /call/join: of the peer nothing but its id.
@@ -80,25 +135,15 @@ type joinedJSON struct {
 // joinCall is POST /call/join, for anybody who has an invitation. Nothing is done
 // before its signature is checked.
 func (a *api) joinCall(c *gin.Context) {
-	invitation, given := paramsOf(c.Request).body["invitation"].(string)
-	if !given { // the other fields of a request without a token are not kept
-		a.warn(c, "send the field 'invitation' in a JSON object, with Content-Type: application/json")
-	}
-	invited, err := a.Tokens.ReadInvitation(invitation, time.Now())
-	if errors.Is(err, token.ErrInvalid) {
-		if wait := a.wrongLinks.add(c.Request, time.Now()); wait > 0 {
-			c.Header("Retry-After", strconv.Itoa(int(wait.Seconds())+1))
-			writeError(c.Writer, http.StatusTooManyRequests,
-				"This link is not complete, or not from this server, like many others that were tried from your address. Ask for a new one.")
-			return
-		}
-	}
-	if err != nil {
-		a.joinFailed(c, err)
+	invited, ok := a.invitation(c)
+	if !ok {
 		return
 	}
-	id := room.ID(invited.Room)
-	added, err := a.addPeerAt(c.Request.Context(), id, room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true, Invited: true, Life: invited.Life})
+	cfg := room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true, Invited: true, Life: invited.Life}
+	if invited.Chat {
+		cfg.Permissions.SendMessages = &invited.Chat
+	}
+	added, err := a.addPeerAt(c.Request.Context(), room.ID(invited.Room), cfg)
 	if err != nil {
 		a.joinFailed(c, err)
 		return
@@ -111,6 +156,17 @@ func (a *api) joinCall(c *gin.Context) {
 	writeJSON(c.Writer, http.StatusCreated, data{answer})
 }
 
+// refuseWrongLink counts an invalid invitation, and responds if its address has sent too many.
+func (a *api) refuseWrongLink(c *gin.Context) bool {
+	wait := a.wrongLinks.add(c.Request, time.Now())
+	if wait > 0 {
+		c.Header("Retry-After", strconv.Itoa(int(wait.Seconds())+1))
+		writeError(c.Writer, http.StatusTooManyRequests,
+			"This link is not complete, or not from this server, like many others that were tried from your address. Ask for a new one.")
+	}
+	return wait > 0
+}
+
 // callErrors are what visitors are told, who know nothing of this server.
 var callErrors = []struct {
 	err    error
@@ -119,6 +175,12 @@ var callErrors = []struct {
 }{
 	{token.ErrInvalid, http.StatusBadRequest, "This link is not complete, or not from this server. Ask for a new one."},
 	{token.ErrExpired, http.StatusGone, "This invitation has expired. Ask for a new link."},
+	{errNotHost, http.StatusForbidden, "Only a host can do that."},
+	{room.ErrNoDiskSpace, http.StatusServiceUnavailable, "The server has no space left for a recording."},
+	{errNotRecordable, http.StatusConflict, "This call cannot be recorded."},
+	{room.ErrPeerNotFound, http.StatusNotFound, "This participant has left."},
+	{room.ErrTrackNotFound, http.StatusNotFound, "This participant no longer sends that."},
+	{room.ErrNoModeration, http.StatusNotImplemented, "The server of this call does not support that."},
 	{room.ErrNotFound, http.StatusNotFound, "This call has ended."},
 	{room.ErrInvalidID, http.StatusNotFound, "This call has ended."},
 	{room.ErrPeerLimit, http.StatusConflict, "This call is full. Try again when somebody has left."}, // words:ok: a REST error

@@ -43,6 +43,12 @@ type Node interface {
 	SignInvitation(ctx context.Context, id string, until time.Time) string
 }
 
+// NodeInviter is a Node that signs invitations with options.
+type NodeInviter interface {
+	// Invite binds the invitation to the life of its room. ErrNoInvitationOptions.
+	Invite(ctx context.Context, i token.Invitation) (string, error)
+}
+
 // NodeComponents is a Node that can add and remove components.
 type NodeComponents interface {
 	AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error)

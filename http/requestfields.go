@@ -43,7 +43,9 @@ func fieldsOf(method, route string, p params) fields.Schema {
 		return fields.Of("timeout", "stay")
 	case "PUT /log/level":
 		return fields.Of("level")
-	case "POST /room/:room_id/invitation", "POST /hls/:room_id/url", "POST /recording/:recording_id/url", "POST " + localRecordingPath + "/:filename/url":
+	case "POST /room/:room_id/invitation":
+		return fields.Of("validSeconds", "host", "chat")
+	case "POST /hls/:room_id/url", "POST /recording/:recording_id/url", "POST " + localRecordingPath + "/:filename/url":
 		return fields.Of("validSeconds")
 	case "DELETE /recording/:recording_id", "DELETE " + localRecordingPath:
 		return fields.Of("force")

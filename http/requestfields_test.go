@@ -54,9 +54,9 @@ func TestUnknownFieldsWarn(t *testing.T) {
 		{"POST /room/r/peer", jsonContent, `{"type":"webrtc","permission":{}}`, 201, "'permissions'?"},
 		{"POST /room/r/peer", jsonContent, `{"type":"webrtc","options":{"enable_simulcast":false}}`, 201, "'options.enableSimulcast'?"},
 		{"POST /room/r/peer", jsonContent, `{"type":"webrtc","publishAudio":false}`, 201, "permissions.publishAudio'?"},
-		{"POST /room/r/invitation", "", `{"validSeconds":60}`, 201, "send validSeconds in a JSON object, with Content-Type: application/json"},
-		{"POST /room/r/invitation", form, `{"validSeconds":60,"x":"hunter2"}`, 201, "send validSeconds in"},
-		{"POST /room/r/invitation", "text/plain", `{"validSeconds":60}`, 201, "send validSeconds in"},
+		{"POST /room/r/invitation", "", `{"validSeconds":60}`, 201, "send chat, host, validSeconds in a JSON object, with Content-Type: application/json"},
+		{"POST /room/r/invitation", form, `{"validSeconds":60,"x":"hunter2"}`, 201, "send chat, host, validSeconds in"},
+		{"POST /room/r/invitation", "text/plain", `{"validSeconds":60}`, 201, "send chat, host, validSeconds in"},
 		{"POST /room/r/message", jsonContent, `{"message":1,"to":"p"}`, 204, "unknown field 'to'; the known fields are message"},
 		{"POST /call/join", jsonContent, `{"invite":"x"}`, 400, "'invitation'"},
 		{"POST /room/x/component", jsonContent, `{"type":"hls","options":{"subscribe_mode":"manual"}}`, 404, "'options.subscribeMode'?"},
@@ -107,7 +107,7 @@ func TestEveryBodyIsChecked(t *testing.T) {
 	for path, operations := range d.Paths {
 		for method, o := range operations {
 			content, ok := o.RequestBody.Content[jsonContent]
-			if !ok || path == "/call/join" {
+			if !ok || strings.HasPrefix(path, "/call/") {
 				continue
 			}
 			s := content.Schema

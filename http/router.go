@@ -142,7 +142,7 @@ func (a *api) routes() *gin.Engine {
 		moderationRoutes(auth, "/room/:room_id", func(handle func(*api, *gin.Context)) gin.HandlerFunc {
 			return func(c *gin.Context) { handle(a, c) }
 		})
-		r.POST(joinPath, a.joinCall)
+		a.callRoutes(r)
 	}
 	if a.Components != nil {
 		auth.POST("/room/:room_id/component", a.addComponent)

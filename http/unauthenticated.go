@@ -44,7 +44,7 @@ func (a *api) unauthenticatedParams(w http.ResponseWriter, r *http.Request) (par
 	if r.ContentLength > 0 {
 		size = min(size, r.ContentLength)
 	}
-	if trimSlashes(r.URL.Path) == joinPath {
+	if takesInvitation(r) {
 		limit = maxUnauthenticatedBody
 	}
 	piece := a.unauthenticated.hold(size + 1) // one more than fits, to see the end

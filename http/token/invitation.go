@@ -13,11 +13,30 @@ import (
 // that neither is ever taken for the other.
 //
 // A bound invitation has the room's life, as 8 bytes, after the id. It is signed with a third
-// key, so that no node reads the life as a part of the id.
+// key, so that no node reads the life as a part of the id. One with options has the life and then
+// a byte of flags, and a fourth key.
 const (
 	endLength       = 8
 	lifeLength      = 8
 	signatureLength = 16
+)
+
+// layout is what follows the room's id in an invitation.
+type layout struct {
+	length int
+	key    string // from which its key is derived
+}
+
+var (
+	plainLayout   = layout{}
+	boundLayout   = layout{lifeLength, "fjord bound invitation"}
+	optionsLayout = layout{lifeLength + 1, "fjord invitation with options"}
+)
+
+// Flags of an invitation with options.
+const (
+	flagChat = 1 << iota
+	flagHost
 )
 
 // MaxInvitation is the length of the longest invitation, in bytes.
@@ -28,6 +47,21 @@ type Invitation struct {
 	Room  string
 	Life  int64 // see room.Lives; 0: any room with this id
 	Until time.Time
+	Chat  bool // its peers may send messages
+	Host  bool // its holder may mute and remove peers, and record
+}
+
+// HasOptions reports whether the invitation grants more than entry. Older nodes cannot read it then.
+func (i Invitation) HasOptions() bool { return i.Chat || i.Host }
+
+func (i Invitation) flags() (flags byte) {
+	if i.Chat {
+		flags |= flagChat
+	}
+	if i.Host {
+		flags |= flagHost
+	}
+	return flags
 }
 
 // SignInvitation is Invite for any room with this id.
@@ -39,10 +73,14 @@ func (s *Signer) SignInvitation(room string, until time.Time) string {
 // too long for one.
 func (s *Signer) Invite(i Invitation) string {
 	signed := append(binary.BigEndian.AppendUint64(nil, uint64(i.Until.Unix())), i.Room...)
-	if i.Life != 0 {
-		signed = binary.BigEndian.AppendUint64(signed, uint64(i.Life))
+	form := plainLayout
+	switch {
+	case i.HasOptions():
+		form, signed = optionsLayout, append(binary.BigEndian.AppendUint64(signed, uint64(i.Life)), i.flags())
+	case i.Life != 0:
+		form, signed = boundLayout, binary.BigEndian.AppendUint64(signed, uint64(i.Life))
 	}
-	text := base64.RawURLEncoding.EncodeToString(append(signed, s.current().signature(signed, i.Life != 0)...))
+	text := base64.RawURLEncoding.EncodeToString(append(signed, s.current().signature(signed, form)...))
 	if len(text) > MaxInvitation {
 		return ""
 	}
@@ -65,29 +103,36 @@ func (s *Signer) ReadInvitation(text string, now time.Time) (Invitation, error) 
 		return Invitation{}, ErrInvalid
 	}
 	signed, signature := b[:len(b)-signatureLength], b[len(b)-signatureLength:]
-	room, life := signed[endLength:], int64(0)
-	switch at := len(room) - lifeLength; {
-	case at >= 0 && s.signed(signed, signature, true):
-		room, life = room[:at], int64(binary.BigEndian.Uint64(room[at:]))
-	case !s.signed(signed, signature, false):
-		return Invitation{}, ErrInvalid
+	for _, form := range []layout{optionsLayout, boundLayout, plainLayout} {
+		at := len(signed) - form.length
+		if at < endLength || !s.signed(signed, signature, form) {
+			continue
+		}
+		i := Invitation{Room: string(signed[endLength:at]), Until: time.Unix(int64(binary.BigEndian.Uint64(signed)), 0)}
+		if form != plainLayout {
+			i.Life = int64(binary.BigEndian.Uint64(signed[at:]))
+		}
+		if form == optionsLayout {
+			flags := signed[at+lifeLength]
+			i.Chat, i.Host = flags&flagChat != 0, flags&flagHost != 0
+		}
+		if now.Unix() >= i.Until.Unix() {
+			return Invitation{}, ErrExpired
+		}
+		return i, nil
 	}
-	end := int64(binary.BigEndian.Uint64(signed))
-	if now.Unix() >= end {
-		return Invitation{}, ErrExpired
-	}
-	return Invitation{Room: string(room), Life: life, Until: time.Unix(end, 0)}, nil
+	return Invitation{}, ErrInvalid
 }
 
 // signed says whether one of the keys has made a signature.
-func (s *Signer) signed(text, signature []byte, bound bool) bool {
-	return hmac.Equal(signature, s.signature(text, bound)) || s.former != nil && s.former.signed(text, signature, bound)
+func (s *Signer) signed(text, signature []byte, form layout) bool {
+	return hmac.Equal(signature, s.signature(text, form)) || s.former != nil && s.former.signed(text, signature, form)
 }
 
-func (s *Signer) signature(signed []byte, bound bool) []byte {
+func (s *Signer) signature(signed []byte, form layout) []byte {
 	key := s.invitation
-	if bound {
-		key = mac(s.key, "fjord bound invitation")
+	if form != plainLayout {
+		key = mac(s.key, form.key)
 	}
 	return mac(key, string(signed))[:signatureLength]
 }

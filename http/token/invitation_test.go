@@ -95,6 +95,10 @@ func TestBoundInvitation(t *testing.T) {
 	for _, want := range []Invitation{
 		{Room: "r", Life: 1<<63 - 1, Until: now.Add(time.Hour)},
 		{Room: "longer-than-a-life", Until: now.Add(time.Hour)},
+		{Room: "ends like a life and flags\x03", Life: 3, Until: now.Add(time.Hour)},
+		{Room: "r", Life: 7, Until: now.Add(time.Hour), Chat: true},
+		{Room: "r", Until: now.Add(time.Hour), Host: true},
+		{Room: "r", Life: 7, Until: now.Add(time.Hour), Chat: true, Host: true},
 	} {
 		text := signer.Invite(want)
 		if got, err := signer.ReadInvitation(text, now); err != nil || got != want {
@@ -103,5 +107,17 @@ func TestBoundInvitation(t *testing.T) {
 		if _, err := signer.ReadInvitation(text, want.Until); !errors.Is(err, ErrExpired) {
 			t.Errorf("%+v at its end: %v", want, err)
 		}
+	}
+}
+
+func TestGuestCannotBecomeHost(t *testing.T) {
+	s, now := signer(t, goldenSecret), time.Unix(1e9, 0)
+	b, err := base64.RawURLEncoding.DecodeString(s.Invite(Invitation{Room: "r", Life: 7, Until: now.Add(time.Hour), Chat: true}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	b[len(b)-signatureLength-1] |= flagHost
+	if got, err := s.ReadInvitation(base64.RawURLEncoding.EncodeToString(b), now); !errors.Is(err, ErrInvalid) {
+		t.Errorf("%+v, %v", got, err)
 	}
 }

@@ -30,13 +30,15 @@ func (v nodeRooms) Rooms(ctx context.Context) []httpapi.NodeRooms {
 // Node finds another node.
 func (v nodeRooms) Node(name string) (httpapi.Node, bool) {
 	m, ok := v.s.cluster.Member(name)
-	return member{m, v.s.frontend.tokens}, ok
+	return member{m, name, v.s.cluster, v.s.frontend.tokens}, ok
 }
 
 // member is another node. One that signs nothing for us has our key, if any.
 type member struct {
 	*cluster.Member
-	tokens *token.Signer
+	name    string
+	cluster *cluster.Cluster
+	tokens  *token.Signer
 }
 
 func (m member) Calls() bool { return m.Fjord() }

@@ -10,6 +10,7 @@ import (
 func (s *server) questions() cluster.Questions {
 	questions := s.reporter.Handlers()
 	questions[questionEndOffer] = s.answerEndOffer
+	questions[questionInvitation] = s.signInvitation
 	maps.Copy(questions, s.archive.Own.Handlers())
 	return questions
 }

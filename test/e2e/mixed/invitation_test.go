@@ -35,7 +35,8 @@ func TestInvitationIsBoundToItsRoom(t *testing.T) {
 				return answer
 			}
 			var bodies []string
-			for _, path := range []string{"/room/standup/invitation", "/cluster/nodes/" + name + "/room/standup/invitation"} {
+			direct, onNode := "/room/standup/invitation", "/cluster/nodes/"+name+"/room/standup/invitation"
+			for _, path := range []string{direct, onNode, direct + "?host=true", onNode + "?host=true"} {
 				var made struct{ Data struct{ URL string } }
 				if err := json.Unmarshal([]byte(answers(other, http.MethodPost, path, "", http.StatusCreated)), &made); err != nil {
 					t.Fatal(err)
@@ -52,6 +53,15 @@ func TestInvitationIsBoundToItsRoom(t *testing.T) {
 				}
 			}
 			join(http.StatusCreated, nodes...)
+			for _, host := range bodies[2:] {
+				var joined struct {
+					Data struct{ Peer struct{ ID string } }
+				}
+				if err := json.Unmarshal([]byte(answers(home, http.MethodPost, "/call/join", host, http.StatusCreated)), &joined); err != nil {
+					t.Fatal(err)
+				}
+				answers(other, http.MethodPost, "/call/peer/"+joined.Data.Peer.ID+"/remove", host, http.StatusNoContent)
+			}
 			if routing == "spanning" {
 				home.Kill(t)
 				nodes = []*testkit.Fjord{other}

@@ -1,0 +1,129 @@
+package httpapi_test
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/room"
+)
+
+func invitationTo(t *testing.T, api http.Handler, id room.ID, options string) string {
+	t.Helper()
+	link, _ := invite(t, api, id, options)
+	_, invitation, _ := strings.Cut(link, "#")
+	return invitation
+}
+
+// asVisitor posts an invitation to a path below /call, without the API token.
+func asVisitor(api http.Handler, path, invitation string) (int, string) {
+	r := httptest.NewRequest(http.MethodPost, "/call/"+path, strings.NewReader(invitationBody(invitation)))
+	r.Header.Set("Content-Type", "application/json")
+	w := httptest.NewRecorder()
+	api.ServeHTTP(w, r)
+	return w.Code, w.Body.String()
+}
+
+func wantAsVisitor(t *testing.T, api http.Handler, path, invitation string, status int, text string) {
+	t.Helper()
+	if got, body := asVisitor(api, path, invitation); got != status || !strings.Contains(body, text) {
+		t.Errorf("%s: %d %s, want %d %s", path, got, body, status, text)
+	}
+}
+
+// peerOf adds a peer with an invitation.
+func peerOf(t *testing.T, s *surface, api http.Handler, id room.ID, invitation string) room.Peer {
+	t.Helper()
+	wantAsVisitor(t, api, "join", invitation, http.StatusCreated, "token")
+	r, err := s.rooms.Get(t.Context(), id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r.Peers[len(r.Peers)-1]
+}
+
+func TestHostActsInItsRoomOnly(t *testing.T) {
+	s := startSurface(t, nil)
+	api := surfaceAPI(s, nil)
+	own, other := newRoom(t, s, room.Config{RoomID: "own"}), newRoom(t, s, room.Config{RoomID: "other"})
+	host := invitationTo(t, api, own, `{"host":true}`)
+	var info struct {
+		Data struct{ GuestInvitation string }
+	}
+	_, body := asVisitor(api, "info", host)
+	if err := json.Unmarshal([]byte(body), &info); err != nil {
+		t.Fatal(err)
+	}
+	guest, stranger := peerOf(t, s, api, own, info.Data.GuestInvitation), peerOf(t, s, api, other, invitationTo(t, api, other, ""))
+	if !guest.Permissions.Effective().SendMessages || stranger.Permissions.IsSet() {
+		t.Errorf("permissions: %+v with chat, %+v without options", guest.Permissions.Effective(), stranger.Permissions.Effective())
+	}
+
+	actions := []string{"peer/" + guest.ID + "/remove", "peer/" + guest.ID + "/track/t/mute", "peer/" + guest.ID + "/track/t/unmute", "recording/start", "recording/stop"}
+	for _, action := range actions {
+		for _, invitation := range []string{info.Data.GuestInvitation, invitationTo(t, api, own, ""), invitationTo(t, api, own, `{"chat":true,"host":false}`)} {
+			wantAsVisitor(t, api, action, invitation, http.StatusForbidden, "Only a host")
+		}
+		wantAsVisitor(t, api, action, host[1:], http.StatusBadRequest, "not complete")
+	}
+	wantAsVisitor(t, api, "peer/"+stranger.ID+"/remove", host, http.StatusNotFound, "has left")
+	wantAsVisitor(t, api, "peer/"+stranger.ID+"/track/t/mute", host, http.StatusNotFound, "has left")
+	wantAsVisitor(t, api, actions[0], host, http.StatusNoContent, "")
+	for id, want := range map[room.ID]int{own: 0, other: 1} {
+		if r, err := s.rooms.Get(t.Context(), id); err != nil || len(r.Peers) != want {
+			t.Errorf("room %s has %d peers, want %d: %v", id, len(r.Peers), want, err)
+		}
+	}
+
+	// A later room with the same id is another room.
+	if err := s.rooms.Delete(t.Context(), own); err != nil {
+		t.Fatal(err)
+	}
+	newRoom(t, s, room.Config{RoomID: "own"})
+	later := peerOf(t, s, api, own, invitationTo(t, api, own, ""))
+	for _, path := range append(actions, "info", "peer/"+later.ID+"/remove") {
+		wantAsVisitor(t, api, path, host, http.StatusNotFound, "This call has ended")
+	}
+}
+
+// fullDisk refuses every component.
+type fullDisk struct{ room.ComponentService }
+
+func (fullDisk) AddComponent(context.Context, room.ID, room.ComponentConfig) (room.Component, error) {
+	return room.Component{}, room.ErrNoDiskSpace
+}
+
+func TestRecordingIsOfferedWhereItWorks(t *testing.T) {
+	s := startSurface(t, nil)
+	enabled := surfaceAPI(s, func(o *httpapi.Options) { o.ComponentsUsed, o.Components = []string{"recording"}, fullDisk{} })
+	h264, anyCodec := newRoom(t, s, room.Config{VideoCodec: new("h264")}), newRoom(t, s, room.Config{})
+	for id, api := range map[room.ID]http.Handler{h264: surfaceAPI(s, nil), anyCodec: enabled} {
+		host := invitationTo(t, api, id, `{"host":true}`)
+		wantAsVisitor(t, api, "info", host, http.StatusOK, `"host":true,"recordable":false`)
+		wantAsVisitor(t, api, "recording/start", host, http.StatusConflict, "cannot be recorded")
+	}
+	host := invitationTo(t, enabled, h264, `{"host":"true","chat":false}`)
+	wantAsVisitor(t, enabled, "info", host, http.StatusOK, `"chat":false,"host":true,"recordable":true`)
+	wantAsVisitor(t, enabled, "recording/start", host, http.StatusServiceUnavailable, "no space left")
+	wantAsVisitor(t, enabled, "recording/stop", host, http.StatusNoContent, "")
+	wantAsVisitor(t, enabled, "info", invitationTo(t, enabled, h264, ""), http.StatusOK, `"host":false,"recordable":false,"recording":false,"streaming":false}`)
+}
+
+func TestInvitationOptionsAreRefused(t *testing.T) {
+	s := startSurface(t, nil)
+	path := "/room/" + string(newRoom(t, s, room.Config{})) + "/invitation"
+	besideOlderNode := surfaceAPI(s, func(o *httpapi.Options) { o.BindsInvitations = func() bool { return false } })
+	for body, want := range map[string]int{
+		`{"host":1}`: http.StatusBadRequest, `{"chat":"yes"}`: http.StatusBadRequest,
+		`{"host":true}`: http.StatusNotImplemented, `{"chat":true}`: http.StatusNotImplemented, `{"host":false,"chat":null}`: http.StatusCreated,
+	} {
+		response := drive(t, besideOlderNode, http.MethodPost, path, body)
+		if _ = response.Body.Close(); response.StatusCode != want {
+			t.Errorf("%s: %d, want %d", body, response.StatusCode, want)
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster"
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/room"
+)
+
+// questionInvitation asks a node to sign an invitation with options, to a room of its own.
+const questionInvitation = "invitation"
+
+// maxClockSkew is how far the clock of the requesting node may be ahead.
+const maxClockSkew = time.Hour
+
+// Invite implements httpapi.NodeInviter.
+func (m member) Invite(ctx context.Context, i token.Invitation) (signed string, err error) {
+	request, err := json.Marshal(i)
+	if err != nil {
+		return "", err
+	}
+	response, err := m.cluster.AskNode(ctx, m.name, questionInvitation, request)
+	switch {
+	case errors.Is(err, cluster.ErrUnknownQuestion):
+		return "", httpapi.ErrNoInvitationOptions
+	case err != nil:
+		return "", errors.Join(room.ErrUnreachable, err)
+	}
+	if err = json.Unmarshal(response, &signed); err == nil && signed == "" {
+		err = httpapi.ErrNoInvitationOptions
+	}
+	return signed, err
+}
+
+// signInvitation responds to questionInvitation, with "" if it cannot bind the invitation to its room.
+func (s *server) signInvitation(ctx context.Context, request []byte) ([]byte, error) {
+	var i token.Invitation
+	err := json.Unmarshal(request, &i)
+	switch {
+	case err != nil:
+		return nil, err
+	case time.Until(i.Until) > room.MaxInvitationSeconds*time.Second+maxClockSkew:
+		return nil, errors.New("the invitation would be valid for too long")
+	case !s.cluster.BindsInvitations():
+		return json.Marshal("")
+	}
+	if i.Life, err = room.LifeOf(ctx, s.cluster.Hosted(), room.ID(i.Room)); err != nil {
+		return nil, err
+	}
+	if i.Life == 0 {
+		return json.Marshal("")
+	}
+	return json.Marshal(s.frontend.tokens.Invite(i))
+}
