@@ -3,7 +3,7 @@
 #
 #   scripts/client.sh          build
 #   scripts/client.sh embed    also format, and renew the copy that the server serves
-#   scripts/client.sh lint     also lint all JavaScript and TypeScript, and check that copy
+#   scripts/client.sh lint     also lint all JavaScript and TypeScript, type-check the call page, and check that copy
 #
 # The copy is committed, so that the server builds with Go alone.
 set -euo pipefail
@@ -18,16 +18,12 @@ PATH=$PWD/node_modules/.bin:$PATH
 embedded=../http/assets/client/fjord.js
 
 [ "${1:-}" != embed ] || biome format --write . >/dev/null
-rm -rf dist react/dist
-tsc
-tsc -p react
-bundle=(esbuild dist/index.js --bundle --minify --target=es2022 --log-level=warning "--banner:js=// Code generated from Fjord's client/src. DO NOT EDIT. Apache-2.0")
-"${bundle[@]}" --format=esm --outfile=dist/fjord.min.mjs
-"${bundle[@]}" --format=iife --global-name=Fjord --outfile=dist/fjord.min.js
+node build.mjs
 
 case ${1:-} in
   embed) cp dist/fjord.min.mjs "$embedded" ;;
   lint)
+    tsc -p page
     (cd .. && biome ci --error-on-warnings --colors=off)
     cmp -s dist/fjord.min.mjs "$embedded" || { echo "${embedded#../} is out of date: run make client" >&2; exit 1; }
     ;;

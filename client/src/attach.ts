@@ -1,106 +1,203 @@
+import type { Capture } from "./capture.js";
+import type { WebRTCEndpoint } from "./endpoint.js";
+import { FjordError } from "./errors.js";
 import { LocalTrack } from "./localtrack.js";
-import type { TrackContext, TrackEncoding } from "./types.js";
+import { isIOS } from "./platform.js";
+import { Player, type Slot } from "./player.js";
+import { playSilence } from "./silence.js";
+import type { MutedBy, TrackContext, TrackEncoding } from "./types.js";
 
 /** For publishers that do not declare their sizes: a 720p camera has 180, 360 and 720 pixels, each stretched by up to a quarter. */
-export const layerFor = (height: number): TrackEncoding => (height > 450 ? "h" : height > 225 ? "m" : "l");
+const layerFor = (height: number): TrackEncoding => (height > 450 ? "h" : height > 225 ? "m" : "l");
 const LARGEST = 10_000; // pixels
 const SETTLE_MS = 150; // scrolling and resizing should not ask for key frames all the way
+const CHECK_MS = 1000;
 
-/** What elements play of a track. A muted video sends no frames, so an element that kept it would show the last one. */
-export function playable<P, T>(context?: TrackContext<P, T>): MediaStreamTrack | null {
-  // For our own track, `mutedBy: "peer"` is the server's echo, which is out of date during an outage.
-  const muted = context instanceof LocalTrack ? context.muted || context.mutedBy === "server" : context?.mutedBy;
-  const track = context?.track ?? null;
-  return muted && track?.kind === "video" ? null : track;
+/** A track's id, or a device. */
+export type Attachable = string | (Capture & { mutedBy?: MutedBy });
+type Attachment = Slot & { source: Attachable };
+
+// An element that another client attaches is no longer ours.
+const owners = new WeakMap<HTMLMediaElement, { release(element: HTMLMediaElement): void }>();
+
+/** A muted video sends no frames, so an element that kept it would show the last one. */
+function slotOf(track: MediaStreamTrack | null | undefined, muted: unknown): Slot {
+  return { track: track?.readyState === "live" && !(muted && track.kind === "video") ? track : null };
 }
 
-/** The elements that play one track. They follow its id through outages and changes of device. */
-export class Attachment {
-  readonly elements = new Map<HTMLMediaElement, { inView: boolean; detached: AbortController }>();
-  /** The browser wants a click or a key before it plays. */
-  blocked = false;
-  private track: MediaStreamTrack | null = null;
-  private height?: number;
-  private timer?: number;
-  private readonly schedule = () => {
-    clearTimeout(this.timer);
-    this.timer = setTimeout(() => this.measure(), SETTLE_MS);
-  };
-  private readonly sizes = new ResizeObserver(this.schedule);
-  private readonly views = new IntersectionObserver((entries) => {
-    for (const { target, isIntersecting } of entries) {
-      const state = this.elements.get(target as HTMLMediaElement);
-      if (state) state.inView = isIntersecting;
-    }
-    this.schedule();
-  });
+function slotOfTrack<P, T>(context?: TrackContext<P, T>): Slot {
+  if (!context) return { track: null };
+  const local = context instanceof LocalTrack;
+  // For our own track, `mutedBy: "peer"` is the server's echo, which is out of date during an outage.
+  return { ...slotOf(context.track, local ? context.muted || context.mutedBy === "server" : context.mutedBy), local, kind: context.kind };
+}
+
+function slotOfDevice({ track, muted, interrupted, mutedBy, source }: Exclude<Attachable, string>): Slot {
+  return { ...slotOf(track, muted || interrupted || mutedBy === "server"), local: true, kind: source === "microphone" ? "audio" : "video" };
+}
+
+/** The attached elements of a client. They follow their tracks through outages and changes of device. */
+export class Playback<P, T> {
+  private readonly players = new Map<HTMLMediaElement, Player<Attachment>>();
+  /** What the server was asked for, by the id of each video that has been attached. */
+  private readonly demands = new Map<string, { track?: MediaStreamTrack | null; height?: number }>();
+  private observers?: [ResizeObserver, IntersectionObserver];
+  private speakerId = "";
+  private measureTimer?: number;
+  private checkTimer?: number;
+  private stopSilence?: () => void;
 
   constructor(
-    /** Gets the height in pixels of the largest visible element, or 0. */
-    private readonly demanded: (height: number) => void,
-    private readonly blockedChanged: () => void,
-  ) {}
+    private readonly endpoint: WebRTCEndpoint<P, T>,
+    private readonly adaptive: boolean,
+  ) {
+    endpoint.on("changed", this.update);
+  }
 
-  add(element: HTMLMediaElement): void {
-    this.elements.get(element)?.detached.abort();
-    const detached = new AbortController();
-    const { signal } = detached;
-    this.elements.set(element, { inView: true, detached });
-    Object.assign(element, { autoplay: true, playsInline: true });
-    this.sizes.observe(element);
-    this.views.observe(element);
-    for (const event of ["visibilitychange", "enterpictureinpicture", "leavepictureinpicture"]) {
-      element.ownerDocument.addEventListener(event, () => this.schedule(), { signal });
+  get blocked(): boolean {
+    return [...this.players.values()].some(({ blocked }) => blocked);
+  }
+
+  attach(source: Attachable, element: HTMLMediaElement): () => void {
+    source ??= ""; // a device's trackId before its first start
+    const player = this.players.get(element) ?? this.adopt(element);
+    const attachment: Attachment = { source, track: null };
+    player.slots = [...player.slots.filter((slot) => slot.source !== source), attachment];
+    if (typeof source !== "string") source.on("changed", this.update);
+    else if (!this.demands.has(source)) this.demands.set(source, {});
+    this.update();
+    this.scheduleMeasure();
+    let attached = true;
+    return () => {
+      if (attached && typeof source !== "string") source.off("changed", this.update);
+      attached = false;
+      if (!player.slots.includes(attachment)) return; // a later attach has replaced it
+      player.slots = player.slots.filter((slot) => slot !== attachment);
+      if (!player.slots.length) this.release(element);
+      this.update();
+      this.scheduleMeasure();
+    };
+  }
+
+  release(element: HTMLMediaElement): void {
+    this.players.get(element)?.release();
+    this.players.delete(element);
+    owners.delete(element);
+    for (const observer of this.observers ?? []) observer.unobserve(element);
+    this.scheduleMeasure();
+  }
+
+  async startAudio(): Promise<void> {
+    this.endAudio();
+    if (isIOS()) this.stopSilence = playSilence();
+    // A video that has no frame yet would keep play() waiting.
+    const resumed = Promise.all([...this.players.values()].map((player) => player.resume()));
+    await Promise.race([resumed, new Promise((resolve) => setTimeout(resolve, CHECK_MS))]);
+  }
+
+  endAudio(): void {
+    this.stopSilence?.();
+    this.stopSilence = undefined;
+  }
+
+  async setSpeaker(deviceId: string): Promise<void> {
+    const trial = new Audio();
+    if (!trial.setSinkId) throw new FjordError("unsupported", "This browser cannot choose a speaker.");
+    const route = (element: HTMLMediaElement) => element.setSinkId(deviceId);
+    try {
+      await route(trial);
+      this.speakerId = deviceId;
+      // Chromium refuses for an element that plays only video.
+      const audible = [...this.players.values()].filter(
+        ({ stream, element }) => stream?.getAudioTracks().length || element.localName === "audio",
+      );
+      await Promise.all(audible.map(({ element }) => route(element)));
+    } catch (error) {
+      throw new FjordError("device-missing", "This speaker cannot be used.", error);
     }
-    this.feed(element, signal);
   }
 
-  remove(element: HTMLMediaElement): void {
-    this.elements.get(element)?.detached.abort();
-    if (!this.elements.delete(element)) return;
-    this.sizes.unobserve(element);
-    this.views.unobserve(element);
-    element.srcObject = null;
-    this.schedule();
-  }
-
-  setTrack(track: MediaStreamTrack | null): void {
-    if (track === this.track) return;
-    this.track = track;
-    this.height = undefined; // the server has forgotten it
-    for (const [element, { detached }] of this.elements) this.feed(element, detached.signal);
-    this.schedule();
-  }
-
-  private feed(element: HTMLMediaElement, signal: AbortSignal): void {
-    element.srcObject = this.track && new MediaStream([this.track]);
-    if (this.track?.kind === "video") element.muted = true; // may play without a click
-    if (this.track) void this.play(element, signal);
-  }
-
-  private async play(element: HTMLMediaElement, signal: AbortSignal): Promise<void> {
-    const blocked = await element.play().then(
-      () => false,
-      (error) => error.name === "NotAllowedError",
-    );
-    if (blocked !== this.blocked) this.blockedChanged();
-    this.blocked = blocked;
-    if (!blocked) return;
-    await new Promise((resolve) => {
-      for (const gesture of ["click", "keydown"]) addEventListener(gesture, resolve, { signal, once: true, capture: true });
+  private adopt(element: HTMLMediaElement): Player<Attachment> {
+    owners.get(element)?.release(element);
+    owners.set(element, this);
+    const player = new Player<Attachment>(element, {
+      blockedChanged: () => this.endpoint.markChanged(),
+      visibilityChanged: () => this.scheduleMeasure(),
+      speakerId: () => this.speakerId,
     });
-    await this.play(element, signal);
+    this.players.set(element, player);
+    this.observers ??= [
+      new ResizeObserver(() => this.scheduleMeasure()),
+      new IntersectionObserver((entries) => {
+        for (const { target, isIntersecting } of entries) {
+          const observed = this.players.get(target as HTMLMediaElement);
+          if (observed) observed.inView = isIntersecting;
+        }
+        this.scheduleMeasure();
+      }),
+    ];
+    for (const observer of this.observers) observer.observe(element);
+    return player;
   }
 
+  private readonly update = (): void => {
+    if (!this.players.size && !this.demands.size && !this.checkTimer) return;
+    const remote = this.endpoint.getRemoteTracks();
+    const own = this.endpoint.getLocalEndpoint().tracks;
+    const shown = new Set<Attachable>();
+    for (const player of this.players.values()) {
+      for (const slot of player.slots) {
+        const { source } = slot;
+        const now = typeof source === "string" ? slotOfTrack(own.get(source) ?? remote[source]) : slotOfDevice(source);
+        Object.assign(slot, now, { kind: now.kind ?? slot.kind });
+      }
+      const before = player.slots.length;
+      player.feed();
+      if (player.slots.length !== before) this.scheduleMeasure();
+      for (const { source } of player.slots) shown.add(source);
+    }
+    for (const [id, demand] of this.demands) {
+      const { track } = slotOfTrack(remote[id]);
+      if (!remote[id] && !shown.has(id)) this.demands.delete(id);
+      if (track === demand.track) continue;
+      Object.assign(demand, { track, height: undefined }); // the server has forgotten the height
+      this.scheduleMeasure();
+    }
+    this.watch([...this.players.values()].some(({ stream }) => stream));
+  };
+
+  /** A replaced `srcObject`, and the end of an interruption on iOS, have no event of their own. */
+  private watch(playing: boolean): void {
+    if (playing) {
+      this.checkTimer ??= setInterval(() => {
+        for (const player of this.players.values()) player.check();
+      }, CHECK_MS);
+    } else {
+      clearInterval(this.checkTimer);
+      this.checkTimer = undefined;
+    }
+  }
+
+  private scheduleMeasure(): void {
+    clearTimeout(this.measureTimer);
+    if (this.adaptive) this.measureTimer = setTimeout(() => this.measure(), SETTLE_MS);
+  }
+
+  /** Asks for each video at the height of its largest visible element, and pauses it if it has none. */
   private measure(): void {
-    if (this.track?.kind !== "video") return;
-    const heights = [...this.elements].map(([element, { inView }]) => {
+    const heights = new Map<Attachable, number>();
+    for (const { element, inView, slots } of this.players.values()) {
       const page = element.ownerDocument;
-      if (page.pictureInPictureElement === element) return LARGEST;
-      return inView && !page.hidden ? element.clientHeight * devicePixelRatio : 0;
-    });
-    const height = Math.ceil(Math.max(0, ...heights));
-    if (height !== this.height) this.demanded(height);
-    this.height = height;
+      const visible = inView && !page.hidden ? Math.ceil(element.clientHeight * devicePixelRatio) : 0;
+      const height = page.pictureInPictureElement === element ? LARGEST : visible;
+      for (const { source } of slots) heights.set(source, Math.max(height, heights.get(source) ?? 0));
+    }
+    for (const [id, demand] of this.demands) {
+      const height = heights.get(id) ?? 0;
+      if (demand.track?.kind !== "video" || height === demand.height) continue;
+      demand.height = height;
+      if (height) this.endpoint.setTargetTrackEncoding(id, layerFor(height), height);
+      this.endpoint.setTrackPaused(id, !height);
+    }
   }
 }

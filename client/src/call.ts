@@ -1,36 +1,81 @@
 import { type CreateConfig, FishjamClient } from "./client.js";
 import { Device } from "./device.js";
+import { socketUrl } from "./dialer.js";
 import { FjordError } from "./errors.js";
 import type { ConnectionState } from "./events.js";
 import type { Untyped } from "./types.js";
 
-export type CallOptions<P> = Omit<CreateConfig<P, Untyped>, "trackMetadataParser">;
+export type CallOptions<P, T = Untyped> = CreateConfig<P, T>;
+
+export interface JoinOptions {
+  /** Aborting it cancels the join, or leaves the call afterwards. */
+  signal?: AbortSignal;
+  /** When this join ends another call, camera and microphone carry over. They also stay on if it fails. */
+  keepDevices?: boolean;
+}
 
 /** A FishjamClient with a camera, a microphone and a screen, which comes back after outages. */
-export class Call<P = Untyped> extends FishjamClient<P> {
+export class Call<P = Untyped, T = Untyped> extends FishjamClient<P, T> {
   readonly camera: Device = new Device("camera", this.endpoint);
   readonly microphone: Device = new Device("microphone", this.endpoint);
   readonly screen: Device = new Device("screen", this.endpoint);
   protected override failFast = true;
   protected override componentTrackEvents = true;
-  private readonly players = new Set<HTMLMediaElement>();
-  private speakerId = "";
+  private kept: Device[] = []; // these outlive the call or the join that is under way
 
-  constructor(options: CallOptions<P> = {}) {
+  constructor(options: CallOptions<P, T> = {}) {
     super({ ...options, reconnect: options.reconnect ?? true });
-    this.on("stateChanged", ({ status }) => status === "disconnected" && this.stopDevices());
   }
 
-  /** Resolves when we are in the room; rejects with a FjordError. */
-  join(url: string | string[], token: string, metadata?: P): Promise<this> {
+  /** Resolves when we are in the room. Rejects with a FjordError, or with the reason of the signal. */
+  join(url: string | string[], token: string, metadata?: P, { signal, keepDevices }: JoinOptions = {}): Promise<this> {
     return new Promise((resolve, reject) => {
-      this.connect({ url: url ?? "", token, peerMetadata: metadata as P });
-      const settle = ({ status, text, error }: ConnectionState) => {
-        if (status === "connected") resolve(this);
-        else reject(error ?? new FjordError("not-connected", text));
+      signal?.throwIfAborted();
+      const urls = [url ?? ""].flat().map(socketUrl); // a wrong address must not end the current call
+      const leave = () => {
+        if (!keepDevices) return this.leave();
+        // The next run of an effect joins again in the same task.
+        this.disconnect({ keepDevices });
+        queueMicrotask(() => this.state.status === "disconnected" && this.stopDevices());
       };
-      this.once("stateChanged", settle);
+      const abort = () => {
+        reject(signal?.reason);
+        leave();
+      };
+      const follow = ({ status, text, error }: ConnectionState) => {
+        if (status === "connected") {
+          this.kept = [];
+          resolve(this);
+        }
+        if (status !== "disconnected") return;
+        reject(error ?? new FjordError("not-connected", text));
+        this.off("stateChanged", follow);
+        signal?.removeEventListener("abort", abort); // it must not end a later call
+      };
+      if (this.state.status !== "disconnected") this.disconnect({ keepDevices });
+      try {
+        this.connect({ url: urls, token, peerMetadata: metadata as P });
+      } catch (error) {
+        if (keepDevices) leave();
+        throw error;
+      }
+      if (keepDevices && this.state.status === "connecting") this.kept = [this.camera, this.microphone];
+      this.on("stateChanged", follow);
+      signal?.addEventListener("abort", abort);
+      // A listener may have acted on the events of connect.
+      if (signal?.aborted) abort();
+      else follow(this.state);
     });
+  }
+
+  /** Leaves the room. With `keepDevices`, camera and microphone stay on, and are published in the next room. */
+  override disconnect({ keepDevices }: Pick<JoinOptions, "keepDevices"> = {}): void {
+    const kept = keepDevices ? [this.camera, this.microphone] : [];
+    // The host's mute ends with the room. Only the user may make the device live again.
+    for (const device of kept) if (device.mutedBy === "server") device.setMuted(true);
+    this.kept = kept;
+    super.disconnect();
+    this.kept = [];
   }
 
   /** Ends the call and turns the devices off. */
@@ -39,30 +84,24 @@ export class Call<P = Untyped> extends FishjamClient<P> {
     this.stopDevices();
   };
 
+  /** Sends the audio of all attached elements to a device of `listDevices().speakers`. */
+  setSpeaker(deviceId: string): Promise<void> {
+    return this.playback.setSpeaker(deviceId);
+  }
+
+  protected override ended(error?: FjordError): void {
+    if (!this.kept.length) super.ended(error);
+    this.releaseDevices(error);
+    for (const device of this.kept.splice(0)) device.carryOver();
+  }
+
+  /** Turns the devices off at the end of a call. */
+  protected releaseDevices(_error?: FjordError): void {
+    this.stopDevices();
+  }
+
   private stopDevices(): void {
-    for (const device of [this.camera, this.microphone, this.screen]) device.stop();
-  }
-
-  /** Sends the sound of all attached elements to a device of `listDevices().speakers`. */
-  async setSpeaker(deviceId: string): Promise<void> {
-    const trial = new Audio();
-    if (!trial.setSinkId) throw new FjordError("unsupported", "This browser cannot choose a speaker.");
-    // Chromium refuses for an element that plays only video.
-    const audible = [...this.players].filter(({ srcObject }) => (srcObject as MediaStream | null)?.getAudioTracks().length !== 0);
-    await Promise.all([trial, ...audible].map((element) => element.setSinkId(deviceId))).catch((error) => {
-      throw new FjordError("device-missing", "This speaker cannot be used.", error);
-    });
-    this.speakerId = deviceId;
-  }
-
-  override attach(trackId: string, element: HTMLMediaElement): () => void {
-    const detach = super.attach(trackId, element);
-    this.players.add(element);
-    if (this.speakerId) element.setSinkId(this.speakerId).catch(() => {}); // unplugged: the default one plays
-    return () => {
-      this.players.delete(element);
-      detach();
-    };
+    for (const device of [this.camera, this.microphone, this.screen]) if (!this.kept.includes(device)) device.stop();
   }
 
   /**
@@ -114,7 +153,7 @@ export class Call<P = Untyped> extends FishjamClient<P> {
 export function join<P = Untyped>(
   url: string | string[],
   token: string,
-  options: CallOptions<P> & { metadata?: P } = {},
+  options: CallOptions<P> & { metadata?: P; signal?: AbortSignal } = {},
 ): Promise<Call<P>> {
-  return new Call(options).join(url, token, options.metadata);
+  return new Call(options).join(url, token, options.metadata, { signal: options.signal });
 }

@@ -1,10 +1,12 @@
-import { Attachment, layerFor, playable } from "./attach.js";
+import { type Attachable, Playback } from "./attach.js";
+import { Capture } from "./capture.js";
 import { SOCKET_PATH, socketUrl } from "./dialer.js";
 import { Emitter } from "./emitter.js";
 import { WebRTCEndpoint } from "./endpoint.js";
 import { FjordError } from "./errors.js";
 import type { ConnectionState, MessageEvents, WebRTCEndpointEvents } from "./events.js";
 import type { PublishOptions } from "./localtrack.js";
+import { type Participant, participantOf } from "./participants.js";
 import { describeQuality, type Quality } from "./quality.js";
 import { type ReconnectConfig, Session } from "./session.js";
 import type {
@@ -51,19 +53,18 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
   /** What the client is doing; `stateChanged` tells of changes. */
   state: ConnectionState = { status: "disconnected", text: "Not connected." };
   protected readonly endpoint: WebRTCEndpoint<P, T>;
+  protected readonly playback: Playback<P, T>;
   protected failFast = false;
   /** The published SDK has no track events for cameras, files and phones. */
   protected componentTrackEvents = false;
   private session?: Session<P, T>;
   private readonly reconnect: ReconnectConfig;
-  private readonly adaptive: boolean;
-  private readonly attachments = new Map<string, Attachment>();
 
   constructor({ peerMetadataParser, trackMetadataParser, reconnect, adaptive = true }: CreateConfig<P, T> = {}) {
     super();
-    this.adaptive = adaptive;
     this.reconnect = reconnect === true ? {} : reconnect || { maxAttempts: 0 };
     this.endpoint = new WebRTCEndpoint({ endpointMetadataParser: peerMetadataParser, trackMetadataParser });
+    this.playback = new Playback(this.endpoint, adaptive);
     this.endpoint.observer = (event, args) => this.passOn(event, args);
     this.endpoint
       .on("sendMediaEvent", (event) => this.session?.send(event))
@@ -78,8 +79,7 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
       .on("disconnected", () => this.session?.end())
       .on("endpointAdded", (e) => (isPeer(e) ? this.emit("peerJoined", e) : isComponent(e) && this.emit("componentAdded", e)))
       .on("endpointUpdated", (e) => (isPeer(e) ? this.emit("peerUpdated", e) : isComponent(e) && this.emit("componentUpdated", e)))
-      .on("endpointRemoved", (e) => (isPeer(e) ? this.emit("peerLeft", e) : isComponent(e) && this.emit("componentRemoved", e)))
-      .on("changed", () => this.updateAttachments());
+      .on("endpointRemoved", (e) => (isPeer(e) ? this.emit("peerLeft", e) : isComponent(e) && this.emit("componentRemoved", e)));
   }
 
   /** Passes SharedEvents on. */
@@ -94,9 +94,15 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
     const state = args[0] as ConnectionState;
     this.state = state;
     this.endpoint.markChanged();
+    if (state.status === "disconnected") this.ended(state.error);
     const heard = super.emit(event, ...args);
     if (state.status === "disconnected" && state.error) super.emit("disconnected");
     return heard;
+  }
+
+  /** Called when a call or an attempt to join is over, before any listener. */
+  protected ended(_error?: FjordError): void {
+    this.playback.endAudio();
   }
 
   /** Joins a room; `joined` follows. An earlier connection is ended first. */
@@ -125,19 +131,32 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
   }
 
   /** Leaves the room but keeps the websocket, so the peer still counts as connected. */
-  leave = (): void => {
+  leave = (): void => this.leaveRoom();
+
+  protected leaveRoom(): void {
     this.endpoint.disconnect();
     this.session?.end(undefined, true);
-  };
+  }
 
   /** What the server lets this peer do; `permissionsChanged` tells of changes. */
   get permissions(): Permissions {
     return this.endpoint.permissions;
   }
 
-  /** The browser holds attached sound back until the next click or key. `changed` tells of changes. */
+  /** The browser or the system does not let an attached element play. `changed` reports changes. */
   get soundBlocked(): boolean {
-    return [...this.attachments.values()].some(({ blocked, elements }) => blocked && elements.size);
+    return this.playback.blocked;
+  }
+
+  /** Plays all attached elements. Call it in the handler of a click: on iOS, it also lets later tracks play. */
+  startAudio(): Promise<void> {
+    return this.playback.startAudio();
+  }
+
+  /** The other peers, and the components that publish, with their tracks by role. */
+  getParticipants(): Participant<P, T>[] {
+    const present = Object.values(this.getRemoteEndpoints()).filter(({ type, tracks }) => type === "webrtc" || tracks.size);
+    return present.map((endpoint) => participantOf(endpoint, this.getSpeakers()));
   }
 
   /** The ids of those who speak now, with our own. */
@@ -247,33 +266,13 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
   }
 
   /**
-   * Plays a track in an element, also after outages. Video arrives in the layer that fits the
-   * largest of its elements, and not at all while none is visible. The element is blank while the
-   * video is muted. Returns what undoes it.
+   * Plays a track, its id, or a device in an element: also after outages, and after
+   * the element was paused. An element plays the latest track of each kind. Video arrives in the
+   * layer that fits the largest of its elements, and not at all while none is visible. The element
+   * is blank while the video is muted. Returns what undoes it.
    */
-  attach(trackId: string, element: HTMLMediaElement): () => void {
-    const attachment =
-      this.attachments.get(trackId) ??
-      new Attachment(
-        (height) => {
-          if (!this.adaptive || !(trackId in this.getRemoteTracks())) return;
-          if (height) this.endpoint.setTargetTrackEncoding(trackId, layerFor(height), height);
-          this.endpoint.setTrackPaused(trackId, !height);
-        },
-        () => this.endpoint.markChanged(),
-      );
-    this.attachments.set(trackId, attachment);
-    attachment.add(element);
-    this.updateAttachments();
-    return () => attachment.remove(element);
-  }
-
-  private updateAttachments(): void {
-    const remote = this.getRemoteTracks();
-    for (const [id, attachment] of this.attachments) {
-      const context = this.endpoint.getLocalEndpoint().tracks.get(id) ?? remote[id];
-      attachment.setTrack(playable(context));
-      if (!context && !attachment.elements.size) this.attachments.delete(id);
-    }
+  attach(track: Attachable | { trackId: string }, element: HTMLMediaElement): () => void {
+    if (!element?.play) throw new TypeError("attach needs a video or audio element.");
+    return this.playback.attach(typeof track === "object" && !(track instanceof Capture) ? track?.trackId : track, element);
   }
 }

@@ -39,6 +39,8 @@ export class Dialer {
   private failuresAtOpen = 0;
   private socket?: WebSocket;
   private timer?: number;
+  private attempt?: AbortController;
+  private readonly blocked = new Set<string>(); // by the page's Content-Security-Policy
 
   constructor(
     public urls: string[],
@@ -58,29 +60,44 @@ export class Dialer {
 
   cancel(): void {
     clearTimeout(this.timer);
+    this.attempt?.abort();
     abandon(this.socket);
     this.socket = this.timer = undefined;
   }
 
   private open(holdMs: number): void {
     const url = this.urls[this.failures % this.urls.length] ?? "";
-    try {
-      this.socket = new WebSocket(url);
-    } catch (error) {
-      this.hooks.forbidden(new FjordError("bad-url", `The browser does not open ${url}; pages on HTTPS need wss.`, error));
-      return;
-    }
-    const { socket } = this;
     const fail = (event?: CloseEvent) => {
       this.cancel();
       this.failures++;
       this.hooks.failed(event);
     };
+    const { origin } = new URL(url);
+    const blockedByPolicy = () => {
+      this.blocked.add(url);
+      if (!this.urls.every((each) => this.blocked.has(each))) fail();
+      else this.hooks.forbidden(new FjordError("blocked-by-csp", `The Content-Security-Policy of this page does not allow ${origin}.`));
+    };
+    try {
+      this.socket = new WebSocket(url);
+    } catch (error) {
+      if ((error as Error).name === "NS_ERROR_CONTENT_BLOCKED") blockedByPolicy();
+      else this.hooks.forbidden(new FjordError("bad-url", `The browser does not open ${url}; pages on HTTPS need wss.`, error));
+      return;
+    }
+    const { socket } = this;
     this.timer = setTimeout(() => fail(), this.failures - this.failuresAtOpen < this.urls.length - 1 ? NEXT_ADDRESS_MS : OPEN_TIMEOUT_MS);
+    // Where Firefox throws, Chromium returns a websocket that never closes.
+    this.attempt = new AbortController();
+    const violated = ({ blockedURI, disposition }: SecurityPolicyViolationEvent) => {
+      if (disposition === "enforce" && `${blockedURI}/`.startsWith(`${origin}/`)) blockedByPolicy();
+    };
+    addEventListener("securitypolicyviolation", violated, { signal: this.attempt.signal });
     socket.binaryType = "arraybuffer";
     socket.onerror = this.hooks.error;
     socket.onclose = fail;
     socket.onopen = (event) => {
+      this.attempt?.abort();
       this.failuresAtOpen = this.failures;
       clearTimeout(this.timer);
       this.timer = setTimeout(() => {

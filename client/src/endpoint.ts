@@ -203,12 +203,12 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     return trackId;
   }
 
-  publish(track: MediaStreamTrack, options: PublishOptions<T> = {}): { trackId: string; accepted: Promise<void> } {
+  publish(track: MediaStreamTrack, options: PublishOptions<T> = {}, id?: string): { trackId: string; accepted: Promise<void> } {
     const { local, parseTrack } = this.roster;
     // Applications that publish on `joined` do so again after an outage.
     const known = [...local.tracks.values()].find((own) => own.track === track);
     if (known) return { trackId: known.trackId, accepted: Promise.resolve() };
-    const trackId = local.id ? `${local.id}:${uuid()}` : uuid();
+    const trackId = id ?? (local.id ? `${local.id}:${uuid()}` : uuid());
     const own = new LocalTrack(local, trackId);
     const {
       stream = new MediaStream([track]),
@@ -237,11 +237,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     const own = this.own(trackId);
     this.roster.local.tracks.delete(trackId);
     own.settle();
-    const connection = this.negotiation?.connection;
-    if (own.transceiver && connection?.signalingState !== "closed") {
-      connection?.removeTrack(own.transceiver.sender);
-      this.send("renegotiateTracks");
-    }
+    if (own.transceiver) this.negotiation?.retire(own.transceiver);
     this.emit("localTrackRemoved", { trackId });
   }
 

@@ -1,3 +1,4 @@
+import { isFirefox } from "./platform.js";
 import type { TrackSource } from "./types.js";
 
 export const AUTH_ERROR_REASONS = [
@@ -18,8 +19,10 @@ const remedies = {
   "device-missing": "Plug one in, or choose another.",
   "device-busy": "Close other programs that use it.",
   unsupported: "Use another browser or device.",
+  "processor-failed": "Set another processor, or none, and start the device again.",
   "bad-url": "Pass the peer_websocket_url that came with the token.",
   unreachable: "Check the address and the network, and that the server's FJ_CHECK_ORIGIN allows this page.",
+  "blocked-by-csp": "Add it to connect-src.",
   "bad-token": "Get a new peer token from your backend.",
   "already-connected": "Close the other tab, or get a token for another peer.",
   "room-ended": "",
@@ -27,6 +30,8 @@ const remedies = {
   refused: "Change the metadata and join again.",
   "media-blocked": "Open that port, or set FJ_WEBRTC_TURN_TCP_PORT for networks that block UDP.",
   "media-address": "FJ_WEBRTC_TURN_IP must be an address of the server that you can reach.",
+  "firefox-loopback": "Set media.peerconnection.ice.loopback to true in about:config, or use another browser.",
+  "codec-missing": "Use another browser, or create the room with the videoCodec vp8.",
   "track-refused": "Check the room's videoCodec and the peer's enableSimulcast.",
   "not-permitted": "Ask the host for permission.",
   "not-connected": "Try again when the client is connected.",
@@ -86,5 +91,8 @@ export function deviceError(error: unknown, source: TrackSource): FjordError {
 export function noMediaError({ serverAddr, serverPort }: { serverAddr: string; serverPort: number }): FjordError {
   const loopback = (host: string) => /^(localhost$|127\.|\[::1\])/.test(host);
   const code = loopback(serverAddr) && !loopback(location.hostname) ? "media-address" : "media-blocked";
+  if (code === "media-blocked" && loopback(serverAddr) && isFirefox()) {
+    return new FjordError("firefox-loopback", `No media arrives: by default, Firefox sends none to a server on ${serverAddr}.`);
+  }
   return new FjordError(code, `No media arrives: is UDP port ${serverPort} of ${serverAddr} open?`);
 }

@@ -34,6 +34,8 @@ export interface SharedEvents<P, T> {
   trackMuteChanged: (context: TrackContext<P, T>) => void;
   /** The server has paused or resumed a video for our bandwidth: see `suspended`. */
   trackSuspendedChanged: (context: TrackContext<P, T>) => void;
+  /** This browser cannot play a track: see its `error`. */
+  trackError: (context: TrackContext<P, T>) => void;
   /** The ids of those who speak now, with our own. */
   speakersChanged: (peerIds: string[]) => void;
   permissionsChanged: (permissions: Permissions) => void;

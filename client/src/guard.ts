@@ -23,7 +23,7 @@ export class GuardedCapture extends Capture {
     peer.on("permissionsChanged", () => {
       if (!this.permitted) this.stop();
       else if (this.error?.code === "not-permitted") this.update({ error: null });
-      else if (this.dropForbiddenAudio(this.stream)) this.update({});
+      else if ([this.input, this.stream].filter((stream) => this.dropForbiddenAudio(stream)).length) this.update({});
     });
   }
 

@@ -1,5 +1,6 @@
-export { Call, type CallOptions, join } from "./call.js";
-export { Capture, listDevices } from "./capture.js";
+export type { Attachable } from "./attach.js";
+export { Call, type CallOptions, type JoinOptions, join } from "./call.js";
+export { Capture } from "./capture.js";
 export { type ConnectConfig, type CreateConfig, FishjamClient, FishjamClient as JellyfishClient, type SignalingUrl } from "./client.js";
 export type { Device } from "./device.js";
 export { type Config, WebRTCEndpoint } from "./endpoint.js";
@@ -7,7 +8,10 @@ export { AUTH_ERROR_REASONS, type AuthErrorReason, type ErrorCode, FjordError, i
 export type { ConnectionState, MessageEvents, WebRTCEndpointEvents } from "./events.js";
 export { GuardedCapture, type PermissionSource } from "./guard.js";
 export type { PublishOptions } from "./localtrack.js";
+export type { Participant } from "./participants.js";
+export type { TrackProcessor } from "./processor.js";
 export type { MediaEvent, SerializedMediaEvent } from "./protocol.js";
 export type { Quality } from "./quality.js";
 export type { ReconnectConfig } from "./session.js";
 export type * from "./types.js";
+export { listDevices } from "./usermedia.js";

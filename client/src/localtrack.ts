@@ -18,7 +18,7 @@ const usualBitrate = { audio: 50_000, l: 150_000, m: 500_000, h: 2_500_000 };
 
 /** A track that we publish. It outlives connections: each new one sends it under the same id. */
 export class LocalTrack<P, T> extends Track<P, T> {
-  kind = "";
+  override kind = "";
   muted = false;
   transceiver?: RTCRtpTransceiver;
   svc?: SvcConfig;

@@ -17,6 +17,7 @@ export class Negotiation<P, T> {
   // Steps run in the order of the server's events, though each waits for the browser.
   private steps: Promise<void> = Promise.resolve();
   private unanswered?: { offer: { sdpOffer: RTCSessionDescriptionInit }; tracks: LocalTrack<P, T>[]; askedAgain: boolean };
+  private readonly retired: RTCRtpTransceiver[] = []; // stopped with the next offer, not during a round
   private restartWanted = false;
   private redundancy = true;
   private settled?: { offer: RTCSessionDescriptionInit; answer: string };
@@ -64,6 +65,16 @@ export class Negotiation<P, T> {
     });
   }
 
+  /** Stops sending on a transceiver whose track was removed. */
+  retire(transceiver: RTCRtpTransceiver): void {
+    if (this.closed()) return;
+    this.connection.removeTrack(transceiver.sender);
+    // The browser reuses the m-line of a stopped transceiver, so offers do not grow. The first
+    // m-line has to stay, because it carries the bundled transport.
+    if (this.extended && transceiver !== this.connection.getTransceivers()[0]) this.retired.push(transceiver);
+    this.hooks.send("renegotiateTracks");
+  }
+
   restartIce(): void {
     this.restartWanted = true;
     this.hooks.send("renegotiateTracks");
@@ -92,6 +103,7 @@ export class Negotiation<P, T> {
         const track = trackOf(mid);
         if (currentDirection !== "recvonly" || !track || track.track || track.endpoint.tracks.get(track.trackId) !== track) continue;
         track.track = receiver.track;
+        track.kind = receiver.track.kind;
         track.stream = new MediaStream([receiver.track]);
         this.hooks.ready(track);
       }
@@ -134,6 +146,7 @@ export class Negotiation<P, T> {
     // Without Fjord's extensions a round ends only when a new path is found.
     const restart = this.restartWanted || !this.extended || !["connecting", "connected"].includes(connection.connectionState);
     this.restartWanted = false;
+    for (const transceiver of this.retired.splice(0)) transceiver.stop();
     const added = [...this.roster.local.tracks.values()].filter((track) => !track.transceiver);
     for (const track of added) track.addTo(connection);
     for (const kind of ["audio", "video"] as const) {

@@ -36,6 +36,7 @@ interface ServerEvents {
   trackUpdated: { endpointId: string; trackId: string; metadata: unknown };
   trackMuted: { endpointId: string; trackId: string; mutedBy?: MutedBy };
   trackSuspended: { endpointId: string; trackId: string; suspended: boolean };
+  trackUnsupported: { endpointId: string; trackId: string; kind: string; codec: string };
   layersWanted: { trackId: string; highest: TrackEncoding };
   audioRedundancy: { enabled: boolean };
   trackEncodingEnabled: { endpointId: string; trackId: string; encoding: TrackEncoding };

@@ -1,4 +1,5 @@
 import type { Emitter } from "./emitter.js";
+import { FjordError } from "./errors.js";
 import type { WebRTCEndpointEvents } from "./events.js";
 import type { LocalTrack } from "./localtrack.js";
 import type { EndpointInfo, ServerEvent, TrackInfos } from "./protocol.js";
@@ -8,6 +9,8 @@ import type { EncodingReason, Endpoint, MetadataParser } from "./types.js";
 type Member<P, T, Tracks = Track<P, T>> = Omit<Endpoint<P, T>, "tracks"> & { tracks: Map<string, Tracks> };
 
 const reasons: Record<string, EncodingReason> = { low_bandwidth: "lowBandwidth", encoding_inactive: "encodingInactive" };
+
+const kinds: Record<string, string | undefined> = { camera: "video", microphone: "audio" }; // a screen has both
 
 /** Who is in the room with which tracks, as the server tells it. */
 export class Roster<P, T> {
@@ -73,6 +76,11 @@ export class Roster<P, T> {
         track.suspended = data.suspended;
         this.events.emit("trackSuspendedChanged", track);
         break;
+      case "trackUnsupported":
+        track.kind = data.kind;
+        track.error = new FjordError("codec-missing", `This browser cannot decode the ${data.kind}, which is ${data.codec}.`);
+        this.events.emit("trackError", track);
+        break;
       case "trackEncodingEnabled":
       case "trackEncodingDisabled":
         track.setEncodingDisabled(data.encoding, type === "trackEncodingDisabled");
@@ -120,7 +128,8 @@ export class Roster<P, T> {
     const owner = this.others.get(endpointId);
     return Object.entries(infos).flatMap(([id, { metadata, simulcastConfig, source, mutedBy }]) => {
       if (!owner || owner.tracks.has(id)) return [];
-      const track = Object.assign(new Track(owner, id), { simulcastConfig, source, mutedBy }, parseMetadata(metadata, this.parseTrack));
+      const facts = { simulcastConfig, source, mutedBy, kind: source && kinds[source] };
+      const track = Object.assign(new Track(owner, id), facts, parseMetadata(metadata, this.parseTrack));
       owner.tracks.set(id, track);
       return [track];
     });

@@ -1,4 +1,5 @@
 // Changes to offers and answers before the browser applies them.
+import { isScreen } from "./participants.js";
 import type { Track } from "./track.js";
 
 const sectionsOf = (sdp: string) => sdp.split(/^(?=m=)/m);
@@ -32,9 +33,7 @@ export function withLipSync<P, T>(sdp: string, trackOf: (mid?: string) => Track<
   const sections = sectionsOf(sdp).map((section) => {
     const track = trackOf(/^a=mid:(\S+)/m.exec(section)?.[1]);
     if (!track) return section;
-    const type = track.source ?? (track.rawMetadata as { type?: unknown } | null)?.type;
-    const screen = typeof type === "string" && /screen/i.test(type);
-    return section.replace(/^a=msid:\S+/m, `a=msid:${track.endpoint.id}${screen ? "-screen" : ""}`);
+    return section.replace(/^a=msid:\S+/m, `a=msid:${track.endpoint.id}${isScreen(track) ? "-screen" : ""}`);
   });
   return sections.join("");
 }

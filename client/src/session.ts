@@ -36,6 +36,8 @@ const SERVER_TIMEOUT_MS = 60_000;
 const NO_MEDIA_MS = 8000;
 const HOLD_MS = 250; // for the old socket's answer, once a new one shows that the network works
 const MAX_PAUSE_MS = 30_000;
+// When the peer is "already connected" at first, the server may not have seen this page's last leave yet.
+const ALREADY_CONNECTED_PAUSES_MS = [250, 500, 1000];
 
 /**
  * Keeps an endpoint connected from `connect` to the end of the call.
@@ -57,6 +59,7 @@ export class Session<P, T> {
   private state?: ConnectionState;
   private attempts = 0;
   private everJoined = false;
+  private readonly refusalPauses = [...ALREADY_CONNECTED_PAUSES_MS];
   private heardAt = 0;
   private askedAt?: number; // of the ping or authentication that waits for its answer
   private stall?: { since: number; restartDeadline?: number };
@@ -151,6 +154,11 @@ export class Session<P, T> {
   private closed(event?: CloseEvent): void {
     this.dropSocket();
     const reason = event?.reason ?? "";
+    const pause = this.options.failFast && !this.everJoined && reason === "peer already connected" && this.refusalPauses.shift();
+    if (pause) {
+      this.dialer.dial(pause);
+      return;
+    }
     // After an outage, the peer that is "already connected" is our own dead socket.
     const error = this.everJoined && reason === "peer already connected" ? undefined : closeError(reason);
     if (error && isAuthError(reason)) this.events.emit("authError", reason);

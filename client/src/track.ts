@@ -1,4 +1,5 @@
 import { Emitter } from "./emitter.js";
+import type { FjordError } from "./errors.js";
 import type {
   EncodingReason,
   Endpoint,
@@ -24,6 +25,7 @@ export function parseMetadata<M>(rawMetadata: unknown, parser: MetadataParser<M>
 
 /** The writable side of a TrackContext. */
 export class Track<P, T> extends Emitter<TrackContextEvents<P, T>> implements TrackContext<P, T> {
+  kind?: string;
   track: MediaStreamTrack | null = null;
   stream: MediaStream | null = null;
   metadata?: T;
@@ -37,6 +39,7 @@ export class Track<P, T> extends Emitter<TrackContextEvents<P, T>> implements Tr
   source?: TrackSource;
   mutedBy?: MutedBy;
   suspended = false;
+  error?: FjordError;
 
   constructor(
     readonly endpoint: Endpoint<P, T>,

@@ -1,5 +1,6 @@
 // Throughout, P is the type of peers' metadata and T that of tracks' metadata.
 import type { Emitter } from "./emitter.js";
+import type { FjordError } from "./errors.js";
 
 // biome-ignore lint/suspicious/noExplicitAny: where the published SDK has any, applications rely on it
 export type Untyped = any;
@@ -65,6 +66,8 @@ export interface TrackContextEvents<P, T> {
 export interface TrackContext<P, T> extends Readonly<WithMetadata<T>>, Emitter<TrackContextEvents<P, T>> {
   readonly trackId: string;
   readonly endpoint: Endpoint<P, T>;
+  /** "audio" or "video". It may be undefined until `trackReady`. */
+  readonly kind?: string;
   /** Null until `trackReady`. */
   readonly track: MediaStreamTrack | null;
   readonly stream: MediaStream | null;
@@ -80,6 +83,8 @@ export interface TrackContext<P, T> extends Readonly<WithMetadata<T>>, Emitter<T
   readonly mutedBy?: MutedBy;
   /** The server has paused this video because our bandwidth is too low. It resumes by itself. */
   readonly suspended?: boolean;
+  /** Why this browser cannot play the track. */
+  readonly error?: FjordError;
 }
 
 export interface ReceivedMessage {

@@ -4,6 +4,7 @@ import type { PeerState, Track } from "./types.js";
 
 export function trackState<P, T>(context: TrackContext<P, T>): Track<T> {
   const { trackId, track, stream, metadata, rawMetadata, metadataParsingError, vadStatus, source, mutedBy, suspended } = context;
+  const { kind, error } = context;
   const { encoding = null, simulcastConfig = null } = context;
   return {
     trackId,
@@ -16,6 +17,8 @@ export function trackState<P, T>(context: TrackContext<P, T>): Track<T> {
     source,
     mutedBy,
     suspended,
+    kind,
+    error,
     encoding,
     simulcastConfig,
   };
@@ -30,6 +33,10 @@ const isPlain = (value: unknown): value is Record<string, unknown> =>
 
 /** Returns `next` with the parts of `previous` that are equal, so that only what has changed is rendered. */
 export function shareUnchanged<V>(previous: unknown, next: V): V {
+  if (previous !== next && Array.isArray(previous) && Array.isArray(next)) {
+    const items = next.map((item, i) => shareUnchanged(previous[i], item));
+    return (items.length === previous.length && items.every((item, i) => item === previous[i]) ? previous : items) as V;
+  }
   if (previous === next || !isPlain(previous) || !isPlain(next)) return next;
   const entries = Object.entries(next).map(([key, value]) => [key, shareUnchanged(previous[key], value)] as const);
   const same =

@@ -1,5 +1,6 @@
-import { type CreateConfig, type Endpoint, FishjamClient } from "@fjord-media/client";
-import { DeviceController, type DeviceMemory } from "./device.js";
+import type { CreateConfig, Endpoint } from "@fjord-media/client";
+import { CompatCall } from "./compatcall.js";
+import { DeviceAdapter, type DeviceMemory } from "./device.js";
 import { peerState, shareUnchanged } from "./snapshot.js";
 import type { PeerStatus, ScreenShareManagerConfig, State, UseSetupMediaConfig } from "./types.js";
 
@@ -7,49 +8,55 @@ function deviceMemory(storage: UseSetupMediaConfig<unknown>["storage"], kind: "A
   if (!storage) return undefined;
   if (storage !== true) return { load: () => storage[`getLast${kind}Device`]?.(), save: storage[`saveLast${kind}Device`] };
   const key = `fjord last ${kind} device`;
+  // Storage may be blocked, full or damaged. The default device starts then.
+  const attempt = <Result>(use: () => Result) => {
+    try {
+      return use();
+    } catch {
+      return undefined;
+    }
+  };
   return {
-    load: () => JSON.parse(localStorage.getItem(key) ?? "null"),
-    save: (device) => localStorage.setItem(key, JSON.stringify(device)),
+    load: () => attempt(() => JSON.parse(localStorage.getItem(key) ?? "null")),
+    save: (device) => attempt(() => localStorage.setItem(key, JSON.stringify(device))),
   };
 }
 
 /** A client and its devices as an external store of React. Creating one touches no browser API. */
 export class Store<P, T> {
-  readonly client: FishjamClient<P, T>;
+  readonly call: CompatCall<P, T>;
   state: State<P, T>;
-  private readonly camera: DeviceController<P, T>;
-  private readonly microphone: DeviceController<P, T>;
-  private readonly screen: DeviceController<P, T>;
+  private readonly camera: DeviceAdapter<P, T>;
+  private readonly microphone: DeviceAdapter<P, T>;
+  private readonly screen: DeviceAdapter<P, T>;
   private readonly listeners = new Set<() => void>();
   private screenConfig?: ScreenShareManagerConfig;
   private status: PeerStatus = null;
-  private everJoined = false;
 
   constructor(config?: CreateConfig<P, T>) {
-    const client = new FishjamClient(config);
-    this.client = client;
-    this.camera = new DeviceController("camera", client, this.update);
-    this.microphone = new DeviceController("microphone", client, this.update);
-    this.screen = new DeviceController("screen", client, this.update);
+    const call = new CompatCall(config);
+    this.call = call;
+    this.camera = new DeviceAdapter(call.camera, call, this.update);
+    this.microphone = new DeviceAdapter(call.microphone, call, this.update);
+    this.screen = new DeviceAdapter(call.screen, call, this.update);
     this.state = this.snapshot();
-    client
+    call
       .on("changed", this.update)
       .on("socketOpen", () => this.setStatus("connected"))
       .on("authSuccess", () => this.setStatus("authenticated"))
       .on("socketClose", () => this.setStatus("closed"))
       .on("joined", () => {
-        if (!this.everJoined) for (const device of this.devices()) device.joined();
-        this.everJoined = true;
+        if (!call.everJoined) for (const device of this.devices()) device.joined();
+        call.everJoined = true;
         this.setStatus("joined");
       })
       .on("stateChanged", ({ status, error }) => {
         if (status === "connecting") {
-          this.everJoined = false;
+          call.everJoined = false;
           this.setStatus(status);
         } else if (status === "disconnected") {
-          // After a join that failed, the preview stays on for the next attempt.
-          if (this.everJoined) for (const device of this.devices()) device.callEnded(!error);
-          this.setStatus(error ? (this.everJoined ? "closed" : "error") : null);
+          for (const device of this.devices()) void device.unpublish();
+          this.setStatus(error ? (call.everJoined ? "closed" : "error") : null);
         }
       });
   }
@@ -65,8 +72,8 @@ export class Store<P, T> {
     navigator.mediaDevices?.addEventListener("devicechange", refresh);
     return () => {
       navigator.mediaDevices?.removeEventListener("devicechange", refresh);
-      this.client.disconnect();
-      for (const device of this.devices()) device.capture.stop();
+      this.call.disconnect();
+      this.call.stopAll();
     };
   }
 
@@ -81,7 +88,7 @@ export class Store<P, T> {
 
   private readonly startScreen = (config?: ScreenShareManagerConfig): void => {
     const { videoTrackConstraints: video = true, audioTrackConstraints: audio = false } = { ...this.screenConfig, ...config };
-    this.screen.capture.constraints = { video, audio };
+    this.call.screen.constraints = { video, audio };
     this.screen.actions.start();
   };
 
@@ -95,20 +102,21 @@ export class Store<P, T> {
     this.update();
   }
 
-  private devices(): DeviceController<P, T>[] {
+  private devices(): DeviceAdapter<P, T>[] {
     return [this.camera, this.microphone, this.screen];
   }
 
   private snapshot(): State<P, T> {
-    const { client, camera, microphone, screen } = this;
+    const { call: client, camera, microphone, screen } = this;
     const states = (endpoints: Record<string, Endpoint<P, T>>) =>
       Object.fromEntries(Object.values(endpoints).map((e) => [e.id, peerState(e)]));
     const remote = states(client.getRemotePeers());
-    const tracks = Object.values(remote).flatMap(({ tracks, ...origin }) =>
+    const components = states(client.getRemoteComponents());
+    const tracks = Object.values({ ...remote, ...components }).flatMap(({ tracks, ...origin }) =>
       Object.values(tracks).map((t) => [t.trackId, { ...t, origin }]),
     );
     const local = client.getLocalEndpoint();
-    const gaveUp = this.everJoined && client.state.error?.code === "unreachable";
+    const gaveUp = client.everJoined && client.state.error?.code === "unreachable";
     return {
       client,
       status: this.status,
@@ -116,7 +124,7 @@ export class Store<P, T> {
       reconnectionStatus: client.state.status === "reconnecting" ? "reconnecting" : gaveUp ? "error" : "idle",
       local: local?.id ? peerState(local) : null,
       remote,
-      components: states(client.getRemoteComponents()),
+      components,
       tracks: Object.fromEntries(tracks),
       speakers: client.getSpeakers(),
       permissions: client.permissions,

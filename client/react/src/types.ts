@@ -2,6 +2,7 @@
 import type {
   ConnectionState,
   FishjamClient,
+  FjordError,
   MutedBy,
   Permissions,
   SimulcastConfig,
@@ -29,6 +30,9 @@ export interface Track<T> extends WithMetadata<T> {
   mutedBy?: MutedBy;
   /** The server has paused this video because our bandwidth is too low. */
   suspended?: boolean;
+  kind?: string;
+  /** Why this browser cannot play the track. */
+  error?: FjordError;
 }
 
 export type Origin<P> = WithMetadata<P> & { id: string; type: string };
@@ -42,7 +46,7 @@ export interface State<P, T> {
   local: PeerState<P, T> | null;
   remote: Record<PeerId, PeerState<P, T>>;
   components: Record<string, PeerState<P, T>>;
-  /** Those of other peers. */
+  /** Those of other peers and of components. */
   tracks: Record<TrackId, TrackWithOrigin<P, T>>;
   speakers: PeerId[];
   permissions: Permissions;

@@ -1,0 +1,41 @@
+import type { Endpoint, TrackContext, TrackSource } from "./types.js";
+
+/** A peer, or a component that publishes, with its tracks by role. A track is listed once its kind is known. */
+export interface Participant<P, T, Track = TrackContext<P, T>> {
+  id: string;
+  /** "webrtc" for a peer, or the type of a component. */
+  type: string;
+  metadata?: P;
+  speaking: boolean;
+  camera?: Track;
+  microphone?: Track;
+  screen?: Track;
+  screenAudio?: Track;
+  /** All of its tracks, including those beyond the four above. */
+  tracks: Track[];
+}
+
+/** Publishers on other SDKs declare no source, and name a screen in `type` of the track's metadata. */
+export function isScreen({ source, rawMetadata }: { source?: TrackSource; rawMetadata: unknown }): boolean {
+  const type = source ?? (rawMetadata as { type?: unknown } | null)?.type;
+  return typeof type === "string" && /screen/i.test(type);
+}
+
+export function participantOf<P, T>({ id, type, metadata, tracks }: Endpoint<P, T>, speakers: string[]): Participant<P, T> {
+  const known = [...tracks.values()].filter(({ kind }) => kind);
+  const find = (kind: string, screen: boolean) => {
+    const matching = known.filter((track) => track.kind === kind && isScreen(track) === screen);
+    return matching.find(({ mutedBy }) => !mutedBy) ?? matching[0];
+  };
+  return {
+    id,
+    type,
+    metadata,
+    speaking: speakers.includes(id),
+    camera: find("video", false),
+    microphone: find("audio", false),
+    screen: find("video", true),
+    screenAudio: find("audio", true),
+    tracks: known,
+  };
+}
