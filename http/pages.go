@@ -31,9 +31,15 @@ func pages() []page {
 		{"/dashboard/hls.js", "hls/hls.light.min.js.gz", script},
 		{"/client.js", "client/fjord.js", script},
 		{"/call", "call/index.html", html},
-		{"/call/style.css", "call/style.css", style},
-		{"/call/app.js", "call/app.js", script},
-		{"/call/tiles.js", "call/tiles.js", script},
+	}
+	for _, sheet := range []string{"style", "room", "stage"} {
+		list = append(list, page{"/call/" + sheet + ".css", "call/" + sheet + ".css", style})
+	}
+	for _, module := range []string{
+		"app", "attendees", "audio", "chat", "connection", "controls", "devices", "elements", "errors", "invitation", "level", "lobby", "notices", "panels",
+		"participants", "picker", "session", "stage", "tiles",
+	} {
+		list = append(list, page{"/call/" + module + ".js", "call/" + module + ".js", script})
 	}
 	for _, sheet := range []string{"style", "cluster", "rooms"} {
 		list = append(list, page{"/dashboard/" + sheet + ".css", "dashboard/" + sheet + ".css", style})
@@ -46,7 +52,7 @@ func pages() []page {
 	}
 	for _, user := range []string{"/dashboard/", "/call/"} {
 		list = append(list, page{user + "base.css", "client/base.css", style})
-		for _, module := range []string{"api.js", "dom.js", "fjord.js", "media.js", "peer.js", "wire.js"} {
+		for _, module := range []string{"api.js", "dom.js", "fjord.js", "media.js", "peer.js", "storage.js", "wire.js"} {
 			list = append(list, page{user + module, "client/" + module, script})
 		}
 	}

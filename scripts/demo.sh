@@ -72,9 +72,10 @@ call() {
   setsid "$testpicture" -api "http://$address" "$room" >"$log/testpicture" &
   guest=$!
   await 10 "the test picture is in its room" grep -q "is in room $room" "$log/testpicture"
-  link=$(curl -sS -X POST -H "$token" "http://$address/room/$room/invitation" | grep -o 'http://[^"]*') || die "no link to the call"
+  link=$(curl -sS -X POST -H "$token" -d host=true "http://$address/room/$room/invitation" | grep -o 'http://[^"]*') || die "no link to the call"
   [ ! -t 1 ] || bold=$'\e[1m' plain=$'\e[0m'
   printf '\nOpen this link in a browser. It is a call with a test pattern in it:\n\n  %s\n\n' "$bold$link$plain"
+  echo "In Firefox, first set media.peerconnection.ice.loopback to true in about:config."
 }
 
 command -v curl >/dev/null || die "curl is missing: apt-get install curl"

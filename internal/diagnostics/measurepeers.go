@@ -54,7 +54,7 @@ func countOf(e sfu.EndpointStats) (c peerCount) {
 
 func (m *measurer) judged(key peerKey, e sfu.EndpointStats, in, out sfu.Flow, elapsed float64, silent bool) overview.Peer {
 	p := overview.Peer{
-		Node: m.s.name(), Room: key.room, Peer: key.peer, Path: e.Path, NoMedia: silent, Layers: map[string]int{},
+		Node: m.s.name(), Room: key.room, Peer: key.peer, Name: overview.NameIn(e.Metadata), Path: e.Path, NoMedia: silent, Layers: map[string]int{},
 		BitsIn: max(0, float64(in.Bytes)*8/elapsed), BitsOut: max(0, float64(out.Bytes)*8/elapsed), LossIn: lossOf(in), LossOut: lossOf(out),
 	}
 	if e.RoundTrip > 0 {

@@ -1,79 +1,90 @@
-// The pictures of a call: a tile for each person, and one for each shared screen.
-import { $, el } from "./dom.js";
+// @ts-check
+// One tile of the stage: a video or an initial, with its caption and buttons.
+import { make, setSymbol, setText } from "./elements.js";
+import { call } from "./session.js";
 
-const tiles = new Map(); // key → tile
+/**
+ * @typedef {object} View What a tile shows.
+ * @property {string} key
+ * @property {string} name
+ * @property {import("./attendees.js").Attendee} attendee
+ * @property {import("./attendees.js").Track} [video]
+ * @property {boolean} [extra] a screen or a further camera, beside the attendee's own tile
+ * @property {boolean} [mirrored]
+ */
 
-// play has a tile play these tracks and no others, by id.
-function play(call, t, video, audio = []) {
-  const ids = video ? [video, ...audio] : audio;
-  for (const [id, stop] of t.playing) {
-    if (ids.includes(id)) continue;
-    stop();
-    t.playing.delete(id);
+/** @param {string} name */
+const hueOf = (name) => [...name].reduce((sum, letter) => (sum * 31 + (letter.codePointAt(0) ?? 0)) % 360, 0);
+
+export class Tile {
+  // Firefox would stop at each video with the Tab key, though none has controls.
+  #video = make("video", { tabIndex: -1, ariaHidden: "true" });
+  #face = make("span", { className: "face", ariaHidden: "true" });
+  #name = make("bdi", { className: "name" });
+  #muted = make("span", { role: "img", className: "muted" });
+  #hand = make("span", { role: "img", className: "hand" });
+  #note = make("span", { className: "note" });
+  #pin = make("button", { type: "button" });
+  #fullScreen = make("button", { type: "button" });
+  /** @type {string | undefined} */
+  #trackId;
+  #detach = () => {};
+
+  /** @param {() => void} togglePin */
+  constructor(togglePin) {
+    const caption = make("span", { className: "caption" }, this.#muted, this.#name);
+    const tools = make("span", { className: "tools" }, this.#pin, this.#fullScreen);
+    this.item = make("li", {}, this.#face, this.#video, this.#note, caption, this.#hand, tools);
+    this.#pin.onclick = togglePin;
+    this.item.onclick = ({ target }) => {
+      if (matchMedia("(hover: none)").matches && this.item.parentElement?.id === "people" && !tools.contains(/** @type {Node} */ (target))) togglePin();
+    };
+    this.#fullScreen.onclick = this.#video.ondblclick = () => this.#toggleFullScreen();
+    this.#video.onresize = () => {
+      const { videoWidth, videoHeight } = this.#video;
+      if (videoHeight) this.item.style.setProperty("--aspect", String(videoWidth / videoHeight));
+    };
+    setSymbol(this.#muted, "microphoneOff", "muted");
+    setSymbol(this.#hand, "hand", "hand raised");
   }
-  for (const id of ids.filter((id) => !t.playing.has(id))) {
-    const element = id === video ? t.video : t.item.appendChild(el("audio"));
-    const detach = call.attach(id, element);
-    t.playing.set(id, () => {
-      detach();
-      if (element !== t.video) element.remove();
-    });
-  }
-}
 
-// Firefox would stop at each video with the Tab key, though none has controls.
-function tile(key, list) {
-  const t = {
-    video: el("video", { muted: true, autoplay: true, playsInline: true, tabIndex: -1 }),
-    playing: new Map(), // id of a track → what ends it
-    face: el("span", { className: "face", ariaHidden: "true" }),
-    name: el("span", { className: "name" }),
-  };
-  t.item = el("li", {}, t.face, t.video, t.name);
-  list.append(t.item);
-  tiles.set(key, t);
-  return t;
-}
-
-// show has a tile for each of these, and for nobody else: {key, name, note, video
-// and audio (ids of tracks), screen, whole, mirrored, speaks}.
-export function show(call, people) {
-  const keys = new Set(people.map((p) => p.key));
-  for (const [key, t] of tiles) {
-    if (keys.has(key)) continue;
-    play(call, t);
-    t.item.remove();
-    tiles.delete(key);
-  }
-  for (const p of people) {
-    const t = tiles.get(p.key) ?? tile(p.key, $(p.screen ? "screens" : "people"));
-    play(call, t, p.video, p.audio);
-    t.video.hidden = !p.video;
-    t.video.className = `${p.mirrored ? "mirrored" : ""} ${p.whole ? "whole" : ""}`;
-    t.face.textContent = [...p.name][0].toUpperCase();
-    t.name.textContent = p.note ? `${p.name} (${p.note})` : p.name;
-    t.item.className = p.speaks ? "speaks" : "";
-  }
-  fit();
-}
-
-// fit gives the tiles of both lists the size at which they fill the window best.
-function fit() {
-  for (const list of [$("screens"), $("people")]) {
-    const n = list.children.length;
-    const gap = 8;
-    const narrow = innerHeight > innerWidth ? 1 : 3 / 4; // the greatest height of a tile of width 1
-    let best = { width: 0, height: 0 };
-    for (let columns = 1; columns <= n; columns++) {
-      const rows = Math.ceil(n / columns);
-      const high = (list.clientHeight - gap * (rows - 1)) / rows;
-      const width = Math.min((list.clientWidth - gap * (columns - 1)) / columns, (high * 16) / 9);
-      const height = Math.min(high, width * narrow);
-      if (width * height > best.width * best.height) best = { width, height };
+  /**
+   * @param {View} view
+   * @param {boolean} pinned
+   */
+  draw({ name, attendee, video, extra = false, mirrored = false }, pinned) {
+    if (video?.trackId !== this.#trackId) {
+      this.#detach();
+      this.#trackId = video?.trackId;
+      this.#detach = video ? call.attach(video.trackId, this.#video) : () => {};
     }
-    list.style.setProperty("--width", `${Math.floor(best.width)}px`);
-    list.style.setProperty("--height", `${Math.floor(best.height)}px`);
+    const note = video?.error ? "Your browser cannot play this video" : video?.suspended ? "Video paused: your connection is too slow" : "";
+    this.#video.hidden = !video?.track;
+    this.#video.classList.toggle("mirrored", mirrored);
+    this.#face.hidden = !this.#video.hidden || Boolean(note);
+    this.#face.style.setProperty("--hue", String(hueOf(attendee.name)));
+    this.#note.hidden = !note;
+    this.#muted.hidden = extra || !attendee.muted || attendee.component;
+    this.#hand.hidden = extra || !attendee.hand;
+    this.#fullScreen.hidden = this.#video.hidden && document.fullscreenElement !== this.item;
+    this.item.dataset.peer = attendee.id;
+    this.item.classList.toggle("speaks", attendee.speaking && !extra);
+    setText(this.#face, ([...attendee.name][0] ?? "").toUpperCase());
+    setText(this.#name, name);
+    setText(this.#note, note);
+    setSymbol(this.#pin, "pin", `${pinned ? "Unpin" : "Pin"} ${name}`, pinned);
+    setSymbol(this.#fullScreen, "fullScreen", document.fullscreenElement === this.item ? "Exit full screen" : `Show ${name} in full screen`);
+  }
+
+  remove() {
+    this.#detach();
+    this.item.remove();
+  }
+
+  #toggleFullScreen() {
+    if (document.fullscreenElement) return document.exitFullscreen();
+    if (document.fullscreenEnabled) return this.item.requestFullscreen();
+    // An iPhone shows only a video in full screen, and pauses it afterwards. The client resumes it.
+    /** @type {{webkitEnterFullscreen?(): void}} */ (this.#video).webkitEnterFullscreen?.();
   }
 }
-
-new ResizeObserver(fit).observe($("stage"));

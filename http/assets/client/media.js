@@ -10,42 +10,32 @@ export async function startDevices(call) {
   if (results.every(({ reason }) => reason)) throw new Error(`${results[0].reason} Or use the test pattern.`);
 }
 
-// startTestPicture has a call send a picture with the text that label returns, and a tone.
-// It returns {restart, stop}; restart gives one of the call's devices its part again.
+// startTestPicture has a call send the test pattern with the text that label returns, and the test tone.
 export function startTestPicture(call, label) {
-  const { stream, stop } = synthetic(label);
-  const restart = (device) => {
-    const [track] = device === call.camera ? stream.getVideoTracks() : stream.getAudioTracks();
-    device.use(new MediaStream([track.clone()]));
-  };
   Object.assign(call.camera, { simulcast: false, metadata: { type: "test picture" } }); // words:ok: released pages read it
-  restart(call.camera);
-  restart(call.microphone);
-  return { restart, stop };
+  call.camera.use(testPattern(label));
+  call.microphone.use(testTone());
 }
 
-// endCall leaves a call, joined or not, and ends its test picture if it has one.
-export function endCall(call, testPicture) {
-  call?.removeAllListeners().leave();
-  testPicture?.stop();
+// generate calls step periodically until the stream is stopped, and then end.
+function generate(stream, periodMs, step, end = () => {}) {
+  const timer = setInterval(() => {
+    if (stream.getTracks().some(({ readyState }) => readyState === "live")) return step();
+    clearInterval(timer);
+    end();
+  }, periodMs);
+  step();
+  return stream;
 }
 
-function synthetic(label) {
+// testPattern is a moving video with the text that label returns.
+export function testPattern(label) {
   const canvas = Object.assign(document.createElement("canvas"), { width: 640, height: 360 });
   const g = canvas.getContext("2d");
   const hue = Math.floor(Math.random() * 360);
-  const audio = new AudioContext();
-  const tone = audio.createOscillator();
-  const volume = audio.createGain();
-  const out = audio.createMediaStreamDestination();
-  tone.frequency.value = 200 + hue;
-  volume.gain.value = 0;
-  tone.connect(volume).connect(out);
-  tone.start();
   let frame = 0;
-  let next = 0; // when the tone sounds again
   g.scale(2, 2);
-  const draw = () => {
+  return generate(canvas.captureStream(15), 66, () => {
     frame++;
     g.fillStyle = `hsl(${hue} 60% 35%)`;
     g.fillRect(0, 0, 320, 180);
@@ -56,22 +46,21 @@ function synthetic(label) {
     g.beginPath();
     g.arc(160 + 120 * Math.cos(frame / 15), 115 + 40 * Math.sin(frame / 15), 16, 0, 7);
     g.fill();
-    const now = audio.currentTime;
-    if (now < next) return;
-    next = now + 2;
-    volume.gain.setTargetAtTime(0.1, now, 0.01);
-    volume.gain.setTargetAtTime(0, now + 0.4, 0.01);
+  });
+}
+
+// testTone beeps every two seconds.
+export function testTone() {
+  const audio = new AudioContext();
+  const tone = new OscillatorNode(audio, { frequency: 200 + Math.random() * 360 });
+  const volume = new GainNode(audio, { gain: 0 });
+  const out = audio.createMediaStreamDestination();
+  tone.connect(volume).connect(out);
+  tone.start();
+  const beep = () => {
+    if (audio.state === "suspended") audio.resume().catch(() => {}); // it was made before the first click
+    volume.gain.setTargetAtTime(0.1, audio.currentTime, 0.01);
+    volume.gain.setTargetAtTime(0, audio.currentTime + 0.4, 0.01);
   };
-  draw();
-  const timer = setInterval(draw, 66);
-  const stream = new MediaStream([...canvas.captureStream(15).getVideoTracks(), ...out.stream.getAudioTracks()]);
-  return {
-    stream,
-    stop() {
-      clearInterval(timer);
-      tone.stop();
-      audio.close();
-      for (const track of stream.getTracks()) track.stop();
-    },
-  };
+  return generate(out.stream, 2000, beep, () => audio.close());
 }

@@ -2,16 +2,21 @@
 import { $, copy } from "./dom.js";
 import { qr } from "./qr.js";
 
-export function showInvitation({ url, expiresAt }) {
+// host is missing where a node is too old for host links.
+export function showInvitation({ url, expiresAt }, host) {
   const link = $("link-to-call");
   link.href = link.textContent = url;
   $("until").textContent = new Date(expiresAt).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
   $("reach").hidden = !/^(localhost|127\..*|\[::1\])$/.test(new URL(url).hostname);
   $("copied").textContent = "";
-  $("copy-link").onclick = async () => {
-    await copy(url, $("invitation"));
-    $("copied").textContent = "Copied.";
-  };
+  $("host-invitation").hidden = $("copy-host-link").hidden = !host;
+  $("link-for-host").href = host?.url ?? "";
+  for (const [button, text] of [["copy-link", url], ["copy-host-link", host?.url]]) {
+    $(button).onclick = async () => {
+      await copy(text, $("invitation"));
+      $("copied").textContent = "Copied.";
+    };
+  }
   draw($("qr"), qr(url));
   $("invitation").showModal();
 }

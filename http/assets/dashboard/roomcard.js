@@ -31,7 +31,7 @@ const permissions = [
 ];
 
 function peer(room, p, { change, message, removePeer }) {
-  const name = typeof p.metadata?.name === "string" && !p.metadata.name.includes(short(p.id)) ? ` ${p.metadata.name.slice(0, 40)}` : "";
+  const name = typeof p.metadata?.name === "string" && !p.metadata.name.includes(short(p.id)) ? p.metadata.name.trim().slice(0, 40) : "";
   const track = (t) => {
     const muted = t.mutedBy === "server";
     const state = t.mutedBy ? mark("warn", muted ? "muted by the host" : "muted") : t.speaking ? mark("good", "speaks") : "";
@@ -46,7 +46,7 @@ function peer(room, p, { change, message, removePeer }) {
   };
   return el("li", {},
     el("div", { className: "row" },
-      el("span", { title: p.id }, el("span", { className: "id" }, short(p.id)), name, " ", el("span", { className: p.status === "connected" ? "good" : "dim" }, p.status), p.node && ` on ${p.node}`),
+      el("span", { title: p.id }, name && el("bdi", {}, name), name && " ", el("span", { className: name ? "id dim" : "id" }, short(p.id)), " ", el("span", { className: p.status === "connected" ? "good" : "dim" }, p.status), p.node && ` on ${p.node}`),
       action(`peer ${p.id}`, "Remove", () => removePeer(p.id), "bad small")),
     ...(p.tracks.length ? p.tracks.map(track) : [el("div", { className: "dim" }, "no tracks")]),
     unfold(`moderate ${p.id}`, "Permissions and messages", ...permissions.map(permission),

@@ -57,12 +57,25 @@ function card({ node, address, room }) {
   });
 }
 
-// invite makes a link to a call in the room, and shows it.
-export const invite = (path) => guarded(async () => showInvitation(await request("POST", `${path}/invitation`)));
+// invite makes links to a call in the room, for guests and for a host, and shows them.
+export const invite = (path) => guarded(async () => {
+  const link = (options) => request("POST", `${path}/invitation`, options);
+  const host = await link({ host: true }).catch((e) => (e.status === 501 ? undefined : Promise.reject(e)));
+  showInvitation(await link(host && { chat: true }), host);
+});
+
+// idOf turns a room's name into its id, such as "Café Q3/Q4" into "Cafe-Q3-Q4".
+function idOf(name) {
+  const id = name.normalize("NFKD").replace(/\p{M}/gu, "").split(/[^\p{L}\p{N}_-]+/u).filter(Boolean).join("-");
+  if (/^[\w-]+$/.test(id) || !name.trim()) return id;
+  throw new Error("A room's name is its id. Use the letters A to Z, digits, hyphens and underscores.");
+}
 
 async function create() {
   const codec = $("codec").value;
-  const { room, fishjam_address: address } = await request("POST", "/room", codec ? { videoCodec: codec } : {});
+  const name = idOf($("room-name").value);
+  const { room, fishjam_address: address } = await request("POST", "/room", { videoCodec: codec || undefined, roomId: name || undefined });
+  $("room-name").value = "";
   const node = nodeAt(address);
   $("search").value = "";
   pages.offset = 0;
@@ -71,7 +84,8 @@ async function create() {
     $("search").value = room.id;
     await refreshRooms();
   }
-  say(`Room ${short(room.id)} is on ${node ? `${node} (${address})` : address}.`);
+  const ignored = name && room.id !== name ? " The name was ignored, because Fishjam's request routing generates all ids." : "";
+  say(`Room ${short(room.id)} is on ${node ? `${node} (${address})` : address}.${ignored}`);
 }
 
 export function startRooms(join) {

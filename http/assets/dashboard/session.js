@@ -1,9 +1,10 @@
 // The API token, which this tab keeps, and requests with it.
 import { ask, listen } from "./api.js";
+import { tabStorage } from "./storage.js";
 
 const kept = "token";
 const farewell = "signed out"; // why, for the page that follows
-let token = sessionStorage.getItem(kept) ?? "";
+let token = tabStorage.get(kept) ?? "";
 
 export const signedIn = () => Boolean(token);
 
@@ -11,20 +12,20 @@ export const signedIn = () => Boolean(token);
 export async function signIn(offered) {
   await ask(offered, "GET", "/health");
   token = offered;
-  sessionStorage.setItem(kept, token);
+  tabStorage.set(kept, token);
 }
 
 // signOut leaves nothing behind: the page starts again, and gives the reason.
 export function signOut(reason = "") {
-  sessionStorage.removeItem(kept);
-  sessionStorage.setItem(farewell, reason);
+  tabStorage.set(kept, null);
+  tabStorage.set(farewell, reason);
   location.reload();
 }
 
 // lastWords are the reason why this tab was signed out, once.
 export function lastWords() {
-  const reason = sessionStorage.getItem(farewell) ?? "";
-  sessionStorage.removeItem(farewell);
+  const reason = tabStorage.get(farewell) ?? "";
+  tabStorage.set(farewell, null);
   return reason;
 }
 

@@ -2,7 +2,7 @@
 import { $, el } from "./dom.js";
 import { Call } from "./fjord.js";
 import { short } from "./format.js";
-import { endCall, noCamera, startDevices, startTestPicture } from "./media.js";
+import { noCamera, startDevices, startTestPicture } from "./media.js";
 import { invite } from "./rooms.js";
 import { request } from "./session.js";
 import { action, guarded, say } from "./view.js";
@@ -20,8 +20,9 @@ async function enter(room) {
   let label = "a peer";
   const call = new Call({ adaptive: false }); // it is traffic to look at in the other parts of the page
   call.camera.constraints = { video: { width: 640, height: 360 } };
-  const testPicture = $("source").value === "camera" ? await startDevices(call) : startTestPicture(call, () => label);
-  const end = () => endCall(call, testPicture);
+  if ($("source").value === "camera") await startDevices(call);
+  else startTestPicture(call, () => label);
+  const end = () => call.removeAllListeners().leave();
   try {
     const added = await request("POST", `${room.path}/peer`, { type: "webrtc" });
     label = `peer ${short(added.peer.id)}`;

@@ -1,0 +1,87 @@
+// @ts-check
+// The buttons of a call.
+import { drawDeviceButtons, isOn, turn } from "./devices.js";
+import { copy } from "./dom.js";
+import { byId, setButton } from "./elements.js";
+import { explain } from "./errors.js";
+import { guestLink, info, record } from "./invitation.js";
+import { attempt, hasComponent, showHint } from "./notices.js";
+import { openPicker } from "./picker.js";
+import { call, self, setHand } from "./session.js";
+
+/** @typedef {import("./fjord.js").Device} Device */
+
+/** @type {Set<Device>} */
+const mutedByHost = new Set();
+const allowedAgain = { microphone: "unmute", camera: "start your video", screen: "share your screen" };
+
+/** The host can only allow a device again. Making it live stays this participant's decision. */
+function followHost() {
+  for (const device of [call.microphone, call.camera, call.screen]) {
+    if (device.mutedBy === "server") {
+      mutedByHost.add(device);
+      // A screen stays published, because the host can only allow a track that exists.
+      if (isOn(device) && device === call.screen) device.setMuted(true);
+      else if (isOn(device)) void turn(device, false);
+    } else if (mutedByHost.delete(device) && device.trackId) {
+      if (device === call.screen) device.stop();
+      showHint(`You can ${allowedAgain[device.source]} now.`);
+    }
+  }
+}
+
+/** @param {Device} device */
+async function toggle(device) {
+  if (device.mutedBy === "server") showHint(`The host has turned off your ${device.source}. Raise your hand to ask for it.`);
+  else await turn(device, !isOn(device));
+}
+
+async function toggleScreen() {
+  if (call.screen.stream) return call.screen.stop();
+  call.screen.setMuted(false);
+  // The user has closed the browser's dialog, which is not a failure.
+  await call.screen.start().catch((error) => (error.code === "device-denied" && !/system/i.test(error.cause?.message) ? undefined : Promise.reject(error)));
+}
+
+async function toggleRecording() {
+  const starts = !hasComponent("recording");
+  await record(starts);
+  if (!starts) showHint("The recording has stopped. The operator of this server has the files.");
+}
+
+async function copyLink() {
+  await copy(guestLink(), byId("call"));
+  showHint(`The link is copied. Anyone who opens it joins this call${info.host ? " as a guest" : ""}.`);
+}
+
+export function drawControls() {
+  followHost();
+  drawDeviceButtons(byId("microphone"), byId("camera"));
+  const [sharing, raised, recording] = [Boolean(call.screen.stream), Boolean(self.hand), hasComponent("recording")];
+  setButton(byId("screen"), "screen", sharing ? "Stop sharing" : "Share screen", sharing);
+  setButton(byId("hand"), "hand", raised ? "Lower hand" : "Raise hand", raised);
+  setButton(byId("record"), "record", recording ? "Stop recording" : "Record", recording);
+  byId("record").hidden = !info.recordable;
+}
+
+export function startControls() {
+  const actions = {
+    microphone: () => toggle(call.microphone),
+    camera: () => toggle(call.camera),
+    screen: toggleScreen,
+    hand: () => setHand(!self.hand),
+    record: toggleRecording,
+    copy: copyLink,
+    "show-settings": openPicker,
+    leave: call.leave,
+  };
+  for (const [id, action] of Object.entries(actions)) byId(id).onclick = () => attempt(action);
+  setButton(byId("copy"), "link", "Copy link");
+  setButton(byId("show-settings"), "settings", "Devices");
+  setButton(byId("leave"), "leave", "Leave");
+  byId("screen").hidden = !navigator.mediaDevices?.getDisplayMedia; // phones have none
+  // The server may refuse a track after the join, and a device may fail while it runs.
+  for (const device of [call.microphone, call.camera]) {
+    device.on("changed", () => device.error && !device.stream && call.state.status === "connected" && showHint(explain(device.error)));
+  }
+}

@@ -1,0 +1,84 @@
+// @ts-check
+// Turns the camera and the microphone on and off, and remembers the choices.
+import { setButton } from "./elements.js";
+import { testPattern, testTone } from "./media.js";
+import { call, self } from "./session.js";
+import { browserStorage } from "./storage.js";
+
+/** @typedef {import("./fjord.js").Device} Device */
+
+/** The id that stands for the test pattern or the test tone. */
+export const TEST = "test";
+
+/** @type {WeakSet<MediaStream>} */
+const generated = new WeakSet();
+
+/** @param {Device} device */
+export const sendsTest = ({ stream }) => Boolean(stream && generated.has(stream));
+
+/** @param {Device} device */
+export const isOn = (device) => Boolean(device.stream || device.starting) && !device.muted;
+
+/** @param {Device} device */
+export const chosenId = (device) => browserStorage.get(`call ${device.source} id`) ?? "";
+
+/** @param {Device} device */
+async function open(device) {
+  const id = chosenId(device);
+  if (sendsTest(device) || id === TEST) device.stop();
+  if (id !== TEST) {
+    // The device of the last visit may be unplugged.
+    return device.start(id || undefined).catch((error) => (id && error === device.error && error.code === "device-missing" ? device.start() : Promise.reject(error)));
+  }
+  const stream = device === call.camera ? testPattern(() => self.name) : testTone();
+  generated.add(stream);
+  device.use(stream);
+}
+
+/**
+ * A muted microphone stays open, so that unmuting is instant. A camera's light goes out.
+ * @param {Device} device
+ * @param {boolean} on
+ */
+export async function turn(device, on) {
+  browserStorage.set(`call ${device.source} off`, on ? null : "yes");
+  if (device === call.microphone) device.setMuted(!on);
+  else if (!on) device.stop();
+  if (on && !device.stream) await open(device);
+}
+
+/**
+ * Changes to another device. One that is off stays off, unless `start` is set.
+ * @param {Device} device
+ * @param {string} id
+ * @param {boolean} start
+ */
+export async function choose(device, id, start) {
+  const [key, before] = [`call ${device.source} id`, chosenId(device)];
+  browserStorage.set(key, id);
+  try {
+    if (device.stream) await open(device);
+    else if (start) await turn(device, true);
+  } catch (error) {
+    browserStorage.set(key, before);
+    throw error;
+  }
+}
+
+/** Starts what was on at the last visit. A failure is in the device's `error`. */
+export function restoreDevices() {
+  for (const device of [call.camera, call.microphone]) {
+    if (!browserStorage.get(`call ${device.source} off`)) turn(device, true).catch(() => {});
+  }
+}
+
+/**
+ * @param {HTMLElement} microphone
+ * @param {HTMLElement} camera
+ */
+export function drawDeviceButtons(microphone, camera) {
+  if (isOn(call.microphone)) setButton(microphone, "microphone", "Mute");
+  else setButton(microphone, "microphoneOff", "Unmute", true);
+  if (isOn(call.camera)) setButton(camera, "camera", "Stop video");
+  else setButton(camera, "cameraOff", "Start video", true);
+}

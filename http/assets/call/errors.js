@@ -1,0 +1,37 @@
+// @ts-check
+// Errors in words for a guest. The console gets the technical cause, for the operator.
+import { FjordError } from "./fjord.js";
+
+const unreachable = "The call cannot be reached. Check your internet connection, or tell your host.";
+const noMedia = "Audio and video cannot get through. Try another network, or tell your host.";
+
+/** @type {Partial<Record<import("./fjord.js").ErrorCode, string>>} The others suit a guest as they are. */
+const texts = {
+  "no-https": "Your browser allows a camera and a microphone only on secure (HTTPS) pages. You can still watch and listen.",
+  "bad-url": unreachable,
+  unreachable,
+  "blocked-by-csp": unreachable,
+  "bad-token": "You could not join. Try again, or ask for a new link.",
+  refused: "You could not join. Try again, or ask for a new link.",
+  "already-connected": "You are in this call in another tab.",
+  "media-blocked": noMedia,
+  "media-address": noMedia,
+  "track-refused": "Your browser cannot send video in the format of this call. Try another browser.",
+  "not-connected": "You are not connected. Try again in a moment.",
+  "message-too-large": "This message is too long.",
+  "too-many-messages": "You are sending messages too fast.",
+};
+
+const logged = new WeakSet();
+
+/** @param {unknown} error */
+export function explain(error) {
+  if (!(error instanceof Error)) return String(error);
+  const { silent, status = 0 } = /** @type {{silent?: boolean, status?: number}} */ (error);
+  let text = error.message;
+  if (error instanceof FjordError) text = texts[error.code] ?? String(error);
+  else if (silent || status === 500 || /^Status \d+$/.test(text)) text = unreachable;
+  if (!String(error).includes(text) && !logged.has(error)) console.warn(`Fjord: ${error}`);
+  logged.add(error);
+  return text;
+}

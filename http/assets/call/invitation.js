@@ -1,0 +1,75 @@
+// @ts-check
+// The invitation in this page's link, and the requests that it authorizes.
+import { ask, here } from "./api.js";
+import { tabStorage } from "./storage.js";
+
+/**
+ * @typedef {object} Info The response to POST /call/info.
+ * @property {string} room
+ * @property {boolean} [host]
+ * @property {boolean} [recordable]
+ * @property {boolean} [recording]
+ * @property {boolean} [streaming]
+ * @property {string} [guestInvitation]
+ */
+
+// Mail and chat programs add punctuation and spaces to the end of a link.
+const linked = /^#(?:%20|%3C)*([\w-]*)/.exec(location.hash)?.[1] ?? "";
+const invitation = tabStorage.get(`call host ${linked}`) ?? linked;
+
+const [peerKey, roomKey] = [`call ${invitation}`, `call room ${invitation}`];
+
+export const invited = Boolean(invitation);
+
+/** @type {Info} */
+export let info = { room: "" };
+
+/** @param {string} path */
+const request = (path) => ask("", "POST", `/call/${path}`, { invitation });
+
+export const guestLink = () => new URL(`#${info.guestInvitation ?? linked}`, location.href).href;
+
+export async function loadInfo() {
+  info = await request("info");
+  tabStorage.set(roomKey, info.room);
+  if (!info.guestInvitation || location.href === guestLink()) return;
+  // Hosts copy the address bar and share their screens, so it shows the guests' link.
+  tabStorage.set(`call host ${info.guestInvitation}`, invitation);
+  history.replaceState(null, "", guestLink());
+}
+
+/**
+ * A participant who reloads after the invitation has expired still has a valid peer token.
+ * @param {{status?: number}} error of loadInfo
+ */
+export function resumeExpired(error) {
+  if (error.status !== 410 || !tabStorage.get(peerKey)) throw error;
+  info = { room: tabStorage.get(roomKey) ?? "" };
+}
+
+/** A room's id is its name, unless the server has generated it. */
+export const roomName = () => (/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/.test(info.room) ? `Room ${info.room.slice(0, 8)}` : info.room);
+
+/** This tab keeps its peer across reloads. The node's own address is tried first, then this page's. */
+export async function credentials() {
+  /** @type {{token: string, peer_websocket_url: string}} */
+  const peer = JSON.parse(tabStorage.get(peerKey) ?? "null") ?? (await request("join"));
+  tabStorage.set(peerKey, JSON.stringify(peer));
+  return { token: peer.token, url: [peer.peer_websocket_url, here("/")] };
+}
+
+export const forgetPeer = () => tabStorage.set(peerKey, null);
+
+/** @param {string} peerId */
+export const removePeer = (peerId) => request(`peer/${encodeURIComponent(peerId)}/remove`);
+
+/**
+ * @param {string} peerId
+ * @param {string} trackId
+ * @param {boolean} muted
+ */
+export const muteTrack = (peerId, trackId, muted) =>
+  request(`peer/${encodeURIComponent(peerId)}/track/${encodeURIComponent(trackId)}/${muted ? "mute" : "unmute"}`);
+
+/** @param {boolean} on */
+export const record = (on) => request(`recording/${on ? "start" : "stop"}`);

@@ -1,0 +1,81 @@
+// @ts-check
+// The screen before a call: name, preview and the ways to join.
+import { drawDeviceButtons, isOn, restoreDevices, sendsTest, turn } from "./devices.js";
+import { byId, find, setText } from "./elements.js";
+import { explain } from "./errors.js";
+import { info, loadInfo, roomName } from "./invitation.js";
+import { call, join, self } from "./session.js";
+import { browserStorage } from "./storage.js";
+
+const INFO_PERIOD_MS = 3000;
+
+const name = find("name", HTMLInputElement);
+const preview = find("preview", HTMLVideoElement);
+const buttons = { enter: find("enter", HTMLButtonElement), listen: find("listen", HTMLButtonElement) };
+let over = false; // the room has ended, or the invitation has expired
+
+export function drawLobby() {
+  drawDeviceButtons(byId("lobby-microphone"), byId("lobby-camera"));
+  preview.hidden = !call.camera.stream;
+  preview.classList.toggle("mirrored", !sendsTest(call.camera));
+  byId("preview-off").hidden = !preview.hidden;
+  setText(byId("preview-off"), call.camera.starting ? "Starting your camera…" : "Your video is off");
+  setText(byId("lobby-room"), roomName() + (info.host ? " · You are a host" : ""));
+  const uses = [info.recording && "recorded", info.streaming && "streamed"].filter(Boolean).join(" and ");
+  byId("lobby-notice").hidden = !uses;
+  setText(byId("lobby-notice"), `This call is being ${uses}.`);
+}
+
+/**
+ * @param {string} text
+ * @param {boolean} bad
+ */
+export function setLobbyMessage(text, bad) {
+  Object.assign(byId("trouble"), { textContent: text, className: bad ? "bad" : "" });
+}
+
+/** A recording may start while a visitor waits here. A join reports failures. */
+export async function refreshLobby() {
+  if (over || byId("lobby").hidden || document.hidden) return;
+  await loadInfo().then(drawLobby, ({ status }) => (over = status === 404 || status === 410));
+}
+
+/** @param {boolean} waiting */
+function setWaiting(waiting) {
+  buttons.enter.disabled = buttons.listen.disabled = waiting;
+  buttons.enter.textContent = waiting ? "Connecting…" : "Join";
+}
+
+/** @param {() => void} joined */
+export function startLobby(joined) {
+  const readName = () => (self.name = name.value.trim() || "Guest");
+  const enter = async (/** @type {boolean} */ onlyListen) => {
+    browserStorage.set("call name", name.value);
+    if (onlyListen) for (const device of [call.camera, call.microphone]) device.stop();
+    void call.startAudio(); // iOS allows audio only from a tap
+    setLobbyMessage("", false);
+    setWaiting(true);
+    try {
+      await join(readName());
+      joined();
+    } catch (error) {
+      setLobbyMessage(explain(error), true);
+    }
+    setWaiting(false);
+    if (!byId("lobby").hidden) buttons.enter.focus();
+  };
+  name.value = browserStorage.get("call name") ?? "";
+  name.oninput = readName;
+  readName();
+  byId("join").onsubmit = (event) => {
+    event.preventDefault();
+    void enter(false);
+  };
+  buttons.listen.onclick = () => enter(true);
+  for (const device of [call.microphone, call.camera]) {
+    byId(`lobby-${device.source}`).onclick = () => turn(device, !isOn(device)).catch(() => {}); // the picker shows `error`
+  }
+  call.attach(call.camera, preview);
+  restoreDevices();
+  setInterval(refreshLobby, INFO_PERIOD_MS);
+}

@@ -1,0 +1,78 @@
+// @ts-check
+// The status line, the recording notice, and announcements for screen readers.
+import { byId, setText } from "./elements.js";
+import { explain } from "./errors.js";
+import { call } from "./session.js";
+
+const HINT_MS = 6000;
+const hostActions = { microphone: "muted you", camera: "stopped your video", screen: "hidden your screen" };
+
+let hint = "";
+/** @type {number | undefined} */
+let hintTimer;
+let alone = false;
+/** @type {Map<string, import("./attendees.js").Attendee>} */
+let before = new Map();
+
+/** What the host or the system has decided about this participant, if anything. */
+function restriction() {
+  if (!call.permissions.subscribe) return "The host does not let you see and hear the others.";
+  for (const device of [call.microphone, call.camera, call.screen]) {
+    if (device.mutedBy === "server") return `The host has ${hostActions[device.source]}.`;
+    if (!device.permitted && device !== call.screen) return `The host does not let you use your ${device.source}.`;
+    if (device.interrupted) return `Your system has paused your ${device.source}.`;
+  }
+  return "";
+}
+
+function drawStatus() {
+  const { status, error } = call.state;
+  const trouble = status !== "reconnecting" ? "" : error ? explain(error) : "Connection lost. Reconnecting…";
+  setText(byId("status"), trouble || hint || restriction() || (alone ? "You are alone here. Copy the link to invite others." : ""));
+  byId("status").className = trouble ? "bad" : "";
+}
+
+/**
+ * Shows a text for a few seconds.
+ * @param {string} text
+ */
+export function showHint(text) {
+  hint = text;
+  clearTimeout(hintTimer);
+  if (text) hintTimer = setTimeout(showHint, HINT_MS + 40 * Math.min(text.length, 250), "");
+  drawStatus();
+}
+
+/**
+ * Runs what a button does, and shows why it failed.
+ * @param {() => unknown} action
+ */
+export async function attempt(action) {
+  showHint("");
+  try {
+    await action();
+  } catch (error) {
+    showHint(explain(error));
+  }
+}
+
+/** @param {string} type */
+export const hasComponent = (type) => Object.values(call.getRemoteComponents()).some((component) => component.type === type);
+
+/** @param {import("./attendees.js").Attendee[]} attendees */
+export function drawNotices(attendees) {
+  const now = new Map(attendees.filter(({ own }) => !own).map((attendee) => [attendee.id, attendee]));
+  const news = [...before.values()].filter(({ id }) => !now.has(id)).map(({ name }) => `${name} has left.`);
+  for (const { id, name, hand } of now.values()) {
+    if (!before.has(id)) news.push(`${name} is here.`);
+    else if (hand && !before.get(id)?.hand) showHint(`${name} has raised a hand.`);
+  }
+  before = now;
+  alone = !now.size;
+  if (news.length) byId("news").textContent = news.join(" ");
+  const uses = [hasComponent("recording") && "recorded", hasComponent("hls") && "streamed"].filter(Boolean).join(" and ");
+  // Full screen would hide a new notice.
+  if (uses && !byId("recorded").textContent?.endsWith(uses) && document.fullscreenElement) void document.exitFullscreen();
+  setText(byId("recorded"), uses && `This call is being ${uses}`);
+  drawStatus();
+}

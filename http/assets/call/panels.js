@@ -1,0 +1,35 @@
+// @ts-check
+// Opens and closes the side panels, one at a time.
+import { byId } from "./elements.js";
+
+/** @typedef {"participants" | "chat"} Panel */
+
+/** @type {Panel[]} */
+const panels = ["participants", "chat"];
+
+/** @param {Panel} [open] */
+export function openPanel(open) {
+  for (const name of panels) {
+    byId(name).hidden = name !== open;
+    byId(`show-${name}`).ariaExpanded = String(name === open);
+  }
+}
+
+/** @param {() => void} changed */
+export function startPanels(changed) {
+  for (const name of panels) {
+    const [panel, button] = [byId(name), byId(`show-${name}`)];
+    button.onclick = () => {
+      openPanel(panel.hidden ? name : undefined);
+      changed();
+      const input = panel.querySelector("form:not([hidden]) input");
+      if (!panel.hidden) (input instanceof HTMLElement ? input : byId(`${name}-title`)).focus();
+    };
+    panel.onkeydown = ({ key, isComposing }) => {
+      if (key !== "Escape" || isComposing) return;
+      openPanel();
+      button.focus();
+    };
+  }
+  openPanel();
+}

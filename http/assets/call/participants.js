@@ -1,0 +1,85 @@
+// @ts-check
+// The list of participants, with a host's buttons.
+import { arrange, byId, find, make, setButton, setSymbol, setText } from "./elements.js";
+import { info, muteTrack, removePeer } from "./invitation.js";
+import { attempt } from "./notices.js";
+import { isLive } from "./attendees.js";
+
+/** @typedef {import("./attendees.js").Attendee} Attendee */
+
+const dialog = find("confirm", HTMLDialogElement);
+
+/** @param {Attendee} attendee */
+function confirmRemoval({ id, name }) {
+  byId("confirm-question").replaceChildren("Remove ", make("bdi", {}, name), " from the call?");
+  dialog.returnValue = "";
+  dialog.onclose = () => {
+    if (dialog.returnValue !== "remove") return;
+    byId("participants-title").focus(); // the row is about to go
+    void attempt(() => removePeer(id));
+  };
+  dialog.showModal();
+}
+
+/**
+ * The host's button for some of an attendee's tracks. It mutes them, or undoes that.
+ * @param {HTMLButtonElement} button
+ * @param {Attendee} attendee
+ * @param {import("./attendees.js").Track[]} tracks
+ * @param {Record<"mute" | "allow", [import("./elements.js").Icon, string]>} looks
+ */
+function drawMuteButton(button, { id, own, component }, tracks, { mute, allow }) {
+  const live = own ? [] : tracks.filter(isLive);
+  const mutes = live.length > 0;
+  const affected = mutes ? live : tracks.filter(({ mutedBy }) => mutedBy === "server");
+  button.hidden = !info.host || component || !affected.length;
+  setSymbol(button, ...(mutes ? mute : allow), !mutes);
+  button.onclick = () => attempt(() => Promise.all(affected.map(({ trackId }) => muteTrack(id, trackId, mutes))));
+}
+
+function makeRow() {
+  const symbol = (/** @type {string} */ className) => make("span", { role: "img", className });
+  const button = () => make("button", { type: "button" });
+  const [name, hand, muted] = [make("bdi"), symbol("hand"), symbol("muted")];
+  const [you, audio, video, screen, remove] = [make("span", { className: "dim" }, " (you)"), button(), button(), button(), button()];
+  setSymbol(hand, "hand", "hand raised");
+  setSymbol(muted, "microphoneOff", "muted");
+  return {
+    item: make("li", {}, make("span", { className: "name" }, name, you), hand, muted, screen, audio, video, remove),
+    /** @param {Attendee} attendee */
+    draw(attendee) {
+      setText(name, attendee.name);
+      const who = attendee.name;
+      const shared = attendee.tracks.filter((track) => track === attendee.screen || track === attendee.screenAudio);
+      const others = (/** @type {string} */ kind) => attendee.tracks.filter((track) => track.kind === kind && !shared.includes(track));
+      drawMuteButton(audio, attendee, others("audio"), { mute: ["microphone", `Mute ${who}`], allow: ["microphoneOff", `Let ${who} unmute`] });
+      drawMuteButton(video, attendee, others("video"), { mute: ["camera", `Stop video of ${who}`], allow: ["cameraOff", `Let ${who} start video`] });
+      drawMuteButton(screen, attendee, shared, { mute: ["screen", `Hide screen of ${who}`], allow: ["screen", `Let ${who} share a screen`] });
+      setSymbol(remove, "remove", `Remove ${attendee.name}`);
+      remove.onclick = () => confirmRemoval(attendee);
+      remove.hidden = !info.host || attendee.own || attendee.component;
+      you.hidden = !attendee.own;
+      hand.hidden = !attendee.hand;
+      muted.hidden = !attendee.muted || attendee.component || !audio.hidden;
+    },
+  };
+}
+
+/** @type {Map<string, ReturnType<typeof makeRow>>} */
+let rows = new Map();
+
+/**
+ * Raised hands come first, in the order in which they were raised.
+ * @param {Attendee[]} attendees
+ */
+export function drawParticipants(attendees) {
+  const rank = (/** @type {Attendee} */ { hand }) => hand || Number.MAX_VALUE;
+  const sorted = [...attendees].sort((a, b) => rank(a) - rank(b));
+  rows = new Map(sorted.map(({ id }) => [id, rows.get(id) ?? makeRow()]));
+  for (const attendee of sorted) rows.get(attendee.id)?.draw(attendee);
+  arrange(byId("participant-list"), [...rows.values()].map(({ item }) => item));
+  const button = byId("show-participants");
+  setButton(button, "people", "Participants");
+  button.ariaLabel = "Participants";
+  button.dataset.count = button.ariaDescription = String(attendees.length);
+}

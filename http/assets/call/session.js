@@ -1,0 +1,45 @@
+// @ts-check
+// The page's one Call, and what this participant publishes about itself.
+import { Call } from "./fjord.js";
+import { credentials, forgetPeer } from "./invitation.js";
+
+/** @type {unknown} Why the server has issued no new token. */
+let refusal;
+
+/** Replaces a token that has expired, or that another tab uses. */
+async function renewToken() {
+  forgetPeer();
+  try {
+    return await credentials();
+  } catch (error) {
+    const { status = 500 } = /** @type {{status?: number}} */ (error);
+    if (status >= 500 && call.state.status !== "connecting") throw error; // the client asks again later
+    refusal = error;
+    return null;
+  }
+}
+
+/** @type {Call<unknown, unknown>} Other peers choose their metadata, so nothing is known of it. */
+export const call = new Call({ reconnect: { renewToken } });
+
+/** @type {{name: string, hand?: number}} `hand` is the time at which it was raised. */
+export const self = { name: "" };
+
+/** @param {string} name */
+export async function join(name) {
+  refusal = undefined;
+  Object.assign(self, { name, hand: undefined });
+  const { url, token } = await credentials();
+  await call.join(url, token, { ...self }, { keepDevices: true }).catch((error) => Promise.reject(refusal ?? error));
+}
+
+/** Why the call has ended; undefined if this participant has left. */
+export const endReason = () => refusal ?? call.state.error;
+
+/** @param {boolean} raised */
+export function setHand(raised) {
+  self.hand = raised ? Date.now() : undefined;
+  call.updatePeerMetadata({ ...self });
+}
+
+call.on("disconnected", () => call.state.error && forgetPeer());

@@ -1,0 +1,124 @@
+// @ts-check
+// Arranges the tiles as a grid, or as one main video beside the others.
+import { sendsTest } from "./devices.js";
+import { arrange, byId, setButton } from "./elements.js";
+import { isLive } from "./attendees.js";
+import { call } from "./session.js";
+import { Tile } from "./tiles.js";
+
+/** @typedef {import("./tiles.js").View} View */
+
+const GAP = 8; // pixels, as in stage.css
+const MIN_WIDTH = 112; // below it, the grid scrolls
+
+const [stage, focus, others, layoutButton] = [byId("stage"), byId("focus"), byId("people"), byId("layout")];
+/** @type {Map<string, Tile>} */
+const tiles = new Map();
+/** @type {View[]} */
+let views = [];
+/** @type {Set<string>} The screens that were pinned when they appeared. They return after each outage. */
+const knownScreens = new Set();
+/** @type {"grid" | "speaker" | undefined} Until the user chooses, two participants get the speaker layout. */
+let layout;
+let pinned = "";
+let lastSpeaker = "";
+
+/**
+ * @param {import("./attendees.js").Attendee} attendee
+ * @returns {View[]}
+ */
+function viewsOf(attendee) {
+  const { id, own, camera, screen } = attendee;
+  const further = attendee.tracks.filter((track) => track.kind === "video" && track !== camera && isLive(track));
+  return [
+    { key: id, name: own ? "You" : attendee.name, attendee, video: isLive(camera) ? camera : undefined, mirrored: own && !sendsTest(call.camera) },
+    ...further.map((video) => {
+      const name = video !== screen ? attendee.name : own ? "Your screen" : `${attendee.name}’s screen`;
+      return { key: `${id} ${video.trackId}`, name, attendee, video, extra: true };
+    }),
+  ];
+}
+
+const showsSpeaker = () => (layout ? layout === "speaker" : views.length === 2);
+
+/** The view that is shown large, if any. */
+function mainView() {
+  const remote = views.filter(({ attendee, extra }) => !attendee.own && !extra);
+  const last = remote.find(({ key }) => key === lastSpeaker);
+  // The speaker changes only once the last one is silent.
+  const speaker = last?.attendee.speaking ? last : (remote.find(({ attendee }) => attendee.speaking) ?? last ?? remote[0]);
+  lastSpeaker = speaker?.key ?? "";
+  return views.find(({ key }) => key === pinned) ?? (showsSpeaker() ? speaker : undefined);
+}
+
+/** @param {string} key */
+function togglePin(key) {
+  pinned = pinned === key ? "" : key;
+  draw();
+}
+
+function draw() {
+  const focused = document.activeElement;
+  for (const [key, tile] of tiles) {
+    if (views.some((view) => view.key === key)) continue;
+    tile.remove();
+    tiles.delete(key);
+  }
+  const screens = views.filter(({ attendee, video }) => !attendee.own && video && video === attendee.screen).map(({ key }) => key);
+  pinned = screens.find((key) => !knownScreens.has(key)) ?? pinned;
+  for (const key of screens) knownScreens.add(key);
+  // A screen that has ended gives the stage to one that is still shared.
+  if (pinned && !views.some(({ key }) => key === pinned)) pinned = screens[0] ?? pinned;
+  const items = new Map(
+    views.map((view) => {
+      const tile = tiles.get(view.key) ?? new Tile(() => togglePin(view.key));
+      tiles.set(view.key, tile);
+      return [view, tile];
+    }),
+  );
+  for (const [view, tile] of items) tile.draw(view, view.key === pinned);
+  if (mainView()) setButton(layoutButton, "grid", "Grid view");
+  else setButton(layoutButton, "speaker", "Speaker view");
+  layoutButton.hidden = views.length < 2;
+  if (document.fullscreenElement) return; // moving a tile would end its full screen
+
+  const main = mainView();
+  const itemsWhere = (/** @type {boolean} */ isMain) => [...items].flatMap(([view, { item }]) => ((view === main) === isMain ? [item] : []));
+  stage.dataset.layout = !main ? "grid" : views.length === 2 ? "pair" : "focus";
+  arrange(focus, itemsWhere(true));
+  arrange(others, itemsWhere(false));
+  if (focused instanceof HTMLElement && focused !== document.activeElement) focused.focus();
+  fitGrid();
+}
+
+/** Gives grid tiles the size at which a 4:3 video in them is largest. */
+function fitGrid() {
+  const count = others.children.length;
+  const { clientWidth, clientHeight } = stage;
+  const tallest = clientHeight > clientWidth ? 4 / 3 : 3 / 4; // height for a width of 1
+  let best = { width: MIN_WIDTH, height: MIN_WIDTH * 0.75, video: MIN_WIDTH };
+  for (let columns = 1; columns <= count; columns++) {
+    const rows = Math.ceil(count / columns);
+    const cellHeight = (clientHeight - GAP * (rows - 1)) / rows;
+    const width = Math.min((clientWidth - GAP * (columns - 1)) / columns, (cellHeight * 16) / 9);
+    const height = Math.min(cellHeight, width * tallest);
+    const video = Math.min(width, (height * 4) / 3);
+    if (video > best.video) best = { width, height, video };
+  }
+  others.style.setProperty("--width", `${Math.floor(best.width)}px`);
+  others.style.setProperty("--height", `${Math.floor(best.height)}px`);
+}
+
+/** @param {import("./attendees.js").Attendee[]} attendees */
+export function drawStage(attendees) {
+  views = attendees.flatMap(viewsOf);
+  draw();
+}
+
+layoutButton.onclick = () => {
+  layout = mainView() ? "grid" : "speaker";
+  pinned = "";
+  draw();
+};
+document.addEventListener("fullscreenchange", draw);
+new ResizeObserver(fitGrid).observe(stage);
