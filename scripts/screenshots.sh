@@ -10,7 +10,7 @@ tags=nomsgpack,e2e
 suite=$(go list -tags $tags ./... | grep '/browser$')
 
 make build
-FJORD_BIN=$PWD/bin/fjord FJORD_SHOTS=$shots go test -count=1 -tags $tags -run '^(TestDemoCall|TestDashboard)$/chromium' "$suite"
+FJORD_BIN=$PWD/bin/fjord FJORD_SHOTS=$shots go test -count=1 -tags $tags -run '^(TestCallLayouts|TestDashboard)$/chromium' "$suite"
 mkdir -p docs/images
-cp "$shots/demo-call.png" docs/images/call.png
+cp "$shots/call-6-desktop.png" docs/images/call.png
 cp "$shots/wide-light.png" docs/images/dashboard.png

@@ -84,9 +84,10 @@ func modules(t *testing.T) string {
 // this folder.
 func startBridge(t *testing.T, browser, script string, host *testkit.Host) *bridge {
 	t.Helper()
-	testkit.NeedTools(t, "node", programs[browser])
+	name := programs[strings.TrimPrefix(browser, "stock ")]
+	testkit.NeedTools(t, "node", name)
 	folder := modules(t)
-	program, err := exec.LookPath(programs[browser])
+	program, err := exec.LookPath(name)
 	if err != nil {
 		t.Fatal(err)
 	}

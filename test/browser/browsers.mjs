@@ -1,5 +1,6 @@
 // Starts the browser that $FJORD_BROWSER names, chromium or firefox, with fake
-// devices and no questions asked. $FJORD_BROWSER_PROGRAM is its program,
+// devices and no permission prompts, or with "stock " before the name as a user
+// has it. $FJORD_BROWSER_PROGRAM is its program,
 // $FJORD_BROWSER_MODULES the folder with node_modules.
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -10,7 +11,16 @@ export const require = createRequire(join(modules, "package.json"));
 
 const plainHost = "plain.test"; // of pages without the rights of HTTPS and localhost
 
-export const launch = () => (process.env.FJORD_BROWSER === "firefox" ? stockFirefox() : chromium());
+export const launch = () => ({
+  chromium: () => chromium(chromiumArguments),
+  firefox: () => firefoxWith(firefoxPreferences),
+  "stock chromium": () => chromium([]),
+  "stock firefox": () => firefoxWith({}),
+})[process.env.FJORD_BROWSER]();
+
+// The timeout is in ms; a busy machine takes its time.
+const chromium = (args) => require("playwright-core").chromium.launch({ executablePath: process.env.FJORD_BROWSER_PROGRAM, timeout: 110_000, args });
+const firefoxWith = (preferences) => firefox.launch(require("ws"), process.env.FJORD_BROWSER_PROGRAM, preferences);
 
 // Each of these starts processes or loads pages of Chromium's own, at a cost in CPU time.
 const unusedFeatures = [
@@ -18,18 +28,15 @@ const unusedFeatures = [
   "MediaRouter", "GlobalMediaControls", "OptimizationHints", "Translate", "LensOverlay",
 ];
 
-const chromium = () => require("playwright-core").chromium.launch({
-  executablePath: process.env.FJORD_BROWSER_PROGRAM, timeout: 110_000, // ms; a busy machine takes its time
-  args: [
-    "--use-fake-device-for-media-stream", "--use-fake-ui-for-media-stream", "--mute-audio",
-    "--autoplay-policy=no-user-gesture-required", "--disable-gpu", "--disable-dev-shm-usage",
-    `--disable-features=LocalNetworkAccessChecks,WebRtcHideLocalIpsWithMdns,${unusedFeatures}`,
-    "--ignore-certificate-errors", // of TURN over TLS
-    `--host-resolver-rules=MAP ${plainHost} 127.0.0.1`,
-  ],
-});
+const chromiumArguments = [
+  "--use-fake-device-for-media-stream", "--use-fake-ui-for-media-stream", "--mute-audio",
+  "--autoplay-policy=no-user-gesture-required", "--disable-gpu", "--disable-dev-shm-usage",
+  `--disable-features=LocalNetworkAccessChecks,WebRtcHideLocalIpsWithMdns,${unusedFeatures}`,
+  "--ignore-certificate-errors", // of TURN over TLS
+  `--host-resolver-rules=MAP ${plainHost} 127.0.0.1`,
+];
 
-const stockFirefox = () => firefox.launch(require("ws"), process.env.FJORD_BROWSER_PROGRAM, {
+const firefoxPreferences = {
   "media.navigator.streams.fake": true, "media.navigator.permission.disabled": true, "media.autoplay.default": 0,
   "media.navigator.video.default_fps": 10, // pages cannot choose the fake camera's rate
   "media.peerconnection.ice.loopback": true, "media.peerconnection.ice.obfuscate_host_addresses": false,
@@ -39,4 +46,4 @@ const stockFirefox = () => firefox.launch(require("ws"), process.env.FJORD_BROWS
   // These only save CPU: Firefox renders in software here, and starts processes ahead of need.
   "layout.frame_rate": 10, "ui.prefersReducedMotion": 1, "dom.ipc.processPrelaunch.enabled": false,
   "browser.newtab.preload": false, "accessibility.force_disabled": 1,
-});
+};

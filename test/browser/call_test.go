@@ -4,7 +4,6 @@ package browser
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,100 +12,6 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 )
-
-// visitor is a page that has opened a link to a call.
-type visitor struct {
-	*dashboard
-	name string
-}
-
-// visit opens a link in a browser of its own kind of memory: another person's.
-func (d *dashboard) visit(name, url string, width, height int) *visitor {
-	d.t.Helper()
-	return &visitor{d.bridge.openURL(d.t, url, width, height), name}
-}
-
-// join enters the call, and sees its own picture there.
-func (v *visitor) join(source string) {
-	v.t.Helper()
-	v.enter(source)
-	v.says("#people", "You")
-}
-
-// enter asks for it from the lobby, with the camera or the test picture.
-func (v *visitor) enter(source string) {
-	v.t.Helper()
-	v.do("fill", map[string]any{"selector": "#name", "text": v.name}, nil)
-	v.do("evaluate", map[string]any{"code": `document.querySelector("[value=` + source + `]").click()`}, nil)
-	v.until("the preview shows something", `document.querySelector("#preview").srcObject?.active === true`)
-	v.do("evaluate", map[string]any{"code": `(() => {
-		if (globalThis.connections) return;
-		globalThis.connections = [];
-		globalThis.RTCPeerConnection = class extends RTCPeerConnection {
-			constructor(options) { super(options); connections.push(this); }
-		};
-	})()`}, nil)
-	v.click("Join")
-}
-
-// until waits for a condition in the page.
-func (v *visitor) until(what, code string) {
-	v.t.Helper()
-	testkit.Within(v.t, dashLimit, v.name+": "+what, paced(func() bool {
-		var ok bool
-		v.do("evaluate", map[string]any{"code": code}, &ok)
-		return ok
-	}))
-}
-
-// tile is the page's code for the tile that shows a name.
-func tile(name string) string {
-	return fmt.Sprintf(`[...document.querySelectorAll("#stage li")].find((li) => li.innerText.includes(%q))`, name)
-}
-
-// framesOf is the page's code to count the pictures that a video element has shown.
-// Firefox leaves those of a call out of the standard's count.
-const framesOf = `((video) => video.mozPaintedFrames ?? video.getVideoPlaybackQuality().totalVideoFrames)`
-
-// sees waits until a tile's picture moves.
-func (v *visitor) sees(name string) {
-	v.t.Helper()
-	v.until("the picture of "+name+" moves", `(() => {
-		const video = `+tile(name)+`?.querySelector("video");
-		if (!video || video.hidden) return false;
-		const frames = `+framesOf+`(video);
-		const moved = video.since !== undefined && frames >= video.since + 5;
-		video.since = Math.min(video.since ?? frames, frames);
-		return moved;
-	})()`)
-}
-
-// level measures how loud the sound of a tile is for a while: the root of its mean
-// square, by what the browser says of the track. An AudioContext would be silent in
-// a Firefox without a sound device.
-func (v *visitor) level(name string, d time.Duration) (level float64) {
-	v.t.Helper()
-	v.do("evaluate", map[string]any{"code": fmt.Sprintf(`(async () => {
-		const heard = async () => {
-			const track = %s?.querySelector("audio")?.srcObject?.getTracks()[0]?.id;
-			for (const connection of connections) {
-				for (const report of (await connection.getStats()).values()) {
-					if (report.type === "inbound-rtp" && report.trackIdentifier === track) return report.totalAudioEnergy ?? 0;
-				}
-			}
-			return 0;
-		};
-		const before = await heard();
-		await new Promise((done) => setTimeout(done, %d));
-		return Math.sqrt(Math.max(0, await heard() - before) / %f);
-	})()`, tile(name), d.Milliseconds(), d.Seconds())}, &level)
-	return level
-}
-
-func (v *visitor) hears(name string) {
-	v.t.Helper()
-	testkit.Within(v.t, dashLimit, v.name+" hears "+name, func() bool { return v.level(name, time.Second) > 0.01 })
-}
 
 // callLink makes a room and a link to it.
 func callLink(t *testing.T, n *testkit.Fjord, config, invitation string) (room, url string) {
@@ -193,16 +98,16 @@ func call(t *testing.T, browser string) {
 
 	t.Run("mute", func(*testing.T) {
 		ana.click("Mute")
-		ben.says("#people", "Ana (muted)")
-		testkit.Within(t, dashLimit, "Ana is not heard", func() bool { return ben.level("Ana", 2*time.Second) < 0.001 })
+		ben.until("Ana is shown as muted", tile("Ana")+`?.querySelector(".muted").hidden === false`)
+		testkit.Within(t, dashLimit, "Ana is not heard", func() bool { return ben.level("Ana", levelPeriod) < 0.001 })
 		ana.click("Unmute")
 		ben.hears("Ana")
 	})
 	t.Run("camera", func(*testing.T) {
 		for _, v := range []struct{ who, other *visitor }{{ana, ben}, {ben, ana}} {
-			v.who.click("Camera off")
+			v.who.click("Stop video")
 			v.other.until(v.who.name+" is not seen", tile(v.who.name)+`?.querySelector("video").hidden === true`)
-			v.who.click("Camera on")
+			v.who.click("Start video")
 			v.other.sees(v.who.name)
 		}
 	})
@@ -219,12 +124,12 @@ func call(t *testing.T, browser string) {
 		ben.sees("Ana’s screen")
 		ben.shoot("call-screen-phone", 390, 844, "light")
 		ben.shoot("call-screen-wide", 1280, 800, "dark")
-		ana.do("evaluate", map[string]any{"code": `document.querySelector("#screens video").srcObject.getTracks()[0].onended()`}, nil) // the browser's own button
-		ben.until("the screen is gone", `document.querySelector("#screens").children.length === 0`)
+		ana.do("evaluate", map[string]any{"code": tile("Your screen") + `.querySelector("video").srcObject.getTracks()[0].onended()`}, nil) // the browser's own button
+		ben.until("the screen is gone", "!"+tile("Ana’s screen"))
 		ana.click("Share screen")
 		ben.sees("Ana’s screen")
 		ana.click("Stop sharing")
-		ben.until("the screen is gone", `document.querySelector("#screens").children.length === 0`)
+		ben.until("the screen is gone", "!"+tile("Ana’s screen"))
 		ben.sees("Ana")
 	})
 	t.Run("reload", func(*testing.T) {
@@ -252,6 +157,8 @@ func call(t *testing.T, browser string) {
 		}
 	})
 	ana.keyboard("Mute")
+	ana.click("Chat")
+	ana.says("#chat", "Your link does not allow sending messages")
 
 	ben.click("Leave")
 	ben.says("#trouble", "You have left the call")
@@ -270,8 +177,8 @@ func call(t *testing.T, browser string) {
 	ana.says("#trouble", "This call has ended")
 	ben.click("Join")
 	ben.says("#trouble", "This call has ended")
-	ana.quiet()
-	ben.quiet()
+	ana.quiet("404") // the lobby asks about the room that has ended
+	ben.quiet("404")
 }
 
 // TestCallTrouble: the page says what is wrong, in words.
@@ -285,13 +192,13 @@ func TestCallTrouble(t *testing.T) {
 	// Without HTTPS there is no camera, but a call; and names are text.
 	elsewhere := strings.NewReplacer("127.0.0.1", "plain.test", "localhost", "plain.test")
 	plain := first.visit("<img src=x>", elsewhere.Replace(url), 390, 844)
-	plain.says("#trouble", "Cameras need HTTPS")
+	plain.says("#device-trouble", "only on secure (HTTPS) pages")
 	plain.shoot("call-http", 390, 844, "light")
 	plain.join("synthetic")
 	plain.click("Copy link")
 	plain.says("#status", "The link is copied")
 
-	full := first.visit("Ben", url, 390, 844)
+	full := first.visit("Ben", url+").", 390, 844)
 	full.enter("synthetic")
 	full.says("#trouble", "This call is full")
 	full.shoot("call-full", 390, 844, "dark")
@@ -300,25 +207,34 @@ func TestCallTrouble(t *testing.T) {
 
 	address, _, _ := strings.Cut(url, "#")
 	broken := first.visit("Ben", address+"#AAAA", 390, 844)
-	broken.enter("synthetic")
-	broken.says("#trouble", "This link is not complete")
+	broken.says("#closed", "This link is not complete")
 	broken.close()
 	_, short := callLink(t, node, "", `{"validSeconds":1}`)
 	time.Sleep(1100 * time.Millisecond)
 	expired := first.visit("Ben", short, 390, 844)
-	expired.enter("synthetic")
-	expired.says("#trouble", "This invitation has expired")
+	expired.says("#closed", "This invitation has expired")
 	expired.close()
 
 	_, url = callLink(t, callNode(t, "FJ_CHECK_ORIGIN", "https://app.example", "FJ_SERVER_API_TOKEN", "own"), "", "") // with the known one this page is let in
 	refused := first.visit("Ben", elsewhere.Replace(url), 1280, 800)
 	refused.enter("synthetic")
-	refused.says("#trouble", "FJ_CHECK_ORIGIN")
+	refused.explains("#trouble", "The call cannot be reached", "FJ_CHECK_ORIGIN")
 	refused.close()
 
 	_, url = callLink(t, callNode(t, "FJ_WEBRTC_TURN_IP", "127.0.0.9"), "", "")
 	deaf := first.visit("Ben", url, 390, 844)
 	deaf.join("synthetic")
-	deaf.says("#status", "No media arrives: is UDP port", "of 127.0.0.9 open?")
+	deaf.explains("#status", "Audio and video cannot get through", "of 127.0.0.9 open?")
 	deaf.shoot("call-no-media", 390, 844, "light")
+}
+
+// explains checks that the page has a text for the guest, and the console the cause for the operator.
+func (v *visitor) explains(selector, text, cause string) {
+	v.t.Helper()
+	shown := v.says(selector, text)
+	var lines []string
+	v.do("console", map[string]any{}, &lines)
+	if strings.Contains(shown, "FJ_") || !strings.Contains(strings.Join(lines, "\n"), cause) {
+		v.t.Errorf("the page says %q, and the console %q; want %q only there", shown, lines, cause)
+	}
 }

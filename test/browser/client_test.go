@@ -15,7 +15,7 @@ type client struct{ sdk, browser string }
 // newest is the client of tests that need no other.
 var newest = client{allSDKs()[0], "chromium"}
 
-// firefox is a stock Firefox. It has no H264, whose codec it would download.
+// firefox is Debian's Firefox. It has no H264, whose codec it would download.
 var firefox = client{allSDKs()[0], "firefox"}
 
 // own and ownInFirefox have our SDK.

@@ -29,10 +29,11 @@ function smallCamera() {
 const fullSize = process.env.FJORD_SOAK === "1" || process.env.FJORD_SHOTS;
 
 const operations = {
-  async open({ url, width, height, scheme }) {
-    const context = await browser.newContext({ viewport: { width, height }, colorScheme: scheme });
+  async open({ url, width, height, touch = false, script }) {
+    const context = await browser.newContext({ viewport: { width, height }, hasTouch: touch, isMobile: touch });
     context.setDefaultTimeout?.(timeout); // our Firefox driver has none
     if (!fullSize) await context.addInitScript(smallCamera);
+    if (script) await context.addInitScript(`(${script})()`);
     const page = await context.newPage();
     const entry = { page, context, console: [] };
     page.on("console", (message) => entry.console.push(`${message.type()}: ${message.text()}`));
@@ -68,6 +69,15 @@ const operations = {
       pixels[i] = i % 4 === 3 ? 255 : red[Math.floor(y / scale) * side + Math.floor(x / scale)];
     }
     return require("jsqr")(pixels, size, size)?.data;
+  },
+  async axe({ page, scheme }) { // the violations of axe-core's rules
+    await on(page).emulateMedia({ colorScheme: scheme });
+    if (!(await on(page).evaluate("Boolean(globalThis.axe)"))) await on(page).evaluate(require("axe-core").source);
+    return on(page).evaluate(async () => (await axe.run()).violations.flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary}`)));
+  },
+  async freeze({ page }) { // as a browser does with a tab in the background
+    const devtools = await pages.get(page).context.newCDPSession(on(page));
+    for (const state of ["frozen", "active"]) await devtools.send("Page.setWebLifecycleState", { state });
   },
   console: ({ page }) => pages.get(page).console,
   async close({ page }) {

@@ -4,6 +4,7 @@ package browser
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -46,8 +47,14 @@ func openOn(t *testing.T, browser string, host *testkit.Host, url string) *dashb
 // openURL opens a page that shares no storage with others. A test that fails shows its console.
 func (b *bridge) openURL(t *testing.T, url string, width, height int) *dashboard {
 	t.Helper()
-	d := &dashboard{t: t, bridge: b}
-	d.do("open", map[string]any{"url": url, "width": width, "height": height, "scheme": "light"}, &d.page)
+	return b.openWith(t, map[string]any{"url": url, "width": width, "height": height})
+}
+
+// openWith takes the options of open in dashboard.mjs.
+func (b *bridge) openWith(t *testing.T, options map[string]any) *dashboard {
+	t.Helper()
+	d, url := &dashboard{t: t, bridge: b}, fmt.Sprint(options["url"])
+	d.do("open", options, &d.page)
 	t.Cleanup(func() {
 		if t.Failed() {
 			b.logConsole(t, d.page, url)
@@ -84,7 +91,7 @@ func (d *dashboard) says(selector string, parts ...string) string {
 	d.t.Helper()
 	var text string
 	ok := func() bool {
-		d.do("evaluate", map[string]any{"code": `document.querySelector("` + selector + `")?.innerText ?? ""`}, &text)
+		d.do("evaluate", map[string]any{"code": `((e) => e?.checkVisibility() ? e.innerText : "")(document.querySelector("` + selector + `"))`}, &text)
 		for _, p := range parts {
 			if !strings.Contains(text, p) {
 				return false
@@ -147,8 +154,9 @@ func useDashboard(t *testing.T, browser string) {
 
 	d.part("rooms")
 	d.says("#rooms", "No rooms yet")
+	d.do("fill", map[string]any{"selector": "#room-name", "text": " Téam / standup "}, nil)
 	d.click("Create a room")
-	landed := d.says("#said", "Room ", " is on ")
+	landed := d.says("#said", "Room Team-standup is on ")
 	if !strings.Contains(landed, strings.TrimPrefix(a.API, "http://")) && !strings.Contains(landed, strings.TrimPrefix(b.API, "http://")) {
 		t.Errorf("landed nowhere: %s", landed)
 	}
@@ -168,7 +176,7 @@ func useDashboard(t *testing.T, browser string) {
 	d.shoot("rooms", 1280, 900, "dark")
 
 	d.part("cluster")
-	d.says("#peers", "good", "1 large", "UDP", "kbit/s")
+	d.says("#peers", "good", "peer ", "1 large", "UDP", "kbit/s")
 	d.says("#graphs", "Peers", "Mbit/s", "Packet loss", "CPU")
 	d.shoot("wide-light", 1280, 900, "light")
 	d.shoot("wide-dark", 1280, 900, "dark")
@@ -187,7 +195,15 @@ func useDashboard(t *testing.T, browser string) {
 	}
 	d.shoot("invite", 390, 844, "light")
 	d.click("Close")
-	d.visit("guest", link, 390, 844).says("#lobby", "Join the call")
+	guest := d.visit("guest", link, 390, 844)
+	if strings.Contains(guest.says("#lobby", "Join the call", "Team-standup"), "host") {
+		t.Error("the guests' link is a host's")
+	}
+	guest.close()
+	d.do("evaluate", map[string]any{"code": `document.querySelector("#link-for-host").href`}, &link)
+	host := d.visit("host", link, 390, 844)
+	host.says("#lobby", "You are a host")
+	host.close()
 
 	d.part("test-peers")
 	d.click("Leave")
@@ -261,7 +277,7 @@ func (d *dashboard) keyboard(button string) {
 	d.t.Helper()
 	d.do("evaluate", map[string]any{"code": `(() => { document.body.tabIndex = -1; document.body.focus(); document.body.removeAttribute("tabindex"); })()`}, nil)
 	var seen []string
-	for range 12 {
+	for range 14 {
 		d.do("press", map[string]any{"key": "Tab"}, nil)
 		var at string
 		d.do("evaluate", map[string]any{"code": `(() => { const e = document.activeElement;

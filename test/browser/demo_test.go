@@ -11,8 +11,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
-// TestDemoCall opens the link that the demo ends with: the test picture is in the
-// call, moves and is heard.
+// TestDemoCall opens the link that the demo ends with, in browsers with stock settings and no devices.
 func TestDemoCall(t *testing.T) {
 	overlap(t, heavy)
 	var host *testkit.Host // nil: this machine
@@ -25,10 +24,32 @@ func TestDemoCall(t *testing.T) {
 	})
 	const link = `http://localhost:4001/call#\S+`
 	demo.WaitLog(t, 15*time.Second, link)
-	ana := &visitor{openOn(t, "chromium", host, demo.Matches(link)[0]), "Ana"}
-	ana.join("camera")
+	ana := &visitor{openOn(t, "stock chromium", host, demo.Matches(link)[0]), "Ana"}
+	ana.says("#device-trouble", "camera")
+	ana.join("")
 	ana.sees("Test pattern")
 	ana.hears("Test pattern")
-	ana.shoot("demo-call", 1280, 800, "light")
 	ana.quiet()
+	ana.close()
+
+	ben := &visitor{openOn(t, "stock firefox", host, demo.Matches(link)[0]), "Ben"}
+	ben.join("")
+	ben.says("#status", "Firefox", "media.peerconnection.ice.loopback", "about:config")
+	ben.close()
+	if host == nil {
+		return
+	}
+
+	// With a server on any other address, Firefox needs no setting.
+	node := testkit.StartFjord(t, testkit.FjordOptions{Host: host, Env: map[string]string{
+		"FJ_IP": "0.0.0.0", "FJ_PORT": "8080", "FJ_METRICS_PORT": "8081", "FJ_HOST": "192.0.2.1:8080", "FJ_CHECK_ORIGIN": "192.0.2.1",
+		"FJ_WEBRTC_TURN_IP": "192.0.2.1", "FJ_WEBRTC_TURN_LISTEN_IP": "0.0.0.0",
+	}}).WaitUp(t)
+	_, url := callLink(t, node, "", "")
+	cleo, dora := ana.visit("Cleo", url, 800, 600), ben.visit("Dora", url, 800, 600)
+	cleo.join("synthetic")
+	dora.join("")
+	dora.sees("Cleo")
+	dora.do("press", map[string]any{"key": "x"}, nil) // the autoplay policy does not count the driver's clicks
+	dora.hears("Cleo")
 }

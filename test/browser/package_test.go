@@ -80,17 +80,23 @@ func TestPackages(t *testing.T) {
 	p.sh(check + "--skipLibCheck original.ts && " + check + "replaced.ts")
 	p.bundle("readme.js", testkit.Block(t, "client/README.md", "Join a call", "js")+"\nglobalThis.call = call;")
 	p.bundle("hooks.jsx", testdata(t, "hooks.jsx"))
-	p.bundle("react.jsx", testkit.Block(t, "client/react/README.md", "Join a call", "js")+`
+	p.bundle("room.jsx", testdata(t, "room.jsx"))
+	const mount = `
 		import { StrictMode } from "react";
 		import { createRoot } from "react-dom/client";
 		globalThis.root = createRoot(document.body.appendChild(document.createElement("div")));
-		root.render(<StrictMode><App url={url} token={token} /></StrictMode>);`)
+		root.render(<StrictMode><App url={url} token={token} /></StrictMode>);`
+	p.bundle("components.jsx", testkit.Block(t, "client/react/README.md", "Join a call", "js")+mount)
+	p.bundle("react.jsx", testkit.Block(t, "client/react/README.md", "Hooks with Fishjam's names", "js")+mount)
 
 	t.Run("import replaced", func(t *testing.T) { eachBrowser(t, onlyChromium, p.importReplaced) })
 	t.Run("READMEs", p.readmes)
 	t.Run("hooks", p.hooks)
 	t.Run("devices of hooks", p.devicesOfHooks)
 	t.Run("track ref", p.trackRef)
+	t.Run("FjordRoom", p.fjordRoom)
+	t.Run("component tracks", p.componentTracks)
+	t.Run("git install", p.gitInstall)
 }
 
 func (p *project) importReplaced(t *testing.T, browser string) {
@@ -122,6 +128,10 @@ func (p *project) readmes(t *testing.T) {
 	ana.moves("video:not([data-local])")
 	ben.run(`root.unmount()`)
 	ana.until("Ben has left", `Object.keys(call.getRemotePeers()).length === 0`)
+	ben.run(`await import("./out/components.js")`)
+	ben.says("main", "Ana", "Stop video")
+	ben.moves("figure video")
+	ana.moves("video:not([data-local])")
 	ana.quiet()
 	ben.quiet()
 }

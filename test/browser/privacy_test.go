@@ -101,7 +101,7 @@ func TestMutedVideoLeavesNoFrame(t *testing.T) {
 	post(t, m.node, "/room/"+m.room+"/invitation", "", &invited)
 	cleo := ana.visit("Cleo", invited.Data.URL, 800, 600)
 	cleo.join("camera")
-	cleo.click("Camera off") // the fake camera is green too
+	cleo.click("Stop video") // the fake camera is green too
 	m.hidesInEveryWay(ana, ben.visitor, ana.visitor, cleo)
 }
 
@@ -186,7 +186,7 @@ func (p *project) trackRef(t *testing.T) {
 func TestPagesDrawAnyMetadata(t *testing.T) {
 	overlap(t, light)
 	m, page := meet(t, newest, ""), emptyPage(t)
-	board := openDashboard(t, m.node.API+"/dashboard")
+	board := anyBrowser(t, newest.browser, page).onPhone("dashboard", m.node.API+"/dashboard").dashboard
 	board.fill(testkit.Token)
 	board.part("rooms")
 	ben := m.caller(board, "Ben", page)
@@ -195,13 +195,13 @@ func TestPagesDrawAnyMetadata(t *testing.T) {
 	post(t, m.node, "/room/"+m.room+"/invitation", "", &invited)
 	ana := board.visit("Ana", invited.Data.URL, 800, 600)
 	ana.join("synthetic")
-	ana.says("#people", "Guest")
+	ana.says("#stage", "Guest")
 	for i, value := range []string{`{ toString: "x" }`, `[{ toString: 1 }]`, `7`, `true`, `null`, `" "`} {
 		name := fmt.Sprint("Name", i)
 		ben.run(`call.updatePeerMetadata({ name: "` + name + `" })`)
-		ana.says("#people", name)
+		ana.says("#stage", name)
 		ben.run(`const v = ` + value + `; call.updateTrackMetadata(call.camera.trackId, { type: v, active: v }); call.updatePeerMetadata({ name: v })`)
-		ana.says("#people", "Guest")
+		ana.says("#stage", "Guest")
 	}
 	ben.run(`call.updatePeerMetadata({ name: { toString: "x" } })`)
 	ana.sees("Guest")

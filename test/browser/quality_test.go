@@ -24,12 +24,17 @@ type badNetwork struct {
 	*sfupeer.Path
 }
 
-func meetBehindPath(t *testing.T) badNetwork {
+// meetBehindPath takes further variables as pairs of name and value.
+func meetBehindPath(t *testing.T, variables ...string) badNetwork {
 	port := testkit.FreePorts(t, 1)[0]
 	path := sfupeer.NewPathTo(t, netip.MustParseAddrPort("127.0.0.1:"+strconv.Itoa(port)))
-	node := startNode(t, map[string]string{
+	env := map[string]string{
 		"FJ_WEBRTC_TURN_IP": sfupeer.Advertised, "FJ_WEBRTC_TURN_LISTEN_IP": "127.0.0.1", "FJ_WEBRTC_TURN_PORT_RANGE": fmt.Sprintf("%d-%[1]d", port),
-	})
+	}
+	for pair := range slices.Chunk(variables, 2) {
+		env[pair[0]] = pair[1]
+	}
+	node := startNode(t, env)
 	return badNetwork{&meeting{t: t, node: node, room: node.MustPostRoom(t, "").ID}, path}
 }
 
@@ -145,4 +150,10 @@ func TestSpanningLayers(t *testing.T) {
 		b.decodesAt(camera, "m", 480)
 		a.call("unpublish", map[string]any{"track": camera}, nil)
 	}
+}
+
+// impairSlightly gives the link the loss and jitter of a mediocre wireless network.
+func (n badNetwork) impairSlightly() {
+	each := sfupeer.Impairment{Loss: 0.02, Delay: 10 * time.Millisecond, Jitter: 5 * time.Millisecond}
+	n.Impair(each, each)
 }

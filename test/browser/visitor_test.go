@@ -1,0 +1,117 @@
+//go:build e2e
+
+package browser
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+)
+
+// visitor is a page that has opened a link to a call.
+type visitor struct {
+	*dashboard
+	name string
+}
+
+// visit opens a link in a browser of its own kind of memory: another person's.
+func (d *dashboard) visit(name, url string, width, height int) *visitor {
+	d.t.Helper()
+	return &visitor{d.bridge.openURL(d.t, url, width, height), name}
+}
+
+// join enters the call, and sees its own tile there.
+func (v *visitor) join(source string) {
+	v.t.Helper()
+	v.enter(source)
+	v.until("the call is shown", "!!"+tile("You"))
+}
+
+// enter presses Join in the lobby: with "camera" and microphone, with the "synthetic" test pattern
+// and tone, or with whatever starts by itself.
+func (v *visitor) enter(source string) {
+	v.t.Helper()
+	v.until("the lobby is shown", `!document.querySelector("#lobby").hidden`)
+	v.do("fill", map[string]any{"selector": "#name", "text": v.name}, nil)
+	if source == "synthetic" {
+		v.until("the test sources are chosen", `[...document.querySelectorAll("#choose-camera, #choose-microphone")].every((select) => {
+			select.value = "test";
+			return select.value && select.dispatchEvent(new Event("change"));
+		})`)
+	}
+	if source != "" {
+		v.until("the preview shows something", `document.querySelector("#preview").videoWidth > 0`)
+	}
+	v.do("evaluate", map[string]any{"code": `(() => {
+		if (globalThis.connections) return;
+		globalThis.connections = [];
+		globalThis.RTCPeerConnection = class extends RTCPeerConnection {
+			constructor(options) { super(options); connections.push(this); }
+		};
+	})()`}, nil)
+	v.click("Join")
+}
+
+// until waits for a condition in the page.
+func (v *visitor) until(what, code string) {
+	v.t.Helper()
+	testkit.Within(v.t, dashLimit, v.name+": "+what, paced(func() bool {
+		var ok bool
+		v.do("evaluate", map[string]any{"code": code}, &ok)
+		return ok
+	}))
+}
+
+// tile is the page's code for the tile that shows a name.
+func tile(name string) string {
+	return fmt.Sprintf(`[...document.querySelectorAll("#stage li")].find((li) => li.innerText.includes(%q))`, name)
+}
+
+// framesOf is the page's code to count the pictures that a video element has shown.
+// Firefox leaves those of a call out of the standard's count.
+const framesOf = `((video) => video.mozPaintedFrames ?? video.getVideoPlaybackQuality().totalVideoFrames)`
+
+// sees waits until a tile's picture moves.
+func (v *visitor) sees(name string) {
+	v.t.Helper()
+	v.until("the picture of "+name+" moves", `(() => {
+		const video = `+tile(name)+`?.querySelector("video");
+		if (!video || video.hidden) return false;
+		const frames = `+framesOf+`(video);
+		const moved = video.since !== undefined && frames >= video.since + 5;
+		video.since = Math.min(video.since ?? frames, frames);
+		return moved;
+	})()`)
+}
+
+// levelPeriod includes a beep of the test tone and of the fake microphone.
+const levelPeriod = 2 * time.Second
+
+// level measures how loud the sound of a tile is for a while: the root of its mean
+// square, by what the browser says of the track. An AudioContext would be silent in
+// a Firefox without a sound device.
+func (v *visitor) level(name string, d time.Duration) (level float64) {
+	v.t.Helper()
+	v.do("evaluate", map[string]any{"code": fmt.Sprintf(`(async () => {
+		const heard = async () => {
+			const audio = document.querySelector("#audio [data-peer='" + %s?.dataset.peer + "']");
+			const track = audio?.paused === false && audio.srcObject?.getTracks()[0]?.id;
+			for (const connection of connections) {
+				for (const report of (await connection.getStats()).values()) {
+					if (report.type === "inbound-rtp" && report.trackIdentifier === track) return report.totalAudioEnergy ?? 0;
+				}
+			}
+			return 0;
+		};
+		const before = await heard();
+		await new Promise((done) => setTimeout(done, %d));
+		return Math.sqrt(Math.max(0, await heard() - before) / %f);
+	})()`, tile(name), d.Milliseconds(), d.Seconds())}, &level)
+	return level
+}
+
+func (v *visitor) hears(name string) {
+	v.t.Helper()
+	testkit.Within(v.t, dashLimit, v.name+" hears "+name, func() bool { return v.level(name, time.Second) > 0.01 })
+}
