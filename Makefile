@@ -41,7 +41,7 @@ test: ## all unit tests and short passes of the other suites: at most 5 minutes 
 	@$(MAKE) --no-print-directory build
 	@$(SUITES) -quick unit e2e mixed netns interop media components browser
 
-verify: deps build ## all that make test leaves out: about 25 minutes on two cores
+verify: deps build ## all that make test leaves out: about 22 minutes on two cores
 	@$(SUITES) -rest epmdsuite e2e mixed netns release image deploy interop media components browser
 
 race: build ## unit tests under the race detector, with Ergo's cron race mended in a copy
