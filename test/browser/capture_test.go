@@ -135,15 +135,20 @@ func TestOffersDoNotGrow(t *testing.T) {
 			};
 			call.on("connectionError", (message) => { globalThis.failure ??= /negotiation/.test(message) ? message : undefined; })`)
 		for round := range 8 {
+			ana.run(fmt.Sprintf(`call.screen.simulcast = %t; await share("#f00")`, round%4 == 0))
+			// A subscriber that falls behind needs an m-line for each track that it has yet to negotiate.
+			ben.until("the screen has arrived", `!!remote("screen", "video") && !!remote("screen", "audio")`)
 			// RED applies the last offer and answer again, which then have rejected m-lines.
-			ana.run(fmt.Sprintf(`call.screen.simulcast = %t; await share("#f00"); call.screen.stop(); call.endpoint.negotiation?.setRedundancy(%t)`, round%4 == 0, round%2 == 1))
+			ana.run(fmt.Sprintf(`call.screen.stop(); call.endpoint.negotiation?.setRedundancy(%t)`, round%2 == 1))
+			ben.until("the screen is gone", `!remote("screen")`)
 		}
 		ana.run(`await share("#00f")`)
 		ben.until("the last screen is decoded", `colorOf(document.querySelector("video") ?? { readyState: 0 }) === "blue"`)
 		ben.until("both audio tracks play", `Promise.all([...document.querySelectorAll("audio")].map(audible)).then((each) => each.join() === "true,true")`)
+		// Without reuse there are 19. An m-line is free only one or two negotiations after its track has gone.
 		for _, c := range []*caller{ana, ben} {
 			c.run(`const lines = call.endpoint.negotiation.connection.localDescription.sdp.match(/^m=/gm).length;
-				if (lines > 7) throw new Error(lines + " m-lines")`)
+				if (lines > 11) throw new Error(lines + " m-lines")`)
 		}
 		ana.run(`if (globalThis.failure) throw new Error(failure)`)
 	})
