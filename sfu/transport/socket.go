@@ -34,6 +34,7 @@ type Options struct {
 
 	greetings     int           // TLS handshakes at once; 0: maxGreetings
 	greetingLimit time.Duration // for each; 0: greetingLimit
+	helloLimit    time.Duration // 0: helloLimit
 	routeSilence  time.Duration // 0: routeSilence
 	consentLimit  time.Duration // 0: consentLimit
 	maxStreams    int           // 0: maxStreams
@@ -91,7 +92,7 @@ func Listen(o Options) (*Socket, error) {
 	o.AdvertiseIP = o.AdvertiseIP.Unmap()
 	o.greetings, o.greetingLimit = cmp.Or(o.greetings, maxGreetings), cmp.Or(o.greetingLimit, greetingLimit)
 	o.routeSilence, o.maxStreams = cmp.Or(o.routeSilence, routeSilence), cmp.Or(o.maxStreams, maxStreams)
-	o.consentLimit = cmp.Or(o.consentLimit, consentLimit)
+	o.consentLimit, o.helloLimit = cmp.Or(o.consentLimit, consentLimit), cmp.Or(o.helloLimit, helloLimit)
 	s := &Socket{
 		options: o, log: o.Logger, start: time.Now(), tasks: run.NewGroup(context.Background(), "media", o.Logger),
 		direct: map[netip.AddrPort]*Route{}, byUfrag: map[string]*generation{}, sessions: map[*Session]struct{}{}, streams: map[*stream]struct{}{},

@@ -50,7 +50,7 @@ func (s *Socket) accept(ctx context.Context, l *net.TCPListener) error {
 	for {
 		conn, err := l.AcceptTCP()
 		switch {
-		case err == nil && s.serve(conn, l == s.secure):
+		case err == nil && s.serve(conn, conn, l == s.secure):
 		case err == nil:
 			_ = conn.Close()
 		case ctx.Err() != nil || errors.Is(err, net.ErrClosed):
@@ -65,15 +65,32 @@ func (s *Socket) accept(ctx context.Context, l *net.TCPListener) error {
 	}
 }
 
-func (s *Socket) serve(conn *net.TCPConn, secure bool) bool {
-	from := conn.RemoteAddr().(*net.TCPAddr).AddrPort()
+// Adopt serves TURN on a connection that another listener has accepted, within the same limits
+// as the socket's own. It closes one that has no *net.TCPConn under it, or for which there is no room.
+func (s *Socket) Adopt(conn net.Conn) {
+	under := conn
+	for {
+		outer, ok := under.(interface{ NetConn() net.Conn })
+		if !ok {
+			break
+		}
+		under = outer.NetConn()
+	}
+	if tcp, ok := under.(*net.TCPConn); !ok || !s.serve(tcp, conn, false) {
+		_ = under.Close()
+	}
+}
+
+// serve reads from conn, which is under or a layer on it, after a TLS handshake if secure is set.
+func (s *Socket) serve(under *net.TCPConn, conn net.Conn, secure bool) bool {
+	from := under.RemoteAddr().(*net.TCPAddr).AddrPort()
 	s.makeRoom()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || len(s.streams) >= s.options.maxStreams {
 		return false
 	}
-	c := &stream{socket: s, under: conn, conn: conn, since: s.Now(), wake: make(chan struct{}, 1)}
+	c := &stream{socket: s, under: under, conn: conn, since: s.Now(), wake: make(chan struct{}, 1)}
 	begin := c.read
 	if secure {
 		select {
@@ -172,12 +189,14 @@ func (c *stream) close() {
 func (c *stream) read(context.Context) error {
 	defer c.close()
 	in := bufio.NewReaderSize(c.conn, 64<<10)
-	for {
-		limit := helloLimit
-		if c.socket.turn.Find(c.flow) != nil {
-			limit = silenceLimit
+	for first, allocated := true, false; ; first = false {
+		// Without an allocation the client is not authenticated, and its messages extend nothing.
+		was := allocated
+		if allocated = c.socket.turn.Find(c.flow) != nil; allocated {
+			_ = c.conn.SetReadDeadline(time.Now().Add(silenceLimit))
+		} else if first || was {
+			_ = c.conn.SetReadDeadline(time.Now().Add(c.socket.options.helloLimit))
 		}
-		_ = c.conn.SetReadDeadline(time.Now().Add(limit))
 		p, err := readMessage(in, &c.socket.pool)
 		if err != nil {
 			return nil
