@@ -119,8 +119,11 @@ type WebRTC struct {
 	TurnPortMax  int        // TurnPortMin–65535
 	TurnTCPPort  int        // 0: no TCP
 
-	TurnTLSPort      int    // 0: no TLS
-	TurnTLSAdvertise bool   // name the TLS port to clients; false unless TurnTLSPort is set
+	TurnTLSPort      int    // 0: TURN over TLS has no port of its own
+	TurnTLSAdvertise bool   // advertise TURN over TLS to all clients
+	TurnTLSHidden    bool   // advertise it to none, not even to those that support it
+	TurnSharedHost   string // where clients reach TURN on the HTTPS port; set when TurnSharedPort is
+	TurnSharedPort   int    // the public port; 0: not advertised
 	TurnTLSCertPath  string // PEM certificate chain; set when TurnTLSPort is
 	TurnTLSKeyPath   string // PEM private key; set when TurnTLSPort is
 }

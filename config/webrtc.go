@@ -56,8 +56,8 @@ func webrtcVariables() []Variable {
 			show: func(c Config) string { return showNumber(c.WebRTC.TurnTCPPort) },
 		},
 		{
-			Name: "FJ_WEBRTC_TURN_TLS_PORT", Ancestor: noAncestor, Type: "port", Default: "unset: no TLS",
-			Doc:  "TCP port for media over TLS (TURNS).",
+			Name: "FJ_WEBRTC_TURN_TLS_PORT", Ancestor: noAncestor, Type: "port", Default: "unset: the HTTPS port, if any",
+			Doc:  "Separate TCP port for media over TLS (TURNS), advertised instead of the HTTPS port.",
 			read: whenUsed(port("FJ_WEBRTC_TURN_TLS_PORT", func(c *Config) *int { return &c.WebRTC.TurnTLSPort })),
 			show: func(c Config) string { return showNumber(c.WebRTC.TurnTLSPort) },
 		},
@@ -74,10 +74,15 @@ func webrtcVariables() []Variable {
 			show: func(c Config) string { return c.WebRTC.TurnTLSKeyPath },
 		},
 		{
-			Name: "FJ_WEBRTC_TURN_TLS_ADVERTISE", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
-			Doc:  "Advertise the TLS port to clients. Fishjam's mobile SDKs fail when it is advertised.",
+			Name: "FJ_WEBRTC_TURN_TLS_ADVERTISE", Ancestor: noAncestor, Type: "boolean", Default: "unset: Fjord's client, WHIP and WHEP", Boolean: true,
+			Doc:  "Advertise TURN over TLS to all clients (`true`) or to none (`false`). Fishjam's mobile SDKs fail when it is advertised to them.",
 			read: whenUsed(boolean("FJ_WEBRTC_TURN_TLS_ADVERTISE", func(c *Config) *bool { return &c.WebRTC.TurnTLSAdvertise })),
-			show: func(c Config) string { return strconv.FormatBool(c.WebRTC.TurnTLSAdvertise) },
+			show: func(c Config) string {
+				if !c.WebRTC.TurnTLSAdvertise && !c.WebRTC.TurnTLSHidden {
+					return ""
+				}
+				return strconv.FormatBool(c.WebRTC.TurnTLSAdvertise)
+			},
 		},
 	})
 }
@@ -142,10 +147,10 @@ func finishWebRTC(r *reader) {
 		*w = WebRTC{}
 		return
 	}
-	if w.TurnTLSPort == 0 {
-		if w.TurnTLSAdvertise {
-			r.problem(r.nameOf("FJ_WEBRTC_TURN_TLS_ADVERTISE"), "There is no TLS port to advertise.", "set FJ_WEBRTC_TURN_TLS_PORT too")
-		}
+	w.TurnTLSHidden = r.set("FJ_WEBRTC_TURN_TLS_ADVERTISE") && !w.TurnTLSAdvertise
+	if w.TurnTLSPort == 0 || sharesHTTPSPort(r) {
+		w.TurnTLSPort = 0
+		finishSharedTURN(r)
 		return
 	}
 	finishTurnTLS(r)

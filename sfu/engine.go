@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/netip"
 	"sync"
 	"time"
@@ -34,6 +35,12 @@ type EngineOptions struct {
 	TLS          *tls.Config
 	TLSAdvertise bool
 	TLSName      string
+	// TLSFallback advertises TURN over TLS even without TLSAdvertise, but only to clients that
+	// support it: those with Fjord's extensions, and those of WHIP and WHEP.
+	TLSFallback bool
+	// SharedTLSPort is the port at TLSName where clients reach the listener that calls
+	// ServeTURN. It is advertised unless there is a TLSPort; 0: none.
+	SharedTLSPort int
 	// RawMetadata keeps metadata of peers and their tracks as clients write them: a
 	// json.RawMessage wherever there would be a decoded value, in a hundredth of
 	// the memory. nil stays nil.
@@ -48,6 +55,8 @@ type Engine struct {
 	socket      *transport.Socket
 	namesTLS    bool   // to clients
 	tlsName     string // "": by its address
+	tlsFallback bool
+	sharedPort  uint16
 	rawMetadata bool
 	tasks       *run.Group
 	delayed     delayedMailboxes
@@ -79,12 +88,16 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 	}
 	return &Engine{
 		log: o.Logger, socket: socket, namesTLS: o.TLSAdvertise, tlsName: o.TLSName, rawMetadata: o.RawMetadata, tally: counts, rooms: map[string]*Room{},
-		tasks: run.NewGroup(context.Background(), "sfu", o.Logger), afterFunc: run.AfterFunc,
+		tasks: run.NewGroup(context.Background(), "sfu", o.Logger), afterFunc: run.AfterFunc, tlsFallback: o.TLSFallback, sharedPort: uint16(o.SharedTLSPort),
 	}, nil
 }
 
 // MediaAddr is the UDP address that the media socket is bound to.
 func (e *Engine) MediaAddr() netip.AddrPort { return e.socket.LocalAddr() }
+
+// ServeTURN serves TURN on a TLS connection from another listener, such as that of HTTPS, and
+// closes it in the end. It does not block. conn's NetConn methods must lead to a *net.TCPConn.
+func (e *Engine) ServeTURN(conn net.Conn) { e.socket.Adopt(conn) }
 
 // NewRoom opens a room. Errors: ErrClosed, ErrRoomExists.
 func (e *Engine) NewRoom(o RoomOptions) (*Room, error) {

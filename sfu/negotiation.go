@@ -1,8 +1,6 @@
 package sfu
 
 import (
-	"cmp"
-	"net/netip"
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/signal"
@@ -114,33 +112,6 @@ func (s *session) request() {
 	s.negotiation.state, s.negotiation.again = offerRequested, false
 	s.arm()
 	s.tell(signal.OfferData{Types: types, Turns: s.turns()})
-}
-
-// turns lists the TURN servers: mobile SDKs break on any transport but UDP and
-// TCP, so that TLS is named only where the operator wants it to be.
-func (s *session) turns() []signal.Turn {
-	engine := s.peer.room.engine
-	socket := engine.socket
-	list := []signal.Turn{s.turn(socket.Candidate(), "udp")}
-	if tcp, ok := socket.TCP(); ok {
-		list = append(list, s.turn(tcp, "tcp"))
-	}
-	if secure, ok := socket.TLS(); ok && engine.namesTLS {
-		turn := s.turn(secure, "tls")
-		turn.Addr = cmp.Or(engine.tlsName, turn.Addr)
-		list = append(list, turn)
-	}
-	return list
-}
-
-func (s *session) turn(at netip.AddrPort, transport string) signal.Turn {
-	host := at.Addr().String()
-	if at.Addr().Is6() {
-		host = "[" + host + "]"
-	}
-	return signal.Turn{
-		Addr: host, Port: int(at.Port()), Transport: transport, Username: s.credentials.Username, Password: s.credentials.Password,
-	}
 }
 
 // arm begins the time a half round may take.

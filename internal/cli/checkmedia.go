@@ -179,7 +179,7 @@ func (r *testRoom) enter(ctx context.Context, p httpapi.Port) (*mediaclient.Sock
 	if err := json.Unmarshal(answer, &added); err != nil {
 		return nil, fmt.Errorf("the answer to POST /room/%s/peer: %w", r.id, err)
 	}
-	o := mediaclient.Options{Relay: true, TCP: p.Protocol == "tcp"}
+	o := mediaclient.Options{Relay: true, TCP: p.Protocol == "tcp", Extensions: p.TLS} // by default, only such clients get TLS
 	if p.TLS {
 		o.TLS = &tls.Config{ServerName: diagnostics.HostOf(p.Reached), MinVersion: tls.VersionTLS12}
 	}

@@ -22,6 +22,11 @@ func ConfiguredPorts(cfg config.Config) []httpapi.Port {
 		Listens: cfg.IP.String(), Variables: httpapi.PortVariables{Port: "FJ_PORT", Listens: "FJ_IP", Reached: "FJ_HOST"},
 	}}
 	list = append(list, mediaPorts(cfg.WebRTC)...)
+	if w := cfg.WebRTC; w.TurnSharedPort != 0 {
+		shared := list[0]
+		shared.Name, shared.Reached = "media_tls", joined(w.TurnSharedHost, w.TurnSharedPort)
+		list = append(list, shared)
+	}
 	list = append(list, httpapi.Port{
 		Name: "metrics", For: httpapi.ForPrometheus, Protocol: "tcp", Port: cfg.MetricsPort,
 		Listens: cfg.MetricsIP.String(), Variables: httpapi.PortVariables{Port: "FJ_METRICS_PORT", Listens: "FJ_METRICS_IP"},

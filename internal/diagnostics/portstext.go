@@ -29,7 +29,7 @@ func neededBy(who string, ports []httpapi.Port) string {
 	var list []string
 	protocol := ""
 	for _, p := range ports {
-		if p.For != who {
+		if p.For != who || sharesAPIPort(p) {
 			continue
 		}
 		text := NumberOf(p)
@@ -92,7 +92,15 @@ func NeederOf(p httpapi.Port) string {
 	case httpapi.ForPrometheus:
 		return "Prometheus"
 	}
+	if sharesAPIPort(p) {
+		return p.For + " (TURN over TLS)"
+	}
 	return p.For
+}
+
+// sharesAPIPort reports whether p is TURN on the HTTPS port, which needs no firewall rule of its own.
+func sharesAPIPort(p httpapi.Port) bool {
+	return p.Name == "media_tls" && p.Variables.Port == "FJ_PORT"
 }
 
 // FixPorts tells how to know beforehand which port to open.

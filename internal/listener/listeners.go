@@ -61,6 +61,7 @@ type Listeners struct {
 	group        *run.Group
 	failed       chan error // the first listener that fails; room for both
 	limits       limits
+	turn         func(net.Conn) // nil: the HTTPS port serves no TURN
 }
 
 // Open binds both ports. Nothing is answered before Serve, but clients
@@ -116,7 +117,7 @@ func (f *Listeners) answer(name string, l net.Listener, h http.Handler, tls bool
 	f.group.Go(name, func(context.Context) error {
 		var err error
 		if tls {
-			err = f.serveTLS(s, l)
+			err = f.serveTLS(s, l, open)
 		} else {
 			err = s.Serve(l)
 		}
@@ -143,13 +144,13 @@ func (s strangers) Write(line []byte) (int, error) {
 }
 
 // serveTLS answers with the certificate that the files hold at the time.
-func (f *Listeners) serveTLS(s *http.Server, l net.Listener) error {
+func (f *Listeners) serveTLS(s *http.Server, l net.Listener, open *openConns) error {
 	pair, err := NewCertificate("FJ_SSL_CERT_PATH", f.cfg.SSLCertPath, f.cfg.SSLKeyPath, f.log)
 	if err != nil {
 		return err
 	}
 	s.TLSConfig = pair.Config()
-	return s.ServeTLS(l, "", "")
+	return f.serveShared(s, l, open)
 }
 
 // Failed receives the error of a listener that has stopped serving.

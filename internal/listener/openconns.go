@@ -50,11 +50,15 @@ func newOpenConns(most int, log *slog.Logger) *openConns {
 func (o *openConns) note(conn net.Conn, state http.ConnState) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	secure := withoutTLS(conn) != conn
+	conn = withoutTLS(conn) // closing TLS would send an alert first, and wait for room to do so
 	place := o.places[conn]
 	switch state {
 	case http.StateNew:
-		o.places[conn] = o.conns.PushBack(&openConn{Conn: conn})
-		o.add()
+		if !secure { // a TLS connection has counted since before its handshake
+			o.places[conn] = o.conns.PushBack(&openConn{Conn: conn})
+			o.add()
+		}
 	case http.StateActive, http.StateIdle:
 		if place != nil {
 			o.conns.MoveToBack(place)
@@ -88,7 +92,7 @@ func (o *openConns) count(h http.Handler) http.Handler {
 func (o *openConns) stream(conn net.Conn, n int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	place := o.places[conn]
+	place := o.places[withoutTLS(conn)]
 	if place == nil {
 		return // closed: nothing of it counts any more
 	}
@@ -108,7 +112,7 @@ func (o *openConns) add() {
 	place := o.conns.Front()
 	conn := place.Value.(*openConn).Conn
 	o.remove(place)
-	_ = withoutTLS(conn).Close() // TLS would say goodbye first, and wait for room to do so
+	_ = conn.Close()
 	if now := time.Now(); now.Sub(o.warned) > time.Minute {
 		o.warned = now
 		o.log.Warn("Too many HTTP connections and requests are open. Closing connections that have been quiet for longest.", "limit", o.most)

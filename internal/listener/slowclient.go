@@ -143,7 +143,10 @@ func takingStreams(h http.Handler, limit time.Duration) http.Handler {
 }
 
 func withoutTLS(conn net.Conn) net.Conn {
-	if secure, ok := conn.(*tls.Conn); ok {
+	switch secure := conn.(type) {
+	case *tls.Conn:
+		return secure.NetConn()
+	case *sniffingConn:
 		return secure.NetConn()
 	}
 	return conn

@@ -92,6 +92,7 @@ func (f *frontend) openMedia() error {
 	options := sfu.EngineOptions{
 		AdvertiseIP: w.TurnIP, ListenIP: w.TurnListenIP, PortMin: w.TurnPortMin, PortMax: w.TurnPortMax,
 		TCPPort: w.TurnTCPPort, TLSPort: w.TurnTLSPort, TLSAdvertise: w.TurnTLSAdvertise,
+		TLSFallback: !w.TurnTLSHidden, TLSName: w.TurnSharedHost, SharedTLSPort: w.TurnSharedPort,
 		RawMetadata: true, Logger: log,
 	}
 	if w.TurnTLSPort != 0 {
@@ -105,6 +106,9 @@ func (f *frontend) openMedia() error {
 	var err error
 	if f.media, err = sfu.NewEngine(options); err != nil {
 		return err
+	}
+	if w.Used {
+		f.server.listeners.ShareWithTURN(f.media.ServeTURN)
 	}
 	f.monitor = sfu.NewMonitor(f.media)
 	f.reports = httpapi.NewReporter(f.monitor.Read)
