@@ -92,6 +92,10 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 	}, nil
 }
 
+// Advertise replaces EngineOptions.AdvertiseIP for later negotiations. It reports false, and
+// changes nothing, while a client uses TURN.
+func (e *Engine) Advertise(ip netip.Addr) bool { return e.socket.Advertise(ip) }
+
 // MediaAddr is the UDP address that the media socket is bound to.
 func (e *Engine) MediaAddr() netip.AddrPort { return e.socket.LocalAddr() }
 

@@ -68,6 +68,8 @@ type Socket struct {
 	pool     rtp.Pool
 	tasks    *run.Group
 
+	publicIP atomic.Pointer[netip.Addr] // nil: options.AdvertiseIP
+
 	mu       sync.RWMutex
 	closed   bool
 	direct   map[netip.AddrPort]*Route // paths without TURN
@@ -174,7 +176,24 @@ func (s *Socket) LocalAddr() netip.AddrPort {
 
 // Candidate is the address that clients learn as the server's candidate.
 func (s *Socket) Candidate() netip.AddrPort {
-	return netip.AddrPortFrom(s.options.AdvertiseIP, s.LocalAddr().Port())
+	return netip.AddrPortFrom(s.advertisedIP(), s.LocalAddr().Port())
+}
+
+// Advertise replaces Options.AdvertiseIP for later negotiations. It reports false, and changes
+// nothing, while a client uses TURN.
+func (s *Socket) Advertise(ip netip.Addr) bool {
+	if ip = ip.Unmap(); !s.turn.MovePeer(ip) {
+		return false
+	}
+	s.publicIP.Store(&ip)
+	return true
+}
+
+func (s *Socket) advertisedIP() netip.Addr {
+	if ip := s.publicIP.Load(); ip != nil {
+		return *ip
+	}
+	return s.options.AdvertiseIP
 }
 
 // TCP is the address of TURN over TCP that clients learn; ok is false without.
@@ -187,7 +206,7 @@ func (s *Socket) advertised(l *net.TCPListener) (addr netip.AddrPort, ok bool) {
 	if l == nil {
 		return addr, false
 	}
-	return netip.AddrPortFrom(s.options.AdvertiseIP, l.Addr().(*net.TCPAddr).AddrPort().Port()), true
+	return netip.AddrPortFrom(s.advertisedIP(), l.Addr().(*net.TCPAddr).AddrPort().Port()), true
 }
 
 // Turn is the TURN server on the socket.

@@ -144,13 +144,13 @@ func (s *Server) bind(f Flow, _ *user, m *stun.Message, now int64) []stun.Setter
 func (s *Server) send(f Flow, m *stun.Message, now int64) (d Delivery) {
 	peer, ok := peerAddress(m)
 	data, err := m.Get(stun.AttrData)
-	if !ok || err != nil || peer != s.peer {
+	if !ok || err != nil {
 		return d
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	a := s.allocations[f]
-	if a == nil || a.allowed[peer.Addr()] < now {
+	if a == nil || peer != s.peer || a.allowed[peer.Addr()] < now {
 		return d
 	}
 	return Delivery{Allocation: a, Data: data}

@@ -33,6 +33,18 @@ func NewServer(peer netip.AddrPort) *Server {
 	return s
 }
 
+// MovePeer changes the address of the peer. It reports false, and changes nothing, while there
+// is an allocation: its client knows only the old address.
+func (s *Server) MovePeer(ip netip.Addr) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.allocations) > 0 {
+		return false
+	}
+	s.relay, s.peer = ip, netip.AddrPortFrom(ip, s.peer.Port())
+	return true
+}
+
 // Allocations is how many there are.
 func (s *Server) Allocations() int {
 	s.mu.RLock()
