@@ -30,6 +30,8 @@ type capacity struct {
 	cordoned func() bool
 	// starting is true while a spanning node lacks rooms.
 	starting func() bool
+	// unreachable is Options.Unreachable.
+	unreachable func() bool
 
 	mu       sync.Mutex
 	reserved map[room.ID]int // a room and the next one of its id may overlap
@@ -53,7 +55,7 @@ func (c *capacity) Life(ctx context.Context, id room.ID) (int64, error) {
 
 func newCapacity(local Local, limits Limits) *capacity {
 	never := func() bool { return false }
-	return &capacity{Local: local, limits: limits, cordoned: never, starting: never, reserved: map[room.ID]int{}}
+	return &capacity{Local: local, limits: limits, cordoned: never, starting: never, unreachable: never, reserved: map[room.ID]int{}}
 }
 
 // Create makes a room unless the node is draining or full: room.ErrDraining. It validates cfg,
@@ -118,7 +120,7 @@ func (c *capacity) note(e room.Event) {
 
 // refuses says whether the node takes no new rooms at present.
 func (c *capacity) refuses() bool {
-	if c.Draining() || c.cordoned() || c.starting() {
+	if c.Draining() || c.cordoned() || c.starting() || c.unreachable() {
 		return true
 	}
 	if c.limits.ForwardedTracks > 0 && c.Local.Usage().ForwardedTracks >= c.limits.ForwardedTracks {

@@ -48,6 +48,9 @@ type Options struct {
 	Routing   Routing
 	Spanning  *Spanning // nil: a room is on one node
 	Limits    Limits
+	// Unreachable reports that clients cannot connect to this node at present, so that rooms are
+	// placed on other nodes. It must not block; nil: never.
+	Unreachable func() bool
 	// CordonFile keeps the cordons across restarts; "": only other Fjord nodes restore them.
 	CordonFile string
 	// UsageLimit bounds the question for a member's usage; default 500 ms. A
@@ -185,6 +188,9 @@ func (c *Cluster) distribute(opts Options) (err error) {
 		c.local = newCapacity(opts.Local, opts.Limits)
 	} else if parts.spanning, err = c.startSpanning(opts, parts.members); err != nil {
 		return err
+	}
+	if opts.Unreachable != nil {
+		c.local.unreachable = opts.Unreachable
 	}
 	parts.local, parts.others = c.local, c.others
 	c.router = newRouter(c.node, parts, opts)
