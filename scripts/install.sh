@@ -4,7 +4,16 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 fjord=${FJORD_BIN:-bin/fjord}
 prefix=${PREFIX:-/usr/local}
+case $prefix in
+  "~" | "~/"*) prefix=$HOME${prefix#"~"} ;; # not every shell expands it after PREFIX=
+  /*) ;;
+  *) prefix=$PWD/$prefix ;;
+esac
+prefix=${prefix%/}
 to=${DESTDIR:-}$prefix
+# Only the default and the system's own prefix have their settings in /etc.
+settings=$prefix/etc/fjord/fjord.env
+if [ -z "${PREFIX:-}" ] || [ "$prefix" = /usr ]; then settings=/etc/fjord/fjord.env; fi
 [ -x "$fjord" ] || { echo "install: $fjord is missing: run make build" >&2; exit 1; }
 
 install -D -m 755 "$fjord" "$to/bin/fjord"
@@ -18,14 +27,32 @@ echo "installed $("$fjord" version) in $to"
 
 [ "$(uname)" = Linux ] || exit 0
 for unit in fjord fjord-epmd; do
-  sed "s|/usr/bin/fjord|$prefix/bin/fjord|" "release/systemd/$unit.service" | put "$to/lib/systemd/system/$unit.service"
+  while IFS= read -r line; do
+    case $line in
+      *=/usr/bin/fjord\ *)
+        program=$prefix/bin/fjord
+        [[ $program != *" "* ]] || program=\"$program\"
+        line=${line%%=*}=$program${line#*=/usr/bin/fjord}
+        ;;
+      EnvironmentFile=*) # settings in /etc stay in effect, unless the prefix has others
+        [ "$settings" = /etc/fjord/fjord.env ] || line+=$'\n'EnvironmentFile=-$settings
+        ;;
+    esac
+    printf '%s\n' "$line"
+  done <"release/systemd/$unit.service" | put "$to/lib/systemd/system/$unit.service"
 done
-settings=${DESTDIR:-}/etc/fjord/fjord.env
-[ -e "$settings" ] || install -D -m 640 release/systemd/fjord.env "$settings"
+[ -e "${DESTDIR:-}$settings" ] || install -D -m 640 release/systemd/fjord.env "${DESTDIR:-}$settings"
+[ "$(id -u)" = 0 ] || exit 0
 cat <<END
-To run it as a service: set it up in /etc/fjord/fjord.env, then
+To run it as a service: set it up in $settings, then
 
   useradd --system --user-group --home-dir /var/lib/fjord --shell /usr/sbin/nologin fjord
+END
+case $prefix in
+  /usr | /usr/local) ;;
+  *) echo "  systemctl link $prefix/lib/systemd/system/fjord.service $prefix/lib/systemd/system/fjord-epmd.service" ;;
+esac
+cat <<END
   systemctl daemon-reload
   systemctl enable --now fjord
 END
