@@ -32,18 +32,19 @@ func rules() []rule {
 	return []rule{
 		{"cmd/fjord", []string{"internal/cli"}},
 		{"internal/cli", []string{
-			"internal/server", "internal/diagnostics", "config", "epmd", "http", "http/token", "node", "node/etf", "sfu/transport",
+			"internal/server", "internal/diagnostics", "internal/listener", "config", "epmd", "http", "http/token", "node", "node/etf", "sfu/transport",
 			"internal/component/store", "internal/loadtest", "internal/mediaclient", "internal/overview", "internal/run", "internal/logx",
 		}},
 		{"internal/server", []string{
-			"internal/listener", "internal/diagnostics", "config", "cluster", "http", "http/token", "node", "room", "sfu",
+			"internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
 			"internal/actor", "internal/archive", "internal/callreport", "internal/component/...", "internal/overview", "internal/run", "internal/logx",
 		}},
 		{"internal/diagnostics", []string{
 			"config", "cluster", "http", "http/token", "node", "room", "sfu", "sfu/tally",
-			"internal/component/store", "internal/history", "internal/overview", "internal/run",
+			"internal/component/store", "internal/domain", "internal/history", "internal/overview", "internal/run",
 		}},
 		{"internal/listener", []string{"config", "sfu/transport", "internal/run", "internal/logx"}},
+		{"internal/domain", []string{"config", "internal/overview", "internal/logx"}},
 		{"config", []string{"internal/s3config"}},
 		{"config/internal/...", []string{"config"}},
 		{"epmd", []string{"internal/run", "internal/logqueue"}},
@@ -122,6 +123,9 @@ func foreign() []rule {
 		{"github.com/bluenviron/mediacommon", []string{"internal/component/..."}},
 		{"github.com/thesyncim/gopus", []string{"internal/component/sound", "internal/component/file"}},
 		{"github.com/at-wat/ebml-go", []string{"internal/component/file", "internal/component/mediafile"}},
+		{"github.com/caddyserver/certmagic", []string{"internal/domain"}},
+		{"github.com/mholt/acmez", []string{"internal/domain"}},
+		{"github.com/letsencrypt/pebble", []string{"internal/testkit/..."}},
 		{"github.com/golang-jwt/jwt", []string{"http/token"}},
 		{"github.com/emiago/sipgo", []string{"internal/component/sip"}},
 		{"github.com/minio/minio-go", []string{"internal/component/store"}},

@@ -30,6 +30,10 @@ type Config struct {
 	SecretKeyBase  Secret     // key of peer tokens; never empty
 	CheckOrigin    OriginCheck
 
+	Domain       string // public name in lower-case ASCII; empty: none
+	ACME         ACME
+	RedirectPort int // redirects HTTP to HTTPS; 0: none
+
 	OldSecretKeyBase Secret // what it signed stays valid; empty: none
 
 	ResourcesBasePath string // absolute path of recordings and HLS files
@@ -75,10 +79,11 @@ type Config struct {
 	RoomPlacement         string // PlacementReserved or PlacementPlain
 
 	sources map[string]string // variable → the name it was read by, absent: default
+	derived []string          // variables whose value follows from FJ_DOMAIN
 }
 
 // TLS reports whether the HTTP listener speaks HTTPS.
-func (c Config) TLS() bool { return c.SSLCertPath != "" }
+func (c Config) TLS() bool { return c.SSLCertPath != "" || c.ACME.Used() }
 
 // RESTChecksOrigin reports whether FJ_CHECK_ORIGIN goes for REST as well as for websockets:
 // the API token is the one that everybody can read in the manual, and keeps no web page
@@ -124,7 +129,7 @@ type WebRTC struct {
 	TurnTLSHidden    bool   // advertise it to none, not even to those that support it
 	TurnSharedHost   string // where clients reach TURN on the HTTPS port; set when TurnSharedPort is
 	TurnSharedPort   int    // the public port; 0: not advertised
-	TurnTLSCertPath  string // PEM certificate chain; set when TurnTLSPort is
+	TurnTLSCertPath  string // PEM certificate chain; set when TurnTLSPort is, unless ACME provides it
 	TurnTLSKeyPath   string // PEM private key; set when TurnTLSPort is
 }
 

@@ -49,7 +49,7 @@ func (r *reader) parseFlags(args []string) error {
 // common are the variables that most people set, as docs/config.md has them by task.
 func common() []string {
 	return []string{
-		"FJ_SERVER_API_TOKEN", "FJ_IP", "FJ_HOST", "FJ_CHECK_ORIGIN", "FJ_WEBRTC_TURN_IP", "FJ_WEBRTC_TURN_LISTEN_IP", "FJ_WEBRTC_TURN_PORT_RANGE",
+		"FJ_SERVER_API_TOKEN", "FJ_DOMAIN", "FJ_IP", "FJ_HOST", "FJ_CHECK_ORIGIN", "FJ_WEBRTC_TURN_IP", "FJ_WEBRTC_TURN_LISTEN_IP", "FJ_WEBRTC_TURN_PORT_RANGE",
 		"FJ_DIST_ENABLED", "FJ_DIST_MODE", "FJ_DIST_NODE_NAME", "FJ_DIST_NODES", "FJ_DIST_COOKIE", "FJ_DIST_MIN_PORT", "FJ_METRICS_IP", "FJ_DRAIN_TIMEOUT",
 	}
 }

@@ -37,7 +37,8 @@ func Load(sys System, args []string) (Config, []Note, error) {
 	table := Variables()
 	r.readAll(table)
 	for _, finish := range []func(*reader){
-		finishListen, finishSecrets, finishTLS, finishComponents, finishS3, finishWebRTC, finishDist, finishRouting, finishOldSecrets, noteUnknown,
+		finishDomain, finishListen, finishRedirect, finishSecrets, finishTLS,
+		finishComponents, finishS3, finishWebRTC, finishDist, finishRouting, finishOldSecrets, noteUnknown,
 	} {
 		finish(r)
 	}
@@ -70,7 +71,7 @@ func (r *reader) defaults() Config {
 
 // finishListen decides about development mode, and what follows from it.
 func finishListen(r *reader) {
-	if !r.set("FJ_SERVER_API_TOKEN") {
+	if !r.set("FJ_SERVER_API_TOKEN") && !r.set("FJ_DOMAIN") {
 		r.c.Development = true
 		r.c.ServerAPIToken = developmentToken
 		if !r.c.IP.IsLoopback() {

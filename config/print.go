@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -12,7 +13,7 @@ import (
 type Setting struct {
 	Variable Variable
 	Value    string // "(hidden)" for a secret that is set, empty for what is unset
-	Source   string // the name it was set by (FJ_PORT, JF_PORT, --port), or "default"
+	Source   string // the name it was set by (FJ_PORT, JF_PORT, --port), FJ_DOMAIN if derived from it, or "default"
 }
 
 // Settings lists the configuration in effect in the order of Variables, without
@@ -24,7 +25,9 @@ func (c Config) Settings() []Setting {
 			continue
 		}
 		s := Setting{Variable: v, Value: v.show(c), Source: c.sources[v.Name]}
-		if s.Source == "" {
+		if slices.Contains(c.derived, v.Name) {
+			s.Source = "FJ_DOMAIN"
+		} else if s.Source == "" {
 			s.Source = "default"
 		}
 		if v.Secret && s.Value != "" {

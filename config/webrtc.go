@@ -168,7 +168,7 @@ func finishTurnTLS(r *reader) {
 		r.keyPair(cert, key)
 	case certSet || keySet:
 		r.problem(r.nameOf(certName), certName+" and "+keyName+" belong together.", "set both or neither")
-	case r.c.SSLCertPath == "" && !r.set("FJ_SSL_KEY_PATH"):
+	case !r.c.TLS() && !r.set("FJ_SSL_KEY_PATH"):
 		r.problem("FJ_WEBRTC_TURN_TLS_PORT", "The TLS port needs a certificate.", "set "+certName+" and "+keyName+", or FJ_SSL_CERT_PATH and FJ_SSL_KEY_PATH")
 	default:
 		w.TurnTLSCertPath, w.TurnTLSKeyPath = r.c.SSLCertPath, r.c.SSLKeyPath

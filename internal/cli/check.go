@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"text/tabwriter"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/listener"
 	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/internal/server"
 )
@@ -72,6 +74,7 @@ func runCheck(c call, args checkArgs) int {
 	report, err := askCluster(ctx, cfg)
 	if err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord check:", err)
+		printStartObstacle(c.stderr, cfg, err)
 		printPendingUploads(c.stderr, cfg.ResourcesBasePath)
 		return exitFailure
 	}
@@ -235,6 +238,20 @@ func detailOf(n httpapi.ClusterNode) string {
 // loadOf says what a node has.
 func loadOf(u httpapi.UsageJSON) string {
 	return overview.Count(u.Rooms, "room") + ", " + overview.Count(u.ForwardedTracks, "forwarded track")
+}
+
+// printStartObstacle says why a server for FJ_DOMAIN, which has not responded, cannot have its port.
+func printStartObstacle(out io.Writer, cfg config.Config, asked error) {
+	var status *statusError
+	switch {
+	case cfg.Domain == "", errors.Is(asked, context.DeadlineExceeded):
+	case errors.Is(asked, syscall.ECONNREFUSED):
+		if err := listener.BindError(cfg); err != nil {
+			_, _ = fmt.Fprintln(out, "fjord check:", err)
+		}
+	case !errors.As(asked, &status) || status.status != http.StatusUnauthorized:
+		_, _ = fmt.Fprintf(out, "fjord check: another program seems to use port %[1]d. Stop it (`ss -ltnp sport = %[1]d` names it), or set FJ_PORT.\n", cfg.Port)
+	}
 }
 
 // printPendingUploads lists what a node that is not running has left to upload.

@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,7 +21,11 @@ const maxAnswer = 16 << 20
 // want is an error that shows the answer.
 func askServer(ctx context.Context, cfg config.Config, method, path string, body []byte, want int) ([]byte, error) {
 	transport := &http.Transport{DisableKeepAlives: true} // no proxy: it is ourselves
-	if cfg.TLS() {
+	if cfg.ACME.Used() {
+		// The certificate may be missing, or readable only by the server's user. The connection
+		// does not leave this machine, so it is as safe as the one without TLS.
+		transport.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true} //nolint:gosec // see above
+	} else if cfg.TLS() {
 		pinned, err := pinnedTLS(cfg.SSLCertPath)
 		if err != nil {
 			return nil, err

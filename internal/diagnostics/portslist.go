@@ -21,7 +21,7 @@ func ConfiguredPorts(cfg config.Config) []httpapi.Port {
 		Name: "api", For: httpapi.ForClients, Protocol: "tcp", Port: cfg.Port, TLS: cfg.TLS(), Reached: toldHost(cfg.Host),
 		Listens: cfg.IP.String(), Variables: httpapi.PortVariables{Port: "FJ_PORT", Listens: "FJ_IP", Reached: "FJ_HOST"},
 	}}
-	list = append(list, mediaPorts(cfg.WebRTC)...)
+	list = append(list, mediaPorts(cfg.WebRTC, cfg.Domain)...)
 	if w := cfg.WebRTC; w.TurnSharedPort != 0 {
 		shared := list[0]
 		shared.Name, shared.Reached = "media_tls", joined(w.TurnSharedHost, w.TurnSharedPort)
@@ -48,20 +48,24 @@ func toldHost(host string) string {
 	return host
 }
 
-func mediaPorts(w config.WebRTC) []httpapi.Port {
+func mediaPorts(w config.WebRTC, domain string) []httpapi.Port {
 	if !w.Used {
 		return nil
 	}
+	host := domain // until a server has resolved it
+	if w.TurnIP.IsValid() {
+		host = w.TurnIP.String()
+	}
 	port := func(name, protocol, variable string, n int) httpapi.Port {
 		return httpapi.Port{
-			Name: name, For: httpapi.ForClients, Protocol: protocol, Port: n, Listens: w.TurnListenIP.String(), Reached: joined(w.TurnIP.String(), n),
+			Name: name, For: httpapi.ForClients, Protocol: protocol, Port: n, Listens: w.TurnListenIP.String(), Reached: joined(host, n),
 			Variables: httpapi.PortVariables{Port: variable, Listens: "FJ_WEBRTC_TURN_LISTEN_IP", Reached: "FJ_WEBRTC_TURN_IP"},
 		}
 	}
 	udp := port("media", "udp", "FJ_WEBRTC_TURN_PORT_RANGE", w.TurnPortMin)
 	if w.TurnPortMin != w.TurnPortMax || w.TurnPortMin == 0 {
 		udp.Port, udp.Range = 0, fmt.Sprintf("%d-%d", w.TurnPortMin, w.TurnPortMax)
-		udp.Reached = w.TurnIP.String()
+		udp.Reached = host
 	}
 	list := []httpapi.Port{udp}
 	if w.TurnTCPPort != 0 {

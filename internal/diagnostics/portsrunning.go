@@ -9,7 +9,11 @@ import (
 
 // Ports lists the ports of the running server: of each range, the one that it has taken.
 func (s *Reporter) Ports(ctx context.Context) httpapi.PortReport {
-	report := httpapi.PortReport{Ports: ConfiguredPorts(s.in.Config)}
+	cfg := s.in.Config
+	if cfg.MediaFollowsDomain() {
+		cfg.WebRTC.TurnIP = s.in.Addresses.Media()
+	}
+	report := httpapi.PortReport{Ports: ConfiguredPorts(cfg)}
 	if s.in.Node != nil {
 		report.Node = s.in.Node.Name()
 	}
@@ -24,7 +28,7 @@ func (s *Reporter) observe(ctx context.Context, p *httpapi.Port) {
 	switch p.Name {
 	case "media":
 		p.Port = int(s.in.Media.MediaAddr().Port())
-		p.Reached = joined(s.in.Config.WebRTC.TurnIP.String(), p.Port)
+		p.Reached = joined(HostOf(p.Reached), p.Port)
 	case "media_tls":
 		if s.in.TLSName != "" {
 			p.Reached = joined(s.in.TLSName, p.Port)

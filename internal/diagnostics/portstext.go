@@ -52,6 +52,9 @@ func neededBy(who string, ports []httpapi.Port) string {
 // that of a proxy.
 func toldElsewhere(p httpapi.Port) bool {
 	told, _, _ := strings.Cut(p.Reached, "/")
+	if p.TLS && p.Port == 443 && told == HostOf(told) {
+		return false
+	}
 	return told != "" && !strings.HasSuffix(told, fmt.Sprintf(":%d", p.Port))
 }
 

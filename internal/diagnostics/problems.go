@@ -27,7 +27,7 @@ func (p *problems) look(ctx context.Context, s *Reporter) []overview.Problem {
 		return p.found
 	}
 	found := []overview.Problem{}
-	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, certificateProblems, roleProblems, nameServerProblems, mediaProblems, uploadProblems, cordonProblems} {
+	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, certificateProblems, domainProblems, roleProblems, nameServerProblems, mediaProblems, uploadProblems, cordonProblems} {
 		found = append(found, check(ctx, s)...)
 	}
 	p.looked, p.found = time.Now(), found
@@ -41,6 +41,17 @@ func settingProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	}
 	for _, text := range ReachWarnings(s.in.Config) {
 		list = append(list, advised(overview.SeverityError, overview.KindConfiguration, text))
+	}
+	return list
+}
+
+// domainProblems are those of FJ_DOMAIN's certificate and DNS records.
+func domainProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
+	if s.in.Certificate != nil {
+		list = s.in.Certificate.Problems()
+	}
+	if s.in.Addresses != nil {
+		list = append(list, s.in.Addresses.Problems()...)
 	}
 	return list
 }

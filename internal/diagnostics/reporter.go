@@ -10,6 +10,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/domain"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
@@ -30,6 +31,9 @@ type Inputs struct {
 	TLSName  string       // the host advertised for media over TLS, if any
 	Uploads  *store.Uploads
 	OldToken *OldTokenUse
+
+	Certificate *domain.Manager   // nil without ACME
+	Addresses   *domain.Addresses // nil without FJ_DOMAIN
 }
 
 // Reporter describes one node and, by querying the others, its cluster. It changes neither.

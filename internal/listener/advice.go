@@ -3,8 +3,12 @@ package listener
 import (
 	"errors"
 	"fmt"
+	"net"
+	"net/netip"
+	"os"
 	"syscall"
 
+	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 
@@ -15,11 +19,34 @@ func advise(err error, port, ip string) error {
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("%w: set %s to an address of this machine", err, ip)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("%w: set %s to a port above 1023, or let the program bind lower ones", err, port)
+		return fmt.Errorf("%w: set %s to a port above 1023, or let the program bind lower ones: %s", err, port, bindPermission())
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%w: set %s to a free port", err, port)
+		return fmt.Errorf("%w: set %s to a free port, or stop the program that uses this one", err, port)
 	}
 	return err
+}
+
+func bindPermission() string {
+	program, err := os.Executable()
+	if err != nil {
+		program = "fjord"
+	}
+	return fmt.Sprintf("use the systemd unit, run `setcap cap_net_bind_service=+ep %s` as root, or set the sysctl net.ipv4.ip_unprivileged_port_start to 80", program)
+}
+
+// BindError says why this user could not open the API port at all, or returns nil. It tries
+// UDP, which needs the same permission, so that it never takes the port from a starting server.
+func BindError(cfg config.Config) error {
+	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(cfg.IP, uint16(cfg.Port))))
+	if err == nil {
+		_ = conn.Close()
+	}
+	for _, cause := range []error{syscall.EACCES, syscall.EADDRNOTAVAIL} {
+		if errors.Is(err, cause) {
+			return advise(fmt.Errorf("user %d cannot bind port %d: %w", os.Getuid(), cfg.Port, cause), "FJ_PORT", "FJ_IP")
+		}
+	}
+	return nil
 }
 
 // AdviseMedia does so for the sockets of the media plane.

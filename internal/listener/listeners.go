@@ -4,6 +4,7 @@ package listener
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	stdlog "log"
@@ -57,9 +58,11 @@ type Listeners struct {
 	cfg          config.Config
 	log          *slog.Logger
 	api, metrics net.Listener
+	redirect     net.Listener // nil: none
+	certificate  *tls.Config  // nil: that of FJ_SSL_CERT_PATH
 	servers      []*http.Server
 	group        *run.Group
-	failed       chan error // the first listener that fails; room for both
+	failed       chan error // the first listener that fails; room for all
 	limits       limits
 	turn         func(net.Conn) // nil: the HTTPS port serves no TURN
 }
@@ -67,13 +70,16 @@ type Listeners struct {
 // Open binds both ports. Nothing is answered before Serve, but clients
 // can connect and wait.
 func Open(ctx context.Context, cfg config.Config, log *slog.Logger) (*Listeners, error) {
-	f := &Listeners{cfg: cfg, log: log, group: run.NewGroup(context.WithoutCancel(ctx), "http", log), failed: make(chan error, 2), limits: defaultLimits()}
+	f := &Listeners{cfg: cfg, log: log, group: run.NewGroup(context.WithoutCancel(ctx), "http", log), failed: make(chan error, 3), limits: defaultLimits()}
 	var err error
 	if f.api, err = listen(ctx, "FJ_PORT", "FJ_IP", cfg.IP, cfg.Port); err != nil {
 		return nil, err
 	}
 	if f.metrics, err = listen(ctx, "FJ_METRICS_PORT", "FJ_METRICS_IP", cfg.MetricsIP, cfg.MetricsPort); err != nil {
 		return nil, errors.Join(err, f.api.Close())
+	}
+	if err := f.openRedirect(ctx); err != nil {
+		return nil, errors.Join(err, f.api.Close(), f.metrics.Close())
 	}
 	scheme := "http"
 	if cfg.TLS() {
@@ -143,15 +149,21 @@ func (s strangers) Write(line []byte) (int, error) {
 	return logx.Writer(s.log, level).Write(line)
 }
 
-// serveTLS answers with the certificate that the files hold at the time.
+// serveTLS answers with the certificate of UseCertificate, or the one that the files hold at the time.
 func (f *Listeners) serveTLS(s *http.Server, l net.Listener, open *openConns) error {
-	pair, err := NewCertificate("FJ_SSL_CERT_PATH", f.cfg.SSLCertPath, f.cfg.SSLKeyPath, f.log)
-	if err != nil {
-		return err
+	if s.TLSConfig = f.certificate; s.TLSConfig == nil {
+		pair, err := NewCertificate("FJ_SSL_CERT_PATH", f.cfg.SSLCertPath, f.cfg.SSLKeyPath, f.log)
+		if err != nil {
+			return err
+		}
+		s.TLSConfig = pair.Config()
 	}
-	s.TLSConfig = pair.Config()
 	return f.serveShared(s, l, open)
 }
+
+// UseCertificate replaces the files of FJ_SSL_CERT_PATH as the source of the certificate.
+// Call it before Serve.
+func (f *Listeners) UseCertificate(c *tls.Config) { f.certificate = c }
 
 // Failed receives the error of a listener that has stopped serving.
 func (f *Listeners) Failed() <-chan error { return f.failed }
@@ -170,6 +182,9 @@ func (f *Listeners) Close(ctx context.Context) error {
 	}
 	if len(f.servers) == 0 { // never served: the listeners are still ours
 		_ = errors.Join(f.api.Close(), f.metrics.Close())
+		if f.redirect != nil {
+			_ = f.redirect.Close()
+		}
 	}
 	return f.group.StopAndWait(ctx)
 }

@@ -19,7 +19,7 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 		UsageLimit: d.RPCTimeout, Grace: d.GracePeriod, NoConnectAll: d.NoConnectAll, CordonFile: filepath.Join(s.cfg.ResourcesBasePath, cordonFile),
 		PlainRule: s.cfg.RoomPlacement == config.PlacementPlain, DisconnectReasons: s.cfg.DisconnectReasons,
 		Limits: cluster.Limits{Rooms: s.cfg.MaxRooms, ForwardedTracks: s.cfg.MaxForwardedTracks},
-		Logger: s.log.Slog("cluster"),
+		Logger: s.log.Slog("cluster"), Unreachable: func() bool { return s.domain.ready() != nil },
 	}
 	switch {
 	case s.cfg.FeatureRequestRouting:

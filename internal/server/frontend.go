@@ -95,7 +95,11 @@ func (f *frontend) openMedia() error {
 		TLSFallback: !w.TurnTLSHidden, TLSName: w.TurnSharedHost, SharedTLSPort: w.TurnSharedPort,
 		RawMetadata: true, Logger: log,
 	}
-	if w.TurnTLSPort != 0 {
+	if d := f.server.domain; w.TurnTLSPort != 0 && w.TurnTLSCertPath == "" {
+		f.tlsName = f.server.cfg.Domain
+		options.TLS, options.TLSName = d.certificate.Config(), f.tlsName
+		options.TLS.NextProtos = nil // the CA does not validate on this port
+	} else if w.TurnTLSPort != 0 {
 		pair, err := listener.NewCertificate("FJ_WEBRTC_TURN_TLS_CERT_PATH", w.TurnTLSCertPath, w.TurnTLSKeyPath, log)
 		if err != nil {
 			return fmt.Errorf("TURN over TLS: %w", err)
@@ -159,6 +163,9 @@ func (f *frontend) count(e room.Event) {
 func (f *frontend) collectors() []prometheus.Collector {
 	list := []prometheus.Collector{f.meter, f.traffic, f.hooks, spanningMetrics{f.server}}
 	list = append(list, reportMetrics(f.server.calls)...)
+	if c := f.server.domain.certificate; c != nil {
+		list = append(list, c.Collectors()...)
+	}
 	if f.monitor != nil {
 		list = append(list, httpapi.NewMediaMetrics(f.monitor.Read))
 	}

@@ -72,6 +72,9 @@ func (s *server) ready() error {
 	if s.rooms.Draining() {
 		return room.ErrDraining
 	}
+	if err := s.domain.ready(); err != nil {
+		return err
+	}
 	if s.cluster.CatchingUp() {
 		return room.ErrCatchingUp
 	}

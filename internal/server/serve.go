@@ -51,6 +51,7 @@ type server struct {
 	log       *logx.Logger
 	main      *slog.Logger
 	listeners *listener.Listeners
+	domain    publicName
 	system    *actor.System
 	frontend  *frontend
 	rooms     *room.Local
@@ -122,6 +123,9 @@ func (s *server) wait(signals Shutdown) error {
 // are open before the cluster forms, and answer once it is asked for.
 func (s *server) start(ctx context.Context) (err error) {
 	s.main.Info("Starting Fjord " + s.version + " (" + s.cfg.GitCommit + ")")
+	if err := s.openDomain(ctx); err != nil {
+		return err
+	}
 	s.main.Info(s.cfg.DistributionLine(""))
 	s.main.Info(s.cfg.WebRTCLine())
 	s.main.Info(s.cfg.ComponentsLine())
@@ -174,7 +178,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	})))
 	s.frontend.group.Go("measurements", s.reporter.Run)
 	s.frontend.group.Go("call reports", s.calls.Run)
-	s.listeners.Serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(view))...))
+	s.serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(view))...))
 	s.main.Info(diagnostics.PortsLine(view.Ports(ctx).Ports))
 	if text := s.cfg.DevelopmentLine(); text != "" { // last, where it is seen, and once the page is served
 		s.main.Info(text)

@@ -37,7 +37,7 @@ func TestDocsOneServer(t *testing.T) {
 	t.Parallel()
 	lab := testkit.NewLab(t)
 	server, people := testkit.Terminal{Host: lab.AddHost("192.0.2.1/24")}, testkit.Terminal{Host: lab.AddHost("192.0.2.9/24")}
-	commands := testkit.Doc(t, "README.md", "Run it on a server", 2)
+	commands := testkit.Doc(t, "docs/install.md", "Without a domain", 2)
 	server.Serve(t, commands[0], "192.0.2.1:8080")
 	if answer := people.Run(t, commands[1]); !strings.Contains(answer, `"fishjam_address":"192.0.2.1:8080"`) {
 		t.Errorf("%s: %s", commands[1], answer)
@@ -50,7 +50,7 @@ func TestDocsSecondServer(t *testing.T) {
 	t.Parallel()
 	lab := testkit.NewLab(t)
 	one, two := testkit.Terminal{Host: lab.AddHost("192.0.2.1/24")}, testkit.Terminal{Host: lab.AddHost("192.0.2.2/24")}
-	command := testkit.Doc(t, "README.md", "Add a second server", 1)[0]
+	command := testkit.Doc(t, "docs/cluster.md", "Two servers without a domain", 1)[0]
 	f1 := one.Serve(t, command, "192.0.2.1:8080")
 	f2 := two.Serve(t, onSecond.Replace(command), "192.0.2.2:8080")
 	testkit.Within(t, 5*time.Second, "one of them says that it is connected", func() bool {
@@ -107,7 +107,7 @@ func TestDocsSettingsFile(t *testing.T) {
 	}
 }
 
-// A server behind NAT, with the ports published that the README says to open:
+// A server behind NAT, with the ports published that the manual says to open:
 // it listens on another address than people are told.
 func TestDocsBehindNAT(t *testing.T) {
 	t.Parallel()
@@ -115,7 +115,7 @@ func TestDocsBehindNAT(t *testing.T) {
 	router := lab.AddHost("192.0.2.1/24")
 	server := testkit.Terminal{Host: lab.AddInside(router, "10.0.0.1/24", "10.0.0.2/24")}
 	lab.Publish(router, server.Host, 8080, 50000)
-	server.Serve(t, testkit.Doc(t, "README.md", "Run it on a server", 2)[0], "10.0.0.2:8080")
+	server.Serve(t, testkit.Doc(t, "docs/install.md", "Without a domain", 2)[0], "10.0.0.2:8080")
 	call.Flows(t, lab.AddHost("192.0.2.9/24"), "http://192.0.2.1:8080", "change-me")
 }
 
@@ -126,6 +126,6 @@ func TestDocsWithoutUDP(t *testing.T) {
 	lab := testkit.NewLab(t)
 	server, people := testkit.Terminal{Host: lab.AddHost("192.0.2.1/24")}, lab.AddHost("192.0.2.9/24")
 	people.Nft("table inet out { chain out { type filter hook output priority 0; meta l4proto udp drop; }; }\n")
-	server.Serve(t, "FJ_WEBRTC_TURN_TCP_PORT=50000 "+testkit.Doc(t, "README.md", "Run it on a server", 2)[0], "192.0.2.1:8080")
+	server.Serve(t, "FJ_WEBRTC_TURN_TCP_PORT=50000 "+testkit.Doc(t, "docs/install.md", "Without a domain", 2)[0], "192.0.2.1:8080")
 	call.FlowsWithoutUDP(t, people, "http://192.0.2.1:8080", "change-me")
 }

@@ -7,9 +7,7 @@ package release
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -38,28 +36,16 @@ func made(t *testing.T) string {
 	if _, err := os.Stat(out); err == nil {
 		return out
 	}
-	root := testkit.Root(t)
-	build := exec.Command("go", "build", "-o", filepath.Join(shared, "release"), ".")
-	build.Dir, build.Env = filepath.Join(root, "release"), append(os.Environ(), "GOWORK=off")
-	if text, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, text)
-	}
-	command(t, "", "git", "clone", "--quiet", root, clone)
-	release(t, clone, out)
+	command(t, "", "git", "clone", "--quiet", testkit.Root(t), clone)
+	testkit.MakeRelease(t, clone, out)
 	return out
-}
-
-// release makes one for this machine's architecture.
-func release(t *testing.T, source, out string) {
-	t.Helper()
-	t.Log(command(t, "", filepath.Join(shared, "release"), "-root", source, "-out", out, "-targets", "linux/"+runtime.GOARCH))
 }
 
 // TestSameBytes makes the release again, from a source archive in another folder.
 func TestSameBytes(t *testing.T) {
 	first, archive, again := made(t), t.TempDir(), filepath.Join(t.TempDir(), "dist")
 	command(t, filepath.Join(shared, "clone"), "sh", "-c", `git archive HEAD | tar -x -C "$0"`, archive)
-	release(t, archive, again)
+	testkit.MakeRelease(t, archive, again)
 	if got, want := sums(t, again), sums(t, first); got != want || strings.Count(want, "\n") != 6 {
 		t.Errorf("a clone gives\n%sa source archive\n%s", want, got)
 	}

@@ -1,0 +1,165 @@
+package domain
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/fjord-media/fjord/config"
+)
+
+// fault is why an attempt failed, and what the operator can do.
+type fault struct {
+	cause, fix string
+	free       bool          // it counts against no rate limit of the CA
+	inDNS      bool          // other DNS records may fix it
+	atLeast    time.Duration // until the retry
+}
+
+// diagnose explains an error of the ACME client, given what the name resolves to here.
+func diagnose(cfg config.Config, err error, v view) *fault {
+	var (
+		problem    acme.Problem
+		unverified *tls.CertificateVerificationError
+		request    *url.Error
+		path       *fs.PathError
+	)
+	switch directory := cfg.ACME.Directory; {
+	case errors.As(err, &problem):
+		return refusal(cfg, problem, v)
+	case errors.As(err, &unverified):
+		return &fault{
+			cause: fmt.Sprintf("The CA at %s is not trusted: %v.", directory, unverified.Err), free: true,
+			fix: "Install the package ca-certificates and check the clock. For a private CA, set FJ_ACME_CA_CERT_PATH to its root certificate. Then restart Fjord.",
+		}
+	case errors.As(err, &request):
+		return &fault{
+			cause: fmt.Sprintf("The CA at %s cannot be reached: %v.", directory, request.Err), free: true, inDNS: true,
+			fix: "Allow outgoing HTTPS and DNS, or set HTTPS_PROXY. Check FJ_ACME_DIRECTORY.",
+		}
+	case errors.As(err, &path), strings.Contains(err.Error(), cfg.ACME.StoragePath): // certmagic does not wrap most of these
+		return storageFault(cfg, err)
+	case strings.HasPrefix(err.Error(), "getting ACME account"):
+		return &fault{
+			cause: fmt.Sprintf("The stored account is damaged: %v.", err), free: true,
+			fix: fmt.Sprintf("Delete %s, and Fjord registers a new account.", filepath.Join(cfg.ACME.StoragePath, "acme")),
+		}
+	case strings.Contains(err.Error(), "does not qualify for a public certificate"):
+		return &fault{cause: "Public CAs do not certify internal names.", fix: "Set FJ_DOMAIN to a public name, or FJ_ACME_DIRECTORY to a private CA."}
+	case errors.Is(err, context.DeadlineExceeded):
+		return otherFault(fmt.Errorf("the CA did not finish within %v", attemptLimit))
+	}
+	return otherFault(err)
+}
+
+// refusal explains a problem document of the CA (RFC 8555 §6.7).
+func refusal(cfg config.Config, p acme.Problem, v view) *fault {
+	kind := strings.TrimPrefix(p.Type, acme.ProblemTypeNamespace)
+	said := fmt.Sprintf("%.500q (%.50s).", p.Detail, kind)
+	if _, validating := p.Resource.(acme.Authorization); validating && p.Type != acme.ProblemTypeCAA && p.Type != acme.ProblemTypeServerInternal {
+		f := validationFault(cfg, p, v)
+		f.cause += " The CA reports " + said
+		f.inDNS = true
+		return f
+	}
+	f := &fault{cause: "The CA refuses: " + said, fix: "Follow the CA's message, or set FJ_ACME_DIRECTORY to another CA."}
+	switch p.Type {
+	case acme.ProblemTypeRateLimited:
+		f.fix, f.atLeast = fmt.Sprintf("Wait for the rate limit to end, and keep %s across restarts.", cfg.ACME.StoragePath), longestRetry
+	case acme.ProblemTypeCAA:
+		f.fix = "Allow this CA in the CAA records of the domain and its parents."
+	case acme.ProblemTypeRejectedIdentifier, acme.ProblemTypeUnsupportedIdentifier:
+		f.fix = "Set FJ_DOMAIN to a public name that you control."
+	case acme.ProblemTypeInvalidContact, acme.ProblemTypeUnsupportedContact:
+		f.fix = "Correct or unset FJ_ACME_EMAIL."
+	case acme.ProblemTypeExternalAccountRequired:
+		f.fix = "Fjord has no external account binding: use another CA, or FJ_SSL_CERT_PATH."
+	case acme.ProblemTypeServerInternal:
+		f.fix = "The fault is at the CA: check its status page."
+	}
+	return f
+}
+
+// validationFault explains why the CA did not reach this process under the name.
+func validationFault(cfg config.Config, p acme.Problem, v view) *fault {
+	name, foreign := cfg.Domain, v.foreign()
+	// Not every CA gives a failed connection the type that RFC 8555 has for it.
+	connected := p.Type != acme.ProblemTypeConnection && !strings.HasPrefix(p.Detail, "Failed to connect")
+	open := "Open TCP port 443 to the whole Internet in every firewall, including your provider's."
+	if cfg.Port != 443 {
+		open = fmt.Sprintf("CAs validate on ports 443 and 80 only: forward TCP port 443 to FJ_PORT (%d), or open port 80 for FJ_REDIRECT_PORT.", cfg.Port)
+	}
+	if cfg.IP.IsLoopback() {
+		open = fmt.Sprintf("Unset FJ_IP: Fjord listens on %s only.", cfg.IP)
+	}
+	switch {
+	case len(v.records) == 0:
+		return unresolvedFault(name, v)
+	case p.Type == acme.ProblemTypeDNS:
+		return &fault{
+			cause: fmt.Sprintf("%s resolves to %s here, but the CA finds no usable DNS record.", name, joinAddrs(v.records)),
+			fix:   "Publish a public address in public DNS, and check DNSSEC. A new record can take some minutes.",
+		}
+	case len(v.elsewhere()) > 0:
+		return elsewhereFault(name, v.elsewhere(), v)
+	case len(foreign) > 0 && len(foreign) < len(v.records) && !foreign[0].Is4():
+		return elsewhereFault(name, foreign, v) // CAs prefer IPv6, which this machine lacks
+	case connected:
+		return &fault{
+			cause: fmt.Sprintf("Another server responds for %s at %s.", name, joinAddrs(v.records)),
+			fix:   "Point the DNS records at this machine, without a proxy or CDN that terminates TLS. " + open,
+		}
+	case len(foreign) > 0:
+		return &fault{
+			cause: fmt.Sprintf("Port 443 is closed at %s, which %s resolves to. This machine (%s) may be behind NAT.", joinAddrs(foreign), name, joinAddrs(v.own)),
+			fix:   "If that is not your public address, correct the DNS records. Otherwise forward the port to this machine. " + open,
+		}
+	}
+	return &fault{cause: fmt.Sprintf("Port 443 is closed: %s resolves to this machine (%s), but the CA cannot connect.", name, joinAddrs(v.records)), fix: open}
+}
+
+func unresolvedFault(name string, v view) *fault {
+	f := &fault{cause: name + " has no DNS record that other machines can use.", fix: "Add an A or AAAA record with this server's public address"}
+	if len(v.own) > 0 && isPublic(v.own[0]) {
+		f.fix += ", " + v.own[0].String()
+	}
+	f.fix += "."
+	return f
+}
+
+func elsewhereFault(name string, elsewhere []netip.Addr, v view) *fault {
+	return &fault{
+		cause: fmt.Sprintf("DNS points elsewhere: %s resolves to %s, but this machine has %s.", name, joinAddrs(elsewhere), joinAddrs(v.own)),
+		fix:   "Change or delete that A or AAAA record.",
+	}
+}
+
+func storageFault(cfg config.Config, err error) *fault {
+	return &fault{
+		cause: fmt.Sprintf("The storage is not writable: %v.", err), free: true,
+		fix: fmt.Sprintf("Let user %d write to %s, or set FJ_ACME_STORAGE_PATH to another folder.", os.Getuid(), cfg.ACME.StoragePath),
+	}
+}
+
+// clockFault prevents a loop of renewals, which would exhaust the CA's weekly limit.
+func clockFault(c *x509.Certificate) *fault {
+	return &fault{
+		cause: fmt.Sprintf("The CA has just issued it for %s to %s, but it is %s here.", date(c.NotBefore), date(c.NotAfter), date(time.Now())),
+		fix:   "Set this machine's clock.", atLeast: min(lifetime(c)/3, 48*time.Hour),
+	}
+}
+
+func otherFault(err error) *fault {
+	return &fault{cause: fmt.Sprintf("The request failed: %.500s.", err), fix: "Check that FJ_ACME_DIRECTORY is an ACME directory, and the CA's status page."}
+}

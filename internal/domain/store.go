@@ -1,0 +1,85 @@
+package domain
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/caddyserver/certmagic"
+
+	"github.com/fjord-media/fjord/config"
+)
+
+// store keeps a key and its chain in one file, so that no crash can separate them. The path
+// includes the CA: after a change from a staging CA, its certificate is not used.
+type store struct{ name, path string }
+
+func newStore(cfg config.Config) store {
+	ca := strings.ReplaceAll(strings.Trim(strings.TrimPrefix(cfg.ACME.Directory, "https://"), "/"), "/", "-")
+	return store{name: cfg.Domain, path: filepath.Join(cfg.ACME.StoragePath, certmagic.StorageKeys.Safe(ca), cfg.Domain+".pem")}
+}
+
+// load returns nil if nothing is stored.
+func (s store) load() (*tls.Certificate, error) {
+	file, err := os.ReadFile(s.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if info, err := os.Stat(s.path); err == nil && info.Mode().Perm()&0o077 != 0 {
+		_ = os.Chmod(s.path, 0o600) // a restored backup; on a read-only mount it stays as it is
+	}
+	pair, err := parse(file, s.name)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", s.path, err)
+	}
+	return pair, nil
+}
+
+// prepare creates the folder and proves that it can take a certificate.
+func (s store) prepare() error {
+	if err := os.MkdirAll(filepath.Dir(s.path), 0o700); err != nil {
+		return err
+	}
+	temporary, err := s.write(make([]byte, 8<<10))
+	if err != nil {
+		return err
+	}
+	return os.Remove(temporary)
+}
+
+func (s store) save(file []byte) error {
+	temporary, err := s.write(file)
+	if err != nil {
+		return err
+	}
+	if err := os.Rename(temporary, s.path); err != nil {
+		_ = os.Remove(temporary)
+		return err
+	}
+	return nil
+}
+
+// write makes a temporary file with mode 0600 beside the certificate.
+func (s store) write(data []byte) (string, error) {
+	f, err := os.CreateTemp(filepath.Dir(s.path), ".new-")
+	if err != nil {
+		return "", err
+	}
+	if _, err = f.Write(data); err == nil {
+		err = f.Sync()
+	}
+	if closed := f.Close(); err == nil {
+		err = closed
+	}
+	if err != nil {
+		_ = os.Remove(f.Name())
+	}
+	return f.Name(), err
+}

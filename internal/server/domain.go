@@ -1,0 +1,66 @@
+package server
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+
+	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/internal/domain"
+	"github.com/fjord-media/fjord/internal/listener"
+)
+
+// publicName is what a node runs for FJ_DOMAIN. It is zero without one.
+type publicName struct {
+	addresses   *domain.Addresses
+	certificate *domain.Manager // nil: the operator provides the certificate
+}
+
+func (n publicName) ready() error {
+	if n.certificate == nil {
+		return nil
+	}
+	return n.certificate.Ready()
+}
+
+// openDomain completes the configuration with the media address, and loads the certificate.
+func (s *server) openDomain(ctx context.Context) (err error) {
+	if s.cfg.Domain == "" {
+		return nil
+	}
+	log, resolver := s.log.Slog("domain"), cluster.SystemResolver()
+	s.domain.addresses = domain.Resolve(ctx, s.cfg, func(ctx context.Context, name string) ([]netip.Addr, error) {
+		addrs, _, err := resolver.Lookup(ctx, name)
+		return addrs, err
+	}, log)
+	if s.cfg.MediaFollowsDomain() {
+		s.cfg.WebRTC.TurnIP = s.domain.addresses.Media()
+	}
+	if s.cfg.ACME.Used() {
+		s.domain.certificate, err = domain.NewManager(s.cfg, s.domain.addresses, log)
+	}
+	return err
+}
+
+// serve starts the listeners, and then requests the certificate, whose validation needs them.
+func (s *server) serve(api, metrics http.Handler) {
+	n, redirect := s.domain, listener.RedirectTo(s.cfg.Host)
+	if n.certificate != nil {
+		s.listeners.UseCertificate(n.certificate.Config())
+		redirect = n.certificate.Challenges(redirect)
+	}
+	s.listeners.Serve(api, metrics)
+	redirecting := s.listeners.ServeRedirect(redirect)
+	if n.addresses != nil {
+		s.frontend.group.Go("domain", func(ctx context.Context) error {
+			n.addresses.Run(ctx, func(ip netip.Addr) bool { return s.frontend.media.Advertise(ip) })
+			return nil
+		})
+	}
+	if n.certificate != nil {
+		s.frontend.group.Go("certificate", func(ctx context.Context) error {
+			n.certificate.Run(ctx, redirecting)
+			return nil
+		})
+	}
+}

@@ -1,0 +1,69 @@
+package testkit
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+// debianSuite is the Debian release that the package is tried on.
+const debianSuite = "trixie"
+
+// DebianRoot copies a fresh Debian system, which is made once and kept in $FJORD_CACHE.
+func DebianRoot(t testing.TB) string {
+	t.Helper()
+	NeedTools(t, "debootstrap")
+	fresh, root := filepath.Join(Cache(t), "debian", debianSuite), filepath.Join(t.TempDir(), "debian")
+	if _, err := os.Stat(fresh); err != nil {
+		bootstrap(t, fresh)
+	}
+	mustRun(t, "", "cp", "-a", fresh, root)
+	return root
+}
+
+// bootstrap makes the system aside and renames it: other runs may do the same.
+func bootstrap(t testing.TB, fresh string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(fresh), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	aside, err := os.MkdirTemp(filepath.Dir(fresh), "."+debianSuite+"-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(aside)
+	args := []string{"--variant=minbase", "--include=systemd,curl", debianSuite, filepath.Join(aside, "root")}
+	if mirror := os.Getenv("FJORD_DEBIAN_MIRROR"); mirror != "" {
+		args = append(args, mirror)
+	}
+	t.Logf("making a Debian system in %s", fresh)
+	mustRun(t, "", "debootstrap", args...)
+	mustRun(t, filepath.Join(aside, "root"), "rm", "-rf", "var/cache/apt", "var/lib/apt/lists")
+	if err := os.Rename(filepath.Join(aside, "root"), fresh); err != nil {
+		if _, missing := os.Stat(fresh); missing != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// MakeRelease makes a release of a clone or a source archive, for this machine's architecture.
+func MakeRelease(t testing.TB, source, out string) {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "release")
+	mustRun(t, filepath.Join(Root(t), "release"), "env", "GOWORK=off", "go", "build", "-o", program, ".")
+	t.Log(mustRun(t, "", program, "-root", source, "-out", out, "-targets", "linux/"+runtime.GOARCH))
+}
+
+func mustRun(t testing.TB, dir, name string, args ...string) string {
+	t.Helper()
+	cmd := exec.Command(name, args...)
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
+	}
+	return string(out)
+}
