@@ -72,7 +72,7 @@ func (m *Monitor) read(now time.Time) Stats {
 		m.interval = 0
 	}
 	m.at = now
-	m.total.Tracks, m.total.Endpoints = 0, 0
+	m.total.Tracks, m.total.Endpoints, m.total.UnmutedPeerTracks = 0, 0, 0
 	var s Stats
 	for _, r := range m.engine.list() {
 		s.Rooms = append(s.Rooms, m.room(r))
@@ -159,8 +159,15 @@ func (m *Monitor) room(r *Room) RoomStats {
 	m.total.Endpoints += len(members)
 	for i, p := range members {
 		m.total.Tracks += len(p.tracks)
+		before := m.total.Received.Packets
 		for _, t := range p.tracks {
 			stats.Endpoints[i].Published = append(stats.Endpoints[i].Published, m.published(t)...)
+			if p.down != nil && t.MutedBy() == "" && len(t.Disabled()) < len(t.variants) {
+				m.total.UnmutedPeerTracks++
+			}
+		}
+		if p.down != nil {
+			m.total.PeerPackets += m.total.Received.Packets - before
 		}
 		tracks = append(tracks, p.tracks...)
 	}

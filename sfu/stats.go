@@ -19,6 +19,8 @@ type Totals struct {
 	KeyFrames         int64 // that came from publishers
 	KeyFrameRequests  int64 // that publishers were sent (RFC 4585 §6.3.1)
 	Tracks, Endpoints int   // that there are now
+	PeerPackets       int64 // the part of Received.Packets that came from WebRTC peers
+	UnmutedPeerTracks int   // the part of Tracks that WebRTC peers should be sending now
 }
 
 // Flow counts packets of media; bytes are those of whole SRTP packets without

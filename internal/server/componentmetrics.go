@@ -2,9 +2,11 @@ package server
 
 import (
 	"context"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/store"
 	"github.com/fjord-media/fjord/room"
@@ -50,9 +52,17 @@ func (c counted) Run(ctx context.Context, s *component.Seat, o component.Options
 	return c.Kind.Run(ctx, s, o)
 }
 
-// collectors are those of the components, and of what they have stored in a folder.
-func (m componentMetrics) collectors(uploads *store.Uploads, folder string) []prometheus.Collector {
-	free := func() float64 { bytes, _ := store.Free(folder); return float64(bytes) }
+// collectors are those of the components, and of what they have stored.
+func (m componentMetrics) collectors(uploads *store.Uploads, cfg config.Config) []prometheus.Collector {
+	free := func() float64 { bytes, _ := store.Free(cfg.ResourcesBasePath); return float64(bytes) }
+	records := slices.Contains(cfg.ComponentsUsed, room.ComponentHLS) || slices.Contains(cfg.ComponentsUsed, room.ComponentRecording)
+	minFree := func() float64 {
+		if _, known := store.Free(cfg.ResourcesBasePath); !known || !records {
+			return 0
+		}
+		return float64(cfg.MinFreeDisk) * (1 << 20)
+	}
 	return append(uploadCollectors(uploads), m.running, m.crashed,
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_disk_min_free_bytes", Help: "FJ_MIN_FREE_DISK; 0 on a node that does not record"}, minFree),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_disk_free_bytes", Help: "Space left at FJ_RESOURCES_BASE_PATH"}, free))
 }

@@ -169,7 +169,7 @@ func (f *frontend) collectors() []prometheus.Collector {
 	if f.monitor != nil {
 		list = append(list, httpapi.NewMediaMetrics(f.monitor.Read))
 	}
-	return append(list, f.counts.collectors(f.uploads, f.server.cfg.ResourcesBasePath)...)
+	return append(list, f.counts.collectors(f.uploads, f.server.cfg)...)
 }
 
 // report is this node's metrics report; the cluster asks for it each second.

@@ -1,7 +1,20 @@
-# Alert rules for Prometheus. A test runs the expressions on the metrics of a node.
+# Alert rules for Prometheus. The chart limits each fjord_* metric and "up" to its release.
 groups:
   - name: fjord
     rules:
+      - alert: FjordDown
+        expr: absent(fjord_sockets)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus gets metrics from no Fjord node: all are down, or none is scraped."
+      - alert: FjordNodeDown
+        # The second half covers scrape jobs with other names.
+        expr: up{job="fjord"} == 0 or (up == 0 and on (job, instance) present_over_time(fjord_sockets[1w]))
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not respond to Prometheus."
       - alert: FjordNodeMissing
         expr: fjord_cluster_members < fjord_cluster_expected_nodes
         for: 2m
@@ -9,7 +22,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} sees fewer nodes than it should. Ask it why: fjord check"
       - alert: FjordNoMedia
-        expr: fjord_sfu_tracks > 0 and rate(fjord_sfu_received_packets_total[2m]) == 0
+        expr: fjord_sfu_unmuted_peer_tracks > 0 and rate(fjord_sfu_peer_packets_total[2m]) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -21,7 +34,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} takes more than 50 ms to forward media: its CPU is overloaded."
       - alert: FjordPacketLoss
-        expr: rate(fjord_sfu_missing_packets_total[5m]) > 0.05 * rate(fjord_sfu_received_packets_total[5m])
+        expr: rate(fjord_sfu_missing_packets_total[5m]) > 0.05 * (rate(fjord_sfu_peer_packets_total[5m]) > 0)
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -37,3 +50,10 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot upload recordings. Keep its disk; fjord check names the directories and the cause."
+      - alert: FjordDiskLow
+        # The second half covers nodes that do not report their minimum, such as those of release 1528153.
+        expr: fjord_disk_free_bytes < 2 * fjord_disk_min_free_bytes or (fjord_disk_free_bytes < 2 * 1024^3 unless fjord_disk_min_free_bytes)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left. Below FJ_MIN_FREE_DISK, no recording starts."

@@ -24,6 +24,8 @@ func totals(stats func() room.MediaStats) Collectors {
 		gauge("rooms", "Rooms with media", func(s room.MediaStats) int { return len(s.Rooms) }),
 		gauge("endpoints", "Connected endpoints", func(s room.MediaStats) int { return s.Total.Endpoints }),
 		gauge("tracks", "Published tracks", func(s room.MediaStats) int { return s.Total.Tracks }),
+		gauge("unmuted_peer_tracks", "Tracks of WebRTC peers that are not muted", func(s room.MediaStats) int { return s.Total.UnmutedPeerTracks }),
+		count("peer_packets_total", "Media packets from WebRTC peers, without components and agents", func(t room.MediaTotals) int64 { return t.PeerPackets }),
 		count("received_packets_total", "Media packets from publishers, counted by sequence number", func(t room.MediaTotals) int64 { return t.Received.Packets }),
 		count("received_bytes_total", "Media bytes received from publishers", func(t room.MediaTotals) int64 { return t.Received.Bytes }),
 		count("sent_packets_total", "Media packets sent to subscribers, without retransmissions", func(t room.MediaTotals) int64 { return t.Sent.Packets }),

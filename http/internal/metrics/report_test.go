@@ -26,7 +26,7 @@ func mediaOf(n int64) room.MediaStats {
 		Path: room.MediaPath{
 			Missing: 11, Lost: 12, Restored: 13, Dropped: 14, Asked: 15, Wanted: 16, Repeated: 17, Unreceived: 18, KeyFrames: 19, Latency: latency,
 		},
-		Total: room.MediaTotals{Received: flow, Sent: flow, Tracks: 1, Endpoints: 2, KeyFrames: 1},
+		Total: room.MediaTotals{Received: flow, Sent: flow, Tracks: 1, Endpoints: 2, KeyFrames: 1, UnmutedPeerTracks: 3, PeerPackets: 4},
 		Rooms: []room.MediaRoomStats{{ID: "empty"}, {ID: "r", Endpoints: []room.MediaEndpointStats{
 			{ID: "a", Metadata: map[string]any{"inbound-rtp.packets": 1}, Published: []room.MediaPublishedStats{
 				{Track: "a:1", RID: "l", Kind: "video", Codec: "VP8", Flow: flow, KeyFrames: 1, KeyFrameRequests: 2},
@@ -95,6 +95,7 @@ func TestMediaMetrics(t *testing.T) {
 	New(noStats{}, NewMedia(stats)).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, line := range []string{
 		"fjord_sfu_rooms 2", "fjord_sfu_endpoints 2", "fjord_sfu_tracks 1", "fjord_sfu_received_packets_total 7",
+		"fjord_sfu_unmuted_peer_tracks 3", "fjord_sfu_peer_packets_total 4",
 		"fjord_sfu_received_bytes_total 7000", "fjord_sfu_sent_packets_total 7", "fjord_sfu_key_frames_total 1",
 		`fjord_sfu_forwarded_variants{variant="l"} 1`, `fjord_sfu_forwarded_variants{variant="none"} 0`,
 		"fjord_sfu_missing_packets_total 11", "fjord_sfu_lost_packets_total 12", "fjord_sfu_restored_packets_total 13",
