@@ -53,6 +53,7 @@ until fjord check >/dev/null 2>&1; do sleep 0.1; done
 systemctl kill --signal=KILL fjord
 until [ "$(systemctl show --value -p NRestarts fjord)" = 1 ] && fjord check >/dev/null 2>&1; do sleep 0.1; done
 active "after a crash:"
+echo "when a child runs out of memory: $(systemctl show --value -p OOMPolicy fjord)"
 echo end
 systemctl --no-block exit
 `
@@ -84,6 +85,7 @@ its room has ended: inactive/active
 result: success, 0 restarts
 names: epmd: up and running on port 4369 with data:
 after a crash: active/active
+when a child runs out of memory: continue
 end
 `
 	var log string
