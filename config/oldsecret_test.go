@@ -1,6 +1,8 @@
 package config
 
 import (
+	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -27,5 +29,17 @@ func TestOldSecrets(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%v, want %s", err, name)
 		}
+	}
+}
+
+func TestMissingOldSecretFile(t *testing.T) {
+	c, notes, err := Load(testSystem(env{
+		"FJ_SERVER_API_TOKEN": "t2", "FJ_SERVER_API_TOKEN_OLD_FILE": "/text/t1", "FJ_SECRET_KEY_BASE": "k", "FJ_SECRET_KEY_BASE_OLD_FILE": "/none",
+	}), nil)
+	warned := slices.ContainsFunc(notes, func(n Note) bool {
+		return n.Level == slog.LevelWarn && strings.Contains(n.Message, "/none, which does not exist")
+	})
+	if err != nil || !warned || c.OldAPIToken != "t1" || c.OldSecretKeyBase != "" {
+		t.Errorf("%v, notes %v, old token %q, old key %q", err, notes, string(c.OldAPIToken), string(c.OldSecretKeyBase))
 	}
 }

@@ -1,7 +1,9 @@
 package config
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"strings"
 )
@@ -97,7 +99,7 @@ func (r *reader) deprecated(v Variable) {
 }
 
 // find is raw plus the file companion. ok is false when the variable is unset
-// or its file cannot be had, which is reported.
+// or its file cannot be read, which is reported.
 func (r *reader) find(v Variable) (value, bool) {
 	direct := r.raw(v)
 	if !v.HasFile {
@@ -112,8 +114,13 @@ func (r *reader) find(v Variable) (value, bool) {
 		r.problem(file.name, fmt.Sprintf("%s and %s are both set.", direct.name, file.name), "unset one of them")
 		return value{}, false
 	}
-	r.seen[v.Name], r.seen[v.Name+"_FILE"] = file, file
 	data, err := r.sys.ReadFile(file.text)
+	if errors.Is(err, fs.ErrNotExist) && strings.HasSuffix(v.Name, oldSuffix) {
+		// A mounted secret has a file only for each value that is being rotated.
+		r.note(slog.LevelWarn, file.name, fmt.Sprintf("%s names %s, which does not exist: no old value is accepted", file.name, file.text))
+		return value{}, false
+	}
+	r.seen[v.Name], r.seen[v.Name+"_FILE"] = file, file
 	if err != nil {
 		r.problem(file.name, fmt.Sprintf("The file cannot be read: %v.", err), "let %s name a readable file that holds the value of %s", file.name, v.Name)
 		return value{}, false

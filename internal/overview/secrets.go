@@ -72,6 +72,9 @@ func (c cluster) replacement(name string, holders []holder) []Problem {
 	if len(with) > 0 {
 		p.Fix = fmt.Sprintf("Unset %s_OLD on %s.", name, list(with))
 	}
+	if name == "FJ_SECRET_KEY_BASE" { // no node knows which invitations exist
+		p.Fix += " Invitations signed with it, which last up to 30 days, then stop working."
+	}
 	return []Problem{p}
 }
 

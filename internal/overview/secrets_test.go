@@ -51,3 +51,12 @@ func TestSpanningNodesWithDifferentKeys(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestOldKeyWarnsOfInvitations(t *testing.T) {
+	r := report("a")
+	r.Secrets = []Secret{{Name: "FJ_SECRET_KEY_BASE", Now: "2", Old: "1"}}
+	const want = "Unset FJ_SECRET_KEY_BASE_OLD on a. Invitations signed with it, which last up to 30 days, then stop working."
+	if got := Merge([]Report{r}).Problems; len(got) != 1 || got[0].Fix != want {
+		t.Errorf("got %v", got)
+	}
+}
