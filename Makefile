@@ -21,7 +21,7 @@ SUITES := $(GO) run ./internal/testkit/suites
 .PHONY: help build client demo run test verify race fuzz bench bench-quality interop e2e soak lint lint-web lint-go deps tidy generate install release image image-ffmpeg clean
 
 help: ## show this list
-	@awk 'BEGIN {FS = ":.*## "} /^[a-z0-9-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk 'BEGIN {FS = ":.*## "} /^[a-z0-9-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## build the static binary bin/fjord
 	$(GO) build -tags $(TAGS) -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/fjord
@@ -42,7 +42,7 @@ test: ## all unit tests and short passes of the other suites: at most 5 minutes 
 	@$(SUITES) -quick unit e2e mixed netns interop media components browser
 
 verify: deps build ## all that make test leaves out: about 22 minutes on two cores
-	@$(SUITES) -rest epmdsuite e2e mixed netns release image deploy interop media components backends browser
+	@$(SUITES) -rest epmdsuite e2e mixed netns release image deploy kubernetes interop media components backends browser
 
 race: build ## unit tests under the race detector, with Ergo's cron race mended in a copy
 	scripts/race.sh
@@ -75,9 +75,15 @@ compat-pin: build ## add what is new to the lists that make compat checks, under
 
 soak: deps build ## the long forms, against OTP 23, 25, 27 and 29: about two hours (makes Debian trees once; needs root)
 	FJORD_SOAK=1 $(GO) test -timeout 20m ./cluster/internal/replica
+	@$(MAKE) --no-print-directory soak-kubernetes
 	roots=$$(internal/testkit/otp/trees.sh 23 27 29) && eval "export $$roots" && \
 	  FJORD_SOAK=1 FJORD_OTP_ROOTS="25=$$(command -v erl) $$FJORD_OTP_ROOTS" $(SUITES) interop mixed netns e2e image media components browser rest
 	FJORD_SOAK=1 scripts/race.sh
+
+.PHONY: soak-kubernetes
+soak-kubernetes: build ## the part of make soak that tests the Helm chart on a Kubernetes API server (needs root)
+	@scripts/deps.sh soak
+	FJORD_SOAK=1 $(SUITES) kubernetes
 
 lint: lint-web lint-go ## both of the following
 

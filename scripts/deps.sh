@@ -3,7 +3,8 @@
 # missing; without root it only says what is.
 #
 #   scripts/deps.sh test      for make test
-#   scripts/deps.sh           for everything
+#   scripts/deps.sh           for everything else but make soak
+#   scripts/deps.sh soak      for everything
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -93,6 +94,24 @@ player() {
   micromamba create -q -y -p "$target" -c conda-forge --override-channels 'mediamtx=1.17' >/dev/null
 }
 
+# conda DIRECTORY PURPOSE PROGRAMS PACKAGE… installs packages, unless all of the programs are there or on the PATH.
+conda() {
+  local target=${FJORD_CACHE:-$HOME/.cache/fjord}/tools/$1 purpose=$2 programs=$3 program lacking=()
+  shift 3
+  for program in $programs; do
+    [ -x "$target/bin/$program" ] || command -v "$program" >/dev/null || lacking+=("$program")
+  done
+  [ ${#lacking[@]} = 0 ] && return
+  if ! command -v micromamba >/dev/null; then
+    echo "$purpose need ${lacking[*]}. Put them on the PATH, or install micromamba, with which this script gets them from conda-forge." >&2
+    return
+  fi
+  echo "installing $* (conda-forge) into $target"
+  rm -rf "$target"
+  micromamba create -q -y -p "$target" -c conda-forge --override-channels "$@" >/dev/null ||
+    { echo "$purpose need ${lacking[*]}, but micromamba could not install $*." >&2; exit 1; }
+}
+
 # generator installs what writes a Go client from the OpenAPI document, and fetches that client's modules.
 generator() {
   local target=${FJORD_CACHE:-$HOME/.cache/fjord}/tools/oapi-codegen-2.8.2
@@ -109,7 +128,7 @@ select_missing() {
   local group reason packages p lacking
   for need in "${needs[@]}"; do
     IFS='|' read -r group reason packages <<<"$need"
-    [ "$scope" = all ] || [ "$group" = "$scope" ] || continue
+    [ "$scope" != test ] || [ "$group" = "$scope" ] || continue
     lacking=()
     for p in $packages; do
       { [ "$debian" = yes ] && installed "$p"; } || lacking+=("$p")
@@ -121,7 +140,7 @@ select_missing() {
 }
 
 scope=${1:-all}
-case $scope in all | test) ;; *) echo "usage: scripts/deps.sh [test]" >&2; exit 2 ;; esac
+case $scope in all | test | soak) ;; *) echo "usage: scripts/deps.sh [test | soak]" >&2; exit 2 ;; esac
 debian=yes
 command -v dpkg-query >/dev/null || debian=no
 missing=()
@@ -149,4 +168,7 @@ npm_packages browser
 npm_packages serversdk
 [ "$scope" = test ] || { npm_packages backends; generator; }
 [ "$scope" = test ] || { bucket; registrar; encoder; player; }
+[ "$scope" = test ] || conda helm "The chart's tests" helm 'kubernetes-helm=4.2'
+[ "$scope" != soak ] || conda kubernetes "The chart's tests on an API server" "kube-apiserver kube-controller-manager kubectl etcd" \
+  'kubernetes-server=1.34' 'kubernetes-client=1.34' 'etcd>=3.4'
 go mod download

@@ -23,7 +23,6 @@ var notRun = []struct {
 }{
 	{regexp.MustCompile(`^(make (test|verify|interop)|go test .*|go run \./internal/testkit/suites .*)$`), "runs the tests themselves"},
 	{regexp.MustCompile(`^(make bench(-quality)?|.*/run\.sh)( .*)?$`), "prints figures, and takes minutes of a quiet machine"},
-	{regexp.MustCompile(`^(helm|kubectl) `), "takes a Kubernetes cluster; the folder deploy has tests of the chart"},
 	{regexp.MustCompile(`^eval .*/otp/trees\.sh `), "fetches other releases of OTP"},
 }
 

@@ -1,10 +1,15 @@
+{{/*
+"helm upgrade --reuse-values" supplies only the values of the installed chart, so every value that
+chart 0.1.0 lacks may be absent: hence (.Values.tls).secretName and the defaults in the templates.
+*/}}
+
 {{- define "fjord.name" -}}
 {{ .Values.nameOverride | default (eq .Release.Name "fjord" | ternary "fjord" (printf "%s-fjord" .Release.Name)) | trunc 50 | trimSuffix "-" }}
 {{- end }}
 
 {{- define "fjord.selector" -}}
 app.kubernetes.io/name: fjord
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
 {{- define "fjord.labels" -}}
@@ -17,17 +22,86 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{ .Values.existingSecret | default (include "fjord.name" .) }}
 {{- end }}
 
-{{/* "true" if the nodes may record. */}}
-{{- define "fjord.records" -}}
-{{- if regexMatch "hls|recording" (print .Values.env.FJ_COMPONENTS_USED .Values.env.JF_COMPONENTS_USED) }}true{{ end }}
+{{/* A scalar as text. Numbers in a values file are floats, and 1000000 would print as 1e+06. */}}
+{{- define "fjord.text" -}}
+{{ if kindIs "string" . }}{{ . }}{{ else }}{{ toJson . }}{{ end }}
 {{- end }}
 
-{{/* "true" if pods get a claim. The claims of a StatefulSet are immutable, so auto follows one that exists. */}}
+{{/* Labels or annotations, whose values must be strings. */}}
+{{- define "fjord.strings" -}}
+{{- $strings := dict }}
+{{- range $key, $value := . }}{{ $_ := set $strings $key (include "fjord.text" $value) }}{{ end }}
+{{- toYaml $strings }}
+{{- end }}
+
+{{/* The literal value of a variable in env, under its FJ_ or JF_ name. Takes (list $ "NAME"). */}}
+{{- define "fjord.variable" -}}
+{{- $env := (first .).Values.env | default dict }}
+{{- $name := printf "FJ_%s" (last .) }}
+{{- $value := get $env (hasKey $env $name | ternary $name (printf "JF_%s" (last .))) }}
+{{- if not (kindIs "map" $value) }}{{ include "fjord.text" $value }}{{ end }}
+{{- end }}
+
+{{/* The ports that the nodes really use, as YAML: env overrides ports. */}}
+{{- define "fjord.ports" -}}
+{{- $env := .Values.env | default dict }}
+{{- range $port, $name := dict "api" "FJ_PORT" "media" "FJ_WEBRTC_TURN_PORT_RANGE" "metrics" "FJ_METRICS_PORT" "distribution" "FJ_DIST_MIN_PORT" }}
+{{ $port }}: {{ get $env $name | default (get $.Values.ports $port) | toString | splitList "-" | first | int }}
+{{- end }}
+{{- range $port, $name := dict "turn-tcp" "WEBRTC_TURN_TCP_PORT" "turn-tls" "WEBRTC_TURN_TLS_PORT" }}
+{{ $port }}: {{ include "fjord.variable" (list $ $name) | int }}
+{{- end }}
+{{- end }}
+
+{{/* The port of the Service. */}}
+{{- define "fjord.servicePort" -}}
+{{ (.Values.service).port | default (include "fjord.ports" . | fromYaml).api | int }}
+{{- end }}
+
+{{/* The local port of the port-forward in the notes. It must not need root. */}}
+{{- define "fjord.localPort" -}}
+{{- $api := int (include "fjord.ports" . | fromYaml).api }}
+{{- lt $api 1024 | ternary 8080 $api }}
+{{- end }}
+
+{{/* What the api port speaks. */}}
+{{- define "fjord.scheme" -}}
+{{- $env := .Values.env | default dict }}
+{{- if or (.Values.tls).secretName $env.FJ_SSL_CERT_PATH $env.JF_SSL_CERT_PATH }}https{{ else }}http{{ end }}
+{{- end }}
+
+{{/* "true" if rooms span nodes. */}}
+{{- define "fjord.spanning" -}}
+{{- $routing := include "fjord.variable" (list . "ROOM_ROUTING") }}
+{{- if or (eq $routing "spanning") (and (not $routing) (.Values.spanning).enabled) }}true{{ end }}
+{{- end }}
+
+{{/* The drain timeout in seconds. env may give it as a duration, such as 10m. */}}
+{{- define "fjord.drainSeconds" -}}
+{{- $timeout := include "fjord.variable" (list . "DRAIN_TIMEOUT") | default (include "fjord.text" .Values.drainSeconds) }}
+{{- $start := toDate "2006" "2000" }}
+{{- $end := mustDateModify (regexMatch "^[0-9.]+$" $timeout | ternary (print $timeout "s") $timeout) $start }}
+{{- $seconds := sub (unixEpoch $end) (unixEpoch $start) }}
+{{- if gt $seconds 86400 }}{{ fail "env.FJ_DRAIN_TIMEOUT is above the maximum of 24h." }}{{ end }}
+{{- $seconds }}
+{{- end }}
+
+{{/* "true" if the nodes may record. */}}
+{{- define "fjord.records" -}}
+{{- if regexMatch "hls|recording" (include "fjord.variable" (list . "COMPONENTS_USED")) }}true{{ end }}
+{{- end }}
+
+{{/* "true" if each pod gets a claim. The claims of a StatefulSet are immutable, so auto follows one that exists. */}}
 {{- define "fjord.persistent" -}}
 {{- $enabled := toString (dig "persistence" "enabled" "auto" .Values.AsMap) }}
 {{- $existing := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "fjord.name" .) }}
-{{- if ne $enabled "auto" }}{{ if eq $enabled "true" }}true{{ end }}
-{{- else if $existing }}{{ if $existing.spec.volumeClaimTemplates }}true{{ end }}
-{{- else }}{{ include "fjord.records" . }}
+{{- $has := not (empty ($existing.spec).volumeClaimTemplates) }}
+{{- $wants := eq $enabled "true" }}
+{{- if (.Values.persistence).existingClaim }}{{ $wants = false }}
+{{- else if eq $enabled "auto" }}{{ $wants = empty $existing | ternary (eq (include "fjord.records" .) "true") $has }}
 {{- end }}
+{{- if and $existing (ne $has $wants) }}
+{{- fail (printf "Kubernetes cannot change the claims of a StatefulSet. Delete it without its pods, upgrade again, then delete each pod in turn, from number 0 up. Start with: kubectl delete statefulset -n %s %s --cascade=orphan" .Release.Namespace (include "fjord.name" .)) }}
+{{- end }}
+{{- if $wants }}true{{ end }}
 {{- end }}

@@ -2,7 +2,7 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "fjord.name" . }}
+  name: {{ include "fjord.name" . | quote }}
   labels: {{- include "fjord.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1

@@ -2,8 +2,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ include "fjord.name" . }}
-  labels: {{- merge (dict) .Values.monitorLabels (include "fjord.labels" . | fromYaml) | toYaml | nindent 4 }}
+  name: {{ include "fjord.name" . | quote }}
+  labels: {{- merge (dict) .Values.monitorLabels (include "fjord.labels" . | fromYaml) | include "fjord.strings" | nindent 4 }}
 spec:
   selector:
     matchLabels: {{- include "fjord.selector" . | nindent 6 }}
@@ -12,13 +12,25 @@ spec:
     - {port: metrics}
 {{- end }}
 {{- if .Values.prometheusRule }}
+{{- $alerts := .Files.Get "files/alerts.yaml" | fromYaml }}
+{{- range (first $alerts.groups).rules }}
+{{- $expr := .expr }}
+{{- /* The pods do not know replicas, so that scaling restarts none. */}}
+{{- if not ($.Values.env).FJ_DIST_EXPECTED_NODES }}{{ $expr = replace "fjord_cluster_expected_nodes" (toString $.Values.replicas) $expr }}{{ end }}
+{{- /* Only the chart's own ServiceMonitor tells which labels the series have. */}}
+{{- if $.Values.serviceMonitor }}
+{{- $scope := printf "namespace=%q,service=\"%s-nodes\"" $.Release.Namespace (include "fjord.name" $) }}
+{{- $expr = regexReplaceAll `\b(fjord_\w+|up)\b` (replace `{job="fjord"}` "" $expr) (printf "${1}{%s}" $scope) | replace "}{" "," }}
+{{- end }}
+{{- $_ := set . "expr" $expr }}
+{{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ include "fjord.name" . }}
-  labels: {{- merge (dict) .Values.monitorLabels (include "fjord.labels" . | fromYaml) | toYaml | nindent 4 }}
-spec: {{- .Files.Get "files/alerts.yaml" | nindent 2 }}
+  name: {{ include "fjord.name" . | quote }}
+  labels: {{- merge (dict) .Values.monitorLabels (include "fjord.labels" . | fromYaml) | include "fjord.strings" | nindent 4 }}
+spec: {{- toYaml $alerts | nindent 2 }}
 {{- end }}
 {{- if .Values.grafanaDashboard }}
 ---

@@ -1,8 +1,9 @@
 {{- if .Values.networkPolicy }}
+{{- $ports := include "fjord.ports" . | fromYaml }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "fjord.name" . }}
+  name: {{ include "fjord.name" . | quote }}
   labels: {{- include "fjord.labels" . | nindent 4 }}
 spec:
   podSelector:
@@ -10,11 +11,18 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - ports: # for everybody
-        - {port: {{ .Values.ports.api }}}
-        - {port: {{ .Values.ports.media }}, protocol: UDP}
-        - {port: {{ .Values.ports.metrics }}}
+        - {port: {{ $ports.api }}}
+        - {port: {{ $ports.media }}, protocol: UDP}
+        - {port: {{ $ports.metrics }}}
+        {{- range pick $ports "turn-tcp" "turn-tls" }}{{ with . }}
+        - {port: {{ . }}}
+        {{- end }}{{ end }}
+        {{- if contains "sip" (include "fjord.variable" (list . "COMPONENTS_USED")) }}
+        - {port: {{ include "fjord.variable" (list . "SIP_PORT") | default 5060 }}, protocol: UDP}
+        - {port: 21000, endPort: 21101, protocol: UDP}
+        {{- end }}
     - ports: # for the nodes: whoever gets here and knows the cookie is in the cluster
-        - {port: {{ .Values.ports.distribution }}}
+        - {port: {{ $ports.distribution }}}
         {{- if .Values.epmd }}
         - {port: 4369}
         {{- end }}

@@ -1,10 +1,25 @@
+{{- $ports := include "fjord.ports" . | fromYaml }}
+{{- $scheme := include "fjord.scheme" . | upper }}
+{{- $spanning := eq (include "fjord.spanning" .) "true" }}
+{{- $preStop := and $spanning (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) | ternary 5 0 }}
+{{- $claim := (.Values.persistence).existingClaim }}
+{{- $addresses := and (include "fjord.addresses" .) (include "fjord.addressState" . | fromYaml) }}
+{{- $checksums := dict "checksum/secret" (include "fjord.secretsChecksum" .) }}
+{{- with $addresses }}{{ $_ := set $checksums "checksum/addresses" .checksum }}{{ end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ include "fjord.name" . }}
+  name: {{ include "fjord.name" . | quote }}
   labels: {{- include "fjord.labels" . | nindent 4 }}
+  {{- with $addresses }}
+  annotations:
+    fjord/addresses: {{ quote .known }}
+  {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
+  {{- if $spanning }}
+  minReadySeconds: 10 # for the new pod's trunks to connect before the next pod hands over its calls
+  {{- end }}
   serviceName: {{ include "fjord.name" . }}-nodes
   podManagementPolicy: Parallel # at the start; updates go one after the other
   selector:
@@ -12,25 +27,26 @@ spec:
   template:
     metadata:
       labels: {{- include "fjord.labels" . | nindent 8 }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      annotations: {{- merge (dict) (.Values.podAnnotations | default dict) $checksums | include "fjord.strings" | nindent 8 }}
     spec:
       {{- if .Values.hostNetwork }}
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet # else the nodes' service has no name
       {{- end }}
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       # Longer than the drain timeout: a pod that is killed cannot report that its rooms have ended.
-      terminationGracePeriodSeconds: {{ add .Values.drainSeconds 30 }}
+      terminationGracePeriodSeconds: {{ add $preStop (include "fjord.drainSeconds" .) (ternary 60 30 $spanning) }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
+      priorityClassName: {{ quote . }}
       {{- end }}
       {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
+      nodeSelector: {{- include "fjord.strings" . | nindent 8 }}
       {{- end }}
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
@@ -47,59 +63,52 @@ spec:
         runAsGroup: 10001
         fsGroup: 10001
         seccompProfile: {type: RuntimeDefault}
+        {{- $lowest := 1024 }}
+        {{- range $ports }}{{ with . }}{{ $lowest = min $lowest . }}{{ end }}{{ end }}
+        {{- if and (not .Values.hostNetwork) (lt $lowest 1024) }}
+        sysctls: [{name: net.ipv4.ip_unprivileged_port_start, value: "{{ $lowest }}"}]
+        {{- end }}
       containers:
         - name: fjord
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          env:
-            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
-            {{- if .Values.publicAddresses }}
-            - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
-            - {name: FJ_HOST_FILE, value: /etc/fjord/host}
-            - {name: FJ_WEBRTC_TURN_IP_FILE, value: /etc/fjord/ip}
-            {{- else }}
-            - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
-            - {name: FJ_HOST, value: "$(HOST_IP):{{ .Values.ports.api }}"}
-            - {name: FJ_WEBRTC_TURN_IP, value: $(HOST_IP)}
-            {{- end }}
-            - {name: FJ_PORT, value: "{{ .Values.ports.api }}"}
-            - {name: FJ_METRICS_PORT, value: "{{ .Values.ports.metrics }}"}
-            - {name: FJ_WEBRTC_TURN_LISTEN_IP, value: 0.0.0.0}
-            - {name: FJ_WEBRTC_TURN_PORT_RANGE, value: "{{ .Values.ports.media }}-{{ .Values.ports.media }}"}
-            - {name: FJ_DRAIN_TIMEOUT, value: "{{ .Values.drainSeconds }}"}
-            - {name: FJ_DIST_ENABLED, value: "true"}
-            - {name: FJ_DIST_MODE, value: name}
-            - {name: FJ_DIST_NODE_NAME, value: fjord@$(POD_IP)}
-            - {name: FJ_DIST_STRATEGY_NAME, value: KUBERNETES}
-            - {name: FJ_DIST_KUBERNETES_SERVICE, value: {{ include "fjord.name" . }}-nodes}
-            - {name: FJ_DIST_KUBERNETES_NAMESPACE, value: {{ .Release.Namespace }}}
-            - {name: FJ_DIST_EXPECTED_NODES, value: "{{ .Values.replicas }}"}
-            - {name: FJ_DIST_EPMD, value: {{ .Values.epmd | ternary "auto" "off" | quote }}}
-            - {name: FJ_DIST_MIN_PORT, value: "{{ .Values.ports.distribution }}"}
-            - {name: FJ_DIST_MAX_PORT, value: "{{ .Values.ports.distribution }}"}
-            {{- range $end := .Values.oldSecrets | ternary (list "" "-old") (list "") }}
-            {{- $variable := eq $end "" | ternary "_FILE" "_OLD_FILE" }}
-            - {name: FJ_SERVER_API_TOKEN{{ $variable }}, value: /run/secrets/fjord/api-token{{ $end }}}
-            - {name: FJ_DIST_COOKIE{{ $variable }}, value: /run/secrets/fjord/cookie{{ $end }}}
-            - {name: FJ_SECRET_KEY_BASE{{ $variable }}, value: /run/secrets/fjord/key-base{{ $end }}}
-            {{- end }}
-            {{- range $name, $value := .Values.env }}
-            - {name: {{ $name }}, value: {{ $value | toString | quote }}}
-            {{- end }}
+          env: {{- include "fjord.env" . | trim | nindent 12 }}
+          {{- with .Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
-            - {name: api, containerPort: {{ .Values.ports.api }}}
-            - {name: media, containerPort: {{ .Values.ports.media }}, hostPort: {{ .Values.ports.media }}, protocol: UDP}
-            - {name: metrics, containerPort: {{ .Values.ports.metrics }}}
-            - {name: distribution, containerPort: {{ .Values.ports.distribution }}}
+            - {name: api, containerPort: {{ $ports.api }}, hostPort: {{ $ports.api }}}
+            - {name: media, containerPort: {{ $ports.media }}, hostPort: {{ $ports.media }}, protocol: UDP}
+            - {name: metrics, containerPort: {{ $ports.metrics }}}
+            - {name: distribution, containerPort: {{ $ports.distribution }}}
+            {{- range $name, $port := pick $ports "turn-tcp" "turn-tls" }}
+            {{- if and $port (ne (int $port) (int $ports.api)) }}
+            - {name: {{ $name }}, containerPort: {{ $port }}, hostPort: {{ $port }}}
+            {{- end }}
+            {{- end }}
             {{- if .Values.epmd }}
             - {name: epmd, containerPort: 4369}
             {{- end }}
+          # /livez stays 200 while a node drains or copies the rooms of the others. /readyz does not.
           livenessProbe:
-            httpGet: {path: /livez, port: api}
+            httpGet: {path: /livez, port: api, scheme: {{ $scheme }}}
+            timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: api}
+            httpGet: {path: /readyz, port: api, scheme: {{ $scheme }}}
+            timeoutSeconds: 2
+            {{- if $spanning }}
+            # Clients have 15 s to reconnect, so a failed pod must leave the Service well before.
+            periodSeconds: 1
+            failureThreshold: 2
+            {{- else }}
             periodSeconds: 3
+            {{- end }}
+          {{- if $preStop }}
+          # Load balancers learn of a terminating pod with a delay, and an idle node would exit at once.
+          lifecycle:
+            preStop: {sleep: {seconds: {{ $preStop }}}}
+          {{- end }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
@@ -107,22 +116,42 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: secrets, mountPath: /run/secrets/fjord, readOnly: true}
-            - {name: files, mountPath: /app}
+            - {name: files, mountPath: /app{{ if $claim }}, subPathExpr: $(POD_NAME){{ end }}}
+            {{- $paths := list }}
+            {{- range .Values.extraVolumeMounts }}{{ $paths = append $paths (clean .mountPath) }}{{ end }}
+            {{- if and (contains " /app/fishjam_resources/" (print " " (join " " $paths))) (not (has "/app/fishjam_resources" $paths)) }}
+            # The container runtime would create this parent of a mount as root, and Fjord could not record.
+            - {name: files, mountPath: /app/fishjam_resources, subPathExpr: {{ if $claim }}$(POD_NAME)/{{ end }}fishjam_resources}
+            {{- end }}
             {{- if .Values.publicAddresses }}
             - {name: addresses, mountPath: /etc/fjord/ip, subPathExpr: $(MACHINE).ip, readOnly: true}
+            {{- end }}
+            {{- if $addresses }}
             - {name: addresses, mountPath: /etc/fjord/host, subPathExpr: $(MACHINE).host, readOnly: true}
             {{- end }}
+            {{- if (.Values.tls).secretName }}
+            - {name: tls, mountPath: /run/secrets/fjord-tls, readOnly: true}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: secrets
-          secret: {secretName: {{ include "fjord.secret" . }}}
-        {{- if not (include "fjord.persistent" .) }}
+          secret: {secretName: {{ include "fjord.secret" . | quote }}}
+        {{- if $claim }}
+        - name: files
+          persistentVolumeClaim: {claimName: {{ quote $claim }}}
+        {{- else if not (include "fjord.persistent" .) }}
         - name: files
           emptyDir: {}
         {{- end }}
-        {{- if .Values.publicAddresses }}
+        {{- if $addresses }}
         - name: addresses
           configMap: {name: {{ include "fjord.name" . }}-addresses}
         {{- end }}
+        {{- with (.Values.tls).secretName }}
+        - name: tls
+          secret: {secretName: {{ quote . }}}
+        {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   {{- if include "fjord.persistent" . }}
   volumeClaimTemplates:
     - metadata: {name: files}

@@ -133,6 +133,12 @@ var suites = map[string]suite{
 		takes:    [3]time.Duration{20 * time.Second, 0, 20 * time.Second}, // 5 minutes more to compile Helm and Prometheus once
 		packages: []string{"./..."}, env: []string{"GOWORK=off"},
 	},
+	"kubernetes": {
+		what: "the chart's pods in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, netns: true,
+		heavy:    "TestAPIServer",
+		takes:    [3]time.Duration{30 * time.Second, 0, 30 * time.Second},
+		packages: []string{"./test/e2e/kubernetes"},
+	},
 	"release": {
 		what: "a release: the package in a fresh Debian system, the image", tags: "e2e", timeout: "20m", fresh: true, root: true,
 		takes:    [3]time.Duration{2 * time.Minute, 0, 2 * time.Minute},

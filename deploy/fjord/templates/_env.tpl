@@ -1,0 +1,93 @@
+{{/*
+The container's variables. A name in env replaces the chart's variable, and its _FILE twin, because
+Kubernetes refuses a duplicate and Fjord refuses a variable beside its file.
+*/}}
+{{- define "fjord.env" -}}
+{{- $env := .Values.env | default dict }}
+{{- $all := list }}
+{{- /* These come first: $(NAME) expands only to an earlier variable. */}}
+{{- $fields := dict "POD_IP" "status.podIP" "POD_NAME" "metadata.name" "HOST_IP" "status.hostIP" "MACHINE" "spec.nodeName" }}
+{{- range $name, $field := $fields }}
+{{- $all = append $all (list $name (get $env $name | default (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" $field))))) }}
+{{- end }}
+{{- range $name, $value := include "fjord.defaultEnv" . | fromYaml }}
+{{- $base := trimSuffix "_FILE" $name }}
+{{- if not (or (hasKey $env $base) (hasKey $env (print $base "_FILE"))) }}{{ $all = append $all (list $name $value) }}{{ end }}
+{{- end }}
+{{- $origins := include "fjord.origins" . }}
+{{- range $name, $value := $env }}
+{{- if not (or (hasKey $fields $name) (and $origins (hasSuffix "_CHECK_ORIGIN" $name) (has (substr 0 2 $name) (list "FJ" "JF")))) }}
+{{- $all = append $all (list $name $value) }}
+{{- end }}
+{{- end }}
+{{- with $origins }}{{ $all = append $all (list "FJ_CHECK_ORIGIN" .) }}{{ end }}
+{{- range $all }}
+{{- if kindIs "map" (last .) }}
+- {name: {{ quote (first .) }}, valueFrom: {{ toJson (last .).valueFrom }}}
+{{- else }}
+- {name: {{ quote (first .) }}, value: {{ include "fjord.text" (last .) | toJson }}}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Nothing here may depend on replicas: a changed variable restarts every pod. */}}
+{{- define "fjord.defaultEnv" -}}
+{{- $ports := include "fjord.ports" . | fromYaml }}
+{{- if and (.Values.ingress).enabled .Values.ingress.podDomain }}
+FJ_HOST: $(POD_NAME).{{ .Values.ingress.podDomain }}
+{{- else if or .Values.publicAddresses .Values.publicHosts }}
+FJ_HOST_FILE: /etc/fjord/host
+{{- else }}
+FJ_HOST: $(HOST_IP):{{ $ports.api }}
+{{- end }}
+{{- if .Values.publicAddresses }}
+FJ_WEBRTC_TURN_IP_FILE: /etc/fjord/ip
+{{- else }}
+FJ_WEBRTC_TURN_IP: $(HOST_IP)
+{{- end }}
+FJ_PORT: {{ $ports.api }}
+FJ_METRICS_PORT: {{ $ports.metrics }}
+FJ_WEBRTC_TURN_LISTEN_IP: 0.0.0.0
+FJ_WEBRTC_TURN_PORT_RANGE: {{ $ports.media }}-{{ $ports.media }}
+FJ_DRAIN_TIMEOUT: {{ int .Values.drainSeconds }}
+FJ_DIST_ENABLED: true
+FJ_DIST_MODE: name
+FJ_DIST_NODE_NAME: fjord@$(POD_IP)
+FJ_DIST_STRATEGY_NAME: KUBERNETES
+FJ_DIST_KUBERNETES_SERVICE: {{ include "fjord.name" . }}-nodes
+FJ_DIST_KUBERNETES_NAMESPACE: {{ quote .Release.Namespace }}
+FJ_DIST_EPMD: {{ .Values.epmd | ternary "auto" "off" | quote }}
+FJ_DIST_MIN_PORT: {{ $ports.distribution }}
+FJ_DIST_MAX_PORT: {{ $ports.distribution }}
+{{- $secret := include "fjord.secretData" . | fromYaml }}
+{{- range $key, $name := dict "api-token" "FJ_SERVER_API_TOKEN" "cookie" "FJ_DIST_COOKIE" "key-base" "FJ_SECRET_KEY_BASE" }}
+{{ $name }}_FILE: /run/secrets/fjord/{{ $key }}
+{{- if or (and $.Values.existingSecret $.Values.oldSecrets) (hasKey $secret (print $key "-old")) }}
+{{ $name }}_OLD_FILE: /run/secrets/fjord/{{ $key }}-old
+{{- end }}
+{{- end }}
+{{- if (.Values.tls).secretName }}
+FJ_SSL_CERT_PATH: /run/secrets/fjord-tls/tls.crt
+FJ_SSL_KEY_PATH: /run/secrets/fjord-tls/tls.key
+{{- end }}
+{{- if include "fjord.spanning" . }}
+FJ_ROOM_ROUTING: spanning
+{{- with (.Values.spanning).host }}
+FJ_PEER_HOST: {{ quote . }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
+FJ_CHECK_ORIGIN with the origin of a port-forward added. Empty if env has a value that is not a list:
+false and :conn already allow that origin, and the chart cannot read a valueFrom.
+*/}}
+{{- define "fjord.origins" -}}
+{{- $env := .Values.env | default dict }}
+{{- $given := include "fjord.variable" (list . "CHECK_ORIGIN") }}
+{{- $referenced := or (kindIs "map" $env.FJ_CHECK_ORIGIN) (kindIs "map" $env.JF_CHECK_ORIGIN) }}
+{{- if not (or $referenced (has (lower $given) (list "false" ":conn"))) }}
+{{- if and $given (ne (lower $given) "true") }}{{ trimAll "\"'" $given }} {{ end -}}
+//localhost:{{ include "fjord.localPort" . }} //127.0.0.1:{{ include "fjord.localPort" . }}
+{{- end }}
+{{- end }}
