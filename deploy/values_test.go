@@ -56,6 +56,7 @@ func TestEnv(t *testing.T) {
 		"env: {A: \"a: \\\"b\\\"\\n<c>\", 'ON': 1}":                      {"A=a: \"b\"\n<c>", "ON=1"},
 		"env: {HOST_IP: 192.0.2.1}":                                      {"HOST_IP=192.0.2.1", "FJ_WEBRTC_TURN_IP=$(HOST_IP)"},
 		"env: {FJ_PORT: 8443}":                                           {"FJ_HOST=$(HOST_IP):8443"},
+		"env: {FJ_DOMAIN: $(MACHINE).example.com}":                       {"FJ_HOST", "FJ_WEBRTC_TURN_IP"},
 		"oldSecrets: true":                                               {"FJ_SERVER_API_TOKEN_OLD_FILE", "FJ_DIST_COOKIE_OLD_FILE", "FJ_SECRET_KEY_BASE_OLD_FILE"},
 		"oldCookie: old":                                                 {"FJ_SERVER_API_TOKEN_OLD_FILE", "FJ_DIST_COOKIE_OLD_FILE=/run/secrets/fjord/cookie-old"},
 		"env: {FJ_CHECK_ORIGIN: true}":                                   {"FJ_CHECK_ORIGIN=" + forward},

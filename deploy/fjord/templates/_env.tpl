@@ -33,7 +33,9 @@ Kubernetes refuses a duplicate and Fjord refuses a variable beside its file.
 {{/* Nothing here may depend on replicas: a changed variable restarts every pod. */}}
 {{- define "fjord.defaultEnv" -}}
 {{- $ports := include "fjord.ports" . | fromYaml }}
-{{- if and (.Values.ingress).enabled .Values.ingress.podDomain }}
+{{- $derived := (.Values.env).FJ_DOMAIN }}
+{{- if $derived }}
+{{- else if and (.Values.ingress).enabled .Values.ingress.podDomain }}
 FJ_HOST: $(POD_NAME).{{ .Values.ingress.podDomain }}
 {{- else if or .Values.publicAddresses .Values.publicHosts }}
 FJ_HOST_FILE: /etc/fjord/host
@@ -42,7 +44,7 @@ FJ_HOST: $(HOST_IP):{{ $ports.api }}
 {{- end }}
 {{- if .Values.publicAddresses }}
 FJ_WEBRTC_TURN_IP_FILE: /etc/fjord/ip
-{{- else }}
+{{- else if not $derived }}
 FJ_WEBRTC_TURN_IP: $(HOST_IP)
 {{- end }}
 FJ_PORT: {{ $ports.api }}

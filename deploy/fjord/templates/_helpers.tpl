@@ -67,7 +67,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{/* What the api port speaks. */}}
 {{- define "fjord.scheme" -}}
 {{- $env := .Values.env | default dict }}
-{{- if or (.Values.tls).secretName $env.FJ_SSL_CERT_PATH $env.JF_SSL_CERT_PATH }}https{{ else }}http{{ end }}
+{{- if or (.Values.tls).secretName $env.FJ_SSL_CERT_PATH $env.JF_SSL_CERT_PATH $env.FJ_DOMAIN }}https{{ else }}http{{ end }}
 {{- end }}
 
 {{/* "true" if rooms span nodes. */}}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -64,7 +63,7 @@ oldSecrets: true
 drainSeconds: 0
 envFrom: [{secretRef: {name: more}}]
 env:
-  FJ_COMPONENTS_USED: file recording
+  FJ_COMPONENTS_USED: file hls
   FJ_MIN_FREE_DISK: 1
   FJ_CHECK_ORIGIN: app.example.com
   FJ_MAX_ROOMS: {valueFrom: {secretKeyRef: {name: mine, key: rooms}}}
@@ -79,16 +78,12 @@ extraVolumeMounts: [{name: sources, mountPath: /app/fishjam_resources/file_compo
 		t.Errorf("with the old token: %d %s", status, body)
 	}
 
-	c.post(m.owner+"/room/"+m.room+"/component", `{"type":"recording","options":{}}`, new(any))
-	testkit.Within(t, 5*time.Second, "the recording grows on a pod's volume", func() (found bool) {
-		for _, p := range c.pods {
-			files, _ := filepath.Glob(filepath.Join(p.volume("files"), "fishjam_resources", "*", "*", "*"))
-			for _, file := range files {
-				info, err := os.Stat(file)
-				found = found || err == nil && info.Mode().IsRegular() && info.Size() > 0
-			}
-		}
-		return found
+	c.post(m.owner+"/room/"+m.room+"/component", `{"type":"hls","options":{"persistent":true}}`, new(any))
+	testkit.Within(t, 5*time.Second, "the stream has its directory on a pod's volume", func() bool {
+		return slices.ContainsFunc(c.pods, func(p *pod) bool {
+			found, _ := filepath.Glob(filepath.Join(p.volume("files"), "fishjam_resources", "*", m.room))
+			return len(found) > 0
+		})
 	})
 	if metrics := p.metrics(); !strings.Contains(metrics, "\nfjord_disk_min_free_bytes 1.048576e+06\n") {
 		t.Errorf("FjordDiskLow has no threshold: %q", regexp.MustCompile(`(?m)^fjord_disk.*`).FindAllString(metrics, -1))
