@@ -69,13 +69,17 @@ func (h *Host) Try(name string, args ...string) (string, error) {
 	return string(out), err
 }
 
+// Under is the command line that runs a program on the host, with the host's resolver and hosts file.
+func (h *Host) Under() []string { return []string{"ip", "netns", "exec", h.netns} }
+
 // WaitSteady waits until the kernel has given a new host its link-local IPv6 address, which takes up
 // to three seconds. When an address appears, Chromium fails all open requests (ERR_NETWORK_CHANGED).
 func (h *Host) WaitSteady() {
 	h.t.Helper()
 	Within(h.t, 30*time.Second, "the host has all its addresses", func() bool {
 		state := h.Run("ip", "address", "show", "eth0")
-		return strings.Contains(state, "state UP") && !strings.Contains(state, "tentative")
+		up := strings.Contains(state, "state UP") || strings.Contains(state, "POINTOPOINT") // a TUN device reports no state
+		return up && !strings.Contains(state, "tentative")
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -84,6 +85,13 @@ func modules(t *testing.T) string {
 // this folder.
 func startBridge(t *testing.T, browser, script string, host *testkit.Host) *bridge {
 	t.Helper()
+	return startBridgeUnder(t, browser, script, host, nil)
+}
+
+// startBridgeUnder runs the driver under a command that provides its name resolution; nil: none,
+// and Firefox resolves every name to loopback.
+func startBridgeUnder(t *testing.T, browser, script string, host *testkit.Host, under []string) *bridge {
+	t.Helper()
 	name := programs[strings.TrimPrefix(browser, "stock ")]
 	testkit.NeedTools(t, "node", name)
 	folder := modules(t)
@@ -93,8 +101,12 @@ func startBridge(t *testing.T, browser, script string, host *testkit.Host) *brid
 	}
 	started := make(chan reply, 1)
 	b := &bridge{waiting: map[int]chan reply{0: started}}
-	b.cmd = exec.Command("node", filepath.Join(testkit.Root(t), "test", "browser", script))
+	line := slices.Concat(under, []string{"node", filepath.Join(testkit.Root(t), "test", "browser", script)})
+	b.cmd = exec.Command(line[0], line[1:]...)
 	b.cmd.Env = append(os.Environ(), "FJORD_BROWSER_MODULES="+folder, "FJORD_BROWSER="+browser, "FJORD_BROWSER_PROGRAM="+program)
+	if under != nil {
+		b.cmd.Env = append(b.cmd.Env, "FJORD_BROWSER_RESOLVES=1")
+	}
 	b.cmd.Stderr = os.Stderr
 	b.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	if b.in, err = b.cmd.StdinPipe(); err != nil {

@@ -42,7 +42,8 @@ const firefoxPreferences = {
   "media.peerconnection.ice.loopback": true, "media.peerconnection.ice.obfuscate_host_addresses": false,
   "media.peerconnection.video.lock_scaling": true, // a canvas keeps its size, as a shared screen does
   "media.gmp-manager.updateEnabled": false, // no OpenH264, as in the first minutes of a new profile
-  "network.dns.native-is-localhost": true, // for plainHost; in a lab, Firefox's own lookups would wait for a resolver
+  // For plainHost; in a lab, Firefox's own lookups would wait for this machine's resolver.
+  "network.dns.native-is-localhost": !process.env.FJORD_BROWSER_RESOLVES,
   // These only save CPU: Firefox renders in software here, and starts processes ahead of need.
   "layout.frame_rate": 10, "ui.prefersReducedMotion": 1, "dom.ipc.processPrelaunch.enabled": false,
   "browser.newtab.preload": false, "accessibility.force_disabled": 1,

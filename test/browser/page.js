@@ -167,6 +167,7 @@ async function statistics() {
   const result = { inbound: new Map(), outbound: [], relay: "", arrived: 0 };
   const connection = connections.at(-1);
   if (!connection || connection.connectionState === "closed") return result;
+  result.iceServers = connection.getConfiguration().iceServers.flatMap(({ urls }) => urls);
   const all = await statsOf(connection);
   if (!all) return result;
   const codec = (report) => all.get(report.codecId)?.mimeType ?? "";
@@ -198,13 +199,13 @@ const remote = (context, inbound) => {
 };
 
 globalThis.peer = {
-  join({ host, url, token, metadata, reconnect, ...over }) {
+  join({ host, protocol, url, token, metadata, reconnect, ...over }) {
     ({ transport, tcpPort } = over);
     client = new Client({ reconnect });
     for (const [name, handler] of Object.entries(handlers)) {
       client.on(name, (...args) => note(name, handler(...args)));
     }
-    client.connect({ token, peerMetadata: metadata, ...(url ? { url } : { signaling: { host } }) });
+    client.connect({ token, peerMetadata: metadata, ...(url ? { url } : { signaling: { host, ...(protocol && { protocol }) } }) });
   },
 
   async publish(wish) {
@@ -277,10 +278,10 @@ globalThis.peer = {
 
   // look returns all that is known of the room and its media.
   async look() {
-    const { inbound, outbound, relay, arrived } = await statistics();
+    const { inbound, outbound, relay, arrived, iceServers } = await statistics();
     const tracks = Object.values(client?.getRemoteTracks() ?? {});
     return {
-      id, status: client?.state?.status, events, outbound, relay, arrived, peers: Object.fromEntries(peers),
+      id, status: client?.state?.status, events, outbound, relay, arrived, iceServers, peers: Object.fromEntries(peers),
       tracks: Object.fromEntries(tracks.map((context) => [context.trackId, remote(context, inbound)])),
     };
   },

@@ -30,6 +30,8 @@ type view struct {
 	Outbound []outbound
 	Relay    string // transport to the TURN server
 	Arrived  int    // bytes on the path in use
+
+	ICEServers []string // URLs
 }
 
 // event is one that the SDK emitted.

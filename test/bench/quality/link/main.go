@@ -18,8 +18,6 @@ import (
 	"os"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 )
@@ -37,13 +35,13 @@ func emulate(devices []string) error {
 	if len(devices) != 2 {
 		return errors.New("usage: link SERVER-DEVICE CLIENT-DEVICE")
 	}
-	server, serverErr := openTUN(devices[0])
-	client, clientErr := openTUN(devices[1])
+	server, serverErr := netem.OpenTUN(devices[0])
+	client, clientErr := netem.OpenTUN(devices[1])
 	if err := errors.Join(serverErr, clientErr); err != nil {
 		return err
 	}
 	tasks := run.NewGroup(context.Background(), "link", nil)
-	down, up := connect(tasks, server, client), connect(tasks, client, server)
+	down, up := netem.Connect(tasks, server, client, exitOn), netem.Connect(tasks, client, server, exitOn)
 	in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	in.DisallowUnknownFields()
 	err := out.Encode(struct{}{}) // ready
@@ -65,52 +63,4 @@ func emulate(devices []string) error {
 		}
 	}
 	return err
-}
-
-func connect(tasks *run.Group, from, to *os.File) *netem.Link {
-	link, wake := &netem.Link{}, make(chan struct{}, 1)
-	link.Set(netem.Shape{}, 0, 0, time.Now())
-	tasks.Go("receive", func(context.Context) error {
-		buffer := make([]byte, 1<<16)
-		for {
-			n, err := from.Read(buffer)
-			exitOn(err)
-			if n >= 20 && buffer[0]>>4 == 4 && link.Admit(append([]byte(nil), buffer[:n]...), time.Now()) {
-				select {
-				case wake <- struct{}{}:
-				default:
-				}
-			}
-		}
-	})
-	tasks.Go("deliver", func(context.Context) error {
-		for {
-			data, wait := link.Next(time.Now())
-			if data != nil {
-				_, _ = to.Write(data) // a device that is down loses it
-				continue
-			}
-			select {
-			case <-wake:
-			case <-time.After(wait):
-			}
-		}
-	})
-	return link
-}
-
-func openTUN(name string) (*os.File, error) {
-	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return nil, fmt.Errorf("/dev/net/tun: %w", err)
-	}
-	request, err := unix.NewIfreq(name)
-	if err == nil {
-		request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
-		err = unix.IoctlIfreq(fd, unix.TUNSETIFF, request)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("device %s: %w", name, err)
-	}
-	return os.NewFile(uintptr(fd), name), nil
 }
