@@ -65,6 +65,9 @@ func TestDomainDerivesWhatIsNotSet(t *testing.T) {
 				t.Errorf("with %s: %s=%s from %s, want %s", variable, s.Variable.Name, s.Value, s.Source, text)
 			}
 		}
+		if advertised := c.WebRTC.TurnSharedHost != ""; advertised == (variable == "FJ_HOST") {
+			t.Errorf("with %s: TURN on the HTTPS port is advertised at %q", variable, c.WebRTC.TurnSharedHost)
+		}
 		if !c.TLS() || c.MediaFollowsDomain() == (variable == "FJ_WEBRTC_TURN_IP") {
 			t.Errorf("with %s: TLS %v, the media address follows the domain: %v", variable, c.TLS(), c.MediaFollowsDomain())
 		}

@@ -150,6 +150,8 @@ func callAt(ctx context.Context, method string, base *url.URL, path, token, body
 		return nil, unreachable(base.Hostname(), err)
 	case status == http.StatusUnauthorized:
 		return nil, fmt.Errorf("The server at %s refuses the token. Set FJ_SERVER_API_TOKEN to the server's, or use --server-api-token.", base.Host)
+	case status == http.StatusPermanentRedirect && base.Scheme == "http":
+		return nil, fmt.Errorf("The server at %s redirects HTTP. Write its address with https://.", base.Host)
 	case status == http.StatusNotFound:
 		return nil, fmt.Errorf("The server at %s doesn't know %s: it is an older Fjord node, or another program.", base.Host, path)
 	case status >= http.StatusMultipleChoices:

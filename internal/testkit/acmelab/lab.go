@@ -159,8 +159,14 @@ func (l *Lab) Connect(root string) []string {
 // offers. Its token is the README's, and its UDP media address must begin with media.
 func (l *Lab) Calls(from *testkit.Host, url, media string) {
 	l.t.Helper()
-	p := l.Client(from, "FJ_SERVER_API_TOKEN=change-me").Type(l.t, "fjord check --media="+url)
-	if code := p.WaitExit(l.t, time.Minute); code != 0 || !strings.Contains(p.Log(), "ok      media over UDP, at "+media) || !strings.Contains(p.Log(), "ok      media over TLS") {
-		l.t.Errorf("no call at %s: status %d\n%s", media, code, p.Log())
-	}
+	testkit.Within(l.t, 30*time.Second, "a call at "+media, func() bool { // the command's own timeouts are short
+		p := l.Client(from, "FJ_SERVER_API_TOKEN=change-me").Type(l.t, "fjord check --media="+url)
+		code := p.WaitExit(l.t, time.Minute)
+		if code == 0 && strings.Contains(p.Log(), "ok      media over UDP, at "+media) && strings.Contains(p.Log(), "ok      media over TLS") {
+			return true
+		}
+		l.t.Logf("status %d\n%s", code, p.Log())
+		time.Sleep(time.Second)
+		return false
+	})
 }

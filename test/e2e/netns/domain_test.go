@@ -45,12 +45,23 @@ func (s *site) start(t *testing.T, more ...string) *testkit.Process {
 	return s.server.Type(t, strings.Join(append(more, domainCommand(t)), " "))
 }
 
-// check runs fjord check with the variables of the README's command.
-func (s *site) check(t *testing.T, more ...string) (string, int) {
+// checkUntil runs fjord check with the variables of the README's command until its result is right.
+func (s *site) checkUntil(t *testing.T, what string, right func(out string, code int) bool) {
 	t.Helper()
-	p := s.server.Type(t, strings.Join(append(more, domainCommand(t), "check"), " "))
-	code := p.WaitExit(t, 30*time.Second)
-	return p.Log(), code
+	testkit.Within(t, time.Minute, "fjord check "+what, func() bool {
+		p := s.server.Type(t, domainCommand(t)+" check")
+		if code := p.WaitExit(t, 30*time.Second); !right(p.Log(), code) {
+			t.Logf("fjord check: status %d\n%s", code, p.Log())
+			time.Sleep(time.Second)
+			return false
+		}
+		return true
+	})
+}
+
+func (s *site) healthy(t *testing.T) {
+	t.Helper()
+	s.checkUntil(t, "reports no problem of the domain", func(out string, code int) bool { return code == 0 && !strings.Contains(out, domain) })
 }
 
 func (s *site) close443() {
@@ -92,9 +103,7 @@ func TestDomainFromTheREADME(t *testing.T) {
 	if err != nil || !strings.HasPrefix(redirected, domainURL+"/dashboard") || !strings.HasSuffix(redirected, "?a=b") {
 		t.Errorf("port 80 leads to %s: %v", redirected, err)
 	}
-	if out, code := s.check(t); code != 0 || strings.Contains(out, domain) {
-		t.Errorf("fjord check: status %d\n%s", code, out)
-	}
+	s.healthy(t)
 	logs(t, first, "Obtained a certificate for "+domain)
 	onlyOwnerReads(t, filepath.Join(s.server.Dir, "fishjam_resources", "certificates"))
 
@@ -143,9 +152,7 @@ func TestDomainBehindNAT(t *testing.T) {
 	s.WaitReady(s.client, domainURL)
 	s.Calls(s.client, domainURL, "192.0.2.1:50000")
 	logs(t, p, "HTTP is not redirected to HTTPS: .*address already in use")
-	if out, code := s.check(t); code != 0 || strings.Contains(out, domain) {
-		t.Errorf("fjord check: status %d\n%s", code, out)
-	}
+	s.healthy(t)
 }
 
 // On another HTTPS port, the CA validates through port 80.
@@ -158,10 +165,23 @@ func TestDomainOnAnotherPort(t *testing.T) {
 	s.Calls(s.client, domainURL+":8443", "192.0.2.1:50000")
 }
 
+func TestDomainWithOnlyAnIPv6Record(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, acmelab.Options{})
+	for address, h := range map[string]*testkit.Host{"2001:db8::1": s.server.Host, "2001:db8::9": s.client, "2001:db8::53": s.CAHost} {
+		h.Run("ip", "address", "add", address+"/64", "dev", "eth0", "nodad")
+	}
+	s.Point(domain, "2001:db8::1")
+	s.start(t)
+	s.WaitReady(s.client, domainURL)
+	s.healthy(t)
+	s.Calls(s.client, domainURL, "[2001:db8::1]:50000")
+}
+
 func TestDomainRenewal(t *testing.T) {
 	t.Parallel()
 	const expiry, failing = "fjord_certificate_expiry_timestamp_seconds", "fjord_certificate_renewal_failing"
-	s := newSite(t, acmelab.Options{Validity: 30 * time.Second})
+	s := newSite(t, acmelab.Options{Validity: 15 * time.Second})
 	s.Point(domain, "192.0.2.1")
 	p := s.start(t)
 	s.WaitReady(s.client, domainURL)

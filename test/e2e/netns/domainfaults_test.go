@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -19,15 +20,22 @@ import (
 func (s *site) explains(t *testing.T, p *testkit.Process, expr string) {
 	t.Helper()
 	logs(t, p, expr)
-	testkit.Within(t, time.Minute, "fjord check fails with "+expr, func() bool {
-		out, code := s.check(t)
-		if code == 1 && regexp.MustCompile("(?s)"+expr).MatchString(out) {
-			return true
-		}
-		t.Logf("fjord check: status %d\n%s", code, out)
-		time.Sleep(time.Second)
-		return false
-	})
+	s.checkUntil(t, "fails with "+expr, func(out string, code int) bool { return code == 1 && regexp.MustCompile("(?s)"+expr).MatchString(out) })
+}
+
+// A CA that accepts the connection and stays silent does not delay a shutdown.
+func TestDomainStopsDuringARequest(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, acmelab.Options{})
+	s.Point(domain, "192.0.2.1")
+	s.CA.Signal(t, syscall.SIGSTOP)
+	defer s.CA.Kill(t)
+	p := s.start(t)
+	logs(t, p, "Requesting a certificate")
+	p.Signal(t, syscall.SIGTERM)
+	if code := p.WaitExit(t, 10*time.Second); code != 0 {
+		t.Errorf("status %d", code)
+	}
 }
 
 // After the correction, the server obtains its certificate and moves its media address.
