@@ -93,6 +93,8 @@ func TestAlerts(t *testing.T) {
 		"a node is missing":             {node("fjord_cluster_members 2x40", "fjord_cluster_expected_nodes 3x40"), "FjordNodeMissing"},
 		"uploads fail":                  {node("fjord_uploads_failing 1x40"), "FjordUploadsFailing"},
 		"webhooks fail":                 {node("fjord_webhook_dropped_total 0x40", "fjord_webhook_failed_total 0+1x40"), "FjordWebhooksDropped"},
+		"a renewal fails":               {node("fjord_certificate_renewal_failing 1x40"), "FjordCertificateFailing"},
+		"a renewal has just failed":     {node("fjord_certificate_renewal_failing 0x38 1 1"), ""},
 		"the disk is nearly full":       {node("fjord_disk_free_bytes 1.5e9x40", "fjord_disk_min_free_bytes 1e9x40"), "FjordDiskLow"},
 		"the disk has space":            {node("fjord_disk_free_bytes 3e9x40", "fjord_disk_min_free_bytes 1e9x40"), ""},
 		"a small disk, no recording":    {node("fjord_disk_free_bytes 1e8x40", "fjord_disk_min_free_bytes 0x40"), ""},

@@ -163,9 +163,7 @@ func (f *frontend) count(e room.Event) {
 func (f *frontend) collectors() []prometheus.Collector {
 	list := []prometheus.Collector{f.meter, f.traffic, f.hooks, spanningMetrics{f.server}}
 	list = append(list, reportMetrics(f.server.calls)...)
-	if c := f.server.domain.certificate; c != nil {
-		list = append(list, c.Collectors()...)
-	}
+	list = append(list, f.server.domain.certificate.Collectors()...)
 	if f.monitor != nil {
 		list = append(list, httpapi.NewMediaMetrics(f.monitor.Read))
 	}

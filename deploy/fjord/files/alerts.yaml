@@ -50,6 +50,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot upload recordings. Keep its disk; fjord check names the directories and the cause."
+      - alert: FjordCertificateFailing
+        expr: fjord_certificate_renewal_failing > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot obtain or renew its certificate. fjord check names the cause and the expiry."
       - alert: FjordDiskLow
         # The second half covers nodes that do not report their minimum, such as those of release 1528153.
         expr: fjord_disk_free_bytes < 2 * fjord_disk_min_free_bytes or (fjord_disk_free_bytes < 2 * 1024^3 unless fjord_disk_min_free_bytes)
