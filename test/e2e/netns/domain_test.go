@@ -175,7 +175,10 @@ func TestDomainWithOnlyAnIPv6Record(t *testing.T) {
 	s.start(t)
 	s.WaitReady(s.client, domainURL)
 	s.healthy(t)
-	s.Calls(s.client, domainURL, "[2001:db8::1]:50000")
+	// Not a call: Pion's client has no TURN over IPv6.
+	if out, err := s.Curl(s.client, "-H", "authorization: Bearer change-me", domainURL+"/cluster/ports"); !strings.Contains(out, `"[2001:db8::1]:50000"`) {
+		t.Errorf("the media address: %v\n%s", err, out)
+	}
 }
 
 func TestDomainRenewal(t *testing.T) {
