@@ -49,6 +49,13 @@ func (c *cluster) post(url, body string, data any) {
 // meet creates a room through api, and waits until the call works.
 func (c *cluster) meet(api string) *meeting {
 	c.t.Helper()
+	m := c.newMeeting(api)
+	m.flows()
+	return m
+}
+
+func (c *cluster) newMeeting(api string) *meeting {
+	c.t.Helper()
 	scheme, _, _ := strings.Cut(api, "://")
 	var created struct {
 		Address string `json:"fishjam_address"`
@@ -65,7 +72,6 @@ func (c *cluster) meet(api string) *meeting {
 		host, _, _ := strings.Cut(added.URL, "/")
 		m.members[i] = &member{url: scheme + "://" + host, token: added.Token}
 	}
-	m.flows()
 	return m
 }
 

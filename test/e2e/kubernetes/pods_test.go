@@ -104,6 +104,17 @@ extraVolumeMounts: [{name: sources, mountPath: /app/fishjam_resources/file_compo
 	}
 }
 
+// TestBlockedMediaPort: the metrics of a machine whose UDP port is closed are those on which FjordNoMedia fires.
+func TestBlockedMediaPort(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, "media", render(t, "media", secrets+"replicas: 1\ndrainSeconds: 0\n"))
+	p := c.pods[0]
+	p.machine.Nft("add table ip firewall\nadd chain ip firewall in { type filter hook input priority 0; }\nadd rule ip firewall in udp dport 50000 drop\n")
+	m := c.newMeeting("http://" + serviceHost + ":8080")
+	expected := regexp.MustCompile(`(?s)\nfjord_sfu_peer_packets_total 0\n.*\nfjord_sfu_unmuted_peer_tracks [1-9]`)
+	testkit.Within(t, 5*time.Second, "a peer publishes, and nothing arrives", func() bool { return m.connect(1) && expected.MatchString(p.metrics()) })
+}
+
 // secret is the manifest of a Secret with keys and values.
 func secret(name string, pairs ...string) string {
 	manifest := fmt.Sprintf("\n---\napiVersion: v1\nkind: Secret\nmetadata: {name: %s}\ndata:\n", name)
