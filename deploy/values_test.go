@@ -50,20 +50,21 @@ func TestRestarts(t *testing.T) {
 func TestEnv(t *testing.T) {
 	const forward = "//localhost:8080 //127.0.0.1:8080"
 	for text, want := range map[string][]string{
-		"env: {FJ_HOST: a.example.com}\npublicAddresses: {a: 192.0.2.1}": {"FJ_HOST=a.example.com", "FJ_HOST_FILE"},
-		"env: {FJ_HOST_FILE: /host, FJ_DIST_COOKIE: c}":                  {"FJ_HOST", "FJ_DIST_COOKIE=c", "FJ_DIST_COOKIE_FILE"},
-		"env: {FJ_MAX_ROOMS: 1000000, A: 0.5, B: false, C: 0, D: ''}":    {"FJ_MAX_ROOMS=1000000", "A=0.5", "B=false", "C=0", "D="},
-		"env: {A: \"a: \\\"b\\\"\\n<c>\", 'ON': 1}":                      {"A=a: \"b\"\n<c>", "ON=1"},
-		"env: {HOST_IP: 192.0.2.1}":                                      {"HOST_IP=192.0.2.1", "FJ_WEBRTC_TURN_IP=$(HOST_IP)"},
-		"env: {FJ_PORT: 8443}":                                           {"FJ_HOST=$(HOST_IP):8443"},
-		"env: {FJ_DOMAIN: $(MACHINE).example.com}":                       {"FJ_HOST", "FJ_WEBRTC_TURN_IP"},
-		"oldSecrets: true":                                               {"FJ_SERVER_API_TOKEN_OLD_FILE", "FJ_DIST_COOKIE_OLD_FILE", "FJ_SECRET_KEY_BASE_OLD_FILE"},
-		"oldCookie: old":                                                 {"FJ_SERVER_API_TOKEN_OLD_FILE", "FJ_DIST_COOKIE_OLD_FILE=/run/secrets/fjord/cookie-old"},
-		"env: {FJ_CHECK_ORIGIN: true}":                                   {"FJ_CHECK_ORIGIN=" + forward},
-		"env: {FJ_CHECK_ORIGIN: false}":                                  {"FJ_CHECK_ORIGIN=false"},
-		"env: {JF_CHECK_ORIGIN: ':conn'}":                                {"JF_CHECK_ORIGIN=:conn", "FJ_CHECK_ORIGIN"},
-		"env: {JF_CHECK_ORIGIN: a.example.com}":                          {"FJ_CHECK_ORIGIN=a.example.com " + forward},
-		"spanning: {enabled: true, host: a.example.com}":                 {"FJ_ROOM_ROUTING=spanning", "FJ_PEER_HOST=a.example.com"},
+		"env: {FJ_HOST: a.example.com}\npublicAddresses: {a: 192.0.2.1}":         {"FJ_HOST=a.example.com", "FJ_HOST_FILE"},
+		"env: {FJ_HOST_FILE: /host, FJ_DIST_COOKIE: c}":                          {"FJ_HOST", "FJ_DIST_COOKIE=c", "FJ_DIST_COOKIE_FILE"},
+		"env: {FJ_MAX_ROOMS: 1000000, A: 0.5, B: false, C: 0, D: ''}":            {"FJ_MAX_ROOMS=1000000", "A=0.5", "B=false", "C=0", "D="},
+		"env: {A: \"a: \\\"b\\\"\\n<c>\", 'ON': 1}":                              {"A=a: \"b\"\n<c>", "ON=1"},
+		"env: {HOST_IP: 192.0.2.1}":                                              {"HOST_IP=192.0.2.1", "FJ_WEBRTC_TURN_IP=$(HOST_IP)"},
+		"env: {FJ_PORT: 8443}":                                                   {"FJ_HOST=$(HOST_IP):8443"},
+		"env: {FJ_DOMAIN: $(MACHINE).example.com}":                               {"FJ_HOST", "FJ_WEBRTC_TURN_IP"},
+		"{tls: {secretName: t}, ingress: {enabled: true, podDomain: a.example}}": {"FJ_WEBRTC_TURN_TLS_ADVERTISE=false"},
+		"oldSecrets: true":                                                       {"FJ_SERVER_API_TOKEN_OLD_FILE", "FJ_DIST_COOKIE_OLD_FILE", "FJ_SECRET_KEY_BASE_OLD_FILE"},
+		"oldCookie: old":                                                         {"FJ_SERVER_API_TOKEN_OLD_FILE", "FJ_DIST_COOKIE_OLD_FILE=/run/secrets/fjord/cookie-old"},
+		"env: {FJ_CHECK_ORIGIN: true}":                                           {"FJ_CHECK_ORIGIN=" + forward},
+		"env: {FJ_CHECK_ORIGIN: false}":                                          {"FJ_CHECK_ORIGIN=false"},
+		"env: {JF_CHECK_ORIGIN: ':conn'}":                                        {"JF_CHECK_ORIGIN=:conn", "FJ_CHECK_ORIGIN"},
+		"env: {JF_CHECK_ORIGIN: a.example.com}":                                  {"FJ_CHECK_ORIGIN=a.example.com " + forward},
+		"spanning: {enabled: true, host: a.example.com}":                         {"FJ_ROOM_ROUTING=spanning", "FJ_PEER_HOST=a.example.com"},
 	} {
 		env := map[string]string{}
 		for _, e := range template(t, text).Spec.Containers[0].Env {
@@ -176,6 +177,20 @@ func TestReleaseAlerts(t *testing.T) {
 		own := target(`namespace="media",service="calls-fjord-nodes"`, series...)
 		if got := strings.Join(firing(t, rules, append(own, other...)...), " "); got != want {
 			t.Errorf("firing: %q, want %q", got, want)
+		}
+	}
+}
+
+func TestExpectedNodes(t *testing.T) {
+	for env, want := range map[string][]string{
+		"{}":                          {"fjord_cluster_members < 3", "clamp_min(3 - min("},
+		"{FJ_DIST_EXPECTED_NODES: 5}": {"fjord_cluster_members < fjord_cluster_expected_nodes", "clamp_min(max(fjord_cluster_expected_nodes) - min("},
+	} {
+		files, err := render(file(t, "{prometheusRule: true, grafanaDashboard: true, replicas: 3, env: "+env+"}"))
+		for _, expression := range want {
+			if err != nil || !strings.Contains(files["fjord/templates/monitoring.yaml"], expression) {
+				t.Errorf("env %s: no %q (%v)", env, expression, err)
+			}
 		}
 	}
 }

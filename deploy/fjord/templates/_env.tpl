@@ -37,6 +37,9 @@ Kubernetes refuses a duplicate and Fjord refuses a variable beside its file.
 {{- if $derived }}
 {{- else if and (.Values.ingress).enabled .Values.ingress.podDomain }}
 FJ_HOST: $(POD_NAME).{{ .Values.ingress.podDomain }}
+{{- if and (eq (include "fjord.scheme" .) "https") (not (get $ports "turn-tls")) }}
+FJ_WEBRTC_TURN_TLS_ADVERTISE: false # the Ingress terminates TLS, so it cannot carry TURN
+{{- end }}
 {{- else if or .Values.publicAddresses .Values.publicHosts }}
 FJ_HOST_FILE: /etc/fjord/host
 {{- else }}

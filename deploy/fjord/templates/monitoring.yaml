@@ -1,3 +1,5 @@
+{{- /* The pods do not know replicas, so that scaling restarts none. The rules and the dashboard get it from here. */}}
+{{- $expected := empty (.Values.env).FJ_DIST_EXPECTED_NODES | ternary (toString .Values.replicas) "${0}" }}
 {{- if .Values.serviceMonitor }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -14,9 +16,7 @@ spec:
 {{- if .Values.prometheusRule }}
 {{- $alerts := .Files.Get "files/alerts.yaml" | fromYaml }}
 {{- range (first $alerts.groups).rules }}
-{{- $expr := .expr }}
-{{- /* The pods do not know replicas, so that scaling restarts none. */}}
-{{- if not ($.Values.env).FJ_DIST_EXPECTED_NODES }}{{ $expr = replace "fjord_cluster_expected_nodes" (toString $.Values.replicas) $expr }}{{ end }}
+{{- $expr := regexReplaceAll "fjord_cluster_expected_nodes" .expr $expected }}
 {{- /* Only the chart's own ServiceMonitor tells which labels the series have. */}}
 {{- if $.Values.serviceMonitor }}
 {{- $scope := printf "namespace=%q,service=\"%s-nodes\"" $.Release.Namespace (include "fjord.name" $) }}
@@ -41,5 +41,5 @@ metadata:
   labels: {{- include "fjord.labels" . | nindent 4 }}
     grafana_dashboard: "1"
 data:
-  fjord.json: {{- .Files.Get "files/grafana.json" | toYaml | nindent 4 }}
+  fjord.json: {{- regexReplaceAll `max\(fjord_cluster_expected_nodes\)` (.Files.Get "files/grafana.json") $expected | toYaml | nindent 4 }}
 {{- end }}

@@ -104,6 +104,20 @@ extraVolumeMounts: [{name: sources, mountPath: /app/fishjam_resources/file_compo
 	}
 }
 
+// TestPort443: a pod that is not root serves port 443.
+func TestPort443(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, "media", render(t, "media", secrets+`
+replicas: 1
+drainSeconds: 0
+hostNetwork: false
+ports: {api: 443}
+tls: {secretName: tls}
+publicHosts: {node-1: node-1.example.com}
+`))
+	c.meet("https://node-1.example.com")
+}
+
 // TestBlockedMediaPort: the metrics of a machine whose UDP port is closed are those on which FjordNoMedia fires.
 func TestBlockedMediaPort(t *testing.T) {
 	t.Parallel()
