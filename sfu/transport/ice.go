@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/pion/stun/v4"
 )
@@ -146,6 +147,7 @@ func (s *Socket) check(b []byte, r *Route) {
 	if g == nil || g.integrity.Check(m) != nil {
 		return // what is not authentic gets no answer
 	}
+	g.session.yieldToUDP(r)
 	if r = g.session.adopt(r); r == nil {
 		return
 	}
@@ -161,6 +163,26 @@ func (s *Socket) check(b []byte, r *Route) {
 		return
 	}
 	r.sendControl(reply.Raw)
+}
+
+// udpHeadStart covers two retransmissions of a TURN request, which Chromium sends after 250 and 750 ms.
+const udpHeadStart = 800 * time.Millisecond
+
+// yieldToUDP delays a check on a new TLS connection, whose own goroutine calls it. Chromium
+// abandons its pending TURN allocations once a check succeeds, so one lost UDP packet would
+// otherwise put the whole call on TLS. A client that is on TLS already does not wait again.
+func (c *Session) yieldToUDP(r *Route) {
+	if r.Protocol() != "tls" {
+		return
+	}
+	wait := udpHeadStart - time.Duration(c.socket.Now()-r.stream.since)
+	if current := c.current(); wait <= 0 || current != nil && current.Protocol() == "tls" {
+		return
+	}
+	select {
+	case <-time.After(wait):
+	case <-c.socket.Context().Done():
+	}
 }
 
 // sendControl sends what is neither media nor in a batch, as far as the client may
