@@ -76,7 +76,7 @@ func rules() []rule {
 		{"internal/component/sound", nil},
 		{"internal/component/agent", []string{"internal/component/sound", "sfu/...", "proto", "internal/run"}},
 		{"internal/component/recording", []string{"internal/component/...", "sfu/...", "node/etf", "internal/run"}},
-		{"internal/component/...", []string{"internal/component/...", "sfu/...", "internal/run", "internal/s3config"}},
+		{"internal/component/...", []string{"internal/component/...", "sfu/...", "internal/run", "internal/rawio", "internal/s3config"}},
 		{"internal/s3config", nil},
 		{"sfu/...", []string{"sfu/...", "internal/run", "internal/rawio", "internal/logx"}},
 		{"http/token", []string{"node/etf"}},

@@ -234,25 +234,38 @@ func (p *Tap) release() {
 // Read waits for media. It returns io.EOF when the track is over, and the error of the
 // context.
 func (p *Tap) Read(ctx context.Context) ([]Media, error) {
-	p.release()
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
 	for {
-		finished := p.collect()
-		if wait := p.sort(finished); len(p.given) > 0 {
-			return p.given, nil
-		} else if finished {
-			return nil, io.EOF
-		} else if wait > 0 {
-			timer.Reset(wait)
+		media, wait, err := p.poll()
+		if len(media) > 0 || err != nil {
+			return media, err
+		}
+		var overdue <-chan time.Time
+		if wait > 0 {
+			overdue = time.After(wait)
 		}
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		case <-p.wake:
-		case <-timer.C:
+		case <-overdue:
 		}
 	}
+}
+
+// Poll is Read without waiting: it may return no media.
+func (p *Tap) Poll() ([]Media, error) {
+	media, _, err := p.poll()
+	return media, err
+}
+
+// poll also returns how long a missing packet is still waited for, or 0.
+func (p *Tap) poll() (media []Media, wait time.Duration, err error) {
+	p.release()
+	finished := p.collect()
+	if wait = p.sort(finished); finished && len(p.given) == 0 {
+		return nil, 0, io.EOF
+	}
+	return p.given, wait, nil
 }
 
 // collect puts what is new in its place. It reports whether the track is over.

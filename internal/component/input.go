@@ -149,6 +149,18 @@ func (in *Input) Read(ctx context.Context) ([]Frame, error) {
 	return frames, nil
 }
 
+// Poll returns the frames of a live input that have arrived, without waiting. It returns io.EOF
+// when the track has ended.
+func (in *Input) Poll() ([]Frame, error) {
+	media, err := in.tap.Poll()
+	for _, m := range media {
+		in.add(m)
+	}
+	frames := in.ready
+	in.ready = nil
+	return frames, err
+}
+
 func (in *Input) readPackets(ctx context.Context) ([]sfu.Media, error) {
 	if len(in.unsettled) == 0 {
 		return in.tap.Read(ctx)

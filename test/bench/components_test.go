@@ -170,8 +170,14 @@ func TestBenchComponents(t *testing.T) {
 	publisher := camera.Start(t, camera.Options{Sound: "libopus", GOP: 60, Encoding: strings.Fields("-r 30 -vf noise=alls=30:allf=t -b:v 1M -af aeval=val(0)+random(0)/4")})
 	show := f.MustPostRoom(t, `{"videoCodec":"h264"}`).ID
 	add(show, "rtsp", `"sourceUri":"`+publisher.URL()+`"`)
+	cost("one publisher of H.264 and Opus", "")
+	add(show, "hls", "")
+	cost("one HLS room with that publisher", "≤ 3 %")
+	_, _, _ = f.Do(http.MethodDelete, "/room/"+show, "")
+	show = f.MustPostRoom(t, `{"videoCodec":"h264"}`).ID
+	add(show, "rtsp", `"sourceUri":"`+publisher.URL()+`"`)
 	add(show, "hls", `"lowLatency":true,"persistent":true`)
-	cost("one HLS room with a publisher of H.264 and Opus", "≤ 3 %")
+	cost("one HLS room with that publisher, low latency, stored", "≤ 3 %")
 	_, _, _ = f.Do(http.MethodDelete, "/room/"+show, "")
 	publisher.Close()
 

@@ -140,8 +140,12 @@ func (k Kind) stream(ctx context.Context, s *component.Seat, problems *component
 	encoded := int64(0) // frame of what the encoder gives next
 	expected := int64(0)
 	heard := false // an audio track
+	period := roommix.Deferred
+	if stream.lowLatency {
+		period = roommix.Batched
+	}
 	s.Go("mixer", func(context.Context) error {
-		return roommix.Mix(ctx, s, roommix.Batched, func(pcm []byte, frame int64) error {
+		return roommix.Mix(ctx, s, period, func(pcm []byte, frame int64) error {
 			if expected == 0 {
 				encoded = frame - int64(encoder.Delay())
 			} else {

@@ -4,16 +4,10 @@ package roommix
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
-	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/sound"
-	"github.com/fjord-media/fjord/internal/component/timeline"
-	"github.com/fjord-media/fjord/sfu"
 )
 
 // Delay is how long sound is waited for before it is mixed.
@@ -26,8 +20,10 @@ const Piece = sound.Rate / 50
 const (
 	// Paced gives each piece when it is due.
 	Paced = time.Second * Piece / sound.Rate
-	// Batched gives four at once, which take less CPU time to encode.
+	// Batched gives four at once, which take less CPU time to decode and encode.
 	Batched = 4 * Paced
+	// Deferred gives eight at once, for outputs whose viewers are seconds behind anyway.
+	Deferred = 8 * Paced
 )
 
 const (
@@ -50,7 +46,8 @@ func Time(frame int64) int64 { return frame * 1_000_000 / sound.Rate * 1000 }
 func Mix(ctx context.Context, s *component.Seat, period time.Duration, emit func(pcm []byte, frame int64) error) error {
 	next := Frame(s.Now())
 	mixer := sound.NewMixer(next)
-	s.Go("listen", func(context.Context) error { return listen(ctx, s, mixer) })
+	sources := newSources(s, mixer)
+	defer sources.close()
 	tick := time.NewTicker(period)
 	defer tick.Stop()
 	pcm := make([]byte, Piece*4)
@@ -76,62 +73,13 @@ func Mix(ctx context.Context, s *component.Seat, period time.Duration, emit func
 			waited = false
 			tick.Reset(period)
 		}
+		if err := sources.decode(); err != nil {
+			return err
+		}
 		for ; next+Piece <= due; next += Piece {
 			mixer.Read(pcm)
 			if err := emit(pcm, next); err != nil {
 				return err
-			}
-		}
-	}
-}
-
-// listen has each sound of the room decoded, on a goroutine of its own.
-func listen(ctx context.Context, s *component.Seat, mixer *sound.Mixer) error {
-	heard := map[*sfu.Track]bool{}
-	for {
-		tracks, changed := s.Tracks()
-		for _, t := range tracks {
-			if t.Kind() == sfu.Audio && !heard[t] {
-				heard[t] = true
-				s.Go("decoder", func(context.Context) error { return decode(ctx, s, t, mixer) })
-			}
-		}
-		for t := range heard {
-			if !slices.Contains(tracks, t) {
-				delete(heard, t)
-			}
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return nil
-		}
-	}
-}
-
-// decode decodes a track into the mixer, until it ends.
-func decode(ctx context.Context, s *component.Seat, track *sfu.Track, mixer *sound.Mixer) error {
-	decoder, err := sound.NewDecoder()
-	if err != nil {
-		return err
-	}
-	in := s.Open(track, timeline.Live)
-	defer in.Close()
-	v := voice{decoder: decoder, mixer: mixer}
-	for {
-		frames, err := in.Read(ctx)
-		if errors.Is(err, io.EOF) || ctx.Err() != nil {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("audio of %s: %w", track.Owner(), err)
-		}
-		for _, f := range frames {
-			switch err := v.add(f.At, f.Data); {
-			case errors.Is(err, errLate):
-				in.CountLate()
-			case err != nil:
-				s.Log().Debug("audio cannot be decoded", "track_id", track.ID(), "reason", err)
 			}
 		}
 	}

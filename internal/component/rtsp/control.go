@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/rawio"
 )
 
 const (
@@ -36,7 +38,7 @@ type control struct {
 }
 
 func newControl(conn net.Conn, started *atomic.Bool) *control {
-	return &control{Conn: conn, in: bufio.NewReaderSize(conn, maxLine), started: started}
+	return &control{Conn: conn, in: bufio.NewReaderSize(rawio.NewReader(conn, time.Second), maxLine), started: started}
 }
 
 func (c *control) Read(b []byte) (int, error) {

@@ -1,6 +1,6 @@
 //go:build !race
 
-package fast
+package rawio
 
 import (
 	"io"
@@ -8,11 +8,9 @@ import (
 	"os"
 	"syscall"
 	"time"
-
-	"github.com/fjord-media/fjord/internal/rawio"
 )
 
-// rawReader reads from a socket by way of rawio.
+// rawReader reads from a socket with raw system calls.
 type rawReader struct {
 	conn *net.TCPConn
 	raw  syscall.RawConn
@@ -21,17 +19,14 @@ type rawReader struct {
 	n    int
 	err  error
 
-	again bool // there was nothing before, and the read waited
-	told  time.Time
+	again     bool // there was nothing before, and the read waited
+	told      time.Time
+	tellEvery time.Duration
 }
 
-// tellEvery is how often the scheduler is told of a read that had to wait, so
-// that its monitor wakes up after all: it interrupts goroutines that calculate
-// for long.
-const tellEvery = 10 * time.Millisecond
-
-// NewReader reads from conn in the way that costs least.
-func NewReader(conn net.Conn) io.Reader {
+// NewReader reads a TCP connection with Read. Once per tellEvery, a read that had to wait uses
+// ReadTold, so that the scheduler's monitor wakes and preempts goroutines that compute for long.
+func NewReader(conn net.Conn, tellEvery time.Duration) io.Reader {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
 		return conn
@@ -40,7 +35,7 @@ func NewReader(conn net.Conn) io.Reader {
 	if err != nil {
 		return conn // closed already; reading will tell
 	}
-	r := &rawReader{conn: tcp, raw: raw}
+	r := &rawReader{conn: tcp, raw: raw, tellEvery: tellEvery}
 	r.try = r.once
 	return r
 }
@@ -67,9 +62,9 @@ func (r *rawReader) Read(b []byte) (int, error) {
 
 // once reads what is there; false: there is nothing yet.
 func (r *rawReader) once(fd uintptr) bool {
-	read := rawio.Read
-	if r.again && time.Since(r.told) > tellEvery {
-		read, r.told = rawio.ReadTold, time.Now()
+	read := Read
+	if r.again && time.Since(r.told) > r.tellEvery {
+		read, r.told = ReadTold, time.Now()
 	}
 	r.n, r.err = read(fd, r.buf)
 	r.again = r.err == syscall.EAGAIN
