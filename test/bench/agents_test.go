@@ -115,9 +115,10 @@ func TestBenchAgents(t *testing.T) {
 	turn := slices.Concat(agentlab.Tone(500, sound.Rate, 1600*time.Millisecond), agentlab.Tone(0, sound.Rate, 400*time.Millisecond))
 	speech := agentlab.Encode(t, slices.Concat(turn, turn))[100:] // the second turn, which the codec can loop
 	f := testkit.StartFjord(t, testkit.FjordOptions{Env: map[string]string{"GOMAXPROCS": "1"}}).WaitUp(t)
+	pinApart(t, f.Pid)
 	var toAgent, fromAgent onsets
 	var microphones []*sfupeer.Source
-	for _, agents := range []int{1, 100} {
+	for _, agents := range []int{1, 50, 100} {
 		for i := len(microphones); i < agents; i++ {
 			microphones = append(microphones, startEcho(t, f, speech, i%5 == 0, &toAgent, &fromAgent))
 		}

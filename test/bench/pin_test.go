@@ -19,6 +19,12 @@ import (
 // which it is changes from second to second.
 func (p *peers) pin(t *testing.T) {
 	t.Helper()
+	pinApart(t, p.from.Pid, p.beam.Pid)
+}
+
+// pinApart gives one process the first processor. This process and the others share the last.
+func pinApart(t *testing.T, alone int, others ...int) {
+	t.Helper()
 	var all unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &all); err != nil {
 		t.Fatal(err)
@@ -33,9 +39,10 @@ func (p *peers) pin(t *testing.T) {
 		t.Log("one processor: both ends share it")
 		return
 	}
-	pinTo(t, p.from.Pid, only(usable[0]))
-	pinTo(t, p.beam.Pid, only(usable[len(usable)-1]))
-	pinTo(t, os.Getpid(), only(usable[len(usable)-1]))
+	pinTo(t, alone, only(usable[0]))
+	for _, pid := range append(others, os.Getpid()) {
+		pinTo(t, pid, only(usable[len(usable)-1]))
+	}
 	procs := runtime.GOMAXPROCS(1) // as if started there
 	t.Cleanup(func() {
 		runtime.GOMAXPROCS(procs)

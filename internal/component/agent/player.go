@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,7 +23,21 @@ const (
 	hangover = 200 * time.Millisecond
 	// idlePeriod separates the packets of an idle track, as with Opus DTX.
 	idlePeriod = 400 * time.Millisecond
+	// steadyPeriod is how long the queue must have had a spare frame before the player skips quiet
+	// frames to remove the delay that underruns have added.
+	steadyPeriod = 500 * time.Millisecond
+	// minPause is how much of a pause is always played, so that words stay apart.
+	minPause = 100 * time.Millisecond
+	// tracksPerCore is how many tracks are encoded at full quality.
+	tracksPerCore = 25
 )
+
+// players counts those of the whole process, because they share its cores.
+var players atomic.Int64
+
+var cores = sync.OnceValue(func() int64 { return int64(runtime.GOMAXPROCS(0)) })
+
+func crowded() bool { return players.Load() > tracksPerCore*cores() }
 
 // player publishes one track of an agent in real time. While the rules mute or withhold the track,
 // its audio is consumed at the same pace and discarded.
@@ -41,6 +56,8 @@ type player struct {
 	base       uint32
 	due        time.Time     // of the next frame
 	padded     time.Duration // silence since the last audio
+	added      time.Duration // delay from underruns and stalls, since the track was last idle
+	steady     time.Duration // played since the queue last had no spare frame
 	quietSince time.Time
 	stalled    bool // it is catching up, and has waited for the agent once
 }
@@ -90,8 +107,10 @@ func (p *player) enqueue(data []byte) (err error) {
 	if p.account(func() { err = p.queue.push(data) }); !starved {
 		return err
 	}
-	if now := time.Now(); p.padded >= hangover && now.After(p.due) {
-		p.due = now
+	if now := time.Now(); p.padded >= hangover {
+		if p.added = 0; now.After(p.due) {
+			p.due = now
+		}
 	}
 	p.padded = 0
 	wake(p.wake)
@@ -115,6 +134,8 @@ func (p *player) close() {
 }
 
 func (p *player) play(ctx context.Context) error {
+	players.Add(1)
+	defer players.Add(-1)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -152,8 +173,10 @@ func (p *player) sendDue() (wait time.Duration, err error) {
 			p.stalled = true
 			return underrunWait, nil // this process did not run, so the audio may be in the socket
 		}
-		if idle || now.Sub(p.due) > maxCatchUp {
+		if idle {
 			p.due = now
+		} else if behind := now.Sub(p.due); behind > maxCatchUp {
+			p.due, p.added = now, p.added+behind
 		}
 		err = p.sendFrame()
 	}
@@ -162,11 +185,18 @@ func (p *player) sendDue() (wait time.Duration, err error) {
 
 func (p *player) sendFrame() (err error) {
 	if !p.queue.ready() {
-		p.padded = min(hangover, p.padded+framePeriod)
+		p.padded, p.added = min(hangover, p.padded+framePeriod), p.added+framePeriod
 	}
 	var f frame
 	if p.account(func() { f, err = p.queue.pop() }); err != nil {
 		return err
+	}
+	if p.steady += f.duration; !p.queue.ready() {
+		p.steady = 0
+	}
+	if !f.loud && p.added >= f.duration && p.steady >= steadyPeriod && p.due.Sub(p.quietSince) >= minPause {
+		p.added -= f.duration
+		return nil
 	}
 	timestamp := p.base + uint32(p.due.Sub(p.start).Microseconds()*(sound.Rate/1000)/1000)
 	if p.due = p.due.Add(f.duration); f.loud {

@@ -100,6 +100,7 @@ func (q *pcmQueue) pop() (frame, error) {
 	}
 	clear(q.samples[len(data)/2:])
 	q.shrink()
+	q.encoder.Economize(crowded())
 	packet, err := q.encoder.Encode(q.samples)
 	return frame{packet, framePeriod, isLoud(q.samples)}, err
 }
@@ -109,9 +110,6 @@ type opusQueue struct {
 	buffer
 	decoder *sound.Decoder // only measures the level
 }
-
-// opusSilence is a packet of 20 ms.
-const opusSilence = "\xf8\xff\xfe"
 
 func opusDuration(packet []byte) time.Duration {
 	return time.Duration(opus.PacketDuration2(packet)) * time.Second / sound.Rate
@@ -130,7 +128,7 @@ func (q *opusQueue) ready() bool { return q.Len() > 0 }
 
 func (q *opusQueue) pop() (frame, error) {
 	if q.shrink(); !q.ready() {
-		return frame{packet: []byte(opusSilence), duration: framePeriod}, nil
+		return frame{packet: []byte(sound.SilentPacket), duration: framePeriod}, nil
 	}
 	packet := q.Next(int(binary.BigEndian.Uint16(q.Next(2))))
 	pcm, _ := q.decoder.Decode(packet) // subscribers conceal a damaged packet

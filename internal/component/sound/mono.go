@@ -2,6 +2,7 @@ package sound
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/thesyncim/gopus"
 )
@@ -13,18 +14,28 @@ func NewMonoDecoder(rate int) (*Decoder, error) { return newDecoder(rate, 1) }
 type LiveEncoder struct {
 	opus   *gopus.Encoder
 	packet []byte
+	silent int // consecutive frames of zeros
 }
+
+// SilentPacket is 20 ms of silence.
+const SilentPacket = "\xf8\xff\xfe"
+
+// transientComplexity is the least complexity at which Opus detects transients.
+const transientComplexity = 1
+
+// settlingFrames of silence empty the encoder's overlap and filters.
+const settlingFrames = 3
 
 // NewLiveEncoder makes one for a rate of Opus. It spends bits to save CPU: the speech mode needs
 // half the bitrate, but takes twice the time.
 func NewLiveEncoder(rate int) (*LiveEncoder, error) {
-	const bitrate, complexity = 48_000, 1 // the least that detects transients
+	bitrate := min(48_000, 16_000+rate)
 	e, err := gopus.NewEncoder(gopus.EncoderConfig{SampleRate: rate, Channels: 1, Application: gopus.ApplicationLowDelay})
 	if err == nil {
 		err = e.SetBitrate(bitrate)
 	}
 	if err == nil {
-		err = e.SetComplexity(complexity)
+		err = e.SetComplexity(transientComplexity)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opus: %w", err)
@@ -32,8 +43,25 @@ func NewLiveEncoder(rate int) (*LiveEncoder, error) {
 	return &LiveEncoder{opus: e, packet: make([]byte, 1000)}, nil
 }
 
+// Economize trades the detection of transients for a fifth of the encoder's CPU time.
+func (e *LiveEncoder) Economize(on bool) {
+	complexity := transientComplexity
+	if on {
+		complexity = 0
+	}
+	if complexity != e.opus.Complexity() {
+		_ = e.opus.SetComplexity(complexity) // both values are valid
+	}
+}
+
 // Encode turns 20 ms into a packet, which is valid until the next call.
 func (e *LiveEncoder) Encode(pcm []float32) ([]byte, error) {
+	if e.silent++; slices.ContainsFunc(pcm, func(v float32) bool { return v != 0 }) {
+		e.silent = 0
+	}
+	if e.silent > settlingFrames {
+		return append(e.packet[:0], SilentPacket...), nil
+	}
 	n, err := e.opus.Encode(pcm, e.packet)
 	if err != nil {
 		return nil, fmt.Errorf("opus: %w", err)
