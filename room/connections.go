@@ -62,7 +62,7 @@ func (PeerReport) event() {}
 // connections are the sessions of a node that have joined and not been reported yet.
 type connections struct {
 	mu   sync.Mutex
-	open map[*session]struct{}
+	open map[*stay]*session
 }
 
 // stay is the part of a session that its report needs.
@@ -77,7 +77,7 @@ type stay struct {
 // Connections reports on those that last, in no order.
 func (l *Local) Connections() []PeerReport {
 	l.connections.mu.Lock()
-	sessions := slices.Collect(maps.Keys(l.connections.open))
+	sessions := slices.Collect(maps.Values(l.connections.open))
 	l.connections.mu.Unlock()
 	reports := make([]PeerReport, len(sessions))
 	for i, s := range sessions {
@@ -96,7 +96,7 @@ func (l *Local) SetPartLife(id ID, life int64) {
 // begin is called with the member's lock held, so that it precedes the session's report.
 func (s *session) begin(media MediaPeer) {
 	e := s.member.room
-	s.stay.id, s.stay.life, s.stay.joinedAt, s.stay.media = rand.Text(), e.life, reportTime(), media
+	s.stay = &stay{id: rand.Text(), life: e.life, joinedAt: reportTime(), media: media}
 	if e.isPart {
 		s.stay.life = e.wholeLife.Load()
 	}
@@ -107,9 +107,9 @@ func (s *session) begin(media MediaPeer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open == nil {
-		c.open = map[*session]struct{}{}
+		c.open = map[*stay]*session{}
 	}
-	c.open[s] = struct{}{}
+	c.open[s.stay] = s
 }
 
 func reportTime() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
@@ -137,7 +137,7 @@ func (s *session) report(reason Disconnect) {
 		}
 		l.connections.mu.Lock()
 		defer l.connections.mu.Unlock()
-		delete(l.connections.open, s)
+		delete(l.connections.open, s.stay)
 	})
 }
 

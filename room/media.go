@@ -33,6 +33,8 @@ type MediaPeerOptions struct {
 	OneOffer  OneOffer // nil: the client answers whenever it is asked
 	// AgentRate is the sample rate of an agent, and 0 for other peers.
 	AgentRate int
+	// Former are the tracks that the peer had on its previous media node.
+	Former []Track
 }
 
 // MediaPeer is the media of a peer while one socket of it is joined. Its

@@ -107,12 +107,14 @@ func (m *member) drop() *session {
 func (m *member) release(code int, reason string) {
 	m.mu.Lock()
 	m.ended = true
-	s := m.session
+	s, media := m.session, m.media
 	m.session = nil
 	m.mu.Unlock()
 	if s != nil {
+		if s.migrates() {
+			retire(media, s)
+		}
 		s.report(map[bool]Disconnect{false: RoomEnded, true: Crashed}[code == closeError]) // unless the caller has
-		s.end()
-		s.sink.Close(code, reason)
+		s.close(code, reason)
 	}
 }

@@ -35,12 +35,14 @@ type joinPeer struct {
 func (p *peerActor) Init(*actor.Self) error { return nil }
 
 // Handle obeys room and socket.
-func (p *peerActor) Handle(_ *actor.Self, msg any) error {
+func (p *peerActor) Handle(self *actor.Self, msg any) error {
 	switch m := msg.(type) {
 	case mediaEventReceived:
 		p.receive(m)
 	case socketClosed:
-		p.leave(m.session, m.reason)
+		p.socketClosed(self, m)
+	case awaitingResume:
+		p.awaitResume(self, m)
 	case crash:
 		return m.reason
 	case *actor.Request:
@@ -61,6 +63,9 @@ func (p *peerActor) handleRequest(req *actor.Request) {
 	}
 	replaces := p.session != nil
 	if replaces {
+		if p.changeSocket(req, m) {
+			return
+		}
 		p.replaceSession()
 	}
 	if err := p.join(req, m); err != nil {
@@ -76,11 +81,11 @@ func (p *peerActor) handleRequest(req *actor.Request) {
 // reason after all, it is one after which SDKs do not fight for the place.
 func (p *peerActor) replaceSession() {
 	room := p.member.room
-	_ = room.local.system.Send(room.actor(), replaced{p.member}) // no room: it has ended
+	_ = room.local.system.Send(room.actor(), replaced{p.member, retire(p.media, p.session)}) // no room: it has ended
 	p.session.report(Replaced)
 	p.session, p.media = nil, nil
 	if old := p.member.drop(); old != nil {
-		old.sink.Close(closeNormal, ErrPeerConnected.Error())
+		old.close(closeNormal, ErrPeerConnected.Error())
 	}
 }
 
@@ -94,6 +99,7 @@ func (p *peerActor) join(req *actor.Request, m joinPeer) error {
 	once, _ := m.sink.(OneOffer)
 	peer, err := media.AddPeer(MediaPeerOptions{
 		ID: p.member.id, Simulcast: p.member.simulcast, Metadata: p.member.metadata, OneOffer: once, AgentRate: p.member.agentRate,
+		Former: formerTracks(m.sink),
 	})
 	if err != nil {
 		return fmt.Errorf("join media: %w", err)
@@ -117,6 +123,7 @@ func (p *peerActor) receive(m mediaEventReceived) {
 	if m.session != p.session {
 		return
 	}
+	p.noteResumable()
 	var refused *agent.RequestError
 	if err := p.media.Receive(m.event); errors.As(err, &refused) {
 		p.refuse(refused)
@@ -151,6 +158,9 @@ func (p *peerActor) leave(s *session, reason Disconnect) {
 	}
 	s.report(reason)
 	p.tellLeft(reason)
+	if s.migrates() {
+		retire(p.media, s)
+	}
 	p.session, p.media = nil, nil
 	p.member.drop()
 }

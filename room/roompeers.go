@@ -33,7 +33,10 @@ type (
 		reason Disconnect
 	}
 	// replaced says that the socket is dead, and that another one joins.
-	replaced struct{ member *member }
+	replaced struct {
+		member      *member
+		keepsTracks bool
+	}
 	// peerEnded says that the actor ended; on purpose, or not.
 	peerEnded struct {
 		member *member
@@ -204,8 +207,10 @@ func (r *roomActor) peerReplaced(m replaced) {
 		return
 	}
 	r.entry.logPeer(slog.LevelInfo, m.member.id, "Peer %q has come back by another socket; its old one does not answer", m.member.id)
-	r.removeTracks(i)
-	r.publish()
+	if !m.keepsTracks {
+		r.removeTracks(i)
+		r.publish()
+	}
 }
 
 // peerEnded: whoever removes a peer on purpose takes it out first, so one that

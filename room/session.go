@@ -3,7 +3,9 @@ package room
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
+	"sync/atomic"
 )
 
 // maxUnhandled is how many media events of a peer may wait for its actor before
@@ -26,7 +28,9 @@ type session struct {
 	goneOnce sync.Once
 
 	receiving sync.Mutex
-	stay      stay
+	stay      *stay
+	announced bool        // see Migrating; of the peer's actor
+	lost      atomic.Bool // the websocket is gone, and the media wait for the client to resume
 }
 
 // mediaEventReceived is a media event of the client.
@@ -39,6 +43,7 @@ type mediaEventReceived struct {
 type socketClosed struct {
 	session *session
 	reason  Disconnect
+	final   bool // see ErrNotResumed
 }
 
 func newSession(m *member, sink PeerSink) *session {
@@ -71,7 +76,7 @@ func (s *session) handled(mediaEvent []byte) {
 // Gone implements PeerSession.
 func (s *session) Gone(reason error) {
 	s.goneOnce.Do(func() {
-		_ = s.member.room.local.system.Send(s.member.pid, socketClosed{s, s.reason(DisconnectOf(reason))}) // no actor: nothing is left to end
+		_ = s.member.room.local.system.Send(s.member.pid, socketClosed{s, s.reason(DisconnectOf(reason)), errors.Is(reason, ErrNotResumed)}) // no actor: nothing is left to end
 	})
 }
 
@@ -87,7 +92,7 @@ func (s *session) reason(observed Disconnect) Disconnect {
 // its own client is gone.
 func (s *session) yieldsTo(ctx context.Context, next PeerSink) bool {
 	id := ClientID(next)
-	return id != "" && id == ClientID(s.sink) || !Answers(ctx, s.sink)
+	return s.lost.Load() || id != "" && id == ClientID(s.sink) || !Answers(ctx, s.sink)
 }
 
 // Answers asks a sink that is a Prober. Others count as answering.
@@ -102,6 +107,13 @@ func ClientID(sink PeerSink) string {
 		return i.ClientID()
 	}
 	return ""
+}
+
+// close ends the session and closes its websocket, if that is still there.
+func (s *session) close(code int, reason string) {
+	if s.end(); !s.lost.Load() {
+		s.sink.Close(code, reason)
+	}
 }
 
 func (s *session) end() { s.endOnce.Do(func() { close(s.over) }) }

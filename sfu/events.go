@@ -23,10 +23,12 @@ func (s *session) handleEvent(e signal.Event) error {
 		if metadata, ok := s.newMetadata(e.TrackID, e.Metadata); ok {
 			u.metadata = metadata
 			s.enforce([]*upTrack{u}) // they may call it a screen now
-			s.member.UpdateTrackMetadata(e.TrackID, metadata)
+			s.member.UpdateTrackMetadata(u.config.ID, metadata)
 		}
 	case signal.ToggleTrackEncoding:
-		s.member.ToggleEncoding(e.TrackID, e.Encoding, e.Disabled)
+		if u := s.published[e.TrackID]; u != nil {
+			s.member.ToggleEncoding(u.config.ID, e.Encoding, e.Disabled)
+		}
 	case signal.RenegotiateTracks:
 		s.negotiation.wanted = true
 		s.trigger()
@@ -65,10 +67,14 @@ func (s *session) notice(n Notice) {
 		s.joined(n)
 	case EndpointRemoved:
 		s.removed(n)
+	case endpointAbsent:
+		s.markAbsent(n.Endpoint)
+	case absenceEnded:
+		s.dropStale(n.ID)
 	case EndpointUpdated:
 		s.tell(signal.EndpointUpdated{ID: n.Endpoint.ID, EndpointID: n.Endpoint.ID, Metadata: n.Endpoint.Metadata, Identity: n.Endpoint.Identity})
 	case TracksPublished:
-		if s.announce(n.Endpoint, n.Tracks) {
+		if s.announce(n.Endpoint, s.continueTracks(n.Tracks)) {
 			s.trigger()
 		}
 	case TracksUnpublished:
@@ -115,6 +121,9 @@ func (s *session) joined(n Joined) {
 		c.Others = append(c.Others, signal.Endpoint{
 			ID: o.ID, Type: string(o.Type), Metadata: o.Metadata, TrackMetadata: metadata, Tracks: tracks, Identity: o.Identity,
 		})
+	}
+	if s.resumes {
+		c.ResumeID = s.peer.resumption.begin()
 	}
 	s.tell(c)
 	s.member.UpdateIdentity(c.Identity) // it may have changed since Info
@@ -182,7 +191,7 @@ func (s *session) withdraw(endpoint string, list []*Track) {
 		}
 		l.unlink()
 		if !l.mapped {
-			l.leaving = true
+			l.leaving, l.stale = true, false
 			continue
 		}
 		l.free()

@@ -16,9 +16,10 @@ type Member struct {
 	endpoint Endpoint
 
 	// guarded by room.mu
-	info   EndpointInfo
-	tracks []*Track
-	gone   bool
+	info    EndpointInfo
+	tracks  []*Track
+	gone    bool
+	retired bool // it is gone, but may return; see absence
 	// withheld is TracksUnpublished.Withheld of its last such notice, for other nodes.
 	withheld bool
 }
@@ -43,6 +44,7 @@ func (m *Member) Publish(configs ...TrackConfig) ([]*Track, error) {
 	}
 	for _, t := range added {
 		m.report(TrackAdded{Endpoint: m.info.ID, Track: t.infoLocked()})
+		m.notePublished(t)
 	}
 	return added, nil
 }
@@ -187,15 +189,21 @@ func (m *Member) leave(crash error) {
 	m.leaveLocked(crash)
 }
 
+// remove takes the member off the room's list, and returns the tracks that it had.
+func (m *Member) remove() (tracks []*Track) {
+	m.gone = true
+	m.room.members = slices.DeleteFunc(m.room.members, func(o *Member) bool { return o == m })
+	tracks, m.tracks = m.tracks, nil
+	return tracks
+}
+
 func (m *Member) leaveLocked(crash error) {
 	r := m.room
 	if m.gone {
 		return
 	}
-	m.gone = true
-	r.members = slices.DeleteFunc(r.members, func(o *Member) bool { return o == m })
-	tracks := m.tracks
-	m.tracks = nil
+	tracks := m.remove()
+	r.endAbsence(m.info.ID)
 	r.broadcast(nil, EndpointRemoved{ID: m.info.ID, Tracks: tracks})
 	r.removed(m, tracks)
 	m.changed()

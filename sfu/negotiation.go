@@ -205,7 +205,7 @@ func (s *session) linkAll() {
 
 // link begins to forward a slot's track.
 func (s *session) link(l *slot) {
-	if l.track == nil || l.leaving || !l.sending || l.down != nil {
+	if l.track == nil || l.leaving || l.stale || !l.sending || l.down != nil {
 		return
 	}
 	d := newDownTrack(s, l)

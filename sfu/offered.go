@@ -231,12 +231,15 @@ func (a *answering) incoming(line jsep.Line) jsep.Reply {
 	}
 	if u == nil {
 		metadata, _ := a.session.newMetadata(id, a.event.Metadata[id])
+		info := TrackInfo{ID: id, Kind: Kind(line.Kind), Codec: c.Name, Metadata: metadata, Source: a.event.Sources[id]}
+		if a.session.peer.options.OneOffer == nil {
+			info.ID = a.session.publicID(info, a.event.MidTracks)
+		}
 		u = newUpTrack(a.session, TrackConfig{
-			TrackInfo: TrackInfo{ID: id, Kind: Kind(line.Kind), Codec: c.Name, Metadata: metadata, Source: a.event.Sources[id]},
-			ClockRate: c.ClockRate, FMTP: c.FMTP, RIDs: variants, Bitrates: a.event.Bitrates[id],
+			TrackInfo: info, ClockRate: c.ClockRate, FMTP: c.FMTP, RIDs: variants, Bitrates: a.event.Bitrates[id],
 		})
 		u.rids = newRIDMap(line.RIDs, names, guessed)
-		u.mutedByPeer = a.event.Muted[id]
+		u.offered, u.mutedByPeer = id, a.event.Muted[id]
 		a.fresh = append(a.fresh, u)
 	}
 	a.kept = append(a.kept, id)
@@ -259,9 +262,9 @@ func codecNames(codecs []jsep.Codec) (list []string) {
 func (s *session) publish(a *answering) {
 	maps.DeleteFunc(s.weights, func(id string, _ int) bool { return !slices.Contains(a.kept, id) })
 	var gone []string
-	for id := range s.published {
+	for id, u := range s.published {
 		if !slices.Contains(a.kept, id) {
-			gone = append(gone, id)
+			gone = append(gone, u.config.ID)
 			delete(s.published, id)
 		}
 	}
@@ -269,7 +272,7 @@ func (s *session) publish(a *answering) {
 		s.member.Unpublish(gone...)
 	}
 	for _, u := range a.fresh {
-		s.published[u.config.ID] = u
+		s.published[u.offered] = u
 	}
 	var offered []*upTrack
 	for _, id := range a.kept {

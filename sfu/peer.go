@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +26,8 @@ type PeerOptions struct {
 	Metadata any
 	// OneOffer is set for a client that cannot be asked for offers.
 	OneOffer *OneOffer
+	// Former are the tracks that the peer had on its previous media node.
+	Former []TrackInfo
 }
 
 // OneOffer is for clients that offer once, over HTTP, and never again (WHIP, RFC 9725).
@@ -48,6 +51,9 @@ type Peer struct {
 	silence atomic.Int64 // as of the last tick
 	waiting atomic.Int64 // bytes of media events that are not obeyed yet
 	meter   qualityMeter
+
+	resumption resumption
+	retired    bool // guarded by room.mu
 
 	// of the mailbox's goroutine
 	send       func([]byte) // nil: no socket
@@ -77,7 +83,7 @@ func (p *Peer) Attach(send func(mediaEvent []byte)) {
 		p.dropSuccessor()
 		p.end(nil)
 		if !p.closed.Load() {
-			p.send = send
+			p.send, p.resumption.next = send, nil
 		}
 	})
 }
@@ -102,7 +108,7 @@ func (p *Peer) Receive(mediaEvent []byte) error {
 	if p.closed.Load() {
 		return fmt.Errorf("peer %s: %w", p.id, ErrClosed)
 	}
-	size := int64(len(mediaEvent))
+	size, received := int64(len(mediaEvent)), p.resumption.count()
 	if p.waiting.Load()+size > maxWaiting {
 		return fmt.Errorf("peer %s: %w", p.id, ErrFlood)
 	}
@@ -110,10 +116,15 @@ func (p *Peer) Receive(mediaEvent []byte) error {
 	if err != nil {
 		return fmt.Errorf("peer %s: %w", p.id, err)
 	}
+	if _, ok := e.(signal.Connect); ok {
+		p.resumption.received.Store(0)
+	}
 	p.waiting.Add(size)
 	p.box.post(func() {
 		defer p.waiting.Add(-size)
-		p.handleEvent(e)
+		if p.resumption.next == nil || !p.resumes(e, received) {
+			p.handleEvent(e, received)
+		}
 	})
 	return nil
 }
@@ -142,6 +153,7 @@ func (p *Peer) end(err error) {
 		return
 	}
 	p.session = nil
+	p.resumption.end()
 	s.close()
 	if err != nil {
 		s.member.Fail(err)
@@ -167,14 +179,14 @@ func (p *Peer) crash(err error) {
 	p.end(err)
 }
 
-// handleEvent handles a media event.
-func (p *Peer) handleEvent(e signal.Event) {
+// handleEvent handles a media event. received is its number since connect.
+func (p *Peer) handleEvent(e signal.Event, received uint64) {
 	switch e := e.(type) {
 	case signal.Connect:
 		p.connect(e)
 		return
 	case signal.Ping:
-		p.tell(signal.Pong{})
+		p.pong(e, received)
 		return
 	case signal.Disconnect:
 		if p.end(nil); p.successor != nil {
@@ -208,7 +220,13 @@ func (p *Peer) tell(m signal.Message) {
 }
 
 func (p *Peer) tellEncoded(mediaEvent []byte) {
-	if p.send != nil && len(mediaEvent) > 0 {
+	if len(mediaEvent) == 0 {
+		return
+	}
+	if p.resumption.id != "" {
+		p.resumption.sent.Add(mediaEvent)
+	}
+	if p.send != nil {
 		p.send(mediaEvent)
 	}
 }
@@ -227,7 +245,7 @@ func (p *Peer) connect(e signal.Connect) {
 		metadata = p.options.Metadata
 	}
 	s := newSession(p, metadata)
-	s.extended, s.adaptive = e.Extensions, e.AdaptiveUplink
+	s.extended, s.adaptive, s.resumes = e.Extensions, e.AdaptiveUplink, e.Resume && p.options.OneOffer == nil
 	if p.session != nil {
 		p.prepareSuccessor(s)
 		return
@@ -236,6 +254,10 @@ func (p *Peer) connect(e signal.Connect) {
 }
 
 func (p *Peer) join(s *session) {
+	if s.former = p.room.formerTracks(p.id); len(s.former) == 0 {
+		s.former = slices.Clone(p.options.Former)
+	}
+	s.began = time.Now()
 	m, err := p.room.join(s)
 	if err != nil {
 		p.log.Warn("peer cannot connect", "error", err)

@@ -58,7 +58,7 @@ type exportedMember struct {
 // describe tells the node how a local endpoint is now.
 func (l *roomLink) describe(m *Member) {
 	l.room.mu.Lock()
-	info, tracks, gone, withheld := m.info, slices.Clone(m.tracks), m.gone, m.withheld
+	info, tracks, gone, retired, withheld := m.info, slices.Clone(m.tracks), m.gone, m.retired, m.withheld
 	l.room.mu.Unlock()
 	n, e := l.node, l.exports[m]
 	switch {
@@ -73,7 +73,7 @@ func (l *roomLink) describe(m *Member) {
 		l.exports[m] = e
 	}
 	e.keepOnly(tracks)
-	remote := remoteEndpoint{Serial: e.serial, Gone: gone, Withheld: withheld, ID: info.ID, Type: info.Type, Metadata: rawJSON(info.Metadata), Identity: info.Identity}
+	remote := remoteEndpoint{Serial: e.serial, Gone: gone, Retired: retired, Withheld: withheld, ID: info.ID, Type: info.Type, Metadata: rawJSON(info.Metadata), Identity: info.Identity}
 	for _, t := range tracks {
 		if e.tracks[t] == nil {
 			n.lastLabel++

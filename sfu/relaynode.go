@@ -167,7 +167,7 @@ func (n *relayNode) drop(reason string) {
 }
 
 // close ends the trunk, and all shadows with it: after a long gap their packets could not be told
-// from old ones.
+// from old ones. Their endpoints are absent meanwhile.
 func (n *relayNode) close() {
 	if n.trunk == nil {
 		return

@@ -27,6 +27,7 @@ type roomLink struct {
 type remoteEndpoint struct {
 	Serial   uint32 // tells it from an earlier one of the same id
 	Gone     bool   `json:",omitzero"`
+	Retired  bool   `json:",omitzero"` // with Gone: it may return
 	Withheld bool   `json:",omitzero"` // a permission is why tracks are missing
 	ID       string
 	Type     EndpointType
@@ -71,7 +72,7 @@ func (s *sharedRoom) unlink(name string) {
 		e.keepOnly(nil)
 	}
 	for serial := range l.shadows {
-		s.removeShadow(l, serial)
+		s.removeShadow(l, serial, true)
 	}
 }
 
@@ -88,12 +89,12 @@ func (s *sharedRoom) receive(n *relayNode, m relayMessage) error {
 		l.synced = true
 		for serial := range l.shadows {
 			if !slices.Contains(m.Present, serial) {
-				s.removeShadow(l, serial)
+				s.removeShadow(l, serial, true)
 			}
 		}
 	case m.Endpoint == nil:
 	case m.Endpoint.Gone:
-		s.removeShadow(l, m.Endpoint.Serial)
+		s.removeShadow(l, m.Endpoint.Serial, m.Endpoint.Retired)
 	default:
 		return l.updateShadow(*m.Endpoint)
 	}
@@ -151,9 +152,12 @@ func (l *roomLink) updateShadow(e remoteEndpoint) error {
 	return nil
 }
 
-func (s *sharedRoom) removeShadow(l *roomLink, serial uint32) {
+func (s *sharedRoom) removeShadow(l *roomLink, serial uint32, mayReturn bool) {
 	if shadow := l.shadows[serial]; shadow != nil {
 		delete(l.shadows, serial)
+		if mayReturn && shadow.member != nil {
+			shadow.member.retire()
+		}
 		shadow.leave()
 		s.fill(shadow.state.ID)
 	}

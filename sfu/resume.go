@@ -1,10 +1,6 @@
 package sfu
 
-import (
-	"slices"
-
-	"github.com/fjord-media/fjord/sfu/jsep"
-)
+import "slices"
 
 // A client that offers once (WHEP) cannot negotiate again. When a track that it receives is taken
 // away, its slot keeps the negotiated SSRC and codec, and a returning track continues that stream.
@@ -45,10 +41,7 @@ func (l *slot) awaits(t *Track) bool {
 // continuesWith reports whether the slot is free, and its client can decode the track with the
 // codec that it negotiated for the former one.
 func (l *slot) continuesWith(t *Track) bool {
-	codec := func(t *Track) jsep.Codec {
-		return jsep.Codec{Name: t.config.Codec, ClockRate: t.config.ClockRate, FMTP: t.config.FMTP}
-	}
-	return l.awaits(t) && jsep.Continues(codec(l.former), codec(t))
+	return l.awaits(t) && decodesAs(t, l.former)
 }
 
 // succeed continues the sequence numbers and timestamps of an ended subscription with the same
@@ -62,7 +55,7 @@ func (d *downTrack) succeed(old *downTrack) {
 	old.superseded = true
 	from, to := &old.rewrite, &d.rewrite
 	to.last, to.lastRTP, to.lastAt, to.picture, to.any = from.last, from.lastRTP, from.lastAt, from.picture, from.any
-	d.repair = old.repair
+	d.repair, d.choice.notified = old.repair, old.choice.notified
 	d.packets.Store(old.packets.Load())
 	d.octets.Store(old.octets.Load())
 	d.lost = old.line.lost.Load()

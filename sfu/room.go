@@ -41,17 +41,19 @@ type Room struct {
 	pairs     atomic.Int64          // forwarded tracks
 	relay     atomic.Pointer[Relay] // nil: it is shared with no other node
 
-	mu      sync.Mutex // also orders notices and events
-	closed  bool
-	members []*Member // in order of arrival
-	added   []byte    // of the member that joins: what peers are told, once it is needed
-	peers   map[string]*Peer
+	mu       sync.Mutex // also orders notices and events
+	closed   bool
+	members  []*Member // in order of arrival
+	added    []byte    // of the member that joins: what peers are told, once it is needed
+	peers    map[string]*Peer
+	absent   map[string]*absence
+	expected map[string]bool // see Relay.Expect; nil: any peer
 }
 
 func newRoom(e *Engine, o RoomOptions) *Room {
 	r := &Room{
 		id: o.ID, codec: o.VideoCodec, engine: e, log: o.Logger,
-		events: o.Events, forwarded: o.Forwarded, crashed: o.Crashed, peers: map[string]*Peer{},
+		events: o.Events, forwarded: o.Forwarded, crashed: o.Crashed, peers: map[string]*Peer{}, absent: map[string]*absence{},
 	}
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
@@ -99,6 +101,7 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 	r.broadcast(m, EndpointAdded{Endpoint: info})
 	r.added = nil
 	r.members = append(r.members, m)
+	r.noteReturn(info.ID)
 	m.report(EndpointMetadataUpdated{Endpoint: info.ID, Metadata: info.Metadata})
 	return m, nil
 }
@@ -113,7 +116,11 @@ func (r *Room) vacant(id string) bool {
 	if !ofClosedPeer(m.endpoint) && !m.isShadow() {
 		return false
 	}
-	m.leaveLocked(nil)
+	if m.isShadow() {
+		m.retireLocked()
+	} else {
+		m.leaveLocked(nil)
+	}
 	return true
 }
 
@@ -182,6 +189,9 @@ func (r *Room) forgetPeer(p *Peer) {
 	defer r.mu.Unlock()
 	if r.peers[p.id] == p {
 		delete(r.peers, p.id)
+		if a := r.absent[p.id]; a != nil && !a.returned && !p.retired {
+			r.endAbsence(p.id)
+		}
 	}
 }
 
@@ -195,6 +205,10 @@ func (r *Room) Close() {
 	r.closed = true
 	members, peers := r.members, r.peers
 	r.members, r.peers = nil, map[string]*Peer{}
+	for id, a := range r.absent {
+		a.timer.Stop()
+		delete(r.absent, id)
+	}
 	for _, m := range members {
 		m.gone = true
 		for _, t := range m.tracks {

@@ -70,9 +70,9 @@ func (s *session) mutes(u *upTrack) bool {
 	// An owner node of release 1528153 unmutes a track by removing only its id.
 	u.exempt = bySource && (u.exempt || byID)
 	if bySource && info.Source == "" && (u.track.Load() == nil || u.track.Load().MutedBy() != MutedByServer) {
-		for id, other := range s.published { // a track beside the muted one does not replace it
+		for _, other := range s.published { // a track beside the muted one does not replace it
 			t := other.track.Load()
-			beside := slices.Contains(muted, id) || t != nil && t.MutedBy() == MutedByServer
+			beside := slices.Contains(muted, other.config.ID) || t != nil && t.MutedBy() == MutedByServer
 			u.exempt = u.exempt || beside && mutedSource(other.config.TrackInfo) == source
 		}
 	}
@@ -162,8 +162,10 @@ func (s *session) enforce(tracks []*upTrack) {
 func (s *session) enforceSubscribe() {
 	for _, l := range s.slots {
 		if t := l.track; t != nil && !l.leaving && !s.peer.rules.Receives(t) {
-			s.withdraw(t.Owner(), []*Track{t})
-			s.waiting = append(s.waiting, t)
+			stale := l.stale
+			if s.withdraw(t.Owner(), []*Track{t}); !stale {
+				s.waiting = append(s.waiting, t)
+			}
 		}
 	}
 	s.admitWaiting()

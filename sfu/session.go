@@ -26,19 +26,23 @@ type session struct {
 	member   *Member
 	extended bool // the client understands Fjord's extensions; set before it joins
 	adaptive bool // and follows LayersWanted and AudioRedundancy
+	resumes  bool // and continues on another websocket
 	closed   bool
 
 	negotiation negotiation
 	slots       []*slot
 	cost        offerCost
-	waiting     []*Track            // do not fit into the client's offer, or it may not subscribe
-	leftOut     bool                // and that is in the log
-	published   map[string]*upTrack // by track id, with those that the rules hold back
-	weights     map[string]int      // bytes of metadata by track id
-	unpublished *answering          // the offer of a successor, until it takes over
-	refused     []string            // tracks that have no codec for the room, by the newest offer
-	targets     map[*Track]target   // they may be set before the track is sent
-	transport   *transport.Session  // nil before the first offerData
+	waiting     []*Track                // do not fit into the client's offer, or it may not subscribe
+	leftOut     bool                    // and that is in the log
+	published   map[string]*upTrack     // by track id, with those that the rules hold back
+	weights     map[string]int          // bytes of metadata by track id
+	unpublished *answering              // the offer of a successor, until it takes over
+	refused     []string                // tracks that have no codec for the room, by the newest offer
+	targets     map[*Track]target       // they may be set before the track is sent
+	absent      map[string]EndpointInfo // endpoints that the client has, but the room does not
+	former      []TrackInfo             // of the peer's previous session; see publicID
+	began       time.Time
+	transport   *transport.Session // nil before the first offerData
 	credentials turn.Credentials
 	number      uint64 // identifies the session in SDP
 	ready       bool   // DTLS is done
@@ -86,7 +90,7 @@ func (s *session) Notify(n Notice) {
 	if added, ok := n.(EndpointAdded); ok { // it is told to many, and not urgent
 		text := s.peer.room.encodeAdded(added.Endpoint)
 		s.peer.box.postLater(func() {
-			if !s.closed {
+			if !s.closed && !s.returns(added.Endpoint) {
 				s.peer.tellEncoded(text)
 			}
 		})

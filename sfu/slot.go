@@ -9,6 +9,7 @@ type slot struct {
 	track   *Track // nil: free
 	mapped  bool   // the client's map of mids names the track
 	leaving bool   // the track is gone, but the client must be told later
+	stale   bool   // the track is gone, but its endpoint may publish it again
 	idle    bool   // answered as inactive since it became free, or never answered
 	counted bool   // the client has been asked to offer it
 	paused  bool   // the client does not want the track for now
@@ -21,9 +22,8 @@ type slot struct {
 
 	unsupported bool // it was reported that the client cannot decode the track
 
-	// Set for a client that offers once; see resume.
-	former *Track     // the last track that the slot carried
-	ended  *downTrack // its subscription, if it had one
+	former *Track     // the last track that the slot carried, for a client that offers once; see resume
+	ended  *downTrack // the last subscription with these SSRCs, if another may continue it
 }
 
 // outCodec is how a subscriber wants a track.
@@ -52,7 +52,7 @@ func (s *session) place(t *Track) {
 		s.slots = append(s.slots, l)
 	}
 	l.track, l.mapped, l.leaving, l.idle, l.sending, l.paused = t, false, false, false, false, false
-	l.unsupported = false
+	l.unsupported, l.ended = false, nil
 	l.stream, l.ssrc, l.rtx = randomName(16), s.freshSSRC(), s.freshSSRC()
 }
 
@@ -107,7 +107,7 @@ func (s *session) stillLeaving(t *Track) bool {
 // free takes the track off the slot.
 func (l *slot) free() {
 	l.unlink()
-	l.track, l.mapped, l.leaving = nil, false, false
+	l.track, l.mapped, l.leaving, l.stale = nil, false, false, false
 	l.idle = l.mid == "" // the next answer must say inactive first
 }
 

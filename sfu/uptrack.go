@@ -14,6 +14,7 @@ import (
 type upTrack struct {
 	session *session
 	config  TrackConfig
+	offered string                // the client's id for it; see publicID
 	track   atomic.Pointer[Track] // nil: not published yet, or not permitted
 	ssrcs   []atomic.Uint32       // by variant; 0: nothing came yet
 

@@ -36,6 +36,8 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   joined = false;
   /** The server has Fjord's extensions. */
   extended = false;
+  /** Whoever carries our media events resumes after a lost websocket. */
+  resumes = false;
   permissions = defaultPermissions;
   negotiation?: Negotiation<P, T>;
   /** Sees every event after its listeners. */
@@ -47,7 +49,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   private meter?: PlaybackMeter;
   private estimation = 0n;
   private changePending = false;
-  // Nothing is queued during an outage: the next connect and offer tell the state as it is then.
+  // Nothing is queued once the connection is given up: the next connect and offer tell the state as it is then.
   private readonly send: Send = (type, data) => {
     if (this.joined || this.connecting) this.emit("sendMediaEvent", serialize(type, data));
   };
@@ -78,7 +80,12 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   connect = (metadata: P): void => {
     this.setMetadata(metadata);
     this.connecting = true;
-    this.send("connect", { metadata: this.roster.local.metadata ?? null, fjordExtensions: true, fjordAdaptiveUplink: true });
+    this.send("connect", {
+      metadata: this.roster.local.metadata ?? null,
+      fjordExtensions: true,
+      fjordAdaptiveUplink: true,
+      fjordResume: this.resumes,
+    });
   };
 
   /** Sets our metadata without telling anybody; throws what the parser throws. */
@@ -86,13 +93,14 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     Object.assign(this.roster.local, { rawMetadata, metadata: this.roster.parsePeer(rawMetadata) });
   }
 
-  receiveMediaEvent = (mediaEvent: SerializedMediaEvent): void => {
-    const event = deserialize(mediaEvent);
+  receiveMediaEvent = (mediaEvent: SerializedMediaEvent): void => this.receive(deserialize(mediaEvent));
+
+  receive(event: ServerEvent): void {
     if (event.type === "pong" || !(this.joined || this.connecting)) return;
     this.handle(event);
     this.roster.apply(event);
     this.markChanged();
-  };
+  }
 
   private handle({ type, data }: ServerEvent): void {
     switch (type) {

@@ -36,7 +36,13 @@ export type SdpAnswer = { sdp: string; midToTrackId: Record<string, string> };
 export type MessageFailure = "not-permitted" | "message-too-large" | "too-many-messages" | "no-such-peer";
 
 interface ServerEvents {
-  connected: WithIdentity & { id: string; otherEndpoints: EndpointInfo[]; permissions?: Permissions; playbackStats?: boolean };
+  connected: WithIdentity & {
+    id: string;
+    otherEndpoints: EndpointInfo[];
+    permissions?: Permissions;
+    playbackStats?: boolean;
+    resumeId?: string;
+  };
   error: { message: string };
   endpointAdded: EndpointInfo;
   endpointRemoved: { id: string };
@@ -61,7 +67,7 @@ interface ServerEvents {
   permissions: Permissions;
   message: ReceivedMessage;
   messageResult: { ref: number; error?: MessageFailure };
-  pong: undefined;
+  pong: { received?: number; resumed?: boolean } | undefined;
 }
 
 export type ServerEvent = { [Type in keyof ServerEvents]: { type: Type; data: ServerEvents[Type] } }[keyof ServerEvents];

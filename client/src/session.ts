@@ -2,10 +2,11 @@ import { abandon, Dialer, socketUrl } from "./dialer.js";
 import type { Emitter } from "./emitter.js";
 import type { WebRTCEndpoint } from "./endpoint.js";
 import { closeError, FjordError, isAuthError, noMediaError } from "./errors.js";
+import { EventLog } from "./eventlog.js";
 import type { ConnectionState, SessionEvents } from "./events.js";
 import { authFrame, mediaEventFrame, readFrame } from "./frames.js";
 import { ReachabilityProbe } from "./probe.js";
-import { serialize, type TurnServer, uuid } from "./protocol.js";
+import { deserialize, type ServerEvent, serialize, type TurnServer, uuid } from "./protocol.js";
 
 export type ReconnectConfig = {
   /** Attempts in one outage. Default: no limit. */
@@ -36,6 +37,7 @@ const STALLED_TIMEOUT_MS = 2500; // from then on, joining anew is quicker than t
 const SERVER_TIMEOUT_MS = 60_000;
 const NO_MEDIA_MS = 8000;
 const HOLD_MS = 250; // for the old socket's answer, once a new one shows that the network works
+const QUIET_RESUME_MS = 2000; // while media flow, a shorter wait for a websocket is not reported
 const MAX_PAUSE_MS = 30_000;
 // When the peer is "already connected" at first, the server may not have seen this page's last leave yet.
 const ALREADY_CONNECTED_PAUSES_MS = [250, 500, 1000];
@@ -43,9 +45,10 @@ const ALREADY_CONNECTED_PAUSES_MS = [250, 500, 1000];
 /**
  * Keeps an endpoint connected from `connect` to the end of the call.
  *
- * When media stall, the websocket is pinged and a second one is opened. If media come back, nothing
- * has changed. If the ping is answered, ICE is restarted. If that fails, or the second socket wins,
- * we join anew.
+ * When the websocket is lost, media go on and the next one resumes: both ends send the events again
+ * that the other has missed. When media stall, the websocket is pinged and a second one is opened.
+ * If media come back, nothing has changed. If either socket answers, ICE is restarted. If that
+ * fails, or the server does not resume, we join anew.
  */
 export class Session<P, T> {
   private socket?: WebSocket;
@@ -64,6 +67,10 @@ export class Session<P, T> {
   private heardAt = 0;
   private askedAt?: number; // of the ping or authentication that waits for its answer
   private stall?: { since: number; restartDeadline?: number };
+  private pingedAt = 0;
+  private log?: EventLog;
+  /** From the loss of a websocket until the next one has resumed. Its events are emitted only if that fails. */
+  private resuming?: { since: number; closed?: CloseEvent; opened?: Event };
 
   constructor(
     private readonly endpoint: WebRTCEndpoint<P, T>,
@@ -72,7 +79,7 @@ export class Session<P, T> {
   ) {
     this.dialer = new Dialer(options.urls, {
       opened: (socket, event) => this.adopt(socket, event),
-      error: (event) => this.socket || events.emit("socketError", event),
+      error: (event) => this.socket || this.resuming || events.emit("socketError", event),
       failed: (event) => (this.socket ? this.retry() : this.closed(event)),
       forbidden: (error) => this.end(error),
     });
@@ -80,11 +87,17 @@ export class Session<P, T> {
 
   start(): void {
     addEventListener("online", this.networkReturned);
+    this.endpoint.resumes = this.options.reconnect.maxAttempts !== 0;
     this.dialer.dial(0);
     this.setState("connecting", "Connecting…");
   }
 
   send(mediaEvent: string): void {
+    this.log?.add(mediaEvent);
+    if (!this.resuming) this.transmit(mediaEvent);
+  }
+
+  private transmit(mediaEvent: string): void {
     if (this.socket?.readyState === WebSocket.OPEN) this.socket.send(mediaEventFrame(mediaEvent));
   }
 
@@ -96,7 +109,8 @@ export class Session<P, T> {
 
   /** Ends the call. `leave` of the published SDK keeps the socket open. */
   end(error?: FjordError, keepSocket = false): void {
-    if (!keepSocket) this.dropSocket(true);
+    if (!keepSocket || this.resuming) this.dropSocket(true);
+    this.log = this.resuming = undefined;
     if (this.ended) return;
     clearInterval(this.ticker);
     removeEventListener("online", this.networkReturned);
@@ -113,42 +127,99 @@ export class Session<P, T> {
   private adopt(socket: WebSocket, opened: Event): void {
     this.dropSocket();
     this.socket = socket;
-    socket.onerror = (event) => this.events.emit("socketError", event);
+    socket.onerror = (event) => this.canResume() || this.events.emit("socketError", event);
     socket.onclose = (event) => this.closed(event);
     socket.onmessage = ({ data }) => data instanceof ArrayBuffer && this.receive(data);
     this.askedAt = performance.now();
     socket.send(authFrame(this.options.token, this.clientId));
+    if (this.resuming && this.log) {
+      this.resuming.opened = opened;
+      this.transmit(serialize("ping", { resume: this.log.id, received: this.log.received }));
+      return;
+    }
     if (this.everJoined && !this.state?.error) this.setState("reconnecting", "Connection lost. Joining again…");
     this.events.emit("socketOpen", opened);
   }
 
   private dropSocket(leaving = false): void {
-    if (!this.socket) return;
+    if (!this.socket && !this.resuming) return;
     abandon(this.socket, leaving ? undefined : CLOSE_LOST);
-    this.socket = this.stall = this.askedAt = undefined;
+    this.socket = this.askedAt = undefined;
+    if (leaving) this.resuming = undefined;
+    if (!leaving && this.canResume()) this.resuming ??= { since: performance.now() };
+    else this.giveUp();
+  }
+
+  /** An ICE restart that has failed would fail on the next websocket too. */
+  private canResume(): boolean {
+    const state = this.endpoint.negotiation?.connection.connectionState ?? "new";
+    return this.log?.id !== undefined && !this.stall?.restartDeadline && !["closed", "failed"].includes(state);
+  }
+
+  /** Ends the media connection. The next `connect` begins another. */
+  private giveUp(): void {
+    const closed = this.resuming?.closed;
+    this.log = this.resuming = this.stall = undefined;
     this.endpoint.suspend();
+    if (closed) this.events.emit("socketClose", closed);
   }
 
   private receive(frame: ArrayBuffer): void {
+    const { authenticated, mediaEvent } = readFrame(frame);
+    const event = mediaEvent ? deserialize(mediaEvent) : undefined;
+    if (this.resuming && event?.type !== "pong") return;
+    const roundTrip = performance.now() - ((this.resuming ? this.askedAt : this.stall?.since) ?? 0);
     this.heardAt = performance.now();
     this.askedAt = undefined;
-    if (this.stall && !this.stall.restartDeadline) {
-      const roundTrip = this.heardAt - this.stall.since;
-      this.stall.restartDeadline = this.heardAt + Math.min(300 + 8 * roundTrip, NO_MEDIA_MS);
-      this.dialer.cancel();
-      this.attempts = Math.max(0, this.attempts - 1); // that one was not needed
-      this.endpoint.negotiation?.restartIce();
-      if (!this.state?.error) this.setState("reconnecting", "Connection lost. Looking for another path…");
+    if (this.resuming && event?.type === "pong") this.resume(event.data);
+    else if (event) this.deliver(event);
+    if (authenticated) this.join();
+    if (this.stall && !this.stall.restartDeadline && this.socket) this.restartIce(this.stall, roundTrip);
+  }
+
+  private deliver(event: ServerEvent): void {
+    if (this.log && event.type === "connected") this.log.id = event.data.resumeId;
+    if (this.log?.id) this.log.received++;
+    if (event.type === "pong") this.log?.acknowledge(event.data?.received ?? 0);
+    this.endpoint.receive(event);
+  }
+
+  private resume({ resumed = false, received = 0 } = {}): void {
+    const missed = this.log?.after(received);
+    const opened = this.resuming?.opened;
+    if (resumed && missed) {
+      this.resuming = undefined;
+      for (const event of missed) this.transmit(event);
+      if (this.endpoint.negotiation?.liveness.health() === "alive") this.recovered();
+      return;
     }
-    const { authenticated, mediaEvent } = readFrame(frame);
-    if (mediaEvent) this.endpoint.receiveMediaEvent(mediaEvent);
-    if (!authenticated) return;
+    this.giveUp();
+    if (resumed) {
+      this.closed(); // the server would ignore a connect on this websocket
+      return;
+    }
+    if (!this.state?.error) this.setState("reconnecting", "Connection lost. Joining again…");
+    if (opened) this.events.emit("socketOpen", opened);
+    this.join();
+  }
+
+  private restartIce(stall: { restartDeadline?: number }, roundTrip: number): void {
+    stall.restartDeadline = this.heardAt + Math.min(300 + 8 * roundTrip, NO_MEDIA_MS);
+    this.dialer.cancel();
+    this.attempts = Math.max(0, this.attempts - 1); // that one was not needed
+    this.endpoint.negotiation?.restartIce();
+    if (!this.state?.error) this.setState("reconnecting", "Connection lost. Looking for another path…");
+  }
+
+  private join(): void {
+    if (this.ended) return;
     const { tracks, rawMetadata } = this.endpoint.getLocalEndpoint();
     if (this.everJoined && this.options.reconnect.addTracksOnReconnect === false) {
       for (const id of tracks.keys()) void this.endpoint.removeTrack(id);
     }
     this.askedAt = this.heardAt;
     this.endpoint.connect(rawMetadata);
+    if (this.endpoint.resumes) this.log = new EventLog();
     this.events.emit("authSuccess");
   }
 
@@ -164,7 +235,9 @@ export class Session<P, T> {
     const error = this.everJoined && reason === "peer already connected" ? undefined : closeError(reason);
     if (error && isAuthError(reason)) this.events.emit("authError", reason);
     if (error?.code === "bad-join-token") this.events.emit("authError", "invalid token");
-    if (event) this.events.emit("socketClose", event);
+    if (this.resuming) this.resuming.closed = event ?? this.resuming.closed;
+    else if (event) this.events.emit("socketClose", event);
+    if (error && this.resuming) this.giveUp();
     if (!error) this.retry();
     else if (this.options.reconnect.renewToken && ["bad-token", "already-connected"].includes(error.code)) void this.renew(error);
     else this.end(error);
@@ -197,7 +270,7 @@ export class Session<P, T> {
     const offline = this.probe.result === "offline";
     dialer.dial(offline ? MAX_PAUSE_MS : initialDelay + pause, this.socket ? HOLD_MS : 0);
     this.probe.start(this.turnServers);
-    if (this.everJoined && !this.socket)
+    if (this.everJoined && !this.socket && !this.resuming)
       this.setState("reconnecting", `Connection lost. ${offline ? "Waiting for a network" : "Reconnecting"}…`);
   }
 
@@ -209,18 +282,29 @@ export class Session<P, T> {
       return;
     }
     if (!joined) return;
-    if (now - this.heardAt > PING_AFTER_MS) this.ping();
+    // Pings also carry the acknowledgements.
+    if (now - (this.log?.id ? this.pingedAt : this.heardAt) > PING_AFTER_MS) this.ping();
     this.turnServers = negotiation?.turnServers ?? this.turnServers;
     void negotiation?.liveness.poll();
     const health = negotiation?.liveness.health() ?? (this.endpoint.getLocalEndpoint().tracks.size ? "starting" : "alive");
-    if (health === "alive") this.recovered();
+    if (this.resuming) this.awaitResume(now, this.resuming.since, health === "stalled" || health === "blocked");
+    else if (health === "alive") this.recovered();
     else if (health !== "starting") this.stalled(now, health === "blocked");
+  }
+
+  private awaitResume(now: number, since: number, stalled: boolean): void {
+    if (stalled) this.stall ??= { since: now };
+    if (this.stall || now - since > QUIET_RESUME_MS) {
+      const offline = this.probe.result === "offline";
+      if (!this.state?.error) this.setState("reconnecting", `Connection lost. ${offline ? "Waiting for a network" : "Reconnecting"}…`);
+    }
+    if (stalled && this.stall && !this.socket && now - this.stall.since > NO_MEDIA_MS) this.giveUp();
   }
 
   /** A client that may run out of attempts holds on to its socket for as long as the server does. */
   private answerTimeout(): number {
     if (Number.isFinite(this.options.reconnect.maxAttempts)) return SERVER_TIMEOUT_MS;
-    return this.stall ? STALLED_TIMEOUT_MS : ANSWER_TIMEOUT_MS;
+    return this.stall && !this.resuming ? STALLED_TIMEOUT_MS : ANSWER_TIMEOUT_MS;
   }
 
   private stalled(now: number, blocked: boolean): void {
@@ -251,9 +335,9 @@ export class Session<P, T> {
   }
 
   private ping(): void {
-    if (this.askedAt || !this.endpoint.extended) return;
-    this.askedAt = performance.now();
-    this.send(serialize("ping"));
+    if (this.askedAt || this.resuming || !this.endpoint.extended) return;
+    this.askedAt = this.pingedAt = performance.now();
+    this.send(serialize("ping", this.log?.id ? { received: this.log.received } : undefined));
   }
 
   private setState(status: ConnectionState["status"], text: string, error?: FjordError): void {

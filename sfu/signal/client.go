@@ -9,6 +9,8 @@ type Connect struct {
 	Extensions bool // the client understands Fjord's extensions
 	// AdaptiveUplink says that the client follows LayersWanted and AudioRedundancy.
 	AdaptiveUplink bool
+	// Resume says that the client continues its session on another websocket when it loses this one.
+	Resume bool
 }
 
 // Disconnect ends the media session; the socket stays.

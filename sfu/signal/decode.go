@@ -117,9 +117,10 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 		Metadata   json.RawMessage `json:"metadata"`
 		Extensions bool            `json:"fjordExtensions"`
 		Adaptive   bool            `json:"fjordAdaptiveUplink"`
+		Resume     bool            `json:"fjordResume"`
 	}
 	err := fields(data, &f)
-	return Connect{Metadata: metadata(f.Metadata), Extensions: f.Extensions, AdaptiveUplink: f.Extensions && f.Adaptive}, err
+	return Connect{Metadata: metadata(f.Metadata), Extensions: f.Extensions, AdaptiveUplink: f.Extensions && f.Adaptive, Resume: f.Extensions && f.Resume}, err
 }
 
 func decodeEndpointMetadata(data json.RawMessage) (Event, error) {

@@ -37,7 +37,12 @@ func (h Heights) Of(rid string) int {
 }
 
 // Ping asks for a Pong: pages cannot send the pings of websockets.
-type Ping struct{}
+type Ping struct {
+	// Received counts the server's events that the client has, from Connected on.
+	Received uint64 `json:"received"`
+	// Resume is Connected.ResumeID, in the first event of a websocket.
+	Resume string `json:"resume"`
+}
 
 // AnswerApplied says that the client can receive the tracks of the newest answer. It ends a
 // round without an ICE restart.
@@ -77,7 +82,7 @@ func (SendMessage) event()   {}
 func extensionDecoders(name string) decoder {
 	switch name {
 	case "ping":
-		return constant(Ping{})
+		return decodePing
 	case "answerApplied":
 		return constant(AnswerApplied{})
 	case "pathRestored":
@@ -94,6 +99,14 @@ func extensionDecoders(name string) decoder {
 	return nil
 }
 
+// decodePing ignores data that it cannot read, because a ping once had none.
+func decodePing(data json.RawMessage) (Event, error) {
+	if e, err := decodeTagged[Ping](data); err == nil {
+		return e, nil
+	}
+	return Ping{}, nil
+}
+
 func decodeTagged[E Event](data json.RawMessage) (Event, error) {
 	var e E
 	err := fields(data, &e)
@@ -101,7 +114,11 @@ func decodeTagged[E Event](data json.RawMessage) (Event, error) {
 }
 
 // Pong answers Ping.
-type Pong struct{}
+type Pong struct {
+	// Received counts the client's events after Connect, if it has announced resume.
+	Received uint64 `json:"received,omitzero"`
+	Resumed  bool   `json:"resumed,omitzero"`
+}
 
 // Permissions says what the client may do.
 type Permissions struct {

@@ -14,6 +14,8 @@ type Connected struct {
 	Permissions *Permissions `json:"permissions,omitempty"`
 	// PlaybackStats asks such a client to send them.
 	PlaybackStats bool `json:"playbackStats,omitempty"`
+	// ResumeID is for a client that has announced resume; see Ping.
+	ResumeID string `json:"resumeId,omitempty"`
 	Identity
 }
 

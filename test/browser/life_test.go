@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -104,8 +105,8 @@ func refused(t *testing.T, with client, i invitation, reason string) {
 	}
 }
 
-// The socket's connection breaks: the SDK comes back by itself with its
-// tracks: a published one under new ids, ours under the same. The oldest SDK cannot; there the peer is gone.
+// The socket's connection breaks: a published SDK comes back by itself, with its tracks under new
+// ids. The oldest SDK cannot; there the peer is gone. Ours resumes.
 func TestSocketDrop(t *testing.T) {
 	overlap(t, light)
 	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
@@ -120,7 +121,15 @@ func TestSocketDrop(t *testing.T) {
 		lost := a.camera(nil)
 		b.progress(lost)
 		a.progress(other...)
+		seen := len(b.look().Events)
 		link.cut()
+		if with.sdk == ownSDK {
+			b.progress(a.microphone(), lost)
+			if v := b.look(); v.emitted("peerLeft", "")+v.emitted("trackRemoved", "") > 0 {
+				t.Errorf("the other peer has noticed: %v", v.Events[seen:])
+			}
+			return
+		}
 		b.until(joinLimit, "sees a go", func(v view) bool { return v.emitted("peerLeft", invitation.Peer) == 1 })
 		if with.oldest() {
 			return
@@ -128,7 +137,7 @@ func TestSocketDrop(t *testing.T) {
 		a.until(joinLimit, "is back", func(v view) bool { return v.emitted("joined", "") == 2 })
 		v := b.until(mediaLimit, "has a's camera again", func(v view) bool { return len(v.from(invitation.Peer, "video")) == 1 })
 		for id := range v.from(invitation.Peer, "video") {
-			if (id == lost) != (with.sdk == ownSDK) {
+			if id == lost {
 				t.Errorf("track %s came back as %s", lost, id)
 			}
 			b.progress(id)
@@ -138,7 +147,7 @@ func TestSocketDrop(t *testing.T) {
 }
 
 // The client changes networks: it comes back while the server still takes the old
-// socket for alive.
+// socket for alive. The others notice nothing.
 func TestNetworkChange(t *testing.T) {
 	overlap(t, light)
 	eachClient(t, bothSDKs, func(t *testing.T, with client) {
@@ -151,18 +160,16 @@ func TestNetworkChange(t *testing.T) {
 		invitation.enter(a, map[string]any{"reconnect": true})
 		lost := a.camera(nil)
 		b.progress(lost)
+		seen := len(b.look().Events)
 		link.lose()
-		a.until(joinLimit, "is back", func(v view) bool { return v.emitted("joined", "") == 2 })
+		a.until(joinLimit, "is back", func(v view) bool { return link.count() > 1 && (with.sdk == ownSDK || v.emitted("joined", "") == 2) })
+		a.call("rename", map[string]any{"metadata": map[string]any{"name": "back"}}, nil)
+		b.until(joinLimit, "sees a's new name", func(v view) bool { return strings.Contains(fmt.Sprint(v.Peers), "back") })
 		if v := a.look(); v.emitted("authError", "") != 0 {
 			t.Errorf("it was refused: %v", v.Events)
 		}
-		b.until(mediaLimit, "has a's new camera only", func(v view) bool {
-			cameras := v.from(invitation.Peer, "video")
-			_, old := cameras[lost]
-			return len(cameras) == 1 && old == (with.sdk == ownSDK) && v.emitted("trackRemoved", lost) == 1
-		})
-		for id := range b.look().from(invitation.Peer, "video") {
-			b.progress(id)
+		if events := disturbances(b.progress(lost), seen); len(events) > 0 {
+			t.Errorf("the other peer has noticed: %v", events)
 		}
 	})
 }

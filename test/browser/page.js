@@ -72,6 +72,7 @@ const handlers = {
     return peer.id;
   },
   stateChanged: ({ status, text }) => `${status} ${text}`, // of our own SDK
+  message: ({ message }) => message, // of our own SDK
   trackAdded: (context) => context.trackId,
   trackUpdated: (context) => context.trackId,
   trackReady(context) {
@@ -264,6 +265,7 @@ globalThis.peer = {
   enable: ({ track, encoding }) => client.enableTrackEncoding(track, encoding),
   rename: ({ metadata }) => client.updatePeerMetadata(metadata),
   retitle: ({ track, metadata }) => client.updateTrackMetadata(track, metadata),
+  post: ({ message }) => void client.sendMessage(message),
   leave: () => client.leave(),
 
   // strand lets no TURN server take the connection's next requests: it keeps the

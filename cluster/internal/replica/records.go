@@ -145,6 +145,7 @@ type Presence struct {
 	// Interrupted says that the media node has closed the connection, and that the peer counts as
 	// connected while it has time to reconnect.
 	Interrupted bool            `json:",omitzero"`
+	Resumes     bool            `json:",omitzero"` // the client has announced resume, so it gets ReconnectWait when its media node dies
 	Reason      room.Disconnect `json:",omitzero"` // why it is not connected
 	Crash       *Removal        `json:",omitzero"`
 	Metadata    json.RawMessage `json:",omitzero"`

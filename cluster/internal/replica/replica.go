@@ -85,6 +85,9 @@ type peerState struct {
 	givenUp Stamp     // the connection that we have declared dead
 	// interruptedAt is when this node learned of Presence.Interrupted.
 	interruptedAt time.Time
+	// awaited is the connection whose media node this node has seen dead since awaitedAt.
+	awaited   Stamp
+	awaitedAt time.Time
 }
 
 // New makes an empty one.

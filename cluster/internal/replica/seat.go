@@ -11,10 +11,38 @@ import (
 // Connected says that a peer has joined the media of this node. generation is the Stamp of when
 // its websocket came: of two connections the later one counts.
 func (r *Replica) Connected(id room.ID, peer string, generation Stamp) {
+	r.connect(id, peer, generation, nil)
+}
+
+// Reconnected is Connected that keeps the tracks of a peer which still counts as connected. It
+// returns them: the caller removes those that the peer does not publish again.
+func (r *Replica) Reconnected(id room.ID, peer string, generation Stamp) (kept []Track) {
+	if s := r.rooms[id]; s != nil && s.peers[peer] != nil {
+		before := s.peers[peer].Presence
+		if own, ok := s.seated[peer]; ok && own.compare(before) > 0 {
+			before = own
+		}
+		kept = before.Tracks
+	}
+	r.connect(id, peer, generation, kept)
+	return kept
+}
+
+// WillResume says that the client of a peer that is connected here has announced resume.
+func (r *Replica) WillResume(id room.ID, peer string) {
+	if s := r.rooms[id]; s != nil && s.seated[peer].Connected && !s.seated[peer].Resumes {
+		p := s.seated[peer]
+		p.Resumes, p.Version = true, p.Version+1
+		s.seated[peer] = p
+		r.report(s, peer)
+	}
+}
+
+func (r *Replica) connect(id room.ID, peer string, generation Stamp, tracks []Track) {
 	r.clock = max(r.clock, generation.Time)
 	if s := r.rooms[id]; s != nil && s.peers[peer] != nil {
 		delete(s.interrupted, peer)
-		s.seated[peer] = Presence{Generation: generation, Seat: r.self, Connected: true, Metadata: s.peers[peer].Presence.Metadata}
+		s.seated[peer] = Presence{Generation: generation, Seat: r.self, Connected: true, Metadata: s.peers[peer].Presence.Metadata, Tracks: tracks}
 		r.report(s, peer)
 	}
 }
@@ -74,7 +102,11 @@ func (r *Replica) Observe(peer string, e room.Event, source string) {
 	case room.PeerMetadataUpdated:
 		p.Metadata = Raw(e.Metadata)
 	case room.TrackAdded:
-		p.Tracks = append(p.Tracks, TrackOf(e.Track, source))
+		if i := findTrack(p.Tracks, e.Track.ID); i >= 0 { // kept by Reconnected
+			p.Tracks[i] = TrackOf(e.Track, source)
+		} else {
+			p.Tracks = append(p.Tracks, TrackOf(e.Track, source))
+		}
 	case room.TrackRemoved:
 		p.Tracks = slices.DeleteFunc(p.Tracks, func(t Track) bool { return t.ID == e.Track.ID })
 	case room.TrackMetadataUpdated:

@@ -112,6 +112,22 @@ func (r *Replica) Nodes(id room.ID) []Node {
 	return slices.Sorted(maps.Keys(nodes))
 }
 
+// ConnectedPeers are the peers of a room that count as connected, by the records or on this node.
+func (r *Replica) ConnectedPeers(id room.ID) map[string]bool {
+	peers := map[string]bool{}
+	if s := r.rooms[id]; s != nil {
+		for _, p := range s.peers {
+			if p.connected() || p.visible() && s.seated[p.ID].Connected {
+				peers[p.ID] = true
+			}
+		}
+	}
+	return peers
+}
+
+// TrackSnapshots are the tracks as rooms show them.
+func (p Presence) TrackSnapshots() []room.Track { return snapshots(p.Tracks) }
+
 // Duties are what this node has to run of a room.
 type Duties struct {
 	Config     room.Config

@@ -81,7 +81,7 @@ func (r *Replica) runTimers(s *state, now time.Time) {
 			r.giveUp(s, state, now)
 			peerless = peerless && !state.connected()
 		case p.connected():
-			peerless = false
+			peerless, state.awaited = false, Stamp{}
 		case p.visible() && due(state.since, room.AwayLimit(cfg, p.Invited)):
 			r.expire(s, p)
 		}
@@ -100,8 +100,13 @@ const heartbeatLag = 2 * time.Second
 // giveUp disconnects a peer whose media node is dead, unless the peer still has time to reconnect.
 func (r *Replica) giveUp(s *state, state *peerState, now time.Time) {
 	p := state.Peer
-	if !r.world.Dead(p.Presence.Seat) || now.Sub(state.since) < heartbeatLag && !r.world.Ended(p.Presence.Seat) ||
-		p.Presence.Interrupted && now.Sub(state.interruptedAt) < ReconnectWait {
+	dead := r.world.Dead(p.Presence.Seat)
+	if !dead || state.awaited != p.Presence.Generation {
+		state.awaited, state.awaitedAt = p.Presence.Generation, now
+	}
+	if !dead || now.Sub(state.since) < heartbeatLag && !r.world.Ended(p.Presence.Seat) ||
+		p.Presence.Interrupted && now.Sub(state.interruptedAt) < ReconnectWait ||
+		p.Presence.Resumes && !p.Presence.Interrupted && now.Sub(state.awaitedAt) < ReconnectWait {
 		r.wake(s, now.Add(retryPeriod))
 		return
 	}

@@ -21,6 +21,8 @@ const (
 type connection struct {
 	room.PeerSink
 	generation  replica.Stamp
+	former      []room.Track
+	willResume  func()
 	closed      sync.Once
 	interrupted bool // while it was joining; guarded by Service.mu
 	reason      atomic.Pointer[room.Disconnect]
@@ -41,6 +43,8 @@ func (c *connection) Close(code int, reason string) {
 	c.closed.Do(func() { c.PeerSink.Close(code, reason) })
 }
 
+func (c *connection) FormerTracks() []room.Track       { return c.former }
+func (c *connection) WillResume()                      { c.willResume() }
 func (c *connection) IsAgent() bool                    { return room.IsAgent(c.PeerSink) }
 func (c *connection) ClientID() string                 { return room.ClientID(c.PeerSink) }
 func (c *connection) Answers(ctx context.Context) bool { return room.Answers(ctx, c.PeerSink) }

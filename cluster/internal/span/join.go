@@ -119,7 +119,11 @@ func (s *Service) joinMedia(ctx context.Context, j joining, sink room.PeerSink) 
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{PeerSink: sink, generation: j.Generation}
+	c := &connection{PeerSink: sink, generation: j.Generation, former: record.Presence.TrackSnapshots(), willResume: func() {
+		s.mu.Lock()
+		defer s.unlock()
+		s.replica.WillResume(j.Room, j.Peer)
+	}}
 	p := s.reserve(j, c)
 	if p == nil {
 		return nil, room.ErrUnreachable
@@ -157,7 +161,7 @@ func (s *Service) settle(p *part, peer string, c *connection, session room.PeerS
 	if session != nil {
 		p.connections[peer] = c
 		if s.replica.Interrupted(p.id, peer) && !c.interrupted { // the local room has only replaced the session, without an event
-			s.replica.Connected(p.id, peer, c.generation)
+			s.connected(p.id, peer, c.generation)
 		}
 	}
 	s.schedule(p.id)

@@ -75,11 +75,12 @@ func (s *Service) schedule(id room.ID) {
 // plan is what a part is to be.
 type plan struct {
 	replica.Duties
-	peers   map[string]replica.Peer
-	reasons map[string]string // for peers that were removed
-	others  []string          // nodes in the room
-	needed  bool              // even without peers
-	restart bool              // the components of the previous owner
+	peers     map[string]replica.Peer
+	reasons   map[string]string // for peers that were removed
+	others    []string          // nodes in the room
+	connected map[string]bool   // on any node
+	needed    bool              // even without peers
+	restart   bool              // the components of the previous owner
 }
 
 // plan reads the replica, and closes connections that a later one has replaced. False: the part is
@@ -89,6 +90,7 @@ func (s *Service) plan(p *part) (plan, bool) {
 	defer s.mu.Unlock()
 	p.scheduled = false
 	w := plan{Duties: s.replica.Duties(p.id), peers: map[string]replica.Peer{}, reasons: map[string]string{}}
+	w.connected = s.replica.ConnectedPeers(p.id)
 	w.needed, w.restart = w.Home && (w.InUse || p.requests > 0), s.mayRestartComponents(p, w.Duties)
 	for peer, c := range p.connections {
 		record, stays := s.replica.Seated(p.id, peer)
@@ -129,6 +131,7 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 	if p.life.Compare(w.Deleted) <= 0 {
 		_ = local.Delete(ctx, p.id) // if it is there
 	}
+	s.opts.Relay.Expect(string(p.id), w.connected)
 	for peer := range p.peers {
 		if _, stays := w.peers[peer]; !stays {
 			_ = local.RemovePeer(ctx, p.id, peer, w.reasons[peer]) // likewise
@@ -201,7 +204,7 @@ func (s *Service) Event(e room.Event) bool {
 	case room.PeerConnected:
 		if sockets := p.joining[e.Peer]; len(sockets) > 0 {
 			newest := slices.MaxFunc(sockets, func(a, b *connection) int { return a.generation.Compare(b.generation) })
-			if s.replica.Connected(id, e.Peer, newest.generation); newest.interrupted {
+			if s.connected(id, e.Peer, newest.generation); newest.interrupted {
 				s.replica.Interrupt(id, e.Peer, time.Now())
 			}
 		}

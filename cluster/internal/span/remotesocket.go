@@ -10,9 +10,6 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// mediaSilence ends the media of a peer without a websocket. Clients send RTCP every second.
-const mediaSilence = 4 * time.Second
-
 // remoteSocket is a websocket as its media node sees it.
 type remoteSocket struct {
 	links    *links
@@ -86,7 +83,7 @@ func (r *remoteSocket) serve(ctx context.Context, s *Service, j joining) {
 		r.send(toSignalingNode{Refused: refusal})
 		return
 	}
-	reason := room.NodeLost
+	var reason error = room.NodeLost
 	defer func() { session.Gone(reason) }()
 	r.send(toSignalingNode{Joined: true})
 	for {
@@ -95,6 +92,7 @@ func (r *remoteSocket) serve(ctx context.Context, s *Service, j joining) {
 			return
 		case <-r.detached:
 			s.outliveWebsocket(ctx, j, session)
+			reason = errors.Join(reason, room.ErrNotResumed)
 			return
 		case event := <-r.events:
 			if event == nil {
@@ -152,7 +150,7 @@ func (s *Service) outliveWebsocket(ctx context.Context, j joining, session room.
 			return
 		case <-ticker.C:
 		}
-		if room.MediaSilence(session) >= mediaSilence && s.interruptSilent(j, lostAt) {
+		if room.MediaSilence(session) >= room.ResumeSilence && s.interruptSilent(j, lostAt) {
 			return
 		}
 	}

@@ -33,6 +33,8 @@ type Relay interface {
 	Disconnect(node string)
 	// Share says with which nodes a room exchanges media.
 	Share(room string, nodes []string)
+	// Expect names the peers of a room whose tracks are kept while their media are interrupted.
+	Expect(room string, peers map[string]bool)
 	// Synced reports whether the room has their endpoints and tracks by now.
 	Synced(room string) bool
 	Trunks() []room.Trunk

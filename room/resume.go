@@ -1,0 +1,139 @@
+package room
+
+import (
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/actor"
+)
+
+// The media of a client that can resume outlive its websocket for ResumeWait, unless no packet has
+// arrived for ResumeSilence. Clients send RTCP every second.
+const (
+	ResumeWait    = 15 * time.Second
+	ResumeSilence = 4 * time.Second
+
+	resumeCheckPeriod = 250 * time.Millisecond
+)
+
+// ErrNotResumed, joined to the reason of PeerSession.Gone, says that the caller has waited for the
+// client already.
+var ErrNotResumed = errors.New("the client has not reconnected")
+
+// resumablePeer is a MediaPeer whose session may continue on another websocket.
+type resumablePeer interface {
+	Resumable() bool
+	Reattach(send func(mediaEvent []byte))
+	Silence() time.Duration
+}
+
+// Migrating is a PeerSink whose client may change media nodes.
+type Migrating interface {
+	// FormerTracks are those that the peer had on its previous media node.
+	FormerTracks() []Track
+	// WillResume is called once if the client announces resume.
+	WillResume()
+}
+
+func formerTracks(sink PeerSink) []Track {
+	if m, ok := sink.(Migrating); ok {
+		return m.FormerTracks()
+	}
+	return nil
+}
+
+func (p *peerActor) noteResumable() {
+	if m, ok := p.session.sink.(Migrating); ok && !p.session.announced {
+		if _, p.session.announced = p.resumable(); p.session.announced {
+			m.WillResume()
+		}
+	}
+}
+
+// migrates reports whether a connection ends because its client continues on another node.
+func (s *session) migrates() bool {
+	reason := s.reason("")
+	return reason == NodeLost || reason == Replaced
+}
+
+// retire has the media keep a peer's place for its next connection. It reports whether they do.
+func retire(media MediaPeer, s *session) bool {
+	_, once := s.sink.(OneOffer)
+	r, ok := media.(interface{ Retire() })
+	if ok && !once {
+		r.Retire()
+	}
+	return ok && !once
+}
+
+// awaitingResume has a peer's actor check on a session without a websocket.
+type awaitingResume struct {
+	socketClosed
+	deadline time.Time
+}
+
+func (p *peerActor) resumable() (resumablePeer, bool) {
+	media, ok := p.media.(resumablePeer)
+	return media, ok && media.Resumable()
+}
+
+// socketClosed ends the session, or keeps its media for a client that will resume.
+func (p *peerActor) socketClosed(self *actor.Self, m socketClosed) {
+	media, resumable := p.resumable()
+	if m.session != p.session || !resumable || m.final || m.reason != ConnectionLost && m.reason != NodeLost {
+		p.leave(m.session, m.reason)
+		return
+	}
+	m.session.lost.Store(true)
+	media.Reattach(nil)
+	p.member.room.logPeer(slog.LevelInfo, p.member.id, "Peer %q has lost its websocket, waiting for it to resume", p.member.id)
+	p.awaitResume(self, awaitingResume{m, time.Now().Add(ResumeWait)})
+}
+
+func (p *peerActor) awaitResume(self *actor.Self, m awaitingResume) {
+	if media, ok := p.resumable(); ok && m.session == p.session && media.Silence() < ResumeSilence && time.Now().Before(m.deadline) {
+		self.SendAfter(resumeCheckPeriod, m)
+		return
+	}
+	p.leave(m.session, m.reason)
+}
+
+// changeSocket moves the connection to another websocket of the same client, if that can resume.
+// The call report and the other peers see one connection.
+func (p *peerActor) changeSocket(req *actor.Request, m joinPeer) bool {
+	old := p.session
+	media, resumable := p.resumable()
+	if id := ClientID(m.sink); !resumable || id == "" || id != ClientID(old.sink) {
+		return false
+	}
+	s := newSession(p.member, m.sink)
+	if !p.member.succeed(old, s) {
+		return false
+	}
+	p.session = s
+	media.Reattach(m.sink.Send)
+	old.close(closeNormal, ErrPeerConnected.Error())
+	if m.session.Store(s); !m.taken.CompareAndSwap(false, true) {
+		s.Gone(ConnectionLost) // the caller has given up
+	}
+	req.Reply(reply{value: s}, nil)
+	return true
+}
+
+// succeed gives a session's connection to the next one. It reports false after release.
+func (m *member) succeed(old, next *session) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.ended {
+		return false
+	}
+	m.session, next.stay = next, old.stay
+	c := &m.room.local.connections
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.open[old.stay] != nil {
+		c.open[old.stay] = next
+	}
+	return true
+}

@@ -1,0 +1,183 @@
+package sfu
+
+import (
+	"slices"
+	"time"
+)
+
+// An endpoint that changes its connection or its node is absent for a moment. Websocket clients are
+// not told: they keep its m-lines, and its next tracks continue the former ones (continuation.go).
+// Other endpoints see it leave and join.
+const (
+	// absenceLimit is how long an endpoint may be absent.
+	absenceLimit = 15 * time.Second
+	// republishLimit is how long it has after its return to publish its tracks again.
+	republishLimit = 10 * time.Second
+)
+
+// absence lasts until the endpoint has returned and republishLimit has passed. Room.mu guards it.
+type absence struct {
+	tracks   []TrackInfo // not published again yet
+	reported []TrackInfo // those of them that RoomOptions.Events has not seen removed
+	returned bool
+	timer    *time.Timer
+}
+
+// endpointAbsent replaces EndpointRemoved for websocket clients.
+type endpointAbsent struct{ Endpoint EndpointInfo }
+
+// absenceEnded says that no more of an endpoint's former tracks will return.
+type absenceEnded struct{ ID string }
+
+func (endpointAbsent) notice() {}
+func (absenceEnded) notice()   {}
+
+// Retire ends the peer's session, and tells the room that its client will join again, here or on
+// another node. Close must follow.
+func (p *Peer) Retire() {
+	if p.options.OneOffer != nil {
+		return
+	}
+	r := p.room
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p.retired = true
+	r.retireSession(p)
+}
+
+// retireSession makes a peer absent if it has a session. r.mu is held.
+func (r *Room) retireSession(p *Peer) {
+	if m := r.member(p.id); m != nil {
+		if s, ok := m.endpoint.(*session); ok && s.peer == p {
+			m.retireLocked()
+		}
+	}
+}
+
+// retire is Leave for an endpoint that may return.
+func (m *Member) retire() {
+	m.room.mu.Lock()
+	defer m.room.mu.Unlock()
+	m.retireLocked()
+}
+
+func (m *Member) retireLocked() {
+	r, id := m.room, m.info.ID
+	if m.gone || m.info.Type != TypeWebRTC || r.expected != nil && !r.expected[id] {
+		m.leaveLocked(nil)
+		return
+	}
+	a := r.absent[id]
+	if a == nil {
+		a = &absence{}
+		r.absent[id] = a
+	}
+	a.returned, m.retired = false, true
+	r.limitAbsence(id, absenceLimit)
+	tracks := m.remove()
+	for _, o := range r.members {
+		if keepsAbsent(o) {
+			o.endpoint.Notify(endpointAbsent{m.info})
+		} else {
+			o.endpoint.Notify(EndpointRemoved{ID: id, Tracks: tracks})
+		}
+	}
+	for _, t := range tracks {
+		t.close()
+		if a.tracks = append(a.tracks, t.infoLocked()); !m.isShadow() {
+			a.reported = append(a.reported, t.infoLocked())
+		}
+	}
+	m.changed()
+	m.endpoint.Evicted(nil)
+}
+
+func keepsAbsent(m *Member) bool {
+	s, ok := m.endpoint.(*session)
+	return ok && s.peer.options.OneOffer == nil
+}
+
+func (r *Room) limitAbsence(id string, limit time.Duration) {
+	a := r.absent[id]
+	if a.timer != nil {
+		a.timer.Stop()
+	}
+	var timer *time.Timer
+	timer = time.AfterFunc(limit, func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.absent[id] == a && a.timer == timer {
+			r.endAbsence(id)
+		}
+	})
+	a.timer = timer
+}
+
+// noteReturn is called when an endpoint joins. r.mu is held.
+func (r *Room) noteReturn(id string) {
+	if a := r.absent[id]; a != nil {
+		a.returned = true
+		r.limitAbsence(id, republishLimit)
+	}
+}
+
+// notePublished is called when a member publishes a track. r.mu is held.
+func (m *Member) notePublished(t *Track) {
+	a := m.room.absent[m.info.ID]
+	if a == nil {
+		return
+	}
+	same := func(o TrackInfo) bool { return o.ID == t.id }
+	if at := slices.IndexFunc(a.reported, same); at >= 0 && !sameState(a.reported[at], t.infoLocked()) {
+		m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: t.infoLocked()})
+	}
+	if a.tracks = slices.DeleteFunc(a.tracks, same); !m.isShadow() {
+		a.reported = slices.DeleteFunc(a.reported, same)
+	}
+}
+
+// endAbsence tells everybody what has not returned. r.mu is held.
+func (r *Room) endAbsence(id string) {
+	a := r.absent[id]
+	if a == nil {
+		return
+	}
+	a.timer.Stop()
+	delete(r.absent, id)
+	for _, m := range r.members {
+		if keepsAbsent(m) {
+			m.endpoint.Notify(absenceEnded{id})
+		}
+	}
+	for _, t := range a.reported {
+		r.events(TrackRemoved{Endpoint: id, Track: t})
+	}
+}
+
+// formerTracks are those that an endpoint had before its absence.
+func (r *Room) formerTracks(id string) []TrackInfo {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if a := r.absent[id]; a != nil {
+		return slices.Clone(a.tracks)
+	}
+	return nil
+}
+
+// Expect names the peers that count as connected to a room on any node. Only those may be absent.
+func (r *Relay) Expect(id string, peers map[string]bool) {
+	r.engine.mu.Lock()
+	room := r.engine.rooms[id]
+	r.engine.mu.Unlock()
+	if room == nil {
+		return
+	}
+	room.mu.Lock()
+	defer room.mu.Unlock()
+	room.expected = peers
+	for peer, a := range room.absent {
+		if !a.returned && !peers[peer] {
+			room.endAbsence(peer)
+		}
+	}
+}
