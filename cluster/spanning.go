@@ -40,6 +40,9 @@ type SpanningStatus struct {
 	TakeoverTime time.Duration // from the last sign of life of the former homes, summed up
 	HeldWebhooks int           // waiting for older webhooks of another node
 	Tombstones   int           // deleted rooms and peers that are kept for absent nodes
+	Moving       bool          // BeginMoves is in force
+	Moved        int           // peers whose connections have moved to other nodes
+	MovesFailed  int
 }
 
 // spanning is a span.Service in its cluster.
@@ -116,6 +119,7 @@ func (c *Cluster) Spanning() (SpanningStatus, bool) {
 	t := s.Status()
 	return SpanningStatus{
 		Trunks: s.relay.Trunks(), SharedRooms: t.Shared, Takeovers: t.Count, TakeoverTime: t.Took, HeldWebhooks: t.HeldWebhooks, Tombstones: t.Tombstones,
+		Moving: t.Moving, Moved: t.Moves.Moved, MovesFailed: t.Moves.Failed,
 	}, true
 }
 
@@ -148,6 +152,24 @@ func (c *Cluster) Remaining(ctx context.Context) (rooms, peers int) {
 		}
 	}
 	return rooms, peers
+}
+
+// BeginMoves drains this node, and moves its calls to other nodes, as far as their clients can resume.
+func (c *Cluster) BeginMoves() {
+	if c.spanning != nil {
+		c.spanning.BeginMoves()
+	}
+}
+
+// MoveLimit bounds MoveCalls. With the rest of a stop, that fits into the 10 s that Docker waits.
+const MoveLimit = 5 * time.Second
+
+// MoveCalls drains a node that is about to stop, and waits for the moves that are possible.
+func (c *Cluster) MoveCalls(ctx context.Context) {
+	if c.spanning != nil {
+		c.spanning.BeginMoves()
+		c.spanning.AwaitMoves(ctx, MoveLimit)
+	}
 }
 
 // HandOverLimit bounds AwaitCopies and HandOver together.

@@ -37,6 +37,14 @@ type Stayer interface {
 	DrainAndStay(wait time.Duration) error
 }
 
+// Mover is a ClusterView whose node may move calls to other nodes.
+type Mover interface {
+	// CanMoveCalls reports whether rooms span nodes.
+	CanMoveCalls() bool
+	// MoveCalls follows the start of a drain, and holds until Undrain.
+	MoveCalls()
+}
+
 // Errors of Forgetter.
 var (
 	ErrUnknownNode = errors.New("no such node is known")
@@ -98,7 +106,7 @@ func (a *api) showCluster(c *gin.Context) {
 	writeJSON(c.Writer, http.StatusOK, data{a.Cluster.Cluster(c.Request.Context(), true)})
 }
 
-// drain is POST /drain: {"timeout": seconds, "stay": boolean}; without a timeout the
+// drain is POST /drain: {"timeout": seconds, "stay": boolean, "move": boolean}; without a timeout the
 // node waits for its rooms however long that takes, and without stay it ends then.
 func (a *api) drain(c *gin.Context) {
 	wait := time.Duration(0)
@@ -127,12 +135,26 @@ func (a *api) drain(c *gin.Context) {
 			begin = view.DrainAndStay
 		}
 	}
+	v, _ := params.get("move")
+	move, isBool := v.(bool)
+	mover, can := a.Cluster.(Mover)
+	switch {
+	case v != nil && !isBool:
+		writeError(c.Writer, http.StatusBadRequest, "Expected move to be a boolean, got: "+inspect(v))
+		return
+	case move && (!can || !mover.CanMoveCalls()):
+		writeError(c.Writer, http.StatusBadRequest, "Calls can move only between nodes with FJ_ROOM_ROUTING=spanning")
+		return
+	}
 	switch err := begin(wait); {
 	case errors.Is(err, ErrNotUndone):
 		writeError(c.Writer, http.StatusConflict, err.Error())
 	case err != nil:
 		a.internalError(c, err)
 	default:
+		if move {
+			mover.MoveCalls()
+		}
 		c.Status(http.StatusAccepted)
 		c.Writer.WriteHeaderNow()
 	}

@@ -49,7 +49,7 @@ func fieldsOf(method, route string, p params) fields.Schema {
 	case "POST /sip/:room_id/:component_id/dtmf":
 		return fields.Of("digits")
 	case "POST /drain":
-		return fields.Of("timeout", "stay")
+		return fields.Of("timeout", "stay", "move")
 	case "PUT /log/level":
 		return fields.Of("level")
 	case "POST /room/:room_id/invitation":

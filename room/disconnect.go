@@ -20,6 +20,8 @@ const (
 	RoomEnded      Disconnect = "room_ended"
 	NodeLost       Disconnect = "node_lost"
 	Crashed        Disconnect = "crashed"
+	// Moved ends only the report of a connection, which continues on another node.
+	Moved Disconnect = "moved"
 	// UnknownReason is for a connection that passed through a node of release 1528153.
 	UnknownReason Disconnect = "unknown"
 )

@@ -35,6 +35,8 @@ type MediaPeerOptions struct {
 	AgentRate int
 	// Former are the tracks that the peer had on its previous media node.
 	Former []Track
+	// Arriving continues the connection that another node has handed over.
+	Arriving bool
 }
 
 // MediaPeer is the media of a peer while one socket of it is joined. Its

@@ -99,7 +99,7 @@ func (p *peerActor) join(req *actor.Request, m joinPeer) error {
 	once, _ := m.sink.(OneOffer)
 	peer, err := media.AddPeer(MediaPeerOptions{
 		ID: p.member.id, Simulcast: p.member.simulcast, Metadata: p.member.metadata, OneOffer: once, AgentRate: p.member.agentRate,
-		Former: formerTracks(m.sink),
+		Former: formerTracks(m.sink), Arriving: arrives(m.sink),
 	})
 	if err != nil {
 		return fmt.Errorf("join media: %w", err)
@@ -111,7 +111,11 @@ func (p *peerActor) join(req *actor.Request, m joinPeer) error {
 	}
 	p.session, p.media = s, peer
 	m.session.Store(s)
-	peer.Attach(m.sink.Send)
+	if arrives(m.sink) { // it publishes at once, and the room takes tracks only from a connected peer
+		defer peer.Attach(m.sink.Send)
+	} else {
+		peer.Attach(m.sink.Send)
+	}
 	if room.local.system.Send(room.actor(), joined{p.member, s, m.taken, req}) != nil {
 		return ErrNotFound // the room's end releases the member
 	}

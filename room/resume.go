@@ -32,8 +32,15 @@ type resumablePeer interface {
 type Migrating interface {
 	// FormerTracks are those that the peer had on its previous media node.
 	FormerTracks() []Track
+	// Arrives reports whether the sink stands for a connection that another node has handed over.
+	Arrives() bool
 	// WillResume is called once if the client announces resume.
 	WillResume()
+}
+
+func arrives(sink PeerSink) bool {
+	m, ok := sink.(Migrating)
+	return ok && m.Arrives()
 }
 
 func formerTracks(sink PeerSink) []Track {
@@ -54,7 +61,7 @@ func (p *peerActor) noteResumable() {
 // migrates reports whether a connection ends because its client continues on another node.
 func (s *session) migrates() bool {
 	reason := s.reason("")
-	return reason == NodeLost || reason == Replaced
+	return reason == NodeLost || reason == Replaced || reason == Moved
 }
 
 // retire has the media keep a peer's place for its next connection. It reports whether they do.
@@ -104,7 +111,7 @@ func (p *peerActor) awaitResume(self *actor.Self, m awaitingResume) {
 func (p *peerActor) changeSocket(req *actor.Request, m joinPeer) bool {
 	old := p.session
 	media, resumable := p.resumable()
-	if id := ClientID(m.sink); !resumable || id == "" || id != ClientID(old.sink) {
+	if id := ClientID(m.sink); !resumable || arrives(m.sink) || id == "" || id != ClientID(old.sink) {
 		return false
 	}
 	s := newSession(p.member, m.sink)

@@ -85,7 +85,7 @@ func (s *session) continueSlot(l *slot, t *Track) {
 			s.notice(EncodingToggled{Track: t, RID: rid, Disabled: disabled})
 		}
 	}
-	if l.ended != nil {
+	if l.ended != nil || l.inherited != nil {
 		s.link(l)
 	} else {
 		s.settle() // the client may have applied the answer meanwhile

@@ -39,7 +39,8 @@ type downTrack struct {
 	sealed   sealedLog // nil unless the client sends NACKs for video and has no RTX
 	retries  retries
 
-	superseded bool // another downTrack continues its SSRCs
+	floor      uint64 // numbers up to here were given by the subscription that it continues
+	superseded bool   // another downTrack continues its SSRCs
 
 	keyFrame  rewritten // the first packet of the newest keyframe
 	keyFrames keyFrameBackoff
@@ -181,7 +182,7 @@ func (d *downTrack) add(p *rtp.Packet, out *transport.Batch) {
 		return // late: who misses it asks for it
 	}
 	numbers, ok := d.place(p)
-	if !ok {
+	if !ok || numbers.extended <= d.floor {
 		return
 	}
 	d.newest.Store(uint64(p.Arrival))

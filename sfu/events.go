@@ -64,7 +64,11 @@ func (s *session) target(e signal.SetTargetTrackVariant) {
 func (s *session) notice(n Notice) {
 	switch n := n.(type) {
 	case Joined:
-		s.joined(n)
+		if s.arrived {
+			s.rejoined(n)
+		} else {
+			s.joined(n)
+		}
 	case EndpointRemoved:
 		s.removed(n)
 	case endpointAbsent:
@@ -91,7 +95,7 @@ func (s *session) notice(n Notice) {
 			s.tellExtension(signal.TrackMuted{EndpointID: n.Track.Owner(), TrackID: n.Track.ID(), MutedBy: string(n.By)})
 		}
 	case Message:
-		s.tellExtension(signal.MessageReceived{From: n.From, Private: n.To != "", Message: n.JSON})
+		s.deliver(n)
 	}
 }
 

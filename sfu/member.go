@@ -34,11 +34,35 @@ func (m *Member) Publish(configs ...TrackConfig) ([]*Track, error) {
 	}
 	added := make([]*Track, 0, len(configs))
 	for _, c := range configs {
-		t := newTrack(m.info.ID, c, m.room.addForwarded)
-		t.tally, t.shadow = m.room.engine.tally.Shard(), m.isShadow()
-		added = append(added, t)
-		m.tracks = append(m.tracks, t)
+		added = append(added, m.room.newTrack(m.info.ID, c, m.isShadow()))
 	}
+	m.announce(added)
+	return added, nil
+}
+
+func (r *Room) newTrack(owner string, c TrackConfig, shadow bool) *Track {
+	t := newTrack(owner, c, r.addForwarded)
+	t.tally, t.shadow = r.engine.tally.Shard(), shadow
+	return t
+}
+
+// publishTracks is Publish for a member without tracks, whose tracks have been made already.
+func (m *Member) publishTracks(tracks []*Track) {
+	m.room.mu.Lock()
+	defer m.room.mu.Unlock()
+	if !m.gone {
+		m.announce(tracks)
+	}
+}
+
+func (m *Member) metadata() any {
+	m.room.mu.Lock()
+	defer m.room.mu.Unlock()
+	return m.info.Metadata
+}
+
+func (m *Member) announce(added []*Track) {
+	m.tracks = append(m.tracks, added...)
 	if len(added) > 0 {
 		m.room.broadcast(m, TracksPublished{Endpoint: m.info.ID, Tracks: added})
 	}
@@ -46,7 +70,6 @@ func (m *Member) Publish(configs ...TrackConfig) ([]*Track, error) {
 		m.report(TrackAdded{Endpoint: m.info.ID, Track: t.infoLocked()})
 		m.notePublished(t)
 	}
-	return added, nil
 }
 
 func (m *Member) mayPublish(configs []TrackConfig) error {

@@ -17,11 +17,14 @@ type Message struct {
 	From string // empty: the room's owner
 	To   string // empty: all
 	JSON json.RawMessage
+
+	id uint64 // the same on all nodes; 0 from one of release 1528153
 }
 
 // Send delivers a message. It reports false when its one receiver is not in the room.
 func (r *Room) Send(m Message) bool {
 	m.JSON = bytes.ToValidUTF8(m.JSON, []byte("\uFFFD"))
+	m.id = randomID()
 	r.relayMessage(m)
 	return r.deliver(m)
 }
@@ -30,6 +33,11 @@ func (r *Room) Send(m Message) bool {
 func (r *Room) deliver(m Message) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for id, s := range r.arrivals {
+		if m.To == id || m.To == "" && m.From != id {
+			s.Notify(m)
+		}
+	}
 	if m.To == "" {
 		r.broadcast(r.member(m.From), m)
 		return true

@@ -14,6 +14,7 @@ const (
 	idle           state = iota
 	offerRequested       // offerData is sent
 	answered             // the answer is sent, the client has yet to connect
+	moving               // to another node, which begins the next round
 )
 
 const (
@@ -111,7 +112,7 @@ func (s *session) request() {
 	}
 	s.negotiation.state, s.negotiation.again = offerRequested, false
 	s.arm()
-	s.tell(signal.OfferData{Types: types, Turns: s.turns()})
+	s.tell(signal.OfferData{Types: types, Turns: s.offeredTurns()})
 }
 
 // arm begins the time a half round may take.
@@ -212,8 +213,9 @@ func (s *session) link(l *slot) {
 	if d == nil {
 		return
 	}
-	if l.ended != nil {
-		d.succeed(l.ended)
+	now, seamless := s.transport.Now(), false
+	if old := l.takeInheritance(now); old != nil {
+		seamless = d.inherit(*old, now)
 		l.ended = d // it holds the numbers now, even if the track is over already
 	}
 	if wanted, ok := s.targets[l.track]; ok {
@@ -226,7 +228,11 @@ func (s *session) link(l *slot) {
 	}
 	l.down = d
 	s.down.add(d)
-	d.begin(s.transport.Now())
+	d.begin(now)
+	if seamless {
+		l.track.demand()
+		d.catchUp()
+	}
 	if speech, known := l.track.Speech(); known {
 		s.tell(signal.VADNotification{TrackID: l.track.ID(), Status: status(speech)})
 	}

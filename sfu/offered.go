@@ -15,7 +15,7 @@ func (s *session) offered(e signal.SDPOffer) error {
 	if s.peer.options.OneOffer != nil && n.version > 0 {
 		return s.restartICE(e)
 	}
-	if n.state == idle || s.transport == nil {
+	if n.state == idle || n.state == moving || s.transport == nil {
 		s.log.Debug("unsolicited offer")
 		return nil
 	}
@@ -30,6 +30,9 @@ func (s *session) offered(e signal.SDPOffer) error {
 	a := &answering{session: s, offer: o, event: e, mids: map[string]string{}, config: s.up.next()}
 	a.replies()
 	s.refused = a.refused
+	if s.holdsOffer(a) {
+		return nil
+	}
 	local, err := s.localFor(remoteOf(o))
 	if err != nil {
 		return err
@@ -42,11 +45,7 @@ func (s *session) offered(e signal.SDPOffer) error {
 	n.state, n.generation = answered, local.Generation
 	s.arm()
 	n.answeredAt = n.since
-	s.tell(signal.SDPAnswer{Type: "answer", MidTracks: a.mids, SDP: jsep.Answer(o, jsep.Local{
-		Fragment: local.Fragment, Password: local.Password, Fingerprint: local.Fingerprint, Candidate: local.Candidate,
-		Session: s.number, Version: n.version,
-	}, a.lines)})
-	s.tell(signal.ServerCandidate{Candidate: local.Candidate})
+	s.tellAnswer(a, local)
 	switch {
 	case s.peer.options.OneOffer != nil && len(a.kept) < len(e.MidTracks): // it is refused as a whole
 	case s == s.peer.successor:
@@ -56,6 +55,14 @@ func (s *session) offered(e signal.SDPOffer) error {
 	}
 	s.afterAnswer()
 	return nil
+}
+
+func (s *session) tellAnswer(a *answering, local transport.Local) {
+	s.tell(signal.SDPAnswer{Type: "answer", MidTracks: a.mids, SDP: jsep.Answer(a.offer, jsep.Local{
+		Fragment: local.Fragment, Password: local.Password, Fingerprint: local.Fingerprint, Candidate: local.Candidate,
+		Session: s.number, Version: s.negotiation.version,
+	}, a.lines)})
+	s.tell(signal.ServerCandidate{Candidate: local.Candidate})
 }
 
 func remoteOf(o jsep.Offer) transport.Remote {

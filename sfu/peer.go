@@ -28,6 +28,8 @@ type PeerOptions struct {
 	OneOffer *OneOffer
 	// Former are the tracks that the peer had on its previous media node.
 	Former []TrackInfo
+	// Arriving continues the connection that Relay.Admit has taken over.
+	Arriving bool
 }
 
 // OneOffer is for clients that offer once, over HTTP, and never again (WHIP, RFC 9725).
@@ -58,6 +60,7 @@ type Peer struct {
 	// of the mailbox's goroutine
 	send       func([]byte) // nil: no socket
 	session    *session     // nil: not connected
+	arriving   *session     // until Attach; see arrival.go
 	successor  *session     // see successor.go
 	rules      Rules
 	limiter    *rate.Limiter // bytes of metadata and messages
@@ -84,6 +87,10 @@ func (p *Peer) Attach(send func(mediaEvent []byte)) {
 		p.end(nil)
 		if !p.closed.Load() {
 			p.send, p.resumption.next = send, nil
+		}
+		if s := p.arriving; s != nil && !p.closed.Load() {
+			p.arriving = nil
+			s.arrive()
 		}
 	})
 }
@@ -117,11 +124,13 @@ func (p *Peer) Receive(mediaEvent []byte) error {
 		return fmt.Errorf("peer %s: %w", p.id, err)
 	}
 	if _, ok := e.(signal.Connect); ok {
+		received = 0
 		p.resumption.received.Store(0)
 	}
 	p.waiting.Add(size)
 	p.box.post(func() {
 		defer p.waiting.Add(-size)
+		p.resumption.handled = received
 		if p.resumption.next == nil || !p.resumes(e, received) {
 			p.handleEvent(e, received)
 		}
@@ -140,6 +149,9 @@ func (p *Peer) shut() {
 		return
 	}
 	p.box.post(func() {
+		if p.arriving != nil {
+			p.arriving.discard()
+		}
 		p.dropSuccessor()
 		p.end(nil)
 		p.send = nil

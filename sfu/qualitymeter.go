@@ -67,6 +67,19 @@ func (m *qualityMeter) beginSession() {
 	}
 }
 
+// sessionTotals are the client's newest, from which another node continues with continueSession.
+func (m *qualityMeter) sessionTotals() signal.PlaybackStats {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.inSession
+}
+
+func (m *qualityMeter) continueSession(totals signal.PlaybackStats) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.inSession = totals
+}
+
 // mediaFlows is called when a stream begins in either direction.
 func (m *qualityMeter) mediaFlows(t *transport.Session) {
 	m.noteTransport(t)

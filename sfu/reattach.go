@@ -19,9 +19,10 @@ type resumption struct {
 	uncounted atomic.Bool   // the next event is the first of a websocket
 
 	// of the mailbox
-	id   string // empty: the session cannot be resumed
-	sent eventlog.Log
-	next func([]byte) // the websocket whose first event has not arrived yet
+	handled uint64 // the number of the newest event that has reached it
+	id      string // empty: the session cannot be resumed
+	sent    eventlog.Log
+	next    func([]byte) // the websocket whose first event has not arrived yet
 }
 
 // Resumable reports whether the peer's session may continue on another websocket.

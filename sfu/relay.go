@@ -33,6 +33,7 @@ type Relay struct {
 	post  func(node string, message []byte)
 	nodes map[string]*relayNode
 	rooms map[string]*sharedRoom
+	moves map[string]*moveLink // by id
 
 	pendingMu sync.Mutex
 	changed   map[*Member]struct{}
@@ -50,12 +51,14 @@ type relayMessage struct {
 	Room string `json:",omitzero"`
 	// Hello says that the sender shares the room. If the receiver does, too, it answers with Welcome.
 	// Whoever gets either describes all its endpoints.
-	Hello    bool            `json:",omitzero"`
-	Welcome  bool            `json:",omitzero"`
-	Bye      bool            `json:",omitzero"`
-	Endpoint *remoteEndpoint `json:",omitzero"`
-	Present  []uint32        `json:",omitzero"` // the serials of all endpoints
-	Message  *Message        `json:",omitzero"`
+	Hello     bool            `json:",omitzero"`
+	Welcome   bool            `json:",omitzero"`
+	Bye       bool            `json:",omitzero"`
+	Endpoint  *remoteEndpoint `json:",omitzero"`
+	Present   []uint32        `json:",omitzero"` // the serials of all endpoints
+	Message   *Message        `json:",omitzero"`
+	MessageID uint64          `json:",omitzero"`
+	Move      *moveMessage    `json:",omitzero"`
 
 	Now   int64        `json:",omitzero"` // by the sender's clock
 	Facts []trackFacts `json:",omitzero"`
@@ -65,7 +68,8 @@ type relayMessage struct {
 // NewRelay makes the engine's relay. Other nodes try the hosts given, and then the address that
 // clients are told.
 func (e *Engine) NewRelay(hosts ...netip.Addr) *Relay {
-	r := &Relay{engine: e, nodes: map[string]*relayNode{}, rooms: map[string]*sharedRoom{}, changed: map[*Member]struct{}{}, wake: make(chan struct{}, 1)}
+	r := &Relay{engine: e, nodes: map[string]*relayNode{}, rooms: map[string]*sharedRoom{}, moves: map[string]*moveLink{},
+		changed: map[*Member]struct{}{}, wake: make(chan struct{}, 1)}
 	bound := e.socket.LocalAddr()
 	if !bound.Addr().IsUnspecified() {
 		hosts = []netip.Addr{bound.Addr()}

@@ -28,9 +28,9 @@ type relayed struct {
 }
 
 // shareRoom shares a room between two engines, a and b, over a trunk that takes the path.
-func shareRoom(t testing.TB) (a, b *relayed, path *sfupeer.Path) {
+func shareRoom(t testing.TB, change ...func(*sfu.EngineOptions)) (a, b *relayed, path *sfupeer.Path) {
 	part := func() *relayed {
-		lab := sfupeer.NewLab(t)
+		lab := sfupeer.NewLab(t, change...)
 		return &relayed{Lab: lab, relay: lab.Engine.NewRelay(), room: lab.Room(sfu.RoomOptions{}), mail: make(chan []byte, 1<<14)}
 	}
 	a, b = part(), part()

@@ -31,6 +31,8 @@ type wish struct {
 	Highest string `json:",omitzero"`
 	// Cache asks for the keyframe cache of each variant that starts. Older nodes cannot use it.
 	Cache bool `json:",omitzero"`
+	// From is, for each variant, the oldest packet that a subscriber is missing; 0: none.
+	From [maxVariants]uint64 `json:",omitzero"`
 }
 
 // trackFacts are what a shadow cannot tell from the packets that it gets.
@@ -80,11 +82,9 @@ func (l *roomLink) describe(m *Member) {
 			e.tracks[t] = &export{label: n.lastLabel, track: t, trunk: n.trunk}
 			n.exports[n.lastLabel] = e.tracks[t]
 		}
-		c := t.config
-		remote.Tracks = append(remote.Tracks, remoteTrack{
-			Label: e.tracks[t].label, ID: c.ID, Kind: c.Kind, Codec: c.Codec, ClockRate: c.ClockRate, FMTP: c.FMTP, Source: c.Source,
-			MutedBy: t.MutedBy(), Metadata: rawJSON(t.Metadata()), RIDs: c.RIDs, Disabled: t.Disabled(), Cached: t.caches(),
-		})
+		described := describeTrack(t)
+		described.Label = e.tracks[t].label
+		remote.Tracks = append(remote.Tracks, described)
 	}
 	l.send(relayMessage{Endpoint: &remote})
 }
@@ -114,8 +114,9 @@ type export struct {
 	trunk  *trunk.Trunk
 	wanted atomic.Uint32 // variants
 	rank   atomic.Int32
-	fresh  atomic.Uint32 // those of which nothing was sent yet
-	cache  atomic.Bool   // see wish.Cache
+	fresh  atomic.Uint32              // those of which nothing was sent yet
+	cache  atomic.Bool                // see wish.Cache
+	from   [maxVariants]atomic.Uint64 // see wish.From
 
 	// guarded by Relay.mu
 	told   uint32 // active variants and speech
@@ -125,6 +126,12 @@ type export struct {
 func (e *export) grant(w wish) {
 	before := e.wanted.Load()
 	e.cache.Store(w.Cache)
+	for i, from := range w.From {
+		if from != 0 {
+			e.from[i].Store(from)
+			e.fresh.Or(variantBit(i))
+		}
+	}
 	e.fresh.Or(w.Variants &^ before)
 	e.wanted.Store(w.Variants)
 	e.rank.Store(int32(rankOf(w.Highest)))
@@ -135,7 +142,7 @@ func (e *export) grant(w wish) {
 		e.track.Unsubscribe(e)
 	}
 	for i, v := range e.track.variants {
-		if (w.KeyFrames|w.Variants&^before)&variantBit(i) != 0 {
+		if w.KeyFrames&variantBit(i) != 0 || w.Variants&^before&variantBit(i) != 0 && w.From[i] == 0 {
 			v.RequestKeyFrame(e.trunk.Now())
 		}
 	}
@@ -164,11 +171,14 @@ func (e *export) forward(variant int, batch []*rtp.Packet, out *transport.Batch)
 	}
 }
 
-// replay begins a variant with a key frame that is too recent for another to be asked for, or else
-// with the cache.
+// replay begins a variant where a subscriber has left off, with a key frame that is too recent for
+// another to be asked for, or else with the cache.
 func (e *export) replay(stream trunk.Stream, next *rtp.Packet, out *transport.Batch) {
 	v := e.track.variants[stream.Variant]
 	key, ok := v.freshKeyFrame(next.Arrival)
+	if from := e.from[v.index].Swap(0); from != 0 {
+		key, ok = max(from, next.Extended-min(next.Extended, maxReplay)), true
+	}
 	if !ok && e.cache.Load() && e.track.caches() {
 		e.sendCache(v.index, key, key, next.Extended)
 	}
@@ -182,6 +192,25 @@ func (e *export) replay(stream trunk.Stream, next *rtp.Packet, out *transport.Ba
 
 // Ended implements Sink. The description of its endpoint does the rest.
 func (e *export) Ended() {}
+
+func factsOf(t *Track) (list []variantFacts) {
+	for _, v := range t.variants {
+		list = append(list, variantFacts{v.Active(), v.declared.Load(), v.measured.Load(), v.heard.Load(), v.Clock(), v.layers.Load(), v.height.Load()})
+	}
+	return list
+}
+
+// takeFacts takes those that hold on any node's clock.
+func (t *Track) takeFacts(list []variantFacts) {
+	for i, f := range list[:min(len(list), len(t.variants))] {
+		v := t.variants[i]
+		v.active.Store(f.Active)
+		v.SetBitrate(int(f.Declared))
+		v.measured.Store(f.Measured)
+		v.layers.Store(f.Layers)
+		v.height.Store(f.Height)
+	}
+}
 
 // tellFacts sends those of each track every second, and at once when speech or activity change.
 func (n *relayNode) tellFacts(now int64) {
@@ -198,13 +227,7 @@ func (n *relayNode) tellFacts(now int64) {
 			continue
 		}
 		e.told, e.toldAt = state, now
-		facts := trackFacts{Label: e.label, Speech: speech}
-		for _, v := range e.track.variants {
-			facts.Variants = append(facts.Variants, variantFacts{
-				v.Active(), v.declared.Load(), v.measured.Load(), v.heard.Load(), v.Clock(), v.layers.Load(), v.height.Load(),
-			})
-		}
-		list = append(list, facts)
+		list = append(list, trackFacts{Label: e.label, Speech: speech, Variants: factsOf(e.track)})
 	}
 	if list != nil {
 		n.send(relayMessage{Now: now, Facts: list})

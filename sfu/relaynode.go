@@ -132,6 +132,9 @@ func (n *relayNode) open(id string) (err error) {
 	n.trunkID, n.since, n.clock = id, socket.Now(), clockOffset{}
 	n.exports, n.imports = map[uint32]*export{}, &importTable{tracks: map[uint32]*shadowTrack{}}
 	n.trunk, err = trunk.New(socket, n.name, &n.counters, n.imports.deliver)
+	if err == nil {
+		n.trunk.OnSecret(n.takeSecret)
+	}
 	return err
 }
 
@@ -175,6 +178,7 @@ func (n *relayNode) close() {
 	for _, shared := range n.relay.rooms {
 		shared.unlink(n.name)
 	}
+	n.failMoves()
 	n.trunk.Close()
 	n.trunk, n.addrs, n.up, n.reason = nil, nil, false, cmp.Or(n.reason, "it is being opened again")
 }
@@ -196,6 +200,8 @@ func (n *relayNode) receive(m relayMessage) error {
 		n.addrs = m.Addrs
 		return n.trunk.Answered(*m.Answer)
 	case !n.up:
+	case m.Move != nil:
+		n.takeMove(*m.Move)
 	case m.Wish != nil:
 		if e := n.exports[m.Wish.Label]; e != nil {
 			e.grant(*m.Wish)

@@ -48,7 +48,25 @@ type remoteTrack struct {
 	Metadata  json.RawMessage
 	RIDs      []string
 	Disabled  []string
-	Cached    bool `json:",omitzero"` // its node sends the keyframe cache on request
+	Cached    bool   `json:",omitzero"` // its node sends the keyframe cache on request
+	Lineage   uint64 `json:",omitzero"`
+}
+
+func describeConfig(c TrackConfig) remoteTrack {
+	return remoteTrack{ID: c.ID, Kind: c.Kind, Codec: c.Codec, ClockRate: c.ClockRate, FMTP: c.FMTP, Source: c.Source, RIDs: c.RIDs, Metadata: rawJSON(nil)}
+}
+
+func describeTrack(t *Track) remoteTrack {
+	r := describeConfig(t.config)
+	r.MutedBy, r.Metadata, r.Disabled, r.Cached, r.Lineage = t.MutedBy(), rawJSON(t.Metadata()), t.Disabled(), t.caches(), t.lineage
+	return r
+}
+
+func (e *Engine) configOf(r remoteTrack) TrackConfig {
+	return TrackConfig{
+		TrackInfo: TrackInfo{ID: r.ID, Kind: r.Kind, Codec: r.Codec, Metadata: e.metadataOf(r.Metadata), Source: r.Source, MutedBy: r.MutedBy},
+		ClockRate: r.ClockRate, FMTP: r.FMTP, RIDs: r.RIDs, CacheKeyFrame: r.Cached, lineage: r.Lineage,
+	}
 }
 
 func (s *sharedRoom) shareWith(nodes []string) {
@@ -84,6 +102,7 @@ func (s *sharedRoom) receive(n *relayNode, m relayMessage) error {
 	case m.Bye:
 		s.unlink(n.name)
 	case m.Message != nil:
+		m.Message.id = m.MessageID
 		s.room.deliver(*m.Message)
 	case m.Present != nil:
 		l.synced = true
@@ -198,7 +217,7 @@ func (r *Room) relayMessage(m Message) {
 	relay.later(nil, func() {
 		if shared := relay.rooms[r.id]; shared != nil {
 			for _, l := range shared.links {
-				l.send(relayMessage{Message: &m})
+				l.send(relayMessage{Message: &m, MessageID: m.id})
 			}
 		}
 	})

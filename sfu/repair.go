@@ -25,6 +25,10 @@ type repair struct {
 	sequence uint32
 }
 
+func (r *repair) seal(buffer []byte, from, headerLen int) []byte {
+	return r.stream.SealCycle(buffer, from, headerLen, r.sequence>>16)
+}
+
 // retries limits the answers to NACKs, by sequence number. It is nil until the first NACK.
 type retries []retry
 
@@ -145,7 +149,7 @@ func (d *downTrack) repeat(p *rtp.Packet, numbers rewritten, out *transport.Batc
 	size := len(buffer) - from
 	buffer = appendPayload(binary.BigEndian.AppendUint16(buffer, uint16(numbers.extended)), p, numbers)
 	d.down.sent(h, len(buffer)-from)
-	out.Add(d.repair.stream.Seal(buffer, from, size))
+	out.Add(d.repair.seal(buffer, from, size))
 	d.session.tally.Repeated.Add(1)
 }
 
@@ -176,7 +180,7 @@ func (d *downTrack) pad(bytes int) {
 		buffer, from := out.Open(rtp.MaxHeader + paddingSize + srtp.Overhead)
 		buffer = h.Append(buffer)
 		size := len(buffer) - from
-		out.Add(d.repair.stream.Seal(append(buffer, padding[:]...), from, size))
+		out.Add(d.repair.seal(append(buffer, padding[:]...), from, size))
 		d.down.sent(h, size+paddingSize)
 	}
 }

@@ -43,20 +43,3 @@ func (l *slot) awaits(t *Track) bool {
 func (l *slot) continuesWith(t *Track) bool {
 	return l.awaits(t) && decodesAs(t, l.former)
 }
-
-// succeed continues the sequence numbers and timestamps of an ended subscription with the same
-// SSRCs. It is called before d is subscribed.
-//
-// Invariant: after this, old numbers no packet, although a Forward, a NACK or the pacer may still
-// reach it. Otherwise both would protect packets under the same SRTP nonce.
-func (d *downTrack) succeed(old *downTrack) {
-	old.mu.Lock()
-	defer old.mu.Unlock()
-	old.superseded = true
-	from, to := &old.rewrite, &d.rewrite
-	to.last, to.lastRTP, to.lastAt, to.picture, to.any = from.last, from.lastRTP, from.lastAt, from.picture, from.any
-	d.repair, d.choice.notified = old.repair, old.choice.notified
-	d.packets.Store(old.packets.Load())
-	d.octets.Store(old.octets.Load())
-	d.lost = old.line.lost.Load()
-}

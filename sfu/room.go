@@ -46,6 +46,7 @@ type Room struct {
 	members  []*Member // in order of arrival
 	added    []byte    // of the member that joins: what peers are told, once it is needed
 	peers    map[string]*Peer
+	arrivals map[string]*session // that are moving here
 	absent   map[string]*absence
 	expected map[string]bool // see Relay.Expect; nil: any peer
 }
@@ -53,7 +54,7 @@ type Room struct {
 func newRoom(e *Engine, o RoomOptions) *Room {
 	r := &Room{
 		id: o.ID, codec: o.VideoCodec, engine: e, log: o.Logger,
-		events: o.Events, forwarded: o.Forwarded, crashed: o.Crashed, peers: map[string]*Peer{}, absent: map[string]*absence{},
+		events: o.Events, forwarded: o.Forwarded, crashed: o.Crashed, peers: map[string]*Peer{}, absent: map[string]*absence{}, arrivals: map[string]*session{},
 	}
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
@@ -102,6 +103,9 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 	r.added = nil
 	r.members = append(r.members, m)
 	r.noteReturn(info.ID)
+	if s, ok := e.(*session); ok && r.arrivals[info.ID] == s {
+		delete(r.arrivals, info.ID)
+	}
 	m.report(EndpointMetadataUpdated{Endpoint: info.ID, Metadata: info.Metadata})
 	return m, nil
 }
@@ -178,6 +182,9 @@ func (r *Room) AddPeer(o PeerOptions) (*Peer, error) {
 	}
 	if r.peers[o.ID] != nil || !r.vacant(o.ID) {
 		return nil, fmt.Errorf("peer %s: %w", o.ID, ErrEndpointExists)
+	}
+	if o.Arriving {
+		return r.arrivingPeer(o)
 	}
 	p := newPeer(r, o)
 	r.peers[o.ID] = p

@@ -48,6 +48,12 @@ type session struct {
 	ready       bool   // DTLS is done
 	confirmed   int    // newest generation whose path is nominated
 
+	departure *departure
+	arrival   atomic.Pointer[arrival]
+	switched  atomic.Bool // see noteSwitch
+	arrived   bool        // it continues a session of another node
+	delivered []uint64    // ids of the messages that that node has delivered
+
 	up    *uplink
 	down  *downlink
 	tally *tally.Shard
@@ -129,6 +135,8 @@ func (s *session) close() {
 			s.transport.CloseNotify()
 		}
 		s.transport.Close()
+	}
+	if s.credentials.Username != "" {
 		s.peer.room.engine.socket.Turn().RemoveUser(s.credentials.Username)
 	}
 }
@@ -150,17 +158,22 @@ func (s *session) open() error {
 	if s.transport != nil {
 		return nil
 	}
-	socket := s.peer.room.engine.socket
-	t, err := socket.NewSession(s.peer.id, s)
+	t, err := s.peer.room.engine.socket.NewSession(s.peer.id, s)
 	if err != nil {
 		return err
 	}
 	s.transport = t
 	s.peer.meter.beginSession()
-	s.credentials = socket.Turn().AddUser(s.peer.id+"-"+randomName(4), time.Now())
+	s.addTurnUser()
 	s.up.transport.Store(t)
 	s.down.transport.Store(t)
 	return nil
+}
+
+func (s *session) addTurnUser() {
+	if s.credentials.Username == "" {
+		s.credentials = s.peer.room.engine.socket.Turn().AddUser(s.peer.id+"-"+randomName(4), time.Now())
+	}
 }
 
 // Ready implements transport.Handler. A client with which DTLS is done has
@@ -176,6 +189,9 @@ func (s *session) Ready() {
 
 // Confirmed implements transport.Handler.
 func (s *session) Confirmed(generation int) {
+	if len(s.up.config.Load().mids) == 0 { // a publisher may nominate a path long before it sends on it
+		s.noteSwitch()
+	}
 	s.post(func() { s.connected(generation) })
 }
 

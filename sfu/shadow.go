@@ -36,8 +36,10 @@ func (s *shadow) Notify(Notice) {}
 // Evicted implements Endpoint.
 func (s *shadow) Evicted(error) {}
 
-func (s *shadow) metadata(raw json.RawMessage) any {
-	if len(raw) == 0 || string(raw) == "null" || !s.link.room.engine.rawMetadata {
+func (s *shadow) metadata(raw json.RawMessage) any { return s.link.room.engine.metadataOf(raw) }
+
+func (e *Engine) metadataOf(raw json.RawMessage) any {
+	if len(raw) == 0 || string(raw) == "null" || !e.rawMetadata {
 		return signal.Value(raw)
 	}
 	return raw
@@ -100,10 +102,9 @@ func (s *shadow) publish() {
 			continue
 		}
 		t := &shadowTrack{node: s.link.node, label: r.Label, frames: frameParser{payload: codec.For(r.Codec)}}
-		added, configs = append(added, t), append(configs, TrackConfig{
-			TrackInfo: TrackInfo{ID: r.ID, Kind: r.Kind, Codec: r.Codec, Metadata: s.metadata(r.Metadata), Source: r.Source, MutedBy: r.MutedBy},
-			ClockRate: r.ClockRate, FMTP: r.FMTP, RIDs: r.RIDs, KeyFrame: t.requestKeyFrame, CacheKeyFrame: r.Cached,
-		})
+		c := s.link.room.engine.configOf(r)
+		c.KeyFrame, c.demand = t.requestKeyFrame, func() { t.requestKeyFrame(none) }
+		added, configs = append(added, t), append(configs, c)
 	}
 	tracks, _ := s.member.Publish(configs...) // none if it has lost its place
 	for i, track := range tracks {
@@ -158,18 +159,20 @@ func (t *shadowTrack) updateWish(now int64, keyFrames uint32) {
 			wanted = ^uint32(0)
 		}
 	}
-	for i := range t.track.variants {
+	var from [maxVariants]uint64
+	for i, v := range t.track.variants {
 		if wanted&variantBit(i) != 0 {
+			from[i] = v.needed.Swap(0)
 			t.wantedUntil[i] = now + wishLinger
 		}
 		if now < t.wantedUntil[i] {
 			wished |= variantBit(i)
 		}
 	}
-	if rank := t.track.highestRank(); wished != t.wished || rank != t.rank || keyFrames != 0 {
+	if rank := t.track.highestRank(); wished != t.wished || rank != t.rank || keyFrames != 0 || from != [maxVariants]uint64{} {
 		t.wished, t.rank = wished, rank
 		t.node.send(relayMessage{Wish: &wish{
-			Label: t.label, Variants: wished, KeyFrames: keyFrames, Highest: ridOf(rank), Cache: t.track.caches(),
+			Label: t.label, Variants: wished, KeyFrames: keyFrames, Highest: ridOf(rank), Cache: t.track.caches(), From: from,
 		}})
 	}
 }
@@ -185,13 +188,9 @@ func (n *relayNode) takeFacts(sent int64, list []trackFacts) {
 		if facts.Speech != speechUnknown {
 			s.track.SetSpeech(facts.Speech == speechOn)
 		}
+		s.track.takeFacts(facts.Variants)
 		for i, f := range facts.Variants {
 			v := s.track.variants[i]
-			v.active.Store(f.Active)
-			v.SetBitrate(int(f.Declared))
-			v.measured.Store(f.Measured)
-			v.layers.Store(f.Layers)
-			v.height.Store(f.Height)
 			v.heard.Store(f.Heard) // only compared with each other
 			if f.Clock != nil {
 				v.SetClock(Clock{Timestamp: f.Clock.Timestamp, At: f.Clock.At + offset, Epoch: f.Clock.Epoch})

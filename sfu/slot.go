@@ -22,8 +22,9 @@ type slot struct {
 
 	unsupported bool // it was reported that the client cannot decode the track
 
-	former *Track     // the last track that the slot carried, for a client that offers once; see resume
-	ended  *downTrack // the last subscription with these SSRCs, if another may continue it
+	former    *Track       // the last track that the slot carried, for a client that offers once; see resume
+	ended     *downTrack   // the last subscription with these SSRCs, if another may continue it
+	inherited *inheritance // the same, of another node
 }
 
 // outCodec is how a subscriber wants a track.
@@ -52,7 +53,7 @@ func (s *session) place(t *Track) {
 		s.slots = append(s.slots, l)
 	}
 	l.track, l.mapped, l.leaving, l.idle, l.sending, l.paused = t, false, false, false, false, false
-	l.unsupported, l.ended = false, nil
+	l.unsupported, l.ended, l.inherited = false, nil, nil
 	l.stream, l.ssrc, l.rtx = randomName(16), s.freshSSRC(), s.freshSSRC()
 }
 

@@ -19,10 +19,16 @@ const (
 )
 
 // RTP implements transport.Handler.
-func (s *session) RTP(batch []*rtp.Packet) { s.up.take(batch) }
+func (s *session) RTP(batch []*rtp.Packet) {
+	s.up.take(batch)
+	s.noteSwitch()
+}
 
 // RTCP implements transport.Handler.
-func (s *session) RTCP(packet []byte, arrival int64) { s.control(packet, arrival) }
+func (s *session) RTCP(packet []byte, arrival int64) {
+	s.control(packet, arrival)
+	s.noteSwitch()
+}
 
 // Tick implements transport.Handler.
 func (s *session) Tick(now int64) {

@@ -1,6 +1,7 @@
 package sfu
 
 import (
+	"cmp"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -42,6 +43,9 @@ type TrackConfig struct {
 	// CacheKeyFrame keeps the frames since the last keyframe for late subscribers, because the
 	// publisher may ignore KeyFrame. It is implied when that is nil.
 	CacheKeyFrame bool
+
+	lineage uint64 // 0: a new one
+	demand  func() // of a shadow track: asks its node for what subscribers want, without delay
 }
 
 // Track is a published track: what subscribers see of it, and what its
@@ -51,6 +55,7 @@ type Track struct {
 	owner       string
 	shadow      bool // its own node says which variants are active
 	config      TrackConfig
+	lineage     uint64 // the same on all nodes for tracks whose packets have the same extended numbers
 	variants    []*Variant
 	metadata    atomic.Pointer[any]
 	mutedBy     atomic.Pointer[MutedBy]
@@ -77,7 +82,7 @@ type Sink interface {
 }
 
 func newTrack(owner string, c TrackConfig, forwarded func(int)) *Track {
-	t := &Track{id: c.ID, owner: owner, config: c, forwarded: forwarded}
+	t := &Track{id: c.ID, owner: owner, config: c, forwarded: forwarded, lineage: cmp.Or(c.lineage, randomID())}
 	t.metadata.Store(&c.Metadata)
 	t.mutedBy.Store(&c.MutedBy)
 	t.subs.Store(new([]Sink))
@@ -90,6 +95,12 @@ func newTrack(owner string, c TrackConfig, forwarded func(int)) *Track {
 	}
 	t.classify()
 	return t
+}
+
+func (t *Track) demand() {
+	if t.config.demand != nil {
+		t.config.demand()
+	}
 }
 
 // classify notes whether the track is of a screen share, which its metadata may say.

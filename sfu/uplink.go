@@ -96,11 +96,13 @@ type source struct {
 }
 
 func newUplink(s *session) *uplink {
-	u := &uplink{session: s, ssrc: randomUint32(), tally: s.tally, sources: map[uint32]*source{}}
-	u.arrived = twcc.NewRecorder(u.ssrc)
+	u := &uplink{session: s, tally: s.tally, sources: map[uint32]*source{}}
+	u.setSSRC(randomUint32())
 	u.config.Store(&uplinkConfig{})
 	return u
 }
+
+func (u *uplink) setSSRC(ssrc uint32) { u.ssrc, u.arrived = ssrc, twcc.NewRecorder(ssrc) }
 
 // next begins the configuration of another answer. It runs on the mailbox.
 func (u *uplink) next() *uplinkConfig {
@@ -131,15 +133,20 @@ func (c *uplinkConfig) add(t *upTrack, l jsep.Line, codec jsep.Codec) *upLine {
 	if id := l.Extensions[jsep.ExtTransport]; id != 0 {
 		c.transportNumber, c.sendTime = id, max(c.sendTime, l.Extensions[jsep.ExtSendTime])
 	}
-	c.mids[l.Mid] = line
 	if len(l.RIDs) == 0 && l.SSRC != 0 {
 		line.ssrc, line.rtx = l.SSRC, l.RTX
-		c.declared[l.SSRC] = line
-		if l.RTX != 0 {
-			c.declared[l.RTX] = line
+	}
+	c.put(l.Mid, line)
+	return line
+}
+
+func (c *uplinkConfig) put(mid string, line *upLine) {
+	c.mids[mid] = line
+	for _, ssrc := range []uint32{line.ssrc, line.rtx} {
+		if ssrc != 0 {
+			c.declared[ssrc] = line
 		}
 	}
-	return line
 }
 
 // take handles packets in the order of arrival, handing runs of one stream to

@@ -24,6 +24,7 @@ type Variant struct {
 	clock     atomic.Pointer[Clock]
 	layers    atomic.Pointer[svc.Rates] // on a subscriber's link; nil: not measured yet
 	height    atomic.Int32              // pixels, as the publisher declares; 0: not known
+	needed    atomic.Uint64             // see needFrom
 	line      lineCount
 
 	// of the publisher's goroutine

@@ -58,6 +58,15 @@ export class Dialer {
     this.timer = setTimeout(() => this.open(holdMs), delayMs);
   }
 
+  /** Makes another node the next address, with the scheme and query of the last one. */
+  prefer(host: string): void {
+    const { protocol, search } = new URL(this.urls[this.failures % this.urls.length] ?? "");
+    const url = socketUrl(`${protocol}//${host}${search}`);
+    const others = this.urls.filter((other) => other !== url);
+    others.splice(this.failures % (others.length + 1), 0, url);
+    this.urls = others;
+  }
+
   cancel(): void {
     clearTimeout(this.timer);
     this.attempt?.abort();

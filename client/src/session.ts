@@ -226,6 +226,8 @@ export class Session<P, T> {
   private closed(event?: CloseEvent): void {
     this.dropSocket();
     const reason = event?.reason ?? "";
+    const movedTo = /^Moved, connect to (\S+)$/.exec(reason)?.[1];
+    if (movedTo) this.dialer.prefer(movedTo);
     const pause = this.options.failFast && !this.everJoined && reason === "peer already connected" && this.refusalPauses.shift();
     if (pause) {
       this.dialer.dial(pause);

@@ -23,8 +23,8 @@ const drainPause = 500 * time.Millisecond
 
 // drainArgs are the flags of fjord drain.
 type drainArgs struct {
-	undo, wait, stay bool
-	timeout          time.Duration // < 0: FJ_DRAIN_TIMEOUT
+	undo, wait, stay, move bool
+	timeout                time.Duration // < 0: FJ_DRAIN_TIMEOUT
 }
 
 func drainCommand() command {
@@ -34,6 +34,7 @@ func drainCommand() command {
 		uses: localAPIVariables("FJ_DRAIN_TIMEOUT"), run: func(c call) int { return runDrain(c, d) },
 		flags: []urfave.Flag{
 			switchFlag("wait", "show the remaining rooms and peers, and return when the server has exited (with --stay: when no room is left)", &d.wait),
+			switchFlag("move", "move calls to other nodes without interrupting them (spanning rooms and Fjord's client)", &d.move),
 			switchFlag("stay", "keep the server up after the last room, for platforms that restart a process when it exits", &d.stay),
 			valueFlag("timeout", "time", "end the remaining rooms after this time (default FJ_DRAIN_TIMEOUT; 0: no limit)", func(value string) (err error) {
 				if d.timeout, err = time.ParseDuration(value); err != nil || d.timeout < 0 {
@@ -78,7 +79,11 @@ func (d drainArgs) ask(cfg config.Config, out io.Writer) error {
 		limit = cfg.DrainTimeout
 	}
 	seconds := (limit + time.Second - 1) / time.Second
-	body, err := json.Marshal(map[string]any{"timeout": int64(seconds), "stay": d.stay})
+	request := map[string]any{"timeout": int64(seconds), "stay": d.stay}
+	if d.move {
+		request["move"] = true
+	}
+	body, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
@@ -114,8 +119,14 @@ func (d drainArgs) begun(r httpapi.ClusterReport, limit time.Duration) string {
 		return "No rooms left. " + then + " now."
 	}
 	text := fmt.Sprintf("Draining: %s. %s after the last room.", roomsLeft(r), then)
+	linked := slices.ContainsFunc(r.Trunks, func(t overview.Trunk) bool { return t.State == overview.LinkUp })
+	if d.move && linked {
+		text += " Peers whose clients can resume are moving to other nodes."
+	} else if d.move {
+		text += " No other node has a relay link to this one, so no call can move yet."
+	}
 	switch {
-	case limit > 0 && slices.ContainsFunc(r.Trunks, func(t overview.Trunk) bool { return t.State == overview.LinkUp }):
+	case limit > 0 && linked:
 		text += fmt.Sprintf(" After %s, the remaining calls and components move to other nodes.", limit)
 	case limit > 0:
 		text += fmt.Sprintf(" Rooms left after %s are ended.", limit)

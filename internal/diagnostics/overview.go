@@ -108,6 +108,10 @@ func (v overviews) self(ctx context.Context) overview.Node {
 	if err := v.s.in.Ready(); err != nil {
 		n.Detail = "not ready: " + err.Error()
 	}
+	if status, _ := v.s.in.Cluster().Spanning(); status.Moving {
+		_, left := v.s.in.Cluster().Remaining(ctx)
+		n.Moves = &overview.Moves{Moved: status.Moved, Failed: status.MovesFailed, Left: left}
+	}
 	return n
 }
 

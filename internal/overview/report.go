@@ -132,8 +132,16 @@ type Node struct {
 	Peers           *int       `json:"peers"`
 	ForwardedTracks *int       `json:"forwardedTracks"`
 	Cordoned        bool       `json:"cordoned"`
-	Here            bool       `json:"here"`   // it has made this View
-	Detail          string     `json:"detail"` // why it is not up, or not as it should be
+	Here            bool       `json:"here"`            // it has made this View
+	Detail          string     `json:"detail"`          // why it is not up, or not as it should be
+	Moves           *Moves     `json:"moves,omitempty"` // while it moves its calls to other nodes
+}
+
+// Moves count the peers of a node that moves its calls.
+type Moves struct {
+	Moved  int `json:"moved"`  // since the node started
+	Failed int `json:"failed"` // attempts, likewise
+	Left   int `json:"left"`   // with media or a websocket on the node
 }
 
 // States of a Node.

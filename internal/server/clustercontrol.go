@@ -21,6 +21,15 @@ func (v clusterView) Drain(wait time.Duration) error {
 	return nil
 }
 
+// CanMoveCalls implements httpapi.Mover.
+func (v clusterView) CanMoveCalls() bool {
+	_, spans := v.s.cluster.Spanning()
+	return spans
+}
+
+// MoveCalls implements httpapi.Mover.
+func (v clusterView) MoveCalls() { v.s.cluster.BeginMoves() }
+
 // Forget dismisses a lost node.
 func (v clusterView) Forget(name string) error {
 	err := v.s.cluster.Forget(name)

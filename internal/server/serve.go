@@ -103,9 +103,11 @@ func (s *server) wait(signals Shutdown) error {
 		select {
 		case <-stop:
 			if s.cfg.DrainTimeout <= 0 {
+				s.cluster.MoveCalls(signals.Force)
 				return nil
 			}
 			s.drainer.begin(s.cfg.DrainTimeout, true)
+			s.cluster.BeginMoves()
 			stop = nil
 		case <-signals.Force.Done():
 			return nil

@@ -76,6 +76,9 @@ func (m spanningMetrics) Collect(out chan<- prometheus.Metric) {
 	put("fjord_rooms_spanning", "Rooms in which this node takes part with other nodes.", float64(status.SharedRooms), nil)
 	put("fjord_takeovers_total", "Rooms taken over from lost nodes.", float64(status.Takeovers), nil)
 	put("fjord_takeover_seconds_total", "Time from a lost node's last heartbeat to the takeover, summed over its rooms.", status.TakeoverTime.Seconds(), nil)
+	const moves = "Attempts to move a peer's connection from this node to another, by result."
+	put("fjord_moves_total", moves, float64(status.Moved), labels{"result": "moved"})
+	put("fjord_moves_total", moves, float64(status.MovesFailed), labels{"result": "failed"})
 	put("fjord_webhook_held", "Notifications held back until another node has sent older ones.", float64(status.HeldWebhooks), nil)
 	put("fjord_tombstones", "Deleted rooms and peers that are remembered for absent nodes.", float64(status.Tombstones), nil)
 	states := map[string]float64{overview.LinkUp: 0, overview.LinkDown: 0}

@@ -29,6 +29,9 @@ func InEpoch(extended uint64, epoch uint32) uint64 {
 // NewUnwrapper extends the numbers of an epoch.
 func NewUnwrapper(epoch uint32) Unwrapper { return Unwrapper{base: uint64(epoch) << epochShift} }
 
+// UnwrapperAt continues from the Highest of another one.
+func UnwrapperAt(highest uint64) Unwrapper { return Unwrapper{highest: highest, begun: highest != 0} }
+
 // Unwrap extends a number, taking it for the nearest one to the highest seen.
 // It reports whether the number is a new highest.
 func (u *Unwrapper) Unwrap(seq uint16) (extended uint64, newest bool) {

@@ -44,6 +44,26 @@ func NewOpener(k Keys) (*Opener, error) {
 	return &Opener{session: s, work: s.scratch(), streams: map[uint32]*received{}}, nil
 }
 
+// Indexes are the highest ones that have been opened, by SSRC.
+func (o *Opener) Indexes() map[uint32]uint64 {
+	indexes := map[uint32]uint64{}
+	for ssrc, r := range o.streams {
+		indexes[ssrc] = r.highest
+	}
+	return indexes
+}
+
+// Continue takes the Indexes of another Opener with the same keys. Packets up to them count as replayed.
+func (o *Opener) Continue(indexes map[uint32]uint64) {
+	for ssrc, index := range indexes {
+		r := &received{highest: index}
+		for i := range r.seen {
+			r.seen[i] = math.MaxUint64
+		}
+		o.streams[ssrc] = r
+	}
+}
+
 // Open verifies and decrypts a packet in place, whose header is headerLen
 // bytes long, and returns it without its tag. Errors: ErrForged and
 // ErrReplayed; the packet is of no use then.

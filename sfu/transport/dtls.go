@@ -19,7 +19,6 @@ import (
 	"github.com/pion/dtls/v3/pkg/crypto/selfsign"
 	"github.com/pion/dtls/v3/pkg/protocol"
 	"github.com/pion/dtls/v3/pkg/protocol/alert"
-	psrtp "github.com/pion/srtp/v3"
 	"github.com/pion/transport/v4/deadline"
 
 	"github.com/fjord-media/fjord/internal/run"
@@ -340,7 +339,7 @@ func (c *Session) secure(ctx context.Context) (*dtls.Conn, error) {
 	return conn, nil
 }
 
-// useKeys derives the SRTP keys (RFC 5764 §4.2) and forgets the material.
+// useKeys derives the SRTP keys (RFC 5764 §4.2).
 func (c *Session) useKeys(conn *dtls.Conn) error {
 	number, ok := conn.SelectedSRTPProtectionProfile()
 	state, known := conn.ConnectionState()
@@ -360,24 +359,8 @@ func (c *Session) useKeys(conn *dtls.Conn) error {
 	if c.dials {
 		theirs, ours = ours, theirs
 	}
-	sealer, err := srtp.NewSealer(ours)
-	if err != nil {
+	if err := c.startReceiving(ours, theirs, nil); err != nil {
 		return err
 	}
-	opener, err := srtp.NewOpener(theirs)
-	if err != nil {
-		return err
-	}
-	k := &control{}
-	if k.in, err = psrtp.CreateContext(theirs.Key, theirs.Salt, psrtp.ProtectionProfile(profile), psrtp.SRTCPReplayProtection(64)); err != nil {
-		return err
-	}
-	if k.out, err = psrtp.CreateContext(ours.Key, ours.Salt, psrtp.ProtectionProfile(profile)); err != nil {
-		return err
-	}
-	c.sealer.Store(sealer)
-	c.mu.Lock()
-	c.opener, c.control = opener, k
-	c.mu.Unlock()
-	return nil
+	return c.StartSending(nil)
 }

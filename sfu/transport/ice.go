@@ -98,7 +98,7 @@ func (c *Session) newGeneration(r Remote) (Local, error) {
 	c.known = append(c.known, g)
 	s.byUfrag[g.fragment] = g
 	return Local{
-		Fragment: g.fragment, Password: password, Fingerprint: s.print, Generation: g.number,
+		Fragment: g.fragment, Password: password, Fingerprint: c.fingerprint, Generation: g.number,
 		Candidate: candidate(s.Candidate()),
 	}, nil
 }

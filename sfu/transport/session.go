@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"math"
 	"runtime/debug"
@@ -52,12 +53,15 @@ type Session struct {
 	known       []*generation
 	direct      []*Route
 
-	mu      sync.Mutex
-	queue   []arrival
-	called  bool // the media goroutine is about to take the queue
-	started bool // DTLS
-	opener  *srtp.Opener
-	control *control // RTCP; nil: no keys yet
+	mu          sync.Mutex
+	queue       []arrival
+	called      bool // the media goroutine is about to take the queue
+	started     bool // DTLS
+	opener      *srtp.Opener
+	control     *control     // RTCP; nil: no keys yet
+	keys        [2]srtp.Keys // ours and the client's
+	fingerprint string       // by which the client knows the server
+	calls       []func()     // for the media goroutine
 }
 
 // arrival is a packet that waits for the media goroutine.
@@ -68,16 +72,17 @@ type arrival struct {
 
 // control protects RTCP (RFC 3711 §3.4), which is rare: Pion does it.
 type control struct {
-	in  *psrtp.Context // of the media goroutine
-	mu  sync.Mutex
-	out *psrtp.Context
+	in      *psrtp.Context // of the media goroutine
+	mu      sync.Mutex
+	out     *psrtp.Context      // nil while another node may send
+	senders map[uint32]struct{} // the SSRCs of out
 }
 
 // NewSession makes the connection to a client; name is for logs. Errors:
 // ErrClosed.
 func (s *Socket) NewSession(name string, h Handler) (*Session, error) {
 	c := &Session{socket: s, name: name, handler: h, done: make(chan struct{}), wake: make(chan struct{}, 1), tally: s.options.Tally.Shard()}
-	c.dtls = newDTLSEnd(c)
+	c.dtls, c.fingerprint = newDTLSEnd(c), s.print
 	c.turn = s.turns.Add(1) % idleTicks * int64(tickPeriod)
 	c.heard.Store(s.Now())
 	s.mu.Lock()
@@ -111,7 +116,14 @@ func (c *Session) SendRTCP(packet []byte) error {
 		return ErrNotReady
 	}
 	k.mu.Lock()
+	if k.out == nil {
+		k.mu.Unlock()
+		return ErrNotReady
+	}
 	sealed, err := k.out.EncryptRTCP(nil, packet, nil)
+	if err == nil {
+		k.senders[binary.BigEndian.Uint32(packet[4:])] = struct{}{}
+	}
 	k.mu.Unlock()
 	if err != nil {
 		return fmt.Errorf("protect RTCP: %w", err)
@@ -262,8 +274,12 @@ func (c *Session) mediaLoop(ctx context.Context) (err error) {
 		}
 		c.mu.Lock()
 		batch, c.queue, c.called = c.queue, batch[:0], false
-		opener, control := c.opener, c.control
+		opener, control, calls := c.opener, c.control, c.calls
+		c.calls = nil
 		c.mu.Unlock()
+		for _, call := range calls {
+			call()
+		}
 		if len(batch) > 0 {
 			if media = c.measure(batch, media[:0], opener, control); len(media) > 0 {
 				c.media = c.socket.Now()

@@ -93,10 +93,11 @@ func TestSpanningLostHome(t *testing.T) {
 					return v.emitted("joined", "") < 2 || v.Tracks[tracks[2][0]].Frames == 0
 				})
 			}))
-			// The published SDK publishes again under a new id.
-			safe[0].until(mediaLimit, "gets the new camera", func(v view) bool {
-				for id := range v.from(lost[0].id(), "video") {
-					if id != tracks[0][0] {
+			// The published SDK's camera keeps its id only if the peer was not reported as disconnected.
+			frames := safe[0].look().Tracks[tracks[0][0]].Frames
+			safe[0].until(mediaLimit, "gets its camera again", func(v view) bool {
+				for id, camera := range v.from(lost[0].id(), "video") {
+					if id != tracks[0][0] || camera.Frames > frames+5 {
 						tracks[0][0] = id
 						return true
 					}
@@ -109,6 +110,9 @@ func TestSpanningLostHome(t *testing.T) {
 			}
 			everyoneSees(pages, tracks)
 			for _, p := range safe {
+				if v := p.look(); v.emitted("peerLeft", lost[1].id())+v.emitted("trackRemoved", tracks[1][0]) > 0 {
+					t.Errorf("%s has seen our client leave: %v", p.name, v.Events)
+				}
 				if v := p.look(); v.emitted("socketClose", "") > 0 || v.emitted("peerLeft", safe[0].id())+v.emitted("peerLeft", safe[1].id()) > 0 {
 					t.Errorf("%s was disturbed: %v", p.name, v.Events)
 				}

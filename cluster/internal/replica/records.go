@@ -141,6 +141,7 @@ type Presence struct {
 	Doubts int `json:",omitzero"`
 
 	Seat      Node
+	Target    Node `json:",omitzero"` // to which the connection is moving
 	Connected bool
 	// Interrupted says that the media node has closed the connection, and that the peer counts as
 	// connected while it has time to reconnect.

@@ -38,6 +38,17 @@ func (r *Replica) WillResume(id room.ID, peer string) {
 	}
 }
 
+// SetTarget says that a connection of this node is moving to another, or with "" that it is not.
+// The other nodes share the room with the target from then on.
+func (r *Replica) SetTarget(id room.ID, peer string, target Node) {
+	if s := r.rooms[id]; s != nil && s.seated[peer].Connected {
+		p := s.seated[peer]
+		p.Target, p.Version = target, p.Version+1
+		s.seated[peer] = p
+		r.report(s, peer)
+	}
+}
+
 func (r *Replica) connect(id room.ID, peer string, generation Stamp, tracks []Track) {
 	r.clock = max(r.clock, generation.Time)
 	if s := r.rooms[id]; s != nil && s.peers[peer] != nil {

@@ -109,6 +109,11 @@ func (r *Replica) Nodes(id room.ID) []Node {
 	}
 	nodes := s.seats()
 	nodes[s.Home.Value]++
+	for _, p := range s.peers {
+		if p.connected() && p.Presence.Target != "" {
+			nodes[p.Presence.Target]++
+		}
+	}
 	return slices.Sorted(maps.Keys(nodes))
 }
 

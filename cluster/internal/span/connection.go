@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/room"
@@ -25,7 +26,35 @@ type connection struct {
 	willResume  func()
 	closed      sync.Once
 	interrupted bool // while it was joining; guarded by Service.mu
-	reason      atomic.Pointer[room.Disconnect]
+	arrives     bool // see room.Migrating
+	resumes     bool // guarded by Service.mu
+	moveState
+	reason atomic.Pointer[room.Disconnect]
+}
+
+// moveState passes from one websocket of a connection to the next. It is guarded by Service.mu.
+type moveState struct {
+	target        replica.Node // empty: it is not moving
+	targetAddress string
+	moveFailures  int
+	moveAfter     time.Time
+}
+
+func (s *Service) newConnection(j joining, record replica.Peer, sink room.PeerSink) *connection {
+	c := &connection{PeerSink: sink, generation: j.Generation, former: record.Presence.TrackSnapshots()}
+	c.willResume = func() {
+		s.mu.Lock()
+		defer s.unlock()
+		c.resumes = true
+		s.replica.WillResume(j.Room, j.Peer)
+	}
+	return c
+}
+
+// closeMoved has the client resume at the target. Service.mu is held.
+func (c *connection) closeMoved() {
+	c.endsBecause(room.Moved)
+	c.Close(closeRestart, reasonMovedTo(c.targetAddress))
 }
 
 // endsBecause gives the local room a reason that it cannot see. The first one counts.
@@ -45,6 +74,7 @@ func (c *connection) Close(code int, reason string) {
 
 func (c *connection) FormerTracks() []room.Track       { return c.former }
 func (c *connection) WillResume()                      { c.willResume() }
+func (c *connection) Arrives() bool                    { return c.arrives }
 func (c *connection) IsAgent() bool                    { return room.IsAgent(c.PeerSink) }
 func (c *connection) ClientID() string                 { return room.ClientID(c.PeerSink) }
 func (c *connection) Answers(ctx context.Context) bool { return room.Answers(ctx, c.PeerSink) }

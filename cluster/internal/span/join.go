@@ -42,6 +42,12 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 		if room.IsAgent(sink) != p.Identity.Value.Agent {
 			return nil, fmt.Errorf("room %s: %w", id, room.ErrPeerType)
 		}
+		if p.Presence.Target != "" { // the client may know before this node that its connection has moved
+			s.await(ctx, moveWait, func() bool {
+				p, _ = s.replica.Peer(id, peer)
+				return p.Presence.Target == ""
+			})
+		}
 		var mediaNode replica.Node
 		j := joining{Room: id, Peer: peer, ClientID: room.ClientID(sink), Agent: room.IsAgent(sink)}
 		// After a failure, the nodes need a moment to agree on which of them are left.
@@ -119,11 +125,7 @@ func (s *Service) joinMedia(ctx context.Context, j joining, sink room.PeerSink) 
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{PeerSink: sink, generation: j.Generation, former: record.Presence.TrackSnapshots(), willResume: func() {
-		s.mu.Lock()
-		defer s.unlock()
-		s.replica.WillResume(j.Room, j.Peer)
-	}}
+	c := s.newConnection(j, record, sink)
 	p := s.reserve(j, c)
 	if p == nil {
 		return nil, room.ErrUnreachable
@@ -159,6 +161,9 @@ func (s *Service) settle(p *part, peer string, c *connection, session room.PeerS
 		delete(p.joining, peer)
 	}
 	if session != nil {
+		if before := p.connections[peer]; before != nil && before.ClientID() == c.ClientID() {
+			c.moveState = before.moveState
+		}
 		p.connections[peer] = c
 		if s.replica.Interrupted(p.id, peer) && !c.interrupted { // the local room has only replaced the session, without an event
 			s.connected(p.id, peer, c.generation)

@@ -2,6 +2,7 @@ package span
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"sync"
 	"time"
@@ -27,6 +28,7 @@ type envelope struct {
 	Notice  *notice          `json:",omitzero"`
 	ToSeat  *toMediaNode     `json:",omitzero"`
 	ToDoor  *toSignalingNode `json:",omitzero"`
+	Move    *moveRequest     `json:",omitzero"`
 	Relay   json.RawMessage  `json:",omitzero"`
 }
 
@@ -119,6 +121,13 @@ func (s *Service) Receive(name string, creation uint32, text []byte) {
 	switch {
 	case e.Relay != nil:
 		s.opts.Relay.Receive(name, e.Relay)
+	case e.Move != nil && s.mover != nil:
+		s.opts.Group.Go("admit", func(ctx context.Context) error {
+			if err := s.admit(ctx, name, *e.Move); err != nil {
+				s.opts.Logger.Info("a peer was not moved to this node", "room_id", e.Move.Room, "peer_id", e.Move.Peer, "node", name, "reason", err)
+			}
+			return nil
+		})
 	case e.ToSeat != nil:
 		s.websockets.atMediaNode(name, *e.ToSeat)
 	case e.ToDoor != nil:

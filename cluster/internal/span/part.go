@@ -22,8 +22,9 @@ type part struct {
 	connections map[string]*connection
 	joining     map[string][]*connection
 	scheduled   bool
-	requests    int       // of atHome
-	waitsSince  time.Time // for the node with the components to return; zero: it does not
+	moveTarget  replica.Node // of its last move
+	requests    int          // of atHome
+	waitsSince  time.Time    // for the node with the components to return; zero: it does not
 
 	work       sync.Mutex // held while the local room is changed; guards what follows
 	life       replica.Stamp
@@ -87,7 +88,7 @@ type plan struct {
 // not in use any more.
 func (s *Service) plan(p *part) (plan, bool) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.unlock()
 	p.scheduled = false
 	w := plan{Duties: s.replica.Duties(p.id), peers: map[string]replica.Peer{}, reasons: map[string]string{}}
 	w.connected = s.replica.ConnectedPeers(p.id)
@@ -100,6 +101,8 @@ func (s *Service) plan(p *part) (plan, bool) {
 			continue
 		case record.Removed.Value != nil:
 			w.reasons[peer] = record.Removed.Value.Reason
+		case record.ID != "" && c.target != "" && record.Presence.Seat == c.target:
+			c.closeMoved()
 		case record.ID != "" && record.Presence.Seat != s.opts.Self:
 			c.endsBecause(room.Replaced)
 			c.Close(closeNormal, room.ErrPeerConnected.Error())
@@ -131,7 +134,9 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 	if p.life.Compare(w.Deleted) <= 0 {
 		_ = local.Delete(ctx, p.id) // if it is there
 	}
-	s.opts.Relay.Expect(string(p.id), w.connected)
+	if s.mover != nil {
+		s.mover.Expect(string(p.id), w.connected)
+	}
 	for peer := range p.peers {
 		if _, stays := w.peers[peer]; !stays {
 			_ = local.RemovePeer(ctx, p.id, peer, w.reasons[peer]) // likewise
@@ -206,6 +211,8 @@ func (s *Service) Event(e room.Event) bool {
 			newest := slices.MaxFunc(sockets, func(a, b *connection) int { return a.generation.Compare(b.generation) })
 			if s.connected(id, e.Peer, newest.generation); newest.interrupted {
 				s.replica.Interrupt(id, e.Peer, time.Now())
+			} else if newest.resumes {
+				s.replica.WillResume(id, e.Peer)
 			}
 		}
 	case room.RoomCrashed:

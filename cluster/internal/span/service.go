@@ -33,8 +33,6 @@ type Relay interface {
 	Disconnect(node string)
 	// Share says with which nodes a room exchanges media.
 	Share(room string, nodes []string)
-	// Expect names the peers of a room whose tracks are kept while their media are interrupted.
-	Expect(room string, peers map[string]bool)
 	// Synced reports whether the room has their endpoints and tracks by now.
 	Synced(room string) bool
 	Trunks() []room.Trunk
@@ -70,6 +68,7 @@ type Service struct {
 	opts       Options
 	started    time.Time
 	links      *links
+	mover      mover // nil: Options.Relay is none
 	websockets *websockets
 	// stopDelivering leaves the webhooks that wait to other nodes.
 	stopDelivering func()
@@ -86,6 +85,7 @@ type Service struct {
 	startup
 	owned     struct{ rooms, peers int }
 	takeovers Takeovers
+	moves     moves
 	overdue   time.Time // since when no write has been confirmed; zero: the last one was
 	discarded int       // tombstones, as last logged
 	beatAt    time.Time
@@ -108,6 +108,7 @@ func New(opts Options) *Service {
 		moved: map[string][]room.ID{}, startup: startup{fresh: true, deadline: now.Add(catchUpLimit), tickedAt: now},
 	}
 	s.replica, s.websockets = replica.New(opts.Self, world{s}), newWebsockets(s)
+	s.mover, _ = opts.Relay.(mover)
 	delivering, stop := context.WithCancel(context.Background()) // the last node delivers after its Group has ended
 	s.outbox, s.stopDelivering = outbox.New(outboxWorld{world{s}, delivering}), stop
 	opts.Relay.Start(opts.Self.Name(), func(name string, message []byte) { s.links.send(envelope{Relay: message}, name) })
@@ -127,6 +128,7 @@ func (s *Service) run(ctx context.Context) error {
 		case <-timer.C:
 		}
 		s.opts.Members.Tick()
+		s.moveWebsockets()
 		if s.tick() {
 			timer.Reset(busyTick)
 		} else {
@@ -156,6 +158,7 @@ func (s *Service) tick() (more bool) {
 		s.scheduleWaitingComponents()
 	}
 	s.outbox.Tick()
+	s.startMoves(now)
 	s.evacuated = s.evacuated && s.Draining()
 	more = s.replica.Tick(replica.Conditions{Draining: s.Draining(), Starting: !s.ready, Evacuated: s.evacuated})
 	s.announceMoves()
@@ -186,13 +189,15 @@ type Status struct {
 	HeldWebhooks int
 	Tombstones   int // kept for absent nodes
 	Takeovers
+	Moves  Moves
+	Moving bool
 }
 
 // Status reads it.
 func (s *Service) Status() Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	status := Status{Occupied: s.owned.rooms, OwnedPeers: s.owned.peers, HeldWebhooks: s.outbox.Held(), Takeovers: s.takeovers}
+	status := Status{Occupied: s.owned.rooms, OwnedPeers: s.owned.peers, HeldWebhooks: s.outbox.Held(), Takeovers: s.takeovers, Moves: s.moves.Moves, Moving: s.moves.on}
 	status.Tombstones, _ = s.replica.Tombstones()
 	for id, p := range s.parts {
 		if len(s.replica.Nodes(id)) > 1 {

@@ -94,6 +94,26 @@ func (d *websockets) closeForwarded() {
 	}
 }
 
+// joinedSockets are the open websockets whose media are on other nodes.
+func (d *websockets) joinedSockets() (list []*forwardedSocket) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, socket := range d.forwarded {
+		if socket.joined && !socket.abandoned {
+			list = append(list, socket)
+		}
+	}
+	return list
+}
+
+// redirect has one of their clients reconnect.
+func (d *websockets) redirect(socket *forwardedSocket, reason string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	socket.abandoned = true
+	socket.close(closeRestart, reason)
+}
+
 // forwardedRooms counts those clients by room.
 func (d *websockets) forwardedRooms() map[room.ID]int {
 	d.mu.Lock()
@@ -110,6 +130,7 @@ type forwardedSocket struct {
 	all      *websockets
 	key      socketKey
 	room     room.ID
+	peer     string
 	sink     room.PeerSink
 	answers  chan error    // nil for Joining, then the result
 	window   chan struct{} // a value for each place in use
@@ -122,7 +143,7 @@ type forwardedSocket struct {
 
 // open joins a websocket of this node at a media node. room.ErrUnreachable when that does not respond.
 func (d *websockets) open(ctx context.Context, name string, j joining, sink room.PeerSink) (room.PeerSession, error) {
-	socket := &forwardedSocket{all: d, room: j.Room, sink: sink, answers: make(chan error, 2), window: make(chan struct{}, window), over: make(chan struct{})}
+	socket := &forwardedSocket{all: d, room: j.Room, peer: j.Peer, sink: sink, answers: make(chan error, 2), window: make(chan struct{}, window), over: make(chan struct{})}
 	d.mu.Lock()
 	d.last++
 	socket.key = socketKey{name, d.last}

@@ -36,7 +36,8 @@ function cordonButton({ node, kind, state, cordoned }, refresh) {
   return button;
 }
 
-function load({ state, rooms, peers, forwardedTracks }) {
+function load({ state, rooms, peers, forwardedTracks, moves }) {
+  if (moves) return `${count(moves.moved, "peer")} moved, ${moves.left} left${moves.failed ? `, ${count(moves.failed, "failed attempt")}` : ""}`;
   const known = [[rooms, "room"], [peers, "peer"], [forwardedTracks, "forwarded track"]].filter(([n]) => (n ?? null) !== null);
   return known.map(([n, what]) => count(n, what)).join(", ") || (state === "up" ? "load unknown" : "");
 }

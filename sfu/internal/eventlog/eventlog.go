@@ -13,6 +13,12 @@ type Log struct {
 	bytes   int
 }
 
+// After makes a Log whose next event follows a number.
+func After(number uint64) Log { return Log{dropped: number} }
+
+// All returns the events that are kept, and how many came before them.
+func (l *Log) All() (dropped uint64, events [][]byte) { return l.dropped, l.events }
+
 // Add keeps an event, which must not change afterwards.
 func (l *Log) Add(event []byte) {
 	l.events, l.bytes = append(l.events, event), l.bytes+len(event)

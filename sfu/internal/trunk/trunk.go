@@ -43,9 +43,10 @@ type Counters struct {
 // Trunk is one end.
 type Trunk struct {
 	*transport.Session
-	counters *Counters
-	sending  atomic.Pointer[sending] // nil before there are keys
-	failure  atomic.Pointer[error]
+	counters   *Counters
+	sending    atomic.Pointer[sending] // nil before there are keys
+	failure    atomic.Pointer[error]
+	takeSecret atomic.Pointer[func([]byte)]
 
 	// of the media goroutine
 	in      [lanes]inLane
@@ -115,6 +116,8 @@ func (t *Trunk) RTCP(packet []byte, arrival int64) {
 		case *rtcp.ApplicationDefined:
 			if p.Name == "ping" {
 				t.control(&rtcp.ApplicationDefined{Name: "pong", Data: p.Data})
+			} else if take := t.takeSecret.Load(); p.Name == secretName && take != nil {
+				(*take)(p.Data)
 			} else if len(p.Data) == 8 {
 				t.counters.RoundTrip.Store(arrival - int64(binary.BigEndian.Uint64(p.Data)))
 			}

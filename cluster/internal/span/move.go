@@ -1,0 +1,221 @@
+package span
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	// concurrentMoves bounds the negotiations that a node has its clients do at once.
+	concurrentMoves = 32
+	moveRetry       = 2 * time.Second
+	// moveWait is how long the records may take to show that a move is over.
+	moveWait = time.Second
+)
+
+// mover is a Relay that carries calls through changes of their media nodes.
+type mover interface {
+	// Expect names the peers of a room whose tracks are kept while their media are interrupted.
+	Expect(room string, peers map[string]bool)
+	// Move hands a peer's connection to another node, where begin has Admit called with the same id.
+	// Admit calls join when the connection is ready to be joined. Both block until the move is over.
+	Move(ctx context.Context, room, peer, node, id string, begin func()) error
+	Admit(ctx context.Context, room, peer, node, id string, join func() error) error
+}
+
+// moveRequest asks a node to take over a peer's connection.
+type moveRequest struct {
+	joining
+	ID string
+}
+
+// Moves counts the peers that a node has moved to others.
+type Moves struct {
+	Moved, Failed int
+}
+
+// moves is guarded by Service.mu.
+type moves struct {
+	Moves
+	on      bool // until the drain is taken back
+	running int
+}
+
+// BeginMoves drains this node. It moves the connections of clients that can resume to other nodes,
+// and then their websockets. It goes on until the drain is taken back.
+func (s *Service) BeginMoves() {
+	s.opts.Local.Drain(true)
+	s.mu.Lock()
+	defer s.unlock()
+	s.moves.on = s.mover != nil
+	s.beat(time.Now())
+	s.startMoves(time.Now())
+}
+
+// AwaitMoves returns when no peer is left that can be moved.
+func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
+	defer s.moveWebsockets()
+	s.await(ctx, limit, func() bool {
+		for _, p := range s.parts {
+			for _, c := range p.connections {
+				if c.target != "" {
+					return false
+				}
+				if !s.moves.on || !c.resumes || c.moveFailures >= 2 {
+					continue
+				}
+				if _, found := s.moveTarget(p); found {
+					return false
+				}
+			}
+		}
+		return true
+	})
+}
+
+// startMoves is called with s.mu held, at each tick.
+func (s *Service) startMoves(now time.Time) {
+	if s.moves.on = s.moves.on && s.Draining(); !s.moves.on || s.stopping {
+		return
+	}
+	for _, p := range s.parts {
+		for peer, c := range p.connections {
+			if s.moves.running >= concurrentMoves {
+				return
+			}
+			if !c.resumes || c.target != "" || now.Before(c.moveAfter) || s.replica.Interrupted(p.id, peer) {
+				continue
+			}
+			target, found := s.moveTarget(p)
+			if !found {
+				break
+			}
+			c.target, c.targetAddress, p.moveTarget = target.node, s.addressHint(target.Address), target.node
+			s.moves.running++
+			s.replica.SetTarget(p.id, peer, target.node)
+			request := moveRequest{joining{Room: p.id, Peer: peer, Generation: s.replica.Stamp(), ClientID: c.ClientID()}, rand.Text()}
+			s.opts.Group.Go("move", func(ctx context.Context) error { s.move(ctx, p, c, target.node, request); return nil })
+		}
+	}
+}
+
+// moveTarget keeps the peers of a room together. s.mu is held.
+func (s *Service) moveTarget(p *part) (candidate, bool) {
+	except := []replica.Node{s.opts.Self}
+	for n := range s.members.heard {
+		if b := s.members.byName[n.Name()].beat; !b.Moves || b.Draining || b.Stopping {
+			except = append(except, n)
+		}
+	}
+	if _, heard := s.members.heard[p.moveTarget]; heard && !slices.Contains(except, p.moveTarget) {
+		return candidate{beat: s.members.byName[p.moveTarget.Name()].beat, node: p.moveTarget}, true
+	}
+	return s.mediaNodeFor(p.id, except)
+}
+
+// addressHint is empty where clients reach the other nodes under the address that they have.
+func (s *Service) addressHint(address string) string {
+	if s.opts.PeerHost != "" {
+		return ""
+	}
+	return address
+}
+
+// reasonMovedTo is the close reason by which Fjord's client learns another address.
+func reasonMovedTo(address string) string {
+	if reason := "Moved, connect to " + address; address != "" && len(reason) <= 123 {
+		return reason
+	}
+	return "Moved, connect again"
+}
+
+func (s *Service) move(ctx context.Context, p *part, c *connection, target replica.Node, r moveRequest) {
+	err := s.mover.Move(ctx, string(r.Room), r.Peer, target.Name(), r.ID, func() { s.links.send(envelope{Move: &r}, target.Name()) })
+	if err == nil { // plan closes the websocket when the target has reported the connection
+		s.await(ctx, 2*moveWait, func() bool { return p.connections[r.Peer] == nil })
+	}
+	s.mu.Lock()
+	defer s.unlock()
+	s.moves.running--
+	current := p.connections[r.Peer] // the client may have resumed here meanwhile
+	switch {
+	case err == nil:
+		if s.moves.Moved++; current != nil {
+			s.replica.Interrupt(r.Room, r.Peer, time.Now())
+			current.closeMoved()
+			s.schedule(r.Room)
+		}
+	case current != nil:
+		s.moves.Failed++
+		s.opts.Logger.Warn("a peer was not moved and stays on this node", "room_id", r.Room, "peer_id", r.Peer, "node", target.Name(), "reason", err)
+		current.target, current.moveAfter, current.moveFailures = "", time.Now().Add(moveRetry<<min(c.moveFailures, 4)), c.moveFailures+1
+		p.moveTarget = ""
+		s.replica.SetTarget(r.Room, r.Peer, "")
+	}
+	s.startMoves(time.Now())
+}
+
+// moveWebsockets has clients that can resume reconnect, if only their websocket is on this node.
+func (s *Service) moveWebsockets() {
+	if !locked(s, func() bool { return s.moves.on }) {
+		return
+	}
+	for _, socket := range s.websockets.joinedSockets() {
+		s.mu.Lock()
+		record, _ := s.replica.Peer(socket.room, socket.peer)
+		at := s.members.byName[socket.key.node]
+		moves := at != nil && !at.Draining && record.Presence.Resumes && record.Presence.Target == ""
+		address := ""
+		if moves {
+			address = s.addressHint(at.Address)
+		}
+		s.mu.Unlock()
+		if moves {
+			s.websockets.redirect(socket, reasonMovedTo(address))
+		}
+	}
+}
+
+// admit takes over a connection. The peer has no websocket here until its client resumes.
+func (s *Service) admit(ctx context.Context, from string, r moveRequest) error {
+	record, err := s.awaitPeer(ctx, r.Room, r.Peer)
+	if err != nil {
+		return err
+	}
+	c := s.newConnection(r.joining, record, absentSocket(r.ClientID))
+	c.arrives, c.resumes = true, true
+	p := s.reserve(r.joining, c)
+	if p == nil {
+		return room.ErrUnreachable
+	}
+	var session room.PeerSession
+	defer func() { s.settle(p, r.Peer, c, session) }()
+	p.work.Lock()
+	err = s.reconcile(ctx, p)
+	p.work.Unlock()
+	if err != nil {
+		return err
+	}
+	// Nodes of release 1528153 share the room only once this node has a peer of it.
+	s.await(ctx, newsWait, func() bool { return s.opts.Relay.Synced(string(r.Room)) })
+	return s.mover.Admit(ctx, string(r.Room), r.Peer, from, r.ID, func() (err error) {
+		if session, err = s.opts.Local.Join(ctx, r.Room, r.Peer, c); err != nil {
+			return fmt.Errorf("join: %w", err)
+		}
+		session.Gone(room.NodeLost)
+		return nil
+	})
+}
+
+// absentSocket stands for the websocket that a client is about to open. It is the client's id.
+type absentSocket string
+
+func (absentSocket) Send([]byte)        {}
+func (absentSocket) Close(int, string)  {}
+func (a absentSocket) ClientID() string { return string(a) }

@@ -1,0 +1,246 @@
+package sfu_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
+	"github.com/fjord-media/fjord/sfu"
+)
+
+// traveler is a Pion client that announces resume, and whose websocket follows its moves.
+type traveler struct {
+	*sfupeer.Client
+	t  *testing.T
+	id string
+	at *relayed
+
+	mu       sync.Mutex
+	peer     *sfu.Peer
+	sent     [][]byte // since connect
+	received atomic.Int64
+	onEvent  atomic.Pointer[func([]byte)]
+}
+
+func travel(t *testing.T, at *relayed, id string) *traveler {
+	peer, err := at.room.AddPeer(sfu.PeerOptions{ID: id, Simulcast: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &traveler{t: t, id: id, at: at, peer: peer}
+	if c.Client, err = sfupeer.New(sfupeer.Options{Extensions: true, Send: c.send}); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	peer.Attach(c.deliver)
+	if err := c.Connect(nil); err != nil {
+		t.Fatal(err)
+	}
+	at.Until("connected", c.Client, func() bool { return c.ID() == id })
+	return c
+}
+
+func (c *traveler) deliver(event []byte) {
+	c.received.Add(1)
+	if see := c.onEvent.Load(); see != nil {
+		(*see)(event)
+	}
+	c.Deliver(event)
+}
+
+func (c *traveler) send(event []byte) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if announced := bytes.Replace(event, []byte(`"fjordExtensions"`), []byte(`"fjordResume":true,"fjordExtensions"`), 1); len(announced) > len(event) {
+		return c.peer.Receive(announced)
+	}
+	c.sent = append(c.sent, event)
+	return c.peer.Receive(event)
+}
+
+// moveTo returns the error of the source. ctx is that of the target.
+func (c *traveler) moveTo(ctx context.Context, to *relayed, from, target string, rules sfu.Rules) error {
+	var arrived *sfu.Peer
+	id, admitted := fmt.Sprint(c.id, c.received.Load()), make(chan error, 1)
+	err := c.at.relay.Move(c.t.Context(), "room", c.id, target, id, func() {
+		go func() {
+			admitted <- to.relay.Admit(ctx, "room", c.id, from, id, func() (err error) {
+				if arrived, err = to.room.AddPeer(sfu.PeerOptions{ID: c.id, Arriving: true}); err == nil {
+					arrived.SetRules(rules)
+					arrived.Attach(func([]byte) {})
+				}
+				return err
+			})
+		}()
+	})
+	if err != nil {
+		return err
+	}
+	if err := <-admitted; err != nil {
+		c.t.Fatal(err)
+	}
+	c.resume(arrived)
+	c.at = to
+	return nil
+}
+
+func (c *traveler) resume(peer *sfu.Peer) {
+	var connected struct{ ResumeID string }
+	_ = json.Unmarshal(c.Events()[0].Data, &connected)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.peer.Close()
+	c.peer = peer
+	pongs, first := make(chan serverEvent, 1), true
+	peer.Reattach(func(event []byte) {
+		if !first {
+			c.deliver(event)
+			return
+		}
+		var pong serverEvent
+		_ = json.Unmarshal(event, &pong)
+		first = false
+		pongs <- pong
+	})
+	_ = peer.Receive(fmt.Appendf(nil, `{"type":"ping","data":{"resume":%q,"received":%d}}`, connected.ResumeID, c.received.Load()))
+	pong := <-pongs
+	if !pong.Data.Resumed {
+		c.t.Fatal("the target does not resume")
+	}
+	for _, event := range c.sent[pong.Data.Received:] {
+		_ = peer.Receive(event)
+	}
+}
+
+// nonces watches what the nodes send. An SSRC and index may recur only with the same ciphertext.
+type nonces struct {
+	t    *testing.T
+	mu   sync.Mutex
+	seen map[[9]byte][]byte
+}
+
+func (n *nonces) watch(down bool, datagram []byte) {
+	if !down || len(datagram) < 24 || datagram[0]>>6 != 2 {
+		return
+	}
+	var key [9]byte
+	if control := datagram[1] >= 192 && datagram[1] < 224; control {
+		key[8] = 1
+		copy(key[:], datagram[4:8])
+		copy(key[4:8], datagram[len(datagram)-4:]) // the index follows the tag of AES-GCM
+	} else {
+		copy(key[:], datagram[8:12])
+		copy(key[4:], datagram[2:4])
+	}
+	if ssrc := binary.BigEndian.Uint32(key[:]); ssrc <= 16 {
+		return // of the relay link, which has other keys in each direction
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if before := n.seen[key]; before != nil && !bytes.Equal(before, datagram) {
+		n.t.Errorf("two packets with SSRC and index %x", key)
+	}
+	n.seen[key] = bytes.Clone(datagram)
+}
+
+func movingRoom(t *testing.T) (a, b *relayed, wire *nonces) {
+	a, b, toB := shareRoom(t, behindPath)
+	wire = &nonces{t: t, seen: map[[9]byte][]byte{}}
+	toB.Watch(wire.watch)
+	sfupeer.NewPath(t, a.Lab).Watch(wire.watch)
+	wait.For(t, "the relay link", func() bool { return a.relay.Synced("room") && b.relay.Synced("room") })
+	return a, b, wire
+}
+
+func TestMove(t *testing.T) {
+	t.Parallel()
+	a, b, wire := movingRoom(t)
+	ana, bob, idle := travel(t, a, "ana"), travel(t, a, "bob"), travel(t, b, "idle")
+	publish(t, ana.Client, video("v"), audio("s"))
+	publish(t, bob.Client, audio("t"))
+	flows := func() {
+		t.Helper()
+		for c, tracks := range map[*traveler][]string{ana: {"t"}, bob: {"v", "s"}, idle: {"v", "s", "t"}} {
+			for _, id := range tracks {
+				had := c.Received(id).Packets
+				a.Until("packets of "+id, c.Client, func() bool { return c.Received(id).Packets > had+60 })
+			}
+		}
+	}
+	flows()
+	before := newsOf(idle.Client)
+	rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
+	for _, step := range []struct {
+		to           *relayed
+		from, target string
+	}{{b, "a", "b"}, {a, "b", "a"}} {
+		for _, c := range []*traveler{ana, bob} {
+			wait.For(t, "a move", func() bool { return c.moveTo(t.Context(), step.to, step.from, step.target, rules) == nil })
+		}
+		flows()
+	}
+	undisturbed(t, idle.Client, before)
+	for _, c := range []*traveler{ana, bob} {
+		if news := newsOf(c.Client); news["endpointRemoved"]+news["tracksRemoved"] > 0 {
+			t.Errorf("%s: %v", c.id, news)
+		}
+	}
+	wire.mu.Lock()
+	defer wire.mu.Unlock()
+	if len(wire.seen) < 1000 {
+		t.Errorf("only %d packets were seen on the wire", len(wire.seen))
+	}
+}
+
+// The target's rules are newer than the source's.
+func TestMoveKeepsANewMute(t *testing.T) {
+	t.Parallel()
+	a, b, _ := movingRoom(t)
+	ana, bob := travel(t, a, "ana"), travel(t, b, "bob")
+	publish(t, ana.Client, video("v"), audio("s"))
+	a.Flows(bob.Client, "s", 10)
+	a.Flows(bob.Client, "v", 10)
+	rules := sfu.Rules{Permissions: sfu.DefaultPermissions(), Muted: []string{"s"}}
+	wait.For(t, "a move", func() bool { return ana.moveTo(t.Context(), b, "a", "b", rules) == nil })
+	moreVideo := func() {
+		had := bob.Received("v").Packets
+		a.Until("video", bob.Client, func() bool { return bob.Received("v").Packets > had+60 })
+	}
+	moreVideo()
+	heard := bob.Received("s").Packets
+	if moreVideo(); bob.Received("s").Packets != heard || bob.Count("trackMuted") == 0 {
+		t.Errorf("the track is not muted: %v", bob.Events())
+	}
+}
+
+// The target gives up after the client has got its TURN servers, or its answer.
+func TestFailedMoveFallsBack(t *testing.T) {
+	t.Parallel()
+	for _, after := range []string{"offerData", "sdpAnswer"} {
+		a, b, _ := movingRoom(t)
+		ana, bob := travel(t, a, "ana"), travel(t, a, "bob")
+		publish(t, ana.Client, audio("s"))
+		publish(t, bob.Client, audio("t"))
+		a.Flows(bob.Client, "s", 60)
+		a.Flows(ana.Client, "t", 60)
+		ctx, die := context.WithCancel(t.Context())
+		ana.onEvent.Store(new(func(event []byte) {
+			if bytes.Contains(event, []byte(`"`+after+`"`)) {
+				die()
+			}
+		}))
+		t.Log(after, ana.moveTo(ctx, b, "a", "b", sfu.Rules{Permissions: sfu.DefaultPermissions()}))
+		for c, id := range map[*traveler]string{ana: "t", bob: "s"} {
+			had := c.Received(id).Packets
+			a.Until("audio", c.Client, func() bool { return c.Received(id).Packets > had+60 })
+		}
+		die()
+	}
+}

@@ -1,0 +1,121 @@
+package sfu
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu/internal/handover"
+	"github.com/fjord-media/fjord/sfu/signal"
+	"github.com/fjord-media/fjord/sfu/transport"
+)
+
+// A peer's connection moves to another node by an ICE restart, with its keys and its m-lines.
+// Package handover has the protocol; departure.go and arrival.go are its two ends.
+const (
+	// moveLimit is how long the source waits for each step of the client or the target.
+	moveLimit = 3 * time.Second
+	// keyRetry is the time between two transmissions of the keys.
+	keyRetry = 50 * time.Millisecond
+)
+
+var (
+	errNoRelayLink = errors.New("there is no relay link to the node")
+	errNotMovable  = errors.New("the peer has no session that can resume")
+)
+
+// moveMessage is a handover.Event between relays. Fields may be added, but not renamed.
+type moveMessage struct {
+	ID       string
+	Event    handover.Event
+	Reason   string           `json:",omitzero"` // of Abort
+	Turns    []signal.Turn    `json:",omitzero"`
+	Snapshot *snapshot        `json:",omitzero"`
+	Local    *transport.Local `json:",omitzero"`
+	Report   *report          `json:",omitzero"`
+	keys     []byte           // only from the relay link
+}
+
+// moveLink is the exchange with the other node of one move.
+type moveLink struct {
+	relay *Relay
+	node  string
+	id    string
+	// inbox has room for each message of the protocol, and for the local events.
+	inbox chan moveMessage
+	keys  chan moveMessage
+}
+
+// openMove finds the room too. The caller closes the link.
+func (r *Relay) openMove(roomID, node, id string) (*moveLink, *Room, error) {
+	r.engine.mu.Lock()
+	room := r.engine.rooms[roomID]
+	r.engine.mu.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if n := r.nodes[node]; n == nil || !n.up {
+		return nil, nil, errNoRelayLink
+	}
+	if room == nil {
+		return nil, nil, fmt.Errorf("room %s: %w", roomID, ErrClosed)
+	}
+	l := &moveLink{relay: r, node: node, id: id, inbox: make(chan moveMessage, 16), keys: make(chan moveMessage, 1)}
+	r.moves[id] = l
+	return l, room, nil
+}
+
+func (l *moveLink) close() {
+	l.relay.mu.Lock()
+	defer l.relay.mu.Unlock()
+	delete(l.relay.moves, l.id)
+}
+
+// post adds an event to the inbox. One that does not fit ends in a timeout.
+func (l *moveLink) post(m moveMessage) {
+	to := l.inbox
+	if m.Event == handover.Keys {
+		to = l.keys
+	}
+	select {
+	case to <- m:
+	default:
+	}
+}
+
+func (l *moveLink) fail(err error) { l.post(moveMessage{Event: handover.Timeout, Reason: err.Error()}) }
+
+func (l *moveLink) send(m moveMessage) {
+	l.relay.mu.Lock()
+	defer l.relay.mu.Unlock()
+	switch n := l.relay.nodes[l.node]; {
+	case n == nil || !n.up:
+		l.fail(errNoRelayLink)
+	case m.Event == handover.Keys:
+		n.trunk.SendSecret(append([]byte(l.id+"\x00"), m.keys...))
+	default:
+		m.ID = l.id
+		n.send(relayMessage{Move: &m})
+	}
+}
+
+// takeMove is called with Relay.mu held.
+func (n *relayNode) takeMove(m moveMessage) {
+	if l := n.relay.moves[m.ID]; l != nil && l.node == n.name && m.Event <= handover.Abort {
+		l.post(m)
+	}
+}
+
+func (n *relayNode) takeSecret(secret []byte) {
+	id, keys, _ := bytes.Cut(bytes.Clone(secret), []byte{0})
+	n.relay.later(nil, func() { n.takeMove(moveMessage{ID: string(id), Event: handover.Keys, keys: keys}) })
+}
+
+// failMoves is called with Relay.mu held, when the relay link ends.
+func (n *relayNode) failMoves() {
+	for _, l := range n.relay.moves {
+		if l.node == n.name {
+			l.fail(errNoRelayLink)
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package sfu
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+// A subscription may continue the SSRCs of an ended one, of this node or another.
+//
+// Invariant: the old one numbers no packet after supersede, although a Forward, a NACK or the pacer
+// may still reach it, and the new one protects no packet with a number that the old one has given.
+// Otherwise both would use the same SRTP nonce.
+
+// seamlessLimit is the longest interruption after which a stream goes on from its next packet.
+const seamlessLimit = int64(time.Second)
+
+// inheritance is what an ended subscription leaves to the next.
+type inheritance struct {
+	sentState
+	lineage uint64
+	at      int64
+}
+
+// randomID is never 0, and fits into the 53 bits of a JSON number.
+func randomID() uint64 { return 1 + rand.Uint64N(1<<53-1) }
+
+// supersede stops a subscription for good.
+func (d *downTrack) supersede(now int64) sentState {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.superseded = true
+	r := &d.rewrite
+	state := sentState{
+		Any: r.any, Seen: r.seen, Last: r.last, Given: r.given, LastRTP: r.lastRTP, Age: now - r.lastAt, Picture: r.picture,
+		Dropped: r.dropped, DroppedRTP: r.droppedRTP, Repair: d.repair.sequence, Packets: d.packets.Load(), Octets: d.octets.Load(),
+		Lost: d.line.lost.Load(), Suspended: d.choice.notified, Variant: none,
+	}
+	if s, ok := r.now(); ok && d.choice.current == s.variant && !d.stalled && s.live <= r.seen {
+		state.Variant, state.First, state.Out, state.Timestamp, state.Shift, state.Layer = s.variant, s.first, s.out, s.timestamp, s.shift, s.layer
+	}
+	return state
+}
+
+// inherit continues the sequence numbers and timestamps, before d is subscribed. If the track has
+// the same packets as the old one, it goes on with the next of them; otherwise with a keyframe.
+func (d *downTrack) inherit(old inheritance, now int64) (seamless bool) {
+	r := &d.rewrite
+	r.last, r.lastRTP, r.lastAt, r.picture, r.any = old.Last, old.LastRTP, old.at-old.Age, old.Picture, old.Any
+	d.floor, d.repair.sequence, d.lost, d.choice.notified = old.Last, old.Repair, old.Lost, old.Suspended
+	d.packets.Store(old.Packets)
+	d.octets.Store(old.Octets)
+	// Without RTX, a retransmission repeats an old number. Descriptors are readable only from a keyframe on.
+	if old.lineage != d.track.lineage || old.Variant < 0 || old.Variant >= len(d.track.variants) || now-r.lastAt > seamlessLimit ||
+		d.choice.paused || d.sealed != nil || d.codec.descriptorID != 0 {
+		return false
+	}
+	r.push(segment{variant: old.Variant, first: old.First, out: old.Out, timestamp: old.Timestamp, shift: old.Shift, layer: old.Layer})
+	r.seen, r.given, r.dropped, r.droppedRTP, r.target = old.Seen, old.Given, old.Dropped, old.DroppedRTP, old.Layer
+	d.choice.current, d.behind = old.Variant, old.Seen+1
+	d.track.variants[old.Variant].needFrom(old.Seen + 1)
+	return true
+}
+
+// needFrom notes the oldest packet that a subscriber is missing, for the next wish of a shadow track.
+func (v *Variant) needFrom(extended uint64) {
+	for {
+		before := v.needed.Load()
+		if before != 0 && before <= extended || v.needed.CompareAndSwap(before, extended) {
+			return
+		}
+	}
+}
+
+// takeInheritance ends the slot's previous subscription. It is nil if the SSRCs are unused.
+func (l *slot) takeInheritance(now int64) *inheritance {
+	old := l.inherited
+	if l.inherited = nil; l.ended != nil {
+		old = &inheritance{l.ended.supersede(now), l.ended.track.lineage, now}
+	}
+	return old
+}

@@ -1,0 +1,113 @@
+package transport
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	psrtp "github.com/pion/srtp/v3"
+
+	"github.com/fjord-media/fjord/sfu/srtp"
+)
+
+// A connection can continue on another node, because DTLS ends after the handshake. The order is
+// Export here, Import and Answer there, StopControl here, and StartSending there.
+
+// Inherited is what another node needs to receive on a connection, beside the keys.
+type Inherited struct {
+	Fingerprint string            // by which the client knows the server
+	Indexes     map[uint32]uint64 // the highest that has arrived, by SSRC
+}
+
+// OnMedia runs a function on the media goroutine, unless the session closes first.
+func (c *Session) OnMedia(fn func()) {
+	c.mu.Lock()
+	c.calls = append(c.calls, fn)
+	c.mu.Unlock()
+	c.wakeMedia()
+}
+
+// Export runs on the media goroutine, after Handler.Ready. The keys must never be sent unencrypted.
+func (c *Session) Export() (keys []byte, state Inherited) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	ours, theirs := c.keys[0], c.keys[1]
+	keys = slices.Concat(binary.BigEndian.AppendUint16(nil, uint16(ours.Profile)), theirs.Key, ours.Key, theirs.Salt, ours.Salt)
+	return keys, Inherited{Fingerprint: c.fingerprint, Indexes: c.opener.Indexes()}
+}
+
+// Import comes before Answer. The session receives from then on, but has no Sealer and sends no RTCP
+// before StartSending. Errors wrap srtp.ErrProfile.
+func (c *Session) Import(keys []byte, state Inherited) error {
+	if len(keys) < 2 {
+		return fmt.Errorf("%w: no keys", srtp.ErrProfile)
+	}
+	theirs, ours, err := srtp.Profile(binary.BigEndian.Uint16(keys)).Split(keys[2:])
+	if err != nil {
+		return err
+	}
+	c.dtls.over.Store(true)
+	c.mu.Lock()
+	c.started, c.fingerprint = true, state.Fingerprint
+	c.mu.Unlock()
+	return c.startReceiving(ours, theirs, state.Indexes)
+}
+
+// StopControl ends the sending of RTCP for good, and returns the last SRTCP index of each SSRC.
+func (c *Session) StopControl() map[uint32]uint32 {
+	c.mu.Lock()
+	k := c.control
+	c.mu.Unlock()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	indexes := map[uint32]uint32{}
+	for ssrc := range k.senders {
+		indexes[ssrc], _ = k.out.Index(ssrc)
+	}
+	k.out, k.senders = nil, nil
+	return indexes
+}
+
+// StartSending continues above the SRTCP indexes of StopControl. The caller continues above those of RTP.
+func (c *Session) StartSending(indexes map[uint32]uint32) error {
+	c.mu.Lock()
+	ours, k := c.keys[0], c.control
+	c.mu.Unlock()
+	sealer, err := srtp.NewSealer(ours)
+	if err != nil {
+		return err
+	}
+	out, err := psrtp.CreateContext(ours.Key, ours.Salt, psrtp.ProtectionProfile(ours.Profile))
+	if err != nil {
+		return err
+	}
+	senders := map[uint32]struct{}{}
+	for ssrc, index := range indexes {
+		out.SetIndex(ssrc, index)
+		senders[ssrc] = struct{}{}
+	}
+	k.mu.Lock()
+	k.out, k.senders = out, senders
+	k.mu.Unlock()
+	c.sealer.Store(sealer)
+	return nil
+}
+
+func (c *Session) startReceiving(ours, theirs srtp.Keys, indexes map[uint32]uint64) error {
+	opener, err := srtp.NewOpener(theirs)
+	if err != nil {
+		return err
+	}
+	opener.Continue(indexes)
+	in, err := psrtp.CreateContext(theirs.Key, theirs.Salt, psrtp.ProtectionProfile(theirs.Profile), psrtp.SRTCPReplayProtection(64))
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i, k := range []srtp.Keys{ours, theirs} {
+		c.keys[i] = srtp.Keys{Profile: k.Profile, Key: slices.Clone(k.Key), Salt: slices.Clone(k.Salt)}
+	}
+	c.opener, c.control = opener, &control{in: in}
+	return nil
+}

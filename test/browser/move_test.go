@@ -1,0 +1,112 @@
+//go:build e2e
+
+package browser
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/netem"
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+)
+
+// movingCall is a call of Fjord's clients, 60 ms away from three nodes and their balancer.
+type movingCall struct {
+	*spanningCall
+	test   *testing.T
+	pages  []*page
+	tracks [][]string
+}
+
+func newMovingCall(t *testing.T, browser string, peers int, env map[string]string) *movingCall {
+	c := &movingCall{spanningCall: &spanningCall{Cluster: spanlab.Start(t, env), meeting: &meeting{t: t}}, test: t}
+	c.room, c.home, c.second, c.third = c.Room("")
+	c.StartBalancer(c.home)
+	c.node, c.browser = c.third.Fjord, startBridge(t, browser, "bridge.mjs", c.AddDistantClients(netem.Shape{Delay: 30}))
+	t.Cleanup(c.browser.close)
+	for range peers {
+		p := c.joinAt(t, spanlab.Balancer, ownSDK)
+		c.pages, c.tracks = append(c.pages, p), append(c.tracks, p.both())
+	}
+	everyoneSees(c.pages, c.tracks)
+	return c
+}
+
+// unnoticed checks that no client has an event or loses much because of what happens, and logs the
+// most that any of them has concealed of one audio track, and had one video frozen.
+func (c *movingCall) unnoticed(what string, happen func()) {
+	t := c.test
+	t.Helper()
+	var before []view
+	for _, p := range c.pages {
+		before = append(before, p.look())
+	}
+	happen()
+	everyoneSees(c.pages, c.tracks)
+	var concealed, lost, keyframes int
+	var frozen float64
+	for i, p := range c.pages {
+		now := p.look()
+		if events := disturbances(now, len(before[i].Events)); len(events) > 0 {
+			t.Fatalf("%s: %s has noticed: %v", what, p.name, events)
+		}
+		for _, id := range slices.Concat(c.tracks...) {
+			was, track := before[i].Tracks[id], now.Tracks[id]
+			concealed, frozen = max(concealed, track.Concealed-was.Concealed), max(frozen, track.Frozen-was.Frozen)
+			lost, keyframes = max(lost, track.Lost-was.Lost), max(keyframes, track.KeyframeRequests-was.KeyframeRequests)
+		}
+	}
+	t.Logf("%s: at most %d ms of audio concealed, %.0f ms of video frozen, %d packets lost, %d keyframes requested",
+		what, concealed/48, 1000*frozen, lost, keyframes)
+}
+
+func (c *movingCall) restart(n *spanlab.Node) {
+	c.unnoticed("restart of "+n.Name, func() {
+		began := time.Now()
+		n.Signal(c.test, syscall.SIGTERM)
+		n.WaitExit(c.test, 6*spanlab.Limit)
+		c.test.Logf("%s has stopped after %.1f s", n.Name, time.Since(began).Seconds())
+	})
+	n.Start()
+	c.WaitTrunks(spanlab.Limit)
+}
+
+// mediaNode is that of the first peer.
+func (c *movingCall) mediaNode() *spanlab.Node {
+	name := c.Nodes[0].Seats(c.room)[c.pages[0].id()]
+	return c.Nodes[slices.IndexFunc(c.Nodes, func(n *spanlab.Node) bool { return n.Name == name })]
+}
+
+// Each restart hits the node that has the media. With a drain timeout, a move that a busy machine
+// has delayed is tried again.
+func TestRollingRestart(t *testing.T) {
+	overlap(t, heavy)
+	for browser, restarts := range map[string]int{"chromium": 3, "firefox": 1} {
+		t.Run(browser, func(t *testing.T) {
+			peers := 2
+			if soak() {
+				peers, restarts = map[string]int{"chromium": 5, "firefox": 2}[browser], 3
+			}
+			c := newMovingCall(t, browser, peers, map[string]string{"FJ_REGION": "", "FJ_DRAIN_TIMEOUT": "60"})
+			muted := c.pages[0].microphone()
+			c.pages[1].progress(muted)
+			c.home.Request(http.MethodPatch, fmt.Sprintf("/room/%s/peer/%s/track/%s", c.room, c.pages[0].id(), muted), `{"muted":true}`, nil)
+			c.unnoticed("no restart", func() { everyoneSees(c.pages, c.tracks) })
+			for range restarts {
+				c.restart(c.mediaNode())
+			}
+			packets := c.pages[1].look().Tracks[muted].Packets
+			if everyoneSees(c.pages, c.tracks); c.pages[1].look().Tracks[muted].Packets != packets {
+				t.Error("the muted microphone is forwarded")
+			}
+			testkit.Within(t, spanlab.Limit, "all peers are connected", func() bool {
+				return !slices.ContainsFunc(c.pages, func(p *page) bool { return c.home.Seats(c.room)[p.id()] == "" })
+			})
+		})
+	}
+}
