@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"crypto/x509"
 	"fmt"
 	"log/slog"
@@ -88,7 +89,7 @@ func readDomain(r *reader, v value) {
 	}
 	const example = "set %s to one name of this server, such as call.example.com"
 	name := strings.TrimSpace(strings.TrimPrefix(v.text, byteOrderMark))
-	for _, scheme := range []string{"https://", "http://"} {
+	for _, scheme := range []string{"https://", "http://", "wss://", "ws://"} {
 		if len(name) >= len(scheme) && strings.EqualFold(name[:len(scheme)], scheme) {
 			name = name[len(scheme):]
 		}
@@ -109,7 +110,7 @@ func readDomain(r *reader, v value) {
 		refuse("is a wildcard", example, v.name)
 	case len(list(v.text)) > 1:
 		refuse("is more than one name", example, v.name)
-	case err != nil:
+	case err != nil, endsInNumber(ascii), path != "" && !strings.Contains(ascii, "."): // the last is a mistyped scheme
 		refuse("is not a valid domain name", example, v.name)
 	case !strings.Contains(ascii, "."):
 		refuse("is not a fully qualified domain name", example+"; on localhost, browsers need no HTTPS", v.name)
@@ -127,6 +128,11 @@ func readDomain(r *reader, v value) {
 func asciiDomain(name string) (string, error) {
 	profile := idna.New(idna.MapForLookup(), idna.BidiRule(), idna.CheckHyphens(false), idna.VerifyDNSLength(true))
 	return profile.ToASCII(strings.TrimSuffix(name, "."))
+}
+
+// endsInNumber is true for a mistyped IPv4 address: no top-level domain is a number.
+func endsInNumber(name string) bool {
+	return strings.Trim(name[strings.LastIndexByte(name, '.')+1:], "0123456789") == ""
 }
 
 func readDirectory(r *reader, v value) {
@@ -190,6 +196,7 @@ func finishDomain(r *reader) {
 			c.Host += ":" + strconv.Itoa(c.Port)
 		}
 	})
+	noteOtherHost(r)
 	if c.Port != httpPort {
 		derive("FJ_REDIRECT_PORT", func() { c.RedirectPort = httpPort })
 	}
@@ -198,6 +205,27 @@ func finishDomain(r *reader) {
 		derive("FJ_WEBRTC_TURN_LISTEN_IP", func() { w.TurnListenIP = netip.IPv4Unspecified() })
 		derive("FJ_WEBRTC_TURN_PORT_RANGE", func() { w.TurnPortMax = w.TurnPortMin })
 	}
+}
+
+// noteOtherHost warns of an FJ_HOST that only a proxy or a forwarded port can make work. Most are
+// left over from a setup without FJ_DOMAIN, and the server then looks healthy while no client connects.
+func noteOtherHost(r *reader) {
+	c, name := r.c, r.nameOf("FJ_HOST")
+	u, err := url.Parse("//" + c.Host)
+	if err != nil || c.Domain == "" || !r.set("FJ_HOST") {
+		return
+	}
+	host, _ := asciiDomain(u.Hostname()) // an invalid name differs from the domain
+	var but string
+	switch port := cmp.Or(u.Port(), strconv.Itoa(httpsPort)); {
+	case c.ACME.Used() && host != c.Domain:
+		but = "the certificate is for " + c.Domain
+	case port != strconv.Itoa(c.Port) && port != strconv.Itoa(httpsPort): // 443 is commonly forwarded, for the CA
+		but = "Fjord listens on port " + strconv.Itoa(c.Port)
+	default:
+		return
+	}
+	r.note(slog.LevelWarn, name, fmt.Sprintf("%s sends clients to %s, but %s. Unless a proxy serves that address, unset %[1]s", name, c.Host, but))
 }
 
 func finishACME(r *reader) {

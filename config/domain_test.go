@@ -17,7 +17,7 @@ func TestDomainAsUsersTypeIt(t *testing.T) {
 	for want, typed := range map[string][]string{
 		"call.example.com": {
 			"CALL.Example.com", "call.example.com.", "https://call.example.com", "HTTP://call.example.com/", " call.example.com\r\n",
-			"call.example.com:443", "https://call.example.com.:443/", `"call.example.com"`, byteOrderMark + "call.example.com",
+			"wss://call.example.com", "call.example.com:443", "https://call.example.com.:443/", `"call.example.com"`, byteOrderMark + "call.example.com",
 		},
 		"xn--bcher-kva.example.com": {"bücher.example.com", "BÜCHER.example.com", "XN--BCHER-KVA.example.com"},
 		"xn--strae-oqa.example.com": {"straße.example.com"},
@@ -35,6 +35,7 @@ func TestDomainAsUsersTypeIt(t *testing.T) {
 		"wildcard":              {"*.example.com"},
 		"more than one":         {"a.example.com,b.example.com", "a.example.com b.example.com"},
 		"not a valid":           {"a_b.example.com", "a..example.com", ".example.com", "me@example.com", strings.Repeat("a", 64) + ".com", "https://"},
+		"valid domain name":     {"https//call.example.com", "https:/call.example.com", "192.0.2", "192.0.2.256"},
 		"not a fully qualified": {"localhost", "call."},
 		"has a path":            {"call.example.com/media"},
 		"FJ_PORT to the port":   {"call.example.com:8443"},
