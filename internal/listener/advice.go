@@ -26,6 +26,14 @@ func advise(err error, port, ip string) error {
 	return err
 }
 
+// adviseCA qualifies the advice to change FJ_PORT, which alone would leave the server without a certificate.
+func adviseCA(err error, cfg config.Config) error {
+	if !cfg.ACME.Used() || errors.Is(err, syscall.EADDRNOTAVAIL) {
+		return err
+	}
+	return fmt.Errorf("%w. With any FJ_PORT, the CA must reach Fjord through port 443 or 80", err)
+}
+
 func bindPermission() string {
 	program, err := os.Executable()
 	if err != nil {
@@ -43,7 +51,7 @@ func BindError(cfg config.Config) error {
 	}
 	for _, cause := range []error{syscall.EACCES, syscall.EADDRNOTAVAIL} {
 		if errors.Is(err, cause) {
-			return advise(fmt.Errorf("user %d cannot bind port %d: %w", os.Getuid(), cfg.Port, cause), "FJ_PORT", "FJ_IP")
+			return adviseCA(advise(fmt.Errorf("user %d cannot bind port %d: %w", os.Getuid(), cfg.Port, cause), "FJ_PORT", "FJ_IP"), cfg)
 		}
 	}
 	return nil

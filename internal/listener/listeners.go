@@ -73,7 +73,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger) (*Listeners,
 	f := &Listeners{cfg: cfg, log: log, group: run.NewGroup(context.WithoutCancel(ctx), "http", log), failed: make(chan error, 3), limits: defaultLimits()}
 	var err error
 	if f.api, err = listen(ctx, "FJ_PORT", "FJ_IP", cfg.IP, cfg.Port); err != nil {
-		return nil, err
+		return nil, adviseCA(err, cfg)
 	}
 	if f.metrics, err = listen(ctx, "FJ_METRICS_PORT", "FJ_METRICS_IP", cfg.MetricsIP, cfg.MetricsPort); err != nil {
 		return nil, errors.Join(err, f.api.Close())
