@@ -17,6 +17,9 @@ import (
 // maxAnswer bounds what is read of an answer.
 const maxAnswer = 16 << 20
 
+// plainToTLS is how net/http responds to a request without TLS on an HTTPS port.
+const plainToTLS = "Client sent an HTTP request to an HTTPS server"
+
 // askServer makes a request to the server of this machine. A status other than
 // want is an error that shows the answer.
 func askServer(ctx context.Context, cfg config.Config, method, path string, body []byte, want int) ([]byte, error) {
@@ -34,7 +37,7 @@ func askServer(ctx context.Context, cfg config.Config, method, path string, body
 	}
 	answer, status, err := fetch(ctx, transport, method, serverURL(cfg)+path, string(cfg.ServerAPIToken), body)
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		return nil, &otherSettingsError{fmt.Sprintf("Nothing on port %d. Is the server using other settings? Try --port.", cfg.Port), err}
+		return nil, &otherSettingsError{fmt.Sprintf("Nothing on port %d. Is the server using other settings? Load its variables, or try --port or --domain.", cfg.Port), err}
 	}
 	if err != nil || status == want {
 		return answer, err
@@ -42,6 +45,9 @@ func askServer(ctx context.Context, cfg config.Config, method, path string, body
 	err = &statusError{status, answer}
 	if status == http.StatusUnauthorized {
 		return nil, &otherSettingsError{fmt.Sprintf("The server on port %d refuses the token. Is it using another one? Try --server-api-token.", cfg.Port), err}
+	}
+	if status == http.StatusBadRequest && bytes.HasPrefix(answer, []byte(plainToTLS)) {
+		return nil, &otherSettingsError{fmt.Sprintf("The server on port %d uses HTTPS. Load its variables, with FJ_DOMAIN or FJ_SSL_CERT_PATH.", cfg.Port), err}
 	}
 	return nil, err
 }
