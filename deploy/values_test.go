@@ -116,7 +116,7 @@ func TestValuesThatCannotWork(t *testing.T) {
 		"env: {A: {secretKeyRef: {}}}":                            "valueFrom",
 		"ingress: {enabled: true}":                                "spanning.enabled or ingress.podDomain",
 		"{ingress: {enabled: true}, spanning: {enabled: true}}":   "spanning.host",
-		"spanning: {host: 'https://a.example.com'}":               "spanning/host",
+		"spanning: {host: 'https://a.example.com'}":               "without https://",
 		"{existingSecret: mine, oldCookie: old}":                  "oldSecrets",
 		"{publicAddresses: {a: 192.0.2.1}, publicHosts: {b: b1}}": "lacks the machine",
 	} {

@@ -75,6 +75,7 @@ FJ_DIST_MAX_PORT: {{ $ports.distribution }}
 FJ_SSL_CERT_PATH: /run/secrets/fjord-tls/tls.crt
 FJ_SSL_KEY_PATH: /run/secrets/fjord-tls/tls.key
 {{- end }}
+{{- if regexMatch "://|\\s" ((.Values.spanning).host | default "") }}{{ fail "Set spanning.host to one host[:port], without https://." }}{{ end }}
 {{- if include "fjord.spanning" . }}
 FJ_ROOM_ROUTING: spanning
 {{- with (.Values.spanning).host }}

@@ -6,7 +6,7 @@
 {{- if include "fjord.spanning" . }}
 {{- $host := include "fjord.variable" (list . "PEER_HOST") | default (.Values.spanning).host | required "Set spanning.host to the host name of the Ingress." }}
 {{- if contains "/" $host }}{{ fail "The Ingress cannot serve a path prefix. Remove it from spanning.host." }}{{ end }}
-{{- $_ := set $services (regexReplaceAll ":[0-9]+$" $host "") $name }}
+{{- $_ := set $services (regexReplaceAll ":[0-9]+$" $host "" | lower) $name }}
 {{- else if not $ingress.podDomain }}
 {{- fail "An Ingress needs spanning.enabled or ingress.podDomain: otherwise it sends peers to pods that lack their room." }}
 {{- end }}
