@@ -35,6 +35,8 @@ type MediaPeerOptions struct {
 	AgentRate int
 	// Former are the tracks that the peer had on its previous media node.
 	Former []Track
+	// Standbys are the TURN servers of the nodes that the peer may move to.
+	Standbys []string
 	// Arriving continues the connection that another node has handed over.
 	Arriving bool
 }

@@ -97,10 +97,11 @@ func (p *peerActor) join(req *actor.Request, m joinPeer) error {
 		return err
 	}
 	once, _ := m.sink.(OneOffer)
-	peer, err := media.AddPeer(MediaPeerOptions{
+	options := MediaPeerOptions{
 		ID: p.member.id, Simulcast: p.member.simulcast, Metadata: p.member.metadata, OneOffer: once, AgentRate: p.member.agentRate,
-		Former: formerTracks(m.sink), Arriving: arrives(m.sink),
-	})
+	}
+	options.addMigration(m.sink)
+	peer, err := media.AddPeer(options)
 	if err != nil {
 		return fmt.Errorf("join media: %w", err)
 	}
@@ -111,7 +112,7 @@ func (p *peerActor) join(req *actor.Request, m joinPeer) error {
 	}
 	p.session, p.media = s, peer
 	m.session.Store(s)
-	if arrives(m.sink) { // it publishes at once, and the room takes tracks only from a connected peer
+	if options.Arriving { // it publishes at once, and the room takes tracks only from a connected peer
 		defer peer.Attach(m.sink.Send)
 	} else {
 		peer.Attach(m.sink.Send)

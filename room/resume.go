@@ -32,6 +32,8 @@ type resumablePeer interface {
 type Migrating interface {
 	// FormerTracks are those that the peer had on its previous media node.
 	FormerTracks() []Track
+	// Standbys are the TURN servers of other nodes, as sfu.Relay.TurnServers describes them.
+	Standbys() []string
 	// Arrives reports whether the sink stands for a connection that another node has handed over.
 	Arrives() bool
 	// WillResume is called once if the client announces resume.
@@ -43,11 +45,10 @@ func arrives(sink PeerSink) bool {
 	return ok && m.Arrives()
 }
 
-func formerTracks(sink PeerSink) []Track {
+func (o *MediaPeerOptions) addMigration(sink PeerSink) {
 	if m, ok := sink.(Migrating); ok {
-		return m.FormerTracks()
+		o.Former, o.Standbys, o.Arriving = m.FormerTracks(), m.Standbys(), m.Arrives()
 	}
-	return nil
 }
 
 func (p *peerActor) noteResumable() {

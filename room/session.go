@@ -66,6 +66,24 @@ func (s *session) Receive(mediaEvent []byte) {
 	}
 }
 
+// AwaitHandled returns when a session's media have got all events that Receive has taken.
+func AwaitHandled(joined PeerSession) {
+	s, ok := joined.(*session)
+	if !ok {
+		return
+	}
+	s.receiving.Lock()
+	defer s.receiving.Unlock()
+	for range maxUnhandled {
+		select {
+		case s.slots <- struct{}{}:
+			defer func() { <-s.slots }()
+		case <-s.over:
+			return
+		}
+	}
+}
+
 // handled frees the slots of an event.
 func (s *session) handled(mediaEvent []byte) {
 	for range slotsOf(mediaEvent) {

@@ -12,7 +12,7 @@ const (
 	// absenceLimit is how long an endpoint may be absent.
 	absenceLimit = 15 * time.Second
 	// republishLimit is how long it has after its return to publish its tracks again.
-	republishLimit = 10 * time.Second
+	republishLimit = 5 * time.Second
 )
 
 // absence lasts until the endpoint has returned and republishLimit has passed. Room.mu guards it.

@@ -2,6 +2,7 @@ package sfu
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -24,17 +25,24 @@ type arrival struct {
 
 // Admit takes the connection that another node hands over with Move. Once that node has stopped, it
 // calls join, which must add the peer with PeerOptions.Arriving and attach it.
-func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id string, join func() error) (err error) {
+func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string, join func() error) (err error) {
 	link, room, err := r.openMove(roomID, node, id)
 	if err != nil {
 		return err
 	}
 	defer link.close()
 	s, a := newSession(newPeer(room, PeerOptions{ID: peer}), nil), &arrival{link: link}
-	s.extended, s.resumes = true, true
+	if json.Unmarshal([]byte(offer), &s.credentials) == nil && s.credentials.Username != "" {
+		r.engine.socket.Turn().Accept(s.credentials)
+	} else {
+		s.extended = true // for the TURN servers of Prepared; the snapshot has the rest
+	}
 	s.arrival.Store(a)
 	s.addTurnUser()
 	room.mu.Lock()
+	if earlier := room.arrivals[peer]; earlier != nil {
+		earlier.post(earlier.close)
+	}
 	room.arrivals[peer] = s
 	room.mu.Unlock()
 	defer func() {
@@ -119,7 +127,7 @@ func (r *Room) arrivingPeer(o PeerOptions) (*Peer, error) {
 		return nil, fmt.Errorf("peer %s is not arriving: %w", o.ID, ErrClosed)
 	}
 	p := s.peer
-	p.box.post(func() { p.options.Metadata, p.arriving = o.Metadata, s })
+	p.box.post(func() { p.options.Metadata, p.options.Standbys, p.arriving = o.Metadata, o.Standbys, s })
 	p.resumption.received.Store(s.arrival.Load().report.Received)
 	r.peers[o.ID] = p
 	return p, nil
@@ -176,9 +184,7 @@ func (s *session) rejoined(n Joined) {
 		}
 		s.notice(TracksPublished{Endpoint: o.ID, Tracks: o.Tracks})
 	}
-	if slices.ContainsFunc(s.slots, func(l *slot) bool { return l.track != nil && !s.peer.rules.Receives(l.track) }) {
-		s.enforceSubscribe()
-	} else if s.negotiation.state == idle && s.negotiation.again {
+	if s.negotiation.state == idle && s.negotiation.again {
 		s.trigger()
 	}
 	time.AfterFunc(arrivalGrace, func() { s.post(s.dropUnknown) })
@@ -215,7 +221,9 @@ func (s *session) deliver(m Message) {
 	if d := s.departure; d != nil {
 		d.messages = append(d.messages, m.id)
 	}
-	if m.id == 0 || !slices.Contains(s.delivered, m.id) {
-		s.tellExtension(signal.MessageReceived{From: m.From, Private: m.To != "", Message: m.JSON})
+	if at := slices.Index(s.delivered, m.id); at >= 0 {
+		s.delivered = slices.Delete(s.delivered, at, at+1)
+		return
 	}
+	s.tellExtension(signal.MessageReceived{From: m.From, Private: m.To != "", Message: m.JSON})
 }

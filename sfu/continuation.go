@@ -43,20 +43,21 @@ func (s *session) returns(e EndpointInfo) bool {
 }
 
 // continueTracks gives stale slots to the tracks that replace theirs, and returns the other tracks.
-func (s *session) continueTracks(list []*Track) (rest []*Track) {
+// withdrawn reports a slot that could not go on.
+func (s *session) continueTracks(list []*Track) (rest []*Track, withdrawn bool) {
 	for _, t := range list {
 		at := slices.IndexFunc(s.slots, func(l *slot) bool { return l.stale && l.track.Owner() == t.Owner() && l.track.ID() == t.ID() })
 		switch {
 		case at < 0:
 			rest = append(rest, t)
-		case decodesAs(t, s.slots[at].track) && t.Simulcast() == s.slots[at].track.Simulcast():
+		case s.peer.rules.Receives(t) && decodesAs(t, s.slots[at].track) && t.Simulcast() == s.slots[at].track.Simulcast():
 			s.continueSlot(s.slots[at], t)
 		default:
 			s.withdraw(t.Owner(), []*Track{s.slots[at].track})
-			rest = append(rest, t)
+			rest, withdrawn = append(rest, t), true
 		}
 	}
-	return rest
+	return rest, withdrawn
 }
 
 // decodesAs reports whether a client can decode a track with the codec that it has negotiated for another.

@@ -8,6 +8,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/handover"
 	"github.com/fjord-media/fjord/sfu/signal"
 	"github.com/fjord-media/fjord/sfu/transport"
+	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 // departure is a session's state while it moves to another node. It is of the mailbox.
@@ -20,22 +21,28 @@ type departure struct {
 	messages  []uint64 // delivered since the move began
 }
 
-// Move hands a peer's connection to another node, where Admit must be called with the same id.
-// begin is called once that may happen. After an error the peer stays here, unless it has left.
-// Otherwise its client is to resume at the other node, and Peer.Close must follow.
-func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin func()) error {
+// Move hands a peer's connection to another node, where begin must have Admit called with the same id
+// and its argument. Unless the client resumes, pause must return only when Peer.Receive has got its
+// last event. After an error the peer stays here, unless it has left. Otherwise its events are to go to
+// the other node, and Peer.Close must follow.
+func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin func(offer string), pause func() error) error {
 	link, room, err := r.openMove(roomID, node, id)
 	if err != nil {
 		return err
 	}
 	defer link.close()
-	s := room.resumableSession(peer)
+	s := room.movableSession(peer)
 	if s == nil {
 		return errNotMovable
 	}
 	d := &departure{link: link}
-	s.post(func() { s.departure = d })
-	begin()
+	s.post(func() {
+		var kept turn.Credentials
+		if s.departure = d; s.hasStandbys {
+			kept = s.credentials
+		}
+		begin(string(rawJSON(kept)))
+	})
 
 	var source handover.Source
 	var keys []byte
@@ -58,6 +65,10 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 		case handover.RequestOffer:
 			s.post(func() { s.requestMove(d, m.Turns) })
 		case handover.SendSnapshot:
+			if err := pause(); err != nil {
+				link.fail(err)
+				continue
+			}
 			if keys = m.keys; keys != nil {
 				link.send(moveMessage{Event: handover.Keys, keys: keys})
 			}
@@ -77,11 +88,11 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 	}
 }
 
-func (r *Room) resumableSession(peer string) *session {
+func (r *Room) movableSession(peer string) *session {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if m := r.member(peer); m != nil {
-		if s, ok := m.endpoint.(*session); ok && s.peer.Resumable() {
+		if s, ok := m.endpoint.(*session); ok && s.peer.options.OneOffer == nil {
 			return s
 		}
 	}
@@ -109,7 +120,7 @@ func (s *session) offeredTurns() []signal.Turn {
 		d.requested = true
 		return d.turns
 	}
-	return s.turns()
+	return append(s.turns(), s.standbyTurns()...)
 }
 
 // holdsOffer takes the offer with which the client moves. No other round begins after it, so the

@@ -78,7 +78,7 @@ func (s *session) notice(n Notice) {
 	case EndpointUpdated:
 		s.tell(signal.EndpointUpdated{ID: n.Endpoint.ID, EndpointID: n.Endpoint.ID, Metadata: n.Endpoint.Metadata, Identity: n.Endpoint.Identity})
 	case TracksPublished:
-		if s.announce(n.Endpoint, s.continueTracks(n.Tracks)) {
+		if rest, withdrawn := s.continueTracks(n.Tracks); s.announce(n.Endpoint, rest) || withdrawn {
 			s.trigger()
 		}
 	case TracksUnpublished:

@@ -18,7 +18,7 @@ type Message struct {
 	To   string // empty: all
 	JSON json.RawMessage
 
-	id uint64 // the same on all nodes; 0 from one of release 1528153
+	id uint64 // the same on all nodes
 }
 
 // Send delivers a message. It reports false when its one receiver is not in the room.

@@ -69,9 +69,9 @@ func (c *traveler) send(event []byte) error {
 func (c *traveler) moveTo(ctx context.Context, to *relayed, from, target string, rules sfu.Rules) error {
 	var arrived *sfu.Peer
 	id, admitted := fmt.Sprint(c.id, c.received.Load()), make(chan error, 1)
-	err := c.at.relay.Move(c.t.Context(), "room", c.id, target, id, func() {
+	err := c.at.relay.Move(c.t.Context(), "room", c.id, target, id, func(offer string) {
 		go func() {
-			admitted <- to.relay.Admit(ctx, "room", c.id, from, id, func() (err error) {
+			admitted <- to.relay.Admit(ctx, "room", c.id, from, id, offer, func() (err error) {
 				if arrived, err = to.room.AddPeer(sfu.PeerOptions{ID: c.id, Arriving: true}); err == nil {
 					arrived.SetRules(rules)
 					arrived.Attach(func([]byte) {})
@@ -79,7 +79,7 @@ func (c *traveler) moveTo(ctx context.Context, to *relayed, from, target string,
 				return err
 			})
 		}()
-	})
+	}, func() error { return nil })
 	if err != nil {
 		return err
 	}
@@ -242,5 +242,27 @@ func TestFailedMoveFallsBack(t *testing.T) {
 			a.Until("audio", c.Client, func() bool { return c.Received(id).Packets > had+60 })
 		}
 		die()
+	}
+}
+
+// A subscriber moves twice while its publisher is absent, so the middle node never sends the track.
+func TestMovesDuringAnAbsence(t *testing.T) {
+	t.Parallel()
+	a, b, _ := movingRoom(t)
+	publisher, peer := a.Join(a.room, "publisher", sfupeer.Options{KeepPath: true})
+	publish(t, publisher, audio("s"))
+	viewer := travel(t, a, "viewer")
+	a.Flows(viewer.Client, "s", 50)
+	peer.Retire()
+	peer.Close()
+	rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
+	wait.For(t, "a move", func() bool { return viewer.moveTo(t.Context(), b, "a", "b", rules) == nil })
+	wait.For(t, "a move back", func() bool { return viewer.moveTo(t.Context(), a, "b", "a", rules) == nil })
+	before := viewer.Received("s")
+	publisher, _ = a.Join(a.room, "publisher", sfupeer.Options{KeepPath: true})
+	publish(t, publisher, audio("s"))
+	a.Until("audio", viewer.Client, func() bool { return viewer.Received("s").Packets > before.Packets+50 })
+	if now := viewer.Received("s"); now.SSRC == before.SSRC && now.Gaps+now.Back > before.Gaps+before.Back {
+		t.Errorf("the SSRC has not continued its sequence numbers: %+v", now)
 	}
 }

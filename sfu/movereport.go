@@ -117,12 +117,13 @@ func (s *session) stopAndReport(d *departure, others []EndpointState) *report {
 	if s.transport != nil {
 		r.ControlIndexes, r.TransportSequence = s.transport.StopControl(), s.down.sequence.Load()
 	}
+	s.close() // before any other event could begin a subscription
 	return r
 }
 
 func (s *session) reportPublished(l lineState) publishedState {
-	u := s.published[l.Track.ID]
-	state := publishedState{ID: l.Track.ID, Metadata: rawJSON(u.metadata), Weight: s.weights[l.Track.ID], MutedByPeer: u.mutedByPeer, Exempt: u.exempt}
+	u := s.published[l.Offered]
+	state := publishedState{ID: l.Offered, Metadata: rawJSON(u.metadata), Weight: s.weights[l.Offered], MutedByPeer: u.mutedByPeer, Exempt: u.exempt}
 	if t := u.track.Load(); t != nil {
 		state.Disabled = t.Disabled()
 		for i, v := range t.variants {
@@ -144,8 +145,11 @@ func (s *session) stopSlot(l *slot) slotState {
 	}
 	state.Owner, state.Track = l.track.Owner(), new(describeTrack(l.track))
 	state.RID, state.Height = s.targets[l.track].rid, s.targets[l.track].height
-	if d := cmp.Or(l.down, l.ended); d != nil {
-		state.Track.Lineage, state.Sent = d.track.lineage, new(d.supersede(s.transport.Now()))
+	now := s.peer.room.engine.socket.Now()
+	l.ended = cmp.Or(l.down, l.ended)
+	if old := l.takeInheritance(now); old != nil { // also one of an earlier node that this one has not used
+		old.Age += now - old.at
+		state.Track.Lineage, state.Sent = old.lineage, &old.sentState
 	}
 	return state
 }
@@ -155,8 +159,11 @@ func (s *session) continueFrom(r *report) error {
 	p, n, engine := s.peer, &s.negotiation, s.peer.room.engine
 	_, early := p.resumption.sent.All()
 	p.resumption.id, p.resumption.sent, p.resumption.handled = r.ResumeID, eventlog.After(r.Acknowledged), r.Received
-	for _, event := range slices.Concat(r.Events, early) {
+	for _, event := range r.Events {
 		p.resumption.sent.Add(event)
+	}
+	for _, event := range early {
+		p.tellEncoded(event)
 	}
 	if r.Permissions != p.rules.Permissions {
 		s.tellExtension(p.rules.Permissions)

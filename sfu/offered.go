@@ -75,7 +75,9 @@ func (s *session) localFor(remote transport.Remote) (local transport.Local, err 
 	n := &s.negotiation
 	if !s.extended || n.version == 0 || remote != n.remote {
 		n.remote = remote
-		n.local, err = s.transport.Answer(remote)
+		if n.local, err = s.transport.Answer(remote); err == nil && s.hasStandbys {
+			n.local = n.local.WithPriority(standbyPriority + n.version)
+		}
 	}
 	return n.local, err
 }

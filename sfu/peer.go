@@ -28,6 +28,9 @@ type PeerOptions struct {
 	OneOffer *OneOffer
 	// Former are the tracks that the peer had on its previous media node.
 	Former []TrackInfo
+	// Standbys are results of Relay.TurnServers. A client that keeps its first TURN servers gets these
+	// too, so that it can move to their nodes.
+	Standbys []string
 	// Arriving continues the connection that Relay.Admit has taken over.
 	Arriving bool
 }
@@ -212,7 +215,7 @@ func (p *Peer) handleEvent(e signal.Event, received uint64) {
 		}
 		return
 	}
-	if p.session == nil {
+	if p.session == nil || p.session.closed {
 		p.log.Debug("media event before connect", "event", fmt.Sprintf("%T", e))
 		return
 	}

@@ -22,7 +22,7 @@ const (
 
 var (
 	errNoRelayLink = errors.New("there is no relay link to the node")
-	errNotMovable  = errors.New("the peer has no session that can resume")
+	errNotMovable  = errors.New("the peer has no session")
 )
 
 // moveMessage is a handover.Event between relays. Fields may be added, but not renamed.

@@ -3,6 +3,7 @@ package sfu
 import (
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"slices"
 )
 
@@ -102,7 +103,9 @@ func (s *sharedRoom) receive(n *relayNode, m relayMessage) error {
 	case m.Bye:
 		s.unlink(n.name)
 	case m.Message != nil:
-		m.Message.id = m.MessageID
+		if m.Message.id = m.MessageID; m.MessageID == 0 { // of release 1528153
+			m.Message.id = uint64(crc32.ChecksumIEEE(rawJSON(m.Message)))
+		}
 		s.room.deliver(*m.Message)
 	case m.Present != nil:
 		l.synced = true

@@ -111,7 +111,9 @@ func (d *downTrack) resendVideo(sequence uint16, r *retry, now int64, out *trans
 	history := d.track.variants[s.variant].history
 	p := history.Get(extended)
 	if p == nil {
-		return !history.Expired(extended) // otherwise it is missing here too, and forwarded if it arrives
+		// Otherwise it is missing here too, and forwarded if it arrives. One from before the track's
+		// first packet went to the publisher's previous node.
+		return !history.Expired(extended) && extended > d.track.variants[s.variant].first.Load()
 	}
 	defer p.Release()
 	numbers, b := s.apply(p), &d.down.bandwidth

@@ -48,11 +48,12 @@ type session struct {
 	ready       bool   // DTLS is done
 	confirmed   int    // newest generation whose path is nominated
 
-	departure *departure
-	arrival   atomic.Pointer[arrival]
-	switched  atomic.Bool // see noteSwitch
-	arrived   bool        // it continues a session of another node
-	delivered []uint64    // ids of the messages that that node has delivered
+	hasStandbys bool // the client knows the TURN servers of other nodes
+	departure   *departure
+	arrival     atomic.Pointer[arrival]
+	switched    atomic.Bool // see noteSwitch
+	arrived     bool        // it continues a session of another node
+	delivered   []uint64    // ids of the messages that that node has delivered
 
 	up    *uplink
 	down  *downlink

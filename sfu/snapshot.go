@@ -13,13 +13,14 @@ import (
 // snapshot is what the target of a move needs to receive the client's packets, but for the keys.
 // It crosses as JSON: fields may be added, but not renamed.
 type snapshot struct {
-	Simulcast, Adaptive bool
-	Remote              *transport.Remote `json:",omitzero"` // nil: the client has no media connection
-	Inherited           transport.Inherited
-	FeedbackSSRC        uint32
-	CNAME               string
-	Estimate            int
-	EverLimited         bool // by REMB
+	Simulcast, Extended, Adaptive, Resumes, HasStandbys bool
+	Version                                             int
+	Remote                                              *transport.Remote `json:",omitzero"` // nil: the client has no media connection
+	Inherited                                           transport.Inherited
+	FeedbackSSRC                                        uint32
+	CNAME                                               string
+	Estimate                                            int
+	EverLimited                                         bool // by REMB
 
 	TransportNumber, SendTime uint8
 	Lines                     []lineState
@@ -28,7 +29,7 @@ type snapshot struct {
 
 // lineState is an upLine with its upTrack.
 type lineState struct {
-	Mid                           string
+	Mid, Offered                  string
 	Track                         remoteTrack
 	Published                     bool
 	PayloadType, RTXType, REDType uint8
@@ -53,7 +54,10 @@ type sourceState struct {
 
 // snapshot is the part of it that the mailbox knows. addReception completes it.
 func (s *session) snapshot() *snapshot {
-	return &snapshot{Simulcast: s.peer.options.Simulcast, Adaptive: s.adaptive, FeedbackSSRC: s.up.ssrc, CNAME: s.down.cname, Estimate: firstEstimate}
+	return &snapshot{
+		Simulcast: s.peer.options.Simulcast, Extended: s.extended, Adaptive: s.adaptive, Resumes: s.resumes, HasStandbys: s.hasStandbys,
+		Version: s.negotiation.version, FeedbackSSRC: s.up.ssrc, CNAME: s.down.cname, Estimate: firstEstimate,
+	}
 }
 
 // addReception runs on the media goroutine, and returns the keys.
@@ -64,7 +68,7 @@ func (s *session) addReception(state *snapshot) (keys []byte) {
 	state.TransportNumber, state.SendTime = c.transportNumber, c.sendTime
 	for mid, l := range c.mids {
 		line := lineState{
-			Mid: mid, Track: describeConfig(l.track.config), PayloadType: l.payloadType, RTXType: l.rtxType, REDType: l.redType,
+			Mid: mid, Offered: l.track.offered, Track: describeConfig(l.track.config), PayloadType: l.payloadType, RTXType: l.rtxType, REDType: l.redType,
 			SSRC: l.ssrc, RTX: l.rtx, MidID: l.mid, RID: l.rid, RepairedRID: l.rrid, Level: l.level, Descriptor: l.descriptor, NACK: l.nack,
 			Epochs: slices.Clone(l.track.epochs), Stopped: l.track.dynacast.stopped,
 		}
@@ -84,7 +88,9 @@ func (s *session) addReception(state *snapshot) (keys []byte) {
 // restore runs before the media goroutine exists. The client's packets get the same extended numbers
 // as on the other node, so subscribers go on without a keyframe.
 func (s *session) restore(state *snapshot, keys []byte) error {
-	s.peer.options.Simulcast, s.adaptive = state.Simulcast, state.Adaptive
+	s.peer.options.Simulcast, s.extended, s.adaptive, s.resumes = state.Simulcast, state.Extended, state.Adaptive, state.Resumes
+	s.hasStandbys, s.negotiation.version = state.HasStandbys, state.Version
+	s.peer.resumption.possible.Store(s.resumes)
 	s.up.setSSRC(state.FeedbackSSRC)
 	s.up.everLimited, s.down.cname, s.down.bandwidth.estimator = state.EverLimited, state.CNAME, bwe.New(state.Estimate)
 	if state.Remote == nil {
@@ -125,8 +131,8 @@ func (s *session) restoreTrack(l lineState) *upTrack {
 	c := room.engine.configOf(l.Track)
 	c.MutedBy, c.lineage = "", 0
 	u := newUpTrack(s, c)
-	u.offered, u.rids, u.epochs, u.dynacast.stopped = c.ID, newRIDMap(c.RIDs, c.RIDs, false), l.Epochs, l.Stopped
-	s.published[c.ID] = u
+	u.offered, u.rids, u.epochs, u.dynacast.stopped = l.Offered, newRIDMap(c.RIDs, c.RIDs, false), l.Epochs, l.Stopped
+	s.published[u.offered] = u
 	if !l.Published {
 		return u
 	}

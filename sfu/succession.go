@@ -14,6 +14,10 @@ import (
 // seamlessLimit is the longest interruption after which a stream goes on from its next packet.
 const seamlessLimit = int64(time.Second)
 
+// repairMargin is how many earlier video packets a node fetches for such a stream. The client asks for
+// those that were lost, or still in the old subscription's pacer.
+const repairMargin = 32
+
 // inheritance is what an ended subscription leaves to the next.
 type inheritance struct {
 	sentState
@@ -51,13 +55,17 @@ func (d *downTrack) inherit(old inheritance, now int64) (seamless bool) {
 	d.octets.Store(old.Octets)
 	// Without RTX, a retransmission repeats an old number. Descriptors are readable only from a keyframe on.
 	if old.lineage != d.track.lineage || old.Variant < 0 || old.Variant >= len(d.track.variants) || now-r.lastAt > seamlessLimit ||
-		d.choice.paused || d.sealed != nil || d.codec.descriptorID != 0 {
+		d.choice.paused || d.track.MutedBy() != "" || d.sealed != nil || d.codec.descriptorID != 0 {
 		return false
 	}
 	r.push(segment{variant: old.Variant, first: old.First, out: old.Out, timestamp: old.Timestamp, shift: old.Shift, layer: old.Layer})
 	r.seen, r.given, r.dropped, r.droppedRTP, r.target = old.Seen, old.Given, old.Dropped, old.DroppedRTP, old.Layer
 	d.choice.current, d.behind = old.Variant, old.Seen+1
-	d.track.variants[old.Variant].needFrom(old.Seen + 1)
+	from := old.Seen + 1
+	if d.audio == nil {
+		from -= min(repairMargin, from-1)
+	}
+	d.track.variants[old.Variant].needFrom(from)
 	return true
 }
 

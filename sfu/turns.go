@@ -2,6 +2,7 @@ package sfu
 
 import (
 	"cmp"
+	"encoding/json"
 	"net/netip"
 	"strings"
 
@@ -24,6 +25,37 @@ func (s *session) turns() []signal.Turn {
 	supported := s.extended || s.peer.options.OneOffer != nil
 	if secure.Port() != 0 && (engine.namesTLS || engine.tlsFallback && supported) {
 		list = append(list, s.turn(engine.tlsName, secure, "tls"))
+	}
+	return list
+}
+
+// standbyPriority is that of the first candidate for a client with standbys. It is below those of
+// relay candidates and rises with each ICE restart, so the newest path ranks highest. Otherwise
+// Chromium stays with the first TURN server of its list for as long as that responds.
+const standbyPriority = 1000
+
+// TurnServers describes those of this node over UDP and TCP, without credentials, for PeerOptions.Standbys.
+func (r *Relay) TurnServers() string {
+	socket, anybody := r.engine.socket, &session{}
+	list := []signal.Turn{anybody.turn("", socket.Candidate(), "udp")}
+	if tcp, ok := socket.TCP(); ok {
+		list = append(list, anybody.turn("", tcp, "tcp"))
+	}
+	return string(rawJSON(list))
+}
+
+// standbyTurns accept the client's credentials only once it moves there.
+func (s *session) standbyTurns() (list []signal.Turn) {
+	if s.extended || s.negotiation.version > 0 {
+		return nil
+	}
+	for _, text := range s.peer.options.Standbys {
+		var turns []signal.Turn
+		_ = json.Unmarshal([]byte(text), &turns) // another node has written it
+		for _, t := range turns {
+			t.Username, t.Password = s.credentials.Username, s.credentials.Password
+			list, s.hasStandbys = append(list, t), true
+		}
 	}
 	return list
 }

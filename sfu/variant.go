@@ -24,6 +24,7 @@ type Variant struct {
 	clock     atomic.Pointer[Clock]
 	layers    atomic.Pointer[svc.Rates] // on a subscriber's link; nil: not measured yet
 	height    atomic.Int32              // pixels, as the publisher declares; 0: not known
+	first     atomic.Uint64             // the extended number of its first packet
 	needed    atomic.Uint64             // see needFrom
 	line      lineCount
 
@@ -159,6 +160,9 @@ func (v *Variant) take(batch []*rtp.Packet) []*rtp.Packet {
 	for _, p := range batch {
 		if !v.history.Add(p) {
 			continue
+		}
+		if v.highest == 0 {
+			v.first.CompareAndSwap(0, p.Extended)
 		}
 		v.count(p)
 		kept = append(kept, p)

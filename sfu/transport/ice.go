@@ -133,6 +133,14 @@ func candidate(a netip.AddrPort) string {
 	return fmt.Sprintf("candidate:1 1 udp 2015363327 %s %d typ host", a.Addr(), a.Port())
 }
 
+// WithPriority gives the candidate another priority.
+func (l Local) WithPriority(priority int) Local {
+	fields := strings.Fields(l.Candidate)
+	fields[3] = fmt.Sprint(priority)
+	l.Candidate = strings.Join(fields, " ")
+	return l
+}
+
 // check answers a binding request (RFC 8445 §7.3) that came over a route.
 func (s *Socket) check(b []byte, r *Route) {
 	m := &stun.Message{Raw: b}

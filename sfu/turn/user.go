@@ -32,6 +32,13 @@ func (s *Server) AddUser(name string, now time.Time) Credentials {
 	mac := hmac.New(sha1.New, s.secret[:])
 	mac.Write([]byte(username))
 	c := Credentials{Username: username, Password: base64.StdEncoding.EncodeToString(mac.Sum(nil))}
+	s.Accept(c)
+	return c
+}
+
+// Accept adds a user whose credentials another server has made.
+func (s *Server) Accept(c Credentials) {
+	username := c.Username
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.users[username] == nil {
@@ -39,7 +46,6 @@ func (s *Server) AddUser(name string, now time.Time) Credentials {
 			name: username, integrity: stun.NewLongTermIntegrity(username, Realm, c.Password), allocations: map[*Allocation]struct{}{},
 		}
 	}
-	return c
 }
 
 // idle is the allocation that was used longest ago. Server.mu is held.

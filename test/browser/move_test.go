@@ -15,7 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
-// movingCall is a call of Fjord's clients, 60 ms away from three nodes and their balancer.
+// movingCall is a call whose clients are 60 ms away from three nodes and their balancer.
 type movingCall struct {
 	*spanningCall
 	test   *testing.T
@@ -23,18 +23,25 @@ type movingCall struct {
 	tracks [][]string
 }
 
-func newMovingCall(t *testing.T, browser string, peers int, env map[string]string) *movingCall {
+func newMovingCall(t *testing.T, browser string, env map[string]string) *movingCall {
 	c := &movingCall{spanningCall: &spanningCall{Cluster: spanlab.Start(t, env), meeting: &meeting{t: t}}, test: t}
 	c.room, c.home, c.second, c.third = c.Room("")
 	c.StartBalancer(c.home)
 	c.node, c.browser = c.third.Fjord, startBridge(t, browser, "bridge.mjs", c.AddDistantClients(netem.Shape{Delay: 30}))
 	t.Cleanup(c.browser.close)
+	return c
+}
+
+// end spares the nodes a drain when the test stops them.
+func (c *movingCall) end() { c.third.Status(http.MethodDelete, "/room/"+c.room, "") }
+
+func (c *movingCall) add(peers int, sdk, address string, reconnect bool) {
 	for range peers {
-		p := c.joinAt(t, spanlab.Balancer, ownSDK)
+		p := c.browser.open(c.test, sdk, fmt.Sprint(sdk, " ", len(c.pages)))
+		c.invite().enter(p, map[string]any{"host": address, "reconnect": reconnect})
 		c.pages, c.tracks = append(c.pages, p), append(c.tracks, p.both())
 	}
 	everyoneSees(c.pages, c.tracks)
-	return c
 }
 
 // unnoticed checks that no client has an event or loses much because of what happens, and logs the
@@ -92,7 +99,9 @@ func TestRollingRestart(t *testing.T) {
 			if soak() {
 				peers, restarts = map[string]int{"chromium": 5, "firefox": 2}[browser], 3
 			}
-			c := newMovingCall(t, browser, peers, map[string]string{"FJ_REGION": "", "FJ_DRAIN_TIMEOUT": "60"})
+			c := newMovingCall(t, browser, map[string]string{"FJ_REGION": "", "FJ_DRAIN_TIMEOUT": "60"})
+			defer c.end()
+			c.add(peers, ownSDK, spanlab.Balancer, true)
 			muted := c.pages[0].microphone()
 			c.pages[1].progress(muted)
 			c.home.Request(http.MethodPatch, fmt.Sprintf("/room/%s/peer/%s/track/%s", c.room, c.pages[0].id(), muted), `{"muted":true}`, nil)
@@ -107,6 +116,23 @@ func TestRollingRestart(t *testing.T) {
 			testkit.Within(t, spanlab.Limit, "all peers are connected", func() bool {
 				return !slices.ContainsFunc(c.pages, func(p *page) bool { return c.home.Seats(c.room)[p.id()] == "" })
 			})
+		})
+	}
+}
+
+// The published SDK cannot change its websocket, so that is on a cordoned node, which gets no media.
+func TestRollingRestartOfPublishedSDK(t *testing.T) {
+	overlap(t, heavy)
+	for _, with := range map[bool][]client{false: {newest}, true: {newest, firefox}}[soak()] {
+		t.Run(with.browser, func(t *testing.T) {
+			c := newMovingCall(t, with.browser, map[string]string{"FJ_REGION": "", "FJ_DRAIN_TIMEOUT": "60"})
+			c.third.Request(http.MethodPost, "/cluster/nodes/"+c.third.Name+"/cordon", "", nil)
+			defer c.end()
+			c.add(2, with.sdk, c.third.Address, false)
+			for range 2 {
+				c.restart(c.mediaNode())
+			}
+			c.pages[1].progress(c.pages[0].microphone()) // it still negotiates
 		})
 	}
 }

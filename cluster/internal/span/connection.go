@@ -25,9 +25,11 @@ type connection struct {
 	former      []room.Track
 	willResume  func()
 	closed      sync.Once
-	interrupted bool // while it was joining; guarded by Service.mu
-	arrives     bool // see room.Migrating
-	resumes     bool // guarded by Service.mu
+	interrupted bool          // while it was joining; guarded by Service.mu
+	arrives     bool          // see room.Migrating
+	resumes     bool          // guarded by Service.mu
+	switchable  *remoteSocket // nil unless the websocket is on a node that can switch it
+	standbys    []string      // see standbysFor
 	moveState
 	reason atomic.Pointer[room.Disconnect]
 }
@@ -36,24 +38,35 @@ type connection struct {
 type moveState struct {
 	target        replica.Node // empty: it is not moving
 	targetAddress string
+	switching     *remoteSocket // nil: the client is to resume
 	moveFailures  int
 	moveAfter     time.Time
 }
 
 func (s *Service) newConnection(j joining, record replica.Peer, sink room.PeerSink) *connection {
 	c := &connection{PeerSink: sink, generation: j.Generation, former: record.Presence.TrackSnapshots()}
+	if r, ok := sink.(*remoteSocket); ok && j.Switches && !j.Agent && s.mover != nil {
+		c.switchable = r
+	}
 	c.willResume = func() {
 		s.mu.Lock()
 		defer s.unlock()
-		c.resumes = true
+		if c.resumes = true; c.switchable != nil {
+			c.switchable.send(toSignalingNode{Resumes: true})
+		}
 		s.replica.WillResume(j.Room, j.Peer)
 	}
 	return c
 }
 
-// closeMoved has the client resume at the target. Service.mu is held.
+// movable is called with Service.mu held.
+func (c *connection) movable() bool { return c.resumes || len(c.standbys) > 0 }
+
+// closeMoved has the client resume at the target, or its signaling node switch. Service.mu is held.
 func (c *connection) closeMoved() {
-	c.endsBecause(room.Moved)
+	if c.endsBecause(room.Moved); c.switching != nil {
+		c.switching.send(toSignalingNode{Switch: new(true)}) // it ignores this node from then on
+	}
 	c.Close(closeRestart, reasonMovedTo(c.targetAddress))
 }
 
@@ -74,6 +87,7 @@ func (c *connection) Close(code int, reason string) {
 
 func (c *connection) FormerTracks() []room.Track       { return c.former }
 func (c *connection) WillResume()                      { c.willResume() }
+func (c *connection) Standbys() []string               { return c.standbys }
 func (c *connection) Arrives() bool                    { return c.arrives }
 func (c *connection) IsAgent() bool                    { return room.IsAgent(c.PeerSink) }
 func (c *connection) ClientID() string                 { return room.ClientID(c.PeerSink) }

@@ -11,7 +11,7 @@ import (
 
 // republishWait is how long a peer that has changed its connection keeps the tracks that it has not
 // published again. Its media wait as long.
-const republishWait = 10 * time.Second
+const republishWait = 5 * time.Second
 
 // connected records a peer's new connection. If the peer still counted as connected, it keeps its
 // tracks, so that REST and notifications show no change. s.mu is held.

@@ -25,6 +25,7 @@ type joining struct {
 	Generation replica.Stamp
 	ClientID   string
 	Agent      bool `json:",omitzero"`
+	Switches   bool `json:",omitzero"` // its signaling node can switch it to another media node
 }
 
 // Join takes a peer's websocket to its media node. This node is its signaling node.
@@ -42,7 +43,8 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 		if room.IsAgent(sink) != p.Identity.Value.Agent {
 			return nil, fmt.Errorf("room %s: %w", id, room.ErrPeerType)
 		}
-		if p.Presence.Target != "" { // the client may know before this node that its connection has moved
+		// The client may know before this node that its connection has moved.
+		if p.Presence.Target != "" && p.Presence.Connected && !p.Presence.Interrupted && !locked(s, func() bool { return s.replica.Lost(p.Presence.Seat) }) {
 			s.await(ctx, moveWait, func() bool {
 				p, _ = s.replica.Peer(id, peer)
 				return p.Presence.Target == ""
@@ -126,6 +128,9 @@ func (s *Service) joinMedia(ctx context.Context, j joining, sink room.PeerSink) 
 		return nil, err
 	}
 	c := s.newConnection(j, record, sink)
+	if c.switchable != nil {
+		c.standbys = locked(s, func() []string { return s.standbysFor(j, c.switchable.key.node) })
+	}
 	p := s.reserve(j, c)
 	if p == nil {
 		return nil, room.ErrUnreachable
@@ -161,7 +166,7 @@ func (s *Service) settle(p *part, peer string, c *connection, session room.PeerS
 		delete(p.joining, peer)
 	}
 	if session != nil {
-		if before := p.connections[peer]; before != nil && before.ClientID() == c.ClientID() {
+		if before := p.connections[peer]; before != nil && before.resumes && before.ClientID() == c.ClientID() {
 			c.moveState = before.moveState
 		}
 		p.connections[peer] = c

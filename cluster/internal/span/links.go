@@ -2,7 +2,6 @@ package span
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"sync"
 	"time"
@@ -122,12 +121,7 @@ func (s *Service) Receive(name string, creation uint32, text []byte) {
 	case e.Relay != nil:
 		s.opts.Relay.Receive(name, e.Relay)
 	case e.Move != nil && s.mover != nil:
-		s.opts.Group.Go("admit", func(ctx context.Context) error {
-			if err := s.admit(ctx, name, *e.Move); err != nil {
-				s.opts.Logger.Info("a peer was not moved to this node", "room_id", e.Move.Room, "peer_id", e.Move.Peer, "node", name, "reason", err)
-			}
-			return nil
-		})
+		s.takeMoveRequest(name, *e.Move)
 	case e.ToSeat != nil:
 		s.websockets.atMediaNode(name, *e.ToSeat)
 	case e.ToDoor != nil:

@@ -29,7 +29,7 @@ type beat struct {
 	Full          bool     `json:",omitzero"`
 	Trunks        []string // names of the nodes to which a relay link is up
 	Subscriptions bool     `json:",omitzero"` // it enforces manual subscriptions
-	Moves         bool     `json:",omitzero"` // it takes over connections
+	Turn          string   `json:",omitzero"` // its mover.TurnServers; empty: it takes over no connections
 }
 
 // member is a connected node that has sent its hello.
@@ -171,7 +171,10 @@ func (s *Service) ownBeat() *beat {
 			Hears: slices.Sorted(maps.Keys(s.members.heard)), Draining: s.Draining(), Confirms: true, Starting: !s.ready, Stopping: s.stopping,
 		},
 		Region: s.opts.Region, Address: s.opts.Address, Load: s.opts.Local.Usage().ForwardedTracks, Full: s.members.busy || s.opts.Full(),
-		Subscriptions: true, Moves: s.mover != nil,
+		Subscriptions: true,
+	}
+	if s.mover != nil {
+		b.Turn = s.mover.TurnServers()
 	}
 	b.Full = b.Full || !s.ready || s.opts.Cordoned(s.opts.Self.Name()) // for releases that know neither
 	for _, t := range s.opts.Relay.Trunks() {

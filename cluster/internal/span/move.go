@@ -3,7 +3,6 @@ package span
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"slices"
 	"time"
 
@@ -15,6 +14,8 @@ const (
 	// concurrentMoves bounds the negotiations that a node has its clients do at once.
 	concurrentMoves = 32
 	moveRetry       = 2 * time.Second
+	// redirectPeriod spares a client that cannot reach another node, and so comes back.
+	redirectPeriod = 30 * time.Second
 	// moveWait is how long the records may take to show that a move is over.
 	moveWait = time.Second
 )
@@ -23,16 +24,23 @@ const (
 type mover interface {
 	// Expect names the peers of a room whose tracks are kept while their media are interrupted.
 	Expect(room string, peers map[string]bool)
-	// Move hands a peer's connection to another node, where begin has Admit called with the same id.
+	// TurnServers describes those of this node, without credentials.
+	TurnServers() string
+	// Move hands a peer's connection to another node. begin must have Admit called there, with the same
+	// id and its argument. pause must return when the client's events have stopped, unless it resumes.
 	// Admit calls join when the connection is ready to be joined. Both block until the move is over.
-	Move(ctx context.Context, room, peer, node, id string, begin func()) error
-	Admit(ctx context.Context, room, peer, node, id string, join func() error) error
+	Move(ctx context.Context, room, peer, node, id string, begin func(offer string), pause func() error) error
+	Admit(ctx context.Context, room, peer, node, id, offer string, join func() error) error
 }
 
 // moveRequest asks a node to take over a peer's connection.
 type moveRequest struct {
 	joining
-	ID string
+	ID, Offer string
+	// For a websocket that stays where it is.
+	SignalingNode string   `json:",omitzero"`
+	Socket        uint64   `json:",omitzero"`
+	Standbys      []string `json:",omitzero"`
 }
 
 // Moves counts the peers that a node has moved to others.
@@ -43,8 +51,9 @@ type Moves struct {
 // moves is guarded by Service.mu.
 type moves struct {
 	Moves
-	on      bool // until the drain is taken back
-	running int
+	on         bool // until the drain is taken back
+	running    int
+	redirected map[string]time.Time // by peer
 }
 
 // BeginMoves drains this node. It moves the connections of clients that can resume to other nodes,
@@ -53,7 +62,7 @@ func (s *Service) BeginMoves() {
 	s.opts.Local.Drain(true)
 	s.mu.Lock()
 	defer s.unlock()
-	s.moves.on = s.mover != nil
+	s.moves.on, s.moves.redirected = s.mover != nil, map[string]time.Time{}
 	s.beat(time.Now())
 	s.startMoves(time.Now())
 }
@@ -67,10 +76,10 @@ func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
 				if c.target != "" {
 					return false
 				}
-				if !s.moves.on || !c.resumes || c.moveFailures >= 2 {
+				if !s.moves.on || !c.movable() || c.moveFailures >= 2 {
 					continue
 				}
-				if _, found := s.moveTarget(p); found {
+				if _, found := s.moveTarget(p, c); found {
 					return false
 				}
 			}
@@ -89,30 +98,30 @@ func (s *Service) startMoves(now time.Time) {
 			if s.moves.running >= concurrentMoves {
 				return
 			}
-			if !c.resumes || c.target != "" || now.Before(c.moveAfter) || s.replica.Interrupted(p.id, peer) {
+			if !c.movable() || c.target != "" || now.Before(c.moveAfter) || s.replica.Interrupted(p.id, peer) {
 				continue
 			}
-			target, found := s.moveTarget(p)
+			target, found := s.moveTarget(p, c)
 			if !found {
-				break
+				continue
 			}
 			c.target, c.targetAddress, p.moveTarget = target.node, s.addressHint(target.Address), target.node
 			s.moves.running++
 			s.replica.SetTarget(p.id, peer, target.node)
-			request := moveRequest{joining{Room: p.id, Peer: peer, Generation: s.replica.Stamp(), ClientID: c.ClientID()}, rand.Text()}
+			request := moveRequest{joining: joining{Room: p.id, Peer: peer, Generation: s.replica.Stamp(), ClientID: c.ClientID()}, ID: rand.Text()}
+			if c.switching = nil; !c.resumes {
+				c.switching, request.Switches = c.switchable, true
+				request.SignalingNode, request.Socket = c.switching.key.node, c.switching.key.number
+				request.Standbys = append(slices.DeleteFunc(slices.Clone(c.standbys), func(turn string) bool { return turn == target.Turn }), s.mover.TurnServers())
+			}
 			s.opts.Group.Go("move", func(ctx context.Context) error { s.move(ctx, p, c, target.node, request); return nil })
 		}
 	}
 }
 
 // moveTarget keeps the peers of a room together. s.mu is held.
-func (s *Service) moveTarget(p *part) (candidate, bool) {
-	except := []replica.Node{s.opts.Self}
-	for n := range s.members.heard {
-		if b := s.members.byName[n.Name()].beat; !b.Moves || b.Draining || b.Stopping {
-			except = append(except, n)
-		}
-	}
+func (s *Service) moveTarget(p *part, c *connection) (candidate, bool) {
+	except := s.unfitTargetsFor(c)
 	if _, heard := s.members.heard[p.moveTarget]; heard && !slices.Contains(except, p.moveTarget) {
 		return candidate{beat: s.members.byName[p.moveTarget.Name()].beat, node: p.moveTarget}, true
 	}
@@ -136,7 +145,20 @@ func reasonMovedTo(address string) string {
 }
 
 func (s *Service) move(ctx context.Context, p *part, c *connection, target replica.Node, r moveRequest) {
-	err := s.mover.Move(ctx, string(r.Room), r.Peer, target.Name(), r.ID, func() { s.links.send(envelope{Move: &r}, target.Name()) })
+	begin := func(offer string) {
+		request := r
+		request.Offer = offer
+		s.links.send(envelope{Move: &request}, target.Name())
+	}
+	err := s.mover.Move(ctx, string(r.Room), r.Peer, target.Name(), r.ID, begin, func() error {
+		if !r.Switches {
+			return nil
+		}
+		return c.switchable.pause(ctx, target.Name())
+	})
+	if err != nil && r.Switches {
+		c.switchable.send(toSignalingNode{Switch: new(false)})
+	}
 	if err == nil { // plan closes the websocket when the target has reported the connection
 		s.await(ctx, 2*moveWait, func() bool { return p.connections[r.Peer] == nil })
 	}
@@ -148,6 +170,7 @@ func (s *Service) move(ctx context.Context, p *part, c *connection, target repli
 	case err == nil:
 		if s.moves.Moved++; current != nil {
 			s.replica.Interrupt(r.Room, r.Peer, time.Now())
+			current.switching = nil // the target may not have the connection
 			current.closeMoved()
 			s.schedule(r.Room)
 		}
@@ -166,14 +189,14 @@ func (s *Service) moveWebsockets() {
 	if !locked(s, func() bool { return s.moves.on }) {
 		return
 	}
-	for _, socket := range s.websockets.joinedSockets() {
+	for key, socket := range s.websockets.resumingSockets() {
 		s.mu.Lock()
 		record, _ := s.replica.Peer(socket.room, socket.peer)
-		at := s.members.byName[socket.key.node]
-		moves := at != nil && !at.Draining && record.Presence.Resumes && record.Presence.Target == ""
+		at := s.members.byName[key.node]
+		moves := at != nil && !at.Draining && record.Presence.Target == "" && time.Since(s.moves.redirected[socket.peer]) > redirectPeriod
 		address := ""
 		if moves {
-			address = s.addressHint(at.Address)
+			address, s.moves.redirected[socket.peer] = s.addressHint(at.Address), time.Now()
 		}
 		s.mu.Unlock()
 		if moves {
@@ -182,35 +205,56 @@ func (s *Service) moveWebsockets() {
 	}
 }
 
-// admit takes over a connection. The peer has no websocket here until its client resumes.
-func (s *Service) admit(ctx context.Context, from string, r moveRequest) error {
+func (s *Service) takeMoveRequest(from string, r moveRequest) {
+	admit := func(ctx context.Context, sink room.PeerSink) (room.PeerSession, error) {
+		session, err := s.admit(ctx, from, r, sink)
+		if err != nil {
+			s.opts.Logger.Info("a peer was not moved to this node", "room_id", r.Room, "peer_id", r.Peer, "node", from, "reason", err)
+		}
+		return session, err
+	}
+	if r.SignalingNode == "" {
+		s.opts.Group.Go("admit", func(ctx context.Context) error {
+			if session, err := admit(ctx, absentSocket(r.ClientID)); err == nil {
+				session.Gone(room.NodeLost) // until the client resumes
+			}
+			return nil
+		})
+		return
+	}
+	s.websockets.mu.Lock()
+	defer s.websockets.mu.Unlock()
+	s.websockets.serve(socketKey{r.SignalingNode, r.Socket}, r.joining, func(ctx context.Context, socket *remoteSocket) (room.PeerSession, error) {
+		return admit(ctx, socket)
+	})
+}
+
+// admit takes over a connection.
+func (s *Service) admit(ctx context.Context, from string, r moveRequest, sink room.PeerSink) (session room.PeerSession, err error) {
 	record, err := s.awaitPeer(ctx, r.Room, r.Peer)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	c := s.newConnection(r.joining, record, absentSocket(r.ClientID))
-	c.arrives, c.resumes = true, true
+	c := s.newConnection(r.joining, record, sink)
+	c.arrives, c.resumes, c.standbys = true, r.SignalingNode == "", r.Standbys
 	p := s.reserve(r.joining, c)
 	if p == nil {
-		return room.ErrUnreachable
+		return nil, room.ErrUnreachable
 	}
-	var session room.PeerSession
 	defer func() { s.settle(p, r.Peer, c, session) }()
 	p.work.Lock()
 	err = s.reconcile(ctx, p)
 	p.work.Unlock()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	// Nodes of release 1528153 share the room only once this node has a peer of it.
 	s.await(ctx, newsWait, func() bool { return s.opts.Relay.Synced(string(r.Room)) })
-	return s.mover.Admit(ctx, string(r.Room), r.Peer, from, r.ID, func() (err error) {
-		if session, err = s.opts.Local.Join(ctx, r.Room, r.Peer, c); err != nil {
-			return fmt.Errorf("join: %w", err)
-		}
-		session.Gone(room.NodeLost)
-		return nil
+	err = s.mover.Admit(ctx, string(r.Room), r.Peer, from, r.ID, r.Offer, func() (err error) {
+		session, err = s.opts.Local.Join(ctx, r.Room, r.Peer, c)
+		return err
 	})
+	return session, err
 }
 
 // absentSocket stands for the websocket that a client is about to open. It is the client's id.

@@ -16,7 +16,8 @@ type remoteSocket struct {
 	key      socketKey
 	clientID string
 	agent    bool
-	events   chan []byte // holds the signaling node's window, and nil for the end
+	events   chan []byte // holds the signaling node's window, and nil for the end; an empty event marks a pause
+	paused   chan struct{}
 	answers  chan bool
 	detached chan struct{} // closed when the websocket is lost
 	end      context.CancelFunc
@@ -33,6 +34,8 @@ func (d *websockets) atMediaNode(from string, m toMediaNode) {
 	case r == nil:
 	case m.Lost:
 		d.detach(r)
+	case m.Paused:
+		offer(r.events, []byte{})
 	case m.Answers != nil:
 		offer(r.answers, *m.Answers)
 	default:
@@ -53,14 +56,25 @@ func (d *websockets) detach(r *remoteSocket) {
 
 // accept joins a websocket of another node. d.mu is held.
 func (d *websockets) accept(key socketKey, j joining) {
+	d.serve(key, j, func(ctx context.Context, r *remoteSocket) (room.PeerSession, error) {
+		r.send(toSignalingNode{Joining: true})
+		return d.service.joinMedia(ctx, j, r)
+	})
+}
+
+// serve runs a remoteSocket, from its join on. d.mu is held.
+func (d *websockets) serve(key socketKey, j joining, join func(context.Context, *remoteSocket) (room.PeerSession, error)) {
 	s := d.service
 	ctx, end := context.WithCancel(context.Background())
-	r := &remoteSocket{links: s.links, key: key, clientID: j.ClientID, agent: j.Agent, events: make(chan []byte, window+1), answers: make(chan bool, 1), detached: make(chan struct{}), end: end}
+	r := &remoteSocket{
+		links: s.links, key: key, clientID: j.ClientID, agent: j.Agent, events: make(chan []byte, window+2), paused: make(chan struct{}, 1),
+		answers: make(chan bool, 1), detached: make(chan struct{}), end: end,
+	}
 	d.remote[key] = r
-	r.send(toSignalingNode{Joining: true})
 	s.opts.Group.Go("remote socket", func(group context.Context) error {
 		defer context.AfterFunc(group, end)()
-		r.serve(ctx, s, j)
+		session, err := join(ctx, r)
+		r.serve(ctx, s, j, session, err)
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if d.remote[key] == r {
@@ -70,9 +84,8 @@ func (d *websockets) accept(key socketKey, j joining) {
 	})
 }
 
-func (r *remoteSocket) serve(ctx context.Context, s *Service, j joining) {
+func (r *remoteSocket) serve(ctx context.Context, s *Service, j joining, session room.PeerSession, err error) {
 	defer r.end()
-	session, err := s.joinMedia(ctx, j, r)
 	if err != nil {
 		refusal := "other"
 		for name, known := range refusals {
@@ -98,6 +111,11 @@ func (r *remoteSocket) serve(ctx context.Context, s *Service, j joining) {
 			if event == nil {
 				reason = r.reason
 				return
+			}
+			if len(event) == 0 {
+				room.AwaitHandled(session)
+				offer(r.paused, struct{}{})
+				continue
 			}
 			session.Receive(event)
 			r.send(toSignalingNode{Handled: places(event)})

@@ -2,6 +2,7 @@ package span
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -25,6 +26,7 @@ type toMediaNode struct {
 	Join    *joining        `json:",omitzero"`
 	Event   []byte          `json:",omitzero"`
 	Answers *bool           `json:",omitzero"` // to Probe
+	Paused  bool            `json:",omitzero"` // to Pause; it follows the last event
 	Gone    bool            `json:",omitzero"`
 	Lost    bool            `json:",omitzero"` // with Gone: the node has closed the websocket, not the client
 	Reason  room.Disconnect `json:",omitzero"` // with Gone
@@ -38,7 +40,10 @@ type toSignalingNode struct {
 	Refused string `json:",omitzero"`
 	Event   []byte `json:",omitzero"`
 	Handled int    `json:",omitzero"` // places in the window
+	Resumes bool   `json:",omitzero"` // the client has announced resume
 	Probe   bool   `json:",omitzero"`
+	Pause   string `json:",omitzero"` // the node to which the media are moving
+	Switch  *bool  `json:",omitzero"` // ends the pause; true: they have moved
 	Close   int    `json:",omitzero"`
 	Reason  string `json:",omitzero"`
 }
@@ -73,7 +78,7 @@ func (d *websockets) lose(name string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for key, socket := range d.forwarded {
-		if key.node == name {
+		if key.node == name && (key == socket.key || len(socket.pause.held) > 0) {
 			socket.abandon()
 		}
 	}
@@ -94,16 +99,15 @@ func (d *websockets) closeForwarded() {
 	}
 }
 
-// joinedSockets are the open websockets whose media are on other nodes.
-func (d *websockets) joinedSockets() (list []*forwardedSocket) {
+// resumingSockets are the open websockets whose media are on other nodes, and whose clients resume.
+func (d *websockets) resumingSockets() map[socketKey]*forwardedSocket {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, socket := range d.forwarded {
-		if socket.joined && !socket.abandoned {
-			list = append(list, socket)
-		}
-	}
-	return list
+	sockets := maps.Clone(d.forwarded)
+	maps.DeleteFunc(sockets, func(_ socketKey, s *forwardedSocket) bool {
+		return !s.joined || !s.resumes || s.abandoned || s.pause != nil
+	})
+	return sockets
 }
 
 // redirect has one of their clients reconnect.
@@ -119,8 +123,10 @@ func (d *websockets) forwardedRooms() map[room.ID]int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	rooms := map[room.ID]int{}
-	for _, socket := range d.forwarded {
-		rooms[socket.room]++
+	for key, socket := range d.forwarded {
+		if key == socket.key {
+			rooms[socket.room]++
+		}
 	}
 	return rooms
 }
@@ -128,7 +134,6 @@ func (d *websockets) forwardedRooms() map[room.ID]int {
 // forwardedSocket is a websocket of this node whose media are on another.
 type forwardedSocket struct {
 	all      *websockets
-	key      socketKey
 	room     room.ID
 	peer     string
 	sink     room.PeerSink
@@ -136,9 +141,12 @@ type forwardedSocket struct {
 	window   chan struct{} // a value for each place in use
 	over     chan struct{}
 	overOnce sync.Once
+	sending  sync.Mutex // held by Receive, and during a pause
 
 	// guarded by websockets.mu
-	joined, abandoned bool
+	key                        socketKey
+	pause                      *socketPause
+	joined, abandoned, resumes bool
 }
 
 // open joins a websocket of this node at a media node. room.ErrUnreachable when that does not respond.
@@ -149,6 +157,7 @@ func (d *websockets) open(ctx context.Context, name string, j joining, sink room
 	socket.key = socketKey{name, d.last}
 	d.forwarded[socket.key] = socket
 	d.mu.Unlock()
+	j.Switches = true
 	socket.send(toMediaNode{Join: &j})
 	for _, limit := range []time.Duration{mediaNodeWait, joinWait} {
 		err := room.ErrUnreachable
@@ -167,8 +176,15 @@ func (d *websockets) open(ctx context.Context, name string, j joining, sink room
 }
 
 func (r *forwardedSocket) send(m toMediaNode) {
-	m.Socket = r.key.number
-	r.all.service.links.send(envelope{ToSeat: &m}, r.key.node)
+	r.all.mu.Lock()
+	key := r.key
+	r.all.mu.Unlock()
+	r.all.sendTo(key, m)
+}
+
+func (d *websockets) sendTo(key socketKey, m toMediaNode) {
+	m.Socket = key.number
+	d.service.links.send(envelope{ToSeat: &m}, key.node)
 }
 
 // Receive implements room.PeerSession.
@@ -176,6 +192,8 @@ func (r *forwardedSocket) Receive(mediaEvent []byte) {
 	if len(mediaEvent) == 0 {
 		return
 	}
+	r.sending.Lock()
+	defer r.sending.Unlock()
 	for range places(mediaEvent) {
 		select {
 		case r.window <- struct{}{}:
@@ -183,16 +201,25 @@ func (r *forwardedSocket) Receive(mediaEvent []byte) {
 			return
 		}
 	}
-	r.send(toMediaNode{Event: mediaEvent})
+	select {
+	case <-r.over: // a client that resumes relies on losing only its last events
+	default:
+		r.send(toMediaNode{Event: mediaEvent})
+	}
 }
 
 // Gone implements room.PeerSession.
 func (r *forwardedSocket) Gone(reason error) {
-	r.all.mu.Lock()
-	delete(r.all.forwarded, r.key)
-	lost := r.abandoned
-	r.all.mu.Unlock()
-	r.send(toMediaNode{Gone: true, Lost: lost, Reason: room.DisconnectOf(reason)})
+	d := r.all
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	gone := toMediaNode{Gone: true, Lost: r.abandoned, Reason: room.DisconnectOf(reason)}
+	if r.pause != nil {
+		d.sendTo(r.pause.target, gone)
+		d.endPause(r, false)
+	}
+	delete(d.forwarded, r.key)
+	d.sendTo(r.key, gone)
 }
 
 // abandon has the client reconnect. websockets.mu is held.
@@ -214,9 +241,24 @@ func (r *forwardedSocket) close(code int, reason string) {
 func (d *websockets) atSignalingNode(from string, m toSignalingNode) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	r := d.forwarded[socketKey{from, m.Socket}]
-	switch {
+	switch r := d.forwarded[socketKey{from, m.Socket}]; {
 	case r == nil:
+	case from != r.key.node:
+		r.pause.held = append(r.pause.held, m)
+	default:
+		d.forward(r, m)
+	}
+}
+
+// forward takes a message of a websocket's media node. d.mu is held.
+func (d *websockets) forward(r *forwardedSocket, m toSignalingNode) {
+	switch {
+	case m.Resumes:
+		r.resumes = true
+	case m.Pause != "":
+		d.pause(r, m.Pause)
+	case m.Switch != nil:
+		d.endPause(r, *m.Switch)
 	case m.Joining || m.Joined:
 		r.joined = m.Joined
 		offer(r.answers, nil)

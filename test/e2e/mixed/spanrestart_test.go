@@ -20,7 +20,7 @@ import (
 
 const (
 	reconnectNow = "1012 Node lost, connect again"
-	republished  = cameIn + " track_removed track_added"
+	republished  = cameIn + " track_added track_removed"
 )
 
 // oneRegion keeps the media of a room on its owner, wherever the websockets are.

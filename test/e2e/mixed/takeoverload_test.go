@@ -48,8 +48,9 @@ func TestTakeoverOfWebhooks(t *testing.T) {
 			if diff := cmp.Diff(ears.sockets[third].of(room), ears.hook.of(room)); diff != "" {
 				t.Errorf("the webhook differs from a listener:\n%s", diff)
 			}
-			if n := ears.hook.repeats.Load(); n > 1 {
-				t.Errorf("%d came again, but only one was on its way", n)
+			// The second node may have taken over, and begun to send, before it was killed.
+			if n := int(ears.hook.repeats.Load()); n > 1+strings.Count(name, "two") {
+				t.Errorf("%d came again, but only one was on its way from each lost node", n)
 			}
 		})
 	}
