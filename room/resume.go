@@ -17,7 +17,7 @@ const (
 	resumeCheckPeriod = 250 * time.Millisecond
 )
 
-// ErrNotResumed, joined to the reason of PeerSession.Gone, says that the caller has waited for the
+// ErrNotResumed is joined to the reason of PeerSession.Gone by a caller that has waited for the
 // client already.
 var ErrNotResumed = errors.New("the client has not reconnected")
 

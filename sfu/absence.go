@@ -6,7 +6,7 @@ import (
 )
 
 // An endpoint that changes its connection or its node is absent for a moment. Websocket clients are
-// not told: they keep its m-lines, and its next tracks continue the former ones (continuation.go).
+// not notified: they keep its m-lines, and its next tracks continue the former ones (continuation.go).
 // Other endpoints see it leave and join.
 const (
 	// absenceLimit is how long an endpoint may be absent.

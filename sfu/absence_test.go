@@ -11,7 +11,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
-// undisturbed checks that a subscriber has had no news of a publisher's change of connection.
+// undisturbed checks that a subscriber got no event from a publisher's change of connection.
 func undisturbed(t *testing.T, c *sfupeer.Client, before map[string]int) {
 	t.Helper()
 	if now := newsOf(c); !maps.Equal(now, before) {

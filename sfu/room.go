@@ -44,7 +44,7 @@ type Room struct {
 	mu       sync.Mutex // also orders notices and events
 	closed   bool
 	members  []*Member // in order of arrival
-	added    []byte    // of the member that joins: what peers are told, once it is needed
+	added    []byte    // of the member that joins: the event for peers, once it is needed
 	peers    map[string]*Peer
 	arrivals map[string]*session // that are moving here
 	absent   map[string]*absence

@@ -11,7 +11,7 @@ import (
 // may still reach it, and the new one protects no packet with a number that the old one has given.
 // Otherwise both would use the same SRTP nonce.
 
-// seamlessLimit is the longest interruption after which a stream goes on from its next packet.
+// seamlessLimit is the longest interruption after which a stream continues from its next packet.
 const seamlessLimit = int64(time.Second)
 
 // repairMargin is how many earlier video packets a node fetches for such a stream. The client asks for
@@ -69,7 +69,7 @@ func (d *downTrack) inherit(old inheritance, now int64) (seamless bool) {
 	return true
 }
 
-// needFrom notes the oldest packet that a subscriber is missing, for the next wish of a shadow track.
+// needFrom notes the oldest packet that a subscriber is missing, which a remote track then requests.
 func (v *Variant) needFrom(extended uint64) {
 	for {
 		before := v.needed.Load()

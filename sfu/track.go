@@ -45,7 +45,7 @@ type TrackConfig struct {
 	CacheKeyFrame bool
 
 	lineage uint64 // 0: a new one
-	demand  func() // of a shadow track: asks its node for what subscribers want, without delay
+	demand  func() // of a remote track: asks its node for what subscribers want, without delay
 }
 
 // Track is a published track: what subscribers see of it, and what its

@@ -45,10 +45,10 @@ const ALREADY_CONNECTED_PAUSES_MS = [250, 500, 1000];
 /**
  * Keeps an endpoint connected from `connect` to the end of the call.
  *
- * When the websocket is lost, media go on and the next one resumes: both ends send the events again
+ * When the websocket is lost, media continue and the next one resumes: both ends resend the events
  * that the other has missed. When media stall, the websocket is pinged and a second one is opened.
  * If media come back, nothing has changed. If either socket answers, ICE is restarted. If that
- * fails, or the server does not resume, we join anew.
+ * fails, or the server does not resume, we join again.
  */
 export class Session<P, T> {
   private socket?: WebSocket;

@@ -44,32 +44,40 @@ func (c *movingCall) add(peers int, sdk, address string, reconnect bool) {
 	everyoneSees(c.pages, c.tracks)
 }
 
-// unnoticed checks that no client has an event or loses much because of what happens, and logs the
-// most that any of them has concealed of one audio track, and had one video frozen.
+func (c *movingCall) looks() (views []view) {
+	for _, p := range c.pages {
+		views = append(views, p.look())
+	}
+	return views
+}
+
+// worstSince is the largest increase of each figure, among all tracks of all pages.
+func (c *movingCall) worstSince(before []view) (worst remote) {
+	for i, now := range c.looks() {
+		for _, id := range slices.Concat(c.tracks...) {
+			was, track := before[i].Tracks[id], now.Tracks[id]
+			worst.Concealed, worst.Frozen = max(worst.Concealed, track.Concealed-was.Concealed), max(worst.Frozen, track.Frozen-was.Frozen)
+			worst.Lost = max(worst.Lost, track.Lost-was.Lost)
+		}
+	}
+	return worst
+}
+
+// unnoticed checks that no client gets an event because of what happens, and that all decode the
+// same streams afterwards. Gaps depend on the machine's load, so TestBenchGaps judges those.
 func (c *movingCall) unnoticed(what string, happen func()) {
 	t := c.test
 	t.Helper()
-	var before []view
-	for _, p := range c.pages {
-		before = append(before, p.look())
-	}
+	before := c.looks()
 	happen()
 	everyoneSees(c.pages, c.tracks)
-	var concealed, lost, keyframes int
-	var frozen float64
-	for i, p := range c.pages {
-		now := p.look()
+	for i, now := range c.looks() {
 		if events := disturbances(now, len(before[i].Events)); len(events) > 0 {
-			t.Fatalf("%s: %s has noticed: %v", what, p.name, events)
-		}
-		for _, id := range slices.Concat(c.tracks...) {
-			was, track := before[i].Tracks[id], now.Tracks[id]
-			concealed, frozen = max(concealed, track.Concealed-was.Concealed), max(frozen, track.Frozen-was.Frozen)
-			lost, keyframes = max(lost, track.Lost-was.Lost), max(keyframes, track.KeyframeRequests-was.KeyframeRequests)
+			t.Fatalf("%s: %s has noticed: %v", what, c.pages[i].name, events)
 		}
 	}
-	t.Logf("%s: at most %d ms of audio concealed, %.0f ms of video frozen, %d packets lost, %d keyframes requested",
-		what, concealed/48, 1000*frozen, lost, keyframes)
+	worst := c.worstSince(before)
+	t.Logf("%s: at most %d ms of audio concealed, %.0f ms of video frozen, %d packets lost", what, worst.Concealed/48, 1000*worst.Frozen, worst.Lost)
 }
 
 func (c *movingCall) restart(n *spanlab.Node) {
@@ -90,7 +98,7 @@ func (c *movingCall) mediaNode() *spanlab.Node {
 }
 
 // Each restart hits the node that has the media. With a drain timeout, a move that a busy machine
-// has delayed is tried again.
+// has delayed is retried.
 func TestRollingRestart(t *testing.T) {
 	overlap(t, heavy)
 	for browser, restarts := range map[string]int{"chromium": 3, "firefox": 1} {

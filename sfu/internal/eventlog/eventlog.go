@@ -1,5 +1,5 @@
 // Package eventlog keeps the media events that a client has not acknowledged, so that they can be
-// sent again on its next websocket.
+// resent on its next websocket.
 package eventlog
 
 // MaxBytes bounds a Log. Beyond it the oldest events are dropped, and a client that has not
