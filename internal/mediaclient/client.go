@@ -27,6 +27,9 @@ type Options struct {
 	// KeepPath has the client go on with its path in later rounds, where the SDKs
 	// restart ICE.
 	KeepPath bool
+	// FollowServers has it restart ICE with the new TURN servers when a round names
+	// others, as Fjord's browser client does.
+	FollowServers bool
 	// Extensions has it ask for Fjord's extensions of the protocol.
 	Extensions bool
 	// Hoard has it make a TURN allocation over UDP and TCP in each round, beside its
@@ -66,6 +69,7 @@ type Client struct {
 	api     *webrtc.API
 	queue   chan []byte // media events of the server
 	tasks   *run.Group
+	servers string // the TURN servers of the last round; of the goroutine that handles events
 
 	mu        sync.Mutex
 	closed    bool

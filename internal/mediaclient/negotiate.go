@@ -37,18 +37,7 @@ func (c *Client) connection(d offerData) (*webrtc.PeerConnection, bool, error) {
 	case c.pc != nil:
 		return c.pc, false, nil
 	}
-	config := webrtc.Configuration{BundlePolicy: webrtc.BundlePolicyMaxBundle}
-	if c.options.Relay {
-		config.ICETransportPolicy = webrtc.ICETransportPolicyRelay
-		for _, t := range d.Turns {
-			if t.Transport == c.options.transport() {
-				config.ICEServers = append(config.ICEServers, webrtc.ICEServer{
-					URLs: []string{turnURL(t.Addr, t.Port, t.Transport)}, Username: t.Username, Credential: t.Password,
-				})
-			}
-		}
-	}
-	pc, err := c.api.NewPeerConnection(config)
+	pc, err := c.api.NewPeerConnection(c.configuration(d))
 	if err != nil {
 		return nil, false, err
 	}
@@ -63,6 +52,21 @@ func (c *Client) connection(d offerData) (*webrtc.PeerConnection, bool, error) {
 		c.options.Connection(pc)
 	}
 	return pc, true, nil
+}
+
+func (c *Client) configuration(d offerData) webrtc.Configuration {
+	config := webrtc.Configuration{BundlePolicy: webrtc.BundlePolicyMaxBundle}
+	if c.options.Relay {
+		config.ICETransportPolicy = webrtc.ICETransportPolicyRelay
+		for _, t := range d.Turns {
+			if t.Transport == c.options.transport() {
+				config.ICEServers = append(config.ICEServers, webrtc.ICEServer{
+					URLs: []string{turnURL(t.Addr, t.Port, t.Transport)}, Username: t.Username, Credential: t.Password,
+				})
+			}
+		}
+	}
+	return config
 }
 
 // transport is the one of the TURN servers that the client uses.
@@ -100,7 +104,14 @@ func (c *Client) offer(data []byte) error {
 	if err := addReceivers(pc, d.Types.Audio, d.Types.Video); err != nil {
 		return err
 	}
-	offer, err := pc.CreateOffer(&webrtc.OfferOptions{ICERestart: !first && !c.options.KeepPath})
+	servers := fmt.Sprint(d.Turns)
+	moves := c.options.FollowServers && !first && servers != c.servers
+	if c.servers = servers; moves {
+		if err := pc.SetConfiguration(c.configuration(d)); err != nil {
+			return err
+		}
+	}
+	offer, err := pc.CreateOffer(&webrtc.OfferOptions{ICERestart: moves || !first && !c.options.KeepPath})
 	if err != nil {
 		return err
 	}

@@ -89,7 +89,9 @@ func (c *Cluster) AddNode(env map[string]string) *Node {
 		"FJ_DIST_NODES": "n1@10.77.0.1 n2@10.77.0.2 n3@10.77.0.3", "FJ_DIST_GRACE_PERIOD": "5",
 		"FJ_ROOM_ROUTING": "spanning", "FJ_PEER_HOST": Balancer, "FJ_REGION": n.Name, "FJ_SECRET_KEY_BASE": strings.Repeat("lab", 22),
 	}
-	maps.Copy(n.Env, env)
+	if maps.Copy(n.Env, env); n.Env["FJ_PEER_HOST"] == "" { // the server refuses an empty one
+		delete(n.Env, "FJ_PEER_HOST")
+	}
 	c.Nodes = append(c.Nodes, n)
 	return n
 }

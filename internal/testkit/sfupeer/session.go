@@ -1,0 +1,350 @@
+package sfupeer
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/coder/websocket"
+	"github.com/pion/webrtc/v4"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/internal/run"
+	pb "github.com/fjord-media/fjord/proto"
+)
+
+const (
+	redialPause = 100 * time.Millisecond
+	dialLimit   = 2 * time.Second
+	pingPeriod  = 2 * time.Second
+)
+
+// Dial is the step of a Session before it opens a websocket; see PauseAt.
+const Dial = "dial"
+
+// Session is a client that announces resume and follows moves, as client/src/session.ts does. If the
+// server does not resume it, it joins again with the same track ids. Unlike a browser, Pion gives up
+// its path when an ICE restart begins, so a move costs it some packets.
+type Session struct {
+	token, clientID string
+	options         Options
+	sources         []*Source
+	tasks           *run.Group
+	addresses       []string // the next one is first; of the goroutine that dials
+
+	mu       sync.Mutex
+	client   *Client
+	socket   *websocket.Conn
+	ready    bool     // the socket has joined or resumed
+	resumeID string   // empty: there is nothing to resume
+	sent     [][]byte // all media events since connect
+	received int
+	history  History
+	pauses   map[string]*Pause
+}
+
+// History is what has happened to a Session.
+type History struct {
+	Joins, Resumes int
+	Address        string   // of its websocket; empty while it has none
+	Closes         []string // "<code> <reason>" of the websockets that a server has closed
+	Ended          string   // the close after which it has given up
+}
+
+// NewSession connects in the background, to each address (host:port) in turn until one takes it.
+// The first connection publishes the sources, and later ones copies of them.
+func NewSession(addresses []string, token string, o Options, sources ...*Source) *Session {
+	o.Extensions, o.KeepPath, o.FollowServers = true, true, true
+	s := &Session{
+		token: token, clientID: rand.Text(), options: o, sources: sources, addresses: slices.Clone(addresses),
+		tasks: run.NewGroup(context.Background(), "session", nil), pauses: map[string]*Pause{},
+	}
+	s.tasks.Go("websockets", s.keepConnected)
+	s.tasks.Go("acknowledgements", s.acknowledge)
+	return s
+}
+
+// Client is that of the latest join; nil before the first.
+func (s *Session) Client() *Client {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.client
+}
+
+// History returns a copy.
+func (s *Session) History() History {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h := s.history
+	h.Closes = slices.Clone(h.Closes)
+	return h
+}
+
+// Reset drops the websocket without a close frame.
+func (s *Session) Reset() {
+	s.mu.Lock()
+	socket := s.socket
+	s.mu.Unlock()
+	if socket != nil {
+		_ = socket.CloseNow()
+	}
+}
+
+// Close ends the session as a crash does: its websocket is dropped, and its packets stop.
+func (s *Session) Close() {
+	s.tasks.Stop()
+	ctx, cancel := context.WithTimeout(context.Background(), Limit)
+	defer cancel()
+	_ = s.tasks.Wait(ctx) // each task ends with the group
+	if c := s.Client(); c != nil {
+		c.Close()
+	}
+}
+
+// Pause holds a Session at a step. Its media continue.
+type Pause struct {
+	reached, released chan struct{}
+}
+
+// PauseAt holds the session once: before it handles the next media event of a type, or before Dial.
+func (s *Session) PauseAt(step string) *Pause {
+	p := &Pause{make(chan struct{}), make(chan struct{})}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pauses[step] = p
+	return p
+}
+
+// Reached reports whether the session has got to the step.
+func (p *Pause) Reached() bool {
+	select {
+	case <-p.reached:
+		return true
+	default:
+		return false
+	}
+}
+
+// Release lets the session continue.
+func (p *Pause) Release() { close(p.released) }
+
+func (s *Session) pass(ctx context.Context, step string) {
+	s.mu.Lock()
+	p := s.pauses[step]
+	delete(s.pauses, step)
+	s.mu.Unlock()
+	if p == nil {
+		return
+	}
+	close(p.reached)
+	select {
+	case <-p.released:
+	case <-ctx.Done():
+	}
+}
+
+func (s *Session) keepConnected(ctx context.Context) error {
+	for ctx.Err() == nil {
+		s.pass(ctx, Dial)
+		err := s.converse(ctx, s.addresses[0])
+		var closed websocket.CloseError
+		s.mu.Lock()
+		wasReady := s.ready
+		s.socket, s.ready, s.history.Address = nil, false, ""
+		if errors.As(err, &closed) {
+			text := fmt.Sprint(int(closed.Code), " ", closed.Reason)
+			s.history.Closes = append(s.history.Closes, text)
+			// After an outage, the peer that is "already connected" is our own dead websocket.
+			if closed.Code == websocket.StatusNormalClosure && closed.Reason != "peer already connected" {
+				s.history.Ended = text
+			}
+		}
+		ended := s.history.Ended != ""
+		s.mu.Unlock()
+		switch host, moved := strings.CutPrefix(closed.Reason, "Moved, connect to "); {
+		case ended:
+			return nil
+		case moved:
+			s.addresses = slices.Insert(s.addresses, 0, host)
+		case !wasReady:
+			s.addresses = append(s.addresses[1:], s.addresses[0])
+			time.Sleep(redialPause)
+		}
+	}
+	return nil
+}
+
+// converse lasts as long as one websocket.
+func (s *Session) converse(ctx context.Context, address string) error {
+	dialing, cancel := context.WithTimeout(ctx, dialLimit)
+	defer cancel()
+	socket, _, err := websocket.Dial(dialing, "ws://"+address+"/socket/peer/websocket", &websocket.DialOptions{HTTPClient: s.options.HTTP})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = socket.CloseNow() }()
+	socket.SetReadLimit(8 << 20)
+	s.mu.Lock()
+	s.socket = socket
+	s.write(&pb.PeerMessage{Content: &pb.PeerMessage_AuthRequest_{AuthRequest: &pb.PeerMessage_AuthRequest{Token: s.token, ClientId: s.clientID}}})
+	resuming := s.resumeID != ""
+	if resuming {
+		s.transmit(fmt.Appendf(nil, `{"type":"ping","data":{"resume":%q,"received":%d}}`, s.resumeID, s.received))
+	}
+	s.mu.Unlock()
+	for {
+		_, frame, err := socket.Read(ctx)
+		if err != nil {
+			return err
+		}
+		var m pb.PeerMessage
+		if err := proto.Unmarshal(frame, &m); err != nil {
+			return err
+		}
+		text := []byte(m.GetMediaEvent().GetData())
+		e := parseEvent(text)
+		switch {
+		case resuming && e.Type != "pong":
+		case resuming && e.Data.Resumed:
+			resuming = false
+			s.resume(address, e.Data.Received)
+		case resuming || m.GetAuthenticated() != nil:
+			resuming = false
+			if err := s.join(address); err != nil {
+				return err
+			}
+		case e.Type != "":
+			s.pass(ctx, e.Type)
+			s.deliver(e, text)
+		}
+	}
+}
+
+// sessionEvent is what a Session reads of the server's media events.
+type sessionEvent struct {
+	Type string
+	Data struct {
+		Type     string // of a custom event
+		ResumeID string
+		Resumed  bool
+		Received int
+	}
+}
+
+func parseEvent(text []byte) (e sessionEvent) {
+	_ = json.Unmarshal(text, &e) // the client reports events that are malformed
+	if e.Type == "custom" {
+		e.Type = e.Data.Type
+	}
+	return e
+}
+
+func (s *Session) deliver(e sessionEvent, text []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e.Type == "connected" {
+		s.resumeID = e.Data.ResumeID
+	}
+	if s.resumeID != "" {
+		s.received++
+	}
+	s.client.Deliver(text)
+}
+
+func (s *Session) resume(address string, serverHas int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ready, s.history.Address = true, address
+	s.history.Resumes++
+	for _, event := range s.sent[serverHas:] {
+		s.transmit(event)
+	}
+}
+
+func (s *Session) join(address string) error {
+	sources := s.sources
+	if old := s.Client(); old != nil {
+		old.Close()
+		sources = nil
+		for _, o := range s.sources {
+			sources = append(sources, &Source{
+				ID: o.ID, Metadata: o.Metadata, Device: o.Device, Kind: o.Kind, Codec: o.Codec, RIDs: o.RIDs,
+				Interval: o.Interval, Packets: o.Packets, Size: o.Size, Level: o.Level,
+			})
+		}
+	}
+	var client *Client
+	o := s.options
+	o.Send = func(event []byte) error {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if client == s.client {
+			s.send(event)
+		}
+		return nil
+	}
+	client, err := New(o)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.client, s.ready, s.resumeID, s.sent, s.received = client, true, "", nil, 0
+	s.history.Address = address
+	s.history.Joins++
+	s.transmit([]byte(`{"type":"connect","data":{"metadata":{},"fjordExtensions":true,"fjordResume":true}}`))
+	s.mu.Unlock()
+	for _, source := range sources {
+		if err := client.Publish(source); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// acknowledge lets the server forget events. It also drops the websocket of a failed media
+// connection, so that the session joins again.
+func (s *Session) acknowledge(ctx context.Context) error {
+	tick := time.NewTicker(pingPeriod)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		s.mu.Lock()
+		if s.ready && s.client.State() == webrtc.PeerConnectionStateFailed {
+			s.resumeID = ""
+			_ = s.socket.CloseNow()
+		} else if s.ready && s.resumeID != "" {
+			s.send(fmt.Appendf(nil, `{"type":"ping","data":{"received":%d}}`, s.received))
+		}
+		s.mu.Unlock()
+	}
+}
+
+// send, transmit and write are called with s.mu held.
+func (s *Session) send(event []byte) {
+	if s.sent = append(s.sent, event); s.ready {
+		s.transmit(event)
+	}
+}
+
+func (s *Session) transmit(event []byte) {
+	s.write(&pb.PeerMessage{Content: &pb.PeerMessage_MediaEvent_{MediaEvent: &pb.PeerMessage_MediaEvent{Data: string(event)}}})
+}
+
+// write leaves errors to the reader of the websocket, which gets them too.
+func (s *Session) write(m *pb.PeerMessage) {
+	ctx, cancel := context.WithTimeout(context.Background(), Limit)
+	defer cancel()
+	if frame, err := proto.Marshal(m); err == nil {
+		_ = s.socket.Write(ctx, websocket.MessageBinary, frame)
+	}
+}

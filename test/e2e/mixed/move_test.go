@@ -1,0 +1,448 @@
+//go:build e2e
+
+package mixed
+
+// Planned moves of calls between nodes, and crashes of media nodes, with clients that resume.
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+)
+
+const removedWithTrack = " track_removed peer_disconnected peer_deleted"
+
+// rounds is how often a test repeats its fault.
+func rounds(short, long int) int {
+	if os.Getenv("FJORD_SOAK") != "" {
+		return long
+	}
+	return short
+}
+
+// pair is a call in which a publishes audio and b video.
+type pair struct {
+	*spanlab.Cluster
+	audience
+	t        *testing.T
+	room     string
+	a, b     *spanlab.ResumingPeer
+	messages int
+}
+
+// newPair makes the room. Its owner is the first of the nodes.
+func newPair(t *testing.T, c *spanlab.Cluster) (p *pair, owner, second, third *spanlab.Node) {
+	p = &pair{Cluster: c, audience: newAudience(t, c), t: t}
+	p.room, owner, second, third = c.Room(p.config())
+	return p, owner, second, third
+}
+
+func (p *pair) join(atA, atB *spanlab.Node) {
+	p.t.Helper()
+	p.a = p.ConnectResuming(p.Addresses(atA), p.account(atA), nil, spanlab.Audio("a"))
+	p.b = p.ConnectResuming(p.Addresses(atB), p.account(atB), nil, camera("b"))
+	p.flows()
+}
+
+func (p *pair) flows() {
+	p.t.Helper()
+	p.a.Sees("b")
+	p.b.Sees("a")
+}
+
+func (p *pair) path(of *spanlab.ResumingPeer) string {
+	return "/room/" + p.room + "/peer/" + of.Peer.ID
+}
+
+// account is that of a new peer that may send messages.
+func (p *pair) account(at *spanlab.Node) (a spanlab.Account) {
+	at.Request(http.MethodPost, "/room/"+p.room+"/peer", `{"type":"webrtc","options":{"permissions":{"sendMessages":true}}}`, &a)
+	return a
+}
+
+// talk has each peer send the next number to the other.
+func (p *pair) talk() {
+	p.messages++
+	for _, peer := range []*spanlab.ResumingPeer{p.a, p.b} {
+		if err := peer.Client().Say("sendMessage", false, map[string]any{"message": p.messages}); err != nil {
+			p.t.Fatal(err)
+		}
+	}
+}
+
+// heardOnce checks that both peers have each message from the first on, once.
+func (p *pair) heardOnce(first int) {
+	p.t.Helper()
+	p.talk()
+	var want []int
+	for i := first; i <= p.messages; i++ {
+		want = append(want, i)
+	}
+	for _, peer := range []*spanlab.ResumingPeer{p.a, p.b} {
+		testkit.Within(p.t, spanlab.Limit, "the last message arrives", func() bool { return slices.Contains(peer.Messages(), p.messages) })
+		got := slices.DeleteFunc(peer.Messages(), func(i int) bool { return i < first })
+		if slices.Sort(got); !slices.Equal(got, want) {
+			p.t.Errorf("messages %v, want %d to %d", got, first, p.messages)
+		}
+	}
+}
+
+func (p *pair) joins() int { return p.a.History().Joins + p.b.History().Joins }
+
+// mediaNode waits until the peer has one other than except, which may be nil.
+func (p *pair) mediaNode(asked *spanlab.Node, of *spanlab.ResumingPeer, except *spanlab.Node) *spanlab.Node {
+	p.t.Helper()
+	at := -1
+	testkit.Within(p.t, spanlab.Limit, "the peer has its media node", func() bool {
+		_, body, _ := asked.Do(http.MethodGet, "/room/"+p.room, "")
+		if strings.Contains(body, of.Peer.ID) { // not during a takeover
+			name := asked.Seats(p.room)[of.Peer.ID]
+			at = slices.IndexFunc(p.Nodes, func(n *spanlab.Node) bool { return n.Name == name && n != except })
+		}
+		return at >= 0 && of.History().Address != ""
+	})
+	return p.Nodes[at]
+}
+
+// endsUnnoticed removes both peers. Nothing may have been reported about them since they joined.
+func (p *pair) endsUnnoticed(listeners ...*spanlab.Node) {
+	p.t.Helper()
+	peers := []*spanlab.ResumingPeer{p.a, p.b}
+	for _, peer := range peers {
+		if c := peer.Client(); c.Count("endpointRemoved")+c.Count("tracksRemoved") > 0 {
+			p.t.Errorf("a client has seen the other leave: %s", c.Events())
+		}
+	}
+	for _, peer := range peers {
+		asked := p.Nodes[slices.IndexFunc(p.Nodes, func(n *spanlab.Node) bool { return !n.Exited() })]
+		eventually(p.t, asked, http.MethodDelete, p.path(peer), "")
+		p.heard(p.t, p.room, peer.Peer.ID, cameIn+removedWithTrack, listeners...)
+	}
+}
+
+func reaches(t *testing.T, pause *sfupeer.Pause) {
+	t.Helper()
+	testkit.Within(t, spanlab.Limit, "the client reaches the step", pause.Reached)
+}
+
+// A stopping node gives its moves five seconds. Clients that a busy machine delays beyond that join
+// again and may miss messages, so such a restart is repeated.
+func TestRestartsMoveTheCall(t *testing.T) {
+	t.Parallel()
+	p, owner, second, _ := newPair(t, spanlab.Start(t, oneRegion()))
+	p.StartBalancer(owner)
+	throughTURN := func(o *sfupeer.Options) { o.Relay = true }
+	p.a = p.ConnectResuming([]string{spanlab.Balancer}, p.account(owner), throughTURN, spanlab.Audio("a"))
+	p.b = p.ConnectResuming(p.Addresses(second), p.account(owner), nil, camera("b"))
+	p.flows()
+	listeners := slices.Clone(p.Nodes)
+	for moved, delayed := 0, 0; moved < rounds(2, 12); {
+		stops := p.mediaNode(owner, p.a, nil)
+		other := p.Nodes[(slices.Index(p.Nodes, stops)+1)%len(p.Nodes)]
+		listeners = slices.DeleteFunc(listeners, func(n *spanlab.Node) bool { return n == stops })
+		first, joins := p.messages+1, p.joins()
+		stops.Signal(t, syscall.SIGTERM)
+		testkit.Within(t, 3*spanlab.Limit, "the node exits", func() bool {
+			p.talk()
+			status, body, _ := other.Do(http.MethodGet, "/room/"+p.room, "")
+			if status == http.StatusOK && (!containsAll(body, `{"id":"a"`, `{"id":"b"`) || strings.Contains(body, "disconnected")) {
+				t.Fatalf("during the move: %s", body)
+			}
+			return stops.Exited()
+		})
+		p.mediaNode(other, p.a, stops)
+		p.mediaNode(other, p.b, stops)
+		if p.flows(); p.joins() == joins {
+			moved++
+			p.heardOnce(first)
+		} else if delayed++; delayed > rounds(2, 4) {
+			t.Fatal("the clients join again instead of moving")
+		}
+		stops.Start()
+		p.WaitTrunks(spanlab.Limit)
+	}
+	p.endsUnnoticed(listeners...)
+}
+
+func TestStopOfANodeWithOnlyTheWebsocket(t *testing.T) {
+	t.Parallel()
+	p, owner, signaling, third := newPair(t, spanlab.Start(t, oneRegion()))
+	p.join(signaling, owner)
+	away := p.a.PauseAt(sfupeer.Dial)
+	p.talk()
+	signaling.Signal(t, syscall.SIGTERM)
+	reaches(t, away)
+	p.talk()
+	p.flows()
+	away.Release()
+	signaling.WaitExit(t, 3*spanlab.Limit)
+	p.heardOnce(1)
+	p.flows()
+	if h := p.a.History(); h.Joins != 1 || h.Resumes == 0 || p.mediaNode(third, p.a, nil) != owner {
+		t.Errorf("want a resume with the media on the owner: %+v", h)
+	}
+	p.endsUnnoticed(owner, third)
+}
+
+// Without a balancer, the close reason names the next node.
+func TestDrainShowsItsMoves(t *testing.T) {
+	t.Parallel()
+	p, owner, second, third := newPair(t, spanlab.Start(t, map[string]string{"FJ_REGION": "", "FJ_PEER_HOST": ""}))
+	p.a = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, spanlab.Audio("a"))
+	p.b = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, camera("b"))
+	p.flows()
+	if moves := second.MovesOf(owner); moves != nil {
+		t.Errorf("before the drain: %+v", moves)
+	}
+	shows := func(moved, left int) {
+		t.Helper()
+		testkit.Within(t, spanlab.Limit, fmt.Sprintf("%d moved, %d left", moved, left), func() bool {
+			m := second.MovesOf(owner)
+			return m != nil && m.Moved == moved && m.Left == left && m.Failed > 0 &&
+				owner.Metric(`fjord_moves_total{result="moved"}`) == float64(moved) && owner.Metric(`fjord_moves_total{result="failed"}`) > 0
+		})
+	}
+	slow := p.b.PauseAt("offerData")
+	owner.BeginMoves()
+	shows(1, 1)
+	p.flows()
+	slow.Release()
+	shows(2, 0)
+	for _, peer := range []*spanlab.ResumingPeer{p.a, p.b} {
+		target := p.mediaNode(third, peer, owner)
+		if h := peer.History(); h.Joins != 1 || !slices.Contains(h.Closes, "1012 Moved, connect to "+target.Address) {
+			t.Errorf("want a move to %s: %+v", target.Name, h)
+		}
+	}
+	p.flows()
+	p.endsUnnoticed(p.Nodes...)
+}
+
+// The steps of a move at which a client can be held: the target is prepared, has the keys, has taken over.
+func moveSteps() []string { return []string{"offerData", "sdpAnswer", sfupeer.Dial} }
+
+// The peer's move has only one possible target, because the third node drains too.
+func TestTargetIsKilledDuringAMove(t *testing.T) {
+	t.Parallel()
+	for _, step := range moveSteps() {
+		t.Run(step, func(t *testing.T) {
+			t.Parallel()
+			p, owner, source, target := newPair(t, spanlab.Start(t, nil))
+			p.join(source, owner)
+			owner.Request(http.MethodPost, "/drain", `{"stay":true}`, nil)
+			testkit.Within(t, spanlab.Limit, "the source knows of that drain", func() bool {
+				_, view, _ := source.Do(http.MethodGet, "/cluster/view", "")
+				return strings.Contains(view, `"draining"`)
+			})
+			pause := p.a.PauseAt(step)
+			source.BeginMoves()
+			reaches(t, pause)
+			target.Kill(t)
+			pause.Release()
+			p.flows()
+			owner.Request(http.MethodDelete, "/drain", "", nil)
+			testkit.Within(t, spanlab.Limit, "the peer moves to the remaining node", func() bool { return owner.Seats(p.room)[p.a.Peer.ID] == owner.Name })
+			p.flows()
+			p.endsUnnoticed(owner, source)
+		})
+	}
+}
+
+func TestKilledMediaNodeReportsNoDisconnect(t *testing.T) {
+	t.Parallel()
+	t.Run("with the websocket", func(t *testing.T) {
+		t.Parallel()
+		p, owner, killed, third := newPair(t, spanlab.Start(t, nil))
+		p.join(killed, owner)
+		killed.Kill(t)
+		p.mediaNode(owner, p.a, killed)
+		p.flows()
+		p.endsUnnoticed(owner, third)
+	})
+	t.Run("the owner", func(t *testing.T) {
+		t.Parallel()
+		p, killed, second, third := newPair(t, spanlab.Start(t, oneRegion()))
+		p.join(killed, second)
+		for _, peer := range []*spanlab.ResumingPeer{p.a, p.b} {
+			p.heard(t, p.room, peer.Peer.ID, cameIn, second, third)
+		}
+		killed.Kill(t)
+		p.mediaNode(third, p.a, killed)
+		p.mediaNode(third, p.b, killed)
+		p.flows()
+		p.endsUnnoticed(second, third)
+	})
+}
+
+func TestBrokenRelayLinkReportsNoDisconnect(t *testing.T) {
+	t.Parallel()
+	p, owner, second, third := newPair(t, spanlab.Start(t, nil))
+	p.join(second, third)
+	second.DropUDP(third)
+	testkit.Within(t, spanlab.Limit, "the peers are on nodes that reach each other", func() bool {
+		nodes := owner.Seats(p.room)
+		return nodes[p.a.Peer.ID] != second.Name || nodes[p.b.Peer.ID] != third.Name
+	})
+	p.flows()
+	p.endsUnnoticed(p.Nodes...)
+}
+
+// Each of three peers is held at a step of its move or resume, while it is removed, is muted, or
+// loses a permission.
+func TestModerationDuringAMove(t *testing.T) {
+	t.Parallel()
+	for _, step := range append(moveSteps(), "resume") {
+		t.Run(step, func(t *testing.T) {
+			t.Parallel()
+			c := spanlab.Start(t, nil)
+			room, owner, source, third := c.Room("")
+			removed, muted := c.JoinResuming(source, room, spanlab.Audio("removed")), c.JoinResuming(source, room, spanlab.Audio("muted"))
+			restricted, witness := c.JoinResuming(source, room, spanlab.Audio("revoked"), camera("kept")), c.JoinResuming(owner, room, spanlab.Audio("witness"))
+			witness.Sees("removed", "muted", "revoked", "kept")
+			var pauses []*sfupeer.Pause
+			for _, p := range []*spanlab.ResumingPeer{removed, muted, restricted} {
+				if p.Sees("witness"); step == "resume" {
+					pauses = append(pauses, p.PauseAt(sfupeer.Dial))
+					p.Reset()
+				} else {
+					pauses = append(pauses, p.PauseAt(step))
+				}
+			}
+			if step != "resume" {
+				source.BeginMoves()
+			}
+			for _, pause := range pauses {
+				reaches(t, pause)
+			}
+			peers := "/room/" + room + "/peer/"
+			for _, r := range [][3]string{
+				{http.MethodDelete, peers + removed.Peer.ID},
+				{http.MethodPatch, peers + muted.Peer.ID + "/track/muted", `{"muted":true}`},
+				{http.MethodPatch, peers + restricted.Peer.ID, `{"permissions":{"publishAudio":false,"subscribe":false}}`},
+			} {
+				if status := eventually(t, third, r[0], r[1], r[2]); status >= http.StatusBadRequest && r[0] != http.MethodDelete {
+					t.Fatalf("%s: %d", r, status)
+				}
+			}
+			for _, pause := range pauses {
+				pause.Release()
+			}
+			testkit.Within(t, spanlab.Limit, "the removed client gives up, and the others are back", func() bool {
+				nodes := owner.Seats(room)
+				back := func(p *spanlab.ResumingPeer) bool {
+					return p.History().Address != "" && (step == "resume" || nodes[p.Peer.ID] != source.Name && p.History().Address != source.Address)
+				}
+				return removed.History().Ended != "" && len(nodes) == 3 && back(muted) && back(restricted)
+			})
+			muted.Sees("witness")
+			witness.Sees("kept")
+			stopped := func(at *spanlab.ResumingPeer, track, reference string, of *spanlab.ResumingPeer) bool {
+				return of.Client().Received(reference).Last.Sub(at.Client().Received(track).Last) > time.Second
+			}
+			testkit.Within(t, spanlab.Limit, "only the permitted tracks flow", func() bool {
+				return stopped(witness, "removed", "kept", witness) && stopped(witness, "muted", "kept", witness) &&
+					stopped(witness, "revoked", "kept", witness) && stopped(restricted, "witness", "witness", muted) && len(witness.Client().Tracks()) == 2
+			})
+			testkit.Within(t, spanlab.Limit, "REST agrees", func() bool {
+				_, body, _ := third.Do(http.MethodGet, "/room/"+room, "")
+				return containsAll(body, `"mutedBy":"server"`, `"publishAudio":false`) && !contains(body, `"revoked"`, `"removed"`)
+			})
+			eventually(t, third, http.MethodPatch, peers+muted.Peer.ID+"/track/muted", `{"muted":false}`)
+			witness.Sees("muted")
+		})
+	}
+}
+
+// The first node runs release 1528153.
+func TestMovesBesideAnOlderNode(t *testing.T) {
+	t.Parallel()
+	release, found := testkit.ReleaseBinary(t, "1528153")
+	start := func(t *testing.T, env map[string]string, owner int) *pair {
+		c := spanlab.New(t)
+		c.AddNode(env).Binary = release
+		c.Nodes[0].Start()
+		c.StartNodes(2, env)
+		p := &pair{Cluster: c, audience: newAudience(t, c), t: t}
+		testkit.Within(t, spanlab.Limit, "a room has the wanted owner", func() bool {
+			room, at, _, _ := c.Room(p.config())
+			p.room = room
+			return at == c.Nodes[owner]
+		})
+		if !found {
+			t.Log("this clone lacks commit 1528153, so a draining node stands in for it")
+		}
+		return p
+	}
+	moves := func(p *pair) {
+		old, source, target := p.Nodes[0], p.Nodes[1], p.Nodes[2]
+		if !found {
+			old.Request(http.MethodPost, "/drain", `{"stay":true}`, nil)
+		}
+		source.BeginMoves()
+		if at := p.mediaNode(target, p.a, source); at != target {
+			p.t.Fatalf("the peer has moved to %s", at.Name)
+		}
+		p.flows()
+		source.Terminate()
+		p.flows()
+		target.BeginMoves()
+		testkit.During(p.t, time.Second, "no move to the older node is tried", func() bool { return target.Metric("fjord_moves_total") == 0 })
+		target.Request(http.MethodDelete, "/drain", "", nil)
+		if p.flows(); p.a.History().Joins != 1 {
+			p.t.Errorf("the peer has joined again: %+v", p.a.History())
+		}
+	}
+	t.Run("owner", func(t *testing.T) {
+		t.Parallel()
+		p := start(t, nil, 0)
+		p.join(p.Nodes[1], p.Nodes[0])
+		moves(p)
+		for _, peer := range []*spanlab.ResumingPeer{p.a, p.b} {
+			eventually(t, p.Nodes[0], http.MethodDelete, p.path(peer), "")
+			p.heard(t, p.room, peer.Peer.ID, cameIn+removedWithTrack, p.Nodes[0], p.Nodes[2])
+		}
+	})
+	t.Run("signaling node", func(t *testing.T) {
+		t.Parallel()
+		p := start(t, oneRegion(), 1)
+		p.join(p.Nodes[0], p.Nodes[2])
+		moves(p)
+		p.endsUnnoticed(p.Nodes[0], p.Nodes[2])
+	})
+}
+
+func TestDrainSaysWhenNothingCanMove(t *testing.T) {
+	t.Parallel()
+	for routing, want := range map[string][]string{
+		"off":      {"Calls can move only between nodes with FJ_ROOM_ROUTING=spanning", "status 1"},
+		"spanning": {"Draining: 1 room, 1 peer left", "no call can move yet", "status 0"},
+	} {
+		t.Run(routing, func(t *testing.T) {
+			t.Parallel()
+			c := spanlab.New(t)
+			n := c.AddNode(map[string]string{"FJ_ROOM_ROUTING": routing, "FJ_DIST_NODES": "", "FJ_PEER_HOST": "", "FJ_REGION": ""})
+			n.Start()
+			testkit.Within(t, spanlab.Limit, "the node is ready", n.Ready)
+			peer := c.JoinResuming(n, n.MustPostRoom(t, "").ID)
+			out := n.Host.Run("sh", "-c", `FJ_PORT=8080 FJ_SERVER_API_TOKEN="$1" "$0" drain --move 2>&1; echo status $?`, testkit.Binary(t), testkit.Token)
+			if t.Log(out); !containsAll(out, want...) {
+				t.Errorf("want %q", want)
+			}
+			if _, err := n.PostRoom(""); (err == nil) != (routing == "off") {
+				t.Errorf("a new room: %v", err)
+			}
+			if h := peer.History(); len(h.Closes) > 0 {
+				t.Errorf("the peer was disturbed: %+v", h)
+			}
+		})
+	}
+}
