@@ -1,0 +1,54 @@
+//go:build e2e
+
+package browser
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+)
+
+// A call moves from a single server to its successor, and back by the commands for a cluster.
+func TestSpanningUpgradeRecipe(t *testing.T) {
+	overlap(t, heavy)
+	lines := testkit.Doc(t, "docs/operations.md", "Upgrade a cluster during a call", 5)
+	drainNode, check, startBlue, startGreen, drainServer := lines[0], lines[1], lines[2], lines[3], lines[4]
+	if short := testkit.Doc(t, "docs/moves.md", "Restarts during a call", 1)[0]; short != drainNode {
+		t.Errorf("the recipe has %q, and not %q", drainNode, short)
+	}
+	host := testkit.NewLab(t).AddHost("10.77.0.1/24")
+	host.Run("ip", "route", "add", "default", "dev", "eth0") // browsers look for one
+	terminal := testkit.Terminal{Host: host, Dir: t.TempDir()}
+	blue := terminal.Serve(t, startBlue, "127.0.0.1:5002")
+
+	m := &meeting{t: t, node: testkit.ReachFrom(host, "http://127.0.0.1:5002", nil)}
+	testkit.Within(t, joinLimit, "the server is ready", m.node.Ready)
+	m.room = m.node.MustPostRoom(t, "").ID
+	c := &movingCall{spanningCall: &spanningCall{meeting: m, browser: startBridge(t, "chromium", "bridge.mjs", host)}, test: t}
+	t.Cleanup(c.browser.close)
+	for _, name := range []string{"a", "b"} {
+		p := c.browser.open(t, ownSDK, name)
+		m.invite().enter(p, map[string]any{"reconnect": true})
+		c.pages, c.tracks = append(c.pages, p), append(c.tracks, p.both())
+	}
+	everyoneSees(c.pages, c.tracks)
+	drain := func(from testkit.Terminal, command string, node *testkit.Process) {
+		c.unnoticed(command, func() {
+			if out := from.Run(t, command); !strings.Contains(out, "The server has ended.") {
+				t.Errorf("%s: %s", command, out)
+			} else {
+				t.Log(out)
+			}
+			node.WaitExit(t, joinLimit)
+		})
+	}
+
+	green := terminal.Serve(t, startGreen, "127.0.0.1:4002")
+	drain(terminal, drainServer, blue)
+
+	terminal.Serve(t, startBlue, "127.0.0.1:5002")
+	testkit.Within(t, joinLimit, check+" succeeds", func() bool { return terminal.Type(t, check).WaitExit(t, joinLimit) == 0 })
+	terminal.Env = []string{"FJ_PORT=4002"} // as on the second node's own machine
+	drain(terminal, drainNode, green)
+}
