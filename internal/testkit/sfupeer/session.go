@@ -53,6 +53,7 @@ type Session struct {
 type History struct {
 	Joins, Resumes int
 	Address        string   // of its websocket; empty while it has none
+	MediaIP        string   // of the first TURN server in the latest offerData
 	Closes         []string // "<code> <reason>" of the websockets that a server has closed
 	Ended          string   // the close after which it has given up
 }
@@ -220,6 +221,11 @@ func (s *Session) converse(ctx context.Context, address string) error {
 				return err
 			}
 		case e.Type != "":
+			if servers := e.Data.Data.IntegratedTurnServers; len(servers) > 0 {
+				s.mu.Lock()
+				s.history.MediaIP = servers[0].ServerAddr
+				s.mu.Unlock()
+			}
 			s.pass(ctx, e.Type)
 			s.deliver(e, text)
 		}
@@ -234,6 +240,7 @@ type sessionEvent struct {
 		ResumeID string
 		Resumed  bool
 		Received int
+		Data     struct{ IntegratedTurnServers []struct{ ServerAddr string } }
 	}
 }
 
