@@ -50,6 +50,9 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 				return p.Presence.Target == ""
 			})
 		}
+		if seat := p.Presence.Seat; p.Presence.Resumes && room.ClientID(sink) != "" && s.relayLinkSilent(seat) {
+			failed = append(failed, seat) // its heartbeats take longer to show that
+		}
 		var mediaNode replica.Node
 		j := joining{Room: id, Peer: peer, ClientID: room.ClientID(sink), Agent: room.IsAgent(sink)}
 		// After a failure, the nodes need a moment to agree on which of them are left.

@@ -49,6 +49,13 @@ func (s *Service) watchRelayLinks(now time.Time) {
 	}
 }
 
+// relayLinkSilent reports whether a relay link that is up has missed two pings and their responses.
+func (s *Service) relayLinkSilent(n replica.Node) bool {
+	return !run.JustWoke(time.Second) && slices.ContainsFunc(s.opts.Relay.Trunks(), func(t room.Trunk) bool {
+		return t.Up && t.Node == n.Name() && t.Silence > time.Second
+	})
+}
+
 // outweighedBy finds a node that this one is cut off from, and that keeps its share of a call.
 func (s *Service) outweighedBy(id room.ID, now time.Time) (replica.Node, bool) {
 	weights := s.replica.Weights(id)
