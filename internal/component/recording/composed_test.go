@@ -1,6 +1,8 @@
 package recording
 
 import (
+	"bytes"
+	"os/exec"
 	"testing"
 	"time"
 
@@ -24,7 +26,12 @@ func TestComposedFileSpansThePublishers(t *testing.T) {
 	testkit.Within(t, seatlab.Limit, "two seconds are in the file", func() bool {
 		time.Sleep(time.Second)
 		names := l.files("composed.mp4")
-		return len(names) == 1 && len(avsync.Decode(t, names[0]).Frames) > 8
+		if len(names) != 1 {
+			return false
+		}
+		// Decode fails the test while the file has no frame yet.
+		packets, _ := exec.Command("ffprobe", "-v", "quiet", "-select_streams", "v", "-show_entries", "packet=pts", "-of", "csv", names[0]).Output()
+		return bytes.Count(packets, []byte("packet")) > 8
 	})
 	_ = s.Stop()
 	// A stall may hide the departure for a while, so it is measured by the recording's own reaction.
