@@ -92,6 +92,10 @@ func (d drainArgs) ask(cfg config.Config, out io.Writer) error {
 		return err
 	}
 	if _, err = askServer(ctx, cfg, http.MethodPost, "/drain", body, http.StatusAccepted); err != nil {
+		var refusal struct{ Errors string }
+		if refused, ok := errors.AsType[*statusError](err); ok && d.move && json.Unmarshal(refused.body, &refusal) == nil && refusal.Errors != "" {
+			return fmt.Errorf("the server does not drain: %s", refusal.Errors)
+		}
 		return err
 	}
 	if before.Trunks != nil { // a spanning node counts the calls that pass through it only while it drains

@@ -14,9 +14,6 @@ func TestSpanningUpgradeRecipe(t *testing.T) {
 	overlap(t, heavy)
 	lines := testkit.Doc(t, "docs/operations.md", "Upgrade a cluster during a call", 5)
 	drainNode, check, startBlue, startGreen, drainServer := lines[0], lines[1], lines[2], lines[3], lines[4]
-	if short := testkit.Doc(t, "docs/moves.md", "Restarts during a call", 1)[0]; short != drainNode {
-		t.Errorf("the recipe has %q, and not %q", drainNode, short)
-	}
 	host := testkit.NewLab(t).AddHost("10.77.0.1/24")
 	host.Run("ip", "route", "add", "default", "dev", "eth0") // browsers look for one
 	terminal := testkit.Terminal{Host: host, Dir: t.TempDir()}

@@ -83,7 +83,7 @@ var suites = map[string]suite{
 		packages: []string{"./test/compat"},
 	},
 	"browser": {
-		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^Test(Outages|OnlyPort443|Spanning)",
+		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^Test(Outages|OnlyPort443|RollingRestart|Spanning)",
 		quick:    "TestTwoPeers",
 		takes:    [3]time.Duration{10 * time.Minute, 15 * time.Second, 10 * time.Minute},
 		packages: []string{"./test/browser"},

@@ -97,7 +97,8 @@ func (m *meeting) connect(i int) bool {
 		for kind, codec := range map[string]string{"audio": "opus", "video": "H264"} {
 			id := fmt.Sprintf("%s-%d-%d", kind, i, time.Now().UnixNano())
 			if p.tracks = append(p.tracks, id); err == nil {
-				err = socket.Publish(&sfupeer.Source{ID: id, Kind: kind, Codec: codec})
+				// With the metadata of a former track, it would continue under that one's id.
+				err = socket.Publish(&sfupeer.Source{ID: id, Kind: kind, Codec: codec, Metadata: id})
 			}
 		}
 	}
