@@ -62,6 +62,9 @@ func (a audience) heard(t *testing.T, room, about, want string, nodes ...*spanla
 			}
 			return len(got) >= len(strings.Fields(want))
 		})
+		if want == republished { // a node that learns both changes at once reports the removal first
+			slices.Sort(got[len(strings.Fields(cameIn)):])
+		}
 		if diff := cmp.Diff(strings.Fields(want), got); diff != "" {
 			t.Errorf("listener %d (0 is the webhook):\n%s", i, diff)
 		}

@@ -92,7 +92,7 @@ func TestTakeoverOfAKilledHome(t *testing.T) {
 	back.Sees("b", "c", "late")
 	m.c.Sees("a2")
 	m.heard(t, m.room, gone.Peer.ID, cameIn+" peer_disconnected track_removed", m.second, m.third)
-	m.heard(t, m.room, m.a.Peer.ID, cameIn+" track_added track_removed", m.second, m.third)
+	m.heard(t, m.room, m.a.Peer.ID, republished, m.second, m.third)
 	m.heard(t, m.room, late.Peer.ID, cameIn, m.second, m.third)
 	m.undisturbed(t)
 
@@ -107,7 +107,7 @@ func TestTakeoverOfAnUnpluggedHome(t *testing.T) {
 	oneHome(t, 4*time.Second, m.second, m.third)
 	back := m.Rejoin(m.second, m.a.Account, camera("a2"))
 	m.c.Sees("a2")
-	m.heard(t, m.room, m.a.Peer.ID, cameIn+" track_added track_removed")
+	m.heard(t, m.room, m.a.Peer.ID, republished)
 	m.home.Host.Mend()
 	oneHome(t, 5*time.Second, m.Nodes...)
 	m.a.Closes("1000 peer already connected")
@@ -116,7 +116,7 @@ func TestTakeoverOfAnUnpluggedHome(t *testing.T) {
 	if back.Sees("b", "c"); !back.Open() {
 		t.Error("the newer connection has lost")
 	}
-	m.heard(t, m.room, m.a.Peer.ID, cameIn+" track_added track_removed", m.Nodes...)
+	m.heard(t, m.room, m.a.Peer.ID, republished, m.Nodes...)
 	if n := m.heirsMetric("fjord_webhook_held"); n != 0 {
 		t.Errorf("%v webhooks still count as held back", n)
 	}
