@@ -315,6 +315,7 @@ export class Session<P, T> {
     if (!this.stall) {
       this.stall = { since: now };
       this.ping();
+      this.dialer.failures++; // the ping tests this address, so the second websocket tries the next
       this.retry();
       if (!blocked) this.setState("reconnecting", "Connection lost. Reconnecting…");
     } else if (!this.dialer.busy && overdue > (result === "reachable" ? 0 : result === "unknown" ? NO_MEDIA_MS : Infinity)) {

@@ -26,7 +26,7 @@ func TestBenchGaps(t *testing.T) {
 		{"signaling node is killed", "none", false, kill},
 		{"media node stops", "60 ms; video 300 ms", true, stop},
 		{"media node is killed", "700 ms", true, kill},
-		{"media node goes silent", "1500 ms", true, func(c *movingCall, n *spanlab.Node) { c.Unplug(n) }},
+		{"media node goes silent", "1500 ms", true, func(c *movingCall, n *spanlab.Node) { c.UnplugForGood(n) }},
 	} {
 		var concealed, frozen []int
 		for range rounds {

@@ -8,5 +8,17 @@ import (
 // AddDistantClients adds a machine that reaches the nodes and the balancer over an emulated link.
 func (c *Cluster) AddDistantClients(shape netem.Shape) *testkit.Host {
 	c.t.Helper()
-	return c.lab.AddBehindLink("10.77.0.10/24", shape)
+	return c.lab.AddBehindLink(distantRouter+"/24", shape)
+}
+
+const distantRouter = "10.77.0.10"
+
+// UnplugForGood is Unplug that also cuts a node off the distant clients.
+func (c *Cluster) UnplugForGood(n *Node) {
+	n.Host.Nft(`table inet distant {
+		chain in { type filter hook input priority 0; ip saddr ` + distantRouter + ` drop; }
+		chain out { type filter hook output priority 0; ip daddr ` + distantRouter + ` drop; }
+	}
+`)
+	c.Unplug(n)
 }
