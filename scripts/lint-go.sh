@@ -28,6 +28,10 @@ module() {
   [ "$has_release" = no ] || "${lint[@]}" --new-from-rev=1528153 ./...
 }
 
+# The image tests change this folder meanwhile. With a go.mod in it, ./... does not read it.
+mkdir -p build/docker
+echo "module ignored" >build/docker/go.mod
+
 status=0
 module || status=1
 for folder in release deploy; do
