@@ -76,7 +76,7 @@ func (m *Member) retireLocked() {
 	r.limitAbsence(id, absenceLimit)
 	tracks := m.remove()
 	for _, o := range r.members {
-		if keepsAbsent(o) {
+		if o.websocketSession() != nil {
 			o.endpoint.Notify(endpointAbsent{m.info})
 		} else {
 			o.endpoint.Notify(EndpointRemoved{ID: id, Tracks: tracks})
@@ -92,9 +92,12 @@ func (m *Member) retireLocked() {
 	m.endpoint.Evicted(nil)
 }
 
-func keepsAbsent(m *Member) bool {
-	s, ok := m.endpoint.(*session)
-	return ok && s.peer.options.OneOffer == nil
+// websocketSession is nil for WHIP, WHEP, agents, components and remote endpoints.
+func (m *Member) websocketSession() *session {
+	if s, ok := m.endpoint.(*session); ok && s.peer.options.OneOffer == nil {
+		return s
+	}
+	return nil
 }
 
 func (r *Room) limitAbsence(id string, limit time.Duration) {
@@ -145,7 +148,7 @@ func (r *Room) endAbsence(id string) {
 	a.timer.Stop()
 	delete(r.absent, id)
 	for _, m := range r.members {
-		if keepsAbsent(m) {
+		if m.websocketSession() != nil {
 			m.endpoint.Notify(absenceEnded{id})
 		}
 	}
@@ -166,9 +169,7 @@ func (r *Room) formerTracks(id string) []TrackInfo {
 
 // Expect names the peers that count as connected to a room on any node. Only those may be absent.
 func (r *Relay) Expect(id string, peers map[string]bool) {
-	r.engine.mu.Lock()
-	room := r.engine.rooms[id]
-	r.engine.mu.Unlock()
+	room := r.localRoom(id)
 	if room == nil {
 		return
 	}

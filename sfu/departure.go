@@ -92,9 +92,7 @@ func (r *Room) movableSession(peer string) *session {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if m := r.member(peer); m != nil {
-		if s, ok := m.endpoint.(*session); ok && s.peer.options.OneOffer == nil {
-			return s
-		}
+		return m.websocketSession()
 	}
 	return nil
 }

@@ -173,12 +173,17 @@ func (n *relayNode) send(m relayMessage) {
 	}
 }
 
+// localRoom is nil if this node has no such room.
+func (r *Relay) localRoom(id string) *Room {
+	r.engine.mu.Lock()
+	defer r.engine.mu.Unlock()
+	return r.engine.rooms[id]
+}
+
 // Share says with which nodes a room exchanges media. That happens while they say the same of this
 // one, and a trunk is up.
 func (r *Relay) Share(id string, nodes []string) {
-	r.engine.mu.Lock()
-	room := r.engine.rooms[id]
-	r.engine.mu.Unlock()
+	room := r.localRoom(id)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	shared := r.rooms[id]

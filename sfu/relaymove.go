@@ -49,9 +49,7 @@ type moveLink struct {
 
 // openMove finds the room too. The caller closes the link.
 func (r *Relay) openMove(roomID, node, id string) (*moveLink, *Room, error) {
-	r.engine.mu.Lock()
-	room := r.engine.rooms[roomID]
-	r.engine.mu.Unlock()
+	room := r.localRoom(roomID)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if n := r.nodes[node]; n == nil || !n.up {

@@ -59,7 +59,7 @@ func (r *Replica) connect(id room.ID, peer string, generation Stamp, tracks []Tr
 }
 
 // ReconnectWait is how long a peer counts as connected after a node has closed or lost its websocket.
-const ReconnectWait = 15 * time.Second
+const ReconnectWait = room.ResumeWait
 
 // Interrupt says that this node is closing a peer's connection, and expects the client to reconnect
 // within ReconnectWait of since. The peer is reported as disconnected only if it does not.
