@@ -37,6 +37,7 @@ type choice struct {
 	notified    bool // the value of suspended that the client knows
 
 	raisingSince int64 // when the wait for a higher layer began; 0: none is awaited
+	joinedAt     int64 // when it last waited for a first frame; 0: never
 }
 
 // newChoice wishes for the middle one, as Fishjam does.
@@ -127,8 +128,11 @@ func (d *downTrack) choose(now int64) (settled bool) {
 			d.session.tellExtension(signal.TrackSuspended{EndpointID: d.track.Owner(), TrackID: d.track.ID(), Suspended: suspended})
 		})
 	}
+	joining := needed != none && d.joining(now)
 	d.mu.Unlock()
-	if needed != none {
+	if joining {
+		d.track.variants[needed].requestForJoin(now)
+	} else if needed != none {
 		d.track.variants[needed].RequestKeyFrame(now)
 	}
 	return settled

@@ -59,6 +59,7 @@ type Engine struct {
 	sharedPort  uint16
 	rawMetadata bool
 	tasks       *run.Group
+	workers     fanOutWorkers
 	delayed     delayedMailboxes
 	tally       *tally.Set
 	messages    messageRates
@@ -86,10 +87,12 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("media socket: %w", err)
 	}
-	return &Engine{
+	e := &Engine{
 		log: o.Logger, socket: socket, namesTLS: o.TLSAdvertise, tlsName: o.TLSName, rawMetadata: o.RawMetadata, tally: counts, rooms: map[string]*Room{},
 		tasks: run.NewGroup(context.Background(), "sfu", o.Logger), afterFunc: run.AfterFunc, tlsFallback: o.TLSFallback, sharedPort: uint16(o.SharedTLSPort),
-	}, nil
+	}
+	e.workers = startFanOutWorkers(e.tasks)
+	return e, nil
 }
 
 // Advertise replaces EngineOptions.AdvertiseIP for later negotiations. It reports false, and

@@ -42,7 +42,7 @@ func (m *Member) Publish(configs ...TrackConfig) ([]*Track, error) {
 
 func (r *Room) newTrack(owner string, c TrackConfig, shadow bool) *Track {
 	t := newTrack(owner, c, r.addForwarded)
-	t.tally, t.shadow = r.engine.tally.Shard(), shadow
+	t.tally, t.shadow, t.workers = r.engine.tally.Shard(), shadow, r.engine.workers
 	return t
 }
 

@@ -27,6 +27,8 @@ type wish struct {
 	Label     uint32
 	Variants  uint32
 	KeyFrames uint32 `json:",omitzero"`
+	// Joining says that KeyFrames are for joining subscribers. Older nodes omit and ignore it.
+	Joining bool `json:",omitzero"`
 	// Highest is the highest layer that a subscriber targets, for dynacast. Older nodes omit it.
 	Highest string `json:",omitzero"`
 	// Cache asks for the keyframe cache of each variant that starts. Older nodes cannot use it.
@@ -142,8 +144,11 @@ func (e *export) grant(w wish) {
 		e.track.Unsubscribe(e)
 	}
 	for i, v := range e.track.variants {
-		if w.KeyFrames&variantBit(i) != 0 || w.Variants&^before&variantBit(i) != 0 && w.From[i] == 0 {
+		switch asked := w.KeyFrames&variantBit(i) != 0; {
+		case asked && !w.Joining:
 			v.RequestKeyFrame(e.trunk.Now())
+		case asked || w.Variants&^before&variantBit(i) != 0 && w.From[i] == 0:
+			v.requestForJoin(e.trunk.Now())
 		}
 	}
 }

@@ -111,7 +111,7 @@ func (n *relayNode) tick(now int64) {
 	case n.up:
 		n.tellFacts(now)
 		for _, s := range n.imports.tracks {
-			s.updateWish(now, 0)
+			s.updateWish(now, 0, false)
 		}
 	case t.Connected():
 		n.up, n.reason = true, ""

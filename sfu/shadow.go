@@ -104,6 +104,7 @@ func (s *shadow) publish() {
 		t := &shadowTrack{node: s.link.node, label: r.Label, frames: frameParser{payload: codec.For(r.Codec)}}
 		c := s.link.room.engine.configOf(r)
 		c.KeyFrame, c.demand = t.requestKeyFrame, func() { t.requestKeyFrame(none) }
+		c.joinKeyFrame = func(variant int) { t.request(variant, true) }
 		added, configs = append(added, t), append(configs, c)
 	}
 	tracks, _ := s.member.Publish(configs...) // none if it has lost its place
@@ -140,17 +141,19 @@ func (e *export) wants() uint32 { return e.wanted.Load() }
 
 func (p *Tap) wants() uint32 { return variantBit(p.best()) }
 
-func (t *shadowTrack) requestKeyFrame(variant int) {
+func (t *shadowTrack) requestKeyFrame(variant int) { t.request(variant, false) }
+
+func (t *shadowTrack) request(variant int, joining bool) {
 	relay := t.node.relay
 	relay.later(nil, func() {
 		if t.node.imports.tracks[t.label] == t {
-			t.updateWish(relay.engine.socket.Now(), variantBit(variant))
+			t.updateWish(relay.engine.socket.Now(), variantBit(variant), joining)
 		}
 	})
 }
 
 // updateWish asks for the variants that subscribers want, and for key frames of some.
-func (t *shadowTrack) updateWish(now int64, keyFrames uint32) {
+func (t *shadowTrack) updateWish(now int64, keyFrames uint32, joining bool) {
 	var wanted, wished uint32
 	for _, sink := range *t.track.subs.Load() {
 		if s, ok := sink.(selective); ok {
@@ -172,7 +175,7 @@ func (t *shadowTrack) updateWish(now int64, keyFrames uint32) {
 	if rank := t.track.highestRank(); wished != t.wished || rank != t.rank || keyFrames != 0 || from != [maxVariants]uint64{} {
 		t.wished, t.rank = wished, rank
 		t.node.send(relayMessage{Wish: &wish{
-			Label: t.label, Variants: wished, KeyFrames: keyFrames, Highest: ridOf(rank), Cache: t.track.caches(), From: from,
+			Label: t.label, Variants: wished, KeyFrames: keyFrames, Joining: joining, Highest: ridOf(rank), Cache: t.track.caches(), From: from,
 		}})
 	}
 }

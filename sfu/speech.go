@@ -57,4 +57,5 @@ func (t *Track) Tick(now int64) {
 	for _, v := range t.variants {
 		v.tick(now)
 	}
+	t.serveJoins(now)
 }

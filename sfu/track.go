@@ -46,6 +46,8 @@ type TrackConfig struct {
 
 	lineage uint64 // 0: a new one
 	demand  func() // of a remote track: asks its node for what subscribers want, without delay
+
+	joinKeyFrame func(variant int) // of a remote track: KeyFrame for joining subscribers
 }
 
 // Track is a published track: what subscribers see of it, and what its
@@ -65,6 +67,8 @@ type Track struct {
 	speech      atomic.Int32
 	screen      atomic.Bool  // it is of a screen share
 	lowestUntil atomic.Int64 // until when subscribers get the smallest variant: the machine is overloaded
+	joins       joinRequests
+	workers     fanOutWorkers // nil: there is one core
 
 	mu       sync.Mutex
 	closed   bool
@@ -217,11 +221,12 @@ func (t *Track) Write(variant int, batch []*rtp.Packet) {
 	if len(batch) == 0 || len(subscribers) == 0 {
 		return
 	}
-	out := transport.NewBatch(t.Kind() == Video)
-	defer out.Release()
-	if t.Kind() == Video {
-		out.Even = largest(batch)
+	if len(subscribers) >= 2*subscribersPerCore && t.workers != nil {
+		t.shareFanOut(variant, batch, subscribers)
+		return
 	}
+	out := t.newBatch(batch)
+	defer out.Release()
 	for _, s := range subscribers {
 		t.forward(s, variant, batch, out)
 	}
@@ -236,7 +241,8 @@ func largest(batch []*rtp.Packet) (size int) {
 }
 
 // batcher is a Sink whose packets leave together with those of other sinks. It sends
-// the batch when that is full; the track sends what is left.
+// the batch when that is full; the track sends what is left. Different batchers of one track
+// may be called at the same time.
 type batcher interface {
 	forward(variant int, batch []*rtp.Packet, out *transport.Batch)
 }

@@ -28,6 +28,8 @@ type Variant struct {
 	needed    atomic.Uint64             // see needFrom
 	line      lineCount
 
+	relayedJoin atomic.Int64 // when a remote track's node was last asked for a joining subscriber
+
 	// of the publisher's goroutine
 	packets, bytes int
 	since          int64
@@ -39,6 +41,7 @@ type Variant struct {
 	newest         int64  // its arrival
 	flowing        int64  // since when packets arrive without a gap of stopTime
 	expected       bool   // dynacast has restarted it: it is active from its next keyframe
+	fanOut         fanOut
 }
 
 // Clock relates a variant's RTP timestamps to the node's monotonic time.
@@ -163,6 +166,9 @@ func (v *Variant) take(batch []*rtp.Packet) []*rtp.Packet {
 		}
 		if v.highest == 0 {
 			v.first.CompareAndSwap(0, p.Extended)
+		}
+		if p.Frame.KeyFrame && v.track.Kind() == Video {
+			v.track.joins.wanted.And(^variantBit(v.index))
 		}
 		v.count(p)
 		kept = append(kept, p)
