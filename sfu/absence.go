@@ -147,6 +147,7 @@ func (r *Room) endAbsence(id string) {
 	}
 	a.timer.Stop()
 	delete(r.absent, id)
+	r.directory.note(absenceEnded{id})
 	for _, m := range r.members {
 		if m.websocketSession() != nil {
 			m.endpoint.Notify(absenceEnded{id})

@@ -41,6 +41,8 @@ type downTrack struct {
 
 	floor      uint64 // numbers up to here were given by the subscription that it continues
 	superseded bool   // another downTrack continues its SSRCs
+	newSource  bool   // nothing was sent yet, and its SSRCs may have carried another track
+	lead       uint64 // the audio packet to begin with; 0: the next one
 
 	keyFrame  rewritten // the first packet of the newest keyframe
 	keyFrames keyFrameBackoff
@@ -133,6 +135,9 @@ func (d *downTrack) fill(variant int, batch []*rtp.Packet, out *transport.Batch)
 // change switches to the pending variant if the batch, or the history, has a
 // key frame to begin with. It says where in the batch to go on.
 func (d *downTrack) change(variant int, batch []*rtp.Packet, out *transport.Batch) (from int, switched bool) {
+	if d.lead != 0 && d.beginAtOnset(batch, out) {
+		return len(batch), true
+	}
 	for i, p := range batch {
 		if p.Frame.KeyFrame {
 			d.begun(variant, p)
@@ -149,7 +154,7 @@ func (d *downTrack) begun(variant int, first *rtp.Packet) {
 	d.rewrite.target = d.selection(variant)
 	d.rewrite.change(variant, first, d.elapsed(variant, first))
 	d.choice.current, d.choice.pending = variant, none
-	d.replayed, d.behind, d.stalled = 0, 0, false
+	d.replayed, d.behind, d.stalled, d.newSource = 0, 0, false, false
 }
 
 // maxSkew bounds by how much sender reports may contradict arrival times.
@@ -159,6 +164,9 @@ const maxSkew = int64(5 * time.Second)
 // times would add the change of the uplink's queueing delay, and move the video against its audio,
 // so sender reports count if both streams have one.
 func (d *downTrack) elapsed(variant int, first *rtp.Packet) int64 {
+	if d.newSource {
+		return d.sinceLast()
+	}
 	r := &d.rewrite
 	byArrival := first.Arrival - r.lastAt
 	s, ok := r.now()

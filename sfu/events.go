@@ -114,10 +114,7 @@ func (s *session) toggled(n EncodingToggled) {
 // joined greets the client and offers it everything there is.
 func (s *session) joined(n Joined) {
 	s.member = n.Member
-	c := signal.Connected{ID: s.peer.id, Others: []signal.Endpoint{}, Identity: s.peer.rules.Identity}
-	if s.extended {
-		c.Permissions, c.PlaybackStats = &s.peer.rules.Permissions, true
-	}
+	c := s.greeting()
 	for i, o := range n.Others {
 		o.Tracks = s.admit(o.Tracks)
 		n.Others[i] = o
@@ -125,9 +122,6 @@ func (s *session) joined(n Joined) {
 		c.Others = append(c.Others, signal.Endpoint{
 			ID: o.ID, Type: string(o.Type), Metadata: o.Metadata, TrackMetadata: metadata, Tracks: tracks, Identity: o.Identity,
 		})
-	}
-	if s.resumes {
-		c.ResumeID = s.peer.resumption.begin()
 	}
 	s.tell(c)
 	s.member.UpdateIdentity(c.Identity) // it may have changed since Info
@@ -137,6 +131,18 @@ func (s *session) joined(n Joined) {
 	if len(s.slots) > 0 {
 		s.trigger()
 	}
+}
+
+// greeting is the connected event without the other endpoints. It begins the log for resume.
+func (s *session) greeting() signal.Connected {
+	c := signal.Connected{ID: s.peer.id, Others: []signal.Endpoint{}, Identity: s.peer.rules.Identity}
+	if s.extended {
+		c.Permissions, c.PlaybackStats = &s.peer.rules.Permissions, true
+	}
+	if s.resumes {
+		c.ResumeID = s.peer.resumption.begin()
+	}
+	return c
 }
 
 var (

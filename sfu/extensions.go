@@ -30,6 +30,8 @@ func (s *session) handleExtension(e signal.Event) {
 				l.down.setPaused(e.Paused)
 			}
 		}
+	case signal.ShowTracks:
+		s.pool.show(e)
 	case signal.PlaybackStats:
 		s.playbackStats(e)
 	case signal.SendMessage:

@@ -33,6 +33,7 @@ func (r *Room) Send(m Message) bool {
 func (r *Room) deliver(m Message) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.directory.introduce(m.From)
 	for id, s := range r.arrivals {
 		if m.To == id || m.To == "" && m.From != id {
 			s.Notify(m)

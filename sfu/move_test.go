@@ -30,12 +30,17 @@ type traveler struct {
 }
 
 func travel(t *testing.T, at *relayed, id string) *traveler {
+	return travelWith(t, at, id, sfupeer.Options{Extensions: true})
+}
+
+func travelWith(t *testing.T, at *relayed, id string, o sfupeer.Options) *traveler {
 	peer, err := at.room.AddPeer(sfu.PeerOptions{ID: id, Simulcast: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := &traveler{t: t, id: id, at: at, peer: peer}
-	if c.Client, err = sfupeer.New(sfupeer.Options{Extensions: true, Send: c.send}); err != nil {
+	o.Send = c.send
+	if c.Client, err = sfupeer.New(o); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)

@@ -33,6 +33,7 @@ type report struct {
 	Again, Wanted bool
 	Cost          [4]int
 	Slots         []slotState
+	Pool          *poolState `json:",omitzero"`
 
 	UsedSSRCs         []uint32
 	ControlIndexes    map[uint32]uint32
@@ -95,6 +96,7 @@ func (s *session) stopAndReport(d *departure, others []EndpointState) *report {
 		ResumeID: p.resumption.id, Received: p.resumption.handled, Messages: d.messages, Metadata: rawJSON(s.member.metadata()),
 		Permissions: p.rules.Permissions, Played: p.meter.sessionTotals(), Number: s.number, Version: n.version, Again: n.again, Wanted: n.wanted,
 		Cost: [4]int{c.audio, c.video, c.own, c.ownLines}, UsedSSRCs: slices.Collect(maps.Keys(s.down.used)),
+		Pool: s.pool.state(),
 	}
 	r.Acknowledged, r.Events = p.resumption.sent.All()
 	p.resumption.end()
@@ -104,7 +106,7 @@ func (s *session) stopAndReport(d *departure, others []EndpointState) *report {
 		known = append(known, o.EndpointInfo)
 	}
 	for _, e := range known {
-		if e.ID != p.id {
+		if e.ID != p.id && s.pool == nil {
 			r.Others = append(r.Others, remoteEndpoint{ID: e.ID, Type: e.Type, Metadata: rawJSON(e.Metadata), Identity: e.Identity})
 		}
 	}
@@ -140,16 +142,20 @@ func (s *session) stopSlot(l *slot) slotState {
 		Sending: l.sending, Unsupported: l.unsupported, SSRC: l.ssrc, RTX: l.rtx, Codec: c.name, ClockRate: c.clockRate,
 		PayloadType: c.payloadType, RTXType: c.rtx, REDType: c.red, TransportID: c.transportID, DescriptorID: c.descriptorID, NACK: c.nack,
 	}
-	if l.track == nil {
+	if l.track == nil && s.pool == nil {
 		return state // it gets new SSRCs with its next track
 	}
-	state.Owner, state.Track = l.track.Owner(), new(describeTrack(l.track))
-	state.RID, state.Height = s.targets[l.track].rid, s.targets[l.track].height
+	if l.track != nil {
+		state.Owner, state.Track = l.track.Owner(), new(describeTrack(l.track))
+		state.RID, state.Height = s.targets[l.track].rid, s.targets[l.track].height
+	}
 	now := s.peer.room.engine.socket.Now()
 	l.ended = cmp.Or(l.down, l.ended)
 	if old := l.takeInheritance(now); old != nil { // also one of an earlier node that this one has not used
 		old.Age += now - old.at
-		state.Track.Lineage, state.Sent = old.lineage, &old.sentState
+		if state.Sent = &old.sentState; state.Track != nil {
+			state.Track.Lineage = old.lineage
+		}
 	}
 	return state
 }
@@ -184,8 +190,8 @@ func (s *session) continueFrom(r *report) error {
 	for _, state := range r.Slots {
 		s.slots = append(s.slots, s.restoreSlot(state))
 	}
-	if s.transport == nil {
-		return nil
+	if err := s.continuePool(r.Pool); err != nil || s.transport == nil {
+		return err
 	}
 	n.generation, s.confirmed, s.ready = n.local.Generation, n.local.Generation, true
 	s.down.sequence.Store(r.TransportSequence)
@@ -227,6 +233,9 @@ func (s *session) restoreSlot(state slotState) *slot {
 		},
 	}
 	if state.Track == nil {
+		if state.Sent != nil { // an empty slot of a pool
+			l.inherited = &inheritance{sentState: *state.Sent, at: s.peer.room.engine.socket.Now()}
+		}
 		return l
 	}
 	// It only describes what the client knows, until continueTracks replaces it.

@@ -27,6 +27,7 @@ func (m *Member) MuteTrack(id string, by MutedBy) {
 	if by != "" && t.Kind() == Audio {
 		t.SetSpeech(false)
 	}
+	t.loudness.changed()
 	m.room.broadcast(nil, TrackMuted{Track: t, By: by})
 	m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: t.infoLocked()})
 }
@@ -41,10 +42,13 @@ func (u *upTrack) live() *Track {
 
 // detectSpeech takes the audio level of a packet.
 func (u *upTrack) detectSpeech(level uint8, p *rtp.Packet) {
-	u.vad.Level(level, p.Timestamp)
+	u.vad.Packet(level, p.Sequence, p.Timestamp)
 	t := u.track.Load()
 	if t == nil {
 		return
+	}
+	if t.MutedBy() == "" {
+		t.loudness.take(level, p)
 	}
 	speech := u.vad.Speech() && t.MutedBy() == ""
 	if was, _ := t.Speech(); was != speech {

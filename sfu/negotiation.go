@@ -199,6 +199,7 @@ func (s *session) connected(generation int) {
 
 // linkAll begins to forward the tracks that the client has got in its newest answer.
 func (s *session) linkAll() {
+	s.pool.start()
 	for _, l := range s.slots {
 		s.link(l)
 	}
@@ -206,7 +207,7 @@ func (s *session) linkAll() {
 
 // link begins to forward a slot's track.
 func (s *session) link(l *slot) {
-	if l.track == nil || l.leaving || l.stale || !l.sending || l.down != nil {
+	if l.track == nil || l.leaving || l.stale || !l.sending || l.down != nil || l.track.ended() {
 		return
 	}
 	d := newDownTrack(s, l)
@@ -215,9 +216,13 @@ func (s *session) link(l *slot) {
 	}
 	now, seamless := s.transport.Now(), false
 	if old := l.takeInheritance(now); old != nil {
+		if l.switched {
+			old.lineage = 0 // a track that returns to a slot must not catch up on what it has missed
+		}
 		seamless = d.inherit(*old, now)
 		l.ended = d // it holds the numbers now, even if the track is over already
 	}
+	s.pool.switchSource(l, d, now)
 	if wanted, ok := s.targets[l.track]; ok {
 		d.setTarget(wanted)
 	} else if s.peer.options.OneOffer != nil && l.track.Simulcast() { // a WHEP player cannot ask for a layer
@@ -229,8 +234,10 @@ func (s *session) link(l *slot) {
 	l.down = d
 	s.down.add(d)
 	d.begin(now)
-	if seamless {
+	if seamless || s.pool != nil {
 		l.track.demand()
+	}
+	if seamless {
 		d.catchUp()
 	}
 	if speech, known := l.track.Speech(); known {

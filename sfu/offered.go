@@ -142,6 +142,9 @@ func (a *answering) replies() {
 // outgoing answers an m-line on which the client receives.
 func (a *answering) outgoing(line jsep.Line) jsep.Reply {
 	l := a.slot(line)
+	if p := a.session.pool; p != nil && l != nil {
+		return p.reply(a.offer, line, l)
+	}
 	if l == nil || l.track == nil {
 		return jsep.Reply{Direction: jsep.Inactive}
 	}

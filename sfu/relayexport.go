@@ -41,6 +41,7 @@ type wish struct {
 type trackFacts struct {
 	Label    uint32
 	Speech   int32
+	Loudness *loudnessFacts `json:",omitzero"`
 	Variants []variantFacts
 }
 
@@ -121,8 +122,9 @@ type export struct {
 	from   [maxVariants]atomic.Uint64 // see wish.From
 
 	// guarded by Relay.mu
-	told   uint32 // active variants and speech
-	toldAt int64
+	told    uint32 // active variants and speech
+	toldAt  int64
+	audible int64 // loudness.until
 }
 
 func (e *export) grant(w wish) {
@@ -217,7 +219,7 @@ func (t *Track) takeFacts(list []variantFacts) {
 	}
 }
 
-// tellFacts sends those of each track every second, and at once when speech or activity change.
+// tellFacts sends those of each track every second, and at once when speech, loudness or activity change.
 func (n *relayNode) tellFacts(now int64) {
 	var list []trackFacts
 	for _, e := range n.exports {
@@ -228,11 +230,11 @@ func (n *relayNode) tellFacts(now int64) {
 				state |= variantBit(i)
 			}
 		}
-		if state == e.told && e.toldAt != 0 && now-e.toldAt < reportPeriod {
+		if state == e.told && e.toldAt != 0 && now-e.toldAt < reportPeriod && !e.track.loudness.outdates(e.audible, now) {
 			continue
 		}
-		e.told, e.toldAt = state, now
-		list = append(list, trackFacts{Label: e.label, Speech: speech, Variants: factsOf(e.track)})
+		e.told, e.toldAt, e.audible = state, now, e.track.loudness.until.Load()
+		list = append(list, trackFacts{Label: e.label, Speech: speech, Loudness: e.track.loudness.facts(now), Variants: factsOf(e.track)})
 	}
 	if list != nil {
 		n.send(relayMessage{Now: now, Facts: list})

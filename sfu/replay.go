@@ -25,7 +25,7 @@ const (
 // that comes while no new one may be asked for need not wait. One that resumes does wait:
 // it may have had those frames. d.mu is held.
 func (d *downTrack) replay(variant int, batch []*rtp.Packet, out *transport.Batch) bool {
-	if d.rewrite.any || len(batch) == 0 {
+	if d.rewrite.any && !d.newSource || len(batch) == 0 {
 		return false
 	}
 	v := d.track.variants[variant]
@@ -38,11 +38,14 @@ func (d *downTrack) replay(variant int, batch []*rtp.Packet, out *transport.Batc
 	if p == nil {
 		return false
 	}
+	continues := d.rewrite.any
 	d.begun(variant, p)
-	p.Release()
-	if !fresh {
+	if continues {
+		d.rewrite.fastForwardFrom(p, newest)
+	} else if !fresh {
 		d.rewrite.fastForward(newest)
 	}
+	p.Release()
 	d.behind = key
 	if d.follow(out) == replayBurst {
 		d.goOn()

@@ -49,6 +49,8 @@ type Room struct {
 	arrivals map[string]*session // that are moving here
 	absent   map[string]*absence
 	expected map[string]bool // see Relay.Expect; nil: any peer
+
+	directory *directory // nil: no client has a pool
 }
 
 func newRoom(e *Engine, o RoomOptions) *Room {
@@ -151,6 +153,7 @@ func (r *Room) states() []EndpointState {
 
 // broadcast tells all members but one (nil: all).
 func (r *Room) broadcast(but *Member, n Notice) {
+	r.directory.note(n)
 	for _, m := range r.members {
 		if m != but {
 			m.endpoint.Notify(n)

@@ -160,6 +160,10 @@ func (s *session) enforce(tracks []*upTrack) {
 // enforceSubscribe takes the tracks from a client that it may not receive, and gives it the others.
 // Meanwhile they wait like those that don't fit into its offer.
 func (s *session) enforceSubscribe() {
+	if s.pool != nil {
+		s.pool.rulesChanged()
+		return
+	}
 	for _, l := range s.slots {
 		if t := l.track; t != nil && !l.leaving && !s.peer.rules.Receives(t) {
 			stale := l.stale

@@ -31,6 +31,7 @@ type session struct {
 
 	negotiation negotiation
 	slots       []*slot
+	pool        *pool // nil: each track has a slot of its own; set before it joins
 	cost        offerCost
 	waiting     []*Track                // do not fit into the client's offer, or it may not subscribe
 	leftOut     bool                    // and that is in the log
@@ -94,6 +95,9 @@ func (s *session) Info() EndpointInfo {
 
 // Notify implements Endpoint.
 func (s *session) Notify(n Notice) {
+	if _, message := n.(Message); !message && s.pool != nil && s.pool.intercept(n) {
+		return
+	}
 	if added, ok := n.(EndpointAdded); ok { // it is told to many, and not urgent
 		text := s.peer.room.encodeAdded(added.Endpoint)
 		s.peer.box.postLater(func() {
@@ -107,7 +111,10 @@ func (s *session) Notify(n Notice) {
 }
 
 // Evicted implements Endpoint.
-func (s *session) Evicted(error) { s.post(s.close) }
+func (s *session) Evicted(error) {
+	s.pool.evicted()
+	s.post(s.close)
+}
 
 // post runs a function on the mailbox while the session lasts.
 func (s *session) post(fn func()) {

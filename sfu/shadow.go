@@ -192,6 +192,7 @@ func (n *relayNode) takeFacts(sent int64, list []trackFacts) {
 			s.track.SetSpeech(facts.Speech == speechOn)
 		}
 		s.track.takeFacts(facts.Variants)
+		s.track.loudness.takeFacts(facts.Loudness, n.trunk.Now())
 		for i, f := range facts.Variants {
 			v := s.track.variants[i]
 			v.heard.Store(f.Heard) // only compared with each other

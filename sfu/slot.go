@@ -25,6 +25,10 @@ type slot struct {
 	former    *Track       // the last track that the slot carried, for a client that offers once; see resume
 	ended     *downTrack   // the last subscription with these SSRCs, if another may continue it
 	inherited *inheritance // the same, of another node
+
+	// of a pool
+	switched  bool  // the next subscription has another source than the last
+	emptiedAt int64 // 0: never
 }
 
 // outCodec is how a subscriber wants a track.

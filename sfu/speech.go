@@ -19,6 +19,7 @@ func (t *Track) SetSpeech(on bool) {
 	if t.speech.Swap(value) == value {
 		return
 	}
+	t.loudness.changed()
 	for _, s := range *t.subs.Load() {
 		if l, ok := s.(listener); ok {
 			l.Speech(on)

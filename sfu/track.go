@@ -65,6 +65,7 @@ type Track struct {
 	tally       *tally.Shard           // of its taps
 	subs        atomic.Pointer[[]Sink] // copied when changed
 	speech      atomic.Int32
+	loudness    loudness
 	screen      atomic.Bool  // it is of a screen share
 	lowestUntil atomic.Int64 // until when subscribers get the smallest variant: the machine is overloaded
 	joins       joinRequests
@@ -188,6 +189,12 @@ func (t *Track) Subscribe(s Sink) bool {
 	t.mu.Unlock()
 	t.forwarded(1)
 	return true
+}
+
+func (t *Track) ended() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.closed
 }
 
 // Subscribers is the number of sinks that get the track's packets.

@@ -32,6 +32,8 @@ type Options struct {
 	FollowServers bool
 	// Extensions has it ask for Fjord's extensions of the protocol.
 	Extensions bool
+	// Pool, if set, has it receive on a fixed pool of m-lines. It needs Extensions.
+	Pool *Pool
 	// Hoard has it make a TURN allocation over UDP and TCP in each round, beside its
 	// own, and keep them for a minute, as browsers do.
 	Hoard bool
@@ -84,6 +86,7 @@ type Client struct {
 	added     map[*Source]bool
 	received  map[string]*Received // by track id
 	refused   []error              // see Refused
+	slots     map[string]TrackRef  // of the pool, by mid
 	changed   chan struct{}        // closed and renewed with each change
 }
 
@@ -105,7 +108,7 @@ func New(o Options) (*Client, error) {
 	c := &Client{
 		options: o, api: api, queue: make(chan []byte, 4096), tasks: run.NewGroup(context.Background(), "media client", o.Logger),
 		endpoints: map[string]bool{}, tracks: map[string]string{}, mids: map[string]string{}, added: map[*Source]bool{},
-		received: map[string]*Received{}, changed: make(chan struct{}),
+		received: map[string]*Received{}, slots: map[string]TrackRef{}, changed: make(chan struct{}),
 	}
 	c.tasks.Go("events", c.work)
 	return c, nil
@@ -163,6 +166,9 @@ func (c *Client) Connect(metadata any) error {
 	if c.options.Extensions {
 		data["fjordExtensions"] = true
 	}
+	if c.options.Pool != nil {
+		data["fjordPool"] = c.options.Pool
+	}
 	return c.say("connect", data)
 }
 
@@ -187,6 +193,9 @@ func (c *Client) Say(kind string, custom bool, data any) error {
 }
 
 func (c *Client) handleEvent(b []byte) error {
+	if c.skips(b) {
+		return nil
+	}
 	var e Event
 	if err := json.Unmarshal(b, &e); err != nil {
 		return err
@@ -197,7 +206,9 @@ func (c *Client) handleEvent(b []byte) error {
 		}
 	}
 	c.mu.Lock()
-	c.events = append(c.events, e)
+	if !c.light() {
+		c.events = append(c.events, e)
+	}
 	c.mu.Unlock()
 	defer func() {
 		c.mu.Lock()
@@ -206,7 +217,14 @@ func (c *Client) handleEvent(b []byte) error {
 	}()
 	switch e.Type {
 	case "connected":
+		if c.options.Pool != nil {
+			return c.poolConnected(e.Data)
+		}
 		return c.connected(e.Data)
+	case "roster":
+		return c.roster(e.Data)
+	case "poolSlots":
+		return c.poolSlots(e.Data)
 	case "endpointAdded", "endpointRemoved":
 		return c.endpoint(e)
 	case "tracksAdded", "tracksRemoved":

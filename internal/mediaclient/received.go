@@ -59,6 +59,9 @@ func (c *Client) onTrack(t *webrtc.TrackRemote, r *webrtc.RTPReceiver) {
 		}
 	}
 	id := c.mids[mid]
+	if c.options.Pool != nil {
+		id = mid
+	}
 	if c.options.Take != nil {
 		c.mu.Unlock()
 		c.options.Take(id, t)
@@ -160,7 +163,7 @@ func (r *Received) compare(p *rtp.Packet, layer int, frame uint32, picture uint1
 		return
 	}
 	switch step := (picture - r.picture) & 0x7fff; {
-	case layer == r.Layer && frame == r.frame && step != 0:
+	case layer == r.Layer && frame == r.frame && step != 0 && !key: // a keyframe may be of another track
 		r.fault("picture id changes within frame %d", frame)
 	case (layer != r.Layer || frame == r.frame+1) && step != 1:
 		r.fault("picture id jumps by %d", step)

@@ -32,6 +32,8 @@ type Source struct {
 	// Sizes and PacketCounts are Size and Packets by encoding; nil: all the same.
 	Sizes, PacketCounts []int
 	Level               uint8 // audio level in -dBov
+	// LevelOf, if set, replaces Level for each frame.
+	LevelOf func(frame int) uint8
 	// Payload, if set, gives the packet of each frame of real audio.
 	Payload func(frame int) []byte
 
@@ -230,7 +232,7 @@ func (s *Source) send(ctx context.Context, l *layer) error {
 				Header:  rtp.Header{Version: 2, SequenceNumber: sequence, Timestamp: timestamp, Marker: i == packets-1},
 				Payload: s.payload(l, frame, i, key),
 			}
-			s.extend(p, l)
+			s.extend(p, l, frame)
 			if l.track.write(p) != nil {
 				s.refused.Add(1) // no path at the moment: ICE begins anew; or for ever, then Close follows
 			} else {
@@ -241,7 +243,7 @@ func (s *Source) send(ctx context.Context, l *layer) error {
 }
 
 // extend sets the header extensions that tell what a packet is.
-func (s *Source) extend(p *rtp.Packet, l *layer) {
+func (s *Source) extend(p *rtp.Packet, l *layer, frame uint32) {
 	if l.written++; l.written%64 == 1 { // they are what was negotiated last; asking takes longer than sending
 		l.extensions = s.sender.GetParameters().HeaderExtensions
 	}
@@ -249,7 +251,9 @@ func (s *Source) extend(p *rtp.Packet, l *layer) {
 		var value []byte
 		switch {
 		case e.URI == "urn:ietf:params:rtp-hdrext:ssrc-audio-level" && s.Kind == "audio":
-			value = []byte{s.Level & 0x7f}
+			if value = []byte{s.Level & 0x7f}; s.LevelOf != nil {
+				value[0] = s.LevelOf(int(frame)) & 0x7f
+			}
 		case e.URI == "urn:ietf:params:rtp-hdrext:sdes:mid" && (l.rid != "" || l.track.changed()):
 			value = []byte(s.transceiver.Mid())
 		case e.URI == "urn:ietf:params:rtp-hdrext:sdes:rtp-stream-id" && l.rid != "":

@@ -19,6 +19,7 @@ type Local struct {
 type Reply struct {
 	Direction Direction // SendOnly: to the client
 	Codec     Codec     // of the offer; not for Inactive
+	Others    []Codec   // that the m-line may carry instead
 	RIDs      []string  // variants that are received
 	Stream    string    // msid of what is sent
 	Track     string
@@ -89,6 +90,13 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply) {
 	case red != 0:
 		formats += fmt.Sprintf(" %d", red)
 	}
+	dependency := o.Dependency(l, r.Codec)
+	for _, c := range r.Others {
+		if formats += fmt.Sprintf(" %d", c.PayloadType); c.RTX != 0 {
+			formats += fmt.Sprintf(" %d", c.RTX)
+		}
+		dependency = max(dependency, o.Dependency(l, c))
+	}
 	w("m=%s 9 %s %s", l.Kind, l.Protocol, formats)
 	w("c=IN IP4 0.0.0.0")
 	w("a=%s", r.Direction)
@@ -110,12 +118,15 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply) {
 		w("a=rtcp-rsize")
 	}
 	writeCodec(w, l, r.Codec)
+	for _, c := range r.Others {
+		writeCodec(w, l, c)
+	}
 	writeExtensions(w, l)
 	if id := l.Extensions[ExtSendTime]; id != 0 && r.Direction == RecvOnly && l.Extensions[ExtTransport] != 0 {
 		w("a=extmap:%d %s", id, ExtSendTime)
 	}
-	if id := o.Dependency(l, r.Codec); id != 0 {
-		w("a=extmap:%d %s", id, ExtDependency)
+	if dependency != 0 {
+		w("a=extmap:%d %s", dependency, ExtDependency)
 	}
 	if r.Direction == RecvOnly && len(r.RIDs) > 0 {
 		for _, rid := range r.RIDs {

@@ -305,7 +305,7 @@ func (c Codec) AudioNACK() bool { return c.RED != 0 || slices.Contains(c.Feedbac
 // Dependency is the ID of the dependency descriptor if the answer accepts it for a codec, else 0.
 // A keyframe's descriptor needs the two-byte header form (RFC 8285 §6).
 func (o Offer) Dependency(l Line, c Codec) uint8 {
-	if !o.AllowMixed || !named("AV1")(c) {
+	if !o.AllowMixed || !c.UsesDependency() {
 		return 0
 	}
 	return l.Extensions[ExtDependency]

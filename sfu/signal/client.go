@@ -11,6 +11,8 @@ type Connect struct {
 	AdaptiveUplink bool
 	// Resume says that the client continues its session on another websocket when it loses this one.
 	Resume bool
+	// Pool asks for a fixed pool of m-lines; nil: one m-line for each track.
+	Pool *Pool
 }
 
 // Disconnect ends the media session; the socket stays.

@@ -118,9 +118,13 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 		Extensions bool            `json:"fjordExtensions"`
 		Adaptive   bool            `json:"fjordAdaptiveUplink"`
 		Resume     bool            `json:"fjordResume"`
+		Pool       *Pool           `json:"fjordPool"`
 	}
 	err := fields(data, &f)
-	return Connect{Metadata: metadata(f.Metadata), Extensions: f.Extensions, AdaptiveUplink: f.Extensions && f.Adaptive, Resume: f.Extensions && f.Resume}, err
+	if !f.Extensions {
+		f.Pool = nil
+	}
+	return Connect{Metadata: metadata(f.Metadata), Extensions: f.Extensions, AdaptiveUplink: f.Extensions && f.Adaptive, Resume: f.Extensions && f.Resume, Pool: f.Pool.bounded()}, err
 }
 
 func decodeEndpointMetadata(data json.RawMessage) (Event, error) {

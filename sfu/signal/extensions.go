@@ -91,6 +91,8 @@ func extensionDecoders(name string) decoder {
 		return decodeTagged[MuteTrack]
 	case "pauseTrack":
 		return decodeTagged[PauseTrack]
+	case "showTracks":
+		return decodeShowTracks
 	case "playbackStats":
 		return decodePlaybackStats
 	case "sendMessage":

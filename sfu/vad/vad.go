@@ -21,7 +21,21 @@ type Detector struct {
 	at        int
 	filled    int
 	timestamp uint32
+	sequence  uint16
 	speech    bool
+}
+
+// Packet is Level for a sender that may use DTX. The frames that it has left out count as silent, or
+// speech would outlast its end by seconds.
+func (d *Detector) Packet(level uint8, sequence uint16, timestamp uint32) {
+	const frame, longestPacket = 960, 6 * 960 // ticks of Opus
+	if gap := int32(timestamp - d.timestamp); d.filled > 0 && sequence == d.sequence+1 && gap > longestPacket {
+		for range min(gap/frame-1, window) {
+			d.Level(127, d.timestamp+frame)
+		}
+	}
+	d.sequence = sequence
+	d.Level(level, timestamp)
 }
 
 // Level takes a packet's level in -dBov (0 is the loudest, 127 silence). It

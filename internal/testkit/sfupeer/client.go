@@ -13,6 +13,10 @@ import (
 type (
 	Client   = mediaclient.Client   // a peer
 	Options  = mediaclient.Options  // how it behaves
+	Event    = mediaclient.Event    // of the server
+	Pool     = mediaclient.Pool     // its fixed m-lines
+	Shown    = mediaclient.Shown    // a video that it wants in them
+	TrackRef = mediaclient.TrackRef // names a track
 	Received = mediaclient.Received // what came of a track
 	Socket   = mediaclient.Socket   // a client behind a node's websocket
 	Source   = mediaclient.Source   // a track that it publishes
