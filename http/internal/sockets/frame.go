@@ -42,3 +42,14 @@ const (
 	pingFrame      = "\x89\x00"         // without payload
 	goingAwayFrame = "\x88\x02\x03\xe9" // close, closeGoingAway
 )
+
+// payloadOf is the inverse of frame.
+func payloadOf(f []byte) []byte {
+	switch f[1] {
+	case 126:
+		return f[4:]
+	case 127:
+		return f[10:]
+	}
+	return f[2:]
+}

@@ -47,6 +47,8 @@ type socket struct {
 	listens atomic.Bool   // a topic says when to write
 	started chan struct{} // closed when pings begin
 	done    chan struct{} // closed when nothing is written any more
+
+	compression *compression // nil: none
 }
 
 func newSocket(ws *websocket.Conn, conn *socketConn, clock clock, limit int64) *socket {
@@ -75,6 +77,7 @@ func (s *socket) read(ctx context.Context) (websocket.MessageType, []byte, error
 	if err != nil {
 		s.close(closeProtocol, "")
 	}
+	s.compression.throttle(ctx, len(message))
 	return kind, message, err
 }
 
@@ -169,6 +172,7 @@ func (w *writer) stop() {
 func (w *writer) flush() (*closing, error) {
 	frames, feeds, end := w.socket.take(w.spare)
 	for _, f := range frames {
+		f = w.socket.compression.compress(f)
 		if len(w.buffer) > 0 && len(w.buffer)+len(f) > maxWrite {
 			if err := w.emit(); err != nil {
 				return end, err

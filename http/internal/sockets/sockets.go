@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/coder/websocket"
+
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/internal/metrics"
 	"github.com/fjord-media/fjord/http/internal/notification"
@@ -105,13 +107,18 @@ const maxFirstMessage = 8 << 10
 // was answered with an error. The caller reads until read fails, then ends.
 // Messages may have limit bytes once the socket has authenticated.
 func (s *Sockets) accept(w http.ResponseWriter, r *http.Request, name string, limit int64) *socket {
-	ws, conn, ok := upgrade(w, r, s.Origins.Allows)
+	mode := websocket.CompressionDisabled // notifications share their frames, and agents send PCM
+	if name == "peer" {
+		mode = peerCompression(r)
+	}
+	ws, conn, ok := upgrade(w, r, s.Origins.Allows, mode)
 	if !ok {
 		return nil
 	}
 	s.Logger.Info("New incoming " + name + " WebSocket connection, accepting")
 	ws.SetReadLimit(int64(maxFirstMessage + max(len(s.Token), len(s.Old.Token))))
 	socket := newSocket(ws, conn, s.clock, limit)
+	socket.compression = negotiatedCompression(w.Header())
 	socket.greeted = s.waiting.add(socket)
 	if !s.group.Go(name, func(ctx context.Context) error {
 		_ = socket.write(ctx) // how a client went is no news, but for one that has missed something

@@ -68,7 +68,7 @@ func inspectText(s string) string {
 }
 
 // upgrade makes a websocket of a request, or answers why not.
-func upgrade(w http.ResponseWriter, r *http.Request, allowed func(*http.Request) bool) (*websocket.Conn, *socketConn, bool) {
+func upgrade(w http.ResponseWriter, r *http.Request, allowed func(*http.Request) bool, mode websocket.CompressionMode) (*websocket.Conn, *socketConn, bool) {
 	w.Header().Set("Server", "Fjord")
 	w.Header().Set("Cache-Control", "max-age=0, private, must-revalidate")
 	refuse := func(status int, body string) (*websocket.Conn, *socketConn, bool) {
@@ -88,7 +88,7 @@ func upgrade(w http.ResponseWriter, r *http.Request, allowed func(*http.Request)
 		return refuse(http.StatusBadRequest, fault)
 	}
 	h := &hijacker{ResponseWriter: w}
-	ws, err := websocket.Accept(h, r, &websocket.AcceptOptions{InsecureSkipVerify: true}) // the origin was checked above
+	ws, err := websocket.Accept(h, r, &websocket.AcceptOptions{InsecureSkipVerify: true, CompressionMode: mode}) // the origin was checked above
 	if err != nil {
 		return nil, nil, false
 	}
