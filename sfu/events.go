@@ -115,8 +115,13 @@ func (s *session) toggled(n EncodingToggled) {
 func (s *session) joined(n Joined) {
 	s.member = n.Member
 	c := s.greeting()
+	var all []*Track
+	for _, o := range n.Others {
+		all = append(all, o.Tracks...)
+	}
+	admitted := s.admitAll(all)
 	for i, o := range n.Others {
-		o.Tracks = s.admit(o.Tracks)
+		o.Tracks = admitted[o.ID]
 		n.Others[i] = o
 		metadata, tracks := s.describe(o.Tracks)
 		c.Others = append(c.Others, signal.Endpoint{

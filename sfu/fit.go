@@ -18,10 +18,14 @@ const (
 // Shares of these limits, in eighths. What is left is for what the client publishes
 // itself, and its metadata.
 const (
-	shareUnknown = 4 // before the client's first offer has shown how it writes them
+	shareUnknown = 4 // for video, before the client's first offer has shown how it writes them
 	shareVideo   = 6
 	shareAudio   = 7 // hearing somebody matters more than seeing them
 )
+
+// firstVideos is how many videos the first round has. A browser takes much longer to set up a video
+// m-line than an audio one, and no audio plays before the round ends.
+const firstVideos = 12
 
 // offerCost is what m-lines cost in a client's offers.
 type offerCost struct {
@@ -71,13 +75,18 @@ func (s *session) fits(kind Kind) bool {
 		}
 	}
 	count(kind)
+	videos := 0
 	for _, l := range s.slots {
 		lines++
-		count(l.kind)
+		if count(l.kind); l.kind == Video {
+			videos++
+		}
 	}
 	share := shareVideo
 	switch {
-	case !c.known:
+	case !c.known && kind == Video && videos >= firstVideos && s.peer.options.OneOffer == nil:
+		return false
+	case !c.known && (kind == Video || s.peer.options.OneOffer != nil):
 		share = shareUnknown
 	case kind == Audio:
 		share = shareAudio
@@ -94,7 +103,7 @@ func (s *session) admit(list []*Track) []*Track {
 		s.resume(list)
 		return nil
 	}
-	for _, t := range list {
+	for _, t := range s.byPriority(list) {
 		if once != nil && !once.Takes(t.Owner()) {
 			continue
 		}
@@ -104,6 +113,18 @@ func (s *session) admit(list []*Track) []*Track {
 		}
 		s.place(t)
 		admitted = append(admitted, t)
+	}
+	if slices.ContainsFunc(s.waiting, s.peer.rules.Receives) {
+		s.watchSpeakers(speakerCheck)
+	}
+	return admitted
+}
+
+// admitAll is admit for the tracks of several endpoints, by which it groups its result.
+func (s *session) admitAll(list []*Track) map[string][]*Track {
+	admitted := map[string][]*Track{}
+	for _, t := range s.admit(list) {
+		admitted[t.Owner()] = append(admitted[t.Owner()], t)
 	}
 	return admitted
 }
@@ -117,16 +138,13 @@ func (s *session) admitWaiting() {
 	}
 	waiting := s.waiting
 	s.waiting = nil
-	for len(waiting) > 0 {
-		owner := waiting[0].Owner()
-		n := slices.IndexFunc(waiting, func(t *Track) bool { return t.Owner() != owner })
-		if n < 0 {
-			n = len(waiting)
-		}
-		if s.announce(owner, waiting[:n]) {
+	admitted := s.admitAll(waiting)
+	for _, t := range waiting {
+		if list := admitted[t.Owner()]; list != nil {
+			delete(admitted, t.Owner())
+			s.introduce(t.Owner(), list)
 			s.negotiation.again = true
 		}
-		waiting = waiting[n:]
 	}
 	if at := slices.IndexFunc(s.waiting, s.peer.rules.Receives); at >= 0 && !s.leftOut && !s.stillLeaving(s.waiting[at]) {
 		s.leftOut = true

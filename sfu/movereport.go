@@ -54,6 +54,7 @@ type slotState struct {
 	Kind                                                         Kind
 	Mid, Stream                                                  string
 	Mapped, Leaving, Idle, Counted, Paused, Sending, Unsupported bool
+	Spare                                                        bool `json:",omitzero"`
 	SSRC, RTX                                                    uint32
 
 	Codec                                                    string
@@ -139,7 +140,7 @@ func (s *session) stopSlot(l *slot) slotState {
 	c := l.codec
 	state := slotState{
 		Kind: l.kind, Mid: l.mid, Stream: l.stream, Mapped: l.mapped, Leaving: l.leaving, Idle: l.idle, Counted: l.counted, Paused: l.paused,
-		Sending: l.sending, Unsupported: l.unsupported, SSRC: l.ssrc, RTX: l.rtx, Codec: c.name, ClockRate: c.clockRate,
+		Sending: l.sending, Unsupported: l.unsupported, Spare: l.spare, SSRC: l.ssrc, RTX: l.rtx, Codec: c.name, ClockRate: c.clockRate,
 		PayloadType: c.payloadType, RTXType: c.rtx, REDType: c.red, TransportID: c.transportID, DescriptorID: c.descriptorID, NACK: c.nack,
 	}
 	if l.track == nil && s.pool == nil {
@@ -226,7 +227,7 @@ func (s *session) continuePublished(state publishedState) {
 func (s *session) restoreSlot(state slotState) *slot {
 	l := &slot{
 		kind: state.Kind, mid: state.Mid, stream: state.Stream, mapped: state.Mapped, leaving: state.Leaving, idle: state.Idle,
-		counted: state.Counted, paused: state.Paused, sending: state.Sending, unsupported: state.Unsupported, ssrc: state.SSRC, rtx: state.RTX,
+		counted: state.Counted, paused: state.Paused, sending: state.Sending, unsupported: state.Unsupported, spare: state.Spare, ssrc: state.SSRC, rtx: state.RTX,
 		codec: outCodec{
 			name: state.Codec, clockRate: state.ClockRate, payloadType: state.PayloadType, rtx: state.RTXType, red: state.REDType,
 			transportID: state.TransportID, descriptorID: state.DescriptorID, nack: state.NACK,

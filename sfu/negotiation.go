@@ -22,6 +22,9 @@ const (
 	// connectLimit runs from the answer. Firefox declares ICE failed 5 s after an answer
 	// for which it has no candidate, and a restart that is under way just then fails too.
 	connectLimit = 6 * time.Second
+	// lineLimit is added to both for each m-line. A browser that is asked again while it works on a
+	// large offer only falls further behind.
+	lineLimit    = 50 * time.Millisecond
 	roundRetries = 4
 	// restartLimit is how long new tracks wait for a path with the newest
 	// credentials. Clients may check their new one with older credentials, or find
@@ -148,7 +151,7 @@ func (s *session) look() {
 	case heard:
 		s.linkAll()
 		s.wait(time.Duration(n.patience() - elapsed))
-	case elapsed >= int64(n.limit()):
+	case elapsed >= int64(n.limit()+time.Duration(len(s.slots))*lineLimit):
 		s.late()
 	default:
 		s.wait(restartLimit)

@@ -60,7 +60,7 @@ func (s *session) offered(e signal.SDPOffer) error {
 func (s *session) tellAnswer(a *answering, local transport.Local) {
 	s.tell(signal.SDPAnswer{Type: "answer", MidTracks: a.mids, SDP: jsep.Answer(a.offer, jsep.Local{
 		Fragment: local.Fragment, Password: local.Password, Fingerprint: local.Fingerprint, Candidate: local.Candidate,
-		Session: s.number, Version: s.negotiation.version,
+		Session: s.number, Version: s.negotiation.version, Compact: s.peer.options.OneOffer == nil,
 	}, a.lines)})
 	s.tell(signal.ServerCandidate{Candidate: local.Candidate})
 }

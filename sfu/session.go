@@ -35,6 +35,7 @@ type session struct {
 	cost        offerCost
 	waiting     []*Track                // do not fit into the client's offer, or it may not subscribe
 	leftOut     bool                    // and that is in the log
+	watching    bool                    // see watchSpeakers
 	published   map[string]*upTrack     // by track id, with those that the rules hold back
 	weights     map[string]int          // bytes of metadata by track id
 	unpublished *answering              // the offer of a successor, until it takes over

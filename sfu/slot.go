@@ -13,6 +13,7 @@ type slot struct {
 	idle    bool   // answered as inactive since it became free, or never answered
 	counted bool   // the client has been asked to offer it
 	paused  bool   // the client does not want the track for now
+	spare   bool   // free, and reserved for a speaker; see fitspeakers.go
 	down    *downTrack
 	stream  string // msid of the track
 	ssrc    uint32
@@ -53,9 +54,18 @@ type outCodec struct {
 func (s *session) place(t *Track) {
 	l := s.vacancy(t.Kind())
 	if l == nil {
-		l = &slot{kind: t.Kind(), idle: true}
-		s.slots = append(s.slots, l)
+		l = s.addSlot(t.Kind())
 	}
+	s.placeOn(l, t)
+}
+
+func (s *session) addSlot(kind Kind) *slot {
+	l := &slot{kind: kind, idle: true}
+	s.slots = append(s.slots, l)
+	return l
+}
+
+func (s *session) placeOn(l *slot, t *Track) {
 	l.track, l.mapped, l.leaving, l.idle, l.sending, l.paused = t, false, false, false, false, false
 	l.unsupported, l.ended, l.inherited = false, nil, nil
 	l.stream, l.ssrc, l.rtx = randomName(16), s.freshSSRC(), s.freshSSRC()
@@ -64,7 +74,7 @@ func (s *session) place(t *Track) {
 // vacancy is a free slot, nil: there is none.
 func (s *session) vacancy(kind Kind) *slot {
 	for _, l := range s.slots {
-		if l.kind == kind && l.track == nil && l.idle {
+		if l.kind == kind && l.track == nil && l.idle && !l.spare {
 			return l
 		}
 	}

@@ -16,10 +16,14 @@ func (t *Track) SetSpeech(on bool) {
 	if on {
 		value = speechOn
 	}
-	if t.speech.Swap(value) == value {
+	before := t.speech.Swap(value)
+	if before == value {
 		return
 	}
 	t.loudness.changed()
+	if before == speechOn {
+		t.spokeAt.Store(speechClock())
+	}
 	for _, s := range *t.subs.Load() {
 		if l, ok := s.(listener); ok {
 			l.Speech(on)

@@ -66,6 +66,7 @@ type Track struct {
 	subs        atomic.Pointer[[]Sink] // copied when changed
 	speech      atomic.Int32
 	loudness    loudness
+	spokeAt     atomic.Int64 // when speech last ended, by speechClock; 0: never
 	screen      atomic.Bool  // it is of a screen share
 	lowestUntil atomic.Int64 // until when subscribers get the smallest variant: the machine is overloaded
 	joins       joinRequests

@@ -3,6 +3,7 @@ import { ENCODINGS } from "./layers.js";
 import { Liveness } from "./liveness.js";
 import type { LocalTrack } from "./localtrack.js";
 import { iceServer, type OfferData, type SdpAnswer, type Send, type TurnServer } from "./protocol.js";
+import { addReceivers } from "./receivers.js";
 import type { Roster } from "./roster.js";
 import { withLipSync, withoutRedundancy, withReceiverRtt } from "./sdp.js";
 import type { Track } from "./track.js";
@@ -151,7 +152,7 @@ export class Negotiation<P, T> {
     for (const track of added) track.addTo(connection);
     for (const kind of ["audio", "video"] as const) {
       const have = connection.getTransceivers().filter((t) => t.direction === "recvonly" && t.receiver.track.kind === kind).length;
-      for (let n = have; n < (tracksTypes[kind] ?? 0); n++) connection.addTransceiver(kind, { direction: "recvonly" });
+      addReceivers(connection, kind, (tracksTypes[kind] ?? 0) - have);
     }
     // An offer needs an m-line, even if the track that we asked for is gone again.
     if (!connection.getTransceivers().length) connection.addTransceiver("audio", { direction: "inactive" });

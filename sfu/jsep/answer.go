@@ -13,6 +13,9 @@ type Local struct {
 	Candidate          string // without "a="
 	Session            uint64 // identifies the session (RFC 8866 §5.2)
 	Version            int    // of the description, from 1
+	// Compact describes the transport of a BUNDLE only for the session and the first m-line, and omits
+	// what browsers do not need. Some WHIP encoders and WHEP players expect it on each m-line.
+	Compact bool
 }
 
 // Reply is the answer to one m-line.
@@ -49,6 +52,10 @@ func Answer(o Offer, local Local, replies []Reply) string {
 		w("a=extmap-allow-mixed")
 	}
 	w("a=ice-lite")
+	if local.Compact = local.Compact && o.Bundled; local.Compact {
+		writeTransport(w, local)
+	}
+	first := true
 	for i, l := range o.Lines {
 		r := Reply{Direction: Inactive}
 		if i < len(replies) {
@@ -63,7 +70,8 @@ func Answer(o Offer, local Local, replies []Reply) string {
 			w("a=inactive")
 			continue
 		}
-		writeLine(w, o, l, local, r)
+		writeLine(w, o, l, local, r, first || !local.Compact)
+		first = false
 	}
 	return b.String()
 }
@@ -75,7 +83,14 @@ func (l Line) refused() bool {
 
 type writer func(format string, args ...any)
 
-func writeLine(w writer, o Offer, l Line, local Local, r Reply) {
+func writeTransport(w writer, local Local) {
+	w("a=ice-ufrag:%s", local.Fragment)
+	w("a=ice-pwd:%s", local.Password)
+	w("a=ice-options:trickle")
+	w("a=fingerprint:%s", local.Fingerprint)
+}
+
+func writeLine(w writer, o Offer, l Line, local Local, r Reply, withTransport bool) {
 	if r.Direction != SendOnly && r.Direction != RecvOnly {
 		r.Direction, r.Codec = Inactive, l.Codecs[0]
 		r.Codec.RED = 0
@@ -100,10 +115,9 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply) {
 	w("m=%s 9 %s %s", l.Kind, l.Protocol, formats)
 	w("c=IN IP4 0.0.0.0")
 	w("a=%s", r.Direction)
-	w("a=ice-ufrag:%s", local.Fragment)
-	w("a=ice-pwd:%s", local.Password)
-	w("a=ice-options:trickle")
-	w("a=fingerprint:%s", local.Fingerprint)
+	if withTransport {
+		writeTransport(w, local)
+	}
 	if o.Passive {
 		w("a=setup:active")
 	} else {
@@ -121,7 +135,7 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply) {
 	for _, c := range r.Others {
 		writeCodec(w, l, c)
 	}
-	writeExtensions(w, l)
+	writeExtensions(w, l, !local.Compact || l.Direction != RecvOnly)
 	if id := l.Extensions[ExtSendTime]; id != 0 && r.Direction == RecvOnly && l.Extensions[ExtTransport] != 0 {
 		w("a=extmap:%d %s", id, ExtSendTime)
 	}
@@ -135,9 +149,9 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply) {
 		w("a=simulcast:recv %s", strings.Join(r.RIDs, ";"))
 	}
 	if r.Direction == SendOnly {
-		writeSources(w, r)
+		writeSources(w, r, !local.Compact)
 	}
-	if local.Candidate != "" {
+	if local.Candidate != "" && withTransport {
 		w("a=%s", local.Candidate)
 	}
 }
@@ -191,11 +205,11 @@ func withoutLimits(fmtp string) string {
 	return strings.Join(own, ";")
 }
 
-func writeExtensions(w writer, l Line) {
+func writeExtensions(w writer, l Line, withRIDs bool) {
 	uris := []string{ExtMid, ExtTransport}
 	if l.Kind == "audio" {
 		uris = append(uris, ExtAudioLevel)
-	} else {
+	} else if withRIDs {
 		uris = append(uris, ExtRID, ExtRepairedRID)
 	}
 	for _, uri := range uris {
@@ -210,14 +224,16 @@ func writeExtensions(w writer, l Line) {
 	}
 }
 
-func writeSources(w writer, r Reply) {
+func writeSources(w writer, r Reply, withStream bool) {
 	if r.RTX != 0 {
 		w("a=ssrc-group:FID %d %d", r.SSRC, r.RTX)
 	}
-	w("a=ssrc:%d cname:%s", r.SSRC, r.CNAME)
-	w("a=ssrc:%d msid:%s %s", r.SSRC, r.Stream, r.Track)
-	if r.RTX != 0 {
-		w("a=ssrc:%d cname:%s", r.RTX, r.CNAME)
-		w("a=ssrc:%d msid:%s %s", r.RTX, r.Stream, r.Track)
+	source := func(ssrc uint32) {
+		if w("a=ssrc:%d cname:%s", ssrc, r.CNAME); withStream {
+			w("a=ssrc:%d msid:%s %s", ssrc, r.Stream, r.Track)
+		}
+	}
+	if source(r.SSRC); r.RTX != 0 {
+		source(r.RTX)
 	}
 }

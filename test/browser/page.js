@@ -28,6 +28,7 @@ function path({ iceServers }) {
 
 let client;
 let id = "";
+let timed; // see timeJoin
 const events = []; // {name, detail}
 const peers = new Map(); // id → metadata
 const ready = new Map(); // id of a remote track → its MediaStreamTrack
@@ -37,6 +38,7 @@ const note = (name, detail = "") => events.push({ name, detail: String(detail) }
 
 // play shows a track: nothing decodes audio that nobody listens to.
 function play(context) {
+  if (timed && context.track.kind === "video" && document.querySelectorAll("video").length >= 9) return;
   const element = document.createElement(context.track.kind);
   element.autoplay = true;
   element.srcObject = new MediaStream([context.track]);
@@ -208,6 +210,27 @@ globalThis.peer = {
     }
     client.connect({ token, peerMetadata: metadata, ...(url ? { url } : { signaling: { host, ...(protocol && { protocol }) } }) });
   },
+
+  // timeJoin is join with nine tiles. It notes when a track named "speaker…" first plays, and counts the rounds.
+  timeJoin(options) {
+    const began = performance.now();
+    timed = { firstAudio: 0, lastAnswer: 0, rounds: 0 };
+    const { setRemoteDescription } = RTCPeerConnection.prototype;
+    RTCPeerConnection.prototype.setRemoteDescription = async function (answer) {
+      await setRemoteDescription.call(this, answer);
+      const sizes = { offer: this.localDescription.sdp.length, answer: answer.sdp.length };
+      Object.assign(timed, sizes, { rounds: timed.rounds + 1, lastAnswer: performance.now() - began });
+    };
+    const poll = setInterval(() => {
+      const speakers = [...ready].filter(([trackId]) => trackId.startsWith("speaker")).map(([, track]) => track);
+      const receivers = speakers.length ? connections.at(-1).getReceivers().filter(({ track }) => speakers.includes(track)) : [];
+      if (!receivers.some((receiver) => receiver.getSynchronizationSources().length)) return;
+      timed.firstAudio = performance.now() - began;
+      clearInterval(poll);
+    }, 20);
+    this.join(options);
+  },
+  joinTimes: () => ({ ...timed, ready: ready.size, stable: connections.at(-1)?.signalingState === "stable" }),
 
   async publish(wish) {
     const [track, stream] = await capture(wish);
