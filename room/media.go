@@ -39,6 +39,9 @@ type MediaPeerOptions struct {
 	Standbys []string
 	// Arriving continues the connection that another node has handed over.
 	Arriving bool
+	// Checkpoints and Checkpoint are those of sfu.PeerOptions.
+	Checkpoints func(checkpoint []byte)
+	Checkpoint  []byte
 }
 
 // MediaPeer is the media of a peer while one socket of it is joined. Its

@@ -112,7 +112,7 @@ func (p *peerActor) join(req *actor.Request, m joinPeer) error {
 	}
 	p.session, p.media = s, peer
 	m.session.Store(s)
-	if options.Arriving { // it publishes at once, and the room takes tracks only from a connected peer
+	if options.Arriving || options.Checkpoint != nil { // it publishes at once, and the room takes tracks only from a connected peer
 		defer peer.Attach(m.sink.Send)
 	} else {
 		peer.Attach(m.sink.Send)

@@ -38,6 +38,10 @@ type Migrating interface {
 	Arrives() bool
 	// WillResume is called once if the client announces resume.
 	WillResume()
+	// Checkpoint is the state from which the connection of a lost node continues, or nil.
+	Checkpoint() []byte
+	// KeepCheckpoint takes this node's checkpoints, as sfu.PeerOptions.Checkpoints does.
+	KeepCheckpoint(checkpoint []byte)
 }
 
 func arrives(sink PeerSink) bool {
@@ -48,6 +52,7 @@ func arrives(sink PeerSink) bool {
 func (o *MediaPeerOptions) addMigration(sink PeerSink) {
 	if m, ok := sink.(Migrating); ok {
 		o.Former, o.Standbys, o.Arriving = m.FormerTracks(), m.Standbys(), m.Arrives()
+		o.Checkpoints, o.Checkpoint = m.KeepCheckpoint, m.Checkpoint()
 	}
 }
 

@@ -46,6 +46,7 @@ func (r sfuRoom) AddPeer(o MediaPeerOptions) (MediaPeer, error) {
 		return agent.New(r.Room, agent.Options{ID: o.ID, SampleRate: o.AgentRate, Metadata: o.Metadata, Logger: log}), nil
 	}
 	options := sfu.PeerOptions{ID: o.ID, Simulcast: o.Simulcast, Metadata: o.Metadata, Standbys: o.Standbys, Arriving: o.Arriving}
+	options.Checkpoints, options.Checkpoint = o.Checkpoints, o.Checkpoint
 	for _, t := range o.Former {
 		options.Former = append(options.Former, sfu.TrackInfo{ID: t.ID, Kind: sfu.Kind(t.Type), Metadata: t.Metadata})
 	}

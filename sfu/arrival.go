@@ -127,7 +127,9 @@ func (r *Room) arrivingPeer(o PeerOptions) (*Peer, error) {
 		return nil, fmt.Errorf("peer %s is not arriving: %w", o.ID, ErrClosed)
 	}
 	p := s.peer
-	p.box.post(func() { p.options.Metadata, p.options.Standbys, p.arriving = o.Metadata, o.Standbys, s })
+	p.box.post(func() {
+		p.options.Metadata, p.options.Standbys, p.options.Checkpoints, p.arriving = o.Metadata, o.Standbys, o.Checkpoints, s
+	})
 	p.resumption.received.Store(s.arrival.Load().report.Received)
 	r.peers[o.ID] = p
 	return p, nil
@@ -173,6 +175,7 @@ func (s *session) publishArrived() {
 	}
 	s.member.publishTracks(tracks)
 	s.enforce(all)
+	s.outdateCheckpoint()
 }
 
 // rejoined replaces joined for a session that has arrived. The client learns only what differs.

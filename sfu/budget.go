@@ -88,7 +88,7 @@ func (d *downlink) sent(h rtp.Header, size int) {
 // congestion takes the client's feedback about when packets arrived.
 func (d *downlink) congestion(p *rtcp.TransportLayerCC, now int64) {
 	b := &d.bandwidth
-	if b.estimator == nil {
+	if b.estimator == nil || d.skipsFeedback(p) {
 		return
 	}
 	if !b.seen {

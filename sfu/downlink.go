@@ -23,6 +23,8 @@ type downlink struct {
 	sequence  atomic.Uint32                // transport-wide
 	roundTrip atomic.Int64                 // ns, smoothed; 0: not known
 
+	realignment atomic.Pointer[realignment] // nil but after a checkpoint
+
 	mu sync.Mutex // of changes of list
 
 	// of the mailbox

@@ -155,6 +155,15 @@ func (n *nonces) watch(down bool, datagram []byte) {
 	n.seen[key] = bytes.Clone(datagram)
 }
 
+func (n *nonces) saw(packets int) {
+	n.t.Helper()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if len(n.seen) < packets {
+		n.t.Errorf("only %d packets were seen on the wire", len(n.seen))
+	}
+}
+
 func movingRoom(t *testing.T) (a, b *relayed, wire *nonces) {
 	a, b, toB := shareRoom(t, behindPath)
 	wire = &nonces{t: t, seen: map[[9]byte][]byte{}}
@@ -197,11 +206,7 @@ func TestMove(t *testing.T) {
 			t.Errorf("%s: %v", c.id, news)
 		}
 	}
-	wire.mu.Lock()
-	defer wire.mu.Unlock()
-	if len(wire.seen) < 1000 {
-		t.Errorf("only %d packets were seen on the wire", len(wire.seen))
-	}
+	wire.saw(1000)
 }
 
 // The target's rules are newer than the source's.
@@ -229,7 +234,7 @@ func TestMoveKeepsANewMute(t *testing.T) {
 func TestFailedMoveFallsBack(t *testing.T) {
 	t.Parallel()
 	for _, after := range []string{"offerData", "sdpAnswer"} {
-		a, b, _ := movingRoom(t)
+		a, b, wire := movingRoom(t)
 		ana, bob := travel(t, a, "ana"), travel(t, a, "bob")
 		publish(t, ana.Client, audio("s"))
 		publish(t, bob.Client, audio("t"))
@@ -247,6 +252,7 @@ func TestFailedMoveFallsBack(t *testing.T) {
 			a.Until("audio", c.Client, func() bool { return c.Received(id).Packets > had+60 })
 		}
 		die()
+		wire.saw(200)
 	}
 }
 

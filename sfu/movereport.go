@@ -92,16 +92,30 @@ type sentState struct {
 
 // stopAndReport ends all sending to the client, in both media and signaling.
 func (s *session) stopAndReport(d *departure, others []EndpointState) *report {
+	p, r := s.peer, s.describeState(d.snapshot, others)
+	r.Messages = d.messages
+	r.Acknowledged, r.Events = p.resumption.sent.All()
+	p.resumption.end()
+	p.send, p.resumption.next = nil, nil
+	for i, l := range s.slots {
+		s.stopSlot(l, &r.Slots[i])
+	}
+	if s.transport != nil {
+		r.ControlIndexes, r.TransportSequence = s.transport.StopControl(), s.down.sequence.Load()
+	}
+	s.close() // before any other event could begin a subscription
+	return r
+}
+
+// describeState is the part of a report that leaves the session running.
+func (s *session) describeState(state *snapshot, others []EndpointState) *report {
 	p, n, c := s.peer, &s.negotiation, s.cost
 	r := &report{
-		ResumeID: p.resumption.id, Received: p.resumption.handled, Messages: d.messages, Metadata: rawJSON(s.member.metadata()),
+		ResumeID: p.resumption.id, Received: p.resumption.handled, Metadata: rawJSON(s.member.metadata()),
 		Permissions: p.rules.Permissions, Played: p.meter.sessionTotals(), Number: s.number, Version: n.version, Again: n.again, Wanted: n.wanted,
 		Cost: [4]int{c.audio, c.video, c.own, c.ownLines}, UsedSSRCs: slices.Collect(maps.Keys(s.down.used)),
 		Pool: s.pool.state(),
 	}
-	r.Acknowledged, r.Events = p.resumption.sent.All()
-	p.resumption.end()
-	p.send, p.resumption.next = nil, nil
 	known := slices.Collect(maps.Values(s.absent))
 	for _, o := range others {
 		known = append(known, o.EndpointInfo)
@@ -111,16 +125,12 @@ func (s *session) stopAndReport(d *departure, others []EndpointState) *report {
 			r.Others = append(r.Others, remoteEndpoint{ID: e.ID, Type: e.Type, Metadata: rawJSON(e.Metadata), Identity: e.Identity})
 		}
 	}
-	for _, l := range d.snapshot.Lines {
+	for _, l := range state.Lines {
 		r.Published = append(r.Published, s.reportPublished(l))
 	}
 	for _, l := range s.slots {
-		r.Slots = append(r.Slots, s.stopSlot(l))
+		r.Slots = append(r.Slots, s.describeSlot(l))
 	}
-	if s.transport != nil {
-		r.ControlIndexes, r.TransportSequence = s.transport.StopControl(), s.down.sequence.Load()
-	}
-	s.close() // before any other event could begin a subscription
 	return r
 }
 
@@ -136,19 +146,23 @@ func (s *session) reportPublished(l lineState) publishedState {
 	return state
 }
 
-func (s *session) stopSlot(l *slot) slotState {
+func (s *session) describeSlot(l *slot) slotState {
 	c := l.codec
 	state := slotState{
 		Kind: l.kind, Mid: l.mid, Stream: l.stream, Mapped: l.mapped, Leaving: l.leaving, Idle: l.idle, Counted: l.counted, Paused: l.paused,
 		Sending: l.sending, Unsupported: l.unsupported, Spare: l.spare, SSRC: l.ssrc, RTX: l.rtx, Codec: c.name, ClockRate: c.clockRate,
 		PayloadType: c.payloadType, RTXType: c.rtx, REDType: c.red, TransportID: c.transportID, DescriptorID: c.descriptorID, NACK: c.nack,
 	}
-	if l.track == nil && s.pool == nil {
-		return state // it gets new SSRCs with its next track
-	}
 	if l.track != nil {
 		state.Owner, state.Track = l.track.Owner(), new(describeTrack(l.track))
 		state.RID, state.Height = s.targets[l.track].rid, s.targets[l.track].height
+	}
+	return state
+}
+
+func (s *session) stopSlot(l *slot, state *slotState) {
+	if l.track == nil && s.pool == nil {
+		return // it gets new SSRCs with its next track
 	}
 	now := s.peer.room.engine.socket.Now()
 	l.ended = cmp.Or(l.down, l.ended)
@@ -158,7 +172,6 @@ func (s *session) stopSlot(l *slot) slotState {
 			state.Track.Lineage = old.lineage
 		}
 	}
-	return state
 }
 
 // continueFrom takes the other node's place. To the session, all other endpoints are absent at first.

@@ -184,6 +184,7 @@ func (s *session) settle() {
 	}
 	n.stop()
 	n.state = idle
+	s.outdateCheckpoint()
 	if n.again {
 		n.again = false
 		s.trigger()

@@ -23,7 +23,9 @@ func (s *session) offered(e signal.SDPOffer) error {
 	if err != nil {
 		return err
 	}
+	o.Passive = o.Passive || s.dtlsClient
 	s.cost.measure(o, e.SDP)
+	s.checkpointing.possible = isLibWebRTC(e.SDP)
 	if isFFmpeg(e.SDP) {
 		s.transport.QuietAfterHandshake()
 	}

@@ -33,6 +33,11 @@ type PeerOptions struct {
 	Standbys []string
 	// Arriving continues the connection that Relay.Admit has taken over.
 	Arriving bool
+	// Checkpoints is called in order with the client's events, and must not block. It gets what another
+	// node needs to continue the session, or nil when the last of these is outdated.
+	Checkpoints func(checkpoint []byte)
+	// Checkpoint continues the session of a lost node. Checkpoints is first called when media flow again.
+	Checkpoint []byte
 }
 
 // OneOffer is for clients that offer once, over HTTP, and never again (WHIP, RFC 9725).
@@ -94,6 +99,10 @@ func (p *Peer) Attach(send func(mediaEvent []byte)) {
 		if s := p.arriving; s != nil && !p.closed.Load() {
 			p.arriving = nil
 			s.arrive()
+		}
+		if checkpoint := p.options.Checkpoint; checkpoint != nil && p.options.Checkpoints != nil && !p.closed.Load() {
+			p.options.Checkpoint = nil
+			p.recoverFrom(checkpoint)
 		}
 	})
 }
@@ -219,6 +228,9 @@ func (p *Peer) handleEvent(e signal.Event, received uint64) {
 		p.log.Debug("media event before connect", "event", fmt.Sprintf("%T", e))
 		return
 	}
+	if _, candidate := e.(signal.Candidate); !candidate {
+		p.session.outdateCheckpoint()
+	}
 	if err := p.session.handleEvent(e); err != nil {
 		p.crash(err)
 	}
@@ -230,6 +242,9 @@ func (p *Peer) tell(m signal.Message) {
 	if err != nil {
 		p.log.Warn("media event", "error", err)
 		return
+	}
+	if !isTransient(m) {
+		p.session.outdateCheckpoint()
 	}
 	p.tellEncoded(text)
 }

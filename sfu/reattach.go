@@ -82,9 +82,22 @@ func (p *Peer) resumes(e signal.Event, received uint64) bool {
 	return true
 }
 
+// rejoin connects a client whose call is interrupted. As the DTLS client, this node begins the
+// handshake a round trip earlier than the browser could.
+func (p *Peer) rejoin(e signal.Connect) {
+	if p.connect(e); p.session != nil {
+		p.session.dtlsClient = true
+	}
+}
+
 // pong answers a ping, and exchanges acknowledgements with a client that may resume.
 func (p *Peer) pong(e signal.Ping, received uint64) {
 	if p.resumption.id == "" {
+		if e.Fallback != nil { // the client's own connect follows the pong, and changes nothing
+			p.resumption.received.Store(0)
+			p.resumption.handled = 0
+			defer p.rejoin(*e.Fallback)
+		}
 		p.tell(signal.Pong{})
 		return
 	}

@@ -183,3 +183,34 @@ func TestResumeIsRefused(t *testing.T) {
 		})
 	}
 }
+
+// The pong is followed by connected, without another event of the client. Its connect then restarts
+// only the count, so the new session resumes.
+func TestFailedResumeJoinsAtOnce(t *testing.T) {
+	const connect = `{"metadata":{},"fjordExtensions":true,"fjordResume":true}`
+	withResumers(t, func(t *testing.T, a, b *resumer) {
+		ping := func(id string) []serverEvent {
+			a.peer.Reattach(a.socket)
+			a.inFlight()
+			a.write(fmt.Sprintf(`{"type":"ping","data":{"resume":%q,"received":%d,"connect":%s}}`, id, len(a.got), connect))
+			return a.inFlight()
+		}
+		if events := ping(a.id); !events[0].Data.Resumed || slices.ContainsFunc(events, func(e serverEvent) bool { return e.Type == "connected" }) {
+			t.Fatalf("with a valid id: %+v", events)
+		}
+		events := ping("unknown")
+		if len(events) != 2 || events[0].Type != "pong" || events[0].Data.Resumed || events[1].Type != "connected" {
+			t.Fatalf("with an unknown id: %+v", events)
+		}
+		a.id, a.got, a.sent = events[1].Data.ResumeID, events[1:], nil
+		a.write(`{"type":"connect","data":` + connect + `}`)
+		a.send(`{"type":"sendMessage","data":{"message":1}}`)
+		if !a.resume() {
+			t.Fatal("the new session does not resume")
+		}
+		a.flush()
+		if b.flush(); !slices.Equal(b.messages(), []string{"1"}) {
+			t.Errorf("messages: %v", b.messages())
+		}
+	})
+}

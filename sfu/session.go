@@ -47,6 +47,7 @@ type session struct {
 	transport   *transport.Session // nil before the first offerData
 	credentials turn.Credentials
 	number      uint64 // identifies the session in SDP
+	dtlsClient  bool   // it answers with setup:active
 	ready       bool   // DTLS is done
 	confirmed   int    // newest generation whose path is nominated
 
@@ -56,6 +57,9 @@ type session struct {
 	switched    atomic.Bool // see noteSwitch
 	arrived     bool        // it continues a session of another node
 	delivered   []uint64    // ids of the messages that that node has delivered
+	recovering  bool        // it continues from a checkpoint, and DTLS is not done yet
+
+	checkpointing checkpointing
 
 	up    *uplink
 	down  *downlink
@@ -103,6 +107,7 @@ func (s *session) Notify(n Notice) {
 		text := s.peer.room.encodeAdded(added.Endpoint)
 		s.peer.box.postLater(func() {
 			if !s.closed && !s.returns(added.Endpoint) {
+				s.outdateCheckpoint()
 				s.peer.tellEncoded(text)
 			}
 		})
@@ -135,6 +140,7 @@ func (s *session) close() {
 		return
 	}
 	s.closed = true
+	s.outdateCheckpoint()
 	s.negotiation.stop()
 	for _, l := range s.slots {
 		l.unlink()
@@ -191,6 +197,9 @@ func (s *session) Ready() {
 	s.post(func() {
 		if s.ready = true; s == s.peer.successor {
 			s.peer.succeed()
+		}
+		if s.recovering {
+			s.recovered()
 		}
 		s.connected(1)
 	})

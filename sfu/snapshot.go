@@ -21,6 +21,7 @@ type snapshot struct {
 	CNAME                                               string
 	Estimate                                            int
 	EverLimited                                         bool // by REMB
+	TakesNewKeys                                        bool // see isLibWebRTC
 
 	TransportNumber, SendTime uint8
 	Lines                     []lineState
@@ -57,6 +58,7 @@ func (s *session) snapshot() *snapshot {
 	return &snapshot{
 		Simulcast: s.peer.options.Simulcast, Extended: s.extended, Adaptive: s.adaptive, Resumes: s.resumes, HasStandbys: s.hasStandbys,
 		Version: s.negotiation.version, FeedbackSSRC: s.up.ssrc, CNAME: s.down.cname, Estimate: firstEstimate,
+		TakesNewKeys: s.checkpointing.possible,
 	}
 }
 
@@ -88,14 +90,31 @@ func (s *session) addReception(state *snapshot) (keys []byte) {
 // restore runs before the media goroutine exists. The client's packets get the same extended numbers
 // as on the other node, so subscribers go on without a keyframe.
 func (s *session) restore(state *snapshot, keys []byte) error {
+	if s.restoreOptions(state); state.Remote == nil {
+		return nil
+	}
+	s.dtlsClient = state.Remote.Passive
+	if err := s.restoreReception(state); err != nil {
+		return err
+	}
+	if err := s.transport.Import(keys, state.Inherited); err != nil {
+		return err
+	}
+	_, err := s.localFor(*state.Remote)
+	return err
+}
+
+func (s *session) restoreOptions(state *snapshot) {
+	s.checkpointing.possible = state.TakesNewKeys
 	s.peer.options.Simulcast, s.extended, s.adaptive, s.resumes = state.Simulcast, state.Extended, state.Adaptive, state.Resumes
 	s.hasStandbys, s.negotiation.version = state.HasStandbys, state.Version
 	s.peer.resumption.possible.Store(s.resumes)
 	s.up.setSSRC(state.FeedbackSSRC)
 	s.up.everLimited, s.down.cname, s.down.bandwidth.estimator = state.EverLimited, state.CNAME, bwe.New(state.Estimate)
-	if state.Remote == nil {
-		return nil
-	}
+}
+
+// restoreReception opens the transport.
+func (s *session) restoreReception(state *snapshot) error {
 	c := s.up.next()
 	c.transportNumber, c.sendTime = state.TransportNumber, state.SendTime
 	for _, l := range state.Lines {
@@ -119,11 +138,7 @@ func (s *session) restore(state *snapshot, keys []byte) error {
 		return err
 	}
 	s.up.use(c)
-	if err := s.transport.Import(keys, state.Inherited); err != nil {
-		return err
-	}
-	_, err := s.localFor(*state.Remote)
-	return err
+	return nil
 }
 
 func (s *session) restoreTrack(l lineState) *upTrack {

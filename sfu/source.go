@@ -63,8 +63,14 @@ func (u *uplink) discover(c *uplinkConfig, p *rtp.Packet) *source {
 	if !s.repair {
 		u.install(s, p)
 	}
+	if line.track.simulcast() { // no offer names its SSRCs
+		u.session.post(u.session.outdateCheckpoint)
+	}
 	return s
 }
+
+// restart has a restored source take whichever sequence number comes next.
+func (s *source) restart() { s.unwrap = rtp.NewUnwrapper(s.epoch) }
 
 // holder is the source that a variant comes from at present, nil: none yet.
 func (u *uplink) holder(t *upTrack, variant int) *source {

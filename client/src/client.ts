@@ -8,7 +8,8 @@ import type { ConnectionState, MessageEvents, WebRTCEndpointEvents } from "./eve
 import type { PublishOptions } from "./localtrack.js";
 import { type Participant, participantOf } from "./participants.js";
 import { describeQuality, type Quality } from "./quality.js";
-import { type ReconnectConfig, Session } from "./session.js";
+import type { ReconnectConfig } from "./reconnect.js";
+import { Session } from "./session.js";
 import type {
   BandwidthLimit,
   Component,

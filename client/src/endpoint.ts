@@ -80,13 +80,17 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   connect = (metadata: P): void => {
     this.setMetadata(metadata);
     this.connecting = true;
-    this.send("connect", {
+    this.send("connect", this.connectData());
+  };
+
+  connectData(): object {
+    return {
       metadata: this.roster.local.metadata ?? null,
       fjordExtensions: true,
       fjordAdaptiveUplink: true,
       fjordResume: this.resumes,
-    });
-  };
+    };
+  }
 
   /** Sets our metadata without telling anybody; throws what the parser throws. */
   setMetadata(rawMetadata: unknown): void {

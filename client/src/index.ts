@@ -12,6 +12,6 @@ export type { Participant } from "./participants.js";
 export type { TrackProcessor } from "./processor.js";
 export type { MediaEvent, SerializedMediaEvent } from "./protocol.js";
 export type { Quality } from "./quality.js";
-export type { ReconnectConfig } from "./session.js";
+export type { ReconnectConfig } from "./reconnect.js";
 export type * from "./types.js";
 export { listDevices } from "./usermedia.js";

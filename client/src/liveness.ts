@@ -5,11 +5,13 @@ const SILENCE_MS = 1200; // two of the server's heartbeats, and a little
 // Time in which the page did not run is no proof of silence.
 const SILENT_POLLS = 3;
 const START_MS = 8000;
+const STEADY_POLLS = 3; // heartbeats alone are too rare for so many polls in a row
 
 /** Tells whether packets arrive, seconds before the browser's own connection state does. */
 export class Liveness {
   private heardAt = performance.now();
   private silentPolls = 0;
+  private heardPolls = 0; // in a row, before the silent ones
   private everConnected = false;
   private timestamps = "";
   private bytes?: Map<string, number>; // by candidate pair
@@ -29,6 +31,11 @@ export class Liveness {
     return this.silentPolls >= SILENT_POLLS && silence > SILENCE_MS ? "stalled" : "alive";
   }
 
+  /** The number of polls since a steady flow of packets has stopped. It is a hint, long before "stalled". */
+  get missedPolls(): number {
+    return this.heardPolls >= STEADY_POLLS ? this.silentPolls : 0;
+  }
+
   /** To be called a few times a second. */
   async poll(): Promise<void> {
     if (this.polling || (!this.everConnected && this.connection.connectionState !== "connected")) return;
@@ -36,6 +43,7 @@ export class Liveness {
     const heard = !this.everConnected || (await this.heard().catch(() => false));
     this.polling = false;
     this.everConnected = true;
+    if (heard) this.heardPolls = this.silentPolls ? 1 : this.heardPolls + 1;
     this.silentPolls = heard ? 0 : this.silentPolls + 1;
     if (heard) this.heardAt = performance.now();
   }

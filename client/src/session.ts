@@ -5,21 +5,10 @@ import { closeError, FjordError, isAuthError, noMediaError } from "./errors.js";
 import { EventLog } from "./eventlog.js";
 import type { ConnectionState, SessionEvents } from "./events.js";
 import { authFrame, mediaEventFrame, readFrame } from "./frames.js";
+import type { Liveness } from "./liveness.js";
 import { ReachabilityProbe } from "./probe.js";
 import { deserialize, type ServerEvent, serialize, type TurnServer, uuid } from "./protocol.js";
-
-export type ReconnectConfig = {
-  /** Attempts in one outage. Default: no limit. */
-  maxAttempts?: number;
-  /** Milliseconds before the first attempt. Default: 0. */
-  initialDelay?: number;
-  /** Milliseconds that each pause is longer than the one before. Default: pauses double, up to 30 s. */
-  delay?: number;
-  /** Publish our tracks again, under the same ids. Default: true. */
-  addTracksOnReconnect?: boolean;
-  /** Fetches another token when the server refuses ours. Null ends the call; if it throws, it is asked again later. */
-  renewToken?: () => Promise<{ token: string; url?: string | string[] } | null>;
-};
+import { backoff, MAX_PAUSE_MS, type ReconnectConfig } from "./reconnect.js";
 
 export interface SessionOptions {
   urls: string[];
@@ -38,7 +27,6 @@ const SERVER_TIMEOUT_MS = 60_000;
 const NO_MEDIA_MS = 8000;
 const HOLD_MS = 250; // for the old socket's answer, once a new one shows that the network works
 const QUIET_RESUME_MS = 2000; // while media flow, a shorter wait for a websocket is not reported
-const MAX_PAUSE_MS = 30_000;
 // When the peer is "already connected" at first, the server may not have seen this page's last leave yet.
 const ALREADY_CONNECTED_PAUSES_MS = [250, 500, 1000];
 
@@ -70,7 +58,7 @@ export class Session<P, T> {
   private pingedAt = 0;
   private log?: EventLog;
   /** From the loss of a websocket until the next one has resumed. Its events are emitted only if that fails. */
-  private resuming?: { since: number; closed?: CloseEvent; opened?: Event };
+  private resuming?: { since: number; closed?: CloseEvent; opened?: Event; connect?: string };
 
   constructor(
     private readonly endpoint: WebRTCEndpoint<P, T>,
@@ -133,8 +121,9 @@ export class Session<P, T> {
     this.askedAt = performance.now();
     socket.send(authFrame(this.options.token, this.clientId));
     if (this.resuming && this.log) {
-      this.resuming.opened = opened;
-      this.transmit(serialize("ping", { resume: this.log.id, received: this.log.received }));
+      const connect = this.endpoint.connectData();
+      Object.assign(this.resuming, { opened, connect: JSON.stringify(connect) });
+      this.transmit(serialize("ping", { resume: this.log.id, received: this.log.received, connect }));
       return;
     }
     if (this.everJoined && !this.state?.error) this.setState("reconnecting", "Connection lost. Joining again…");
@@ -171,6 +160,7 @@ export class Session<P, T> {
     const roundTrip = performance.now() - ((this.resuming ? this.askedAt : this.stall?.since) ?? 0);
     this.heardAt = performance.now();
     this.askedAt = undefined;
+    if (!this.stall) this.dialer.cancel(); // that of checkEarly
     if (this.resuming && event?.type === "pong") this.resume(event.data);
     else if (event) this.deliver(event);
     if (authenticated) this.join();
@@ -186,7 +176,7 @@ export class Session<P, T> {
 
   private resume({ resumed = false, received = 0 } = {}): void {
     const missed = this.log?.after(received);
-    const opened = this.resuming?.opened;
+    const { opened, connect } = this.resuming ?? {};
     if (resumed && missed) {
       this.resuming = undefined;
       for (const event of missed) this.transmit(event);
@@ -194,7 +184,7 @@ export class Session<P, T> {
       return;
     }
     this.giveUp();
-    if (resumed) {
+    if (resumed || connect !== JSON.stringify(this.endpoint.connectData())) {
       this.closed(); // the server would ignore a connect on this websocket
       return;
     }
@@ -224,6 +214,8 @@ export class Session<P, T> {
   }
 
   private closed(event?: CloseEvent): void {
+    // Without a close frame the node is probably gone. A stall has moved on to the next address already.
+    if (this.socket && event?.code === 1006 && !this.stall && !this.dialer.busy) this.dialer.failures++;
     this.dropSocket();
     const reason = event?.reason ?? "";
     const movedTo = /^Moved, connect to (\S+)$/.exec(reason)?.[1];
@@ -259,18 +251,16 @@ export class Session<P, T> {
 
   private retry(): void {
     if (this.ended) return;
-    const { maxAttempts = Infinity, initialDelay = 0, delay } = this.options.reconnect;
+    const { maxAttempts = Infinity } = this.options.reconnect;
     const { dialer } = this;
     if (this.attempts >= maxAttempts || (this.options.failFast && !this.everJoined && dialer.failures >= dialer.urls.length)) {
       if (!this.socket) this.end(new FjordError("unreachable", `There is no connection to ${dialer.urls[0]}.`));
       return;
     }
-    const n = this.attempts++;
-    // The random part keeps the clients of a server from coming back all at once.
-    const pause = delay === undefined ? Math.min(250 * (2 ** n - 1), MAX_PAUSE_MS) * (0.75 + Math.random() / 4) : n * delay;
+    const pause = backoff(this.options.reconnect, this.attempts++);
     // Each attempt without a network would delay the one that can succeed.
     const offline = this.probe.result === "offline";
-    dialer.dial(offline ? MAX_PAUSE_MS : initialDelay + pause, this.socket ? HOLD_MS : 0);
+    dialer.dial(offline ? MAX_PAUSE_MS : pause, this.socket ? HOLD_MS : 0);
     this.probe.start(this.turnServers);
     if (this.everJoined && !this.socket && !this.resuming)
       this.setState("reconnecting", `Connection lost. ${offline ? "Waiting for a network" : "Reconnecting"}…`);
@@ -287,11 +277,23 @@ export class Session<P, T> {
     // Pings also carry the acknowledgements.
     if (now - (this.log?.id ? this.pingedAt : this.heardAt) > PING_AFTER_MS) this.ping();
     this.turnServers = negotiation?.turnServers ?? this.turnServers;
-    void negotiation?.liveness.poll();
+    void negotiation?.liveness.poll().then(() => this.checkEarly(negotiation.liveness));
     const health = negotiation?.liveness.health() ?? (this.endpoint.getLocalEndpoint().tracks.size ? "starting" : "alive");
     if (this.resuming) this.awaitResume(now, this.resuming.since, health === "stalled" || health === "blocked");
-    else if (health === "alive") this.recovered();
-    else if (health !== "starting") this.stalled(now, health === "blocked");
+    else if (health === "stalled" || health === "blocked") this.stalled(now, health === "blocked");
+    else if (health === "alive" && !negotiation?.liveness.missedPolls) this.recovered();
+  }
+
+  /**
+   * When packets stop and a ping gets no response, the node may be gone. A resume through the next
+   * address finds that out, and changes nothing if it is not.
+   */
+  private checkEarly({ missedPolls }: Liveness): void {
+    if (this.resuming || this.stall || !this.canResume()) return;
+    if (missedPolls === 1) this.ping();
+    if (missedPolls !== 2 || !this.askedAt || this.dialer.busy) return;
+    this.dialer.failures++;
+    this.dialer.dial(0);
   }
 
   private awaitResume(now: number, since: number, stalled: boolean): void {
@@ -315,7 +317,7 @@ export class Session<P, T> {
     if (!this.stall) {
       this.stall = { since: now };
       this.ping();
-      this.dialer.failures++; // the ping tests this address, so the second websocket tries the next
+      if (!this.dialer.busy) this.dialer.failures++; // the ping tests this address, so the second websocket tries the next
       this.retry();
       if (!blocked) this.setState("reconnecting", "Connection lost. Reconnecting…");
     } else if (!this.dialer.busy && overdue > (result === "reachable" ? 0 : result === "unknown" ? NO_MEDIA_MS : Infinity)) {

@@ -42,6 +42,8 @@ type Ping struct {
 	Received uint64 `json:"received"`
 	// Resume is Connected.ResumeID, in the first event of a websocket.
 	Resume string `json:"resume"`
+	// Fallback joins the room if the session cannot be resumed, a round trip before the client could.
+	Fallback *Connect `json:"-"`
 }
 
 // AnswerApplied says that the client can receive the tracks of the newest answer. It ends a
@@ -103,10 +105,19 @@ func extensionDecoders(name string) decoder {
 
 // decodePing ignores data that it cannot read, because a ping once had none.
 func decodePing(data json.RawMessage) (Event, error) {
-	if e, err := decodeTagged[Ping](data); err == nil {
-		return e, nil
+	var f struct {
+		Ping
+		Connect json.RawMessage `json:"connect"`
 	}
-	return Ping{}, nil
+	if fields(data, &f) != nil {
+		return Ping{}, nil //nolint:nilerr // see above
+	}
+	if f.Resume != "" && f.Connect != nil {
+		if e, err := decodeConnect(f.Connect); err == nil { // otherwise the client's own connect gets the error
+			f.Fallback = new(e.(Connect))
+		}
+	}
+	return f.Ping, nil
 }
 
 func decodeTagged[E Event](data json.RawMessage) (Event, error) {

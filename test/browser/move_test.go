@@ -23,11 +23,18 @@ type movingCall struct {
 	tracks [][]string
 }
 
+func lossyPath() netem.Shape { return netem.Shape{Delay: 30, Loss: 1} }
+
 func newMovingCall(t *testing.T, browser string, env map[string]string) *movingCall {
+	c := startMovingCall(t, browser, env, lossyPath())
+	c.StartBalancer(c.home)
+	return c
+}
+
+func startMovingCall(t *testing.T, browser string, env map[string]string, path netem.Shape) *movingCall {
 	c := &movingCall{spanningCall: &spanningCall{Cluster: spanlab.Start(t, env), meeting: &meeting{t: t}}, test: t}
 	c.room, c.home, c.second, c.third = c.Room("")
-	c.StartBalancer(c.home)
-	c.node, c.browser = c.third.Fjord, startBridge(t, browser, "bridge.mjs", c.AddDistantClients(netem.Shape{Delay: 30}))
+	c.node, c.browser = c.third.Fjord, startBridge(t, browser, "bridge.mjs", c.AddDistantClients(path))
 	t.Cleanup(c.browser.close)
 	return c
 }
@@ -93,7 +100,7 @@ func (c *movingCall) restart(n *spanlab.Node) {
 
 // mediaNode is that of the first peer.
 func (c *movingCall) mediaNode() *spanlab.Node {
-	name := c.Nodes[0].Seats(c.room)[c.pages[0].id()]
+	name := c.third.Seats(c.room)[c.pages[0].id()]
 	return c.Nodes[slices.IndexFunc(c.Nodes, func(n *spanlab.Node) bool { return n.Name == name })]
 }
 
@@ -128,15 +135,21 @@ func TestRollingRestart(t *testing.T) {
 	}
 }
 
-// The published SDK cannot change its websocket, so that is on a cordoned node, which gets no media.
+// newSignalingOnlyCall is for the published SDK, which cannot change its websocket. So that is on a
+// cordoned node, which gets no media.
+func newSignalingOnlyCall(t *testing.T, with client, path netem.Shape) *movingCall {
+	c := startMovingCall(t, with.browser, map[string]string{"FJ_REGION": "", "FJ_DRAIN_TIMEOUT": "60"}, path)
+	c.third.Request(http.MethodPost, "/cluster/nodes/"+c.third.Name+"/cordon", "", nil)
+	c.add(2, with.sdk, c.third.Address, false)
+	return c
+}
+
 func TestRollingRestartOfPublishedSDK(t *testing.T) {
 	overlap(t, heavy)
 	for _, with := range map[bool][]client{false: {newest}, true: {newest, firefox}}[soak()] {
 		t.Run(with.browser, func(t *testing.T) {
-			c := newMovingCall(t, with.browser, map[string]string{"FJ_REGION": "", "FJ_DRAIN_TIMEOUT": "60"})
-			c.third.Request(http.MethodPost, "/cluster/nodes/"+c.third.Name+"/cordon", "", nil)
+			c := newSignalingOnlyCall(t, with, lossyPath())
 			defer c.end()
-			c.add(2, with.sdk, c.third.Address, false)
 			for range 2 {
 				c.restart(c.mediaNode())
 			}

@@ -201,7 +201,30 @@ const remote = (context, inbound) => {
   };
 };
 
+// A receiver's synchronization source has the time at which it last played a packet.
+const played = new Map(); // id of a remote track → {at, gap}, in milliseconds
+function notePlayed() {
+  const receivers = connections.at(-1).getReceivers();
+  for (const [trackId, track] of ready) {
+    const sources = receivers.find((receiver) => receiver.track === track)?.getSynchronizationSources() ?? [];
+    if (!sources.length) continue;
+    const at = Math.max(...sources.map(({ timestamp }) => timestamp));
+    const before = played.get(trackId) ?? { at, gap: 0 };
+    played.set(trackId, { kind: track.kind, at, gap: Math.max(before.gap, at - before.at) });
+  }
+}
+
 globalThis.peer = {
+  watchGaps() {
+    setInterval(notePlayed, 5);
+  },
+
+  // gaps returns the longest time between two played packets since watchGaps, by kind.
+  gaps() {
+    const longest = (of) => Math.round(Math.max(...[...played.values()].filter(({ kind }) => kind === of).map(({ gap }) => gap)));
+    return { audio: longest("audio"), video: longest("video") };
+  },
+
   join({ host, protocol, url, token, metadata, reconnect, ...over }) {
     ({ transport, tcpPort } = over);
     client = new Client({ reconnect });

@@ -9,23 +9,22 @@ import (
 )
 
 // Connected says that a peer has joined the media of this node. generation is the Stamp of when
-// its websocket came: of two connections the later one counts.
-func (r *Replica) Connected(id room.ID, peer string, generation Stamp) {
-	r.connect(id, peer, generation, nil)
-}
-
-// Reconnected is Connected that keeps the tracks of a peer which still counts as connected. It
-// returns them: the caller removes those that the peer does not publish again.
-func (r *Replica) Reconnected(id room.ID, peer string, generation Stamp) (kept []Track) {
-	if s := r.rooms[id]; s != nil && s.peers[peer] != nil {
-		before := s.peers[peer].Presence
-		if own, ok := s.seated[peer]; ok && own.compare(before) > 0 {
-			before = own
-		}
-		kept = before.Tracks
+// its websocket came: of two connections the later one counts. A peer that still counts as connected
+// keeps its tracks. They are returned: the caller removes those that it does not publish again.
+func (r *Replica) Connected(id room.ID, peer string, generation Stamp) (kept []Track) {
+	r.clock = max(r.clock, generation.Time)
+	s := r.rooms[id]
+	if s == nil || s.peers[peer] == nil {
+		return nil
 	}
-	r.connect(id, peer, generation, kept)
-	return kept
+	before := s.peers[peer].Presence
+	if own, ok := s.seated[peer]; ok && own.compare(before) > 0 {
+		before = own
+	}
+	delete(s.interrupted, peer)
+	s.seated[peer] = Presence{Generation: generation, Seat: r.self, Connected: true, Metadata: s.peers[peer].Presence.Metadata, Tracks: before.Tracks}
+	r.report(s, peer)
+	return before.Tracks
 }
 
 // WillResume says that the client of a peer that is connected here has announced resume.
@@ -45,15 +44,6 @@ func (r *Replica) SetTarget(id room.ID, peer string, target Node) {
 		p := s.seated[peer]
 		p.Target, p.Version = target, p.Version+1
 		s.seated[peer] = p
-		r.report(s, peer)
-	}
-}
-
-func (r *Replica) connect(id room.ID, peer string, generation Stamp, tracks []Track) {
-	r.clock = max(r.clock, generation.Time)
-	if s := r.rooms[id]; s != nil && s.peers[peer] != nil {
-		delete(s.interrupted, peer)
-		s.seated[peer] = Presence{Generation: generation, Seat: r.self, Connected: true, Metadata: s.peers[peer].Presence.Metadata, Tracks: tracks}
 		r.report(s, peer)
 	}
 }

@@ -30,6 +30,8 @@ type connection struct {
 	resumes     bool          // guarded by Service.mu
 	switchable  *remoteSocket // nil unless the websocket is on a node that can switch it
 	standbys    []string      // see standbysFor
+	checkpoint  []byte        // see failover.go
+	ownTurn     string        // mover.TurnServers
 	moveState
 	reason atomic.Pointer[room.Disconnect]
 }
@@ -46,7 +48,7 @@ type moveState struct {
 func (s *Service) newConnection(j joining, record replica.Peer, sink room.PeerSink) *connection {
 	c := &connection{PeerSink: sink, generation: j.Generation, former: record.Presence.TrackSnapshots()}
 	if r, ok := sink.(*remoteSocket); ok && j.Switches && !j.Agent && s.mover != nil {
-		c.switchable = r
+		c.switchable, c.checkpoint, c.ownTurn = r, j.Checkpoint, s.mover.TurnServers()
 	}
 	c.willResume = func() {
 		s.mu.Lock()
@@ -89,6 +91,7 @@ func (c *connection) FormerTracks() []room.Track       { return c.former }
 func (c *connection) WillResume()                      { c.willResume() }
 func (c *connection) Standbys() []string               { return c.standbys }
 func (c *connection) Arrives() bool                    { return c.arrives }
+func (c *connection) Checkpoint() []byte               { return c.checkpoint }
 func (c *connection) IsAgent() bool                    { return room.IsAgent(c.PeerSink) }
 func (c *connection) ClientID() string                 { return room.ClientID(c.PeerSink) }
 func (c *connection) Answers(ctx context.Context) bool { return room.Answers(ctx, c.PeerSink) }

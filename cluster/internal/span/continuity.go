@@ -16,7 +16,7 @@ const republishWait = 5 * time.Second
 // connected records a peer's new connection. If the peer still counted as connected, it keeps its
 // tracks, so that REST and notifications show no change. s.mu is held.
 func (s *Service) connected(id room.ID, peer string, generation replica.Stamp) {
-	kept := s.replica.Reconnected(id, peer, generation)
+	kept := s.replica.Connected(id, peer, generation)
 	if len(kept) == 0 {
 		return
 	}

@@ -26,6 +26,10 @@ type joining struct {
 	ClientID   string
 	Agent      bool `json:",omitzero"`
 	Switches   bool `json:",omitzero"` // its signaling node can switch it to another media node
+
+	// For a client that keeps its websocket, and so its TURN servers, when its media node changes.
+	Standbys   []string `json:",omitzero"`
+	Checkpoint []byte   `json:",omitzero"`
 }
 
 // Join takes a peer's websocket to its media node. This node is its signaling node.
@@ -131,7 +135,7 @@ func (s *Service) joinMedia(ctx context.Context, j joining, sink room.PeerSink) 
 		return nil, err
 	}
 	c := s.newConnection(j, record, sink)
-	if c.switchable != nil {
+	if c.standbys = j.Standbys; c.switchable != nil && j.Checkpoint == nil {
 		c.standbys = locked(s, func() []string { return s.standbysFor(j, c.switchable.key.node) })
 	}
 	p := s.reserve(j, c)

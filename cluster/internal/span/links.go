@@ -136,7 +136,7 @@ func (s *Service) Receive(name string, creation uint32, text []byte) {
 
 // receiveLocked takes what concerns members and rooms.
 func (s *Service) receiveLocked(m *member, e envelope) {
-	if e.Beat != nil {
+	if m.heardAt = time.Now(); e.Beat != nil {
 		s.members.takeBeat(m, *e.Beat)
 	}
 	switch {

@@ -35,7 +35,8 @@ type beat struct {
 // member is a connected node that has sent its hello.
 type member struct {
 	beat
-	node replica.Node
+	node    replica.Node
+	heardAt time.Time
 	// responsive ends when its heartbeats stop.
 	responsive context.Context
 	silence    context.CancelFunc

@@ -38,9 +38,8 @@ type moveRequest struct {
 	joining
 	ID, Offer string
 	// For a websocket that stays where it is.
-	SignalingNode string   `json:",omitzero"`
-	Socket        uint64   `json:",omitzero"`
-	Standbys      []string `json:",omitzero"`
+	SignalingNode string `json:",omitzero"`
+	Socket        uint64 `json:",omitzero"`
 }
 
 // Moves counts the peers that a node has moved to others.
@@ -112,7 +111,7 @@ func (s *Service) startMoves(now time.Time) {
 			if c.switching = nil; !c.resumes {
 				c.switching, request.Switches = c.switchable, true
 				request.SignalingNode, request.Socket = c.switching.key.node, c.switching.key.number
-				request.Standbys = append(slices.DeleteFunc(slices.Clone(c.standbys), func(turn string) bool { return turn == target.Turn }), s.mover.TurnServers())
+				request.Standbys = without(c.knownTurns(), target.Turn)
 			}
 			s.opts.Group.Go("move", func(ctx context.Context) error { s.move(ctx, p, c, target.node, request); return nil })
 		}

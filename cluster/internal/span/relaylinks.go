@@ -14,10 +14,17 @@ import (
 // When two nodes of a call are alive but have no relay link, the one with fewer peers closes their
 // websockets. The clients reconnect to a node that reaches the rest of the call.
 const (
-	relayLinkWait = 5 * time.Second // for a link that has failed to be opened again
+	// relayLinkWait runs from a link's last packet. It is dropped after 3 s, and all nodes know that
+	// one heartbeat later.
+	relayLinkWait = 3600 * time.Millisecond
+	// pausedWait runs from the drop instead if heartbeats have stopped too: the node may be only paused.
+	pausedWait = 5 * time.Second
 	// reunionWait is the same for a node that was lost, whose connections resume one after the other.
 	reunionWait = 15 * time.Second
 )
+
+// silenceLimit is seven pings of a relay link, and more than the time between two heartbeats.
+const silenceLimit = 700 * time.Millisecond
 
 // watchRelayLinks is called with s.mu held.
 func (s *Service) watchRelayLinks(now time.Time) {
@@ -26,10 +33,13 @@ func (s *Service) watchRelayLinks(now time.Time) {
 	anyCutOff := false
 	for heard, m := range ms.heard {
 		for _, n := range append([]replica.Node{heard}, m.Hears...) {
+			up := slices.IndexFunc(trunks, func(t room.Trunk) bool { return t.Up && t.Node == n.Name() })
 			switch at, known := ms.cutOffAt[n]; {
 			case n == s.opts.Self:
-			case slices.ContainsFunc(trunks, func(t room.Trunk) bool { return t.Up && t.Node == n.Name() }):
-				ms.cutOffAt[n] = now.Add(relayLinkWait)
+			case up >= 0 && !ms.isQuiet(n, now) && !run.JustWoke(time.Second):
+				ms.cutOffAt[n] = now.Add(relayLinkWait - trunks[up].Silence)
+			case up >= 0:
+				ms.cutOffAt[n] = now.Add(pausedWait)
 			case !known || run.JustWoke(time.Second):
 				ms.cutOffAt[n] = now.Add(reunionWait)
 			default:
@@ -49,10 +59,16 @@ func (s *Service) watchRelayLinks(now time.Time) {
 	}
 }
 
-// relayLinkSilent reports whether a relay link that is up has missed two pings and their responses.
+// isQuiet reports whether a connected node's heartbeats are late.
+func (ms *members) isQuiet(n replica.Node, now time.Time) bool {
+	m := ms.byName[n.Name()]
+	return m != nil && now.Sub(m.heardAt) > silenceLimit
+}
+
+// relayLinkSilent reports whether a relay link that is up has carried nothing for silenceLimit.
 func (s *Service) relayLinkSilent(n replica.Node) bool {
 	return !run.JustWoke(time.Second) && slices.ContainsFunc(s.opts.Relay.Trunks(), func(t room.Trunk) bool {
-		return t.Up && t.Node == n.Name() && t.Silence > time.Second
+		return t.Up && t.Node == n.Name() && t.Silence > silenceLimit
 	})
 }
 

@@ -148,6 +148,7 @@ func (s *Service) tick() (more bool) {
 	s.checkReady(now)
 	s.tickedAt = now
 	s.repairLinks()
+	s.leaveSilentNodes(now)
 	if s.members.changed {
 		s.replica.Rescan()
 	}

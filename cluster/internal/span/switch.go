@@ -49,13 +49,25 @@ func (s *Service) unfitTargetsFor(c *connection) []replica.Node {
 	if c.resumes {
 		return s.unfitTargets("")
 	}
-	except := s.unfitTargets(c.switchable.key.node)
+	return s.unfitStandbys(c.switchable.key.node, c.standbys)
+}
+
+// unfitStandbys is unfitTargets for a client that knows only some TURN servers. s.mu is held.
+func (s *Service) unfitStandbys(name string, turns []string) []replica.Node {
+	except := s.unfitTargets(name)
 	for n := range s.members.heard {
-		if !slices.Contains(c.standbys, s.members.byName[n.Name()].Turn) {
+		if !slices.Contains(turns, s.members.byName[n.Name()].Turn) {
 			except = append(except, n)
 		}
 	}
 	return except
+}
+
+// knownTurns are all TURN servers that the client has.
+func (c *connection) knownTurns() []string { return append(slices.Clip(c.standbys), c.ownTurn) }
+
+func without(turns []string, turn string) []string {
+	return slices.DeleteFunc(slices.Clone(turns), func(other string) bool { return other == turn })
 }
 
 // pause returns when the room has handled the last event that the signaling node sends here.
@@ -115,7 +127,7 @@ func (d *websockets) endPause(r *forwardedSocket, switched bool) {
 		return
 	}
 	delete(d.forwarded, r.key)
-	r.key = p.target
+	r.key, r.checkpoint = p.target, nil
 	for _, m := range p.held {
 		d.forward(r, m)
 	}

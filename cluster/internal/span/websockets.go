@@ -3,6 +3,7 @@ package span
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -46,6 +47,8 @@ type toSignalingNode struct {
 	Switch  *bool  `json:",omitzero"` // ends the pause; true: they have moved
 	Close   int    `json:",omitzero"`
 	Reason  string `json:",omitzero"`
+
+	Checkpoint *checkpoint `json:",omitzero"`
 }
 
 // refusals cross by these names. After any other failure the signaling node tries another media node.
@@ -78,7 +81,7 @@ func (d *websockets) lose(name string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for key, socket := range d.forwarded {
-		if key.node == name && (key == socket.key || len(socket.pause.held) > 0) {
+		if key.node == name && (key == socket.key || len(socket.pause.held) > 0) && !d.failOver(socket) {
 			socket.abandon()
 		}
 	}
@@ -147,6 +150,7 @@ type forwardedSocket struct {
 	key                        socketKey
 	pause                      *socketPause
 	joined, abandoned, resumes bool
+	failoverState
 }
 
 // open joins a websocket of this node at a media node. room.ErrUnreachable when that does not respond.
@@ -183,8 +187,9 @@ func (r *forwardedSocket) send(m toMediaNode) {
 }
 
 func (d *websockets) sendTo(key socketKey, m toMediaNode) {
-	m.Socket = key.number
-	d.service.links.send(envelope{ToSeat: &m}, key.node)
+	if m.Socket = key.number; key.node != "" { // otherwise a failover is looking for a target
+		d.service.links.send(envelope{ToSeat: &m}, key.node)
+	}
 }
 
 // Receive implements room.PeerSession.
@@ -201,10 +206,11 @@ func (r *forwardedSocket) Receive(mediaEvent []byte) {
 			return
 		}
 	}
-	select {
-	case <-r.over: // a client that resumes relies on losing only its last events
-	default:
-		r.send(toMediaNode{Event: mediaEvent})
+	if !r.isOver() { // a client that resumes relies on losing only its last events
+		r.all.mu.Lock()
+		defer r.all.mu.Unlock()
+		r.unhandled = append(r.unhandled, mediaEvent)
+		r.all.sendTo(r.key, toMediaNode{Event: mediaEvent})
 	}
 }
 
@@ -219,6 +225,7 @@ func (r *forwardedSocket) Gone(reason error) {
 		d.endPause(r, false)
 	}
 	delete(d.forwarded, r.key)
+	r.takeCheckpoint(&checkpoint{})
 	d.sendTo(r.key, gone)
 }
 
@@ -260,14 +267,19 @@ func (d *websockets) forward(r *forwardedSocket, m toSignalingNode) {
 	case m.Switch != nil:
 		d.endPause(r, *m.Switch)
 	case m.Joining || m.Joined:
-		r.joined = m.Joined
+		r.joined = r.joined || m.Joined
 		offer(r.answers, nil)
+	case m.Checkpoint != nil:
+		r.takeCheckpoint(m.Checkpoint)
+	case m.Refused != "" && r.joined: // by the target of a failover
+		r.abandon()
 	case refusals[m.Refused] != nil:
 		offer(r.answers, refusals[m.Refused])
 	case m.Refused != "":
 		offer(r.answers, room.ErrUnreachable)
 	case m.Event != nil:
 		r.sink.Send(m.Event)
+	case m.Close == closeRestart && m.Reason == reasonMoved && d.failOver(r):
 	case m.Close != 0:
 		r.close(m.Close, m.Reason)
 	case m.Probe:
@@ -275,7 +287,10 @@ func (d *websockets) forward(r *forwardedSocket, m toSignalingNode) {
 			r.send(toMediaNode{Answers: new(room.Answers(ctx, r.sink))})
 			return nil
 		})
-	default:
+	case m.Handled > 0:
+		if len(r.unhandled) > 0 {
+			r.unhandled = slices.Delete(r.unhandled, 0, 1)
+		}
 		for range min(m.Handled, len(r.window)) {
 			<-r.window
 		}

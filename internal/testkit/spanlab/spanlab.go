@@ -120,15 +120,16 @@ func (c *Cluster) WaitTrunks(limit time.Duration) {
 	})
 }
 
-// StartBalancer starts HAProxy at Balancer. It prefers one node, and closes the websockets of a node
-// that fails its checks.
-func (c *Cluster) StartBalancer(preferred *Node) {
+// StartBalancer starts HAProxy at Balancer. It prefers one node unless that is nil, and closes the
+// websockets of a node that fails its checks. The options are added to each server's line.
+func (c *Cluster) StartBalancer(preferred *Node, options ...string) {
 	c.t.Helper()
 	testkit.NeedTools(c.t, "haproxy")
 	text := testkit.Block(c.t, "docs/spanning.md", "Set it up", "text")
 	text = strings.ReplaceAll(text[:strings.Index(text, "  server ")], ":8080", Balancer)
 	for _, n := range c.Nodes {
-		text += fmt.Sprintf("  server %s %s %s\n", n.Host.Addr(), n.Address, map[bool]string{false: "backup"}[n == preferred])
+		text += fmt.Sprintf("  server %s %s %s %s\n", n.Host.Addr(), n.Address, strings.Join(options, " "),
+			map[bool]string{false: "backup"}[n == preferred || preferred == nil])
 	}
 	file := filepath.Join(c.t.TempDir(), "haproxy.cfg")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -23,7 +23,8 @@ const (
 	lanes      = 16
 	repairSSRC = lanes
 
-	pingPeriod = int64(400 * time.Millisecond)
+	// pingPeriod lets a node tell within 700 ms that another has gone silent.
+	pingPeriod = int64(100 * time.Millisecond)
 )
 
 // Stream names a variant of a track. The sender chooses labels.

@@ -326,7 +326,7 @@ func TestBrokenRelayLinkReportsNoDisconnect(t *testing.T) {
 	p.a, p.b = p.JoinResuming(second, p.room, spanlab.Audio("a")), p.JoinResuming(third, p.room, spanlab.Audio("b"))
 	p.flows()
 	second.DropUDP(third)
-	testkit.Within(t, spanlab.Limit, "the peers are on nodes that reach each other", func() bool {
+	testkit.Deadline(t, 5*time.Second, "the peers are on nodes that reach each other", func() bool {
 		a, b := p.mediaNodeName(owner, p.a), p.mediaNodeName(owner, p.b)
 		return a != "" && b != "" && (a != second.Name || b != third.Name)
 	})

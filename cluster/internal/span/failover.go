@@ -1,0 +1,159 @@
+package span
+
+import (
+	"context"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/room"
+)
+
+// When the media node of a client that cannot resume is lost, the node with its websocket joins it to a
+// standby node, which continues from the session's last checkpoint (sfu/checkpoint.go).
+
+// failoverLimit is how long the client may take to connect there. Then its websocket is closed.
+const failoverLimit = 5 * time.Second
+
+// checkpoint is a media node's last state of a session.
+type checkpoint struct {
+	State []byte   `json:",omitzero"` // nil: the previous one is outdated
+	Turns []string `json:",omitzero"` // connection.knownTurns
+}
+
+// failoverState is guarded by websockets.mu.
+type failoverState struct {
+	checkpoint *checkpoint
+	unhandled  [][]byte      // the client's events that the media node has not acknowledged
+	reconnects chan struct{} // during a failover; closed when the client's media flow again
+}
+
+// KeepCheckpoint implements room.Migrating.
+func (c *connection) KeepCheckpoint(state []byte) {
+	if c.switchable == nil {
+		return
+	}
+	next := &checkpoint{State: state}
+	if state != nil {
+		next.Turns = c.knownTurns()
+	}
+	c.switchable.send(toSignalingNode{Checkpoint: next})
+}
+
+// takeCheckpoint is called with websockets.mu held.
+func (r *forwardedSocket) takeCheckpoint(c *checkpoint) {
+	if r.checkpoint = c; c.State == nil {
+		r.checkpoint = nil
+	}
+	if r.reconnects != nil {
+		close(r.reconnects)
+		r.reconnects = nil
+	}
+}
+
+// leaveSilentNodes does not wait for a node to count as lost if both its heartbeats and its relay link
+// have stopped. That costs little if it was only paused: no websocket is closed for it. s.mu is held.
+func (s *Service) leaveSilentNodes(now time.Time) {
+	for n := range s.members.heard {
+		if s.members.isQuiet(n, now) && s.relayLinkSilent(n) {
+			s.websockets.leave(n.Name(), func(r *forwardedSocket) bool {
+				_, found := s.failoverTarget(r.room, n.Name(), r.checkpoint)
+				return found
+			})
+		}
+	}
+}
+
+// leave has the websockets of a media node go to another, if they are still joining or have a target.
+func (d *websockets) leave(name string, hasTarget func(*forwardedSocket) bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for key, r := range d.forwarded {
+		switch {
+		case key.node != name || key != r.key:
+		case !r.joined:
+			r.close(closeRestart, reasonMoved)
+		case r.checkpoint != nil && hasTarget(r):
+			d.failOver(r)
+		}
+	}
+}
+
+// failoverTarget is called with s.mu held.
+func (s *Service) failoverTarget(id room.ID, lost string, c *checkpoint) (candidate, bool) {
+	return s.mediaNodeFor(id, s.unfitStandbys(lost, c.Turns))
+}
+
+// failOver reports false if the websocket must be closed instead. d.mu is held.
+func (d *websockets) failOver(r *forwardedSocket) bool {
+	c, lost := r.checkpoint, r.key
+	if c == nil || r.pause != nil || r.abandoned || r.isOver() {
+		return false
+	}
+	// The old node is ignored from here on, so the client stays at this checkpoint.
+	d.sendTo(lost, toMediaNode{Gone: true, Lost: true, Reason: room.NodeLost})
+	delete(d.forwarded, lost)
+	r.key.node, r.checkpoint = "", nil
+	d.forwarded[r.key] = r
+	s := d.service
+	s.opts.Group.Go("failover", func(ctx context.Context) error {
+		if cause := s.failOver(ctx, r, lost.node, c); cause != "" {
+			s.opts.Logger.Warn("a peer of a lost media node must join again", "room_id", r.room, "peer_id", r.peer, "node", lost.node, "reason", cause)
+			d.redirect(r, reasonMoved)
+		}
+		return nil
+	})
+	return true
+}
+
+// failOver returns the cause of a failure.
+func (s *Service) failOver(ctx context.Context, r *forwardedSocket, lost string, c *checkpoint) string {
+	var target candidate
+	j := joining{Room: r.room, Peer: r.peer, ClientID: room.ClientID(r.sink), Switches: true, Checkpoint: c.State}
+	// A killed node counts as a part of the call until it is known to have ended.
+	if !s.await(ctx, silenceLimit, func() (found bool) {
+		s.replica.Demand(r.room)
+		target, found = s.failoverTarget(r.room, lost, c)
+		j.Generation = s.replica.Stamp()
+		return found
+	}) {
+		return "none of the nodes whose TURN servers the client knows can take it"
+	}
+	j.Standbys = without(c.Turns, target.Turn)
+	select {
+	case <-s.websockets.rejoin(r, target.node, j):
+	case <-r.over:
+	case <-ctx.Done():
+	case <-time.After(failoverLimit):
+		return "the client has not connected to " + target.node.Name() + " in time"
+	}
+	return ""
+}
+
+// rejoin returns a channel that is closed when the client's media flow.
+func (d *websockets) rejoin(r *forwardedSocket, target replica.Node, j joining) <-chan struct{} {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	reconnects := make(chan struct{})
+	if d.forwarded[r.key] != r || r.isOver() { // the websocket has closed meanwhile
+		close(reconnects)
+		return reconnects
+	}
+	delete(d.forwarded, r.key)
+	d.last++
+	r.key, r.reconnects = socketKey{target.Name(), d.last}, reconnects
+	d.forwarded[r.key] = r
+	d.sendTo(r.key, toMediaNode{Join: &j})
+	for _, event := range r.unhandled {
+		d.sendTo(r.key, toMediaNode{Event: event})
+	}
+	return reconnects
+}
+
+func (r *forwardedSocket) isOver() bool {
+	select {
+	case <-r.over:
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,115 @@
+//go:build e2e
+
+package browser
+
+import (
+	"fmt"
+	"net/http"
+	"syscall"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+)
+
+// repeatIfLate repeats a scenario that reports events. A client on a busy machine may miss the seconds
+// that it has to connect or to publish again, but not three times in a row.
+func repeatIfLate(t *testing.T, scenario func(*testing.T) []event) {
+	t.Helper()
+	var events []event
+	for range 3 {
+		if !t.Run("attempt", func(t *testing.T) { events = scenario(t) }) || len(events) == 0 {
+			return
+		}
+		t.Logf("noticed: %v", events)
+	}
+	t.Errorf("the call is disturbed: %v", events)
+}
+
+// mutedMicrophone publishes one that another page has heard, and mutes it over REST.
+func (c *movingCall) mutedMicrophone(of, heardBy *page) string {
+	var track string
+	of.call("publish", map[string]any{"kind": "audio", "metadata": "muted"}, &track)
+	heardBy.progress(track)
+	c.third.Request(http.MethodPatch, fmt.Sprintf("/room/%s/peer/%s/track/%s", c.room, of.id(), track), `{"muted":true}`, nil)
+	everyoneSees(c.pages, c.tracks)
+	return track
+}
+
+// noticedUntil waits until a page decodes the tracks, or has got an event since an earlier view.
+func (p *page) noticedUntil(before view, tracks []string) (events []event) {
+	p.t.Helper()
+	var last view
+	steps := map[string]int{}
+	p.until(mediaLimit, "decodes again, or notices", func(now view) bool {
+		all := true
+		for _, id := range tracks {
+			if was, track := last.Tracks[id], now.Tracks[id]; track.Frames > was.Frames || track.Energy > was.Energy {
+				steps[id]++
+			}
+			all = all && steps[id] > 5 // more than its buffers held
+		}
+		last, events = now, disturbances(now, len(before.Events))
+		return all || len(events) > 0
+	})
+	return events
+}
+
+func (c *movingCall) staysSilent(muted string, at *page, flowing []string) {
+	packets := at.look().Tracks[muted].Packets
+	if at.progress(flowing...); at.look().Tracks[muted].Packets != packets {
+		c.test.Error("the muted microphone is forwarded")
+	}
+}
+
+// The published SDK without reconnect outlives its media node, if its websocket is on another. Its
+// simulcast layers no longer carry their names by then.
+func TestSpanningFailoverOfPublishedSDK(t *testing.T) {
+	overlap(t, heavy)
+	repeatIfLate(t, func(t *testing.T) []event {
+		c := newSignalingOnlyCall(t, newest, lossyPath())
+		defer c.end()
+		c.tracks[0] = append(c.tracks[0], c.pages[0].camera(map[string]any{"width": 640, "height": 360, "encodings": []string{"l", "m", "h"}}))
+		muted := c.mutedMicrophone(c.pages[0], c.pages[1])
+		for _, lose := range []func(*spanlab.Node){
+			func(n *spanlab.Node) { n.Kill(t); n.Start(); c.WaitTrunks(spanlab.Limit) },
+			c.UnplugForGood,
+		} {
+			before, lost := c.looks(), c.mediaNode()
+			lose(lost)
+			for i, p := range c.pages {
+				if events := p.noticedUntil(before[i], c.tracks[1-i]); len(events) > 0 {
+					return events
+				}
+			}
+			c.staysSilent(muted, c.pages[1], c.tracks[0])
+			if c.mediaNode() == lost {
+				t.Errorf("REST still names %s", lost.Name)
+			}
+		}
+		c.pages[1].progress(c.pages[0].microphone()) // it still negotiates
+		return nil
+	})
+}
+
+// The published SDK with reconnect joins again when its only node stops, under new track ids.
+func TestRollingRestartOfReconnectingSDK(t *testing.T) {
+	overlap(t, heavy)
+	repeatIfLate(t, func(t *testing.T) []event {
+		c := newMovingCall(t, newest.browser, nil)
+		defer c.end()
+		c.add(1, newest.sdk, c.second.Address, true)
+		c.add(1, newest.sdk, spanlab.Balancer, true)
+		witness, affected := c.pages[0], c.pages[1]
+		muted := c.mutedMicrophone(affected, witness)
+		before := witness.look()
+		c.home.Signal(t, syscall.SIGTERM)
+		c.home.WaitExit(t, 6*spanlab.Limit)
+		affected.until(mediaLimit, "joins again", func(v view) bool { return v.emitted("joined", "") > 1 })
+		affected.progress(c.tracks[0]...)
+		events := witness.noticedUntil(before, c.tracks[1])
+		if len(events) == 0 {
+			c.staysSilent(muted, witness, c.tracks[1])
+		}
+		return events
+	})
+}
