@@ -80,7 +80,7 @@ func (a allRooms) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) 
 		if m, remote := host.(*Member); remote {
 			added, err = a.addRemotePeer(ctx, m, id, cfg)
 		} else if added.Peer, err = a.router.local.AddPeer(ctx, id, cfg); err == nil {
-			added.Address, added.Token = a.router.address, a.signer.PeerToken(id, added.Peer.ID)
+			added.Address, added.Token = a.router.address, peerToken(a.signer, id, added.Peer.ID, cfg.Identity.Hidden)
 		}
 		return err
 	})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
@@ -23,6 +24,18 @@ type Signer interface {
 type BindingSigner interface {
 	// BoundInvitation is Invitation for the room with this life only (see room.Lives).
 	BoundInvitation(id room.ID, life int64, until time.Time) string
+}
+
+// HidingSigner is a Signer that has tokens for hidden viewers, which nodes that would show them refuse.
+type HidingSigner interface {
+	HiddenPeerToken(id room.ID, peer string) string
+}
+
+func peerToken(s Signer, id room.ID, peer string, hidden bool) string {
+	if hiding, ok := s.(HidingSigner); ok && hidden {
+		return hiding.HiddenPeerToken(id, peer)
+	}
+	return s.PeerToken(id, peer)
 }
 
 // Errors that other nodes get.
@@ -140,7 +153,8 @@ func (s *roomServer) PeerToken(id room.ID, peer string) (string, error) {
 	if s.signer == nil {
 		return "", errNoSigner
 	}
-	return s.signer.PeerToken(id, peer), nil
+	r, _ := s.local.Get(context.Background(), id) // a token for an unknown peer is refused anyway
+	return peerToken(s.signer, id, peer, slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer && p.Identity.Hidden })), nil
 }
 
 // Invitation signs one to a room of this node.

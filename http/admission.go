@@ -128,6 +128,9 @@ func readJoin(j token.Join) (r joinRequest, err error) {
 	if r.peer.Permissions, err = room.ReadPermissions(j.Permissions); err != nil {
 		return r, token.ClaimError("permissions: " + err.Error())
 	}
+	if err = r.peer.ReadHidden(j.Hidden); err != nil {
+		return r, token.ClaimError(err.Error())
+	}
 	if r.create, err = readCreate(r.room, j.Create); err != nil {
 		return r, token.ClaimError("create: " + err.Error())
 	}

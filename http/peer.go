@@ -60,6 +60,10 @@ func (a *api) addPeer(c *gin.Context) {
 		refuseIdentity(c, err)
 		return
 	}
+	if err := cfg.ReadHidden(peerField(p, "hidden")); err != nil {
+		refuseIdentity(c, err)
+		return
+	}
 	path := peerSocketPath
 	if kind == any(room.PeerAgent) {
 		cfg.Type, path = room.PeerAgent, agentSocketPath
@@ -77,15 +81,25 @@ func (a *api) addPeer(c *gin.Context) {
 	writeJSON(c.Writer, http.StatusCreated, data{addedPeerJSON{
 		Peer:             peerToJSON(added.Peer),
 		PeerWebsocketURL: added.Address + path,
-		Token:            a.tokens.Sign(token.Claims{Room: string(id), Peer: added.Peer.ID}, time.Now()),
+		Token:            a.peerToken(id, added.Peer),
 	}})
 }
 
 // refreshToken is POST /room/:room_id/peer/:id/refresh_token.
 func (a *api) refreshToken(c *gin.Context) {
-	if _, claims, ok := a.findPeer(c); ok {
-		writeJSON(c.Writer, http.StatusCreated, data{map[string]string{"token": a.tokens.Sign(claims, time.Now())}})
+	if r, claims, ok := a.findPeer(c); ok {
+		p := r.Peers[slices.IndexFunc(r.Peers, func(p room.Peer) bool { return p.ID == claims.Peer })]
+		writeJSON(c.Writer, http.StatusCreated, data{map[string]string{"token": a.peerToken(r.ID, p)}})
 	}
+}
+
+// peerToken signs one. Another node that signs finds out itself whether the peer is hidden.
+func (a *api) peerToken(id room.ID, p room.Peer) string {
+	claims := token.Claims{Room: string(id), Peer: p.ID}
+	if own, ok := a.tokens.(*token.Signer); ok && p.Identity.Hidden {
+		return own.SignHidden(claims, time.Now())
+	}
+	return a.tokens.Sign(claims, time.Now())
 }
 
 // findPeer responds and reports false unless the peer of the request's path exists.
@@ -165,7 +179,9 @@ func (a *api) peerFailed(c *gin.Context, id room.ID, peer string, err error) {
 	case errors.Is(err, room.ErrNoIdentities):
 		writeError(c.Writer, http.StatusNotImplemented, tooOldForIdentities(id))
 	case errors.Is(err, room.ErrNoAgents):
-		writeError(c.Writer, http.StatusNotImplemented, fmt.Sprintf("A node that serves room %s is too old for agents and manual subscriptions", id))
+		writeError(c.Writer, http.StatusNotImplemented, fmt.Sprintf("A node that serves room %s is too old for agents, hidden viewers and manual subscriptions", id))
+	case errors.Is(err, room.ErrHiddenViewer):
+		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Peer %s is a hidden viewer, which cannot publish", peer))
 	case errors.Is(err, room.ErrNotManual):
 		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Peer %s was not added with subscribeMode manual", peer))
 	case errors.Is(err, room.ErrSourceNotFound):

@@ -24,11 +24,12 @@ func fieldsOf(method, route string, p params) fields.Schema {
 	case "POST /room/:room_id/peer":
 		s := peerFields()
 		s["type"], s["options"]["enableSimulcast"] = nil, nil
+		s["hidden"], s["options"]["hidden"] = nil, nil
 		maps.Copy(s["options"], fields.Schema{"metadata": nil, "subscribeMode": nil, "output": fields.Of("audioFormat", "audioSampleRate")})
 		return s
-	case "POST /room/:room_id/peer/:id/subscribe_peer":
+	case "POST /room/:room_id/peer/:id/subscribe_peer", "POST /room/:room_id/peer/:id/unsubscribe_peer":
 		return fields.Of("peer_id")
-	case "POST /room/:room_id/peer/:id/subscribe_tracks":
+	case "POST /room/:room_id/peer/:id/subscribe_tracks", "POST /room/:room_id/peer/:id/unsubscribe_tracks":
 		return fields.Of("track_ids")
 	case "PATCH /room/:room_id/peer/:id":
 		return peerFields()

@@ -34,6 +34,7 @@ type (
 
 	peerJSON struct {
 		Attributes    room.Attributes            `json:"attributes,omitempty"`
+		Hidden        bool                       `json:"hidden,omitempty"`
 		ID            string                     `json:"id"`
 		Identity      string                     `json:"identity,omitempty"`
 		Metadata      any                        `json:"metadata"`
@@ -81,7 +82,7 @@ func toJSON(r room.Room) roomJSON {
 
 func peerToJSON(p room.Peer) peerJSON {
 	j := peerJSON{ID: p.ID, Metadata: p.Metadata, Node: p.Node, Status: p.Status, Tracks: tracksToJSON(p.Tracks), Type: p.Type}
-	j.Identity, j.Attributes = p.Identity.Subject, p.Identity.Attributes
+	j.Identity, j.Attributes, j.Hidden = p.Identity.Subject, p.Identity.Attributes, p.Identity.Hidden
 	if j.Subscriptions = p.Subscriptions; p.Subscriptions != nil {
 		j.SubscribeMode = "manual"
 	}

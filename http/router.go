@@ -152,6 +152,8 @@ func (a *api) routes() *gin.Engine {
 		auth.POST("/room/:room_id/peer/:id/refresh_token", a.refreshToken)
 		auth.POST("/room/:room_id/peer/:id/subscribe_peer", func(c *gin.Context) { moderate(subscribePeerAction)(a, c) })
 		auth.POST("/room/:room_id/peer/:id/subscribe_tracks", func(c *gin.Context) { moderate(subscribeTracksAction)(a, c) })
+		auth.POST("/room/:room_id/peer/:id/unsubscribe_peer", func(c *gin.Context) { moderate(unsubscribing(subscribePeerAction))(a, c) })
+		auth.POST("/room/:room_id/peer/:id/unsubscribe_tracks", func(c *gin.Context) { moderate(unsubscribing(subscribeTracksAction))(a, c) })
 		auth.POST("/room/:room_id/invitation", a.createInvitation)
 		moderationRoutes(auth, "/room/:room_id", func(handle func(*api, *gin.Context)) gin.HandlerFunc {
 			return func(c *gin.Context) { handle(a, c) }

@@ -36,3 +36,13 @@ func subscribeTracksAction(c *gin.Context, p params) (room.Action, error) {
 	}
 	return a, nil
 }
+
+// unsubscribing turns one of these two into unsubscribe_peer or unsubscribe_tracks.
+func unsubscribing(parse func(*gin.Context, params) (room.Action, error)) func(*gin.Context, params) (room.Action, error) {
+	return func(c *gin.Context, p params) (room.Action, error) {
+		action, err := parse(c, p)
+		a, _ := action.(room.Subscribe)
+		a.Remove = true
+		return a, err
+	}
+}

@@ -685,6 +685,7 @@ type ServerMessage_PeerConnected struct {
 	// object. All messages about peers have these two fields.
 	Identity      string `protobuf:"bytes,101,opt,name=identity,proto3" json:"identity,omitempty"`
 	Attributes    string `protobuf:"bytes,102,opt,name=attributes,proto3" json:"attributes,omitempty"`
+	Hidden        bool   `protobuf:"varint,104,opt,name=hidden,proto3" json:"hidden,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -754,6 +755,13 @@ func (x *ServerMessage_PeerConnected) GetAttributes() string {
 	return ""
 }
 
+func (x *ServerMessage_PeerConnected) GetHidden() bool {
+	if x != nil {
+		return x.Hidden
+	}
+	return false
+}
+
 type ServerMessage_PeerDisconnected struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	RoomId     string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
@@ -763,6 +771,7 @@ type ServerMessage_PeerDisconnected struct {
 	Attributes string                 `protobuf:"bytes,102,opt,name=attributes,proto3" json:"attributes,omitempty"`
 	// With FJ_DISCONNECT_REASONS: such as "left"; docs/webhooks.md lists the values.
 	Reason        string `protobuf:"bytes,103,opt,name=reason,proto3" json:"reason,omitempty"`
+	Hidden        bool   `protobuf:"varint,104,opt,name=hidden,proto3" json:"hidden,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -839,6 +848,13 @@ func (x *ServerMessage_PeerDisconnected) GetReason() string {
 	return ""
 }
 
+func (x *ServerMessage_PeerDisconnected) GetHidden() bool {
+	if x != nil {
+		return x.Hidden
+	}
+	return false
+}
+
 type ServerMessage_PeerCrashed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	RoomId        string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
@@ -847,6 +863,7 @@ type ServerMessage_PeerCrashed struct {
 	PeerType      ServerMessage_PeerType `protobuf:"varint,4,opt,name=peer_type,json=peerType,proto3,enum=fishjam.ServerMessage_PeerType" json:"peer_type,omitempty"`
 	Identity      string                 `protobuf:"bytes,101,opt,name=identity,proto3" json:"identity,omitempty"`
 	Attributes    string                 `protobuf:"bytes,102,opt,name=attributes,proto3" json:"attributes,omitempty"`
+	Hidden        bool                   `protobuf:"varint,104,opt,name=hidden,proto3" json:"hidden,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -921,6 +938,13 @@ func (x *ServerMessage_PeerCrashed) GetAttributes() string {
 		return x.Attributes
 	}
 	return ""
+}
+
+func (x *ServerMessage_PeerCrashed) GetHidden() bool {
+	if x != nil {
+		return x.Hidden
+	}
+	return false
 }
 
 type ServerMessage_ComponentCrashed struct {
@@ -1802,6 +1826,7 @@ type ServerMessage_PeerAdded struct {
 	PeerType      ServerMessage_PeerType `protobuf:"varint,3,opt,name=peer_type,json=peerType,proto3,enum=fishjam.ServerMessage_PeerType" json:"peer_type,omitempty"`
 	Identity      string                 `protobuf:"bytes,101,opt,name=identity,proto3" json:"identity,omitempty"`
 	Attributes    string                 `protobuf:"bytes,102,opt,name=attributes,proto3" json:"attributes,omitempty"`
+	Hidden        bool                   `protobuf:"varint,104,opt,name=hidden,proto3" json:"hidden,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1871,6 +1896,13 @@ func (x *ServerMessage_PeerAdded) GetAttributes() string {
 	return ""
 }
 
+func (x *ServerMessage_PeerAdded) GetHidden() bool {
+	if x != nil {
+		return x.Hidden
+	}
+	return false
+}
+
 type ServerMessage_PeerDeleted struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	RoomId     string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
@@ -1880,6 +1912,7 @@ type ServerMessage_PeerDeleted struct {
 	Attributes string                 `protobuf:"bytes,102,opt,name=attributes,proto3" json:"attributes,omitempty"`
 	// As in PeerDisconnected, which is not sent for a peer that is connected when its room ends.
 	Reason        string `protobuf:"bytes,103,opt,name=reason,proto3" json:"reason,omitempty"`
+	Hidden        bool   `protobuf:"varint,104,opt,name=hidden,proto3" json:"hidden,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1954,6 +1987,13 @@ func (x *ServerMessage_PeerDeleted) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *ServerMessage_PeerDeleted) GetHidden() bool {
+	if x != nil {
+		return x.Hidden
+	}
+	return false
 }
 
 // A recording or a stored HLS stream is complete. It may follow RoomDeleted.
@@ -2310,7 +2350,7 @@ var File_server_proto protoreflect.FileDescriptor
 
 const file_server_proto_rawDesc = "" +
 	"\n" +
-	"\fserver.proto\x12\afishjam\"\xde,\n" +
+	"\fserver.proto\x12\afishjam\"\xd6-\n" +
 	"\rServerMessage\x12G\n" +
 	"\froom_crashed\x18\x01 \x01(\v2\".fishjam.ServerMessage.RoomCrashedH\x00R\vroomCrashed\x12M\n" +
 	"\x0epeer_connected\x18\x02 \x01(\v2$.fishjam.ServerMessage.PeerConnectedH\x00R\rpeerConnected\x12V\n" +
@@ -2342,7 +2382,7 @@ const file_server_proto_rawDesc = "" +
 	"\vpeer_report\x18\xcb\x01 \x01(\v2!.fishjam.ServerMessage.PeerReportH\x00R\n" +
 	"peerReport\x1a&\n" +
 	"\vRoomCrashed\x12\x17\n" +
-	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x1a\xbb\x01\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x1a\xd3\x01\n" +
 	"\rPeerConnected\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x17\n" +
 	"\apeer_id\x18\x02 \x01(\tR\x06peerId\x12<\n" +
@@ -2350,7 +2390,8 @@ const file_server_proto_rawDesc = "" +
 	"\bidentity\x18e \x01(\tR\bidentity\x12\x1e\n" +
 	"\n" +
 	"attributes\x18f \x01(\tR\n" +
-	"attributes\x1a\xd6\x01\n" +
+	"attributes\x12\x16\n" +
+	"\x06hidden\x18h \x01(\bR\x06hidden\x1a\xee\x01\n" +
 	"\x10PeerDisconnected\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x17\n" +
 	"\apeer_id\x18\x02 \x01(\tR\x06peerId\x12<\n" +
@@ -2359,7 +2400,8 @@ const file_server_proto_rawDesc = "" +
 	"\n" +
 	"attributes\x18f \x01(\tR\n" +
 	"attributes\x12\x16\n" +
-	"\x06reason\x18g \x01(\tR\x06reason\x1a\xd1\x01\n" +
+	"\x06reason\x18g \x01(\tR\x06reason\x12\x16\n" +
+	"\x06hidden\x18h \x01(\bR\x06hidden\x1a\xe9\x01\n" +
 	"\vPeerCrashed\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x17\n" +
 	"\apeer_id\x18\x02 \x01(\tR\x06peerId\x12\x16\n" +
@@ -2368,7 +2410,8 @@ const file_server_proto_rawDesc = "" +
 	"\bidentity\x18e \x01(\tR\bidentity\x12\x1e\n" +
 	"\n" +
 	"attributes\x18f \x01(\tR\n" +
-	"attributes\x1aN\n" +
+	"attributes\x12\x16\n" +
+	"\x06hidden\x18h \x01(\bR\x06hidden\x1aN\n" +
 	"\x10ComponentCrashed\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x1a\x0f\n" +
@@ -2433,7 +2476,7 @@ const file_server_proto_rawDesc = "" +
 	"\x05track\x18\x04 \x01(\v2\x1c.fishjam.ServerMessage.TrackR\x05trackB\n" +
 	"\n" +
 	"\b_peer_idB\x0f\n" +
-	"\r_component_id\x1a\xb7\x01\n" +
+	"\r_component_id\x1a\xcf\x01\n" +
 	"\tPeerAdded\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x17\n" +
 	"\apeer_id\x18\x02 \x01(\tR\x06peerId\x12<\n" +
@@ -2441,7 +2484,8 @@ const file_server_proto_rawDesc = "" +
 	"\bidentity\x18e \x01(\tR\bidentity\x12\x1e\n" +
 	"\n" +
 	"attributes\x18f \x01(\tR\n" +
-	"attributes\x1a\xd1\x01\n" +
+	"attributes\x12\x16\n" +
+	"\x06hidden\x18h \x01(\bR\x06hidden\x1a\xe9\x01\n" +
 	"\vPeerDeleted\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x17\n" +
 	"\apeer_id\x18\x02 \x01(\tR\x06peerId\x12<\n" +
@@ -2450,7 +2494,8 @@ const file_server_proto_rawDesc = "" +
 	"\n" +
 	"attributes\x18f \x01(\tR\n" +
 	"attributes\x12\x16\n" +
-	"\x06reason\x18g \x01(\tR\x06reason\x1a\xa2\x01\n" +
+	"\x06reason\x18g \x01(\tR\x06reason\x12\x16\n" +
+	"\x06hidden\x18h \x01(\bR\x06hidden\x1a\xa2\x01\n" +
 	"\x11RecordingFinished\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x12\n" +

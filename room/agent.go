@@ -19,8 +19,8 @@ const defaultSampleRate = 16000
 var (
 	// ErrPeerType says that an agent has used the websocket of WebRTC peers, or the reverse.
 	ErrPeerType = errors.New("the token is for another type of peer")
-	// ErrNoAgents says that a node is of a release without agents and manual subscriptions.
-	ErrNoAgents = errors.New("a node does not support agents and manual subscriptions")
+	// ErrNoAgents says that a node is of a release without agents, hidden viewers and manual subscriptions.
+	ErrNoAgents = errors.New("a node does not support agents, hidden viewers and manual subscriptions")
 )
 
 // AgentSink is a PeerSink that can be the websocket of an agent. Its messages are then those of

@@ -45,7 +45,7 @@ type member struct {
 	invited    bool
 	signed     bool       // a join token has added it
 	tokens     TokenTimes // of the room's actor
-	subscribed []string   // likewise: Subscribe.Keys, the oldest first
+	subscribed []string   // likewise: the keys of Subscribe.Changes, the oldest first
 	pid        actor.PID  // set by the room before anybody else sees the member
 
 	mu         sync.Mutex

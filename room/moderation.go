@@ -81,6 +81,9 @@ func (a SetPermissions) apply(r *roomActor) error {
 	if i < 0 {
 		return ErrPeerNotFound
 	}
+	if err := a.Check(r.state.peers[i].Identity); err != nil {
+		return err
+	}
 	r.state.members[i].tokens.Request(time.Now(), a.Permissions, false)
 	r.setPermissions(i, a.Permissions)
 	return nil

@@ -11,8 +11,8 @@ import (
 // Subscriptions are those of a peer whose subscribeMode is manual.
 type Subscriptions = sfu.Subscriptions
 
-// MaxSubscriptions is how many peers and tracks a peer subscribes to. One more replaces the oldest,
-// which has usually left the room.
+// MaxSubscriptions is how many peers and tracks a peer subscribes to. One more replaces one that has
+// left the room, or else the oldest.
 const MaxSubscriptions = 256
 
 // Errors of Subscribe.
@@ -21,27 +21,77 @@ var (
 	ErrSourceNotFound = errors.New("the room has no such publisher or track")
 )
 
-// Subscribe is the Action that gives a peer the tracks of peers and components, and single tracks.
-// ErrNotManual, ErrSourceNotFound.
+// Subscribe is the Action that gives a peer the tracks of peers and components, and single tracks, or
+// takes them away. For each track, the latest action that covers it counts. ErrNotManual,
+// ErrSourceNotFound.
 type Subscribe struct {
-	Peer string
-	To   Subscriptions
+	Peer   string
+	To     Subscriptions
+	Remove bool
 }
 
-// Check returns the error of the action in a room.
-func (a Subscribe) Check(r Room) error {
+// Nodes exchange keys, so the prefixes never change.
+const (
+	peerPrefix   = "peer "
+	trackPrefix  = "track "
+	exceptPrefix = "except "
+)
+
+// SubscriptionChange sets or clears one key of a peer's subscriptions.
+type SubscriptionChange struct {
+	Key string
+	Set bool
+}
+
+// Changes are what the action does in a room, in order. held is how many keys the caller stores. If it
+// will have to drop its oldest, the changes begin by renewing those that are still in effect.
+func (a Subscribe) Changes(r Room, held int) ([]SubscriptionChange, error) {
 	at := slices.IndexFunc(r.Peers, func(p Peer) bool { return p.ID == a.Peer })
 	if at < 0 {
-		return ErrPeerNotFound
+		return nil, ErrPeerNotFound
 	}
 	if r.Peers[at].Subscriptions == nil {
-		return ErrNotManual
+		return nil, ErrNotManual
 	}
-	known := map[string]bool{}
+	e := subscriptionEdit{sources: sourcesOf(r), keys: keysOf(*r.Peers[at].Subscriptions)}
+	for _, key := range keysOf(Subscriptions{Peers: a.To.Peers, Tracks: a.To.Tracks}) {
+		if !e.present(key) && (!a.Remove || !slices.Contains(e.keys, key)) {
+			return nil, ErrSourceNotFound
+		}
+	}
+	for _, id := range a.To.Peers {
+		e.change(peerPrefix+id, !a.Remove)
+		for _, t := range e.sources.tracks[id] {
+			if e.change(exceptPrefix+t.ID, false); a.Remove {
+				e.change(trackPrefix+t.ID, false)
+			}
+		}
+	}
+	for _, id := range a.To.Tracks {
+		e.change(trackPrefix+id, !a.Remove)
+		e.change(exceptPrefix+id, a.Remove && slices.Contains(e.keys, peerPrefix+e.sources.owners[id]))
+	}
+	var renewed []SubscriptionChange
+	for _, key := range e.keys {
+		if held+len(e.changes) > MaxSubscriptions && e.present(key) {
+			renewed = append(renewed, SubscriptionChange{key, true})
+		}
+	}
+	return append(renewed, e.changes...), nil
+}
+
+// sources are the peers and components of a room.
+type sources struct {
+	tracks map[string][]Track // by owner
+	owners map[string]string  // by track
+}
+
+func sourcesOf(r Room) sources {
+	s := sources{map[string][]Track{}, map[string]string{}}
 	note := func(id string, tracks []Track) {
-		known[peerPrefix+id] = true
+		s.tracks[id] = tracks
 		for _, t := range tracks {
-			known[trackPrefix+t.ID] = true
+			s.owners[t.ID] = id
 		}
 	}
 	for _, p := range r.Peers {
@@ -50,30 +100,43 @@ func (a Subscribe) Check(r Room) error {
 	for _, c := range r.Components {
 		note(c.ID, c.Tracks)
 	}
-	if slices.ContainsFunc(a.Keys(), func(key string) bool { return !known[key] }) {
-		return ErrSourceNotFound
-	}
-	return nil
+	return s
 }
 
-// Nodes exchange keys, so the prefixes never change.
-const (
-	peerPrefix  = "peer "
-	trackPrefix = "track "
-)
+type subscriptionEdit struct {
+	sources sources
+	keys    []string // before the action
+	changes []SubscriptionChange
+}
 
-// Keys names each subscription of the action.
-func (a Subscribe) Keys() (keys []string) {
-	for _, id := range a.To.Peers {
-		keys = append(keys, peerPrefix+id)
+// present reports whether the room has what a key names.
+func (e *subscriptionEdit) present(key string) bool {
+	_, id, _ := strings.Cut(key, " ")
+	if _, found := e.sources.tracks[id]; strings.HasPrefix(key, peerPrefix) {
+		return found
 	}
-	for _, id := range a.To.Tracks {
-		keys = append(keys, trackPrefix+id)
+	return e.sources.owners[id] != ""
+}
+
+func (e *subscriptionEdit) change(key string, set bool) {
+	if set || slices.Contains(e.keys, key) {
+		e.changes = append(e.changes, SubscriptionChange{key, set})
 	}
+}
+
+func keysOf(s Subscriptions) (keys []string) {
+	add := func(prefix string, ids []string) {
+		for _, id := range ids {
+			keys = append(keys, prefix+id)
+		}
+	}
+	add(peerPrefix, s.Peers)
+	add(trackPrefix, s.Tracks)
+	add(exceptPrefix, s.Except) // last, so that the key of its peer is dropped before it
 	return keys
 }
 
-// SubscriptionsOf is the inverse of Keys.
+// SubscriptionsOf reads the keys that are set.
 func SubscriptionsOf(keys []string) *Subscriptions {
 	s := &Subscriptions{Peers: []string{}, Tracks: []string{}}
 	for _, key := range keys {
@@ -81,21 +144,29 @@ func SubscriptionsOf(keys []string) *Subscriptions {
 			s.Peers = append(s.Peers, id)
 		} else if id, ok := strings.CutPrefix(key, trackPrefix); ok {
 			s.Tracks = append(s.Tracks, id)
+		} else if id, ok := strings.CutPrefix(key, exceptPrefix); ok {
+			s.Except = append(s.Except, id)
 		}
 	}
 	return s
 }
 
 func (a Subscribe) apply(r *roomActor) error {
-	if err := a.Check(*r.entry.snap.Load()); err != nil {
+	i := r.state.find(a.Peer)
+	if i < 0 {
+		return ErrPeerNotFound
+	}
+	m := r.state.members[i]
+	changes, err := a.Changes(*r.entry.snap.Load(), len(m.subscribed))
+	if err != nil {
 		return err
 	}
-	i := r.state.find(a.Peer)
-	m := r.state.members[i]
-	for _, key := range a.Keys() {
-		m.subscribed = append(slices.DeleteFunc(m.subscribed, func(old string) bool { return old == key }), key)
-		m.subscribed = m.subscribed[max(0, len(m.subscribed)-MaxSubscriptions):]
+	for _, c := range changes {
+		if m.subscribed = slices.DeleteFunc(m.subscribed, func(old string) bool { return old == c.Key }); c.Set {
+			m.subscribed = append(m.subscribed, c.Key)
+		}
 	}
+	m.subscribed = m.subscribed[max(0, len(m.subscribed)-MaxSubscriptions):]
 	s := SubscriptionsOf(m.subscribed)
 	r.state.edit(i).Subscriptions = s
 	r.publish()

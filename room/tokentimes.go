@@ -90,6 +90,6 @@ func (c PeerConfig) IssuedUntil(at int64) bool { return c.Issued != 0 && c.Issue
 
 // Conflicts reports whether an existing peer was added with options that AddPeer cannot change.
 func (c PeerConfig) Conflicts(existing PeerConfig) bool {
-	return c.Identity.Agent != existing.Identity.Agent ||
+	return c.Identity.Agent != existing.Identity.Agent || c.Identity.Hidden != existing.Identity.Hidden ||
 		c.Issued == 0 && (c.SampleRate != existing.SampleRate || (c.Subscriptions == nil) != (existing.Subscriptions == nil))
 }

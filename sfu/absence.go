@@ -63,7 +63,7 @@ func (m *Member) retire() {
 
 func (m *Member) retireLocked() {
 	r, id := m.room, m.info.ID
-	if m.gone || m.info.Type != TypeWebRTC || r.expected != nil && !r.expected[id] {
+	if m.gone || m.hidden() || m.info.Type != TypeWebRTC || r.expected != nil && !r.expected[id] {
 		m.leaveLocked(nil)
 		return
 	}
@@ -75,7 +75,7 @@ func (m *Member) retireLocked() {
 	a.returned, m.retired = false, true
 	r.limitAbsence(id, absenceLimit)
 	tracks := m.remove()
-	for _, o := range r.members {
+	for o := range r.everyone() {
 		if o.websocketSession() != nil {
 			o.endpoint.Notify(endpointAbsent{m.info})
 		} else {
@@ -148,7 +148,7 @@ func (r *Room) endAbsence(id string) {
 	a.timer.Stop()
 	delete(r.absent, id)
 	r.directory.note(absenceEnded{id})
-	for _, m := range r.members {
+	for m := range r.everyone() {
 		if m.websocketSession() != nil {
 			m.endpoint.Notify(absenceEnded{id})
 		}

@@ -151,6 +151,7 @@ func (s *session) arrive() {
 	p.session = s
 	s.arrival.Store(nil)
 	s.publishArrived()
+	s.listAllPublications()
 	for _, m := range a.messages {
 		s.deliver(m)
 	}

@@ -143,6 +143,7 @@ func (s *session) greeting() signal.Connected {
 	c := signal.Connected{ID: s.peer.id, Others: []signal.Endpoint{}, Identity: s.peer.rules.Identity}
 	if s.extended {
 		c.Permissions, c.PlaybackStats = &s.peer.rules.Permissions, true
+		c.Publications = s.allPublications()
 	}
 	if s.resumes {
 		c.ResumeID = s.peer.resumption.begin()

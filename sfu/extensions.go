@@ -34,6 +34,8 @@ func (s *session) handleExtension(e signal.Event) {
 		s.pool.show(e)
 	case signal.PlaybackStats:
 		s.playbackStats(e)
+	case signal.Selection:
+		s.changeSelection(e)
 	case signal.SendMessage:
 		s.tell(signal.MessageResult{Ref: e.Ref, Error: s.sendMessage(e)})
 	}

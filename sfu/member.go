@@ -76,7 +76,7 @@ func (m *Member) mayPublish(configs []TrackConfig) error {
 	if m.gone {
 		return fmt.Errorf("publish as %s: %w", m.info.ID, ErrClosed)
 	}
-	if len(m.tracks)+len(configs) > maxTracks {
+	if len(m.tracks)+len(configs) > maxTracks || m.hidden() {
 		return fmt.Errorf("publish as %s: %w", m.info.ID, ErrTrackLimit)
 	}
 	for i, c := range configs {
@@ -135,7 +135,7 @@ func (m *Member) UpdateMetadata(metadata any) {
 		return
 	}
 	m.info.Metadata = metadata
-	m.room.broadcast(nil, EndpointUpdated{Endpoint: m.info}) // the original tells the sender too
+	m.updated()
 	m.report(EndpointMetadataUpdated{Endpoint: m.info.ID, Metadata: metadata})
 }
 
@@ -143,11 +143,11 @@ func (m *Member) UpdateMetadata(metadata any) {
 func (m *Member) UpdateIdentity(id Identity) {
 	m.room.mu.Lock()
 	defer m.room.mu.Unlock()
-	if m.gone || m.info.Identity == id {
+	if id.Hidden = m.hidden(); m.gone || m.info.Identity == id {
 		return
 	}
 	m.info.Identity = id
-	m.room.broadcast(nil, EndpointUpdated{Endpoint: m.info})
+	m.updated()
 	m.changed()
 }
 
@@ -189,7 +189,7 @@ func (m *Member) report(e Event) {
 
 // changed has the room's other nodes told.
 func (m *Member) changed() {
-	if relay := m.room.relay.Load(); relay != nil && !m.isShadow() {
+	if relay := m.room.relay.Load(); relay != nil && !m.isShadow() && !m.hidden() {
 		relay.later(m, nil)
 	}
 }
@@ -225,11 +225,16 @@ func (m *Member) leaveLocked(crash error) {
 	if m.gone {
 		return
 	}
-	tracks := m.remove()
-	r.endAbsence(m.info.ID)
-	r.broadcast(nil, EndpointRemoved{ID: m.info.ID, Tracks: tracks})
-	r.removed(m, tracks)
-	m.changed()
+	if m.hidden() {
+		m.gone = true
+		delete(r.viewers, m.info.ID)
+	} else {
+		tracks := m.remove()
+		r.endAbsence(m.info.ID)
+		r.broadcast(nil, EndpointRemoved{ID: m.info.ID, Tracks: tracks})
+		r.removed(m, tracks)
+		m.changed()
+	}
 	if crash != nil {
 		m.report(EndpointCrashed{Endpoint: m.info.ID, Err: crash})
 	}

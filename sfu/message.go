@@ -44,10 +44,11 @@ func (r *Room) deliver(m Message) bool {
 		return true
 	}
 	to := r.member(m.To)
-	if to != nil {
-		to.endpoint.Notify(m)
+	if to == nil || to.hidden() && m.From != "" { // peers must not learn who is watching
+		return false
 	}
-	return to != nil
+	to.endpoint.Notify(m)
+	return true
 }
 
 // sendMessage passes a message of the client on. It returns why not, or "".

@@ -121,7 +121,7 @@ func (r *Room) present() (list []present, relayed []*Track) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	list = make([]present, 0, len(r.members))
-	for _, m := range r.members {
+	for m := range r.everyone() {
 		if m.isShadow() {
 			relayed = append(relayed, m.tracks...)
 			continue

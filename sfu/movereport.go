@@ -27,6 +27,7 @@ type report struct {
 	Others      []remoteEndpoint
 	Published   []publishedState
 	Played      signal.PlaybackStats
+	Selection   *signal.Selection `json:",omitzero"`
 
 	Number        uint64
 	Version       int
@@ -114,7 +115,7 @@ func (s *session) describeState(state *snapshot, others []EndpointState) *report
 		ResumeID: p.resumption.id, Received: p.resumption.handled, Metadata: rawJSON(s.member.metadata()),
 		Permissions: p.rules.Permissions, Played: p.meter.sessionTotals(), Number: s.number, Version: n.version, Again: n.again, Wanted: n.wanted,
 		Cost: [4]int{c.audio, c.video, c.own, c.ownLines}, UsedSSRCs: slices.Collect(maps.Keys(s.down.used)),
-		Pool: s.pool.state(),
+		Pool: s.pool.state(), Selection: p.rules.selection,
 	}
 	known := slices.Collect(maps.Values(s.absent))
 	for _, o := range others {
@@ -192,6 +193,7 @@ func (s *session) continueFrom(r *report) error {
 	s.cost = offerCost{known: r.Version > 0, audio: r.Cost[0], video: r.Cost[1], own: r.Cost[2], ownLines: r.Cost[3]}
 	n.version, n.again, n.wanted = r.Version, r.Again, r.Wanted
 	p.meter.continueSession(r.Played)
+	s.setSelection(r.Selection)
 	for _, ssrc := range r.UsedSSRCs {
 		s.down.used[ssrc] = true
 	}

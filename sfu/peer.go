@@ -277,6 +277,7 @@ func (p *Peer) connect(e signal.Connect) {
 	s := newSession(p, metadata)
 	s.extended, s.adaptive, s.resumes = e.Extensions, e.AdaptiveUplink, e.Resume && p.options.OneOffer == nil
 	s.pool = newPool(s, e.Pool)
+	s.setSelection(e.Selection)
 	if p.session != nil {
 		p.prepareSuccessor(s)
 		return

@@ -43,8 +43,9 @@ type Room struct {
 
 	mu       sync.Mutex // also orders notices and events
 	closed   bool
-	members  []*Member // in order of arrival
-	added    []byte    // of the member that joins: the event for peers, once it is needed
+	members  []*Member          // in order of arrival
+	viewers  map[string]*Member // see viewers.go
+	added    []byte             // of the member that joins: the event for peers, once it is needed
 	peers    map[string]*Peer
 	arrivals map[string]*session // that are moving here
 	absent   map[string]*absence
@@ -58,6 +59,7 @@ func newRoom(e *Engine, o RoomOptions) *Room {
 		id: o.ID, codec: o.VideoCodec, engine: e, log: o.Logger,
 		events: o.Events, forwarded: o.Forwarded, crashed: o.Crashed, peers: map[string]*Peer{}, absent: map[string]*absence{}, arrivals: map[string]*session{},
 	}
+	r.viewers = map[string]*Member{}
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}
@@ -101,10 +103,14 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 	}
 	m := &Member{room: r, endpoint: e, info: info}
 	e.Notify(Joined{Member: m, Others: r.states()})
-	r.broadcast(m, EndpointAdded{Endpoint: info})
-	r.added = nil
-	r.members = append(r.members, m)
-	r.noteReturn(info.ID)
+	if m.hidden() {
+		r.viewers[info.ID] = m
+	} else {
+		r.broadcast(m, EndpointAdded{Endpoint: info})
+		r.added = nil
+		r.members = append(r.members, m)
+		r.noteReturn(info.ID)
+	}
 	if s, ok := e.(*session); ok && r.arrivals[info.ID] == s {
 		delete(r.arrivals, info.ID)
 	}
@@ -138,7 +144,7 @@ func ofClosedPeer(e Endpoint) bool {
 func (r *Room) member(id string) *Member {
 	at := slices.IndexFunc(r.members, func(m *Member) bool { return m.info.ID == id })
 	if at < 0 {
-		return nil
+		return r.viewers[id]
 	}
 	return r.members[at]
 }
@@ -154,7 +160,7 @@ func (r *Room) states() []EndpointState {
 // broadcast tells all members but one (nil: all).
 func (r *Room) broadcast(but *Member, n Notice) {
 	r.directory.note(n)
-	for _, m := range r.members {
+	for m := range r.everyone() {
 		if m != but {
 			m.endpoint.Notify(n)
 		}
@@ -213,8 +219,8 @@ func (r *Room) Close() {
 		return
 	}
 	r.closed = true
-	members, peers := r.members, r.peers
-	r.members, r.peers = nil, map[string]*Peer{}
+	members, peers := slices.Collect(r.everyone()), r.peers
+	r.members, r.viewers, r.peers = nil, nil, map[string]*Peer{}
 	for id, a := range r.absent {
 		a.timer.Stop()
 		delete(r.absent, id)

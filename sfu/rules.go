@@ -31,6 +31,8 @@ type Rules struct {
 	Muted         []string // ids of its tracks, and results of Room.MutedSource
 	Identity      Identity
 	Subscriptions *Subscriptions // nil: all tracks
+
+	selection *signal.Selection // the client's choice among them; nil: all
 }
 
 // MutedSource is the entry of Rules.Muted that mutes the replacements of a track, because a client
@@ -83,6 +85,7 @@ func (s *session) mutes(u *upTrack) bool {
 func (p *Peer) SetRules(r Rules) {
 	p.box.post(func() {
 		before, subscribed := p.rules.Permissions, p.rules.Subscriptions
+		r.selection = p.rules.selection
 		p.rules = r
 		s := p.session
 		if s == nil || s.closed {
@@ -96,6 +99,7 @@ func (p *Peer) SetRules(r Rules) {
 		}
 		s.enforce(slices.Collect(maps.Values(s.published)))
 		if r.Permissions.Subscribe != before.Subscribe || !reflect.DeepEqual(r.Subscriptions, subscribed) {
+			s.listAllPublications()
 			s.enforceSubscribe()
 		}
 	})
@@ -106,6 +110,8 @@ func (p *Peer) SetRules(r Rules) {
 func (r Rules) Permits(t TrackInfo) bool {
 	p := r.Permissions
 	switch {
+	case r.Identity.Hidden:
+		return false
 	case t.Kind == Audio:
 		return p.PublishAudio && (p.PublishScreen || !isScreen(t))
 	case p.PublishScreen != p.PublishVideo && isScreen(t):

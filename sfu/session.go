@@ -29,6 +29,8 @@ type session struct {
 	resumes  bool // and continues on another websocket
 	closed   bool
 
+	selective atomic.Bool // the client has sent a selection
+
 	negotiation negotiation
 	slots       []*slot
 	pool        *pool // nil: each track has a slot of its own; set before it joins
@@ -100,6 +102,7 @@ func (s *session) Info() EndpointInfo {
 
 // Notify implements Endpoint.
 func (s *session) Notify(n Notice) {
+	s.notePublications(n)
 	if _, message := n.(Message); !message && s.pool != nil && s.pool.intercept(n) {
 		return
 	}

@@ -5,12 +5,16 @@ import "slices"
 // Subscriptions restrict a peer to the tracks that the backend has chosen. They are never changed
 // in place.
 type Subscriptions struct {
-	Peers  []string `json:"peers"`  // endpoints, with all their tracks
-	Tracks []string `json:"tracks"` // ids
+	Peers  []string `json:"peers"`                  // endpoints, with all their tracks
+	Tracks []string `json:"tracks"`                 // ids
+	Except []string `json:"exceptTracks,omitempty"` // ids of tracks that Peers would include
 }
 
 // Receives reports whether the peer gets a track of another endpoint.
-func (r Rules) Receives(t *Track) bool {
+func (r Rules) Receives(t *Track) bool { return r.allows(t) && r.selects(t) }
+
+// allows reports whether the backend lets the peer have a track.
+func (r Rules) allows(t *Track) bool {
 	s := r.Subscriptions
-	return r.Permissions.Subscribe && (s == nil || slices.Contains(s.Peers, t.Owner()) || slices.Contains(s.Tracks, t.ID()))
+	return r.Permissions.Subscribe && (s == nil || slices.Contains(s.Peers, t.Owner()) && !slices.Contains(s.Except, t.ID()) || slices.Contains(s.Tracks, t.ID()))
 }

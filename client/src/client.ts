@@ -10,6 +10,7 @@ import { type Participant, participantOf } from "./participants.js";
 import { describeQuality, type Quality } from "./quality.js";
 import type { ReconnectConfig } from "./reconnect.js";
 import { Session } from "./session.js";
+import type { AutoSubscribe, SubscriptionTarget } from "./subscriptions.js";
 import type {
   BandwidthLimit,
   Component,
@@ -42,6 +43,8 @@ export type CreateConfig<P, T> = {
   reconnect?: ReconnectConfig | boolean;
   /** Attached videos follow the size and visibility of their elements. Default: true. */
   adaptive?: boolean;
+  /** Which tracks arrive without `subscribe`. Default: true, all. */
+  autoSubscribe?: AutoSubscribe;
 };
 
 const isPeer = <P, T>(endpoint: Endpoint<P, T>): endpoint is Peer<P, T> => endpoint.type === "webrtc";
@@ -61,10 +64,10 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
   private session?: Session<P, T>;
   private readonly reconnect: ReconnectConfig;
 
-  constructor({ peerMetadataParser, trackMetadataParser, reconnect, adaptive = true }: CreateConfig<P, T> = {}) {
+  constructor({ peerMetadataParser, trackMetadataParser, reconnect, autoSubscribe, adaptive = true }: CreateConfig<P, T> = {}) {
     super();
     this.reconnect = reconnect === true ? {} : reconnect || { maxAttempts: 0 };
-    this.endpoint = new WebRTCEndpoint({ endpointMetadataParser: peerMetadataParser, trackMetadataParser });
+    this.endpoint = new WebRTCEndpoint({ endpointMetadataParser: peerMetadataParser, trackMetadataParser, autoSubscribe });
     this.playback = new Playback(this.endpoint, adaptive);
     this.endpoint.observer = (event, args) => this.passOn(event, args);
     this.endpoint
@@ -156,8 +159,29 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
 
   /** The other peers, and the components that publish, with their tracks by role. */
   getParticipants(): Participant<P, T>[] {
-    const present = Object.values(this.getRemoteEndpoints()).filter(({ type, tracks }) => type === "webrtc" || tracks.size);
-    return present.map((endpoint) => participantOf(endpoint, this.getSpeakers()));
+    return Object.values(this.getRemoteEndpoints())
+      .map((endpoint) => participantOf(endpoint, this.getSpeakers(), this.endpoint.selection.publicationsOf(endpoint.id)))
+      .filter(({ type, publications }) => type === "webrtc" || publications.length);
+  }
+
+  /** Receives a track, or all tracks of a participant, as far as the backend allows. `trackReady` follows. */
+  subscribe(target: SubscriptionTarget): void {
+    this.endpoint.selection.choose(target, true);
+  }
+
+  /** Stops receiving a track, or all tracks of a participant. `trackRemoved` follows. */
+  unsubscribe(target: SubscriptionTarget): void {
+    this.endpoint.selection.choose(target, false);
+  }
+
+  /** Undoes `subscribe` or `unsubscribe` of this target, so that `autoSubscribe` decides again. */
+  resetSubscription(target: SubscriptionTarget): void {
+    this.endpoint.selection.choose(target);
+  }
+
+  /** We are a hidden viewer, of whom the other participants know nothing. */
+  get hidden(): boolean {
+    return this.endpoint.hidden;
   }
 
   /** The ids of those who speak now, with our own. */

@@ -15,7 +15,7 @@ export class Emitter<Events extends { [E in keyof Events]: Listener }> {
   }
 
   off<E extends keyof Events>(event: E, listener: Events[E]): this {
-    return this.unsubscribe(
+    return this.drop(
       event,
       this.subscriptionsOf(event).find((s) => s.listener === listener),
     );
@@ -25,7 +25,7 @@ export class Emitter<Events extends { [E in keyof Events]: Listener }> {
   emit<E extends keyof Events>(event: E, ...args: Parameters<Events[E]>): boolean {
     const subscriptions = this.subscriptionsOf(event);
     for (const subscription of subscriptions) {
-      if (subscription.once) this.unsubscribe(event, subscription);
+      if (subscription.once) this.drop(event, subscription);
       try {
         Reflect.apply(subscription.listener, this, args);
       } catch (error) {
@@ -93,7 +93,7 @@ export class Emitter<Events extends { [E in keyof Events]: Listener }> {
     return this;
   }
 
-  private unsubscribe(event: keyof Events, subscription?: Subscription): this {
+  private drop(event: keyof Events, subscription?: Subscription): this {
     return this.setSubscriptions(
       event,
       this.subscriptionsOf(event).filter((s) => s !== subscription),

@@ -8,6 +8,7 @@ import { Negotiation } from "./negotiation.js";
 import { PlaybackMeter } from "./playbackstats.js";
 import { deserialize, type Send, type SerializedMediaEvent, type ServerEvent, serialize, type TurnServer, uuid } from "./protocol.js";
 import { Roster } from "./roster.js";
+import { type AutoSubscribe, Subscriptions } from "./subscriptions.js";
 import type {
   BandwidthLimit,
   Endpoint,
@@ -20,7 +21,11 @@ import type {
   Untyped,
 } from "./types.js";
 
-export type Config<P, T> = { endpointMetadataParser?: MetadataParser<P>; trackMetadataParser?: MetadataParser<T> };
+export type Config<P, T> = {
+  endpointMetadataParser?: MetadataParser<P>;
+  trackMetadataParser?: MetadataParser<T>;
+  autoSubscribe?: AutoSubscribe;
+};
 
 const defaultPermissions: Permissions = {
   publishAudio: true,
@@ -39,6 +44,9 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   /** Whoever carries our media events resumes after a lost websocket. */
   resumes = false;
   permissions = defaultPermissions;
+  /** We are a hidden viewer. */
+  hidden = false;
+  readonly selection: Subscriptions<P, T>;
   negotiation?: Negotiation<P, T>;
   /** Sees every event after its listeners. */
   observer?: (event: keyof WebRTCEndpointEvents<P, T>, args: unknown[]) => void;
@@ -58,6 +66,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   constructor(config: Config<P, T> = {}) {
     super();
     this.roster = new Roster(this, config.endpointMetadataParser, config.trackMetadataParser);
+    this.selection = new Subscriptions(config.autoSubscribe ?? true, this.roster, this, this.send);
   }
 
   override emit<E extends keyof WebRTCEndpointEvents<P, T>>(event: E, ...args: Parameters<WebRTCEndpointEvents<P, T>[E]>): boolean {
@@ -89,6 +98,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
       fjordExtensions: true,
       fjordAdaptiveUplink: true,
       fjordResume: this.resumes,
+      fjordSelection: this.selection.begin(),
     };
   }
 
@@ -102,6 +112,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   receive(event: ServerEvent): void {
     if (event.type === "pong" || !(this.joined || this.connecting)) return;
     this.handle(event);
+    this.selection.apply(event);
     this.roster.apply(event);
     this.markChanged();
   }
@@ -111,6 +122,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
       case "connected":
         this.joined = true;
         this.extended = data.permissions !== undefined;
+        this.hidden = data.hidden === true;
         this.wantsStats = data.playbackStats === true;
         this.setPermissions(data.permissions ?? defaultPermissions);
         // With tracks of others a round begins anyway, and ours go with it.
@@ -385,6 +397,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     others.clear();
     this.roster.speakers = [];
     this.targets.clear();
+    this.hidden = false;
     this.permissions = defaultPermissions; // those of this call must not block a device before the next
     this.markChanged();
   };

@@ -13,5 +13,6 @@ export type { TrackProcessor } from "./processor.js";
 export type { MediaEvent, SerializedMediaEvent } from "./protocol.js";
 export type { Quality } from "./quality.js";
 export type { ReconnectConfig } from "./reconnect.js";
+export type { AutoSubscribe, Publication, SubscriptionTarget } from "./subscriptions.js";
 export type * from "./types.js";
 export { listDevices } from "./usermedia.js";

@@ -1,3 +1,4 @@
+import type { Publication } from "./subscriptions.js";
 import type { Endpoint, TrackContext, TrackSource, WithIdentity } from "./types.js";
 
 /** A peer, or a component that publishes, with its tracks by role. A track is listed once its kind is known. */
@@ -13,6 +14,8 @@ export interface Participant<P, T, Track = TrackContext<P, T>> extends WithIdent
   screenAudio?: Track;
   /** All of its tracks, including those beyond the four above. */
   tracks: Track[];
+  /** The tracks that we may subscribe to, whether we receive them or not. */
+  publications: Publication<T>[];
 }
 
 /** Publishers on other SDKs declare no source, and name a screen in `type` of the track's metadata. */
@@ -21,7 +24,7 @@ export function isScreen({ source, rawMetadata }: { source?: TrackSource; rawMet
   return typeof type === "string" && /screen/i.test(type);
 }
 
-export function participantOf<P, T>(endpoint: Endpoint<P, T>, speakers: string[]): Participant<P, T> {
+export function participantOf<P, T>(endpoint: Endpoint<P, T>, speakers: string[], publications: Publication<T>[]): Participant<P, T> {
   const { id, type, identity, attributes, agent, metadata, tracks } = endpoint;
   const known = [...tracks.values()].filter(({ kind }) => kind);
   const find = (kind: string, screen: boolean) => {
@@ -41,5 +44,6 @@ export function participantOf<P, T>(endpoint: Endpoint<P, T>, speakers: string[]
     screen: find("video", true),
     screenAudio: find("audio", true),
     tracks: known,
+    publications,
   };
 }

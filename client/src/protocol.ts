@@ -33,6 +33,9 @@ export type TrackInfos = Record<string, { metadata: unknown; simulcastConfig: Si
 export type EndpointInfo = WithIdentity & { id: string; type: string; metadata: unknown; tracks?: TrackInfos };
 export type OfferData = { tracksTypes: { audio?: number; video?: number }; integratedTurnServers: TurnServer[] };
 export type SdpAnswer = { sdp: string; midToTrackId: Record<string, string> };
+export type Selection = { audio: boolean; video: boolean; endpoints: Record<string, boolean>; tracks: Record<string, boolean> };
+export type PublicationInfo = { trackId: string; kind?: string; metadata: unknown; source?: TrackSource; mutedBy?: MutedBy };
+export type Publications = { endpoints: Record<string, PublicationInfo[]>; complete?: boolean };
 export type MessageFailure = "not-permitted" | "message-too-large" | "too-many-messages" | "no-such-peer";
 
 interface ServerEvents {
@@ -42,6 +45,8 @@ interface ServerEvents {
     permissions?: Permissions;
     playbackStats?: boolean;
     resumeId?: string;
+    publications?: Publications;
+    hidden?: boolean;
   };
   error: { message: string };
   endpointAdded: EndpointInfo;
@@ -65,6 +70,7 @@ interface ServerEvents {
   bandwidthEstimation: { estimation: number };
   metadataRefused: { message: string };
   permissions: Permissions;
+  publications: Publications;
   message: ReceivedMessage;
   messageResult: { ref: number; error?: MessageFailure };
   pong: { received?: number; resumed?: boolean } | undefined;

@@ -22,6 +22,7 @@ type Join struct {
 	Attributes      any
 	Permissions     any
 	Create          any
+	Hidden          any
 }
 
 // ClaimError is an ErrInvalid whose cause is safe to show to the token's bearer.
@@ -48,7 +49,7 @@ type JoinKeys [][]byte
 // Sign makes a token.
 func (k JoinKeys) Sign(j Join) (string, error) {
 	claims := jwt.MapClaims{"room": j.Room, "sub": j.Subject, "iat": j.Issued.Unix(), "exp": j.Expires.Unix()}
-	for name, value := range map[string]any{"attributes": j.Attributes, "permissions": j.Permissions, "create": j.Create} {
+	for name, value := range map[string]any{"attributes": j.Attributes, "permissions": j.Permissions, "create": j.Create, "hidden": j.Hidden} {
 		if value != nil {
 			claims[name] = value
 		}
@@ -62,7 +63,7 @@ func (k JoinKeys) Verify(text string, now time.Time) (Join, error) {
 	if err != nil {
 		return Join{}, err
 	}
-	j := Join{Subject: claims["sub"], Attributes: claims["attributes"], Permissions: claims["permissions"], Create: claims["create"]}
+	j := Join{Subject: claims["sub"], Attributes: claims["attributes"], Permissions: claims["permissions"], Create: claims["create"], Hidden: claims["hidden"]}
 	var hasIssued, hasExpiry bool
 	j.Issued, hasIssued = numericDate(claims["iat"])
 	j.Expires, hasExpiry = numericDate(claims["exp"])

@@ -10,6 +10,9 @@ import (
 
 var errPayload = errors.New("not the payload of a peer token")
 
+// hiddenPeerKey replaces peer_id; see SignHidden.
+const hiddenPeerKey = "hidden_peer_id"
+
 // maxDepth bounds nesting.
 const maxDepth = 16
 
@@ -19,12 +22,14 @@ const (
 )
 
 // encode writes the payload byte for byte as OTP 25 does.
-func encode(c Claims, signedAt int64) []byte {
+func encode(c Claims, signedAt int64) []byte { return encodeAs("peer_id", c, signedAt) }
+
+func encodeAs(peerKey etf.Atom, c Claims, signedAt int64) []byte {
 	e := etf.Encoder{Atom: func(dst []byte, a etf.Atom) ([]byte, bool) {
 		return append(binary.BigEndian.AppendUint16(append(dst, atomExt), uint16(len(a))), a...), true
 	}}
 	b, err := e.AppendBody([]byte{formatVersion}, etf.Tuple{
-		etf.Map{{Key: etf.Atom("peer_id"), Value: []byte(c.Peer)}, {Key: etf.Atom("room_id"), Value: []byte(c.Room)}},
+		etf.Map{{Key: peerKey, Value: []byte(c.Peer)}, {Key: etf.Atom("room_id"), Value: []byte(c.Room)}},
 		signedAt, int64(MaxAge.Seconds()),
 	})
 	if err != nil { // cannot be: all of it has an encoding
@@ -54,6 +59,9 @@ func decode(payload []byte) (Claims, int64, error) {
 	at, isInt := signed.(int64)
 	claims, isMap := data.(etf.Map)
 	peer, hasPeer := field(claims, "peer_id").([]byte)
+	if !hasPeer {
+		peer, hasPeer = field(claims, hiddenPeerKey).([]byte)
+	}
 	room, hasRoom := field(claims, "room_id").([]byte)
 	if !isInt || !isMap || !hasPeer || !hasRoom || !utf8.Valid(peer) || !utf8.Valid(room) {
 		return Claims{}, 0, errPayload

@@ -92,6 +92,12 @@ func (s *Signer) Sign(c Claims, now time.Time) string {
 	return s.current().sign(encode(c, now.UnixMilli()))
 }
 
+// SignHidden is Sign for a hidden viewer. Nodes of release 1528153 would show it, so they must not be
+// able to read its token.
+func (s *Signer) SignHidden(c Claims, now time.Time) string {
+	return s.current().sign(encodeAs(hiddenPeerKey, c, now.UnixMilli()))
+}
+
 func (s *Signer) sign(payload []byte) string {
 	signed := header + "." + base64.RawURLEncoding.EncodeToString(payload)
 	return signed + "." + base64.RawURLEncoding.EncodeToString(mac(s.key, signed))

@@ -14,6 +14,7 @@ import (
 
 // tokenFlags are those of fjord token. The texts are JSON.
 type tokenFlags struct {
+	hidden                  bool
 	attributes, permissions string
 	create                  bool
 	valid                   time.Duration
@@ -27,6 +28,7 @@ func tokenCommand() command {
 			&urfave.StringFlag{Name: "attributes", Usage: "the peer's attributes, as a `JSON` object", Destination: &f.attributes},
 			&urfave.StringFlag{Name: "permissions", Usage: "the peer's permissions, as a `JSON` object", Destination: &f.permissions},
 			&urfave.BoolFlag{Name: "create", Usage: "the first join creates the room", Destination: &f.create},
+			&urfave.BoolFlag{Name: "hidden", Usage: "the peer is a hidden viewer", Destination: &f.hidden},
 			&urfave.DurationFlag{Name: "valid", Usage: "how long the token is valid", Value: time.Hour, Destination: &f.valid},
 		},
 		uses: someVariables("FJ_JOIN_KEY", "FJ_JOIN_KEY_FILE"), run: func(c call) int { return runToken(c, f) },
@@ -61,6 +63,9 @@ func runToken(c call, f tokenFlags) int {
 
 func (f tokenFlags) claims(room, identity string) (j token.Join, err error) {
 	j = token.Join{Room: room, Subject: identity, Issued: time.Now(), Expires: time.Now().Add(f.valid)}
+	if f.hidden {
+		j.Hidden = true
+	}
 	if f.create {
 		j.Create = map[string]any{}
 	}

@@ -62,6 +62,11 @@ func (f *frontend) PeerToken(id room.ID, peer string) string {
 	return f.tokens.Sign(token.Claims{Room: string(id), Peer: peer}, time.Now())
 }
 
+// HiddenPeerToken implements cluster.HidingSigner.
+func (f *frontend) HiddenPeerToken(id room.ID, peer string) string {
+	return f.tokens.SignHidden(token.Claims{Room: string(id), Peer: peer}, time.Now())
+}
+
 // Invitation implements cluster.Signer.
 func (f *frontend) Invitation(id room.ID, until time.Time) string {
 	return f.tokens.SignInvitation(string(id), until)

@@ -13,6 +13,8 @@ type Connect struct {
 	Resume bool
 	// Pool asks for a fixed pool of m-lines; nil: one m-line for each track.
 	Pool *Pool
+	// Selection is nil for all tracks.
+	Selection *Selection
 }
 
 // Disconnect ends the media session; the socket stays.

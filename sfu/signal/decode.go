@@ -2,6 +2,7 @@ package signal
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -119,12 +120,16 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 		Adaptive   bool            `json:"fjordAdaptiveUplink"`
 		Resume     bool            `json:"fjordResume"`
 		Pool       *Pool           `json:"fjordPool"`
+		Selection  *Selection      `json:"fjordSelection"`
 	}
 	err := fields(data, &f)
 	if !f.Extensions {
-		f.Pool = nil
+		f.Pool, f.Selection = nil, nil
 	}
-	return Connect{Metadata: metadata(f.Metadata), Extensions: f.Extensions, AdaptiveUplink: f.Extensions && f.Adaptive, Resume: f.Extensions && f.Resume, Pool: f.Pool.bounded()}, err
+	return Connect{
+		Metadata: metadata(f.Metadata), Extensions: f.Extensions, AdaptiveUplink: f.Extensions && f.Adaptive, Resume: f.Extensions && f.Resume,
+		Pool: f.Pool.bounded(), Selection: f.Selection,
+	}, cmp.Or(err, f.Selection.check())
 }
 
 func decodeEndpointMetadata(data json.RawMessage) (Event, error) {

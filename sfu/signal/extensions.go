@@ -97,6 +97,8 @@ func extensionDecoders(name string) decoder {
 		return decodeShowTracks
 	case "playbackStats":
 		return decodePlaybackStats
+	case "setSelection":
+		return decodeSelection
 	case "sendMessage":
 		return decodeTagged[SendMessage]
 	}

@@ -12,6 +12,8 @@ type Identity struct {
 	Attributes Attributes `json:"attributes,omitempty"`
 	// Agent marks a program that exchanges PCM over a websocket. It never changes.
 	Agent bool `json:"agent,omitempty"`
+	// Hidden marks a viewer of whom the other endpoints are not notified. It never changes.
+	Hidden bool `json:"hidden,omitempty"`
 }
 
 // Attributes is the text of a JSON object, or empty. As text, it keeps events comparable.

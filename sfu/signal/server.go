@@ -16,6 +16,8 @@ type Connected struct {
 	PlaybackStats bool `json:"playbackStats,omitempty"`
 	// ResumeID is for a client that has announced resume; see Ping.
 	ResumeID string `json:"resumeId,omitempty"`
+	// Publications are for a client that has connected with a Selection.
+	Publications *Publications `json:"publications,omitempty"`
 	Identity
 }
 

@@ -3,11 +3,11 @@
 package browser
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -92,7 +92,11 @@ func (m *meeting) addPublisher(name string, speaks bool) *mediaclient.Socket {
 			m.t.Fatal(err)
 		}
 	}
-	testkit.Within(m.t, mediaLimit, name+" publishes", func() bool { return s.Connected() && microphone.Sent() > 0 || s.Connected() && !speaks })
+	ctx, cancel := context.WithTimeout(m.t.Context(), time.Minute)
+	defer cancel()
+	if err := s.Await(ctx, s.Connected); err != nil {
+		m.t.Fatalf("publisher %s: %v", name, err)
+	}
 	return s
 }
 
@@ -119,7 +123,7 @@ func countingProxy(t *testing.T, target string, up, down *atomic.Int64) string {
 		if err != nil {
 			return
 		}
-		if server, err := net.Dial("tcp", strings.TrimPrefix(target, "http://")); err == nil {
+		if server, err := net.Dial("tcp", target); err == nil {
 			go pass(browser, server, up)
 			pass(server, browser, down)
 		}

@@ -95,6 +95,7 @@ func TestPackages(t *testing.T) {
 	t.Run("devices of hooks", p.devicesOfHooks)
 	t.Run("track ref", p.trackRef)
 	t.Run("FjordRoom", p.fjordRoom)
+	t.Run("useSubscription", p.useSubscription)
 	t.Run("component tracks", p.componentTracks)
 	t.Run("git install", p.gitInstall)
 }

@@ -2,6 +2,7 @@ export * from "@fjord-media/client";
 export { type CreateFishjamClient, create, type UseConnect } from "./hooks.js";
 export { RoomAudio, Video, type VideoProps } from "./media.js";
 export { FjordRoom, type FjordRoomProps, type RemotePeer, useCall, useDevices, usePeers } from "./room.js";
+export { useSubscription } from "./subscription.js";
 export type * from "./types.js";
 
 export const AUDIO_TRACK_CONSTRAINTS: MediaTrackConstraints = { autoGainControl: true, echoCancellation: true, noiseSuppression: true };

@@ -158,6 +158,7 @@ func peerConfig(t etf.Term) (room.PeerConfig, error) {
 		"metadata":         into(options, "metadata"),
 		"identity":         into(options, "identity"),
 		"attributes":       into(options, "attributes"),
+		"hidden":           into(options, "hidden"),
 		// REST nests these two.
 		"options":     setters{"enable_simulcast": into(options, "enableSimulcast"), "metadata": into(options, "metadata")}.read,
 		"permissions": permissionSetters.read,
@@ -180,6 +181,9 @@ func peerConfig(t etf.Term) (room.PeerConfig, error) {
 	}
 	if cfg.Identity, err = room.ReadIdentity(options["identity"], options["attributes"]); err != nil {
 		return cfg, invalidAs("attributes", err)
+	}
+	if err := cfg.ReadHidden(options["hidden"]); err != nil {
+		return cfg, invalidAs("hidden", err)
 	}
 	cfg.Metadata = options["metadata"]
 	return cfg, invalidAs("metadata", cfg.CheckLimits())

@@ -69,6 +69,9 @@ func withIdentity(m etf.Map, id room.Identity) etf.Map {
 	if id == (room.Identity{}) {
 		return m
 	}
+	if id.Hidden {
+		m = append(m, entry("hidden", etf.Bool(true)))
+	}
 	return append(m, entry("identity", stringOrNil(id.Subject)), entry("attributes", fishjam.JSONTerm(id.Attributes.Map())))
 }
 

@@ -11,10 +11,11 @@ import (
 // refuse a whole listing that has an unknown type of peer.
 
 const (
-	// abilityAgents says that a node knows agents and manual subscriptions.
-	abilityAgents    = etf.Atom("agents")
-	keySubscriptions = etf.Atom("fjord_subscriptions")
-	funSubscribePeer = "subscribe_peer" // subscriptionsText
+	// abilityAgents says that a node knows agents, hidden viewers and manual subscriptions.
+	abilityAgents      = etf.Atom("agents")
+	keySubscriptions   = etf.Atom("fjord_subscriptions")
+	funSubscribePeer   = "subscribe_peer"   // subscriptionsText
+	funUnsubscribePeer = "unsubscribe_peer" // likewise
 )
 
 // addAgentOptions writes what readAgentOptions reads.
@@ -48,10 +49,12 @@ func parseSubscriptions(t etf.Term) *room.Subscriptions {
 	return &s
 }
 
-func parseSubscribe(peer string, args []etf.Term) (room.Action, error) {
-	s := parseSubscriptions(args[0])
-	if s == nil || len(s.Peers)+len(s.Tracks) > room.MaxSubscriptions {
-		return nil, errBadArgument
+func subscribeParser(remove bool) func(peer string, args []etf.Term) (room.Action, error) {
+	return func(peer string, args []etf.Term) (room.Action, error) {
+		s := parseSubscriptions(args[0])
+		if s == nil || len(s.Peers)+len(s.Tracks) > room.MaxSubscriptions {
+			return nil, errBadArgument
+		}
+		return room.Subscribe{Peer: peer, To: *s, Remove: remove}, nil
 	}
-	return room.Subscribe{Peer: peer, To: *s}, nil
 }

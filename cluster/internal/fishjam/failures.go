@@ -62,6 +62,7 @@ func failures() []struct {
 		{room.ErrTooLarge, "input_too_large", false},               // likewise
 		{room.ErrIdentityTaken, "identity_taken", false},           // likewise
 		{room.ErrTokenRevoked, "token_revoked", false},             // likewise
+		{room.ErrHiddenViewer, "hidden_viewer", false},             // likewise
 		{room.ErrNoAgents, "node_too_old", false},                  // likewise
 		{room.ErrNotManual, "not_manual", false},                   // likewise
 		{room.ErrSourceNotFound, "source_not_found", false},        // likewise

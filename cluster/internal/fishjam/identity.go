@@ -26,8 +26,9 @@ func identityText(id room.Identity) []byte {
 func parseIdentity(t etf.Term) (id room.Identity) {
 	if subject, attributes, ok := identityFields(t); ok {
 		id, _ = room.ReadIdentity(subject, attributes) // its node has validated it
-		var kind struct{ Agent bool }
-		id.Agent = json.Unmarshal(t.([]byte), &kind) == nil && kind.Agent
+		var kind struct{ Agent, Hidden bool }
+		_ = json.Unmarshal(t.([]byte), &kind) // other values count as false
+		id.Agent, id.Hidden = kind.Agent, kind.Hidden
 	}
 	return id
 }
@@ -54,8 +55,10 @@ func readIdentityOptions(cfg *room.PeerConfig, options map[string]any) (err erro
 	if cfg.Issued, err = strconv.ParseInt(issued, 10, 64); err != nil || !ok {
 		return errBadArgument
 	}
-	cfg.Identity, err = room.ReadIdentity(subject, attributes)
-	return err
+	if cfg.Identity, err = room.ReadIdentity(subject, attributes); err != nil {
+		return err
+	}
+	return cfg.ReadHidden(parseIdentity([]byte(text)).Hidden)
 }
 
 func identityChangeText(a room.SetIdentity) []byte {

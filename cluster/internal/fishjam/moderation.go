@@ -43,7 +43,11 @@ func (c Client) Moderate(ctx context.Context, on Remote, id room.ID, action room
 		if !on.Agents {
 			return room.ErrNoAgents
 		}
-		err = c.do(ctx, on, moduleFjord, funSubscribePeer, []byte(id), []byte(a.Peer), subscriptionsText(a.To))
+		function := funSubscribePeer
+		if a.Remove {
+			function = funUnsubscribePeer
+		}
+		err = c.do(ctx, on, moduleFjord, function, []byte(id), []byte(a.Peer), subscriptionsText(a.To))
 	case room.MuteTrack:
 		err = c.do(ctx, on, moduleFjord, funMuteTrack, []byte(id), []byte(a.Peer), []byte(a.Track), etf.Bool(a.Muted))
 	case room.SendMessage:
@@ -75,7 +79,8 @@ func moderationOperations() []operation {
 			return room.SetPermissions{Peer: peer, Permissions: p}, cmp.Or(err, require(p.IsSet()))
 		}),
 		action(funSetIdentity, 3, parseIdentityChange),
-		action(funSubscribePeer, 3, parseSubscribe),
+		action(funSubscribePeer, 3, subscribeParser(false)),
+		action(funUnsubscribePeer, 3, subscribeParser(true)),
 		action(funMuteTrack, 4, func(peer string, args []etf.Term) (room.Action, error) {
 			track, isID := args[0].([]byte)
 			muted, isBool := termJSON(args[1]).(bool)

@@ -105,7 +105,7 @@ func (c Client) AddPeer(ctx context.Context, on Remote, id room.ID, cfg room.Pee
 	if cfg.Permissions.IsSet() && !on.Fjord {
 		return room.Peer{}, room.ErrNoModeration
 	}
-	if (cfg.Identity.Agent || cfg.Subscriptions != nil) && !on.Agents {
+	if (cfg.Identity.Agent || cfg.Identity.Hidden || cfg.Subscriptions != nil) && !on.Agents {
 		return room.Peer{}, room.ErrNoAgents
 	}
 	if cfg.Identity != (room.Identity{}) && !on.Identities {

@@ -35,7 +35,7 @@ func optionsOf(cfg room.PeerConfig) *PeerOptions {
 
 // Config is what a media node runs the peer with.
 func (p *Peer) Config() room.PeerConfig {
-	id := p.Identity.Value
+	id := p.identity()
 	cfg := room.PeerConfig{Type: room.PeerType(id), EnableSimulcast: p.Simulcast, Permissions: p.Permissions.Value, Identity: id, Subscriptions: p.subscriptions()}
 	if o := p.Options; o != nil {
 		cfg.SampleRate, cfg.Metadata = o.SampleRate, value(o.Metadata)
@@ -47,18 +47,19 @@ func (p *Peer) subscriptions() *room.Subscriptions {
 	if p.Options == nil || !p.Options.Manual {
 		return nil
 	}
-	return room.SubscriptionsOf(p.Subscriptions.names())
+	return room.SubscriptionsOf(p.Subscriptions.enabled())
 }
 
-// Subscribe adds subscriptions to a peer whose subscribeMode is manual.
+// Subscribe changes the subscriptions of a peer whose subscribeMode is manual.
 func (r *Replica) Subscribe(id room.ID, a room.Subscribe) error {
 	return r.changePeer(id, a.Peer, func(p *Peer) error {
-		if err := a.Check(r.rooms[id].snapshot()); err != nil {
+		changes, err := a.Changes(r.rooms[id].snapshot(), len(p.Subscriptions.Values))
+		if err != nil {
 			return err
 		}
 		added := Settings{Values: map[string]Register[bool]{}}
-		for _, key := range a.Keys() {
-			added.Values[key] = write(r, true)
+		for _, c := range changes {
+			added.Values[c.Key] = write(r, c.Set)
 		}
 		p.Subscriptions.merge(added, true)
 		return nil

@@ -97,7 +97,7 @@ type Peer struct {
 	Tokens   room.TokenTimes         `json:",omitzero"`
 
 	Options       *PeerOptions `json:",omitzero"`
-	Subscriptions Settings     `json:",omitzero"` // by room.Subscribe.Keys
+	Subscriptions Settings     `json:",omitzero"` // by the keys of room.Subscribe.Changes
 
 	Grants Settings `json:",omitzero"` // by the permission's name in REST
 	Mutes  Settings `json:",omitzero"` // by track id or source

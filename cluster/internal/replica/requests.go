@@ -59,6 +59,9 @@ func (r *Replica) AddPeer(id room.ID, peer string, cfg room.PeerConfig) (room.Pe
 	if cfg.Metadata != nil {
 		p.Presence.Metadata = Raw(cfg.Metadata)
 	}
+	if cfg.Identity.Hidden {
+		p.Muted.Value = []string{hiddenMark}
+	}
 	p.expand()
 	r.commit(s.Header, p)
 	return p.snapshot(), nil
@@ -112,6 +115,9 @@ func (r *Replica) RemovePeer(id room.ID, peer, reason string) error {
 // SetPermissions changes those that are set.
 func (r *Replica) SetPermissions(id room.ID, a room.SetPermissions) error {
 	return r.changePeer(id, a.Peer, func(p *Peer) error {
+		if err := a.Check(p.identity()); err != nil {
+			return err
+		}
 		p.Grants.merge(grantsOf(Register[room.Permissions]{r.Stamp(), a.Permissions}), false)
 		p.noteRequest(r.world.Now(), a.Permissions, false)
 		return nil

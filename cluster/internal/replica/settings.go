@@ -52,6 +52,11 @@ func (s *Settings) names() []string {
 	})
 }
 
+// enabled are the names of the switches that are on.
+func (s *Settings) enabled() []string {
+	return slices.DeleteFunc(s.names(), func(name string) bool { return !s.Values[name].Value })
+}
+
 func (s *Settings) latest() Stamp {
 	at := s.Floor
 	for _, v := range s.Values {
@@ -104,6 +109,5 @@ func (p *Peer) summarize() {
 			*field = &v.Value
 		}
 	}
-	muted := slices.DeleteFunc(p.Mutes.names(), func(name string) bool { return !p.Mutes.Values[name].Value })
-	p.Muted = Register[[]string]{p.Mutes.latest(), muted}
+	p.Muted = Register[[]string]{p.Mutes.latest(), p.Mutes.enabled()}
 }

@@ -38,7 +38,7 @@ func snapshots(tracks []Track) (list []room.Track) {
 }
 
 func (p *Peer) snapshot() room.Peer {
-	s := room.Peer{ID: p.ID, Type: room.PeerType(p.Identity.Value), Status: room.Disconnected, Metadata: value(p.Presence.Metadata), Permissions: p.Permissions.Value, Identity: p.Identity.Value}
+	s := room.Peer{ID: p.ID, Type: room.PeerType(p.Identity.Value), Status: room.Disconnected, Metadata: value(p.Presence.Metadata), Permissions: p.Permissions.Value, Identity: p.identity()}
 	s.Subscriptions = p.subscriptions()
 	if p.Presence.Connected {
 		s.Status, s.Node, s.Tracks = room.Connected, p.Presence.Seat.Name(), snapshots(p.Presence.Tracks)

@@ -124,7 +124,7 @@ func (s *Service) mediaNodeOf(id room.ID, p replica.Peer, sink room.PeerSink, fa
 	if room.IsAgent(sink) { // Opus crosses a relay link at a tenth of the cost of PCM
 		return s.opts.Self, !slices.Contains(failed, s.opts.Self)
 	}
-	c, found := s.mediaNodeFor(id, failed)
+	c, found := s.mediaNodeFor(id, append(s.members.unfitFor(p.Config()), failed...))
 	return c.node, found
 }
 

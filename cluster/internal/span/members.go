@@ -10,6 +10,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/room"
 )
 
 const (
@@ -28,7 +29,7 @@ type beat struct {
 	Load          int      // forwarded tracks
 	Full          bool     `json:",omitzero"`
 	Trunks        []string // names of the nodes to which a relay link is up
-	Subscriptions bool     `json:",omitzero"` // it enforces manual subscriptions
+	Subscriptions bool     `json:",omitzero"` // it enforces manual subscriptions, and hides viewers
 	Turn          string   `json:",omitzero"` // its mover.TurnServers; empty: it takes over no connections
 }
 
@@ -63,14 +64,18 @@ func newMembers() *members {
 
 func (ms *members) names() []string { return slices.Collect(maps.Keys(ms.byName)) }
 
-// ignoreSubscriptions reports whether a node would send all tracks to a peer whose subscribeMode is manual.
-func (ms *members) ignoreSubscriptions() bool {
+// unfitFor lists the nodes that would show a peer although it is hidden, or send it all tracks although
+// its subscribeMode is manual.
+func (ms *members) unfitFor(cfg room.PeerConfig) (nodes []replica.Node) {
+	if cfg.Subscriptions == nil && !cfg.Identity.Hidden {
+		return nil
+	}
 	for n := range ms.heard {
 		if m := ms.byName[n.Name()]; m != nil && !m.Subscriptions {
-			return true
+			nodes = append(nodes, n)
 		}
 	}
-	return false
+	return nodes
 }
 
 // rank counts the responsive nodes that sort before one.

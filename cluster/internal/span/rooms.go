@@ -162,7 +162,7 @@ func (s *Service) Discard(id room.ID) {
 func (s *Service) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (added room.Peer, err error) {
 	peer := string(room.NewID())
 	err = s.write(ctx, id, func() (err error) {
-		if cfg.Subscriptions != nil && s.members.ignoreSubscriptions() {
+		if len(s.members.unfitFor(cfg)) > 0 {
 			return room.ErrNoAgents
 		}
 		added, err = s.replica.AddPeer(id, peer, cfg)
@@ -200,10 +200,16 @@ func (s *Service) Moderate(ctx context.Context, id room.ID, action room.Action) 
 	case room.SendMessage:
 		return s.atHome(ctx, id, func(*part) error {
 			err := s.opts.Local.Moderate(ctx, id, a)
-			if err != nil && locked(s, func() error { _, err := s.replica.Peer(id, a.Peer); return err }) == nil {
-				return room.ErrPeerNotConnected // the local room only knows connected peers
+			if err == nil {
+				return nil
 			}
-			return err
+			switch p := locked(s, func() replica.Peer { p, _ := s.replica.Peer(id, a.Peer); return p }); {
+			case p.ID == "":
+				return err
+			case p.Presence.Connected && p.Config().Identity.Hidden && errors.Is(err, room.ErrPeerNotFound):
+				return nil // it was relayed, but only the viewer's media node knows the viewer
+			}
+			return room.ErrPeerNotConnected // the local room only knows connected peers
 		})
 	}
 	return room.ErrUnsupported

@@ -49,10 +49,10 @@ function peer(room, p, { change, message, removePeer }) {
   };
   return el("li", {},
     el("div", { className: "row" },
-      el("span", { title: p.id }, name && peerName(name, verified), name && " ", el("span", { className: name ? "id dim" : "id" }, short(p.id)), " ", el("span", { className: p.status === "connected" ? "good" : "dim" }, p.status), p.node && ` on ${p.node}`),
+      el("span", { title: p.id }, name && peerName(name, verified), name && " ", el("span", { className: name ? "id dim" : "id" }, short(p.id)), " ", el("span", { className: p.status === "connected" ? "good" : "dim" }, p.status), p.hidden ? ", hidden viewer" : "", p.node && ` on ${p.node}`),
       action(`peer ${p.id}`, "Remove", () => removePeer(p.id), "bad small")),
     ...(p.tracks.length ? p.tracks.map(track) : [el("div", { className: "dim" }, "no tracks")]),
-    unfold(`moderate ${p.id}`, "Permissions and messages", ...permissions.map(permission),
+    unfold(`moderate ${p.id}`, "Permissions and messages", ...permissions.filter(([key]) => !p.hidden || !key.startsWith("publish")).map(permission),
       el("div", { className: "row" },
         action(`message ${p.id}`, "Send a message", () => message(p.id), "small"),
         action(`reason ${p.id}`, "Remove with a reason", () => removePeer(p.id, true), "bad small"))));

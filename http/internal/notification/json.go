@@ -51,11 +51,11 @@ func ContentType(body []byte) string {
 	return "application/x-protobuf"
 }
 
-// jsonFields leaves out empty fields, except booleans.
+// jsonFields leaves out empty fields, except booleans. hidden is present only for viewers, as in REST.
 func jsonFields(m protoreflect.Message) map[string]any {
 	object, fields := map[string]any{}, m.Descriptor().Fields()
 	for i := range fields.Len() {
-		if f := fields.Get(i); m.Has(f) || f.Kind() == protoreflect.BoolKind {
+		if f := fields.Get(i); m.Has(f) || f.Kind() == protoreflect.BoolKind && f.Name() != "hidden" {
 			object[f.JSONName()] = jsonValue(f, m.Get(f))
 		}
 	}

@@ -127,17 +127,17 @@ func setPeerEvent(m *pb.ServerMessage, e room.Event) bool {
 	}
 	switch e := e.(type) {
 	case room.PeerAdded:
-		m.Content = &pb.ServerMessage_PeerAdded_{PeerAdded: &pb.ServerMessage_PeerAdded{RoomId: id, PeerId: e.Peer, PeerType: kind, Identity: subject, Attributes: attributes}}
+		m.Content = &pb.ServerMessage_PeerAdded_{PeerAdded: &pb.ServerMessage_PeerAdded{RoomId: id, PeerId: e.Peer, PeerType: kind, Hidden: identity.Hidden, Identity: subject, Attributes: attributes}}
 	case room.PeerDeleted:
-		m.Content = &pb.ServerMessage_PeerDeleted_{PeerDeleted: &pb.ServerMessage_PeerDeleted{RoomId: id, PeerId: e.Peer, PeerType: kind, Identity: subject, Attributes: attributes}}
+		m.Content = &pb.ServerMessage_PeerDeleted_{PeerDeleted: &pb.ServerMessage_PeerDeleted{RoomId: id, PeerId: e.Peer, PeerType: kind, Hidden: identity.Hidden, Identity: subject, Attributes: attributes}}
 	case room.PeerConnected:
-		m.Content = &pb.ServerMessage_PeerConnected_{PeerConnected: &pb.ServerMessage_PeerConnected{RoomId: id, PeerId: e.Peer, PeerType: kind, Identity: subject, Attributes: attributes}}
+		m.Content = &pb.ServerMessage_PeerConnected_{PeerConnected: &pb.ServerMessage_PeerConnected{RoomId: id, PeerId: e.Peer, PeerType: kind, Hidden: identity.Hidden, Identity: subject, Attributes: attributes}}
 	case room.PeerDisconnected:
 		m.Content = &pb.ServerMessage_PeerDisconnected_{
-			PeerDisconnected: &pb.ServerMessage_PeerDisconnected{RoomId: id, PeerId: e.Peer, PeerType: kind, Identity: subject, Attributes: attributes},
+			PeerDisconnected: &pb.ServerMessage_PeerDisconnected{RoomId: id, PeerId: e.Peer, PeerType: kind, Hidden: identity.Hidden, Identity: subject, Attributes: attributes},
 		}
 	case room.PeerCrashed:
-		m.Content = &pb.ServerMessage_PeerCrashed_{PeerCrashed: &pb.ServerMessage_PeerCrashed{RoomId: id, PeerId: e.Peer, PeerType: kind, Identity: subject, Attributes: attributes, Reason: e.Reason}}
+		m.Content = &pb.ServerMessage_PeerCrashed_{PeerCrashed: &pb.ServerMessage_PeerCrashed{RoomId: id, PeerId: e.Peer, PeerType: kind, Hidden: identity.Hidden, Identity: subject, Attributes: attributes, Reason: e.Reason}}
 	case room.PeerPermissionsUpdated:
 		m.Content = &pb.ServerMessage_PeerMetadataUpdated_{PeerMetadataUpdated: &pb.ServerMessage_PeerMetadataUpdated{
 			RoomId: id, PeerId: e.Peer, PeerType: kind, Identity: subject, Attributes: attributes, Metadata: jsonText(e.Metadata), Permissions: jsonText(e.Permissions.Effective()),

@@ -156,10 +156,11 @@ var joinErrors = []struct {
 	{room.ErrPeerConnected, "peer already connected"},
 	{room.ErrPeerType, "invalid token: it is for another type of peer"},
 	// of join tokens
-	{room.ErrIdentityTaken, "invalid token: an agent has this identity"},
+	{room.ErrIdentityTaken, "invalid token: an agent has this identity, or a peer with another value of hidden"},
 	{room.ErrTokenRevoked, "peer not found"},
 	{room.ErrPeerLimit, "room is full"},
 	{room.ErrPeersDisabled, "invalid token: this server has no WebRTC peers"},
+	{room.ErrNoAgents, "invalid token: a node of the room is too old for hidden viewers"},
 	{room.ErrNoIdentities, "invalid token: the node of the room is too old for join tokens"},
 }
 

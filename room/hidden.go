@@ -1,0 +1,36 @@
+package room
+
+import "errors"
+
+// ErrHiddenViewer refuses a permission to publish.
+var ErrHiddenViewer = errors.New("a hidden viewer cannot publish")
+
+// ReadHidden adds the field hidden of a request, which may be nil, to a config that has its Identity
+// and Permissions. Its error is an *InputError.
+func (c *PeerConfig) ReadHidden(given any) error {
+	hidden, ok := ReadBoolean(given)
+	switch {
+	case given != nil && !ok:
+		return invalid("hidden", "true or false", given)
+	case given == nil || !hidden:
+		return nil
+	case c.Permissions.grantsPublishing():
+		return invalid("hidden", "false for a peer that may publish", given)
+	}
+	c.Identity.Hidden = true
+	c.Permissions.Update(Permissions{PublishAudio: new(false), PublishVideo: new(false), PublishScreen: new(false)})
+	return nil
+}
+
+func (p *Permissions) grantsPublishing() bool {
+	granted := func(b *bool) bool { return b != nil && *b }
+	return granted(p.PublishAudio) || granted(p.PublishVideo) || granted(p.PublishScreen)
+}
+
+// Check returns the error of the action for a peer. ErrHiddenViewer.
+func (a SetPermissions) Check(id Identity) error {
+	if id.Hidden && a.Permissions.grantsPublishing() {
+		return ErrHiddenViewer
+	}
+	return nil
+}
