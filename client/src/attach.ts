@@ -4,6 +4,7 @@ import { FjordError } from "./errors.js";
 import { LocalTrack } from "./localtrack.js";
 import { isIOS } from "./platform.js";
 import { Player, type Slot } from "./player.js";
+import type { Shown } from "./pool.js";
 import { playSilence } from "./silence.js";
 import type { MutedBy, TrackContext, TrackEncoding } from "./types.js";
 
@@ -15,7 +16,8 @@ const CHECK_MS = 1000;
 
 /** A track's id, or a device. */
 export type Attachable = string | (Capture & { mutedBy?: MutedBy });
-type Attachment = Slot & { source: Attachable };
+type Attachment = Slot & { source: Attachable; fixed?: boolean };
+type Demand = { context?: unknown; track?: MediaStreamTrack | null; height?: number };
 
 // An element that another client attaches is no longer ours.
 const owners = new WeakMap<HTMLMediaElement, { release(element: HTMLMediaElement): void }>();
@@ -40,7 +42,7 @@ function slotOfDevice({ track, muted, interrupted, mutedBy, source }: Exclude<At
 export class Playback<P, T> {
   private readonly players = new Map<HTMLMediaElement, Player<Attachment>>();
   /** What the server was asked for, by the id of each video that has been attached. */
-  private readonly demands = new Map<string, { track?: MediaStreamTrack | null; height?: number }>();
+  private readonly demands = new Map<string, Demand>();
   private observers?: [ResizeObserver, IntersectionObserver];
   private speakerId = "";
   private measureTimer?: number;
@@ -49,9 +51,10 @@ export class Playback<P, T> {
 
   constructor(
     private readonly endpoint: WebRTCEndpoint<P, T>,
-    private readonly adaptive: boolean,
+    private readonly options: { adaptive: boolean; pauseUnattached: boolean; playsAudio: boolean },
   ) {
     endpoint.on("changed", this.update);
+    if (options.pauseUnattached) endpoint.on("trackAdded", this.holdBack).on("trackReady", this.holdBack);
   }
 
   get blocked(): boolean {
@@ -78,6 +81,23 @@ export class Playback<P, T> {
       this.scheduleMeasure();
     };
   }
+
+  /** Plays media that belong to no track of the room. Returns what undoes it. */
+  play(track: MediaStreamTrack, element: HTMLMediaElement): () => void {
+    this.adopt(element).slots = [{ source: "", track, kind: track.kind, fixed: true }];
+    this.update();
+    return () => {
+      this.release(element);
+      this.update();
+    };
+  }
+
+  /** Pauses a video that is not attached, as soon as its kind is known. */
+  private readonly holdBack = ({ trackId, kind }: TrackContext<P, T>): void => {
+    if (kind !== "video" || this.endpoint.pool || this.demands.has(trackId)) return;
+    this.demands.set(trackId, {});
+    this.endpoint.setTrackPaused(trackId, true);
+  };
 
   release(element: HTMLMediaElement): void {
     this.players.get(element)?.release();
@@ -147,8 +167,10 @@ export class Playback<P, T> {
     const shown = new Set<Attachable>();
     for (const player of this.players.values()) {
       for (const slot of player.slots) {
-        const { source } = slot;
+        const { source, fixed } = slot;
+        if (fixed) continue;
         const now = typeof source === "string" ? slotOfTrack(own.get(source) ?? remote[source]) : slotOfDevice(source);
+        if (this.options.playsAudio && now.kind === "audio" && !now.local) now.track = null;
         Object.assign(slot, now, { kind: now.kind ?? slot.kind });
       }
       const before = player.slots.length;
@@ -159,8 +181,8 @@ export class Playback<P, T> {
     for (const [id, demand] of this.demands) {
       const { track } = slotOfTrack(remote[id]);
       if (!remote[id] && !shown.has(id)) this.demands.delete(id);
-      if (track === demand.track) continue;
-      Object.assign(demand, { track, height: undefined }); // the server has forgotten the height
+      if (track === demand.track && remote[id] === demand.context) continue;
+      Object.assign(demand, { context: remote[id], track, height: undefined }); // the server has forgotten the height
       this.scheduleMeasure();
     }
     this.watch([...this.players.values()].some(({ stream }) => stream));
@@ -179,8 +201,9 @@ export class Playback<P, T> {
   }
 
   private scheduleMeasure(): void {
+    const { adaptive, pauseUnattached } = this.options;
     clearTimeout(this.measureTimer);
-    if (this.adaptive) this.measureTimer = setTimeout(() => this.measure(), SETTLE_MS);
+    if (adaptive || pauseUnattached || this.endpoint.pool) this.measureTimer = setTimeout(() => this.measure(), SETTLE_MS);
   }
 
   /** Asks for each video at the height of its largest visible element, and pauses it if it has none. */
@@ -189,15 +212,35 @@ export class Playback<P, T> {
     for (const { element, inView, slots } of this.players.values()) {
       const page = element.ownerDocument;
       const visible = inView && !page.hidden ? Math.ceil(element.clientHeight * devicePixelRatio) : 0;
-      const height = page.pictureInPictureElement === element ? LARGEST : visible;
+      const height = page.pictureInPictureElement === element || !this.options.adaptive ? LARGEST : visible;
       for (const { source } of slots) heights.set(source, Math.max(height, heights.get(source) ?? 0));
+    }
+    if (this.endpoint.pool) {
+      this.endpoint.pool.show(this.shownVideos(heights));
+      return;
     }
     for (const [id, demand] of this.demands) {
       const height = heights.get(id) ?? 0;
       if (demand.track?.kind !== "video" || height === demand.height) continue;
       demand.height = height;
-      if (height) this.endpoint.setTargetTrackEncoding(id, layerFor(height), height);
+      if (height && this.options.adaptive) this.endpoint.setTargetTrackEncoding(id, layerFor(height), height);
       this.endpoint.setTrackPaused(id, !height);
     }
+  }
+
+  /** The largest come first, in case they do not all fit into the pool. A muted video can wait. */
+  private shownVideos(heights: Map<Attachable, number>): Shown[] {
+    const remote = this.endpoint.getRemoteTracks();
+    const videos = [...heights].flatMap(([id, height]) => {
+      const track = typeof id === "string" ? remote[id] : undefined;
+      return height && track?.kind === "video" ? [{ track, height, rank: track.mutedBy || track.error ? 0 : height }] : [];
+    });
+    return videos
+      .sort((a, b) => b.rank - a.rank)
+      .map(({ track, height }) => ({
+        endpointId: track.endpoint.id,
+        trackId: track.trackId,
+        ...(this.options.adaptive && { variant: layerFor(height), height: Math.min(height, LARGEST) }),
+      }));
   }
 }

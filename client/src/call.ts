@@ -121,16 +121,17 @@ export class Call<P = Untyped, T = Untyped> extends FishjamClient<P, T> {
     const draw = () => {
       const local = this.endpoint.getLocalEndpoint();
       const own = [...local.tracks.values()].filter(({ track }) => track?.kind === "video");
-      const tracks = [...own, ...Object.values(this.getRemoteTracks())].filter(
-        ({ track, mutedBy }) => track && (!mutedBy || track.kind === "audio"),
+      // A video gets a slot of the pool only once it has an element.
+      const tracks = [...own, ...Object.values(this.getRemoteTracks())].filter(({ track, kind, mutedBy }) =>
+        kind === "audio" ? track && !this.playsAudio : !mutedBy && (track || this.endpoint.pool),
       );
       keepOnly(new Set(tracks.map(({ trackId }) => trackId)));
-      for (const { trackId, track, endpoint, source = "", suspended = false } of tracks) {
+      for (const { trackId, kind, endpoint, source = "", suspended = false } of tracks) {
         let element = shown.get(trackId)?.element;
         if (!element) {
           // Without a width, the element's size would follow the layer, and the layer the size.
           element = container.appendChild(
-            track?.kind === "video" ? Object.assign(document.createElement("video"), { width: 480, tabIndex: -1 }) : new Audio(),
+            kind === "video" ? Object.assign(document.createElement("video"), { width: 480, tabIndex: -1 }) : new Audio(),
           );
           shown.set(trackId, { element, detach: this.attach(trackId, element) });
         }

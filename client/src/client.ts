@@ -7,8 +7,10 @@ import { FjordError } from "./errors.js";
 import type { ConnectionState, MessageEvents, WebRTCEndpointEvents } from "./events.js";
 import type { PublishOptions } from "./localtrack.js";
 import { type Participant, participantOf } from "./participants.js";
+import type { PoolOption } from "./pool.js";
 import { describeQuality, type Quality } from "./quality.js";
 import type { ReconnectConfig } from "./reconnect.js";
+import { RoomAudio } from "./roomaudio.js";
 import { Session } from "./session.js";
 import type { AutoSubscribe, SubscriptionTarget } from "./subscriptions.js";
 import type {
@@ -45,6 +47,15 @@ export type CreateConfig<P, T> = {
   adaptive?: boolean;
   /** Which tracks arrive without `subscribe`. Default: true, all. */
   autoSubscribe?: AutoSubscribe;
+  /**
+   * For large meetings: receives the loudest speakers and the attached videos on a fixed number of m-lines.
+   * The client then plays the audio itself, and a remote track has media only while it has a slot.
+   */
+  pool?: PoolOption;
+  /** The server sends no video that is not attached. A pool has that effect too. Default: false. */
+  pauseUnattached?: boolean;
+  /** The microphone sends next to nothing while it is silent (Opus DTX). Default: false. */
+  dtx?: boolean;
 };
 
 const isPeer = <P, T>(endpoint: Endpoint<P, T>): endpoint is Peer<P, T> => endpoint.type === "webrtc";
@@ -61,14 +72,25 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
   protected failFast = false;
   /** The published SDK has no track events for cameras, files and phones. */
   protected componentTrackEvents = false;
+  private readonly roomAudio?: RoomAudio<P, T>;
   private session?: Session<P, T>;
   private readonly reconnect: ReconnectConfig;
 
-  constructor({ peerMetadataParser, trackMetadataParser, reconnect, autoSubscribe, adaptive = true }: CreateConfig<P, T> = {}) {
+  constructor({
+    peerMetadataParser,
+    trackMetadataParser,
+    reconnect,
+    autoSubscribe,
+    adaptive = true,
+    pool,
+    pauseUnattached = false,
+    dtx,
+  }: CreateConfig<P, T> = {}) {
     super();
     this.reconnect = reconnect === true ? {} : reconnect || { maxAttempts: 0 };
-    this.endpoint = new WebRTCEndpoint({ endpointMetadataParser: peerMetadataParser, trackMetadataParser, autoSubscribe });
-    this.playback = new Playback(this.endpoint, adaptive);
+    this.endpoint = new WebRTCEndpoint({ endpointMetadataParser: peerMetadataParser, trackMetadataParser, autoSubscribe, pool, dtx });
+    this.playback = new Playback(this.endpoint, { adaptive, pauseUnattached, playsAudio: Boolean(pool) });
+    if (pool) this.roomAudio = new RoomAudio(this.endpoint, (track, element) => this.playback.play(track, element));
     this.endpoint.observer = (event, args) => this.passOn(event, args);
     this.endpoint
       .on("sendMediaEvent", (event) => this.session?.send(event))
@@ -155,6 +177,16 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
   /** Plays all attached elements. Call it in the handler of a click: on iOS, it also lets later tracks play. */
   startAudio(): Promise<void> {
     return this.playback.startAudio();
+  }
+
+  /** True with the option `pool`: the client plays the others' audio itself, and `attach` does not. */
+  get playsAudio(): boolean {
+    return this.roomAudio !== undefined;
+  }
+
+  /** The elements in which it does. `data-peer` names whom each plays now; `changed` reports changes. */
+  getAudioElements(): HTMLAudioElement[] {
+    return this.roomAudio?.elements ?? [];
   }
 
   /** The other peers, and the components that publish, with their tracks by role. */

@@ -6,9 +6,21 @@ import { LocalTrack, type PublishOptions } from "./localtrack.js";
 import { messageError, Outbox } from "./messages.js";
 import { Negotiation } from "./negotiation.js";
 import { PlaybackMeter } from "./playbackstats.js";
-import { deserialize, type Send, type SerializedMediaEvent, type ServerEvent, serialize, type TurnServer, uuid } from "./protocol.js";
+import { Pool, type PoolOption, poolSize } from "./pool.js";
+import {
+  deserialize,
+  type PoolSize,
+  type Send,
+  type SerializedMediaEvent,
+  type ServerEvent,
+  serialize,
+  type TurnServer,
+  uuid,
+} from "./protocol.js";
 import { Roster } from "./roster.js";
+import { withDtx } from "./sdp.js";
 import { type AutoSubscribe, Subscriptions } from "./subscriptions.js";
+import type { Track } from "./track.js";
 import type {
   BandwidthLimit,
   Endpoint,
@@ -25,6 +37,8 @@ export type Config<P, T> = {
   endpointMetadataParser?: MetadataParser<P>;
   trackMetadataParser?: MetadataParser<T>;
   autoSubscribe?: AutoSubscribe;
+  pool?: PoolOption;
+  dtx?: boolean;
 };
 
 const defaultPermissions: Permissions = {
@@ -48,6 +62,8 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   hidden = false;
   readonly selection: Subscriptions<P, T>;
   negotiation?: Negotiation<P, T>;
+  /** Set while the server maps tracks onto a fixed pool of m-lines. */
+  pool?: Pool<P, T>;
   /** Sees every event after its listeners. */
   observer?: (event: keyof WebRTCEndpointEvents<P, T>, args: unknown[]) => void;
   private readonly roster: Roster<P, T>;
@@ -63,7 +79,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   };
   private readonly outbox = new Outbox(this.send);
 
-  constructor(config: Config<P, T> = {}) {
+  constructor(private readonly config: Config<P, T> = {}) {
     super();
     this.roster = new Roster(this, config.endpointMetadataParser, config.trackMetadataParser);
     this.selection = new Subscriptions(config.autoSubscribe ?? true, this.roster, this, this.send);
@@ -99,6 +115,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
       fjordAdaptiveUplink: true,
       fjordResume: this.resumes,
       fjordSelection: this.selection.begin(),
+      fjordPool: poolSize(this.config.pool),
     };
   }
 
@@ -114,6 +131,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     this.handle(event);
     this.selection.apply(event);
     this.roster.apply(event);
+    this.pool?.receive(event);
     this.markChanged();
   }
 
@@ -125,8 +143,9 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
         this.hidden = data.hidden === true;
         this.wantsStats = data.playbackStats === true;
         this.setPermissions(data.permissions ?? defaultPermissions);
-        // With tracks of others a round begins anyway, and ours go with it.
-        if (this.roster.local.tracks.size && !data.otherEndpoints.some((e) => Object.keys(e.tracks ?? {}).length))
+        this.pool = data.pool && this.makePool(data.pool);
+        // With a pool or tracks of others a round begins anyway, and ours go with it.
+        if (!this.pool && this.roster.local.tracks.size && !data.otherEndpoints.some((e) => Object.keys(e.tracks ?? {}).length))
           this.send("renegotiateTracks");
         break;
       case "offerData":
@@ -135,7 +154,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
         this.negotiation.offer(data);
         break;
       case "sdpAnswer":
-        this.negotiation?.answer(data);
+        this.negotiation?.answer(this.config.dtx ? { ...data, sdp: withDtx(data.sdp) } : data);
         break;
       case "candidate":
         this.negotiation?.candidate(data);
@@ -185,12 +204,26 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     return new Negotiation(turnServers, this.extended, this.roster, {
       send: this.send,
       failed: (message) => this.emit("connectionError", message),
+      ready: (track) => this.trackReady(track),
+    });
+  }
+
+  private makePool(size: PoolSize): Pool<P, T> {
+    return new Pool(size, this.roster, {
+      send: this.send,
+      receive: (event) => this.receive(event),
+      connection: () => this.negotiation?.connection,
       ready: (track) => {
-        const target = this.targets.get(track.trackId); // of before an outage, ours or its publisher's
-        if (target) this.send("setTargetTrackVariant", { trackId: track.trackId, ...target });
-        this.emit("trackReady", track);
+        this.meter?.noteIdle(track.trackId); // the slot's gap is no freeze
+        this.trackReady(track);
       },
     });
+  }
+
+  private trackReady(track: Track<P, T>): void {
+    const target = this.targets.get(track.trackId); // of before an outage, ours or its publisher's
+    if (target) this.send("setTargetTrackVariant", { trackId: track.trackId, ...target });
+    this.emit("trackReady", track);
   }
 
   private measure(connection: RTCPeerConnection): PlaybackMeter {
@@ -379,7 +412,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   suspend(): void {
     this.joined = this.connecting = false;
     this.negotiation?.connection.close();
-    this.negotiation = this.meter = undefined;
+    this.negotiation = this.meter = this.pool = undefined;
     this.outbox.failAll();
     for (const own of this.roster.local.tracks.values()) own.detach();
   }

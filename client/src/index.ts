@@ -9,6 +9,7 @@ export type { ConnectionState, MessageEvents, WebRTCEndpointEvents } from "./eve
 export { GuardedCapture, type PermissionSource } from "./guard.js";
 export type { PublishOptions } from "./localtrack.js";
 export type { Participant } from "./participants.js";
+export type { PoolOption } from "./pool.js";
 export type { TrackProcessor } from "./processor.js";
 export type { MediaEvent, SerializedMediaEvent } from "./protocol.js";
 export type { Quality } from "./quality.js";

@@ -29,7 +29,13 @@ export interface TurnServer {
   password: string;
 }
 
-export type TrackInfos = Record<string, { metadata: unknown; simulcastConfig: SimulcastConfig; source?: TrackSource; mutedBy?: MutedBy }>;
+export type TrackInfos = Record<
+  string,
+  { metadata?: unknown; simulcastConfig?: SimulcastConfig; source?: TrackSource; mutedBy?: MutedBy; kind?: string }
+>;
+export type TrackRef = { endpointId: string; trackId: string };
+export type PoolSize = { audio: number; video: number };
+export type RosterBatch = { endpoints?: EndpointInfo[]; removed?: string[]; present?: string[] };
 export type EndpointInfo = WithIdentity & { id: string; type: string; metadata: unknown; tracks?: TrackInfos };
 export type OfferData = { tracksTypes: { audio?: number; video?: number }; integratedTurnServers: TurnServer[] };
 export type SdpAnswer = { sdp: string; midToTrackId: Record<string, string> };
@@ -47,7 +53,10 @@ interface ServerEvents {
     resumeId?: string;
     publications?: Publications;
     hidden?: boolean;
+    pool?: PoolSize;
   };
+  roster: RosterBatch;
+  poolSlots: Record<string, TrackRef | null>;
   error: { message: string };
   endpointAdded: EndpointInfo;
   endpointRemoved: { id: string };

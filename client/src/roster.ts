@@ -4,13 +4,15 @@ import type { WebRTCEndpointEvents } from "./events.js";
 import type { LocalTrack } from "./localtrack.js";
 import type { EndpointInfo, ServerEvent, TrackInfos } from "./protocol.js";
 import { parseMetadata, Track } from "./track.js";
-import type { EncodingReason, Endpoint, MetadataParser, WithIdentity } from "./types.js";
+import type { EncodingReason, Endpoint, MetadataParser, SimulcastConfig, WithIdentity } from "./types.js";
 
 type Member<P, T, Tracks = Track<P, T>> = Omit<Endpoint<P, T>, "tracks"> & { tracks: Map<string, Tracks> };
 
 const reasons: Record<string, EncodingReason> = { low_bandwidth: "lowBandwidth", encoding_inactive: "encodingInactive" };
 
 const kinds: Record<string, string | undefined> = { camera: "video", microphone: "audio" }; // a screen has both
+
+const oneLayer = (): SimulcastConfig => ({ enabled: false, activeEncodings: ["h"], disabledEncodings: [] });
 
 // Both keys are always present, so that Object.assign clears what an event omits.
 const identityOf = ({ identity, attributes }: WithIdentity): WithIdentity => ({ identity, attributes });
@@ -63,7 +65,7 @@ export class Roster<P, T> {
   }
 
   private applyToTrack({ type, data }: ServerEvent): void {
-    if (!data || !("trackId" in data)) return;
+    if (type === "poolSlots" || !data || !("trackId" in data)) return;
     const owners = [this.local, ...this.others.values()].filter(({ id }) => !("endpointId" in data) || id === data.endpointId);
     const track = owners.find(({ tracks }) => tracks.has(data.trackId))?.tracks.get(data.trackId);
     if (!track) return;
@@ -145,9 +147,9 @@ export class Roster<P, T> {
   /** Returns those that are new. */
   private addTracks(endpointId: string, infos: TrackInfos): Track<P, T>[] {
     const owner = this.others.get(endpointId);
-    return Object.entries(infos).flatMap(([id, { metadata, simulcastConfig, source, mutedBy }]) => {
+    return Object.entries(infos).flatMap(([id, { metadata = null, simulcastConfig = oneLayer(), source, mutedBy, kind }]) => {
       if (!owner || owner.tracks.has(id)) return [];
-      const facts = { simulcastConfig, source, mutedBy, kind: source && kinds[source] };
+      const facts = { simulcastConfig, source, mutedBy, kind: kind ?? (source && kinds[source]) };
       const track = Object.assign(new Track(owner, id), facts, parseMetadata(metadata, this.parseTrack));
       owner.tracks.set(id, track);
       return [track];

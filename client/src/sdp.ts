@@ -37,3 +37,14 @@ export function withLipSync<P, T>(sdp: string, trackOf: (mid?: string) => Track<
   });
   return sections.join("");
 }
+
+/** Has the browser send next to nothing while its microphone is silent (RFC 7587 §6.1). */
+export function withDtx(answer: string): string {
+  const sections = sectionsOf(answer).map((section) => {
+    const opus = /^a=rtpmap:(\d+) opus\/.*\r?\n/im.exec(section);
+    if (!opus || !/^a=recvonly/m.test(section) || /usedtx=/.test(section)) return section;
+    const fmtp = `a=fmtp:${opus[1]} `;
+    return section.includes(fmtp) ? section.replace(fmtp, `${fmtp}usedtx=1;`) : section.replace(opus[0], `${opus[0]}${fmtp}usedtx=1\r\n`);
+  });
+  return sections.join("");
+}

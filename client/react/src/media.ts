@@ -33,7 +33,9 @@ function TrackAudio({ trackId }: { trackId: string }): ReactElement {
   return createElement("audio", { ref });
 }
 
-const readAudio = (call: Call) => Object.values(call.getRemoteTracks()).flatMap(({ kind, trackId }) => (kind === "audio" ? [trackId] : []));
+// With a pool, the call has its own elements.
+const readAudio = (call: Call) =>
+  Object.values(call.playsAudio ? {} : call.getRemoteTracks()).flatMap(({ kind, trackId }) => (kind === "audio" ? [trackId] : []));
 
 /** Plays the audio of all other peers and components. */
 export function RoomAudio(): ReactElement {

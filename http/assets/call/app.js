@@ -1,6 +1,6 @@
 // @ts-check
 // The call page: it switches between the lobby and the call, and draws the one that is shown.
-import { playAudio } from "./audio.js";
+import { drawAudio } from "./audio.js";
 import { drawChat, startChat } from "./chat.js";
 import { startConnectionIndicator } from "./connection.js";
 import { drawControls, startControls } from "./controls.js";
@@ -28,7 +28,7 @@ function draw() {
   drawLobby();
   drawPicker();
   drawStage(present);
-  playAudio(present);
+  drawAudio();
   drawParticipants(present);
   drawChat();
   drawControls();

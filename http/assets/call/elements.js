@@ -22,6 +22,8 @@ const icons = {
   pin: "M8 3h8M10 3v6l-4 5h12l-4-5V3M12 14v7",
   fullScreen: "M4 9V4h5M15 4h5v5M20 15v5h-5M9 20H4v-5",
   verified: "M12 3l8 3v6c0 4.5-3.5 8-8 9c-4.5-1-8-4.5-8-9V6zM8.5 12l2.5 2.5l4.5-5",
+  previous: "M15 5l-7 7l7 7",
+  next: "M9 5l7 7l-7 7",
   remove: "M6 6l12 12M18 6L6 18",
   good: "M6 19v-4M12 19v-9M18 19V5",
   fair: "M6 19v-4M12 19v-9M18 19v0",
@@ -121,7 +123,9 @@ export function makeBadge() {
  */
 export function arrange(list, items) {
   const focused = document.activeElement;
-  for (const child of [...list.children]) if (!items.some((item) => item === child)) child.remove();
+  /** @type {Set<Element>} */
+  const kept = new Set(items);
+  for (const child of [...list.children]) if (!kept.has(child)) child.remove();
   items.forEach((item, i) => {
     if (list.children[i] !== item) list.insertBefore(item, list.children[i] ?? null);
   });

@@ -4,6 +4,7 @@ import { arrange, byId, find, make, makeBadge, setButton, setSymbol, setText } f
 import { info, muteTrack, removePeer } from "./invitation.js";
 import { attempt } from "./notices.js";
 import { isLive } from "./attendees.js";
+import { PAGE_SIZE } from "./session.js";
 
 /** @typedef {import("./attendees.js").Attendee} Attendee */
 
@@ -75,7 +76,9 @@ let rows = new Map();
  */
 export function drawParticipants(attendees) {
   const rank = (/** @type {Attendee} */ { hand }) => hand || Number.MAX_VALUE;
-  const sorted = [...attendees].sort((a, b) => rank(a) - rank(b));
+  // Rows that nobody sees would take most of the time of a large meeting's page.
+  const listed = byId("participants").hidden && attendees.length > PAGE_SIZE ? [] : attendees;
+  const sorted = [...listed].sort((a, b) => rank(a) - rank(b));
   rows = new Map(sorted.map(({ id }) => [id, rows.get(id) ?? makeRow()]));
   for (const attendee of sorted) rows.get(attendee.id)?.draw(attendee);
   arrange(byId("participant-list"), [...rows.values()].map(({ item }) => item));

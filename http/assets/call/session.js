@@ -19,8 +19,11 @@ async function renewToken() {
   }
 }
 
+/** How many tiles a page of the stage has. A pinned video or the speaker may come on top. */
+export const PAGE_SIZE = 16;
+
 /** @type {Call<unknown, unknown>} Other peers choose their metadata, so nothing is known of it. */
-export const call = new Call({ reconnect: { renewToken } });
+export const call = new Call({ reconnect: { renewToken }, pool: { video: PAGE_SIZE + 1 }, dtx: true });
 
 /** @type {{name: string, hand?: number}} `hand` is the time at which it was raised. */
 export const self = { name: "" };

@@ -3,6 +3,7 @@
 import { sendsTest } from "./devices.js";
 import { arrange, byId, setButton } from "./elements.js";
 import { isLive } from "./attendees.js";
+import { currentPage, startPages } from "./pages.js";
 import { call } from "./session.js";
 import { Tile } from "./tiles.js";
 
@@ -59,30 +60,32 @@ function togglePin(key) {
 
 function draw() {
   const focused = document.activeElement;
-  for (const [key, tile] of tiles) {
-    if (views.some((view) => view.key === key)) continue;
-    tile.remove();
-    tiles.delete(key);
-  }
   const screens = views.filter(({ attendee, video }) => !attendee.own && video && video === attendee.screen).map(({ key }) => key);
   pinned = screens.find((key) => !knownScreens.has(key)) ?? pinned;
   for (const key of screens) knownScreens.add(key);
   // A screen that has ended gives the stage to one that is still shared.
   if (pinned && !views.some(({ key }) => key === pinned)) pinned = screens[0] ?? pinned;
+  const main = mainView();
+  const paged = currentPage(views);
+  const shown = [...new Set([...paged, ...views.filter((view) => view === main || tiles.get(view.key)?.item === document.fullscreenElement)])];
+  for (const [key, tile] of tiles) {
+    if (shown.some((view) => view.key === key)) continue;
+    tile.remove();
+    tiles.delete(key);
+  }
   const items = new Map(
-    views.map((view) => {
+    shown.map((view) => {
       const tile = tiles.get(view.key) ?? new Tile(() => togglePin(view.key));
       tiles.set(view.key, tile);
       return [view, tile];
     }),
   );
   for (const [view, tile] of items) tile.draw(view, view.key === pinned);
-  if (mainView()) setButton(layoutButton, "grid", "Grid view");
+  if (main) setButton(layoutButton, "grid", "Grid view");
   else setButton(layoutButton, "speaker", "Speaker view");
   layoutButton.hidden = views.length < 2;
   if (document.fullscreenElement) return; // moving a tile would end its full screen
 
-  const main = mainView();
   const itemsWhere = (/** @type {boolean} */ isMain) => [...items].flatMap(([view, { item }]) => ((view === main) === isMain ? [item] : []));
   stage.dataset.layout = !main ? "grid" : views.length === 2 ? "pair" : "focus";
   arrange(focus, itemsWhere(true));
@@ -120,5 +123,6 @@ layoutButton.onclick = () => {
   pinned = "";
   draw();
 };
+startPages(draw);
 document.addEventListener("fullscreenchange", draw);
 new ResizeObserver(fitGrid).observe(stage);

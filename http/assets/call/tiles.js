@@ -60,15 +60,16 @@ export class Tile {
       this.#detach = video ? call.attach(video.trackId, this.#video) : () => {};
     }
     const note = video?.error ? "Your browser cannot play this video" : video?.suspended ? "Video paused: your connection is too slow" : "";
-    this.#video.hidden = !video?.track;
+    // The client asks for a video only while its element has a size, so the element cannot wait for it.
+    this.#video.hidden = !video || Boolean(video.error);
     this.#video.classList.toggle("mirrored", mirrored);
-    this.#face.hidden = !this.#video.hidden || Boolean(note);
+    this.#face.hidden = Boolean(video?.track) || Boolean(note);
     this.#face.style.setProperty("--hue", String(hueOf(attendee.plainName)));
     this.#note.hidden = !note;
     this.#muted.hidden = extra || !attendee.muted || attendee.component;
     this.#badge.hidden = !attendee.verified;
     this.#hand.hidden = extra || !attendee.hand;
-    this.#fullScreen.hidden = this.#video.hidden && document.fullscreenElement !== this.item;
+    this.#fullScreen.hidden = !video?.track && document.fullscreenElement !== this.item;
     this.item.dataset.peer = attendee.id;
     this.item.classList.toggle("speaks", attendee.speaking && !extra);
     setText(this.#face, ([...attendee.plainName][0] ?? "").toUpperCase());

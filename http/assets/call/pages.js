@@ -1,0 +1,56 @@
+// @ts-check
+// Divides the tiles of a large meeting into pages. The first page has those who spoke last.
+import { byId, find, setSymbol, setText } from "./elements.js";
+import { PAGE_SIZE } from "./session.js";
+
+/** @typedef {import("./tiles.js").View} View */
+
+const [previous, next] = [find("previous-page", HTMLButtonElement), find("next-page", HTMLButtonElement)];
+/** @type {Map<string, number>} When each attendee was last seen to speak. */
+let spokeAt = new Map();
+let page = 0;
+
+/**
+ * Own tiles and screens come first, then speakers, then cameras.
+ * @param {View} a
+ * @param {View} b
+ */
+function byImportance(a, b) {
+  const fixed = (/** @type {View} */ { attendee, extra }) => Number(attendee.own || Boolean(extra));
+  const spoke = (/** @type {View} */ { attendee }) => spokeAt.get(attendee.id) ?? 0;
+  return fixed(b) - fixed(a) || spoke(b) - spoke(a) || Number(Boolean(b.video)) - Number(Boolean(a.video));
+}
+
+/**
+ * Returns the views of the current page, and draws the buttons. Within a page they keep the order of
+ * arrival, so tiles do not trade places with each sentence.
+ * @param {View[]} views
+ */
+export function currentPage(views) {
+  const now = performance.now();
+  spokeAt = new Map(views.map(({ attendee: { id, speaking } }) => [id, speaking ? now : (spokeAt.get(id) ?? 0)]));
+  const count = Math.ceil(views.length / PAGE_SIZE);
+  page = Math.max(0, Math.min(page, count - 1));
+  byId("pages").hidden = count < 2;
+  setText(byId("page-number"), `Page ${page + 1} of ${count}`);
+  // A disabled button would lose the focus.
+  previous.ariaDisabled = String(page === 0);
+  next.ariaDisabled = String(page >= count - 1);
+
+  const first = new Set([...views].sort(byImportance).slice(0, PAGE_SIZE));
+  if (page === 0) return views.filter((view) => first.has(view));
+  const rest = views.filter((view) => !first.has(view));
+  return [...rest.filter(({ video }) => video), ...rest.filter(({ video }) => !video)].slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE);
+}
+
+/** @param {() => void} draw */
+export function startPages(draw) {
+  const turn = (/** @type {number} */ step) => () => {
+    page += step;
+    draw();
+  };
+  setSymbol(previous, "previous", "Previous page");
+  setSymbol(next, "next", "Next page");
+  previous.onclick = turn(-1);
+  next.onclick = turn(1);
+}
