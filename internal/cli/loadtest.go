@@ -23,10 +23,11 @@ import (
 
 // loadArgs are the arguments of fjord loadtest.
 type loadArgs struct {
-	load loadtest.Load
-	json bool
-	plot string // file
-	at   string // the server
+	load  loadtest.Load
+	large bool // --large-meeting
+	json  bool
+	plot  string // file
+	at    string // the server
 }
 
 // usualLoad is one publisher in one room, with more viewers at each step.
@@ -45,6 +46,7 @@ func loadtestCommand() command {
 			numberFlag("publishers", "number", "publishers in each room (default 1)", &a.load.Publishers, 1),
 			numberFlag("rooms", "number", "concurrent rooms (default 1)", &a.load.Rooms, 1),
 			switchFlag("meeting", "every peer publishes and subscribes", &a.load.Meeting),
+			switchFlag("large-meeting", "one room on pools of m-lines: 3 speak, 25 send video, each watches 4 thumbnails", &a.large),
 			numberFlag("video", "kbit/s", "video bitrate of each publisher (default 1000; 0: audio only)", &a.load.Video, 0),
 			switchFlag("no-sound", "video only", &noAudio),
 			switchFlag("simulcast", "publish three simulcast layers", &a.load.Simulcast),
@@ -104,6 +106,9 @@ func (a *loadArgs) target(args []string) (*url.URL, error) {
 // runLoadtest is fjord loadtest URL. Status 0: the server has carried every step.
 func runLoadtest(c call, args loadArgs) int {
 	at, err := args.target(c.args)
+	if err == nil && args.large && args.fixedByLargeMeeting() {
+		err = errors.New("--large-meeting takes only --people, --time, --direct and --json")
+	}
 	if err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord loadtest:", err)
 		return exitUsage
@@ -122,6 +127,9 @@ func runLoadtest(c call, args loadArgs) int {
 	if _, err := server.Usage(ctx); err != nil {
 		server.Metrics = "" // nobody waits for it again
 		_, _ = fmt.Fprintln(c.stderr, "What it costs the server can't be seen: its metrics don't answer from here (FJ_METRICS_IP, FJ_METRICS_PORT).")
+	}
+	if args.large {
+		return runLargeMeeting(ctx, c, args, server)
 	}
 	table := &loadtest.Table{Out: c.stdout, Live: isTerminal(c.stdout)}
 	if args.json {

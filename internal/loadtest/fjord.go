@@ -50,6 +50,9 @@ func (f *Fjord) Join(ctx context.Context, p Person) (leave func(), err error) {
 	}
 	var added struct{ Data struct{ Token string } }
 	body := fmt.Sprintf(`{"type":"webrtc","options":{"enableSimulcast":%v}}`, simulcast)
+	if p.Client.Pool != nil && !p.Watches { // a pool gets the speakers without asking
+		body = `{"type":"webrtc","permissions":{"subscribe":false}}`
+	}
 	if err := f.call(ctx, http.MethodPost, r.node, "/room/"+url.PathEscape(r.id)+"/peer", body, &added); err != nil {
 		return nil, err
 	}
@@ -68,6 +71,9 @@ func (f *Fjord) Join(ctx context.Context, p Person) (leave func(), err error) {
 			s.Leave()
 			return nil, fmt.Errorf("no connection for media: %w", err)
 		}
+	}
+	if p.Entered != nil {
+		p.Entered(s)
 	}
 	return s.Leave, nil
 }

@@ -22,6 +22,8 @@ type Person struct {
 	Sources    []*mediaclient.Source // to publish
 	Watches    bool
 	Client     mediaclient.Options // how the client connects, and what it does with what it receives
+	// Entered, if set, gets the client before Join returns. Only Fjord calls it.
+	Entered func(*mediaclient.Socket)
 }
 
 // Usage is what a process has used of its machine.

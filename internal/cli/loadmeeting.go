@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/fjord-media/fjord/internal/loadtest"
+)
+
+// runLargeMeeting is fjord loadtest --large-meeting. Status 0: the server has carried every step.
+func runLargeMeeting(ctx context.Context, c call, args loadArgs, server *loadtest.Fjord) int {
+	table := &loadtest.MeetingTable{Out: c.stdout}
+	if args.json {
+		table.Out = c.stderr
+	}
+	steps, err := loadtest.RunMeeting(ctx, server, args.load, table.Show)
+	end, cancel := context.WithTimeout(context.Background(), toolTimeout)
+	defer cancel()
+	server.Close(end)
+	if args.json && len(steps) > 0 {
+		printJSON(c.stdout, steps)
+	}
+	if err != nil {
+		_, _ = fmt.Fprintln(c.stderr, "fjord loadtest:", err)
+	}
+	if err != nil || slices.ContainsFunc(steps, func(s loadtest.MeetingStep) bool { return s.Overloaded }) {
+		return exitFailure
+	}
+	return exitOK
+}
+
+// fixedByLargeMeeting reports whether a flag is set that the scenario would ignore.
+func (a *loadArgs) fixedByLargeMeeting() bool {
+	l := a.load
+	return l.Rooms > 1 || l.Publishers > 1 || l.Meeting || l.Video != usualLoad().Video || !l.Audio || l.Simulcast || l.Loss > 0 || a.plot != ""
+}
