@@ -4,6 +4,7 @@ package browser
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -106,6 +107,17 @@ func (c *caller) hearsFirstSyllable(others *caller) {
 		c.t.Logf("%.0f ms of the first syllable's 200", heard)
 		return heard >= 150
 	})
+}
+
+func TestPoolRecipe(t *testing.T) {
+	overlap(t, light)
+	m, page := meet(t, newest, ""), emptyPage(t)
+	viewer := coloredCrowd(m, page)
+	testkit.Within(t, dashLimit, "three cameras are published", func() bool {
+		return strings.Count(m.rest(http.MethodGet, "/room/"+m.room, http.StatusOK), `"type":"video"`) == 3
+	})
+	viewer.run("const { join } = sdk;\n" + testkit.Block(t, "docs/large-meetings.md", "A pool of m-lines", "js"))
+	viewer.until("all are shown", `[...document.querySelectorAll("video")].map(shownColor).join() === "red,lime,blue"`)
 }
 
 func TestPoolFallsBack(t *testing.T) {
