@@ -37,7 +37,7 @@ func pages() []page {
 		list = append(list, page{"/call/" + sheet + ".css", "call/" + sheet + ".css", style})
 	}
 	for _, module := range []string{
-		"app", "attendees", "audio", "chat", "connection", "controls", "devices", "elements", "errors", "invitation", "level", "lobby", "notices", "panels",
+		"app", "attendees", "audio", "chat", "connection", "controls", "devices", "elements", "errors", "invitation", "level", "lobby", "notices", "pages", "panels",
 		"participants", "picker", "session", "stage", "tiles",
 	} {
 		list = append(list, page{"/call/" + module + ".js", "call/" + module + ".js", script})

@@ -45,6 +45,7 @@ type entry struct {
 	described signal.RosterEntry
 	tracks    []*Track
 	text      json.RawMessage
+	bare      json.RawMessage // without tracks, for the many clients that may receive none of them
 }
 
 // rosterBatch is what one flush has changed.
@@ -226,6 +227,7 @@ func (d *directory) describe(m *Member, old *entry) *entry {
 	}
 	e.described = signal.RosterEntry{ID: info.ID, Type: string(info.Type), Metadata: info.Metadata, Identity: info.Identity}
 	if len(e.tracks) > 0 {
+		e.bare, _ = e.described.Encode() // an error recurs below
 		e.described.Tracks = map[string]signal.RosterTrack{}
 	}
 	for _, t := range e.tracks {

@@ -113,6 +113,8 @@ func (p *pool) encode(entries []*entry) []json.RawMessage {
 	for _, e := range entries {
 		switch {
 		case e.described.ID == p.session.peer.id:
+		case len(e.tracks) > 0 && !slices.ContainsFunc(e.tracks, p.session.peer.rules.Receives):
+			list = append(list, e.bare)
 		case p.restricts(e):
 			visible := e.described
 			visible.Tracks = map[string]signal.RosterTrack{}
