@@ -37,6 +37,13 @@ func (p *project) fjordRoom(t *testing.T) {
 	ben.until("a failure is reported once", `errors.join() === "bad-token" && !!call.camera.stream`)
 	ben.run(fmt.Sprintf(`render({ ...props, token: %q })`, m.invite().Token))
 	ana.until("the next attempt has the devices", `colorOf(document.querySelector("video") ?? { readyState: 0 }) === "green"`)
+
+	ana.run(`call.camera.use(plain("#f00")); await call.microphone.start()`)
+	ben.run(`render(null)`)
+	ana.until("Ben has left again", `call.getParticipants().length === 0`)
+	ben.run(fmt.Sprintf(`render({ ...props, options: { pool: true }, token: %q })`, m.invite().Token))
+	ben.until("a pool shows and plays Ana", `call.playsAudio && colorOf(document.querySelector(".peer") ?? { readyState: 0 }) === "red" &&
+		!document.querySelector("audio") && audible(call.getAudioElements().find((e) => e.dataset.peer === peers[0]?.id) ?? {})`)
 	ben.quiet()
 }
 
