@@ -37,7 +37,7 @@ type loudness struct {
 	until    atomic.Int64  // monotonic nanoseconds
 	onset    atomic.Uint64 // extended number of the packet that leads into the newest onset
 	onsetAt  atomic.Int64
-	speakers atomic.Pointer[speakers] // nil: nobody ranks it
+	speakers atomic.Pointer[speakers] // nil: the room has no pools
 
 	// of the publisher's goroutine
 	previous  int64  // how long the last packet alone was audible

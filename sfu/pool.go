@@ -10,7 +10,7 @@ import (
 )
 
 // slotRest is how long a video slot stays empty between two tracks. The client shows the slot in
-// another element as soon as it is told, and must have played the previous track's frames by then.
+// another element as soon as it is notified, and must have played the previous track's frames by then.
 const slotRest = int64(250 * time.Millisecond)
 
 // pool maps tracks onto a fixed set of m-lines: the loudest speakers, and the videos that the client
@@ -32,7 +32,7 @@ type pool struct {
 	waking    bool  // a timer runs for a slot that rests
 	since     int64 // audio from before this time is not sent: the client may not have been allowed to hear it
 
-	changes     signal.PoolSlots // that the client has yet to be told
+	changes     signal.PoolSlots // not sent to the client yet
 	undecodable map[signal.TrackRef]bool
 }
 

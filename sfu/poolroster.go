@@ -9,9 +9,9 @@ import (
 	"github.com/fjord-media/fjord/sfu/signal"
 )
 
-// What a client with a pool is told about the other endpoints.
+// The roster events of a client with a pool.
 
-// intercept takes the notices about the roster, for which the directory stands in. Room.mu is held.
+// intercept takes the notices about the roster, which the directory replaces. Room.mu is held.
 func (p *pool) intercept(n Notice) bool {
 	s := p.session
 	switch n := n.(type) {

@@ -75,7 +75,7 @@ func TestPool(t *testing.T) {
 		}
 		viewer.until("only the shown video has media", `!peerOf("lime").camera.track && !peerOf("blue").camera.track`)
 		viewer.until("the hum has the audio slot", `call.getAudioElements().map((e) => e.dataset.peer).join() === peerOf("red").id`)
-		if browser == newest.browser { // Firefox has no sound device here
+		if browser == newest.browser { // Firefox has no audio device here
 			viewer.hearsFirstSyllable(others)
 		}
 		others.run(`peers[0].microphone.setMuted(true); peers[0].updatePeerMetadata({ name: "red", hand: 1 }); peers[1].leave()`)
