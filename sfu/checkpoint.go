@@ -19,8 +19,13 @@ import (
 // Invariant: a checkpoint has no SRTP keys, and the client knows exactly what it says. It is withdrawn
 // before any event that outdates it.
 
-// checkpointDelay gathers the changes of one moment into one checkpoint.
-const checkpointDelay = 100 * time.Millisecond
+// Each change in a room outdates the checkpoints of all its sessions, and they share their connection
+// with the nodes' heartbeats. So their size and rate are bounded.
+const (
+	checkpointDelay = 100 * time.Millisecond // gathers the changes of one moment
+	maxCheckpoint   = 128 << 10
+	checkpointRate  = 32 << 10 // bytes per second of one session
+)
 
 // checkpoint crosses as JSON: fields may be added, but not renamed.
 type checkpoint struct {
@@ -35,6 +40,7 @@ type checkpointing struct {
 	valid     bool // the other node has one
 	scheduled bool
 	changes   int
+	size      int // of the last one
 }
 
 // isLibWebRTC reports whether an offer is of Chromium, Safari or a mobile SDK. Firefox and Pion stay
@@ -66,14 +72,17 @@ func (s *session) outdateCheckpoint() {
 	}
 	if !c.scheduled && !s.closed {
 		c.scheduled = true
-		time.AfterFunc(checkpointDelay, func() { s.post(s.makeCheckpoint) })
+		time.AfterFunc(max(checkpointDelay, time.Duration(c.size)*time.Second/checkpointRate), func() { s.post(s.makeCheckpoint) })
 	}
 }
 
-// makeCheckpoint does nothing during a negotiation, whose end calls outdateCheckpoint.
+// makeCheckpoint does nothing during a negotiation, whose success calls outdateCheckpoint.
 func (s *session) makeCheckpoint() {
 	c := &s.checkpointing
 	if c.scheduled = false; s.negotiation.state != idle || !s.ready {
+		return
+	}
+	if route := s.transport.Route(); route == nil || route.Protocol() == "tls" { // standbys have no TLS server
 		return
 	}
 	state, changes := s.snapshot(), c.changes
@@ -89,9 +98,12 @@ func (s *session) sendCheckpoint(state *snapshot, changes int) {
 	defer room.mu.Unlock()
 	others := room.states()
 	s.post(func() { // after the notices of exactly these endpoints
-		if c.changes == changes {
-			c.valid = true
-			s.peer.options.Checkpoints(rawJSON(checkpoint{s.credentials, state, s.describeState(state, others)}))
+		if c.changes != changes {
+			return
+		}
+		text := rawJSON(checkpoint{s.credentials, state, s.describeState(state, others)})
+		if c.size, c.valid = len(text), len(text) <= maxCheckpoint; c.valid {
+			s.peer.options.Checkpoints(text)
 		}
 	})
 }
@@ -142,6 +154,10 @@ func (s *session) restoreCheckpoint(text []byte) error {
 		return err
 	}
 	if err := s.restoreReception(c.Snapshot); err != nil {
+		return err
+	}
+	// A client that has moved away from this node knows its fingerprint, and would keep the old keys.
+	if err := s.transport.RenewCertificate(); err != nil {
 		return err
 	}
 	for _, state := range c.Report.Published {

@@ -73,6 +73,7 @@ func TestCheckpoint(t *testing.T) {
 		checkpoint = ana.kept()
 		return bytes.Contains(checkpoint, []byte(`"music"`))
 	})
+	t.Logf("a checkpoint with two tracks and three endpoints has %d bytes", len(checkpoint))
 	if pion.kept() != nil {
 		t.Error("a client that cannot take new keys has a checkpoint")
 	}

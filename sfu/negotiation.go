@@ -164,7 +164,7 @@ func (s *session) late() {
 	if n.retries >= roundRetries {
 		s.log.Info("client does not finish a negotiation", "retries", n.retries)
 		n.stop()
-		n.state = idle // the next change begins a new one
+		n.state = idle // the next change begins a new one, and makes the next checkpoint
 		return
 	}
 	n.retries++

@@ -228,9 +228,7 @@ func (p *Peer) handleEvent(e signal.Event, received uint64) {
 		p.log.Debug("media event before connect", "event", fmt.Sprintf("%T", e))
 		return
 	}
-	if _, candidate := e.(signal.Candidate); !candidate {
-		p.session.outdateCheckpoint()
-	}
+	p.session.outdateCheckpoint()
 	if err := p.session.handleEvent(e); err != nil {
 		p.crash(err)
 	}

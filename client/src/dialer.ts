@@ -37,6 +37,7 @@ interface Hooks {
 export class Dialer {
   failures = 0;
   private failuresAtOpen = 0;
+  private inUse = 0; // the value of `failures` for the socket that was handed over last
   private socket?: WebSocket;
   private timer?: number;
   private attempt?: AbortController;
@@ -53,9 +54,14 @@ export class Dialer {
   }
 
   /** Replaces what is planned or under way. An open socket is held for `holdMs` before it is handed over. */
-  dial(delayMs: number, holdMs = 0): void {
+  dial(delayMs: number, holdMs = 0, beforeHandover?: () => Promise<void>): void {
     this.cancel();
-    this.timer = setTimeout(() => this.open(holdMs), delayMs);
+    this.timer = setTimeout(() => this.open(holdMs, beforeHandover), delayMs);
+  }
+
+  /** Makes the address after the one in use the next, unless an attempt is under way. */
+  skipAddressInUse(): void {
+    if (!this.busy) this.failures = this.inUse + 1;
   }
 
   /** Makes another node the next address, with the scheme and query of the last one. */
@@ -74,7 +80,7 @@ export class Dialer {
     this.socket = this.timer = undefined;
   }
 
-  private open(holdMs: number): void {
+  private open(holdMs: number, beforeHandover?: () => Promise<void>): void {
     const url = this.urls[this.failures % this.urls.length] ?? "";
     const fail = (event?: CloseEvent) => {
       this.cancel();
@@ -109,8 +115,11 @@ export class Dialer {
       this.attempt?.abort();
       this.failuresAtOpen = this.failures;
       clearTimeout(this.timer);
-      this.timer = setTimeout(() => {
+      this.timer = setTimeout(async () => {
+        if (beforeHandover) await beforeHandover();
+        if (this.socket !== socket) return; // it has cancelled the attempt
         this.socket = this.timer = undefined;
+        this.inUse = this.failures;
         this.hooks.opened(socket, event);
       }, holdMs);
     };

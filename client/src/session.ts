@@ -26,6 +26,7 @@ const STALLED_TIMEOUT_MS = 2500; // from then on, joining anew is quicker than t
 const SERVER_TIMEOUT_MS = 60_000;
 const NO_MEDIA_MS = 8000;
 const HOLD_MS = 250; // for the old socket's answer, once a new one shows that the network works
+const EARLY_HOLD_MS = 40; // for the next packet
 const QUIET_RESUME_MS = 2000; // while media flow, a shorter wait for a websocket is not reported
 // When the peer is "already connected" at first, the server may not have seen this page's last leave yet.
 const ALREADY_CONNECTED_PAUSES_MS = [250, 500, 1000];
@@ -215,7 +216,7 @@ export class Session<P, T> {
 
   private closed(event?: CloseEvent): void {
     // Without a close frame the node is probably gone. A stall has moved on to the next address already.
-    if (this.socket && event?.code === 1006 && !this.stall && !this.dialer.busy) this.dialer.failures++;
+    if (this.socket && event?.code === 1006 && this.everJoined && !this.stall) this.dialer.skipAddressInUse();
     this.dropSocket();
     const reason = event?.reason ?? "";
     const movedTo = /^Moved, connect to (\S+)$/.exec(reason)?.[1];
@@ -285,15 +286,18 @@ export class Session<P, T> {
   }
 
   /**
-   * When packets stop and a ping gets no response, the node may be gone. A resume through the next
-   * address finds that out, and changes nothing if it is not.
+   * When packets stop and a ping gets no response, either our network or the node is gone. It is the
+   * node if a second websocket opens and still no packet arrives.
    */
-  private checkEarly({ missedPolls }: Liveness): void {
+  private checkEarly(liveness: Liveness): void {
     if (this.resuming || this.stall || !this.canResume()) return;
-    if (missedPolls === 1) this.ping();
-    if (missedPolls !== 2 || !this.askedAt || this.dialer.busy) return;
-    this.dialer.failures++;
-    this.dialer.dial(0);
+    if (liveness.missedPolls === 1) this.ping();
+    if (liveness.missedPolls !== 2 || !this.askedAt || this.dialer.busy) return;
+    this.dialer.skipAddressInUse();
+    this.dialer.dial(0, EARLY_HOLD_MS, async () => {
+      await liveness.poll();
+      if (!liveness.missedPolls) this.dialer.cancel();
+    });
   }
 
   private awaitResume(now: number, since: number, stalled: boolean): void {
@@ -317,7 +321,7 @@ export class Session<P, T> {
     if (!this.stall) {
       this.stall = { since: now };
       this.ping();
-      if (!this.dialer.busy) this.dialer.failures++; // the ping tests this address, so the second websocket tries the next
+      this.dialer.skipAddressInUse(); // the ping tests this address, so the second websocket tries the next
       this.retry();
       if (!blocked) this.setState("reconnecting", "Connection lost. Reconnecting…");
     } else if (!this.dialer.busy && overdue > (result === "reachable" ? 0 : result === "unknown" ? NO_MEDIA_MS : Infinity)) {

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto"
 	"crypto/tls"
@@ -41,6 +42,18 @@ func newCertificate() (tls.Certificate, string, error) {
 	return cert, "sha-256 " + print, err
 }
 
+// RenewCertificate gives the session a certificate of its own. It comes before Answer.
+func (c *Session) RenewCertificate() error {
+	cert, print, err := newCertificate()
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dtls.cert, c.fingerprint = &cert, print
+	return nil
+}
+
 func fingerprintOf(der []byte) (string, error) {
 	parsed, err := x509.ParseCertificate(der)
 	if err != nil {
@@ -58,6 +71,7 @@ type dtlsEnd struct {
 	once    sync.Once
 	over    atomic.Bool // the client has nothing more to say
 	limit   *deadline.Deadline
+	cert    *tls.Certificate // nil: the socket's
 
 	mu    sync.Mutex
 	print string // the client's fingerprint, "AA:BB:…"
@@ -297,7 +311,7 @@ func (c *Session) newDTLS() (*dtls.Conn, error) {
 		dtls.WithInsecureSkipVerifyHello(true), // ICE has verified the address
 	}
 	for _, o := range []dtls.Option{
-		dtls.WithCertificates(c.socket.cert),
+		dtls.WithCertificates(*cmp.Or(c.dtls.cert, &c.socket.cert)),
 		dtls.WithInsecureSkipVerify(true), // the fingerprint is what counts (RFC 8122)
 		dtls.WithVerifyPeerCertificate(c.dtls.verify),
 		dtls.WithExtendedMasterSecret(dtls.RequestExtendedMasterSecret),

@@ -2,6 +2,7 @@ package span
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
@@ -18,6 +19,8 @@ const failoverLimit = 5 * time.Second
 type checkpoint struct {
 	State []byte   `json:",omitzero"` // nil: the previous one is outdated
 	Turns []string `json:",omitzero"` // connection.knownTurns
+	// Generation is the connection's. A failover must not replace a later one.
+	Generation replica.Stamp `json:",omitzero"`
 }
 
 // failoverState is guarded by websockets.mu.
@@ -34,7 +37,7 @@ func (c *connection) KeepCheckpoint(state []byte) {
 	}
 	next := &checkpoint{State: state}
 	if state != nil {
-		next.Turns = c.knownTurns()
+		next.Turns, next.Generation = c.knownTurns(), c.generation
 	}
 	c.switchable.send(toSignalingNode{Checkpoint: next})
 }
@@ -50,8 +53,17 @@ func (r *forwardedSocket) takeCheckpoint(c *checkpoint) {
 	}
 }
 
+// acknowledge takes the oldest event off the list. Its effect is in no checkpoint yet, and the media
+// node may die before it withdraws the last one. websockets.mu is held.
+func (r *forwardedSocket) acknowledge() {
+	if r.checkpoint = nil; len(r.unhandled) > 0 {
+		r.unhandled = slices.Delete(r.unhandled, 0, 1)
+	}
+}
+
 // leaveSilentNodes does not wait for a node to count as lost if both its heartbeats and its relay link
-// have stopped. That costs little if it was only paused: no websocket is closed for it. s.mu is held.
+// have stopped. It may be only paused, so only clients that have a checkpoint and a target leave it.
+// s.mu is held.
 func (s *Service) leaveSilentNodes(now time.Time) {
 	for n := range s.members.heard {
 		if s.members.isQuiet(n, now) && s.relayLinkSilent(n) {
@@ -80,7 +92,13 @@ func (d *websockets) leave(name string, hasTarget func(*forwardedSocket) bool) {
 
 // failoverTarget is called with s.mu held.
 func (s *Service) failoverTarget(id room.ID, lost string, c *checkpoint) (candidate, bool) {
-	return s.mediaNodeFor(id, s.unfitStandbys(lost, c.Turns))
+	except := s.unfitStandbys(lost, c.Turns)
+	for n := range s.members.heard {
+		if s.members.isQuiet(n, time.Now()) { // all are, if this node is the one that has paused or is cut off
+			except = append(except, n)
+		}
+	}
+	return s.mediaNodeFor(id, except)
 }
 
 // failOver reports false if the websocket must be closed instead. d.mu is held.
@@ -108,7 +126,7 @@ func (d *websockets) failOver(r *forwardedSocket) bool {
 // failOver returns the cause of a failure.
 func (s *Service) failOver(ctx context.Context, r *forwardedSocket, lost string, c *checkpoint) string {
 	var target candidate
-	j := joining{Room: r.room, Peer: r.peer, ClientID: room.ClientID(r.sink), Switches: true, Checkpoint: c.State}
+	j := joining{Room: r.room, Peer: r.peer, ClientID: room.ClientID(r.sink), Switches: true, Checkpoint: c.State, Replaces: c.Generation}
 	// A killed node counts as a part of the call until it is known to have ended.
 	if !s.await(ctx, silenceLimit, func() (found bool) {
 		s.replica.Demand(r.room)

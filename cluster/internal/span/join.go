@@ -28,8 +28,9 @@ type joining struct {
 	Switches   bool `json:",omitzero"` // its signaling node can switch it to another media node
 
 	// For a client that keeps its websocket, and so its TURN servers, when its media node changes.
-	Standbys   []string `json:",omitzero"`
-	Checkpoint []byte   `json:",omitzero"`
+	Standbys   []string      `json:",omitzero"`
+	Checkpoint []byte        `json:",omitzero"`
+	Replaces   replica.Stamp `json:",omitzero"` // the generation of the checkpoint's connection
 }
 
 // Join takes a peer's websocket to its media node. This node is its signaling node.
@@ -133,6 +134,9 @@ func (s *Service) joinMedia(ctx context.Context, j joining, sink room.PeerSink) 
 	record, err := s.awaitPeer(ctx, j.Room, j.Peer)
 	if err != nil {
 		return nil, err
+	}
+	if j.Checkpoint != nil && record.Presence.Generation.Compare(j.Replaces) > 0 {
+		return nil, room.ErrPeerConnected
 	}
 	c := s.newConnection(j, record, sink)
 	if c.standbys = j.Standbys; c.switchable != nil && j.Checkpoint == nil {

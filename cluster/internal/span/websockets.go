@@ -3,7 +3,6 @@ package span
 import (
 	"context"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -288,9 +287,7 @@ func (d *websockets) forward(r *forwardedSocket, m toSignalingNode) {
 			return nil
 		})
 	case m.Handled > 0:
-		if len(r.unhandled) > 0 {
-			r.unhandled = slices.Delete(r.unhandled, 0, 1)
-		}
+		r.acknowledge()
 		for range min(m.Handled, len(r.window)) {
 			<-r.window
 		}
