@@ -114,7 +114,7 @@ func (s *session) toggled(n EncodingToggled) {
 // joined greets the client and offers it everything there is.
 func (s *session) joined(n Joined) {
 	s.member = n.Member
-	c := s.greeting()
+	c := s.connectedEvent()
 	var all []*Track
 	for _, o := range n.Others {
 		all = append(all, o.Tracks...)
@@ -138,8 +138,8 @@ func (s *session) joined(n Joined) {
 	}
 }
 
-// greeting is the connected event without the other endpoints. It begins the log for resume.
-func (s *session) greeting() signal.Connected {
+// connectedEvent lacks the other endpoints. It begins the log for resume.
+func (s *session) connectedEvent() signal.Connected {
 	c := signal.Connected{ID: s.peer.id, Others: []signal.Endpoint{}, Identity: s.peer.rules.Identity}
 	if s.extended {
 		c.Permissions, c.PlaybackStats = &s.peer.rules.Permissions, true

@@ -87,7 +87,9 @@ func (t *Track) audibleUntil(now int64) int64 {
 		return t.loudness.until.Load()
 	case speech:
 		return now + audibleFor(speechLevel)
-	case known && !t.shadow:
+	case t.shadow && t.variants[0].Measured() == 0:
+		return 0
+	case !t.shadow && (known || t.variants[0].first.Load() == 0): // levels may come with the first packet
 		return 0
 	}
 	// A node of release 1528153 sends only voice activity, which misses quiet speakers.
@@ -123,6 +125,7 @@ func (l *loudness) facts(now int64) *loudnessFacts {
 
 func (l *loudness) takeFacts(f *loudnessFacts, now int64) {
 	if f == nil {
+		l.changed() // its packets may have begun
 		return
 	}
 	l.measured.Store(true)

@@ -25,6 +25,7 @@ type pool struct {
 	entered *directory // guarded by Room.mu
 
 	directory *directory // nil before the session has joined
+	rules     Rules      // by which the client's roster was made
 	formats   poolFormats
 	shown     []signal.ShownTrack
 	ready     bool  // the client has applied an answer
@@ -45,12 +46,23 @@ type poolFormat struct {
 	TransportID, DescriptorID uint8
 }
 
-// newPool is nil without a size.
+// newPool gives the session its slots. It is nil without a size.
 func newPool(s *session, size *signal.Pool) *pool {
 	if size == nil || s.peer.options.OneOffer != nil {
 		return nil
 	}
-	return &pool{session: s, size: *size, formats: poolFormats{}}
+	p := &pool{session: s, size: *size, formats: poolFormats{}}
+	for i := range p.size.Audio + p.size.Video {
+		l := &slot{kind: Audio, stream: randomName(4), ssrc: s.freshSSRC()}
+		if i >= p.size.Audio {
+			l.kind, l.rtx = Video, s.freshSSRC()
+		}
+		s.slots = append(s.slots, l)
+	}
+	for i := range min(p.size.Audio, p.size.Video) {
+		p.video()[i].stream = p.audio()[i].stream
+	}
+	return p
 }
 
 func (p *pool) audio() []*slot { return p.session.slots[:p.size.Audio] }

@@ -36,25 +36,17 @@ func (p *pool) evicted() {
 
 func (p *pool) joined(m *Member, d *directory, entries []*entry) {
 	s := p.session
-	s.member, p.directory, p.since = m, d, s.peer.room.engine.socket.Now()
+	s.member, p.directory, p.rules, p.since = m, d, s.peer.rules, s.peer.room.engine.socket.Now()
 	if s.arrived {
 		p.rejoined(entries)
 		return
 	}
-	c := s.greeting()
+	c := s.connectedEvent()
 	s.tell(signal.PoolConnected{Connected: c, Others: p.encode(entries), Pool: p.size})
 	m.UpdateIdentity(c.Identity) // it may have changed since Info
-	for i := range p.size.Audio + p.size.Video {
-		l := &slot{kind: Audio, stream: randomName(4), ssrc: s.freshSSRC()}
-		if i >= p.size.Audio {
-			l.kind, l.rtx = Video, s.freshSSRC()
-		}
-		s.slots = append(s.slots, l)
+	if s.negotiation.state == idle { // otherwise the client has asked for the round already
+		s.trigger()
 	}
-	for i := range min(p.size.Audio, p.size.Video) {
-		p.video()[i].stream = p.audio()[i].stream
-	}
-	s.trigger()
 }
 
 // rejoined replaces the roster that the client has brought from another node. Endpoints that this
@@ -90,14 +82,18 @@ func (p *pool) takeBatch(b *rosterBatch) {
 	p.assign()
 }
 
-// rulesChanged lists the tracks again that the client may receive, and takes the others away.
+// rulesChanged lists the endpoints again of which the client receives other tracks now.
 func (p *pool) rulesChanged() {
 	if p.directory == nil {
 		return
 	}
 	p.since = p.session.peer.room.engine.socket.Now()
-	publishers := slices.DeleteFunc(p.directory.list(), func(e *entry) bool { return len(e.tracks) == 0 })
-	p.session.tell(signal.Roster{Endpoints: p.encode(publishers)})
+	before := p.rules
+	p.rules = p.session.peer.rules
+	differs := func(t *Track) bool { return before.Receives(t) != p.rules.Receives(t) }
+	if changed := slices.DeleteFunc(p.directory.list(), func(e *entry) bool { return !slices.ContainsFunc(e.tracks, differs) }); len(changed) > 0 {
+		p.session.tell(signal.Roster{Endpoints: p.encode(changed)})
+	}
 	p.assign()
 }
 

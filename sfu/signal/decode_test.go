@@ -136,6 +136,8 @@ func TestEncodeRefuses(t *testing.T) {
 // FuzzDecode: whatever a client sends is an event or an error.
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte(`{"type":"connect","data":{"metadata":null}}`))
+	f.Add([]byte(`{"type":"connect","data":{"fjordExtensions":true,"fjordPool":{"audio":-1,"video":1000}}}`))
+	f.Add([]byte(`{"type":"showTracks","data":{"tracks":[{"endpointId":"a","trackId":"v","variant":"l","height":90}]}}`))
 	f.Add([]byte(`{"type":"custom","data":{"type":"sdpOffer","data":{"sdpOffer":{"sdp":""},"trackIdToTrackBitrates":{"a":{"h":1e99}}}}}`))
 	f.Add([]byte(`{"type":"sendMessage","data":{"ref":1,"to":"b","message":{"a":[1]}}}`))
 	f.Add([]byte(`{"type":"muteTrack","data":{"trackId":"a","muted":true}}`))

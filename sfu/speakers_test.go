@@ -1,0 +1,79 @@
+package sfu
+
+import (
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu/rtp"
+)
+
+// talker feeds audio levels into a track on simulated time.
+type talker struct {
+	*Track
+	packet rtp.Packet
+}
+
+func newTalker(id string) *talker {
+	return &talker{Track: newTrack(id, TrackConfig{TrackInfo: TrackInfo{ID: id, Kind: Audio}}, nil), packet: rtp.Packet{Extended: 1000}}
+}
+
+// say sends a packet every 20 ms from a time on, and returns the time after the last.
+func (v *talker) say(at int64, levels ...uint8) int64 {
+	for _, level := range levels {
+		v.packet.Extended, v.packet.Timestamp, v.packet.Arrival = v.packet.Extended+1, uint32(at*48/int64(time.Millisecond)), at
+		v.loudness.take(level, &v.packet)
+		at += opusFrame
+	}
+	return at
+}
+
+func TestLoudnessLeadsIntoOnset(t *testing.T) {
+	v := newTalker("a")
+	now := v.say(int64(time.Minute), 127, 127, 127, 127, 127, 10, 127, 127, 127, 127)
+	if v.audibleUntil(now) > now {
+		t.Error("a click is audible")
+	}
+	first := v.packet.Extended + 1
+	now = v.say(now, 50, 45, 30, 20, 20)
+	if got := v.loudness.lead(0, now); got != first+1-leadPackets {
+		t.Errorf("the syllable begins at %d, the slot at %d", first, got)
+	}
+	if v.loudness.lead(now, now) != 0 || v.loudness.lead(0, now+onsetLife) != 0 {
+		t.Error("a slot begins with audio from before its permission, or with an old onset")
+	}
+
+	now = v.say(now+int64(5*time.Second), 127) // DTX
+	first = v.packet.Extended + 1
+	now = v.say(now+int64(300*time.Millisecond), 20, 20)
+	if got := v.loudness.lead(0, now); got != first {
+		t.Errorf("after DTX the syllable begins at %d, the slot at %d", first, got)
+	}
+}
+
+func TestSpeakersWakePoolsOnlyForNews(t *testing.T) {
+	now := int64(time.Minute)
+	s := newSpeakers(func() int64 { return now }, func() {})
+	s.serve(5)
+	loud, quiet, phone, newcomer := newTalker("loud"), newTalker("quiet"), newTalker("phone"), newTalker("newcomer")
+	s.tracks = []*Track{newcomer.Track, phone.Track, quiet.Track, loud.Track}
+	if s.update() {
+		t.Error("tracks without packets wake the pools")
+	}
+	newcomer.say(now, 127, 127)
+	loud.say(now, 20, 20)
+	quiet.say(now, 40, 40)
+	phone.variants[0].first.Store(1)
+	if !s.update() {
+		t.Error("new speakers do not wake the pools")
+	}
+	var order string
+	for _, a := range s.ranking.Load().audible {
+		order += a.track.id + " "
+	}
+	if order != "loud quiet phone " {
+		t.Errorf("the ranking is %s", order)
+	}
+	if now = quiet.say(now+2*opusFrame, 10, 10); s.update() {
+		t.Error("another order among speakers who all fit wakes the pools")
+	}
+}
