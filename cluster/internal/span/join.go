@@ -190,7 +190,10 @@ func (s *Service) settle(p *part, peer string, c *connection, session room.PeerS
 
 func (s *Service) connect(ctx context.Context, p *part, record replica.Peer, c *connection) (room.PeerSession, error) {
 	p.work.Lock()
-	err := s.reconcile(ctx, p)
+	var err error
+	if !s.addViewer(ctx, p, record.ID) {
+		err = s.reconcile(ctx, p)
+	}
 	p.work.Unlock()
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
@@ -16,7 +17,8 @@ import (
 // only its components use. It follows the replica, and exists while this node is a media node of the
 // room, or its owner while the room is in use.
 type part struct {
-	id room.ID
+	id      room.ID
+	viewers atomic.Int64 // hidden ones, as of the last reconciliation
 
 	// guarded by Service.mu
 	connections map[string]*connection
@@ -64,6 +66,7 @@ func (s *Service) schedule(id room.ID) {
 	}
 	p.scheduled = true
 	s.opts.Group.Go("room part", func(ctx context.Context) error {
+		p.gatherChanges(ctx)
 		p.work.Lock()
 		defer p.work.Unlock()
 		if err := s.reconcile(ctx, p); err != nil && !s.Draining() && ctx.Err() == nil {
@@ -160,16 +163,26 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 		errs = append(errs, local.StartMedia(p.id))
 	}
 	s.opts.Relay.Share(string(p.id), w.others)
+	var viewers int64
 	for id, peer := range w.peers {
-		cfg := peer.Config()
-		want := rules{cfg.Permissions.Effective(), peer.Muted.Value, cfg.Identity, cfg.Subscriptions}
-		if have, ok := p.peers[id]; !ok || !have.equal(want) {
-			errs = append(errs, local.PutPeer(ctx, p.id, id, cfg, peer.Muted.Value))
-			p.peers[id] = want
+		if errs = append(errs, s.putPeer(ctx, p, peer)); p.peers[id].identity.Hidden {
+			viewers++
 		}
 	}
+	p.viewers.Store(viewers)
 	s.reconcileComponents(ctx, p, w)
 	return errors.Join(errs...)
+}
+
+// putPeer gives the local room a peer, or its changed rules. p.work is held.
+func (s *Service) putPeer(ctx context.Context, p *part, peer replica.Peer) error {
+	cfg := peer.Config()
+	want := rules{cfg.Permissions.Effective(), peer.Muted.Value, cfg.Identity, cfg.Subscriptions}
+	if have, ok := p.peers[peer.ID]; ok && have.equal(want) {
+		return nil
+	}
+	p.peers[peer.ID] = want
+	return s.opts.Local.PutPeer(ctx, p.id, peer.ID, cfg, peer.Muted.Value)
 }
 
 func (s *Service) dissolve(ctx context.Context, p *part) {

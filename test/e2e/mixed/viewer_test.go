@@ -159,3 +159,20 @@ func TestHiddenViewerBesideAnOlderNode(t *testing.T) {
 	decodes(t, viewer, "slides")
 	knowsNoViewer(t, c, current, room, host, account.Peer.ID)
 }
+
+// Beyond 100 viewers on a node, joins take a shorter path and other changes are gathered.
+func TestViewerInAnAudience(t *testing.T) {
+	t.Parallel()
+	c := startSigning(t, 2, "spanning")
+	const room = "webinar"
+	host := c.Rejoin(c.Nodes[0], signed(room, "host", claims{"create": true}), camera("slides"))
+	for n := range 110 {
+		c.Rejoin(c.Nodes[1], signed(room, fmt.Sprint("viewer", n), claims{"hidden": true, "permissions": claims{"subscribe": false}}))
+	}
+	viewer := c.Rejoin(c.Nodes[1], signed(room, "last", claims{"hidden": true}))
+	viewer.Sees("slides")
+	decodes(t, viewer, "slides")
+	c.Nodes[0].Request(http.MethodDelete, "/room/"+room+"/peer/"+viewer.ID(), "", nil)
+	viewer.Closes("1000 Peer removed")
+	knowsNoViewer(t, c, c.Nodes[0], room, host, viewer.ID(), "viewer")
+}

@@ -1,0 +1,40 @@
+package span
+
+import (
+	"context"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster/internal/replica"
+)
+
+// Reconciling a part reads all its peers, and each join would do that several times. So in a part with
+// an audience, a hidden viewer is added by itself, and the reconciliations are gathered.
+const (
+	minAudience    = 100
+	pausePerViewer = 100 * time.Microsecond
+	maxPause       = 500 * time.Millisecond
+)
+
+// gatherChanges delays a scheduled reconciliation, the longer the more it costs.
+func (p *part) gatherChanges(ctx context.Context) {
+	viewers := p.viewers.Load()
+	if viewers < minAudience {
+		return
+	}
+	select {
+	case <-time.After(min(time.Duration(viewers)*pausePerViewer, maxPause)):
+	case <-ctx.Done():
+	}
+}
+
+// addViewer reports false if the part must be reconciled instead. p.work is held.
+func (s *Service) addViewer(ctx context.Context, p *part, peer string) bool {
+	if _, known := p.peers[peer]; known || p.viewers.Load() < minAudience {
+		return false
+	}
+	record := locked(s, func() replica.Peer {
+		record, _ := s.replica.Peer(p.id, peer) // zero if it was removed meanwhile
+		return record
+	})
+	return record.Config().Identity.Hidden && record.Life == p.life && s.putPeer(ctx, p, record) == nil
+}
