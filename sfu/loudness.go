@@ -71,6 +71,17 @@ func (l *loudness) take(level uint8, p *rtp.Packet) {
 	l.changed()
 }
 
+// takeSpeech notes a change of voice activity, which is the only onset of a local track without levels.
+func (l *loudness) takeSpeech(on bool, t *Track) {
+	if s := l.speakers.Load(); s != nil && on && !t.shadow && !l.measured.Load() {
+		if newest := t.variants[0].history.Newest(); newest > leadPackets {
+			l.onset.Store(newest - leadPackets)
+			l.onsetAt.Store(s.now())
+		}
+	}
+	l.changed()
+}
+
 func (l *loudness) changed() {
 	if s := l.speakers.Load(); s != nil {
 		s.rankSoon()

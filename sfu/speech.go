@@ -20,7 +20,7 @@ func (t *Track) SetSpeech(on bool) {
 	if before == value {
 		return
 	}
-	t.loudness.changed()
+	t.loudness.takeSpeech(on, t)
 	if before == speechOn {
 		t.spokeAt.Store(speechClock())
 	}

@@ -82,6 +82,11 @@ func TestPool(t *testing.T) {
 		viewer.until("the roster follows", `peerOf("red").microphone.mutedBy === "peer" && peerOf("red").metadata.hand === 1 && left.includes("lime")`)
 		viewer.watches("blue")
 		viewer.until("there are two m-lines", `connection.getTransceivers().length === 2`)
+
+		viewer.run(`globalThis.lost = connection; connection.close()`)
+		others.run(`peers[2].camera.use(colored("lime"))`)
+		viewer.until("the next connection has the video and the audio", `connection !== lost && shownColor(video) === "lime" &&
+			call.getAudioElements().map((e) => e.srcObject?.getTracks()[0].readyState).join() === "live"`)
 	})
 }
 
