@@ -58,7 +58,7 @@ func (w fanOutWorkers) offer(f *fanOut) bool {
 	}
 }
 
-// fanOut is one batch of packets on its way to many subscribers.
+// fanOut is one batch of packets that is being sent to many subscribers.
 //
 // Invariant: every core has sent its part before the publisher continues, so the packets of each
 // subscriber stay in order.
@@ -106,7 +106,9 @@ func (f *fanOut) run() {
 		if from >= len(f.subscribers) {
 			return
 		}
-		for _, s := range f.subscribers[from:min(from+fanOutChunk, len(f.subscribers))] {
+		chunk := f.subscribers[from:min(from+fanOutChunk, len(f.subscribers))]
+		prefetch(chunk)
+		for _, s := range chunk {
 			if _, ok := s.(batcher); ok {
 				f.track.forward(s, f.variant, f.batch, out)
 			}

@@ -10,7 +10,7 @@ import (
 
 const (
 	// Joining subscribers together may cause joinBurst keyframes at the usual spacing, and then one
-	// per joinSpacing. Every subscriber receives each keyframe, and pays with picture quality.
+	// per joinSpacing. Every subscriber receives each keyframe, and pays with video quality.
 	joinBurst   = 4
 	joinSpacing = int64(2 * time.Second)
 

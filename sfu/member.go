@@ -42,7 +42,7 @@ func (m *Member) Publish(configs ...TrackConfig) ([]*Track, error) {
 
 func (r *Room) newTrack(owner string, c TrackConfig, shadow bool) *Track {
 	t := newTrack(owner, c, r.addForwarded)
-	t.tally, t.shadow, t.workers = r.engine.tally.Shard(), shadow, r.engine.workers
+	t.tally, t.shadow, t.workers, t.socket = r.engine.tally.Shard(), shadow, r.engine.workers, r.engine.socket
 	return t
 }
 

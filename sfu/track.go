@@ -70,7 +70,8 @@ type Track struct {
 	screen      atomic.Bool  // it is of a screen share
 	lowestUntil atomic.Int64 // until when subscribers get the smallest variant: the machine is overloaded
 	joins       joinRequests
-	workers     fanOutWorkers // nil: there is one core
+	workers     fanOutWorkers     // nil: there is one core
+	socket      *transport.Socket // nil in tests
 
 	mu       sync.Mutex
 	closed   bool
@@ -180,6 +181,13 @@ func (t *Track) toggle(rid string, disabled bool) bool {
 
 // Subscribe adds a sink. It reports false when the track is over.
 func (t *Track) Subscribe(s Sink) bool {
+	switch s.(type) {
+	case batcher, *Tap:
+	default: // if a program's own sink blocks after all, it must stop only its publisher
+		if t.socket != nil {
+			t.socket.ForbidInline()
+		}
+	}
 	t.mu.Lock()
 	if t.closed {
 		t.mu.Unlock()
@@ -235,8 +243,11 @@ func (t *Track) Write(variant int, batch []*rtp.Packet) {
 	}
 	out := t.newBatch(batch)
 	defer out.Release()
-	for _, s := range subscribers {
-		t.forward(s, variant, batch, out)
+	for chunk := range slices.Chunk(subscribers, fanOutChunk) {
+		prefetch(chunk)
+		for _, s := range chunk {
+			t.forward(s, variant, batch, out)
+		}
 	}
 }
 

@@ -120,6 +120,7 @@ func (u *uplink) use(c *uplinkConfig) {
 	}
 	if t := u.transport.Load(); t != nil {
 		t.SetVideo(video)
+		t.AllowInline()
 	}
 }
 

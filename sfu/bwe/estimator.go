@@ -67,6 +67,11 @@ func New(start int) *Estimator {
 // number.
 func (e *Estimator) Sent(seq uint16, size int, now int64) { e.ledger.sent(seq, size, now) }
 
+// Prefetch reads what Sent needs into the CPU's cache. The result means nothing.
+func (e *Estimator) Prefetch(seq uint16) uint64 {
+	return e.ledger.entries[seq%ledgerSize].word.Load() + uint64(e.ledger.bytes.Load())
+}
+
 // Resent notes that a packet left again with the same sequence number. Its arrival time then
 // says nothing about the queue.
 func (e *Estimator) Resent(seq uint16) { e.ledger.arrived(seq) }

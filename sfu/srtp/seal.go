@@ -72,3 +72,12 @@ func (t *Stream) rollover(seq uint16) uint32 {
 	}
 	return t.roc
 }
+
+// Prefetch reads what Seal needs into the CPU's cache. Any goroutine may call it, also on nil, and
+// the result means nothing.
+func (t *Stream) Prefetch() uint64 {
+	if t == nil || t.session.aead == nil {
+		return 0
+	}
+	return uint64(t.session.aead.Overhead())
+}

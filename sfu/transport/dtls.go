@@ -226,7 +226,7 @@ func (d *dtlsEnd) reached() *Route {
 func (d *dtlsEnd) Close() error { d.shut(); return nil }
 
 // LocalAddr implements net.PacketConn.
-func (d *dtlsEnd) LocalAddr() net.Addr { return d.session.socket.udp.LocalAddr() }
+func (d *dtlsEnd) LocalAddr() net.Addr { return d.session.socket.local }
 
 // SetDeadline implements net.PacketConn.
 func (d *dtlsEnd) SetDeadline(t time.Time) error { return d.SetReadDeadline(t) }
@@ -325,9 +325,9 @@ func (c *Session) newDTLS() (*dtls.Conn, error) {
 	if c.dials {
 		// An encoder that is the server may have an RSA certificate.
 		client = append(client, dtls.WithCipherSuites(dtls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, dtls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256))
-		return dtls.ClientWithOptions(c.dtls, c.socket.udp.LocalAddr(), client...)
+		return dtls.ClientWithOptions(c.dtls, c.socket.local, client...)
 	}
-	return dtls.ServerWithOptions(c.dtls, c.socket.udp.LocalAddr(), server...)
+	return dtls.ServerWithOptions(c.dtls, c.socket.local, server...)
 }
 
 func (c *Session) secure(ctx context.Context) (*dtls.Conn, error) {

@@ -12,7 +12,8 @@ const frameWait = 500 * time.Microsecond
 // goroutine that reads the socket uses it.
 type frames struct {
 	sessions []*Session
-	since    int64 // when the first of them began to wait
+	ready    runQueue // those that wait no longer
+	since    int64    // when the first of them began to wait
 }
 
 func (f *frames) add(c *Session, now int64) {
@@ -35,7 +36,7 @@ func (f *frames) settle(now int64) bool {
 	late := now-f.since >= int64(frameWait)
 	kept := f.sessions[:0]
 	for _, c := range f.sessions {
-		if c.waits = c.waiting(late); c.waits {
+		if c.waits = f.waiting(c, late); c.waits {
 			kept = append(kept, c)
 		}
 	}
@@ -46,14 +47,14 @@ func (f *frames) settle(now int64) bool {
 
 // waiting reports whether packets wait for the rest of their frame. If it is late, they
 // do no longer.
-func (c *Session) waiting(late bool) bool {
+func (f *frames) waiting(c *Session, late bool) bool {
 	c.mu.Lock()
 	waits := !c.called && len(c.queue) > 0
 	call := waits && late
 	c.called = c.called || call
 	c.mu.Unlock()
 	if call {
-		c.wakeMedia()
+		f.ready = append(f.ready, c)
 	}
 	return waits && !late
 }

@@ -26,6 +26,7 @@ func TestFrames(t *testing.T) {
 		c.enqueue(p, nil, &f)
 	}
 	called := func() bool { // and take the queue, as the media goroutine does
+		f.ready.wake()
 		select {
 		case <-c.wake:
 			c.mu.Lock()
@@ -45,6 +46,7 @@ func TestFrames(t *testing.T) {
 			arrive(34, false, 1)
 			waits := f.settle(wait)
 			f.settle(wait + 1)
+			f.ready.wake()
 			<-c.wake
 			return waits, false
 		},

@@ -4,8 +4,8 @@ package transport
 
 import (
 	"encoding/binary"
-	"net"
 	"net/netip"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,8 +19,8 @@ type localAddrs struct {
 	known   map[netip.Addr]*localAddr
 }
 
-func newLocalAddrs(conn *net.UDPConn, bound netip.Addr) *localAddrs {
-	return &localAddrs{known: map[netip.Addr]*localAddr{}, enabled: bound.IsUnspecified() && requestPacketInfo(conn) == nil}
+func newLocalAddrs(raw syscall.RawConn, bound netip.Addr) *localAddrs {
+	return &localAddrs{known: map[netip.Addr]*localAddr{}, enabled: bound.IsUnspecified() && requestPacketInfo(raw) == nil}
 }
 
 // find is the home that a control message of the kernel tells of.
@@ -41,13 +41,9 @@ func (h *localAddrs) find(control []byte) *localAddr {
 
 // requestPacketInfo makes the kernel tell with each datagram where it was sent to
 // (ip(7) IP_PKTINFO, RFC 3542 §6.2).
-func requestPacketInfo(conn *net.UDPConn) error {
-	raw, err := conn.SyscallConn()
-	if err != nil {
-		return err
-	}
+func requestPacketInfo(raw syscall.RawConn) error {
 	var failed error
-	err = raw.Control(func(fd uintptr) {
+	err := raw.Control(func(fd uintptr) {
 		var domain int
 		if domain, failed = unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_DOMAIN); failed != nil {
 			return
@@ -90,9 +86,11 @@ func controlFor(addr netip.Addr, got []byte) []byte {
 	}
 	info := &unix.Inet6Pktinfo{Addr: addr.As16()}
 	if addr.IsLinkLocalUnicast() {
-		_, data, _, err := unix.ParseOneSocketControlMessage(got)
-		if err == nil && len(data) >= unix.SizeofInet6Pktinfo {
-			info.Ifindex = binary.NativeEndian.Uint32(data[16:])
+		messages, _ := unix.ParseSocketControlMessage(got) // addrOfControl has read them
+		for _, m := range messages {
+			if m.Header.Level == unix.IPPROTO_IPV6 && m.Header.Type == unix.IPV6_PKTINFO && len(m.Data) >= unix.SizeofInet6Pktinfo {
+				info.Ifindex = binary.NativeEndian.Uint32(m.Data[16:])
+			}
 		}
 	}
 	return unix.PktInfo6(info)

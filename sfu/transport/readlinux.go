@@ -16,15 +16,20 @@ import (
 	"github.com/fjord-media/fjord/sfu/turn"
 )
 
-// readMessages is how many datagrams one system call reads at most.
-const readMessages = 32
+const (
+	// readMessages is how many datagrams one system call reads at most.
+	readMessages  = 64
+	maxKernelWait = int64(5 * time.Millisecond)
+)
 
 // inbox reads the socket.
 type inbox struct {
 	socket     *Socket
 	localAddrs *localAddrs
 	frames     frames
-	timed      bool // the socket has a deadline, at which frames stop waiting
+	rate       readRate
+	newest     int64 // arrival
+	timed      bool  // the socket has a deadline, at which frames stop waiting
 	messages   [readMessages]rawio.Message
 	parts      [readMessages]unix.Iovec
 	names      [readMessages]rawio.Sockaddr
@@ -34,13 +39,13 @@ type inbox struct {
 
 // readUDP reads datagrams until the socket is closed.
 func (s *Socket) readUDP(ctx context.Context) error {
-	in := &inbox{socket: s, localAddrs: newLocalAddrs(s.udp, s.LocalAddr().Addr())}
+	in := &inbox{socket: s, localAddrs: newLocalAddrs(s.raw, s.LocalAddr().Addr())}
 	in.prepare(readMessages)
 	for {
-		err := s.raw.Read(in.receive)
+		err := s.udp.ready.Read(in.receive)
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			in.deliverAll()
+			in.deliverAll(s.Now())
 		case err != nil || ctx.Err() != nil:
 			return nil // closed
 		}
@@ -49,51 +54,89 @@ func (s *Socket) readUDP(ctx context.Context) error {
 
 // receive handles what is there, and then has the caller wait for more: of what comes in
 // the meantime, the poller knows.
-func (in *inbox) receive(fd uintptr) bool {
+func (in *inbox) receive(uintptr) bool {
+	s := in.socket
+	var now int64
 	for {
-		n, err := rawio.ReceiveMany(fd, in.messages[:])
-		if err == syscall.EAGAIN {
-			break
-		}
-		if err != nil { // an ICMP error of some client's address, or the socket is closed
+		n, err := rawio.ReceiveMany(uintptr(s.udp.socketFD), in.messages[:])
+		if err != nil && err != syscall.EAGAIN { // an ICMP error of some client's address
 			return true
 		}
-		now := in.socket.Now()
+		now = s.Now()
+		wall := in.wallClock()
 		for i := range n {
-			in.deliverOne(i, now)
+			in.deliverOne(i, now, wall)
 		}
 		in.prepare(n)
+		if in.rate.add(n, now) {
+			in.setPolling(in.rate.polling)
+		}
 		if n < readMessages { // it has seen the end of the queue
 			break
 		}
+		in.frames.settle(now)
+		in.frames.ready.wake() // the reader is behind
 	}
-	in.deliverAll()
+	if in.rate.polling {
+		s.udp.wakeAfter(pollPeriod)
+	}
+	in.deliverAll(now)
 	return false
 }
 
-// deliverAll has the sessions go on whose frames are complete or late, and sets a deadline
-// for the others.
-func (in *inbox) deliverAll() {
+// setPolling switches between a wake-up for each datagram and one per pollPeriod. Polling would
+// blur the arrival times by which publishers estimate their bandwidth, so the kernel notes them.
+func (in *inbox) setPolling(on bool) {
+	in.socket.udp.watchSocket(!on)
+	value := 0
+	if on {
+		value = 1
+	}
+	_ = unix.SetsockoptInt(in.socket.udp.socketFD, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, value) // without it, the time of the read counts
+}
+
+// wallClock is the present on the clock of the kernel's timestamps; 0: there are none.
+func (in *inbox) wallClock() int64 {
+	if !in.rate.polling {
+		return 0
+	}
+	return time.Now().UnixNano()
+}
+
+// arrival is when a datagram arrived. It is never before that of the previous one, whatever the wall
+// clock does. It is at most maxKernelWait ago, so that a stall of the process is not taken for overload.
+func (in *inbox) arrival(control []byte, now, wall int64) int64 {
+	if stamp, ok := rawio.Timestamp(control); ok && wall != 0 {
+		now -= min(max(wall-stamp, 0), maxKernelWait)
+	}
+	in.newest = max(in.newest, now)
+	return in.newest
+}
+
+// deliverAll has the sessions go on whose frames are complete or late. For the others it sets a
+// deadline, unless the next poll is coming.
+func (in *inbox) deliverAll(now int64) {
 	s := in.socket
-	switch waits := in.frames.settle(s.Now()); {
-	case waits:
-		_ = s.udp.SetReadDeadline(time.Now().Add(frameWait))
+	switch waits := in.frames.settle(now); {
+	case waits && !in.rate.polling:
+		_ = s.udp.epoll.SetReadDeadline(time.Now().Add(frameWait))
 		in.timed = true
 	case in.timed:
-		_ = s.udp.SetReadDeadline(time.Time{})
+		_ = s.udp.epoll.SetReadDeadline(time.Time{})
 		in.timed = false
 	}
+	in.frames.ready.run(s, now)
 }
 
 // deliverOne hands a datagram on.
-func (in *inbox) deliverOne(i int, now int64) {
-	size := int(in.messages[i].Size)
+func (in *inbox) deliverOne(i int, now, wall int64) {
+	size, control := int(in.messages[i].Size), in.controls[i][:in.messages[i].Header.Controllen]
 	p := in.socket.pool.Fit(size)
 	p.SetSize(copy(p.Buffer(), in.buffers[i][:size]))
-	p.Arrival = now
+	p.Arrival = in.arrival(control, now, wall)
 	v := via{frames: &in.frames}
 	if in.localAddrs.enabled {
-		v.localAddr = in.localAddrs.find(in.controls[i][:in.messages[i].Header.Controllen])
+		v.localAddr = in.localAddrs.find(control)
 	}
 	in.socket.demux(p, turn.Flow{Addr: in.names[i].AddrPort()}, v)
 }
@@ -107,9 +150,7 @@ func (in *inbox) prepare(n int) {
 		h.Name, h.Namelen = &in.names[i][0], unix.SizeofSockaddrInet6
 		h.Iov = &in.parts[i]
 		h.SetIovlen(1)
-		if in.localAddrs.enabled {
-			h.Control = &in.controls[i][0]
-			h.SetControllen(len(in.controls[i]))
-		}
+		h.Control = &in.controls[i][0]
+		h.SetControllen(len(in.controls[i]))
 	}
 }

@@ -25,6 +25,6 @@ func (s *Socket) readUDP(ctx context.Context) error {
 		}
 		p.SetSize(n)
 		p.Arrival = s.Now()
-		s.sort(p, turn.Flow{Addr: netip.AddrPortFrom(from.Addr().Unmap(), from.Port())}, via{})
+		s.demux(p, turn.Flow{Addr: netip.AddrPortFrom(from.Addr().Unmap(), from.Port())}, via{})
 	}
 }

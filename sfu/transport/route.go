@@ -135,3 +135,16 @@ func (r *Route) joins() bool {
 	until := r.singly.Load()
 	return until == 0 || r.socket.Now() > until
 }
+
+// Prefetch reads what sending to the client needs into the CPU's cache. The result means nothing.
+func (c *Session) Prefetch() uint64 {
+	r := c.route.Load()
+	if r == nil {
+		return 0
+	}
+	n := uint64(r.singly.Load())
+	if r.relay != nil {
+		n += uint64(r.relay.Channel())
+	}
+	return n
+}

@@ -72,14 +72,15 @@ func scopeOf(zone string) uint32 {
 	return uint32(i.Index)
 }
 
-// prepare asks the kernel what the socket is and can do.
-func (s *Socket) prepare() error {
-	raw, err := s.udp.SyscallConn()
-	if err != nil {
+type udpSocket = *poller
+
+// prepare takes over the socket of conn, and asks the kernel what it is and can do.
+func (s *Socket) prepare(conn *net.UDPConn) (err error) {
+	if s.udp, err = newPoller(conn); err != nil {
 		return err
 	}
-	s.raw = raw
-	return raw.Control(func(fd uintptr) {
+	s.raw, _ = s.udp.socket.SyscallConn() // it fails only for a nil file
+	return s.raw.Control(func(fd uintptr) {
 		domain, err := unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_DOMAIN)
 		s.six = err == nil && domain == unix.AF_INET6
 		s.trains = unix.SetsockoptInt(int(fd), unix.IPPROTO_UDP, unix.UDP_SEGMENT, 0) == nil // Linux 4.18

@@ -2,15 +2,23 @@
 
 package transport
 
-import "net/netip"
+import (
+	"net"
+	"net/netip"
+)
 
 // sockaddr is for Linux.
 type sockaddr struct{}
 
 func newSockaddr(netip.AddrPort, bool) (none sockaddr) { return none }
 
+type udpSocket = *net.UDPConn
+
 // prepare has nothing to ask for.
-func (s *Socket) prepare() error { return nil }
+func (s *Socket) prepare(conn *net.UDPConn) error {
+	s.udp = conn
+	return nil
+}
 
 func (b *Batch) send() {
 	for i := range b.trains {

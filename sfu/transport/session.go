@@ -41,11 +41,19 @@ type Session struct {
 	done     chan struct{} // closed when the session is
 	wake     chan struct{}
 	tally    *tally.Shard
-	media    int64            // when the client sent media last; of the media goroutine
+	due      atomic.Int64     // the next tick
+	inline   atomic.Bool      // see AllowInline
+	cost     atomic.Int64     // ns that a batch takes, see noteCost
 	turn     int64            // multiple of tickPeriod, see nextTick
-	batches  int              // taken by the media goroutine
 	waits    bool             // is among the frames that wait; of the goroutine that reads the socket
 	pictures [2]atomic.Uint64 // a bit for each payload type of video
+
+	// of the goroutine that has set busy
+	media   int64 // when the client sent media last
+	batches int
+	batch   []arrival
+	opened  []*rtp.Packet
+	timer   *time.Timer // for ticks between those of the socket
 
 	// guarded by socket.mu
 	closed      bool
@@ -56,7 +64,11 @@ type Session struct {
 	mu          sync.Mutex
 	queue       []arrival
 	called      bool // the media goroutine is about to take the queue
-	started     bool // DTLS
+	busy        bool // a goroutine is in serve
+	again       bool // another has tried meanwhile
+	stopped     bool
+	crash       error // of serveInline
+	started     bool  // DTLS
 	opener      *srtp.Opener
 	control     *control     // RTCP; nil: no keys yet
 	keys        [2]srtp.Keys // ours and the client's
@@ -85,12 +97,17 @@ func (s *Socket) NewSession(name string, h Handler) (*Session, error) {
 	c.dtls, c.fingerprint = newDTLSEnd(c), s.print
 	c.turn = s.turns.Add(1) % idleTicks * int64(tickPeriod)
 	c.heard.Store(s.Now())
+	c.timer = time.AfterFunc(tickPeriod, c.wakeMedia)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || !s.tasks.Go("session "+name, c.mediaLoop) {
 		return nil, fmt.Errorf("session %s: %w", name, ErrClosed)
 	}
 	s.sessions[c] = struct{}{}
+	select {
+	case s.opened <- struct{}{}:
+	default:
+	}
 	return c, nil
 }
 
@@ -234,6 +251,8 @@ func (c *Session) enqueue(p *rtp.Packet, r *Route, f *frames) {
 	c.called = c.called || call
 	c.mu.Unlock()
 	switch {
+	case call && f != nil:
+		f.ready = append(f.ready, c)
 	case call:
 		c.wakeMedia()
 	case waits:
@@ -253,54 +272,86 @@ func (c *Session) wakeMedia() {
 func (c *Session) mediaLoop(ctx context.Context) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
-			err = &run.PanicError{Name: "session " + c.name, Value: v, Stack: debug.Stack()}
+			err = c.panicError(v)
+		}
+		if err != nil {
 			c.handler.Failed(err)
 		}
 	}()
-	var batch []arrival
-	var media []*rtp.Packet
-	timer := time.NewTimer(tickPeriod)
-	defer timer.Stop()
-	due := int64(0) // when the timer fires
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-c.done:
-			return nil
-		case <-c.wake:
-		case <-timer.C:
-			due = 0
-		}
+	defer c.timer.Stop()
+	defer context.AfterFunc(ctx, c.stop)()
+	for range c.wake {
 		c.mu.Lock()
-		batch, c.queue, c.called = c.queue, batch[:0], false
-		opener, control, calls := c.opener, c.control, c.calls
-		c.calls = nil
+		stopped, crash := c.stopped, c.crash
 		c.mu.Unlock()
-		for _, call := range calls {
-			call()
+		if stopped {
+			return crash
 		}
-		if len(batch) > 0 {
-			if media = c.measure(batch, media[:0], opener, control); len(media) > 0 {
-				c.media = c.socket.Now()
-			}
-		}
-		now := c.socket.Now()
-		if now >= due {
-			c.expireRoutes()
-			c.handler.Tick(now)
-			due = math.MaxInt64
-		}
-		if next := c.nextTick(now, c.currentPeriod(now, opener != nil)); next < due {
-			due = next
-			timer.Reset(time.Duration(due - now))
+		c.serve(c.socket.Now())
+	}
+	return nil
+}
+
+// stop ends the media goroutine.
+func (c *Session) stop() {
+	c.mu.Lock()
+	c.stopped = true
+	c.mu.Unlock()
+	c.wakeMedia()
+}
+
+func (c *Session) panicError(v any) error {
+	return &run.PanicError{Name: "session " + c.name, Value: v, Stack: debug.Stack()}
+}
+
+// serve does the media goroutine's work once, and returns the time at its end. While another
+// goroutine is at it, that one wakes the media goroutine afterwards.
+func (c *Session) serve(start int64) (now int64) {
+	c.mu.Lock()
+	if c.busy || c.stopped {
+		c.again = true
+		c.mu.Unlock()
+		return start
+	}
+	c.batch, c.queue, c.called, c.busy = c.queue, c.batch[:0], false, true
+	opener, control, calls := c.opener, c.control, c.calls
+	c.calls = nil
+	c.mu.Unlock()
+	for _, call := range calls {
+		call()
+	}
+	if len(c.batch) > 0 {
+		c.opened = c.measure(c.batch, c.opened[:0], opener, control)
+	}
+	if now = c.socket.Now(); len(c.batch) > 0 {
+		if c.noteCost(now - start); len(c.opened) > 0 {
+			c.media = now
 		}
 	}
+	due := c.due.Load()
+	if now >= due {
+		c.expireRoutes()
+		c.handler.Tick(now)
+		due = math.MaxInt64
+	}
+	if next := c.nextTick(now, c.currentPeriod(now, opener != nil)); next < due {
+		if c.due.Store(next); next%int64(tickPeriod) != 0 { // else see tickSessions
+			c.timer.Reset(time.Duration(next - now))
+		}
+	}
+	c.mu.Lock()
+	again := c.again
+	c.busy, c.again = false, false
+	c.mu.Unlock()
+	if again {
+		c.wakeMedia()
+	}
+	return now
 }
 
 // currentPeriod is the time between ticks at present.
 func (c *Session) currentPeriod(now int64, connected bool) time.Duration {
-	if c.Silence() > idleAfter || !connected {
+	if now-c.heard.Load() > idleAfter || !connected {
 		return idlePeriod
 	}
 	period := tickPeriod
@@ -414,6 +465,7 @@ func (c *Session) Close() {
 	s.mu.Unlock()
 	c.dtls.shut()
 	close(c.done)
+	c.stop()
 }
 
 // SetPeriod changes the time between ticks; 0: the usual one. It is not longer than that

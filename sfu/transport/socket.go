@@ -53,7 +53,8 @@ type Socket struct {
 	options  Options
 	log      *slog.Logger
 	start    time.Time
-	udp      *net.UDPConn
+	udp      udpSocket
+	local    *net.UDPAddr
 	raw      syscall.RawConn // udp
 	six      bool            // it is of AF_INET6
 	trains   bool            // the kernel cuts messages into packets
@@ -67,8 +68,11 @@ type Socket struct {
 	print    string // fingerprint of cert
 	pool     rtp.Pool
 	tasks    *run.Group
+	alarm    *alarm        // of tickSessions
+	opened   chan struct{} // tells it of a new session
 
 	publicIP atomic.Pointer[netip.Addr] // nil: options.AdvertiseIP
+	noInline atomic.Bool
 
 	mu       sync.RWMutex
 	closed   bool
@@ -98,25 +102,34 @@ func Listen(o Options) (*Socket, error) {
 	s := &Socket{
 		options: o, log: o.Logger, start: time.Now(), tasks: run.NewGroup(context.Background(), "media", o.Logger),
 		direct: map[netip.AddrPort]*Route{}, byUfrag: map[string]*generation{}, sessions: map[*Session]struct{}{}, streams: map[*stream]struct{}{},
-		greeting: make(chan struct{}, o.greetings), unsent: o.Tally.Shard(),
+		greeting: make(chan struct{}, o.greetings), unsent: o.Tally.Shard(), opened: make(chan struct{}, 1),
 	}
 	var err error
 	if s.cert, s.print, err = newCertificate(); err != nil {
 		return nil, err
 	}
-	if s.udp, err = claim(o.ListenIP, o.PortMin, o.PortMax); err != nil {
+	conn, err := claim(o.ListenIP, o.PortMin, o.PortMax)
+	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(s.prepare(), s.listenStreams()); err != nil {
+	s.local = conn.LocalAddr().(*net.UDPAddr)
+	_ = conn.SetReadBuffer(kernelBuffer) // the kernel caps it, that is fine
+	_ = conn.SetWriteBuffer(kernelBuffer)
+	if err := s.prepare(conn); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	if err := s.listenStreams(); err != nil {
 		return nil, errors.Join(err, s.closeSockets())
 	}
-	_ = s.udp.SetReadBuffer(kernelBuffer) // the kernel caps it, that is fine
-	_ = s.udp.SetWriteBuffer(kernelBuffer)
+	if s.alarm, err = newAlarm(); err != nil {
+		return nil, errors.Join(err, s.closeSockets())
+	}
 	s.turn = turn.NewServer(s.Candidate())
 	s.tasks.Go("udp", s.readUDP)
 	for _, l := range s.listeners() {
 		s.tasks.Go("tcp", func(ctx context.Context) error { return s.accept(ctx, l) })
 	}
+	s.tasks.Go("ticks", s.tickSessions)
 	s.tasks.Go("sweep", s.sweep)
 	return s, nil
 }
@@ -170,7 +183,7 @@ func (s *Socket) silence(heard int64) time.Duration {
 
 // LocalAddr is the UDP address the socket is bound to.
 func (s *Socket) LocalAddr() netip.AddrPort {
-	a := s.udp.LocalAddr().(*net.UDPAddr).AddrPort()
+	a := s.local.AddrPort()
 	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
 }
 
@@ -248,6 +261,7 @@ func (s *Socket) Close() error {
 		c.Close()
 	}
 	s.tasks.Stop()
+	s.alarm.close()
 	err := s.closeSockets()
 	for _, c := range streams {
 		c.close()

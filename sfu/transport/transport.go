@@ -57,7 +57,7 @@ type Local struct {
 }
 
 // Handler takes what arrives over a transport. RTP, RTCP and Tick are called
-// on the connection's media goroutine; none may block.
+// on the connection's media goroutine (but see Session.AllowInline); none may block.
 type Handler interface {
 	// Ready says that DTLS is done: media can be sent and received.
 	Ready()

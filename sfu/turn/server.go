@@ -68,8 +68,8 @@ func (s *Server) Channel(f Flow, b []byte) (d Delivery, ok bool) {
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	a := s.allocations[f]
-	if a == nil || a.channels[uint16(b[0])<<8|uint16(b[1])].peer != s.peer {
+	a, channel := s.allocations[f], uint16(b[0])<<8|uint16(b[1])
+	if a == nil || (channel == 0 || channel != a.Channel()) && a.channels[channel].peer != s.peer { // the first test saves a lookup
 		return d, false
 	}
 	return Delivery{Allocation: a, Data: b[ChannelHeader : ChannelHeader+n]}, true

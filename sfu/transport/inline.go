@@ -1,0 +1,75 @@
+package transport
+
+import "time"
+
+// inlineBudget is how long the reader forwards media itself before it reads again. Waking a media
+// goroutine costs about as much as a small room's packet. What does not fit goes to those
+// goroutines, so that load spreads over the cores and overload is seen in the sessions' queues.
+const inlineBudget = int64(800 * time.Microsecond)
+
+// AllowInline lets the socket's goroutines for reads and ticks stand in for the media goroutine. The
+// handler's calls stay serial, but one that waits would stop all sessions.
+func (c *Session) AllowInline() { c.inline.Store(true) }
+
+// ForbidInline overrides AllowInline for all sessions, for good.
+func (s *Socket) ForbidInline() { s.noInline.Store(true) }
+
+// runQueue holds sessions with packets to forward or a tick that is due.
+type runQueue []*Session
+
+// wake hands all sessions to their media goroutines.
+func (q *runQueue) wake() {
+	for _, c := range *q {
+		c.wakeMedia()
+	}
+	q.reset()
+}
+
+// run serves the sessions that are expected to fit the budget, after it has woken the others.
+func (q *runQueue) run(s *Socket, now int64) {
+	left, kept := inlineBudget, (*q)[:0]
+	if s.noInline.Load() {
+		left = 0
+	}
+	for _, c := range *q {
+		if cost := c.cost.Load(); cost < left && c.inline.Load() {
+			left, kept = left-cost, append(kept, c)
+		} else {
+			c.wakeMedia()
+		}
+	}
+	end := now + inlineBudget
+	for _, c := range kept {
+		if now < end {
+			now = c.serveInline(now)
+		} else {
+			c.wakeMedia()
+		}
+	}
+	q.reset()
+}
+
+func (q *runQueue) reset() {
+	clear(*q)
+	*q = (*q)[:0]
+}
+
+// serveInline returns the time at its end.
+func (c *Session) serveInline(now int64) (end int64) {
+	defer func() {
+		if v := recover(); v != nil { // the session stays busy, so nothing follows
+			c.mu.Lock()
+			c.crash = c.panicError(v)
+			c.mu.Unlock()
+			c.stop()
+			end = c.socket.Now()
+		}
+	}()
+	return c.serve(now)
+}
+
+// noteCost keeps a slowly falling maximum, because cheap audio alternates with video.
+func (c *Session) noteCost(took int64) {
+	cost := c.cost.Load()
+	c.cost.Store(max(min(took, 2*inlineBudget), cost-cost/8))
+}
