@@ -6,6 +6,7 @@ import { EventLog } from "./eventlog.js";
 import type { ConnectionState, SessionEvents } from "./events.js";
 import { authFrame, mediaEventFrame, readFrame } from "./frames.js";
 import type { Liveness } from "./liveness.js";
+import { isFirefox } from "./platform.js";
 import { ReachabilityProbe } from "./probe.js";
 import { deserialize, type ServerEvent, serialize, type TurnServer, uuid } from "./protocol.js";
 import { backoff, MAX_PAUSE_MS, type ReconnectConfig } from "./reconnect.js";
@@ -69,7 +70,7 @@ export class Session<P, T> {
     this.dialer = new Dialer(options.urls, {
       opened: (socket, event) => this.adopt(socket, event),
       error: (event) => this.socket || this.resuming || events.emit("socketError", event),
-      failed: (event) => (this.socket ? this.retry() : this.closed(event)),
+      failed: (event) => (this.socket ? this.stall && this.retry() : this.closed(event)),
       forbidden: (error) => this.end(error),
     });
   }
@@ -287,10 +288,11 @@ export class Session<P, T> {
 
   /**
    * When packets stop and a ping gets no response, either our network or the node is gone. It is the
-   * node if a second websocket opens and still no packet arrives.
+   * node if a second websocket opens and still no packet arrives. Firefox would delay the next
+   * websockets for each one that fails, so there this is left to the stall.
    */
   private checkEarly(liveness: Liveness): void {
-    if (this.resuming || this.stall || !this.canResume()) return;
+    if (this.resuming || this.stall || !this.canResume() || isFirefox()) return;
     if (liveness.missedPolls === 1) this.ping();
     if (liveness.missedPolls !== 2 || !this.askedAt || this.dialer.busy) return;
     this.dialer.skipAddressInUse();
