@@ -11,7 +11,7 @@ import (
 )
 
 // A batch costs a write for each pool, so its delay grows with their number. That bounds the rate of
-// writes however fast people join.
+// writes however fast peers join.
 const (
 	batchDelay        = 20 * time.Millisecond
 	batchDelayPerPool = 500 * time.Microsecond

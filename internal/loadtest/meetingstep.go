@@ -57,7 +57,7 @@ func (m *Meeting) measure(ctx context.Context, settle, window time.Duration) (s 
 	rate := (len(all)-1)*speakers*speechRate + len(all)*min(meetingThumbnails, cameras-1)*thumbnailRate
 	after.sent = before.sent + int64(float64(rate)*after.at.Sub(before.at).Seconds())
 	s.Step = t.between(before, after, false)
-	s.FirstFrame = Delays{} // cameras pause while people join
+	s.FirstFrame = Delays{} // cameras pause during joins
 
 	var leave func()
 	if s.Join, leave, err = m.Visit(ctx); err == nil {

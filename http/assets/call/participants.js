@@ -76,7 +76,7 @@ let rows = new Map();
  */
 export function drawParticipants(attendees) {
   const rank = (/** @type {Attendee} */ { hand }) => hand || Number.MAX_VALUE;
-  // Rows that nobody sees would take most of the time of a large meeting's page.
+  // Hidden rows would take most of the time of a large meeting's page.
   const listed = byId("participants").hidden && attendees.length > PAGE_SIZE ? [] : attendees;
   const sorted = [...listed].sort((a, b) => rank(a) - rank(b));
   rows = new Map(sorted.map(({ id }) => [id, rows.get(id) ?? makeRow()]));
