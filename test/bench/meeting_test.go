@@ -32,8 +32,8 @@ const (
 	visitLimit  = 2 * time.Minute
 	// joinSettle is how long after its first audio a join may still negotiate.
 	joinSettle = 5 * time.Second
-	// idlePeriod is that of the pings and statistics of a client, which are no part of a later join's cost.
-	idlePeriod = 5 * time.Second
+	// pingPeriod is that of the pings and statistics of a client, which are no part of a later join's cost.
+	pingPeriod = 5 * time.Second
 )
 
 // TestBenchMeeting measures a large meeting: what it costs the server, and what a join costs one Chromium.
@@ -227,10 +227,10 @@ func (v *visitor) visit(t *testing.T, m *loadtest.Meeting, address string, next 
 	if err != nil {
 		t.Fatal(err)
 	}
-	periods := time.Since(began)/idlePeriod + 1
-	time.Sleep(time.Until(began.Add(periods * idlePeriod)))
+	periods := time.Since(began)/pingPeriod + 1
+	time.Sleep(time.Until(began.Add(periods * pingPeriod)))
 	withJoin := proxy.up.Load() + proxy.down.Load()
-	time.Sleep(idlePeriod)
+	time.Sleep(pingPeriod)
 	idle := proxy.up.Load() + proxy.down.Load() - withJoin
 	later := withJoin - up - down - int64(periods)*idle
 	tell(ticket{})
