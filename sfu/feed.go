@@ -33,6 +33,8 @@ type Feed struct {
 	synced   bool  // SetSampled tells
 	clockDue int64 // when subscribers are told the time again
 	tickDue  int64
+	level    uint8
+	hasLevel bool
 }
 
 // clockPeriod is how often subscribers learn which timestamp was sampled when.
@@ -80,7 +82,9 @@ func (f *Feed) Write(payload []byte, timestamp uint32, marker bool) error {
 		return fmt.Errorf("track %s: %d bytes: %w", f.track.id, len(payload), ErrPacketSize)
 	}
 	p.Extended, p.Arrival, p.Frame = f.next, socket.Now(), f.parse(payload)
-	f.next++
+	if f.next++; f.hasLevel {
+		f.track.loudness.take(f.level, p)
+	}
 	f.keepTime(timestamp, p.Arrival)
 	f.frame = append(f.frame, p)
 	if marker || f.track.Kind() == Audio || len(f.frame) == maxFrame {
@@ -88,6 +92,10 @@ func (f *Feed) Write(payload []byte, timestamp uint32, marker bool) error {
 	}
 	return nil
 }
+
+// SetLevel gives the next packets an audio level in -dBov (RFC 6464), by which they compete for the
+// audio slots of pools.
+func (f *Feed) SetLevel(level uint8) { f.level, f.hasLevel = level, true }
 
 // flush hands on what there is of a frame.
 func (f *Feed) flush() {

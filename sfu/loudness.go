@@ -12,8 +12,11 @@ const (
 	audibleLevel = 55
 	// decayPerDecibel is how long a track stays audible for each decibel above that.
 	decayPerDecibel = int64(50 * time.Millisecond)
-	// assumedLevel is that of a track without audio levels, such as a phone's. A speaker displaces it.
+	// assumedLevel is that of a track without audio levels, such as a file's. A speaker displaces it.
 	assumedLevel = 45
+	// silentPayload is the most bytes of an Opus packet of digital silence, at a variable bitrate.
+	silentPayload = 12
+	silentLevel   = 127
 	// speechLevel is that of a track of which only voice activity is known, while it speaks.
 	speechLevel = 25
 
@@ -33,13 +36,14 @@ const (
 // The level decays at the same rate for all tracks, so the time until which a track is audible
 // orders them, and nothing needs to be updated while they are silent.
 type loudness struct {
-	measured atomic.Bool   // audio levels arrive
+	measured atomic.Bool   // until is kept up to date, which nodes of release 1528153 do not do
 	until    atomic.Int64  // monotonic nanoseconds
 	onset    atomic.Uint64 // extended number of the packet that leads into the newest onset
 	onsetAt  atomic.Int64
 	speakers atomic.Pointer[speakers] // nil: the room has no pools
 
 	// of the publisher's goroutine
+	reported  bool   // the publisher sends audio levels
 	previous  int64  // how long the last packet alone was audible
 	timestamp uint32 // of that packet
 	resumed   uint64 // the first packet after the last pause of DTX
@@ -47,8 +51,28 @@ type loudness struct {
 
 func audibleFor(level uint8) int64 { return max(audibleLevel-int64(level), 0) * decayPerDecibel }
 
-// take notes the audio level of a packet. The quieter of two packets counts, so a click does not.
+// take notes the audio level that a packet's publisher reports.
 func (l *loudness) take(level uint8, p *rtp.Packet) {
+	l.reported = true
+	l.note(level, p)
+}
+
+// estimate ranks a local track without audio levels by whether its packets are silent.
+func (l *loudness) estimate(batch []*rtp.Packet) {
+	if l.reported {
+		return
+	}
+	for _, p := range batch {
+		if len(p.Payload()) > silentPayload {
+			l.note(assumedLevel, p)
+		} else {
+			l.note(silentLevel, p)
+		}
+	}
+}
+
+// note counts the quieter of two packets, so a click does not count.
+func (l *loudness) note(level uint8, p *rtp.Packet) {
 	now := p.Arrival
 	if p.Timestamp-l.timestamp > longestOpusPacket {
 		l.resumed = p.Extended
@@ -71,17 +95,6 @@ func (l *loudness) take(level uint8, p *rtp.Packet) {
 	l.changed()
 }
 
-// takeSpeech notes a change of voice activity, which is the only onset of a local track without levels.
-func (l *loudness) takeSpeech(on bool, t *Track) {
-	if s := l.speakers.Load(); s != nil && on && !t.shadow && !l.measured.Load() {
-		if newest := t.variants[0].history.Newest(); newest > leadPackets {
-			l.onset.Store(newest - leadPackets)
-			l.onsetAt.Store(s.now())
-		}
-	}
-	l.changed()
-}
-
 func (l *loudness) changed() {
 	if s := l.speakers.Load(); s != nil {
 		s.rankSoon()
@@ -90,7 +103,7 @@ func (l *loudness) changed() {
 
 // audibleUntil is the track's rank. It is not after now for a silent track.
 func (t *Track) audibleUntil(now int64) int64 {
-	speech, known := t.Speech()
+	speech, _ := t.Speech()
 	switch {
 	case t.MutedBy() != "":
 		return 0
@@ -98,9 +111,7 @@ func (t *Track) audibleUntil(now int64) int64 {
 		return t.loudness.until.Load()
 	case speech:
 		return now + audibleFor(speechLevel)
-	case t.shadow && t.variants[0].Measured() == 0:
-		return 0
-	case !t.shadow && (known || t.variants[0].first.Load() == 0): // levels may come with the first packet
+	case !t.shadow || t.variants[0].Measured() == 0:
 		return 0
 	}
 	// A node of release 1528153 sends only voice activity, which misses quiet speakers.

@@ -47,9 +47,10 @@ func (u *upTrack) detectSpeech(level uint8, p *rtp.Packet) {
 	if t == nil {
 		return
 	}
-	if t.MutedBy() == "" {
-		t.loudness.take(level, p)
+	if t.MutedBy() != "" {
+		level = silentLevel
 	}
+	t.loudness.take(level, p)
 	speech := u.vad.Speech() && t.MutedBy() == ""
 	if was, _ := t.Speech(); was != speech {
 		t.SetSpeech(speech)

@@ -244,7 +244,8 @@ func (s *session) link(l *slot) {
 	if seamless {
 		d.catchUp()
 	}
-	if speech, known := l.track.Speech(); known {
+	// The client of a pool may still have the status of the track's predecessor.
+	if speech, known := l.track.Speech(); known || s.pool != nil && l.kind == Audio {
 		s.tell(signal.VADNotification{TrackID: l.track.ID(), Status: status(speech)})
 	}
 }

@@ -13,6 +13,9 @@ import (
 // another element as soon as it is notified, and must have played the previous track's frames by then.
 const slotRest = int64(250 * time.Millisecond)
 
+// maxShown leaves room for entries whose tracks have just ended.
+const maxShown = 2 * signal.MaxPoolVideo
+
 // pool maps tracks onto a fixed set of m-lines: the loudest speakers, and the videos that the client
 // shows. It runs on the mailbox.
 //
@@ -148,7 +151,7 @@ func (p *pool) start() {
 // show takes the videos that the client wants. p may be nil.
 func (p *pool) show(e signal.ShowTracks) {
 	if p != nil {
-		p.shown = e.Tracks
+		p.shown = slices.Clone(e.Tracks[:min(len(e.Tracks), maxShown)])
 		p.assign()
 	}
 }

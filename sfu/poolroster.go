@@ -74,6 +74,7 @@ func (p *pool) dropUnknown() {
 }
 
 func (p *pool) takeBatch(b *rosterBatch) {
+	maps.DeleteFunc(p.undecodable, func(ref signal.TrackRef, _ bool) bool { return p.directory.track(ref) == nil })
 	if slices.ContainsFunc(b.changed, p.restricts) {
 		p.session.tell(signal.Roster{Endpoints: p.encode(b.changed), Removed: b.removed})
 	} else {

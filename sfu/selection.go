@@ -40,7 +40,8 @@ func (s *session) changeSelection(selection signal.Selection) {
 		s.listAllPublications()
 	}
 	changed := func(t *Track) bool { return before.Receives(t) != s.peer.rules.Receives(t) }
-	if slices.ContainsFunc(s.waiting, changed) || slices.ContainsFunc(s.otherTracks(), changed) {
+	// A pool's roster also has the tracks of absent endpoints.
+	if s.pool != nil || slices.ContainsFunc(s.waiting, changed) || slices.ContainsFunc(s.otherTracks(), changed) {
 		s.enforceSubscribe()
 	}
 }

@@ -50,6 +50,35 @@ func TestLoudnessLeadsIntoOnset(t *testing.T) {
 	}
 }
 
+// Agents, files and some WHIP encoders send no audio levels.
+func TestLoudnessWithoutLevels(t *testing.T) {
+	v, pool, now := newTalker("a"), new(rtp.Pool), int64(time.Minute)
+	audibleAfter := func(packets, size int) bool {
+		for range packets {
+			p, err := pool.New(rtp.Header{Timestamp: uint32(now * 48 / int64(time.Millisecond))}, make([]byte, size))
+			if err != nil {
+				t.Fatal(err)
+			}
+			v.packet.Extended++
+			p.Extended, p.Arrival = v.packet.Extended, now
+			v.Write(0, []*rtp.Packet{p})
+			p.Release()
+			now += opusFrame
+		}
+		return v.audibleUntil(now) > now
+	}
+	if audibleAfter(10, 3) {
+		t.Error("silence is audible")
+	}
+	v.SetSpeech(false) // as a mute does
+	if !audibleAfter(2, 80) || v.loudness.lead(0, now) != v.packet.Extended-leadPackets {
+		t.Errorf("speech is not audible, or begins at %d", v.loudness.lead(0, now))
+	}
+	if audibleAfter(30, 3) {
+		t.Error("it stays audible")
+	}
+}
+
 func TestSpeakersWakePoolsOnlyForNews(t *testing.T) {
 	now := int64(time.Minute)
 	s := newSpeakers(func() int64 { return now }, func() {})
@@ -62,7 +91,7 @@ func TestSpeakersWakePoolsOnlyForNews(t *testing.T) {
 	newcomer.say(now, 127, 127)
 	loud.say(now, 20, 20)
 	quiet.say(now, 40, 40)
-	phone.variants[0].first.Store(1)
+	phone.say(now, assumedLevel, assumedLevel)
 	if !s.update() {
 		t.Error("new speakers do not wake the pools")
 	}

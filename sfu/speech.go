@@ -20,7 +20,7 @@ func (t *Track) SetSpeech(on bool) {
 	if before == value {
 		return
 	}
-	t.loudness.takeSpeech(on, t)
+	t.loudness.changed()
 	if before == speechOn {
 		t.spokeAt.Store(speechClock())
 	}

@@ -233,6 +233,9 @@ func (t *Track) Write(variant int, batch []*rtp.Packet) {
 		return
 	}
 	batch = t.variants[variant].take(batch)
+	if t.Kind() == Audio && !t.shadow {
+		t.loudness.estimate(batch)
+	}
 	subscribers := *t.subs.Load()
 	if len(batch) == 0 || len(subscribers) == 0 {
 		return

@@ -166,7 +166,6 @@ func (v *Variant) take(batch []*rtp.Packet) []*rtp.Packet {
 		}
 		if v.highest == 0 {
 			v.first.CompareAndSwap(0, p.Extended)
-			v.track.loudness.changed()
 		}
 		if p.Frame.KeyFrame && v.track.Kind() == Video {
 			v.track.joins.wanted.And(^variantBit(v.index))

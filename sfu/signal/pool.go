@@ -48,8 +48,8 @@ type ShowTracks struct {
 
 func (ShowTracks) event() {}
 
-// maxShowTracks bounds the bytes of a ShowTracks, which the server keeps.
-const maxShowTracks = 64 << 10
+// maxShowTracks is enough for MaxPoolVideo ids of the longest kind, which a publisher chooses.
+const maxShowTracks = 320 << 10
 
 func decodeShowTracks(data json.RawMessage) (Event, error) {
 	if len(data) > maxShowTracks {

@@ -67,7 +67,8 @@ function draw() {
   if (pinned && !views.some(({ key }) => key === pinned)) pinned = screens[0] ?? pinned;
   const main = mainView();
   const paged = currentPage(views);
-  const shown = [...new Set([...paged, ...views.filter((view) => view === main || tiles.get(view.key)?.item === document.fullscreenElement)])];
+  const fullscreen = document.fullscreenElement ?? null; // undefined on iPhones
+  const shown = [...new Set([...paged, ...views.filter((view) => view === main || tiles.get(view.key)?.item === fullscreen)])];
   for (const [key, tile] of tiles) {
     if (shown.some((view) => view.key === key)) continue;
     tile.remove();

@@ -117,6 +117,7 @@ func (l *line) talk(ctx context.Context, s *component.Seat) error {
 	write := func(packet []byte, timestamp uint32) error { return feed.Write(packet, timestamp, false) }
 	s.Go("from the phone", func(context.Context) error {
 		l.receive(&receiver{emit: func(pcm []int16, timestamp uint32) {
+			feed.SetLevel(sound.Level(pcm))
 			if err := encoder.Encode(pcm, timestamp, write); err != nil {
 				s.Log().Debug("phone audio cannot be encoded", "reason", err)
 			}
