@@ -149,6 +149,30 @@ func TestCompressionBomb(t *testing.T) {
 	}
 }
 
+// Empty deflate blocks inflate to nothing, so only their own size can end the message.
+func TestEndlessCompressedMessage(t *testing.T) {
+	_, address := startSockets(t, func(*Sockets) {})
+	target, _ := url.Parse(address)
+	conn, err := net.Dial("tcp", target.Host)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close() }()
+	_, _ = io.WriteString(conn, "GET /socket/peer/websocket HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"+
+		"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Extensions: permessage-deflate\r\n\r\n")
+	if response, _ := io.ReadAll(io.LimitReader(conn, 12)); string(response) != "HTTP/1.1 101" {
+		t.Fatalf("response %q", response)
+	}
+	_, _ = conn.Write([]byte{0xc2, 0xff, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0}) // a compressed frame of 1 TiB
+	blocks := bytes.Repeat([]byte{0, 0, 0, 0xff, 0xff}, 1<<16)
+	for range 200 { // 64 MB, more than the kernel buffers
+		if _, err := conn.Write(blocks); err != nil {
+			return
+		}
+	}
+	t.Error("the server goes on reading")
+}
+
 func TestInflatedBytesAreThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, began := negotiatedCompression(http.Header{"Sec-Websocket-Extensions": {"permessage-deflate"}}), time.Now()

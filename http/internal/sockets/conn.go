@@ -25,6 +25,8 @@ const (
 // others may follow.
 var errNotRead = errors.New("the client does not read")
 
+var errEndlessMessage = errors.New("a compressed message is longer than any that is within the limit")
+
 // socketConn is the connection under a websocket. It notes when the client
 // was last heard of, and keeps our own frames apart from the control frames
 // that the websocket library writes: each Write is whole frames.
@@ -33,6 +35,10 @@ type socketConn struct {
 	begun time.Time
 	heard atomic.Int64 // nanoseconds after begun; the computer's clock may jump, this one does not
 	reads atomic.Int64 // how often something was heard
+
+	// Compressed data may inflate to nothing, so the library's limit does not bound what it reads.
+	unread    atomic.Int64 // bytes since the last whole message
+	maxUnread atomic.Int64 // 0: no limit
 
 	limit time.Duration // for a write; 0: writeTimeout
 	late  atomic.Bool   // a write has taken as long as that
@@ -47,6 +53,9 @@ func (c *socketConn) Read(b []byte) (int, error) {
 	if n > 0 {
 		c.heard.Store(int64(time.Since(c.begun)))
 		c.reads.Add(1)
+	}
+	if most := c.maxUnread.Load(); c.unread.Add(int64(n)) > most && most > 0 {
+		return 0, errEndlessMessage
 	}
 	return n, err
 }

@@ -61,8 +61,18 @@ func newSocket(ws *websocket.Conn, conn *socketConn, clock clock, limit int64) *
 
 // authenticated begins the pings and lets in large messages. It is called once.
 func (s *socket) authenticated() {
-	s.ws.SetReadLimit(s.limit)
+	s.setReadLimit(s.limit)
 	close(s.started)
+}
+
+// readSlack is for the headers of frames, control frames, and what is read ahead.
+const readSlack = 64 << 10
+
+// setReadLimit bounds the bytes of a message.
+func (s *socket) setReadLimit(limit int64) {
+	if s.ws.SetReadLimit(limit); s.compression != nil {
+		s.conn.maxUnread.Store(limit + readSlack)
+	}
 }
 
 // read is the client's next message. The error means that the socket is over:
@@ -77,7 +87,7 @@ func (s *socket) read(ctx context.Context) (websocket.MessageType, []byte, error
 	if err != nil {
 		s.close(closeProtocol, "")
 	}
-	s.compression.throttle(ctx, len(message))
+	s.compression.throttle(ctx, max(len(message), int(s.conn.unread.Swap(0))))
 	return kind, message, err
 }
 

@@ -116,9 +116,9 @@ func (s *Sockets) accept(w http.ResponseWriter, r *http.Request, name string, li
 		return nil
 	}
 	s.Logger.Info("New incoming " + name + " WebSocket connection, accepting")
-	ws.SetReadLimit(int64(maxFirstMessage + max(len(s.Token), len(s.Old.Token))))
 	socket := newSocket(ws, conn, s.clock, limit)
 	socket.compression = negotiatedCompression(w.Header())
+	socket.setReadLimit(int64(maxFirstMessage + max(len(s.Token), len(s.Old.Token))))
 	socket.greeted = s.waiting.add(socket)
 	if !s.group.Go(name, func(ctx context.Context) error {
 		_ = socket.write(ctx) // how a client went is no news, but for one that has missed something
