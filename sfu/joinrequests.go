@@ -78,6 +78,9 @@ func (t *Track) serveJoins(now int64) {
 // that the network or the publisher forces on it never does. d.mu is held.
 func (d *downTrack) joining(now int64) bool {
 	c := &d.choice
+	if c.current == none && d.rewrite.any && !d.newSource { // its video was suspended or interrupted
+		return false
+	}
 	if c.current == none {
 		c.joinedAt = now
 		return true

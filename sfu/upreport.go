@@ -29,14 +29,19 @@ func (u *uplink) tick(now int64) {
 			u.ask(s, now)
 		}
 	}
+	subscribers := 0
 	for _, l := range u.config.Load().mids {
 		if t := l.track.track.Load(); t != nil {
+			subscribers = max(subscribers, len(*t.subs.Load()))
 			t.Tick(now)
 			u.rerank(l.track, t, now)
 			if t.Simulcast() && u.session.adaptive {
 				l.track.followSubscribers(t, now)
 			}
 		}
+	}
+	if t := u.transport.Load(); t != nil {
+		t.SetLargeFanOut(subscribers >= subscribersPerCore)
 	}
 	if now < u.report {
 		return

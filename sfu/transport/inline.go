@@ -11,6 +11,10 @@ const inlineBudget = int64(800 * time.Microsecond)
 // handler's calls stay serial, but one that waits would stop all sessions.
 func (c *Session) AllowInline() { c.inline.Store(true) }
 
+// SetLargeFanOut keeps a session on its own goroutine. The cost of its last batches does not predict a
+// burst after a pause, such as the next slide of a presentation.
+func (c *Session) SetLargeFanOut(large bool) { c.largeFanOut.Store(large) }
+
 // ForbidInline overrides AllowInline for all sessions, for good.
 func (s *Socket) ForbidInline() { s.noInline.Store(true) }
 
@@ -32,7 +36,7 @@ func (q *runQueue) run(s *Socket, now int64) {
 		left = 0
 	}
 	for _, c := range *q {
-		if cost := c.cost.Load(); cost < left && c.inline.Load() {
+		if cost := c.cost.Load(); cost < left && c.inline.Load() && !c.largeFanOut.Load() {
 			left, kept = left-cost, append(kept, c)
 		} else {
 			c.wakeMedia()

@@ -63,6 +63,9 @@ func TestPolledSocketWakesOnlyByTheTimer(t *testing.T) {
 			}
 			return calls > 1
 		})
+		if calls == 0 { // the deadline had passed before the read
+			cause()
+		}
 		return !errors.Is(err, os.ErrDeadlineExceeded)
 	}
 	if wakes(100*time.Millisecond, func() { in.setPolling(true); send() }) {

@@ -28,25 +28,26 @@ const (
 
 // Session is the connection to one client. It implements Transport.
 type Session struct {
-	socket   *Socket
-	name     string
-	handler  Handler
-	dials    bool                  // it is the client of DTLS; set before anything can arrive
-	path     atomic.Pointer[Route] // the client's choice
-	route    atomic.Pointer[Route] // where media go: path, or the one before until path is proven; nil: nowhere
-	sealer   atomic.Pointer[srtp.Sealer]
-	heard    atomic.Int64 // when something authentic came last
-	period   atomic.Int64 // between ticks, if it is not the usual one
-	dtls     *dtlsEnd
-	done     chan struct{} // closed when the session is
-	wake     chan struct{}
-	tally    *tally.Shard
-	due      atomic.Int64     // the next tick
-	inline   atomic.Bool      // see AllowInline
-	cost     atomic.Int64     // ns that a batch takes, see noteCost
-	turn     int64            // multiple of tickPeriod, see nextTick
-	waits    bool             // is among the frames that wait; of the goroutine that reads the socket
-	pictures [2]atomic.Uint64 // a bit for each payload type of video
+	socket      *Socket
+	name        string
+	handler     Handler
+	dials       bool                  // it is the client of DTLS; set before anything can arrive
+	path        atomic.Pointer[Route] // the client's choice
+	route       atomic.Pointer[Route] // where media go: path, or the one before until path is proven; nil: nowhere
+	sealer      atomic.Pointer[srtp.Sealer]
+	heard       atomic.Int64 // when something authentic came last
+	period      atomic.Int64 // between ticks, if it is not the usual one
+	dtls        *dtlsEnd
+	done        chan struct{} // closed when the session is
+	wake        chan struct{}
+	tally       *tally.Shard
+	due         atomic.Int64 // the next tick
+	inline      atomic.Bool  // see AllowInline
+	largeFanOut atomic.Bool
+	cost        atomic.Int64     // ns that a batch takes, see noteCost
+	turn        int64            // multiple of tickPeriod, see nextTick
+	waits       bool             // is among the frames that wait; of the goroutine that reads the socket
+	pictures    [2]atomic.Uint64 // a bit for each payload type of video
 
 	// of the goroutine that has set busy
 	media   int64 // when the client sent media last
