@@ -23,6 +23,9 @@ func TestSubscriptionChanges(t *testing.T) {
 		"nothing to remove":            {action: Subscribe{To: tracks("mic"), Remove: true}, want: "[]"},
 		"a peer that has left":         {keys: []string{"peer gone"}, action: Subscribe{To: peers("gone"), Remove: true}, want: "[{peer gone false}]"},
 		"an unknown peer":              {action: Subscribe{To: peers("gone"), Remove: true}, want: "[]", err: ErrSourceNotFound},
+		"a track that may return": {
+			keys: []string{"peer ana", "track away"}, action: Subscribe{To: tracks("away"), Remove: true}, want: "[{track away false} {except away true}]",
+		},
 		"at the limit": {
 			keys: []string{"peer ana", "peer gone"}, action: Subscribe{To: tracks("mic")}, held: MaxSubscriptions, want: "[{peer ana true} {track mic true}]",
 		},

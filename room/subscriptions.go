@@ -69,11 +69,11 @@ func (a Subscribe) Changes(r Room, held int) ([]SubscriptionChange, error) {
 	}
 	for _, id := range a.To.Tracks {
 		e.change(trackPrefix+id, !a.Remove)
-		e.change(exceptPrefix+id, a.Remove && slices.Contains(e.keys, peerPrefix+e.sources.owners[id]))
+		e.change(exceptPrefix+id, a.Remove && e.coveredByPeer(id))
 	}
 	var renewed []SubscriptionChange
 	for _, key := range e.keys {
-		if held+len(e.changes) > MaxSubscriptions && e.present(key) {
+		if held+len(e.changes) > MaxSubscriptions && (e.present(key) || strings.HasPrefix(key, exceptPrefix)) {
 			renewed = append(renewed, SubscriptionChange{key, true})
 		}
 	}
@@ -116,6 +116,15 @@ func (e *subscriptionEdit) present(key string) bool {
 		return found
 	}
 	return e.sources.owners[id] != ""
+}
+
+// coveredByPeer reports whether a subscription to a peer includes a track. One that is not in the room
+// may return with any peer.
+func (e *subscriptionEdit) coveredByPeer(track string) bool {
+	owner := e.sources.owners[track]
+	return slices.ContainsFunc(e.keys, func(key string) bool {
+		return key == peerPrefix+owner || owner == "" && strings.HasPrefix(key, peerPrefix)
+	})
 }
 
 func (e *subscriptionEdit) change(key string, set bool) {

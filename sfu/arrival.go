@@ -222,6 +222,9 @@ func (s *session) deliver(m Message) {
 		a.messages = append(a.messages, m)
 		return
 	}
+	if m.To != "" && m.From != "" && s.peer.rules.Identity.Hidden { // Room.deliver cannot tell that of an arrival
+		return
+	}
 	if d := s.departure; d != nil {
 		d.messages = append(d.messages, m.id)
 	}

@@ -33,6 +33,9 @@ func (s *session) handleEvent(e signal.Event) error {
 		s.negotiation.wanted = true
 		s.trigger()
 	case signal.SDPOffer:
+		if len(s.down.used) > maxUsedSSRCs {
+			return errTooManySSRCs
+		}
 		return s.offered(e)
 	case signal.SetTargetTrackVariant:
 		s.target(e)

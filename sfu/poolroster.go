@@ -43,7 +43,7 @@ func (p *pool) joined(m *Member, d *directory, entries []*entry) {
 	}
 	c := s.connectedEvent()
 	s.tell(signal.PoolConnected{Connected: c, Others: p.encode(entries), Pool: p.size})
-	m.UpdateIdentity(c.Identity) // it may have changed since Info
+	m.UpdateIdentity(c.Identity)     // it may have changed since Info
 	if s.negotiation.state == idle { // otherwise the client has asked for the round already
 		s.trigger()
 	}

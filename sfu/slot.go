@@ -1,5 +1,7 @@
 package sfu
 
+import "errors"
+
 // slot is an m-line on which the client receives, or will once it has offered
 // one. Slots are never taken away: the counts in offerData must not fall. One
 // whose track is gone waits for another of its kind.
@@ -80,6 +82,11 @@ func (s *session) vacancy(kind Kind) *slot {
 	}
 	return nil
 }
+
+// maxUsedSSRCs bounds what a client can make the server remember by subscribing again and again.
+const maxUsedSSRCs = 1 << 18
+
+var errTooManySSRCs = errors.New("the connection has received too many tracks in its life")
 
 // freshSSRC picks a number that no other slot has: reuse under one key would
 // repeat nonces.

@@ -85,7 +85,7 @@ func (s *state) tellEnd(tell func(room.Event), crashed bool) {
 	for _, p := range s.sorted() {
 		if p.visible() {
 			tellTracks(tell, s.ID, room.Endpoint{Peer: p.ID}, p.Presence.Tracks, nil)
-			deleted := room.PeerDeleted{ID: s.ID, Peer: p.ID, Identity: p.Identity.Value, Revoked: p.Tokens.Changed}
+			deleted := room.PeerDeleted{ID: s.ID, Peer: p.ID, Identity: p.identity(), Revoked: p.Tokens.Changed}
 			if p.Presence.Connected {
 				deleted.Reason = reason
 			}
@@ -100,7 +100,7 @@ func (s *state) tellEnd(tell func(room.Event), crashed bool) {
 }
 
 func tellPeer(tell func(room.Event), id room.ID, before, after Peer) {
-	identity := after.Identity.Value
+	identity := after.identity()
 	switch {
 	case !after.visible():
 		if before.visible() {
@@ -118,7 +118,7 @@ func tellPeer(tell func(room.Event), id room.ID, before, after Peer) {
 	case was.Connected && !is.Connected:
 		tell(room.PeerDisconnected{ID: id, Peer: after.ID, Identity: identity, Reason: cmp.Or(is.Reason, room.UnknownReason)})
 	}
-	if !bytes.Equal(was.Metadata, is.Metadata) || before.Identity.Value != identity {
+	if !bytes.Equal(was.Metadata, is.Metadata) || before.identity() != identity {
 		tell(room.PeerMetadataUpdated{ID: id, Peer: after.ID, Metadata: value(is.Metadata), Identity: identity})
 	}
 	tellTracks(tell, id, owner, was.Tracks, is.Tracks)
@@ -130,7 +130,7 @@ func tellPeer(tell func(room.Event), id room.ID, before, after Peer) {
 func tellRemoval(tell func(room.Event), id room.ID, p Peer, why *Removal, revoked int64) {
 	tellTracks(tell, id, room.Endpoint{Peer: p.ID}, p.Presence.Tracks, nil)
 	if why != nil && why.Crashed {
-		tell(room.PeerCrashed{ID: id, Peer: p.ID, Reason: why.Reason, Identity: p.Identity.Value})
+		tell(room.PeerCrashed{ID: id, Peer: p.ID, Reason: why.Reason, Identity: p.identity()})
 		return
 	}
 	if p.Presence.Connected {
@@ -138,9 +138,9 @@ func tellRemoval(tell func(room.Event), id room.ID, p Peer, why *Removal, revoke
 		if why == nil { // a timer has removed it, on a node that had lost its media node
 			reason = room.NodeLost
 		}
-		tell(room.PeerDisconnected{ID: id, Peer: p.ID, Identity: p.Identity.Value, Reason: reason})
+		tell(room.PeerDisconnected{ID: id, Peer: p.ID, Identity: p.identity(), Reason: reason})
 	}
-	tell(room.PeerDeleted{ID: id, Peer: p.ID, Identity: p.Identity.Value, Revoked: revoked})
+	tell(room.PeerDeleted{ID: id, Peer: p.ID, Identity: p.identity(), Revoked: revoked})
 }
 
 func tellTracks(tell func(room.Event), id room.ID, owner room.Endpoint, before, after []Track) {

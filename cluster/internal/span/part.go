@@ -66,7 +66,9 @@ func (s *Service) schedule(id room.ID) {
 	}
 	p.scheduled = true
 	s.opts.Group.Go("room part", func(ctx context.Context) error {
-		p.gatherChanges(ctx)
+		if !s.Draining() { // each move waits for a reconciliation
+			p.gatherChanges(ctx)
+		}
 		p.work.Lock()
 		defer p.work.Unlock()
 		if err := s.reconcile(ctx, p); err != nil && !s.Draining() && ctx.Err() == nil {
