@@ -9,7 +9,7 @@ package sfu
 // prefetch reads the state of the subscribers that are served next.
 //
 //go:noinline
-func prefetch(subscribers []Sink) (unused uint64) {
+func prefetch(subscribers []Sink) (unused uint64) { //nolint:unparam // without a result, the compiler drops the reads
 	for _, s := range subscribers {
 		if d, ok := s.(*downTrack); ok {
 			unused += d.prefetch()

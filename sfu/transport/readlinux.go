@@ -59,7 +59,7 @@ func (in *inbox) receive(uintptr) bool {
 	var now int64
 	for {
 		n, err := rawio.ReceiveMany(uintptr(s.udp.socketFD), in.messages[:])
-		if err != nil && err != syscall.EAGAIN { // an ICMP error of some client's address
+		if err != nil && !errors.Is(err, syscall.EAGAIN) { // an ICMP error of some client's address
 			return true
 		}
 		now = s.Now()
