@@ -38,6 +38,7 @@ func rules() []rule {
 		{"internal/server", []string{
 			"internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
 			"internal/actor", "internal/archive", "internal/callreport", "internal/component/...", "internal/overview", "internal/run", "internal/logx",
+			"internal/hugepage",
 		}},
 		{"internal/diagnostics", []string{
 			"config", "cluster", "http", "http/token", "node", "room", "sfu", "sfu/tally",
@@ -92,6 +93,7 @@ func rules() []rule {
 		{"internal/run", nil},
 		{"internal/logx/logtest", nil}, // for tests
 		{"internal/rawio", nil},
+		{"internal/hugepage", nil},
 		{"internal/logqueue", []string{"internal/run"}},
 		{"internal/overview", nil},
 		{"internal/archive", nil},

@@ -19,6 +19,7 @@ import (
 	"github.com/fjord-media/fjord/internal/archive"
 	"github.com/fjord-media/fjord/internal/callreport"
 	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/hugepage"
 	"github.com/fjord-media/fjord/internal/listener"
 	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/node"
@@ -179,6 +180,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		BindsInvitations: s.cluster.BindsInvitations, CallReports: s.calls,
 	})))
 	s.frontend.group.Go("measurements", s.reporter.Run)
+	s.frontend.group.Go("huge pages", hugepage.Run)
 	s.frontend.group.Go("call reports", s.calls.Run)
 	s.serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(view))...))
 	s.main.Info(diagnostics.PortsLine(view.Ports(ctx).Ports))

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package hugepage
+
+import "context"
+
+// Run does nothing on this system.
+func Run(context.Context) error { return nil }
