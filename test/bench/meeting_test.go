@@ -32,7 +32,7 @@ const (
 	visitLimit  = 2 * time.Minute
 	// joinSettle is how long after its first audio a join may still negotiate.
 	joinSettle = 5 * time.Second
-	// pingPeriod is that of the pings and statistics of a client, which are no part of a later join's cost.
+	// pingPeriod is that of a client's pings, statistics and own voice activity, which no later join causes.
 	pingPeriod = 5 * time.Second
 )
 
