@@ -60,7 +60,19 @@ func (m *Meeting) measure(ctx context.Context, settle, window time.Duration) (s 
 	s.FirstFrame = Delays{} // cameras pause during joins
 
 	var leave func()
-	if s.Join, leave, err = m.Visit(ctx); err == nil {
+	if s.Join, leave, err = m.Visit(ctx); err != nil {
+		return s, err
+	}
+	leave()
+
+	// Speakers on a busy machine stutter, and the events about their voice activity are not a join's cost.
+	m.setPaused(true)
+	if err := pause(ctx, rosterWait); err != nil {
+		return s, err
+	}
+	quiet, leave, err := m.Visit(ctx)
+	if err == nil {
+		s.Join.Others = quiet.Others
 		leave()
 	}
 	return s, err
