@@ -77,6 +77,7 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 		}
 		switch target.Step(m.Event) {
 		case handover.Adopt:
+			state, keys := state, keys // the other node may send its keys again meanwhile
 			s.post(func() { s.adopt(link, state, keys) })
 		case handover.RequestRelease:
 			link.send(moveMessage{Event: handover.Release})
