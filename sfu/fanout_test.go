@@ -122,3 +122,42 @@ func TestSharedFanOutAllocatesNothing(t *testing.T) {
 		t.Errorf("%v allocations per packet", n)
 	}
 }
+
+// encrypting is a subscription without a socket.
+type encrypting struct {
+	*downTrack
+	route transport.Route
+}
+
+func (e *encrypting) forward(_ int, batch []*rtp.Packet, out *transport.Batch) {
+	out.Begin(&e.route)
+	for _, p := range batch {
+		e.add(p, out)
+	}
+	out.Begin(&e.route) // nothing is sent
+}
+
+// BenchmarkFanOut encrypts a packet for 1,000 subscribers. Compare -cpu 1,2.
+func BenchmarkFanOut(b *testing.B) {
+	tasks := run.NewGroup(b.Context(), "bench", nil)
+	defer func() { _ = tasks.StopAndWait(context.Background()) }()
+	track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Video, Codec: "VP8"}, ClockRate: 90000}, func(int) {})
+	track.workers = startFanOutWorkers(tasks)
+	var pool rtp.Pool
+	packet := func(n int) *rtp.Packet {
+		p := vp8Packet(b, &pool, uint16(n), uint32(3000*n), uint16(n), n == 0, true)
+		p.Extended = 1<<16 + uint64(n)
+		return p
+	}
+	for range 1000 {
+		d := testDownTrack(b, track)
+		d.begun(0, packet(0))
+		track.Subscribe(&encrypting{downTrack: d})
+	}
+	b.ResetTimer()
+	for n := range b.N {
+		p := packet(n)
+		track.Write(0, []*rtp.Packet{p})
+		p.Release()
+	}
+}
