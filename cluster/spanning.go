@@ -30,6 +30,9 @@ type Spanning struct {
 	// Hosted gets the events of the rooms whose home is this node. To it a room is created when its
 	// home comes, and deleted when that goes.
 	Hosted func(room.Event)
+	// TokenKeys has, by variable, a hash of the key in use for clients' tokens, and then of others that
+	// are accepted. No client is moved to a node that would refuse its token.
+	TokenKeys map[string][]string
 }
 
 // SpanningStatus is this node's part in spanning rooms.
@@ -66,7 +69,7 @@ func (c *Cluster) startSpanning(opts Options, m *members) (*span.Service, error)
 		Full:   func() bool { return limit > 0 && local.Usage().ForwardedTracks >= limit },
 		Notify: func(n replica.Notification) { c.notifySpanning(o, n) },
 		Moved:  c.announceMove,
-		Group:  c.group, Logger: c.log,
+		Group:  c.group, Logger: c.log, TokenKeys: o.TokenKeys,
 	})
 	c.spanning, c.local = &spanning{s, o.Relay, channel}, newCapacity(s, opts.Limits)
 	c.local.starting = func() bool { return !s.Ready() }

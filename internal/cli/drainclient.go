@@ -31,7 +31,7 @@ func drainCommand() command {
 	d := drainArgs{timeout: -1}
 	return command{
 		name: "drain", args: "[flags]", summary: "make the server on this machine refuse new rooms, and exit after the last one",
-		uses: localAPIVariables("FJ_DRAIN_TIMEOUT"), run: func(c call) int { return runDrain(c, d) },
+		uses: localAPIVariables("FJ_DRAIN_TIMEOUT", "FJ_PEER_HOST"), run: func(c call) int { return runDrain(c, d) },
 		flags: []urfave.Flag{
 			switchFlag("wait", "show the remaining rooms and peers, and return when the server has exited (with --stay: when no room is left)", &d.wait),
 			switchFlag("move", "move calls to other nodes without interrupting them (spanning rooms and Fjord's client)", &d.move),
@@ -91,6 +91,11 @@ func (d drainArgs) ask(cfg config.Config, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if d.move && cfg.PeerHost == "" {
+		if err := checkMoveAddresses(ctx, before); err != nil {
+			return err
+		}
+	}
 	if _, err = askServer(ctx, cfg, http.MethodPost, "/drain", body, http.StatusAccepted); err != nil {
 		var refusal struct{ Errors string }
 		if refused, ok := errors.AsType[*statusError](err); ok && d.move && json.Unmarshal(refused.body, &refusal) == nil && refusal.Errors != "" {
@@ -104,10 +109,20 @@ func (d drainArgs) ask(cfg config.Config, out io.Writer) error {
 		}
 	}
 	_, _ = fmt.Fprintln(out, d.begun(before, seconds*time.Second))
+	if d.move && before.Usage.Rooms > 0 {
+		printErrors(ctx, cfg, out)
+	}
 	if d.wait {
 		return d.await(cfg, out, before)
 	}
 	return nil
+}
+
+// printErrors shows the cluster's errors, such as different secrets, which keep calls from moving.
+func printErrors(ctx context.Context, cfg config.Config, out io.Writer) {
+	view, _ := askView(ctx, cfg)
+	view.Problems = slices.DeleteFunc(view.Problems, func(p overview.Problem) bool { return p.Severity != overview.SeverityError })
+	printProblems(call{stdout: out}, view)
 }
 
 // begun says what follows from a drain of a server that has so many rooms.
@@ -125,13 +140,13 @@ func (d drainArgs) begun(r httpapi.ClusterReport, limit time.Duration) string {
 	text := fmt.Sprintf("Draining: %s. %s after the last room.", roomsLeft(r), then)
 	linked := slices.ContainsFunc(r.Trunks, func(t overview.Trunk) bool { return t.State == overview.LinkUp })
 	if d.move && linked {
-		text += " Peers whose clients can resume are moving to other nodes."
+		text += " Peers whose clients can resume are moving to other nodes. Other clients, WHIP, WHEP, agents and components stay."
 	} else if d.move {
-		text += " No other node has a relay link to this one, so no call can move yet."
+		text += " No call can move yet: " + whyNoTarget(r) + "."
 	}
 	switch {
 	case limit > 0 && linked:
-		text += fmt.Sprintf(" After %s, the remaining calls and components move to other nodes.", limit)
+		text += fmt.Sprintf(" After %s, the remaining clients must reconnect, and components restart on other nodes.", limit)
 	case limit > 0:
 		text += fmt.Sprintf(" Rooms left after %s are ended.", limit)
 	}

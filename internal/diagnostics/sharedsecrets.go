@@ -62,6 +62,17 @@ func (s *Reporter) sharedSecrets() []overview.Secret {
 	return list
 }
 
+// TokenKeyMarks has, for each key of clients' tokens, the mark of the one in use and then of the old one.
+func TokenKeyMarks(c config.Config) map[string][]string {
+	marks := map[string][]string{}
+	for _, s := range []overview.Secret{secretPair("FJ_SECRET_KEY_BASE", c.SecretKeyBase, c.OldSecretKeyBase), secretPair("FJ_JOIN_KEY", c.JoinKey, c.OldJoinKey)} {
+		if s.Now != "" {
+			marks[s.Name] = []string{s.Now, s.Old}
+		}
+	}
+	return marks
+}
+
 func secretPair(name string, now, old config.Secret) overview.Secret {
 	return overview.Secret{Name: name, Now: markOf(name, now), Old: markOf(name, old)}
 }

@@ -22,7 +22,10 @@ func (s *server) spanning(ctx context.Context) *cluster.Spanning {
 	_, host, _ := strings.Cut(s.name(), "@")
 	own, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // without any, the address for clients is left
 	f := s.frontend
-	return &cluster.Spanning{Relay: f.media.NewRelay(own...), Region: s.cfg.Region, PeerHost: s.cfg.PeerHost, Webhooks: f.hooks, Hosted: f.count}
+	return &cluster.Spanning{
+		Relay: f.media.NewRelay(own...), Region: s.cfg.Region, PeerHost: s.cfg.PeerHost, Webhooks: f.hooks, Hosted: f.count,
+		TokenKeys: diagnostics.TokenKeyMarks(s.cfg),
+	}
 }
 
 // maxRTO is short where rooms span, since calls stay apart after a split until the links go on.

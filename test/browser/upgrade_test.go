@@ -9,11 +9,12 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
-// A call moves from a single server to its successor, and back by the commands for a cluster.
+// A call moves from a single server to its successor, and back.
 func TestSpanningUpgradeRecipe(t *testing.T) {
 	overlap(t, heavy)
-	lines := testkit.Doc(t, "docs/operations.md", "Upgrade a cluster during a call", 5)
+	lines := testkit.Doc(t, "docs/operations.md", "Upgrade a cluster during a call", 7)
 	drainNode, check, startBlue, startGreen, drainServer := lines[0], lines[1], lines[2], lines[3], lines[4]
+	restartBlue, drainGreen := lines[5], lines[6]
 	host := testkit.NewLab(t).AddHost("10.77.0.1/24")
 	host.Run("ip", "route", "add", "default", "dev", "eth0") // browsers look for one
 	terminal := testkit.Terminal{Host: host, Dir: t.TempDir()}
@@ -44,8 +45,21 @@ func TestSpanningUpgradeRecipe(t *testing.T) {
 	green := terminal.Serve(t, startGreen, "127.0.0.1:4002")
 	drain(terminal, drainServer, blue)
 
-	terminal.Serve(t, startBlue, "127.0.0.1:5002")
+	blue = terminal.Serve(t, restartBlue, "127.0.0.1:5002")
 	testkit.Within(t, joinLimit, check+" succeeds", func() bool { return terminal.Type(t, check).WaitExit(t, joinLimit) == 0 })
-	terminal.Env = []string{"FJ_PORT=4002"} // as on the second node's own machine
-	drain(terminal, drainNode, green)
+	drain(terminal, drainGreen, green)
+
+	// A node that would refuse the clients' tokens gets none of them.
+	terminal.Serve(t, strings.Replace(startGreen, "change-me", "another", 1), "127.0.0.1:4002")
+	testkit.Within(t, joinLimit, "the nodes know each other", func() bool {
+		checking := terminal.Type(t, check)
+		return checking.WaitExit(t, joinLimit) == 0 && strings.Contains(checking.Log(), "differs")
+	})
+	c.unnoticed("a drain without a target", func() {
+		terminal.Type(t, drainNode).WaitLog(t, joinLimit, "FJ_SECRET_KEY_BASE")
+		everyoneSees(c.pages, c.tracks)
+	})
+	if blue.Exited() {
+		t.Error("the node has exited")
+	}
 }

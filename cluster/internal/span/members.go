@@ -26,11 +26,22 @@ type beat struct {
 	replica.Member
 	Region        string
 	Address       string
-	Load          int      // forwarded tracks
-	Full          bool     `json:",omitzero"`
-	Trunks        []string // names of the nodes to which a relay link is up
-	Subscriptions bool     `json:",omitzero"` // it enforces manual subscriptions, and hides viewers
-	Turn          string   `json:",omitzero"` // its mover.TurnServers; empty: it takes over no connections
+	Load          int                 // forwarded tracks
+	Full          bool                `json:",omitzero"`
+	Trunks        []string            // names of the nodes to which a relay link is up
+	Subscriptions bool                `json:",omitzero"` // it enforces manual subscriptions, and hides viewers
+	Turn          string              `json:",omitzero"` // its mover.TurnServers; empty: it takes over no connections
+	TokenKeys     map[string][]string `json:",omitzero"` // of Options
+}
+
+// refusedKey names a key of clients' tokens that the node does not accept, if there is one.
+func (b *beat) refusedKey(own map[string][]string) string {
+	for name, keys := range own {
+		if b.TokenKeys != nil && len(keys) > 0 && !slices.Contains(b.TokenKeys[name], keys[0]) {
+			return name
+		}
+	}
+	return ""
 }
 
 // member is a connected node that has sent its hello.
@@ -180,7 +191,7 @@ func (s *Service) ownBeat() *beat {
 		Subscriptions: true,
 	}
 	if s.mover != nil {
-		b.Turn = s.mover.TurnServers()
+		b.Turn, b.TokenKeys = s.mover.TurnServers(), s.opts.TokenKeys
 	}
 	b.Full = b.Full || !s.ready || s.opts.Cordoned(s.opts.Self.Name()) // for releases that know neither
 	for _, t := range s.opts.Relay.Trunks() {

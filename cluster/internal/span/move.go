@@ -62,6 +62,11 @@ func (s *Service) BeginMoves() {
 	s.mu.Lock()
 	defer s.unlock()
 	s.moves.on, s.moves.redirected = s.mover != nil, map[string]time.Time{}
+	for name, m := range s.members.byName {
+		if key := m.refusedKey(s.opts.TokenKeys); key != "" {
+			s.opts.Logger.Warn("no client is moved to a node that would refuse its token: "+key+" differs", "node", name)
+		}
+	}
 	s.beat(time.Now())
 	s.startMoves(time.Now())
 }
@@ -192,7 +197,7 @@ func (s *Service) moveWebsockets() {
 		s.mu.Lock()
 		record, _ := s.replica.Peer(socket.room, socket.peer)
 		at := s.members.byName[key.node]
-		moves := at != nil && !at.Draining && record.Presence.Target == "" && time.Since(s.moves.redirected[socket.peer]) > redirectPeriod
+		moves := at != nil && !at.Draining && at.refusedKey(s.opts.TokenKeys) == "" && record.Presence.Target == "" && time.Since(s.moves.redirected[socket.peer]) > redirectPeriod
 		address := ""
 		if moves {
 			address, s.moves.redirected[socket.peer] = s.addressHint(at.Address), time.Now()

@@ -48,6 +48,8 @@ type Options struct {
 	Region   string
 	Address  string // FJ_HOST
 	PeerHost string // FJ_PEER_HOST
+	// TokenKeys is that of cluster.Spanning.
+	TokenKeys map[string][]string
 	// Post sends a message to the Service of another node, if that has one.
 	Post func(name string, message []byte) error
 	// Explored reports whether every node that discovery names has connected or been found absent.

@@ -46,10 +46,16 @@ func (s *Service) unfitTargets(name string) []replica.Node {
 
 // unfitTargetsFor is unfitTargets for one connection. s.mu is held.
 func (s *Service) unfitTargetsFor(c *connection) []replica.Node {
-	if c.resumes {
-		return s.unfitTargets("")
+	if !c.resumes {
+		return s.unfitStandbys(c.switchable.key.node, c.standbys)
 	}
-	return s.unfitStandbys(c.switchable.key.node, c.standbys)
+	except := s.unfitTargets("")
+	for n := range s.members.heard {
+		if s.members.byName[n.Name()].refusedKey(s.opts.TokenKeys) != "" {
+			except = append(except, n)
+		}
+	}
+	return except
 }
 
 // unfitStandbys is unfitTargets for a client that knows only some TURN servers. s.mu is held.
