@@ -64,8 +64,8 @@ func (p *people) events(names ...string) []string {
 	var list []string
 	for _, e := range p.seen(p.room) {
 		text := strings.Replace(fmt.Sprintf("%T%v", e, e), "{  false false}", "{ }", 1) // no agent, not hidden
-		text = strings.Replace(text, "  false}", "}", 1)                          // a track that is neither muted nor speaks
-		if reason := ReasonOf(e); reason != "" {                                  // disconnect_test.go checks it
+		text = strings.Replace(text, "  false}", "}", 1)                                // a track that is neither muted nor speaks
+		if reason := ReasonOf(e); reason != "" {                                        // disconnect_test.go checks it
 			text = strings.Replace(text, " "+string(reason)+"}", " }", 1)
 		}
 		text = strings.NewReplacer(" { } 0 }", "}", " { } }", "}", " { }}", "}").Replace(text) // a peer without an identity

@@ -14,14 +14,14 @@ import (
 	"github.com/fjord-media/fjord/internal/overview"
 )
 
-// linkedNodes are those to which calls may move.
-func linkedNodes(r httpapi.ClusterReport) []httpapi.ClusterNode {
+// moveTargets are those to which calls may move.
+func moveTargets(r httpapi.ClusterReport) []httpapi.ClusterNode {
 	return slices.DeleteFunc(slices.Clone(r.Nodes), func(n httpapi.ClusterNode) bool {
 		return !slices.ContainsFunc(r.Trunks, func(t overview.Trunk) bool { return t.To == n.Node && t.State == overview.LinkUp })
 	})
 }
 
-// whyNoTarget explains a report without linked nodes.
+// whyNoTarget explains a report in which no relay link is up.
 func whyNoTarget(r httpapi.ClusterReport) string {
 	for _, n := range r.Nodes {
 		switch at := slices.IndexFunc(r.Trunks, func(t overview.Trunk) bool { return t.To == n.Node }); {
@@ -29,7 +29,7 @@ func whyNoTarget(r httpapi.ClusterReport) string {
 		case at < 0:
 			return n.Node + " does not run with FJ_ROOM_ROUTING=spanning"
 		default:
-			return fmt.Sprintf("the trunk to %s is down: %s", n.Node, r.Trunks[at].Reason)
+			return fmt.Sprintf("the relay link to %s is down: %s", n.Node, r.Trunks[at].Reason)
 		}
 	}
 	return "no other Fjord node is connected"
@@ -40,7 +40,7 @@ func whyNoTarget(r httpapi.ClusterReport) string {
 // not reach what clients do.
 func checkMoveAddresses(ctx context.Context, r httpapi.ClusterReport) error {
 	var refusing []string
-	for _, n := range linkedNodes(r) {
+	for _, n := range moveTargets(r) {
 		address, _, _ := strings.Cut(n.Address, "/")
 		conn, err := (&net.Dialer{Timeout: 300 * time.Millisecond}).DialContext(ctx, "tcp", address)
 		if err == nil {
