@@ -151,7 +151,7 @@ export class Call<P = Untyped, T = Untyped> extends FishjamClient<P, T> {
 }
 
 /** Joins a room with the `peer_websocket_url` and `token` that your backend got for a peer. */
-export function join<P = Untyped>(
+export async function join<P = Untyped>(
   url: string | string[],
   token: string,
   options: CallOptions<P> & { metadata?: P; signal?: AbortSignal } = {},

@@ -77,10 +77,12 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   private readonly send: Send = (type, data) => {
     if (this.joined || this.connecting) this.emit("sendMediaEvent", serialize(type, data));
   };
+  private readonly poolSize: ReturnType<typeof poolSize>;
   private readonly outbox = new Outbox(this.send);
 
   constructor(private readonly config: Config<P, T> = {}) {
     super();
+    this.poolSize = poolSize(config.pool);
     this.roster = new Roster(this, config.endpointMetadataParser, config.trackMetadataParser);
     this.selection = new Subscriptions(config.autoSubscribe ?? true, this.roster, this, this.send);
   }
@@ -115,7 +117,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
       fjordAdaptiveUplink: true,
       fjordResume: this.resumes,
       fjordSelection: this.selection.begin(),
-      fjordPool: poolSize(this.config.pool),
+      fjordPool: this.poolSize,
     };
   }
 

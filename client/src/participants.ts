@@ -24,6 +24,13 @@ export function isScreen({ source, rawMetadata }: { source?: TrackSource; rawMet
   return typeof type === "string" && /screen/i.test(type);
 }
 
+/** The source of a track whose publisher declares none. */
+export function guessSource(kind: string | undefined, rawMetadata: unknown): TrackSource | undefined {
+  if (!kind) return undefined;
+  if (isScreen({ rawMetadata })) return "screen";
+  return kind === "audio" ? "microphone" : "camera";
+}
+
 export function participantOf<P, T>(endpoint: Endpoint<P, T>, speakers: string[], publications: Publication<T>[]): Participant<P, T> {
   const { id, type, identity, attributes, agent, metadata, tracks } = endpoint;
   const known = [...tracks.values()].filter(({ kind }) => kind);

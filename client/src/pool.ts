@@ -7,8 +7,19 @@ import type { TrackEncoding } from "./types.js";
 /** True is 5 audio and 25 video slots. */
 export type PoolOption = boolean | Partial<PoolSize>;
 
-export const poolSize = (option?: PoolOption): PoolSize | undefined =>
-  option ? { audio: 5, video: 25, ...(option === true ? {} : option) } : undefined;
+/** Throws a TypeError that names what is wrong. Sizes may come from a query string or a division. */
+export function poolSize(option?: PoolOption): PoolSize | undefined {
+  if (!option) return undefined;
+  const { audio = 5, video = 25, ...unknown } = option === true ? ({} as Partial<PoolSize>) : option;
+  if ((option !== true && typeof option !== "object") || Object.keys(unknown).length)
+    throw new TypeError(`The option pool is a boolean or { audio, video }, not ${JSON.stringify(option)}.`);
+  const slots = (name: string, given: number, least: number, most: number) => {
+    const count = Math.floor(Number(given));
+    if (count >= least && count <= most) return count;
+    throw new TypeError(`The option pool.${name} is a number from ${least} to ${most}, not ${given}.`);
+  };
+  return { audio: slots("audio", audio, 1, 16), video: slots("video", video, 0, 49) };
+}
 
 /** A video that is shown. Without a variant, the server chooses the layer. */
 export type Shown = TrackRef & { variant?: TrackEncoding; height?: number };

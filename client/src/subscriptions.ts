@@ -1,3 +1,4 @@
+import { guessSource } from "./participants.js";
 import type { PublicationInfo, Publications, Selection, Send, ServerEvent } from "./protocol.js";
 import type { Roster } from "./roster.js";
 import { parseMetadata } from "./track.js";
@@ -39,7 +40,10 @@ export class Subscriptions<P, T> {
     private readonly roster: Roster<P, T>,
     private readonly endpoint: { joined: boolean; markChanged(): void },
     private readonly send: Send,
-  ) {}
+  ) {
+    if (![true, false, "audio", "video"].includes(auto))
+      throw new TypeError(`The option autoSubscribe is a boolean, "audio" or "video", not ${JSON.stringify(auto)}.`);
+  }
 
   /** Undefined takes the choice for a target back. */
   choose(target: SubscriptionTarget, wanted?: boolean): void {
@@ -78,7 +82,7 @@ export class Subscriptions<P, T> {
     return this.infos(endpointId).map(({ trackId, kind, source, mutedBy, metadata }) => ({
       trackId,
       kind,
-      source,
+      source: source ?? guessSource(kind, metadata),
       mutedBy,
       ...parseMetadata(metadata, this.roster.parseTrack),
       subscribed: this.tracks.get(trackId) ?? this.endpoints.get(endpointId) ?? this.takes(kind),

@@ -15,12 +15,12 @@ func TestLoadtestLargeMeeting(t *testing.T) {
 	at := net.JoinHostPort("127.0.0.1", strconv.Itoa(s.cfg.Port))
 	l := toolLab{env: map[string]string{"FJ_SERVER_API_TOKEN": string(s.cfg.ServerAPIToken)}}
 	// The status says whether the machine was overloaded, which it may be.
-	_, stdout, stderr := l.fjord("loadtest", "--large-meeting", "--people=8", "--time=1", "--json", at)
+	_, stdout, stderr := l.fjord("loadtest", "--large-meeting", "--people=3,8", "--time=1", "--json", at)
 	var steps []loadtest.MeetingStep
-	if err := json.Unmarshal([]byte(stdout), &steps); err != nil || len(steps) != 1 || !strings.Contains(stderr, "bytes to each other") {
+	if err := json.Unmarshal([]byte(stdout), &steps); err != nil || len(steps) != 2 || !strings.Contains(stderr, "bytes to each other") {
 		t.Fatalf("%v\n%s\n%s", err, stdout, stderr)
 	}
-	if step := steps[0]; step.People != 8 || step.Join.FirstAudioMs <= 0 || step.Join.Sent == 0 || step.Join.Received == 0 {
+	if step := steps[1]; step.People != 8 || step.Join.FirstAudioMs <= 0 || step.Join.Sent == 0 || step.Join.Received == 0 {
 		t.Errorf("%+v", step)
 	}
 	if status, _, stderr := l.fjord("loadtest", "--large-meeting", "--simulcast", at); status != exitUsage || !strings.Contains(stderr, "takes only") {

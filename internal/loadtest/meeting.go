@@ -46,6 +46,7 @@ type MeetingOptions struct {
 type Meeting struct {
 	test    *test
 	passive bool
+	paused  bool
 	serial  atomic.Int64
 
 	mu      sync.Mutex
@@ -125,6 +126,7 @@ func (m *Meeting) Grow(ctx context.Context, people int) error {
 }
 
 func (m *Meeting) setPaused(paused bool) {
+	m.paused = paused
 	for _, p := range m.participants() {
 		p.setPaused(paused)
 	}
@@ -249,7 +251,7 @@ func (m *Meeting) Visit(ctx context.Context) (j Join, leave func(), err error) {
 		return j, nil, err
 	}
 	err = m.watch(p, 0)
-	if !m.passive && err == nil {
+	if !m.passive && !m.paused && err == nil { // in a small meeting, all are speakers
 		select {
 		case d := <-p.heard:
 			j.FirstAudioMs = d.Seconds() * 1000

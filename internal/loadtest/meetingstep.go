@@ -93,7 +93,7 @@ func (t *MeetingTable) Show(s MeetingStep) {
 	}
 	cores, memory, note := "-", "-", ""
 	if c := s.Server; c != nil {
-		cores, memory = fmt.Sprintf("%.3f", c.Cores), fmt.Sprintf("%.0f", c.Memory*float64(s.People)/1e6)
+		cores, memory = fmt.Sprintf("%.3f", c.Cores), fmt.Sprintf("%.0f", max(0, c.Memory*float64(s.People)/1e6))
 	}
 	if s.Overloaded {
 		note = "  overloaded"

@@ -188,6 +188,14 @@ func TestJoinSaysWhatIsWrong(t *testing.T) {
 	c.fails(`sdk.join("ftp://" + url, token)`, "bad-url")
 	c.fails(`sdk.join(`+closed+`, token)`, "unreachable: There is no connection to ws://127.0.0.1")
 	c.fails(`sdk.join(url, token.slice(1))`, "bad-token: The server does not let us in: invalid token. Get a new")
+	for options, want := range map[string]string{
+		`pool: { audio: 17 }`: "pool.audio is a number from 1 to 16", `pool: { video: "many" }`: "pool.video is a number",
+		`pool: "false"`: "pool is a boolean", `pool: { videos: 2 }`: "pool is a boolean", `autoSubscribe: "true"`: "autoSubscribe is a boolean",
+	} {
+		c.run(fmt.Sprintf(`const error = await sdk.join(url, token, { %s }).catch((error) => error);
+			if (!(error instanceof TypeError && error.message.includes(%q))) throw new Error("got " + error)`, options, want))
+	}
+	c.run(fmt.Sprintf(`(await sdk.join(url, %q, { pool: { audio: "2.5", video: undefined } })).leave()`, m.invite().Token))
 	for _, address := range []string{`url + "/socket/peer/websocket"`, `" HTTP://" + url + "/\r\n"`, `"ws://" + url`, `[` + closed + `, url]`} {
 		c.run(fmt.Sprintf(`(await sdk.join(%s, "\ufeff%s\r\n")).leave()`, address, m.invite().Token))
 	}
