@@ -111,9 +111,10 @@ func (s *session) dropStale(id string) {
 
 // publicID is the id under which a client's new track is published. The published SDKs give their
 // tracks new ids when they join again, so a former track of the same kind and metadata lends its id.
-func (s *session) publicID(t TrackInfo, offered map[string]string) string {
+// unmuted reports that the server had not muted that track.
+func (s *session) publicID(t TrackInfo, offered map[string]string) (id string, unmuted bool) {
 	if s.extended || time.Since(s.began) > republishLimit {
-		return t.ID
+		return t.ID, false
 	}
 	at := slices.IndexFunc(s.former, func(o TrackInfo) bool { return o.ID == t.ID })
 	if at < 0 {
@@ -127,11 +128,11 @@ func (s *session) publicID(t TrackInfo, offered map[string]string) string {
 		})
 	}
 	if at < 0 {
-		return t.ID
+		return t.ID, false
 	}
-	id := s.former[at].ID
+	former := s.former[at]
 	s.former = slices.Delete(s.former, at, at+1)
-	return id
+	return former.ID, former.MutedBy != MutedByServer
 }
 
 func sameJSON(a, b any) bool {

@@ -246,14 +246,15 @@ func (a *answering) incoming(line jsep.Line) jsep.Reply {
 	if u == nil {
 		metadata, _ := a.session.newMetadata(id, a.event.Metadata[id])
 		info := TrackInfo{ID: id, Kind: Kind(line.Kind), Codec: c.Name, Metadata: metadata, Source: a.event.Sources[id]}
+		var unmuted bool
 		if a.session.peer.options.OneOffer == nil {
-			info.ID = a.session.publicID(info, a.event.MidTracks)
+			info.ID, unmuted = a.session.publicID(info, a.event.MidTracks)
 		}
 		u = newUpTrack(a.session, TrackConfig{
 			TrackInfo: info, ClockRate: c.ClockRate, FMTP: c.FMTP, RIDs: variants, Bitrates: a.event.Bitrates[id],
 		})
 		u.rids = newRIDMap(line.RIDs, names, guessed)
-		u.offered, u.mutedByPeer = id, a.event.Muted[id]
+		u.offered, u.mutedByPeer, u.exempt = id, a.event.Muted[id], unmuted
 		a.fresh = append(a.fresh, u)
 	}
 	a.kept = append(a.kept, id)

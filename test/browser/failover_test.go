@@ -43,7 +43,7 @@ func (p *page) noticedUntil(before view, tracks []string) (events []event) {
 	p.until(mediaLimit, "decodes again, or notices", func(now view) bool {
 		all := true
 		for _, id := range tracks {
-			if was, track := last.Tracks[id], now.Tracks[id]; track.Frames > was.Frames || track.Energy > was.Energy {
+			if was, track := last.Tracks[id], now.Tracks[id]; track.Frames > was.Frames || track.Kind == "audio" && track.Packets > was.Packets {
 				steps[id]++
 			}
 			all = all && steps[id] > 5 // more than its buffers held

@@ -470,7 +470,7 @@ func TestDrainSaysWhenNothingCanMove(t *testing.T) {
 	t.Parallel()
 	for routing, want := range map[string][]string{
 		"off":      {"Calls can move only between nodes with FJ_ROOM_ROUTING=spanning", "status 1"},
-		"spanning": {"Draining: 1 room, 1 peer left", "no call can move yet", "status 0"},
+		"spanning": {"Draining: 1 room, 1 peer left", "No call can move yet: no other Fjord node", "status 0"},
 	} {
 		t.Run(routing, func(t *testing.T) {
 			t.Parallel()
