@@ -19,6 +19,8 @@ const (
 	shaKey   = 20
 	sequence = 2 // offset of the sequence number in the header
 	source   = 8 // offset of the SSRC
+
+	maskChunk = 16 * aes.BlockSize // bytes of key stream that are made at a time
 )
 
 // session holds the session keys of one direction.
@@ -57,9 +59,8 @@ func newSession(k Keys) (*session, error) {
 // scratch is what one stream needs to protect a packet without allocating.
 type scratch struct {
 	nonce [12]byte
-	iv    [aes.BlockSize]byte
-	key   [aes.BlockSize]byte
-	mac   hash.Hash // CM profile
+	key   *[maskChunk]byte // CM profile
+	mac   hash.Hash        // CM profile
 	roc   [4]byte
 	sum   [sha1.Size]byte
 }
@@ -68,7 +69,7 @@ func (s *session) scratch() scratch {
 	if s.auth == nil {
 		return scratch{}
 	}
-	return scratch{mac: hmac.New(sha1.New, s.auth)}
+	return scratch{key: new([maskChunk]byte), mac: hmac.New(sha1.New, s.auth)}
 }
 
 // nonce computes the AEAD's nonce (RFC 7714 §8.1).
@@ -84,18 +85,25 @@ func (s *session) nonce(w *scratch, header []byte, roc uint32) []byte {
 }
 
 // mask applies the CM profile's key stream (RFC 3711 §4.1.1). The counter mode
-// of crypto/cipher would allocate.
+// of crypto/cipher would allocate. Many counters are written before any is encrypted, so that the
+// CPU can work on several blocks at once.
 func (s *session) mask(w *scratch, header, payload []byte, roc uint32) {
-	w.iv = [aes.BlockSize]byte{}
-	copy(w.iv[4:8], header[source:source+4])
-	binary.BigEndian.PutUint32(w.iv[8:], roc)
-	copy(w.iv[12:14], header[sequence:sequence+2])
-	for i, b := range s.salt {
-		w.iv[i] ^= b
-	}
-	for n := uint16(0); len(payload) > 0; n++ {
-		binary.BigEndian.PutUint16(w.iv[14:], n)
-		s.block.Encrypt(w.key[:], w.iv[:])
+	var iv [aes.BlockSize]byte
+	copy(iv[4:8], header[source:source+4])
+	binary.BigEndian.PutUint32(iv[8:], roc)
+	copy(iv[12:14], header[sequence:sequence+2])
+	subtle.XORBytes(iv[:], iv[:], s.salt[:])
+	high, counter := binary.BigEndian.Uint64(iv[:]), binary.BigEndian.Uint64(iv[8:])
+	for len(payload) > 0 {
+		size := min(len(payload), maskChunk)
+		for at := 0; at < size; at += aes.BlockSize {
+			binary.BigEndian.PutUint64(w.key[at:], high)
+			binary.BigEndian.PutUint64(w.key[at+8:], counter)
+			counter++
+		}
+		for at := 0; at < size; at += aes.BlockSize {
+			s.block.Encrypt(w.key[at:], w.key[at:])
+		}
 		payload = payload[subtle.XORBytes(payload, payload, w.key[:]):]
 	}
 }

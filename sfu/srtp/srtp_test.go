@@ -70,7 +70,7 @@ func TestInterop(t *testing.T) {
 			if i < 69000 && i > 2000 && i%7 != 0 && (i+1)%50 > 1 {
 				continue // holes
 			}
-			plain, h := packet(t, n, 77, 10+i%50)
+			plain, h := packet(t, n, 77, 1+i%1200)
 			sealed := stream.Seal(append(make([]byte, 5, 2000), plain...), 5, h)[5:]
 			got, err := in.DecryptRTP(nil, sealed, nil)
 			if err != nil || !bytes.Equal(got, plain) {
