@@ -30,8 +30,8 @@ func (q *runQueue) wake() {
 }
 
 // run serves the sessions that are expected to fit the budget, after it has woken the others.
-func (q *runQueue) run(s *Socket, now int64) {
-	left, kept := inlineBudget, (*q)[:0]
+func (q *runQueue) run(s *Socket, now, budget int64) {
+	left, kept := budget, (*q)[:0]
 	if s.noInline.Load() {
 		left = 0
 	}
@@ -42,7 +42,7 @@ func (q *runQueue) run(s *Socket, now int64) {
 			c.wakeMedia()
 		}
 	}
-	end := now + inlineBudget
+	end := now + budget
 	for _, c := range kept {
 		if now < end {
 			now = c.serveInline(now)

@@ -28,7 +28,7 @@ func offer(c *Session, work func()) {
 	c.calls = append(c.calls, work)
 	c.mu.Unlock()
 	q := runQueue{c}
-	q.run(c.socket, c.socket.Now())
+	q.run(c.socket, c.socket.Now(), inlineBudget)
 }
 
 // servedByCaller reports whether offered work runs inside offer.

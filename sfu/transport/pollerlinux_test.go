@@ -34,6 +34,27 @@ func TestPollingFollowsTheRate(t *testing.T) {
 	}
 }
 
+func TestPollsFollowTheRate(t *testing.T) {
+	var r readRate
+	for i, step := range []struct {
+		perSecond      int
+		period, budget time.Duration
+	}{
+		{3000, 2 * time.Millisecond, 1600 * time.Microsecond},
+		{16_000, time.Millisecond, 800 * time.Microsecond},
+		{15_000, 2 * time.Millisecond, 1600 * time.Microsecond},
+	} {
+		r.add(step.perSecond, int64(i+1)*int64(time.Second))
+		if r.period() != int64(step.period) || r.budget() != int64(step.budget) {
+			t.Errorf("%d datagrams per second: period %d, budget %d", step.perSecond, r.period(), r.budget())
+		}
+	}
+	// Without polling, the time of the read is a packet's arrival time, so the reader must return soon.
+	if r.add(100, int64(4*time.Second)); r.budget() != inlineBudget {
+		t.Errorf("a budget of %d without polling", r.budget())
+	}
+}
+
 // unreadSocket has no reader but the test.
 func unreadSocket(t *testing.T) (in *inbox, send func()) {
 	conn, client := loopbackUDP(t), loopbackUDP(t)

@@ -78,7 +78,7 @@ func (in *inbox) receive(uintptr) bool {
 		in.frames.ready.wake() // the reader is behind
 	}
 	if in.rate.polling {
-		s.udp.wakeAfter(pollPeriod)
+		s.udp.wakeAfter(in.rate.period())
 	}
 	in.deliverAll(now)
 	return false
@@ -125,7 +125,7 @@ func (in *inbox) deliverAll(now int64) {
 		_ = s.udp.epoll.SetReadDeadline(time.Time{})
 		in.timed = false
 	}
-	in.frames.ready.run(s, now)
+	in.frames.ready.run(s, now, in.rate.budget())
 }
 
 // deliverOne hands a datagram on.

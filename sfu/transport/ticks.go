@@ -19,7 +19,7 @@ func (s *Socket) tickSessions(ctx context.Context) error {
 			next = now - now%int64(tickPeriod) + int64(tickPeriod)
 		}
 		s.mu.RUnlock()
-		due.run(s, now)
+		due.run(s, now, inlineBudget)
 		if next == math.MaxInt64 {
 			select {
 			case <-ctx.Done():
