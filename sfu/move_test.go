@@ -3,7 +3,6 @@ package sfu_test
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"sync"
@@ -124,51 +123,17 @@ func (c *traveler) resume(peer *sfu.Peer) {
 	}
 }
 
-// nonces watches what the nodes send. An SSRC and index may recur only with the same ciphertext.
-type nonces struct {
-	t    *testing.T
-	mu   sync.Mutex
-	seen map[[9]byte][]byte
-}
-
-func (n *nonces) watch(down bool, datagram []byte) {
-	if !down || len(datagram) < 24 || datagram[0]>>6 != 2 {
-		return
-	}
-	var key [9]byte
-	if control := datagram[1] >= 192 && datagram[1] < 224; control {
-		key[8] = 1
-		copy(key[:], datagram[4:8])
-		copy(key[4:8], datagram[len(datagram)-4:]) // the index follows the tag of AES-GCM
-	} else {
-		copy(key[:], datagram[8:12])
-		copy(key[4:], datagram[2:4])
-	}
-	if ssrc := binary.BigEndian.Uint32(key[:]); ssrc <= 16 {
-		return // of the relay link, which has other keys in each direction
-	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if before := n.seen[key]; before != nil && !bytes.Equal(before, datagram) {
-		n.t.Errorf("two packets with SSRC and index %x", key)
-	}
-	n.seen[key] = bytes.Clone(datagram)
-}
-
-func (n *nonces) saw(packets int) {
-	n.t.Helper()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if len(n.seen) < packets {
-		n.t.Errorf("only %d packets were seen on the wire", len(n.seen))
-	}
-}
-
-func movingRoom(t *testing.T) (a, b *relayed, wire *nonces) {
+func movingRoom(t *testing.T) (a, b *relayed, wire *sfupeer.Nonces) {
 	a, b, toB := shareRoom(t, behindPath)
-	wire = &nonces{t: t, seen: map[[9]byte][]byte{}}
-	toB.Watch(wire.watch)
-	sfupeer.NewPath(t, a.Lab).Watch(wire.watch)
+	wire = &sfupeer.Nonces{}
+	t.Cleanup(func() { wire.Check(t, 0) })
+	watch := func(down bool, datagram []byte) {
+		if down {
+			wire.Watch(datagram)
+		}
+	}
+	toB.Watch(watch)
+	sfupeer.NewPath(t, a.Lab).Watch(watch)
 	wait.For(t, "the relay link", func() bool { return a.relay.Synced("room") && b.relay.Synced("room") })
 	return a, b, wire
 }
@@ -206,7 +171,7 @@ func TestMove(t *testing.T) {
 			t.Errorf("%s: %v", c.id, news)
 		}
 	}
-	wire.saw(1000)
+	wire.Check(t, 1000)
 }
 
 // The target's rules are newer than the source's.
@@ -252,7 +217,7 @@ func TestFailedMoveFallsBack(t *testing.T) {
 			a.Until("audio", c.Client, func() bool { return c.Received(id).Packets > had+60 })
 		}
 		die()
-		wire.saw(200)
+		wire.Check(t, 200)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/call"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
@@ -38,6 +39,7 @@ type pair struct {
 	room     string
 	a, b     *spanlab.ResumingPeer
 	messages int
+	wire     sfupeer.Nonces
 }
 
 // newPair makes the room. Its owner is the first of the nodes.
@@ -47,10 +49,13 @@ func newPair(t *testing.T, c *spanlab.Cluster) (p *pair, owner, second, third *s
 	return p, owner, second, third
 }
 
+// join also checks, until the test ends, that no SRTP index reaches these clients in two packets.
 func (p *pair) join(atA, atB *spanlab.Node) {
 	p.t.Helper()
-	p.a = p.ConnectResuming(p.Addresses(atA), p.account(atA), nil, spanlab.Audio("a"))
-	p.b = p.ConnectResuming(p.Addresses(atB), p.account(atB), nil, camera("b"))
+	watched := call.Watching(p.t, p.Clients, p.wire.Watch)
+	p.t.Cleanup(func() { p.wire.Check(p.t, 2) })
+	p.a = p.ConnectResuming(p.Addresses(atA), p.account(atA), watched, spanlab.Audio("a"))
+	p.b = p.ConnectResuming(p.Addresses(atB), p.account(atB), watched, camera("b"))
 	p.flows()
 }
 
