@@ -30,8 +30,7 @@ func (s *session) handleEvent(e signal.Event) error {
 			s.member.ToggleEncoding(u.config.ID, e.Encoding, e.Disabled)
 		}
 	case signal.RenegotiateTracks:
-		s.negotiation.wanted = true
-		s.trigger()
+		s.roundRequested()
 	case signal.SDPOffer:
 		if len(s.down.used) > maxUsedSSRCs {
 			return errTooManySSRCs

@@ -41,6 +41,7 @@ type negotiation struct {
 	state      state
 	again      bool // another round is due after this one
 	wanted     bool // the client has asked for a round itself
+	crossed    bool // its first request has crossed the first offerData
 	generation int  // of the newest answer
 	version    int  // of the newest answer's description
 	retries    int
@@ -86,6 +87,17 @@ func (s *session) trigger() {
 	}
 	s.negotiation.retries = 0
 	s.request()
+}
+
+// roundRequested takes the client's renegotiateTracks. Fishjam's SDKs publish one track per round, and
+// their first request usually crosses the first offerData. If that offer has the track, another round
+// would only delay the next track by an ICE restart.
+func (s *session) roundRequested() {
+	n := &s.negotiation
+	n.crossed = !s.extended && !n.wanted && n.version == 0 && n.state == offerRequested
+	if n.wanted = true; !n.crossed {
+		s.trigger()
+	}
 }
 
 // request sends offerData. Nothing is sent to a client that has nothing to

@@ -32,6 +32,9 @@ func (s *session) offered(e signal.SDPOffer) error {
 	a := &answering{session: s, offer: o, event: e, mids: map[string]string{}, config: s.up.next()}
 	a.replies()
 	s.refused = a.refused
+	if n.crossed { // an SDK lists the metadata of a track even if it came too late for an m-line
+		n.crossed, n.again = false, n.again || len(a.fresh) != 1 || len(e.Metadata) > 1
+	}
 	if s.holdsOffer(a) {
 		return nil
 	}

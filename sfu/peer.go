@@ -288,6 +288,7 @@ func (p *Peer) join(s *session) {
 		s.former = slices.Clone(p.options.Former)
 	}
 	s.began = time.Now()
+	s.dtlsClient = len(s.former) > 0 && p.options.OneOffer == nil // see rejoin
 	m, err := p.room.join(s)
 	if err != nil {
 		p.log.Warn("peer cannot connect", "error", err)
