@@ -66,6 +66,7 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 			keys = m.keys
 		case <-limit.C:
 		case <-ctx.Done():
+			m.Reason = "the new node is stopping, or the websocket has closed"
 		}
 		if m.Event == handover.Snapshot && m.Snapshot == nil || m.Event == handover.Report && m.Report == nil {
 			return errors.New("a message of the other node is incomplete")

@@ -50,11 +50,12 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 	defer limit.Stop()
 	defer retry.Stop()
 	for {
-		m := moveMessage{Event: handover.Timeout, Reason: "the client or the other node has not responded in time"}
+		m := moveMessage{Event: handover.Timeout, Reason: source.Overdue()}
 		select {
 		case m = <-link.inbox:
 		case <-limit.C:
 		case <-ctx.Done():
+			m.Reason = "the old node is stopping"
 		case <-retry.C:
 			if source.AwaitsAdoption() && keys != nil {
 				link.send(moveMessage{Event: handover.Keys, keys: keys})

@@ -21,7 +21,7 @@ const (
 )
 
 var (
-	errNoRelayLink = errors.New("there is no relay link to the node")
+	errNoRelayLink = errors.New("the other node has stopped, or the relay link to it is down")
 	errNotMovable  = errors.New("the peer has no session")
 )
 

@@ -42,6 +42,7 @@ type moveState struct {
 	targetAddress string
 	switching     *remoteSocket // nil: the client is to resume
 	moveFailures  int
+	failedTarget  replica.Node // of the last failure
 	moveAfter     time.Time
 }
 

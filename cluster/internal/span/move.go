@@ -71,11 +71,15 @@ func (s *Service) BeginMoves() {
 	s.startMoves(time.Now())
 }
 
-// AwaitMoves returns when no peer is left that can be moved.
+// AwaitMoves returns when no peer is left that can be moved. That includes peers that are moving here,
+// because their old node may have stopped sending already.
 func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
 	defer s.moveWebsockets()
-	s.await(ctx, limit, func() bool {
+	finished := s.await(ctx, limit, func() bool {
 		for _, p := range s.parts {
+			if p.hasArrivals() {
+				return false
+			}
 			for _, c := range p.connections {
 				if c.target != "" {
 					return false
@@ -90,6 +94,34 @@ func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
 		}
 		return true
 	})
+	if !finished {
+		s.opts.Logger.Warn("not all peers have moved in time, so the rest must join again: set FJ_DRAIN_TIMEOUT to wait longer", "limit", limit)
+	}
+}
+
+// hasArrivals is called with Service.mu held.
+func (p *part) hasArrivals() bool {
+	for _, joining := range p.joining {
+		if slices.ContainsFunc(joining, (*connection).Arrives) {
+			return true
+		}
+	}
+	return false
+}
+
+// backsOff reports whether a connection waits after a failed move. The backoff protects a client that
+// cannot move, so it ends if the target has stopped or begun to drain. s.mu is held.
+func (s *Service) backsOff(c *connection, now time.Time) bool {
+	if now.Before(c.moveAfter) && !s.isTarget(c.failedTarget, s.unfitTargets("")) {
+		c.moveAfter, c.moveFailures = time.Time{}, c.moveFailures-1
+	}
+	return now.Before(c.moveAfter)
+}
+
+// isTarget is called with s.mu held.
+func (s *Service) isTarget(n replica.Node, unfit []replica.Node) bool {
+	_, heard := s.members.heard[n]
+	return heard && !slices.Contains(unfit, n)
 }
 
 // startMoves is called with s.mu held, at each tick.
@@ -102,7 +134,7 @@ func (s *Service) startMoves(now time.Time) {
 			if s.moves.running >= concurrentMoves {
 				return
 			}
-			if !c.movable() || c.target != "" || now.Before(c.moveAfter) || s.replica.Interrupted(p.id, peer) {
+			if !c.movable() || c.target != "" || s.backsOff(c, now) || s.replica.Interrupted(p.id, peer) {
 				continue
 			}
 			target, found := s.moveTarget(p, c)
@@ -126,7 +158,7 @@ func (s *Service) startMoves(now time.Time) {
 // moveTarget keeps the peers of a room together. s.mu is held.
 func (s *Service) moveTarget(p *part, c *connection) (candidate, bool) {
 	except := s.unfitTargetsFor(c)
-	if _, heard := s.members.heard[p.moveTarget]; heard && !slices.Contains(except, p.moveTarget) {
+	if s.isTarget(p.moveTarget, except) {
 		return candidate{beat: s.members.byName[p.moveTarget.Name()].beat, node: p.moveTarget}, true
 	}
 	return s.mediaNodeFor(p.id, except)
@@ -180,9 +212,11 @@ func (s *Service) move(ctx context.Context, p *part, c *connection, target repli
 		}
 	case current != nil:
 		s.moves.Failed++
-		s.opts.Logger.Warn("a peer was not moved and stays on this node", "room_id", r.Room, "peer_id", r.Peer, "node", target.Name(), "reason", err)
-		current.target, current.moveAfter, current.moveFailures = "", time.Now().Add(moveRetry<<min(c.moveFailures, 4)), c.moveFailures+1
-		p.moveTarget = ""
+		backoff := moveRetry << min(c.moveFailures, 4)
+		s.opts.Logger.Warn("a peer was not moved and stays on this node", "room_id", r.Room, "peer_id", r.Peer, "node", target.Name(), "reason", err,
+			"backoff", backoff)
+		current.target, current.moveAfter, current.moveFailures = "", time.Now().Add(backoff), c.moveFailures+1
+		current.failedTarget, p.moveTarget = target, ""
 		s.replica.SetTarget(r.Room, r.Peer, "")
 	}
 	s.startMoves(time.Now())

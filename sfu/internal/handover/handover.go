@@ -79,6 +79,20 @@ func (s *Source) Step(e Event) (a Action) {
 // Done reports whether the move is over for this end.
 func (s *Source) Done() bool { return s.phase >= moved }
 
+// Overdue describes a timeout in the current step.
+func (s *Source) Overdue() string {
+	switch s.phase {
+	case offering:
+		return "the client has not sent its offer in time"
+	case adopting:
+		return "the other node has not confirmed the keys in time"
+	case switching:
+		return "the client has not reached the other node's media port in time"
+	default:
+		return "the other node has not responded in time"
+	}
+}
+
 // AwaitsAdoption reports whether Keys are to be repeated: they travel over UDP.
 func (s *Source) AwaitsAdoption() bool { return s.phase == adopting }
 

@@ -270,6 +270,23 @@ func TestDrainShowsItsMoves(t *testing.T) {
 // The steps of a move at which a client can be held: the target is prepared, has the keys, has taken over.
 func moveSteps() []string { return []string{"offerData", "sdpAnswer", sfupeer.Dial} }
 
+// targetOf is the node that a peer is moving to, and the third one.
+func (p *pair) targetOf(peer *spanlab.ResumingPeer, source *spanlab.Node) (target, remaining *spanlab.Node) {
+	others := slices.DeleteFunc(slices.Clone(p.Nodes), func(n *spanlab.Node) bool { return n == source })
+	if peer.History().MediaIP == others[1].Host.Addr() {
+		return others[1], others[0]
+	}
+	return others[0], others[1]
+}
+
+func (p *pair) reachNode(asked, want *spanlab.Node) {
+	p.t.Helper()
+	for _, peer := range []*spanlab.ResumingPeer{p.a, p.b} {
+		testkit.Within(p.t, spanlab.Limit, "the peer gets to "+want.Name, func() bool { return p.mediaNodeName(asked, peer) == want.Name })
+	}
+	p.flows()
+}
+
 func TestTargetIsKilledDuringAMove(t *testing.T) {
 	t.Parallel()
 	for _, step := range moveSteps() {
@@ -283,20 +300,38 @@ func TestTargetIsKilledDuringAMove(t *testing.T) {
 			pause := p.a.PauseAt(step)
 			source.BeginMoves()
 			reaches(t, pause)
-			others := slices.DeleteFunc(slices.Clone(p.Nodes), func(n *spanlab.Node) bool { return n == source })
-			target, remaining := others[0], others[1]
-			if p.a.History().MediaIP == remaining.Host.Addr() {
-				target, remaining = remaining, target
-			}
+			target, remaining := p.targetOf(p.a, source)
 			target.Kill(t)
 			pause.Release()
-			for _, peer := range []*spanlab.ResumingPeer{p.a, p.b} {
-				testkit.Within(t, spanlab.Limit, "the peer gets to the remaining node", func() bool { return p.mediaNodeName(source, peer) == remaining.Name })
-			}
-			p.flows()
+			p.reachNode(source, remaining)
 			p.endsUnnoticed(source, remaining)
 		})
 	}
+}
+
+// A target that gets SIGTERM finishes the arrival, and moves the peer on.
+func TestTargetStopsDuringAMove(t *testing.T) {
+	t.Parallel()
+	withoutRejoin(t, func() bool {
+		p, _, source, _ := newPair(t, spanlab.Start(t, nil))
+		p.join(source, source)
+		a, b := p.a.PauseAt("sdpAnswer"), p.b.PauseAt("sdpAnswer")
+		source.BeginMoves()
+		reaches(t, a)
+		reaches(t, b)
+		target, remaining := p.targetOf(p.a, source)
+		target.Signal(t, syscall.SIGTERM)
+		testkit.Within(t, spanlab.Limit, "the target drains", func() bool { return !target.Ready() })
+		a.Release()
+		b.Release()
+		target.WaitExit(t, 3*spanlab.Limit)
+		p.reachNode(source, remaining)
+		if p.joins() > 2 || source.Metric(`fjord_moves_total{result="failed"}`) > 0 {
+			return false
+		}
+		p.endsUnnoticed(source, remaining)
+		return true
+	})
 }
 
 func TestKilledMediaNodeReportsNoDisconnect(t *testing.T) {
