@@ -122,6 +122,9 @@ func (d drainArgs) ask(cfg config.Config, out io.Writer) error {
 func printErrors(ctx context.Context, cfg config.Config, out io.Writer) {
 	view, _ := askView(ctx, cfg)
 	view.Problems = slices.DeleteFunc(view.Problems, func(p overview.Problem) bool { return p.Severity != overview.SeverityError })
+	if len(view.Problems) > 0 {
+		_, _ = fmt.Fprintln(out, "The drain continues, but these problems may keep calls from moving:")
+	}
 	printProblems(call{stdout: out}, view)
 }
 
@@ -164,7 +167,7 @@ var errTakenBack = errors.New("the server takes new rooms again: the drain was t
 // more or, if the server stays, when it has no rooms. It does not give up: the
 // server itself has the limit.
 func (d drainArgs) await(cfg config.Config, out io.Writer, last httpapi.ClusterReport) error {
-	for {
+	for unchanged := 0; ; unchanged++ {
 		ctx, cancel := context.WithTimeout(context.Background(), toolTimeout)
 		now, err := askCluster(ctx, cfg)
 		cancel()
@@ -182,6 +185,9 @@ func (d drainArgs) await(cfg config.Config, out io.Writer, last httpapi.ClusterR
 			return nil
 		case now.Usage.Rooms > 0 && roomsLeft(now) != roomsLeft(last):
 			_, _ = fmt.Fprintln(out, roomsLeft(now))
+			unchanged = 0
+		case now.Usage.Rooms > 0 && d.move && unchanged == stalledPolls:
+			_, _ = fmt.Fprintln(out, whyStalled(now))
 		}
 		if err == nil {
 			last = now

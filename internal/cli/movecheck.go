@@ -35,6 +35,21 @@ func whyNoTarget(r httpapi.ClusterReport) string {
 	return "no other Fjord node is connected"
 }
 
+// stalledPolls is how many polls without progress outlast a move and its first retry.
+const stalledPolls = int(8 * time.Second / drainPause)
+
+// whyStalled explains a drain with moves that makes no progress.
+func whyStalled(r httpapi.ClusterReport) string {
+	cause := "The remaining peers cannot move, or their moves fail; the server's log names each failure."
+	switch {
+	case len(moveTargets(r)) == 0:
+		cause = "No room can move: " + whyNoTarget(r) + "."
+	case r.Peers == 0:
+		cause = "Components, such as a recording, cannot move and keep their rooms here."
+	}
+	return cause + " To limit the wait, run this command again with --timeout."
+}
+
 // checkMoveAddresses refuses to send clients to addresses on which nothing listens: the old node would
 // exit before any of them finds that out. Only a refused connection counts, since this machine may
 // not reach what clients do.

@@ -38,3 +38,16 @@ func TestCheckMoveAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestWhyStalled(t *testing.T) {
+	green, link := []httpapi.ClusterNode{{Node: "green"}}, []overview.Trunk{{To: "green", State: overview.LinkUp}}
+	for want, r := range map[string]httpapi.ClusterReport{
+		"no other Fjord node": {Peers: 1},
+		"such as a recording": {Nodes: green, Trunks: link},
+		"the server's log":    {Nodes: green, Trunks: link, Peers: 1},
+	} {
+		if got := whyStalled(r); !strings.Contains(got, want) {
+			t.Errorf("%q lacks %q", got, want)
+		}
+	}
+}
