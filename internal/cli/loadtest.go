@@ -5,19 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/url"
 	"os"
 	"os/signal"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	urfave "github.com/urfave/cli/v3"
 
-	"github.com/fjord-media/fjord/config"
-	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/loadtest"
 )
 
@@ -120,13 +116,9 @@ func runLoadtest(c call, args loadArgs) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	server := &loadtest.Fjord{API: at, Token: string(cfg.ServerAPIToken)}
-	if server.Metrics, err = metricsAt(ctx, cfg, at); err != nil {
+	if err := findMetrics(ctx, server, c.stderr); err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord loadtest:", err)
 		return exitFailure
-	}
-	if _, err := server.Usage(ctx); err != nil {
-		server.Metrics = "" // nobody waits for it again
-		_, _ = fmt.Fprintln(c.stderr, "What it costs the server can't be seen: its metrics don't answer from here (FJ_METRICS_IP, FJ_METRICS_PORT).")
 	}
 	if args.large {
 		return runLargeMeeting(ctx, c, args, server)
@@ -180,18 +172,6 @@ func plotLoad(args loadArgs, steps []loadtest.Step) (err error) {
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	return loadtest.Plot(file, "Load test of "+args.at, steps)
-}
-
-// metricsAt is where a server shows what its process uses; "": nowhere.
-func metricsAt(ctx context.Context, cfg config.Config, at *url.URL) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, toolTimeout)
-	defer cancel()
-	report, err := portsAt(ctx, at, string(cfg.ServerAPIToken))
-	i := slices.IndexFunc(report.Ports, func(p httpapi.Port) bool { return p.Name == "metrics" })
-	if err != nil || i < 0 {
-		return "", err
-	}
-	return "http://" + net.JoinHostPort(at.Hostname(), strconv.Itoa(report.Ports[i].Port)) + "/metrics", nil
 }
 
 func isTerminal(w io.Writer) bool {

@@ -23,7 +23,7 @@ import (
 type Fjord struct {
 	API     *url.URL // any node of the cluster
 	Token   string
-	Metrics string // URL of the metrics; "": nobody tells what the process uses
+	Metrics []string // URLs of the nodes whose usage is summed
 
 	client http.Client
 	mu     sync.Mutex
@@ -157,13 +157,25 @@ func (f *Fjord) call(ctx context.Context, method string, base *url.URL, path, bo
 var errNoMetrics = errors.New("the server does not tell what its process uses")
 
 // Usage implements Server.
-func (f *Fjord) Usage(ctx context.Context) (u Usage, err error) {
-	if f.Metrics == "" {
-		return u, errNoMetrics
+func (f *Fjord) Usage(ctx context.Context) (sum Usage, err error) {
+	if len(f.Metrics) == 0 {
+		return sum, errNoMetrics
 	}
+	for _, metrics := range f.Metrics {
+		u, err := f.UsageAt(ctx, metrics)
+		if err != nil {
+			return Usage{}, err
+		}
+		sum.CPU, sum.Memory = sum.CPU+u.CPU, sum.Memory+u.Memory
+	}
+	return sum, nil
+}
+
+// UsageAt reads the metrics of one node.
+func (f *Fjord) UsageAt(ctx context.Context, metrics string) (u Usage, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, f.Metrics, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, metrics, nil)
 	if err != nil {
 		return u, err
 	}
