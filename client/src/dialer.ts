@@ -53,6 +53,10 @@ export class Dialer {
     return this.timer !== undefined;
   }
 
+  get nextUrl(): string {
+    return this.urls[this.failures % this.urls.length] ?? "";
+  }
+
   /** Replaces what is planned or under way. An open socket is held for `holdMs` before it is handed over. */
   dial(delayMs: number, holdMs = 0, beforeHandover?: () => Promise<void>): void {
     this.cancel();
@@ -66,7 +70,7 @@ export class Dialer {
 
   /** Makes another node the next address, with the scheme and query of the last one. */
   prefer(host: string): void {
-    const { protocol, search } = new URL(this.urls[this.failures % this.urls.length] ?? "");
+    const { protocol, search } = new URL(this.nextUrl);
     const url = socketUrl(`${protocol}//${host}${search}`);
     const others = this.urls.filter((other) => other !== url);
     others.splice(this.failures % (others.length + 1), 0, url);
@@ -81,7 +85,7 @@ export class Dialer {
   }
 
   private open(holdMs: number, beforeHandover?: () => Promise<void>): void {
-    const url = this.urls[this.failures % this.urls.length] ?? "";
+    const url = this.nextUrl;
     const fail = (event?: CloseEvent) => {
       this.cancel();
       this.failures++;

@@ -41,6 +41,9 @@ export type Config<P, T> = {
   dtx?: boolean;
 };
 
+// After a node has failed, its peers join again within seconds of each other.
+const RETURN_WAIT_MS = 5000;
+
 const defaultPermissions: Permissions = {
   publishAudio: true,
   publishScreen: true,
@@ -73,6 +76,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   private meter?: PlaybackMeter;
   private estimation = 0n;
   private changePending = false;
+  private returnTimer?: number;
   // Nothing is queued once the connection is given up: the next connect and offer tell the state as it is then.
   private readonly send: Send = (type, data) => {
     if (this.joined || this.connecting) this.emit("sendMediaEvent", serialize(type, data));
@@ -134,7 +138,14 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     this.selection.apply(event);
     this.roster.apply(event);
     this.pool?.receive(event);
+    if (event.type === "connected" && this.joined && this.roster.awaited.size) this.awaitReturns();
     this.markChanged();
+  }
+
+  private awaitReturns(): void {
+    this.returnTimer = setTimeout(() => {
+      for (const id of this.roster.awaited) this.receive({ type: "endpointRemoved", data: { id } });
+    }, RETURN_WAIT_MS);
   }
 
   private handle({ type, data }: ServerEvent): void {
@@ -413,6 +424,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   /** Gives the connection up, but keeps our tracks for the next `connect`. */
   suspend(): void {
     this.joined = this.connecting = false;
+    clearTimeout(this.returnTimer);
     this.negotiation?.connection.close();
     this.negotiation = this.meter = this.pool = undefined;
     this.outbox.failAll();

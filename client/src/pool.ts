@@ -1,6 +1,6 @@
 // The client's side of a fixed pool of m-lines; docs/protocol.md describes the events.
 import type { EndpointInfo, PoolSize, RosterBatch, Send, ServerEvent, TrackRef } from "./protocol.js";
-import type { Roster } from "./roster.js";
+import { differ, type Roster } from "./roster.js";
 import type { Track } from "./track.js";
 import type { TrackEncoding } from "./types.js";
 
@@ -31,8 +31,6 @@ interface Hooks<P, T> {
   ready(track: Track<P, T>): void;
   connection(): RTCPeerConnection | undefined;
 }
-
-const differ = (a: unknown, b: unknown) => JSON.stringify(a ?? null) !== JSON.stringify(b ?? null);
 
 /** Gives remote tracks the media of the slots that the server has put them in. It lasts for one `connected`. */
 export class Pool<P, T> {
@@ -109,9 +107,8 @@ export class Pool<P, T> {
     const { receive } = this.hooks;
     const endpointId = info.id;
     const known = this.roster.others.get(endpointId);
-    if (!known) receive({ type: "endpointAdded", data: info });
-    else if (differ([known.rawMetadata, known.identity, known.attributes], [info.metadata, info.identity, info.attributes]))
-      receive({ type: "endpointUpdated", data: info });
+    if (!known || this.roster.awaited.has(endpointId)) receive({ type: "endpointAdded", data: info });
+    else this.roster.update(info);
 
     for (const [trackId, track] of [...(known?.tracks ?? [])]) {
       const next = tracks[trackId];

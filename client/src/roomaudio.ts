@@ -6,6 +6,8 @@ import type { WebRTCEndpoint } from "./endpoint.js";
  */
 export class RoomAudio<P, T> {
   private readonly playing = new Map<MediaStreamTrack, { element: HTMLAudioElement; stop(): void }>();
+  /** Elements outlast a connection, because they hold the volume that the application has set. */
+  private readonly idle: HTMLAudioElement[] = [];
 
   constructor(
     private readonly endpoint: WebRTCEndpoint<P, T>,
@@ -27,14 +29,15 @@ export class RoomAudio<P, T> {
 
   private update(): void {
     const sources = this.sources();
-    for (const [track, { stop }] of this.playing) {
+    for (const [track, { element, stop }] of this.playing) {
       if (sources.has(track) && track.readyState === "live") continue;
       stop();
       this.playing.delete(track);
+      this.idle.push(element);
     }
     for (const [track, peer] of sources) {
       if (track.readyState !== "live") continue;
-      const element = this.playing.get(track)?.element ?? new Audio();
+      const element = this.playing.get(track)?.element ?? this.idle.shift() ?? new Audio();
       if (!this.playing.has(track)) this.playing.set(track, { element, stop: this.play(track, element) });
       if (peer) element.dataset.peer = peer;
       else delete element.dataset.peer;

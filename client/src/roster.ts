@@ -17,10 +17,14 @@ const oneLayer = (): SimulcastConfig => ({ enabled: false, activeEncodings: ["h"
 // Both keys are always present, so that Object.assign clears what an event omits.
 const identityOf = ({ identity, attributes }: WithIdentity): WithIdentity => ({ identity, attributes });
 
+export const differ = (a: unknown, b: unknown) => JSON.stringify(a ?? null) !== JSON.stringify(b ?? null);
+
 /** Who is in the room with which tracks, as the server tells it. */
 export class Roster<P, T> {
   readonly local: Member<P, T, LocalTrack<P, T>> = { id: "", type: "webrtc", rawMetadata: undefined, tracks: new Map() };
   readonly others = new Map<string, Member<P, T>>();
+  /** Those of `others` that the server has not named since we joined again. They may be joining again too. */
+  readonly awaited = new Set<string>();
   speakers: string[] = [];
 
   constructor(
@@ -40,7 +44,8 @@ export class Roster<P, T> {
         this.enter(data.id, data.otherEndpoints, data);
         break;
       case "endpointAdded":
-        if (data.id !== this.local.id) this.events.emit(type, this.add(data));
+        if (this.awaited.delete(data.id)) this.update(data);
+        else if (data.id !== this.local.id) this.events.emit(type, this.add(data));
         break;
       case "endpointUpdated": {
         const other = this.others.get(data.id);
@@ -62,6 +67,13 @@ export class Roster<P, T> {
         this.applyToTrack(event);
     }
     this.updateSpeakers();
+  }
+
+  /** Emits `endpointUpdated` if a known endpoint has changed. */
+  update(data: EndpointInfo): void {
+    const known = this.others.get(data.id);
+    if (known && differ([known.rawMetadata, known.identity, known.attributes], [data.metadata, data.identity, data.attributes]))
+      this.apply({ type: "endpointUpdated", data });
   }
 
   private applyToTrack({ type, data }: ServerEvent): void {
@@ -108,9 +120,14 @@ export class Roster<P, T> {
   private enter(id: string, present: EndpointInfo[], own: WithIdentity): void {
     for (const track of this.remoteTracks().values()) this.removeTrack(track);
     const ids = new Set(present.map((other) => other.id));
-    for (const known of this.others.keys()) if (!ids.has(known)) this.remove(known);
+    const missing = [...this.others.values()].filter((known) => !ids.has(known.id));
+    this.awaited.clear();
+    for (const known of missing) {
+      if (id === this.local.id) this.awaited.add(known.id);
+      else this.remove(known.id); // a renewed token may be for another room
+    }
     this.local.id = id;
-    const others = present.map((other) => this.add(other));
+    const others = [...present.map((other) => this.add(other)), ...missing.filter((known) => this.awaited.has(known.id))];
     this.setOwnIdentity(own);
     this.events.emit("connected", id, others);
     for (const track of this.remoteTracks().values()) this.events.emit("trackAdded", track);
@@ -141,6 +158,7 @@ export class Roster<P, T> {
     if (!other) return;
     for (const track of other.tracks.values()) this.removeTrack(track);
     this.others.delete(id);
+    this.awaited.delete(id);
     this.events.emit("endpointRemoved", other);
   }
 

@@ -5,6 +5,7 @@ import { closeError, FjordError, isAuthError, noMediaError } from "./errors.js";
 import { EventLog } from "./eventlog.js";
 import type { ConnectionState, SessionEvents } from "./events.js";
 import { authFrame, mediaEventFrame, readFrame } from "./frames.js";
+import { cancelLeaveReport, reportLeave } from "./leave.js";
 import type { Liveness } from "./liveness.js";
 import { isFirefox } from "./platform.js";
 import { ReachabilityProbe } from "./probe.js";
@@ -76,6 +77,7 @@ export class Session<P, T> {
   }
 
   start(): void {
+    cancelLeaveReport(this.options.token);
     addEventListener("online", this.networkReturned);
     this.endpoint.resumes = this.options.reconnect.maxAttempts !== 0;
     this.dialer.dial(0);
@@ -99,6 +101,8 @@ export class Session<P, T> {
 
   /** Ends the call. `leave` of the published SDK keeps the socket open. */
   end(error?: FjordError, keepSocket = false): void {
+    if (!error && this.resuming && !this.socket && this.state?.status === "connected")
+      reportLeave(this.dialer.nextUrl, this.options.token, this.clientId);
     if (!keepSocket || this.resuming) this.dropSocket(true);
     this.log = this.resuming = undefined;
     if (this.ended) return;

@@ -113,3 +113,36 @@ func TestRollingRestartOfReconnectingSDK(t *testing.T) {
 		return events
 	})
 }
+
+// All peers of a killed node join again, and the first finds an empty room. Only the peer that does not
+// reconnect has left.
+func TestSpanningCrashKeepsTheRoster(t *testing.T) {
+	overlap(t, light)
+	for _, pool := range []bool{false, true} {
+		repeatIfLate(t, func(t *testing.T) (events []event) {
+			c := newMovingCall(t, newest.browser, nil)
+			defer c.end()
+			for i := range 3 {
+				p := c.browser.open(t, ownSDK, fmt.Sprint("peer ", i))
+				c.invite().enter(p, map[string]any{"host": spanlab.Balancer, "reconnect": i < 2, "pool": pool})
+				c.pages, c.tracks = append(c.pages, p), append(c.tracks, []string{p.microphone()})
+			}
+			everyoneSees(c.pages, c.tracks)
+			before := c.looks()
+			c.home.Kill(t)
+			for i, p := range c.pages[:2] {
+				p.until(mediaLimit, "sees the third peer leave", func(v view) bool { return v.emitted("peerLeft", before[2].ID) == 1 })
+				now := p.progress(c.tracks[1-i]...)
+				if len(now.Peers) != 1 {
+					t.Errorf("%s has the peers %v", p.name, now.Peers)
+				}
+				for _, e := range now.Events[len(before[i].Events):] {
+					if e.Detail == before[1-i].ID {
+						events = append(events, e)
+					}
+				}
+			}
+			return events
+		})
+	}
+}

@@ -225,9 +225,9 @@ globalThis.peer = {
     return { audio: longest("audio"), video: longest("video") };
   },
 
-  join({ host, protocol, url, token, metadata, reconnect, ...over }) {
+  join({ host, protocol, url, token, metadata, reconnect, pool, ...over }) {
     ({ transport, tcpPort } = over);
-    client = new Client({ reconnect });
+    client = new Client({ reconnect, pool });
     for (const [name, handler] of Object.entries(handlers)) {
       client.on(name, (...args) => note(name, handler(...args)));
     }

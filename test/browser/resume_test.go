@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // disturbances are the events by which an application would notice a reconnect, its own or another peer's.
@@ -75,6 +77,32 @@ func TestResume(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The client leaves at the moment when it has no websocket, as during a move. On a busy machine it may
+// give up reporting that, so the test allows further attempts.
+func TestLeaveWhileResuming(t *testing.T) {
+	overlap(t, light)
+	m, page := meet(t, newest, ""), emptyPage(t)
+	c := m.caller(anyBrowser(t, newest.browser, page), "leaver", page)
+	link := throughLink(t, m.node.API)
+	c.run(`globalThis.WebSocket = class extends WebSocket {
+		set onclose(handler) { super.onclose = handler && ((event) => { handler(event); call.leave(); }); }
+	}`)
+	var report string
+	for range 3 {
+		c.run(fmt.Sprintf(`globalThis.call = await sdk.join(%q, token); await call.microphone.start()`, link.address()))
+		c.until("audio is sent", `(async () => [...(await call.getStatistics()).values()].some((r) => r.type === "remote-inbound-rtp"))()`)
+		link.cut()
+		testkit.Within(t, mediaLimit, "the peer is disconnected", func() bool {
+			_, room, _ := m.node.Do(http.MethodGet, "/room/"+m.room, "")
+			return strings.Contains(room, `"disconnected"`)
+		})
+		if _, report, _ = m.node.Do(http.MethodGet, "/room/"+m.room+"/report", ""); strings.Contains(report, `"reason":"left"`) {
+			return
+		}
+	}
+	t.Errorf("the leave is not reported: %s", report)
 }
 
 func (m *meeting) allowMessages(peer string) {
