@@ -83,10 +83,11 @@ func TestPool(t *testing.T) {
 		viewer.watches("blue")
 		viewer.until("there are two m-lines", `connection.getTransceivers().length === 2`)
 
-		viewer.run(`globalThis.lost = connection; connection.close()`)
+		viewer.run(`call.getAudioElements()[0].volume = 0.25; globalThis.lost = connection; connection.close()`)
 		others.run(`peers[2].camera.use(colored("lime"))`)
 		viewer.until("the next connection has the video and the audio", `connection !== lost && shownColor(video) === "lime" &&
 			call.getAudioElements().map((e) => e.srcObject?.getTracks()[0].readyState).join() === "live"`)
+		viewer.until("it plays at the same volume", `call.getAudioElements().every((e) => e.volume === 0.25 && !e.paused)`)
 	})
 }
 
@@ -182,6 +183,14 @@ func TestCallPagePages(t *testing.T) {
 	others.run(`peers[17].camera.use(colored("red")); await peers[18].microphone.start()`)
 	ana.until("the speaker is on the first page", tiles(16)+" && !!"+tile("Tom"))
 	ana.sees("Sue")
+	inSight := `((tile, list) => tile.bottom <= list.bottom + 1 && tile.right <= list.right + 1)(` +
+		tile("Tom") + `.getBoundingClientRect(), document.querySelector("#people").getBoundingClientRect())`
+	ana.shoot("call-pages-phone", 667, 375, "dark")
+	ana.until("the speaker is visible in a grid that scrolls", inSight)
+	ana.do("evaluate", map[string]any{"code": tile("Sue") + `.querySelector(".tools button").click()`}, nil)
+	ana.shoot("call-pages-pinned", 1280, 800, "dark")
+	ana.until("the speaker is visible beside a pinned video", inSight)
+	ana.click("Grid view")
 	ana.click("Next page")
 	ana.says("#page-number", "Page 2 of 2")
 	ana.until("the second page has the rest", tiles(4)+" && !!"+tile("Rex")+" && !"+tile("Tom"))

@@ -23,10 +23,12 @@ function byImportance(a, b) {
 
 /**
  * Returns the views of the current page, and draws the buttons. Within a page they keep the order of
- * arrival, so tiles do not trade places with each sentence.
+ * arrival, so tiles do not trade places with each sentence. Only if the first page scrolls do speakers move up.
  * @param {View[]} views
+ * @param {number} fitting how many tiles are visible without scrolling
+ * @param {View} [main] is shown apart from those
  */
-export function currentPage(views) {
+export function currentPage(views, fitting, main) {
   const now = performance.now();
   spokeAt = new Map(views.map(({ attendee: { id, speaking } }) => [id, speaking ? now : (spokeAt.get(id) ?? 0)]));
   const count = Math.ceil(views.length / PAGE_SIZE);
@@ -38,7 +40,8 @@ export function currentPage(views) {
   next.ariaDisabled = String(page >= count - 1);
 
   const first = new Set([...views].sort(byImportance).slice(0, PAGE_SIZE));
-  if (page === 0) return views.filter((view) => first.has(view));
+  const visible = new Set([...first].filter((view) => view !== main).slice(0, fitting));
+  if (page === 0) return views.filter((view) => first.has(view)).sort((a, b) => Number(visible.has(b)) - Number(visible.has(a)));
   const rest = views.filter((view) => !first.has(view));
   return [...rest.filter(({ video }) => video), ...rest.filter(({ video }) => !video)].slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE);
 }

@@ -23,6 +23,7 @@ const knownScreens = new Set();
 let layout;
 let pinned = "";
 let lastSpeaker = "";
+let fitting = Infinity; // tiles that are visible without scrolling
 
 /**
  * @param {import("./attendees.js").Attendee} attendee
@@ -66,7 +67,7 @@ function draw() {
   // A screen that has ended gives the stage to one that is still shared.
   if (pinned && !views.some(({ key }) => key === pinned)) pinned = screens[0] ?? pinned;
   const main = mainView();
-  const paged = currentPage(views);
+  const paged = currentPage(views, fitting, main);
   const fullscreen = document.fullscreenElement ?? null; // undefined on iPhones
   const shown = [...new Set([...paged, ...views.filter((view) => view === main || tiles.get(view.key)?.item === fullscreen)])];
   for (const [key, tile] of tiles) {
@@ -92,7 +93,21 @@ function draw() {
   arrange(focus, itemsWhere(true));
   arrange(others, itemsWhere(false));
   if (focused instanceof HTMLElement && focused !== document.activeElement) focused.focus();
+  fit();
+}
+
+function fit() {
   fitGrid();
+  const before = fitting;
+  fitting = countFitting();
+  if (fitting !== before) requestAnimationFrame(draw);
+}
+
+function countFitting() {
+  const { clientWidth, clientHeight, scrollWidth, scrollHeight, firstElementChild: tile } = others;
+  if (!tile || (scrollWidth <= clientWidth && scrollHeight <= clientHeight)) return Infinity;
+  const along = (/** @type {number} */ room, /** @type {number} */ size) => Math.max(1, Math.floor((room + GAP) / (size + GAP)));
+  return Math.max(2, along(clientWidth, tile.clientWidth) * along(clientHeight, tile.clientHeight)); // our own tile and a speaker
 }
 
 /** Gives grid tiles the size at which a 4:3 video in them is largest. */
@@ -126,4 +141,4 @@ layoutButton.onclick = () => {
 };
 startPages(draw);
 document.addEventListener("fullscreenchange", draw);
-new ResizeObserver(fitGrid).observe(stage);
+new ResizeObserver(fit).observe(stage);
