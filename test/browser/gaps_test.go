@@ -14,22 +14,42 @@ import (
 
 func cleanPath() netem.Shape { return netem.Shape{Delay: 30} }
 
-// gapsCall starts a call of two, and returns the node that the event is to hit.
+// gapsCall starts a call, and returns the node that the event is to hit.
 type gapsCall func(*testing.T) (*movingCall, *spanlab.Node)
 
 // withOwnSDK has the second peer's websocket on that node, and its media too unless they stay apart.
-func withOwnSDK(apart bool) gapsCall {
+func withOwnSDK(browser string, apart bool) gapsCall {
 	return func(t *testing.T) (*movingCall, *spanlab.Node) {
 		env := map[string]string{"FJ_PEER_HOST": ""}
 		if apart {
 			env["FJ_REGION"] = "" // so all media stay on the owner node
 		}
-		c := startMovingCall(t, "chromium", env, cleanPath())
+		c := startMovingCall(t, browser, env, cleanPath())
 		c.add(1, ownSDK, c.home.Address, true)
 		p := c.browser.open(t, ownSDK, "affected")
 		c.invite().enter(p, map[string]any{"url": []string{c.second.Address, c.third.Address}, "reconnect": true})
 		c.pages, c.tracks = append(c.pages, p), append(c.tracks, p.both())
 		return c, c.second
+	}
+}
+
+// fivePeers are behind the balancer, which spreads their websockets over all nodes.
+func fivePeers(t *testing.T) (*movingCall, *spanlab.Node) {
+	c := startMovingCall(t, "chromium", map[string]string{"FJ_REGION": ""}, cleanPath())
+	c.StartBalancer(nil)
+	c.add(5, ownSDK, spanlab.Balancer, true)
+	return c, nil
+}
+
+// restartAll leaves the pages alone, because reading their statistics takes the CPU from their media.
+func restartAll(c *movingCall, _ *spanlab.Node) {
+	for _, n := range c.Nodes {
+		began := time.Now()
+		n.Terminate()
+		c.test.Logf("%s has stopped after %.1f s", n.Name, time.Since(began).Seconds())
+		n.Start()
+		c.WaitTrunks(spanlab.Limit)
+		time.Sleep(2 * time.Second) // for the balancer's checks
 	}
 }
 
@@ -59,8 +79,8 @@ func behindTheBalancer(apart bool, options ...string) gapsCall {
 	}
 }
 
-// TestBenchGaps measures what an event on one peer's node costs a call of two: the longest time in which
-// either plays no audio packet, less that packet's 20 ms, and the longest between two video frames.
+// TestBenchGaps measures what an event on one peer's node costs a call: the longest time in which
+// a peer plays no packet of an audio track, less that packet's 20 ms, and the longest between two video frames.
 func TestBenchGaps(t *testing.T) {
 	const rounds = 3
 	stop := func(_ *movingCall, n *spanlab.Node) { n.Terminate() }
@@ -71,11 +91,14 @@ func TestBenchGaps(t *testing.T) {
 		start        gapsCall
 		happen       func(*movingCall, *spanlab.Node)
 	}{
-		{"signaling node stops", "none", withOwnSDK(true), stop},
-		{"signaling node is killed", "none", withOwnSDK(true), kill},
-		{"media node stops", "60 ms; video 300 ms", withOwnSDK(false), stop},
-		{"media node is killed", "700 ms", withOwnSDK(false), kill},
-		{"media node goes silent", "1500 ms", withOwnSDK(false), unplug},
+		{"signaling node stops", "none", withOwnSDK("chromium", true), stop},
+		{"signaling node is killed", "none", withOwnSDK("chromium", true), kill},
+		{"media node stops", "60 ms; video 300 ms", withOwnSDK("chromium", false), stop},
+		{"media node is killed", "700 ms", withOwnSDK("chromium", false), kill},
+		{"media node goes silent", "1500 ms", withOwnSDK("chromium", false), unplug},
+		{"five peers, no event", "-", fivePeers, func(*movingCall, *spanlab.Node) { time.Sleep(10 * time.Second) }},
+		{"five peers, rolling restart", "60 ms; video 300 ms", fivePeers, restartAll},
+		{"Firefox, media node stops", "300 ms", withOwnSDK("firefox", false), stop},
 		{"SDK, media node stops", "60 ms", withWebsocketsElsewhere, stop},
 		{"SDK, media node is killed", "700 ms", withWebsocketsElsewhere, kill},
 		{"SDK, media node goes silent", "1500 ms", withWebsocketsElsewhere, unplug},
@@ -97,14 +120,16 @@ func TestBenchGaps(t *testing.T) {
 				}
 				event.happen(c, hit)
 				time.Sleep(6 * time.Second)
-				for _, id := range c.tracks[1] {
-					c.pages[0].progress(id)
+				for i, p := range c.pages[:2] { // a gap is measured only when it ends
+					p.progress(c.tracks[1-i]...)
 				}
-				var a, b struct{ Audio, Video int }
-				c.pages[0].call("gaps", nil, &a)
-				c.pages[1].call("gaps", nil, &b)
-				t.Logf("the first peer: %+v, the second: %+v", a, b)
-				audio, video = append(audio, max(a.Audio, b.Audio)-20), append(video, max(a.Video, b.Video))
+				var worst, of struct{ Audio, Video int }
+				for _, p := range c.pages {
+					p.call("gaps", nil, &of)
+					t.Logf("gaps of %s: %+v", p.name, of)
+					worst.Audio, worst.Video = max(worst.Audio, of.Audio), max(worst.Video, of.Video)
+				}
+				audio, video = append(audio, worst.Audio-20), append(video, worst.Video)
 				if events := disturbances(c.pages[0].look(), len(before[0].Events)); len(events) > 0 {
 					t.Errorf("the other peer has noticed: %v", events)
 				}
