@@ -208,6 +208,21 @@ func TestRestartsMoveTheCall(t *testing.T) {
 	p.endsUnnoticed(listeners...)
 }
 
+// There are more peers than a node moves at a time. The test runs alone, because their handshakes would
+// delay other tests. TestBenchMoves judges the time.
+func TestManyPeersLeaveANode(t *testing.T) {
+	withoutRejoin(t, func() bool {
+		c := spanlab.Start(t, nil)
+		crowd := c.AddCrowd(c.Nodes[0], rounds(40, 500))
+		crowd.Move()
+		c.Nodes[0].Terminate()
+		crowd.AllReceive()
+		mean, most := crowd.KeyFrameRequests()
+		t.Logf("%d peers have joined again; keyframe requests per track: mean %.2f, most %d", crowd.Rejoins(), mean, most)
+		return crowd.Rejoins() == 0 && mean <= 1
+	})
+}
+
 func TestStopOfANodeWithOnlyTheWebsocket(t *testing.T) {
 	t.Parallel()
 	withoutRejoin(t, func() bool {
