@@ -324,9 +324,9 @@ func TestTargetIsKilledDuringAMove(t *testing.T) {
 	}
 }
 
-// A target that gets SIGTERM finishes the arrival, and moves the peer on.
+// A target that gets SIGTERM finishes the arrival, and moves the peer on. The test runs alone, because
+// both moves must fit into the five seconds of a stop.
 func TestTargetStopsDuringAMove(t *testing.T) {
-	t.Parallel()
 	withoutRejoin(t, func() bool {
 		p, _, source, _ := newPair(t, spanlab.Start(t, nil))
 		p.join(source, source)
