@@ -5,13 +5,19 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 )
+
+// releaseBuild serializes parallel tests, which share the temporary file of their process.
+var releaseBuild sync.Mutex
 
 // ReleaseBinary builds the fjord of an earlier commit, once per machine. It reports false if this
 // copy of the repository lacks that commit, as a shallow clone or a source archive does.
 func ReleaseBinary(t testing.TB, commit string) (string, bool) {
 	t.Helper()
+	releaseBuild.Lock()
+	defer releaseBuild.Unlock()
 	path := filepath.Join(Cache(t), "releases", "fjord-"+commit)
 	if _, err := os.Stat(path); err == nil {
 		return path, true
