@@ -2,6 +2,7 @@ import { FjordError } from "./errors.js";
 
 export const SOCKET_PATH = "/socket/peer/websocket";
 const OPEN_TIMEOUT_MS = 10_000;
+const DISMISS_MS = 1000; // short, because Firefox opens one websocket per host at a time
 const NEXT_ADDRESS_MS = 2000; // instead, while there are addresses that have not been tried
 
 /** The peer websocket of a server: takes `peer_websocket_url`, a host, or an http(s) or ws(s) address. */
@@ -82,6 +83,21 @@ export class Dialer {
     this.attempt?.abort();
     abandon(this.socket);
     this.socket = this.timer = undefined;
+  }
+
+  /**
+   * `cancel` for when the network works. A websocket that is opening may finish first: browsers log an
+   * error for one that is closed earlier.
+   */
+  dismiss(): void {
+    const { socket } = this;
+    if (socket?.readyState === WebSocket.CONNECTING) {
+      this.socket = undefined;
+      socket.onerror = socket.onclose = null;
+      socket.onopen = () => abandon(socket);
+      setTimeout(() => abandon(socket), DISMISS_MS);
+    }
+    this.cancel();
   }
 
   private open(holdMs: number, beforeHandover?: () => Promise<void>): void {

@@ -166,7 +166,7 @@ export class Session<P, T> {
     const roundTrip = performance.now() - ((this.resuming ? this.askedAt : this.stall?.since) ?? 0);
     this.heardAt = performance.now();
     this.askedAt = undefined;
-    if (!this.stall) this.dialer.cancel(); // that of checkEarly
+    if (!this.stall) this.dialer.dismiss(); // that of checkEarly
     if (this.resuming && event?.type === "pong") this.resume(event.data);
     else if (event) this.deliver(event);
     if (authenticated) this.join();
@@ -201,7 +201,7 @@ export class Session<P, T> {
 
   private restartIce(stall: { restartDeadline?: number }, roundTrip: number): void {
     stall.restartDeadline = this.heardAt + Math.min(300 + 8 * roundTrip, NO_MEDIA_MS);
-    this.dialer.cancel();
+    this.dialer.dismiss();
     this.attempts = Math.max(0, this.attempts - 1); // that one was not needed
     this.endpoint.negotiation?.restartIce();
     if (!this.state?.error) this.setState("reconnecting", "Connection lost. Looking for another path…");
@@ -344,7 +344,7 @@ export class Session<P, T> {
     if (this.stall && this.endpoint.extended) this.send(serialize("pathRestored"));
     this.stall = undefined;
     this.attempts = 0;
-    this.dialer.cancel();
+    this.dialer.dismiss();
     this.probe.reset();
     this.setState("connected", "Connected.");
   }
