@@ -1,6 +1,9 @@
 package config
 
-import "fmt"
+import (
+	"fmt"
+	"strconv"
+)
 
 // leastJoinKey is the length in bytes that RFC 7518 §3.2 requires for HS256.
 const leastJoinKey = 32
@@ -24,5 +27,17 @@ func joinKeyVariables() []Variable {
 		},
 		old("FJ_JOIN_KEY", "Tokens signed with it stay valid.",
 			readJoinKey(func(c *Config) *Secret { return &c.OldJoinKey }), func(c *Config) *Secret { return &c.OldJoinKey }),
+		{
+			Name: "FJ_JOIN_AUDIENCE", Ancestor: noAncestor, Type: "string", Default: "unset",
+			Doc:  "Refuse join tokens whose claim `aud` does not name this value. Set it if the same key signs tokens for other services.",
+			read: func(r *reader, v value) { r.c.JoinAudience = v.text },
+			show: func(c Config) string { return c.JoinAudience },
+		},
+		{
+			Name: "FJ_JOIN_STRICT", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Doc:  "Refuse join tokens with [unknown claims](identity.md#unknown-claims) instead of logging a warning.",
+			read: boolean("FJ_JOIN_STRICT", func(c *Config) *bool { return &c.JoinStrict }),
+			show: func(c Config) string { return strconv.FormatBool(c.JoinStrict) },
+		},
 	}
 }

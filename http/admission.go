@@ -36,6 +36,7 @@ type AdmissionRooms interface {
 // Admission turns join tokens into peers.
 type Admission struct {
 	Keys      token.JoinKeys
+	Policy    JoinPolicy
 	Rooms     func() AdmissionRooms
 	ServerIDs bool // the cluster chooses the ids of rooms, so a token cannot create one
 
@@ -98,7 +99,7 @@ func (a *Admission) Join(ctx context.Context, id room.ID, peer string, sink room
 
 // read verifies a token. token.ErrInvalid, token.ErrExpired, room.ErrTokenRevoked.
 func (a *Admission) read(text string) (r joinRequest, err error) {
-	j, err := a.Keys.Verify(text, time.Now())
+	j, err := a.Policy.verify(a.Keys, text)
 	r, invalid := readJoin(j) // also of an expired token, for the log
 	if err = cmp.Or(err, invalid); err != nil {
 		return r, err
@@ -149,7 +150,7 @@ func readCreate(id room.ID, given any) (*room.Config, error) {
 	}
 	known := fieldsOf("POST", "/room", params{})
 	for _, name := range slices.Sorted(maps.Keys(options)) {
-		if _, ok := known[name]; !ok || name == "roomId" && options[name] != string(id) {
+		if _, ok := known[name]; !ok || name == "roomId" && fmt.Sprint(options[name]) != string(id) {
 			return nil, fmt.Errorf("unexpected field %.64q", name)
 		}
 	}

@@ -8,7 +8,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/jsonvalue"
 	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/room"
 )
 
 // ClusterView is what GET /cluster shows and what draining is done by.
@@ -112,7 +114,7 @@ func (a *api) drain(c *gin.Context) {
 	wait := time.Duration(0)
 	params := paramsOf(c.Request)
 	if v, ok := params.get("timeout"); ok && v != nil {
-		seconds, ok := integer(v)
+		seconds, ok := jsonvalue.Integer(v)
 		if !ok || seconds < 0 || seconds > maxDrainSeconds {
 			writeError(c.Writer, http.StatusBadRequest, "Expected timeout to be a number of seconds, got: "+inspect(v))
 			return
@@ -121,7 +123,7 @@ func (a *api) drain(c *gin.Context) {
 	}
 	begin := a.Cluster.Drain
 	if v, ok := params.get("stay"); ok && v != nil {
-		stay, ok := v.(bool)
+		stay, ok := room.ReadBoolean(v)
 		if !ok {
 			writeError(c.Writer, http.StatusBadRequest, "Expected stay to be a boolean, got: "+inspect(v))
 			return
@@ -136,7 +138,7 @@ func (a *api) drain(c *gin.Context) {
 		}
 	}
 	v, _ := params.get("move")
-	move, isBool := v.(bool)
+	move, isBool := room.ReadBoolean(v)
 	mover, can := a.Cluster.(Mover)
 	switch {
 	case v != nil && !isBool:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/jsonvalue"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -79,7 +80,8 @@ func (a *api) createInvitation(c *gin.Context) {
 func readInvitation(p params) (grant token.Invitation, fault string) {
 	seconds := usualInvitation
 	if v, ok := p.get("validSeconds"); ok && v != nil {
-		if seconds, ok = integer(v); !ok || seconds < 1 || seconds > longestInvitation {
+		seconds, ok = jsonvalue.Integer(v)
+		if !ok || seconds < 1 || seconds > longestInvitation {
 			return grant, fmt.Sprintf("Expected validSeconds to be a number from 1 to %d, got: %s", longestInvitation, inspect(v))
 		}
 	}

@@ -138,7 +138,7 @@ func TestInvitationRefused(t *testing.T) {
 		{id, `{"validSeconds":-5}`, 400, "got: -5"},
 		{id, `{"validSeconds":2592001}`, 400, "got: 2592001"},
 		{id, `{"validSeconds":1.5}`, 400, "got: 1.5"},
-		{id, `{"validSeconds":"60"}`, 400, "got: 60"},
+		{id, `{"validSeconds":"soon"}`, 400, "got: soon"},
 		{id, `{"validSeconds":99999999999999999999}`, 400, "validSeconds"},
 		{"elsewhere", "", 404, "Room elsewhere does not exist"},
 		{long, "", 400, "too long for an invitation"},

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"time"
 
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/jsonvalue"
 )
 
 // How long a signed URL is valid. The longest is as long as operators keep a replaced key.
@@ -74,11 +74,8 @@ func urlExpiry(c *gin.Context) (until time.Time, ok bool) {
 	const longest = int(maxURLValidity / time.Second)
 	validity := defaultURLValidity
 	if v, _ := paramsOf(c.Request).get("validSeconds"); v != nil {
-		seconds, _ := integer(v)
-		if text, ok := v.(string); ok { // of a query or a form
-			seconds, _ = strconv.Atoi(text)
-		}
-		if seconds < 1 || seconds > longest {
+		seconds, whole := jsonvalue.Integer(v)
+		if !whole || seconds < 1 || seconds > longest {
 			writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Expected validSeconds to be a number from 1 to %d, got: %s", longest, inspect(v)))
 			return time.Time{}, false
 		}

@@ -91,6 +91,7 @@ func TestSignedURLExpires(t *testing.T) {
 	api, signer := signingAPI(t, true)
 	for request, want := range map[[2]string]time.Duration{
 		{"", ""}: time.Hour, {"", `{"validSeconds":86400}`}: 24 * time.Hour, {"?validSeconds=30", ""}: 30 * time.Second,
+		{"", `{"validSeconds":60.0}`}: time.Minute,
 	} {
 		before := time.Now()
 		until := sign(t, api, "/hls/a/url"+request[0], request[1]).ExpiresAt

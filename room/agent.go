@@ -1,12 +1,10 @@
 package room
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
-	"strconv"
 
 	"github.com/fjord-media/fjord/internal/component/agent"
+	"github.com/fjord-media/fjord/internal/jsonvalue"
 )
 
 // PeerAgent is the type of a peer that exchanges PCM over its websocket instead of using WebRTC.
@@ -61,20 +59,19 @@ func (c *PeerConfig) ReadSDKOptions(options map[string]any) (err error) {
 }
 
 func readSampleRate(options map[string]any) (int, error) {
-	output, ok := options["output"].(map[string]any)
-	if !ok && options["output"] != nil {
+	output, ok := jsonvalue.Object(options["output"])
+	if !ok {
 		return 0, invalid("output", "an object", options["output"])
 	}
 	if format := output["audioFormat"]; format != nil && format != "pcm16" {
 		return 0, invalid("audioFormat", "pcm16", format)
 	}
-	switch given := output["audioSampleRate"].(type) {
-	case nil:
+	if output["audioSampleRate"] == nil {
 		return defaultSampleRate, nil
-	case json.Number, string, int64, float64:
-		if rate, _ := strconv.Atoi(fmt.Sprint(given)); agent.ValidRate(rate) {
-			return rate, nil
-		}
+	}
+	rate, ok := jsonvalue.Integer(output["audioSampleRate"])
+	if ok && agent.ValidRate(rate) {
+		return rate, nil
 	}
 	return 0, invalid("audioSampleRate", agent.Rates, output["audioSampleRate"])
 }

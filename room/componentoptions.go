@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/jsonvalue"
 )
 
 // option is one option of a component.
@@ -154,7 +155,7 @@ func asBoolean(v any) (any, bool) { return ReadBoolean(v) }
 
 // asNumber accepts finite numbers, also as text. A whole one becomes an int.
 func asNumber(v any) (any, bool) {
-	if n, ok := wholeNumber(v); ok {
+	if n, ok := jsonvalue.Integer(v); ok {
 		return n, true
 	}
 	switch v.(type) {
@@ -183,30 +184,9 @@ func as[T any](v any) (any, bool) {
 
 func between(least, most int) func(any) (any, bool) {
 	return func(v any) (any, bool) {
-		n, ok := wholeNumber(v)
+		n, ok := jsonvalue.Integer(v)
 		return n, ok && least <= n && n <= most
 	}
-}
-
-// wholeNumber accepts integers, also as text, and floats without a fraction.
-func wholeNumber(v any) (int, bool) {
-	switch v := v.(type) {
-	case int:
-		return v, true
-	case float64:
-		return int(v), float64(int(v)) == v
-	case string:
-		n, err := strconv.Atoi(v)
-		return n, err == nil
-	case json.Number:
-		if n, ok := wholeNumber(string(v)); ok {
-			return n, true
-		}
-		if f, err := v.Float64(); err == nil {
-			return wholeNumber(f)
-		}
-	}
-	return 0, false
 }
 
 func oneOf(words ...string) func(any) (any, bool) {

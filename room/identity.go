@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/fjord-media/fjord/internal/jsonvalue"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
 
@@ -41,9 +42,9 @@ func ReadIdentity(subject, attributes any) (id Identity, err error) {
 	if id.Subject, err = readSubject(subject); err != nil {
 		return id, err
 	}
-	object, err := readObject(attributes)
-	if err != nil {
-		return id, err
+	object, ok := jsonvalue.Object(attributes)
+	if !ok {
+		return id, invalid("attributes", "an object", attributes)
 	}
 	id.Attributes, err = mergeAttributes("", object)
 	return id, err
@@ -59,15 +60,6 @@ func readSubject(given any) (string, error) {
 		return "", invalid("identity", "a non-empty string without control characters", given)
 	}
 	return subject, atMost("identity", len(subject), MaxIdentity)
-}
-
-// readObject also takes an empty list, which is how PHP and Erlang write an empty object.
-func readObject(given any) (map[string]any, error) {
-	object, ok := given.(map[string]any)
-	if list, isList := given.([]any); !ok && given != nil && (!isList || len(list) > 0) {
-		return nil, invalid("attributes", "an object", given)
-	}
-	return object, nil
 }
 
 // mergeAttributes sets the changes, and deletes those whose value is nil.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/fjord-media/fjord/internal/jsonvalue"
 )
 
 // The rules of this file and of componentoptions.go apply to every request, whether it arrives over
@@ -109,8 +111,8 @@ func ReadPeerOptions(options any) (PeerConfig, error) {
 // ReadPermissions reads an object of permissions, or nil. It refuses unknown names, because a typo
 // must not leave something allowed. Its error is an *InputError.
 func ReadPermissions(given any) (Permissions, error) {
-	values, ok := given.(map[string]any)
-	if !ok && given != nil {
+	values, ok := jsonvalue.Object(given)
+	if !ok {
 		return Permissions{}, invalid("permissions", "an object", given)
 	}
 	var permissions Permissions

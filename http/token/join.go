@@ -17,6 +17,8 @@ const ClockSkew = time.Minute
 // fields of type any are decoded JSON with json.Number, or nil, and are not validated.
 type Join struct {
 	Room            string
+	Audience        string   // only for Sign
+	Raw             *RawJoin // set by Verify if the signature is valid
 	Subject         any
 	Issued, Expires time.Time
 	Attributes      any
@@ -32,6 +34,9 @@ func (e ClaimError) Error() string { return ErrInvalid.Error() + ": " + string(e
 
 // Unwrap returns ErrInvalid.
 func (ClaimError) Unwrap() error { return ErrInvalid }
+
+// RawJoin is the whole decoded content of a join token.
+type RawJoin struct{ Header, Claims map[string]any }
 
 // IsJoin reports whether a token is a JWT by its form, and so no peer token or stream key.
 func IsJoin(text string) bool {
@@ -54,20 +59,25 @@ func (k JoinKeys) Sign(j Join) (string, error) {
 			claims[name] = value
 		}
 	}
+	if j.Audience != "" {
+		claims["aud"] = j.Audience
+	}
 	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(k[0])
 }
 
 // Verify reads a token. ErrInvalid, which may be a ClaimError, and ErrExpired.
 func (k JoinKeys) Verify(text string, now time.Time) (Join, error) {
-	claims, err := k.authenticate(text)
+	raw, err := k.authenticate(text)
 	if err != nil {
 		return Join{}, err
 	}
+	claims := raw.Claims
 	j := Join{Subject: claims["sub"], Attributes: claims["attributes"], Permissions: claims["permissions"], Create: claims["create"], Hidden: claims["hidden"]}
 	var hasIssued, hasExpiry bool
 	j.Issued, hasIssued = numericDate(claims["iat"])
 	j.Expires, hasExpiry = numericDate(claims["exp"])
-	j.Room, _ = claims["room"].(string)
+	j.Room = roomID(claims["room"])
+	j.Raw = raw
 	notBefore, validStart := numericDate(claims["nbf"])
 	switch {
 	case !hasExpiry:
@@ -81,7 +91,7 @@ func (k JoinKeys) Verify(text string, now time.Time) (Join, error) {
 	case claims["nbf"] != nil && (!validStart || notBefore.Sub(now) > ClockSkew):
 		return j, ClaimError("it is not valid before 'nbf'")
 	case j.Room == "":
-		return j, ClaimError("'room' is required, as a string")
+		return j, ClaimError("'room' is required, as a string or an integer")
 	case j.Subject == nil:
 		return j, ClaimError("'sub' is required")
 	}
@@ -89,7 +99,7 @@ func (k JoinKeys) Verify(text string, now time.Time) (Join, error) {
 }
 
 // authenticate checks the signature before the parser decodes anything.
-func (k JoinKeys) authenticate(text string) (jwt.MapClaims, error) {
+func (k JoinKeys) authenticate(text string) (*RawJoin, error) {
 	if len(k) == 0 {
 		return nil, ClaimError("this server has no FJ_JOIN_KEY")
 	}
@@ -104,12 +114,13 @@ func (k JoinKeys) authenticate(text string) (jwt.MapClaims, error) {
 		}
 		claims := jwt.MapClaims{}
 		parser := jwt.NewParser(jwt.WithValidMethods([]string{jwt.SigningMethodHS256.Name}), jwt.WithJSONNumber(), jwt.WithoutClaimsValidation(), jwt.WithPaddingAllowed())
-		if _, err := parser.ParseWithClaims(text, claims, func(*jwt.Token) (any, error) { return key, nil }); errors.Is(err, jwt.ErrTokenMalformed) {
+		parsed, err := parser.ParseWithClaims(text, claims, func(*jwt.Token) (any, error) { return key, nil })
+		if errors.Is(err, jwt.ErrTokenMalformed) {
 			return nil, ClaimError("its header or claims are not a JSON object")
 		} else if err != nil {
 			return nil, errAlgorithm
 		}
-		return claims, nil
+		return &RawJoin{Header: parsed.Header, Claims: claims}, nil
 	}
 	if header, _ := unbase64(text[:strings.IndexByte(text, '.')]); !strings.Contains(string(header), `"HS256"`) {
 		return nil, errAlgorithm
@@ -118,6 +129,16 @@ func (k JoinKeys) authenticate(text string) (jwt.MapClaims, error) {
 }
 
 const errAlgorithm = ClaimError("the algorithm must be HS256")
+
+// roomID also takes an integer, such as a database key. It is empty for other types.
+func roomID(claim any) string {
+	number, isNumber := claim.(json.Number)
+	if isNumber && !strings.ContainsAny(string(number), ".eE") {
+		return string(number)
+	}
+	id, _ := claim.(string)
+	return id
+}
 
 // numericDate keeps fractions of a second. It refuses milliseconds, which would never expire.
 func numericDate(claim any) (time.Time, bool) {

@@ -31,7 +31,7 @@ func tokenCommand() command {
 			&urfave.BoolFlag{Name: "hidden", Usage: "the peer is a hidden viewer", Destination: &f.hidden},
 			&urfave.DurationFlag{Name: "valid", Usage: "how long the token is valid", Value: time.Hour, Destination: &f.valid},
 		},
-		uses: someVariables("FJ_JOIN_KEY", "FJ_JOIN_KEY_FILE"), run: func(c call) int { return runToken(c, f) },
+		uses: someVariables("FJ_JOIN_KEY", "FJ_JOIN_KEY_FILE", "FJ_JOIN_AUDIENCE"), run: func(c call) int { return runToken(c, f) },
 	}
 }
 
@@ -49,6 +49,7 @@ func runToken(c call, f tokenFlags) int {
 		return exitFailure
 	}
 	join, err := f.claims(c.args[0], c.args[1])
+	join.Audience = cfg.JoinAudience
 	var signed string
 	if err == nil {
 		signed, err = token.JoinKeys{[]byte(cfg.JoinKey)}.Sign(join)

@@ -19,6 +19,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/component/store"
 	"github.com/fjord-media/fjord/internal/listener"
+	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
@@ -62,6 +63,8 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		return nil, err
 	}
 	f.admission = &httpapi.Admission{
+		Policy: httpapi.JoinPolicy{Audience: s.cfg.JoinAudience, Strict: s.cfg.JoinStrict, Warnings: logx.NewRepeats(s.log.Slog("http"))},
+
 		Keys: s.joinKeys(), ServerIDs: s.cfg.FeatureRequestRouting && s.cfg.Dist.Enabled,
 		Rooms: func() httpapi.AdmissionRooms { return s.cluster.Anywhere() },
 	}
