@@ -68,9 +68,12 @@ export class Call<P = Untyped, T = Untyped> extends FishjamClient<P, T> {
     });
   }
 
+  /** Leaves the room and turns the devices off. This signature lets the bound method serve as any callback. */
+  override disconnect(): void;
   /** Leaves the room. With `keepDevices`, camera and microphone stay on, and are published in the next room. */
-  override disconnect({ keepDevices }: Pick<JoinOptions, "keepDevices"> = {}): void {
-    const kept = keepDevices ? [this.camera, this.microphone] : [];
+  override disconnect(options?: Pick<JoinOptions, "keepDevices">): void;
+  override disconnect(options?: Pick<JoinOptions, "keepDevices">): void {
+    const kept = options?.keepDevices ? [this.camera, this.microphone] : [];
     // The host's mute ends with the room. Only the user may make the device live again.
     for (const device of kept) if (device.mutedBy === "server") device.setMuted(true);
     this.kept = kept;

@@ -1,10 +1,8 @@
-import { Call, type CreateConfig, type Device, type FjordError } from "@fjord-media/client";
+import { Call, type CreateConfig, type FjordError } from "@fjord-media/client";
 
-/** A Call with the defaults of the published React client, whose devices outlive a connection for a moment. */
+/** A Call with the defaults of the published React client, whose devices outlive a connection. */
 export class CompatCall<P, T> extends Call<P, T> {
   everJoined = false;
-  /** These turn off at the end of this task, unless the application needs them again. */
-  readonly stopPending = new Set<Device>();
   protected override failFast = false;
   protected override componentTrackEvents = false;
 
@@ -12,15 +10,14 @@ export class CompatCall<P, T> extends Call<P, T> {
     super({ ...config, reconnect: config.reconnect ?? false });
   }
 
-  override leave = (): void => this.leaveRoom();
+  override leave = (): void => {
+    this.keepHostMutes();
+    this.leaveRoom();
+  };
 
   override disconnect(): void {
-    const mutedByHost = [this.camera, this.microphone].filter(({ mutedBy }) => mutedBy === "server");
+    this.keepHostMutes();
     super.disconnect();
-    // The host's mute ends with the room. A device that stays on must not go live by itself.
-    queueMicrotask(() => {
-      for (const device of mutedByHost) if (device.stream) device.setMuted(true);
-    });
   }
 
   stopAll(): void {
@@ -28,16 +25,19 @@ export class CompatCall<P, T> extends Call<P, T> {
   }
 
   /**
-   * After a join that failed, the preview stays on for the next attempt. If the application ended
-   * the call and connects again or starts a device in the same task, the devices stay on: an effect that changes rooms does that.
+   * Devices turn off only when the server ends the call. After its own disconnect, a failed join or a lost
+   * connection, an application connects again without starting them.
    */
   protected override releaseDevices(error?: FjordError): void {
-    if (!this.everJoined) return;
-    if (error) this.stopAll();
-    else for (const device of [this.camera, this.microphone, this.screen]) this.stopPending.add(device);
-    queueMicrotask(() => {
-      if (this.state.status === "disconnected") for (const device of this.stopPending) device.stop();
-      this.stopPending.clear();
-    });
+    if (this.everJoined && error && error.code !== "unreachable") this.stopAll();
+  }
+
+  /** The host's mute ends with the room. A device that stays on must not go live by itself. */
+  private keepHostMutes(): void {
+    for (const device of [this.camera, this.microphone, this.screen]) {
+      if (device.mutedBy !== "server" || !device.stream) continue;
+      if (device === this.screen) device.stop();
+      else device.setMuted(true);
+    }
   }
 }

@@ -113,7 +113,6 @@ export class DeviceAdapter<P, T> {
     const { device } = this;
     const wanted = this.config.trackConstraints;
     if (typeof wanted === "object") device.constraints = { [device.source === "microphone" ? "audio" : "video"]: wanted };
-    this.call.stopPending.delete(device);
     this.removedByApplication = false;
     await device.start(deviceId).then(
       () => this.refreshList(),
