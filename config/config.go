@@ -57,6 +57,7 @@ type Config struct {
 	WebhookTopics      []string // opt-in notifications that webhooks get; no repetitions
 	WebhookJSON        bool     // webhooks are JSON, not protobuf
 	DisconnectReasons  bool     // protobuf notifications have the field reason
+	PeerTypes          bool     // notifications name the type of WebRTC peers too
 	ReportMemory       int      // MiB for the call reports of ended connections
 
 	ComponentsUsed []string // of hls, rtsp, file, sip, recording; no repetitions

@@ -46,5 +46,10 @@ func webhookTopicVariables() []Variable {
 		Doc:  "Add the [reason for a disconnect](webhooks.md#disconnect-reasons) to protobuf notifications, in webhooks and on server websockets.",
 		read: boolean("FJ_DISCONNECT_REASONS", func(c *Config) *bool { return &c.DisconnectReasons }),
 		show: func(c Config) string { return strconv.FormatBool(c.DisconnectReasons) },
+	}, {
+		Name: "FJ_PEER_TYPES", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+		Doc:  "Set `peerType` in notifications about WebRTC peers, as [Fishjam Cloud's SDKs](backends.md#fishjam-clouds-sdks) expect. Agents always have it.",
+		read: boolean("FJ_PEER_TYPES", func(c *Config) *bool { return &c.PeerTypes }),
+		show: func(c Config) string { return strconv.FormatBool(c.PeerTypes) },
 	}}
 }

@@ -27,6 +27,7 @@ var described = []struct {
 	operation, method, path, body string
 	status                        int
 }{
+	{"validate_credentials", "GET", "/validate", "", 200},
 	{"create_room", "POST", "/room", `{"roomId":"r","maxPeers":1,"webhookUrl":"http://127.0.0.1:1/x"}`, 201},
 	{"create_room", "POST", "/room", ``, 201},
 	{"create_room", "POST", "/room", `{"roomId":"r"}`, 400},
@@ -44,6 +45,7 @@ var described = []struct {
 	{"add_peer", "POST", "/room/r/peer", `{"type":"webrtc","options":{"permissions":["subscribe"]}}`, 400},
 	{"update_peer", "PATCH", "/room/r/peer/{peer}", `{"permissions":{"publishAudio":false}}`, 204},
 	{"update_peer", "PATCH", "/room/r/peer/{peer}", `{"identity":"ana","attributes":{"name":"Ana"}}`, 204},
+	{"add_peer", "POST", "/room/r/peer", `{"type":"agent","identity":"ana"}`, 409},
 	{"get_room", "GET", "/room/r", "", 200},
 	{"update_peer", "PATCH", "/room/r/peer/{peer}", `{"permissions":{"publishAudio":"no"}}`, 400},
 	{"update_peer", "PATCH", "/room/r/peer/{peer}", `{"publishAudio":false}`, 400},

@@ -82,7 +82,7 @@ func (a *api) addPeer(c *gin.Context) {
 		Peer:             peerToJSON(added.Peer),
 		PeerWebsocketURL: added.Address + path,
 		Token:            a.peerToken(id, added.Peer),
-	}})
+	}.forClient(c.Request)})
 }
 
 // refreshToken is POST /room/:room_id/peer/:id/refresh_token.

@@ -39,7 +39,7 @@ func (a *api) createRoom(c *gin.Context) {
 	writeJSON(c.Writer, http.StatusCreated, data{createdJSON{
 		FishjamAddress:   created.Address,
 		JellyfishAddress: created.Address,
-		Room:             toJSON(created.Room),
+		Room:             toJSON(created.Room).forClient(c.Request),
 	}})
 }
 
@@ -80,7 +80,7 @@ func (a *api) listRooms(c *gin.Context) {
 	}
 	list := make([]roomJSON, len(rooms))
 	for i, r := range rooms {
-		list[i] = toJSON(r)
+		list[i] = toJSON(r).forClient(c.Request)
 	}
 	writeJSON(c.Writer, http.StatusOK, data{list})
 }
@@ -93,7 +93,7 @@ func (a *api) showRoom(c *gin.Context) {
 		a.roomFailed(c, id, err)
 		return
 	}
-	writeJSON(c.Writer, http.StatusOK, data{toJSON(r)})
+	writeJSON(c.Writer, http.StatusOK, data{toJSON(r).forClient(c.Request)})
 }
 
 // deleteRoom is DELETE /room/:room_id. It answers when the room has ended.

@@ -21,7 +21,7 @@ type (
 		PeerDisconnectedTimeout *int    `json:"peerDisconnectedTimeout"`
 		PeerlessPurgeTimeout    *int    `json:"peerlessPurgeTimeout"`
 		RoomID                  room.ID `json:"roomId"`
-		VideoCodec              *string `json:"videoCodec"`
+		VideoCodec              any     `json:"videoCodec,omitempty"` // a *string, which may be null; see forClient
 		WebhookURL              *string `json:"webhookUrl"`
 	}
 

@@ -141,6 +141,7 @@ func (a *api) routes() *gin.Engine {
 
 	auth := r.Group("/", acceptJSON, a.bearer, a.checkFields)
 	auth.GET("/health", a.health)
+	auth.GET("/validate", validateCredentials)
 	auth.POST("/room", a.createRoom)
 	auth.GET("/room", a.listRooms)
 	auth.GET("/room/:room_id", a.showRoom)

@@ -24,12 +24,13 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Numbered as in Fishjam's current SDK. Only agents have it set, so that the
-// messages about other peers stay those of Fishjam 0.6.
+// Numbered as in Fishjam's current SDK. Without FJ_PEER_TYPES only agents have it set, so
+// that the messages about other peers stay those of Fishjam 0.6.
 type ServerMessage_PeerType int32
 
 const (
 	ServerMessage_PEER_TYPE_UNSPECIFIED ServerMessage_PeerType = 0
+	ServerMessage_PEER_TYPE_WEBRTC      ServerMessage_PeerType = 1
 	ServerMessage_PEER_TYPE_AGENT       ServerMessage_PeerType = 2
 )
 
@@ -37,10 +38,12 @@ const (
 var (
 	ServerMessage_PeerType_name = map[int32]string{
 		0: "PEER_TYPE_UNSPECIFIED",
+		1: "PEER_TYPE_WEBRTC",
 		2: "PEER_TYPE_AGENT",
 	}
 	ServerMessage_PeerType_value = map[string]int32{
 		"PEER_TYPE_UNSPECIFIED": 0,
+		"PEER_TYPE_WEBRTC":      1,
 		"PEER_TYPE_AGENT":       2,
 	}
 )
@@ -2274,9 +2277,11 @@ type ServerMessage_PeerReport struct {
 	RoomId string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	PeerId string                 `protobuf:"bytes,2,opt,name=peer_id,json=peerId,proto3" json:"peer_id,omitempty"`
 	// The connection as a JSON object; docs/reports.md describes it.
-	Report        string `protobuf:"bytes,3,opt,name=report,proto3" json:"report,omitempty"`
-	Identity      string `protobuf:"bytes,101,opt,name=identity,proto3" json:"identity,omitempty"`
-	Attributes    string `protobuf:"bytes,102,opt,name=attributes,proto3" json:"attributes,omitempty"`
+	Report        string                 `protobuf:"bytes,3,opt,name=report,proto3" json:"report,omitempty"`
+	PeerType      ServerMessage_PeerType `protobuf:"varint,4,opt,name=peer_type,json=peerType,proto3,enum=fishjam.ServerMessage_PeerType" json:"peer_type,omitempty"`
+	Hidden        bool                   `protobuf:"varint,5,opt,name=hidden,proto3" json:"hidden,omitempty"`
+	Identity      string                 `protobuf:"bytes,101,opt,name=identity,proto3" json:"identity,omitempty"`
+	Attributes    string                 `protobuf:"bytes,102,opt,name=attributes,proto3" json:"attributes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2332,6 +2337,20 @@ func (x *ServerMessage_PeerReport) GetReport() string {
 	return ""
 }
 
+func (x *ServerMessage_PeerReport) GetPeerType() ServerMessage_PeerType {
+	if x != nil {
+		return x.PeerType
+	}
+	return ServerMessage_PEER_TYPE_UNSPECIFIED
+}
+
+func (x *ServerMessage_PeerReport) GetHidden() bool {
+	if x != nil {
+		return x.Hidden
+	}
+	return false
+}
+
 func (x *ServerMessage_PeerReport) GetIdentity() string {
 	if x != nil {
 		return x.Identity
@@ -2350,7 +2369,7 @@ var File_server_proto protoreflect.FileDescriptor
 
 const file_server_proto_rawDesc = "" +
 	"\n" +
-	"\fserver.proto\x12\afishjam\"\xd6-\n" +
+	"\fserver.proto\x12\afishjam\"\xc2.\n" +
 	"\rServerMessage\x12G\n" +
 	"\froom_crashed\x18\x01 \x01(\v2\".fishjam.ServerMessage.RoomCrashedH\x00R\vroomCrashed\x12M\n" +
 	"\x0epeer_connected\x18\x02 \x01(\v2$.fishjam.ServerMessage.PeerConnectedH\x00R\rpeerConnected\x12V\n" +
@@ -2518,18 +2537,21 @@ const file_server_proto_rawDesc = "" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
 	"sip_status\x18\x06 \x01(\rR\tsipStatus\x12\x16\n" +
-	"\x06detail\x18\a \x01(\tR\x06detail\x1a\x92\x01\n" +
+	"\x06detail\x18\a \x01(\tR\x06detail\x1a\xe8\x01\n" +
 	"\n" +
 	"PeerReport\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x17\n" +
 	"\apeer_id\x18\x02 \x01(\tR\x06peerId\x12\x16\n" +
-	"\x06report\x18\x03 \x01(\tR\x06report\x12\x1a\n" +
+	"\x06report\x18\x03 \x01(\tR\x06report\x12<\n" +
+	"\tpeer_type\x18\x04 \x01(\x0e2\x1f.fishjam.ServerMessage.PeerTypeR\bpeerType\x12\x16\n" +
+	"\x06hidden\x18\x05 \x01(\bR\x06hidden\x12\x1a\n" +
 	"\bidentity\x18e \x01(\tR\bidentity\x12\x1e\n" +
 	"\n" +
 	"attributes\x18f \x01(\tR\n" +
-	"attributes\":\n" +
+	"attributes\"P\n" +
 	"\bPeerType\x12\x19\n" +
-	"\x15PEER_TYPE_UNSPECIFIED\x10\x00\x12\x13\n" +
+	"\x15PEER_TYPE_UNSPECIFIED\x10\x00\x12\x14\n" +
+	"\x10PEER_TYPE_WEBRTC\x10\x01\x12\x13\n" +
 	"\x0fPEER_TYPE_AGENT\x10\x02\"\xa8\x01\n" +
 	"\tEventType\x12\x1a\n" +
 	"\x16EVENT_TYPE_UNSPECIFIED\x10\x00\x12\"\n" +
@@ -2628,11 +2650,12 @@ var file_server_proto_depIdxs = []int32{
 	20, // 34: fishjam.ServerMessage.TrackMetadataUpdated.track:type_name -> fishjam.ServerMessage.Track
 	0,  // 35: fishjam.ServerMessage.PeerAdded.peer_type:type_name -> fishjam.ServerMessage.PeerType
 	0,  // 36: fishjam.ServerMessage.PeerDeleted.peer_type:type_name -> fishjam.ServerMessage.PeerType
-	37, // [37:37] is the sub-list for method output_type
-	37, // [37:37] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	0,  // 37: fishjam.ServerMessage.PeerReport.peer_type:type_name -> fishjam.ServerMessage.PeerType
+	38, // [38:38] is the sub-list for method output_type
+	38, // [38:38] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_server_proto_init() }

@@ -40,6 +40,8 @@ type Participant struct {
 	Attributes json.RawMessage `json:"attributes,omitempty"`
 	// ClientName is the name in the metadata, which the client chooses.
 	ClientName string `json:"clientName,omitempty"`
+	PeerType   string `json:"peerType,omitempty"` // PeerAgent, or empty
+	Hidden     bool   `json:"hidden,omitempty"`
 }
 
 // PeerReport is a Connection with its room. As an event it reports the connection's end, and may
@@ -118,6 +120,10 @@ func (s *session) describe() PeerReport {
 	m := s.member
 	m.mu.Lock()
 	who := Participant{Identity: m.rules.Identity.Subject, Attributes: json.RawMessage(m.rules.Identity.Attributes), ClientName: m.clientName}
+	who.Hidden = m.rules.Identity.Hidden
+	if m.rules.Identity.Agent {
+		who.PeerType = PeerAgent
+	}
 	m.mu.Unlock()
 	c := Connection{ID: s.stay.id, Peer: m.id, Participant: who, JoinedAt: s.stay.joinedAt}
 	if media, ok := s.stay.media.(interface{ Quality() Quality }); ok {

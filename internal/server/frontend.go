@@ -71,12 +71,14 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 	f.sockets = httpapi.NewSockets(ctx, httpapi.SocketOptions{
 		Join: f.join, Admitter: f.admission, Tokens: f.tokens, Token: string(s.cfg.ServerAPIToken), Old: s.oldAPIToken(),
 		Origins: f.pages, Logger: s.log.Slog("http"), Traffic: f.traffic, DisconnectReasons: s.cfg.DisconnectReasons,
+		PeerTypes: s.cfg.PeerTypes,
 	})
 	allow := s.cfg.WebhookAllow
 	f.hooks = httpapi.NewWebhooks(ctx, httpapi.WebhookOptions{
 		Logger:  s.log.Slog("webhook"),
 		Allow:   httpapi.AddressRule{Public: allow.Public, Prefixes: allow.Prefixes, Hosts: allow.Hosts},
 		Secrets: s.webhookSecrets(), Topics: s.cfg.WebhookTopics, JSON: s.cfg.WebhookJSON, DisconnectReasons: s.cfg.DisconnectReasons,
+		PeerTypes: s.cfg.PeerTypes,
 	})
 	if s.cfg.WebRTC.Used || len(s.cfg.ComponentsUsed) > 0 {
 		if err := f.openMedia(); err != nil {

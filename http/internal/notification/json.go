@@ -21,8 +21,8 @@ type jsonBody struct {
 
 // EncodeJSON writes the body of a JSON webhook, and reports false for an event that has none. It is
 // derived from the protobuf message, so that it gains every new type and field.
-func EncodeJSON(e room.Event, id string, at time.Time) ([]byte, bool) {
-	m, ok := message(e, true)
+func EncodeJSON(e room.Event, id string, at time.Time, peerTypes bool) ([]byte, bool) {
+	m, ok := message(e, Options{Reasons: true, PeerTypes: peerTypes})
 	if !ok {
 		return nil, false
 	}

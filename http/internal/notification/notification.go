@@ -7,16 +7,22 @@ import (
 	"encoding/json"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
 )
 
+// Options add fields. Without any, the messages that Fishjam has keep its bytes.
+type Options struct {
+	Reasons   bool // of disconnects
+	PeerTypes bool // of WebRTC peers; agents always have theirs
+}
+
 // Encode writes a server notification. It reports false for an event
 // that has none, or whose ids are no UTF-8, which the protocol demands.
-// Without reasons, the messages that Fishjam has keep its bytes.
-func Encode(e room.Event, reasons bool) ([]byte, bool) {
-	m, ok := message(e, reasons)
+func Encode(e room.Event, o Options) ([]byte, bool) {
+	m, ok := message(e, o)
 	if !ok {
 		return nil, false
 	}
@@ -24,13 +30,25 @@ func Encode(e room.Event, reasons bool) ([]byte, bool) {
 	return b, len(b) > 0
 }
 
-func message(e room.Event, reasons bool) (*pb.ServerMessage, bool) {
+func message(e room.Event, o Options) (*pb.ServerMessage, bool) {
 	m := &pb.ServerMessage{}
 	ok := setRoomEvent(m, e) || setPeerEvent(m, e) || setTrackEvent(m, e) || setRecordingEvent(m, e) || setCallEvent(m, e) || setReportEvent(m, e)
-	if reasons {
+	if ok && o.PeerTypes {
+		setDefaultPeerType(m)
+	}
+	if o.Reasons {
 		setReason(m, e)
 	}
 	return m, ok
+}
+
+func setDefaultPeerType(m *pb.ServerMessage) {
+	r := m.ProtoReflect()
+	content := r.Get(r.WhichOneof(r.Descriptor().Oneofs().ByName("content"))).Message()
+	field := content.Descriptor().Fields().ByName("peer_type")
+	if field != nil && !content.Has(field) {
+		content.Set(field, protoreflect.ValueOfEnum(pb.ServerMessage_PEER_TYPE_WEBRTC.Number()))
+	}
 }
 
 func setReason(m *pb.ServerMessage, e room.Event) {
@@ -113,7 +131,11 @@ func setReportEvent(m *pb.ServerMessage, e room.Event) bool {
 	if c := r.Connection; ok {
 		m.Content = &pb.ServerMessage_PeerReport_{PeerReport: &pb.ServerMessage_PeerReport{
 			RoomId: string(r.ID), PeerId: c.Peer, Report: jsonText(c), Identity: c.Identity, Attributes: string(c.Attributes),
+			Hidden: c.Hidden,
 		}}
+		if c.PeerType == room.PeerAgent {
+			m.GetPeerReport().PeerType = pb.ServerMessage_PEER_TYPE_AGENT
+		}
 	}
 	return ok
 }

@@ -96,6 +96,9 @@ func (p *peerSession) handle(ctx context.Context, kind websocket.MessageType, te
 		p.room.Receive([]byte(event.GetData()))
 		return true
 	}
+	if isCloudMediaEvent(&m) {
+		return p.refuseCloudClient()
+	}
 	p.ignored("message")
 	return true
 }

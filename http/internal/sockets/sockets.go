@@ -31,6 +31,8 @@ type Options struct {
 	Traffic  *metrics.Traffic // counts slow clients; nil: they are not exported
 	// DisconnectReasons adds the field reason to notifications, which Fishjam's do not have.
 	DisconnectReasons bool
+	// PeerTypes sets the field peer_type for WebRTC peers too.
+	PeerTypes bool
 }
 
 // SocketOptions is the name by which the options of Sockets are known outside.
@@ -64,7 +66,8 @@ func (s *Sockets) Notify(e room.Event) {
 	if topic == nil || topic.empty() {
 		return
 	}
-	if message, ok := notification.Encode(e, s.DisconnectReasons); ok {
+	message, ok := notification.Encode(e, notification.Options{Reasons: s.DisconnectReasons, PeerTypes: s.PeerTypes})
+	if ok {
 		topic.send(frame(message))
 	}
 }

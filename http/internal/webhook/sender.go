@@ -42,6 +42,8 @@ type Options struct {
 	JSON bool
 	// DisconnectReasons adds the field reason to protobuf bodies. JSON always has it.
 	DisconnectReasons bool
+	// PeerTypes sets the field peer_type for WebRTC peers too.
+	PeerTypes bool
 }
 
 // WebhookOptions is the name by which a Sender's options are known outside.
@@ -170,9 +172,9 @@ func (w *Sender) Prepare(url string, e room.Event) (room.Webhook, bool) {
 	hook := room.Webhook{ID: id, Room: e.Room(), URL: url}
 	var ok bool
 	if w.JSON {
-		hook.Body, ok = notification.EncodeJSON(e, id, at)
+		hook.Body, ok = notification.EncodeJSON(e, id, at, w.PeerTypes)
 	} else {
-		hook.Body, ok = notification.Encode(e, w.DisconnectReasons)
+		hook.Body, ok = notification.Encode(e, notification.Options{Reasons: w.DisconnectReasons, PeerTypes: w.PeerTypes})
 	}
 	switch e.(type) {
 	case room.RoomDeleted, room.RoomCrashed:

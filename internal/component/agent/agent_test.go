@@ -298,11 +298,24 @@ func FuzzReceive(f *testing.F) {
 		simulate(t, func(t *testing.T, c *call) {
 			c.send(agentlab.AddTrack("a", rate), opusTrack("b"))
 			var refused *agent.RequestError
-			if err := c.agent.Receive(message); err != nil && !errors.As(err, &refused) {
+			err := c.agent.Receive(message)
+			if err != nil && !errors.As(err, &refused) && !strings.HasPrefix(err.Error(), "captureImage") {
 				t.Error(err)
 			}
 			c.after(time.Second)
 			c.send(agentlab.AddTrack("after a crash this fails", rate))
 		})
+	})
+}
+
+func TestCaptureImageKeepsTheAgent(t *testing.T) {
+	simulate(t, func(t *testing.T, c *call) {
+		request := &pb.AgentRequest{}
+		request.ProtoReflect().SetUnknown([]byte("\x32\x03\x0a\x01a"))
+		var refused *agent.RequestError
+		err := c.try(request)
+		if err == nil || errors.As(err, &refused) {
+			t.Errorf("%v, want an error that is only logged", err)
+		}
 	})
 }

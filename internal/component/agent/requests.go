@@ -1,8 +1,10 @@
 package agent
 
 import (
+	"errors"
 	"fmt"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	pb "github.com/fjord-media/fjord/proto"
@@ -23,6 +25,12 @@ const (
 	closePolicy  = 1008
 )
 
+// captureImageField is the field of AgentRequest with which Fishjam's SDKs request a video frame.
+const captureImageField = 6
+
+// errNoImages leaves the agent connected: its SDK fails the one request after a timeout.
+var errNoImages = errors.New("captureImage is not supported")
+
 // RequestError ends an agent's websocket, because the protocol has no message for errors.
 type RequestError struct {
 	Code   int
@@ -36,7 +44,7 @@ func invalid(format string, args ...any) error {
 }
 
 // Receive takes an AgentRequest. It never waits for playback, so an interrupt takes effect at once.
-// Errors: *RequestError, sfu.ErrClosed.
+// Errors: *RequestError, errNoImages, sfu.ErrClosed.
 func (a *Agent) Receive(message []byte) error {
 	var request pb.AgentRequest
 	if proto.Unmarshal(message, &request) != nil {
@@ -59,6 +67,10 @@ func (a *Agent) Receive(message []byte) error {
 		})
 	case *pb.AgentRequest_AuthRequest_:
 		return invalid("authRequest: already authenticated")
+	}
+	field, _, _ := protowire.ConsumeTag(request.ProtoReflect().GetUnknown())
+	if field == captureImageField {
+		return errNoImages
 	}
 	return invalid("unsupported request: expected addTrack, trackData, interruptTrack or removeTrack")
 }

@@ -150,6 +150,8 @@ func TestFishjamNodeSDK(t *testing.T) {
 			t.Errorf("a manual peer has %v", tracks)
 		}
 		roomShows(t, other, room, `"subscriptions":{"peers":["`+benID+`"],"tracks":["ana2"]}`, `"metadata":{"name":"Cleo"}`)
+		s.gives(`["auto",{"peers":[],"tracks":[]}]`,
+			`const peer = (await fjord.getRoom(room)).peers.find(({id}) => id === %q); return [peer.subscribeMode, peer.subscriptions]`, benID)
 		s.gives("BadRequestException", `await fjord.subscribePeer(room, %q, cleo)`, benID)
 		s.gives("PeerNotFoundException", `await fjord.subscribePeer(room, cleo, "nobody")`)
 		s.gives("PeerNotFoundException", `await fjord.refreshPeerToken(room, "nobody")`)

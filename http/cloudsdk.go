@@ -1,0 +1,51 @@
+package httpapi
+
+import (
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+// isCloudSDK reports whether a request is from a server SDK of Fishjam Cloud. Their models cannot
+// read Fishjam 0.6's responses, which all other clients get unchanged.
+func isCloudSDK(r *http.Request) bool { return r.Header.Get("X-Fishjam-Api-Client") != "" }
+
+// validateCredentials is GET /validate. The middleware has checked the token.
+func validateCredentials(c *gin.Context) {
+	writeJSON(c.Writer, http.StatusOK, data{map[string]bool{"valid": true}})
+}
+
+func (j roomJSON) forClient(r *http.Request) roomJSON {
+	if !isCloudSDK(r) {
+		return j
+	}
+	if j.Config.VideoCodec == (*string)(nil) { // the Python SDK raises an error for null
+		j.Config.VideoCodec = nil
+	}
+	for i := range j.Peers {
+		j.Peers[i].stateSubscriptions()
+	}
+	return j
+}
+
+func (j addedPeerJSON) forClient(r *http.Request) addedPeerJSON {
+	if !isCloudSDK(r) {
+		return j
+	}
+	j.Peer.stateSubscriptions()
+	// These SDKs assume TLS for an address without a scheme. Any node accepts an agent, so without
+	// an address they connect to the URL that they were configured with.
+	if j.Peer.Type == room.PeerAgent {
+		j.PeerWebsocketURL = ""
+	}
+	return j
+}
+
+func (j *peerJSON) stateSubscriptions() {
+	if j.Subscriptions == nil {
+		j.SubscribeMode = "auto"
+		j.Subscriptions = &room.Subscriptions{Peers: []string{}, Tracks: []string{}}
+	}
+}

@@ -1,0 +1,54 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/http/internal/notification"
+	"github.com/fjord-media/fjord/room"
+)
+
+func TestOnlyCloudSDKsGetTheirResponses(t *testing.T) {
+	for client, cloud := range map[string]bool{"": false, "python-server/0.29.0": true} {
+		r := &http.Request{Header: http.Header{"X-Fishjam-Api-Client": {client}}}
+		text, err := json.Marshal([]any{
+			toJSON(room.Room{Peers: []room.Peer{{}}}).forClient(r),
+			addedPeerJSON{Peer: peerJSON{Type: room.PeerAgent}, PeerWebsocketURL: "host"}.forClient(r),
+		})
+		for part, want := range map[string]bool{
+			`"subscribeMode":"auto","subscriptions":{"peers":[],"tracks":[]}`: cloud,
+			`"videoCodec":null`:           !cloud,
+			`"peer_websocket_url":"host"`: !cloud,
+		} {
+			if strings.Contains(string(text), part) != want {
+				t.Errorf("client %q: %s in %s is not %t (%v)", client, part, text, want, err)
+			}
+		}
+	}
+}
+
+func TestPeerTypesInNotifications(t *testing.T) {
+	agentReport := room.PeerReport{Connection: room.Connection{Participant: room.Participant{PeerType: room.PeerAgent}}}
+	for _, c := range []struct {
+		event room.Event
+		optIn bool
+		want  string
+	}{
+		{room.PeerConnected{}, false, ""},
+		{room.PeerConnected{}, true, "webrtc"},
+		{room.PeerReport{}, true, "webrtc"},
+		{room.RoomDeleted{}, true, ""},
+		{agentReport, false, "agent"},
+		{agentReport, true, "agent"},
+	} {
+		text, _ := notification.EncodeJSON(c.event, "id", time.Now(), c.optIn)
+		var body struct{ Data struct{ PeerType string } }
+		err := json.Unmarshal(text, &body)
+		if err != nil || body.Data.PeerType != c.want {
+			t.Errorf("%s, want type %q (%v)", text, c.want, err)
+		}
+	}
+}
