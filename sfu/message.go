@@ -39,6 +39,9 @@ func (r *Room) deliver(m Message) bool {
 			s.Notify(m)
 		}
 	}
+	if r.holdForConnect(m) && m.To != "" {
+		return true
+	}
 	if m.To == "" {
 		r.broadcast(r.member(m.From), m)
 		return true

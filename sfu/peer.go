@@ -65,6 +65,8 @@ type Peer struct {
 	resumption resumption
 	retired    bool // guarded by room.mu
 
+	dropsMessages bool // guarded by room.mu; see holdForConnect
+
 	// of the mailbox's goroutine
 	send       func([]byte) // nil: no socket
 	session    *session     // nil: not connected

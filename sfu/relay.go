@@ -196,7 +196,7 @@ func (r *Relay) Share(id string, nodes []string) {
 		return
 	}
 	if r.rooms[id] == nil {
-		r.rooms[id] = &sharedRoom{relay: r, room: room, links: map[string]*roomLink{}}
+		r.rooms[id] = &sharedRoom{relay: r, room: room, links: map[string]*roomLink{}, held: map[string][]heldMessage{}}
 		room.relay.Store(r)
 	}
 	r.rooms[id].shareWith(nodes)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"slices"
 )
 
@@ -12,7 +13,8 @@ type sharedRoom struct {
 	relay *Relay
 	room  *Room
 	nodes []string
-	links map[string]*roomLink // with those that agree
+	links map[string]*roomLink     // with those that agree
+	held  map[string][]heldMessage // for the other nodes
 }
 
 // roomLink is what a room sends to one node, and gets from it.
@@ -73,6 +75,7 @@ func (e *Engine) configOf(r remoteTrack) TrackConfig {
 func (s *sharedRoom) shareWith(nodes []string) {
 	before := s.nodes
 	s.nodes = nodes
+	maps.DeleteFunc(s.held, func(node string, _ []heldMessage) bool { return !slices.Contains(nodes, node) })
 	for name, n := range s.relay.nodes {
 		if was, is := slices.Contains(before, name), slices.Contains(nodes, name); n.up && was != is {
 			s.unlink(name)
@@ -141,6 +144,7 @@ func (s *sharedRoom) link(n *relayNode, hello bool) {
 	for _, m := range members {
 		l.describe(m)
 	}
+	s.releaseMessages(n.name)
 	present := []uint32{}
 	for _, e := range l.exports {
 		present = append(present, e.serial)
@@ -219,8 +223,8 @@ func (r *Room) relayMessage(m Message) {
 	}
 	relay.later(nil, func() {
 		if shared := relay.rooms[r.id]; shared != nil {
-			for _, l := range shared.links {
-				l.send(relayMessage{Message: &m, MessageID: m.id})
+			for _, node := range shared.nodes {
+				shared.sendMessage(node, m)
 			}
 		}
 	})
