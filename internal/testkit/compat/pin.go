@@ -99,7 +99,7 @@ func (r *Running) variables() (lines []string) {
 // Lines of the help texts.
 var (
 	helpCommand = regexp.MustCompile(`(?m)^  ([a-z][\w-]*) `)
-	helpFlag    = regexp.MustCompile(`(?m)^  (--[\w-]+)(=<)?`)
+	helpFlag    = regexp.MustCompile(`(?m)^  (--[\w-]+)(=<| \w)?`)
 )
 
 // commands lists the commands and flags that the help texts name. epmd's are left
