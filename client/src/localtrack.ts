@@ -1,4 +1,5 @@
 import type { FjordError } from "./errors.js";
+import { offerExtensions } from "./extensions.js";
 import { ENCODINGS, fitLadder, type Ladder, layersToSend, shareOfPixels } from "./layers.js";
 import { Track } from "./track.js";
 import type { SimulcastConfig, SvcConfig, TrackBandwidthLimit, TrackEncoding, TrackSource } from "./types.js";
@@ -43,6 +44,7 @@ export class LocalTrack<P, T> extends Track<P, T> {
       streams: this.stream ? [this.stream] : [],
       sendEncodings,
     });
+    offerExtensions(this.transceiver);
     if (scalable) this.transceiver.setCodecPreferences([...codecs.filter(isWanted), ...codecs.filter((codec) => !isWanted(codec))]);
   }
 

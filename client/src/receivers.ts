@@ -1,4 +1,5 @@
 // A browser describes all its codecs and header extensions on every m-line, which makes most of an offer.
+import { offerExtensions } from "./extensions.js";
 
 // The first entry of the browser that matches each pattern stays. Browsers read the H.264 profile from
 // the stream, and its packetization mode 1 includes mode 0.
@@ -15,13 +16,6 @@ const CODECS = [
   /^video\/rtx/i,
 ];
 const ANY_H264 = /^video\/H264 .*packetization-mode=1/i;
-const EXTENSIONS = /sdes:mid$|transport-wide-cc|ssrc-audio-level$|dependency-descriptor/;
-
-type HeaderExtension = { uri: string; direction: string };
-type Transceiver = RTCRtpTransceiver & {
-  getHeaderExtensionsToNegotiate?(): HeaderExtension[];
-  setHeaderExtensionsToNegotiate?(extensions: HeaderExtension[]): void;
-};
 
 function forwardedCodecs(kind: string): RTCRtpCodec[] {
   const all = RTCRtpReceiver.getCapabilities?.(kind)?.codecs ?? [];
@@ -35,11 +29,10 @@ function forwardedCodecs(kind: string): RTCRtpCodec[] {
 export function addReceivers(connection: RTCPeerConnection, kind: "audio" | "video", count: number): void {
   const codecs = count > 0 ? forwardedCodecs(kind) : [];
   for (let n = 0; n < count; n++) {
-    const transceiver: Transceiver = connection.addTransceiver(kind, { direction: "recvonly" });
+    const transceiver = connection.addTransceiver(kind, { direction: "recvonly" });
+    offerExtensions(transceiver);
     try {
       transceiver.setCodecPreferences(codecs);
-      const extensions = transceiver.getHeaderExtensionsToNegotiate?.() ?? [];
-      transceiver.setHeaderExtensionsToNegotiate?.(extensions.map((e) => (EXTENSIONS.test(e.uri) ? e : { ...e, direction: "stopped" })));
     } catch {
       // An older browser makes a longer offer, which works too.
     }

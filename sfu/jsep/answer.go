@@ -135,10 +135,7 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply, withTransport bo
 	for _, c := range r.Others {
 		writeCodec(w, l, c)
 	}
-	writeExtensions(w, l, !local.Compact || l.Direction != RecvOnly)
-	if id := l.Extensions[ExtSendTime]; id != 0 && r.Direction == RecvOnly && l.Extensions[ExtTransport] != 0 {
-		w("a=extmap:%d %s", id, ExtSendTime)
-	}
+	writeExtensions(w, l)
 	if dependency != 0 {
 		w("a=extmap:%d %s", dependency, ExtDependency)
 	}
@@ -205,12 +202,17 @@ func withoutLimits(fmtp string) string {
 	return strings.Join(own, ";")
 }
 
-func writeExtensions(w writer, l Line, withRIDs bool) {
+// writeExtensions accepts the same extensions in both directions, although some serve only publishers.
+// In Chromium, a new transceiver inherits those that the first m-line of its kind has negotiated.
+func writeExtensions(w writer, l Line) {
 	uris := []string{ExtMid, ExtTransport}
 	if l.Kind == "audio" {
 		uris = append(uris, ExtAudioLevel)
-	} else if withRIDs {
+	} else {
 		uris = append(uris, ExtRID, ExtRepairedRID)
+	}
+	if l.Extensions[ExtTransport] != 0 {
+		uris = append(uris, ExtSendTime)
 	}
 	for _, uri := range uris {
 		id := l.Extensions[uri]
