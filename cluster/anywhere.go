@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"github.com/fjord-media/fjord/cluster/internal/tunnel"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -52,10 +53,27 @@ func (a *anywhere) Create(ctx context.Context, cfg room.Config) (room.Created, e
 
 func (a *anywhere) List(ctx context.Context) ([]room.Room, error) { return a.router.List(ctx) }
 
+// AddPeer reads this node's replica for a client that reconnects, because the room's owner may be
+// the node that the client has just lost.
+func (a *anywhere) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
+	if cfg.Step == admit.Find || cfg.GuestID != "" {
+		lookup := cfg
+		lookup.Step = admit.Find
+		p, err := a.local.AddPeer(ctx, id, lookup)
+		if err == nil && (cfg.Step == admit.Find || p.Status == room.Connected) {
+			return p, nil
+		}
+	}
+	return a.forwarder.AddPeer(ctx, id, cfg)
+}
+
 func (a *anywhere) Join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
 	name, err := a.locator.owner(ctx, id)
 	if _, spans := a.locator.peerAddress(id); spans || err != nil || name == a.self {
 		return a.local.Join(ctx, id, peer, sink)
+	}
+	if admit.TicketOf(sink).Expired && !a.remote(ctx, name).Sessions { // that node would not check the ticket
+		return nil, admit.ErrNoSession
 	}
 	session, err := a.tunnels.Join(ctx, name, id, peer, sink)
 	if errors.Is(err, ErrUnknownQuestion) {

@@ -32,15 +32,13 @@ type capacity struct {
 	starting func() bool
 	// unreachable is Options.Unreachable.
 	unreachable func() bool
+	// revoke and webhookURL are those of Options.
+	revoke     func(ctx context.Context, id room.ID, until int64)
+	webhookURL string
 
 	mu       sync.Mutex
 	reserved map[room.ID]int // a room and the next one of its id may overlap
 	taken    int
-}
-
-// RemovePeer implements room.PeerRemover.
-func (c *capacity) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
-	return room.RemovePeer(ctx, c.Local, id, peer, reason)
 }
 
 // Moderate implements room.Moderator.
@@ -58,9 +56,20 @@ func newCapacity(local Local, limits Limits) *capacity {
 	return &capacity{Local: local, limits: limits, cordoned: never, starting: never, unreachable: never, reserved: map[room.ID]int{}}
 }
 
+// hostedRooms is newCapacity with all options of a node.
+func hostedRooms(local Local, opts Options) *capacity {
+	c := newCapacity(local, opts.Limits)
+	c.revoke = opts.Revoke
+	c.webhookURL = opts.WebhookURL
+	return c
+}
+
 // Create makes a room unless the node is draining or full: room.ErrDraining. It validates cfg,
 // because requests of REST and of other nodes both pass here.
 func (c *capacity) Create(ctx context.Context, cfg room.Config) (room.Created, error) {
+	if cfg.WebhookURL == nil && c.webhookURL != "" {
+		cfg.WebhookURL = new(c.webhookURL)
+	}
 	if err := cfg.Validate(); err != nil {
 		return room.Created{}, fmt.Errorf("create room: %w", err)
 	}

@@ -74,6 +74,11 @@ type Options struct {
 	Signer    Signer       // nil: other nodes get no tokens of this one
 	Questions Questions    // what this node answers other Fjord nodes
 	Logger    *slog.Logger // nil: nowhere
+	// Revoke is called before a request deletes a room of this node, with the time in Unix
+	// milliseconds up to which its join tokens are to be refused. nil: there are no join tokens.
+	Revoke func(ctx context.Context, id room.ID, until int64)
+	// WebhookURL is that of the rooms that this node creates without one; "": none.
+	WebhookURL string
 }
 
 // Cluster is this node's view of the cluster, and its part in it.
@@ -134,7 +139,7 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 		group: run.NewGroup(context.WithoutCancel(ctx), "cluster", opts.Logger), cordons: openCordons(opts, n != nil),
 	}
 	if n == nil {
-		c.local = newCapacity(opts.Local, opts.Limits)
+		c.local = hostedRooms(opts.Local, opts)
 		c.bus.connect("", c.local.note, nil)
 	} else if err := c.distribute(opts); err != nil {
 		c.group.Stop()
@@ -185,7 +190,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	parts := routerParts{members: newMembers(opts.Grace), cordons: c.cordons, announced: c.bus.announced, group: c.group}
 	c.others = newOtherRooms(parts.members, opts.Grace, c.bus, c.afterChange)
 	if opts.Spanning == nil {
-		c.local = newCapacity(opts.Local, opts.Limits)
+		c.local = hostedRooms(opts.Local, opts)
 	} else if parts.spanning, err = c.startSpanning(opts, parts.members); err != nil {
 		return err
 	}
@@ -196,8 +201,8 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	c.router = newRouter(c.node, parts, opts)
 	c.anywhere = newAnywhere(c.router)
 	c.server = fishjam.Serve(c.node, &roomServer{
-		ids: c.router.ids, local: c.local, rooms: c.router.servedRooms(), router: c.router, signer: opts.Signer, questions: c.router.withCordons(c.anywhere.withTunnels(opts.Questions)), log: c.log,
-		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Keys: opts.Keys, Lives: true, Identities: true, Agents: true, Spans: opts.Spanning != nil},
+		ids: c.router.ids, local: c.local, rooms: c.router.servedRooms(), router: c.router, signer: opts.Signer, questions: c.router.withCordons(c.anywhere.withTunnels(c.local.withDiscard(opts.Questions))), log: c.log,
+		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Keys: opts.Keys, Lives: true, Identities: true, Agents: true, Sessions: true, Spans: opts.Spanning != nil},
 		ready: c.ready,
 	}, c.gateway.anyPid, c.log)
 	var out outward

@@ -71,7 +71,7 @@ func (c *Cluster) startSpanning(opts Options, m *members) (*span.Service, error)
 		Moved:  c.announceMove,
 		Group:  c.group, Logger: c.log, TokenKeys: o.TokenKeys,
 	})
-	c.spanning, c.local = &spanning{s, o.Relay, channel}, newCapacity(s, opts.Limits)
+	c.spanning, c.local = &spanning{s, o.Relay, channel}, hostedRooms(s, opts)
 	c.local.starting = func() bool { return !s.Ready() }
 	c.bus.divert.Store(new(s.Event))
 	return s, nil

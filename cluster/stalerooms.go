@@ -66,7 +66,7 @@ func (r *Router) deleteStaleRooms(name string) {
 	r.group.Go("delete late rooms", func(ctx context.Context) error {
 		for i, id := range ids {
 			limited, cancel := context.WithTimeout(ctx, deleteLimit)
-			err := r.client.Delete(limited, to, id)
+			err := r.discardRemote(limited, to, id)
 			cancel()
 			if err != nil && !errors.Is(err, room.ErrNotFound) {
 				for _, id := range ids[i:] {

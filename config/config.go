@@ -55,6 +55,7 @@ type Config struct {
 	WebhookSecret      Secret   // key that signs webhooks, as bytes; empty: they are not signed
 	OldWebhookSecret   Secret   // signs them as well; empty: none
 	WebhookTopics      []string // opt-in notifications that webhooks get; no repetitions
+	WebhookURL         Secret   // of rooms without their own; it may contain credentials
 	WebhookJSON        bool     // webhooks are JSON, not protobuf
 	DisconnectReasons  bool     // protobuf notifications have the field reason
 	PeerTypes          bool     // notifications name the type of WebRTC peers too

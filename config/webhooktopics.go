@@ -1,6 +1,7 @@
 package config
 
 import (
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,8 +31,28 @@ func readWebhookFormat(r *reader, v value) {
 	}
 }
 
+// maxWebhookURL is room.MaxWebhookURL.
+const maxWebhookURL = 8 << 10
+
+func readWebhookURL(r *reader, v value) {
+	if v.text == "" {
+		return
+	}
+	u, err := url.Parse(v.text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || len(u.String()) > maxWebhookURL {
+		r.problem(v.name, "Invalid webhook URL", "set %s to a URL such as https://example.com/webhook", v.name)
+		return
+	}
+	r.c.WebhookURL = Secret(u.String())
+}
+
 func webhookTopicVariables() []Variable {
 	return []Variable{{
+		Name: "FJ_WEBHOOK_URL", Ancestor: noAncestor, Type: "URL", Default: "none", Secret: true,
+		Doc:  "The `webhookUrl` of rooms that a request or a join token creates without one. Set it on all nodes.",
+		read: readWebhookURL,
+		show: func(c Config) string { return string(c.WebhookURL) },
+	}, {
 		Name: "FJ_WEBHOOK_TOPICS", Ancestor: noAncestor, Type: "names separated by spaces or commas", Default: "none",
 		Doc:  "[Opt-in notifications](webhooks.md#opt-in-notifications) that webhooks get in addition to Fishjam's: `recording`, `sip`, `report`.",
 		read: readWebhookTopics,

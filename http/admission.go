@@ -8,10 +8,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -23,8 +23,6 @@ const (
 	// emptyRoomSeconds is the peerlessPurgeTimeout of a room that a token creates without one,
 	// because no backend request would delete it.
 	emptyRoomSeconds = 300
-	// maxRevocations bounds those that a node keeps beyond the end of their rooms.
-	maxRevocations = 100_000
 )
 
 // AdmissionRooms are the rooms of all nodes.
@@ -39,11 +37,10 @@ type Admission struct {
 	Policy    JoinPolicy
 	Rooms     func() AdmissionRooms
 	ServerIDs bool // the cluster chooses the ids of rooms, so a token cannot create one
+	Deletions admit.Deletions
 
 	// A room refuses the tokens of its removed peers. These outlast it, for tokens that create it again.
-	mu      sync.Mutex
-	revoked map[roomSubject]int64
-	order   []roomSubject // the oldest first
+	revoked admit.Revocations[roomSubject]
 }
 
 type roomSubject struct {
@@ -53,9 +50,11 @@ type roomSubject struct {
 
 // joinRequest is a valid join token.
 type joinRequest struct {
-	room   room.ID
-	peer   room.PeerConfig
-	create *room.Config
+	room    room.ID
+	peer    room.PeerConfig
+	create  *room.Config
+	replace bool
+	expired bool // and valid otherwise, so it may continue its session
 }
 
 // Notify takes the events of all nodes' rooms.
@@ -64,32 +63,68 @@ func (a *Admission) Notify(e room.Event) {
 	if !ok || deleted.Revoked == 0 || len(a.Keys) == 0 {
 		return
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.revoked == nil {
-		a.revoked = map[roomSubject]int64{}
-	}
-	key := roomSubject{deleted.ID, deleted.Identity.Subject}
-	if a.revoked[key] == 0 {
-		a.order = append(a.order, key)
-	}
-	if a.revoked[key] = max(a.revoked[key], deleted.Revoked); len(a.order) > maxRevocations {
-		delete(a.revoked, a.order[0])
-		a.order = a.order[1:]
-	}
+	a.revoked.Add(roomSubject{deleted.ID, deleted.Identity.Subject}, deleted.Revoked)
 }
 
 // Admit finds or adds the peer of a token, and its room if the token may create that.
 func (a *Admission) Admit(ctx context.Context, text string) (token.Claims, error) {
-	var claims token.Claims
+	var admitted token.Claims
+	err := a.Enter(ctx, text, func(claims token.Claims, ticket admit.Ticket) error {
+		if ticket.Expired {
+			return token.ErrExpired
+		}
+		admitted = claims
+		return nil
+	})
+	return admitted, err
+}
+
+// Enter is Admit for a client that join connects. The token changes a connected peer only if join
+// succeeds. An expired token adds and changes nothing, and join must have the room check its ticket.
+func (a *Admission) Enter(ctx context.Context, text string, join func(token.Claims, admit.Ticket) error) error {
 	request, err := a.read(text)
-	if err == nil {
-		claims, err = a.admit(ctx, request)
+	if err == nil || request.expired {
+		err = a.enter(ctx, request, join)
 	}
 	if err != nil && request.room != "" { // the signature is valid
 		err = fmt.Errorf("%.100q in room %.100q: %w", request.peer.Identity.Subject, request.room, err)
 	}
-	return claims, err
+	return err
+}
+
+func (a *Admission) enter(ctx context.Context, r joinRequest, join func(token.Claims, admit.Ticket) error) error {
+	r.peer.Step = admit.Connect
+	resolve := a.admit
+	if r.expired {
+		resolve = a.find
+	}
+	peer, err := resolve(ctx, r)
+	if err != nil {
+		return err
+	}
+	ticket := admit.Ticket{Session: admit.Session{Issued: r.peer.Issued}, Expired: r.expired, Replace: r.replace}
+	err = join(token.Claims{Room: string(r.room), Peer: peer.ID}, ticket)
+	if err != nil || r.expired || !r.peer.AwaitsJoin(peer) {
+		return err
+	}
+	r.peer.Step = ""
+	_, err = a.Rooms().AddPeer(ctx, r.room, r.peer)
+	return err
+}
+
+// AddGuest adds the peer of a guest's token if the room lacks it. After room.InvitedTimeout the
+// token is an ordinary peer token, so that a guest cannot collect tokens that outlast the invitation.
+func (a *Admission) AddGuest(ctx context.Context, guest token.Peer) error {
+	if time.Since(guest.Guest.Issued) > room.InvitedTimeout*time.Second {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, admitLimit)
+	defer cancel()
+	_, err := a.Rooms().AddPeer(ctx, room.ID(guest.Room), guestConfig(guest.Peer, *guest.Guest, admit.Connect))
+	if errors.Is(err, room.ErrNotFound) { // the join waits for a node that may still send the room
+		return nil
+	}
+	return err
 }
 
 // Join is room.PeerService's for a peer of Admit, whose room may be on another node.
@@ -97,19 +132,30 @@ func (a *Admission) Join(ctx context.Context, id room.ID, peer string, sink room
 	return a.Rooms().Join(ctx, id, peer, sink)
 }
 
-// read verifies a token. token.ErrInvalid, token.ErrExpired, room.ErrTokenRevoked.
+// errRoomDeleted has the close reason of room.ErrNotFound, at which clients end the call.
+var errRoomDeleted = fmt.Errorf("the token was issued before the room was deleted: %w", room.ErrNotFound)
+
+// read verifies a token. token.ErrInvalid, token.ErrExpired, room.ErrTokenRevoked, errRoomDeleted.
 func (a *Admission) read(text string) (r joinRequest, err error) {
 	j, err := a.Policy.verify(a.Keys, text)
-	r, invalid := readJoin(j) // also of an expired token, for the log
-	if err = cmp.Or(err, invalid); err != nil {
-		return r, err
+	r, invalid := readJoin(j) // also of a refused token, for the log
+	expired := errors.Is(err, token.ErrExpired)
+	if err != nil && !expired || invalid != nil || j.Subject == nil {
+		return r, cmp.Or(err, invalid)
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if r.peer.IssuedUntil(a.revoked[roomSubject{r.room, r.peer.Identity.Subject}]) {
-		return r, room.ErrTokenRevoked
+	revoked := a.checkRevocations(r)
+	r.expired = expired && revoked == nil
+	return r, cmp.Or(revoked, err)
+}
+
+func (a *Admission) checkRevocations(r joinRequest) error {
+	switch {
+	case a.Deletions.Revokes(string(r.room), r.peer.Issued):
+		return errRoomDeleted
+	case r.peer.IssuedUntil(a.revoked.Until(roomSubject{r.room, r.peer.Identity.Subject})):
+		return room.ErrTokenRevoked
 	}
-	return r, nil
+	return nil
 }
 
 // CheckJoin returns the token.ClaimError that a server would have for these claims, or nil.
@@ -132,6 +178,7 @@ func readJoin(j token.Join) (r joinRequest, err error) {
 	if err = r.peer.ReadHidden(j.Hidden); err != nil {
 		return r, token.ClaimError(err.Error())
 	}
+	r.replace = j.Replace == true // other values were ignored by earlier releases, and still are
 	if r.create, err = readCreate(r.room, j.Create); err != nil {
 		return r, token.ClaimError("create: " + err.Error())
 	}
@@ -164,41 +211,50 @@ func readCreate(id room.ID, given any) (*room.Config, error) {
 	return &cfg, cfg.CheckLimits()
 }
 
-func (a *Admission) admit(ctx context.Context, r joinRequest) (token.Claims, error) {
+func (a *Admission) admit(ctx context.Context, r joinRequest) (room.Peer, error) {
 	ctx, cancel := context.WithTimeout(ctx, admitLimit)
 	defer cancel()
-	claims, rooms := token.Claims{Room: string(r.room)}, a.Rooms()
 	for {
-		peer, err := rooms.AddPeer(ctx, r.room, r.peer)
-		if claims.Peer = peer.ID; !errors.Is(err, room.ErrNotFound) || r.create == nil {
-			return claims, err
+		peer, err := a.Rooms().AddPeer(ctx, r.room, r.peer)
+		if !errors.Is(err, room.ErrNotFound) || r.create == nil {
+			return peer, err
 		}
-		if a.ServerIDs {
-			return claims, token.ClaimError("create: this cluster chooses room ids itself; create the room over REST")
-		}
-		if _, err = rooms.Create(ctx, *r.create); err == nil {
+		err = a.create(ctx, r)
+		if err == nil {
 			continue
-		} else if !errors.Is(err, room.ErrExists) {
-			return claims, err
+		}
+		if !errors.Is(err, room.ErrExists) {
+			return peer, err
 		}
 		select {
 		case <-ctx.Done():
-			return claims, fmt.Errorf("room %s exists, but no node serves it: %w", r.room, room.ErrUnreachable)
+			return peer, fmt.Errorf("room %s exists, but no node serves it: %w", r.room, room.ErrUnreachable)
 		case <-time.After(creationRetry):
 		}
 	}
 }
 
-// find is admit without changes. room.ErrNotFound, room.ErrPeerNotFound.
-func (a *Admission) find(ctx context.Context, r joinRequest) (token.Claims, error) {
-	found, err := a.Rooms().Get(ctx, r.room)
-	for _, p := range found.Peers {
-		if p.Identity.Subject == r.peer.Identity.Subject {
-			return token.Claims{Room: string(r.room), Peer: p.ID}, nil
-		}
+func (a *Admission) create(ctx context.Context, r joinRequest) error {
+	if a.ServerIDs {
+		return token.ClaimError("create: this cluster chooses room ids itself; create the room over REST")
 	}
+	a.Deletions.Sync(ctx, string(r.room))
+	err := a.checkRevocations(r)
 	if err == nil {
-		err = room.ErrPeerNotFound
+		_, err = a.Rooms().Create(ctx, *r.create)
 	}
-	return token.Claims{}, err
+	return err
+}
+
+// find is admit without changes. room.ErrNotFound, room.ErrPeerNotFound; for an expired token,
+// token.ErrExpired instead.
+func (a *Admission) find(ctx context.Context, r joinRequest) (room.Peer, error) {
+	ctx, cancel := context.WithTimeout(ctx, admitLimit)
+	defer cancel()
+	r.peer.Step = admit.Find
+	peer, err := a.Rooms().AddPeer(ctx, r.room, r.peer)
+	if r.expired && (errors.Is(err, room.ErrNotFound) || errors.Is(err, room.ErrPeerNotFound)) {
+		return peer, token.ErrExpired
+	}
+	return peer, err
 }

@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
+	"log/slog"
 	"net/http"
 	"slices"
 	"time"
@@ -37,11 +39,17 @@ type callInfoJSON struct {
 	Recordable      bool   `json:"recordable"`
 	Recording       bool   `json:"recording"`
 	Streaming       bool   `json:"streaming"`
+	Name            string `json:"name,omitempty"`            // of a join token's user
 	GuestInvitation string `json:"guestInvitation,omitempty"` // for a host to pass on
 }
 
 // callInfo is POST /call/info: what a visitor needs to know before joining.
 func (a *api) callInfo(c *gin.Context) {
+	text, _ := paramsOf(c.Request).body["invitation"].(string)
+	if a.Admission != nil && token.IsJoin(text) {
+		a.joinTokenInfo(c, text)
+		return
+	}
 	invited, ok := a.invitation(c)
 	if !ok {
 		return
@@ -60,6 +68,28 @@ func (a *api) callInfo(c *gin.Context) {
 		info.GuestInvitation = a.Tokens.Invite(invited)
 	}
 	writeJSON(c.Writer, http.StatusOK, data{info})
+}
+
+// joinTokenInfo is callInfo for a link with a join token. It creates neither the room nor the peer.
+func (a *api) joinTokenInfo(c *gin.Context, text string) {
+	request, err := a.Admission.read(text)
+	if err != nil {
+		a.warnings.Log(slog.LevelWarn, "call page token", "the call page's join token was refused", "reason", err)
+		if !errors.Is(err, token.ErrInvalid) || !a.refuseWrongLink(c) {
+			a.joinFailed(c, err)
+		}
+		return
+	}
+	r, err := a.Admission.Rooms().Get(c.Request.Context(), request.room)
+	if err != nil && (!errors.Is(err, room.ErrNotFound) || request.create == nil) {
+		a.joinFailed(c, err)
+		return
+	}
+	name, _ := request.peer.Identity.Attributes.Map()["name"].(string)
+	writeJSON(c.Writer, http.StatusOK, data{callInfoJSON{
+		Room: string(request.room), Name: cmp.Or(name, request.peer.Identity.Subject), Chat: request.peer.Permissions.Effective().SendMessages,
+		Recording: len(componentsOf(r, room.ComponentRecording)) > 0, Streaming: len(componentsOf(r, room.ComponentHLS)) > 0,
+	}})
 }
 
 // invitation verifies the one of a request, or responds with the reason why it is not valid.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/jsonvalue"
 	"github.com/fjord-media/fjord/room"
 )
@@ -141,21 +142,28 @@ func (a *api) joinCall(c *gin.Context) {
 	if !ok {
 		return
 	}
-	cfg := room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true, Invited: true, Life: invited.Life}
-	if invited.Chat {
-		cfg.Permissions.SendMessages = &invited.Chat
-	}
+	guest := token.Guest{Life: invited.Life, Chat: invited.Chat}
+	cfg := guestConfig(string(room.NewID()), guest, admit.Announce)
 	added, err := a.addPeerAt(c.Request.Context(), room.ID(invited.Room), cfg)
 	if err != nil {
 		a.joinFailed(c, err)
 		return
 	}
+	guest.Issued = time.Now()
 	answer := joinedJSON{
 		PeerWebsocketURL: added.Address + peerSocketPath,
-		Token:            a.Tokens.Sign(token.Claims{Room: invited.Room, Peer: added.Peer.ID}, time.Now()),
+		Token:            a.Tokens.SignGuest(token.Claims{Room: invited.Room, Peer: added.Peer.ID}, guest),
 	}
 	answer.Peer.ID = added.Peer.ID
 	writeJSON(c.Writer, http.StatusCreated, data{answer})
+}
+
+func guestConfig(peer string, guest token.Guest, step admit.Step) room.PeerConfig {
+	cfg := room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true, Invited: true, GuestID: peer, Life: guest.Life, Step: step}
+	if guest.Chat {
+		cfg.Permissions.SendMessages = new(true)
+	}
+	return cfg
 }
 
 // refuseWrongLink counts an invalid invitation, and responds if its address has sent too many.
@@ -177,6 +185,7 @@ var callErrors = []struct {
 }{
 	{token.ErrInvalid, http.StatusBadRequest, "This link is not complete, or not from this server. Ask for a new one."},
 	{token.ErrExpired, http.StatusGone, "This invitation has expired. Ask for a new link."},
+	{room.ErrTokenRevoked, http.StatusGone, "This link is no longer valid. Ask for a new one."},
 	{errNotHost, http.StatusForbidden, "Only a host can do that."},
 	{room.ErrNoDiskSpace, http.StatusServiceUnavailable, "The server has no space left for a recording."},
 	{errNotRecordable, http.StatusConflict, "This call cannot be recorded."},

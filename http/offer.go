@@ -82,10 +82,15 @@ func offerMethods(path []string) string {
 // authenticateOffer takes a peer token, a stream key or a join token.
 func (a *api) authenticateOffer(w http.ResponseWriter, r *http.Request, path []string) (token.Claims, bool) {
 	scheme, text, _ := strings.Cut(strings.TrimSpace(r.Header.Get("Authorization")), " ")
-	if a.Admission != nil && strings.EqualFold(scheme, "Bearer") && token.IsJoin(strings.TrimSpace(text)) {
-		return a.admitOffer(w, r, path, strings.TrimSpace(text))
+	if a.Admission != nil && token.IsJoin(bearerToken(r)) {
+		return a.findOfferer(w, r, path)
 	}
 	claims, err := a.Sockets.Tokens.VerifyForOffer(strings.TrimSpace(text), time.Now())
+	if errors.Is(err, token.ErrExpired) && namesSession(path) {
+		var expired token.Peer
+		expired, err = a.Sockets.Tokens.Read(strings.TrimSpace(text), time.Now())
+		claims = expired.Claims
+	}
 	refusal := "Invalid token"
 	switch {
 	case !strings.EqualFold(scheme, "Bearer"):
@@ -114,14 +119,18 @@ func (a *api) serveOffer(w http.ResponseWriter, r *http.Request, watch bool, pat
 		offerOptions(w, path)
 		return
 	}
+	ctx, cancel := context.WithTimeout(r.Context(), offerLimit)
+	defer cancel()
+	if r.Method == http.MethodPost && len(path) == 1 && a.Admission != nil && token.IsJoin(bearerToken(r)) {
+		a.takeSignedOffer(ctx, w, r, watch, path)
+		return
+	}
 	claims, ok := a.authenticateOffer(w, r, path)
 	if !ok {
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), offerLimit)
-	defer cancel()
 	request := offerRequest{watch: watch, claims: claims}
-	if len(path) == 3 {
+	if namesSession(path) {
 		request.session = path[2]
 	}
 	switch {
@@ -142,11 +151,18 @@ func (a *api) serveOffer(w http.ResponseWriter, r *http.Request, watch bool, pat
 
 func (a *api) endOffer(ctx context.Context, w http.ResponseWriter, request offerRequest) {
 	o := a.Offers.find(request.claims)
-	if o != nil && o.endSession(request.session) || o == nil && a.EndOfferElsewhere != nil && a.EndOfferElsewhere(ctx, request.claims) {
+	if o != nil && o.endSession(request.session) || o == nil && a.endOfferElsewhere(ctx, request) {
 		w.WriteHeader(http.StatusOK)
 		return
 	}
 	writeError(w, http.StatusNotFound, "Peer "+request.claims.Peer+" is not connected")
+}
+
+func (a *api) endOfferElsewhere(ctx context.Context, request offerRequest) bool {
+	if a.EndSessionElsewhere != nil {
+		return a.EndSessionElsewhere(ctx, request.claims, request.session)
+	}
+	return a.EndOfferElsewhere != nil && a.EndOfferElsewhere(ctx, request.claims)
 }
 
 // readOfferBody reads an offer or a fragment, or responds with an error.
@@ -170,16 +186,28 @@ func (a *api) takeOffer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	if !ok {
 		return
 	}
-	id, o := room.ID(request.claims.Room), a.Offers.find(request.claims)
+	o, offer := a.offererOf(ctx, w, r, request, text)
+	if o != nil {
+		a.answerOffer(ctx, w, r, request, o, offer)
+	}
+}
+
+// offererOf checks an offer and finds or connects its peer. It returns nil after an error response.
+func (a *api) offererOf(ctx context.Context, w http.ResponseWriter, r *http.Request, request offerRequest, text string) (*offerer, checkedOffer) {
+	o := a.Offers.find(request.claims)
 	offer, fault := readOffer(text, request)
 	if o == nil {
-		if o = a.joinOfferer(ctx, w, r, request, fault); o == nil {
-			return
-		}
-	} else if fault != nil {
-		refuseOffer(w, fault)
-		return
+		return a.joinOfferer(ctx, w, r, request, fault), offer
 	}
+	if fault != nil {
+		refuseOffer(w, fault)
+		return nil, offer
+	}
+	return o, offer
+}
+
+func (a *api) answerOffer(ctx context.Context, w http.ResponseWriter, r *http.Request, request offerRequest, o *offerer, offer checkedOffer) {
+	id := room.ID(request.claims.Room)
 	if offer.origin = r.URL.Query().Get("origin"); request.watch && offer.origin == "" {
 		offer.origin = a.oldestSource(ctx, id)
 	}
@@ -216,7 +244,13 @@ func (a *api) joinOfferer(ctx context.Context, w http.ResponseWriter, r *http.Re
 	o := newOfferer()
 	o.forget = func() { a.Offers.forget(request.claims, o) }
 	var err error
-	if o.peer, err = a.Sockets.Join(ctx, id, request.claims.Peer, o); err != nil {
+	if !known && fault == nil {
+		err = a.addOfferingGuest(ctx, r)
+	}
+	if err == nil {
+		o.peer, err = a.Sockets.Join(ctx, id, request.claims.Peer, o)
+	}
+	if err != nil {
 		a.offerFailed(ctx, w, r, id, err)
 		return nil
 	}
@@ -317,7 +351,7 @@ func (a *api) offerFailed(ctx context.Context, w http.ResponseWriter, r *http.Re
 	case errors.Is(err, room.ErrPeerType), errors.Is(err, room.ErrIdentityTaken):
 		writeError(w, http.StatusConflict, "This peer is an agent, which cannot use WHIP or WHEP")
 		return
-	case errors.Is(err, room.ErrPeerNotFound):
+	case errors.Is(err, room.ErrPeerNotFound), errors.Is(err, room.ErrTokenRevoked):
 		a.refuseBearer(w, r, http.StatusNotFound, "Peer does not exist", id)
 		return
 	case errors.Is(err, room.ErrNotFound) && a.RoomElsewhere != nil:

@@ -135,6 +135,16 @@ func (o *offerer) endSession(id string) bool {
 	return true
 }
 
+// endIfUnused disconnects a peer that has joined but has no session.
+func (o *offerer) endIfUnused(reason error) {
+	o.negotiating.Lock()
+	defer o.negotiating.Unlock()
+	s, _ := o.find("")
+	if s == nil {
+		o.end(reason)
+	}
+}
+
 // Errors of negotiations.
 var (
 	errNobodyThere = errors.New("Nobody publishes what this player asks for") // words:ok: a REST error

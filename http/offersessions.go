@@ -48,3 +48,9 @@ func (o *OfferSessions) End(c token.Claims) bool {
 	p.end(nil)
 	return true
 }
+
+// EndSession is End for the session with an id only. "" is any session.
+func (o *OfferSessions) EndSession(c token.Claims, id string) bool {
+	p := o.find(c)
+	return p != nil && p.endSession(id)
+}

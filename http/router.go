@@ -76,6 +76,8 @@ type Options struct {
 	// EndOfferElsewhere has the other nodes call OfferSessions.End, and reports whether one
 	// had the session. nil: DELETE ends only local sessions.
 	EndOfferElsewhere func(context.Context, token.Claims) bool
+	// EndSessionElsewhere is the same for OfferSessions.EndSession, and takes precedence.
+	EndSessionElsewhere func(ctx context.Context, peer token.Claims, session string) bool
 }
 
 // Distribution is what /health says of the cluster.

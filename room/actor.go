@@ -91,6 +91,8 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 		a.err = r.callComponent(m)
 	case Action:
 		a.err = m.apply(r)
+	case readTokenTimes:
+		a.value = r.state.tokenTimes(m.peer)
 	case findPeer:
 		if a.value = r.state.member(m.id); a.value == (*member)(nil) {
 			a.err = ErrPeerNotFound

@@ -3,6 +3,7 @@ package room
 import (
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/sfu"
@@ -45,6 +46,7 @@ type member struct {
 	invited    bool
 	signed     bool       // a join token has added it
 	tokens     TokenTimes // of the room's actor
+	heldUntil  time.Time  // likewise; see admit.Hold
 	subscribed []string   // likewise: the keys of Subscribe.Changes, the oldest first
 	pid        actor.PID  // set by the room before anybody else sees the member
 

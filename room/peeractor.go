@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/component/agent"
 	"github.com/fjord-media/fjord/internal/logx"
 )
@@ -17,6 +19,8 @@ type peerActor struct {
 	member  *member
 	session *session // nil: no socket is joined
 	media   MediaPeer
+	latest  admit.Session
+	lostAt  time.Time // see admit.Ticket.Check
 
 	complaints logx.Quota
 }
@@ -57,16 +61,23 @@ func (p *peerActor) handleRequest(req *actor.Request) {
 		req.Reply(nil, ErrUnsupported)
 		return
 	}
-	if p.session != nil && p.session != m.dead {
+	ticket := admit.TicketOf(m.sink)
+	err := ticket.Check(p.latest, p.session != nil, p.lostAt, time.Now())
+	if err != nil {
+		req.Reply(reply{err: err}, nil)
+		return
+	}
+	if p.session != nil && p.session != m.dead && !ticket.Replaces(p.latest) {
 		req.Reply(reply{value: p.session, err: ErrPeerConnected}, nil)
 		return
 	}
 	replaces := p.session != nil
 	if replaces {
 		if p.changeSocket(req, m) {
+			p.latest = ticket.Session
 			return
 		}
-		p.replaceSession()
+		p.replaceSession(replacementText(p.session.sink, m.sink))
 	}
 	if err := p.join(req, m); err != nil {
 		if replaces {
@@ -76,16 +87,24 @@ func (p *peerActor) handleRequest(req *actor.Request) {
 	}
 }
 
-// replaceSession ends a session whose client does not answer, for the socket by which
-// that client has come back: the peer stays connected. Should the client read the
-// reason after all, it is one after which SDKs do not fight for the place.
-func (p *peerActor) replaceSession() {
+// replacementText is a close reason after which a replaced client does not reconnect. Fishjam's
+// clients, which have no id, stop only at the reasons of a refused token. Fjord's clients take
+// "peer already connected" for their own dead websocket.
+func replacementText(old, next PeerSink) string {
+	if admit.TicketOf(next).Replace && ClientID(old) != "" && ClientID(old) != ClientID(next) {
+		return removalText("joined on another device")
+	}
+	return ErrPeerConnected.Error()
+}
+
+// replaceSession ends a session for the peer's next websocket. The peer stays connected.
+func (p *peerActor) replaceSession(reason string) {
 	room := p.member.room
 	_ = room.local.system.Send(room.actor(), replaced{p.member, retire(p.media, p.session)}) // no room: it has ended
 	p.session.report(Replaced)
 	p.session, p.media = nil, nil
 	if old := p.member.drop(); old != nil {
-		old.close(closeNormal, ErrPeerConnected.Error())
+		old.close(closeNormal, reason)
 	}
 }
 
@@ -111,6 +130,7 @@ func (p *peerActor) join(req *actor.Request, m joinPeer) error {
 		return ErrPeerNotFound
 	}
 	p.session, p.media = s, peer
+	p.latest = admit.TicketOf(m.sink).Session
 	m.session.Store(s)
 	if options.Arriving || options.Checkpoint != nil { // it publishes at once, and the room takes tracks only from a connected peer
 		defer peer.Attach(m.sink.Send)
@@ -171,6 +191,10 @@ func (p *peerActor) leave(s *session, reason Disconnect) {
 }
 
 func (p *peerActor) tellLeft(reason Disconnect) {
+	p.lostAt = time.Now()
+	if reason == Left {
+		p.lostAt = time.Time{}
+	}
 	room := p.member.room
 	_ = room.local.system.Send(room.actor(), left{p.member, reason}) // no room: it has ended
 }

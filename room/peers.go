@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ func (l *Local) AddPeer(ctx context.Context, id ID, cfg PeerConfig) (Peer, error
 	if l.noPeers {
 		return Peer{}, fmt.Errorf("room %s: %w", id, ErrPeersDisabled)
 	}
-	v, err := l.ask(ctx, id, addPeer{string(NewID()), cfg})
+	v, err := l.ask(ctx, id, addPeer{cmp.Or(cfg.GuestID, string(NewID())), cfg})
 	if err != nil {
 		return Peer{}, fmt.Errorf("add peer to room %s: %w", id, err)
 	}

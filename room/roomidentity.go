@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -12,21 +13,32 @@ func (s *state) withSubject(subject string) int {
 	return slices.IndexFunc(s.peers, func(p Peer) bool { return subject != "" && p.Identity.Subject == subject })
 }
 
-// readmit takes an AddPeer for an identity that the room knows. It reports false for a new one.
+// readmit takes an AddPeer for an identity or a guest that the room knows. It reports false for a new one.
 func (r *roomActor) readmit(cfg PeerConfig) (_ Peer, known bool, _ error) {
 	if r.entry.isPart { // the replica has decided
 		return Peer{}, false, nil
 	}
-	if cfg.IssuedUntil(r.state.revoked[cfg.Identity.Subject]) {
+	_, removed := r.state.removedGuests[cfg.GuestID]
+	if removed || cfg.IssuedUntil(r.state.revoked[cfg.Identity.Subject]) {
 		return Peer{}, true, ErrTokenRevoked
 	}
 	i := r.state.withSubject(cfg.Identity.Subject)
+	if cfg.GuestID != "" {
+		i = r.state.find(cfg.GuestID)
+	}
+	if i < 0 && cfg.Step == admit.Find {
+		return Peer{}, true, ErrPeerNotFound
+	}
 	if i < 0 {
 		return Peer{}, false, nil
 	}
 	p, m := r.state.peers[i], r.state.members[i]
 	if cfg.Conflicts(PeerConfig{Identity: p.Identity, SampleRate: m.agentRate, Subscriptions: p.Subscriptions}) {
 		return Peer{}, true, ErrIdentityTaken
+	}
+	defer r.state.noteAdmission(m, cfg)
+	if cfg.GuestID != "" || cfg.Step == admit.Find || cfg.AwaitsJoin(p) {
+		return p, true, nil
 	}
 	cfg = m.tokens.Add(cfg, p, time.Now())
 	r.setIdentity(i, cfg.Update(p.Identity))
@@ -63,6 +75,7 @@ func (a SetIdentity) apply(r *roomActor) error {
 		r.revoke(p, tokens.Removed(time.Now()))
 	}
 	tokens.Request(time.Now(), Permissions{}, a.Attributes != nil)
+	tokens.Restrict(time.Now(), p, Permissions{}, id)
 	r.setIdentity(i, id)
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/admit"
 )
 
 // Requests of the service to a room.
@@ -56,19 +57,23 @@ func (r *roomActor) addPeer(self *actor.Self, m addPeer) (any, error) {
 	if p, known, err := r.readmit(m.config); known {
 		return p, err
 	}
-	if away := r.state.invitedAway(); m.config.Invited && len(away) >= MaxInvitedAway {
-		r.replace(self, away[0])
-	}
-	limit := r.state.config.MaxPeers
-	if limit != nil && len(r.state.peers) >= *limit && !r.replace(self, r.state.yielding()) {
+	switch verdict, away := r.state.places().Decide(m.config.Step, m.config.Invited, MaxInvitedAway); verdict {
+	case admit.Refuse:
 		r.entry.log(slog.LevelWarn, "Unable to add peer: Reached %s peers limit", PeerWebRTC)
 		return nil, ErrPeerLimit
+	case admit.Defer:
+		return Peer{ID: m.id, Type: PeerWebRTC, Status: Disconnected, Permissions: m.config.Permissions}, nil
+	case admit.Replace:
+		r.entry.logPeer(slog.LevelInfo, away.id, "Removing invited peer because it is disconnected and another one comes")
+		r.dropPeer(self, away, false, "")
+	case admit.Add:
 	}
 	id := m.id
 	mem := &member{room: r.entry, id: id, simulcast: m.config.EnableSimulcast, invited: m.config.Invited, signed: m.config.Issued != 0}
 	mem.rules.Permissions, mem.rules.Identity = m.config.Permissions.Effective(), m.config.Identity
 	mem.agentRate, mem.metadata, mem.rules.Subscriptions = m.config.SampleRate, m.config.Metadata, m.config.Subscriptions
 	mem.tokens.Add(m.config, Peer{}, time.Now())
+	r.state.noteAdmission(mem, m.config)
 	if err := r.startPeer(self, mem); err != nil {
 		return nil, err
 	}
@@ -81,16 +86,6 @@ func (r *roomActor) addPeer(self *actor.Self, m addPeer) (any, error) {
 	r.armPeer(self, mem)
 	r.armPeerless(self)
 	return p, nil
-}
-
-// replace removes a disconnected peer to make room for a new one. It reports false for nil.
-func (r *roomActor) replace(self *actor.Self, away *member) bool {
-	if away == nil {
-		return false
-	}
-	r.entry.logPeer(slog.LevelInfo, away.id, "Removing invited peer because it is disconnected and another one comes")
-	r.dropPeer(self, away, false, "")
-	return true
 }
 
 // startPeer starts the actor and watches it.
@@ -154,6 +149,7 @@ func (r *roomActor) dropPeer(self *actor.Self, m *member, requested bool, reason
 	revoked := m.tokens.Changed
 	if requested {
 		revoked = m.tokens.Removed(time.Now())
+		r.state.noteRemoval(m)
 	}
 	if requested && p.Status == Connected {
 		r.entry.local.dispatch(PeerDisconnected{r.entry.id, p.ID, p.Identity, Removed})
@@ -172,6 +168,7 @@ func (r *roomActor) peerJoined(m joined) {
 		m.request.Reply(reply{err: ErrPeerNotFound}, nil)
 		return
 	}
+	m.member.heldUntil = time.Time{}
 	p := r.state.edit(i)
 	if p.Status != Connected { // else it has changed sockets
 		p.Status = Connected

@@ -1,6 +1,10 @@
 package room
 
-import "context"
+import (
+	"context"
+
+	"github.com/fjord-media/fjord/internal/admit"
+)
 
 // Service is what the HTTP layer calls; one node or a whole cluster is behind it.
 type Service interface {
@@ -41,6 +45,11 @@ type PeerConfig struct {
 	SampleRate int
 	// Subscriptions are set for the subscribeMode manual. Only PutPeer takes any that are not empty.
 	Subscriptions *Subscriptions
+	// Step is zero except in the server's own admission of tokens.
+	Step admit.Step
+	// GuestID is the id of an invited peer whose token names it. If the room has that peer, AddPeer
+	// returns it. ErrTokenRevoked.
+	GuestID string
 }
 
 // Limits of invited peers, so that invitations cannot fill a room with peers that
@@ -49,8 +58,8 @@ const (
 	// InvitedTimeout is how many seconds an invited peer may be disconnected; a
 	// shorter PeerDisconnectedTimeout of the room wins.
 	InvitedTimeout = 30
-	// MaxInvitedAway is how many invited peers of a room may be disconnected at
-	// once: one more replaces the oldest.
+	// MaxInvitedAway is how many invited peers of a room may wait for their clients. A further one
+	// is added when its client connects, or without a GuestID replaces the oldest.
 	MaxInvitedAway = 10
 )
 

@@ -1,6 +1,9 @@
 package room
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // state is what a room's actor owns; nobody else sees it but as snapshots.
 type state struct {
@@ -14,6 +17,10 @@ type state struct {
 	timers     []*purge    // likewise: of disconnected peers
 	// revoked has, by identity, the time up to which join tokens are refused.
 	revoked map[string]int64
+	// tokens has Issued and Ahead of all join tokens that the room has admitted.
+	tokens TokenTimes
+	// removedGuests has the time of each recent removal, by peer id.
+	removedGuests map[string]time.Time
 }
 
 // snapshot is the state as it is now. It shares the peers, so that a large room
@@ -70,26 +77,6 @@ func (s *state) index(m *member) int { return slices.Index(s.members, m) }
 // find finds a peer by id, else -1.
 func (s *state) find(id string) int {
 	return slices.IndexFunc(s.peers, func(p Peer) bool { return p.ID == id })
-}
-
-// invitedAway are the invited peers that are not connected, the oldest first.
-func (s *state) invitedAway() (away []*member) {
-	for i, m := range s.members {
-		if m.invited && s.peers[i].Status != Connected {
-			away = append(away, m)
-		}
-	}
-	return away
-}
-
-// yielding is the oldest peer that makes room for another in a full room, or nil.
-func (s *state) yielding() *member {
-	for i, m := range s.members {
-		if (m.invited || m.signed) && s.peers[i].Status != Connected {
-			return m
-		}
-	}
-	return nil
 }
 
 // member is the member of a peer's id, or nil.

@@ -2,7 +2,10 @@ package room
 
 import (
 	"maps"
+	"reflect"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/admit"
 )
 
 // TokenTimes orders the join tokens of a peer and the requests of the backend, so that an old token
@@ -10,7 +13,7 @@ import (
 type TokenTimes struct {
 	Issued int64 `json:",omitzero"` // of the newest token that was used
 	Ahead  int64 `json:",omitzero"` // how far the clock of the backend is known to be ahead
-	// Changed is the time up to which tokens are outdated by a later change.
+	// Changed is the time up to which tokens are outdated by a later restriction.
 	Changed int64 `json:",omitzero"`
 	// Set says when each permission and the attributes were last set. It is never changed in place.
 	Set map[string]int64 `json:",omitzero"`
@@ -45,13 +48,34 @@ func (t *TokenTimes) Request(now time.Time, permissions Permissions, attributes 
 	for name, field := range permissions.ByName() {
 		if *field != nil {
 			t.set(name, at)
-			t.Changed = at
 		}
 	}
 	if attributes {
 		t.set(fieldAttributes, at)
-		t.Changed = at
 	}
+}
+
+// Restrict outdates the present tokens if a request of the backend takes something from a peer.
+// The request sets some permissions, and leaves the peer with an identity.
+func (t *TokenTimes) Restrict(now time.Time, before Peer, permissions Permissions, identity Identity) {
+	if restricts(before, permissions, identity) {
+		t.Changed = t.Removed(now)
+	}
+}
+
+// restricts reports whether a peer loses a permission or the value of an attribute.
+func restricts(before Peer, permissions Permissions, identity Identity) bool {
+	attributes := identity.Attributes.Map()
+	for name, value := range before.Identity.Attributes.Map() {
+		if !reflect.DeepEqual(value, attributes[name]) {
+			return true
+		}
+	}
+	after := before.Permissions
+	after.Update(permissions)
+	was, is := before.Permissions.Effective(), after.Effective()
+	return was.PublishAudio && !is.PublishAudio || was.PublishVideo && !is.PublishVideo || was.PublishScreen && !is.PublishScreen ||
+		was.Subscribe && !is.Subscribe || was.SendMessages && !is.SendMessages
 }
 
 // Add notes an AddPeer, and returns it without the attributes and permissions that something newer
@@ -59,6 +83,7 @@ func (t *TokenTimes) Request(now time.Time, permissions Permissions, attributes 
 func (t *TokenTimes) Add(c PeerConfig, current Peer, now time.Time) PeerConfig {
 	if c.Issued == 0 {
 		t.Request(now, c.Permissions, c.Identity.Attributes != "")
+		t.Restrict(now, current, c.Permissions, c.Update(current.Identity))
 		return c
 	}
 	t.Issued, t.Ahead = max(t.Issued, c.Issued), max(t.Ahead, c.Issued-now.UnixMilli())
@@ -70,9 +95,7 @@ func (t *TokenTimes) Add(c PeerConfig, current Peer, now time.Time) PeerConfig {
 			*field = nil
 		}
 	}
-	after := current.Permissions
-	after.Update(c.Permissions)
-	if current.ID != "" && (after.Effective() != current.Permissions.Effective() || c.Update(current.Identity) != current.Identity) {
+	if current.ID != "" && restricts(current, c.Permissions, c.Update(current.Identity)) {
 		t.Changed = max(t.Changed, c.Issued-1)
 	}
 	return c
@@ -87,6 +110,14 @@ func (t TokenTimes) Removed(now time.Time) int64 {
 
 // IssuedUntil reports whether the peer is added by a join token that is not newer than a time.
 func (c PeerConfig) IssuedUntil(at int64) bool { return c.Issued != 0 && c.Issued <= at }
+
+// AwaitsJoin reports whether AddPeer leaves a peer unchanged because another client is connected to
+// it. The caller repeats the request without a Step once its own join has succeeded.
+func (c PeerConfig) AwaitsJoin(p Peer) bool {
+	after := p.Permissions
+	after.Update(c.Permissions)
+	return c.Step == admit.Connect && p.Status == Connected && (!reflect.DeepEqual(after, p.Permissions) || c.Update(p.Identity) != p.Identity)
+}
 
 // Conflicts reports whether an existing peer was added with options that AddPeer cannot change.
 func (c PeerConfig) Conflicts(existing PeerConfig) bool {

@@ -54,6 +54,7 @@ export class Session<P, T> {
   private state?: ConnectionState;
   private attempts = 0;
   private everJoined = false;
+  private renewing = false;
   private readonly refusalPauses = [...ALREADY_CONNECTED_PAUSES_MS];
   private heardAt = 0;
   private askedAt?: number; // of the ping or authentication that waits for its answer
@@ -243,19 +244,28 @@ export class Session<P, T> {
     else this.end(error);
   }
 
+  /** The backoff comes first, because the new token may be valid for less time than the backoff lasts. */
   private async renew(refusal: FjordError): Promise<void> {
+    if (this.renewing) return;
+    this.renewing = true;
+    if (this.everJoined) this.setState("reconnecting", "Connection lost. Reconnecting…");
     try {
+      const pause = backoff(this.options.reconnect, this.attempts);
+      if (pause) await new Promise((resolve) => setTimeout(resolve, pause));
+      if (this.ended || this.socket) return;
       const renewed = await this.options.reconnect.renewToken?.();
       if (!renewed) return this.end(refusal);
       this.options.token = renewed.token;
       if (renewed.url) this.dialer.urls = [renewed.url].flat().map(socketUrl);
     } catch {
       // The backend may be as far away as the server was. The next refusal asks it again.
+    } finally {
+      this.renewing = false;
     }
-    this.retry();
+    this.retry(true);
   }
 
-  private retry(): void {
+  private retry(waited = false): void {
     if (this.ended) return;
     const { maxAttempts = Infinity } = this.options.reconnect;
     const { dialer } = this;
@@ -266,7 +276,7 @@ export class Session<P, T> {
     const pause = backoff(this.options.reconnect, this.attempts++);
     // Each attempt without a network would delay the one that can succeed.
     const offline = this.probe.result === "offline";
-    dialer.dial(offline ? MAX_PAUSE_MS : pause, this.socket ? HOLD_MS : 0);
+    dialer.dial(waited ? 0 : offline ? MAX_PAUSE_MS : pause, this.socket ? HOLD_MS : 0);
     this.probe.start(this.turnServers);
     if (this.everJoined && !this.socket && !this.resuming)
       this.setState("reconnecting", `Connection lost. ${offline ? "Waiting for a network" : "Reconnecting"}…`);

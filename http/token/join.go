@@ -25,6 +25,7 @@ type Join struct {
 	Permissions     any
 	Create          any
 	Hidden          any
+	Replace         any
 }
 
 // ClaimError is an ErrInvalid whose cause is safe to show to the token's bearer.
@@ -54,7 +55,7 @@ type JoinKeys [][]byte
 // Sign makes a token.
 func (k JoinKeys) Sign(j Join) (string, error) {
 	claims := jwt.MapClaims{"room": j.Room, "sub": j.Subject, "iat": j.Issued.Unix(), "exp": j.Expires.Unix()}
-	for name, value := range map[string]any{"attributes": j.Attributes, "permissions": j.Permissions, "create": j.Create, "hidden": j.Hidden} {
+	for name, value := range map[string]any{"attributes": j.Attributes, "permissions": j.Permissions, "create": j.Create, "hidden": j.Hidden, "replace": j.Replace} {
 		if value != nil {
 			claims[name] = value
 		}
@@ -73,6 +74,7 @@ func (k JoinKeys) Verify(text string, now time.Time) (Join, error) {
 	}
 	claims := raw.Claims
 	j := Join{Subject: claims["sub"], Attributes: claims["attributes"], Permissions: claims["permissions"], Create: claims["create"], Hidden: claims["hidden"]}
+	j.Replace = claims["replace"]
 	var hasIssued, hasExpiry bool
 	j.Issued, hasIssued = numericDate(claims["iat"])
 	j.Expires, hasExpiry = numericDate(claims["exp"])

@@ -24,12 +24,12 @@ const (
 // encode writes the payload byte for byte as OTP 25 does.
 func encode(c Claims, signedAt int64) []byte { return encodeAs("peer_id", c, signedAt) }
 
-func encodeAs(peerKey etf.Atom, c Claims, signedAt int64) []byte {
+func encodeAs(peerKey etf.Atom, c Claims, signedAt int64, more ...etf.MapEntry) []byte {
 	e := etf.Encoder{Atom: func(dst []byte, a etf.Atom) ([]byte, bool) {
 		return append(binary.BigEndian.AppendUint16(append(dst, atomExt), uint16(len(a))), a...), true
 	}}
 	b, err := e.AppendBody([]byte{formatVersion}, etf.Tuple{
-		etf.Map{{Key: peerKey, Value: []byte(c.Peer)}, {Key: etf.Atom("room_id"), Value: []byte(c.Room)}},
+		append(etf.Map{{Key: peerKey, Value: []byte(c.Peer)}, {Key: etf.Atom("room_id"), Value: []byte(c.Room)}}, more...),
 		signedAt, int64(MaxAge.Seconds()),
 	})
 	if err != nil { // cannot be: all of it has an encoding
@@ -40,17 +40,17 @@ func encodeAs(peerKey etf.Atom, c Claims, signedAt int64) []byte {
 
 // decode reads a payload: the 3-tuple, or what older versions made of it, a
 // 2-tuple and a map with the keys data and signed.
-func decode(payload []byte) (Claims, int64, error) {
+func decode(payload []byte) (Peer, int64, error) {
 	d := etf.NewDecoder(etf.DecoderOptions{Safe: true, Limits: etf.Limits{Depth: maxDepth, Bytes: maxToken}})
 	t, rest, err := d.Decode(payload)
 	if err != nil || len(rest) != 0 {
-		return Claims{}, 0, errPayload
+		return Peer{}, 0, errPayload
 	}
 	var data, signed etf.Term
 	switch t := t.(type) {
 	case etf.Tuple:
 		if len(t) != 2 && len(t) != 3 {
-			return Claims{}, 0, errPayload
+			return Peer{}, 0, errPayload
 		}
 		data, signed = t[0], t[1]
 	case etf.Map:
@@ -64,9 +64,9 @@ func decode(payload []byte) (Claims, int64, error) {
 	}
 	room, hasRoom := field(claims, "room_id").([]byte)
 	if !isInt || !isMap || !hasPeer || !hasRoom || !utf8.Valid(peer) || !utf8.Valid(room) {
-		return Claims{}, 0, errPayload
+		return Peer{}, 0, errPayload
 	}
-	return Claims{Room: string(room), Peer: string(peer)}, at, nil
+	return Peer{Claims: Claims{Room: string(room), Peer: string(peer)}, Guest: readGuest(claims, at)}, at, nil
 }
 
 func field(m etf.Map, key etf.Atom) etf.Term {

@@ -106,37 +106,51 @@ func (s *Signer) sign(payload []byte) string {
 // Verify says whose token it is. ErrInvalid, ErrExpired. The time it takes
 // does not depend on how much of a forged signature is right.
 func (s *Signer) Verify(token string, now time.Time) (Claims, error) {
+	p, err := s.Read(token, now)
+	if p.Expired {
+		return Claims{}, ErrExpired
+	}
+	return p.Claims, err
+}
+
+// Peer is the content of a peer token.
+type Peer struct {
+	Claims
+	Expired bool   // it may only continue a session
+	Guest   *Guest // nil: the backend has added the peer
+}
+
+// Read is Verify that also returns an expired token. ErrInvalid.
+func (s *Signer) Read(token string, now time.Time) (Peer, error) {
 	if len(token) > maxToken { // before anything is allocated for its parts
-		return Claims{}, ErrInvalid
+		return Peer{}, ErrInvalid
 	}
 	c, err := s.verify(token, now)
 	if s.former != nil && errors.Is(err, ErrInvalid) {
-		return s.former.Verify(token, now)
+		return s.former.Read(token, now)
 	}
 	return c, err
 }
 
-func (s *Signer) verify(token string, now time.Time) (Claims, error) {
+func (s *Signer) verify(token string, now time.Time) (Peer, error) {
 	begin, rest, _ := strings.Cut(token, ".")
 	body, end, whole := strings.Cut(rest, ".")
 	if !whole || begin != header {
-		return Claims{}, ErrInvalid
+		return Peer{}, ErrInvalid
 	}
 	signature, err := unbase64(end)
 	if err != nil || !hmac.Equal(signature, mac(s.key, begin+"."+body)) {
-		return Claims{}, ErrInvalid
+		return Peer{}, ErrInvalid
 	}
 	payload, err := unbase64(body)
 	if err != nil {
-		return Claims{}, ErrInvalid
+		return Peer{}, ErrInvalid
 	}
 	c, signedAt, err := decode(payload)
 	if err != nil {
-		return Claims{}, ErrInvalid
+		return Peer{}, ErrInvalid
 	}
-	if now.UnixMilli() > signedAt+MaxAge.Milliseconds() {
-		return Claims{}, ErrExpired
-	}
+	c.Expired = now.UnixMilli() > signedAt+MaxAge.Milliseconds()
 	return c, nil
 }
 

@@ -123,7 +123,7 @@ func FuzzPayload(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, atAgain, err := decode(encode(c, at&(1<<47-1))); err != nil || again != c || atAgain != at&(1<<47-1) {
+		if again, atAgain, err := decode(encode(c.Claims, at&(1<<47-1))); err != nil || again.Claims != c.Claims || atAgain != at&(1<<47-1) {
 			t.Errorf("%v became %v: %v", c, again, err)
 		}
 	})

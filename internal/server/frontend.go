@@ -68,6 +68,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		Keys: s.joinKeys(), ServerIDs: s.cfg.FeatureRequestRouting && s.cfg.Dist.Enabled,
 		Rooms: func() httpapi.AdmissionRooms { return s.cluster.Anywhere() },
 	}
+	f.admission.Deletions.Ask = s.exchangeDeletion
 	f.sockets = httpapi.NewSockets(ctx, httpapi.SocketOptions{
 		Join: f.join, Admitter: f.admission, Tokens: f.tokens, Token: string(s.cfg.ServerAPIToken), Old: s.oldAPIToken(),
 		Origins: f.pages, Logger: s.log.Slog("http"), Traffic: f.traffic, DisconnectReasons: s.cfg.DisconnectReasons,

@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/internal/admit"
 )
 
 // questions are what this node answers other Fjord nodes.
@@ -12,6 +13,7 @@ func (s *server) questions() cluster.Questions {
 	questions[questionEndOffer] = s.answerEndOffer
 	questions[questionInvitation] = s.signInvitation
 	questions[questionStreams] = s.answerStreams
+	questions[admit.DeletionRequest] = s.frontend.admission.Deletions.Handle
 	maps.Copy(questions, s.archive.Own.Handlers())
 	maps.Copy(questions, s.calls.Handlers())
 	return questions

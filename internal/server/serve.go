@@ -60,9 +60,10 @@ type server struct {
 	bus       *cluster.Bus
 	cluster   *cluster.Cluster
 	drainer   *drainer
-	keys      []tokenKey  // of peer tokens, the newest first
-	waitedFor atomic.Bool // FJ_DIST_WAIT_FOR nodes have been linked
-	began     time.Time   // when it was started
+	keys      []tokenKey                      // of peer tokens, the newest first
+	started   atomic.Pointer[cluster.Cluster] // cluster, for the requests of other nodes
+	waitedFor atomic.Bool                     // FJ_DIST_WAIT_FOR nodes have been linked
+	began     time.Time                       // when it was started
 	oldToken  diagnostics.OldTokenUse
 	reporter  *diagnostics.Reporter
 	offers    httpapi.OfferSessions
@@ -169,13 +170,14 @@ func (s *server) start(ctx context.Context) (err error) {
 	if s.cluster, err = s.startCluster(ctx, nodeName); err != nil {
 		return err
 	}
+	s.started.Store(s.cluster)
 	s.waitForNodes(ctx, nodeName) // other nodes can request tokens meanwhile, and signing needs s.cluster
 	view := clusterView{s.reporter, s}
 	api := httpapi.New(s.reporter.Extend(s.frontend.extend(httpapi.Options{
 		Rooms: s.cluster.Service(), Distribution: s.cluster, Token: string(s.cfg.ServerAPIToken), OldToken: s.oldAPIToken(),
 		Version: APIVersion, Release: s.version, GitCommit: s.cfg.GitCommit, Logger: s.log.Slog("http"), Ready: s.ready,
 		Cluster: view, Nodes: nodeRooms{s},
-		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere, Offers: &s.offers, EndOfferElsewhere: s.endOfferElsewhere,
+		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere, Offers: &s.offers, EndSessionElsewhere: s.endOfferElsewhere,
 		Archive: s.archive, RequireSignedURLs: s.cfg.RequireSignedURLs,
 		BindsInvitations: s.cluster.BindsInvitations, CallReports: s.calls,
 	})))

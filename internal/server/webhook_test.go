@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
@@ -99,5 +100,22 @@ func TestOrphanSaysWhenItIsNotTaken(t *testing.T) {
 	r.over(t)
 	if r.frontend.sendLostRoom(b.URL, dead) {
 		t.Error("taken by a node that has stopped")
+	}
+}
+
+func TestDefaultWebhookURL(t *testing.T) {
+	fallback, own := startBackend(t, func() {}), startBackend(t, func() {})
+	r := startServer(t, map[string]string{"FJ_JOIN_KEY": testkit.JoinKey, "FJ_WEBHOOK_URL": fallback.URL, "FJ_WEBRTC_USED": "true"})
+	for id, create := range map[string]any{"a": true, "b": map[string]any{"webhookUrl": own.URL}} {
+		_, err := r.frontend.admission.Admit(t.Context(), testkit.JoinToken(testkit.JoinKey, id, "ana", map[string]any{"create": create}))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, b := range []*backend{fallback, own} {
+		wait.For(t, "each backend is notified of one room", func() bool {
+			created, _ := b.counts()
+			return created == 1
+		})
 	}
 }

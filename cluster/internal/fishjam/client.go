@@ -43,6 +43,7 @@ type Remote struct {
 	Lives      bool   // as in Info
 	Identities bool   // likewise
 	Agents     bool   // likewise
+	Sessions   bool   // likewise
 }
 
 // Client calls other media servers. Each call lasts as long as its context allows.

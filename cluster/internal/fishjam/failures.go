@@ -177,6 +177,7 @@ func peerOptions(cfg room.PeerConfig) map[string]any {
 		options["permissions"] = permissionsJSON(cfg.Permissions) // likewise
 	}
 	addAgentOptions(options, cfg)
+	addAdmissionOptions(options, cfg)
 	return options
 }
 

@@ -56,6 +56,7 @@ type Info struct {
 	Spans            bool     // it has abilitySpans
 	Identities       bool     // it has abilityIdentities
 	Agents           bool     // it has abilityAgents
+	Sessions         bool     // it has abilitySessions
 }
 
 func infoTerm(i Info) etf.Term {
@@ -68,6 +69,9 @@ func infoTerm(i Info) etf.Term {
 	}
 	if i.Identities {
 		abilities = append(abilities, abilityIdentities)
+	}
+	if i.Sessions {
+		abilities = append(abilities, abilitySessions)
 	}
 	if i.Agents {
 		abilities = append(abilities, abilityAgents)
@@ -95,6 +99,7 @@ func parseInfo(t etf.Term) (Info, error) {
 		name, _ := a.(etf.Atom)
 		info.Lives = info.Lives || name == abilityLives
 		info.Identities = info.Identities || name == abilityIdentities
+		info.Sessions = info.Sessions || name == abilitySessions
 		info.Agents = info.Agents || name == abilityAgents
 		info.Spans = info.Spans || name == abilitySpans
 		if mark, ok := strings.CutPrefix(string(name), abilityKey); ok && len(info.Keys) < maxKeys {

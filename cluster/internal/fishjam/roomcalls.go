@@ -185,6 +185,10 @@ func addPeerOf(ctx context.Context, s *roomServer, id room.ID, args []etf.Term) 
 	if err := readAgentOptions(&cfg, options); err != nil {
 		return nil, err
 	}
+	err = readAdmissionOptions(&cfg, options)
+	if err != nil {
+		return nil, err
+	}
 	p, err := s.rooms().AddPeer(ctx, id, cfg)
 	if err != nil {
 		return nil, err

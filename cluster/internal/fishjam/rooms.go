@@ -111,6 +111,9 @@ func (c Client) AddPeer(ctx context.Context, on Remote, id room.ID, cfg room.Pee
 	if cfg.Identity != (room.Identity{}) && !on.Identities {
 		return room.Peer{}, room.ErrNoIdentities
 	}
+	if !on.Sessions && wouldAddSecondPeer(cfg) {
+		return c.findPeer(ctx, on, id, cfg)
+	}
 	m := on.inRooms()
 	p, err := get(ctx, c, on, parsePeer, m.room, funAddPeer, []byte(id), moduleOf(m.product+peerTypes, room.PeerWebRTC), optionsTerm(peerOptions(cfg)))
 	// An older node would let the peer do everything. It never gets one with an identity, which may keep its earlier permissions.

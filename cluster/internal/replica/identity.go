@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -14,10 +15,12 @@ func (p *Peer) mergeIdentity(o Peer) bool {
 	return identity || tokens || signed
 }
 
-// noteRequest makes the peer's join tokens older than a request of the backend.
-func (p *Peer) noteRequest(now time.Time, permissions room.Permissions, attributes bool) {
-	if p.Identity.Value.Subject != "" {
+// noteRequest makes the peer's join tokens older than a request of the backend, which p does not
+// show yet.
+func (p *Peer) noteRequest(now time.Time, permissions room.Permissions, identity room.Identity, attributes bool) {
+	if identity.Subject != "" {
 		p.Tokens.Request(now, permissions, attributes)
+		p.Tokens.Restrict(now, p.snapshot(), permissions, identity)
 	}
 }
 
@@ -65,11 +68,18 @@ func (s *state) withSubject(subject string) (found *peerState, revoked int64) {
 	return found, revoked
 }
 
-// readmit takes an AddPeer for an identity that the room knows. It reports false for a new one.
+// readmit takes an AddPeer for an identity or a guest that the room knows. It reports false for a new one.
 func (r *Replica) readmit(s *state, cfg room.PeerConfig) (_ room.Peer, known bool, _ error) {
 	found, revoked := s.withSubject(cfg.Identity.Subject)
-	if cfg.IssuedUntil(revoked) {
+	guest := s.peers[cfg.GuestID]
+	if cfg.IssuedUntil(revoked) || guest != nil && guest.Removed.Value != nil {
 		return room.Peer{}, true, room.ErrTokenRevoked
+	}
+	if guest != nil && guest.visible() {
+		found = guest
+	}
+	if found == nil && cfg.Step == admit.Find {
+		return room.Peer{}, true, room.ErrPeerNotFound
 	}
 	if found == nil {
 		return room.Peer{}, false, nil
@@ -77,6 +87,10 @@ func (r *Replica) readmit(s *state, cfg room.PeerConfig) (_ room.Peer, known boo
 	p := found.Peer
 	if cfg.Conflicts(p.Config()) {
 		return room.Peer{}, true, room.ErrIdentityTaken
+	}
+	found.hold(cfg, r.world.Now())
+	if guest != nil || cfg.Step == admit.Find || cfg.AwaitsJoin(p.snapshot()) {
+		return p.snapshot(), true, nil
 	}
 	if cfg = p.Tokens.Add(cfg, p.snapshot(), r.world.Now()); cfg.Identity.Attributes != "" {
 		p.Identity = write(r, cfg.Update(p.Identity.Value))
@@ -102,8 +116,8 @@ func (r *Replica) SetIdentity(id room.ID, a room.SetIdentity) error {
 				Identity: write(r, room.Identity{Subject: former}), Removed: write(r, &Removal{}),
 			})
 		}
+		p.noteRequest(r.world.Now(), room.Permissions{}, identity, a.Attributes != nil)
 		p.Identity = write(r, identity)
-		p.noteRequest(r.world.Now(), room.Permissions{}, a.Attributes != nil)
 		return nil
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -96,6 +97,9 @@ type Peer struct {
 	Identity Register[room.Identity] `json:",omitzero"`
 	Tokens   room.TokenTimes         `json:",omitzero"`
 
+	Session        Register[admit.Session] `json:",omitzero"`
+	DisconnectedAt int64                   `json:",omitzero"` // in Unix milliseconds, by the owner's clock
+
 	Options       *PeerOptions `json:",omitzero"`
 	Subscriptions Settings     `json:",omitzero"` // by the keys of room.Subscribe.Changes
 
@@ -127,7 +131,8 @@ func (p *Peer) merge(o Peer) bool {
 		p.Presence = o.Presence
 	}
 	identity, options := p.mergeIdentity(o), p.mergeOptions(o)
-	return permissions || muted || removed || expired || presence || identity || options
+	session := p.mergeSession(o)
+	return session || permissions || muted || removed || expired || presence || identity || options
 }
 
 func (p *Peer) visible() bool   { return p.ID != "" && p.Removed.Value == nil && !p.Expired.Value }

@@ -88,6 +88,7 @@ type peerState struct {
 	// awaited is the connection whose media node this node has seen dead since awaitedAt.
 	awaited   Stamp
 	awaitedAt time.Time
+	heldUntil time.Time // see admit.Hold
 }
 
 // New makes an empty one.
@@ -267,6 +268,7 @@ func (s *state) mergePeer(in Peer, now time.Time, tell func(room.Event)) bool {
 	}
 	if before.visible() != p.visible() || before.connected() != p.connected() {
 		p.since, s.touched = now, now
+		p.heldUntil = time.Time{}
 	}
 	if p.Presence.Interrupted && !before.Presence.Interrupted {
 		p.interruptedAt = now

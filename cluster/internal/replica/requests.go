@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"reflect"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -47,8 +48,27 @@ func (r *Replica) AddPeer(id room.ID, peer string, cfg room.PeerConfig) (room.Pe
 	if p, known, err := r.readmit(s, cfg); known {
 		return p, err
 	}
-	if !r.makeRoom(s, cfg.Invited) {
+	switch verdict, away := s.places(cfg.Invited, r.world.Now()).Decide(cfg.Step, cfg.Invited, room.MaxInvitedAway); verdict {
+	case admit.Refuse:
 		return room.Peer{}, room.ErrPeerLimit
+	case admit.Defer:
+		return room.Peer{ID: peer, Type: room.PeerWebRTC, Status: room.Disconnected, Permissions: cfg.Permissions}, nil
+	case admit.Replace:
+		r.expire(s, away.Peer)
+	case admit.Add:
+	}
+	p := r.newPeer(s, peer, cfg)
+	r.commit(s.Header, p)
+	s.peers[peer].hold(cfg, r.world.Now())
+	return p.snapshot(), nil
+}
+
+// newPeer makes the record of a peer. A guest that has lost its place gets its record back.
+func (r *Replica) newPeer(s *state, peer string, cfg room.PeerConfig) Peer {
+	if s.peers[cfg.GuestID] != nil {
+		p := s.peers[cfg.GuestID].Peer
+		p.Expired = write(r, false)
+		return p
 	}
 	p := Peer{ID: peer, Life: s.Life.At, Added: r.Stamp(), Simulcast: cfg.EnableSimulcast, Invited: cfg.Invited, Signed: cfg.Issued != 0}
 	if cfg.Identity != (room.Identity{}) {
@@ -63,40 +83,7 @@ func (r *Replica) AddPeer(id room.ID, peer string, cfg room.PeerConfig) (room.Pe
 		p.Muted.Value = []string{hiddenMark}
 	}
 	p.expand()
-	r.commit(s.Header, p)
-	return p.snapshot(), nil
-}
-
-// makeRoom reports whether one more peer fits, if need be in place of a disconnected one
-// that an invitation or a join token has added.
-func (r *Replica) makeRoom(s *state, invited bool) bool {
-	limit := s.Life.Value.MaxPeers
-	if limit == nil && !invited {
-		return true
-	}
-	var away, yielding []Peer
-	count := 0
-	for _, p := range s.sorted() {
-		if !p.visible() {
-			continue
-		}
-		if count++; p.Invited && !p.connected() {
-			away = append(away, p.Peer)
-		}
-		if (p.Invited || p.Signed) && !p.connected() {
-			yielding = append(yielding, p.Peer)
-		}
-	}
-	full := limit != nil && count >= *limit
-	switch {
-	case invited && len(away) >= room.MaxInvitedAway:
-		r.expire(s, away[0])
-	case full && len(yielding) > 0:
-		r.expire(s, yielding[0])
-	case full:
-		return false
-	}
-	return true
+	return p
 }
 
 func (r *Replica) expire(s *state, p Peer) {
@@ -119,7 +106,7 @@ func (r *Replica) SetPermissions(id room.ID, a room.SetPermissions) error {
 			return err
 		}
 		p.Grants.merge(grantsOf(Register[room.Permissions]{r.Stamp(), a.Permissions}), false)
-		p.noteRequest(r.world.Now(), a.Permissions, false)
+		p.noteRequest(r.world.Now(), a.Permissions, p.Identity.Value, false)
 		return nil
 	})
 }

@@ -186,6 +186,9 @@ func (r *Replica) takeReport(report Report) {
 	if p.Removed.Value != nil || report.Presence.compare(p.Presence) < 0 {
 		return
 	}
+	if p.Presence.Connected && !report.Presence.Connected {
+		p.DisconnectedAt = r.world.Now().UnixMilli()
+	}
 	p.Presence = report.Presence
 	if p.Presence.Crash != nil {
 		p.Removed = write(r, p.Presence.Crash)

@@ -112,6 +112,7 @@ func (r *Replica) giveUp(s *state, state *peerState, now time.Time) {
 	}
 	p.Presence.Connected, p.Presence.Tracks, p.Presence.Reason = false, nil, room.NodeLost
 	p.Presence.Doubts++
+	p.DisconnectedAt = now.UnixMilli()
 	state.givenUp = p.Presence.Generation
 	r.commit(s.Header, p)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -26,6 +27,7 @@ type connection struct {
 	willResume  func()
 	closed      sync.Once
 	interrupted bool          // while it was joining; guarded by Service.mu
+	evicts      bool          // see joining
 	arrives     bool          // see room.Migrating
 	resumes     bool          // guarded by Service.mu
 	switchable  *remoteSocket // nil unless the websocket is on a node that can switch it
@@ -47,7 +49,7 @@ type moveState struct {
 }
 
 func (s *Service) newConnection(j joining, record replica.Peer, sink room.PeerSink) *connection {
-	c := &connection{PeerSink: sink, generation: j.Generation, former: record.Presence.TrackSnapshots()}
+	c := &connection{PeerSink: sink, generation: j.Generation, evicts: j.Evicts, former: record.Presence.TrackSnapshots()}
 	if r, ok := sink.(*remoteSocket); ok && j.Switches && !j.Agent && s.mover != nil {
 		c.switchable, c.checkpoint, c.ownTurn = r, j.Checkpoint, s.mover.TurnServers()
 	}
@@ -75,6 +77,10 @@ func (c *connection) closeMoved() {
 
 // endsBecause gives the local room a reason that it cannot see. The first one counts.
 func (c *connection) endsBecause(reason room.Disconnect) { c.reason.CompareAndSwap(nil, &reason) }
+
+// Ticket has only the decision of the signaling node, because the local room does not know the
+// sessions of other nodes.
+func (c *connection) Ticket() admit.Ticket { return admit.Ticket{Replace: c.evicts} }
 
 // Interruption implements room.Interrupted.
 func (c *connection) Interruption() room.Disconnect {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -25,6 +26,7 @@ type joining struct {
 	Generation replica.Stamp
 	ClientID   string
 	Agent      bool `json:",omitzero"`
+	Evicts     bool `json:",omitzero"` // its token replaces a client that still responds
 	Switches   bool `json:",omitzero"` // its signaling node can switch it to another media node
 
 	// For a client that keeps its websocket, and so its TURN servers, when its media node changes.
@@ -39,14 +41,16 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 	if locked(s, s.refusesClients) {
 		return nil, fmt.Errorf("room %s: %w", id, room.ErrDraining)
 	}
+	ticket := admit.TicketOf(sink)
 	var failed []replica.Node
 	for {
 		p, err := s.awaitPeer(ctx, id, peer)
 		if err != nil {
 			return nil, err
 		}
-		if room.IsAgent(sink) != p.Identity.Value.Agent {
-			return nil, fmt.Errorf("room %s: %w", id, room.ErrPeerType)
+		err = mayJoin(p, sink)
+		if err != nil {
+			return nil, fmt.Errorf("room %s: %w", id, err)
 		}
 		// The client may know before this node that its connection has moved.
 		if p.Presence.Target != "" && p.Presence.Connected && !p.Presence.Interrupted && !locked(s, func() bool { return s.replica.Lost(p.Presence.Seat) }) {
@@ -59,7 +63,7 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 			failed = append(failed, seat) // its heartbeats take longer to show that
 		}
 		var mediaNode replica.Node
-		j := joining{Room: id, Peer: peer, ClientID: room.ClientID(sink), Agent: room.IsAgent(sink)}
+		j := joining{Room: id, Peer: peer, ClientID: room.ClientID(sink), Agent: room.IsAgent(sink), Evicts: ticket.Replaces(p.Session.Value)}
 		// After a failure, the nodes need a moment to agree on which of them are left.
 		if !s.await(ctx, takeoverWait, func() (found bool) {
 			s.replica.Demand(id)
@@ -75,11 +79,23 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 		} else {
 			session, err = s.websockets.open(ctx, mediaNode.Name(), j, sink)
 		}
+		if err == nil {
+			s.mu.Lock()
+			s.replica.SetSession(id, peer, ticket.Session)
+			s.unlock()
+		}
 		if !errors.Is(err, room.ErrUnreachable) && !errors.Is(err, room.ErrDraining) {
 			return session, err
 		}
 		failed = append(failed, mediaNode)
 	}
+}
+
+func mayJoin(p replica.Peer, sink room.PeerSink) error {
+	if room.IsAgent(sink) != p.Identity.Value.Agent {
+		return room.ErrPeerType
+	}
+	return p.CheckTicket(admit.TicketOf(sink), time.Now())
 }
 
 // refusesClients is true for a draining node only if its clients can reach another one. s.mu is held.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -64,6 +65,13 @@ func (s *Service) Life(_ context.Context, id room.ID) (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.replica.Life(id)
+}
+
+// TokenTimes is as in room.Local.
+func (s *Service) TokenTimes(_ context.Context, id room.ID, peer string) (room.TokenTimes, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.replica.TokenTimes(id, peer)
 }
 
 // Continues reports whether a spanning room exists and is the one with this life.
@@ -160,7 +168,12 @@ func (s *Service) Discard(id room.ID) {
 
 // AddPeer implements room.PeerService.
 func (s *Service) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (added room.Peer, err error) {
-	peer := string(room.NewID())
+	if cfg.Step == admit.Find { // a read needs no confirmation
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.replica.AddPeer(id, "", cfg)
+	}
+	peer := cmp.Or(cfg.GuestID, string(room.NewID()))
 	err = s.write(ctx, id, func() (err error) {
 		if len(s.members.unfitFor(cfg)) > 0 {
 			return room.ErrNoAgents
@@ -168,8 +181,8 @@ func (s *Service) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) 
 		added, err = s.replica.AddPeer(id, peer, cfg)
 		return err
 	})
-	// No client gets its token, and it would count towards maxPeers. With an identity, a retry finds it.
-	if errors.Is(err, room.ErrUnconfirmed) && cfg.Identity.Subject == "" {
+	// No client gets its token, and it would count towards maxPeers. With an identity or a guest's id, a retry finds it.
+	if errors.Is(err, room.ErrUnconfirmed) && cfg.Identity.Subject == "" && cfg.Step != admit.Connect {
 		_ = locked(s, func() error { return s.replica.RemovePeer(id, peer, "") }) // if it was added
 	}
 	return added, err

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -122,6 +123,9 @@ func (e *roomEnd) Answers(ctx context.Context) bool {
 	r, _ := e.service.ask(ctx, e.From, message{ID: e.id, Probe: true}) // an unreachable client does not answer
 	return r.Answers
 }
+
+// Ticket is for admit.TicketOf.
+func (e *roomEnd) Ticket() admit.Ticket { return e.opening.Ticket }
 
 // ClientID implements room.Identified.
 func (e *roomEnd) ClientID() string { return e.opening.ClientID }

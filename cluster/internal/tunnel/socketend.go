@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -33,7 +34,7 @@ func (s *Service) Join(ctx context.Context, node string, id room.ID, peer string
 	s.mu.Lock()
 	s.sockets[e.id] = e // events may overtake the response
 	s.mu.Unlock()
-	r, err := s.ask(ctx, node, message{ID: e.id, Open: &opening{s.options.Self, id, peer, room.ClientID(sink), room.IsAgent(sink)}})
+	r, err := s.ask(ctx, node, message{ID: e.id, Open: &opening{s.options.Self, id, peer, room.ClientID(sink), room.IsAgent(sink), admit.TicketOf(sink)}})
 	for _, known := range refusals {
 		if r.Refused == known.Error() {
 			err = fmt.Errorf("room %s on %s: %w", id, node, known)

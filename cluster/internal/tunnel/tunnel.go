@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 )
@@ -53,7 +54,8 @@ type opening struct {
 	Room     room.ID
 	Peer     string
 	ClientID string
-	Agent    bool `json:",omitzero"`
+	Agent    bool         `json:",omitzero"`
+	Ticket   admit.Ticket `json:",omitzero"`
 }
 
 type closing struct {
@@ -66,7 +68,7 @@ type response struct {
 	Answers bool   `json:",omitzero"`
 }
 
-var refusals = []error{room.ErrNotFound, room.ErrPeerNotFound, room.ErrPeerConnected, room.ErrPeerType}
+var refusals = []error{room.ErrNotFound, room.ErrPeerNotFound, room.ErrPeerConnected, room.ErrPeerType, admit.ErrNoSession}
 
 // Options connect a Service to its node.
 type Options struct {

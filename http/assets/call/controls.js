@@ -4,7 +4,7 @@ import { drawDeviceButtons, isOn, turn } from "./devices.js";
 import { copy } from "./dom.js";
 import { byId, setButton } from "./elements.js";
 import { explain } from "./errors.js";
-import { guestLink, info, record } from "./invitation.js";
+import { guestLink, info, personal, record } from "./invitation.js";
 import { attempt, hasComponent, showHint } from "./notices.js";
 import { openPicker } from "./picker.js";
 import { call, self, setHand } from "./session.js";
@@ -76,6 +76,7 @@ export function startControls() {
     leave: call.leave,
   };
   for (const [id, action] of Object.entries(actions)) byId(id).onclick = () => attempt(action);
+  byId("copy").hidden = personal;
   setButton(byId("copy"), "link", "Copy link");
   setButton(byId("show-settings"), "settings", "Devices");
   setButton(byId("leave"), "leave", "Leave");

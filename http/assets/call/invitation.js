@@ -1,11 +1,12 @@
 // @ts-check
-// The invitation in this page's link, and the requests that it authorizes.
+// The invitation or join token in this page's link, and the requests that it authorizes.
 import { ask, here } from "./api.js";
 import { tabStorage } from "./storage.js";
 
 /**
  * @typedef {object} Info The response to POST /call/info.
  * @property {string} room
+ * @property {string} [name] of a join token's user
  * @property {boolean} [host]
  * @property {boolean} [recordable]
  * @property {boolean} [recording]
@@ -14,12 +15,15 @@ import { tabStorage } from "./storage.js";
  */
 
 // Mail and chat programs add punctuation and spaces to the end of a link.
-const linked = /^#(?:%20|%3C)*([\w-]*)/.exec(location.hash)?.[1] ?? "";
+const linked = /^#(?:%20|%3C)*(ey[\w=-]+\.[\w=-]+\.[\w-]+|[\w-]*)/.exec(location.hash)?.[1] ?? "";
 const invitation = tabStorage.get(`call host ${linked}`) ?? linked;
 
 const [peerKey, roomKey] = [`call ${invitation}`, `call room ${invitation}`];
 
 export const invited = Boolean(invitation);
+
+/** A join token names its user, so its link must not be passed on. */
+export const personal = invitation.includes(".");
 
 /** @type {Info} */
 export let info = { room: "" };
@@ -52,6 +56,7 @@ export const roomName = () => (/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/.test(in
 
 /** This tab keeps its peer across reloads. The node's own address is tried first, then this page's. */
 export async function credentials() {
+  if (personal) return { token: invitation, url: [here("/")] };
   /** @type {{token: string, peer_websocket_url: string}} */
   const peer = JSON.parse(tabStorage.get(peerKey) ?? "null") ?? (await request("join"));
   tabStorage.set(peerKey, JSON.stringify(peer));

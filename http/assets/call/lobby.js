@@ -3,7 +3,7 @@
 import { drawDeviceButtons, isOn, restoreDevices, sendsTest, turn } from "./devices.js";
 import { byId, find, setText } from "./elements.js";
 import { explain } from "./errors.js";
-import { info, loadInfo, roomName } from "./invitation.js";
+import { info, loadInfo, personal, roomName } from "./invitation.js";
 import { call, join, self } from "./session.js";
 import { browserStorage } from "./storage.js";
 
@@ -50,7 +50,7 @@ function setWaiting(waiting) {
 export function startLobby(joined) {
   const readName = () => (self.name = name.value.trim() || "Guest");
   const enter = async (/** @type {boolean} */ onlyListen) => {
-    browserStorage.set("call name", name.value);
+    if (!personal) browserStorage.set("call name", name.value);
     if (onlyListen) for (const device of [call.camera, call.microphone]) device.stop();
     void call.startAudio(); // iOS allows audio only from a tap
     setLobbyMessage("", false);
@@ -64,7 +64,8 @@ export function startLobby(joined) {
     setWaiting(false);
     if (!byId("lobby").hidden) buttons.enter.focus();
   };
-  name.value = browserStorage.get("call name") ?? "";
+  name.value = info.name ?? browserStorage.get("call name") ?? "";
+  name.readOnly = personal;
   name.oninput = readName;
   readName();
   byId("join").onsubmit = (event) => {

@@ -2,6 +2,7 @@
 // The status line, the recording notice, and announcements for screen readers.
 import { byId, setText } from "./elements.js";
 import { explain } from "./errors.js";
+import { personal } from "./invitation.js";
 import { call } from "./session.js";
 
 const HINT_MS = 6000;
@@ -28,7 +29,8 @@ function restriction() {
 function drawStatus() {
   const { status, error } = call.state;
   const trouble = status !== "reconnecting" ? "" : error ? explain(error) : "Connection lost. Reconnecting…";
-  setText(byId("status"), trouble || hint || restriction() || (alone ? "You are alone here. Copy the link to invite others." : ""));
+  const aloneText = personal ? "You are alone here." : "You are alone here. Copy the link to invite others.";
+  setText(byId("status"), trouble || hint || restriction() || (alone ? aloneText : ""));
   byId("status").className = trouble ? "bad" : "";
 }
 

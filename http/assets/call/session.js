@@ -1,13 +1,14 @@
 // @ts-check
 // The page's one Call, and what this participant publishes about itself.
 import { Call } from "./fjord.js";
-import { credentials, forgetPeer } from "./invitation.js";
+import { credentials, forgetPeer, personal } from "./invitation.js";
 
 /** @type {unknown} Why the server has issued no new token. */
 let refusal;
 
 /** Replaces a token that has expired, or that another tab uses. */
 async function renewToken() {
+  if (personal) return null; // only the backend can sign another
   forgetPeer();
   try {
     return await credentials();

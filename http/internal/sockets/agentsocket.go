@@ -2,16 +2,13 @@ package sockets
 
 import (
 	"context"
-	"log/slog"
 	"net/http"
-	"time"
 
 	"github.com/coder/websocket"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/token"
 	pb "github.com/fjord-media/fjord/proto"
-	"github.com/fjord-media/fjord/room"
 )
 
 // maxAgentMessage is the largest message of an agent, in bytes: 87 s of PCM at 24 kHz.
@@ -42,26 +39,8 @@ func (p *peerSession) authenticateAgent(ctx context.Context, message []byte) boo
 	}
 	text := request.GetAuthRequest().GetToken()
 	if token.IsJoin(text) {
-		return p.refuseJoin(token.ClaimError("an agent needs the peer token of POST /room/{room_id}/peer"), token.Claims{}, true)
-	}
-	claims, err := p.sockets.Tokens.Verify(text, time.Now())
-	if err != nil {
-		return p.refuseJoin(err, claims, false)
-	}
-	// The SDK connects to the node of its REST requests, whichever has the room.
-	join := p.sockets.Join
-	if p.sockets.Admitter != nil {
-		join = p.sockets.Admitter.Join
-	}
-	p.log = p.log.With(slog.String("room_id", claims.Room), slog.String("peer_id", claims.Peer))
-	sink := &peerSink{socket: p.socket, log: p.log, agent: true}
-	if p.room, err = join(ctx, room.ID(claims.Room), claims.Peer, sink); err != nil {
-		p.room = nil
-		return p.refuseJoin(err, claims, false)
+		return p.refuseJoin(token.ClaimError("an agent needs the peer token of POST /room/{room_id}/peer"), true)
 	}
 	authenticated, _ := proto.Marshal(&pb.AgentResponse{Content: &pb.AgentResponse_Authenticated_{Authenticated: &pb.AgentResponse_Authenticated{}}})
-	p.socket.push(frame(authenticated))
-	sink.open()
-	p.socket.authenticated()
-	return true
+	return p.open(ctx, text, &peerSink{socket: p.socket, agent: true}, authenticated)
 }

@@ -3,16 +3,55 @@ package sockets
 import (
 	"context"
 	"errors"
+	"strings"
+	"time"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
-// Admitter turns join tokens into peers.
+// Admitter turns the tokens of backends and guests into peers.
 type Admitter interface {
-	Admit(ctx context.Context, token string) (token.Claims, error)
+	// Enter calls join with the peer of a join token.
+	Enter(ctx context.Context, text string, join func(token.Claims, admit.Ticket) error) error
+	// AddGuest adds the peer of a guest's token if the room lacks it.
+	AddGuest(ctx context.Context, guest token.Peer) error
 	// Join also reaches a room on another node.
 	Join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error)
+}
+
+// enter joins the websocket to the peer of a token. p.room may be set despite an error.
+func (p *peerSession) enter(ctx context.Context, text string, sink *peerSink) error {
+	admitter := p.sockets.Admitter
+	if admitter == nil {
+		claims, err := p.sockets.Tokens.Verify(text, time.Now())
+		if err != nil {
+			return err
+		}
+		return p.join(ctx, p.sockets.Join, claims, sink)
+	}
+	key := admit.SessionKey(text, sink.clientID)
+	if token.IsJoin(strings.TrimSpace(text)) {
+		return admitter.Enter(ctx, strings.TrimSpace(text), func(claims token.Claims, ticket admit.Ticket) error {
+			sink.ticket = ticket
+			sink.ticket.Key = key
+			return p.join(ctx, admitter.Join, claims, sink)
+		})
+	}
+	peer, err := p.sockets.Tokens.Read(text, time.Now())
+	if err == nil && peer.Guest != nil {
+		err = admitter.AddGuest(ctx, peer)
+	}
+	if err != nil {
+		return err
+	}
+	sink.ticket = admit.Ticket{Session: admit.Session{Key: key}, Expired: peer.Expired}
+	// The agents' SDK connects to the node of its REST requests, and the call page may to its own.
+	if sink.agent || peer.Guest != nil {
+		return p.join(ctx, admitter.Join, peer.Claims, sink)
+	}
+	return p.join(ctx, p.sockets.Join, peer.Claims, sink)
 }
 
 // refusalOf is the close reason of an error that a reconnect would not fix, or "". Published SDKs

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	pb "github.com/fjord-media/fjord/proto"
 )
 
@@ -18,6 +19,7 @@ type peerSink struct {
 	log      *slog.Logger
 	clientID string
 	agent    bool
+	ticket   admit.Ticket
 
 	mu     sync.Mutex
 	opened bool
@@ -66,6 +68,9 @@ func (s *peerSink) Answers(ctx context.Context) bool { return s.socket.answers(c
 
 // IsAgent implements room.AgentSink.
 func (s *peerSink) IsAgent() bool { return s.agent }
+
+// Ticket is for admit.TicketOf.
+func (s *peerSink) Ticket() admit.Ticket { return s.ticket }
 
 // ClientID implements room.Identified.
 func (s *peerSink) ClientID() string { return s.clientID }

@@ -7,12 +7,12 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/coder/websocket"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/logx"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
@@ -114,23 +114,24 @@ func (p *peerSession) authenticate(ctx context.Context, request *pb.PeerMessage_
 		p.log.Warn("Received message from unauthenticated peer that is not authRequest.\nClosing the connection.")
 		return p.refuse(closeNormal, "unauthenticated")
 	}
-	var claims token.Claims
-	var err error
-	join, signed := p.sockets.Join, p.sockets.Admitter != nil && token.IsJoin(strings.TrimSpace(request.GetToken()))
-	if signed {
-		join = p.sockets.Admitter.Join
-		claims, err = p.sockets.Admitter.Admit(ctx, strings.TrimSpace(request.GetToken()))
-	} else {
-		claims, err = p.sockets.Tokens.Verify(request.GetToken(), time.Now())
+	authenticated := encodePeer(&pb.PeerMessage{Content: &pb.PeerMessage_Authenticated_{Authenticated: &pb.PeerMessage_Authenticated{}}})
+	return p.open(ctx, request.GetToken(), &peerSink{socket: p.socket, clientID: request.GetClientId()}, authenticated)
+}
+
+// open responds to the token of a peer or an agent, and reports whether the socket stays open.
+func (p *peerSession) open(ctx context.Context, text string, sink *peerSink, authenticated []byte) bool {
+	err := p.enter(ctx, text, sink)
+	if err != nil {
+		return p.refuseJoin(err, token.IsJoin(strings.TrimSpace(text)))
 	}
-	if err == nil {
-		err = p.join(ctx, join, claims, request.GetClientId())
-	}
-	return err == nil || p.refuseJoin(err, claims, signed)
+	p.socket.push(frame(authenticated))
+	sink.open()
+	p.socket.authenticated()
+	return true
 }
 
 // refuseJoin closes the socket with the reason for an error, and reports false.
-func (p *peerSession) refuseJoin(err error, claims token.Claims, signed bool) bool {
+func (p *peerSession) refuseJoin(err error, signed bool) bool {
 	if reason := refusalOf(err); reason != "" {
 		if signed {
 			p.log.Warn("join token refused", "reason", err)
@@ -143,7 +144,7 @@ func (p *peerSession) refuseJoin(err error, claims token.Claims, signed bool) bo
 		p.log.Warn("peer must reconnect", slog.Any("error", err))
 		return p.refuse(closeRestart, "Node not ready, connect again")
 	}
-	p.log.Error("peer cannot join", slog.Any("error", err), slog.String("room_id", claims.Room), slog.String("peer_id", claims.Peer))
+	p.log.Error("peer cannot join", slog.Any("error", err))
 	return p.refuse(closeInternal, "Internal server error")
 }
 
@@ -170,18 +171,15 @@ var joinErrors = []struct {
 // joinFunc is Options.Join.
 type joinFunc = func(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error)
 
-func (p *peerSession) join(ctx context.Context, join joinFunc, c token.Claims, clientID string) error {
+func (p *peerSession) join(ctx context.Context, join joinFunc, c token.Claims, sink *peerSink) error {
 	p.log = p.sockets.Logger.With(slog.String("room_id", c.Room), slog.String("peer_id", c.Peer))
-	sink := &peerSink{socket: p.socket, log: p.log, clientID: clientID}
+	sink.log = p.log
 	session, err := join(ctx, room.ID(c.Room), c.Peer, sink)
-	if err != nil {
-		return err
+	if sink.ticket.Expired && (errors.Is(err, admit.ErrNoSession) || refusalOf(err) != "") {
+		return fmt.Errorf("%w: %w", token.ErrExpired, err)
 	}
-	p.room = session
-	p.socket.push(frame(encodePeer(&pb.PeerMessage{
-		Content: &pb.PeerMessage_Authenticated_{Authenticated: &pb.PeerMessage_Authenticated{}},
-	})))
-	sink.open()
-	p.socket.authenticated()
-	return nil
+	if err == nil {
+		p.room = session
+	}
+	return err
 }

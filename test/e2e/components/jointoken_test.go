@@ -8,7 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	peertoken "github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
@@ -50,4 +52,48 @@ func TestEncoderWithAJoinToken(t *testing.T) {
 		text, _ := os.ReadFile(names[0])
 		return strings.Contains(string(text), `"identity":"user-42","attributes":{"name":"Ana"}`)
 	})
+}
+
+// An invalid offer creates no room. An expired token serves its own session, and starts no other.
+func TestOfferSessionOutlastsItsToken(t *testing.T) {
+	t.Parallel()
+	secret := strings.Repeat("s", 64)
+	n := &node{t: t, resources: t.TempDir(), env: map[string]string{"FJ_JOIN_KEY": testkit.JoinKey, "FJ_SECRET_KEY_BASE": secret}}
+	n.restart()
+	responds := func(method, url, bearer, mediaType string, want int) {
+		t.Helper()
+		request, _ := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader("a=end-of-candidates\r\n"))
+		request.Header.Set("Authorization", "Bearer "+bearer)
+		request.Header.Set("Content-Type", mediaType)
+		response, err := n.Client().Do(request)
+		if err != nil || response.Body.Close() != nil || response.StatusCode != want {
+			t.Fatalf("%s %s: %v %v, want %d", method, url, response, err, want)
+		}
+	}
+	encoder := testkit.JoinToken(testkit.JoinKey, "show", "encoder", map[string]any{"create": true})
+	responds(http.MethodPost, n.API+"/whip/show", encoder, "application/sdp", http.StatusBadRequest)
+	responds(http.MethodGet, n.API+"/room/show", testkit.Token, "", http.StatusNotFound)
+	n.publishWHIP("show", encoder, "white", "")
+	testkit.Within(t, limit, "the encoder publishes", func() bool {
+		_, body, _ := n.Do(http.MethodGet, "/room/show", "")
+		return strings.Contains(body, `"video"`)
+	})
+	signer, err := peertoken.New(secret)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, kind := range []string{"join token", "peer token"} {
+		player := &whepPlayer{token: testkit.JoinToken(testkit.JoinKey, "show", kind, nil)}
+		n.play(player, "show").shows(235)
+		peerURL := player.session[:strings.LastIndex(player.session, "/")]
+		expired := testkit.JoinToken(testkit.JoinKey, "show", kind, map[string]any{"exp": time.Now().Unix() - 1})
+		if kind == "peer token" {
+			expired = signer.Sign(peertoken.Claims{Room: "show", Peer: filepath.Base(peerURL)}, time.Now().Add(-2*peertoken.MaxAge))
+		}
+		responds(http.MethodPost, n.API+"/whep/show", expired, "application/sdp", http.StatusUnauthorized)
+		responds(http.MethodDelete, peerURL, expired, "", http.StatusUnauthorized)
+		responds(http.MethodDelete, peerURL+"/other", expired, "", http.StatusNotFound)
+		responds(http.MethodPatch, player.session, expired, "application/trickle-ice-sdpfrag", http.StatusNoContent)
+		responds(http.MethodDelete, player.session, expired, "", http.StatusOK)
+	}
 }

@@ -43,6 +43,13 @@ func startSigning(t *testing.T, nodes int, routing string) *spanlab.Cluster {
 		}
 		n.Start()
 	}
+	awaitSigning(t, c, routing)
+	return c
+}
+
+func awaitSigning(t *testing.T, c *spanlab.Cluster, routing string) {
+	t.Helper()
+	nodes := len(c.Nodes)
 	if routing == "spanning" {
 		c.WaitTrunks(spanlab.Limit)
 	}
@@ -52,7 +59,6 @@ func startSigning(t *testing.T, nodes int, routing string) *spanlab.Cluster {
 			return nodes == 1 || strings.Count(body, `"rooms":[]`) == nodes
 		})
 	}
-	return c
 }
 
 func refusedAs(t *testing.T, c *spanlab.Cluster, a spanlab.Account, reason string) {

@@ -1,0 +1,107 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/room"
+)
+
+// Requests of REST, of the Erlang API and of other nodes all delete through these methods, on the
+// room's owner. Timers and a shutdown do not, so they revoke no token.
+
+// discardRequest deletes a room whose creation has timed out. The token that was to create it stays valid.
+const discardRequest = "discard_room"
+
+// backendLag is how far the backend's clock may be behind without a fresh token being refused.
+const backendLag = 100 * time.Millisecond
+
+// Delete ends a room and revokes its join tokens.
+func (c *capacity) Delete(ctx context.Context, id room.ID) error {
+	times, found := c.tokenTimes(ctx, id, "")
+	if found {
+		c.revoke(ctx, id, revokedUntil(times))
+		defer awaitFreshTokens(ctx, times)
+	}
+	return c.Local.Delete(ctx, id)
+}
+
+// DeletePeer implements room.PeerService.
+func (c *capacity) DeletePeer(ctx context.Context, id room.ID, peer string) error {
+	return c.RemovePeer(ctx, id, peer, "")
+}
+
+// RemovePeer implements room.PeerRemover.
+func (c *capacity) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
+	times, found := c.tokenTimes(ctx, id, peer)
+	if found {
+		defer awaitFreshTokens(ctx, times)
+	}
+	return room.RemovePeer(ctx, c.Local, id, peer, reason)
+}
+
+func (c *capacity) tokenTimes(ctx context.Context, id room.ID, peer string) (room.TokenTimes, bool) {
+	rooms, ok := c.Local.(interface {
+		TokenTimes(ctx context.Context, id room.ID, peer string) (room.TokenTimes, error)
+	})
+	if !ok || c.revoke == nil {
+		return room.TokenTimes{}, false
+	}
+	times, err := rooms.TokenTimes(ctx, id, peer)
+	return times, !errors.Is(err, room.ErrNotFound)
+}
+
+// revokedUntil is the last millisecond in which the backend signs a token that a deletion now refuses.
+func revokedUntil(times room.TokenTimes) int64 {
+	until := times.Removed(time.Now())
+	if admit.WholeSecond(times.Issued) {
+		return admit.EndOfSecond(until)
+	}
+	return until
+}
+
+// awaitFreshTokens delays the response to a deletion until a new token is valid. If the backend
+// writes iat in whole seconds, that is the next second, because the tokens from before and after the
+// deletion are identical until then.
+func awaitFreshTokens(ctx context.Context, times room.TokenTimes) {
+	wait := min(time.Until(time.UnixMilli(revokedUntil(times)-times.Ahead+1)), time.Second)
+	if admit.WholeSecond(times.Issued) {
+		wait += backendLag
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(wait):
+	}
+}
+
+// withDiscard adds discardRequest.
+func (c *capacity) withDiscard(others Questions) Questions {
+	all := Questions{discardRequest: func(ctx context.Context, request []byte) ([]byte, error) {
+		var id room.ID
+		err := json.Unmarshal(request, &id)
+		if err == nil {
+			err = c.Local.Delete(ctx, id)
+		}
+		if err != nil && !errors.Is(err, room.ErrNotFound) {
+			return nil, fmt.Errorf("discard a room: %w", err)
+		}
+		return []byte("true"), nil
+	}}
+	maps.Copy(all, others)
+	return all
+}
+
+func (r *Router) discardRemote(ctx context.Context, on fishjam.Remote, id room.ID) error {
+	if !on.Sessions { // such a node revokes nothing
+		return r.client.Delete(ctx, on, id)
+	}
+	request, _ := json.Marshal(id) // a string
+	_, err := r.askNode(ctx, on.Node, discardRequest, request)
+	return err
+}

@@ -1,0 +1,70 @@
+package admit
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+)
+
+// DeletionRequest names the request between nodes that Deletions.Handle serves.
+const DeletionRequest = "room_revocation"
+
+// syncLimit bounds how long an unresponsive node delays the deletion or creation of a room.
+const syncLimit = 750 * time.Millisecond
+
+// Deletions refuses the join tokens of rooms that the backend has deleted. A room's owner sends the
+// revocation to all nodes before the room ends, so that no client can reconnect ahead of it. A node
+// that has missed it fetches it before a token creates the room again.
+type Deletions struct {
+	Revocations[string]
+	// Ask sends a DeletionRequest to all other nodes and returns their responses. nil: there are none.
+	Ask func(ctx context.Context, request []byte) [][]byte
+}
+
+type deletion struct {
+	Room  string
+	Until int64
+}
+
+// WholeSecond reports whether the iat of a token, in Unix milliseconds, is rounded down to a second,
+// as most JWT libraries write it.
+func WholeSecond(issued int64) bool { return issued != 0 && issued%1000 == 0 }
+
+// EndOfSecond is the last millisecond of the second that contains a time.
+func EndOfSecond(at int64) int64 { return at - at%1000 + 999 }
+
+// Revokes reports whether a token cannot have been signed after the revocation of its room.
+func (d *Deletions) Revokes(room string, issued int64) bool {
+	if WholeSecond(issued) {
+		issued = EndOfSecond(issued)
+	}
+	return issued <= d.Until(room)
+}
+
+// Sync exchanges the revocation of a room with the other nodes.
+func (d *Deletions) Sync(ctx context.Context, room string) {
+	if d.Ask == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, syncLimit)
+	defer cancel()
+	request, _ := json.Marshal(deletion{room, d.Until(room)}) // a string and a number
+	for _, response := range d.Ask(ctx, request) {
+		var until int64
+		if json.Unmarshal(response, &until) == nil {
+			d.Add(room, until)
+		}
+	}
+}
+
+// Handle serves the Sync of another node.
+func (d *Deletions) Handle(_ context.Context, request []byte) ([]byte, error) {
+	var theirs deletion
+	err := json.Unmarshal(request, &theirs)
+	if err != nil {
+		return nil, fmt.Errorf("read a revocation: %w", err)
+	}
+	d.Add(theirs.Room, theirs.Until)
+	return json.Marshal(d.Until(theirs.Room))
+}

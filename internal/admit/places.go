@@ -1,0 +1,40 @@
+package admit
+
+// Places describes a room to which a peer is to be added. P refers to a peer.
+type Places[P any] struct {
+	Full bool // the room has maxPeers
+	// Guests are the disconnected peers of invitations, and Yielding also has those of join tokens.
+	// Both begin with the oldest, and omit peers within their Hold.
+	Guests, Yielding []P
+}
+
+// Verdict is the result of Places.Decide.
+type Verdict int
+
+// The verdicts.
+const (
+	Add     Verdict = iota
+	Replace         // add the peer in place of another
+	Defer           // see Announce
+	Refuse
+)
+
+// Decide says how a new peer gets its place, and which peer it replaces. maxWaiting is how many
+// guests the room lists before they connect.
+func (p Places[P]) Decide(step Step, guest bool, maxWaiting int) (_ Verdict, replaced P) {
+	if step == Connect {
+		maxWaiting = MaxGuestsAway
+	}
+	crowded := guest && len(p.Guests) >= maxWaiting
+	switch {
+	case p.Full && len(p.Yielding) == 0:
+		return Refuse, replaced
+	case step == Announce && (crowded || p.Full):
+		return Defer, replaced
+	case crowded: // also for a guest of an earlier release's node, whose token cannot add its peer
+		return Replace, p.Guests[0]
+	case p.Full:
+		return Replace, p.Yielding[0]
+	}
+	return Add, replaced
+}

@@ -1,0 +1,63 @@
+// Package admit has the rules of admission that websockets, local rooms and replicated rooms share.
+//
+// A token admits a client, which starts a session. The session lasts until the client leaves, is
+// replaced, or has been disconnected for Grace. Until then the client may connect again with the
+// same token, whether or not that has expired.
+package admit
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"time"
+)
+
+// Grace is how long a session outlasts a lost connection. It covers several reconnection attempts
+// at the client's longest backoff, which is 30 s.
+const Grace = 2 * time.Minute
+
+// ErrNoSession refuses an expired token that would start a session.
+var ErrNoSession = errors.New("the token has expired, and its session has ended")
+
+// Ticket is what a room learns of the token of a connection. It goes between nodes as JSON.
+type Ticket struct {
+	Session
+	Expired bool `json:",omitzero"`
+	Replace bool `json:",omitzero"` // the claim of a join token
+}
+
+// Session identifies the token and the client of a peer's latest connection.
+type Session struct {
+	Key    string `json:",omitzero"` // of SessionKey; empty for WHIP and WHEP
+	Issued int64  `json:",omitzero"` // of a join token, in Unix milliseconds
+}
+
+// SessionKey is a digest, so that no node stores a usable token. Fishjam's clients have no id.
+func SessionKey(token, clientID string) string {
+	sum := sha256.Sum256([]byte(token + "\x00" + clientID))
+	return base64.RawURLEncoding.EncodeToString(sum[:12])
+}
+
+// Check returns ErrNoSession for an expired token, unless it continues the peer's latest session.
+// lostAt is when that session lost its connection, and zero if it has ended otherwise.
+func (t Ticket) Check(latest Session, connected bool, lostAt, now time.Time) error {
+	running := connected || now.Sub(lostAt) < Grace
+	if t.Expired && (!running || t.Key != latest.Key) {
+		return ErrNoSession
+	}
+	return nil
+}
+
+// Replaces reports whether the connection ends another session although its client responds.
+func (t Ticket) Replaces(current Session) bool {
+	return t.Replace && !t.Expired && t.Issued >= current.Issued
+}
+
+// TicketOf returns the ticket of a room.PeerSink, which is zero if the sink has none.
+func TicketOf(sink any) Ticket {
+	holder, ok := sink.(interface{ Ticket() Ticket })
+	if !ok {
+		return Ticket{}
+	}
+	return holder.Ticket()
+}
