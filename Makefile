@@ -68,8 +68,9 @@ e2e: deps build ## the manual's recipes, the SDKs in a browser, clusters in netw
 	$(SUITES) e2e mixed netns image media components backends browser
 
 .PHONY: compat compat-pin
-compat: build ## what earlier versions offered still works: Go names, commands, variables, routes, messages, metrics, calls
-	$(SUITES) compat
+compat: build ## what earlier versions offered still works: Go names, commands, variables, routes, messages, metrics, calls, client programs
+	@scripts/deps.sh compat
+	$(SUITES) compat clients
 
 compat-pin: build ## add what is new to the lists that make compat checks, under VERSION=v1.0.0
 	@[ "$(origin VERSION)" = "command line" ] || { echo "usage: make compat-pin VERSION=v1.0.0"; exit 1; }

@@ -2,17 +2,19 @@
 # Installs what the test suites need, and says what for. Quick when nothing is
 # missing; without root it only says what is.
 #
+#   scripts/deps.sh compat    for make compat
 #   scripts/deps.sh test      for make test
 #   scripts/deps.sh           for everything else but make soak
 #   scripts/deps.sh soak      for everything
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# reason|packages, in the order of installation; "test" first where make test needs them.
+# reason|packages, in the order of installation; "test" first where make test needs them,
+# and "compat" where make compat does too.
 needs=(
   "test|real Erlang and Elixir nodes|erlang-base erlang-crypto erlang-ssl erlang-os-mon elixir"
   "test|machines of their own, in network namespaces|iproute2 nftables dnsmasq-base netcat-openbsd"
-  "test|the client SDKs and our pages in Chromium|chromium"
+  "compat|the client SDKs and our pages in Chromium|chromium"
   "test|cameras and players|ffmpeg"
   "test|the manual's commands|ca-certificates curl jq procps openssl"
   "more|the client SDKs and our pages in Firefox|firefox-esr"
@@ -28,7 +30,7 @@ needs=(
 )
 # Node, from Debian or from elsewhere, drives the browser.
 if ! command -v node >/dev/null || ! command -v npm >/dev/null; then
-  needs+=("test|Node, which drives the browser|nodejs npm")
+  needs+=("compat|Node, which drives the browser|nodejs npm")
 fi
 
 # npm_packages installs those of a folder of test/, outside the repository.
@@ -128,7 +130,7 @@ select_missing() {
   local group reason packages p lacking
   for need in "${needs[@]}"; do
     IFS='|' read -r group reason packages <<<"$need"
-    [ "$scope" != test ] || [ "$group" = "$scope" ] || continue
+    case $scope/$group in test/more | compat/more | compat/test) continue ;; esac
     lacking=()
     for p in $packages; do
       { [ "$debian" = yes ] && installed "$p"; } || lacking+=("$p")
@@ -140,7 +142,7 @@ select_missing() {
 }
 
 scope=${1:-all}
-case $scope in all | test | soak) ;; *) echo "usage: scripts/deps.sh [test | soak]" >&2; exit 2 ;; esac
+case $scope in all | compat | test | soak) ;; *) echo "usage: scripts/deps.sh [compat | test | soak]" >&2; exit 2 ;; esac
 debian=yes
 command -v dpkg-query >/dev/null || debian=no
 missing=()
@@ -165,6 +167,7 @@ if [ ${#missing[@]} -gt 0 ]; then
   "${install[@]}" >"$list" 2>&1 || { apt-get update -q && "${install[@]}"; } >"$list" 2>&1 || { cat "$list" >&2; exit 1; }
 fi
 npm_packages browser
+[ "$scope" != compat ] || exit 0
 npm_packages serversdk
 [ "$scope" = test ] || { npm_packages backends; generator; }
 [ "$scope" = test ] || { bucket; registrar; encoder; player; }

@@ -40,6 +40,9 @@ func (s suite) selected(root string, p part, asRoot bool) (selection, error) {
 		folders, err := s.folders(root)
 		return selection{packages: slices.DeleteFunc(folders, func(f string) bool { return matches(s.except, f) })}, err
 	}
+	if s.only != "" {
+		return selection{packages: s.packages, names: []string{s.only}}, nil
+	}
 	tagged, err := taggedTests(root, s.tags)
 	if err != nil {
 		return selection{}, err

@@ -19,6 +19,7 @@ type suite struct {
 	packages []string         // patterns
 	except   []string         // patterns of packages that it leaves to the long forms
 	heavy    string           // names of tests that it leaves to the long forms, divided by |
+	only     string           // the one test that it takes from the packages of another suite
 	module   string           // folder of a module of its own, in which they are; "": the root
 	timeout  string           // of each package
 	root     bool             // makes namespaces or containers
@@ -82,9 +83,14 @@ var suites = map[string]suite{
 		what: "what earlier versions offered", tags: "e2e", timeout: "5m", fresh: true,
 		packages: []string{"./test/compat"},
 	},
+	"clients": {
+		what: "the client programs of earlier versions, in Chromium", tags: "e2e", timeout: "10m", fresh: true,
+		packages: []string{"./test/browser"}, only: "TestReleasedPrograms",
+	},
 	"browser": {
 		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^Test(Outages|OnlyPort443|RollingRestart|Spanning)",
 		quick:    "TestTwoPeers",
+		heavy:    "TestReleasedPrograms", // make compat runs it
 		takes:    [3]time.Duration{10 * time.Minute, 15 * time.Second, 10 * time.Minute},
 		packages: []string{"./test/browser"},
 	},

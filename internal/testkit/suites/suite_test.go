@@ -21,7 +21,10 @@ func TestEveryTaggedTestIsInASuite(t *testing.T) {
 			found += len(names)
 			in := 0
 			for _, s := range suites {
-				if s.tags == tag && s.has(folder) {
+				if s.tags == tag && s.has(folder) && s.only != "" && !slices.Contains(names, s.only) {
+					t.Errorf("%s has no %s", folder, s.only)
+				}
+				if s.tags == tag && s.has(folder) && s.only == "" {
 					in++
 				}
 			}
