@@ -51,7 +51,7 @@ func rules() []rule {
 		{"epmd", []string{"internal/run", "internal/logqueue"}},
 		{"beam", []string{"node/...", "epmd", "internal/run"}}, // the short way to all of these
 		{"node/etf", nil},
-		{"node/internal/fast", []string{"internal/rawio"}},
+		{"node/internal/fast", []string{"internal/rawio", "internal/run"}},
 		{"node/dist", []string{"node/etf", "node/internal/fast", "internal/run"}},
 		{"node/global", []string{"node", "node/etf", "internal/run"}},
 		{"node/pg", []string{"node", "node/etf", "node/internal/feed", "internal/run"}},
@@ -171,6 +171,7 @@ func TestArchitecture(t *testing.T) {
 		{"imports follow the table", checkImports},
 		{"every package has a doc comment", checkPackageDocs},
 		{"no bare go statement", checkNoBareGo},
+		{"no bare AfterFunc", checkNoBareAfterFunc},
 		{"Erlang terms end where they should", checkTerms},
 		{"Elixir's names stay in one place", checkElixirNames},
 		{"exported names are documented", checkExportedDocs},
@@ -320,6 +321,25 @@ func checkNoBareGo(t *testing.T, set *token.FileSet, files []file) {
 			}
 			return true
 		})
+	}
+}
+
+// checkNoBareAfterFunc: these callbacks run on goroutines of their own, where a panic ends the process.
+func checkNoBareAfterFunc(t *testing.T, set *token.FileSet, files []file) {
+	instead := map[string]string{"time": "run.Timer", "context": "run.OnDone"}
+	for _, f := range files {
+		if f.test || anyMatches([]string{"internal/run", "examples/...", "internal/testkit/...", "test/..."}, f.folder) {
+			continue
+		}
+		for n := range ast.Preorder(f.syntax) {
+			selector, ok := n.(*ast.SelectorExpr)
+			if !ok || selector.Sel.Name != "AfterFunc" {
+				continue
+			}
+			if pkg, ok := selector.X.(*ast.Ident); ok && instead[pkg.Name] != "" {
+				t.Errorf("%s: %s.AfterFunc does not recover panics; use %s", set.Position(n.Pos()), pkg.Name, instead[pkg.Name])
+			}
+		}
 	}
 }
 

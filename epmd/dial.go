@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // Bounds of answers, in bytes: of a look-up or registration (both text fields
@@ -35,7 +37,7 @@ func (c *Client) ask(ctx context.Context, all []netip.Addr, r Request) (net.Conn
 	if _, err := conn.Write(AppendRequest(nil, r)); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	return &bound{Conn: conn, stop: context.AfterFunc(ctx, func() { conn.Close() }), ctx: ctx}, nil
+	return &bound{Conn: conn, stop: run.OnDone(ctx, run.LogPanic, func() { conn.Close() }), ctx: ctx}, nil
 }
 
 // bound is a connection that ends with a context.

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/node/dist"
 )
 
@@ -175,7 +176,7 @@ func bounded(ctx context.Context, conn net.Conn, handshake func() error) error {
 		return err
 	}
 	fired := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() {
+	stop := run.OnDone(ctx, run.LogPanic, func() {
 		defer close(fired)
 		_ = conn.SetDeadline(time.Unix(1, 0)) // wakes reads and writes; a failure means it is closed
 	})

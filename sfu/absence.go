@@ -3,6 +3,8 @@ package sfu
 import (
 	"slices"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // An endpoint that changes its connection or its node is absent for a moment. Websocket clients are
@@ -106,7 +108,7 @@ func (r *Room) limitAbsence(id string, limit time.Duration) {
 		a.timer.Stop()
 	}
 	var timer *time.Timer
-	timer = time.AfterFunc(limit, func() {
+	timer = run.Timer(limit, r.crash, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.absent[id] == a && a.timer == timer {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/handover"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
@@ -193,7 +194,7 @@ func (s *session) rejoined(n Joined) {
 	if s.negotiation.state == idle && s.negotiation.again {
 		s.trigger()
 	}
-	time.AfterFunc(arrivalGrace, func() { s.post(s.dropUnknown) })
+	run.Timer(arrivalGrace, s.fail, func() { s.post(s.dropUnknown) })
 }
 
 // dropUnknown ends the absences that the client has brought along, and that this room does not know.

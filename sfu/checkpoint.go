@@ -8,6 +8,7 @@ import (
 
 	"github.com/pion/rtcp"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/signal"
 	"github.com/fjord-media/fjord/sfu/turn"
 )
@@ -72,7 +73,7 @@ func (s *session) outdateCheckpoint() {
 	}
 	if !c.scheduled && !s.closed {
 		c.scheduled = true
-		time.AfterFunc(max(checkpointDelay, time.Duration(c.size)*time.Second/checkpointRate), func() { s.post(s.makeCheckpoint) })
+		run.Timer(max(checkpointDelay, time.Duration(c.size)*time.Second/checkpointRate), s.fail, func() { s.post(s.makeCheckpoint) })
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
 
@@ -60,7 +61,7 @@ func (r *Room) enterDirectory(s *session) (*directory, []*entry) {
 	d := r.directory
 	if d == nil {
 		d = &directory{room: r, isDirty: map[string]bool{}, entries: map[string]*entry{}, pools: map[*session]struct{}{}}
-		d.speakers = newSpeakers(r.engine.socket.Now, d.wakePools)
+		d.speakers = newSpeakers(r.engine.socket.Now, d.wakePools, r.crash)
 		r.directory = d
 		for _, m := range r.members {
 			d.touch(m.info.ID)
@@ -143,7 +144,7 @@ func (d *directory) flushWithin(delay time.Duration) {
 		d.timer.Reset(delay)
 		return
 	}
-	d.timer = time.AfterFunc(delay, func() {
+	d.timer = run.Timer(delay, d.room.crash, func() {
 		d.room.mu.Lock()
 		defer d.room.mu.Unlock()
 		if d.room.directory == d {

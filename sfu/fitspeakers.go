@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // When not all tracks fit into a client's offer (fit.go), those of recent speakers get the m-lines.
@@ -98,7 +100,7 @@ func (s *session) watchSpeakers(after time.Duration) {
 		return
 	}
 	s.watching = true
-	time.AfterFunc(after, func() {
+	run.Timer(after, s.fail, func() {
 		s.post(func() {
 			switch s.watching = false; {
 			case !slices.ContainsFunc(s.waiting, s.peer.rules.Receives):

@@ -66,7 +66,7 @@ func (c *delayedMailboxes) add(m *mailbox) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.list = append(c.list, m); len(c.list) == 1 {
-		time.AfterFunc(noticeDelay, c.startAll)
+		run.Timer(noticeDelay, run.LogPanic, c.startAll)
 	}
 }
 

@@ -3,6 +3,7 @@ package sfu
 import (
 	"time"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/signal"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
@@ -141,7 +142,7 @@ func (s *session) wait(d time.Duration) {
 	n := &s.negotiation
 	n.stop()
 	round := n.round
-	n.timer = time.AfterFunc(d, func() {
+	n.timer = run.Timer(d, s.fail, func() {
 		s.post(func() {
 			if n.round == round {
 				s.look()

@@ -1,7 +1,6 @@
 package sfu
 
 import (
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -65,7 +64,7 @@ func (p *pacing) hold(packet pacedPacket) bool {
 	packet.packet.Retain()
 	p.down.session.tally.Paced.Add(1)
 	if p.draining.Store(true); p.timer == nil {
-		p.timer = time.AfterFunc(pacer.Interval, p.drain)
+		p.timer = run.Timer(pacer.Interval, p.down.session.fail, p.drain)
 	} else if idle {
 		p.timer.Reset(pacer.Interval)
 	}
@@ -75,11 +74,6 @@ func (p *pacing) hold(packet pacedPacket) bool {
 // drain sends the packets that are due. It runs on the timer, one call at a time, until the
 // queue is empty.
 func (p *pacing) drain() {
-	defer func() {
-		if v := recover(); v != nil {
-			p.down.session.fail(&run.PanicError{Name: "pacer", Value: v, Stack: debug.Stack()})
-		}
-	}()
 	t := p.down.transport.Load()
 	route, out := t.Route(), transport.NewBatch(true)
 	if route != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/jsep"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
@@ -325,7 +326,7 @@ func (p *pool) restedSlot(t *Track, now int64) (best *slot) {
 	}
 	if best == nil && resting && !p.waking {
 		p.waking = true
-		time.AfterFunc(time.Duration(slotRest), func() {
+		run.Timer(time.Duration(slotRest), p.session.fail, func() {
 			p.session.post(func() {
 				p.waking = false
 				p.assign()

@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"time"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
 
@@ -60,7 +60,7 @@ func (p *pool) rejoined(entries []*entry) {
 	if s.negotiation.state == idle && s.negotiation.again {
 		s.trigger()
 	}
-	time.AfterFunc(arrivalGrace, func() { s.post(p.dropUnknown) })
+	run.Timer(arrivalGrace, s.fail, func() { s.post(p.dropUnknown) })
 }
 
 func (p *pool) dropUnknown() {

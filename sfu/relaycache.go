@@ -1,8 +1,7 @@
 package sfu
 
 import (
-	"time"
-
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/trunk"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/transport"
@@ -31,7 +30,7 @@ func (e *export) sendCache(variant int, key, from, end uint64) {
 	}
 	out.Release()
 	if from < end {
-		time.AfterFunc(replayPause, func() { e.sendCache(variant, key, from, end) })
+		run.Timer(replayPause, run.LogPanic, func() { e.sendCache(variant, key, from, end) })
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
@@ -96,7 +97,7 @@ func (d *downTrack) follow(out *transport.Batch) (sent int) {
 func (d *downTrack) live() { d.replayed, d.behind = d.behind-1, 0 }
 
 func (d *downTrack) goOn() {
-	time.AfterFunc(replayPause, func() { d.session.post(d.catchUp) })
+	run.Timer(replayPause, d.session.fail, func() { d.session.post(d.catchUp) })
 }
 
 // catchUp sends the next burst. It runs on the mailbox. Only when all has left does the

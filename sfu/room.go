@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
 
@@ -244,6 +245,17 @@ func (r *Room) Close() {
 		p.shut()
 	}
 	r.engine.forget(r)
+}
+
+// crash ends the room after a panic in one of its timers, which may have left its state inconsistent.
+func (r *Room) crash(err error) {
+	run.LogPanicTo(r.log.With("room_id", r.id))(err)
+	defer r.Close()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.closed {
+		r.crashed(fmt.Errorf("%w: %w", ErrInternal, err))
+	}
 }
 
 // addForwarded counts forwarded tracks.

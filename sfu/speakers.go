@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 const (
@@ -44,10 +46,10 @@ type speaker struct {
 	until int64
 }
 
-func newSpeakers(now func() int64, wake func()) *speakers {
+func newSpeakers(now func() int64, wake func(), failed func(error)) *speakers {
 	s := &speakers{now: now, wake: wake}
 	s.ranking.Store(&ranking{})
-	s.soon, s.again = time.AfterFunc(time.Hour, s.rank), time.AfterFunc(time.Hour, s.rank)
+	s.soon, s.again = run.Timer(time.Hour, failed, s.rank), run.Timer(time.Hour, failed, s.rank)
 	s.soon.Stop()
 	s.again.Stop()
 	return s
@@ -80,12 +82,15 @@ func (s *speakers) setTracks(tracks []*Track) {
 
 func (s *speakers) rank() {
 	s.due.Store(false)
-	s.mu.Lock()
-	changed := s.update()
-	s.mu.Unlock()
-	if changed {
+	if s.lockAndUpdate() {
 		s.wake()
 	}
+}
+
+func (s *speakers) lockAndUpdate() (changed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.update()
 }
 
 // update reports whether a pool may want other tracks now. s.mu is held.

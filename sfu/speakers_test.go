@@ -81,7 +81,7 @@ func TestLoudnessWithoutLevels(t *testing.T) {
 
 func TestSpeakersWakePoolsOnlyForNews(t *testing.T) {
 	now := int64(time.Minute)
-	s := newSpeakers(func() int64 { return now }, func() {})
+	s := newSpeakers(func() int64 { return now }, func() {}, func(err error) { t.Error(err) })
 	s.serve(5)
 	loud, quiet, phone, newcomer := newTalker("loud"), newTalker("quiet"), newTalker("phone"), newTalker("newcomer")
 	s.tracks = []*Track{newcomer.Track, phone.Track, quiet.Track, loud.Track}

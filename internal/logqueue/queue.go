@@ -113,7 +113,7 @@ func (w *Writer) write() {
 // error is ErrUnread.
 func (w *Writer) Sync() error {
 	late := false
-	timer := time.AfterFunc(syncTime, func() {
+	timer := run.Timer(syncTime, run.LogPanic, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		late = true

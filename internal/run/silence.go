@@ -96,14 +96,14 @@ func Write(conn net.Conn, b []byte, limit time.Duration) (n int, err error) {
 	}
 }
 
-// AfterFunc is time.AfterFunc for the time that others have for something: after a
+// AfterFunc is Timer with LogPanic, for the time that others have for something: after a
 // pause of this process they have all of it again. Once stop has returned, fn does
 // not begin.
 func AfterFunc(d time.Duration, fn func()) (stop func()) {
 	l := &limit{d: d, fn: fn, began: time.Now()}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.timer = time.AfterFunc(d, l.due)
+	l.timer = Timer(d, LogPanic, l.due)
 	return l.stop
 }
 

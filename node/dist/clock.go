@@ -59,7 +59,7 @@ func startTicker(l *Link) *ticker {
 	t := &ticker{link: l, quarter: max(l.opts.TickTime/4, time.Millisecond)}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.timer = time.AfterFunc(t.quarter, t.check)
+	t.timer = run.Timer(t.quarter, func(err error) { l.Close(err) }, t.check)
 	return t
 }
 

@@ -13,6 +13,8 @@ import (
 	"os"
 	"strconv"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // Local is what we are in a handshake.
@@ -99,7 +101,7 @@ func (s *session) run(ctx context.Context, step func(context.Context) error) (Pe
 		return Peer{}, fmt.Errorf("set deadline: %w", err)
 	}
 	fired := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() {
+	stop := run.OnDone(ctx, run.LogPanic, func() {
 		defer close(fired)
 		_ = s.conn.SetDeadline(time.Unix(1, 0)) // wakes reads and writes; a failure means it is closed
 	})

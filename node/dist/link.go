@@ -120,7 +120,7 @@ func NewLink(conn net.Conn, local Local, peer Peer, opts LinkOptions) *Link {
 // ended is not called. To be called once, or Run instead.
 func (l *Link) Start(group *run.Group, ended func(reason error)) bool {
 	ctx := group.Context()
-	stop := context.AfterFunc(ctx, func() { l.Close(context.Cause(ctx)) })
+	stop := run.OnDone(ctx, run.LogPanic, func() { l.Close(context.Cause(ctx)) })
 	l.ticker = startTicker(l)
 	l.ended = func() {
 		l.Close(ErrClosed) // in case Deliver panicked

@@ -98,7 +98,7 @@ func (s *Socket) NewSession(name string, h Handler) (*Session, error) {
 	c.dtls, c.fingerprint = newDTLSEnd(c), s.print
 	c.turn = s.turns.Add(1) % idleTicks * int64(tickPeriod)
 	c.heard.Store(s.Now())
-	c.timer = time.AfterFunc(tickPeriod, c.wakeMedia)
+	c.timer = run.Timer(tickPeriod, run.LogPanic, c.wakeMedia)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || !s.tasks.Go("session "+name, c.mediaLoop) {
@@ -280,7 +280,7 @@ func (c *Session) mediaLoop(ctx context.Context) (err error) {
 		}
 	}()
 	defer c.timer.Stop()
-	defer context.AfterFunc(ctx, c.stop)()
+	defer run.OnDone(ctx, run.LogPanic, c.stop)()
 	for range c.wake {
 		c.mu.Lock()
 		stopped, crash := c.stopped, c.crash

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // Options of a Reconciler. All but the booleans are required.
@@ -314,7 +316,7 @@ func (r *Reconciler) connect(p *peer, now time.Time) {
 	started := r.options.Run("dial", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, dialLimit)
 		defer cancel()
-		late := time.AfterFunc(slowAfter, func() { r.options.Post(waits{node: name}) })
+		late := run.Timer(slowAfter, run.LogPanic, func() { r.options.Post(waits{node: name}) })
 		err := r.options.Dial(ctx, name)
 		late.Stop()
 		r.options.Post(dialled{node: name, err: err})
@@ -369,7 +371,7 @@ func (r *Reconciler) setTimer(now time.Time) {
 // is due: a refused task must not spin.
 func (r *Reconciler) wakeAt(at, now time.Time) {
 	r.Stop()
-	r.timer = time.AfterFunc(max(at.Sub(now), 10*time.Millisecond), func() { r.options.Post(Wake{}) })
+	r.timer = run.Timer(max(at.Sub(now), 10*time.Millisecond), run.LogPanic, func() { r.options.Post(Wake{}) })
 }
 
 // publish makes a snapshot for readers.

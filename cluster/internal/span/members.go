@@ -153,7 +153,7 @@ func (s *Service) WhileResponsive(ctx context.Context, name string) (context.Con
 	if m == nil {
 		return ctx, cancel
 	}
-	stop := context.AfterFunc(m.responsive, cancel)
+	stop := run.OnDone(m.responsive, run.LogPanic, cancel)
 	return ctx, func() { stop(); cancel() }
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -72,7 +73,7 @@ func (d *websockets) serve(key socketKey, j joining, join func(context.Context, 
 	}
 	d.remote[key] = r
 	s.opts.Group.Go("remote socket", func(group context.Context) error {
-		defer context.AfterFunc(group, end)()
+		defer run.OnDone(group, run.LogPanic, end)()
 		session, err := join(ctx, r)
 		r.serve(ctx, s, j, session, err)
 		d.mu.Lock()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -30,7 +31,7 @@ type socketEnd struct {
 func (s *Service) Join(ctx context.Context, node string, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
 	e := &socketEnd{service: s, id: string(room.NewID()), node: node, room: id, sink: sink}
 	e.sent.L = &e.mu
-	e.silence = time.AfterFunc(silenceLimit, e.lose)
+	e.silence = run.Timer(silenceLimit, run.LogPanic, e.lose)
 	s.mu.Lock()
 	s.sockets[e.id] = e // events may overtake the response
 	s.mu.Unlock()

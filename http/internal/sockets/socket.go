@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // clock says when a socket pings and when it ends.
@@ -156,9 +158,9 @@ func (s *socket) finish(ctx context.Context, end *closing, failed error) error {
 	if failed != nil {
 		return s.ws.CloseNow()
 	}
-	timer := time.AfterFunc(closeWait, func() { _ = s.conn.Close() })
+	timer := run.Timer(closeWait, run.LogPanic, func() { _ = s.conn.Close() })
 	defer timer.Stop()
-	defer context.AfterFunc(ctx, func() { timer.Reset(leaveWait) })()
+	defer run.OnDone(ctx, run.LogPanic, func() { timer.Reset(leaveWait) })()
 	return s.ws.Close(websocket.StatusCode(end.code), end.reason)
 }
 

@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // dropReport is how long dropped events are counted before the log has their number.
@@ -30,7 +32,7 @@ func (d *dropLog) add(url string) {
 	if d.count++; d.count > 1 {
 		return
 	}
-	d.timer = time.AfterFunc(dropReport, d.report)
+	d.timer = run.Timer(dropReport, run.LogPanicTo(d.log), d.report)
 	d.log.Warn("Webhook notifications are dropped: too many wait", slog.String("url", originOf(url)))
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -213,7 +214,7 @@ func (w *Sender) finish(q *roomQueue, err error) bool {
 		if asked {
 			to.ready = slices.Insert(to.ready, 0, q) // before those that have not been tried
 		} else {
-			time.AfterFunc(w.Backoff<<(maxTries-1-event.triesLeft), func() { w.retry(q) })
+			run.Timer(w.Backoff<<(maxTries-1-event.triesLeft), run.LogPanic, func() { w.retry(q) })
 		}
 		return false
 	}
@@ -235,7 +236,7 @@ func (w *Sender) pause(to *urlQueue, wait time.Duration) {
 	if until := time.Now().Add(wait); until.After(to.pausedUntil) {
 		to.pausedUntil = until
 	}
-	time.AfterFunc(wait, func() {
+	run.Timer(wait, run.LogPanic, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.schedule(to)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/ffmpeg"
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // Limits of the option framerate, in frames per second.
@@ -108,7 +109,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 		return err
 	}
 	defer src.file.Close()
-	defer context.AfterFunc(ctx, func() { _ = src.file.Close() })() // a reader may be skipping gigabytes of damage
+	defer run.OnDone(ctx, run.LogPanic, func() { _ = src.file.Close() })() // a reader may be skipping gigabytes of damage
 	if err := k.play(ctx, s, src, o.Is("loop")); err != nil && ctx.Err() == nil {
 		return fmt.Errorf("%s: %w", src.plan.path, err)
 	}

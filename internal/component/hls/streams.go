@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // KeepFor is how long segments may be kept by whoever passes them on.
@@ -92,7 +94,7 @@ func (l *Streams) keep(room string, entry *served, left time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := entry.ending
-	e.timer = time.AfterFunc(min(left, spaceCheck), func() {
+	e.timer = run.Timer(min(left, spaceCheck), run.LogPanic, func() {
 		if left <= spaceCheck || e.needed != nil && e.needed() {
 			l.remove(room, entry)
 		} else {

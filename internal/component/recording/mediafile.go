@@ -10,6 +10,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/mediafile"
 	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -61,7 +62,7 @@ func (f *mediaFile) takesCodec(codec string) bool {
 
 // copy writes the frames of an input. When ctx is done, it writes those that have arrived.
 func (f *mediaFile) copy(ctx context.Context, in *component.Input) error {
-	defer context.AfterFunc(ctx, in.Stop)()
+	defer run.OnDone(ctx, run.LogPanic, in.Stop)()
 	for {
 		frames, err := in.Read(context.WithoutCancel(ctx))
 		for _, frame := range frames {

@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/store"
 	"github.com/fjord-media/fjord/internal/component/timeline"
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -217,7 +218,7 @@ func (r *recording) add(ctx context.Context, t *sfu.Track, current []*sfu.Track)
 	tap := r.seat.Tap(t, timeline.Recorded)
 	if !r.start(ctx, "track", func() error {
 		defer tap.Close()
-		defer context.AfterFunc(ctx, tap.Ended)() // what waits for a retransmission is written too
+		defer run.OnDone(ctx, run.LogPanic, tap.Ended)() // what waits for a retransmission is written too
 		return r.writeRaw(context.WithoutCancel(ctx), tap)
 	}) {
 		tap.Close()

@@ -124,7 +124,7 @@ func (c *composer) finish(end int64) {
 	}
 	c.mu.Unlock()
 	close(c.ending)
-	defer time.AfterFunc(flushTimeout, c.group.Stop).Stop()
+	defer run.Timer(flushTimeout, run.LogPanic, c.group.Stop).Stop()
 	<-c.done
 }
 

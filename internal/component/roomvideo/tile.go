@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 const (
@@ -63,7 +64,7 @@ func (t *tile) await(ctx context.Context, condition func() bool) bool {
 	if condition() {
 		return true
 	}
-	defer context.AfterFunc(ctx, func() {
+	defer run.OnDone(ctx, run.LogPanic, func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.changed.Broadcast()

@@ -14,6 +14,8 @@ import (
 	"github.com/bluenviron/gortsplib/v5/pkg/description"
 	"github.com/bluenviron/gortsplib/v5/pkg/liberrors"
 	"github.com/pion/rtp"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // stage is how far a session got.
@@ -58,7 +60,7 @@ func (s *session) play(ctx context.Context) error {
 		video.transcoder.stop()
 		audio.transcoder.stop()
 	}()
-	defer context.AfterFunc(ctx, s.client.Close)()
+	defer run.OnDone(ctx, run.LogPanic, s.client.Close)()
 
 	var described *description.Session
 	if err := s.authorized(func() (err error) {

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/emiago/sipgo/sip"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // A Call-ID is a prefix by which Agent.admits finds it, and 130 random bits.
@@ -100,14 +102,14 @@ func (e *exchange) post(t *timer, f func()) func() {
 // after runs f after a delay.
 func (e *exchange) after(d time.Duration, f func()) *timer {
 	t := &timer{}
-	t.cancel = time.AfterFunc(d, e.post(t, f)).Stop
+	t.cancel = run.Timer(d, run.LogPanic, e.post(t, f)).Stop
 	return t
 }
 
 // when runs f when ctx is done.
 func (e *exchange) when(ctx context.Context, f func()) *timer {
 	t := &timer{}
-	t.cancel = context.AfterFunc(ctx, e.post(t, f))
+	t.cancel = run.OnDone(ctx, run.LogPanic, e.post(t, f))
 	return t
 }
 

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/emiago/sipgo/sip"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 const (
@@ -61,7 +63,7 @@ func (a *Agent) openStream(ctx, lifetime context.Context, to hop, fingerprint st
 	_, port, _ := net.SplitHostPort(raw.LocalAddr().String())
 	s.local.Store(new(net.JoinHostPort(a.IP, port)))
 	s.ctx, s.close = context.WithCancelCause(lifetime)
-	context.AfterFunc(s.ctx, func() { _ = raw.Close() })
+	run.OnDone(s.ctx, run.LogPanic, func() { _ = raw.Close() })
 	a.tasks.Go("stream", func(context.Context) error {
 		err := s.read(func(data []byte) { a.receive(data, link{to, s}) })
 		s.close(fmt.Errorf("the connection to %s has closed: %w", to.address, err))

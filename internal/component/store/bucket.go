@@ -17,6 +17,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/internal/s3config"
 )
 
@@ -87,7 +88,7 @@ func (b *bucket) request(ctx context.Context, do func(ctx context.Context, watch
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := b.stall
-	timer := time.AfterFunc(stall, func() { cancel(errStalled) })
+	timer := run.Timer(stall, run.LogPanic, func() { cancel(errStalled) })
 	defer timer.Stop()
 	err := do(ctx, func(r io.Reader) io.Reader {
 		return watchedReader{r, func() { timer.Reset(stall) }}

@@ -3,6 +3,8 @@ package fast
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // inlineLimit is how long a function may keep the reader: once to twice that,
@@ -48,7 +50,7 @@ func (w *Inline) arm(turn uint64) {
 	}
 	w.seen = turn
 	if w.timer == nil {
-		w.timer = time.AfterFunc(time.Hour, w.check) // set for good below, when check can see it
+		w.timer = run.Timer(time.Hour, run.LogPanic, w.check) // set for good below, when check can see it
 	}
 	w.timer.Reset(inlineLimit)
 }

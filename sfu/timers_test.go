@@ -1,0 +1,49 @@
+package sfu
+
+import (
+	"errors"
+	"net/netip"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
+)
+
+// Each case corrupts the state that one timer reads, and starts that timer.
+func TestPanicInATimerEndsOnlyItsRoom(t *testing.T) {
+	engine, err := NewEngine(EngineOptions{ListenIP: netip.MustParseAddr("127.0.0.1")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer engine.Close()
+	for name, corrupt := range map[string]func(*Room, *directory){
+		"directory": func(_ *Room, d *directory) {
+			d.speakers = nil
+			d.touch("a")
+		},
+		"speakers": func(_ *Room, d *directory) {
+			d.speakers.tracks = []*Track{nil}
+			d.speakers.rankSoon()
+		},
+		"absence": func(r *Room, _ *directory) {
+			r.events = func(Event) { panic("event") }
+			r.absent["a"] = &absence{reported: []TrackInfo{{ID: "t"}}}
+			r.limitAbsence("a", 0)
+		},
+	} {
+		crashes := make(chan error, 1)
+		r := newRoom(engine, RoomOptions{ID: name, Crashed: func(err error) { crashes <- err }})
+		r.mu.Lock()
+		d, _ := r.enterDirectory(&session{pool: &pool{}})
+		clear(d.pools)
+		corrupt(r, d)
+		r.mu.Unlock()
+		wait.For(t, "the room closes after a panic in the timer of its "+name, func() bool {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			return r.closed
+		})
+		if len(crashes) == 0 || !errors.Is(<-crashes, ErrInternal) {
+			t.Errorf("%s: the crash was not reported", name)
+		}
+	}
+}
