@@ -79,6 +79,13 @@ func behindTheBalancer(apart bool, options ...string) gapsCall {
 	}
 }
 
+// gapTarget limits the median gaps, in milliseconds; 0: no limit. One packet's 20 ms count as no gap.
+type gapTarget struct{ audio, video int }
+
+func (g gapTarget) missedBy(audio, video int) bool {
+	return g.audio > 0 && audio > g.audio || g.video > 0 && video > g.video
+}
+
 // TestBenchGaps measures what an event on one peer's node costs a call: the longest time in which
 // a peer plays no packet of an audio track, less that packet's 20 ms, and the longest between two video frames.
 func TestBenchGaps(t *testing.T) {
@@ -87,25 +94,26 @@ func TestBenchGaps(t *testing.T) {
 	kill := func(c *movingCall, n *spanlab.Node) { n.Kill(c.test) }
 	unplug := func(c *movingCall, n *spanlab.Node) { c.UnplugForGood(n) }
 	for _, event := range []struct {
-		name, target string
-		start        gapsCall
-		happen       func(*movingCall, *spanlab.Node)
+		name   string
+		target gapTarget
+		start  gapsCall
+		happen func(*movingCall, *spanlab.Node)
 	}{
-		{"signaling node stops", "none", withOwnSDK("chromium", true), stop},
-		{"signaling node is killed", "none", withOwnSDK("chromium", true), kill},
-		{"media node stops", "60 ms; video 300 ms", withOwnSDK("chromium", false), stop},
-		{"media node is killed", "700 ms", withOwnSDK("chromium", false), kill},
-		{"media node goes silent", "1500 ms", withOwnSDK("chromium", false), unplug},
-		{"five peers, no event", "-", fivePeers, func(*movingCall, *spanlab.Node) { time.Sleep(10 * time.Second) }},
-		{"five peers, rolling restart", "60 ms; video 300 ms", fivePeers, restartAll},
-		{"Firefox, media node stops", "300 ms", withOwnSDK("firefox", false), stop},
-		{"SDK, media node stops", "60 ms", withWebsocketsElsewhere, stop},
-		{"SDK, media node is killed", "700 ms", withWebsocketsElsewhere, kill},
-		{"SDK, media node goes silent", "1500 ms", withWebsocketsElsewhere, unplug},
-		{"SDK, signaling node is killed", "900 ms", behindTheBalancer(true), kill},
-		{"SDK, its only node is killed", "1400 ms", behindTheBalancer(false), kill},
-		{"SDK, its only node goes silent", "3000 ms", behindTheBalancer(false), unplug},
-		{"SDK, the same with fast checks", "3000 ms", behindTheBalancer(false, "fall 2 fastinter 100ms"), unplug},
+		{"signaling node stops", gapTarget{audio: 20}, withOwnSDK("chromium", true), stop},
+		{"signaling node is killed", gapTarget{audio: 20}, withOwnSDK("chromium", true), kill},
+		{"media node stops", gapTarget{audio: 60, video: 300}, withOwnSDK("chromium", false), stop},
+		{"media node is killed", gapTarget{audio: 700}, withOwnSDK("chromium", false), kill},
+		{"media node goes silent", gapTarget{audio: 1500}, withOwnSDK("chromium", false), unplug},
+		{"five peers, no event", gapTarget{}, fivePeers, func(*movingCall, *spanlab.Node) { time.Sleep(10 * time.Second) }},
+		{"five peers, rolling restart", gapTarget{audio: 60, video: 300}, fivePeers, restartAll},
+		{"Firefox, media node stops", gapTarget{audio: 300}, withOwnSDK("firefox", false), stop},
+		{"SDK, media node stops", gapTarget{audio: 60}, withWebsocketsElsewhere, stop},
+		{"SDK, media node is killed", gapTarget{audio: 700}, withWebsocketsElsewhere, kill},
+		{"SDK, media node goes silent", gapTarget{audio: 1500}, withWebsocketsElsewhere, unplug},
+		{"SDK, signaling node is killed", gapTarget{audio: 900}, behindTheBalancer(true), kill},
+		{"SDK, its only node is killed", gapTarget{audio: 1400}, behindTheBalancer(false), kill},
+		{"SDK, its only node goes silent", gapTarget{audio: 3000}, behindTheBalancer(false), unplug},
+		{"SDK, the same with fast checks", gapTarget{audio: 3000}, behindTheBalancer(false, "fall 2 fastinter 100ms"), unplug},
 	} {
 		var audio, video []int
 		for range rounds {
@@ -137,7 +145,10 @@ func TestBenchGaps(t *testing.T) {
 		}
 		if slices.Sort(audio); len(audio) == rounds {
 			slices.Sort(video)
-			fmt.Printf("%-31s audio %5d ms, video %5d ms   target %s   (all: %v, %v)\n", event.name, audio[rounds/2], video[rounds/2], event.target, audio, video)
+			fmt.Printf("%-31s audio %5d ms, video %5d ms   target %+v   (all: %v, %v)\n", event.name, audio[rounds/2], video[rounds/2], event.target, audio, video)
+			if event.target.missedBy(audio[rounds/2], video[rounds/2]) {
+				t.Errorf("%s: gaps of %d ms (audio) and %d ms (video) miss the target %+v", event.name, audio[rounds/2], video[rounds/2], event.target)
+			}
 		}
 	}
 }

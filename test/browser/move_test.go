@@ -71,7 +71,7 @@ func (c *movingCall) worstSince(before []view) (worst remote) {
 }
 
 // unnoticed checks that no client gets an event because of what happens, and that all decode the
-// same streams afterwards. Gaps depend on the machine's load, so TestBenchGaps judges those.
+// same streams afterwards. Gaps depend on the machine's load, so TestBenchGaps and sfu's TestMoveGap judge those.
 func (c *movingCall) unnoticed(what string, happen func()) {
 	t := c.test
 	t.Helper()
