@@ -373,7 +373,7 @@ func (c *Session) useKeys(conn *dtls.Conn) error {
 	if c.dials {
 		theirs, ours = ours, theirs
 	}
-	if err := c.startReceiving(ours, theirs, nil); err != nil {
+	if err := c.startReceiving(ours, theirs, Inherited{}); err != nil {
 		return err
 	}
 	return c.StartSending(nil)

@@ -3,6 +3,7 @@ package transport
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 
 	psrtp "github.com/pion/srtp/v3"
@@ -17,6 +18,8 @@ import (
 type Inherited struct {
 	Fingerprint string            // by which the client knows the server
 	Indexes     map[uint32]uint64 // the highest that has arrived, by SSRC
+	// ControlIndexes is the same for SRTCP. Release 915440e2 neither sends nor reads it.
+	ControlIndexes map[uint32]uint32 `json:",omitempty"`
 }
 
 // OnMedia runs a function on the media goroutine, unless the session closes first.
@@ -33,7 +36,7 @@ func (c *Session) Export() (keys []byte, state Inherited) {
 	defer c.mu.Unlock()
 	ours, theirs := c.keys[0], c.keys[1]
 	keys = slices.Concat(binary.BigEndian.AppendUint16(nil, uint16(ours.Profile)), theirs.Key, ours.Key, theirs.Salt, ours.Salt)
-	return keys, Inherited{Fingerprint: c.fingerprint, Indexes: c.opener.Indexes()}
+	return keys, Inherited{Fingerprint: c.fingerprint, Indexes: c.opener.Indexes(), ControlIndexes: maps.Clone(c.control.in.highest)}
 }
 
 // Import comes before Answer. The session receives from then on, but has no Sealer and sends no RTCP
@@ -50,7 +53,7 @@ func (c *Session) Import(keys []byte, state Inherited) error {
 	c.mu.Lock()
 	c.started, c.fingerprint = true, state.Fingerprint
 	c.mu.Unlock()
-	return c.startReceiving(ours, theirs, state.Indexes)
+	return c.startReceiving(ours, theirs, state)
 }
 
 // StopControl ends the sending of RTCP for good, and returns the last SRTCP index of each SSRC.
@@ -93,13 +96,13 @@ func (c *Session) StartSending(indexes map[uint32]uint32) error {
 	return nil
 }
 
-func (c *Session) startReceiving(ours, theirs srtp.Keys, indexes map[uint32]uint64) error {
+func (c *Session) startReceiving(ours, theirs srtp.Keys, state Inherited) error {
 	opener, err := srtp.NewOpener(theirs)
 	if err != nil {
 		return err
 	}
-	opener.Continue(indexes)
-	in, err := psrtp.CreateContext(theirs.Key, theirs.Salt, psrtp.ProtectionProfile(theirs.Profile), psrtp.SRTCPReplayProtection(64))
+	opener.Continue(state.Indexes)
+	in, err := newControlOpener(theirs, state.ControlIndexes)
 	if err != nil {
 		return err
 	}

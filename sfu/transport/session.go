@@ -85,7 +85,7 @@ type arrival struct {
 
 // control protects RTCP (RFC 3711 §3.4), which is rare: Pion does it.
 type control struct {
-	in      *psrtp.Context // of the media goroutine
+	in      *controlOpener
 	mu      sync.Mutex
 	out     *psrtp.Context      // nil while another node may send
 	senders map[uint32]struct{} // the SSRCs of out
@@ -434,7 +434,7 @@ func openRTP(p *rtp.Packet, opener *srtp.Opener) bool {
 }
 
 func (c *Session) takeRTCP(a arrival, k *control) {
-	plain, err := k.in.DecryptRTCP(nil, a.packet.Bytes(), nil)
+	plain, err := k.in.open(a.packet.Bytes())
 	if err != nil {
 		return
 	}
