@@ -110,12 +110,17 @@ func (d *downlink) referenceTime(report *rtcp.ExtendedReport, arrival int64) {
 // tick chooses variants and sends sender reports.
 func (d *downlink) tick(now int64) {
 	d.share(now)
-	settled := true
+	settled, conn := true, d.transport.Load()
+	silence, hasRoute := int64(0), false
+	if conn != nil {
+		silence, hasRoute = conn.Silence(), conn.Route() != nil
+	}
 	for _, t := range *d.list.Load() {
+		t.watchOutage(silence, hasRoute)
 		settled = t.choose(now) && settled
 	}
-	if t := d.transport.Load(); t != nil {
-		t.SetPeriod(d.period(settled))
+	if conn != nil {
+		conn.SetPeriod(d.period(settled))
 	}
 	if now < d.report {
 		return

@@ -38,6 +38,7 @@ type downTrack struct {
 	repair   repair
 	sealed   sealedLog // nil unless the client sends NACKs for video and has no RTX
 	retries  retries
+	outage   outage
 
 	floor      uint64 // numbers up to here were given by the subscription that it continues
 	superseded bool   // another downTrack continues its SSRCs
@@ -183,7 +184,7 @@ func (d *downTrack) elapsed(variant int, first *rtp.Packet) int64 {
 
 // add rewrites one packet, and protects it into the batch or hands it to the pacer. d.mu is held.
 func (d *downTrack) add(p *rtp.Packet, out *transport.Batch) {
-	if d.superseded {
+	if d.superseded || d.outage.holds {
 		return
 	}
 	if p.Extended <= d.replayed {

@@ -82,6 +82,7 @@ type sentState struct {
 	Repair, Packets, Octets uint32
 	Lost                    int64
 	Suspended               bool
+	Unconfirmed             uint64 `json:",omitzero"` // see outage.go
 
 	// The current segment, unless Variant is none.
 	Variant    int

@@ -175,7 +175,7 @@ func (d *downTrack) pad(bytes int) {
 	padding[paddingSize-1] = paddingSize
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for ; bytes > 0 && !d.superseded; bytes -= rtp.MaxHeader + paddingSize + packetOverhead {
+	for ; bytes > 0 && !d.superseded && !d.outage.holds; bytes -= rtp.MaxHeader + paddingSize + packetOverhead {
 		d.repair.sequence++
 		h := d.header(rewritten{timestamp: d.rewrite.lastRTP})
 		h.PayloadType, h.SSRC, h.Sequence, h.Padding = d.codec.rtx, d.rtx, uint16(d.repair.sequence), true

@@ -170,13 +170,19 @@ func TestREDFromPublishers(t *testing.T) {
 	send(18, with(18, 2, 1)) // too far for 15
 	send(20, with(20, 2))    // does not have 19
 	send(21, []byte{0, 1})   // of another codec
-	want := []int{10, 11, 12, 13, 14, 16, 17, 18, 20}
+	send(30, with(30))
+	send(33, with(33, 2)) // has 31, which must not take the number of 32
+	send(31, with(31))
+	send(32, with(32))
+	send(36, with(36, 1))
+	send(35, with(35, 1)) // late, and the only one with 34
+	want := []int{10, 11, 12, 13, 14, 16, 17, 18, 20, 30, 31, 32, 33, 34, 35, 36}
 	for _, n := range want {
 		if !bytes.Equal(got[uint16(n)], opus(n)) {
 			t.Errorf("packet %d: % x", n, got[uint16(n)])
 		}
 	}
-	if len(got) != len(want) || u.tally.Recovered.Load() != 4 || u.tally.Malformed.Load() != 2 {
+	if len(got) != len(want) || u.tally.Recovered.Load() != 7 || u.tally.Malformed.Load() != 2 {
 		t.Errorf("%d packets, %d recovered, %d malformed", len(got), u.tally.Recovered.Load(), u.tally.Malformed.Load())
 	}
 }

@@ -12,10 +12,6 @@ import (
 // dropped, there is up to one for each frame.
 const keptSegments = 32
 
-// maxGap is the largest jump of outgoing numbers. After a larger one the receiver could not
-// infer SRTP's rollover counter, so the stream continues like a new one, without the gap.
-const maxGap = 1<<15 - 64
-
 // rewriter gives the packets of a track's variants the numbers of one stream, without gaps where
 // it changes between variants or between streams of one, or where it drops layers.
 //
@@ -35,6 +31,8 @@ type rewriter struct {
 	lastAt  int64  // when
 	picture codec.Shift
 	any     bool
+
+	interrupted bool // by an outage, since the last change
 
 	dropped    bool // since the last change
 	droppedRTP uint32
@@ -90,6 +88,7 @@ func (r *rewriter) change(variant int, p *rtp.Packet, elapsed int64) {
 		}
 	}
 	r.stream, r.seen, r.given, r.any, r.dropped = r.count, p.Extended-1, r.last, true, false
+	r.interrupted = false
 	r.push(s)
 }
 
@@ -111,9 +110,9 @@ func (r *rewriter) push(s segment) *segment {
 func (r *rewriter) current() *segment { return &r.segments[(r.count-1)%keptSegments] }
 
 // renewed reports whether a packet of the current variant cannot continue the segment in force:
-// it is of a newer stream, or too far ahead.
+// it is of a newer stream, follows an outage, or is too far ahead.
 func (r *rewriter) renewed(p *rtp.Packet) bool {
-	return r.count > 0 && p.Extended > r.seen && r.current().number(p.Extended)-r.given > maxGap
+	return r.count > 0 && p.Extended > r.seen && (r.interrupted || r.current().number(p.Extended)-r.given > maxGap)
 }
 
 // packet gives a packet of the current variant its numbers. ok is false for

@@ -32,8 +32,19 @@ func (u *uplink) find(c *uplinkConfig, p *rtp.Packet) *source {
 			return nil
 		}
 		u.install(s, p)
+	} else if s.jumped(p) {
+		u.install(s, p)
 	}
 	return s
+}
+
+// maxReordering is above SRTP's replay window.
+const maxReordering = 1024
+
+// jumped reports whether a packet follows a loss of over half of the sequence numbers. It looks
+// old, but SRTP would have refused one that is.
+func (s *source) jumped(p *rtp.Packet) bool {
+	return s.unwrap.Begun() && int16(p.Sequence-uint16(s.unwrap.Highest())) < -maxReordering
 }
 
 // fits reports whether a packet has a payload type of its source. Those of the
@@ -98,6 +109,7 @@ func (u *uplink) install(s *source, p *rtp.Packet) {
 	s.fresh, s.retired, s.epoch, s.skipped = epoch > 0, 0, epoch, false
 	s.unwrap, s.missing = rtp.NewUnwrapper(epoch), feedback.Missing{}
 	s.reception = feedback.Reception{SSRC: p.SSRC, ClockRate: t.config.ClockRate}
+	s.arrivals = nil
 	s.repeats, s.told, s.counted = 0, 0, 0
 	u.session.peer.meter.mediaFlows(u.transport.Load())
 	if epoch > 0 {

@@ -222,7 +222,7 @@ func TestStreamReturns(t *testing.T) {
 
 // TestLongPause: a track that was silent for long, so that its timestamps and
 // our clock went far, goes on with its next packet as if nothing had been; so it
-// does after a loss of as many packets as can be told from old ones.
+// does after a loss of almost maxGap packets. After a larger one, it continues from a keyframe.
 func TestLongPause(t *testing.T) {
 	for _, kind := range []Kind{Audio, Video} {
 		for _, pause := range []time.Duration{time.Minute, time.Hour, 20 * time.Hour} {
@@ -250,7 +250,7 @@ func TestLongPause(t *testing.T) {
 					t.Fatalf("number +%d after %v", n-before.extended, pause)
 				}
 			}
-			s.number += 32_000
+			s.number += maxGap - 1
 			for range 2 {
 				if !p.send(&s, false) {
 					t.Fatalf("%s: no flow after a long loss", kind)
@@ -258,6 +258,12 @@ func TestLongPause(t *testing.T) {
 			}
 			if kind == Video && len(p.asked) == 0 {
 				t.Error("no key frame was asked for after a long loss")
+			}
+			for _, lost := range []uint16{32_000, 40_000} {
+				s.number += lost
+				if !p.send(&s, true) {
+					t.Fatalf("%s: no flow after a loss of %d packets", kind, lost)
+				}
 			}
 		}
 	}

@@ -37,9 +37,9 @@ func (d *downTrack) supersede(now int64) sentState {
 	state := sentState{
 		Any: r.any, Seen: r.seen, Last: r.last, Given: r.given, LastRTP: r.lastRTP, Age: now - r.lastAt, Picture: r.picture,
 		Dropped: r.dropped, DroppedRTP: r.droppedRTP, Repair: d.repair.sequence, Packets: d.packets.Load(), Octets: d.octets.Load(),
-		Lost: d.line.lost.Load(), Suspended: d.choice.notified, Variant: none,
+		Lost: d.line.lost.Load(), Suspended: d.choice.notified, Unconfirmed: d.unconfirmed(), Variant: none,
 	}
-	if s, ok := r.now(); ok && d.choice.current == s.variant && !d.stalled && s.live <= r.seen {
+	if s, ok := r.now(); ok && d.choice.current == s.variant && !d.stalled && !r.interrupted && s.live <= r.seen {
 		state.Variant, state.First, state.Out, state.Timestamp, state.Shift, state.Layer = s.variant, s.first, s.out, s.timestamp, s.shift, s.layer
 	}
 	return state
@@ -51,6 +51,7 @@ func (d *downTrack) inherit(old inheritance, now int64) (seamless bool) {
 	r := &d.rewrite
 	r.last, r.lastRTP, r.lastAt, r.picture, r.any = old.Last, old.LastRTP, old.at-old.Age, old.Picture, old.Any
 	d.floor, d.repair.sequence, d.lost, d.choice.notified = old.Last, old.Repair, old.Lost, old.Suspended
+	d.outage = outage{confirmed: d.usedNumbers() - old.Unconfirmed, holds: old.Unconfirmed >= maxUnconfirmed}
 	d.packets.Store(old.Packets)
 	d.octets.Store(old.Octets)
 	// Without RTX, a retransmission repeats an old number. Descriptors are readable only from a keyframe on.

@@ -1,13 +1,15 @@
 package sfu
 
 import (
+	"slices"
+
 	"github.com/fjord-media/fjord/sfu/internal/red"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
 
 // takeRED turns a RED packet into plain Opus, so that tracks never hold RED. Redundant blocks
-// replace the packets that are missing directly before it.
+// replace the packets that are missing before it, also if it is late itself.
 func (u *uplink) takeRED(s *source, p *rtp.Packet, overloaded bool) {
 	var payload red.Payload
 	opus := s.line.payloadType
@@ -15,29 +17,37 @@ func (u *uplink) takeRED(s *source, p *rtp.Packet, overloaded bool) {
 		u.tally.Malformed.Add(1)
 		return
 	}
-	begun, highest, timestamp := s.unwrap.Begun(), s.unwrap.Highest(), s.timestamp
 	if !u.note(s, p) || u.leaveOut(s, p, overloaded) {
 		return
 	}
-	blocks := payload.Redundant()
-	for i, b := range blocks {
-		back := uint64(len(blocks) - i)
-		extended := s.unwrap.Highest() - back
-		// RFC 2198 has no sequence numbers. A sender that skips packets in its redundancy is
-		// recognized by a timestamp from before the gap.
-		if !begun || extended <= highest || b.PayloadType != opus || b.Offset == 0 || int32(p.Timestamp-b.Offset-timestamp) <= 0 {
-			continue
-		}
-		h := rtp.Header{PayloadType: opus, Sequence: uint16(extended), Timestamp: p.Timestamp - b.Offset, SSRC: p.SSRC}
-		if r, err := u.pool.New(h, b.Data); err == nil {
-			r.Extended, r.Arrival, r.Frame = p.Extended-back, p.Arrival, p.Frame
-			s.missing.Arrived(extended, p.Arrival)
-			u.run, u.recovered = append(u.run, r), append(u.recovered, r)
-			u.tally.Recovered.Add(1)
+	first := len(u.run)
+	for _, b := range slices.Backward(payload.Redundant()) { // each block narrows the gap for the older ones
+		if b.PayloadType == opus {
+			u.recoverBlock(s, p, b)
 		}
 	}
+	slices.Reverse(u.run[first:])
 	p.Unwrap(payload.Primary.Data, opus)
 	u.run = append(u.run, p)
+}
+
+// recoverBlock adds a redundant block of p to the run, if its packet is missing.
+func (u *uplink) recoverBlock(s *source, p *rtp.Packet, b red.Block) {
+	timestamp := p.Timestamp - b.Offset
+	sequence, missing := s.arrivals.Missing(timestamp)
+	back := int16(p.Sequence - sequence)
+	if !missing || back <= 0 {
+		return
+	}
+	r, err := u.pool.New(rtp.Header{PayloadType: b.PayloadType, Sequence: sequence, Timestamp: timestamp, SSRC: p.SSRC}, b.Data)
+	if err != nil {
+		return
+	}
+	r.Extended, r.Arrival, r.Frame = p.Extended-uint64(back), p.Arrival, p.Frame
+	s.arrivals.Add(sequence, timestamp)
+	s.missing.Arrived(rtp.InEpoch(r.Extended, rtp.Epoch(s.unwrap.Highest())), p.Arrival)
+	u.run, u.recovered = append(u.run, r), append(u.recovered, r)
+	u.tally.Recovered.Add(1)
 }
 
 // followLoss tells a client that can switch RED on and off whether its uplink needs it.

@@ -76,23 +76,23 @@ type upLine struct {
 
 // source is one SSRC.
 type source struct {
-	line      *upLine
-	variant   int
-	repair    bool
-	of        *source // of a repair stream: what it repairs, nil: not known yet
-	timestamp uint32  // of the packet with the highest number
-	heard     int64   // when the newest packet came
-	retired   int64   // when another took its place; 0: not
-	fresh     bool    // took another's place, nothing was noted yet
-	epoch     uint32  // of the numbers that subscribers see
-	skipped   bool    // frames were left out, and no key frame has come since
-	repeats   int64   // packets that came as retransmissions
-	told      int64   // lost packets that the statistics know of
-	counted   int64   // expected packets that the quality meter has
+	line    *upLine
+	variant int
+	repair  bool
+	of      *source // of a repair stream: what it repairs, nil: not known yet
+	heard   int64   // when the newest packet came
+	retired int64   // when another took its place; 0: not
+	fresh   bool    // took another's place, nothing was noted yet
+	epoch   uint32  // of the numbers that subscribers see
+	skipped bool    // frames were left out, and no key frame has come since
+	repeats int64   // packets that came as retransmissions
+	told    int64   // lost packets that the statistics know of
+	counted int64   // expected packets that the quality meter has
 
 	unwrap    rtp.Unwrapper
 	missing   feedback.Missing
 	reception feedback.Reception
+	arrivals  *red.Arrivals // nil without RED
 }
 
 func newUplink(s *session) *uplink {
@@ -247,8 +247,11 @@ func (u *uplink) note(s *source, p *rtp.Packet) bool {
 	}
 	extended, newest := s.unwrap.Unwrap(p.Sequence)
 	p.Extended = rtp.InEpoch(extended, s.epoch)
-	if newest {
-		s.timestamp = p.Timestamp
+	if s.line.redType != 0 {
+		if s.arrivals == nil {
+			s.arrivals = &red.Arrivals{}
+		}
+		s.arrivals.Add(p.Sequence, p.Timestamp)
 	}
 	// Receiver reports must show audio loss in spite of retransmissions: it turns Opus FEC on.
 	if t.config.Kind == Audio && s.line.nack && s.missing.Asked(extended) {

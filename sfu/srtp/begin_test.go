@@ -104,3 +104,22 @@ func TestForgedBeginning(t *testing.T) {
 		}
 	}
 }
+
+func TestOpensAfterALongLoss(t *testing.T) {
+	for _, p := range profiles {
+		out, in := pair(t, p)
+		seq := uint16(40000)
+		for _, thousands := range []int{0, 33, 66, 500} {
+			for range thousands {
+				seq += 1000
+				_ = pass(t, out, in, seq, 1, true)
+			}
+			for i := range 100 {
+				seq++
+				if err := pass(t, out, in, seq, 1, false); err != nil && i >= searchAfter+searchCycles {
+					t.Fatalf("packet %d after a loss of %d,000: %v", i, thousands, err)
+				}
+			}
+		}
+	}
+}

@@ -19,6 +19,13 @@ const maxStreams = 256
 // window is how many packets behind the newest one are still accepted.
 const window = 512
 
+// After a loss of 2^15 packets, the sender's rollover counter is ahead of the guess. So once searchAfter
+// packets in a row were refused, each further one is also tried with one of the next searchCycles counters.
+const (
+	searchAfter  = 16
+	searchCycles = 16
+)
+
 // Opener opens what is received over one connection. It is for one goroutine.
 type Opener struct {
 	session *session
@@ -32,6 +39,7 @@ type Opener struct {
 type received struct {
 	highest uint64 // roc<<16 | sequence
 	used    uint64 // Opener.opened at the newest packet
+	refused uint64 // packets since then
 	seen    [window / 64]uint64
 }
 
@@ -73,14 +81,26 @@ func (o *Opener) Open(packet []byte, headerLen int) ([]byte, error) {
 	if r == nil {
 		return o.begin(packet, headerLen, ssrc, seq)
 	}
-	index := r.guess(seq)
-	if r.replayed(index) {
-		return nil, ErrReplayed
+	index, search := r.guess(seq), r.refused >= searchAfter
+	if search {
+		o.spare = append(o.spare[:0], packet...)
 	}
-	out, err := o.decrypt(packet, headerLen, uint32(index>>16))
+	out, err := []byte(nil), ErrReplayed
+	if !r.replayed(index) {
+		out, err = o.decrypt(packet, headerLen, uint32(index>>16))
+	}
+	if err != nil && search {
+		copy(packet, o.spare)
+		index += (1 + r.refused%searchCycles) << 16
+		if later, laterErr := o.decrypt(packet, headerLen, uint32(index>>16)); laterErr == nil {
+			out, err = later, nil
+		}
+	}
 	if err != nil {
+		r.refused++
 		return nil, err
 	}
+	r.refused = 0
 	o.note(r, index)
 	return out, nil
 }
