@@ -66,7 +66,7 @@ func rules() []rule {
 		{"cluster/internal/cordon", nil},
 		{"cluster/internal/replica", []string{"room", "internal/admit"}},
 		{"cluster/internal/outbox", []string{"cluster/internal/replica", "room"}},
-		{"cluster/internal/span", []string{"cluster/internal/membership", "cluster/internal/outbox", "cluster/internal/replica", "room", "internal/run", "internal/admit"}},
+		{"cluster/internal/span", []string{"cluster/internal/membership", "cluster/internal/outbox", "cluster/internal/placement", "cluster/internal/replica", "room", "internal/run", "internal/admit"}},
 		{"cluster/internal/tunnel", []string{"room", "internal/run", "internal/admit"}},
 		{"cluster/internal/placement", []string{"room"}},
 		{"cluster/internal/fishjam", []string{"node/...", "room", "internal/admit"}},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -35,6 +36,7 @@ type capacity struct {
 	// revoke and webhookURL are those of Options.
 	revoke     func(ctx context.Context, id room.ID, until int64)
 	webhookURL string
+	peers      placement.Peers
 
 	mu       sync.Mutex
 	reserved map[room.ID]int // a room and the next one of its id may overlap
@@ -121,6 +123,7 @@ func (c *capacity) release(id room.ID) {
 
 // note takes an event of a local room.
 func (c *capacity) note(e room.Event) {
+	c.peers.Note(e)
 	switch e.(type) {
 	case room.RoomDeleted, room.RoomCrashed:
 		c.release(e.Room())

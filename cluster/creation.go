@@ -104,7 +104,7 @@ func (p *creation) remainingLoads(ctx context.Context) []Load {
 	}
 	loads := p.uncordonedLoads()
 	if !p.localFailed && !p.local.refuses() {
-		loads = append(loads, Load{Node: p.self, Served: -1})
+		loads = append(loads, Load{Node: p.self, Served: -1, Peers: new(p.local.peers.Count())})
 	}
 	return loads
 }

@@ -145,7 +145,9 @@ func (s *roomServer) Usage() (fishjam.Usage, error) {
 	if !s.ready() {
 		return fishjam.Usage{}, errNotReady
 	}
-	return fishjam.Usage{Usage: s.local.offer(), UnderWay: s.router.balancer.UnderWay(), New: s.router.balancer.NewRooms()}, nil
+	return fishjam.Usage{
+		Usage: s.local.offer(), Peers: new(s.local.peers.Count()), UnderWay: s.router.balancer.UnderWay(), New: s.router.balancer.NewRooms(),
+	}, nil
 }
 
 // PeerToken signs one for a room of this node.

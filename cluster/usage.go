@@ -128,7 +128,7 @@ func (r *Router) read(ctx context.Context, answers []fishjam.Answer[fishjam.Usag
 		}
 		r.members.answered(a.Node)
 		u := a.Value
-		loads = append(loads, Load{Node: a.Node, Usage: u.Usage, Served: u.Served, UnderWay: u.UnderWay, New: u.New, At: now})
+		loads = append(loads, Load{Node: a.Node, Usage: u.Usage, Served: u.Served, UnderWay: u.UnderWay, New: u.New, Peers: u.Peers, At: now})
 	}
 	return loads
 }

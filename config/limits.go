@@ -137,8 +137,8 @@ func featureVariables() []Variable {
 		},
 		{
 			Name: "FJ_ROOM_PLACEMENT", Ancestor: noAncestor, Type: "reserved or plain", Default: "reserved",
-			Doc: "How the node for a new room is chosen. Both ways take the one with the fewest forwarded tracks, then the fewest rooms. `reserved` also counts rooms " +
-				"that are still being created, so that a burst spreads. `plain` counts only what nodes report, as Fishjam 0.6 does.",
+			Doc: "How the node for a new room is chosen. `reserved` takes the one with the least load, and counts empty rooms, added peers and rooms " +
+				"that are still being created, so that a burst spreads. `plain` takes the one with the fewest forwarded tracks, then the fewest rooms, as Fishjam 0.6 does.",
 			read: readRoomPlacement,
 			show: func(c Config) string { return c.RoomPlacement },
 		},

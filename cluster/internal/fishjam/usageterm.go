@@ -9,11 +9,12 @@ import (
 
 // Further keys of the answer to a Fjord node: how many of its orders of this
 // link are done with, and so shown by the other numbers; how many creations the
-// answering node has under way itself; and how many of its rooms are new.
+// answering node has under way itself; how many of its rooms are new; and its peers.
 const (
 	keyServed   = etf.Atom("fjord_served")
 	keyUnderWay = etf.Atom("fjord_under_way")
 	keyNew      = etf.Atom("fjord_new_rooms")
+	keyPeers    = etf.Atom("fjord_peers")
 )
 
 // Usage is how loaded a server is.
@@ -22,8 +23,9 @@ type Usage struct {
 	// Fjord nodes tell each other more. Served is how many orders of the asking node are done
 	// with, and so shown by the other numbers; -1 from others.
 	Served   int
-	UnderWay int // creations that the server has under way
-	New      int // rooms that are new
+	UnderWay int  // creations that the server has under way
+	New      int  // rooms that are new
+	Peers    *int // connected or yet to connect; nil from release 915440e2 and earlier
 }
 
 // usageTerm is the answer of get_resource_usage/0.
@@ -36,6 +38,9 @@ func usageTerm(node string, u Usage) etf.Map {
 	if u.Served >= 0 {
 		m = append(m, etf.MapEntry{Key: keyServed, Value: int64(u.Served)},
 			etf.MapEntry{Key: keyUnderWay, Value: int64(u.UnderWay)}, etf.MapEntry{Key: keyNew, Value: int64(u.New)})
+		if u.Peers != nil {
+			m = append(m, etf.MapEntry{Key: keyPeers, Value: int64(*u.Peers)})
+		}
 	}
 	return m
 }
@@ -64,6 +69,9 @@ func parseUsage(t etf.Term) (u Usage, err error) {
 	}
 	if u.New, err = count(m, keyNew); err != nil {
 		u.New = 0
+	}
+	if peers, err := count(m, keyPeers); err == nil {
+		u.Peers = &peers
 	}
 	return u, nil
 }

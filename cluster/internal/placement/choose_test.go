@@ -22,11 +22,13 @@ func TestChoose(t *testing.T) {
 		{"alone", "b", false, []Load{load("b", 9, 9, 9)}, "b"},
 		{"tie goes to the last of the others", "b", false, []Load{load("a", 0, 0, 0), load("b", 0, 0, 0), load("c", 0, 0, 0)}, "c"},
 		{"tie never goes to self when it is last by name", "c", false, []Load{load("a", 0, 0, 0), load("b", 0, 0, 0), load("c", 0, 0, 0)}, "b"},
-		{"tracks count before rooms", "a", false, []Load{load("a", 1, 0, 0), load("b", 0, 50, 0)}, "b"},
+		{"empty rooms are load", "a", false, []Load{load("a", 1, 0, 0), load("b", 0, 50, 0)}, "a"},
+		{"a large call outweighs them", "a", false, []Load{load("a", 500, 1, 0), load("b", 0, 50, 0)}, "b"},
+		{"the plain rule counts tracks before rooms", "a", true, []Load{load("a", 1, 0, 0), load("b", 0, 50, 0)}, "b"},
 		{"then rooms", "a", false, []Load{load("a", 3, 1, 0), load("b", 3, 2, 0)}, "a"},
 		{"creations in flight are rooms", "a", false, []Load{load("a", 0, 2, 0), load("b", 0, 0, 3)}, "a"},
 		{"unless the plain rule is asked for", "a", true, []Load{load("a", 0, 2, 0), load("b", 0, 0, 3)}, "b"},
-		{"in flight never outweighs tracks", "a", false, []Load{load("a", 1, 0, 0), load("b", 0, 0, 100)}, "b"},
+		{"creations in flight outweigh a few tracks", "a", false, []Load{load("a", 1, 0, 0), load("b", 0, 0, 100)}, "a"},
 		{"self not among the loads", "x", false, []Load{load("a", 0, 0, 0), load("b", 0, 0, 0)}, "b"},
 	}
 	for _, tt := range tests {
@@ -71,4 +73,23 @@ func TestChooseIgnoresOrder(t *testing.T) {
 			t.Fatalf("Choose depends on the order: %q and %q", got, want)
 		}
 	})
+}
+
+// Each room gets five peers, which node c does not report.
+func TestScheduledRoomsSpreadInAMixedCluster(t *testing.T) {
+	loads := []Load{load("a", 2, 1, 0), load("b", 6, 1, 0), load("c", 6, 1, 0)}
+	loads[0].Peers, loads[1].Peers = new(2), new(3)
+	for range 60 {
+		name, _ := Choose(loads, "a", false)
+		l := &loads[name[0]-'a']
+		l.Usage.Rooms++
+		if l.Peers != nil {
+			*l.Peers += 5
+		}
+	}
+	for _, l := range loads {
+		if l.Usage.Rooms > 23 {
+			t.Errorf("%s has %d of 63 rooms", l.Node, l.Usage.Rooms)
+		}
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/room"
 )
@@ -14,7 +15,16 @@ type candidate struct {
 	beat
 	node     replica.Node
 	cordoned bool
+	chosen   int  // for how many peers this node has just chosen it
+	latest   bool // it was just chosen for a peer of this room
 }
+
+// load is in forwarded tracks, including expected ones.
+func (c *candidate) load() int { return c.Load + placement.PeerTracks*(c.Pending+c.chosen) }
+
+// A call starts on its room's owner, unless that exceeds the least load by a quarter plus ownerMargin tracks.
+// All nodes agree on the owner, so peers that join through different nodes at once stay together.
+const ownerMargin = 16
 
 // reaches believes either end of a relay link, because their heartbeats report it one after the other.
 func (c *candidate) reaches(n replica.Node, all []candidate) bool {
@@ -48,14 +58,23 @@ func chooseMediaNode(all []candidate, in call, region string) (candidate, bool) 
 	rank := func(c candidate) (n int) {
 		// The owner sends the messages of REST, and starts components.
 		apart := in.owner != "" && !c.reaches(in.owner, all)
-		for _, worse := range []bool{apart, c.Draining, c.cordoned, c.Full, c.Region != region, !inRoom(c), c.node != in.owner} {
+		carries := in.weights[c.node] > 0
+		for _, worse := range []bool{apart, c.Draining, c.cordoned, c.Full, c.Region != region, !carries, !carries && !c.latest} {
 			if n *= 2; worse {
 				n++
 			}
 		}
 		return n
 	}
-	return slices.MinFunc(qualified, func(a, b candidate) int { return cmp.Or(rank(a)-rank(b), a.Load-b.Load, cmp.Compare(a.node, b.node)) }), true
+	best := slices.MinFunc(qualified, func(a, b candidate) int {
+		return cmp.Or(rank(a)-rank(b), a.load()-b.load(), cmp.Compare(a.node, b.node))
+	})
+	for _, c := range qualified {
+		if c.node == in.owner && rank(c) == rank(best) && (in.weights[c.node] > 0 || c.load() <= best.load()*5/4+ownerMargin) {
+			return c, true
+		}
+	}
+	return best, true
 }
 
 // mediaNodeFor chooses among this node and those that it hears, but for some. s.mu is held.
@@ -66,9 +85,10 @@ func (s *Service) mediaNodeFor(id room.ID, except []replica.Node) (candidate, bo
 		in.owner = owner
 	}
 	var all []candidate
+	recent := &s.members.choices
 	add := func(n replica.Node, b beat) {
 		if !slices.Contains(except, n) {
-			all = append(all, candidate{b, n, s.opts.Cordoned(n.Name())})
+			all = append(all, candidate{b, n, s.opts.Cordoned(n.Name()), recent.byNode[n], recent.nodeOf(id) == n})
 		}
 	}
 	add(s.opts.Self, *s.ownBeat())

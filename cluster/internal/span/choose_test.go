@@ -1,9 +1,12 @@
 package span
 
 import (
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/room"
 )
 
 func TestChooseMediaNode(t *testing.T) {
@@ -30,10 +33,44 @@ func TestChooseMediaNode(t *testing.T) {
 		"the owner is cut off from the call": {[]candidate{node("a", "near"), node("b", "far")}, call{"a", weights{"b": 1}}, "b"},
 		"the call is in two parts":           {[]candidate{node("a", "near"), node("b", "far")}, call{"a", weights{"a": 1, "b": 2}}, "b"},
 		"a third node reaches the call":      {[]candidate{node("b", "near", "c"), node("c", "far", "a", "b")}, call{"a", weights{"a": 1}}, "c"},
-		"no node reaches the call":           {[]candidate{node("b", "near")}, call{"a", weights{"a": 1}}, ""},
+		"a call stays away from its owner":   {[]candidate{node("a", "near", "b"), node("b", "near")}, call{"a", weights{"b": 1}}, "b"},
+		"the owner has a little more load": {
+			[]candidate{with(node("a", "near", "b"), func(c *candidate) { c.Load = 12 }), node("b", "near")}, call{owner: "a"}, "a",
+		},
+		"many peers negotiate on the owner": {
+			[]candidate{with(node("a", "near", "b"), func(c *candidate) { c.Pending = 20 }), node("b", "near")}, call{owner: "a"}, "b",
+		},
+		"no node reaches the call": {[]candidate{node("b", "near")}, call{"a", weights{"a": 1}}, ""},
 	} {
 		if got, _ := chooseMediaNode(tt.all, tt.in, "near"); got.node != tt.want {
 			t.Errorf("%s: %q, want %q", name, got.node, tt.want)
 		}
+	}
+}
+
+// Sixty rooms of one owner fill between two heartbeats.
+func TestBurstOfCallsSpreads(t *testing.T) {
+	var recent choices
+	now := time.Now()
+	for peer := range 180 {
+		id := room.ID(fmt.Sprint(peer / 3))
+		var all []candidate
+		for _, n := range []replica.Node{"a", "b", "c"} {
+			all = append(all, candidate{beat: beat{Trunks: []string{"a"}}, node: n, chosen: recent.byNode[n], latest: recent.nodeOf(id) == n})
+		}
+		c, _ := chooseMediaNode(all, call{owner: "a"}, "")
+		if peer%3 > 0 && c.node != recent.nodeOf(id) {
+			t.Errorf("room %s is split", id)
+		}
+		recent.add(id, c.node, now)
+	}
+	for n, peers := range recent.byNode {
+		if peers > 78 {
+			t.Errorf("%s has %d of 180 peers", n, peers)
+		}
+	}
+	recent.expire(now.Add(choiceMemory))
+	if len(recent.queue)+len(recent.byNode)+len(recent.latest) > 0 {
+		t.Errorf("choices are left: %+v", recent)
 	}
 }

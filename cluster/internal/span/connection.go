@@ -23,6 +23,7 @@ const (
 type connection struct {
 	room.PeerSink
 	generation  replica.Stamp
+	openedAt    time.Time
 	former      []room.Track
 	willResume  func()
 	closed      sync.Once
@@ -49,7 +50,7 @@ type moveState struct {
 }
 
 func (s *Service) newConnection(j joining, record replica.Peer, sink room.PeerSink) *connection {
-	c := &connection{PeerSink: sink, generation: j.Generation, evicts: j.Evicts, former: record.Presence.TrackSnapshots()}
+	c := &connection{PeerSink: sink, generation: j.Generation, evicts: j.Evicts, openedAt: time.Now(), former: record.Presence.TrackSnapshots()}
 	if r, ok := sink.(*remoteSocket); ok && j.Switches && !j.Agent && s.mover != nil {
 		c.switchable, c.checkpoint, c.ownTurn = r, j.Checkpoint, s.mover.TurnServers()
 	}

@@ -131,6 +131,9 @@ func (s *Service) failOver(ctx context.Context, r *forwardedSocket, lost string,
 	if !s.await(ctx, silenceLimit, func() (found bool) {
 		s.replica.Demand(r.room)
 		target, found = s.failoverTarget(r.room, lost, c)
+		if found {
+			s.members.choices.add(r.room, target.node, time.Now())
+		}
 		j.Generation = s.replica.Stamp()
 		return found
 	}) {

@@ -142,6 +142,9 @@ func (s *Service) mediaNodeOf(id room.ID, p replica.Peer, sink room.PeerSink, fa
 		return s.opts.Self, !slices.Contains(failed, s.opts.Self)
 	}
 	c, found := s.mediaNodeFor(id, append(s.members.unfitFor(p.Config()), failed...))
+	if found {
+		s.members.choices.add(id, c.node, time.Now())
+	}
 	return c.node, found
 }
 

@@ -27,6 +27,7 @@ type beat struct {
 	Region        string
 	Address       string
 	Load          int                 // forwarded tracks
+	Pending       int                 `json:",omitzero"` // see pendingPeers
 	Full          bool                `json:",omitzero"`
 	Trunks        []string            // names of the nodes to which a relay link is up
 	Subscriptions bool                `json:",omitzero"` // it enforces manual subscriptions, and hides viewers
@@ -64,6 +65,9 @@ type members struct {
 	// cutOffAt is, for each node that is not lost, when it counts as cut off unless a relay link is up by then.
 	cutOffAt map[replica.Node]time.Time
 
+	choices choices
+
+	pending    int  // peers of this node, as of its last heartbeat
 	busy       bool // this node
 	measuredAt time.Time
 	cpuTime    time.Duration
@@ -178,6 +182,8 @@ func (s *Service) beat(now time.Time) {
 		ms.busy = (used - ms.cpuTime).Seconds() > busyShare*elapsed.Seconds()*float64(runtime.GOMAXPROCS(0))
 		ms.measuredAt, ms.cpuTime = now, used
 	}
+	ms.pending = pendingPeers(s.parts, now)
+	ms.choices.expire(now)
 	s.beatAt = now.Add(beatPeriod)
 	s.links.send(envelope{Beat: s.ownBeat()}, ms.names()...)
 }
@@ -188,7 +194,7 @@ func (s *Service) ownBeat() *beat {
 			Hears: slices.Sorted(maps.Keys(s.members.heard)), Draining: s.Draining(), Confirms: true, Starting: !s.ready, Stopping: s.stopping,
 		},
 		Region: s.opts.Region, Address: s.opts.Address, Load: s.opts.Local.Usage().ForwardedTracks, Full: s.members.busy || s.opts.Full(),
-		Subscriptions: true,
+		Subscriptions: true, Pending: s.members.pending,
 	}
 	if s.mover != nil {
 		b.Turn, b.TokenKeys = s.mover.TurnServers(), s.opts.TokenKeys

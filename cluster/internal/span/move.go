@@ -143,6 +143,7 @@ func (s *Service) startMoves(now time.Time) {
 			}
 			c.target, c.targetAddress, p.moveTarget = target.node, s.addressHint(target.Address), target.node
 			s.moves.running++
+			s.members.choices.add(p.id, target.node, now)
 			s.replica.SetTarget(p.id, peer, target.node)
 			request := moveRequest{joining: joining{Room: p.id, Peer: peer, Generation: s.replica.Stamp(), ClientID: c.ClientID()}, ID: rand.Text()}
 			if c.switching = nil; !c.resumes {
