@@ -10,7 +10,8 @@
 // Three kinds of goroutines work here. Signalling: one per peer, which runs
 // everything about negotiation in arrival order. Media: one per peer, which
 // decrypts what the peer sent, and protects and sends it to every subscriber.
-// Sockets: one reader per socket, which only sorts datagrams. The media
+// Sockets: one reader per socket, which sorts datagrams, and does the media
+// work itself while that is short and no track has many subscribers. The media
 // goroutines take no lock that is held across a send, log nothing per packet
 // and allocate nothing per packet.
 package sfu
