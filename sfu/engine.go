@@ -63,6 +63,7 @@ type Engine struct {
 	delayed     delayedMailboxes
 	tally       *tally.Set
 	messages    messageRates
+	failures    failures
 	afterFunc   func(time.Duration, func()) (stop func()) // run.AfterFunc, except in tests
 
 	mu     sync.Mutex
@@ -90,6 +91,7 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 	e := &Engine{
 		log: o.Logger, socket: socket, namesTLS: o.TLSAdvertise, tlsName: o.TLSName, rawMetadata: o.RawMetadata, tally: counts, rooms: map[string]*Room{},
 		tasks: run.NewGroup(context.Background(), "sfu", o.Logger), afterFunc: run.AfterFunc, tlsFallback: o.TLSFallback, sharedPort: uint16(o.SharedTLSPort),
+		failures: newFailures(),
 	}
 	e.workers = startFanOutWorkers(e.tasks)
 	return e, nil

@@ -19,6 +19,8 @@ func (s *session) handleExtension(e signal.Event) {
 		s.settle()
 	case signal.PathRestored:
 		s.requestKeyFrames()
+	case signal.NegotiationFailed:
+		s.peer.countFailedNegotiation(e.Cause, e.Detail)
 	case signal.MuteTrack:
 		if u := s.published[e.TrackID]; u != nil {
 			u.mutedByPeer = e.Muted

@@ -79,6 +79,8 @@ func (m *Monitor) read(now time.Time) Stats {
 	}
 	m.forget()
 	s.Total, s.Path = m.total, m.engine.tally.Sum()
+	s.Rejoins = m.engine.failures.rejoins.read()
+	s.FailedNegotiations = m.engine.failures.negotiations.read()
 	m.last = s
 	return s
 }

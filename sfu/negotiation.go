@@ -176,6 +176,7 @@ func (s *session) late() {
 	n := &s.negotiation
 	if n.retries >= roundRetries {
 		s.log.Info("client does not finish a negotiation", "retries", n.retries)
+		s.peer.room.engine.failures.negotiations.add(causeTimeout)
 		n.stop()
 		n.state = idle // the next change begins a new one, and makes the next checkpoint
 		return

@@ -21,6 +21,7 @@ func (s *session) offered(e signal.SDPOffer) error {
 	}
 	o, err := jsep.ParseOffer(e.SDP)
 	if err != nil {
+		s.peer.room.engine.failures.negotiations.add(causeInvalidOffer) // the crash is logged
 		return err
 	}
 	o.Passive = o.Passive || s.dtlsClient
@@ -63,7 +64,7 @@ func (s *session) offered(e signal.SDPOffer) error {
 }
 
 func (s *session) tellAnswer(a *answering, local transport.Local) {
-	s.tell(signal.SDPAnswer{Type: "answer", MidTracks: a.mids, SDP: jsep.Answer(a.offer, jsep.Local{
+	s.tell(signal.SDPAnswer{Type: "answer", MidTracks: a.mids, Offer: a.event.Number, SDP: jsep.Answer(a.offer, jsep.Local{
 		Fragment: local.Fragment, Password: local.Password, Fingerprint: local.Fingerprint, Candidate: local.Candidate,
 		Session: s.number, Version: s.negotiation.version, Compact: s.peer.options.OneOffer == nil,
 	}, a.lines)})

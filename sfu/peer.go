@@ -283,6 +283,7 @@ func (p *Peer) connect(e signal.Connect) {
 		return
 	}
 	p.join(s)
+	p.countRejoin(e.Rejoin, len(s.former) > 0)
 }
 
 func (p *Peer) join(s *session) {

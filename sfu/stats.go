@@ -11,6 +11,8 @@ type Stats struct {
 	Rooms []RoomStats // in no order
 	Total Totals
 	Path  tally.Sums // of the media path, since the node began
+
+	Rejoins, FailedNegotiations map[string]int64 // by cause
 }
 
 // Totals sums up all rooms there have been.

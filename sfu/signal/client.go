@@ -15,6 +15,8 @@ type Connect struct {
 	Pool *Pool
 	// Selection is nil for all tracks.
 	Selection *Selection
+	// Rejoin is empty for a first join, and for clients that do not report it.
+	Rejoin Rejoin
 }
 
 // Disconnect ends the media session; the socket stays.
@@ -48,6 +50,7 @@ type SDPOffer struct {
 	MidTracks map[string]string   // mid → id of the client's own live tracks
 	Sources   map[string]string   // by track id; an extension
 	Muted     map[string]bool     // likewise
+	Number    uint64              // likewise; the answer repeats it
 }
 
 // Candidate is an ICE candidate of the client. It carries nothing of use: an

@@ -121,6 +121,7 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 		Resume     bool            `json:"fjordResume"`
 		Pool       *Pool           `json:"fjordPool"`
 		Selection  *Selection      `json:"fjordSelection"`
+		Rejoin     Rejoin          `json:"fjordRejoin"`
 	}
 	err := fields(data, &f)
 	if !f.Extensions {
@@ -128,7 +129,7 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 	}
 	return Connect{
 		Metadata: metadata(f.Metadata), Extensions: f.Extensions, AdaptiveUplink: f.Extensions && f.Adaptive, Resume: f.Extensions && f.Resume,
-		Pool: f.Pool.bounded(), Selection: f.Selection,
+		Pool: f.Pool.bounded(), Selection: f.Selection, Rejoin: f.Rejoin,
 	}, cmp.Or(err, f.Selection.check())
 }
 
@@ -191,6 +192,7 @@ func decodeOffer(data json.RawMessage) (Event, error) {
 		MidTracks members[string]          `json:"midToTrackId"`
 		Sources   members[string]          `json:"trackIdToSource"`
 		Muted     members[bool]            `json:"trackIdToMuted"`
+		Number    uint64                   `json:"offerNumber"`
 	}
 	if err := fields(data, &f); err != nil {
 		return nil, err
@@ -206,7 +208,7 @@ func decodeOffer(data json.RawMessage) (Event, error) {
 		tracks[id] = metadata(m)
 	}
 	maps.DeleteFunc(f.Sources, func(_, s string) bool { return s != SourceMicrophone && s != SourceCamera && s != SourceScreen })
-	return SDPOffer{SDP: f.Offer.SDP, Metadata: tracks, Bitrates: f.Bitrates, MidTracks: f.MidTracks, Sources: f.Sources, Muted: f.Muted}, nil
+	return SDPOffer{SDP: f.Offer.SDP, Metadata: tracks, Bitrates: f.Bitrates, MidTracks: f.MidTracks, Sources: f.Sources, Muted: f.Muted, Number: f.Number}, nil
 }
 
 // maxBitrates is the longest text that is read for those of a track.

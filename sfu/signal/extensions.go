@@ -89,6 +89,8 @@ func extensionDecoders(name string) decoder {
 		return constant(AnswerApplied{})
 	case "pathRestored":
 		return constant(PathRestored{})
+	case "negotiationFailed":
+		return decodeTagged[NegotiationFailed]
 	case "muteTrack":
 		return decodeTagged[MuteTrack]
 	case "pauseTrack":

@@ -136,6 +136,7 @@ type SDPAnswer struct {
 	Type      string            `json:"type"` // "answer"
 	SDP       string            `json:"sdp"`
 	MidTracks map[string]string `json:"midToTrackId"`
+	Offer     uint64            `json:"offerNumber,omitzero"` // SDPOffer.Number
 }
 
 // ServerCandidate is the server's ICE candidate.

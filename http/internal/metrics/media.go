@@ -61,7 +61,7 @@ func paths(stats func() room.MediaStats) Collectors {
 	}
 }
 
-// distributions are the histograms, and the subscriptions by variant.
+// distributions are the histograms, and the metrics with a label.
 type distributions func() room.MediaStats
 
 var (
@@ -69,11 +69,14 @@ var (
 	queueAge = prometheus.NewDesc("fjord_sfu_queue_age_seconds", "Time that sampled packets waited to be forwarded", nil, nil)
 	latency  = prometheus.NewDesc("fjord_sfu_latency_seconds", "Time from the arrival of a sampled packet until it was sent to all subscribers", nil, nil)
 	variants = prometheus.NewDesc("fjord_sfu_forwarded_variants", "Subscriptions by the simulcast variant they receive", []string{"variant"}, nil)
+
+	rejoins            = prometheus.NewDesc("fjord_sfu_rejoins_total", "Times that a client gave up its media connection and joined again", []string{"cause"}, nil)
+	failedNegotiations = prometheus.NewDesc("fjord_sfu_failed_negotiations_total", "SDP negotiations that failed in the client or the server", []string{"cause"}, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (distributions) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{jitter, queueAge, latency, variants} {
+	for _, d := range []*prometheus.Desc{jitter, queueAge, latency, variants, rejoins, failedNegotiations} {
 		ch <- d
 	}
 }
@@ -83,6 +86,11 @@ func (read distributions) Collect(ch chan<- prometheus.Metric) {
 	stats := read()
 	for desc, d := range map[*prometheus.Desc]room.MediaDistribution{jitter: stats.Path.Jitter, queueAge: stats.Path.Queue, latency: stats.Path.Latency} {
 		ch <- prometheus.MustNewConstHistogram(desc, uint64(d.Count()), d.Sum.Seconds(), d.Cumulative())
+	}
+	for desc, counts := range map[*prometheus.Desc]map[string]int64{rejoins: stats.Rejoins, failedNegotiations: stats.FailedNegotiations} {
+		for cause, n := range counts {
+			emit(ch, desc, prometheus.CounterValue, float64(n), cause)
+		}
 	}
 	for variant, n := range forwardedVariants(stats) {
 		emit(ch, variants, prometheus.GaugeValue, float64(n), variant)
