@@ -64,6 +64,12 @@ export class Dialer {
     this.timer = setTimeout(() => this.open(holdMs, beforeHandover), delayMs);
   }
 
+  /** `dial` without a delay. The attempt has a short timeout, because it may begin before the network carries packets. */
+  dialOnNewNetwork(holdMs: number): void {
+    this.cancel();
+    this.timer = setTimeout(() => this.open(holdMs, undefined, NEXT_ADDRESS_MS));
+  }
+
   /** Makes the address after the one in use the next, unless an attempt is under way. */
   skipAddressInUse(): void {
     if (!this.busy) this.failures = this.inUse + 1;
@@ -100,7 +106,7 @@ export class Dialer {
     this.cancel();
   }
 
-  private open(holdMs: number, beforeHandover?: () => Promise<void>): void {
+  private open(holdMs: number, beforeHandover?: () => Promise<void>, timeoutMs = OPEN_TIMEOUT_MS): void {
     const url = this.nextUrl;
     const fail = (event?: CloseEvent) => {
       this.cancel();
@@ -121,7 +127,7 @@ export class Dialer {
       return;
     }
     const { socket } = this;
-    this.timer = setTimeout(() => fail(), this.failures - this.failuresAtOpen < this.urls.length - 1 ? NEXT_ADDRESS_MS : OPEN_TIMEOUT_MS);
+    this.timer = setTimeout(() => fail(), this.failures - this.failuresAtOpen < this.urls.length - 1 ? NEXT_ADDRESS_MS : timeoutMs);
     // Where Firefox throws, Chromium returns a websocket that never closes.
     this.attempt = new AbortController();
     const violated = ({ blockedURI, disposition }: SecurityPolicyViolationEvent) => {

@@ -17,6 +17,7 @@ import {
   type TurnServer,
   uuid,
 } from "./protocol.js";
+import type { Rejoin } from "./rejoin.js";
 import { Roster } from "./roster.js";
 import { withDtx } from "./sdp.js";
 import { type AutoSubscribe, Subscriptions } from "./subscriptions.js";
@@ -108,11 +109,14 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     });
   }
 
-  connect = (metadata: P): void => {
+  connect = (metadata: P): void => this.sendConnect(metadata);
+
+  /** `connect`, with the reason for which the previous connection was given up. */
+  sendConnect(metadata: P, rejoin?: Rejoin): void {
     this.setMetadata(metadata);
     this.connecting = true;
-    this.send("connect", this.connectData());
-  };
+    this.send("connect", { ...this.connectData(), fjordRejoin: rejoin });
+  }
 
   connectData(): object {
     return {

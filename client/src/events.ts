@@ -1,4 +1,5 @@
 import type { AuthErrorReason, FjordError } from "./errors.js";
+import type { Rejoin } from "./rejoin.js";
 import type {
   BandwidthLimit,
   Component,
@@ -85,6 +86,8 @@ export interface WebRTCEndpointEvents<P, T> extends SharedEvents<P, T> {
 
 export interface SessionEvents {
   stateChanged: (state: ConnectionState) => void;
+  /** The client has given up its media connection and joins again. `joined` follows. */
+  rejoining: (rejoin: Rejoin) => void;
   socketOpen: (event: Event) => void;
   socketError: (event: Event) => void;
   socketClose: (event: CloseEvent) => void;

@@ -14,6 +14,7 @@ export type { TrackProcessor } from "./processor.js";
 export type { MediaEvent, SerializedMediaEvent } from "./protocol.js";
 export type { Quality } from "./quality.js";
 export type { ReconnectConfig } from "./reconnect.js";
+export type { Rejoin, RejoinCause } from "./rejoin.js";
 export type { AutoSubscribe, Publication, SubscriptionTarget } from "./subscriptions.js";
 export type * from "./types.js";
 export { listDevices } from "./usermedia.js";

@@ -15,10 +15,13 @@ const RESIZE_POLL_MS = 1000;
 export class Negotiation<P, T> {
   readonly connection: RTCPeerConnection;
   readonly liveness: Liveness;
+  /** The browser's error, once a step has failed. */
+  failure?: string;
   // Steps run in the order of the server's events, though each waits for the browser.
   private steps: Promise<void> = Promise.resolve();
   private unanswered?: { offer: { sdpOffer: RTCSessionDescriptionInit }; tracks: LocalTrack<P, T>[]; askedAgain: boolean };
   private readonly retired: RTCRtpTransceiver[] = []; // stopped with the next offer, not during a round
+  private offers = 0;
   private restartWanted = false;
   private redundancy = true;
   private settled?: { offer: RTCSessionDescriptionInit; answer: string };
@@ -90,12 +93,13 @@ export class Negotiation<P, T> {
     });
   }
 
-  answer({ sdp, midToTrackId }: SdpAnswer): void {
+  answer({ sdp, midToTrackId, offerNumber = this.offers }: SdpAnswer): void {
     const remote = this.roster.remoteTracks(); // as of this answer: later, an id may be of a newer track
     const trackOf = (mid?: string | null) => remote.get(midToTrackId[mid ?? ""] ?? "");
     this.enqueue(async () => {
       const round = this.unanswered;
-      if (!round) return;
+      // An offer that was sent twice may be answered twice, and the second answer may follow the next offer.
+      if (!round || offerNumber !== this.offers) return;
       this.settled = { offer: round.offer.sdpOffer, answer: withLipSync(sdp, trackOf) };
       await this.applyAnswer(this.settled.answer);
       if (this.closed()) return;
@@ -162,6 +166,7 @@ export class Negotiation<P, T> {
     const byId = (value: (track: LocalTrack<P, T>) => unknown) => Object.fromEntries(tracks.map((t) => [t.trackId, value(t)]));
     const offer = {
       sdpOffer,
+      offerNumber: ++this.offers,
       midToTrackId: Object.fromEntries(tracks.map((t) => [t.transceiver?.mid, t.trackId])),
       trackIdToTrackMetadata: byId((t) => t.metadata ?? null),
       trackIdToTrackBitrates: byId((t) => t.bitrates()),
@@ -190,6 +195,10 @@ export class Negotiation<P, T> {
       .then(() => (this.closed() ? undefined : step()))
       .catch((error) => {
         if (this.closed()) return;
+        const cause = this.connection.signalingState === "have-local-offer" ? "answer" : "offer";
+        this.failure = String(error);
+        console.warn(`Fjord: negotiation failed (${cause}): ${error}`);
+        if (this.extended) this.hooks.send("negotiationFailed", { cause, detail: this.failure });
         this.connection.close(); // that counts as stalled, and the session joins anew
         this.hooks.failed(`The negotiation has failed: ${error}`);
       });

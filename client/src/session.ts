@@ -11,6 +11,7 @@ import { isFirefox } from "./platform.js";
 import { ReachabilityProbe } from "./probe.js";
 import { deserialize, type ServerEvent, serialize, type TurnServer, uuid } from "./protocol.js";
 import { backoff, MAX_PAUSE_MS, type ReconnectConfig } from "./reconnect.js";
+import { type Rejoin, SESSION_LOST } from "./rejoin.js";
 
 export interface SessionOptions {
   urls: string[];
@@ -47,12 +48,16 @@ export class Session<P, T> {
   private readonly ticker = setInterval(() => this.tick(), TICK_MS);
   private readonly dialer: Dialer;
   private readonly networkReturned = () => {
-    if (this.stall || !this.socket) this.dialer.dial(0, this.socket ? HOLD_MS : 0);
+    if (!this.stall && this.socket) return;
+    // The browser may not be ready for the first attempt. The next must not wait for the backoff of the outage.
+    this.attemptsAtReturn = this.attempts;
+    this.dialer.dialOnNewNetwork(this.socket ? HOLD_MS : 0);
   };
   private readonly probe = new ReachabilityProbe(this.networkReturned);
   private turnServers: TurnServer[] = [];
   private state?: ConnectionState;
   private attempts = 0;
+  private attemptsAtReturn = 0;
   private everJoined = false;
   private renewing = false;
   private readonly refusalPauses = [...ALREADY_CONNECTED_PAUSES_MS];
@@ -61,6 +66,8 @@ export class Session<P, T> {
   private stall?: { since: number; restartDeadline?: number };
   private pingedAt = 0;
   private log?: EventLog;
+  /** From when a media connection is given up until the next join succeeds. */
+  private rejoin?: Rejoin;
   /** From the loss of a websocket until the next one has resumed. Its events are emitted only if that fails. */
   private resuming?: { since: number; closed?: CloseEvent; opened?: Event; connect?: string };
 
@@ -98,6 +105,7 @@ export class Session<P, T> {
   joined(): void {
     if (!this.everJoined) this.recovered();
     this.everJoined = true;
+    this.rejoin = undefined;
   }
 
   /** Ends the call. `leave` of the published SDK keeps the socket open. */
@@ -130,7 +138,9 @@ export class Session<P, T> {
     if (this.resuming && this.log) {
       const connect = this.endpoint.connectData();
       Object.assign(this.resuming, { opened, connect: JSON.stringify(connect) });
-      this.transmit(serialize("ping", { resume: this.log.id, received: this.log.received, connect }));
+      this.transmit(
+        serialize("ping", { resume: this.log.id, received: this.log.received, connect: { ...connect, fjordRejoin: SESSION_LOST } }),
+      );
       return;
     }
     if (this.everJoined && !this.state?.error) this.setState("reconnecting", "Connection lost. Joining again…");
@@ -143,7 +153,7 @@ export class Session<P, T> {
     this.socket = this.askedAt = undefined;
     if (leaving) this.resuming = undefined;
     if (!leaving && this.canResume()) this.resuming ??= { since: performance.now() };
-    else this.giveUp();
+    else this.giveUp(this.whyNotResumable());
   }
 
   /** An ICE restart that has failed would fail on the next websocket too. */
@@ -152,8 +162,17 @@ export class Session<P, T> {
     return this.log?.id !== undefined && !this.stall?.restartDeadline && !["closed", "failed"].includes(state);
   }
 
+  private whyNotResumable(): Rejoin {
+    const { failure, connection } = this.endpoint.negotiation ?? {};
+    if (failure) return { cause: "negotiation-failed", detail: failure };
+    if (this.stall?.restartDeadline) return { cause: "media-failed", detail: "No media arrived after an ICE restart." };
+    if (this.log?.id) return { cause: "media-failed", detail: `The state of the media connection is ${connection?.connectionState}.` };
+    return { cause: "websocket-lost", detail: "This server does not resume sessions." };
+  }
+
   /** Ends the media connection. The next `connect` begins another. */
-  private giveUp(): void {
+  private giveUp(why: Rejoin): void {
+    if (this.everJoined) this.rejoin ??= why;
     const closed = this.resuming?.closed;
     this.log = this.resuming = this.stall = undefined;
     this.endpoint.suspend();
@@ -190,7 +209,7 @@ export class Session<P, T> {
       if (this.endpoint.negotiation?.liveness.health() === "alive") this.recovered();
       return;
     }
-    this.giveUp();
+    this.giveUp(SESSION_LOST);
     if (resumed || connect !== JSON.stringify(this.endpoint.connectData())) {
       this.closed(); // the server would ignore a connect on this websocket
       return;
@@ -215,9 +234,13 @@ export class Session<P, T> {
       for (const id of tracks.keys()) void this.endpoint.removeTrack(id);
     }
     this.askedAt = this.heardAt;
-    this.endpoint.connect(rawMetadata);
+    const { rejoin } = this;
+    this.endpoint.sendConnect(rawMetadata, rejoin);
     if (this.endpoint.resumes) this.log = new EventLog();
     this.events.emit("authSuccess");
+    if (!rejoin) return;
+    console.warn(`Fjord: joining again (${rejoin.cause}): ${rejoin.detail}`);
+    this.events.emit("rejoining", { ...rejoin });
   }
 
   private closed(event?: CloseEvent): void {
@@ -238,7 +261,7 @@ export class Session<P, T> {
     if (error?.code === "bad-join-token") this.events.emit("authError", "invalid token");
     if (this.resuming) this.resuming.closed = event ?? this.resuming.closed;
     else if (event) this.events.emit("socketClose", event);
-    if (error && this.resuming) this.giveUp();
+    if (error && this.resuming) this.giveUp({ cause: "token-refused", detail: reason });
     if (!error) this.retry();
     else if (this.options.reconnect.renewToken && ["bad-token", "already-connected"].includes(error.code)) void this.renew(error);
     else this.end(error);
@@ -250,7 +273,7 @@ export class Session<P, T> {
     this.renewing = true;
     if (this.everJoined) this.setState("reconnecting", "Connection lost. Reconnecting…");
     try {
-      const pause = backoff(this.options.reconnect, this.attempts);
+      const pause = this.nextPause();
       if (pause) await new Promise((resolve) => setTimeout(resolve, pause));
       if (this.ended || this.socket) return;
       const renewed = await this.options.reconnect.renewToken?.();
@@ -273,13 +296,18 @@ export class Session<P, T> {
       if (!this.socket) this.end(new FjordError("unreachable", `There is no connection to ${dialer.urls[0]}.`));
       return;
     }
-    const pause = backoff(this.options.reconnect, this.attempts++);
+    const pause = this.nextPause();
+    this.attempts++;
     // Each attempt without a network would delay the one that can succeed.
     const offline = this.probe.result === "offline";
     dialer.dial(waited ? 0 : offline ? MAX_PAUSE_MS : pause, this.socket ? HOLD_MS : 0);
     this.probe.start(this.turnServers);
     if (this.everJoined && !this.socket && !this.resuming)
       this.setState("reconnecting", `Connection lost. ${offline ? "Waiting for a network" : "Reconnecting"}…`);
+  }
+
+  private nextPause(): number {
+    return backoff(this.options.reconnect, Math.max(0, this.attempts - this.attemptsAtReturn));
   }
 
   private tick(): void {
@@ -322,7 +350,8 @@ export class Session<P, T> {
       const offline = this.probe.result === "offline";
       if (!this.state?.error) this.setState("reconnecting", `Connection lost. ${offline ? "Waiting for a network" : "Reconnecting"}…`);
     }
-    if (stalled && this.stall && !this.socket && now - this.stall.since > NO_MEDIA_MS) this.giveUp();
+    if (stalled && this.stall && !this.socket && now - this.stall.since > NO_MEDIA_MS)
+      this.giveUp({ cause: "network-lost", detail: `No media and no websocket for ${NO_MEDIA_MS / 1000} s.` });
   }
 
   /** A client that may run out of attempts holds on to its socket for as long as the server does. */
@@ -353,7 +382,7 @@ export class Session<P, T> {
   private recovered(): void {
     if (this.stall && this.endpoint.extended) this.send(serialize("pathRestored"));
     this.stall = undefined;
-    this.attempts = 0;
+    this.attempts = this.attemptsAtReturn = 0;
     this.dialer.dismiss();
     this.probe.reset();
     this.setState("connected", "Connected.");

@@ -1,0 +1,182 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FishjamClient } from "../dist/index.js";
+import { simulate } from "./world.mjs";
+
+async function inCall(t, { reconnect = true, url = "a.test", userAgent } = {}) {
+  const world = simulate(t, userAgent);
+  const client = new FishjamClient({ reconnect });
+  const rejoins = [];
+  client.on("rejoining", (rejoin) => rejoins.push(rejoin));
+  client.connect({ url, token: "token", peerMetadata: {} });
+  await world.clock.advance(2000);
+  assert.equal(client.state.status, "connected");
+  world.dials.length = 0;
+  /** The application, the console and the server have the same causes. */
+  const connectedAfter = (...causes) => {
+    assert.equal(client.state.status, "connected");
+    assert.deepEqual(
+      rejoins.map(({ cause }) => cause),
+      causes,
+    );
+    assert.deepEqual(
+      world.server.joins.map(({ fjordRejoin }) => fjordRejoin),
+      [undefined, ...rejoins],
+    );
+    assert.equal(world.warnings.filter((line) => line.includes("joining again")).length, causes.length);
+  };
+  return { world, clock: world.clock, server: world.server, client, connectedAfter };
+}
+
+test("a lost websocket resumes unnoticed, and each event arrives once", async (t) => {
+  const { clock, server, client, connectedAfter } = await inCall(t);
+  const seen = [];
+  client.on("message", ({ message }) => seen.push(message)).on("stateChanged", (state) => seen.push(state));
+  for (const n of [0, 1, 2]) {
+    client.updatePeerMetadata(n);
+    server.send("message", { message: n });
+    await clock.advance(8 * n);
+    server.socket.drop();
+    await clock.advance(500);
+  }
+  assert.deepEqual(seen, [0, 1, 2]);
+  assert.deepEqual(
+    server.events.flatMap(({ data }) => data?.metadata ?? []),
+    [0, 1, 2],
+  );
+  connectedAfter();
+});
+
+test("a server that has lost the session is joined again", async (t) => {
+  const { clock, server, connectedAfter } = await inCall(t);
+  server.session = undefined;
+  server.socket.drop();
+  await clock.advance(1000);
+  connectedAfter("session-lost");
+});
+
+for (const cause of ["offer", "answer"]) {
+  for (const reconnect of [true, false]) {
+    test(`a rejected ${cause} is reported, with reconnect: ${reconnect}`, async (t) => {
+      const { world, clock, server, connectedAfter } = await inCall(t, { reconnect });
+      world.connection.rejects = cause;
+      server.requestOffer();
+      await clock.advance(3000);
+      const reports = server.events.filter(({ type }) => type === "negotiationFailed").map(({ data }) => data);
+      assert.deepEqual(reports, [{ cause, detail: `Error: bad ${cause}` }]);
+      if (reconnect) connectedAfter("negotiation-failed");
+    });
+  }
+}
+
+test("the second answer to a repeated offer is not applied to the next offer", async (t) => {
+  const { world, clock, server, connectedAfter } = await inCall(t);
+  for (const pause of [15, 10, 3000]) {
+    server.requestOffer();
+    await clock.advance(pause);
+  }
+  assert.equal(world.connection.signalingState, "stable");
+  connectedAfter();
+});
+
+test("media that an ICE restart does not restore cause a rejoin", async (t) => {
+  const { world, clock, connectedAfter } = await inCall(t);
+  world.connection.broken = true;
+  await clock.advance(4000);
+  connectedAfter("media-failed");
+});
+
+for (const userAgent of ["Chrome/1", "Firefox/1"]) {
+  test(`${userAgent}: a new address needs only an ICE restart`, async (t) => {
+    const { world, clock, connectedAfter } = await inCall(t, { userAgent });
+    world.address = 2;
+    await clock.advance(3000);
+    assert.equal(world.connection.address, 2);
+    connectedAfter();
+  });
+
+  for (const first of ["opens", "fails", "hangs"]) {
+    for (const seconds of [5, 30, 120]) {
+      test(`${userAgent}: after ${seconds} s without a network, the first websocket ${first}`, async (t) => {
+        const { world, clock, connectedAfter } = await inCall(t, { userAgent });
+        world.address = 0;
+        await clock.advance(1000 * seconds);
+        const outcomes = [first];
+        world.dial = () => outcomes.shift() ?? "opens";
+        world.address = 2;
+        await clock.advance(first === "hangs" ? 4000 : 2000);
+        connectedAfter(...(seconds > 8 ? ["network-lost"] : []));
+      });
+    }
+  }
+}
+
+test("the backoff doubles up to 30 s, and addresses take turns", async (t) => {
+  const { world, clock, server, connectedAfter } = await inCall(t, { url: ["a.test", "b.test"] });
+  world.dial = () => "fails";
+  server.socket.drop();
+  await clock.advance(100_000);
+  const pauses = world.dials.slice(1).map(({ at }, n) => at - world.dials[n].at - 10);
+  assert.deepEqual(pauses, [250, 750, 1750, 3750, 7750, 15_750, 30_000, 30_000]);
+  assert.equal(world.dials.map(({ host }) => host[0]).join(""), "babababab");
+  world.dial = () => "opens";
+  await clock.advance(30_000);
+  connectedAfter();
+});
+
+test("a move names the next address", async (t) => {
+  const { world, clock, server, connectedAfter } = await inCall(t);
+  server.socket.drop(1012, "Moved, connect to b.test");
+  await clock.advance(500);
+  assert.deepEqual(
+    world.dials.map(({ host }) => host),
+    ["b.test"],
+  );
+  connectedAfter();
+});
+
+test("maxAttempts ends the call", async (t) => {
+  const { world, clock, server, client } = await inCall(t, { reconnect: { maxAttempts: 3 } });
+  world.dial = () => "fails";
+  server.socket.drop();
+  await clock.advance(60_000);
+  assert.deepEqual([world.dials.length, client.state.error.code, clock.timers.size], [3, "unreachable", 0]);
+});
+
+for (const [reason, code] of Object.entries({ "Peer removed": "removed", "Room stopped": "room-ended", "expired token": "bad-token" })) {
+  test(`"${reason}" is final`, async (t) => {
+    const { world, clock, server, client } = await inCall(t);
+    server.socket.drop(1000, reason);
+    await clock.advance(60_000);
+    assert.deepEqual([world.dials, world.warnings, client.state.error.code, clock.timers.size], [[], [], code, 0]);
+  });
+}
+
+test("a refused token is renewed after the backoff, and used at once", async (t) => {
+  const renewals = [];
+  const renewToken = async () => {
+    if (renewals.push(clock.now) === 3) server.refusal = undefined;
+    return { token: "new" };
+  };
+  const { world, clock, server, connectedAfter } = await inCall(t, { reconnect: { renewToken } });
+  server.refusal = "peer not found";
+  server.socket.drop();
+  await clock.advance(5000);
+  assert.deepEqual(
+    world.dials.slice(1).map(({ at }) => at),
+    renewals,
+  );
+  assert.ok(renewals[2] - renewals[1] > 1000);
+  connectedAfter("token-refused");
+});
+
+test("a disconnect during an outage stops all attempts", async (t) => {
+  const { world, clock, client } = await inCall(t);
+  world.address = 0;
+  await clock.advance(5000);
+  client.disconnect();
+  world.address = 2;
+  world.dials.length = 0;
+  await clock.advance(60_000);
+  assert.deepEqual([world.dials, clock.timers.size], [[], 0]);
+});
