@@ -14,19 +14,20 @@ const packages = {
   "ts-client-0.5.0": "@fishjam-dev/ts-client", "ts-client-sdk-0.4.0": "sdk040", "ts-client-sdk-0.2.2": "sdk022",
 };
 
-// bundle makes one script of the page's program and a client SDK.
-async function bundle(sdk) {
+// bundle makes one script of the page's program and a client SDK, given by name or by path.
+async function bundle(program, sdk) {
   const built = await esbuild.build({
-    entryPoints: [fileURLToPath(new URL("page.js", import.meta.url))], bundle: true, write: false, format: "iife",
-    nodePaths: [join(modules, "node_modules")], alias: { sdk: packages[sdk] }, logLevel: "silent",
+    entryPoints: [fileURLToPath(new URL(program, import.meta.url))], bundle: true, write: false, format: "iife",
+    nodePaths: [join(modules, "node_modules")], alias: { sdk: packages[sdk] ?? sdk }, logLevel: "silent",
   });
   return built.outputFiles[0].text;
 }
 
-const scripts = new Map(); // SDK → promise of its script
-const script = (sdk) => {
-  if (!scripts.has(sdk)) scripts.set(sdk, bundle(sdk));
-  return scripts.get(sdk);
+const scripts = new Map(); // program and SDK → promise of their script
+const script = (program, sdk) => {
+  const key = `${program} ${sdk}`;
+  if (!scripts.has(key)) scripts.set(key, bundle(program, sdk));
+  return scripts.get(key);
 };
 
 // Pages come from a server: only a trustworthy origin may use the camera.
@@ -58,11 +59,11 @@ async function newPage() {
 }
 
 const operations = {
-  async open({ sdk }) {
+  async open({ program, sdk }) {
     const entry = spare.pop() ?? await newPage();
     const { page } = entry;
     entry.console = [];
-    await page.addScriptTag({ content: await script(sdk) });
+    await page.addScriptTag({ content: await script(program, sdk) });
     pages.set(++lastPage, entry);
     return lastPage;
   },

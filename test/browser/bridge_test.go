@@ -203,13 +203,21 @@ func (b *bridge) wait(answer chan reply, what string) (json.RawMessage, error) {
 	}
 }
 
+// console returns what a page has written to its console.
+func (b *bridge) console(t *testing.T, page int) (lines []string) {
+	said, err := b.ask("console", map[string]any{"page": page})
+	if err == nil {
+		err = json.Unmarshal(said, &lines)
+	}
+	if err != nil {
+		t.Errorf("read the console: %v", err)
+	}
+	return lines
+}
+
 // logConsole logs what a page has written to its console.
 func (b *bridge) logConsole(t *testing.T, page int, name string) {
-	var lines []string
-	said, err := b.ask("console", map[string]any{"page": page})
-	if err == nil && json.Unmarshal(said, &lines) == nil {
-		t.Logf("---- console of %s ----\n%s", name, strings.Join(lines, "\n"))
-	}
+	t.Logf("---- console of %s ----\n%s", name, strings.Join(b.console(t, page), "\n"))
 }
 
 // close ends the browser; its driver does so when its input ends.

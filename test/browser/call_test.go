@@ -143,6 +143,7 @@ func call(t *testing.T, browser string) {
 		if after := peers(t, node, room); !slices.Equal(after, before) {
 			t.Errorf("peers %q became %q", before, after)
 		}
+		provokes(t, sessionLost)
 		// The connection breaks. The page may reconnect between two polls, so it records its status.
 		ben.do("evaluate", map[string]any{"code": `(() => { const status = document.querySelector("#status");
 			globalThis.shown = "";

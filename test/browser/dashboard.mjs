@@ -81,8 +81,9 @@ const operations = {
   },
   console: ({ page }) => pages.get(page).console,
   async close({ page }) {
-    await pages.get(page)?.context.close(); // a test may have closed it already
-    pages.delete(page);
+    const { context, console } = pages.get(page);
+    await context?.close(); // a test may have closed it already
+    pages.set(page, { console }); // for the checks at the end of the test
   },
 };
 

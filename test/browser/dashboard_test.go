@@ -56,6 +56,7 @@ func (b *bridge) openWith(t *testing.T, options map[string]any) *dashboard {
 	d, url := &dashboard{t: t, bridge: b}, fmt.Sprint(options["url"])
 	d.do("open", options, &d.page)
 	t.Cleanup(func() {
+		b.checkRecoveries(t, d.page, url)
 		if t.Failed() {
 			b.logConsole(t, d.page, url)
 		}

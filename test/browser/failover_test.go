@@ -93,6 +93,7 @@ func TestSpanningFailoverOfPublishedSDK(t *testing.T) {
 
 // The published SDK with reconnect joins again when its only node stops, under new track ids.
 func TestRollingRestartOfReconnectingSDK(t *testing.T) {
+	provokes(t, unreported)
 	overlap(t, heavy)
 	repeatIfLate(t, func(t *testing.T) []event {
 		c := newMovingCall(t, newest.browser, nil)
@@ -117,6 +118,7 @@ func TestRollingRestartOfReconnectingSDK(t *testing.T) {
 // All peers of a killed node join again, and the first finds an empty room. Only the peer that does not
 // reconnect has left.
 func TestSpanningCrashKeepsTheRoster(t *testing.T) {
+	provokes(t, sessionLost, mediaFailed)
 	overlap(t, light)
 	for _, pool := range []bool{false, true} {
 		repeatIfLate(t, func(t *testing.T) (events []event) {

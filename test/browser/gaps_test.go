@@ -89,6 +89,7 @@ func (g gapTarget) missedBy(audio, video int) bool {
 // TestBenchGaps measures what an event on one peer's node costs a call: the longest time in which
 // a peer plays no packet of an audio track, less that packet's 20 ms, and the longest between two video frames.
 func TestBenchGaps(t *testing.T) {
+	provokes(t, unreported, sessionLost, mediaFailed)
 	const rounds = 3
 	stop := func(_ *movingCall, n *spanlab.Node) { n.Terminate() }
 	kill := func(c *movingCall, n *spanlab.Node) { n.Kill(c.test) }

@@ -108,6 +108,7 @@ func refused(t *testing.T, with client, i invitation, reason string) {
 // The socket's connection breaks: a published SDK comes back by itself, with its tracks under new
 // ids. The oldest SDK cannot; there the peer is gone. Ours resumes.
 func TestSocketDrop(t *testing.T) {
+	provokes(t, unreported)
 	overlap(t, light)
 	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
 		m := meet(t, with, "")
@@ -149,6 +150,7 @@ func TestSocketDrop(t *testing.T) {
 // The client changes networks: it comes back while the server still takes the old
 // socket for alive. The others notice nothing.
 func TestNetworkChange(t *testing.T) {
+	provokes(t, unreported)
 	overlap(t, light)
 	eachClient(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")

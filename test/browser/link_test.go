@@ -32,8 +32,12 @@ func throughLink(t *testing.T, api string) *link {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return startLink(t, listener, func() (net.Conn, error) { return net.Dial("tcp", strings.TrimPrefix(api, "http://")) })
+}
+
+func startLink(t *testing.T, listener net.Listener, dial func() (net.Conn, error)) *link {
 	l := &link{listener: listener}
-	go l.serve(strings.TrimPrefix(api, "http://"))
+	go l.serve(dial)
 	t.Cleanup(func() {
 		_ = listener.Close()
 		l.cut()
@@ -43,13 +47,13 @@ func throughLink(t *testing.T, api string) *link {
 
 func (l *link) address() string { return l.listener.Addr().String() }
 
-func (l *link) serve(target string) {
+func (l *link) serve(dial func() (net.Conn, error)) {
 	for {
 		client, err := l.listener.Accept()
 		if err != nil {
 			return
 		}
-		server, err := net.Dial("tcp", target)
+		server, err := dial()
 		if err != nil {
 			_ = client.Close()
 			continue

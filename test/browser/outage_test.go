@@ -17,6 +17,7 @@ const recoveryLimit = 3 * time.Second
 // After each fault all see and hear each other again, on the tracks they had. The long form takes
 // ten minutes.
 func TestOutages(t *testing.T) {
+	provokes(t, networkLost, sessionLost, mediaFailed)
 	overlap(t, heavy)
 	lab := testkit.NewLab(t)
 	server, laptop := lab.AddHost("10.77.0.1/24"), lab.AddHost("10.77.0.10/24")

@@ -1,6 +1,7 @@
 // One peer of a room: what a test asks of it by name (globalThis.peer), done
 // with an unmodified client SDK, bundled in as "sdk".
 import * as sdk from "sdk";
+import { reportRecoveries } from "./recoveries.js";
 
 const Client = sdk.FishjamClient ?? sdk.JellyfishClient;
 
@@ -228,6 +229,7 @@ globalThis.peer = {
   join({ host, protocol, url, token, metadata, reconnect, pool, ...over }) {
     ({ transport, tcpPort } = over);
     client = new Client({ reconnect, pool });
+    reportRecoveries(client);
     for (const [name, handler] of Object.entries(handlers)) {
       client.on(name, (...args) => note(name, handler(...args)));
     }

@@ -75,7 +75,13 @@ func open(t *testing.T, with client, name string) *page {
 
 func (b *bridge) open(t *testing.T, sdk, name string) *page {
 	t.Helper()
-	result, err := b.ask("open", map[string]any{"sdk": sdk})
+	return b.openProgram(t, "page.js", sdk, name)
+}
+
+// openProgram opens a page that runs a script of this folder with an SDK.
+func (b *bridge) openProgram(t *testing.T, program, sdk, name string) *page {
+	t.Helper()
+	result, err := b.ask("open", map[string]any{"program": program, "sdk": sdk})
 	if err != nil {
 		t.Fatalf("open a page: %v", err)
 	}
@@ -88,6 +94,7 @@ func (b *bridge) open(t *testing.T, sdk, name string) *page {
 }
 
 func (p *page) close() {
+	p.bridge.checkRecoveries(p.t, p.number, p.name)
 	if p.t.Failed() {
 		state, err := p.bridge.ask("call", map[string]any{"page": p.number, "name": "look"})
 		p.t.Logf("---- %s ----\n%s %v", p.name, state, err)

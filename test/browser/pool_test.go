@@ -60,6 +60,7 @@ func (c *caller) watches(color string) {
 
 // One audio and one video m-line carry three publishers in turn, whatever their codecs.
 func TestPool(t *testing.T) {
+	provokes(t, mediaFailed)
 	overlap(t, heavy)
 	eachBrowser(t, bothBrowsers, func(t *testing.T, browser string) {
 		m, page := meet(t, newest, ""), emptyPage(t)

@@ -67,6 +67,7 @@ func TestSpanningDoors(t *testing.T) {
 
 // Clients of a lost home come back through the balancer with their tokens; the others go on.
 func TestSpanningLostHome(t *testing.T) {
+	provokes(t, unreported, sessionLost, mediaFailed)
 	overlap(t, heavy)
 	for fault, limit := range map[string]time.Duration{"killed": 3500 * time.Millisecond, "unplugged": 6 * time.Second} {
 		t.Run(fault, func(t *testing.T) {
@@ -126,6 +127,7 @@ func TestSpanningLostHome(t *testing.T) {
 
 // Our client needs no balancer when it is given all addresses.
 func TestSpanningListOfAddresses(t *testing.T) {
+	provokes(t, sessionLost, mediaFailed)
 	overlap(t, light)
 	c := newSpanningCall(t, nil)
 	mover, other := c.browser.open(t, ownSDK, "mover"), c.joinAt(t, c.third.Address, newest.sdk)
