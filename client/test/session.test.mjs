@@ -111,6 +111,20 @@ for (const userAgent of ["Chrome/1", "Firefox/1"]) {
   }
 }
 
+test("the old websocket closes while the first one on a new network opens", async (t) => {
+  const { world, clock, server, connectedAfter } = await inCall(t, { userAgent: "Firefox/1" });
+  world.address = 0;
+  await clock.advance(3000);
+  const old = server.socket;
+  world.dial = () => {
+    old.drop();
+    return "opens";
+  };
+  world.address = 2;
+  await clock.advance(2000);
+  connectedAfter();
+});
+
 test("the backoff doubles up to 30 s, and addresses take turns", async (t) => {
   const { world, clock, server, connectedAfter } = await inCall(t, { url: ["a.test", "b.test"] });
   world.dial = () => "fails";
