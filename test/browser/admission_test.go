@@ -12,6 +12,7 @@ import (
 
 // Both SDKs lose their websockets after their tokens have expired. Ours resumes, and the published one joins again.
 func TestCallOutlastsItsTokens(t *testing.T) {
+	provokes(t, unreported)
 	overlap(t, light)
 	node := startNode(t, map[string]string{"FJ_JOIN_KEY": testkit.JoinKey})
 	link := throughLink(t, node.API)

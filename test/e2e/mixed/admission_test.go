@@ -49,7 +49,6 @@ type lightClient struct {
 func (l admissionLab) dial(address, text, clientID string) (lightClient, error) {
 	ctx, cancel := context.WithTimeout(l.t.Context(), time.Minute)
 	defer cancel()
-	//nolint:bodyclose // the websocket owns it
 	conn, _, err := websocket.Dial(ctx, "ws://"+address+"/socket/peer/websocket", &websocket.DialOptions{HTTPClient: l.entry.Client()})
 	if err != nil {
 		return lightClient{}, err
