@@ -124,7 +124,10 @@ func TestMediaMetricsAreDocumented(t *testing.T) {
 		}
 	}
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(NewMedia(func() room.MediaStats { return mediaOf(1) }))
+	stats := mediaOf(1)
+	stats.Rejoins = map[string]int64{"session-lost": 1}
+	stats.FailedNegotiations = map[string]int64{"offer": 1}
+	registry.MustRegister(NewMedia(func() room.MediaStats { return stats }))
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)
