@@ -114,7 +114,7 @@ install: ## install the program, its manual page, shell completions and systemd 
 	@if command -v $(GO) >/dev/null; then $(MAKE) --no-print-directory build; fi
 	@scripts/install.sh
 
-release: ## make archives, Debian and npm packages, image, SBOM and checksums in dist/ (docs/release.md)
+release: ## make archives, Debian and npm packages, image, SBOM and checksums in dist/ (docs/develop/release.md)
 	cd release && GOWORK=off $(GO) run . -version '$(VERSION)'
 
 image: build ## build the container image from bin/fjord, without a network

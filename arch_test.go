@@ -27,7 +27,7 @@ type rule struct {
 	may    []string
 }
 
-// rules is the table of docs/architecture.md. The first match counts.
+// rules is the table of docs/develop/architecture.md. The first match counts.
 func rules() []rule {
 	return []rule{
 		{"cmd/fjord", []string{"internal/cli"}},
@@ -246,7 +246,7 @@ func checkImports(t *testing.T, _ *token.FileSet, files []file) {
 		}
 		at := slices.IndexFunc(rules(), func(r rule) bool { return matches(r.folder, f.folder) })
 		if at < 0 {
-			t.Errorf("%s: folder %s has no rule; add one to arch_test.go and docs/architecture.md", f.path, f.folder)
+			t.Errorf("%s: folder %s has no rule; add one to arch_test.go and docs/develop/architecture.md", f.path, f.folder)
 			continue
 		}
 		if f.test {
@@ -384,10 +384,10 @@ func checkElixirNames(t *testing.T, set *token.FileSet, files []file) {
 	}
 }
 
-// checkCodeInDocs: what docs/architecture.md cites as `file.go` or `file.go:Name`, with
+// checkCodeInDocs: what docs/develop/architecture.md cites as `file.go` or `file.go:Name`, with
 // Type.Method for methods, is there.
 func checkCodeInDocs(t *testing.T, _ *token.FileSet, files []file) {
-	const page = "docs/architecture.md"
+	const page = "docs/develop/architecture.md"
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

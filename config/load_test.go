@@ -261,11 +261,11 @@ func TestAnyEnvironmentNeverPanics(t *testing.T) {
 }
 
 func TestGeneratedTablesAreCurrent(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "docs", "config.md"))
+	page, err := os.ReadFile(filepath.Join("..", "docs", "reference", "config.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if text, ok := ReplaceTable(string(page)); !ok || text != string(page) {
-		t.Errorf("the tables of docs/config.md are not current (its marks found: %v; they are the lines %q and %q); run: go generate ./config", ok, MarkBegin, MarkEnd)
+		t.Errorf("the tables of docs/reference/config.md are not current (its marks found: %v; they are the lines %q and %q); run: go generate ./config", ok, MarkBegin, MarkEnd)
 	}
 }

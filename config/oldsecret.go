@@ -13,7 +13,7 @@ const oldSuffix = "_OLD"
 func old(name, doc string, read func(*reader, value), field func(c *Config) *Secret) Variable {
 	return Variable{
 		Name: name + oldSuffix, Ancestor: noAncestor, Type: "string", Default: "unset", Secret: true, HasFile: true,
-		Doc: "The value that `" + name + "` had before, while you [change it](secrets.md). " + doc, read: read,
+		Doc: "The value that `" + name + "` had before, while you [change it](../operate/secrets.md). " + doc, read: read,
 		show: func(c Config) string { return string(*field(&c)) },
 	}
 }

@@ -772,7 +772,7 @@ type ServerMessage_PeerDisconnected struct {
 	PeerType   ServerMessage_PeerType `protobuf:"varint,3,opt,name=peer_type,json=peerType,proto3,enum=fishjam.ServerMessage_PeerType" json:"peer_type,omitempty"`
 	Identity   string                 `protobuf:"bytes,101,opt,name=identity,proto3" json:"identity,omitempty"`
 	Attributes string                 `protobuf:"bytes,102,opt,name=attributes,proto3" json:"attributes,omitempty"`
-	// With FJ_DISCONNECT_REASONS: such as "left"; docs/webhooks.md lists the values.
+	// With FJ_DISCONNECT_REASONS: such as "left"; docs/reference/webhooks.md lists the values.
 	Reason        string `protobuf:"bytes,103,opt,name=reason,proto3" json:"reason,omitempty"`
 	Hidden        bool   `protobuf:"varint,104,opt,name=hidden,proto3" json:"hidden,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2182,7 +2182,7 @@ type ServerMessage_CallStateChanged struct {
 	// "dialing", "ringing", "answered" or "ended".
 	State       string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
 	PhoneNumber string `protobuf:"bytes,4,opt,name=phone_number,json=phoneNumber,proto3" json:"phone_number,omitempty"`
-	// Why the call ended, such as "busy"; docs/components.md lists the values.
+	// Why the call ended, such as "busy"; docs/reference/components.md lists the values.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The status of the SIP response that ended the call, or 0.
 	SipStatus uint32 `protobuf:"varint,6,opt,name=sip_status,json=sipStatus,proto3" json:"sip_status,omitempty"`
@@ -2276,7 +2276,7 @@ type ServerMessage_PeerReport struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	RoomId string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	PeerId string                 `protobuf:"bytes,2,opt,name=peer_id,json=peerId,proto3" json:"peer_id,omitempty"`
-	// The connection as a JSON object; docs/reports.md describes it.
+	// The connection as a JSON object; docs/reference/reports.md describes it.
 	Report        string                 `protobuf:"bytes,3,opt,name=report,proto3" json:"report,omitempty"`
 	PeerType      ServerMessage_PeerType `protobuf:"varint,4,opt,name=peer_type,json=peerType,proto3,enum=fishjam.ServerMessage_PeerType" json:"peer_type,omitempty"`
 	Hidden        bool                   `protobuf:"varint,5,opt,name=hidden,proto3" json:"hidden,omitempty"`

@@ -1,6 +1,6 @@
 // Command release makes what a release consists of: static binaries in archives,
 // Debian packages, a container image, npm packages, checksums, a list of components (SBOM) and
-// the licences of all of them. `make release` runs it; see docs/release.md.
+// the licences of all of them. `make release` runs it; see docs/develop/release.md.
 //
 // It is a module of its own, outside of the workspace, so that its libraries have
 // no say in which versions the server is built with.

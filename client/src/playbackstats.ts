@@ -14,7 +14,7 @@ const REPORT_TICKS = 5; // getStats is slow in large rooms
 const RESUME_MS = 2000;
 const SAMPLES_PER_MS = 48;
 
-/** Measures concealed audio and frozen video for the call report; docs/reports.md defines both. */
+/** Measures concealed audio and frozen video for the call report; docs/reference/reports.md defines both. */
 export class PlaybackMeter {
   private readonly totals = { audioMs: 0, concealedMs: 0, videoMs: 0, frozenMs: 0 };
   private readonly paused = new Set<string>();

@@ -1,4 +1,4 @@
-/** Why the client gave up a media connection. docs/troubleshooting.md describes each cause. */
+/** Why the client gave up a media connection. docs/operate/troubleshooting.md describes each cause. */
 export type RejoinCause = "negotiation-failed" | "media-failed" | "network-lost" | "websocket-lost" | "session-lost" | "token-refused";
 
 export interface Rejoin {

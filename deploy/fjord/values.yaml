@@ -14,7 +14,7 @@ existingSecret: ""
 apiToken: ""
 cookie: ""
 keyBase: ""
-# Previous values, which nodes also accept during a rotation (docs/secrets.md). Each is optional.
+# Previous values, which nodes also accept during a rotation (docs/operate/secrets.md). Each is optional.
 oldApiToken: ""
 oldCookie: ""
 oldKeyBase: ""
@@ -44,7 +44,7 @@ tls:
   # certificate must cover publicHosts and spanning.host. Fjord loads a renewed one without a restart.
   secretName: ""
 
-# Rooms span pods and survive them (docs/spanning.md), so clients can connect through the Service or the Ingress.
+# Rooms span pods and survive them (docs/reference/spanning.md), so clients can connect through the Service or the Ingress.
 spanning:
   enabled: false
   host: "" # host[:port] at which clients reach that Service or Ingress
@@ -82,7 +82,7 @@ persistence:
 extraVolumes: []
 extraVolumeMounts: []
 
-# More variables (docs/config.md). They replace the chart's own, and may use $(POD_NAME), $(POD_IP), $(MACHINE) and $(HOST_IP).
+# More variables (docs/reference/config.md). They replace the chart's own, and may use $(POD_NAME), $(POD_IP), $(MACHINE) and $(HOST_IP).
 #   FJ_WEBHOOK_ALLOW: public
 #   FJ_WEBHOOK_SECRET: {valueFrom: {secretKeyRef: {name: webhooks, key: secret}}}
 env: {}

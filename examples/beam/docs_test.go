@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// TestDocsShowTheExamples: the Go code of docs/library.md is that of the examples, which run.
+// TestDocsShowTheExamples: the Go code of docs/develop/library.md is that of the examples, which run.
 func TestDocsShowTheExamples(t *testing.T) {
-	page, err := os.ReadFile("../../docs/library.md")
+	page, err := os.ReadFile("../../docs/develop/library.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ func causeOf(s Sighting, from string) cause {
 	return rarely(s, host)
 }
 
-// rarely is causeOf for reasons of which each has its own page in docs/erlang.md.
+// rarely is causeOf for reasons of which each has its own page in docs/reference/erlang.md.
 func rarely(s Sighting, host string) cause {
 	switch s.Reason {
 	case "bad_certificate", "certificate_refused", "tls":

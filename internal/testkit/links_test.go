@@ -15,7 +15,7 @@ var (
 	markdownLinks = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	headings      = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	notInAnchor   = regexp.MustCompile(`\]\([^)]*\)|[^\pL\pN _-]`)
-	// citedPages are paths such as docs/cluster.md#ports in messages and comments.
+	// citedPages are paths such as docs/reference/cluster.md#ports in messages and comments.
 	citedPages = regexp.MustCompile(`(?:^|[^\w/.-])(docs/[\w/-]+\.md(?:#[\w-]+)?)`)
 )
 

@@ -1,6 +1,6 @@
 //go:build e2e
 
-// Package backends tests Fjord as backends use it: the programs of docs/backends.md, clients that
+// Package backends tests Fjord as backends use it: the programs of docs/guides/backends.md, clients that
 // are generated from the OpenAPI document, and that document against a running node.
 package backends
 

@@ -10,12 +10,12 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
-const manual = "docs/backends.md"
+const manual = "docs/guides/backends.md"
 
 // generate returns the manual's commands that generate clients from a node's document.
 func generate(t *testing.T, node *testkit.Fjord) (golang, typescript string) {
 	t.Helper()
-	commands := testkit.Doc(t, "docs/backends.md", "Generate a client", 2)
+	commands := testkit.Doc(t, "docs/guides/backends.md", "Generate a client", 2)
 	atNode := strings.NewReplacer("http://localhost:5002", node.API)
 	return atNode.Replace(commands[0]), atNode.Replace(commands[1])
 }

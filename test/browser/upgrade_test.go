@@ -12,7 +12,7 @@ import (
 // A call moves from a single server to its successor, and back.
 func TestSpanningUpgradeRecipe(t *testing.T) {
 	overlap(t, heavy)
-	lines := testkit.Doc(t, "docs/operations.md", "Upgrade a cluster during a call", 7)
+	lines := testkit.Doc(t, "docs/operate/operations.md", "Upgrade a cluster during a call", 7)
 	drainNode, check, startBlue, startGreen, drainServer := lines[0], lines[1], lines[2], lines[3], lines[4]
 	restartBlue, drainGreen := lines[5], lines[6]
 	host := testkit.NewLab(t).AddHost("10.77.0.1/24")

@@ -96,12 +96,12 @@ func published(t *testing.T) string {
 
 func TestDocsDevelopmentMode(t *testing.T) {
 	terminal := newTerminal(t)
-	lines := testkit.Doc(t, "docs/config.md", "Development mode", 4)
+	lines := testkit.Doc(t, "docs/reference/config.md", "Development mode", 4)
 	f := terminal.Serve(t, lines[0], "127.0.0.1:5002")
 	mustMatch(t, "POST", terminal.Run(t, lines[1]), `"fishjam_address":"127\.0\.0\.1:5002"`)
 	mustMatch(t, "GET", terminal.Run(t, lines[2]), `"id":"[0-9a-f-]{36}"`)
 	mustMatch(t, "health", terminal.Run(t, lines[3]), `"status":"UP"`)
-	terminal.Run(t, testkit.Doc(t, "docs/operations.md", "Logs", 1)[0])
+	terminal.Run(t, testkit.Doc(t, "docs/operate/operations.md", "Logs", 1)[0])
 	mustMatch(t, "log level", terminal.Run(t, `curl -H "authorization: Bearer development" http://localhost:5002/log/level`), `"level":"debug"`)
 	for _, s := range testkit.Listening(t, f.Pid) {
 		if !strings.Contains(s, " 127.0.0.1:") && !strings.Contains(s, " [::1]:") {
@@ -112,7 +112,7 @@ func TestDocsDevelopmentMode(t *testing.T) {
 
 func TestDocsNodesList(t *testing.T) {
 	terminal := newTerminal(t)
-	lines := testkit.Doc(t, "docs/cluster.md", "Two nodes on one machine", 4)
+	lines := testkit.Doc(t, "docs/reference/cluster.md", "Two nodes on one machine", 4)
 	terminal.Serve(t, lines[0], "127.0.0.1:5002")
 	second := terminal.Serve(t, lines[1], "127.0.0.1:4002")
 	second.WaitLog(t, 3*time.Second, `(?m)^\S+ \[info\] \[libcluster:epmd_cluster\] connected to :f1@localhost$`)
@@ -126,11 +126,11 @@ func TestDocsNodesList(t *testing.T) {
 
 func TestDocsJellyfish(t *testing.T) {
 	terminal := newTerminal(t)
-	p := terminal.Serve(t, testkit.Doc(t, "docs/fishjam.md", "Jellyfish", 1)[0], "127.0.0.1:5002")
+	p := terminal.Serve(t, testkit.Doc(t, "docs/start/migrate-from-fishjam.md", "Jellyfish", 1)[0], "127.0.0.1:5002")
 	p.WaitLog(t, time.Second, `JF_DIST_NODE_NAME is the deprecated name of FJ_DIST_NODE_NAME`)
 	p.WaitLog(t, time.Second, `node_name: :j1@localhost`)
-	mustMatch(t, "the settings", terminal.Run(t, testkit.Doc(t, "docs/fishjam.md", "Before you start", 1)[0]), `FJ_PORT`)
-	terminal.Run(t, testkit.Doc(t, "docs/fishjam.md", "Go back", 2)[1])
+	mustMatch(t, "the settings", terminal.Run(t, testkit.Doc(t, "docs/start/migrate-from-fishjam.md", "Before you start", 1)[0]), `FJ_PORT`)
+	terminal.Run(t, testkit.Doc(t, "docs/start/migrate-from-fishjam.md", "Go back", 2)[1])
 	if code := p.WaitExit(t, 3*time.Second); code != 0 {
 		t.Errorf("the drained node ends with %d: %s", code, p.Log())
 	}
@@ -139,7 +139,7 @@ func TestDocsJellyfish(t *testing.T) {
 // A node joins the cluster of an erl, and an erl joins a node's.
 func TestDocsJoinABEAM(t *testing.T) {
 	terminal := newTerminal(t)
-	lines := testkit.Doc(t, "docs/cluster.md", "Joining a BEAM cluster", 5)
+	lines := testkit.Doc(t, "docs/reference/cluster.md", "Joining a BEAM cluster", 5)
 	f := terminal.Serve(t, lines[0], "127.0.0.1:5002")
 	app := testkit.StartBEAM(t, testkit.BEAMOptions{Host: terminal.Host, Name: "app@localhost"})
 	f.WaitLog(t, 10*time.Second, `connected to :app@localhost\n`)
@@ -152,9 +152,9 @@ func TestDocsJoinABEAM(t *testing.T) {
 // An operator adds a node to a cluster of the original, looks at it and drains it.
 func TestDocsOperating(t *testing.T) {
 	terminal := newTerminal(t)
-	join := testkit.Doc(t, "docs/fishjam.md", "Add a Fjord node", 2)
-	look := testkit.Doc(t, "docs/cluster.md", "Cluster status", 2)
-	drain := testkit.Doc(t, "docs/operations.md", "Draining and graceful shutdown", 4)
+	join := testkit.Doc(t, "docs/start/migrate-from-fishjam.md", "Add a Fjord node", 2)
+	look := testkit.Doc(t, "docs/reference/cluster.md", "Cluster status", 2)
+	drain := testkit.Doc(t, "docs/operate/operations.md", "Draining and graceful shutdown", 4)
 	f := terminal.Serve(t, join[0], "127.0.0.1:5002")
 	testkit.StartBEAM(t, testkit.BEAMOptions{Host: terminal.Host, Name: "fishjam@localhost"})
 	f.WaitLog(t, 10*time.Second, `connected to :fishjam@localhost\n`)
@@ -163,7 +163,7 @@ func TestDocsOperating(t *testing.T) {
 	}
 	mustMatch(t, look[1], terminal.Run(t, look[1]), `"node":"fishjam@localhost","state":"up"`)
 
-	one := testkit.Doc(t, "docs/config.md", "Development mode", 4)
+	one := testkit.Doc(t, "docs/reference/config.md", "Development mode", 4)
 	created := terminal.Run(t, one[1])
 	id := regexp.MustCompile(`"id":"([0-9a-f-]{36})"`).FindStringSubmatch(created)
 	if id == nil {
@@ -190,7 +190,7 @@ func TestDocsTLS(t *testing.T) {
 	testkit.NeedTools(t, "openssl")
 	terminal := newTerminal(t)
 	terminal.Dir = t.TempDir()
-	lines := testkit.Doc(t, "docs/erlang.md", "Links over TLS", 11)
+	lines := testkit.Doc(t, "docs/reference/erlang.md", "Links over TLS", 11)
 	terminal.Run(t, strings.Join(lines[:6], "\n"))
 	terminal.Dir = filepath.Join(terminal.Dir, "cluster-tls")
 	terminal.Serve(t, strings.Join(lines[6:8], "\n"), "127.0.0.1:5002")
@@ -200,11 +200,11 @@ func TestDocsTLS(t *testing.T) {
 // What the text says to run is a command of the program.
 func TestDocsNameCommandsThatExist(t *testing.T) {
 	help := testkit.Terminal{}.Run(t, "fjord help")
-	pages, err := filepath.Glob(filepath.Join(testkit.Root(t), "docs", "*.md"))
+	pages, err := filepath.Glob(filepath.Join(testkit.Root(t), "docs", "*", "*.md"))
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("no pages: %v", err)
 	}
-	for _, page := range append(pages, filepath.Join(testkit.Root(t), "README.md")) {
+	for _, page := range append(pages, filepath.Join(testkit.Root(t), "README.md"), filepath.Join(testkit.Root(t), "docs", "README.md")) {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

@@ -1,4 +1,4 @@
-// Command gendoc writes the tables of variables in docs/config.md from the table
+// Command gendoc writes the tables of variables in docs/reference/config.md from the table
 // in package config. Its argument is the repository's root.
 package main
 
@@ -15,7 +15,7 @@ func main() {
 	if len(os.Args) > 1 {
 		root = os.Args[1]
 	}
-	if err := generate(filepath.Join(root, "docs", "config.md")); err != nil {
+	if err := generate(filepath.Join(root, "docs", "reference", "config.md")); err != nil {
 		fmt.Fprintln(os.Stderr, "gendoc:", err)
 		os.Exit(1)
 	}

@@ -113,7 +113,7 @@ func TestMediaMetrics(t *testing.T) {
 // TestMediaMetricsAreDocumented: the table of the manual has each of them, with
 // its type and its help, and nothing else.
 func TestMediaMetricsAreDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/metrics.md")
+	text, err := os.ReadFile("../../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // TestStoredRecordings: the recordings of every version are whole, and can be added to. See
-// docs/formats.md.
+// docs/reference/formats.md.
 func TestStoredRecordings(t *testing.T) {
 	found, err := filepath.Glob("../../../testdata/formats/recording-*")
 	if err != nil || len(found) != recordingVersion {

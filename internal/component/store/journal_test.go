@@ -26,7 +26,7 @@ func sample(t testing.TB, version int) []byte {
 	return text
 }
 
-// TestStoredJournals: the journals of every version are read, see docs/formats.md.
+// TestStoredJournals: the journals of every version are read, see docs/reference/formats.md.
 func TestStoredJournals(t *testing.T) {
 	u := New(t.Context(), Options{Key: sampleKey})
 	for version := 1; version <= journalVersion; version++ {
@@ -61,7 +61,7 @@ func TestUploadOfVersion1Completes(t *testing.T) {
 	}
 }
 
-// TestUploadSurvivesKeyChanges follows docs/secrets.md, with a restart at each step.
+// TestUploadSurvivesKeyChanges follows docs/operate/secrets.md, with a restart at each step.
 func TestUploadSurvivesKeyChanges(t *testing.T) {
 	s, n := newFakeStore(t), startNode(t, Options{})
 	s.failAll(503, "ServiceUnavailable")

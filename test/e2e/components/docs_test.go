@@ -16,7 +16,7 @@ import (
 // TestDocsCamera types the documented way from a camera to players, word for word.
 func TestDocsCamera(t *testing.T) {
 	camera.Start(t, camera.Options{Port: 8554, Sound: "aac"})
-	lines := testkit.Doc(t, "docs/components.md", "Stream a camera to browsers", 2)
+	lines := testkit.Doc(t, "docs/reference/components.md", "Stream a camera to browsers", 2)
 	terminal := testkit.Terminal{Dir: t.TempDir()}
 	terminal.Serve(t, lines[0], "127.0.0.1:5002")
 	if answer := terminal.Run(t, lines[1]); strings.Contains(answer, "errors") || strings.Count(answer, `{"data":`) != 3 {
@@ -37,7 +37,7 @@ func TestDocsFiles(t *testing.T) {
 	n := start(t)
 	n.source("talk.mp4", "-f", "lavfi", "-i", "testsrc2=size=320x180:rate=25:duration=2", "-f", "lavfi", "-i", "sine=duration=2", "-c:v", "libx264", "-pix_fmt", "yuv420p", "-c:a", "aac")
 	terminal := testkit.Terminal{Dir: filepath.Join(n.resources, "file_component_sources")}
-	commands := testkit.Doc(t, "docs/components.md", "Files (`file`)", 2)
+	commands := testkit.Doc(t, "docs/reference/components.md", "Files (`file`)", 2)
 	terminal.Run(t, commands[1])
 	if err := os.Remove(filepath.Join(terminal.Dir, "talk.mp4")); err != nil {
 		t.Error(err)

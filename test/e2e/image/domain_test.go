@@ -21,7 +21,7 @@ func TestDomain(t *testing.T) {
 	d, lab, dir := testkit.StartDocker(t), acmelab.New(t, acmelab.Options{}), acmelab.OpenDir(t)
 	router, client := lab.AddHost("192.0.2.1/24"), lab.AddHost("192.0.2.9/24")
 	lab.Point("call.example.com", "192.0.2.1")
-	text := regexp.MustCompile(`    ports:\n(      - .*\n)+`).ReplaceAllString(testkit.Block(t, "docs/https.md", "Debian and Docker", "yaml"), "    network_mode: none\n")
+	text := regexp.MustCompile(`    ports:\n(      - .*\n)+`).ReplaceAllString(testkit.Block(t, "docs/operate/https.md", "Debian and Docker", "yaml"), "    network_mode: none\n")
 	text = strings.NewReplacer(
 		"image: fjord", "image: "+build(t, d),
 		"    environment:\n", "    environment:\n      FJ_ACME_DIRECTORY: "+acmelab.Directory+"\n      FJ_ACME_CA_CERT_PATH: /test-ca.pem\n",

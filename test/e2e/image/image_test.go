@@ -112,7 +112,7 @@ func TestImage(t *testing.T) {
 			t.Errorf("the image lacks %s", want)
 		}
 	}
-	commands := testkit.Doc(t, "docs/cluster.md", "Two containers", 4)
+	commands := testkit.Doc(t, "docs/reference/cluster.md", "Two containers", 4)
 	t.Run("FFmpeg", func(t *testing.T) { withFFmpeg(t, d) })
 	t.Run("FreshClone", func(t *testing.T) { freshClone(t, d) })
 	t.Run("NodesList", func(t *testing.T) { nodesList(t, d, commands[:2]) })
@@ -215,7 +215,7 @@ func connected(t *testing.T, c *testkit.Compose, expr string, services ...string
 func TestOneServer(t *testing.T) {
 	d := testkit.StartDocker(t)
 	text := strings.NewReplacer("image: fjord", "image: "+build(t, d), "192.0.2.1", "127.0.0.1").
-		Replace(testkit.Block(t, "docs/install.md", "Docker", "yaml"))
+		Replace(testkit.Block(t, "docs/start/install.md", "Docker", "yaml"))
 	file := filepath.Join(t.TempDir(), "compose.yaml")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)

@@ -137,7 +137,7 @@ func TestAPIServer(t *testing.T) {
 	plane, current := startControlPlane(t), chart(t)
 
 	t.Run("the manual", func(t *testing.T) {
-		for _, command := range testkit.Doc(t, "docs/kubernetes.md", "Install", 2) {
+		for _, command := range testkit.Doc(t, "docs/operate/kubernetes.md", "Install", 2) {
 			plane.run(t, command)
 		}
 		i := installation{plane, t, "default"}
@@ -147,7 +147,7 @@ func TestAPIServer(t *testing.T) {
 			t.Error("a change of existingSecret restarts no pod")
 		}
 		for _, heading := range []string{"HTTPS", "Multi-node rooms", "Secrets and files"} {
-			plane.namespace(t, strings.ToLower(heading[:5])).apply(current, secrets+testkit.Block(t, "docs/kubernetes.md", heading, "yaml"))
+			plane.namespace(t, strings.ToLower(heading[:5])).apply(current, secrets+testkit.Block(t, "docs/operate/kubernetes.md", heading, "yaml"))
 		}
 	})
 

@@ -63,7 +63,7 @@ func (a *app) works() {
 // subscribe runs the manual's code in the process that evaluates.
 func (a *app) subscribe(fjord string) {
 	a.t.Helper()
-	code := testkit.Block(a.t, "docs/cluster.md", "Notifications from hidden nodes", "elixir")
+	code := testkit.Block(a.t, "docs/reference/cluster.md", "Notifications from hidden nodes", "elixir")
 	a.expect(fmt.Sprintf("fjord_node = :%q; %s:ok", fjord, strings.ReplaceAll(code, "\n", "; ")), ":ok")
 }
 

@@ -88,9 +88,9 @@ func (b *backend) creates(n int) {
 // replaces two Fishjam nodes, no request fails, and no room is lost. Then the operator rolls back.
 func TestMigrationGuide(t *testing.T) {
 	t.Parallel()
-	add := testkit.Doc(t, "docs/fishjam.md", "Add a Fjord node", 2)
-	remove := testkit.Doc(t, "docs/fishjam.md", "Remove a Fishjam node", 3)
-	back := testkit.Doc(t, "docs/fishjam.md", "Go back", 2)
+	add := testkit.Doc(t, "docs/start/migrate-from-fishjam.md", "Add a Fjord node", 2)
+	remove := testkit.Doc(t, "docs/start/migrate-from-fishjam.md", "Remove a Fishjam node", 3)
+	back := testkit.Doc(t, "docs/start/migrate-from-fishjam.md", "Go back", 2)
 	host := testkit.NewLab(t).Loopback()
 	terminal := testkit.Terminal{Host: host, Dir: t.TempDir()}
 	terminal.Serve(t, "fjord epmd", "127.0.0.1:4369")

@@ -37,7 +37,7 @@ func TestDocsOneServer(t *testing.T) {
 	t.Parallel()
 	lab := testkit.NewLab(t)
 	server, people := testkit.Terminal{Host: lab.AddHost("192.0.2.1/24")}, testkit.Terminal{Host: lab.AddHost("192.0.2.9/24")}
-	commands := testkit.Doc(t, "docs/install.md", "Without a domain", 2)
+	commands := testkit.Doc(t, "docs/start/install.md", "Without a domain", 2)
 	server.Serve(t, commands[0], "192.0.2.1:8080")
 	if answer := people.Run(t, commands[1]); !strings.Contains(answer, `"fishjam_address":"192.0.2.1:8080"`) {
 		t.Errorf("%s: %s", commands[1], answer)
@@ -50,7 +50,7 @@ func TestDocsSecondServer(t *testing.T) {
 	t.Parallel()
 	lab := testkit.NewLab(t)
 	one, two := testkit.Terminal{Host: lab.AddHost("192.0.2.1/24")}, testkit.Terminal{Host: lab.AddHost("192.0.2.2/24")}
-	command := testkit.Doc(t, "docs/cluster.md", "Two servers without a domain", 1)[0]
+	command := testkit.Doc(t, "docs/reference/cluster.md", "Two servers without a domain", 1)[0]
 	f1 := one.Serve(t, command, "192.0.2.1:8080")
 	f2 := two.Serve(t, onSecond.Replace(command), "192.0.2.2:8080")
 	testkit.Within(t, 5*time.Second, "one of them says that it is connected", func() bool {
@@ -62,7 +62,7 @@ func TestDocsSecondServer(t *testing.T) {
 	one.Env = []string{
 		"FJ_SERVER_API_TOKEN=change-me", "FJ_DIST_ENABLED=true", "FJ_DIST_MODE=name", "FJ_DIST_NODE_NAME=f1@192.0.2.1", "FJ_DIST_COOKIE=change-me-too",
 	}
-	commands := testkit.Doc(t, "docs/ports.md", "Ports", 7)
+	commands := testkit.Doc(t, "docs/reference/ports.md", "Ports", 7)
 	for i, want := range []string{"UDP 50000", "open    TCP 9000, for other nodes\n", "ok      media over UDP", "succeeded", "name f2 at port 9000", "succeeded", "pong"} {
 		if answer := one.Run(t, commands[i]); !strings.Contains(answer, want) {
 			t.Errorf("%s: %s", commands[i], answer)
@@ -76,7 +76,7 @@ func TestDocsDNS(t *testing.T) {
 	ns := lab.AddHost("192.0.2.53/24")
 	dns := testkit.StartDNS(t, ns)
 	dns.Set(t, "app.internal", "192.0.2.1", "192.0.2.2")
-	command := testkit.Doc(t, "docs/cluster.md", "DNS", 1)[0]
+	command := testkit.Doc(t, "docs/reference/cluster.md", "DNS", 1)[0]
 	var both []*testkit.Process
 	for address, typed := range map[string]string{"192.0.2.1": command, "192.0.2.2": onSecond.Replace(command)} {
 		h := lab.AddHost(address + "/24")
@@ -96,11 +96,11 @@ func TestDocsSettingsFile(t *testing.T) {
 	lab := testkit.NewLab(t)
 	server, people := testkit.Terminal{Host: lab.AddHost("192.0.2.1/24"), Dir: t.TempDir()}, lab.AddHost("192.0.2.9/24")
 	people.SetHosts("192.0.2.1 media.example.com")
-	settings := testkit.Block(t, "docs/config.md", "Common settings", "env")
+	settings := testkit.Block(t, "docs/reference/config.md", "Common settings", "env")
 	if err := os.WriteFile(filepath.Join(server.Dir, "fjord.env"), []byte(settings), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f := server.Serve(t, strings.Join(testkit.Doc(t, "docs/config.md", "Common settings", 2), "\n"), "192.0.2.1:8080")
+	f := server.Serve(t, strings.Join(testkit.Doc(t, "docs/reference/config.md", "Common settings", 2), "\n"), "192.0.2.1:8080")
 	defer f.Kill(t) // it would wait for the end of the room
 	if at := call.Flows(t, people, "http://192.0.2.1:8080", "change-me"); at != "media.example.com:8080" {
 		t.Errorf("the call is at %s", at)
@@ -115,7 +115,7 @@ func TestDocsBehindNAT(t *testing.T) {
 	router := lab.AddHost("192.0.2.1/24")
 	server := testkit.Terminal{Host: lab.AddInside(router, "10.0.0.1/24", "10.0.0.2/24")}
 	lab.Publish(router, server.Host, 8080, 50000)
-	server.Serve(t, testkit.Doc(t, "docs/install.md", "Without a domain", 2)[0], "10.0.0.2:8080")
+	server.Serve(t, testkit.Doc(t, "docs/start/install.md", "Without a domain", 2)[0], "10.0.0.2:8080")
 	call.Flows(t, lab.AddHost("192.0.2.9/24"), "http://192.0.2.1:8080", "change-me")
 }
 
@@ -126,6 +126,6 @@ func TestDocsWithoutUDP(t *testing.T) {
 	lab := testkit.NewLab(t)
 	server, people := testkit.Terminal{Host: lab.AddHost("192.0.2.1/24")}, lab.AddHost("192.0.2.9/24")
 	people.Nft("table inet out { chain out { type filter hook output priority 0; meta l4proto udp drop; }; }\n")
-	server.Serve(t, "FJ_WEBRTC_TURN_TCP_PORT=50000 "+testkit.Doc(t, "docs/install.md", "Without a domain", 2)[0], "192.0.2.1:8080")
+	server.Serve(t, "FJ_WEBRTC_TURN_TCP_PORT=50000 "+testkit.Doc(t, "docs/start/install.md", "Without a domain", 2)[0], "192.0.2.1:8080")
 	call.FlowsWithoutUDP(t, people, "http://192.0.2.1:8080", "change-me")
 }

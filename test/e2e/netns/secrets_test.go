@@ -12,7 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/call"
 )
 
-// TestSecretsAreChanged follows docs/secrets.md: token, key and cookie of three nodes are
+// TestSecretsAreChanged follows docs/operate/secrets.md: token, key and cookie of three nodes are
 // changed one node after the other, all the while the cluster is whole and calls work, and
 // fjord check says what is next.
 func TestSecretsAreChanged(t *testing.T) {
