@@ -1,0 +1,57 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 4 * * 1" # weekly, because vulnerabilities are also found in unchanged code
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # .ci/run needs root on Debian: it installs Debian packages, and its tests create network
+    # namespaces and start a Docker engine.
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --shm-size=2g
+    steps:
+      - name: Install what the setup actions need
+        run: apt-get update && apt-get install --yes --no-install-recommends bzip2
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the linters compare with an earlier release
+          persist-credentials: false
+      - name: Let git read the checkout, which belongs to another user
+        run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      # scripts/deps.sh gets ffmpeg 8, MediaMTX and Helm from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .ci/run
+
+  govulncheck:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: go install golang.org/x/vuln/cmd/govulncheck@v1.11.0
+      - run: govulncheck -tags nomsgpack ./...
