@@ -90,8 +90,9 @@ soak-kubernetes: build ## the part of make soak that tests the Helm chart on a K
 
 lint: lint-web lint-go ## both of the following
 
-lint-web: ## the terms and links of the docs; tsc and Biome for the browser code; pyflakes and mypy for the Python example
+lint-web: ## the terms, plots and links of the docs; tsc and Biome for the browser code; pyflakes and mypy for the Python example
 	scripts/lint-words.sh
+	scripts/plots --check
 	$(GO) test -vet=off -tags $(TAGS) -count=1 -run '^TestDocumentedLinks$$' ./internal/testkit
 	scripts/client.sh lint
 	pyflakes3 examples/gstreamer

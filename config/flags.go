@@ -46,7 +46,7 @@ func (r *reader) parseFlags(args []string) error {
 	return nil
 }
 
-// common are the variables that most people set, as docs/reference/config.md has them by task.
+// common are the variables that most users set, as docs/reference/config.md has them by task.
 func common() []string {
 	return []string{
 		"FJ_SERVER_API_TOKEN", "FJ_DOMAIN", "FJ_IP", "FJ_HOST", "FJ_CHECK_ORIGIN", "FJ_WEBRTC_TURN_IP", "FJ_WEBRTC_TURN_LISTEN_IP", "FJ_WEBRTC_TURN_PORT_RANGE",

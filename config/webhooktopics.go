@@ -69,7 +69,7 @@ func webhookTopicVariables() []Variable {
 		show: func(c Config) string { return strconv.FormatBool(c.DisconnectReasons) },
 	}, {
 		Name: "FJ_PEER_TYPES", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
-		Doc:  "Set `peerType` in notifications about WebRTC peers, as [Fishjam Cloud's SDKs](../guides/backends.md#fishjam-clouds-sdks) expect. Agents always have it.",
+		Doc:  "Set `peerType` in notifications about WebRTC peers, as [Fishjam Cloud's SDKs](rest.md#fishjam-clouds-sdks) expect. Agents always have it.",
 		read: boolean("FJ_PEER_TYPES", func(c *Config) *bool { return &c.PeerTypes }),
 		show: func(c Config) string { return strconv.FormatBool(c.PeerTypes) },
 	}}

@@ -13,11 +13,11 @@ import (
 )
 
 // TestInteropTLSAsDocumented makes the certificates with the commands of
-// docs/reference/erlang.md, and joins a real node as it says.
+// docs/cluster/tls.md, and joins a real node as it says.
 func TestInteropTLSAsDocumented(t *testing.T) {
 	t.Parallel()
 	testkit.NeedTools(t, "openssl")
-	commands := testkit.Doc(t, "docs/reference/erlang.md", "Links over TLS", 11)
+	commands := testkit.Doc(t, "docs/cluster/tls.md", "Create certificates and connect", 11)
 	script := strings.Join(commands[:6], "\n")
 	for _, otp := range testkit.OTPs(t) {
 		t.Run("otp"+otp.Release, func(t *testing.T) {

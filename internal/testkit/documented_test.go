@@ -30,7 +30,7 @@ var notRun = []struct {
 var languages = map[string]bool{
 	"sh": true, "console": true,
 	"text": false, "env": false, "yaml": false, "json": false, "go": false, "erlang": false, "elixir": false, "js": false, "nginx": false, "ini": false,
-	"ts": false, "python": false,
+	"ts": false, "python": false, "html": false, "mermaid": false,
 }
 
 // place is a section of a document.

@@ -123,7 +123,7 @@ func TestPoolRecipe(t *testing.T) {
 	testkit.Within(t, dashLimit, "three cameras are published", func() bool {
 		return strings.Count(m.rest(http.MethodGet, "/room/"+m.room, http.StatusOK), `"type":"video"`) == 3
 	})
-	viewer.run("const { join } = sdk;\n" + testkit.Block(t, "docs/reference/large-meetings.md", "A pool of m-lines", "js"))
+	viewer.run("const { join } = sdk;\n" + testkit.Block(t, "docs/guides/large-meeting.md", "Join with a pool", "js"))
 	viewer.until("all are shown", `[...document.querySelectorAll("video")].map(shownColor).join() === "red,lime,blue"`)
 }
 

@@ -12,9 +12,13 @@ import (
 // A call moves from a single server to its successor, and back.
 func TestSpanningUpgradeRecipe(t *testing.T) {
 	overlap(t, heavy)
-	lines := testkit.Doc(t, "docs/operate/operations.md", "Upgrade a cluster during a call", 7)
-	drainNode, check, startBlue, startGreen, drainServer := lines[0], lines[1], lines[2], lines[3], lines[4]
-	restartBlue, drainGreen := lines[5], lines[6]
+	startBlue := testkit.Doc(t, "docs/cluster/restart-a-node.md", "Start a call", 1)[0]
+	move := testkit.Doc(t, "docs/cluster/restart-a-node.md", "Move the call to a second node", 2)
+	back := testkit.Doc(t, "docs/cluster/restart-a-node.md", "Start the node again", 2)
+	rolling := testkit.Doc(t, "docs/cluster/restart-a-node.md", "Restart a whole cluster", 2)
+	startGreen, drainServer := move[0], move[1]
+	restartBlue, drainGreen := back[0], back[1]
+	drainNode, check := rolling[0], rolling[1]
 	host := testkit.NewLab(t).AddHost("10.77.0.1/24")
 	host.Run("ip", "route", "add", "default", "dev", "eth0") // browsers look for one
 	terminal := testkit.Terminal{Host: host, Dir: t.TempDir()}

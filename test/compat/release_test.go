@@ -285,13 +285,13 @@ func checkPinnable(t *testing.T, caller *node.Node) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "reference", "erlang.md"))
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "reference", "elixir-api.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	documented := regexp.MustCompile("(?m)^\\| `Fjord\\.(\\w+)\\((.*?)\\)`").FindAllStringSubmatch(string(page), -1)
 	if len(documented) == 0 {
-		t.Error("docs/reference/erlang.md lists no function of the module Fjord")
+		t.Error("docs/reference/elixir-api.md lists no function of the module Fjord")
 	}
 	want := read(t, "functions.txt")
 	for _, m := range documented {

@@ -3,10 +3,12 @@
 package e2e
 
 import (
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -35,28 +37,50 @@ func mustMatch(t *testing.T, what, text, expr string) {
 }
 
 // A newcomer gets a clone of this tree from where the README says, runs the
-// demo in it, and adds a node and a shell.
+// demo in it, and then forms the README's cluster.
 func TestDocsTryIt(t *testing.T) {
 	testkit.NeedTools(t, "git", "make", "erl")
 	terminal := newTerminal(t).WithGo(t)
 	terminal.Dir = t.TempDir()
 	terminal.Env = append(terminal.Env, "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+published(t)+".insteadOf", "GIT_CONFIG_VALUE_0=https://github.com/")
-	lines := append(testkit.Doc(t, "README.md", "Try it", 1), testkit.Doc(t, "README.md", "Extend the demo", 2)...)
-	demo := terminal.Type(t, lines[0])
+	demo := terminal.Type(t, testkit.Doc(t, "README.md", "Try it", 1)[0])
 	demo.WaitLog(t, 40*time.Second, `(?m)^ +http://localhost:400\d/call\S+$`) // after the build
 	terminal.Dir = filepath.Join(terminal.Dir, "fjord")
 	typeWhatIsPrinted(t, terminal, demo.Log())
-	third := terminal.Serve(t, lines[1], "127.0.0.1:4003")
-	third.WaitLog(t, 3*time.Second, `connected to :f1@localhost\n`)
-	terminal.Type(t, lines[2]).WaitLog(t, 5*time.Second, `pong`)
 	demo.Signal(t, os.Interrupt)
 	demo.WaitExit(t, 5*time.Second)
+	clusterInTwoCommands(t, terminal)
 
 	// "Install it", below another root folder.
 	root := t.TempDir()
 	terminal.Env = append(terminal.Env, "DESTDIR="+root)
 	terminal.Run(t, "make install")
 	mustMatch(t, "the installed program", terminal.Run(t, filepath.Join(root, "usr", "local", "bin", "fjord")+" version"), `\d`)
+}
+
+// clusterInTwoCommands checks the README's claims: a room lands on the other node, an Erlang shell
+// lists both nodes, and the room outlives its owner.
+func clusterInTwoCommands(t *testing.T, terminal testkit.Terminal) {
+	t.Helper()
+	lines := testkit.Doc(t, "README.md", "A cluster in two commands", 8)
+	first := terminal.Serve(t, lines[0], "127.0.0.1:5002")
+	terminal.Serve(t, lines[1], "127.0.0.1:4002").WaitLog(t, 10*time.Second, "trunk is up")
+	second := testkit.ReachFrom(terminal.Host, "http://127.0.0.1:4002", nil)
+	for _, node := range []*testkit.Fjord{testkit.ReachFrom(terminal.Host, "http://127.0.0.1:5002", nil), second} {
+		testkit.Within(t, 10*time.Second, node.API+" is ready", node.Ready)
+	}
+	mustMatch(t, "the room", terminal.Run(t, lines[2]), `"fishjam_address":"127\.0\.0\.1:5002"`)
+
+	// The shell connects to f2 a moment after the ping, sooner than a user can type the next line.
+	const pause = `1> (fun W() -> case nodes() of [_, _] -> ok; _ -> timer:sleep(10), W() end end)().`
+	terminal.Shell(t, lines[3], slices.Insert(lines[4:], 2, pause))
+
+	first.Signal(t, os.Interrupt)
+	first.WaitExit(t, 10*time.Second)
+	testkit.Within(t, 10*time.Second, "the second node has the room", func() bool {
+		_, rooms, _ := second.Do(http.MethodGet, "/room", "")
+		return strings.Contains(rooms, `"roomId"`)
+	})
 }
 
 // typeWhatIsPrinted does what the demo proposes: commands, and a session in an
@@ -101,7 +125,7 @@ func TestDocsDevelopmentMode(t *testing.T) {
 	mustMatch(t, "POST", terminal.Run(t, lines[1]), `"fishjam_address":"127\.0\.0\.1:5002"`)
 	mustMatch(t, "GET", terminal.Run(t, lines[2]), `"id":"[0-9a-f-]{36}"`)
 	mustMatch(t, "health", terminal.Run(t, lines[3]), `"status":"UP"`)
-	terminal.Run(t, testkit.Doc(t, "docs/operate/operations.md", "Logs", 1)[0])
+	terminal.Run(t, testkit.Doc(t, "docs/operate/monitoring.md", "Logs", 1)[0])
 	mustMatch(t, "log level", terminal.Run(t, `curl -H "authorization: Bearer development" http://localhost:5002/log/level`), `"level":"debug"`)
 	for _, s := range testkit.Listening(t, f.Pid) {
 		if !strings.Contains(s, " 127.0.0.1:") && !strings.Contains(s, " [::1]:") {
@@ -112,7 +136,7 @@ func TestDocsDevelopmentMode(t *testing.T) {
 
 func TestDocsNodesList(t *testing.T) {
 	terminal := newTerminal(t)
-	lines := testkit.Doc(t, "docs/reference/cluster.md", "Two nodes on one machine", 4)
+	lines := testkit.Doc(t, "docs/cluster/node-list.md", "Two nodes on one machine", 4)
 	terminal.Serve(t, lines[0], "127.0.0.1:5002")
 	second := terminal.Serve(t, lines[1], "127.0.0.1:4002")
 	second.WaitLog(t, 3*time.Second, `(?m)^\S+ \[info\] \[libcluster:epmd_cluster\] connected to :f1@localhost$`)
@@ -139,14 +163,31 @@ func TestDocsJellyfish(t *testing.T) {
 // A node joins the cluster of an erl, and an erl joins a node's.
 func TestDocsJoinABEAM(t *testing.T) {
 	terminal := newTerminal(t)
-	lines := testkit.Doc(t, "docs/reference/cluster.md", "Joining a BEAM cluster", 5)
-	f := terminal.Serve(t, lines[0], "127.0.0.1:5002")
-	app := testkit.StartBEAM(t, testkit.BEAMOptions{Host: terminal.Host, Name: "app@localhost"})
+	lines := testkit.Doc(t, "docs/cluster/elixir.md", "Join from an Erlang shell", 4)
+	f := terminal.Serve(t, testkit.Doc(t, "docs/cluster/elixir.md", "Start Fjord", 1)[0], "127.0.0.1:5002")
+	app := testkit.StartBEAM(t, testkit.BEAMOptions{Host: terminal.Host, Name: "app@localhost", Cookie: "a-secret"})
 	f.WaitLog(t, 10*time.Second, `connected to :app@localhost\n`)
 	app.Expect(t, `{net_adm:ping(f1@localhost), nodes(), nodes(hidden)}.`, "{pong,[],[f1@localhost]}")
 	app.Expect(t, `global:sync().`, "ok")
 	app.Expect(t, `global:register_name(n, self()).`, "yes")
-	mustMatch(t, "the shell", terminal.Shell(t, lines[1], lines[2:]), `forwarded_tracks_number => 0`)
+	mustMatch(t, "the shell", terminal.Shell(t, lines[0], lines[1:]), `forwarded_tracks_number => 0`)
+}
+
+func TestDocsJoinElixir(t *testing.T) {
+	testkit.NeedTools(t, "iex")
+	terminal := newTerminal(t)
+	terminal.Env = []string{"LANG=C.UTF-8"}
+	iex := terminal.Type(t, testkit.Doc(t, "docs/cluster/elixir.md", "Start the application as a node", 1)[0])
+	iex.WaitLog(t, 30*time.Second, `iex\(app@localhost\)1>`)
+	f := terminal.Serve(t, testkit.Doc(t, "docs/cluster/elixir.md", "Start Fjord", 1)[0], "127.0.0.1:5002")
+	f.WaitLog(t, 10*time.Second, `connected to :app@localhost\n`)
+	iex.Type(t, "Node.ping(:f1@localhost)") // waits until this side has completed the handshake too
+	iex.Type(t, testkit.Block(t, "docs/cluster/elixir.md", "Call Fjord from Elixir", "elixir"))
+	iex.WaitLog(t, 30*time.Second, `node: :f1@localhost,\s+peer_id: "`)
+	if errors := iex.Matches(`\*\* .*`); len(errors) != 0 {
+		t.Errorf("iex reports errors: %q", errors)
+	}
+	iex.Kill(t)
 }
 
 // An operator adds a node to a cluster of the original, looks at it and drains it.
@@ -154,7 +195,7 @@ func TestDocsOperating(t *testing.T) {
 	terminal := newTerminal(t)
 	join := testkit.Doc(t, "docs/start/migrate-from-fishjam.md", "Add a Fjord node", 2)
 	look := testkit.Doc(t, "docs/reference/cluster.md", "Cluster status", 2)
-	drain := testkit.Doc(t, "docs/operate/operations.md", "Draining and graceful shutdown", 4)
+	drain := testkit.Doc(t, "docs/reference/draining.md", "Draining and graceful shutdown", 4)
 	f := terminal.Serve(t, join[0], "127.0.0.1:5002")
 	testkit.StartBEAM(t, testkit.BEAMOptions{Host: terminal.Host, Name: "fishjam@localhost"})
 	f.WaitLog(t, 10*time.Second, `connected to :fishjam@localhost\n`)
@@ -190,7 +231,7 @@ func TestDocsTLS(t *testing.T) {
 	testkit.NeedTools(t, "openssl")
 	terminal := newTerminal(t)
 	terminal.Dir = t.TempDir()
-	lines := testkit.Doc(t, "docs/reference/erlang.md", "Links over TLS", 11)
+	lines := testkit.Doc(t, "docs/cluster/tls.md", "Create certificates and connect", 11)
 	terminal.Run(t, strings.Join(lines[:6], "\n"))
 	terminal.Dir = filepath.Join(terminal.Dir, "cluster-tls")
 	terminal.Serve(t, strings.Join(lines[6:8], "\n"), "127.0.0.1:5002")

@@ -18,7 +18,7 @@ func TestDocsFirstApp(t *testing.T) {
 	mustMatch(t, "peer", peer, `"peer_websocket_url":"127\.0\.0\.1:5002/socket/peer/websocket","token":"[^"]+"`)
 
 	// A page on another port of localhost can import the client only with CORS.
-	module := regexp.MustCompile(`from "([^"]+)"`).FindStringSubmatch(testkit.Block(t, "docs/start/first-app.md", "Connect the client", "js"))
+	module := regexp.MustCompile(`from "([^"]+)"`).FindStringSubmatch(testkit.Block(t, "docs/start/first-app.md", "Write the page", "html"))
 	if module == nil {
 		t.Fatal("the example imports nothing")
 	}

@@ -92,7 +92,7 @@ func TestManualsRecipeFromSource(t *testing.T) {
 // The page about clusters has the manual's lines that other tests run, with
 // fjord in place of the original (its own commands: readme_test.go).
 func TestDocsHaveTheRecipes(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "reference", "cluster.md"))
+	text, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "cluster", "node-list.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +104,7 @@ func TestDocsHaveTheRecipes(t *testing.T) {
 		`docker compose -f compose/dns.yaml up --build`,
 	} {
 		if !strings.Contains(string(text), "\n    "+line+"\n") {
-			t.Errorf("docs/reference/cluster.md lacks the line %s", line)
+			t.Errorf("docs/cluster/node-list.md lacks the line %s", line)
 		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package erlangapi serves the module Fjord, whose functions Elixir and Erlang applications call with
-// erpc instead of using REST. docs/reference/erlang.md specifies them. Functions, keys and reasons are stable:
+// erpc instead of using REST. docs/reference/elixir-api.md specifies them. Functions, keys and reasons are stable:
 // a release may add some, but never changes or removes one.
 package erlangapi
 

@@ -112,7 +112,7 @@ func TestComponentsShowNoPassword(t *testing.T) {
 
 // Applications match on these terms, so they must not change.
 func TestNotifications(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference/erlang.md")
+	page, err := os.ReadFile("../../../docs/reference/elixir-api.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +156,7 @@ func TestNotifications(t *testing.T) {
 			t.Errorf("%s, want %s", etf.String(got), etf.String(want))
 		}
 		if !strings.Contains(string(page), "`:"+c.kind+"`") {
-			t.Errorf("docs/reference/erlang.md does not list %s", c.kind)
+			t.Errorf("docs/reference/elixir-api.md does not list %s", c.kind)
 		}
 	}
 }

@@ -62,9 +62,9 @@ func TestWebhooksAreSigned(t *testing.T) {
 	}
 }
 
-// TestDocumentedReceiver runs the receiver of docs/reference/webhooks.md.
+// TestDocumentedReceiver runs the receiver of docs/guides/webhooks.md.
 func TestDocumentedReceiver(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "reference", "webhooks.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "guides", "webhooks.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,7 +17,7 @@ import (
 // TestDocsCamera types the documented way from a camera to players, word for word.
 func TestDocsCamera(t *testing.T) {
 	camera.Start(t, camera.Options{Port: 8554, Sound: "aac"})
-	lines := testkit.Doc(t, "docs/reference/components.md", "Stream a camera to browsers", 2)
+	lines := testkit.Doc(t, "docs/guides/camera.md", "Add the camera", 2)
 	terminal := testkit.Terminal{Dir: t.TempDir()}
 	terminal.Serve(t, lines[0], "127.0.0.1:5002")
 	if answer := terminal.Run(t, lines[1]); strings.Contains(answer, "errors") || strings.Count(answer, `{"data":`) != 3 {
@@ -34,20 +35,102 @@ func TestDocsCamera(t *testing.T) {
 
 // TestDocsFiles: the documented commands make a file and play it without transcoding.
 func TestDocsFiles(t *testing.T) {
-	n := start(t)
-	n.source("talk.mp4", "-f", "lavfi", "-i", "testsrc2=size=320x180:rate=25:duration=2", "-f", "lavfi", "-i", "sine=duration=2", "-c:v", "libx264", "-pix_fmt", "yuv420p", "-c:a", "aac")
-	terminal := testkit.Terminal{Dir: filepath.Join(n.resources, "file_component_sources")}
-	commands := testkit.Doc(t, "docs/reference/components.md", "Files (`file`)", 2)
-	terminal.Run(t, commands[1])
-	if err := os.Remove(filepath.Join(terminal.Dir, "talk.mp4")); err != nil {
+	terminal := testkit.Terminal{Dir: t.TempDir()}
+	original := filepath.Join(terminal.Dir, "talk.mp4")
+	tool(t, "ffmpeg", "-f", "lavfi", "-i", "testsrc2=size=320x180:rate=25:duration=2", "-f", "lavfi", "-i", "sine=duration=2",
+		"-c:v", "libx264", "-pix_fmt", "yuv420p", "-c:a", "aac", original)
+	terminal.Run(t, strings.Join(testkit.Doc(t, "docs/guides/file.md", "Prepare the file", 2), "\n"))
+	if err := os.Remove(original); err != nil {
 		t.Error(err)
 	}
-	room := n.room("talk")
-	v := n.viewer(room)
+	commands := testkit.Doc(t, "docs/guides/file.md", "Play it", 3)
+	terminal.Serve(t, commands[0], "127.0.0.1:5002")
+	terminal.Run(t, commands[1])
+	n := &node{t: t, Fjord: testkit.Reach("http://localhost:5002")}
+	v := n.viewer("talk")
 	testkit.Within(t, limit, "the viewer is there", func() bool { return v.ID() != "" })
-	request := strings.NewReplacer("http://localhost:5002", n.API, "\\\n", "").Replace(commands[0])
-	if answer := terminal.Run(t, request); !strings.Contains(answer, `{"data":`) || strings.Contains(answer, "transcoding") {
+	if answer := terminal.Run(t, commands[2]); !strings.Contains(answer, `{"data":`) || strings.Contains(answer, "transcoding") {
 		t.Fatal(answer)
 	}
 	testkit.Within(t, limit, "both play, again and again", func() bool { return v.seen("video") > 150 && v.seen("audio") > 250 })
+}
+
+// apiShell is a terminal in which the user has defined a guide's function api.
+type apiShell struct {
+	t        *testing.T
+	terminal testkit.Terminal
+	api      string
+}
+
+// run types commands, and returns what they print. A response with errors fails the test.
+func (s apiShell) run(commands ...string) string {
+	s.t.Helper()
+	// With &&, the terminal runs the last line in the shell that has the function.
+	out := s.terminal.Run(s.t, strings.Join(slices.Concat([]string{s.api}, commands, []string{"true && true"}), "\n"))
+	if strings.Contains(out, `"errors"`) {
+		s.t.Fatalf("%q: %s", commands, out)
+	}
+	return out
+}
+
+// await repeats a command until it prints the text.
+func (s apiShell) await(command, text string) {
+	s.t.Helper()
+	testkit.Within(s.t, limit, command+" prints "+text, func() bool { return strings.Contains(s.run(command), text) })
+}
+
+// followGuide starts a guide's server, and types its first requests, which begin with the function api.
+func followGuide(t *testing.T, server string, requests []string) (shell apiShell, printed string) {
+	t.Helper()
+	testkit.NeedTools(t, "curl", "jq")
+	shell = apiShell{t: t, terminal: testkit.Terminal{Dir: t.TempDir()}, api: requests[0]}
+	shell.terminal.Serve(t, server, "127.0.0.1:5002")
+	return shell, shell.run(requests[1:]...)
+}
+
+// publishIn has an encoder take the place of the guide's browser.
+func publishIn(t *testing.T, room string) {
+	t.Helper()
+	n := &node{t: t, Fjord: testkit.Reach("http://localhost:5002")}
+	n.publishWHIP(room, n.person(room).token, "white", "")
+}
+
+func TestDocsRecording(t *testing.T) {
+	shell, printed := followGuide(t, testkit.Doc(t, "docs/guides/recording.md", "Start a server", 1)[0],
+		testkit.Doc(t, "docs/guides/recording.md", "Start a meeting", 3))
+	if !strings.Contains(printed, "http://127.0.0.1:5002/call#") {
+		t.Errorf("no invitation: %s", printed)
+	}
+	publishIn(t, "standup")
+	shell.run(testkit.Doc(t, "docs/guides/recording.md", "Start the recording", 1)...)
+	shell.await(`api GET /local-recording | jq '.data.recordings[]?.files[]? | select(.size > 20000) | .name'`, "composed.mp4")
+	shell.run(testkit.Doc(t, "docs/guides/recording.md", "Stop the recording", 1)...)
+
+	download := testkit.Doc(t, "docs/guides/recording.md", "Download the files", 4)
+	shell.await(download[0], `"state": "finished"`)
+	shell.run(download[1:]...)
+	frames := tool(t, "ffmpeg", "-i", filepath.Join(shell.terminal.Dir, "meeting.mp4"), "-map", "0:v", "-frames:v", "5", "-f", "framecrc", "-")
+	if strings.Count(frames, "\n0,") != 5 {
+		t.Errorf("the downloaded file has these frames: %s", frames)
+	}
+	shell.await(download[0], `"state": null`)
+}
+
+func TestDocsHLS(t *testing.T) {
+	shell, _ := followGuide(t, testkit.Doc(t, "docs/guides/hls.md", "Start a server", 1)[0],
+		testkit.Doc(t, "docs/guides/hls.md", "Start the stream", 4))
+	publishIn(t, "show")
+	shell.await("api GET /room/show", `"playable":true`)
+	shell.await(testkit.Doc(t, "docs/guides/hls.md", "Watch it", 1)[0], "#EXTM3U")
+}
+
+func TestDocsPhone(t *testing.T) {
+	server := strings.Replace(testkit.Doc(t, "docs/guides/sip.md", "Start a server", 1)[0], "192.0.2.1", "127.0.0.1", 1)
+	dial := testkit.Doc(t, "docs/guides/sip.md", "Dial", 4)
+	dial[2] = strings.Replace(dial[2], "sip.example.com", provider(t, "provider"), 1)
+	shell, _ := followGuide(t, "FJ_SIP_PORT="+testkit.FreePortText(t)+" "+server, dial)
+	call := testkit.Doc(t, "docs/guides/sip.md", "Follow the call and hang up", 2)
+	shell.await(call[0], `"answered"`)
+	shell.run(call[1])
+	shell.await(call[0], `"local_hangup"`)
 }

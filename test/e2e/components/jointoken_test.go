@@ -20,7 +20,8 @@ func TestEncoderWithAJoinToken(t *testing.T) {
 	n := &node{t: t, resources: t.TempDir(), env: map[string]string{"FJ_JOIN_KEY": testkit.JoinKey}}
 	n.restart()
 	terminal := testkit.Terminal{Dir: t.TempDir()}
-	command := testkit.Doc(t, "docs/reference/identity.md", "Try it", 1)[0]
+	command := testkit.Doc(t, "docs/guides/join-tokens.md", "Sign a token", 1)[0]
+	_, command, _ = strings.Cut(command, " ") // the node has another key than the guide
 	token := strings.TrimSpace(terminal.Run(t, "FJ_JOIN_KEY='"+testkit.JoinKey+"' "+command))
 	if out, err := whipCommand(t, n.API+"/whip/other", token, "white", "").CombinedOutput(); err == nil || !strings.Contains(string(out), "401") {
 		t.Errorf("another room: %v %s", err, out)

@@ -245,7 +245,7 @@ func TestWHEPPlayerRestartsICE(t *testing.T) {
 
 func TestDocsWHIP(t *testing.T) {
 	testkit.Terminal{}.Serve(t, "fjord", "127.0.0.1:5002")
-	commands := testkit.Doc(t, "docs/reference/whip.md", "Publish with ffmpeg", 5)
+	commands := testkit.Doc(t, "docs/guides/whip.md", "Publish with ffmpeg", 5)
 	script := filepath.Join(t.TempDir(), "publish.sh")
 	if err := os.WriteFile(script, []byte("PATH="+filepath.Dir(whipFFmpeg(t))+":$PATH\n"+strings.Join(commands, "\n")), 0o600); err != nil {
 		t.Fatal(err)
@@ -263,7 +263,7 @@ func TestDocsGStreamer(t *testing.T) {
 	testkit.Terminal{}.Serve(t, "fjord", "127.0.0.1:5002")
 	n := &node{t: t, Fjord: testkit.Reach("http://localhost:5002")}
 	room, folder := n.room("stage"), t.TempDir()
-	commands := testkit.Doc(t, "docs/reference/whip.md", "Publish and play with GStreamer", 2)
+	commands := testkit.Doc(t, "docs/guides/whip.md", "Publish and play with GStreamer", 2)
 	terminal := testkit.Terminal{Dir: "../../..", Env: []string{
 		"KEY=" + n.streamKey(room, n.person(room).id), "TOKEN=" + n.person(room).token, "TMPDIR=" + folder,
 	}}

@@ -86,7 +86,7 @@ func TestDocsMediaMTX(t *testing.T) {
 	n.awaitVideo(room)
 
 	config := strings.NewReplacer("localhost:5002", strings.TrimPrefix(n.API, "http://"), "KEY", n.streamKey(room, n.person(room).id)).
-		Replace(testkit.Block(t, "docs/reference/whip.md", "Play with MediaMTX", "yaml"))
+		Replace(testkit.Block(t, "docs/guides/whip.md", "Play with MediaMTX", "yaml"))
 	if err := os.WriteFile(filepath.Join(folder, "mediamtx.yml"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}

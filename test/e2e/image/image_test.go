@@ -112,7 +112,7 @@ func TestImage(t *testing.T) {
 			t.Errorf("the image lacks %s", want)
 		}
 	}
-	commands := testkit.Doc(t, "docs/reference/cluster.md", "Two containers", 4)
+	commands := testkit.Doc(t, "docs/cluster/node-list.md", "Two containers", 4)
 	t.Run("FFmpeg", func(t *testing.T) { withFFmpeg(t, d) })
 	t.Run("FreshClone", func(t *testing.T) { freshClone(t, d) })
 	t.Run("NodesList", func(t *testing.T) { nodesList(t, d, commands[:2]) })

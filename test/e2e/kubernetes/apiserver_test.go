@@ -146,7 +146,7 @@ func TestAPIServer(t *testing.T) {
 		if i.apply(current, "", "--reuse-values") == last {
 			t.Error("a change of existingSecret restarts no pod")
 		}
-		for _, heading := range []string{"HTTPS", "Multi-node rooms", "Secrets and files"} {
+		for _, heading := range []string{"HTTPS", "Spanning rooms", "Secrets and files"} {
 			plane.namespace(t, strings.ToLower(heading[:5])).apply(current, secrets+testkit.Block(t, "docs/operate/kubernetes.md", heading, "yaml"))
 		}
 	})

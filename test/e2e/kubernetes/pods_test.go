@@ -141,7 +141,7 @@ func secret(name string, pairs ...string) string {
 // TestSpanningBehindIngress uses the manual's values.
 func TestSpanningBehindIngress(t *testing.T) {
 	t.Parallel()
-	values := testkit.Block(t, "docs/operate/kubernetes.md", "Multi-node rooms", "yaml")
+	values := testkit.Block(t, "docs/operate/kubernetes.md", "Spanning rooms", "yaml")
 	callSurvivesRollout(t, "https://"+ingressHost, values+"hostNetwork: false\n")
 }
 

@@ -20,6 +20,11 @@ import (
 // where the first server's stood.
 var onSecond = strings.NewReplacer("192.0.2.1", "192.0.2.2", "192.0.2.2", "192.0.2.1", "f1@", "f2@", "f2@", "f1@")
 
+// variablesOfFirst are those of the first server that its commands need.
+var variablesOfFirst = []string{
+	"FJ_SERVER_API_TOKEN=change-me", "FJ_DIST_ENABLED=true", "FJ_DIST_MODE=name", "FJ_DIST_NODE_NAME=f1@192.0.2.1", "FJ_DIST_COOKIE=change-me-too",
+}
+
 // callsOnBoth has calls on both servers, which one of them is asked for.
 func callsOnBoth(t *testing.T, people *testkit.Host, token string) {
 	t.Helper()
@@ -50,7 +55,7 @@ func TestDocsSecondServer(t *testing.T) {
 	t.Parallel()
 	lab := testkit.NewLab(t)
 	one, two := testkit.Terminal{Host: lab.AddHost("192.0.2.1/24")}, testkit.Terminal{Host: lab.AddHost("192.0.2.2/24")}
-	command := testkit.Doc(t, "docs/reference/cluster.md", "Two servers without a domain", 1)[0]
+	command := testkit.Doc(t, "docs/cluster/node-list.md", "Two servers without a domain", 1)[0]
 	f1 := one.Serve(t, command, "192.0.2.1:8080")
 	f2 := two.Serve(t, onSecond.Replace(command), "192.0.2.2:8080")
 	testkit.Within(t, 5*time.Second, "one of them says that it is connected", func() bool {
@@ -59,15 +64,42 @@ func TestDocsSecondServer(t *testing.T) {
 	callsOnBoth(t, lab.AddHost("192.0.2.9/24"), "change-me")
 
 	// fjord ping takes the variables of the node.
-	one.Env = []string{
-		"FJ_SERVER_API_TOKEN=change-me", "FJ_DIST_ENABLED=true", "FJ_DIST_MODE=name", "FJ_DIST_NODE_NAME=f1@192.0.2.1", "FJ_DIST_COOKIE=change-me-too",
-	}
-	commands := testkit.Doc(t, "docs/reference/ports.md", "Ports", 7)
+	one.Env = variablesOfFirst
+	commands := append(testkit.Doc(t, "docs/reference/ports.md", "Ports", 3), testkit.Doc(t, "docs/cluster/firewall.md", "Test each step by hand", 4)...)
 	for i, want := range []string{"UDP 50000", "open    TCP 9000, for other nodes\n", "ok      media over UDP", "succeeded", "name f2 at port 9000", "succeeded", "pong"} {
 		if answer := one.Run(t, commands[i]); !strings.Contains(answer, want) {
 			t.Errorf("%s: %s", commands[i], answer)
 		}
 	}
+}
+
+// TestDocsBlockedEPMD follows the guide from the first error to a working cluster.
+func TestDocsBlockedEPMD(t *testing.T) {
+	t.Parallel()
+	lab := testkit.NewLab(t)
+	one, two := testkit.Terminal{Host: lab.AddHost("192.0.2.1/24")}, testkit.Terminal{Host: lab.AddHost("192.0.2.2/24")}
+	for _, host := range []*testkit.Host{one.Host, two.Host} {
+		host.Nft("table inet epmd { chain in { type filter hook input priority 0; iifname eth0 tcp dport 4369 drop; }; }\n")
+	}
+	command := testkit.Doc(t, "docs/cluster/node-list.md", "Two servers without a domain", 1)[0]
+	two.Serve(t, onSecond.Replace(command), "192.0.2.2:8080")
+	one.Serve(t, command, "192.0.2.1:8080")
+	one.Env = variablesOfFirst
+	prints := func(command string, status int, want string) {
+		t.Helper()
+		testkit.Within(t, time.Minute, command+" prints "+want, func() bool {
+			p := one.Type(t, command)
+			return p.WaitExit(t, time.Minute) == status && strings.Contains(p.Log(), want)
+		})
+	}
+	const guide = "docs/cluster/firewall.md"
+	peers := testkit.Doc(t, "docs/cluster/firewall.md", "Ask the node", 1)[0]
+	prints(peers, 1, testkit.Block(t, guide, "Ask the node", "text"))
+	ports := testkit.Doc(t, "docs/cluster/firewall.md", "Test all ports of the other node", 1)[0]
+	prints(ports, 1, testkit.Block(t, guide, "Test all ports of the other node", "text"))
+
+	two.Host.Nft("delete table inet epmd\n")
+	prints(peers, 0, "2 members")
 }
 
 func TestDocsDNS(t *testing.T) {
@@ -76,18 +108,38 @@ func TestDocsDNS(t *testing.T) {
 	ns := lab.AddHost("192.0.2.53/24")
 	dns := testkit.StartDNS(t, ns)
 	dns.Set(t, "app.internal", "192.0.2.1", "192.0.2.2")
-	command := testkit.Doc(t, "docs/reference/cluster.md", "DNS", 1)[0]
+	settings := testkit.Block(t, "docs/cluster/dns.md", "Start the nodes", "env")
+	start := strings.Join(testkit.Doc(t, "docs/cluster/dns.md", "Start the nodes", 2), "\n")
 	var both []*testkit.Process
-	for address, typed := range map[string]string{"192.0.2.1": command, "192.0.2.2": onSecond.Replace(command)} {
-		h := lab.AddHost(address + "/24")
-		h.SetResolver(ns.Addr())
-		both = append(both, testkit.Terminal{Host: h}.Serve(t, typed, address+":8080"))
+	servers := map[string]testkit.Terminal{}
+	for address, file := range map[string]string{"192.0.2.1": settings, "192.0.2.2": onSecond.Replace(settings)} {
+		server := testkit.Terminal{Host: lab.AddHost(address + "/24"), Dir: t.TempDir()}
+		server.Host.SetResolver(ns.Addr())
+		if err := os.WriteFile(filepath.Join(server.Dir, "fjord.env"), []byte(file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		records := server.Run(t, testkit.Doc(t, "docs/cluster/dns.md", "Create the records", 1)[0])
+		if !strings.Contains(records, "192.0.2.1") || !strings.Contains(records, "192.0.2.2") {
+			t.Errorf("the name resolves to %s", records)
+		}
+		servers[address] = server
+		both = append(both, server.Serve(t, start, address+":8080"))
 	}
 	testkit.Within(t, 2*poll, "one of them says that it is connected", func() bool {
 		expr := `\[libcluster:cluster\] connected to :"fishjam@192\.0\.2\.[12]"\n`
 		return len(both[0].Matches(expr))+len(both[1].Matches(expr)) == 1
 	})
 	callsOnBoth(t, lab.AddHost("192.0.2.9/24"), "change-me")
+
+	first, check := servers["192.0.2.1"], testkit.Doc(t, "docs/cluster/dns.md", "Check the cluster", 4)
+	if out := first.Run(t, strings.Join(check[:2], "\n")); !strings.Contains(out, "fishjam@192.0.2.2  up") {
+		t.Errorf("%s: %s", check[1], out)
+	}
+	for _, create := range check[2:] {
+		if out := first.Run(t, create); !strings.Contains(out, `"fishjam_address":"192.0.2.`) {
+			t.Errorf("%s: %s", create, out)
+		}
+	}
 }
 
 // Settings in a file, as the configuration's page has them.

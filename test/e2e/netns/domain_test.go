@@ -215,7 +215,7 @@ func TestDomainSecondServer(t *testing.T) {
 	}
 	s.Point("n1.example.com", "192.0.2.1")
 	s.server.Type(t, command)
-	second.Type(t, strings.NewReplacer("DOMAIN=n1", "DOMAIN=n2", "NAME=f1@192.0.2.1", "NAME=f2@192.0.2.2").Replace(command))
+	n2 := second.Type(t, strings.NewReplacer("DOMAIN=n1", "DOMAIN=n2", "NAME=f1@192.0.2.1", "NAME=f2@192.0.2.2").Replace(command))
 	s.WaitReady(s.client, "https://n1.example.com")
 	testkit.Within(t, time.Minute, "the nodes connect", func() bool { return strings.Contains(curl("https://n1.example.com/cluster"), `"members":2`) })
 	for range 3 {
@@ -225,8 +225,18 @@ func TestDomainSecondServer(t *testing.T) {
 	}
 	s.Point("n2.example.com", "192.0.2.2")
 	s.WaitReady(s.client, "https://n2.example.com")
+	var ofSecond []string
+	placed := regexp.MustCompile(`"fishjam_address":"n2\.example\.com".*"roomId":"([^"]+)"`)
 	testkit.Within(t, time.Minute, "n2 gets a room", func() bool {
-		return strings.Contains(curl("-X", "POST", "https://n1.example.com/room"), `"fishjam_address":"n2.example.com"`)
+		ofSecond = placed.FindStringSubmatch(curl("-X", "POST", "https://n1.example.com/room"))
+		return ofSecond != nil
 	})
 	s.Calls(s.client, "https://n1.example.com", "192.0.2.")
+
+	// A server that stops hands its rooms to the other.
+	n2.Signal(t, os.Interrupt)
+	n2.WaitExit(t, time.Minute)
+	testkit.Within(t, time.Minute, "n1 has the room of n2", func() bool {
+		return strings.Contains(curl("https://n1.example.com/room"), `"roomId":"`+ofSecond[1]+`"`)
+	})
 }

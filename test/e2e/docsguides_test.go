@@ -1,0 +1,65 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+)
+
+func TestDocsJoinTokens(t *testing.T) {
+	terminal := testkit.Terminal{Host: testkit.NewPlace(t).Host}
+	terminal.Serve(t, testkit.Doc(t, "docs/guides/join-tokens.md", "Give the server a key", 1)[0], "127.0.0.1:5002")
+	token := strings.TrimSpace(terminal.Run(t, testkit.Doc(t, "docs/guides/join-tokens.md", "Sign a token", 1)[0]))
+	// The call page sends this request when it opens the guide's link.
+	info := terminal.Run(t, `curl -s -H "content-type: application/json" -d '{"invitation":"`+token+`"}' http://localhost:5002/call/info`)
+	mustMatch(t, "the call page's request", info, `^{"data":.*"lesson-7"`)
+}
+
+func TestDocsWebinar(t *testing.T) {
+	terminal := testkit.Terminal{Host: testkit.NewPlace(t).Host}
+	terminal.Serve(t, "fjord", "127.0.0.1:5002")
+	requests := strings.Join(testkit.Doc(t, "docs/guides/webinar.md", "Add a speaker and a viewer", 4), "\n")
+	mustMatch(t, "the peers", terminal.Run(t, requests+" && true"), `"identity":"speaker-1".*"hidden":true`)
+}
+
+func TestDocsWebhooks(t *testing.T) {
+	terminal := testkit.Terminal{Host: testkit.NewPlace(t).Host}
+	var received sync.Map // signatures by body
+	backend := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		received.Store(string(body), r.Header.Get("Webhook-Signature"))
+	}))
+	listen := net.Listen
+	if terminal.Host != nil {
+		listen = terminal.Host.Listen
+	}
+	listener, err := listen("tcp", "127.0.0.1:3000")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = backend.Listener.Close()
+	backend.Listener = listener
+	backend.Start()
+	t.Cleanup(backend.Close)
+
+	lines := testkit.Doc(t, "docs/guides/webhooks.md", "Send notifications to your backend", 2)
+	terminal.Serve(t, lines[0], "127.0.0.1:5002")
+	terminal.Run(t, lines[1])
+	testkit.Within(t, 10*time.Second, "a signed room_created arrives", func() bool {
+		for body, signature := range received.Range {
+			if text, _ := body.(string); strings.Contains(text, `"type":"room_created"`) && signature != "" {
+				return true
+			}
+		}
+		return false
+	})
+}
