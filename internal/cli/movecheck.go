@@ -21,7 +21,7 @@ func moveTargets(r httpapi.ClusterReport) []httpapi.ClusterNode {
 	})
 }
 
-// whyNoTarget explains a report in which no relay link is up.
+// whyNoTarget explains a report in which no trunk is up.
 func whyNoTarget(r httpapi.ClusterReport) string {
 	for _, n := range r.Nodes {
 		switch at := slices.IndexFunc(r.Trunks, func(t overview.Trunk) bool { return t.To == n.Node }); {
@@ -29,7 +29,7 @@ func whyNoTarget(r httpapi.ClusterReport) string {
 		case at < 0:
 			return n.Node + " does not run with FJ_ROOM_ROUTING=spanning"
 		default:
-			return fmt.Sprintf("the relay link to %s is down: %s", n.Node, r.Trunks[at].Reason)
+			return fmt.Sprintf("the trunk to %s is down: %s", n.Node, r.Trunks[at].Reason)
 		}
 	}
 	return "no other Fjord node is connected"
