@@ -34,6 +34,14 @@ interface Hooks {
   forbidden(error: FjordError): void;
 }
 
+interface DialOptions {
+  /** How long an open socket is held before it is handed over. */
+  holdMs?: number;
+  beforeHandover?: () => Promise<void>;
+  /** Shortens the timeout, because the attempt may begin before the network carries packets. */
+  newNetwork?: boolean;
+}
+
 /** Opens one websocket at a time, to the next address after each failure. */
 export class Dialer {
   failures = 0;
@@ -58,16 +66,10 @@ export class Dialer {
     return this.urls[this.failures % this.urls.length] ?? "";
   }
 
-  /** Replaces what is planned or under way. An open socket is held for `holdMs` before it is handed over. */
-  dial(delayMs: number, holdMs = 0, beforeHandover?: () => Promise<void>): void {
+  /** Replaces what is planned or under way. */
+  dial(delayMs: number, options: DialOptions = {}): void {
     this.cancel();
-    this.timer = setTimeout(() => this.open(holdMs, beforeHandover), delayMs);
-  }
-
-  /** `dial` without a delay. The attempt has a short timeout, because it may begin before the network carries packets. */
-  dialOnNewNetwork(holdMs: number): void {
-    this.cancel();
-    this.timer = setTimeout(() => this.open(holdMs, undefined, NEXT_ADDRESS_MS));
+    this.timer = setTimeout(() => this.open(options), delayMs);
   }
 
   /** Makes the address after the one in use the next, unless an attempt is under way. */
@@ -106,7 +108,7 @@ export class Dialer {
     this.cancel();
   }
 
-  private open(holdMs: number, beforeHandover?: () => Promise<void>, timeoutMs = OPEN_TIMEOUT_MS): void {
+  private open({ holdMs = 0, beforeHandover, newNetwork }: DialOptions): void {
     const url = this.nextUrl;
     const fail = (event?: CloseEvent) => {
       this.cancel();
@@ -127,7 +129,8 @@ export class Dialer {
       return;
     }
     const { socket } = this;
-    this.timer = setTimeout(() => fail(), this.failures - this.failuresAtOpen < this.urls.length - 1 ? NEXT_ADDRESS_MS : timeoutMs);
+    const hasUntried = this.failures - this.failuresAtOpen < this.urls.length - 1;
+    this.timer = setTimeout(() => fail(), hasUntried || newNetwork ? NEXT_ADDRESS_MS : OPEN_TIMEOUT_MS);
     // Where Firefox throws, Chromium returns a websocket that never closes.
     this.attempt = new AbortController();
     const violated = ({ blockedURI, disposition }: SecurityPolicyViolationEvent) => {

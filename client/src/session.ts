@@ -51,7 +51,7 @@ export class Session<P, T> {
     if (!this.stall && this.socket) return;
     // The browser may not be ready for the first attempt. The next must not wait for the backoff of the outage.
     this.attemptsAtReturn = this.attempts;
-    this.dialer.dialOnNewNetwork(this.socket ? HOLD_MS : 0);
+    this.dialer.dial(0, { holdMs: this.socket ? HOLD_MS : 0, newNetwork: true });
   };
   private readonly probe = new ReachabilityProbe(this.networkReturned);
   private turnServers: TurnServer[] = [];
@@ -300,7 +300,7 @@ export class Session<P, T> {
     this.attempts++;
     // Each attempt without a network would delay the one that can succeed.
     const offline = this.probe.result === "offline";
-    dialer.dial(waited ? 0 : offline ? MAX_PAUSE_MS : pause, this.socket ? HOLD_MS : 0);
+    dialer.dial(waited ? 0 : offline ? MAX_PAUSE_MS : pause, { holdMs: this.socket ? HOLD_MS : 0 });
     this.probe.start(this.turnServers);
     if (this.everJoined && !this.socket && !this.resuming)
       this.setState("reconnecting", `Connection lost. ${offline ? "Waiting for a network" : "Reconnecting"}…`);
@@ -338,10 +338,11 @@ export class Session<P, T> {
     if (liveness.missedPolls === 1) this.ping();
     if (liveness.missedPolls !== 2 || !this.askedAt || this.dialer.busy) return;
     this.dialer.skipAddressInUse();
-    this.dialer.dial(0, EARLY_HOLD_MS, async () => {
+    const beforeHandover = async () => {
       await liveness.poll();
       if (!liveness.missedPolls) this.dialer.cancel();
-    });
+    };
+    this.dialer.dial(0, { holdMs: EARLY_HOLD_MS, beforeHandover });
   }
 
   private awaitResume(now: number, since: number, stalled: boolean): void {
