@@ -37,6 +37,7 @@ type Admission struct {
 	Policy    JoinPolicy
 	Rooms     func() AdmissionRooms
 	ServerIDs bool // the cluster chooses the ids of rooms, so a token cannot create one
+	NoPeers   bool // as Options.PeersDisabled
 	Deletions admit.Deletions
 
 	// A room refuses the tokens of its removed peers. These outlast it, for tokens that create it again.
@@ -234,9 +235,15 @@ func (a *Admission) admit(ctx context.Context, r joinRequest) (room.Peer, error)
 	}
 }
 
+// create makes the room of a token, unless the new room would refuse the token's peer.
 func (a *Admission) create(ctx context.Context, r joinRequest) error {
-	if a.ServerIDs {
+	switch {
+	case a.ServerIDs:
 		return token.ClaimError("create: this cluster chooses room ids itself; create the room over REST")
+	case a.NoPeers:
+		return room.ErrPeersDisabled
+	case r.create.MaxPeers != nil && *r.create.MaxPeers == 0:
+		return room.ErrPeerLimit
 	}
 	a.Deletions.Sync(ctx, string(r.room))
 	err := a.checkRevocations(r)

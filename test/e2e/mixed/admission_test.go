@@ -181,6 +181,7 @@ func TestAdmission(t *testing.T) {
 				{"unused guest tokens", `{}`, unusedGuestTokens},
 				{"expiry", `{}`, sessionsOutlastTokens},
 				{"deletion", `{}`, deletionRevokes},
+				{"refused creation", `{}`, refusalCreatesNoRoom},
 				{"promotion", `{}`, viewerIsPromoted},
 				{"second device", `{}`, secondDevice},
 				{"waiting room", `{"peerDisconnectedTimeout":2}`, grantRevokesNothing},
@@ -303,6 +304,36 @@ func deletionRevokes(l admissionLab) {
 		})
 	})
 	l.enters(l.entry, fresh, "")
+}
+
+func refusalCreatesNoRoom(l admissionLab) {
+	reason := "room is full"
+	if l.owner.Env["FJ_FEATURE_FLAG_REQUEST_ROUTING_ENABLED"] != "" {
+		reason = "this cluster chooses room ids itself"
+	}
+	l.owner.Request(http.MethodDelete, "/room/"+l.room, "", nil)
+	l.refusesCreation(claims{"maxPeers": 0}, reason)
+}
+
+// refusesCreation expects that the room does not exist, and that a token which would create it changes nothing.
+func (l admissionLab) refusesCreation(create any, reason string) {
+	l.t.Helper()
+	l.refuses(l.sign("ana", claims{"create": create}), "", reason)
+	for _, n := range l.Nodes {
+		status := n.Status(http.MethodGet, "/room/"+l.room, "")
+		if status != http.StatusNotFound {
+			l.t.Errorf("GET of the room at %s: %d, want 404", n.Name, status)
+		}
+	}
+}
+
+func TestTokenCreatesNoRoomWithoutWebRTC(t *testing.T) {
+	t.Parallel()
+	c := spanlab.New(t)
+	n := c.AddNode(map[string]string{"FJ_JOIN_KEY": testkit.JoinKey, "FJ_WEBRTC_USED": "false", "FJ_ROOM_ROUTING": "off", "FJ_PEER_HOST": ""})
+	delete(n.Env, "FJ_REGION")
+	n.Start()
+	admissionLab{c, t, "visit", n, n}.refusesCreation(true, "this server has no WebRTC peers")
 }
 
 func viewerIsPromoted(l admissionLab) {
