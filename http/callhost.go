@@ -18,6 +18,8 @@ import (
 var (
 	errNotHost       = errors.New("the invitation is not a host's")
 	errNotRecordable = errors.New("the room cannot be recorded")
+	// A join token, unlike an invitation, may be signed before its room is created.
+	errRoomNotOpen = errors.New("the room of the join token does not exist")
 )
 
 // callRoutes adds the routes that take an invitation in place of the API token.
@@ -75,13 +77,19 @@ func (a *api) joinTokenInfo(c *gin.Context, text string) {
 	request, err := a.Admission.read(text)
 	if err != nil {
 		a.warnings.Log(slog.LevelWarn, "call page token", "the call page's join token was refused", "reason", err)
-		if !errors.Is(err, token.ErrInvalid) || !a.refuseWrongLink(c) {
+		wrong := errors.Is(err, token.ErrInvalid) && !errors.Is(err, token.ErrNotYetValid)
+		if !wrong || !a.refuseWrongLink(c) {
 			a.joinFailed(c, err)
 		}
 		return
 	}
 	r, err := a.Admission.Rooms().Get(c.Request.Context(), request.room)
-	if err != nil && (!errors.Is(err, room.ErrNotFound) || request.create == nil) {
+	missing := errors.Is(err, room.ErrNotFound)
+	switch {
+	case missing && request.create == nil:
+		a.joinFailed(c, errRoomNotOpen)
+		return
+	case err != nil && !missing:
 		a.joinFailed(c, err)
 		return
 	}

@@ -183,6 +183,8 @@ var callErrors = []struct {
 	status int
 	text   string
 }{
+	{token.ErrNotYetValid, http.StatusBadRequest, "This link is not valid yet. Open it again when the call begins."},
+	{errRoomNotOpen, http.StatusNotFound, "This call has not begun yet, or it is over. If you are early, open this link again later."},
 	{token.ErrInvalid, http.StatusBadRequest, "This link is not complete, or not from this server. Ask for a new one."},
 	{token.ErrExpired, http.StatusGone, "This invitation has expired. Ask for a new link."},
 	{room.ErrTokenRevoked, http.StatusGone, "This link is no longer valid. Ask for a new one."},

@@ -36,6 +36,9 @@ func (e ClaimError) Error() string { return ErrInvalid.Error() + ": " + string(e
 // Unwrap returns ErrInvalid.
 func (ClaimError) Unwrap() error { return ErrInvalid }
 
+// ErrNotYetValid refuses a token before the time of its claim nbf.
+const ErrNotYetValid = ClaimError("it is not valid before 'nbf'")
+
 // RawJoin is the whole decoded content of a join token.
 type RawJoin struct{ Header, Claims map[string]any }
 
@@ -90,8 +93,10 @@ func (k JoinKeys) Verify(text string, now time.Time) (Join, error) {
 		return j, ErrExpired
 	case j.Issued.Sub(now) > ClockSkew:
 		return j, ClaimError("'iat' is in the future; check the clock of the backend")
-	case claims["nbf"] != nil && (!validStart || notBefore.Sub(now) > ClockSkew):
-		return j, ClaimError("it is not valid before 'nbf'")
+	case claims["nbf"] != nil && !validStart:
+		return j, ClaimError("'nbf' must be a number of seconds since 1970")
+	case notBefore.Sub(now) > ClockSkew:
+		return j, ErrNotYetValid
 	case j.Room == "":
 		return j, ClaimError("'room' is required, as a string or an integer")
 	case j.Subject == nil:
