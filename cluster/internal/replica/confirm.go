@@ -1,6 +1,10 @@
 package replica
 
-import "github.com/fjord-media/fjord/room"
+import (
+	"slices"
+
+	"github.com/fjord-media/fjord/room"
+)
 
 // Ticket numbers a request for confirmation. Later ones are greater.
 type Ticket uint64
@@ -26,6 +30,31 @@ func (r *Replica) Reconfirm(id room.ID) Ticket {
 
 // Ping asks all nodes that confirm for a response.
 func (r *Replica) Ping() Ticket { return r.ask(nil, r.confirmers(), Message{}) }
+
+// PollJoins covers a peer that has just connected on a node which had no part in its room. The
+// function that it returns reports whether this replica has every such connection that began before
+// the call. Nodes are asked only if the room has a disconnected peer.
+func (r *Replica) PollJoins(id room.ID) (known func() bool) {
+	var outside []Node
+	s := r.rooms[id]
+	if s != nil && s.hasDisconnectedPeer() {
+		inside := r.Nodes(id)
+		outside = slices.DeleteFunc(r.confirmers(), func(n Node) bool { return slices.Contains(inside, n) })
+	}
+	ticket := r.ask(nil, outside, Message{})
+	return func() bool { // a node's response follows its earlier updates
+		return !slices.ContainsFunc(outside, func(n Node) bool { return r.streams[n] != nil && r.streams[n].confirmed < ticket })
+	}
+}
+
+func (s *state) hasDisconnectedPeer() bool {
+	for _, p := range s.peers {
+		if p.visible() && !p.connected() {
+			return true
+		}
+	}
+	return false
+}
 
 func (r *Replica) ask(s *state, nodes []Node, m Message) Ticket {
 	r.ticket++

@@ -214,10 +214,14 @@ func (s *Service) Moderate(ctx context.Context, id room.ID, action room.Action) 
 		// The media node sends peer_connected, so the backend's request can arrive before that node's
 		// update. Waiting first also lets atHome share the room with that node.
 		var p replica.Peer
-		s.await(ctx, newsWait, func() bool {
+		known := func() bool {
 			p, _ = s.replica.Peer(id, a.Peer)
-			return a.Peer == "" || p.Presence.Connected || s.replica.Alone()
-		})
+			return p.Presence.Connected || s.replica.Alone()
+		}
+		if a.Peer == "" {
+			known = locked(s, func() func() bool { return s.replica.PollJoins(id) })
+		}
+		s.await(ctx, newsWait, known)
 		return s.atHome(ctx, id, func(*part) error {
 			err := s.opts.Local.Moderate(ctx, id, a)
 			if err == nil {

@@ -16,6 +16,17 @@ func (n *Node) drop(to *Node, match string) {
 // acknowledgements pass.
 func (n *Node) DropData(to *Node) { n.drop(to, "meta length > 80") }
 
+// DelayData is DropData for 150 ms, after which TCP retransmits. The kernel ends it, so a slow test
+// cannot prolong it into a partition.
+func (n *Node) DelayData(to *Node) {
+	n.t.Helper()
+	n.Host.Nft(fmt.Sprintf(`table inet delay {
+		set receivers { type ipv4_addr; flags timeout; elements = { %s timeout 150ms }; }
+		chain out { type filter hook output priority 0; ip daddr @receivers meta length > 80 drop; }
+	}
+`, to.Host.Addr()))
+}
+
 // DropUDP breaks the relay link to another node.
 func (n *Node) DropUDP(to *Node) { n.drop(to, "meta l4proto udp") }
 

@@ -65,6 +65,19 @@ func TestWelcomeOfTheFirstPeerOnANode(t *testing.T) {
 	}
 }
 
+// A message to the whole room overtakes the update that gives the room's owner a node's first peer.
+func TestRoomMessageReachesTheFirstPeerOnANode(t *testing.T) {
+	t.Parallel()
+	c := spanlab.Start(t, nil)
+	room, owner, node, _ := c.Room("")
+	account := node.AddPeer(room)
+	node.DelayData(owner)
+	client := connectAfter(t, c, node, account, func() {
+		owner.Request(http.MethodPost, "/room/"+room+"/message", `{"message":"welcome"}`, nil)
+	})
+	testkit.Within(t, spanlab.Limit, "the welcome", func() bool { return hasEventWith(client, "welcome") })
+}
+
 // connectAfter runs a function between a client's authentication and its connect event.
 func connectAfter(t *testing.T, c *spanlab.Cluster, n *spanlab.Node, a spanlab.Account, between func()) *sfupeer.Client {
 	t.Helper()
