@@ -100,36 +100,65 @@ func (l *Link) bin(now time.Time) *Bin {
 func (l *Link) Admit(data []byte, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s, bin, udp := l.shape, l.bin(now), data[9] == syscall.IPPROTO_UDP
+	bin, udp := l.bin(now), data[9] == syscall.IPPROTO_UDP
 	if udp {
 		bin.Offered += len(data)
 	}
 	if l.lost(now) {
 		return false
 	}
-	wait := max(l.free.Sub(now), 0)
-	if s.Kbps > 0 && wait > ms(s.Queue) {
+	due, wait, ok := l.enqueue(len(data), now)
+	if !ok {
 		if udp {
 			bin.Overflow++
 		}
 		return false
-	}
-	l.free = now.Add(wait)
-	if s.Kbps > 0 {
-		l.free = l.free.Add(ms(float64(len(data)) * 8 / s.Kbps))
 	}
 	if udp {
 		bin.Passed, bin.Packets, bin.Queued = bin.Passed+len(data), bin.Packets+1, bin.Queued+toMs(wait)
 	} else {
 		bin.TCP += len(data)
 	}
-	due := l.free.Add(ms(s.Delay + s.Jitter*l.random.Float64()))
+	heap.Push(&l.inFlight, packet{due, data})
+	return l.inFlight[0].due.Equal(due)
+}
+
+// udpHeaders is the size of the IPv4 and UDP headers, which a bottleneck carries too.
+const udpHeaders = 28
+
+// Transit is Admit for a UDP payload that the caller holds and delivers itself. It returns how long
+// the datagram takes, or false if it is dropped. Report does not count it.
+func (l *Link) Transit(payloadSize int, now time.Time) (time.Duration, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.lost(now) {
+		return 0, false
+	}
+	due, _, ok := l.enqueue(payloadSize+udpHeaders, now)
+	if !ok {
+		return 0, false
+	}
+	return due.Sub(now), true
+}
+
+// enqueue returns when a packet arrives and how long it waits at the bottleneck, or false if the
+// queue is full.
+func (l *Link) enqueue(size int, now time.Time) (due time.Time, wait time.Duration, ok bool) {
+	s := l.shape
+	wait = max(l.free.Sub(now), 0)
+	if s.Kbps > 0 && wait > ms(s.Queue) {
+		return time.Time{}, 0, false
+	}
+	l.free = now.Add(wait)
+	if s.Kbps > 0 {
+		l.free = l.free.Add(ms(float64(size) * 8 / s.Kbps))
+	}
+	due = l.free.Add(ms(s.Delay + s.Jitter*l.random.Float64()))
 	if !s.Reorder && !due.After(l.last) {
 		due = l.last.Add(time.Microsecond)
 	}
 	l.last = due
-	heap.Push(&l.inFlight, packet{due, data})
-	return l.inFlight[0].due.Equal(due)
+	return due, wait, true
 }
 
 // Next returns a packet that is due, or else how long to wait for one.

@@ -44,3 +44,19 @@ func TestShapes(t *testing.T) {
 		}
 	}
 }
+
+func TestTransit(t *testing.T) {
+	var l Link
+	now := time.Unix(1000, 0)
+	l.Set(Shape{Delay: 40, Kbps: 1000, Queue: 15}, 1, 1, now)
+	const payload = 1250 - udpHeaders // 10 ms at the bottleneck
+	for i, want := range []time.Duration{50 * time.Millisecond, 60 * time.Millisecond, 0} {
+		if delay, ok := l.Transit(payload, now); delay != want || ok != (want > 0) {
+			t.Errorf("datagram %d: %v, %t; want %v", i, delay, ok, want)
+		}
+	}
+	l.Set(Shape{Loss: 100}, 1, 1, now)
+	if _, ok := l.Transit(payload, now); ok {
+		t.Error("a datagram passes a link that loses all")
+	}
+}

@@ -1,6 +1,7 @@
 package sfupeer
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math/rand/v2"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit/netem"
 )
 
 // Impairment is what happens to datagrams in one direction.
@@ -22,6 +24,17 @@ type Impairment struct {
 	Queue   time.Duration // what waits at most when Bitrate is exceeded; 0: 200 ms
 }
 
+// link returns an idle link with the impairment.
+func (i Impairment) link() *netem.Link {
+	ms := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+	l := &netem.Link{}
+	l.Set(netem.Shape{
+		Loss: 100 * i.Loss, Delay: ms(i.Delay), Jitter: ms(i.Jitter), Reorder: true,
+		Kbps: float64(i.Bitrate) / 1000, Queue: ms(cmp.Or(i.Queue, 200*time.Millisecond)),
+	}, rand.Uint64(), 1, time.Now())
+	return l
+}
+
 // Path is a bad network: a UDP forwarder in front of a media socket that
 // listens on 127.0.0.1 and tells clients the address of the forwarder.
 type Path struct {
@@ -29,15 +42,14 @@ type Path struct {
 	socket *net.UDPConn
 	server netip.AddrPort
 
-	mu       sync.Mutex
-	up, down Impairment
-	watch    func(down bool, datagram []byte)
-	free     [2]time.Time // when the limited link is idle again
-	clients  map[netip.AddrPort]*net.UDPConn
-	spared   map[netip.AddrPort]*net.UDPConn
-	closed   bool
-	delayed  sync.WaitGroup
-	tasks    *run.Group
+	mu      sync.Mutex
+	links   [2]*netem.Link // up and down
+	watch   func(down bool, datagram []byte)
+	clients map[netip.AddrPort]*net.UDPConn
+	spared  map[netip.AddrPort]*net.UDPConn
+	closed  bool
+	delayed sync.WaitGroup
+	tasks   *run.Group
 }
 
 // Advertised is the address that a lab behind a Path must advertise.
@@ -58,6 +70,7 @@ func NewPathTo(t testing.TB, server netip.AddrPort) *Path {
 		t.Fatal(err)
 	}
 	p := &Path{t: t, socket: socket, server: server, clients: map[netip.AddrPort]*net.UDPConn{}, tasks: run.NewGroup(context.Background(), "path", nil)}
+	p.Impair(Impairment{}, Impairment{})
 	p.tasks.Go("clients", p.fromClients)
 	t.Cleanup(p.close)
 	return p
@@ -67,7 +80,7 @@ func NewPathTo(t testing.TB, server netip.AddrPort) *Path {
 func (p *Path) Impair(up, down Impairment) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.up, p.down = up, down
+	p.links = [2]*netem.Link{up.link(), down.link()}
 }
 
 // Spare exempts the clients that have sent something so far from Impair and Watch.
@@ -150,35 +163,13 @@ func (p *Path) pass(client netip.AddrPort, direction int, b []byte, send func([]
 	if p.watch != nil {
 		p.watch(direction == 1, b)
 	}
-	i := p.up
-	if direction == 1 {
-		i = p.down
-	}
-	delay := time.Duration(0)
-	if i.Bitrate > 0 {
-		now := time.Now()
-		queue := i.Queue
-		if queue == 0 {
-			queue = 200 * time.Millisecond
-		}
-		if p.free[direction].Before(now) {
-			p.free[direction] = now
-		}
-		if p.free[direction].Sub(now) > queue {
-			p.mu.Unlock()
-			return // the queue is full
-		}
-		p.free[direction] = p.free[direction].Add(time.Duration(len(b)+28) * 8 * time.Second / time.Duration(i.Bitrate))
-		delay = p.free[direction].Sub(now)
-	}
+	// The clock is read under the lock. A link would delay a datagram whose time is before the last one's.
+	delay, ok := p.links[direction].Transit(len(b), time.Now())
 	p.mu.Unlock()
-	if rand.Float64() < i.Loss {
+	if !ok {
 		return
 	}
-	if i.Jitter > 0 {
-		delay += rand.N(i.Jitter)
-	}
-	if delay += i.Delay; delay == 0 {
+	if delay == 0 {
 		send(b)
 		return
 	}

@@ -2,7 +2,6 @@ package sfupeer
 
 import (
 	"context"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"sync/atomic"
@@ -11,20 +10,22 @@ import (
 	"github.com/pion/transport/v4"
 	"github.com/pion/transport/v4/stdnet"
 	"github.com/pion/webrtc/v4"
+
+	"github.com/fjord-media/fjord/internal/testkit/netem"
 )
 
 // Network is what a client's device is connected to. It loses datagrams both ways,
 // and it can go away, as Wi-Fi does: nobody is told, and nothing passes any more.
 type Network struct {
 	*stdnet.Net
-	loss float64
+	link *netem.Link // for both directions, because it only loses datagrams
 	gone atomic.Bool
 }
 
 // NewNetwork makes a network that loses a share of all datagrams, 0–1.
 func NewNetwork(loss float64) (*Network, error) {
 	std, err := stdnet.NewNet()
-	return &Network{Net: std, loss: loss}, err
+	return &Network{Net: std, link: Impairment{Loss: loss}.link()}, err
 }
 
 // browserRepeats is after how long libwebrtc first repeats what it said in a DTLS
@@ -55,7 +56,10 @@ func (n *Network) Through(o Options) Options {
 // Vanish ends the network for those who use it.
 func (n *Network) Vanish() { n.gone.Store(true) }
 
-func (n *Network) loses() bool { return n.gone.Load() || rand.Float64() < n.loss }
+func (n *Network) loses(size int) bool {
+	_, passes := n.link.Transit(size, time.Now())
+	return !passes || n.gone.Load()
+}
 
 // ListenPacket implements transport.Net.
 func (n *Network) ListenPacket(network, address string) (net.PacketConn, error) {
@@ -84,14 +88,14 @@ type datagrams struct {
 func (d *datagrams) ReadFrom(b []byte) (int, net.Addr, error) {
 	for {
 		n, from, err := d.PacketConn.ReadFrom(b)
-		if err != nil || !d.network.loses() {
+		if err != nil || !d.network.loses(n) {
 			return n, from, err
 		}
 	}
 }
 
 func (d *datagrams) WriteTo(b []byte, to net.Addr) (int, error) {
-	if d.network.loses() {
+	if d.network.loses(len(b)) {
 		return len(b), nil
 	}
 	return d.PacketConn.WriteTo(b, to)
