@@ -3,9 +3,9 @@
 package bench
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -217,8 +217,8 @@ func drain(sender *webrtc.RTPSender) {
 
 func answerOffer(w http.ResponseWriter, r *http.Request, prepare func(*webrtc.PeerConnection) error) {
 	answer, err := func() (*webrtc.SessionDescription, error) {
-		var offer webrtc.SessionDescription
-		if err := json.NewDecoder(r.Body).Decode(&offer); err != nil {
+		offer, err := io.ReadAll(r.Body)
+		if err != nil {
 			return nil, err
 		}
 		api, err := sfupeer.PlainAPI()
@@ -232,7 +232,7 @@ func answerOffer(w http.ResponseWriter, r *http.Request, prepare func(*webrtc.Pe
 		if err := prepare(pc); err != nil {
 			return nil, err
 		}
-		if err := pc.SetRemoteDescription(offer); err != nil {
+		if err := pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeOffer, SDP: string(offer)}); err != nil {
 			return nil, err
 		}
 		made, err := pc.CreateAnswer(nil)
@@ -246,13 +246,12 @@ func answerOffer(w http.ResponseWriter, r *http.Request, prepare func(*webrtc.Pe
 		<-gathered
 		return pc.LocalDescription(), nil
 	}()
-	var b bytes.Buffer
-	if err == nil {
-		err = json.NewEncoder(&b).Encode(answer)
-	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	_, _ = w.Write(b.Bytes())
+	w.Header().Set("Content-Type", "application/sdp")
+	w.Header().Set("Location", r.URL.Path+"/session")
+	w.WriteHeader(http.StatusCreated)
+	_, _ = io.WriteString(w, answer.SDP)
 }

@@ -1,13 +1,9 @@
 package sfupeer
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"sync/atomic"
-	"time"
 
 	"github.com/pion/webrtc/v4"
 
@@ -15,9 +11,8 @@ import (
 	"github.com/fjord-media/fjord/internal/run"
 )
 
-// Plain is a client without media events: it posts its offer to a URL and gets
-// the answer, as WHIP and WHEP do. It publishes Source or, without one, views
-// one video track.
+// Plain is a WHIP encoder that publishes Source or, without one, a WHEP player
+// of one video track.
 type Plain struct {
 	URL    string
 	Source *Source
@@ -68,38 +63,8 @@ func (p *Plain) start() error {
 	if err != nil {
 		return err
 	}
-	offer, err := p.pc.CreateOffer(nil)
-	if err != nil {
-		return err
-	}
-	gathered := webrtc.GatheringCompletePromise(p.pc)
-	if err := p.pc.SetLocalDescription(offer); err != nil {
-		return err
-	}
-	<-gathered
-	return p.exchange()
-}
-
-// exchange posts the offer and takes the answer.
-func (p *Plain) exchange() error {
-	body, err := json.Marshal(p.pc.LocalDescription())
-	if err != nil {
-		return err
-	}
-	client := http.Client{Timeout: time.Minute}
-	got, err := client.Post(p.URL, "application/json", bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	defer got.Body.Close()
-	if got.StatusCode != http.StatusOK {
-		return fmt.Errorf("status %d", got.StatusCode)
-	}
-	var answer webrtc.SessionDescription
-	if err := json.NewDecoder(got.Body).Decode(&answer); err != nil {
-		return err
-	}
-	return p.pc.SetRemoteDescription(answer)
+	_, err = WHIP{}.Connect(p.URL, p.pc)
+	return err
 }
 
 // Packets is how many came.

@@ -12,6 +12,7 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 )
 
 // audioOffer has so many audio tracks.
@@ -59,18 +60,15 @@ func TestBadOffersKeepThePeer(t *testing.T) {
 			}
 
 			// The certificate is not that of the offer, so the DTLS handshake fails.
-			encoder := connection(t)
+			encoder := sfupeer.NewConnection(t)
 			if _, err := encoder.AddTransceiverFromKind(webrtc.RTPCodecTypeAudio); err != nil {
 				t.Fatal(err)
 			}
-			offer, err := encoder.CreateOffer(nil)
-			if err != nil || encoder.SetLocalDescription(offer) != nil {
-				t.Fatal("no offer: ", err)
-			}
-			other := regexp.MustCompile(`sha-256 \S+`).ReplaceAllString(offer.SDP, "sha-256 "+strings.Repeat("AB:", 31)+"AB")
-			_, answer := n.send(http.MethodPost, whip, p.token, "application/sdp", other)
-			if err := encoder.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: answer}); err != nil {
-				t.Fatal(err, answer)
+			forger := sfupeer.WHIP{Token: p.token, Rewrite: func(offer string) string {
+				return regexp.MustCompile(`sha-256 \S+`).ReplaceAllString(offer, "sha-256 "+strings.Repeat("AB:", 31)+"AB")
+			}}
+			if _, err := forger.Connect(whip, encoder); err != nil {
+				t.Fatal(err)
 			}
 			n.WaitLog(t, limit, "media connection failed")
 			shows := func(text string, times int) func() bool {

@@ -4,7 +4,6 @@ package components
 
 import (
 	"encoding/json"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -39,63 +38,24 @@ func (n *node) person(room string) person {
 // send makes a request of WHIP or WHEP.
 func (n *node) send(method, to, token, kind, body string) (*http.Response, string) {
 	n.t.Helper()
-	request, err := http.NewRequest(method, to, strings.NewReader(body))
+	answer, text, err := sfupeer.WHIP{Token: token}.Do(method, to, kind, body)
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	request.Header.Set("Authorization", "Bearer "+token)
-	request.Header.Set("Content-Type", kind)
-	answer, err := http.DefaultClient.Do(request)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	return answer, string(text)
+	return answer, text
 }
 
 // offer connects with one offer, and returns where the session is.
 func (n *node) offer(pc *webrtc.PeerConnection, path, token string) string {
 	n.t.Helper()
-	offer, err := pc.CreateOffer(nil)
+	session, err := sfupeer.WHIP{Token: token}.Connect(n.API+path, pc)
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	gathered := webrtc.GatheringCompletePromise(pc)
-	if err := pc.SetLocalDescription(offer); err != nil {
-		n.t.Fatal(err)
+	if !strings.Contains(session.Header.Get("Link"), `rel="ice-server"`) {
+		n.t.Fatalf("%s names no ICE server: %v", path, session.Header)
 	}
-	<-gathered
-	answer, text := n.send(http.MethodPost, n.API+path, token, "application/sdp", pc.LocalDescription().SDP)
-	if answer.StatusCode != http.StatusCreated || answer.Header.Get("Content-Type") != "application/sdp" || !strings.Contains(answer.Header.Get("Link"), `rel="ice-server"`) {
-		n.t.Fatalf("%s: %d %v %s", path, answer.StatusCode, answer.Header, text)
-	}
-	if err := pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: text}); err != nil {
-		n.t.Fatal(err)
-	}
-	base, _ := url.Parse(n.API + path)
-	at, err := base.Parse(answer.Header.Get("Location"))
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	return at.String()
-}
-
-func connection(t *testing.T, moreCodecs ...string) *webrtc.PeerConnection {
-	t.Helper()
-	api, err := sfupeer.PlainAPI(moreCodecs...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pc, err := api.NewPeerConnection(webrtc.Configuration{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = pc.Close() })
-	return pc
+	return session.URL
 }
 
 // TestEncodersAndPlayers: an encoder publishes by WHIP, a player watches by WHEP, and both are
@@ -108,7 +68,7 @@ func TestEncodersAndPlayers(t *testing.T) {
 	studio, fan := n.person(at), n.person(at)
 	v := n.viewer(at)
 
-	encoder := connection(t)
+	encoder := sfupeer.NewConnection(t)
 	var sources []*webrtc.TrackLocalStaticSample
 	for mime, clock := range map[string]uint32{webrtc.MimeTypeVP8: 90000, webrtc.MimeTypeOpus: 48000} {
 		source, err := webrtc.NewTrackLocalStaticSample(webrtc.RTPCodecCapability{MimeType: mime, ClockRate: clock}, mime, "obs")
@@ -137,7 +97,7 @@ func TestEncodersAndPlayers(t *testing.T) {
 	}()
 	testkit.Within(t, limit, "a peer sees and hears the encoder", func() bool { return v.seen("video") > 20 && v.seen("audio") > 20 })
 
-	player := connection(t)
+	player := sfupeer.NewConnection(t)
 	var packets atomic.Int64
 	player.OnTrack(func(track *webrtc.TrackRemote, _ *webrtc.RTPReceiver) {
 		for {

@@ -112,7 +112,7 @@ func (n *node) playWHEP(room string) *whepPlayer {
 // play connects a player that has its token.
 func (n *node) play(p *whepPlayer, room string) *whepPlayer {
 	n.t.Helper()
-	p.PeerConnection, p.t = connection(n.t, "H264"), n.t
+	p.PeerConnection, p.t = sfupeer.NewConnection(n.t, "H264"), n.t
 	p.OnTrack(func(track *webrtc.TrackRemote, _ *webrtc.RTPReceiver) {
 		builder := samplebuilder.New(100, &codecs.H264Packet{}, 90000)
 		for packet, _, err := track.ReadRTP(); err == nil; packet, _, err = track.ReadRTP() {
@@ -303,7 +303,7 @@ func TestWHIPSimulcastWithNumberedRIDs(t *testing.T) {
 	n := start(t)
 	room := n.MustPostRoom(t, "").ID
 	const small, large = 100, 900
-	encoder := connection(t)
+	encoder := sfupeer.NewConnection(t)
 	source := &sfupeer.Source{ID: "video", Kind: "video", Codec: "VP8", RIDs: []string{"0", "1"}, Sizes: []int{small, large}}
 	tasks := run.NewGroup(context.Background(), "encoder", nil)
 	t.Cleanup(func() {
@@ -316,7 +316,7 @@ func TestWHIPSimulcastWithNumberedRIDs(t *testing.T) {
 	}
 	n.offer(encoder, "/whip/"+room, n.person(room).token)
 	var largeInARow atomic.Int64
-	player := connection(t)
+	player := sfupeer.NewConnection(t)
 	player.OnTrack(func(track *webrtc.TrackRemote, _ *webrtc.RTPReceiver) {
 		for packet, _, err := track.ReadRTP(); err == nil; packet, _, err = track.ReadRTP() {
 			if len(packet.Payload) > (small+large)/2 {

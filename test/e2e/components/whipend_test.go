@@ -8,7 +8,6 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,6 +20,7 @@ import (
 
 	core "github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 )
 
 // Only a DTLS close_notify makes Pion close a connection. Without one, it would fail.
@@ -93,7 +93,7 @@ func (n *node) startOBS(room, key, colour string) *obs {
 			t.Fatal(err)
 		}
 	}
-	o := &obs{PeerConnection: connection(t, "H264")}
+	o := &obs{PeerConnection: sfupeer.NewConnection(t, "H264")}
 	var tracks []*webrtc.TrackLocalStaticSample
 	var ssrcs []webrtc.SSRC
 	for _, codec := range []string{webrtc.MimeTypeOpus, webrtc.MimeTypeH264} {
@@ -103,17 +103,14 @@ func (n *node) startOBS(room, key, colour string) *obs {
 		must(err)
 		tracks, ssrcs = append(tracks, track), append(ssrcs, sender.GetParameters().Encodings[0].SSRC)
 	}
-	offer, err := o.CreateOffer(nil)
+	client := sfupeer.WHIP{Token: key, Rewrite: func(offer string) string { return obsOffer(offer, ssrcs[0], ssrcs[1]) }}
+	session, err := client.Connect(n.API+"/whip/"+room, o.PeerConnection)
 	must(err)
-	must(o.SetLocalDescription(offer))
-	o.offer = obsOffer(offer.SDP, ssrcs[0], ssrcs[1])
-	response, answer := n.send(http.MethodPost, n.API+"/whip/"+room, key, "application/sdp", o.offer)
-	if response.StatusCode != http.StatusCreated {
-		t.Fatalf("%d %s", response.StatusCode, answer)
-	}
-	must(o.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: answer}))
-	if o.session = response.Header.Get("Location"); !strings.HasPrefix(o.session, "http") { // it replaces the whole path
-		o.session = (&url.URL{Scheme: "http", Host: response.Request.URL.Host, Path: o.session}).String()
+	o.offer = session.Offer
+	o.session = session.URL
+	// OBS does not resolve a relative reference: it replaces the whole path.
+	if location := session.Header.Get("Location"); !strings.HasPrefix(location, "http") && !strings.HasPrefix(location, "/") {
+		t.Fatalf("OBS would not find the session at %q", location)
 	}
 	o.stop = sendClip(t, tracks[0], tracks[1], colour)
 	return o

@@ -5,7 +5,6 @@ package media
 import (
 	"crypto/tls"
 	"encoding/json"
-	"io"
 	"maps"
 	"net/http"
 	"os"
@@ -82,28 +81,14 @@ func tlsServerOf(t *testing.T, p *peer) string {
 // linkedTLS is the host and port of TURN over TLS in the Link headers of a WHIP response, or "".
 func linkedTLS(t *testing.T, n *node) string {
 	t.Helper()
-	pc, err := webrtc.NewPeerConnection(webrtc.Configuration{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer pc.Close()
+	pc := sfupeer.NewConnection(t)
 	if _, err := pc.AddTransceiverFromKind(webrtc.RTPCodecTypeAudio, webrtc.RTPTransceiverInit{Direction: webrtc.RTPTransceiverDirectionSendonly}); err != nil {
 		t.Fatal(err)
 	}
-	offer, err := pc.CreateOffer(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
 	a := n.mustAddPeer(t, n.MustPostRoom(t, "").ID)
-	request, _ := http.NewRequest(http.MethodPost, n.API+"/whip/"+a.room, strings.NewReader(offer.SDP))
-	request.Header = http.Header{"Authorization": {"Bearer " + a.token}, "Content-Type": {"application/sdp"}}
-	answer, err := n.Client().Do(request)
+	answer, err := sfupeer.WHIP{Token: a.token, HTTP: n.Client()}.Post(n.API+"/whip/"+a.room, pc)
 	if err != nil {
 		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	if text, _ := io.ReadAll(answer.Body); answer.StatusCode != http.StatusCreated {
-		t.Fatalf("WHIP: %d %s", answer.StatusCode, text)
 	}
 	_, link, _ := strings.Cut(strings.Join(answer.Header.Values("Link"), ", "), "<turns:")
 	address, _, _ := strings.Cut(link, "?transport=tcp>")

@@ -260,32 +260,31 @@ func TestSpanningPlayer(t *testing.T) {
 	room, home, second, third := c.Room("")
 	c.Join(second, room, camera("a"))
 	c.Join(home, room).Sees("a")
-	player, err := webrtc.NewPeerConnection(webrtc.Configuration{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer player.Close()
+	player := sfupeer.NewConnection(t)
 	_, _ = player.AddTransceiverFromKind(webrtc.RTPCodecTypeVideo, webrtc.RTPTransceiverInit{Direction: webrtc.RTPTransceiverDirectionRecvonly})
-	offer, err := player.CreateOffer(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
 	account := home.AddPeer(room)
-	curl := func(want, token, url string, args ...string) {
-		t.Helper()
-		got := c.Clients.Run("curl", append(args, "-si", "--noproxy", "*", "-H", "authorization: Bearer "+token, url)...)
-		if !strings.Contains(got, want) {
-			t.Fatalf("want %q in %s", want, got)
-		}
+	fromClients := &http.Client{Timeout: sfupeer.Limit, Transport: &http.Transport{DialContext: c.Clients.Dial, DisableKeepAlives: true}}
+	created, err := sfupeer.WHIP{Token: account.Token, HTTP: fromClients}.Post("http://"+third.Address+"/whep/"+room, player)
+	if err != nil || !strings.Contains(created.Answer, "a=sendonly") {
+		t.Fatalf("want a=sendonly in %q: %v", created.Answer, err)
 	}
-	curl("a=sendonly", account.Token, third.Address+"/whep/"+room, "-H", "content-type: application/sdp", "--data-binary", offer.SDP)
 	testkit.Within(t, spanlab.Limit, "the player has a seat", func() bool { return home.Seats(room)[account.Peer.ID] != "" })
 
 	// Behind a load balancer, its DELETE comes to any node.
-	session := second.Address + "/whep/" + room + "/" + account.Peer.ID
-	curl("401 Unauthorized", home.AddPeer(room).Token, session, "-XDELETE")
-	curl("200 OK", account.Token, session, "-XDELETE")
-	curl("404 Not Found", account.Token, session, "-XDELETE")
+	session := "http://" + second.Address + "/whep/" + room + "/" + account.Peer.ID
+	deletes := func(token string, want int) {
+		t.Helper()
+		response, text, err := sfupeer.WHIP{Token: token, HTTP: fromClients}.Do(http.MethodDelete, session, "", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if response.StatusCode != want {
+			t.Fatalf("DELETE: %d %s, want %d", response.StatusCode, text, want)
+		}
+	}
+	deletes(home.AddPeer(room).Token, http.StatusUnauthorized)
+	deletes(account.Token, http.StatusOK)
+	deletes(account.Token, http.StatusNotFound)
 	testkit.Within(t, spanlab.Limit, "it has left", func() bool { return home.Seats(room)[account.Peer.ID] == "" })
 }
 
