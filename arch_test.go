@@ -79,7 +79,16 @@ func rules() []rule {
 		{"internal/component/recording", []string{"internal/component/...", "sfu/...", "node/etf", "internal/run"}},
 		{"internal/component/...", []string{"internal/component/...", "sfu/...", "internal/run", "internal/rawio", "internal/s3config"}},
 		{"internal/s3config", nil},
-		{"sfu/...", []string{"sfu/...", "internal/run", "internal/rawio", "internal/logx"}},
+		{"sfu", []string{"sfu/...", "internal/run", "internal/logx"}},
+		{"sfu/internal/dialect/fishjam", append(dialectImports(), "sfu/signal", "sfu/internal/eventlog", "sfu/internal/random")},
+		{"sfu/internal/dialect", append(dialectImports(), "sfu/signal")}, // for the values that releases have published there
+		{"sfu/internal/dialect/...", append(dialectImports(), "internal/whipframe")},
+		{"sfu/internal/connection", []string{
+			"sfu/internal/subscription", "sfu/internal/forward", "sfu/internal/random", "sfu/jsep", "sfu/rtp", "sfu/transport", "sfu/turn", "internal/run",
+		}},
+		{"sfu/internal/subscription", []string{"sfu/internal/forward", "sfu/internal/random", "sfu/jsep"}},
+		{"sfu/internal/forward", append(mediaImports(), "sfu/internal/random")},
+		{"sfu/...", append(mediaImports(), "internal/rawio", "internal/logx")},
 		{"http/token", []string{"node/etf"}},
 		{"http/internal/access", nil},
 		{"http/internal/notification", []string{"proto", "room"}},
@@ -113,6 +122,19 @@ func rules() []rule {
 		{"release", nil}, // a module of its own
 		{"deploy", nil},  // likewise
 	}
+}
+
+// mediaImports are the packages below the packet path. None of them knows a room or a signaling protocol.
+func mediaImports() []string {
+	return []string{
+		"sfu/bwe", "sfu/codec", "sfu/feedback", "sfu/jsep", "sfu/rtp", "sfu/srtp", "sfu/tally", "sfu/transport", "sfu/turn", "sfu/vad",
+		"sfu/internal/allocator", "sfu/internal/pacer", "sfu/internal/red", "sfu/internal/svc", "sfu/internal/trunk", "internal/run",
+	}
+}
+
+// dialectImports are what every dialect may use. No dialect imports another.
+func dialectImports() []string {
+	return []string{"sfu/internal/dialect", "sfu/internal/connection", "sfu/internal/subscription", "sfu/internal/forward", "sfu/transport"}
 }
 
 // foreign says which of our packages may import modules that must stay in

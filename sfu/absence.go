@@ -5,16 +5,18 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 
 // An endpoint that changes its connection or its node is absent for a moment. Websocket clients are
-// not notified: they keep its m-lines, and its next tracks continue the former ones (continuation.go).
+// not notified: they keep its m-lines, and its next tracks continue the former ones (roster.go).
 // Other endpoints see it leave and join.
 const (
 	// absenceLimit is how long an endpoint may be absent.
 	absenceLimit = 15 * time.Second
 	// republishLimit is how long it has after its return to publish its tracks again.
-	republishLimit = 5 * time.Second
+	republishLimit = connection.RepublishLimit
 )
 
 // absence lasts until the endpoint has returned and republishLimit has passed. Room.mu guards it.
@@ -36,21 +38,18 @@ func (absenceEnded) notice()   {}
 
 // Retire ends the peer's session, and tells the room that its client will join again, here or on
 // another node. Close must follow.
-func (p *Peer) Retire() {
-	if p.options.OneOffer != nil {
-		return
-	}
-	r := p.room
+func (p *Peer) Retire() { p.room.retireWith(p, nil) }
+
+// retireSession makes a peer absent if it has a session whose client joins again.
+func (r *Room) retireSession(p *Peer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	p.retired = true
-	r.retireSession(p)
+	r.retireSessionLocked(p)
 }
 
-// retireSession makes a peer absent if it has a session. r.mu is held.
-func (r *Room) retireSession(p *Peer) {
+func (r *Room) retireSessionLocked(p *Peer) {
 	if m := r.member(p.id); m != nil {
-		if s, ok := m.endpoint.(*session); ok && s.peer == p {
+		if s, ok := m.endpoint.(*session); ok && s.peer == p && s.join.Rejoins {
 			m.retireLocked()
 		}
 	}
@@ -78,28 +77,26 @@ func (m *Member) retireLocked() {
 	r.limitAbsence(id, absenceLimit)
 	tracks := m.remove()
 	for o := range r.everyone() {
-		if o.websocketSession() != nil {
+		if o.keepsAbsent() {
 			o.endpoint.Notify(endpointAbsent{m.info})
 		} else {
 			o.endpoint.Notify(EndpointRemoved{ID: id, Tracks: tracks})
 		}
 	}
 	for _, t := range tracks {
-		t.close()
-		if a.tracks = append(a.tracks, t.infoLocked()); !m.isShadow() {
-			a.reported = append(a.reported, t.infoLocked())
+		forward.Close(t)
+		if a.tracks = append(a.tracks, forward.Info(t)); !m.isShadow() {
+			a.reported = append(a.reported, forward.Info(t))
 		}
 	}
 	m.changed()
 	m.endpoint.Evicted(nil)
 }
 
-// websocketSession is nil for WHIP, WHEP, agents, components and remote endpoints.
-func (m *Member) websocketSession() *session {
-	if s, ok := m.endpoint.(*session); ok && s.peer.options.OneOffer == nil {
-		return s
-	}
-	return nil
+// keepsAbsent is false for WHIP, WHEP, agents, components and remote endpoints.
+func (m *Member) keepsAbsent() bool {
+	s, ok := m.endpoint.(*session)
+	return ok && s.join.Rejoins
 }
 
 func (r *Room) limitAbsence(id string, limit time.Duration) {
@@ -132,9 +129,9 @@ func (m *Member) notePublished(t *Track) {
 	if a == nil {
 		return
 	}
-	same := func(o TrackInfo) bool { return o.ID == t.id }
-	if at := slices.IndexFunc(a.reported, same); at >= 0 && !sameState(a.reported[at], t.infoLocked()) {
-		m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: t.infoLocked()})
+	same := func(o TrackInfo) bool { return o.ID == t.ID() }
+	if at := slices.IndexFunc(a.reported, same); at >= 0 && (a.reported[at].MutedBy != t.MutedBy() || !forward.SameJSON(a.reported[at].Metadata, t.Metadata())) {
+		m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: forward.Info(t)})
 	}
 	if a.tracks = slices.DeleteFunc(a.tracks, same); !m.isShadow() {
 		a.reported = slices.DeleteFunc(a.reported, same)
@@ -151,7 +148,7 @@ func (r *Room) endAbsence(id string) {
 	delete(r.absent, id)
 	r.directory.note(absenceEnded{id})
 	for m := range r.everyone() {
-		if m.websocketSession() != nil {
+		if m.keepsAbsent() {
 			m.endpoint.Notify(absenceEnded{id})
 		}
 	}
@@ -170,18 +167,31 @@ func (r *Room) formerTracks(id string) []TrackInfo {
 	return nil
 }
 
+// endUnknownAbsences ends, for one session, the absences of endpoints that this room does not await.
+func (r *Room) endUnknownAbsences(s *session, ids []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, id := range ids {
+		if r.absent[id] == nil {
+			s.Notify(absenceEnded{id})
+		}
+	}
+}
+
 // Expect names the peers that count as connected to a room on any node. Only those may be absent.
 func (r *Relay) Expect(id string, peers map[string]bool) {
-	room := r.localRoom(id)
-	if room == nil {
-		return
+	if room := r.localRoom(id); room != nil {
+		room.expect(peers)
 	}
-	room.mu.Lock()
-	defer room.mu.Unlock()
-	room.expected = peers
-	for peer, a := range room.absent {
+}
+
+func (r *Room) expect(peers map[string]bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.expected = peers
+	for peer, a := range r.absent {
 		if !a.returned && !peers[peer] {
-			room.endAbsence(peer)
+			r.endAbsence(peer)
 		}
 	}
 }

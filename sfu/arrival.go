@@ -8,21 +8,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/handover"
-	"github.com/fjord-media/fjord/sfu/signal"
+	"github.com/fjord-media/fjord/sfu/transport"
+	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 // arrivalGrace is how long a client that has moved keeps the endpoints and tracks that this node
 // does not have. They may be moving too.
 const arrivalGrace = 3 * time.Second
-
-// arrival is a session's state from the start of its move to this node until it joins the room.
-type arrival struct {
-	link     *moveLink
-	report   *report   // set before the peer is added
-	messages []Message // of the mailbox
-}
 
 // Admit takes the connection that another node hands over with Move. Once that node has stopped, it
 // calls join, which must add the peer with PeerOptions.Arriving and attach it.
@@ -32,27 +27,16 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 		return err
 	}
 	defer link.close()
-	s, a := newSession(newPeer(room, PeerOptions{ID: peer}), nil), &arrival{link: link}
-	if json.Unmarshal([]byte(offer), &s.credentials) == nil && s.credentials.Username != "" {
-		r.engine.socket.Turn().Accept(s.credentials)
-	} else {
-		s.extended = true // for the TURN servers of Prepared; the snapshot has the rest
-	}
-	s.arrival.Store(a)
-	s.addTurnUser()
-	room.mu.Lock()
-	if earlier := room.arrivals[peer]; earlier != nil {
-		earlier.post(earlier.close)
-	}
-	room.arrivals[peer] = s
-	room.mu.Unlock()
+	a := &arrival{peer: newPeer(room, PeerOptions{ID: peer}), link: link}
+	servers := a.prepare(offer)
+	room.addArrival(a)
 	defer func() {
 		if err != nil {
-			s.discard()
+			a.discard()
 			link.send(moveMessage{Event: handover.Abort, Reason: err.Error()})
 		}
 	}()
-	link.send(moveMessage{Event: handover.Prepared, Turns: s.turns()})
+	link.send(moveMessage{Event: handover.Prepared, Turns: servers})
 
 	var target handover.Target
 	var state *snapshot
@@ -73,14 +57,18 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 			return errors.New("a message of the other node is incomplete")
 		}
 		if m.Event == handover.Snapshot {
-			if state = m.Snapshot; state.Remote == nil { // it has no media connection
+			state = m.Snapshot
+			if state.parts.Remote == nil { // it has no media connection
 				link.post(moveMessage{Event: handover.Keys})
 			}
 		}
 		switch target.Step(m.Event) {
 		case handover.Adopt:
 			state, keys := state, keys // the other node may send its keys again meanwhile
-			s.post(func() { s.adopt(link, state, keys) })
+			if err := a.peer.useDialect(state.parts.Dialect); err != nil {
+				return err
+			}
+			a.peer.box.post(func() { a.adopt(state, keys) })
 		case handover.RequestRelease:
 			link.send(moveMessage{Event: handover.Release})
 		case handover.StartSending:
@@ -93,147 +81,174 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 	}
 }
 
-func (s *session) discard() {
-	room := s.peer.room
-	room.mu.Lock()
-	defer room.mu.Unlock()
-	if room.arrivals[s.peer.id] == s {
-		delete(room.arrivals, s.peer.id)
-		s.post(s.close)
+// arrival is a peer from the start of its move to this node until it joins the room.
+type arrival struct {
+	peer        *Peer
+	link        *moveLink
+	credentials turn.Credentials
+	report      *report // set before the peer is added
+
+	// of the mailbox
+	session  *session  // nil before the snapshot
+	messages []Message // until the session has joined
+	closed   bool
+}
+
+// prepare accepts the TURN credentials that a client with standbys keeps, or makes new ones for a
+// client that takes them. It returns the servers for that client.
+func (a *arrival) prepare(offer string) []connection.Server {
+	node := a.peer.room.engine.connections
+	kept := json.Unmarshal([]byte(offer), &a.credentials) == nil && a.credentials.Username != ""
+	if kept {
+		node.Socket.Turn().Accept(a.credentials)
+	} else {
+		a.credentials = node.NewCredentials(a.peer.id)
 	}
+	return node.Servers(a.credentials, !kept)
 }
 
 // adopt prepares the session to receive. Its tracks fill their histories, but are not published yet.
-func (s *session) adopt(link *moveLink, state *snapshot, keys []byte) {
-	s.peer.resumption.begin() // events wait in the log until the session has joined
-	if err := s.restore(state, keys); err != nil {
-		link.fail(fmt.Errorf("the connection cannot be taken over: %w", err))
+func (a *arrival) adopt(state *snapshot, keys []byte) {
+	if a.closed {
 		return
 	}
-	link.send(moveMessage{Event: handover.Adopted, Local: new(s.negotiation.local)})
-	if s.transport == nil {
-		s.noteSwitch()
+	switched := func() { a.link.post(moveMessage{Event: handover.Switched}) }
+	var local transport.Local
+	s, err := a.peer.restoreSession(state, a.credentials)
+	if err == nil {
+		a.session = s
+		s.connection.OnFirstUse(switched)
+		local, err = s.connection.Adopt(state.parts.Snapshot, keys, a.peer.newTrack)
 	}
-}
-
-// noteSwitch is called when the client uses its path to this node. Any goroutine may call it.
-func (s *session) noteSwitch() {
-	if a := s.arrival.Load(); a != nil && !s.switched.Swap(true) {
-		a.link.post(moveMessage{Event: handover.Switched})
+	if err != nil {
+		a.link.fail(fmt.Errorf("the connection cannot be taken over: %w", err))
+		return
 	}
-}
-
-// arrivingPeer is AddPeer for PeerOptions.Arriving. r.mu is held.
-func (r *Room) arrivingPeer(o PeerOptions) (*Peer, error) {
-	s := r.arrivals[o.ID]
-	if s == nil || s.arrival.Load().report == nil {
-		return nil, fmt.Errorf("peer %s is not arriving: %w", o.ID, ErrClosed)
+	a.link.send(moveMessage{Event: handover.Adopted, Local: &local})
+	if state.parts.Remote == nil {
+		switched()
 	}
-	p := s.peer
-	p.box.post(func() {
-		p.options.Metadata, p.options.Standbys, p.options.Checkpoints, p.arriving = o.Metadata, o.Standbys, o.Checkpoints, s
-	})
-	p.resumption.received.Store(s.arrival.Load().report.Received)
-	r.peers[o.ID] = p
-	return p, nil
 }
 
 // arrive joins the room in place of the session on the other node.
-func (s *session) arrive() {
-	p, a := s.peer, s.arrival.Load()
-	err := s.continueFrom(a.report)
+func (a *arrival) arrive() {
+	s, err := a.session, ErrClosed
+	if s != nil && !s.closed {
+		err = s.continueFrom(a.report, false)
+	}
 	if err == nil {
-		s.member, err = p.room.join(s)
+		err = s.connection.Continue(a.report.parts.Report)
+	}
+	if err == nil {
+		err = s.enter()
 	}
 	if err != nil {
-		s.log.Warn("the peer's connection has not moved here, so it must join again", "error", err)
-		s.discard()
-		p.resumption.end()
+		a.peer.log.Warn("the peer's connection has not moved here, so it must join again", "error", err)
+		a.peer.room.dropArrival(a)
+		a.close()
 		return
 	}
-	p.session = s
-	s.arrival.Store(nil)
-	s.publishArrived()
 	s.listAllPublications()
 	for _, m := range a.messages {
 		s.deliver(m)
 	}
+	a.messages = nil
 }
 
-// publishArrived publishes the client's tracks under this node's rules, which may be newer.
-func (s *session) publishArrived() {
-	var tracks []*Track
-	var all []*upTrack
-	for _, u := range s.published {
-		all = append(all, u)
-		t, info := u.track.Load(), u.info(s.mutes(u))
-		if t == nil || !s.peer.rules.Permits(info) {
-			u.track.Store(nil)
-			continue
+// notify takes a message of the room. Room.mu is held.
+func (a *arrival) notify(m Message) {
+	a.peer.box.post(func() {
+		if s := a.session; s == nil || s.member == nil {
+			a.messages = append(a.messages, m)
+		} else if !s.closed {
+			s.deliver(m)
 		}
-		if t.MutedBy() != info.MutedBy {
-			t.mutedBy.Store(&info.MutedBy)
-			s.tellExtension(signal.TrackMuted{EndpointID: t.Owner(), TrackID: t.ID(), MutedBy: string(info.MutedBy)})
-		}
-		tracks = append(tracks, t)
+	})
+}
+
+// discard ends an arrival that has not joined the room. Any goroutine may call it.
+func (a *arrival) discard() {
+	if a.peer.room.dropArrival(a) {
+		a.peer.box.post(a.close)
 	}
-	s.member.publishTracks(tracks)
-	s.enforce(all)
-	s.outdateCheckpoint()
 }
 
-// rejoined replaces joined for a session that has arrived. The client learns only what differs.
-func (s *session) rejoined(n Joined) {
+func (a *arrival) close() {
+	a.closed = true
+	if a.session != nil {
+		a.session.close()
+	} else {
+		a.peer.room.engine.connections.Revoke(a.credentials)
+	}
+}
+
+// addArrival replaces an earlier arrival of the same peer.
+func (r *Room) addArrival(a *arrival) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if earlier := r.arrivals[a.peer.id]; earlier != nil {
+		earlier.peer.box.post(earlier.close)
+	}
+	r.arrivals[a.peer.id] = a
+}
+
+// dropArrival reports whether the room still had it.
+func (r *Room) dropArrival(a *arrival) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.arrivals[a.peer.id] != a {
+		return false
+	}
+	delete(r.arrivals, a.peer.id)
+	return true
+}
+
+// arrivingPeer is AddPeer for PeerOptions.Arriving. r.mu is held.
+func (r *Room) arrivingPeer(o PeerOptions) (*Peer, error) {
+	a := r.arrivals[o.ID]
+	if a == nil || a.report == nil {
+		return nil, fmt.Errorf("peer %s is not arriving: %w", o.ID, ErrClosed)
+	}
+	p := a.peer
+	p.box.post(func() {
+		p.options.Metadata, p.options.Standbys, p.options.Checkpoints, p.arriving = o.Metadata, o.Standbys, o.Checkpoints, a
+	})
+	p.dialect.Expect(a.report.dialect)
+	r.peers[o.ID] = p
+	return p, nil
+}
+
+// moves is what a session knows of its moves, on the mailbox.
+type moves struct {
+	departure *departure // nil: it is not moving away
+	arrived   bool       // it continues a session of another node
+	delivered []uint64   // ids of the messages that that node has delivered
+}
+
+// rejoin replaces the first update of a session that has arrived, and reports whether it is one.
+// differences notifies the client of what this node has. What it lacks gets arrivalGrace to follow.
+func (m *moves) rejoin(s *session, differences func()) bool {
+	if !m.arrived {
+		return false
+	}
 	s.member.UpdateIdentity(s.peer.rules.Identity)
-	for _, o := range n.Others {
-		if !s.returns(o.EndpointInfo) {
-			s.tell(signal.EndpointAdded{ID: o.ID, Type: string(o.Type), Metadata: o.Metadata, Identity: o.Identity})
-		}
-		s.notice(TracksPublished{Endpoint: o.ID, Tracks: o.Tracks})
-	}
-	if s.negotiation.state == idle && s.negotiation.again {
-		s.trigger()
-	}
-	run.Timer(arrivalGrace, s.fail, func() { s.post(s.dropUnknown) })
+	differences()
+	s.client.Room(dialect.Arrived{})
+	s.after(arrivalGrace, func() {
+		m.delivered = nil
+		s.roster.endGrace()
+	})
+	return true
 }
 
-// dropUnknown ends the absences that the client has brought along, and that this room does not know.
-func (s *session) dropUnknown() {
-	s.delivered = nil
-	ids := map[string]bool{}
-	for id := range s.absent {
-		ids[id] = true
+// isNew reports whether the client lacks a message. Both nodes of a move may get the same one.
+func (m *moves) isNew(id uint64) bool {
+	if m.departure != nil {
+		m.departure.messages = append(m.departure.messages, id)
 	}
-	for _, l := range s.slots {
-		if l.stale {
-			ids[l.track.Owner()] = true
-		}
+	at := slices.Index(m.delivered, id)
+	if at >= 0 {
+		m.delivered = slices.Delete(m.delivered, at, at+1)
 	}
-	room := s.peer.room
-	room.mu.Lock()
-	defer room.mu.Unlock()
-	for id := range ids {
-		if room.absent[id] == nil {
-			s.Notify(absenceEnded{id})
-		}
-	}
-}
-
-// deliver tells the client a message once, although both nodes of a move may get it.
-func (s *session) deliver(m Message) {
-	if a := s.arrival.Load(); a != nil {
-		a.messages = append(a.messages, m)
-		return
-	}
-	if m.To != "" && m.From != "" && s.peer.rules.Identity.Hidden { // Room.deliver cannot tell that of an arrival
-		return
-	}
-	if d := s.departure; d != nil {
-		d.messages = append(d.messages, m.id)
-	}
-	if at := slices.Index(s.delivered, m.id); at >= 0 {
-		s.delivered = slices.Delete(s.delivered, at, at+1)
-		return
-	}
-	s.tellExtension(signal.MessageReceived{From: m.From, Private: m.To != "", Message: m.JSON})
+	return at < 0
 }

@@ -5,21 +5,10 @@ import (
 	"errors"
 	"time"
 
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/handover"
-	"github.com/fjord-media/fjord/sfu/signal"
-	"github.com/fjord-media/fjord/sfu/transport"
-	"github.com/fjord-media/fjord/sfu/turn"
 )
-
-// departure is a session's state while it moves to another node. It is of the mailbox.
-type departure struct {
-	link      *moveLink
-	turns     []signal.Turn // of the target; nil before it has named them
-	requested bool          // the client has got them
-	held      *answering    // its offer, until the target has ICE credentials for it
-	snapshot  *snapshot
-	messages  []uint64 // delivered since the move began
-}
 
 // Move hands a peer's connection to another node, where begin must have Admit called with the same id
 // and its argument. Unless the client resumes, pause must return only when Peer.Receive has got its
@@ -35,13 +24,10 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 	if s == nil {
 		return errNotMovable
 	}
-	d := &departure{link: link}
+	d := &departure{session: s, link: link}
 	s.post(func() {
-		var kept turn.Credentials
-		if s.departure = d; s.hasStandbys {
-			kept = s.credentials
-		}
-		begin(string(rawJSON(kept)))
+		s.moves.departure = d
+		begin(string(forward.RawJSON(s.connection.KeptCredentials())))
 	})
 
 	var source handover.Source
@@ -64,7 +50,7 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 		}
 		switch source.Step(m.Event) {
 		case handover.RequestOffer:
-			s.post(func() { s.requestMove(d, m.Turns) })
+			s.post(func() { d.request(m.Turns) })
 		case handover.SendSnapshot:
 			if err := pause(); err != nil {
 				link.fail(err)
@@ -73,14 +59,17 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 			if keys = m.keys; keys != nil {
 				link.send(moveMessage{Event: handover.Keys, keys: keys})
 			}
+			d.snapshot = m.Snapshot
 			link.send(moveMessage{Event: handover.Snapshot, Snapshot: m.Snapshot})
 		case handover.Answer:
-			s.post(func() { s.answerHeld(d, m.Local) })
+			if m.Local != nil {
+				s.post(func() { s.client.Mover().AnswerMove(*m.Local) })
+			}
 		case handover.StopAndReport:
-			return s.depart(d)
+			return d.depart()
 		case handover.FallBack:
 			link.send(moveMessage{Event: handover.Abort, Reason: m.Reason})
-			s.post(func() { s.fallBack(d) })
+			s.post(d.cancel)
 			return errors.New(m.Reason)
 		default:
 			continue
@@ -89,104 +78,56 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 	}
 }
 
+// departure is a session while it moves to another node. Its fields are of the mailbox.
+type departure struct {
+	session  *session
+	link     *moveLink
+	snapshot *snapshot // set by Move before it asks for the report
+	messages []uint64  // delivered since the move began
+}
+
+// movableSession is nil if the peer has no session, or one that cannot move.
 func (r *Room) movableSession(peer string) *session {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if m := r.member(peer); m != nil {
-		return m.websocketSession()
+		if s, ok := m.endpoint.(*session); ok && s.client.Mover() != nil {
+			return s
+		}
 	}
 	return nil
 }
 
-// requestMove has the client gather candidates at the target. One without a media connection need not.
-func (s *session) requestMove(d *departure, turns []signal.Turn) {
-	switch {
-	case s.transport == nil:
-		s.negotiation.state = moving
-		d.snapshot = s.snapshot()
-		d.link.post(moveMessage{Event: handover.Offered, Snapshot: d.snapshot})
-	case !s.ready:
+// request has the client gather candidates at the target.
+func (d *departure) request(servers []connection.Server) {
+	s := d.session
+	if status := s.connection.Status(); status.Open && !status.Ready {
 		d.link.fail(errors.New("the client's media are not connected"))
-	default:
-		d.turns, s.negotiation.wanted = turns, true
-		s.trigger()
+		return
 	}
-}
-
-// offeredTurns are the TURN servers for the next offerData.
-func (s *session) offeredTurns() []signal.Turn {
-	if d := s.departure; d != nil && d.turns != nil {
-		d.requested = true
-		return d.turns
-	}
-	return append(s.turns(), s.standbyTurns()...)
-}
-
-// holdsOffer takes the offer with which the client moves. No other round begins after it, so the
-// m-lines and the published tracks stay as the target learns them.
-func (s *session) holdsOffer(a *answering) bool {
-	d, n := s.departure, &s.negotiation
-	if d == nil || !d.requested || remoteOf(a.offer) == n.remote {
-		return false
-	}
-	n.stop()
-	n.state, d.held = moving, a
-	s.up.use(a.config)
-	s.publish(a)
-	state := s.snapshot()
-	state.Remote, d.snapshot = new(remoteOf(a.offer)), state
-	s.transport.OnMedia(func() {
-		keys := s.addReception(state)
-		d.link.post(moveMessage{Event: handover.Offered, Snapshot: state, keys: keys})
+	s.client.Mover().BeginMove(servers, func(held *connection.Negotiation) {
+		s.snapshot(held, func(state *snapshot, keys []byte) {
+			d.link.post(moveMessage{Event: handover.Offered, Snapshot: state, keys: keys})
+		})
 	})
-	return true
 }
 
-func (s *session) answerHeld(d *departure, local *transport.Local) {
-	if a := d.held; a != nil && local != nil {
-		d.held = nil
-		s.negotiation.version++
-		s.tellAnswer(a, *local)
-		s.afterAnswer()
-	}
-}
-
-// fallBack brings the client back to this node's TURN servers.
-func (s *session) fallBack(d *departure) {
-	n := &s.negotiation
-	s.departure = nil
-	if a := d.held; a != nil { // the client waits for an answer
-		local, err := s.localFor(remoteOf(a.offer))
-		if err != nil {
-			s.fail(err)
-			return
-		}
-		s.answerHeld(d, &local)
-	}
-	if n.state == moving {
-		n.state = idle
-	}
-	if d.requested || n.again {
-		s.trigger()
-	}
+// cancel brings the client back to this node's TURN servers.
+func (d *departure) cancel() {
+	d.session.moves.departure = nil
+	d.session.client.Mover().CancelMove()
 }
 
 // depart ends the session, and reports its last state to the target.
-func (s *session) depart(d *departure) error {
-	room, reports := s.peer.room, make(chan *report, 1)
-	room.mu.Lock()
-	// No notice follows the report's place in the mailbox, so the client has exactly these endpoints.
-	others := room.states()
-	s.peer.box.post(func() {
+func (d *departure) depart() error {
+	s, reports := d.session, make(chan *report, 1)
+	s.peer.room.retireWith(s.peer, func(present []EndpointState) {
 		if s.closed {
 			reports <- nil
 			return
 		}
-		reports <- s.stopAndReport(d, others)
+		reports <- s.stopAndReport(d, present)
 	})
-	s.peer.retired = true
-	room.retireSession(s.peer)
-	room.mu.Unlock()
 	select {
 	case r := <-reports:
 		if r != nil {
@@ -197,4 +138,17 @@ func (s *session) depart(d *departure) error {
 	}
 	d.link.send(moveMessage{Event: handover.Abort, Reason: errNotMovable.Error()})
 	return errNotMovable
+}
+
+// retireWith runs last, if any, on the peer's mailbox, and retires the peer. No notice follows that place in the
+// mailbox, so the client has exactly the endpoints that last gets.
+func (r *Room) retireWith(p *Peer, last func(present []EndpointState)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if last != nil {
+		present := r.states()
+		p.box.post(func() { last(present) })
+	}
+	p.retired = true
+	r.retireSessionLocked(p)
 }

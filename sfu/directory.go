@@ -1,14 +1,14 @@
 package sfu
 
 import (
-	"bytes"
-	"encoding/json"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/run"
-	"github.com/fjord-media/fjord/sfu/signal"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
 )
 
 // A batch costs a write for each pool, so its delay grows with their number. That bounds the rate of
@@ -27,7 +27,7 @@ const (
 // The order of locks is Room.mu, directory.mu.
 type directory struct {
 	room     *Room
-	speakers *speakers
+	speakers *forward.Speakers
 
 	// guarded by Room.mu
 	dirty   []string // endpoints, in the order of their first change
@@ -36,32 +36,17 @@ type directory struct {
 	dueAt   time.Time // zero: the timer does not run
 
 	mu      sync.RWMutex // changes hold Room.mu too
-	entries map[string]*entry
+	entries map[string]*dialect.Entry
 	order   []string // of arrival
-	pools   map[*session]struct{}
-}
-
-// entry is never changed.
-type entry struct {
-	described signal.RosterEntry
-	tracks    []*Track
-	text      json.RawMessage
-	bare      json.RawMessage // without tracks, for the many clients that may receive none of them
-}
-
-// rosterBatch is what one flush has changed.
-type rosterBatch struct {
-	changed []*entry
-	removed []string
-	text    []byte // the event for a client that receives all tracks
+	pools   map[*pooledRoster]struct{}
 }
 
 // enterDirectory adds a session that joins, and returns the entries that it starts from. r.mu is held.
-func (r *Room) enterDirectory(s *session) (*directory, []*entry) {
+func (r *Room) enterDirectory(p *pooledRoster) (*directory, []*dialect.Entry) {
 	d := r.directory
 	if d == nil {
-		d = &directory{room: r, isDirty: map[string]bool{}, entries: map[string]*entry{}, pools: map[*session]struct{}{}}
-		d.speakers = newSpeakers(r.engine.socket.Now, d.wakePools, r.crash)
+		d = &directory{room: r, isDirty: map[string]bool{}, entries: map[string]*dialect.Entry{}, pools: map[*pooledRoster]struct{}{}}
+		d.speakers = forward.NewSpeakers(r.engine.socket.Now, d.wakePools, r.crash)
 		r.directory = d
 		for _, m := range r.members {
 			d.touch(m.info.ID)
@@ -70,26 +55,23 @@ func (r *Room) enterDirectory(s *session) (*directory, []*entry) {
 	if len(d.pools) < smallRoom {
 		d.flush()
 	}
-	d.speakers.serve(s.pool.size.Audio)
+	d.speakers.Serve(p.size.Audio)
 	d.mu.Lock()
-	d.pools[s] = struct{}{}
+	d.pools[p] = struct{}{}
 	d.mu.Unlock()
 	return d, d.list()
 }
 
 // leave removes a session. The directory ends with the last one. Room.mu is held.
-func (d *directory) leave(s *session) {
+func (d *directory) leave(p *pooledRoster) {
 	d.mu.Lock()
-	delete(d.pools, s)
+	delete(d.pools, p)
 	d.mu.Unlock()
 	if len(d.pools) > 0 || d.room.directory != d {
 		return
 	}
 	d.room.directory = nil
-	for _, t := range d.speakers.ranking.Load().all {
-		t.loudness.speakers.Store(nil)
-	}
-	d.speakers.setTracks(nil)
+	d.speakers.Close()
 }
 
 // note takes a notice for the whole room. d may be nil. Room.mu is held.
@@ -144,13 +126,7 @@ func (d *directory) flushWithin(delay time.Duration) {
 		d.timer.Reset(delay)
 		return
 	}
-	d.timer = run.Timer(delay, d.room.crash, func() {
-		d.room.mu.Lock()
-		defer d.room.mu.Unlock()
-		if d.room.directory == d {
-			d.flush()
-		}
-	})
+	d.timer = run.Timer(delay, d.room.crash, func() { d.room.flushDirectory(d) })
 }
 
 // flush brings the entries up to date and notifies the pools. Room.mu is held.
@@ -161,26 +137,23 @@ func (d *directory) flush() {
 	batch := d.update()
 	var audio []*Track
 	for _, e := range d.list() {
-		for _, t := range e.tracks {
-			if t.Kind() == Audio {
-				audio = append(audio, t)
+		for _, state := range e.Tracks {
+			if state.Track.Kind() == Audio {
+				audio = append(audio, state.Track)
 			}
 		}
 	}
-	d.speakers.setTracks(audio)
-	if len(batch.changed)+len(batch.removed) > 0 {
-		event := signal.Roster{Removed: batch.removed}
-		for _, e := range batch.changed {
-			event.Endpoints = append(event.Endpoints, e.text)
+	d.speakers.SetTracks(audio)
+	for p := range d.pools {
+		if len(batch.Changed)+len(batch.Removed) > 0 {
+			p.session.post(func() { p.notify(batch) })
+		} else { // a track may have been replaced by an equal one
+			p.session.post(p.reassign)
 		}
-		batch.text, _ = signal.Encode(event) // its entries are encoded already
-	}
-	for s := range d.pools {
-		s.post(func() { s.pool.takeBatch(batch) })
 	}
 }
 
-func (d *directory) update() *rosterBatch {
+func (d *directory) update() *dialect.RosterBatch {
 	members := map[string]*Member{}
 	for _, m := range d.room.members {
 		if d.isDirty[m.info.ID] {
@@ -189,13 +162,13 @@ func (d *directory) update() *rosterBatch {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	batch := &rosterBatch{}
+	batch := &dialect.RosterBatch{}
 	for _, id := range d.dirty {
 		old, m := d.entries[id], members[id]
 		if m == nil {
 			if old != nil && d.room.absent[id] == nil {
 				delete(d.entries, id)
-				batch.removed = append(batch.removed, id)
+				batch.Removed = append(batch.Removed, id)
 			}
 			continue
 		}
@@ -203,11 +176,11 @@ func (d *directory) update() *rosterBatch {
 		if d.entries[id] = e; old == nil {
 			d.order = append(d.order, id)
 		}
-		if old == nil || !bytes.Equal(old.text, e.text) {
-			batch.changed = append(batch.changed, e)
+		if old == nil || !old.Equal(e) {
+			batch.Changed = append(batch.Changed, e)
 		}
 	}
-	if len(batch.removed) > 0 {
+	if len(batch.Removed) > 0 {
 		d.order = slices.DeleteFunc(d.order, func(id string) bool { return d.entries[id] == nil })
 	}
 	d.dirty = nil
@@ -215,59 +188,23 @@ func (d *directory) update() *rosterBatch {
 	return batch
 }
 
-// describe makes the entry of a member. It keeps the former tracks that may still return.
-func (d *directory) describe(m *Member, old *entry) *entry {
-	info := m.info
-	e := &entry{tracks: slices.Clone(m.tracks)}
-	if a := d.room.absent[info.ID]; a != nil && old != nil {
-		for _, t := range old.tracks {
-			if m.track(t.id) == nil && slices.ContainsFunc(a.tracks, func(o TrackInfo) bool { return o.ID == t.id }) {
-				e.tracks = append(e.tracks, t)
-			}
-		}
-	}
-	e.described = signal.RosterEntry{ID: info.ID, Type: string(info.Type), Metadata: info.Metadata, Identity: info.Identity}
-	if len(e.tracks) > 0 {
-		e.bare, _ = e.described.Encode() // an error recurs below
-		e.described.Tracks = map[string]signal.RosterTrack{}
-	}
-	for _, t := range e.tracks {
-		track := signal.RosterTrack{Kind: string(t.Kind()), Metadata: t.Metadata(), Source: t.config.Source, MutedBy: string(t.MutedBy())}
-		if t.Simulcast() {
-			track.Simulcast = &signal.Simulcast{Enabled: true, Active: t.config.RIDs, Disabled: append([]string{}, t.Disabled()...)}
-		}
-		e.described.Tracks[t.id] = track
-	}
-	var err error
-	if e.text, err = e.described.Encode(); err != nil {
-		d.room.log.Warn("the endpoint is listed without its metadata and tracks", "endpoint_id", info.ID, "error", err)
-		e.tracks, e.described = nil, signal.RosterEntry{ID: info.ID, Type: string(info.Type)}
-		e.text, _ = e.described.Encode()
-	}
-	return e
-}
-
 // list has the entries in order of arrival.
-func (d *directory) list() []*entry {
+func (d *directory) list() []*dialect.Entry {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	list := make([]*entry, len(d.order))
+	list := make([]*dialect.Entry, len(d.order))
 	for i, id := range d.order {
 		list[i] = d.entries[id]
 	}
 	return list
 }
 
-// track is nil if there is none. That of an absent endpoint is closed.
-func (d *directory) track(ref signal.TrackRef) *Track {
+// Track implements subscription.Catalog.
+func (d *directory) Track(ref subscription.Ref) *Track {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	if e := d.entries[ref.EndpointID]; e != nil {
-		for _, t := range e.tracks {
-			if t.id == ref.TrackID {
-				return t
-			}
-		}
+		return e.Track(ref.TrackID)
 	}
 	return nil
 }
@@ -275,7 +212,36 @@ func (d *directory) track(ref signal.TrackRef) *Track {
 func (d *directory) wakePools() {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	for s := range d.pools {
-		s.post(s.pool.assign)
+	for p := range d.pools {
+		p.session.post(p.reassign)
+	}
+}
+
+// describe makes the entry of a member. It keeps the former tracks that may still return.
+func (d *directory) describe(m *Member, old *dialect.Entry) *dialect.Entry {
+	e := &dialect.Entry{Endpoint: m.info}
+	for _, t := range m.tracks {
+		e.Tracks = append(e.Tracks, dialect.StateOf(t))
+	}
+	if a := d.room.absent[m.info.ID]; a != nil && old != nil {
+		for _, state := range old.Tracks {
+			id := state.Track.ID()
+			if m.track(id) == nil && slices.ContainsFunc(a.tracks, func(o TrackInfo) bool { return o.ID == id }) {
+				e.Tracks = append(e.Tracks, dialect.StateOf(state.Track))
+			}
+		}
+	}
+	return e
+}
+
+// Ranking implements subscription.Catalog.
+func (d *directory) Ranking() *forward.Ranking { return d.speakers.Ranking() }
+
+// flushDirectory does nothing for a directory that has ended.
+func (r *Room) flushDirectory(d *directory) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.directory == d {
+		d.flush()
 	}
 }

@@ -7,6 +7,9 @@
 // Peer is an endpoint behind a browser's RTCPeerConnection; every other kind
 // of endpoint implements the Endpoint interface and joins with AddEndpoint.
 //
+// The packet path, the subscriptions, the connection and the signaling protocols are packages below
+// internal. A session joins one of each; docs/develop/architecture.md says what each owns.
+//
 // Three kinds of goroutines work here. Signalling: one per peer, which runs
 // everything about negotiation in arrival order. Media: one per peer, which
 // decrypts what the peer sent, and protects and sends it to every subscriber.

@@ -2,9 +2,6 @@ package sfu
 
 import "errors"
 
-// EndpointType is the kind of an endpoint, spelled as in the media events.
-type EndpointType string
-
 // The types of endpoints that clients know.
 const (
 	TypeWebRTC    EndpointType = "webrtc"
@@ -26,14 +23,6 @@ var (
 	ErrFlood          = errors.New("too many media events wait")
 	ErrInternal       = errors.New("Internal server error") // the original's text for crashes
 )
-
-// EndpointInfo describes an endpoint to the others.
-type EndpointInfo struct {
-	ID       string
-	Type     EndpointType
-	Metadata any // as encoding/json decodes it, or see EngineOptions.RawMetadata; nil: none
-	Identity Identity
-}
 
 // Endpoint is whatever publishes and subscribes tracks in a room: a WebRTC
 // peer, a component, a relay to another node. Rooms, tracks and forwarding
@@ -60,12 +49,6 @@ type Notice interface{ notice() }
 type Joined struct {
 	Member *Member
 	Others []EndpointState // who was there already, in order of arrival
-}
-
-// EndpointState is an endpoint with its tracks.
-type EndpointState struct {
-	EndpointInfo
-	Tracks []*Track
 }
 
 // EndpointAdded says that another endpoint joined.

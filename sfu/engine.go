@@ -11,6 +11,10 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/dialect/fishjam"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/tally"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
@@ -53,18 +57,14 @@ type EngineOptions struct {
 type Engine struct {
 	log         *slog.Logger
 	socket      *transport.Socket
-	namesTLS    bool   // to clients
-	tlsName     string // "": by its address
-	tlsFallback bool
-	sharedPort  uint16
-	rawMetadata bool
+	media       *forward.Node
+	connections *connection.Node
+	dialects    map[string]dialect.Factory // by PeerOptions.Dialect
 	tasks       *run.Group
-	workers     fanOutWorkers
 	delayed     delayedMailboxes
 	tally       *tally.Set
 	messages    messageRates
 	failures    failures
-	afterFunc   func(time.Duration, func()) (stop func()) // run.AfterFunc, except in tests
 
 	mu     sync.Mutex
 	closed bool
@@ -89,11 +89,14 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 		return nil, fmt.Errorf("media socket: %w", err)
 	}
 	e := &Engine{
-		log: o.Logger, socket: socket, namesTLS: o.TLSAdvertise, tlsName: o.TLSName, rawMetadata: o.RawMetadata, tally: counts, rooms: map[string]*Room{},
-		tasks: run.NewGroup(context.Background(), "sfu", o.Logger), afterFunc: run.AfterFunc, tlsFallback: o.TLSFallback, sharedPort: uint16(o.SharedTLSPort),
-		failures: newFailures(),
+		log: o.Logger, socket: socket, tally: counts, rooms: map[string]*Room{}, failures: newFailures(),
+		tasks: run.NewGroup(context.Background(), "sfu", o.Logger), dialects: map[string]dialect.Factory{"": fishjam.New},
 	}
-	e.workers = startFanOutWorkers(e.tasks)
+	e.media = forward.NewNode(socket, counts, e.tasks, o.RawMetadata)
+	e.connections = &connection.Node{
+		Socket: socket, Media: e.media, AfterFunc: run.AfterFunc,
+		TLSName: o.TLSName, TLSAdvertise: o.TLSAdvertise, TLSFallback: o.TLSFallback, SharedTLSPort: uint16(o.SharedTLSPort),
+	}
 	return e, nil
 }
 

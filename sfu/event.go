@@ -4,25 +4,6 @@ package sfu
 // TrackMetadataUpdated, EndpointMetadataUpdated and EndpointCrashed.
 type Event interface{ event() }
 
-// Kind says whether a track is sound or picture.
-type Kind string
-
-// The kinds of tracks.
-const (
-	Audio Kind = "audio"
-	Video Kind = "video"
-)
-
-// TrackInfo describes a published track.
-type TrackInfo struct {
-	ID       string // chosen by the client; unique within its endpoint only
-	Kind     Kind
-	Codec    string // "VP8", "H264", "opus", …
-	Metadata any    // as encoding/json decodes it, or see EngineOptions.RawMetadata; nil: none
-	Source   string // "microphone", "camera" or "screen"; empty: its publisher does not say
-	MutedBy  MutedBy
-}
-
 // TrackAdded says that an endpoint published a track.
 type TrackAdded struct {
 	Endpoint string // id of the endpoint

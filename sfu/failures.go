@@ -4,15 +4,13 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/fjord-media/fjord/sfu/signal"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
 )
 
 // Causes that the server determines itself.
 const (
-	causeOther        = "other"
-	causeUnreported   = "unreported"
-	causeInvalidOffer = "invalid-offer"
-	causeTimeout      = "timeout"
+	causeOther      = "other"
+	causeUnreported = "unreported"
 )
 
 // causeCounts has a fixed set of keys, because clients choose the causes and each is a metric's label.
@@ -52,27 +50,30 @@ func newFailures() failures {
 	return failures{
 		rejoins: newCauseCounts(
 			"negotiation-failed", "media-failed", "network-lost", "websocket-lost", "session-lost", "token-refused", causeUnreported),
-		negotiations: newCauseCounts("offer", "answer", causeInvalidOffer, causeTimeout),
+		negotiations: newCauseCounts("offer", "answer", dialect.CauseInvalidOffer, dialect.CauseTimeout),
 	}
 }
 
 // countRejoin is called for every connect. Without a client's report, only tracks that the peer has
 // kept from its previous session show that it joins again.
-func (p *Peer) countRejoin(r signal.Rejoin, keptTracks bool) {
-	if r.Cause == "" {
+func (p *Peer) countRejoin(cause, detail string, keptTracks bool) {
+	if cause == "" {
 		if !keptTracks {
 			return
 		}
-		r.Cause = causeUnreported
+		cause = causeUnreported
 	}
-	cause := p.room.engine.failures.rejoins.add(r.Cause)
+	cause = p.room.engine.failures.rejoins.add(cause)
 	if ending, ok := p.complaints.Take(); ok {
-		p.log.Info("peer joins again"+ending, "cause", cause, "detail", fmt.Sprintf("%.300s", r.Detail))
+		p.log.Info("peer joins again"+ending, "cause", cause, "detail", fmt.Sprintf("%.300s", detail))
 	}
 }
 
 func (p *Peer) countFailedNegotiation(cause, detail string) {
 	cause = p.room.engine.failures.negotiations.add(cause)
+	if detail == "" {
+		return
+	}
 	if ending, ok := p.complaints.Take(); ok {
 		p.log.Warn("negotiation failed"+ending, "cause", cause, "detail", fmt.Sprintf("%.300s", detail))
 	}

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-)
 
-// maxTracks bounds what one endpoint may publish.
-const maxTracks = 64
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+)
 
 // Member is an endpoint's place in a room: what it uses to publish. Its
 // methods may be called from any goroutine, but not from within Notify.
@@ -34,16 +34,10 @@ func (m *Member) Publish(configs ...TrackConfig) ([]*Track, error) {
 	}
 	added := make([]*Track, 0, len(configs))
 	for _, c := range configs {
-		added = append(added, m.room.newTrack(m.info.ID, c, m.isShadow()))
+		added = append(added, m.room.engine.media.NewTrack(m.info.ID, c, m.isShadow(), m.room.addForwarded))
 	}
 	m.announce(added)
 	return added, nil
-}
-
-func (r *Room) newTrack(owner string, c TrackConfig, shadow bool) *Track {
-	t := newTrack(owner, c, r.addForwarded)
-	t.tally, t.shadow, t.workers, t.socket = r.engine.tally.Shard(), shadow, r.engine.workers, r.engine.socket
-	return t
 }
 
 // publishTracks is Publish for a member without tracks, whose tracks have been made already.
@@ -67,7 +61,7 @@ func (m *Member) announce(added []*Track) {
 		m.room.broadcast(m, TracksPublished{Endpoint: m.info.ID, Tracks: added})
 	}
 	for _, t := range added {
-		m.report(TrackAdded{Endpoint: m.info.ID, Track: t.infoLocked()})
+		m.report(TrackAdded{Endpoint: m.info.ID, Track: forward.Info(t)})
 		m.notePublished(t)
 	}
 }
@@ -76,7 +70,7 @@ func (m *Member) mayPublish(configs []TrackConfig) error {
 	if m.gone {
 		return fmt.Errorf("publish as %s: %w", m.info.ID, ErrClosed)
 	}
-	if len(m.tracks)+len(configs) > maxTracks || m.hidden() {
+	if len(m.tracks)+len(configs) > connection.MaxTracks || m.hidden() {
 		return fmt.Errorf("publish as %s: %w", m.info.ID, ErrTrackLimit)
 	}
 	for i, c := range configs {
@@ -89,7 +83,7 @@ func (m *Member) mayPublish(configs []TrackConfig) error {
 }
 
 func (m *Member) track(id string) *Track {
-	at := slices.IndexFunc(m.tracks, func(t *Track) bool { return t.id == id })
+	at := slices.IndexFunc(m.tracks, func(t *Track) bool { return t.ID() == id })
 	if at < 0 {
 		return nil
 	}
@@ -121,8 +115,8 @@ func (m *Member) unpublish(withheld bool, ids ...string) {
 // removed closes tracks that nobody knows any more and tells the owner.
 func (r *Room) removed(m *Member, tracks []*Track) {
 	for _, t := range tracks {
-		t.close()
-		m.report(TrackRemoved{Endpoint: m.info.ID, Track: t.infoLocked()})
+		forward.Close(t)
+		m.report(TrackRemoved{Endpoint: m.info.ID, Track: forward.Info(t)})
 	}
 }
 
@@ -159,10 +153,9 @@ func (m *Member) UpdateTrackMetadata(id string, metadata any) {
 	if t == nil || reflect.DeepEqual(t.Metadata(), metadata) {
 		return
 	}
-	t.metadata.Store(&metadata)
-	t.classify()
+	forward.SetMetadata(t, metadata)
 	m.room.broadcast(m, TrackUpdated{Track: t, Metadata: metadata})
-	m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: t.infoLocked()})
+	m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: forward.Info(t)})
 }
 
 // ToggleEncoding tells the others that a variant is paused or resumed. It only
@@ -172,7 +165,7 @@ func (m *Member) ToggleEncoding(id, rid string, disabled bool) {
 	m.room.mu.Lock()
 	defer m.room.mu.Unlock()
 	t := m.track(id)
-	if t == nil || !t.toggle(rid, disabled) {
+	if t == nil || !forward.SetDisabled(t, rid, disabled) {
 		return
 	}
 	m.room.broadcast(m, EncodingToggled{Track: t, RID: rid, Disabled: disabled})
@@ -239,4 +232,18 @@ func (m *Member) leaveLocked(crash error) {
 		m.report(EndpointCrashed{Endpoint: m.info.ID, Err: crash})
 	}
 	m.endpoint.Evicted(crash)
+}
+
+// MuteTrack tells everybody that a track is muted, or no longer. Its publisher writes nothing
+// into a muted track. Repetitions and unknown tracks are ignored.
+func (m *Member) MuteTrack(id string, by MutedBy) {
+	m.room.mu.Lock()
+	defer m.room.mu.Unlock()
+	t := m.track(id)
+	if t == nil || t.MutedBy() == by {
+		return
+	}
+	forward.SetMuted(t, by)
+	m.room.broadcast(nil, TrackMuted{Track: t, By: by})
+	m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: forward.Info(t)})
 }

@@ -5,7 +5,8 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/fjord-media/fjord/sfu/signal"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/random"
 )
 
 // leastMessageCost is what a small message takes of its sender's allowance, in bytes: it is
@@ -24,7 +25,7 @@ type Message struct {
 // Send delivers a message. It reports false when its one receiver is not in the room.
 func (r *Room) Send(m Message) bool {
 	m.JSON = bytes.ToValidUTF8(m.JSON, []byte("\uFFFD"))
-	m.id = randomID()
+	m.id = random.ID()
 	r.relayMessage(m)
 	return r.deliver(m)
 }
@@ -34,9 +35,9 @@ func (r *Room) deliver(m Message) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.directory.introduce(m.From)
-	for id, s := range r.arrivals {
+	for id, a := range r.arrivals {
 		if m.To == id || m.To == "" && m.From != id {
-			s.Notify(m)
+			a.notify(m)
 		}
 	}
 	if r.holdForConnect(m) && m.To != "" {
@@ -54,22 +55,31 @@ func (r *Room) deliver(m Message) bool {
 	return true
 }
 
-// sendMessage passes a message of the client on. It returns why not, or "".
-func (s *session) sendMessage(e signal.SendMessage) string {
-	p := s.peer
-	if len(e.Message) == 0 {
-		e.Message = json.RawMessage("null")
+// sendMessage passes a message of the client on.
+func (p *Peer) sendMessage(to string, message json.RawMessage) dialect.Refusal {
+	if len(message) == 0 {
+		message = json.RawMessage("null")
 	}
-	cost, now := max(len(e.Message), leastMessageCost), time.Now()
+	cost, now := max(len(message), leastMessageCost), time.Now()
 	switch {
 	case !p.rules.Permissions.SendMessages:
-		return signal.MessageNotPermitted
-	case len(e.Message) > signal.MaxMessage:
-		return signal.MessageTooLarge
+		return dialect.NotPermitted
+	case len(message) > dialect.MaxMessage:
+		return dialect.TooLarge
 	case !p.room.engine.messages.take(sender{p.room.id, p.id}, cost, now) || !p.limiter.AllowN(now, cost):
-		return signal.MessageTooFast
-	case !p.room.Send(Message{From: p.id, To: e.To, JSON: e.Message}):
-		return signal.MessageNoReceiver
+		return dialect.TooFast
+	case !p.room.Send(Message{From: p.id, To: to, JSON: message}):
+		return dialect.NoReceiver
 	}
 	return ""
+}
+
+// deliver gives the client a message of the room.
+func (s *session) deliver(m Message) {
+	if m.To != "" && m.From != "" && s.peer.rules.Identity.Hidden { // Room.deliver does not know that of an arrival
+		return
+	}
+	if s.moves.isNew(m.id) {
+		s.client.Room(dialect.Message{From: m.From, Private: m.To != "", JSON: m.JSON})
+	}
 }

@@ -13,7 +13,9 @@ import (
 
 	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/internal/run"
-	"github.com/fjord-media/fjord/sfu/signal"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 // PeerOptions configures a peer.
@@ -26,6 +28,8 @@ type PeerOptions struct {
 	Metadata any
 	// OneOffer is set for a client that cannot be asked for offers.
 	OneOffer *OneOffer
+	// Dialect is the signaling protocol of the client. Empty is that of Fishjam's media events.
+	Dialect string
 	// Former are the tracks that the peer had on its previous media node.
 	Former []TrackInfo
 	// Standbys are results of Relay.TurnServers. A client that keeps its first TURN servers gets these
@@ -58,36 +62,46 @@ type Peer struct {
 	log     *slog.Logger
 	box     mailbox
 	closed  atomic.Bool
-	silence atomic.Int64 // as of the last tick
 	waiting atomic.Int64 // bytes of media events that are not obeyed yet
-	meter   qualityMeter
+	meter   forward.Meter
+	dialect dialect.Dialect
 
-	resumption resumption
-	retired    bool // guarded by room.mu
+	retired bool // guarded by room.mu
 
 	dropsMessages bool // guarded by room.mu; see holdForConnect
 
 	// of the mailbox's goroutine
-	send       func([]byte) // nil: no socket
-	session    *session     // nil: not connected
-	arriving   *session     // until Attach; see arrival.go
-	successor  *session     // see successor.go
+	session    *session // nil: not connected
+	arriving   *arrival // until Attach; see arrival.go
+	successor  *session // see successor.go
 	rules      Rules
 	limiter    *rate.Limiter // bytes of metadata and messages
 	complaints logx.Quota
 }
 
+// newPeer returns a peer that needs useDialect.
 func newPeer(r *Room, o PeerOptions) *Peer {
 	p := &Peer{id: o.ID, room: r, options: o, log: r.log.With("peer_id", o.ID), rules: Rules{Permissions: DefaultPermissions()}, limiter: newByteLimiter()}
 	p.box.tasks, p.box.delayed, p.box.name, p.box.failed = r.engine.tasks, &r.engine.delayed, "peer "+o.ID, p.crash
 	return p
 }
 
+// useDialect comes once, before the peer's mailbox runs anything that needs a dialect.
+func (p *Peer) useDialect(name string) (err error) {
+	factory := p.room.engine.dialects[name]
+	if factory == nil {
+		return fmt.Errorf("peer %s: this node does not have the dialect %.32q", p.id, name)
+	}
+	p.options.Dialect = name
+	p.dialect, err = factory(dialectPeer{p})
+	return err
+}
+
 // ID is the peer's name.
 func (p *Peer) ID() string { return p.id }
 
 // Silence is how long no packet of the client has arrived, to within half a second.
-func (p *Peer) Silence() time.Duration { return time.Duration(p.silence.Load()) }
+func (p *Peer) Silence() time.Duration { return p.meter.Silence() }
 
 // Attach says that the client's socket has joined: media events for it go to
 // send, which must not block. The session of an earlier socket ends.
@@ -96,15 +110,17 @@ func (p *Peer) Attach(send func(mediaEvent []byte)) {
 		p.dropSuccessor()
 		p.end(nil)
 		if !p.closed.Load() {
-			p.send, p.resumption.next = send, nil
+			p.dialect.Attach(send)
 		}
-		if s := p.arriving; s != nil && !p.closed.Load() {
+		if a := p.arriving; a != nil && !p.closed.Load() {
 			p.arriving = nil
-			s.arrive()
+			a.arrive()
 		}
 		if checkpoint := p.options.Checkpoint; checkpoint != nil && p.options.Checkpoints != nil && !p.closed.Load() {
 			p.options.Checkpoint = nil
-			p.recoverFrom(checkpoint)
+			if err := p.recoverFrom(checkpoint); err != nil {
+				p.log.Warn("the peer's connection cannot continue here, so it must join again", "error", err)
+			}
 		}
 	})
 }
@@ -115,7 +131,7 @@ func (p *Peer) Detach() {
 	p.box.post(func() {
 		p.dropSuccessor()
 		p.end(nil)
-		p.send = nil
+		p.dialect.Attach(nil)
 	})
 }
 
@@ -129,25 +145,19 @@ func (p *Peer) Receive(mediaEvent []byte) error {
 	if p.closed.Load() {
 		return fmt.Errorf("peer %s: %w", p.id, ErrClosed)
 	}
-	size, received := int64(len(mediaEvent)), p.resumption.count()
+	size := int64(len(mediaEvent))
 	if p.waiting.Load()+size > maxWaiting {
+		p.dialect.Skip()
 		return fmt.Errorf("peer %s: %w", p.id, ErrFlood)
 	}
-	e, err := signal.DecodeRaw(mediaEvent)
+	handle, err := p.dialect.Receive(mediaEvent)
 	if err != nil {
 		return fmt.Errorf("peer %s: %w", p.id, err)
-	}
-	if _, ok := e.(signal.Connect); ok {
-		received = 0
-		p.resumption.received.Store(0)
 	}
 	p.waiting.Add(size)
 	p.box.post(func() {
 		defer p.waiting.Add(-size)
-		p.resumption.handled = received
-		if p.resumption.next == nil || !p.resumes(e, received) {
-			p.handleEvent(e, received)
-		}
+		handle()
 	})
 	return nil
 }
@@ -168,7 +178,7 @@ func (p *Peer) shut() {
 		}
 		p.dropSuccessor()
 		p.end(nil)
-		p.send = nil
+		p.dialect.Attach(nil)
 	})
 }
 
@@ -179,7 +189,6 @@ func (p *Peer) end(err error) {
 		return
 	}
 	p.session = nil
-	p.resumption.end()
 	s.close()
 	if err != nil {
 		s.member.Fail(err)
@@ -194,7 +203,7 @@ func (p *Peer) crash(err error) {
 	if errors.As(err, &panicked) {
 		p.log.Error("peer crashed", "error", err, "stack", string(panicked.Stack))
 		err = ErrInternal
-	} else if p.options.OneOffer != nil && p.session != nil {
+	} else if p.session != nil && p.session.join.Lost != nil {
 		// A crash deletes the peer, and an encoder has no way to get another token.
 		p.log.Warn("media connection failed", "error", err)
 		p.session.lose()
@@ -205,98 +214,61 @@ func (p *Peer) crash(err error) {
 	p.end(err)
 }
 
-// handleEvent handles a media event. received is its number since connect.
-func (p *Peer) handleEvent(e signal.Event, received uint64) {
-	switch e := e.(type) {
-	case signal.Connect:
-		p.connect(e)
-		return
-	case signal.Ping:
-		p.pong(e, received)
-		return
-	case signal.Disconnect:
-		if p.end(nil); p.successor != nil {
-			p.succeed()
-		}
-		return
-	}
-	if s := p.successor; s != nil && s.negotiation.version == 0 {
-		if err := s.handleEvent(e); err != nil {
-			s.fail(err)
-		}
-		return
-	}
-	if p.session == nil || p.session.closed {
-		p.log.Debug("media event before connect", "event", fmt.Sprintf("%T", e))
-		return
-	}
-	p.session.outdateCheckpoint()
-	if err := p.session.handleEvent(e); err != nil {
-		p.crash(err)
-	}
-}
+// Quality is that of all the peer's media so far. It still works after Close.
+func (p *Peer) Quality() Quality { return p.meter.Quality() }
 
-// tell sends a media event to the client.
-func (p *Peer) tell(m signal.Message) {
-	text, err := signal.Encode(m)
+// Resumable reports whether the peer's session may continue on another websocket.
+func (p *Peer) Resumable() bool { return p.dialect.Resumable() }
+
+// Reattach is Attach for a client that may resume its session; its first event decides that. With
+// nil, the peer has no websocket for now. Until the client resumes, its events are kept.
+func (p *Peer) Reattach(send func(mediaEvent []byte)) { p.box.post(p.dialect.Reattach(send)) }
+
+// connect joins the room. A second join is ignored, unless the client has no socket.
+func (p *Peer) connect(j dialect.Join) error {
+	if p.session != nil && j.Lost == nil || p.closed.Load() {
+		return dialect.ErrNotJoined
+	}
+	metadata, err := p.metadataOf(j.Metadata)
 	if err != nil {
-		p.log.Warn("media event", "error", err)
-		return
+		p.complain(err)
+		return err
 	}
-	if !isTransient(m) {
-		p.session.outdateCheckpoint()
-	}
-	p.tellEncoded(text)
-}
-
-func (p *Peer) tellEncoded(mediaEvent []byte) {
-	if len(mediaEvent) == 0 {
-		return
-	}
-	if p.resumption.id != "" {
-		p.resumption.sent.Add(mediaEvent)
-	}
-	if p.send != nil {
-		p.send(mediaEvent)
-	}
-}
-
-// connect joins the room. A second one is ignored, unless the client offers over HTTP.
-func (p *Peer) connect(e signal.Connect) {
-	if p.session != nil && p.options.OneOffer == nil || p.send == nil || p.closed.Load() {
-		return
-	}
-	metadata, err := p.metadataOf(e.Metadata)
-	if err != nil {
-		p.refuse(err, e.Extensions)
-		return
-	}
-	if raw, _ := e.Metadata.(json.RawMessage); p.options.Metadata != nil && (raw == nil || string(raw) == "{}") {
+	if raw, _ := j.Metadata.(json.RawMessage); p.options.Metadata != nil && (raw == nil || string(raw) == "{}") {
 		metadata = p.options.Metadata
 	}
-	s := newSession(p, metadata)
-	s.extended, s.adaptive, s.resumes = e.Extensions, e.AdaptiveUplink, e.Resume && p.options.OneOffer == nil
-	s.pool = newPool(s, e.Pool)
-	s.setSelection(e.Selection)
+	s := newSession(p, j, turn.Credentials{})
+	s.metadata = metadata
 	if p.session != nil {
 		p.prepareSuccessor(s)
-		return
+		return nil
 	}
-	p.join(s)
-	p.countRejoin(e.Rejoin, len(s.former) > 0)
+	keptTracks, err := p.join(s)
+	p.countRejoin(j.Rejoin.Cause, j.Rejoin.Detail, keptTracks)
+	return err
 }
 
-func (p *Peer) join(s *session) {
-	if s.former = p.room.formerTracks(p.id); len(s.former) == 0 {
-		s.former = slices.Clone(p.options.Former)
+// join makes a session the peer's current one. keptTracks says that its previous one had tracks.
+func (p *Peer) join(s *session) (keptTracks bool, err error) {
+	former := p.room.formerTracks(p.id)
+	if len(former) == 0 {
+		former = slices.Clone(p.options.Former)
 	}
-	s.began = time.Now()
-	s.dtlsClient = len(s.former) > 0 && p.options.OneOffer == nil // see rejoin
+	keptTracks = len(former) > 0
+	if s.join.Interrupted || s.join.Rejoins && keptTracks {
+		s.connection.StartHandshake()
+	}
 	m, err := p.room.join(s)
 	if err != nil {
 		p.log.Warn("peer cannot connect", "error", err)
-		return
+		return keptTracks, dialect.ErrNotJoined
 	}
-	s.member = m
-	p.session = s
+	s.member, p.session = m, s
+	s.connection.Publisher().Join(publisher{m}, former)
+	return keptTracks, nil
+}
+
+// newTrack makes a track of the peer that is not published yet.
+func (p *Peer) newTrack(c TrackConfig) *Track {
+	return p.room.engine.media.NewTrack(p.id, c, false, p.room.addForwarded)
 }

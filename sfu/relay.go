@@ -9,7 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/transport"
+	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 const (
@@ -60,9 +62,9 @@ type relayMessage struct {
 	MessageID uint64          `json:",omitzero"`
 	Move      *moveMessage    `json:",omitzero"`
 
-	Now   int64        `json:",omitzero"` // by the sender's clock
-	Facts []trackFacts `json:",omitzero"`
-	Wish  *wish        `json:",omitzero"`
+	Now   int64           `json:",omitzero"` // by the sender's clock
+	Facts []forward.Facts `json:",omitzero"`
+	Wish  *forward.Demand `json:",omitzero"`
 }
 
 // NewRelay makes the engine's relay. Other nodes try the hosts given, and then the address that
@@ -208,4 +210,9 @@ func (r *Relay) Synced(id string) bool {
 	defer r.mu.Unlock()
 	s := r.rooms[id]
 	return s == nil || !slices.ContainsFunc(s.nodes, func(name string) bool { return s.links[name] == nil || !s.links[name].synced })
+}
+
+// TurnServers describes those of this node over UDP and TCP, without credentials, for PeerOptions.Standbys.
+func (r *Relay) TurnServers() string {
+	return string(forward.RawJSON(r.engine.connections.PlainServers(turn.Credentials{})))
 }

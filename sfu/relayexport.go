@@ -1,242 +1,77 @@
 package sfu
 
 import (
-	"encoding/json"
 	"slices"
-	"sync/atomic"
 
-	"github.com/fjord-media/fjord/sfu/internal/svc"
-	"github.com/fjord-media/fjord/sfu/internal/trunk"
-	"github.com/fjord-media/fjord/sfu/rtp"
-	"github.com/fjord-media/fjord/sfu/transport"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
-
-// maxVariants is how many a relayed track may have.
-const maxVariants = 3
-
-// variantBit stands for a variant in a set of them; for none it is 0.
-func variantBit(variant int) uint32 {
-	if variant == none {
-		return 0
-	}
-	return 1 << variant
-}
-
-// wish is what a node wants of a track, as sets of variants.
-type wish struct {
-	Label     uint32
-	Variants  uint32
-	KeyFrames uint32 `json:",omitzero"`
-	// Joining says that KeyFrames are for joining subscribers. Older nodes omit and ignore it.
-	Joining bool `json:",omitzero"`
-	// Highest is the highest layer that a subscriber targets, for dynacast. Older nodes omit it.
-	Highest string `json:",omitzero"`
-	// Cache asks for the keyframe cache of each variant that starts. Older nodes cannot use it.
-	Cache bool `json:",omitzero"`
-	// From is, for each variant, the oldest packet that a subscriber is missing; 0: none.
-	From [maxVariants]uint64 `json:",omitzero"`
-}
-
-// trackFacts are what a shadow cannot tell from the packets that it gets.
-type trackFacts struct {
-	Label    uint32
-	Speech   int32
-	Loudness *loudnessFacts `json:",omitzero"`
-	Variants []variantFacts
-}
-
-type variantFacts struct {
-	Active                    bool
-	Declared, Measured, Heard int64
-	Clock                     *Clock     `json:",omitzero"`
-	Layers                    *svc.Rates `json:",omitzero"`
-	Height                    int32      `json:",omitzero"`
-}
 
 // exportedMember is an endpoint of this node as one other node knows it.
 type exportedMember struct {
 	node   *relayNode
 	serial uint32
-	tracks map[*Track]*export
+	tracks map[*Track]*forward.Export
 }
 
 // describe tells the node how a local endpoint is now.
 func (l *roomLink) describe(m *Member) {
-	l.room.mu.Lock()
-	info, tracks, gone, retired, withheld := m.info, slices.Clone(m.tracks), m.gone, m.retired, m.withheld
-	l.room.mu.Unlock()
+	remote, tracks := m.describe()
 	n, e := l.node, l.exports[m]
 	switch {
-	case m.isShadow() || gone && e == nil:
+	case m.isShadow() || remote.Gone && e == nil:
 		return
-	case gone:
+	case remote.Gone:
 		tracks = nil
 		delete(l.exports, m)
 	case e == nil:
 		n.lastLabel++
-		e = &exportedMember{node: n, serial: n.lastLabel, tracks: map[*Track]*export{}}
+		e = &exportedMember{node: n, serial: n.lastLabel, tracks: map[*Track]*forward.Export{}}
 		l.exports[m] = e
 	}
 	e.keepOnly(tracks)
-	remote := remoteEndpoint{Serial: e.serial, Gone: gone, Retired: retired, Withheld: withheld, ID: info.ID, Type: info.Type, Metadata: rawJSON(info.Metadata), Identity: info.Identity}
+	remote.Serial = e.serial
 	for _, t := range tracks {
 		if e.tracks[t] == nil {
 			n.lastLabel++
-			e.tracks[t] = &export{label: n.lastLabel, track: t, trunk: n.trunk}
+			e.tracks[t] = forward.NewExport(n.lastLabel, t, n.trunk)
 			n.exports[n.lastLabel] = e.tracks[t]
 		}
-		described := describeTrack(t)
-		described.Label = e.tracks[t].label
+		described := forward.Describe(t)
+		described.Label = e.tracks[t].Label()
 		remote.Tracks = append(remote.Tracks, described)
 	}
 	l.send(relayMessage{Endpoint: &remote})
 }
 
-func rawJSON(metadata any) json.RawMessage {
-	if raw, ok := metadata.(json.RawMessage); ok {
-		return raw
-	}
-	text, _ := json.Marshal(metadata) // they came as JSON
-	return text
-}
-
 func (e *exportedMember) keepOnly(tracks []*Track) {
 	for t, x := range e.tracks {
 		if !slices.Contains(tracks, t) {
-			x.grant(wish{})
+			x.Grant(forward.Demand{})
 			delete(e.tracks, t)
-			delete(e.node.exports, x.label)
+			delete(e.node.exports, x.Label())
 		}
 	}
 }
 
-// export is the Sink that sends a track over a trunk. It is subscribed while anything is wanted.
-type export struct {
-	label  uint32
-	track  *Track
-	trunk  *trunk.Trunk
-	wanted atomic.Uint32 // variants
-	rank   atomic.Int32
-	fresh  atomic.Uint32              // those of which nothing was sent yet
-	cache  atomic.Bool                // see wish.Cache
-	from   [maxVariants]atomic.Uint64 // see wish.From
-
-	// guarded by Relay.mu
-	told    uint32 // active variants and speech
-	toldAt  int64
-	audible int64 // loudness.until
-}
-
-func (e *export) grant(w wish) {
-	before := e.wanted.Load()
-	e.cache.Store(w.Cache)
-	for i, from := range w.From {
-		if from != 0 {
-			e.from[i].Store(from)
-			e.fresh.Or(variantBit(i))
-		}
-	}
-	e.fresh.Or(w.Variants &^ before)
-	e.wanted.Store(w.Variants)
-	e.rank.Store(int32(rankOf(w.Highest)))
-	switch {
-	case before == 0 && w.Variants != 0:
-		e.track.Subscribe(e)
-	case w.Variants == 0:
-		e.track.Unsubscribe(e)
-	}
-	for i, v := range e.track.variants {
-		switch asked := w.KeyFrames&variantBit(i) != 0; {
-		case asked && !w.Joining:
-			v.RequestKeyFrame(e.trunk.Now())
-		case asked || w.Variants&^before&variantBit(i) != 0 && w.From[i] == 0:
-			v.requestForJoin(e.trunk.Now())
-		}
-	}
-}
-
-// Forward implements Sink.
-func (e *export) Forward(variant int, batch []*rtp.Packet) {
-	out := transport.NewBatch(e.track.Kind() == Video)
-	defer out.Release()
-	e.forward(variant, batch, out)
-}
-
-// forward implements batcher.
-func (e *export) forward(variant int, batch []*rtp.Packet, out *transport.Batch) {
-	bit := variantBit(variant)
-	if e.wanted.Load()&bit == 0 {
-		return
-	}
-	stream, history := trunk.Stream{Label: e.label, Variant: uint8(variant)}, e.track.variants[variant].history
-	if e.fresh.Load()&bit != 0 {
-		e.fresh.And(^bit)
-		e.replay(stream, batch[0], out)
-	}
-	if e.trunk.Send(stream, history, batch, out); out.Full() {
-		out.Flush()
-	}
-}
-
-// replay begins a variant where a subscriber has left off, with a key frame that is too recent for
-// another to be asked for, or else with the cache.
-func (e *export) replay(stream trunk.Stream, next *rtp.Packet, out *transport.Batch) {
-	v := e.track.variants[stream.Variant]
-	key, ok := v.freshKeyFrame(next.Arrival)
-	if from := e.from[v.index].Swap(0); from != 0 {
-		key, ok = max(from, next.Extended-min(next.Extended, maxReplay)), true
-	}
-	if !ok && e.cache.Load() && e.track.caches() {
-		e.sendCache(v.index, key, key, next.Extended)
-	}
-	for n := key; ok && n < next.Extended; n++ {
-		if p := v.history.Get(n); p != nil {
-			e.trunk.Send(stream, v.history, []*rtp.Packet{p}, out)
-			p.Release()
-		}
-	}
-}
-
-// Ended implements Sink. The description of its endpoint does the rest.
-func (e *export) Ended() {}
-
-func factsOf(t *Track) (list []variantFacts) {
-	for _, v := range t.variants {
-		list = append(list, variantFacts{v.Active(), v.declared.Load(), v.measured.Load(), v.heard.Load(), v.Clock(), v.layers.Load(), v.height.Load()})
-	}
-	return list
-}
-
-// takeFacts takes those that hold on any node's clock.
-func (t *Track) takeFacts(list []variantFacts) {
-	for i, f := range list[:min(len(list), len(t.variants))] {
-		v := t.variants[i]
-		v.active.Store(f.Active)
-		v.SetBitrate(int(f.Declared))
-		v.measured.Store(f.Measured)
-		v.layers.Store(f.Layers)
-		v.height.Store(f.Height)
-	}
-}
-
-// tellFacts sends those of each track every second, and at once when speech, loudness or activity change.
+// tellFacts sends the facts that are due.
 func (n *relayNode) tellFacts(now int64) {
-	var list []trackFacts
+	var list []forward.Facts
 	for _, e := range n.exports {
-		speech := e.track.speech.Load()
-		state := uint32(speech) << maxVariants
-		for i, v := range e.track.variants {
-			if v.Active() {
-				state |= variantBit(i)
-			}
+		if facts, due := e.Facts(now); due {
+			list = append(list, facts)
 		}
-		if state == e.told && e.toldAt != 0 && now-e.toldAt < reportPeriod && !e.track.loudness.outdates(e.audible, now) {
-			continue
-		}
-		e.told, e.toldAt, e.audible = state, now, e.track.loudness.until.Load()
-		list = append(list, trackFacts{Label: e.label, Speech: speech, Loudness: e.track.loudness.facts(now), Variants: factsOf(e.track)})
 	}
 	if list != nil {
 		n.send(relayMessage{Now: now, Facts: list})
 	}
+}
+
+// describe is the member as other nodes learn it, without a serial, and its tracks.
+func (m *Member) describe() (remoteEndpoint, []*Track) {
+	m.room.mu.Lock()
+	info, tracks := m.info, slices.Clone(m.tracks)
+	remote := remoteEndpoint{Gone: m.gone, Retired: m.retired, Withheld: m.withheld, ID: info.ID, Type: info.Type, Identity: info.Identity}
+	m.room.mu.Unlock()
+	remote.Metadata = forward.RawJSON(info.Metadata)
+	return remote, tracks
 }

@@ -37,7 +37,7 @@ func TestJoinOnAnotherNodeUsesThePublishersKeyFrameBudget(t *testing.T) {
 	}
 	write(0)
 	track := awaitTracks(t, near, 1)[sfu.Video]
-	track.SetJoinBudget(false)
+	sfu.SetJoinBudget(track, false)
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)
@@ -53,12 +53,12 @@ func TestJoinOnAnotherNodeUsesThePublishersKeyFrameBudget(t *testing.T) {
 	defer func() { close(stop); <-stopped }()
 
 	viewer, _ := b.Join(b.room, "viewer", sfupeer.Options{KeepPath: true})
-	wait.For(t, "the publisher's node defers the request", track.DefersJoin)
+	wait.For(t, "the publisher's node defers the request", func() bool { return sfu.DefersJoin(track) })
 	start := track.Variants()[0].History().Newest()
 	wait.For(t, "the other node has had time to retry", func() bool { return track.Variants()[0].History().Newest() > start+25 })
 	if n := viewer.Received("v").Packets; n != 0 {
 		t.Fatalf("%d packets arrived without a budget for a keyframe", n)
 	}
-	track.SetJoinBudget(true)
+	sfu.SetJoinBudget(track, true)
 	b.Flows(viewer, "v", 10)
 }

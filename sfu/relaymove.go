@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/handover"
-	"github.com/fjord-media/fjord/sfu/signal"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 
@@ -29,12 +29,12 @@ var (
 type moveMessage struct {
 	ID       string
 	Event    handover.Event
-	Reason   string           `json:",omitzero"` // of Abort
-	Turns    []signal.Turn    `json:",omitzero"`
-	Snapshot *snapshot        `json:",omitzero"`
-	Local    *transport.Local `json:",omitzero"`
-	Report   *report          `json:",omitzero"`
-	keys     []byte           // only from the relay link
+	Reason   string              `json:",omitzero"` // of Abort
+	Turns    []connection.Server `json:",omitzero"`
+	Snapshot *snapshot           `json:",omitzero"`
+	Local    *transport.Local    `json:",omitzero"`
+	Report   *report             `json:",omitzero"`
+	keys     []byte              // only from the relay link
 }
 
 // moveLink is the exchange with the other node of one move.

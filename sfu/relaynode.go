@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/random"
 	"github.com/fjord-media/fjord/sfu/internal/trunk"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
@@ -38,18 +40,18 @@ type relayNode struct {
 
 	// These end with the trunk.
 	lastLabel uint32
-	exports   map[uint32]*export
+	exports   map[uint32]*forward.Export
 	imports   *importTable
-	clock     clockOffset
+	clock     forward.ClockOffset
 }
 
 // importTable finds shadow tracks by label. It is changed with Relay.mu held, too.
 type importTable struct {
 	mu     sync.RWMutex
-	tracks map[uint32]*shadowTrack
+	tracks map[uint32]*forward.Import
 }
 
-func (t *importTable) set(label uint32, s *shadowTrack) {
+func (t *importTable) set(label uint32, s *forward.Import) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.tracks[label] = s; s == nil {
@@ -61,16 +63,8 @@ func (t *importTable) deliver(stream trunk.Stream, packets []*rtp.Packet) {
 	t.mu.RLock()
 	s := t.tracks[stream.Label]
 	t.mu.RUnlock()
-	if s == nil {
-		return
-	}
-	for _, p := range packets {
-		s.frames.parse(p, trunk.DescriptorID) // the publisher's node has dropped malformed packets
-	}
-	if stream.Variant&cacheFlag != 0 {
-		s.takeCache(int(stream.Variant&^cacheFlag), packets)
-	} else {
-		s.track.Write(int(stream.Variant), packets)
+	if s != nil {
+		s.Deliver(stream, packets)
 	}
 }
 
@@ -111,7 +105,7 @@ func (n *relayNode) tick(now int64) {
 	case n.up:
 		n.tellFacts(now)
 		for _, s := range n.imports.tracks {
-			s.updateWish(now, 0, false)
+			n.updateDemand(s, now, forward.Request{})
 		}
 	case t.Connected():
 		n.up, n.reason = true, ""
@@ -129,8 +123,8 @@ func (n *relayNode) tick(now int64) {
 func (n *relayNode) open(id string) (err error) {
 	n.close()
 	socket := n.relay.engine.socket
-	n.trunkID, n.since, n.clock = id, socket.Now(), clockOffset{}
-	n.exports, n.imports = map[uint32]*export{}, &importTable{tracks: map[uint32]*shadowTrack{}}
+	n.trunkID, n.since, n.clock = id, socket.Now(), forward.ClockOffset{}
+	n.exports, n.imports = map[uint32]*forward.Export{}, &importTable{tracks: map[uint32]*forward.Import{}}
 	n.trunk, err = trunk.New(socket, n.name, &n.counters, n.imports.deliver)
 	if err == nil {
 		n.trunk.OnSecret(n.takeSecret)
@@ -139,7 +133,7 @@ func (n *relayNode) open(id string) (err error) {
 }
 
 func (n *relayNode) dial() {
-	if n.open(randomName(8)) != nil {
+	if n.open(random.Name(8)) != nil {
 		return // the engine is closed
 	}
 	if offer, err := n.trunk.Offer(); err == nil {
@@ -204,7 +198,7 @@ func (n *relayNode) receive(m relayMessage) error {
 		n.takeMove(*m.Move)
 	case m.Wish != nil:
 		if e := n.exports[m.Wish.Label]; e != nil {
-			e.grant(*m.Wish)
+			e.Grant(*m.Wish)
 		}
 	case m.Facts != nil:
 		n.takeFacts(m.Now, m.Facts)
@@ -245,15 +239,7 @@ func (r *Relay) Trunks() (list []TrunkStatus) {
 			s.Silence = time.Duration(n.trunk.Silence())
 		}
 		for _, e := range n.exports {
-			for i, v := range e.track.variants {
-				switch {
-				case e.wanted.Load()&variantBit(i) == 0:
-				case e.track.Kind() == Audio:
-					s.Sending[string(Audio)]++
-				default:
-					s.Sending[v.rid]++
-				}
-			}
+			e.CountSending(s.Sending)
 		}
 		list = append(list, s)
 	}

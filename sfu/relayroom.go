@@ -6,6 +6,9 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
+
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 
 // sharedRoom is a room that exchanges media with other nodes. It is guarded by Relay.mu.
@@ -36,40 +39,7 @@ type remoteEndpoint struct {
 	Type     EndpointType
 	Metadata json.RawMessage
 	Identity Identity `json:",omitzero"`
-	Tracks   []remoteTrack
-}
-
-type remoteTrack struct {
-	Label     uint32
-	ID        string
-	Kind      Kind
-	Codec     string
-	ClockRate int
-	FMTP      string
-	Source    string
-	MutedBy   MutedBy
-	Metadata  json.RawMessage
-	RIDs      []string
-	Disabled  []string
-	Cached    bool   `json:",omitzero"` // its node sends the keyframe cache on request
-	Lineage   uint64 `json:",omitzero"`
-}
-
-func describeConfig(c TrackConfig) remoteTrack {
-	return remoteTrack{ID: c.ID, Kind: c.Kind, Codec: c.Codec, ClockRate: c.ClockRate, FMTP: c.FMTP, Source: c.Source, RIDs: c.RIDs, Metadata: rawJSON(nil)}
-}
-
-func describeTrack(t *Track) remoteTrack {
-	r := describeConfig(t.config)
-	r.MutedBy, r.Metadata, r.Disabled, r.Cached, r.Lineage = t.MutedBy(), rawJSON(t.Metadata()), t.Disabled(), t.caches(), t.lineage
-	return r
-}
-
-func (e *Engine) configOf(r remoteTrack) TrackConfig {
-	return TrackConfig{
-		TrackInfo: TrackInfo{ID: r.ID, Kind: r.Kind, Codec: r.Codec, Metadata: e.metadataOf(r.Metadata), Source: r.Source, MutedBy: r.MutedBy},
-		ClockRate: r.ClockRate, FMTP: r.FMTP, RIDs: r.RIDs, CacheKeyFrame: r.Cached, lineage: r.Lineage,
-	}
+	Tracks   []forward.Description
 }
 
 func (s *sharedRoom) shareWith(nodes []string) {
@@ -107,7 +77,7 @@ func (s *sharedRoom) receive(n *relayNode, m relayMessage) error {
 		s.unlink(n.name)
 	case m.Message != nil:
 		if m.Message.id = m.MessageID; m.MessageID == 0 { // of release 1528153
-			m.Message.id = uint64(crc32.ChecksumIEEE(rawJSON(m.Message)))
+			m.Message.id = uint64(crc32.ChecksumIEEE(forward.RawJSON(m.Message)))
 		}
 		s.room.deliver(*m.Message)
 	case m.Present != nil:
@@ -138,10 +108,7 @@ func (s *sharedRoom) link(n *relayNode, hello bool) {
 	if hello {
 		l.send(relayMessage{Welcome: true})
 	}
-	s.room.mu.Lock()
-	members := slices.Clone(s.room.members)
-	s.room.mu.Unlock()
-	for _, m := range members {
+	for _, m := range s.room.visibleMembers() {
 		l.describe(m)
 	}
 	s.releaseMessages(n.name)
@@ -152,7 +119,7 @@ func (s *sharedRoom) link(n *relayNode, hello bool) {
 	l.send(relayMessage{Present: present})
 	for _, shadow := range l.shadows {
 		for label, t := range shadow.tracks {
-			n.send(relayMessage{Wish: &wish{Label: label, Variants: t.wished}})
+			n.send(relayMessage{Wish: &forward.Demand{Label: label, Variants: t.Demanded()}})
 		}
 	}
 }
@@ -163,12 +130,12 @@ func (l *roomLink) send(m relayMessage) {
 }
 
 func (l *roomLink) updateShadow(e remoteEndpoint) error {
-	if len(e.Tracks) > maxTracks || slices.ContainsFunc(e.Tracks, func(t remoteTrack) bool { return len(t.RIDs) > maxVariants }) {
+	if len(e.Tracks) > connection.MaxTracks || slices.ContainsFunc(e.Tracks, func(t forward.Description) bool { return len(t.RIDs) > forward.MaxVariants }) {
 		return fmt.Errorf("endpoint %.64q: %w", e.ID, ErrTrackLimit)
 	}
 	s := l.shadows[e.Serial]
 	if s == nil {
-		s = &shadow{link: l, state: e, tracks: map[uint32]*shadowTrack{}}
+		s = &shadow{link: l, state: e, tracks: map[uint32]*forward.Import{}}
 		l.shadows[e.Serial] = s
 		s.enter()
 		return nil
@@ -199,10 +166,7 @@ func (s *sharedRoom) memberChanged(m *Member) {
 // fill gives an id that is free to a shadow that waits for it. A peer that moves is on two nodes
 // for a moment: its place goes to a local endpoint, or else to the shadow that came last.
 func (s *sharedRoom) fill(id string) {
-	s.room.mu.Lock()
-	taken := s.room.member(id) != nil
-	s.room.mu.Unlock()
-	if taken {
+	if s.room.has(id) {
 		return
 	}
 	for _, l := range s.links {
@@ -228,4 +192,16 @@ func (r *Room) relayMessage(m Message) {
 			}
 		}
 	})
+}
+
+func (r *Room) visibleMembers() []*Member {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.members)
+}
+
+func (r *Room) has(id string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.member(id) != nil
 }

@@ -8,7 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/fjord-media/fjord/internal/run"
-	"github.com/fjord-media/fjord/sfu/signal"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 
 // RoomOptions configures a room's media.
@@ -44,11 +45,11 @@ type Room struct {
 
 	mu       sync.Mutex // also orders notices and events
 	closed   bool
-	members  []*Member          // in order of arrival
-	viewers  map[string]*Member // see viewers.go
-	added    []byte             // of the member that joins: the event for peers, once it is needed
+	members  []*Member              // in order of arrival
+	viewers  map[string]*Member     // see viewers.go
+	added    *dialect.EndpointAdded // see sharedAdded
 	peers    map[string]*Peer
-	arrivals map[string]*session // that are moving here
+	arrivals map[string]*arrival // that are moving here
 	absent   map[string]*absence
 	expected map[string]bool // see Relay.Expect; nil: any peer
 
@@ -60,7 +61,7 @@ type Room struct {
 func newRoom(e *Engine, o RoomOptions) *Room {
 	r := &Room{
 		id: o.ID, codec: o.VideoCodec, engine: e, log: o.Logger,
-		events: o.Events, forwarded: o.Forwarded, crashed: o.Crashed, peers: map[string]*Peer{}, absent: map[string]*absence{}, arrivals: map[string]*session{},
+		events: o.Events, forwarded: o.Forwarded, crashed: o.Crashed, peers: map[string]*Peer{}, absent: map[string]*absence{}, arrivals: map[string]*arrival{},
 	}
 	r.viewers = map[string]*Member{}
 	r.connecting = map[*Peer][]Message{}
@@ -116,7 +117,7 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 		r.members = append(r.members, m)
 		r.noteReturn(info.ID)
 	}
-	if s, ok := e.(*session); ok && r.arrivals[info.ID] == s {
+	if s, ok := e.(*session); ok && r.arrivals[info.ID] != nil && r.arrivals[info.ID].peer == s.peer {
 		delete(r.arrivals, info.ID)
 	}
 	m.report(EndpointMetadataUpdated{Endpoint: info.ID, Metadata: info.Metadata})
@@ -172,20 +173,6 @@ func (r *Room) broadcast(but *Member, n Notice) {
 	}
 }
 
-// encodeAdded is the media event about the member that joins, encoded once for all peers.
-// r.mu is held.
-func (r *Room) encodeAdded(e EndpointInfo) []byte {
-	if r.added == nil {
-		text, err := signal.Encode(signal.EndpointAdded{ID: e.ID, Type: string(e.Type), Metadata: e.Metadata, Identity: e.Identity})
-		if err != nil {
-			r.log.Warn("media event", "error", err)
-			text = []byte{}
-		}
-		r.added = text
-	}
-	return r.added
-}
-
 // AddPeer makes an endpoint for a browser. It joins the room once its client
 // says connect. Errors: ErrClosed, ErrEndpointExists.
 func (r *Room) AddPeer(o PeerOptions) (*Peer, error) {
@@ -201,6 +188,9 @@ func (r *Room) AddPeer(o PeerOptions) (*Peer, error) {
 		return r.arrivingPeer(o)
 	}
 	p := newPeer(r, o)
+	if err := p.useDialect(o.Dialect); err != nil {
+		return nil, err
+	}
 	r.peers[o.ID] = p
 	r.connecting[p] = nil
 	return p, nil
@@ -236,7 +226,7 @@ func (r *Room) Close() {
 	for _, m := range members {
 		m.gone = true
 		for _, t := range m.tracks {
-			t.close()
+			forward.Close(t)
 		}
 		m.endpoint.Evicted(fmt.Errorf("room %s: %w", r.id, ErrClosed))
 	}
@@ -262,4 +252,39 @@ func (r *Room) crash(err error) {
 func (r *Room) addForwarded(delta int) {
 	r.pairs.Add(int64(delta))
 	r.forwarded(delta)
+}
+
+// Speaking lists the tracks on which somebody speaks.
+func (r *Room) Speaking() (tracks []*Track) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, m := range r.members {
+		for _, t := range m.tracks {
+			if on, _ := t.Speech(); on {
+				tracks = append(tracks, t)
+			}
+		}
+	}
+	return tracks
+}
+
+// tracksExcept lists the tracks of all endpoints but one.
+func (r *Room) tracksExcept(id string) (tracks []*Track) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, m := range r.members {
+		if m.info.ID != id {
+			tracks = append(tracks, m.tracks...)
+		}
+	}
+	return tracks
+}
+
+// sharedAdded is the update about the member that joins, which each dialect encodes once for all its
+// clients. r.mu is held.
+func (r *Room) sharedAdded(e EndpointInfo) *dialect.EndpointAdded {
+	if r.added == nil {
+		r.added = &dialect.EndpointAdded{Endpoint: e}
+	}
+	return r.added
 }

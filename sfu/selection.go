@@ -3,7 +3,8 @@ package sfu
 import (
 	"slices"
 
-	"github.com/fjord-media/fjord/sfu/signal"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
 )
 
 // A client may choose among the tracks that its rules allow. It is notified only of those that it
@@ -25,63 +26,9 @@ func (r Rules) selects(t *Track) bool {
 }
 
 // setSelection takes nil for all tracks.
-func (s *session) setSelection(selection *signal.Selection) {
+func (s *session) setSelection(selection *dialect.Selection) {
 	s.peer.rules.selection = selection
 	s.selective.Store(selection != nil)
-}
-
-// changeSelection negotiates only if the client gets or loses a track.
-func (s *session) changeSelection(selection signal.Selection) {
-	if !s.extended {
-		return
-	}
-	before := s.peer.rules
-	if s.setSelection(&selection); before.selection == nil {
-		s.listAllPublications()
-	}
-	changed := func(t *Track) bool { return before.Receives(t) != s.peer.rules.Receives(t) }
-	// A pool's roster also has the tracks of absent endpoints.
-	if s.pool != nil || slices.ContainsFunc(s.waiting, changed) || slices.ContainsFunc(s.otherTracks(), changed) {
-		s.enforceSubscribe()
-	}
-}
-
-func (s *session) otherTracks() (tracks []*Track) {
-	r := s.peer.room
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, m := range r.members {
-		if m.info.ID != s.peer.id {
-			tracks = append(tracks, m.tracks...)
-		}
-	}
-	return tracks
-}
-
-// allPublications is nil for a client without a selection.
-func (s *session) allPublications() *signal.Publications {
-	if !s.selective.Load() {
-		return nil
-	}
-	all := &signal.Publications{Endpoints: map[string][]signal.Publication{}, Complete: true}
-	s.addPublications(all, s.otherTracks())
-	return all
-}
-
-func (s *session) listAllPublications() {
-	if all := s.allPublications(); all != nil {
-		s.tell(*all)
-	}
-}
-
-func (s *session) addPublications(to *signal.Publications, tracks []*Track) {
-	for _, t := range tracks {
-		if s.peer.rules.allows(t) {
-			to.Endpoints[t.Owner()] = append(to.Endpoints[t.Owner()], signal.Publication{
-				TrackID: t.ID(), Kind: string(t.Kind()), Metadata: t.Metadata(), Source: t.config.Source, MutedBy: string(t.MutedBy()),
-			})
-		}
-	}
 }
 
 // notePublications lists an endpoint's tracks again if a notice may have changed them. Room.mu is held.
@@ -98,9 +45,7 @@ func (s *session) notePublications(n Notice) {
 		tracks = slices.Clone(m.tracks)
 	}
 	s.post(func() {
-		list := signal.Publications{Endpoints: map[string][]signal.Publication{owner: {}}}
-		s.addPublications(&list, tracks)
-		s.tell(list)
+		s.client.Room(dialect.Publications{Endpoints: map[string][]*Track{owner: s.peer.rules.allowed(tracks)}})
 	})
 }
 
@@ -120,4 +65,32 @@ func publisherOf(n Notice) string {
 		return n.ID
 	}
 	return ""
+}
+
+func (s *session) changeSelection(selection dialect.Selection) {
+	before := s.peer.rules
+	s.setSelection(&selection)
+	if before.selection == nil {
+		s.listAllPublications()
+	}
+	s.roster.selectionChanged(before)
+}
+
+// allPublications is nil for a client without a selection.
+func (s *session) allPublications() *dialect.Publications {
+	if !s.selective.Load() {
+		return nil
+	}
+	return &dialect.Publications{Endpoints: subscription.ByOwner(s.peer.rules.allowed(s.peer.room.tracksExcept(s.peer.id))), Complete: true}
+}
+
+func (s *session) listAllPublications() {
+	if all := s.allPublications(); all != nil {
+		s.client.Room(*all)
+	}
+}
+
+// allowed removes the tracks that the backend does not let the peer have.
+func (r Rules) allowed(tracks []*Track) []*Track {
+	return slices.DeleteFunc(tracks, func(t *Track) bool { return !r.allows(t) })
 }

@@ -25,20 +25,6 @@ type Totals struct {
 	UnmutedPeerTracks int   // the part of Tracks that WebRTC peers should be sending now
 }
 
-// Flow counts packets of media; bytes are those of whole SRTP packets without
-// UDP and IP. Retransmissions are not among what was sent.
-type Flow struct {
-	Packets, Bytes int64
-	Lost           int64 // of the packets, those that did not arrive when they were first sent
-}
-
-// Add counts another flow, too.
-func (f *Flow) Add(o Flow) {
-	f.Packets += o.Packets
-	f.Bytes += o.Bytes
-	f.Lost += o.Lost
-}
-
 // RoomStats is one room.
 type RoomStats struct {
 	ID        string
@@ -57,29 +43,4 @@ type EndpointStats struct {
 	RoundTrip time.Duration // between the client and this node, by its receiver reports; 0: not known
 	Path      string        // how media gets to it: "udp", "tcp" or "tls"; "": not at all
 	Relayed   bool          // it goes through TURN
-}
-
-// PublishedStats is one variant of a track that the endpoint publishes.
-type PublishedStats struct {
-	Track            string
-	RID              string // "" without simulcast
-	Kind             Kind
-	Codec            string
-	Metadata         any
-	Flow             Flow // packets by their numbers: those that were lost count
-	KeyFrames        int64
-	KeyFrameRequests int64
-	Bitrate          int // bit/s that arrive at present
-	Active           bool
-	Jitter           time.Duration // of arrival (RFC 3550 §6.4.1)
-}
-
-// ReceivedStats is a track of another endpoint that this one gets.
-type ReceivedStats struct {
-	Track   string
-	Owner   string // the publishing endpoint
-	Kind    Kind
-	Variant string // RID of what is sent at present; "" before the first packet
-	Flow    Flow
-	Jitter  time.Duration // as the receiver reports it
 }

@@ -1,35 +1,13 @@
 package sfu
 
-import "slices"
+import (
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
+)
 
 // A client that offers over HTTP begins again with a second connect. Its new session, the
 // successor, negotiates outside of the room and replaces the first when it has connected. So an offer
 // that fails does not interrupt a stream.
-
-// Media events for such a client's HTTP handler.
-const (
-	// EventSuccessor follows the second connect in place of "connected".
-	EventSuccessor = "successor"
-	// EventReplaced says that the successor has taken over.
-	EventReplaced = "replaced"
-)
-
-func (p *Peer) tellType(event string) { p.tellEncoded([]byte(`{"type":"` + event + `"}`)) }
-
-func (p *Peer) prepareSuccessor(s *session) {
-	p.dropSuccessor()
-	p.successor = s
-	var tracks []*Track
-	p.room.mu.Lock()
-	for _, m := range p.room.members {
-		if m.info.ID != p.id {
-			tracks = slices.Concat(tracks, m.tracks)
-		}
-	}
-	p.room.mu.Unlock()
-	s.admit(tracks)
-	p.tellType(EventSuccessor)
-}
 
 func (p *Peer) dropSuccessor() {
 	if p.successor != nil {
@@ -43,20 +21,11 @@ func (p *Peer) succeed() {
 	s := p.successor
 	p.successor = nil
 	p.end(nil)
-	p.tellType(EventReplaced)
-	// It has missed the room's notices, so its slots get their tracks again when it joins.
-	s.waiting = nil
-	for _, l := range s.slots {
-		if l.mapped {
-			l.former = l.track
-		}
-		l.free()
-	}
-	if p.join(s); p.session != s {
+	s.client.Room(dialect.Replaced{})
+	s.subscriptions.Apply(subscription.Outdated{})
+	if _, err := p.join(s); err != nil {
 		s.close()
 		s.lose()
-	} else if s.unpublished != nil {
-		s.publish(s.unpublished)
 	}
 }
 
@@ -69,6 +38,13 @@ func (p *Peer) lost(s *session) {
 	case p.successor != nil:
 		p.succeed()
 	default:
-		p.options.OneOffer.Lost()
+		s.join.Lost()
 	}
+}
+
+func (p *Peer) prepareSuccessor(s *session) {
+	p.dropSuccessor()
+	p.successor = s
+	s.subscriptions.Admit(p.room.tracksExcept(p.id))
+	s.client.Room(dialect.Successor{})
 }

@@ -21,8 +21,11 @@ func TestPanicInATimerEndsOnlyItsRoom(t *testing.T) {
 			d.touch("a")
 		},
 		"speakers": func(_ *Room, d *directory) {
-			d.speakers.tracks = []*Track{nil}
-			d.speakers.rankSoon()
+			d.pools[&pooledRoster{}] = struct{}{} // it has no session to wake
+			d.speakers.Serve(1)
+			speaker := engine.media.NewTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Audio}}, false, func(int) {})
+			d.speakers.SetTracks([]*Track{speaker})
+			speaker.SetSpeech(true)
 		},
 		"absence": func(r *Room, _ *directory) {
 			r.events = func(Event) { panic("event") }
@@ -33,7 +36,7 @@ func TestPanicInATimerEndsOnlyItsRoom(t *testing.T) {
 		crashes := make(chan error, 1)
 		r := newRoom(engine, RoomOptions{ID: name, Crashed: func(err error) { crashes <- err }})
 		r.mu.Lock()
-		d, _ := r.enterDirectory(&session{pool: &pool{}})
+		d, _ := r.enterDirectory(&pooledRoster{})
 		clear(d.pools)
 		corrupt(r, d)
 		r.mu.Unlock()

@@ -1,0 +1,93 @@
+package sfu
+
+import (
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/dialect/fishjam"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+)
+
+// These types belong to the parts of this package. Their exported fields and methods are public API.
+type (
+	// Track is a published track: what subscribers see of it, and what its publisher writes media into.
+	Track = forward.Track
+	// TrackConfig describes a track to publish.
+	TrackConfig = forward.TrackConfig
+	// TrackInfo describes a published track.
+	TrackInfo = forward.TrackInfo
+	// Kind says whether a track is audio or video.
+	Kind = forward.Kind
+	// MutedBy says who has muted a track; empty: it is not muted.
+	MutedBy = forward.MutedBy
+	// Variant is one encoding of a track: the only one, or one of the simulcast layers l, m and h.
+	Variant = forward.Variant
+	// Clock relates a variant's RTP timestamps to the node's monotonic time.
+	Clock = forward.Clock
+	// Sink takes the media of a subscribed track.
+	Sink = forward.Sink
+
+	// Tap reads the best variant of a track, in order, from a keyframe on. It never delays the publisher.
+	Tap = forward.Tap
+	// TapOptions say how much a Tap buffers, and how long it waits for a missing packet.
+	TapOptions = forward.TapOptions
+	// Media is a packet as a Tap returns it.
+	Media = forward.Media
+
+	// Quality describes a peer's media for call reports. A nil field was not measured.
+	Quality = forward.Quality
+	// PacketLoss counts packets before retransmission and redundancy repair them.
+	PacketLoss = forward.PacketLoss
+	// RoundTrip summarizes the RTT between a client and its media node.
+	RoundTrip = forward.RoundTrip
+	// AudioPlayback is summed over the received tracks.
+	AudioPlayback = forward.AudioPlayback
+	// VideoPlayback is summed over the received tracks.
+	VideoPlayback = forward.VideoPlayback
+
+	// Flow counts packets of media.
+	Flow = forward.Flow
+	// PublishedStats is one variant of a track that an endpoint publishes.
+	PublishedStats = forward.PublishedStats
+	// ReceivedStats is a track that an endpoint receives.
+	ReceivedStats = forward.ReceivedStats
+
+	// EndpointType is the kind of an endpoint, spelled as in the media events.
+	EndpointType = dialect.EndpointType
+	// EndpointInfo describes an endpoint to the others.
+	EndpointInfo = dialect.EndpointInfo
+	// EndpointState is an endpoint with its tracks.
+	EndpointState = dialect.EndpointState
+	// Permissions says what a peer may do.
+	Permissions = dialect.Permissions
+	// Identity is what the backend says about a peer.
+	Identity = dialect.Identity
+)
+
+// The kinds of tracks.
+const (
+	Audio = forward.Audio
+	Video = forward.Video
+)
+
+// The causes of a mute. What the server has muted, its peer cannot unmute.
+const (
+	MutedByPeer   = forward.MutedByPeer
+	MutedByServer = forward.MutedByServer
+)
+
+// Media events for the HTTP handler of a client with OneOffer.
+const (
+	// EventSuccessor follows the second connect in place of "connected".
+	EventSuccessor = fishjam.EventSuccessor
+	// EventReplaced says that the successor has taken over.
+	EventReplaced = fishjam.EventReplaced
+)
+
+// ErrPacketSize says that a payload does not fit a packet.
+var ErrPacketSize = forward.ErrPacketSize
+
+// CheckOffer says why the only offer of a publisher or a player (see OneOffer) cannot work in any
+// room. Otherwise it returns the mids of the tracks that the client publishes.
+func CheckOffer(sdp string, publishes bool) (mids []string, err error) {
+	return connection.CheckOffer(sdp, publishes)
+}

@@ -1,0 +1,165 @@
+package connection
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
+	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/transport"
+)
+
+// ErrInvalidOffer marks an offer that is not usable SDP.
+var ErrInvalidOffer = errors.New("invalid offer")
+
+// invalidOffer keeps the text of its cause, which users see as the reason of a crash.
+type invalidOffer struct{ error }
+
+func (e invalidOffer) Unwrap() []error { return []error{ErrInvalidOffer, e.error} }
+
+// Offer is a description of the client.
+type Offer struct {
+	SDP string
+	// Tracks are those that the client publishes, by mid. Other sending m-lines become inactive.
+	Tracks map[string]OfferedTrack
+}
+
+// OfferedTrack is what the client says about one of its tracks.
+type OfferedTrack struct {
+	ID       string
+	Metadata any // for Owner.TakeMetadata
+	Source   string
+	Muted    bool
+	Bitrates map[string]int // by variant
+}
+
+// Negotiation is an offer with a reply for each m-line. Nothing of it is in force before Answer or Hold.
+type Negotiation struct {
+	// Tracks has the id of each accepted track in both directions, by mid.
+	Tracks map[string]string
+	// Accepted counts the client's tracks, and New those that no earlier offer had.
+	Accepted, New int
+	// Restarts says that the client has changed its ICE credentials.
+	Restarts bool
+
+	offer   jsep.Offer
+	replies []jsep.Reply
+	sent    *sentTracks
+}
+
+// Answer is a description of the server.
+type Answer struct {
+	SDP       string
+	Candidate string
+}
+
+func isMedia(l jsep.Line) bool {
+	return l.Kind == string(forward.Audio) || l.Kind == string(forward.Video)
+}
+
+func remoteOf(o jsep.Offer) transport.Remote {
+	return transport.Remote{Fragment: o.Fragment, Password: o.Password, Fingerprint: o.Fingerprint, Passive: o.Passive}
+}
+
+// Negotiate decides about every m-line of an offer. Open comes first.
+func (c *Connection) Negotiate(offer Offer, subscriptions subscription.Policy) (*Negotiation, error) {
+	o, err := jsep.ParseOffer(offer.SDP)
+	if err != nil {
+		return nil, invalidOffer{err}
+	}
+	o.Passive = o.Passive || c.dtlsClient
+	c.takesNewKeys = isLibWebRTC(offer.SDP)
+	if isFFmpeg(offer.SDP) {
+		c.transport.QuietAfterHandshake()
+	}
+	received, tracks, err := subscriptions.Reply(o, offer.SDP)
+	if err != nil {
+		return nil, err
+	}
+	n := &Negotiation{Tracks: tracks, Restarts: remoteOf(o) != c.remote, offer: o, sent: c.publisher.beginOffer(o, offer.Tracks)}
+	for _, line := range o.Lines {
+		reply := jsep.Reply{Direction: jsep.Inactive}
+		switch r, ok := received[line.Mid]; {
+		case line.Rejected || !isMedia(line):
+		case line.Direction == jsep.RecvOnly && ok:
+			reply = r
+		case line.Direction == jsep.SendOnly:
+			reply = n.sent.reply(line)
+			if reply.Direction == jsep.RecvOnly {
+				n.Tracks[line.Mid] = offer.Tracks[line.Mid].ID
+			}
+		}
+		n.replies = append(n.replies, reply)
+	}
+	n.Accepted, n.New = len(n.sent.kept), len(n.sent.fresh)
+	return n, nil
+}
+
+// Answer puts a negotiation in force. The caller sends the result, and then calls Publish.
+func (c *Connection) Answer(n *Negotiation) (Answer, error) {
+	local, err := c.localFor(remoteOf(n.offer))
+	if err != nil {
+		return Answer{}, err
+	}
+	c.link.Receive(n.sent.inputs)
+	if c.version == 0 {
+		c.watchFirst()
+	}
+	return c.describe(n, local), nil
+}
+
+// Publish announces the tracks of a negotiation to the room, and withdraws those that it lacks.
+func (c *Connection) Publish(n *Negotiation) { c.publisher.publish(n.sent) }
+
+func (c *Connection) describe(n *Negotiation, local transport.Local) Answer {
+	c.version++
+	description := localOf(local)
+	description.Session, description.Version, description.Compact = c.number, c.version, c.config.CompactAnswers
+	return Answer{SDP: jsep.Answer(n.offer, description, n.replies), Candidate: local.Candidate}
+}
+
+func localOf(l transport.Local) jsep.Local {
+	return jsep.Local{Fragment: l.Fragment, Password: l.Password, Fingerprint: l.Fingerprint, Candidate: l.Candidate}
+}
+
+// localFor gives an answer its ICE credentials.
+func (c *Connection) localFor(remote transport.Remote) (transport.Local, error) {
+	if c.config.KeepsCredentials && c.version > 0 && remote == c.remote {
+		return c.local, nil
+	}
+	local, err := c.transport.Answer(remote)
+	if err != nil {
+		return local, err
+	}
+	if c.hasStandbys {
+		local = local.WithPriority(standbyPriority + c.version)
+	}
+	c.remote, c.local = remote, local
+	return local, nil
+}
+
+// RestartICE answers an offer of which only the ICE credentials count. The m-lines stay as they are.
+func (c *Connection) RestartICE(sdp string) (answer string, err error) {
+	o, err := jsep.ParseOffer(sdp)
+	if err != nil {
+		return "", invalidOffer{err}
+	}
+	local, err := c.transport.Answer(remoteOf(o))
+	if err != nil {
+		return "", err
+	}
+	return jsep.Answer(o, localOf(local), nil), nil
+}
+
+// isLibWebRTC reports whether an offer is of Chromium, Safari or a mobile SDK. Firefox and Pion stay
+// silent after an answer with another fingerprint.
+func isLibWebRTC(sdp string) bool {
+	_, origin, _ := strings.Cut(sdp, "\no=")
+	origin, _, _ = strings.Cut(origin, "\r")
+	return strings.HasPrefix(origin, "- ") && strings.HasSuffix(origin, " IN IP4 127.0.0.1")
+}
+
+// isFFmpeg recognizes an offer of ffmpeg's WHIP muxer. After a DTLS record that follows its handshake,
+// that muxer (9.0) waits for a datagram before each packet: it crawls, or hangs once its session is gone.
+func isFFmpeg(offer string) bool { return strings.Contains(offer, "\no=FFmpeg ") }

@@ -1,0 +1,153 @@
+package connection
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/random"
+	"github.com/fjord-media/fjord/sfu/transport"
+	"github.com/fjord-media/fjord/sfu/turn"
+)
+
+// Profile says what a client supports and expects. The zero value suits the simplest client.
+type Profile struct {
+	forward.Options
+	// Simulcast allows the client to publish simulcast tracks.
+	Simulcast bool
+	// TLS says that the client can use TURN over TLS.
+	TLS bool
+	// CompactAnswers leaves out what a browser does not need repeated in each m-line.
+	CompactAnswers bool
+	// KeepsCredentials keeps the ICE credentials across answers, unless the client restarts ICE.
+	// Otherwise each answer restarts ICE, so that a new path shows that the client has applied it.
+	KeepsCredentials bool
+	// CodecsInOrder takes the first acceptable codec of an offer, instead of the server's favorite.
+	CodecsInOrder bool
+	// ForeignRIDs accepts simulcast layers of any name, and ranks them.
+	ForeignRIDs bool
+	// RenamesTracks says that the client gives its tracks new ids when it joins again.
+	RenamesTracks bool
+	// CloseNotify ends DTLS explicitly, for a client that has no other way to learn of the end.
+	CloseNotify bool
+	// SilenceLimit is the time without a packet that causes Silent.
+	SilenceLimit time.Duration
+}
+
+// Config connects a connection to its session.
+type Config struct {
+	Profile
+	// Peer is the client's endpoint.
+	Peer string
+	// VideoCodec is the only one that the room takes; empty: any.
+	VideoCodec string
+	Log        *slog.Logger
+	Meter      *forward.Meter
+	Owner      Owner
+	// Credentials are those that the client has already; zero: Open makes new ones.
+	Credentials turn.Credentials
+}
+
+// Owner is the session of a connection.
+type Owner interface {
+	forward.Listener
+	// Connection takes an event, on the mailbox.
+	Connection(Event)
+	// Rules are the current ones for the client's tracks.
+	Rules() Rules
+	// TakeMetadata converts metadata of the client, or says why they are refused.
+	TakeMetadata(given any) (any, error)
+}
+
+// Connection is the media connection of one session.
+type Connection struct {
+	node      *Node
+	config    Config
+	link      *forward.Link
+	publisher *Publisher
+	transport *transport.Session // nil before Open
+
+	number     uint64 // identifies the session in SDP
+	version    int    // of the newest answer
+	remote     transport.Remote
+	local      transport.Local
+	dtlsClient bool // answers say setup:active
+	ready      bool // DTLS is done
+
+	hasStandbys  bool // the client knows the TURN servers of other nodes
+	takesNewKeys bool // see isLibWebRTC
+
+	handler handler
+}
+
+// New returns a connection without a transport.
+func (n *Node) New(config Config) *Connection {
+	c := &Connection{node: n, config: config, number: uint64(random.Uint32())}
+	c.link = n.Media.NewLink(config.Options, config.Meter, config.Owner)
+	c.publisher = newPublisher(&c.config, c.link)
+	c.handler.connection = c
+	return c
+}
+
+// Link is the connection's packet path. Any goroutine may call it.
+func (c *Connection) Link() *forward.Link { return c.link }
+
+// Profile is that of Config, with what a move has restored.
+func (c *Connection) Profile() Profile { return c.config.Profile }
+
+// Publisher has the tracks that the client sends.
+func (c *Connection) Publisher() *Publisher { return c.publisher }
+
+// Status is how far a connection has come.
+type Status struct {
+	// Open says that there is a transport, and Ready that DTLS is done.
+	Open, Ready bool
+	// Answers is how many offers were answered.
+	Answers int
+	// Generation is that of the newest ICE credentials; 0: there are none.
+	Generation int
+	// Silence is the time since the client's last packet.
+	Silence time.Duration
+}
+
+// Status is the current one.
+func (c *Connection) Status() Status {
+	s := Status{Open: c.transport != nil, Ready: c.ready, Answers: c.version, Generation: c.local.Generation}
+	if s.Open {
+		s.Silence = time.Duration(c.transport.Silence())
+	}
+	return s
+}
+
+// Open makes the transport and the TURN credentials, unless they exist.
+func (c *Connection) Open() error {
+	if c.transport != nil {
+		return nil
+	}
+	t, err := c.node.Socket.NewSession(c.config.Peer, &c.handler)
+	if err != nil {
+		return err
+	}
+	c.transport = t
+	c.handler.transport.Store(t)
+	if c.config.Credentials.Username == "" {
+		c.config.Credentials = c.node.NewCredentials(c.config.Peer)
+	}
+	c.link.Attach(t)
+	return nil
+}
+
+// StartHandshake makes this node the DTLS client. For a call that is interrupted, the handshake then
+// begins a round trip earlier than the browser could begin it.
+func (c *Connection) StartHandshake() { c.dtlsClient = true }
+
+// Close ends the transport and revokes the TURN credentials.
+func (c *Connection) Close() {
+	if c.transport != nil {
+		if c.config.CloseNotify {
+			c.transport.CloseNotify()
+		}
+		c.transport.Close()
+	}
+	c.node.Revoke(c.config.Credentials)
+}

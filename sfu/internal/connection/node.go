@@ -1,0 +1,102 @@
+package connection
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/random"
+	"github.com/fjord-media/fjord/sfu/transport"
+	"github.com/fjord-media/fjord/sfu/turn"
+)
+
+// Node holds what all connections of one engine share.
+type Node struct {
+	Socket *transport.Socket
+	Media  *forward.Node
+	// TLSName is the host of TURN over TLS; empty: the advertised address.
+	TLSName string
+	// TLSAdvertise names TURN over TLS to all clients, and TLSFallback to those with Profile.TLS.
+	TLSAdvertise, TLSFallback bool
+	// SharedTLSPort serves TURN over TLS if the socket has no such port of its own; 0: none.
+	SharedTLSPort uint16
+	// AfterFunc is run.AfterFunc, except in tests.
+	AfterFunc func(time.Duration, func()) (stop func())
+}
+
+// Server is a TURN server. It crosses between nodes as JSON: fields may be added, but not renamed.
+type Server struct {
+	Addr      string `json:"serverAddr"` // an IPv6 address is in brackets
+	Port      int    `json:"serverPort"`
+	Transport string `json:"transport"` // "udp", "tcp" or "tls"
+	Password  string `json:"password"`
+	Username  string `json:"username"`
+}
+
+// NewCredentials adds a TURN user, which lasts until Revoke.
+func (n *Node) NewCredentials(peer string) turn.Credentials {
+	return n.Socket.Turn().AddUser(peer+"-"+random.Name(4), time.Now())
+}
+
+// Revoke removes a TURN user. It ignores the zero value.
+func (n *Node) Revoke(c turn.Credentials) {
+	if c.Username != "" {
+		n.Socket.Turn().RemoveUser(c.Username)
+	}
+}
+
+// PlainServers are this node's TURN servers over UDP and TCP.
+func (n *Node) PlainServers(c turn.Credentials) []Server {
+	list := []Server{server("", n.Socket.Candidate(), "udp", c)}
+	if tcp, ok := n.Socket.TCP(); ok {
+		list = append(list, server("", tcp, "tcp", c))
+	}
+	return list
+}
+
+// Servers are this node's TURN servers for a client. tls is Profile.TLS.
+func (n *Node) Servers(c turn.Credentials, tls bool) []Server {
+	list := n.PlainServers(c)
+	secure, ok := n.Socket.TLS()
+	if !ok {
+		secure = netip.AddrPortFrom(n.Socket.Candidate().Addr(), n.SharedTLSPort)
+	}
+	if secure.Port() != 0 && (n.TLSAdvertise || n.TLSFallback && tls) {
+		list = append(list, server(n.TLSName, secure, "tls", c))
+	}
+	return list
+}
+
+// server uses the name unless that is empty.
+func server(name string, at netip.AddrPort, transport string, c turn.Credentials) Server {
+	host := cmp.Or(name, at.Addr().String())
+	if strings.Contains(host, ":") && host[0] != '[' { // clients put it into a URL as it is
+		host = "[" + host + "]"
+	}
+	return Server{Addr: host, Port: int(at.Port()), Transport: transport, Username: c.Username, Password: c.Password}
+}
+
+// Servers are the TURN servers for the client. Open comes first.
+func (c *Connection) Servers() []Server { return c.node.Servers(c.config.Credentials, c.config.TLS) }
+
+// standbyPriority is that of the first candidate for a client with standbys. It is below those of
+// relay candidates and rises with each ICE restart, so the newest path ranks highest. Otherwise
+// Chromium stays with the first TURN server of its list for as long as that responds.
+const standbyPriority = 1000
+
+// AddStandbys is for a client that keeps the TURN servers of its first offer. It takes the encoded
+// PlainServers of other nodes, which accept the client's credentials only once it moves there.
+func (c *Connection) AddStandbys(encoded []string) (list []Server) {
+	for _, text := range encoded {
+		var servers []Server
+		_ = json.Unmarshal([]byte(text), &servers) // another node has written it
+		for _, s := range servers {
+			s.Username, s.Password = c.config.Credentials.Username, c.config.Credentials.Password
+			list, c.hasStandbys = append(list, s), true
+		}
+	}
+	return list
+}

@@ -1,0 +1,195 @@
+package fishjam
+
+import (
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
+	"github.com/fjord-media/fjord/sfu/signal"
+)
+
+// Media events for the HTTP handler of a client that offers once.
+const (
+	// EventSuccessor follows the second connect in place of "connected".
+	EventSuccessor = "successor"
+	// EventReplaced says that the successor has taken over.
+	EventReplaced = "replaced"
+)
+
+// addedEvent is an encoded endpointAdded.
+type addedEvent []byte
+
+func (c *call) Room(u dialect.Update) {
+	switch u := u.(type) {
+	case dialect.Joined:
+		c.joined(u)
+	case dialect.Successor:
+		c.socket.tellEncoded([]byte(`{"type":"` + EventSuccessor + `"}`))
+	case dialect.Replaced:
+		c.socket.tellEncoded([]byte(`{"type":"` + EventReplaced + `"}`))
+	case dialect.Arrived:
+		c.negotiator.arrived()
+	case dialect.Ended:
+		c.socket.resume.end()
+	case *dialect.EndpointAdded:
+		c.session.Changing()
+		c.socket.tellEncoded(dialect.Cached(&u.Cache, func() addedEvent {
+			e := u.Endpoint
+			return c.socket.encode(signal.EndpointAdded{ID: e.ID, Type: string(e.Type), Metadata: e.Metadata, Identity: e.Identity})
+		}))
+	case dialect.EndpointUpdated:
+		c.tell(signal.EndpointUpdated{ID: u.Endpoint.ID, EndpointID: u.Endpoint.ID, Metadata: u.Endpoint.Metadata, Identity: u.Endpoint.Identity})
+	case dialect.TrackUpdated:
+		c.tell(signal.TrackUpdated{EndpointID: u.Track.Owner(), TrackID: u.Track.ID(), Metadata: u.Metadata})
+	case dialect.LayerToggled:
+		e := signal.TrackEncodingDisabled{EndpointID: u.Track.Owner(), TrackID: u.Track.ID(), Encoding: u.RID}
+		if u.Disabled {
+			c.tell(e)
+		} else {
+			c.tell(signal.TrackEncodingEnabled(e))
+		}
+	case dialect.TrackMuted:
+		c.tellExtension(signal.TrackMuted{EndpointID: u.Track.Owner(), TrackID: u.Track.ID(), MutedBy: string(u.By)})
+	case dialect.PermissionsChanged:
+		c.tellExtension(u.Permissions)
+	case dialect.Publications:
+		c.tell(*publications(&u))
+	case dialect.Message:
+		c.tellExtension(signal.MessageReceived{From: u.From, Private: u.Private, Message: u.JSON})
+	default:
+		c.roster(u)
+	}
+}
+
+func (c *call) Subscription(e subscription.Event) {
+	switch e := e.(type) {
+	case subscription.NegotiationNeeded:
+		c.negotiator.needed()
+	case subscription.Added:
+		metadata, tracks := c.describe(e.Tracks)
+		c.tell(signal.TracksAdded{EndpointID: e.Endpoint, TrackMetadata: metadata, Tracks: tracks})
+	case subscription.Removed:
+		c.tell(signal.TracksRemoved{EndpointID: e.Endpoint, TrackIDs: e.TrackIDs})
+	case subscription.EndpointRemoved:
+		c.tell(signal.EndpointRemoved{ID: e.Endpoint})
+	case subscription.SlotsChanged:
+		slots := signal.PoolSlots{}
+		for mid, ref := range e {
+			slots[mid] = (*signal.TrackRef)(ref)
+		}
+		c.tell(slots)
+	case subscription.Speech:
+		c.Media(forward.Speech(e))
+	case subscription.Unsupported:
+		t := e.Track
+		c.tellExtension(signal.TrackUnsupported{EndpointID: t.Owner(), TrackID: t.ID(), Kind: string(t.Kind()), Codec: t.Config().Codec})
+	}
+}
+
+func (c *call) Connection(e connection.Event) {
+	switch e := e.(type) {
+	case connection.MuteChanged:
+		c.Room(dialect.TrackMuted{Track: e.Track, By: e.Track.MutedBy()})
+	case connection.MetadataRefused:
+		c.tell(signal.MetadataRefused{TrackID: e.TrackID, Message: e.Err.Error()})
+	default:
+		c.negotiator.connection(e)
+	}
+}
+
+// Media sends the transient events past Session.Changing, because they leave a checkpoint valid.
+func (c *call) Media(e forward.Event) {
+	switch e := e.(type) {
+	case forward.LayerSwitched:
+		c.socket.tell(signal.EncodingSwitched{EndpointID: e.Track.Owner(), TrackID: e.Track.ID(), Encoding: e.RID, Reason: e.Reason})
+	case forward.Speech:
+		status := "silence"
+		if e.On {
+			status = "speech"
+		}
+		c.socket.tell(signal.VADNotification{TrackID: e.Track.ID(), Status: status})
+	case forward.OwnSpeech:
+		if c.features.Extended {
+			c.Media(forward.Speech(e))
+		}
+	case forward.Estimated:
+		if c.session.Connection().Profile().Simulcast {
+			c.socket.tell(signal.BandwidthEstimation{Estimation: float64(e.Bitrate)})
+		}
+	case forward.Suspended:
+		c.tellExtension(signal.TrackSuspended{EndpointID: e.Track.Owner(), TrackID: e.Track.ID(), Suspended: e.On})
+	case forward.LayersWanted:
+		c.tell(signal.LayersWanted{TrackID: e.Track.ID(), Highest: e.Highest})
+	case forward.RedundancyWanted:
+		c.tell(signal.AudioRedundancy{Enabled: e.On})
+	}
+}
+
+func (c *call) joined(u dialect.Joined) {
+	connected := c.connected(u.Self)
+	for _, o := range u.Others {
+		metadata, tracks := c.describe(o.Tracks)
+		connected.Others = append(connected.Others, signal.Endpoint{
+			ID: o.ID, Type: string(o.Type), Metadata: o.Metadata, TrackMetadata: metadata, Tracks: tracks, Identity: o.Identity,
+		})
+	}
+	c.tell(connected)
+}
+
+// connected lacks the other endpoints. It begins the log for resume.
+func (c *call) connected(self dialect.Self) signal.Connected {
+	e := signal.Connected{ID: c.socket.id, Others: []signal.Endpoint{}, Identity: self.Identity}
+	if c.features.Extended {
+		e.Permissions, e.PlaybackStats, e.Publications = &self.Permissions, true, publications(self.Publications)
+	}
+	if c.features.Resumes {
+		e.ResumeID = c.socket.resume.begin()
+	}
+	return e
+}
+
+// These are shared, because most endpoints of a large room have no tracks.
+var (
+	noMetadata = map[string]any{}
+	noTracks   = map[string]signal.TrackInfo{}
+)
+
+func (c *call) describe(list []*forward.Track) (map[string]any, map[string]signal.TrackInfo) {
+	if len(list) == 0 {
+		return noMetadata, noTracks
+	}
+	metadata, tracks := map[string]any{}, map[string]signal.TrackInfo{}
+	for _, t := range list {
+		info := signal.TrackInfo{Metadata: t.Metadata(), Simulcast: signal.Simulcast{Active: []string{"h"}, Disabled: []string{}}}
+		if t.Simulcast() {
+			info.Simulcast = simulcast(t, t.Disabled())
+		}
+		if c.features.Extended {
+			info.Source, info.MutedBy = t.Config().Source, string(t.MutedBy())
+		}
+		metadata[t.ID()], tracks[t.ID()] = info.Metadata, info
+	}
+	return metadata, tracks
+}
+
+func simulcast(t *forward.Track, disabled []string) signal.Simulcast {
+	return signal.Simulcast{Enabled: true, Active: t.Config().RIDs, Disabled: append([]string{}, disabled...)}
+}
+
+// publications is nil for nil.
+func publications(u *dialect.Publications) *signal.Publications {
+	if u == nil {
+		return nil
+	}
+	e := &signal.Publications{Endpoints: map[string][]signal.Publication{}, Complete: u.Complete}
+	for owner, tracks := range u.Endpoints {
+		list := []signal.Publication{}
+		for _, t := range tracks {
+			list = append(list, signal.Publication{
+				TrackID: t.ID(), Kind: string(t.Kind()), Metadata: t.Metadata(), Source: t.Config().Source, MutedBy: string(t.MutedBy()),
+			})
+		}
+		e.Endpoints[owner] = list
+	}
+	return e
+}

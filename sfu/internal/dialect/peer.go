@@ -1,0 +1,130 @@
+package dialect
+
+import (
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
+	"github.com/fjord-media/fjord/sfu/signal"
+)
+
+// Peer is a peer of a room, as its dialect uses it.
+type Peer interface {
+	Options() Options
+	// Join begins a session. The client may be shown any error but ErrNotJoined.
+	Join(Join) error
+	// Client is that of the session which takes the client's next command: a successor that has yet
+	// to negotiate, or else the current one. It is nil without a session.
+	Client() Client
+	// Leave ends the session.
+	Leave()
+	// Retire ends the session of a client that will join again. The room keeps its place.
+	Retire()
+	// CountFailure counts and logs a failed negotiation. Without a detail, it only counts.
+	CountFailure(cause, detail string)
+}
+
+// ErrNotJoined says that the peer has a session already, or that it or its room is closed.
+var ErrNotJoined = errors.New("the peer cannot join")
+
+// Causes of a failed negotiation that the server determines itself.
+const (
+	CauseInvalidOffer = "invalid-offer"
+	CauseTimeout      = "timeout"
+)
+
+// Options are what the backend and the cluster say about a peer.
+type Options struct {
+	ID  string
+	Log *slog.Logger
+	// Standbys are for Connection.AddStandbys.
+	Standbys []string
+	// Takes and Lost are set for a client that offers once. See OfferOnce.
+	Takes func(owner string) bool
+	Lost  func()
+}
+
+// Join is all that the SFU needs to know about a client.
+type Join struct {
+	// Metadata are a json.RawMessage, an error that says why they are refused, or nil.
+	Metadata  any
+	Profile   connection.Profile
+	Policy    subscription.Choice
+	Selection *Selection // nil: all tracks
+
+	// Rejoins says that the client joins again by itself after a loss. The room then keeps its place
+	// for a while, and the client keeps the endpoints that are absent in the same way.
+	Rejoins bool
+	// Rejoin is the client's reason for giving up its previous connection, if it reports one.
+	Rejoin struct{ Cause, Detail string }
+	// Interrupted says that the client's call has stopped, so that each round trip counts.
+	Interrupted bool
+	// Lost is set for a client without a socket. It is called when the last connection has ended,
+	// instead of a crash of the peer. A further Join of such a client prepares a successor.
+	Lost func()
+
+	// Client is called once.
+	Client func(Session) Client
+}
+
+// OfferOnce is the Join of an encoder or a player that offers once, over HTTP, without Metadata and Client.
+func OfferOnce(o Options) Join {
+	return Join{
+		Profile: connection.Profile{
+			Options: forward.Options{CacheKeyFrames: true},
+			TLS:     true, CodecsInOrder: true, ForeignRIDs: true, CloseNotify: true, SilenceLimit: 10 * time.Second,
+		},
+		Policy: subscription.Choice{Fixed: o.Takes},
+		Lost:   o.Lost,
+	}
+}
+
+// Session is a joined peer, as its dialect uses it.
+type Session interface {
+	Connection() *connection.Connection
+	Subscriptions() subscription.Policy
+	// Receives reports whether the rules and the client's selection allow a track.
+	Receives(*forward.Track) bool
+
+	// SetMetadata takes the same as Join.Metadata. The client may be shown its error.
+	SetMetadata(given any) error
+	// Select replaces the client's selection.
+	Select(Selection)
+	// Send passes a message to one endpoint, or with "" to all others.
+	Send(to string, message json.RawMessage) Refusal
+
+	// Changing must precede anything that changes what the client knows. It withdraws the checkpoint.
+	Changing()
+	// After calls a function on the mailbox after a delay, unless the session has ended.
+	After(time.Duration, func())
+	// Fail ends the session.
+	Fail(error)
+}
+
+// Refusal says why a message was not sent; empty: it was.
+type Refusal string
+
+// Refusals.
+const (
+	NotPermitted Refusal = signal.MessageNotPermitted
+	TooLarge     Refusal = signal.MessageTooLarge
+	TooFast      Refusal = signal.MessageTooFast
+	NoReceiver   Refusal = signal.MessageNoReceiver
+)
+
+// MaxMessage is the size of the largest message, in bytes of JSON.
+const MaxMessage = signal.MaxMessage
+
+// These values are the same in every dialect. Releases have published them in package signal.
+type (
+	// Permissions says what a peer may do.
+	Permissions = signal.Permissions
+	// Identity is what the backend says about a peer.
+	Identity = signal.Identity
+	// Selection is what a client wants to receive.
+	Selection = signal.Selection
+)

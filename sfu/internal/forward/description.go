@@ -1,0 +1,49 @@
+package forward
+
+import "encoding/json"
+
+// Description is a track as another node learns it. It crosses as JSON: fields may be added, but not renamed.
+type Description struct {
+	Label     uint32
+	ID        string
+	Kind      Kind
+	Codec     string
+	ClockRate int
+	FMTP      string
+	Source    string
+	MutedBy   MutedBy
+	Metadata  json.RawMessage
+	RIDs      []string
+	Disabled  []string
+	Cached    bool   `json:",omitzero"` // its node sends the keyframe cache on request
+	Lineage   uint64 `json:",omitzero"`
+}
+
+func describeConfig(c TrackConfig) Description {
+	return Description{ID: c.ID, Kind: c.Kind, Codec: c.Codec, ClockRate: c.ClockRate, FMTP: c.FMTP, Source: c.Source, RIDs: c.RIDs, Metadata: RawJSON(nil)}
+}
+
+// Describe returns the current description of a track, without a label.
+func Describe(t *Track) Description {
+	r := describeConfig(t.config)
+	r.MutedBy, r.Metadata, r.Disabled, r.Cached, r.Lineage = t.MutedBy(), RawJSON(t.Metadata()), t.Disabled(), t.caches(), t.lineage
+	return r
+}
+
+// Config is the configuration of a track that continues the described one.
+func (n *Node) Config(d Description) TrackConfig {
+	return TrackConfig{
+		TrackInfo: TrackInfo{ID: d.ID, Kind: d.Kind, Codec: d.Codec, Metadata: n.Metadata(d.Metadata), Source: d.Source, MutedBy: d.MutedBy},
+		ClockRate: d.ClockRate, FMTP: d.FMTP, RIDs: d.RIDs, CacheKeyFrame: d.Cached, lineage: d.Lineage,
+	}
+}
+
+// Placeholder makes a track without packets. It records what a client that has moved here knows of
+// a track, until the real one replaces it.
+func (n *Node) Placeholder(owner string, d Description) *Track {
+	t := n.NewTrack(owner, n.Config(d), true, func(int) {})
+	for _, rid := range d.Disabled {
+		t.toggle(rid, true)
+	}
+	return t
+}

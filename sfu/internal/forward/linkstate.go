@@ -1,0 +1,200 @@
+package forward
+
+import (
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/fjord-media/fjord/sfu/bwe"
+	"github.com/fjord-media/fjord/sfu/feedback"
+	"github.com/fjord-media/fjord/sfu/rtp"
+)
+
+// Reception is what another node needs to receive the client's packets, except for the keys. It
+// crosses as JSON: fields may be added, but not renamed.
+type Reception struct {
+	FeedbackSSRC uint32
+	CNAME        string
+	Estimate     int
+	EverLimited  bool // by REMB
+
+	TransportNumber, SendTime uint8
+	Lines                     []lineState
+	Sources                   []sourceState
+}
+
+// Sending is where the downlink has stopped. It crosses as JSON, like Reception.
+type Sending struct {
+	TransportSequence uint32
+	Played            Playback
+}
+
+// lineState is an upLine with its UpTrack.
+type lineState struct {
+	Mid, Offered                  string
+	Track                         Description
+	Published                     bool
+	PayloadType, RTXType, REDType uint8
+	SSRC, RTX                     uint32
+	MidID, RID, RepairedRID       uint8
+	Level, Descriptor             uint8
+	NACK                          bool
+	Epochs                        []uint32
+	Stopped                       int // see dynacast
+	Variants                      []variantFacts
+}
+
+// sourceState names an SSRC, because browsers stop sending its mid and rid once it is acknowledged.
+type sourceState struct {
+	SSRC            uint32
+	Mid             string
+	Variant         int
+	Repair, Skipped bool
+	Epoch           uint32
+	Highest         uint64
+}
+
+func (u *uplink) restoreSource(line *upLine, from sourceState) {
+	now := u.link.Now()
+	s := &source{line: line, variant: from.Variant, repair: from.Repair, skipped: from.Skipped, epoch: from.Epoch, heard: now}
+	if u.sources[from.SSRC] = s; s.repair {
+		return
+	}
+	s.unwrap = rtp.UnwrapperAt(from.Highest)
+	s.reception = feedback.Reception{SSRC: from.SSRC, ClockRate: line.track.config.ClockRate}
+	line.track.ssrcs[s.variant].Store(from.SSRC)
+	u.order = append(u.order, s)
+}
+
+// SaveReception runs on the media goroutine. Before Attach, it may run on the mailbox.
+func (l *Link) SaveReception() Reception {
+	c := l.up.config.Load()
+	state := Reception{
+		FeedbackSSRC: l.up.ssrc, CNAME: l.down.cname, Estimate: l.down.bandwidth.estimator.Estimate(), EverLimited: l.up.everLimited,
+		TransportNumber: c.transportNumber, SendTime: c.sendTime,
+	}
+	for mid, line := range c.mids {
+		state.Lines = append(state.Lines, line.save(mid))
+		for ssrc, from := range l.up.sources {
+			if from.line.track == line.track && from.retired == 0 {
+				state.Sources = append(state.Sources, sourceState{ssrc, mid, from.variant, from.repair, from.skipped, from.epoch, from.unwrap.Highest()})
+			}
+		}
+	}
+	return state
+}
+
+func (l *upLine) save(mid string) lineState {
+	state := lineState{
+		Mid: mid, Offered: l.track.offered, Track: describeConfig(l.track.config), PayloadType: l.payloadType, RTXType: l.rtxType, REDType: l.redType,
+		SSRC: l.ssrc, RTX: l.rtx, MidID: l.mid, RID: l.rid, RepairedRID: l.rrid, Level: l.level, Descriptor: l.descriptor, NACK: l.nack,
+		Epochs: slices.Clone(l.track.epochs), Stopped: l.track.dynacast.stopped,
+	}
+	if t := l.track.Track(); t != nil {
+		state.Track, state.Published, state.Variants = Describe(t), true, factsOf(t)
+	}
+	return state
+}
+
+// RestoreReception runs before Attach. The client's packets then get the same extended numbers as on
+// the other node, so subscribers continue without a keyframe. newTrack makes the tracks that were
+// published; the caller announces them, and passes the inputs to Receive after Attach.
+func (l *Link) RestoreReception(state Reception, newTrack func(TrackConfig) *Track) (*Inputs, []*UpTrack, error) {
+	l.up.setSSRC(state.FeedbackSSRC)
+	l.up.everLimited, l.down.cname, l.down.bandwidth.estimator = state.EverLimited, state.CNAME, bwe.New(state.Estimate)
+	c := NewInputs()
+	c.transportNumber, c.sendTime = state.TransportNumber, state.SendTime
+	var tracks []*UpTrack
+	for _, line := range state.Lines {
+		if len(line.Track.RIDs) > MaxVariants || len(line.Epochs) != max(1, len(line.Track.RIDs)) {
+			return nil, nil, errors.New("a track has too many layers")
+		}
+		u := l.restoreTrack(line, newTrack)
+		tracks = append(tracks, u)
+		c.put(line.Mid, &upLine{
+			track: u, payloadType: line.PayloadType, rtxType: line.RTXType, redType: line.REDType, ssrc: line.SSRC, rtx: line.RTX,
+			mid: line.MidID, rid: line.RID, rrid: line.RepairedRID, level: line.Level, descriptor: line.Descriptor, nack: line.NACK,
+		})
+	}
+	for _, from := range state.Sources {
+		line := c.mids[from.Mid]
+		if line == nil || from.Variant < 0 || from.Variant >= len(line.track.ssrcs) {
+			return nil, nil, errors.New("an SSRC has no track")
+		}
+		l.up.restoreSource(line, from)
+	}
+	l.up.config.Store(c)
+	return c, tracks, nil
+}
+
+func (l *Link) restoreTrack(line lineState, newTrack func(TrackConfig) *Track) *UpTrack {
+	c := l.node.Config(line.Track)
+	c.MutedBy, c.lineage = "", 0
+	u := l.NewUpTrack(line.Offered, c, NewRIDMap(c.RIDs, c.RIDs, false))
+	u.epochs, u.dynacast.stopped = line.Epochs, line.Stopped
+	if !line.Published {
+		return u
+	}
+	c = u.config
+	c.MutedBy = line.Track.MutedBy
+	if line.Descriptor == 0 { // the layers of a dependency descriptor can be read only from a keyframe on
+		c.lineage = line.Track.Lineage
+	}
+	t := newTrack(c)
+	t.takeFacts(line.Variants)
+	u.SetTrack(t)
+	return u
+}
+
+// Renumbered lists the saved tracks by offered id, and whether their packets have got another epoch since.
+func (l *Link) Renumbered(saved Reception) iter.Seq2[string, bool] {
+	return func(yield func(string, bool) bool) {
+		mids := l.up.config.Load().mids
+		for _, line := range saved.Lines {
+			renumbered := false
+			if now := mids[line.Mid]; now != nil && now.track.offered == line.Offered && now.track.Track() != nil {
+				for i, v := range now.track.Track().variants {
+					renumbered = renumbered || v.history.Newest() > 0 && rtp.Epoch(v.history.Newest()) >= line.Epochs[i]
+				}
+			}
+			if !yield(line.Offered, renumbered) {
+				return
+			}
+		}
+	}
+}
+
+// Outdate prepares a Reception from a checkpoint. Packets were lost since, and its numbers are old.
+func (r *Reception) Outdate() {
+	for i := range r.Lines {
+		r.Lines[i].Track.Lineage = 0
+	}
+}
+
+// Resynchronize follows the restoration of an outdated Reception. Both directions then accept the
+// sequence numbers that the client is at.
+func (l *Link) Resynchronize() {
+	l.down.realignment.Store(&realignment{})
+	for _, from := range l.up.order {
+		from.restart()
+	}
+}
+
+// SaveSending follows the end of all streams.
+func (l *Link) SaveSending() Sending {
+	return Sending{TransportSequence: l.down.sequence.Load(), Played: l.meter.sessionTotals()}
+}
+
+// RestoreSending comes before the first Subscribe.
+func (l *Link) RestoreSending(state Sending) {
+	l.meter.continueSession(state.Played)
+	t := l.down.transport.Load()
+	if t == nil {
+		return
+	}
+	l.down.sequence.Store(state.TransportSequence)
+	l.meter.mediaFlows(t)
+	if l.options.Adaptive {
+		l.listener.Media(RedundancyWanted{On: true}) // as on any new connection
+	}
+}

@@ -1,0 +1,56 @@
+package forward
+
+import (
+	"encoding/json"
+	"reflect"
+
+	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/sfu/tally"
+	"github.com/fjord-media/fjord/sfu/transport"
+)
+
+// Node holds what all tracks and links of one engine share.
+type Node struct {
+	socket      *transport.Socket
+	tally       *tally.Set
+	workers     fanOutWorkers
+	rawMetadata bool
+}
+
+// NewNode starts the fan-out workers in tasks. With rawMetadata, metadata stay json.RawMessage.
+func NewNode(socket *transport.Socket, counts *tally.Set, tasks *run.Group, rawMetadata bool) *Node {
+	return &Node{socket: socket, tally: counts, workers: startFanOutWorkers(tasks), rawMetadata: rawMetadata}
+}
+
+// NewTrack makes a track of an endpoint. remote says that the endpoint is on another node. forwarded
+// gets each change of the number of subscribers.
+func (n *Node) NewTrack(owner string, c TrackConfig, remote bool, forwarded func(delta int)) *Track {
+	t := newTrack(owner, c, forwarded)
+	t.tally, t.shadow, t.workers, t.socket = n.tally.Shard(), remote, n.workers, n.socket
+	return t
+}
+
+// Metadata converts JSON to the form in which this node keeps metadata.
+func (n *Node) Metadata(raw json.RawMessage) any {
+	if n.rawMetadata && len(raw) > 0 && string(raw) != "null" {
+		return raw
+	}
+	var value any
+	_ = json.Unmarshal(raw, &value) // empty text is no metadata
+	return value
+}
+
+// RawJSON is the inverse of Node.Metadata.
+func RawJSON(metadata any) json.RawMessage {
+	if raw, ok := metadata.(json.RawMessage); ok {
+		return raw
+	}
+	text, _ := json.Marshal(metadata) // they came as JSON
+	return text
+}
+
+// SameJSON reports whether two metadata have the same value, in whichever form they are kept.
+func SameJSON(a, b any) bool {
+	var decoded Node
+	return reflect.DeepEqual(a, b) || reflect.DeepEqual(decoded.Metadata(RawJSON(a)), decoded.Metadata(RawJSON(b)))
+}

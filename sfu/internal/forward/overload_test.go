@@ -1,0 +1,80 @@
+package forward
+
+import (
+	"testing"
+	"time"
+
+	prtp "github.com/pion/rtp"
+
+	"github.com/fjord-media/fjord/sfu/rtp"
+)
+
+// TestOverload: a publisher whose packets always wait for too long has its sound
+// forwarded and its pictures left out, until they come in time and with a key frame.
+// Subscribers see no gap.
+func TestOverload(t *testing.T) {
+	const second, frame = int64(time.Second), int64(40 * time.Millisecond)
+	u := testUplink(t)
+	config := u.config.Load()
+	picture, sound := config.declared[11].track.track.Load(), config.mids["2"].track.track.Load()
+	out := func(track *Track) int { return len((*track.subs.Load())[0].(*writer).last) }
+	var pool rtp.Pool
+	number := uint16(0)
+	at := int64(0) // the clock of this test stands still at 0: what arrived before is old
+	play := func(duration int64, key bool) (pictures, sounds int) {
+		before, soundBefore := out(picture), out(sound)
+		for end := at + duration; at < end; at += frame {
+			number++
+			payload := []byte{0x61, 1, 2, 3}
+			if key {
+				payload, key = []byte{0x67, 1, 2, 3}, false
+			}
+			var batch []*rtp.Packet
+			for _, h := range []prtp.Header{{SSRC: 11, PayloadType: 98}, {SSRC: 21, PayloadType: 100}} {
+				h.Version, h.SequenceNumber, h.Timestamp = 2, number, uint32(number)*3600
+				b, err := (&prtp.Packet{Header: h, Payload: payload}).Marshal()
+				if err != nil {
+					t.Fatal(err)
+				}
+				p := pool.Get()
+				if err := p.Set(b); err != nil {
+					t.Fatal(err)
+				}
+				p.Arrival = at
+				batch = append(batch, p)
+			}
+			u.take(batch)
+		}
+		return out(picture) - before, out(sound) - soundBefore
+	}
+	for _, step := range []struct {
+		name           string
+		from, duration int64
+		key            bool
+		pictures       [2]int // at least, at most
+	}{
+		{"in time", 0, second, true, [2]int{25, 25}},
+		{"a pause of the machine", -300 * int64(time.Millisecond), 200 * int64(time.Millisecond), false, [2]int{5, 5}},
+		{"in time again", 0, second, false, [2]int{25, 25}},
+		{"overload", -4 * second, 2 * second, false, [2]int{12, 15}},
+		{"in time, without a key frame", 0, second, false, [2]int{0, 0}},
+		{"with a key frame", second, second, true, [2]int{25, 25}},
+	} {
+		at = step.from
+		pictures, sounds := play(step.duration, step.key)
+		if pictures < step.pictures[0] || pictures > step.pictures[1] || sounds != int(step.duration/frame) {
+			t.Errorf("%s: %d pictures and %d sounds of %d were forwarded", step.name, pictures, sounds, step.duration/frame)
+		}
+	}
+	w := (*picture.subs.Load())[0].(*writer)
+	least, most := ^uint64(0), uint64(0)
+	for n := range w.last {
+		least, most = min(least, n), max(most, n)
+	}
+	if most-least+1 != uint64(len(w.last)) {
+		t.Errorf("%d packets have numbers from %d to %d", len(w.last), least, most)
+	}
+	if n := u.tally.Dropped.Load(); n == 0 {
+		t.Error("nothing is counted")
+	}
+}

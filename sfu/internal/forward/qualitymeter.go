@@ -1,0 +1,167 @@
+package forward
+
+import (
+	"cmp"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pion/rtcp"
+
+	"github.com/fjord-media/fjord/sfu/transport"
+)
+
+// Meter accumulates a peer's Quality over its sessions. It is written with reports and
+// ticks, never for each packet.
+type Meter struct {
+	silence atomic.Int64
+
+	mu                  sync.Mutex
+	negotiatedAt        time.Time
+	firstMedia          *int64
+	transport           string
+	uplink              packetCount
+	byFeedback, byRR    packetCount // of the downlink
+	rttSum, rttMax      time.Duration
+	rttSamples          int64
+	playback, inSession Playback // in total; the last report of the current session
+}
+
+type packetCount struct{ packets, lost int64 }
+
+func (c *packetCount) add(packets, lost int64) { c.packets, c.lost = c.packets+packets, c.lost+lost }
+
+// Playback is what only the receiver can measure. The times are totals of one session, summed over
+// the received tracks. It crosses as JSON: fields may be added, but not renamed.
+type Playback struct {
+	AudioMs     int64  `json:"audioMs"`
+	ConcealedMs int64  `json:"concealedMs"`
+	VideoMs     int64  `json:"videoMs"`
+	FrozenMs    int64  `json:"frozenMs"`
+	RoundTripMs *int64 `json:"roundTripMs"`
+	UserAgent   string `json:"userAgent"`
+}
+
+// Silence is how long no packet of the client had arrived at the last tick.
+func (m *Meter) Silence() time.Duration { return time.Duration(m.silence.Load()) }
+
+// Quality is that of all the peer's media so far.
+func (m *Meter) Quality() Quality {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	ms := func(d time.Duration) float64 { return rounded(d.Seconds()*1000, 10) }
+	q := Quality{
+		TimeToFirstMediaMs: m.firstMedia, Uplink: packetLoss(m.uplink.packets, m.uplink.lost),
+		// Receiver reports count retransmitted audio as received, so transport-wide feedback comes first.
+		Downlink: cmp.Or(packetLoss(m.byFeedback.packets, m.byFeedback.lost), packetLoss(m.byRR.packets, m.byRR.lost)),
+	}
+	if m.transport != "" {
+		q.Transport = new(m.transport)
+	}
+	if m.rttSamples > 0 {
+		q.RoundTrip = &RoundTrip{ms(m.rttSum / time.Duration(m.rttSamples)), ms(m.rttMax), m.rttSamples}
+	}
+	if t := m.playback; t.AudioMs > 0 {
+		q.Audio = &AudioPlayback{t.AudioMs, t.ConcealedMs}
+	}
+	if t := m.playback; t.VideoMs > 0 {
+		q.Video = &VideoPlayback{t.VideoMs, t.FrozenMs}
+	}
+	if m.playback.UserAgent != "" {
+		q.UserAgent = new(m.playback.UserAgent)
+	}
+	return q
+}
+
+// beginSession is called when a session first has media to negotiate.
+func (m *Meter) beginSession() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.inSession = (Playback{}); m.negotiatedAt.IsZero() {
+		m.negotiatedAt = time.Now()
+	}
+}
+
+// sessionTotals are the client's newest, from which another node continues with continueSession.
+func (m *Meter) sessionTotals() Playback {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.inSession
+}
+
+func (m *Meter) continueSession(totals Playback) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.inSession = totals
+}
+
+// mediaFlows is called when a stream begins in either direction.
+func (m *Meter) mediaFlows(t *transport.Session) {
+	m.noteTransport(t)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.firstMedia == nil && !m.negotiatedAt.IsZero() {
+		m.firstMedia = new(time.Since(m.negotiatedAt).Milliseconds())
+	}
+}
+
+func (m *Meter) count(c *packetCount, packets, lost int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	c.add(packets, lost)
+}
+
+func (m *Meter) roundTrip(sample time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.rttSum, m.rttMax, m.rttSamples = m.rttSum+sample, max(m.rttMax, sample), m.rttSamples+1
+}
+
+// played takes the totals of a session. It ignores a report in which one of them falls.
+func (m *Meter) played(e Playback) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	t, last := &m.playback, m.inSession
+	audio, concealed, video, frozen := e.AudioMs-last.AudioMs, e.ConcealedMs-last.ConcealedMs, e.VideoMs-last.VideoMs, e.FrozenMs-last.FrozenMs
+	if min(audio, concealed, video, frozen) < 0 {
+		return
+	}
+	t.AudioMs, t.ConcealedMs, t.VideoMs, t.FrozenMs = t.AudioMs+audio, t.ConcealedMs+concealed, t.VideoMs+video, t.FrozenMs+frozen
+	t.UserAgent, m.inSession = cmp.Or(e.UserAgent, t.UserAgent), e
+}
+
+// sampleQuality runs on the media goroutine, once a second.
+func (d *downlink) sampleQuality() {
+	m := d.link.meter
+	if m.noteTransport(d.transport.Load()); d.bandwidth.estimator != nil {
+		packets, lost := d.bandwidth.estimator.TakeCounts()
+		m.count(&m.byFeedback, packets, lost)
+	}
+}
+
+func (m *Meter) noteTransport(t *transport.Session) {
+	if t == nil {
+		return
+	}
+	if route := t.Route(); route != nil {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.transport = route.Protocol()
+	}
+}
+
+// countReport adds what a receiver report says beyond the previous one. lost is its total.
+func (d *downTrack) countReport(r rtcp.ReceptionReport, lost int64) {
+	if step := r.LastSequenceNumber - d.reported.sequence; d.reported.known && step < maxStep {
+		m := d.link.meter
+		m.count(&m.byRR, int64(step), lost-d.reported.lost)
+	}
+	d.reported = reportedLoss{true, r.LastSequenceNumber, lost}
+}
+
+// reportedLoss is the last receiver report about a downTrack.
+type reportedLoss struct {
+	known    bool
+	sequence uint32
+	lost     int64
+}

@@ -1,0 +1,55 @@
+package forward
+
+import (
+	"encoding/binary"
+
+	"github.com/fjord-media/fjord/sfu/rtp"
+	"github.com/fjord-media/fjord/sfu/transport"
+)
+
+// sealedLog lets a subscriber without RTX receive a video packet again under its own sequence
+// number. It is a ring by outgoing number, guarded by downTrack.mu.
+//
+// Invariant: a number leaves with one ciphertext only, or its SRTP nonce would protect two packets.
+// Keeping the ciphertext would take up to 6 MB for each subscriber. So the packet is rebuilt from the
+// shared history, and is sent only if its authentication tag is that of the first transmission.
+type sealedLog []sealedVideo
+
+// sealedVideo is what the history and the rewriter do not know about a packet that was sent.
+type sealedVideo struct {
+	extended  uint64
+	tag       uint64 // the last bytes of the ciphertext
+	transport uint16
+	even      uint16 // see transport.Batch.Even
+}
+
+func tagOf(sealed []byte) uint64 { return binary.BigEndian.Uint64(sealed[len(sealed)-8:]) }
+
+// writeLogged is writeVideo for a subscriber with a sealedLog. A NACK may overtake the first
+// transmission, so either may come first. d.mu is held.
+func (d *downTrack) writeLogged(p *rtp.Packet, numbers rewritten, out *transport.Batch) {
+	logged := &d.sealed[numbers.extended%uint64(len(d.sealed))]
+	if logged.extended < numbers.extended {
+		h := d.header(numbers)
+		buffer, size, length := d.sealVideo(h, p, numbers, out.Even, out)
+		*logged = sealedVideo{numbers.extended, tagOf(buffer), h.TransportSequence, uint16(out.Even)}
+		out.Add(buffer)
+		d.count(h, size, length)
+		return
+	}
+	if logged.extended > numbers.extended {
+		return // too old to know whether it was sent
+	}
+	h := d.plainHeader(numbers)
+	h.TransportSequence = logged.transport
+	buffer, _, _ := d.sealVideo(h, p, numbers, int(logged.even), out)
+	if tagOf(buffer) != logged.tag {
+		d.link.tally.Refused.Add(1)
+		return
+	}
+	if e := d.down.bandwidth.estimator; e != nil && h.TransportID != 0 {
+		e.Resent(logged.transport)
+	}
+	out.Add(buffer)
+	d.link.tally.Repeated.Add(1)
+}

@@ -1,0 +1,128 @@
+package forward
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu/codec"
+	"github.com/fjord-media/fjord/sfu/internal/random"
+	"github.com/fjord-media/fjord/sfu/rtp"
+)
+
+// ErrPacketSize says that a payload does not fit a packet.
+var ErrPacketSize = errors.New("payload does not fit a packet")
+
+// feedPayloadType is of the packets inside the node only: each subscriber gets its own.
+const feedPayloadType = 96
+
+// maxFrame is how many packets of a frame are handed on at once.
+const maxFrame = 64
+
+// Writer turns payloads into the packets of a track. One goroutine at a time may use it.
+type Writer struct {
+	track *Track
+	parse codec.Parser
+
+	ssrc     uint32
+	next     uint64 // extended sequence number
+	frame    []*rtp.Packet
+	batch    []*rtp.Packet // the same, for the track to change
+	sampler  sampler
+	synced   bool  // SetSampled was called
+	clockDue int64 // when the track's clock is set again
+	tickDue  int64
+	level    uint8
+	hasLevel bool
+}
+
+// NewWriter returns the only writer of a track.
+func NewWriter(t *Track) *Writer {
+	f := &Writer{track: t, parse: codec.For(t.config.Codec)}
+	f.begin(0)
+	return f
+}
+
+// clockPeriod is how often subscribers learn which timestamp was sampled when.
+const clockPeriod = int64(time.Second)
+
+// Restart says that the next packet is of another stream, whose timestamps begin anew:
+// the source has come back. Subscribers go on with its next key frame.
+func (f *Writer) Restart() {
+	f.flush()
+	f.begin(rtp.Epoch(f.next) + 1)
+}
+
+func (f *Writer) begin(epoch uint32) {
+	f.ssrc = random.Uint32()
+	f.next = rtp.InEpoch(1<<16+uint64(f.ssrc&0x7fff), epoch)
+	f.sampler, f.synced, f.clockDue = sampler{}, false, 0
+}
+
+// Write publishes a packet. Those of a picture are handed on together, with the last one,
+// which has the marker (RFC 3551 §4.1). Error: ErrPacketSize.
+func (f *Writer) Write(payload []byte, timestamp uint32, marker bool) error {
+	socket := f.track.socket
+	p, err := socket.Pool().New(rtp.Header{PayloadType: feedPayloadType, Marker: marker, Sequence: uint16(f.next), Timestamp: timestamp, SSRC: f.ssrc}, payload)
+	if err != nil {
+		return fmt.Errorf("track %s: %d bytes: %w", f.track.id, len(payload), ErrPacketSize)
+	}
+	p.Extended, p.Arrival, p.Frame = f.next, socket.Now(), f.parse(payload)
+	if f.next++; f.hasLevel {
+		f.track.loudness.take(f.level, p)
+	}
+	f.keepTime(timestamp, p.Arrival)
+	f.frame = append(f.frame, p)
+	if marker || f.track.Kind() == Audio || len(f.frame) == maxFrame {
+		f.flush()
+	}
+	return nil
+}
+
+// SetLevel gives the next packets an audio level in -dBov (RFC 6464), by which they compete for the
+// audio slots of pools.
+func (f *Writer) SetLevel(level uint8) { f.level, f.hasLevel = level, true }
+
+// flush hands on what there is of a frame.
+func (f *Writer) flush() {
+	if len(f.frame) == 0 {
+		return
+	}
+	now := f.frame[0].Arrival
+	f.batch = append(f.batch[:0], f.frame...)
+	f.track.Write(0, f.batch)
+	clear(f.batch)
+	for i, p := range f.frame {
+		p.Release()
+		f.frame[i] = nil
+	}
+	f.frame = f.frame[:0]
+	if now >= f.tickDue {
+		f.tickDue = now + int64(activityPeriod)
+		f.track.Tick(now)
+	}
+}
+
+// keepTime tells subscribers when media was sampled, so that sound and picture of one
+// source stay together.
+func (f *Writer) keepTime(timestamp uint32, now int64) {
+	if f.synced {
+		return
+	}
+	at := f.sampler.sampled(timestamp, f.track.config.ClockRate, now)
+	if now >= f.clockDue {
+		f.clockDue = now + clockPeriod
+		f.setClock(timestamp, at)
+	}
+}
+
+// SetSampled says when the media of a timestamp was sampled, in the time of Member.Now. Without
+// it, the arrival of packets tells.
+func (f *Writer) SetSampled(timestamp uint32, at int64) {
+	f.synced = true
+	f.setClock(timestamp, at)
+}
+
+func (f *Writer) setClock(timestamp uint32, at int64) {
+	f.track.variants[0].SetClock(Clock{Timestamp: timestamp, At: at, Epoch: rtp.Epoch(f.next)})
+}

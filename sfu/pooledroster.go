@@ -1,0 +1,87 @@
+package sfu
+
+import (
+	"slices"
+
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
+)
+
+// pooledRoster gives a client with a pool the room's directory, in batches.
+type pooledRoster struct {
+	session *session
+	size    subscription.PoolSize
+	entered *directory // guarded by Room.mu
+
+	directory *directory // nil before the session has joined
+	rules     Rules      // by which the client's roster was made
+}
+
+// notice ignores all notices but the first, because the directory replaces them.
+func (r *pooledRoster) notice(n Notice) {
+	if _, joined := n.(Joined); joined {
+		d, entries := r.session.peer.room.enterDirectory(r)
+		r.entered = d
+		r.session.post(func() { r.joined(d, entries) })
+	}
+}
+
+func (r *pooledRoster) evicted() {
+	if r.entered != nil {
+		r.entered.leave(r)
+	}
+}
+
+func (r *pooledRoster) joined(d *directory, entries []*dialect.Entry) {
+	s := r.session
+	r.directory, r.rules = d, s.peer.rules
+	s.subscriptions.Apply(subscription.Entered{Catalog: d})
+	if s.moves.rejoin(s, func() { r.notify(dialect.RosterEntries(entries)) }) {
+		return
+	}
+	s.client.Room(dialect.PoolJoined{Self: s.self(), Entries: entries, Size: r.size})
+	s.member.UpdateIdentity(s.peer.rules.Identity) // it may have changed since Info
+	if !s.client.Negotiating() {                   // otherwise the client has asked for the round already
+		s.client.Subscription(subscription.NegotiationNeeded{})
+	}
+}
+
+// notify sends an update before the slots change, so that the client knows each track in a slot.
+func (r *pooledRoster) notify(u dialect.Update) {
+	r.session.client.Room(u)
+	r.reassign()
+}
+
+func (r *pooledRoster) reassign() { r.session.subscriptions.Apply(subscription.CatalogChanged{}) }
+
+// rulesChanged lists the endpoints again of which the client receives other tracks now.
+func (r *pooledRoster) rulesChanged() {
+	if r.directory == nil {
+		return
+	}
+	before := r.rules
+	r.rules = r.session.peer.rules
+	differs := func(t *Track) bool { return before.Receives(t) != r.rules.Receives(t) }
+	if changed := slices.DeleteFunc(r.directory.list(), func(e *dialect.Entry) bool { return !e.Has(differs) }); len(changed) > 0 {
+		r.session.client.Room(dialect.RosterEntries(changed))
+	}
+	r.session.subscriptions.Apply(subscription.RulesChanged{})
+}
+
+// selectionChanged cannot go by the room's tracks, because the directory also has those of absent endpoints.
+func (r *pooledRoster) selectionChanged(Rules) { r.rulesChanged() }
+
+// save has nothing to list, because the next node sends its whole directory.
+func (r *pooledRoster) save([]EndpointState) []remoteEndpoint { return nil }
+
+func (r *pooledRoster) restore([]remoteEndpoint) {}
+
+func (r *pooledRoster) endGrace() {
+	s := r.session
+	present := dialect.RosterPresent{s.peer.id}
+	for _, e := range r.directory.list() {
+		present = append(present, e.Endpoint.ID)
+	}
+	s.client.Room(present)
+	s.subscriptions.Apply(subscription.GraceEnded{})
+}

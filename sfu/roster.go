@@ -1,0 +1,178 @@
+package sfu
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
+)
+
+// roster is how a session learns of the other endpoints and their tracks. notice and evicted are called
+// with Room.mu held. The other methods run on the mailbox.
+type roster interface {
+	notice(Notice)
+	evicted()
+	// rulesChanged follows a change of what the backend lets the client receive.
+	rulesChanged()
+	// selectionChanged follows a change of what the client wants.
+	selectionChanged(before Rules)
+
+	// save lists the endpoints that the client knows, given those of the room.
+	save(present []EndpointState) []remoteEndpoint
+	restore([]remoteEndpoint)
+	// endGrace drops what the client has brought from another node, and this room does not have.
+	endGrace()
+}
+
+func newRoster(s *session, policy subscription.Choice) roster {
+	if policy.Pool != nil && policy.Fixed == nil {
+		return &pooledRoster{session: s, size: *policy.Pool}
+	}
+	return &eventRoster{session: s, absent: map[string]EndpointInfo{}}
+}
+
+// eventRoster passes on each notice of the room. An absent endpoint (absence.go) stays in the client's
+// roster, and keeps its slots.
+type eventRoster struct {
+	session *session
+	absent  map[string]EndpointInfo // endpoints that the client has, but the room does not
+}
+
+func (r *eventRoster) evicted() {}
+
+func (r *eventRoster) notice(n Notice) {
+	s := r.session
+	added, ok := n.(EndpointAdded)
+	if !ok {
+		s.post(func() { r.handle(n) })
+		return
+	}
+	update := s.peer.room.sharedAdded(added.Endpoint)
+	s.peer.box.postLater(func() { // it goes to many clients, and is not urgent
+		if !s.closed && !r.returns(added.Endpoint) {
+			s.client.Room(update)
+		}
+	})
+}
+
+func (r *eventRoster) handle(n Notice) {
+	s := r.session
+	switch n := n.(type) {
+	case Joined:
+		if !s.moves.rejoin(s, func() { r.rejoined(n.Others) }) {
+			r.joined(n.Others)
+		}
+	case EndpointUpdated:
+		s.client.Room(dialect.EndpointUpdated(n))
+	case EndpointRemoved:
+		s.subscriptions.Apply(subscription.Left{Endpoint: n.ID, Tracks: n.Tracks})
+	case endpointAbsent:
+		r.absent[n.Endpoint.ID] = n.Endpoint
+		s.subscriptions.Apply(subscription.Absent{Endpoint: n.Endpoint.ID})
+	case absenceEnded:
+		_, left := r.absent[n.ID]
+		delete(r.absent, n.ID)
+		s.subscriptions.Apply(subscription.AbsenceEnded{Endpoint: n.ID, Left: left})
+	case TracksPublished:
+		s.subscriptions.Apply(subscription.Published(n))
+	case TracksUnpublished:
+		s.subscriptions.Apply(subscription.Unpublished{Endpoint: n.Endpoint, Tracks: n.Tracks})
+	case TrackUpdated:
+		r.trackChanged(n.Track, dialect.TrackUpdated(n))
+	case EncodingToggled:
+		r.trackChanged(n.Track, dialect.LayerToggled(n))
+	case TrackMuted:
+		r.trackChanged(n.Track, dialect.TrackMuted(n))
+	}
+}
+
+func (r *eventRoster) trackChanged(t *Track, u dialect.Update) {
+	if r.session.subscriptions.Has(t) {
+		r.session.client.Room(u)
+	}
+}
+
+// joined gives the client the room, and slots for its tracks.
+func (r *eventRoster) joined(others []EndpointState) {
+	s := r.session
+	var all []*Track
+	for _, o := range others {
+		all = append(all, o.Tracks...)
+	}
+	admitted := subscription.ByOwner(s.subscriptions.Admit(all))
+	for i, o := range others {
+		others[i].Tracks = admitted[o.ID]
+	}
+	s.client.Room(dialect.Joined{Self: s.self(), Others: others})
+	if s.closed { // a dialect may negotiate at once, and fail
+		return
+	}
+	s.member.UpdateIdentity(s.peer.rules.Identity) // it may have changed since Info
+	for _, o := range others {
+		if len(o.Tracks) > 0 {
+			s.client.Subscription(subscription.Added{Endpoint: o.ID, Tracks: o.Tracks})
+		}
+	}
+	if s.subscriptions.Lines() != (subscription.Lines{}) {
+		s.client.Subscription(subscription.NegotiationNeeded{})
+	}
+}
+
+// rejoined notifies a client that has moved here only of what differs.
+func (r *eventRoster) rejoined(others []EndpointState) {
+	for _, o := range others {
+		if !r.returns(o.EndpointInfo) {
+			r.session.client.Room(&dialect.EndpointAdded{Endpoint: o.EndpointInfo})
+		}
+		r.session.subscriptions.Apply(subscription.Published{Endpoint: o.ID, Tracks: o.Tracks})
+	}
+}
+
+// returns reports whether an endpoint that joins was only absent. Then the client learns what has changed.
+func (r *eventRoster) returns(e EndpointInfo) bool {
+	before, absent := r.absent[e.ID]
+	delete(r.absent, e.ID)
+	if absent && (before.Identity != e.Identity || !forward.SameJSON(before.Metadata, e.Metadata)) {
+		r.session.client.Room(dialect.EndpointUpdated{Endpoint: e})
+	}
+	return absent
+}
+
+func (r *eventRoster) rulesChanged() { r.session.subscriptions.Apply(subscription.RulesChanged{}) }
+
+// selectionChanged negotiates only if the client gets or loses a track.
+func (r *eventRoster) selectionChanged(before Rules) {
+	p := r.session.peer
+	if slices.ContainsFunc(p.room.tracksExcept(p.id), func(t *Track) bool { return before.Receives(t) != p.rules.Receives(t) }) {
+		r.rulesChanged()
+	}
+}
+
+func (r *eventRoster) save(present []EndpointState) (list []remoteEndpoint) {
+	known := slices.Collect(maps.Values(r.absent))
+	for _, o := range present {
+		known = append(known, o.EndpointInfo)
+	}
+	for _, e := range known {
+		if e.ID != r.session.peer.id {
+			list = append(list, remoteEndpoint{ID: e.ID, Type: e.Type, Metadata: forward.RawJSON(e.Metadata), Identity: e.Identity})
+		}
+	}
+	return list
+}
+
+// restore counts all endpoints as absent, until the room lists them.
+func (r *eventRoster) restore(known []remoteEndpoint) {
+	for _, e := range known {
+		r.absent[e.ID] = EndpointInfo{ID: e.ID, Type: e.Type, Metadata: e.Metadata, Identity: e.Identity}
+	}
+}
+
+func (r *eventRoster) endGrace() {
+	s := r.session
+	ids := slices.AppendSeq(s.subscriptions.Awaited(), maps.Keys(r.absent))
+	slices.Sort(ids)
+	s.peer.room.endUnknownAbsences(s, slices.Compact(ids))
+}
