@@ -93,6 +93,9 @@ func (o *offerer) stop() {
 	})
 }
 
+// Client implements room.ClientSink.
+func (o *offerer) Client() room.Client { return room.Client{OneOffer: o} }
+
 // Takes implements room.OneOffer.
 func (o *offerer) Takes(owner string) bool {
 	o.mu.Lock()

@@ -26,10 +26,7 @@ var (
 type AgentSink interface{ IsAgent() bool }
 
 // IsAgent reports whether a sink is the websocket of an agent.
-func IsAgent(sink PeerSink) bool {
-	a, ok := sink.(AgentSink)
-	return ok && a.IsAgent()
-}
+func IsAgent(sink PeerSink) bool { return ClientOf(sink).Agent }
 
 // PeerType is PeerAgent or PeerWebRTC.
 func PeerType(id Identity) string {

@@ -31,6 +31,8 @@ type MediaPeerOptions struct {
 	Simulcast bool
 	Metadata  any
 	OneOffer  OneOffer // nil: the client answers whenever it is asked
+	// Dialect is Client.Dialect. Empty means Fishjam's.
+	Dialect string
 	// AgentRate is the sample rate of an agent, and 0 for other peers.
 	AgentRate int
 	// Former are the tracks that the peer had on its previous media node.

@@ -91,7 +91,8 @@ func (p *peerActor) handleRequest(req *actor.Request) {
 // clients, which have no id, stop only at the reasons of a refused token. Fjord's clients take
 // "peer already connected" for their own dead websocket.
 func replacementText(old, next PeerSink) string {
-	if admit.TicketOf(next).Replace && ClientID(old) != "" && ClientID(old) != ClientID(next) {
+	id := ClientOf(old).ID
+	if admit.TicketOf(next).Replace && id != "" && id != ClientOf(next).ID {
 		return removalText("joined on another device")
 	}
 	return ErrPeerConnected.Error()
@@ -115,9 +116,10 @@ func (p *peerActor) join(req *actor.Request, m joinPeer) error {
 	if err != nil {
 		return err
 	}
-	once, _ := m.sink.(OneOffer)
+	client := ClientOf(m.sink)
 	options := MediaPeerOptions{
-		ID: p.member.id, Simulcast: p.member.simulcast, Metadata: p.member.metadata, OneOffer: once, AgentRate: p.member.agentRate,
+		ID: p.member.id, Simulcast: p.member.simulcast, Metadata: p.member.metadata, AgentRate: p.member.agentRate,
+		Dialect: client.Dialect, OneOffer: client.OneOffer,
 	}
 	options.addMigration(m.sink)
 	peer, err := media.AddPeer(options)

@@ -44,7 +44,7 @@ func (l *Local) Join(ctx context.Context, id ID, peer string, sink PeerSink) (Pe
 	if err != nil {
 		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, err)
 	}
-	if IsAgent(sink) != (v.(*member).agentRate != 0) {
+	if ClientOf(sink).Agent != (v.(*member).agentRate != 0) {
 		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, ErrPeerType)
 	}
 	s, err := l.join(ctx, v.(*member).pid, sink, nil)

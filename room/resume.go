@@ -72,7 +72,7 @@ func (s *session) migrates() bool {
 
 // retire has the media keep a peer's place for its next connection. It reports whether they do.
 func retire(media MediaPeer, s *session) bool {
-	_, once := s.sink.(OneOffer)
+	once := s.client.OneOffer != nil
 	r, ok := media.(interface{ Retire() })
 	if ok && !once {
 		r.Retire()
@@ -117,7 +117,8 @@ func (p *peerActor) awaitResume(self *actor.Self, m awaitingResume) {
 func (p *peerActor) changeSocket(req *actor.Request, m joinPeer) bool {
 	old := p.session
 	media, resumable := p.resumable()
-	if id := ClientID(m.sink); !resumable || arrives(m.sink) || id == "" || id != ClientID(old.sink) {
+	id := ClientOf(m.sink).ID
+	if !resumable || arrives(m.sink) || id == "" || id != old.client.ID {
 		return false
 	}
 	s := newSession(p.member, m.sink)

@@ -22,6 +22,7 @@ func slotsOf(mediaEvent []byte) int { return min(maxUnhandled, 1+len(mediaEvent)
 type session struct {
 	member   *member
 	sink     PeerSink
+	client   Client
 	slots    chan struct{} // semaphore: slots taken by queued events
 	over     chan struct{} // closed when nobody handles events any more
 	endOnce  sync.Once
@@ -47,7 +48,7 @@ type socketClosed struct {
 }
 
 func newSession(m *member, sink PeerSink) *session {
-	return &session{member: m, sink: sink, slots: make(chan struct{}, maxUnhandled), over: make(chan struct{})}
+	return &session{member: m, sink: sink, client: ClientOf(sink), slots: make(chan struct{}, maxUnhandled), over: make(chan struct{})}
 }
 
 // Receive implements PeerSession.
@@ -109,8 +110,8 @@ func (s *session) reason(observed Disconnect) Disconnect {
 // yieldsTo reports whether the socket makes room for another one: that is of the same client, or
 // its own client is gone.
 func (s *session) yieldsTo(ctx context.Context, next PeerSink) bool {
-	id := ClientID(next)
-	return s.lost.Load() || id != "" && id == ClientID(s.sink) || !Answers(ctx, s.sink)
+	id := ClientOf(next).ID
+	return s.lost.Load() || id != "" && id == s.client.ID || !Answers(ctx, s.sink)
 }
 
 // Answers asks a sink that is a Prober. Others count as answering.
@@ -119,13 +120,8 @@ func Answers(ctx context.Context, sink PeerSink) bool {
 	return !ok || p.Answers(ctx)
 }
 
-// ClientID is that of a sink that is Identified, else "".
-func ClientID(sink PeerSink) string {
-	if i, ok := sink.(Identified); ok {
-		return i.ClientID()
-	}
-	return ""
-}
+// ClientID returns ClientOf(sink).ID.
+func ClientID(sink PeerSink) string { return ClientOf(sink).ID }
 
 // close ends the session and closes its websocket, if that is still there.
 func (s *session) close(code int, reason string) {

@@ -22,6 +22,7 @@ const (
 // sockets; the first reason counts.
 type connection struct {
 	room.PeerSink
+	client      room.Client
 	generation  replica.Stamp
 	openedAt    time.Time
 	former      []room.Track
@@ -50,7 +51,7 @@ type moveState struct {
 }
 
 func (s *Service) newConnection(j joining, record replica.Peer, sink room.PeerSink) *connection {
-	c := &connection{PeerSink: sink, generation: j.Generation, evicts: j.Evicts, openedAt: time.Now(), former: record.Presence.TrackSnapshots()}
+	c := &connection{PeerSink: sink, client: room.ClientOf(sink), generation: j.Generation, evicts: j.Evicts, openedAt: time.Now(), former: record.Presence.TrackSnapshots()}
 	if r, ok := sink.(*remoteSocket); ok && j.Switches && !j.Agent && s.mover != nil {
 		c.switchable, c.checkpoint, c.ownTurn = r, j.Checkpoint, s.mover.TurnServers()
 	}
@@ -100,11 +101,5 @@ func (c *connection) WillResume()                      { c.willResume() }
 func (c *connection) Standbys() []string               { return c.standbys }
 func (c *connection) Arrives() bool                    { return c.arrives }
 func (c *connection) Checkpoint() []byte               { return c.checkpoint }
-func (c *connection) IsAgent() bool                    { return room.IsAgent(c.PeerSink) }
-func (c *connection) ClientID() string                 { return room.ClientID(c.PeerSink) }
+func (c *connection) Client() room.Client              { return c.client }
 func (c *connection) Answers(ctx context.Context) bool { return room.Answers(ctx, c.PeerSink) }
-
-type oneOfferConnection struct {
-	*connection
-	room.OneOffer
-}

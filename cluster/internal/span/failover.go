@@ -126,7 +126,10 @@ func (d *websockets) failOver(r *forwardedSocket) bool {
 // failOver returns the cause of a failure.
 func (s *Service) failOver(ctx context.Context, r *forwardedSocket, lost string, c *checkpoint) string {
 	var target candidate
-	j := joining{Room: r.room, Peer: r.peer, ClientID: room.ClientID(r.sink), Switches: true, Checkpoint: c.State, Replaces: c.Generation}
+	j := newJoining(r.room, r.peer, room.ClientOf(r.sink))
+	j.Switches = true
+	j.Checkpoint = c.State
+	j.Replaces = c.Generation
 	// A killed node counts as a part of the call until it is known to have ended.
 	if !s.await(ctx, silenceLimit, func() (found bool) {
 		s.replica.Demand(r.room)

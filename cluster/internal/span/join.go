@@ -25,14 +25,25 @@ type joining struct {
 	Peer       string
 	Generation replica.Stamp
 	ClientID   string
-	Agent      bool `json:",omitzero"`
-	Evicts     bool `json:",omitzero"` // its token replaces a client that still responds
-	Switches   bool `json:",omitzero"` // its signaling node can switch it to another media node
+	Dialect    string `json:",omitzero"`
+	Agent      bool   `json:",omitzero"`
+	Evicts     bool   `json:",omitzero"` // its token replaces a client that still responds
+	Switches   bool   `json:",omitzero"` // its signaling node can switch it to another media node
 
 	// For a client that keeps its websocket, and so its TURN servers, when its media node changes.
 	Standbys   []string      `json:",omitzero"`
 	Checkpoint []byte        `json:",omitzero"`
 	Replaces   replica.Stamp `json:",omitzero"` // the generation of the checkpoint's connection
+}
+
+// newJoining and joining.client convert a room.Client to and from the flat fields that earlier
+// releases read. Client.OneOffer is left out, because such a client never joins another node.
+func newJoining(id room.ID, peer string, client room.Client) joining {
+	return joining{Room: id, Peer: peer, ClientID: client.ID, Dialect: client.Dialect, Agent: client.Agent}
+}
+
+func (j joining) client() room.Client {
+	return room.Client{Dialect: j.Dialect, ID: j.ClientID, Agent: j.Agent}
 }
 
 // Join takes a peer's websocket to its media node. This node is its signaling node.
@@ -41,6 +52,7 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 	if locked(s, s.refusesClients) {
 		return nil, fmt.Errorf("room %s: %w", id, room.ErrDraining)
 	}
+	client := room.ClientOf(sink)
 	ticket := admit.TicketOf(sink)
 	var failed []replica.Node
 	for {
@@ -48,7 +60,7 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 		if err != nil {
 			return nil, err
 		}
-		err = mayJoin(p, sink)
+		err = mayJoin(p, client, ticket)
 		if err != nil {
 			return nil, fmt.Errorf("room %s: %w", id, err)
 		}
@@ -59,15 +71,16 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 				return p.Presence.Target == ""
 			})
 		}
-		if seat := p.Presence.Seat; p.Presence.Resumes && room.ClientID(sink) != "" && s.relayLinkSilent(seat) {
+		if seat := p.Presence.Seat; p.Presence.Resumes && client.ID != "" && s.relayLinkSilent(seat) {
 			failed = append(failed, seat) // its heartbeats take longer to show that
 		}
 		var mediaNode replica.Node
-		j := joining{Room: id, Peer: peer, ClientID: room.ClientID(sink), Agent: room.IsAgent(sink), Evicts: ticket.Replaces(p.Session.Value)}
+		j := newJoining(id, peer, client)
+		j.Evicts = ticket.Replaces(p.Session.Value)
 		// After a failure, the nodes need a moment to agree on which of them are left.
 		if !s.await(ctx, takeoverWait, func() (found bool) {
 			s.replica.Demand(id)
-			mediaNode, found = s.mediaNodeOf(id, p, sink, failed)
+			mediaNode, found = s.mediaNodeOf(id, p, client, failed)
 			j.Generation = s.replica.Stamp()
 			return found
 		}) {
@@ -91,11 +104,11 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 	}
 }
 
-func mayJoin(p replica.Peer, sink room.PeerSink) error {
-	if room.IsAgent(sink) != p.Identity.Value.Agent {
+func mayJoin(p replica.Peer, client room.Client, ticket admit.Ticket) error {
+	if client.Agent != p.Identity.Value.Agent {
 		return room.ErrPeerType
 	}
-	return p.CheckTicket(admit.TicketOf(sink), time.Now())
+	return p.CheckTicket(ticket, time.Now())
 }
 
 // refusesClients is true for a draining node only if its clients can reach another one. s.mu is held.
@@ -129,8 +142,8 @@ func (s *Service) awaitPeer(ctx context.Context, id room.ID, peer string) (p rep
 }
 
 // mediaNodeOf is where a websocket goes. s.mu is held.
-func (s *Service) mediaNodeOf(id room.ID, p replica.Peer, sink room.PeerSink, failed []replica.Node) (replica.Node, bool) {
-	if _, overHTTP := sink.(room.OneOffer); overHTTP {
+func (s *Service) mediaNodeOf(id room.ID, p replica.Peer, client room.Client, failed []replica.Node) (replica.Node, bool) {
+	if client.OneOffer != nil {
 		return s.opts.Self, len(failed) == 0
 	}
 	// Only the media node can tell whether the connection that it has is alive.
@@ -138,7 +151,7 @@ func (s *Service) mediaNodeOf(id room.ID, p replica.Peer, sink room.PeerSink, fa
 	if _, heard := s.members.heard[current]; connected && (heard || current == s.opts.Self) && !slices.Contains(failed, current) {
 		return current, true
 	}
-	if room.IsAgent(sink) { // Opus crosses a relay link at a tenth of the cost of PCM
+	if client.Agent { // Opus crosses a relay link at a tenth of the cost of PCM
 		return s.opts.Self, !slices.Contains(failed, s.opts.Self)
 	}
 	c, found := s.mediaNodeFor(id, append(s.members.unfitFor(p.Config()), failed...))
@@ -170,7 +183,7 @@ func (s *Service) joinMedia(ctx context.Context, j joining, sink room.PeerSink) 
 	if errors.Is(err, room.ErrNotFound) && s.Has(j.Room) { // only the part has ended
 		err = room.ErrUnreachable
 	}
-	if _, once := sink.(room.OneOffer); once && err == nil { // it cannot be notified of tracks later
+	if c.client.OneOffer != nil && err == nil { // it cannot be notified of tracks later
 		s.await(ctx, newsWait, func() bool { return s.opts.Relay.Synced(string(j.Room)) })
 	}
 	return session, err
@@ -196,7 +209,7 @@ func (s *Service) settle(p *part, peer string, c *connection, session room.PeerS
 		delete(p.joining, peer)
 	}
 	if session != nil {
-		if before := p.connections[peer]; before != nil && before.resumes && before.ClientID() == c.ClientID() {
+		if before := p.connections[peer]; before != nil && before.resumes && before.client.ID == c.client.ID {
 			c.moveState = before.moveState
 		}
 		p.connections[peer] = c
@@ -217,9 +230,5 @@ func (s *Service) connect(ctx context.Context, p *part, record replica.Peer, c *
 	if err != nil {
 		return nil, err
 	}
-	var sink room.PeerSink = c
-	if once, ok := c.PeerSink.(room.OneOffer); ok {
-		sink = oneOfferConnection{c, once}
-	}
-	return s.opts.Local.Join(ctx, p.id, record.ID, sink)
+	return s.opts.Local.Join(ctx, p.id, record.ID, c)
 }

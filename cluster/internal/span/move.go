@@ -145,7 +145,8 @@ func (s *Service) startMoves(now time.Time) {
 			s.moves.running++
 			s.members.choices.add(p.id, target.node, now)
 			s.replica.SetTarget(p.id, peer, target.node)
-			request := moveRequest{joining: joining{Room: p.id, Peer: peer, Generation: s.replica.Stamp(), ClientID: c.ClientID()}, ID: rand.Text()}
+			request := moveRequest{joining: newJoining(p.id, peer, c.client), ID: rand.Text()}
+			request.Generation = s.replica.Stamp()
 			if c.switching = nil; !c.resumes {
 				c.switching, request.Switches = c.switchable, true
 				request.SignalingNode, request.Socket = c.switching.key.node, c.switching.key.number
@@ -254,7 +255,7 @@ func (s *Service) takeMoveRequest(from string, r moveRequest) {
 	}
 	if r.SignalingNode == "" {
 		s.opts.Group.Go("admit", func(ctx context.Context) error {
-			if session, err := admit(ctx, absentSocket(r.ClientID)); err == nil {
+			if session, err := admit(ctx, absentSocket{r.client()}); err == nil {
 				session.Gone(room.NodeLost) // until the client resumes
 			}
 			return nil
@@ -296,9 +297,9 @@ func (s *Service) admit(ctx context.Context, from string, r moveRequest, sink ro
 	return session, err
 }
 
-// absentSocket stands for the websocket that a client is about to open. It is the client's id.
-type absentSocket string
+// absentSocket stands for the websocket that a client is about to open.
+type absentSocket struct{ client room.Client }
 
-func (absentSocket) Send([]byte)        {}
-func (absentSocket) Close(int, string)  {}
-func (a absentSocket) ClientID() string { return string(a) }
+func (absentSocket) Send([]byte)           {}
+func (absentSocket) Close(int, string)     {}
+func (a absentSocket) Client() room.Client { return a.client }

@@ -15,8 +15,7 @@ import (
 type remoteSocket struct {
 	links    *links
 	key      socketKey
-	clientID string
-	agent    bool
+	client   room.Client
 	events   chan []byte // holds the signaling node's window, and nil for the end; an empty event marks a pause
 	paused   chan struct{}
 	answers  chan bool
@@ -68,7 +67,7 @@ func (d *websockets) serve(key socketKey, j joining, join func(context.Context, 
 	s := d.service
 	ctx, end := context.WithCancel(context.Background())
 	r := &remoteSocket{
-		links: s.links, key: key, clientID: j.ClientID, agent: j.Agent, events: make(chan []byte, window+2), paused: make(chan struct{}, 1),
+		links: s.links, key: key, client: j.client(), events: make(chan []byte, window+2), paused: make(chan struct{}, 1),
 		answers: make(chan bool, 1), detached: make(chan struct{}), end: end,
 	}
 	d.remote[key] = r
@@ -134,8 +133,7 @@ func (r *remoteSocket) send(m toSignalingNode) {
 }
 
 func (r *remoteSocket) Send(mediaEvent []byte) { r.send(toSignalingNode{Event: mediaEvent}) }
-func (r *remoteSocket) IsAgent() bool          { return r.agent }
-func (r *remoteSocket) ClientID() string       { return r.clientID }
+func (r *remoteSocket) Client() room.Client    { return r.client }
 
 func (r *remoteSocket) Close(code int, reason string) {
 	r.send(toSignalingNode{Close: code, Reason: reason})

@@ -127,8 +127,7 @@ func (e *roomEnd) Answers(ctx context.Context) bool {
 // Ticket is for admit.TicketOf.
 func (e *roomEnd) Ticket() admit.Ticket { return e.opening.Ticket }
 
-// ClientID implements room.Identified.
-func (e *roomEnd) ClientID() string { return e.opening.ClientID }
-
-// IsAgent implements room.AgentSink.
-func (e *roomEnd) IsAgent() bool { return e.Agent }
+// Client implements room.ClientSink.
+func (e *roomEnd) Client() room.Client {
+	return room.Client{Dialect: e.Dialect, ID: e.ClientID, Agent: e.Agent}
+}

@@ -35,7 +35,12 @@ func (s *Service) Join(ctx context.Context, node string, id room.ID, peer string
 	s.mu.Lock()
 	s.sockets[e.id] = e // events may overtake the response
 	s.mu.Unlock()
-	r, err := s.ask(ctx, node, message{ID: e.id, Open: &opening{s.options.Self, id, peer, room.ClientID(sink), room.IsAgent(sink), admit.TicketOf(sink)}})
+	client := room.ClientOf(sink)
+	open := opening{
+		From: s.options.Self, Room: id, Peer: peer, Ticket: admit.TicketOf(sink),
+		ClientID: client.ID, Dialect: client.Dialect, Agent: client.Agent,
+	}
+	r, err := s.ask(ctx, node, message{ID: e.id, Open: &open})
 	for _, known := range refusals {
 		if r.Refused == known.Error() {
 			err = fmt.Errorf("room %s on %s: %w", id, node, known)

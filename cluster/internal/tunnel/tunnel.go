@@ -54,6 +54,7 @@ type opening struct {
 	Room     room.ID
 	Peer     string
 	ClientID string
+	Dialect  string       `json:",omitzero"`
 	Agent    bool         `json:",omitzero"`
 	Ticket   admit.Ticket `json:",omitzero"`
 }

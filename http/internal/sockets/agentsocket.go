@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/token"
 	pb "github.com/fjord-media/fjord/proto"
+	"github.com/fjord-media/fjord/room"
 )
 
 // maxAgentMessage is the largest message of an agent, in bytes: 87 s of PCM at 24 kHz.
@@ -42,5 +43,5 @@ func (p *peerSession) authenticateAgent(ctx context.Context, message []byte) boo
 		return p.refuseJoin(token.ClaimError("an agent needs the peer token of POST /room/{room_id}/peer"), true)
 	}
 	authenticated, _ := proto.Marshal(&pb.AgentResponse{Content: &pb.AgentResponse_Authenticated_{Authenticated: &pb.AgentResponse_Authenticated{}}})
-	return p.open(ctx, text, &peerSink{socket: p.socket, agent: true}, authenticated)
+	return p.open(ctx, text, &peerSink{socket: p.socket, client: room.Client{Agent: true}}, authenticated)
 }

@@ -31,7 +31,7 @@ func (p *peerSession) enter(ctx context.Context, text string, sink *peerSink) er
 		}
 		return p.join(ctx, p.sockets.Join, claims, sink)
 	}
-	key := admit.SessionKey(text, sink.clientID)
+	key := admit.SessionKey(text, sink.client.ID)
 	if token.IsJoin(strings.TrimSpace(text)) {
 		return admitter.Enter(ctx, strings.TrimSpace(text), func(claims token.Claims, ticket admit.Ticket) error {
 			sink.ticket = ticket
@@ -48,7 +48,7 @@ func (p *peerSession) enter(ctx context.Context, text string, sink *peerSink) er
 	}
 	sink.ticket = admit.Ticket{Session: admit.Session{Key: key}, Expired: peer.Expired}
 	// The agents' SDK connects to the node of its REST requests, and the call page may to its own.
-	if sink.agent || peer.Guest != nil {
+	if sink.client.Agent || peer.Guest != nil {
 		return p.join(ctx, admitter.Join, peer.Claims, sink)
 	}
 	return p.join(ctx, p.sockets.Join, peer.Claims, sink)

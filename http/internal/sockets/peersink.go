@@ -10,16 +10,16 @@ import (
 
 	"github.com/fjord-media/fjord/internal/admit"
 	pb "github.com/fjord-media/fjord/proto"
+	"github.com/fjord-media/fjord/room"
 )
 
 // peerSink is the socket as the room sees it. What the room sends before the
 // client was told that it is authenticated waits.
 type peerSink struct {
-	socket   *socket
-	log      *slog.Logger
-	clientID string
-	agent    bool
-	ticket   admit.Ticket
+	socket *socket
+	log    *slog.Logger
+	client room.Client
+	ticket admit.Ticket
 
 	mu     sync.Mutex
 	opened bool
@@ -30,7 +30,7 @@ type peerSink struct {
 // Send implements room.PeerSink.
 func (s *peerSink) Send(mediaEvent []byte) {
 	encode := mediaEventFrame
-	if s.agent {
+	if s.client.Agent {
 		encode = frame
 	}
 	f := encode(mediaEvent)
@@ -66,14 +66,18 @@ func (s *peerSink) Close(code int, reason string) {
 // Answers implements room.Prober.
 func (s *peerSink) Answers(ctx context.Context) bool { return s.socket.answers(ctx) }
 
+// Client implements room.ClientSink. IsAgent and ClientID remain because a program's own
+// room.PeerService receives this sink, and may assert those interfaces.
+func (s *peerSink) Client() room.Client { return s.client }
+
 // IsAgent implements room.AgentSink.
-func (s *peerSink) IsAgent() bool { return s.agent }
+func (s *peerSink) IsAgent() bool { return s.client.Agent }
 
 // Ticket is for admit.TicketOf.
 func (s *peerSink) Ticket() admit.Ticket { return s.ticket }
 
 // ClientID implements room.Identified.
-func (s *peerSink) ClientID() string { return s.clientID }
+func (s *peerSink) ClientID() string { return s.client.ID }
 
 func lowerFirst(s string) string {
 	if s == "" {

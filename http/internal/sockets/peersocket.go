@@ -115,7 +115,7 @@ func (p *peerSession) authenticate(ctx context.Context, request *pb.PeerMessage_
 		return p.refuse(closeNormal, "unauthenticated")
 	}
 	authenticated := encodePeer(&pb.PeerMessage{Content: &pb.PeerMessage_Authenticated_{Authenticated: &pb.PeerMessage_Authenticated{}}})
-	return p.open(ctx, request.GetToken(), &peerSink{socket: p.socket, clientID: request.GetClientId()}, authenticated)
+	return p.open(ctx, request.GetToken(), &peerSink{socket: p.socket, client: room.Client{ID: request.GetClientId()}}, authenticated)
 }
 
 // open responds to the token of a peer or an agent, and reports whether the socket stays open.

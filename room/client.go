@@ -1,0 +1,42 @@
+package room
+
+// Client describes the client behind a PeerSink. It has only facts that do not change while the
+// sink is joined. What a sink can do, such as Prober or Migrating, stays an interface.
+type Client struct {
+	// Dialect names the client's signaling protocol. Empty means Fishjam's.
+	Dialect string
+	// ID is chosen by the client and outlasts its websockets. It is empty if the client has none.
+	// A websocket with the same ID replaces the previous one without waiting for a Prober.
+	ID string
+	// Agent is set if the client's messages are those of proto/agent.proto, not media events.
+	Agent bool
+	// OneOffer is set for a WHIP or WHEP client, which cannot renegotiate. It cannot be sent to
+	// another node, so such a client's media node is the node that received its request.
+	OneOffer OneOffer
+}
+
+// ClientSink is a PeerSink that describes its client. A sink that wraps another should implement it
+// by returning ClientOf the inner sink, so that it also passes on fields that are added later.
+type ClientSink interface {
+	// Client returns the same value on every call, and does not block.
+	Client() Client
+}
+
+// ClientOf describes the client of a sink. A ClientSink's value is complete and takes precedence.
+// For any other sink, the value is derived from Identified, AgentSink and OneOffer.
+func ClientOf(sink PeerSink) Client {
+	if s, ok := sink.(ClientSink); ok {
+		return s.Client()
+	}
+	var client Client
+	if s, ok := sink.(Identified); ok {
+		client.ID = s.ClientID()
+	}
+	if s, ok := sink.(AgentSink); ok {
+		client.Agent = s.IsAgent()
+	}
+	if s, ok := sink.(OneOffer); ok {
+		client.OneOffer = s
+	}
+	return client
+}
