@@ -263,7 +263,13 @@ func (a *api) joinOfferer(ctx context.Context, w http.ResponseWriter, r *http.Re
 	return o
 }
 
+// offersOverHTTP reports whether a connected peer of a spanning room is a WHIP or WHEP client.
+// Earlier releases do not record that. They show it only in the metadata, which a websocket client
+// can set too, so the metadata count only where the record is missing.
 func offersOverHTTP(p room.Peer) bool {
+	if p.Signaling != "" {
+		return p.Signaling == room.SignalingHTTP
+	}
 	var metadata struct{ Client string }
 	text, _ := json.Marshal(p.Metadata) // it came as JSON
 	_ = json.Unmarshal(text, &metadata) // other shapes are a websocket's

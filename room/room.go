@@ -49,6 +49,9 @@ type Peer struct {
 	Node          string // that carries its media, while it is connected to a room that spans nodes
 	Identity      Identity
 	Subscriptions *Subscriptions // nil: it receives all tracks
+	// Signaling is set only with Node. It is empty if the media node or the room's owner runs a
+	// release that does not record it.
+	Signaling Signaling
 }
 
 // Track is a published track.

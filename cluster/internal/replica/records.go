@@ -148,6 +148,8 @@ type Presence struct {
 	Seat      Node
 	Target    Node `json:",omitzero"` // to which the connection is moving
 	Connected bool
+	// Signaling is empty if the media node or the owner runs release 915440e2 or earlier.
+	Signaling room.Signaling `json:",omitzero"`
 	// Interrupted says that the media node has closed the connection, and that the peer counts as
 	// connected while it has time to reconnect.
 	Interrupted bool            `json:",omitzero"`

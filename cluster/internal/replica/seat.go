@@ -11,7 +11,7 @@ import (
 // Connected says that a peer has joined the media of this node. generation is the Stamp of when
 // its websocket came: of two connections the later one counts. A peer that still counts as connected
 // keeps its tracks. They are returned: the caller removes those that it does not publish again.
-func (r *Replica) Connected(id room.ID, peer string, generation Stamp) (kept []Track) {
+func (r *Replica) Connected(id room.ID, peer string, generation Stamp, signaling room.Signaling) (kept []Track) {
 	r.clock = max(r.clock, generation.Time)
 	s := r.rooms[id]
 	if s == nil || s.peers[peer] == nil {
@@ -22,7 +22,7 @@ func (r *Replica) Connected(id room.ID, peer string, generation Stamp) (kept []T
 		before = own
 	}
 	delete(s.interrupted, peer)
-	s.seated[peer] = Presence{Generation: generation, Seat: r.self, Connected: true, Metadata: s.peers[peer].Presence.Metadata, Tracks: before.Tracks}
+	s.seated[peer] = Presence{Generation: generation, Seat: r.self, Connected: true, Signaling: signaling, Metadata: s.peers[peer].Presence.Metadata, Tracks: before.Tracks}
 	r.report(s, peer)
 	return before.Tracks
 }
@@ -35,6 +35,20 @@ func (r *Replica) WillResume(id room.ID, peer string) {
 		s.seated[peer] = p
 		r.report(s, peer)
 	}
+}
+
+// SetSignaling updates the record of a peer that is connected here. A client that replaces another
+// on the same media node continues its Presence, but may signal differently.
+func (r *Replica) SetSignaling(id room.ID, peer string, signaling room.Signaling) {
+	s := r.rooms[id]
+	if s == nil || !s.seated[peer].Connected || s.seated[peer].Signaling == signaling {
+		return
+	}
+	p := s.seated[peer]
+	p.Signaling = signaling
+	p.Version++
+	s.seated[peer] = p
+	r.report(s, peer)
 }
 
 // SetTarget says that a connection of this node is moving to another, or with "" that it is not.

@@ -42,6 +42,7 @@ func (p *Peer) snapshot() room.Peer {
 	s.Subscriptions = p.subscriptions()
 	if p.Presence.Connected {
 		s.Status, s.Node, s.Tracks = room.Connected, p.Presence.Seat.Name(), snapshots(p.Presence.Tracks)
+		s.Signaling = p.Presence.Signaling
 	}
 	return s
 }

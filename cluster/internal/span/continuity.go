@@ -15,8 +15,8 @@ const republishWait = 5 * time.Second
 
 // connected records a peer's new connection. If the peer still counted as connected, it keeps its
 // tracks, so that REST and notifications show no change. s.mu is held.
-func (s *Service) connected(id room.ID, peer string, generation replica.Stamp) {
-	kept := s.replica.Connected(id, peer, generation)
+func (s *Service) connected(id room.ID, peer string, c *connection) {
+	kept := s.replica.Connected(id, peer, c.generation, c.client.Signaling())
 	if len(kept) == 0 {
 		return
 	}
@@ -24,7 +24,7 @@ func (s *Service) connected(id room.ID, peer string, generation replica.Stamp) {
 		select {
 		case <-ctx.Done():
 		case <-time.After(republishWait):
-			s.dropFormerTracks(ctx, id, peer, generation, kept)
+			s.dropFormerTracks(ctx, id, peer, c.generation, kept)
 		}
 		return nil
 	})

@@ -76,7 +76,7 @@ func FuzzReceive(f *testing.F) {
 	_, _ = other.Create(f.Context(), room.Config{RoomID: "r", WebhookURL: new("http://localhost")})
 	peer, _ := other.AddPeer(f.Context(), "r", room.PeerConfig{Type: room.PeerWebRTC})
 	other.mu.Lock()
-	other.replica.Connected("r", peer.ID, other.replica.Stamp())
+	other.replica.Connected("r", peer.ID, other.replica.Stamp(), room.SignalingWebSocket)
 	seed := string(said)
 	other.left = true
 	other.mu.Unlock()

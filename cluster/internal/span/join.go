@@ -214,8 +214,9 @@ func (s *Service) settle(p *part, peer string, c *connection, session room.PeerS
 		}
 		p.connections[peer] = c
 		if s.replica.Interrupted(p.id, peer) && !c.interrupted { // the local room has only replaced the session, without an event
-			s.connected(p.id, peer, c.generation)
+			s.connected(p.id, peer, c)
 		}
+		s.replica.SetSignaling(p.id, peer, c.client.Signaling())
 	}
 	s.schedule(p.id)
 }

@@ -224,7 +224,8 @@ func (s *Service) Event(e room.Event) bool {
 	case room.PeerConnected:
 		if sockets := p.joining[e.Peer]; len(sockets) > 0 {
 			newest := slices.MaxFunc(sockets, func(a, b *connection) int { return a.generation.Compare(b.generation) })
-			if s.connected(id, e.Peer, newest.generation); newest.interrupted {
+			s.connected(id, e.Peer, newest)
+			if newest.interrupted {
 				s.replica.Interrupt(id, e.Peer, time.Now())
 			} else if newest.resumes {
 				s.replica.WillResume(id, e.Peer)
