@@ -99,6 +99,9 @@ func newConnection(t *testing.T) *connection {
 		s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4})
 		s.SetIPFilter(net.IP.IsLoopback)
 		s.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
+		// Pion acknowledges probes only on a track that is read. Otherwise a video that begins suspended
+		// could stay so, because the bandwidth estimate would not rise.
+		s.SetFireOnTrackBeforeFirstRTP(true)
 		// The server restarts ICE when a client is silent, which would add a round.
 		s.SetICETimeouts(wait.Timeout, wait.Timeout, 200*time.Millisecond)
 	}})
@@ -162,8 +165,12 @@ func (m *connection) transceiverOf(track string) *webrtc.RTPTransceiver {
 
 // connected is false from an ICE restart until the server has confirmed the new path.
 func (m *connection) connected() bool {
+	// The state comes first, because Pion reads the pair without a lock while ICE starts.
+	if m.pc.ConnectionState() != webrtc.PeerConnectionStateConnected {
+		return false
+	}
 	pair, err := m.pc.SCTP().Transport().ICETransport().GetSelectedCandidatePair()
-	return err == nil && pair != nil && m.pc.ConnectionState() == webrtc.PeerConnectionStateConnected
+	return err == nil && pair != nil
 }
 
 // openSocket returns the function by which the server sends on a new websocket.

@@ -11,6 +11,7 @@ import (
 type clientLog struct {
 	t         *testing.T
 	lines     []string // of the current step
+	effects   []string // of the current step; they follow its events, because their order among those is not defined
 	transient []event  // of the current step; see client.dependsOnTiming
 	aliases   map[string]string
 	counts    map[string]int    // of aliases, by class
@@ -33,6 +34,10 @@ func (l *clientLog) alias(class, value string) string {
 }
 
 func (l *clientLog) record(direction string, e event) {
+	l.lines = append(l.lines, l.format(direction, e)...)
+}
+
+func (l *clientLog) format(direction string, e event) []string {
 	var sdp []string
 	line := direction + " " + e.Type
 	if e.custom {
@@ -41,10 +46,11 @@ func (l *clientLog) record(direction string, e event) {
 	if data := l.normalize(decode[any](l.t, e.Data), e.Type, &sdp); data != nil {
 		line += " " + string(encode(l.t, data))
 	}
-	l.lines = append(l.lines, line)
+	lines := []string{line}
 	for _, s := range sdp {
-		l.lines = append(l.lines, "     "+s)
+		lines = append(lines, "     "+s)
 	}
+	return lines
 }
 
 // normalize replaces random values and measurements, and moves a description to sdp. Only the event's

@@ -120,10 +120,11 @@ func (s *scenario) step(title string, action func(), effects ...func()) {
 	}
 	fmt.Fprintf(&s.text, "== %s\n", title)
 	for _, c := range s.clients {
-		for _, line := range c.log.lines {
+		for _, line := range slices.Concat(c.log.lines, c.log.effects) {
 			fmt.Fprintf(&s.text, "%-6s %s\n", c.id, line)
 		}
 		c.log.lines = nil
+		c.log.effects = nil
 		c.log.transient = nil
 	}
 	s.mu.Lock()
@@ -161,9 +162,16 @@ func flows(c *client, mids ...string) func() {
 		c.t.Helper()
 		for _, mid := range mids {
 			before := c.media.packetsOn(mid)
-			wait.For(c.t, c.id+" receives media on mid "+mid, func() bool { return c.media.packetsOn(mid) >= before+3 })
+			if _, ok := wait.Poll(func() bool { return c.media.packetsOn(mid) >= before+3 }); !ok {
+				c.flush()
+				var events []string
+				for _, e := range c.log.transient {
+					events = append(events, e.Type+" "+string(e.Data))
+				}
+				c.t.Fatalf("%s receives no media on mid %s. Its events that depend on timing: %s", c.id, mid, slices.Compact(events))
+			}
 		}
-		c.log.lines = append(c.log.lines, "receives media on mid "+strings.Join(mids, ", "))
+		c.log.effects = append(c.log.effects, "receives media on mid "+strings.Join(mids, ", "))
 	}
 }
 
@@ -175,7 +183,7 @@ func notified(c *client, name, text string) func() {
 			c.flush()
 			at := slices.IndexFunc(c.log.transient, func(e event) bool { return e.Type == name && strings.Contains(string(e.Data), text) })
 			if at >= 0 {
-				c.log.record("<~", c.log.transient[at])
+				c.log.effects = append(c.log.effects, c.log.format("<~", c.log.transient[at])...)
 			}
 			return at >= 0
 		})
