@@ -155,6 +155,7 @@ func foreign() []rule {
 	return []rule{
 		{"ergo.services/ergo", []string{"internal/actor/..."}},
 		{"go.etcd.io/bbolt", []string{"internal/statestore"}},
+		{"github.com/pires/go-proxyproto", []string{"internal/listener"}},
 		{"github.com/urfave", []string{"internal/cli"}},
 		{"go.uber.org/zap", []string{"internal/logx"}},
 		{"github.com/gin-gonic/gin", []string{"http", "test/bench/emptygin"}},

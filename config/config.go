@@ -34,6 +34,8 @@ type Config struct {
 	ACME         ACME
 	RedirectPort int // redirects HTTP to HTTPS; 0: none
 
+	ProxyProtocolFrom []netip.Prefix // proxies whose PROXY protocol headers are accepted
+
 	OldSecretKeyBase Secret // what it signed stays valid; empty: none
 
 	ResourcesBasePath string // absolute path of recordings and HLS files

@@ -69,6 +69,12 @@ func generalVariables() []Variable {
 			show: func(c Config) string { return c.CheckOrigin.String() },
 		},
 		{
+			Name: "FJ_PROXY_PROTOCOL_FROM", Ancestor: noAncestor, Type: "addresses or networks", Default: "unset",
+			Doc:  "Proxies that may send the client's address in a [PROXY protocol](../operate/reverse-proxy.md#pass-tcp-through) header, separated by spaces or commas.",
+			read: readProxyProtocolFrom,
+			show: showProxyProtocolFrom,
+		},
+		{
 			Name: "FJ_RESOURCES_BASE_PATH", Type: "path", Default: "`./fishjam_resources`; with `FJ_DOMAIN` a [fixed folder](https.md#where-state-is-kept)",
 			Doc:  "Folder for recordings, HLS and file sources.",
 			read: func(r *reader, v value) { r.c.ResourcesBasePath = r.expandPath(v.text) },

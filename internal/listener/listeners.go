@@ -114,7 +114,7 @@ func (f *Listeners) answer(name string, l net.Listener, h http.Handler, tls bool
 		ConnState: open.note, ConnContext: open.name, MaxHeaderBytes: maxHeader,
 		HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams, MaxReceiveBufferPerConnection: maxReceived, MaxReceiveBufferPerStream: maxReceived},
 	}
-	l = takingListener{l, f.limits.take}
+	l = takingListener{Listener: f.behindProxies(l), limit: f.limits.take}
 	s.Protocols = new(http.Protocols)
 	s.Protocols.SetHTTP1(true)
 	s.Protocols.SetHTTP2(true)

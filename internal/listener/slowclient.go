@@ -25,7 +25,7 @@ func (l takingListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	limitUnsent(conn)
+	limitUnsent(socketOf(conn))
 	return &takingConn{Conn: conn, limit: l.limit}, nil
 }
 
@@ -88,7 +88,7 @@ func (c *takingConn) slow() bool {
 // abort closes the connection and drops what the system still holds for the client.
 // Otherwise TLS would wait some seconds to say goodbye, and the system minutes.
 func (c *takingConn) abort() {
-	if tcp, ok := c.Conn.(*net.TCPConn); ok {
+	if tcp, ok := socketOf(c).(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0)
 	}
 	_ = c.Conn.Close()
@@ -119,7 +119,7 @@ func (c *takingConn) NetConn() net.Conn { return c.Conn }
 
 // CloseWrite has net/http end a connection so that the client gets the last answer.
 func (c *takingConn) CloseWrite() error {
-	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+	if half, ok := socketOf(c).(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}
 	return nil

@@ -83,7 +83,7 @@ func (s *Socket) Adopt(conn net.Conn) {
 
 // serve reads from conn, which is under or a layer on it, after a TLS handshake if secure is set.
 func (s *Socket) serve(under *net.TCPConn, conn net.Conn, secure bool) bool {
-	from := under.RemoteAddr().(*net.TCPAddr).AddrPort()
+	from := conn.RemoteAddr().(*net.TCPAddr).AddrPort() // behind a proxy, under has the proxy's address
 	s.makeRoom()
 	s.mu.Lock()
 	defer s.mu.Unlock()
