@@ -197,8 +197,8 @@ func (s *Service) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) 
 		added, err = s.replica.AddPeer(id, peer, cfg)
 		return err
 	})
-	// No client gets its token, and it would count towards maxPeers. With an identity or a guest's id, a retry finds it.
-	if (errors.Is(err, room.ErrUnconfirmed) || errors.Is(err, room.ErrNotStored)) && cfg.Identity.Subject == "" && cfg.Step != admit.Connect {
+	// No client gets its token, and it would count towards maxPeers. With an identity or a chosen id, a retry finds it.
+	if (errors.Is(err, room.ErrUnconfirmed) || errors.Is(err, room.ErrNotStored)) && cfg.Identity.Subject == "" && cfg.GuestID == "" && cfg.Step != admit.Connect {
 		_ = locked(s, func() error { return s.replica.RemovePeer(id, peer, "") }) // if it was added
 	}
 	return added, err
