@@ -33,20 +33,21 @@ func rules() []rule {
 		{"cmd/fjord", []string{"internal/cli"}},
 		{"internal/cli", []string{
 			"internal/server", "internal/diagnostics", "internal/listener", "config", "epmd", "http", "http/token", "node", "node/etf", "sfu/transport",
-			"internal/component/store", "internal/envfile", "internal/loadtest", "internal/mediaclient", "internal/overview", "internal/run", "internal/logx",
+			"internal/clusterkey", "internal/component/store", "internal/envfile", "internal/loadtest", "internal/mediaclient", "internal/overview", "internal/run", "internal/logx",
 		}},
 		{"internal/server", []string{
-			"internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
+			"internal/clusterkey", "internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
 			"internal/actor", "internal/archive", "internal/callreport", "internal/component/...", "internal/overview", "internal/run", "internal/logx",
 			"internal/hugepage", "internal/admit", "internal/statestore", "internal/eventlog", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/operations", "http/assets",
 		}},
 		{"internal/diagnostics", []string{
-			"node/dist", "config", "cluster", "http", "http/token", "node", "room", "sfu", "sfu/tally",
+			"internal/clusterkey", "node/dist", "config", "cluster", "http", "http/token", "node", "room", "sfu", "sfu/tally",
 			"internal/component/store", "internal/domain", "internal/history", "internal/overview", "internal/run", "internal/statestore",
 		}},
 		{"internal/listener", []string{"config", "sfu/transport", "internal/run", "internal/logx"}},
 		{"internal/domain", []string{"config", "internal/overview", "internal/logx"}},
-		{"config", []string{"internal/s3config"}},
+		{"internal/clusterkey", nil},
+		{"config", []string{"internal/clusterkey", "internal/s3config"}},
 		{"config/internal/...", []string{"config"}},
 		{"epmd", []string{"internal/run", "internal/logqueue"}},
 		{"beam", []string{"node/...", "epmd", "internal/run"}}, // the short way to all of these

@@ -53,6 +53,10 @@ type Dist struct {
 	Gossip          Gossip
 	Kubernetes      Kubernetes
 
+	Servers   []string // FJ_CLUSTER_SERVERS
+	Secret    Secret   // FJ_CLUSTER_SECRET
+	OldSecret Secret   // accepted beside it; empty: none
+
 	MinPort     int           // 0: any port
 	MaxPort     int           // MinPort–65535
 	PeerPort    int           // where others listen when EPMD is EPMDOff, 1–65535; else 0
@@ -94,10 +98,12 @@ type DistTLS struct {
 
 	ClientCertPath string // PEM chain for connections that this node opens; empty: CertPath
 	ClientKeyPath  string // PEM private key; set exactly when ClientCertPath is
+
+	Derived bool // the certificates come from Dist.Secret, and the paths are empty
 }
 
 // Used reports whether links are encrypted.
-func (t DistTLS) Used() bool { return t.CertPath != "" }
+func (t DistTLS) Used() bool { return t.CertPath != "" || t.Derived }
 
 // Gossip is libcluster's UDP multicast.
 type Gossip struct {

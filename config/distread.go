@@ -217,7 +217,7 @@ func finishDist(r *reader) {
 		return
 	}
 	d := &r.c.Dist
-	if !d.NodeNameSet {
+	if !r.set("FJ_DIST_NODE_NAME") {
 		d.NodeName = "fishjam@" + r.hostname()
 	}
 	finishStrategies(r)
@@ -284,12 +284,12 @@ func finishPorts(r *reader) {
 	}
 }
 
-// yields reports whether a bound is a default of the image that makes no usable range with the
+// yields reports whether a bound is a default of the image or the preset that makes no usable range with the
 // user's other bound.
 func (r *reader) yields(bound, other string) bool {
 	d := r.c.Dist
 	unusable := d.MinPort == 0 || d.MaxPort < d.MinPort || d.EPMD == EPMDOff
-	return unusable && r.seen[bound].rank == rankImage && r.seen[other].rank != rankImage
+	return unusable && r.seen[bound].rank != rankUnset && r.seen[bound].rank <= rankPreset && r.seen[other].rank != r.seen[bound].rank
 }
 
 // finishToolPort lets commands such as fjord rpc do without EPMD although FJ_DIST_ENABLED is unset.

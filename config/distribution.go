@@ -37,7 +37,7 @@ func distVariables() []Variable {
 func discoveryVariables() []Variable {
 	return []Variable{
 		{
-			Name: "FJ_DIST_ENABLED", Type: "boolean", Default: "false", Boolean: true,
+			Name: "FJ_DIST_ENABLED", Type: "boolean", Default: "false; true with `FJ_CLUSTER_SERVERS`", Boolean: true,
 			Doc:  "Join a cluster. Unless this is `true`, the variables below are not read, except `FJ_DIST_MODE`.",
 			read: readDistEnabled,
 			show: func(c Config) string { return strconv.FormatBool(c.Dist.Enabled) },

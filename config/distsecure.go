@@ -11,7 +11,12 @@ func secureVariables() []Variable {
 		return Variable{
 			Name: name, Ancestor: noAncestor, Type: "path", Default: "unset", Doc: doc,
 			read: text(field), // the tools use them without distribution
-			show: func(c Config) string { return *field(&c) },
+			show: func(c Config) string {
+				if c.Dist.TLS.Derived && name == "FJ_DIST_TLS_CERT" {
+					return "(in memory)"
+				}
+				return *field(&c)
+			},
 		}
 	}
 	return []Variable{
@@ -84,6 +89,10 @@ func finishDistTLS(r *reader) {
 	const certName, keyName, caName = "FJ_DIST_TLS_CERT", "FJ_DIST_TLS_KEY", "FJ_DIST_TLS_CACERT"
 	cert, key, ca := r.seen[certName], r.seen[keyName], r.seen[caName]
 	t := &r.c.Dist.TLS
+	if t.Derived {
+		checkDerivedTLS(r)
+		return
+	}
 	if cert.text == "" && key.text == "" {
 		for _, name := range []string{caName, "FJ_DIST_TLS_VERIFY", "FJ_DIST_TLS_CLIENT_CERT", "FJ_DIST_TLS_CLIENT_KEY"} {
 			if r.seen[name].text != "" {

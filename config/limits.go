@@ -125,8 +125,12 @@ func featureVariables() []Variable {
 		},
 		{
 			Name: "FJ_PEER_HOST", Ancestor: noAncestor, Type: "host[:port][/path]", Default: "`FJ_HOST` of the peer's node",
-			Doc:  "Where peers of spanning rooms connect: a load balancer, floating address or DNS name of all Fjord nodes. Clients need it to come back when their node dies.",
-			read: func(r *reader, v value) { readHostInto(r, v, &r.c.PeerHost) },
+			Doc: "Where peers of spanning rooms connect: a load balancer, floating address or DNS name of all Fjord nodes. Clients need it to come back when their node dies.",
+			read: func(r *reader, v value) {
+				if v.text != "" || len(r.c.Dist.Servers) == 0 { // an empty value overrides the preset
+					readHostInto(r, v, &r.c.PeerHost)
+				}
+			},
 			show: func(c Config) string { return c.PeerHost },
 		},
 		{

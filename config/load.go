@@ -37,10 +37,12 @@ func Load(sys System, args []string) (Config, []Note, error) {
 	}
 	r.c = r.defaults()
 	table := Variables()
-	r.readAll(table)
+	r.readAll(slices.DeleteFunc(slices.Clone(table), func(v Variable) bool { return !isClusterVariable(v) }))
+	r.applyPreset(table)
+	r.readAll(slices.DeleteFunc(slices.Clone(table), isClusterVariable))
 	for _, finish := range []func(*reader){
 		finishResources, finishDomain, finishListen, finishRedirect, finishSecrets, finishTLS,
-		finishComponents, finishS3, finishWebRTC, finishDist, finishRouting, finishOldSecrets, finishJellyfish, noteUnknown,
+		finishComponents, finishS3, finishWebRTC, finishPreset, finishDist, finishRouting, finishOldSecrets, finishJellyfish, noteUnknown,
 	} {
 		finish(r)
 	}

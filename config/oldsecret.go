@@ -28,6 +28,7 @@ func finishOldSecrets(r *reader) {
 		{"FJ_SERVER_API_TOKEN", &r.c.ServerAPIToken, &r.c.OldAPIToken, true},
 		{"FJ_SECRET_KEY_BASE", &r.c.SecretKeyBase, &r.c.OldSecretKeyBase, true},
 		{"FJ_DIST_COOKIE", &r.c.Dist.Cookie, &r.c.Dist.OldCookie, r.distMatters},
+		{clusterSecretName, &r.c.Dist.Secret, &r.c.Dist.OldSecret, true},
 		{"FJ_JOIN_KEY", &r.c.JoinKey, &r.c.OldJoinKey, true},
 		{"FJ_WEBHOOK_SECRET", &r.c.WebhookSecret, &r.c.OldWebhookSecret, true},
 	} {

@@ -14,6 +14,7 @@ type rank int
 const (
 	rankUnset rank = iota
 	rankImage
+	rankPreset // derived from the FJ_CLUSTER_ variables
 	rankJF
 	rankFJ
 	rankFlag
@@ -38,6 +39,7 @@ type reader struct {
 	notes    []Note
 	problems []Problem
 	seen     map[string]value
+	preset   map[string]value
 
 	static      bool // STATIC is among the strategies
 	distMatters bool // FJ_DIST_ENABLED is true, or is so wrong that it may mean true
@@ -66,7 +68,7 @@ func (r *reader) set(name string) bool {
 	return ok
 }
 
-// raw finds the setting that counts: flag, FJ_ name, JF_ name, the image's default. An empty string
+// raw finds the setting that counts: flag, FJ_ name, JF_ name, the preset, the image's default. An empty string
 // is a setting too. Quotes around a value are dropped, unless they may be part of a secret.
 func (r *reader) raw(v Variable) value {
 	found := r.lookUp(v)
@@ -87,6 +89,9 @@ func (r *reader) lookUp(v Variable) value {
 		if text, ok := r.sys.LookupEnv(v.Ancestor); ok {
 			return value{v.Name, text, v.Ancestor, rankJF}
 		}
+	}
+	if derived, ok := r.preset[v.Name]; ok {
+		return derived
 	}
 	name := imagePrefix + strings.TrimPrefix(v.Name, "FJ_")
 	if text, ok := r.sys.LookupEnv(name); ok {

@@ -56,7 +56,7 @@ func plainText(text string) string { return markdown.ReplaceAllString(text, "$1$
 func Variables() []Variable {
 	var all []Variable
 	for _, group := range [][]Variable{
-		generalVariables(), componentVariables(), webrtcVariables(), distVariables(), featureVariables(),
+		generalVariables(), componentVariables(), webrtcVariables(), clusterVariables(), distVariables(), featureVariables(),
 	} {
 		for _, v := range group {
 			all = append(all, v)

@@ -88,7 +88,7 @@ func (n *Node) respond(ctx context.Context, pending *pendingConn) (*link, dist.P
 		level = slog.LevelDebug
 	}
 	n.log.Log(ctx, level, "incoming connection failed", "node", a.name,
-		"address", pending.conn.RemoteAddr().String(), "reason", ReasonOf(err), "error", err)
+		"address", pending.conn.RemoteAddr().String(), "reason", ReasonOf(err), "error", n.tls.advise(err))
 	return nil, peer, err
 }
 

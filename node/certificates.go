@@ -70,6 +70,11 @@ func (c *certificates) current() *material {
 func serialOf(m *material) string { return m.own.Leaf.SerialNumber.String() }
 
 func (c *certificates) read() (*material, error) {
+	if p := c.options.InMemory; p != nil {
+		own, pairErr := tls.X509KeyPair(p.Cert, p.Key)
+		authorities, err := poolOf(p.CACert)
+		return &material{own: own, client: own, authorities: authorities}, errors.Join(pairErr, err)
+	}
 	own, err := readIdentity(c.options.CertFile, c.options.KeyFile)
 	if err != nil {
 		return nil, err

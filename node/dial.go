@@ -140,7 +140,7 @@ func (n *Node) runAttempt(ctx context.Context, a *attempt) {
 	if err != nil && n.group.Context().Err() != nil {
 		err = ErrLeaving
 	}
-	n.reg.finish(a, made, n.explainRefusal(err))
+	n.reg.finish(a, made, n.tls.advise(n.explainRefusal(err)))
 }
 
 // attempt is the way from a name to a link.

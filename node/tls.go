@@ -45,6 +45,15 @@ type TLSOptions struct {
 	// node opens, as the client section of an ssl_dist_optfile does. Set both or neither.
 	ClientCertFile string
 	ClientKeyFile  string
+	// InMemory replaces all files.
+	InMemory *PEM
+}
+
+// PEM has the contents that CertFile, KeyFile and CACertFile would have.
+type PEM struct {
+	Cert, Key, CACert []byte
+	// Advice ends the error when the other node has no TLS, or certificates of another CA.
+	Advice string
 }
 
 func (o *TLSOptions) check() error {
@@ -53,14 +62,14 @@ func (o *TLSOptions) check() error {
 	}
 	switch o.Verify {
 	case VerifyPeer, VerifyChain, "":
-		if o.CACertFile == "" {
+		if o.CACertFile == "" && o.InMemory == nil {
 			return errors.New("TLS without verification is to be asked for: a CACertFile is missing")
 		}
 	case VerifyNone:
 	default:
 		return fmt.Errorf("TLS verification %q: want peer, chain or none", o.Verify)
 	}
-	if o.CertFile == "" || o.KeyFile == "" {
+	if (o.CertFile == "" || o.KeyFile == "") && o.InMemory == nil {
 		return errors.New("TLS needs CertFile and KeyFile")
 	}
 	if (o.ClientCertFile == "") != (o.ClientKeyFile == "") {
@@ -85,6 +94,16 @@ func newSecurity(o *TLSOptions, log *slog.Logger) (*security, error) {
 		return nil, err
 	}
 	return &security{verify: orDefault(o.Verify, VerifyPeer), files: files}, nil
+}
+
+func (s *security) advise(err error) error {
+	if s == nil || !isTLSFailure(err) {
+		return err
+	}
+	if p := s.files.options.InMemory; p != nil && p.Advice != "" {
+		return fmt.Errorf("%w; %s", err, p.Advice)
+	}
+	return err
 }
 
 // accept runs the TLS handshake with a peer that dialled us.

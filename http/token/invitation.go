@@ -126,7 +126,7 @@ func (s *Signer) ReadInvitation(text string, now time.Time) (Invitation, error) 
 
 // signed says whether one of the keys has made a signature.
 func (s *Signer) signed(text, signature []byte, form layout) bool {
-	return hmac.Equal(signature, s.signature(text, form)) || s.former != nil && s.former.signed(text, signature, form)
+	return hmac.Equal(signature, s.signature(text, form)) || s.former.Load() != nil && s.former.Load().signed(text, signature, form)
 }
 
 func (s *Signer) signature(signed []byte, form layout) []byte {

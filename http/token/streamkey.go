@@ -29,7 +29,7 @@ func (s *Signer) VerifyForOffer(text string, now time.Time) (Claims, error) {
 	}
 	end := strings.LastIndexByte(text, '.')
 	signature, err := unbase64(text[end+1:])
-	for key := s; key != nil && err == nil; key = key.former {
+	for key := s; key != nil && err == nil; key = key.former.Load() {
 		if !hmac.Equal(signature, key.streamKeySignature(text[:end])) {
 			continue
 		}

@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -47,8 +48,8 @@ type Claims struct {
 type Signer struct {
 	key        []byte
 	invitation []byte // the key of invitations
-	former     *Signer
-	behind     func() bool // former signs
+	former     atomic.Pointer[Signer]
+	behind     func() bool // former signs; nil: never
 }
 
 // New derives the key from FJ_SECRET_KEY_BASE, which is both password and
@@ -64,13 +65,22 @@ func New(secret string) (*Signer, error) {
 // Replacing is a Signer that accepts what former signs, too, and leaves signing to it
 // while behind says that somebody who is to accept it knows no other.
 func (s *Signer) Replacing(former *Signer, behind func() bool) *Signer {
-	return &Signer{key: s.key, invitation: s.invitation, former: former, behind: behind}
+	next := &Signer{key: s.key, invitation: s.invitation, behind: behind}
+	next.former.Store(former)
+	return next
+}
+
+// Accept makes s also accept what other has signed. It is safe while s is in use.
+func (s *Signer) Accept(other *Signer) {
+	for last := s; !last.former.CompareAndSwap(nil, other); {
+		last = last.former.Load()
+	}
 }
 
 // current is who signs now.
 func (s *Signer) current() *Signer {
-	if s.former != nil && s.behind() {
-		return s.former.current()
+	if s.former.Load() != nil && s.behind != nil && s.behind() {
+		return s.former.Load().current()
 	}
 	return s
 }
@@ -81,10 +91,10 @@ func (s *Signer) Mark() string { return hex.EncodeToString(mac(s.key, "fjord mar
 
 // Marks are those of all keys that the Signer accepts.
 func (s *Signer) Marks() []string {
-	if s.former == nil {
+	if s.former.Load() == nil {
 		return []string{s.Mark()}
 	}
-	return append(s.former.Marks(), s.Mark())
+	return append(s.former.Load().Marks(), s.Mark())
 }
 
 // Sign makes a token as of now.
@@ -127,8 +137,8 @@ func (s *Signer) Read(token string, now time.Time) (Peer, error) {
 		return Peer{}, ErrInvalid
 	}
 	c, err := s.verify(token, now)
-	if s.former != nil && errors.Is(err, ErrInvalid) {
-		return s.former.Read(token, now)
+	if s.former.Load() != nil && errors.Is(err, ErrInvalid) {
+		return s.former.Load().Read(token, now)
 	}
 	return c, err
 }

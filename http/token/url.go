@@ -32,7 +32,7 @@ func (s *Signer) VerifyURL(signature string, now time.Time, resource ...string) 
 		return time.Time{}, ErrInvalid
 	}
 	expiry, sum := b[:expiryLength], b[expiryLength:]
-	for key := s; key != nil; key = key.former {
+	for key := s; key != nil; key = key.former.Load() {
 		if !hmac.Equal(sum, key.urlMAC(expiry, resource)) {
 			continue
 		}

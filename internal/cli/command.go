@@ -36,6 +36,7 @@ func commands() []command {
 		cordonCommand(),
 		forgetCommand(),
 		backupCommand(),
+		credentialsCommand(),
 		tokenCommand(),
 		{name: "epmd", args: "[options]", summary: "run EPMD; takes the options of Erlang's epmd", run: runEPMD},
 		{name: "names", args: "[host]", summary: "list the nodes registered with the EPMD of a host", run: runNames},

@@ -53,7 +53,7 @@ func cutEnvFiles(args []string) (paths, rest []string) {
 // defaultsToInstalled is true of the commands that talk to the local server or describe it.
 // The server itself is not among them: a bare fjord must stay a development server.
 func (cmd command) defaultsToInstalled() bool {
-	return cmd.name != "serve" && cmd.uses != nil && cmd.uses(config.Variable{Name: "FJ_PORT"})
+	return cmd.name == "credentials" || cmd.name != "serve" && cmd.uses != nil && cmd.uses(config.Variable{Name: "FJ_PORT"})
 }
 
 // runWithEnvFiles runs a command after it has added the files' variables to the environment,

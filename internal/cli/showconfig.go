@@ -1,5 +1,13 @@
 package cli
 
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/fjord-media/fjord/internal/server"
+)
+
 // runConfig checks the configuration and prints what is in effect.
 func runConfig(c call) int {
 	cfg, notes, ok := load(c, c.args...)
@@ -7,6 +15,10 @@ func runConfig(c call) int {
 		return exitFailure
 	}
 	printNotes(c, notes)
+	// The settings may be meant for another machine, so this is no failure.
+	if err := server.NamePresetNode(context.Background(), &cfg.Dist, slog.New(slog.DiscardHandler)); err != nil {
+		_, _ = fmt.Fprintln(c.stderr, "The node's address is unknown; for a running node, `fjord check` shows it:", err)
+	}
 	if err := cfg.Print(c.stdout); err != nil {
 		return exitFailure
 	}

@@ -17,6 +17,7 @@ func nodeCommand(name, args, summary string, run func(c call, timeout time.Durat
 	return command{
 		name: name, args: "[flags] " + args, summary: summary, flags: []urfave.Flag{timeoutFlag(&timeout)},
 		uses: someVariables(
+			"FJ_CLUSTER_SECRET", "FJ_CLUSTER_SECRET_FILE",
 			"FJ_DIST_MODE", "FJ_DIST_NODE_NAME", "FJ_DIST_COOKIE", "FJ_DIST_COOKIE_FILE", "ERL_EPMD_PORT", "FJ_DIST_EPMD", "FJ_DIST_PEER_PORT",
 			"FJ_DIST_TLS_CERT", "FJ_DIST_TLS_KEY", "FJ_DIST_TLS_CLIENT_CERT", "FJ_DIST_TLS_CLIENT_KEY", "FJ_DIST_TLS_CACERT", "FJ_DIST_TLS_VERIFY",
 		),

@@ -36,13 +36,17 @@ func withTool(ctx context.Context, cfg config.Config, tool, target string, f fun
 			return errors.New("FJ_DIST_EPMD is off: set FJ_DIST_PEER_PORT to the node's distribution port")
 		}
 	}
+	tls, err := server.DistTLS(cfg.Dist)
+	if err != nil {
+		return err
+	}
 	n, err := node.Start(ctx, node.Options{
 		Name:        uniqueAlive(tool) + "@" + own,
 		LongNames:   long,
 		Cookie:      string(cfg.Dist.Cookie),
 		OldCookie:   string(cmp.Or(cfg.Dist.OldCookie, cfg.Dist.FallbackCookie)),
 		Hidden:      true,
-		TLS:         server.DistTLS(cfg.Dist),
+		TLS:         tls,
 		ListenIP:    "127.0.0.1", // nobody is to call back
 		EPMD:        mode,
 		PeerPort:    port,

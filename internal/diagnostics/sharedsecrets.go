@@ -4,11 +4,13 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/clusterkey"
 	"github.com/fjord-media/fjord/internal/overview"
 )
 
@@ -59,7 +61,25 @@ func (s *Reporter) sharedSecrets() []overview.Secret {
 	if s.in.Config.Dist.Enabled {
 		list = append(list, secretPair("FJ_DIST_COOKIE", s.in.Config.Dist.Cookie, s.in.Config.Dist.OldCookie))
 	}
-	return list
+	return foldDerived(list, s.in.Config.Dist)
+}
+
+// foldDerived reports the rotation of a cluster secret under the name that the operator has set.
+func foldDerived(list []overview.Secret, d config.Dist) []overview.Secret {
+	if d.Secret == "" {
+		return list
+	}
+	secret := secretPair("FJ_CLUSTER_SECRET", d.Secret, d.OldSecret)
+	list = slices.DeleteFunc(list, func(s overview.Secret) bool {
+		derive := clusterkey.SigningKey
+		if s.Name == "FJ_DIST_COOKIE" {
+			derive = clusterkey.Cookie
+		}
+		folded := d.OldSecret != "" && s.Old == markOf(s.Name, config.Secret(derive(string(d.OldSecret))))
+		secret.Needed = secret.Needed || folded && s.Needed
+		return folded
+	})
+	return append(list, secret)
 }
 
 // TokenKeyMarks has, for each key of clients' tokens, the mark of the one in use and then of the old one.

@@ -21,6 +21,9 @@ func (c cause) fixFor(from string) string {
 	return strings.ReplaceAll(fix, "the other nodes", from)
 }
 
+// SecretMismatch explains a failed TLS handshake of a node with derived certificates.
+const SecretMismatch = "the two nodes do not have the same FJ_CLUSTER_SECRET"
+
 // Weights of causes.
 const (
 	vague   = iota // no connection attempt has finished since the start, or since the connection ended
@@ -33,6 +36,9 @@ func causeOf(s Sighting, from string) cause {
 	host, port := place(s)
 	if s.State == LinkDialling && s.Reason == "" {
 		return cause{KindLink, vague, "the first connection attempt is still in progress", "Check again in a few seconds, when it has succeeded or timed out"}
+	}
+	if strings.Contains(s.Detail, SecretMismatch) {
+		return cause{KindCookie, certain, SecretMismatch, "Copy FJ_CLUSTER_SECRET from a working node, and restart. A BEAM node needs the files of `fjord credentials`"}
 	}
 	forget := ". If it won't be back, run `fjord forget " + s.Node + "`"
 	start := "Start it" + forget
@@ -68,7 +74,8 @@ func rarely(s Sighting, host string) cause {
 		return cause{KindCertificate, certain, "their certificates don't fit (" + s.Detail + ")",
 			"Renew FJ_DIST_TLS_CERT on both hosts, from the authority in FJ_DIST_TLS_CACERT"}
 	case "tls_mismatch":
-		return cause{KindConfiguration, certain, "one of the two nodes encrypts links and the other doesn't", "Set FJ_DIST_TLS_CERT, FJ_DIST_TLS_KEY and FJ_DIST_TLS_CACERT on all nodes, or on none"}
+		return cause{KindConfiguration, certain, "one of the two nodes encrypts links and the other doesn't",
+			"Set FJ_DIST_TLS_CERT, FJ_DIST_TLS_KEY and FJ_DIST_TLS_CACERT on all nodes, or on none. The same goes for FJ_CLUSTER_SECRET"}
 	case "name_kind":
 		return cause{KindConfiguration, certain, "one of the two nodes has a short name and the other a long one", "Set FJ_DIST_MODE to the same value on all nodes"}
 	case "name_refused":

@@ -10,8 +10,10 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/clusterkey"
 	"github.com/fjord-media/fjord/internal/diagnostics"
 	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/node"
 )
 
@@ -43,12 +45,16 @@ func startNode(ctx context.Context, cfg config.Config, name string, log *logx.Lo
 	if !d.Enabled {
 		return nil, nil
 	}
+	tls, err := DistTLS(d)
+	if err != nil {
+		return nil, err
+	}
 	n, err := node.Start(ctx, node.Options{
 		Name: name, LongNames: d.LongNames, Cookie: string(d.Cookie), OldCookie: string(cmp.Or(d.OldCookie, d.FallbackCookie)),
 		ListenIP: d.ListenIP, MinPort: d.MinPort, MaxPort: d.MaxPort, NetTickTime: d.NetTickTime, MaxRTO: maxRTO(cfg),
 		EPMD: d.EPMD, EPMDPort: d.EPMDPort, EPMDAddress: d.EPMDAddress, PeerPort: d.PeerPort,
 		SetupTime: d.ConnectTimeout, Hidden: d.Hidden || d.HiddenFromBEAM, Mesh: !d.Observer(),
-		TLS: DistTLS(d), Allow: distAllow(d), Logger: log.Slog("node"),
+		TLS: tls, Allow: distAllow(d), Logger: log.Slog("node"),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("Couldn't start Fjord node, reason: %w", err) // the original's text
@@ -63,14 +69,20 @@ func startNode(ctx context.Context, cfg config.Config, name string, log *logx.Lo
 }
 
 // DistTLS is what links are encrypted with; nil: they are not.
-func DistTLS(d config.Dist) *node.TLSOptions {
+func DistTLS(d config.Dist) (*node.TLSOptions, error) {
 	if !d.TLS.Used() {
-		return nil
+		return nil, nil
+	}
+	if d.TLS.Derived {
+		c, err := clusterkey.Issue(string(d.Secret), string(d.OldSecret))
+		return &node.TLSOptions{
+			Verify: node.VerifyChain, InMemory: &node.PEM{Cert: c.Chain, Key: c.Key, CACert: c.Authorities, Advice: overview.SecretMismatch},
+		}, err
 	}
 	return &node.TLSOptions{
 		CertFile: d.TLS.CertPath, KeyFile: d.TLS.KeyPath, CACertFile: d.TLS.CACertPath, Verify: d.TLS.Verify,
 		ClientCertFile: d.TLS.ClientCertPath, ClientKeyFile: d.TLS.ClientKeyPath,
-	}
+	}, nil
 }
 
 // distAllow says which nodes may link up; nil: all.

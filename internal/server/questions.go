@@ -20,6 +20,9 @@ func (s *server) questions() cluster.Questions {
 	questions[questionRemovals] = s.serveRemovals
 	questions[eventcluster.RequestCopy] = s.events.copier.Receive
 	questions[eventcluster.RequestRead] = s.events.replay.Serve
+	if s.retired != nil {
+		questions[questionRetiredKeys] = s.retired.serve
+	}
 	maps.Copy(questions, s.archive.Own.Handlers())
 	maps.Copy(questions, s.calls.Handlers())
 	return questions

@@ -105,6 +105,9 @@ func (s *server) copyRevocations() {
 			if !s.awaitFjord(ctx, e.Node) {
 				return nil
 			}
+			if err := s.retired.copyFrom(ctx, s.cluster, e.Node); err != nil {
+				s.main.Warn("cannot copy retired signing keys; this node may refuse links from before the cluster was formed", "node", e.Node, "error", err)
+			}
 			if len(s.joinKeys()) > 0 {
 				s.copyRevocationsOf(ctx, e.Node)
 			}

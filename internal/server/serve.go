@@ -62,6 +62,7 @@ type server struct {
 	cluster   *cluster.Cluster
 	drainer   *drainer
 	keys      []tokenKey                      // of peer tokens, the newest first
+	retired   *retiredKeys                    // nil: not exchanged
 	started   atomic.Pointer[cluster.Cluster] // cluster, for the requests of other nodes
 	waitedFor atomic.Bool                     // FJ_DIST_WAIT_FOR nodes have been linked
 	began     time.Time                       // when it was started
@@ -138,6 +139,9 @@ func (s *server) wait(signals Shutdown) error {
 // are open before the cluster forms, and answer once it is asked for.
 func (s *server) start(ctx context.Context) (err error) {
 	s.main.Info("Starting Fjord " + s.version + " (" + s.cfg.GitCommit + ")")
+	if err := NamePresetNode(ctx, &s.cfg.Dist, s.main); err != nil {
+		return err
+	}
 	if err := s.openDomain(ctx); err != nil {
 		return err
 	}
@@ -171,6 +175,9 @@ func (s *server) start(ctx context.Context) (err error) {
 		return fmt.Errorf("start actors: %w", err)
 	}
 	if s.frontend, err = s.openFrontend(ctx); err != nil {
+		return err
+	}
+	if s.retired, err = s.openRetiredKeys(); err != nil {
 		return err
 	}
 	s.bus, s.calls = cluster.NewBus(), s.newCallReports()

@@ -3,6 +3,7 @@
 package netns
 
 import (
+	"crypto/rand"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -209,8 +210,16 @@ func TestDomainSecondServer(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, acmelab.Options{})
 	second := s.Server(s.AddHost("192.0.2.2/24"))
-	s.Follow(s.server, testkit.Doc(t, "README.md", "Run it on a server", 4)[:3])
-	command := s.Follow(s.server, testkit.Doc(t, "README.md", "Add a second server", 2))
+	command := s.Follow(s.server, testkit.Doc(t, "README.md", "Run it on a server", 4)[:3])
+	s.server.SaveSettings(t, s.server.Settings(t)+`FJ_SECRET_KEY_BASE=`+rand.Text()+`
+FJ_CHECK_ORIGIN="call.example.com n2.example.com"
+FJ_ROOM_ROUTING=spanning
+FJ_DIST_ENABLED=true
+FJ_DIST_MODE=name
+FJ_DIST_NODE_NAME=f1@192.0.2.1
+FJ_DIST_NODES="f1@192.0.2.1 f2@192.0.2.2"
+FJ_DIST_MIN_PORT=9000
+FJ_DIST_COOKIE=`+rand.Text()+"\n")
 	second.SaveSettings(t, strings.NewReplacer("DOMAIN=call", "DOMAIN=n2", "NAME=f1@192.0.2.1", "NAME=f2@192.0.2.2").Replace(s.server.Settings(t)))
 	curl := func(args ...string) string {
 		out, _ := s.Curl(s.client, append(args, "-H", "authorization: Bearer "+s.Token)...)
