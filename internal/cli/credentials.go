@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
@@ -55,9 +56,11 @@ func writeCredentials(folder string, d config.Dist) error {
 	if err != nil {
 		return err
 	}
+	// OTP sends no certificate if its chain ends at an old CA that the server no longer names.
+	leaf, _ := pem.Decode(issued.Chain)
 	escaped := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(folder)
 	for name, content := range map[string][]byte{
-		"cookie": []byte(d.Cookie), "node.pem": issued.Chain, "node.key": issued.Key, "ca.pem": issued.Authorities,
+		"cookie": []byte(d.Cookie), "node.pem": pem.EncodeToMemory(leaf), "node.key": issued.Key, "ca.pem": issued.Authorities,
 		"ssl_dist.conf": fmt.Appendf(nil, sslDistConf, escaped),
 	} {
 		if err := writePrivately(filepath.Join(folder, name), content); err != nil {
