@@ -28,6 +28,11 @@ type SeatOptions struct {
 	Logger *slog.Logger
 	// Webhook is what Seat.Webhook returns.
 	Webhook string
+
+	Previous Saved  // of the component's previous run
+	Changed  func() // Seat.Saved has changed
+	// Predecessor suspends the previous run, and returns what it saved last; nil: it has ended.
+	Predecessor func() (Saved, error)
 }
 
 // Seat is a component's place in a room.
@@ -41,6 +46,8 @@ type Seat struct {
 	hungUp chan struct{}
 	hangUp sync.Once
 	call   callState
+
+	continuity continuity
 
 	mu         sync.Mutex
 	member     *sfu.Member
@@ -61,10 +68,13 @@ func NewSeat(o SeatOptions) *Seat {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Seat{
+	s := &Seat{
 		options: o, log: o.Logger, origins: map[string]bool{}, withheld: map[string]bool{}, identities: map[string]sfu.Identity{}, clocks: map[clockKey]*sharedClock{},
 		changed: make(chan struct{}), calls: make(chan Call, 1), hungUp: make(chan struct{}),
+		continuity: continuity{previous: o.Previous, state: o.Previous.State},
 	}
+	s.Subscribe(o.Previous.Origins)
+	return s
 }
 
 // Run has a component take its seat, and returns when it and all it has begun have ended:
@@ -75,6 +85,10 @@ func (s *Seat) Run(ctx context.Context, room Room, k Kind, o Options) error {
 	defer func() { s.endCalls(context.Cause(ctx)) }()
 	s.cancel = cancel
 	s.group = run.NewGroup(ctx, string(s.options.Type), s.log)
+	defer s.continuity.end()
+	if _, overlaps := k.(Overlapper); !overlaps {
+		s.TakeOver()
+	}
 	if err := room.AddEndpoint(s); err != nil {
 		return err
 	}

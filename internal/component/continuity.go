@@ -1,0 +1,136 @@
+package component
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// MaxState bounds what a component saves, because every node keeps a copy.
+const MaxState = 64 << 10
+
+// MaxOverlap is how long a run may prepare before it calls Seat.TakeOver.
+const MaxOverlap = 3 * time.Second
+
+// Saved is what a component has acquired since its first request. It is part of the format state-1.
+type Saved struct {
+	Origins []string        `json:",omitzero"` // see Seat.Subscribe
+	State   json.RawMessage `json:",omitzero"` // see Seat.Save
+	// Final says that the run which saved it was suspended, and did nothing afterwards.
+	Final bool `json:",omitzero"`
+}
+
+// Overlapper is a Kind that must not miss media in a move. Its Run begins while the previous run
+// continues on another node, and must call Seat.TakeOver within MaxOverlap. For other kinds, the
+// previous run has ended before Run begins.
+type Overlapper interface{ Overlaps() }
+
+// continuity connects the runs of one component, which all have its id.
+type continuity struct {
+	takeOver sync.Once
+
+	mu        sync.Mutex
+	previous  Saved
+	state     json.RawMessage
+	suspended bool
+	ended     bool
+}
+
+// Save records the state from which a later run continues, as JSON. It does not wait for the disk or
+// for other nodes, so a run that follows a crash may get an earlier state. What a suspended run saves
+// before Run returns does arrive. Each change is replicated: save at most about once a second.
+func (s *Seat) Save(state any) {
+	text, err := json.Marshal(state)
+	if err == nil && len(text) > MaxState {
+		err = fmt.Errorf("it has %d bytes, and the limit is %d", len(text), MaxState)
+	}
+	if err != nil {
+		s.log.Error("cannot save the component's state; a restart continues from an earlier one", "error", err)
+		return
+	}
+	c := &s.continuity
+	c.mu.Lock()
+	changed := !bytes.Equal(c.state, text)
+	c.state = text
+	c.mu.Unlock()
+	if changed && s.options.Changed != nil {
+		s.options.Changed()
+	}
+}
+
+// Restore reads what the previous run has saved, and reports false if there is nothing.
+// After TakeOver, it reads that run's last state.
+func (s *Seat) Restore(state any) bool {
+	c := &s.continuity
+	c.mu.Lock()
+	text := c.previous.State
+	c.mu.Unlock()
+	if len(text) == 0 {
+		return false
+	}
+	err := json.Unmarshal(text, state)
+	if err != nil {
+		s.log.Error("cannot read the component's saved state; it starts from its beginning", "error", err)
+	}
+	return err == nil
+}
+
+// Overlapping reports whether the previous run continues until TakeOver.
+func (s *Seat) Overlapping() bool { return s.options.Predecessor != nil }
+
+// TakeOver suspends the previous run if it continues, and waits for its last state, for a few
+// seconds at most. It reports whether that run was suspended in order. If not, it has crashed or is
+// cut off by a network partition, and may have done more than it saved.
+func (s *Seat) TakeOver() (orderly bool) {
+	c := &s.continuity
+	c.takeOver.Do(func() {
+		if !s.Overlapping() {
+			return
+		}
+		last, err := s.options.Predecessor()
+		if err != nil {
+			s.log.Warn("the component continues from an earlier state, because its previous node did not hand it over", "error", err)
+			return
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if bytes.Equal(c.state, c.previous.State) {
+			c.state = last.State
+		}
+		c.previous = last
+	})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.previous.Final
+}
+
+// Suspend declares that the end of this run is not the end of the component.
+func (s *Seat) Suspend() {
+	s.continuity.mu.Lock()
+	defer s.continuity.mu.Unlock()
+	s.continuity.suspended = true
+}
+
+// Suspended reports, to a run that ends, whether another run follows: on another node, or after a
+// restart. It then saves its state and closes its files, but reports no end.
+func (s *Seat) Suspended() bool {
+	s.continuity.mu.Lock()
+	defer s.continuity.mu.Unlock()
+	return s.continuity.suspended
+}
+
+// Saved is what the next run gets as SeatOptions.Previous.
+func (s *Seat) Saved() Saved {
+	origins, c := s.OriginIDs(), &s.continuity
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return Saved{Origins: origins, State: c.state, Final: c.suspended && c.ended}
+}
+
+func (c *continuity) end() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ended = true
+}
