@@ -128,7 +128,8 @@ func (s S3) Used() bool { return s.Bucket != "" }
 // WebRTC configures the media port. With Used false the other fields are zero.
 type WebRTC struct {
 	Used         bool
-	TurnIP       netip.Addr // address announced to clients
+	TurnIP       netip.Addr // address announced to clients; of TurnHosts, the first IP address, if any
+	TurnHosts    string     // all addresses and host names, separated by commas; empty: only TurnIP
 	TurnListenIP netip.Addr // address the media sockets bind to
 	TurnPortMin  int        // 0–65535
 	TurnPortMax  int        // TurnPortMin–65535

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -32,10 +33,10 @@ func webrtcVariables() []Variable {
 			show: func(c Config) string { return strconv.FormatBool(c.WebRTC.Used) },
 		},
 		{
-			Name: "FJ_WEBRTC_TURN_IP", HasFile: true, Type: "IP address", Default: "127.0.0.1",
-			Doc:  "Address that clients send media to: the server's public one.",
-			read: whenUsed(ip("FJ_WEBRTC_TURN_IP", func(c *Config) *netip.Addr { return &c.WebRTC.TurnIP })),
-			show: func(c Config) string { return showAddr(c.WebRTC.TurnIP) },
+			Name: "FJ_WEBRTC_TURN_IP", HasFile: true, Type: "IP addresses or host names", Default: "127.0.0.1",
+			Doc:  "Addresses that clients send media to, separated by commas or spaces, the public one first. Fjord follows the DNS records of a host name.",
+			read: whenUsed(readTurnHosts),
+			show: func(c Config) string { return cmp.Or(c.WebRTC.TurnHosts, showAddr(c.WebRTC.TurnIP)) },
 		},
 		{
 			Name: "FJ_WEBRTC_TURN_LISTEN_IP", Type: "IP address or host name", Default: "127.0.0.1",
@@ -99,6 +100,31 @@ func showNumber(n int) string {
 		return ""
 	}
 	return strconv.Itoa(n)
+}
+
+// readTurnHosts resolves no name, so that no command depends on a name server.
+func readTurnHosts(r *reader, v value) {
+	w, hosts := &r.c.WebRTC, strings.Fields(strings.ReplaceAll(v.text, ",", " "))
+	refuse := func(text string) {
+		r.problem(v.name, fmt.Sprintf("Bad FJ_WEBRTC_TURN_IP environment variable value. Expected valid ip address, got: %s\"", text),
+			"set %s to IP addresses or fully qualified host names without ports, such as 192.0.2.1,2001:db8::1", v.name)
+	}
+	if len(hosts) == 0 {
+		refuse(v.text)
+	}
+	w.TurnIP = netip.Addr{}
+	for i, host := range hosts {
+		if addr, ok := parseIP(strings.Trim(host, "[]")); ok {
+			hosts[i], w.TurnIP = addr.String(), cmp.Or(w.TurnIP, addr)
+		} else if name, err := asciiDomain(host); err == nil && strings.Contains(name, ".") && !endsInNumber(name) {
+			hosts[i] = name
+		} else {
+			refuse(host)
+		}
+	}
+	if len(hosts) > 1 || !w.TurnIP.IsValid() {
+		w.TurnHosts = strings.Join(hosts, ",")
+	}
 }
 
 func readTurnListen(r *reader, v value) {

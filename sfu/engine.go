@@ -103,9 +103,24 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 	return e, nil
 }
 
-// Advertise replaces EngineOptions.AdvertiseIP for later negotiations. It reports false, and
-// changes nothing, while a client uses TURN.
+// Advertise is AdvertiseAll with one address. It returns true.
 func (e *Engine) Advertise(ip netip.Addr) bool { return e.socket.Advertise(ip) }
+
+// AdvertiseAll replaces EngineOptions.AdvertiseIP. See [transport.Socket.AdvertiseAll].
+func (e *Engine) AdvertiseAll(ips []netip.Addr, name string) { e.socket.AdvertiseAll(ips, name) }
+
+// Probe tests whether an address leads to this engine. See [transport.Socket.Probe].
+func (e *Engine) Probe(ip netip.Addr) (own bool, mapped netip.Addr) { return e.socket.Probe(ip) }
+
+// ForwardTURN lets engines with the same secret share EngineOptions.TLSName. direct is where the others
+// reach this one's TURN over TLS. If that is zero or fails, they use its advertised address.
+func (e *Engine) ForwardTURN(secret string, direct netip.AddrPort) error {
+	port := e.connections.SharedTLSPort
+	if own, ok := e.socket.TLS(); ok {
+		port = own.Port()
+	}
+	return e.socket.Forward(secret, e.connections.TLSName, direct, port)
+}
 
 // MediaAddr is the UDP address that the media socket is bound to.
 func (e *Engine) MediaAddr() netip.AddrPort { return e.socket.LocalAddr() }

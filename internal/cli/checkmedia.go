@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -49,8 +50,8 @@ func checkMedia(c call, cfg config.Config, address string) int {
 		if !strings.HasPrefix(p.Name, "media") {
 			continue
 		}
+		took, err := room.meet(ctx, &p, c.stdout)
 		way := fmt.Sprintf("media over %s, at %s", wayOf(p), p.Reached)
-		took, err := room.meet(ctx, p)
 		if errors.Is(err, errNotOffered) {
 			_, _ = fmt.Fprintf(c.stdout, "-       %s: %v\n", way, err)
 			continue
@@ -112,12 +113,9 @@ func (r *testRoom) end() {
 // errNotOffered says that clients don't know of a port.
 var errNotOffered = errors.New("not advertised to clients (FJ_WEBRTC_TURN_TLS_ADVERTISE)")
 
-// offered says whether the server has named a port to a client, which it does in its first
-// answer to one that publishes.
-func offered(ctx context.Context, s *mediaclient.Socket, p httpapi.Port) bool {
-	if !p.TLS {
-		return true
-	}
+// offered lists the addresses that the server advertises for a kind of port, which it does in its
+// first response to a client that publishes.
+func offered(ctx context.Context, s *mediaclient.Socket, p httpapi.Port) (addresses []string) {
 	told := func() (text string) {
 		for _, e := range s.Events() {
 			if e.Type == "offerData" {
@@ -127,11 +125,40 @@ func offered(ctx context.Context, s *mediaclient.Socket, p httpapi.Port) bool {
 		return text
 	}
 	_ = s.Await(ctx, func() bool { return told() != "" }) // without one there is nothing to wait for
-	return strings.Contains(told(), `"tls"`)
+	var offer struct {
+		IntegratedTurnServers []struct {
+			ServerAddr, Transport string
+			ServerPort            int
+		}
+	}
+	_ = json.Unmarshal([]byte(told()), &offer) // then there is no address
+	for _, server := range offer.IntegratedTurnServers {
+		if strings.EqualFold(server.Transport, wayOf(p)) {
+			addresses = append(addresses, fmt.Sprintf("%s:%d", server.ServerAddr, server.ServerPort))
+		}
+	}
+	return addresses
 }
 
-// meet has a client send a picture by a port, and another one receive it.
-func (r *testRoom) meet(ctx context.Context, p httpapi.Port) (took time.Duration, err error) {
+// firstResponding returns the first address that responds, and prints those before it, which may be of
+// another family or network. If none responds, it returns the first.
+func firstResponding(ctx context.Context, p httpapi.Port, addresses []string, out io.Writer) string {
+	var skipped strings.Builder
+	for _, address := range addresses {
+		err := tryPort(ctx, p, address)
+		if err == nil {
+			_, _ = io.WriteString(out, skipped.String())
+			return address
+		}
+		_, _ = fmt.Fprintf(&skipped, "-       media over %s, at %s: %v\n", wayOf(p), address, err)
+	}
+	return addresses[0]
+}
+
+// meet has a client send video by a port, and another one receive it. If the server advertises several
+// addresses, meet sets port.Reached to the one that works.
+func (r *testRoom) meet(ctx context.Context, port *httpapi.Port, out io.Writer) (took time.Duration, err error) {
+	p := *port
 	began := time.Now()
 	sender, err := r.enter(ctx, p)
 	if err != nil {
@@ -142,7 +169,8 @@ func (r *testRoom) meet(ctx context.Context, p httpapi.Port) (took time.Duration
 	if err := sender.Publish(picture); err != nil {
 		return 0, err
 	}
-	if !offered(ctx, sender, p) {
+	addresses := offered(ctx, sender, p)
+	if p.TLS && len(addresses) == 0 {
 		return 0, errNotOffered
 	}
 	viewer, err := r.enter(ctx, p)
@@ -165,6 +193,9 @@ func (r *testRoom) meet(ctx context.Context, p httpapi.Port) (took time.Duration
 	}
 	if viewer.AwaitKeyFrame(ctx, received().TrackID) != nil {
 		return 0, errors.New("packets arrive, but no keyframe")
+	}
+	if len(addresses) > 1 {
+		port.Reached = firstResponding(ctx, p, addresses, out)
 	}
 	return received().First.Sub(began), nil
 }

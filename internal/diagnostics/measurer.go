@@ -63,6 +63,7 @@ func (m *measurer) measure(now time.Time) map[string]float64 {
 		return values
 	}
 	stats := m.s.in.Monitor.Read()
+	m.s.watchTransports(now, stats.Rooms)
 	latency := minus(stats.Path.Latency, m.latency)
 	if !first && elapsed > 0 {
 		in, out := flowed(stats.Total.Received, m.total.Received), flowed(stats.Total.Sent, m.total.Sent)

@@ -52,7 +52,7 @@ func mediaPorts(w config.WebRTC, domain string) []httpapi.Port {
 	if !w.Used {
 		return nil
 	}
-	host := domain // until a server has resolved it
+	host, _, _ := strings.Cut(cmp.Or(w.TurnHosts, domain), ",") // until a server has resolved it
 	if w.TurnIP.IsValid() {
 		host = w.TurnIP.String()
 	}

@@ -10,8 +10,8 @@ import (
 // Ports lists the ports of the running server: of each range, the one that it has taken.
 func (s *Reporter) Ports(ctx context.Context) httpapi.PortReport {
 	cfg := s.in.Config
-	if cfg.MediaFollowsDomain() {
-		cfg.WebRTC.TurnIP = s.in.Addresses.Media()
+	if s.in.Addresses != nil {
+		cfg.WebRTC.TurnIP = s.in.Addresses.Advertised()[0]
 	}
 	report := httpapi.PortReport{Ports: ConfiguredPorts(cfg)}
 	if s.in.Node != nil {

@@ -27,7 +27,7 @@ func (p *problems) look(ctx context.Context, s *Reporter) []overview.Problem {
 		return p.found
 	}
 	found := []overview.Problem{}
-	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, stateProblems, certificateProblems, domainProblems, roleProblems, epmdProblems, nameServerProblems, mediaProblems, uploadProblems, cordonProblems} {
+	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, stateProblems, certificateProblems, domainProblems, roleProblems, epmdProblems, nameServerProblems, mediaProblems, tlsFallbackProblems, uploadProblems, cordonProblems} {
 		found = append(found, check(ctx, s)...)
 	}
 	p.looked, p.found = time.Now(), found
@@ -45,7 +45,7 @@ func settingProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	return append(list, ExampleSecrets(s.in.Config)...)
 }
 
-// domainProblems are those of FJ_DOMAIN's certificate and DNS records.
+// domainProblems are those of FJ_DOMAIN's certificate, and of the media addresses.
 func domainProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	if s.in.Certificate != nil {
 		list = s.in.Certificate.Problems()

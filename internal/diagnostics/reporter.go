@@ -4,6 +4,7 @@ package diagnostics
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
@@ -20,6 +21,7 @@ import (
 // Inputs are the parts of a running server that a Reporter reads.
 type Inputs struct {
 	Config  config.Config
+	Logger  *slog.Logger
 	Version string
 	Started time.Time
 	// Cluster is a function because a cluster needs the request handlers before it can start.
@@ -37,8 +39,8 @@ type Inputs struct {
 	State     *statestore.Store
 	Stateless error // why State is nil
 
-	Certificate *domain.Manager   // nil without ACME
-	Addresses   *domain.Addresses // nil without FJ_DOMAIN
+	Certificate *domain.Manager // nil without ACME
+	Addresses   *domain.Media   // nil without WebRTC
 }
 
 // Reporter describes one node and, by querying the others, its cluster. It changes neither.
@@ -48,6 +50,7 @@ type Reporter struct {
 	measurer     *measurer
 	reverseDials reverseDials
 	paths        pathMeter
+	tlsFallback  tlsFallback
 }
 
 // New returns a Reporter. Its history stays empty until Run is called.

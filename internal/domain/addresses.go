@@ -2,16 +2,12 @@ package domain
 
 import (
 	"context"
-	"fmt"
-	"log/slog"
 	"net"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/config"
-	"github.com/fjord-media/fjord/internal/overview"
 )
 
 const (
@@ -47,22 +43,6 @@ func (v view) elsewhere() []netip.Addr {
 	})
 }
 
-// media chooses the address to advertise: IPv4 if there is one, because more clients have
-// it; then one of this machine; then the one in use. It is invalid without records.
-func (v view) media(inUse netip.Addr) netip.Addr {
-	if len(v.records) == 0 {
-		return netip.Addr{}
-	}
-	family := slices.DeleteFunc(slices.Clone(v.records), func(a netip.Addr) bool { return a.Is4() != v.records[0].Is4() })
-	if i := slices.IndexFunc(family, v.isOwn); i >= 0 {
-		return family[i]
-	}
-	if slices.Contains(family, inUse) {
-		return inUse
-	}
-	return family[0]
-}
-
 func isPublic(a netip.Addr) bool {
 	carrierNAT := netip.PrefixFrom(netip.AddrFrom4([4]byte{100, 64}), 10)
 	return a.IsGlobalUnicast() && !a.IsPrivate() && !carrierNAT.Contains(a)
@@ -71,30 +51,21 @@ func isPublic(a netip.Addr) bool {
 // Addresses follows what a domain resolves to.
 type Addresses struct {
 	cfg     config.Config
-	log     *slog.Logger
 	lookup  Lookup
 	own     func() []netip.Addr
 	changed chan struct{} // the records have changed
-
-	mu      sync.Mutex
-	last    view
-	media   netip.Addr
-	guessed bool // media is not from a record
+	last    view          // only Run changes it
 }
 
 // Resolve looks the domain up once, by DNS and then in /etc/hosts. That order matters:
 // many machines map their own name to a loopback or private address there.
-func Resolve(ctx context.Context, cfg config.Config, dns Lookup, log *slog.Logger) *Addresses {
-	return resolve(ctx, cfg, orHosts(dns), interfaceAddresses, log)
+func Resolve(ctx context.Context, cfg config.Config, dns Lookup) *Addresses {
+	return resolve(ctx, cfg, orHosts(dns), interfaceAddresses)
 }
 
-func resolve(ctx context.Context, cfg config.Config, lookup Lookup, own func() []netip.Addr, log *slog.Logger) *Addresses {
-	a := &Addresses{cfg: cfg, log: log, lookup: lookup, own: own, changed: make(chan struct{}, 1)}
+func resolve(ctx context.Context, cfg config.Config, lookup Lookup, own func() []netip.Addr) *Addresses {
+	a := &Addresses{cfg: cfg, lookup: lookup, own: own, changed: make(chan struct{}, 1)}
 	a.last = a.observe(ctx)
-	if a.media = a.last.media(netip.Addr{}); !a.media.IsValid() {
-		a.media, a.guessed = append(slices.Clone(a.last.own), netip.AddrFrom4([4]byte{127, 0, 0, 1}))[0], true
-	}
-	a.logProblems()
 	return a
 }
 
@@ -144,19 +115,11 @@ func (a *Addresses) observe(ctx context.Context) view {
 	return view{records: records, own: a.own()}
 }
 
-// Media is the address to advertise for media.
-func (a *Addresses) Media() netip.Addr {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.media
-}
-
-// Run reads the records until ctx ends. It calls advertise when the media address should
-// change, and again later if that returns false.
-func (a *Addresses) Run(ctx context.Context, advertise func(netip.Addr) bool) {
+// Run reads the records until ctx ends, so that a failed order is retried as soon as they change.
+func (a *Addresses) Run(ctx context.Context) {
 	for {
 		interval := settledEvery
-		if len(a.Problems()) > 0 {
+		if len(a.last.records) == 0 || len(a.last.elsewhere()) > 0 {
 			interval = unsettledEvery
 		}
 		select {
@@ -164,67 +127,14 @@ func (a *Addresses) Run(ctx context.Context, advertise func(netip.Addr) bool) {
 			return
 		case <-time.After(interval):
 		}
-		// A failed lookup changes nothing: calls must survive an outage of the name server.
-		if v := a.observe(ctx); len(v.records) > 0 {
-			a.update(v, advertise)
+		v := a.observe(ctx)
+		if len(v.records) == 0 || slices.Equal(v.records, a.last.records) {
+			continue
+		}
+		a.last = v
+		select {
+		case a.changed <- struct{}{}:
+		default:
 		}
 	}
-}
-
-func (a *Addresses) update(v view, advertise func(netip.Addr) bool) {
-	a.mu.Lock()
-	same, next := slices.Equal(v.records, a.last.records), v.media(a.media)
-	a.last = v
-	switch {
-	case !a.cfg.MediaFollowsDomain():
-	case next == a.media:
-		a.guessed = false
-	case v.isOwn(a.media) && !v.isOwn(next) && !a.guessed:
-		// The name has moved to another server. Clients that still come here need our address.
-	case advertise(next):
-		a.media, a.guessed = next, false
-		a.log.Info(fmt.Sprintf("The media address is now %s, from the DNS records of %s", next, a.cfg.Domain))
-	}
-	a.mu.Unlock()
-	if same {
-		return
-	}
-	a.logProblems()
-	select {
-	case a.changed <- struct{}{}:
-	default:
-	}
-}
-
-func (a *Addresses) logProblems() {
-	for _, p := range a.Problems() {
-		a.log.Warn(p.Text + " " + p.Fix)
-	}
-}
-
-// Problems reports records that do not lead to this machine. An explicit media address means
-// that the operator knows the network better.
-func (a *Addresses) Problems() []overview.Problem {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	var f *fault
-	switch {
-	case !a.cfg.MediaFollowsDomain():
-		return nil
-	case len(a.last.records) == 0:
-		f = unresolvedFault(a.cfg.Domain, a.last)
-	case len(a.last.elsewhere()) > 0:
-		f = elsewhereFault(a.cfg.Domain, a.last.elsewhere(), a.last)
-		f.fix += " If that address is forwarded to this machine, set FJ_WEBRTC_TURN_IP to it."
-	case !slices.Contains(a.last.records, a.media):
-		f = &fault{
-			cause: fmt.Sprintf("%s now resolves to %s.", a.cfg.Domain, joinAddrs(a.last.records)),
-			fix:   "Fjord follows the name when its calls have ended. To do so at once, restart it.",
-		}
-	default:
-		return nil
-	}
-	return []overview.Problem{{
-		Severity: overview.SeverityWarning, Kind: overview.KindConfiguration, Text: fmt.Sprintf("%s Clients send media to %s.", f.cause, a.media), Fix: f.fix,
-	}}
 }

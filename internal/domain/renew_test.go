@@ -15,7 +15,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -55,16 +54,14 @@ type world struct {
 	t   *testing.T
 	cfg config.Config
 
-	mu       sync.Mutex
-	refusal  error
-	skew     time.Duration // of the CA's clock
-	advice   time.Time
-	orders   []time.Time
-	onIssue  func()
-	records  []netip.Addr
-	own      []netip.Addr
-	busy     bool // clients use the media address
-	announce []netip.Addr
+	mu      sync.Mutex
+	refusal error
+	skew    time.Duration // of the CA's clock
+	advice  time.Time
+	orders  []time.Time
+	onIssue func()
+	records []netip.Addr
+	own     []netip.Addr
 }
 
 func simulate(t *testing.T, f func(w *world)) {
@@ -128,23 +125,14 @@ func (w *world) start() (m *Manager, stop func()) {
 	a := resolve(ctx, w.cfg, func(context.Context, string) (list []netip.Addr, err error) {
 		w.set(func() { list = w.records })
 		return list, nil
-	}, func() []netip.Addr { return w.own }, log)
+	}, func() []netip.Addr { return w.own })
 	m, err := newManager(w.cfg, w, a, log)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	var all sync.WaitGroup
 	all.Go(func() { m.Run(ctx, true) })
-	all.Go(func() {
-		a.Run(ctx, func(ip netip.Addr) (done bool) {
-			w.set(func() {
-				if done = !w.busy; done {
-					w.announce = append(w.announce, ip)
-				}
-			})
-			return done
-		})
-	})
+	all.Go(func() { a.Run(ctx) })
 	stop = func() { cancel(); all.Wait() }
 	w.t.Cleanup(stop)
 	synctest.Wait()
@@ -318,39 +306,6 @@ func TestReplacesWhatDoesNotFit(t *testing.T) {
 				w.expect(m, 2, "")
 				if files, _ := os.ReadDir(filepath.Dir(m.store.path)); len(files) != 1 {
 					w.t.Errorf("the folder has %v", files)
-				}
-			})
-		})
-	}
-}
-
-func TestMediaAddress(t *testing.T) {
-	for what, c := range map[string]struct{ own, before, after, first, announced, problem string }{
-		"IPv4 first":            {own: "192.0.2.1 2001:db8::1", before: "192.0.2.1 2001:db8::1", first: "192.0.2.1"},
-		"IPv6 only":             {own: "2001:db8::1 10.0.0.2", before: "2001:db8::1", first: "2001:db8::1"},
-		"ours of several":       {own: "192.0.2.2", before: "192.0.2.1 192.0.2.2", after: "192.0.2.2", first: "192.0.2.2"},
-		"the record is late":    {own: "10.0.0.2", after: "192.0.2.1", first: "10.0.0.2", announced: "192.0.2.1"},
-		"the record is fixed":   {own: "192.0.2.1", before: "192.0.2.9", after: "192.0.2.1", first: "192.0.2.9", announced: "192.0.2.1"},
-		"dynamic DNS":           {own: "10.0.0.2", before: "192.0.2.1", after: "192.0.2.2", first: "192.0.2.1", announced: "192.0.2.2"},
-		"the name server fails": {own: "10.0.0.2", before: "192.0.2.1", first: "192.0.2.1"},
-		"the name moves away":   {own: "192.0.2.1", before: "192.0.2.1", after: "192.0.2.9", first: "192.0.2.1", problem: "DNS points elsewhere"},
-		"never a record":        {own: "192.0.2.1", first: "192.0.2.1", problem: "has no DNS record"},
-	} {
-		t.Run(what, func(t *testing.T) {
-			simulate(t, func(w *world) {
-				w.own, w.records = addrs(c.own), addrs(c.before)
-				m, stop := w.start()
-				w.set(func() { w.records, w.busy = addrs(c.after), true })
-				w.pass(time.Hour)
-				if got := m.addresses.Media().String(); got != c.first {
-					w.t.Errorf("while clients use it, the address is %s, want %s", got, c.first)
-				}
-				w.set(func() { w.busy = false })
-				w.pass(unsettledEvery)
-				stop()
-				list := m.addresses.Problems()
-				if !slices.Equal(w.announce, addrs(c.announced)) || (len(list) == 0) != (c.problem == "") || c.problem != "" && !strings.Contains(list[0].Text, c.problem) {
-					w.t.Errorf("advertised %v, problems %+v", w.announce, list)
 				}
 			})
 		})

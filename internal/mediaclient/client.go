@@ -338,7 +338,14 @@ func NewAPI(o Options) (*webrtc.API, error) {
 	// As in browsers. Pion's default of 64 discards a packet that an earlier hop has retransmitted late.
 	setting.SetSRTPReplayProtectionWindow(1024)
 	if o.TLS != nil {
-		setting.SetICEProxyDialer(&tls.Dialer{Config: o.TLS})
+		setting.SetICEProxyDialer(tlsDialer{config: o.TLS})
+	}
+	if o.Relay {
+		network, err := newDualStack()
+		if err != nil {
+			return nil, err
+		}
+		setting.SetNet(network)
 	}
 	if o.Setting != nil {
 		o.Setting(&setting)

@@ -48,9 +48,9 @@ func (v clusterView) Undrain() error { return v.s.drainer.undo() }
 func (s *server) newReporter() *diagnostics.Reporter {
 	f := s.frontend
 	return diagnostics.New(diagnostics.Inputs{
-		Config: s.cfg, Version: s.version, Started: s.began, Ready: s.ready, OldToken: &s.oldToken,
+		Logger: s.log.Slog("sfu"), Config: s.cfg, Version: s.version, Started: s.began, Ready: s.ready, OldToken: &s.oldToken,
 		Cluster: func() *cluster.Cluster { return s.cluster }, Node: s.node, Rooms: s.rooms,
 		Media: f.media, Monitor: f.monitor, TLSName: f.tlsName, Uploads: f.uploads, Webhooks: f.hooks,
-		Certificate: s.domain.certificate, Addresses: s.domain.addresses, State: s.state, Stateless: s.stateless,
+		Certificate: s.domain.certificate, Addresses: s.mediaAddresses, State: s.state, Stateless: s.stateless,
 	})
 }

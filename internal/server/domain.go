@@ -3,9 +3,7 @@ package server
 import (
 	"context"
 	"net/http"
-	"net/netip"
 
-	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/domain"
 	"github.com/fjord-media/fjord/internal/listener"
 )
@@ -23,19 +21,13 @@ func (n publicName) ready() error {
 	return n.certificate.Ready()
 }
 
-// openDomain completes the configuration with the media address, and loads the certificate.
+// openDomain loads the certificate.
 func (s *server) openDomain(ctx context.Context) (err error) {
 	if s.cfg.Domain == "" {
 		return nil
 	}
-	log, resolver := s.log.Slog("domain"), cluster.SystemResolver()
-	s.domain.addresses = domain.Resolve(ctx, s.cfg, func(ctx context.Context, name string) ([]netip.Addr, error) {
-		addrs, _, err := resolver.Lookup(ctx, name)
-		return addrs, err
-	}, log)
-	if s.cfg.MediaFollowsDomain() {
-		s.cfg.WebRTC.TurnIP = s.domain.addresses.Media()
-	}
+	log := s.log.Slog("domain")
+	s.domain.addresses = domain.Resolve(ctx, s.cfg, lookupRecords)
 	if s.cfg.ACME.Used() {
 		s.domain.certificate, err = domain.NewManager(s.cfg, s.domain.addresses, log)
 	}
@@ -53,7 +45,7 @@ func (s *server) serve(api, metrics http.Handler) {
 	redirecting := s.listeners.ServeRedirect(redirect)
 	if n.addresses != nil {
 		s.frontend.group.Go("domain", func(ctx context.Context) error {
-			n.addresses.Run(ctx, func(ip netip.Addr) bool { return s.frontend.media.Advertise(ip) })
+			n.addresses.Run(ctx)
 			return nil
 		})
 	}

@@ -123,6 +123,7 @@ func (f *frontend) openMedia() error {
 	}
 	if w.Used {
 		f.server.listeners.ShareWithTURN(f.media.ServeTURN)
+		f.advertiseMedia()
 	}
 	f.monitor = sfu.NewMonitor(f.media)
 	f.reports = httpapi.NewReporter(f.monitor.Read)

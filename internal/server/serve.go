@@ -19,6 +19,7 @@ import (
 	"github.com/fjord-media/fjord/internal/archive"
 	"github.com/fjord-media/fjord/internal/callreport"
 	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/domain"
 	"github.com/fjord-media/fjord/internal/hugepage"
 	"github.com/fjord-media/fjord/internal/listener"
 	"github.com/fjord-media/fjord/internal/logx"
@@ -48,6 +49,8 @@ const stopShare = stopTime / 2
 
 // server is a running Fjord: what serve starts and stop ends, in reverse order.
 type server struct {
+	mediaAddresses *domain.Media // nil without WebRTC
+
 	version   string
 	cfg       config.Config
 	log       *logx.Logger
@@ -142,6 +145,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	if err := NamePresetNode(ctx, &s.cfg.Dist, s.main); err != nil {
 		return err
 	}
+	s.resolveMedia(ctx)
 	if err := s.openDomain(ctx); err != nil {
 		return err
 	}

@@ -22,6 +22,7 @@ func (s *server) spanning(ctx context.Context) *cluster.Spanning {
 	defer cancel()
 	_, host, _ := strings.Cut(s.name(), "@")
 	own, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // without any, the address for clients is left
+	s.forwardTURN(own)
 	f := s.frontend
 	return &cluster.Spanning{
 		Relay: f.media.NewRelay(own...), PeerHost: s.cfg.PeerHost, Webhooks: f.hooks, Hosted: f.count,

@@ -10,7 +10,7 @@ import (
 type Local struct {
 	Fragment, Password string
 	Fingerprint        string
-	Candidate          string // without "a="
+	Candidate          string // without "a="; several are on a line each
 	Session            uint64 // identifies the session (RFC 8866 §5.2)
 	Version            int    // of the description, from 1
 	// Compact describes the transport of a BUNDLE only for the session and the first m-line, and omits
@@ -149,7 +149,9 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply, withTransport bo
 		writeSources(w, r, !local.Compact)
 	}
 	if local.Candidate != "" && withTransport {
-		w("a=%s", local.Candidate)
+		for candidate := range strings.SplitSeq(local.Candidate, "\n") {
+			w("a=%s", candidate)
+		}
 	}
 }
 

@@ -20,40 +20,46 @@ var ErrNoSTUN = errors.New("it doesn't speak STUN")
 // answers a request that it answers for everybody. At end it gives up with
 // os.ErrDeadlineExceeded.
 func Ask(conn net.Conn, end time.Time) error {
-	request, err := stun.Build(stun.TransactionID, stun.BindingRequest, stun.Fingerprint)
+	_, err := exchange(conn, stun.NewTransactionID(), askAgain, end)
+	return err
+}
+
+// exchange sends a binding request, over UDP once in each interval, and returns the response.
+func exchange(conn net.Conn, id [stun.TransactionIDSize]byte, interval time.Duration, end time.Time) (*stun.Message, error) {
+	request, err := stun.Build(stun.NewTransactionIDSetter(id), stun.BindingRequest, stun.Fingerprint)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for {
 		wait := end
-		if next := time.Now().Add(askAgain); conn.RemoteAddr().Network() == "udp" && next.Before(end) {
+		if next := time.Now().Add(interval); conn.RemoteAddr().Network() == "udp" && next.Before(end) {
 			wait = next
 		}
 		if err := conn.SetDeadline(wait); err != nil {
-			return err
+			return nil, err
 		}
 		if _, err := conn.Write(request.Raw); err != nil {
-			return err
+			return nil, err
 		}
-		if err := readAnswer(conn, request.TransactionID); !errors.Is(err, os.ErrDeadlineExceeded) || wait.Equal(end) {
-			return err
+		if answer, err := readAnswer(conn, id); !errors.Is(err, os.ErrDeadlineExceeded) || wait.Equal(end) {
+			return answer, err
 		}
 	}
 }
 
-func readAnswer(conn io.Reader, id [stun.TransactionIDSize]byte) error {
+func readAnswer(conn io.Reader, id [stun.TransactionIDSize]byte) (*stun.Message, error) {
 	buffer := make([]byte, 1500)
 	for {
 		n, err := conn.Read(buffer)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		answer := &stun.Message{Raw: buffer[:n]}
 		if answer.Decode() != nil {
-			return ErrNoSTUN
+			return nil, ErrNoSTUN
 		}
 		if answer.TransactionID == id {
-			return nil
+			return answer, nil
 		}
 	}
 }

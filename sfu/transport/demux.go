@@ -96,6 +96,7 @@ func (s *Socket) stun(p *rtp.Packet, f turn.Flow, v via) {
 	if s.portOf(v.localAddr) != &s.udpPort {
 		return
 	}
+	s.noteProbe(b)
 	reply, d := s.turn.Handle(f, b, s.Now())
 	if reply != nil {
 		newRoute(s, f.Addr, v).write(reply, content{})

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"math"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -99,7 +98,7 @@ func (c *Session) newGeneration(r Remote) (Local, error) {
 	s.byUfrag[g.fragment] = g
 	return Local{
 		Fragment: g.fragment, Password: password, Fingerprint: c.fingerprint, Generation: g.number,
-		Candidate: candidate(s.Candidate()),
+		Candidate: candidate(0, c.candidate), Alternatives: s.alternatives(c.candidate),
 	}, nil
 }
 
@@ -125,20 +124,6 @@ func oldest[T comparable](list []T, current T, used func(T) int64) int {
 		}
 	}
 	return at
-}
-
-// candidate writes a host candidate (RFC 8839 §5.1) with the priority of the
-// original's.
-func candidate(a netip.AddrPort) string {
-	return fmt.Sprintf("candidate:1 1 udp 2015363327 %s %d typ host", a.Addr(), a.Port())
-}
-
-// WithPriority gives the candidate another priority.
-func (l Local) WithPriority(priority int) Local {
-	fields := strings.Fields(l.Candidate)
-	fields[3] = fmt.Sprint(priority)
-	l.Candidate = strings.Join(fields, " ")
-	return l
 }
 
 // check answers a binding request (RFC 8445 §7.3) that came over a route.

@@ -108,7 +108,7 @@ func (r *Route) send(framed []byte, c content) {
 		turn.PutChannel(framed, channel, len(packet))
 		r.write(framed, c)
 	case r.relay.Alive():
-		if m, err := turn.Data(r.socket.Candidate(), packet); err == nil {
+		if m, err := turn.Data(netip.AddrPortFrom(r.relay.Relayed.Addr(), r.socket.LocalAddr().Port()), packet); err == nil {
 			r.write(m, c)
 		}
 	}

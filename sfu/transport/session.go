@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"net/netip"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -28,6 +29,8 @@ const (
 
 // Session is the connection to one client. It implements Transport.
 type Session struct {
+	candidate netip.AddrPort // constant, because it is the peer address of the client's TURN user
+
 	socket      *Socket
 	name        string
 	handler     Handler
@@ -94,7 +97,7 @@ type control struct {
 // NewSession makes the connection to a client; name is for logs. Errors:
 // ErrClosed.
 func (s *Socket) NewSession(name string, h Handler) (*Session, error) {
-	c := &Session{socket: s, name: name, handler: h, done: make(chan struct{}), wake: make(chan struct{}, 1), tally: s.options.Tally.Shard()}
+	c := &Session{candidate: s.Candidate(), socket: s, name: name, handler: h, done: make(chan struct{}), wake: make(chan struct{}, 1), tally: s.options.Tally.Shard()}
 	c.dtls, c.fingerprint = newDTLSEnd(c), s.print
 	c.turn = s.turns.Add(1) % idleTicks * int64(tickPeriod)
 	c.heard.Store(s.Now())

@@ -67,9 +67,11 @@ type Socket struct {
 	alarm    *alarm        // of tickSessions
 	opened   chan struct{} // tells it of a new session
 
-	publicIP atomic.Pointer[netip.Addr] // nil: options.AdvertiseIP
-	private  atomic.Pointer[localAddr]  // see ListenPrivate
-	noInline atomic.Bool
+	public    atomic.Pointer[advertisement] // nil: options.AdvertiseIP
+	forwarder atomic.Pointer[forwarder]     // see Forward
+	probes    sync.Map                      // *atomic.Bool by transaction id; see Probe
+	private   atomic.Pointer[localAddr]     // see ListenPrivate
+	noInline  atomic.Bool
 
 	mu       sync.RWMutex
 	closed   bool
@@ -185,28 +187,6 @@ func (s *Socket) LocalAddr() netip.AddrPort {
 	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
 }
 
-// Candidate is the address that clients learn as the server's candidate.
-func (s *Socket) Candidate() netip.AddrPort {
-	return netip.AddrPortFrom(s.advertisedIP(), s.LocalAddr().Port())
-}
-
-// Advertise replaces Options.AdvertiseIP for later negotiations. It reports false, and changes
-// nothing, while a client uses TURN.
-func (s *Socket) Advertise(ip netip.Addr) bool {
-	if ip = ip.Unmap(); !s.turn.MovePeer(ip) {
-		return false
-	}
-	s.publicIP.Store(&ip)
-	return true
-}
-
-func (s *Socket) advertisedIP() netip.Addr {
-	if ip := s.publicIP.Load(); ip != nil {
-		return *ip
-	}
-	return s.options.AdvertiseIP
-}
-
 // TCP is the address of TURN over TCP that clients learn; ok is false without.
 func (s *Socket) TCP() (addr netip.AddrPort, ok bool) { return s.advertised(s.tcp) }
 
@@ -217,7 +197,7 @@ func (s *Socket) advertised(l *net.TCPListener) (addr netip.AddrPort, ok bool) {
 	if l == nil {
 		return addr, false
 	}
-	return netip.AddrPortFrom(s.advertisedIP(), l.Addr().(*net.TCPAddr).AddrPort().Port()), true
+	return netip.AddrPortFrom(s.Candidate().Addr(), l.Addr().(*net.TCPAddr).AddrPort().Port()), true
 }
 
 // Turn is the TURN server on the socket.

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/run"
@@ -40,9 +41,18 @@ type stream struct {
 	since  int64 // when it was accepted
 	wake   chan struct{}
 
+	incoming atomic.Bool // another node forwards it to this one
+	outgoing atomic.Bool // this node forwards it
+
 	mu     sync.Mutex
 	queue  queue
 	closed bool
+}
+
+func (c *stream) turnFlow() turn.Flow {
+	f := c.flow
+	f.Forwarded = c.incoming.Load()
+	return f
 }
 
 // accept serves a listener.
@@ -136,7 +146,8 @@ func (s *Socket) dispensable() *stream {
 	var stranger, idle *stream
 	least, looked := s.Now(), 0
 	for c := range s.streams { // in random order
-		switch a := s.turn.Find(c.flow); {
+		switch a := s.turn.Find(c.turnFlow()); {
+		case c.outgoing.Load() && time.Duration(s.Now()-c.since) > s.options.helloLimit: // the other node has authenticated it
 		case a == nil && (stranger == nil || c.since < stranger.since):
 			stranger = c
 		case a != nil && a.Used() < least && s.silence(a.Used()) > idleStream:
@@ -177,7 +188,7 @@ func (c *stream) close() {
 		case c.wake <- struct{}{}:
 		default:
 		}
-		c.socket.turn.Gone(c.flow)
+		c.socket.turn.Gone(c.turnFlow())
 	}
 	c.socket.mu.Lock()
 	delete(c.socket.streams, c)
@@ -186,13 +197,13 @@ func (c *stream) close() {
 
 // read takes messages off the stream (RFC 8656 §12.5: channel data is padded
 // to four bytes).
-func (c *stream) read(context.Context) error {
+func (c *stream) read(ctx context.Context) error {
 	defer c.close()
 	in := bufio.NewReaderSize(c.conn, 64<<10)
 	for first, allocated := true, false; ; first = false {
 		// Without an allocation the client is not authenticated, and its messages extend nothing.
 		was := allocated
-		if allocated = c.socket.turn.Find(c.flow) != nil; allocated {
+		if allocated = c.socket.turn.Find(c.turnFlow()) != nil; allocated {
 			_ = c.conn.SetReadDeadline(time.Now().Add(silenceLimit))
 		} else if first || was {
 			_ = c.conn.SetReadDeadline(time.Now().Add(c.socket.options.helloLimit))
@@ -201,8 +212,12 @@ func (c *stream) read(context.Context) error {
 		if err != nil {
 			return nil
 		}
+		if f := c.socket.forwarder.Load(); f != nil && !allocated && f.intercept(ctx, c, p.Bytes(), in) {
+			p.Release()
+			return nil
+		}
 		p.Arrival = c.socket.Now()
-		c.socket.demux(p, c.flow, via{stream: c})
+		c.socket.demux(p, c.turnFlow(), via{stream: c})
 	}
 }
 

@@ -52,7 +52,8 @@ type Remote struct {
 type Local struct {
 	Fragment, Password string
 	Fingerprint        string // "sha-256 AA:BB:…"
-	Candidate          string // the only one, without "a=": a host candidate
+	Candidate          string // without "a=": a host candidate, and the only one that TURN reaches
+	Alternatives       string `json:",omitzero"` // the host candidates of further addresses, one on each line
 	Generation         int    // from 1
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/srtp"
+	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 // wireLimit bounds each step of TestWire.
@@ -235,7 +236,11 @@ func dialWire(t *testing.T, s *Socket, kind string) net.PacketConn {
 	if kind == "direct" {
 		return under
 	}
-	who := s.Turn().AddUser("x", time.Now())
+	return allocate(t, under, server, s.Turn().AddUser("x", time.Now()))
+}
+
+func allocate(t *testing.T, under net.PacketConn, server string, who turn.Credentials) net.PacketConn {
+	t.Helper()
 	client, err := pturn.NewClient(&pturn.ClientConfig{TURNServerAddr: server, STUNServerAddr: server, Conn: under, Username: who.Username, Password: who.Password})
 	if err != nil {
 		t.Fatal(err)

@@ -36,6 +36,8 @@ var ErrFull = errors.New("no relayed address left")
 type Flow struct {
 	Addr netip.AddrPort // the client's
 	Conn uint64         // number of the TCP connection; 0: UDP
+	// Forwarded says that another node passes the connection on. The client has its nonce from that node.
+	Forwarded bool
 }
 
 // Delivery is a datagram that a client sent to a peer through its allocation.

@@ -31,7 +31,7 @@ func (s *Server) allocate(f Flow, u *user, m *stun.Message, now int64) []stun.Se
 	}
 	lifetime := requestedLifetime(m)
 	a := &Allocation{
-		Flow: f, Relayed: netip.AddrPortFrom(s.relay, port), user: u, request: m.TransactionID,
+		Flow: f, Relayed: netip.AddrPortFrom(u.peer.Addr(), port), user: u, request: m.TransactionID,
 		expires: now + int64(lifetime), allowed: map[netip.Addr]int64{}, channels: map[uint16]binding{},
 	}
 	a.Use(now)
@@ -42,9 +42,18 @@ func (s *Server) allocate(f Flow, u *user, m *stun.Message, now int64) []stun.Se
 
 func (s *Server) allocated(f Flow, a *Allocation, lifetime uint32) []stun.Setter {
 	return []stun.Setter{
-		address(stun.AttrXORRelayedAddress, a.Relayed), address(stun.AttrXORMappedAddress, f.Addr),
+		address(stun.AttrXORRelayedAddress, a.Relayed), s.mapped(f),
 		number(stun.AttrLifetime, lifetime),
 	}
+}
+
+// mapped is the XOR-MAPPED-ADDRESS of a flow; s.mu is held. A client behind a local proxy gets the
+// server's address, because Firefox rejects a response with a loopback address.
+func (s *Server) mapped(f Flow) addressAttribute {
+	if own := s.peer.Addr(); f.Addr.Addr().IsLoopback() && own.IsGlobalUnicast() {
+		return address(stun.AttrXORMappedAddress, netip.AddrPortFrom(own, f.Addr.Port()))
+	}
+	return address(stun.AttrXORMappedAddress, f.Addr)
 }
 
 // port takes a free number: relayed addresses are names, but two clients
@@ -99,7 +108,7 @@ func (s *Server) permit(f Flow, _ *user, m *stun.Message, now int64) []stun.Sett
 	switch {
 	case !ok:
 		return []stun.Setter{stun.CodeBadRequest}
-	case peer.Addr() != s.peer.Addr():
+	case peer.Addr() != a.user.peer.Addr():
 		return []stun.Setter{stun.CodeForbidden}
 	}
 	a.allowed[peer.Addr()] = now + int64(bindingLifetime)
@@ -118,7 +127,7 @@ func (s *Server) bind(f Flow, _ *user, m *stun.Message, now int64) []stun.Setter
 	if !ok || !given || channel < 0x4000 || channel > 0x4fff {
 		return []stun.Setter{stun.CodeBadRequest}
 	}
-	if peer.Addr() != s.peer.Addr() {
+	if peer.Addr() != a.user.peer.Addr() {
 		return []stun.Setter{stun.CodeForbidden}
 	}
 	if old, taken := a.channels[channel]; taken && old.peer != peer {
@@ -134,7 +143,7 @@ func (s *Server) bind(f Flow, _ *user, m *stun.Message, now int64) []stun.Setter
 	}
 	a.channels[channel] = binding{peer: peer, expires: now + int64(bindingLifetime)}
 	a.allowed[peer.Addr()] = now + int64(bindingLifetime)
-	if peer == s.peer {
+	if peer == a.user.peer {
 		a.channel.Store(uint32(channel))
 	}
 	return nil
@@ -150,7 +159,7 @@ func (s *Server) send(f Flow, m *stun.Message, now int64) (d Delivery) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	a := s.allocations[f]
-	if a == nil || peer != s.peer || a.allowed[peer.Addr()] < now {
+	if a == nil || peer != a.user.peer || a.allowed[peer.Addr()] < now {
 		return d
 	}
 	return Delivery{Allocation: a, Data: data}

@@ -12,10 +12,9 @@ import (
 // Server keeps the allocations of one node. It is safe for concurrent use.
 type Server struct {
 	secret [32]byte
-	relay  netip.Addr     // of relayed addresses
-	peer   netip.AddrPort // the only peer: the media plane
 
 	mu          sync.RWMutex
+	peer        netip.AddrPort // the media plane, as new users know it
 	users       map[string]*user
 	allocations map[Flow]*Allocation
 	ports       map[uint16]struct{}
@@ -26,22 +25,19 @@ type Server struct {
 // clients learn as ICE candidate) and nothing else.
 func NewServer(peer netip.AddrPort) *Server {
 	s := &Server{
-		relay: peer.Addr(), peer: peer, next: minRelayPort,
+		peer: peer, next: minRelayPort,
 		users: map[string]*user{}, allocations: map[Flow]*Allocation{}, ports: map[uint16]struct{}{},
 	}
 	_, _ = rand.Read(s.secret[:]) // never fails
 	return s
 }
 
-// MovePeer changes the address of the peer. It reports false, and changes nothing, while there
-// is an allocation: its client knows only the old address.
+// MovePeer changes the address of the peer for new users, and returns true. Existing users keep
+// theirs, which is only a name and so works through any address of the server.
 func (s *Server) MovePeer(ip netip.Addr) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.allocations) > 0 {
-		return false
-	}
-	s.relay, s.peer = ip, netip.AddrPortFrom(ip, s.peer.Port())
+	s.peer = netip.AddrPortFrom(ip, s.peer.Port())
 	return true
 }
 
@@ -69,7 +65,7 @@ func (s *Server) Channel(f Flow, b []byte) (d Delivery, ok bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	a, channel := s.allocations[f], uint16(b[0])<<8|uint16(b[1])
-	if a == nil || (channel == 0 || channel != a.Channel()) && a.channels[channel].peer != s.peer { // the first test saves a lookup
+	if a == nil || (channel == 0 || channel != a.Channel()) && a.channels[channel].peer != a.user.peer { // the first test saves a lookup
 		return d, false
 	}
 	return Delivery{Allocation: a, Data: b[ChannelHeader : ChannelHeader+n]}, true
@@ -154,7 +150,9 @@ func (s *Server) handle(f Flow, b []byte, now int64) (reply []byte, d Delivery) 
 	}
 	switch {
 	case m.Type == stun.BindingRequest:
-		return build(m, stun.ClassSuccessResponse, address(stun.AttrXORMappedAddress, f.Addr), stun.Fingerprint), d
+		s.mu.RLock()
+		defer s.mu.RUnlock()
+		return build(m, stun.ClassSuccessResponse, s.mapped(f), stun.Fingerprint), d
 	case m.Type == stun.NewType(stun.MethodSend, stun.ClassIndication):
 		return nil, s.send(f, m, now)
 	case m.Type.Class != stun.ClassRequest:
@@ -183,7 +181,7 @@ func (s *Server) request(f Flow, m *stun.Message, now int64, handle handler) []b
 	if u == nil || u.integrity.Check(m) != nil {
 		return s.challenge(f, m, stun.CodeUnauthorized, now)
 	}
-	if !s.fresh(nonce.String(), f.Addr, now) {
+	if !f.Forwarded && !s.fresh(nonce.String(), f.Addr, now) {
 		return s.challenge(f, m, stun.CodeStaleNonce, now)
 	}
 	if a := s.allocations[f]; a != nil && a.user != u {

@@ -22,6 +22,7 @@ type Credentials struct {
 
 type user struct {
 	name        string
+	peer        netip.AddrPort // the only one that its allocations reach
 	integrity   stun.MessageIntegrity
 	allocations map[*Allocation]struct{} // guarded by Server.mu
 }
@@ -43,9 +44,16 @@ func (s *Server) Accept(c Credentials) {
 	defer s.mu.Unlock()
 	if s.users[username] == nil {
 		s.users[username] = &user{
-			name: username, integrity: stun.NewLongTermIntegrity(username, Realm, c.Password), allocations: map[*Allocation]struct{}{},
+			name: username, peer: s.peer, integrity: stun.NewLongTermIntegrity(username, Realm, c.Password), allocations: map[*Allocation]struct{}{},
 		}
 	}
+}
+
+// HasUser reports whether a user was added, and not removed.
+func (s *Server) HasUser(username string) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.users[username] != nil
 }
 
 // idle is the allocation that was used longest ago. Server.mu is held.

@@ -65,10 +65,11 @@ func paths(stats func() room.MediaStats) Collectors {
 type distributions func() room.MediaStats
 
 var (
-	jitter   = prometheus.NewDesc("fjord_sfu_jitter_seconds", "Jitter of each publisher's stream, sampled once a second", nil, nil)
-	queueAge = prometheus.NewDesc("fjord_sfu_queue_age_seconds", "Time that sampled packets waited to be forwarded", nil, nil)
-	latency  = prometheus.NewDesc("fjord_sfu_latency_seconds", "Time from the arrival of a sampled packet until it was sent to all subscribers", nil, nil)
-	variants = prometheus.NewDesc("fjord_sfu_forwarded_variants", "Subscriptions by the simulcast variant they receive", []string{"variant"}, nil)
+	jitter     = prometheus.NewDesc("fjord_sfu_jitter_seconds", "Jitter of each publisher's stream, sampled once a second", nil, nil)
+	queueAge   = prometheus.NewDesc("fjord_sfu_queue_age_seconds", "Time that sampled packets waited to be forwarded", nil, nil)
+	latency    = prometheus.NewDesc("fjord_sfu_latency_seconds", "Time from the arrival of a sampled packet until it was sent to all subscribers", nil, nil)
+	variants   = prometheus.NewDesc("fjord_sfu_forwarded_variants", "Subscriptions by the simulcast variant they receive", []string{"variant"}, nil)
+	transports = prometheus.NewDesc("fjord_sfu_peers", "Connected WebRTC peers by the transport of their media", []string{"transport"}, nil)
 
 	rejoins            = prometheus.NewDesc("fjord_sfu_rejoins_total", "Times that a client gave up its media connection and joined again", []string{"cause"}, nil)
 	failedNegotiations = prometheus.NewDesc("fjord_sfu_failed_negotiations_total", "SDP negotiations that failed in the client or the server", []string{"cause"}, nil)
@@ -76,7 +77,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (distributions) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{jitter, queueAge, latency, variants, rejoins, failedNegotiations} {
+	for _, d := range []*prometheus.Desc{jitter, queueAge, latency, variants, transports, rejoins, failedNegotiations} {
 		ch <- d
 	}
 }
@@ -92,9 +93,24 @@ func (read distributions) Collect(ch chan<- prometheus.Metric) {
 			emit(ch, desc, prometheus.CounterValue, float64(n), cause)
 		}
 	}
+	for transport, n := range peersByTransport(stats) {
+		emit(ch, transports, prometheus.GaugeValue, float64(n), transport)
+	}
 	for variant, n := range forwardedVariants(stats) {
 		emit(ch, variants, prometheus.GaugeValue, float64(n), variant)
 	}
+}
+
+func peersByTransport(stats room.MediaStats) map[string]int {
+	count := map[string]int{"udp": 0, "tcp": 0, "tls": 0}
+	for _, r := range stats.Rooms {
+		for _, e := range r.Endpoints {
+			if e.Path != "" {
+				count[e.Path]++
+			}
+		}
+	}
+	return count
 }
 
 // forwardedVariants counts subscriptions.

@@ -120,7 +120,7 @@ func (c *Connection) describe(n *Negotiation, local transport.Local) Answer {
 }
 
 func localOf(l transport.Local) jsep.Local {
-	return jsep.Local{Fragment: l.Fragment, Password: l.Password, Fingerprint: l.Fingerprint, Candidate: l.Candidate}
+	return jsep.Local{Fragment: l.Fragment, Password: l.Password, Fingerprint: l.Fingerprint, Candidate: strings.TrimSpace(l.Candidate + "\n" + l.Alternatives)}
 }
 
 // localFor gives an answer its ICE credentials.

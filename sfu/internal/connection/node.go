@@ -38,7 +38,7 @@ type Server struct {
 
 // NewCredentials adds a TURN user, which lasts until Revoke.
 func (n *Node) NewCredentials(peer string) turn.Credentials {
-	return n.Socket.Turn().AddUser(peer+"-"+random.Name(4), time.Now())
+	return n.Socket.Turn().AddUser(peer+"-"+random.Name(4)+n.Socket.UserSuffix(), time.Now())
 }
 
 // Revoke removes a TURN user. It ignores the zero value.
@@ -48,11 +48,16 @@ func (n *Node) Revoke(c turn.Credentials) {
 	}
 }
 
-// PlainServers are this node's TURN servers over UDP and TCP.
-func (n *Node) PlainServers(c turn.Credentials) []Server {
-	list := []Server{server("", n.Socket.Candidate(), "udp", c)}
+// PlainServers are this node's TURN servers over UDP and TCP, the preferred one first.
+func (n *Node) PlainServers(c turn.Credentials) (list []Server) {
+	hosts := n.Socket.Hosts()
+	for _, host := range hosts {
+		list = append(list, server(host, n.Socket.Candidate(), "udp", c))
+	}
 	if tcp, ok := n.Socket.TCP(); ok {
-		list = append(list, server("", tcp, "tcp", c))
+		for _, host := range hosts {
+			list = append(list, server(host, tcp, "tcp", c))
+		}
 	}
 	return list
 }
@@ -87,13 +92,17 @@ func (c *Connection) Servers() []Server { return c.node.Servers(c.config.Credent
 // Chromium stays with the first TURN server of its list for as long as that responds.
 const standbyPriority = 1000
 
+// maxServers is the number of TURN servers that Chromium accepts.
+const maxServers = 32
+
 // AddStandbys is for a client that keeps the TURN servers of its first offer. It takes the encoded
 // PlainServers of other nodes, which accept the client's credentials only once it moves there.
 func (c *Connection) AddStandbys(encoded []string) (list []Server) {
 	for _, text := range encoded {
 		var servers []Server
 		_ = json.Unmarshal([]byte(text), &servers) // another node has written it
-		for _, s := range servers {
+		share := max(0, maxServers-len(c.Servers())) / len(encoded)
+		for _, s := range servers[:min(len(servers), share)] {
 			s.Username, s.Password = c.config.Credentials.Username, c.config.Credentials.Password
 			list, c.hasStandbys = append(list, s), true
 		}

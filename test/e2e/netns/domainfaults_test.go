@@ -38,7 +38,7 @@ func TestDomainStopsDuringARequest(t *testing.T) {
 	}
 }
 
-// After the correction, the server obtains its certificate and moves its media address.
+// After the correction, the server obtains its certificate. It advertises its own address throughout.
 func TestDomainPointsElsewhere(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, acmelab.Options{})

@@ -1,0 +1,51 @@
+package server
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+
+	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/internal/domain"
+)
+
+func lookupRecords(ctx context.Context, name string) ([]netip.Addr, error) {
+	addrs, _, err := cluster.SystemResolver().Lookup(ctx, name)
+	return addrs, err
+}
+
+// resolveMedia completes the configuration with the preferred media address.
+func (s *server) resolveMedia(ctx context.Context) {
+	if s.cfg.WebRTC.Used {
+		s.mediaAddresses = domain.ResolveMedia(ctx, s.cfg, lookupRecords, s.log.Slog("domain"))
+		s.cfg.WebRTC.TurnIP = s.mediaAddresses.Advertised()[0]
+	}
+}
+
+// advertiseMedia gives the engine its addresses before the first client or node can ask for them.
+func (f *frontend) advertiseMedia() {
+	addresses := f.server.mediaAddresses
+	addresses.Attach(f.group.Context(), f.media)
+	f.group.Go("media addresses", addresses.Run)
+}
+
+// forwardTURN serves clients whose turns: URL leads to another node than their media node. own are
+// the addresses of the node name.
+func (s *server) forwardTURN(own []netip.Addr) {
+	w, bound, port := s.cfg.WebRTC, s.cfg.IP, s.cfg.Port
+	if w.TurnTLSPort != 0 {
+		bound, port = w.TurnListenIP, w.TurnTLSPort
+	} else if w.TurnSharedPort == 0 {
+		return
+	}
+	var direct netip.AddrPort
+	switch {
+	case bound.IsUnspecified() && len(own) > 0:
+		direct = netip.AddrPortFrom(own[0].Unmap(), uint16(port))
+	case bound.IsGlobalUnicast() || slices.ContainsFunc(own, netip.Addr.IsLoopback):
+		direct = netip.AddrPortFrom(bound, uint16(port))
+	}
+	if err := s.frontend.media.ForwardTURN(string(s.cfg.SecretKeyBase), direct); err != nil {
+		s.log.Slog("sfu").Warn("cannot forward TURN over TLS between nodes", "error", err)
+	}
+}
