@@ -94,25 +94,28 @@ func (f *forwarder) route(username string) []string {
 	return strings.Fields(string(route))
 }
 
-func prefaceType() stun.MessageType { return stun.NewType(stun.MethodBinding, stun.ClassIndication) }
-
-// intercept takes a message of a stream without an allocation. If it is for another node, intercept
-// forwards it and the rest of the stream, and returns true when that has ended.
+// intercept sees each message of a stream without an allocation, and reports whether it has consumed it.
+// If the message is for another node, intercept forwards the rest of the stream too, and then closes it.
 func (f *forwarder) intercept(ctx context.Context, c *stream, message []byte, rest io.Reader) bool {
 	m := &stun.Message{Raw: message}
 	if c.incoming.Load() || c.conn == net.Conn(c.under) || m.Decode() != nil {
 		return false
 	}
-	if m.Type == prefaceType() {
-		c.incoming.Store(f.preface.Check(m) == nil)
-		return false
+	if m.Type == stun.BindingRequest && f.preface.Check(m) == nil {
+		c.incoming.Store(true)
+		return true
 	}
 	var name stun.Username
 	if m.Type != stun.NewType(stun.MethodAllocate, stun.ClassRequest) || name.GetFrom(m) != nil || c.socket.turn.HasUser(name.String()) {
 		return false
 	}
+	route := f.route(name.String())
+	if route == nil {
+		return false
+	}
+	defer c.close()
 	var failures error
-	for _, addr := range f.route(name.String()) {
+	for _, addr := range route {
 		node, err := f.dial(ctx, addr, message)
 		if err == nil {
 			c.splice(node, rest)
@@ -120,15 +123,15 @@ func (f *forwarder) intercept(ctx context.Context, c *stream, message []byte, re
 		}
 		failures = errors.Join(failures, err)
 	}
-	if now, until := c.socket.Now(), f.quietUntil.Load(); failures != nil && now > until && f.quietUntil.CompareAndSwap(until, now+int64(time.Minute)) {
+	if now, until := c.socket.Now(), f.quietUntil.Load(); now > until && f.quietUntil.CompareAndSwap(until, now+int64(time.Minute)) {
 		c.socket.log.Warn("cannot forward TURN over TLS to a client's media node: open that TCP port between the nodes", "error", failures)
 	}
-	return failures != nil
+	return true
 }
 
 // dial connects to a node, and sends the preface and the client's request.
 func (f *forwarder) dial(ctx context.Context, addr string, request []byte) (*tls.Conn, error) {
-	preface, err := stun.Build(stun.TransactionID, prefaceType(), f.preface)
+	preface, err := stun.Build(stun.TransactionID, stun.BindingRequest, f.preface) // the HTTPS port recognizes only requests
 	if err != nil {
 		return nil, err
 	}

@@ -213,7 +213,9 @@ func (c *stream) read(ctx context.Context) error {
 			return nil
 		}
 		if f := c.socket.forwarder.Load(); f != nil && !allocated && f.intercept(ctx, c, p.Bytes(), in) {
-			p.Release()
+			if p.Release(); c.incoming.Load() {
+				continue
+			}
 			return nil
 		}
 		p.Arrival = c.socket.Now()

@@ -2,6 +2,7 @@
 // come as lines of JSON on standard input, {id, op, …}, and answers go to standard
 // output as {id, result} or {id, error}. The end of the input ends the browser.
 import { createServer } from "node:http";
+import { networkInterfaces } from "node:os";
 import { createInterface } from "node:readline";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -35,7 +36,10 @@ const server = createServer((_, response) => {
   response.setHeader("content-type", "text/html; charset=utf-8");
   response.end("<!doctype html><title>peer</title><body></body>");
 });
-await new Promise((done) => server.listen(0, "127.0.0.1", done));
+// Firefox gathers candidates only in the address family of the page's server.
+const external = Object.values(networkInterfaces()).flat().filter((a) => !a.internal && !a.scopeid);
+const onlyIPv6 = external.length > 0 && external.every((a) => a.family === "IPv6");
+await new Promise((done) => server.listen(0, onlyIPv6 ? "::1" : "127.0.0.1", done));
 
 const browser = await launch();
 const context = await browser.newContext({ viewport: { width: 400, height: 300 } }); // no test looks at these pages
@@ -54,7 +58,7 @@ async function newPage() {
   const entry = { page, console: [] };
   page.on("console", (message) => entry.console.push(`${message.type()}: ${message.text()}`));
   page.on("pageerror", (error) => entry.console.push(`uncaught: ${error.message}`));
-  await page.goto(`http://127.0.0.1:${server.address().port}/`);
+  await page.goto(`http://${onlyIPv6 ? "[::1]" : "127.0.0.1"}:${server.address().port}/`);
   return entry;
 }
 
