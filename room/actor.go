@@ -73,6 +73,8 @@ func (r *roomActor) Handle(self *actor.Self, msg any) error {
 		r.peerDue(self, m)
 	case componentSet:
 		r.componentSet(m)
+	case componentSaved:
+		r.componentsChanged()
 	case componentTold:
 		r.componentTold(m)
 	case componentEnded:
@@ -103,6 +105,10 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 		a.value, a.err = r.deletePeer(self, m)
 	case addComponent:
 		a.value, a.err = r.addComponent(self, m)
+	case suspendComponent:
+		a.value, a.err = r.suspendComponent(self, m)
+	case savedComponents:
+		a.value = savedComponents{r.entry.snap.Load().Components, r.state.storedComponents()}
 	case deleteComponent:
 		a.err = r.deleteComponent(self, m)
 	case subscribeComponent:
@@ -146,7 +152,7 @@ func (r *roomActor) publish() { r.entry.snap.Store(r.state.snapshot()) }
 // free again.
 func (r *roomActor) Terminate(self *actor.Self, reason error) {
 	r.purge.disarm()
-	r.endComponents(self)
+	r.endComponents(self, r.entry.suspends(reason))
 	if r.entry.suspends(reason) {
 		r.suspendPeers(self, reason)
 	}

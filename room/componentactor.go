@@ -94,15 +94,17 @@ func (a *componentActor) Terminate(*actor.Self, error) {
 }
 
 // newSeat makes the seat of a component, which reaches its room by messages.
-func (m *seated) newSeat(webhook string) *component.Seat {
+func (m *seated) newSeat(webhook string, request addComponent) *component.Seat {
 	e := m.room
 	mode, _ := m.config.Options["subscribeMode"].(string)
 	return component.NewSeat(component.SeatOptions{
 		Room: string(e.id), ID: m.id, Type: sfu.EndpointType(m.config.Type), Manual: mode == "manual", Webhook: webhook,
-		Set:    func(property string, v any) { _ = e.local.system.Send(e.actor(), componentSet{m, property, v}) }, // no actor: the room has ended
-		Tell:   func(event component.Event) { _ = e.local.system.Send(e.actor(), componentTold{m, event}) },       // likewise
-		Call:   func(status CallStatus) { e.local.callChanged(CallStateChanged{e.id, m.id, status, webhook}) },
-		Logger: e.local.logger.With(slog.String("room_id", string(e.id)), slog.String("component_id", m.id)),
+		Set:      func(property string, v any) { _ = e.local.system.Send(e.actor(), componentSet{m, property, v}) }, // no actor: the room has ended
+		Tell:     func(event component.Event) { _ = e.local.system.Send(e.actor(), componentTold{m, event}) },       // likewise
+		Call:     func(status CallStatus) { e.local.callChanged(CallStateChanged{e.id, m.id, status, webhook}) },
+		Previous: request.previous, Predecessor: request.takeOver(),
+		Changed: func() { _ = e.local.system.Send(e.actor(), componentSaved{}) },
+		Logger:  e.local.logger.With(slog.String("room_id", string(e.id)), slog.String("component_id", m.id)),
 	})
 }
 

@@ -71,6 +71,7 @@ type Local struct {
 	rooms       *registry
 	calls       callLog
 	connections connections
+	changed     atomic.Pointer[func(ID)] // see OnComponentSaved
 	finished    atomic.Pointer[func(ID)] // see OnComponentFinished
 	count       atomic.Int64             // rooms, those being created included
 	tracks      atomic.Int64             // forwarded tracks of all rooms

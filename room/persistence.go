@@ -3,7 +3,6 @@ package room
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -83,8 +82,8 @@ func (a Recreate) apply(r *roomActor) error {
 		return ErrExists
 	}
 	for i, c := range r.state.components {
-		r.state.components[i].Properties = map[string]any{replaceableProperty: true}
-		maps.Copy(r.state.components[i].Properties, c.Properties)
+		r.state.components[i].Properties = asReplaceable(c.Properties)
+		r.unsaved.components = true
 	}
 	if !r.entry.isPart { // the replica has the options and the peers
 		r.reconfigure(a.Config)

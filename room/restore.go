@@ -58,9 +58,7 @@ func (l *Local) restore(ctx context.Context, r *StoredRoom) error {
 	}
 	request := restoreMembers{peers: r.Peers}
 	for _, c := range r.Components {
-		add, err := l.checkComponent(r.Config, c.Config)
-		add.id = c.ID
-		add.origins = c.Origins
+		add, err := l.checkStored(r.Config, c)
 		request.components = append(request.components, checkedComponent{add, err})
 	}
 	_, err = l.call(ctx, e.actor(), request, nil)

@@ -17,11 +17,13 @@ import (
 // Requests of the service to a room.
 type (
 	addComponent struct {
-		id         string
-		origins    []string // of a restored one
-		config     ComponentConfig
-		kind       component.Kind
-		properties map[string]any
+		id          string
+		restored    bool
+		previous    component.Saved
+		predecessor func() (StoredComponent, error)
+		config      ComponentConfig
+		kind        component.Kind
+		properties  map[string]any
 	}
 	deleteComponent    struct{ id string }
 	subscribeComponent struct {
@@ -81,14 +83,11 @@ func (r *roomActor) addComponent(self *actor.Self, m addComponent) (any, error) 
 	if err := m.config.Rule().Admits(r.state.config, r.state.components, kind); err != nil {
 		return nil, err
 	}
-	if i := r.state.replacedBy(m.config); i >= 0 {
+	if i := r.state.replacedBy(m.config); i >= 0 && !m.restored {
 		_ = r.deleteComponent(self, deleteComponent{r.state.components[i].ID}) // it exists
 	}
 	member := &seated{room: r.entry, id: m.id, kind: m.kind, config: m.config, stopped: make(chan struct{})}
-	member.seat = member.newSeat(r.state.config.webhook())
-	if len(m.origins) > 0 {
-		member.seat.Subscribe(m.origins)
-	}
+	member.seat = member.newSeat(r.state.config.webhook(), m)
 	if err := r.startComponent(self, member); err != nil {
 		return nil, err
 	}
@@ -129,6 +128,19 @@ func (r *roomActor) deleteComponent(self *actor.Self, m deleteComponent) error {
 	r.entry.log(slog.LevelInfo, "Removed component %q", m.id)
 	_ = self.System().Exit(member.pid, actor.ErrNormal) // no actor: it ended just now
 	return nil
+}
+
+func (r *roomActor) suspendComponent(self *actor.Self, m suspendComponent) (*seated, error) {
+	i := r.state.component(m.id)
+	if i < 0 {
+		return nil, ErrComponentNotFound
+	}
+	member := r.state.seated[i]
+	member.seat.Suspend()
+	r.takeComponent(member)
+	r.entry.log(slog.LevelInfo, "Suspended component %q", m.id)
+	_ = self.System().Exit(member.pid, actor.ErrNormal) // no actor: it ended just now
+	return member, nil
 }
 
 func (r *roomActor) callComponent(m callComponent) error {
@@ -200,6 +212,7 @@ func (r *roomActor) componentEnded(m componentEnded) {
 	}
 	if errors.Is(m.reason, actor.ErrNormal) {
 		r.entry.log(slog.LevelInfo, "Component %q has finished", m.member.id)
+		r.componentsChanged()
 		if finished := r.entry.local.finished.Load(); finished != nil {
 			(*finished)(r.entry.id)
 		}
@@ -211,8 +224,20 @@ func (r *roomActor) componentEnded(m componentEnded) {
 
 // endComponents ends all components before the room's media: they see its last packets,
 // and write what they have.
-func (r *roomActor) endComponents(self *actor.Self) {
+func (r *roomActor) endComponents(self *actor.Self, suspend bool) {
 	leaving := slices.Clone(r.state.seated)
+	if suspend && len(leaving) > 0 {
+		list := r.state.storedComponents()
+		for _, m := range leaving {
+			m.seat.Suspend()
+		}
+		defer func() {
+			for i, m := range leaving {
+				list[i].Saved = m.seat.Saved()
+			}
+			r.entry.queue(r.entry.local.store.Update, map[string][]byte{componentsRecord: r.encode(list)})
+		}()
+	}
 	for _, m := range leaving {
 		r.takeComponent(m)
 		_ = self.System().Exit(m.pid, actor.ErrNormal) // no actor: it ended already

@@ -95,14 +95,6 @@ func (r *roomActor) storedHeader() StoredRoom {
 	return h
 }
 
-func (s *state) storedComponents() []StoredComponent {
-	list := []StoredComponent{}
-	for _, m := range s.seated {
-		list = append(list, StoredComponent{ID: m.id, Config: m.config, Origins: m.seat.OriginIDs()})
-	}
-	return list
-}
-
 func (m *member) stored(p Peer) StoredPeer {
 	m.mu.Lock()
 	defer m.mu.Unlock()

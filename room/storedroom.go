@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/jsonvalue"
 	"github.com/fjord-media/fjord/internal/statestore"
 )
@@ -62,9 +63,10 @@ type StoredPeer struct {
 
 // StoredComponent is a component of a StoredRoom.
 type StoredComponent struct {
-	ID      string
-	Config  ComponentConfig
-	Origins []string `json:",omitzero"`
+	ID     string
+	Config ComponentConfig
+	component.Saved
+	Replaceable bool `json:",omitzero"` // see Recreate
 }
 
 // StoredRemovals are the tokens that a StoredRoom refuses.

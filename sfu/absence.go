@@ -55,8 +55,8 @@ func (r *Room) retireSessionLocked(p *Peer) {
 	}
 }
 
-// retire is Leave for an endpoint that may return.
-func (m *Member) retire() {
+// Retire is Leave for an endpoint that may return.
+func (m *Member) Retire() {
 	m.room.mu.Lock()
 	defer m.room.mu.Unlock()
 	m.retireLocked()
@@ -64,7 +64,8 @@ func (m *Member) retire() {
 
 func (m *Member) retireLocked() {
 	r, id := m.room, m.info.ID
-	if m.gone || m.hidden() || m.info.Type != TypeWebRTC || r.expected != nil && !r.expected[id] {
+	returns := r.expected[id] || r.expected == nil && m.info.Type == TypeWebRTC
+	if m.gone || m.hidden() || !returns {
 		m.leaveLocked(nil)
 		return
 	}
@@ -178,7 +179,7 @@ func (r *Room) endUnknownAbsences(s *session, ids []string) {
 	}
 }
 
-// Expect names the peers that count as connected to a room on any node. Only those may be absent.
+// Expect names the peers that count as connected to a room on any node, and its components. Only those may be absent.
 func (r *Relay) Expect(id string, peers map[string]bool) {
 	if room := r.localRoom(id); room != nil {
 		room.expect(peers)

@@ -149,7 +149,7 @@ func (s *sharedRoom) removeShadow(l *roomLink, serial uint32, mayReturn bool) {
 	if shadow := l.shadows[serial]; shadow != nil {
 		delete(l.shadows, serial)
 		if mayReturn && shadow.member != nil {
-			shadow.member.retire()
+			shadow.member.Retire()
 		}
 		shadow.leave()
 		s.fill(shadow.state.ID)

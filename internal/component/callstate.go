@@ -69,10 +69,28 @@ func (s *Seat) setCall(status CallStatus) {
 	status.PhoneNumber = s.call.status.PhoneNumber
 	status.Detail = strings.ToValidUTF8(status.Detail, "\uFFFD") // Protobuf refuses anything else
 	s.call.status = status
+	s.Save(CallStatus{State: status.State, PhoneNumber: status.PhoneNumber})
 	s.logCall(status)
 	s.Set("call", status.Fields())
 	if s.options.Call != nil {
 		s.options.Call(status)
+	}
+}
+
+// ReportLostCall reports the end of a call that the previous run had when its node died. The
+// component can dial again.
+func (s *Seat) ReportLostCall() {
+	s.call.mu.Lock()
+	defer s.call.mu.Unlock()
+	var lost CallStatus
+	if !s.Restore(&lost) || lost.State == CallEnded || s.call.dialled {
+		return
+	}
+	lost.State, lost.Reason, lost.Detail = CallEnded, CallFailed, "the node that carried the call was lost"
+	s.Save(lost)
+	s.logCall(lost)
+	if s.options.Call != nil {
+		s.options.Call(lost)
 	}
 }
 

@@ -3,6 +3,7 @@ package component
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -13,6 +14,9 @@ const MaxState = 64 << 10
 
 // MaxOverlap is how long a run may prepare before it calls Seat.TakeOver.
 const MaxOverlap = 3 * time.Second
+
+// ErrEnded is the result of SeatOptions.Predecessor if the previous run has reported the component's end.
+var ErrEnded = errors.New("the component has ended")
 
 // Saved is what a component has acquired since its first request. It is part of the format state-1.
 type Saved struct {
@@ -90,6 +94,11 @@ func (s *Seat) TakeOver() (orderly bool) {
 			return
 		}
 		last, err := s.options.Predecessor()
+		if errors.Is(err, ErrEnded) {
+			s.Suspend() // so that this run reports no second end
+			s.cancel(nil)
+			return
+		}
 		if err != nil {
 			s.log.Warn("the component continues from an earlier state, because its previous node did not hand it over", "error", err)
 			return
@@ -110,7 +119,7 @@ func (s *Seat) TakeOver() (orderly bool) {
 func (s *Seat) Suspend() {
 	s.continuity.mu.Lock()
 	defer s.continuity.mu.Unlock()
-	s.continuity.suspended = true
+	s.continuity.suspended = s.continuity.suspended || !s.continuity.ended
 }
 
 // Suspended reports, to a run that ends, whether another run follows: on another node, or after a

@@ -2,14 +2,13 @@ package component
 
 import (
 	"context"
-	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/fjord-media/fjord/internal/run"
@@ -55,6 +54,7 @@ type Seat struct {
 	identities map[string]sfu.Identity
 	clocks     map[clockKey]*sharedClock
 	tracks     []*sfu.Track // of the others, in the order of their coming
+	published  map[sfu.Kind]int
 	origins    map[string]bool
 	withheld   map[string]bool // endpoints whose tracks wait for a permission
 	changed    chan struct{}   // closed when the tracks have changed
@@ -71,7 +71,7 @@ func NewSeat(o SeatOptions) *Seat {
 	s := &Seat{
 		options: o, log: o.Logger, origins: map[string]bool{}, withheld: map[string]bool{}, identities: map[string]sfu.Identity{}, clocks: map[clockKey]*sharedClock{},
 		changed: make(chan struct{}), calls: make(chan Call, 1), hungUp: make(chan struct{}),
-		continuity: continuity{previous: o.Previous, state: o.Previous.State},
+		published: map[sfu.Kind]int{}, continuity: continuity{previous: o.Previous, state: o.Previous.State},
 	}
 	s.Subscribe(o.Previous.Origins)
 	return s
@@ -86,8 +86,11 @@ func (s *Seat) Run(ctx context.Context, room Room, k Kind, o Options) error {
 	s.cancel = cancel
 	s.group = run.NewGroup(ctx, string(s.options.Type), s.log)
 	defer s.continuity.end()
-	if _, overlaps := k.(Overlapper); !overlaps {
-		s.TakeOver()
+	defer s.TakeOver() // the previous node waits for it
+	if _, overlaps := unwrap(k).(Overlapper); !overlaps && s.Overlapping() {
+		if s.TakeOver(); ctx.Err() != nil {
+			return nil
+		}
 	}
 	if err := room.AddEndpoint(s); err != nil {
 		return err
@@ -151,7 +154,11 @@ func (s *Seat) Leave() {
 	member := s.member
 	s.member = nil
 	s.mu.Unlock()
-	if member != nil {
+	switch {
+	case member == nil:
+	case s.Suspended():
+		member.Retire()
+	default:
 		member.Leave()
 	}
 }
@@ -193,18 +200,18 @@ func (s *Seat) Tell(e Event) {
 	}
 }
 
-// Publish announces a track. Without an id it gets one as the original's components have.
+// Publish announces a track. Without an id it gets one in Fishjam's format, the same in every run.
 func (s *Seat) Publish(c sfu.TrackConfig) (*sfu.Feed, error) {
 	s.mu.Lock()
 	member := s.member
+	s.published[c.Kind]++
+	sum := sha256.Sum256(fmt.Append(nil, s.options.ID, c.Kind, s.published[c.Kind]))
 	s.mu.Unlock()
 	if member == nil {
 		return nil, fmt.Errorf("publish as %s: %w", s.options.ID, sfu.ErrClosed)
 	}
 	if c.ID == "" {
-		var b [8]byte
-		_, _ = rand.Read(b[:])
-		c.ID = strings.ToUpper(fmt.Sprintf("%x", b))
+		c.ID = fmt.Sprintf("%X", sum[:8])
 	}
 	return member.Feed(c)
 }

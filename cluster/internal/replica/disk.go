@@ -248,10 +248,10 @@ func (r *Replica) Import(stored *room.StoredRoom) {
 	}
 	u := Update{Header: h}
 	if len(stored.Components) > 0 {
-		u.Components = write(r, Components{Life: life, Node: former})
+		u.Components = write(r, Components{Life: life, Node: former, Continues: true})
 	}
 	for _, c := range stored.Components {
-		u.Components.Value.List = append(u.Components.Value.List, Component{ID: c.ID, Config: c.Config})
+		u.Components.Value.List = append(u.Components.Value.List, Component{StoredComponent: c})
 	}
 	s := r.restore(u, peers)
 	s.saved = saved{}

@@ -235,7 +235,7 @@ func TestRestartWithTheSameCreation(t *testing.T) {
 	s := newSimWithDisks(t, 1)
 	n := s.nodes[0]
 	_ = n.Create(room.Config{RoomID: "r", Persistent: true})
-	n.SetComponents("r", []Component{{ID: "camera"}}, true)
+	n.SetComponents("r", []Component{{StoredComponent: room.StoredComponent{ID: "camera"}}}, "", true)
 	n.simDisk().flush()
 	s.starts--
 	n = s.boot(0, n.simDisk().backup())

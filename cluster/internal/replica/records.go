@@ -186,22 +186,6 @@ type Track struct {
 	Metadata json.RawMessage `json:",omitzero"`
 }
 
-// Components are those that run on one node.
-type Components struct {
-	Life   Stamp
-	Node   Node
-	List   []Component
-	Edited Stamp `json:",omitzero"` // the last request that added or deleted one
-}
-
-// Component is a component with what it takes to start it again.
-type Component struct {
-	ID         string
-	Config     room.ComponentConfig
-	Properties map[string]any
-	Tracks     []Track
-}
-
 // Update is some or all records of a room.
 type Update struct {
 	Header

@@ -43,6 +43,8 @@ type Member struct {
 	Starting bool  `json:",omitzero"` // it does not have all rooms yet
 	Stopping bool  `json:",omitzero"`
 	Since    int64 `json:",omitzero"` // its Replica.Since; 0 up to release 915440e2
+	// Resumes has the types of components that it continues under their ids; none up to release 915440e2.
+	Resumes []string `json:",omitzero"`
 
 	// The receiver measures the RTT without queues and with them. 0: unknown.
 	RTT, ResponseTime time.Duration `json:"-"`

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"cmp"
-	"reflect"
 
 	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
@@ -141,18 +140,4 @@ func (r *Replica) changePeer(id room.ID, peer string, change func(*Peer) error) 
 		r.commit(s.Header, p)
 	}
 	return err
-}
-
-// SetComponents records the components that run on this node, if it is the owner. edited says that a
-// request has added or deleted one.
-func (r *Replica) SetComponents(id room.ID, list []Component, edited bool) {
-	d := r.Duties(id)
-	if !d.Home || !edited && reflect.DeepEqual(d.Components.List, list) {
-		return
-	}
-	record := Components{Life: d.Life, Node: r.self, List: list, Edited: d.Components.Edited}
-	if edited {
-		record.Edited = r.Stamp()
-	}
-	r.apply(r.self, Update{Header: r.rooms[id].Header, Components: write(r, record)})
 }

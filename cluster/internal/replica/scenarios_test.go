@@ -126,31 +126,31 @@ func TestInterruptedPeerHasTimeToReconnect(t *testing.T) {
 }
 
 func TestOwnerOfComponentsKeepsTheRoom(t *testing.T) {
-	hls := func(id string) []Component { return []Component{{ID: id}} }
+	hls := func(id string) []Component { return []Component{{StoredComponent: room.StoredComponent{ID: id}}} }
 	for name, tt := range map[string]struct {
 		meanwhile func(first, second *simNode)
 		want      string
 	}{
 		"a short outage":            {func(_, _ *simNode) {}, "n0 [first]"},
-		"both run it, equal peers":  {func(_, second *simNode) { second.SetComponents("r", hls("second"), false) }, "n0 [first]"},
-		"the other side deletes it": {func(_, second *simNode) { second.SetComponents("r", nil, true) }, "n1 []"},
+		"both run it, equal peers":  {func(_, second *simNode) { second.SetComponents("r", hls("second"), "", false) }, "n0 [first]"},
+		"the other side deletes it": {func(_, second *simNode) { second.SetComponents("r", nil, "", true) }, "n1 []"},
 		"the other side has the call": {func(first, second *simNode) {
-			second.SetComponents("r", hls("second"), false)
+			second.SetComponents("r", hls("second"), "", false)
 			first.Observe("n0", room.PeerDisconnected{ID: "r"}, "")
 		}, "n1 [second]"},
 		"a property changes after that": {func(first, second *simNode) {
-			second.SetComponents("r", nil, true)
+			second.SetComponents("r", nil, "", true)
 			second.sim.run(1)
-			first.SetComponents("r", []Component{{ID: "first", Properties: map[string]any{"playable": true}}}, false)
+			first.SetComponents("r", []Component{{StoredComponent: room.StoredComponent{ID: "first"}, Properties: map[string]any{"playable": true}}}, "", false)
 		}, "n1 []"},
 		"its own side deletes it": {func(first, second *simNode) {
-			first.SetComponents("r", nil, true)
+			first.SetComponents("r", nil, "", true)
 			second.sim.run(1)
-			second.SetComponents("r", hls("second"), false)
+			second.SetComponents("r", hls("second"), "", false)
 		}, "n0 []"},
 	} {
 		s := meeting(t, 2, room.Config{})
-		s.nodes[0].SetComponents("r", hls("first"), true)
+		s.nodes[0].SetComponents("r", hls("first"), "", true)
 		s.flush()
 		s.nodes[0].side = 1
 		s.run(5)

@@ -113,6 +113,9 @@ func (r *Replica) Nodes(id room.ID) []Node {
 	}
 	nodes := s.seats()
 	nodes[s.Home.Value]++
+	for _, n := range r.componentNodes(s) {
+		nodes[n]++
+	}
 	for _, p := range s.peers {
 		if p.connected() && p.Presence.Target != "" {
 			nodes[p.Presence.Target]++

@@ -85,11 +85,11 @@ func (r *Replica) moveHome(s *state, to Node) {
 
 // handOver makes the first standby the owner, and reports whether there is one.
 func (r *Replica) handOver(s *state) bool {
-	names, ranking := r.standbys(s, false)
-	if len(names) > 0 {
-		r.moveHome(s, names[ranking[0].Index])
+	next, _ := r.successor(s)
+	if next != "" {
+		r.moveHome(s, next)
 	}
-	return len(names) > 0
+	return next != ""
 }
 
 // HandOver gives a room of this node to another. It reports false if no node takes it.

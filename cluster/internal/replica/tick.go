@@ -61,7 +61,7 @@ func (r *Replica) visit(s *state, now time.Time, sinceClaim time.Duration) {
 		s.endInterruptions(now)
 		r.repeatReports(s)
 	}
-	// A move would interrupt components, so their rooms stay during a drain.
+	// A room with components stays until the caller hands it over, which it does between two requests.
 	leaves := r.conditions.Evacuated || r.conditions.Draining && len(s.running().List) == 0
 	if s.visible() && s.Home.Value == r.self && (!leaves || !r.handOver(s)) {
 		r.runTimers(s, now)

@@ -4,109 +4,16 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/room"
 )
 
-// Components run on the owner node. A new owner starts them again under new ids, but not during a
-// short outage: the previous owner keeps the room then.
-const (
-	outageLimit = 15 * time.Second
-	// killedAfter is the silence on a relay link that, with a closed connection, indicates a killed node.
-	killedAfter = time.Second
-)
-
-// mayRestartComponents reports whether the previous owner has stopped running them. s.mu is held.
-func (s *Service) mayRestartComponents(p *part, d replica.Duties) bool {
-	previous := d.Components.Node
-	if !d.Home || previous == s.opts.Self || len(d.Components.List) == 0 {
-		p.waitsSince = time.Time{}
-		return true
-	}
-	if s.stopping {
-		return false
-	}
-	if p.waitsSince.IsZero() {
-		p.waitsSince = time.Now()
-	}
-	m, heard := s.members.heard[previous]
-	if d.HandedOver || heard && !m.Confirms || (world{s}).Dead(previous) || time.Since(p.waitsSince) >= outageLimit {
-		return true
-	}
-	sendsMedia := func(t room.Trunk) bool { return t.Node == previous.Name() && t.Up && t.Silence < killedAfter }
-	latest, known := s.opts.Members.Find(previous.Name())
-	return known && !latest.Connected && s.replica.Lost(previous) && !slices.ContainsFunc(s.opts.Relay.Trunks(), sendsMedia)
-}
-
-// scheduleWaitingComponents is called with s.mu held.
-func (s *Service) scheduleWaitingComponents() {
-	for id, p := range s.parts {
-		if !p.waitsSince.IsZero() || p.suspended.Load() && !s.Draining() {
-			s.schedule(id)
-		}
-	}
-}
-
-// componentFinished takes the component out of the replica, or a new owner would start it again.
-func (s *Service) componentFinished(id room.ID) {
+// componentChanged has the records updated, or a new owner would continue from an earlier state.
+func (s *Service) componentChanged(id room.ID) {
 	s.mu.Lock()
 	defer s.unlock()
 	s.schedule(id)
-}
-
-// reconcileComponents is called with p.work held.
-func (s *Service) reconcileComponents(ctx context.Context, p *part, d plan) {
-	local := s.opts.Local
-	if !d.Home {
-		for id := range p.components {
-			_ = local.DeleteComponent(ctx, p.id, id) // if it is there
-			delete(p.components, id)
-		}
-		return
-	}
-	if p.suspended.Load() && s.Draining() {
-		return
-	}
-	resumed := p.suspended.Swap(false)
-	if len(p.components)+len(d.Components.List) == 0 || len(p.components) == 0 && !d.restart {
-		return
-	}
-	if (resumed || d.Components.Node != s.opts.Self) && len(p.components) == 0 {
-		for _, c := range d.Components.List {
-			if _, err := s.startComponent(ctx, p, c.Config); err != nil {
-				s.opts.Logger.Warn("cannot start a component of a lost node again", "room_id", p.id, "type", c.Config.Type, "error", err)
-			}
-		}
-	}
-	if p.recreated.Swap(false) {
-		_ = local.Moderate(ctx, p.id, room.Recreate{}) // if it is there
-	}
-	r, _ := local.Get(ctx, p.id) // without the room there are none
-	var list []replica.Component
-	running := map[string]room.ComponentConfig{}
-	for _, c := range r.Components {
-		record := replica.Component{ID: c.ID, Config: p.components[c.ID], Properties: c.Properties}
-		for _, t := range c.Tracks {
-			record.Tracks = append(record.Tracks, replica.TrackOf(t, ""))
-		}
-		list, running[c.ID] = append(list, record), record.Config
-	}
-	p.components = running
-	s.mu.Lock()
-	defer s.unlock()
-	s.replica.SetComponents(p.id, list, p.edited)
-	p.edited = false
-}
-
-func (s *Service) startComponent(ctx context.Context, p *part, cfg room.ComponentConfig) (room.Component, error) {
-	c, err := s.opts.Local.AddComponent(ctx, p.id, cfg)
-	if err == nil {
-		p.components[c.ID] = cfg
-	}
-	return c, err
 }
 
 // atHome does something with the part of a room that this node owns.
@@ -162,7 +69,7 @@ func (s *Service) withComponents(ctx context.Context, id room.ID, do func(*part)
 // has not started yet.
 func (s *Service) ComponentsReachable(id room.ID) error {
 	d := locked(s, func() replica.Duties { return s.replica.Duties(id) })
-	if d.Home && len(d.Components.List) > 0 && d.Components.Node != s.opts.Self {
+	if d.Home && len(d.Components.List) > 0 && (d.Components.Node != s.opts.Self || d.Components.List[0].Final) {
 		return fmt.Errorf("components of room %s on %s: %w", id, d.Components.Node.Name(), room.ErrUnreachable)
 	}
 	return nil
@@ -171,8 +78,10 @@ func (s *Service) ComponentsReachable(id room.ID) error {
 // AddComponent implements room.ComponentService.
 func (s *Service) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (c room.Component, err error) {
 	err = s.withComponents(ctx, id, func(p *part) (err error) {
-		c, err = s.startComponent(ctx, p, cfg)
-		p.edited = err == nil
+		if c, err = s.opts.Local.AddComponent(ctx, id, cfg); err == nil {
+			p.components.add(c.ID, cfg)
+			p.components.edited = true
+		}
 		return err
 	})
 	if err != nil {
@@ -195,14 +104,17 @@ func (s *Service) DeleteComponent(ctx context.Context, id room.ID, component str
 func (s *Service) deleteComponent(ctx context.Context, id room.ID, component string) error {
 	return s.withComponents(ctx, id, func(p *part) error {
 		err := s.opts.Local.DeleteComponent(ctx, id, component)
-		p.edited = err == nil
+		p.components.edited = err == nil
 		return err
 	})
 }
 
 // Subscribe implements room.ComponentService.
 func (s *Service) Subscribe(ctx context.Context, id room.ID, component string, origins []string) error {
-	return s.withComponents(ctx, id, func(*part) error { return s.opts.Local.Subscribe(ctx, id, component, origins) })
+	if err := s.withComponents(ctx, id, func(*part) error { return s.opts.Local.Subscribe(ctx, id, component, origins) }); err != nil {
+		return err
+	}
+	return s.confirmRoom(ctx, id)
 }
 
 // Dial implements room.ComponentService.

@@ -29,6 +29,7 @@ type envelope struct {
 	ToSeat  *toMediaNode     `json:",omitzero"`
 	ToDoor  *toSignalingNode `json:",omitzero"`
 	Move    *moveRequest     `json:",omitzero"`
+	Release *release         `json:",omitzero"`
 	Relay   json.RawMessage  `json:",omitzero"`
 }
 
@@ -120,6 +121,9 @@ func (s *Service) receiveLocked(m *member, e envelope) {
 	}
 	if e.Replica != nil {
 		s.replica.Receive(m.node, *e.Replica)
+	}
+	if e.Release != nil {
+		s.componentMoves.receive(m.node.Name(), *e.Release)
 	}
 	if e.Outbox != nil {
 		s.outbox.Receive(m.node, *e.Outbox)

@@ -17,11 +17,9 @@ import (
 // only its components use. It follows the replica, and exists while this node is a media node of the
 // room, or its owner while the room is in use.
 type part struct {
-	id      room.ID
-	viewers atomic.Int64 // hidden ones, as of the last reconciliation
-	// suspended says that a drain stops its components, which the replica keeps. recreated says that they
-	// are to yield, as room.Recreate describes.
-	suspended, recreated atomic.Bool
+	id         room.ID
+	viewers    atomic.Int64 // hidden ones, as of the last reconciliation
+	components *componentHost
 
 	// guarded by Service.mu
 	connections map[string]*connection
@@ -30,13 +28,10 @@ type part struct {
 	moveTarget  replica.Node // of its last move
 	moveRegion  string       // of that move's peer
 	requests    int          // of atHome
-	waitsSince  time.Time    // for the node with the components to return; zero: it does not
 
-	work       sync.Mutex // held while the local room is changed; guards what follows
-	life       replica.Stamp
-	peers      map[string]rules
-	components map[string]room.ComponentConfig
-	edited     bool // a request has added or deleted a component
+	work  sync.Mutex // held while the local room is changed; guards what follows
+	life  replica.Stamp
+	peers map[string]rules
 }
 
 // rules are those that the local room has for a peer.
@@ -54,7 +49,7 @@ func (r rules) equal(o rules) bool {
 // partOf finds or makes one. s.mu is held.
 func (s *Service) partOf(id room.ID) *part {
 	if s.parts[id] == nil {
-		s.parts[id] = &part{id: id, connections: map[string]*connection{}, joining: map[string][]*connection{}}
+		s.parts[id] = &part{id: id, connections: map[string]*connection{}, joining: map[string][]*connection{}, components: &componentHost{s: s, id: id}}
 	}
 	return s.parts[id]
 }
@@ -85,12 +80,12 @@ func (s *Service) schedule(id room.ID) {
 // plan is what a part is to be.
 type plan struct {
 	replica.Duties
+	componentPlan
 	peers     map[string]replica.Peer
 	reasons   map[string]string // for peers that were removed
 	others    []string          // nodes in the room
 	connected map[string]bool   // on any node
 	needed    bool              // even without peers
-	restart   bool              // the components of the previous owner
 }
 
 // plan reads the replica, and closes connections that a later one has replaced. False: the part is
@@ -101,7 +96,10 @@ func (s *Service) plan(p *part) (plan, bool) {
 	p.scheduled = false
 	w := plan{Duties: s.replica.Duties(p.id), peers: map[string]replica.Peer{}, reasons: map[string]string{}}
 	w.connected = s.replica.ConnectedPeers(p.id)
-	w.needed, w.restart = w.Home && (w.InUse || p.requests > 0), s.mayRestartComponents(p, w.Duties)
+	for _, c := range w.Components.List {
+		w.connected[c.ID] = true
+	}
+	w.needed, w.componentPlan = w.Home && (w.InUse || p.requests > 0), p.components.plan(w.Duties)
 	for peer, c := range p.connections {
 		record, stays := s.replica.Seated(p.id, peer)
 		switch {
@@ -152,7 +150,7 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 			delete(p.peers, peer)
 		}
 	}
-	if !w.needed && len(w.peers) == 0 {
+	if overlaps := p.components.yield(ctx, w); !overlaps && !w.needed && len(w.peers) == 0 {
 		s.dissolve(ctx, p)
 		return nil
 	}
@@ -160,7 +158,8 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 		if err := local.CreatePart(ctx, room.Config{RoomID: p.id, VideoCodec: w.Config.VideoCodec, WebhookURL: w.Config.WebhookURL}); err != nil {
 			return err
 		}
-		p.peers, p.components = map[string]rules{}, map[string]room.ComponentConfig{}
+		p.peers = map[string]rules{}
+		p.components.reset()
 	}
 	p.life = w.Life
 	local.SetPartLife(p.id, w.Life.Time)
@@ -176,7 +175,7 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 		}
 	}
 	p.viewers.Store(viewers)
-	s.reconcileComponents(ctx, p, w)
+	p.components.reconcile(ctx, w)
 	return errors.Join(errs...)
 }
 
@@ -192,6 +191,7 @@ func (s *Service) putPeer(ctx context.Context, p *part, peer replica.Peer) error
 }
 
 func (s *Service) dissolve(ctx context.Context, p *part) {
+	p.components.reset()
 	s.opts.Relay.Share(string(p.id), nil)
 	_ = s.opts.Local.Delete(ctx, p.id) // if it is there
 	s.mu.Lock()

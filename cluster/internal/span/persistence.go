@@ -66,7 +66,7 @@ func (s *Service) recreate(ctx context.Context, id room.ID, a room.Recreate) err
 	return s.write(ctx, id, func() error {
 		err := s.replica.Recreate(id, a.Config)
 		if err == nil && len(s.replica.Duties(id).Components.List) > 0 {
-			s.partOf(id).recreated.Store(true)
+			s.partOf(id).components.recreated.Store(true)
 			s.schedule(id)
 		}
 		return err

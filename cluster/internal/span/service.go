@@ -90,16 +90,17 @@ type Service struct {
 	parts   map[room.ID]*part
 	moved   map[string][]room.ID // by new owner, until the next tick
 	startup
-	owned        struct{ rooms, peers int }
-	takeovers    Takeovers
-	moves        moves
-	overdue      time.Time // since when no write has been confirmed; zero: the last one was
-	discarded    int       // tombstones, as last logged
-	evictedUntil time.Time // likewise
-	beatAt       time.Time
-	stopping     bool // it is about to exit, and takes no more peers
-	evacuated    bool // its drain is over
-	left         bool // it has said goodbye
+	owned          struct{ rooms, peers int }
+	takeovers      Takeovers
+	moves          moves
+	componentMoves componentMoves
+	overdue        time.Time // since when no write has been confirmed; zero: the last one was
+	discarded      int       // tombstones, as last logged
+	evictedUntil   time.Time // likewise
+	beatAt         time.Time
+	stopping       bool // it is about to exit, and takes no more peers
+	evacuated      bool // its drain is over
+	left           bool // it has said goodbye
 }
 
 // Takeovers counts the rooms that this node has taken over from lost ones.
@@ -116,6 +117,7 @@ func New(opts Options) (*Service, error) {
 		moved: map[string][]room.ID{}, startup: startup{fresh: true, deadline: now.Add(catchUpLimit), tickedAt: now},
 	}
 	s.replica, s.websockets = replica.New(opts.Self, world{s}), newWebsockets(s)
+	s.componentMoves = componentMoves{s: s, responses: map[uint64]*release{}}
 	s.placer = newPlacer(s)
 	s.mover, _ = opts.Relay.(mover)
 	delivering, stop := context.WithCancel(context.Background()) // the last node delivers after its Group has ended
@@ -126,7 +128,7 @@ func New(opts Options) (*Service, error) {
 	}
 	opts.Relay.Start(opts.Self.Name(), func(name string, message []byte) { s.links.send(envelope{Relay: message}, name) })
 	opts.Members.Subscribe(s.memberChanged)
-	opts.Local.OnComponentFinished(s.componentFinished)
+	opts.Local.OnComponentSaved(s.componentChanged)
 	opts.Group.Go("spanning rooms", s.run)
 	return s, nil
 }
@@ -170,7 +172,7 @@ func (s *Service) tick() (more bool) {
 		s.members.changed = false
 		s.beat(now)
 		s.watchRelayLinks(now)
-		s.scheduleWaitingComponents()
+		s.componentMoves.tick()
 	}
 	s.outbox.Tick()
 	s.startMoves(now)

@@ -117,6 +117,7 @@ func (s *Service) endRoomsIfLast(crashed bool) (waits bool) {
 // Evacuate is Leave for a node that stays up, draining.
 func (s *Service) Evacuate(crashed bool) {
 	s.opts.Local.Drain(true)
+	s.componentMoves.force()
 	s.mu.Lock()
 	s.beat(time.Now())
 	s.evacuated = true
@@ -135,7 +136,6 @@ func (s *Service) Evacuate(crashed bool) {
 	s.handOver(ctx, nil, func() {
 		for id, p := range s.parts {
 			if _, survives := s.replica.Home(id); survives {
-				p.suspended.Store(true)
 				s.replica.HandOver(id)
 				s.interrupt(p)
 			}

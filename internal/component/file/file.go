@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/ffmpeg"
@@ -118,7 +119,9 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 
 func (k Kind) play(ctx context.Context, s *component.Seat, src source, loop bool) error {
 	problems := component.NewProblems(s)
-	read := func(out sink) error { return interleave(src.content, src.plan.chosen(), out) }
+	read := func(from time.Duration, out sink) error {
+		return interleave(src.content, src.plan.chosen(), out.from(from))
+	}
 	if obstacles := src.plan.obstacles(); obstacles != "" {
 		// Another component may have taken the last transcoder since Check.
 		program, release, err := k.reserve(ctx, func(err error) { problems.Report(partTranscoder, err) })
@@ -127,11 +130,21 @@ func (k Kind) play(ctx context.Context, s *component.Seat, src source, loop bool
 		}
 		defer release()
 		s.Log().Info("transcoding a file", "reason", obstacles)
-		read = func(out sink) error { return transcode(ctx, program, src.file, src.plan, out) }
+		read = func(from time.Duration, out sink) error {
+			return transcode(ctx, program, src.file, src.plan, from, out)
+		}
 	}
 	p, err := newPlayer(s, src.plan, problems)
 	if err != nil {
 		return err
+	}
+	defer p.save()
+	if saved := (progress{}); s.Restore(&saved) {
+		p.skip = saved.Position
+		select {
+		case <-ctx.Done():
+		case <-time.After(resumeDelay):
+		}
 	}
 	for {
 		if played, err := p.play(ctx, read); err != nil || !played || !loop {

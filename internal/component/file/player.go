@@ -8,6 +8,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/opus"
+
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -43,6 +45,9 @@ type player struct {
 	offset   time.Duration // the start of this repetition
 	videoAt  time.Duration // of the previous frame
 	videoEnd time.Duration
+	skip     time.Duration // of this repetition, which earlier runs have played
+	played   time.Duration // of this repetition, after skip
+	saveDue  time.Duration
 	reported bool // a frame that browsers cannot play
 }
 
@@ -86,9 +91,14 @@ func (p *player) unplayable(obstacle string) {
 
 // play publishes what read finds, and returns when the last frame is over. played is false if
 // that took no time, so that repeating it would spin.
-func (p *player) play(ctx context.Context, read func(sink) error) (played bool, err error) {
+func (p *player) play(ctx context.Context, read func(from time.Duration, out sink) error) (played bool, err error) {
 	p.frames, p.converter = 0, audioConverter{}
-	if err := read(sink{skipped: p.skipped, frame: func(f frame) error { return p.take(ctx, f) }}); err != nil {
+	err = read(p.skip, sink{skipped: p.skipped, frame: func(f frame) error { return p.take(ctx, f) }})
+	if p.skip > 0 && p.frames == 0 && ctx.Err() == nil { // the earlier run had reached the end
+		p.skip = 0
+		return true, nil
+	}
+	if err != nil {
 		return false, err
 	}
 	if err := p.sendAudio(ctx, math.MaxInt64); err != nil {
@@ -96,7 +106,10 @@ func (p *player) play(ctx context.Context, read func(sink) error) (played bool, 
 	}
 	end := max(p.videoEnd, p.offset+p.converter.end)
 	played, p.offset = end > p.offset, end
-	return played, p.wait(ctx, end)
+	if err = p.wait(ctx, end); err == nil {
+		p.skip, p.played = 0, 0
+	}
+	return played, err
 }
 
 func (p *player) take(ctx context.Context, f frame) error {
@@ -119,6 +132,7 @@ func (p *player) take(ctx context.Context, f frame) error {
 	if err != nil {
 		return err
 	}
+	p.played = max(p.played, f.at)
 	return p.writeVideo(f, timestamp)
 }
 
@@ -143,6 +157,7 @@ func (p *player) sendAudio(ctx context.Context, until time.Duration) error {
 		if err := p.audio.feed.Write(c.packets[0].data, timestamp, false); err != nil {
 			return err
 		}
+		p.played = max(p.played, c.packets[0].at+duration(opus.PacketDuration2(c.packets[0].data), opusRate))
 	}
 	return ctx.Err()
 }
@@ -154,6 +169,10 @@ func (p *player) due(ctx context.Context, o *output, at time.Duration) (uint32, 
 		return 0, err
 	}
 	timestamp := uint32(ticks(at, o.rate))
+	if at >= p.saveDue {
+		p.saveDue = at + time.Second
+		p.save()
+	}
 	if at < o.clockDue {
 		return timestamp, nil
 	}

@@ -52,7 +52,7 @@ func (k Kind) tryTranscoder(file *os.File, p *plan) error {
 	defer release()
 	trial, cancel := context.WithTimeout(context.Background(), trialTime)
 	defer cancel()
-	err = transcode(trial, program, file, p, sink{skipped: func(error) {}, frame: func(frame) error { return errEnough }})
+	err = transcode(trial, program, file, p, 0, sink{skipped: func(error) {}, frame: func(frame) error { return errEnough }})
 	if errors.Is(err, errEnough) || trial.Err() != nil {
 		return nil
 	}
@@ -61,7 +61,7 @@ func (k Kind) tryTranscoder(file *os.File, p *plan) error {
 
 // transcode plays a file once through ffmpeg, which the pipe slows down to the pace of the sink.
 // Tracks without an obstacle are copied through it, so that one demuxer times them all.
-func transcode(ctx context.Context, program string, file *os.File, p *plan, out sink) error {
+func transcode(ctx context.Context, program string, file *os.File, p *plan, from time.Duration, out sink) error {
 	// On macOS, /dev/fd shares the position with the previous process.
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
@@ -71,6 +71,13 @@ func transcode(ctx context.Context, program string, file *os.File, p *plan, out 
 	// The descriptor and the forced format keep ffmpeg from opening what a playlist or a name refers to.
 	input := []string{"-protocol_whitelist", "file", "-threads", "2", "-f", p.format, "-i", "file:/dev/fd/3"}
 	output := []string{"-map_metadata", "-1", "-map_chapters", "-1", "-cluster_time_limit", "100", "-f", "matroska", "pipe:1"}
+	seek := []string{"-ss", fmt.Sprint(from.Microseconds(), "us")}
+	switch {
+	case from > 0 && p.raw: // it has no index, so ffmpeg decodes and discards
+		output = slices.Concat(seek, output)
+	case from > 0:
+		input, output = slices.Concat(seek, input), append([]string{"-copypriorss", "0"}, output...)
+	}
 	process := ffmpeg.Command(ctx, program, slices.Concat(p.rateArguments(), input, p.codecArguments(true), output)...)
 	process.ExtraFiles = []*os.File{file}
 	pipe, err := process.StdoutPipe()

@@ -38,6 +38,7 @@ func (Kind) Reserve() (io.Closer, error) { return openLine() }
 
 // Run implements component.Kind: it ends with the call.
 func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
+	s.ReportLostCall()
 	account, err := read(o)
 	if err != nil {
 		return err

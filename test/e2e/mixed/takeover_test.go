@@ -8,20 +8,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/pion/webrtc/v4"
-
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
-	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -195,44 +189,6 @@ func TestTakeoverInOrder(t *testing.T) {
 	m.third.Signal(t, syscall.SIGTERM)
 	m.c.Closes("1000 Room stopped")
 	m.heard(t, m.room, "room_", "room_created room_crashed")
-}
-
-func TestTakeoverStartsComponentsAgain(t *testing.T) {
-	resources := t.TempDir()
-	if err := os.Mkdir(filepath.Join(resources, "file_component_sources"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	testkit.Terminal{Dir: resources}.Run(t, "ffmpeg -v error -f lavfi -i sine=d=60 -c:a libopus file_component_sources/tone.ogg")
-	c := spanlab.Start(t, map[string]string{"FJ_COMPONENTS_USED": "file", "FJ_RESOURCES_BASE_PATH": resources})
-	ears := newAudience(t, c)
-	room, home, second, third := c.Room(ears.config())
-	var first struct{ ID string }
-	third.Request(http.MethodPost, "/room/"+room+"/component", `{"type":"file","options":{"filePath":"tone.ogg"}}`, &first)
-	var heard sync.Map
-	p, err := c.Connect(second.Address, second.AddPeer(room), func(o *sfupeer.Options) {
-		o.Take = func(id string, track *webrtc.TrackRemote) {
-			if _, _, err := track.ReadRTP(); err == nil {
-				heard.Store(id, true)
-			}
-		}
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	hears := func(fromFirst bool) {
-		testkit.Within(t, spanlab.Limit, "the file plays", func() bool {
-			for track, owner := range p.Tracks() {
-				if _, ok := heard.Load(track); ok && (owner == first.ID) == fromFirst {
-					return true
-				}
-			}
-			return false
-		})
-	}
-	hears(true)
-	home.Kill(t)
-	hears(false)
-	ears.heard(t, room, first.ID, "track_added track_removed component_crashed", second, third)
 }
 
 // Random kills, pauses, splits and moves. After each, all see each other and every listener's

@@ -1,0 +1,122 @@
+package room
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/fjord-media/fjord/internal/component"
+)
+
+// A component outlasts its node as a sequence of runs, which StoredComponent connects.
+
+// ComponentTypes lists the types that this node runs.
+func (l *Local) ComponentTypes() []string { return slices.Sorted(maps.Keys(l.kinds)) }
+
+// RestoreComponent continues a component under its id. If its previous run is still active,
+// predecessor must suspend that run, and return ErrComponentNotFound if it has ended by itself.
+func (l *Local) RestoreComponent(ctx context.Context, id ID, c StoredComponent, predecessor func() (StoredComponent, error)) error {
+	r, err := l.Get(ctx, id)
+	if err != nil {
+		return err
+	}
+	request, err := l.checkStored(r.Config, c)
+	if err != nil {
+		return err
+	}
+	request.predecessor = predecessor
+	_, err = l.ask(ctx, id, request)
+	return err
+}
+
+func (l *Local) checkStored(room Config, c StoredComponent) (addComponent, error) {
+	request, err := l.checkComponent(room, c.Config)
+	request.id, request.restored, request.previous = c.ID, true, c.Saved
+	if err == nil && c.Replaceable {
+		request.properties = asReplaceable(request.properties)
+	}
+	return request, err
+}
+
+// SavedComponents returns the room's components together with their current state.
+func (l *Local) SavedComponents(ctx context.Context, id ID) ([]Component, []StoredComponent, error) {
+	v, err := l.ask(ctx, id, savedComponents{})
+	saved, _ := v.(savedComponents)
+	return saved.shown, saved.stored, err
+}
+
+// savedComponents is the request of SavedComponents, and its reply.
+type savedComponents struct {
+	shown  []Component
+	stored []StoredComponent
+}
+
+// SuspendComponent ends a run that another one will continue, and returns its last state.
+// ErrComponentNotFound.
+func (l *Local) SuspendComponent(ctx context.Context, id ID, component string) (StoredComponent, error) {
+	v, err := l.ask(ctx, id, suspendComponent{component})
+	if err != nil {
+		return StoredComponent{}, err
+	}
+	m := v.(*seated)
+	select {
+	case <-m.stopped:
+	case <-ctx.Done():
+	}
+	if !m.seat.Suspended() { // it had just finished
+		return StoredComponent{}, ErrComponentNotFound
+	}
+	return m.stored(), nil
+}
+
+type suspendComponent struct{ id string }
+
+// componentSaved tells a room that Seat.Saved has changed.
+type componentSaved struct{}
+
+func (m *seated) stored() StoredComponent {
+	return StoredComponent{ID: m.id, Config: m.config, Saved: m.seat.Saved()}
+}
+
+func (s *state) storedComponents() []StoredComponent {
+	list := []StoredComponent{}
+	for i, m := range s.seated {
+		c := m.stored()
+		c.Replaceable = s.components[i].Properties[replaceableProperty] == true
+		list = append(list, c)
+	}
+	return list
+}
+
+func asReplaceable(properties map[string]any) map[string]any {
+	marked := map[string]any{replaceableProperty: true}
+	maps.Copy(marked, properties)
+	return marked
+}
+
+// takeOver adapts the predecessor of RestoreComponent for a seat.
+func (m addComponent) takeOver() func() (component.Saved, error) {
+	if m.predecessor == nil {
+		return nil
+	}
+	return func() (component.Saved, error) {
+		last, err := m.predecessor()
+		if errors.Is(err, ErrComponentNotFound) {
+			err = component.ErrEnded
+		}
+		return last.Saved, err
+	}
+}
+
+// componentsChanged has the state file or the replica of a spanning room updated.
+func (r *roomActor) componentsChanged() {
+	r.unsaved.components = true
+	if changed := r.entry.local.changed.Load(); changed != nil {
+		(*changed)(r.entry.id)
+	}
+}
+
+// OnComponentSaved sets a function that a room calls when SavedComponents has changed without an
+// event. It must not block.
+func (l *Local) OnComponentSaved(f func(ID)) { l.changed.Store(&f) }
