@@ -1,0 +1,39 @@
+package file
+
+import (
+	"bytes"
+	"io"
+	"slices"
+	"testing"
+	"time"
+)
+
+// A later run gets exactly the remaining frames, and the parameter sets that it needs for them.
+func TestSkipperKeepsTheRest(t *testing.T) {
+	for _, name := range []string{"seed.mp4", "seed.mkv", "aac.m2t"} {
+		data := seed(t, name)
+		file := io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data)))
+		p, err := newPlan(file, request{path: "a"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		read := func(from time.Duration) (times []time.Duration, hasSPS bool) {
+			out := sink{skipped: func(error) {}, frame: func(f frame) error {
+				if times = append(times, f.at); f.track.codec == codecH264 {
+					nals, _ := splitNALs(f)
+					hasSPS = hasSPS || slices.ContainsFunc(nals, func(nal []byte) bool { return nal[0]&0x1f == 7 })
+				}
+				return nil
+			}}
+			if err := interleave(file, p.chosen(), out.from(from)); err != nil {
+				t.Fatal(err)
+			}
+			return times, hasSPS
+		}
+		all, inStream := read(0)
+		middle := slices.Index(all, all[len(all)/2])
+		if rest, hasSPS := read(all[middle] - max(all[0], 0) + time.Millisecond); !slices.Equal(rest, all[middle:]) || hasSPS != inStream {
+			t.Errorf("%s: %v of %v; SPS: %t, want %t", name, rest, all, hasSPS, inStream)
+		}
+	}
+}
