@@ -39,7 +39,6 @@ func TestOwnMediaAddressesBehindNAT(t *testing.T) {
 		h.Run("ip", "route", "add", "10.0.0.0/8", "dev", "eth0") // the private address stays silent
 		h.SetHosts(c.server + " " + domain)
 		out := h.Run("env", "SSL_CERT_FILE="+cert, "FJ_SERVER_API_TOKEN="+testkit.Token, testkit.Binary(t), "check", "--media=https://"+domain)
-		t.Log(out)
 		if want := fmt.Sprintf(`(?s)ok +media over UDP, at %s:50000.*ok +media over TCP, at %[1]s:3478.*ok +media over TLS`, regexp.QuoteMeta(c.want)); !regexp.MustCompile(want).MatchString(out) {
 			t.Errorf("from %s:\n%s", c.client, out)
 		}
