@@ -4,78 +4,152 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/caddyserver/certmagic"
+	"github.com/mholt/acmez/v3"
+	"github.com/mholt/acmez/v3/acme"
 
 	"github.com/fjord-media/fjord/config"
-	"github.com/fjord-media/fjord/internal/logx"
 )
 
-// acmeCA speaks ACME through certmagic, which also stores the account.
+// order is one request for a certificate, validated by one type of challenge.
+type order struct {
+	request   *x509.CertificateRequest
+	replaces  *x509.Certificate // nil: the first certificate
+	challenge string
+	solver    acmez.Solver
+	accounts  accounts
+}
+
+var errInternalName = errors.New("the name does not qualify for a public certificate")
+
+// retryAfterError is a refusal with a Retry-After header (RFC 8555 §6.6).
+type retryAfterError struct {
+	error
+	wait time.Duration
+}
+
+func (e retryAfterError) Unwrap() error { return e.error }
+
+// acmeCA is an ACME client for one goroutine.
 type acmeCA struct {
-	magic *certmagic.Config
-	// alpn validates by TLS-ALPN-01 only, and either by HTTP-01 as well.
-	alpn, either *certmagic.ACMEIssuer
+	directory  string
+	transport  http.RoundTripper
+	retryAfter time.Duration // of the last refusal
 }
 
 func newACME(cfg config.Config) (*acmeCA, error) {
-	silent := logx.Discard().Zap() // its errors are returned as well, and diagnose explains them
-	template := certmagic.ACMEIssuer{
-		CA: cfg.ACME.Directory, Email: cfg.ACME.Email, Agreed: true, Logger: silent,
-		// certmagic finds these ports in use, and leaves the challenges to our listeners.
-		ListenHost: cfg.IP.String(), AltTLSALPNPort: cfg.Port, AltHTTPPort: cfg.RedirectPort,
-	}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, IdleConnTimeout: askLimit, TLSHandshakeTimeout: askLimit}
 	if path := cfg.ACME.CACertPath; path != "" {
 		roots, err := os.ReadFile(path)
 		if err != nil {
 			return nil, fmt.Errorf("FJ_ACME_CA_CERT_PATH: %w", err)
 		}
-		template.TrustedRoots = x509.NewCertPool()
-		template.TrustedRoots.AppendCertsFromPEM(roots)
+		transport.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: x509.NewCertPool()}
+		transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(roots)
 	}
-	ca := &acmeCA{}
-	cache := certmagic.NewCache(certmagic.CacheOptions{
-		Logger: silent, GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return ca.magic, nil },
-	})
-	cache.Stop() // required by New, but Manager holds and renews the certificate
-	ca.magic = certmagic.New(cache, certmagic.Config{
-		Storage: &certmagic.FileStorage{Path: cfg.ACME.StoragePath}, Logger: silent,
-		Issuers: []certmagic.Issuer{}, // nil would select Let's Encrypt
-	})
-	ca.either = certmagic.NewACMEIssuer(ca.magic, template)
-	template.DisableHTTPChallenge = true
-	ca.alpn = certmagic.NewACMEIssuer(ca.magic, template)
-	return ca, nil
+	return &acmeCA{directory: cfg.ACME.Directory, transport: transport}, nil
 }
 
-func (ca *acmeCA) issue(ctx context.Context, request *x509.CertificateRequest, viaHTTP bool) ([]byte, error) {
-	issuer := ca.alpn
-	if viaHTTP {
-		issuer = ca.either
+// RoundTrip records Retry-After, which acmez leaves out of its errors.
+func (ca *acmeCA) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := ca.transport.RoundTrip(r)
+	if err == nil && response.StatusCode >= http.StatusBadRequest {
+		ca.retryAfter = parseRetryAfter(response.Header.Get("Retry-After"))
 	}
-	if err := issuer.PreCheck(ctx, request.DNSNames, false); err != nil {
-		return nil, err
+	return response, err
+}
+
+// parseRetryAfter returns 0 for a missing or invalid value.
+func parseRetryAfter(value string) time.Duration {
+	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil {
+		return max(time.Duration(seconds)*time.Second, time.Second)
 	}
-	issued, err := issuer.Issue(ctx, request)
+	if at, err := http.ParseTime(value); err == nil {
+		return max(time.Until(at), time.Second)
+	}
+	return 0
+}
+
+func (ca *acmeCA) client() *acme.Client {
+	return &acme.Client{Directory: ca.directory, UserAgent: "Fjord", HTTPClient: &http.Client{Transport: ca, Timeout: askLimit}}
+}
+
+func (ca *acmeCA) issue(ctx context.Context, o order) ([]byte, error) {
+	if strings.Contains(ca.directory, "api.letsencrypt.org") && !certmagic.SubjectQualifiesForPublicCert(o.request.DNSNames[0]) {
+		return nil, errInternalName
+	}
+	chain, err := ca.place(ctx, o)
+	if problemType(err) == acme.ProblemTypeAccountDoesNotExist {
+		o.accounts.setAside(ctx, "the CA does not know it")
+		chain, err = ca.place(ctx, o)
+	}
+	// CAs use various problem types to refuse the replacement of a certificate that is unknown
+	// or belongs to another account.
+	if kind := problemType(err); o.replaces != nil && kind != "" && kind != acme.ProblemTypeRateLimited &&
+		ca.retryAfter == 0 && strings.HasPrefix(err.Error(), "creating new order") {
+		o.replaces = nil
+		chain, err = ca.place(ctx, o)
+	}
+	if err != nil && ca.retryAfter > 0 {
+		err = retryAfterError{error: err, wait: ca.retryAfter}
+	}
+	return chain, err
+}
+
+func (ca *acmeCA) place(ctx context.Context, o order) ([]byte, error) {
+	ca.retryAfter = 0
+	client := acmez.Client{Client: ca.client(), ChallengeSolvers: map[string]acmez.Solver{o.challenge: o.solver}}
+	directory, err := client.GetDirectory(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return issued.Certificate, nil
+	account, err := o.accounts.open(ctx, client.NewAccount)
+	if err != nil {
+		return nil, err
+	}
+	parameters, err := acmez.OrderParametersFromCSR(account, o.request)
+	if err != nil {
+		return nil, err
+	}
+	if directory.RenewalInfo != "" { // RFC 9773 §5
+		parameters.Replaces = o.replaces
+	}
+	chains, err := client.ObtainCertificate(ctx, parameters)
+	if err != nil {
+		return nil, err
+	}
+	if len(chains) == 0 {
+		return nil, errors.New("the CA sent no certificate")
+	}
+	return chains[0].ChainPEM, nil
 }
 
-func (ca *acmeCA) renewalTime(ctx context.Context, c *tls.Certificate) (time.Time, error) {
-	info, err := ca.alpn.GetRenewalInfo(ctx, certmagic.Certificate{Certificate: *c})
-	return info.SelectedTime, err
+func (ca *acmeCA) renewalInfo(ctx context.Context, c *x509.Certificate) (acme.RenewalInfo, error) {
+	return ca.client().GetRenewalInfo(ctx, c)
 }
 
-func (ca *acmeCA) challengeCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	return ca.magic.GetCertificate(hello)
+// problemType is "" unless err is a problem document of the CA.
+func problemType(err error) string {
+	problem, _ := errors.AsType[acme.Problem](err)
+	return problem.Type
 }
 
-func (ca *acmeCA) challengeHandler(next http.Handler) http.Handler {
-	return ca.either.HTTPChallengeHandler(next)
+// failedValidation reports whether the CA tried a challenge and did not get its response.
+func failedValidation(err error) bool {
+	p, _ := errors.AsType[acme.Problem](err)
+	_, validating := p.Resource.(acme.Authorization)
+	return validating && p.Type != acme.ProblemTypeCAA && p.Type != acme.ProblemTypeServerInternal
+}
+
+// notOffered reports whether the CA lacks the order's type of challenge. acmez has only a text for that.
+func notOffered(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "no solvers available")
 }

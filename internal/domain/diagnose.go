@@ -10,8 +10,8 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
@@ -25,10 +25,16 @@ type fault struct {
 	free       bool          // it counts against no rate limit of the CA
 	inDNS      bool          // other DNS records may fix it
 	atLeast    time.Duration // until the retry
+	exactly    time.Duration // replaces the backoff
 }
 
 // diagnose explains an error of the ACME client, given what the name resolves to here.
 func diagnose(cfg config.Config, err error, v view) *fault {
+	if later, ok := errors.AsType[retryAfterError](err); ok {
+		f := diagnose(cfg, later.error, v)
+		f.exactly = min(later.wait, 7*24*time.Hour) // Let's Encrypt's longest limit
+		return f
+	}
 	var (
 		problem    acme.Problem
 		unverified *tls.CertificateVerificationError
@@ -48,14 +54,9 @@ func diagnose(cfg config.Config, err error, v view) *fault {
 			cause: fmt.Sprintf("The CA at %s cannot be reached: %v.", directory, request.Err), free: true, inDNS: true,
 			fix: "Allow outgoing HTTPS and DNS, or set HTTPS_PROXY. Check FJ_ACME_DIRECTORY.",
 		}
-	case errors.As(err, &path), strings.Contains(err.Error(), cfg.ACME.StoragePath): // certmagic does not wrap most of these
+	case errors.As(err, &path):
 		return storageFault(cfg, err)
-	case strings.HasPrefix(err.Error(), "getting ACME account"):
-		return &fault{
-			cause: fmt.Sprintf("The stored account is damaged: %v.", err), free: true,
-			fix: fmt.Sprintf("Delete %s, and Fjord registers a new account.", filepath.Join(cfg.ACME.StoragePath, "acme")),
-		}
-	case strings.Contains(err.Error(), "does not qualify for a public certificate"):
+	case errors.Is(err, errInternalName):
 		return &fault{cause: "Public CAs do not certify internal names.", fix: "Set FJ_DOMAIN to a public name, or FJ_ACME_DIRECTORY to a private CA."}
 	case errors.Is(err, context.DeadlineExceeded):
 		return otherFault(fmt.Errorf("the CA did not finish within %v", attemptLimit))
@@ -67,7 +68,7 @@ func diagnose(cfg config.Config, err error, v view) *fault {
 func refusal(cfg config.Config, p acme.Problem, v view) *fault {
 	kind := strings.TrimPrefix(p.Type, acme.ProblemTypeNamespace)
 	said := fmt.Sprintf("%.500q (%.50s).", p.Detail, kind)
-	if _, validating := p.Resource.(acme.Authorization); validating && p.Type != acme.ProblemTypeCAA && p.Type != acme.ProblemTypeServerInternal {
+	if failedValidation(p) {
 		f := validationFault(cfg, p, v)
 		f.cause += " The CA reports " + said
 		f.inDNS = true
@@ -111,6 +112,11 @@ func validationFault(cfg config.Config, p acme.Problem, v view) *fault {
 			cause: fmt.Sprintf("%s resolves to %s here, but the CA finds no usable DNS record.", name, joinAddrs(v.records)),
 			fix:   "Publish a public address in public DNS, and check DNSSEC. A new record can take some minutes.",
 		}
+	case len(v.elsewhere()) == len(v.records) && !cfg.MediaFollowsDomain():
+		return &fault{
+			cause: fmt.Sprintf("%s resolves to a proxy or another server at %s, which does not pass the validation to this machine.", name, joinAddrs(v.records)),
+			fix:   "Point the DNS records at this machine. A proxy or CDN that terminates TLS must forward /.well-known/acme-challenge/ on port 80.",
+		}
 	case len(v.elsewhere()) > 0:
 		return elsewhereFault(name, v.elsewhere(), v)
 	case len(foreign) > 0 && len(foreign) < len(v.records) && !foreign[0].Is4():
@@ -145,7 +151,27 @@ func elsewhereFault(name string, elsewhere []netip.Addr, v view) *fault {
 	}
 }
 
+// missingServerFault explains a failed validation while a record has no node behind it.
+func missingServerFault(cfg config.Config, err error, v view, first bool) *fault {
+	p, _ := errors.AsType[acme.Problem](err)
+	f := &fault{
+		cause: fmt.Sprintf("%s has more address records than connected nodes that serve it, and the CA may use any record. No such node has %s. The CA reports %.500q.",
+			cfg.Domain, joinAddrs(v.foreign()), p.Detail),
+		fix: "Start, connect or upgrade the missing server, or delete its record. Either triggers a retry.", inDNS: true,
+	}
+	if first { // stays below the CA's rate limit until all servers run
+		f.atLeast = 4 * time.Minute
+	}
+	return f
+}
+
 func storageFault(cfg config.Config, err error) *fault {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return &fault{
+			cause: fmt.Sprintf("The disk is full: %v.", err), free: true,
+			fix: fmt.Sprintf("Free some space for %s, or set FJ_ACME_STORAGE_PATH to a folder on another disk.", cfg.ACME.StoragePath),
+		}
+	}
 	return &fault{
 		cause: fmt.Sprintf("The storage is not writable: %v.", err), free: true,
 		fix: fmt.Sprintf("Let user %d write to %s, or set FJ_ACME_STORAGE_PATH to another folder.", os.Getuid(), cfg.ACME.StoragePath),

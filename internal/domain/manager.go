@@ -15,18 +15,19 @@ import (
 	"sync"
 	"time"
 
+	"github.com/caddyserver/certmagic"
+	"github.com/mholt/acmez/v3/acme"
+
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/overview"
 )
 
 // authority is a CA. Simulations replace it.
 type authority interface {
-	// issue returns a PEM chain. With viaHTTP, the CA may also validate on port 80.
-	issue(ctx context.Context, request *x509.CertificateRequest, viaHTTP bool) ([]byte, error)
-	// renewalTime is when the CA wants a certificate replaced (RFC 9773).
-	renewalTime(ctx context.Context, c *tls.Certificate) (time.Time, error)
-	challengeCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error)
-	challengeHandler(next http.Handler) http.Handler
+	// issue returns a PEM chain.
+	issue(ctx context.Context, o order) ([]byte, error)
+	// renewalInfo says when the CA wants a certificate replaced (RFC 9773).
+	renewalInfo(ctx context.Context, c *x509.Certificate) (acme.RenewalInfo, error)
 }
 
 // alpnChallenge is the only protocol that a CA offers in a TLS-ALPN-01 validation (RFC 8737).
@@ -34,16 +35,26 @@ const alpnChallenge = "acme-tls/1"
 
 // Manager provides the certificate of a domain.
 type Manager struct {
-	cfg       config.Config
-	log       *slog.Logger
-	ca        authority
-	store     store
-	addresses *Addresses
-	interim   *tls.Certificate // until there is a real one, so that probes and fjord check can ask what is wrong
+	cfg        config.Config
+	log        *slog.Logger
+	ca         authority
+	store      store
+	addresses  *Addresses
+	interim    *tls.Certificate // until there is a real one, so that probes and fjord check can ask what is wrong
+	accounts   accounts
+	challenges challenges
+	locker     certmagic.Locker
+	notices    notices
+
+	group       *group
+	encrypted   bool              // private keys may cross the links
+	followed    map[string]string // by node: the ID of its last failure that Run has seen
+	redirecting bool              // HTTP-01 is possible
 
 	mu       sync.Mutex
 	current  *tls.Certificate // nil: none yet
-	unsaved  []byte           // current, while the store refuses it
+	file     []byte           // current, as it is stored
+	unsaved  bool             // the store lacks it
 	fault    *fault           // of the last attempt, if it failed
 	since    time.Time        // first failure after the last success
 	retryAt  time.Time
@@ -60,18 +71,25 @@ func NewManager(cfg config.Config, addresses *Addresses, log *slog.Logger) (*Man
 }
 
 func newManager(cfg config.Config, ca authority, addresses *Addresses, log *slog.Logger) (*Manager, error) {
-	m := &Manager{cfg: cfg, log: log, ca: ca, store: newStore(cfg), addresses: addresses}
+	m := &Manager{cfg: cfg, log: log, ca: ca, store: newStore(cfg), addresses: addresses, notices: notices{log: log}, followed: map[string]string{}}
+	m.group = newGroup(cfg.Domain + " " + caFolder(cfg))
+	storage := newClusterStorage(cfg, m.group, log)
+	m.locker, m.accounts, m.challenges = storage, newAccounts(cfg, storage, log), challenges{storage: storage, key: storage.challengeKey}
 	var err error
 	if m.interim, err = selfSigned(); err != nil {
 		return nil, err
 	}
-	switch m.current, err = m.store.load(); {
+	switch m.current, m.file, err = m.store.load(); {
 	case err != nil:
 		log.Warn(fmt.Sprintf("The stored certificate cannot be used, and will be replaced: %v", err))
 	case m.current != nil:
-		log.Info(fmt.Sprintf("Using the stored certificate for %s, valid until %s (%s)", cfg.Domain, date(m.current.Leaf.NotAfter), m.store.path))
+		m.logStored()
 	}
 	return m, nil
+}
+
+func (m *Manager) logStored() {
+	m.log.Info(fmt.Sprintf("Using the stored certificate for %s, valid until %s (%s)", m.cfg.Domain, date(m.certificate().Leaf.NotAfter), m.store.path))
 }
 
 // Config serves the current certificate, and responds to the CA's validation. The listener must
@@ -80,12 +98,12 @@ func (m *Manager) Config() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: m.get, NextProtos: []string{alpnChallenge}}
 }
 
-// Challenges responds to the CA's validation on port 80, and passes other requests on.
-func (m *Manager) Challenges(next http.Handler) http.Handler { return m.ca.challengeHandler(next) }
+// Challenges responds to the CA's HTTP-01 validation, and passes other requests on.
+func (m *Manager) Challenges(next http.Handler) http.Handler { return m.challenges.handler(next) }
 
 func (m *Manager) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	if slices.Equal(hello.SupportedProtos, []string{alpnChallenge}) && hello.ServerName == m.cfg.Domain {
-		return m.ca.challengeCertificate(hello)
+		return m.challenges.certificate(hello.Context())
 	}
 	if current := m.certificate(); current != nil {
 		return current, nil
@@ -110,14 +128,14 @@ func (m *Manager) Ready() error {
 	return nil
 }
 
-// Problems explains the last attempt, if it failed.
+// Problems explains the last attempt, if it failed, and what limits the certificate's use.
 func (m *Manager) Problems() []overview.Problem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.fault == nil {
-		return nil
+		return m.notices.list()
 	}
-	return []overview.Problem{m.problem()}
+	return append([]overview.Problem{m.problem()}, m.notices.list()...)
 }
 
 // problem describes m.fault. The caller holds mu.
@@ -130,7 +148,7 @@ func (m *Manager) problem() overview.Problem {
 	switch name := m.cfg.Domain; {
 	case m.current == nil:
 		p.Text = "There is no certificate for " + name + "."
-	case m.unsaved != nil:
+	case m.unsaved && !isDue(m.current.Leaf):
 		p.Text = "The new certificate for " + name + " is in use, but a restart would lose it."
 	case time.Now().After(m.current.Leaf.NotAfter):
 		p.Text = "The certificate for " + name + " has expired and cannot be renewed."

@@ -9,9 +9,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"log/slog"
-	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -54,20 +52,26 @@ type world struct {
 	t   *testing.T
 	cfg config.Config
 
-	mu      sync.Mutex
-	refusal error
-	skew    time.Duration // of the CA's clock
-	advice  time.Time
-	orders  []time.Time
-	onIssue func()
-	records []netip.Addr
-	own     []netip.Addr
+	mu         sync.Mutex
+	refusal    error
+	skew       time.Duration // of the CA's clock
+	advice     time.Time
+	orders     []time.Time // the first of each attempt
+	challenges []string
+	proxied    bool // only HTTP-01 succeeds
+	lifetime   time.Duration
+	askAfter   time.Duration
+	asked      int
+	onIssue    func()
+	records    []netip.Addr
+	own        []netip.Addr
 }
 
 func simulate(t *testing.T, f func(w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		f(&world{t: t, cfg: settings(t), records: addrs("192.0.2.1"), own: addrs("192.0.2.1")})
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // until certmagic stops refreshing its lock files
+		f(&world{t: t, lifetime: 90 * day, cfg: settings(t), records: addrs("192.0.2.1"), own: addrs("192.0.2.1")})
 	})
 }
 
@@ -87,10 +91,16 @@ func (w *world) ordered() (n int) {
 	return n
 }
 
-func (w *world) issue(_ context.Context, request *x509.CertificateRequest, _ bool) ([]byte, error) {
+func (w *world) issue(_ context.Context, o order) ([]byte, error) {
+	request := o.request
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.orders = append(w.orders, time.Now())
+	if w.challenges = append(w.challenges, o.challenge); o.challenge == acme.ChallengeTypeTLSALPN01 {
+		w.orders = append(w.orders, time.Now())
+		if w.proxied {
+			return nil, closedPort
+		}
+	}
 	if w.refusal != nil {
 		return nil, w.refusal
 	}
@@ -102,21 +112,20 @@ func (w *world) issue(_ context.Context, request *x509.CertificateRequest, _ boo
 		return nil, err
 	}
 	now := time.Now().Add(w.skew)
-	template := &x509.Certificate{DNSNames: request.DNSNames, NotBefore: now, NotAfter: now.Add(90 * day)}
+	template := &x509.Certificate{DNSNames: request.DNSNames, NotBefore: now, NotAfter: now.Add(w.lifetime)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, request.PublicKey, key)
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), err
 }
 
-func (w *world) renewalTime(context.Context, *tls.Certificate) (at time.Time, err error) {
-	w.set(func() { at = w.advice })
-	return at, nil
+func (w *world) renewalInfo(context.Context, *x509.Certificate) (info acme.RenewalInfo, err error) {
+	w.set(func() {
+		w.asked++
+		if info.SelectedTime = w.advice; w.askAfter > 0 {
+			info.RetryAfter = new(time.Now().Add(w.askAfter))
+		}
+	})
+	return info, nil
 }
-
-func (*world) challengeCertificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-	return nil, errors.New("no challenge")
-}
-
-func (*world) challengeHandler(next http.Handler) http.Handler { return next }
 
 // start runs a node until stop, or the end of the test.
 func (w *world) start() (m *Manager, stop func()) {
@@ -206,9 +215,10 @@ func TestBackoff(t *testing.T) {
 		refusal error
 		want    []time.Duration
 	}{
-		"validation": {closedPort, []time.Duration{15 * s, 45 * s, 135 * s, 405 * s, 1215 * s, time.Hour, time.Hour}},
-		"rate limit": {acme.Problem{Type: acme.ProblemTypeRateLimited}, []time.Duration{time.Hour, time.Hour}},
-		"no network": {unreachableCA, []time.Duration{15 * s, 45 * s, time.Minute, time.Minute}},
+		"validation":  {closedPort, []time.Duration{15 * s, 45 * s, 135 * s, 405 * s, 1215 * s, time.Hour, time.Hour}},
+		"rate limit":  {acme.Problem{Type: acme.ProblemTypeRateLimited}, []time.Duration{time.Hour, time.Hour}},
+		"Retry-After": {retryAfterError{error: acme.Problem{Type: acme.ProblemTypeRateLimited}, wait: 20 * s}, []time.Duration{20 * s, 20 * s}},
+		"no network":  {unreachableCA, []time.Duration{15 * s, 45 * s, time.Minute, time.Minute}},
 	} {
 		simulate(t, func(w *world) {
 			w.refusal = c.refusal

@@ -24,29 +24,26 @@ func newStore(cfg config.Config) store {
 }
 
 // load returns nil if nothing is stored.
-func (s store) load() (*tls.Certificate, error) {
+func (s store) load() (*tls.Certificate, []byte, error) {
 	file, err := os.ReadFile(s.path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return nil, nil, nil
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if info, err := os.Stat(s.path); err == nil && info.Mode().Perm()&0o077 != 0 {
 		_ = os.Chmod(s.path, 0o600) // a restored backup; on a read-only mount it stays as it is
 	}
 	pair, err := parse(file, s.name)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", s.path, err)
+		return nil, nil, fmt.Errorf("%s: %w", s.path, err)
 	}
-	return pair, nil
+	return pair, file, nil
 }
 
 // prepare creates the folder and proves that it can take a certificate.
 func (s store) prepare() error {
-	if err := os.MkdirAll(filepath.Dir(s.path), 0o700); err != nil {
-		return err
-	}
 	temporary, err := s.write(make([]byte, 8<<10))
 	if err != nil {
 		return err
@@ -68,6 +65,9 @@ func (s store) save(file []byte) error {
 
 // write makes a temporary file with mode 0600 beside the certificate.
 func (s store) write(data []byte) (string, error) {
+	if err := os.MkdirAll(filepath.Dir(s.path), 0o700); err != nil {
+		return "", err
+	}
 	f, err := os.CreateTemp(filepath.Dir(s.path), ".new-")
 	if err != nil {
 		return "", err

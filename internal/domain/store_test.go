@@ -1,7 +1,6 @@
 package domain
 
 import (
-	"context"
 	"log/slog"
 	"os"
 	"testing"
@@ -21,15 +20,9 @@ func TestReadsFormat1(t *testing.T) {
 		t.Errorf("a key that others could read stays so: %v, %v", info, err)
 	}
 
-	// certmagic finds an account by its key without a request, if it can read both files.
-	key, err := os.ReadFile(cfg.ACME.StoragePath + "/acme/ca.example.com-dir/users/default/default.key")
+	files, err := m.accounts.load(t.Context())
 	must(t, err)
-	cancelled, cancel := context.WithCancel(t.Context())
-	cancel()
-	issuer := m.ca.(*acmeCA).alpn
-	issuer.Email = "default" // its name for an account without an address
-	must(t, issuer.PreCheck(cancelled, nil, false))
-	account, err := issuer.GetAccount(cancelled, key)
+	account, err := files.parse()
 	if err != nil || account.Status != "valid" || account.Location == "" {
 		t.Errorf("the account is %+v: %v", account, err)
 	}

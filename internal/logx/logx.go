@@ -64,11 +64,6 @@ func New(opts Options) (*Logger, error) {
 	return l, nil
 }
 
-// Discard is a logger that writes nothing.
-func Discard() *Logger {
-	return &Logger{core: zapcore.NewNopCore(), level: zap.NewAtomicLevelAt(zapcore.ErrorLevel)}
-}
-
 // Slog is the logger for a package. A name, if not empty, is shown in JSON as
 // metadata.logger; in text it is left out, as in Fishjam's lines.
 func (l *Logger) Slog(name string) *slog.Logger {
@@ -77,9 +72,6 @@ func (l *Logger) Slog(name string) *slog.Logger {
 
 // noStack is a level nothing is logged at: lines carry no stack traces.
 const noStack = slog.Level(1 << 10)
-
-// Zap is the logger for code that wants zap.
-func (l *Logger) Zap() *zap.Logger { return zap.New(l.core) }
 
 // Level is the level in effect: debug, info, warning or error.
 func (l *Logger) Level() string { return severity(l.level.Level()) }

@@ -153,11 +153,10 @@ func TestAdapters(t *testing.T) {
 	if n, _ := Writer(l.Slog(""), slog.LevelInfo).Write([]byte("a\x1b[3")); n != 4 || last() != "[info] a3\n" {
 		t.Error("an unfinished colour")
 	}
-	l.Zap().With(zap.String("room_id", "r")).Info("zap", zap.Error(errors.New("e")), zap.Stringer("s", (*broken)(nil)))
+	zap.New(l.core).With(zap.String("room_id", "r")).Info("zap", zap.Error(errors.New("e")), zap.Stringer("s", (*broken)(nil)))
 	if got := last(); !strings.HasPrefix(got, "room_id=r error=e s=") || !strings.HasSuffix(got, " [info] zap\n") {
 		t.Errorf("Zap: %q", got)
 	}
-	Discard().Slog("").Error("nobody hears this")
 	if err := l.Sync(); err != nil {
 		t.Error(err)
 	}

@@ -39,7 +39,8 @@ func (s *server) serve(api, metrics http.Handler) {
 	n, redirect := s.domain, listener.RedirectTo(s.cfg.Host)
 	if n.certificate != nil {
 		s.listeners.UseCertificate(n.certificate.Config())
-		redirect = n.certificate.Challenges(redirect)
+		// A proxy may redirect or forward an HTTP-01 request to HTTPS.
+		api, redirect = n.certificate.Challenges(api), n.certificate.Challenges(redirect)
 	}
 	s.listeners.Serve(api, metrics)
 	redirecting := s.listeners.ServeRedirect(redirect)

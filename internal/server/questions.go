@@ -25,5 +25,8 @@ func (s *server) questions() cluster.Questions {
 	}
 	maps.Copy(questions, s.archive.Own.Handlers())
 	maps.Copy(questions, s.calls.Handlers())
+	if s.domain.certificate != nil && s.node != nil {
+		maps.Copy(questions, s.domain.certificate.Share(otherNodes{s}, s.cfg.Dist.TLS.Used()))
+	}
 	return questions
 }

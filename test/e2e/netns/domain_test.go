@@ -65,8 +65,8 @@ func (s *site) healthy(t *testing.T) {
 	s.checkUntil(t, "reports no problem of the domain", func(out string, code int) bool { return code == 0 && !strings.Contains(out, domain) })
 }
 
-func (s *site) close443() {
-	s.server.Host.Nft(`table inet in { chain in { type filter hook input priority 0; iifname "eth0" tcp dport 443 reject with tcp reset; }; }` + "\n")
+func (s *site) closePorts(list string) {
+	s.server.Host.Nft(`table inet in { chain in { type filter hook input priority 0; iifname "eth0" tcp dport { ` + list + ` } reject with tcp reset; }; }` + "\n")
 }
 
 func (s *site) metric(t *testing.T, name string) float64 {
@@ -190,7 +190,7 @@ func TestDomainRenewal(t *testing.T) {
 	s.Point(domain, "192.0.2.1")
 	p := s.start(t)
 	s.WaitReady(s.client, domainURL)
-	s.close443()
+	s.closePorts("80, 443")
 	logs(t, p, `\[error\] The certificate for call.example.com .*cannot be renewed`)
 	old := s.metric(t, expiry)
 	if s.metric(t, failing) != 1 || s.metric(t, "fjord_certificate_renewal_failures_total") == 0 || old == 0 {

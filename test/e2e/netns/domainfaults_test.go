@@ -58,8 +58,8 @@ func TestDomainFaults(t *testing.T) {
 		setUp func(t *testing.T, s *site)
 		want  string
 	}{
-		"443 is closed": {
-			setUp: func(_ *testing.T, s *site) { s.close443() },
+		"both ports are closed": {
+			setUp: func(_ *testing.T, s *site) { s.closePorts("80, 443") },
 			want:  `Port 443 is closed: call.example.com resolves to this machine .*Open TCP port 443`,
 		},
 		"no DNS record": {
