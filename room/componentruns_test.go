@@ -29,7 +29,7 @@ func withCounter(t *testing.T) (n *node, expect func(string)) {
 	t.Helper()
 	n, c := boot(t, t.TempDir()), counter{reports: make(chan string, 8)}
 	n.media, n.kinds = seatsOnly{}, map[string]component.Kind{ComponentRecording: c}
-	n.create(t, Config{RoomID: "r", Persistent: true, VideoCodec: "h264"})
+	n.create(t, Config{RoomID: "r", Persistent: true, VideoCodec: new("h264")})
 	return n, func(want string) {
 		t.Helper()
 		if got := <-c.reports; got != want {
