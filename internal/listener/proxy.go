@@ -14,6 +14,8 @@ import (
 
 	"github.com/pires/go-proxyproto"
 	"golang.org/x/time/rate"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // proxyBuffer holds a whole header of version 1, which the parser must get in one read.
@@ -57,7 +59,7 @@ func (l *proxyListener) Accept() (net.Conn, error) {
 
 // readHeader returns the proxy's own address if the header names no client, and with an error.
 func (l *proxyListener) readHeader(c *proxiedConn) (net.Addr, error) {
-	timer := time.AfterFunc(l.timeout, func() { _ = c.Close() }) // the deadlines belong to the caller
+	timer := run.Timer(l.timeout, run.LogPanic, func() { _ = c.Close() }) // the deadlines belong to the caller
 	defer timer.Stop()
 	proxy := c.Conn.RemoteAddr()
 	if _, err := c.reader.Peek(1); err != nil { // a TCP health check sends nothing

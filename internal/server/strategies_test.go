@@ -43,14 +43,14 @@ func TestStrategies(t *testing.T) {
 }
 
 func TestDistOptions(t *testing.T) {
-	if DistTLS(config.Dist{}) != nil || distAllow(config.Dist{}) != nil {
+	if o, err := DistTLS(config.Dist{}); o != nil || err != nil || distAllow(config.Dist{}) != nil {
 		t.Error("nothing is asked for")
 	}
 	d := config.Dist{
 		TLS:   config.DistTLS{CertPath: "c", KeyPath: "k", CACertPath: "a", Verify: config.VerifyChain},
 		Allow: config.DistAllow{Names: []string{"f.@h"}},
 	}
-	if o := DistTLS(d); o.CertFile != "c" || o.KeyFile != "k" || o.CACertFile != "a" || o.Verify != "chain" {
+	if o, err := DistTLS(d); err != nil || o.CertFile != "c" || o.KeyFile != "k" || o.CACertFile != "a" || o.Verify != "chain" {
 		t.Errorf("%+v", o)
 	}
 	if allow := distAllow(d); !allow("f1@h", address("")) || allow("g1@h", address("")) {
