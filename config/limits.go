@@ -125,7 +125,7 @@ func featureVariables() []Variable {
 		},
 		{
 			Name: "FJ_PEER_HOST", Ancestor: noAncestor, Type: "host[:port][/path]", Default: "`FJ_HOST` of the peer's node",
-			Doc: "Where peers of spanning rooms connect: a load balancer, floating address or DNS name of all Fjord nodes. Clients need it to come back when their node dies.",
+			Doc: "Where peers of spanning rooms connect: a load balancer or floating address of all Fjord nodes, or with `FJ_CLUSTER_SERVERS` their DNS name. Clients need it to come back when their node dies.",
 			read: func(r *reader, v value) {
 				if v.text != "" || len(r.c.Dist.Servers) == 0 { // an empty value overrides the preset
 					readHostInto(r, v, &r.c.PeerHost)

@@ -168,6 +168,14 @@ func (f *Listeners) UseCertificate(c *tls.Config) { f.certificate = c }
 // Failed receives the error of a listener that has stopped serving.
 func (f *Listeners) Failed() <-chan error { return f.failed }
 
+// RefuseConnections closes the API port and keeps its open connections. Browsers then try the
+// next address of the name, which no response makes them do. Failed reports the closed port.
+func (f *Listeners) RefuseConnections() {
+	if len(f.servers) > 0 {
+		_ = f.api.Close() // it may have failed already
+	}
+}
+
 // closeGrace is how long requests in flight may continue after Close.
 const closeGrace = 500 * time.Millisecond
 

@@ -246,6 +246,9 @@ func (s *server) stop(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
 	if s.cluster != nil {
 		s.cluster.HandOver(true, !s.drainer.drained())
+		if s.cfg.RoomRouting == config.RoutingSpanning && balancer(s.cfg) == "" {
+			s.listeners.RefuseConnections() // uploads may take longer than a client has to resume
+		}
 	}
 	left := stopTime
 	var errs []error

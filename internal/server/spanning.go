@@ -25,9 +25,18 @@ func (s *server) spanning(ctx context.Context) *cluster.Spanning {
 	s.forwardTURN(own)
 	f := s.frontend
 	return &cluster.Spanning{
-		Relay: f.media.NewRelay(own...), PeerHost: s.cfg.PeerHost, Webhooks: f.hooks, Hosted: f.count,
+		Relay: f.media.NewRelay(own...), PeerHost: balancer(s.cfg), Webhooks: f.hooks, Hosted: f.count,
 		TokenKeys: diagnostics.TokenKeyMarks(s.cfg),
 	}
+}
+
+// balancer is the address that leads a client past this node once it drains, or "". The name of
+// the cluster preset may be only DNS records, and a refused browser would return to this node.
+func balancer(cfg config.Config) string {
+	if len(cfg.Dist.Servers) > 0 && cfg.PeerHost == cfg.Host {
+		return ""
+	}
+	return cfg.PeerHost
 }
 
 // maxRTO is short where rooms span, since calls stay apart after a split until the links go on.

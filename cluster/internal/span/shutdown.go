@@ -25,7 +25,7 @@ const (
 // Remaining counts what would end or be interrupted if this node exited: the rooms that it owns or
 // that have media or websockets on it, and the peers with either.
 func (s *Service) Remaining() (rooms, peers int) {
-	inUse := s.websockets.forwardedRooms()
+	inUse := s.websockets.forwardedRooms(locked(s, s.sameAddressNodes))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, p := range s.parts {
@@ -43,6 +43,21 @@ func (s *Service) Remaining() (rooms, peers int) {
 		}
 	}
 	return rooms, peers
+}
+
+// sameAddressNodes are the nodes that share a draining node's public name without a balancer.
+// A browser tries the name's next address only when this node's port has closed, so a drain would
+// wait forever for the websockets of their peers. s.mu is held.
+func (s *Service) sameAddressNodes() (names []string) {
+	if !s.Draining() || s.opts.PeerHost != "" {
+		return nil
+	}
+	for name, m := range s.members.byName {
+		if m.Address == s.opts.Address {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // AwaitCopies waits until a node that stays has the rooms, unless there is none. It precedes Leave.

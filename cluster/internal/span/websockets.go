@@ -3,6 +3,7 @@ package span
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -120,13 +121,14 @@ func (d *websockets) redirect(socket *forwardedSocket, reason string) {
 	socket.close(closeRestart, reason)
 }
 
-// forwardedRooms counts those clients by room.
-func (d *websockets) forwardedRooms() map[room.ID]int {
+// forwardedRooms counts the forwarded websockets by room, except those whose clients can resume
+// and have their media on one of the given nodes.
+func (d *websockets) forwardedRooms(except []string) map[room.ID]int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	rooms := map[room.ID]int{}
 	for key, socket := range d.forwarded {
-		if key == socket.key {
+		if key == socket.key && (!socket.resumes || !slices.Contains(except, key.node)) {
 			rooms[socket.room]++
 		}
 	}

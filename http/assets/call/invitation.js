@@ -31,10 +31,31 @@ export let info = { room: "" };
 /** @param {string} path */
 const request = (path) => ask("", "POST", `/call/${path}`, { invitation });
 
+/**
+ * A node responds with 503 while it starts or takes over a room, and the browser tries no other then.
+ * @returns {Promise<Info>}
+ */
+function requestInfo(retries = 10) {
+  return request("info").catch(async (error) => {
+    if (error.status !== 503 || !retries) throw error;
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    return requestInfo(retries - 1);
+  });
+}
+
+/** It is retried only once, because a failed request may have added a peer. */
+function requestPeer() {
+  return request("join").catch(async (error) => {
+    if (error.status !== 503) throw error;
+    await requestInfo();
+    return request("join");
+  });
+}
+
 export const guestLink = () => new URL(`#${info.guestInvitation ?? linked}`, location.href).href;
 
 export async function loadInfo() {
-  info = await request("info");
+  info = await requestInfo();
   tabStorage.set(roomKey, info.room);
   if (!info.guestInvitation || location.href === guestLink()) return;
   // Hosts copy the address bar and share their screens, so it shows the guests' link.
@@ -58,7 +79,7 @@ export const roomName = () => (/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/.test(in
 export async function credentials() {
   if (personal) return { token: invitation, url: [here("/")] };
   /** @type {{token: string, peer_websocket_url: string}} */
-  const peer = JSON.parse(tabStorage.get(peerKey) ?? "null") ?? (await request("join"));
+  const peer = JSON.parse(tabStorage.get(peerKey) ?? "null") ?? (await requestPeer());
   tabStorage.set(peerKey, JSON.stringify(peer));
   return { token: peer.token, url: [peer.peer_websocket_url, here("/")] };
 }
