@@ -56,6 +56,7 @@ bench: build ## print the figures of a node: latencies, creations per second, me
 	$(GO) test -exec $(CURDIR)/scripts/in-netns.sh -tags $(TAGS),e2e,bench -count=1 -timeout 30m -v -run '^TestBenchJoin' ./test/browser
 	@$(MAKE) --no-print-directory --keep-going bench-quality bench-fleet
 	$(GO) test -exec $(CURDIR)/scripts/in-netns.sh -tags $(TAGS),e2e,bench -count=1 -timeout 30m -run '^TestBenchGaps' ./test/browser
+	$(GO) test -exec $(CURDIR)/scripts/in-netns.sh -tags $(TAGS),e2e,bench -count=1 -timeout 30m -v -run '^TestBenchOneName' ./test/browser
 
 bench-quality: build ## compare what browsers decode on bad networks with LiveKit (needs root)
 	@scripts/deps.sh test
