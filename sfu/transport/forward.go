@@ -124,7 +124,7 @@ func (f *forwarder) intercept(ctx context.Context, c *stream, message []byte, re
 		failures = errors.Join(failures, err)
 	}
 	if now, until := c.socket.Now(), f.quietUntil.Load(); now > until && f.quietUntil.CompareAndSwap(until, now+int64(time.Minute)) {
-		c.socket.log.Warn("cannot forward TURN over TLS to a client's media node: open that TCP port between the nodes", "error", failures)
+		c.socket.log.Warn("cannot forward TURN over TLS to a client's media node: if that node is running, open that TCP port between the nodes", "error", failures)
 	}
 	return true
 }
