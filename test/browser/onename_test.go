@@ -233,6 +233,8 @@ func TestClusterRecipe(t *testing.T) {
 	}
 	c.ana.sees("Ben")
 	c.ben.sees("Ana")
+	c.ana.close()
+	c.ben.close()
 
 	if n := c.Issued(); n != 1 {
 		t.Errorf("the CA has issued %d certificates", n)
