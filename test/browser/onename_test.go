@@ -248,3 +248,18 @@ func TestClusterRecipe(t *testing.T) {
 		}
 	}
 }
+
+// Without a balancer, a link may lead to a node that is still copying the rooms.
+func TestCallPageWaitsForItsNode(t *testing.T) {
+	overlap(t, light)
+	_, link := callLink(t, meet(t, newest, "").node, "", "")
+	page := openDashboard(t, "about:blank").bridge.openWith(t, map[string]any{"url": link, "width": 480, "height": 360, "script": `() => {
+		const original = fetch;
+		globalThis.refused = ["/info", "/info", "/join", "/info"];
+		globalThis.fetch = async (url, options) =>
+			String(url).endsWith(refused[0]) && refused.shift() ? new Response("{}", { status: 503 }) : original(url, options);
+	}`})
+	v := &visitor{dashboard: page, name: "Ana"}
+	v.join("")
+	v.until("each refused request was retried", "refused.length === 0")
+}
