@@ -32,6 +32,17 @@ type (
 		State     archive.State   `json:"state"`
 		Size      int64           `json:"size"`
 		Files     []localFileJSON `json:"files"`
+		// Only a recording that was continued has these.
+		ComponentID string          `json:"componentId,omitempty"`
+		Parts       []localPartJSON `json:"parts,omitempty"`
+	}
+	localPartJSON struct {
+		Node      string          `json:"node"`
+		Part      string          `json:"part"`
+		StartedAt time.Time       `json:"startedAt"`
+		State     archive.State   `json:"state"`
+		Location  string          `json:"location,omitempty"`
+		Files     []localFileJSON `json:"files"`
 	}
 	localFileJSON struct {
 		Name string `json:"name"`
@@ -58,20 +69,41 @@ func (a *api) listLocalRecordings(c *gin.Context) {
 	page := a.Archive.List(c.Request.Context(), c.Query("roomId"), offset, limit)
 	list := localRecordingsJSON{page.Total, []localRecordingJSON{}, []missingNodeJSON{}}
 	for _, r := range page.Recordings {
-		folder := localRecording(r.Room, r.Part, "")
-		j := localRecordingJSON{
-			Node: r.Node, RoomID: r.Room, Part: r.Part, Path: folder.path(), StartedAt: r.Started.UTC(), State: r.State, Files: []localFileJSON{},
-		}
-		for _, f := range r.Files {
-			j.Size += f.Size
-			j.Files = append(j.Files, localFileJSON{f.Name, folder.path(f.Name), f.Size})
-		}
-		list.Recordings = append(list.Recordings, j)
+		list.Recordings = append(list.Recordings, describeRecording(r))
 	}
 	for _, f := range page.Missing {
 		list.MissingNodes = append(list.MissingNodes, missingNodeJSON{f.Node, f.Err.Error()})
 	}
 	writeJSON(c.Writer, http.StatusOK, data{list})
+}
+
+func describeRecording(r archive.Recording) localRecordingJSON {
+	j := localRecordingJSON{
+		Node: r.Node, RoomID: r.Room, Part: r.Part, Path: localRecording(r.Room, r.Part, "").path(), StartedAt: r.Started.UTC(), State: r.State,
+		Files: []localFileJSON{}, ComponentID: r.Component,
+	}
+	add := func(part string, files []archive.File) []localFileJSON {
+		for _, f := range files {
+			j.Size += f.Size
+			j.Files = append(j.Files, localFileJSON{Name: f.Name, Path: localRecording(r.Room, part, "").path(f.Name), Size: f.Size})
+		}
+		return j.Files[len(j.Files)-len(files):]
+	}
+	add(r.Part, r.Files)
+	for _, p := range r.Parts {
+		j.Parts = append(j.Parts, localPartJSON{Node: p.Node, Part: p.Name, StartedAt: p.Started.UTC(), State: p.State, Location: p.Location, Files: add(p.Name, p.Files)})
+	}
+	return j
+}
+
+// getLocalRecording is GET /local-recording/:room_id/:part.
+func (a *api) getLocalRecording(c *gin.Context) {
+	r, err := a.Archive.Get(c.Request.Context(), c.Param("room_id"), c.Param("part"))
+	if err != nil {
+		a.archiveFailed(c, err, recordingNotFound)
+		return
+	}
+	writeJSON(c.Writer, http.StatusOK, data{describeRecording(r)})
 }
 
 // deleteLocalRecording is DELETE /local-recording/:room_id/:part.
@@ -148,6 +180,7 @@ func (a *api) signLocalRecording(c *gin.Context) {
 func (a *api) localRecordingRoutes(r, auth gin.IRoutes) {
 	const path = localRecordingPath
 	auth.GET("/local-recording", a.listLocalRecordings)
+	auth.GET(path, a.getLocalRecording)
 	auth.DELETE(path, a.deleteLocalRecording)
 	r.GET(path+"/:filename", a.localRecordingFile)
 	if a.Tokens != nil {

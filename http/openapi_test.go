@@ -114,6 +114,8 @@ var described = []struct {
 	{"get_signed_hls_content", "GET", "/hls/r/signed/x/index.m3u8", "", 404},
 	{"get_local_recordings", "GET", "/local-recording", "", 200},
 	{"get_local_recordings", "GET", "/local-recording?limit=0", "", 400},
+	{"get_local_recording", "GET", "/local-recording/r/finished", "", 200},
+	{"get_local_recording", "GET", "/local-recording/r/none", "", 404},
 	{"get_local_recording_file", "GET", "/local-recording/r/finished/a.mp4", "", 200},
 	{"get_signed_local_recording_file", "GET", "/local-recording/r/finished/signed/x/b.mp4", "", 404},
 	{"sign_local_recording_url", "POST", "/local-recording/r/finished/a.mp4/url", "", 201},

@@ -2009,7 +2009,10 @@ type ServerMessage_RecordingFinished struct {
 	// "s3://bucket/prefix", or a directory relative to FJ_RESOURCES_BASE_PATH.
 	Location string `protobuf:"bytes,4,opt,name=location,proto3" json:"location,omitempty"`
 	// FJ_HOST of the node that recorded it.
-	NodeAddress   string `protobuf:"bytes,5,opt,name=node_address,json=nodeAddress,proto3" json:"node_address,omitempty"`
+	NodeAddress string `protobuf:"bytes,5,opt,name=node_address,json=nodeAddress,proto3" json:"node_address,omitempty"`
+	// Set if the recording continued after a move or a restart. location is then its first part,
+	// and GET /local-recording/{room_id}/{component_id} lists all.
+	PartCount     *uint32 `protobuf:"varint,8,opt,name=part_count,json=partCount,proto3,oneof" json:"part_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2079,7 +2082,14 @@ func (x *ServerMessage_RecordingFinished) GetNodeAddress() string {
 	return ""
 }
 
-// Writing or uploading failed. Fields 1 to 5 are those of RecordingFinished.
+func (x *ServerMessage_RecordingFinished) GetPartCount() uint32 {
+	if x != nil && x.PartCount != nil {
+		return *x.PartCount
+	}
+	return 0
+}
+
+// Writing or uploading failed. Fields 1 to 5 and 8 are those of RecordingFinished.
 type ServerMessage_RecordingFailed struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	RoomId      string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
@@ -2090,7 +2100,8 @@ type ServerMessage_RecordingFailed struct {
 	Reason      string                 `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The files are intact, and the node keeps trying to upload them.
 	// RecordingFinished follows when it succeeds.
-	Retrying      bool `protobuf:"varint,7,opt,name=retrying,proto3" json:"retrying,omitempty"`
+	Retrying      bool    `protobuf:"varint,7,opt,name=retrying,proto3" json:"retrying,omitempty"`
+	PartCount     *uint32 `protobuf:"varint,8,opt,name=part_count,json=partCount,proto3,oneof" json:"part_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2172,6 +2183,13 @@ func (x *ServerMessage_RecordingFailed) GetRetrying() bool {
 		return x.Retrying
 	}
 	return false
+}
+
+func (x *ServerMessage_RecordingFailed) GetPartCount() uint32 {
+	if x != nil && x.PartCount != nil {
+		return *x.PartCount
+	}
+	return 0
 }
 
 // The call of a SIP component has a new state. It may follow RoomDeleted.
@@ -2369,7 +2387,7 @@ var File_server_proto protoreflect.FileDescriptor
 
 const file_server_proto_rawDesc = "" +
 	"\n" +
-	"\fserver.proto\x12\afishjam\"\xc2.\n" +
+	"\fserver.proto\x12\afishjam\"\xa8/\n" +
 	"\rServerMessage\x12G\n" +
 	"\froom_crashed\x18\x01 \x01(\v2\".fishjam.ServerMessage.RoomCrashedH\x00R\vroomCrashed\x12M\n" +
 	"\x0epeer_connected\x18\x02 \x01(\v2$.fishjam.ServerMessage.PeerConnectedH\x00R\rpeerConnected\x12V\n" +
@@ -2514,13 +2532,16 @@ const file_server_proto_rawDesc = "" +
 	"attributes\x18f \x01(\tR\n" +
 	"attributes\x12\x16\n" +
 	"\x06reason\x18g \x01(\tR\x06reason\x12\x16\n" +
-	"\x06hidden\x18h \x01(\bR\x06hidden\x1a\xa2\x01\n" +
+	"\x06hidden\x18h \x01(\bR\x06hidden\x1a\xd5\x01\n" +
 	"\x11RecordingFinished\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x12\n" +
 	"\x04type\x18\x03 \x01(\tR\x04type\x12\x1a\n" +
 	"\blocation\x18\x04 \x01(\tR\blocation\x12!\n" +
-	"\fnode_address\x18\x05 \x01(\tR\vnodeAddress\x1a\xd4\x01\n" +
+	"\fnode_address\x18\x05 \x01(\tR\vnodeAddress\x12\"\n" +
+	"\n" +
+	"part_count\x18\b \x01(\rH\x00R\tpartCount\x88\x01\x01B\r\n" +
+	"\v_part_count\x1a\x87\x02\n" +
 	"\x0fRecordingFailed\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x12\n" +
@@ -2528,7 +2549,10 @@ const file_server_proto_rawDesc = "" +
 	"\blocation\x18\x04 \x01(\tR\blocation\x12!\n" +
 	"\fnode_address\x18\x05 \x01(\tR\vnodeAddress\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x1a\n" +
-	"\bretrying\x18\a \x01(\bR\bretrying\x1a\xd6\x01\n" +
+	"\bretrying\x18\a \x01(\bR\bretrying\x12\"\n" +
+	"\n" +
+	"part_count\x18\b \x01(\rH\x00R\tpartCount\x88\x01\x01B\r\n" +
+	"\v_part_count\x1a\xd6\x01\n" +
 	"\x10CallStateChanged\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x14\n" +
@@ -2693,6 +2717,8 @@ func file_server_proto_init() {
 	file_server_proto_msgTypes[18].OneofWrappers = []any{}
 	file_server_proto_msgTypes[19].OneofWrappers = []any{}
 	file_server_proto_msgTypes[20].OneofWrappers = []any{}
+	file_server_proto_msgTypes[23].OneofWrappers = []any{}
+	file_server_proto_msgTypes[24].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

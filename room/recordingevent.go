@@ -8,6 +8,8 @@ type Recording struct {
 	// Location is "s3://bucket/prefix", or a directory relative to the node's FJ_RESOURCES_BASE_PATH.
 	Location    string
 	NodeAddress string // FJ_HOST of the node that recorded it
+	// PartCount is set if the recording continued after a move or a restart. Location is then its first part.
+	PartCount int
 }
 
 // RecordingFinished says that a recording is complete at its location. It may follow RoomDeleted.

@@ -37,6 +37,9 @@ type Recording struct {
 	Started time.Time `json:"started"`
 	State   State     `json:"state"`
 	Files   []File    `json:"files"`
+	// A recording with several parts has these instead of Files. Part is then the first of them.
+	Component string `json:"component,omitempty"`
+	Parts     []Part `json:"parts,omitempty"`
 }
 
 // File is a file of a recording.
@@ -96,7 +99,13 @@ type Page struct {
 
 // List returns limit recordings from offset on: those of a room, or of all if room is "".
 func (a *Archive) List(ctx context.Context, room string, offset, limit int) Page {
-	r := request{Room: room, Limit: offset + limit}
+	page := a.list(ctx, request{Room: room, Limit: offset + limit, Whole: true})
+	all := page.Recordings
+	page.Recordings = all[min(offset, len(all)):min(offset+limit, len(all))]
+	return page
+}
+
+func (a *Archive) list(ctx context.Context, r request) Page {
 	lists, missing := askOthers[listing](ctx, a, questionList, r)
 	if own, err := a.Own.list(r); err != nil {
 		missing = append(missing, Failure{a.Own.Name, err})
@@ -104,18 +113,7 @@ func (a *Archive) List(ctx context.Context, room string, offset, limit int) Page
 		lists = append(lists, answer[listing]{a.Own.Name, own})
 	}
 	page := Page{Missing: missing}
-	for _, l := range lists {
-		page.Total += l.value.Total
-		for _, found := range l.value.Recordings {
-			found.Node = l.node
-			page.Recordings = append(page.Recordings, found)
-		}
-	}
-	slices.SortFunc(page.Recordings, newestFirst)
-	// Nodes that share a volume list the same recordings.
-	unique := slices.CompactFunc(page.Recordings, func(x, y Recording) bool { return x.Room == y.Room && x.Part == y.Part })
-	page.Total -= len(page.Recordings) - len(unique)
-	page.Recordings = unique[min(offset, len(unique)):min(offset+limit, len(unique))]
+	page.Recordings, page.Total = combine(lists)
 	return page
 }
 
@@ -172,9 +170,9 @@ func (a *Archive) DeleteStream(ctx context.Context, room string, force bool) err
 	return failed(failures)
 }
 
-// Delete deletes a recording on the node that has it. fs.ErrNotExist, ErrRunning,
+// deleteDirectory deletes one part on the node that has it. fs.ErrNotExist, ErrRunning,
 // ErrUploading without force, ErrNodeFailed.
-func (a *Archive) Delete(ctx context.Context, room, part string, force bool) error {
+func (a *Archive) deleteDirectory(ctx context.Context, room, part string, force bool) error {
 	if part == "" {
 		return fs.ErrNotExist
 	}

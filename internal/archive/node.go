@@ -25,6 +25,9 @@ type Node struct {
 	Name    string  // "" when it is not distributed
 	Address string  // of its HTTP listener
 	Library Library // nil: no recordings
+	// Continued returns the known recordings with several parts, of a room or of all. Their parts
+	// are Uploaded or Unavailable. nil: there are none.
+	Continued func(room string) []Recording
 
 	Streams string                   // folder of persistent streams, which has one for each room
 	Live    func(room string) bool   // whether a stream is being added to a room's
@@ -47,6 +50,7 @@ type request struct {
 	Part   string `json:"part,omitempty"` // "": the room's persistent stream
 	Name   string `json:"name,omitempty"`
 	Force  bool   `json:"force,omitempty"`
+	Whole  bool   `json:"whole,omitempty"` // list recordings with their parts, not directories
 	Limit  int    `json:"limit,omitempty"`
 	Offset int64  `json:"offset,omitempty"`
 	File   stat   `json:"file,omitzero"` // what the file was when the download began
@@ -92,12 +96,23 @@ func inJSON[T any](handle func(request) (T, error)) func(request) ([]byte, error
 type listing struct {
 	Recordings []Recording `json:"recordings"`
 	Total      int         `json:"total"`
+	// Continued are the components of those in Total that other nodes may count too.
+	Continued []string `json:"continued,omitempty"`
 }
 
 func (n *Node) list(r request) (listing, error) {
 	all, err := n.recordings(r.Room)
+	if r.Whole {
+		all = n.whole(r.Room, r.Part, all)
+	}
 	slices.SortFunc(all, newestFirst)
-	return listing{all[:min(max(r.Limit, 0), len(all))], len(all)}, err
+	l := listing{Recordings: all[:min(max(r.Limit, 0), len(all))], Total: len(all)}
+	for _, found := range all {
+		if found.Component != "" {
+			l.Continued = append(l.Continued, found.Component)
+		}
+	}
+	return l, err
 }
 
 // recordings are those of a room, or of all if room is "".

@@ -98,16 +98,24 @@ func setRoomEvent(m *pb.ServerMessage, e room.Event) bool {
 	return true
 }
 
+func partCount(r room.Recording) *uint32 {
+	if r.PartCount == 0 {
+		return nil
+	}
+	return new(uint32(r.PartCount))
+}
+
 func setRecordingEvent(m *pb.ServerMessage, e room.Event) bool {
 	switch e := e.(type) {
 	case room.RecordingFinished:
 		m.Content = &pb.ServerMessage_RecordingFinished_{RecordingFinished: &pb.ServerMessage_RecordingFinished{
 			RoomId: string(e.ID), ComponentId: e.Component, Type: e.Type, Location: e.Location, NodeAddress: e.NodeAddress,
+			PartCount: partCount(e.Recording),
 		}}
 	case room.RecordingFailed:
 		m.Content = &pb.ServerMessage_RecordingFailed_{RecordingFailed: &pb.ServerMessage_RecordingFailed{
 			RoomId: string(e.ID), ComponentId: e.Component, Type: e.Type, Location: e.Location, NodeAddress: e.NodeAddress,
-			Reason: e.Reason, Retrying: e.Retrying,
+			Reason: e.Reason, Retrying: e.Retrying, PartCount: partCount(e.Recording),
 		}}
 	default:
 		return false

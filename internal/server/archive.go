@@ -17,7 +17,7 @@ import (
 func (s *server) newArchive() *archive.Archive {
 	return &archive.Archive{
 		Own: archive.Node{
-			Name: s.name(), Address: s.cfg.Host, Library: archiveLibrary{s.frontend.recordings},
+			Name: s.name(), Address: s.cfg.Host, Library: archiveLibrary{s.frontend.recordings}, Continued: s.frontend.continuedRecordings,
 			Streams: filepath.Join(s.cfg.ResourcesBasePath, hls.RecordingsFolder), Pending: store.AwaitsUpload,
 			Live: s.frontend.streams.Appends, Earlier: s.frontend.streams.HasEarlier,
 		},

@@ -38,7 +38,7 @@ func (f *frontend) components() map[string]component.Kind {
 			kinds[name] = sip.Kind{Agent: f.phones}
 		case room.ComponentRecording:
 			kinds[name] = recording.Kind{
-				Library: f.recordings, Environment: cfg.S3.Used(), Prefix: cfg.S3.PathPrefix, Uploads: f.uploads, HasSpace: hasSpace, FFmpeg: program(),
+				Library: f.recordings, Ledger: &f.ledger, Environment: cfg.S3.Used(), Prefix: cfg.S3.PathPrefix, Uploads: f.uploads, HasSpace: hasSpace, FFmpeg: program(),
 			}
 		}
 		kinds[name] = f.counts.count(name, kinds[name])

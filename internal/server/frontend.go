@@ -15,6 +15,7 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/internal/component/ledger"
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/component/store"
@@ -42,6 +43,7 @@ type frontend struct {
 	streams    hls.Streams
 	uploads    *store.Uploads
 	recordings *recording.Library
+	ledger     ledger.Ledger
 	phones     *sip.Agent // nil: no SIP
 	counts     componentMetrics
 	reports    *httpapi.Reporter

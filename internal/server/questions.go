@@ -5,6 +5,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/component/ledger"
 	"github.com/fjord-media/fjord/internal/eventcluster"
 )
 
@@ -20,6 +21,7 @@ func (s *server) questions() cluster.Questions {
 	questions[questionRemovals] = s.serveRemovals
 	questions[eventcluster.RequestCopy] = s.events.copier.Receive
 	questions[eventcluster.RequestRead] = s.events.replay.Serve
+	questions[ledger.Request] = s.frontend.ledger.Serve
 	if s.retired != nil {
 		questions[questionRetiredKeys] = s.retired.serve
 	}

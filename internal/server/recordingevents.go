@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/component/store"
@@ -9,7 +10,7 @@ import (
 
 // recordingOutcome notifies backends that a recording is complete or has failed. It does not block.
 func (f *frontend) recordingOutcome(o store.Outcome) {
-	for _, e := range outcomeEvents(o, f.server.cfg.Host) {
+	for _, e := range outcomeEvents(o, cmp.Or(o.Address, f.server.cfg.Host)) {
 		f.server.bus.Publish(e)
 		f.hooks.Deliver(o.Webhook, e)
 	}
@@ -19,7 +20,7 @@ func (f *frontend) recordingOutcome(o store.Outcome) {
 func outcomeEvents(o store.Outcome, address string) (events []room.Event) {
 	// Protobuf refuses invalid UTF-8, which a file name or a store's error text may contain.
 	valid := func(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
-	r := room.Recording{ID: room.ID(o.Room), Component: o.Component, Type: o.Kind, Location: valid(o.Location), NodeAddress: address}
+	r := room.Recording{ID: room.ID(o.Room), Component: o.Component, Type: o.Kind, Location: valid(o.Location), NodeAddress: address, PartCount: o.Parts}
 	if o.Kind == room.ComponentHLS && o.Uploaded { // also with missing segments
 		events = append(events, room.HLSUploaded{ID: r.ID})
 	}

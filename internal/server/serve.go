@@ -194,7 +194,6 @@ func (s *server) start(ctx context.Context) (err error) {
 	rooms.Events, rooms.Reports = s.bus.Publish, s.calls.Ended
 	s.keepRooms(&rooms)
 	s.rooms = room.NewLocal(rooms)
-	s.frontend.resumeUploads()
 	s.drainer = newDrainer(ctx, drainedRooms{s.rooms, s}, s.frontend.uploads, s.main)
 	if s.cfg.RoomRouting == config.RoutingSpanning {
 		s.drainer.handOver = cluster.HandOverLimit
@@ -203,6 +202,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.events.log.SetRun(otherNodes{s}.Self())
+	s.frontend.resumeUploads()
 	s.archive, s.reporter = s.newArchive(), s.newReporter()
 	if s.cluster, err = s.startCluster(ctx, nodeName); err != nil {
 		return err
@@ -226,6 +226,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.frontend.group.Go("measurements", s.reporter.Run)
+	s.frontend.group.Go("recording parts", func(ctx context.Context) error { return s.frontend.ledger.Run(ctx, archivePeers{s}.askLedgers) })
 	s.frontend.group.Go("huge pages", hugepage.Run)
 	s.frontend.group.Go("call reports", s.calls.Run)
 	s.frontend.group.Go("open connections", s.calls.RunStoring)

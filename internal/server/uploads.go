@@ -24,7 +24,7 @@ func UploadFolders() []string {
 
 func (f *frontend) newUploads(ctx context.Context) *store.Uploads {
 	cfg := f.server.cfg
-	o := store.Options{Root: cfg.ResourcesBasePath, Logger: f.server.log.Slog("room"), Report: f.recordingOutcome}
+	o := store.Options{Root: cfg.ResourcesBasePath, Logger: f.server.log.Slog("room"), Report: f.ledger.Settle}
 	if cfg.IsSet("FJ_SECRET_KEY_BASE") {
 		o.Key = []byte(cfg.SecretKeyBase)
 	}
@@ -51,6 +51,7 @@ func (f *frontend) newUploads(ctx context.Context) *store.Uploads {
 // resumeUploads continues with what earlier runs have left.
 func (f *frontend) resumeUploads() {
 	cfg := f.server.cfg
+	f.openLedger()
 	hls.Tidy(cfg.ResourcesBasePath)
 	f.uploads.Resume(func(folder string, e store.Entry) error {
 		switch {
@@ -70,9 +71,14 @@ func (s *server) flushUploads(ctx context.Context) {
 	if s.drainer.drained() {
 		limit = drainedUploadTime
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	flush, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	s.frontend.uploads.Flush(ctx)
+	s.frontend.uploads.Flush(flush)
+	if s.started.Load() != nil {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		s.frontend.ledger.Sync(ctx, archivePeers{s}.askLedgers, time.Now())
+	}
 }
 
 func uploadCollectors(uploads *store.Uploads) []prometheus.Collector {

@@ -97,5 +97,9 @@ func trackDetails(owner room.Endpoint, t room.Track) etf.Map {
 }
 
 func recordingDetails(r room.Recording) etf.Map {
-	return etf.Map{entry(keyComponentID, r.Component), entry("type", atomOrNil(r.Type)), entry("location", r.Location), entry("node_address", r.NodeAddress)}
+	m := etf.Map{entry(keyComponentID, r.Component), entry("type", atomOrNil(r.Type)), entry("location", r.Location), entry("node_address", r.NodeAddress)}
+	if r.PartCount > 0 {
+		m = append(m, entry("part_count", r.PartCount))
+	}
+	return m
 }

@@ -40,13 +40,17 @@ func topicTerm(e room.Event) etf.Term {
 }
 
 func recordingMap(r room.Recording) etf.Map {
-	return etf.Map{
+	m := etf.Map{
 		{Key: etf.Atom("room_id"), Value: []byte(r.ID)},
 		{Key: etf.Atom("component_id"), Value: []byte(r.Component)},
 		{Key: etf.Atom("type"), Value: []byte(r.Type)},
 		{Key: etf.Atom("location"), Value: []byte(r.Location)},
 		{Key: etf.Atom("node_address"), Value: []byte(r.NodeAddress)},
 	}
+	if r.PartCount > 0 {
+		m = append(m, etf.M(etf.Atom("part_count"), r.PartCount)...)
+	}
+	return m
 }
 
 func parseTopicEvent(t etf.Term) (room.Event, error) {
@@ -56,9 +60,10 @@ func parseTopicEvent(t etf.Term) (room.Event, error) {
 	}
 	m, _ := tuple[1].(etf.Map)
 	text := func(key etf.Atom) string { b, _ := field(m, key).([]byte); return string(b) }
+	parts, _ := etf.AsInt(field(m, "part_count"))
 	r := room.Recording{
 		ID: room.ID(text("room_id")), Component: text("component_id"), Type: text("type"),
-		Location: text("location"), NodeAddress: text("node_address"),
+		Location: text("location"), NodeAddress: text("node_address"), PartCount: int(parts),
 	}
 	switch {
 	case r.ID == "":

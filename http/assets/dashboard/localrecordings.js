@@ -18,16 +18,20 @@ export async function refreshLocalRecordings() {
   fill($("local-recordings"), recordings.map(card));
 }
 
-function card({ node, roomId, path, startedAt, state, size, files }) {
+function card({ node, roomId, path, startedAt, state, size, files, parts }) {
   const started = dateTime(startedAt);
   const remove = () => deleteRecording(`the recording of ${roomId} from ${started}`, path, refreshLocalRecordings);
   return el("li", {},
     el("h3", { className: "id" }, roomId),
     el("div", {}, mark(marks[state], state), ` · ${bytes(size)}`),
     el("div", { className: "dim" }, node ? `${started} on ${node}` : started),
-    el("ul", { className: "peers" }, ...files.map(fileItem)),
+    ...(parts ? parts.flatMap(partItems) : [fileList(files)]),
     state === "recording" ? "" : el("div", { className: "row" }, action(`delete ${path}`, "Delete the recording", remove, "bad small")));
 }
+
+const fileList = (files) => el("ul", { className: "peers" }, ...files.map(fileItem));
+
+const partItems = ({ node, state, files }, i) => [el("div", { className: "dim" }, `Part ${i + 1}${node ? ` on ${node}` : ""}: ${state}`), fileList(files)];
 
 const fileItem = ({ name, path, size }) => el("li", {},
   el("div", { className: "row" },

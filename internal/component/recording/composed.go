@@ -42,10 +42,12 @@ type composed struct {
 	expected, encoded int64
 
 	// guarded by mediaFile.mu
-	begin      int64 // of the audio; 0: the room has had no track
-	emptySince int64 // 0: it has one now
-	hasVideo   bool
-	held       []composedSample
+	begin            int64 // of the audio; 0: the room has had no track
+	emptySince       int64 // 0: it has one now
+	hasVideo         bool
+	held             []composedSample
+	spliced          bool  // what the previous part has is removed from held
+	videoAt, audioAt int64 // of the newest samples
 }
 
 // composedSample is a video frame, or else a unit of audio with its duration.
@@ -127,12 +129,17 @@ func (c *composed) add(s composedSample) error {
 	case c.emptySince == 0:
 		c.emptySince = s.At
 	}
+	if s.NALs != nil {
+		c.videoAt = s.At
+	} else {
+		c.audioAt = s.At
+	}
 	c.held = append(c.held, s)
 	if s.At-c.held[0].At > int64(maxHold) {
 		c.hasVideo = true // the audio is not lost to an ffmpeg that fails
 		return c.write(math.MaxInt64)
 	}
-	if !c.hasVideo {
+	if !c.hasVideo || min(c.videoAt, c.audioAt) < c.recording.boundary.begin.Load() {
 		return nil
 	}
 	return c.write(cmp.Or(c.emptySince, math.MaxInt64))
@@ -140,6 +147,14 @@ func (c *composed) add(s composedSample) error {
 
 // write writes the held samples before a time. c.mu is held.
 func (c *composed) write(end int64) (err error) {
+	b := &c.recording.boundary
+	if b.overlaps && !c.spliced {
+		if b.begin.Load() == 0 {
+			return nil
+		}
+		c.held, c.spliced = samplesFrom(c.held, b.begin.Load()), true
+	}
+	end = min(end, cmp.Or(b.end.Load(), end))
 	c.held = slices.DeleteFunc(c.held, func(s composedSample) bool {
 		if s.At < end && err == nil {
 			err = c.writeSample(s)
@@ -147,6 +162,47 @@ func (c *composed) write(end int64) (err error) {
 		return s.At < end
 	})
 	return err
+}
+
+// samplesFrom omits the samples before a time, except frames that later ones depend on: see from.
+func samplesFrom(samples []composedSample, begin int64) (kept []composedSample) {
+	key := 0
+	for i, s := range samples {
+		if s.Key {
+			key = i
+		}
+		if s.NALs != nil && s.At >= begin {
+			break
+		}
+	}
+	for i, s := range samples {
+		if s.At >= begin || s.NALs != nil && i >= key {
+			s.At = max(s.At, begin)
+			kept = append(kept, s)
+		}
+	}
+	return kept
+}
+
+// ready reports whether the encoder runs, or there is no composed file.
+func (c *composed) ready() bool {
+	if c == nil {
+		return true
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.hasVideo
+}
+
+// complete reports whether the mix has reached the end of the part, or there is no composed file.
+// The video catches up when it is stopped.
+func (c *composed) complete() bool {
+	if c == nil {
+		return true
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.audioAt >= c.recording.boundary.end.Load()
 }
 
 func (c *composed) writeSample(s composedSample) error {

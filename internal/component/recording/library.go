@@ -111,6 +111,15 @@ func (l *Library) find(room, part string) []string {
 	})
 }
 
+// Has reports whether a part is on this node's disk.
+func (l *Library) Has(room, part string) bool { return len(l.find(room, part)) > 0 }
+
+// Started is the time in a part's name, or zero.
+func Started(part string) time.Time {
+	at, _ := time.Parse(partLayout, part)
+	return at
+}
+
 func plain(name string) bool {
 	return filepath.IsLocal(name) && name != "." && filepath.Base(name) == name
 }
@@ -145,7 +154,7 @@ func (l *Library) List() ([]Stored, error) {
 
 func (l *Library) describe(room, part, dir string) Stored {
 	s := Stored{Room: room, Part: part, State: StateFinished, Files: []StoredFile{}}
-	s.Started, _ = time.Parse(partLayout, part)
+	s.Started = Started(part)
 	if l.isRunning(room, part) {
 		s.State = StateRecording
 	} else if store.AwaitsUpload(dir) {

@@ -61,15 +61,21 @@ func (f *mediaFile) takesCodec(codec string) bool {
 }
 
 // copy writes the frames of an input. When ctx is done, it writes those that have arrived.
-func (f *mediaFile) copy(ctx context.Context, in *component.Input) error {
+func (f *mediaFile) copy(ctx context.Context, in *component.Input, g *gate) error {
 	defer run.OnDone(ctx, run.LogPanic, in.Stop)()
 	for {
 		frames, err := in.Read(context.WithoutCancel(ctx))
 		for _, frame := range frames {
-			err = cmp.Or(err, f.add(in, frame))
+			due, failure := g.pass(unit{timestamp: frame.Timestamp, at: frame.At, key: frame.Key, write: func(at int64) error {
+				frame.At = at
+				return f.add(in, frame)
+			}})
+			if err = cmp.Or(err, failure); due {
+				in.RequestKeyFrame()
+			}
 		}
 		if err != nil {
-			return err
+			return cmp.Or(g.close(ctx), err)
 		}
 	}
 }

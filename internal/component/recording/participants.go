@@ -66,7 +66,7 @@ func (ps *participants) add(ctx context.Context, t *sfu.Track, current []*sfu.Tr
 	p.writers[t.Kind()], p.running = w, p.running+1
 	ps.mu.Unlock()
 
-	in := ps.recording.seat.Open(t, timeline.Recorded)
+	in, gate := ps.recording.seat.Open(t, timeline.Recorded), ps.recording.boundary.newGate(t)
 	end := func() {
 		in.Close()
 		close(w.done)
@@ -79,7 +79,7 @@ func (ps *participants) add(ctx context.Context, t *sfu.Track, current []*sfu.Tr
 		if previous != nil {
 			<-previous.done // its track has ended, but it may have frames left
 		}
-		return p.copy(ctx, in)
+		return p.copy(ctx, in, gate)
 	}) {
 		end()
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/fjord-media/fjord/internal/component/store"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -21,32 +22,65 @@ var termMagic = []byte("TERM")
 
 // writeRaw writes a track's packets as Fishjam's recordings have them: terms of Erlang, for
 // its recording converter. Each write is a number of whole terms.
-func (r *recording) writeRaw(ctx context.Context, tap *sfu.Tap) (err error) {
-	media, err := tap.Read(ctx)
-	if err != nil {
-		return err
-	}
-	name := uuid.NewString() + ".msr"
-	file, err := r.folder.create(name)
-	if err != nil {
-		return err
-	}
-	defer func() { err = cmp.Or(r.folder.close(file), err) }()
-	r.report.add(name, newTrack(r.seat, tap.Track(), media[0].Packet.Timestamp, media[0].Sampled))
-	out, err := appendTerm(bytes.Clone(rawMagic), etf.Tuple{etf.Atom("caps"), etf.Struct("Elixir.Membrane.RTP")})
-	for ; err == nil; media, err = tap.Read(ctx) {
+func (r *recording) writeRaw(ctx context.Context, tap *sfu.Tap, g *gate) (err error) {
+	f := &rawFile{recording: r, track: tap.Track(), name: uuid.NewString() + ".msr"}
+	defer func() {
+		if err = cmp.Or(g.close(ctx), err); f.file != nil {
+			err = cmp.Or(r.folder.close(f.file), err)
+		}
+	}()
+	previous := int64(-1) // timestamp
+	for {
+		media, err := tap.Read(context.WithoutCancel(ctx))
+		if err != nil {
+			return err
+		}
 		for _, m := range media {
-			if out, err = appendTerm(out, buffer(m)); err != nil {
+			term, err := appendTerm(nil, buffer(m))
+			if err != nil {
 				return err
 			}
+			timestamp, sampled := m.Packet.Timestamp, m.Sampled
+			due, err := g.pass(unit{
+				timestamp: timestamp, at: sampled, key: m.Packet.Frame.KeyFrame && int64(timestamp) != previous,
+				write: func(int64) error { return f.append(term, timestamp, sampled) },
+			})
+			if err != nil {
+				return err
+			}
+			if previous = int64(timestamp); due {
+				tap.RequestKeyFrame()
+			}
 		}
-		if err := file.Append(out); err != nil {
-			return fmt.Errorf("recording: %w", err)
-		}
-		out = out[:0]
-		r.report.extend(name, media[len(media)-1].Packet.Timestamp)
 	}
-	return err
+}
+
+// rawFile is the file of one track. Its first packet creates it.
+type rawFile struct {
+	recording *recording
+	track     *sfu.Track
+	name      string
+	file      *store.Appender
+}
+
+func (f *rawFile) append(term []byte, timestamp uint32, sampled int64) error {
+	r := f.recording
+	if f.file == nil {
+		head, err := appendTerm(bytes.Clone(rawMagic), etf.Tuple{etf.Atom("caps"), etf.Struct("Elixir.Membrane.RTP")})
+		if err != nil {
+			return err
+		}
+		if f.file, err = r.folder.create(f.name); err != nil {
+			return err
+		}
+		r.report.add(f.name, newTrack(r.seat, f.track, timestamp, sampled))
+		term = append(head, term...)
+	}
+	if err := f.file.Append(term); err != nil {
+		return fmt.Errorf("recording: %w", err)
+	}
+	r.report.extend(f.name, timestamp)
+	return nil
 }
 
 // buffer is a packet as Membrane's elements pass it on.

@@ -7,12 +7,13 @@ import (
 	"errors"
 	"io"
 	"maps"
-	"path"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/ledger"
 	"github.com/fjord-media/fjord/internal/component/store"
 	"github.com/fjord-media/fjord/internal/component/timeline"
 	"github.com/fjord-media/fjord/internal/run"
@@ -25,6 +26,7 @@ type Kind struct {
 	Environment bool   // the node has credentials for S3
 	Prefix      string // FJ_S3_PATH_PREFIX
 	Uploads     *store.Uploads
+	Ledger      *ledger.Ledger
 	FFmpeg      string                   // program; "": there is none
 	HasSpace    func(folder string) bool // nil: always
 
@@ -78,6 +80,13 @@ type recording struct {
 	participants *participants
 	ffmpeg       string // "": no composed file is written
 
+	sequence    *sequence
+	name        string
+	resumed     bool          // an earlier part has had a track
+	endPrevious func() ending // nil: no earlier part is running
+	boundary    boundary
+	split       atomic.Bool // the next part is on this node
+
 	writers sync.WaitGroup
 	mu      sync.Mutex
 	failure error // the first
@@ -91,44 +100,6 @@ const (
 	checkpointPeriod = time.Second
 	syncEvery        = 5
 )
-
-// Run implements component.Kind. It ends by itself when no track has been published for rejoinWait.
-func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
-	for {
-		if split, err := k.recordPart(ctx, s, o); !split || err != nil {
-			return err
-		}
-	}
-}
-
-// recordPart writes one directory. split reports that the recording continues in another.
-func (k Kind) recordPart(ctx context.Context, s *component.Seat, o component.Options) (split bool, err error) {
-	part := time.Now().UTC().Format(partLayout)
-	r := &recording{seat: s, problems: component.NewProblems(s), folder: k.Library.begin(s.Room(), part, s.Log())}
-	if playable(o) {
-		r.participants = &participants{recording: r, webm: o.Text("format") == "webm"}
-	}
-	if o.Is("compose") {
-		r.ffmpeg = k.FFmpeg
-	}
-	target := store.TargetOf(o["credentials"])
-	upload, err := k.Uploads.Begin(r.folder.path, store.Entry{
-		Room: s.Room(), Component: s.ID(), Kind: "recording", Webhook: s.Webhook(), Mirror: r.folder.mirrorName,
-		Prefix: path.Join(cmp.Or(o.Text("pathPrefix"), k.Prefix), s.Room(), part), Target: target, Local: target == nil && !k.Environment,
-	})
-	if err != nil {
-		r.folder.removeIfEmpty()
-		k.Library.end(s.Room(), part)
-		return false, err
-	}
-	defer func() {
-		k.Library.end(s.Room(), part)
-		upload.Finish(err)
-	}()
-	split = r.record(ctx, upload.Split(), cmp.Or(k.rejoinWait, rejoinWait))
-	r.fail(r.checkpoint(true))
-	return split, r.failure
-}
 
 // fail notes an error and ends the component.
 func (r *recording) fail(err error) {
@@ -156,17 +127,18 @@ func (r *recording) start(ctx context.Context, name string, write func() error) 
 	return started
 }
 
-// record writes tracks as they come. It returns when all files are closed, and reports whether
-// split has ended it.
-func (r *recording) record(ctx context.Context, split <-chan struct{}, rejoin time.Duration) bool {
-	ctx, cancel := context.WithCancel(ctx)
+// record writes tracks as they come, until stop is done. It returns when all files are closed.
+func (r *recording) record(stop context.Context) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(stop)) // writers continue to the boundary
 	if r.participants != nil {
 		defer r.participants.close()
 		r.start(ctx, "flush", func() error { return r.participants.run(ctx) })
 	}
 	var emptied, end int64 // when the last track left; the same once no publisher has returned
+	var file *composed
 	if r.ffmpeg != "" {
-		if file, err := r.compose(ctx); err != nil {
+		var err error
+		if file, err = r.compose(ctx); err != nil {
 			r.fail(err)
 		} else {
 			defer func() { r.fail(file.close(end)) }()
@@ -175,14 +147,21 @@ func (r *recording) record(ctx context.Context, split <-chan struct{}, rejoin ti
 	defer r.writers.Wait()
 	defer cancel()
 	r.start(ctx, "checkpoints", func() error { return r.checkpoints(ctx) })
+	followed := make(chan struct{})
+	if r.endPrevious == nil || !r.start(ctx, "takeover", func() error {
+		defer close(followed)
+		return r.boundary.follow(stop, file.ready, r.endPrevious)
+	}) {
+		close(followed)
+	}
 	begun := map[*sfu.Track]bool{}
 	var gaveUp <-chan time.Time // nil unless the last track has left
-	recorded := false
+	recorded, rejoin := r.resumed, resumeWait
 	for {
 		tracks, changed := r.seat.Tracks()
 		switch {
 		case len(tracks) == 0 && recorded && gaveUp == nil && !r.seat.Withheld():
-			gaveUp, emptied = time.After(rejoin), r.seat.Now()
+			gaveUp, emptied = time.After(cmp.Or(r.sequence.kind.rejoinWait, rejoin)), r.seat.Now()
 			r.seat.Set(component.Waiting, true)
 		case len(tracks) > 0 && gaveUp != nil:
 			gaveUp = nil
@@ -193,17 +172,21 @@ func (r *recording) record(ctx context.Context, split <-chan struct{}, rejoin ti
 			if begun[t] {
 				continue
 			}
-			begun[t], recorded = true, true
+			if !recorded {
+				r.sequence.update(func(s *state) { s.Recorded = true })
+			}
+			begun[t], recorded, rejoin = true, true, rejoinWait
 			r.add(ctx, t, tracks)
 		}
 		select {
-		case <-ctx.Done():
-			return false
+		case <-stop.Done():
+			if <-followed; r.continues() && r.hasTakenOver() {
+				r.boundary.linger(ctx, func() bool { return len(tracks) == 0 || file.complete() })
+			}
+			return
 		case <-gaveUp:
 			end = emptied
-			return false
-		case <-split:
-			return gaveUp == nil
+			return
 		case <-changed:
 		}
 	}
@@ -215,11 +198,11 @@ func (r *recording) add(ctx context.Context, t *sfu.Track, current []*sfu.Track)
 		r.participants.add(ctx, t, current)
 		return
 	}
-	tap := r.seat.Tap(t, timeline.Recorded)
+	tap, gate := r.seat.Tap(t, timeline.Recorded), r.boundary.newGate(t)
 	if !r.start(ctx, "track", func() error {
 		defer tap.Close()
 		defer run.OnDone(ctx, run.LogPanic, tap.Ended)() // what waits for a retransmission is written too
-		return r.writeRaw(context.WithoutCancel(ctx), tap)
+		return r.writeRaw(ctx, tap, gate)
 	}) {
 		tap.Close()
 	}
@@ -234,6 +217,7 @@ func (r *recording) checkpoints(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
+		r.sequence.update(func(*state) {})
 		if err := r.checkpoint(n%syncEvery == 0); err != nil {
 			return err
 		}

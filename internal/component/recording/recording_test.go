@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -16,6 +17,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/ledger"
 	"github.com/fjord-media/fjord/internal/component/store"
 	"github.com/fjord-media/fjord/internal/testkit/seatlab"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -29,10 +31,10 @@ type lab struct {
 }
 
 func newLab(t *testing.T) *lab {
-	root := t.TempDir()
+	root, parts := t.TempDir(), &ledger.Ledger{}
 	l := &lab{Room: seatlab.NewRoom(t), t: t, outcomes: make(chan store.Outcome, 10)}
-	uploads := store.New(context.Background(), store.Options{Root: root, Report: func(o store.Outcome) { l.outcomes <- o }})
-	l.kind = Kind{Library: &Library{Root: root}, Uploads: uploads}
+	l.kind = Kind{Library: &Library{Root: root}, Ledger: parts, Uploads: store.New(context.Background(), store.Options{Root: root, Report: parts.Settle})}
+	parts.Open(ledger.Options{Root: root, Uploads: l.kind.Uploads, Logger: slog.Default(), Report: func(o store.Outcome) { l.outcomes <- o }})
 	return l
 }
 

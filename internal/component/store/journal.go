@@ -46,9 +46,10 @@ type Entry struct {
 	Webhook string  `json:"-"`                // see Outcome
 	Sealed  []byte  `json:"sealed,omitempty"` // secrets
 
-	Closed   bool   `json:"closed,omitempty"`   // the component has finished its files
-	Failure  string `json:"failure,omitempty"`  // why the recording is incomplete
-	Migrated bool   `json:"migrated,omitempty"` // from version 1
+	Closed    bool   `json:"closed,omitempty"`    // the component has finished its files
+	Failure   string `json:"failure,omitempty"`   // why the recording is incomplete
+	Continued bool   `json:"continued,omitempty"` // see Outcome
+	Migrated  bool   `json:"migrated,omitempty"`  // from version 1
 }
 
 // secrets are the sealed fields of an Entry. Version 1 sealed the bare secret access key.

@@ -18,4 +18,12 @@ type Outcome struct {
 	// Webhook is the value that component.Seat.Webhook had when the recording began. It outlives
 	// the room and the process.
 	Webhook string
+	// Part is the name of the directory.
+	Part string
+	// Parts is the number of directories with media, if the recording was continued.
+	Parts int
+	// Continued means that the component did not end with these files: it was suspended or killed.
+	Continued bool
+	// Address is FJ_HOST of the node that wrote Location; "": this node.
+	Address string
 }

@@ -90,3 +90,12 @@ func sealer(secret []byte) cipher.AEAD {
 	gcm, _ := cipher.NewGCMWithRandomNonce(block)
 	return gcm
 }
+
+// Seal encrypts a secret as those of journals are.
+func (u *Uploads) Seal(secret string) ([]byte, error) { return u.keys.seal([]byte(secret), "") }
+
+// Unseal is the reverse of Seal.
+func (u *Uploads) Unseal(sealed []byte) (string, error) {
+	text, _, err := u.keys.open(sealed, "")
+	return string(text), err
+}

@@ -7,11 +7,12 @@ import (
 
 // Status describes a recording that has not reached its destination.
 type Status struct {
-	Room    string
-	Folder  string
-	Writing bool  // its component is running
-	Failure error // of the last attempt; nil: there has been none that failed
-	Refused bool  // waiting does not fix Failure
+	Room      string
+	Component string
+	Folder    string
+	Writing   bool  // its component is running
+	Failure   error // of the last attempt; nil: there has been none that failed
+	Refused   bool  // waiting does not fix Failure
 }
 
 // Status lists the recordings that have not reached their destination, by directory.
@@ -20,7 +21,7 @@ func (u *Uploads) Status() []Status {
 	defer u.mu.Unlock()
 	list := make([]Status, 0, len(u.open))
 	for _, up := range u.open {
-		list = append(list, Status{Room: up.entry.Room, Folder: up.Folder(), Writing: up.writing, Failure: up.failure, Refused: up.refused})
+		list = append(list, Status{Room: up.entry.Room, Component: up.entry.Component, Folder: up.Folder(), Writing: up.writing, Failure: up.failure, Refused: up.refused})
 	}
 	slices.SortFunc(list, func(a, b Status) int { return strings.Compare(a.Folder, b.Folder) })
 	return list

@@ -122,6 +122,9 @@ func (u *Uploads) Begin(folder string, e Entry) (*Upload, error) {
 // ErrNoMedia is the failure of a recording that has no files.
 var ErrNoMedia = errors.New("no media was received")
 
+// Continue says, before Finish, that the component continues in another directory.
+func (up *Upload) Continue() { up.entry.Continued = true }
+
 // Finish says that nothing more is written, and queues the upload. failure is why the recording
 // is incomplete, if it is; what was written is uploaded all the same.
 func (up *Upload) Finish(failure error) {
@@ -149,9 +152,12 @@ func (up *Upload) queue() {
 			if err := up.forget(empty && !e.Keep); err != nil {
 				up.log().Warn("Cannot delete the journal of a recording", "reason", err)
 			}
-			if o.Err != nil {
+			switch {
+			case e.Continued && e.Closed && e.Failure == "":
+				up.log().Info("Part of a recording finished")
+			case o.Err != nil:
 				up.log().Warn("Recording failed", "reason", o.Err)
-			} else {
+			default:
 				up.log().Info("Recording finished")
 			}
 			up.end(o)
@@ -177,6 +183,7 @@ func (up *Upload) queue() {
 func (up *Upload) outcome(err error) Outcome {
 	e := up.entry
 	o := Outcome{Room: e.Room, Component: e.Component, Kind: e.Kind, Webhook: e.Webhook, Location: e.Mirror, Err: err}
+	o.Part, o.Continued = filepath.Base(up.Folder()), e.Continued
 	if o.Location == "" {
 		o.Location, _ = filepath.Rel(up.uploads.options.Root, up.Folder())
 	}
@@ -214,6 +221,7 @@ func (u *Uploads) Resume(repair func(folder string, e Entry) error, folders ...s
 		up.release = Hold(up.Folder())
 		up.log().Info("Continuing with a recording of an earlier run")
 		if up.invalid == nil && !up.entry.Closed {
+			up.Continue()
 			if err := repair(up.Folder(), up.entry); err != nil {
 				up.log().Warn("Cannot repair an interrupted recording", "reason", err)
 			}

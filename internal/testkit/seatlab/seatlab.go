@@ -46,10 +46,17 @@ type Component struct {
 // Start adds a component, and returns when it is in the room.
 func (r *Room) Start(id string, k component.Kind, o component.Options) *Component {
 	r.t.Helper()
+	return r.StartWith(component.SeatOptions{ID: id}, k, o)
+}
+
+// StartWith is Start for a component that may continue an earlier run.
+func (r *Room) StartWith(seat component.SeatOptions, k component.Kind, o component.Options) *Component {
+	r.t.Helper()
 	group := run.NewGroup(context.Background(), "seatlab", nil)
 	c := &Component{Done: make(chan struct{}), cancel: group.Stop}
-	c.Seat = component.NewSeat(component.SeatOptions{Room: "r", ID: id, Type: "test", Set: func(name string, v any) { c.properties.Store(name, v) }})
-	group.Go(id, func(ctx context.Context) error {
+	seat.Room, seat.Type, seat.Set = "r", "test", func(name string, v any) { c.properties.Store(name, v) }
+	c.Seat = component.NewSeat(seat)
+	group.Go(seat.ID, func(ctx context.Context) error {
 		defer close(c.Done)
 		c.err = c.Seat.Run(ctx, r.media, k, o)
 		return nil

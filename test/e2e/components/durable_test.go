@@ -245,7 +245,7 @@ func TestDrainUploads(t *testing.T) {
 		t.Errorf("status %d, or the recording was not split", status)
 	}
 	stateFile := "state/standalone_" + n.API[strings.LastIndex(n.API, ":")+1:] + ".db"
-	if left := slices.Sorted(slices.Values(names(files(t, n.resources)))); !slices.Equal(left, []string{stateFile, "upload.key"}) {
+	if left := slices.Sorted(slices.Values(names(files(t, n.resources)))); !strings.HasPrefix(left[0], "recording_parts/") || !slices.Equal(left[1:], []string{stateFile, "upload.key"}) {
 		t.Errorf("on disk: %v", left)
 	}
 	if info, err := os.Stat(filepath.Join(bucket.Folder, "split", filepath.Base(running[0]), "padding")); err != nil || info.Size() != 11<<20 {

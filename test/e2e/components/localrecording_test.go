@@ -15,6 +15,7 @@ import (
 
 type localRecording struct {
 	Path, State string
+	Parts       []localRecording
 	Files       []struct {
 		Path string
 		Size int

@@ -62,6 +62,9 @@ func TestEncoderAndCameraAfterARestart(t *testing.T) {
 	testkit.Within(t, limit, "the recording has ended", func() bool {
 		return !strings.Contains(n.do(http.MethodGet, "/local-recording", "", http.StatusOK), `"state":"recording"`)
 	})
+	if list := localRecordings(t, n.do(http.MethodGet, "/local-recording", "", http.StatusOK)); len(list) != 1 || len(list[0].Parts) != len(videos) {
+		t.Errorf("want one recording with %d parts: %+v", len(videos), list)
+	}
 	for _, video := range videos {
 		n.decodes(signedPath(t, n.do(http.MethodPost, video+"/url", "", http.StatusCreated)))
 	}

@@ -1,0 +1,183 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"math"
+	"slices"
+	"time"
+)
+
+// States that only parts have.
+const (
+	Uploaded    State = "uploaded"    // it is in its bucket, and on no disk
+	Unavailable State = "unavailable" // its node is down
+	Deleted     State = "deleted"     // its node does not have it
+)
+
+// Part is one directory of a recording that was continued after a move or a restart.
+type Part struct {
+	Name     string    `json:"name"`
+	Node     string    `json:"node"`
+	Started  time.Time `json:"started"`
+	State    State     `json:"state"`
+	Location string    `json:"location,omitempty"` // as in notifications, once it is complete
+	Files    []File    `json:"files,omitempty"`
+}
+
+// rank orders what nodes say about one part: the node that has it knows best.
+func (p Part) rank() int {
+	return slices.Index([]State{Running, Uploading, Finished, Uploaded, Deleted, Unavailable}, p.State)
+}
+
+func (p Part) onDisk() bool { return p.State == Running || p.State == Uploading || p.State == Finished }
+
+// named reports whether a name is that of one of the recording's parts, or its component's id.
+func (r Recording) named(name string) bool {
+	return r.Part == name || r.Component == name || slices.ContainsFunc(r.Parts, func(p Part) bool { return p.Name == name })
+}
+
+// whole replaces the directories that are parts by their recordings. The recording with a name is
+// included even if the node has none of its parts.
+func (n *Node) whole(room, name string, directories []Recording) (list []Recording) {
+	if n.Continued != nil {
+		list = n.Continued(room)
+	}
+	parts := map[[2]string]*Part{}
+	for _, r := range list {
+		for i, p := range r.Parts {
+			parts[[2]string{r.Room, p.Name}] = &r.Parts[i]
+		}
+	}
+	for _, d := range directories {
+		if p := parts[[2]string{d.Room, d.Part}]; p != nil {
+			p.Node, p.State, p.Files = n.Name, d.State, d.Files
+		} else {
+			list = append(list, d)
+		}
+	}
+	return slices.DeleteFunc(list, func(r Recording) bool {
+		if name != "" {
+			return r.Component != "" && !r.named(name) // other nodes may know that a directory is a part of it
+		}
+		return r.Component != "" && !slices.ContainsFunc(r.Parts, Part.onDisk)
+	})
+}
+
+// combine merges the listings of nodes, the newest recording first.
+func combine(lists []answer[listing]) (all []Recording, total int) {
+	continued, counted, responded := map[string]Recording{}, map[string]bool{}, map[string]bool{}
+	seen := map[[2]string]bool{}
+	for _, l := range lists {
+		total, responded[l.node] = total+l.value.Total-len(l.value.Continued), true
+		for _, id := range l.value.Continued {
+			counted[id] = true
+		}
+		for _, r := range l.value.Recordings {
+			if r.Node = l.node; r.Component == "" {
+				all = append(all, r)
+				continue
+			}
+			for _, p := range r.Parts {
+				seen[[2]string{r.Room, p.Name}] = true
+			}
+			if other, ok := continued[r.Component]; ok {
+				r.Parts = append(r.Parts, other.Parts...)
+				if other.Part < r.Part {
+					r.Part, r.Started = other.Part, other.Started
+				}
+				if other.State == Finished {
+					r.State = Finished
+				}
+			}
+			continued[r.Component] = r
+		}
+	}
+	slices.SortFunc(all, newestFirst)
+	for id, r := range continued {
+		for _, d := range all { // of a node that has not learned yet that it is a part
+			if d.Room == r.Room && r.named(d.Part) {
+				r.Parts = append(r.Parts, Part{Name: d.Part, Node: d.Node, Started: d.Started, State: d.State, Files: d.Files})
+			}
+		}
+		continued[id] = r.resolved(responded)
+	}
+	total -= len(all)
+	all = slices.DeleteFunc(all, func(r Recording) bool { // nodes that share a volume list the same recordings
+		key := [2]string{r.Room, r.Part}
+		repeated := seen[key]
+		seen[key] = true
+		return repeated
+	})
+	total += len(all) + len(counted)
+	for _, r := range continued {
+		all = append(all, r)
+	}
+	slices.SortFunc(all, newestFirst)
+	return all, total
+}
+
+// resolved has each part once, in order, and the state that follows from them.
+func (r Recording) resolved(responded map[string]bool) Recording {
+	slices.SortFunc(r.Parts, func(x, y Part) int {
+		return cmp.Or(cmp.Compare(x.Name, y.Name), x.rank()-y.rank(), cmp.Compare(y.Location, x.Location), cmp.Compare(x.Node, y.Node))
+	})
+	r.Parts = slices.CompactFunc(r.Parts, func(x, y Part) bool { return x.Name == y.Name })
+	for i, p := range r.Parts {
+		if p.State == Unavailable && responded[p.Node] {
+			r.Parts[i].State = Deleted
+		}
+		if r.Node = p.Node; p.State == Running || p.State == Uploading && r.State != Running {
+			r.State = p.State
+		}
+	}
+	// Only the upload of the last part reveals the end to the other nodes.
+	if n := len(r.Parts); n > 0 && r.Parts[n-1].State == Uploading && !slices.ContainsFunc(r.Parts, func(p Part) bool { return p.State == Running }) {
+		r.State = Uploading
+	}
+	return r
+}
+
+// Get returns the recording that has a part. fs.ErrNotExist, ErrNodeFailed.
+func (a *Archive) Get(ctx context.Context, room, part string) (Recording, error) {
+	if room == "" || part == "" {
+		return Recording{}, fs.ErrNotExist
+	}
+	page := a.list(ctx, request{Room: room, Part: part, Limit: math.MaxInt32, Whole: true})
+	for _, r := range page.Recordings {
+		if r.named(part) && (r.Component == "" || slices.ContainsFunc(r.Parts, func(p Part) bool { return p.State != Deleted })) {
+			return r, nil
+		}
+	}
+	return Recording{}, cmp.Or(failed(page.Missing), fs.ErrNotExist)
+}
+
+// Delete deletes all parts of a recording from the nodes' disks. fs.ErrNotExist, ErrRunning,
+// ErrUploading without force, ErrNodeFailed. force skips parts whose node is down.
+func (a *Archive) Delete(ctx context.Context, room, part string, force bool) error {
+	r, err := a.Get(ctx, room, part)
+	if err != nil || r.Component == "" {
+		return a.deleteDirectory(ctx, room, part, force)
+	}
+	// With force, a recording whose node has died must not count as running indefinitely.
+	if !force || slices.ContainsFunc(r.Parts, func(p Part) bool { return p.State == Running }) {
+		if err := (status{State: r.State}).refusal(force); err != nil {
+			return err
+		}
+	}
+	var failures []Failure
+	result := fs.ErrNotExist
+	for _, p := range r.Parts {
+		if p.State == Unavailable && !force {
+			failures = append(failures, Failure{Node: p.Node, Err: errors.New("it is down, and has " + p.Name)})
+		} else if p.onDisk() {
+			if err := a.deleteDirectory(ctx, room, p.Name, force); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+			result = nil
+		}
+	}
+	return cmp.Or(failed(failures), result)
+}

@@ -1,0 +1,222 @@
+package recording
+
+import (
+	"cmp"
+	"context"
+	"hash/crc32"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/sfu"
+)
+
+// Consecutive parts receive the same media for a while. The later one holds it, and ends the
+// earlier one once all tracks arrive. That one writes each participant up to the next keyframe,
+// and says where it stopped. The later one writes what follows.
+const (
+	minOverlap = 500 * time.Millisecond // covers the difference between the nodes' latencies
+	maxOverlap = component.MaxOverlap - 500*time.Millisecond
+	// maxLinger is how long a part that ends waits for keyframes and for the audio mix. The composed
+	// video may take the rest of component.Grace.
+	maxLinger = 900 * time.Millisecond
+	// markWait is how long a track waits for its mark, which may need a retransmission.
+	markWait = 1200 * time.Millisecond
+	// markAge is the age from which the next part cannot have received a unit.
+	markAge = 15 * time.Second
+	// maxMarks keeps the state below component.MaxState.
+	maxMarks = 1000
+	// maxHeldUnits bounds what one track holds.
+	maxHeldUnits = 8192
+)
+
+// ending is where a part has stopped.
+type ending struct {
+	Marks     map[uint32][]mark `json:"marks,omitempty"`     // by the checksum of the track's id, which a later track may have too
+	Wallclock int64             `json:"wallclock,omitempty"` // the end of the composed file, in ns since 1970
+}
+
+// boundary decides which media belongs to a part.
+type boundary struct {
+	seat     *component.Seat
+	overlaps bool                   // with a previous part
+	previous atomic.Pointer[ending] // nil until that has ended
+	overdue  atomic.Bool            // markWait has passed since
+	// begin and end limit the composed file; 0: not known.
+	begin, end atomic.Int64
+
+	mu    sync.Mutex
+	gates []*gate
+}
+
+// gate passes the units of one track that belong to the part.
+type gate struct {
+	boundary        *boundary
+	id              uint32
+	origin          string
+	video           bool
+	clockRate       int
+	arrives, closed atomic.Bool
+
+	mu        sync.Mutex
+	holding   bool
+	held      []unit
+	timestamp uint32       // of the last unit that was written
+	at        atomic.Int64 // of that unit; 0: none
+}
+
+func (b *boundary) newGate(t *sfu.Track) *gate {
+	g := &gate{
+		boundary: b, id: crc32.ChecksumIEEE([]byte(t.ID())), origin: t.Owner(), video: t.Kind() == sfu.Video,
+		clockRate: t.Config().ClockRate, holding: b.overlaps && !b.overdue.Load(),
+	}
+	old := b.seat.Now() - int64(markAge)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.gates = append(slices.DeleteFunc(b.gates, func(g *gate) bool { return g.closed.Load() && g.at.Load() < old }), g)
+	return g
+}
+
+func (b *boundary) all() []*gate {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.gates)
+}
+
+// lingers reports whether the gate is of a video that arrives and has not reached its keyframe.
+func (g *gate) lingers() bool {
+	return g.video && !g.closed.Load() && g.at.Load() > g.boundary.end.Load()-int64(markWait)
+}
+
+// pass takes the next unit. It reports whether the part waits for a keyframe of the track.
+func (g *gate) pass(u unit) (keyFrameDue bool, err error) {
+	g.arrives.Store(true)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	u.key = u.key || !g.video
+	if g.holding {
+		g.held = append(g.held[max(0, len(g.held)-maxHeldUnits):], u)
+		return false, g.release()
+	}
+	ends := g.boundary.end.Load() != 0 && !g.closed.Load()
+	// Audio ends with its video, so that neither part's file is padded with silence.
+	if ends && u.key && (g.video || !slices.ContainsFunc(g.boundary.all(), func(o *gate) bool { return o.origin == g.origin && o.lingers() })) {
+		g.closed.Store(true)
+	}
+	if g.closed.Load() {
+		return false, nil
+	}
+	return ends && g.video, g.write(u)
+}
+
+func (g *gate) write(u unit) error {
+	g.timestamp = u.timestamp
+	g.at.Store(u.at)
+	return u.write(u.at)
+}
+
+// release writes what follows the mark, once that is known. g.mu is held.
+func (g *gate) release() (err error) {
+	b := g.boundary
+	previous := b.previous.Load()
+	if previous == nil || !g.holding {
+		return nil
+	}
+	last, marks := -1, previous.Marks[g.id]
+	for _, m := range marks {
+		last = max(last, m.find(g.held, g.clockRate))
+		if last >= 0 && !g.video && g.held[last].timestamp == m.Timestamp {
+			b.begin.CompareAndSwap(0, g.held[last].at-m.Millis*int64(time.Millisecond))
+		}
+	}
+	if last == len(g.held)-1 || last < 0 && len(marks) > 0 && !b.overdue.Load() {
+		return nil
+	}
+	for _, u := range from(g.held, last+1) {
+		err = cmp.Or(err, g.write(u))
+	}
+	g.holding, g.held = false, nil
+	return err
+}
+
+func (g *gate) flush() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.release()
+}
+
+// close follows the track's last unit. It waits until it is known which of those held are new.
+func (g *gate) close(ctx context.Context) error {
+	g.arrives.Store(true)
+	defer g.closed.Store(true)
+	await(ctx, markAge, func() bool { return !g.boundary.overlaps || g.boundary.overdue.Load() })
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	defer func() { g.held = nil }()
+	return g.release()
+}
+
+// follow ends the previous part as soon as this one receives all media. If ctx is done before,
+// this part stays empty, and the previous one has the media.
+func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious func() ending) (err error) {
+	began := time.Now()
+	await(ctx, maxOverlap-minOverlap, func() bool {
+		gates := b.all()
+		return len(gates) > 0 && ready() && !slices.ContainsFunc(gates, func(g *gate) bool { return !g.arrives.Load() })
+	})
+	if !pause(ctx, min(minOverlap, maxOverlap-time.Since(began))) {
+		return nil
+	}
+	asked := b.seat.Now()
+	previous := endPrevious()
+	begin := int64(1) // the previous part has not said where it ends, so everything is kept
+	if now := b.seat.Now(); previous.Wallclock != 0 {
+		begin = min(max(now+previous.Wallclock-time.Now().UnixNano(), asked), now)
+	}
+	b.previous.Store(&previous)
+	pause(ctx, markWait)
+	b.overdue.Store(true)
+	for _, g := range b.all() {
+		err = cmp.Or(err, g.flush())
+	}
+	b.begin.CompareAndSwap(0, begin)
+	return err
+}
+
+// linger returns when the tracks and the composed file have reached the end of the part.
+func (b *boundary) linger(ctx context.Context, composed func() bool) {
+	b.end.Store(b.seat.Now())
+	await(ctx, maxLinger, func() bool { return composed() && !slices.ContainsFunc(b.all(), (*gate).lingers) })
+}
+
+// ending is valid after linger, once the writers have ended.
+func (b *boundary) ending() ending {
+	end := b.end.Load()
+	e := ending{Marks: map[uint32][]mark{}, Wallclock: time.Now().UnixNano() - (b.seat.Now() - end)}
+	for _, g := range b.all() {
+		if at := g.at.Load(); at != 0 && at > end-int64(markAge) && len(e.Marks) < maxMarks {
+			e.Marks[g.id] = append(e.Marks[g.id], mark{Timestamp: g.timestamp, Millis: time.Duration(at - end).Milliseconds()})
+		}
+	}
+	return e
+}
+
+// await returns when a condition holds, the limit has passed or ctx is done.
+func await(ctx context.Context, limit time.Duration, condition func() bool) {
+	for began := time.Now(); !condition() && time.Since(began) < limit; {
+		if !pause(ctx, 10*time.Millisecond) {
+			return
+		}
+	}
+}
+
+// pause reports false if ctx is done.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}

@@ -1,0 +1,72 @@
+package recording
+
+import (
+	"bytes"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/testkit/seatlab"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
+)
+
+// Both runs receive the middle of the media. Their ids differ because they share a room.
+func TestMoveWritesEachFrameOnce(t *testing.T) {
+	t.Parallel()
+	for _, format := range []string{"mp4", "msr"} {
+		t.Run(format, func(t *testing.T) {
+			t.Parallel()
+			l := newLab(t)
+			old, s := l.record(format), l.source("a")
+			count := func() int {
+				frames, _ := l.samples("a")
+				for _, name := range l.files("*.msr") {
+					text, _ := os.ReadFile(name)
+					frames += bytes.Count(text, seatlab.Keyframe()[2])
+				}
+				return frames
+			}
+			sent := 0
+			send := func() {
+				for range 5 {
+					s.Frame(time.Duration(sent)*40*time.Millisecond, seatlab.Keyframe())
+					sent++
+				}
+				wait.For(t, "the frames are on disk", func() bool { return count() >= sent })
+			}
+			send()
+			next := l.StartWith(component.SeatOptions{ID: "next", Previous: old.Seat.Saved(), Predecessor: func() (component.Saved, error) {
+				select {
+				case <-old.Done:
+				case <-t.Context().Done():
+				}
+				return old.Seat.Saved(), nil
+			}}, l.kind, component.Options{"format": format})
+			send()
+			old.Seat.Suspend()
+			if err := old.Stop(); err != nil || len(l.outcomes) > 0 {
+				t.Fatalf("%v, %d notifications", err, len(l.outcomes))
+			}
+			send()
+			if err := next.Stop(); err != nil || count() != sent || len(l.files(reportName)) != 2 {
+				t.Errorf("%v: %d of %d frames in %q", err, count(), sent, l.files("*"))
+			}
+		})
+	}
+}
+
+func TestSpliceBetweenKeyframes(t *testing.T) {
+	var units []unit
+	for i := range 8 {
+		units = append(units, unit{timestamp: uint32((i - 4) * 3000), at: int64(i), key: i%3 == 0})
+	}
+	for timestamp, want := range map[uint32]int{0: 4, 1500: 4, 1 << 30: -1} {
+		if got := (mark{Timestamp: timestamp}).find(units, 90000); got != want {
+			t.Errorf("timestamp %d: unit %d, want %d", timestamp, got, want)
+		}
+	}
+	if got := from(units, 5); len(got) != 5 || !got[0].key || got[0].at != 5 || got[3].at != 6 {
+		t.Errorf("%+v", got)
+	}
+}

@@ -1,0 +1,166 @@
+package recording
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/ledger"
+	"github.com/fjord-media/fjord/internal/component/store"
+)
+
+const (
+	// maxSavedParts keeps the state below component.MaxState. The ledger has all parts.
+	maxSavedParts = 16
+	// resumeWait replaces rejoinWait at the start of a later part: publishers have to reconnect.
+	resumeWait = 2 * time.Minute
+)
+
+// state is what a run leaves to the next. It is part of the format state-1.
+type state struct {
+	Parts    []ledger.Part `json:"parts"`
+	Recorded bool          `json:"recorded,omitempty"` // the room has had a track
+	Ending   ending        `json:"ending,omitzero"`
+}
+
+// sequence is the parts of one run.
+type sequence struct {
+	kind    Kind
+	seat    *component.Seat
+	options component.Options
+
+	mu    sync.Mutex
+	state state
+}
+
+// Overlaps implements component.Overlapper.
+func (Kind) Overlaps() {}
+
+// Run implements component.Kind. It ends by itself when no track has been published for rejoinWait.
+func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
+	q := &sequence{kind: k, seat: s, options: o}
+	s.Restore(&q.state)
+	q.state.Ending = ending{}
+	var endPrevious func() ending
+	if s.Overlapping() {
+		endPrevious = q.takeOver
+	}
+	for {
+		r, upload, err := q.begin(endPrevious)
+		if err != nil {
+			return err
+		}
+		partCtx, stop := context.WithCancel(ctx)
+		done := make(chan struct{})
+		var end ending
+		write := func(context.Context) error {
+			defer close(done)
+			defer stop()
+			end = q.write(partCtx, r, upload)
+			return nil
+		}
+		if !s.Go("part", write) {
+			_ = write(ctx) // closes the empty part
+		}
+		select {
+		case <-done:
+			return r.failure
+		case <-upload.Split():
+		}
+		endPrevious = func() ending {
+			r.split.Store(true)
+			stop()
+			<-done
+			return end
+		}
+	}
+}
+
+// takeOver ends the run on the previous node.
+func (q *sequence) takeOver() ending {
+	var last state
+	if !q.seat.TakeOver() || !q.seat.Restore(&last) {
+		return ending{}
+	}
+	q.update(func(s *state) { s.Parts = slices.Concat(last.Parts, s.Parts) })
+	return last.Ending
+}
+
+// update saves a change, together with what the ledger has learned about the parts.
+func (q *sequence) update(change func(*state)) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	change(&q.state)
+	parts := q.kind.Ledger.Note(q.seat.Room(), q.seat.ID(), q.state.Parts)
+	q.state.Parts = parts[max(0, len(parts)-maxSavedParts):]
+	q.seat.Save(q.state)
+}
+
+// nextName sorts after the earlier parts, also if this node's clock is behind.
+func nextName(earlier []ledger.Part, now time.Time) string {
+	for _, p := range earlier {
+		if began := Started(p.Name); now.Sub(began) < time.Millisecond {
+			now = began.Add(time.Millisecond)
+		}
+	}
+	return now.UTC().Format(partLayout)
+}
+
+// begin creates the directory and the journal of a part.
+func (q *sequence) begin(endPrevious func() ending) (*recording, *store.Upload, error) {
+	k, s, o := q.kind, q.seat, q.options
+	r := &recording{seat: s, sequence: q, problems: component.NewProblems(s), endPrevious: endPrevious, boundary: boundary{seat: s, overlaps: endPrevious != nil}}
+	q.update(func(s *state) {
+		r.name, r.resumed = nextName(s.Parts, time.Now()), s.Recorded
+		s.Parts = append(s.Parts, k.Ledger.NewPart(r.name))
+	})
+	r.folder = k.Library.begin(s.Room(), r.name, s.Log())
+	if playable(o) {
+		r.participants = &participants{recording: r, webm: o.Text("format") == "webm"}
+	}
+	if o.Is("compose") {
+		r.ffmpeg = k.FFmpeg
+	}
+	target := store.TargetOf(o["credentials"])
+	upload, err := k.Uploads.Begin(r.folder.path, store.Entry{
+		Room: s.Room(), Component: s.ID(), Kind: "recording", Webhook: s.Webhook(), Mirror: r.folder.mirrorName,
+		Prefix: path.Join(cmp.Or(o.Text("pathPrefix"), k.Prefix), s.Room(), r.name), Target: target, Local: target == nil && !k.Environment,
+	})
+	if err != nil {
+		r.folder.removeIfEmpty()
+		k.Library.end(s.Room(), r.name)
+	}
+	return r, upload, err
+}
+
+// write records a part until ctx is done, and queues its upload.
+func (q *sequence) write(ctx context.Context, r *recording, upload *store.Upload) (end ending) {
+	defer func() {
+		q.kind.Library.end(q.seat.Room(), r.name)
+		if r.continues() {
+			upload.Continue()
+		}
+		upload.Finish(r.failure)
+	}()
+	r.record(ctx)
+	r.fail(r.checkpoint(true))
+	if r.boundary.end.Load() != 0 {
+		end = r.boundary.ending()
+	}
+	if r.hasTakenOver() && !r.split.Load() {
+		q.update(func(s *state) { s.Ending = end })
+	}
+	return end
+}
+
+// continues reports whether another part follows.
+func (r *recording) continues() bool { return r.split.Load() || r.seat.Suspended() }
+
+// hasTakenOver reports whether the part is the one that records the room.
+func (r *recording) hasTakenOver() bool {
+	return !r.boundary.overlaps || r.boundary.previous.Load() != nil
+}

@@ -1,0 +1,47 @@
+package recording
+
+import (
+	"slices"
+	"time"
+)
+
+// markTolerance is how far before a mark a unit may be to stand for it, if the marked one is lost.
+const markTolerance = 200 * time.Millisecond
+
+// unit is a frame, or a packet of Fishjam's format.
+type unit struct {
+	timestamp uint32 // of RTP, which is the same on all nodes
+	at        int64
+	key       bool // decoding can begin here
+	write     func(at int64) error
+}
+
+// mark is the last unit of a track in a part.
+type mark struct {
+	Timestamp uint32 `json:"t"`
+	// Millis is its time since the end of the composed file. It relates the clocks of two nodes.
+	Millis int64 `json:"m"`
+}
+
+// find returns the index of the last unit that the previous part has, or -1.
+func (m mark) find(units []unit, clockRate int) int {
+	for i, u := range slices.Backward(units) {
+		if float64(m.Timestamp-u.timestamp) <= markTolerance.Seconds()*float64(clockRate) {
+			return i
+		}
+	}
+	return -1
+}
+
+// from returns the units from an index on. If that one is not a keyframe, those that a decoder
+// needs for it precede it with its time, so that they take no time to play.
+func from(units []unit, first int) []unit {
+	if first == len(units) {
+		return nil
+	}
+	for first > 0 && !units[first].key {
+		units[first-1].at = units[first].at
+		first--
+	}
+	return units[first:]
+}

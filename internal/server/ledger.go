@@ -1,0 +1,54 @@
+package server
+
+import (
+	"context"
+	"errors"
+
+	"github.com/fjord-media/fjord/internal/archive"
+	"github.com/fjord-media/fjord/internal/component/ledger"
+	"github.com/fjord-media/fjord/internal/component/recording"
+)
+
+// openLedger must precede the first outcome of an upload.
+func (f *frontend) openLedger() {
+	s := f.server
+	f.ledger.Open(ledger.Options{
+		Root: s.cfg.ResourcesBasePath, Node: s.name(), Address: s.cfg.Host, Uploads: f.uploads,
+		Stored: f.recordings.Has, Report: f.recordingOutcome, Logger: s.log.Slog("room"),
+	})
+}
+
+// askLedgers implements ledger.AskAll.
+func (p archivePeers) askLedgers(ctx context.Context, request []byte) (responses [][]byte, complete bool) {
+	complete = true
+	for _, reply := range p.AskAll(ctx, ledger.Request, request) {
+		if reply.Err == nil {
+			responses = append(responses, reply.Body)
+		} else if !errors.Is(reply.Err, archive.ErrUnsupported) {
+			complete = false
+		}
+	}
+	return responses, complete
+}
+
+// continuedRecordings implements archive.Node.Continued.
+func (f *frontend) continuedRecordings(room string) (list []archive.Recording) {
+	for _, m := range f.ledger.Manifests(room) {
+		first := m.Parts[0].Name
+		r := archive.Recording{Room: m.Room, Component: m.Component, Part: first, Started: recording.Started(first), State: archive.Running}
+		if m.Ended() {
+			r.State = archive.Finished
+		}
+		for _, p := range m.Parts {
+			part := archive.Part{Name: p.Name, Node: p.Node, Started: recording.Started(p.Name), State: archive.Unavailable, Location: p.Location}
+			if p.Uploaded {
+				part.State = archive.Uploaded
+			}
+			if !p.Empty {
+				r.Parts = append(r.Parts, part)
+			}
+		}
+		list = append(list, r)
+	}
+	return list
+}
