@@ -38,6 +38,12 @@ type PastStreams interface {
 	OpenEarlier(room, name string) StreamFile
 }
 
+// clusterStreams are Streams that also serve those of other nodes. The status 0 declines a request.
+type clusterStreams interface {
+	OpenStored(ctx context.Context, room, name string) (StreamFile, int)
+	OpenAnywhere(ctx context.Context, room, name string, query url.Values) (StreamFile, int)
+}
+
 // StreamFile is a file of a stream.
 type StreamFile interface {
 	io.ReadSeekCloser
@@ -101,8 +107,8 @@ func (a *api) signStream(c *gin.Context) {
 	a.writeSignedURL(c, a.peerAddress(id), liveStream(id), indexPlaylist, until)
 }
 
-// hlsFile is GET /hls/:room_id/:filename, and its signed form. The files of another node's
-// room are redirected to.
+// hlsFile is GET /hls/:room_id/:filename, and its signed form. It redirects to another node only
+// for a stream that this node cannot relay.
 func (a *api) hlsFile(c *gin.Context) {
 	id, name := room.ID(c.Param("room_id")), c.Param("filename")
 	v, ok := a.admit(c, liveStream(id))
@@ -114,6 +120,7 @@ func (a *api) hlsFile(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, "Invalid filename, got "+name)
 	case !isStreamFile(name):
 		fileNotFound(c)
+	case a.clusterFile(c, v, string(id), name):
 	case a.streams(string(id)):
 		a.streamFile(c, v, string(id), name)
 	case a.PastStreams != nil && a.PastStreams.Serves(string(id)):
@@ -125,16 +132,33 @@ func (a *api) hlsFile(c *gin.Context) {
 	}
 }
 
+// clusterFile reports whether it has responded.
+func (a *api) clusterFile(c *gin.Context, v viewer, id, name string) bool {
+	streams, ok := a.Streams.(clusterStreams)
+	if !ok {
+		return false
+	}
+	file, status := streams.OpenAnywhere(c.Request.Context(), id, name, c.Request.URL.Query())
+	if status != 0 {
+		writeStreamFile(c, v, name, file, status)
+	}
+	return status != 0
+}
+
 func (a *api) streamFile(c *gin.Context, v viewer, id, name string) {
 	file, status := a.Streams.Open(c.Request.Context(), id, name, c.Request.URL.Query())
+	writeStreamFile(c, v, name, file, status)
+}
+
+func writeStreamFile(c *gin.Context, v viewer, name string, file StreamFile, status int) {
 	switch {
 	case file != nil:
 	case status == http.StatusBadRequest:
 		writeError(c.Writer, status, "Invalid _HLS_msn or _HLS_part: expected numbers near the end of the playlist, and _HLS_part only with _HLS_msn")
 		return
-	case status == http.StatusServiceUnavailable:
+	case status == http.StatusServiceUnavailable, status == http.StatusMisdirectedRequest:
 		c.Header("Retry-After", "1")
-		writeError(c.Writer, status, "The stream has nothing new")
+		writeError(c.Writer, http.StatusServiceUnavailable, "The stream has nothing new")
 		return
 	default:
 		fileNotFound(c)

@@ -125,7 +125,26 @@ func (a *api) recordingFile(c *gin.Context) {
 	case a.appends(id):
 		a.earlierFile(c, id, name)
 	default:
-		serveFile(c, filepath.Join(a.recordings(), id), name)
+		a.storedStreamFile(c, id, name)
+	}
+}
+
+// storedStreamFile serves a recording from this node's disk, or else from another node.
+func (a *api) storedStreamFile(c *gin.Context, id, name string) {
+	folder := filepath.Join(a.recordings(), id)
+	streams, clustered := a.Streams.(clusterStreams)
+	if _, err := os.Lstat(filepath.Join(folder, name)); err == nil || !clustered {
+		serveFile(c, folder, name)
+		return
+	}
+	switch file, status := streams.OpenStored(c.Request.Context(), id, name); {
+	case file != nil:
+		defer file.Close()
+		serveContent(c, name, file.ModTime(), file)
+	case status == http.StatusNotFound:
+		fileNotFound(c)
+	default:
+		a.archiveFailed(c, archive.ErrNodeFailed, fileNotFound)
 	}
 }
 

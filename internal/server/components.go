@@ -32,6 +32,7 @@ func (f *frontend) components() map[string]component.Kind {
 		case room.ComponentRTSP:
 			kinds[name] = rtsp.Kind{Transcoders: transcoders()}
 		case room.ComponentHLS:
+			f.streams.Peers, f.streams.Resources = streamPeers{archivePeers{f.server}}, cfg.ResourcesBasePath
 			kinds[name] = hls.Kind{Resources: cfg.ResourcesBasePath, Streams: &f.streams, Uploads: f.uploads, HasSpace: hasSpace, FFmpeg: program()}
 		case room.ComponentSIP:
 			f.phones = &sip.Agent{IP: cfg.SIPIP, Port: cfg.SIPPort, Logger: f.server.log.Slog("room")}

@@ -41,6 +41,7 @@ type frontend struct {
 	tlsName    string      // host that is advertised for media over TLS; "": the address
 	monitor    *sfu.Monitor
 	streams    hls.Streams
+	served     *streams
 	uploads    *store.Uploads
 	recordings *recording.Library
 	ledger     ledger.Ledger
@@ -195,7 +196,9 @@ func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	if cfg.RESTChecksOrigin() {
 		o.Pages = &f.pages
 	}
-	served := &streams{Streams: &f.streams, server: f.server}
+	served := &streams{Streams: &f.streams, server: f.server, rooms: o.Rooms, relay: hls.Relay{Peers: streamPeers{archivePeers{f.server}}}}
+	f.served = served
+	f.group.Go("streams", served.sweep)
 	o.Host, o.Resources, o.Streams, o.PastStreams = cfg.Host, cfg.ResourcesBasePath, served, served
 	o.Admission, o.NodeOfRoom = f.admission, f.server.cluster.NodeOf
 	o.RetryWebhooks = f.server.retryWebhooks

@@ -5,6 +5,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/ledger"
 	"github.com/fjord-media/fjord/internal/eventcluster"
 )
@@ -16,6 +17,8 @@ func (s *server) questions() cluster.Questions {
 	questions[questionInvitation] = s.signInvitation
 	questions[questionRetryWebhooks] = s.serveWebhookRetry
 	questions[questionStreams] = s.answerStreams
+	questions[hls.QuestionFile] = s.frontend.streams.Answer
+	questions[hls.QuestionLeftovers] = s.frontend.streams.Leftovers.Answer
 	questions[admit.DeletionRequest] = s.frontend.admission.Deletions.Handle
 	questions[questionRevocations] = s.serveRevocations
 	questions[questionRemovals] = s.serveRemovals

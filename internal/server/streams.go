@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/room"
 )
 
 // questionStreams asks a node for its nodeStreams.
@@ -22,20 +24,26 @@ const streamsFresh = time.Second
 // nodeStreams are the HLS streams that a node serves.
 type nodeStreams struct {
 	Address string          `json:"address"`
-	Rooms   map[string]bool `json:"rooms"` // true: it is live
+	Rooms   map[string]bool `json:"rooms"`           // true: it is live
+	Relays  bool            `json:"relays,omitzero"` // it serves hls.QuestionFile
+	name    string
 }
 
 func (s *server) answerStreams(context.Context, []byte) ([]byte, error) {
-	return json.Marshal(nodeStreams{s.cfg.Host, s.frontend.streams.Rooms()})
+	return json.Marshal(nodeStreams{Address: s.cfg.Host, Rooms: s.frontend.streams.Rooms(), Relays: true})
 }
 
 // streams are HLS streams as the API wants them.
 type streams struct {
 	*hls.Streams
-	server *server
+	server   *server
+	rooms    room.Service
+	relay    hls.Relay
+	holders  storedHolders
+	stopping atomic.Bool
 
-	mu     sync.Mutex
-	others []nodeStreams
+	others atomic.Pointer[[]nodeStreams]
+	mu     sync.Mutex // is held while they are asked
 	asked  time.Time
 }
 
@@ -58,31 +66,47 @@ func (s *streams) OpenEarlier(room, name string) httpapi.StreamFile {
 
 // Locate implements httpapi.PastStreams.
 func (s *streams) Locate(ctx context.Context, room string) (address string, live bool) {
+	node, live := s.locate(ctx, room, streamsFresh)
+	return node.Address, live
+}
+
+// locate uses responses of up to a given age. With streamsFresh, it uses any that names a live stream
+// to relay: that node reports a move itself, so viewers need not wait for the slowest node.
+func (s *streams) locate(ctx context.Context, id string, fresh time.Duration) (nodeStreams, bool) {
 	if s.server.cfg.RoomRouting == config.RoutingOff {
-		return "", false
+		return nodeStreams{}, false
 	}
-	for _, node := range s.ofOthers(ctx) {
-		if isLive, ok := node.Rooms[room]; ok && !live {
-			address, live = node.Address, isLive
+	if known := s.others.Load(); known != nil && fresh == streamsFresh && s.server.cfg.RoomRouting == config.RoutingSpanning {
+		if node, live := holderOf(*known, id); live && node.Relays {
+			return node, true
 		}
 	}
-	return address, live
+	return holderOf(s.ofOthers(ctx, fresh), id)
+}
+
+func holderOf(nodes []nodeStreams, id string) (holder nodeStreams, live bool) {
+	for _, node := range nodes {
+		if isLive, ok := node.Rooms[id]; ok && !live {
+			holder, live = node, isLive
+		}
+	}
+	return holder, live
 }
 
 // ofOthers leaves out nodes that do not respond, or run an older release.
-func (s *streams) ofOthers(ctx context.Context) []nodeStreams {
+func (s *streams) ofOthers(ctx context.Context, fresh time.Duration) (others []nodeStreams) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if time.Since(s.asked) < streamsFresh {
-		return s.others
+	if time.Since(s.asked) < fresh {
+		return *s.others.Load()
 	}
-	s.others = nil
 	for _, answer := range s.server.cluster.Ask(context.WithoutCancel(ctx), questionStreams, []byte("{}")) {
-		var node nodeStreams
+		node := nodeStreams{name: answer.Node}
 		if answer.Err == nil && json.Unmarshal(answer.JSON, &node) == nil {
-			s.others = append(s.others, node)
+			others = append(others, node)
 		}
 	}
+	s.others.Store(&others)
 	s.asked = time.Now()
-	return s.others
+	return others
 }

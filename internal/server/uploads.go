@@ -25,6 +25,7 @@ func UploadFolders() []string {
 func (f *frontend) newUploads(ctx context.Context) *store.Uploads {
 	cfg := f.server.cfg
 	o := store.Options{Root: cfg.ResourcesBasePath, Logger: f.server.log.Slog("room"), Report: f.ledger.Settle}
+	o.Paused = f.streams.Leftovers.Adopt
 	if cfg.IsSet("FJ_SECRET_KEY_BASE") {
 		o.Key = []byte(cfg.SecretKeyBase)
 	}
@@ -52,7 +53,7 @@ func (f *frontend) newUploads(ctx context.Context) *store.Uploads {
 func (f *frontend) resumeUploads() {
 	cfg := f.server.cfg
 	f.openLedger()
-	hls.Tidy(cfg.ResourcesBasePath)
+	f.streams.Leftovers.Find(cfg.ResourcesBasePath)
 	f.uploads.Resume(func(folder string, e store.Entry) error {
 		switch {
 		case e.Kind == room.ComponentHLS:
@@ -67,6 +68,9 @@ func (f *frontend) resumeUploads() {
 
 // flushUploads runs after the rooms have ended, while backends can still be notified.
 func (s *server) flushUploads(ctx context.Context) {
+	if served := s.frontend.served; served != nil {
+		served.handOver(ctx)
+	}
 	limit := store.FlushIdle
 	if s.drainer.drained() {
 		limit = drainedUploadTime

@@ -149,7 +149,7 @@ func TestStreamContinuesAfterASplit(t *testing.T) {
 		t.Fatal(err)
 	}
 	uploads.Deadline(time.Second)
-	second := stored("hls-2")
+	second := stored("hls.2")
 	var live *hlscheck.Playlist
 	wait.For(t, "the stream is playable", func() bool {
 		live = fetchPlaylist(t, streams.live("r"), "")

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -59,9 +58,36 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 	return properties, nil
 }
 
+// Overlaps implements component.Overlapper.
+func (Kind) Overlaps() {}
+
 // Run implements component.Kind.
-func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (err error) {
-	out := &output{Kind: k, seat: s, problems: component.NewProblems(s), persistent: o.Is("persistent"), target: store.TargetOf(o["s3"])}
+func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
+	var previous state
+	if s.Restore(&previous) && previous.Playable {
+		s.Set("playable", true)
+	}
+	preparing, prepared := context.WithTimeout(ctx, component.MaxOverlap-time.Second/2)
+	defer prepared()
+	chunks, problems, muxed := &gate{begin: prepared}, component.NewProblems(s), make(chan error, 1)
+	if !s.Go("mux", func(context.Context) error {
+		defer close(muxed)
+		muxed <- k.mux(ctx, s, problems, streamOptions{lowLatency: o.Is("lowLatency")}, chunks)
+		return nil
+	}) {
+		close(muxed)
+	}
+	if s.Overlapping() {
+		<-preparing.Done()
+	}
+	out := &output{Kind: k, seat: s, problems: problems, persistent: o.Is("persistent"), target: store.TargetOf(o["s3"])}
+	return k.publish(ctx, out, o, chunks, muxed)
+}
+
+// publish serves and stores the chunks, until the muxer has ended.
+func (k Kind) publish(ctx context.Context, out *output, o component.Options, chunks *gate, muxed <-chan error) (err error) {
+	s := out.seat
+	orderly := s.TakeOver()
 	a, err := out.open()
 	if err != nil {
 		return err
@@ -72,6 +98,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (
 	options := streamOptions{
 		lowLatency: o.Is("lowLatency"), persistent: out.persistent, window: float64(o.Or("targetWindowDuration", 0)), disk: out.disk,
 		wallClock: func(at int64) time.Time { return origin.Add(time.Duration(at)) },
+		save:      func(st state) { s.Save(st) },
 		playable: func() {
 			s.Set("playable", true)
 			s.Tell(component.Playable)
@@ -85,42 +112,58 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (
 	}
 	options.keepsFiles = out.persistent || out.target != nil && options.window <= 0
 	stream := newStream(options)
+	var previous state
+	continues := s.Restore(&previous)
+	if continues {
+		stream.restore(previous, orderly)
+		s.Set("playable", previous.Playable)
+	}
 	k.Streams.begin(s.Room(), stream)
+	s.Save(stream.state())
 	written := make(chan struct{})
 	running := s.Go("disk", func(ctx context.Context) error { defer close(written); return out.disk.run(ctx) })
 	defer func() {
-		stream.end(out.target != nil && !stream.keepsFiles)
+		suspended := s.Suspended()
+		if !suspended {
+			stream.end(out.target != nil && !stream.keepsFiles)
+		}
 		if out.disk.close(); running {
 			<-written
+		}
+		if suspended {
+			out.leave()
+			k.Streams.suspend(s.Room(), stream)
+			return
 		}
 		k.Streams.end(s.Room(), stream, out.ending())
 		out.finish(err)
 	}()
-	return k.stream(ctx, s, out.problems, stream)
-}
-
-// Tidy deletes what a node that was killed has left of temporary streams, but for those that
-// are still to be uploaded.
-func Tidy(resources string) {
-	folders, _ := filepath.Glob(filepath.Join(resources, TemporaryFolder, "*", "*"))
-	for _, folder := range folders {
-		if !store.Pending(folder) && !store.Held(folder) {
-			_ = store.RemoveFolder(folder)
+	if continues && running {
+		c := &collector{
+			room: s.Room(), component: s.ID(), streams: k.Streams, stream: stream, folder: a.folder, own: stream.numbers(), stored: out.upload != nil, log: s.Log(),
 		}
+		ctx, cancel := context.WithCancel(ctx)
+		collected := make(chan struct{})
+		if s.Go("collect", func(context.Context) error { defer close(collected); c.run(ctx); return nil }) {
+			defer func() { <-collected }()
+		}
+		defer cancel()
 	}
+	chunks.open(stream)
+	return <-muxed
 }
 
 // audioLead covers the wait for a first keyframe: after it, the stream begins with black.
 const audioLead = roomvideo.MaxWait
 
-// stream muxes the video and audio of the room until ctx is done.
-func (k Kind) stream(ctx context.Context, s *component.Seat, problems *component.Problems, stream *stream) error {
+// mux combines the video and audio of the room until ctx is done.
+func (k Kind) mux(ctx context.Context, s *component.Seat, problems *component.Problems, o streamOptions, chunks *gate) error {
 	encoder, err := sound.NewStreamEncoder()
 	if err != nil {
 		return err
 	}
 	var mu sync.Mutex
-	m := &mp4.Segmenter{Emit: stream.add, Audio: encoder.Codec(), AudioName: sound.PlayerCodec, Lead: audioLead, Startup: stream.startup()}
+	m := &mp4.Segmenter{Emit: chunks.add, Audio: encoder.Codec(), AudioName: sound.PlayerCodec, Lead: audioLead, Startup: o.startup()}
 	if m.Silence, m.SilenceFrames, err = encodeSilence(); err != nil {
 		return err
 	}
@@ -130,6 +173,9 @@ func (k Kind) stream(ctx context.Context, s *component.Seat, problems *component
 		due, err := m.AddVideo(unit, at)
 		if err != nil && !errors.Is(err, mp4.ErrDamaged) {
 			s.Crash(err)
+		}
+		if m.Begun() {
+			chunks.begin()
 		}
 		return due, err
 	}}
@@ -141,7 +187,7 @@ func (k Kind) stream(ctx context.Context, s *component.Seat, problems *component
 	expected := int64(0)
 	heard := false // an audio track
 	period := roommix.Deferred
-	if stream.lowLatency {
+	if o.lowLatency {
 		period = roommix.Batched
 	}
 	s.Go("mixer", func(context.Context) error {
@@ -171,9 +217,12 @@ func (k Kind) stream(ctx context.Context, s *component.Seat, problems *component
 	<-videoEnded // after ctx is done, it emits the frames that it has delayed
 	mu.Lock()
 	defer mu.Unlock()
+	if s.Suspended() {
+		return m.Drain()
+	}
 	// Once a playlist has ended, hls.js 1.7 loads the rest of a segment that it has begun in parts
 	// only if another segment follows.
-	if stream.hasPartViewers() {
+	if chunks.hasPartViewers() {
 		if err := m.Drain(); err != nil {
 			return err
 		}

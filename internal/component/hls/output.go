@@ -24,17 +24,19 @@ type output struct {
 	disk     *disk
 	upload   *store.Upload // nil: the files are only for live viewers
 	failure  error         // the first of the current upload
-	count    int           // of archives
 	releases []func()      // free the directories
 }
 
 // open begins the next archive, and makes its upload the current one.
 func (o *output) open() (a archive, err error) {
-	name := o.seat.ID()
-	if o.count++; o.count > 1 {
-		name = fmt.Sprintf("%s-%d", name, o.count)
+	base := filepath.Join(o.Resources, TemporaryFolder, o.seat.Room(), o.seat.ID())
+	folder := base
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(folder); err != nil {
+			break
+		}
+		folder = fmt.Sprintf("%s.%d", base, n)
 	}
-	folder := filepath.Join(o.Resources, TemporaryFolder, o.seat.Room(), name)
 	if o.persistent {
 		folder = filepath.Join(o.Resources, RecordingsFolder, o.seat.Room())
 	}
@@ -113,6 +115,17 @@ func (o *output) finish(err error) {
 		err = store.ErrNoMedia
 	}
 	o.upload.Finish(err)
+}
+
+// leave keeps the files for the next run. An upload that has failed is finished, to report that.
+func (o *output) leave() {
+	left := &leftover{room: o.seat.Room(), component: o.seat.ID(), folder: o.disk.folder, persistent: o.persistent, release: o.ending().release}
+	if o.failure != nil {
+		o.finish(nil)
+	} else if left.upload = o.upload; o.upload != nil {
+		o.upload.Pause()
+	}
+	o.Streams.Leftovers.add(left)
 }
 
 // ending says what becomes of the files after the stream.

@@ -168,6 +168,9 @@ func (m summary) with(s *segment) summary {
 // because that depends on the publishers.
 func (m summary) indexText(live bool) []byte {
 	average := m.total.bits / max(m.total.seconds, 0.1)
+	if average == 0 { // all segments are of earlier runs
+		average = m.peak
+	}
 	b := []byte("#EXTM3U\n#EXT-X-VERSION:7\n")
 	if !live && !m.dependent {
 		b = append(b, "#EXT-X-INDEPENDENT-SEGMENTS\n"...)

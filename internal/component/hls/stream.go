@@ -28,6 +28,7 @@ type segment struct {
 	expires float64 // likewise, once it has left the playlist
 	parts   []part  // of the newest segments only
 	folder  string  // once it is written
+	awaited bool    // its file has yet to come from an earlier run
 }
 
 // part is a partial segment.
@@ -57,6 +58,7 @@ type streamOptions struct {
 	lowOnDisk  func() bool
 	disk       *disk
 	playable   func()                   // is called once
+	save       func(state)              // is called when a segment begins or ends; may be nil
 	wallClock  func(at int64) time.Time // converts the time of a chunk
 	earlier    *earlier                 // the recording that it continues, or nil
 	next, init int                      // numbers to begin with
@@ -83,12 +85,17 @@ type stream struct {
 	summary  summary
 
 	// Numbers of segments.
+	first     int // the first of the component, in any run
 	listed    int // the first in the playlist
 	withParts int // the first whose parts are listed
 	unpruned  int // the first whose parts are served
 	unlost    int // the one after the newest that could not be written
 
-	discontinuities int // that have left the playlist
+	discontinuities int  // that have left the playlist
+	sequence        int  // discontinuity sequence number of the newest segment
+	announced       bool // an earlier run was playable
+	restored        bool // it continues an earlier run
+	suspended       bool // another run continues it
 	started         bool
 	ended           bool
 	short           bool // of disk space
@@ -123,7 +130,8 @@ func (s *stream) segment(number int) *segment {
 func (s *stream) add(c mp4.Chunk) {
 	s.mu.Lock()
 	now := s.segment(s.next - 1)
-	if now == nil || now.complete {
+	begins := now == nil || now.complete
+	if begins {
 		now = s.beginSegment(c)
 	}
 	now.parts = append(now.parts, part{c.Data, len(c.Data), c.Duration, c.Independent})
@@ -139,12 +147,15 @@ func (s *stream) add(c mp4.Chunk) {
 	if c.EndsSegment {
 		s.endSegment(now)
 		// Chromium's own player refuses a live playlist with fewer than three segments.
-		starts = !s.started && len(s.segments) >= 3 && s.elapsed >= s.startup().Seconds()-0.2
+		starts = !s.started && (s.announced || len(s.segments) >= 3 && s.elapsed >= s.startup().Seconds()-0.2)
 	}
 	s.started, s.ended = s.started || starts || c.EndsStream, c.EndsStream
 	s.change()
 	s.mu.Unlock()
-	if starts {
+	if s.save != nil && (begins || c.EndsSegment) {
+		s.save(s.state())
+	}
+	if starts && !s.announced {
 		s.playable()
 	}
 }
@@ -161,7 +172,16 @@ func (s *stream) beginSegment(c mp4.Chunk) *segment {
 	}
 	next := &segment{
 		number: s.next, init: s.init - 1, begun: s.wallClock(c.At), start: s.elapsed, independent: c.Independent,
-		discontinuity: c.Header != nil && (!first || s.earlier != nil),
+		discontinuity: c.Header != nil && (!first || s.restored || s.earlier != nil),
+	}
+	// Runs overlap in a move, and their nodes' clocks differ. Dates may overlap by less than a second.
+	if last := s.segment(s.next - 1); last != nil {
+		if earliest := last.begun.Add(time.Duration(max(last.duration-0.5, 0.001) * float64(time.Second))); next.begun.Before(earliest) {
+			next.begun = earliest
+		}
+	}
+	if next.discontinuity && !first {
+		s.sequence++
 	}
 	s.segments, s.next = append(s.segments, next), s.next+1
 	stored, header := *next, c.Header

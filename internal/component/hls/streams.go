@@ -23,6 +23,10 @@ const spaceCheck = minWindow * time.Second
 // Streams are the streams of this node's rooms, including those that have ended and are still
 // served. The zero value is ready.
 type Streams struct {
+	Peers     Peers  // must be set before a component continues
+	Resources string // see Kind; "": other nodes get no stored streams
+	Leftovers Leftovers
+
 	mu      sync.Mutex
 	rooms   map[string][]*served // the newest last
 	numbers map[string]numbers   // of the last stream of a room that is no longer served
@@ -68,8 +72,11 @@ func (l *Streams) begin(room string, s *stream) {
 	for _, other := range l.rooms[room] {
 		used = append(used, other.numbers())
 	}
-	for _, n := range used {
-		s.next, s.init = max(s.next, n.next), max(s.init, n.init)
+	if !s.restored {
+		for _, n := range used {
+			s.next, s.init = max(s.next, n.next), max(s.init, n.init)
+		}
+		s.first = s.next
 	}
 	l.rooms[room] = append(l.rooms[room], &served{stream: s})
 }
@@ -87,6 +94,17 @@ func (l *Streams) end(room string, s *stream, e ending) {
 	} else {
 		l.keep(room, entry, left)
 	}
+}
+
+// suspend stops serving a stream that another run continues.
+func (l *Streams) suspend(room string, s *stream) {
+	l.mu.Lock()
+	if l.rooms[room] = slices.DeleteFunc(l.rooms[room], func(o *served) bool { return o.stream == s }); len(l.rooms[room]) == 0 {
+		delete(l.rooms, room)
+	}
+	l.numbers[room] = s.numbers()
+	l.mu.Unlock()
+	s.suspend()
 }
 
 // keep serves a stream that has ended for some more time.

@@ -39,8 +39,8 @@ func parseMediaName(name string) (f mediaFile, ok bool) {
 // open finds a file, or waits for one that is about to come. The status is that of HTTP. Before
 // the stream is playable it has no files, because players that find too few fail or stall.
 func (s *stream) open(ctx context.Context, name string, query url.Values) (*File, int) {
-	if !s.isStarted() {
-		return nil, http.StatusNotFound
+	if status := s.awaitStart(ctx); status != http.StatusOK {
+		return nil, status
 	}
 	if name == mediaName || name == deltaName {
 		return s.playlist(ctx, name == deltaName || query.Has("_HLS_skip"), query)
@@ -52,10 +52,8 @@ func (s *stream) open(ctx context.Context, name string, query url.Values) (*File
 	case !ok:
 	case m.init:
 		file = s.initSegment(m.number)
-	case m.index < 0:
-		file = s.media(m)
-	case s.lowLatency:
-		if status := s.awaitPart(ctx, m); status != http.StatusOK {
+	case m.index < 0 || s.lowLatency:
+		if status := s.awaitMedia(ctx, m); status != http.StatusOK {
 			return nil, status
 		}
 		file = s.media(m)
@@ -66,10 +64,15 @@ func (s *stream) open(ctx context.Context, name string, query url.Values) (*File
 	return file, http.StatusOK
 }
 
-func (s *stream) isStarted() bool {
+// awaitStart lets the viewers of a run that has crashed wait for the first segment of this one.
+func (s *stream) awaitStart(ctx context.Context) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.started
+	status := s.await(ctx, func() bool { return s.started || !s.announced })
+	if status == http.StatusOK && !s.started {
+		return http.StatusNotFound
+	}
+	return status
 }
 
 func (s *stream) index() *File {
@@ -172,14 +175,14 @@ func (s *stream) hasPartViewers() bool {
 	return time.Since(s.blockedAt) < waitLimit
 }
 
-// awaitPart waits for a part that is hinted, or follows the hinted one.
-func (s *stream) awaitPart(ctx context.Context, m mediaFile) int {
+// awaitMedia waits for a part that is hinted or follows the hinted one, or for a file of an earlier run.
+func (s *stream) awaitMedia(ctx context.Context, m mediaFile) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.await(ctx, func() bool {
 		number, index := s.nextPart()
 		soon := m.number == number && m.index >= index && m.index <= index+1 || m.number == number+1 && m.index == 0
-		return !soon
+		return !soon && !s.awaits(m.number)
 	})
 }
 
@@ -196,6 +199,9 @@ func (s *stream) await(ctx context.Context, done func() bool) int {
 	ctx, cancel := context.WithTimeout(ctx, waitLimit)
 	defer cancel()
 	for !s.ended && !done() {
+		if s.suspended {
+			return StatusMoved
+		}
 		if ctx.Err() != nil {
 			return http.StatusServiceUnavailable
 		}

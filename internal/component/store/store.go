@@ -27,6 +27,8 @@ type Options struct {
 	OldKeys [][]byte // open the journals of earlier runs
 	Report  func(Outcome)
 	Logger  *slog.Logger
+	// Paused gets the streams that Resume finds unfinished, see Upload.Pause; nil: they are finished.
+	Paused func(*Upload, Entry)
 }
 
 // atOnce is the number of uploads that send data at the same time.
@@ -224,6 +226,10 @@ func (u *Uploads) Resume(repair func(folder string, e Entry) error, folders ...s
 			up.Continue()
 			if err := repair(up.Folder(), up.entry); err != nil {
 				up.log().Warn("Cannot repair an interrupted recording", "reason", err)
+			}
+			if up.entry.Kind == kindHLS && up.entry.Component != "" && u.options.Paused != nil {
+				u.options.Paused(up, up.entry)
+				continue
 			}
 		}
 		u.mu.Lock()

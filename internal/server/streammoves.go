@@ -1,0 +1,132 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/config"
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	// streamWait is how long a request waits for a stream's next run. hls.js gives up after 10 s.
+	streamWait = 8 * time.Second
+	streamPoll = 100 * time.Millisecond
+	// collectTime is how long a node that stops waits until other nodes have its streams' segments.
+	collectTime = 10 * time.Second
+	// sweepTolerance, in seconds, lets a node that starts learn which components still exist.
+	sweepTolerance = 2
+)
+
+// streamPeers implements hls.Peers.
+type streamPeers struct{ archivePeers }
+
+func (p streamPeers) AskAll(ctx context.Context, question string, args []byte) map[string][]byte {
+	responses := map[string][]byte{}
+	started := p.s.started.Load()
+	if started == nil { // components are restored while the cluster starts
+		return nil
+	}
+	for _, a := range started.Ask(ctx, question, args) {
+		if a.Err == nil {
+			responses[a.Node] = a.JSON
+		}
+	}
+	return responses
+}
+
+// OpenAnywhere is Open for a stream on any node, or between two runs. The status 0 leaves the request
+// to Fishjam's redirect.
+func (s *streams) OpenAnywhere(ctx context.Context, id, name string, query url.Values) (httpapi.StreamFile, int) {
+	fresh := streamsFresh
+	for began := time.Now(); time.Since(began) < streamWait && ctx.Err() == nil; fresh = streamPoll {
+		file, status := s.openOnce(ctx, id, name, query, fresh)
+		if file != nil {
+			return file, status
+		} else if status != hls.StatusMoved {
+			return nil, status
+		}
+		time.Sleep(streamPoll / 2)
+	}
+	return nil, http.StatusServiceUnavailable
+}
+
+func (s *streams) openOnce(ctx context.Context, id, name string, query url.Values, fresh time.Duration) (*hls.File, int) {
+	if s.Live(id) {
+		file, status := s.Streams.Open(ctx, id, name, query)
+		if status == http.StatusNotFound && !s.Live(id) {
+			status = hls.StatusMoved
+		}
+		return file, status
+	}
+	cfg := &s.server.cfg
+	spanning := cfg.RoomRouting == config.RoutingSpanning
+	node, live := s.locate(ctx, id, fresh)
+	switch {
+	case !live && s.expected(ctx, id):
+		if s.stopping.Load() && len(s.ofOthers(ctx, fresh)) == 0 { // only a restart continues it
+			return nil, http.StatusServiceUnavailable
+		}
+		return nil, hls.StatusMoved
+	case !live && s.Serves(id), !node.Relays, !spanning && node.Address != cfg.Host:
+		return nil, 0
+	}
+	file, status := s.relay.Open(ctx, node.name, live, id, name, query)
+	if status == http.StatusServiceUnavailable { // the other node waits for less time than this one
+		status = hls.StatusMoved
+	}
+	return file, status
+}
+
+// expected reports whether a room has a stream that is between two runs, or may have one.
+func (s *streams) expected(ctx context.Context, id string) bool {
+	if slices.Contains(s.Leftovers.Rooms(), id) && !s.Serves(id) {
+		return true
+	}
+	if s.server.cfg.RoomRouting != config.RoutingSpanning {
+		return false
+	}
+	r, err := s.server.cluster.Hosted().Get(ctx, room.ID(id)) // asks no other node
+	return errors.Is(err, room.ErrUnreachable) || slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.Type == room.ComponentHLS })
+}
+
+// sweep stores or deletes what earlier runs have left of streams that have ended.
+func (s *streams) sweep(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(time.Second):
+		}
+		s.relay.Expire()
+		s.Leftovers.Sweep(sweepTolerance, func(id, component string) bool {
+			r, err := s.rooms.Get(ctx, room.ID(id))
+			known := err == nil || errors.Is(err, room.ErrNotFound)
+			return known && !s.stopping.Load() && !slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.ID == component })
+		})
+	}
+}
+
+// handOver waits until the streams that have moved have collected their segments. This node uploads
+// the rest itself, because it may never return. Streams that run nowhere wait for a restart.
+func (s *streams) handOver(ctx context.Context) {
+	s.stopping.Store(true)
+	if len(s.Leftovers.Rooms()) == 0 || len(s.ofOthers(ctx, 0)) == 0 {
+		return
+	}
+	moved := func(id string) bool { _, live := s.locate(ctx, id, streamPoll); return live }
+	for began := time.Now(); time.Since(began) < collectTime; time.Sleep(streamPoll) {
+		// The next run serves the stream a moment after this node has suspended it.
+		if rooms := s.Leftovers.Rooms(); len(rooms) == 0 || time.Since(began) > 2*time.Second && !slices.ContainsFunc(rooms, moved) {
+			return
+		}
+	}
+	s.server.main.Warn("Other nodes have not collected all segments of streams in time, so those are stored apart", "rooms", s.Leftovers.Rooms(), "limit", collectTime)
+	s.Leftovers.Sweep(0, func(id, _ string) bool { return moved(id) })
+}
