@@ -19,8 +19,7 @@ import (
 const (
 	minOverlap = 500 * time.Millisecond // covers the difference between the nodes' latencies
 	maxOverlap = component.MaxOverlap - 500*time.Millisecond
-	// maxLinger is how long a part that ends waits for keyframes and for the audio mix. The composed
-	// video may take the rest of component.Grace.
+	// maxLinger is how long a part that ends waits for keyframes and for the audio mix.
 	maxLinger = 900 * time.Millisecond
 	// markWait is how long a track waits for its mark, which may need a retransmission.
 	markWait = 1200 * time.Millisecond

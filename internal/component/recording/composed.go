@@ -36,7 +36,8 @@ const (
 // waits for a publisher: if the recording gives up, the file ends when the last one left.
 type composed struct {
 	*mediaFile
-	encoder *sound.StreamEncoder
+	encoder   *sound.StreamEncoder
+	stopVideo context.CancelFunc
 
 	// of the mixer's goroutine, in samples
 	expected, encoded int64
@@ -63,8 +64,10 @@ func (r *recording) compose(ctx context.Context) (*composed, error) {
 		return nil, err
 	}
 	c := &composed{mediaFile: newMediaFile(r, composedStem, mediafile.Options{Audio: encoder.Codec()}), encoder: encoder}
-	r.start(ctx, "composed video", func() error {
-		return roomvideo.Run(ctx, r.seat, roomvideo.Options{Problems: r.problems, FFmpeg: r.ffmpeg, ConstantSize: true, Emit: c.addVideo})
+	var video context.Context
+	video, c.stopVideo = context.WithCancel(ctx)
+	r.start(video, "composed video", func() error {
+		return roomvideo.Run(video, r.seat, roomvideo.Options{Problems: r.problems, FFmpeg: r.ffmpeg, ConstantSize: true, Emit: c.addVideo})
 	})
 	r.start(ctx, "composed audio", func() error { return roommix.Mix(ctx, r.seat, roommix.Paced, c.addMix) })
 	r.start(ctx, "composed flush", func() error {
@@ -195,14 +198,18 @@ func (c *composed) ready() bool {
 }
 
 // complete reports whether the mix has reached the end of the part, or there is no composed file.
-// The video catches up when it is stopped.
+// It then stops the video, which may need most of component.Grace to catch up.
 func (c *composed) complete() bool {
 	if c == nil {
 		return true
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.audioAt >= c.recording.boundary.end.Load()
+	if c.audioAt < c.recording.boundary.end.Load() {
+		return false
+	}
+	c.stopVideo()
+	return true
 }
 
 func (c *composed) writeSample(s composedSample) error {
