@@ -62,6 +62,7 @@ var createErrors = []struct {
 }{
 	{room.ErrExists, http.StatusBadRequest, "room already exists"},
 	{room.ErrCatchingUp, http.StatusServiceUnavailable, room.ErrCatchingUp.Error()},
+	{room.ErrMessageBacklog, http.StatusServiceUnavailable, room.ErrMessageBacklog.Error()},
 	{room.ErrUnconfirmed, http.StatusServiceUnavailable, room.ErrUnconfirmed.Error()},
 	{room.ErrUnreachable, http.StatusServiceUnavailable, "unable to communicate with designated Fishjam instance"},
 	{room.ErrDraining, http.StatusServiceUnavailable, "this Fishjam instance takes no new rooms"},

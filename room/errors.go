@@ -29,6 +29,9 @@ var (
 	ErrUnconfirmed = error(unavailable("no other node has confirmed the change"))
 )
 
+// ErrMessageBacklog refuses a message while too many wait for a receiver. It is an ErrUnreachable.
+var ErrMessageBacklog = error(unavailable("too many messages wait for a peer that is reconnecting"))
+
 // unavailable is an ErrUnreachable with its own text.
 type unavailable string
 

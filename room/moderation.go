@@ -153,8 +153,10 @@ func (a MuteTrack) Update(muted []string) []string {
 func (a SendMessage) apply(r *roomActor) error {
 	media, ok := r.entry.startedMedia().(moderatedRoom)
 	switch sent := ok && media.Send(sfu.Message{To: a.Peer, JSON: a.Message}); {
-	case sent || a.Peer == "":
+	case sent || !ok && a.Peer == "":
 		return nil
+	case a.Peer == "":
+		return ErrMessageBacklog
 	case r.state.find(a.Peer) < 0:
 		return ErrPeerNotFound
 	}

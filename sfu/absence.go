@@ -24,6 +24,7 @@ type absence struct {
 	tracks   []TrackInfo // not published again yet
 	reported []TrackInfo // those of them that RoomOptions.Events has not seen removed
 	returned bool
+	since    time.Time
 	timer    *time.Timer
 }
 
@@ -48,6 +49,7 @@ func (r *Room) retireSession(p *Peer) {
 }
 
 func (r *Room) retireSessionLocked(p *Peer) {
+	r.engine.messageStore.expectReturn(r.id, p.id, p.connectedAt)
 	if m := r.member(p.id); m != nil {
 		if s, ok := m.endpoint.(*session); ok && s.peer == p && s.join.Rejoins {
 			m.retireLocked()
@@ -74,7 +76,7 @@ func (m *Member) retireLocked() {
 		a = &absence{}
 		r.absent[id] = a
 	}
-	a.returned, m.retired = false, true
+	a.returned, a.since, m.retired = false, time.Now(), true
 	r.limitAbsence(id, absenceLimit)
 	tracks := m.remove()
 	for o := range r.everyone() {

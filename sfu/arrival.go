@@ -150,7 +150,7 @@ func (a *arrival) arrive() {
 	}
 	s.listAllPublications()
 	for _, m := range a.messages {
-		s.deliver(m)
+		a.deliver(m)
 	}
 	a.messages = nil
 }
@@ -161,9 +161,16 @@ func (a *arrival) notify(m Message) {
 		if s := a.session; s == nil || s.member == nil {
 			a.messages = append(a.messages, m)
 		} else if !s.closed {
-			s.deliver(m)
+			a.deliver(m)
 		}
 	})
+}
+
+// deliver is for a message that the log cannot replay, because its node or the peer's last one has none.
+func (a *arrival) deliver(m Message) {
+	if !a.session.inbox.replays(m) {
+		a.session.deliver(m)
+	}
 }
 
 // discard ends an arrival that has not joined the room. Any goroutine may call it.

@@ -57,16 +57,17 @@ type EngineOptions struct {
 
 // Engine is the media plane of one node.
 type Engine struct {
-	log         *slog.Logger
-	socket      *transport.Socket
-	media       *forward.Node
-	connections *connection.Node
-	dialects    map[string]dialect.Factory // by PeerOptions.Dialect
-	tasks       *run.Group
-	delayed     delayedMailboxes
-	tally       *tally.Set
-	messages    messageRates
-	failures    failures
+	log          *slog.Logger
+	socket       *transport.Socket
+	media        *forward.Node
+	connections  *connection.Node
+	dialects     map[string]dialect.Factory // by PeerOptions.Dialect
+	tasks        *run.Group
+	delayed      delayedMailboxes
+	tally        *tally.Set
+	messages     messageRates
+	messageStore messageStore
+	failures     failures
 
 	mu     sync.Mutex
 	closed bool

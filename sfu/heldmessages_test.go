@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
@@ -27,13 +28,16 @@ func TestMessagesWaitForConnect(t *testing.T) {
 			t.Fatalf("message %d is refused", i)
 		}
 	}
-	if send("ana", "too many") {
-		t.Error("the queue has no bound")
-	}
 	client := lab.Attach(peer, sfupeer.Options{Extensions: true})
 	lab.Until("the held messages", client, func() bool { return mentions(client, "number 63") })
 	send("ana", "afterwards")
 	lab.Until("a later message", client, func() bool { return mentions(client, "afterwards") })
+	addViewer(t, room, "late")
+	for i := 0; send("late", strings.Repeat("x", 16000)); i++ {
+		if i > 200 {
+			t.Fatal("the queue has no bound")
+		}
+	}
 	for _, e := range client.Events() {
 		var data struct{ Message string }
 		if json.Unmarshal(e.Data, &data) == nil && data.Message != "" {

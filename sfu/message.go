@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
-	"github.com/fjord-media/fjord/sfu/internal/random"
+	"github.com/fjord-media/fjord/sfu/internal/messagelog"
 )
 
 // leastMessageCost is what a small message takes of its sender's allowance, in bytes: it is
@@ -19,67 +19,118 @@ type Message struct {
 	To   string // empty: all
 	JSON json.RawMessage
 
-	id uint64 // the same on all nodes
+	id       uint64 // the same on all nodes
+	position messagelog.Position
+	at       time.Time
 }
 
-// Send delivers a message. It reports false when its one receiver is not in the room.
-func (r *Room) Send(m Message) bool {
-	m.JSON = bytes.ToValidUTF8(m.JSON, []byte("\uFFFD"))
-	m.id = random.ID()
-	r.relayMessage(m)
-	return r.deliver(m)
+func messageOf(e messagelog.Entry) Message {
+	return Message{From: e.From, To: e.To, JSON: e.JSON, id: e.ID, position: e.Position, at: e.At}
 }
 
-// deliver is Send for the endpoints of this node.
-func (r *Room) deliver(m Message) bool {
+func (m Message) entry() messagelog.Entry {
+	return messagelog.Entry{From: m.From, To: m.To, JSON: bytes.ToValidUTF8(m.JSON, []byte("\uFFFD")), ID: m.id, At: m.at}
+}
+
+// numbered is false for a message from a node of release 915440e2 or earlier.
+func (m Message) numbered() bool { return m.position[0] != 0 }
+
+func (m Message) isFor(id string) bool { return m.To == id || m.To == "" && m.From != id }
+
+// Send delivers a message. It reports false when its one receiver is not in the room, or when too many
+// messages wait for a receiver.
+func (r *Room) Send(m Message) bool { return r.hasReceiver(m) && r.accept(m, func(bool) {}) }
+
+func (r *Room) hasReceiver(m Message) bool {
+	if m.To == "" {
+		return true
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if to := r.member(m.To); to != nil {
+		return !to.hidden() || m.From == "" // peers must not learn who is watching
+	}
+	a := r.absent[m.To]
+	return a != nil && !a.returned || m.From == "" && r.peers[m.To] != nil
+}
+
+// accept stores and delivers a message. done is that of messagelog.Log.Append, and must not block.
+func (r *Room) accept(m Message, done func(confirmed bool)) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	m, ok := r.engine.messageStore.accept(r.id, m, r.awaits, done)
+	if ok {
+		r.deliver(m)
+	}
+	return ok
+}
+
+// awaits reports whether a stored message is for a peer that is about to join. r.mu is held.
+func (r *Room) awaits(e messagelog.Entry) bool {
+	for id, a := range r.absent {
+		if !a.returned && messageOf(e).isFor(id) && !e.At.Before(a.since) {
+			return true
+		}
+	}
+	return r.peers[e.To] != nil && r.member(e.To) == nil
+}
+
+// receive takes a message of another node.
+func (r *Room) receive(m Message) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !m.numbered() {
+		m.at = time.Now()
+		r.engine.messageStore.with(func(l *messagelog.Log) { l.Keep(r.id, m.entry()) })
+	}
+	r.deliver(m)
+}
+
+// deliver notifies the endpoints of this node. r.mu is held.
+func (r *Room) deliver(m Message) {
 	r.directory.introduce(m.From)
 	for id, a := range r.arrivals {
-		if m.To == id || m.To == "" && m.From != id {
+		if m.isFor(id) {
 			a.notify(m)
 		}
 	}
-	if r.holdForConnect(m) && m.To != "" {
-		return true
-	}
 	if m.To == "" {
 		r.broadcast(r.member(m.From), m)
-		return true
+	} else if to := r.member(m.To); to != nil && (!to.hidden() || m.From == "") {
+		to.endpoint.Notify(m)
 	}
-	to := r.member(m.To)
-	if to == nil || to.hidden() && m.From != "" { // peers must not learn who is watching
-		return false
-	}
-	to.endpoint.Notify(m)
-	return true
 }
 
 // sendMessage passes a message of the client on.
-func (p *Peer) sendMessage(to string, message json.RawMessage) dialect.Refusal {
+func (s *session) sendMessage(to string, message json.RawMessage, result func(dialect.Refusal)) {
 	if len(message) == 0 {
 		message = json.RawMessage("null")
 	}
-	cost, now := max(len(message), leastMessageCost), time.Now()
-	switch {
+	p, cost, now := s.peer, max(len(message), leastMessageCost), time.Now()
+	switch m := (Message{From: p.id, To: to, JSON: message}); {
 	case !p.rules.Permissions.SendMessages:
-		return dialect.NotPermitted
+		result(dialect.NotPermitted)
 	case len(message) > dialect.MaxMessage:
-		return dialect.TooLarge
+		result(dialect.TooLarge)
 	case !p.room.engine.messages.take(sender{p.room.id, p.id}, cost, now) || !p.limiter.AllowN(now, cost):
-		return dialect.TooFast
-	case !p.room.Send(Message{From: p.id, To: to, JSON: message}):
-		return dialect.NoReceiver
+		result(dialect.TooFast)
+	case !p.room.hasReceiver(m):
+		result(dialect.NoReceiver)
+	case !p.room.accept(m, func(confirmed bool) { s.post(func() { s.results.settle(confirmed) }) }):
+		result(dialect.TooFast)
+	default:
+		s.results = append(s.results, result)
 	}
-	return ""
 }
 
-// deliver gives the client a message of the room.
-func (s *session) deliver(m Message) {
-	if m.To != "" && m.From != "" && s.peer.rules.Identity.Hidden { // Room.deliver does not know that of an arrival
-		return
-	}
-	if s.moves.isNew(m.id) {
-		s.client.Room(dialect.Message{From: m.From, Private: m.To != "", JSON: m.JSON})
+// messageResults are due for a client's accepted messages, which are confirmed in order.
+type messageResults []func(dialect.Refusal)
+
+func (r *messageResults) settle(confirmed bool) {
+	result := (*r)[0]
+	if *r = (*r)[1:]; confirmed {
+		result("")
+	} else {
+		result(dialect.Unconfirmed)
 	}
 }

@@ -60,8 +60,8 @@ func (c sessionCommands) Now() int64                         { return c.s.connec
 func (c sessionCommands) After(d time.Duration, fn func())   { c.s.after(d, fn) }
 func (c sessionCommands) Fail(err error)                     { c.s.fail(err) }
 
-func (c sessionCommands) Send(to string, message json.RawMessage) dialect.Refusal {
-	return c.s.peer.sendMessage(to, message)
+func (c sessionCommands) Send(to string, message json.RawMessage, result func(dialect.Refusal)) {
+	c.s.sendMessage(to, message, result)
 }
 
 func (c sessionCommands) SetMetadata(given any) error {

@@ -66,22 +66,24 @@ type Peer struct {
 	meter   forward.Meter
 	dialect dialect.Dialect
 
-	retired bool // guarded by room.mu
-
-	dropsMessages bool // guarded by room.mu; see holdForConnect
+	retired     bool      // guarded by room.mu
+	connectedAt time.Time // since when it counts as connected; guarded by room.mu
 
 	// of the mailbox's goroutine
-	session    *session // nil: not connected
-	arriving   *arrival // until Attach; see arrival.go
-	successor  *session // see successor.go
-	rules      Rules
-	limiter    *rate.Limiter // bytes of metadata and messages
-	complaints logx.Quota
+	session       *session  // nil: not connected
+	arriving      *arrival  // until Attach; see arrival.go
+	successor     *session  // see successor.go
+	sessionlessAt time.Time // when the peer was added, or its last session ended
+	rules         Rules
+	limiter       *rate.Limiter // bytes of metadata and messages
+	complaints    logx.Quota
 }
 
 // newPeer returns a peer that needs useDialect.
 func newPeer(r *Room, o PeerOptions) *Peer {
 	p := &Peer{id: o.ID, room: r, options: o, log: r.log.With("peer_id", o.ID), rules: Rules{Permissions: DefaultPermissions()}, limiter: newByteLimiter()}
+	p.connectedAt = time.Now()
+	p.sessionlessAt = p.connectedAt
 	p.box.tasks, p.box.delayed, p.box.name, p.box.failed = r.engine.tasks, &r.engine.delayed, "peer "+o.ID, p.crash
 	return p
 }
@@ -198,7 +200,7 @@ func (p *Peer) end(err error) {
 	if s == nil {
 		return
 	}
-	p.session = nil
+	p.session, p.sessionlessAt = nil, time.Now()
 	s.close()
 	if err != nil {
 		s.member.Fail(err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/messagelog"
 	"github.com/fjord-media/fjord/sfu/transport"
 	"github.com/fjord-media/fjord/sfu/turn"
 )
@@ -26,7 +27,7 @@ const (
 // has a shadow here, which clients cannot tell from a local one. Media cross on a trunk, only the
 // variants that somebody here gets, and once however many do.
 //
-// Its methods don't block. The order of locks is Relay.mu, Room.mu, Relay.pendingMu.
+// Its methods don't block. The order of locks is Relay.mu, Room.mu, messageStore.mu, Relay.pendingMu.
 type Relay struct {
 	engine *Engine
 	addrs  []netip.AddrPort // under which other nodes may reach the media port, the best first
@@ -37,6 +38,8 @@ type Relay struct {
 	nodes map[string]*relayNode
 	rooms map[string]*sharedRoom
 	moves map[string]*moveLink // by id
+	// missing has the rooms of which other nodes may have messages that this one lacks.
+	missing map[string]bool
 
 	pendingMu sync.Mutex
 	changed   map[*Member]struct{}
@@ -52,6 +55,9 @@ type relayMessage struct {
 	Addrs  []netip.AddrPort  `json:",omitzero"`
 	// Reports, in an offer or an answer, announces that the sender responds to polls on the trunk and to Ping.
 	Reports bool `json:",omitzero"`
+	// Logs, in an offer or an answer, announces that the sender takes Log in place of Message.
+	Logs bool               `json:",omitzero"`
+	Log  *messagelog.Packet `json:",omitzero"`
 	// Ping asks for a Pong, whichever trunk the receiver has. See silenceWatch.
 	Ping bool `json:",omitzero"`
 	Pong bool `json:",omitzero"`
@@ -77,7 +83,7 @@ type relayMessage struct {
 // clients are told.
 func (e *Engine) NewRelay(hosts ...netip.Addr) *Relay {
 	r := &Relay{engine: e, nodes: map[string]*relayNode{}, rooms: map[string]*sharedRoom{}, moves: map[string]*moveLink{},
-		changed: map[*Member]struct{}{}, wake: make(chan struct{}, 1)}
+		missing: map[string]bool{}, changed: map[*Member]struct{}{}, wake: make(chan struct{}, 1)}
 	bound := e.socket.LocalAddr()
 	if !bound.Addr().IsUnspecified() {
 		hosts = append(e.listenForTrunks(bound.Addr(), hosts), bound.Addr())
@@ -113,6 +119,7 @@ func (e *Engine) listenForTrunks(bound netip.Addr, hosts []netip.Addr) []netip.A
 // Start comes first. post takes a message to the Receive of another node's relay, without blocking.
 func (r *Relay) Start(self string, post func(node string, message []byte)) {
 	r.self, r.post = self, post
+	r.engine.messageStore.relay.Store(r)
 	r.engine.tasks.Go("relay", r.run)
 }
 
@@ -143,6 +150,7 @@ func (r *Relay) tick() time.Duration {
 		}
 		allUp = allUp && n.up
 	}
+	r.tickMessages()
 	if idle && allUp {
 		return idleRelayTick
 	}
@@ -180,6 +188,7 @@ func (r *Relay) workOff() {
 	for _, fn := range pending {
 		fn()
 	}
+	r.exchange(nil)
 }
 
 // Receive takes a message of another node's relay.
@@ -223,6 +232,7 @@ func (r *Relay) Share(id string, nodes []string) {
 	room := r.localRoom(id)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	defer r.shareMessages(id)
 	shared := r.rooms[id]
 	if shared != nil && (shared.room != room || len(nodes) == 0) {
 		shared.shareWith(nil)

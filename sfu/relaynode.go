@@ -42,6 +42,7 @@ type relayNode struct {
 	idlePings idlePings
 
 	// These end with the trunk.
+	logs      bool // see relayMessage.Logs
 	lastLabel uint32
 	exports   map[uint32]*forward.Export
 	imports   *importTable
@@ -95,6 +96,7 @@ func (r *Relay) Disconnect(name string) {
 	if n := r.nodes[name]; n != nil {
 		n.close()
 		delete(r.nodes, name)
+		r.tickMessages()
 	}
 }
 
@@ -166,6 +168,7 @@ func (n *relayNode) serve(now int64) {
 
 // takeRemote notes what an offer or an answer says about the other end.
 func (n *relayNode) takeRemote(m relayMessage) {
+	n.logs = m.Logs
 	if n.addrs, n.reports = m.Addrs, m.Reports; m.Reports {
 		n.trunk.EnableReports()
 	}
@@ -188,7 +191,7 @@ func (n *relayNode) dial() {
 		return // the engine is closed
 	}
 	if offer, err := n.trunk.Offer(); err == nil {
-		n.send(relayMessage{Offer: &offer, Addrs: n.relay.addrs, Reports: true})
+		n.send(relayMessage{Offer: &offer, Addrs: n.relay.addrs, Reports: true, Logs: true})
 	}
 }
 
@@ -201,7 +204,7 @@ func (n *relayNode) accept(m relayMessage) error {
 		// The dialling end gives up first, and its next offer must not hide why.
 		n.since -= addressTurn
 		n.takeRemote(m)
-		n.send(relayMessage{Answer: new(local.Remote()), Addrs: n.relay.addrs, Reports: true})
+		n.send(relayMessage{Answer: new(local.Remote()), Addrs: n.relay.addrs, Reports: true, Logs: true})
 	}
 	return err
 }
@@ -242,6 +245,8 @@ func (n *relayNode) receive(m relayMessage) error {
 	switch {
 	case m.Offer != nil:
 		return n.accept(m)
+	case m.Log != nil:
+		n.takeMessages(*m.Log)
 	case m.Ping:
 		n.send(relayMessage{Pong: true})
 	case m.Pong:

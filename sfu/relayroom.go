@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/messagelog"
 )
 
 // sharedRoom is a room that exchanges media with other nodes. It is guarded by Relay.mu.
@@ -60,6 +61,7 @@ func (s *sharedRoom) unlink(name string) {
 		return
 	}
 	delete(s.links, name)
+	s.relay.missing[s.room.id] = true // the node's last messages may have reached only a third one
 	for _, e := range l.exports {
 		e.keepOnly(nil)
 	}
@@ -79,7 +81,7 @@ func (s *sharedRoom) receive(n *relayNode, m relayMessage) error {
 		if m.Message.id = m.MessageID; m.MessageID == 0 { // of release 1528153
 			m.Message.id = uint64(crc32.ChecksumIEEE(forward.RawJSON(m.Message)))
 		}
-		s.room.deliver(*m.Message)
+		s.room.receive(*m.Message)
 	case m.Present != nil:
 		l.synced = true
 		for serial := range l.shadows {
@@ -112,6 +114,8 @@ func (s *sharedRoom) link(n *relayNode, hello bool) {
 		l.describe(m)
 	}
 	s.releaseMessages(n.name)
+	s.relay.shareMessages(s.room.id)
+	s.relay.exchange(func(log *messagelog.Log) { log.Ask(s.room.id, n.name) })
 	present := []uint32{}
 	for _, e := range l.exports {
 		present = append(present, e.serial)
@@ -177,21 +181,6 @@ func (s *sharedRoom) fill(id string) {
 			}
 		}
 	}
-}
-
-// relayMessage passes a message between people on to the room's other nodes.
-func (r *Room) relayMessage(m Message) {
-	relay := r.relay.Load()
-	if relay == nil {
-		return
-	}
-	relay.later(nil, func() {
-		if shared := relay.rooms[r.id]; shared != nil {
-			for _, node := range shared.nodes {
-				shared.sendMessage(node, m)
-			}
-		}
-	})
 }
 
 func (r *Room) visibleMembers() []*Member {

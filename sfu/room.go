@@ -53,8 +53,6 @@ type Room struct {
 	absent   map[string]*absence
 	expected map[string]bool // see Relay.Expect; nil: any peer
 
-	connecting map[*Peer][]Message // peers that have yet to join; see heldmessages.go
-
 	directory *directory // nil: no client has a pool
 }
 
@@ -64,7 +62,6 @@ func newRoom(e *Engine, o RoomOptions) *Room {
 		events: o.Events, forwarded: o.Forwarded, crashed: o.Crashed, peers: map[string]*Peer{}, absent: map[string]*absence{}, arrivals: map[string]*arrival{},
 	}
 	r.viewers = map[string]*Member{}
-	r.connecting = map[*Peer][]Message{}
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}
@@ -108,7 +105,9 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 	}
 	m := &Member{room: r, endpoint: e, info: info}
 	e.Notify(Joined{Member: m, Others: r.states()})
-	r.releaseMessages(e)
+	if s, ok := e.(*session); ok {
+		r.replayMessages(s)
+	}
 	if m.hidden() {
 		r.viewers[info.ID] = m
 	} else {
@@ -192,14 +191,12 @@ func (r *Room) AddPeer(o PeerOptions) (*Peer, error) {
 		return nil, err
 	}
 	r.peers[o.ID] = p
-	r.connecting[p] = nil
 	return p, nil
 }
 
 func (r *Room) forgetPeer(p *Peer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.connecting, p)
 	if r.peers[p.id] == p {
 		delete(r.peers, p.id)
 		if a := r.absent[p.id]; a != nil && !a.returned && !p.retired {
@@ -216,7 +213,6 @@ func (r *Room) Close() {
 		return
 	}
 	r.closed = true
-	clear(r.connecting)
 	members, peers := slices.Collect(r.everyone()), r.peers
 	r.members, r.viewers, r.peers = nil, nil, map[string]*Peer{}
 	for id, a := range r.absent {

@@ -19,7 +19,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"session": "Snapshot Report",
 		"dialect": "Snapshot.Dialect",
 	}, saved.Transient{
-		"the new node makes its own peer":                "id room log box closed waiting retired dropsMessages arriving",
+		"the new node makes its own peer":                "id room log box closed waiting retired connectedAt sessionlessAt arriving",
 		"only a client that cannot move has a successor": "successor",
 		"rate limits start full":                         "limiter complaints",
 	})
@@ -32,10 +32,11 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"subscriptions": "Report.State",
 		"roster":        "Report.Others",
 		"selective":     "Report.Selection",
+		"inbox":         "Report.Inbox",
 		"moves":         "Report.Messages",
 	}, saved.Transient{
 		"the dialect makes them from its own fields": "join client",
-		"they belong to this node":                   "peer member closed lost checkpoints",
+		"they belong to this node":                   "peer member closed lost checkpoints results",
 	})
 	saved.Check[moves, state](t, saved.As{"departure": "Report.Messages"}, saved.Transient{
 		"they describe the move to this node": "arrived delivered",

@@ -30,6 +30,8 @@ type session struct {
 	closed    bool
 	lost      bool // see lose
 
+	inbox       inbox
+	results     messageResults
 	moves       moves
 	checkpoints checkpoints
 }

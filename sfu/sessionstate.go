@@ -29,7 +29,8 @@ type snapshotParts struct {
 type report = withDialect[reportParts]
 
 type reportParts struct {
-	Messages    []uint64 // delivered since the move began
+	Messages    []uint64    // delivered since the move began
+	Inbox       *savedInbox `json:",omitzero"` // nil in a checkpoint, and from release 915440e2
 	Metadata    json.RawMessage
 	Permissions Permissions
 	Selection   *dialect.Selection `json:",omitzero"`
@@ -83,7 +84,10 @@ func (s *session) report(saved *snapshot, present []EndpointState) *report {
 // stopAndReport ends all sending to the client, in both media and signaling.
 func (s *session) stopAndReport(d *departure, present []EndpointState) *report {
 	r := s.ownReport(present)
-	r.parts.Messages = d.messages
+	r.parts.Messages, r.parts.Inbox = d.messages, s.inbox.save()
+	for len(s.results) > 0 { // the target is a node of the room, so it gets these messages
+		s.results.settle(true)
+	}
 	r.dialect = forward.RawJSON(s.client.Mover().Stop())
 	r.parts.State = s.subscriptions.Stop()
 	r.parts.Report = s.connection.Stop(d.snapshot.parts.Snapshot)
@@ -128,6 +132,7 @@ func (s *session) continueFrom(r *report, recovering bool) error {
 	s.subscriptions, s.roster = subscriptions, newRoster(s, state.Choice())
 	s.roster.restore(state.Others)
 	s.metadata, s.moves.arrived, s.moves.delivered = media.Metadata(state.Metadata), true, state.Messages
+	s.inbox.restore(state.Inbox)
 	s.setSelection(state.Selection)
 	return nil
 }

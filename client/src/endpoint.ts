@@ -3,7 +3,7 @@ import { FjordError } from "./errors.js";
 import type { WebRTCEndpointEvents } from "./events.js";
 import { ENCODINGS } from "./layers.js";
 import { LocalTrack, type PublishOptions } from "./localtrack.js";
-import { messageError, Outbox } from "./messages.js";
+import { MessageCursor, messageError, Outbox } from "./messages.js";
 import { Negotiation } from "./negotiation.js";
 import { PlaybackMeter } from "./playbackstats.js";
 import { Pool, type PoolOption, poolSize } from "./pool.js";
@@ -83,6 +83,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     if (this.joined || this.connecting) this.emit("sendMediaEvent", serialize(type, data));
   };
   private readonly poolSize: ReturnType<typeof poolSize>;
+  readonly messageCursor = new MessageCursor();
   private readonly outbox = new Outbox(this.send);
 
   constructor(private readonly config: Config<P, T> = {}) {
@@ -115,7 +116,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   sendConnect(metadata: P, rejoin?: Rejoin): void {
     this.setMetadata(metadata);
     this.connecting = true;
-    this.send("connect", { ...this.connectData(), fjordRejoin: rejoin });
+    this.send("connect", { ...this.connectData(), fjordRejoin: rejoin, fjordMessages: this.messageCursor });
   }
 
   connectData(): object {
@@ -196,9 +197,12 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
       case "permissions":
         this.setPermissions(data);
         break;
-      case "message":
-        this.emit("message", data);
+      case "message": {
+        const { position, ...message } = data;
+        this.messageCursor.note(position);
+        this.emit("message", message);
         break;
+      }
       case "messageResult":
         this.outbox.settle(data.ref, data.error);
         break;

@@ -38,3 +38,33 @@ export class Outbox {
     for (const ref of this.waiting.keys()) this.settle(ref, "not-connected");
   }
 }
+
+const MAX_STREAMS = 64;
+
+/** Which messages have arrived, so that the server sends the others after a rejoin. */
+export class MessageCursor {
+  private readonly last = new Map<number, number>();
+  private since?: number;
+
+  /** Begins a call. */
+  start(): void {
+    this.since = performance.now();
+    this.last.clear();
+  }
+
+  note(position?: [stream: number, number: number]): void {
+    if (!position) {
+      this.since &&= performance.now(); // an older node has sent it, and a newer one would repeat it
+      return;
+    }
+    this.last.delete(position[0]);
+    this.last.set(...position);
+    for (const stream of this.last.keys()) if (this.last.size > MAX_STREAMS) this.last.delete(stream);
+  }
+
+  /** Undefined where the application owns the websocket, and so only the server knows when the call began. */
+  toJSON(): object | undefined {
+    if (this.since === undefined) return undefined;
+    return { sinceMs: Math.min(Math.floor(performance.now() - this.since), 2 ** 31), last: [...this.last] };
+  }
+}

@@ -80,7 +80,7 @@ interface ServerEvents {
   metadataRefused: { message: string };
   permissions: Permissions;
   publications: Publications;
-  message: ReceivedMessage;
+  message: ReceivedMessage & { position?: [number, number] };
   messageResult: { ref: number; error?: MessageFailure };
   pong: { received?: number; resumed?: boolean } | undefined;
 }

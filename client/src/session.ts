@@ -87,6 +87,7 @@ export class Session<P, T> {
   start(): void {
     cancelLeaveReport(this.options.token);
     addEventListener("online", this.networkReturned);
+    this.endpoint.messageCursor.start();
     this.endpoint.resumes = this.options.reconnect.maxAttempts !== 0;
     this.dialer.dial(0);
     this.setState("connecting", "Connecting…");
@@ -139,7 +140,11 @@ export class Session<P, T> {
       const connect = this.endpoint.connectData();
       Object.assign(this.resuming, { opened, connect: JSON.stringify(connect) });
       this.transmit(
-        serialize("ping", { resume: this.log.id, received: this.log.received, connect: { ...connect, fjordRejoin: SESSION_LOST } }),
+        serialize("ping", {
+          resume: this.log.id,
+          received: this.log.received,
+          connect: { ...connect, fjordRejoin: SESSION_LOST, fjordMessages: this.endpoint.messageCursor },
+        }),
       );
       return;
     }

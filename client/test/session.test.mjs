@@ -220,3 +220,21 @@ test("a disconnect during an outage stops all attempts", async (t) => {
   await clock.advance(60_000);
   assert.deepEqual([world.dials, clock.timers.size], [[], 0]);
 });
+
+test("each kind of rejoin names the messages that have arrived", async (t) => {
+  const { world, clock, server, client, connectedAfter } = await inCall(t);
+  const got = [];
+  client.on("message", (message) => got.push(message));
+  for (const number of [1, 2]) server.send("message", { message: number, position: [7, number] });
+  world.connection.broken = true;
+  await clock.advance(4000);
+  server.session.id = "of another node";
+  server.socket.drop();
+  await clock.advance(2000);
+  connectedAfter("media-failed", "session-lost");
+  assert.deepEqual(got, [{ message: 1 }, { message: 2 }]);
+  for (const { fjordMessages } of server.joins.slice(1)) {
+    assert.deepEqual(fjordMessages.last, [[7, 2]]);
+    assert.ok(fjordMessages.sinceMs > 2000);
+  }
+});

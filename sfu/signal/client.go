@@ -17,6 +17,8 @@ type Connect struct {
 	Selection *Selection
 	// Rejoin is empty for a first join, and for clients that do not report it.
 	Rejoin Rejoin
+	// Messages is nil for a client that keeps no cursor.
+	Messages *MessageCursor
 }
 
 // Disconnect ends the media session; the socket stays.

@@ -122,6 +122,7 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 		Pool       *Pool           `json:"fjordPool"`
 		Selection  *Selection      `json:"fjordSelection"`
 		Rejoin     Rejoin          `json:"fjordRejoin"`
+		Messages   *MessageCursor  `json:"fjordMessages"`
 	}
 	err := fields(data, &f)
 	if !f.Extensions {
@@ -129,7 +130,7 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 	}
 	return Connect{
 		Metadata: metadata(f.Metadata), Extensions: f.Extensions, AdaptiveUplink: f.Extensions && f.Adaptive, Resume: f.Extensions && f.Resume,
-		Pool: f.Pool.bounded(), Selection: f.Selection, Rejoin: f.Rejoin,
+		Pool: f.Pool.bounded(), Selection: f.Selection, Rejoin: f.Rejoin, Messages: f.Messages,
 	}, cmp.Or(err, f.Selection.check())
 }
 

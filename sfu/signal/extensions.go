@@ -184,9 +184,18 @@ type AudioRedundancy struct {
 
 // MessageReceived is a message of another peer or of the application's backend.
 type MessageReceived struct {
-	From    string          `json:"from,omitempty"` // empty: the backend
-	Private bool            `json:"private"`
-	Message json.RawMessage `json:"message"`
+	From     string          `json:"from,omitempty"` // empty: the backend
+	Private  bool            `json:"private"`
+	Position [2]uint64       `json:"position,omitzero"` // a stream and a number in it
+	Message  json.RawMessage `json:"message"`
+}
+
+// MessageCursor says which messages a client has, so that it gets the others when it joins again.
+type MessageCursor struct {
+	// SinceMs is for how long the client has kept the cursor.
+	SinceMs uint32 `json:"sinceMs"`
+	// Last has the last MessageReceived.Position of each stream.
+	Last [][2]uint64 `json:"last"`
 }
 
 // MessageResult answers SendMessage.

@@ -160,6 +160,8 @@ type Presence struct {
 	Seat      Node
 	Target    Node `json:",omitzero"` // to which the connection is moving
 	Connected bool
+	// Since is when the peer began to count as connected, in Unix milliseconds. Release 915440e2 drops it.
+	Since int64 `json:",omitzero"`
 	// Origin is the region of a peer whose media node is in another.
 	Origin string `json:",omitzero"`
 	// Signaling is empty if the media node or the owner runs release 915440e2 or earlier.

@@ -22,7 +22,13 @@ func (r *Replica) Connected(id room.ID, peer string, generation Stamp, signaling
 		before = own
 	}
 	delete(s.interrupted, peer)
-	s.seated[peer] = Presence{Generation: generation, Seat: r.self, Connected: true, Signaling: signaling, Metadata: s.peers[peer].Presence.Metadata, Tracks: before.Tracks}
+	since := before.Since
+	if !before.Connected || since == 0 {
+		since = r.world.Now().UnixMilli()
+	}
+	s.seated[peer] = Presence{
+		Generation: generation, Seat: r.self, Connected: true, Since: since, Signaling: signaling, Metadata: s.peers[peer].Presence.Metadata, Tracks: before.Tracks,
+	}
 	r.report(s, peer)
 	return before.Tracks
 }

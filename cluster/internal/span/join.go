@@ -228,5 +228,8 @@ func (s *Service) connect(ctx context.Context, p *part, record replica.Peer, c *
 	if err != nil {
 		return nil, err
 	}
+	if was := record.Presence; was.Connected && was.Since != 0 && s.mover != nil {
+		s.mover.ExpectReturn(string(p.id), record.ID, time.UnixMilli(was.Since), was.Seat != s.opts.Self || was.Interrupted)
+	}
 	return s.opts.Local.Join(ctx, p.id, record.ID, c)
 }

@@ -22,6 +22,7 @@ const (
 
 // mover is a Relay that carries calls through changes of their media nodes.
 type mover interface {
+	messenger
 	// Expect names the peers of a room whose tracks are kept while their media are interrupted.
 	Expect(room string, peers map[string]bool)
 	// TurnServers describes those of this node, without credentials.

@@ -231,35 +231,7 @@ func (s *Service) Moderate(ctx context.Context, id room.ID, action room.Action) 
 		source := s.opts.Local.MutedSource(id, a.Peer, a.Track) // the owner's media have the tracks of all nodes
 		return s.write(ctx, id, func() error { return s.replica.MuteTrack(id, a, source) })
 	case room.SendMessage:
-		// The media node sends peer_connected, so the backend's request can arrive before that node's
-		// update. Waiting first also lets atHome share the room with that node.
-		var p replica.Peer
-		known := func() bool {
-			p, _ = s.replica.Peer(id, a.Peer)
-			return p.Presence.Connected || s.replica.Alone()
-		}
-		if a.Peer == "" {
-			known = locked(s, func() func() bool { return s.replica.PollJoins(id) })
-		}
-		s.await(ctx, newsWait+s.opts.Members.MaxMargin(), known)
-		return s.atHome(ctx, id, func(*part) error {
-			err := s.opts.Local.Moderate(ctx, id, a)
-			if err == nil {
-				return nil
-			}
-			switch {
-			case p.ID == "":
-				return err
-			case errors.Is(err, room.ErrPeerNotFound) && reachable(p.Presence, s.opts.Relay.Trunks()):
-				return nil // it was relayed; only its media node knows a viewer, or a peer before its connect event
-			}
-			return room.ErrPeerNotConnected // the local room only knows connected peers
-		})
+		return s.sendMessage(ctx, id, a)
 	}
 	return room.ErrUnsupported
-}
-
-// reachable reports whether a peer is connected to a node to which a trunk is up.
-func reachable(p replica.Presence, trunks []room.Trunk) bool {
-	return p.Connected && !p.Interrupted && slices.ContainsFunc(trunks, func(t room.Trunk) bool { return t.Up && t.Node == p.Seat.Name() })
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -38,15 +39,17 @@ type Session struct {
 	tasks           *run.Group
 	addresses       []string // the next one is first; of the goroutine that dials
 
-	mu       sync.Mutex
-	client   *Client
-	socket   *websocket.Conn
-	ready    bool     // the socket has joined or resumed
-	resumeID string   // empty: there is nothing to resume
-	sent     [][]byte // all media events since connect
-	received int
-	history  History
-	pauses   map[string]*Pause
+	mu        sync.Mutex
+	client    *Client
+	socket    *websocket.Conn
+	ready     bool     // the socket has joined or resumed
+	resumeID  string   // empty: there is nothing to resume
+	sent      [][]byte // all media events since connect
+	received  int
+	history   History
+	began     time.Time
+	positions map[uint64][2]uint64 // of the last message of each stream
+	pauses    map[string]*Pause
 }
 
 // History is what has happened to a Session.
@@ -55,6 +58,7 @@ type History struct {
 	Address        string   // of its websocket; empty while it has none
 	MediaIP        string   // of the first TURN server in the latest offerData
 	Closes         []string // "<code> <reason>" of the websockets that a server has closed
+	Messages       []string // as JSON, of all joins
 	Ended          string   // the close after which it has given up
 }
 
@@ -64,7 +68,7 @@ func NewSession(addresses []string, token string, o Options, sources ...*Source)
 	o.Extensions, o.KeepPath, o.FollowServers = true, true, true
 	s := &Session{
 		token: token, clientID: rand.Text(), options: o, sources: sources, addresses: slices.Clone(addresses),
-		tasks: run.NewGroup(context.Background(), "session", nil), pauses: map[string]*Pause{},
+		tasks: run.NewGroup(context.Background(), "session", nil), pauses: map[string]*Pause{}, began: time.Now(), positions: map[uint64][2]uint64{},
 	}
 	s.tasks.Go("websockets", s.keepConnected)
 	s.tasks.Go("acknowledgements", s.acknowledge)
@@ -83,7 +87,7 @@ func (s *Session) History() History {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := s.history
-	h.Closes = slices.Clone(h.Closes)
+	h.Closes, h.Messages = slices.Clone(h.Closes), slices.Clone(h.Messages)
 	return h
 }
 
@@ -240,6 +244,8 @@ type sessionEvent struct {
 		ResumeID string
 		Resumed  bool
 		Received int
+		Position [2]uint64
+		Message  json.RawMessage
 		Data     struct{ IntegratedTurnServers []struct{ ServerAddr string } }
 	}
 }
@@ -260,6 +266,13 @@ func (s *Session) deliver(e sessionEvent, text []byte) {
 	}
 	if s.resumeID != "" {
 		s.received++
+	}
+	if e.Type == "message" {
+		s.history.Messages = append(s.history.Messages, string(e.Data.Message))
+		s.positions[e.Data.Position[0]] = e.Data.Position
+		if e.Data.Position[0] == 0 {
+			s.began = time.Now()
+		}
 	}
 	s.client.Deliver(text)
 }
@@ -304,7 +317,8 @@ func (s *Session) join(address string) error {
 	s.client, s.ready, s.resumeID, s.sent, s.received = client, true, "", nil, 0
 	s.history.Address = address
 	s.history.Joins++
-	s.transmit([]byte(`{"type":"connect","data":{"metadata":{},"fjordExtensions":true,"fjordResume":true}}`))
+	cursor, _ := json.Marshal(map[string]any{"sinceMs": time.Since(s.began).Milliseconds(), "last": slices.Collect(maps.Values(s.positions))}) // only numbers
+	s.transmit(fmt.Appendf(nil, `{"type":"connect","data":{"metadata":{},"fjordExtensions":true,"fjordResume":true,"fjordMessages":%s}}`, cursor))
 	s.mu.Unlock()
 	for _, source := range sources {
 		if err := client.Publish(source); err != nil {

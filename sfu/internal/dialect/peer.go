@@ -54,7 +54,8 @@ type Join struct {
 	Metadata  any
 	Profile   connection.Profile
 	Policy    subscription.Choice
-	Selection *Selection // nil: all tracks
+	Selection *Selection            // nil: all tracks
+	Messages  *signal.MessageCursor // nil: the client does not say which it has
 
 	// Rejoins says that the client joins again by itself after a loss. The room then keeps its place
 	// for a while, and the client keeps the endpoints that are absent in the same way.
@@ -82,8 +83,8 @@ type Session interface {
 	SetMetadata(given any) error
 	// Select replaces the client's selection.
 	Select(Selection)
-	// Send passes a message to one endpoint, or with "" to all others.
-	Send(to string, message json.RawMessage) Refusal
+	// Send passes a message to one endpoint, or with "" to all others. It calls result on the mailbox.
+	Send(to string, message json.RawMessage, result func(Refusal))
 
 	// Changing must precede anything that changes what the client knows. It withdraws the checkpoint.
 	Changing()
@@ -104,6 +105,8 @@ const (
 	TooLarge     Refusal = signal.MessageTooLarge
 	TooFast      Refusal = signal.MessageTooFast
 	NoReceiver   Refusal = signal.MessageNoReceiver
+	// Unconfirmed says that the message may not arrive. Released clients know this code.
+	Unconfirmed Refusal = "not-connected"
 )
 
 // MaxMessage is the size of the largest message, in bytes of JSON.

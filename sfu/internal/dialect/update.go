@@ -100,9 +100,10 @@ type Publications struct {
 
 // Message is from another peer, or with an empty From from the backend.
 type Message struct {
-	From    string
-	Private bool
-	JSON    json.RawMessage
+	From     string
+	Private  bool
+	JSON     json.RawMessage
+	Position [2]uint64 // for Join.Messages; zero: it has none
 }
 
 // RosterBatch is shared by all clients of a room that have a pool.

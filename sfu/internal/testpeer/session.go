@@ -107,7 +107,9 @@ func (s *Session) SetMetadata(any) error { return nil }
 func (s *Session) Select(dialect.Selection) {}
 
 // Send implements dialect.Session.
-func (s *Session) Send(string, json.RawMessage) dialect.Refusal { return dialect.NoReceiver }
+func (s *Session) Send(_ string, _ json.RawMessage, result func(dialect.Refusal)) {
+	result(dialect.NoReceiver)
+}
 
 // Changing implements dialect.Session.
 func (s *Session) Changing() {}

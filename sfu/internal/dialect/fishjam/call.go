@@ -79,7 +79,7 @@ func (c *call) handle(e signal.Event) {
 	case signal.MuteTrack:
 		publisher.Mute(e.TrackID, e.Muted)
 	case signal.SendMessage:
-		c.tell(signal.MessageResult{Ref: e.Ref, Error: string(c.session.Send(e.To, e.Message))})
+		c.session.Send(e.To, e.Message, func(r dialect.Refusal) { c.tell(signal.MessageResult{Ref: e.Ref, Error: string(r)}) })
 	default:
 		c.handleReception(e)
 	}

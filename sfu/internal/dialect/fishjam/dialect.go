@@ -73,7 +73,8 @@ func (s *socket) connect(e signal.Connect, interrupted bool) {
 	if s.send == nil {
 		return
 	}
-	j := s.join(features{Extended: e.Extensions, Adaptive: e.AdaptiveUplink, Resumes: e.Resume})
+	j := s.join(features{Extended: e.Extensions, Adaptive: e.AdaptiveUplink, Resumes: e.Resume, Positions: e.Messages != nil})
+	j.Messages = e.Messages
 	j.Metadata, j.Selection, j.Interrupted = e.Metadata, e.Selection, interrupted
 	j.Rejoin.Cause, j.Rejoin.Detail = e.Rejoin.Cause, e.Rejoin.Detail
 	j.Policy.Pool = (*subscription.PoolSize)(e.Pool)
@@ -89,9 +90,10 @@ func (s *socket) connect(e signal.Connect, interrupted bool) {
 
 // features are what a client has announced in connect. They cross between nodes as JSON.
 type features struct {
-	Extended bool // it understands Fjord's extensions
-	Adaptive bool // it follows LayersWanted and AudioRedundancy
-	Resumes  bool // it continues on another websocket
+	Extended  bool // it understands Fjord's extensions
+	Adaptive  bool // it follows LayersWanted and AudioRedundancy
+	Resumes   bool // it continues on another websocket
+	Positions bool `json:",omitzero"` // it keeps a signal.MessageCursor
 }
 
 // join is the only place that tells the kinds of clients apart for the SFU.

@@ -55,7 +55,11 @@ func (c *call) Room(u dialect.Update) {
 	case dialect.Publications:
 		c.tell(*publications(&u))
 	case dialect.Message:
-		c.tellExtension(signal.MessageReceived{From: u.From, Private: u.Private, Message: u.JSON})
+		e := signal.MessageReceived{From: u.From, Private: u.Private, Message: u.JSON}
+		if c.features.Positions {
+			e.Position = u.Position
+		}
+		c.tellExtension(e)
 	default:
 		c.roster(u)
 	}

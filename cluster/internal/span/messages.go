@@ -1,0 +1,65 @@
+package span
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/room"
+)
+
+// messenger is the part of *sfu.Relay that keeps messages for peers that change their media node.
+type messenger interface {
+	Send(room, to string, message json.RawMessage) (confirmed <-chan bool)
+	ExpectReturn(room, peer string, since time.Time, fetch bool)
+}
+
+// sendMessage returns when a message of the backend would outlast this node.
+func (s *Service) sendMessage(ctx context.Context, id room.ID, a room.SendMessage) error {
+	// The media node sends peer_connected, so the backend's request can arrive before that node's
+	// update. Waiting first also lets atHome share the room with that node.
+	var p replica.Peer
+	known := func() bool {
+		p, _ = s.replica.Peer(id, a.Peer)
+		return p.Presence.Connected || s.replica.Alone()
+	}
+	if a.Peer == "" {
+		known = locked(s, func() func() bool { return s.replica.PollJoins(id) })
+	}
+	s.await(ctx, newsWait+s.opts.Members.MaxMargin(), known)
+	var confirmed <-chan bool
+	err := s.atHome(ctx, id, func(*part) error {
+		switch {
+		case a.Peer != "" && p.ID == "":
+			return room.ErrPeerNotFound
+		case a.Peer != "" && !receivesMessages(p.Presence, s.opts.Self, s.opts.Relay.Trunks()):
+			return room.ErrPeerNotConnected
+		case s.mover == nil:
+			return s.opts.Local.Moderate(ctx, id, a)
+		}
+		if confirmed = s.mover.Send(string(id), a.Peer, a.Message); confirmed == nil {
+			return room.ErrMessageBacklog
+		}
+		return nil
+	})
+	if confirmed == nil {
+		return err
+	}
+	select {
+	case ok := <-confirmed:
+		if ok {
+			return nil
+		}
+	case <-ctx.Done():
+	}
+	return fmt.Errorf("message in room %s: %w", id, room.ErrUnconfirmed)
+}
+
+// receivesMessages reports whether a peer can be reached now, or will fetch what it misses.
+func receivesMessages(p replica.Presence, self replica.Node, trunks []room.Trunk) bool {
+	linked := p.Seat == self || slices.ContainsFunc(trunks, func(t room.Trunk) bool { return t.Up && t.Node == p.Seat.Name() })
+	return p.Connected && (p.Resumes && p.Since != 0 || linked && !p.Interrupted)
+}

@@ -1,0 +1,85 @@
+package sfu
+
+import (
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/messagelog"
+)
+
+// inbox is which messages a session's client has. It belongs to the mailbox.
+type inbox struct {
+	since  time.Time // earlier messages are not for this client
+	cursor messagelog.Cursor
+	moved  bool // both come from the previous node
+}
+
+// savedInbox is an inbox in a report.
+type savedInbox struct {
+	Age    time.Duration
+	Cursor messagelog.Cursor
+}
+
+func (i *inbox) save() *savedInbox {
+	return &savedInbox{Age: time.Since(i.since), Cursor: slices.Clone(i.cursor)}
+}
+
+func (i *inbox) restore(saved *savedInbox) {
+	if saved != nil {
+		*i = inbox{since: time.Now().Add(-saved.Age), cursor: saved.Cursor, moved: true}
+	}
+}
+
+// replayMessages gives a session that joins what its client has missed. It runs on the session's
+// mailbox, with r.mu held.
+func (r *Room) replayMessages(s *session) {
+	p, store := s.peer, &r.engine.messageStore
+	p.connectedAt = store.takeReturn(r.id, p.id, p.connectedAt)
+	switch has := s.join.Messages; {
+	case s.inbox.moved:
+	case has != nil: // no claim of a client gets it the messages from before it was connected
+		s.inbox.since = time.Now().Add(-min(time.Duration(has.SinceMs)*time.Millisecond, time.Since(p.connectedAt)))
+		for _, position := range has.Last {
+			s.inbox.cursor.Advance(position)
+		}
+	default:
+		s.inbox.since = p.sessionlessAt
+	}
+	var missed []messagelog.Entry
+	var complete bool
+	store.read(func(l *messagelog.Log) { missed, complete = l.Since(r.id, s.inbox.since) })
+	if !complete && !s.moves.arrived {
+		p.log.Warn("the peer may have missed messages: the room has had more than it keeps")
+	}
+	missed = slices.DeleteFunc(missed, func(e messagelog.Entry) bool {
+		m := messageOf(e)
+		if s.moves.arrived && !s.inbox.replays(m) { // see arrival.deliver
+			return true
+		}
+		return !m.isFor(p.id) || !m.numbered() && m.at.Before(p.sessionlessAt)
+	})
+	if len(missed) > 0 {
+		s.post(func() {
+			for _, e := range missed {
+				s.deliver(messageOf(e))
+			}
+		})
+	}
+}
+
+// replays reports whether a session that has moved here gets a message from the log.
+func (i *inbox) replays(m Message) bool { return i.moved && m.numbered() }
+
+// deliver gives the client a message of the room, unless it has it.
+func (s *session) deliver(m Message) {
+	if m.To != "" && m.From != "" && s.peer.rules.Identity.Hidden { // the sender's node may not know that
+		return
+	}
+	if m.numbered() && (m.at.Before(s.inbox.since) || !s.inbox.cursor.Advance(m.position)) {
+		return
+	}
+	if s.moves.isNew(m.id) {
+		s.client.Room(dialect.Message{From: m.From, Private: m.To != "", JSON: m.JSON, Position: m.position})
+	}
+}

@@ -1,0 +1,112 @@
+package sfu
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu/internal/messagelog"
+)
+
+// Send is Room.Send for a message of the backend whose receiver counts as connected, on any node. The
+// channel reports whether the message would outlast this node. It is nil if too many messages wait.
+func (r *Relay) Send(roomID, to string, message json.RawMessage) <-chan bool {
+	confirmed, accepted := make(chan bool, 1), false
+	m, done := Message{To: to, JSON: message}, func(ok bool) { confirmed <- ok }
+	if room := r.localRoom(roomID); room != nil {
+		accepted = room.accept(m, done)
+	} else {
+		_, accepted = r.engine.messageStore.accept(roomID, m, func(messagelog.Entry) bool { return false }, done)
+	}
+	if !accepted {
+		return nil
+	}
+	return confirmed
+}
+
+// ExpectReturn precedes the join of a peer that has counted as connected since a time. With fetch, the
+// messages that it may have missed are requested from all nodes.
+func (r *Relay) ExpectReturn(roomID, peer string, since time.Time, fetch bool) {
+	r.engine.messageStore.expectReturn(roomID, peer, since)
+	if fetch {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.missing[roomID] = true
+	}
+}
+
+// The other methods of this file are called with Relay.mu held.
+
+// tickMessages asks once for each room, however many of its peers return.
+func (r *Relay) tickMessages() {
+	var nodes []string
+	for name, n := range r.nodes {
+		if n.logs && n.works() {
+			nodes = append(nodes, name)
+		}
+	}
+	// Among equally near nodes, each prefers the next by name, which spreads the backups.
+	slices.Sort(nodes)
+	next, _ := slices.BinarySearch(nodes, r.self)
+	nodes = slices.Concat(nodes[next:], nodes[:next])
+	distance := func(name string) time.Duration {
+		return time.Duration(r.nodes[name].counters.RoundTrip.Load()).Truncate(20 * time.Millisecond)
+	}
+	slices.SortStableFunc(nodes, func(a, b string) int { return cmp.Compare(distance(a), distance(b)) })
+	r.exchange(func(l *messagelog.Log) {
+		l.SetNodes(nodes)
+		for id := range r.missing {
+			l.Ask(id)
+		}
+	})
+	clear(r.missing)
+}
+
+// exchange runs a function, if any, and sends the log's packets. They need no trunk.
+func (r *Relay) exchange(fn func(*messagelog.Log)) {
+	var packets []messagelog.Packet
+	r.engine.messageStore.read(func(l *messagelog.Log) {
+		if fn != nil {
+			fn(l)
+		}
+		packets = l.Outgoing()
+	})
+	for _, p := range packets {
+		if n := r.nodes[p.Node]; n != nil && n.logs {
+			n.send(relayMessage{Log: &p})
+		}
+	}
+}
+
+func (r *Relay) hasLog(node string) bool { return r.nodes[node] != nil && r.nodes[node].logs }
+
+// passOn sends a message that this node has accepted to the other nodes.
+func (r *Relay) passOn(roomID string, m Message) {
+	r.shareMessages(roomID)
+	if shared := r.rooms[roomID]; shared != nil {
+		for _, node := range shared.nodes {
+			shared.sendMessage(node, m)
+		}
+	}
+}
+
+func (r *Relay) shareMessages(roomID string) {
+	var nodes []string
+	if shared := r.rooms[roomID]; shared != nil {
+		nodes = slices.DeleteFunc(slices.Clone(shared.nodes), func(node string) bool { return !r.hasLog(node) })
+	}
+	r.exchange(func(l *messagelog.Log) { l.Share(roomID, nodes, time.Now()) })
+}
+
+func (n *relayNode) takeMessages(p messagelog.Packet) {
+	p.Node = n.name
+	var fresh []messagelog.Entry
+	n.relay.engine.messageStore.with(func(l *messagelog.Log) { fresh = l.Receive(p, time.Now()) })
+	n.relay.exchange(nil)
+	if room := n.relay.localRoom(p.Room); room != nil {
+		for _, e := range fresh {
+			room.receive(messageOf(e))
+		}
+	}
+}
