@@ -185,8 +185,9 @@ func (c *Cluster) BeginMoves() {
 	}
 }
 
-// MoveLimit bounds MoveCalls. With the rest of a stop, that fits into the 10 s that Docker waits.
-const MoveLimit = 5 * time.Second
+// MoveLimit bounds MoveCalls while moves succeed. With the rest of a stop, that fits into the 60 s that
+// supervisors are to wait.
+const MoveLimit = 25 * time.Second
 
 // MoveCalls drains a node that is about to stop, and waits for the moves that are possible.
 func (c *Cluster) MoveCalls(ctx context.Context) {

@@ -72,6 +72,9 @@ type ClusterReport struct {
 	Nodes         []ClusterNode    `json:"nodes"`             // the others, by name
 	Trunks        []overview.Trunk `json:"trunks,omitempty"`  // where rooms span nodes
 	Paths         []overview.Path  `json:"paths,omitempty"`   // to each connected member
+
+	// WaitsFor names what keeps a drain from ending.
+	WaitsFor []string `json:"waitsFor,omitempty"`
 }
 
 // UsageJSON is a node's load.

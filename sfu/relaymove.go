@@ -2,11 +2,14 @@ package sfu
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/handover"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
@@ -45,6 +48,26 @@ type moveLink struct {
 	// inbox has room for each message of the protocol, and for the local events.
 	inbox chan moveMessage
 	keys  chan moveMessage
+}
+
+// Speakers names the endpoints of a room that share a screen, or have spoken in the last 30 s.
+// The most recent speaker is first.
+func (r *Relay) Speakers(roomID string) (ids []string) {
+	room := r.localRoom(roomID)
+	if room == nil {
+		return nil
+	}
+	tracks, speech := room.tracksExcept(""), forward.Recency{}
+	for _, t := range tracks {
+		speech.Add(t)
+	}
+	slices.SortStableFunc(tracks, func(a, b *Track) int { return cmp.Compare(speech.Rank(b), speech.Rank(a)) })
+	for _, t := range tracks {
+		if speech.SpokeWithin(t, 30*time.Second) {
+			ids = append(ids, t.Owner())
+		}
+	}
+	return slices.Compact(ids)
 }
 
 // openMove finds the room too. The caller closes the link.

@@ -109,7 +109,7 @@ func (d drainArgs) ask(cfg config.Config, out io.Writer) error {
 			before = draining
 		}
 	}
-	_, _ = fmt.Fprintln(out, d.begun(before, seconds*time.Second))
+	_, _ = fmt.Fprintln(out, d.begun(before, seconds*time.Second)+waitsFor(before))
 	if d.move && before.Usage.Rooms > 0 {
 		printErrors(ctx, cfg, out)
 	}
@@ -166,6 +166,13 @@ func roomsLeft(r httpapi.ClusterReport) string {
 	return overview.Count(r.Usage.Rooms, "room") + ", " + overview.Count(r.Peers, "peer") + " left"
 }
 
+func waitsFor(r httpapi.ClusterReport) (lines string) {
+	for _, phrase := range r.WaitsFor {
+		lines += "\n  waiting for " + phrase
+	}
+	return lines
+}
+
 // errTakenBack says that there is nothing more to wait for.
 var errTakenBack = errors.New("the server takes new rooms again: the drain was taken back, or the server started again")
 
@@ -189,8 +196,8 @@ func (d drainArgs) await(cfg config.Config, out io.Writer, last httpapi.ClusterR
 				_, _ = fmt.Fprintln(out, "Drained: no rooms left. The server stays up.")
 			}
 			return nil
-		case now.Usage.Rooms > 0 && roomsLeft(now) != roomsLeft(last):
-			_, _ = fmt.Fprintln(out, roomsLeft(now))
+		case now.Usage.Rooms > 0 && roomsLeft(now)+waitsFor(now) != roomsLeft(last)+waitsFor(last):
+			_, _ = fmt.Fprintln(out, roomsLeft(now)+waitsFor(now))
 			unchanged = 0
 		case now.Usage.Rooms > 0 && d.move && unchanged == stalledPolls:
 			_, _ = fmt.Fprintln(out, whyStalled(now))

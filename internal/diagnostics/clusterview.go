@@ -23,6 +23,7 @@ func (s *Reporter) Cluster(ctx context.Context, ask bool) httpapi.ClusterReport 
 	}
 	if r.Draining {
 		r.Usage.Rooms, r.Peers = s.in.Cluster().Remaining(ctx)
+		r.WaitsFor = s.in.Cluster().WaitsFor(ctx)
 	} else {
 		r.Peers = s.in.Cluster().PeerCount(ctx)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,12 +23,16 @@ const IdleGrace = 25 * time.Second
 // idleLook is the interval of Running, which reads every room.
 const idleLook = time.Second
 
+// waitLogPeriod is the least time between two log lines about what a drain waits for.
+const waitLogPeriod = 5 * time.Second
+
 // drainable is what is drained: drainedRooms.
 type drainable interface {
 	Drain(on bool)
 	Usage() room.Usage
 	// Running reports whether a peer is connected or a component exists.
 	Running(ctx context.Context) bool
+	WaitsFor(ctx context.Context) []string
 	StopAll(ctx context.Context, crashed bool) error
 }
 
@@ -125,8 +130,16 @@ func (d *drainer) watch(ctx context.Context, wait time.Duration) {
 		ctx = limited
 	}
 	var announced time.Time // the deadline to the uploads, which then measure their files
+	logged, loggedAt := "", time.Now()
 	idle := idleClock{rooms: d.rooms, since: time.Now()}
 	for (d.rooms.Usage().Rooms > 0 && !idle.expired(ctx) || d.uploads.Unfinished() > 0) && ctx.Err() == nil {
+		if time.Since(loggedAt) >= waitLogPeriod {
+			text := strings.Join(d.rooms.WaitsFor(ctx), "; ")
+			if text != logged && text != "" {
+				d.log.Info("The drain is waiting", "for", text)
+			}
+			logged, loggedAt = text, time.Now()
+		}
 		if end, limited := ctx.Deadline(); limited && time.Since(announced) >= time.Second {
 			announced = time.Now()
 			d.uploads.Deadline(time.Until(end))

@@ -25,6 +25,8 @@ type fakeRooms struct {
 	remaining time.Duration
 }
 
+func (f *fakeRooms) WaitsFor(context.Context) []string { return nil }
+
 func (f *fakeRooms) Retry() {}
 
 func (f *fakeRooms) Deadline(remaining time.Duration) {

@@ -77,6 +77,8 @@ func (d drainedRooms) Running(ctx context.Context) bool {
 	})
 }
 
+func (d drainedRooms) WaitsFor(ctx context.Context) []string { return d.s.cluster.WaitsFor(ctx) }
+
 func (d drainedRooms) StopAll(ctx context.Context, crashed bool) error {
 	d.s.cluster.HandOver(false, crashed)
 	return d.Local.StopAll(ctx, crashed)

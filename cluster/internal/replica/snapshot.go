@@ -125,10 +125,14 @@ func (r *Replica) Nodes(id room.ID) []Node {
 }
 
 // ConnectedPeers are the peers of a room that count as connected, by the records or on this node.
+// It omits WHIP and WHEP peers whose session has ended.
 func (r *Replica) ConnectedPeers(id room.ID) map[string]bool {
 	peers := map[string]bool{}
 	if s := r.rooms[id]; s != nil {
 		for _, p := range s.peers {
+			if p.Presence.Interrupted && p.Presence.Signaling == room.SignalingHTTP {
+				continue // a WHIP encoder may never retry, and its video would stay frozen
+			}
 			if p.connected() || p.visible() && s.seated[p.ID].Connected {
 				peers[p.ID] = true
 			}

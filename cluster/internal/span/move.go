@@ -3,6 +3,7 @@ package span
 import (
 	"context"
 	"crypto/rand"
+	"iter"
 	"slices"
 	"time"
 
@@ -18,6 +19,8 @@ const (
 	redirectPeriod = 30 * time.Second
 	// moveWait is how long the records may take to show that a move is over.
 	moveWait = time.Second
+	// moveStall is how long a node that stops waits for the next move to succeed.
+	moveStall = 5 * time.Second
 )
 
 // mover is a Relay that carries calls through changes of their media nodes.
@@ -25,6 +28,8 @@ type mover interface {
 	messenger
 	// Expect names the peers of a room whose tracks are kept while their media are interrupted.
 	Expect(room string, peers map[string]bool)
+	// Speakers names the endpoints of a room that have spoken recently, or share a screen.
+	Speakers(room string) []string
 	// TurnServers describes those of this node, without credentials.
 	TurnServers() string
 	// Move hands a peer's connection to another node. begin must have Admit called there, with the same
@@ -55,6 +60,8 @@ type moves struct {
 	running     int
 	redirected  map[string]time.Time // by peer
 	nextReturns time.Time
+	speakers    map[room.ID][]string
+	speakersAt  time.Time
 }
 
 // BeginMoves drains this node. It moves the connections of clients that can resume to other nodes,
@@ -74,10 +81,10 @@ func (s *Service) BeginMoves() {
 }
 
 // AwaitMoves returns when no peer is left that can be moved. That includes peers that are moving here,
-// because their old node may have stopped sending already.
+// because their old node may have stopped sending already. It gives up after limit, or moveStall without progress.
 func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
 	defer s.moveWebsockets()
-	finished := s.await(ctx, limit, func() bool {
+	finished := s.awaitWhileMoving(ctx, limit, func() bool {
 		for _, p := range s.parts {
 			if p.hasArrivals() {
 				return false
@@ -97,8 +104,23 @@ func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
 		return true
 	})
 	if !finished {
-		s.opts.Logger.Warn("not all peers have moved in time, so the rest must join again: set FJ_DRAIN_TIMEOUT to wait longer", "limit", limit)
+		s.opts.Logger.Warn("not all peers have moved in time, so the rest must join again: set FJ_DRAIN_TIMEOUT to wait longer", "limit", limit,
+			"limit_without_progress", moveStall)
 	}
+}
+
+// awaitWhileMoving is await, which also ends when no move has succeeded for moveStall.
+func (s *Service) awaitWhileMoving(ctx context.Context, limit time.Duration, holds func() bool) (finished bool) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for progress := true; progress && !finished && ctx.Err() == nil; {
+		before := locked(s, func() int { return s.moves.Moved })
+		progress = s.await(ctx, moveStall, func() bool {
+			finished = holds()
+			return finished || s.moves.Moved > before
+		})
+	}
+	return finished
 }
 
 // hasArrivals is called with Service.mu held.
@@ -131,17 +153,43 @@ func (s *Service) startMoves(now time.Time) {
 	if s.moves.on = s.moves.on && s.Draining(); !s.moves.on || s.stopping {
 		return
 	}
-	for _, p := range s.parts {
-		for peer, c := range p.connections {
-			if s.moves.running >= concurrentMoves {
-				return
+	for p, peer := range s.moves.order(s.parts, s.mover.Speakers, now) {
+		if s.moves.running >= concurrentMoves {
+			return
+		}
+		c := p.connections[peer]
+		if c == nil || !c.movable() || c.target != "" || s.backsOff(c, now) || s.replica.Interrupted(p.id, peer) {
+			continue
+		}
+		if target, found := s.moveTarget(p, c); found {
+			p.moveTarget, p.moveRegion = target.node, c.region
+			s.startMove(p, peer, c, target, forDrain)
+		}
+	}
+}
+
+// order yields the speakers of all rooms, and then all peers. If time runs out, a listener's rejoin
+// interrupts only that listener.
+func (m *moves) order(parts map[room.ID]*part, speakers func(room string) []string, now time.Time) iter.Seq2[*part, string] {
+	if now.Sub(m.speakersAt) >= time.Second {
+		m.speakers, m.speakersAt = map[room.ID][]string{}, now
+		for id := range parts {
+			m.speakers[id] = speakers(string(id))
+		}
+	}
+	return func(yield func(*part, string) bool) {
+		for id, p := range parts {
+			for _, peer := range m.speakers[id] {
+				if !yield(p, peer) {
+					return
+				}
 			}
-			if !c.movable() || c.target != "" || s.backsOff(c, now) || s.replica.Interrupted(p.id, peer) {
-				continue
-			}
-			if target, found := s.moveTarget(p, c); found {
-				p.moveTarget, p.moveRegion = target.node, c.region
-				s.startMove(p, peer, c, target, forDrain)
+		}
+		for _, p := range parts {
+			for peer := range p.connections {
+				if !yield(p, peer) {
+					return
+				}
 			}
 		}
 	}

@@ -169,7 +169,7 @@ func reaches(t *testing.T, pause *sfupeer.Pause) {
 	testkit.Within(t, spanlab.Limit, "the client reaches the step", pause.Reached)
 }
 
-// A stopping node gives its moves five seconds. Clients that a busy machine delays beyond that join
+// A stopping node gives each move five seconds. Clients that a busy machine delays beyond that join
 // again and may miss messages, so such a restart is repeated.
 func TestRestartsMoveTheCall(t *testing.T) {
 	t.Parallel()

@@ -145,3 +145,22 @@ func TestWHIPBesideAnOlderNode(t *testing.T) {
 		l.offers(current, token, http.StatusConflict)
 	}
 }
+
+// A drain names the WHIP session that it waits for. The others do not wait for the encoder's retry.
+func TestStopEndsAWHIPSource(t *testing.T) {
+	t.Parallel()
+	c := spanlab.Start(t, nil)
+	room, owner, node, _ := c.Room("")
+	viewer, encoder := c.Join(owner, room), node.AddPeer(room)
+	admissionLab{t: t, room: room}.offers(node, encoder.Token, http.StatusCreated)
+	testkit.Within(t, spanlab.Limit, "the source is seen", func() bool { return hasEventWith(viewer.Client, encoder.Peer.ID) })
+	node.BeginMoves()
+	if _, body, _ := node.Do(http.MethodGet, "/cluster", ""); !strings.Contains(body, "WHIP or WHEP sessions (1 in room "+room+")") {
+		t.Errorf("the drain does not name the session: %s", body)
+	}
+	node.Terminate()
+	testkit.Within(t, spanlab.Limit, "the source leaves", func() bool { return viewer.Count("endpointRemoved") == 1 })
+	if owner.Seats(room)[encoder.Peer.ID] == "" {
+		t.Error("the source has stayed until the encoder's time to retry was over")
+	}
+}

@@ -1,0 +1,49 @@
+package span
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+func TestStopContinuesWhileMovesSucceed(t *testing.T) {
+	const limit, peers = 25 * time.Second, 10
+	for _, c := range []struct {
+		moves      int
+		each, want time.Duration
+	}{
+		{peers, 2 * time.Second, 20 * time.Second},
+		{3, 2 * time.Second, 6*time.Second + moveStall},
+		{peers, 4 * time.Second, limit},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, began := &Service{}, time.Now()
+			for i := range c.moves {
+				time.AfterFunc(time.Duration(i+1)*c.each, func() {
+					s.mu.Lock()
+					defer s.unlock()
+					s.moves.Moved++
+				})
+			}
+			s.awaitWhileMoving(t.Context(), limit, func() bool { return s.moves.Moved == peers })
+			if took := time.Since(began); took != c.want {
+				t.Errorf("%+v: waited %s", c, took)
+			}
+		})
+	}
+}
+
+func TestSpeakersOfAllRoomsMoveFirst(t *testing.T) {
+	peers := map[string]*connection{"listener": {}, "speaker": {}}
+	parts := map[room.ID]*part{"a": {connections: peers}, "b": {connections: peers}}
+	var got []string
+	for _, peer := range new(moves).order(parts, func(string) []string { return []string{"speaker"} }, time.Now()) {
+		got = append(got, peer)
+	}
+	if slices.Index(got, "listener") < 2 {
+		t.Errorf("order %v", got)
+	}
+}
