@@ -116,21 +116,31 @@ func (s *session) sendMessage(to string, message json.RawMessage, result func(di
 		result(dialect.TooFast)
 	case !p.room.hasReceiver(m):
 		result(dialect.NoReceiver)
-	case !p.room.accept(m, func(confirmed bool) { s.post(func() { s.results.settle(confirmed) }) }):
-		result(dialect.TooFast)
 	default:
-		s.results = append(s.results, result)
+		confirmed := make(chan bool, 1)
+		if !p.room.accept(m, func(ok bool) { confirmed <- ok; s.post(s.results.flush) }) {
+			result(dialect.TooFast)
+			return
+		}
+		s.results = append(s.results, messageResult{confirmed: confirmed, send: result})
+		s.results.flush() // without another node, the result precedes that of the client's next event
 	}
 }
 
 // messageResults are due for a client's accepted messages, which are confirmed in order.
-type messageResults []func(dialect.Refusal)
+type messageResults []messageResult
 
-func (r *messageResults) settle(confirmed bool) {
-	result := (*r)[0]
-	if *r = (*r)[1:]; confirmed {
-		result("")
-	} else {
-		result(dialect.Unconfirmed)
+type messageResult struct {
+	confirmed chan bool
+	send      func(dialect.Refusal)
+}
+
+func (r *messageResults) flush() {
+	for ; len(*r) > 0 && len((*r)[0].confirmed) > 0; *r = (*r)[1:] {
+		if first := (*r)[0]; <-first.confirmed {
+			first.send("")
+		} else {
+			first.send(dialect.Unconfirmed)
+		}
 	}
 }

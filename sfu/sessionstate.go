@@ -85,8 +85,8 @@ func (s *session) report(saved *snapshot, present []EndpointState) *report {
 func (s *session) stopAndReport(d *departure, present []EndpointState) *report {
 	r := s.ownReport(present)
 	r.parts.Messages, r.parts.Inbox = d.messages, s.inbox.save()
-	for len(s.results) > 0 { // the target is a node of the room, so it gets these messages
-		s.results.settle(true)
+	for _, result := range s.results { // the target is a node of the room, so it gets these messages
+		result.send("")
 	}
 	r.dialect = forward.RawJSON(s.client.Mover().Stop())
 	r.parts.State = s.subscriptions.Stop()

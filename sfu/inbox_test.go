@@ -6,10 +6,69 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/sfu"
 )
+
+// A client gets what its cursor lacks, but nothing from before it was connected, and nothing of others.
+func TestMessagesOfARejoin(t *testing.T) {
+	t.Parallel()
+	room := sfupeer.NewLab(t).Room(sfu.RoomOptions{})
+	send := func(to string, n int) {
+		if !room.Send(sfu.Message{To: to, JSON: fmt.Append(nil, n)}) {
+			t.Fatalf("message %d is refused", n)
+		}
+	}
+	type message struct {
+		Message  int
+		Position json.RawMessage
+	}
+	messages := make(chan message, 16)
+	join := func(last []byte) *sfu.Peer {
+		peer, err := room.AddPeer(sfu.PeerOptions{ID: "ana"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		peer.Attach(func(event []byte) {
+			var e struct{ Data message }
+			if json.Unmarshal(event, &e) == nil && e.Data.Message != 0 {
+				messages <- e.Data
+			}
+		})
+		err = peer.Receive(fmt.Appendf(nil, `{"type":"connect","data":{"fjordExtensions":true,"fjordMessages":{"sinceMs":3600000,"last":[%s]}}}`, last))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return peer
+	}
+	next := func(want int) (m message) {
+		t.Helper()
+		select {
+		case m = <-messages:
+		case <-time.After(sfupeer.Limit):
+		}
+		if m.Message != want {
+			t.Fatalf("message %d, want %d", m.Message, want)
+		}
+		return m
+	}
+	addViewer(t, room, "bob")
+	send("", 1)
+	peer := join(nil)
+	send("", 2)
+	last := next(2).Position
+	send("", 3)
+	next(3) // lost with the websocket
+	peer.Retire()
+	peer.Close()
+	send("bob", 4)
+	send("ana", 5)
+	join(last)
+	next(3)
+	next(5)
+}
 
 func TestMessagesWaitForConnect(t *testing.T) {
 	t.Parallel()
