@@ -4,7 +4,7 @@ import "github.com/fjord-media/fjord/room"
 
 // EachRemainingPeer names the kind of each peer that Remaining counts. note must not call the Service.
 func (s *Service) EachRemainingPeer(note func(kind string, id room.ID)) {
-	for id, sockets := range s.websockets.forwardedRooms() {
+	for id, sockets := range s.websockets.forwardedRooms(locked(s, s.sameAddressNodes)) {
 		for range sockets {
 			note("websockets with media on another node", id)
 		}
