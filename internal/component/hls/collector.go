@@ -180,6 +180,9 @@ func (c *collector) collect(ctx context.Context, from source) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
-	_, err = c.ask(ctx, from, leftoverRequest{Release: true, Copied: copied})
-	return err
+	// A node that stops may leave before it responds. One that still has the leftover lists it again.
+	if _, err := c.ask(ctx, from, leftoverRequest{Release: true, Copied: copied}); err != nil {
+		c.log.Info("A node has not confirmed that it deleted its copy of a stream", "node", from.node, "reason", err)
+	}
+	return nil
 }

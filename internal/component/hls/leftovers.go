@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/fjord-media/fjord/internal/component/store"
 )
@@ -34,6 +35,7 @@ type leftover struct {
 	persistent              bool
 	upload                  *store.Upload // paused; nil: the files were only for live viewers
 	release                 func()
+	taken                   atomic.Bool
 	misses                  int // consecutive sweeps that did not find the component
 }
 
@@ -61,18 +63,16 @@ func (l *Leftovers) all() map[string]*leftover {
 	return maps.Clone(l.byID)
 }
 
-// take reports whether the caller is the one that disposes of a leftover.
-func (l *Leftovers) take(id string) bool {
+// remove follows the disposal of a leftover, so that a node that stops waits for that.
+func (l *Leftovers) remove(id string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_, found := l.byID[id]
 	delete(l.byID, id)
-	return found
 }
 
 func (l *Leftovers) of(room, component string) (ids []string) {
 	for id, o := range l.all() {
-		if o.room == room && o.component == component {
+		if o.room == room && o.component == component && !o.taken.Load() {
 			ids = append(ids, id)
 		}
 	}
@@ -113,11 +113,12 @@ func (l *Leftovers) Sweep(tolerance int, abandoned func(room, component string) 
 		}
 		due := o.misses > tolerance
 		l.mu.Unlock()
-		if due && l.take(id) {
+		if due && !o.taken.Swap(true) {
 			if o.upload != nil {
 				o.upload.Unpause()
 			}
 			o.release()
+			l.remove(id)
 		}
 	}
 }
@@ -133,10 +134,11 @@ func (l *Leftovers) Answer(_ context.Context, args []byte) ([]byte, error) {
 	switch {
 	case r.ID == "":
 		return json.Marshal(l.of(r.Room, r.Component))
-	case o == nil:
+	case o == nil || o.taken.Load():
 		return nil, fs.ErrNotExist
 	case r.Release:
-		if l.take(r.ID) {
+		if !o.taken.Swap(true) {
+			defer l.remove(r.ID)
 			return nil, o.discard(r.Copied)
 		}
 		return nil, nil
