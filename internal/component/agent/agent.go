@@ -41,6 +41,7 @@ type Agent struct {
 	mu      sync.Mutex
 	rules   sfu.Rules
 	players map[string]*player // by track id
+	removed []string           // ids of the last removed tracks
 
 	remoteMu sync.Mutex
 	remote   []*sfu.Track  // audio of the other endpoints

@@ -319,3 +319,11 @@ func TestCaptureImageKeepsTheAgent(t *testing.T) {
 		}
 	})
 }
+
+func TestLateRequestsAreIgnored(t *testing.T) {
+	simulate(t, func(_ *testing.T, c *call) {
+		remove := &pb.AgentRequest{Content: &pb.AgentRequest_RemoveTrack_{RemoveTrack: &pb.AgentRequest_RemoveTrack{TrackId: "a"}}}
+		chunk := &pb.AgentRequest{Content: &pb.AgentRequest_TrackData_{TrackData: &pb.AgentRequest_TrackData{TrackId: "a", Data: []byte{1, 2}}}}
+		c.send(agentlab.AddTrack("a", rate), remove, chunk, agentlab.Interrupt("a"), remove)
+	})
+}

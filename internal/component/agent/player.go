@@ -206,5 +206,6 @@ func (p *player) sendFrame() (err error) {
 		return nil
 	}
 	p.feed.Track().SetSpeech(p.due.Sub(p.quietSince) < hangover)
+	p.feed.SetLevel(f.level)
 	return p.feed.Write(f.packet, timestamp, false)
 }

@@ -3,6 +3,7 @@ package agent
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 	"slices"
 	"time"
 
@@ -18,6 +19,9 @@ const (
 	maxPacket = 1100
 	// quietPeak is the amplitude below which a frame has no speech: -40 dBFS.
 	quietPeak = 0.01
+	// abortedAfter is the silence after which half a sample counts as the end of an aborted utterance.
+	abortedAfter = 2 * time.Second
+	silentLevel  = 127 // in -dBov
 )
 
 // queue holds the audio of a track until it is played, and turns it into Opus packets.
@@ -37,6 +41,7 @@ type frame struct {
 	packet   []byte
 	duration time.Duration
 	loud     bool
+	level    uint8 // in -dBov
 }
 
 // ValidRate reports whether agents can send and receive PCM at a sample rate.
@@ -66,6 +71,18 @@ func isLoud(pcm []float32) bool {
 	return slices.ContainsFunc(pcm, func(v float32) bool { return max(v, -v) > quietPeak })
 }
 
+// level is the RMS in -dBov (RFC 6464).
+func level(pcm []float32) uint8 {
+	var energy float64
+	for _, v := range pcm {
+		energy += float64(v * v)
+	}
+	if energy == 0 {
+		return silentLevel
+	}
+	return uint8(max(0, min(silentLevel, math.Round(-10*math.Log10(energy/float64(len(pcm)))))))
+}
+
 // buffer is the bytes of a queue.
 type buffer struct{ bytes.Buffer }
 
@@ -84,9 +101,14 @@ type pcmQueue struct {
 	buffer
 	encoder *sound.LiveEncoder
 	samples []float32 // of one frame
+	active  time.Time // when audio was last queued or played
 }
 
 func (q *pcmQueue) push(data []byte) error {
+	if q.Len() == 1 && time.Since(q.active) >= abortedAfter {
+		q.clear() // the byte would shift all later samples, which is loud noise
+	}
+	q.active = time.Now()
 	q.Write(data)
 	return nil
 }
@@ -95,6 +117,9 @@ func (q *pcmQueue) ready() bool { return q.Len() >= 2*len(q.samples) }
 
 func (q *pcmQueue) pop() (frame, error) {
 	data := q.Next(min(q.Len()&^1, 2*len(q.samples)))
+	if len(data) > 0 {
+		q.active = time.Now()
+	}
 	for i := range len(data) / 2 {
 		q.samples[i] = float32(int16(binary.LittleEndian.Uint16(data[2*i:]))) / 32768
 	}
@@ -102,7 +127,7 @@ func (q *pcmQueue) pop() (frame, error) {
 	q.shrink()
 	q.encoder.Economize(crowded())
 	packet, err := q.encoder.Encode(q.samples)
-	return frame{packet, framePeriod, isLoud(q.samples)}, err
+	return frame{packet: packet, duration: framePeriod, loud: isLoud(q.samples), level: level(q.samples)}, err
 }
 
 // opusQueue keeps each packet behind its length.
@@ -128,9 +153,9 @@ func (q *opusQueue) ready() bool { return q.Len() > 0 }
 
 func (q *opusQueue) pop() (frame, error) {
 	if q.shrink(); !q.ready() {
-		return frame{packet: []byte(sound.SilentPacket), duration: framePeriod}, nil
+		return frame{packet: []byte(sound.SilentPacket), duration: framePeriod, level: silentLevel}, nil
 	}
 	packet := q.Next(int(binary.BigEndian.Uint16(q.Next(2))))
 	pcm, _ := q.decoder.Decode(packet) // subscribers conceal a damaged packet
-	return frame{packet, opusDuration(packet), isLoud(pcm)}, nil
+	return frame{packet: packet, duration: opusDuration(packet), loud: isLoud(pcm), level: level(pcm)}, nil
 }

@@ -3,6 +3,7 @@ package agent
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -15,6 +16,7 @@ import (
 // Limits of one agent.
 const (
 	maxTracks  = 8
+	maxRemoved = 64       // removed tracks whose late requests are ignored
 	maxTrackID = 255      // bytes
 	maxQueued  = 16 << 20 // bytes: almost six minutes of PCM at 24 kHz
 )
@@ -63,6 +65,7 @@ func (a *Agent) Receive(message []byte) error {
 		return a.withPlayer("removeTrack", r.RemoveTrack.GetTrackId(), func(p *player) error {
 			delete(a.players, p.info.ID)
 			p.close()
+			a.removed = append(a.removed[max(0, len(a.removed)+1-maxRemoved):], p.info.ID)
 			return nil
 		})
 	case *pb.AgentRequest_AuthRequest_:
@@ -77,6 +80,10 @@ func (a *Agent) Receive(message []byte) error {
 
 func (a *Agent) withPlayer(request, id string, do func(*player) error) error {
 	p := a.players[id]
+	if p == nil && slices.Contains(a.removed, id) {
+		a.options.Logger.Debug("request for a removed track ignored", "request", request, "track_id", id)
+		return nil
+	}
 	if p == nil {
 		return invalid("%s: unknown track %.64q", request, id)
 	}
