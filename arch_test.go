@@ -78,14 +78,15 @@ func rules() []rule {
 		{"cluster/internal/erlangapi", []string{"internal/operations", "internal/notification", "cluster/internal/fishjam", "node", "node/etf", "room", "internal/run"}},
 		{"cluster/internal/mesh", []string{"cluster/internal/discovery", "node", "internal/run"}},
 		{"cluster", []string{"internal/operations", "cluster/internal/...", "node/...", "room", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
-		{"room", []string{"sfu/...", "internal/jsonvalue", "internal/component", "internal/component/agent", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
+		{"room", []string{"sfu/...", "internal/alwaysheard", "internal/jsonvalue", "internal/component", "internal/component/agent", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
 		{"internal/component/sound", nil},
 		{"internal/component/agent", []string{"internal/component/sound", "sfu/...", "proto", "internal/run"}},
 		{"internal/component/recording", []string{"internal/component/...", "sfu/...", "node/etf", "internal/run"}},
 		{"internal/component/...", []string{"internal/component/...", "sfu/...", "internal/run", "internal/rawio", "internal/s3config"}},
 		{"internal/s3config", nil},
 		{"internal/whipframe", nil},
-		{"sfu", []string{"sfu/...", "internal/run", "internal/logx", "internal/whipframe"}},
+		{"internal/alwaysheard", nil},
+		{"sfu", []string{"sfu/...", "internal/alwaysheard", "internal/run", "internal/logx", "internal/whipframe"}},
 		{"sfu/internal/dialect/fishjam", append(dialectImports(), "sfu/signal", "sfu/internal/eventlog", "sfu/internal/random")},
 		{"sfu/internal/dialect", append(dialectImports(), "sfu/signal")}, // for the values that releases have published there
 		{"sfu/internal/dialect/whip", append(dialectImports(), "internal/whipframe")},
@@ -141,7 +142,7 @@ func rules() []rule {
 func mediaImports() []string {
 	return []string{
 		"sfu/bwe", "sfu/codec", "sfu/feedback", "sfu/jsep", "sfu/rtp", "sfu/srtp", "sfu/tally", "sfu/transport", "sfu/turn", "sfu/vad",
-		"sfu/internal/allocator", "sfu/internal/pacer", "sfu/internal/red", "sfu/internal/svc", "sfu/internal/trunk", "internal/run",
+		"sfu/internal/allocator", "sfu/internal/pacer", "sfu/internal/red", "sfu/internal/svc", "sfu/internal/trunk", "sfu/internal/voice", "internal/run",
 	}
 }
 
@@ -162,7 +163,7 @@ func foreign() []rule {
 		{"github.com/gin-gonic/gin", []string{"http", "test/bench/emptygin"}},
 		{"github.com/bluenviron/gortsplib", []string{"internal/component/...", "internal/testkit/...", "test/..."}},
 		{"github.com/bluenviron/mediacommon", []string{"internal/component/..."}},
-		{"github.com/thesyncim/gopus", []string{"internal/component/sound", "internal/component/file"}},
+		{"github.com/thesyncim/gopus", []string{"sfu/internal/voice", "internal/component/sound", "internal/component/file"}},
 		{"github.com/at-wat/ebml-go", []string{"internal/component/file", "internal/component/mediafile"}},
 		{"github.com/caddyserver/certmagic", []string{"internal/domain"}},
 		{"github.com/mholt/acmez", []string{"internal/domain"}},

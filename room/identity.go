@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/fjord-media/fjord/internal/alwaysheard"
 	"github.com/fjord-media/fjord/internal/jsonvalue"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
@@ -45,6 +46,9 @@ func ReadIdentity(subject, attributes any) (id Identity, err error) {
 	object, ok := jsonvalue.Object(attributes)
 	if !ok {
 		return id, invalid("attributes", "an object", attributes)
+	}
+	if mark := object[alwaysheard.Attribute]; !alwaysheard.Valid(mark) {
+		return id, invalid(alwaysheard.Attribute, "true, false, or a list of track ids and sources", mark)
 	}
 	id.Attributes, err = mergeAttributes("", object)
 	return id, err

@@ -15,6 +15,7 @@ needs=(
   "test|real Erlang and Elixir nodes|erlang-base erlang-crypto erlang-ssl erlang-os-mon elixir"
   "test|machines of their own, in network namespaces|iproute2 nftables dnsmasq-base netcat-openbsd"
   "compat|the client SDKs and our pages in Chromium|chromium"
+  "test|speech|espeak-ng"
   "test|cameras and players|ffmpeg"
   "test|the manual's commands|ca-certificates curl jq procps openssl"
   "more|the client SDKs and our pages in Firefox|firefox-esr"

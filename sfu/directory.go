@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/alwaysheard"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
@@ -135,15 +136,18 @@ func (d *directory) flush() {
 		return
 	}
 	batch := d.update()
-	var audio []*Track
+	var audio, alwaysHeard []*Track
 	for _, e := range d.list() {
 		for _, state := range e.Tracks {
 			if state.Track.Kind() == Audio {
 				audio = append(audio, state.Track)
+				if alwaysheard.Marks(string(e.Endpoint.Identity.Attributes), state.Track.ID(), state.Track.Config().Source) {
+					alwaysHeard = append(alwaysHeard, state.Track)
+				}
 			}
 		}
 	}
-	d.speakers.SetTracks(audio)
+	d.speakers.SetTracks(audio, alwaysHeard)
 	for p := range d.pools {
 		if len(batch.Changed)+len(batch.Removed) > 0 {
 			p.session.post(func() { p.notify(batch) })

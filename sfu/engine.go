@@ -96,7 +96,7 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 		tasks:    run.NewGroup(context.Background(), "sfu", o.Logger),
 		dialects: map[string]dialect.Factory{"": fishjam.New, whipframe.Dialect: whip.New},
 	}
-	e.media = forward.NewNode(socket, counts, e.tasks, o.RawMetadata)
+	e.media = forward.NewNode(socket, counts, e.tasks, o.Logger, o.RawMetadata)
 	e.connections = &connection.Node{
 		Socket: socket, Media: e.media, AfterFunc: run.AfterFunc,
 		TLSName: o.TLSName, TLSAdvertise: o.TLSAdvertise, TLSFallback: o.TLSFallback, SharedTLSPort: uint16(o.SharedTLSPort),

@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/sound"
 	"github.com/fjord-media/fjord/internal/testkit/agentlab"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/sounds"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -153,6 +154,24 @@ func TestPoolFollowsRules(t *testing.T) {
 	peer.SetRules(all)
 	carries(lab, viewer, "ana's")
 	lab.Sound(viewer, carries(lab, viewer, "v"))
+}
+
+func TestPoolHearsRemoteSpeechWithoutLevels(t *testing.T) {
+	t.Parallel()
+	here, there, _ := movingRoom(t)
+	listener, _ := here.Join(here.room, "listener", pooled(1, 0))
+	noisy, noisyPeer := there.Join(there.room, "noisy", sfupeer.Options{})
+	hum := audio("hum")
+	hum.Level = 30
+	publish(t, noisy, hum)
+	carries(here.Lab, listener, "hum")
+	packets := sounds.Speech(t, "en", "Good morning, everyone.", 26).Opus(t)
+	encoder, _ := there.Join(there.room, "encoder", sfupeer.Options{})
+	publish(t, encoder, &sfupeer.Source{ID: "talk", Kind: "audio", Codec: "opus", NoLevel: true, Payload: func(i int) []byte { return packets[i%len(packets)] }})
+	here.Until("a slot for the talk", listener, func() bool { return listener.SlotOf("talk") != "" })
+
+	noisyPeer.SetRules(sfu.Rules{Permissions: sfu.DefaultPermissions(), Identity: sfu.Identity{Attributes: `{"fjord.alwaysHeard":true}`}})
+	carries(here.Lab, listener, "hum")
 }
 
 func TestPoolJoinCostsOthersLittle(t *testing.T) {

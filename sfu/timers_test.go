@@ -24,7 +24,7 @@ func TestPanicInATimerEndsOnlyItsRoom(t *testing.T) {
 			d.pools[&pooledRoster{}] = struct{}{} // it has no session to wake
 			d.speakers.Serve(1)
 			speaker := engine.media.NewTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Audio}}, false, func(int) {})
-			d.speakers.SetTracks([]*Track{speaker})
+			d.speakers.SetTracks([]*Track{speaker}, nil)
 			speaker.SetSpeech(true)
 		},
 		"absence": func(r *Room, _ *directory) {

@@ -12,7 +12,7 @@ import { describeQuality, type Quality } from "./quality.js";
 import type { ReconnectConfig } from "./reconnect.js";
 import { RoomAudio } from "./roomaudio.js";
 import { Session } from "./session.js";
-import type { AutoSubscribe, SubscriptionTarget } from "./subscriptions.js";
+import { type AutoSubscribe, keyOf, type SubscriptionTarget } from "./subscriptions.js";
 import type {
   BandwidthLimit,
   Component,
@@ -48,7 +48,7 @@ export type CreateConfig<P, T> = {
   /** Which tracks arrive without `subscribe`. Default: true, all. */
   autoSubscribe?: AutoSubscribe;
   /**
-   * For large meetings: receives the loudest speakers and the attached videos on a fixed number of m-lines.
+   * For large meetings: receives the speakers and the attached videos on a fixed number of m-lines.
    * The client then plays the audio itself, and a remote track has media only while it has a slot.
    */
   pool?: PoolOption;
@@ -187,6 +187,28 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
   /** The elements in which it does. `data-peer` names whom each plays now; `changed` reports changes. */
   getAudioElements(): HTMLAudioElement[] {
     return this.roomAudio?.elements ?? [];
+  }
+
+  /** With `pool`: plays a participant at a volume from 0 to 1, in whichever slot. It outlasts outages. */
+  setVolume(participant: { id: string }, volume: number): void {
+    if (!this.roomAudio) throw new TypeError("setVolume needs the option pool. Without it, set the volume of your own element.");
+    if (typeof participant?.id !== "string") throw new TypeError("Expected an object with the id of a participant.");
+    if (!(volume >= 0 && volume <= 1)) throw new TypeError(`A volume is a number from 0 to 1, not ${volume}.`);
+    this.roomAudio.setVolume(participant.id, Number(volume));
+    this.endpoint.markChanged();
+  }
+
+  /** The volume at which the client plays a participant. */
+  getVolume({ id }: { id: string }): number {
+    return this.roomAudio?.getVolume(id) ?? 1;
+  }
+
+  /** Reserves an audio slot of the pool for a track, or for a participant's audio. Without a pool, all are heard anyway. */
+  setAlwaysHeard(target: SubscriptionTarget, always = true): void {
+    const key = keyOf(target);
+    if (always) this.endpoint.alwaysHeard.add(key);
+    else this.endpoint.alwaysHeard.delete(key);
+    this.endpoint.pool?.request();
   }
 
   /** The other peers, and the components that publish, with their tracks by role. */

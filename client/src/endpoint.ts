@@ -68,6 +68,8 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   negotiation?: Negotiation<P, T>;
   /** Set while the server maps tracks onto a fixed pool of m-lines. */
   pool?: Pool<P, T>;
+  /** The ids of the tracks and endpoints for which a pool reserves audio slots. */
+  readonly alwaysHeard = new Set<string>();
   /** Sees every event after its listeners. */
   observer?: (event: keyof WebRTCEndpointEvents<P, T>, args: unknown[]) => void;
   private readonly roster: Roster<P, T>;
@@ -231,6 +233,8 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
 
   private makePool(size: PoolSize): Pool<P, T> {
     return new Pool(size, this.roster, {
+      alwaysHeard: this.alwaysHeard,
+      changed: () => this.markChanged(),
       send: this.send,
       receive: (event) => this.receive(event),
       connection: () => this.negotiation?.connection,

@@ -1,5 +1,5 @@
 // The client's side of a fixed pool of m-lines; docs/reference/protocol.md describes the events.
-import type { EndpointInfo, PoolSize, RosterBatch, Send, ServerEvent, TrackRef } from "./protocol.js";
+import type { EndpointInfo, Occupant, PoolSize, RosterBatch, Send, ServerEvent, TrackRef } from "./protocol.js";
 import { differ, type Roster } from "./roster.js";
 import type { Track } from "./track.js";
 import type { TrackEncoding } from "./types.js";
@@ -24,7 +24,18 @@ export function poolSize(option?: PoolOption): PoolSize | undefined {
 /** A video that is shown. Without a variant, the server chooses the layer. */
 export type Shown = TrackRef & { variant?: TrackEncoding; height?: number };
 
+const FRAME_POLL_MS = 10;
+/** No browser buffers video for longer, beyond its jitterBufferTarget. */
+const LONGEST_PLAYOUT_MS = 3000;
+
+/** Whether a receiver has delivered the frame with an RTP timestamp, or a later one. */
+function hasPlayed(receiver: RTCRtpReceiver, timestamp: number): boolean {
+  return receiver.getSynchronizationSources().some(({ rtpTimestamp }) => ((rtpTimestamp - timestamp) | 0) >= 0);
+}
+
 interface Hooks<P, T> {
+  alwaysHeard: ReadonlySet<string>;
+  changed(): void;
   send: Send;
   /** Takes the ordinary events that those of the pool stand for. */
   receive(event: ServerEvent): void;
@@ -34,9 +45,10 @@ interface Hooks<P, T> {
 
 /** Gives remote tracks the media of the slots that the server has put them in. It lasts for one `connected`. */
 export class Pool<P, T> {
-  private readonly slots = new Map<string, TrackRef>(); // by mid; the roster may not have the track yet
+  private readonly slots = new Map<string, Occupant>(); // by mid; the roster may not have the track yet
   private readonly bound = new Map<string, Track<P, T>>();
-  private shown = "[]";
+  private videos: Shown[] = [];
+  private requested = "[]";
 
   constructor(
     private readonly size: PoolSize,
@@ -45,8 +57,10 @@ export class Pool<P, T> {
   ) {}
 
   receive({ type, data }: ServerEvent): void {
-    if (type === "roster") this.applyBatch(data);
-    else if (type === "poolSlots") {
+    if (type === "roster" || type === "connected") {
+      if (type === "roster") this.applyBatch(data);
+      this.request();
+    } else if (type === "poolSlots") {
       for (const [mid, ref] of Object.entries(data)) {
         if (ref) this.slots.set(mid, ref);
         else this.slots.delete(mid);
@@ -57,16 +71,33 @@ export class Pool<P, T> {
 
   /** Asks for videos, the most important first. */
   show(videos: Shown[]): void {
-    const tracks = videos.slice(0, this.size.video);
-    if (JSON.stringify(tracks) === this.shown) return;
-    this.shown = JSON.stringify(tracks);
+    this.videos = videos.slice(0, this.size.video);
+    this.request();
+  }
+
+  /** Sends the videos and the audio that is always heard, if they have changed. */
+  request(): void {
+    const tracks = [...this.videos, ...this.alwaysHeard().slice(0, this.size.audio)];
+    if (JSON.stringify(tracks) === this.requested) return;
+    this.requested = JSON.stringify(tracks);
     this.hooks.send("showTracks", { tracks });
+  }
+
+  /** Muted tracks come last, in case not all fit. */
+  private alwaysHeard(): TrackRef[] {
+    const { alwaysHeard } = this.hooks;
+    if (!alwaysHeard.size) return [];
+    return [...this.roster.others.values()]
+      .flatMap(({ tracks }) => [...tracks.values()])
+      .filter(({ kind, trackId, endpoint }) => kind === "audio" && (alwaysHeard.has(trackId) || alwaysHeard.has(endpoint.id)))
+      .sort((a, b) => Number(!b.mutedBy) - Number(!a.mutedBy))
+      .map(({ trackId, endpoint }) => ({ endpointId: endpoint.id, trackId }));
   }
 
   /** The media of all audio slots, each with the id of the endpoint that it carries now. */
   audio(): Map<MediaStreamTrack, string | undefined> {
     const receiving = this.transceivers().filter((t) => t.direction === "recvonly" && t.receiver.track.kind === "audio");
-    return new Map(receiving.map(({ mid, receiver }) => [receiver.track, this.bound.get(mid ?? "")?.endpoint.id]));
+    return new Map(receiving.map(({ mid, receiver }) => [receiver.track, this.slots.get(mid ?? "")?.endpointId]));
   }
 
   private transceivers(): RTCRtpTransceiver[] {
@@ -90,10 +121,22 @@ export class Pool<P, T> {
       const track = this.find(this.slots.get(mid ?? ""));
       if (!mid || !track || this.bound.has(mid)) continue;
       this.bound.set(mid, track);
-      track.track = receiver.track;
-      track.stream = new MediaStream([receiver.track]);
-      this.hooks.ready(track);
+      this.giveMedia(mid, track, receiver, performance.now() + LONGEST_PLAYOUT_MS + (receiver.jitterBufferTarget ?? 0));
     }
+  }
+
+  /** Waits until the previous video has left the jitter buffer, so that no frame of it appears as this track. */
+  private giveMedia(mid: string, track: Track<P, T>, receiver: RTCRtpReceiver, deadline: number): void {
+    if (this.bound.get(mid) !== track || track.track === receiver.track || receiver.track.readyState !== "live") return;
+    const after = this.slots.get(mid)?.after;
+    if (after !== undefined && !hasPlayed(receiver, after) && performance.now() < deadline) {
+      setTimeout(() => this.giveMedia(mid, track, receiver, deadline), FRAME_POLL_MS);
+      return;
+    }
+    track.track = receiver.track;
+    track.stream = new MediaStream([receiver.track]);
+    this.hooks.ready(track);
+    this.hooks.changed();
   }
 
   private applyBatch({ endpoints = [], removed = [], present }: RosterBatch): void {

@@ -34,6 +34,8 @@ export type TrackInfos = Record<
   { metadata?: unknown; simulcastConfig?: SimulcastConfig; source?: TrackSource; mutedBy?: MutedBy; kind?: string }
 >;
 export type TrackRef = { endpointId: string; trackId: string };
+/** Frames up to the RTP timestamp `after` are of the slot's previous video. */
+export type Occupant = TrackRef & { after?: number };
 export type PoolSize = { audio: number; video: number };
 export type RosterBatch = { endpoints?: EndpointInfo[]; removed?: string[]; present?: string[] };
 export type EndpointInfo = WithIdentity & { id: string; type: string; metadata: unknown; tracks?: TrackInfos };
@@ -56,7 +58,7 @@ interface ServerEvents {
     pool?: PoolSize;
   };
   roster: RosterBatch;
-  poolSlots: Record<string, TrackRef | null>;
+  poolSlots: Record<string, Occupant | null>;
   error: { message: string };
   endpointAdded: EndpointInfo;
   endpointRemoved: { id: string };

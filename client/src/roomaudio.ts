@@ -1,4 +1,5 @@
 import type { WebRTCEndpoint } from "./endpoint.js";
+import { Volumes } from "./volumes.js";
 
 /**
  * Plays the audio of a client that has asked for a pool. Each slot plays all the time: an element
@@ -6,8 +7,9 @@ import type { WebRTCEndpoint } from "./endpoint.js";
  */
 export class RoomAudio<P, T> {
   private readonly playing = new Map<MediaStreamTrack, { element: HTMLAudioElement; stop(): void }>();
-  /** Elements outlast a connection, because they hold the volume that the application has set. */
+  /** Elements outlast a connection, because the application may have placed them in its page. */
   private readonly idle: HTMLAudioElement[] = [];
+  private readonly volumes = new Volumes();
 
   constructor(
     private readonly endpoint: WebRTCEndpoint<P, T>,
@@ -20,6 +22,23 @@ export class RoomAudio<P, T> {
     return [...this.playing.values()].map(({ element }) => element);
   }
 
+  getVolume(peer: string): number {
+    this.update();
+    return this.volumes.of(peer).volume;
+  }
+
+  setVolume(peer: string, volume: number): void {
+    this.update();
+    this.volumes.set(peer, { volume });
+    this.update();
+  }
+
+  private newElement(): HTMLAudioElement {
+    const element = new Audio();
+    element.addEventListener("volumechange", () => this.update());
+    return element;
+  }
+
   /** A server without pools gives each track its own media. */
   private sources(): Map<MediaStreamTrack, string | undefined> {
     if (this.endpoint.pool) return this.endpoint.pool.audio();
@@ -28,6 +47,7 @@ export class RoomAudio<P, T> {
   }
 
   private update(): void {
+    this.volumes.adopt(this.elements);
     const sources = this.sources();
     for (const [track, { element, stop }] of this.playing) {
       if (sources.has(track) && track.readyState === "live") continue;
@@ -37,7 +57,8 @@ export class RoomAudio<P, T> {
     }
     for (const [track, peer] of sources) {
       if (track.readyState !== "live") continue;
-      const element = this.playing.get(track)?.element ?? this.idle.shift() ?? new Audio();
+      const element = this.playing.get(track)?.element ?? this.idle.shift() ?? this.newElement();
+      this.volumes.apply(element, peer);
       if (!this.playing.has(track)) this.playing.set(track, { element, stop: this.play(track, element) });
       if (peer) element.dataset.peer = peer;
       else delete element.dataset.peer;

@@ -10,6 +10,14 @@ export type AutoSubscribe = boolean | "audio" | "video";
 /** One track, or all present and later tracks of a participant. A Publication and a Participant fit. */
 export type SubscriptionTarget = { trackId: string } | { id: string };
 
+/** The id of a target's track or participant. */
+export function keyOf(target: SubscriptionTarget): string {
+  const { trackId, id } = (target ?? {}) as { trackId?: string; id?: string };
+  const key = trackId ?? id;
+  if (typeof key !== "string") throw new TypeError("Expected an object with a trackId, or with the id of a participant.");
+  return key;
+}
+
 /** A track that the backend lets this peer receive. */
 export interface Publication<T> extends WithMetadata<T> {
   trackId: string;
@@ -47,10 +55,8 @@ export class Subscriptions<P, T> {
 
   /** Undefined takes the choice for a target back. */
   choose(target: SubscriptionTarget, wanted?: boolean): void {
-    const { trackId, id } = (target ?? {}) as { trackId?: string; id?: string };
-    const key = trackId ?? id;
-    if (typeof key !== "string") throw new TypeError("Expected an object with a trackId, or with the id of a participant.");
-    const choices = trackId === undefined ? this.endpoints : this.tracks;
+    const key = keyOf(target);
+    const choices = (target as { trackId?: string }).trackId === undefined ? this.endpoints : this.tracks;
     choices.delete(key);
     if (wanted !== undefined) {
       choices.set(key, wanted);

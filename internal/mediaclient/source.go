@@ -34,6 +34,8 @@ type Source struct {
 	Level               uint8 // audio level in -dBov
 	// LevelOf, if set, replaces Level for each frame.
 	LevelOf func(frame int) uint8
+	// NoLevel leaves the audio level out, as WHIP encoders do.
+	NoLevel bool
 	// Payload, if set, gives the packet of each frame of real audio.
 	Payload func(frame int) []byte
 
@@ -250,7 +252,7 @@ func (s *Source) extend(p *rtp.Packet, l *layer, frame uint32) {
 	for _, e := range l.extensions {
 		var value []byte
 		switch {
-		case e.URI == "urn:ietf:params:rtp-hdrext:ssrc-audio-level" && s.Kind == "audio":
+		case e.URI == "urn:ietf:params:rtp-hdrext:ssrc-audio-level" && s.Kind == "audio" && !s.NoLevel:
 			if value = []byte{s.Level & 0x7f}; s.LevelOf != nil {
 				value[0] = s.LevelOf(int(frame)) & 0x7f
 			}

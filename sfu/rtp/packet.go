@@ -56,6 +56,7 @@ type Frame struct {
 	// Layers of scalable video; 0 without them.
 	Spatial, Temporal uint8
 	End               bool  // last packet of a spatial layer's frame
+	NextSpatial       uint8 // the higher layer that the next packet begins; 0: none, or not known
 	LayerSync         bool  // the frame depends on the base temporal layer only
 	SwitchUp          bool  // later frames of higher temporal layers depend on no earlier one of theirs
 	Descriptor        uint8 // ID of the header extension with AV1's dependency descriptor; 0: none

@@ -32,6 +32,8 @@ func (p *Pool) bounded() *Pool {
 type TrackRef struct {
 	EndpointID string `json:"endpointId"`
 	TrackID    string `json:"trackId"`
+	// After is set only in PoolSlots: frames up to this RTP timestamp are of the slot's previous video.
+	After *uint32 `json:"after,omitempty"`
 }
 
 // ShownTrack is a video that the client shows, with its target as in SetTargetTrackVariant.
@@ -42,6 +44,7 @@ type ShownTrack struct {
 }
 
 // ShowTracks replaces the videos that the client wants in its pool. The first ones get the slots.
+// Audio tracks in the list are always heard.
 type ShowTracks struct {
 	Tracks []ShownTrack `json:"tracks"`
 }

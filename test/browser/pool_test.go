@@ -84,12 +84,66 @@ func TestPool(t *testing.T) {
 		viewer.watches("blue")
 		viewer.until("there are two m-lines", `connection.getTransceivers().length === 2`)
 
+		viewer.until("the muted microphone has yielded", `call.getAudioElements()[0].dataset.peer === peerOf("blue").id`)
 		viewer.run(`call.getAudioElements()[0].volume = 0.25; globalThis.lost = connection; connection.close()`)
 		others.run(`peers[2].camera.use(colored("lime"))`)
 		viewer.until("the next connection has the video and the audio", `connection !== lost && shownColor(video) === "lime" &&
 			call.getAudioElements().map((e) => e.srcObject?.getTracks()[0].readyState).join() === "live"`)
 		viewer.until("it plays at the same volume", `call.getAudioElements().every((e) => e.volume === 0.25 && !e.paused)`)
 	})
+}
+
+// Neither a frame nor a volume passes from one participant to the next in a slot.
+func TestSlotsKeepNoState(t *testing.T) {
+	overlap(t, light)
+	m, page := meet(t, newest, ""), emptyPage(t)
+	viewer := m.caller(anyBrowser(t, newest.browser, page), "viewer", page)
+	viewer.run(poolTools)
+	viewer.crowd(m, "red", "lime", "blue")
+	viewer.run(`peers[0].camera.svc = { codec: "av1", scalabilityMode: "L1T3" };
+		peers[1].camera.svc = { codec: "av1", scalabilityMode: "L1T1" };
+		peers[2].camera.svc = { codec: "vp9", scalabilityMode: "L1T2" };
+		["red", "lime", "blue"].forEach((color, i) => { peers[i].camera.use(colored(color)); peers[i].microphone.use(voice(i ? 0 : 0.02)); });
+		globalThis.call = await sdk.join(url, token, { pool: { audio: 1, video: 1 } })`)
+	viewer.watches("red")
+	viewer.run(`for (const receiver of call.endpoint.negotiation.connection.getReceivers()) receiver.jitterBufferTarget = 800;
+		globalThis.wrong = [];
+		globalThis.shownFrames = {};
+		call.on("trackReady", async ({ track, endpoint }) => {
+			if (track.kind !== "video") return;
+			const { name } = endpoint.metadata, copy = track.clone(), reader = new MediaStreamTrackProcessor({ track: copy }).readable.getReader();
+			for (shownFrames[name] = 0; shownFrames[name] < 8; shownFrames[name]++) {
+				const { value } = await reader.read();
+				if (shownColor(value) && shownColor(value) !== name) wrong.push(shownColor(value) + " as " + name);
+				value.close();
+			}
+			copy.stop();
+		})`)
+	for _, color := range []string{"lime", "blue", "red"} {
+		viewer.watches(color)
+		viewer.until(color+" plays", fmt.Sprintf(`shownFrames[%q] === 8`, color))
+	}
+	var wrong []string
+	if viewer.do("evaluate", map[string]any{"code": `wrong`}, &wrong); len(wrong) > 0 {
+		t.Errorf("frames of the previous participant: %v", wrong)
+	}
+
+	plays := func(name string, volume float64) {
+		viewer.until(fmt.Sprint(name, " plays at ", volume), fmt.Sprintf(`call.getAudioElements().some((e) =>
+			e.dataset.peer === peerOf(%q).id && e.volume === %v && e.muted === !e.volume)`, name, volume))
+	}
+	plays("red", 1)
+	viewer.run(`call.getAudioElements()[0].volume = 0; call.setAlwaysHeard(peerOf("lime"))`)
+	plays("lime", 1)
+	viewer.run(`call.setVolume(peerOf("blue"), 0.5); call.setAlwaysHeard(peerOf("lime"), false)`)
+	plays("red", 0)
+	mark := `{"attributes": {"fjord.alwaysHeard": ["microphone"]}}`
+	var blue string
+	viewer.do("evaluate", map[string]any{"code": `peerOf("blue").id`}, &blue)
+	if status, body, err := m.node.Do(http.MethodPatch, "/room/"+m.room+"/peer/"+blue, mark); status != http.StatusNoContent {
+		t.Fatalf("mark a peer: %d %s, %v", status, body, err)
+	}
+	plays("blue", 0.5)
 }
 
 // hearsFirstSyllable has a silent peer speak until the slot has played most of a word's first 200 ms.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/fjord-media/fjord/sfu/codec"
 	"github.com/fjord-media/fjord/sfu/internal/allocator"
-	"github.com/fjord-media/fjord/sfu/internal/svc"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/srtp"
 	"github.com/fjord-media/fjord/sfu/transport"
@@ -222,8 +221,7 @@ func (d *downTrack) appendHeader(buffer []byte, h rtp.Header, p *rtp.Packet, num
 		return h.Append(buffer)
 	}
 	var scratch [rtp.MaxExtension]byte
-	descriptor := append(scratch[:0], p.Extension(p.Frame.Descriptor)...)
-	svc.ShiftDescriptor(descriptor, numbers.shift.Picture)
+	descriptor := numbers.edit.Append(scratch[:0], p.Extension(p.Frame.Descriptor), numbers.shift.Picture, numbers.layer)
 	return h.AppendWith(buffer, rtp.HeaderExtension{ID: d.codec.DescriptorID, Data: descriptor})
 }
 

@@ -33,6 +33,8 @@ type Demand struct {
 	Cache bool `json:",omitzero"`
 	// From is, for each variant, the oldest packet that a subscriber is missing; 0: none.
 	From [MaxVariants]uint64 `json:",omitzero"`
+	// Contested says that the track competes for audio slots, so its level must be measured.
+	Contested bool `json:",omitzero"`
 }
 
 // Facts are what another node cannot learn from the packets that it gets.
@@ -63,6 +65,8 @@ type Export struct {
 	cache  atomic.Bool                // see Demand.Cache
 	from   [MaxVariants]atomic.Uint64 // see Demand.From
 
+	contested atomic.Bool // see Demand.Contested
+
 	withheld    atomic.Uint32 // variants for which the budget has no room
 	interrupted atomic.Uint32 // those that resume at a keyframe
 
@@ -85,6 +89,11 @@ func (e *Export) Label() uint32 { return e.label }
 func (e *Export) Grant(w Demand) {
 	before := e.wanted.Load()
 	e.cache.Store(w.Cache)
+	if was := e.contested.Swap(w.Contested); w.Contested && !was {
+		e.track.loudness.contestedRemotely.Add(1)
+	} else if was && !w.Contested {
+		e.track.loudness.contestedRemotely.Add(-1)
+	}
 	for i, from := range w.From {
 		if from != 0 {
 			e.from[i].Store(from)

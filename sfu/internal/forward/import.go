@@ -20,6 +20,7 @@ type Import struct {
 
 	demanded    uint32
 	rank        int
+	contested   bool
 	wantedUntil [MaxVariants]int64
 }
 
@@ -53,13 +54,20 @@ func (s *Import) Demanded() uint32 { return s.demanded }
 
 // Deliver takes packets of one stream of the trunk.
 func (s *Import) Deliver(stream trunk.Stream, packets []*rtp.Packet) {
+	variant := int(stream.Variant &^ cacheFlag)
+	if variant >= len(s.track.variants) {
+		return
+	}
 	for _, p := range packets {
-		s.frames.parse(p, trunk.DescriptorID) // the publisher's node has dropped malformed packets
+		s.frames.parse(p, variant, trunk.DescriptorID) // the publisher's node has dropped malformed packets
+		if s.frames.lacksTable(p, variant) {
+			s.track.variants[variant].RequestKeyFrame(p.Arrival)
+		}
 	}
 	if stream.Variant&cacheFlag != 0 {
-		s.takeCache(int(stream.Variant&^cacheFlag), packets)
+		s.takeCache(variant, packets)
 	} else {
-		s.track.Write(int(stream.Variant), packets)
+		s.track.Write(variant, packets)
 	}
 }
 
@@ -83,12 +91,15 @@ func (s *Import) Demand(now int64, r Request) *Demand {
 			demanded |= variantBit(i)
 		}
 	}
-	rank := s.track.highestRank()
-	if demanded == s.demanded && rank == s.rank && r.keyFrames == 0 && from == [MaxVariants]uint64{} {
+	rank, contested := s.track.highestRank(), s.track.loudness.needsDecoding()
+	if demanded == s.demanded && rank == s.rank && contested == s.contested && r.keyFrames == 0 && from == [MaxVariants]uint64{} {
 		return nil
 	}
-	s.demanded, s.rank = demanded, rank
-	return &Demand{Label: s.label, Variants: demanded, KeyFrames: r.keyFrames, Joining: r.joining, Highest: ridOf(rank), Cache: s.track.caches(), From: from}
+	s.demanded, s.rank, s.contested = demanded, rank, contested
+	return &Demand{
+		Label: s.label, Variants: demanded, KeyFrames: r.keyFrames, Joining: r.joining, Highest: ridOf(rank), Cache: s.track.caches(), From: from,
+		Contested: contested,
+	}
 }
 
 // TakeFacts applies the result of Export.Facts. offset converts the other node's clock to this one's.

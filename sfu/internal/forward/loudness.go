@@ -1,98 +1,89 @@
 package forward
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/sfu/internal/voice"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
 
 const (
-	// audibleLevel is the quietest audio level that competes for a slot, in -dBov.
-	audibleLevel = 55
-	// decayPerDecibel is how long a track stays audible for each decibel above that.
-	decayPerDecibel = int64(50 * time.Millisecond)
-	// assumedLevel is that of a track without audio levels, such as a file's. A speaker displaces it.
-	assumedLevel = 45
-	// silentPayload is the most bytes of an Opus packet of digital silence, at a variable bitrate.
-	silentPayload = 12
-	silentLevel   = 127
-	// speechLevel is that of a track of which only voice activity is known, while it speaks.
-	speechLevel = 25
-
-	// An onset is a rise by onsetRise decibels. Further rises within onsetHold belong to it.
-	onsetRise = 10
-	onsetHold = int64(300 * time.Millisecond)
-	// A slot begins leadPackets before an onset that is younger than onsetLife: a syllable starts
+	// A slot begins leadFrames before an onset that is younger than onsetLife: a syllable starts
 	// softly, and the decoder needs a few frames to forget the slot's previous source.
-	leadPackets = 5
-	onsetLife   = int64(700 * time.Millisecond)
+	leadFrames = 4
+	onsetLife  = int64(700 * time.Millisecond)
 
-	longestOpusPacket = 120 * 48 // ticks
+	frameTicks        = 20 * 48
+	longestOpusPacket = 6 * frameTicks
 )
 
-// loudness ranks an audio track among the speakers of its room.
-//
-// The level decays at the same rate for all tracks, so the time until which a track is audible
-// orders them, and nothing needs to be updated while they are silent.
+// loudness ranks an audio track among the speakers of its room, by the time at which its score from a
+// voice.Meter runs out.
 type loudness struct {
 	measured atomic.Bool   // until is kept up to date, which nodes of release 1528153 do not do
+	byPeak   atomic.Bool   // until follows the peak level, as on nodes of release 915440e2
 	until    atomic.Int64  // monotonic nanoseconds
 	onset    atomic.Uint64 // extended number of the packet that leads into the newest onset
 	onsetAt  atomic.Int64
 	speakers atomic.Pointer[Speakers] // nil: the room has no pools
 
-	// of the publisher's goroutine
-	reported  bool   // the publisher sends audio levels
-	previous  int64  // how long the last packet alone was audible
+	contested         atomic.Bool  // a pool on this node has fewer slots than the room has tracks
+	contestedRemotely atomic.Int32 // on how many other nodes
+
+	reported atomic.Bool // the publisher sends audio levels
+
+	mu        sync.Mutex // between that goroutine and the levelQueue's
+	meter     voice.Meter
+	newest    uint64
 	timestamp uint32 // of that packet
+	ticks     uint32 // that the meter has not had yet
 	resumed   uint64 // the first packet after the last pause of DTX
 }
 
-func audibleFor(level uint8) int64 { return max(audibleLevel-int64(level), 0) * decayPerDecibel }
-
-// take notes the audio level that a packet's publisher reports.
-func (l *loudness) take(level uint8, p *rtp.Packet) {
-	l.reported = true
-	l.note(level, p)
+// NoteLevel takes the audio level that a packet's publisher reports.
+func NoteLevel(t *Track, level uint8, p *rtp.Packet) {
+	if !t.loudness.reported.Load() {
+		t.loudness.reported.Store(true)
+	}
+	t.loudness.note(level, p)
 }
 
-// estimate ranks a local track without audio levels by whether its packets are silent.
-func (l *loudness) estimate(batch []*rtp.Packet) {
-	if l.reported {
+// needsDecoding is Demand.Contested for a remote track.
+func (l *loudness) needsDecoding() bool {
+	return l.contested.Load() && l.measured.Load() && !l.reported.Load()
+}
+
+func (l *loudness) note(level uint8, p *rtp.Packet) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p.Extended <= l.newest {
 		return
 	}
-	for _, p := range batch {
-		if len(p.Payload()) > silentPayload {
-			l.note(assumedLevel, p)
-		} else {
-			l.note(silentLevel, p)
-		}
+	duration := p.Timestamp - l.timestamp
+	if duration > longestOpusPacket {
+		l.meter.Skip(int(duration/frameTicks) - 1)
+		l.resumed, duration = p.Extended, frameTicks
+	} else if packets := p.Extended - l.newest; packets > 1 { // a loss must not lengthen a clap
+		duration = uint32(uint64(duration) / packets)
 	}
-}
-
-// note counts the quieter of two packets, so a click does not count.
-func (l *loudness) note(level uint8, p *rtp.Packet) {
-	now := p.Arrival
-	if p.Timestamp-l.timestamp > longestOpusPacket {
-		l.resumed = p.Extended
-	}
-	l.timestamp = p.Timestamp
+	l.newest, l.timestamp = p.Extended, p.Timestamp
 	if !l.measured.Load() {
 		l.measured.Store(true)
 	}
-	span := min(audibleFor(level), l.previous)
-	l.previous = audibleFor(level)
-	before := l.until.Load()
-	if span == 0 || now+span <= before {
-		return
+	for l.ticks += duration; l.ticks >= frameTicks; l.ticks -= frameTicks {
+		score, onset := l.meter.Add(level)
+		if onset > 0 {
+			back := (uint32(onset+leadFrames-1)*frameTicks + duration - 1) / duration
+			l.onset.Store(max(p.Extended-uint64(back), l.resumed))
+			l.onsetAt.Store(p.Arrival)
+		}
+		if score > 0 && p.Arrival+score > l.until.Load() {
+			l.until.Store(p.Arrival + score)
+			l.changed()
+		}
 	}
-	if (before < now || now+span-before >= onsetRise*decayPerDecibel) && now-l.onsetAt.Load() > onsetHold {
-		l.onset.Store(max(p.Extended-leadPackets, l.resumed))
-		l.onsetAt.Store(now)
-	}
-	l.until.Store(now + span)
-	l.changed()
 }
 
 func (l *loudness) changed() {
@@ -101,21 +92,21 @@ func (l *loudness) changed() {
 	}
 }
 
-// AudibleUntil is the track's rank. It is not after now for a silent track.
+// AudibleUntil is the track's rank. It is not after now for a silent track, and 0 only for a muted one.
 func AudibleUntil(t *Track, now int64) int64 {
 	speech, _ := t.Speech()
 	switch {
 	case t.MutedBy() != "":
 		return 0
+	case speech && (t.loudness.byPeak.Load() || !t.loudness.measured.Load()):
+		return now + voice.Fluent
 	case t.loudness.measured.Load():
-		return t.loudness.until.Load()
-	case speech:
-		return now + audibleFor(speechLevel)
+		return max(t.loudness.until.Load(), 1)
 	case !t.shadow || t.variants[0].Measured() == 0:
-		return 0
+		return 1
 	}
 	// A node of release 1528153 sends only voice activity, which misses quiet speakers.
-	return now + audibleFor(assumedLevel)
+	return now + voice.Steady(assumedLevel)
 }
 
 // lead is the packet with which a slot should begin, or 0 if there is no recent onset after since.
@@ -131,14 +122,16 @@ type loudnessFacts struct {
 	Audible  int64  `json:",omitzero"`
 	Onset    uint64 `json:",omitzero"`
 	OnsetAge int64  `json:",omitzero"`
+	BySpeech bool   `json:",omitzero"` // see loudness.byPeak
+	NoLevels bool   `json:",omitzero"` // see loudness.reported
 }
 
-// facts are nil for a track without audio levels.
+// facts are nil before the first packet.
 func (l *loudness) facts(now int64) *loudnessFacts {
 	if !l.measured.Load() {
 		return nil
 	}
-	f := &loudnessFacts{Audible: max(l.until.Load()-now, 0)}
+	f := &loudnessFacts{Audible: max(l.until.Load()-now, 0), BySpeech: true, NoLevels: !l.reported.Load()}
 	if age := now - l.onsetAt.Load(); f.Audible > 0 && age <= onsetLife {
 		f.Onset, f.OnsetAge = l.onset.Load(), age
 	}
@@ -151,12 +144,14 @@ func (l *loudness) takeFacts(f *loudnessFacts, now int64) {
 		return
 	}
 	l.measured.Store(true)
+	l.reported.Store(!f.NoLevels)
+	l.byPeak.Store(!f.BySpeech)
 	if f.Onset != 0 {
 		l.onset.Store(f.Onset)
 		l.onsetAt.Store(now - f.OnsetAge)
 	}
 	if f.Audible > 0 {
-		l.until.Store(now + min(f.Audible, audibleFor(0)))
+		l.until.Store(now + min(f.Audible, voice.Highest))
 		l.changed()
 	}
 }

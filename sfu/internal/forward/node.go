@@ -1,7 +1,9 @@
 package forward
 
 import (
+	"context"
 	"encoding/json"
+	"log/slog"
 	"reflect"
 
 	"github.com/fjord-media/fjord/internal/run"
@@ -14,19 +16,22 @@ type Node struct {
 	socket      *transport.Socket
 	tally       *tally.Set
 	workers     fanOutWorkers
+	levels      levelQueue
 	rawMetadata bool
 }
 
-// NewNode starts the fan-out workers in tasks. With rawMetadata, metadata stay json.RawMessage.
-func NewNode(socket *transport.Socket, counts *tally.Set, tasks *run.Group, rawMetadata bool) *Node {
-	return &Node{socket: socket, tally: counts, workers: startFanOutWorkers(tasks), rawMetadata: rawMetadata}
+// NewNode starts the workers for fan-out and audio levels in tasks. With rawMetadata, metadata stay json.RawMessage.
+func NewNode(socket *transport.Socket, counts *tally.Set, tasks *run.Group, log *slog.Logger, rawMetadata bool) *Node {
+	levels := make(levelQueue, levelBacklog)
+	tasks.Go("audio levels", func(ctx context.Context) error { return levels.serve(ctx, log) })
+	return &Node{socket: socket, tally: counts, workers: startFanOutWorkers(tasks), levels: levels, rawMetadata: rawMetadata}
 }
 
 // NewTrack makes a track of an endpoint. remote says that the endpoint is on another node. forwarded
 // gets each change of the number of subscribers.
 func (n *Node) NewTrack(owner string, c TrackConfig, remote bool, forwarded func(delta int)) *Track {
 	t := newTrack(owner, c, forwarded)
-	t.tally, t.shadow, t.workers, t.socket = n.tally.Shard(), remote, n.workers, n.socket
+	t.tally, t.shadow, t.workers, t.socket, t.levels = n.tally.Shard(), remote, n.workers, n.socket, n.levels
 	return t
 }
 

@@ -37,6 +37,8 @@ type rewriter struct {
 
 	dropped    bool // since the last change
 	droppedRTP uint32
+
+	descriptors svc.Editor
 }
 
 // segment is a stretch of the outgoing stream that comes from one stream of one
@@ -50,6 +52,7 @@ type segment struct {
 	timestamp uint32 // what is added to timestamps
 	shift     codec.Shift
 	layer     svc.Layer
+	edit      svc.Edit // Announce applies to the first packet
 
 	// The packets before the one with this number and timestamp come from the cache; 0: none do.
 	live    uint64
@@ -61,6 +64,8 @@ type rewritten struct {
 	extended  uint64
 	timestamp uint32
 	shift     codec.Shift
+	edit      svc.Edit
+	layer     svc.Layer
 	marker    bool
 	// filler is set for a late packet of a dropped layer. Its number was reserved while it was
 	// missing, so padding takes its place and the receiver stops asking for it.
@@ -86,6 +91,12 @@ func (r *rewriter) change(variant int, p *rtp.Packet, elapsed int64) {
 		f := p.Frame
 		s.shift = codec.Shift{
 			Picture: r.picture.Picture + 1 - f.PictureID, TL0: r.picture.TL0 + 1 - f.TL0, KeyIndex: r.picture.KeyIndex + 1 - f.KeyIndex,
+		}
+	}
+	if f := p.Frame; f.Descriptor > 0 {
+		s.edit = r.descriptors.Begin(p.Extension(f.Descriptor))
+		if last := r.descriptors.Position; last.Begun { // whatever other codecs the stream has had since
+			s.shift.Picture = last.Frame + 1 - f.PictureID
 		}
 	}
 	r.stream, r.seen, r.given, r.any, r.dropped = r.count, p.Extended-1, r.last, true, false
@@ -123,7 +134,10 @@ func (r *rewriter) packet(p *rtp.Packet) (out rewritten, ok bool) {
 		return out, false
 	}
 	if p.Extended <= r.seen {
-		return r.late(p)
+		if out, ok = r.late(p); ok && p.Frame.Descriptor > 0 && p.Frame.KeyFrame {
+			r.descriptors.Follow(p.Extension(p.Frame.Descriptor), p.Extended, out.edit, out.layer)
+		}
+		return out, ok
 	}
 	s := r.current()
 	if s.layer != r.target {
@@ -131,6 +145,9 @@ func (r *rewriter) packet(p *rtp.Packet) (out rewritten, ok bool) {
 			s = r.split(p.Extended)
 			s.layer = next
 		}
+	}
+	if p.Frame.Descriptor > 0 && s.layer.Includes(p.Frame) {
+		s = r.followDescriptor(p)
 	}
 	if out = s.apply(p); out.filler {
 		r.drop(p)
@@ -143,6 +160,22 @@ func (r *rewriter) packet(p *rtp.Packet) (out rewritten, ok bool) {
 	return out, true
 }
 
+// followDescriptor returns the segment for a packet that is forwarded. A new one begins where the
+// active decode targets change, so that a retransmission announces them too.
+func (r *rewriter) followDescriptor(p *rtp.Packet) *segment {
+	s, at := r.current(), &r.descriptors.Position
+	at.Begun, at.Frame = true, p.Frame.PictureID+s.shift.Picture
+	if !p.Frame.Start {
+		return s
+	}
+	if edit := r.descriptors.Follow(p.Extension(p.Frame.Descriptor), p.Extended, s.edit, s.layer); edit != s.edit {
+		s = r.split(p.Extended)
+		s.edit = edit
+		s.edit.Announce = true
+	}
+	return s
+}
+
 // split returns a segment that starts at an incoming number and continues the current one.
 // Packets that are missing before it keep their numbers.
 func (r *rewriter) split(first uint64) *segment {
@@ -151,7 +184,7 @@ func (r *rewriter) split(first uint64) *segment {
 		return s
 	}
 	next := *s
-	next.first, next.out = first, s.number(first)
+	next.first, next.out, next.edit.Announce = first, s.number(first), false
 	r.last = next.out - 1
 	return r.push(next)
 }
@@ -191,8 +224,10 @@ func (s *segment) apply(p *rtp.Packet) rewritten {
 	if p.Extended < s.live {
 		timestamp = s.liveRTP - uint32(int32(s.liveRTP-timestamp)/fastForwardRate)
 	}
+	edit := s.edit
+	edit.Announce = edit.Announce && p.Extended == s.first
 	return rewritten{
-		extended: s.number(p.Extended), timestamp: timestamp + s.timestamp, shift: s.shift,
+		extended: s.number(p.Extended), timestamp: timestamp + s.timestamp, shift: s.shift, edit: edit, layer: s.layer,
 		marker: p.Marker || s.layer.EndsFrame(p.Frame), filler: !s.layer.Includes(p.Frame),
 	}
 }

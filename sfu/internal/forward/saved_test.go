@@ -70,7 +70,7 @@ func checkSavedPublications(t *testing.T) {
 		"id": "Track.ID", "config": "Track", "lineage": "Track.Lineage", "variants": "Variants", "metadata": "Track.Metadata",
 		"mutedBy": "Track.MutedBy", "screen": "Track.Source Track.Metadata", "disabled": "Track.Disabled",
 	}, saved.Transient{
-		"they belong to this node":           "owner shadow forwarded tally workers socket mu closed lowestUntil trunkPaused",
+		"they belong to this node":           "owner shadow forwarded tally workers levels socket mu closed lowestUntil trunkPaused",
 		"the new node has other subscribers": "subs joins",
 		"the next packets set them":          "speech loudness spokeAt",
 	})
@@ -99,14 +99,14 @@ func checkSavedSubscriptions(t *testing.T) {
 	saved.Check[rewriter, Sent](t, saved.As{
 		"target": "Layer", "segments": "Variant First Out Timestamp Shift Layer", "seen": "Seen", "last": "Last", "given": "Given",
 		"lastRTP": "LastRTP", "lastAt": "Age", "picture": "Picture", "any": "Any", "interrupted": "Variant",
-		"dropped": "Dropped", "droppedRTP": "DroppedRTP",
+		"dropped": "Dropped", "droppedRTP": "DroppedRTP", "descriptors": "Descriptors",
 	}, saved.Transient{
 		"they follow from the codec":       "clockRate renumber",
 		"only the newest segment is saved": "count stream",
 	})
 	saved.Check[segment, Sent](t, saved.As{
 		"variant": "Variant", "first": "First", "out": "Out", "timestamp": "Timestamp", "shift": "Shift", "layer": "Layer",
-	}, saved.Transient{"a segment is not saved while it sends from the cache": "live liveRTP"})
+	}, saved.Transient{"a segment is not saved while it sends from the cache": "live liveRTP", "descriptors continue from a keyframe": "edit"})
 	saved.Check[choice, Sent](t, saved.As{"current": "Variant", "notified": "Suspended"}, saved.Transient{
 		"the subscription's slot saves them": "wanted paused",
 		"the next allocation sets them":      "target pending reason limit granted grantedRate suspended",

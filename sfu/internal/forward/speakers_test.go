@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -21,7 +22,7 @@ func newTalker(id string) *talker {
 func (v *talker) say(at int64, levels ...uint8) int64 {
 	for _, level := range levels {
 		v.packet.Extended, v.packet.Timestamp, v.packet.Arrival = v.packet.Extended+1, uint32(at*48/int64(time.Millisecond)), at
-		v.loudness.take(level, &v.packet)
+		NoteLevel(v.Track, level, &v.packet)
 		at += opusFrame
 	}
 	return at
@@ -35,7 +36,7 @@ func TestLoudnessLeadsIntoOnset(t *testing.T) {
 	}
 	first := v.packet.Extended + 1
 	now = v.say(now, 50, 45, 30, 20, 20)
-	if got := v.loudness.lead(0, now); got != first+1-leadPackets {
+	if got := v.loudness.lead(0, now); got != first-leadFrames {
 		t.Errorf("the syllable begins at %d, the slot at %d", first, got)
 	}
 	if v.loudness.lead(now, now) != 0 || v.loudness.lead(0, now+onsetLife) != 0 {
@@ -71,10 +72,10 @@ func TestLoudnessWithoutLevels(t *testing.T) {
 		t.Error("silence is audible")
 	}
 	v.SetSpeech(false) // as a mute does
-	if !audibleAfter(2, 80) || v.loudness.lead(0, now) != v.packet.Extended-leadPackets {
+	if !audibleAfter(2, 80) || v.loudness.lead(0, now) != v.packet.Extended-1-leadFrames {
 		t.Errorf("speech is not audible, or begins at %d", v.loudness.lead(0, now))
 	}
-	if audibleAfter(30, 3) {
+	if audibleAfter(110, 3) {
 		t.Error("it stays audible")
 	}
 }
@@ -89,9 +90,9 @@ func TestSpeakersWakePoolsOnlyForNews(t *testing.T) {
 		t.Error("tracks without packets wake the pools")
 	}
 	newcomer.say(now, 127, 127)
-	loud.say(now, 20, 20)
-	quiet.say(now, 40, 40)
-	phone.say(now, assumedLevel, assumedLevel)
+	for v, level := range map[*talker]uint8{loud: 20, quiet: 40, phone: assumedLevel} {
+		v.say(now-200*opusFrame, slices.Repeat([]uint8{level}, 200)...)
+	}
 	if !s.update() {
 		t.Error("new speakers do not wake the pools")
 	}

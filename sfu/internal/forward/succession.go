@@ -43,7 +43,7 @@ func (d *downTrack) supersede(now int64) Sent {
 	state := Sent{
 		Any: r.any, Seen: r.seen, Last: r.last, Given: r.given, LastRTP: r.lastRTP, Age: now - r.lastAt, Picture: r.picture,
 		Dropped: r.dropped, DroppedRTP: r.droppedRTP, Repair: d.repair.sequence, Packets: d.packets.Load(), Octets: d.octets.Load(),
-		Lost: d.line.lost.Load(), Suspended: d.choice.notified, Unconfirmed: d.unconfirmed(), Variant: none,
+		Lost: d.line.lost.Load(), Suspended: d.choice.notified, Unconfirmed: d.unconfirmed(), Variant: none, Descriptors: r.descriptors.Position,
 	}
 	if s, ok := r.now(); ok && d.choice.current == s.variant && !d.stalled && !r.interrupted && s.live <= r.seen {
 		state.Variant, state.First, state.Out, state.Timestamp, state.Shift, state.Layer = s.variant, s.first, s.out, s.timestamp, s.shift, s.layer
@@ -56,6 +56,7 @@ func (d *downTrack) supersede(now int64) Sent {
 func (d *downTrack) inherit(old Inheritance, now int64) (seamless bool) {
 	r := &d.rewrite
 	r.last, r.lastRTP, r.lastAt, r.picture, r.any = old.Last, old.LastRTP, old.At-old.Age, old.Picture, old.Any
+	r.descriptors.Position = old.Descriptors
 	d.floor, d.repair.sequence, d.lost, d.choice.notified = old.Last, old.Repair, old.Lost, old.Suspended
 	d.outage = outage{confirmed: d.usedNumbers() - old.Unconfirmed, holds: old.Unconfirmed >= maxUnconfirmed}
 	d.packets.Store(old.Packets)
@@ -98,7 +99,8 @@ type Sent struct {
 	Repair, Packets, Octets uint32
 	Lost                    int64
 	Suspended               bool
-	Unconfirmed             uint64 `json:",omitzero"` // see outage.go
+	Unconfirmed             uint64       `json:",omitzero"` // see outage.go
+	Descriptors             svc.Position `json:",omitzero"`
 
 	// The current segment, unless Variant is none.
 	Variant    int

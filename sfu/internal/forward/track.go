@@ -10,6 +10,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/random"
+	"github.com/fjord-media/fjord/sfu/internal/svc"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/tally"
 	"github.com/fjord-media/fjord/sfu/transport"
@@ -72,7 +73,8 @@ type Track struct {
 	trunkPaused atomic.Bool  // of a remote track, see Export.Paused
 	lowestUntil atomic.Int64 // until when subscribers get the smallest variant: the machine is overloaded
 	joins       joinRequests
-	workers     fanOutWorkers     // nil: there is one core
+	workers     fanOutWorkers // nil: there is one core
+	levels      levelQueue
 	socket      *transport.Socket // nil in tests
 
 	mu       sync.Mutex
@@ -234,9 +236,10 @@ func (t *Track) Write(variant int, batch []*rtp.Packet) {
 	if variant < 0 || variant >= len(t.variants) || len(batch) == 0 {
 		return
 	}
+	svc.NoteNextLayers(batch)
 	batch = t.variants[variant].take(batch)
-	if t.Kind() == Audio && !t.shadow {
-		t.loudness.estimate(batch)
+	if t.Kind() == Audio && !t.shadow && !t.loudness.reported.Load() {
+		t.levels.measure(t, batch)
 	}
 	subscribers := *t.subs.Load()
 	if len(batch) == 0 || len(subscribers) == 0 {

@@ -233,12 +233,14 @@ func (u *uplink) restore(s *source, p *rtp.Packet) *source {
 // then counts as lost.
 func (u *uplink) note(s *source, p *rtp.Packet) bool {
 	t := s.line.track
-	if !t.frames.parse(p, s.line.descriptor) {
+	before := s.unwrap
+	extended, newest := s.unwrap.Unwrap(p.Sequence)
+	p.Extended = rtp.InEpoch(extended, s.epoch)
+	if !t.frames.parse(p, s.variant, s.line.descriptor) {
+		s.unwrap = before
 		u.tally.Malformed.Add(1)
 		return false
 	}
-	extended, newest := s.unwrap.Unwrap(p.Sequence)
-	p.Extended = rtp.InEpoch(extended, s.epoch)
 	if s.line.redType != 0 {
 		if s.arrivals == nil {
 			s.arrivals = &red.Arrivals{}
@@ -255,7 +257,7 @@ func (u *uplink) note(s *source, p *rtp.Packet) bool {
 	hopeless := s.missing.Arrived(extended, p.Arrival)
 	u.gaps, u.packets = u.gaps+int(s.missing.Found-found), u.packets+1
 	if t.config.Kind == Video {
-		if hopeless && s.worthRepairing() {
+		if (hopeless || t.frames.lacksTable(p, s.variant)) && s.worthRepairing() {
 			s.requestKeyFrame(p.Arrival)
 		}
 	} else if b := p.Extension(s.line.level); len(b) > 0 && newest {

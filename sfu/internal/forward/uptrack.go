@@ -6,6 +6,7 @@ import (
 	"github.com/pion/rtcp"
 
 	"github.com/fjord-media/fjord/sfu/codec"
+	"github.com/fjord-media/fjord/sfu/internal/voice"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/vad"
 )
@@ -78,9 +79,9 @@ func (u *UpTrack) detectSpeech(level uint8, p *rtp.Packet) {
 		return
 	}
 	if t.MutedBy() != "" {
-		level = silentLevel
+		level = voice.Silence
 	}
-	t.loudness.take(level, p)
+	NoteLevel(t, level, p)
 	speech := u.vad.Speech() && t.MutedBy() == ""
 	if was, _ := t.Speech(); was != speech {
 		t.SetSpeech(speech)

@@ -69,7 +69,7 @@ func (f *Writer) Write(payload []byte, timestamp uint32, marker bool) error {
 	}
 	p.Extended, p.Arrival, p.Frame = f.next, socket.Now(), f.parse(payload)
 	if f.next++; f.hasLevel {
-		f.track.loudness.take(f.level, p)
+		NoteLevel(f.track, f.level, p)
 	}
 	f.keepTime(timestamp, p.Arrival)
 	f.frame = append(f.frame, p)

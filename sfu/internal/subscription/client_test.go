@@ -55,7 +55,7 @@ func newClient(t *testing.T, choice Choice) *client {
 	tasks := run.NewGroup(context.Background(), "test", nil)
 	t.Cleanup(tasks.Stop)
 	c := &client{
-		t: t, node: forward.NewNode(nil, &tally.Set{}, tasks, true), now: int64(time.Hour),
+		t: t, node: forward.NewNode(nil, &tally.Set{}, tasks, slog.New(slog.DiscardHandler), true), now: int64(time.Hour),
 		timers: map[int64][]func(){}, catalog: map[Ref]*forward.Track{},
 	}
 	c.Policy = New(choice, c.config())

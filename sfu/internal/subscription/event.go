@@ -24,7 +24,14 @@ type EndpointRemoved struct{ Endpoint string }
 type Continued struct{ Old, New *forward.Track }
 
 // SlotsChanged lists the m-lines of a pool that carry another track now, by mid; nil: none.
-type SlotsChanged map[string]*Ref
+type SlotsChanged map[string]*Occupant
+
+// Occupant is the new track of a slot.
+type Occupant struct {
+	Ref
+	// After is the RTP timestamp of the previous video's last frame, if the client may not have played it yet.
+	After *uint32
+}
 
 // Speech is the voice activity of a track whose stream starts or is interrupted.
 type Speech forward.Speech

@@ -23,7 +23,8 @@ type Ref struct {
 
 func refOf(t *forward.Track) Ref { return Ref{EndpointID: t.Owner(), TrackID: t.ID()} }
 
-// Shown is a video that the client shows, with its target. It crosses between nodes as JSON.
+// Shown is a video that the client shows, with its target, or an audio track that it always wants to hear.
+// It crosses between nodes as JSON.
 type Shown struct {
 	Ref
 	Variant string `json:"variant"`
@@ -44,7 +45,7 @@ type Catalog interface {
 	Ranking() *forward.Ranking
 }
 
-// pool maps tracks onto a fixed set of m-lines: the loudest speakers, and the videos that the client
+// pool maps tracks onto a fixed set of m-lines: the speakers, and the videos that the client
 // shows.
 //
 // Its audio slots come first. Each slot keeps its SSRCs for the life of the connection, so every
@@ -57,7 +58,7 @@ type pool struct {
 	formats poolFormats
 	shown   []Shown
 	ready   bool  // the client has applied an answer
-	waking  bool  // a timer runs for a slot that rests
+	waking  bool  // a timer will call assign
 	since   int64 // audio from before this time is not sent: the client may not have been allowed to hear it
 
 	changes     SlotsChanged // not sent to the client yet
@@ -219,18 +220,18 @@ func (p *pool) put(l *slot, t *forward.Track, now int64) {
 	old := l.track
 	l.carry(t)
 	l.target, l.paused = forward.Target{}, false
-	var ref *Ref
+	var next *Occupant
 	if t == nil {
 		l.phase, l.emptiedAt = idle, now
 	} else {
 		l.format, _ = p.formatFor(t)
-		ref = new(refOf(t))
-		if old != nil && refOf(old) == *ref {
+		if old != nil && refOf(old) == refOf(t) {
 			return
 		}
+		next = &Occupant{Ref: refOf(t), After: l.lastFrame(now)}
 	}
 	if p.changes == nil {
 		p.changes = SlotsChanged{}
 	}
-	p.changes[l.mid], l.switched = ref, true
+	p.changes[l.mid], l.switched = next, true
 }

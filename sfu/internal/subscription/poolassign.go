@@ -1,39 +1,79 @@
 package subscription
 
 import (
+	"math"
 	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 
-// slotRest is how long a video slot stays empty between two tracks. The client shows the slot in
-// another element as soon as it is notified, and must have played the previous track's frames by then.
+// slotRest is how long a video slot stays empty between two tracks, so that the client has taken it
+// out of the previous track's element. Clients that ignore Occupant.After also rely on it to play the
+// previous track's last frames.
 const slotRest = int64(250 * time.Millisecond)
 
-// assignAudio gives slots to the loudest tracks. Silent tracks fill the rest, so that in a small
-// room nothing ever changes.
+// contestRetry is when a pool with reserved slots looks again at a speaker that it had no slot for.
+// The room's ranking wakes it only while the speakers outnumber all its slots.
+const contestRetry = 200 * time.Millisecond
+
+// assignAudio gives slots to the reserved tracks, and then by rank. Silent and muted tracks fill the
+// rest, so that in a small room nothing ever changes.
 func (p *pool) assignAudio(now int64) {
 	ranking := p.catalog.Ranking()
-	for _, next := range ranking.Audible {
-		if p.slotOf(next.Track) != nil || !p.current(next.Track) {
-			continue
-		}
-		l, until := p.quietest(next.Track, now)
-		if l == nil || until > now && next.Until < until+forward.DisplaceMargin {
-			break
-		}
-		p.put(l, next.Track, now)
-	}
-	for _, t := range ranking.All {
-		if !slices.ContainsFunc(p.audio(), (*slot).vacant) {
-			break
+	reserved := p.reserved(ranking)
+	// offer reports false if no slot has an occupant below a rank, which then holds for later tracks too.
+	offer := func(t *forward.Track, below int64) bool {
+		l, until := p.quietest(t, reserved, now)
+		if l == nil || until >= below {
+			return false
 		}
 		if p.slotOf(t) == nil && p.current(t) {
-			l, _ := p.quietest(t, now)
 			p.put(l, t, now)
 		}
+		return true
 	}
+	for _, t := range reserved {
+		offer(t, math.MaxInt64)
+	}
+	for _, next := range ranking.Audible {
+		if p.slotOf(next.Track) != nil || next.Track.MutedBy() != "" || offer(next.Track, max(now, next.Until-forward.DisplaceMargin)+1) {
+			continue
+		}
+		if len(reserved) > 0 && len(ranking.Audible) <= p.size.Audio && next.Until > now {
+			p.assignAfter(contestRetry)
+		}
+		break
+	}
+	for _, t := range ranking.Unmuted {
+		if t.MutedBy() == "" && !offer(t, 1) {
+			break
+		}
+	}
+	for _, t := range ranking.All {
+		if !offer(t, 0) {
+			break
+		}
+	}
+}
+
+// reserved lists the tracks that no other displaces: those that the client or the backend has marked as
+// always heard, and the dominant speaker. A pool of several slots keeps one for the other speakers.
+func (p *pool) reserved(ranking *forward.Ranking) (list []*forward.Track) {
+	add := func(t *forward.Track, limit int) {
+		if len(list) < limit && t != nil && t.Kind() == forward.Audio && t.MutedBy() == "" && !slices.Contains(list, t) && p.current(t) {
+			list = append(list, t)
+		}
+	}
+	limit := p.size.Audio - 1
+	for _, shown := range p.shown {
+		add(p.catalog.Track(shown.Ref), max(limit, 1))
+	}
+	for _, t := range ranking.AlwaysHeard {
+		add(t, max(limit, 1))
+	}
+	add(ranking.Dominant, limit)
+	return list
 }
 
 // current is takes for a track of the ranking, which may be older than the catalog.
@@ -42,13 +82,13 @@ func (p *pool) current(t *forward.Track) bool { return p.takes(t) && p.catalog.T
 func (l *slot) vacant() bool { return l.track == nil && l.sending }
 
 // quietest is the audio slot that a track should get, and until when its occupant is audible.
-func (p *pool) quietest(t *forward.Track, now int64) (best *slot, until int64) {
+func (p *pool) quietest(t *forward.Track, reserved []*forward.Track, now int64) (best *slot, until int64) {
 	for i, l := range p.audio() {
 		u := int64(-1 - affinity(t, p.video(), i)) // an empty slot comes before all others
 		if l.track != nil {
 			u = forward.AudibleUntil(l.track, now)
 		}
-		if l.sending && (best == nil || u < until) {
+		if l.sending && (best == nil || u < until) && !slices.Contains(reserved, l.track) {
 			best, until = l, u
 		}
 	}
@@ -111,12 +151,19 @@ func (p *pool) restedSlot(t *forward.Track, now int64) (best *slot) {
 			best, rating = l, a
 		}
 	}
-	if best == nil && resting && !p.waking {
-		p.waking = true
-		p.After(time.Duration(slotRest), func() {
-			p.waking = false
-			p.assign()
-		})
+	if best == nil && resting {
+		p.assignAfter(time.Duration(slotRest))
 	}
 	return best
+}
+
+func (p *pool) assignAfter(delay time.Duration) {
+	if p.waking {
+		return
+	}
+	p.waking = true
+	p.After(delay, func() {
+		p.waking = false
+		p.assign()
+	})
 }

@@ -2,6 +2,7 @@ package subscription
 
 import (
 	"slices"
+	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/jsep"
@@ -99,6 +100,24 @@ func (l *slot) takeInheritance(now int64) *forward.Inheritance {
 		old = new(l.ended.Supersede(now))
 	}
 	return old
+}
+
+// longestPlayout is above the largest jitterBufferTarget of browsers.
+const longestPlayout = int64(5 * time.Second)
+
+// lastFrame is Occupant.After for a slot whose stream has stopped.
+func (l *slot) lastFrame(now int64) *uint32 {
+	if l.kind != forward.Video {
+		return nil
+	}
+	old := l.inherited
+	if l.ended != nil {
+		old = new(l.ended.Supersede(now))
+	}
+	if old == nil || !old.Any || now-old.At+old.Age > longestPlayout {
+		return nil
+	}
+	return new(old.LastRTP)
 }
 
 func codecOf(t *forward.Track) jsep.Codec {

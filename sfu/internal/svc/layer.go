@@ -27,7 +27,16 @@ func (l Layer) Includes(f rtp.Frame) bool {
 // EndsFrame reports whether a packet is the last selected one of its timestamp although higher
 // spatial layers follow. Receivers need the RTP marker on it.
 func (l Layer) EndsFrame(f rtp.Frame) bool {
-	return f.End && f.Spatial == l.Spatial && l.Spatial < Layers-1
+	return f.End && (f.Spatial == l.Spatial || f.NextSpatial > l.Spatial) && l.Spatial < Layers-1
+}
+
+// NoteNextLayers sets Frame.NextSpatial, because an encoder may skip the layer at which a selection ends.
+func NoteNextLayers(batch []*rtp.Packet) {
+	for i := 1; i < len(batch); i++ {
+		if p, next := batch[i-1], batch[i]; next.Frame.Spatial > p.Frame.Spatial && next.Extended == p.Extended+1 && next.Timestamp == p.Timestamp {
+			p.Frame.NextSpatial = next.Frame.Spatial
+		}
+	}
 }
 
 // Toward is the selection from a packet on: as close to the target as a decoder can follow.

@@ -61,16 +61,16 @@ func keyFrame(t testing.TB) []byte {
 func TestDescriptors(t *testing.T) {
 	var d Descriptors
 	var f rtp.Frame
-	if err := d.Parse([]byte{0x80 | 9, 0, 1}, &f); err != nil || Of(f) != (Layer{}) || f.KeyFrame {
+	if err := d.Parse([]byte{0x80 | 9, 0, 1}, 1, &f); err != nil || Of(f) != (Layer{}) || f.KeyFrame {
 		t.Errorf("before the keyframe: %+v, %v", f, err)
 	}
-	if err := d.Parse(keyFrame(t), &f); err != nil || !f.KeyFrame || !f.Start {
+	if err := d.Parse(keyFrame(t), 1, &f); err != nil || !f.KeyFrame || !f.Start {
 		t.Fatalf("the keyframe: %+v, %v", f, err)
 	}
 	layers, switchPoints := map[Layer]bool{}, 0
-	for id := range d.count {
+	for id := range d.current.count {
 		f = rtp.Frame{}
-		if err := d.Parse([]byte{0x40 | byte(id), 1, 2}, &f); err != nil || f.Start || !f.End || f.KeyFrame || f.PictureID != 258 {
+		if err := d.Parse([]byte{0x40 | byte(id), 1, 2}, 1, &f); err != nil || f.Start || !f.End || f.KeyFrame || f.PictureID != 258 {
 			t.Errorf("template %d: %+v, %v", id, f, err)
 		}
 		if layers[Of(f)] = true; f.SwitchUp && f.Spatial == 0 {
@@ -82,7 +82,7 @@ func TestDescriptors(t *testing.T) {
 	}
 	before := d
 	for _, size := range []int{0, 2, 4, 8, 20} {
-		if err := d.Parse(keyFrame(t)[:size], &f); !errors.Is(err, ErrMalformed) || d != before {
+		if err := d.Parse(keyFrame(t)[:size], 1, &f); !errors.Is(err, ErrMalformed) || d != before {
 			t.Errorf("%d bytes: %v", size, err)
 		}
 	}
@@ -96,13 +96,18 @@ func FuzzDescriptors(f *testing.F) {
 		for _, b := range [][]byte{first, second} {
 			var frame rtp.Frame
 			before := d
-			if d.Parse(b, &frame) != nil {
+			if d.Parse(b, 1, &frame) != nil {
 				if d != before || frame != (rtp.Frame{}) {
 					t.Fatalf("% x changed the state", b)
 				}
 				continue
 			}
-			ShiftDescriptor(b, 1)
+			var editor Editor
+			edit := editor.Follow(b, 1, Edit{Templates: 60, Announce: true}, Layer{})
+			edit.Targets = d.current.targets
+			if edited := edit.Append(nil, b, 1, Layer{}); new(Descriptors).Parse(edited, 1, new(rtp.Frame)) != nil {
+				t.Fatalf("% x became % x", b, edited)
+			}
 			if frame.Spatial > maxSpatial || frame.Temporal > maxTemporal || frame.KeyFrame && !frame.Start {
 				t.Fatalf("% x: %+v", b, frame)
 			}

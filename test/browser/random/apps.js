@@ -30,7 +30,12 @@ export function fjordApp(options) {
     },
     stop: (source) => call[source].stop(),
     mute: (source, muted) => call[source].setMuted(muted),
-    subscribe: (id, wanted) => (wanted ? call.subscribe({ id }) : call.unsubscribe({ id })),
+    subscribe(id, wanted) {
+      if (wanted) call.subscribe({ id });
+      else call.unsubscribe({ id });
+      call.setAlwaysHeard?.({ id }); // which must not override the subscription
+      if (call.playsAudio) call.setVolume?.({ id }, wanted ? 1 : 0);
+    },
     elements: () => [...document.querySelectorAll("[data-peer]:not([data-local])"), ...(call.getAudioElements?.() ?? [])],
     client: () => call,
     connected: () => call.state.status === "connected",

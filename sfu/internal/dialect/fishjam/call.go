@@ -103,7 +103,8 @@ func (c *call) handleReception(e signal.Event) {
 	case signal.ShowTracks:
 		var show subscription.Show
 		for _, t := range e.Tracks[:min(len(e.Tracks), maxShown)] {
-			show.Tracks = append(show.Tracks, subscription.Shown{Ref: subscription.Ref(t.TrackRef), Variant: t.Variant, Height: t.Height})
+			ref := subscription.Ref{EndpointID: t.EndpointID, TrackID: t.TrackID}
+			show.Tracks = append(show.Tracks, subscription.Shown{Ref: ref, Variant: t.Variant, Height: t.Height})
 		}
 		subscriptions.Apply(show)
 	case signal.Selection:

@@ -78,8 +78,10 @@ func (c *call) Subscription(e subscription.Event) {
 		c.tell(signal.EndpointRemoved{ID: e.Endpoint})
 	case subscription.SlotsChanged:
 		slots := signal.PoolSlots{}
-		for mid, ref := range e {
-			slots[mid] = (*signal.TrackRef)(ref)
+		for mid, next := range e {
+			if slots[mid] = nil; next != nil {
+				slots[mid] = &signal.TrackRef{EndpointID: next.EndpointID, TrackID: next.TrackID, After: next.After}
+			}
 		}
 		c.tell(slots)
 	case subscription.Speech:
