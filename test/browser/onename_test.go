@@ -242,6 +242,9 @@ func TestClusterRecipe(t *testing.T) {
 	if tcp, udp := c.capture.Bytes(); tcp == 0 || udp == 0 {
 		t.Errorf("the capture has %d bytes of distribution and %d of relay links", tcp, udp)
 	}
+	if len(c.capture.Find("\x00\x06zfjord")) == 0 {
+		t.Error("the capture lacks the lookups at EPMD, which are not encrypted")
+	}
 	for what, secret := range c.secrets() {
 		if flows := c.capture.Find(secret); len(flows) > 0 {
 			t.Errorf("%s is readable in %q", what, flows)
