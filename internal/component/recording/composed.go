@@ -17,6 +17,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/roommix"
 	"github.com/fjord-media/fjord/internal/component/roomvideo"
 	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -24,6 +25,8 @@ const (
 	composedStem = "composed"
 	// maxHold bounds how long samples are held. It is longer than rejoinWait.
 	maxHold = rejoinWait + 5*time.Second
+	// videoEndWait leaves a part of component.Grace for closing the files.
+	videoEndWait = 2200 * time.Millisecond
 	// maxSilence is the longest gap in the mix, in samples, that is filled. Some players ignore
 	// timestamps, and play all audio after an unfilled gap too early.
 	maxSilence = 60 * sound.Rate
@@ -36,8 +39,10 @@ const (
 // waits for a publisher: if the recording gives up, the file ends when the last one left.
 type composed struct {
 	*mediaFile
-	encoder   *sound.StreamEncoder
-	stopVideo context.CancelFunc
+	encoder *sound.StreamEncoder
+	// drawing is not one of the writers: on a busy machine, ffmpeg may take longer to exit than the
+	// files can wait.
+	drawing *run.Group
 
 	// of the mixer's goroutine, in samples
 	expected, encoded int64
@@ -47,6 +52,7 @@ type composed struct {
 	emptySince       int64 // 0: it has one now
 	hasVideo         bool
 	held             []composedSample
+	closed           bool
 	spliced          bool  // what the previous part has is removed from held
 	videoAt, audioAt int64 // of the newest samples
 }
@@ -64,10 +70,14 @@ func (r *recording) compose(ctx context.Context) (*composed, error) {
 		return nil, err
 	}
 	c := &composed{mediaFile: newMediaFile(r, composedStem, mediafile.Options{Audio: encoder.Codec()}), encoder: encoder}
-	var video context.Context
-	video, c.stopVideo = context.WithCancel(ctx)
-	r.start(video, "composed video", func() error {
-		return roomvideo.Run(video, r.seat, roomvideo.Options{Problems: r.problems, FFmpeg: r.ffmpeg, ConstantSize: true, Emit: c.addVideo})
+	c.drawing = run.NewGroup(ctx, composedStem, r.seat.Log())
+	c.drawing.Go("video", func(ctx context.Context) error {
+		r.seat.Guard("composed video", func() {
+			if err := roomvideo.Run(ctx, r.seat, roomvideo.Options{Problems: r.problems, FFmpeg: r.ffmpeg, ConstantSize: true, Emit: c.addVideo}); ctx.Err() == nil {
+				r.fail(err)
+			}
+		})
+		return nil
 	})
 	r.start(ctx, "composed audio", func() error { return roommix.Mix(ctx, r.seat, roommix.Paced, c.addMix) })
 	r.start(ctx, "composed flush", func() error {
@@ -125,7 +135,7 @@ func (c *composed) add(s composedSample) error {
 		c.begin = seat.Now() - int64(2*roommix.Delay)
 	}
 	switch {
-	case c.begin == 0, s.NALs == nil && s.At < c.begin: // after a stall, the mix is further behind
+	case c.closed, c.begin == 0, s.NALs == nil && s.At < c.begin: // after a stall, the mix is further behind
 		return nil
 	case len(tracks) > 0:
 		c.emptySince = 0
@@ -208,7 +218,7 @@ func (c *composed) complete() bool {
 	if c.audioAt < c.recording.boundary.end.Load() {
 		return false
 	}
-	c.stopVideo()
+	c.drawing.Stop()
 	return true
 }
 
@@ -244,8 +254,18 @@ func (c *composed) describe(kind sfu.Kind, encoding string, clockRate int, at in
 }
 
 // close omits what is held from end on, unless that is 0.
-func (c *composed) close(end int64) error {
+func (c *composed) close(ctx context.Context, end int64) error {
+	seat, limit := c.recording.seat, videoEndWait
+	if stopped := c.recording.boundary.end.Load(); stopped != 0 {
+		limit -= time.Duration(seat.Now() - stopped)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	defer cancel()
+	if err := c.drawing.StopAndWait(ctx); err != nil {
+		seat.Log().Warn("The last frames of the composed video are missing: ffmpeg did not finish in time", "reason", err)
+	}
 	c.mu.Lock()
+	c.closed = true
 	err := c.write(cmp.Or(end, math.MaxInt64))
 	c.mu.Unlock()
 	return cmp.Or(err, c.mediaFile.close())

@@ -141,7 +141,7 @@ func (r *recording) record(stop context.Context) {
 		if file, err = r.compose(ctx); err != nil {
 			r.fail(err)
 		} else {
-			defer func() { r.fail(file.close(end)) }()
+			defer func() { r.fail(file.close(ctx, end)) }()
 		}
 	}
 	defer r.writers.Wait()

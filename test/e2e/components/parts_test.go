@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit"
@@ -48,7 +49,8 @@ func TestRecordingMoves(t *testing.T) {
 		return false
 	}
 	await("the first part has beeps", hasBeeps)
-	owner.Stop(t)
+	owner.Signal(t, syscall.SIGTERM)
+	owner.WaitExit(t, limit)
 	await("the second part has beeps", func(r localRecording) bool { return len(r.Parts) == 2 && hasBeeps(r.Parts[1]) })
 	other.do(http.MethodDelete, "/room/"+room+"/component/"+recorder.ID, "", http.StatusNoContent)
 	await("it has ended", func(r localRecording) bool { return r.State == "finished" && r.Parts[0].State == "unavailable" })
