@@ -75,7 +75,7 @@ func rules() []rule {
 		{"cluster/internal/placement", []string{"room"}},
 		{"cluster/internal/fishjam", []string{"cluster/internal/placement", "node/...", "room", "internal/admit"}},
 		{"internal/operations", nil},
-		{"cluster/internal/erlangapi", []string{"internal/operations", "internal/notification", "cluster/internal/fishjam", "node", "node/etf", "room", "internal/run"}},
+		{"cluster/internal/erlangapi", []string{"internal/admit", "internal/operations", "internal/notification", "cluster/internal/fishjam", "node", "node/etf", "room", "internal/run"}},
 		{"cluster/internal/mesh", []string{"cluster/internal/discovery", "node", "internal/run"}},
 		{"cluster", []string{"internal/operations", "cluster/internal/...", "node/...", "room", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
 		{"room", []string{"sfu/...", "internal/alwaysheard", "internal/jsonvalue", "internal/component", "internal/component/agent", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},

@@ -117,6 +117,9 @@ func (a *Admission) enter(ctx context.Context, r joinRequest, join func(token.Cl
 	if err != nil {
 		return err
 	}
+	if peer.Waiting {
+		return admit.ErrWaiting
+	}
 	ticket := admit.Ticket{Session: admit.Session{Issued: r.peer.Issued}, Expired: r.expired, Replace: r.replace}
 	err = join(token.Claims{Room: string(r.room), Peer: peer.ID}, ticket)
 	if errors.Is(err, room.ErrNotFound) && r.create != nil && !r.expired && a.checkRevocations(r) == nil {
@@ -142,6 +145,17 @@ func (a *Admission) AddGuest(ctx context.Context, guest token.Peer) error {
 	if errors.Is(err, room.ErrNotFound) { // the join waits for a node that may still send the room
 		return nil
 	}
+	return err
+}
+
+// ReturnGuest is AddGuest for a token of any age whose guest is in the waiting room, or has lost its
+// peer in a restricted room. room.ErrPeerNotFound.
+func (a *Admission) ReturnGuest(ctx context.Context, guest token.Peer) error {
+	ctx, cancel := context.WithTimeout(ctx, admitLimit)
+	defer cancel()
+	cfg := guestConfig(guest.Peer, *guest.Guest, admit.Find)
+	cfg.Entry.Returning = true
+	_, err := a.Rooms().AddPeer(ctx, room.ID(guest.Room), cfg)
 	return err
 }
 
@@ -196,7 +210,8 @@ func readJoin(j token.Join) (r joinRequest, err error) {
 	if err = r.peer.ReadHidden(j.Hidden); err != nil {
 		return r, token.ClaimError(err.Error())
 	}
-	r.replace = j.Replace == true // other values were ignored by earlier releases, and still are
+	r.replace = j.Replace == true          // other values were ignored by earlier releases, and still are
+	r.peer.Entry.Exempt = j.Exempt == true // likewise
 	if r.create, err = readCreate(r.room, j.Create); err != nil {
 		return r, token.ClaimError("create: " + err.Error())
 	}

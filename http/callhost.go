@@ -18,6 +18,7 @@ import (
 // Errors of requests with an invitation; callErrors has their texts.
 var (
 	errNotHost       = errors.New("the invitation is not a host's")
+	errHostQuery     = errors.New("the query of a host tool is invalid")
 	errNotRecordable = errors.New("the room cannot be recorded")
 	// A join token, unlike an invitation, may be signed before its room is created.
 	errRoomNotOpen = errors.New("the room of the join token does not exist")
@@ -36,14 +37,16 @@ func (a *api) callRoutes(r gin.IRoutes) {
 
 // callInfoJSON is the response to POST /call/info.
 type callInfoJSON struct {
-	Room            string `json:"room"`
-	Chat            bool   `json:"chat"`
-	Host            bool   `json:"host"`
-	Recordable      bool   `json:"recordable"`
-	Recording       bool   `json:"recording"`
-	Streaming       bool   `json:"streaming"`
-	Name            string `json:"name,omitempty"`            // of a join token's user
-	GuestInvitation string `json:"guestInvitation,omitempty"` // for a host to pass on
+	Room             string `json:"room"`
+	Chat             bool   `json:"chat"`
+	Host             bool   `json:"host"`
+	Recordable       bool   `json:"recordable"`
+	Recording        bool   `json:"recording"`
+	Streaming        bool   `json:"streaming"`
+	Name             string `json:"name,omitempty"`             // of a join token's user
+	GuestInvitation  string `json:"guestInvitation,omitempty"`  // for a host to pass on
+	ViewerInvitation string `json:"viewerInvitation,omitempty"` // likewise
+	Viewer           bool   `json:"viewer,omitempty"`
 }
 
 // callInfo is POST /call/info: what a visitor needs to know before joining.
@@ -63,12 +66,14 @@ func (a *api) callInfo(c *gin.Context) {
 		return
 	}
 	info := callInfoJSON{
-		Room: invited.Room, Chat: invited.Chat, Host: invited.Host, Recordable: invited.Host && a.recordable(r),
+		Room: invited.Room, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Recordable: invited.Host && a.recordable(r),
 		Recording: len(componentsOf(r, room.ComponentRecording)) > 0, Streaming: len(componentsOf(r, room.ComponentHLS)) > 0,
 	}
 	if invited.Host {
 		invited.Host = false
 		info.GuestInvitation = a.Tokens.Invite(invited)
+		invited.Viewer = true
+		info.ViewerInvitation = a.Tokens.Invite(invited)
 	}
 	writeJSON(c.Writer, http.StatusOK, data{info})
 }
@@ -97,6 +102,7 @@ func (a *api) joinTokenInfo(c *gin.Context, text string) {
 	name, _ := request.peer.Identity.Attributes.Map()["name"].(string)
 	writeJSON(c.Writer, http.StatusOK, data{callInfoJSON{
 		Room: string(request.room), Name: cmp.Or(name, request.peer.Identity.Subject), Chat: request.peer.Permissions.Effective().SendMessages,
+		Viewer:    request.peer.Identity.Hidden,
 		Recording: len(componentsOf(r, room.ComponentRecording)) > 0, Streaming: len(componentsOf(r, room.ComponentHLS)) > 0,
 	}})
 }
@@ -128,23 +134,31 @@ func (a *api) invitedRoom(c *gin.Context, invited token.Invitation) (room.Room, 
 	return r, err
 }
 
+// hostedRoom is the room of a request with a host's invitation. Otherwise it responds.
+func (a *api) hostedRoom(c *gin.Context) (r room.Room, ok bool) {
+	invited, ok := a.invitation(c)
+	if !ok {
+		return r, false
+	}
+	err := errNotHost
+	if invited.Host {
+		r, err = a.invitedRoom(c, invited)
+	}
+	if err != nil {
+		a.joinFailed(c, err)
+	}
+	return r, err == nil
+}
+
 // asHost is the handler of an action that needs a host's invitation. The room is always that of
 // the invitation, never one that the request names.
 func (a *api) asHost(action string, do func(*gin.Context, room.Room) error) gin.HandlerFunc {
 	return func(c *gin.Context) {
-		invited, ok := a.invitation(c)
+		r, ok := a.hostedRoom(c)
 		if !ok {
 			return
 		}
-		if !invited.Host {
-			a.joinFailed(c, errNotHost)
-			return
-		}
-		r, err := a.invitedRoom(c, invited)
-		if err == nil {
-			err = do(c, r)
-		}
-		if err != nil {
+		if err := do(c, r); err != nil {
 			a.joinFailed(c, err)
 			return
 		}

@@ -32,6 +32,12 @@ func (a *api) changePeer(c *gin.Context) {
 	if identity.Subject != "" || identity.Attributes != nil {
 		actions = append(actions, identity)
 	}
+	promote, err := promotion(c.Param("id"), peerField(p, "hidden"))
+	if err != nil {
+		writeError(c.Writer, http.StatusBadRequest, err.Error())
+		return
+	}
+	actions = append(actions, promote...)
 	if len(actions) == 0 || peerField(p, "permissions") != nil {
 		permissions, err := permissionsAction(c, p)
 		if err != nil {

@@ -67,6 +67,8 @@ func (a *api) createInvitation(c *gin.Context) {
 		err = a.retain(c, id, room.Retain{Until: grant.Until})
 	}
 	switch {
+	case errors.Is(err, ErrNoInvitationOptions) && grant.Viewer:
+		writeError(c.Writer, http.StatusNotImplemented, "The cluster has a node that is too old for the option viewer")
 	case errors.Is(err, ErrNoInvitationOptions):
 		writeError(c.Writer, http.StatusNotImplemented, "The cluster has a node that is too old for the options host and chat")
 	case err != nil:
@@ -103,6 +105,9 @@ func readInvitation(p params) (grant token.Invitation, fault string) {
 	}
 	grant.Host = flag("host", false)
 	grant.Chat = flag("chat", grant.Host)
+	if grant.Viewer = flag("viewer", false); grant.Viewer && grant.Host {
+		fault = "Expected only one of host and viewer to be true"
+	}
 	return grant, fault
 }
 
@@ -145,7 +150,8 @@ func (a *api) joinCall(c *gin.Context) {
 	if !ok {
 		return
 	}
-	guest := token.Guest{Life: invited.Life, Chat: invited.Chat}
+	name, _ := paramsOf(c.Request).body["name"].(string)
+	guest := token.Guest{Life: invited.Life, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Name: fmt.Sprintf("%.60s", strings.TrimSpace(name))}
 	cfg := guestConfig(string(room.NewID()), guest, admit.Announce)
 	added, err := a.addPeerAt(c.Request.Context(), room.ID(invited.Room), cfg)
 	if err != nil {
@@ -163,6 +169,10 @@ func (a *api) joinCall(c *gin.Context) {
 
 func guestConfig(peer string, guest token.Guest, step admit.Step) room.PeerConfig {
 	cfg := room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true, Invited: true, GuestID: peer, Life: guest.Life, Step: step}
+	cfg.Entry = admit.Entry{Exempt: guest.Host, Name: guest.Name}
+	if guest.Viewer {
+		cfg.Identity.Hidden, cfg.Permissions = true, room.Publishing(false)
+	}
 	if guest.Chat {
 		cfg.Permissions.SendMessages = new(true)
 	}
@@ -192,6 +202,10 @@ var callErrors = []struct {
 	{token.ErrExpired, http.StatusGone, "This invitation has expired. Ask for a new link."},
 	{room.ErrTokenRevoked, http.StatusGone, "This link is no longer valid. Ask for a new one."},
 	{errNotHost, http.StatusForbidden, "Only a host can do that."},
+	{errHostQuery, http.StatusBadRequest, "Expected a query such as ?locked=true or ?except=PEER_ID."},
+	{admit.ErrLocked, http.StatusLocked, "The host has locked this call."},
+	{admit.ErrNoHostTools, http.StatusNotImplemented, "A server of this call is too old for that."},
+	{room.ErrNoAgents, http.StatusNotImplemented, "A server of this call is too old for viewers."},
 	{room.ErrNoDiskSpace, http.StatusServiceUnavailable, "The server has no space left for a recording."},
 	{errNotRecordable, http.StatusConflict, "This call cannot be recorded."},
 	{room.ErrPeerNotFound, http.StatusNotFound, "This participant has left."},

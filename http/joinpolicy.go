@@ -52,7 +52,7 @@ func (p JoinPolicy) problems(raw *token.RawJoin) []string {
 	if raw.Claims["aud"] != nil && p.Audience == "" { // RFC 7519 §4.1.3
 		problems = append(problems, "it has 'aud', and this server has no FJ_JOIN_AUDIENCE")
 	}
-	known := fields.Of("room", "sub", "iat", "exp", "attributes", "hidden", "replace")
+	known := fields.Of("room", "sub", "iat", "exp", "attributes", "hidden", "replace", "exempt")
 	known["permissions"] = permissionFields()
 	known["create"] = fieldsOf("POST", "/room", params{})
 	names := map[string]any{} // without the values, which readJoin checks

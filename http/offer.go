@@ -351,6 +351,8 @@ func (a *api) oldestSource(ctx context.Context, id room.ID) string {
 
 func (a *api) offerFailed(ctx context.Context, w http.ResponseWriter, r *http.Request, id room.ID, err error) {
 	switch {
+	case refuseEntry(w, err):
+		return
 	case errors.Is(err, room.ErrPeerConnected):
 		writeError(w, http.StatusConflict, "peer already connected")
 		return

@@ -108,6 +108,9 @@ func (a *api) addOfferingGuest(ctx context.Context, r *http.Request) error {
 	if peer.Guest == nil || a.Admission == nil {
 		return nil
 	}
+	if time.Since(peer.Guest.Issued) > room.InvitedTimeout*time.Second {
+		return a.Admission.ReturnGuest(ctx, peer)
+	}
 	return a.Admission.AddGuest(ctx, peer)
 }
 
@@ -122,6 +125,9 @@ func (a *api) redirectOffer(w http.ResponseWriter, r *http.Request, id room.ID) 
 }
 
 func (a *api) refuseJoinToken(w http.ResponseWriter, r *http.Request, id room.ID, err error) {
+	if refuseEntry(w, err) {
+		return
+	}
 	status, text := joinRefusal(id, err)
 	if status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", "Bearer")

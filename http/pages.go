@@ -33,11 +33,11 @@ func pages() []page {
 		{"/client.js", "client/fjord.js", script},
 		{"/call", "call/index.html", html},
 	}
-	for _, sheet := range []string{"style", "room", "stage"} {
+	for _, sheet := range []string{"host", "style", "room", "stage"} {
 		list = append(list, page{"/call/" + sheet + ".css", "call/" + sheet + ".css", style})
 	}
 	for _, module := range []string{
-		"app", "attendees", "audio", "chat", "connection", "controls", "devices", "elements", "errors", "invitation", "level", "lobby", "notices", "pages", "panels",
+		"app", "attendees", "audio", "chat", "connection", "controls", "devices", "elements", "errors", "host", "invitation", "level", "lobby", "notices", "pages", "panels",
 		"participants", "picker", "session", "stage", "tiles",
 	} {
 		list = append(list, page{"/call/" + module + ".js", "call/" + module + ".js", script})

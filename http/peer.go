@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/operations"
 	"github.com/fjord-media/fjord/room"
 )
@@ -61,7 +62,7 @@ func (a *api) addPeer(c *gin.Context) {
 		refuseIdentity(c, err)
 		return
 	}
-	if err := cfg.ReadHidden(peerField(p, "hidden")); err != nil {
+	if err := cmp.Or(cfg.ReadHidden(peerField(p, "hidden")), cfg.ReadExempt(peerField(p, "exempt"))); err != nil {
 		refuseIdentity(c, err)
 		return
 	}
@@ -183,6 +184,10 @@ func (a *api) peerFailed(c *gin.Context, id room.ID, peer string, err error) {
 	switch {
 	case errors.Is(err, room.ErrNoModeration):
 		writeError(c.Writer, http.StatusNotImplemented, fmt.Sprintf("The node that holds room %s is too old for permissions, muting and messages", id))
+	case errors.Is(err, admit.ErrNoHostTools):
+		writeError(c.Writer, http.StatusNotImplemented, fmt.Sprintf("A node that serves room %s is too old for host tools", id))
+	case errors.Is(err, admit.ErrLocked):
+		writeError(c.Writer, http.StatusLocked, fmt.Sprintf("Room %s is locked; unlock it, or add the peer with exempt: true", id))
 	case errors.Is(err, room.ErrNoIdentities):
 		writeError(c.Writer, http.StatusNotImplemented, tooOldForIdentities(id))
 	case errors.Is(err, room.ErrNoAgents):

@@ -9,6 +9,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/internal/fields"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -24,7 +25,7 @@ func fieldsOf(method, route string, p params) fields.Schema {
 	case "POST /room/:room_id/peer":
 		s := peerFields()
 		s["type"], s["options"]["enableSimulcast"] = nil, nil
-		s["hidden"], s["options"]["hidden"] = nil, nil
+		s["exempt"], s["options"]["exempt"] = nil, nil
 		s["region"], s["options"]["region"] = nil, nil
 		maps.Copy(s["options"], fields.Schema{"metadata": nil, "subscribeMode": nil, "output": fields.Of("audioFormat", "audioSampleRate")})
 		return s
@@ -50,6 +51,10 @@ func fieldsOf(method, route string, p params) fields.Schema {
 		return fields.Of("phoneNumber")
 	case "POST /sip/:room_id/:component_id/dtmf":
 		return fields.Of("digits")
+	case "PATCH /room/:room_id/meeting":
+		return fields.Of(admit.Locked, admit.WaitingRoom, admit.JoinMuted, admit.JoinMutedAbove)
+	case "POST /room/:room_id/mute_all", "POST /room/:room_id/unmute_all":
+		return fields.Of("except")
 	case "POST /drain":
 		return fields.Of("timeout", "stay", "move")
 	case "PUT /log/level":
@@ -57,7 +62,7 @@ func fieldsOf(method, route string, p params) fields.Schema {
 	case "POST /webhooks/retry":
 		return fields.Of("receiver")
 	case "POST /room/:room_id/invitation":
-		return fields.Of("validSeconds", "host", "chat")
+		return fields.Of("validSeconds", "host", "chat", "viewer")
 	case "POST /hls/:room_id/url", "POST /recording/:recording_id/url", "POST " + localRecordingPath + "/:filename/url":
 		return fields.Of("validSeconds")
 	case "DELETE /recording/:recording_id", "DELETE " + localRecordingPath:
@@ -83,7 +88,7 @@ func optionFields(kind string) fields.Schema {
 
 // peerFields may be beside or among the options.
 func peerFields() fields.Schema {
-	s := fields.Schema{"identity": nil, "attributes": nil, "permissions": permissionFields()}
+	s := fields.Schema{"identity": nil, "attributes": nil, "hidden": nil, "permissions": permissionFields()}
 	s["options"] = maps.Clone(s)
 	return s
 }

@@ -169,6 +169,7 @@ func (a *api) routes() *gin.Engine {
 			return func(c *gin.Context) { handle(a, c) }
 		})
 		a.callRoutes(r)
+		a.hostRoutes(auth, r)
 	}
 	if a.Components != nil {
 		auth.POST("/room/:room_id/component", a.addComponent)

@@ -81,7 +81,7 @@ func (a *api) unauthenticatedParams(w http.ResponseWriter, r *http.Request) (par
 }
 
 // unauthenticatedNames are the parameters that somebody asks for: routing, and POST /call/join.
-func unauthenticatedNames() []string { return []string{"_method", "invitation"} }
+func unauthenticatedNames() []string { return []string{"_method", "invitation", "name"} }
 
 func unauthenticatedTexts(kind bodyKind, boundary string, body []byte) (params, error) {
 	var fields map[string]any

@@ -115,6 +115,9 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 		a.err = r.subscribeComponent(m)
 	case callComponent:
 		a.err = r.callComponent(m)
+	case HostAction:
+		m.self = self
+		a.err = m.apply(r)
 	case Action:
 		a.err = m.apply(r)
 		if _, recreated := m.(Recreate); recreated && a.err == nil {

@@ -18,7 +18,7 @@ func (c *PeerConfig) ReadHidden(given any) error {
 		return invalid("hidden", "false for a peer that may publish", given)
 	}
 	c.Identity.Hidden = true
-	c.Permissions.Update(Permissions{PublishAudio: new(false), PublishVideo: new(false), PublishScreen: new(false)})
+	c.Permissions.Update(Publishing(false))
 	return nil
 }
 
@@ -33,4 +33,18 @@ func (a SetPermissions) Check(id Identity) error {
 		return ErrHiddenViewer
 	}
 	return nil
+}
+
+// Publishing sets the permissions that a hidden viewer lacks.
+func Publishing(allowed bool) Permissions {
+	return Permissions{PublishAudio: new(allowed), PublishVideo: new(allowed), PublishScreen: new(allowed)}
+}
+
+// Promoted is the request for a peer that a host has promoted, so that a viewer's token does not undo that.
+func (c PeerConfig) Promoted() PeerConfig {
+	if c.Identity.Hidden {
+		c.Identity.Hidden = false
+		c.Permissions.PublishAudio, c.Permissions.PublishVideo, c.Permissions.PublishScreen = nil, nil, nil
+	}
+	return c
 }

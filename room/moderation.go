@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/sfu"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
@@ -26,7 +27,7 @@ func Moderate(ctx context.Context, service any, id ID, action Action) error {
 	return ErrNoModeration
 }
 
-// Action is SetPermissions, SetIdentity, Subscribe, MuteTrack, SendMessage, Retain or Recreate.
+// Action is SetPermissions, SetIdentity, Subscribe, MuteTrack, SendMessage, HostAction, Retain or Recreate.
 type Action interface{ apply(*roomActor) error }
 
 // SetPermissions changes those permissions of a peer that are set in it.
@@ -112,11 +113,17 @@ func (a MuteTrack) apply(r *roomActor) error {
 	if i < 0 {
 		return ErrPeerNotFound
 	}
-	if findTrack(r.state.peers[i].Tracks, a.Track) < 0 {
+	track := findTrack(r.state.peers[i].Tracks, a.Track)
+	if track < 0 {
 		return ErrTrackNotFound
 	}
+	endsMuteAll := !a.Muted && r.state.peers[i].Tracks[track].Type == string(sfu.Audio)
 	a = r.entry.withSource(a)
-	r.state.members[i].changeRules(func(rules *sfu.Rules) { rules.Muted = a.Update(rules.Muted) })
+	r.state.members[i].changeRules(func(rules *sfu.Rules) {
+		if rules.Muted = a.Update(rules.Muted); endsMuteAll {
+			rules.Muted = MuteTrack{Track: admit.MarkMuted}.Update(rules.Muted)
+		}
+	})
 	r.unsaved.peer(r.state.members[i])
 	return nil
 }

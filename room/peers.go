@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/admit"
 )
 
 // AddPeer implements PeerService.
@@ -54,6 +55,9 @@ func (l *Local) Join(ctx context.Context, id ID, peer string, sink PeerSink) (Pe
 	}
 	if ClientOf(sink).Agent != (v.(*member).agentRate != 0) {
 		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, ErrPeerType)
+	}
+	if v.(*member).marked(admit.MarkWaiting) {
+		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, admit.ErrWaiting)
 	}
 	s, err := l.join(ctx, v.(*member).pid, sink, nil)
 	for errors.Is(err, ErrPeerConnected) && s.yieldsTo(ctx, sink) { // s is another one each time: whoever replaced the last one

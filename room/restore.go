@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/statestore"
 )
 
@@ -100,6 +101,7 @@ type checkedComponent struct {
 func (r *roomActor) initStored(self *actor.Self, stored *StoredRoom) {
 	r.state.retention = retention{until: stored.InvitedUntil, recreatable: !stored.Config.Persistent}
 	r.state.tokens = stored.Tokens
+	r.state.meeting = stored.Meeting
 	r.state.revoked = stored.Removals.Identities
 	r.state.removedGuests = stored.Removals.Peers
 	r.armRetention(self)
@@ -155,6 +157,7 @@ func (r *roomActor) restorePeer(self *actor.Self, p StoredPeer) error {
 	}
 	peer := newPeer(p.ID, cfg)
 	peer.Metadata = p.Shown
+	peer.Waiting = m.marked(admit.MarkWaiting)
 	r.state.add(peer, m)
 	m.serial = p.Serial
 	r.state.serial = p.Serial

@@ -2,6 +2,8 @@
 // neither HTTP nor Erlang nor RTP.
 package room
 
+import "github.com/fjord-media/fjord/internal/admit"
+
 // ID names a room.
 type ID string
 
@@ -32,6 +34,7 @@ type Room struct {
 	Config     Config
 	Components []Component
 	Peers      []Peer
+	Meeting    admit.Meeting
 }
 
 // Component is a server-side endpoint of a room.
@@ -56,6 +59,8 @@ type Peer struct {
 	// Signaling is set only with Node. It is empty if the media node or the room's owner runs a
 	// release that does not record it.
 	Signaling Signaling
+	// Waiting says that it cannot connect until a host admits it.
+	Waiting bool
 }
 
 // Track is a published track.

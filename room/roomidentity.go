@@ -33,6 +33,9 @@ func (r *roomActor) readmit(cfg PeerConfig) (_ Peer, known bool, _ error) {
 		return Peer{}, false, nil
 	}
 	p, m := r.state.peers[i], r.state.members[i]
+	if m.marked(admit.MarkPromoted) {
+		cfg = cfg.Promoted()
+	}
 	if cfg.Conflicts(PeerConfig{Identity: p.Identity, SampleRate: m.agentRate, Subscriptions: p.Subscriptions}) {
 		return Peer{}, true, ErrIdentityTaken
 	}

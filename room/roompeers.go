@@ -54,10 +54,23 @@ func (r *roomActor) addPeer(self *actor.Self, m addPeer) (any, error) {
 	if life := m.config.Life; life != 0 && life != r.entry.life {
 		return nil, ErrNotFound
 	}
+	now := time.Now().UnixMicro()
+	if m.config.Entry.Returning && r.state.meeting.Knows(m.id, now) {
+		m.config.Step = admit.Connect
+	}
 	if p, known, err := r.readmit(m.config); known {
 		return p, err
 	}
-	switch verdict, away := r.state.places().Decide(m.config.Step, m.config.Invited, MaxInvitedAway); verdict {
+	decision := r.state.meeting.Enter(m.config.Arrival(m.id), r.state.participants, now)
+	if decision.Err != nil {
+		r.changeMeeting(decision.Change)
+		return nil, decision.Err
+	}
+	verdict, away := r.state.places().Decide(m.config.Step, m.config.Invited, MaxInvitedAway)
+	if decision.Deferred {
+		verdict = admit.Defer
+	}
+	switch verdict {
 	case admit.Refuse:
 		r.entry.log(slog.LevelWarn, "Unable to add peer: Reached %s peers limit", PeerWebRTC)
 		return nil, ErrPeerLimit
@@ -70,12 +83,15 @@ func (r *roomActor) addPeer(self *actor.Self, m addPeer) (any, error) {
 	}
 	id := m.id
 	mem := newMember(r.entry, id, m.config)
+	mem.rules.Muted = decision.Marks
 	mem.tokens.Add(m.config, Peer{}, time.Now())
 	r.state.noteAdmission(mem, m.config)
 	if err := r.startPeer(self, mem); err != nil {
 		return nil, err
 	}
 	p := newPeer(id, m.config)
+	p.Waiting = mem.marked(admit.MarkWaiting)
+	r.changeMeeting(decision.Change)
 	r.state.serial++
 	mem.serial = r.state.serial
 	r.state.add(p, mem)
@@ -158,6 +174,8 @@ func (r *roomActor) dropPeer(self *actor.Self, m *member, requested bool, reason
 	if requested {
 		revoked = m.tokens.Removed(time.Now())
 		r.state.noteRemoval(m)
+	} else if !p.Waiting {
+		r.changeMeeting(r.state.meeting.Remember(admit.VisitorID(p.ID, p.Identity.Subject), time.Now().UnixMicro()))
 	}
 	if requested && p.Status == Connected {
 		r.entry.local.dispatch(PeerDisconnected{r.entry.id, p.ID, p.Identity, Removed})

@@ -10,14 +10,16 @@ import (
 
 // unsaved is what the message that a room is handling has changed.
 type unsaved struct {
-	first                        bool // the room has become persistent
-	header, removals, components bool
-	peers                        []*member // also removed ones
+	first                                 bool // the room has become persistent
+	header, removals, components, meeting bool
+	peers                                 []*member // also removed ones
 }
 
 func (u *unsaved) peer(m *member) { u.peers = append(u.peers, m) }
 
-func (u *unsaved) empty() bool { return !u.header && !u.removals && !u.components && len(u.peers) == 0 }
+func (u *unsaved) empty() bool {
+	return !u.header && !u.removals && !u.components && !u.meeting && len(u.peers) == 0
+}
 
 // peerTouched tells a room that a peer's actor has changed something that is stored.
 type peerTouched struct{ member *member }
@@ -30,6 +32,7 @@ func (r *roomActor) beginSaving() {
 	}
 	e.stored.Store(true)
 	r.unsaved = unsaved{first: true, header: true, removals: len(r.state.revoked)+len(r.state.removedGuests) > 0, components: len(r.state.seated) > 0}
+	r.unsaved.meeting = !r.state.meeting.IsZero()
 	r.unsaved.peers = append(r.unsaved.peers, r.state.members...)
 }
 
@@ -51,6 +54,9 @@ func (r *roomActor) save(self *actor.Self) {
 	records := map[string][]byte{headerRecord: r.encode(r.storedHeader())}
 	if changed.removals {
 		records[removalsRecord] = r.encode(StoredRemovals{r.state.revoked, r.state.removedGuests})
+	}
+	if changed.meeting {
+		records[meetingRecord] = r.encode(r.state.meeting)
 	}
 	if changed.components {
 		records[componentsRecord] = r.encode(r.state.storedComponents())

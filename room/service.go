@@ -52,6 +52,10 @@ type PeerConfig struct {
 	GuestID string
 	// Region is where the peer's media node should be in a spanning room (see ReadRegion).
 	Region string
+	// Entry is for the room's lock and waiting room.
+	Entry admit.Entry
+	// HandLowered is that of sfu.Rules. Only PutPeer takes it.
+	HandLowered int64
 }
 
 // Limits of invited peers, so that invitations cannot fill a room with peers that

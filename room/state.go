@@ -3,6 +3,8 @@ package room
 import (
 	"slices"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/admit"
 )
 
 // state is what a room's actor owns; nobody else sees it but as snapshots.
@@ -22,6 +24,7 @@ type state struct {
 	// removedGuests has the time of each recent removal, by peer id.
 	removedGuests map[string]time.Time
 	retention     retention
+	meeting       admit.Meeting
 	serial        int64 // of the last peer that was added
 }
 
@@ -34,6 +37,7 @@ func (s *state) snapshot() *Room {
 		Config:     s.config,
 		Components: slices.Clone(s.components),
 		Peers:      slices.Clip(s.peers),
+		Meeting:    s.meeting,
 	}
 }
 

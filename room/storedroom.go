@@ -22,6 +22,7 @@ const (
 	headerRecord     = ""
 	removalsRecord   = "removals"
 	componentsRecord = "components"
+	meetingRecord    = "meeting"
 	peerRecord       = "peer/"
 )
 
@@ -35,6 +36,7 @@ type StoredRoom struct {
 
 	Peers      []StoredPeer      `json:"-"` // the oldest first
 	Components []StoredComponent `json:"-"`
+	Meeting    admit.Meeting     `json:"-"`
 	Removals   StoredRemovals    `json:"-"`
 }
 
@@ -105,6 +107,8 @@ func decodeRoom(records []statestore.Record) (*StoredRoom, error) {
 			err = json.Unmarshal(record.Value, r)
 		case record.Name == removalsRecord:
 			err = json.Unmarshal(record.Value, &r.Removals)
+		case record.Name == meetingRecord:
+			err = json.Unmarshal(record.Value, &r.Meeting)
 		case record.Name == componentsRecord:
 			err = jsonvalue.Decode(record.Value, &r.Components)
 		case strings.HasPrefix(record.Name, peerRecord):

@@ -137,10 +137,14 @@ func (m *Member) UpdateMetadata(metadata any) {
 func (m *Member) UpdateIdentity(id Identity) {
 	m.room.mu.Lock()
 	defer m.room.mu.Unlock()
-	if id.Hidden = m.hidden(); m.gone || m.info.Identity == id {
+	promoted := m.hidden() && !id.Hidden
+	if id.Hidden = id.Hidden && m.hidden(); m.gone || m.info.Identity == id {
 		return
 	}
 	m.info.Identity = id
+	if promoted {
+		m.promote()
+	}
 	m.updated()
 	m.changed()
 }

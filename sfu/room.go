@@ -111,16 +111,21 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 	if m.hidden() {
 		r.viewers[info.ID] = m
 	} else {
-		r.broadcast(m, EndpointAdded{Endpoint: info})
-		r.added = nil
-		r.members = append(r.members, m)
-		r.noteReturn(info.ID)
+		r.list(m)
 	}
 	if s, ok := e.(*session); ok && r.arrivals[info.ID] != nil && r.arrivals[info.ID].peer == s.peer {
 		delete(r.arrivals, info.ID)
 	}
 	m.report(EndpointMetadataUpdated{Endpoint: info.ID, Metadata: info.Metadata})
 	return m, nil
+}
+
+// list adds a member of which the others are notified. r.mu is held.
+func (r *Room) list(m *Member) {
+	r.broadcast(m, EndpointAdded{Endpoint: m.info})
+	r.added = nil
+	r.members = append(r.members, m)
+	r.noteReturn(m.info.ID)
 }
 
 // vacant reports whether an id is free. A closed peer leaves the room in its own

@@ -24,6 +24,8 @@ type Rules struct {
 	Muted         []string // ids of its tracks, and results of Room.MutedSource
 	Identity      Identity
 	Subscriptions *Subscriptions // nil: all tracks
+	// HandLowered grows each time that a host lowers the hand in the peer's metadata.
+	HandLowered int64
 
 	selection *dialect.Selection // the client's choice among them; nil: all
 }
@@ -43,7 +45,7 @@ func (r *Room) MutedSource(endpoint, track string) string {
 
 // Mutes reports whether the server has muted a track that names its source.
 func (r Rules) Mutes(t TrackInfo) bool {
-	return slices.Contains(r.Muted, t.ID) || slices.Contains(r.Muted, connection.MutedSource(t))
+	return slices.Contains(r.Muted, t.ID) || slices.Contains(r.Muted, connection.MutedSource(t)) || connection.MutesAllAudio(r.Muted, t)
 }
 
 // SetRules replaces the peer's rules. Those that are set before Attach hold from the start.
@@ -51,6 +53,7 @@ func (p *Peer) SetRules(r Rules) {
 	p.box.post(func() {
 		before, subscribed := p.rules.Permissions, p.rules.Subscriptions
 		r.selection = p.rules.selection
+		lowered := r.HandLowered > p.rules.HandLowered
 		p.rules = r
 		s := p.session
 		if s == nil || s.closed {
@@ -60,6 +63,9 @@ func (p *Peer) SetRules(r Rules) {
 			s.client.Room(dialect.PermissionsChanged{Permissions: r.Permissions})
 		}
 		s.member.UpdateIdentity(r.Identity)
+		if lowered {
+			s.lowerHand()
+		}
 		s.connection.Publisher().Enforce()
 		if r.Permissions.Subscribe != before.Subscribe || !reflect.DeepEqual(r.Subscriptions, subscribed) {
 			s.listAllPublications()

@@ -32,3 +32,9 @@ func (m *Member) updated() {
 		m.room.broadcast(nil, n) // the original tells the sender too
 	}
 }
+
+// promote makes a member of a viewer whose identity is no longer hidden. Room.mu is held.
+func (m *Member) promote() {
+	delete(m.room.viewers, m.info.ID)
+	m.room.list(m)
+}

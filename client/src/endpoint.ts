@@ -21,7 +21,7 @@ import type { Rejoin } from "./rejoin.js";
 import { Roster } from "./roster.js";
 import { withDtx } from "./sdp.js";
 import { type AutoSubscribe, Subscriptions } from "./subscriptions.js";
-import type { Track } from "./track.js";
+import { parseMetadata, type Track } from "./track.js";
 import type {
   BandwidthLimit,
   Endpoint,
@@ -207,6 +207,18 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
       }
       case "messageResult":
         this.outbox.settle(data.ref, data.error);
+        break;
+      case "handLowered": {
+        // A rejoin would send the old metadata.
+        const { hand: _, ...metadata } = (this.roster.local.rawMetadata ?? {}) as Record<string, unknown>;
+        Object.assign(this.roster.local, parseMetadata(metadata, this.roster.parsePeer));
+        this.emit("handLowered");
+        break;
+      }
+      case "endpointUpdated":
+        if (data.id !== this.roster.local.id || data.hidden || !this.hidden) break;
+        this.hidden = false;
+        this.emit("promoted");
         break;
       case "metadataRefused":
         console.warn(`Fjord: ${data.message}`);

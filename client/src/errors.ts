@@ -26,6 +26,8 @@ const remedies = {
   "bad-token": "Get a new peer token from your backend.",
   "bad-join-token": "Correct the token that your backend signs.",
   "room-full": "Try again when a participant has left.",
+  "room-locked": "",
+  "entry-denied": "",
   "already-connected": "Close the other tab, or get a token for another peer.",
   "room-ended": "",
   removed: "",
@@ -71,6 +73,8 @@ export function closeError(reason: string): FjordError | undefined {
   if (reason === "Room stopped" || reason === "room not found") return new FjordError("room-ended", "This call has ended.", reason);
   if (reason === "peer already connected") return new FjordError("already-connected", "This peer is connected elsewhere.", reason);
   if (reason === "room is full") return new FjordError("room-full", "This call is full.", reason);
+  if (reason === "room is locked") return new FjordError("room-locked", "The host has locked this call.", reason);
+  if (reason === "entry denied") return new FjordError("entry-denied", "The host has not let you in.", reason);
   if (reason.startsWith("invalid token: ")) return new FjordError("bad-join-token", `The server does not let us in: ${reason}.`, reason);
   return isAuthError(reason) ? new FjordError("bad-token", `The server does not let us in: ${reason}.`, reason) : undefined;
 }

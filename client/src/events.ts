@@ -21,6 +21,8 @@ export interface ConnectionState {
   text: string;
   /** Why the call has ended, or why no media arrives. */
   error?: FjordError;
+  /** We are in the waiting room until a host decides. */
+  waiting?: boolean;
 }
 
 /** The events that FishjamClient passes on from its WebRTCEndpoint. */
@@ -39,6 +41,10 @@ export interface SharedEvents<P, T> {
   trackError: (context: TrackContext<P, T>) => void;
   /** The ids of those who speak now, with our own. */
   speakersChanged: (peerIds: string[]) => void;
+  /** A host has removed `hand` from our metadata. */
+  handLowered: () => void;
+  /** We are no longer a hidden viewer. */
+  promoted: () => void;
   permissionsChanged: (permissions: Permissions) => void;
   /** Our own `identity` or `attributes` have changed, also by joining. Those of others arrive as `peerUpdated`. */
   localIdentityChanged: (local: Endpoint<P, T>) => void;

@@ -62,7 +62,7 @@ interface ServerEvents {
   error: { message: string };
   endpointAdded: EndpointInfo;
   endpointRemoved: { id: string };
-  endpointUpdated: WithIdentity & { id: string; metadata: unknown };
+  endpointUpdated: WithIdentity & { id: string; metadata: unknown; hidden?: boolean };
   tracksAdded: { endpointId: string; tracks: TrackInfos };
   tracksRemoved: { endpointId: string; trackIds: string[] };
   trackUpdated: { endpointId: string; trackId: string; metadata: unknown };
@@ -84,6 +84,7 @@ interface ServerEvents {
   publications: Publications;
   message: ReceivedMessage & { position?: [number, number] };
   messageResult: { ref: number; error?: MessageFailure };
+  handLowered: undefined;
   pong: { received?: number; resumed?: boolean } | undefined;
 }
 

@@ -22,6 +22,7 @@ export interface SessionOptions {
 }
 
 const CLOSE_LOST = 4000; // the server reports a plain close as "left"
+const WAITING_RETRY_MS = 2000;
 const TICK_MS = 200;
 const PING_AFTER_MS = 5000;
 const ANSWER_TIMEOUT_MS = 12_000; // above the 10 s that a server may hold an authentication
@@ -148,7 +149,7 @@ export class Session<P, T> {
       );
       return;
     }
-    if (this.everJoined && !this.state?.error) this.setState("reconnecting", "Connection lost. Joining again…");
+    if (this.everJoined && !this.state?.error && !this.state?.waiting) this.setState("reconnecting", "Connection lost. Joining again…");
     this.events.emit("socketOpen", opened);
   }
 
@@ -253,6 +254,12 @@ export class Session<P, T> {
     if (this.socket && event?.code === 1006 && this.everJoined && !this.stall) this.dialer.skipAddressInUse();
     this.dropSocket();
     const reason = event?.reason ?? "";
+    if (reason === "waiting for the host") {
+      this.options.failFast = false; // the address is right, so the wait outlasts a restart
+      this.dialer.dial(WAITING_RETRY_MS);
+      this.setState(this.everJoined ? "reconnecting" : "connecting", "Waiting for the host to let you in…", undefined, { waiting: true });
+      return;
+    }
     const movedTo = /^Moved, connect to (\S+)$/.exec(reason)?.[1];
     if (movedTo) this.dialer.prefer(movedTo);
     const pause = this.options.failFast && !this.everJoined && reason === "peer already connected" && this.refusalPauses.shift();
@@ -400,9 +407,9 @@ export class Session<P, T> {
     this.send(serialize("ping", this.log?.id ? { received: this.log.received } : undefined));
   }
 
-  private setState(status: ConnectionState["status"], text: string, error?: FjordError): void {
+  private setState(status: ConnectionState["status"], text: string, error?: FjordError, more?: Partial<ConnectionState>): void {
     if (this.ended || (this.state?.status === status && this.state.text === text)) return;
-    this.state = { status, text, error };
+    this.state = { status, text, error, ...more };
     this.events.emit("stateChanged", this.state);
   }
 }

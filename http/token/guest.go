@@ -6,24 +6,31 @@ import (
 	"github.com/fjord-media/fjord/node/etf"
 )
 
-// guestKey has {Life, Flags} in the payload of a guest's token. Earlier releases ignore it, and read
+// guestKey has {Life, Flags, Name} in the payload of a guest's token. Earlier releases ignore it, and read
 // an ordinary peer token.
 const guestKey = etf.Atom("guest")
+
+// viewerGuestKey replaces peer_id for a viewer, which an older node would add as a participant.
+const viewerGuestKey = "viewer_guest_id"
 
 // Guest is what the token of an invited guest needs to add its peer.
 type Guest struct {
 	Life   int64 // as in Invitation
 	Chat   bool
+	Host   bool
+	Viewer bool
+	Name   string // for the waiting room
 	Issued time.Time
 }
 
 // SignGuest is Sign for the guest of an invitation.
 func (s *Signer) SignGuest(c Claims, g Guest) string {
-	var flags int64
-	if g.Chat {
-		flags = flagChat
+	flags := int64(Invitation{Chat: g.Chat, Host: g.Host, Viewer: g.Viewer}.flags())
+	key := etf.Atom("peer_id")
+	if g.Viewer {
+		key = viewerGuestKey
 	}
-	return s.current().sign(encodeAs("peer_id", c, g.Issued.UnixMilli(), etf.MapEntry{Key: guestKey, Value: etf.Tuple{g.Life, flags}}))
+	return s.current().sign(encodeAs(key, c, g.Issued.UnixMilli(), etf.MapEntry{Key: guestKey, Value: etf.Tuple{g.Life, flags, []byte(g.Name)}}))
 }
 
 func readGuest(claims etf.Map, signedAt int64) *Guest {
@@ -33,5 +40,9 @@ func readGuest(claims etf.Map, signedAt int64) *Guest {
 	}
 	life, _ := fields[0].(int64)
 	flags, _ := fields[1].(int64)
-	return &Guest{Life: life, Chat: flags&flagChat != 0, Issued: time.UnixMilli(signedAt)}
+	var name []byte
+	if len(fields) > 2 {
+		name, _ = fields[2].([]byte)
+	}
+	return &Guest{Life: life, Chat: flags&flagChat != 0, Host: flags&flagHost != 0, Viewer: flags&flagViewer != 0, Name: string(name), Issued: time.UnixMilli(signedAt)}
 }

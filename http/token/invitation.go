@@ -14,7 +14,7 @@ import (
 //
 // A bound invitation has the room's life, as 8 bytes, after the id. It is signed with a third
 // key, so that no node reads the life as a part of the id. One with options has the life and then
-// a byte of flags, and a fourth key.
+// a byte of flags, and a fourth key. A viewer's has a fifth, because older nodes would ignore its flag.
 const (
 	endLength       = 8
 	lifeLength      = 8
@@ -31,12 +31,14 @@ var (
 	plainLayout   = layout{}
 	boundLayout   = layout{lifeLength, "fjord bound invitation"}
 	optionsLayout = layout{lifeLength + 1, "fjord invitation with options"}
+	viewerLayout  = layout{lifeLength + 1, "fjord invitation for viewers"}
 )
 
 // Flags of an invitation with options.
 const (
 	flagChat = 1 << iota
 	flagHost
+	flagViewer
 )
 
 // MaxInvitation is the length of the longest invitation, in bytes.
@@ -44,15 +46,16 @@ const MaxInvitation = 2048
 
 // Invitation is what an invitation grants.
 type Invitation struct {
-	Room  string
-	Life  int64 // see room.Lives; 0: any room with this id
-	Until time.Time
-	Chat  bool // its peers may send messages
-	Host  bool // its holder may mute and remove peers, and record
+	Room   string
+	Life   int64 // see room.Lives; 0: any room with this id
+	Until  time.Time
+	Chat   bool // its peers may send messages
+	Host   bool // its holder may mute and remove peers, and record
+	Viewer bool // its peers are hidden viewers
 }
 
 // HasOptions reports whether the invitation grants more than entry. Older nodes cannot read it then.
-func (i Invitation) HasOptions() bool { return i.Chat || i.Host }
+func (i Invitation) HasOptions() bool { return i.Chat || i.Host || i.Viewer }
 
 func (i Invitation) flags() (flags byte) {
 	if i.Chat {
@@ -60,6 +63,9 @@ func (i Invitation) flags() (flags byte) {
 	}
 	if i.Host {
 		flags |= flagHost
+	}
+	if i.Viewer {
+		flags |= flagViewer
 	}
 	return flags
 }
@@ -79,6 +85,9 @@ func (s *Signer) Invite(i Invitation) string {
 		form, signed = optionsLayout, append(binary.BigEndian.AppendUint64(signed, uint64(i.Life)), i.flags())
 	case i.Life != 0:
 		form, signed = boundLayout, binary.BigEndian.AppendUint64(signed, uint64(i.Life))
+	}
+	if i.Viewer {
+		form = viewerLayout
 	}
 	text := base64.RawURLEncoding.EncodeToString(append(signed, s.current().signature(signed, form)...))
 	if len(text) > MaxInvitation {
@@ -103,7 +112,7 @@ func (s *Signer) ReadInvitation(text string, now time.Time) (Invitation, error) 
 		return Invitation{}, ErrInvalid
 	}
 	signed, signature := b[:len(b)-signatureLength], b[len(b)-signatureLength:]
-	for _, form := range []layout{optionsLayout, boundLayout, plainLayout} {
+	for _, form := range []layout{optionsLayout, boundLayout, plainLayout, viewerLayout} {
 		at := len(signed) - form.length
 		if at < endLength || !s.signed(signed, signature, form) {
 			continue
@@ -112,9 +121,9 @@ func (s *Signer) ReadInvitation(text string, now time.Time) (Invitation, error) 
 		if form != plainLayout {
 			i.Life = int64(binary.BigEndian.Uint64(signed[at:]))
 		}
-		if form == optionsLayout {
+		if form == optionsLayout || form == viewerLayout {
 			flags := signed[at+lifeLength]
-			i.Chat, i.Host = flags&flagChat != 0, flags&flagHost != 0
+			i.Chat, i.Host, i.Viewer = flags&flagChat != 0, flags&flagHost != 0, form == viewerLayout
 		}
 		if now.Unix() >= i.Until.Unix() {
 			return Invitation{}, ErrExpired

@@ -26,6 +26,7 @@ type Join struct {
 	Create          any
 	Hidden          any
 	Replace         any
+	Exempt          any
 }
 
 // ClaimError is an ErrInvalid whose cause is safe to show to the token's bearer.
@@ -58,7 +59,7 @@ type JoinKeys [][]byte
 // Sign makes a token.
 func (k JoinKeys) Sign(j Join) (string, error) {
 	claims := jwt.MapClaims{"room": j.Room, "sub": j.Subject, "iat": j.Issued.Unix(), "exp": j.Expires.Unix()}
-	for name, value := range map[string]any{"attributes": j.Attributes, "permissions": j.Permissions, "create": j.Create, "hidden": j.Hidden, "replace": j.Replace} {
+	for name, value := range map[string]any{"attributes": j.Attributes, "permissions": j.Permissions, "create": j.Create, "hidden": j.Hidden, "replace": j.Replace, "exempt": j.Exempt} {
 		if value != nil {
 			claims[name] = value
 		}
@@ -78,6 +79,7 @@ func (k JoinKeys) Verify(text string, now time.Time) (Join, error) {
 	claims := raw.Claims
 	j := Join{Subject: claims["sub"], Attributes: claims["attributes"], Permissions: claims["permissions"], Create: claims["create"], Hidden: claims["hidden"]}
 	j.Replace = claims["replace"]
+	j.Exempt = claims["exempt"]
 	var hasIssued, hasExpiry bool
 	j.Issued, hasIssued = numericDate(claims["iat"])
 	j.Expires, hasExpiry = numericDate(claims["exp"])

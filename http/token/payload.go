@@ -62,6 +62,9 @@ func decode(payload []byte) (Peer, int64, error) {
 	if !hasPeer {
 		peer, hasPeer = field(claims, hiddenPeerKey).([]byte)
 	}
+	if !hasPeer {
+		peer, hasPeer = field(claims, viewerGuestKey).([]byte)
+	}
 	room, hasRoom := field(claims, "room_id").([]byte)
 	if !isInt || !isMap || !hasPeer || !hasRoom || !utf8.Valid(peer) || !utf8.Valid(room) {
 		return Peer{}, 0, errPayload

@@ -15,6 +15,9 @@ import (
 // questionInvitation asks a node to sign an invitation with options, to a room of its own.
 const questionInvitation = "invitation"
 
+// questionViewerInvitation is separate, because an older node would sign a participant's invitation.
+const questionViewerInvitation = "viewer invitation"
+
 // maxClockSkew is how far the clock of the requesting node may be ahead.
 const maxClockSkew = time.Hour
 
@@ -24,7 +27,11 @@ func (m member) Invite(ctx context.Context, i token.Invitation) (signed string, 
 	if err != nil {
 		return "", err
 	}
-	response, err := m.cluster.AskNode(ctx, m.name, questionInvitation, request)
+	question := questionInvitation
+	if i.Viewer {
+		question = questionViewerInvitation
+	}
+	response, err := m.cluster.AskNode(ctx, m.name, question, request)
 	switch {
 	case errors.Is(err, cluster.ErrUnknownQuestion):
 		return "", httpapi.ErrNoInvitationOptions

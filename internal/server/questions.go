@@ -15,6 +15,7 @@ func (s *server) questions() cluster.Questions {
 	questions := s.reporter.Handlers()
 	questions[questionEndOffer] = s.answerEndOffer
 	questions[questionInvitation] = s.signInvitation
+	questions[questionViewerInvitation] = s.signInvitation
 	questions[questionRetryWebhooks] = s.serveWebhookRetry
 	questions[questionStreams] = s.answerStreams
 	questions[hls.QuestionFile] = s.frontend.streams.Answer

@@ -12,7 +12,7 @@ type Identity struct {
 	Attributes Attributes `json:"attributes,omitempty"`
 	// Agent marks a program that exchanges PCM over a websocket. It never changes.
 	Agent bool `json:"agent,omitempty"`
-	// Hidden marks a viewer of whom the other endpoints are not notified. It never changes.
+	// Hidden marks a viewer of whom the other endpoints are not notified. It can only be cleared.
 	Hidden bool `json:"hidden,omitempty"`
 }
 

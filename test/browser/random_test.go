@@ -45,6 +45,7 @@ func TestRandomMeeting(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Logf("replay with FJORD_SEED=%d", seed)
 			m := &randomMeeting{meeting: &meeting{t: t, node: cluster.Nodes[0].Fjord}, cluster: cluster, random: rand.New(rand.NewPCG(seed, 0))}
+			m.hostRandom = rand.New(rand.NewPCG(seed, 1))
 			m.persistent = seed%persistentEvery == 0
 			m.room = m.node.MustPostRoom(t, fmt.Sprintf(`{"persistent":%t}`, m.persistent)).ID
 			defer m.end()
@@ -55,6 +56,7 @@ func TestRandomMeeting(t *testing.T) {
 			for range checksPerSeed {
 				for range stepsPerCheck {
 					m.step()
+					m.hostStep()
 				}
 				m.startStoppedNode()
 				m.check()
@@ -89,6 +91,7 @@ type randomMeeting struct {
 	*meeting
 	cluster      *spanlab.Cluster
 	random       *rand.Rand
+	hostRandom   *rand.Rand
 	participants []*participant
 	stopped      *spanlab.Node // until the next check
 	persistent   bool

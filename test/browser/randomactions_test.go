@@ -5,6 +5,7 @@ package browser
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"syscall"
 
 	"github.com/fjord-media/fjord/internal/testkit"
@@ -109,13 +110,44 @@ func togglePermission(m *randomMeeting, p *participant) string {
 	return fmt.Sprintf("gets %s: %t", name, granted)
 }
 
-// permit retries like a backend, because the room may be between two owner nodes.
+// hostStep sometimes uses a host tool. It has its own generator, so a seed's other steps do not depend on it.
+func (m *randomMeeting) hostStep() {
+	if m.hostRandom.IntN(stepsPerCheck) == 0 {
+		p, do := pick(m.hostRandom, m.participants), pick(m.hostRandom, []func(*randomMeeting, *participant) string{toggleMuteAll, restrictEntry})
+		m.t.Logf("%s %s", p.name, do(m, p))
+	}
+}
+
+func toggleMuteAll(m *randomMeeting, p *participant) string {
+	mutes := !slices.ContainsFunc(m.participants, func(other *participant) bool { return other.mutedByHost })
+	if mutes {
+		m.change(http.MethodPost, "mute_all", fmt.Sprintf(`{"except":[%q]}`, p.account.Peer))
+	} else {
+		m.change(http.MethodPost, "unmute_all", "")
+	}
+	for _, other := range m.participants {
+		other.mutedByHost = mutes && other != p
+	}
+	return fmt.Sprint("mutes the others: ", mutes)
+}
+
+// restrictEntry changes nothing in the model, because all participants have their peers.
+func restrictEntry(m *randomMeeting, _ *participant) string {
+	setting := pick(m.hostRandom, []string{"locked", "waitingRoom", "joinMuted"})
+	m.change(http.MethodPatch, "meeting", fmt.Sprintf(`{%q:true}`, setting))
+	return "turns on " + setting
+}
+
 func (m *randomMeeting) permit(p *participant, permission string, granted bool) {
-	body := fmt.Sprintf(`{"permissions":{%q:%t}}`, permission, granted)
+	m.change(http.MethodPatch, "peer/"+p.account.Peer, fmt.Sprintf(`{"permissions":{%q:%t}}`, permission, granted))
+}
+
+// change retries like a backend, because the room may be between two owner nodes.
+func (m *randomMeeting) change(method, path, body string) {
 	testkit.Within(m.t, spanlab.Limit, "the room is available", func() bool {
-		status, text, err := m.backend().Do(http.MethodPatch, "/room/"+m.room+"/peer/"+p.account.Peer, body)
+		status, text, err := m.backend().Do(method, "/room/"+m.room+"/"+path, body)
 		if err != nil || status >= http.StatusBadRequest && status != http.StatusServiceUnavailable {
-			m.t.Fatalf("PATCH %s: %d %s %v", body, status, text, err)
+			m.t.Fatalf("%s %s: %d %s %v", path, body, status, text, err)
 		}
 		return status != http.StatusServiceUnavailable
 	})

@@ -47,6 +47,7 @@ type participant struct {
 	link    *link
 
 	present      bool
+	mutedByHost  bool
 	devices      []*device
 	denied       map[string]bool // by permission
 	unsubscribed map[*participant]bool
@@ -87,7 +88,8 @@ func (p *participant) expects(all []*participant) (peers []string, flows []flow)
 		}
 		peers = append(peers, other.account.Peer)
 		for _, d := range other.devices {
-			if d.on && !d.muted && !other.denied[d.permission] && !p.denied["subscribe"] && !p.unsubscribed[other] {
+			muted := d.muted || other.mutedByHost && d.source == "microphone"
+			if d.on && !muted && !other.denied[d.permission] && !p.denied["subscribe"] && !p.unsubscribed[other] {
 				flows = append(flows, flow{other.account.Peer, d.label})
 			}
 		}

@@ -206,6 +206,7 @@ func peerConfig(t etf.Term) (room.PeerConfig, error) {
 		"metadata":         into(options, "metadata"),
 		"identity":         into(options, "identity"),
 		"attributes":       into(options, "attributes"),
+		"exempt":           into(options, "exempt"),
 		"hidden":           into(options, "hidden"),
 		"region":           regionInto(&region),
 		"permissions":      permissionSetters.read,
@@ -240,6 +241,9 @@ func peerConfig(t etf.Term) (room.PeerConfig, error) {
 	}
 	if err := cfg.ReadHidden(options["hidden"]); err != nil {
 		return cfg, invalidAs("hidden", err)
+	}
+	if err := cfg.ReadExempt(options["exempt"]); err != nil {
+		return cfg, invalidAs("exempt", err)
 	}
 	cfg.Type, cfg.Region, options["output"] = kind, region, output
 	err = cfg.ReadSDKOptions(options)

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/operations"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
@@ -60,6 +61,7 @@ func reasonOf(err error) etf.Term {
 		{room.ErrIdentityTaken, "identity_taken"},
 		{room.ErrNoAgents, "agents_not_supported"},
 		{room.ErrPeerLimit, "room_full"},
+		{admit.ErrLocked, "room_locked"},
 		{room.ErrPeersDisabled, "peers_disabled"},
 		{room.ErrNoModeration, "permissions_not_supported"},
 		{room.ErrNoIdentities, "identities_not_supported"},

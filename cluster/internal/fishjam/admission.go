@@ -12,6 +12,9 @@ import (
 const abilitySessions = etf.Atom("sessions")
 
 func addAdmissionOptions(options map[string]any, cfg room.PeerConfig) {
+	if e := cfg.Entry; e != (admit.Entry{}) {
+		options["fjordExempt"], options["fjordName"], options["fjordReturning"] = e.Exempt, e.Name, e.Returning
+	}
 	if cfg.Step != "" || cfg.GuestID != "" {
 		options["fjordStep"] = string(cfg.Step)
 		options["fjordGuest"] = cfg.GuestID
@@ -19,6 +22,8 @@ func addAdmissionOptions(options map[string]any, cfg room.PeerConfig) {
 }
 
 func readAdmissionOptions(cfg *room.PeerConfig, options map[string]any) error {
+	name, _ := options["fjordName"].(string)
+	cfg.Entry = admit.Entry{Exempt: options["fjordExempt"] == true, Name: name, Returning: options["fjordReturning"] == true}
 	step, _ := options["fjordStep"].(string)
 	cfg.Step = admit.Step(step)
 	cfg.GuestID, _ = options["fjordGuest"].(string)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
 )
@@ -67,6 +68,11 @@ func failures() []struct {
 		{room.ErrNotManual, "not_manual", false},                   // likewise
 		{room.ErrSourceNotFound, "source_not_found", false},        // likewise
 		{room.ErrNotStored, atomNotStored, false},                  // likewise
+		{admit.ErrLocked, "room_locked", false},                    // likewise
+		{admit.ErrWaiting, "waiting_for_host", false},              // likewise
+		{admit.ErrDenied, "entry_denied", false},                   // likewise
+		{admit.ErrWaitingRoomFull, "waiting_room_full", false},     // likewise
+		{admit.ErrNoHostTools, "no_host_tools", false},             // likewise
 		{room.ErrInvalidID, "invalid_room_id", false},              // likewise
 	}
 }

@@ -50,6 +50,8 @@ func (c Client) Moderate(ctx context.Context, on Remote, id room.ID, action room
 		err = c.do(ctx, on, moduleFjord, function, []byte(id), []byte(a.Peer), subscriptionsText(a.To))
 	case room.MuteTrack:
 		err = c.do(ctx, on, moduleFjord, funMuteTrack, []byte(id), []byte(a.Peer), []byte(a.Track), etf.Bool(a.Muted))
+	case room.HostAction:
+		return c.host(ctx, on, id, a.Command)
 	case room.Retain:
 		err = c.do(ctx, on, moduleFjord, funRetain, retainArgs(id, a)...)
 	case room.Recreate:
@@ -82,6 +84,7 @@ func moderationOperations() []operation {
 			p, err := room.ReadPermissions(given)
 			return room.SetPermissions{Peer: peer, Permissions: p}, cmp.Or(err, require(p.IsSet()))
 		}),
+		action(funHost, 3, parseHostAction),
 		action(funRetain, 3, parseRetain),
 		{funRecreate, 2, nil, recreateOf},
 		action(funSetIdentity, 3, parseIdentityChange),

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
@@ -121,6 +122,7 @@ func (c Client) AddPeer(ctx context.Context, on Remote, id room.ID, cfg room.Pee
 		return room.Peer{}, err
 	}
 	if !on.Fjord {
+		cfg.Entry = admit.Entry{}
 		cfg.Region = "" // its rooms do not span
 	}
 	if !on.Sessions && wouldAddSecondPeer(cfg) {

@@ -87,7 +87,7 @@ func stateTerm(product string, r room.Room) etf.Term {
 	for _, p := range r.Peers {
 		peers = append(peers, etf.MapEntry{Key: []byte(p.ID), Value: peerTerm(product, p)})
 	}
-	return etf.Map{
+	return withMeeting(r.Meeting, etf.Map{
 		{Key: etf.Atom("__struct__"), Value: etf.Atom(product + structState)},
 		{Key: etf.Atom("id"), Value: []byte(r.ID)},
 		{Key: etf.Atom("config"), Value: configTerm(product, r.Config)},
@@ -96,7 +96,7 @@ func stateTerm(product string, r room.Room) etf.Term {
 		{Key: etf.Atom("components"), Value: components},
 		{Key: etf.Atom("peers"), Value: peers},
 		{Key: etf.Atom("last_peer_left"), Value: int64(0)},
-	}
+	})
 }
 
 // parseState reads a Room.State struct. Components and peers come sorted by id,
@@ -110,7 +110,7 @@ func parseState(t etf.Term) (room.Room, error) {
 	if !ok {
 		return room.Room{}, fmt.Errorf("%s: %w: no id", structState, ErrTerm)
 	}
-	r := room.Room{ID: room.ID(id)}
+	r := room.Room{ID: room.ID(id), Meeting: parseMeeting(m)}
 	if r.Config, _, err = parseConfig(field(m, "config")); err != nil {
 		return room.Room{}, fmt.Errorf("%s: %w", structState, err)
 	}
@@ -161,6 +161,9 @@ func peerTerm(product string, p room.Peer) etf.Term {
 		{Key: etf.Atom("metadata"), Value: jsonTerm(p.Metadata)},
 		{Key: etf.Atom("last_time_connected"), Value: atomNil},
 	}
+	if p.Waiting {
+		m = append(m, etf.MapEntry{Key: keyWaiting, Value: etf.Bool(true)})
+	}
 	if p.Node != "" {
 		m = append(m, etf.MapEntry{Key: keyNode, Value: []byte(p.Node)})
 	}
@@ -202,6 +205,7 @@ func parsePeer(t etf.Term) (room.Peer, error) {
 	p.Metadata = termJSON(field(m, "metadata"))
 	p.Node, _ = parseText(field(m, keyNode)) // "" without
 	signaling, _ := parseText(field(m, keySignaling))
+	p.Waiting = isAtom(field(m, keyWaiting), "true")
 	p.Signaling = room.Signaling(signaling)
 	p.Permissions = parsePermissions(termJSON(field(m, keyPermissions)))
 	p.Subscriptions = parseSubscriptions(field(m, keySubscriptions))

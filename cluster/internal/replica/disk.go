@@ -28,6 +28,7 @@ const (
 	headerRecord     = ""
 	clockRecord      = "clock"
 	componentsRecord = "components"
+	meetingRecord    = "meeting"
 	peerRecord       = "peer/"
 )
 
@@ -122,7 +123,7 @@ func (s *state) records(peers []string) map[string][]byte {
 	if !s.visible() {
 		header.Ended = s.touched.UnixMilli()
 	}
-	records := map[string][]byte{headerRecord: encode(header), componentsRecord: nil}
+	records := map[string][]byte{headerRecord: encode(header), componentsRecord: nil, meetingRecord: s.storedMeeting()}
 	if s.saved.extent == everything && s.components.At != (Stamp{}) {
 		records[componentsRecord] = encode(s.components)
 	}
@@ -158,6 +159,9 @@ func (r *Replica) Restore(id room.ID, records map[string][]byte) error {
 	u := Update{Header: header.Header}
 	if records[componentsRecord] != nil {
 		err = errors.Join(err, jsonvalue.Decode(records[componentsRecord], &u.Components))
+	}
+	if records[meetingRecord] != nil {
+		err = errors.Join(err, json.Unmarshal(records[meetingRecord], &u.Meeting))
 	}
 	var peers []storedPeer
 	for name, value := range records {
@@ -246,7 +250,7 @@ func (r *Replica) Import(stored *room.StoredRoom) {
 			Identity: Register[room.Identity]{life, room.Identity{Subject: subject}}, Expired: Register[bool]{life, true},
 		}})
 	}
-	u := Update{Header: h}
+	u := Update{Header: h, Meeting: Meeting{Life: life, State: stored.Meeting}}
 	if len(stored.Components) > 0 {
 		u.Components = write(r, Components{Life: life, Node: former, Continues: true})
 	}

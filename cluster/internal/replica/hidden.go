@@ -1,8 +1,7 @@
 package replica
 
 import (
-	"slices"
-
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -12,6 +11,6 @@ const hiddenMark = "\x00hidden"
 
 func (p *Peer) identity() room.Identity {
 	id := p.Identity.Value
-	id.Hidden = id.Hidden || slices.Contains(p.Muted.Value, hiddenMark)
+	id.Hidden = (id.Hidden || p.Marked(hiddenMark)) && !p.Marked(admit.MarkPromoted)
 	return id
 }

@@ -85,6 +85,9 @@ func (r *Replica) readmit(s *state, cfg room.PeerConfig) (_ room.Peer, known boo
 		return room.Peer{}, false, nil
 	}
 	p := found.Peer
+	if p.Marked(admit.MarkPromoted) {
+		cfg = cfg.Promoted()
+	}
 	if cfg.Conflicts(p.Config()) {
 		return room.Peer{}, true, room.ErrIdentityTaken
 	}

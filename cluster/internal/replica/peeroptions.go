@@ -37,6 +37,7 @@ func optionsOf(cfg room.PeerConfig) *PeerOptions {
 func (p *Peer) Config() room.PeerConfig {
 	id := p.identity()
 	cfg := room.PeerConfig{Type: room.PeerType(id), EnableSimulcast: p.Simulcast, Permissions: p.Permissions.Value, Identity: id, Subscriptions: p.subscriptions()}
+	cfg.HandLowered = p.HandLowered
 	if o := p.Options; o != nil {
 		cfg.SampleRate, cfg.Metadata = o.SampleRate, value(o.Metadata)
 	}

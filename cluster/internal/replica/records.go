@@ -112,6 +112,8 @@ type Peer struct {
 	Options       *PeerOptions     `json:",omitzero"`
 	Subscriptions Settings         `json:",omitzero"` // by the keys of room.Subscribe.Changes
 
+	HandLowered int64 `json:",omitzero"` // the time of the clock at which a host last did that
+
 	Grants Settings `json:",omitzero"` // by the permission's name in REST
 	Mutes  Settings `json:",omitzero"` // by track id or source
 
@@ -144,7 +146,9 @@ func (p *Peer) merge(o Peer) bool {
 	region := p.Region.merge(o.Region)
 	keyed := o.Keyed && !p.Keyed
 	p.Keyed = p.Keyed || o.Keyed
-	return region || keyed || session || permissions || muted || removed || expired || presence || identity || options
+	hand := o.HandLowered > p.HandLowered
+	p.HandLowered = max(p.HandLowered, o.HandLowered)
+	return hand || region || keyed || session || permissions || muted || removed || expired || presence || identity || options
 }
 
 func (p *Peer) visible() bool   { return p.ID != "" && p.Removed.Value == nil && !p.Expired.Value }
@@ -193,6 +197,7 @@ type Update struct {
 	Header
 	Peers      []Peer               `json:",omitzero"`
 	Components Register[Components] `json:",omitzero"`
+	Meeting    Meeting              `json:",omitzero"`
 }
 
 func (u *Update) peerIDs() (ids []string) {

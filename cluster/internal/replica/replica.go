@@ -45,6 +45,8 @@ type Member struct {
 	Since    int64 `json:",omitzero"` // its Replica.Since; 0 up to release 915440e2
 	// Resumes has the types of components that it continues under their ids; none up to release 915440e2.
 	Resumes []string `json:",omitzero"`
+	// HostTools says that it enforces Meeting and the marks of package admit. Release 915440e2 does not.
+	HostTools bool `json:",omitzero"`
 
 	// The receiver measures the RTT without queues and with them. 0: unknown.
 	RTT, ResponseTime time.Duration `json:"-"`
@@ -76,6 +78,7 @@ type state struct {
 	Header
 	peers      map[string]*peerState
 	components Register[Components]
+	meeting    Meeting
 	slot
 
 	seated      map[string]Presence  // this node's view of the peers whose media are here
@@ -93,6 +96,7 @@ type state struct {
 	saved            saved
 	restored         bool // it has come from this node's disk
 	storedTombstones int
+	encodedMeeting   []byte // nil after a change
 }
 
 type peerState struct {
@@ -258,6 +262,8 @@ func (r *Replica) merge(s *state, u Update, authored bool) (news Update, changed
 			news.Peers, changed = append(news.Peers, s.peers[p.ID].Peer), true
 		}
 	}
+	news.Meeting = s.mergeMeeting(u.Meeting, now.UnixMicro())
+	changed = changed || !news.Meeting.State.IsZero()
 	if s.components.merge(u.Components) {
 		news.Components, changed = s.components, true
 	}
@@ -304,7 +310,7 @@ func (s *state) mergePeer(in Peer, now time.Time, tell func(room.Event)) bool {
 }
 
 func (s *state) whole() Update {
-	u := Update{Header: s.Header, Components: s.components}
+	u := Update{Header: s.Header, Components: s.components, Meeting: s.meeting}
 	for _, p := range s.sorted() {
 		u.Peers = append(u.Peers, p.Peer)
 	}

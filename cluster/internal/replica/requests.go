@@ -47,10 +47,23 @@ func (r *Replica) AddPeer(id room.ID, peer string, cfg room.PeerConfig) (room.Pe
 	if !s.continues(cfg.Life) {
 		return room.Peer{}, room.ErrNotFound
 	}
+	now := r.world.Now().UnixMicro()
+	if cfg.Entry.Returning && s.meeting.State.Knows(peer, now) {
+		cfg.Step = admit.Connect
+	}
 	if p, known, err := r.readmit(s, cfg); known {
 		return p, err
 	}
-	switch verdict, away := s.places(cfg.Invited, r.world.Now()).Decide(cfg.Step, cfg.Invited, room.MaxInvitedAway); verdict {
+	decision := s.meeting.State.Enter(cfg.Arrival(peer), s.participants, now)
+	if decision.Err != nil {
+		r.commitMeeting(s, decision.Change)
+		return room.Peer{}, decision.Err
+	}
+	verdict, away := s.places(cfg.Invited, r.world.Now()).Decide(cfg.Step, cfg.Invited, room.MaxInvitedAway)
+	if decision.Deferred {
+		verdict = admit.Defer
+	}
+	switch verdict {
 	case admit.Refuse:
 		return room.Peer{}, room.ErrPeerLimit
 	case admit.Defer:
@@ -64,7 +77,10 @@ func (r *Replica) AddPeer(id room.ID, peer string, cfg room.PeerConfig) (room.Pe
 		p = former.Peer
 		p.Expired = write(r, false)
 	}
-	r.commit(s.Header, p)
+	for _, mark := range decision.Marks {
+		r.mark(&p, mark, true)
+	}
+	r.commitMeeting(s, decision.Change, p)
 	s.peers[peer].hold(cfg, r.world.Now())
 	return p.snapshot(), nil
 }
@@ -90,7 +106,11 @@ func (r *Replica) newPeer(life Stamp, peer string, cfg room.PeerConfig) Peer {
 
 func (r *Replica) expire(s *state, p Peer) {
 	p.Expired = write(r, true)
-	r.commit(s.Header, p)
+	var change admit.Meeting
+	if !p.Marked(admit.MarkWaiting) {
+		change = s.meeting.State.Remember(admit.VisitorID(p.ID, p.Identity.Value.Subject), r.world.Now().UnixMicro())
+	}
+	r.commitMeeting(s, change, p)
 }
 
 // RemovePeer removes a peer for good.
@@ -125,6 +145,9 @@ func (r *Replica) MuteTrack(id room.ID, a room.MuteTrack, source string) error {
 		change := Settings{Values: map[string]Register[bool]{a.Track: muted}}
 		if source = cmp.Or(p.Presence.Tracks[i].Source, source); source != "" {
 			change.Values[source] = muted
+		}
+		if !a.Muted && p.Presence.Tracks[i].Type == "audio" && p.Marked(admit.MarkMuted) {
+			change.Values[admit.MarkMuted] = muted
 		}
 		p.Mutes.merge(change, true)
 		return nil

@@ -129,7 +129,7 @@ func (s *sim) relink() {
 	for _, n := range s.nodes {
 		view := map[Node]Member{}
 		for _, o := range hears(n) {
-			m := Member{Draining: o.draining, Confirms: true, Starting: o.starting, Since: o.Since(), RTT: o.rtt, ResponseTime: o.rtt}
+			m := Member{Draining: o.draining, Confirms: true, HostTools: true, Starting: o.starting, Since: o.Since(), RTT: o.rtt, ResponseTime: o.rtt}
 			for _, third := range hears(o) {
 				m.Hears = append(m.Hears, third.self)
 			}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -40,6 +41,7 @@ func snapshots(tracks []Track) (list []room.Track) {
 func (p *Peer) snapshot() room.Peer {
 	s := room.Peer{ID: p.ID, Type: room.PeerType(p.Identity.Value), Status: room.Disconnected, Metadata: value(p.Presence.Metadata), Permissions: p.Permissions.Value, Identity: p.identity()}
 	s.Subscriptions = p.subscriptions()
+	s.Waiting = p.Marked(admit.MarkWaiting)
 	if p.Presence.Connected {
 		s.Status, s.Node, s.Tracks = room.Connected, p.Presence.Seat.Name(), snapshots(p.Presence.Tracks)
 		s.Signaling = p.Presence.Signaling
@@ -48,7 +50,7 @@ func (p *Peer) snapshot() room.Peer {
 }
 
 func (s *state) snapshot() room.Room {
-	r := room.Room{ID: s.ID, Config: s.config()}
+	r := room.Room{ID: s.ID, Config: s.config(), Meeting: s.meeting.State}
 	for _, p := range s.sorted() {
 		if p.visible() {
 			r.Peers = append(r.Peers, p.snapshot())

@@ -54,6 +54,7 @@ func (r *Replica) Tick(c Conditions) (more bool) {
 // visit does what is due in a room, and plans the next visit if there is anything to wait for.
 func (r *Replica) visit(s *state, now time.Time, sinceClaim time.Duration) {
 	r.considerTakeover(s, now, sinceClaim)
+	r.guardMeeting(s)
 	if s.doubted != "" && (r.world.Dead(s.doubted) || !r.Lost(s.doubted)) {
 		s.doubted = ""
 	}

@@ -114,6 +114,9 @@ func mayJoin(p replica.Peer, client room.Client, ticket admit.Ticket) error {
 	if client.Agent != p.Identity.Value.Agent {
 		return room.ErrPeerType
 	}
+	if p.Marked(admit.MarkWaiting) {
+		return admit.ErrWaiting
+	}
 	return p.CheckTicket(ticket, time.Now())
 }
 
@@ -144,7 +147,7 @@ func (s *Service) mediaNodeOf(j *joining, p replica.Peer, client room.Client, fa
 	if client.Agent { // Opus crosses a relay link at a tenth of the cost of PCM
 		return s.opts.Self, !slices.Contains(failed, s.opts.Self)
 	}
-	c, found := s.placer.choose(request{room: j.Room, region: j.Region, except: append(s.members.unfitFor(p.Config()), failed...), declined: declined})
+	c, found := s.placer.choose(request{room: j.Room, region: j.Region, except: slices.Concat(s.members.unfitFor(p.Config()), s.replica.CannotMute(j.Room), failed), declined: declined})
 	if found {
 		j.Optional = !c.atLimit // so each node declines once at most, and a full cluster refuses no peer
 		s.placer.commit(c, j.Room, j.Peer, forJoin)

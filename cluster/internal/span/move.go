@@ -213,7 +213,7 @@ func (s *Service) startMove(p *part, peer string, c *connection, target candidat
 
 // moveTarget keeps a room's peers of one region together, until their target is full. s.mu is held.
 func (s *Service) moveTarget(p *part, c *connection) (candidate, bool) {
-	except := s.unfitTargetsFor(c)
+	except := append(s.unfitTargetsFor(c), s.replica.CannotMute(p.id)...)
 	if p.moveRegion == c.region && s.isTarget(p.moveTarget, except) {
 		if previous := s.placer.candidate(p.moveTarget, p.id); !previous.atLimit && !previous.Full {
 			return previous, true

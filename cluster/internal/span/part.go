@@ -40,10 +40,11 @@ type rules struct {
 	muted         []string
 	identity      room.Identity
 	subscriptions *room.Subscriptions
+	handLowered   int64
 }
 
 func (r rules) equal(o rules) bool {
-	return r.permissions == o.permissions && r.identity == o.identity && slices.Equal(r.muted, o.muted) && reflect.DeepEqual(r.subscriptions, o.subscriptions)
+	return r.handLowered == o.handLowered && r.permissions == o.permissions && r.identity == o.identity && slices.Equal(r.muted, o.muted) && reflect.DeepEqual(r.subscriptions, o.subscriptions)
 }
 
 // partOf finds or makes one. s.mu is held.
@@ -182,7 +183,7 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 // putPeer gives the local room a peer, or its changed rules. p.work is held.
 func (s *Service) putPeer(ctx context.Context, p *part, peer replica.Peer) error {
 	cfg := peer.Config()
-	want := rules{cfg.Permissions.Effective(), peer.Muted.Value, cfg.Identity, cfg.Subscriptions}
+	want := rules{cfg.Permissions.Effective(), peer.Muted.Value, cfg.Identity, cfg.Subscriptions, cfg.HandLowered}
 	if have, ok := p.peers[peer.ID]; ok && have.equal(want) {
 		return nil
 	}

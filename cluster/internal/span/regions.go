@@ -108,7 +108,7 @@ func (s *Service) startReturns(now time.Time) {
 			}
 			budget--
 			c.returnAfter = now.Add(returnWait)
-			target, found := s.placer.choose(request{room: p.id, region: c.region, except: append(s.unfitTargetsFor(c), except...)})
+			target, found := s.placer.choose(request{room: p.id, region: c.region, except: slices.Concat(s.unfitTargetsFor(c), s.replica.CannotMute(p.id), except)})
 			if found && target.Region == c.region && !target.atLimit {
 				c.returns++
 				s.startMove(p, peer, c, target, forReturn)

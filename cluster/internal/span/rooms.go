@@ -180,7 +180,7 @@ func (s *Service) Discard(id room.ID) {
 
 // AddPeer implements room.PeerService.
 func (s *Service) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (added room.Peer, err error) {
-	if cfg.Step == admit.Find { // a read needs no confirmation
+	if cfg.Step == admit.Find && !cfg.Entry.Returning { // a read needs no confirmation
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return s.replica.AddPeer(id, "", cfg)
@@ -223,6 +223,8 @@ func (s *Service) Moderate(ctx context.Context, id room.ID, action room.Action) 
 		return s.write(ctx, id, func() error { return s.replica.SetIdentity(id, a) })
 	case room.Subscribe:
 		return s.write(ctx, id, func() error { return s.replica.Subscribe(id, a) })
+	case room.HostAction:
+		return s.write(ctx, id, func() error { return s.replica.Host(id, a) })
 	case room.Retain:
 		return s.write(ctx, id, func() error { return s.replica.Retain(id, a) })
 	case room.Recreate:

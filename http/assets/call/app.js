@@ -6,6 +6,7 @@ import { startConnectionIndicator } from "./connection.js";
 import { drawControls, startControls } from "./controls.js";
 import { byId, setText } from "./elements.js";
 import { explain } from "./errors.js";
+import { drawHost, startHost } from "./host.js";
 import { invited, loadInfo, resumeExpired, roomName } from "./invitation.js";
 import { drawLobby, refreshLobby, setLobbyMessage, startLobby } from "./lobby.js";
 import { drawNotices, showHint } from "./notices.js";
@@ -32,6 +33,7 @@ function draw() {
   drawParticipants(present);
   drawChat();
   drawControls();
+  drawHost(present);
   drawNotices(present);
 }
 
@@ -68,6 +70,7 @@ async function start() {
   startPanels(draw);
   startChat();
   startConnectionIndicator();
+  startHost();
   call.on("changed", draw).on("disconnected", left);
   draw();
 }

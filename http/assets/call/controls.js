@@ -76,6 +76,8 @@ export function startControls() {
     leave: call.leave,
   };
   for (const [id, action] of Object.entries(actions)) byId(id).onclick = () => attempt(action);
+  call.on("handLowered", () => showHint("The host has lowered your hand."));
+  call.on("promoted", () => showHint("The host has made you a participant. You can unmute and start your video."));
   byId("copy").hidden = personal;
   setButton(byId("copy"), "link", "Copy link");
   setButton(byId("show-settings"), "settings", "Devices");

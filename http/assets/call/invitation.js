@@ -12,6 +12,8 @@ import { tabStorage } from "./storage.js";
  * @property {boolean} [recording]
  * @property {boolean} [streaming]
  * @property {string} [guestInvitation]
+ * @property {string} [viewerInvitation]
+ * @property {boolean} [viewer]
  */
 
 // Mail and chat programs add punctuation and spaces to the end of a link.
@@ -29,7 +31,7 @@ export const personal = invitation.includes(".");
 export let info = { room: "" };
 
 /** @param {string} path */
-const request = (path) => ask("", "POST", `/call/${path}`, { invitation });
+export const request = (path, fields = {}) => ask("", "POST", `/call/${path}`, { invitation, ...fields });
 
 /**
  * A node responds with 503 while it starts or takes over a room, and the browser tries no other then.
@@ -44,11 +46,11 @@ function requestInfo(retries = 10) {
 }
 
 /** It is retried only once, because a failed request may have added a peer. */
-function requestPeer() {
-  return request("join").catch(async (error) => {
+function requestPeer(name = "") {
+  return request("join", { name }).catch(async (error) => {
     if (error.status !== 503) throw error;
     await requestInfo();
-    return request("join");
+    return request("join", { name });
   });
 }
 
@@ -76,10 +78,10 @@ export function resumeExpired(error) {
 export const roomName = () => (/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/.test(info.room) ? `Room ${info.room.slice(0, 8)}` : info.room);
 
 /** This tab keeps its peer across reloads. The node's own address is tried first, then this page's. */
-export async function credentials() {
+export async function credentials(name = "") {
   if (personal) return { token: invitation, url: [here("/")] };
   /** @type {{token: string, peer_websocket_url: string}} */
-  const peer = JSON.parse(tabStorage.get(peerKey) ?? "null") ?? (await requestPeer());
+  const peer = JSON.parse(tabStorage.get(peerKey) ?? "null") ?? (await requestPeer(name));
   tabStorage.set(peerKey, JSON.stringify(peer));
   return { token: peer.token, url: [peer.peer_websocket_url, here("/")] };
 }

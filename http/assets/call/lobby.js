@@ -20,7 +20,12 @@ export function drawLobby() {
   preview.classList.toggle("mirrored", !sendsTest(call.camera));
   byId("preview-off").hidden = !preview.hidden;
   setText(byId("preview-off"), call.camera.starting ? "Starting your camera…" : "Your video is off");
-  setText(byId("lobby-room"), roomName() + (info.host ? " · You are a host" : ""));
+  setText(byId("lobby-room"), roomName() + (info.host ? " · You are a host" : info.viewer ? " · You are a viewer" : ""));
+  const waiting = Boolean(call.state.waiting);
+  byId("lobby-media").hidden = byId("lobby-devices").hidden = Boolean(info.viewer);
+  buttons.listen.hidden = waiting || Boolean(info.viewer);
+  byId("stop-waiting").hidden = !waiting;
+  if (waiting) setText(byId("trouble"), call.state.text);
   const uses = [info.recording && "recorded", info.streaming && "streamed"].filter(Boolean).join(" and ");
   byId("lobby-notice").hidden = !uses;
   setText(byId("lobby-notice"), `This call is being ${uses}.`);
@@ -59,7 +64,8 @@ export function startLobby(joined) {
       await join(readName());
       joined();
     } catch (error) {
-      setLobbyMessage(explain(error), true);
+      const stoppedWaiting = /** @type {{code?: string}} */ (error).code === "not-connected";
+      setLobbyMessage(stoppedWaiting ? "" : explain(error), true);
     }
     setWaiting(false);
     if (!byId("lobby").hidden) buttons.enter.focus();
@@ -77,6 +83,7 @@ export function startLobby(joined) {
     byId(`lobby-${device.source}`).onclick = () => turn(device, !isOn(device)).catch(() => {}); // the picker shows `error`
   }
   call.attach(call.camera, preview);
-  restoreDevices();
+  byId("stop-waiting").onclick = () => call.disconnect({ keepDevices: true });
+  if (!info.viewer) restoreDevices();
   setInterval(refreshLobby, INFO_PERIOD_MS);
 }

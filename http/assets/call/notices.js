@@ -18,6 +18,7 @@ let before = new Map();
 /** What the host or the system has decided about this participant, if anything. */
 function restriction() {
   if (!call.permissions.subscribe) return "The host does not let you see and hear the others.";
+  if (call.hidden) return "You are a viewer. Raise your hand to ask to speak.";
   for (const device of [call.microphone, call.camera, call.screen]) {
     if (device.mutedBy === "server") return `The host has ${hostActions[device.source]}.`;
     if (!device.permitted && device !== call.screen) return `The host does not let you use your ${device.source}.`;

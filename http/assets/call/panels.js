@@ -2,10 +2,10 @@
 // Opens and closes the side panels, one at a time.
 import { byId } from "./elements.js";
 
-/** @typedef {"participants" | "chat"} Panel */
+/** @typedef {"participants" | "chat" | "host"} Panel */
 
 /** @type {Panel[]} */
-const panels = ["participants", "chat"];
+const panels = ["participants", "chat", "host"];
 
 /** @param {Panel} [open] */
 export function openPanel(open) {

@@ -11,7 +11,7 @@ async function renewToken() {
   if (personal) return null; // only the backend can sign another
   forgetPeer();
   try {
-    return await credentials();
+    return await credentials(self.name);
   } catch (error) {
     const { status = 500 } = /** @type {{status?: number}} */ (error);
     if (status >= 500 && call.state.status !== "connecting") throw error; // the client asks again later
@@ -33,7 +33,7 @@ export const self = { name: "" };
 export async function join(name) {
   refusal = undefined;
   Object.assign(self, { name, hand: undefined });
-  const { url, token } = await credentials();
+  const { url, token } = await credentials(name);
   await call.join(url, token, { ...self }, { keepDevices: true }).catch((error) => Promise.reject(refusal ?? error));
 }
 
@@ -46,4 +46,5 @@ export function setHand(raised) {
   call.updatePeerMetadata({ ...self });
 }
 
+call.on("handLowered", () => (self.hand = undefined));
 call.on("disconnected", () => call.state.error && forgetPeer());

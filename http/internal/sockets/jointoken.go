@@ -17,6 +17,8 @@ type Admitter interface {
 	Enter(ctx context.Context, text string, join func(token.Claims, admit.Ticket) error) error
 	// AddGuest adds the peer of a guest's token if the room lacks it.
 	AddGuest(ctx context.Context, guest token.Peer) error
+	// ReturnGuest adds it for an older token, if a lock or a waiting room knows the guest.
+	ReturnGuest(ctx context.Context, guest token.Peer) error
 	// Removed reports whether the backend or a host has removed a peer.
 	Removed(peer string) bool
 	// Join also reaches a room on another node.
@@ -55,6 +57,11 @@ func (p *peerSession) enter(ctx context.Context, text string, sink *peerSink) er
 		join = admitter.Join
 	}
 	err = p.join(ctx, join, peer.Claims, sink)
+	if errors.Is(err, room.ErrPeerNotFound) && peer.Guest != nil && !peer.Expired {
+		if err = admitter.ReturnGuest(ctx, peer); err == nil {
+			err = p.join(ctx, join, peer.Claims, sink)
+		}
+	}
 	if errors.Is(err, room.ErrNotFound) && peer.Signed < p.sockets.RestartedAt {
 		return token.ErrInvalid
 	}

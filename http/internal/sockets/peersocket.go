@@ -39,7 +39,7 @@ func (s *Sockets) serveSession(w http.ResponseWriter, r *http.Request, name stri
 	defer peer.end()
 	ctx := context.WithoutCancel(r.Context())
 	for {
-		kind, message, err := socket.read(ctx)
+		kind, message, err := peer.read(ctx)
 		if err != nil {
 			peer.reason = fmt.Errorf("%s socket: %w: %w", name, disconnectOf(err), err)
 			return
@@ -61,6 +61,7 @@ type peerSession struct {
 
 	lastPeer   string // last_peer_id of the AuthRequest
 	complaints logx.Quota
+	pending    <-chan readResult // see awaitAdmission
 }
 
 // end tells the room, and waits for the last words.
@@ -123,6 +124,12 @@ func (p *peerSession) authenticate(ctx context.Context, request *pb.PeerMessage_
 // open responds to the token of a peer or an agent, and reports whether the socket stays open.
 func (p *peerSession) open(ctx context.Context, text string, sink *peerSink, authenticated []byte) bool {
 	err := p.enter(ctx, text, sink)
+	if errors.Is(err, admit.ErrWaiting) && sink.client.ID == "" {
+		err = p.awaitAdmission(ctx, func() error { return p.enter(ctx, text, sink) })
+	}
+	if errors.Is(err, admit.ErrWaiting) { // Fjord's client shows that, and reconnects
+		return p.refuse(closeTryLater, admit.ErrWaiting.Error())
+	}
 	if err != nil {
 		return p.refuseJoin(err, token.IsJoin(strings.TrimSpace(text)))
 	}
@@ -164,6 +171,9 @@ var joinErrors = []struct {
 	{room.ErrPeerNotFound, "peer not found"},
 	{room.ErrPeerConnected, "peer already connected"},
 	{room.ErrPeerType, "invalid token: it is for another type of peer"},
+	{admit.ErrLocked, admit.ErrLocked.Error()},
+	{admit.ErrDenied, admit.ErrDenied.Error()},
+	{admit.ErrWaitingRoomFull, "room is full"},
 	// of join tokens
 	{room.ErrIdentityTaken, "invalid token: an agent has this identity, or a peer with another value of hidden"},
 	{room.ErrTokenRevoked, "peer not found"},

@@ -29,6 +29,11 @@ func MutedSource(t forward.TrackInfo) string {
 	return "\x00" + string(t.Kind) + " ?"
 }
 
+// MutesAllAudio reports whether Rules.Muted has admit.MarkMuted and a track is audio. No source evades it.
+func MutesAllAudio(muted []string, t forward.TrackInfo) bool {
+	return t.Kind == forward.Audio && slices.Contains(muted, "\x00audio")
+}
+
 // Enforce applies new rules to all tracks.
 func (p *Publisher) Enforce() { p.enforce(slices.Collect(maps.Values(p.tracks))...) }
 
@@ -71,7 +76,7 @@ func (p *Publisher) info(u *publication, rules Rules) forward.TrackInfo {
 	info := u.Config().TrackInfo
 	info.Metadata = u.metadata
 	switch {
-	case p.mutes(u, rules.Muted):
+	case p.mutes(u, rules.Muted), MutesAllAudio(rules.Muted, info):
 		info.MutedBy = forward.MutedByServer
 	case u.mutedByPeer:
 		info.MutedBy = forward.MutedByPeer

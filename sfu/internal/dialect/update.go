@@ -92,6 +92,9 @@ type TrackMuted struct {
 // PermissionsChanged has the client's new permissions.
 type PermissionsChanged struct{ Permissions Permissions }
 
+// HandLowered says that a host has removed the raised hand from the client's metadata.
+type HandLowered struct{}
+
 // Publications replaces the lists of tracks from which a client with a selection may choose.
 type Publications struct {
 	Endpoints map[string][]*forward.Track
@@ -132,6 +135,7 @@ func (LayerToggled) update()       {}
 func (TrackMuted) update()         {}
 func (PermissionsChanged) update() {}
 func (Publications) update()       {}
+func (HandLowered) update()        {}
 func (Message) update()            {}
 func (*RosterBatch) update()       {}
 func (RosterEntries) update()      {}

@@ -27,6 +27,11 @@ func signed(room, subject string, more claims) spanlab.Account {
 // startSigning starts nodes that take join tokens, in a routing mode.
 func startSigning(t *testing.T, nodes int, routing string) *spanlab.Cluster {
 	t.Helper()
+	return startSigningWith(t, nodes, routing, func(*spanlab.Node) {})
+}
+
+func startSigningWith(t *testing.T, nodes int, routing string, change func(*spanlab.Node)) *spanlab.Cluster {
+	t.Helper()
 	c := spanlab.New(t)
 	for range nodes {
 		n := c.AddNode(map[string]string{"FJ_JOIN_KEY": testkit.JoinKey, "FJ_ROOM_ROUTING": routing})
@@ -41,6 +46,7 @@ func startSigning(t *testing.T, nodes int, routing string) *spanlab.Cluster {
 		if nodes == 1 {
 			n.Env["FJ_DIST_ENABLED"] = "false"
 		}
+		change(n)
 		n.Start()
 	}
 	awaitSigning(t, c, routing)
@@ -56,7 +62,7 @@ func awaitSigning(t *testing.T, c *spanlab.Cluster, routing string) {
 	for _, n := range c.Nodes {
 		testkit.Within(t, spanlab.Limit, "each node has probed the others", func() bool {
 			_, body, _ := n.Do(http.MethodGet, "/cluster/room", "")
-			return nodes == 1 || strings.Count(body, `"rooms":[]`) == nodes
+			return nodes == 1 || strings.Count(body, `"rooms":[`) == nodes
 		})
 	}
 }

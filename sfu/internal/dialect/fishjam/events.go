@@ -52,6 +52,11 @@ func (c *call) Room(u dialect.Update) {
 		c.tellExtension(signal.TrackMuted{EndpointID: u.Track.Owner(), TrackID: u.Track.ID(), MutedBy: string(u.By)})
 	case dialect.PermissionsChanged:
 		c.tellExtension(u.Permissions)
+	case dialect.HandLowered:
+		if c.features.Extended {
+			c.session.Changing()
+			c.socket.tellEncoded([]byte(`{"type":"handLowered"}`))
+		}
 	case dialect.Publications:
 		c.tell(*publications(&u))
 	case dialect.Message:

@@ -1,0 +1,129 @@
+// @ts-check
+// The host's panel: settings, muting everyone, the waiting room, raised hands and viewers.
+import { copy } from "./dom.js";
+import { arrange, byId, find, make, makeBadge, setButton, setText } from "./elements.js";
+import { info, request } from "./invitation.js";
+import { attempt, showHint } from "./notices.js";
+import { call } from "./session.js";
+
+/** @typedef {{id: string, name?: string, identity?: string, verified?: boolean, hand?: boolean | number}} Entry */
+/** @typedef {{text: string, label: string, path: string}} Action In `label` and `path`, % stands for the name and the id. */
+
+const POLL_MS = 2000;
+const MAX_ROWS = 50; // of each list
+const settings = /** @type {const} */ (["locked", "waitingRoom", "joinMuted"]);
+const search = find("viewer-search", HTMLInputElement);
+
+/** @type {{waiting: Entry[], viewers: Entry[]} & Partial<Record<typeof settings[number], boolean>>} */
+let meeting = { waiting: [], viewers: [] };
+/** @type {Entry[]} */
+let raised = [];
+// A response is outdated if a later request has begun, or while a change is in flight.
+let [requests, changing] = [0, 0];
+
+async function refresh() {
+  const own = ++requests;
+  /** @type {typeof meeting | undefined} The status line reports an outage, and a button its own failure. */
+  const next = await request("meeting").catch(() => undefined);
+  if (own !== requests || changing) return;
+  const known = new Set([...meeting.waiting, ...meeting.viewers.filter(({ hand }) => hand)].map(({ id }) => id));
+  meeting = next ?? meeting;
+  if (meeting.waiting.some(({ id }) => !known.has(id))) showHint("A guest is waiting. Open the host tools to admit them.");
+  else if (meeting.viewers.some(({ id, hand }) => hand && !known.has(id))) showHint("A viewer has raised a hand.");
+  for (const name of settings) find(`host-${name}`, HTMLInputElement).checked = Boolean(meeting[name]);
+  drawLists();
+}
+
+/** @param {string} path */
+async function change(path, done = "") {
+  changing++;
+  await attempt(() => request(path).then(() => showHint(done)));
+  changing--;
+  await refresh();
+}
+
+/**
+ * @param {Entry} entry
+ * @param {Action[]} actions
+ */
+function makeRow({ id, name, identity, verified }, actions) {
+  const who = name || identity || "Guest";
+  const buttons = actions.map(({ text, label, path }) => {
+    const onclick = () => {
+      byId("host-title").focus({ preventScroll: true }); // the row is about to go
+      void change(path.replace("%", encodeURIComponent(id)));
+    };
+    return make("button", { type: "button", ariaLabel: label.replace("%", () => who), onclick }, text);
+  });
+  return make("li", {}, identity || verified ? makeBadge() : "", make("bdi", {}, who), ...buttons);
+}
+
+/**
+ * @param {string} name
+ * @param {Action[]} actions
+ */
+function makeList(name, ...actions) {
+  /** @type {Map<string, HTMLElement>} */
+  let rows = new Map();
+  return (/** @type {Entry[]} */ entries, total = entries.length) => {
+    const key = (/** @type {Entry} */ entry) => `${entry.id} ${entry.name}`;
+    rows = new Map(entries.slice(0, MAX_ROWS).map((entry) => [key(entry), rows.get(key(entry)) ?? makeRow(entry, actions)]));
+    arrange(byId(`${name}-list`), [...rows.values()]);
+    setText(byId(`${name}-count`), rows.size < total ? `(${rows.size} of ${total})` : `(${total})`);
+    byId(`host-${name}`).hidden = !total;
+  };
+}
+
+const drawWaiting = makeList("waiting", { text: "Admit", label: "Admit %", path: "waiting/%/admit" }, { text: "Deny", label: "Deny %", path: "waiting/%/deny" });
+const drawHands = makeList("hands", { text: "Lower", label: "Lower the hand of %", path: "peer/%/lower_hand" });
+const drawViewers = makeList("viewers", { text: "Promote", label: "Promote %", path: "peer/%/promote" });
+
+function drawLists() {
+  const { waiting, viewers } = meeting;
+  const button = byId("show-host");
+  if (waiting.length) button.dataset.count = String(waiting.length);
+  else delete button.dataset.count;
+  button.ariaDescription = waiting.length ? `${waiting.length} waiting` : null;
+  if (byId("host").hidden) return;
+  const found = viewers.filter(({ name = "" }) => name.toLowerCase().includes(search.value.trim().toLowerCase()));
+  drawWaiting(waiting);
+  drawHands([...raised, ...viewers.filter(({ hand }) => hand)]);
+  drawViewers(found.sort((a, b) => Number(b.hand ?? 0) - Number(a.hand ?? 0)), viewers.length);
+}
+
+/** @param {import("./attendees.js").Attendee[]} attendees */
+export function drawHost(attendees) {
+  if (byId("host").hidden) return;
+  raised = attendees.filter(({ hand }) => hand).sort((a, b) => a.hand - b.hand);
+  drawLists();
+}
+
+async function copyViewerLink() {
+  await copy(new URL(`#${info.viewerInvitation}`, location.href).href, byId("call"));
+  showHint("The link is copied. Anyone who opens it can watch without being seen.");
+}
+
+async function poll() {
+  if (call.state.status === "connected") await refresh();
+  setTimeout(poll, POLL_MS);
+}
+
+export function startHost() {
+  if (!info.host) return;
+  const button = Object.assign(byId("show-host"), { hidden: false, ariaLabel: "Host tools" });
+  setButton(button, "lock", "Host tools");
+  button.addEventListener("click", refresh);
+  for (const name of settings) {
+    const box = find(`host-${name}`, HTMLInputElement);
+    box.onchange = () => change(`settings?${name}=${box.checked}`);
+  }
+  byId("mute-all").onclick = () => change(`mute_all?except=${call.getLocalEndpoint()?.id}`, "Everyone else is muted.");
+  byId("unmute-all").onclick = () => change("unmute_all", "Participants can unmute now.");
+  byId("admit-all").onclick = () => {
+    byId("host-title").focus();
+    void change("admit_all");
+  };
+  byId("viewer-link").onclick = () => attempt(copyViewerLink);
+  search.oninput = drawLists;
+  void poll();
+}

@@ -1,0 +1,229 @@
+package httpapi
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/jsonvalue"
+	"github.com/fjord-media/fjord/room"
+)
+
+// settingRetention is how long a setting makes its room persistent. Otherwise a join token could
+// create the room again without its lock after a restart.
+const settingRetention = 24 * time.Hour
+
+// maxExcept bounds the peers that mute_all leaves out.
+const maxExcept = 1000
+
+// hostRoutes adds each tool for the backend and for a host's invitation.
+func (a *api) hostRoutes(auth, public gin.IRoutes) {
+	const prefix = "/room/:room_id/"
+	auth.GET(prefix+"meeting", a.showMeeting)
+	public.POST(callPrefix+"meeting", a.showMeetingToHost)
+	auth.PATCH(prefix+"meeting", a.backendTool(admit.Configure))
+	public.POST(callPrefix+"settings", a.hostTool(admit.Configure))
+	for tool, below := range map[admit.Tool]string{
+		admit.MuteAll: "", admit.UnmuteAll: "", admit.AdmitAll: "",
+		admit.Admit: "waiting/:id/", admit.Deny: "waiting/:id/", admit.LowerHand: "peer/:id/", admit.Promote: "peer/:id/",
+	} {
+		auth.POST(prefix+below+string(tool), a.backendTool(tool))
+		public.POST(callPrefix+below+string(tool), a.hostTool(tool))
+	}
+}
+
+func (a *api) backendTool(tool admit.Tool) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		command, err := readCommand(tool, c.Param("id"), paramsOf(c.Request))
+		if err != nil {
+			writeError(c.Writer, http.StatusBadRequest, err.Error())
+			return
+		}
+		a.apply(c, actionsOf(command)...)
+	}
+}
+
+// hostTool reads the query, because only the invitation is kept of the body.
+func (a *api) hostTool(tool admit.Tool) gin.HandlerFunc {
+	return a.asHost(string(tool), func(c *gin.Context, r room.Room) error {
+		command, err := readCommand(tool, c.Param("id"), params{query: formParams(c.Request.URL.Query())})
+		if err != nil {
+			return errHostQuery
+		}
+		for _, action := range actionsOf(command) {
+			if err := room.Moderate(c.Request.Context(), a.Peers, r.ID, action); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func actionsOf(command admit.Command) []room.Action {
+	actions := []room.Action{room.HostAction{Command: command}}
+	if command.Enables() {
+		actions = append(actions, room.Retain{Until: time.Now().Add(settingRetention)})
+	}
+	return actions
+}
+
+func readCommand(tool admit.Tool, target string, p params) (c admit.Command, err error) {
+	c = admit.Command{Tool: tool, Target: target}
+	if tool == admit.Configure {
+		c.Settings, err = readSettings(p)
+	}
+	if tool == admit.MuteAll || tool == admit.UnmuteAll {
+		c.Except, err = readExcept(p)
+	}
+	return c, err
+}
+
+func readSettings(p params) (map[string]int, error) {
+	settings := map[string]int{}
+	for _, name := range []string{admit.Locked, admit.WaitingRoom, admit.JoinMuted} {
+		given, _ := p.get(name)
+		if given == nil {
+			continue
+		}
+		on, ok := room.ReadBoolean(given)
+		if !ok {
+			return nil, fmt.Errorf("Expected %s to be true or false, got: %s", name, inspect(given))
+		}
+		if settings[name] = 0; on {
+			settings[name] = 1
+		}
+	}
+	if given, _ := p.get(admit.JoinMutedAbove); given != nil {
+		size, ok := jsonvalue.Integer(given)
+		if !ok || size < 0 {
+			return nil, fmt.Errorf("Expected joinMutedAbove to be a number of peers, or 0 for off, got: %s", inspect(given))
+		}
+		settings[admit.JoinMutedAbove] = size
+	}
+	if len(settings) == 0 {
+		return nil, missing(`{"locked": true, "waitingRoom": false, "joinMuted": true}`)
+	}
+	return settings, nil
+}
+
+// readExcept also takes a single id.
+func readExcept(p params) (ids []string, _ error) {
+	if p.ignored { // the presenter would be muted too
+		return nil, missing(`{"except": ["PEER_ID"]}`)
+	}
+	given, _ := p.get("except")
+	list, isList := given.([]any)
+	if !isList && given != nil {
+		list = []any{given}
+	}
+	for _, item := range list {
+		id, ok := item.(string)
+		if !ok || len(list) > maxExcept {
+			return nil, fmt.Errorf("Expected except to be a list of at most %d peer ids", maxExcept)
+		}
+		ids = append(ids, id)
+	}
+	return ids, nil
+}
+
+// promotion is the field hidden of PATCH /room/:room_id/peer/:id.
+func promotion(peer string, given any) ([]room.Action, error) {
+	if given == nil {
+		return nil, nil
+	}
+	if hidden, ok := room.ReadBoolean(given); hidden || !ok {
+		return nil, fmt.Errorf("Expected hidden to be false, because only a new peer can be hidden, got: %s", inspect(given))
+	}
+	return actionsOf(admit.Command{Tool: admit.Promote, Target: peer}), nil
+}
+
+// meetingJSON is the response to GET /room/:room_id/meeting.
+type meetingJSON struct {
+	JoinMuted      bool          `json:"joinMuted"`
+	JoinMutedAbove int           `json:"joinMutedAbove"`
+	Locked         bool          `json:"locked"`
+	Viewers        []visitorJSON `json:"viewers"`
+	Waiting        []visitorJSON `json:"waiting"`
+	WaitingRoom    bool          `json:"waitingRoom"`
+}
+
+type visitorJSON struct {
+	Hand     bool   `json:"hand,omitempty"`
+	ID       string `json:"id"`
+	Identity string `json:"identity,omitempty"`
+	Name     string `json:"name,omitempty"`
+}
+
+func meetingToJSON(r room.Room) meetingJSON {
+	m := r.Meeting
+	j := meetingJSON{
+		JoinMuted: m.On(admit.JoinMuted), JoinMutedAbove: m.Settings[admit.JoinMutedAbove].Value, Locked: m.On(admit.Locked),
+		WaitingRoom: m.On(admit.WaitingRoom), Viewers: []visitorJSON{}, Waiting: []visitorJSON{},
+	}
+	for _, id := range m.Waiting(time.Now().UnixMicro()) {
+		j.Waiting = append(j.Waiting, visitorJSON{ID: id, Identity: m.Visitors[id].Identity, Name: m.Visitors[id].Name})
+	}
+	for _, p := range r.Peers {
+		if p.Waiting {
+			j.Waiting = append(j.Waiting, visitorOf(p))
+		} else if p.Identity.Hidden && !p.Identity.Agent && p.Status == room.Connected {
+			j.Viewers = append(j.Viewers, visitorOf(p))
+		}
+	}
+	return j
+}
+
+// visitorOf never gives a peer with an identity the name that its client has chosen.
+func visitorOf(p room.Peer) visitorJSON {
+	var metadata map[string]any
+	text, _ := json.Marshal(p.Metadata) // they came as JSON
+	_ = json.Unmarshal(text, &metadata) // only an object has a name or a hand
+	name, _ := p.Identity.Attributes.Map()["name"].(string)
+	chosen, _ := metadata["name"].(string)
+	return visitorJSON{
+		ID: p.ID, Identity: p.Identity.Subject, Name: fmt.Sprintf("%.60s", cmp.Or(name, p.Identity.Subject, chosen)),
+		Hand: !slices.Contains([]any{nil, false, 0.0}, metadata["hand"]),
+	}
+}
+
+func (a *api) showMeeting(c *gin.Context) {
+	id := room.ID(c.Param("room_id"))
+	r, err := a.Rooms.Get(c.Request.Context(), id)
+	if err != nil {
+		a.roomFailed(c, id, err)
+		return
+	}
+	writeJSON(c.Writer, http.StatusOK, data{meetingToJSON(r)})
+}
+
+func (a *api) showMeetingToHost(c *gin.Context) {
+	if r, ok := a.hostedRoom(c); ok {
+		writeJSON(c.Writer, http.StatusOK, data{meetingToJSON(r)})
+	}
+}
+
+// refuseEntry responds to a WHIP or WHEP request that the room's meeting keeps out, and reports
+// whether err says so. Encoders retry after a 503.
+func refuseEntry(w http.ResponseWriter, err error) bool {
+	switch {
+	case errors.Is(err, admit.ErrLocked):
+		writeError(w, http.StatusLocked, "The room is locked")
+	case errors.Is(err, admit.ErrDenied):
+		writeError(w, http.StatusForbidden, "The host has denied entry")
+	case errors.Is(err, admit.ErrWaitingRoomFull):
+		writeError(w, http.StatusServiceUnavailable, "The waiting room is full")
+	case errors.Is(err, admit.ErrWaiting):
+		w.Header().Set("Retry-After", "2")
+		writeError(w, http.StatusServiceUnavailable, "Waiting for the host; retry the request")
+	default:
+		return false
+	}
+	return true
+}

@@ -1,0 +1,44 @@
+package admit
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"testing"
+)
+
+func TestJoinMutedAboveASize(t *testing.T) {
+	m := Meeting{Settings: map[string]Setting{JoinMutedAbove: {Value: 5}}}
+	for present, want := range map[int]bool{4: false, 5: true} {
+		if d := m.Enter(Arrival{Peer: "a"}, func() int { return present }, 1); slices.Contains(d.Marks, MarkMuted) != want {
+			t.Errorf("with %d peers: %+v", present, d)
+		}
+	}
+}
+
+func TestRetryDoesNotUndoAConcurrentAdmission(t *testing.T) {
+	m, guest := Meeting{Settings: map[string]Setting{WaitingRoom: {Value: 1}}}, Arrival{Peer: "a", Step: Connect}
+	m, _ = m.Merge(m.Enter(guest, nil, 1).Change, 1)
+	plan, _ := m.Plan(Command{Tool: Admit, Target: "a"}, nil, 2)
+	m, _ = m.Merge(m.Enter(guest, nil, listedFor).Change, listedFor)
+	m, _ = m.Merge(plan.Change, listedFor)
+	if d := m.Enter(guest, nil, listedFor); d.Err != nil {
+		t.Error(d.Err)
+	}
+}
+
+func TestWaitingRoomIsBounded(t *testing.T) {
+	m := Meeting{Settings: map[string]Setting{WaitingRoom: {Value: 1}}, Visitors: map[string]Visitor{}}
+	for i := range maxWaiting {
+		m.Visitors[strconv.Itoa(i)] = Visitor{Status: waiting}
+	}
+	for now, want := range map[int64]error{listedFor: ErrWaitingRoomFull, listedFor + 1: ErrWaiting} {
+		if d := m.Enter(Arrival{Peer: "a"}, nil, now); !errors.Is(d.Err, want) {
+			t.Errorf("at %d: %v, want %v", now, d.Err, want)
+		}
+	}
+	later := rememberedFor + 1
+	if m, _ = m.Merge(m.Enter(Arrival{Peer: "a"}, nil, later).Change, later); len(m.Visitors) != 1 {
+		t.Errorf("%d visitors are remembered", len(m.Visitors))
+	}
+}
