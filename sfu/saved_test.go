@@ -24,7 +24,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"rate limits start full":                         "limiter complaints",
 	})
 	saved.Check[Rules, state](t, saved.As{"Permissions": "Report.Permissions", "selection": "Report.Selection"}, saved.Transient{
-		"the room sets the rules on the new node": "Muted Identity Subscriptions",
+		"the room sets the rules on the new node": "Muted Identity Subscriptions HandLowered",
 	})
 	saved.Check[session, state](t, saved.As{
 		"metadata":      "Report.Metadata",

@@ -1,6 +1,7 @@
 package admit
 
 import (
+	"encoding/json"
 	"errors"
 	"slices"
 	"strconv"
@@ -40,5 +41,21 @@ func TestWaitingRoomIsBounded(t *testing.T) {
 	later := rememberedFor + 1
 	if m, _ = m.Merge(m.Enter(Arrival{Peer: "a"}, nil, later).Change, later); len(m.Visitors) != 1 {
 		t.Errorf("%d visitors are remembered", len(m.Visitors))
+	}
+}
+
+// State files have this text, so it must never change.
+func TestStoredMeetingOpens(t *testing.T) {
+	const stored = `{"Settings":{"locked":{"At":1,"Value":1},"waitingRoom":{"At":1,"Value":1}},"Visitors":{
+		"a":{"Status":"admitted","At":2,"Seen":2},"b":{"Status":"denied","At":2,"Seen":2},
+		"c":{"Status":"waiting","At":2,"Seen":2,"Name":"Cleo"},"d":{"Status":"entered","At":2,"Seen":2}}}`
+	var m Meeting
+	if err := json.Unmarshal([]byte(stored), &m); err != nil || m.Visitors["c"].Name != "Cleo" {
+		t.Fatal(m, err)
+	}
+	for peer, want := range map[string]error{"a": nil, "b": ErrDenied, "c": ErrWaiting, "d": ErrLocked} {
+		if d := m.Enter(Arrival{Peer: peer}, nil, 3); !errors.Is(d.Err, want) {
+			t.Errorf("%s: %v, want %v", peer, d.Err, want)
+		}
 	}
 }
