@@ -203,6 +203,18 @@ func (d *directory) list() []*dialect.Entry {
 	return list
 }
 
+// find returns the entries of those endpoints that are still present.
+func (d *directory) find(ids []string) (found []*dialect.Entry) {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	for _, id := range ids {
+		if e := d.entries[id]; e != nil {
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
 // Track implements subscription.Catalog.
 func (d *directory) Track(ref subscription.Ref) *Track {
 	d.mu.RLock()

@@ -80,6 +80,7 @@ func (s *session) deliver(m Message) {
 		return
 	}
 	if s.moves.isNew(m.id) {
+		s.roster.introduce(m.From)
 		s.client.Room(dialect.Message{From: m.From, Private: m.To != "", JSON: m.JSON, Position: m.position})
 	}
 }

@@ -374,3 +374,33 @@ func TestPoolMoves(t *testing.T) {
 		t.Errorf("the roster is %v", got)
 	}
 }
+
+func TestRosterFollowsJoinInPages(t *testing.T) {
+	t.Parallel()
+	a, b, _ := movingRoom(t)
+	const silent = 40
+	for i := range silent {
+		a.Join(a.room, fmt.Sprint("p", i), sfupeer.Options{})
+	}
+	speaker, _ := a.Join(a.room, "speaker", sfupeer.Options{})
+	publish(t, speaker, audio("s"))
+	for i, name := range []string{"whole", "paged", "moved"} {
+		o := pooled(1, 0)
+		o.KeepPath, o.RosterPages = false, name != "whole"
+		c := travelWith(t, a, name, o)
+		a.Until("a slot", c.Client, func() bool { return c.SlotOf("s") != "" })
+		if !slices.Contains(c.Endpoints(), "speaker") {
+			t.Errorf("%s: the slot precedes its owner", name)
+		}
+		if name == "moved" {
+			rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
+			wait.For(t, "a move", func() bool { return c.moveTo(t.Context(), b, "a", "b", rules) == nil })
+		}
+		a.Until("the whole roster", c.Client, func() bool { return len(c.Endpoints()) == silent+1+i })
+		for _, e := range c.Events() {
+			if e.Type == "connected" && bytes.Contains(e.Data, []byte(`"speaker"`)) == o.RosterPages {
+				t.Errorf("%s: connected is %s", name, e.Data)
+			}
+		}
+	}
+}

@@ -15,6 +15,7 @@ type pooledRoster struct {
 
 	directory *directory // nil before the session has joined
 	rules     Rules      // by which the client's roster was made
+	pages     rosterPages
 }
 
 // notice ignores all notices but the first, because the directory replaces them.
@@ -39,11 +40,54 @@ func (r *pooledRoster) joined(d *directory, entries []*dialect.Entry) {
 	if s.moves.rejoin(s, func() { r.notify(dialect.RosterEntries(entries)) }) {
 		return
 	}
+	if s.join.RosterPages && len(entries) > firstRosterPage {
+		entries = r.pages.first(entries)
+		s.after(longestRosterDelay, r.startPages)
+	}
 	s.client.Room(dialect.PoolJoined{Self: s.self(), Entries: entries, Size: r.size})
 	s.member.UpdateIdentity(s.peer.rules.Identity) // it may have changed since Info
 	if !s.client.Negotiating() {                   // otherwise the client has asked for the round already
 		s.client.Subscription(subscription.NegotiationNeeded{})
 	}
+}
+
+func (r *pooledRoster) startPages() {
+	if !r.pages.started {
+		r.pages.started = true
+		r.sendPage()
+	}
+}
+
+func (r *pooledRoster) sendPage() {
+	if r.send(r.pages.next()); !r.pages.done() {
+		r.session.after(rosterPageInterval, r.sendPage)
+	}
+}
+
+func (r *pooledRoster) send(ids []string) {
+	if len(ids) == 0 {
+		return
+	}
+	if entries := r.directory.find(ids); len(entries) > 0 {
+		r.session.client.Room(dialect.RosterEntries(entries))
+	}
+}
+
+func (r *pooledRoster) introduce(id string) { r.send(r.pages.take([]string{id})) }
+
+// slotsChanged sends the owners of the slots' tracks ahead of their pages.
+func (r *pooledRoster) slotsChanged(slots subscription.SlotsChanged) {
+	if r.pages.done() {
+		return
+	}
+	var owners []string
+	for _, occupant := range slots {
+		if occupant != nil {
+			owners = append(owners, occupant.EndpointID)
+		}
+	}
+	r.send(r.pages.take(owners))
+	r.session.after(audioLead, r.startPages)
 }
 
 // notify sends an update before the slots change, so that the client knows each track in a slot.

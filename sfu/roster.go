@@ -18,6 +18,9 @@ type roster interface {
 	rulesChanged()
 	// selectionChanged follows a change of what the client wants.
 	selectionChanged(before Rules)
+	// introduce precedes a message of an endpoint, and slotsChanged the event of that name.
+	introduce(id string)
+	slotsChanged(subscription.SlotsChanged)
 
 	// save lists the endpoints that the client knows, given those of the room.
 	save(present []EndpointState) []remoteEndpoint
@@ -176,3 +179,7 @@ func (r *eventRoster) endGrace() {
 	slices.Sort(ids)
 	s.peer.room.endUnknownAbsences(s, slices.Compact(ids))
 }
+
+func (r *eventRoster) introduce(string) {}
+
+func (r *eventRoster) slotsChanged(subscription.SlotsChanged) {}

@@ -64,6 +64,8 @@ func (s *session) subscriptionEvent(e subscription.Event) {
 	switch e := e.(type) {
 	case subscription.SourceChanged:
 		s.lose()
+	case subscription.SlotsChanged:
+		s.roster.slotsChanged(e)
 	case subscription.Continued:
 		s.continued(e.Old, e.New)
 	}

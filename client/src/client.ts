@@ -52,6 +52,8 @@ export type CreateConfig<P, T> = {
    * The client then plays the audio itself, and a remote track has media only while it has a slot.
    */
   pool?: PoolOption;
+  /** With `pool`: a join lists only the first participants, and the others follow the audio as `peerJoined`. Default: false. */
+  rosterPages?: boolean;
   /** The server sends no video that is not attached. A pool has that effect too. Default: false. */
   pauseUnattached?: boolean;
   /** The microphone sends next to nothing while it is silent (Opus DTX). Default: false. */
@@ -83,12 +85,20 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
     autoSubscribe,
     adaptive = true,
     pool,
+    rosterPages,
     pauseUnattached = false,
     dtx,
   }: CreateConfig<P, T> = {}) {
     super();
     this.reconnect = reconnect === true ? {} : reconnect || { maxAttempts: 0 };
-    this.endpoint = new WebRTCEndpoint({ endpointMetadataParser: peerMetadataParser, trackMetadataParser, autoSubscribe, pool, dtx });
+    this.endpoint = new WebRTCEndpoint({
+      endpointMetadataParser: peerMetadataParser,
+      trackMetadataParser,
+      autoSubscribe,
+      pool,
+      rosterPages,
+      dtx,
+    });
     this.playback = new Playback(this.endpoint, { adaptive, pauseUnattached, playsAudio: Boolean(pool) });
     if (pool) this.roomAudio = new RoomAudio(this.endpoint, (track, element) => this.playback.play(track, element));
     this.endpoint.observer = (event, args) => this.passOn(event, args);

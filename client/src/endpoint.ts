@@ -39,6 +39,7 @@ export type Config<P, T> = {
   trackMetadataParser?: MetadataParser<T>;
   autoSubscribe?: AutoSubscribe;
   pool?: PoolOption;
+  rosterPages?: boolean;
   dtx?: boolean;
 };
 
@@ -84,12 +85,14 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   private readonly send: Send = (type, data) => {
     if (this.joined || this.connecting) this.emit("sendMediaEvent", serialize(type, data));
   };
+  private readonly rosterPages?: true;
   private readonly poolSize: ReturnType<typeof poolSize>;
   readonly messageCursor = new MessageCursor();
   private readonly outbox = new Outbox(this.send);
 
   constructor(private readonly config: Config<P, T> = {}) {
     super();
+    this.rosterPages = config.rosterPages ? true : undefined;
     this.poolSize = poolSize(config.pool);
     this.roster = new Roster(this, config.endpointMetadataParser, config.trackMetadataParser);
     this.selection = new Subscriptions(config.autoSubscribe ?? true, this.roster, this, this.send);
@@ -129,6 +132,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
       fjordResume: this.resumes,
       fjordSelection: this.selection.begin(),
       fjordPool: this.poolSize,
+      fjordRosterPages: this.rosterPages,
     };
   }
 

@@ -66,7 +66,7 @@ export class Roster<P, T> {
       default:
         this.applyToTrack(event);
     }
-    this.updateSpeakers();
+    this.updateSpeakers(type === "vadNotification");
   }
 
   /** Emits `endpointUpdated` if a known endpoint has changed. */
@@ -178,9 +178,13 @@ export class Roster<P, T> {
     if (track?.endpoint.tracks.delete(track.trackId)) this.events.emit("trackRemoved", track);
   }
 
-  private updateSpeakers(): void {
+  /** Only voice activity adds a speaker, so other events need not visit the whole room. */
+  private updateSpeakers(mayGrow: boolean): void {
     const speaks = ({ vadStatus, source }: Track<P, T>) => vadStatus === "speech" && source !== "screen";
-    const speakers = [this.local, ...this.others.values()].filter(({ tracks }) => [...tracks.values()].some(speaks)).map(({ id }) => id);
+    const candidates = mayGrow
+      ? [this.local, ...this.others.values()]
+      : [this.local, ...this.speakers.flatMap((id) => this.others.get(id) ?? [])];
+    const speakers = candidates.filter(({ tracks }) => [...tracks.values()].some(speaks)).map(({ id }) => id);
     if (speakers.join() === this.speakers.join()) return;
     this.speakers = speakers;
     this.events.emit("speakersChanged", speakers);

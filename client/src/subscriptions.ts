@@ -101,7 +101,13 @@ export class Subscriptions<P, T> {
 
   private infos(endpointId: string): PublicationInfo[] {
     if (this.listed) return this.listed.get(endpointId) ?? [];
-    return [...(this.roster.others.get(endpointId)?.tracks.values() ?? [])].map((track) => ({ ...track, metadata: track.rawMetadata }));
+    return [...(this.roster.others.get(endpointId)?.tracks.values() ?? [])].map(({ trackId, kind, source, mutedBy, rawMetadata }) => ({
+      trackId,
+      kind,
+      source,
+      mutedBy,
+      metadata: rawMetadata,
+    }));
   }
 
   private list({ endpoints, complete }: Publications): void {

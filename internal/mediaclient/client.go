@@ -34,6 +34,8 @@ type Options struct {
 	Extensions bool
 	// Pool, if set, has it receive on a fixed pool of m-lines. It needs Extensions.
 	Pool *Pool
+	// RosterPages asks for the roster in pages. It needs Pool.
+	RosterPages bool
 	// Hoard has it make a TURN allocation over UDP and TCP in each round, beside its
 	// own, and keep them for a minute, as browsers do.
 	Hoard bool
@@ -165,6 +167,9 @@ func (c *Client) Connect(metadata any) error {
 	data := map[string]any{"metadata": metadata}
 	if c.options.Extensions {
 		data["fjordExtensions"] = true
+	}
+	if c.options.RosterPages {
+		data["fjordRosterPages"] = true
 	}
 	if c.options.Pool != nil {
 		data["fjordPool"] = c.options.Pool

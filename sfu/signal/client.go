@@ -19,6 +19,8 @@ type Connect struct {
 	Rejoin Rejoin
 	// Messages is nil for a client that keeps no cursor.
 	Messages *MessageCursor
+	// RosterPages lets the roster of a client with a pool follow its join, in pages.
+	RosterPages bool
 }
 
 // Disconnect ends the media session; the socket stays.

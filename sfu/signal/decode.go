@@ -120,6 +120,7 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 		Adaptive   bool            `json:"fjordAdaptiveUplink"`
 		Resume     bool            `json:"fjordResume"`
 		Pool       *Pool           `json:"fjordPool"`
+		Pages      bool            `json:"fjordRosterPages"`
 		Selection  *Selection      `json:"fjordSelection"`
 		Rejoin     Rejoin          `json:"fjordRejoin"`
 		Messages   *MessageCursor  `json:"fjordMessages"`
@@ -130,7 +131,7 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 	}
 	return Connect{
 		Metadata: metadata(f.Metadata), Extensions: f.Extensions, AdaptiveUplink: f.Extensions && f.Adaptive, Resume: f.Extensions && f.Resume,
-		Pool: f.Pool.bounded(), Selection: f.Selection, Rejoin: f.Rejoin, Messages: f.Messages,
+		Pool: f.Pool.bounded(), RosterPages: f.Pages, Selection: f.Selection, Rejoin: f.Rejoin, Messages: f.Messages,
 	}, cmp.Or(err, f.Selection.check())
 }
 

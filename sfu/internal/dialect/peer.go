@@ -70,6 +70,8 @@ type Join struct {
 
 	// Client is called once.
 	Client func(Session) Client
+	// RosterPages lets the roster of a client with a pool follow its join, in pages.
+	RosterPages bool
 }
 
 // Session is a joined peer, as its dialect uses it.

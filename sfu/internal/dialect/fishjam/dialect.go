@@ -77,7 +77,7 @@ func (s *socket) connect(e signal.Connect, interrupted bool) {
 	j.Messages = e.Messages
 	j.Metadata, j.Selection, j.Interrupted = e.Metadata, e.Selection, interrupted
 	j.Rejoin.Cause, j.Rejoin.Detail = e.Rejoin.Cause, e.Rejoin.Detail
-	j.Policy.Pool = (*subscription.PoolSize)(e.Pool)
+	j.Policy.Pool, j.RosterPages = (*subscription.PoolSize)(e.Pool), e.RosterPages
 	err := s.peer.Join(j)
 	if err == nil || errors.Is(err, dialect.ErrNotJoined) {
 		return
