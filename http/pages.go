@@ -38,7 +38,7 @@ func pages() []page {
 	}
 	for _, module := range []string{
 		"app", "attendees", "audio", "chat", "connection", "controls", "devices", "elements", "errors", "host", "invitation", "level", "lobby", "notices", "pages", "panels",
-		"participants", "picker", "session", "stage", "tiles",
+		"links", "participants", "picker", "rows", "session", "shortcuts", "stage", "tiles",
 	} {
 		list = append(list, page{"/call/" + module + ".js", "call/" + module + ".js", script})
 	}
@@ -47,7 +47,7 @@ func pages() []page {
 	}
 	for _, module := range []string{
 		"app", "backlogs", "chart", "cluster", "components", "events", "format", "graphs", "history", "invite", "links", "localrecordings", "nodes", "older",
-		"pager", "paths", "peers", "poll", "qr", "rates", "recordings", "reports", "roomcard", "rooms", "session", "tabs", "testpeers", "trunks", "verdict", "view",
+		"pager", "paths", "peers", "peertable", "poll", "qr", "rates", "recordings", "reports", "roomcard", "rooms", "session", "tabs", "testpeers", "trunks", "verdict", "view",
 	} {
 		list = append(list, page{"/dashboard/" + module + ".js", "dashboard/" + module + ".js", script})
 	}

@@ -178,7 +178,7 @@ func TestCallLayouts(t *testing.T) {
 				const fixed = [...stage.querySelectorAll(%[1]q === "focus" ? "#focus li" : "li"), ...document.querySelectorAll("#call :is(header, .controls) button:not([hidden])")];
 				return stage.dataset.layout === %[1]q && tiles.length === %d && fixed.every(inside) &&
 					[...stage.querySelectorAll("#focus video:not([hidden]), [data-layout=grid] video:not([hidden])")].every((video) => video.videoWidth > 0);
-			})()`, layout, tiles))
+			})()`, layout, min(tiles, map[string]int{"desktop": 16, "phone": 6}[device])))
 			ana.shoot("call-"+name+"-"+device, size[0], size[1], map[string]string{"desktop": "dark", "phone": "light"}[device])
 		}
 	}
@@ -191,6 +191,7 @@ func TestCallLayouts(t *testing.T) {
 	others.crowd(m, "Cleo", "Dimitrios Papadopoulos-Konstantinidis", "أمل", "Fumiko")
 	others.run(`for (const i of [1, 2, 4]) peers[i].camera.use(portrait(70 * i, size * 16 / 9, size))`)
 	ana.sees("Fumiko")
+	ana.until("a camera fills its tile", `getComputedStyle(`+tile("Fumiko")+`.querySelector("video")).objectFit === "cover"`)
 	look("6", "grid", 6)
 	others.run(`peers[2].updatePeerMetadata({ name: "Dimitrios Papadopoulos-Konstantinidis", hand: 1 })`)
 	ana.accessible("grid")
@@ -212,6 +213,7 @@ func TestCallLayouts(t *testing.T) {
 	others.run(`await peers[1].screen.start()`)
 	ana.sees("Cleo’s screen")
 	ana.says("#focus", "Cleo’s screen")
+	ana.until("a screen is not cropped", `getComputedStyle(document.querySelector("#focus video")).objectFit === "contain"`)
 	look("screen", "focus", 13)
 	ana.until("the connection is rated", `/good|fair|poor/.test(document.querySelector("#connection").ariaLabel)`)
 	ana.click("Participants")

@@ -15,6 +15,7 @@ import { drawParticipants } from "./participants.js";
 import { attendees } from "./attendees.js";
 import { drawPicker } from "./picker.js";
 import { call, endReason } from "./session.js";
+import { startShortcuts } from "./shortcuts.js";
 import { drawStage } from "./stage.js";
 
 /** @param {"about" | "closed" | "lobby" | "call"} shown */
@@ -69,7 +70,8 @@ async function start() {
   startControls();
   startPanels(draw);
   startChat();
-  startConnectionIndicator();
+  startConnectionIndicator(draw);
+  startShortcuts();
   startHost();
   call.on("changed", draw).on("disconnected", left);
   draw();

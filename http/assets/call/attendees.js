@@ -1,5 +1,6 @@
 // @ts-check
 // The participants, as the stage and the list show them.
+import { ownLevel } from "./connection.js";
 import { call, self } from "./session.js";
 
 /** @typedef {import("./fjord.js").TrackContext<unknown, unknown>} Track */
@@ -15,6 +16,7 @@ import { call, self } from "./session.js";
  * @property {boolean} speaking
  * @property {boolean} muted
  * @property {number} hand when the hand was raised, or 0
+ * @property {import("./connection.js").Level} connection
  * @property {Track} [camera]
  * @property {Track} [screen]
  * @property {Track} [screenAudio]
@@ -34,7 +36,7 @@ const field = (metadata, name) => /** @type {Record<string, unknown> | null | un
 /** @typedef {import("./fjord.js").WithIdentity & {type: string, metadata?: unknown}} Named */
 
 /** @param {unknown} name */
-const shorten = (name) => (typeof name === "string" ? [...name.trim()].slice(0, 60).join("") : "");
+const shorten = (name) => (typeof name !== "string" ? "" : name.length <= 60 ? name.trim() : [...name.trim()].slice(0, 60).join(""));
 
 /** @param {Named | null} [endpoint] */
 const verifiedName = (endpoint) => shorten(endpoint?.attributes?.name) || shorten(endpoint?.identity);
@@ -61,6 +63,21 @@ export function namesOf(endpoint) {
  */
 export const isLive = (track) => Boolean(track && !track.mutedBy && field(track.metadata, "active") !== false);
 
+/**
+ * It runs for each participant on each change, so it avoids object spreads, which are slow.
+ * @param {ReturnType<typeof call.getParticipants>[number]} other
+ * @returns {Attendee}
+ */
+function attendeeOf(other) {
+  const { id, type, metadata, speaking, microphone, camera, screen, screenAudio, tracks } = other;
+  const { name, plainName, verified } = namesOf(other);
+  const [raised, reported] = [field(metadata, "hand"), field(metadata, "connection")];
+  const hand = typeof raised === "number" ? raised : 0;
+  const connection = reported === "fair" || reported === "bad" ? reported : "unknown";
+  const [component, muted] = [type !== "webrtc", !isLive(microphone)];
+  return { id, name, plainName, verified, own: false, component, speaking, muted, hand, connection, camera, screen, screenAudio, tracks };
+}
+
 /** @returns {Attendee[]} This participant comes first. */
 export function attendees() {
   const [local, others] = [call.getLocalEndpoint(), call.getParticipants()];
@@ -70,11 +87,7 @@ export function attendees() {
   const speaking = call.getSpeakers().includes(id);
   const muted = !isLive(tracks.get(call.microphone.trackId));
   return [
-    { ...own, id, ...namesOf(local), own: true, component: false, speaking, muted, hand: self.hand ?? 0 },
-    ...others.map((other) => {
-      const hand = field(other.metadata, "hand");
-      const component = other.type !== "webrtc";
-      return { ...other, ...namesOf(other), own: false, component, muted: !isLive(other.microphone), hand: typeof hand === "number" ? hand : 0 };
-    }),
+    { ...own, id, ...namesOf(local), own: true, component: false, speaking, muted, hand: self.hand ?? 0, connection: ownLevel },
+    ...others.map(attendeeOf),
   ];
 }

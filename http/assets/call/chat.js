@@ -2,6 +2,7 @@
 // The chat. A message is {chat: text}; the backend's announcements are plain strings.
 import { byId, find, make, makeBadge, setButton, setText } from "./elements.js";
 import { explain } from "./errors.js";
+import { withLinks } from "./links.js";
 import { showHint } from "./notices.js";
 import { namesOf } from "./attendees.js";
 import { call } from "./session.js";
@@ -21,7 +22,7 @@ function add(sender, text, { className = "", remark = "", own = false, verified 
   const atEnd = own || log.scrollHeight - log.scrollTop - log.clientHeight < 40;
   const time = new Date().toLocaleTimeString([], { timeStyle: "short" });
   const heading = make("small", {}, verified ? makeBadge() : "", make("bdi", {}, sender), ` ${time}${remark}`);
-  log.append(make("p", { className }, heading, make("span", { className: "text", dir: "auto" }, text)));
+  log.append(make("p", { className }, heading, make("span", { className: "text", dir: "auto" }, ...withLinks(text))));
   while (log.children.length > MAX_MESSAGES) log.firstElementChild?.remove();
   if (atEnd) log.scrollTop = log.scrollHeight;
   if (byId("chat").hidden) unread++;

@@ -6,6 +6,7 @@ import { personal } from "./invitation.js";
 import { call } from "./session.js";
 
 const HINT_MS = 6000;
+const MAX_NEWS = 10; // a screen reader would otherwise read each page of the roster
 const hostActions = { microphone: "muted you", camera: "stopped your video", screen: "hidden your screen" };
 
 let hint = "";
@@ -72,7 +73,7 @@ export function drawNotices(attendees) {
   }
   before = now;
   alone = !now.size;
-  if (news.length) byId("news").textContent = news.join(" ");
+  if (news.length) byId("news").textContent = news.length > MAX_NEWS ? `Participants: ${attendees.length}.` : news.join(" ");
   const uses = [hasComponent("recording") && "recorded", hasComponent("hls") && "streamed"].filter(Boolean).join(" and ");
   // Full screen would hide a new notice.
   if (uses && !byId("recorded").textContent?.endsWith(uses) && document.fullscreenElement) void document.exitFullscreen();

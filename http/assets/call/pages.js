@@ -5,6 +5,9 @@ import { PAGE_SIZE } from "./session.js";
 
 /** @typedef {import("./tiles.js").View} View */
 
+const NARROW_PAGE_SIZE = 6;
+
+const narrow = matchMedia("(max-width: 30rem)");
 const [previous, next] = [find("previous-page", HTMLButtonElement), find("next-page", HTMLButtonElement)];
 /** @type {Map<string, number>} When each attendee was last seen to speak. */
 let spokeAt = new Map();
@@ -29,9 +32,10 @@ function byImportance(a, b) {
  * @param {View} [main] is shown apart from those
  */
 export function currentPage(views, fitting, main) {
+  const size = narrow.matches ? NARROW_PAGE_SIZE : PAGE_SIZE;
   const now = performance.now();
   spokeAt = new Map(views.map(({ attendee: { id, speaking } }) => [id, speaking ? now : (spokeAt.get(id) ?? 0)]));
-  const count = Math.ceil(views.length / PAGE_SIZE);
+  const count = Math.ceil(views.length / size);
   page = Math.max(0, Math.min(page, count - 1));
   byId("pages").hidden = count < 2;
   setText(byId("page-number"), `Page ${page + 1} of ${count}`);
@@ -39,11 +43,11 @@ export function currentPage(views, fitting, main) {
   previous.ariaDisabled = String(page === 0);
   next.ariaDisabled = String(page >= count - 1);
 
-  const first = new Set([...views].sort(byImportance).slice(0, PAGE_SIZE));
+  const first = new Set([...views].sort(byImportance).slice(0, size));
   const visible = new Set([...first].filter((view) => view !== main).slice(0, fitting));
   if (page === 0) return views.filter((view) => first.has(view)).sort((a, b) => Number(visible.has(b)) - Number(visible.has(a)));
   const rest = views.filter((view) => !first.has(view));
-  return [...rest.filter(({ video }) => video), ...rest.filter(({ video }) => !video)].slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE);
+  return [...rest.filter(({ video }) => video), ...rest.filter(({ video }) => !video)].slice((page - 1) * size, page * size);
 }
 
 /** @param {() => void} draw */
@@ -54,6 +58,7 @@ export function startPages(draw) {
   };
   setSymbol(previous, "previous", "Previous page");
   setSymbol(next, "next", "Next page");
+  narrow.onchange = draw;
   previous.onclick = turn(-1);
   next.onclick = turn(1);
 }

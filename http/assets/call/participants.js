@@ -1,9 +1,11 @@
 // @ts-check
 // The list of participants, with a host's buttons.
-import { arrange, byId, find, make, makeBadge, setButton, setSymbol, setText } from "./elements.js";
+import { matcher } from "./dom.js";
+import { byId, find, make, makeBadge, setButton, setSymbol, setText } from "./elements.js";
 import { info, muteTrack, removePeer } from "./invitation.js";
 import { attempt } from "./notices.js";
 import { isLive } from "./attendees.js";
+import { VisibleRows } from "./rows.js";
 import { PAGE_SIZE } from "./session.js";
 
 /** @typedef {import("./attendees.js").Attendee} Attendee */
@@ -67,21 +69,32 @@ function makeRow() {
   };
 }
 
-/** @type {Map<string, ReturnType<typeof makeRow>>} */
-let rows = new Map();
+const search = find("participant-search", HTMLInputElement);
+/** @type {VisibleRows<Attendee>} */
+const rows = new VisibleRows(byId("participant-list"), makeRow);
+/** @type {Attendee[]} */
+let listed = [];
 
-/**
- * Raised hands come first, in the order in which they were raised.
- * @param {Attendee[]} attendees
- */
-export function drawParticipants(attendees) {
+/** Raised hands come first, in the order in which they were raised. */
+function drawList() {
   const rank = (/** @type {Attendee} */ { hand }) => hand || Number.MAX_VALUE;
-  // Hidden rows would take most of the time of a large meeting's page.
-  const listed = byId("participants").hidden && attendees.length > PAGE_SIZE ? [] : attendees;
-  const sorted = [...listed].sort((a, b) => rank(a) - rank(b));
-  rows = new Map(sorted.map(({ id }) => [id, rows.get(id) ?? makeRow()]));
-  for (const attendee of sorted) rows.get(attendee.id)?.draw(attendee);
-  arrange(byId("participant-list"), [...rows.values()].map(({ item }) => item));
+  const matches = matcher(search.value);
+  const found = listed.filter(({ name }) => matches(name));
+  rows.draw(found.sort((a, b) => rank(a) - rank(b)));
+  setText(byId("participants-found"), !search.value.trim() ? "" : found.length ? `${found.length} found` : "No participant matches.");
+}
+
+search.oninput = () => {
+  byId("participant-list").scrollTop = 0;
+  drawList();
+};
+
+/** @param {Attendee[]} attendees */
+export function drawParticipants(attendees) {
+  const { hidden } = byId("participants");
+  if (hidden) search.value = "";
+  listed = hidden && attendees.length > PAGE_SIZE ? [] : attendees;
+  drawList();
   const button = byId("show-participants");
   setButton(button, "people", "Participants");
   button.ariaLabel = "Participants";

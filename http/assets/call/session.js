@@ -24,15 +24,15 @@ async function renewToken() {
 export const PAGE_SIZE = 16;
 
 /** @type {Call<unknown, unknown>} Other peers choose their metadata, so nothing is known of it. */
-export const call = new Call({ reconnect: { renewToken }, pool: { video: PAGE_SIZE + 1 }, dtx: true });
+export const call = new Call({ reconnect: { renewToken }, pool: { video: PAGE_SIZE + 1 }, rosterPages: true, dtx: true });
 
-/** @type {{name: string, hand?: number}} `hand` is the time at which it was raised. */
+/** @type {{name: string, hand?: number, connection?: "fair" | "bad"}} `hand` is the time at which it was raised. */
 export const self = { name: "" };
 
 /** @param {string} name */
 export async function join(name) {
   refusal = undefined;
-  Object.assign(self, { name, hand: undefined });
+  Object.assign(self, { name, hand: undefined, connection: undefined });
   const { url, token } = await credentials(name);
   await call.join(url, token, { ...self }, { keepDevices: true }).catch((error) => Promise.reject(refusal ?? error));
 }

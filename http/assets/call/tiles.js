@@ -1,5 +1,6 @@
 // @ts-check
 // One tile of the stage: a video or an initial, with its caption and buttons.
+import { drawLevel } from "./connection.js";
 import { make, makeBadge, setSymbol, setText } from "./elements.js";
 import { call } from "./session.js";
 
@@ -24,6 +25,7 @@ export class Tile {
   #name = make("bdi", { className: "name" });
   #muted = make("span", { role: "img", className: "muted" });
   #hand = make("span", { role: "img", className: "hand" });
+  #connection = make("span", { role: "img" });
   #note = make("span", { className: "note" });
   #pin = make("button", { type: "button" });
   #fullScreen = make("button", { type: "button" });
@@ -33,7 +35,7 @@ export class Tile {
 
   /** @param {() => void} togglePin */
   constructor(togglePin) {
-    const caption = make("span", { className: "caption" }, this.#muted, this.#badge, this.#name);
+    const caption = make("span", { className: "caption" }, this.#muted, this.#badge, this.#name, this.#connection);
     const tools = make("span", { className: "tools" }, this.#pin, this.#fullScreen);
     this.item = make("li", {}, this.#face, this.#video, this.#note, caption, this.#hand, tools);
     this.#pin.onclick = togglePin;
@@ -43,6 +45,7 @@ export class Tile {
     this.#fullScreen.onclick = this.#video.ondblclick = () => this.#toggleFullScreen();
     this.#video.onresize = () => {
       const { videoWidth, videoHeight } = this.#video;
+      this.item.classList.toggle("portrait", videoHeight > videoWidth);
       if (videoHeight) this.item.style.setProperty("--aspect", String(videoWidth / videoHeight));
     };
     setSymbol(this.#muted, "microphoneOff", "muted");
@@ -70,6 +73,9 @@ export class Tile {
     this.#badge.hidden = !attendee.verified;
     this.#hand.hidden = extra || !attendee.hand;
     this.#fullScreen.hidden = !video?.track && document.fullscreenElement !== this.item;
+    this.#connection.hidden = extra || attendee.connection === "unknown";
+    drawLevel(this.#connection, attendee.connection);
+    this.item.classList.toggle("camera", video !== attendee.screen && !extra && !attendee.component);
     this.item.dataset.peer = attendee.id;
     this.item.classList.toggle("speaks", attendee.speaking && !extra);
     setText(this.#face, ([...attendee.plainName][0] ?? "").toUpperCase());

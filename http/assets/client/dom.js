@@ -21,3 +21,10 @@ export function el(tag, props = {}, ...children) {
   e.append(...children.filter((c) => c !== null && c !== undefined && c !== ""));
   return e;
 }
+
+// matcher returns a test for texts that contain each word of a query, whatever their case and accents.
+export function matcher(query) {
+  const fold = (text) => text.normalize("NFKD").toUpperCase().replace(/\p{M}/gu, "").replaceAll("’", "'");
+  const words = fold(query).split(/\s+/).filter(Boolean);
+  return (text) => words.every((word) => fold(text).includes(word));
+}

@@ -2,26 +2,54 @@
 import { componentItem } from "./components.js";
 import { el } from "./dom.js";
 import { short } from "./format.js";
+import { peerTable } from "./peertable.js";
 import { rateText } from "./rates.js";
-import { action, mark, peerName, unfold } from "./view.js";
+import { action, fill, mark, peerName, unfold } from "./view.js";
 
-const most = 8; // peers that are shown without a click
+const most = 8; // a room with more peers gets a table
+
+// The cards with a table, by place and room. They outlast a refresh, which would interrupt typing in the search field.
+const large = new Map();
+
+function largeCard(key, id, above, rows, below) {
+  if (!large.has(key)) {
+    const table = peerTable(id, ["Peer", "Tracks", "Permissions", "Actions"]);
+    large.set(key, { table, item: el("li", { className: "large" }, el("div"), table.element, el("div")) });
+  }
+  const { table, item } = large.get(key);
+  fill(item.firstElementChild, above);
+  table.update(rows);
+  fill(item.lastElementChild, below);
+  return item;
+}
+
+// forgetCards releases the tables that are no longer on the page.
+export function forgetCards() {
+  for (const [key, { item }] of large) if (!item.isConnected) large.delete(key);
+}
 
 export function roomCard(place, room, { join, invite, add, watch, change, message, removePeer, removeComponent, removeRoom }) {
-  const peers = room.peers.map((p) => peer(room, p, { change, message, removePeer }));
+  const peers = room.peers.map((p) => ({
+    text: [shorten(p.attributes?.name), p.identity, shorten(p.metadata?.name), p.id, p.node].join(" "),
+    cells: () => peerCells(room, p, { change, message, removePeer }),
+  }));
   const list = (items) => el("ul", { className: "peers" }, ...items);
-  return el("li", {},
+  const above = [
     el("h3", { className: "id" }, room.id),
     el("div", { className: "dim" }, place && `on ${place}`, room.config.videoCodec ? `, ${room.config.videoCodec}` : ""),
-    peers.length ? list(peers.slice(0, most)) : el("p", { className: "dim" }, "No peers."),
+  ];
+  const below = [
     room.components.length ? list(room.components.map((c) => componentItem(c, { remove: () => removeComponent(c.id), watch }))) : "",
-    peers.length > most ? unfold(`more ${room.id}`, `${peers.length - most} more`, list(peers.slice(most))) : "",
     el("div", { className: "row" },
       action(`invite ${room.id}`, "Invite", invite),
       action(`join ${room.id}`, "Add a peer here", join),
       action(`add ${room.id}`, "Add a camera or a stream", add),
       peers.length ? action(`message ${room.id}`, "Message to all", () => message()) : "",
-      action(`end ${room.id}`, "End the room", removeRoom, "bad")));
+      action(`end ${room.id}`, "End the room", removeRoom, "bad")),
+  ].filter(Boolean);
+  if (peers.length > most) return largeCard(`${place} ${room.id}`, room.id, above, peers, below);
+  const item = ([name, tracks, more, remove]) => el("li", {}, el("div", { className: "row" }, ...name, ...remove), ...tracks, ...more);
+  return el("li", {}, ...above, peers.length ? list(peers.map(({ cells }) => item(cells()))) : el("p", { className: "dim" }, "No peers."), ...below);
 }
 
 // Permissions: the name in REST, the default, and the label.
@@ -32,12 +60,12 @@ const permissions = [
 
 const shorten = (name) => (typeof name === "string" ? [...name.trim()].slice(0, 40).join("") : "");
 
-function peer(room, p, { change, message, removePeer }) {
+function peerCells(room, p, { change, message, removePeer }) {
   const verified = shorten(p.attributes?.name) || shorten(p.identity);
   const name = verified || (shorten(p.metadata?.name).includes(short(p.id)) ? "" : shorten(p.metadata?.name));
   const track = (t) => {
     const muted = t.mutedBy === "server";
-    const state = t.mutedBy ? mark("warn", muted ? "muted by the host" : "muted") : t.speaking ? mark("good", "speaks") : "";
+    const state = t.mutedBy ? mark("dim", muted ? "muted by the host" : "muted") : t.speaking ? mark("good", "speaks") : "";
     return el("div", { className: "row" },
       el("span", { className: "dim" }, t.type, rateText(room.id, p.id, t.id), " ", state),
       action(`mute ${p.id} ${t.id}`, `${muted ? "Unmute" : "Mute"} ${t.type}`, () => change(p.id, { muted: !muted }, t.id), "small"));
@@ -47,13 +75,13 @@ function peer(room, p, { change, message, removePeer }) {
     return el("div", { className: "row" }, el("span", {}, `${may ? "may" : "may not"} ${label}`),
       action(`${key} ${p.id}`, may ? "Forbid" : "Allow", () => change(p.id, { permissions: { [key]: !may } }), "small"));
   };
-  return el("li", {},
-    el("div", { className: "row" },
-      el("span", { title: p.id }, name && peerName(name, verified), name && " ", el("span", { className: name ? "id dim" : "id" }, short(p.id)), " ", el("span", { className: p.status === "connected" ? "good" : "dim" }, p.status), p.hidden ? ", hidden viewer" : "", p.node && ` on ${p.node}`),
-      action(`peer ${p.id}`, "Remove", () => removePeer(p.id), "bad small")),
-    ...(p.tracks.length ? p.tracks.map(track) : [el("div", { className: "dim" }, "no tracks")]),
-    unfold(`moderate ${p.id}`, "Permissions and messages", ...permissions.filter(([key]) => !p.hidden || !key.startsWith("publish")).map(permission),
+  return [
+    [el("span", { title: p.id }, name && peerName(name, verified), name && " ", el("span", { className: name ? "id dim" : "id" }, short(p.id)), " ", el("span", { className: p.status === "connected" ? "good" : "dim" }, p.status), p.hidden ? ", hidden viewer" : "", p.node && ` on ${p.node}`)],
+    p.tracks.length ? p.tracks.map(track) : [el("div", { className: "dim" }, "no tracks")],
+    [unfold(`moderate ${p.id}`, "Permissions and messages", ...permissions.filter(([key]) => !p.hidden || !key.startsWith("publish")).map(permission),
       el("div", { className: "row" },
         action(`message ${p.id}`, "Send a message", () => message(p.id), "small"),
-        action(`reason ${p.id}`, "Remove with a reason", () => removePeer(p.id, true), "bad small"))));
+        action(`reason ${p.id}`, "Remove with a reason", () => removePeer(p.id, true), "bad small")))],
+    [action(`peer ${p.id}`, "Remove", () => removePeer(p.id), "bad small")],
+  ];
 }

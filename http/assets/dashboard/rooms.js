@@ -7,7 +7,7 @@ import { showInvitation } from "./invite.js";
 import { clusterRooms } from "./older.js";
 import { pager } from "./pager.js";
 import { watch } from "./rates.js";
-import { roomCard } from "./roomcard.js";
+import { forgetCards, roomCard } from "./roomcard.js";
 import { request } from "./session.js";
 import { shareRooms } from "./trunks.js";
 import { fill, guarded, say } from "./view.js";
@@ -27,6 +27,7 @@ export async function refreshRooms() {
   pages.show(total);
   $("rooms-count").textContent = search ? `${whole(total)} found` : total ? whole(total) : "";
   fill($("rooms"), rooms.length ? rooms.map(card) : [el("li", { className: "dim" }, search ? "No room has that in its id." : "No rooms yet.")]);
+  forgetCards();
   watch(rooms.filter(({ room }) => room.peers.length).map(({ room }) => room.id));
 }
 
