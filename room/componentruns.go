@@ -95,7 +95,7 @@ func asReplaceable(properties map[string]any) map[string]any {
 	return marked
 }
 
-// takeOver adapts the predecessor of RestoreComponent for a seat.
+// takeOver adapts the predecessor of RestoreComponent to SeatOptions.Predecessor.
 func (m addComponent) takeOver() func() (component.Saved, error) {
 	if m.predecessor == nil {
 		return nil

@@ -115,7 +115,7 @@ func (r *Replica) reclaim(s *state, u *Update) bool {
 		if edits <= 0 || !contested || u.Components.At.Compare(s.components.At) <= 0 {
 			return false
 		}
-	case !contested && len(own.List) > 0:
+	case len(own.List) > 0 && (!contested || edits >= 0 && r.world.Ended(rival.Node)): // they run nowhere else
 	case !contested, edits < 0, now.Sub(s.reclaimedAt) < reclaimPeriod:
 		return false
 	case edits > 0 || len(own.List) > 0 && r.hasMorePeers(s, u):

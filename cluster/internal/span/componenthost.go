@@ -20,6 +20,8 @@ const (
 	outageLimit = 15 * time.Second
 	// killedAfter is the silence on a relay link that, with a closed connection, indicates a killed node.
 	killedAfter = time.Second
+	// reclaimWait is how long a reachable node that runs the components has to claim their room back.
+	reclaimWait = 3 * time.Second
 	// overlapLimit is how long components continue on a node that has handed their room over.
 	overlapLimit = 6 * time.Second
 )
@@ -34,6 +36,7 @@ type componentHost struct {
 	recreated atomic.Bool  // they are to yield, as room.Recreate describes
 
 	waitsSince time.Time // for the node with the components to return; guarded by Service.mu
+	heardSince time.Time // that node; likewise
 
 	// guarded by part.work
 	runs      map[string]*componentRun
@@ -83,9 +86,14 @@ func (h *componentHost) mayRestart(d replica.Duties) bool {
 		return false
 	}
 	if h.waitsSince.IsZero() {
-		h.waitsSince = time.Now()
+		h.waitsSince, h.heardSince = time.Now(), time.Now()
 	}
 	m, heard := s.members.heard[previous]
+	if !heard {
+		h.heardSince = time.Now()
+	} else if len(m.Resumes) > 0 && time.Since(h.heardSince) >= reclaimWait {
+		return true
+	}
 	if d.HandedOver || heard && (!m.Confirms || m.Stopping) || (world{s}).Dead(previous) || time.Since(h.waitsSince) >= outageLimit {
 		return true
 	}
