@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	clusterSecretName  = "FJ_CLUSTER_SECRET"
+	clusterSecretName  = "FJ_CLUSTER_SECRET" //nolint:gosec // the name of a variable
 	clusterServersName = "FJ_CLUSTER_SERVERS"
 
 	// Anyone who reaches the distribution port, or has a peer token, can test guesses offline.

@@ -139,7 +139,7 @@ func (f *forwarder) dial(ctx context.Context, addr string, request []byte) (*tls
 	defer cancel()
 	// The certificate may be of a CA that only clients trust. It protects nothing here: TURN and DTLS
 	// authenticate the node to the client, as they do over UDP.
-	dialer := tls.Dialer{Config: &tls.Config{ServerName: f.name, InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}}
+	dialer := tls.Dialer{Config: &tls.Config{ServerName: f.name, InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}} //nolint:gosec // see above
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err

@@ -218,3 +218,24 @@ func TestRestoredPeerIsNotDisconnectedAgain(t *testing.T) {
 		t.Error("the peer is disconnected again")
 	}
 }
+
+// A killed owner returns at once, and claims its room with the records of its former run.
+func TestRestartedOwnerLeavesTheComponents(t *testing.T) {
+	s := meeting(t, 2, room.Config{})
+	list := []Component{{StoredComponent: room.StoredComponent{ID: "hls"}}}
+	s.nodes[0].SetComponents("r", list, "", true)
+	s.flush()
+	standby := s.nodes[1]
+	state := standby.rooms["r"]
+	stale := state.components
+	restarted := s.start(0)
+	s.run(5)
+	standby.moveHome(state, standby.self)
+	standby.SetComponents("r", list, "", false)
+	standby.Observe("n1", room.PeerDisconnected{ID: "r"}, "")
+	claim := Update{Header: state.Header, Components: stale}
+	claim.Home = write(standby.Replica, restarted.self)
+	if !standby.reclaim(state, &claim) || claim.Home.Value != standby.self {
+		t.Errorf("the room goes to %s", claim.Home.Value)
+	}
+}

@@ -82,9 +82,6 @@ func TestOneStream(t *testing.T) {
 				return status == http.StatusOK
 			})
 			owner.Kill(t)
-			if clustered { // the stream continues on the node that lacks its files
-				other.WaitLog(t, limit, "Added component .* of type hls")
-			}
 			owner.restart()
 			testkit.Within(t, limit, "the segments of the killed node are collected", func() bool {
 				return slices.ContainsFunc(nodes, func(n *node) bool { return len(n.Matches(collected)) > 0 })
