@@ -2,6 +2,7 @@ package hls
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -62,5 +63,16 @@ func TestStoredRecordings(t *testing.T) {
 	}
 	if _, err := readPlaylist("#EXTM3U\r\n" + versionMark + "99\r\n"); !errors.Is(err, errNewer) {
 		t.Errorf("of a newer version: %v", err)
+	}
+}
+
+// The sample is of the format state-1, so no field may be renamed.
+func TestStoredState(t *testing.T) {
+	const sample = `{"First":1,"Next":3,"Init":2,"Playable":true,"Index":"#EXTM3U","Sequence":1,"Headers":{"1":"AA=="},` +
+		`"Segments":[{"i":1,"t":1798484574000,"d":2,"x":true,"p":[{"s":9,"d":1,"k":true}]}]}`
+	var st state
+	err := json.Unmarshal([]byte(sample), &st)
+	if again, _ := json.Marshal(st); err != nil || string(again) != sample {
+		t.Errorf("%s, %v", again, err)
 	}
 }
