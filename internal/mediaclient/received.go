@@ -41,6 +41,7 @@ type Received struct {
 	seen     map[uint64]struct{} // extended sequence numbers
 	sequence uint16
 	stamp    uint32
+	stampAt  time.Time
 	picture  uint16
 	frame    uint32
 }
@@ -126,6 +127,7 @@ func (r *Received) take(p *rtp.Packet, now time.Time) {
 		r.compare(p, layer, frame, picture, key, vp8, diff == 1)
 	}
 	r.sequence, r.stamp, r.picture, r.frame, r.Layer, r.Last = p.SequenceNumber, p.Timestamp, picture, frame, layer, now
+	r.stampAt = time.Now()
 }
 
 // head is the size of what a codec puts before the picture's data, and whether
@@ -150,7 +152,9 @@ func head(codec string, b []byte) (size int, key bool) {
 }
 
 func (r *Received) compare(p *rtp.Packet, layer int, frame uint32, picture uint16, key, vp8, next bool) {
-	if step := int32(p.Timestamp - r.stamp); step < 0 || step > 10*90000 {
+	// A video that was paused for lack of bandwidth continues as much later.
+	allowed := max(10*time.Second, time.Since(r.stampAt)+2*time.Second)
+	if step := int32(p.Timestamp - r.stamp); step < 0 || float64(step) > allowed.Seconds()*90000 {
 		r.fault("timestamp jumps by %d", step)
 	}
 	if layer != r.Layer {
