@@ -135,7 +135,12 @@ func (d *directory) flush() {
 	if d.dueAt = (time.Time{}); len(d.dirty) == 0 {
 		return
 	}
+	dirty, hadTracks := d.dirty, slices.ContainsFunc(d.dirty, d.publishes)
 	batch := d.update()
+	if !hadTracks && !slices.ContainsFunc(dirty, d.publishes) {
+		d.announce(batch)
+		return
+	}
 	var audio, alwaysHeard []*Track
 	for _, e := range d.list() {
 		for _, state := range e.Tracks {
@@ -154,6 +159,23 @@ func (d *directory) flush() {
 		} else { // a track may have been replaced by an equal one
 			p.session.post(p.reassign)
 		}
+	}
+}
+
+// publishes reports whether an endpoint's entry has tracks. Room.mu is held.
+func (d *directory) publishes(id string) bool {
+	e := d.entries[id]
+	return e != nil && len(e.Tracks) > 0
+}
+
+// announce sends a batch that concerns no track. It assigns no slots, because each pool with an empty
+// audio slot would search all tracks of the room. Room.mu is held.
+func (d *directory) announce(batch *dialect.RosterBatch) {
+	if len(batch.Changed)+len(batch.Removed) == 0 {
+		return
+	}
+	for p := range d.pools {
+		p.session.post(func() { p.session.client.Room(batch) })
 	}
 }
 

@@ -17,7 +17,8 @@ func TestPanicInATimerEndsOnlyItsRoom(t *testing.T) {
 	defer engine.Close()
 	for name, corrupt := range map[string]func(*Room, *directory){
 		"directory": func(_ *Room, d *directory) {
-			d.speakers = nil
+			d.room.members = []*Member{{room: d.room, info: EndpointInfo{ID: "a"}, endpoint: &shadow{}}}
+			d.entries = nil
 			d.touch("a")
 		},
 		"speakers": func(_ *Room, d *directory) {
