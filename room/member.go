@@ -130,6 +130,7 @@ func (m *member) release(code int, reason string) {
 	m.session = nil
 	m.mu.Unlock()
 	if s != nil {
+		stopPlayback(media)
 		if s.migrates() {
 			retire(media, s)
 		}

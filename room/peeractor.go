@@ -45,6 +45,8 @@ func (p *peerActor) Handle(self *actor.Self, msg any) error {
 		p.socketClosed(self, m)
 	case awaitingResume:
 		p.awaitResume(self, m)
+	case awaitingPlayout:
+		p.awaitPlayout(self, m)
 	case clientSilent:
 		p.disconnectSilent(m.session)
 	case crash:

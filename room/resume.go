@@ -93,6 +93,10 @@ func (p *peerActor) resumable() (resumablePeer, bool) {
 
 // socketClosed ends the session, or keeps its media for a client that will resume.
 func (p *peerActor) socketClosed(self *actor.Self, m socketClosed) {
+	if m.session.client.Agent && m.reason == Left {
+		p.awaitPlayout(self, awaitingPlayout{session: m.session, deadline: time.Now().Add(playoutLimit)})
+		return
+	}
 	media, resumable := p.resumable()
 	if m.session != p.session || !resumable || m.final || m.reason != ConnectionLost && m.reason != NodeLost {
 		p.leave(m.session, m.reason)

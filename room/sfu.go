@@ -43,7 +43,7 @@ func (r sfuRoom) AddPeer(o MediaPeerOptions) (MediaPeer, error) {
 		if log != nil {
 			log = log.With("room_id", r.ID())
 		}
-		return agent.New(r.Room, agent.Options{ID: o.ID, SampleRate: o.AgentRate, Metadata: o.Metadata, Logger: log}), nil
+		return agent.New(r.Room, agent.Options{ID: o.ID, SampleRate: o.AgentRate, Dialect: o.Dialect, Metadata: o.Metadata, Logger: log}), nil
 	}
 	options := sfu.PeerOptions{ID: o.ID, Simulcast: o.Simulcast, Metadata: o.Metadata, Standbys: o.Standbys, Arriving: o.Arriving}
 	options.Dialect = o.Dialect

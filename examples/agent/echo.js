@@ -1,5 +1,8 @@
 // An agent that repeats each speaker of a room on a track of its own: npm start -- ROOM_ID
-import { FishjamAgent, FishjamClient } from "@fishjam-cloud/js-server-sdk";
+import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { FishjamClient } from "@fishjam-cloud/js-server-sdk";
+import { MovingAgent, rotateAddresses } from "./moving-agent.js";
 
 const room = process.argv[2];
 const config = {
@@ -8,37 +11,70 @@ const config = {
 };
 const sampleRate = 24000;
 const maxTracks = 8;
+const retryCodes = [1001, 1006, 1012]; // the node has stopped, failed or is draining
 const fjord = new FishjamClient(config);
 const echoes = new Map(); // by the speaker's peer and track
+let current; // the agent with the newest websocket
+let suggestedUrl;
+let connecting = false;
 
-function echo(agent) {
-  agent.on("trackData", ({ peerId, track, data }) => {
-    const key = `${peerId} ${track.id}`;
-    if (!echoes.has(key)) {
-      if (echoes.size === maxTracks) return;
-      const { id } = agent.createTrack({ encoding: "pcm16", sampleRate, channels: 1 }, { echoOf: peerId });
-      const idle = setTimeout(() => echoes.delete(key) && agent.deleteTrack(id), 30_000);
-      echoes.set(key, { id, idle });
-    }
-    const { id, idle } = echoes.get(key);
-    idle.refresh();
-    agent.sendData(id, data); // 20 ms of 16-bit mono samples
+function echo({ peerId, track, data }) {
+  const key = `${peerId} ${track.id}`;
+  if (!echoes.has(key)) {
+    if (echoes.size === maxTracks) return;
+    const id = randomUUID();
+    const idle = setTimeout(() => echoes.delete(key) && current?.deleteTrack(id), 30_000).unref();
+    echoes.set(key, { id, peerId, idle });
+    current.addTrack(id, sampleRate, { echoOf: peerId });
+  }
+  const { id, idle } = echoes.get(key);
+  idle.refresh();
+  current.sendData(id, data); // 20 ms of 16-bit mono samples
+}
+
+// Resolves to whether another attempt is needed.
+function open(url) {
+  return new Promise((resolve) => {
+    const onClose = (code, reason) => {
+      console.log(`closed: ${code} ${reason}`);
+      resolve(retryCodes.includes(code));
+      if (agent !== current) return;
+      current = undefined;
+      if (retryCodes.includes(code)) setImmediate(connect);
+    };
+    const agent = new MovingAgent({ ...config, fishjamId: url }, token, { onClose, onError: () => resolve(true) });
+    agent.on("authenticated", () => {
+      current = agent; // Fjord closes the previous websocket
+      for (const { id, peerId } of echoes.values()) agent.addTrack(id, sampleRate, { echoOf: peerId });
+      console.log(`agent ${peer.id} is in room ${room}`);
+      resolve(false);
+    });
+    agent.on("trackData", (message) => agent === current && echo(message));
+    agent.on("moveWarning", ({ address }) => {
+      suggestedUrl = address && `${new URL(url).protocol}//${address}`;
+      setImmediate(connect);
+    });
+    // An agent that queues speech would send the bytes after this offset again.
+    agent.on("trackClosed", ({ trackId, offset }) => console.log(`track ${trackId} was played up to byte ${offset}`));
   });
 }
 
-async function onClose(code, reason) {
-  console.log(`closed: ${code} ${reason}`);
-  for (const { idle } of echoes.values()) clearTimeout(idle);
-  echoes.clear();
-  if (![1001, 1006, 1012].includes(code)) return; // these mean that the node has stopped or failed
-  for (let attempt = 0; attempt < 30; attempt++) {
-    await new Promise((resolve) => setTimeout(resolve, 1000));
-    const token = await fjord.refreshPeerToken(room, peer.id).catch((error) => console.log(error.message));
-    if (token) return echo(new FishjamAgent(config, token, { onClose }));
+async function connect() {
+  if (connecting) return;
+  connecting = true;
+  for (let attempt = 0; attempt < 60; attempt++) {
+    if (!(await open(suggestedUrl && attempt % 2 === 0 ? suggestedUrl : config.fishjamId))) break;
+    await sleep(Math.min(100 * attempt, 1000));
   }
+  connecting = false;
 }
 
+rotateAddresses(new URL(config.fishjamId).hostname);
+
+// createAgent would connect without asking for move warnings.
 const options = { output: { audioSampleRate: sampleRate }, attributes: { name: "Echo" } };
-const { agent, peer } = await fjord.createAgent(room, options, { onClose });
-echo(agent);
-console.log(`agent ${peer.id} is in room ${room}`);
+let { peer, token } = (await fjord.roomApi.addPeer(room, { type: "agent", options })).data.data;
+setInterval(async () => {
+  token = (await fjord.refreshPeerToken(room, peer.id).catch((error) => console.log(error.message))) ?? token;
+}, 3_600_000).unref();
+await connect();

@@ -146,7 +146,7 @@ func (d drainArgs) begun(r httpapi.ClusterReport, limit time.Duration) string {
 	text := fmt.Sprintf("Draining: %s. %s after the last room.", roomsLeft(r), then)
 	linked := slices.ContainsFunc(r.Trunks, func(t overview.Trunk) bool { return t.State == overview.LinkUp })
 	if d.move && linked {
-		text += " Peers whose clients can resume are moving to other nodes. Other clients, WHIP, WHEP, agents and components stay."
+		text += " Peers whose clients can resume are moving to other nodes. Other clients, WHIP, WHEP, components and agents without move warnings stay."
 	} else if d.move {
 		text += " No call can move yet: " + whyNoTarget(r) + "."
 	}

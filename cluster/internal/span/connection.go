@@ -37,6 +37,7 @@ type connection struct {
 	standbys    []string      // see standbysFor
 	checkpoint  []byte        // see failover.go
 	ownTurn     string        // mover.TurnServers
+	suggested   replica.Node  // to an agent, in a warning; guarded by Service.mu
 	moveState
 	reason atomic.Pointer[room.Disconnect]
 }
@@ -99,6 +100,9 @@ func (c *connection) Interruption() room.Disconnect {
 }
 
 func (c *connection) Close(code int, reason string) {
+	if c.followsWarnings() {
+		code, reason = c.agentClose(code, reason)
+	}
 	c.closed.Do(func() { c.PeerSink.Close(code, reason) })
 }
 

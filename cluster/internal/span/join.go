@@ -51,7 +51,7 @@ func (j joining) client() room.Client {
 // Join takes a peer's websocket to its media node. This node is its signaling node.
 // room.ErrUnreachable and room.ErrDraining mean that the client should reconnect.
 func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
-	if locked(s, s.refusesClients) {
+	if locked(s, func() bool { return s.refusesClients() || s.hasWarned(id, peer) }) {
 		return nil, fmt.Errorf("room %s: %w", id, room.ErrDraining)
 	}
 	client := room.ClientOf(sink)
@@ -190,6 +190,9 @@ func (s *Service) reserve(j joining, c *connection) (*part, error) {
 	defer s.mu.Unlock()
 	if _, cutOff := s.outweighedBy(j.Room, time.Now()); cutOff || s.stopping {
 		return nil, room.ErrUnreachable
+	}
+	if s.hasWarned(j.Room, j.Peer) {
+		return nil, room.ErrDraining
 	}
 	if p := s.parts[j.Room]; p == nil || p.connections[j.Peer] == nil {
 		if err := s.placer.admit(j); err != nil {

@@ -76,6 +76,9 @@ func (s *Service) BeginMoves() {
 			s.opts.Logger.Warn("no client is moved to a node that would refuse its token: "+key+" differs", "node", name)
 		}
 	}
+	for _, p := range s.parts {
+		p.forgetWarnings()
+	}
 	s.beat(time.Now())
 	s.startMoves(time.Now())
 }
@@ -93,7 +96,7 @@ func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
 				if c.target != "" {
 					return false
 				}
-				if !s.moves.on || !c.movable() || c.moveFailures >= 2 {
+				if !s.moves.on || !c.movable() && !c.followsWarnings() || c.moveFailures >= 2 {
 					continue
 				}
 				if _, found := s.moveTarget(p, c); found {
@@ -158,6 +161,9 @@ func (s *Service) startMoves(now time.Time) {
 			return
 		}
 		c := p.connections[peer]
+		if c != nil && c.followsWarnings() {
+			s.warnAgent(p, c)
+		}
 		if c == nil || !c.movable() || c.target != "" || s.backsOff(c, now) || s.replica.Interrupted(p.id, peer) {
 			continue
 		}

@@ -111,6 +111,9 @@ func (s *Service) plan(p *part) (plan, bool) {
 			w.reasons[peer] = record.Removed.Value.Reason
 		case record.ID != "" && c.target != "" && record.Presence.Seat == c.target:
 			c.closeMoved()
+		case record.ID != "" && c.suggested != "" && record.Presence.Seat != s.opts.Self:
+			s.moves.Moved++
+			c.endsBecause(room.Moved)
 		case record.ID != "" && record.Presence.Seat != s.opts.Self:
 			c.endsBecause(room.Replaced)
 			c.Close(closeNormal, room.ErrPeerConnected.Error())

@@ -193,8 +193,9 @@ func (s *Service) handOver(ctx context.Context, ids []room.ID, before func()) {
 func (s *Service) interrupt(p *part) {
 	for peer, c := range p.connections {
 		s.replica.Interrupt(p.id, peer, time.Now())
-		c.endsBecause(room.NodeLost)
-		c.Close(closeRestart, reasonMoved)
+		if c.endsBecause(room.NodeLost); !c.followsWarnings() || len(p.joining[peer]) > 0 {
+			c.Close(closeRestart, reasonMoved)
+		}
 	}
 	for _, sockets := range p.joining {
 		for _, c := range sockets {

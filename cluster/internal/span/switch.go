@@ -46,7 +46,7 @@ func (s *Service) unfitTargets(name string) []replica.Node {
 
 // unfitTargetsFor is unfitTargets for one connection. s.mu is held.
 func (s *Service) unfitTargetsFor(c *connection) []replica.Node {
-	if !c.resumes {
+	if !c.resumes && !c.client.Agent {
 		return s.unfitStandbys(c.switchable.key.node, c.standbys)
 	}
 	except := s.unfitTargets("")

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/agentwire"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
 )
@@ -43,5 +44,6 @@ func (p *peerSession) authenticateAgent(ctx context.Context, message []byte) boo
 		return p.refuseJoin(token.ClaimError("an agent needs the peer token of POST /room/{room_id}/peer"), true)
 	}
 	authenticated, _ := proto.Marshal(&pb.AgentResponse{Content: &pb.AgentResponse_Authenticated_{Authenticated: &pb.AgentResponse_Authenticated{}}})
-	return p.open(ctx, text, &peerSink{socket: p.socket, client: room.Client{Agent: true}}, authenticated)
+	client := room.Client{Agent: true, Dialect: agentwire.Dialect(request.GetAuthRequest())}
+	return p.open(ctx, text, &peerSink{socket: p.socket, client: client}, authenticated)
 }

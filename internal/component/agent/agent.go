@@ -13,7 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/agentwire"
 	"github.com/fjord-media/fjord/internal/run"
+	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -23,19 +25,22 @@ type Room interface{ AddEndpoint(sfu.Endpoint) error }
 // Options describe an agent.
 type Options struct {
 	ID         string
-	SampleRate int // of the audio that it receives
+	SampleRate int    // of the audio that it receives
+	Dialect    string // see agentwire.Dialect
 	Metadata   any
 	Logger     *slog.Logger
 }
 
 // Agent is an sfu.Endpoint for as long as one websocket is open.
 type Agent struct {
-	room    Room
-	options Options
-	tasks   *run.Group
-	send    func([]byte) // set before the first task starts
-	member  atomic.Pointer[sfu.Member]
-	queued  atomic.Int64 // bytes, of all players
+	room         Room
+	options      Options
+	tasks        *run.Group
+	send         func([]byte) // set before the first task starts
+	member       atomic.Pointer[sfu.Member]
+	budget       budget
+	audience     audience
+	socketClosed atomic.Bool
 
 	// mu is held during calls of the room, so Notify must not take it.
 	mu      sync.Mutex
@@ -56,7 +61,8 @@ func New(room Room, o Options) *Agent {
 	o.Logger = o.Logger.With("peer_id", o.ID)
 	return &Agent{
 		room: room, options: o, tasks: run.NewGroup(context.Background(), "agent "+o.ID, o.Logger),
-		rules: sfu.Rules{Permissions: sfu.DefaultPermissions()}, players: map[string]*player{}, changed: make(chan struct{}, 1),
+		audience: audience{listeners: map[string]bool{}},
+		rules:    sfu.Rules{Permissions: sfu.DefaultPermissions()}, players: map[string]*player{}, changed: make(chan struct{}, 1),
 	}
 }
 
@@ -64,7 +70,11 @@ func New(room Room, o Options) *Agent {
 func (a *Agent) Attach(send func([]byte)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.send = send
+	a.send = func(message []byte) {
+		if !a.socketClosed.Load() {
+			send(message)
+		}
+	}
 	if !a.start("subscriptions", a.followTracks) {
 		return // closed
 	}
@@ -76,8 +86,38 @@ func (a *Agent) Attach(send func([]byte)) {
 // Detach is Close: an agent has no media without its websocket.
 func (a *Agent) Detach() { a.Close() }
 
+// PlayOut says that the agent has closed its websocket. It reports whether audio is still playing.
+func (a *Agent) PlayOut() bool {
+	a.socketClosed.Store(true)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, p := range a.players {
+		if p.busy() {
+			return true
+		}
+	}
+	return false
+}
+
+// StopPlayback drops the queued audio, and reports how far each track was played. Close must follow.
+func (a *Agent) StopPlayback() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, p := range a.players {
+		p.stop()
+	}
+}
+
+// Retire has clients keep an agent that moves, and its tracks, for its next websocket. Close must follow.
+func (a *Agent) Retire() {
+	if m := a.member.Load(); m != nil && agentwire.Moves.In(a.options.Dialect) {
+		m.Retire()
+	}
+}
+
 // Close leaves the room and drops the queued audio. It may be called again.
 func (a *Agent) Close() {
+	a.StopPlayback()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.tasks.Stop()
@@ -134,13 +174,22 @@ func (a *Agent) Notify(n sfu.Notice) {
 	case sfu.Joined:
 		a.member.Store(n.Member)
 		for _, o := range n.Others {
+			a.audience.add(o.EndpointInfo)
+			a.reportParticipant(pb.AgentResponse_Participant_STATE_PRESENT, o.EndpointInfo)
 			a.changeRemote(o.Tracks, nil)
 		}
+	case sfu.EndpointAdded:
+		a.audience.add(n.Endpoint)
+		a.reportParticipant(pb.AgentResponse_Participant_STATE_JOINED, n.Endpoint)
+	case sfu.EndpointUpdated:
+		a.reportParticipant(pb.AgentResponse_Participant_STATE_UPDATED, n.Endpoint)
 	case sfu.TracksPublished:
 		a.changeRemote(n.Tracks, nil)
 	case sfu.TracksUnpublished:
 		a.changeRemote(nil, n.Tracks)
 	case sfu.EndpointRemoved:
+		a.audience.remove(n.ID)
+		a.reportParticipant(pb.AgentResponse_Participant_STATE_LEFT, sfu.EndpointInfo{ID: n.ID})
 		a.changeRemote(nil, n.Tracks)
 	}
 }

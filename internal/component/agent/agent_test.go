@@ -36,6 +36,7 @@ type frame struct {
 type call struct {
 	t       *testing.T
 	agent   *agent.Agent
+	room    *sfu.Room
 	member  *sfu.Member
 	began   time.Time
 	decoder *sound.Decoder
@@ -51,7 +52,7 @@ func simulate(t *testing.T, test func(t *testing.T, c *call)) {
 		room, err := engine.NewRoom(sfu.RoomOptions{ID: "r"})
 		check(t, err)
 		defer room.Close()
-		c := &call{t: t, began: time.Now(), agent: agent.New(room, agent.Options{ID: "bot", SampleRate: rate})}
+		c := &call{t: t, room: room, began: time.Now(), agent: agent.New(room, agent.Options{ID: "bot", SampleRate: rate})}
 		c.decoder, err = sound.NewMonoDecoder(rate)
 		check(t, errors.Join(err, room.AddEndpoint(c)))
 		c.agent.Attach(c.receive)
@@ -138,7 +139,7 @@ func opusTrack(id string) *pb.AgentRequest {
 }
 
 func TestBurstsArePaced(t *testing.T) {
-	for name, own := range map[string]int{"8 kHz": 8000, "16 kHz": 16000, "24 kHz": 24000, "48 kHz": 48000, "Opus": 0} {
+	for name, own := range map[string]int{"8 kHz": 8000, "16 kHz": 16000, "22.05 kHz": 22050, "32 kHz": 32000, "44.1 kHz": 44100, "24 kHz": 24000, "48 kHz": 48000, "Opus": 0} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *call) {
 				chunks, add := agentlab.Packets(t, 500, time.Second), opusTrack("a")
@@ -268,7 +269,7 @@ func TestBadRequests(t *testing.T) {
 		"unsupported request":            {{}},
 		`interruptTrack: unknown track`:  {agentlab.Interrupt("b")},
 		`"a" exists already`:             {agentlab.AddTrack("a", rate)},
-		"48000, got 44100":               {agentlab.AddTrack("b", 44100)},
+		"48000, got 44000":               {agentlab.AddTrack("b", 44000)},
 		"id must have":                   {agentlab.AddTrack("", rate)},
 		"1 channel":                      changed(func(r *pb.AgentRequest_AddTrack) { r.CodecParams.Channels = 2 }),
 		"pcm16 or opus":                  changed(func(r *pb.AgentRequest_AddTrack) { r.CodecParams = nil }),

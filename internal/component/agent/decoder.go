@@ -61,11 +61,12 @@ func (a *Agent) decode(ctx context.Context, t *sfu.Track) error {
 
 // stream turns the packets of a track into continuous PCM.
 type stream struct {
-	track   *sfu.Track
-	decoder *sound.Decoder
-	send    func([]byte)
-	silence []float32 // one frame
-	data    []byte
+	track     *sfu.Track
+	decoder   *sound.Decoder
+	converter *converter
+	send      func([]byte)
+	silence   []float32 // one frame
+	data      []byte
 
 	arrived    time.Time // of the newest packet; zero: none yet
 	ssrc, next uint32    // of the expected packet
@@ -75,8 +76,9 @@ type stream struct {
 }
 
 func newStream(t *sfu.Track, rate int, send func([]byte)) (*stream, error) {
-	decoder, err := sound.NewMonoDecoder(rate)
-	return &stream{track: t, decoder: decoder, send: send, silence: make([]float32, rate/50)}, err
+	opusRate := opusRates[rate]
+	decoder, err := sound.NewMonoDecoder(opusRate)
+	return &stream{track: t, decoder: decoder, converter: newConverter(opusRate, rate), send: send, silence: make([]float32, opusRate/50)}, err
 }
 
 // timeout is the time until fillPause is due.
@@ -139,8 +141,8 @@ func (s *stream) replacement(done time.Duration) []float32 {
 
 func (s *stream) emit(pcm []float32) {
 	s.data = s.data[:0]
-	for _, v := range pcm {
-		s.data = binary.LittleEndian.AppendUint16(s.data, uint16(int16(max(-1, min(1, v))*32767)))
+	for _, v := range s.converter.convert(pcm) {
+		s.data = binary.LittleEndian.AppendUint16(s.data, uint16(toInt16(v)))
 	}
 	message, err := proto.Marshal(&pb.AgentResponse{Content: &pb.AgentResponse_TrackData_{TrackData: &pb.AgentResponse_TrackData{
 		PeerId: s.track.Owner(), Data: s.data,

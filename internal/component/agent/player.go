@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"runtime"
 	"sync"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component/sound"
+	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -43,13 +43,16 @@ func crowded() bool { return players.Load() > tracksPerCore*cores() }
 // its audio is consumed at the same pace and discarded.
 type player struct {
 	info   sfu.TrackInfo
-	queued *atomic.Int64 // shared with the agent's other players
+	budget *budget // shared with the agent's other players
 	wake   chan struct{}
 
-	mu     sync.Mutex
-	queue  queue
-	feed   *sfu.Feed // nil: withheld
-	closed bool
+	mu        sync.Mutex
+	queue     queue
+	feed      *sfu.Feed // nil: withheld
+	closed    bool
+	gate      gate
+	heldSince time.Time // zero: the gate is open
+	progress  progress
 
 	// Timestamps follow the clock: that of a frame is base plus the time from start until it is due.
 	start      time.Time
@@ -62,9 +65,12 @@ type player struct {
 	stalled    bool // it is catching up, and has waited for the agent once
 }
 
-func newPlayer(info sfu.TrackInfo, q queue, queued *atomic.Int64) *player {
+func newPlayer(info sfu.TrackInfo, q queue, b *budget, a *audience, report func(*pb.AgentResponse_Playback)) *player {
 	now := time.Now()
-	return &player{info: info, queue: q, queued: queued, wake: make(chan struct{}, 1), start: now, due: now, base: rand.Uint32(), padded: hangover}
+	return &player{
+		info: info, queue: q, budget: b, wake: make(chan struct{}, 1), start: now, due: now, base: rand.Uint32(), padded: hangover,
+		gate: newGate(a, now), progress: progress{track: info.ID, send: report},
+	}
 }
 
 // enforce publishes, withholds or mutes the track as the rules say.
@@ -91,18 +97,22 @@ func (p *player) enforce(m *sfu.Member, r sfu.Rules) (err error) {
 func (p *player) account(change func()) {
 	before := p.queue.size()
 	change()
-	p.queued.Add(int64(p.queue.size() - before))
+	p.budget.add(p.queue.size() - before)
 }
 
 func (p *player) enqueue(data []byte) (err error) {
 	if len(data) == 0 {
 		return nil
 	}
-	if p.queued.Load()+int64(len(data)) > maxQueued {
-		return &RequestError{closePolicy, fmt.Sprintf("trackData: more than %d MiB of audio are queued", maxQueued>>20)}
+	if err := p.budget.check(len(data)); err != nil {
+		return err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.closed {
+		return nil // the websocket is about to close
+	}
+	p.progress.received += uint64(len(data))
 	starved := !p.queue.ready()
 	if p.account(func() { err = p.queue.push(data) }); !starved {
 		return err
@@ -120,22 +130,64 @@ func (p *player) enqueue(data []byte) (err error) {
 func (p *player) interrupt() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.account(p.queue.clear)
+	p.drop(pb.AgentResponse_Playback_STATE_INTERRUPTED)
+}
+
+// drop empties the queue. p.mu is held.
+func (p *player) drop(state pb.AgentResponse_Playback_State) {
+	if !p.closed {
+		p.progress.drop(state, p.queue.duration())
+		p.account(p.queue.clear)
+	}
+}
+
+// stop ends playback, but leaves the track published. It may be called again.
+func (p *player) stop() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.drop(pb.AgentResponse_Playback_STATE_CLOSED)
+	p.closed = true
+	wake(p.wake)
 }
 
 func (p *player) close() {
+	p.stop()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.account(p.queue.clear)
-	if p.closed = true; p.feed != nil {
+	if p.feed != nil {
 		p.feed.Close()
 	}
-	wake(p.wake)
+}
+
+// busy includes the hangover, in which listeners play what their jitter buffers hold.
+func (p *player) busy() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.closed && p.padded < hangover
+}
+
+// awaitsAudience reports whether the gate holds the next frame. p.mu is held.
+func (p *player) awaitsAudience(now time.Time) bool {
+	if p.feed != nil && p.gate.holds(now, p.feed.Track().Subscribers(), p.progress.speaking) {
+		if p.heldSince.IsZero() {
+			p.heldSince = now
+		}
+		return true
+	}
+	if !p.heldSince.IsZero() {
+		// A source that sends in real time would keep the delay. One that sends ahead keeps its pauses.
+		if held := now.Sub(p.heldSince); p.queue.duration() <= held+hangover {
+			p.added += held
+		}
+		p.due, p.heldSince = now, time.Time{}
+	}
+	return false
 }
 
 func (p *player) play(ctx context.Context) error {
 	players.Add(1)
 	defer players.Add(-1)
+	defer p.stop()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -169,6 +221,9 @@ func (p *player) sendDue() (wait time.Duration, err error) {
 			p.stalled = false
 			return wait, nil
 		}
+		if !idle && p.awaitsAudience(now) {
+			return framePeriod, nil
+		}
 		if grace == underrunWait && !p.stalled && -wait > framePeriod {
 			p.stalled = true
 			return underrunWait, nil // this process did not run, so the audio may be in the socket
@@ -190,6 +245,9 @@ func (p *player) sendFrame() (err error) {
 	var f frame
 	if p.account(func() { f, err = p.queue.pop() }); err != nil {
 		return err
+	}
+	if p.progress.advance(f); p.padded >= hangover {
+		p.progress.finish()
 	}
 	if p.steady += f.duration; !p.queue.ready() {
 		p.steady = 0

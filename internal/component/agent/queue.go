@@ -29,6 +29,7 @@ type queue interface {
 	// push returns a *RequestError for invalid data.
 	push(data []byte) error
 	size() int // in bytes
+	duration() time.Duration
 	clear()
 	// ready reports whether a whole frame is queued.
 	ready() bool
@@ -40,15 +41,11 @@ type queue interface {
 type frame struct {
 	packet   []byte
 	duration time.Duration
+	audio    time.Duration // without the padding
+	bytes    int           // of TrackData
 	loud     bool
 	level    uint8 // in -dBov
 }
-
-// ValidRate reports whether agents can send and receive PCM at a sample rate.
-func ValidRate(rate int) bool { return slices.Contains([]int{8000, 16000, 24000, 48000}, rate) }
-
-// Rates describes ValidRate in errors.
-const Rates = "8000, 16000, 24000 or 48000"
 
 func newQueue(c *pb.AgentRequest_CodecParameters) (queue, error) {
 	rate := int(c.GetSampleRate())
@@ -63,8 +60,8 @@ func newQueue(c *pb.AgentRequest_CodecParameters) (queue, error) {
 	case c.GetChannels() != 1:
 		return nil, invalid("addTrack: PCM must have 1 channel, got %d", c.GetChannels())
 	}
-	encoder, err := sound.NewLiveEncoder(rate)
-	return &pcmQueue{encoder: encoder, samples: make([]float32, rate/50)}, err
+	encoder, err := sound.NewLiveEncoder(opusRates[rate])
+	return &pcmQueue{encoder: encoder, converter: newConverter(rate, opusRates[rate]), samples: make([]float32, rate/50)}, err
 }
 
 func isLoud(pcm []float32) bool {
@@ -83,57 +80,67 @@ func level(pcm []float32) uint8 {
 	return uint8(max(0, min(silentLevel, math.Round(-10*math.Log10(energy/float64(len(pcm)))))))
 }
 
-// buffer is the bytes of a queue.
-type buffer struct{ bytes.Buffer }
-
-func (b *buffer) size() int { return b.Len() }
-func (b *buffer) clear()    { b.Buffer = bytes.Buffer{} }
-
-// shrink releases the memory of a long utterance that has been played.
-func (b *buffer) shrink() {
-	if b.Cap() > 64<<10 && b.Len() < b.Cap()/8 {
-		b.Buffer = *bytes.NewBuffer(bytes.Clone(b.Bytes()))
-	}
-}
-
 // pcmQueue takes chunks that end anywhere, even within a sample, as those of an HTTP response do.
 type pcmQueue struct {
 	buffer
-	encoder *sound.LiveEncoder
-	samples []float32 // of one frame
-	active  time.Time // when audio was last queued or played
+	encoder   *sound.LiveEncoder
+	samples   []float32 // of one frame
+	active    time.Time // when audio was last queued or played
+	converter *converter
+	// split is set once a chunk has ended within a sample. If that was the end of an aborted utterance,
+	// its last byte shifts all later samples, which is loud noise.
+	split   bool
+	skipped int // such bytes, since the last frame
 }
 
 func (q *pcmQueue) push(data []byte) error {
-	if q.Len() == 1 && time.Since(q.active) >= abortedAfter {
-		q.clear() // the byte would shift all later samples, which is loud noise
+	if q.size() == 1 && time.Since(q.active) >= abortedAfter {
+		q.skipByte()
 	}
-	q.active = time.Now()
-	q.Write(data)
+	q.active, q.split = time.Now(), q.split || len(data)%2 == 1
+	q.write(data)
 	return nil
 }
 
-func (q *pcmQueue) ready() bool { return q.Len() >= 2*len(q.samples) }
+func (q *pcmQueue) skipByte() { q.skipped += len(q.next(1)) }
 
-func (q *pcmQueue) pop() (frame, error) {
-	data := q.Next(min(q.Len()&^1, 2*len(q.samples)))
+func (q *pcmQueue) clear() {
+	q.buffer.clear()
+	q.skipped = 0
+}
+
+func (q *pcmQueue) ready() bool { return q.size() >= 2*len(q.samples) }
+
+func (q *pcmQueue) duration() time.Duration { return q.durationOf(q.size()) }
+
+func (q *pcmQueue) durationOf(size int) time.Duration {
+	return time.Duration(size/2) * framePeriod / time.Duration(len(q.samples))
+}
+
+func (q *pcmQueue) pop() (f frame, err error) {
+	if q.split && isShifted(q.peek(2*len(q.samples))) {
+		q.skipByte()
+	}
+	data := q.next(min(q.size()&^1, 2*len(q.samples)))
 	if len(data) > 0 {
 		q.active = time.Now()
 	}
 	for i := range len(data) / 2 {
-		q.samples[i] = float32(int16(binary.LittleEndian.Uint16(data[2*i:]))) / 32768
+		q.samples[i] = float32(sampleAt(data, i)) / 32768
 	}
 	clear(q.samples[len(data)/2:])
-	q.shrink()
+	f = frame{duration: framePeriod, audio: q.durationOf(len(data)), bytes: len(data) + q.skipped, loud: isLoud(q.samples), level: level(q.samples)}
+	q.skipped = 0
 	q.encoder.Economize(crowded())
-	packet, err := q.encoder.Encode(q.samples)
-	return frame{packet: packet, duration: framePeriod, loud: isLoud(q.samples), level: level(q.samples)}, err
+	f.packet, err = q.encoder.Encode(q.converter.convert(q.samples))
+	return f, err
 }
 
 // opusQueue keeps each packet behind its length.
 type opusQueue struct {
 	buffer
 	decoder *sound.Decoder // only measures the level
+	queued  time.Duration
 }
 
 func opusDuration(packet []byte) time.Duration {
@@ -144,18 +151,28 @@ func (q *opusQueue) push(data []byte) error {
 	if d := opusDuration(data); len(data) > maxPacket || d <= 0 || d > 120*time.Millisecond || bytes.HasPrefix(data, []byte("OggS")) {
 		return invalid("trackData: expected one Opus packet of at most %d bytes, without a container", maxPacket)
 	}
-	q.Write(binary.BigEndian.AppendUint16(nil, uint16(len(data))))
-	q.Write(data)
+	q.write(binary.BigEndian.AppendUint16(nil, uint16(len(data))))
+	q.write(data)
+	q.queued += opusDuration(data)
 	return nil
 }
 
-func (q *opusQueue) ready() bool { return q.Len() > 0 }
+func (q *opusQueue) ready() bool { return q.size() > 0 }
+
+func (q *opusQueue) duration() time.Duration { return q.queued }
+
+func (q *opusQueue) clear() {
+	q.buffer.clear()
+	q.queued = 0
+}
 
 func (q *opusQueue) pop() (frame, error) {
-	if q.shrink(); !q.ready() {
+	if !q.ready() {
 		return frame{packet: []byte(sound.SilentPacket), duration: framePeriod, level: silentLevel}, nil
 	}
-	packet := q.Next(int(binary.BigEndian.Uint16(q.Next(2))))
+	packet := q.next(int(binary.BigEndian.Uint16(q.next(2))))
 	pcm, _ := q.decoder.Decode(packet) // subscribers conceal a damaged packet
-	return frame{packet: packet, duration: opusDuration(packet), loud: isLoud(pcm), level: level(pcm)}, nil
+	d := opusDuration(packet)
+	q.queued -= d
+	return frame{packet: packet, duration: d, audio: d, bytes: len(packet), loud: isLoud(pcm), level: level(pcm)}, nil
 }

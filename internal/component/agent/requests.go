@@ -16,9 +16,8 @@ import (
 // Limits of one agent.
 const (
 	maxTracks  = 8
-	maxRemoved = 64       // removed tracks whose late requests are ignored
-	maxTrackID = 255      // bytes
-	maxQueued  = 16 << 20 // bytes: almost six minutes of PCM at 24 kHz
+	maxRemoved = 64  // removed tracks whose late requests are ignored
+	maxTrackID = 255 // bytes
 )
 
 // Close codes of RFC 6455.
@@ -107,12 +106,14 @@ func (a *Agent) addTrack(r *pb.AgentRequest_AddTrack) error {
 	if err != nil {
 		return err
 	}
-	p := newPlayer(info, queue, &a.queued)
+	p := newPlayer(info, queue, &a.budget, &a.audience, a.reportPlayback)
 	if err := p.enforce(m, a.rules); err != nil {
 		return err
 	}
 	a.players[info.ID] = p
-	a.start("player", p.play)
+	if !a.start("player", p.play) {
+		p.stop()
+	}
 	return nil
 }
 

@@ -68,6 +68,12 @@ type Agent struct {
 // Dial opens the websocket and sends a token. It reads nothing.
 func Dial(t testing.TB, node *testkit.Fjord, token string) *Agent {
 	t.Helper()
+	return DialWith(t, node, &pb.AgentRequest_AuthRequest{Token: token})
+}
+
+// DialWith is Dial for an agent that requests optional messages.
+func DialWith(t testing.TB, node *testkit.Fjord, auth *pb.AgentRequest_AuthRequest) *Agent {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), Limit)
 	defer cancel()
 	conn, _, err := websocket.Dial(ctx, node.API+"/socket/agent/websocket", &websocket.DialOptions{HTTPClient: node.Client()})
@@ -76,7 +82,7 @@ func Dial(t testing.TB, node *testkit.Fjord, token string) *Agent {
 	}
 	t.Cleanup(func() { _ = conn.CloseNow() })
 	a := &Agent{Conn: conn, t: t, closed: make(chan error, 1)}
-	a.Send(&pb.AgentRequest{Content: &pb.AgentRequest_AuthRequest_{AuthRequest: &pb.AgentRequest_AuthRequest{Token: token}}})
+	a.Send(&pb.AgentRequest{Content: &pb.AgentRequest_AuthRequest_{AuthRequest: auth}})
 	return a
 }
 
@@ -106,6 +112,23 @@ func (a *Agent) Read(take func(*pb.AgentResponse_TrackData)) {
 			}
 		}
 	})
+}
+
+// Await reads until a message matches. It must precede Read.
+func (a *Agent) Await(matches func(*pb.AgentResponse) bool) *pb.AgentResponse {
+	a.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), Limit)
+	defer cancel()
+	for {
+		var response pb.AgentResponse
+		_, message, err := a.Conn.Read(ctx)
+		if err = errors.Join(err, proto.Unmarshal(message, &response)); err != nil {
+			a.t.Fatal(err)
+		}
+		if matches(&response) {
+			return &response
+		}
+	}
 }
 
 // Send writes requests. Closes reports why a write has failed.
@@ -146,12 +169,17 @@ func StartSDK(t testing.TB, host *testkit.Host, url, script string, args ...stri
 	if _, err := os.Stat(modules); err != nil {
 		t.Fatalf("npm packages are missing, run make deps: %v", err)
 	}
-	text, err := os.ReadFile(filepath.Join(testkit.Root(t), script))
-	if err = errors.Join(err, os.WriteFile(filepath.Join(folder, "main.mjs"), text, 0o600), os.Symlink(modules, filepath.Join(folder, "node_modules"))); err != nil {
+	source := filepath.Join(testkit.Root(t), filepath.Dir(script))
+	files, err := filepath.Glob(filepath.Join(source, "*.*js"))
+	for _, file := range append(files, filepath.Join(source, "package.json")) {
+		text, readErr := os.ReadFile(file)
+		err = errors.Join(err, readErr, os.WriteFile(filepath.Join(folder, filepath.Base(file)), text, 0o600))
+	}
+	if err = errors.Join(err, os.Symlink(modules, filepath.Join(folder, "node_modules"))); err != nil {
 		t.Fatal(err)
 	}
 	return testkit.Start(t, testkit.Command{
-		Name: filepath.Base(script), Path: "node", Args: append([]string{"--experimental-websocket", "main.mjs"}, args...),
+		Name: filepath.Base(script), Path: "node", Args: append([]string{"--experimental-websocket", filepath.Base(script)}, args...),
 		Env: []string{"FJORD_URL=" + url, "FJORD_TOKEN=" + testkit.Token}, Dir: folder, Host: host,
 	})
 }

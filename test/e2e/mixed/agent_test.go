@@ -21,6 +21,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/agentlab"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+	pb "github.com/fjord-media/fjord/proto"
 )
 
 // human is a WebRTC peer that decodes what it receives.
@@ -155,7 +156,7 @@ func TestFishjamNodeSDK(t *testing.T) {
 		s.gives("BadRequestException", `await fjord.subscribePeer(room, %q, cleo)`, benID)
 		s.gives("PeerNotFoundException", `await fjord.subscribePeer(room, cleo, "nobody")`)
 		s.gives("PeerNotFoundException", `await fjord.refreshPeerToken(room, "nobody")`)
-		s.gives("BadRequestException", `await fjord.createAgent(room, {output: {audioSampleRate: 44100}})`)
+		s.gives("BadRequestException", `await fjord.createAgent(room, {output: {audioSampleRate: 44000}})`)
 
 		id := s.run(`const {agent, peer} = await fjord.createAgent(room, {subscribeMode: "manual"}, {onClose: (...why) => console.log("closed", ...why)});
 			const heard = new Set();
@@ -179,6 +180,16 @@ func TestFishjamNodeSDK(t *testing.T) {
 		s.gives("null", `await fjord.deletePeer(room, %q)`, id)
 		s.WaitLog(t, agentlab.Limit, "closed 1000 Peer removed")
 		s.WaitLog(t, agentlab.Limit, "peerDeleted "+id+" 2")
+
+		id = s.run(`const {agent, peer} = await fjord.createAgent(room, {output: {audioSampleRate: 44100}});
+			globalThis.agent = agent;
+			globalThis.voice = agent.createTrack({encoding: "pcm16", sampleRate: 22050, channels: 1}).id;
+			agent.sendData(voice, tone(600, 22050, 40));
+			return peer.id`)
+		ana.Hears(t, "", 600)
+		s.gives("null", `agent.interruptTrack(voice); agent.sendData(voice, tone(700, 22050, 2)); agent.disconnect()`)
+		testkit.Within(t, agentlab.Limit, "the last words are decoded", func() bool { return ana.Count("", 700) >= 25 })
+		s.WaitLog(t, agentlab.Limit, "peerDisconnected "+id+" 2")
 	})
 }
 
@@ -251,19 +262,76 @@ func TestAgentThatDoesNotReadFailsAlone(t *testing.T) {
 	bot.Hears(t, ana.Account.Peer.ID, 300)
 }
 
-// The example continues on another node when its own stops.
+// The example moves when its node stops, and keeps its track. If it cannot reach another node, it
+// still learns its playback position.
 func TestAgentLeavesAStoppingNode(t *testing.T) {
+	for _, way := range []string{"balancer", "own addresses", "no other address"} {
+		t.Run(way, func(t *testing.T) {
+			t.Parallel()
+			c := spanlab.StartN(t, 2, map[string]map[string]string{
+				"balancer": {"FJ_DRAIN_TIMEOUT": "30"}, "own addresses": {"FJ_PEER_HOST": ""}, "no other address": {"FJ_DRAIN_TIMEOUT": "1"},
+			}[way])
+			room, owner, other, _ := c.Room("")
+			backend := &sdk{Process: agentlab.StartSDK(t, c.Clients, "http://"+owner.Address, "test/serversdk/console.mjs", room), t: t}
+			backend.gives("null", `await fjord.getRoom(room)`)
+			ana := joinAndListen(t, c, owner, owner.AddPeer(room), agentlab.Microphone(t, "mic", 300))
+			address := other.Address
+			if way == "balancer" {
+				c.StartBalancer(other)
+				address = spanlab.Balancer
+			}
+			echo := agentlab.StartSDK(t, c.Clients, "http://"+address, "examples/agent/echo.js", room)
+			ana.Hears(t, "", 300)
+			before := ana.Tracks()
+			other.Signal(t, syscall.SIGTERM)
+			echo.WaitLog(t, agentlab.Limit, "played up to byte [1-9]")
+			if way == "no other address" {
+				echo.WaitLog(t, agentlab.Limit, "closed: 1012 Node lost")
+				return
+			}
+			echo.WaitLog(t, agentlab.Limit, "closed: 1000 Moved")
+			other.WaitExit(t, agentlab.Limit)
+			ana.Hears(t, "", 300)
+			if after := ana.Tracks(); !maps.Equal(before, after) {
+				t.Errorf("the listener had %v, and has %v", before, after)
+			}
+			backend.gives("null", `await fjord.deletePeer(room, (await fjord.createPeer(room)).peer.id)`)
+			backend.WaitLog(t, agentlab.Limit, "peerDeleted")
+			if events := backend.Matches("peerDisconnected"); len(events) > 0 {
+				t.Errorf("the backend got %v", events)
+			}
+			owner.Request(http.MethodDelete, "/room/"+room, "", nil) // or its drain delays the cleanup
+		})
+	}
+}
+
+func TestAgentMovesUnderASharedName(t *testing.T) {
 	t.Parallel()
-	c := spanlab.StartN(t, 2, map[string]string{"FJ_DRAIN_TIMEOUT": "1"})
-	room, owner, other, _ := c.Room("")
-	ana := joinAndListen(t, c, owner, owner.AddPeer(room), agentlab.Microphone(t, "mic", 300))
-	c.StartBalancer(other)
-	echo := agentlab.StartSDK(t, c.Clients, "http://"+spanlab.Balancer, "examples/agent/echo.js", room)
-	ana.Hears(t, "", 300)
-	other.Signal(t, syscall.SIGTERM)
-	echo.WaitLog(t, agentlab.Limit, "closed: ")
-	other.WaitExit(t, agentlab.Limit)
-	ana.Hears(t, "", 300)
+	c := spanlab.StartN(t, 2, map[string]string{"FJ_PEER_HOST": "", "FJ_HOST": "localhost:8080"})
+	from, to := c.Nodes[0], c.Nodes[1]
+	room := from.MustPostRoom(t, "").ID
+	id, token := agentlab.Add(t, from.Fjord, room, `{}`)
+	_, listenerToken := agentlab.Add(t, from.Fjord, room, `{}`)
+	listener := agentlab.Connect(t, to.Fjord, listenerToken)
+	auth := &pb.AgentRequest_AuthRequest{Token: token, Moves: true}
+	first := agentlab.DialWith(t, from.Fjord, auth)
+	first.Speak("voice", 500)
+	listener.Hears(t, id, 500)
+
+	from.BeginMoves()
+	if r := first.Await(func(r *pb.AgentResponse) bool { return r.GetMoveWarning() != nil }); r.GetMoveWarning().GetAddress() != "" {
+		t.Errorf("the warning is %v", r)
+	}
+	agentlab.Connect(t, from.Fjord, token).Closes("1012 Node not ready")
+	listener.Hears(t, id, 500)
+	agentlab.DialWith(t, to.Fjord, auth).Speak("voice", 900)
+	last := first.Await(func(r *pb.AgentResponse) bool { return r.GetPlayback() != nil }).GetPlayback()
+	if last.GetOffset() == 0 || last.GetOffset()/16+uint64(last.GetDroppedMs()) != 120_000 {
+		t.Errorf("of two minutes at 8 kHz: %v", last)
+	}
+	first.Read(func(*pb.AgentResponse_TrackData) {})
+	first.Closes("1000 Moved")
+	listener.Hears(t, id, 900)
 }
 
 // A node of release 1528153 lists a room with an agent, and its peers talk to that agent.
