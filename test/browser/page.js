@@ -137,10 +137,26 @@ function signal({ kind, width, height, rate }) {
   return [stream.getTracks()[0], stream];
 }
 
+// numberedBeeps is a microphone that beeps twice a second, at so many pitches in turn.
+function numberedBeeps(pitches) {
+  const clock = new AudioContext({ sampleRate: 48000, latencyHint: "playback" });
+  const rate = clock.sampleRate;
+  const buffer = clock.createBuffer(1, pitches * rate / 2, rate);
+  const samples = buffer.getChannelData(0);
+  for (let n = 0; n < pitches; n++) {
+    for (let i = 0; i < 0.2 * rate; i++) samples[n * rate / 2 + i] = 0.5 * Math.sin(2 * Math.PI * (300 + 50 * n) * i / rate);
+  }
+  const source = new AudioBufferSourceNode(clock, { buffer, loop: true });
+  const { stream } = source.connect(new MediaStreamAudioDestinationNode(clock, { channelCount: 1 }));
+  source.start();
+  return [stream.getTracks()[0], stream];
+}
+
 // Processing a microphone takes more CPU time than sending it.
 const rawAudio = { echoCancellation: false, noiseSuppression: false, autoGainControl: false, channelCount: 1 };
 
-async function capture({ kind, width, height, rate, screen, flashes }) {
+async function capture({ kind, width, height, rate, screen, flashes, pitches }) {
+  if (pitches) return numberedBeeps(pitches);
   if (flashes) return signal({ kind, width, height, rate });
   if (screen) return slides({ width, height });
   const wish = kind === "audio" ? { audio: rawAudio } : { video: { width, height, frameRate: rate } };
@@ -216,6 +232,15 @@ function notePlayed() {
 }
 
 globalThis.peer = {
+  // playComponents plays the tracks of components from now on. The SDKs emit no trackReady for them.
+  playComponents() {
+    setInterval(() => {
+      for (const context of Object.values(client.getRemoteTracks())) {
+        if (context.endpoint.type !== "webrtc" && context.track && context.track !== ready.get(context.trackId)) handlers.trackReady(context);
+      }
+    }, 100);
+  },
+
   watchGaps() {
     setInterval(notePlayed, 5);
   },

@@ -33,8 +33,7 @@ const (
 // (randommodel_test.go). Three nodes are behind a balancer, 60 ms of RTT and 1 % of loss away.
 func TestRandomMeeting(t *testing.T) {
 	provokes(t, unreported, sessionLost, mediaFailed, networkLost) // check allows each only after its cause
-	cluster := spanlab.Start(t, map[string]string{"FJ_RESOURCES_BASE_PATH": t.TempDir()})
-	cluster.StartBalancer(nil)
+	cluster := startNodesWithFile(t, nil)
 	host := cluster.AddDistantClients(lossyPath())
 	browsers := map[string]*bridge{}
 	for _, name := range bothBrowsers {
@@ -46,6 +45,7 @@ func TestRandomMeeting(t *testing.T) {
 			t.Logf("replay with FJORD_SEED=%d", seed)
 			m := &randomMeeting{meeting: &meeting{t: t, node: cluster.Nodes[0].Fjord}, cluster: cluster, random: rand.New(rand.NewPCG(seed, 0))}
 			m.hostRandom = rand.New(rand.NewPCG(seed, 1))
+			m.components.random = rand.New(rand.NewPCG(seed, 2))
 			m.persistent = seed%persistentEvery == 0
 			m.room = m.node.MustPostRoom(t, fmt.Sprintf(`{"persistent":%t}`, m.persistent)).ID
 			defer m.end()
@@ -57,9 +57,11 @@ func TestRandomMeeting(t *testing.T) {
 				for range stepsPerCheck {
 					m.step()
 					m.hostStep()
+					m.componentStep()
 				}
 				m.startStoppedNode()
 				m.check()
+				m.checkComponents()
 			}
 		})
 	}
@@ -93,6 +95,7 @@ type randomMeeting struct {
 	random       *rand.Rand
 	hostRandom   *rand.Rand
 	participants []*participant
+	components   randomComponents
 	stopped      *spanlab.Node // until the next check
 	persistent   bool
 	labels       int
@@ -237,7 +240,7 @@ func (m *randomMeeting) check() {
 		time.Sleep(250 * time.Millisecond)
 		var problems []string
 		for i, p := range m.participants {
-			if problem := verdicts[i].judge(p, m.participants); problem != "" {
+			if problem := verdicts[i].judge(p, m.participants, m.components.file); problem != "" {
 				problems = append(problems, p.name+" "+problem)
 			}
 		}

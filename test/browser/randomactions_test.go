@@ -143,14 +143,16 @@ func (m *randomMeeting) permit(p *participant, permission string, granted bool) 
 }
 
 // change retries like a backend, because the room may be between two owner nodes.
-func (m *randomMeeting) change(method, path, body string) {
+func (m *randomMeeting) change(method, path, body string) (response string) {
 	testkit.Within(m.t, spanlab.Limit, "the room is available", func() bool {
 		status, text, err := m.backend().Do(method, "/room/"+m.room+"/"+path, body)
 		if err != nil || status >= http.StatusBadRequest && status != http.StatusServiceUnavailable {
 			m.t.Fatalf("%s %s: %d %s %v", path, body, status, text, err)
 		}
+		response = text
 		return status != http.StatusServiceUnavailable
 	})
+	return response
 }
 
 func loseWebsocket(_ *randomMeeting, p *participant) string {

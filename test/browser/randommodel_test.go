@@ -26,7 +26,7 @@ var clientKinds = []clientKind{
 	{name: "fjord", sdk: ownSDK, app: "fjordApp", resumes: true, subscribes: true, stopsDevices: true},
 	{
 		name: "fjord with a pool", sdk: ownSDK, app: "fjordApp", resumes: true, subscribes: true, stopsDevices: true,
-		options: map[string]any{"pool": map[string]int{"audio": 3, "video": 6}},
+		options: map[string]any{"pool": map[string]int{"audio": 4, "video": 6}},
 	},
 	{name: "ts-client 0.5", sdk: newest.sdk, app: "fishjamApp"},
 	{name: "fjord 1528153", release: "1528153", app: "fjordApp", stopsDevices: true},
@@ -81,7 +81,11 @@ func (f flow) String() string {
 }
 
 // expects returns whom p must list, and all that it must decode. It must decode nothing else.
-func (p *participant) expects(all []*participant) (peers []string, flows []flow) {
+func (p *participant) expects(all []*participant, file string) (peers []string, flows []flow) {
+	// ts-client emits no trackReady for a component, so its application does not play one.
+	if file != "" && p.kind.app == "fjordApp" && p.present && !p.denied["subscribe"] {
+		flows = append(flows, flow{peer: file})
+	}
 	for _, other := range all {
 		if other == p || !other.present || !p.present {
 			continue
@@ -133,10 +137,10 @@ func (v *verdict) advanced(o observation) (flows []flow) {
 }
 
 // judge observes the page, and returns what is wrong so far, or "".
-func (v *verdict) judge(p *participant, all []*participant) string {
+func (v *verdict) judge(p *participant, all []*participant, file string) string {
 	var o observation
 	p.call("observe", nil, &o)
-	peers, flows := p.expects(all)
+	peers, flows := p.expects(all, file)
 	advanced := v.advanced(o)
 	slices.Sort(o.Peers)
 	if o.Connected != p.present || !slices.Equal(o.Peers, peers) {

@@ -161,6 +161,9 @@ func (a *Agent) Closes(want string) {
 	}
 }
 
+// Closed reports whether the websocket has ended.
+func (a *Agent) Closed() bool { return len(a.closed) > 0 }
+
 // StartSDK runs a script of the repository with Fishjam's Node SDK, on a machine (nil: this one).
 func StartSDK(t testing.TB, host *testkit.Host, url, script string, args ...string) *testkit.Process {
 	t.Helper()

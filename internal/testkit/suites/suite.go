@@ -90,7 +90,7 @@ var suites = map[string]suite{
 	"browser": {
 		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^Test(ClusterRecipe|MediaAddresses|Outages|OnlyPort443|RandomMeeting|RollingRestart|Spanning)",
 		quick:    "TestTwoPeers|TestClientUnitTests",
-		heavy:    "TestReleasedPrograms", // make compat runs it
+		heavy:    "TestReleasedPrograms|TestSpanningDeploy", // make compat runs the first
 		takes:    [3]time.Duration{10 * time.Minute, 15 * time.Second, 10 * time.Minute},
 		packages: []string{"./test/browser"},
 	},

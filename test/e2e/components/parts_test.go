@@ -3,12 +3,9 @@
 package components
 
 import (
-	"math"
-	"math/cmplx"
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -66,7 +63,7 @@ func TestRecordingMoves(t *testing.T) {
 			}
 		}
 	}
-	numbers := beepNumbers(whole.Audio)
+	numbers := whole.BeepNumbers()
 	t.Logf("beeps %v at %.2f", numbers, whole.Beeps())
 	for i, n := range numbers {
 		if n != numbers[0]+i {
@@ -86,27 +83,4 @@ func TestRecordingMoves(t *testing.T) {
 	}
 	other.do(http.MethodDelete, path, "", http.StatusNoContent)
 	other.do(http.MethodGet, path, "", http.StatusNotFound)
-}
-
-// beepNumbers identifies beeps by their pitch. One that lasts too long is listed twice.
-func beepNumbers(audio []int16) (numbers []int) {
-	const window = avsync.AudioRate / 50 // resolves 50 Hz
-	length := 0
-	for samples := range slices.Chunk(audio, window) {
-		for n := range 70 {
-			var sum complex128
-			energy := 0.0
-			for i, s := range samples {
-				sum += cmplx.Rect(float64(s), 2*math.Pi*float64((6+n)*i)/window)
-				energy += float64(s) * float64(s)
-			}
-			if level := cmplx.Abs(sum); level < 1000*window || level*level < 0.4*window*energy {
-				continue
-			}
-			if length++; len(numbers) == 0 || numbers[len(numbers)-1] != n || length > 12 {
-				numbers, length = append(numbers, n), 1
-			}
-		}
-	}
-	return numbers
 }
