@@ -38,6 +38,7 @@ type fullMeeting struct {
 	ana, ben, viewer *page
 	file, agentToken string
 	agent            *agentlab.Agent
+	recordings       []string
 	tracks           []string // that Ben decodes
 }
 
@@ -250,11 +251,12 @@ func (m *fullMeeting) record(happen func()) (parts []string, stall float64) {
 	if len(parts) < 2 || slices.Contains(m.ids(), id) {
 		t.Fatalf("the recording %s has the parts %q, and the room has %q", id, parts, m.ids())
 	}
-	t.Cleanup(func() { // as late as possible, for a second notification to show
+	m.recordings = append(m.recordings, id)
+	for _, id := range m.recordings { // also the earlier one, for a second notification to show
 		if events := m.outcomes(id); len(events) != 1 || !strings.Contains(events[0], `"recording_finished"`) {
 			t.Errorf("the backend got %s", events)
 		}
-	})
+	}
 	return parts, stall
 }
 

@@ -35,6 +35,8 @@ const (
 type ending struct {
 	Marks     map[uint32][]mark `json:"marks,omitempty"`     // by the checksum of the track's id, which a later track may have too
 	Wallclock int64             `json:"wallclock,omitempty"` // the end of the composed file, in ns since 1970
+
+	at int64 // the same on the next part's clock
 }
 
 // boundary decides which media belongs to a part.
@@ -125,7 +127,7 @@ func (g *gate) release() (err error) {
 	}
 	last, marks := -1, previous.Marks[g.id]
 	for _, m := range marks {
-		last = max(last, m.find(g.held, g.clockRate))
+		last = max(last, m.find(g.held, g.clockRate, previous.at))
 		if last >= 0 && !g.video && g.held[last].timestamp == m.Timestamp {
 			b.begin.CompareAndSwap(0, g.held[last].at-m.Millis*int64(time.Millisecond))
 		}
@@ -174,6 +176,7 @@ func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious fu
 	if now := b.seat.Now(); previous.Wallclock != 0 {
 		begin = min(max(now+previous.Wallclock-time.Now().UnixNano(), asked), now)
 	}
+	previous.at = begin
 	b.previous.Store(&previous)
 	pause(ctx, markWait)
 	b.overdue.Store(true)

@@ -62,11 +62,31 @@ func TestSpliceBetweenKeyframes(t *testing.T) {
 		units = append(units, unit{timestamp: uint32((i - 4) * 3000), at: int64(i), key: i%3 == 0})
 	}
 	for timestamp, want := range map[uint32]int{0: 4, 1500: 4, 1 << 30: -1} {
-		if got := (mark{Timestamp: timestamp}).find(units, 90000); got != want {
+		if got := (mark{Timestamp: timestamp}).find(units, 90000, 0); got != want {
 			t.Errorf("timestamp %d: unit %d, want %d", timestamp, got, want)
 		}
 	}
 	if got := from(units, 5); len(got) != 5 || !got[0].key || got[0].at != 5 || got[3].at != 6 {
 		t.Errorf("%+v", got)
+	}
+}
+
+// The track of a publisher that has moved is read only after the previous part has ended.
+func TestLateTrackSkipsWhatThePreviousPartHas(t *testing.T) {
+	const frame, end = int64(20 * time.Millisecond), int64(time.Minute)
+	for name, c := range map[string]struct {
+		firstAt int64
+		want    int
+	}{"moved": {end - 100*frame, 49}, "restarted": {end + frame, 150}} {
+		b := &boundary{}
+		b.previous.Store(&ending{Marks: map[uint32][]mark{0: {{Timestamp: 100 * 960}}}, at: end})
+		b.overdue.Store(true)
+		g, written := &gate{boundary: b, clockRate: 48000, holding: true}, 0
+		for i := range int64(150) {
+			_, _ = g.pass(unit{timestamp: uint32(i * 960), at: c.firstAt + i*frame, write: func(int64) error { written++; return nil }})
+		}
+		if written != c.want {
+			t.Errorf("%s: %d packets are written, want %d", name, written, c.want)
+		}
 	}
 }

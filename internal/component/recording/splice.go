@@ -8,6 +8,9 @@ import (
 // markTolerance is how far before a mark a unit may be to stand for it, if the marked one is lost.
 const markTolerance = 200 * time.Millisecond
 
+// clockTolerance bounds the difference between two nodes' times for the same unit.
+const clockTolerance = time.Second
+
 // unit is a frame, or a packet of Fishjam's format.
 type unit struct {
 	timestamp uint32 // of RTP, which is the same on all nodes
@@ -23,10 +26,14 @@ type mark struct {
 	Millis int64 `json:"m"`
 }
 
-// find returns the index of the last unit that the previous part has, or -1.
-func (m mark) find(units []unit, clockRate int) int {
+// find returns the index of the last unit that the previous part has, or -1. That part has ended at
+// end. A unit may be far before the mark, as when a publisher that has moved is read late. Its time
+// must then agree, because a restarted source has the same track id and unrelated timestamps.
+func (m mark) find(units []unit, clockRate int, end int64) int {
 	for i, u := range slices.Backward(units) {
-		if float64(m.Timestamp-u.timestamp) <= markTolerance.Seconds()*float64(clockRate) {
+		before := time.Duration(float64(m.Timestamp-u.timestamp) / float64(clockRate) * float64(time.Second))
+		byClock := time.Duration(end-u.at) + time.Duration(m.Millis)*time.Millisecond
+		if before <= markTolerance || (before-byClock).Abs() <= clockTolerance {
 			return i
 		}
 	}
