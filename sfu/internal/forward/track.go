@@ -231,7 +231,7 @@ func (t *Track) Unsubscribe(s Sink) {
 
 // Write hands packets of one variant, parsed and with their extended sequence
 // numbers, to all subscribers. Only the publisher calls it, from one goroutine
-// per track.
+// per track. The slice stays unchanged.
 func (t *Track) Write(variant int, batch []*rtp.Packet) {
 	if variant < 0 || variant >= len(t.variants) || len(batch) == 0 {
 		return

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"cmp"
+	"slices"
 	"sync/atomic"
 
 	"github.com/fjord-media/fjord/sfu/internal/svc"
@@ -160,8 +161,11 @@ func (v *Variant) renewed(now int64) {
 // take notes packets and drops those that were there before.
 func (v *Variant) take(batch []*rtp.Packet) []*rtp.Packet {
 	kept := batch[:0]
-	for _, p := range batch {
+	for i, p := range batch {
 		if !v.history.Add(p) {
+			if len(kept) == i {
+				kept = slices.Clip(kept) // the next append copies, because the caller releases what is in batch
+			}
 			continue
 		}
 		if v.highest == 0 {

@@ -27,7 +27,6 @@ type Writer struct {
 	ssrc     uint32
 	next     uint64 // extended sequence number
 	frame    []*rtp.Packet
-	batch    []*rtp.Packet // the same, for the track to change
 	sampler  sampler
 	synced   bool  // SetSampled was called
 	clockDue int64 // when the track's clock is set again
@@ -89,9 +88,7 @@ func (f *Writer) flush() {
 		return
 	}
 	now := f.frame[0].Arrival
-	f.batch = append(f.batch[:0], f.frame...)
-	f.track.Write(0, f.batch)
-	clear(f.batch)
+	f.track.Write(0, f.frame)
 	for i, p := range f.frame {
 		p.Release()
 		f.frame[i] = nil
