@@ -17,7 +17,8 @@ function decode(bytes) {
   const read = () => (bytes[at] >= 128 ? bytes[at++] - 128 + 128 * read() : bytes[at++]);
   while (at < bytes.length) {
     const [tag, value] = [read(), read()];
-    fields[tag >> 3] = tag & 7 ? bytes.subarray(at, (at += value)) : value;
+    fields[tag >> 3] = tag & 7 ? bytes.subarray(at, at + value) : value;
+    if (tag & 7) at += value;
   }
   return fields;
 }
