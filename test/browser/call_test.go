@@ -89,7 +89,7 @@ func call(t *testing.T, browser string) {
 	ben.sees("Ana")
 	ana.hears("Ben")
 	ben.hears("Ana")
-	ana.until("Ben speaks", tile("Ben")+`?.className === "speaks"`)
+	ana.until("Ben speaks", tile("Ben")+`?.classList.contains("speaks") === true`)
 	ana.until("the browser keeps Ben's lips and voice in step", `streams.some((s) => s.getAudioTracks().length === 1 && s.getVideoTracks().length === 1)`)
 	for _, v := range []*visitor{ana, ben} {
 		v.shoot("call-two-"+v.name+"-wide-light", 1280, 800, "light")
