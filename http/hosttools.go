@@ -46,7 +46,26 @@ func (a *api) backendTool(tool admit.Tool) gin.HandlerFunc {
 			writeError(c.Writer, http.StatusBadRequest, err.Error())
 			return
 		}
+		a.warnOfAbsent(c, command.Except)
 		a.apply(c, actionsOf(command)...)
+	}
+}
+
+// warnOfAbsent reports the first entry of except that matches no peer. That is not an error, because
+// a presenter may just have left.
+func (a *api) warnOfAbsent(c *gin.Context, except []string) {
+	if len(except) == 0 {
+		return
+	}
+	r, err := a.Rooms.Get(c.Request.Context(), room.ID(c.Param("room_id")))
+	if err != nil {
+		return // the command reports it
+	}
+	for i, name := range except {
+		if !slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return admit.Attendee{ID: p.ID, Identity: p.Identity.Subject}.Is(name) }) {
+			a.warn(c, fmt.Sprintf("except[%d] is neither the id nor the identity of a peer in this room", i))
+			return
+		}
 	}
 }
 
@@ -76,6 +95,12 @@ func actionsOf(command admit.Command) []room.Action {
 
 func readCommand(tool admit.Tool, target string, p params) (c admit.Command, err error) {
 	c = admit.Command{Tool: tool, Target: target}
+	// Ignoring a mistyped field would leave the room open, or mute the presenter.
+	if known := toolFields(tool); known != nil && !p.ignored {
+		if unknown := append(known.Warnings(p.body, "_format", "_method"), known.Warnings(p.query, "_format", "invitation")...); len(unknown) > 0 {
+			return c, fmt.Errorf("Nothing was changed: %s", unknown[0])
+		}
+	}
 	if tool == admit.Configure {
 		c.Settings, err = readSettings(p)
 	}
@@ -126,7 +151,7 @@ func readExcept(p params) (ids []string, _ error) {
 	for _, item := range list {
 		id, ok := item.(string)
 		if !ok || len(list) > maxExcept {
-			return nil, fmt.Errorf("Expected except to be a list of at most %d peer ids", maxExcept)
+			return nil, fmt.Errorf("Expected except to be a list of at most %d peer ids or identities", maxExcept)
 		}
 		ids = append(ids, id)
 	}

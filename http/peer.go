@@ -188,6 +188,8 @@ func (a *api) peerFailed(c *gin.Context, id room.ID, peer string, err error) {
 		writeError(c.Writer, http.StatusNotImplemented, fmt.Sprintf("A node that serves room %s is too old for host tools", id))
 	case errors.Is(err, admit.ErrLocked):
 		writeError(c.Writer, http.StatusLocked, fmt.Sprintf("Room %s is locked; unlock it, or add the peer with exempt: true", id))
+	case errors.Is(err, admit.ErrDenied):
+		writeError(c.Writer, http.StatusForbidden, fmt.Sprintf("A host has denied this identity entry to room %s; admit it, or add the peer with exempt: true", id))
 	case errors.Is(err, room.ErrNoIdentities):
 		writeError(c.Writer, http.StatusNotImplemented, tooOldForIdentities(id))
 	case errors.Is(err, room.ErrNoAgents):

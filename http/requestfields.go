@@ -52,9 +52,9 @@ func fieldsOf(method, route string, p params) fields.Schema {
 	case "POST /sip/:room_id/:component_id/dtmf":
 		return fields.Of("digits")
 	case "PATCH /room/:room_id/meeting":
-		return fields.Of(admit.Locked, admit.WaitingRoom, admit.JoinMuted, admit.JoinMutedAbove)
+		return toolFields(admit.Configure)
 	case "POST /room/:room_id/mute_all", "POST /room/:room_id/unmute_all":
-		return fields.Of("except")
+		return toolFields(admit.MuteAll)
 	case "POST /drain":
 		return fields.Of("timeout", "stay", "move")
 	case "PUT /log/level":
@@ -69,6 +69,18 @@ func fieldsOf(method, route string, p params) fields.Schema {
 		return fields.Of("force")
 	}
 	return nil
+}
+
+// toolFields is nil for a host tool without fields.
+func toolFields(tool admit.Tool) fields.Schema {
+	switch tool {
+	case admit.Configure:
+		return fields.Of(admit.Locked, admit.WaitingRoom, admit.JoinMuted, admit.JoinMutedAbove)
+	case admit.MuteAll, admit.UnmuteAll:
+		return fields.Of("except")
+	default:
+		return nil
+	}
 }
 
 // optionFields is nil for an unknown type of component.

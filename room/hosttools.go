@@ -22,7 +22,7 @@ type HostAction struct {
 func (a HostAction) Plan(r Room, now int64) (admit.Plan, error) {
 	peers := make([]admit.Attendee, len(r.Peers))
 	for i, p := range r.Peers {
-		peers[i] = admit.Attendee{ID: p.ID, Hidden: p.Identity.Hidden, Agent: p.Identity.Agent, Waiting: p.Waiting}
+		peers[i] = admit.Attendee{ID: p.ID, Identity: p.Identity.Subject, Hidden: p.Identity.Hidden, Agent: p.Identity.Agent, Waiting: p.Waiting}
 	}
 	plan, found := r.Meeting.Plan(a.Command, peers, now)
 	if !found {

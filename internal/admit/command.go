@@ -26,8 +26,8 @@ const (
 // Command is a request of a host. It crosses between nodes as JSON.
 type Command struct {
 	Tool     Tool
-	Target   string         `json:",omitzero"` // a peer or a visitor
-	Except   []string       `json:",omitzero"` // for MuteAll and UnmuteAll
+	Target   string         `json:",omitzero"` // the id of a peer or a visitor; for Admit and Deny, also an identity
+	Except   []string       `json:",omitzero"` // peer ids or identities, for MuteAll and UnmuteAll
 	Settings map[string]int `json:",omitzero"` // for Configure
 }
 
@@ -58,9 +58,12 @@ func (c Command) NeedsAllNodes() bool {
 
 // Attendee is a peer as a Command sees it.
 type Attendee struct {
-	ID                     string
+	ID, Identity           string
 	Hidden, Agent, Waiting bool
 }
+
+// Is reports whether a name is the peer's id or identity.
+func (a Attendee) Is(name string) bool { return name == a.ID || name != "" && name == a.Identity }
 
 // Plan is what a room does for a Command.
 type Plan struct {
@@ -89,16 +92,25 @@ func (m Meeting) Plan(c Command, peers []Attendee, now int64) (p Plan, found boo
 	case MuteAll, UnmuteAll:
 		p = Plan{Mark: MarkMuted, Set: c.Tool == MuteAll}
 		for _, a := range peers {
-			if !a.Hidden && !a.Agent && !slices.Contains(c.Except, a.ID) {
+			if !a.Hidden && !a.Agent && !slices.ContainsFunc(c.Except, a.Is) {
 				p.Peers = append(p.Peers, a.ID)
 			}
 		}
 	case Admit, Deny, LowerHand, Promote:
 		if i := slices.IndexFunc(peers, func(a Attendee) bool { return a.ID == c.Target }); i >= 0 {
-			return planForPeer(c.Tool, peers[i])
+			return m.planForPeer(c.Tool, peers[i], now)
 		}
 		status := map[Tool]Status{Admit: admitted, Deny: denied}[c.Tool]
-		if status == "" || !m.Knows(c.Target, now) {
+		if status == "" {
+			return p, false
+		}
+		if _, isVisitor := m.Visitors[c.Target]; !isVisitor {
+			if i := slices.IndexFunc(peers, func(a Attendee) bool { return a.Is(c.Target) }); i >= 0 {
+				return m.planForPeer(c.Tool, peers[i], now)
+			}
+			c.Target = VisitorID("", c.Target)
+		}
+		if !m.Knows(c.Target, now) {
 			return p, c.Tool == Admit && m.Visitors[c.Target].Status == entered
 		}
 		p.Change = changeOf(c.Target, m.next(c.Target, status, now))
@@ -106,10 +118,14 @@ func (m Meeting) Plan(c Command, peers []Attendee, now int64) (p Plan, found boo
 	return p, true
 }
 
-func planForPeer(tool Tool, a Attendee) (p Plan, found bool) {
+func (m Meeting) planForPeer(tool Tool, a Attendee, now int64) (p Plan, found bool) {
 	switch {
 	case tool == Deny:
-		return Plan{Remove: a.ID}, a.Waiting
+		id := VisitorID(a.ID, a.Identity)
+		if p.Remove = a.ID; a.Identity != "" { // otherwise it has no other way to return
+			p.Change = changeOf(id, m.next(id, denied, now))
+		}
+		return p, a.Waiting
 	case tool == Admit && a.Waiting:
 		p = Plan{Mark: MarkWaiting, Peers: []string{a.ID}}
 	case tool == Promote && a.Hidden:

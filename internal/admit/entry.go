@@ -57,7 +57,7 @@ func (m Meeting) Enter(a Arrival, participants func() int, now int64) (d Decisio
 	status := m.status(id, now)
 	switch {
 	case a.Exempt || !m.Restricted() || status == admitted:
-	case status == denied && !a.ByBackend:
+	case status == denied:
 		return Decision{Err: ErrDenied}
 	case m.On(Locked) && (status != waiting || !m.On(WaitingRoom)):
 		return Decision{Err: ErrLocked}

@@ -59,3 +59,10 @@ func TestStoredMeetingOpens(t *testing.T) {
 		}
 	}
 }
+
+func TestExceptTakesIDsAndIdentities(t *testing.T) {
+	peers := []Attendee{{ID: "a", Identity: "ana"}, {ID: "b", Identity: "ben"}, {ID: "c"}}
+	if plan, _ := (Meeting{}).Plan(Command{Tool: MuteAll, Except: []string{"ana", "b", ""}}, peers, 1); !slices.Equal(plan.Peers, []string{"c"}) {
+		t.Errorf("muted: %v", plan.Peers)
+	}
+}

@@ -62,6 +62,7 @@ func reasonOf(err error) etf.Term {
 		{room.ErrNoAgents, "agents_not_supported"},
 		{room.ErrPeerLimit, "room_full"},
 		{admit.ErrLocked, "room_locked"},
+		{admit.ErrDenied, "entry_denied"},
 		{room.ErrPeersDisabled, "peers_disabled"},
 		{room.ErrNoModeration, "permissions_not_supported"},
 		{room.ErrNoIdentities, "identities_not_supported"},

@@ -103,6 +103,7 @@ func (r *Replica) Host(id room.ID, a room.HostAction) error {
 	case err != nil:
 		return err
 	case plan.Remove != "":
+		r.commitMeeting(s, plan.Change)
 		return r.RemovePeer(id, plan.Remove, "")
 	case plan.LowerHand != "":
 		return r.changePeer(id, plan.LowerHand, func(p *Peer) error {

@@ -95,3 +95,19 @@ func TestOlderNodeKeepsNeitherALockedRoomNorItsGuest(t *testing.T) {
 		t.Errorf("the owner is %s", owner)
 	}
 }
+
+func TestDenialOfAPeerHoldsForItsIdentityUntilItIsAdmitted(t *testing.T) {
+	s := newSim(t, 2)
+	createRooms(s.nodes[0], "r", 1)
+	add := func(node int, id string) error {
+		s.run(1)
+		_, err := s.nodes[node].AddPeer("r0", id, room.PeerConfig{Identity: room.Identity{Subject: "eve"}})
+		return err
+	}
+	host := func(tool admit.Tool, target string) error {
+		return s.nodes[0].Host("r0", room.HostAction{Command: admit.Command{Tool: tool, Target: target}})
+	}
+	wantError(t, errors.Join(s.nodes[0].Host("r0", turnOn(admit.WaitingRoom)), add(0, "a"), host(admit.Deny, "a")), nil)
+	wantError(t, add(1, "b"), admit.ErrDenied)
+	wantError(t, errors.Join(host(admit.Admit, "eve"), add(1, "c")), nil)
+}
