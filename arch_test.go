@@ -86,11 +86,14 @@ func rules() []rule {
 		{"internal/component/...", []string{"internal/component/...", "sfu/...", "internal/run", "internal/rawio", "internal/s3config"}},
 		{"internal/s3config", nil},
 		{"internal/whipframe", nil},
+		{"internal/livekit/lkpb", nil},
+		{"internal/livekit", []string{"internal/livekit/lkpb", "sfu/signal"}},
 		{"internal/alwaysheard", nil},
 		{"sfu", []string{"sfu/...", "internal/alwaysheard", "internal/run", "internal/logx", "internal/whipframe"}},
 		{"sfu/internal/dialect/fishjam", append(dialectImports(), "sfu/signal", "sfu/internal/eventlog", "sfu/internal/random")},
 		{"sfu/internal/dialect", append(dialectImports(), "sfu/signal")}, // for the values that releases have published there
 		{"sfu/internal/dialect/whip", append(dialectImports(), "internal/whipframe")},
+		{"sfu/internal/dialect/livekit", append(dialectImports(), "internal/livekit", "internal/livekit/lkpb", "sfu/internal/datachannel", "internal/logx")},
 		{"sfu/internal/dialect/...", dialectImports()},
 		{"sfu/internal/testpeer", append(dialectImports(), "sfu/tally", "internal/run")}, // for tests
 		{"sfu/internal/connection", []string{

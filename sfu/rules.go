@@ -1,6 +1,7 @@
 package sfu
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 
@@ -26,6 +27,8 @@ type Rules struct {
 	Subscriptions *Subscriptions // nil: all tracks
 	// HandLowered grows each time that a host lowers the hand in the peer's metadata.
 	HandLowered int64
+	// RoomAttributes are those of the peer's room. They are never changed in place.
+	RoomAttributes map[string]string
 
 	selection *dialect.Selection // the client's choice among them; nil: all
 }
@@ -54,6 +57,7 @@ func (p *Peer) SetRules(r Rules) {
 		before, subscribed := p.rules.Permissions, p.rules.Subscriptions
 		r.selection = p.rules.selection
 		lowered := r.HandLowered > p.rules.HandLowered
+		roomChanged := !maps.Equal(r.RoomAttributes, p.rules.RoomAttributes)
 		p.rules = r
 		s := p.session
 		if s == nil || s.closed {
@@ -63,6 +67,9 @@ func (p *Peer) SetRules(r Rules) {
 			s.client.Room(dialect.PermissionsChanged{Permissions: r.Permissions})
 		}
 		s.member.UpdateIdentity(r.Identity)
+		if roomChanged {
+			s.client.Room(dialect.RoomUpdated{Attributes: r.RoomAttributes})
+		}
 		if lowered {
 			s.lowerHand()
 		}

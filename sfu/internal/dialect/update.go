@@ -29,9 +29,10 @@ type Update interface{ update() }
 
 // Self is what a client learns about itself when it joins.
 type Self struct {
-	Identity     Identity
-	Permissions  Permissions
-	Publications *Publications // nil without a selection
+	Identity       Identity
+	Permissions    Permissions
+	Publications   *Publications // nil without a selection
+	RoomAttributes map[string]string
 }
 
 // Joined lists the other endpoints in order of arrival, with those of their tracks that have slots.
@@ -92,6 +93,9 @@ type TrackMuted struct {
 // PermissionsChanged has the client's new permissions.
 type PermissionsChanged struct{ Permissions Permissions }
 
+// RoomUpdated has the new attributes of the room.
+type RoomUpdated struct{ Attributes map[string]string }
+
 // HandLowered says that a host has removed the raised hand from the client's metadata.
 type HandLowered struct{}
 
@@ -140,3 +144,4 @@ func (Message) update()            {}
 func (*RosterBatch) update()       {}
 func (RosterEntries) update()      {}
 func (RosterPresent) update()      {}
+func (RoomUpdated) update()        {}

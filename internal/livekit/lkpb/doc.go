@@ -1,0 +1,7 @@
+// Package lkpb has the messages of LiveKit's protocol that Fjord uses, with their field numbers and
+// JSON names. A field that is left out stays in a message as an unknown field, so data packets are
+// forwarded whole.
+package lkpb
+
+//go:generate go build -o ../../../build/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
+//go:generate protoc --plugin=../../../build/protoc-gen-go --go_out=. --go_opt=paths=source_relative lkagent.proto lkmodels.proto lkservice.proto lksignal.proto

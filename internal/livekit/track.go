@@ -1,0 +1,69 @@
+package livekit
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+)
+
+// trackMetadata has a type, by which applications on Fishjam's SDKs tell a camera from a screen.
+type trackMetadata struct {
+	Type    string          `json:"type"`
+	LiveKit *lkpb.TrackInfo `json:"livekit,omitempty"`
+}
+
+// TrackMetadata are those of a LiveKit client's track.
+func TrackMetadata(info *lkpb.TrackInfo) json.RawMessage {
+	names := map[lkpb.TrackSource]string{
+		lkpb.TrackSource_CAMERA: "camera", lkpb.TrackSource_MICROPHONE: "microphone",
+		lkpb.TrackSource_SCREEN_SHARE: "screenShareVideo", lkpb.TrackSource_SCREEN_SHARE_AUDIO: "screenShareAudio",
+	}
+	return compactJSON(trackMetadata{Type: cmp.Or(names[info.GetSource()], strings.ToLower(info.GetType().String())), LiveKit: info})
+}
+
+// Track is a track of any endpoint.
+type Track struct {
+	Endpoint, ID string
+	Kind         string // "audio" or "video"
+	Metadata     any
+	Muted        bool
+	// Only the SFU knows the rest.
+	Codec     string
+	Screen    bool
+	Simulcast bool
+}
+
+// Info describes the track.
+func (t Track) Info() *lkpb.TrackInfo {
+	var metadata trackMetadata
+	_ = json.Unmarshal(compactJSON(t.Metadata), &metadata) // other shapes say nothing about it
+	info := metadata.LiveKit
+	if info == nil || slices.Contains(info.Layers, nil) {
+		info = &lkpb.TrackInfo{Source: t.source(t.Screen || strings.Contains(strings.ToLower(metadata.Type), "screen")), Simulcast: t.Simulcast}
+		info.Name = strings.ToLower(info.Source.String())
+	}
+	info.Sid, info.Muted, info.Type = TrackSID(t.Endpoint, t.ID), t.Muted, lkpb.TrackType_AUDIO
+	if t.Codec != "" {
+		info.MimeType = t.Kind + "/" + t.Codec
+	}
+	if info.Codecs = nil; t.Kind == "video" {
+		info.Type = lkpb.TrackType_VIDEO
+		info.Codecs = []*lkpb.SimulcastCodecInfo{{MimeType: info.MimeType, Mid: info.Mid, Layers: info.Layers}}
+	}
+	return info
+}
+
+func (t Track) source(screen bool) lkpb.TrackSource {
+	switch {
+	case t.Kind == "video" && screen:
+		return lkpb.TrackSource_SCREEN_SHARE
+	case t.Kind == "video":
+		return lkpb.TrackSource_CAMERA
+	case screen:
+		return lkpb.TrackSource_SCREEN_SHARE_AUDIO
+	}
+	return lkpb.TrackSource_MICROPHONE
+}
