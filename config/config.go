@@ -78,6 +78,8 @@ type Config struct {
 	WebRTC WebRTC
 	Dist   Dist
 
+	LiveKit LiveKit
+
 	// RequireSignedURLs closes streams to requests without a signature or the API token.
 	RequireSignedURLs bool
 

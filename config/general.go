@@ -111,7 +111,7 @@ func generalVariables() []Variable {
 			show: func(c Config) string { return c.GitCommit },
 		},
 	}
-	return inGroup(GroupGeneral, slices.Concat(table, domainVariables(), limitVariables(), eventVariables(), joinKeyVariables(), webhookVariables(), webhookTopicVariables()))
+	return inGroup(GroupGeneral, slices.Concat(table, domainVariables(), limitVariables(), eventVariables(), joinKeyVariables(), liveKitVariables(), webhookVariables(), webhookTopicVariables()))
 }
 
 // inGroup fills what the variables of a group have in common.

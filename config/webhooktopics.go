@@ -34,23 +34,23 @@ func readWebhookFormat(r *reader, v value) {
 // maxWebhookURL is room.MaxWebhookURL.
 const maxWebhookURL = 8 << 10
 
-func readWebhookURL(r *reader, v value) {
+func webhookURL(r *reader, v value) Secret {
 	if v.text == "" {
-		return
+		return ""
 	}
 	u, err := url.Parse(v.text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || len(u.String()) > maxWebhookURL {
 		r.problem(v.name, "Invalid webhook URL", "set %s to a URL such as https://example.com/webhook", v.name)
-		return
+		return ""
 	}
-	r.c.WebhookURL = Secret(u.String())
+	return Secret(u.String())
 }
 
 func webhookTopicVariables() []Variable {
 	return []Variable{{
 		Name: "FJ_WEBHOOK_URL", Ancestor: noAncestor, Type: "URL", Default: "none", Secret: true,
 		Doc:  "The `webhookUrl` of rooms that a request or a join token creates without one. Set it on all nodes.",
-		read: readWebhookURL,
+		read: func(r *reader, v value) { r.c.WebhookURL = webhookURL(r, v) },
 		show: func(c Config) string { return string(c.WebhookURL) },
 	}, {
 		Name: "FJ_WEBHOOK_TOPICS", Ancestor: noAncestor, Type: "names separated by spaces or commas", Default: "none",

@@ -1,0 +1,80 @@
+package config
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// LiveKit configures the routes for LiveKit's SDKs, which exist only if there are Keys.
+type LiveKit struct {
+	Keys         []LiveKitKey // the first signs webhooks
+	NoAutoCreate bool         // a join does not create its room
+	WebhookURL   Secret
+}
+
+// LiveKitKey is an API key with its secret.
+type LiveKitKey struct {
+	Name   string
+	Secret Secret
+}
+
+// readLiveKitKeys takes the forms of YAML that LIVEKIT_KEYS and LiveKit's key files have in practice.
+func readLiveKitKeys(r *reader, v value) {
+	for line := range strings.Lines(strings.TrimPrefix(v.text, byteOrderMark)) {
+		line, _, _ = strings.Cut(" "+line, " #")
+		if line = strings.Trim(strings.TrimSpace(line), `"'`); strings.HasPrefix(line, "{") {
+			line = strings.TrimSuffix(line[1:], "}")
+		}
+		for pair := range strings.SplitSeq(line, ",") {
+			if pair = strings.TrimSpace(pair); !slices.Contains([]string{"", "}", "---", "keys:"}, pair) && !addLiveKitKey(r, v, pair) {
+				r.problem(v.name, "Expected pairs of an API key and its secret, each key once.", `set %s to "key: secret", with commas between pairs`, v.name)
+				return
+			}
+		}
+	}
+}
+
+// addLiveKitKey accepts a short secret, because LiveKit does, and applications keep their keys.
+func addLiveKitKey(r *reader, v value, pair string) bool {
+	const around = " \t\"'"
+	name, secret, _ := strings.Cut(pair, ":")
+	name, secret = strings.Trim(name, around), strings.Trim(secret, around)
+	if name == "" || secret == "" || strings.Contains(secret, ": ") || slices.ContainsFunc(r.c.LiveKit.Keys, func(k LiveKitKey) bool { return k.Name == name }) {
+		return false
+	}
+	if len(secret) < leastJoinKey {
+		r.note(slog.LevelWarn, v.name, fmt.Sprintf("A secret in %s has fewer than %d characters, so a participant may guess it from a token; use what this prints: openssl rand -hex 32", v.name, leastJoinKey))
+	}
+	r.c.LiveKit.Keys = append(r.c.LiveKit.Keys, LiveKitKey{Name: name, Secret: Secret(secret)})
+	return true
+}
+
+func liveKitVariables() []Variable {
+	return []Variable{{
+		Name: "FJ_LIVEKIT_KEYS", Ancestor: noAncestor, Type: "`key: secret`, separated by commas or lines", Default: "unset: off", Secret: true, HasFile: true,
+		Doc:  "API keys that turn on the routes for [LiveKit's SDKs](livekit-connections.md), the same on all nodes.",
+		read: readLiveKitKeys,
+		show: func(c Config) string { return strings.Repeat("*", len(c.LiveKit.Keys)) },
+	}, {
+		Name: "FJ_LIVEKIT_AUTO_CREATE", Ancestor: noAncestor, Type: "boolean", Default: "true", Boolean: true,
+		Doc: "Let the join of a LiveKit client create its room.",
+		read: func(r *reader, v value) {
+			on := true
+			boolean("FJ_LIVEKIT_AUTO_CREATE", func(*Config) *bool { return &on })(r, v)
+			r.c.LiveKit.NoAutoCreate = !on
+		},
+		show: func(c Config) string { return strconv.FormatBool(!c.LiveKit.NoAutoCreate) },
+	}, {
+		Name: "FJ_LIVEKIT_WEBHOOK_URL", Ancestor: noAncestor, Type: "URL", Default: "none", Secret: true,
+		Doc: "Where webhooks in LiveKit's format go. The first key of `FJ_LIVEKIT_KEYS` signs them.",
+		read: func(r *reader, v value) {
+			if r.c.LiveKit.WebhookURL = webhookURL(r, v); v.text != "" && len(r.c.LiveKit.Keys) == 0 {
+				r.note(slog.LevelWarn, v.name, v.name+" is ignored without FJ_LIVEKIT_KEYS")
+			}
+		},
+		show: func(c Config) string { return string(c.LiveKit.WebhookURL) },
+	}}
+}

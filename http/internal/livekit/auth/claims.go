@@ -1,0 +1,77 @@
+package auth
+
+import (
+	"cmp"
+	"encoding/json"
+	"strings"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+)
+
+// Claims are the content of a token. Issuer is the API key, and Subject the participant's identity.
+type Claims struct {
+	jwt.RegisteredClaims
+
+	Name       string            `json:"name,omitempty"`
+	Metadata   string            `json:"metadata,omitempty"`
+	Attributes map[string]string `json:"attributes,omitempty"`
+	Kind       string            `json:"kind,omitempty"`
+	Video      Grant             `json:"video,omitzero"`
+	RoomConfig json.RawMessage   `json:"roomConfig,omitempty"` // an lkpb.RoomConfiguration
+	SHA256     string            `json:"sha256,omitempty"`     // of a webhook's body, in base64
+	Refresh    Refresh           `json:"fjord,omitzero"`
+}
+
+// Refresh marks a token that Fjord has sent to a participant.
+type Refresh struct {
+	Peer   string `json:"peer"`
+	Issued int64  `json:"issued"` // in Unix milliseconds
+}
+
+// Grant is the claim video.
+type Grant struct {
+	RoomCreate bool   `json:"roomCreate,omitempty"`
+	RoomList   bool   `json:"roomList,omitempty"`
+	RoomAdmin  bool   `json:"roomAdmin,omitempty"`
+	RoomJoin   bool   `json:"roomJoin,omitempty"`
+	Room       string `json:"room,omitempty"`
+
+	CanPublish            *bool    `json:"canPublish,omitempty"`
+	CanSubscribe          *bool    `json:"canSubscribe,omitempty"`
+	CanPublishData        *bool    `json:"canPublishData,omitempty"`
+	CanPublishSources     []string `json:"canPublishSources,omitempty"`
+	CanUpdateOwnMetadata  bool     `json:"canUpdateOwnMetadata,omitempty"`
+	CanSubscribeMetrics   bool     `json:"canSubscribeMetrics,omitempty"`
+	CanManageAgentSession bool     `json:"canManageAgentSession,omitempty"`
+	Hidden                bool     `json:"hidden,omitempty"`
+	Recorder              bool     `json:"recorder,omitempty"`
+	Agent                 bool     `json:"agent,omitempty"`
+}
+
+// Permission is what the grant allows in its room, with the defaults filled in.
+func (g Grant) Permission() *lkpb.ParticipantPermission {
+	p := &lkpb.ParticipantPermission{
+		CanPublish: *cmp.Or(g.CanPublish, new(true)), CanSubscribe: *cmp.Or(g.CanSubscribe, new(true)),
+		CanPublishData: *cmp.Or(g.CanPublishData, g.CanPublish, new(true)), CanUpdateMetadata: g.CanUpdateOwnMetadata,
+		CanSubscribeMetrics: g.CanSubscribeMetrics, CanManageAgentSession: g.CanManageAgentSession, Hidden: g.Hidden, Recorder: g.Recorder, Agent: g.Agent,
+	}
+	for _, name := range g.CanPublishSources {
+		p.CanPublishSources = append(p.CanPublishSources, lkpb.TrackSource(lkpb.TrackSource_value[strings.ToUpper(name)]))
+	}
+	return p
+}
+
+// JoinGrant lets a participant join a room with a permission.
+func JoinGrant(room string, p *lkpb.ParticipantPermission) Grant {
+	g := Grant{
+		RoomJoin: true, Room: room, CanPublish: new(p.GetCanPublish()), CanSubscribe: new(p.GetCanSubscribe()), CanPublishData: new(p.GetCanPublishData()),
+		CanUpdateOwnMetadata: p.GetCanUpdateMetadata(), CanSubscribeMetrics: p.GetCanSubscribeMetrics(), CanManageAgentSession: p.GetCanManageAgentSession(),
+		Hidden: p.GetHidden(), Recorder: p.GetRecorder(), Agent: p.GetAgent(),
+	}
+	for _, source := range p.GetCanPublishSources() {
+		g.CanPublishSources = append(g.CanPublishSources, strings.ToLower(source.String()))
+	}
+	return g
+}
