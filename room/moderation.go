@@ -72,7 +72,8 @@ type (
 // Moderate implements Moderator.
 func (l *Local) Moderate(ctx context.Context, id ID, action Action) error {
 	ask := l.change
-	if _, transient := action.(SendMessage); transient {
+	switch action.(type) {
+	case SendMessage, SendPacket: // nothing is stored
 		ask = l.ask
 	}
 	if _, err := ask(ctx, id, action); err != nil {

@@ -18,6 +18,7 @@ const (
 	funSetIdentity    = "set_identity"    // JSON with identity and attributes
 	funMuteTrack      = "mute_track"      // TrackId, true | false
 	funSendMessage    = "send_message"    // Json; the peer <<>> is everybody
+	funSendPacket     = "send_packet"     // a room.SendPacket as JSON
 )
 
 // Keys that the original's structs have besides, where there is something to say.
@@ -58,6 +59,9 @@ func (c Client) Moderate(ctx context.Context, on Remote, id room.ID, action room
 		err = c.do(ctx, on, moduleFjord, funRecreate, []byte(id), configTerm(on.inRooms().product, a.Config))
 	case room.SendMessage:
 		err = c.do(ctx, on, moduleFjord, funSendMessage, []byte(id), []byte(a.Peer), []byte(a.Message))
+	case room.SendPacket:
+		text, _ := json.Marshal(a) // only strings, booleans and bytes
+		err = c.do(ctx, on, moduleFjord, funSendPacket, []byte(id), []byte{}, text)
 	}
 	if errors.Is(err, node.ErrUndef) {
 		return room.ErrNoModeration
@@ -94,6 +98,12 @@ func moderationOperations() []operation {
 			track, isID := args[0].([]byte)
 			muted, isBool := termJSON(args[1]).(bool)
 			return room.MuteTrack{Peer: peer, Track: string(track), Muted: muted}, require(isID && isBool)
+		}),
+		action(funSendPacket, 3, func(_ string, args []etf.Term) (room.Action, error) {
+			var a room.SendPacket
+			text, _ := args[0].([]byte)
+			err := require(len(text) <= room.MaxRequestBytes && json.Unmarshal(text, &a) == nil)
+			return a, err
 		}),
 		action(funSendMessage, 3, func(peer string, args []etf.Term) (room.Action, error) {
 			text, _ := args[0].([]byte)

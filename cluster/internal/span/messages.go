@@ -63,3 +63,10 @@ func receivesMessages(p replica.Presence, self replica.Node, trunks []room.Trunk
 	linked := p.Seat == self || slices.ContainsFunc(trunks, func(t room.Trunk) bool { return t.Up && t.Node == p.Seat.Name() })
 	return p.Connected && (p.Resumes && p.Since != 0 || linked && !p.Interrupted)
 }
+
+// sendPacket passes a packet of the backend to the owner's part, which is shared with all media nodes.
+func (s *Service) sendPacket(ctx context.Context, id room.ID, a room.SendPacket) error {
+	known := locked(s, func() func() bool { return s.replica.PollJoins(id) }) // as in sendMessage
+	s.await(ctx, newsWait+s.opts.Members.MaxMargin(), known)
+	return s.atHome(ctx, id, func(*part) error { return s.opts.Local.Moderate(ctx, id, a) })
+}

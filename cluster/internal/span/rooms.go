@@ -234,6 +234,8 @@ func (s *Service) Moderate(ctx context.Context, id room.ID, action room.Action) 
 		return s.write(ctx, id, func() error { return s.replica.MuteTrack(id, a, source) })
 	case room.SendMessage:
 		return s.sendMessage(ctx, id, a)
+	case room.SendPacket:
+		return s.sendPacket(ctx, id, a)
 	}
 	return room.ErrUnsupported
 }

@@ -57,6 +57,8 @@ type Join struct {
 	Selection *Selection            // nil: all tracks
 	Messages  *signal.MessageCursor // nil: the client does not say which it has
 
+	// Packets says that the client sends and receives each kind of Packet.
+	Packets bool
 	// Rejoins says that the client joins again by itself after a loss. The room then keeps its place
 	// for a while, and the client keeps the endpoints that are absent in the same way.
 	Rejoins bool
@@ -87,6 +89,10 @@ type Session interface {
 	Select(Selection)
 	// Send passes a message to one endpoint, or with "" to all others. It calls result on the mailbox.
 	Send(to string, message json.RawMessage, result func(Refusal))
+	// SendPacket sets From, and keeps Payload and To. Any goroutine may call it. A reliable packet blocks
+	// while the sender is too fast, at most until the session ends, so it must not come from the mailbox.
+	// A lossy one never blocks, and is no error if it is dropped.
+	SendPacket(Packet) error
 
 	// Changing must precede anything that changes what the client knows. It withdraws the checkpoint.
 	Changing()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/connection"
@@ -30,6 +31,9 @@ type Session struct {
 	policy     subscription.Policy
 	now        int64
 	timers     []timer
+
+	packetsMu sync.Mutex
+	packets   []dialect.Packet
 }
 
 type timer struct {
@@ -109,6 +113,22 @@ func (s *Session) Select(dialect.Selection) {}
 // Send implements dialect.Session.
 func (s *Session) Send(_ string, _ json.RawMessage, result func(dialect.Refusal)) {
 	result(dialect.NoReceiver)
+}
+
+// SendPacket implements dialect.Session.
+func (s *Session) SendPacket(p dialect.Packet) error {
+	s.packetsMu.Lock()
+	defer s.packetsMu.Unlock()
+	p.From = s.peer.Given.ID
+	s.packets = append(s.packets, p)
+	return nil
+}
+
+// Packets are those that SendPacket has got.
+func (s *Session) Packets() []dialect.Packet {
+	s.packetsMu.Lock()
+	defer s.packetsMu.Unlock()
+	return slices.Clone(s.packets)
 }
 
 // Changing implements dialect.Session.
