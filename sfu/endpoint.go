@@ -42,7 +42,7 @@ type Endpoint interface {
 
 // Notice is what a room tells its endpoints. One of Joined, EndpointAdded,
 // EndpointRemoved, EndpointUpdated, TracksPublished, TracksUnpublished,
-// TrackUpdated, EncodingToggled, TrackMuted and Message.
+// TrackUpdated, EncodingToggled, TrackMuted, AudienceChanged and Message.
 type Notice interface{ notice() }
 
 // Joined is the first notice of an endpoint.
@@ -97,6 +97,9 @@ type TrackMuted struct {
 	By    MutedBy
 }
 
+// AudienceChanged says that Rules.Receives may have another result for a track of another endpoint.
+type AudienceChanged struct{ Track *Track }
+
 func (Joined) notice()            {}
 func (EndpointAdded) notice()     {}
 func (EndpointRemoved) notice()   {}
@@ -106,4 +109,5 @@ func (TracksUnpublished) notice() {}
 func (TrackUpdated) notice()      {}
 func (EncodingToggled) notice()   {}
 func (TrackMuted) notice()        {}
+func (AudienceChanged) notice()   {}
 func (Message) notice()           {}

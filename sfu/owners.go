@@ -125,3 +125,5 @@ type publisher struct{ *Member }
 
 func (p publisher) Announce(tracks []*Track) { p.publishTracks(tracks) }
 func (p publisher) Withhold(id string)       { p.unpublish(true, id) }
+
+func (p publisher) SetAudience(id string, a *forward.Audience) { p.setAudience(id, a) }

@@ -82,6 +82,10 @@ func (r *eventRoster) handle(n Notice) {
 		s.subscriptions.Apply(subscription.Published(n))
 	case TracksUnpublished:
 		s.subscriptions.Apply(subscription.Unpublished{Endpoint: n.Endpoint, Tracks: n.Tracks})
+	case AudienceChanged:
+		if s.subscriptions.Has(n.Track) != s.receives(n.Track) {
+			r.rulesChanged()
+		}
 	case TrackUpdated:
 		r.trackChanged(n.Track, dialect.TrackUpdated(n))
 	case EncodingToggled:

@@ -31,6 +31,8 @@ type Rules struct {
 	RoomAttributes map[string]string
 
 	selection *dialect.Selection // the client's choice among them; nil: all
+	endpoint  string             // the peer's id
+	decrypts  bool               // see dialect.Join
 }
 
 // MutedSource is the entry of Rules.Muted that mutes the replacements of a track, because a client
@@ -55,7 +57,8 @@ func (r Rules) Mutes(t TrackInfo) bool {
 func (p *Peer) SetRules(r Rules) {
 	p.box.post(func() {
 		before, subscribed := p.rules.Permissions, p.rules.Subscriptions
-		r.selection = p.rules.selection
+		r.selection, r.endpoint, r.decrypts = p.rules.selection, p.id, p.rules.decrypts
+		renamed := r.Identity.Subject != p.rules.Identity.Subject
 		lowered := r.HandLowered > p.rules.HandLowered
 		roomChanged := !maps.Equal(r.RoomAttributes, p.rules.RoomAttributes)
 		p.rules = r
@@ -74,7 +77,7 @@ func (p *Peer) SetRules(r Rules) {
 			s.lowerHand()
 		}
 		s.connection.Publisher().Enforce()
-		if r.Permissions.Subscribe != before.Subscribe || !reflect.DeepEqual(r.Subscriptions, subscribed) {
+		if renamed || r.Permissions.Subscribe != before.Subscribe || !reflect.DeepEqual(r.Subscriptions, subscribed) {
 			s.listAllPublications()
 			s.roster.rulesChanged()
 		}

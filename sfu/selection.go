@@ -59,6 +59,8 @@ func publisherOf(n Notice) string {
 		return n.Track.Owner()
 	case TrackMuted:
 		return n.Track.Owner()
+	case AudienceChanged:
+		return n.Track.Owner()
 	case absenceEnded:
 		return n.ID
 	case EndpointRemoved:

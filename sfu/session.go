@@ -40,6 +40,7 @@ type session struct {
 func newSession(p *Peer, j dialect.Join, credentials turn.Credentials) *session {
 	s := &session{peer: p, join: j}
 	s.checkpoints.session = s
+	p.rules.endpoint, p.rules.decrypts = p.id, j.Decrypts
 	j.Profile.Simulcast = p.options.Simulcast
 	s.connection = p.room.engine.connections.New(connection.Config{
 		Profile: j.Profile, Peer: p.id, VideoCodec: p.room.codec, Log: p.log, Meter: &p.meter, Owner: connectionOwner{s}, Credentials: credentials,

@@ -74,6 +74,7 @@ func (s *shadow) follow() {
 	s.publish()
 	for _, r := range s.state.Tracks {
 		m.UpdateTrackMetadata(r.ID, s.metadata(r.Metadata))
+		m.setAudience(r.ID, r.Audience)
 		m.MuteTrack(r.ID, r.MutedBy)
 		for _, rid := range r.RIDs {
 			m.ToggleEncoding(r.ID, rid, slices.Contains(r.Disabled, rid))

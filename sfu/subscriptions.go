@@ -10,8 +10,11 @@ type Subscriptions struct {
 	Except []string `json:"exceptTracks,omitempty"` // ids of tracks that Peers would include
 }
 
-// Receives reports whether the peer gets a track of another endpoint.
-func (r Rules) Receives(t *Track) bool { return r.allows(t) && r.selects(t) }
+// Receives reports whether the peer gets a track of another endpoint. The track's audience must have
+// Identity.Subject, and an encrypted track is only for a client that decrypts.
+func (r Rules) Receives(t *Track) bool {
+	return r.allows(t) && r.selects(t) && r.inAudience(t) && (r.decrypts || !t.Config().Encrypted)
+}
 
 // allows reports whether the backend lets the peer have a track.
 func (r Rules) allows(t *Track) bool {

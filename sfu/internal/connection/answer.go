@@ -32,6 +32,10 @@ type OfferedTrack struct {
 	Source   string
 	Muted    bool
 	Bitrates map[string]int // by variant
+
+	// Encrypted and Audience count only in the first offer of a track. See Publisher.SetAudience.
+	Encrypted bool
+	Audience  *forward.Audience
 }
 
 // Negotiation is an offer with a reply for each m-line. Nothing of it is in force before Answer or Hold.

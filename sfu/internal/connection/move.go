@@ -39,6 +39,8 @@ type publishedState struct {
 	MutedByPeer, Exempt bool
 	Disabled            []string
 	Renumbered          bool // its packets have got another epoch
+
+	Audience *forward.Audience `json:",omitzero"`
 }
 
 // KeptCredentials are those that the client will use at its standbys too. They are zero if it has none.
@@ -107,6 +109,7 @@ func (c *Connection) Report(saved Snapshot) Report {
 		u := c.publisher.tracks[id]
 		state := publishedState{
 			ID: id, Metadata: forward.RawJSON(u.metadata), Weight: c.publisher.weights[id], MutedByPeer: u.mutedByPeer, Exempt: u.exempt, Renumbered: renumbered,
+			Audience: u.audience,
 		}
 		if t := u.Track(); t != nil {
 			state.Disabled = t.Disabled()
@@ -180,7 +183,7 @@ func (c *Connection) restore(state Snapshot, newTrack func(forward.TrackConfig) 
 	c.config.Simulcast, c.hasStandbys, c.takesNewKeys, c.version = state.Simulcast, state.HasStandbys, state.TakesNewKeys, state.Version
 	inputs, tracks, err := c.link.RestoreReception(state.Reception, newTrack)
 	for _, u := range tracks {
-		c.publisher.tracks[u.Offered()] = &publication{UpTrack: u, metadata: u.Config().Metadata}
+		c.publisher.tracks[u.Offered()] = &publication{UpTrack: u, metadata: u.Config().Metadata, audience: u.Config().Audience}
 	}
 	return inputs, err
 }
@@ -193,12 +196,13 @@ func (c *Connection) restoreReport(r Report) {
 			continue
 		}
 		u.metadata, u.mutedByPeer, u.exempt = c.node.Media.Metadata(state.Metadata), state.MutedByPeer, state.Exempt
-		c.publisher.weights[state.ID] = state.Weight
+		c.publisher.weights[state.ID], u.audience = state.Weight, state.Audience
 		t := u.Track()
 		if t == nil {
 			continue
 		}
 		forward.SetMetadata(t, u.metadata)
+		forward.SetAudience(t, u.audience)
 		for _, rid := range state.Disabled {
 			forward.SetDisabled(t, rid, true)
 		}

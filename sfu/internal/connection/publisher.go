@@ -27,6 +27,7 @@ type Member interface {
 	// Withhold is Unpublish because a permission was lost.
 	Withhold(id string)
 	MuteTrack(id string, by forward.MutedBy)
+	SetAudience(id string, a *forward.Audience)
 	UpdateTrackMetadata(id string, metadata any)
 	ToggleEncoding(id, rid string, disabled bool)
 }
@@ -50,6 +51,7 @@ type Publisher struct {
 type publication struct {
 	*forward.UpTrack
 	metadata    any
+	audience    *forward.Audience
 	mutedByPeer bool
 	exempt      bool // from the mute of its source
 }
@@ -156,6 +158,20 @@ func (p *Publisher) Mute(id string, muted bool) {
 	if u := p.tracks[id]; u != nil {
 		u.mutedByPeer = muted
 		p.enforce(u)
+	}
+}
+
+// SetAudience replaces who may receive a track; nil: everybody.
+func (p *Publisher) SetAudience(id string, a *forward.Audience) {
+	if u := p.tracks[id]; u != nil {
+		u.audience = a
+		p.member.SetAudience(u.Config().ID, a)
+	} else if p.pending != nil {
+		for _, u := range p.pending.fresh {
+			if u.Offered() == id {
+				u.audience = a
+			}
+		}
 	}
 }
 

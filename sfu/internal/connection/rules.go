@@ -74,7 +74,7 @@ func (p *Publisher) enforce(tracks ...*publication) {
 // info describes a track as it must be published now.
 func (p *Publisher) info(u *publication, rules Rules) forward.TrackInfo {
 	info := u.Config().TrackInfo
-	info.Metadata = u.metadata
+	info.Metadata, info.Audience = u.metadata, u.audience
 	switch {
 	case p.mutes(u, rules.Muted), MutesAllAudio(rules.Muted, info):
 		info.MutedBy = forward.MutedByServer

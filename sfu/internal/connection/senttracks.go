@@ -62,6 +62,9 @@ func (s *sentTracks) reply(line jsep.Line) jsep.Reply {
 			TrackInfo: forward.TrackInfo{Kind: forward.Kind(line.Kind), Codec: c.Name}, ClockRate: c.ClockRate, FMTP: c.FMTP, RIDs: variants,
 		}, rids)
 	}
+	if u.Config().Encrypted { // browsers would encrypt the RED headers too
+		c.RED = 0
+	}
 	s.kept = append(s.kept, id)
 	s.inputs.Add(u.UpTrack, line, c, s.offer.Dependency(line, c))
 	return jsep.Reply{Direction: jsep.RecvOnly, Codec: c, RIDs: line.RIDs, PreferRED: p.config.Adaptive}
@@ -106,7 +109,8 @@ func (s *sentTracks) add(offered OfferedTrack, c forward.TrackConfig, rids forwa
 	p := s.publisher
 	c.Metadata, _ = p.takeMetadata(offered.ID, offered.Metadata)
 	c.ID, c.Source, c.Bitrates = offered.ID, offered.Source, offered.Bitrates
-	u := &publication{metadata: c.Metadata, mutedByPeer: offered.Muted}
+	c.Encrypted = offered.Encrypted
+	u := &publication{metadata: c.Metadata, audience: offered.Audience, mutedByPeer: offered.Muted}
 	if former, ok := p.takeFormer(c.TrackInfo, s.offered); ok {
 		c.ID, u.exempt = former.ID, former.MutedBy != forward.MutedByServer
 	}

@@ -59,6 +59,9 @@ type Join struct {
 
 	// Packets says that the client sends and receives each kind of Packet.
 	Packets bool
+	// Decrypts says that the client may receive tracks that are encrypted end to end.
+	Decrypts bool
+
 	// Rejoins says that the client joins again by itself after a loss. The room then keeps its place
 	// for a while, and the client keeps the endpoints that are absent in the same way.
 	Rejoins bool

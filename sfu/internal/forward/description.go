@@ -17,23 +17,33 @@ type Description struct {
 	Disabled  []string
 	Cached    bool   `json:",omitzero"` // its node sends the keyframe cache on request
 	Lineage   uint64 `json:",omitzero"`
+
+	Encrypted bool      `json:",omitzero"`
+	Audience  *Audience `json:",omitzero"`
 }
 
 func describeConfig(c TrackConfig) Description {
-	return Description{ID: c.ID, Kind: c.Kind, Codec: c.Codec, ClockRate: c.ClockRate, FMTP: c.FMTP, Source: c.Source, RIDs: c.RIDs, Metadata: RawJSON(nil)}
+	return Description{
+		ID: c.ID, Kind: c.Kind, Codec: c.Codec, ClockRate: c.ClockRate, FMTP: c.FMTP, Source: c.Source, RIDs: c.RIDs, Metadata: RawJSON(nil),
+		Encrypted: c.Encrypted, Audience: c.Audience,
+	}
 }
 
 // Describe returns the current description of a track, without a label.
 func Describe(t *Track) Description {
 	r := describeConfig(t.config)
 	r.MutedBy, r.Metadata, r.Disabled, r.Cached, r.Lineage = t.MutedBy(), RawJSON(t.Metadata()), t.Disabled(), t.caches(), t.lineage
+	r.Audience = t.audience.Load()
 	return r
 }
 
 // Config is the configuration of a track that continues the described one.
 func (n *Node) Config(d Description) TrackConfig {
 	return TrackConfig{
-		TrackInfo: TrackInfo{ID: d.ID, Kind: d.Kind, Codec: d.Codec, Metadata: n.Metadata(d.Metadata), Source: d.Source, MutedBy: d.MutedBy},
+		TrackInfo: TrackInfo{
+			ID: d.ID, Kind: d.Kind, Codec: d.Codec, Metadata: n.Metadata(d.Metadata), Source: d.Source, MutedBy: d.MutedBy,
+			Encrypted: d.Encrypted, Audience: d.Audience,
+		},
 		ClockRate: d.ClockRate, FMTP: d.FMTP, RIDs: d.RIDs, CacheKeyFrame: d.Cached, lineage: d.Lineage,
 	}
 }

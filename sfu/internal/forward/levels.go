@@ -22,6 +22,8 @@ const (
 	assumedLevel = 45
 	// silentPayload is the most bytes of an Opus packet of digital silence, at a variable bitrate.
 	silentPayload = 12
+	// encryptionOverhead is what frame encryption adds: a GCM tag, an IV and a trailer.
+	encryptionOverhead = 16 + 12 + 2
 )
 
 // levelQueue takes the packets of tracks without audio levels to one goroutine of the node, because
@@ -36,20 +38,24 @@ type levelJob struct {
 // measure ranks a local track without audio levels. It is decoded only while it competes for a slot.
 func (q levelQueue) measure(t *Track, batch []*rtp.Packet) {
 	for _, p := range batch {
-		if !t.loudness.contested.Load() && t.loudness.contestedRemotely.Load() == 0 {
-			t.loudness.note(levelBySize(p), p)
+		if t.config.Encrypted || !t.loudness.contested.Load() && t.loudness.contestedRemotely.Load() == 0 {
+			t.loudness.note(t.levelBySize(p), p)
 			continue
 		}
 		select {
 		case q <- levelJob{t, p.Extended}:
 		default:
-			t.loudness.note(levelBySize(p), p)
+			t.loudness.note(t.levelBySize(p), p)
 		}
 	}
 }
 
-func levelBySize(p *rtp.Packet) uint8 {
-	if len(p.Payload()) > silentPayload {
+func (t *Track) levelBySize(p *rtp.Packet) uint8 {
+	size := len(p.Payload())
+	if t.config.Encrypted {
+		size -= encryptionOverhead
+	}
+	if size > silentPayload {
 		return assumedLevel
 	}
 	return voice.Silence
@@ -92,7 +98,7 @@ func (s *levelDecoders) take(job levelJob) {
 		return
 	}
 	defer p.Release()
-	level := levelBySize(p)
+	level := job.track.levelBySize(p)
 	if level != voice.Silence {
 		if d := s.of(job.track); d != nil && p.Extended > d.newest {
 			d.newest, d.used = p.Extended, true

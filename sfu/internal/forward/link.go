@@ -18,6 +18,8 @@ type Options struct {
 	Adaptive bool
 	// CacheKeyFrames is for a publisher that may ignore keyframe requests.
 	CacheKeyFrames bool
+	// AnnouncesMuted sends a few packets for a muted track, to a client that reports a track only at its first packet.
+	AnnouncesMuted bool
 }
 
 // Link is the media of one client, in both directions. RTP, RTCP and Tick run on the client's media

@@ -36,6 +36,7 @@ type loudness struct {
 
 	mu        sync.Mutex // between that goroutine and the levelQueue's
 	meter     voice.Meter
+	peak      peak
 	newest    uint64
 	timestamp uint32 // of that packet
 	ticks     uint32 // that the meter has not had yet
@@ -69,6 +70,7 @@ func (l *loudness) note(level uint8, p *rtp.Packet) {
 		duration = uint32(uint64(duration) / packets)
 	}
 	l.newest, l.timestamp = p.Extended, p.Timestamp
+	l.peak.add(level, p.Arrival)
 	if !l.measured.Load() {
 		l.measured.Store(true)
 	}
@@ -124,6 +126,7 @@ type loudnessFacts struct {
 	OnsetAge int64  `json:",omitzero"`
 	BySpeech bool   `json:",omitzero"` // see loudness.byPeak
 	NoLevels bool   `json:",omitzero"` // see loudness.reported
+	Peak     uint8  `json:",omitzero"`
 }
 
 // facts are nil before the first packet.
@@ -131,7 +134,7 @@ func (l *loudness) facts(now int64) *loudnessFacts {
 	if !l.measured.Load() {
 		return nil
 	}
-	f := &loudnessFacts{Audible: max(l.until.Load()-now, 0), BySpeech: true, NoLevels: !l.reported.Load()}
+	f := &loudnessFacts{Audible: max(l.until.Load()-now, 0), BySpeech: true, NoLevels: !l.reported.Load(), Peak: l.peakAt(now)}
 	if age := now - l.onsetAt.Load(); f.Audible > 0 && age <= onsetLife {
 		f.Onset, f.OnsetAge = l.onset.Load(), age
 	}
@@ -146,6 +149,9 @@ func (l *loudness) takeFacts(f *loudnessFacts, now int64) {
 	l.measured.Store(true)
 	l.reported.Store(!f.NoLevels)
 	l.byPeak.Store(!f.BySpeech)
+	l.mu.Lock()
+	l.peak = peak{decibels: min(f.Peak, voice.Silence), at: now}
+	l.mu.Unlock()
 	if f.Onset != 0 {
 		l.onset.Store(f.Onset)
 		l.onsetAt.Store(now - f.OnsetAge)

@@ -92,6 +92,9 @@ func (l *Link) newDownTrack(s Subscription) *downTrack {
 	if s.Track.Kind() == Audio {
 		d.audio = &downAudio{}
 	}
+	if s.Track.config.Encrypted { // browsers decrypt a payload before they unpack RED
+		d.codec.RED = 0
+	}
 	if s.Format.RTX != 0 {
 		d.repair = repair{stream: sealer.Stream(), sequence: random.Uint32() & 0x7fff}
 	} else if s.Track.Kind() == Video && s.Format.NACK {

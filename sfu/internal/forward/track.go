@@ -63,6 +63,7 @@ type Track struct {
 	variants    []*Variant
 	metadata    atomic.Pointer[any]
 	mutedBy     atomic.Pointer[MutedBy]
+	audience    atomic.Pointer[Audience]
 	forwarded   func(int)
 	tally       *tally.Shard           // of its taps
 	subs        atomic.Pointer[[]Sink] // copied when changed
@@ -96,6 +97,7 @@ func newTrack(owner string, c TrackConfig, forwarded func(int)) *Track {
 	t := &Track{id: c.ID, owner: owner, config: c, forwarded: forwarded, lineage: cmp.Or(c.lineage, random.ID())}
 	t.metadata.Store(&c.Metadata)
 	t.mutedBy.Store(&c.MutedBy)
+	t.audience.Store(c.Audience)
 	t.subs.Store(new([]Sink))
 	names := c.RIDs
 	if len(names) == 0 {
@@ -155,7 +157,7 @@ func (t *Track) Simulcast() bool { return len(t.config.RIDs) > 0 }
 
 func (t *Track) info() TrackInfo {
 	info := t.config.TrackInfo
-	info.Metadata, info.MutedBy = t.Metadata(), t.MutedBy()
+	info.Metadata, info.MutedBy, info.Audience = t.Metadata(), t.MutedBy(), t.audience.Load()
 	return info
 }
 

@@ -22,6 +22,10 @@ type TrackInfo struct {
 	Metadata any    // as encoding/json decodes it, or see EngineOptions.RawMetadata; nil: none
 	Source   string // "microphone", "camera" or "screen"; empty: its publisher does not say
 	MutedBy  MutedBy
+	// Encrypted says that its frames are encrypted end to end, so the server cannot decode them.
+	Encrypted bool `json:",omitzero"`
+	// Audience is who may receive it; nil: everybody. Track.Config has the first one. See Rules.Receives.
+	Audience *Audience `json:",omitzero"`
 }
 
 // MutedBy says who has muted a track; empty: nobody.

@@ -206,3 +206,6 @@ func (silent) Connection(connection.Event)     {}
 func (silent) Media(forward.Event)             {}
 func (silent) Negotiating() bool               { return false }
 func (silent) Mover() dialect.Mover            { return nil }
+
+// SetAudience implements connection.Member.
+func (s *Session) SetAudience(string, *forward.Audience) {}

@@ -1,0 +1,22 @@
+package sfu
+
+import (
+	"cmp"
+
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+)
+
+// setAudience ignores repetitions and unknown tracks.
+func (m *Member) setAudience(id string, a *forward.Audience) {
+	m.room.mu.Lock()
+	defer m.room.mu.Unlock()
+	if t := m.track(id); t != nil && forward.SetAudience(t, a) {
+		m.room.broadcast(m, AudienceChanged{Track: t})
+		m.changed()
+	}
+}
+
+// inAudience reports whether a track's publisher lets the peer have it.
+func (r Rules) inAudience(t *Track) bool {
+	return forward.InAudience(t, cmp.Or(r.Identity.Subject, r.endpoint))
+}
