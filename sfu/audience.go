@@ -18,5 +18,5 @@ func (m *Member) setAudience(id string, a *forward.Audience) {
 
 // inAudience reports whether a track's publisher lets the peer have it.
 func (r Rules) inAudience(t *Track) bool {
-	return forward.InAudience(t, cmp.Or(r.Identity.Subject, r.endpoint))
+	return r.records || forward.InAudience(t, cmp.Or(r.Identity.Subject, r.endpoint))
 }

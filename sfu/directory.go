@@ -99,6 +99,8 @@ func (d *directory) note(n Notice) {
 		d.touch(n.Track.Owner())
 	case EncodingToggled:
 		d.touch(n.Track.Owner())
+	case AudienceChanged:
+		d.touch(n.Track.Owner())
 	case TrackMuted:
 		d.touch(n.Track.Owner())
 	}

@@ -18,9 +18,15 @@ type pooledRoster struct {
 	pages     rosterPages
 }
 
-// notice ignores all notices but the first, because the directory replaces them.
+// notice ignores most notices, because the directory replaces them.
 func (r *pooledRoster) notice(n Notice) {
-	if _, joined := n.(Joined); joined {
+	switch n := n.(type) {
+	case AudienceChanged: // it must not wait for the next batch
+		r.session.post(func() {
+			r.send([]string{n.Track.Owner()})
+			r.session.subscriptions.Apply(subscription.RulesChanged{})
+		})
+	case Joined:
 		d, entries := r.session.peer.room.enterDirectory(r)
 		r.entered = d
 		r.session.post(func() { r.joined(d, entries) })

@@ -55,6 +55,8 @@ type relayMessage struct {
 	Addrs  []netip.AddrPort  `json:",omitzero"`
 	// Reports, in an offer or an answer, announces that the sender responds to polls on the trunk and to Ping.
 	Reports bool `json:",omitzero"`
+	// Restricts, in an offer or an answer, announces that the sender honors the encryption and the audience of a track.
+	Restricts bool `json:",omitzero"`
 	// Logs, in an offer or an answer, announces that the sender takes Log in place of Message.
 	Logs bool               `json:",omitzero"`
 	Log  *messagelog.Packet `json:",omitzero"`

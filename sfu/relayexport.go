@@ -11,6 +11,7 @@ type exportedMember struct {
 	node   *relayNode
 	serial uint32
 	tracks map[*Track]*forward.Export
+	warned bool // see withoutRestricted
 }
 
 // describe tells the node how a local endpoint is now.
@@ -28,6 +29,9 @@ func (l *roomLink) describe(m *Member) {
 		e = &exportedMember{node: n, serial: n.lastLabel, tracks: map[*Track]*forward.Export{}}
 		l.exports[m] = e
 	}
+	if !n.restricts && slices.ContainsFunc(tracks, forward.Restricted) {
+		tracks, remote.Withheld = e.withoutRestricted(l.room.id, tracks), true
+	}
 	e.keepOnly(tracks)
 	remote.Serial = e.serial
 	for _, t := range tracks {
@@ -41,6 +45,16 @@ func (l *roomLink) describe(m *Member) {
 		remote.Tracks = append(remote.Tracks, described)
 	}
 	l.send(relayMessage{Endpoint: &remote})
+}
+
+// withoutRestricted is for a node of release 915440e2, which would forward every track to every subscriber.
+func (e *exportedMember) withoutRestricted(room string, tracks []*Track) []*Track {
+	if !e.warned {
+		e.warned = true
+		e.node.relay.engine.log.Warn("tracks that are encrypted or have subscription permissions are not sent to an older node: upgrade it",
+			"node", e.node.name, "room_id", room, "endpoint_id", tracks[0].Owner())
+	}
+	return slices.DeleteFunc(tracks, forward.Restricted)
 }
 
 func (e *exportedMember) keepOnly(tracks []*Track) {

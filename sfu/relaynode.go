@@ -43,6 +43,7 @@ type relayNode struct {
 
 	// These end with the trunk.
 	logs      bool // see relayMessage.Logs
+	restricts bool // see relayMessage.Restricts
 	lastLabel uint32
 	exports   map[uint32]*forward.Export
 	imports   *importTable
@@ -168,6 +169,7 @@ func (n *relayNode) serve(now int64) {
 
 // takeRemote notes what an offer or an answer says about the other end.
 func (n *relayNode) takeRemote(m relayMessage) {
+	n.restricts = m.Restricts
 	n.logs = m.Logs
 	if n.addrs, n.reports = m.Addrs, m.Reports; m.Reports {
 		n.trunk.EnableReports()
@@ -191,7 +193,7 @@ func (n *relayNode) dial() {
 		return // the engine is closed
 	}
 	if offer, err := n.trunk.Offer(); err == nil {
-		n.send(relayMessage{Offer: &offer, Addrs: n.relay.addrs, Reports: true, Logs: true})
+		n.send(relayMessage{Offer: &offer, Addrs: n.relay.addrs, Reports: true, Logs: true, Restricts: true})
 	}
 }
 
@@ -204,7 +206,7 @@ func (n *relayNode) accept(m relayMessage) error {
 		// The dialling end gives up first, and its next offer must not hide why.
 		n.since -= addressTurn
 		n.takeRemote(m)
-		n.send(relayMessage{Answer: new(local.Remote()), Addrs: n.relay.addrs, Reports: true, Logs: true})
+		n.send(relayMessage{Answer: new(local.Remote()), Addrs: n.relay.addrs, Reports: true, Logs: true, Restricts: true})
 	}
 	return err
 }

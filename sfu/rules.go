@@ -32,7 +32,8 @@ type Rules struct {
 
 	selection *dialect.Selection // the client's choice among them; nil: all
 	endpoint  string             // the peer's id
-	decrypts  bool               // see dialect.Join
+
+	decrypts, records bool // see dialect.Join
 }
 
 // MutedSource is the entry of Rules.Muted that mutes the replacements of a track, because a client
@@ -57,7 +58,7 @@ func (r Rules) Mutes(t TrackInfo) bool {
 func (p *Peer) SetRules(r Rules) {
 	p.box.post(func() {
 		before, subscribed := p.rules.Permissions, p.rules.Subscriptions
-		r.selection, r.endpoint, r.decrypts = p.rules.selection, p.id, p.rules.decrypts
+		r.selection, r.endpoint, r.decrypts, r.records = p.rules.selection, p.id, p.rules.decrypts, p.rules.records
 		renamed := r.Identity.Subject != p.rules.Identity.Subject
 		lowered := r.HandLowered > p.rules.HandLowered
 		roomChanged := !maps.Equal(r.RoomAttributes, p.rules.RoomAttributes)

@@ -92,7 +92,8 @@ func (s *session) listAllPublications() {
 	}
 }
 
-// allowed removes the tracks that the backend does not let the peer have.
+// allowed removes the tracks that the backend does not let the peer have, or that it cannot decrypt. Those
+// with another audience stay, so that a client can choose one before it is admitted.
 func (r Rules) allowed(tracks []*Track) []*Track {
-	return slices.DeleteFunc(tracks, func(t *Track) bool { return !r.allows(t) })
+	return slices.DeleteFunc(tracks, func(t *Track) bool { return !r.allows(t) || !r.canDecrypt(t) })
 }

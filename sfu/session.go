@@ -30,6 +30,8 @@ type session struct {
 	closed    bool
 	lost      bool // see lose
 
+	loggedEncrypted bool // see reportEncrypted
+
 	inbox       inbox
 	results     messageResults
 	moves       moves
@@ -40,7 +42,7 @@ type session struct {
 func newSession(p *Peer, j dialect.Join, credentials turn.Credentials) *session {
 	s := &session{peer: p, join: j}
 	s.checkpoints.session = s
-	p.rules.endpoint, p.rules.decrypts = p.id, j.Decrypts
+	p.rules.endpoint, p.rules.decrypts, p.rules.records = p.id, j.Decrypts, j.Records
 	j.Profile.Simulcast = p.options.Simulcast
 	s.connection = p.room.engine.connections.New(connection.Config{
 		Profile: j.Profile, Peer: p.id, VideoCodec: p.room.codec, Log: p.log, Meter: &p.meter, Owner: connectionOwner{s}, Credentials: credentials,
@@ -111,7 +113,11 @@ func (s *session) Notify(n Notice) {
 			return
 		}
 	}
+	encrypted := encryptedIn(n) // before the roster, which changes the lists of a Joined
 	s.roster.notice(n)
+	if len(encrypted) > 0 && !s.join.Decrypts {
+		s.post(func() { s.reportEncrypted(encrypted) })
+	}
 }
 
 // Evicted implements Endpoint.

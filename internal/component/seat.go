@@ -47,6 +47,7 @@ type Seat struct {
 	call   callState
 
 	continuity continuity
+	problem    problemProperty
 
 	mu         sync.Mutex
 	member     *sfu.Member
@@ -217,8 +218,15 @@ func (s *Seat) Publish(c sfu.TrackConfig) (*sfu.Feed, error) {
 }
 
 // Tracks are those of others that the component takes, in the order of their coming. The
-// channel is closed once that is no longer true.
+// channel is closed once that is no longer true. A track with a Refusal shows in "problem" instead.
 func (s *Seat) Tracks() (now []*sfu.Track, changed <-chan struct{}) {
+	s.problem.mu.Lock()
+	defer s.problem.mu.Unlock()
+	now, changed = s.subscribed()
+	return s.problem.admit(s, now), changed
+}
+
+func (s *Seat) subscribed() (now []*sfu.Track, changed <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.tracks {
@@ -315,7 +323,7 @@ func (s *Seat) Notify(n sfu.Notice) {
 		s.forget(n.Tracks)
 		delete(s.withheld, n.ID)
 		delete(s.identities, n.ID)
-	case sfu.TrackUpdated:
+	case sfu.TrackUpdated, sfu.AudienceChanged:
 	default:
 		return
 	}

@@ -88,11 +88,7 @@ func (p *Problems) Disconnected(err error) {
 }
 
 func (p *Problems) show() {
-	if len(p.causes) == 0 {
-		p.seat.Set("problem", nil)
-		return
-	}
-	p.seat.Set("problem", strings.Join(slices.Sorted(maps.Values(p.causes)), "; "))
+	p.seat.problem.setParts(p.seat, strings.Join(slices.Sorted(maps.Values(p.causes)), "; "))
 }
 
 func cause(err error) string {

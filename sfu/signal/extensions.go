@@ -161,12 +161,14 @@ type TrackSuspended struct {
 	Suspended  bool   `json:"suspended"`
 }
 
-// TrackUnsupported reports that the client's offer lacks the codec of a track, so it does not get it.
+// TrackUnsupported reports that the client's offer lacks the codec of a track, or that the track is
+// encrypted end to end, so the client does not get it.
 type TrackUnsupported struct {
 	EndpointID string `json:"endpointId"`
 	TrackID    string `json:"trackId"`
 	Kind       string `json:"kind"`
 	Codec      string `json:"codec"`
+	Encrypted  bool   `json:"encrypted,omitempty"`
 }
 
 func (TrackUnsupported) name() (string, bool) { return "trackUnsupported", false }

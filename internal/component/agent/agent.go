@@ -3,9 +3,11 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"math"
 	"runtime/debug"
 	"slices"
@@ -14,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/agentwire"
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/run"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/sfu"
@@ -185,6 +188,8 @@ func (a *Agent) Notify(n sfu.Notice) {
 		a.reportParticipant(pb.AgentResponse_Participant_STATE_UPDATED, n.Endpoint)
 	case sfu.TracksPublished:
 		a.changeRemote(n.Tracks, nil)
+	case sfu.AudienceChanged:
+		wake(a.changed)
 	case sfu.TracksUnpublished:
 		a.changeRemote(nil, n.Tracks)
 	case sfu.EndpointRemoved:
@@ -206,26 +211,36 @@ func (a *Agent) changeRemote(added, removed []*sfu.Track) {
 	wake(a.changed)
 }
 
-// wanted are the tracks that the agent is to receive.
-func (a *Agent) wanted() []*sfu.Track {
+// wanted are the tracks that the agent is to receive. It logs each refusal that is not in logged,
+// and keeps that up to date.
+func (a *Agent) wanted(logged map[*sfu.Track]bool) []*sfu.Track {
 	a.mu.Lock()
 	rules := a.rules
 	a.mu.Unlock()
 	a.remoteMu.Lock()
-	defer a.remoteMu.Unlock()
-	return slices.DeleteFunc(slices.Clone(a.remote), func(t *sfu.Track) bool { return !rules.Receives(t) })
+	remote := slices.Clone(a.remote)
+	a.remoteMu.Unlock()
+	rules.Identity.Subject = cmp.Or(rules.Identity.Subject, a.options.ID)
+	maps.DeleteFunc(logged, func(t *sfu.Track, _ bool) bool { return !slices.Contains(remote, t) })
+	for _, t := range remote {
+		if err := component.Refusal(t, rules.Identity.Subject); err != nil && !logged[t] {
+			logged[t] = true
+			a.options.Logger.Warn("track not sent to the agent", "endpoint_id", t.Owner(), "track_id", t.ID(), "reason", err)
+		}
+	}
+	return slices.DeleteFunc(remote, func(t *sfu.Track) bool { return !rules.Receives(t) })
 }
 
 // followTracks runs a decoder for each wanted track.
 func (a *Agent) followTracks(ctx context.Context) error {
-	running := map[*sfu.Track]context.CancelFunc{}
+	running, refused := map[*sfu.Track]context.CancelFunc{}, map[*sfu.Track]bool{}
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-a.changed:
 		}
-		wanted := a.wanted()
+		wanted := a.wanted(refused)
 		for t, stop := range running {
 			if !slices.Contains(wanted, t) {
 				stop()

@@ -56,8 +56,17 @@ func (s *sources) decode() (err error) {
 func (s *sources) subscribe() error {
 	before := s.known
 	s.known, s.changed = s.seat.Tracks()
+	s.open = slices.DeleteFunc(s.open, func(from source) bool {
+		t := from.input.Track()
+		refused := !slices.Contains(s.known, t) && s.seat.Refusal(t) != nil // one that has ended plays to its end
+		if refused {
+			from.input.Close()
+		}
+		return refused
+	})
 	for _, t := range s.known {
-		if t.Kind() != sfu.Audio || slices.Contains(before, t) {
+		reads := func(from source) bool { return from.input.Track() == t }
+		if t.Kind() != sfu.Audio || slices.Contains(before, t) || slices.ContainsFunc(s.open, reads) {
 			continue
 		}
 		decoder, err := sound.NewDecoder()

@@ -63,6 +63,9 @@ func (s *sentTracks) reply(line jsep.Line) jsep.Reply {
 		}, rids)
 	}
 	if u.Config().Encrypted { // browsers would encrypt the RED headers too
+		if c.AudioNACK() {
+			c.Feedback = append(slices.Clip(c.Feedback), "nack")
+		}
 		c.RED = 0
 	}
 	s.kept = append(s.kept, id)

@@ -20,11 +20,12 @@ type TrackState struct {
 	Metadata any
 	MutedBy  forward.MutedBy
 	Disabled []string
+	Audience *forward.Audience
 }
 
 // StateOf is the current state of a track.
 func StateOf(t *forward.Track) TrackState {
-	return TrackState{Track: t, Metadata: t.Metadata(), MutedBy: t.MutedBy(), Disabled: t.Disabled()}
+	return TrackState{Track: t, Metadata: t.Metadata(), MutedBy: t.MutedBy(), Disabled: t.Disabled(), Audience: forward.Info(t).Audience}
 }
 
 // Track is nil if the entry has none with this id.
@@ -54,5 +55,6 @@ func (e *Entry) Equal(o *Entry) bool {
 func (t TrackState) equal(o TrackState) bool {
 	a, b := t.Track.Config(), o.Track.Config()
 	return a.ID == b.ID && a.Kind == b.Kind && a.Source == b.Source && slices.Equal(a.RIDs, b.RIDs) &&
+		a.Encrypted == b.Encrypted && forward.SameAudience(t.Audience, o.Audience) &&
 		t.MutedBy == o.MutedBy && slices.Equal(t.Disabled, o.Disabled) && forward.SameJSON(t.Metadata, o.Metadata)
 }

@@ -61,6 +61,8 @@ type Join struct {
 	Packets bool
 	// Decrypts says that the client may receive tracks that are encrypted end to end.
 	Decrypts bool
+	// Records exempts the client from the audiences of tracks. Only the backend may grant that.
+	Records bool
 
 	// Rejoins says that the client joins again by itself after a loss. The room then keeps its place
 	// for a while, and the client keeps the endpoints that are absent in the same way.

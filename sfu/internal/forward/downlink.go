@@ -119,6 +119,9 @@ func (d *downlink) tick(now int64) {
 	}
 	if conn != nil {
 		conn.SetPeriod(d.period(settled))
+		if d.link.options.AnnouncesMuted {
+			d.announceMuted(conn.Route(), now)
+		}
 	}
 	if now < d.report {
 		return

@@ -86,8 +86,7 @@ func (r *rewriter) begin(clockRate int) {
 func (r *rewriter) change(variant int, p *rtp.Packet, elapsed int64) {
 	s := segment{variant: variant, first: p.Extended, out: r.last + 1, layer: r.target}
 	if r.any {
-		step := uint32(max(1, elapsed/int64(time.Microsecond)*int64(r.clockRate)/int64(time.Second/time.Microsecond)))
-		s.timestamp = r.lastRTP + step - p.Timestamp
+		s.timestamp = r.lastRTP + r.ticks(elapsed) - p.Timestamp
 		f := p.Frame
 		s.shift = codec.Shift{
 			Picture: r.picture.Picture + 1 - f.PictureID, TL0: r.picture.TL0 + 1 - f.TL0, KeyIndex: r.picture.KeyIndex + 1 - f.KeyIndex,
@@ -102,6 +101,11 @@ func (r *rewriter) change(variant int, p *rtp.Packet, elapsed int64) {
 	r.stream, r.seen, r.given, r.any, r.dropped = r.count, p.Extended-1, r.last, true, false
 	r.interrupted = false
 	r.push(s)
+}
+
+// ticks converts nanoseconds to a step of the timestamp, which is at least 1.
+func (r *rewriter) ticks(elapsed int64) uint32 {
+	return uint32(max(1, elapsed/int64(time.Microsecond)*int64(r.clockRate)/int64(time.Second/time.Microsecond)))
 }
 
 // fastForwardRate compresses the timestamps of cached frames, so that a player decodes them at once

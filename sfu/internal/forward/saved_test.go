@@ -68,7 +68,7 @@ func checkSavedPublications(t *testing.T) {
 	})
 	saved.Check[Track, lineState](t, saved.As{
 		"id": "Track.ID", "config": "Track", "lineage": "Track.Lineage", "variants": "Variants", "metadata": "Track.Metadata",
-		"mutedBy": "Track.MutedBy", "screen": "Track.Source Track.Metadata", "disabled": "Track.Disabled",
+		"mutedBy": "Track.MutedBy", "screen": "Track.Source Track.Metadata", "disabled": "Track.Disabled", "audience": "Track.Audience",
 	}, saved.Transient{
 		"they belong to this node":           "owner shadow forwarded tally workers levels socket mu closed lowestUntil trunkPaused",
 		"the new node has other subscribers": "subs joins",

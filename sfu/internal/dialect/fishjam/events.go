@@ -93,7 +93,9 @@ func (c *call) Subscription(e subscription.Event) {
 		c.Media(forward.Speech(e))
 	case subscription.Unsupported:
 		t := e.Track
-		c.tellExtension(signal.TrackUnsupported{EndpointID: t.Owner(), TrackID: t.ID(), Kind: string(t.Kind()), Codec: t.Config().Codec})
+		c.tellExtension(signal.TrackUnsupported{
+			EndpointID: t.Owner(), TrackID: t.ID(), Kind: string(t.Kind()), Codec: t.Config().Codec, Encrypted: t.Config().Encrypted,
+		})
 	}
 }
 

@@ -1,0 +1,79 @@
+package component
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/fjord-media/fjord/sfu"
+)
+
+var (
+	errEncrypted = errors.New("it is encrypted end to end")
+	errAudience  = errors.New("its publisher does not allow this subscriber")
+)
+
+// Refusal says why a subscriber inside the server cannot have a track, or is nil. name is the
+// subscriber's identity, or its id if it has none.
+func Refusal(t *sfu.Track, name string) error {
+	rules := sfu.Rules{Permissions: sfu.DefaultPermissions(), Identity: sfu.Identity{Subject: name}}
+	switch {
+	case t.Config().Encrypted:
+		return errEncrypted
+	case !rules.Receives(t):
+		return errAudience
+	}
+	return nil
+}
+
+// Refusal says why Tracks leaves a track out, or is nil. A publisher cannot exclude recordings and
+// HLS, because the backend has ordered them.
+func (s *Seat) Refusal(t *sfu.Track) error {
+	err := Refusal(t, s.options.ID)
+	if errors.Is(err, errAudience) && (s.options.Type == sfu.TypeRecording || s.options.Type == sfu.TypeHLS) {
+		return nil
+	}
+	return err
+}
+
+// problemProperty is a component's "problem". Its lock comes before Seat.mu.
+type problemProperty struct {
+	mu      sync.Mutex
+	parts   string // see Problems
+	refused string
+}
+
+func (p *problemProperty) setParts(s *Seat, text string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.parts = text
+	p.show(s)
+}
+
+// admit removes the tracks that the seat cannot have, and shows why. p.mu is held.
+func (p *problemProperty) admit(s *Seat, tracks []*sfu.Track) []*sfu.Track {
+	admitted, text := tracks[:0], ""
+	for _, t := range tracks {
+		if err := s.Refusal(t); err == nil {
+			admitted = append(admitted, t)
+		} else if text == "" && (t.Kind() == sfu.Audio || s.options.Type != sfu.TypeSIP) {
+			text = fmt.Sprintf("%s of %s is left out: %v", t.Kind(), t.Owner(), err)
+		}
+	}
+	if text != p.refused {
+		if p.refused = text; text != "" {
+			s.log.Warn("component has a problem", "reason", text)
+		}
+		p.show(s)
+	}
+	return admitted
+}
+
+func (p *problemProperty) show(s *Seat) {
+	if text := strings.Trim(p.parts+"; "+p.refused, "; "); text != "" {
+		s.Set("problem", text)
+	} else {
+		s.Set("problem", nil)
+	}
+}
