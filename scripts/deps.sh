@@ -171,7 +171,7 @@ fi
 npm_packages browser
 [ "$scope" != compat ] || exit 0
 npm_packages serversdk
-[ "$scope" = test ] || { npm_packages backends; generator; }
+[ "$scope" = test ] || { npm_packages backends; npm_packages livekit; generator; }
 [ "$scope" = test ] || { bucket; registrar; encoder; player; }
 [ "$scope" = test ] || conda helm "The chart's tests" helm 'kubernetes-helm=4.2'
 [ "$scope" != soak ] || conda kubernetes "The chart's tests on an API server" "kube-apiserver kube-controller-manager kubectl etcd" \

@@ -17,9 +17,11 @@ const packages = {
 
 // bundle makes one script of the page's program and a client SDK, given by name or by path.
 async function bundle(program, sdk) {
+  // Both folders have React, of which a page must get one copy.
+  const nodePaths = [join(sdk === "livekit-client" ? join(modules, "../livekit") : modules, "node_modules")];
   const built = await esbuild.build({
     entryPoints: [fileURLToPath(new URL(program, import.meta.url))], bundle: true, write: false, format: "iife",
-    nodePaths: [join(modules, "node_modules")], alias: { sdk: packages[sdk] ?? sdk }, logLevel: "silent",
+    nodePaths, alias: { sdk: packages[sdk] ?? sdk }, logLevel: "silent",
   });
   return built.outputFiles[0].text;
 }

@@ -42,8 +42,8 @@ type reply struct {
 	Error  string          `json:"error"`
 }
 
-// programs are the browsers, as Debian calls them.
-var programs = map[string]string{"chromium": "chromium", "firefox": "firefox-esr"}
+// programs are the browsers, as Debian calls them. Node runs native SDKs in place of pages.
+var programs = map[string]string{"chromium": "chromium", "firefox": "firefox-esr", "node": "node"}
 
 // shared are the browsers of this test process, by name and script; TestMain ends them.
 var shared = struct {

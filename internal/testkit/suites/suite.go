@@ -88,7 +88,7 @@ var suites = map[string]suite{
 		packages: []string{"./test/browser"}, only: "TestReleasedPrograms",
 	},
 	"browser": {
-		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^Test(ClusterRecipe|MediaAddresses|Outages|OnlyPort443|RandomMeeting|RollingRestart|Spanning)",
+		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^Test(ClusterRecipe|LiveKit|MediaAddresses|Outages|OnlyPort443|RandomMeeting|RollingRestart|Spanning)",
 		quick:    "TestTwoPeers|TestClientUnitTests",
 		heavy:    "TestReleasedPrograms|TestSpanningDeploy", // make compat runs the first
 		takes:    [3]time.Duration{10 * time.Minute, 15 * time.Second, 10 * time.Minute},

@@ -1,22 +1,20 @@
-// Cameras and screens whose frames say where they come from. The left half has a colour that encodes
-// a label from 1 to 63, and the right half changes with every frame.
+// Cameras and screens whose frames say where they come from.
+import { CAMERA, colours, readColours } from "./label.js";
 
-const [WIDTH, HEIGHT, FRAME_MS] = [480, 270, 200]; // Chromium needs this size for two simulcast layers
-const STEP = 85; // four levels per channel survive any encoding
-
-function labelled(label) {
-  const canvas = Object.assign(document.createElement("canvas"), { width: WIDTH, height: HEIGHT });
+/** Returns the stream of a new camera. */
+export function labelled(label, { width, height, rate } = CAMERA) {
+  const canvas = Object.assign(document.createElement("canvas"), { width, height });
   const pen = canvas.getContext("2d");
   const stream = canvas.captureStream();
   const [track] = stream.getTracks();
   let frame = 0;
   const draw = () => {
     if (track.readyState === "ended") return;
-    pen.fillStyle = `rgb(${[4, 2, 0].map((shift) => STEP * ((label >> shift) & 3))})`;
-    pen.fillRect(0, 0, WIDTH, HEIGHT);
-    pen.fillStyle = `rgb(${Array(3).fill(15 * (frame++ % 17))})`;
-    pen.fillRect(WIDTH / 2, 0, WIDTH, HEIGHT);
-    setTimeout(draw, FRAME_MS);
+    colours(label, frame++).forEach((colour, half) => {
+      pen.fillStyle = `rgb(${colour})`;
+      pen.fillRect((half * width) / 2, 0, width, height);
+    });
+    setTimeout(draw, 1000 / rate);
   };
   draw();
   return stream;
@@ -38,5 +36,5 @@ export function readFrame(video) {
   reader.clearRect(0, 0, 8, 2);
   if (video.videoWidth) reader.drawImage(video, 0, 0, 8, 2);
   const { data } = reader.getImageData(0, 0, 8, 1);
-  return { label: [4, 5, 6].reduce((label, at) => 4 * label + Math.round(data[at] / STEP), 0), value: data[6 * 4] };
+  return readColours(data.subarray(4), data.subarray(6 * 4));
 }

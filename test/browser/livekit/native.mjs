@@ -1,0 +1,85 @@
+// A participant with @livekit/rtc-node, in a process of processes.mjs. Its argument names the package.
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { CAMERA, colours, readColours } from "../random/label.js";
+import { participant, pitchOf } from "./participant.js";
+
+const entry = createRequire(join(process.env.FJORD_BROWSER_MODULES, "../livekit/package.json")).resolve(process.argv[2]);
+const sdk = await import(pathToFileURL(entry.replace(/cjs$/, "js")));
+const RATE = 16_000;
+const BLOCK = RATE / 10; // samples
+const room = new sdk.Room();
+const readings = new WeakMap(); // by track
+let devices = new AbortController();
+
+async function watch(track) {
+  let frames = 0;
+  for await (const { frame } of new sdk.VideoStream(track)) {
+    const { data, width, height } = frame.convert(sdk.VideoBufferType.RGBA);
+    const pixel = (share) => data.subarray(4 * (width * (height >> 1) + Math.floor(width * share)));
+    readings.set(track, { kind: "video", frames: ++frames, height, ...readColours(pixel(0.25), pixel(0.75)) });
+  }
+}
+
+async function listen(track) {
+  let [block, value, samples] = [[], 0, 0];
+  for await (const { data } of new sdk.AudioStream(track, RATE, 1)) {
+    if (block.push(...data) < BLOCK) continue;
+    value += block.reduce((sum, sample) => sum + (sample / 32768) ** 2, 0) / RATE;
+    samples += block.length;
+    readings.set(track, { kind: "audio", value, samples, pitch: pitchOf(block, RATE) });
+    block = [];
+  }
+}
+
+room.on(sdk.RoomEvent.TrackSubscribed, (track) => (track.kind === sdk.TrackKind.KIND_VIDEO ? watch : listen)(track).catch(console.error));
+
+// publish calls capture with rising numbers until the track is unpublished.
+async function publish(track, options, capture) {
+  const { signal } = devices;
+  (async () => {
+    for (let n = 0; !signal.aborted; n++) await capture(n).catch(console.error);
+  })();
+  await room.localParticipant.publishTrack(track, new sdk.TrackPublishOptions(options));
+}
+
+const peer = {
+  ...participant(sdk, room, ({ track, mimeType, encryptionType }) => ({ codec: mimeType, encrypted: Boolean(encryptionType), ...readings.get(track) })),
+  join({ url, token, key, options }) {
+    // Version 0.13.20 has no defaults for these.
+    const keyProviderOptions = { sharedKey: Buffer.from(key), ratchetSalt: Buffer.from("LKFrameEncryptionKey"), ratchetWindowSize: 0, failureTolerance: -1 };
+    const e2ee = key ? { keyProviderOptions, encryptionType: sdk.EncryptionType.GCM } : undefined;
+    return this.connect(url, token, { autoSubscribe: true, dynacast: true, e2ee, ...options });
+  },
+  camera({ label, codec = "vp8", simulcast = true, ...format }) {
+    const { width, height, rate } = { ...CAMERA, ...format };
+    const source = new sdk.VideoSource(width, height);
+    const options = { source: sdk.TrackSource.SOURCE_CAMERA, videoCodec: sdk.VideoCodec[codec.toUpperCase()], simulcast };
+    return publish(sdk.LocalVideoTrack.createVideoTrack("camera", source), options, async (n) => {
+      await new Promise((done) => setTimeout(done, 1000 / rate));
+      const row = Buffer.concat(colours(label, n).map((colour) => Buffer.alloc(2 * width, Buffer.from([...colour, 255]))));
+      source.captureFrame(new sdk.VideoFrame(Buffer.alloc(4 * width * height, row), width, height, sdk.VideoBufferType.RGBA));
+    });
+  },
+  microphone({ pitch }) {
+    const source = new sdk.AudioSource(RATE, 1);
+    const block = Int16Array.from({ length: BLOCK }, (_, i) => 10_000 * Math.sin((2 * Math.PI * pitch * i) / RATE));
+    const options = { source: sdk.TrackSource.SOURCE_MICROPHONE, dtx: false };
+    return publish(sdk.LocalAudioTrack.createAudioTrack("microphone", source), options, () => source.captureFrame(new sdk.AudioFrame(block, RATE, 1, BLOCK)));
+  },
+  async unpublish() {
+    devices.abort();
+    devices = new AbortController();
+    for (const sid of [...room.localParticipant.trackPublications.keys()]) await room.localParticipant.unpublishTrack(sid);
+  },
+};
+
+process.on("disconnect", () => process.kill(process.pid, "SIGKILL")); // native threads can block an exit
+process.on("message", async ({ id, name, args }) => {
+  try {
+    process.send({ id, result: (await peer[name](args)) ?? null });
+  } catch (error) {
+    process.send({ id, error: String(error?.message ?? error) });
+  }
+});

@@ -1,0 +1,70 @@
+// A participant with livekit-client.
+import * as sdk from "livekit-client";
+import workerSource from "livekit-client/e2ee-worker" with { type: "text" };
+import { labelled, readFrame } from "../random/devices.js";
+import { CAMERA } from "../random/label.js";
+import { participant, pitchOf } from "./participant.js";
+
+document.head.appendChild(document.createElement("style")).textContent = "video { width: 64px; height: 36px }";
+
+// Firefox runs no AudioContext without an audio device. Its fake microphone has a tone of its own.
+const context = navigator.userAgent.includes("Firefox") ? undefined : new AudioContext();
+const analysers = new WeakMap(); // by track
+let room;
+
+function tone(frequency) {
+  if (!context) return navigator.mediaDevices.getUserMedia({ audio: true });
+  const oscillator = new OscillatorNode(context, { frequency });
+  oscillator.start();
+  return oscillator.connect(new GainNode(context, { gain: 0.3 })).connect(new MediaStreamAudioDestinationNode(context, { channelCount: 1 })).stream;
+}
+
+function play(track) {
+  document.body.append(track.attach());
+  if (track.kind === "audio" && context) {
+    analysers.set(track, context.createMediaStreamSource(new MediaStream([track.mediaStreamTrack])).connect(new AnalyserNode(context, { fftSize: 4096 })));
+  }
+}
+
+async function read({ track, isEncrypted }) {
+  // Firefox never settles getStats if the connection closes meanwhile.
+  const reports = await Promise.race([track.getRTCStatsReport().catch(() => {}), new Promise((resolve) => setTimeout(resolve, 2000))]);
+  const stats = [...(reports?.values() ?? [])].find(({ type }) => type === "inbound-rtp") ?? {};
+  const common = { kind: track.kind, encrypted: isEncrypted, codec: reports?.get(stats.codecId)?.mimeType, packets: stats.packetsReceived, lost: stats.packetsLost };
+  const [element] = track.attachedElements;
+  if (track.kind === "video") return { ...common, frames: stats.framesDecoded, height: element?.videoHeight, ...(element && readFrame(element)) };
+  const samples = new Float32Array(4096);
+  analysers.get(track)?.getFloatTimeDomainData(samples);
+  return { ...common, value: stats.totalAudioEnergy, pitch: context && pitchOf(samples, context.sampleRate), samples: stats.totalSamplesReceived, concealed: stats.concealedSamples };
+}
+
+globalThis.peer = {
+  async join({ url, token, key, twoConnections, options }) {
+    const e2ee = key ? {
+      keyProvider: new sdk.ExternalE2EEKeyProvider(),
+      worker: new Worker(URL.createObjectURL(new Blob([workerSource], { type: "text/javascript" })), { type: "module" }),
+    } : undefined;
+    room = new sdk.Room({ singlePeerConnection: !twoConnections, dynacast: true, e2ee, ...options });
+    Object.assign(this, participant(sdk, room, read));
+    room.on(sdk.RoomEvent.TrackSubscribed, play);
+    room.on(sdk.RoomEvent.TrackUnsubscribed, (track) => track.detach().forEach((element) => element.remove()));
+    if (e2ee) {
+      await e2ee.keyProvider.setKey(key);
+      await room.setE2EEEnabled(true);
+    }
+    await this.connect(url, token, { peerConnectionTimeout: 60_000, websocketTimeout: 60_000 });
+  },
+  async camera({ label, codec = "vp8", simulcast = true, ...format }) {
+    const [track] = labelled(label, { ...CAMERA, ...format }).getTracks();
+    await room.localParticipant.publishTrack(track, { source: "camera", videoCodec: codec, simulcast, backupCodec: false, degradationPreference: "maintain-resolution" });
+  },
+  async microphone({ pitch }) {
+    await room.localParticipant.publishTrack((await tone(pitch)).getTracks()[0], { source: "microphone", dtx: false });
+  },
+  async unpublish() {
+    for (const { track } of room.localParticipant.getTrackPublications()) await room.localParticipant.unpublishTrack(track);
+  },
+  quality({ name }) {
+    for (const { videoTrackPublications } of room.remoteParticipants.values()) videoTrackPublications.forEach((p) => p.setVideoQuality(sdk.VideoQuality[name]));
+  },
+};
