@@ -144,7 +144,7 @@ func (r *Router) createNew(ctx context.Context, cfg room.Config, token tokenChec
 	if err := r.locator.ready(ctx); err != nil {
 		return room.Created{}, err
 	}
-	if r.locator.namesOwner() {
+	if r.locator.namesOwner() && cfg.Dialect == "" {
 		cfg.RoomID = "" // ids end with their owner's name, so the server makes them
 	}
 	asked := r.members.candidates(time.Now())

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/roomattr"
 )
 
 // roomActor is a room: it alone changes the room's state.
@@ -30,7 +31,9 @@ type reply struct {
 }
 
 func newRoomActor(n newcomer) actor.Behaviour {
-	return &roomActor{entry: n.entry, state: state{id: n.entry.id, config: n.config}, stored: n.stored}
+	attributes := roomattr.Decode(n.config.Attributes)
+	n.config.Attributes, n.config.Dialect = "", ""
+	return &roomActor{entry: n.entry, state: state{id: n.entry.id, config: n.config, attributes: attributes}, stored: n.stored}
 }
 
 // Init publishes the room and arms the peerless purge.
@@ -141,10 +144,10 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 }
 
 func (r *roomActor) handlePurge(due purgeDue) error {
-	if !r.purge.latest(due.n) || !r.state.peerless() {
+	if !r.purge.latest(due.n) || !r.state.peerless() || r.state.peerlessTimeout() == nil {
 		return nil
 	}
-	r.entry.log(slog.LevelInfo, "Removing room because it was peerless for %d seconds", *r.state.config.PeerlessPurgeTimeout)
+	r.entry.log(slog.LevelInfo, "Removing room because it was peerless for %d seconds", *r.state.peerlessTimeout())
 	return actor.ErrNormal
 }
 

@@ -33,15 +33,20 @@ func (s *state) tokenTimes(peer string) TokenTimes {
 	return m.tokens
 }
 
-func (s *state) places() admit.Places[*member] {
+func (s *state) places(newcomer Identity) (places admit.Places[*member]) {
 	now := time.Now()
-	places := admit.Places[*member]{Full: s.config.MaxPeers != nil && len(s.peers) >= *s.config.MaxPeers}
+	count := 0
 	for i, m := range s.members {
+		if s.auxiliary(s.peers[i]) {
+			continue
+		}
+		count++
 		if !m.invited && !m.signed && !m.leftOver || s.peers[i].Status == Connected || now.Before(m.heldUntil) {
 			continue
 		}
 		places.Yield(m, m.invited, m.keyed)
 	}
+	places.Full = s.config.MaxPeers != nil && count >= *s.config.MaxPeers && !s.auxiliary(Peer{Identity: newcomer})
 	return places
 }
 

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/fjord-media/fjord/internal/roomattr"
 )
 
 // Limits of what a client may store in a room.
@@ -40,8 +42,11 @@ func atMost(what string, size, limit int) error {
 	return nil
 }
 
-// CheckLimits returns ErrTooLarge if the id or the webhook URL is too long.
+// CheckLimits returns ErrTooLarge if the id, the webhook URL or the attributes are too long.
 func (c Config) CheckLimits() error {
+	if err := (SetAttributes{Changes: roomattr.Decode(c.Attributes)}).Check(nil); err != nil {
+		return err
+	}
 	if err := atMost("roomId", len(c.RoomID), MaxID); err != nil || c.WebhookURL == nil {
 		return err
 	}

@@ -76,7 +76,7 @@ func (r *roomActor) putPeer(self *actor.Self, m putPeer) error {
 	}
 	r.state.member(m.id).changeRules(func(rules *sfu.Rules) {
 		*rules = sfu.Rules{Permissions: m.config.Permissions.Effective(), Muted: m.muted, Identity: m.config.Identity, Subscriptions: m.config.Subscriptions}
-		rules.HandLowered = m.config.HandLowered
+		rules.HandLowered, rules.RoomAttributes = m.config.HandLowered, r.state.attributes
 	})
 	return nil
 }

@@ -102,6 +102,7 @@ func (r *roomActor) initStored(self *actor.Self, stored *StoredRoom) {
 	r.state.retention = retention{until: stored.InvitedUntil, recreatable: !stored.Config.Persistent}
 	r.state.tokens = stored.Tokens
 	r.state.meeting = stored.Meeting
+	r.state.attributes = stored.Attributes
 	r.state.revoked = stored.Removals.Identities
 	r.state.removedGuests = stored.Removals.Peers
 	r.armRetention(self)

@@ -19,6 +19,11 @@ type Config struct {
 	Persistent bool `json:",omitzero"`
 	// Region is where a cluster should create the room (see ReadRegion). The room does not keep it.
 	Region string `json:"-"`
+	// Dialect is a signaling protocol that the room's node must have. Its clients name their rooms, so
+	// RoomID counts in every routing mode. The room does not keep it.
+	Dialect string `json:"-"`
+	// Attributes is an object of strings, which become Room.Attributes.
+	Attributes Attributes `json:"-"`
 }
 
 func (c Config) webhook() string {
@@ -35,6 +40,8 @@ type Room struct {
 	Components []Component
 	Peers      []Peer
 	Meeting    admit.Meeting
+	// Attributes are texts that last as long as the room, and reach the media of its peers.
+	Attributes map[string]string `json:",omitzero"`
 }
 
 // Component is a server-side endpoint of a room.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/roomattr"
 )
 
 // Requests of the service to a room.
@@ -66,7 +67,7 @@ func (r *roomActor) addPeer(self *actor.Self, m addPeer) (any, error) {
 		r.changeMeeting(decision.Change)
 		return nil, decision.Err
 	}
-	verdict, away := r.state.places().Decide(m.config.Step, m.config.Invited, MaxInvitedAway)
+	verdict, away := r.state.places(m.config.Identity).Decide(m.config.Step, m.config.Invited, MaxInvitedAway)
 	if decision.Deferred {
 		verdict = admit.Defer
 	}
@@ -99,7 +100,7 @@ func (r *roomActor) addPeer(self *actor.Self, m addPeer) (any, error) {
 	r.entry.logPeer(slog.LevelInfo, id, "Added peer %q", id)
 	r.entry.local.dispatch(PeerAdded{r.entry.id, id, p.Identity})
 	r.armPeer(self, mem, time.Now())
-	r.armPeerless(self, time.Now())
+	r.restartPeerless(self, p)
 	return p, nil
 }
 
@@ -112,6 +113,7 @@ func newPeer(id string, cfg PeerConfig) Peer {
 
 // startPeer starts the actor and watches it.
 func (r *roomActor) startPeer(self *actor.Self, m *member) error {
+	m.rules.RoomAttributes = r.state.attributes
 	sys, room := self.System(), self.PID()
 	pid, err := sys.StartChild(peerSupervisorName, m)
 	if err != nil {
@@ -185,7 +187,7 @@ func (r *roomActor) dropPeer(self *actor.Self, m *member, requested bool, reason
 	m.report(Removed)
 	m.release(closeNormal, removalText(reason))
 	_ = self.System().Exit(m.pid, actor.ErrNormal) // no actor: it crashed just now, peerEnded finds no peer
-	r.armPeerless(self, time.Now())
+	r.restartPeerless(self, p)
 }
 
 func (r *roomActor) peerJoined(m joined) {
@@ -205,6 +207,9 @@ func (r *roomActor) peerJoined(m joined) {
 		r.entry.logPeer(slog.LevelInfo, p.ID, "Peer %q connected", p.ID)
 		r.entry.local.dispatch(PeerConnected{r.entry.id, p.ID, p.Identity})
 	}
+	if !r.entry.isPart {
+		r.changeAttributes(roomattr.OnConnect(r.state.attributes, p.Identity))
+	}
 	if !m.taken.CompareAndSwap(false, true) {
 		m.session.Gone(ConnectionLost) // who asked waits no longer
 	}
@@ -222,7 +227,7 @@ func (r *roomActor) peerLeft(self *actor.Self, m left) {
 	r.removeTracks(i)
 	r.publish()
 	r.armPeer(self, m.member, time.Now())
-	r.armPeerless(self, time.Now())
+	r.restartPeerless(self, r.state.peers[i])
 }
 
 // peerReplaced: the client publishes its tracks anew.
@@ -248,7 +253,7 @@ func (r *roomActor) peerEnded(self *actor.Self, m peerEnded) {
 	r.entry.logPeer(slog.LevelError, p.ID, "Peer %q crashed: %v", p.ID, m.reason)
 	r.revoke(p, m.member.tokens.Changed)
 	r.entry.local.dispatch(PeerCrashed{r.entry.id, p.ID, knownReason(m.reason), p.Identity})
-	r.armPeerless(self, time.Now())
+	r.restartPeerless(self, p)
 }
 
 func (r *roomActor) peerDue(self *actor.Self, m peerDue) {
@@ -282,10 +287,17 @@ func (r *roomActor) armPeer(self *actor.Self, m *member, since time.Time) {
 	r.state.timers[i].arm(*seconds, since, func(d time.Duration, n uint64) func() { return self.SendAfter(d, peerDue{m, n}) })
 }
 
+// restartPeerless follows the arrival or the departure of a peer.
+func (r *roomActor) restartPeerless(self *actor.Self, p Peer) {
+	if roomattr.RestartsTimeout(r.state.attributes, p.Identity, p.Status != Connected && r.state.find(p.ID) < 0) {
+		r.armPeerless(self, time.Now())
+	}
+}
+
 // armPeerless starts the room's purge timer anew if it has one and nobody is
 // connected.
 func (r *roomActor) armPeerless(self *actor.Self, since time.Time) {
-	if t := r.state.config.PeerlessPurgeTimeout; t != nil && r.state.peerless() {
+	if t := r.state.peerlessTimeout(); t != nil && !r.entry.isPart && r.state.peerless() {
 		r.unsaved.header = true
 		r.purge.arm(*t, since, func(d time.Duration, n uint64) func() { return self.SendAfter(d, purgeDue{n}) })
 	}

@@ -12,13 +12,14 @@ import (
 type unsaved struct {
 	first                                 bool // the room has become persistent
 	header, removals, components, meeting bool
+	attributes                            bool
 	peers                                 []*member // also removed ones
 }
 
 func (u *unsaved) peer(m *member) { u.peers = append(u.peers, m) }
 
 func (u *unsaved) empty() bool {
-	return !u.header && !u.removals && !u.components && !u.meeting && len(u.peers) == 0
+	return !u.header && !u.removals && !u.components && !u.meeting && !u.attributes && len(u.peers) == 0
 }
 
 // peerTouched tells a room that a peer's actor has changed something that is stored.
@@ -33,6 +34,7 @@ func (r *roomActor) beginSaving() {
 	e.stored.Store(true)
 	r.unsaved = unsaved{first: true, header: true, removals: len(r.state.revoked)+len(r.state.removedGuests) > 0, components: len(r.state.seated) > 0}
 	r.unsaved.meeting = !r.state.meeting.IsZero()
+	r.unsaved.attributes = len(r.state.attributes) > 0
 	r.unsaved.peers = append(r.unsaved.peers, r.state.members...)
 }
 
@@ -57,6 +59,9 @@ func (r *roomActor) save(self *actor.Self) {
 	}
 	if changed.meeting {
 		records[meetingRecord] = r.encode(r.state.meeting)
+	}
+	if changed.attributes {
+		records[attributesRecord] = r.encode(r.state.attributes)
 	}
 	if changed.components {
 		records[componentsRecord] = r.encode(r.state.storedComponents())
@@ -95,7 +100,7 @@ func (e *entry) queue(write func(statestore.Table, string, map[string][]byte), r
 func (r *roomActor) storedHeader() StoredRoom {
 	s := &r.state
 	h := StoredRoom{Config: s.config, Life: r.entry.life, InvitedUntil: s.retention.until, Tokens: s.tokens}
-	if s.config.PeerlessPurgeTimeout != nil && s.peerless() {
+	if s.peerlessTimeout() != nil && s.peerless() {
 		h.PeerlessSince = r.purge.since
 	}
 	return h

@@ -25,7 +25,8 @@ type state struct {
 	removedGuests map[string]time.Time
 	retention     retention
 	meeting       admit.Meeting
-	serial        int64 // of the last peer that was added
+	attributes    map[string]string // never changed in place
+	serial        int64             // of the last peer that was added
 }
 
 // snapshot is the state as it is now. It shares the peers, so that a large room
@@ -38,6 +39,7 @@ func (s *state) snapshot() *Room {
 		Components: slices.Clone(s.components),
 		Peers:      slices.Clip(s.peers),
 		Meeting:    s.meeting,
+		Attributes: s.attributes,
 	}
 }
 
@@ -55,9 +57,9 @@ func (s *state) edit(i int) *Peer {
 }
 
 // peerless says whether no peer is connected. Peers that were added but never
-// connected do not keep a room alive.
+// connected do not keep a room alive, nor do auxiliary ones.
 func (s *state) peerless() bool {
-	return !slices.ContainsFunc(s.peers, func(p Peer) bool { return p.Status == Connected })
+	return !slices.ContainsFunc(s.peers, func(p Peer) bool { return p.Status == Connected && !s.auxiliary(p) })
 }
 
 func (s *state) add(p Peer, m *member) {

@@ -23,6 +23,7 @@ const (
 	removalsRecord   = "removals"
 	componentsRecord = "components"
 	meetingRecord    = "meeting"
+	attributesRecord = "attributes"
 	peerRecord       = "peer/"
 )
 
@@ -37,6 +38,7 @@ type StoredRoom struct {
 	Peers      []StoredPeer      `json:"-"` // the oldest first
 	Components []StoredComponent `json:"-"`
 	Meeting    admit.Meeting     `json:"-"`
+	Attributes map[string]string `json:"-"`
 	Removals   StoredRemovals    `json:"-"`
 }
 
@@ -109,6 +111,8 @@ func decodeRoom(records []statestore.Record) (*StoredRoom, error) {
 			err = json.Unmarshal(record.Value, &r.Removals)
 		case record.Name == meetingRecord:
 			err = json.Unmarshal(record.Value, &r.Meeting)
+		case record.Name == attributesRecord:
+			err = json.Unmarshal(record.Value, &r.Attributes)
 		case record.Name == componentsRecord:
 			err = jsonvalue.Decode(record.Value, &r.Components)
 		case strings.HasPrefix(record.Name, peerRecord):

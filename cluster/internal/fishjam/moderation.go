@@ -7,6 +7,7 @@ import (
 	"errors"
 	"unicode/utf8"
 
+	"github.com/fjord-media/fjord/internal/roomattr"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
@@ -53,6 +54,8 @@ func (c Client) Moderate(ctx context.Context, on Remote, id room.ID, action room
 		err = c.do(ctx, on, moduleFjord, funMuteTrack, []byte(id), []byte(a.Peer), []byte(a.Track), etf.Bool(a.Muted))
 	case room.HostAction:
 		return c.host(ctx, on, id, a.Command)
+	case room.SetAttributes:
+		err = c.do(ctx, on, moduleFjord, funSetAttributes, []byte(id), []byte{}, []byte(roomattr.Encode(a.Changes)))
 	case room.Retain:
 		err = c.do(ctx, on, moduleFjord, funRetain, retainArgs(id, a)...)
 	case room.Recreate:
@@ -89,6 +92,7 @@ func moderationOperations() []operation {
 			return room.SetPermissions{Peer: peer, Permissions: p}, cmp.Or(err, require(p.IsSet()))
 		}),
 		action(funHost, 3, parseHostAction),
+		action(funSetAttributes, 3, parseSetAttributes),
 		action(funRetain, 3, parseRetain),
 		{funRecreate, 2, nil, recreateOf},
 		action(funSetIdentity, 3, parseIdentityChange),

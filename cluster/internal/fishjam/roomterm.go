@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/roomattr"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
 )
@@ -35,7 +36,7 @@ func configTerm(product string, c room.Config) etf.Map {
 	if c.Persistent {
 		m = append(m, etf.MapEntry{Key: keyPersistent, Value: etf.Bool(true)})
 	}
-	return m
+	return withAttributes(c.Attributes, m)
 }
 
 // parseConfig reads a Room.Config struct; custom is the mark of Fjord nodes.
@@ -72,6 +73,7 @@ func parseConfig(t etf.Term) (c room.Config, custom bool, err error) {
 	if c.PeerDisconnectedTimeout, err = parseInt(m, "peer_disconnected_timeout"); err != nil {
 		return fail(err)
 	}
+	c.Attributes = attributesOf(m)
 	c.Persistent = isAtom(field(m, keyPersistent), "true")
 	return c, isAtom(field(m, keyCustom), "true"), nil
 }
@@ -87,7 +89,7 @@ func stateTerm(product string, r room.Room) etf.Term {
 	for _, p := range r.Peers {
 		peers = append(peers, etf.MapEntry{Key: []byte(p.ID), Value: peerTerm(product, p)})
 	}
-	return withMeeting(r.Meeting, etf.Map{
+	state := withMeeting(r.Meeting, etf.Map{
 		{Key: etf.Atom("__struct__"), Value: etf.Atom(product + structState)},
 		{Key: etf.Atom("id"), Value: []byte(r.ID)},
 		{Key: etf.Atom("config"), Value: configTerm(product, r.Config)},
@@ -97,6 +99,7 @@ func stateTerm(product string, r room.Room) etf.Term {
 		{Key: etf.Atom("peers"), Value: peers},
 		{Key: etf.Atom("last_peer_left"), Value: int64(0)},
 	})
+	return withAttributes(roomattr.Encode(r.Attributes), state)
 }
 
 // parseState reads a Room.State struct. Components and peers come sorted by id,
@@ -110,7 +113,7 @@ func parseState(t etf.Term) (room.Room, error) {
 	if !ok {
 		return room.Room{}, fmt.Errorf("%s: %w: no id", structState, ErrTerm)
 	}
-	r := room.Room{ID: room.ID(id), Meeting: parseMeeting(m)}
+	r := room.Room{ID: room.ID(id), Meeting: parseMeeting(m), Attributes: roomattr.Decode(attributesOf(m))}
 	if r.Config, _, err = parseConfig(field(m, "config")); err != nil {
 		return room.Room{}, fmt.Errorf("%s: %w", structState, err)
 	}

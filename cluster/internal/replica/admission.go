@@ -4,17 +4,18 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/roomattr"
 	"github.com/fjord-media/fjord/room"
 )
 
-func (s *state) places(guest bool, now time.Time) (places admit.Places[*peerState]) {
+func (s *state) places(cfg room.PeerConfig, now time.Time) (places admit.Places[*peerState]) {
 	limit := s.config().MaxPeers
-	if limit == nil && !guest {
+	if limit == nil && !cfg.Invited || roomattr.IsAuxiliary(s.attributes.values, cfg.Identity) {
 		return places
 	}
 	count := 0
 	for _, p := range s.sorted() {
-		if !p.visible() {
+		if !p.visible() || s.auxiliary(&p.Peer) {
 			continue
 		}
 		count++

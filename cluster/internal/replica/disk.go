@@ -29,6 +29,7 @@ const (
 	clockRecord      = "clock"
 	componentsRecord = "components"
 	meetingRecord    = "meeting"
+	attributesRecord = "attributes"
 	peerRecord       = "peer/"
 )
 
@@ -127,6 +128,9 @@ func (s *state) records(peers []string) map[string][]byte {
 	if s.saved.extent == everything && s.components.At != (Stamp{}) {
 		records[componentsRecord] = encode(s.components)
 	}
+	if s.saved.extent == everything {
+		records[attributesRecord] = s.attributes.stored()
+	}
 	for _, id := range peers {
 		records[peerRecord+id] = nil
 		p := s.peers[id]
@@ -162,6 +166,9 @@ func (r *Replica) Restore(id room.ID, records map[string][]byte) error {
 	}
 	if records[meetingRecord] != nil {
 		err = errors.Join(err, json.Unmarshal(records[meetingRecord], &u.Meeting))
+	}
+	if records[attributesRecord] != nil {
+		err = errors.Join(err, json.Unmarshal(records[attributesRecord], &u.Attributes))
 	}
 	var peers []storedPeer
 	for name, value := range records {
@@ -250,7 +257,8 @@ func (r *Replica) Import(stored *room.StoredRoom) {
 			Identity: Register[room.Identity]{life, room.Identity{Subject: subject}}, Expired: Register[bool]{life, true},
 		}})
 	}
-	u := Update{Header: h, Meeting: Meeting{Life: life, State: stored.Meeting}}
+	u := r.withAttributes(h, stored.Attributes)
+	u.Meeting = Meeting{Life: life, State: stored.Meeting}
 	if len(stored.Components) > 0 {
 		u.Components = write(r, Components{Life: life, Node: former, Continues: true})
 	}

@@ -197,6 +197,7 @@ type Update struct {
 	Header
 	Peers      []Peer               `json:",omitzero"`
 	Components Register[Components] `json:",omitzero"`
+	Attributes map[string]Attribute `json:",omitempty"`
 	Meeting    Meeting              `json:",omitzero"`
 }
 

@@ -31,7 +31,7 @@ func (r *Replica) refute(s *state, u *Update) (refuted bool) {
 		*theirs, leaves[merged.ID] = merged, !merged.connected()
 	}
 	if u.Purged.Value && u.Life.At == s.Life.At && u.Purged.At.Compare(s.Purged.At) > 0 &&
-		slices.ContainsFunc(s.sorted(), func(p *peerState) bool { return present(p.Peer) && !leaves[p.ID] }) {
+		slices.ContainsFunc(s.sorted(), func(p *peerState) bool { return present(p.Peer) && !leaves[p.ID] && !s.auxiliary(&p.Peer) }) {
 		u.Purged, refuted = write(r, false), true
 	}
 	return refuted

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/roomattr"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -79,6 +80,7 @@ type state struct {
 	peers      map[string]*peerState
 	components Register[Components]
 	meeting    Meeting
+	attributes attributes
 	slot
 
 	seated      map[string]Presence  // this node's view of the peers whose media are here
@@ -264,6 +266,10 @@ func (r *Replica) merge(s *state, u Update, authored bool) (news Update, changed
 	}
 	news.Meeting = s.mergeMeeting(u.Meeting, now.UnixMicro())
 	changed = changed || !news.Meeting.State.IsZero()
+	if len(u.Attributes) > 0 || before.Deleted != after.Deleted {
+		news.Attributes = s.attributes.merge(&after, u.Attributes)
+		changed = changed || len(news.Attributes) > 0
+	}
 	if s.components.merge(u.Components) {
 		news.Components, changed = s.components, true
 	}
@@ -299,7 +305,9 @@ func (s *state) mergePeer(in Peer, now time.Time, tell func(room.Event)) bool {
 		}
 	}
 	if before.visible() != p.visible() || before.connected() != p.connected() {
-		p.since, s.touched = now, now
+		if p.since = now; roomattr.RestartsTimeout(s.attributes.values, p.Identity.Value, !before.connected() && !p.visible()) {
+			s.touched = now
+		}
 		p.heldUntil = time.Time{}
 	}
 	if p.Presence.Interrupted && !before.Presence.Interrupted {
@@ -310,7 +318,7 @@ func (s *state) mergePeer(in Peer, now time.Time, tell func(room.Event)) bool {
 }
 
 func (s *state) whole() Update {
-	u := Update{Header: s.Header, Components: s.components, Meeting: s.meeting}
+	u := Update{Header: s.Header, Components: s.components, Meeting: s.meeting, Attributes: s.attributes.records}
 	for _, p := range s.sorted() {
 		u.Peers = append(u.Peers, p.Peer)
 	}

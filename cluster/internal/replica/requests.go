@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/roomattr"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -12,6 +13,8 @@ import (
 
 // Create makes a room whose home is this node.
 func (r *Replica) Create(cfg room.Config) error {
+	attributes := roomattr.Decode(cfg.Attributes)
+	cfg.Attributes, cfg.Dialect = "", ""
 	h := Header{ID: cfg.RoomID, Life: write(r, cfg), Home: write(r, r.self)}
 	if s := r.rooms[h.ID]; s != nil {
 		if s.visible() {
@@ -22,7 +25,7 @@ func (r *Replica) Create(cfg room.Config) error {
 	if cfg.Persistent {
 		h.retain(forever)
 	}
-	r.commit(h)
+	r.apply(r.self, r.withAttributes(h, attributes))
 	return nil
 }
 
@@ -59,7 +62,7 @@ func (r *Replica) AddPeer(id room.ID, peer string, cfg room.PeerConfig) (room.Pe
 		r.commitMeeting(s, decision.Change)
 		return room.Peer{}, decision.Err
 	}
-	verdict, away := s.places(cfg.Invited, r.world.Now()).Decide(cfg.Step, cfg.Invited, room.MaxInvitedAway)
+	verdict, away := s.places(cfg, r.world.Now()).Decide(cfg.Step, cfg.Invited, room.MaxInvitedAway)
 	if decision.Deferred {
 		verdict = admit.Defer
 	}

@@ -50,7 +50,7 @@ func (p *Peer) snapshot() room.Peer {
 }
 
 func (s *state) snapshot() room.Room {
-	r := room.Room{ID: s.ID, Config: s.config(), Meeting: s.meeting.State}
+	r := room.Room{ID: s.ID, Config: s.config(), Meeting: s.meeting.State, Attributes: s.attributes.values}
 	for _, p := range s.sorted() {
 		if p.visible() {
 			r.Peers = append(r.Peers, p.snapshot())
@@ -149,6 +149,7 @@ func (p Presence) TrackSnapshots() []room.Track { return snapshots(p.Tracks) }
 // Duties are what this node has to run of a room.
 type Duties struct {
 	Config     room.Config
+	Attributes map[string]string
 	Life       Stamp
 	Deleted    Stamp // what runs of a life up to this one has to end
 	Home       bool
@@ -163,7 +164,7 @@ func (r *Replica) Duties(id room.ID) Duties {
 	if s == nil {
 		return Duties{}
 	}
-	d := Duties{Config: s.config(), Life: s.Life.At, Deleted: s.Deleted.At, Home: s.visible() && s.Home.Value == r.self, Components: s.running()}
+	d := Duties{Config: s.config(), Attributes: s.attributes.values, Life: s.Life.At, Deleted: s.Deleted.At, Home: s.visible() && s.Home.Value == r.self, Components: s.running()}
 	d.HandedOver, d.InUse = s.Home.At.Node == d.Components.Node, len(d.Components.List) > 0
 	for _, p := range s.peers {
 		if d.InUse = d.InUse || p.connected(); d.InUse {

@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"github.com/fjord-media/fjord/internal/roomattr"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -84,17 +85,18 @@ func (r *Replica) runTimers(s *state, now time.Time) {
 		return left <= 0
 	}
 	for _, state := range s.sorted() {
+		r.noteOccupation(s, &state.Peer)
 		switch p := state.Peer; {
 		case p.connected() && r.Lost(p.Presence.Seat):
 			r.giveUp(s, state, now)
-			peerless = peerless && !state.connected()
 		case p.connected():
-			peerless, state.awaited = false, Stamp{}
+			state.awaited = Stamp{}
 		case p.visible() && due(state.since, room.AwayLimit(cfg, p.Invited)):
 			r.expire(s, p)
 		}
+		peerless = peerless && (!state.connected() || s.auxiliary(&state.Peer))
 	}
-	if peerless && due(s.touched, cfg.PeerlessPurgeTimeout) {
+	if peerless && due(s.touched, roomattr.PeerlessTimeout(s.attributes.values, cfg.PeerlessPurgeTimeout)) {
 		h := s.Header
 		h.Purged = write(r, true)
 		r.commit(h)

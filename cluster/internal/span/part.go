@@ -3,6 +3,7 @@ package span
 import (
 	"context"
 	"errors"
+	"maps"
 	"reflect"
 	"slices"
 	"sync"
@@ -167,7 +168,7 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 	}
 	p.life = w.Life
 	local.SetPartLife(p.id, w.Life.Time)
-	var errs []error
+	errs := []error{putAttributes(ctx, local, p.id, w.Attributes)}
 	if len(w.others) > 0 {
 		errs = append(errs, local.StartMedia(p.id))
 	}
@@ -181,6 +182,20 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 	p.viewers.Store(viewers)
 	p.components.reconcile(ctx, w)
 	return errors.Join(errs...)
+}
+
+// putAttributes gives the local room those of the replica.
+func putAttributes(ctx context.Context, local *room.Local, id room.ID, want map[string]string) error {
+	have, err := local.Get(ctx, id)
+	if err != nil || maps.Equal(have.Attributes, want) {
+		return err
+	}
+	changes := map[string]string{}
+	for name := range have.Attributes {
+		changes[name] = ""
+	}
+	maps.Copy(changes, want)
+	return local.Moderate(ctx, id, room.SetAttributes{Changes: changes})
 }
 
 // putPeer gives the local room a peer, or its changed rules. p.work is held.

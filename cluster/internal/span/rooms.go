@@ -225,6 +225,8 @@ func (s *Service) Moderate(ctx context.Context, id room.ID, action room.Action) 
 		return s.write(ctx, id, func() error { return s.replica.Subscribe(id, a) })
 	case room.HostAction:
 		return s.write(ctx, id, func() error { return s.replica.Host(id, a) })
+	case room.SetAttributes:
+		return s.write(ctx, id, func() error { return s.replica.SetAttributes(id, a) })
 	case room.Retain:
 		return s.write(ctx, id, func() error { return s.replica.Retain(id, a) })
 	case room.Recreate:

@@ -1,0 +1,166 @@
+// Package rooms finds, creates and describes Fjord's rooms in LiveKit's terms.
+package rooms
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/roomattr"
+	"github.com/fjord-media/fjord/room"
+)
+
+// AgentsAttribute has the agents that a room's creation has requested, as JSON of []*lkpb.RoomAgentDispatch.
+const AgentsAttribute = "livekit.agents"
+
+const (
+	emptyTimeout     = 300 // seconds
+	departureTimeout = 20  // seconds
+	peerTimeout      = 30  // seconds for which a disconnected peer is kept
+	ensureLimit      = 8 * time.Second
+	// creationRetry is the interval at which a request waits for a room that another one is creating.
+	creationRetry = 50 * time.Millisecond
+	// A name that is no valid id has this prefix and a digest as its id.
+	digestPrefix = "lk_"
+	digestBytes  = 20
+)
+
+// ID is the id of the room with a name. Different names have different ids, so a name that has the
+// form of a digest is hashed too: otherwise its token would open another room.
+func ID(name string) room.ID {
+	isDigest := len(name) == len(digestPrefix)+2*digestBytes && name[:len(digestPrefix)] == digestPrefix
+	if id := room.ID(name); id.Valid() && len(id) <= room.MaxID && !isDigest {
+		return id
+	}
+	sum := sha256.Sum256([]byte(name))
+	return room.ID(digestPrefix + hex.EncodeToString(sum[:digestBytes]))
+}
+
+// CheckName returns a *room.InputError for a name that no room can have.
+func CheckName(name string) error {
+	if name == "" || len(name) > livekit.MaxName || !utf8.ValidString(name) {
+		return &room.InputError{Field: "room", Expected: fmt.Sprintf("a name of 1 to %d bytes", livekit.MaxName)}
+	}
+	return nil
+}
+
+// CheckMetadata returns a *room.InputError for metadata that no room can have.
+func CheckMetadata(text string) error {
+	if len(text) > livekit.MaxMetadata {
+		return &room.InputError{Field: "metadata", Expected: fmt.Sprintf("a text of at most %d bytes", livekit.MaxMetadata)}
+	}
+	return nil
+}
+
+// Service has the rooms of all nodes.
+type Service interface {
+	room.Service
+	room.PeerService
+}
+
+// clustered is the Service of a cluster.
+type clustered interface {
+	Knows(id room.ID) bool
+	CreateForToken(ctx context.Context, cfg room.Config, check func(context.Context) error) error
+}
+
+// Rooms adds LiveKit's way of creating rooms to a Service.
+type Rooms struct {
+	Service Service
+	// Persistent is that of the rooms which it creates.
+	Persistent bool
+	// Check, if set, may refuse a creation.
+	Check func(context.Context) error
+}
+
+// Ensure returns the room with the request's name, and creates it if there is none. An existing room
+// stays as it is. Errors are those of package room.
+func (r Rooms) Ensure(ctx context.Context, req *lkpb.CreateRoomRequest) (room.Room, error) {
+	cfg := configOf(req)
+	cfg.Persistent = r.Persistent
+	if err := cmp.Or(CheckName(req.GetName()), CheckMetadata(req.GetMetadata()), cfg.CheckLimits()); err != nil {
+		return room.Room{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, ensureLimit)
+	defer cancel()
+	// A creation checks the id itself. A search before it would cost an RTT, and fail while any node is frozen.
+	cluster, distributed := r.Service.(clustered)
+	for create := distributed && !cluster.Knows(cfg.RoomID); ; create = true {
+		var failure error
+		if create {
+			failure = r.create(ctx, cfg)
+		}
+		if errors.Is(failure, room.ErrUnreachable) { // the room may appear, but is deleted again
+			return room.Room{}, failure
+		}
+		found, err := r.Service.Get(ctx, cfg.RoomID)
+		switch {
+		case !errors.Is(err, room.ErrNotFound):
+			return found, err
+		case !create:
+			continue
+		case failure != nil && !errors.Is(failure, room.ErrExists):
+			return found, failure
+		}
+		select {
+		case <-ctx.Done():
+			return found, fmt.Errorf("room %s exists, but no node serves it: %w", cfg.RoomID, room.ErrUnreachable)
+		case <-time.After(creationRetry):
+		}
+	}
+}
+
+func (r Rooms) create(ctx context.Context, cfg room.Config) error {
+	if r.Check == nil {
+		r.Check = func(context.Context) error { return nil }
+	}
+	if cluster, ok := r.Service.(clustered); ok {
+		return cluster.CreateForToken(ctx, cfg, r.Check)
+	}
+	err := r.Check(ctx)
+	if err == nil {
+		_, err = r.Service.Create(ctx, cfg)
+	}
+	return err
+}
+
+func configOf(req *lkpb.CreateRoomRequest) room.Config {
+	now := time.Now()
+	fixed := &lkpb.Room{
+		Sid: "RM_" + rand.Text()[:12], Name: req.GetName(), CreationTime: now.Unix(), CreationTimeMs: now.UnixMilli(), MaxParticipants: req.GetMaxParticipants(),
+		EmptyTimeout: cmp.Or(req.GetEmptyTimeout(), emptyTimeout), DepartureTimeout: cmp.Or(req.GetDepartureTimeout(), departureTimeout),
+	}
+	attributes := map[string]string{
+		livekit.RoomAttribute: encode(fixed), livekit.MetadataAttribute: req.GetMetadata(),
+		roomattr.DepartureTimeout: strconv.Itoa(toInt(fixed.DepartureTimeout)), roomattr.Auxiliary: livekit.KindAttribute + "=agent",
+	}
+	if len(req.GetAgents()) > 0 {
+		attributes[AgentsAttribute] = encode(req.GetAgents())
+	}
+	cfg := room.Config{
+		RoomID: ID(fixed.Name), PeerlessPurgeTimeout: new(toInt(fixed.EmptyTimeout)), PeerDisconnectedTimeout: new(peerTimeout),
+		Attributes: roomattr.Encode(roomattr.Apply(nil, attributes)), Dialect: livekit.Dialect,
+	}
+	if fixed.MaxParticipants > 0 {
+		cfg.MaxPeers = new(toInt(fixed.MaxParticipants))
+	}
+	return cfg
+}
+
+func toInt(n uint32) int { return int(min(n, math.MaxInt32)) }
+
+func encode(message any) string {
+	text, _ := json.Marshal(message) // only strings and integers
+	return string(text)
+}

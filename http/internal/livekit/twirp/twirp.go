@@ -1,0 +1,162 @@
+// Package twirp serves the methods of LiveKit's server API, in JSON and protobuf.
+package twirp
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"mime"
+	"net/http"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	maxBody = 1 << 20
+	// callLimit is below the 10 s after which LiveKit's SDKs give up, so that they get the cause.
+	callLimit    = 8 * time.Second
+	typeJSON     = "application/json"
+	typeProtobuf = "application/protobuf"
+)
+
+// Code is the kind of an Error.
+type Code struct {
+	Name   string
+	Status int
+}
+
+// The codes.
+var (
+	BadRoute           = Code{"bad_route", http.StatusNotFound}
+	Malformed          = Code{"malformed", http.StatusBadRequest}
+	InvalidArgument    = Code{"invalid_argument", http.StatusBadRequest}
+	Unauthenticated    = Code{"unauthenticated", http.StatusUnauthorized} // also for a missing grant, as in LiveKit
+	NotFound           = Code{"not_found", http.StatusNotFound}
+	FailedPrecondition = Code{"failed_precondition", http.StatusPreconditionFailed}
+	ResourceExhausted  = Code{"resource_exhausted", http.StatusTooManyRequests}
+	Internal           = Code{"internal", http.StatusInternalServerError}
+	Unimplemented      = Code{"unimplemented", http.StatusNotImplemented}
+	Unavailable        = Code{"unavailable", http.StatusServiceUnavailable}
+)
+
+// Error is a failure with its code.
+type Error struct {
+	Code    Code
+	Message string
+}
+
+func (e *Error) Error() string { return e.Message }
+
+// Errorf makes an *Error.
+func Errorf(code Code, format string, args ...any) error {
+	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+// CodeOf also knows the errors of package room.
+func CodeOf(err error) Code {
+	var own *Error
+	var input *room.InputError
+	is := func(targets ...error) bool {
+		for _, target := range targets {
+			if errors.Is(err, target) {
+				return true
+			}
+		}
+		return false
+	}
+	switch {
+	case errors.As(err, &own):
+		return own.Code
+	case is(room.ErrUnreachable, room.ErrDraining, room.ErrNotStored, room.ErrReservations, context.DeadlineExceeded, context.Canceled):
+		return Unavailable
+	case is(room.ErrNotFound, room.ErrPeerNotFound, room.ErrPeerNotConnected, room.ErrTrackNotFound, room.ErrComponentNotFound):
+		return NotFound
+	case is(room.ErrTooLarge), errors.As(err, &input):
+		return InvalidArgument
+	case is(room.ErrNoModeration, room.ErrNoIdentities, room.ErrNoAgents, room.ErrHiddenViewer, room.ErrSubscribeMode, admit.ErrNoHostTools):
+		return FailedPrecondition
+	}
+	return Internal
+}
+
+// Mux serves all paths below /twirp/. C is the type of a caller's claims.
+type Mux[C any] struct {
+	authenticate func(*http.Request) (C, error)
+	log          *slog.Logger
+	methods      map[string]func(context.Context, C, func(proto.Message) error) (proto.Message, error)
+}
+
+// New makes one without methods. No body is read before authenticate has accepted the request.
+func New[C any](authenticate func(*http.Request) (C, error), log *slog.Logger) *Mux[C] {
+	return &Mux[C]{authenticate: authenticate, log: log, methods: map[string]func(context.Context, C, func(proto.Message) error) (proto.Message, error){}}
+}
+
+// Handle adds a method such as "livekit.RoomService/ListRooms", before the Mux serves. call checks the grants.
+func Handle[C any, In, Out proto.Message](m *Mux[C], name string, call func(context.Context, C, In) (Out, error)) {
+	m.methods[name] = func(ctx context.Context, claims C, decode func(proto.Message) error) (proto.Message, error) {
+		var in In
+		in, _ = in.ProtoReflect().New().Interface().(In)
+		if err := decode(in); err != nil {
+			return nil, Errorf(Malformed, "the request cannot be decoded: %.200s", err)
+		}
+		return call(ctx, claims, in)
+	}
+}
+
+func (m *Mux[C]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	body, err := m.call(w, r, kind)
+	status := http.StatusOK
+	if err != nil {
+		code := CodeOf(err)
+		if code == Internal {
+			m.log.Error("a request of LiveKit's server API failed", "path", r.URL.Path, "error", err)
+		}
+		kind, status = typeJSON, code.Status
+		body, _ = json.Marshal(map[string]string{"code": code.Name, "msg": err.Error()}) // only strings
+	}
+	w.Header().Set("Content-Type", kind)
+	w.WriteHeader(status)
+	_, _ = w.Write(body) // the caller has gone
+}
+
+func (m *Mux[C]) call(w http.ResponseWriter, r *http.Request, kind string) ([]byte, error) {
+	claims, err := m.authenticate(r)
+	_, name, _ := strings.Cut(r.URL.Path, "/twirp/")
+	method := m.methods[name]
+	switch {
+	case err != nil:
+		return nil, Errorf(Unauthenticated, "%v", err)
+	case method == nil:
+		return nil, Errorf(Unimplemented, "Fjord does not implement %.100s", name)
+	case r.Method != http.MethodPost:
+		return nil, Errorf(BadRoute, "the method must be POST")
+	case kind != typeJSON && kind != typeProtobuf:
+		return nil, Errorf(BadRoute, "the Content-Type must be %s or %s", typeJSON, typeProtobuf)
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+	if err != nil {
+		return nil, Errorf(Malformed, "cannot read the request, which may have %d bytes: %v", maxBody, err)
+	}
+	decode, encode := proto.Unmarshal, proto.Marshal
+	if kind == typeJSON {
+		decode = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal
+		encode = protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), callLimit)
+	defer cancel()
+	out, err := method(ctx, claims, func(in proto.Message) error { return decode(body, in) })
+	if err != nil {
+		return nil, err
+	}
+	return encode(out)
+}
