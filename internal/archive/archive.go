@@ -80,6 +80,9 @@ type Archive struct {
 	// of a room id parts of one stream: otherwise they may be of unrelated rooms.
 	Spanning bool
 	Logger   *slog.Logger
+	// Down names the nodes that should be connected but are not. It may be nil. They are missing
+	// from a list, but make no other request fail, because they may never return.
+	Down func() []string
 
 	relays atomic.Int32 // open files of other nodes
 }
@@ -102,6 +105,14 @@ func (a *Archive) List(ctx context.Context, room string, offset, limit int) Page
 	page := a.list(ctx, request{Room: room, Limit: offset + limit, Whole: true})
 	all := page.Recordings
 	page.Recordings = all[min(offset, len(all)):min(offset+limit, len(all))]
+	if a.Down == nil {
+		return page
+	}
+	for _, node := range a.Down() {
+		if !slices.ContainsFunc(page.Missing, func(f Failure) bool { return f.Node == node }) {
+			page.Missing = append(page.Missing, Failure{Node: node, Err: errors.New("the node is not connected")})
+		}
+	}
 	return page
 }
 

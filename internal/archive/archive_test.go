@@ -239,3 +239,11 @@ func TestRelaysAreBounded(t *testing.T) {
 	_, err = archive.Open(t.Context(), "r", "p", "a.mp4")
 	expect(t, "after one has ended", err, nil)
 }
+
+func TestListNamesNodesThatAreDown(t *testing.T) {
+	archive, _, b, _, _ := threeNodes(t)
+	b.err, archive.Down = errors.New("timeout"), func() []string { return []string{b.Name, "down"} }
+	if missing := archive.List(t.Context(), "", 0, 1).Missing; len(missing) != 2 || missing[1].Node != "down" {
+		t.Errorf("missing: %v", missing)
+	}
+}

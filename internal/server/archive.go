@@ -22,7 +22,21 @@ func (s *server) newArchive() *archive.Archive {
 			Live: s.frontend.streams.Appends, Earlier: s.frontend.streams.HasEarlier,
 		},
 		Peers: archivePeers{s}, Spanning: s.cfg.RoomRouting == config.RoutingSpanning, Logger: s.log.Slog("http"),
+		Down: s.downNodes,
 	}
+}
+
+// downNodes are those that fjord check reports as missing, and listed nodes that have shut down.
+func (s *server) downNodes() (names []string) {
+	if s.node == nil {
+		return nil
+	}
+	for _, p := range s.cluster.Peers() {
+		if p.Missing || p.Left && p.Wanted && p.State != cluster.Up {
+			names = append(names, p.Node)
+		}
+	}
+	return names
 }
 
 // archiveLibrary implements archive.Library.

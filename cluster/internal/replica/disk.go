@@ -215,7 +215,7 @@ func (r *Replica) restore(u Update, peers []storedPeer) *state {
 		u.Peers = append(u.Peers, p.Peer)
 	}
 	s := r.stateOf(u.ID)
-	s.restored = true
+	s.restored, s.restoredAt = true, r.world.Now()
 	r.merge(s, u, false)
 	for _, p := range peers {
 		state := s.peers[p.ID]

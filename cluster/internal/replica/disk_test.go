@@ -344,3 +344,20 @@ func TestStoredTombstonesOfARoomAreBounded(t *testing.T) {
 		t.Errorf("%d records", len(n.simDisk().rooms["r"]))
 	}
 }
+
+func TestNodeThatReturnsAloneTakesTheRoomsWithComponents(t *testing.T) {
+	s := newSimWithDisks(t, 2)
+	for _, id := range []room.ID{"idle", "show"} {
+		wantError(t, s.nodes[0].Create(room.Config{RoomID: id, Persistent: true}), nil)
+	}
+	s.nodes[0].SetComponents("show", []Component{{StoredComponent: room.StoredComponent{ID: "camera"}}}, "", true)
+	s.run(2)
+	s.nodes[1].simDisk().flush()
+	n := s.boot(1, s.nodes[1].simDisk().backup())
+	for began := s.now; s.now.Sub(began) < 2*OutageLimit; s.now = s.now.Add(time.Second) {
+		n.Tick(Conditions{}) // unlike tick, it connects no nodes
+		if show, idle := n.Duties("show").Home, n.Duties("idle").Home; idle || show != (s.now.Sub(began) >= OutageLimit) {
+			t.Fatalf("after %v, it owns show: %t, idle: %t", s.now.Sub(began), show, idle)
+		}
+	}
+}

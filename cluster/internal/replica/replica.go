@@ -97,6 +97,7 @@ type state struct {
 
 	saved            saved
 	restored         bool // it has come from this node's disk
+	restoredAt       time.Time
 	storedTombstones int
 	encodedMeeting   []byte // nil after a change
 }

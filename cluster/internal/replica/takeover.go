@@ -32,7 +32,7 @@ func (r *Replica) considerTakeover(s *state, now time.Time, sinceClaim time.Dura
 	}
 	home := s.Home.Value
 	// A node without any heartbeats is more likely cut off itself. It must not take all the rooms.
-	if !r.Lost(home) || len(s.seated) == 0 && (!s.visible() || len(r.world.Heard()) == 0 && !r.world.Dead(home)) {
+	if !r.Lost(home) || len(s.seated) == 0 && (!s.visible() || len(r.world.Heard()) == 0 && !r.world.Dead(home) && !r.resumesAlone(s, now)) {
 		s.orphaned = time.Time{}
 		return
 	}
@@ -48,6 +48,23 @@ func (r *Replica) considerTakeover(s *state, now time.Time, sinceClaim time.Dura
 		return
 	}
 	r.claim(s)
+}
+
+// OutageLimit is how long components wait for their node before another one continues them.
+const OutageLimit = 15 * time.Second
+
+// resumesAlone reports whether a room's components have waited long enough for their owner after a
+// restart of all nodes. Unlike a call, they have no client whose request would cause a Demand.
+func (r *Replica) resumesAlone(s *state, now time.Time) bool {
+	if s.restoredAt.IsZero() || s.Home.At.Time >= r.Since() || len(s.running().List) == 0 {
+		return false
+	}
+	due := s.restoredAt.Add(OutageLimit)
+	if now.Before(due) {
+		r.wake(s, due)
+		return false
+	}
+	return true
 }
 
 // noteDistantClaim delays the next takeover of a room whose new owner seems lost. Records travel

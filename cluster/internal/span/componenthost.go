@@ -17,7 +17,7 @@ import (
 // Components run on the owner node, and a new owner continues them from their replicated state. It
 // does not during a short outage: the previous owner keeps the room then.
 const (
-	outageLimit = 15 * time.Second
+	outageLimit = replica.OutageLimit
 	// killedAfter is the silence on a relay link that, with a closed connection, indicates a killed node.
 	killedAfter = time.Second
 	// reclaimWait is how long a reachable node that runs the components has to claim their room back.
@@ -99,7 +99,10 @@ func (h *componentHost) mayRestart(d replica.Duties) bool {
 	}
 	sendsMedia := func(t room.Trunk) bool { return t.Node == previous.Name() && t.Up && t.Silence < killedAfter }
 	latest, known := s.opts.Members.Find(previous.Name())
-	return known && !latest.Connected && s.replica.Lost(previous) && !slices.ContainsFunc(s.opts.Relay.Trunks(), sendsMedia)
+	if !known { // it has been absent since this node started
+		return s.replica.Lost(previous) && time.Since(s.started) >= outageLimit
+	}
+	return !latest.Connected && s.replica.Lost(previous) && !slices.ContainsFunc(s.opts.Relay.Trunks(), sendsMedia)
 }
 
 // due reports whether it may have work that no record triggers. Service.mu is held.
