@@ -139,6 +139,7 @@ func takingStreams(h http.Handler, limit time.Duration) http.Handler {
 		}
 		defer s.extend() // the last bytes are written after the handler
 		h.ServeHTTP(s, r)
+		discardUnread(s.control, r)
 	})
 }
 
