@@ -26,6 +26,8 @@ type Port struct {
 	Reached   string        `json:"reached"`  // host:port[/path] that those who need it are told; "" when they are not told
 	TLS       bool          `json:"tls"`
 	Variables PortVariables `json:"variables"`
+	// AlsoForNodes says that other nodes need this port of the clients too, because rooms span nodes.
+	AlsoForNodes bool `json:"alsoForNodes,omitempty"`
 }
 
 // PortVariables are the settings that change a port; "" when there is none.

@@ -146,7 +146,8 @@ func (d drainArgs) begun(r httpapi.ClusterReport, limit time.Duration) string {
 	text := fmt.Sprintf("Draining: %s. %s after the last room.", roomsLeft(r), then)
 	linked := slices.ContainsFunc(r.Trunks, func(t overview.Trunk) bool { return t.State == overview.LinkUp })
 	if d.move && linked {
-		text += " Peers whose clients can resume are moving to other nodes. Other clients, WHIP, WHEP, components and agents without move warnings stay."
+		text += " Peers whose clients can resume are moving to other nodes, and so are components." +
+			" Other clients, WHIP, WHEP, agents without move warnings and the components of a room with a phone call stay."
 	} else if d.move {
 		text += " No call can move yet: " + whyNoTarget(r) + "."
 	}
@@ -155,7 +156,7 @@ func (d drainArgs) begun(r httpapi.ClusterReport, limit time.Duration) string {
 	}
 	switch {
 	case limit > 0 && linked:
-		text += fmt.Sprintf(" After %s, the remaining clients must reconnect, and components restart on other nodes.", limit)
+		text += fmt.Sprintf(" After %s, the remaining clients must reconnect, and components continue on other nodes.", limit)
 	case limit > 0:
 		text += fmt.Sprintf(" Rooms left after %s are ended.", limit)
 	}

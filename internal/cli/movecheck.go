@@ -45,7 +45,7 @@ func whyStalled(r httpapi.ClusterReport) string {
 	case len(moveTargets(r)) == 0:
 		cause = "No room can move: " + whyNoTarget(r) + "."
 	case r.Peers == 0:
-		cause = "Components, such as a recording, keep their rooms here, or all other nodes are draining too."
+		cause = "A phone call keeps its room here, no other node can continue the components (compare releases and FJ_COMPONENTS_USED), or all other nodes are draining too."
 	}
 	return cause + " To limit the wait, run this command again with --timeout."
 }

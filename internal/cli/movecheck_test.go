@@ -43,11 +43,18 @@ func TestWhyStalled(t *testing.T) {
 	green, link := []httpapi.ClusterNode{{Node: "green"}}, []overview.Trunk{{To: "green", State: overview.LinkUp}}
 	for want, r := range map[string]httpapi.ClusterReport{
 		"no other Fjord node": {Peers: 1},
-		"such as a recording": {Nodes: green, Trunks: link},
+		"FJ_COMPONENTS_USED":  {Nodes: green, Trunks: link},
 		"the server's log":    {Nodes: green, Trunks: link, Peers: 1},
 	} {
 		if got := whyStalled(r); !strings.Contains(got, want) {
 			t.Errorf("%q lacks %q", got, want)
 		}
+	}
+}
+
+func TestDrainSaysThatComponentsMove(t *testing.T) {
+	r := httpapi.ClusterReport{Usage: httpapi.UsageJSON{Rooms: 1}, Trunks: []overview.Trunk{{State: overview.LinkUp}}}
+	if got := (drainArgs{move: true}).begun(r, 0); !strings.Contains(got, "moving to other nodes, and so are components.") {
+		t.Error(got)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/diagnostics"
 	"github.com/fjord-media/fjord/internal/testkit"
@@ -138,5 +139,19 @@ func TestRunningPorts(t *testing.T) {
 	}
 	if line := diagnostics.PortsLine(report.Ports); !strings.HasSuffix(line, "All are open to this machine only.") {
 		t.Error(line)
+	}
+}
+
+func TestPortsBetweenSpanningNodes(t *testing.T) {
+	ports := diagnostics.ConfiguredPorts(config.Config{
+		Port: 443, RoomRouting: config.RoutingSpanning,
+		WebRTC: config.WebRTC{Used: true, TurnPortMin: 50000, TurnPortMax: 50000, TurnSharedPort: 443},
+		Dist:   config.Dist{Enabled: true, EPMDPort: 4369, MinPort: 9000, MaxPort: 9000},
+	})
+	if got := diagnostics.PortsLine(ports); got != "Clients need TCP 443 and UDP 50000; other nodes UDP 50000, TCP 443, 4369 and 9000." {
+		t.Error(got)
+	}
+	if got := diagnostics.NeederOf(ports[1]); got != "clients and other nodes" {
+		t.Error(got)
 	}
 }

@@ -23,10 +23,14 @@ func (m *measurer) measurePeers(rooms []sfu.RoomStats, elapsed float64, first bo
 	now, found := map[peerKey]peerCount{}, []overview.Peer{}
 	for _, r := range rooms {
 		for _, e := range r.Endpoints {
+			webRTC := e.Bandwidth > 0 || e.Path != ""
+			if !webRTC && !e.Identity.Agent { // a component
+				continue
+			}
 			key := peerKey{r.ID, e.ID}
 			count := countOf(e)
 			before, known := m.before[key]
-			if e.Path == "" && len(e.Published)+len(e.Receives) > 0 {
+			if webRTC && e.Path == "" && len(e.Published)+len(e.Receives) > 0 {
 				count.silent = before.silent + 1
 			}
 			now[key] = count

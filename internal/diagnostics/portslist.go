@@ -34,7 +34,9 @@ func ConfiguredPorts(cfg config.Config) []httpapi.Port {
 	if cfg.Dist.Enabled {
 		list = append(list, nodePorts(cfg.Dist)...)
 	}
+	spanning := cfg.Dist.Enabled && cfg.RoomRouting == config.RoutingSpanning
 	for i, p := range list {
+		list[i].AlsoForNodes = spanning && (p.Name == "media" || p.Name == "media_tls") // for trunks and forwarded TURN
 		list[i].Open = !IsLoopback(p.Listens)
 	}
 	return list

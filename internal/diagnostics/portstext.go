@@ -29,7 +29,7 @@ func neededBy(who string, ports []httpapi.Port) string {
 	var list []string
 	protocol := ""
 	for _, p := range ports {
-		if p.For != who || sharesAPIPort(p) {
+		if needed := p.For == who && !sharesAPIPort(p) || who == httpapi.ForNodes && p.AlsoForNodes; !needed {
 			continue
 		}
 		text := NumberOf(p)
@@ -95,10 +95,14 @@ func NeederOf(p httpapi.Port) string {
 	case httpapi.ForPrometheus:
 		return "Prometheus"
 	}
-	if sharesAPIPort(p) {
-		return p.For + " (TURN over TLS)"
+	who := p.For
+	if p.AlsoForNodes {
+		who += " and other nodes"
 	}
-	return p.For
+	if sharesAPIPort(p) {
+		who += " (TURN over TLS)"
+	}
+	return who
 }
 
 // sharesAPIPort reports whether p is TURN on the HTTPS port, which needs no firewall rule of its own.

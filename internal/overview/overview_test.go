@@ -150,3 +150,15 @@ func TestQuality(t *testing.T) {
 		t.Errorf("%+v", page)
 	}
 }
+
+func TestBlockedTrunkOnLoopbackNamesTheVariables(t *testing.T) {
+	for addresses, want := range map[string]string{
+		"[127.0.0.1:50000] here and [10.0.0.2:50000] there":                "FJ_WEBRTC_TURN_LISTEN_IP",
+		"[10.0.0.1:50000] here and [[::1]:50000] there":                    "FJ_WEBRTC_TURN_LISTEN_IP",
+		"[10.0.0.1:50000 127.0.0.1:50000] here and [10.0.0.2:50000] there": "Let UDP pass",
+	} {
+		if got := trunkFix(Trunk{Reason: "UDP does not get through between the media ports, " + addresses}); !strings.Contains(got, want) {
+			t.Errorf("%s: %s", addresses, got)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package overview
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // problems are those that the nodes report of themselves and those that show only when all
@@ -31,11 +32,21 @@ func (c cluster) blockedTrunks(r Report) (list []Problem) {
 		if t.Blocked && slices.Contains(c.linked(t.To, ""), t.From) {
 			list = append(list, Problem{
 				Severity: SeverityError, Kind: KindLink, Node: t.From, About: t.To,
-				Text: t.From + " can't share rooms with " + t.To + ": " + t.Reason + ".", Fix: "Let UDP pass between the media ports of the two.",
+				Text: t.From + " can't share rooms with " + t.To + ": " + t.Reason + ".", Fix: trunkFix(t),
 			})
 		}
 	}
 	return list
+}
+
+// trunkFix reads the reason, in which every release lists the addresses of each end in brackets,
+// the bound one first.
+func trunkFix(t Trunk) string {
+	if strings.Contains(t.Reason, " [127.") || strings.Contains(t.Reason, " [[::1]") {
+		return "Other machines cannot reach a media port on loopback. On each such node, set FJ_DOMAIN, " +
+			"or set FJ_WEBRTC_TURN_LISTEN_IP=0.0.0.0 and FJ_WEBRTC_TURN_IP to its address."
+	}
+	return "Let UDP pass between the media ports of the two."
 }
 
 // reach is what is wrong with the links to one node.
