@@ -15,6 +15,7 @@ import (
 // not the other way round because method override and trailing slashes change
 // which route is taken.
 func (a *api) entry(routes http.Handler) http.Handler {
+	liveKit := a.liveKitAPI()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if serve := a.Sockets.Handler(r.URL.Path); serve != nil {
 			defer a.Traffic.Socket()()
@@ -38,6 +39,12 @@ func (a *api) entry(routes http.Handler) http.Handler {
 			values := commonValues(requestID(r))
 			setCommonHeaders(w.Header(), values[:])
 			a.serveOffer(w, r, watch, path)
+			return
+		}
+		if liveKit != nil && isTwirp(r) {
+			values := commonValues(requestID(r))
+			setCommonHeaders(w.Header(), values[:])
+			liveKit.ServeHTTP(w, r)
 			return
 		}
 		params, err := a.readParams(w, r)

@@ -74,6 +74,7 @@ type Options struct {
 	PeerTypes   bool        // its events name the type of WebRTC peers too
 	CallReports CallReports // nil: neither /report nor /room/:room_id/report
 
+	LiveKit   *LiveKit   // nil: no routes for LiveKit's SDKs
 	Admission *Admission // nil: WHIP and WHEP take no join tokens
 	// NodeOfRoom searches the other nodes for a room, and returns the name and FJ_HOST of the one
 	// that has it. nil: there are none.

@@ -1,0 +1,31 @@
+package httpapi
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+)
+
+// LiveKitKey is an API key of LiveKit's SDKs with its secret.
+type LiveKitKey = auth.Key
+
+// LiveKit configures the routes for LiveKit's SDKs. They need Options.Admission.
+type LiveKit struct {
+	Keys auth.Keys
+}
+
+// liveKitAPI is the handler of the paths below /twirp/, or nil.
+func (a *api) liveKitAPI() http.Handler {
+	if a.LiveKit == nil {
+		return nil
+	}
+	mux := twirp.New(a.LiveKit.Keys.FromRequest, a.Logger)
+	return mux
+}
+
+// isTwirp allows for a base URL that ends with a slash.
+func isTwirp(r *http.Request) bool {
+	return r.Method != http.MethodOptions && strings.HasPrefix(strings.TrimLeft(r.URL.Path, "/"), "twirp/")
+}

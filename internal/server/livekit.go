@@ -1,0 +1,18 @@
+package server
+
+import httpapi "github.com/fjord-media/fjord/http"
+
+// liveKit is nil without FJ_LIVEKIT_KEYS.
+func (s *server) liveKit() *httpapi.LiveKit {
+	if len(s.cfg.LiveKit.Keys) == 0 {
+		return nil
+	}
+	return &httpapi.LiveKit{Keys: s.liveKitKeys()}
+}
+
+func (s *server) liveKitKeys() (keys []httpapi.LiveKitKey) {
+	for _, key := range s.cfg.LiveKit.Keys {
+		keys = append(keys, httpapi.LiveKitKey{Name: key.Name, Secret: string(key.Secret)})
+	}
+	return keys
+}
