@@ -36,6 +36,8 @@ type Shard struct {
 	Paced     atomic.Int64 // video packets that waited in a subscriber's pacer
 	Pauses    atomic.Int64 // times that a video was paused for a subscriber's bandwidth
 
+	DataDropped atomic.Int64 // data channel messages that were not sent to a client
+
 	Jitter  Histogram // of publishers' streams (RFC 3550 §6.4.1), once a second each
 	Queue   Histogram // how long the oldest packet of a batch waited for its client's goroutine; a sample
 	Latency Histogram // from its arrival until all of the batch was sent on; a sample
@@ -46,7 +48,7 @@ type Shard struct {
 // Sums is what all shards count together.
 type Sums struct {
 	Missing, Lost, Restored, Dropped, Asked, Wanted, Repeated, Unreceived, Unsent, Unread, KeyFrames int64
-	Malformed, Recovered, Redundant, Refused, Paced, Pauses                                          int64
+	Malformed, Recovered, Redundant, Refused, Paced, Pauses, DataDropped                             int64
 	Jitter, Queue, Latency                                                                           Distribution
 }
 
@@ -59,7 +61,7 @@ func (s *Set) Sum() Sums {
 			&t.Missing: &c.Missing, &t.Lost: &c.Lost, &t.Restored: &c.Restored, &t.Dropped: &c.Dropped, &t.Asked: &c.Asked,
 			&t.Wanted: &c.Wanted, &t.Repeated: &c.Repeated, &t.Unreceived: &c.Unreceived, &t.Unsent: &c.Unsent,
 			&t.Unread: &c.Unread, &t.KeyFrames: &c.KeyFrames, &t.Malformed: &c.Malformed, &t.Recovered: &c.Recovered,
-			&t.Redundant: &c.Redundant, &t.Refused: &c.Refused, &t.Paced: &c.Paced, &t.Pauses: &c.Pauses,
+			&t.Redundant: &c.Redundant, &t.Refused: &c.Refused, &t.Paced: &c.Paced, &t.Pauses: &c.Pauses, &t.DataDropped: &c.DataDropped,
 		} {
 			*total += count.Load()
 		}

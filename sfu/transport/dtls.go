@@ -71,7 +71,8 @@ type dtlsEnd struct {
 	once    sync.Once
 	over    atomic.Bool // the client has nothing more to say
 	limit   *deadline.Deadline
-	cert    *tls.Certificate // nil: the socket's
+	cert    *tls.Certificate        // nil: the socket's
+	records atomic.Pointer[Records] // nil without KeepDTLS
 
 	mu    sync.Mutex
 	print string // the client's fingerprint, "AA:BB:…"
@@ -114,7 +115,10 @@ func parseFingerprint(text string) (string, error) {
 }
 
 func (d *dtlsEnd) push(b []byte) {
-	if d.over.Load() {
+	if r := d.records.Load(); r != nil {
+		b = r.push(b)
+	}
+	if len(b) == 0 || d.over.Load() {
 		return
 	}
 	d.mu.Lock()
@@ -133,8 +137,8 @@ func (d *dtlsEnd) shut() {
 }
 
 // finish ends DTLS, which takes four goroutines and a quarter of a client's memory, once
-// the client has used its keys: it has our last message, and what follows is not sent
-// over DTLS. That it leaves, its silence says too.
+// the client has used its keys: it has our last message, and what follows is SRTP,
+// or goes to Records. Its silence shows when it has left.
 func (d *dtlsEnd) finish() {
 	if d.over.Load() || d.over.Swap(true) {
 		return
@@ -159,6 +163,10 @@ func (d *dtlsEnd) setConn(conn *dtls.Conn) {
 // notice only when its ICE consent expires after 30 s. Close follows.
 func (c *Session) CloseNotify() {
 	d := c.dtls
+	if r := c.Records(); r != nil {
+		r.send(protocol.ContentTypeAlert, []byte{byte(alert.Warning), byte(alert.CloseNotify)})
+		return
+	}
 	d.mu.Lock()
 	d.notifies = d.last == nil
 	d.mu.Unlock()
@@ -360,6 +368,11 @@ func (c *Session) useKeys(conn *dtls.Conn) error {
 	profile := srtp.Profile(number)
 	if !ok || !known || profile.MaterialSize() == 0 {
 		return srtp.ErrProfile
+	}
+	if r := c.Records(); r != nil {
+		if err := r.start(&state); err != nil {
+			return err
+		}
 	}
 	material, err := state.ExportKeyingMaterial(srtp.Label, nil, profile.MaterialSize())
 	if err != nil {

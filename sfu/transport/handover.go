@@ -13,6 +13,7 @@ import (
 
 // A connection can continue on another node, because DTLS ends after the handshake. The order is
 // Export here, Import and Answer there, StopControl here, and StartSending there.
+// Records has Stop and Continue for the last two steps.
 
 // Inherited is what another node needs to receive on a connection, beside the keys.
 type Inherited struct {

@@ -1,0 +1,197 @@
+// Package datachannel is the server's end of WebRTC data channels (RFC 8831, RFC 8832).
+//
+// The state that the client knows is plain data, so it can continue on another node at any moment.
+// Pion's SCTP transmits from that state, and runs only while there is something to send. An idle
+// connection has no goroutine, timer or buffer. See ADR 006 and ADR 011.
+package datachannel
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/sfu/transport"
+)
+
+// MaxMessageSize is the largest message that a client may send.
+const MaxMessageSize = 65535
+
+const (
+	maxSendSize = 256 << 10
+	flightLimit = 256 << 10 // bytes of reliable messages in the flight
+	lossyLimit  = 128 << 10 // and of lossy ones
+	unsentLimit = 16        // fragments that wait in Pion, ahead of the next lossy message
+	tickPeriod  = time.Second
+)
+
+// ErrOverflow means that a reliable message could not be queued. The channels have failed.
+var ErrOverflow = errors.New("the client does not receive its data messages fast enough")
+
+var (
+	errTooLarge = fmt.Errorf("a data message is larger than %d bytes", MaxMessageSize)
+	errChannels = fmt.Errorf("the client has opened more than %d data channels", maxChannels)
+	errOpen     = fmt.Errorf("a request to open a data channel is malformed, or its label exceeds %d bytes", maxLabel)
+	errStream   = errors.New("a data message has arrived on a channel that is not open")
+	errNoDTLS   = errors.New("the connection has not kept DTLS for data channels")
+)
+
+// Spec describes a channel. One that is not reliable is unordered, without retransmissions.
+type Spec struct {
+	Label    string
+	Reliable bool
+}
+
+// Config is the input of New.
+type Config struct {
+	Log    *slog.Logger
+	Budget *Budget
+	Tasks  *run.Group
+	Opens  []Spec // the channels that the server opens
+	// Receive runs on a goroutine per label, and owns the message. By blocking it slows the client.
+	Receive func(label string, message []byte)
+	// Failed runs at most once, on a goroutine of its own. The channels are closed by then.
+	Failed func(error)
+}
+
+// link is what Channels needs of transport.Records.
+type link interface {
+	IsClient() bool
+	Listen(receive func([]byte))
+	Send(packet []byte)
+	CountDropped(messages int)
+	Stop(state []byte) ([]byte, error)
+	Continue(sealed []byte) ([]byte, error)
+}
+
+// Channels is the data channels of one connection. Its methods are for any goroutine.
+type Channels struct {
+	config Config
+
+	mu      sync.Mutex
+	link    link // nil before Start or Continue
+	state   *association
+	backlog backlog
+	sender  *sender     // nil while idle
+	timer   *time.Timer // the same
+	lastTSN uint32      // at the last tick
+	readers map[string]bool
+	dropped int // not counted yet
+	paused  bool
+	onPause func() // nil unless Pause waits for the readers
+	closed  bool
+	err     error
+}
+
+// New returns channels that queue messages until Start or Continue.
+func New(config Config) *Channels {
+	c := &Channels{config: config, state: newAssociation(), readers: map[string]bool{}}
+	c.config.Log = cmp.Or(config.Log, slog.Default())
+	c.backlog = backlog{budget: cmp.Or(config.Budget, &Budget{}), fail: c.abort}
+	return c
+}
+
+// Start waits for the client's association. It comes after Handler.Ready.
+func (c *Channels) Start(session *transport.Session) {
+	if session.Records() == nil {
+		c.abort(errNoDTLS)
+		return
+	}
+	c.start(session.Records())
+}
+
+func (c *Channels) start(l link) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed || c.link != nil {
+		return
+	}
+	for i, spec := range c.config.Opens {
+		stream := uint16(2 * i)
+		if !l.IsClient() {
+			stream++
+		}
+		c.state.open(spec, stream)
+	}
+	c.link = l
+	l.Listen(c.receive)
+}
+
+// Send sends a message, which nobody may change afterwards. A reliable one waits until its channel
+// is open; a lossy one is dropped unless it can go soon. Both are dropped if the client has closed
+// the channel, and after Close or Stop.
+func (c *Channels) Send(label string, message []byte, reliable bool) error {
+	if len(message) > maxSendSize {
+		return fmt.Errorf("a data message of %d bytes exceeds %d", len(message), maxSendSize)
+	}
+	defer c.backlog.budget.relieve()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch ch, _ := c.state.byLabel(label); {
+	case c.closed:
+	case reliable && c.backlog.bytes+cost(message) > queueLimit:
+		c.fail(ErrOverflow)
+	case reliable:
+		c.backlog.push(label, message)
+	case ch != nil && c.state.Out.LossyBytes < lossyLimit:
+		c.state.send(ch, protocolBinary, message, false)
+	default:
+		c.dropped++
+	}
+	c.transmit()
+	return c.err
+}
+
+// Close releases everything, and sends nothing to the client.
+func (c *Channels) Close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.close()
+}
+
+func (c *Channels) close() {
+	c.closed, c.state = true, &association{}
+	c.backlog.take()
+	c.stopSender()
+	if c.timer != nil {
+		c.timer.Stop()
+	}
+}
+
+func (c *Channels) abort(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.fail(err)
+}
+
+func (c *Channels) fail(err error) {
+	if c.closed {
+		return
+	}
+	c.close()
+	c.err = err
+	c.config.Log.Debug("data channels failed", "error", err)
+	c.spawn(func() { c.config.Failed(err) })
+}
+
+func (c *Channels) spawn(fn func()) {
+	c.config.Tasks.Go("data channel", func(context.Context) error {
+		defer c.recoverPanic()
+		fn()
+		return nil
+	})
+}
+
+// recoverPanic makes a panic the end of this connection only.
+func (c *Channels) recoverPanic() {
+	if v := recover(); v != nil {
+		err := &run.PanicError{Name: "data channel", Value: v, Stack: debug.Stack()}
+		run.LogPanicTo(c.config.Log)(err)
+		c.abort(err)
+	}
+}

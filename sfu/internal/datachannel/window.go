@@ -1,0 +1,51 @@
+package datachannel
+
+import "time"
+
+const (
+	minWindow     = 3 * fragmentSize
+	initialWindow = 10 * fragmentSize
+	queueingLimit = 50 * time.Millisecond
+)
+
+// window limits the bytes in flight by the delay that they cause. SCTP reacts only to loss, so it
+// would fill the queue that audio shares, and yet be slow on a link with random loss.
+type window struct {
+	size   int
+	minRTT time.Duration
+
+	// of the current round trip, which ends when probe or a later TSN is acknowledged
+	probe           uint32
+	began           time.Time
+	fresh, repeated int // bytes
+}
+
+// sent notes a fragment, and reports whether it begins a round trip.
+func (w *window) sent(tsn uint32, size int, fresh bool, now time.Time) bool {
+	if !fresh {
+		w.repeated += size
+		return false
+	}
+	if w.fresh += size; !w.began.IsZero() {
+		return false
+	}
+	w.probe, w.began = tsn, now
+	return true
+}
+
+func (w *window) acknowledged(highest uint32, now time.Time) {
+	if w.began.IsZero() || after(w.probe, highest) {
+		return
+	}
+	rtt := now.Sub(w.began)
+	if w.minRTT == 0 || rtt < w.minRTT {
+		w.minRTT = rtt
+	}
+	switch {
+	case rtt > w.minRTT+queueingLimit || w.repeated > w.fresh/4:
+		w.size = max(minWindow, w.size*3/4)
+	case rtt < w.minRTT+queueingLimit/2 && w.fresh >= w.size/2:
+		w.size = min(flightLimit, w.size+max(fragmentSize, w.size/8))
+	}
+	w.began, w.fresh, w.repeated = time.Time{}, 0, 0
+}
