@@ -37,6 +37,7 @@ func (s *session) reportEncrypted(tracks []*Track) {
 			s.loggedEncrypted = true
 			s.peer.log.Warn("track not forwarded: it is encrypted end to end, and the subscriber cannot decrypt", "endpoint_id", t.Owner(), "track_id", t.ID())
 		}
+		s.roster.introduce(t.Owner())
 		s.client.Subscription(subscription.Unsupported{Track: t})
 	}
 }

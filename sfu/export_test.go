@@ -76,3 +76,26 @@ func (p *Peer) PanicInMedia() {
 
 // AddDialect makes a dialect available to PeerOptions.Dialect.
 func (e *Engine) AddDialect(name string, f dialect.Factory) { e.dialects[name] = f }
+
+// SetAudience acts as a dialect that has subscription permissions.
+func (p *Peer) SetAudience(track string, a *forward.Audience) {
+	p.box.post(func() { p.session.connection.Publisher().SetAudience(track, a) })
+}
+
+// SetAudience replaces who may receive a track.
+func (m *Member) SetAudience(track string, a *forward.Audience) { m.setAudience(track, a) }
+
+// ForgetRestricts has a node count as one of release 915440e2.
+func (r *Relay) ForgetRestricts(node string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.nodes[node].restricts = false
+}
+
+// TrackIDs lists all tracks of the room.
+func (r *Room) TrackIDs() (ids []string) {
+	for _, t := range r.tracksExcept("") {
+		ids = append(ids, t.ID())
+	}
+	return ids
+}

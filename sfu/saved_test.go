@@ -24,7 +24,8 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"rate limits start full":                         "limiter complaints",
 	})
 	saved.Check[Rules, state](t, saved.As{"Permissions": "Report.Permissions", "selection": "Report.Selection"}, saved.Transient{
-		"the room sets the rules on the new node": "Muted Identity Subscriptions HandLowered",
+		"the restored join sets them":             "endpoint decrypts records",
+		"the room sets the rules on the new node": "Muted Identity Subscriptions HandLowered RoomAttributes",
 	})
 	saved.Check[session, state](t, saved.As{
 		"metadata":      "Report.Metadata",
@@ -36,7 +37,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"moves":         "Report.Messages",
 	}, saved.Transient{
 		"the dialect makes them from its own fields": "join client",
-		"they belong to this node":                   "peer member closed lost checkpoints results",
+		"they belong to this node":                   "peer member closed lost loggedEncrypted checkpoints results",
 	})
 	saved.Check[moves, state](t, saved.As{"departure": "Report.Messages"}, saved.Transient{
 		"they describe the move to this node": "arrived delivered",

@@ -116,6 +116,9 @@ func (s *session) Notify(n Notice) {
 	encrypted := encryptedIn(n) // before the roster, which changes the lists of a Joined
 	s.roster.notice(n)
 	if len(encrypted) > 0 && !s.join.Decrypts {
+		for _, t := range encrypted {
+			s.peer.room.directory.introduce(t.Owner())
+		}
 		s.post(func() { s.reportEncrypted(encrypted) })
 	}
 }

@@ -35,6 +35,7 @@ const remedies = {
   "media-blocked": "Open that port, or set FJ_WEBRTC_TURN_TCP_PORT for networks that block UDP.",
   "media-address": "FJ_WEBRTC_TURN_IP must be an address of the server that you can reach.",
   "firefox-loopback": "Set media.peerconnection.ice.loopback to true in about:config, or use another browser.",
+  "track-encrypted": "Join with one of LiveKit's SDKs and the key, or publish without encryption.",
   "codec-missing": "Use another browser, or create the room with the videoCodec vp8.",
   "track-refused": "Check the room's videoCodec and the peer's enableSimulcast.",
   "not-permitted": "Ask the host for permission.",

@@ -68,7 +68,7 @@ interface ServerEvents {
   trackUpdated: { endpointId: string; trackId: string; metadata: unknown };
   trackMuted: { endpointId: string; trackId: string; mutedBy?: MutedBy };
   trackSuspended: { endpointId: string; trackId: string; suspended: boolean };
-  trackUnsupported: { endpointId: string; trackId: string; kind: string; codec: string };
+  trackUnsupported: { endpointId: string; trackId: string; kind: string; codec: string; encrypted?: boolean };
   layersWanted: { trackId: string; highest: TrackEncoding };
   audioRedundancy: { enabled: boolean };
   trackEncodingEnabled: { endpointId: string; trackId: string; encoding: TrackEncoding };

@@ -80,6 +80,12 @@ export class Roster<P, T> {
     if (type === "poolSlots" || !data || !("trackId" in data)) return;
     const owners = [this.local, ...this.others.values()].filter(({ id }) => !("endpointId" in data) || id === data.endpointId);
     const track = owners.find(({ tracks }) => tracks.has(data.trackId))?.tracks.get(data.trackId);
+    if (type === "trackUnsupported" && data.encrypted && owners[0]) {
+      // The server does not announce such a track, so it stays out of the roster.
+      const error = new FjordError("track-encrypted", `The ${data.kind} is encrypted end to end.`);
+      this.events.emit("trackError", Object.assign(new Track<P, T>(owners[0], data.trackId), { kind: data.kind, error }));
+      return;
+    }
     if (!track) return;
     switch (type) {
       case "trackUpdated":

@@ -238,3 +238,13 @@ test("each kind of rejoin names the messages that have arrived", async (t) => {
     assert.ok(fjordMessages.sinceMs > 2000);
   }
 });
+
+test("an encrypted track is reported, and not added", async (t) => {
+  const { clock, server, client } = await inCall(t);
+  const got = [];
+  client.on("trackError", ({ endpoint, trackId, error }) => got.push([endpoint.id, trackId, error.code, endpoint.tracks.size]));
+  server.send("endpointAdded", { id: "ana", type: "webrtc" });
+  server.send("trackUnsupported", { endpointId: "ana", trackId: "mic", kind: "audio", codec: "opus", encrypted: true });
+  await clock.advance(1000);
+  assert.deepEqual(got, [["ana", "mic", "track-encrypted", 0]]);
+});

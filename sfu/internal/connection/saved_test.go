@@ -38,6 +38,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"UpTrack":     "Snapshot.Lines Report.Published.Disabled Report.Published.Renumbered",
 		"metadata":    "Report.Published.Metadata",
 		"mutedByPeer": "Report.Published.MutedByPeer",
+		"audience":    "Report.Published.Audience",
 		"exempt":      "Report.Published.Exempt",
 	}, nil)
 }

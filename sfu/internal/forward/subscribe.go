@@ -18,6 +18,14 @@ type Format struct {
 	DescriptorID uint8 // of the dependency descriptor, 0: none
 }
 
+// forTrack has no RED for an encrypted track, because browsers decrypt a payload before they unpack RED.
+func (f Format) forTrack(t *Track) Format {
+	if t.config.Encrypted {
+		f.RED = 0
+	}
+	return f
+}
+
 // Subscription says how to send a track to a client.
 type Subscription struct {
 	Track     *Track
@@ -81,7 +89,7 @@ func (l *Link) Subscribe(s Subscription) (stream Stream, running bool) {
 
 func (l *Link) newDownTrack(s Subscription) *downTrack {
 	sealer := l.down.transport.Load().Sealer()
-	d := &downTrack{link: l, down: l.down, track: s.Track, codec: s.Format, ssrc: s.SSRC, rtx: s.RTX, stream: sealer.Stream()}
+	d := &downTrack{link: l, down: l.down, track: s.Track, codec: s.Format.forTrack(s.Track), ssrc: s.SSRC, rtx: s.RTX, stream: sealer.Stream()}
 	d.rewrite.begin(s.Format.ClockRate)
 	d.rewrite.renumber = strings.EqualFold(s.Format.Name, "VP8")
 	d.choice = newChoice(s.Track)
@@ -91,9 +99,6 @@ func (l *Link) newDownTrack(s Subscription) *downTrack {
 	}
 	if s.Track.Kind() == Audio {
 		d.audio = &downAudio{}
-	}
-	if s.Track.config.Encrypted { // browsers decrypt a payload before they unpack RED
-		d.codec.RED = 0
 	}
 	if s.Format.RTX != 0 {
 		d.repair = repair{stream: sealer.Stream(), sequence: random.Uint32() & 0x7fff}
