@@ -97,7 +97,7 @@ func rules() []rule {
 		{"sfu/internal/dialect/...", dialectImports()},
 		{"sfu/internal/testpeer", append(dialectImports(), "sfu/tally", "internal/run")}, // for tests
 		{"sfu/internal/connection", []string{
-			"sfu/internal/subscription", "sfu/internal/forward", "sfu/internal/random", "sfu/jsep", "sfu/rtp", "sfu/transport", "sfu/turn", "internal/run",
+			"sfu/internal/datachannel", "sfu/internal/subscription", "sfu/internal/forward", "sfu/internal/random", "sfu/jsep", "sfu/rtp", "sfu/transport", "sfu/turn", "internal/run",
 		}},
 		{"sfu/internal/subscription", []string{"sfu/internal/forward", "sfu/internal/random", "sfu/jsep"}},
 		{"sfu/internal/forward", append(mediaImports(), "sfu/internal/random")},

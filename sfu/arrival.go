@@ -240,6 +240,7 @@ func (m *moves) rejoin(s *session, differences func()) bool {
 	}
 	s.member.UpdateIdentity(s.peer.rules.Identity)
 	differences()
+	s.client.Room(dialect.RoomUpdated{Attributes: s.peer.rules.RoomAttributes})
 	s.client.Room(dialect.Arrived{})
 	s.after(arrivalGrace, func() {
 		m.delivered = nil

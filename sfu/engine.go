@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/dialect/fishjam"
+	"github.com/fjord-media/fjord/sfu/internal/dialect/livekit"
 	"github.com/fjord-media/fjord/sfu/internal/dialect/whip"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/tally"
@@ -94,11 +95,11 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 	e := &Engine{
 		log: o.Logger, socket: socket, tally: counts, rooms: map[string]*Room{}, failures: newFailures(),
 		tasks:    run.NewGroup(context.Background(), "sfu", o.Logger),
-		dialects: map[string]dialect.Factory{"": fishjam.New, whipframe.Dialect: whip.New},
+		dialects: map[string]dialect.Factory{"": fishjam.New, whipframe.Dialect: whip.New, livekit.Name: livekit.New},
 	}
 	e.media = forward.NewNode(socket, counts, e.tasks, o.Logger, o.RawMetadata)
 	e.connections = &connection.Node{
-		Socket: socket, Media: e.media, AfterFunc: run.AfterFunc,
+		Socket: socket, Media: e.media, AfterFunc: run.AfterFunc, Tasks: e.tasks,
 		TLSName: o.TLSName, TLSAdvertise: o.TLSAdvertise, TLSFallback: o.TLSFallback, SharedTLSPort: uint16(o.SharedTLSPort),
 	}
 	return e, nil

@@ -16,7 +16,7 @@ import (
 type dialectPeer struct{ p *Peer }
 
 func (d dialectPeer) Options() dialect.Options {
-	o := dialect.Options{ID: d.p.id, Log: d.p.log, Standbys: d.p.options.Standbys}
+	o := dialect.Options{ID: d.p.id, Room: d.p.room.id, Log: d.p.log, Standbys: d.p.options.Standbys}
 	if once := d.p.options.OneOffer; once != nil { // a publisher may leave Takes out
 		o.Takes, o.Lost = func(owner string) bool { return once.Takes != nil && once.Takes(owner) }, func() { once.Lost() }
 	}
@@ -58,6 +58,7 @@ func (c sessionCommands) Receives(t *Track) bool             { return c.s.receiv
 func (c sessionCommands) Select(s dialect.Selection)         { c.s.changeSelection(s) }
 func (c sessionCommands) Now() int64                         { return c.s.connection.Link().Now() }
 func (c sessionCommands) After(d time.Duration, fn func())   { c.s.after(d, fn) }
+func (c sessionCommands) Post(fn func())                     { c.s.post(fn) }
 func (c sessionCommands) Fail(err error)                     { c.s.fail(err) }
 
 func (c sessionCommands) Send(to string, message json.RawMessage, result func(dialect.Refusal)) {
@@ -70,7 +71,7 @@ func (c sessionCommands) SetMetadata(given any) error {
 		c.s.peer.complain(err)
 		return err
 	}
-	if c.s.member == nil { // a successor
+	if c.s.member == nil { // a successor, or a session that is arriving
 		c.s.metadata = metadata
 	} else {
 		c.s.member.UpdateMetadata(metadata)

@@ -36,6 +36,13 @@ func (s *session) notePublications(n Notice) {
 	if !s.selective.Load() {
 		return
 	}
+	if joined, ok := n.(Joined); ok && s.join.ListsAllTracks {
+		all := dialect.Publications{Endpoints: map[string][]*Track{}, Complete: true}
+		for _, o := range joined.Others {
+			all.Endpoints[o.ID] = o.Tracks
+		}
+		s.post(func() { s.client.Room(all) })
+	}
 	owner := publisherOf(n)
 	if owner == "" || owner == s.peer.id {
 		return
@@ -45,7 +52,10 @@ func (s *session) notePublications(n Notice) {
 		tracks = slices.Clone(m.tracks)
 	}
 	s.post(func() {
-		s.client.Room(dialect.Publications{Endpoints: map[string][]*Track{owner: s.peer.rules.allowed(tracks)}})
+		if !s.join.ListsAllTracks {
+			tracks = s.peer.rules.allowed(tracks)
+		}
+		s.client.Room(dialect.Publications{Endpoints: map[string][]*Track{owner: tracks}})
 	})
 }
 
@@ -80,7 +90,7 @@ func (s *session) changeSelection(selection dialect.Selection) {
 
 // allPublications is nil for a client without a selection.
 func (s *session) allPublications() *dialect.Publications {
-	if !s.selective.Load() {
+	if !s.selective.Load() || s.join.ListsAllTracks {
 		return nil
 	}
 	return &dialect.Publications{Endpoints: subscription.ByOwner(s.peer.rules.allowed(s.peer.room.tracksExcept(s.peer.id))), Complete: true}

@@ -56,7 +56,7 @@ func newSession(p *Peer, j dialect.Join, credentials turn.Credentials) *session 
 
 func (s *session) subscriptionConfig() subscription.Config {
 	return subscription.Config{
-		Peer: s.peer.id, Log: s.peer.log, Sender: s.connection.Link(),
+		Peer: s.peer.id, Log: s.peer.log, Sender: s.connection.Link(), Style: s.join.Policy.Style,
 		Receives: s.receives, Negotiating: s.client.Negotiating, After: s.after, Notify: s.subscriptionEvent,
 	}
 }

@@ -16,6 +16,10 @@ type Local struct {
 	// Compact describes the transport of a BUNDLE only for the session and the first m-line, and omits
 	// what browsers do not need. Some WHIP encoders and WHEP players expect it on each m-line.
 	Compact bool
+	// Data accepts an m-line for data channels (RFC 8841).
+	Data bool
+	// Offers leaves the DTLS role to the client, which makes the description an offer.
+	Offers bool
 }
 
 // Reply is the answer to one m-line.
@@ -41,7 +45,7 @@ func Answer(o Offer, local Local, replies []Reply) string {
 	w("t=0 0")
 	var mids []string
 	for _, l := range o.Lines {
-		if !l.refused() {
+		if !l.refused() || local.takesData(l) {
 			mids = append(mids, l.Mid)
 		}
 	}
@@ -60,6 +64,11 @@ func Answer(o Offer, local Local, replies []Reply) string {
 		r := Reply{Direction: Inactive}
 		if i < len(replies) {
 			r = replies[i]
+		}
+		if local.takesData(l) {
+			writeData(w, o, l, local)
+			first = false
+			continue
 		}
 		if l.refused() {
 			w("m=%s 0 %s %s", l.Kind, l.Protocol, strings.Join(l.Formats, " "))
@@ -118,11 +127,7 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply, withTransport bo
 	if withTransport {
 		writeTransport(w, local)
 	}
-	if o.Passive {
-		w("a=setup:active")
-	} else {
-		w("a=setup:passive")
-	}
+	w("a=setup:%s", local.setup(o))
 	w("a=mid:%s", l.Mid)
 	if r.Direction == SendOnly {
 		w("a=msid:%s %s", r.Stream, r.Track)
@@ -148,11 +153,40 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply, withTransport bo
 	if r.Direction == SendOnly {
 		writeSources(w, r, !local.Compact)
 	}
-	if local.Candidate != "" && withTransport {
-		for candidate := range strings.SplitSeq(local.Candidate, "\n") {
-			w("a=%s", candidate)
-		}
+	if withTransport {
+		writeCandidates(w, local)
 	}
+}
+
+func writeCandidates(w writer, local Local) {
+	for candidate := range strings.Lines(local.Candidate) {
+		w("a=%s", strings.TrimSpace(candidate))
+	}
+}
+
+func (local Local) setup(o Offer) string {
+	switch {
+	case local.Offers:
+		return "actpass"
+	case o.Passive:
+		return "active"
+	}
+	return "passive"
+}
+
+func (local Local) takesData(l Line) bool {
+	return local.Data && !l.Rejected && l.Kind == "application" && slices.Contains(l.Formats, "webrtc-datachannel")
+}
+
+func writeData(w writer, o Offer, l Line, local Local) {
+	w("m=application 9 %s webrtc-datachannel", l.Protocol)
+	w("c=IN IP4 0.0.0.0")
+	writeTransport(w, local)
+	w("a=setup:%s", local.setup(o))
+	w("a=mid:%s", l.Mid)
+	w("a=sctp-port:5000")
+	w("a=max-message-size:65535")
+	writeCandidates(w, local)
 }
 
 // feedback is what is used of RTCP, by kind (RFC 4585 §4.2).

@@ -45,6 +45,7 @@ type Line struct {
 	RIDSizes   []int    // for each, the area or else the bitrate that it declares; 0: neither
 	SSRC, RTX  uint32   // declared ones, 0: none
 	SmallRTCP  bool     // rtcp-rsize
+	Track      string   // the track id of its msid
 }
 
 // Codec is one payload type.
@@ -173,6 +174,8 @@ func (p *lineParser) attribute(a sdp.Attribute) {
 	switch a.Key {
 	case "mid":
 		l.Mid = a.Value
+	case "msid":
+		l.Track = rest
 	case "sendonly", "sendrecv":
 		l.Direction = SendOnly
 	case "recvonly":

@@ -31,6 +31,9 @@ type generation struct {
 	integrity stun.MessageIntegrity
 	used      atomic.Int64 // when a check came with it last, at first when it was made
 	confirmed bool         // guarded by session.mu
+
+	unanswered atomic.Bool // remote is not known yet; see Propose
+	held       []heldCheck // guarded by socket.mu
 }
 
 // letters are a subset of ICE's characters (RFC 8445 §5.3), 32 of them.
@@ -77,9 +80,12 @@ func (r Remote) Check() error {
 }
 
 func (c *Session) newGeneration(r Remote) (Local, error) {
-	password := randomText(passwordSize)
+	return c.addGeneration(randomText(fragmentSize), randomText(passwordSize), r, false)
+}
+
+func (c *Session) addGeneration(fragment, password string, r Remote, unanswered bool) (Local, error) {
 	g := &generation{
-		session: c, fragment: randomText(fragmentSize), integrity: stun.NewShortTermIntegrity(password),
+		session: c, fragment: fragment, integrity: stun.NewShortTermIntegrity(password),
 		remote: newRemote(r),
 	}
 	s := c.socket
@@ -88,6 +94,7 @@ func (c *Session) newGeneration(r Remote) (Local, error) {
 	if s.closed || c.closed {
 		return Local{}, ErrClosed
 	}
+	g.unanswered.Store(unanswered)
 	c.generations++
 	g.number = c.generations
 	g.used.Store(s.Now())
@@ -141,16 +148,31 @@ func (s *Socket) check(b []byte, r *Route) {
 		return // what is not authentic gets no answer
 	}
 	g.session.yieldToUDP(r)
+	request := bindingRequest{id: m.TransactionID, fragment: fragment, size: len(b), nominates: m.Contains(stun.AttrUseCandidate)}
+	if !g.unanswered.Load() || !g.hold(heldCheck{route: r, respond: func() { g.respond(request, r) }}) {
+		g.respond(request, r)
+	}
+}
+
+// bindingRequest is what counts of an authentic check.
+type bindingRequest struct {
+	id        [stun.TransactionIDSize]byte
+	fragment  string // the client's
+	size      int
+	nominates bool
+}
+
+func (g *generation) respond(request bindingRequest, r *Route) {
 	if r = g.session.adopt(r); r == nil {
 		return
 	}
-	r.earn(len(b))
+	r.earn(request.size)
 	// Who has the answer goes on: before that, all must be ready, and the client asked
 	// to prove its address, so that its next messages find it proven.
-	r.ask(g, fragment)
-	g.session.checked(g, r, m.Contains(stun.AttrUseCandidate))
+	r.ask(g, request.fragment)
+	g.session.checked(g, r, request.nominates)
 	from := r.seen()
-	reply, err := stun.Build(stun.NewTransactionIDSetter(m.TransactionID), stun.BindingSuccess,
+	reply, err := stun.Build(stun.NewTransactionIDSetter(request.id), stun.BindingSuccess,
 		&stun.XORMappedAddress{IP: from.Addr().AsSlice(), Port: int(from.Port())}, g.integrity, stun.Fingerprint)
 	if err != nil {
 		return

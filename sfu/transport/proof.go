@@ -240,7 +240,7 @@ func (r *Route) askAnew(refused *ownCheck) {
 		newest = c.known[n-1]
 	}
 	s.mu.RUnlock()
-	if newest != nil && newest != refused.from {
+	if newest != nil && newest != refused.from && !newest.unanswered.Load() {
 		r.ask(newest, refused.named)
 	}
 }

@@ -27,6 +27,18 @@ type Offer struct {
 
 // OfferedTrack is what the client says about one of its tracks.
 type OfferedTrack struct {
+	// Open accepts the m-line with all its codecs, but publishes nothing before Rematch. Its first
+	// packet causes forward.CodecSeen.
+	Open bool
+	// Codec is a name or a payload type. It is preferred, if the room takes it.
+	Codec string
+	// Parameters are added to those of the codec, such as ";usedtx=1".
+	Parameters string
+	// NoRED leaves RED out of the answer.
+	NoRED bool
+	// Variants names the variant of each rid, or "" to ignore it; nil: see Profile.ForeignRIDs.
+	Variants map[string]string
+
 	ID       string
 	Metadata any // for Owner.TakeMetadata
 	Source   string
@@ -56,6 +68,8 @@ type Negotiation struct {
 type Answer struct {
 	SDP       string
 	Candidate string
+	// Sent has the msid's track id of each m-line on which the server sends, by mid.
+	Sent map[string]string
 }
 
 func isMedia(l jsep.Line) bool {
@@ -77,7 +91,10 @@ func (c *Connection) Negotiate(offer Offer, subscriptions subscription.Policy) (
 	if isFFmpeg(offer.SDP) {
 		c.transport.QuietAfterHandshake()
 	}
-	received, tracks, err := subscriptions.Reply(o, offer.SDP)
+	received, tracks := map[string]jsep.Reply{}, map[string]string{}
+	if c.offerer == nil {
+		received, tracks, err = subscriptions.Reply(o, offer.SDP)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -114,13 +131,44 @@ func (c *Connection) Answer(n *Negotiation) (Answer, error) {
 }
 
 // Publish announces the tracks of a negotiation to the room, and withdraws those that it lacks.
-func (c *Connection) Publish(n *Negotiation) { c.publisher.publish(n.sent) }
+func (c *Connection) Publish(n *Negotiation) {
+	if c.open = nil; n.sent.open {
+		c.open = &n.offer
+	}
+	c.publisher.publish(n.sent)
+}
+
+// Rematch publishes the tracks of open m-lines without another negotiation. match is called with the
+// newest offer if that has such m-lines, and returns all its tracks.
+func (c *Connection) Rematch(match func(jsep.Offer) map[string]OfferedTrack) {
+	if c.open == nil {
+		return
+	}
+	n := &Negotiation{offer: *c.open, sent: c.publisher.beginOffer(*c.open, match(*c.open))}
+	for _, line := range n.offer.Lines {
+		if !line.Rejected && isMedia(line) && line.Direction == jsep.SendOnly {
+			n.sent.reply(line)
+		}
+	}
+	c.Hold(n)
+}
 
 func (c *Connection) describe(n *Negotiation, local transport.Local) Answer {
 	c.version++
 	description := localOf(local)
 	description.Session, description.Version, description.Compact = c.number, c.version, c.config.CompactAnswers
-	return Answer{SDP: jsep.Answer(n.offer, description, n.replies), Candidate: local.Candidate}
+	description.Data = c.config.Data != nil
+	return Answer{SDP: jsep.Answer(n.offer, description, n.replies), Candidate: local.Candidate, Sent: sentNames(n.offer, n.replies)}
+}
+
+func sentNames(o jsep.Offer, replies []jsep.Reply) map[string]string {
+	names := map[string]string{}
+	for i, r := range replies {
+		if r.Direction == jsep.SendOnly {
+			names[o.Lines[i].Mid] = r.Track
+		}
+	}
+	return names
 }
 
 func localOf(l transport.Local) jsep.Local {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/random"
+	"github.com/fjord-media/fjord/sfu/jsep"
 	"github.com/fjord-media/fjord/sfu/transport"
 	"github.com/fjord-media/fjord/sfu/turn"
 )
@@ -32,6 +33,10 @@ type Profile struct {
 	CloseNotify bool
 	// SilenceLimit is the time without a packet that causes Silent.
 	SilenceLimit time.Duration
+	// ServerOffers has the client receive on a second transport. See Offerer.
+	ServerOffers bool
+	// Data is nil for a client without data channels, whose DTLS ends after the handshake.
+	Data *Data
 }
 
 // Config connects a connection to its session.
@@ -78,6 +83,9 @@ type Connection struct {
 	takesNewKeys bool // see isLibWebRTC
 
 	handler handler
+	offerer *Offerer
+	data    dataChannels
+	open    *jsep.Offer // the newest offer, while it has an m-line with OfferedTrack.Open
 }
 
 // New returns a connection without a transport.
@@ -85,8 +93,29 @@ func (n *Node) New(config Config) *Connection {
 	c := &Connection{node: n, config: config, number: uint64(random.Uint32())}
 	c.link = n.Media.NewLink(config.Options, config.Meter, config.Owner)
 	c.publisher = newPublisher(&c.config, c.link)
-	c.handler.connection = c
+	c.handler.connection, c.handler.side, c.handler.ready = c, c.link.Side, &c.ready
+	if config.Data != nil {
+		c.newChannels(&c.handler, nil)
+	}
+	if config.ServerOffers {
+		c.offerer = &Offerer{connection: c}
+		second := &c.offerer.handler
+		second.connection, second.ready = c, &c.offerer.ready
+		c.handler.side, second.side = c.link.Sides()
+		c.handler.optional = true
+		if config.Data != nil {
+			c.newChannels(second, config.Data.Opens)
+		}
+	}
 	return c
+}
+
+// handlers has one for each transport.
+func (c *Connection) handlers() []*handler {
+	if c.offerer == nil {
+		return []*handler{&c.handler}
+	}
+	return []*handler{&c.handler, &c.offerer.handler}
 }
 
 // Link is the connection's packet path. Any goroutine may call it.
@@ -94,6 +123,9 @@ func (c *Connection) Link() *forward.Link { return c.link }
 
 // Profile is that of Config, with what a move has restored.
 func (c *Connection) Profile() Profile { return c.config.Profile }
+
+// VideoCodec is that of Config.
+func (c *Connection) VideoCodec() string { return c.config.VideoCodec }
 
 // Publisher has the tracks that the client sends.
 func (c *Connection) Publisher() *Publisher { return c.publisher }
@@ -112,7 +144,7 @@ type Status struct {
 
 // Status is the current one.
 func (c *Connection) Status() Status {
-	s := Status{Open: c.transport != nil, Ready: c.ready, Answers: c.version, Generation: c.local.Generation}
+	s := Status{Open: c.transport != nil, Ready: c.ready && (c.offerer == nil || c.offerer.ready), Answers: c.version, Generation: c.local.Generation}
 	if s.Open {
 		s.Silence = time.Duration(c.transport.Silence())
 	}
@@ -124,16 +156,21 @@ func (c *Connection) Open() error {
 	if c.transport != nil {
 		return nil
 	}
-	t, err := c.node.Socket.NewSession(c.config.Peer, &c.handler)
+	t, err := c.handler.open()
 	if err != nil {
 		return err
 	}
 	c.transport = t
-	c.handler.transport.Store(t)
 	if c.config.Credentials.Username == "" {
 		c.config.Credentials = c.node.NewCredentials(c.config.Peer)
 	}
 	c.link.Attach(t)
+	if o := c.offerer; o != nil {
+		if o.transport, err = o.handler.open(); err != nil {
+			return err
+		}
+		c.link.AttachDownlink(o.transport)
+	}
 	return nil
 }
 
@@ -143,11 +180,8 @@ func (c *Connection) StartHandshake() { c.dtlsClient = true }
 
 // Close ends the transport and revokes the TURN credentials.
 func (c *Connection) Close() {
-	if c.transport != nil {
-		if c.config.CloseNotify {
-			c.transport.CloseNotify()
-		}
-		c.transport.Close()
+	for _, h := range c.handlers() {
+		h.close()
 	}
 	c.node.Revoke(c.config.Credentials)
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/sfu/internal/datachannel"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
@@ -21,9 +23,38 @@ const (
 // handler implements transport.Handler. Its methods run on the client's media goroutine.
 type handler struct {
 	connection *Connection
+	side       forward.Side
+	channels   *datachannel.Channels // nil without Profile.Data
+	ready      *bool                 // of the mailbox
+	optional   bool                  // the client may leave this transport unused
 	transport  atomic.Pointer[transport.Session]
 	firstUse   atomic.Pointer[func()] // see Connection.OnFirstUse
 	silentAt   atomic.Int64
+}
+
+// open and close run on the mailbox.
+func (h *handler) open() (*transport.Session, error) {
+	t, err := h.connection.node.Socket.NewSession(h.connection.config.Peer, h)
+	if err != nil {
+		return nil, err
+	}
+	if h.channels != nil {
+		t.KeepDTLS()
+	}
+	h.transport.Store(t)
+	return t, nil
+}
+
+func (h *handler) close() {
+	if h.channels != nil {
+		h.channels.Close()
+	}
+	if t := h.transport.Load(); t != nil {
+		if h.connection.config.CloseNotify {
+			t.CloseNotify()
+		}
+		t.Close()
+	}
 }
 
 func (h *handler) emit(e Event) {
@@ -40,32 +71,35 @@ func (h *handler) noteUse() {
 func (h *handler) Ready() {
 	c := h.connection
 	c.config.Owner.Post(func() {
-		c.ready = true
+		*h.ready = true
+		if h.channels != nil {
+			h.channels.Start(h.transport.Load())
+		}
 		c.config.Owner.Connection(Ready{})
 	})
 }
 
 func (h *handler) Confirmed(generation int) {
-	if !h.connection.link.Publishes() { // a publisher may nominate a path long before it sends on it
+	if !h.side.Publishes() { // a publisher may nominate a path long before it sends on it
 		h.noteUse()
 	}
 	h.emit(Confirmed{Generation: generation})
 }
 
 func (h *handler) RTP(batch []*rtp.Packet) {
-	h.connection.link.RTP(batch)
+	h.side.RTP(batch)
 	h.noteUse()
 }
 
 func (h *handler) RTCP(packet []byte, arrival int64) {
-	h.connection.link.RTCP(packet, arrival)
+	h.side.RTCP(packet, arrival)
 	h.noteUse()
 }
 
 func (h *handler) Tick(now int64) {
-	h.connection.link.Tick(now)
+	h.side.Tick(now)
 	t, last := h.transport.Load(), h.silentAt.Load()
-	if t == nil || t.Silence() < int64(h.connection.config.SilenceLimit) || last != 0 && now-last < silenceInterval || run.JustWoke(wakeLimit) {
+	if t == nil || h.optional || t.Silence() < int64(h.connection.config.SilenceLimit) || last != 0 && now-last < silenceInterval || run.JustWoke(wakeLimit) {
 		return
 	}
 	h.silentAt.Store(now)

@@ -3,6 +3,7 @@ package connection
 import (
 	"encoding/json"
 
+	"github.com/fjord-media/fjord/sfu/internal/datachannel"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/transport"
 	"github.com/fjord-media/fjord/sfu/turn"
@@ -19,6 +20,7 @@ type Snapshot struct {
 	Version                int
 	Remote                 *transport.Remote `json:",omitzero"` // nil: there is no transport, or this is a checkpoint
 	Inherited              transport.Inherited
+	Offerer                *offererState `json:",omitzero"`
 	forward.Reception
 }
 
@@ -28,6 +30,8 @@ type Report struct {
 	Version        int
 	Published      []publishedState
 	ControlIndexes map[uint32]uint32
+	OffererIndexes map[uint32]uint32   `json:",omitzero"` // the same for its transport
+	Data           []datachannel.State `json:",omitzero"`
 	forward.Sending
 }
 
@@ -94,11 +98,15 @@ func (c *Connection) Snapshot(held *Negotiation, done func(state Snapshot, keys 
 		done(state, nil)
 		return
 	}
-	t.OnMedia(func() {
+	if c.offerer != nil {
+		done = c.offerer.snapshot(done)
+	}
+	export := func() {
 		keys, inherited := t.Export()
 		state.Inherited, state.Reception = inherited, c.link.SaveReception()
 		done(state, keys)
-	})
+	}
+	c.data.pause(func() { t.OnMedia(export) })
 }
 
 // Report describes the connection, and leaves it running.
@@ -107,6 +115,9 @@ func (c *Connection) Report(saved Snapshot) Report {
 	r.Played = c.link.SaveSending().Played
 	for id, renumbered := range c.link.Renumbered(saved.Reception) {
 		u := c.publisher.tracks[id]
+		if u == nil { // see Publisher.Remove
+			continue
+		}
 		state := publishedState{
 			ID: id, Metadata: forward.RawJSON(u.metadata), Weight: c.publisher.weights[id], MutedByPeer: u.mutedByPeer, Exempt: u.exempt, Renumbered: renumbered,
 			Audience: u.audience,
@@ -124,6 +135,10 @@ func (c *Connection) Stop(saved Snapshot) Report {
 	r := c.Report(saved)
 	if c.transport != nil {
 		r.ControlIndexes, r.Sending = c.transport.StopControl(), c.link.SaveSending()
+		r.Data = c.data.stop()
+	}
+	if c.offerer != nil {
+		r.OffererIndexes = c.offerer.transport.StopControl()
 	}
 	return r
 }
@@ -140,14 +155,24 @@ func (c *Connection) Adopt(state Snapshot, keys []byte, newTrack func(forward.Tr
 		return transport.Local{}, err
 	}
 	c.link.Receive(inputs)
+	if c.offerer != nil {
+		if keys, err = c.offerer.adopt(state.Offerer, keys); err != nil {
+			return transport.Local{}, err
+		}
+	}
 	if err := c.transport.Import(keys, state.Inherited); err != nil {
 		return transport.Local{}, err
 	}
 	return c.localFor(*state.Remote)
 }
 
-// OnFirstUse has fn called once, on any goroutine, when the client uses its path to this node.
-func (c *Connection) OnFirstUse(fn func()) { c.handler.firstUse.Store(&fn) }
+// OnFirstUse has fn called once, on any goroutine, when the client uses all its paths to this node.
+func (c *Connection) OnFirstUse(fn func()) {
+	used := afterAll(len(c.handlers()), fn)
+	for _, h := range c.handlers() {
+		h.firstUse.Store(&used)
+	}
+}
 
 // Continue starts sending where the other node has stopped. It follows Adopt.
 func (c *Connection) Continue(r Report) error {
@@ -157,7 +182,16 @@ func (c *Connection) Continue(r Report) error {
 		return nil
 	}
 	c.ready = true
-	return c.transport.StartSending(r.ControlIndexes)
+	if o := c.offerer; o != nil {
+		o.ready = true
+		if err := o.transport.StartSending(r.OffererIndexes); err != nil {
+			return err
+		}
+	}
+	if err := c.transport.StartSending(r.ControlIndexes); err != nil {
+		return err
+	}
+	return c.data.continueFrom(r.Data, c.handlers())
 }
 
 // Recover prepares a new connection from the last state of a lost node. The keys are lost with that

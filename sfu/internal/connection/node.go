@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/sfu/internal/datachannel"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/random"
 	"github.com/fjord-media/fjord/sfu/transport"
@@ -23,6 +25,9 @@ type Node struct {
 	TLSAdvertise, TLSFallback bool
 	// SharedTLSPort serves TURN over TLS if the socket has no such port of its own; 0: none.
 	SharedTLSPort uint16
+	// Tasks and DataBudget serve the data channels.
+	Tasks      *run.Group
+	DataBudget datachannel.Budget
 	// AfterFunc is run.AfterFunc, except in tests.
 	AfterFunc func(time.Duration, func()) (stop func())
 }

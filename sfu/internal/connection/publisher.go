@@ -153,6 +153,25 @@ func (p *Publisher) takeMetadata(id string, given any) (metadata any, ok bool) {
 	return metadata, true
 }
 
+// Track is nil unless the room has it.
+func (p *Publisher) Track(id string) *forward.Track {
+	if u := p.tracks[id]; u != nil {
+		return u.Track()
+	}
+	return nil
+}
+
+// Remove unpublishes a track without waiting for the client's next offer.
+func (p *Publisher) Remove(id string) {
+	if u := p.tracks[id]; u != nil {
+		u.SetTrack(nil)
+		delete(p.tracks, id)
+		if p.member != nil {
+			p.member.Unpublish(u.Config().ID)
+		}
+	}
+}
+
 // Mute is the client's own mute. It cannot undo that of the server.
 func (p *Publisher) Mute(id string, muted bool) {
 	if u := p.tracks[id]; u != nil {

@@ -16,6 +16,8 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"link":         "Snapshot.Reception Report.Sending",
 		"publisher":    "Report.Published",
 		"transport":    "Snapshot.Inherited Report.ControlIndexes",
+		"offerer":      "Snapshot.Offerer Report.OffererIndexes",
+		"data":         "Report.Data",
 		"number":       "Report.Number",
 		"version":      "Snapshot.Version Report.Version",
 		"remote":       "Snapshot.Remote",
@@ -23,11 +25,12 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"hasStandbys":  "Snapshot.HasStandbys",
 		"takesNewKeys": "Snapshot.TakesNewKeys",
 	}, saved.Transient{
-		"they belong to this node":              "node handler",
-		"a move restarts ICE":                   "local",
-		"only a connection that is ready moves": "ready",
+		"they belong to this node":               "node handler",
+		"the next offer has these m-lines again": "open",
+		"a move restarts ICE":                    "local",
+		"only a connection that is ready moves":  "ready",
 	})
-	saved.Check[handler, state](t, nil, saved.Transient{"they belong to this node's transport": "connection transport firstUse silentAt"})
+	saved.Check[handler, state](t, nil, saved.Transient{"they belong to this node's transport": "connection transport firstUse silentAt side channels ready optional"})
 	saved.Check[Publisher, state](t, saved.As{"tracks": "Snapshot.Lines Report.Published", "weights": "Report.Published.Weight"}, saved.Transient{
 		"they belong to this node":                                "config link member",
 		"the new node logs a refused track once more":             "refused",

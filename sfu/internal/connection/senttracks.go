@@ -2,6 +2,8 @@ package connection
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/jsep"
@@ -23,6 +25,7 @@ type sentTracks struct {
 	kept          []string       // ids of all accepted tracks
 	staying       int            // tracks of earlier offers, which go before new ones
 	refusedBefore []string
+	open          bool // see OfferedTrack.Open
 }
 
 func (p *Publisher) beginOffer(o jsep.Offer, offered map[string]OfferedTrack) *sentTracks {
@@ -40,6 +43,9 @@ func (p *Publisher) beginOffer(o jsep.Offer, offered map[string]OfferedTrack) *s
 func (s *sentTracks) reply(line jsep.Line) jsep.Reply {
 	p, id := s.publisher, s.offered[line.Mid].ID
 	inactive := jsep.Reply{Direction: jsep.Inactive}
+	if s.offered[line.Mid].Open {
+		return s.replyOpen(line)
+	}
 	if id == "" || len(id) > maxTrackID || slices.Contains(s.kept, id) {
 		return inactive
 	}
@@ -73,8 +79,29 @@ func (s *sentTracks) reply(line jsep.Line) jsep.Reply {
 	return jsep.Reply{Direction: jsep.RecvOnly, Codec: c, RIDs: line.RIDs, PreferRED: p.config.Adaptive}
 }
 
+// replyOpen lists the codecs that the room takes, in the client's order.
+func (s *sentTracks) replyOpen(line jsep.Line) jsep.Reply {
+	line.Codecs = slices.DeleteFunc(slices.Clone(line.Codecs), func(c jsep.Codec) bool {
+		_, err := jsep.ChooseInOrder(jsep.Line{Kind: line.Kind, Codecs: []jsep.Codec{c}}, s.publisher.config.VideoCodec)
+		return err != nil
+	})
+	if len(line.Codecs) == 0 {
+		return jsep.Reply{Direction: jsep.Inactive}
+	}
+	s.open = true
+	s.inputs.Watch(line)
+	return jsep.Reply{Direction: jsep.RecvOnly, Codec: line.Codecs[0], Others: line.Codecs[1:], RIDs: line.RIDs}
+}
+
 // layers names the variants of an m-line.
 func (s *sentTracks) layers(line jsep.Line) (variants []string, rids forward.RIDMap) {
+	if named := s.offered[line.Mid].Variants; named != nil {
+		taken := slices.DeleteFunc(slices.Clone(line.RIDs), func(rid string) bool { return named[rid] == "" })
+		for _, rid := range taken {
+			variants = append(variants, named[rid])
+		}
+		return variants, forward.NewRIDMap(taken, variants, false)
+	}
 	names, guessed := line.RIDs, s.publisher.config.ForeignRIDs && !forward.StandardRIDs(line.RIDs)
 	if guessed {
 		names = jsep.RankRIDs(line)
@@ -88,12 +115,22 @@ func (s *sentTracks) codec(id string, line jsep.Line) (c jsep.Codec, ok bool) {
 	if config.CodecsInOrder {
 		choose = jsep.ChooseInOrder
 	}
-	c, err := choose(line, config.VideoCodec)
+	offered, preferred := s.offered[line.Mid], line
+	preferred.Codecs = slices.DeleteFunc(slices.Clone(line.Codecs), func(c jsep.Codec) bool {
+		return !strings.EqualFold(c.Name, offered.Codec) && strconv.Itoa(int(c.PayloadType)) != offered.Codec
+	})
+	c, err := choose(preferred, config.VideoCodec)
+	if err != nil {
+		c, err = choose(line, config.VideoCodec)
+	}
+	if c.FMTP += offered.Parameters; offered.NoRED {
+		c.RED = 0
+	}
 	if err != nil {
 		s.refuse(id, "the client offers no codec that the room takes", "kind", line.Kind, "room_codec", config.VideoCodec, "offered", codecNames(line.Codecs))
 		return c, false
 	}
-	if len(line.RIDs) > 0 && !jsep.CanSimulcast(c) {
+	if len(line.RIDs) > 0 && len(offered.Variants) != 1 && !jsep.CanSimulcast(c) {
 		config.Log.Info("no simulcast with this codec", "track_id", id, "codec", c.Name)
 		return c, false
 	}

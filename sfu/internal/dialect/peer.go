@@ -39,8 +39,8 @@ const (
 
 // Options are what the backend and the cluster say about a peer.
 type Options struct {
-	ID  string
-	Log *slog.Logger
+	ID, Room string
+	Log      *slog.Logger
 	// Standbys are for Connection.AddStandbys.
 	Standbys []string
 	// Takes and Lost are set for a client that offers once. See OfferOnce.
@@ -79,6 +79,9 @@ type Join struct {
 	Client func(Session) Client
 	// RosterPages lets the roster of a client with a pool follow its join, in pages.
 	RosterPages bool
+	// ListsAllTracks has Publications include the tracks that the client may not receive. They are then
+	// in order with the other updates, and the complete ones precede Joined and Arrived. It needs a Selection.
+	ListsAllTracks bool
 }
 
 // Session is a joined peer, as its dialect uses it.
@@ -105,6 +108,8 @@ type Session interface {
 	Now() int64
 	// After calls a function on the mailbox after a delay, unless the session has ended.
 	After(time.Duration, func())
+	// Post calls a function on the mailbox, unless the session has ended. Any goroutine may call it.
+	Post(func())
 	// Fail ends the session.
 	Fail(error)
 }

@@ -1,32 +1,77 @@
 package forward
 
-import "github.com/pion/rtcp"
+import (
+	"github.com/pion/rtcp"
 
-// RTCP handles a compound packet of the client, on its media goroutine.
-func (l *Link) RTCP(packet []byte, arrival int64) {
+	"github.com/fjord-media/fjord/sfu/rtp"
+)
+
+// Side is what one transport carries of a link: the uplink, the downlink or both. Its methods run on
+// that transport's media goroutine, and touch no state that belongs to the other one.
+type Side struct {
+	link             *Link
+	uplink, downlink bool
+}
+
+// Sides are those of a link with a transport for each direction.
+func (l *Link) Sides() (up, down Side) {
+	return Side{link: l, uplink: true}, Side{link: l, downlink: true}
+}
+
+// Publishes reports whether the client sends on any m-line of this side. Any goroutine may call it.
+func (s Side) Publishes() bool { return s.uplink && len(s.link.up.config.Load().mids) > 0 }
+
+// RTP takes decrypted packets of the client.
+func (s Side) RTP(batch []*rtp.Packet) {
+	if s.uplink {
+		s.link.up.take(batch)
+	}
+}
+
+// Tick sends the feedback that is due, and chooses layers.
+func (s Side) Tick(now int64) {
+	if s.uplink {
+		s.link.up.tick(now)
+	}
+	if s.downlink {
+		s.link.down.tick(now)
+		s.link.noteSilence(now)
+	}
+}
+
+// RTCP handles a compound packet of the client.
+func (s Side) RTCP(packet []byte, arrival int64) {
 	list, err := rtcp.Unmarshal(packet)
 	if err != nil {
 		return
 	}
 	for _, p := range list {
-		switch p := p.(type) {
-		case *rtcp.SenderReport:
-			l.up.senderReport(p, arrival)
-			l.down.received(p.Reports, arrival)
-		case *rtcp.ReceiverReport:
-			l.down.received(p.Reports, arrival)
-		case *rtcp.PictureLossIndication:
-			l.down.keyFrame(p.MediaSSRC, arrival)
-		case *rtcp.FullIntraRequest:
-			for _, f := range p.FIR {
-				l.down.keyFrame(f.SSRC, arrival)
-			}
-		case *rtcp.TransportLayerNack:
-			l.down.resend(p, arrival)
-		case *rtcp.ExtendedReport:
-			l.down.referenceTime(p, arrival)
-		case *rtcp.TransportLayerCC:
-			l.down.congestion(p, arrival)
+		if report, ok := p.(*rtcp.SenderReport); ok && s.uplink {
+			s.link.up.senderReport(report, arrival)
 		}
+		if s.downlink {
+			s.link.down.feedback(p, arrival)
+		}
+	}
+}
+
+func (d *downlink) feedback(p rtcp.Packet, arrival int64) {
+	switch p := p.(type) {
+	case *rtcp.SenderReport:
+		d.received(p.Reports, arrival)
+	case *rtcp.ReceiverReport:
+		d.received(p.Reports, arrival)
+	case *rtcp.PictureLossIndication:
+		d.keyFrame(p.MediaSSRC, arrival)
+	case *rtcp.FullIntraRequest:
+		for _, f := range p.FIR {
+			d.keyFrame(f.SSRC, arrival)
+		}
+	case *rtcp.TransportLayerNack:
+		d.resend(p, arrival)
+	case *rtcp.ExtendedReport:
+		d.referenceTime(p, arrival)
+	case *rtcp.TransportLayerCC:
+		d.congestion(p, arrival)
 	}
 }

@@ -101,7 +101,7 @@ func (d *downlink) referenceTime(report *rtcp.ExtendedReport, arrival int64) {
 	up := d.link.up
 	if answer := feedback.AnswerRRTR(up.ssrc, report, time.Duration(up.now()-arrival)); answer != nil {
 		d.rrtrAt = arrival + reportPeriod/4
-		up.send(&rtcp.ReceiverReport{SSRC: up.ssrc}, answer)
+		sendRTCP(d.transport.Load(), &rtcp.ReceiverReport{SSRC: up.ssrc}, answer)
 	}
 }
 

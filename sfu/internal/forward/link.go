@@ -5,7 +5,6 @@ import (
 
 	"github.com/fjord-media/fjord/sfu/bwe"
 	"github.com/fjord-media/fjord/sfu/internal/random"
-	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/tally"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
@@ -25,6 +24,8 @@ type Options struct {
 // Link is the media of one client, in both directions. RTP, RTCP and Tick run on the client's media
 // goroutine. The other methods run on its mailbox, unless they say otherwise.
 type Link struct {
+	Side // of a transport that carries both directions
+
 	node     *Node
 	options  Options
 	listener Listener
@@ -44,6 +45,7 @@ func (n *Node) NewLink(o Options, meter *Meter, listener Listener) *Link {
 
 func newLink(n *Node, o Options, meter *Meter, listener Listener) *Link {
 	l := &Link{node: n, options: o, listener: listener, meter: meter, tally: n.tally.Shard()}
+	l.Side = Side{link: l, uplink: true, downlink: true}
 	l.up = &uplink{link: l, tally: l.tally, sources: map[uint32]*source{}}
 	l.up.setSSRC(random.Uint32())
 	l.up.config.Store(&Inputs{})
@@ -58,11 +60,18 @@ func (l *Link) Attach(t *transport.Session) {
 	l.down.transport.Store(t)
 }
 
+// AttachDownlink follows Attach, and gives all that the client receives a transport of its own.
+func (l *Link) AttachDownlink(t *transport.Session) {
+	l.up.transport.Load().SetPeriod(settledTick) // until the client sends media
+	t.AllowInline()
+	l.down.transport.Store(t)
+}
+
+// Quality is that of all the peer's media so far.
+func (l *Link) Quality() Quality { return l.meter.Quality() }
+
 // Receive applies the inputs of an answer.
 func (l *Link) Receive(c *Inputs) { l.up.use(c) }
-
-// Publishes reports whether the client sends on any m-line. Any goroutine may call it.
-func (l *Link) Publishes() bool { return len(l.up.config.Load().mids) > 0 }
 
 // Now is the node's monotonic time in nanoseconds.
 func (l *Link) Now() int64 { return l.node.socket.Now() }
@@ -70,20 +79,20 @@ func (l *Link) Now() int64 { return l.node.socket.Now() }
 // CNAME is the RTCP name of all streams that the client receives.
 func (l *Link) CNAME() string { return l.down.cname }
 
-// RTP takes decrypted packets of the client.
-func (l *Link) RTP(batch []*rtp.Packet) { l.up.take(batch) }
-
-// Tick sends the feedback that is due, and chooses layers.
-func (l *Link) Tick(now int64) {
-	l.up.tick(now)
-	l.down.tick(now)
-	if t := l.up.transport.Load(); t != nil {
-		silence := t.Silence()
-		l.meter.silence.Store(silence)
-		// A transport that has never had a route counts its silence from its creation.
-		if t.Route() != nil {
-			l.meter.notePacket(now - silence)
-		}
+// noteSilence goes by whichever transport has had a packet last.
+func (l *Link) noteSilence(now int64) {
+	up, down := l.up.transport.Load(), l.down.transport.Load()
+	if up == nil || down == nil {
+		return
+	}
+	silence := up.Silence()
+	if down != up {
+		silence = min(silence, down.Silence())
+	}
+	l.meter.silence.Store(silence)
+	// A transport that has never had a route counts its silence from its creation.
+	if up.Route() != nil || down.Route() != nil {
+		l.meter.notePacket(now - silence)
 	}
 }
 

@@ -42,6 +42,7 @@ type lineState struct {
 	Epochs                        []uint32
 	Stopped                       int // see dynacast
 	Variants                      []variantFacts
+	OfferedRIDs                   []string `json:",omitzero"` // by variant, if the client has other names for them
 }
 
 // sourceState names an SSRC, because browsers stop sending its mid and rid once it is acknowledged.
@@ -90,6 +91,9 @@ func (l *upLine) save(mid string) lineState {
 		SSRC: l.ssrc, RTX: l.rtx, MidID: l.mid, RID: l.rid, RepairedRID: l.rrid, Level: l.level, Descriptor: l.descriptor, NACK: l.nack,
 		Epochs: slices.Clone(l.track.epochs), Stopped: l.track.dynacast.stopped,
 	}
+	if rids := l.track.rids.byVariant; !slices.Equal(rids, l.track.config.RIDs) {
+		state.OfferedRIDs = slices.Clone(rids)
+	}
 	if t := l.track.Track(); t != nil {
 		state.Track, state.Published, state.Variants = Describe(t), true, factsOf(t)
 	}
@@ -130,7 +134,10 @@ func (l *Link) RestoreReception(state Reception, newTrack func(TrackConfig) *Tra
 func (l *Link) restoreTrack(line lineState, newTrack func(TrackConfig) *Track) *UpTrack {
 	c := l.node.Config(line.Track)
 	c.MutedBy, c.lineage = "", 0
-	u := l.NewUpTrack(line.Offered, c, NewRIDMap(c.RIDs, c.RIDs, false))
+	if len(line.OfferedRIDs) != len(c.RIDs) {
+		line.OfferedRIDs = c.RIDs
+	}
+	u := l.NewUpTrack(line.Offered, c, NewRIDMap(line.OfferedRIDs, c.RIDs, false))
 	u.epochs, u.dynacast.stopped = line.Epochs, line.Stopped
 	if !line.Published {
 		return u

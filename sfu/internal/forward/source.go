@@ -63,7 +63,7 @@ func (s *source) fits(c *Inputs, p *rtp.Packet) bool {
 // discover takes a new SSRC in.
 func (u *uplink) discover(c *Inputs, p *rtp.Packet) *source {
 	line := c.line(p)
-	if line == nil || len(u.sources) >= maxSources {
+	if u.isOpen(c, p) || line == nil || len(u.sources) >= maxSources {
 		return nil
 	}
 	s := &source{line: line, repair: line.repairs(p), heard: p.Arrival}

@@ -58,6 +58,7 @@ type uplink struct {
 type Inputs struct {
 	mids     map[string]*upLine
 	declared map[uint32]*upLine // by SSRC, media and retransmissions
+	open     []*openLine
 
 	transportNumber uint8 // id of the header extension: one for all m-lines (RFC 8843 §9.1.1)
 	sendTime        uint8 // likewise
@@ -309,8 +310,9 @@ func (s *source) requestKeyFrame(now int64) {
 }
 
 // send sends feedback. Any goroutine may call it.
-func (u *uplink) send(packets ...rtcp.Packet) {
-	t := u.transport.Load()
+func (u *uplink) send(packets ...rtcp.Packet) { sendRTCP(u.transport.Load(), packets...) }
+
+func sendRTCP(t *transport.Session, packets ...rtcp.Packet) {
 	if t == nil || len(packets) == 0 {
 		return
 	}

@@ -1,6 +1,9 @@
 package subscription
 
-import "github.com/fjord-media/fjord/sfu/internal/forward"
+import (
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/jsep"
+)
 
 // Change is one of the types below. A policy ignores those that do not concern it.
 type Change interface{ change() }
@@ -64,6 +67,9 @@ type Requested struct{}
 // Answered says that the result of Policy.Reply was sent to the client.
 type Answered struct{}
 
+// Accepted has the client's answer, where the result of Policy.Reply was sent as an offer.
+type Accepted struct{ Answer jsep.Offer }
+
 // Applied says that the client can receive what the newest answer describes.
 type Applied struct{}
 
@@ -83,3 +89,4 @@ func (Show) change()           {}
 func (Requested) change()      {}
 func (Answered) change()       {}
 func (Applied) change()        {}
+func (Accepted) change()       {}

@@ -56,7 +56,7 @@ func (p *perTrack) Admit(list []*forward.Track) (admitted []*forward.Track) {
 			p.waiting = append(p.waiting, t)
 			continue
 		}
-		if l == nil {
+		if l == nil || p.Style.FreshLines && l.mid != "" && p.cost.fits(p.Lines(), t.Kind()) {
 			l = p.addSlot(t.Kind())
 		}
 		p.place(l, t)

@@ -44,6 +44,18 @@ type Choice struct {
 	// Fixed selects the fixed policy. It says whose tracks the client gets, of those that the room has
 	// before the client offers.
 	Fixed func(owner string) bool
+	// Style is for Config.
+	Style Style
+}
+
+// Style is what a client expects of m-lines that each carry one track.
+type Style struct {
+	// MSID returns a track's stream id and track id, separated by a space; nil: they are random.
+	MSID func(*forward.Track) string
+	// FreshLines reuses an m-line only when no further one fits.
+	FreshLines bool
+	// Stereo marks the m-line of a stereo track with sprop-stereo.
+	Stereo bool
 }
 
 // Config connects a policy to its session.
@@ -52,6 +64,7 @@ type Config struct {
 	Peer   string
 	Log    *slog.Logger
 	Sender Sender
+	Style  Style
 	// Receives reports whether the rules and the client's selection allow a track.
 	Receives func(*forward.Track) bool
 	// Negotiating reports whether an offer is awaited, or an answer is not applied yet.

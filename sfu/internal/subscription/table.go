@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/random"
@@ -107,6 +108,10 @@ func (b *table) apply(c Change) {
 		for _, l := range b.slots {
 			l.counted = true
 		}
+	case Accepted:
+		for _, line := range c.Answer.Lines {
+			b.accepted(c.Answer, line)
+		}
 	case SetTarget:
 		if l := b.slotOfID(c.TrackID); l != nil {
 			l.setTarget(c.Target)
@@ -118,6 +123,22 @@ func (b *table) apply(c Change) {
 				l.stream.SetPaused(c.Paused)
 			}
 		}
+	}
+}
+
+// accepted reduces the format of a slot to what the client's answer has.
+func (b *table) accepted(answer jsep.Offer, line jsep.Line) {
+	l := b.find(func(l *slot) bool { return l.mid == line.Mid && l.sending && l.track != nil })
+	if l == nil {
+		return
+	}
+	c, ok := jsep.Match(line, codecOf(l.track))
+	if l.sending = ok && !line.Rejected; l.sending {
+		l.format = formatOf(c)
+		l.format.TransportID, l.format.DescriptorID = transportID(line), answer.Dependency(line, c)
+	} else if !l.unsupported {
+		l.unsupported = true
+		b.reportUnsupported(l.track)
 	}
 }
 
@@ -198,13 +219,23 @@ func (b *table) Reply(o jsep.Offer, sdp string) (map[string]jsep.Reply, map[stri
 			l.unsupported = true
 			b.reportUnsupported(l.track)
 		}
+		if b.Style.MSID != nil && !l.mapped {
+			l.msid = b.Style.MSID(l.track)
+		}
 		l.mapped, l.sending = true, ok && l.phase != leaving
 		if !l.sending {
 			return jsep.Reply{Direction: jsep.Inactive}
 		}
 		l.format = formatOf(c)
 		l.format.TransportID, l.format.DescriptorID = transportID(line), o.Dependency(line, c)
-		return b.sendOnly(l, c, l.msid)
+		if b.Style.Stereo && strings.Contains(l.track.Config().FMTP, "stereo=1") {
+			c.FMTP += ";sprop-stereo=1"
+		}
+		reply := b.sendOnly(l, c, l.msid)
+		if stream, track, named := strings.Cut(l.msid, " "); named {
+			reply.Stream, reply.Track = stream, track
+		}
+		return reply
 	})
 }
 

@@ -33,7 +33,7 @@ func newNode(t testing.TB, log *slog.Logger) *connection.Node {
 		_ = socket.Close() // the tests of package transport check that
 	})
 	never := func(time.Duration, func()) func() { return func() {} }
-	return &connection.Node{Socket: socket, Media: forward.NewNode(socket, counts, tasks, log, true), AfterFunc: never}
+	return &connection.Node{Socket: socket, Media: forward.NewNode(socket, counts, tasks, log, true), AfterFunc: never, Tasks: tasks}
 }
 
 // Offer is SDP with an m-line for each of lines, such as "sendonly opus" or "recvonly VP8". The mids count from 0.

@@ -50,7 +50,7 @@ func (p *Peer) Begin(j dialect.Join) *Session {
 		s.Client = j.Client(s)
 	}
 	s.policy = subscription.New(j.Policy, subscription.Config{
-		Peer: p.Given.ID, Log: p.Given.Log, Sender: s.connection.Link(),
+		Peer: p.Given.ID, Log: p.Given.Log, Sender: s.connection.Link(), Style: j.Policy.Style,
 		Receives: s.Receives, Negotiating: s.Client.Negotiating, After: s.After, Notify: s.Client.Subscription,
 	})
 	p.Session = s

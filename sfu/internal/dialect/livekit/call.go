@@ -1,0 +1,226 @@
+package livekit
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+
+	lk "github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
+)
+
+// The client pings its websocket, and resumes without a response, after so many seconds.
+const (
+	pingInterval = 5
+	pingTimeout  = 15
+)
+
+// call is the signaling of one session. It passes requests and events to the parts that own their state.
+type call struct {
+	socket   *socket
+	session  dialect.Session
+	features features
+	first    *lkpb.JoinRequest // until the join response
+	joined   bool
+
+	self         self
+	roster       roster
+	publications publications
+	reception    reception
+	negotiation  negotiation
+	speakers     speakers
+	quality      quality
+	data         data
+	move         move
+}
+
+func newCall(s *socket, f features) *call {
+	c := &call{socket: s, features: f}
+	c.self.call, c.roster.call, c.publications.call, c.reception.call, c.negotiation.call = c, c, c, c, c
+	c.speakers.call, c.quality.call, c.data.call, c.move.call = c, c, c, c
+	c.roster.Others, c.roster.Version = map[string]*participant{}, 1
+	return c
+}
+
+func (c *call) join() dialect.Join {
+	return dialect.Join{
+		Rejoins: true, Packets: true, Decrypts: true, Records: c.features.Recorder, ListsAllTracks: true, Selection: new(c.reception.Selection),
+		Policy: subscription.Choice{Style: subscription.Style{MSID: c.roster.msid, FreshLines: c.features.FreshLines, Stereo: true}},
+		Profile: connection.Profile{
+			Options: forward.Options{Adaptive: true, AnnouncesMuted: c.features.Pion},
+			TLS:     true, KeepsCredentials: true, CodecsInOrder: true, SilenceLimit: silenceLimit, ServerOffers: !c.features.OneConnection,
+			Data: c.data.channels(),
+		},
+		Client: func(s dialect.Session) dialect.Client {
+			c.session = s
+			return c
+		},
+	}
+}
+
+func (c *call) Negotiating() bool    { return c.negotiation.Outstanding }
+func (c *call) Mover() dialect.Mover { return &c.move }
+
+func (c *call) tell(r *lkpb.SignalResponse) { c.socket.tell(r) }
+
+func (c *call) Room(u dialect.Update) {
+	switch u := u.(type) {
+	case dialect.Joined:
+		c.welcome(u)
+	case dialect.Arrived:
+		c.move.arrived()
+	case dialect.Ended:
+		c.socket.ended.Store(true)
+	case *dialect.EndpointAdded:
+		c.roster.added(u)
+	case dialect.EndpointUpdated:
+		if u.Endpoint.ID == c.socket.id {
+			c.self.setIdentity(u.Endpoint.Identity)
+		} else {
+			c.roster.updated(u.Endpoint)
+		}
+	case dialect.Publications:
+		for owner, tracks := range u.Endpoints {
+			c.roster.list(owner, tracks)
+		}
+	case dialect.TrackMuted:
+		c.publications.followServerMute(u.Track)
+	case dialect.PermissionsChanged:
+		c.self.setPermissions(u.Permissions)
+	case dialect.RoomUpdated:
+		c.roster.attributes = u.Attributes
+		c.roster.tellRoom()
+	case dialect.Message:
+		c.data.deliverMessage(u)
+	case dialect.Packet:
+		c.packet(u)
+	case dialect.PacketsLost:
+		c.socket.reconnect(errors.New("reliable data for it were lost: " + u.Reason))
+	}
+}
+
+func (c *call) Subscription(e subscription.Event) {
+	switch e := e.(type) {
+	case subscription.NegotiationNeeded:
+		c.negotiation.needed()
+	case subscription.Added:
+		for _, t := range e.Tracks {
+			c.reception.added(t)
+		}
+	case subscription.Removed:
+		c.roster.released(e.Endpoint, e.TrackIDs)
+	case subscription.EndpointRemoved:
+		c.roster.remove(e.Endpoint, lkpb.DisconnectReason_CLIENT_INITIATED)
+	case subscription.Speech:
+		c.speakers.note(e.Track, e.On)
+	case subscription.Unsupported:
+		c.reception.refuse(lk.TrackSID(e.Track.Owner(), e.Track.ID()), lkpb.SubscriptionError_SE_CODEC_UNSUPPORTED)
+	}
+}
+
+func (c *call) Connection(e connection.Event) {
+	switch e := e.(type) {
+	case connection.Ready:
+		c.negotiation.startStreams()
+	case connection.MuteChanged:
+		c.publications.followServerMute(e.Track)
+	case connection.DataFailed:
+		c.socket.reconnect(fmt.Errorf("its data channels have failed: %w", e.Err))
+	case connection.Silent:
+		c.socket.end(lkpb.DisconnectReason_CONNECTION_TIMEOUT, lkpb.LeaveRequest_RECONNECT, fmt.Errorf("no media packet has arrived for %v", silenceLimit))
+	}
+}
+
+func (c *call) Media(e forward.Event) {
+	switch e := e.(type) {
+	case forward.Speech:
+		c.speakers.note(e.Track, e.On)
+	case forward.OwnSpeech:
+		c.speakers.note(e.Track, e.On)
+	case forward.Suspended:
+		c.reception.suspended(e.Track, e.On)
+	case forward.LayersWanted:
+		c.publications.layersWanted(e.Track.ID(), e.Highest)
+	case forward.CodecSeen:
+		c.publications.codecSeen(e)
+	}
+}
+
+// welcome sends the join response, and handles the requests that came with the join.
+func (c *call) welcome(u dialect.Joined) {
+	conn := c.session.Connection()
+	if err := conn.Open(); err != nil {
+		c.session.Fail(err)
+		return
+	}
+	c.self.Identity, c.roster.attributes = u.Identity, u.RoomAttributes
+	c.self.setPermissions(u.Permissions)
+	for _, o := range u.Others {
+		c.roster.put(endpointOf(o.EndpointInfo), "")
+	}
+	c.roster.room = c.roster.describeRoom()
+	c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Join{Join: &lkpb.JoinResponse{
+		Room: c.roster.room, Participant: c.self.describe(), OtherParticipants: c.roster.describeAll(), IceServers: iceServers(conn.Servers()),
+		ServerVersion: lk.ServerVersion, ServerInfo: lk.ServerInfo(), PingInterval: pingInterval, PingTimeout: pingTimeout,
+		SubscriberPrimary: !c.features.OneConnection, FastPublish: true, SifTrailer: []byte(rand.Text()), EnabledPublishCodecs: publishCodecs(conn.VideoCodec()),
+	}}})
+	c.joined = true
+	c.self.refreshToken()
+	c.reception.tellStates(false)
+	c.quality.start()
+	c.negotiation.begin()
+	c.takeAttached(c.first)
+	c.first = nil
+}
+
+// resume sends the whole state on a new websocket, and restarts ICE.
+func (c *call) resume(request *lkpb.JoinRequest) {
+	servers, restart := c.move.destination()
+	c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Reconnect{Reconnect: &lkpb.ReconnectResponse{
+		IceServers: iceServers(servers), ServerInfo: lk.ServerInfo(), LastMessageSeq: c.data.sequence.Load(),
+	}}})
+	c.roster.resume()
+	c.self.refreshToken()
+	c.publications.resume()
+	c.reception.tellStates(true)
+	c.speakers.resume()
+	c.quality.resume()
+	c.negotiation.resume(restart)
+	c.takeAttached(request)
+}
+
+func (c *call) takeAttached(request *lkpb.JoinRequest) {
+	for _, track := range request.AddTrackRequests {
+		c.publications.add(track)
+	}
+	if request.PublisherOffer != nil {
+		c.negotiation.offered(request.PublisherOffer)
+	}
+}
+
+func iceServers(servers []connection.Server) []*lkpb.ICEServer {
+	all := &lkpb.ICEServer{}
+	for _, s := range servers {
+		url := fmt.Sprintf("turn:%s:%d?transport=%s", s.Addr, s.Port, s.Transport)
+		if s.Transport == "tls" {
+			url = fmt.Sprintf("turns:%s:%d?transport=tcp", s.Addr, s.Port)
+		}
+		all.Urls, all.Username, all.Credential = append(all.Urls, url), s.Username, s.Password
+	}
+	return []*lkpb.ICEServer{all}
+}
+
+// publishCodecs takes the room's video codec, or "" for any.
+func publishCodecs(only string) (codecs []*lkpb.Codec) {
+	for _, name := range []string{"VP8", "H264", "VP9", "AV1", "H265"} {
+		if only == "" || strings.EqualFold(only, name) {
+			codecs = append(codecs, &lkpb.Codec{Mime: "video/" + name})
+		}
+	}
+	return append(codecs, &lkpb.Codec{Mime: "audio/opus"}, &lkpb.Codec{Mime: "audio/red"})
+}

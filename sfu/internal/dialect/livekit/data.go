@@ -1,0 +1,173 @@
+package livekit
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/datachannel"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+)
+
+const (
+	reliableLabel = "_reliable"
+	lossyLabel    = "_lossy"
+	// messageTopic marks the user packets that stand for Fjord's JSON messages.
+	messageTopic = "fjord.message"
+)
+
+// data passes packets between the client's data channels and the room.
+type data struct {
+	call       *call
+	mu         sync.Mutex // guards complaints
+	complaints logx.Quota
+	// The goroutines of the channels read these.
+	sender   atomic.Pointer[lkpb.ParticipantInfo]
+	sequence atomic.Uint32 // of the client's newest reliable packet
+}
+
+func (d *data) channels() *connection.Data {
+	return &connection.Data{Receive: d.receive, Opens: []datachannel.Spec{{Label: reliableLabel, Reliable: true}, {Label: lossyLabel}}}
+}
+
+func (d *data) setSender(info *lkpb.ParticipantInfo) { d.sender.Store(info) }
+
+// complain logs what a client can repeat at will. Any goroutine may call it.
+func (d *data) complain(what string, reason any) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if ending, ok := d.complaints.Take(); ok {
+		d.call.socket.log.Warn(what+ending, "reason", reason)
+	}
+}
+
+// receive runs on the goroutine of a channel.
+func (d *data) receive(label string, message []byte) {
+	sender, reliable, session := d.sender.Load(), label == reliableLabel, d.call.session
+	if !reliable && label != lossyLabel {
+		return
+	}
+	packet := &lkpb.DataPacket{}
+	if err := proto.Unmarshal(message, packet); err != nil {
+		session.Post(func() {
+			d.call.socket.end(lkpb.DisconnectReason_MEDIA_FAILURE, lkpb.LeaveRequest_DISCONNECT, fmt.Errorf("malformed data packet: %w", err))
+		})
+		return
+	}
+	if reliable && packet.Sequence != 0 {
+		if packet.Sequence <= d.sequence.Load() { // SDKs send their last packets again when they resume
+			return
+		}
+		d.sequence.Store(packet.Sequence)
+	}
+	if packet.GetMetrics() != nil {
+		return
+	}
+	if err := sign(packet, sender, reliable); err != nil {
+		d.complain("data packet refused", err)
+		return
+	}
+	d.forward(packet, reliable)
+}
+
+// sign replaces what a packet says about its sender.
+func sign(p *lkpb.DataPacket, sender *lkpb.ParticipantInfo, reliable bool) error {
+	agent := sender.GetKind() == lkpb.ParticipantInfo_AGENT
+	switch {
+	case !sender.GetPermission().GetCanPublishData():
+		return errors.New("the participant lacks the grant canPublishData")
+	case p.GetSpeaker() != nil:
+		return errors.New("only the server reports speakers")
+	case p.GetTranscription() != nil && !agent:
+		return errors.New("only an agent may send transcriptions")
+	}
+	identity, sid := sender.Identity, sender.Sid
+	if sender.Permission.Hidden {
+		identity, sid = "", ""
+	}
+	text := p.GetChatMessage() != nil || p.GetStreamHeader() != nil || p.GetStreamChunk() != nil || p.GetStreamTrailer() != nil
+	if agent && text && p.ParticipantIdentity != "" && p.ParticipantIdentity != sender.Identity { // it transcribes that participant
+		identity = p.ParticipantIdentity
+		if chat := p.GetChatMessage(); chat != nil {
+			chat.Generated = true
+		}
+	}
+	if p.ParticipantIdentity, p.ParticipantSid, p.Kind = identity, sid, lkpb.DataPacket_LOSSY; reliable {
+		p.Kind = lkpb.DataPacket_RELIABLE
+	}
+	if user := p.GetUser(); user != nil {
+		user.ParticipantIdentity, user.ParticipantSid = identity, sid
+	}
+	return nil
+}
+
+func (d *data) forward(packet *lkpb.DataPacket, reliable bool) {
+	user, session := packet.GetUser(), d.call.session
+	if len(packet.DestinationIdentities) == 0 { // older SDKs have them there
+		packet.DestinationIdentities = user.GetDestinationIdentities()
+	}
+	to := slices.Concat(packet.DestinationIdentities, d.call.roster.namesOf(user.GetDestinationSids()))
+	if len(to) == 0 && len(user.GetDestinationSids()) > 0 {
+		return // its receivers have left
+	}
+	if user.GetTopic() == messageTopic && json.Valid(user.Payload) {
+		session.Post(func() { d.sendMessage(to, user.Payload) })
+		return
+	}
+	payload, err := proto.Marshal(packet)
+	if err == nil {
+		err = session.SendPacket(dialect.Packet{To: to, Reliable: reliable, Payload: payload})
+	}
+	if err != nil && reliable {
+		session.Post(func() { d.call.socket.reconnect(fmt.Errorf("its reliable data cannot be forwarded: %w", err)) })
+	}
+}
+
+// sendMessage reaches the clients of all dialects.
+func (d *data) sendMessage(to []string, message json.RawMessage) {
+	result := func(refusal dialect.Refusal) {
+		if refusal != "" {
+			d.complain("message with the topic "+messageTopic+" refused", string(refusal))
+		}
+	}
+	if len(to) == 0 {
+		d.call.session.Send("", message, result)
+		return
+	}
+	for id, p := range d.call.roster.Others {
+		if slices.Contains(to, p.Endpoint.view().Name()) {
+			d.call.session.Send(id, message, result)
+		}
+	}
+}
+
+func (d *data) deliverMessage(m dialect.Message) {
+	user := &lkpb.UserPacket{Topic: new(messageTopic), Payload: m.JSON}
+	if p := d.call.roster.Others[m.From]; p != nil {
+		user.ParticipantIdentity, user.ParticipantSid = p.Endpoint.view().Name(), p.SID
+	}
+	payload, err := proto.Marshal(&lkpb.DataPacket{ParticipantIdentity: user.ParticipantIdentity, ParticipantSid: user.ParticipantSid, Value: &lkpb.DataPacket_User{User: user}})
+	if err != nil {
+		d.complain("message not delivered", err)
+		return
+	}
+	d.deliver(payload, true)
+}
+
+func (d *data) deliver(payload []byte, reliable bool) {
+	label := lossyLabel
+	if reliable {
+		label = reliableLabel
+	}
+	if err := d.call.session.Connection().SendData(label, payload, reliable); err != nil && reliable {
+		d.call.socket.reconnect(fmt.Errorf("it cannot take reliable data: %w", err))
+	}
+}

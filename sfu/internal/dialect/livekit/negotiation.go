@@ -1,0 +1,194 @@
+package livekit
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
+	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/transport"
+)
+
+const (
+	// negotiationLimit is how long a client with a websocket may take for an answer or a requested offer.
+	negotiationLimit = 20 * time.Second
+	// applyDelay is the time that a client gets to apply an answer, because it does not confirm that. It
+	// would discard the first keyframe of a new track.
+	applyDelay = 60 * time.Millisecond
+)
+
+// negotiation answers the client's offers. For a change of the subscriptions, it offers on the second
+// connection, or asks a client with one connection for an offer.
+type negotiation struct {
+	call   *call
+	rounds int // only the timers of the newest count
+
+	Outstanding bool // the server has offered, or asked for an offer
+	Again       bool
+	OfferID     uint32
+	// With one connection: the receiving m-lines of the newest offer, and those with the requested ones.
+	Offered, Expected subscription.Lines
+}
+
+func (n *negotiation) offerer() *connection.Offerer { return n.call.session.Connection().Offerer() }
+
+func (n *negotiation) begin() {
+	if n.offerer() != nil {
+		n.offer(connection.NoRestart)
+	} else {
+		n.await() // the client makes its first offer unasked
+	}
+}
+
+// resume replaces an outstanding offer, which may be lost. The client restarts ICE with an offer of its own.
+func (n *negotiation) resume(restart connection.Restart) {
+	if n.offerer() != nil {
+		n.offer(restart)
+	} else {
+		n.Expected, n.Outstanding = n.Offered, false
+		n.call.session.After(time.Second, n.proceed)
+		n.Again = true
+	}
+}
+
+func (n *negotiation) needed() {
+	n.Again = true
+	n.call.session.Post(n.proceed) // after the changes that are waiting too
+}
+
+func (n *negotiation) proceed() {
+	if !n.Again || n.Outstanding || !n.call.joined || n.call.move.resumed {
+		return
+	}
+	if n.offerer() != nil {
+		n.offer(connection.NoRestart)
+		return
+	}
+	needed := n.call.session.Subscriptions().Lines()
+	audio, video := max(0, needed.Audio-n.Expected.Audio), max(0, needed.Video-n.Expected.Video)
+	n.Expected = subscription.Lines{Audio: n.Expected.Audio + audio, Video: n.Expected.Video + video}
+	n.await()
+	more := &lkpb.MediaSectionsRequirement{NumAudios: uint32(audio), NumVideos: uint32(video)}
+	n.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_MediaSectionsRequirement{MediaSectionsRequirement: more}})
+}
+
+func (n *negotiation) await() {
+	n.Outstanding, n.Again = true, false
+	n.rounds++
+	round, s := n.rounds, n.call.socket
+	n.call.session.After(negotiationLimit, func() {
+		if n.rounds == round && n.Outstanding && s.send != nil {
+			s.peer.CountFailure(dialect.CauseTimeout, "")
+			s.reconnect(fmt.Errorf("it has not finished a negotiation within %v", negotiationLimit))
+		}
+	})
+}
+
+func (n *negotiation) offer(restart connection.Restart) {
+	subscriptions := n.call.session.Subscriptions()
+	offer, err := n.offerer().Offer(subscriptions, restart)
+	if err != nil {
+		n.call.socket.reconnect(err)
+		return
+	}
+	n.OfferID++
+	n.await()
+	n.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Offer{Offer: &lkpb.SessionDescription{Type: "offer", Sdp: offer.SDP, Id: n.OfferID, MidToTrackId: offer.Sent}}})
+	subscriptions.Apply(subscription.Answered{})
+}
+
+// answered also takes an answer without an id, which older SDKs send.
+func (n *negotiation) answered(d *lkpb.SessionDescription) {
+	if n.offerer() == nil || !n.Outstanding || d.Id != 0 && d.Id != n.OfferID {
+		return
+	}
+	if err := n.offerer().Accept(d.Sdp, n.call.session.Subscriptions()); err != nil {
+		n.refuse(err)
+		return
+	}
+	n.Outstanding = false
+	n.startStreams()
+	n.call.move.advance()
+	n.proceed()
+}
+
+// startStreams does nothing before DTLS is done, and is called again then.
+func (n *negotiation) startStreams() {
+	if n.offerer() == nil || !n.Outstanding {
+		n.call.session.Subscriptions().Apply(subscription.Applied{})
+	}
+}
+
+func (n *negotiation) refuse(err error) {
+	n.call.socket.peer.CountFailure(dialect.CauseInvalidOffer, "")
+	n.call.socket.end(lkpb.DisconnectReason_MEDIA_FAILURE, lkpb.LeaveRequest_DISCONNECT, err)
+}
+
+func (n *negotiation) offered(d *lkpb.SessionDescription) {
+	c, conn := n.call, n.call.session.Connection()
+	o, err := jsep.ParseOffer(d.Sdp)
+	if err != nil {
+		n.refuse(err)
+		return
+	}
+	if n.offerer() == nil {
+		n.count(o)
+	}
+	before := len(c.publications.Tracks)
+	agreed, err := conn.Negotiate(connection.Offer{SDP: d.Sdp, Tracks: c.publications.match(o, false)}, c.session.Subscriptions())
+	if err == nil && !c.move.holds(d.Id, agreed) {
+		var answer connection.Answer
+		if answer, err = conn.Answer(agreed); err == nil {
+			n.tellAnswer(d.Id, answer)
+			conn.Publish(agreed)
+		}
+	}
+	if err != nil {
+		n.refuse(err)
+		return
+	}
+	c.publications.published(len(c.publications.Tracks) != before)
+	c.move.advance()
+}
+
+// count takes the receiving m-lines of a client with one connection.
+func (n *negotiation) count(o jsep.Offer) {
+	n.Offered = subscription.Lines{}
+	for _, l := range o.Lines {
+		switch {
+		case l.Rejected || l.Direction != jsep.RecvOnly:
+		case l.Kind == string(forward.Audio):
+			n.Offered.Audio++
+		case l.Kind == string(forward.Video):
+			n.Offered.Video++
+		}
+	}
+	n.Expected = subscription.Lines{Audio: max(n.Expected.Audio, n.Offered.Audio), Video: max(n.Expected.Video, n.Offered.Video)}
+	subscriptions := n.call.session.Subscriptions()
+	subscriptions.Apply(subscription.Requested{})
+	needed := subscriptions.Lines()
+	// An offer that lacks requested m-lines has crossed the request, and another one follows.
+	n.Outstanding, n.Again = n.Outstanding && n.Offered != n.Expected, needed.Audio > n.Offered.Audio || needed.Video > n.Offered.Video
+}
+
+func (n *negotiation) tellAnswer(id uint32, a connection.Answer) {
+	n.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Answer{Answer: &lkpb.SessionDescription{Type: "answer", Sdp: a.SDP, Id: id, MidToTrackId: a.Sent}}})
+	if n.offerer() == nil {
+		n.call.session.Subscriptions().Apply(subscription.Answered{})
+		n.call.session.After(applyDelay, n.startStreams)
+		n.proceed()
+	}
+}
+
+// trickle sends candidates for the second connection.
+func (n *negotiation) trickle(local transport.Local) {
+	for candidate := range strings.Lines(local.Candidate + "\n" + local.Alternatives) {
+		text := forward.RawJSON(map[string]any{"candidate": strings.TrimSpace(candidate), "sdpMid": "0", "sdpMLineIndex": 0})
+		n.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Trickle{Trickle: &lkpb.TrickleRequest{CandidateInit: string(text), Target: lkpb.SignalTarget_SUBSCRIBER}}})
+	}
+}

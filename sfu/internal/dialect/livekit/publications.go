@@ -1,0 +1,284 @@
+package livekit
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	lk "github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/jsep"
+)
+
+const (
+	// maxTrackRequest and maxRestriction bound what a client makes the server keep, in bytes.
+	maxTrackRequest = 4 << 10
+	maxRestriction  = 128 << 10
+	// subscriberCheck is short because a voice agent waits for track_subscribed before it speaks.
+	subscriberCheck = 200 * time.Millisecond
+)
+
+// publications are the client's own tracks, from add_track until their m-lines stop sending.
+type publications struct {
+	call     *call
+	watching bool
+
+	Tracks []*publication
+	// Restriction names subscribers by identity; nil: all may subscribe.
+	Restriction *lkpb.SubscriptionPermission
+	// Withdrawn has the mids of tracks that have lost their permission.
+	Withdrawn []string
+}
+
+type publication struct {
+	CID        string
+	Info       *lkpb.TrackInfo // its mid is empty until an offer has the track
+	Codec      string          // see connection.OfferedTrack
+	Missed     int             // offers that did not have it
+	Announced  bool            // the client has it in an update
+	Subscribed bool
+	Highest    string // the variant that subscribers need; empty: not known yet
+}
+
+func (p *publications) publisher() *connection.Publisher {
+	return p.call.session.Connection().Publisher()
+}
+
+func (p *publications) find(sid string) *publication {
+	if at := slices.IndexFunc(p.Tracks, func(t *publication) bool { return t.Info.Sid == sid }); at >= 0 {
+		return p.Tracks[at]
+	}
+	return nil
+}
+
+// describe has the client's own mute, because SDKs repeat theirs until the server agrees.
+func (p *publications) describe() (list []*lkpb.TrackInfo) {
+	for _, t := range p.Tracks {
+		if t.Announced {
+			list = append(list, t.Info)
+		}
+	}
+	return list
+}
+
+func (p *publications) permits(t *lkpb.TrackInfo) bool {
+	allowed, kind := p.call.self.Permissions, false
+	switch screen := sourceOf(t) == "screen"; {
+	case t.Type == lkpb.TrackType_AUDIO:
+		kind = allowed.PublishAudio
+	case t.Type == lkpb.TrackType_VIDEO:
+		kind = screen && allowed.PublishScreen || !screen && allowed.PublishVideo
+	}
+	return kind && lk.MayPublish(p.call.self.Profile.Permission, t.Source)
+}
+
+func (p *publications) add(r *lkpb.AddTrackRequest) {
+	t := newPublication(p.call.socket.id, r)
+	p.Tracks = slices.DeleteFunc(p.Tracks, func(o *publication) bool {
+		return o.Info.Mid == "" && (o.CID == r.Cid || o.Missed > connection.MaxTracks)
+	})
+	refusal := &lkpb.RequestResponse{Reason: lkpb.RequestResponse_LIMIT_EXCEEDED, Request: &lkpb.RequestResponse_AddTrack{AddTrack: r}}
+	switch {
+	case r.Sid != "":
+		refusal.Reason, refusal.Message = lkpb.RequestResponse_UNSUPPORTED_TYPE, "Fjord does not support backup codecs"
+	case !p.permits(t.Info):
+		refusal.Reason, refusal.Message = lkpb.RequestResponse_NOT_ALLOWED, fmt.Sprintf("the participant may not publish %v from the source %v", r.Type, r.Source)
+	case proto.Size(r) > maxTrackRequest:
+		refusal.Message = fmt.Sprintf("the description of a track may have at most %d bytes", maxTrackRequest)
+	case len(p.Tracks) >= connection.MaxTracks:
+		refusal.Message = fmt.Sprintf("a participant may publish at most %d tracks", connection.MaxTracks)
+	default:
+		p.Tracks = append(p.Tracks, t)
+		p.confirm(t)
+		p.rematch() // while it resumes, an SDK sends offers ahead of its other requests
+		return
+	}
+	p.call.data.complain("track refused", refusal.Message)
+	p.call.respond(refusal)
+}
+
+func newPublication(peer string, r *lkpb.AddTrackRequest) *publication {
+	has := func(f lkpb.AudioTrackFeature) bool { return slices.Contains(r.AudioFeatures, f) }
+	t := &publication{CID: r.Cid, Info: &lkpb.TrackInfo{
+		Sid: lk.NewTrackSID(peer), Type: r.Type, Name: r.Name, Muted: r.Muted, Width: r.Width, Height: r.Height, Source: r.Source, Layers: r.Layers,
+		Stereo: r.Stereo || has(lkpb.AudioTrackFeature_TF_STEREO), DisableDtx: r.DisableDtx || has(lkpb.AudioTrackFeature_TF_NO_DTX),
+		DisableRed: r.DisableRed, Encryption: r.Encryption, Stream: r.Stream, AudioFeatures: r.AudioFeatures,
+	}}
+	if len(r.SimulcastCodecs) > 0 && r.Type == lkpb.TrackType_VIDEO {
+		first := r.SimulcastCodecs[0]
+		if t.Codec = strings.TrimPrefix(strings.ToLower(first.Codec), "video/"); t.Codec != "" {
+			t.Info.MimeType = "video/" + strings.ToUpper(t.Codec)
+		}
+		if len(first.Layers) > 0 {
+			t.Info.Layers = first.Layers
+		}
+	}
+	return t
+}
+
+func (p *publications) confirm(t *publication) {
+	p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_TrackPublished{TrackPublished: &lkpb.TrackPublishedResponse{Cid: t.CID, Track: t.Info}}})
+}
+
+func (p *publications) codecSeen(e forward.CodecSeen) {
+	for _, t := range p.Tracks {
+		if t.Info.Mid == e.Mid && t.Codec == "" {
+			t.Codec = strconv.Itoa(int(e.Codec.PayloadType))
+			p.rematch()
+			return
+		}
+	}
+}
+
+func (p *publications) rematch() {
+	if !p.call.move.frozen {
+		p.call.session.Connection().Rematch(func(o jsep.Offer) map[string]connection.OfferedTrack { return p.match(o, true) })
+		p.published(false)
+	}
+}
+
+// published follows a negotiation. changed says that tracks have ended.
+func (p *publications) published(changed bool) {
+	for _, t := range p.Tracks {
+		if track := p.publisher().Track(t.Info.Sid); track != nil && !t.Announced {
+			t.Announced, t.Info.MimeType, changed = true, string(track.Kind())+"/"+track.Config().Codec, true
+			bitrates, heights := t.layers(track.Config().RIDs)
+			p.publisher().Declare(t.Info.Sid, bitrates, func(variant string) int { return heights[variant] })
+		}
+	}
+	if changed {
+		p.call.self.tell()
+		p.watchSubscribers()
+	}
+}
+
+func (p *publications) watchSubscribers() {
+	if p.watching || !slices.ContainsFunc(p.Tracks, func(t *publication) bool { return t.Announced && !t.Subscribed }) {
+		return
+	}
+	p.watching = true
+	p.call.session.After(subscriberCheck, func() {
+		for _, t := range p.Tracks {
+			if track := p.publisher().Track(t.Info.Sid); track != nil && !t.Subscribed && track.Subscribers() > 0 && p.call.socket.send != nil {
+				t.Subscribed = true
+				p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_TrackSubscribed{TrackSubscribed: &lkpb.TrackSubscribed{TrackSid: t.Info.Sid}}})
+			}
+		}
+		p.watching = false
+		p.watchSubscribers()
+	})
+}
+
+func (p *publications) mute(r *lkpb.MuteTrackRequest) {
+	t := p.find(r.Sid)
+	if t == nil || t.Info.Muted == r.Muted {
+		return
+	}
+	t.Info.Muted = r.Muted
+	p.publisher().Mute(r.Sid, r.Muted)
+	p.call.self.tell()
+	p.followServerMute(p.publisher().Track(r.Sid))
+}
+
+// followServerMute has the client show a mute of REST or of a host, which it cannot undo.
+func (p *publications) followServerMute(track *forward.Track) {
+	if track == nil || track.Owner() != p.call.socket.id || track.MutedBy() != forward.MutedByServer {
+		return
+	}
+	if t := p.find(track.ID()); t != nil && !t.Info.Muted {
+		p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Mute{Mute: &lkpb.MuteTrackRequest{Sid: track.ID(), Muted: true}}})
+	}
+}
+
+func (p *publications) edit(sid string, change func(*lkpb.TrackInfo)) {
+	t := p.find(sid)
+	if t == nil {
+		return
+	}
+	info := proto.CloneOf(t.Info)
+	if change(info); !proto.Equal(info, t.Info) && proto.Size(info) <= 2*maxTrackRequest {
+		t.Info = info
+		p.publisher().SetMetadata(sid, lk.TrackMetadata(info))
+	}
+}
+
+// enforce ends the tracks that have lost their permission.
+func (p *publications) enforce() {
+	p.Tracks = slices.DeleteFunc(p.Tracks, func(t *publication) bool {
+		if p.permits(t.Info) {
+			return false
+		}
+		p.publisher().Remove(t.Info.Sid)
+		p.Withdrawn = append(p.Withdrawn, t.Info.Mid)
+		p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_TrackUnpublished{TrackUnpublished: &lkpb.TrackUnpublishedResponse{TrackSid: t.Info.Sid}}})
+		return true
+	})
+}
+
+func (p *publications) restrict(r *lkpb.SubscriptionPermission) {
+	if proto.Size(r) > maxRestriction {
+		p.call.socket.end(lkpb.DisconnectReason_SIGNAL_CLOSE, lkpb.LeaveRequest_DISCONNECT, fmt.Errorf("its subscription permissions exceed %d bytes", maxRestriction))
+		return
+	}
+	for _, entry := range r.TrackPermissions {
+		if entry.ParticipantIdentity == "" {
+			entry.ParticipantIdentity = cmp.Or(p.call.roster.namesOf([]string{entry.ParticipantSid})...)
+		}
+	}
+	if p.Restriction = r; r.AllParticipants {
+		p.Restriction = nil
+	}
+	for _, t := range p.Tracks {
+		p.publisher().SetAudience(t.Info.Sid, p.audience(t))
+	}
+}
+
+func (p *publications) audience(t *publication) *forward.Audience {
+	if p.Restriction == nil {
+		return nil
+	}
+	audience := &forward.Audience{}
+	for _, entry := range p.Restriction.TrackPermissions {
+		if entry.ParticipantIdentity != "" && (entry.AllTracks || slices.Contains(entry.TrackSids, t.Info.Sid)) {
+			audience.Names = append(audience.Names, entry.ParticipantIdentity)
+		}
+	}
+	return audience
+}
+
+// layersWanted fills both lists, because SDKs read either.
+func (p *publications) layersWanted(sid, highest string) {
+	t, track := p.find(sid), p.publisher().Track(sid)
+	if t == nil || track == nil || len(track.Config().RIDs) < 2 {
+		return
+	}
+	t.Highest = highest
+	qualities := []*lkpb.SubscribedQuality{
+		{Quality: lkpb.VideoQuality_LOW, Enabled: true},
+		{Quality: lkpb.VideoQuality_MEDIUM, Enabled: highest != "l"},
+		{Quality: lkpb.VideoQuality_HIGH, Enabled: highest == "h"},
+	}
+	p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_SubscribedQualityUpdate{SubscribedQualityUpdate: &lkpb.SubscribedQualityUpdate{
+		TrackSid: sid, SubscribedQualities: qualities, SubscribedCodecs: []*lkpb.SubscribedCodec{{Codec: strings.ToLower(track.Config().Codec), Qualities: qualities}},
+	}}})
+}
+
+// resume repeats what the client may have missed.
+func (p *publications) resume() {
+	for _, t := range p.Tracks {
+		if t.Info.Mid == "" {
+			p.confirm(t)
+		}
+		if t.Highest != "" {
+			p.layersWanted(t.Info.Sid, t.Highest)
+		}
+		p.followServerMute(p.publisher().Track(t.Info.Sid))
+	}
+}

@@ -1,0 +1,102 @@
+package livekit
+
+import (
+	"cmp"
+	"time"
+
+	lk "github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+)
+
+const (
+	qualityPeriod = 5 * time.Second
+	// A connection is good from this packet loss before repair, in the worse direction, and poor from that.
+	goodLoss, poorLoss = 0.03, 0.1
+	// leastPackets keeps a single loss during silence from changing the rating.
+	leastPackets = 50
+	// A publisher whose connection is not excellent says so in each period. So many periods without that
+	// mean that it is, which spares a healthy room all such packets.
+	reportLife = 3
+)
+
+// quality rates the client's connection, and passes on the ratings of the other publishers.
+type quality struct {
+	call             *call
+	uplink, downlink forward.PacketLoss // at the last rating
+	own              *lkpb.ConnectionQualityInfo
+	reports          map[string]qualityReport // by endpoint
+}
+
+type qualityReport struct {
+	info *lkpb.ConnectionQualityInfo
+	age  int
+}
+
+func rate(sid string, loss float64) *lkpb.ConnectionQualityInfo {
+	switch {
+	case loss >= poorLoss:
+		return &lkpb.ConnectionQualityInfo{ParticipantSid: sid, Quality: lkpb.ConnectionQuality_POOR, Score: 2}
+	case loss >= goodLoss:
+		return &lkpb.ConnectionQualityInfo{ParticipantSid: sid, Quality: lkpb.ConnectionQuality_GOOD, Score: 3.5}
+	}
+	return &lkpb.ConnectionQualityInfo{ParticipantSid: sid, Quality: lkpb.ConnectionQuality_EXCELLENT, Score: 4.5}
+}
+
+// lossSince also makes now the last value.
+func lossSince(last, now *forward.PacketLoss) float64 {
+	if now == nil {
+		return 0
+	}
+	loss := float64(now.Lost-last.Lost) / float64(max(now.Packets-last.Packets, leastPackets))
+	*last = *now
+	return loss
+}
+
+func (q *quality) start() { q.call.session.After(time.Second, q.update) }
+
+func (q *quality) resume() {
+	q.own = nil
+	for _, p := range q.call.roster.Others {
+		p.quality = nil
+	}
+}
+
+func (q *quality) reported(from string, info *lkpb.ConnectionQualityInfo) {
+	if q.reports == nil {
+		q.reports = map[string]qualityReport{}
+	}
+	q.reports[from] = qualityReport{info: info}
+}
+
+func (q *quality) update() {
+	c, measured := q.call, q.call.session.Connection().Link().Quality()
+	var changes []*lkpb.ConnectionQualityInfo
+	note := func(known **lkpb.ConnectionQualityInfo, now *lkpb.ConnectionQualityInfo) {
+		if *known == nil || (*known).Quality != now.Quality {
+			*known, changes = now, append(changes, now)
+		}
+	}
+	note(&q.own, rate(c.self.Profile.SID, max(lossSince(&q.uplink, measured.Uplink), lossSince(&q.downlink, measured.Downlink))))
+	if q.own.Quality != lkpb.ConnectionQuality_EXCELLENT && len(c.publications.Tracks) > 0 && !c.move.frozen {
+		_ = c.session.SendPacket(dialect.Packet{Control: true, Payload: lk.Command{Quality: q.own}.Encode()}) // the next period repeats it
+	}
+	for id, r := range q.reports {
+		if r.age++; r.age < reportLife {
+			q.reports[id] = r
+		} else {
+			delete(q.reports, id)
+		}
+	}
+	for id, p := range c.roster.Others {
+		if len(p.Tracks) > 0 {
+			note(&p.quality, cmp.Or(q.reports[id].info, rate(p.SID, 0)))
+		}
+	}
+	if len(changes) > 0 {
+		c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_ConnectionQuality{ConnectionQuality: &lkpb.ConnectionQualityUpdate{Updates: changes}}})
+	}
+	c.roster.tellRoom() // its counts change with each join, which would double the updates
+	c.session.After(qualityPeriod, q.update)
+}

@@ -1,0 +1,151 @@
+package livekit
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
+)
+
+// reception is what the client wants of the other participants' tracks.
+type reception struct {
+	call      *call
+	Selection dialect.Selection
+}
+
+func sidsOf(r *lkpb.UpdateSubscription) map[string]bool {
+	sids := map[string]bool{}
+	for _, sid := range r.GetTrackSids() {
+		sids[sid] = true
+	}
+	for _, p := range r.GetParticipantTracks() {
+		for _, sid := range p.GetTrackSids() {
+			sids[sid] = true
+		}
+	}
+	return sids
+}
+
+// subscribe keeps only choices about tracks that the room has, which bounds them.
+func (r *reception) subscribe(request *lkpb.UpdateSubscription) {
+	sids, chosen := sidsOf(request), map[string]bool{}
+	for _, t := range r.call.roster.tracks {
+		if sids[t.Info.Sid] {
+			chosen[t.ID] = request.Subscribe
+			delete(sids, t.Info.Sid)
+		} else if wanted, named := r.Selection.Tracks[t.ID]; named {
+			chosen[t.ID] = wanted
+		}
+	}
+	r.Selection.Tracks = chosen
+	r.call.session.Select(r.Selection)
+	if request.GetSubscribe() && len(sids) <= connection.MaxTracks {
+		for sid := range sids {
+			r.refuse(sid, lkpb.SubscriptionError_SE_TRACK_NOTFOUND)
+		}
+	}
+}
+
+// synchronize repairs requests that were lost with a websocket. SDKs also list a track as unsubscribed
+// if they merely have not received it yet, so only subscriptions count.
+func (r *reception) synchronize(state *lkpb.SyncState) {
+	if state.GetSubscription().GetSubscribe() {
+		r.subscribe(state.Subscription)
+	}
+	for _, t := range r.call.roster.tracks {
+		if t.Settings.GetDisabled() && !slices.Contains(state.TrackSidsDisabled, t.Info.Sid) {
+			t.Settings.Disabled = false
+			r.apply(t)
+		}
+	}
+}
+
+func (r *reception) configure(s *lkpb.UpdateTrackSettings) {
+	for _, t := range r.call.roster.tracks {
+		if slices.Contains(s.TrackSids, t.Info.Sid) {
+			t.Settings = &lkpb.UpdateTrackSettings{Disabled: s.Disabled, Quality: s.Quality, Height: s.Height}
+			r.apply(t)
+		}
+	}
+}
+
+// added takes a track that has got a slot.
+func (r *reception) added(track *forward.Track) {
+	roster := &r.call.roster
+	p := roster.Others[track.Owner()]
+	if tracks, due := roster.early[track.Owner()]; due && p != nil { // during an arrival
+		roster.setTracks(p, tracks)
+		roster.tell(roster.describe(p))
+	}
+	if t := p.track(track.ID()); t != nil {
+		t.HasSlot = true
+		r.apply(t)
+	}
+}
+
+func (r *reception) apply(t *remoteTrack) {
+	s, subscriptions := t.Settings, r.call.session.Subscriptions()
+	if s == nil && !r.call.features.AdaptiveStream { // an adaptive client starts low, until it knows its element's size
+		s = &lkpb.UpdateTrackSettings{Quality: lkpb.VideoQuality_HIGH}
+	}
+	if t.Info.Type == lkpb.TrackType_VIDEO {
+		subscriptions.Apply(subscription.SetTarget{TrackID: t.ID, Target: targetOf(s, t.RIDs)})
+	}
+	subscriptions.Apply(subscription.Pause{TrackID: t.ID, Paused: s.GetDisabled() || s.GetQuality() == lkpb.VideoQuality_OFF})
+}
+
+// targetOf names the nearest variant that exists, for a track whose heights are not known.
+func targetOf(s *lkpb.UpdateTrackSettings, rids []string) forward.Target {
+	height, order := int(min(s.GetHeight(), 1<<15)), "hml"
+	switch {
+	case height == 0 && s.GetQuality() == lkpb.VideoQuality_LOW, height > 0 && height <= 225:
+		order = "lmh"
+	case height == 0 && s.GetQuality() == lkpb.VideoQuality_MEDIUM, height > 0 && height <= 450:
+		order = "mhl"
+	}
+	at := max(0, strings.IndexAny(order, strings.Join(rids, "")))
+	return forward.Target{RID: order[at : at+1], Height: height}
+}
+
+func (r *reception) refuse(sid string, cause lkpb.SubscriptionError) {
+	response := &lkpb.SubscriptionResponse{TrackSid: sid, Err: cause}
+	r.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_SubscriptionResponse{SubscriptionResponse: response}})
+}
+
+func (r *reception) suspended(track *forward.Track, on bool) {
+	p := r.call.roster.Others[track.Owner()]
+	if t := p.track(track.ID()); t != nil && t.Suspended != on {
+		t.Suspended = on
+		r.tellStream(p, t)
+	}
+}
+
+func (r *reception) tellStream(p *participant, t *remoteTrack) {
+	state := &lkpb.StreamStateInfo{ParticipantSid: p.SID, TrackSid: t.Info.Sid}
+	if t.Suspended {
+		state.State = lkpb.StreamState_PAUSED
+	}
+	states := &lkpb.StreamStateUpdate{StreamStates: []*lkpb.StreamStateInfo{state}}
+	r.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_StreamStateUpdate{StreamStateUpdate: states}})
+}
+
+func (r *reception) tellPermission(p *participant, t *remoteTrack) {
+	permission := &lkpb.SubscriptionPermissionUpdate{ParticipantSid: p.SID, TrackSid: t.Info.Sid, Allowed: !t.Forbidden}
+	r.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_SubscriptionPermissionUpdate{SubscriptionPermissionUpdate: permission}})
+}
+
+// tellStates sends what a new client does not assume, or all that one may have missed.
+func (r *reception) tellStates(resumed bool) {
+	for p, t := range r.call.roster.tracks {
+		if t.Forbidden || resumed {
+			r.tellPermission(p, t)
+		}
+		if t.HasSlot && resumed && t.Info.Type == lkpb.TrackType_VIDEO {
+			r.tellStream(p, t)
+		}
+	}
+}

@@ -1,0 +1,284 @@
+package livekit
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	lk "github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
+)
+
+// departedLife is above the time for which a client can miss responses and still resume.
+const departedLife = 90 * time.Second
+
+// roster is the other participants, as the client knows them.
+type roster struct {
+	call       *call
+	attributes map[string]string
+	room       *lkpb.Room                  // the last one that was sent
+	early      map[string][]*forward.Track // of endpoints that are about to be added
+
+	// mu guards changes of Others, and of their endpoints and sids, against namesOf.
+	mu       sync.Mutex
+	Others   map[string]*participant // by endpoint
+	Departed []departure
+	// Version counts for this client, so it also rises when either participant changes nodes.
+	Version uint32
+}
+
+// participant shares its texts with the room. They are decoded for each update, because a client would
+// otherwise hold a copy of every other one.
+type participant struct {
+	Endpoint endpoint
+	SID      string
+	Tracks   []*remoteTrack
+	quality  *lkpb.ConnectionQualityInfo // nil: none was sent
+}
+
+type endpoint struct {
+	ID, Type string
+	Identity dialect.Identity
+	Metadata json.RawMessage
+}
+
+// remoteTrack stays while it is published or has a slot. So it is known before its m-line, and
+// outlasts an absence of its publisher.
+type remoteTrack struct {
+	ID                 string
+	Info               *lkpb.TrackInfo
+	RIDs               []string
+	Published, HasSlot bool
+	Forbidden          bool // by its publisher
+	Suspended          bool
+	Settings           *lkpb.UpdateTrackSettings
+}
+
+type departure struct {
+	SID, Identity string
+	At            time.Time
+}
+
+func endpointOf(e dialect.EndpointInfo) endpoint {
+	raw, ok := e.Metadata.(json.RawMessage)
+	if !ok {
+		raw = forward.RawJSON(e.Metadata)
+	}
+	return endpoint{ID: e.ID, Type: string(e.Type), Identity: e.Identity, Metadata: raw}
+}
+
+func (e endpoint) view() lk.Endpoint {
+	return lk.Endpoint{ID: e.ID, Type: e.Type, Identity: e.Identity, Metadata: e.Metadata}
+}
+
+func (p *participant) track(id string) *remoteTrack {
+	if p == nil {
+		return nil
+	}
+	if at := slices.IndexFunc(p.Tracks, func(t *remoteTrack) bool { return t.ID == id }); at >= 0 {
+		return p.Tracks[at]
+	}
+	return nil
+}
+
+// tracks yields those of all participants.
+func (r *roster) tracks(yield func(*participant, *remoteTrack) bool) {
+	for _, p := range r.Others {
+		for _, t := range p.Tracks {
+			if !yield(p, t) {
+				return
+			}
+		}
+	}
+}
+
+func (r *roster) sidOf(endpoint string) string {
+	if endpoint == r.call.socket.id {
+		return r.call.self.Profile.SID
+	}
+	if p := r.Others[endpoint]; p != nil {
+		return p.SID
+	}
+	return ""
+}
+
+// msid is the form from which clients read a track's participant.
+func (r *roster) msid(t *forward.Track) string {
+	sid := lk.TrackSID(t.Owner(), t.ID())
+	return r.sidOf(t.Owner()) + "|" + sid + " " + sid
+}
+
+// namesOf returns the identities of the known sids. Any goroutine may call it.
+func (r *roster) namesOf(sids []string) (names []string) {
+	if len(sids) == 0 {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range r.Others {
+		if slices.Contains(sids, p.SID) {
+			names = append(names, p.Endpoint.view().Name())
+		}
+	}
+	return names
+}
+
+// put adds a participant. With an empty sid, describeAll follows.
+func (r *roster) put(e endpoint, sid string) *participant {
+	p := &participant{Endpoint: e, SID: sid}
+	r.mu.Lock()
+	r.Others[e.ID] = p
+	r.mu.Unlock()
+	r.setTracks(p, r.early[e.ID])
+	if delete(r.early, e.ID); len(r.early) == 0 {
+		r.early = nil
+	}
+	return p
+}
+
+// addedEvent is encoded once for all clients of a room.
+type addedEvent struct {
+	sid   string
+	frame []byte
+}
+
+func (r *roster) added(u *dialect.EndpointAdded) {
+	e := endpointOf(u.Endpoint)
+	event := dialect.Cached(&u.Cache, func() addedEvent {
+		info := e.view().Participant()
+		info.Version = 1
+		return addedEvent{sid: info.Sid, frame: r.call.socket.encode(update(info))}
+	})
+	switch p := r.put(e, event.sid); {
+	case !e.view().Listed():
+		r.tellRoom()
+	case len(p.Tracks) > 0:
+		r.tell(r.describe(p))
+	default:
+		r.call.socket.tellEncoded(event.frame)
+	}
+}
+
+// updated takes another sid or identity as a participant that has left, and a new one.
+func (r *roster) updated(info dialect.EndpointInfo) {
+	e, p := endpointOf(info), r.Others[info.ID]
+	if p == nil || !e.view().Listed() {
+		return
+	}
+	if sid := e.view().Participant().Sid; sid != p.SID {
+		r.remove(e.ID, lkpb.DisconnectReason_DUPLICATE_IDENTITY)
+		r.tell(r.describe(r.put(e, sid)))
+		return
+	}
+	if e.view().Name() != p.Endpoint.view().Name() { // SDKs find the receivers of its tracks by the old one
+		r.call.socket.reconnect(errors.New("the identity of another participant has changed"))
+	}
+	r.mu.Lock()
+	p.Endpoint = e
+	r.mu.Unlock()
+	r.tell(r.describe(p))
+}
+
+func (r *roster) remove(id string, reason lkpb.DisconnectReason) {
+	p := r.Others[id]
+	if p == nil {
+		return
+	}
+	r.mu.Lock()
+	delete(r.Others, id)
+	r.mu.Unlock()
+	if !p.Endpoint.view().Listed() {
+		r.tellRoom()
+		return
+	}
+	for len(r.Departed) > 0 && time.Since(r.Departed[0].At) > departedLife {
+		r.Departed = r.Departed[1:]
+	}
+	p.Tracks = nil
+	info := r.describe(p)
+	info.State, info.DisconnectReason = lkpb.ParticipantInfo_DISCONNECTED, reason
+	r.Departed = append(r.Departed, departure{SID: p.SID, Identity: info.Identity, At: time.Now()})
+	r.tell(info)
+}
+
+// list takes all tracks that an endpoint publishes now.
+func (r *roster) list(owner string, tracks []*forward.Track) {
+	p := r.Others[owner]
+	if p == nil || r.call.move.arriving {
+		if r.early == nil {
+			r.early = map[string][]*forward.Track{}
+		}
+		if len(tracks) > 0 || p != nil {
+			r.early[owner] = tracks
+		}
+		return
+	}
+	changed, permissions := r.setTracks(p, tracks)
+	if changed {
+		r.tell(r.describe(p))
+	}
+	for _, t := range permissions {
+		r.call.reception.tellPermission(p, t)
+	}
+}
+
+// catchUp lists the tracks that the room had when the client arrived.
+func (r *roster) catchUp() {
+	early := r.early
+	r.early = nil
+	for owner, tracks := range early {
+		r.list(owner, tracks)
+	}
+}
+
+// setTracks also returns the tracks that their publisher has just allowed or forbidden.
+func (r *roster) setTracks(p *participant, tracks []*forward.Track) (changed bool, permissions []*remoteTrack) {
+	for _, known := range p.Tracks {
+		known.Published = false
+	}
+	for _, t := range tracks {
+		known, info := p.track(t.ID()), trackInfo(t)
+		if known == nil {
+			known = &remoteTrack{ID: t.ID()}
+			p.Tracks = append(p.Tracks, known)
+		}
+		changed = changed || !proto.Equal(known.Info, info)
+		known.Info, known.RIDs, known.Published = info, t.Config().RIDs, true
+		if forbidden := !forward.InAudience(t, r.call.self.endpoint().Name()); forbidden != known.Forbidden {
+			known.Forbidden, permissions = forbidden, append(permissions, known)
+		}
+	}
+	return p.prune() || changed, permissions
+}
+
+func trackInfo(t *forward.Track) *lkpb.TrackInfo {
+	return lk.Track{
+		Endpoint: t.Owner(), ID: t.ID(), Kind: string(t.Kind()), Metadata: t.Metadata(), Muted: t.MutedBy() != "",
+		Codec: t.Config().Codec, Screen: t.Screen(), Simulcast: t.Simulcast(),
+	}.Info()
+}
+
+func (p *participant) prune() (changed bool) {
+	before := len(p.Tracks)
+	p.Tracks = slices.DeleteFunc(p.Tracks, func(t *remoteTrack) bool { return !t.Published && !t.HasSlot })
+	return len(p.Tracks) != before
+}
+
+// released takes tracks that have lost their slots.
+func (r *roster) released(owner string, ids []string) {
+	p := r.Others[owner]
+	for _, id := range ids {
+		if t := p.track(id); t != nil {
+			t.HasSlot, t.Suspended = false, false
+		}
+	}
+	if p != nil && p.prune() {
+		r.tell(r.describe(p))
+	}
+}

@@ -1,0 +1,113 @@
+package livekit
+
+import (
+	"bytes"
+	"cmp"
+	"time"
+
+	lk "github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+)
+
+// maxCapabilities is far above the number that the protocol defines.
+const maxCapabilities = 32
+
+// self is the client's own participant.
+type self struct {
+	call *call
+
+	Profile     lk.Profile
+	Granted     *lkpb.ParticipantPermission // by the token or RoomService; see lk.Effective
+	Permissions dialect.Permissions
+	Identity    dialect.Identity
+}
+
+func (s *self) begin(h lk.Hello, request *lkpb.JoinRequest) {
+	client := request.GetClientInfo()
+	s.Profile, s.Granted = h.Profile, h.Permission
+	s.Profile.JoinedAtMs, s.Profile.ClientProtocol = time.Now().UnixMilli(), client.GetClientProtocol()
+	s.Profile.Permission = lk.Effective(h.Permission, lk.Permissions(h.Permission), h.Permission.GetHidden())
+	s.Profile.Capabilities = client.GetCapabilities()[:min(len(client.GetCapabilities()), maxCapabilities)]
+}
+
+func (s *self) endpoint() lk.Endpoint { return lk.Endpoint{ID: s.call.socket.id, Identity: s.Identity} }
+
+func (s *self) describe() *lkpb.ParticipantInfo {
+	info := s.endpoint().Describe(s.Profile)
+	info.Tracks = s.call.publications.describe()
+	info.IsPublisher, info.Version = len(info.Tracks) > 0, s.call.roster.nextVersion()
+	return info
+}
+
+func (s *self) tell() { s.call.roster.tell(s.describe()) }
+
+func (s *self) refreshToken() {
+	if s.call.joined {
+		s.call.socket.tellEncoded(lk.EncodeProfile(s.Profile))
+	}
+}
+
+func (s *self) setIdentity(id dialect.Identity) {
+	if id != s.Identity {
+		s.Identity = id
+		s.impose(s.Profile)
+	}
+}
+
+func (s *self) setPermissions(p dialect.Permissions) {
+	s.Permissions = p
+	s.impose(s.Profile)
+}
+
+// command takes UpdateParticipant of the backend.
+func (s *self) command(r *lkpb.UpdateParticipantRequest) {
+	s.Granted = cmp.Or(r.Permission, s.Granted)
+	profile, err := s.Profile.With(r.Name, r.Metadata, r.Attributes)
+	if err != nil {
+		s.call.socket.log.Warn("the backend's update of a participant is refused", "error", err)
+		profile = s.Profile
+	}
+	s.impose(profile)
+}
+
+// impose puts a decision of the backend in force, even if the client has used up its rate of changes.
+func (s *self) impose(profile lk.Profile) {
+	profile.Permission = lk.Effective(s.Granted, s.Permissions, s.Identity.Hidden)
+	changed := !bytes.Equal(profile.Encode(), s.Profile.Encode())
+	s.Profile = profile
+	s.call.data.setSender(s.endpoint().Describe(profile))
+	if changed {
+		s.share()
+		s.call.publications.enforce()
+		s.tell()
+		s.refreshToken()
+	}
+}
+
+func (s *self) share() {
+	if s.call.session.SetMetadata(s.Profile.Encode()) != nil {
+		s.call.session.After(time.Second, s.share)
+	}
+}
+
+// request takes the client's own update.
+func (s *self) request(r *lkpb.UpdateParticipantMetadata) {
+	response := &lkpb.RequestResponse{RequestId: r.RequestId}
+	defer s.call.respond(response)
+	if !s.Profile.Permission.GetCanUpdateMetadata() {
+		response.Reason, response.Message = lkpb.RequestResponse_NOT_ALLOWED, "the token lacks the grant canUpdateOwnMetadata"
+		return
+	}
+	profile, err := s.Profile.With(r.Name, r.Metadata, r.Attributes)
+	if err == nil {
+		err = s.call.session.SetMetadata(profile.Encode())
+	}
+	if err != nil {
+		response.Reason, response.Message = lkpb.RequestResponse_LIMIT_EXCEEDED, err.Error()
+		return
+	}
+	s.Profile = profile
+	s.tell()
+	s.refreshToken()
+}
