@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/tunnel"
 	"github.com/fjord-media/fjord/internal/admit"
@@ -81,6 +82,12 @@ func (a *anywhere) Join(ctx context.Context, id room.ID, peer string, sink room.
 func (a *anywhere) joinAt(ctx context.Context, name string, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
 	if name == a.self || a.locator.replicates(name) {
 		return a.local.Join(ctx, id, peer, sink)
+	}
+	if dialect := room.ClientOf(sink).NeededDialect(); dialect != "" {
+		a.remote(ctx, name) // probes a new member
+		if !slices.Contains(a.router.members.get(name).Info.Dialects, dialect) {
+			return nil, fmt.Errorf("room %s on %s: %w", id, name, admit.ErrNoDialect)
+		}
 	}
 	if admit.TicketOf(sink).Expired && !a.remote(ctx, name).Sessions { // that node would not check the ticket
 		return nil, admit.ErrNoSession

@@ -23,6 +23,9 @@ import (
 
 // Options of Start. System, Local and Rooms are required.
 type Options struct {
+	// Dialects are those of sfu.Engine. Other nodes send this one no clients that need another.
+	Dialects []string
+
 	// DisconnectReasons sends the reasons of disconnects to other Fjord nodes, for their server sockets.
 	DisconnectReasons bool
 
@@ -224,7 +227,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	c.anywhere = newAnywhere(c.router)
 	c.server = fishjam.Serve(c.node, &roomServer{
 		ids: c.router.ids, local: c.local, rooms: c.router.servedRooms(), router: c.router, signer: opts.Signer, questions: c.router.withCordons(c.anywhere.withTunnels(c.local.withDiscard(c.resending.withResend(opts.Questions)))), log: c.log,
-		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Region: opts.region(), Keys: opts.Keys, Lives: true, Identities: true, Agents: true, Sessions: true, Stores: opts.Store != nil, Spans: opts.Spanning != nil},
+		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Region: opts.region(), Keys: opts.Keys, Dialects: opts.Dialects, Lives: true, Identities: true, Agents: true, Sessions: true, Stores: opts.Store != nil, Spans: opts.Spanning != nil},
 		ready: c.ready,
 	}, c.gateway.anyPid, c.log)
 	var out outward

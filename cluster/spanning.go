@@ -70,7 +70,7 @@ func (c *Cluster) startSpanning(opts Options, m *members, resources func() place
 		Resources: resources, MaxRooms: opts.Limits.Rooms,
 		Notify: func(n replica.Notification) { c.notifySpanning(o, n) },
 		Moved:  c.announceMove,
-		Group:  c.group, Logger: c.log, TokenKeys: o.TokenKeys, Store: opts.Store,
+		Group:  c.group, Logger: c.log, TokenKeys: o.TokenKeys, Dialects: opts.Dialects, Store: opts.Store,
 	})
 	if err != nil {
 		return nil, err

@@ -46,6 +46,8 @@ type Admission struct {
 	Rooms     func() AdmissionRooms
 	ServerIDs bool // the cluster chooses the ids of rooms, so a token cannot create one
 	NoPeers   bool // as Options.PeersDisabled
+	// OtherTokens keeps revocations without Keys, for the tokens of another protocol.
+	OtherTokens bool
 	// Deletions also has the removed peers, under subjectKey. A room refuses their tokens itself, but
 	// these outlast it, for tokens that create it again.
 	Deletions admit.Deletions
@@ -57,8 +59,7 @@ type Admission struct {
 // Removed reports whether the backend or a host has removed a peer.
 func (a *Admission) Removed(peer string) bool { return a.Removals.Until(peer) != 0 }
 
-// subjectKey is unambiguous, because neither part has control characters. It is stored.
-func subjectKey(id room.ID, subject string) string { return string(id) + "\n" + subject }
+func subjectKey(id room.ID, subject string) string { return admit.SubjectKey(string(id), subject) }
 
 // joinRequest is a valid join token.
 type joinRequest struct {
@@ -75,7 +76,7 @@ func (a *Admission) Notify(e room.Event) {
 	if deleted.Requested {
 		a.Removals.Add(deleted.Peer, time.Now().UnixMilli())
 	}
-	if !ok || deleted.Revoked == 0 || len(a.Keys) == 0 {
+	if !ok || deleted.Revoked == 0 || len(a.Keys) == 0 && !a.OtherTokens {
 		return
 	}
 	a.Deletions.Add(subjectKey(deleted.ID, deleted.Identity.Subject), deleted.Revoked)

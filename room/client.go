@@ -15,6 +15,15 @@ type Client struct {
 	OneOffer OneOffer
 }
 
+// NeededDialect is the one that a node must advertise in order to take the client. It is empty for
+// the clients that every release takes.
+func (c Client) NeededDialect() string {
+	if c.Agent || c.OneOffer != nil {
+		return ""
+	}
+	return c.Dialect
+}
+
 // ClientSink is a PeerSink that describes its client. A sink that wraps another should implement it
 // by returning ClientOf the inner sink, so that it also passes on fields that are added later.
 type ClientSink interface {

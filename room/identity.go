@@ -108,6 +108,11 @@ func (a SetIdentity) Update(id Identity) (_ Identity, err error) {
 
 // Update returns the identity of an existing peer that is added again.
 func (c PeerConfig) Update(id Identity) Identity {
+	if c.Entry.Overrides { // the attributes that the backend has set stay, if there is room
+		if merged, err := mergeAttributes(id.Attributes, c.Identity.Attributes.Map()); err == nil {
+			c.Identity.Attributes = merged
+		}
+	}
 	if c.Identity.Attributes != "" {
 		id.Attributes = c.Identity.Attributes
 	}

@@ -97,7 +97,7 @@ func (p *peerActor) handleRequest(req *actor.Request) {
 func replacementText(old, next PeerSink) string {
 	id := ClientOf(old).ID
 	if admit.TicketOf(next).Replace && id != "" && id != ClientOf(next).ID {
-		return removalText("joined on another device")
+		return removalText(admit.OtherDevice)
 	}
 	return ErrPeerConnected.Error()
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -14,7 +15,7 @@ func (s *state) withSubject(subject string) int {
 }
 
 // readmit takes an AddPeer for an identity or a guest that the room knows. It reports false for a new one.
-func (r *roomActor) readmit(cfg PeerConfig) (_ Peer, known bool, _ error) {
+func (r *roomActor) readmit(self *actor.Self, cfg PeerConfig) (_ Peer, known bool, _ error) {
 	if r.entry.isPart { // the replica has decided
 		return Peer{}, false, nil
 	}
@@ -33,6 +34,12 @@ func (r *roomActor) readmit(cfg PeerConfig) (_ Peer, known bool, _ error) {
 		return Peer{}, false, nil
 	}
 	p, m := r.state.peers[i], r.state.members[i]
+	if cfg.Supersedes(p.Identity, m.tokens) {
+		m.report(Replaced)
+		r.peerLeft(self, left{m, Replaced})
+		r.dropPeer(self, m, false, admit.OtherDevice)
+		return Peer{}, false, nil
+	}
 	if m.marked(admit.MarkPromoted) {
 		cfg = cfg.Promoted()
 	}

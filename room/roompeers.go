@@ -59,7 +59,7 @@ func (r *roomActor) addPeer(self *actor.Self, m addPeer) (any, error) {
 	if m.config.Entry.Returning && r.state.meeting.Knows(m.id, now) {
 		m.config.Step = admit.Connect
 	}
-	if p, known, err := r.readmit(m.config); known {
+	if p, known, err := r.readmit(self, m.config); known {
 		return p, err
 	}
 	decision := r.state.meeting.Enter(m.config.Arrival(m.id), r.state.participants, now)

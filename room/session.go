@@ -133,6 +133,10 @@ func ClientID(sink PeerSink) string { return ClientOf(sink).ID }
 
 // close ends the session and closes its websocket, if that is still there.
 func (s *session) close(code int, reason string) {
+	// Fishjam's clients expect one reason for a deleted room and for a stopped node. Others can join elsewhere.
+	if reason == reasonStopped && s.client.NeededDialect() != "" && s.member.room.local.stopped.Load() {
+		code, reason = closeRestart, reasonRestart
+	}
 	if s.end(); !s.lost.Load() {
 		s.sink.Close(code, reason)
 	}

@@ -86,8 +86,11 @@ func (t *TokenTimes) Add(c PeerConfig, current Peer, now time.Time) PeerConfig {
 		t.Restrict(now, current, c.Permissions, c.Update(current.Identity))
 		return c
 	}
+	if t.overriddenBy(c) {
+		return c
+	}
 	t.Issued, t.Ahead = max(t.Issued, c.Issued), max(t.Ahead, c.Issued-now.UnixMilli())
-	if c.Identity.Attributes != "" && !t.set(fieldAttributes, c.Issued) {
+	if c.Identity.Attributes != "" && !t.set(fieldAttributes, c.Issued) && !c.Entry.Overrides {
 		c.Identity.Attributes = ""
 	}
 	for name, field := range c.Permissions.ByName() {
@@ -99,6 +102,13 @@ func (t *TokenTimes) Add(c PeerConfig, current Peer, now time.Time) PeerConfig {
 		t.Changed = max(t.Changed, c.Issued-1)
 	}
 	return c
+}
+
+func (t TokenTimes) overriddenBy(c PeerConfig) bool { return c.Entry.Overrides && c.Issued > t.Changed }
+
+// Supersedes reports whether AddPeer removes the peer that has an identity, in order to add a new one.
+func (c PeerConfig) Supersedes(existing Identity, t TokenTimes) bool {
+	return t.overriddenBy(c) && c.Step == admit.Connect && !existing.Agent && c.Identity.Hidden != existing.Hidden
 }
 
 // Removed is the time up to which tokens are refused after the backend has removed the peer: now by
@@ -116,11 +126,14 @@ func (c PeerConfig) IssuedUntil(at int64) bool { return c.Issued != 0 && c.Issue
 func (c PeerConfig) AwaitsJoin(p Peer) bool {
 	after := p.Permissions
 	after.Update(c.Permissions)
-	return c.Step == admit.Connect && p.Status == Connected && (!reflect.DeepEqual(after, p.Permissions) || c.Update(p.Identity) != p.Identity)
+	return c.Step == admit.Connect && !c.Entry.Overrides && p.Status == Connected && (!reflect.DeepEqual(after, p.Permissions) || c.Update(p.Identity) != p.Identity)
 }
 
 // Conflicts reports whether an existing peer was added with options that AddPeer cannot change.
 func (c PeerConfig) Conflicts(existing PeerConfig) bool {
+	if c.Entry.Overrides && c.Step == admit.Find {
+		c.Identity.Hidden = existing.Identity.Hidden
+	}
 	return c.Identity.Agent != existing.Identity.Agent || c.Identity.Hidden != existing.Identity.Hidden ||
 		c.Issued == 0 && (c.SampleRate != existing.SampleRate || (c.Subscriptions == nil) != (existing.Subscriptions == nil))
 }

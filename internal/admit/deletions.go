@@ -29,6 +29,9 @@ type deletion struct {
 	Until int64
 }
 
+// SubjectKey is the key of a removed peer. It is stored, and unambiguous because neither part has control characters.
+func SubjectKey(room, subject string) string { return room + "\n" + subject }
+
 // WholeSecond reports whether the iat of a token, in Unix milliseconds, is rounded down to a second,
 // as most JWT libraries write it.
 func WholeSecond(issued int64) bool { return issued != 0 && issued%1000 == 0 }

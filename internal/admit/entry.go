@@ -20,6 +20,9 @@ type Entry struct {
 	// Returning turns Find into Connect for a visitor that the Meeting knows. A node without
 	// meetings only finds, and so adds no peer.
 	Returning bool
+	// Overrides marks a token that applies at once and in full, whatever other tokens have said, unless
+	// the backend has restricted the peer since. If it changes Hidden, it gets a new peer.
+	Overrides bool
 }
 
 // Arrival is a request for a peer that the room does not have.

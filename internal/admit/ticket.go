@@ -19,6 +19,12 @@ const Grace = 2 * time.Minute
 // ErrNoSession refuses an expired token that would start a session.
 var ErrNoSession = errors.New("the token has expired, and its session has ended")
 
+// ErrNoDialect refuses a client whose signaling protocol the room's node lacks.
+var ErrNoDialect = errors.New("the node of the room does not have the client's dialect")
+
+// OtherDevice is the reason of the removal that a replaced client is told of.
+const OtherDevice = "joined on another device"
+
 // Ticket is what a room learns of the token of a connection. It goes between nodes as JSON.
 type Ticket struct {
 	Session
@@ -49,8 +55,9 @@ func (t Ticket) Check(latest Session, connected bool, lostAt, now time.Time) err
 }
 
 // Replaces reports whether the connection ends another session although its client responds.
+// Without Issued, the order of the connections decides.
 func (t Ticket) Replaces(current Session) bool {
-	return t.Replace && !t.Expired && t.Issued >= current.Issued
+	return t.Replace && !t.Expired && (t.Issued == 0 || t.Issued >= current.Issued)
 }
 
 // TicketOf returns the ticket of a room.PeerSink, which is zero if the sink has none.

@@ -27,7 +27,10 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 	opts.OrphanWithoutWebhook = func(e room.Event) { s.frontend.sendLostRoom("", e) }
 	opts.Missed = s.frontend.sockets.ReportGap
 	opts.WebhookURL = string(s.cfg.WebhookURL)
-	if len(s.joinKeys()) > 0 {
+	if s.frontend.media != nil {
+		opts.Dialects = s.frontend.media.Dialects()
+	}
+	if s.revokesTokens() {
 		opts.Revoke = s.revokeRoom
 	}
 	switch {

@@ -68,7 +68,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 	f.admission = &httpapi.Admission{
 		Policy: httpapi.JoinPolicy{Audience: s.cfg.JoinAudience, Strict: s.cfg.JoinStrict, Warnings: logx.NewRepeats(s.log.Slog("http"))},
 
-		Keys: s.joinKeys(), ServerIDs: s.cfg.FeatureRequestRouting && s.cfg.Dist.Enabled, NoPeers: !s.cfg.WebRTC.Used,
+		Keys: s.joinKeys(), OtherTokens: s.revokesTokens(), ServerIDs: s.cfg.FeatureRequestRouting && s.cfg.Dist.Enabled, NoPeers: !s.cfg.WebRTC.Used,
 		Rooms: func() httpapi.AdmissionRooms { return s.cluster.Anywhere() },
 	}
 	f.admission.Deletions.Ask, f.admission.Deletions.Margin = s.exchangeDeletion, s.margin

@@ -40,6 +40,9 @@ type revocationPage struct {
 	Next    int
 }
 
+// revokesTokens reports whether backends sign tokens, which outlast their rooms.
+func (s *server) revokesTokens() bool { return len(s.joinKeys())+len(s.cfg.LiveKit.Keys) > 0 }
+
 // keepRevocations loads the revocations of join tokens and the removed peers, and stores each new one.
 // No request waits for that write, but a persistent room's own records follow it.
 func (s *server) keepRevocations(a *httpapi.Admission) error {
@@ -108,7 +111,7 @@ func (s *server) copyRevocations() {
 			if err := s.retired.copyFrom(ctx, s.cluster, e.Node); err != nil {
 				s.main.Warn("cannot copy retired signing keys; this node may refuse links from before the cluster was formed", "node", e.Node, "error", err)
 			}
-			if len(s.joinKeys()) > 0 {
+			if s.revokesTokens() {
 				s.copyRevocationsOf(ctx, e.Node)
 			}
 			s.copyRemovalsOf(ctx, e.Node)

@@ -15,6 +15,9 @@ func addAdmissionOptions(options map[string]any, cfg room.PeerConfig) {
 	if e := cfg.Entry; e != (admit.Entry{}) {
 		options["fjordExempt"], options["fjordName"], options["fjordReturning"] = e.Exempt, e.Name, e.Returning
 	}
+	if cfg.Entry.Overrides {
+		options["fjordOverrides"] = true
+	}
 	if cfg.Step != "" || cfg.GuestID != "" {
 		options["fjordStep"] = string(cfg.Step)
 		options["fjordGuest"] = cfg.GuestID
@@ -24,6 +27,7 @@ func addAdmissionOptions(options map[string]any, cfg room.PeerConfig) {
 func readAdmissionOptions(cfg *room.PeerConfig, options map[string]any) error {
 	name, _ := options["fjordName"].(string)
 	cfg.Entry = admit.Entry{Exempt: options["fjordExempt"] == true, Name: name, Returning: options["fjordReturning"] == true}
+	cfg.Entry.Overrides = options["fjordOverrides"] == true
 	step, _ := options["fjordStep"].(string)
 	cfg.Step = admit.Step(step)
 	cfg.GuestID, _ = options["fjordGuest"].(string)

@@ -47,6 +47,9 @@ const abilityLives = etf.Atom("room_lives")
 // abilitySpans says that the node's rooms span nodes. Release 1528153 does not advertise that.
 const abilitySpans = etf.Atom("spanning")
 
+// abilityDialect precedes the name of a signaling protocol that the node's SFU has.
+const abilityDialect = "dialect_"
+
 // maxKeys bounds those that are kept of a node.
 const maxKeys = 16
 
@@ -55,6 +58,7 @@ type Info struct {
 	Version, Address string
 	Region           string   // FJ_REGION; empty up to release 915440e2
 	Keys             []string // marks of the keys that it accepts (token.Signer)
+	Dialects         []string // see abilityDialect
 	Lives            bool     // it has abilityLives
 	Spans            bool     // it has abilitySpans
 	Identities       bool     // it has abilityIdentities
@@ -82,6 +86,9 @@ func infoTerm(i Info) etf.Term {
 	}
 	if i.Agents {
 		abilities = append(abilities, abilityAgents)
+	}
+	for _, name := range i.Dialects {
+		abilities = append(abilities, etf.Atom(abilityDialect+name))
 	}
 	for _, mark := range i.Keys {
 		abilities = append(abilities, etf.Atom(abilityKey+mark))
@@ -112,6 +119,9 @@ func parseInfo(t etf.Term) (Info, error) {
 		info.Stores = info.Stores || name == abilityStores
 		info.Agents = info.Agents || name == abilityAgents
 		info.Spans = info.Spans || name == abilitySpans
+		if dialect, ok := strings.CutPrefix(string(name), abilityDialect); ok && len(info.Dialects) < maxKeys {
+			info.Dialects = append(info.Dialects, dialect)
+		}
 		if mark, ok := strings.CutPrefix(string(name), abilityKey); ok && len(info.Keys) < maxKeys {
 			info.Keys = append(info.Keys, mark)
 		}

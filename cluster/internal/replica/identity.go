@@ -29,7 +29,7 @@ func (p *Peer) revoked() int64 {
 	switch {
 	case p.Identity.Value.Subject == "" || p.visible():
 		return 0
-	case p.Removed.Value != nil && !p.Removed.Value.Crashed:
+	case p.Removed.Value != nil && !p.Removed.Value.Crashed && !p.Removed.Value.Superseded:
 		return p.Tokens.Removed(time.UnixMicro(p.Removed.At.Time))
 	}
 	return p.Tokens.Changed
@@ -85,6 +85,11 @@ func (r *Replica) readmit(s *state, cfg room.PeerConfig) (_ room.Peer, known boo
 		return room.Peer{}, false, nil
 	}
 	p := found.Peer
+	if cfg.Supersedes(p.identity(), p.Tokens) {
+		p.Removed = write(r, &Removal{Reason: admit.OtherDevice, Superseded: true})
+		r.expire(s, p)
+		return room.Peer{}, false, nil
+	}
 	if p.Marked(admit.MarkPromoted) {
 		cfg = cfg.Promoted()
 	}

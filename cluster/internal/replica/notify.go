@@ -137,10 +137,12 @@ func tellRemoval(tell func(room.Event), id room.ID, p Peer, why *Removal, revoke
 		reason := room.Removed
 		if why == nil { // a timer has removed it, on a node that had lost its media node
 			reason = room.NodeLost
+		} else if why.Superseded {
+			reason = room.Replaced
 		}
 		tell(room.PeerDisconnected{ID: id, Peer: p.ID, Identity: p.identity(), Reason: reason})
 	}
-	tell(room.PeerDeleted{ID: id, Peer: p.ID, Identity: p.identity(), Revoked: revoked, Requested: why != nil})
+	tell(room.PeerDeleted{ID: id, Peer: p.ID, Identity: p.identity(), Revoked: revoked, Requested: why != nil && !why.Superseded})
 }
 
 func tellTracks(tell func(room.Event), id room.ID, owner room.Endpoint, before, after []Track) {

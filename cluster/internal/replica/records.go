@@ -127,8 +127,9 @@ type Peer struct {
 
 // Removal says why a peer is gone.
 type Removal struct {
-	Reason  string
-	Crashed bool
+	Superseded bool `json:",omitzero"` // by a new peer of its identity; see admit.Entry.Overrides
+	Reason     string
+	Crashed    bool
 }
 
 func (p *Peer) merge(o Peer) bool {

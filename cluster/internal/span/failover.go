@@ -93,6 +93,7 @@ func (d *websockets) leave(name string, hasTarget func(*forwardedSocket) bool) {
 // failoverTarget is called with s.mu held.
 func (s *Service) failoverTarget(r *forwardedSocket, lost string, c *checkpoint) (candidate, bool) {
 	except := append(s.unfitStandbys(lost, c.Turns), s.replica.CannotMute(r.room)...)
+	except = append(except, s.members.withoutDialect(room.ClientOf(r.sink))...)
 	for n := range s.members.heard {
 		if s.members.isQuiet(n, time.Now()) { // all are, if this node is the one that has paused or is cut off
 			except = append(except, n)

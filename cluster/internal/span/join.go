@@ -139,6 +139,7 @@ func (s *Service) mediaNodeOf(j *joining, p replica.Peer, client room.Client, fa
 	if client.OneOffer != nil {
 		return s.opts.Self, len(failed) == 0
 	}
+	failed = slices.Concat(failed, s.members.withoutDialect(client))
 	// Only the media node can tell whether the connection that it has is alive.
 	current, connected := p.Presence.Seat, p.Presence.Connected && !p.Presence.Interrupted
 	if _, heard := s.members.heard[current]; connected && (heard || current == s.opts.Self) && !slices.Contains(failed, current) {

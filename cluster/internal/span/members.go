@@ -30,6 +30,7 @@ type beat struct {
 	Markers       bool                `json:",omitzero"` // see outbox.Member
 	Turn          string              `json:",omitzero"` // its mover.TurnServers; empty: it takes over no connections
 	TokenKeys     map[string][]string `json:",omitzero"` // of Options
+	Dialects      []string            `json:",omitzero"` // likewise
 }
 
 // refusedKey names a key of clients' tokens that the node does not accept, if there is one.
@@ -81,6 +82,16 @@ func (ms *members) unfitFor(cfg room.PeerConfig) (nodes []replica.Node) {
 	for n := range ms.heard {
 		if m := ms.byName[n.Name()]; m != nil && !m.Subscriptions {
 			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// withoutDialect lists the nodes that would not understand a client.
+func (ms *members) withoutDialect(client room.Client) (nodes []replica.Node) {
+	for _, m := range ms.byName {
+		if dialect := client.NeededDialect(); dialect != "" && !slices.Contains(m.Dialects, dialect) {
+			nodes = append(nodes, m.node)
 		}
 	}
 	return nodes
@@ -187,6 +198,7 @@ func (s *Service) ownBeat() *beat {
 		Region: s.opts.Region, Address: s.opts.Address, Load: s.opts.Local.Usage().ForwardedTracks,
 		Subscriptions: true, Markers: true, Pending: s.members.pending,
 	}
+	b.Dialects = s.opts.Dialects
 	if s.mover != nil {
 		b.Turn, b.TokenKeys = s.mover.TurnServers(), s.opts.TokenKeys
 	}

@@ -51,6 +51,8 @@ type Options struct {
 	Address  string // FJ_HOST
 	PeerHost string // FJ_PEER_HOST
 	MaxRooms int    // FJ_MAX_ROOMS
+	// Dialects is that of cluster.Options.
+	Dialects []string
 	// TokenKeys is that of cluster.Spanning.
 	TokenKeys map[string][]string
 	// Post sends a message to the Service of another node, if that has one.

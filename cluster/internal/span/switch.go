@@ -22,7 +22,7 @@ const (
 // standbysFor chooses the nodes that a published SDK can move to later, since it keeps its first TURN
 // servers. They are named by those servers, which outlast a restart. s.mu is held.
 func (s *Service) standbysFor(j joining, signalingNode string) (turns []string) {
-	except := s.unfitTargets(signalingNode)
+	except := append(s.unfitTargets(signalingNode), s.members.withoutDialect(j.client())...)
 	for len(turns) < standbyCount {
 		c, found := s.placer.choose(request{room: j.Room, region: j.Region, except: except})
 		if !found {
@@ -47,9 +47,9 @@ func (s *Service) unfitTargets(name string) []replica.Node {
 // unfitTargetsFor is unfitTargets for one connection. s.mu is held.
 func (s *Service) unfitTargetsFor(c *connection) []replica.Node {
 	if !c.resumes && !c.client.Agent {
-		return s.unfitStandbys(c.switchable.key.node, c.standbys)
+		return append(s.unfitStandbys(c.switchable.key.node, c.standbys), s.members.withoutDialect(c.client)...)
 	}
-	except := s.unfitTargets("")
+	except := append(s.unfitTargets(""), s.members.withoutDialect(c.client)...)
 	for n := range s.members.heard {
 		if s.members.byName[n.Name()].refusedKey(s.opts.TokenKeys) != "" {
 			except = append(except, n)

@@ -139,22 +139,30 @@ func (s *Sockets) accept(w http.ResponseWriter, r *http.Request, name string, li
 	socket.compression = negotiatedCompression(w.Header())
 	socket.setReadLimit(int64(maxFirstMessage + max(len(s.Token), len(s.Old.Token))))
 	socket.greeted = s.waiting.add(socket)
-	if !s.group.Go(name, func(ctx context.Context) error {
+	if !s.startWriter(socket, name, r.RemoteAddr) {
+		socket.greeted()
+		return nil
+	}
+	return socket
+}
+
+// startWriter closes the socket and reports false if the node stops.
+func (s *Sockets) startWriter(socket *socket, name, client string) bool {
+	started := s.group.Go(name, func(ctx context.Context) error {
 		_ = socket.write(ctx) // how a client went is no news, but for one that has missed something
-		if socket.wasSlow() || conn.late.Load() {
+		if socket.wasSlow() || socket.conn.late.Load() {
 			level := slog.LevelWarn // a server has missed notifications
 			if name == "peer" {
 				level = slog.LevelInfo // phones lose their network every day
 			}
 			article := map[bool]string{false: "A ", true: "An "}[name == "agent"]
-			s.Logger.Log(ctx, level, article+name+" WebSocket was closed because its client does not read what it is sent", "client", r.RemoteAddr)
+			s.Logger.Log(ctx, level, article+name+" WebSocket was closed because its client does not read what it is sent", "client", client)
 			s.Traffic.SlowSocket()
 		}
 		return nil
-	}) {
-		socket.greeted()
-		_ = ws.CloseNow()
-		return nil
+	})
+	if !started {
+		_ = socket.ws.CloseNow()
 	}
-	return socket
+	return started
 }

@@ -1,0 +1,134 @@
+package rtc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	// admitLimit is below the 15 s for which the JavaScript SDK waits for its websocket.
+	admitLimit   = 12 * time.Second
+	waitingRetry = time.Second
+)
+
+// Admission turns tokens into peers.
+type Admission struct {
+	Rooms      rooms.Rooms
+	AutoCreate bool
+	// Deletions and Removed are shared with join tokens.
+	Deletions *admit.Deletions
+	Removed   func(peer string) bool
+}
+
+func (a Admission) checkRevocations(j *join) error {
+	switch {
+	case j.peer.IssuedUntil(a.Deletions.Until(string(j.room))):
+		return errRoomDeleted
+	case j.peer.IssuedUntil(a.Deletions.Until(admit.SubjectKey(string(j.room), j.claims.Subject))), a.Removed(j.claims.Refresh.Peer):
+		return room.ErrTokenRevoked
+	}
+	return nil
+}
+
+// admit returns the peer of a new join. The protocol has no waiting state, so it blocks for a waiting room.
+func (a Admission) admit(ctx context.Context, j *join) (room.Peer, error) {
+	for {
+		peer, err := a.add(ctx, j)
+		if !peer.Waiting && !errors.Is(err, admit.ErrWaiting) {
+			return peer, err
+		}
+		if deadline, _ := ctx.Deadline(); ctx.Err() != nil || time.Until(deadline) < 2*waitingRetry {
+			return peer, admit.ErrWaiting
+		}
+		time.Sleep(waitingRetry)
+	}
+}
+
+func (a Admission) mayCreate(j *join) bool { return a.AutoCreate || j.claims.Video.RoomCreate }
+
+func (a Admission) add(ctx context.Context, j *join) (peer room.Peer, err error) {
+	if err = a.checkRevocations(j); err != nil {
+		return peer, err
+	}
+	// A search for an unknown room would fail while any node is frozen.
+	if cluster, ok := a.Rooms.Service.(interface{ Knows(room.ID) bool }); !ok || cluster.Knows(j.room) || !a.mayCreate(j) {
+		if peer, err = a.Rooms.Service.AddPeer(ctx, j.room, j.peer); !errors.Is(err, room.ErrNotFound) || !a.mayCreate(j) {
+			return peer, err
+		}
+	}
+	creator := a.Rooms
+	creator.Check = func(ctx context.Context) error {
+		a.Deletions.Sync(ctx, string(j.room))
+		return a.checkRevocations(j)
+	}
+	if _, err = creator.Ensure(ctx, j.create); err != nil {
+		return peer, err
+	}
+	peer, err = a.Rooms.Service.AddPeer(ctx, j.room, j.peer)
+	return peer, endedMeanwhile(err)
+}
+
+// endedMeanwhile makes a client retry whose room or peer has ended between two steps of its join.
+func endedMeanwhile(err error) error {
+	if errors.Is(err, room.ErrNotFound) || errors.Is(err, room.ErrPeerNotFound) {
+		return fmt.Errorf("the room or the peer ended during the join: %w", room.ErrUnreachable)
+	}
+	return err
+}
+
+// find changes nothing.
+func (a Admission) find(ctx context.Context, j *join) (room.Peer, error) {
+	if err := a.checkRevocations(j); err != nil {
+		return room.Peer{}, err
+	}
+	cfg := j.peer
+	cfg.Step = admit.Find
+	return a.Rooms.Service.AddPeer(ctx, j.room, cfg)
+}
+
+// resume returns the peer of a sid. The ticket of the join decides whether that sid is its latest.
+func (a Admission) resume(ctx context.Context, j *join, sid string) (room.Peer, error) {
+	peer, err := a.find(ctx, j)
+	if err == nil && (peer.Status != room.Connected || !livekit.IsSIDOf(peer.ID, sid)) {
+		err = admit.ErrNoSession
+	}
+	return peer, err
+}
+
+// validate predicts the result of admit.
+func (a Admission) validate(ctx context.Context, j *join) error {
+	ctx, cancel := context.WithTimeout(ctx, admitLimit)
+	defer cancel()
+	_, err := a.find(ctx, j)
+	if errors.Is(err, room.ErrPeerNotFound) {
+		err = a.checkPlace(ctx, j)
+	}
+	if errors.Is(err, room.ErrNotFound) && a.mayCreate(j) {
+		return nil
+	}
+	return err
+}
+
+func (a Admission) checkPlace(ctx context.Context, j *join) error {
+	r, err := a.Rooms.Service.Get(ctx, j.room)
+	if err != nil {
+		return err
+	}
+	connected := 0
+	for _, p := range r.Peers {
+		if p.Status == room.Connected {
+			connected++
+		}
+	}
+	if r.Config.MaxPeers != nil && connected >= *r.Config.MaxPeers {
+		return room.ErrPeerLimit
+	}
+	return r.Meeting.Enter(j.peer.Arrival(""), func() int { return connected }, time.Now().UnixMicro()).Err
+}

@@ -1,0 +1,101 @@
+// Package rtc serves the websockets of LiveKit's clients. It admits their tokens, and passes their
+// messages to the SFU's dialect, which may run on another node.
+package rtc
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/sockets"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/logx"
+)
+
+// maxMessage is in bytes, as for other peers.
+const maxMessage = 1 << 20
+
+// Handler serves /rtc, /rtc/v1 and their validate routes. It never logs a URL, which has the token.
+type Handler struct {
+	Keys      auth.Keys
+	Admission Admission
+	Sockets   *sockets.Sockets
+	Draining  func() bool
+	Log       *slog.Logger
+	Refusals  *logx.Repeats
+}
+
+// Route returns nil for a path of another handler.
+func (h *Handler) Route(path string) http.HandlerFunc {
+	serve := (*Handler).connect
+	switch strings.Trim(path, "/") {
+	case "rtc", "rtc/v1":
+	case "rtc/validate", "rtc/v1/validate":
+		serve = (*Handler).validate
+	default:
+		return nil
+	}
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		w.Header().Set("Cache-Control", "no-store")
+		if r.Method == http.MethodOptions {
+			w.Header().Set("Access-Control-Allow-Headers", "Authorization, *")
+			w.WriteHeader(http.StatusNoContent)
+			return
+		}
+		j, err := readJoin(h.Keys, r)
+		if err == nil {
+			err = serve(h, w, r, j)
+		}
+		if err != nil {
+			status, text := describe(err)
+			h.Refusals.Log(slog.LevelWarn, text, "LiveKit client refused", "room_id", j.room, "identity", j.peer.Identity.Subject, "reason", err)
+			http.Error(w, text, status)
+		}
+	}
+}
+
+// validate tells a browser why its websocket has failed, because it cannot read that response.
+func (h *Handler) validate(w http.ResponseWriter, r *http.Request, j *join) error {
+	if !j.request.GetReconnect() { // a resume is refused on its websocket
+		if err := h.Admission.validate(r.Context(), j); err != nil {
+			return err
+		}
+	}
+	_, _ = io.WriteString(w, "success") // the client may be gone
+	return nil
+}
+
+func (h *Handler) connect(w http.ResponseWriter, r *http.Request, j *join) error {
+	socket, err := h.Sockets.NewBinary(r)
+	if err != nil {
+		return refusal{http.StatusBadRequest, err}
+	}
+	defer h.Sockets.Traffic.Socket()()
+	s := newSession(h, j, socket)
+	defer s.end()
+	if err = s.open(r.Context()); err != nil {
+		leave, final := leaveForResume(err)
+		if !j.request.GetReconnect() || !final {
+			return err
+		}
+		s.dismiss(leave, err.Error()) // an HTTP error would end the call, or repeat the resume
+	}
+	if !socket.Accept(w, r, maxMessage, leave{lkpb.DisconnectReason_SERVER_SHUTDOWN, lkpb.LeaveRequest_RESUME}.encode()) {
+		return nil
+	}
+	defer socket.End()
+	for ctx := context.WithoutCancel(r.Context()); ; {
+		message, err := socket.Read(ctx)
+		if err == nil {
+			err = s.receive(message)
+		}
+		if err != nil {
+			s.stop(err)
+			return nil
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package rtc
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/room"
+)
+
+// maxCapabilities bounds a list that every other participant receives.
+const maxCapabilities = 64
+
+// join is what a client asks for, in its token and its query.
+type join struct {
+	claims        auth.Claims
+	request       *lkpb.JoinRequest
+	oneConnection bool
+
+	room    room.ID
+	create  *lkpb.CreateRoomRequest
+	peer    room.PeerConfig
+	profile livekit.Profile // without a sid
+}
+
+// readJoin also returns a join with an error, for the log.
+func readJoin(keys auth.Keys, r *http.Request) (j *join, err error) {
+	j = &join{}
+	if j.claims, err = keys.FromRequest(r); err != nil {
+		return j, refusal{http.StatusUnauthorized, err}
+	}
+	if !j.claims.Video.RoomJoin || j.claims.Video.Room == "" {
+		return j, refusal{http.StatusUnauthorized, errors.New("permissions denied: the token needs the grants roomJoin and room")}
+	}
+	q := r.URL.Query()
+	if j.oneConnection = q.Has("join_request"); !j.oneConnection && strings.Contains(r.URL.Path, "/v1") {
+		return j, refusal{http.StatusBadRequest, errors.New("join_request is required")}
+	}
+	if j.request, err = readQuery(q); err != nil {
+		return j, refusal{http.StatusBadRequest, err}
+	}
+	j.request.ClientInfo.Browser = cmp.Or(j.request.ClientInfo.Browser, browserOf(r.UserAgent()))
+	if q.Get("publish") != "" { // as an ordinary join, it would replace the participant's main connection
+		return j, refusal{http.StatusBadRequest, errors.New("the parameter publish is not supported: use a token with another identity")}
+	}
+	if !j.request.Reconnect && !j.claims.Video.CanUpdateOwnMetadata && (j.request.Metadata != "" || len(j.request.ParticipantAttributes) > 0) {
+		return j, refusal{http.StatusUnauthorized, errors.New("permissions denied: metadata and attributes need the grant canUpdateOwnMetadata")}
+	}
+	if err = cmp.Or(j.readRoom(), j.readPeer(), j.readProfile()); err != nil {
+		return j, refusal{http.StatusBadRequest, err}
+	}
+	return j, nil
+}
+
+func (j *join) readRoom() error {
+	var c lkpb.RoomConfiguration
+	if text := j.claims.RoomConfig; len(text) > 0 && string(text) != "null" {
+		if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, &c); err != nil {
+			return fmt.Errorf("roomConfig: %w", err)
+		}
+	}
+	j.room, j.create = rooms.ID(j.claims.Video.Room), &lkpb.CreateRoomRequest{
+		Name: j.claims.Video.Room, EmptyTimeout: c.EmptyTimeout, DepartureTimeout: c.DepartureTimeout, MaxParticipants: c.MaxParticipants,
+		Metadata: c.Metadata, Agents: c.Agents,
+	}
+	if c.Egress != nil { // the application would take the room for recorded
+		return errors.New("roomConfig: egress is not supported")
+	}
+	return cmp.Or(rooms.CheckName(j.create.Name), rooms.CheckMetadata(c.Metadata))
+}
+
+func (j *join) readPeer() error {
+	kind, may := cmp.Or(strings.ToLower(j.claims.Kind), "standard"), livekit.Permissions(j.claims.Video.Permission())
+	identity, err := room.ReadIdentity(j.claims.Subject, map[string]any{livekit.KindAttribute: kind})
+	if err != nil {
+		return err
+	}
+	identity.Hidden = j.claims.Video.Hidden
+	j.peer = room.PeerConfig{
+		Type: room.PeerWebRTC, EnableSimulcast: true, Identity: identity, Issued: issued(j.claims),
+		Invited: true, // no backend request would delete the peer
+		Step:    admit.Connect, Entry: admit.Entry{Overrides: true, Exempt: kind == "agent", Name: j.claims.Name},
+		Permissions: room.Permissions{
+			PublishAudio: &may.PublishAudio, PublishVideo: &may.PublishVideo, PublishScreen: &may.PublishScreen,
+			Subscribe: &may.Subscribe, SendMessages: &may.SendMessages,
+		},
+	}
+	return nil
+}
+
+// issued is the latest time at which a token can have been signed, in Unix milliseconds, so that a
+// new one is never taken for revoked. Some SDKs write no iat, and an nbf of 0.
+func issued(c auth.Claims) int64 {
+	at := time.Now()
+	if date := cmp.Or(c.IssuedAt, c.NotBefore); date != nil && date.Unix() > 0 {
+		at = date.Time
+	}
+	return cmp.Or(c.Refresh.Issued, admit.EndOfSecond(at.UnixMilli()))
+}
+
+func (j *join) readProfile() (err error) {
+	if len(j.request.ClientInfo.Capabilities) > maxCapabilities {
+		return fmt.Errorf("a client may have %d capabilities", maxCapabilities)
+	}
+	own := j.request.ParticipantAttributes
+	maps.DeleteFunc(own, func(_, value string) bool { return value == "" }) // a join deletes none of the token's
+	j.profile, err = livekit.Profile{Metadata: j.claims.Metadata, Attributes: j.claims.Attributes}.With(j.claims.Name, j.request.Metadata, own)
+	j.request.Metadata, j.request.ParticipantAttributes = "", nil
+	return err
+}

@@ -1,0 +1,205 @@
+package rtc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/coder/websocket"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/http/internal/sockets"
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	// rejoinLimit is short, because the client's pings get no response meanwhile.
+	rejoinLimit = 5 * time.Second
+	// maxRejoins bounds the joins that follow each other within rejoinLimit. The client has a backoff.
+	maxRejoins = 5
+	// leaveWait is how long a client has to close its websocket after a leave. SDKs that see the
+	// server close it first may resume, whatever the leave says.
+	leaveWait = time.Second
+)
+
+var errMalformed = errors.New("malformed SignalRequest")
+
+// client is a sockets.Binary.
+type client interface {
+	room.Prober
+	Send(message []byte)
+	Close(code websocket.StatusCode, reason string)
+}
+
+// session is one websocket. It joins its peer again whenever the media change nodes.
+type session struct {
+	handler   *Handler
+	client    client
+	log       *slog.Logger
+	tokens    *refresher
+	dismissed atomic.Bool // the client has been sent a leave
+
+	mu       sync.Mutex // held during a join, so that requests wait for it
+	join     *join
+	sid      string
+	sink     *sink
+	peer     room.PeerSession // nil: not joined
+	recent   requests
+	rejoins  int
+	rejoined time.Time
+}
+
+func newSession(h *Handler, j *join, c client) *session {
+	log := h.Log.With("room_id", j.room, "identity", j.claims.Subject)
+	return &session{handler: h, client: c, log: log, join: j, tokens: &refresher{keys: h.Keys, first: j.claims, send: c.Send, log: log}}
+}
+
+// open is the first join.
+func (s *session) open(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, admitLimit)
+	defer cancel()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.join.request.Reconnect {
+		s.sid = s.join.request.ParticipantSid
+		return s.resume(ctx)
+	}
+	peer, err := s.handler.Admission.admit(ctx, s.join)
+	if err != nil {
+		return err
+	}
+	s.sid = livekit.NewParticipantSID(peer.ID)
+	return endedMeanwhile(s.attach(ctx, peer.ID, admit.Ticket{Replace: true}))
+}
+
+// resume has the ticket of an expired token, which continues its own session and starts none. s.mu is held.
+func (s *session) resume(ctx context.Context) error {
+	peer, err := s.handler.Admission.resume(ctx, s.join, s.sid)
+	if err != nil {
+		return err
+	}
+	return s.attach(ctx, peer.ID, admit.Ticket{Expired: true})
+}
+
+// attach is called with s.mu held.
+func (s *session) attach(ctx context.Context, peer string, ticket admit.Ticket) error {
+	j := s.join
+	ticket.Key = admit.SessionKey("", s.sid)
+	next := &sink{session: s, peer: peer, ticket: ticket}
+	joined, err := s.handler.Admission.Rooms.Service.Join(ctx, j.room, peer, next)
+	if err != nil {
+		next.closed.Store(true)
+		return err
+	}
+	j.profile.SID = s.sid
+	joined.Receive(livekit.EncodeHello(livekit.Hello{
+		Profile: j.profile, Permission: j.claims.Video.Permission(), Request: encode(j.request), OneConnection: j.oneConnection, Continues: s.sink != nil,
+	}))
+	s.sink, s.peer = next, joined
+	j.request = &lkpb.JoinRequest{ClientInfo: j.request.ClientInfo, ConnectionSettings: j.request.ConnectionSettings, Reconnect: true, ParticipantSid: s.sid}
+	for _, r := range s.recent.list {
+		joined.Receive(r.frame)
+	}
+	return nil
+}
+
+// detach is called with s.mu held.
+func (s *session) detach(reason error) {
+	if s.peer != nil {
+		s.sink.closed.Store(true)
+		s.peer.Gone(reason)
+		s.peer = nil
+	}
+}
+
+// receive takes a message of the client. An error ends the websocket.
+func (s *session) receive(message []byte) error {
+	var request lkpb.SignalRequest
+	if err := proto.Unmarshal(message, &request); err != nil {
+		return fmt.Errorf("%w: %w", errMalformed, err)
+	}
+	if request.GetLeave() != nil {
+		return room.Left
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.peer != nil {
+		s.peer.Receive(s.recent.add(message, time.Now()))
+	}
+	return nil
+}
+
+// stop takes the error that has ended the reading. Even a clean close is a lost connection, because
+// SDKs close their websocket in order to resume.
+func (s *session) stop(err error) {
+	if errors.Is(err, errMalformed) || errors.Is(err, sockets.ErrText) || errors.Is(err, websocket.ErrMessageTooBig) {
+		s.log.Warn("closing the websocket of a LiveKit client", "reason", err)
+		s.client.Close(websocket.StatusInvalidFramePayloadData, err.Error())
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.detach(room.DisconnectOf(err))
+	s.tokens.stop()
+}
+
+func (s *session) end() { s.stop(room.ConnectionLost) }
+
+// closed follows room.PeerSink.Close.
+func (s *session) closed(by *sink, code websocket.StatusCode, reason string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.sink != by || s.peer == nil {
+		return
+	}
+	s.detach(room.ConnectionLost)
+	switch {
+	case s.dismissed.Load():
+	case reason == room.ErrPeerConnected.Error(): // usually by its own resume, which a leave would end
+		s.client.Close(code, reason)
+	case code != websocket.StatusServiceRestart:
+		s.dismiss(leaveForClose(code, reason), reason)
+	default:
+		if err := s.rejoin(); err != nil {
+			leave, _ := leaveForResume(err)
+			s.dismiss(leave, err.Error())
+		}
+	}
+}
+
+// rejoin is called with s.mu held.
+func (s *session) rejoin() error {
+	if s.handler.Draining() {
+		return room.ErrDraining
+	}
+	if time.Since(s.rejoined) > rejoinLimit {
+		s.rejoins = 0
+	}
+	if s.rejoins, s.rejoined = s.rejoins+1, time.Now(); s.rejoins > maxRejoins {
+		return errors.New("media nodes keep closing the connection")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), rejoinLimit)
+	defer cancel()
+	return s.resume(ctx)
+}
+
+func (s *session) dismiss(l leave, cause string) {
+	s.log.Info("LiveKit client told to leave", "reason", l.reason.String(), "action", l.action.String(), "cause", cause)
+	s.tokens.stop()
+	s.client.Send(l.encode())
+	s.awaitClose()
+}
+
+// awaitClose follows a leave.
+func (s *session) awaitClose() {
+	if !s.dismissed.Swap(true) {
+		run.Timer(leaveWait, run.LogPanic, func() { s.client.Close(websocket.StatusNormalClosure, "") })
+	}
+}

@@ -1,0 +1,52 @@
+package rtc
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/coder/websocket"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/room"
+)
+
+// leaveField is that of lkpb.SignalResponse, whose only member is a oneof.
+const leaveField = 8
+
+// sink is the room.PeerSink of one join of a session.
+type sink struct {
+	session *session
+	peer    string
+	ticket  admit.Ticket
+	closed  atomic.Bool
+}
+
+func (k *sink) Send(frame []byte) {
+	s := k.session
+	switch out, err := livekit.DecodeOutbound(frame); {
+	case k.closed.Load():
+	case err != nil:
+		k.Close(int(websocket.StatusInternalError), err.Error())
+	case out.Profile != nil:
+		s.tokens.update(k.peer, *out.Profile)
+	case out.Response != nil:
+		s.client.Send(out.Response)
+		if field, _, _ := protowire.ConsumeTag(out.Response); field == leaveField {
+			s.awaitClose()
+		}
+	}
+}
+
+// Close must not block, and its caller may hold locks that Gone and Join need.
+func (k *sink) Close(code int, reason string) {
+	if !k.closed.Swap(true) {
+		run.Timer(0, run.LogPanic, func() { k.session.closed(k, websocket.StatusCode(code), reason) })
+	}
+}
+
+func (k *sink) Answers(ctx context.Context) bool { return k.session.client.Answers(ctx) }
+func (k *sink) Client() room.Client              { return room.Client{Dialect: livekit.Dialect, ID: k.session.sid} }
+func (k *sink) Ticket() admit.Ticket             { return k.ticket }
