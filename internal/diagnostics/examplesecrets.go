@@ -32,6 +32,12 @@ func ExampleSecrets(cfg config.Config) (list []overview.Problem) {
 		return nil
 	}
 	const generate = "the output of `openssl rand -hex 32`"
+	var liveKit config.Secret
+	for _, key := range cfg.LiveKit.Keys {
+		if isExample(key.Secret) {
+			liveKit = key.Secret
+		}
+	}
 	for _, s := range []struct {
 		name         string
 		now, old     config.Secret
@@ -41,6 +47,7 @@ func ExampleSecrets(cfg config.Config) (list []overview.Problem) {
 		{"FJ_SERVER_API_TOKEN", cfg.ServerAPIToken, cfg.OldAPIToken, true, "control every room", generate},
 		{"FJ_SECRET_KEY_BASE", cfg.SecretKeyBase, cfg.OldSecretKeyBase, true, "forge tokens and invitations", generate},
 		{"FJ_JOIN_KEY", cfg.JoinKey, cfg.OldJoinKey, true, "forge join tokens", generate},
+		{"FJ_LIVEKIT_KEYS", liveKit, "", true, "control every room", "a key, a colon and " + generate},
 		{"FJ_WEBHOOK_SECRET", cfg.WebhookSecret, cfg.OldWebhookSecret, true, "forge webhooks", "whsec_ and the output of `openssl rand -base64 32`"},
 		{"FJ_DIST_COOKIE", cfg.Dist.Cookie, cfg.Dist.OldCookie, cfg.Dist.Enabled, "join this cluster through its distribution port", generate},
 		{"FJ_DIST_GOSSIP_SECRET", cfg.Dist.Gossip.Secret, "", cfg.Dist.Enabled, "forge discovery packets", generate},

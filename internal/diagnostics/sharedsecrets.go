@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -55,6 +56,9 @@ func (s *Reporter) sharedSecrets() []overview.Secret {
 		key.Needed = time.Since(s.in.Started) < token.MaxAge // only the backend knows when its tokens expire
 		list = append(list, key)
 	}
+	if marks := liveKitMarks(s.in.Config); marks != "" {
+		list = append(list, overview.Secret{Name: "FJ_LIVEKIT_KEYS", Now: marks})
+	}
 	if s.in.Config.WebhookSecret != "" {
 		list = append(list, secretPair("FJ_WEBHOOK_SECRET", s.in.Config.WebhookSecret, s.in.Config.OldWebhookSecret))
 	}
@@ -91,6 +95,17 @@ func TokenKeyMarks(c config.Config) map[string][]string {
 		}
 	}
 	return marks
+}
+
+// liveKitMarks does not depend on the order of the keys. It is not among TokenKeyMarks, because a
+// client's websocket does not follow its media to another node.
+func liveKitMarks(c config.Config) string {
+	var marks []string
+	for _, key := range c.LiveKit.Keys {
+		marks = append(marks, markOf("FJ_LIVEKIT_KEYS "+key.Name, key.Secret))
+	}
+	slices.Sort(marks)
+	return strings.Join(marks, " ")
 }
 
 func secretPair(name string, now, old config.Secret) overview.Secret {

@@ -117,3 +117,29 @@ func (c cluster) differentKeys() []Problem {
 		Fix:  "Set the same " + name + " on all nodes.",
 	}}
 }
+
+// differentAPIKeys finds nodes that refuse tokens of LiveKit's SDKs which another node accepts.
+func (c cluster) differentAPIKeys() []Problem {
+	const name = "FJ_LIVEKIT_KEYS"
+	var first, want string
+	var others []string
+	for i, r := range c.reports {
+		marks := ""
+		if at := slices.IndexFunc(r.Secrets, func(s Secret) bool { return s.Name == name }); at >= 0 {
+			marks = r.Secrets[at].Now
+		}
+		if i == 0 {
+			first, want = r.Node.Node, marks
+		} else if marks != want {
+			others = append(others, r.Node.Node)
+		}
+	}
+	if len(others) == 0 {
+		return nil
+	}
+	return []Problem{{
+		Severity: SeverityWarning, Kind: KindConfiguration, Node: first,
+		Text: fmt.Sprintf("%s of %s differs from that of %s, so some tokens work on only some nodes.", name, first, list(others)),
+		Fix:  "Set the same " + name + " on all nodes.",
+	}}
+}
