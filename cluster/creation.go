@@ -59,7 +59,7 @@ func (r *Router) place(ctx context.Context, cfg room.Config, asked []member, tok
 // addCandidates takes the members of a poll that can host the room.
 func (p *creation) addCandidates(ctx context.Context, q *usagePoll) {
 	p.candidates, p.loads = slices.Concat(p.candidates, q.asked), slices.Concat(p.loads, q.loads)
-	if p.forToken {
+	if p.forToken || p.cfg.Dialect != "" {
 		p.keepNodesWithIdentities(ctx)
 	}
 	if p.cfg.Persistent {

@@ -38,8 +38,12 @@ func (check tokenCheck) during(ctx context.Context, reserved func() (*reservatio
 	return nil, refusal
 }
 
-// keepNodesWithIdentities drops the candidates that could not admit the peer of a join token.
+// keepNodesWithIdentities drops the candidates that could not admit the peer of a join token, or
+// lack the dialect of the room.
 func (p *creation) keepNodesWithIdentities(ctx context.Context) {
 	p.awaitProbes(ctx, func(x *member) bool { return x.Server && !x.Probed })
-	p.loads = slices.DeleteFunc(slices.Clone(p.loads), func(l Load) bool { return !p.members.get(l.Node).Identities })
+	p.loads = slices.DeleteFunc(slices.Clone(p.loads), func(l Load) bool {
+		x := p.members.get(l.Node)
+		return !x.Identities || p.cfg.Dialect != "" && !slices.Contains(x.Info.Dialects, p.cfg.Dialect)
+	})
 }

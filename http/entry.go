@@ -16,9 +16,14 @@ import (
 // which route is taken.
 func (a *api) entry(routes http.Handler) http.Handler {
 	liveKit := a.liveKitAPI()
+	clients := a.liveKitClients()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if serve := a.Sockets.Handler(r.URL.Path); serve != nil {
 			defer a.Traffic.Socket()()
+			serve(w, r)
+			return
+		}
+		if serve := clients.Route(r); serve != nil {
 			serve(w, r)
 			return
 		}

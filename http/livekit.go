@@ -14,6 +14,8 @@ type LiveKitKey = auth.Key
 // LiveKit configures the routes for LiveKit's SDKs. They need Options.Admission.
 type LiveKit struct {
 	Keys auth.Keys
+	// NoAutoCreate refuses a client whose room does not exist, unless it has the grant roomCreate.
+	NoAutoCreate bool
 }
 
 // liveKitAPI is the handler of the paths below /twirp/, or nil.

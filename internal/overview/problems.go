@@ -22,6 +22,7 @@ func (c cluster) problems() []Problem {
 		all = append(all, c.reach(name)...)
 	}
 	all = append(append(all, c.allCordoned()...), c.differentKeys()...)
+	all = append(all, c.differentAPIKeys()...)
 	all = append(all, c.backlogProblems()...)
 	return sorted(once(append(append(all, c.fewer()...), c.replaced()...)))
 }

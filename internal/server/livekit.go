@@ -7,7 +7,7 @@ func (s *server) liveKit() *httpapi.LiveKit {
 	if len(s.cfg.LiveKit.Keys) == 0 {
 		return nil
 	}
-	return &httpapi.LiveKit{Keys: s.liveKitKeys()}
+	return &httpapi.LiveKit{Keys: s.liveKitKeys(), NoAutoCreate: s.cfg.LiveKit.NoAutoCreate}
 }
 
 func (s *server) liveKitKeys() (keys []httpapi.LiveKitKey) {

@@ -9,6 +9,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/roomattr"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -123,11 +124,11 @@ func (a Admission) checkPlace(ctx context.Context, j *join) error {
 	}
 	connected := 0
 	for _, p := range r.Peers {
-		if p.Status == room.Connected {
+		if p.Status == room.Connected && !roomattr.IsAuxiliary(r.Attributes, p.Identity) {
 			connected++
 		}
 	}
-	if r.Config.MaxPeers != nil && connected >= *r.Config.MaxPeers {
+	if r.Config.MaxPeers != nil && connected >= *r.Config.MaxPeers && !roomattr.IsAuxiliary(r.Attributes, j.peer.Identity) {
 		return room.ErrPeerLimit
 	}
 	return r.Meeting.Enter(j.peer.Arrival(""), func() int { return connected }, time.Now().UnixMicro()).Err

@@ -28,13 +28,21 @@ type Handler struct {
 	Refusals  *logx.Repeats
 }
 
-// Route returns nil for a path of another handler.
-func (h *Handler) Route(path string) http.HandlerFunc {
+// Route returns nil for a request of another handler, and if h is nil.
+func (h *Handler) Route(r *http.Request) http.HandlerFunc {
+	if h == nil {
+		return nil
+	}
 	serve := (*Handler).connect
-	switch strings.Trim(path, "/") {
+	switch strings.Trim(r.URL.Path, "/") {
 	case "rtc", "rtc/v1":
 	case "rtc/validate", "rtc/v1/validate":
 		serve = (*Handler).validate
+	case "":
+		if r.Method == http.MethodHead || r.Method == http.MethodGet && !strings.Contains(r.Header.Get("Accept"), "text/html") {
+			return reachable
+		}
+		return nil
 	default:
 		return nil
 	}
@@ -56,6 +64,13 @@ func (h *Handler) Route(path string) http.HandlerFunc {
 			http.Error(w, text, status)
 		}
 	}
+}
+
+// reachable responds to browsers whose network has returned, and to health checks written for LiveKit.
+func reachable(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Access-Control-Allow-Origin", "*")
+	w.Header().Set("Cache-Control", "no-store")
+	_, _ = io.WriteString(w, "OK") // the client may be gone
 }
 
 // validate tells a browser why its websocket has failed, because it cannot read that response.

@@ -1,0 +1,24 @@
+package httpapi
+
+import (
+	"errors"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
+	"github.com/fjord-media/fjord/room"
+)
+
+// liveKitClients is the handler of the paths below /rtc, or nil.
+func (a *api) liveKitClients() *rtc.Handler {
+	if a.LiveKit == nil || a.Sockets == nil {
+		return nil
+	}
+	return &rtc.Handler{
+		Keys: a.LiveKit.Keys, Sockets: a.Sockets, Log: a.Logger, Refusals: a.warnings,
+		Draining: func() bool { return a.Ready != nil && errors.Is(a.Ready(), room.ErrDraining) },
+		Admission: rtc.Admission{
+			Rooms: rooms.Rooms{Service: a.Admission.Rooms()}, AutoCreate: !a.LiveKit.NoAutoCreate,
+			Deletions: &a.Admission.Deletions, Removed: a.Admission.Removed,
+		},
+	}
+}
