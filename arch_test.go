@@ -99,6 +99,7 @@ func rules() []rule {
 		{"sfu/internal/connection", []string{
 			"sfu/internal/datachannel", "sfu/internal/subscription", "sfu/internal/forward", "sfu/internal/random", "sfu/jsep", "sfu/rtp", "sfu/transport", "sfu/turn", "internal/run",
 		}},
+		{"sfu/internal/packetbus", nil},
 		{"sfu/internal/subscription", []string{"sfu/internal/forward", "sfu/internal/random", "sfu/jsep"}},
 		{"sfu/internal/forward", append(mediaImports(), "sfu/internal/random")},
 		{"sfu/...", append(mediaImports(), "sfu/internal/dtlsrecord", "internal/rawio", "internal/logx")},

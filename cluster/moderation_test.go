@@ -28,6 +28,7 @@ func TestModerationIsRouted(t *testing.T) {
 		{room.MuteTrack{Peer: "none"}, room.ErrPeerNotFound},
 		{room.SendMessage{Peer: p.ID, Message: []byte("1")}, room.ErrPeerNotConnected},
 		{room.SendMessage{Message: []byte("1")}, nil},
+		{room.SendPacket{To: []string{p.ID}, Reliable: true, Payload: make([]byte, 256<<10)}, nil},
 	} {
 		if err := room.Moderate(t.Context(), asked, id, c.action); !errors.Is(err, c.want) {
 			t.Errorf("%+v: %v, want %v", c.action, err, c.want)

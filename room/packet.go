@@ -1,7 +1,15 @@
 package room
 
+import (
+	"errors"
+
+	"github.com/fjord-media/fjord/sfu"
+)
+
+const errPacketBacklog = unavailable("too many data packets wait for another node")
+
 // SendPacket sends binary data to the connected peers whose protocol has data packets. Receivers that
-// are not in the room are ignored. The error is ErrMessageBacklog if too many packets wait.
+// are not in the room are ignored. The error is an ErrUnreachable if too many packets wait.
 type SendPacket struct {
 	// To has the identity of each receiver, or its id if it has none; empty: all.
 	To       []string
@@ -20,5 +28,9 @@ func (a SendPacket) apply(r *roomActor) error {
 	if !ok {
 		return nil
 	}
-	return media.SendPacket(a.To, a.Reliable, a.Control, a.Payload)
+	err := media.SendPacket(a.To, a.Reliable, a.Control, a.Payload)
+	if errors.Is(err, sfu.ErrFlood) {
+		return errPacketBacklog
+	}
+	return err
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/dialect/livekit"
 	"github.com/fjord-media/fjord/sfu/internal/dialect/whip"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/packetbus"
 	"github.com/fjord-media/fjord/sfu/tally"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
@@ -68,6 +70,7 @@ type Engine struct {
 	tally        *tally.Set
 	messages     messageRates
 	messageStore messageStore
+	packets      packetHub
 	failures     failures
 
 	mu     sync.Mutex
@@ -97,6 +100,7 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 		tasks:    run.NewGroup(context.Background(), "sfu", o.Logger),
 		dialects: map[string]dialect.Factory{"": fishjam.New, whipframe.Dialect: whip.New, livekit.Name: livekit.New},
 	}
+	e.packets.bus = packetbus.New(rand.Uint64())
 	e.media = forward.NewNode(socket, counts, e.tasks, o.Logger, o.RawMetadata)
 	e.connections = &connection.Node{
 		Socket: socket, Media: e.media, AfterFunc: run.AfterFunc, Tasks: e.tasks,
@@ -167,6 +171,7 @@ func (e *Engine) Close() error {
 	for _, r := range rooms {
 		r.Close()
 	}
+	e.packets.close()
 	err := e.socket.Close()
 	e.tasks.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), closeLimit)

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/packetbus"
 )
 
 // Causes that the server determines itself.
@@ -43,7 +44,7 @@ func (c causeCounts) read() map[string]int64 {
 
 // failures counts what clients recover from automatically, so that an operator still sees it.
 type failures struct {
-	rejoins, negotiations causeCounts
+	rejoins, negotiations, packets causeCounts
 }
 
 func newFailures() failures {
@@ -51,6 +52,7 @@ func newFailures() failures {
 		rejoins: newCauseCounts(
 			"negotiation-failed", "media-failed", "network-lost", "websocket-lost", "session-lost", "token-refused", causeUnreported),
 		negotiations: newCauseCounts("offer", "answer", dialect.CauseInvalidOffer, dialect.CauseTimeout),
+		packets:      newCauseCounts(string(packetbus.SlowReceiver), string(packetbus.LinkOutage), string(packetbus.Moved), string(packetbus.NodeLost)),
 	}
 }
 

@@ -213,6 +213,7 @@ func (m *Member) leave(crash error) {
 func (m *Member) remove() (tracks []*Track) {
 	m.gone = true
 	m.room.members = slices.DeleteFunc(m.room.members, func(o *Member) bool { return o == m })
+	m.room.engine.packets.setListed(m, false)
 	tracks, m.tracks = m.tracks, nil
 	return tracks
 }

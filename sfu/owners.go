@@ -7,6 +7,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/packetbus"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
 )
 
@@ -63,6 +64,10 @@ func (c sessionCommands) Fail(err error)                     { c.s.fail(err) }
 
 func (c sessionCommands) Send(to string, message json.RawMessage, result func(dialect.Refusal)) {
 	c.s.sendMessage(to, message, result)
+}
+
+func (c sessionCommands) SendPacket(p dialect.Packet) error {
+	return c.s.packets.send(packetbus.Packet(p))
 }
 
 func (c sessionCommands) SetMetadata(given any) error {

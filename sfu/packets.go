@@ -1,30 +1,104 @@
 package sfu
 
 import (
-	"cmp"
-	"slices"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/packetbus"
 )
 
-// SendPacket passes binary data of the backend to the peers whose protocol has such packets.
-func (r *Room) SendPacket(to []string, reliable, control bool, payload []byte) error {
-	return r.sendPacket(dialect.Packet{To: to, Reliable: reliable, Control: control, Payload: payload})
+const packetTick = 250 * time.Millisecond
+
+var errPacketSize = errors.New("a data packet may have 256 KiB, and its list of receivers 63 KiB")
+
+// packetHub gives the node's packetbus.Bus a lock, a clock and the relay. It takes mailbox.mu under its lock.
+type packetHub struct {
+	mu     sync.Mutex
+	bus    *packetbus.Bus
+	relay  *Relay      // nil: the node has none
+	timer  *time.Timer // nil while the bus is idle
+	closed bool
 }
 
-func (r *Room) sendPacket(p dialect.Packet) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for m := range r.everyone() {
-		s, ok := m.endpoint.(*session)
-		if ok && s.join.Packets && m.info.ID != p.From && (len(p.To) == 0 || slices.Contains(p.To, cmp.Or(m.info.Identity.Subject, m.info.ID))) {
-			s.post(func() { s.client.Room(p) })
+// with runs a function under the lock, and then schedules what the bus needs.
+func (h *packetHub) with(fn func(b *packetbus.Bus, now time.Time)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	fn(h.bus, time.Now())
+	if h.bus.Due() && h.relay != nil {
+		h.relay.later(nil, nil)
+	}
+	if h.bus.Active() && h.timer == nil && !h.closed {
+		h.timer = run.Timer(packetTick, run.LogPanic, h.tick)
+	}
+}
+
+func (h *packetHub) tick() {
+	h.with(func(b *packetbus.Bus, now time.Time) {
+		h.timer = nil
+		b.Tick(now)
+	})
+}
+
+func (h *packetHub) start(r *Relay) { h.with(func(*packetbus.Bus, time.Time) { h.relay = r }) }
+
+func (h *packetHub) close() { h.with(func(*packetbus.Bus, time.Time) { h.closed = true }) }
+
+func (h *packetHub) setNode(name string, takes bool) {
+	h.with(func(b *packetbus.Bus, _ time.Time) { b.SetNode(name, takes) })
+}
+
+func (h *packetHub) share(room string, nodes []string) {
+	h.with(func(b *packetbus.Bus, now time.Time) { b.Share(room, nodes, now) })
+}
+
+// setListed follows the notice that adds a member, or precedes the one that removes it. Room.mu is held.
+func (h *packetHub) setListed(m *Member, listed bool) {
+	h.with(func(b *packetbus.Bus, now time.Time) { b.SetListed(m.room.id, m.info.ID, listed, now) })
+}
+
+func (h *packetHub) receive(node string, m packetbus.Message) {
+	m.Node = node
+	h.with(func(b *packetbus.Bus, now time.Time) { b.Receive(m, now) })
+}
+
+// flush sends what is due. That needs no trunk. Relay.mu is held, which keeps the messages in order.
+func (h *packetHub) flush(nodes map[string]*relayNode) {
+	var list []packetbus.Message
+	h.with(func(b *packetbus.Bus, now time.Time) { list = b.Outgoing(now) })
+	for _, m := range list {
+		nodes[m.Node].send(relayMessage{Bus: &m})
+	}
+}
+
+func (h *packetHub) dropped() (n int64) {
+	h.with(func(b *packetbus.Bus, _ time.Time) { n = b.Dropped })
+	return n
+}
+
+// SendPacket passes binary data of the backend to the peers whose protocol has such packets, on all
+// nodes. It does not block. The error is ErrFlood while too many packets wait for another node.
+func (r *Room) SendPacket(to []string, reliable, control bool, payload []byte) error {
+	p := packetbus.Packet{To: to, Reliable: reliable, Control: control, Payload: payload}
+	err := checkPacket(p)
+	if err != nil {
+		return err
+	}
+	r.engine.packets.with(func(b *packetbus.Bus, now time.Time) {
+		if !b.Send(r.id, p, now) {
+			err = fmt.Errorf("data packet in room %s: %w", r.id, ErrFlood)
 		}
+	})
+	return err
+}
+
+func checkPacket(p packetbus.Packet) error {
+	if len(p.Payload) > dialect.MaxPacket || p.Cost() > packetbus.MaxCost {
+		return errPacketSize
 	}
 	return nil
-}
-
-func (c sessionCommands) SendPacket(p dialect.Packet) error {
-	p.From = c.s.peer.id
-	return c.s.peer.room.sendPacket(p)
 }

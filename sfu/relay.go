@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/messagelog"
+	"github.com/fjord-media/fjord/sfu/internal/packetbus"
 	"github.com/fjord-media/fjord/sfu/transport"
 	"github.com/fjord-media/fjord/sfu/turn"
 )
@@ -27,7 +28,7 @@ const (
 // has a shadow here, which clients cannot tell from a local one. Media cross on a trunk, only the
 // variants that somebody here gets, and once however many do.
 //
-// Its methods don't block. The order of locks is Relay.mu, Room.mu, messageStore.mu, Relay.pendingMu.
+// Its methods don't block. The order of locks is Relay.mu, Room.mu, messageStore.mu or packetHub.mu, Relay.pendingMu.
 type Relay struct {
 	engine *Engine
 	addrs  []netip.AddrPort // under which other nodes may reach the media port, the best first
@@ -60,6 +61,9 @@ type relayMessage struct {
 	// Logs, in an offer or an answer, announces that the sender takes Log in place of Message.
 	Logs bool               `json:",omitzero"`
 	Log  *messagelog.Packet `json:",omitzero"`
+	// Packets, in an offer or an answer, announces that the sender takes Bus.
+	Packets bool               `json:",omitzero"`
+	Bus     *packetbus.Message `json:",omitzero"`
 	// Ping asks for a Pong, whichever trunk the receiver has. See silenceWatch.
 	Ping bool `json:",omitzero"`
 	Pong bool `json:",omitzero"`
@@ -122,6 +126,7 @@ func (e *Engine) listenForTrunks(bound netip.Addr, hosts []netip.Addr) []netip.A
 func (r *Relay) Start(self string, post func(node string, message []byte)) {
 	r.self, r.post = self, post
 	r.engine.messageStore.relay.Store(r)
+	r.engine.packets.start(r)
 	r.engine.tasks.Go("relay", r.run)
 }
 
@@ -182,6 +187,7 @@ func (r *Relay) workOff() {
 	r.pendingMu.Unlock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.engine.packets.flush(r.nodes) // before their senders are reported as gone
 	for m := range changed {
 		if shared := r.rooms[m.room.id]; shared != nil && shared.room == m.room {
 			shared.memberChanged(m)
@@ -235,6 +241,7 @@ func (r *Relay) Share(id string, nodes []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	defer r.shareMessages(id)
+	r.engine.packets.share(id, nodes)
 	shared := r.rooms[id]
 	if shared != nil && (shared.room != room || len(nodes) == 0) {
 		shared.shareWith(nil)

@@ -97,6 +97,7 @@ func (r *Relay) Disconnect(name string) {
 	if n := r.nodes[name]; n != nil {
 		n.close()
 		delete(r.nodes, name)
+		r.engine.packets.setNode(name, false)
 		r.tickMessages()
 	}
 }
@@ -171,6 +172,7 @@ func (n *relayNode) serve(now int64) {
 func (n *relayNode) takeRemote(m relayMessage) {
 	n.restricts = m.Restricts
 	n.logs = m.Logs
+	n.relay.engine.packets.setNode(n.name, m.Packets)
 	if n.addrs, n.reports = m.Addrs, m.Reports; m.Reports {
 		n.trunk.EnableReports()
 	}
@@ -193,7 +195,7 @@ func (n *relayNode) dial() {
 		return // the engine is closed
 	}
 	if offer, err := n.trunk.Offer(); err == nil {
-		n.send(relayMessage{Offer: &offer, Addrs: n.relay.addrs, Reports: true, Logs: true, Restricts: true})
+		n.send(relayMessage{Offer: &offer, Addrs: n.relay.addrs, Reports: true, Logs: true, Packets: true, Restricts: true})
 	}
 }
 
@@ -206,7 +208,7 @@ func (n *relayNode) accept(m relayMessage) error {
 		// The dialling end gives up first, and its next offer must not hide why.
 		n.since -= addressTurn
 		n.takeRemote(m)
-		n.send(relayMessage{Answer: new(local.Remote()), Addrs: n.relay.addrs, Reports: true, Logs: true, Restricts: true})
+		n.send(relayMessage{Answer: new(local.Remote()), Addrs: n.relay.addrs, Reports: true, Logs: true, Packets: true, Restricts: true})
 	}
 	return err
 }
@@ -249,6 +251,8 @@ func (n *relayNode) receive(m relayMessage) error {
 		return n.accept(m)
 	case m.Log != nil:
 		n.takeMessages(*m.Log)
+	case m.Bus != nil:
+		n.relay.engine.packets.receive(n.name, *m.Bus)
 	case m.Ping:
 		n.send(relayMessage{Pong: true})
 	case m.Pong:

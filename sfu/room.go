@@ -113,8 +113,11 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 	} else {
 		r.list(m)
 	}
-	if s, ok := e.(*session); ok && r.arrivals[info.ID] != nil && r.arrivals[info.ID].peer == s.peer {
-		delete(r.arrivals, info.ID)
+	if s, ok := e.(*session); ok {
+		s.packets.open(m)
+		if a := r.arrivals[info.ID]; a != nil && a.peer == s.peer {
+			delete(r.arrivals, info.ID)
+		}
 	}
 	m.report(EndpointMetadataUpdated{Endpoint: info.ID, Metadata: info.Metadata})
 	return m, nil
@@ -126,6 +129,7 @@ func (r *Room) list(m *Member) {
 	r.added = nil
 	r.members = append(r.members, m)
 	r.noteReturn(m.info.ID)
+	r.engine.packets.setListed(m, true)
 }
 
 // vacant reports whether an id is free. A closed peer leaves the room in its own

@@ -34,6 +34,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"roster":        "Report.Others",
 		"selective":     "Report.Selection",
 		"inbox":         "Report.Inbox",
+		"packets":       "Report.Packets",
 		"moves":         "Report.Messages",
 	}, saved.Transient{
 		"the dialect makes them from its own fields": "join client",

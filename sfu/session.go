@@ -33,6 +33,7 @@ type session struct {
 	loggedEncrypted bool // see reportEncrypted
 
 	inbox       inbox
+	packets     *packetPort
 	results     messageResults
 	moves       moves
 	checkpoints checkpoints
@@ -42,6 +43,7 @@ type session struct {
 func newSession(p *Peer, j dialect.Join, credentials turn.Credentials) *session {
 	s := &session{peer: p, join: j}
 	s.checkpoints.session = s
+	s.packets = newPacketPort(s)
 	p.rules.endpoint, p.rules.decrypts, p.rules.records = p.id, j.Decrypts, j.Records
 	j.Profile.Simulcast = p.options.Simulcast
 	s.connection = p.room.engine.connections.New(connection.Config{
@@ -98,6 +100,7 @@ func (s *session) Info() EndpointInfo {
 // Notify implements Endpoint.
 func (s *session) Notify(n Notice) {
 	s.notePublications(n)
+	s.packets.notice(n)
 	switch n := n.(type) {
 	case Message:
 		s.post(func() { s.deliver(n) })
@@ -153,6 +156,7 @@ func (s *session) close() {
 		return
 	}
 	s.closed = true
+	s.packets.stop()
 	s.checkpoints.outdate()
 	s.client.Room(dialect.Ended{})
 	s.subscriptions.Close()

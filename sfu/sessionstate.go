@@ -9,6 +9,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/packetbus"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
 	"github.com/fjord-media/fjord/sfu/turn"
 )
@@ -29,8 +30,9 @@ type snapshotParts struct {
 type report = withDialect[reportParts]
 
 type reportParts struct {
-	Messages    []uint64    // delivered since the move began
-	Inbox       *savedInbox `json:",omitzero"` // nil in a checkpoint, and from release 915440e2
+	Messages    []uint64         // delivered since the move began
+	Inbox       *savedInbox      `json:",omitzero"` // nil in a checkpoint, and from release 915440e2
+	Packets     *packetbus.Saved `json:"PacketPort,omitzero"`
 	Metadata    json.RawMessage
 	Permissions Permissions
 	Selection   *dialect.Selection `json:",omitzero"`
@@ -85,6 +87,7 @@ func (s *session) report(saved *snapshot, present []EndpointState) *report {
 func (s *session) stopAndReport(d *departure, present []EndpointState) *report {
 	r := s.ownReport(present)
 	r.parts.Messages, r.parts.Inbox = d.messages, s.inbox.save()
+	r.parts.Packets = s.packets.stop()
 	for _, result := range s.results { // the target is a node of the room, so it gets these messages
 		result.send("")
 	}
@@ -133,6 +136,7 @@ func (s *session) continueFrom(r *report, recovering bool) error {
 	s.roster.restore(state.Others)
 	s.metadata, s.moves.arrived, s.moves.delivered = media.Metadata(state.Metadata), true, state.Messages
 	s.inbox.restore(state.Inbox)
+	s.packets.restore(state.Packets)
 	s.setSelection(state.Selection)
 	return nil
 }

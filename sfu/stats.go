@@ -13,6 +13,9 @@ type Stats struct {
 	Path  tally.Sums // of the media path, since the node began
 
 	Rejoins, FailedNegotiations map[string]int64 // by cause
+
+	DataLosses  map[string]int64 // peers that may have missed reliable data packets, by cause
+	DataDropped int64            // lossy data packets
 }
 
 // Totals sums up all rooms there have been.

@@ -32,6 +32,7 @@ func totals(stats func() room.MediaStats) Collectors {
 		count("sent_bytes_total", "Media bytes sent to subscribers, without retransmissions", func(t room.MediaTotals) int64 { return t.Sent.Bytes }),
 		count("key_frames_total", "Key frames received from publishers", func(t room.MediaTotals) int64 { return t.KeyFrames }),
 		count("key_frame_requests_total", "Key frame requests (PLI) sent to publishers", func(t room.MediaTotals) int64 { return t.KeyFrameRequests }),
+		Counter("fjord_sfu_dropped_data_packets_total", "Lossy data packets dropped: sender too fast or not known yet, or receiver or link too slow", func() int64 { return stats().DataDropped }),
 	}
 }
 
@@ -72,12 +73,13 @@ var (
 	transports = prometheus.NewDesc("fjord_sfu_peers", "Connected WebRTC peers by the transport of their media", []string{"transport"}, nil)
 
 	rejoins            = prometheus.NewDesc("fjord_sfu_rejoins_total", "Times that a client gave up its media connection and joined again", []string{"cause"}, nil)
+	dataLosses         = prometheus.NewDesc("fjord_sfu_data_losses_total", "Times that a peer had to reconnect because it may have missed reliable data packets", []string{"cause"}, nil)
 	failedNegotiations = prometheus.NewDesc("fjord_sfu_failed_negotiations_total", "SDP negotiations that failed in the client or the server", []string{"cause"}, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (distributions) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{jitter, queueAge, latency, variants, transports, rejoins, failedNegotiations} {
+	for _, d := range []*prometheus.Desc{jitter, queueAge, latency, variants, transports, rejoins, failedNegotiations, dataLosses} {
 		ch <- d
 	}
 }
@@ -88,7 +90,7 @@ func (read distributions) Collect(ch chan<- prometheus.Metric) {
 	for desc, d := range map[*prometheus.Desc]room.MediaDistribution{jitter: stats.Path.Jitter, queueAge: stats.Path.Queue, latency: stats.Path.Latency} {
 		ch <- prometheus.MustNewConstHistogram(desc, uint64(d.Count()), d.Sum.Seconds(), d.Cumulative())
 	}
-	for desc, counts := range map[*prometheus.Desc]map[string]int64{rejoins: stats.Rejoins, failedNegotiations: stats.FailedNegotiations} {
+	for desc, counts := range map[*prometheus.Desc]map[string]int64{rejoins: stats.Rejoins, failedNegotiations: stats.FailedNegotiations, dataLosses: stats.DataLosses} {
 		for cause, n := range counts {
 			emit(ch, desc, prometheus.CounterValue, float64(n), cause)
 		}

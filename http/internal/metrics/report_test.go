@@ -126,6 +126,7 @@ func TestMediaMetricsAreDocumented(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	stats := mediaOf(1)
 	stats.Rejoins = map[string]int64{"session-lost": 1}
+	stats.DataLosses = map[string]int64{"move": 1}
 	stats.FailedNegotiations = map[string]int64{"offer": 1}
 	registry.MustRegister(NewMedia(func() room.MediaStats { return stats }))
 	families, err := registry.Gather()

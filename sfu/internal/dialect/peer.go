@@ -57,7 +57,7 @@ type Join struct {
 	Selection *Selection            // nil: all tracks
 	Messages  *signal.MessageCursor // nil: the client does not say which it has
 
-	// Packets says that the client sends and receives each kind of Packet.
+	// Packets says that the client sends and receives each kind of Packet. It needs a policy without a pool.
 	Packets bool
 	// Decrypts says that the client may receive tracks that are encrypted end to end.
 	Decrypts bool

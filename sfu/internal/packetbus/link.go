@@ -1,0 +1,162 @@
+package packetbus
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// batchSize bounds a message. A node that is receiving a long one over a slow path seems silent.
+	batchSize = 16 << 10
+	// lossyLife is how long a lossy packet may wait for a link.
+	lossyLife = time.Second
+)
+
+// link is the exchange with one node. Rooms take turns in its window, and lossy packets get every other turn.
+type link struct {
+	bus    *Bus
+	node   string
+	due    bool
+	window window
+
+	turns      []*target
+	lossy      []lossyItem
+	lossyBytes int
+	lossyTurn  bool
+	current    *batch // its parts are being sent
+
+	seen     uint64
+	parts    []byte
+	response Message
+}
+
+type lossyItem struct {
+	item
+	room string
+	at   time.Time
+}
+
+func (l *link) wake() {
+	if !l.due {
+		l.due = true
+		l.bus.due = append(l.bus.due, l)
+	}
+}
+
+// addLossy drops the oldest packets if too many wait.
+func (l *link) addLossy(room string, it item, now time.Time) {
+	l.lossy = append(l.lossy, lossyItem{item: it, room: room, at: now})
+	l.lossyBytes += it.Cost()
+	l.dropLossy(now)
+	l.wake()
+}
+
+func (l *link) dropLossy(now time.Time) {
+	for len(l.lossy) > 0 && (l.lossyBytes > lossyBacklog || now.Sub(l.lossy[0].at) > lossyLife) {
+		l.lossyBytes -= shift(&l.lossy).Cost()
+		l.bus.Dropped++
+	}
+}
+
+func (l *link) addAck(a ack) {
+	l.response.Acks = append(slices.DeleteFunc(l.response.Acks, func(o ack) bool { return o.Stream == a.Stream }), a)
+	l.wake()
+}
+
+// receive returns the message's batch, if it has one and no part of it was lost.
+func (l *link) receive(m Message, now time.Time) *batch {
+	l.window.seen(m.Seen, now)
+	l.wake()
+	if m.Number == 0 {
+		return nil
+	}
+	if m.Number != l.seen+1 {
+		l.parts = nil
+	}
+	l.seen, l.response.Seen = m.Number, m.Number
+	if len(l.parts)+len(m.Part) <= MaxCost {
+		l.parts = append(l.parts, m.Part...)
+	}
+	b, parts := m.Batch, l.parts
+	if b == nil {
+		return nil
+	}
+	if l.parts = nil; b.Parts != len(parts) {
+		return nil
+	}
+	if len(parts) > 0 && len(b.Items) > 0 {
+		b.Items[0].Payload = slices.Concat(parts, b.Items[0].Payload)
+	}
+	return b
+}
+
+// flush appends what may be sent now.
+func (l *link) flush(list []Message, now time.Time) []Message {
+	if r := l.response; r.Seen != 0 || r.Acks != nil {
+		r.Node, l.response = l.node, Message{}
+		list = append(list, r)
+	}
+	l.dropLossy(now)
+	for l.window.open() {
+		if l.current == nil {
+			l.current = l.nextBatch(now)
+		}
+		if l.current == nil {
+			break
+		}
+		list = append(list, l.nextMessage(now))
+	}
+	if l.window.overdue(now) {
+		list = append(list, Message{Node: l.node, Number: l.window.add(0, now)})
+	}
+	return list
+}
+
+func (l *link) nextMessage(now time.Time) Message {
+	b := l.current
+	if len(b.Items) > 0 && len(b.Items[0].Payload) > batchSize {
+		payload := b.Items[0].Payload
+		b.Items[0].Payload, b.Parts = payload[batchSize:], b.Parts+batchSize
+		return Message{Node: l.node, Number: l.window.add(batchSize, now), Part: payload[:batchSize]}
+	}
+	size := 64 // of the header
+	for _, it := range b.Items {
+		size += it.size()
+	}
+	l.current = nil
+	return Message{Node: l.node, Number: l.window.add(size, now), Batch: b}
+}
+
+func (l *link) nextBatch(now time.Time) *batch {
+	if l.lossyTurn = !l.lossyTurn; l.lossyTurn && len(l.lossy) > 0 {
+		return l.nextLossy()
+	}
+	for len(l.turns) > 0 {
+		t := shift(&l.turns)
+		if t.queuedOn != l {
+			continue
+		}
+		if b := t.next(now); b != nil {
+			l.turns = append(l.turns, t)
+			return b
+		}
+		t.queuedOn = nil
+	}
+	return l.nextLossy()
+}
+
+func (l *link) nextLossy() *batch {
+	if len(l.lossy) == 0 {
+		return nil
+	}
+	b := &batch{Room: l.lossy[0].room}
+	for size := 0; len(l.lossy) > 0 && l.lossy[0].room == b.Room; {
+		if size += l.lossy[0].size(); size > batchSize && len(b.Items) > 0 {
+			break
+		}
+		it := shift(&l.lossy).item
+		l.lossyBytes -= it.Cost()
+		b.Items = append(b.Items, it)
+	}
+	return b
+}

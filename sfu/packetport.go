@@ -1,0 +1,171 @@
+package sfu
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/packetbus"
+)
+
+const (
+	// packetRate is what a session may send of each kind of packet, in packetbus.Packet.Cost per second.
+	packetRate = 4 << 20
+	// packetRetry is far less than a sender's backlog lasts at that rate.
+	packetRetry = 20 * time.Millisecond
+)
+
+var errNoPackets = errors.New("the session has not joined with packets")
+
+// packetPort connects a session with the packet bus. It is nil without dialect.Join.Packets, and its
+// methods then do nothing. The session's mailbox has one entry for all packets that wait.
+type packetPort struct {
+	session         *session
+	hub             *packetHub
+	reliable, lossy *rate.Limiter
+	life            context.Context
+	end             context.CancelFunc
+
+	port *packetbus.Port // guarded by hub.mu; nil while the session is not in the room
+
+	// of the mailbox
+	saved *packetbus.Saved // by the previous node
+	lost  bool
+}
+
+func newPacketPort(s *session) *packetPort {
+	if !s.join.Packets {
+		return nil
+	}
+	p := &packetPort{
+		session: s, hub: &s.peer.room.engine.packets,
+		reliable: rate.NewLimiter(packetRate, packetbus.MaxCost), lossy: rate.NewLimiter(packetRate, packetbus.MaxCost),
+	}
+	p.life, p.end = context.WithCancel(context.Background())
+	return p
+}
+
+func packetName(e EndpointInfo) string { return cmp.Or(e.Identity.Subject, e.ID) }
+
+// open follows the notices of the session's join. It runs on the mailbox, with Room.mu held.
+func (p *packetPort) open(self *Member) {
+	if p == nil {
+		return
+	}
+	p.hub.with(func(b *packetbus.Bus, now time.Time) {
+		r := self.room
+		p.port = b.Open(r.id, self.info.ID, packetName(self.info), p.wake, now)
+		if p.saved != nil {
+			p.port.Restore(*p.saved, p.session.peer.sessionlessAt, now)
+		}
+		for _, m := range r.members {
+			b.SetListed(r.id, m.info.ID, true, now)
+		}
+	})
+}
+
+// with runs a function under the hub's lock, if the port is open.
+func (p *packetPort) with(fn func(now time.Time)) {
+	if p == nil {
+		return
+	}
+	p.hub.with(func(_ *packetbus.Bus, now time.Time) {
+		if p.port != nil {
+			fn(now)
+		}
+	})
+}
+
+// notice precedes the session's own handling of a notice. Room.mu is held.
+func (p *packetPort) notice(n Notice) {
+	switch n := n.(type) {
+	case EndpointUpdated:
+		if p != nil && n.Endpoint.ID == p.session.peer.id {
+			p.with(func(time.Time) { p.port.Name = packetName(n.Endpoint) })
+		}
+	case EndpointRemoved, endpointAbsent: // its last packets go first
+		p.with(func(time.Time) {
+			if mark, waits := p.port.Unread(); waits {
+				p.wake(mark)
+			}
+		})
+	}
+}
+
+func (p *packetPort) wake(mark packetbus.Mark) { p.session.post(func() { p.read(mark) }) }
+
+func (p *packetPort) read(mark packetbus.Mark) {
+	var list []packetbus.Packet
+	var cause packetbus.Cause
+	p.with(func(time.Time) { list, cause = p.port.Read(mark) })
+	s := p.session
+	for _, packet := range list {
+		if s.closed {
+			return
+		}
+		s.client.Room(dialect.Packet(packet))
+	}
+	if cause != "" && !p.lost {
+		p.lost = true
+		s.peer.log.Warn("the peer may have missed reliable data packets, so it must reconnect", "cause", cause)
+		s.peer.room.engine.failures.packets.add(string(cause))
+		s.client.Room(dialect.PacketsLost{Reason: string(cause)})
+	}
+}
+
+// send implements dialect.Session.SendPacket. A reliable packet also waits for the session to join.
+func (p *packetPort) send(packet packetbus.Packet) error {
+	switch err := checkPacket(packet); {
+	case p == nil:
+		return errNoPackets
+	case err != nil:
+		return err
+	case p.life.Err() != nil:
+		return ErrClosed
+	case !packet.Reliable:
+		if !p.lossy.AllowN(time.Now(), packet.Cost()) || !p.try(packet) {
+			p.hub.with(func(b *packetbus.Bus, _ time.Time) { b.Dropped++ })
+		}
+		return nil
+	case p.reliable.WaitN(p.life, packet.Cost()) != nil:
+		return ErrClosed
+	}
+	for !p.try(packet) {
+		select {
+		case <-time.After(packetRetry):
+		case <-p.life.Done():
+			return ErrClosed
+		}
+	}
+	return nil
+}
+
+func (p *packetPort) try(packet packetbus.Packet) (sent bool) {
+	p.with(func(now time.Time) { sent = p.port.Send(packet, now) })
+	return sent
+}
+
+// stop closes the port, and returns what another node needs to continue it.
+func (p *packetPort) stop() (saved *packetbus.Saved) {
+	if p == nil {
+		return nil
+	}
+	p.end()
+	p.with(func(now time.Time) {
+		saved = new(p.port.Save(now))
+		p.port.Close()
+		p.port = nil
+	})
+	return saved
+}
+
+// restore takes the result of stop. A checkpoint has none.
+func (p *packetPort) restore(saved *packetbus.Saved) {
+	if p != nil {
+		p.saved = cmp.Or(saved, &packetbus.Saved{Lost: packetbus.NodeLost})
+	}
+}
