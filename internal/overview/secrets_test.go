@@ -60,3 +60,15 @@ func TestOldKeyWarnsOfInvitations(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestNodesWithDifferentAPIKeys(t *testing.T) {
+	with := func(node, marks string) Report {
+		r := report(node)
+		r.Secrets = []Secret{{Name: "FJ_LIVEKIT_KEYS", Now: marks}}
+		return r
+	}
+	const want = "FJ_LIVEKIT_KEYS of a differs from that of c and d, so some tokens work on only some nodes."
+	if got := Merge([]Report{with("a", "1"), with("b", "1"), with("c", "1 2"), report("d")}).Problems; len(got) != 1 || got[0].Text != want {
+		t.Errorf("got %v", got)
+	}
+}

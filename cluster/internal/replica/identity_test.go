@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -64,5 +65,19 @@ func TestFormerIdentityRefusesItsTokens(t *testing.T) {
 	_, err := s.nodes[1].AddPeer("r0", "second", token)
 	if r, _ := s.nodes[1].Get("r0"); !errors.Is(err, room.ErrTokenRevoked) || len(r.Peers) != 1 {
 		t.Errorf("%v %+v", err, r.Peers)
+	}
+}
+
+func TestOverridingTokenChangesHidden(t *testing.T) {
+	s := newSim(t, 2)
+	createRooms(s.nodes[0], "r", 1)
+	token := signedAt(s.nodes[0], "ana")
+	token.Step, token.Entry.Overrides = admit.Connect, true
+	for i, id := range []string{"visible", "hidden", "visible again"} {
+		token.Identity.Hidden = id == "hidden"
+		if p, err := s.nodes[i%2].AddPeer("r0", id, token); err != nil || p.ID != id || p.Identity != token.Identity {
+			t.Fatalf("%s: %+v %v", id, p, err)
+		}
+		s.run(1)
 	}
 }

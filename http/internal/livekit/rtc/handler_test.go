@@ -1,0 +1,210 @@
+package rtc
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coder/websocket"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
+	"github.com/fjord-media/fjord/room"
+)
+
+func TestRefusals(t *testing.T) {
+	l, token := start(t, false), tokenOf("ana", "", "")
+	l.refuses("", 401, "access_token")
+	l.refuses(token+"x", 401, "signature")
+	l.refuses(tokenOf("ana", `,"roomJoin":false`, ""), 401, "roomJoin")
+	l.refuses(tokenOf("", "", ""), 400, "identity")
+	l.refuses(tokenOf("ana", "", `,"name":"`+strings.Repeat("x", 257)+`"`), 400, "name")
+	l.refuses(tokenOf("ana", "", `,"roomConfig":{"egress":{}}`), 400, "egress")
+	l.refuses(token+"&join_request=!", 400, "join_request")
+	l.refuses(token+"&join_request="+wrap(&lkpb.JoinRequest{Metadata: "mine"}), 401, "canUpdateOwnMetadata")
+	l.refuses(token, 404, "requested room does not exist")
+	l.responds("/rtc/v1/validate?access_token="+token, 400, "join_request")
+	l.responds("/", 200, "OK")
+
+	creator := tokenOf("ana", `,"roomCreate":true`, "")
+	if l.responds("/rtc/validate?access_token="+creator, 200, "success"); l.Has("r") {
+		t.Error("validate has created the room")
+	}
+	p := l.enter(creator)
+	l.draining.Store(true)
+	l.responds("/rtc?access_token="+p.resumption(), 503, "connect again")
+}
+
+func TestLatestJoinDecidesTheGrants(t *testing.T) {
+	l := start(t, true)
+	_, err := l.Create(l.ctx, room.Config{RoomID: "r", MaxPeers: new(1)})
+	l.must(err)
+	_, err = l.AddPeer(l.ctx, "r", room.PeerConfig{Identity: room.Identity{Subject: "ana", Attributes: `{"role":"host"}`}})
+	l.must(err)
+	before := l.enter(tokenOf("ana", "", ""))
+	if got := l.peers()[0].Identity.Attributes; got != `{"livekitKind":"standard","role":"host"}` {
+		t.Errorf("attributes %s", got)
+	}
+	for _, grants := range []string{`,"canPublish":false`, "", `,"hidden":true`, ""} {
+		next := l.enter(tokenOf("ana", grants, ""))
+		before.isTold("DUPLICATE_IDENTITY DISCONNECT")
+		l.dial(before.resumption()).isTold("STATE_MISMATCH RECONNECT")
+		if next.ping(); l.frame().Number != 1 {
+			t.Error("the resume of a replaced client has reached the dialect")
+		}
+		all := l.peers()
+		if len(all) != 1 || all[0].Permissions.Effective().PublishAudio != (grants == "") || all[0].Identity.Hidden != strings.Contains(grants, "hidden") {
+			t.Errorf("%s: %+v", grants, all)
+		}
+		before = next
+	}
+	l.must(l.Moderate(l.ctx, "r", room.SetPermissions{Peer: l.peers()[0].ID, Permissions: room.Publishing(false)}))
+	if l.enter(tokenOf("ana", "", "")); l.peers()[0].Permissions.Effective().PublishAudio {
+		t.Error("an older token has undone the backend's restriction")
+	}
+}
+
+func TestOnlyLeaveFreesThePlace(t *testing.T) {
+	l := start(t, true)
+	ana := l.enter(tokenOf("ana", "", `,"roomConfig":{"max_participants":1}`))
+	l.must(ana.ws.Close(websocket.StatusNormalClosure, ""))
+	l.refuses(tokenOf("bo", "", ""), 403, "room is full")
+	ana = l.enter(ana.resumption())
+	l.must(ana.ws.Write(l.ctx, websocket.MessageBinary, encode(&lkpb.SignalRequest{Message: &lkpb.SignalRequest_Leave{Leave: &lkpb.LeaveRequest{}}})))
+	ana.closes(websocket.StatusNormalClosure)
+	wait.For(t, "the peer is disconnected", func() bool { return l.peers()[0].Status == room.Disconnected })
+	l.dial(ana.resumption()).isTold("STATE_MISMATCH RECONNECT")
+	l.enter(tokenOf("bo", "", ""))
+}
+
+func TestRemovalAndDeletion(t *testing.T) {
+	l := start(t, true)
+	ana := l.enter(tokenOf("ana", "", ""))
+	l.must(l.DeletePeer(l.ctx, "r", l.peers()[0].ID))
+	ana.isTold("PARTICIPANT_REMOVED DISCONNECT")
+	ana.closes(websocket.StatusNormalClosure)
+	l.dial(ana.resumption()).isTold("PARTICIPANT_REMOVED DISCONNECT")
+	l.refuses(tokenOf("ana", "", ""), 401, "removed")
+
+	ana = l.enter(tokenOf("ana", "", `,"nbf":0`))
+	l.must(l.Delete(l.ctx, "r"))
+	ana.isTold("ROOM_DELETED DISCONNECT")
+	if l.dial(ana.resumption()).isTold("STATE_MISMATCH RECONNECT"); l.Has("r") {
+		t.Error("a resume has created the room")
+	}
+	l.handler.Admission.Deletions.Add("r", time.Now().UnixMilli()+1)
+	l.dial(ana.resumption()).isTold("ROOM_DELETED DISCONNECT")
+	l.refuses(ana.token, 401, "deleted")
+}
+
+func TestLockAndWaitingRoom(t *testing.T) {
+	l := start(t, true)
+	configure := func(locked, waiting int) error {
+		return l.Moderate(l.ctx, "r", room.HostAction{Command: admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.Locked: locked, admit.WaitingRoom: waiting}}})
+	}
+	ana := l.enter(tokenOf("ana", "", ""))
+	l.must(configure(1, 0))
+	l.refuses(tokenOf("bo", "", ""), 403, "locked")
+	l.enter(ana.token)
+	l.must(configure(0, 1))
+	l.responds("/rtc/validate?access_token="+tokenOf("bo", "", ""), 503, "waiting")
+	go wait.Poll(func() bool {
+		return l.Moderate(l.ctx, "r", room.HostAction{Command: admit.Command{Tool: admit.Admit, Target: "bo"}}) == nil
+	})
+	l.enter(tokenOf("bo", "", ""))
+}
+
+func TestWebsocketOutlastsAMove(t *testing.T) {
+	l := start(t, true)
+	p := l.enter(tokenOf("ana", "", "") + "&join_request=" + wrap(&lkpb.JoinRequest{}))
+	p.ping()
+	l.frame()
+	l.sink.Load().Close(1012, "Moved")
+	if h := l.frame().Hello; p.hello.Continues || !h.Continues || !h.OneConnection || h.Profile.SID != p.hello.Profile.SID || p.read().GetRefreshToken() == "" {
+		t.Errorf("%+v after %+v", h, p.hello)
+	}
+	p.ping()
+	if repeated, next := l.frame().Number, l.frame().Number; repeated != 1 || next != 2 {
+		t.Errorf("requests %d and %d", repeated, next)
+	}
+	l.draining.Store(true)
+	l.sink.Load().Close(1012, "Moved")
+	p.isTold("MIGRATION RESUME")
+}
+
+func TestClientsReturnAfterACrashOrAStop(t *testing.T) {
+	l := start(t, true)
+	p := l.enter(tokenOf("ana", "", ""))
+	l.sink.Load().Close(1011, "Internal server error")
+	p.isTold("STATE_MISMATCH RECONNECT")
+
+	p = l.enter(p.token)
+	frame, _ := livekit.EncodeResponse(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Leave{Leave: &lkpb.LeaveRequest{}}})
+	l.sink.Load().Send(frame)
+	p.isTold("UNKNOWN_REASON DISCONNECT")
+	p.closes(websocket.StatusNormalClosure)
+
+	p = l.enter(p.token)
+	l.draining.Store(true)
+	l.must(l.StopAll(l.ctx, true))
+	p.isTold("MIGRATION RESUME")
+
+	l.draining.Store(false)
+	l.Drain(false)
+	p = l.enter(p.token)
+	l.must(l.handler.Sockets.Close(l.ctx))
+	p.isTold("SERVER_SHUTDOWN RESUME")
+}
+
+func TestBadMessagesEndTheirConnection(t *testing.T) {
+	l := start(t, true)
+	for _, c := range []struct {
+		kind websocket.MessageType
+		size int
+		code websocket.StatusCode
+	}{{websocket.MessageText, 1, 1007}, {websocket.MessageBinary, 1, 1007}, {websocket.MessageBinary, maxMessage + 1, 1009}} {
+		p := l.enter(tokenOf("ana", "", ""))
+		l.must(p.ws.Write(l.ctx, c.kind, make([]byte, c.size)))
+		p.closes(c.code)
+	}
+}
+
+func TestRefreshTokens(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first, _ := testKeys.Verify(tokenOf("ana", `,"roomAdmin":true`, `,"kind":"agent","metadata":"first"`))
+		first.ExpiresAt.Time = time.Now()
+		sent := make(chan []byte, 1)
+		r := &refresher{keys: testKeys, first: first, log: slog.New(slog.DiscardHandler), send: func(m []byte) { sent <- m }}
+		defer r.stop()
+		may := &lkpb.ParticipantPermission{CanPublish: true, CanPublishSources: []lkpb.TrackSource{lkpb.TrackSource_SCREEN_SHARE}}
+		for metadata, want := range map[string]string{"new": "new", strings.Repeat("x", livekit.MaxMetadata): "first"} {
+			r.update("peer", livekit.Profile{Metadata: metadata, Permission: may})
+			for range 5 {
+				var m lkpb.SignalResponse
+				_ = proto.Unmarshal(<-sent, &m)
+				c, err := testKeys.Verify(m.GetRefreshToken())
+				if err != nil || c.Metadata != want || c.Kind != "agent" || c.Video.RoomAdmin || !proto.Equal(c.Video.Permission(), may) || time.Until(c.ExpiresAt.Time) != refreshLife {
+					t.Fatalf("%+v %v", c, err)
+				}
+			}
+		}
+	})
+}
+
+func TestRecentRequestsAreBounded(t *testing.T) {
+	var r requests
+	now := time.Now()
+	for i := range 4 * maxRecent {
+		if r.add(make([]byte, 4*i), now); len(r.list) > maxRecent || r.bytes > maxRecentBytes {
+			t.Fatalf("%d requests with %d bytes", len(r.list), r.bytes)
+		}
+	}
+	if frame := r.add(nil, now.Add(time.Minute)); r.bytes != len(frame) {
+		t.Errorf("%d bytes are kept after a minute", r.bytes)
+	}
+}
