@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit/nonces"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
@@ -123,9 +124,9 @@ func (c *traveler) resume(peer *sfu.Peer) {
 	}
 }
 
-func movingRoom(t *testing.T) (a, b *relayed, wire *sfupeer.Nonces) {
+func movingRoom(t *testing.T) (a, b *relayed, wire *nonces.Watcher) {
 	a, b, toB := shareRoom(t, behindPath)
-	wire = &sfupeer.Nonces{}
+	wire = &nonces.Watcher{}
 	t.Cleanup(func() { wire.Check(t, 0) })
 	watch := func(down bool, datagram []byte) {
 		if down {

@@ -38,7 +38,8 @@ func (w *window) acknowledged(highest uint32, now time.Time) {
 		return
 	}
 	rtt := now.Sub(w.began)
-	if w.minRTT == 0 || rtt < w.minRTT {
+	// The delay that remains at the smallest window is the path's, which may have changed.
+	if w.minRTT == 0 || rtt < w.minRTT || w.size == minWindow {
 		w.minRTT = rtt
 	}
 	switch {

@@ -3,7 +3,8 @@
 //
 // Invariant: a key never protects two packets with the same SSRC and index. The source stops for good
 // before it reports its last indexes, and the target starts only above that report. No timeout and no
-// suspicion that a node is dead lets the target start, or the source start again.
+// suspicion that a node is dead lets the target start, or the source start again. The same holds for
+// the sequence numbers of DTLS records, whose keys travel with the report.
 package handover
 
 // Event is an input of either end.

@@ -4,18 +4,25 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/pion/dtls/v3/pkg/protocol"
+
+	"github.com/fjord-media/fjord/sfu/internal/dtlsrecord"
 )
 
 // node is one process. It sends under the client's keys while it has a next index.
 type node struct {
 	sends, dead bool
 	next        int
+	records     *dtlsrecord.Layer
 }
 
 type move struct {
 	from, to *node
 	source   Source
 	target   Target
+	records  *dtlsrecord.Layer // of the target
+	reported dtlsrecord.State
 }
 
 type delivery struct {
@@ -34,6 +41,8 @@ type world struct {
 	flight  []delivery
 	used    map[int]bool
 	reused  bool
+	layers  []*dtlsrecord.Layer // of all sessions that ever were
+	records map[string]bool     // epochs and sequence numbers
 	arrived int
 	// rash is a fault of the design: the target starts when it has waited too long for the report.
 	rash bool
@@ -66,10 +75,13 @@ func (w *world) deliver(d delivery) {
 		post(true, Release)
 	case StopAndReport:
 		m.from.sends = false
+		m.reported, _ = m.from.records.Stop()
 		post(false, Report)
 	case StartSending:
 		m.to.sends, m.to.next = true, d.index
-		w.arrived++
+		if m.to.records = m.records; m.records.Start(m.reported) == nil {
+			w.arrived++
+		}
 	case FallBack:
 		post(false, Abort)
 	case Discard:
@@ -86,10 +98,18 @@ func (w *world) step() {
 			w.reused, w.used[n.next] = w.reused || w.used[n.next], true
 			n.next++
 		}
+		// Timers may fire in any session: one that has moved, one that was abandoned, or one taken for dead.
+		for _, l := range w.layers {
+			if record := l.Seal(protocol.ContentTypeApplicationData, nil); record != nil {
+				number := string(record[3:11])
+				w.reused, w.records[number] = w.reused || w.records[number], true
+			}
+		}
 	case dice < 40:
 		to := w.nodes[w.random.IntN(len(w.nodes))]
 		if n.sends && to != n && !slices.ContainsFunc(w.moves, func(m *move) bool { return m.from == n && !m.source.Done() }) {
-			w.moves = append(w.moves, &move{from: n, to: to})
+			records := &dtlsrecord.Layer{}
+			w.moves, w.layers = append(w.moves, &move{from: n, to: to, records: records}), append(w.layers, records)
 			w.flight = append(w.flight, delivery{move: w.moves[len(w.moves)-1], toSource: true, event: Prepared})
 		}
 	case dice < 97 || !w.faults:
@@ -114,6 +134,11 @@ func (w *world) step() {
 
 func simulate(seed uint64, faults, rash bool) *world {
 	w := &world{random: rand.New(rand.NewPCG(seed, 0)), faults: faults, rash: rash, used: map[int]bool{}, nodes: []*node{{sends: true}, {}, {}}}
+	for _, n := range w.nodes {
+		n.records = &dtlsrecord.Layer{}
+	}
+	w.layers, w.records = []*dtlsrecord.Layer{w.nodes[0].records}, map[string]bool{}
+	_ = w.layers[0].Start(dtlsrecord.State{})
 	for range 600 {
 		w.step()
 	}
@@ -126,6 +151,9 @@ func TestNoIndexIsUsedTwice(t *testing.T) {
 		w := simulate(seed, true, false)
 		if arrived += w.arrived; w.reused {
 			t.Fatalf("seed %d: an index was used twice", seed)
+		}
+		if len(w.records) < len(w.used) {
+			t.Fatalf("seed %d: a node could send media but no DTLS records", seed)
 		}
 		if simulate(seed, true, true).reused {
 			caught++

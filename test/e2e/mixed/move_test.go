@@ -17,6 +17,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/call"
+	"github.com/fjord-media/fjord/internal/testkit/nonces"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
@@ -39,7 +40,7 @@ type pair struct {
 	room     string
 	a, b     *spanlab.ResumingPeer
 	messages int
-	wire     sfupeer.Nonces
+	wire     nonces.Watcher
 }
 
 // newPair makes the room. Its owner is the first of the nodes.
