@@ -20,7 +20,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 
-// tap stands between a client and the nodes. Whatever any node sends reaches the client.
+// tap is a proxy between a client and the nodes. Whatever any node sends reaches the client.
 type tap struct {
 	conn   *net.UDPConn
 	nonces nonces.Watcher
