@@ -55,7 +55,9 @@ func (a *anywhere) Create(ctx context.Context, cfg room.Config) (room.Created, e
 	return a.router.Create(ctx, cfg)
 }
 
-func (a *anywhere) List(ctx context.Context) ([]room.Room, error) { return a.router.List(ctx) }
+func (a *anywhere) List(ctx context.Context) ([]room.Room, error) {
+	return a.router.list(ctx, a.locator)
+}
 
 // AddPeer reads this node's replica for a client that reconnects, because the room's owner may be
 // the node that the client has just lost.

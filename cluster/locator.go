@@ -104,6 +104,11 @@ func (l idRouting) at(ctx context.Context, id room.ID, do func(string) error) er
 
 func (l idRouting) knownOwner(_ context.Context, id room.ID) (string, error) {
 	name, ok := fishjam.NodeOfID(id)
+	if _, isNode := l.members.Find(name); !isNode { // a room with room.Config.Dialect has the id that its clients chose
+		if announced, known := l.directory.known(id); known && l.members.get(announced).Fjord {
+			return announced, nil
+		}
+	}
 	switch x, _ := l.members.Find(name); {
 	case l.local.Has(id), ok && name == l.self:
 		return l.self, nil

@@ -224,15 +224,17 @@ func (r *Router) newID(node string) room.ID {
 
 // List reads all rooms: of this node, or with routing of all members. room.ErrUnreachable
 // if the list would be incomplete.
-func (r *Router) List(ctx context.Context) ([]room.Room, error) {
+func (r *Router) List(ctx context.Context) ([]room.Room, error) { return r.list(ctx, r.locator) }
+
+func (r *Router) list(ctx context.Context, mode locator) ([]room.Room, error) {
 	if err := r.locator.ready(ctx); err != nil {
 		return nil, err
 	}
 	rooms, err := r.local.List(ctx)
-	if err != nil || !r.locator.routes() {
+	if err != nil || !mode.routes() {
 		return rooms, err
 	}
-	others, err := r.listOthers(ctx)
+	others, err := r.listOthers(ctx, mode)
 	if err != nil {
 		return nil, err
 	}
@@ -241,7 +243,7 @@ func (r *Router) List(ctx context.Context) ([]room.Room, error) {
 
 // listOthers reads the rooms of the members that take part in routing. Only members whose rooms
 // are in the replica may be missing.
-func (r *Router) listOthers(ctx context.Context) ([]room.Room, error) {
+func (r *Router) listOthers(ctx context.Context, mode locator) ([]room.Room, error) {
 	ctx, cancel := context.WithTimeout(ctx, forwardLimit+2*r.members.MaxMargin()) // a long list takes several RTTs
 	defer cancel()
 	now := time.Now()
@@ -256,7 +258,7 @@ func (r *Router) listOthers(ctx context.Context) ([]room.Room, error) {
 		case r.locator.replicates(x.Node) && (!x.Probed || !x.Responds(now)):
 		case !x.Probed:
 			return nil, missing(x.Node, context.DeadlineExceeded)
-		case !r.locator.lists(x.Remote):
+		case !mode.lists(x.Remote):
 		case !x.Connected:
 			return nil, missing(x.Node, node.ErrNoConnection)
 		default:

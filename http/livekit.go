@@ -5,17 +5,28 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/hooks"
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/http/internal/livekit/roomservice"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 )
 
 // LiveKitKey is an API key of LiveKit's SDKs with its secret.
 type LiveKitKey = auth.Key
 
+// LiveKitWebhooks is the WebhookOptions.Translator for LiveKit's format.
+type LiveKitWebhooks = hooks.Translator
+
+// LiveKitUnfinished finds what those webhooks have left open in a crash.
+type LiveKitUnfinished = hooks.Unfinished
+
 // LiveKit configures the routes for LiveKit's SDKs. They need Options.Admission.
 type LiveKit struct {
 	Keys auth.Keys
 	// NoAutoCreate refuses a client whose room does not exist, unless it has the grant roomCreate.
 	NoAutoCreate bool
+	// StoresRooms makes the rooms persistent that a backend creates or changes.
+	StoresRooms bool
 }
 
 // liveKitAPI is the handler of the paths below /twirp/, or nil.
@@ -24,6 +35,7 @@ func (a *api) liveKitAPI() http.Handler {
 		return nil
 	}
 	mux := twirp.New(a.LiveKit.Keys.FromRequest, a.Logger)
+	roomservice.Register(mux, rooms.Rooms{Service: a.Admission.Rooms(), Persistent: a.LiveKit.StoresRooms})
 	return mux
 }
 

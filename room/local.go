@@ -234,6 +234,16 @@ func (l *Local) Get(_ context.Context, id ID) (Room, error) {
 	return Room{}, fmt.Errorf("room %s: %w", id, ErrNotFound)
 }
 
+// Snapshot is Get without Track.Speaking, and zero for a missing room. LocalOptions.Events may call it.
+func (l *Local) Snapshot(id ID) Room {
+	if e, ok := l.rooms.get(id); ok {
+		if r := e.snap.Load(); r != nil {
+			return *r
+		}
+	}
+	return Room{}
+}
+
 // List returns snapshots of all rooms, in no order.
 func (l *Local) List(context.Context) ([]Room, error) {
 	entries := l.rooms.all(make([]*entry, 0, l.count.Load()))

@@ -25,6 +25,8 @@ const (
 type Replay struct {
 	Log     *eventlog.Log
 	Cluster nodes.Cluster
+	// Verbatim selects the records of eventlog.IsVerbatim in place of the notifications.
+	Verbatim bool
 }
 
 // Page is the next events after a cursor.
@@ -40,7 +42,8 @@ type Page struct {
 // readRequest and share go between nodes as JSON: fields may be added, but not renamed.
 type readRequest struct {
 	eventlog.Query
-	Most int // 0 asks for share.Ends
+	Most     int  // 0 asks for share.Ends
+	Verbatim bool `json:",omitzero"`
 }
 
 type share struct {
@@ -67,6 +70,9 @@ func (r Replay) own(request readRequest) (s share) {
 	}
 	bytes := 0
 	for record := range r.Log.Read(request.Query) {
+		if eventlog.IsVerbatim(record.Message) != request.Verbatim {
+			continue
+		}
 		if len(s.Records) >= min(request.Most, MaxPage) || bytes >= maxShareBytes {
 			s.More = true
 			break
@@ -104,7 +110,7 @@ func (r Replay) End(ctx context.Context) Page {
 // Read returns up to limit events of a room, or with "" of all rooms.
 func (r Replay) Read(ctx context.Context, after Cursor, room string, limit int) Page {
 	began := time.Now()
-	shares, missing := r.gather(ctx, readRequest{eventlog.Query{From: after.next, Room: room}, limit})
+	shares, missing := r.gather(ctx, readRequest{eventlog.Query{From: after.next, Room: room}, limit, r.Verbatim})
 	page := Page{Missing: missing, EvictedUntil: evictedAfter(after, shares), Next: Cursor{began, map[eventlog.StreamID]uint64{}}}
 	page.Records, page.More = mergeShares(shares, limit)
 	maps.Copy(page.Next.next, after.next)

@@ -1,6 +1,7 @@
 package eventlog
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -48,6 +49,10 @@ type Record struct {
 	Message []byte // package notification encodes it, and Detail
 	Detail  []byte `json:",omitzero"`
 }
+
+// IsVerbatim reports whether a Record's Message is no notification, but the body of a webhook in the
+// format of another product. Neither a protobuf message nor Fjord's own JSON begins like that.
+func IsVerbatim(message []byte) bool { return bytes.HasPrefix(message, []byte(`{"event":`)) }
 
 var errMalformed = errors.New("malformed page of events")
 

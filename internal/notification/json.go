@@ -62,9 +62,9 @@ func ContentType(body []byte) string {
 
 // TypeOf returns a text that is equal for the bodies of one type and format.
 func TypeOf(body []byte) string {
-	var event struct{ Type string }
+	var event struct{ Type, Event string } // a verbatim record has Event
 	if json.Unmarshal(body, &event) == nil {
-		return event.Type
+		return event.Type + event.Event
 	}
 	_, _, size := protowire.ConsumeTag(body)
 	return string(body[:max(size, 0)])

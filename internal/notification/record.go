@@ -90,7 +90,7 @@ func derivedID(key string) string {
 // parse reports false for a type that only a later release knows.
 func parse(r eventlog.Record) (m *pb.ServerMessage, d detail, ok bool) {
 	m = &pb.ServerMessage{}
-	ok = proto.Unmarshal(r.Message, m) == nil && m.GetContent() != nil && (r.Detail == nil || json.Unmarshal(r.Detail, &d) == nil)
+	ok = !eventlog.IsVerbatim(r.Message) && proto.Unmarshal(r.Message, m) == nil && m.GetContent() != nil && (r.Detail == nil || json.Unmarshal(r.Detail, &d) == nil)
 	return m, d, ok
 }
 

@@ -49,6 +49,9 @@ func (u Unfinished) Add(r eventlog.Record) {
 // Empty reports whether no peer is connected.
 func (u *UnfinishedRoom) Empty() bool { return len(u.connected) == 0 }
 
+// Connected reports whether the log lacks the end of a peer's connection.
+func (u *UnfinishedRoom) Connected(peer string) bool { return u.connected[peer].message != nil }
+
 // KeepJoins leaves out the connected peers for whose peer_connected keep reports false.
 func (u *UnfinishedRoom) KeepJoins(keep func(r eventlog.Record, peer string) bool) {
 	maps.DeleteFunc(u.connected, func(peer string, j join) bool { return !keep(j.Record, peer) })

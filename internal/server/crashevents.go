@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/callreport"
 	"github.com/fjord-media/fjord/internal/eventcluster"
 	"github.com/fjord-media/fjord/internal/eventlog"
@@ -25,6 +26,7 @@ const (
 type previousRun struct {
 	s           *server
 	rooms       notification.Unfinished
+	translated  httpapi.LiveKitUnfinished
 	connections callreport.Interrupted
 	end         time.Time
 	local       map[eventlog.StreamID]bool
@@ -39,6 +41,7 @@ func (s *server) readEventLog() (*previousRun, error) {
 	}
 	log := s.events.log
 	p := &previousRun{s: s, rooms: notification.Unfinished{}, connections: connections, end: connections.Alive, local: map[eventlog.StreamID]bool{}}
+	p.translated = httpapi.LiveKitUnfinished{}
 	for _, stream := range log.Streams() {
 		p.local[stream.ID] = stream.Local
 		p.hadOthers = p.hadOthers || !stream.Local
@@ -49,6 +52,7 @@ func (s *server) readEventLog() (*previousRun, error) {
 			delete(connections.Reports, report.Connection.ID)
 		} else if log.Crashed() {
 			p.rooms.Add(r)
+			p.translated.Add(r)
 		}
 		if at := time.UnixMilli(r.At); p.local[r.Stream] && at.After(p.end) {
 			p.end = at
@@ -73,14 +77,15 @@ func (p *previousRun) close() {
 		restored := !s.spans() && s.rooms.Has(room.ID(id))
 		if s.node == nil || restored {
 			open.KeepJoins(func(r eventlog.Record, _ string) bool { return s.node == nil || p.local[r.Stream] })
-			p.report(open, restored)
+			p.report(open, p.translated, restored)
 			delete(p.rooms, id)
 		}
 	}
 	s.frontend.group.Go("crash events", p.closeInCluster)
 }
 
-func (p *previousRun) report(open *notification.UnfinishedRoom, restored bool) {
+func (p *previousRun) report(open *notification.UnfinishedRoom, translated httpapi.LiveKitUnfinished, restored bool) {
+	p.s.frontend.appendAll(translated.Close(open.Last.Room, p.s.began, restored, open.Connected))
 	for _, r := range open.Disconnects(p.end) {
 		p.s.frontend.hooks.Append(r)
 	}
@@ -137,7 +142,7 @@ func (p *previousRun) closeRoom(ctx context.Context, id string) bool {
 		open.KeepJoins(func(r eventlog.Record, peer string) bool {
 			return p.precedesCrash(r) && !slices.ContainsFunc(now.Peers, func(x room.Peer) bool { return x.ID == peer && x.Status == room.Connected })
 		})
-		p.report(open, exists || !p.precedesCrash(open.Last))
+		p.report(open, p.s.unfinishedTranslations(ctx, id), exists || !p.precedesCrash(open.Last))
 	}
 	return true
 }

@@ -50,6 +50,7 @@ type frontend struct {
 	reports    *httpapi.Reporter
 	group      *run.Group
 
+	lostRoomMu sync.Mutex // lets one lost room at a time read the logs of all nodes
 	stoppingMu sync.RWMutex
 	stopping   bool // the node stops
 }
@@ -82,12 +83,12 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		PeerTypes: s.cfg.PeerTypes, RestartedAt: s.restartedAt,
 	})
 	allow := s.cfg.WebhookAllow
-	f.hooks = httpapi.NewWebhooks(ctx, httpapi.WebhookOptions{
+	f.hooks = httpapi.NewWebhooks(ctx, s.withLiveKitWebhooks(httpapi.WebhookOptions{
 		Logger:  s.log.Slog("webhook"),
 		Allow:   httpapi.AddressRule{Public: allow.Public, Prefixes: allow.Prefixes, Hosts: allow.Hosts},
 		Secrets: s.webhookSecrets(), Topics: s.cfg.WebhookTopics, JSON: s.cfg.WebhookJSON, DisconnectReasons: s.cfg.DisconnectReasons,
 		PeerTypes: s.cfg.PeerTypes, Log: s.events.log, RetryFor: s.cfg.WebhookRetryTime,
-	})
+	}))
 	if s.cfg.WebRTC.Used || len(s.cfg.ComponentsUsed) > 0 {
 		if err := f.openMedia(); err != nil {
 			return nil, errors.Join(listener.AdviseMedia(fmt.Errorf("start media: %w", err)), f.sockets.Close(ctx))
@@ -164,6 +165,7 @@ func (f *frontend) event(e room.Event) {
 	} else if call, ok := e.(room.CallStateChanged); ok {
 		f.hooks.Deliver(call.Webhook, e)
 	}
+	f.translate(e, true)
 	f.count(e)
 }
 

@@ -7,7 +7,9 @@ func (s *server) liveKit() *httpapi.LiveKit {
 	if len(s.cfg.LiveKit.Keys) == 0 {
 		return nil
 	}
-	return &httpapi.LiveKit{Keys: s.liveKitKeys(), NoAutoCreate: s.cfg.LiveKit.NoAutoCreate}
+	// In other clusters, clients create the room of a stopped node again, and it would then exist twice.
+	stores := s.state != nil && (s.spans() || !s.cfg.Dist.Enabled)
+	return &httpapi.LiveKit{Keys: s.liveKitKeys(), NoAutoCreate: s.cfg.LiveKit.NoAutoCreate, StoresRooms: stores}
 }
 
 func (s *server) liveKitKeys() (keys []httpapi.LiveKitKey) {

@@ -25,6 +25,7 @@ func (f *frontend) subscribe(bus *cluster.Bus) {
 			f.sockets.Report(n.Metrics)
 		case n.Quiet:
 			f.hooks.Skip(n.Event)
+			f.translate(n.Event, false)
 			f.count(n.Event)
 		case n.Own:
 			f.event(n.Event)
@@ -39,7 +40,11 @@ func (f *frontend) subscribe(bus *cluster.Bus) {
 func (f *frontend) sendLostRoom(url string, e room.Event) bool {
 	f.stoppingMu.RLock()
 	defer f.stoppingMu.RUnlock()
-	return !f.stopping && f.hooks.Offer(url, e)
+	taken := !f.stopping && f.hooks.Offer(url, e)
+	if taken {
+		f.translateLostRoom(e)
+	}
+	return taken
 }
 
 // refuseLostRooms has orphan take no more.

@@ -29,6 +29,9 @@ type Notification struct {
 	To      Audience
 	Webhook string // of the room; "": none
 	Home    Node
+	// Attributes and Components are those of the room.
+	Attributes map[string]string
+	Components []Component
 }
 
 var errLastNode = fmt.Errorf("its last node has stopped (%w)", room.NodeLost)
@@ -55,7 +58,7 @@ func (r *Replica) Announce(e room.Event, authored bool) bool {
 
 func (r *Replica) notifier(s *state, to Audience) func(room.Event) {
 	return func(e room.Event) {
-		r.world.Notify(Notification{Event: e, To: to, Webhook: s.webhook(), Home: s.Home.Value})
+		r.world.Notify(Notification{Event: e, To: to, Webhook: s.webhook(), Home: s.Home.Value, Attributes: s.attributes.values, Components: s.running().List})
 	}
 }
 

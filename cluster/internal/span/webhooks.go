@@ -23,7 +23,27 @@ type Webhooks interface {
 // comes twice.
 const webhookGrace = 300 * time.Millisecond
 
+// translator is what Webhooks may have besides: further webhooks, for which it follows all events.
+type translator interface {
+	PrepareTranslated(e room.Event, in room.Room, send bool) []room.Webhook
+}
+
+func translated(hooks Webhooks, n replica.Notification) []room.Webhook {
+	t, ok := hooks.(translator)
+	if !ok || n.To&replica.Listeners == 0 {
+		return nil
+	}
+	in := room.Room{ID: n.Event.Room(), Attributes: n.Attributes}
+	for _, c := range n.Components {
+		in.Components = append(in.Components, room.Component{ID: c.ID, Type: c.Config.Type})
+	}
+	return t.PrepareTranslated(n.Event, in, n.To&replica.Webhook != 0)
+}
+
 func (s *Service) addWebhook(n replica.Notification) {
+	for _, w := range translated(s.opts.Webhooks, n) {
+		s.outbox.Add(w)
+	}
 	if n.To&replica.Webhook == 0 {
 		return
 	}

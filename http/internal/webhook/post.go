@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/eventlog"
 	"github.com/fjord-media/fjord/internal/notification"
 	"github.com/fjord-media/fjord/room"
 )
@@ -111,11 +112,8 @@ func (w *Sender) postOnce(ctx context.Context, target string, event room.Webhook
 	if request.URL.Host == "" {
 		return "", errNoURL
 	}
-	request.Header.Set("Content-Type", notification.ContentType(event.Body))
-	signingKeys(w.Secrets).sign(request.Header, event.ID, event.Body, time.Now())
-	if user := request.URL.User; user != nil {
-		password, _ := user.Password()
-		request.SetBasicAuth(user.Username(), password)
+	if err := w.setHeaders(request, event); err != nil {
+		return "", err
 	}
 	answer, err := w.client.RoundTrip(request)
 	switch {
@@ -134,6 +132,22 @@ func (w *Sender) postOnce(ctx context.Context, target string, event room.Webhook
 		return to.String(), nil
 	}
 	return "", &statusError{code, retryAfter(answer.Header)}
+}
+
+func (w *Sender) setHeaders(request *http.Request, event room.Webhook) error {
+	if eventlog.IsVerbatim(event.Body) {
+		if w.Translator == nil {
+			return fmt.Errorf("%w: this node has no key for the webhook's format", errRefused)
+		}
+		return w.Translator.Sign(request.Header, event.Body)
+	}
+	request.Header.Set("Content-Type", notification.ContentType(event.Body))
+	signingKeys(w.Secrets).sign(request.Header, event.ID, event.Body, time.Now())
+	if user := request.URL.User; user != nil {
+		password, _ := user.Password()
+		request.SetBasicAuth(user.Username(), password)
+	}
+	return nil
 }
 
 // originOf is a URL's scheme, host and port, for the log: at many services

@@ -48,6 +48,8 @@ type Options struct {
 	DisconnectReasons bool
 	// PeerTypes sets the field peer_type for WebRTC peers too.
 	PeerTypes bool
+	// Translator adds webhooks in another format. It may be nil.
+	Translator Translator
 }
 
 // WebhookOptions is the name by which a Sender's options are known outside.
@@ -191,6 +193,10 @@ func (w *Sender) recordOf(url string, e room.Event) (eventlog.Record, bool) {
 // webhookOf reports false for a record that this release cannot encode.
 func (o *Options) webhookOf(r eventlog.Record) (hook room.Webhook, ok bool) {
 	hook = room.Webhook{ID: r.ID, Room: room.ID(r.Room), URL: r.URL, Subject: r.Subject}
+	if eventlog.IsVerbatim(r.Message) {
+		hook.Body = r.Message
+		return hook, true
+	}
 	if o.JSON {
 		hook.Body, ok = notification.JSON(r, o.PeerTypes)
 		return hook, ok
@@ -209,13 +215,18 @@ func (w *Sender) Prepare(url string, e room.Event) (room.Webhook, bool) {
 	if !ok || r.URL == "" {
 		return room.Webhook{}, false
 	}
-	hook, ok := w.webhookOf(r)
-	self := w.Log.Run()
-	hook.Source = room.WebhookSource{Node: self.Node, Creation: self.Creation, Stream: uint64(r.Stream), Seq: r.Seq}
+	hook, ok := w.prepared(r)
 	switch e.(type) {
 	case room.RoomDeleted, room.RoomCrashed:
 		hook.Final = true
 	}
+	return hook, ok
+}
+
+func (w *Sender) prepared(r eventlog.Record) (room.Webhook, bool) {
+	hook, ok := w.webhookOf(r)
+	self := w.Log.Run()
+	hook.Source = room.WebhookSource{Node: self.Node, Creation: self.Creation, Stream: uint64(r.Stream), Seq: r.Seq}
 	return hook, ok
 }
 

@@ -78,11 +78,11 @@ func CodeOf(err error) Code {
 		return own.Code
 	case is(room.ErrUnreachable, room.ErrDraining, room.ErrNotStored, room.ErrReservations, context.DeadlineExceeded, context.Canceled):
 		return Unavailable
-	case is(room.ErrNotFound, room.ErrPeerNotFound, room.ErrPeerNotConnected, room.ErrTrackNotFound, room.ErrComponentNotFound):
+	case is(room.ErrNotFound, room.ErrPeerNotFound, room.ErrPeerNotConnected, room.ErrTrackNotFound, room.ErrComponentNotFound, room.ErrSourceNotFound):
 		return NotFound
 	case is(room.ErrTooLarge), errors.As(err, &input):
 		return InvalidArgument
-	case is(room.ErrNoModeration, room.ErrNoIdentities, room.ErrNoAgents, room.ErrHiddenViewer, room.ErrSubscribeMode, admit.ErrNoHostTools):
+	case is(room.ErrNoModeration, room.ErrNoIdentities, room.ErrNoAgents, room.ErrHiddenViewer, admit.ErrNoHostTools):
 		return FailedPrecondition
 	}
 	return Internal

@@ -1,0 +1,134 @@
+// Package roomservice adapts LiveKit's RoomService to the operations of package room.
+package roomservice
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	prefix = "livekit.RoomService/"
+	// metadataRetention is how long a room that a join has created is stored after a change of its metadata.
+	metadataRetention = 24 * time.Hour
+	// maxLookups is the number of names above which ListRooms reads all rooms.
+	maxLookups = 4
+)
+
+type service struct{ rooms.Rooms }
+
+// Register adds the methods to a mux.
+func Register(mux *twirp.Mux[auth.Claims], all rooms.Rooms) {
+	s := service{all}
+	twirp.Handle(mux, prefix+"CreateRoom", s.createRoom)
+	twirp.Handle(mux, prefix+"DeleteRoom", s.deleteRoom)
+	twirp.Handle(mux, prefix+"ListRooms", s.listRooms)
+	handleAdmin(mux, "UpdateRoomMetadata", s.updateMetadata)
+	handleAdmin(mux, "ListParticipants", s.listParticipants)
+	handleAdmin(mux, "GetParticipant", s.getParticipant)
+	handleAdmin(mux, "RemoveParticipant", s.removeParticipant)
+	handleAdmin(mux, "UpdateParticipant", s.updateParticipant)
+	handleAdmin(mux, "MutePublishedTrack", s.muteTrack)
+	handleAdmin(mux, "UpdateSubscriptions", s.updateSubscriptions)
+	handleAdmin(mux, "SendData", s.sendData)
+}
+
+type aboutRoom interface {
+	proto.Message
+	GetRoom() string
+}
+
+// handleAdmin adds a method that needs the grant roomAdmin for the room of its request.
+func handleAdmin[In aboutRoom, Out proto.Message](mux *twirp.Mux[auth.Claims], name string, call func(context.Context, room.ID, In) (Out, error)) {
+	twirp.Handle(mux, prefix+name, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
+		if !c.Video.RoomAdmin || c.Video.Room != in.GetRoom() {
+			return out, lacks("roomAdmin for this room")
+		}
+		return call(ctx, rooms.ID(in.GetRoom()), in)
+	})
+}
+
+func lacks(grant string) error {
+	return twirp.Errorf(twirp.Unauthenticated, "permissions denied: the token lacks the grant %s", grant)
+}
+
+func (s service) createRoom(ctx context.Context, c auth.Claims, req *lkpb.CreateRoomRequest) (*lkpb.Room, error) {
+	switch {
+	case !c.Video.RoomCreate:
+		return nil, lacks("roomCreate")
+	case req.Egress != nil || req.RoomPreset != "":
+		return nil, twirp.Errorf(twirp.Unimplemented, "Fjord implements neither egress nor room_preset")
+	}
+	r, err := s.Ensure(ctx, req)
+	return rooms.Describe(r), err
+}
+
+func (s service) deleteRoom(ctx context.Context, c auth.Claims, req *lkpb.DeleteRoomRequest) (*emptypb.Empty, error) {
+	if !c.Video.RoomCreate {
+		return nil, lacks("roomCreate")
+	}
+	return &emptypb.Empty{}, s.Service.Delete(ctx, rooms.ID(req.Room))
+}
+
+func (s service) listRooms(ctx context.Context, c auth.Claims, req *lkpb.ListRoomsRequest) (*lkpb.ListRoomsResponse, error) {
+	if !c.Video.RoomList {
+		return nil, lacks("roomList")
+	}
+	ids := map[room.ID]bool{}
+	for _, name := range req.Names {
+		ids[rooms.ID(name)] = true
+	}
+	found, err := s.read(ctx, ids)
+	response := &lkpb.ListRoomsResponse{}
+	for _, r := range found {
+		response.Rooms = append(response.Rooms, rooms.Describe(r))
+	}
+	return response, err
+}
+
+// read returns the rooms with the ids, or without ids all.
+func (s service) read(ctx context.Context, ids map[room.ID]bool) (found []room.Room, err error) {
+	if len(ids) == 0 || len(ids) > maxLookups {
+		found, err = s.Service.List(ctx)
+		return slices.DeleteFunc(found, func(r room.Room) bool { return len(ids) > 0 && !ids[r.ID] }), err
+	}
+	for id := range ids {
+		if r, err := s.Service.Get(ctx, id); err == nil {
+			found = append(found, r)
+		} else if !errors.Is(err, room.ErrNotFound) {
+			return nil, err
+		}
+	}
+	return found, nil
+}
+
+func (s service) updateMetadata(ctx context.Context, id room.ID, req *lkpb.UpdateRoomMetadataRequest) (*lkpb.Room, error) {
+	if err := rooms.CheckMetadata(req.Metadata); err != nil {
+		return nil, err
+	}
+	r, err := s.Service.Get(ctx, id)
+	if err == nil {
+		err = s.do(ctx, id, room.SetAttributes{Changes: map[string]string{livekit.MetadataAttribute: req.Metadata}})
+	}
+	if err == nil && s.Persistent && !r.Config.Persistent && r.Attributes[livekit.RoomAttribute] != "" {
+		err = s.do(ctx, id, room.Retain{Until: time.Now().Add(metadataRetention)})
+	}
+	info := rooms.Describe(r)
+	info.Metadata = req.Metadata
+	return info, err
+}
+
+func (s service) do(ctx context.Context, id room.ID, action room.Action) error {
+	return room.Moderate(ctx, s.Service, id, action)
+}
