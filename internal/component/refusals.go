@@ -14,27 +14,17 @@ var (
 	errAudience  = errors.New("its publisher does not allow this subscriber")
 )
 
-// Refusal says why a subscriber inside the server cannot have a track, or is nil. name is the
-// subscriber's identity, or its id if it has none.
-func Refusal(t *sfu.Track, name string) error {
-	rules := sfu.Rules{Permissions: sfu.DefaultPermissions(), Identity: sfu.Identity{Subject: name}}
-	switch {
-	case t.Config().Encrypted:
-		return errEncrypted
-	case !rules.Receives(t):
-		return errAudience
-	}
-	return nil
-}
-
 // Refusal says why Tracks leaves a track out, or is nil. A publisher cannot exclude recordings and
 // HLS, because the backend has ordered them.
 func (s *Seat) Refusal(t *sfu.Track) error {
-	err := Refusal(t, s.options.ID)
-	if errors.Is(err, errAudience) && (s.options.Type == sfu.TypeRecording || s.options.Type == sfu.TypeHLS) {
+	rules := sfu.Rules{Permissions: sfu.DefaultPermissions(), Identity: sfu.Identity{Subject: s.options.ID}}
+	switch {
+	case t.Config().Encrypted:
+		return errEncrypted
+	case s.options.Type == sfu.TypeRecording, s.options.Type == sfu.TypeHLS, rules.Receives(t):
 		return nil
 	}
-	return err
+	return errAudience
 }
 
 // problemProperty is a component's "problem". Its lock comes before Seat.mu.

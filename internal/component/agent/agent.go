@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/agentwire"
-	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/run"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/sfu"
@@ -222,10 +221,12 @@ func (a *Agent) wanted(logged map[*sfu.Track]bool) []*sfu.Track {
 	a.remoteMu.Unlock()
 	rules.Identity.Subject = cmp.Or(rules.Identity.Subject, a.options.ID)
 	maps.DeleteFunc(logged, func(t *sfu.Track, _ bool) bool { return !slices.Contains(remote, t) })
+	unrestricted := sfu.Rules{Permissions: sfu.DefaultPermissions(), Identity: rules.Identity}
 	for _, t := range remote {
-		if err := component.Refusal(t, rules.Identity.Subject); err != nil && !logged[t] {
+		if !unrestricted.Receives(t) && !logged[t] {
 			logged[t] = true
-			a.options.Logger.Warn("track not sent to the agent", "endpoint_id", t.Owner(), "track_id", t.ID(), "reason", err)
+			a.options.Logger.Warn("track not sent to the agent: it is encrypted end to end, or its publisher does not allow the agent",
+				"endpoint_id", t.Owner(), "track_id", t.ID(), "encrypted", t.Config().Encrypted)
 		}
 	}
 	return slices.DeleteFunc(remote, func(t *sfu.Track) bool { return !rules.Receives(t) })
