@@ -112,7 +112,7 @@ func rules() []rule {
 		{"http/internal/metrics", []string{"room"}},
 		{"http/internal/webhook", []string{"http/internal/metrics", "internal/notification", "internal/eventlog", "internal/nodes", "room", "internal/run", "internal/logx"}},
 		{"http/internal/sockets", []string{"internal/agentwire", "http/internal/...", "http/token", "internal/notification", "proto", "room", "internal/run", "internal/logx", "internal/admit"}},
-		{"http/internal/livekit/...", []string{"internal/eventlog", "internal/roomattr", "http/internal/...", "http/token", "internal/livekit/...", "room", "internal/admit", "internal/run", "internal/logx"}},
+		{"http/internal/livekit/...", []string{"internal/nodes", "internal/eventlog", "internal/roomattr", "http/internal/...", "http/token", "internal/livekit/...", "room", "internal/admit", "internal/run", "internal/logx"}},
 		{"http/...", []string{"internal/operations", "http/...", "room", "proto/...", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/archive", "internal/callreport", "internal/history", "internal/jsonvalue", "internal/overview", "internal/run", "internal/logx", "internal/admit", "internal/whipframe"}},
 		{"proto/...", nil},
 		{"internal/actor", []string{"internal/run"}},

@@ -117,6 +117,14 @@ func (c *Cluster) notifySpanning(o *Spanning, n replica.Notification) {
 // Hosted are the rooms of this node: with Options.Spanning, those whose home it is.
 func (c *Cluster) Hosted() Local { return c.local }
 
+// Owns reports whether a room is among those that Hosted lists. It is false while the node is catching up.
+func (c *Cluster) Owns(id room.ID) bool {
+	if c.spanning == nil {
+		return c.local.Has(id)
+	}
+	return c.spanning.Home(id) == c.node.Name() && !c.CatchingUp()
+}
+
 // Spanning is false when rooms don't span.
 func (c *Cluster) Spanning() (SpanningStatus, bool) {
 	s := c.spanning

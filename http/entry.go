@@ -27,6 +27,10 @@ func (a *api) entry(routes http.Handler) http.Handler {
 			serve(w, r)
 			return
 		}
+		if serve := a.liveKitWorkers(r); serve != nil {
+			serve(w, r)
+			return
+		}
 		began := time.Now()
 		x := &exchange{Context: r.Context(), writer: countingWriter{ResponseWriter: w, status: http.StatusOK}}
 		a.Traffic.Request(r)

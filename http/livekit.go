@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/fjord-media/fjord/http/internal/livekit/agents"
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/hooks"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
@@ -27,6 +28,7 @@ type LiveKit struct {
 	NoAutoCreate bool
 	// StoresRooms makes the rooms persistent that a backend creates or changes.
 	StoresRooms bool
+	Agents      *LiveKitAgents // nil: none
 }
 
 // liveKitAPI is the handler of the paths below /twirp/, or nil.
@@ -35,7 +37,11 @@ func (a *api) liveKitAPI() http.Handler {
 		return nil
 	}
 	mux := twirp.New(a.LiveKit.Keys.FromRequest, a.Logger)
-	roomservice.Register(mux, rooms.Rooms{Service: a.Admission.Rooms(), Persistent: a.LiveKit.StoresRooms})
+	all := rooms.Rooms{Service: a.Admission.Rooms(), Persistent: a.LiveKit.StoresRooms}
+	roomservice.Register(mux, all)
+	if a.LiveKit.Agents != nil {
+		agents.API{Agents: a.LiveKit.Agents, Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
+	}
 	return mux
 }
 

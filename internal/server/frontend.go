@@ -181,6 +181,9 @@ func (f *frontend) collectors() []prometheus.Collector {
 	list = append(list, f.server.events.collectors()...)
 	list = append(list, reportMetrics(f.server.calls)...)
 	list = append(list, f.server.domain.certificate.Collectors()...)
+	if f.server.agents != nil {
+		list = append(list, f.server.agents)
+	}
 	if f.monitor != nil {
 		list = append(list, httpapi.NewMediaMetrics(f.monitor.Read))
 	}

@@ -29,6 +29,9 @@ func (s *server) questions() cluster.Questions {
 	if s.retired != nil {
 		questions[questionRetiredKeys] = s.retired.serve
 	}
+	if s.agents != nil {
+		maps.Copy(questions, s.agents.Handlers())
+	}
 	maps.Copy(questions, s.archive.Own.Handlers())
 	maps.Copy(questions, s.calls.Handlers())
 	if s.domain.certificate != nil && s.node != nil {

@@ -75,6 +75,7 @@ type server struct {
 	archive   *archive.Archive
 	calls     *callreport.Service
 	events    *events
+	agents    *httpapi.LiveKitAgents // nil without FJ_LIVEKIT_KEYS
 
 	state       *statestore.Store // nil: the node runs in memory
 	stateless   error             // why it does
@@ -186,6 +187,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	}
 	s.bus, s.calls = cluster.NewBus(), s.newCallReports()
 	s.frontend.subscribe(s.bus)
+	s.openAgents()
 	previous, err := s.readEventLog()
 	if err != nil {
 		return err
@@ -211,6 +213,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	previous.close()
 	s.exchangeEvents()
 	s.copyRevocations()
+	s.startAgents()
 	s.waitForNodes(ctx, nodeName) // other nodes can request tokens meanwhile, and signing needs s.cluster
 	view := clusterView{s.reporter, s}
 	api := httpapi.New(s.reporter.Extend(s.frontend.extend(httpapi.Options{

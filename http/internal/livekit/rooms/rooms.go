@@ -80,6 +80,8 @@ type Rooms struct {
 	Service Service
 	// Persistent is that of the rooms which it creates.
 	Persistent bool
+	// Recreates gives the rooms which it creates RecreatedAttribute.
+	Recreates bool
 	// Check, if set, may refuse a creation.
 	Check func(context.Context) error
 }
@@ -87,9 +89,9 @@ type Rooms struct {
 // Ensure returns the room with the request's name, and creates it if there is none. An existing room
 // stays as it is. Errors are those of package room.
 func (r Rooms) Ensure(ctx context.Context, req *lkpb.CreateRoomRequest) (room.Room, error) {
-	cfg := configOf(req)
+	cfg := r.configOf(req)
 	cfg.Persistent = r.Persistent
-	if err := cmp.Or(CheckName(req.GetName()), CheckMetadata(req.GetMetadata()), cfg.CheckLimits()); err != nil {
+	if err := cmp.Or(CheckName(req.GetName()), CheckMetadata(req.GetMetadata()), CheckAgents(req.GetAgents()...), cfg.CheckLimits()); err != nil {
 		return room.Room{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, ensureLimit)
@@ -135,7 +137,7 @@ func (r Rooms) create(ctx context.Context, cfg room.Config) error {
 	return err
 }
 
-func configOf(req *lkpb.CreateRoomRequest) room.Config {
+func (r Rooms) configOf(req *lkpb.CreateRoomRequest) room.Config {
 	now := time.Now()
 	fixed := &lkpb.Room{
 		Sid: "RM_" + rand.Text()[:12], Name: req.GetName(), CreationTime: now.Unix(), CreationTimeMs: now.UnixMilli(), MaxParticipants: req.GetMaxParticipants(),
@@ -144,6 +146,9 @@ func configOf(req *lkpb.CreateRoomRequest) room.Config {
 	attributes := map[string]string{
 		livekit.RoomAttribute: encode(fixed), livekit.MetadataAttribute: req.GetMetadata(),
 		roomattr.DepartureTimeout: strconv.Itoa(toInt(fixed.DepartureTimeout)), roomattr.Auxiliary: livekit.KindAttribute + "=agent",
+	}
+	if r.Recreates {
+		attributes[RecreatedAttribute] = "true"
 	}
 	if len(req.GetAgents()) > 0 {
 		attributes[AgentsAttribute] = encode(req.GetAgents())

@@ -77,7 +77,7 @@ func (j *join) readRoom() error {
 	if c.Egress != nil { // the application would take the room for recorded
 		return errors.New("roomConfig: egress is not supported")
 	}
-	return cmp.Or(rooms.CheckName(j.create.Name), rooms.CheckMetadata(c.Metadata))
+	return cmp.Or(rooms.CheckName(j.create.Name), rooms.CheckMetadata(c.Metadata), rooms.CheckAgents(c.Agents...))
 }
 
 func (j *join) readPeer() error {

@@ -1,0 +1,91 @@
+package agents
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+)
+
+const (
+	maxWorkers = 1000
+	// Reports go to all nodes, because a node does not know the rooms of a worker that has reconnected.
+	// They are repeated for reportLife. Without its report, a job ends when its participant leaves.
+	maxReports = 1000
+	reportLife = 10 * time.Second
+)
+
+// registry has the workers of this node.
+type registry struct {
+	changed signal
+
+	mu      sync.Mutex
+	byID    map[string]*worker
+	reports []report
+}
+
+type report struct {
+	dispatch.Report
+	at time.Time
+}
+
+// add sends the response under the lock, because SDKs fail if any other message comes first.
+func (r *registry) add(w *worker, response *lkpb.ServerMessage) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.byID) >= maxWorkers {
+		return fmt.Errorf("this node has reached its limit of %d workers", maxWorkers)
+	}
+	w.send(response)
+	r.byID[w.id] = w
+	r.changed.raise()
+	return nil
+}
+
+func (r *registry) remove(w *worker) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.byID, w.id)
+	close(w.gone)
+	r.changed.raise()
+}
+
+func (r *registry) find(id string) *worker {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.byID[id]
+}
+
+func (r *registry) report(ended dispatch.Report) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reports = append(r.reports[max(0, len(r.reports)+1-maxReports):], report{ended, time.Now()})
+}
+
+func (r *registry) roster() (roster dispatch.Roster) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, w := range r.byID {
+		roster.Workers = append(roster.Workers, w.describe())
+	}
+	r.reports = slices.DeleteFunc(r.reports, func(x report) bool { return time.Since(x.at) > reportLife })
+	for _, x := range r.reports {
+		roster.Reports = append(roster.Reports, x.Report)
+	}
+	return roster
+}
+
+// terminate goes to all workers of the agent. Not every SDK names its jobs when it reconnects, and all
+// ignore a job that they do not have.
+func (r *registry) terminate(t termination) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, w := range r.byID {
+		if w.agent == t.Agent {
+			w.send(&lkpb.ServerMessage{Message: &lkpb.ServerMessage_Termination{Termination: &lkpb.JobTermination{JobId: t.Job}}})
+		}
+	}
+}

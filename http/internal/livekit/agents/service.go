@@ -1,0 +1,106 @@
+// Package agents serves LiveKit's agent workers and AgentDispatchService.
+//
+// Each node sends the list of its workers to all others. A room's owner chooses a worker by package
+// dispatch. The worker's node then makes the offer, writes the job's record and assigns the job.
+package agents
+
+import (
+	"context"
+	"crypto/rand"
+	"log/slog"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/http/internal/metrics"
+	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/room"
+)
+
+// callLimit bounds a request to another node.
+const callLimit = 5 * time.Second
+
+// Cluster is what a Service needs of a node that has started.
+type Cluster struct {
+	Nodes nodes.Cluster
+	// Rooms reads and changes each room at its owner.
+	Rooms rooms.Service
+	// Hosted reads without waiting for the network. Its List has the rooms that this node owns.
+	Hosted room.Service
+	Owns   func(room.ID) bool
+}
+
+// Service is a node's part in running agents. It is a prometheus.Collector.
+type Service struct {
+	metrics.Collectors
+
+	keys     auth.Keys
+	group    *run.Group
+	log      *slog.Logger
+	warnings *logx.Repeats
+	cluster  Cluster
+	workers  registry
+	owner    *owner
+	jobs     prometheus.Counter
+	failures *prometheus.CounterVec
+}
+
+// New makes a Service that ends with the group. Only Notify and Handlers may be used before Start.
+func New(keys auth.Keys, group *run.Group, log *slog.Logger) *Service {
+	s := &Service{
+		keys: keys, group: group, log: log, warnings: logx.NewRepeats(log),
+		workers:  registry{byID: map[string]*worker{}, changed: make(signal, 1)},
+		jobs:     prometheus.NewCounter(prometheus.CounterOpts{Name: "fjord_livekit_agent_jobs_total", Help: "Jobs assigned to the agent workers of this node"}),
+		failures: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "fjord_livekit_agent_failures_total", Help: "Offers and jobs of agents that have failed"}, []string{"cause"}),
+	}
+	for _, c := range []dispatch.Cause{dispatch.Refused, dispatch.NoResponse, dispatch.NotAssigned, dispatch.NotJoined, dispatch.JobLost, dispatch.JobFailed, dispatch.Duplicate} {
+		s.failures.WithLabelValues(string(c))
+	}
+	s.owner = newOwner(s)
+	s.Collectors = metrics.Collectors{
+		s.jobs, s.failures,
+		metrics.Gauge("fjord_livekit_agent_workers", "Agent workers registered at this node", func() float64 { return float64(len(s.workers.roster().Workers)) }),
+		metrics.Gauge("fjord_livekit_agent_dispatches_waiting", "Dispatches in this node's rooms that need a job", func() float64 { return float64(s.owner.waiting.Load()) }),
+	}
+	return s
+}
+
+// Start begins to dispatch.
+func (s *Service) Start(c Cluster) {
+	s.cluster = c
+	s.group.Go("agent dispatch", s.owner.run)
+	s.group.Go("agent workers", s.announce)
+}
+
+// Notify takes the events of all rooms. It does not block.
+func (s *Service) Notify(e room.Event) {
+	switch e.(type) {
+	case room.RoomCreated:
+		s.owner.revisit(e.Room())
+	case room.PeerConnected, room.PeerDisconnected, room.PeerDeleted:
+		if dispatch.IsAgent(room.IdentityOf(e)) {
+			s.owner.observe(e)
+		}
+	}
+}
+
+func (s *Service) write(ctx context.Context, id room.ID, changes dispatch.Changes) error {
+	return room.Moderate(ctx, s.cluster.Rooms, id, room.SetAttributes{Changes: changes})
+}
+
+func newID() string { return rand.Text()[:12] }
+
+// signal wakes a loop. Its capacity is 1.
+type signal chan struct{}
+
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,155 @@
+package agents
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/coder/websocket"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
+	"github.com/fjord-media/fjord/http/internal/sockets"
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/run"
+)
+
+const (
+	maxMessage   = 256 << 10
+	registerWait = 10 * time.Second
+)
+
+// socket is a sockets.Binary.
+type socket interface {
+	Read(ctx context.Context) ([]byte, error)
+	Send(message []byte)
+	Close(code websocket.StatusCode, reason string)
+}
+
+// Handler serves the websocket /agent.
+func (s *Service) Handler(all *sockets.Sockets) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		claims, err := s.keys.FromRequest(r)
+		// The token of a job has the grant too, but must not give access to other rooms.
+		if err == nil && (!claims.Video.Agent || claims.Video.Room != "") {
+			err = errors.New("permissions denied: a worker's token needs the grant agent, and no room")
+		}
+		if err != nil {
+			s.refused(err)
+			http.Error(w, err.Error(), http.StatusUnauthorized)
+			return
+		}
+		c, err := all.NewBinary(r)
+		if err != nil {
+			s.refused(err)
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		defer all.Traffic.Socket()()
+		if c.Accept(w, r, maxMessage, nil) {
+			defer c.End()
+			s.serve(context.WithoutCancel(r.Context()), c, claims.Issuer)
+		}
+	}
+}
+
+func (s *Service) refused(err error) {
+	s.warnings.Log(slog.LevelWarn, err.Error(), "agent worker refused", "reason", err)
+}
+
+// session is a websocket from its start.
+type session struct {
+	*Service
+	socket     socket
+	key        string
+	worker     *worker // nil before the registration
+	registered func()
+}
+
+func (s *Service) serve(ctx context.Context, c socket, key string) {
+	refuse := func(err error) {
+		s.refused(err)
+		c.Close(websocket.StatusPolicyViolation, err.Error())
+	}
+	x := session{Service: s, socket: c, key: key, registered: run.AfterFunc(registerWait, func() { refuse(errors.New("the worker has not registered in time")) })}
+	defer x.end()
+	for {
+		data, err := c.Read(ctx)
+		if err == nil {
+			err = x.receive(data)
+		} else if !errors.Is(err, sockets.ErrText) && !errors.Is(err, websocket.ErrMessageTooBig) {
+			return
+		}
+		if err != nil {
+			refuse(err)
+			return
+		}
+	}
+}
+
+func (x *session) end() {
+	if x.registered(); x.worker != nil {
+		x.workers.remove(x.worker)
+		x.log.Info("agent worker disconnected", "agent", x.worker.agent, "worker", x.worker.id)
+	}
+}
+
+// receive returns an error that fits into a close frame.
+func (x *session) receive(data []byte) error {
+	var m lkpb.WorkerMessage
+	switch {
+	case proto.Unmarshal(data, &m) != nil:
+		return errors.New("malformed WorkerMessage")
+	case m.GetPing() != nil:
+		pong := &lkpb.WorkerPong{LastTimestamp: m.GetPing().Timestamp, Timestamp: time.Now().UnixMilli()}
+		send(x.socket, &lkpb.ServerMessage{Message: &lkpb.ServerMessage_Pong{Pong: pong}})
+	case (m.GetRegister() != nil) != (x.worker == nil):
+		return errors.New("a worker must register first, and only once")
+	case m.GetRegister() != nil:
+		return x.register(m.GetRegister())
+	case m.GetAvailability() != nil:
+		x.worker.respond(m.GetAvailability())
+	case m.GetUpdateWorker() != nil:
+		if x.worker.update(m.GetUpdateWorker()) {
+			x.workers.changed.raise()
+		}
+	case m.GetUpdateJob() != nil:
+		x.report(m.GetUpdateJob())
+	case m.GetMigrateJob() != nil: // jobs do not depend on a websocket
+	default:
+		x.warnings.Log(slog.LevelWarn, "unsupported", "ignoring an unsupported message of an agent worker; to simulate a job, use CreateDispatch", "worker", x.worker.id)
+	}
+	return nil
+}
+
+func (x *session) register(r *lkpb.RegisterWorkerRequest) error {
+	w, err := newWorker(x.socket, x.key, r)
+	if err != nil {
+		return err
+	}
+	response := &lkpb.RegisterWorkerResponse{WorkerId: w.id, ServerInfo: livekit.ServerInfo()}
+	if err = x.workers.add(w, &lkpb.ServerMessage{Message: &lkpb.ServerMessage_Register{Register: response}}); err != nil {
+		return err
+	}
+	x.registered()
+	x.worker = w
+	x.log.Info("agent worker registered", "agent", w.agent, "worker", w.id)
+	return nil
+}
+
+func (x *session) report(u *lkpb.UpdateJobStatus) {
+	r := dispatch.Report{Job: fmt.Sprintf("%.32s", u.JobId)}
+	switch u.Status {
+	case lkpb.JobStatus_JS_FAILED:
+		r.Error = fmt.Sprintf("%.200s", cmp.Or(u.Error, "the worker has reported a failure"))
+	case lkpb.JobStatus_JS_SUCCESS, lkpb.JobStatus_JS_CANCELLED:
+	default:
+		return
+	}
+	x.workers.report(r)
+}

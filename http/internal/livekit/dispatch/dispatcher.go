@@ -1,0 +1,183 @@
+package dispatch
+
+import (
+	"maps"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	// rosterLife is how long a node's workers count after its last Roster.
+	rosterLife = 5 * time.Second
+	// memoryLife covers a takeover and the longest wait for a participant.
+	memoryLife = 2 * time.Minute
+)
+
+// Worker is a registration. A worker that reconnects gets another id, and keeps its jobs.
+type Worker struct {
+	ID    string
+	Agent string  `json:",omitzero"`
+	Load  float32 `json:",omitzero"`
+	Full  bool    `json:",omitzero"`
+}
+
+// Report is a worker's notice that a job has ended. Not every SDK sends one.
+type Report struct {
+	Job   string
+	Error string `json:",omitzero"` // empty: it has succeeded
+}
+
+// Roster has a node's workers, and their recent reports.
+type Roster struct {
+	Workers []Worker
+	Reports []Report
+}
+
+// Plan is what a room's owner has to do. The rest follows only if the Changes are written.
+type Plan struct {
+	Changes   Changes
+	Failures  []Failure
+	Terminate []Job
+	Remove    []string // ids of peers
+	Offers    []Offer
+	// Unserved are the names of agents for which a dispatch has waited too long. Each is listed once.
+	Unserved []string
+}
+
+// Empty reports whether there is nothing to do.
+func (p Plan) Empty() bool { return len(p.Changes)+len(p.Remove)+len(p.Offers)+len(p.Unserved) == 0 }
+
+// Failure is a job that has just failed.
+type Failure struct {
+	Job     Job
+	Cause   Cause
+	Retried bool // its dispatch gets another job
+}
+
+// Cause is why an offer or a job has failed. It is the label of a metric.
+type Cause string
+
+// The causes.
+const (
+	Refused     Cause = "refused"
+	NoResponse  Cause = "no_response"
+	NotAssigned Cause = "not_assigned"
+	NotJoined   Cause = "not_joined"
+	JobLost     Cause = "lost"
+	JobFailed   Cause = "failed"
+	Duplicate   Cause = "duplicate"
+)
+
+type timed[T any] struct {
+	value T
+	at    time.Time
+}
+
+func expire[K comparable, T any](m map[K]timed[T], before time.Time) {
+	maps.DeleteFunc(m, func(_ K, v timed[T]) bool { return v.at.Before(before) })
+}
+
+type participant struct {
+	room     room.ID
+	identity string
+}
+
+// Dispatcher is the memory of one node. Every node notes all reports and departures, because it may
+// become the owner before they are in the records.
+type Dispatcher struct {
+	pool       pool
+	reports    map[string]timed[Report]
+	departures map[participant]timed[room.Disconnect]
+	rooms      map[room.ID]*watch
+}
+
+// watch has the timers of a room. They begin again with each owner, so they never compare two clocks.
+type watch struct {
+	phases  map[phase]time.Time
+	waiting map[string]*wait // by dispatch
+}
+
+// New makes a Dispatcher. newID returns unique text.
+func New(newID func() string) *Dispatcher {
+	return &Dispatcher{
+		pool:    pool{newID: newID, rosters: map[string]timed[[]Worker]{}, usage: map[string]*usage{}},
+		reports: map[string]timed[Report]{}, departures: map[participant]timed[room.Disconnect]{}, rooms: map[room.ID]*watch{},
+	}
+}
+
+// SetRoster reports whether it has news that rooms may be waiting for.
+func (d *Dispatcher) SetRoster(node string, r Roster, now time.Time) (news bool) {
+	for _, report := range r.Reports {
+		if _, known := d.reports[report.Job]; !known {
+			d.reports[report.Job], news = timed[Report]{report, now}, news || report.Error != ""
+		}
+	}
+	return d.pool.set(node, r.Workers, now) || news
+}
+
+// IsAgent reports whether a peer may be the participant of a job.
+func IsAgent(id room.Identity) bool { return id.Attributes.Map()[livekit.KindAttribute] == "agent" }
+
+// Observe takes an event of such a peer, in a room of any node.
+func (d *Dispatcher) Observe(e room.Event, now time.Time) {
+	p := participant{e.Room(), room.IdentityOf(e).Subject}
+	switch e := e.(type) {
+	case room.PeerConnected:
+		delete(d.departures, p)
+	case room.PeerDisconnected:
+		d.departures[p] = timed[room.Disconnect]{e.Reason, now}
+	case room.PeerDeleted:
+		if e.Requested {
+			d.departures[p] = timed[room.Disconnect]{room.Removed, now}
+		}
+	}
+}
+
+// Prune forgets what has expired, and the rooms that this node no longer owns.
+func (d *Dispatcher) Prune(now time.Time, owned func(room.ID) bool) {
+	d.pool.prune(now)
+	expire(d.reports, now.Add(-memoryLife))
+	expire(d.departures, now.Add(-memoryLife))
+	maps.DeleteFunc(d.rooms, func(id room.ID, _ *watch) bool { return !owned(id) })
+}
+
+// Waiting counts the dispatches that need a job.
+func (d *Dispatcher) Waiting() (n int) {
+	for _, w := range d.rooms {
+		n += len(w.waiting)
+	}
+	return n
+}
+
+// Visit decides for a room that this node owns. The previous plan for it must have been carried out, or have failed.
+func (d *Dispatcher) Visit(r room.Room, now time.Time) Plan {
+	if len(r.Attributes) == 0 {
+		delete(d.rooms, r.ID)
+		return Plan{}
+	}
+	v := visit{d: d, room: r, now: now, Records: Read(r), plan: Plan{Changes: Changes{}}, next: watch{map[phase]time.Time{}, map[string]*wait{}}}
+	if w := d.rooms[r.ID]; w != nil {
+		v.last = *w
+	}
+	v.reviewJobs()
+	for _, dispatch := range v.Dispatches {
+		if v.Waits(dispatch.Id, "") {
+			v.serve(dispatch)
+		}
+	}
+	if delete(d.rooms, r.ID); len(v.next.phases)+len(v.next.waiting) > 0 {
+		d.rooms[r.ID] = new(v.next)
+	}
+	return v.plan
+}
+
+type visit struct {
+	Records
+	d          *Dispatcher
+	room       room.Room
+	now        time.Time
+	last, next watch
+	plan       Plan
+}

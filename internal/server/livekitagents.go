@@ -1,0 +1,20 @@
+package server
+
+import (
+	"github.com/fjord-media/fjord/cluster"
+	httpapi "github.com/fjord-media/fjord/http"
+)
+
+// openAgents comes before the cluster, whose nodes send their workers at once.
+func (s *server) openAgents() {
+	if len(s.cfg.LiveKit.Keys) > 0 {
+		s.agents = httpapi.NewLiveKitAgents(s.liveKitKeys(), s.frontend.group, s.log.Slog("agents"))
+		s.bus.Subscribe(func(n cluster.Notification) { s.agents.Notify(n.Event) })
+	}
+}
+
+func (s *server) startAgents() {
+	if s.agents != nil {
+		s.agents.Start(httpapi.LiveKitCluster{Nodes: otherNodes{s}, Rooms: s.cluster.Anywhere(), Hosted: s.cluster.Hosted(), Owns: s.cluster.Owns})
+	}
+}
