@@ -73,7 +73,9 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 				return p.Presence.Target == ""
 			})
 		}
-		if seat := p.Presence.Seat; p.Presence.Resumes && client.ID != "" && s.relayLinkSilent(seat) {
+		// Silence from before the peer connected means nothing, because a node without media pings rarely.
+		settled := time.Since(time.UnixMilli(p.Presence.Since)) > silenceLimit
+		if seat := p.Presence.Seat; p.Presence.Resumes && client.ID != "" && settled && s.relayLinkSilent(seat) {
 			failed = append(failed, seat) // its heartbeats take longer to show that
 		}
 		var mediaNode replica.Node
