@@ -13,7 +13,7 @@ type packetMedia struct {
 	until atomic.Pointer[time.Time]
 }
 
-type packetRoom struct {
+type lastPacketRoom struct {
 	MediaRoom
 	media *packetMedia
 }
@@ -25,10 +25,10 @@ type packetPeer struct {
 
 func (m *packetMedia) NewRoom(o MediaRoomOptions) (MediaRoom, error) {
 	r, err := m.fakeMedia.NewRoom(o)
-	return packetRoom{r, m}, err
+	return lastPacketRoom{r, m}, err
 }
 
-func (r packetRoom) AddPeer(o MediaPeerOptions) (MediaPeer, error) {
+func (r lastPacketRoom) AddPeer(o MediaPeerOptions) (MediaPeer, error) {
 	p, err := r.MediaRoom.AddPeer(o)
 	return packetPeer{p, r.media}, err
 }
