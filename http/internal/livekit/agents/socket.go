@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"time"
 
@@ -83,6 +84,9 @@ func (s *Service) serve(ctx context.Context, c socket, key string) {
 		if err == nil {
 			err = x.receive(data)
 		} else if !errors.Is(err, sockets.ErrText) && !errors.Is(err, websocket.ErrMessageTooBig) {
+			if x.worker != nil && websocket.CloseStatus(err) < 0 && !errors.Is(err, net.ErrClosed) {
+				s.workers.report(dispatch.Report{ID: x.worker.id})
+			}
 			return
 		}
 		if err != nil {
@@ -143,7 +147,7 @@ func (x *session) register(r *lkpb.RegisterWorkerRequest) error {
 }
 
 func (x *session) report(u *lkpb.UpdateJobStatus) {
-	r := dispatch.Report{Job: fmt.Sprintf("%.32s", u.JobId)}
+	r := dispatch.Report{ID: fmt.Sprintf("%.32s", u.JobId)}
 	switch u.Status {
 	case lkpb.JobStatus_JS_FAILED:
 		r.Error = fmt.Sprintf("%.200s", cmp.Or(u.Error, "the worker has reported a failure"))

@@ -23,9 +23,10 @@ type Worker struct {
 	Full  bool    `json:",omitzero"`
 }
 
-// Report is a worker's notice that a job has ended. Not every SDK sends one.
+// Report is a worker's notice that a job has ended. Not every SDK sends one. With the id of a worker,
+// it says that the worker has ended its websocket without a close frame.
 type Report struct {
-	Job   string
+	ID    string
 	Error string `json:",omitzero"` // empty: it has succeeded
 }
 
@@ -110,8 +111,8 @@ func New(newID func() string) *Dispatcher {
 // SetRoster reports whether it has news that rooms may be waiting for.
 func (d *Dispatcher) SetRoster(node string, r Roster, now time.Time) (news bool) {
 	for _, report := range r.Reports {
-		if _, known := d.reports[report.Job]; !known {
-			d.reports[report.Job], news = timed[Report]{report, now}, news || report.Error != ""
+		if _, known := d.reports[report.ID]; !known {
+			d.reports[report.ID], news = timed[Report]{report, now}, news || report.Error != ""
 		}
 	}
 	return d.pool.set(node, r.Workers, now) || news

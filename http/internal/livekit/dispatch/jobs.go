@@ -14,6 +14,9 @@ const (
 	JoinWait = 30 * time.Second
 	// lostWait replaces JoinWait for a participant that has already had room.ResumeWait.
 	lostWait = 5 * time.Second
+	// A job of the Node SDK leaves 12.5 to 15 s after its worker's process has died. Only that delay
+	// distinguishes it from a job that has finished.
+	minOrphanLife, maxOrphanLife = 11 * time.Second, 18 * time.Second
 	// removalWait is how long the participant of a terminated job has to leave.
 	removalWait = 3 * time.Second
 	// TokenLife is that of a job's token. The record of a deleted dispatch's job lasts as long, so
@@ -57,14 +60,22 @@ func (v *visit) reviewJobs() {
 	}
 }
 
-// review goes by the participant and never by the worker's websocket, which ends with its node.
+// departure is why a job's participant has gone, or empty.
+func (v *visit) departure(j *Job, reported bool) room.Disconnect {
+	d := v.d.departures[participant{v.room.ID, j.Identity}]
+	switch sinceCrash := d.at.Sub(v.d.reports[j.Worker].at); {
+	case j.State == Assigned && d.at.UnixMilli() <= j.Started: // workers may use one identity for all their jobs
+		return ""
+	case d.value == room.Left && !reported && sinceCrash >= minOrphanLife && sinceCrash <= maxOrphanLife:
+		return room.ConnectionLost
+	}
+	return d.value
+}
+
+// review goes by the participant instead of the worker's websocket, which ends with its node.
 func (v *visit) review(j *Job) {
 	report, reported := v.d.reports[j.ID]
-	var reason room.Disconnect
-	// Workers may use one identity for all their jobs.
-	if d := v.d.departures[participant{v.room.ID, j.Identity}]; j.State != Assigned || d.at.UnixMilli() > j.Started {
-		reason = d.value
-	}
+	reason := v.departure(j, reported)
 	switch {
 	case v.Dispatch(j.Dispatch) == nil:
 		v.end(j, Canceled, "")
