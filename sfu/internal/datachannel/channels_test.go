@@ -112,6 +112,18 @@ func TestBlockedReceive(t *testing.T) {
 	}
 }
 
+func TestLargeBacklogDoesNotMove(t *testing.T) {
+	w := newWorld(t, 1, 0, fast)
+	c := w.node(nil)
+	c.start(w)
+	for range movableBacklog / maxSendSize {
+		check(t, c.Send("reliable", make([]byte, maxSendSize), true))
+	}
+	if err := w.node(nil).restore(w, c.Stop()); err == nil || err.Error() != errBacklog.Error() {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestClientCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 0, fast)

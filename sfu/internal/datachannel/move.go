@@ -13,11 +13,16 @@ import (
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 
-// pauseLimit is how long Pause waits for a Receive that blocks.
-const pauseLimit = 2 * time.Second
+const (
+	// pauseLimit is how long Pause waits for a Receive that blocks.
+	pauseLimit = time.Second
+	// movableBacklog bounds a State, which delays all else on the connection between the two nodes.
+	movableBacklog = 2 << 20
+)
 
 var (
 	errClosed  = errors.New("they are not running")
+	errBacklog = fmt.Errorf("more than %d bytes wait for the client", movableBacklog)
 	errBlocked = errors.New("a message of the client still waits for its receivers")
 )
 
@@ -73,6 +78,8 @@ func (c *Channels) Stop() State {
 		err = cmp.Or(c.err, errClosed)
 	case len(c.readers) > 0: // later messages could overtake that one
 		err = errBlocked
+	case c.backlog.bytes > movableBacklog:
+		err = errBacklog
 	default:
 		err = gob.NewEncoder(&plain).Encode(snapshot{Association: c.state, Backlog: c.backlog.take()})
 	}
