@@ -144,6 +144,10 @@ func TestClientsReturnAfterACrashOrAStop(t *testing.T) {
 	p.isTold("STATE_MISMATCH RECONNECT")
 
 	p = l.enter(p.token)
+	l.sink.Load().Close(1012, "Connection timed out, connect again")
+	p.isTold("CONNECTION_TIMEOUT RECONNECT")
+
+	p = l.enter(p.token)
 	frame, _ := livekit.EncodeResponse(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Leave{Leave: &lkpb.LeaveRequest{}}})
 	l.sink.Load().Send(frame)
 	p.isTold("UNKNOWN_REASON DISCONNECT")

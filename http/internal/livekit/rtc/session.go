@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -164,6 +165,8 @@ func (s *session) closed(by *sink, code websocket.StatusCode, reason string) {
 	case s.dismissed.Load():
 	case reason == room.ErrPeerConnected.Error(): // usually by its own resume, which a leave would end
 		s.client.Close(code, reason)
+	case strings.HasPrefix(reason, "Connection timed out"): // another join would report a silent client as connected
+		s.dismiss(leave{lkpb.DisconnectReason_CONNECTION_TIMEOUT, lkpb.LeaveRequest_RECONNECT}, reason)
 	case code != websocket.StatusServiceRestart:
 		s.dismiss(leaveForClose(code, reason), reason)
 	default:
