@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -121,15 +122,19 @@ func (r *running) subscribe(t *testing.T, kind pb.ServerMessage_EventType) *inbo
 }
 
 // startPair starts two connected nodes. Only the first sends recording notifications by webhook.
-func startPair(t *testing.T, routing string) (nodes [2]*running) {
+func startPair(t *testing.T, routing string) [2]*running { return startPairWith(t, routing, nil) }
+
+func startPairWith(t *testing.T, routing string, further map[string]string) (nodes [2]*running) {
 	epmd := fmt.Sprint(mapper.Start(t).Port())
 	for i, topics := range []string{" Recording,", ""} {
-		r := startServer(t, map[string]string{
+		env := map[string]string{
 			"FJ_DIST_ENABLED": "true", "FJ_DIST_NODE_NAME": fmt.Sprintf("n%d@localhost", i), "FJ_DIST_NODES": "n0@localhost",
 			"FJ_DIST_EPMD": "external", "ERL_EPMD_PORT": epmd, "FJ_ROOM_ROUTING": routing, "FJ_HOST": fmt.Sprintf("n%d:1", i),
 			"FJ_WEBRTC_USED": "true", "FJ_IP": "127.0.0.1", "FJ_WEBRTC_TURN_IP": "127.0.0.1", "FJ_WEBRTC_TURN_LISTEN_IP": "127.0.0.1",
 			"FJ_SERVER_API_TOKEN": "token", "FJ_WEBHOOK_TOPICS": topics, "FJ_WEBHOOK_SECRET": base64.StdEncoding.EncodeToString(make([]byte, 32)),
-		})
+		}
+		maps.Copy(env, further)
+		r := startServer(t, env)
 		t.Cleanup(func() {
 			if err := r.server.stop(t.Context()); err != nil {
 				t.Error(err)

@@ -98,6 +98,9 @@ func (s *state) auxiliary(p *Peer) bool {
 	return roomattr.IsAuxiliary(s.attributes.values, p.Identity.Value)
 }
 
+// dismisses reports whether a purge ends a peer's connection. That of any other peer takes the purge back.
+func (s *state) dismisses(p *Peer) bool { return s.Purged.Value && s.auxiliary(p) }
+
 // noteOccupation also counts a peer that has come and gone since the last visit.
 func (r *Replica) noteOccupation(s *state, p *Peer) {
 	if changes := roomattr.OnConnect(s.attributes.values, p.Identity.Value); changes != nil && p.Presence.Generation != (Stamp{}) {

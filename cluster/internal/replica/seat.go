@@ -148,7 +148,7 @@ func (r *Replica) Seated(id room.ID, peer string) (p Peer, stays bool) {
 		return Peer{}, false
 	}
 	own, p := s.seated[peer], s.peers[peer].Peer
-	return p, own.Connected && !own.Interrupted && p.Removed.Value == nil && own.Generation.Compare(p.Presence.Generation) >= 0
+	return p, own.Connected && !own.Interrupted && !s.dismisses(&p) && p.Removed.Value == nil && own.Generation.Compare(p.Presence.Generation) >= 0
 }
 
 // disown reports the connections as ended that the records place on this node, but that it no
@@ -173,7 +173,7 @@ func (r *Replica) repeatReports(s *state) {
 // report tells the home what the room's records don't say yet of a peer that is seated here.
 func (r *Replica) report(s *state, peer string) {
 	own, p := s.seated[peer], s.peers[peer]
-	if p == nil || p.Removed.Value != nil || own.Generation.Compare(p.Presence.Generation) < 0 {
+	if p == nil || p.Removed.Value != nil || s.dismisses(&p.Peer) || own.Generation.Compare(p.Presence.Generation) < 0 {
 		delete(s.seated, peer)
 		return
 	}
@@ -216,7 +216,7 @@ func (r *Replica) takeReport(report Report) {
 	if p.Presence.Connected && p.Expired.Value {
 		p.Expired = write(r, false)
 	}
-	if p.Presence.Connected && h.Purged.Value {
+	if p.Presence.Connected && h.Purged.Value && !s.auxiliary(&p) {
 		h.Purged = write(r, false)
 	}
 	r.commit(h, p)

@@ -1,0 +1,86 @@
+package hooks
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"github.com/fjord-media/fjord/internal/eventlog"
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/room"
+)
+
+func summary(t *testing.T, records []eventlog.Record) string {
+	t.Helper()
+	var lines []string
+	for _, r := range records {
+		e := &lkpb.WebhookEvent{}
+		if err := protojson.Unmarshal(r.Message, e); err != nil || !eventlog.IsVerbatim(r.Message) || e.Id != r.ID || e.Room.Name != "a b" {
+			t.Errorf("%s: %v", r.Message, err)
+		}
+		p := e.Participant
+		line := strings.NewReplacer("STANDARD", "", "UNKNOWN_REASON", "").Replace(fmt.Sprintln(e.Event, p.GetIdentity(), p.GetName(), p.GetKind(), p.GetDisconnectReason()))
+		lines = append(lines, strings.Join(strings.Fields(line), " "))
+	}
+	return strings.Join(lines, ", ")
+}
+
+// Two nodes take turns, as the owners of a spanning room do.
+func TestEachJoinIsReportedOnce(t *testing.T) {
+	ana := room.Identity{Subject: "ana", Attributes: `{"livekitKind":"standard"}`}
+	profile := func(name string) room.Event {
+		return room.PeerMetadataUpdated{Peer: "p", Identity: ana, Metadata: livekit.Profile{SID: livekit.NewParticipantSID("p"), Name: name}.Encode()}
+	}
+	first, second, connected := profile("1"), profile("2"), room.PeerConnected{Peer: "p", Identity: ana}
+	voice, camera := room.TrackAdded{Endpoint: room.Endpoint{Peer: "p"}}, room.TrackAdded{Endpoint: room.Endpoint{Component: "c"}}
+	in := room.Room{ID: "r", Attributes: map[string]string{livekit.RoomAttribute: `{"name":"a b"}`}, Components: []room.Component{{ID: "c", Type: "rtsp"}}}
+	nodes := [2]Translator{{URL: "u"}, {URL: "u"}}
+	for i, step := range []struct {
+		event room.Event
+		want  string
+	}{
+		{room.RoomCreated{}, "room_started"},
+		{connected, ""},
+		{first, "participant_joined ana 1"},
+		{voice, "track_published ana"},
+		{first, ""},
+		{second, "track_unpublished ana, participant_left ana 1 DUPLICATE_IDENTITY, participant_joined ana 2"},
+		{room.TrackRemoved(voice), ""},
+		{room.PeerDisconnected{Peer: "p", Identity: ana, Reason: room.Left}, "participant_left ana 2 CLIENT_INITIATED"},
+		{connected, ""},
+		{second, ""},
+		{profile("3"), "participant_joined ana 3"},
+		{camera, "participant_joined c INGRESS, track_published c"},
+		{room.TrackRemoved(camera), "track_unpublished c, participant_left c INGRESS CLIENT_INITIATED"},
+		{room.PeerConnected{Peer: "q"}, "participant_joined q"},
+		{room.PeerCrashed{Peer: "q"}, "participant_left q"},
+		{room.RoomDeleted{}, "participant_left ana 3 ROOM_DELETED, room_finished"},
+	} {
+		if got := summary(t, slices.Concat(nodes[0].Translate(step.event, in, i%2 == 0), nodes[1].Translate(step.event, in, i%2 == 1))); got != step.want {
+			t.Errorf("step %d: %q, want %q", i, got, step.want)
+		}
+	}
+}
+
+// The records are written out, because state files have them.
+func TestCrashEndsWhatBeganBeforeIt(t *testing.T) {
+	for continues, want := range map[bool]string{
+		true:  "participant_left ana SERVER_SHUTDOWN",
+		false: "participant_left dan SERVER_SHUTDOWN, participant_left ana SERVER_SHUTDOWN, room_finished",
+	} {
+		u := Unfinished{}
+		for i, line := range []string{"joined ana", "joined ben", "joined cy", "joined dan", "left ben", "joined cy"} {
+			event, name, _ := strings.Cut(line, " ")
+			u.Add(eventlog.Record{Room: "r", At: int64(i), Detail: []byte("id of " + name), Message: fmt.Appendf(nil,
+				`{"event":"participant_%s","room":{"name":"a b"},"participant":{"identity":%q},"id":"EV_%d","createdAt":"1"}`, event, name, i)})
+		}
+		if got := summary(t, u.Close("r", time.UnixMilli(4), continues, func(peer string) bool { return peer == "id of ana" })); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package room
+
+import (
+	"errors"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/roomattr"
+)
+
+func TestAttributesAreStoredAndReachThePeers(t *testing.T) {
+	n := boot(t, t.TempDir())
+	id := n.create(t, Config{Persistent: true, Attributes: `{"a":"1","b":"2"}`})
+	_, err := n.AddPeer(t.Context(), id, PeerConfig{Type: PeerWebRTC})
+	must(t, errors.Join(err, n.Moderate(t.Context(), id, SetAttributes{Changes: map[string]string{"a": "", "c": "3"}})))
+	if err := n.Moderate(t.Context(), id, SetAttributes{Changes: map[string]string{"d": strings.Repeat("x", roomattr.MaxBytes)}}); !errors.Is(err, ErrTooLarge) {
+		t.Error(err)
+	}
+	for _, n := range []*node{n, afterCrash(t, n)} {
+		var ofPeer map[string]string
+		_, err := n.ask(t.Context(), id, inspect(func(r *roomActor) { ofPeer = r.state.members[0].rules.RoomAttributes }))
+		if got, want := n.Snapshot(id).Attributes, map[string]string{"b": "2", "c": "3"}; !maps.Equal(got, want) || !maps.Equal(ofPeer, want) {
+			t.Error(got, ofPeer, err)
+		}
+	}
+}
+
+func TestDepartureTimeoutIgnoresAuxiliaryPeers(t *testing.T) {
+	onSimulatedTime(t, func(t *testing.T) {
+		p := startPeople(t, Config{
+			MaxPeers: new(1), PeerlessPurgeTimeout: new(300), PeerDisconnectedTimeout: new(10),
+			Attributes: roomattr.Encode(map[string]string{roomattr.DepartureTimeout: "20", roomattr.Auxiliary: "kind=bot"}),
+		})
+		join := func(name string, attributes Attributes) PeerSession {
+			peer, err := p.signed(name, 0, attributes)
+			must(t, err)
+			_, session := p.join(peer.ID)
+			return session
+		}
+		expect := func(after time.Duration, exists bool) {
+			t.Helper()
+			if time.Sleep(after); p.Has(p.room) != exists {
+				t.Fatalf("exists: %t", !exists)
+			}
+		}
+		first := join("first", `{"kind":"bot"}`)
+		expect(299*time.Second, true)
+		ana := join("ana", `{"name":"bot"}`)
+		join("second", `{"kind":"bot"}`)
+		expect(400*time.Second, true)
+		ana.Gone(nil)
+		expect(19*time.Second, true)
+		first.Gone(nil)
+		expect(2*time.Second, false)
+	})
+}
