@@ -21,6 +21,7 @@ type entry struct {
 	wholeLife atomic.Int64         // see Local.SetPartLife
 	isPart    bool                 // see Local.CreatePart
 	stored    atomic.Bool          // the room is in the state file; after its start, only its actor changes that
+	final     atomic.Pointer[Room] // the last snapshot, while the end is announced
 	snap      atomic.Pointer[Room] // published by the actor, never changed; nil before and after
 
 	mu        sync.Mutex
@@ -137,7 +138,7 @@ func (e *entry) endIf(may func() bool, reason error) bool {
 		_ = l.system.Exit(m.pid, actor.ErrNormal) // likewise
 	}
 	e.closeMedia()
-	e.snap.Store(nil)
+	e.final.Store(e.snap.Swap(nil))
 	l.tracks.Add(int64(-tracks))
 	if created {
 		e.announceEnd(reason)

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -234,10 +235,11 @@ func (l *Local) Get(_ context.Context, id ID) (Room, error) {
 	return Room{}, fmt.Errorf("room %s: %w", id, ErrNotFound)
 }
 
-// Snapshot is Get without Track.Speaking, and zero for a missing room. LocalOptions.Events may call it.
+// Snapshot is Get without Track.Speaking, and zero for a missing room. LocalOptions.Events may call it,
+// also for the end of the room.
 func (l *Local) Snapshot(id ID) Room {
 	if e, ok := l.rooms.get(id); ok {
-		if r := e.snap.Load(); r != nil {
+		if r := cmp.Or(e.snap.Load(), e.final.Load()); r != nil {
 			return *r
 		}
 	}

@@ -77,7 +77,7 @@ func (p *lkPeer) observes(expression string) {
 
 // Each method of RoomService has its effect on clients of two nodes, and each webhook arrives once.
 func TestLiveKitRoomService(t *testing.T) {
-	overlap(t)
+	overlap(t, light)
 	l, b := startLiveKitBackend(t, 2)
 	for i, name := range []string{"json", "protobuf: /+= Zürich"} {
 		b.use(l.node(i), name, i == 1)
@@ -113,7 +113,13 @@ func TestLiveKitRoomService(t *testing.T) {
 		}
 
 		b.run(`await api.updateSubscriptions(name, "ben", [%q], false)`, track)
-		ben.until("no longer hears ana", func(v lkView) bool { return v.track(voice).SID == "" })
+		readings := map[float64]int{}
+		ben.until("no longer hears ana", func(v lkView) bool { // this SDK has no event for it
+			readings[v.track(voice).Value]++
+			return readings[v.track(voice).Value] > 5
+		})
+		b.run(`await api.updateSubscriptions(name, "ben", [%q], true)`, track)
+		ben.decodes(voice)
 		b.run(`assert((await api.mutePublishedTrack(name, "ana", %q, true)).muted);
 			await assert.rejects(api.mutePublishedTrack(name, "ana", %[1]q, false), {status: 412, code: "failed_precondition"})`, track)
 		ben.until("sees the mute", func(v lkView) bool { return v.emitted("TrackMuted") > 0 })
