@@ -20,7 +20,7 @@ async function bundle(program, sdk) {
   // Both folders have React, of which a page must get one copy.
   const nodePaths = [join(sdk === "livekit-client" ? join(modules, "../livekit") : modules, "node_modules")];
   const built = await esbuild.build({
-    entryPoints: [fileURLToPath(new URL(program, import.meta.url))], bundle: true, write: false, format: "iife",
+    entryPoints: [fileURLToPath(new URL(program, import.meta.url))], bundle: true, write: false, format: "iife", jsx: "automatic",
     nodePaths, alias: { sdk: packages[sdk] ?? sdk }, logLevel: "silent",
   });
   return built.outputFiles[0].text;

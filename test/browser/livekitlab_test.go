@@ -130,7 +130,8 @@ func (l *lkLab) runtime(name string) *bridge {
 		if name == "node" {
 			script = "livekit/processes.mjs"
 		}
-		l.bridges[name] = startBridge(l.t, name, script, l.host)
+		l.host.SetHosts("127.0.0.1 localhost", l.node(0).Host.Addr()+" turn.test") // the control's TURN needs a domain
+		l.bridges[name] = startBridgeUnder(l.t, name, script, l.host, l.host.Under())
 		l.t.Cleanup(l.bridges[name].close)
 	}
 	return l.bridges[name]

@@ -1,7 +1,7 @@
 // A participant with livekit-client.
 import * as sdk from "livekit-client";
 import workerSource from "livekit-client/e2ee-worker" with { type: "text" };
-import { labelled, readFrame } from "../random/devices.js";
+import { labelled, readFrame, tone } from "../random/devices.js";
 import { CAMERA } from "../random/label.js";
 import { participant, pitchOf } from "./participant.js";
 
@@ -11,13 +11,6 @@ document.head.appendChild(document.createElement("style")).textContent = "video 
 const context = navigator.userAgent.includes("Firefox") ? undefined : new AudioContext();
 const analysers = new WeakMap(); // by track
 let room;
-
-function tone(frequency) {
-  if (!context) return navigator.mediaDevices.getUserMedia({ audio: true });
-  const oscillator = new OscillatorNode(context, { frequency });
-  oscillator.start();
-  return oscillator.connect(new GainNode(context, { gain: 0.3 })).connect(new MediaStreamAudioDestinationNode(context, { channelCount: 1 })).stream;
-}
 
 function play(track) {
   document.body.append(track.attach());
@@ -59,7 +52,8 @@ globalThis.peer = {
     await room.localParticipant.publishTrack(track, { source: "camera", videoCodec: codec, simulcast, backupCodec: false, degradationPreference: "maintain-resolution" });
   },
   async microphone({ pitch }) {
-    await room.localParticipant.publishTrack((await tone(pitch)).getTracks()[0], { source: "microphone", dtx: false });
+    const stream = context ? tone(context, pitch) : await navigator.mediaDevices.getUserMedia({ audio: true });
+    await room.localParticipant.publishTrack(stream.getTracks()[0], { source: "microphone", dtx: false });
   },
   async unpublish() {
     for (const { track } of room.localParticipant.getTrackPublications()) await room.localParticipant.unpublishTrack(track);

@@ -20,6 +20,13 @@ export function labelled(label, { width, height, rate } = CAMERA) {
   return stream;
 }
 
+/** Returns the stream of a steady tone. */
+export function tone(context, frequency) {
+  const oscillator = new OscillatorNode(context, { frequency });
+  oscillator.start();
+  return oscillator.connect(new GainNode(context, { gain: 0.3 })).connect(new MediaStreamAudioDestinationNode(context, { channelCount: 1 })).stream;
+}
+
 /** The labels of the camera and the screen that are opened next. */
 export const labels = {};
 

@@ -1,0 +1,23 @@
+// Prints every field and enum value of @livekit/protocol on a line, in the form of livekitschema_test.go.
+import { createRequire } from "node:module";
+
+const protocol = createRequire(`${process.cwd()}/`)("@livekit/protocol");
+const seen = new Set();
+
+function typeName({ kind, T, K, V }) {
+  if (kind === "map") return `map<${K},${typeName(V)}>`;
+  if (kind === "scalar") return T;
+  print(T);
+  return T.typeName;
+}
+
+function print(type) {
+  if (seen.has(type)) return;
+  seen.add(type);
+  for (const { name, no } of type.values ?? []) console.log(`${type.typeName}.${name} = ${no}`);
+  for (const f of type.fields?.list() ?? []) {
+    console.log(`${type.typeName}.${f.name} = ${f.no} type:${typeName(f)} json:${f.jsonName} repeated:${f.repeated} optional:${Boolean(f.opt)} oneof:${f.oneof?.name ?? ""}`);
+  }
+}
+
+Object.values(protocol).filter((value) => value?.typeName).forEach(print);

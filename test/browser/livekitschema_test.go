@@ -1,0 +1,90 @@
+//go:build e2e
+
+package browser
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/testkit"
+)
+
+// Every field and enum value of lkpb is as in @livekit/protocol. Fields may be left out, but enum
+// values may not, because JSON has their names.
+func TestLiveKitSchema(t *testing.T) {
+	cmd := exec.CommandContext(t.Context(), "node", filepath.Join(testkit.Root(t), "test/browser/livekit/schema.mjs"))
+	cmd.Dir = lkModules(t)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	ours, theirs := schema{}, schema{}
+	protoregistry.GlobalFiles.RangeFilesByPackage(lkpb.File_lkmodels_proto.Package(), func(f protoreflect.FileDescriptor) bool {
+		ours.add(f.Messages(), f.Enums())
+		return true
+	})
+	for line := range strings.Lines(string(out)) {
+		name, description, _ := strings.Cut(strings.TrimSpace(line), " = ")
+		theirs[name] = description
+		if _, err := protoregistry.GlobalTypes.FindEnumByName(protoreflect.FullName("fjord." + name).Parent()); err == nil && ours[name] == "" {
+			t.Errorf("%s is missing", name)
+		}
+	}
+	for name, description := range ours {
+		if theirs[name] != description {
+			t.Errorf("%s is %q, want %q", name, description, theirs[name])
+		}
+	}
+	t.Logf("compared %d fields and enum values", len(ours))
+}
+
+// schema describes fields and enum values, by their full names in LiveKit's package.
+type schema map[string]string
+
+func (s schema) add(messages protoreflect.MessageDescriptors, enums protoreflect.EnumDescriptors) {
+	for i := range enums.Len() {
+		e := enums.Get(i)
+		for j := range e.Values().Len() {
+			v := e.Values().Get(j)
+			s[originalName(e)+"."+string(v.Name())] = fmt.Sprint(v.Number())
+		}
+	}
+	for i := range messages.Len() {
+		m := messages.Get(i)
+		if m.IsMapEntry() {
+			continue
+		}
+		s.add(m.Messages(), m.Enums())
+		for j := range m.Fields().Len() {
+			f, oneof := m.Fields().Get(j), ""
+			if o := f.ContainingOneof(); o != nil && !o.IsSynthetic() {
+				oneof = string(o.Name())
+			}
+			s[originalName(f)] = fmt.Sprintf("%d type:%s json:%s repeated:%t optional:%t oneof:%s", f.Number(), fieldType(f), f.JSONName(), f.IsList(), f.HasOptionalKeyword(), oneof)
+		}
+	}
+}
+
+func originalName(d protoreflect.Descriptor) string {
+	return strings.TrimPrefix(string(d.FullName()), "fjord.")
+}
+
+func fieldType(f protoreflect.FieldDescriptor) string {
+	switch {
+	case f.IsMap():
+		return "map<" + fieldType(f.MapKey()) + "," + fieldType(f.MapValue()) + ">"
+	case f.Message() != nil:
+		return originalName(f.Message())
+	case f.Enum() != nil:
+		return originalName(f.Enum())
+	}
+	return strconv.Itoa(int(f.Kind()))
+}
