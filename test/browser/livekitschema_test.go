@@ -73,8 +73,9 @@ func (s schema) add(messages protoreflect.MessageDescriptors, enums protoreflect
 	}
 }
 
+// originalName nests the messages that lkpb declares at the top level, which the wire does not show.
 func originalName(d protoreflect.Descriptor) string {
-	return strings.TrimPrefix(string(d.FullName()), "fjord.")
+	return strings.NewReplacer("fjord.", "", ".DataStream", ".DataStream.").Replace(string(d.FullName()))
 }
 
 func fieldType(f protoreflect.FieldDescriptor) string {

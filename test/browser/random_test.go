@@ -33,7 +33,7 @@ const (
 // (randommodel_test.go). Three nodes are behind a balancer, 60 ms of RTT and 1 % of loss away.
 func TestRandomMeeting(t *testing.T) {
 	provokes(t, unreported, sessionLost, mediaFailed, networkLost) // check allows each only after its cause
-	cluster := startNodesWithFile(t, nil)
+	cluster := startNodesWithFile(t, map[string]string{"FJ_LIVEKIT_KEYS": lkKeys})
 	host := cluster.AddDistantClients(lossyPath())
 	browsers := map[string]*bridge{}
 	for _, name := range bothBrowsers {
@@ -51,7 +51,11 @@ func TestRandomMeeting(t *testing.T) {
 			defer m.end()
 			kinds := m.random.Perm(len(clientKinds))
 			for i := range 3 + m.random.IntN(2) {
-				m.addParticipant(clientKinds[kinds[i]], browsers)
+				kind, takesPart := liveKitKind(seed)
+				if i > 0 || !takesPart {
+					kind = clientKinds[kinds[i]]
+				}
+				m.addParticipant(kind, browsers)
 			}
 			for range checksPerSeed {
 				for range stepsPerCheck {
@@ -145,7 +149,7 @@ func (m *randomMeeting) addParticipant(kind clientKind, browsers map[string]*bri
 		t.Fatal(err)
 	}
 	p := &participant{
-		kind: kind, account: m.invite(), denied: map[string]bool{}, unsubscribed: map[*participant]bool{},
+		kind: kind, account: m.account(kind), denied: map[string]bool{}, unsubscribed: map[*participant]bool{},
 		link: startLink(t, listener, func() (net.Conn, error) { return balancer.Dial(t.Context(), "tcp", spanlab.Balancer) }),
 		devices: []*device{
 			{source: "camera", permission: "publishVideo"},

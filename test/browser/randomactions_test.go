@@ -37,7 +37,7 @@ var clusterRestart = action{3, restartAllNodes}
 func joinMeeting(m *randomMeeting, p *participant) string {
 	// Until the server has seen the participant leave, it refuses the token as already connected.
 	testkit.Within(m.t, spanlab.Limit, p.name+" is disconnected", func() bool { return m.backend().Seats(m.room)[p.account.Peer] == "" })
-	p.call("join", map[string]any{"host": p.link.address(), "token": p.account.Token}, nil)
+	p.call("join", map[string]any{"host": p.link.address(), "token": m.token(p)}, nil)
 	p.present = true
 	return "joins"
 }

@@ -83,7 +83,7 @@ func (f flow) String() string {
 // expects returns whom p must list, and all that it must decode. It must decode nothing else.
 func (p *participant) expects(all []*participant, file string) (peers []string, flows []flow) {
 	// ts-client emits no trackReady for a component, so its application does not play one.
-	if file != "" && p.kind.app == "fjordApp" && p.present && !p.denied["subscribe"] {
+	if file != "" && p.kind.app != "fishjamApp" && p.present && !p.denied["subscribe"] {
 		flows = append(flows, flow{peer: file})
 	}
 	for _, other := range all {

@@ -2,6 +2,7 @@
 import "../trace.js";
 import { fishjamApp, fjordApp } from "./apps.js";
 import { labels, readFrame } from "./devices.js";
+import { livekitApp } from "./livekit.js";
 
 // Fjord's client pauses videos that are out of view, so all must fit into the window.
 document.head.appendChild(document.createElement("style")).textContent = "video { width: 64px; height: 36px }";
@@ -22,7 +23,7 @@ function readAudio(element, reports) {
 
 globalThis.peer = {
   load({ name, options }) {
-    app = { fjordApp, fishjamApp }[name](options ?? {});
+    app = { fjordApp, fishjamApp, livekitApp }[name](options ?? {});
   },
   join: async ({ host, token }) => void (await app.join(host, token)),
   leave: () => app.leave(),
