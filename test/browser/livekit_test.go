@@ -141,6 +141,7 @@ func TestLiveKitData(t *testing.T) {
 	for _, p := range peers {
 		p.until("knows the others", func(v lkView) bool { return len(v.Participants) == len(peers)-1 })
 	}
+	lkExchange(peers, "hello") // a channel's handshakes can outlast the time limit of an RPC
 	text := strings.Repeat("zażółć 🙂 ", 3000) // several chunks
 	for i, from := range peers {
 		to := peers[(i+1)%len(peers)]
@@ -165,12 +166,13 @@ func TestLiveKitData(t *testing.T) {
 	}
 }
 
-// While one receiver's process is stopped, another on its node gets more than any queue holds.
+// While one receiver's process is stopped, another on its node gets more than all windows hold, before
+// the server gives up on the first.
 func TestLiveKitStalledReceiver(t *testing.T) {
 	overlap(t, light)
 	l := startLiveKit(t, lkSetup{nodes: 2})
-	sender := l.join(t, lkNode, "sender", lkJoin{at: l.node(0)})
-	reader, stalled := l.join(t, lkNodeTwo, "reader", lkJoin{at: l.node(1)}), l.join(t, lkNode, "stalled", lkJoin{at: l.node(1)})
+	sender := l.join(t, lkChromium, "sender", lkJoin{at: l.node(0)})
+	reader, stalled := l.join(t, lkChromiumTwo, "reader", lkJoin{at: l.node(1)}), l.join(t, lkNode, "stalled", lkJoin{at: l.node(1)})
 	peers := []*lkPeer{sender, reader, stalled}
 	for _, p := range peers {
 		p.until("knows the others", func(v lkView) bool { return len(v.Participants) == len(peers)-1 })
@@ -185,14 +187,13 @@ func TestLiveKitStalledReceiver(t *testing.T) {
 	defer signal(syscall.SIGCONT)
 
 	texts := []string{"hello"}
-	for i := range 1500 {
+	for i := range 250 {
 		texts = append(texts, strconv.Itoa(i))
 	}
 	complete := func(v lkView) bool { return slices.Equal(v.received("data", sender.name), texts) }
-	began := time.Now()
 	sender.call("send", map[string]any{"texts": texts[1:], "size": 14_000}, nil)
 	reader.until("gets all packets in order", complete)
-	t.Logf("21 MB took %s", time.Since(began))
+	reader.never("ParticipantDisconnected")
 	sender.never(lkRecoveries...)
 	reader.never(lkRecoveries...)
 
@@ -244,7 +245,7 @@ func TestLiveKitEncryption(t *testing.T) {
 func TestLiveKitRecovery(t *testing.T) {
 	overlap(t, heavy)
 	l := startLiveKit(t, lkSetup{nodes: 3, path: lossyPath()})
-	clients := []lkClient{lkChromium, lkChromiumTwo, lkNode, lkNodeTwo}
+	clients := []lkClient{lkChromium, lkChromiumTwo, lkNode}
 	if soak() {
 		clients = append(clients, lkFirefox, lkFirefoxTwo)
 	}
@@ -253,7 +254,8 @@ func TestLiveKitRecovery(t *testing.T) {
 	for _, with := range clients {
 		peers = append(peers, l.join(t, with, with.String(), lkJoin{at: l.node(0)}))
 	}
-	peers = append(peers, l.join(t, lkChromium, "elsewhere", lkJoin{at: l.node(1)}))
+	// This version keeps resuming a session that the server has refused, and then gives up. Its node stays.
+	peers = append(peers, l.join(t, lkNodeTwo, "elsewhere", lkJoin{at: l.node(1)}))
 	for _, p := range peers {
 		media = append(media, p.camera(map[string]any{"width": 160, "height": 90, "simulcast": false}))
 	}
@@ -266,7 +268,7 @@ func TestLiveKitRecovery(t *testing.T) {
 	allDecode()
 	lkExchange(peers, "joined")
 
-	affected := peers[:len(clients)]
+	affected := peers
 	haveReconnected := func(times int) func() bool {
 		return paced(func() bool {
 			return !slices.ContainsFunc(affected, func(p *lkPeer) bool { return p.look().emitted("Reconnected") < times })
@@ -276,7 +278,7 @@ func TestLiveKitRecovery(t *testing.T) {
 		p.link.cut()
 	}
 	testkit.Within(t, joinLimit, "all have resumed", haveReconnected(1))
-	media = append(media, peers[1].microphone(), peers[3].microphone()) // both directions still negotiate
+	media = append(media, peers[1].microphone(), peers[len(clients)].microphone()) // both directions still negotiate
 	allDecode()
 	lkExchange(peers, "resumed")
 	for _, p := range peers {
@@ -284,8 +286,9 @@ func TestLiveKitRecovery(t *testing.T) {
 	}
 
 	l.node(0).Kill(t)
-	if lkControl() != "" {
+	if affected = peers[:len(clients)]; lkControl() != "" {
 		l.startControl()
+		peers, media = affected, slices.DeleteFunc(media, func(m lkMedia) bool { return m.from == "elsewhere" })
 	}
 	testkit.Deadline(t, 10*time.Second, "all are back", haveReconnected(2))
 	allDecode()

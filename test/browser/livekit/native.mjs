@@ -8,7 +8,8 @@ import { participant, pitchOf } from "./participant.js";
 const entry = createRequire(join(process.env.FJORD_BROWSER_MODULES, "../livekit/package.json")).resolve(process.argv[2]);
 const sdk = await import(pathToFileURL(entry.replace(/cjs$/, "js")));
 const RATE = 16_000;
-const BLOCK = RATE / 10; // samples
+// Blocks of audio are long, because each call into the native library is slow.
+const [READ_MS, WRITE_MS] = [200, 2000];
 const room = new sdk.Room();
 const readings = new WeakMap(); // by track
 let devices = new AbortController();
@@ -23,13 +24,11 @@ async function watch(track) {
 }
 
 async function listen(track) {
-  let [block, value, samples] = [[], 0, 0];
-  for await (const { data } of new sdk.AudioStream(track, RATE, 1)) {
-    if (block.push(...data) < BLOCK) continue;
-    value += block.reduce((sum, sample) => sum + (sample / 32768) ** 2, 0) / RATE;
-    samples += block.length;
-    readings.set(track, { kind: "audio", value, samples, pitch: pitchOf(block, RATE) });
-    block = [];
+  let [value, samples] = [0, 0];
+  for await (const { data } of new sdk.AudioStream(track, { sampleRate: RATE, numChannels: 1, frameSizeMs: READ_MS })) {
+    value += data.reduce((sum, sample) => sum + (sample / 32768) ** 2, 0) / RATE;
+    samples += data.length;
+    readings.set(track, { kind: "audio", value, samples, pitch: pitchOf(data, RATE) });
   }
 }
 
@@ -63,10 +62,10 @@ const peer = {
     });
   },
   microphone({ pitch }) {
-    const source = new sdk.AudioSource(RATE, 1);
-    const block = Int16Array.from({ length: BLOCK }, (_, i) => 10_000 * Math.sin((2 * Math.PI * pitch * i) / RATE));
+    const source = new sdk.AudioSource(RATE, 1, WRITE_MS);
+    const block = Int16Array.from({ length: (RATE * WRITE_MS) / 1000 }, (_, i) => 10_000 * Math.sin((2 * Math.PI * pitch * i) / RATE));
     const options = { source: sdk.TrackSource.SOURCE_MICROPHONE, dtx: false };
-    return publish(sdk.LocalAudioTrack.createAudioTrack("microphone", source), options, () => source.captureFrame(new sdk.AudioFrame(block, RATE, 1, BLOCK)));
+    return publish(sdk.LocalAudioTrack.createAudioTrack("microphone", source), options, () => source.captureFrame(new sdk.AudioFrame(block, RATE, 1, block.length)));
   },
   async unpublish() {
     devices.abort();

@@ -7,7 +7,7 @@ const pages = new Map();
 
 const operations = {
   open({ id, program, sdk }) {
-    const child = fork(new URL(`../${program}`, import.meta.url), [sdk], { silent: true });
+    const child = fork(new URL(`../${program}`, import.meta.url), [sdk], { silent: true, env: { ...process.env, NODE_ENV: "production" } });
     const page = { child, lines: [], pending: new Set() };
     for (const input of [child.stdout, child.stderr]) createInterface({ input }).on("line", (line) => page.lines.push(line));
     child.on("message", (reply) => page.pending.delete(reply.id) && answer(reply));
