@@ -80,6 +80,12 @@ func (h *packetHub) dropped() (n int64) {
 	return n
 }
 
+// SendingPackets reports whether reliable data packets would be lost if this node stopped now.
+func (r *Relay) SendingPackets() (sending bool) {
+	r.engine.packets.with(func(b *packetbus.Bus, now time.Time) { sending = b.Sending(now) })
+	return sending
+}
+
 // SendPacket passes binary data of the backend to the peers whose protocol has such packets, on all
 // nodes. It does not block. The error is ErrFlood while too many packets wait for another node.
 func (r *Room) SendPacket(to []string, reliable, control bool, payload []byte) error {

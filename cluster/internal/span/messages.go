@@ -15,6 +15,7 @@ import (
 type messenger interface {
 	Send(room, to string, message json.RawMessage) (confirmed <-chan bool)
 	ExpectReturn(room, peer string, since time.Time, fetch bool)
+	SendingPackets() bool
 }
 
 // sendMessage returns when a message of the backend would outlast this node.

@@ -97,6 +97,9 @@ func (s *Service) Leave(crashed bool) {
 	for locked(s, func() bool { return s.endRoomsIfLast(crashed) }) && time.Now().Before(deadline) {
 		time.Sleep(busyTick)
 	}
+	for s.mover != nil && s.mover.SendingPackets() && time.Now().Before(deadline) { // their senders have moved
+		time.Sleep(busyTick)
+	}
 	s.await(context.Background(), webhookGrace, s.outbox.Empty)
 	s.mu.Lock()
 	defer s.unlock()

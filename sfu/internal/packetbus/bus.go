@@ -132,6 +132,16 @@ func (b *Bus) Outgoing(now time.Time) (list []Message) {
 	return list
 }
 
+// Sending reports whether a node that is not stalled has yet to acknowledge a packet.
+func (b *Bus) Sending(now time.Time) bool {
+	for _, r := range b.rooms {
+		if slices.ContainsFunc(r.outbox.targets, func(t *target) bool { return t.waits() && t.responds(now) }) {
+			return true
+		}
+	}
+	return false
+}
+
 // Active reports whether the bus needs Tick, several times a second.
 func (b *Bus) Active() bool { return len(b.rooms) > 0 }
 

@@ -125,6 +125,21 @@ func TestDeathOfTheSendersNode(t *testing.T) {
 	}
 }
 
+func TestNodeStopsAfterItsSenderHasMoved(t *testing.T) {
+	w, a, b, c := threeNodes(t)
+	w.pipe("a", "c").rate = 500_000
+	a.send(200, 15_000, true)
+	w.run(time.Second)
+	w.move(a, "b")
+	w.run(10 * step)
+	w.nodes["a"].Share("room", nil, w.now)
+	for w.nodes["a"].Sending(w.now) {
+		w.run(step)
+	}
+	w.pipe("a", "c").cut = true
+	w.await(5*time.Second, a, b, c)
+}
+
 func TestPacketWaitsUntilItsSenderIsListed(t *testing.T) {
 	w, a, b, c := threeNodes(t)
 	w.list("a")

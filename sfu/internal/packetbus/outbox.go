@@ -61,7 +61,7 @@ func (o *outbox) cost(after, to uint64) int { return o.point(to).end - o.point(a
 func (o *outbox) blocks(s *sender, now time.Time) bool {
 	settled := o.room.own.admitted
 	for _, t := range o.targets {
-		if t.link() != nil && t.leftAt.IsZero() && now.Sub(t.progressAt) < stallLimit {
+		if t.leftAt.IsZero() && t.responds(now) {
 			settled = min(settled, t.acked)
 		}
 	}
@@ -183,6 +183,10 @@ func (o *outbox) needs(e *entry, now time.Time) bool {
 }
 
 func (t *target) link() *link { return t.outbox.room.bus.links[t.node] }
+
+func (t *target) responds(now time.Time) bool {
+	return t.link() != nil && now.Sub(t.progressAt) < stallLimit
+}
 
 func (t *target) waits() bool { return t.uninformed || t.acked < t.outbox.last() }
 
