@@ -67,7 +67,7 @@ func TestBulkLeavesRoomForHeartbeats(t *testing.T) {
 	}{
 		{10_000_000, 667, 15_000, 8 * time.Second, 100 * time.Millisecond},
 		{10_000_000, 50_000, 20, 5 * time.Second, 100 * time.Millisecond},
-		{500_000, 40, 256 << 10, 25 * time.Second, 600 * time.Millisecond},
+		{500_000, 40, 256 << 10, 25 * time.Second, time.Second},
 		{32_000, 667, 15_000, 350 * time.Second, 3 * time.Second},
 		{32_000, 50_000, 20, 100 * time.Second, 3 * time.Second},
 	} {
@@ -127,6 +127,7 @@ func TestDeathOfTheSendersNode(t *testing.T) {
 
 func TestNodeStopsAfterItsSenderHasMoved(t *testing.T) {
 	w, a, b, c := threeNodes(t)
+	w.list("c")
 	w.pipe("a", "c").rate = 500_000
 	a.send(200, 15_000, true)
 	w.run(time.Second)

@@ -4,11 +4,11 @@ import "time"
 
 // A link shares its TCP connection with heartbeats and signaling, which wait behind all that is in flight.
 const (
-	minWindow, firstWindow = 24 << 10, 64 << 10
+	minWindow, firstWindow = 24 << 10, 32 << 10
 	// maxWindow is half of a distribution connection's buffer.
 	maxWindow = 512 << 10
-	// queueTarget is the delay beyond the RTT from which the window shrinks.
-	queueTarget = 100 * time.Millisecond
+	// The window shrinks at a delay of two further RTTs, which a retransmission by TCP may take, within these limits.
+	minQueue, maxQueue = 100 * time.Millisecond, 500 * time.Millisecond
 	// restartAfter is the idle time after which the path is measured again.
 	restartAfter = 10 * time.Second
 )
@@ -56,7 +56,7 @@ func (w *window) seen(number uint64, now time.Time) {
 		if w.rtt == 0 || delay < w.rtt {
 			w.rtt = delay
 		}
-		if delay > w.rtt+queueTarget {
+		if delay > w.rtt+min(max(2*w.rtt, minQueue), maxQueue) {
 			w.limit = max(w.limit-f.size/2, minWindow)
 		} else if used {
 			w.limit = min(w.limit+f.size, maxWindow)
