@@ -27,8 +27,8 @@ import (
 // The client offers the one that it publishes on, the server the one that it sends on.
 type liveKit struct {
 	process
-	at, key, secret string
-	tasks           *run.Group
+	at    string
+	tasks *run.Group
 }
 
 // Fields of SignalRequest and SignalResponse (livekit_rtc.proto).
@@ -71,12 +71,12 @@ func (l *liveKit) Join(ctx context.Context, p loadtest.Person) (leave func(), er
 func (l *liveKit) token(p loadtest.Person) string {
 	now := time.Now()
 	claims, _ := json.Marshal(map[string]any{
-		"iss": l.key, "sub": p.Name, "nbf": now.Add(-time.Minute).Unix(), "exp": now.Add(time.Hour).Unix(),
+		"iss": liveKitKey, "sub": p.Name, "nbf": now.Add(-time.Minute).Unix(), "exp": now.Add(time.Hour).Unix(),
 		"video": map[string]any{"roomJoin": true, "room": p.Room, "canPublish": true, "canSubscribe": true},
 	})
 	encode := base64.RawURLEncoding.EncodeToString
 	text := encode([]byte(`{"alg":"HS256","typ":"JWT"}`)) + "." + encode(claims)
-	mac := hmac.New(sha256.New, []byte(l.secret))
+	mac := hmac.New(sha256.New, []byte(liveKitSecret))
 	mac.Write([]byte(text))
 	return text + "." + encode(mac.Sum(nil))
 }

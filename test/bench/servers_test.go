@@ -66,6 +66,7 @@ type contender struct {
 func contenders() []contender {
 	return []contender{
 		{"Fjord", startOurs},
+		{"fjord-livekit", startOursAsLiveKit},
 		{"LiveKit", func(t *testing.T) loadtest.Server { return startLiveKit(t, "") }},
 		{"LiveKit, batch_io", func(t *testing.T) loadtest.Server {
 			return startLiveKit(t, ", batch_io: {batch_size: 128, max_flush_interval: 2ms}")
@@ -74,11 +75,23 @@ func contenders() []contender {
 	}
 }
 
-func startOurs(t *testing.T) loadtest.Server {
+const liveKitKey, liveKitSecret = "devkey", "devsecretdevsecretdevsecretdevsecret"
+
+func startOurs(t *testing.T) loadtest.Server { return startWithKeys(t, "") }
+
+// startOursAsLiveKit gives Fjord the client that LiveKit has.
+func startOursAsLiveKit(t *testing.T) loadtest.Server {
+	o := startWithKeys(t, liveKitKey+": "+liveKitSecret)
+	tasks := run.NewGroup(context.Background(), "livekit", nil)
+	t.Cleanup(func() { tasks.Stop() })
+	return &liveKit{process: o.process, at: o.API.Host, tasks: tasks}
+}
+
+func startWithKeys(t *testing.T, liveKitKeys string) ours {
 	port := fmt.Sprint(testkit.FreePorts(t, 1)[0])
 	f := testkit.StartFjord(t, testkit.FjordOptions{IP: benchIP, Env: map[string]string{
 		"FJ_LOG_LEVEL": "warning", "FJ_IP": benchIP, "FJ_PORT": port, "FJ_HOST": benchIP + ":" + port,
-		"FJ_WEBRTC_TURN_IP": benchIP, "FJ_WEBRTC_TURN_LISTEN_IP": benchIP,
+		"FJ_WEBRTC_TURN_IP": benchIP, "FJ_WEBRTC_TURN_LISTEN_IP": benchIP, "FJ_LIVEKIT_KEYS": liveKitKeys,
 	}, Under: []string{"taskset", "-c", "0"}}).WaitUp(t)
 	api, err := url.Parse(f.API)
 	if err != nil {
@@ -102,12 +115,11 @@ func startLiveKit(t *testing.T, more string) loadtest.Server {
 	if binary == "" {
 		return nil
 	}
-	const key, secret = "devkey", "a secret that is long enough for it"
 	ports := testkit.FreePorts(t, 3)
 	config := filepath.Join(t.TempDir(), "livekit.yaml")
 	text := fmt.Sprintf("{port: %d, bind_addresses: [%s], keys: {%s: %q}, logging: {level: error}, "+
 		"rtc: {udp_port: %d, tcp_port: %d, use_external_ip: false, node_ip: %s%s}}",
-		ports[0], benchIP, key, secret, ports[1], ports[2], benchIP, more)
+		ports[0], benchIP, liveKitKey, liveKitSecret, ports[1], ports[2], benchIP, more)
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +136,7 @@ func startLiveKit(t *testing.T, more string) loadtest.Server {
 	})
 	at := fmt.Sprintf("%s:%d", benchIP, ports[0])
 	testkit.Within(t, 20*time.Second, "LiveKit listens", func() bool { return testkit.PortOpen(nil, at) })
-	return &liveKit{process: process{t, server.Process.Pid}, at: at, key: key, secret: secret, tasks: tasks}
+	return &liveKit{process: process{t, server.Process.Pid}, at: at, tasks: tasks}
 }
 
 const serverRounds = 3

@@ -69,7 +69,8 @@ for (const next of queue) {
     console.error(`${next.join(" ")}: ${error.message}`);
   }
 }
-const peer = names.find((name) => name !== "fjord"), behind = report(results, scenarios, peer);
+const subject = names.includes("fjord-livekit") ? "fjord-livekit" : "fjord";
+const peer = names.find((name) => !name.startsWith("fjord")), behind = report(results, scenarios, subject, peer);
 if (failed) console.log(`${failed} calls failed`);
-else if (peer) console.log(behind.length ? `Fjord is behind (fjord/${peer}): ${behind.join(", ")}` : `Fjord is nowhere behind ${peer}`);
+else if (peer) console.log(behind.length ? `Fjord is behind (${subject}/${peer}): ${behind.join(", ")}` : `Fjord is nowhere behind ${peer}`);
 process.exit(failed ? 2 : behind.length ? 1 : 0);

@@ -52,13 +52,13 @@ function livekit(port, more) {
   };
 }
 
-function fjord(port, binary) {
+function fjord(port, binary, env) {
   const post = (path, body) =>
     fetch(`http://${IP}:${port}${path}`, { method: "POST", headers: { authorization: "Bearer development", "content-type": "application/json" }, body: JSON.stringify(body) });
   return {
     start: (log) =>
       spawn(binary, { cwd: SCRATCH, stdio: ["ignore", log, log], env: {
-        ...process.env, FJ_SERVER_API_TOKEN: "development", FJ_IP: IP, FJ_PORT: port, FJ_HOST: `${IP}:${port}`, FJ_METRICS_PORT: port + 1, FJ_CHECK_ORIGIN: "false",
+        ...process.env, ...env, FJ_SERVER_API_TOKEN: "development", FJ_IP: IP, FJ_PORT: port, FJ_HOST: `${IP}:${port}`, FJ_METRICS_PORT: port + 1, FJ_CHECK_ORIGIN: "false",
         FJ_WEBRTC_TURN_IP: IP, FJ_WEBRTC_TURN_LISTEN_IP: IP, FJ_WEBRTC_TURN_PORT_RANGE: `${port + 2}-${port + 2}`,
       } }),
     alive: `http://${IP}:${port}/livez`,
@@ -72,6 +72,7 @@ function fjord(port, binary) {
 
 export const servers = {
   fjord: fjord(5002, FJORD),
+  "fjord-livekit": { ...fjord(5022, FJORD, { FJ_LIVEKIT_KEYS: `devkey: ${SECRET}` }), ticket: livekit(5022).ticket },
   other: fjord(5012, process.env.OTHER),
   livekit: livekit(7880, ""),
   "livekit-twcc": livekit(7890, ", congestion_control: {use_send_side_bwe: true, allow_pause: true}"),
