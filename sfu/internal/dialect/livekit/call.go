@@ -199,7 +199,7 @@ func (c *call) takeAttached(request *lkpb.JoinRequest) {
 		c.publications.add(track)
 	}
 	if request.PublisherOffer != nil {
-		c.negotiation.offered(request.PublisherOffer)
+		c.negotiation.attached(request.PublisherOffer)
 	}
 }
 

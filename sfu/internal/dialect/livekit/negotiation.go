@@ -20,13 +20,16 @@ const (
 	// applyDelay is the time that a client gets to apply an answer, because it does not confirm that. It
 	// would discard the first keyframe of a new track.
 	applyDelay = 60 * time.Millisecond
+	// candidateLimit is how long an early offer waits for a client that sends no candidate.
+	candidateLimit = 500 * time.Millisecond
 )
 
 // negotiation answers the client's offers. For a change of the subscriptions, it offers on the second
 // connection, or asks a client with one connection for an offer.
 type negotiation struct {
 	call   *call
-	rounds int // only the timers of the newest count
+	rounds int                      // only the timers of the newest count
+	early  *lkpb.SessionDescription // an offer that the client has yet to apply itself
 
 	Outstanding bool // the server has offered, or asked for an offer
 	Again       bool
@@ -129,7 +132,25 @@ func (n *negotiation) refuse(err error) {
 	n.call.socket.end(lkpb.DisconnectReason_MEDIA_FAILURE, lkpb.LeaveRequest_DISCONNECT, err)
 }
 
+// attached takes the offer of a join request. The Go SDK reads responses before it has applied its first
+// offer, and discards an answer that comes then. Its first candidate shows that it is ready.
+func (n *negotiation) attached(d *lkpb.SessionDescription) {
+	if !n.call.features.Pion || n.call.session.Connection().Status().Answers > 0 {
+		n.offered(d)
+		return
+	}
+	n.early = d
+	n.call.session.After(candidateLimit, n.answerEarly)
+}
+
+func (n *negotiation) answerEarly() {
+	if n.early != nil {
+		n.offered(n.early)
+	}
+}
+
 func (n *negotiation) offered(d *lkpb.SessionDescription) {
+	n.early = nil
 	c, conn := n.call, n.call.session.Connection()
 	o, err := jsep.ParseOffer(d.Sdp)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 )
 
-// handle ignores trickle, because the server is ICE-lite, and requests that the schema does not have.
+// handle ignores candidates, because the server is ICE-lite, and requests that the schema does not have.
 // The handler takes leave.
 func (c *call) handle(request *lkpb.SignalRequest) {
 	switch m := request.Message.(type) {
@@ -18,6 +18,8 @@ func (c *call) handle(request *lkpb.SignalRequest) {
 		c.negotiation.offered(m.Offer)
 	case *lkpb.SignalRequest_Answer:
 		c.negotiation.answered(m.Answer)
+	case *lkpb.SignalRequest_Trickle:
+		c.negotiation.answerEarly()
 	case *lkpb.SignalRequest_AddTrack:
 		c.publications.add(m.AddTrack)
 	case *lkpb.SignalRequest_Mute:
