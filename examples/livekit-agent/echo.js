@@ -1,4 +1,4 @@
-// An agent worker. Each of its jobs repeats what the participants of a room say, and responds to the RPC "greet".
+// An agent worker. Each of its jobs repeats what the participants of a room say, and responds to the RPC "hello".
 import { fileURLToPath } from "node:url";
 import { ServerOptions, cli, defineAgent } from "@livekit/agents";
 import { AudioSource, AudioStream, LocalAudioTrack, RoomEvent, TrackKind, TrackPublishOptions, TrackSource } from "@livekit/rtc-node";
@@ -21,7 +21,7 @@ export default defineAgent({
       if (track.kind === TrackKind.KIND_AUDIO && !isEcho) echo(ctx.room, track).catch(console.error);
     });
     await ctx.connect();
-    ctx.room.localParticipant.registerRpcMethod("greet", async ({ callerIdentity }) => `${ctx.job.metadata || "Hello"}, ${callerIdentity}`);
+    ctx.room.localParticipant.registerRpcMethod("hello", async ({ callerIdentity }) => `${ctx.job.metadata || "Hello"}, ${callerIdentity}`);
   },
 });
 

@@ -87,7 +87,7 @@ func (p *lkPeer) hearsAgent(own lkMedia) string {
 	testkit.Within(p.t, workerLimit, "an agent joins", paced(func() bool { return len(p.look().Participants) > 0 }))
 	own.from = p.until("sees one agent", func(v lkView) bool { return len(v.Participants) == 1 }).Participants[0]
 	p.decodes(own)
-	if got := p.rpc(own.from, "greet", ""); !strings.HasSuffix(got, ", "+p.name) {
+	if got := p.rpc(own.from, "hello", ""); !strings.HasSuffix(got, ", "+p.name) {
 		p.t.Errorf("the agent responds %q", got)
 	}
 	return own.from

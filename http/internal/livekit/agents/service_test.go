@@ -57,7 +57,7 @@ func TestAnotherWorkerGetsTheJob(t *testing.T) {
 		{fakeWorker{fault: "refuses"}, 4, dispatch.Refused, nil},
 		{fakeWorker{fault: "is silent"}, 14, dispatch.NoResponse, nil},
 		{fakeWorker{identity: "a\nb"}, 4, dispatch.NotAssigned, nil},
-		{fakeWorker{fault: "never joins"}, 37, dispatch.NotJoined, []string{"terminated"}},
+		{fakeWorker{fault: "never joins"}, 40, dispatch.NotJoined, []string{"terminated"}},
 		{fakeWorker{fault: "fails"}, 7, dispatch.JobFailed, []string{"failed"}},
 		{fakeWorker{identity: "assistant"}, 30, dispatch.JobLost, []string{"killed"}},
 	} {
@@ -99,6 +99,20 @@ func TestJobOutlastsAllNodesAndIsNotRepeated(t *testing.T) {
 			w.expectFailures()
 		})
 	}
+}
+
+func TestFirstJobToJoinStays(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		w.add(1, fakeWorker{fault: "never joins"})
+		w.create("a")
+		w.expect(80, "stuck", "stuck", "stuck")
+		w.locked(func() {
+			w.jobs[0].state = "running"
+			w.jobs[0].join()
+		})
+		w.expect(3, "running", "terminated", "terminated")
+		w.expect(400, "running", "terminated", "terminated")
+	})
 }
 
 func TestOrphanIsReplaced(t *testing.T) {

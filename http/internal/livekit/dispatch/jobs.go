@@ -64,7 +64,7 @@ func (v *visit) reviewJobs() {
 func (v *visit) departure(j *Job, reported bool) room.Disconnect {
 	d := v.d.departures[participant{v.room.ID, j.Identity}]
 	switch sinceCrash := d.at.Sub(v.d.reports[j.Worker].at); {
-	case j.State == Assigned && d.at.UnixMilli() <= j.Started: // workers may use one identity for all their jobs
+	case j.State != Running && d.at.UnixMilli() <= j.Started: // workers may use one identity for all their jobs
 		return ""
 	case d.value == room.Left && !reported && sinceCrash >= minOrphanLife && sinceCrash <= maxOrphanLife:
 		return room.ConnectionLost
@@ -79,8 +79,10 @@ func (v *visit) review(j *Job) {
 	switch {
 	case v.Dispatch(j.Dispatch) == nil:
 		v.end(j, Canceled, "")
-	case j.State == Lost && slices.ContainsFunc(v.Jobs, func(o Job) bool { return o.Dispatch == j.Dispatch && o.State.active() }):
+	case j.State == Lost && (v.replaced(j) || v.age(j) >= TokenLife):
 		v.end(j, Failed, j.Error)
+	case j.State == Assigned && v.running(j.Dispatch) != nil:
+		v.end(j, Canceled, "the dispatch has another job")
 	case reported && report.value.Error != "":
 		v.set(j, Failed, report.value.Error)
 		v.note(j, JobFailed)
@@ -96,7 +98,7 @@ func (v *visit) review(j *Job) {
 	case reason == room.Left || reason == room.Removed:
 		v.set(j, Left, "")
 	case j.State == Assigned && v.age(j) >= JoinWait:
-		v.end(j, Failed, "the agent has not joined the room")
+		v.set(j, Lost, "the agent has not joined the room")
 		v.note(j, NotJoined)
 	case j.State == Running && (v.age(j) >= JoinWait || reason == room.ConnectionLost && v.age(j) >= lostWait):
 		v.set(j, Lost, "the agent has lost its connection to the room")
@@ -104,12 +106,29 @@ func (v *visit) review(j *Job) {
 	}
 }
 
+// replaced waits for a further job to join, so that the first to join stays. Otherwise no job of a slow
+// worker would ever run. Jobs with one identity cannot be distinguished, so there the last one stays.
+func (v *visit) replaced(j *Job) bool {
+	return slices.ContainsFunc(v.Jobs, func(o Job) bool {
+		return o.Dispatch == j.Dispatch && o.State.active() && (o.State != Assigned || o.Identity == j.Identity)
+	})
+}
+
+// running is the oldest job of a dispatch whose participant is in the room, or nil.
+func (v *visit) running(dispatch string) *Job {
+	for i := range v.Jobs {
+		if j := &v.Jobs[i]; j.Dispatch == dispatch && j.State == Running && v.peerOf(j) != "" {
+			return j
+		}
+	}
+	return nil
+}
+
 // run keeps the oldest of the jobs that the sides of a network partition have started.
 func (v *visit) run(j *Job) {
 	v.set(j, Running, "")
-	first := v.Jobs[slices.IndexFunc(v.Jobs, func(o Job) bool { return o.Dispatch == j.Dispatch && o.State == Running && v.peerOf(&o) != "" })]
 	// With one identity, the second join has already ended the other job.
-	if first.Identity != j.Identity {
+	if v.running(j.Dispatch).Identity != j.Identity {
 		v.end(j, Canceled, "the dispatch has another job")
 		v.note(j, Duplicate)
 	}

@@ -38,7 +38,7 @@ const (
 	Running  State = "running"
 	Left     State = "left" // its participant has left or was removed; SDKs also leave in order to reconnect
 	Done     State = "done"
-	Lost     State = "lost" // its participant has lost the connection, and it has no replacement yet
+	Lost     State = "lost" // its participant is overdue, and no other job has replaced it yet
 	Failed   State = "failed"
 	Canceled State = "canceled"
 )
