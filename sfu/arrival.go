@@ -41,7 +41,7 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 	var target handover.Target
 	var state *snapshot
 	var keys []byte
-	limit := time.NewTimer(4 * moveLimit) // the source gives up first
+	limit := time.NewTimer(5 * moveLimit) // the source gives up first
 	defer limit.Stop()
 	for {
 		m := moveMessage{Event: handover.Timeout, Reason: "the other node has not responded in time"}
@@ -58,7 +58,7 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 		}
 		if m.Event == handover.Snapshot {
 			state = m.Snapshot
-			if state.parts.Remote == nil { // it has no media connection
+			if !state.parts.HasTransport() { // it has no media connection
 				link.post(moveMessage{Event: handover.Keys})
 			}
 		}
@@ -125,7 +125,7 @@ func (a *arrival) adopt(state *snapshot, keys []byte) {
 		return
 	}
 	a.link.send(moveMessage{Event: handover.Adopted, Local: &local})
-	if state.parts.Remote == nil {
+	if !state.parts.HasTransport() {
 		switched()
 	}
 }

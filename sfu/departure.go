@@ -51,6 +51,8 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 		switch source.Step(m.Event) {
 		case handover.RequestOffer:
 			s.post(func() { d.request(m.Turns) })
+			limit.Reset(moveLimit + s.join.MoveDelay)
+			continue
 		case handover.SendSnapshot:
 			if err := pause(); err != nil {
 				link.fail(err)

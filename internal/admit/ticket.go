@@ -30,6 +30,8 @@ type Ticket struct {
 	Session
 	Expired bool `json:",omitzero"`
 	Replace bool `json:",omitzero"` // the claim of a join token
+	// JoinsMove is for a client whose move begins with a new websocket. That must not wait for the move to end.
+	JoinsMove bool
 }
 
 // Session identifies the token and the client of a peer's latest connection.
@@ -68,3 +70,7 @@ func TicketOf(sink any) Ticket {
 	}
 	return holder.Ticket()
 }
+
+// ResumeTime is how long a client with Ticket.JoinsMove may need to finish a resume. If the server closes
+// its new websocket before that, it joins again.
+const ResumeTime = 1600 * time.Millisecond

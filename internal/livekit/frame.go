@@ -33,6 +33,8 @@ type Hello struct {
 	// Continues says that the client has kept its websocket, and does not know of this join. The
 	// handler then repeats its recent requests with their numbers.
 	Continues bool
+	// Draining says that the handler's node drains, so that the client must soon resume again.
+	Draining bool
 }
 
 // Inbound is a frame from the handler to the dialect: a Hello or a request.

@@ -51,11 +51,12 @@ func (j joining) client() room.Client {
 // Join takes a peer's websocket to its media node. This node is its signaling node.
 // room.ErrUnreachable and room.ErrDraining mean that the client should reconnect.
 func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
-	if locked(s, func() bool { return s.refusesClients() || s.hasWarned(id, peer) }) {
+	ticket := admit.TicketOf(sink)
+	// A client with JoinsMove may come before the balancer knows of a drain, and would join again after a refusal.
+	if locked(s, func() bool { return s.refusesClients() && (s.stopping || !ticket.JoinsMove) || s.hasWarned(id, peer) }) {
 		return nil, fmt.Errorf("room %s: %w", id, room.ErrDraining)
 	}
 	client := room.ClientOf(sink)
-	ticket := admit.TicketOf(sink)
 	var failed, declined []replica.Node
 	for {
 		p, err := s.awaitPeer(ctx, id, peer)
@@ -67,7 +68,8 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 			return nil, fmt.Errorf("room %s: %w", id, err)
 		}
 		// The client may know before this node that its connection has moved.
-		if p.Presence.Target != "" && p.Presence.Connected && !p.Presence.Interrupted && !locked(s, func() bool { return s.replica.Lost(p.Presence.Seat) }) {
+		moved := p.Presence.Target != "" && (!ticket.JoinsMove || len(failed) > 0)
+		if moved && p.Presence.Connected && !p.Presence.Interrupted && !locked(s, func() bool { return s.replica.Lost(p.Presence.Seat) }) {
 			s.await(ctx, moveWait+s.opts.Members.MaxMargin(), func() bool {
 				p, _ = s.replica.Peer(id, peer)
 				return p.Presence.Target == ""
@@ -99,6 +101,9 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 		if err == nil {
 			s.mu.Lock()
 			s.replica.SetSession(id, peer, ticket.Session)
+			if ticket.JoinsMove {
+				s.moves.resumedAt = time.Now()
+			}
 			s.unlock()
 		}
 		if errors.Is(err, errFull) && j.Optional {

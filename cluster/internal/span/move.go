@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -60,6 +61,7 @@ type moves struct {
 	running     int
 	redirected  map[string]time.Time // by peer
 	nextReturns time.Time
+	resumedAt   time.Time // see admit.ResumeTime
 	speakers    map[room.ID][]string
 	speakersAt  time.Time
 }
@@ -87,6 +89,7 @@ func (s *Service) BeginMoves() {
 // because their old node may have stopped sending already. It gives up after limit, or moveStall without progress.
 func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
 	defer s.moveWebsockets()
+	defer s.await(ctx, admit.ResumeTime, func() bool { return time.Since(s.moves.resumedAt) >= admit.ResumeTime })
 	finished := s.awaitWhileMoving(ctx, limit, func() bool {
 		for _, p := range s.parts {
 			if p.hasArrivals() {
@@ -112,16 +115,20 @@ func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// awaitWhileMoving is await, which also ends when no move has succeeded for moveStall.
+// awaitWhileMoving is await, which also ends when no move has succeeded for moveStall. A slow
+// client that is still at its first attempt extends that once.
 func (s *Service) awaitWhileMoving(ctx context.Context, limit time.Duration, holds func() bool) (finished bool) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for progress := true; progress && !finished && ctx.Err() == nil; {
-		before := locked(s, func() int { return s.moves.Moved })
+	for progress, extended := true, false; progress && !finished && ctx.Err() == nil; {
+		before := locked(s, func() Moves { return s.moves.Moves })
 		progress = s.await(ctx, moveStall, func() bool {
 			finished = holds()
-			return finished || s.moves.Moved > before
+			return finished || s.moves.Moved > before.Moved
 		})
+		if !progress && !extended {
+			progress, extended = locked(s, func() bool { return s.moves.running > 0 && s.moves.Failed == before.Failed }), true
+		}
 	}
 	return finished
 }

@@ -32,14 +32,14 @@ func (s *Sockets) NewBinary(r *http.Request) (*Binary, error) {
 }
 
 // Accept responds to the request. If it reports true, the caller must Read and then call End.
-// Messages may have limit bytes. onStop is the last message if this node stops.
-func (b *Binary) Accept(w http.ResponseWriter, r *http.Request, limit int64, onStop []byte) bool {
+// Messages may have limit bytes.
+func (b *Binary) Accept(w http.ResponseWriter, r *http.Request, limit int64) bool {
 	ws, conn, ok := upgrade(w, r, func(*http.Request) bool { return true }, websocket.CompressionDisabled)
 	if !ok {
 		return false
 	}
 	socket := newSocket(ws, conn, b.sockets.clock, limit)
-	socket.outbox, socket.onStop = b.out, frame(onStop)
+	socket.outbox = b.out
 	socket.authenticated()
 	b.socket.Store(socket)
 	return b.sockets.startWriter(socket, "peer", r.RemoteAddr)

@@ -51,7 +51,6 @@ type socket struct {
 	done    chan struct{} // closed when nothing is written any more
 
 	compression *compression // nil: none
-	onStop      []byte       // the last frame if the node stops; nil: none
 }
 
 func newSocket(ws *websocket.Conn, conn *socketConn, clock clock, limit int64) *socket {
@@ -225,7 +224,7 @@ func (w *writer) leave(ctx context.Context) error {
 		return s.finish(ctx, end, nil)
 	}
 	if err == nil {
-		_, _ = s.conn.Write(append(s.onStop, goingAwayFrame...)) // the client may be gone
+		_, _ = s.conn.Write([]byte(goingAwayFrame)) // the client may be gone
 	}
 	return s.ws.CloseNow()
 }

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -29,11 +30,12 @@ const Balancer = "10.77.0.9:8080"
 
 // Cluster is the lab.
 type Cluster struct {
-	Nodes   []*Node
-	Clients *testkit.Host
-	lab     *testkit.Lab
-	t       testing.TB
-	rooms   atomic.Int64 // that Room has created
+	balancer *testkit.Process
+	Nodes    []*Node
+	Clients  *testkit.Host
+	lab      *testkit.Lab
+	t        testing.TB
+	rooms    atomic.Int64 // that Room has created
 }
 
 // Node is one of its nodes. Each is a region of its own, so peers sit where they connect.
@@ -138,8 +140,14 @@ func (c *Cluster) StartBalancer(preferred *Node, options ...string) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		c.t.Fatal(err)
 	}
-	testkit.Start(c.t, testkit.Command{Name: "haproxy", Path: "haproxy", Args: []string{"-db", "-n", "1000", "-f", file}, Host: c.Clients})
+	c.balancer = testkit.Start(c.t, testkit.Command{Name: "haproxy", Path: "haproxy", Args: []string{"-db", "-n", "1000", "-f", file}, Host: c.Clients})
 	testkit.Within(c.t, Limit, "the balancer listens", func() bool { return testkit.PortOpen(c.Clients, Balancer) })
+}
+
+// BalancerUses reports whether the balancer's last change of a node's state was to use it.
+func (c *Cluster) BalancerUses(n *Node) bool {
+	changes := c.balancer.Matches(`Server fjord/` + regexp.QuoteMeta(n.Host.Addr()) + ` is \w+`)
+	return len(changes) == 0 || strings.Contains(fmt.Sprint(changes[len(changes)-1]), " is UP")
 }
 
 // Room makes a room, and returns the nodes with its owner first. It names the regions in turn, from

@@ -84,7 +84,6 @@ type Connection struct {
 
 	handler handler
 	offerer *Offerer
-	data    dataChannels
 	open    *jsep.Offer // the newest offer, while it has an m-line with OfferedTrack.Open
 }
 
@@ -108,6 +107,16 @@ func (n *Node) New(config Config) *Connection {
 		}
 	}
 	return c
+}
+
+// onlyOfferer is true until a client with two transports makes its first offer, which it may never do.
+func (c *Connection) onlyOfferer() bool { return c.offerer != nil && c.version == 0 }
+
+func (c *Connection) usedHandlers() []*handler {
+	if c.onlyOfferer() {
+		return c.handlers()[1:]
+	}
+	return c.handlers()
 }
 
 // handlers has one for each transport.
@@ -144,7 +153,7 @@ type Status struct {
 
 // Status is the current one.
 func (c *Connection) Status() Status {
-	s := Status{Open: c.transport != nil, Ready: c.ready && (c.offerer == nil || c.offerer.ready), Answers: c.version, Generation: c.local.Generation}
+	s := Status{Open: c.transport != nil, Ready: (c.ready || c.onlyOfferer()) && (c.offerer == nil || c.offerer.ready), Answers: c.version, Generation: c.local.Generation}
 	if s.Open {
 		s.Silence = time.Duration(c.transport.Silence())
 	}

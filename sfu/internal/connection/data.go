@@ -20,27 +20,25 @@ type DataFailed struct{ Err error }
 
 func (DataFailed) connectionEvent() {}
 
-// dataChannels has those of each transport, in the order of Connection.handlers. It is empty without
-// Profile.Data.
-type dataChannels []*datachannel.Channels
-
 func (c *Connection) newChannels(h *handler, opens []datachannel.Spec) {
 	h.channels = datachannel.New(datachannel.Config{
 		Log: c.config.Log, Budget: &c.node.DataBudget, Tasks: c.node.Tasks, Opens: opens,
 		Receive: c.config.Data.Receive, Failed: func(err error) { h.emit(DataFailed{Err: err}) },
 	})
-	c.data = append(c.data, h.channels)
 }
 
 // SendData queues a message for the client. It needs Profile.Data. Error: datachannel.ErrOverflow.
 func (c *Connection) SendData(label string, message []byte, reliable bool) error {
-	return c.data[len(c.data)-1].Send(label, message, reliable)
+	if c.offerer != nil {
+		return c.offerer.handler.channels.Send(label, message, reliable)
+	}
+	return c.handler.channels.Send(label, message, reliable)
 }
 
 // ResumeData follows a Snapshot whose move was cancelled.
 func (c *Connection) ResumeData() {
-	for _, channels := range c.data {
-		channels.Resume()
+	for _, h := range withData(c.handlers()) {
+		h.channels.Resume()
 	}
 }
 
@@ -54,27 +52,35 @@ func afterAll(n int, fn func()) func() {
 	}
 }
 
-func (d dataChannels) pause(done func()) {
-	paused := afterAll(len(d)+1, done)
-	for _, channels := range d {
-		channels.Pause(paused)
+// withData returns all handlers or none, because Profile.Data holds for each transport.
+func withData(handlers []*handler) []*handler {
+	if handlers[0].channels == nil {
+		return nil
+	}
+	return handlers
+}
+
+func pauseData(handlers []*handler, done func()) {
+	paused := afterAll(len(withData(handlers))+1, done)
+	for _, h := range withData(handlers) {
+		h.channels.Pause(paused)
 	}
 	paused()
 }
 
-func (d dataChannels) stop() (states []datachannel.State) {
-	for _, channels := range d {
-		states = append(states, channels.Stop())
+func stopData(handlers []*handler) (states []datachannel.State) {
+	for _, h := range withData(handlers) {
+		states = append(states, h.channels.Stop())
 	}
 	return states
 }
 
-func (d dataChannels) continueFrom(states []datachannel.State, handlers []*handler) error {
-	if len(states) != len(d) {
+func continueData(handlers []*handler, states []datachannel.State) error {
+	if len(states) != len(withData(handlers)) {
 		return errors.New("the report lacks the data channels")
 	}
-	for i, channels := range d {
-		if err := channels.Continue(handlers[i].transport.Load(), states[i]); err != nil {
+	for i, state := range states {
+		if err := handlers[i].channels.Continue(handlers[i].transport.Load(), state); err != nil {
 			return err
 		}
 	}

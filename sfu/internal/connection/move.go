@@ -24,6 +24,9 @@ type Snapshot struct {
 	forward.Reception
 }
 
+// HasTransport reports whether keys belong to the snapshot.
+func (s Snapshot) HasTransport() bool { return s.Remote != nil || s.Offerer != nil }
+
 // Report is the last state of a connection.
 type Report struct {
 	Number         uint64
@@ -101,12 +104,16 @@ func (c *Connection) Snapshot(held *Negotiation, done func(state Snapshot, keys 
 	if c.offerer != nil {
 		done = c.offerer.snapshot(done)
 	}
+	used := !c.onlyOfferer()
 	export := func() {
-		keys, inherited := t.Export()
-		state.Inherited, state.Reception = inherited, c.link.SaveReception()
+		var keys []byte
+		if used {
+			keys, state.Inherited = t.Export()
+		}
+		state.Reception = c.link.SaveReception()
 		done(state, keys)
 	}
-	c.data.pause(func() { t.OnMedia(export) })
+	pauseData(c.usedHandlers(), func() { t.OnMedia(export) })
 }
 
 // Report describes the connection, and leaves it running.
@@ -133,10 +140,13 @@ func (c *Connection) Report(saved Snapshot) Report {
 // Stop is Report that ends RTCP for good, and adds the last numbers. All streams must have ended.
 func (c *Connection) Stop(saved Snapshot) Report {
 	r := c.Report(saved)
-	if c.transport != nil {
-		r.ControlIndexes, r.Sending = c.transport.StopControl(), c.link.SaveSending()
-		r.Data = c.data.stop()
+	if c.transport == nil {
+		return r
 	}
+	if !c.onlyOfferer() {
+		r.ControlIndexes = c.transport.StopControl()
+	}
+	r.Sending, r.Data = c.link.SaveSending(), stopData(c.usedHandlers())
 	if c.offerer != nil {
 		r.OffererIndexes = c.offerer.transport.StopControl()
 	}
@@ -147,10 +157,9 @@ func (c *Connection) Stop(saved Snapshot) Report {
 // credentials. newTrack makes the client's tracks, which fill their histories until Publisher.Arrive.
 func (c *Connection) Adopt(state Snapshot, keys []byte, newTrack func(forward.TrackConfig) *forward.Track) (transport.Local, error) {
 	inputs, err := c.restore(state, newTrack)
-	if err != nil || state.Remote == nil {
+	if err != nil || !state.HasTransport() {
 		return transport.Local{}, err
 	}
-	c.dtlsClient = state.Remote.Passive
 	if err := c.Open(); err != nil {
 		return transport.Local{}, err
 	}
@@ -160,6 +169,11 @@ func (c *Connection) Adopt(state Snapshot, keys []byte, newTrack func(forward.Tr
 			return transport.Local{}, err
 		}
 	}
+	if c.onlyOfferer() {
+		c.handler.noteUse()
+		return c.offerer.Local(), nil
+	}
+	c.dtlsClient = state.Remote.Passive
 	if err := c.transport.Import(keys, state.Inherited); err != nil {
 		return transport.Local{}, err
 	}
@@ -181,17 +195,18 @@ func (c *Connection) Continue(r Report) error {
 	if c.transport == nil {
 		return nil
 	}
-	c.ready = true
 	if o := c.offerer; o != nil {
 		o.ready = true
 		if err := o.transport.StartSending(r.OffererIndexes); err != nil {
 			return err
 		}
 	}
-	if err := c.transport.StartSending(r.ControlIndexes); err != nil {
-		return err
+	if c.ready = !c.onlyOfferer(); c.ready {
+		if err := c.transport.StartSending(r.ControlIndexes); err != nil {
+			return err
+		}
 	}
-	return c.data.continueFrom(r.Data, c.handlers())
+	return continueData(c.usedHandlers(), r.Data)
 }
 
 // Recover prepares a new connection from the last state of a lost node. The keys are lost with that

@@ -17,7 +17,6 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"publisher":    "Report.Published",
 		"transport":    "Snapshot.Inherited Report.ControlIndexes",
 		"offerer":      "Snapshot.Offerer Report.OffererIndexes",
-		"data":         "Report.Data",
 		"number":       "Report.Number",
 		"version":      "Snapshot.Version Report.Version",
 		"remote":       "Snapshot.Remote",
@@ -30,7 +29,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"a move restarts ICE":                    "local",
 		"only a connection that is ready moves":  "ready",
 	})
-	saved.Check[handler, state](t, nil, saved.Transient{"they belong to this node's transport": "connection transport firstUse silentAt side channels ready optional"})
+	saved.Check[handler, state](t, saved.As{"channels": "Report.Data"}, saved.Transient{"they belong to this node's transport": "connection transport firstUse silentAt side ready optional"})
 	saved.Check[Publisher, state](t, saved.As{"tracks": "Snapshot.Lines Report.Published", "weights": "Report.Published.Weight"}, saved.Transient{
 		"they belong to this node":                                "config link member",
 		"the new node logs a refused track once more":             "refused",

@@ -69,6 +69,8 @@ type Join struct {
 	Rejoins bool
 	// Rejoin is the client's reason for giving up its previous connection, if it reports one.
 	Rejoin struct{ Cause, Detail string }
+	// MoveDelay is added to the time that Mover.BeginMove may take.
+	MoveDelay time.Duration
 	// Interrupted says that the client's call has stopped, so that each round trip counts.
 	Interrupted bool
 	// Lost is set for a client without a socket. It is called when the last connection has ended,

@@ -31,6 +31,8 @@ export function participant(sdk, room, read) {
   room.registerTextStreamHandler(TOPIC, (reader, from) => reader.readAll().then((text) => keep("text", from, text), console.error));
   room.registerByteStreamHandler(TOPIC, (reader, from) => reader.readAll().then(digest).then((text) => keep("file", from, text), console.error));
 
+  let [counting, counted] = [false, undefined];
+
   return {
     async connect(...args) {
       await room.connect(...args);
@@ -40,6 +42,22 @@ export function participant(sdk, room, read) {
     async send({ texts, to, lossy, size = 0 }) {
       const options = { reliable: !lossy, topic: TOPIC, destinationIdentities: to, destination_identities: to };
       for (const text of texts) await room.localParticipant.publishData(new TextEncoder().encode(text.padEnd(size)), options);
+    },
+    // startCounting sends reliable messages with rising numbers. stopCounting returns how many.
+    startCounting() {
+      counting = true;
+      counted = (async () => {
+        let n = 0;
+        do {
+          await new Promise((resolve) => setTimeout(resolve, 20));
+          await this.send({ texts: [String(n++)] });
+        } while (counting);
+        return n;
+      })();
+    },
+    stopCounting() {
+      counting = false;
+      return counted;
     },
     sendText: async ({ text }) => void (await room.localParticipant.sendText(text, { topic: TOPIC })),
     // sendFile returns the digest of random bytes, which SDKs cannot compress.

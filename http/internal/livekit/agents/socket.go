@@ -52,7 +52,7 @@ func (s *Service) Handler(all *sockets.Sockets) http.HandlerFunc {
 			return
 		}
 		defer all.Traffic.Socket()()
-		if c.Accept(w, r, maxMessage, nil) {
+		if c.Accept(w, r, maxMessage) {
 			defer c.End()
 			s.serve(context.WithoutCancel(r.Context()), c, claims.Issuer)
 		}

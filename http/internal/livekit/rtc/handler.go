@@ -11,7 +11,6 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/sockets"
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/internal/logx"
 )
 
@@ -99,7 +98,7 @@ func (h *Handler) connect(w http.ResponseWriter, r *http.Request, j *join) error
 		}
 		s.dismiss(leave, err.Error()) // an HTTP error would end the call, or repeat the resume
 	}
-	if !socket.Accept(w, r, maxMessage, leave{lkpb.DisconnectReason_SERVER_SHUTDOWN, lkpb.LeaveRequest_RESUME}.encode()) {
+	if !socket.Accept(w, r, maxMessage) {
 		return nil
 	}
 	defer socket.End()

@@ -134,7 +134,7 @@ func TestWebsocketOutlastsAMove(t *testing.T) {
 	}
 	l.draining.Store(true)
 	l.sink.Load().Close(1012, "Moved")
-	p.isTold("MIGRATION RESUME")
+	p.closes(websocket.StatusServiceRestart)
 }
 
 func TestClientsReturnAfterACrashOrAStop(t *testing.T) {
@@ -156,13 +156,13 @@ func TestClientsReturnAfterACrashOrAStop(t *testing.T) {
 	p = l.enter(p.token)
 	l.draining.Store(true)
 	l.must(l.StopAll(l.ctx, true))
-	p.isTold("MIGRATION RESUME")
+	p.closes(websocket.StatusServiceRestart)
 
 	l.draining.Store(false)
 	l.Drain(false)
 	p = l.enter(p.token)
 	l.must(l.handler.Sockets.Close(l.ctx))
-	p.isTold("SERVER_SHUTDOWN RESUME")
+	p.closes(websocket.StatusGoingAway)
 }
 
 func TestBadMessagesEndTheirConnection(t *testing.T) {

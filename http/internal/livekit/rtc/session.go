@@ -46,6 +46,7 @@ type session struct {
 	client    client
 	log       *slog.Logger
 	tokens    *refresher
+	settled   time.Time   // see admit.ResumeTime
 	dismissed atomic.Bool // the client has been sent a leave
 
 	mu       sync.Mutex // held during a join, so that requests wait for it
@@ -70,7 +71,7 @@ func (s *session) open(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.join.request.Reconnect {
-		s.sid = s.join.request.ParticipantSid
+		s.sid, s.settled = s.join.request.ParticipantSid, time.Now().Add(admit.ResumeTime)
 		return s.resume(ctx)
 	}
 	peer, err := s.handler.Admission.admit(ctx, s.join)
@@ -87,7 +88,7 @@ func (s *session) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.attach(ctx, peer.ID, admit.Ticket{Expired: true})
+	return s.attach(ctx, peer.ID, admit.Ticket{Expired: true, JoinsMove: s.sink == nil})
 }
 
 // attach is called with s.mu held.
@@ -103,6 +104,7 @@ func (s *session) attach(ctx context.Context, peer string, ticket admit.Ticket) 
 	j.profile.SID = s.sid
 	joined.Receive(livekit.EncodeHello(livekit.Hello{
 		Profile: j.profile, Permission: j.claims.Video.Permission(), Request: encode(j.request), OneConnection: j.oneConnection, Continues: s.sink != nil,
+		Draining: s.handler.Draining(),
 	}))
 	s.sink, s.peer = next, joined
 	j.request = &lkpb.JoinRequest{ClientInfo: j.request.ClientInfo, ConnectionSettings: j.request.ConnectionSettings, Reconnect: true, ParticipantSid: s.sid}
@@ -196,7 +198,20 @@ func (s *session) rejoin() error {
 func (s *session) dismiss(l leave, cause string) {
 	s.log.Info("LiveKit client told to leave", "reason", l.reason.String(), "action", l.action.String(), "cause", cause)
 	s.tokens.stop()
-	s.client.Send(l.encode())
+	s.sendLeave(l.action, l.encode())
+}
+
+// sendLeave only closes the websocket for a resume, which all SDKs take for the same. The Rust SDK counts
+// a leave and the close that follows as two failures, and would not resume the next time.
+func (s *session) sendLeave(action lkpb.LeaveRequest_Action, message []byte) {
+	if action == lkpb.LeaveRequest_RESUME {
+		run.Timer(time.Until(s.settled), run.LogPanic, func() {
+			s.dismissed.Store(true)
+			s.client.Close(websocket.StatusServiceRestart, "Moved, connect again")
+		})
+		return
+	}
+	s.client.Send(message)
 	s.awaitClose()
 }
 

@@ -6,9 +6,11 @@ import (
 
 	"github.com/coder/websocket"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 )
@@ -33,9 +35,11 @@ func (k *sink) Send(frame []byte) {
 	case out.Profile != nil:
 		s.tokens.update(k.peer, *out.Profile)
 	case out.Response != nil:
-		s.client.Send(out.Response)
-		if field, _, _ := protowire.ConsumeTag(out.Response); field == leaveField {
-			s.awaitClose()
+		var r lkpb.SignalResponse
+		if field, _, _ := protowire.ConsumeTag(out.Response); field == leaveField && proto.Unmarshal(out.Response, &r) == nil {
+			s.sendLeave(r.GetLeave().GetAction(), out.Response)
+		} else {
+			s.client.Send(out.Response)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func newCall(s *socket, f features) *call {
 
 func (c *call) join() dialect.Join {
 	return dialect.Join{
-		Rejoins: true, Packets: true, Decrypts: true, Records: c.features.Recorder, ListsAllTracks: true, Selection: new(c.reception.Selection),
+		Rejoins: true, MoveDelay: resumeLimit, Packets: true, Decrypts: true, Records: c.features.Recorder, ListsAllTracks: true, Selection: new(c.reception.Selection),
 		Policy: subscription.Choice{Style: subscription.Style{MSID: c.roster.msid, FreshLines: c.features.FreshLines, Stereo: true}},
 		Profile: connection.Profile{
 			Options: forward.Options{Adaptive: true, AnnouncesMuted: c.features.Pion},
@@ -203,14 +203,22 @@ func (c *call) takeAttached(request *lkpb.JoinRequest) {
 	}
 }
 
+// iceServers leaves out TURN over UDP, which has the address of the host candidate. libwebrtc would take
+// all packets from there for TURN, and so could select a direct path on which it receives no media.
 func iceServers(servers []connection.Server) []*lkpb.ICEServer {
 	all := &lkpb.ICEServer{}
 	for _, s := range servers {
+		if s.Transport == "udp" {
+			continue
+		}
 		url := fmt.Sprintf("turn:%s:%d?transport=%s", s.Addr, s.Port, s.Transport)
 		if s.Transport == "tls" {
 			url = fmt.Sprintf("turns:%s:%d?transport=tcp", s.Addr, s.Port)
 		}
 		all.Urls, all.Username, all.Credential = append(all.Urls, url), s.Username, s.Password
+	}
+	if all.Urls == nil {
+		return nil
 	}
 	return []*lkpb.ICEServer{all}
 }

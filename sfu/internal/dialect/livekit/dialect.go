@@ -100,7 +100,7 @@ func (s *socket) hello(h lk.Hello, c *call) {
 	case c == nil || !c.joined || c.self.Profile.SID != h.Profile.SID:
 		s.reconnect(errors.New("this node does not have the session that it resumes"))
 	case !h.Continues:
-		s.handled = 0
+		s.handled, c.move.unsettled = 0, h.Draining
 		c.resume(&request)
 	case continues:
 		for _, frame := range unsent {

@@ -20,6 +20,11 @@ const (
 	// downlinkLead lets the second connection switch first. This node sends to the client until both
 	// have switched, whereas the client's own media wait at the other node from its switch on.
 	downlinkLead = 250 * time.Millisecond
+	// settleTime is how long the Rust SDK takes to finish a resume. If its websocket closes before that,
+	// as it does at the end of a move if it is on a draining node, the client joins again.
+	settleTime = 1200 * time.Millisecond
+	// resumeLimit covers the wait for a previous resume, the new websocket and settleTime.
+	resumeLimit = 4 * time.Second
 	// maxDeferred bounds the requests that wait for the end of a move, in bytes.
 	maxDeferred = 2 << 20
 )
@@ -29,11 +34,12 @@ type move struct {
 	call     *call
 	arriving bool // until the roster has what differs on this node
 
-	servers []connection.Server           // of the other node
-	onHeld  func(*connection.Negotiation) // nil: the client is not moving
-	resumed bool                          // the client has these servers
-	held    *connection.Negotiation       // its offer, until that is answered
-	heldID  uint32
+	servers   []connection.Server           // of the other node
+	onHeld    func(*connection.Negotiation) // nil: the client is not moving
+	resumed   bool                          // the client has these servers
+	held      *connection.Negotiation       // its offer, until that is answered
+	heldID    uint32
+	unsettled bool // see settleTime
 
 	// From the snapshot on, requests wait. The handler repeats them to the other node.
 	frozen       bool
@@ -57,7 +63,8 @@ func (m *move) destination() ([]connection.Server, connection.Restart) {
 
 // holds takes the offer with which the client moves.
 func (m *move) holds(id uint32, n *connection.Negotiation) bool {
-	if !m.resumed || !n.Restarts {
+	// A first offer has no keys yet. Its client stays, until the next attempt.
+	if !m.resumed || !n.Restarts || !m.call.session.Connection().Status().Ready || !m.hasOffered() {
 		return false
 	}
 	m.held, m.heldID = n, id
@@ -67,11 +74,22 @@ func (m *move) holds(id uint32, n *connection.Negotiation) bool {
 
 // advance takes the snapshot once the client has new credentials for all its connections.
 func (m *move) advance() {
-	if n := &m.call.negotiation; m.held != nil && !m.frozen && (n.offerer() == nil || !n.Outstanding) {
+	restarted := m.held != nil || m.resumed && !m.hasOffered()
+	switch n := &m.call.negotiation; {
+	case !restarted || m.frozen || n.offerer() != nil && n.Outstanding:
+	case m.unsettled:
+		m.call.session.After(settleTime, func() {
+			m.unsettled = false
+			m.advance()
+		})
+	default:
 		m.frozen = true
 		m.onHeld(m.held)
 	}
 }
+
+// hasOffered is false for a client that has only received, on its second connection.
+func (m *move) hasOffered() bool { return m.call.session.Connection().Status().Answers > 0 }
 
 // defers reports whether a frame must wait for the end of the move.
 func (m *move) defers(in lk.Inbound, size int) bool {

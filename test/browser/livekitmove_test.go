@@ -1,0 +1,83 @@
+//go:build e2e
+
+package browser
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/netem"
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+)
+
+// lkCall has a participant of each client on a cluster of three, at 60 ms RTT. The first has a camera.
+type lkCall struct {
+	*lkLab
+	peers []*lkPeer
+	media []lkMedia
+}
+
+func startLiveKitCall(t *testing.T, key string, clients ...lkClient) *lkCall {
+	c := &lkCall{lkLab: startLiveKit(t, lkSetup{nodes: 3, path: netem.Shape{Delay: 30}})}
+	for i, with := range clients {
+		p := c.join(t, with, fmt.Sprint(with.runtime, i), lkJoin{at: c.node(i), key: key})
+		c.peers, c.media = append(c.peers, p), append(c.media, p.microphone())
+	}
+	c.media = append(c.media, c.peers[0].camera(nil))
+	c.allDecode()
+	return c
+}
+
+func (c *lkCall) allDecode() {
+	for _, p := range c.peers {
+		p.decodes(c.media...)
+	}
+}
+
+// restart returns when the balancer uses the node again.
+func (c *lkCall) restart(n *spanlab.Node) {
+	n.Terminate()
+	n.Start()
+	c.WaitTrunks(spanlab.Limit)
+	testkit.Within(c.t, spanlab.Limit, "the balancer checks "+n.Name, paced(func() bool { return c.BalancerUses(n) }))
+}
+
+// Acceptance test 7. Each participant sends numbered reliable messages throughout.
+func TestLiveKitRollingRestart(t *testing.T) {
+	restartAllUnder(t, lkChromiumTwo, lkChromium, lkNode, lkNodeTwo)
+}
+
+func restartAllUnder(t *testing.T, clients ...lkClient) {
+	c := startLiveKitCall(t, "", clients...)
+	for _, p := range c.peers {
+		p.call("startCounting", nil, nil)
+	}
+	for _, n := range c.Nodes {
+		c.restart(n)
+		c.allDecode()
+	}
+	for _, sender := range c.peers {
+		var sent int
+		sender.call("stopCounting", nil, &sent)
+		for _, p := range slices.DeleteFunc(slices.Clone(c.peers), func(p *lkPeer) bool { return p == sender }) {
+			v := p.until("has the last message of "+sender.name, func(v lkView) bool { return slices.Contains(v.received("data", sender.name), strconv.Itoa(sent-1)) })
+			for i, text := range v.received("data", sender.name) {
+				if text != strconv.Itoa(i) {
+					t.Errorf("message %d of %s reached %s as number %s", i, sender.name, p.name, text)
+					break
+				}
+			}
+		}
+	}
+	c.media = append(c.media, c.peers[1].camera(nil)) // both kinds of negotiation still work
+	c.allDecode()
+	for _, p := range c.peers {
+		p.never("TrackUnsubscribed", "ParticipantDisconnected", "Disconnected")
+		if p.with.sdk == lkBrowserSDK { // the native SDK has no other event for a change of websockets
+			p.never("Reconnecting")
+		}
+	}
+}
