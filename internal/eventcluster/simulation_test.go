@@ -189,7 +189,7 @@ func (r *reader) read(m *member, limit int) Page {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	page := Replay{m.log, m}.Read(context.Background(), after, "", limit)
+	page := Replay{Log: m.log, Cluster: m}.Read(context.Background(), after, "", limit)
 	r.cursor = page.Next.String()
 	for _, record := range page.Records {
 		r.ids = append(r.ids, record.ID)

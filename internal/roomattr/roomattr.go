@@ -68,7 +68,7 @@ func IsAuxiliary(attributes map[string]string, peer signal.Identity) bool {
 	return set && strings.Contains(string(peer.Attributes), value) && peer.Attributes.Map()[name] == value
 }
 
-// RestartsTimeout reports whether a peer that comes or goes starts the room's peerless timeout anew.
+// RestartsTimeout reports whether a peer that comes or goes starts the room's peerless timeout again.
 // cleanup is the removal of a peer that was not connected, which must not extend a DepartureTimeout.
 func RestartsTimeout(attributes map[string]string, peer signal.Identity, cleanup bool) bool {
 	return !IsAuxiliary(attributes, peer) && (!cleanup || attributes[DepartureTimeout] == "")

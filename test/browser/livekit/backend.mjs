@@ -33,14 +33,13 @@ const overProtobuf = (url) => async (service, method, data, headers) => {
 };
 
 const events = [];
-let [credentials, client, name, refusing] = [];
+let [credentials, client, name] = [];
 
 const backend = {
   listen({ key, secret, port }) {
     credentials = [key, secret];
     const receiver = new sdk.WebhookReceiver(key, secret);
     const server = createServer(async (request, response) => {
-      if (refusing) return response.writeHead(503).end();
       assert.equal(request.headers["content-type"], "application/webhook+json");
       const { event, room, participant } = await receiver.receive(await text(request), request.headers.authorization);
       events.push({ room: room.name, text: `${event} ${participant?.sid ?? room.sid}` });
@@ -48,9 +47,7 @@ const backend = {
     });
     return new Promise((done) => server.listen(port, done));
   },
-  refuse({ on }) {
-    refusing = on;
-  },
+  look: () => events, // for the log of a failed test
   events: () => events.filter(({ room }) => room === name).map(({ text }) => text),
   use({ url, room, protobuf }) {
     name = room;

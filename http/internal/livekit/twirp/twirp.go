@@ -112,6 +112,7 @@ func Handle[C any, In, Out proto.Message](m *Mux[C], name string, call func(cont
 	}
 }
 
+// ServeHTTP implements http.Handler.
 func (m *Mux[C]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	body, err := m.call(w, r, kind)
