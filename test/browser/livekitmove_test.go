@@ -37,9 +37,8 @@ func (c *lkCall) allDecode() {
 	}
 }
 
-// restart returns when the balancer uses the node again.
-func (c *lkCall) restart(n *spanlab.Node) {
-	n.Terminate()
+// start returns when the balancer uses the node again.
+func (c *lkCall) start(n *spanlab.Node) {
 	n.Start()
 	c.WaitTrunks(spanlab.Limit)
 	testkit.Within(c.t, spanlab.Limit, "the balancer checks "+n.Name, paced(func() bool { return c.BalancerUses(n) }))
@@ -56,7 +55,8 @@ func restartAllUnder(t *testing.T, clients ...lkClient) {
 		p.call("startCounting", nil, nil)
 	}
 	for _, n := range c.Nodes {
-		c.restart(n)
+		n.Terminate()
+		c.start(n)
 		c.allDecode()
 	}
 	for _, sender := range c.peers {

@@ -31,7 +31,25 @@ async function read({ track, isEncrypted }) {
   return { ...common, value: stats.totalAudioEnergy, pitch: context && pitchOf(samples, context.sampleRate), samples: stats.totalSamplesReceived, concealed: stats.concealedSamples };
 }
 
+const played = new Map(); // when a packet of a participant's audio was played last
+let [gap, watcher] = [0, undefined];
+
+function notePlayed() {
+  for (const { identity, audioTrackPublications } of room.remoteParticipants.values()) {
+    const sources = [...audioTrackPublications.values()].flatMap(({ track }) => track?.receiver.getSynchronizationSources() ?? []);
+    if (!sources.length) continue;
+    const at = Math.max(...sources.map(({ timestamp }) => timestamp));
+    gap = Math.max(gap, at - (played.get(identity) ?? at) - 20);
+    played.set(identity, at);
+  }
+}
+
 globalThis.peer = {
+  watchGaps() {
+    gap = 0;
+    watcher ??= setInterval(notePlayed, 5);
+  },
+  gap: () => Math.round(gap),
   async join({ url, token, key, twoConnections, options }) {
     const e2ee = key ? {
       keyProvider: new sdk.ExternalE2EEKeyProvider(),

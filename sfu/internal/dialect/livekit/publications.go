@@ -74,7 +74,7 @@ func (p *publications) permits(t *lkpb.TrackInfo) bool {
 	case t.Type == lkpb.TrackType_AUDIO:
 		kind = allowed.PublishAudio
 	case t.Type == lkpb.TrackType_VIDEO:
-		kind = screen && allowed.PublishScreen || !screen && allowed.PublishVideo
+		kind = t.Source == lkpb.TrackSource_SCREEN_SHARE && allowed.PublishScreen || !screen && allowed.PublishVideo
 	}
 	return kind && lk.MayPublish(p.call.self.Profile.Permission, t.Source)
 }

@@ -1,0 +1,216 @@
+package livekit
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/encoding/prototext"
+
+	lk "github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/testkit/saved"
+	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
+	"github.com/fjord-media/fjord/sfu/internal/testpeer"
+	"github.com/fjord-media/fjord/sfu/jsep"
+)
+
+func TestAnUpdatePrecedesItsOffer(t *testing.T) {
+	c, sid := newClient(t, everything()), lk.NewParticipantSID("ana")
+	c.room(&dialect.EndpointAdded{Endpoint: other("ana", sid)})
+	audio, track := c.NewTrack("ana", "a", "opus"), lk.TrackSID("ana", "a")
+	c.otherPublishes(audio)
+	if offer := c.gets("update update offer")[2].GetOffer(); testpeer.Attribute(offer.Sdp, "msid") != sid+"|"+track+" "+track || offer.MidToTrackId["1"] != track {
+		t.Errorf("the offer does not name the track: %v", offer)
+	}
+	c.otherPublishes(audio, c.NewTrack("ana", "v", "H264"))
+	c.gets("update")
+	c.answer("first")
+	c.gets("offer")
+	c.say("answer {sdp: %q}", testpeer.Offer("first", "inactive opus", "recvonly opus", "recvonly VP8"))
+	if r := c.gets("subscription_response")[0].GetSubscriptionResponse(); r.Err != lkpb.SubscriptionError_SE_CODEC_UNSUPPORTED {
+		t.Error(r)
+	}
+}
+
+func TestResumeSendsTheWholeState(t *testing.T) {
+	c := newClient(t, everything())
+	for _, id := range []string{"ana", "ben"} {
+		c.room(&dialect.EndpointAdded{Endpoint: other(id, lk.NewParticipantSID(id))})
+	}
+	c.room(dialect.EndpointUpdated{Endpoint: other("ben", lk.NewParticipantSID("ben"))})
+	if old := c.gets("update update update update")[2].GetUpdate().Participants[0]; old.State != lkpb.ParticipantInfo_DISCONNECTED {
+		t.Errorf("the replaced participant stays: %v", old)
+	}
+	before := c.Session.Connection().Offerer().Local().Fragment
+	c.socket.Attach(nil)
+	c.Session.Client.Subscription(subscription.EndpointRemoved{Endpoint: "ana"})
+	c.connect(true)
+	got, states := c.gets("reconnect update room_update speakers_changed offer"), ""
+	for _, p := range got[1].GetUpdate().Participants {
+		states += fmt.Sprint(p.Identity, " ", p.State, ";")
+	}
+	if states != "ben ACTIVE;self ACTIVE;ana DISCONNECTED;" || testpeer.Attribute(got[4].GetOffer().Sdp, "ice-ufrag") == before {
+		t.Errorf("participants %s, offer %v", states, got[4])
+	}
+}
+
+func TestFailuresEndTheSessionVisibly(t *testing.T) {
+	for want, causes := range map[lkpb.LeaveRequest_Action][]func(*client){
+		lkpb.LeaveRequest_RECONNECT: {
+			func(c *client) { c.hello.Profile.SID = "PA_other"; c.connect(true) },
+			func(c *client) { c.sent++; c.say("ping: 1") },
+			func(c *client) { c.room(dialect.PacketsLost{}) },
+			func(c *client) { c.connect(true); c.Session.Pass(negotiationLimit) },
+		},
+		lkpb.LeaveRequest_DISCONNECT: {
+			func(c *client) { c.frame([]byte{2, 9, 255}) },
+			func(c *client) { c.say(`offer {sdp: "x"}`) },
+			func(c *client) { c.Session.Join.Profile.Data.Receive(reliableLabel, []byte{255}) },
+		},
+	} {
+		for i, cause := range causes {
+			c := newClient(t, everything())
+			cause(c)
+			c.Run()
+			if leave := c.got[len(c.got)-1].GetLeave(); leave == nil || leave.Action != want || !c.Session.Ended || c.socket.Resumable() {
+				t.Errorf("cause %d of %v: got %v", i, want, c.got)
+			}
+		}
+	}
+}
+
+func TestGrants(t *testing.T) {
+	c := newClient(t, &lkpb.ParticipantPermission{CanPublish: true, CanPublishSources: []lkpb.TrackSource{lkpb.TrackSource_SCREEN_SHARE_AUDIO}})
+	for _, refused := range []string{
+		`add_track {source: MICROPHONE}`, `add_track {}`, `add_track {type: VIDEO source: SCREEN_SHARE}`,
+		`add_track {type: VIDEO source: SCREEN_SHARE_AUDIO}`, `update_metadata {name: "x"}`,
+	} {
+		c.say("%s", refused)
+		if r := c.gets("request_response")[0].GetRequestResponse(); r.Reason != lkpb.RequestResponse_NOT_ALLOWED {
+			t.Errorf("%s: %v", refused, r)
+		}
+	}
+	c.offer("a", "sendonly opus")
+	if c.gets("answer"); len(c.Session.Published) != 0 {
+		t.Fatal("an m-line without add_track is published")
+	}
+	c.say(`add_track {source: SCREEN_SHARE_AUDIO}`)
+	if c.gets("track_published update"); len(c.Session.Published) != 1 {
+		t.Fatal("an add_track that follows its offer is not published")
+	}
+	command := lk.Command{Update: &lkpb.UpdateParticipantRequest{Name: "x"}}.Encode()
+	c.room(dialect.Packet{From: "ana", Control: true, Payload: command})
+	c.gets("")
+	c.room(dialect.PermissionsChanged{})
+	if c.gets("track_unpublished update"); len(c.Session.Published) != 0 {
+		t.Error("the track outlasts its permission")
+	}
+}
+
+func TestTracksAreMatchedWithMLines(t *testing.T) {
+	track := func(cid, mid string, missed int) *publication {
+		return &publication{CID: cid, Info: &lkpb.TrackInfo{Mid: mid}, Missed: missed}
+	}
+	var lines []jsep.Line
+	for mid, id := range []string{"x", "reuses", "withdrawn", "firefox", "named"} {
+		lines = append(lines, jsep.Line{Mid: strconv.Itoa(mid), Kind: "audio", Track: id})
+	}
+	tracks := []*publication{track("stays", "0", 0), track("ends", "1", 0), track("cancelled", "", 1), track("named", "", 0), track("unnamed", "", 0), track("reuses", "", 0)}
+	got := map[string]string{}
+	for mid, p := range assign(lines, tracks, []string{"2"}) {
+		got[mid] = p.CID
+	}
+	if want := map[string]string{"0": "stays", "1": "reuses", "3": "unnamed", "4": "named"}; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestLayers(t *testing.T) {
+	for rids, want := range map[string]string{"q": "map[q:h]", "qh": "map[h:h q:l]", "fhq": "map[f:h h:m q:l]"} {
+		if got := fmt.Sprint(variantsOf(jsep.Line{RIDs: strings.Split(rids, "")}, true)); got != want {
+			t.Errorf("%s: %s", rids, got)
+		}
+	}
+	for quality, want := range []string{"l", "h", "h"} {
+		if got := targetOf(&lkpb.UpdateTrackSettings{Quality: lkpb.VideoQuality(quality)}, []string{"l", "h"}); got.RID != want {
+			t.Errorf("quality %d of two layers: %v", quality, got)
+		}
+	}
+}
+
+func TestSendersOfData(t *testing.T) {
+	const forged, may = `participant_identity: "ben" `, `identity: "ana" permission {can_publish_data: true}`
+	for _, test := range [][3]string{
+		{forged + `user {participant_identity: "ben"}`, may, "ana ana"},
+		{forged + `chat_message {}`, may, "ana "},
+		{forged + `stream_header {}`, may + " kind: AGENT", "ben "},
+		{forged + `user {}`, may + " kind: AGENT", "ana ana"},
+		{forged + `user {}`, `identity: "ana" permission {can_publish_data: true hidden: true}`, " "},
+		{`user {}`, `permission {}`, "refused"},
+		{`transcription {}`, may, "refused"},
+		{`speaker {}`, may, "refused"},
+	} {
+		packet, sender, got := &lkpb.DataPacket{}, &lkpb.ParticipantInfo{}, "refused"
+		if err := cmp.Or(prototext.Unmarshal([]byte(test[0]), packet), prototext.Unmarshal([]byte(test[1]), sender)); err != nil {
+			t.Fatal(err)
+		}
+		if sign(packet, sender, true) == nil {
+			got = packet.ParticipantIdentity + " " + packet.GetUser().GetParticipantIdentity()
+		}
+		if got != test[2] {
+			t.Errorf("%q: got %q", test, got)
+		}
+	}
+}
+
+func TestACancelledMoveLosesNoRequest(t *testing.T) {
+	c, snapshots := newClient(t, everything()), 0
+	c.Session.Client.Mover().BeginMove(nil, func(*connection.Negotiation) { snapshots++ })
+	c.connect(true)
+	if offer := c.gets("leave reconnect update room_update speakers_changed offer")[5].GetOffer(); strings.Contains(offer.Sdp, "a=candidate") {
+		t.Errorf("the client would connect to this node: %v", offer)
+	}
+	c.answer("second")
+	c.say(`update_metadata {name: "Ana"}`)
+	if c.gets(""); snapshots != 1 {
+		t.Errorf("%d snapshots", snapshots)
+	}
+	c.Session.Client.Mover().CancelMove()
+	c.gets("trickle leave update request_response")
+}
+
+func TestMoveForgetsNoField(t *testing.T) {
+	type state struct {
+		Features features
+		Report   report
+	}
+	saved.Check[call, state](t, saved.As{
+		"features": "Features", "self": "Report.Self", "roster": "Report.Roster", "publications": "Report.Publications", "reception": "Report.Reception",
+		"negotiation": "Report.Negotiation", "speakers": "Report.Speakers", "data": "Report.Sequence", "socket": "Report.Handled Report.Continues",
+	}, saved.Transient{"they belong to this node": "session move quality", "only a client that has joined moves": "first joined"})
+}
+
+func FuzzClient(f *testing.F) {
+	offer := request(f, "offer {sdp: %q}", testpeer.Offer("a", "sendonly opus", "sendonly VP8"))
+	f.Add(request(f, `add_track {type: VIDEO layers {} simulcast_codecs {}}`), offer, []byte{0x12, 0})
+	f.Add(offer, request(f, `subscription_permission {track_permissions {}}`), []byte{})
+	f.Add(request(f, `sync_state {subscription {subscribe: true participant_tracks {}}}`), request(f, `simulate {migration: true}`), []byte{0x7a, 0})
+	f.Fuzz(func(t *testing.T, first, second, packet []byte) {
+		c := newClient(t, everything())
+		for _, r := range [][]byte{first, second, request(t, "ping: 1")} {
+			c.Session.Join.Profile.Data.Receive(reliableLabel, packet)
+			c.sent++
+			c.frame(lk.EncodeRequest(c.sent, r))
+		}
+		if !slices.ContainsFunc(c.got, func(r *lkpb.SignalResponse) bool { return r.GetPong() != 0 || r.GetLeave() != nil }) {
+			t.Errorf("the session neither responds nor has said why: %v", c.got)
+		}
+	})
+}
