@@ -17,6 +17,8 @@ import (
 const (
 	// negotiationLimit is how long a client with a websocket may take for an answer or a requested offer.
 	negotiationLimit = 20 * time.Second
+	// restartWait is how long the ICE restart of a resume is awaited. A client without media may make none.
+	restartWait = 5 * time.Second
 	// applyDelay is the time that a client gets to apply an answer, because it does not confirm that. It
 	// would discard the first keyframe of a new track.
 	applyDelay = 60 * time.Millisecond
@@ -29,6 +31,9 @@ const (
 type negotiation struct {
 	call   *call
 	rounds int                      // only the timers of the newest count
+	// restarting holds back requests for offers after a resume. The Rust SDK stops reading its websocket
+	// if one crosses its ICE restart.
+	restarting bool
 	early  *lkpb.SessionDescription // an offer that the client has yet to apply itself
 
 	Outstanding bool // the server has offered, or asked for an offer
@@ -54,8 +59,15 @@ func (n *negotiation) resume(restart connection.Restart) {
 		n.offer(restart)
 	} else {
 		n.Expected, n.Outstanding = n.Offered, false
-		n.call.session.After(time.Second, n.proceed)
-		n.Again = true
+		n.Again, n.restarting = true, true
+		n.rounds++
+		round := n.rounds
+		n.call.session.After(restartWait, func() {
+			if n.rounds == round {
+				n.restarting = false
+				n.proceed()
+			}
+		})
 	}
 }
 
@@ -65,7 +77,7 @@ func (n *negotiation) needed() {
 }
 
 func (n *negotiation) proceed() {
-	if !n.Again || n.Outstanding || !n.call.joined || n.call.move.resumed {
+	if !n.Again || n.Outstanding || n.restarting || !n.call.joined || n.call.move.resumed {
 		return
 	}
 	if n.offerer() != nil {
@@ -179,7 +191,7 @@ func (n *negotiation) offered(d *lkpb.SessionDescription) {
 
 // count takes the receiving m-lines of a client with one connection.
 func (n *negotiation) count(o jsep.Offer) {
-	n.Offered = subscription.Lines{}
+	n.Offered, n.restarting = subscription.Lines{}, false
 	for _, l := range o.Lines {
 		switch {
 		case l.Rejected || l.Direction != jsep.RecvOnly:
