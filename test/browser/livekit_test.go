@@ -152,8 +152,11 @@ func TestLiveKitData(t *testing.T) {
 		to.until("reads the text", func(v lkView) bool { return slices.Equal(v.received("text", from.name), []string{text}) })
 	}
 
-	var digest string
-	peers[0].call("sendFile", map[string]any{"size": 10_000_000, "to": []string{peers[1].name}}, &digest)
+	size, digest := 2_000_000, "" // more than all windows hold
+	if soak() {
+		size = 10_000_000
+	}
+	peers[0].call("sendFile", map[string]any{"size": size, "to": []string{peers[1].name}}, &digest)
 	testkit.Within(t, time.Minute, "the file arrives intact", paced(func() bool {
 		return slices.Equal(peers[1].look().received("file", peers[0].name), []string{digest})
 	}))
