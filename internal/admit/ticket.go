@@ -72,5 +72,5 @@ func TicketOf(sink any) Ticket {
 }
 
 // ResumeTime is how long a client with Ticket.JoinsMove may need to finish a resume. If the server closes
-// its new websocket before that, it joins again.
-const ResumeTime = 1600 * time.Millisecond
+// its new websocket before that, it may join again.
+const ResumeTime = 2600 * time.Millisecond

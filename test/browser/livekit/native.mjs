@@ -23,16 +23,31 @@ async function watch(track) {
   }
 }
 
-async function listen(track) {
+const heard = new Map(); // by identity: the track and the time of its last audible sample
+let gap = 0;
+
+// noteSilence counts samples within a track, and uses the clock between two tracks.
+function noteSilence(identity, track, data, position) {
+  const now = performance.now();
+  for (let i = 0; i < data.length; i += RATE / 200) {
+    if (!data.subarray(i, i + RATE / 200).some((sample) => Math.abs(sample) > 100)) continue;
+    const last = heard.get(identity);
+    if (last) gap = Math.max(gap, last.track === track ? ((position + i - last.position) * 1000) / RATE - 5 : now - last.now);
+    heard.set(identity, { track, now, position: position + i });
+  }
+}
+
+async function listen(track, { identity }) {
   let [value, samples] = [0, 0];
   for await (const { data } of new sdk.AudioStream(track, { sampleRate: RATE, numChannels: 1, frameSizeMs: READ_MS })) {
     value += data.reduce((sum, sample) => sum + (sample / 32768) ** 2, 0) / RATE;
+    noteSilence(identity, track, data, samples);
     samples += data.length;
     readings.set(track, { kind: "audio", value, samples, pitch: pitchOf(data, RATE) });
   }
 }
 
-room.on(sdk.RoomEvent.TrackSubscribed, (track) => (track.kind === sdk.TrackKind.KIND_VIDEO ? watch : listen)(track).catch(console.error));
+room.on(sdk.RoomEvent.TrackSubscribed, (track, _, from) => (track.kind === sdk.TrackKind.KIND_VIDEO ? watch : listen)(track, from).catch(console.error));
 
 // publish calls capture with rising numbers until the track is unpublished.
 async function publish(track, options, capture) {
@@ -45,6 +60,10 @@ async function publish(track, options, capture) {
 
 const peer = {
   ...participant(sdk, room, ({ track, mimeType, encryptionType }) => ({ codec: mimeType, encrypted: Boolean(encryptionType), ...readings.get(track) })),
+  watchGaps() {
+    gap = 0;
+  },
+  gap: () => Math.round(gap),
   join({ url, token, key, options }) {
     // Version 0.13.20 has no defaults for these.
     const keyProviderOptions = { sharedKey: Buffer.from(key), ratchetSalt: Buffer.from("LKFrameEncryptionKey"), ratchetWindowSize: 0, failureTolerance: -1 };

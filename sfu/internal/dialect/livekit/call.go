@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	lk "github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
@@ -180,9 +181,12 @@ func (c *call) welcome(u dialect.Joined) {
 
 // resume sends the whole state on a new websocket, and restarts ICE.
 func (c *call) resume(request *lkpb.JoinRequest) {
+	if c.features.Replays {
+		c.data.sequence.resumed(time.Now())
+	}
 	servers, restart := c.move.destination()
 	c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Reconnect{Reconnect: &lkpb.ReconnectResponse{
-		IceServers: iceServers(servers), ServerInfo: lk.ServerInfo(), LastMessageSeq: c.data.sequence.Load(),
+		IceServers: iceServers(servers), ServerInfo: lk.ServerInfo(), LastMessageSeq: c.data.sequence.save().Last,
 	}}})
 	c.roster.resume()
 	c.self.refreshToken()

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/encoding/prototext"
 
@@ -213,4 +214,32 @@ func FuzzClient(f *testing.F) {
 			t.Errorf("the session neither responds nor has said why: %v", c.got)
 		}
 	})
+}
+
+func TestReliablePacketsAroundAResume(t *testing.T) {
+	var s sequence
+	now := time.Now()
+	takes := func(numbers []uint32, want ...verdict) {
+		t.Helper()
+		for i, n := range numbers {
+			if got := s.take(n, now); got != want[i] {
+				t.Errorf("packet %d of %v: got %d, want %d", n, numbers, got, want[i])
+			}
+		}
+	}
+	takes([]uint32{1, 1, 3}, inOrder, repeated, afterGap)
+	s.resumed(now)
+	takes([]uint32{5, 6, 3, 4, 5, 6}, early, repeated, repeated, inOrder, inOrder, inOrder)
+	s.restore(sequenceState{ResumedAt: now.Add(-time.Hour)})
+	takes([]uint32{2, 4}, afterLoss, afterGap)
+
+	c := newClient(t, everything())
+	d := &c.Session.Client.(*call).data
+	d.sequence.restore(sequenceState{Last: 1, ResumedAt: now})
+	d.isNext(3)
+	c.Run()
+	c.Session.Pass(replayLimit)
+	if c.Run(); !c.Session.Ended {
+		t.Error("a replay that never comes is a silent loss")
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -31,7 +32,7 @@ type data struct {
 	complaints logx.Quota
 	// The goroutines of the channels read these.
 	sender   atomic.Pointer[lkpb.ParticipantInfo]
-	sequence atomic.Uint32 // of the client's newest reliable packet
+	sequence sequence
 }
 
 func (d *data) channels() *connection.Data {
@@ -62,13 +63,7 @@ func (d *data) receive(label string, message []byte) {
 		})
 		return
 	}
-	if reliable && packet.Sequence != 0 {
-		if packet.Sequence <= d.sequence.Load() { // SDKs send their last packets again when they resume
-			return
-		}
-		d.sequence.Store(packet.Sequence)
-	}
-	if packet.GetMetrics() != nil {
+	if reliable && packet.Sequence != 0 && !d.isNext(packet.Sequence) || packet.GetMetrics() != nil {
 		return
 	}
 	if err := sign(packet, sender, reliable); err != nil {
@@ -76,6 +71,34 @@ func (d *data) receive(label string, message []byte) {
 		return
 	}
 	d.forward(packet, reliable)
+}
+
+var errUnsent = errors.New("its SDK has not sent the reliable packets that it queued while it resumed")
+
+// isNext reports whether to forward a reliable packet.
+func (d *data) isNext(number uint32) bool {
+	v, session := d.sequence.take(number, time.Now()), d.call.session
+	switch v {
+	case early:
+		session.Post(d.awaitReplay)
+	case afterGap:
+		d.complain("reliable data packets are missing", "the client's SDK has not sent them")
+	case afterLoss:
+		session.Post(func() { session.After(time.Second, func() { d.call.socket.reconnect(errUnsent) }) }) // once this packet is forwarded
+	case inOrder, repeated:
+	}
+	return v != early && v != repeated
+}
+
+func (d *data) awaitReplay() {
+	if before := d.sequence.save(); before.Awaited > before.Last {
+		d.call.session.After(replayLimit, func() {
+			if d.sequence.save().Last < before.Awaited {
+				d.call.socket.reconnect(errUnsent)
+			}
+			d.awaitReplay()
+		})
+	}
 }
 
 // sign replaces what a packet says about its sender.

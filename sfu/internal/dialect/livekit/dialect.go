@@ -116,6 +116,8 @@ type features struct {
 	OneConnection bool
 	// Pion may name no codec for a track, and reports a track only at its first packet.
 	Pion bool
+	// Replays is explained at the type sequence.
+	Replays bool
 	// FreshLines is for Safari, on which LiveKit reuses no m-line.
 	FreshLines     bool
 	AdaptiveStream bool
@@ -126,6 +128,7 @@ func (s *socket) join(h lk.Hello, request *lkpb.JoinRequest) {
 	client, settings := request.GetClientInfo(), request.GetConnectionSettings()
 	c := newCall(s, features{
 		OneConnection: h.OneConnection, Pion: client.GetSdk() == lkpb.ClientInfo_GO, AdaptiveStream: settings.GetAdaptiveStream(),
+		Replays:    client.GetSdk() == lkpb.ClientInfo_JS || client.GetSdk() == lkpb.ClientInfo_REACT_NATIVE,
 		FreshLines: strings.Contains(strings.ToLower(client.GetBrowser()), "safari"), Recorder: h.Permission.GetRecorder(),
 	})
 	c.first = request

@@ -20,9 +20,9 @@ const (
 	// downlinkLead lets the second connection switch first. This node sends to the client until both
 	// have switched, whereas the client's own media wait at the other node from its switch on.
 	downlinkLead = 250 * time.Millisecond
-	// settleTime is how long the Rust SDK takes to finish a resume. If its websocket closes before that,
-	// as it does at the end of a move if it is on a draining node, the client joins again.
-	settleTime = 1200 * time.Millisecond
+	// settleTime is how long SDKs take from their offer to the end of a resume: Rust 1 s and JavaScript 2 s.
+	// The resume fails if the websocket closes before, as one on a draining node does at the end of a move.
+	settleTime = 2100 * time.Millisecond
 	// resumeLimit covers the wait for a previous resume, the new websocket and settleTime.
 	resumeLimit = 4 * time.Second
 	// maxDeferred bounds the requests that wait for the end of a move, in bytes.
@@ -163,7 +163,7 @@ type report struct {
 	Speakers     *speakers
 	Handled      uint64
 	Continues    bool // the client has got all responses
-	Sequence     uint32
+	Sequence     sequenceState
 }
 
 func (m *move) Snapshot() any { return wrapped[features]{LiveKit: m.call.features} }
@@ -174,7 +174,7 @@ func (m *move) report() wrapped[report] {
 	c := m.call
 	return wrapped[report]{LiveKit: report{
 		Self: &c.self, Roster: &c.roster, Publications: &c.publications, Reception: &c.reception, Negotiation: &c.negotiation, Speakers: &c.speakers,
-		Handled: c.socket.handled, Continues: c.socket.send != nil, Sequence: c.data.sequence.Load(),
+		Handled: c.socket.handled, Continues: c.socket.send != nil, Sequence: c.data.sequence.save(),
 	}}
 }
 
@@ -197,7 +197,7 @@ func (m *move) Continue(text json.RawMessage, _ bool) error {
 		return err
 	}
 	c.socket.handled, c.socket.continues = state.LiveKit.Handled, state.LiveKit.Continues
-	c.data.sequence.Store(state.LiveKit.Sequence)
+	c.data.sequence.restore(state.LiveKit.Sequence)
 	c.data.setSender(c.self.endpoint().Describe(c.self.Profile))
 	c.joined, m.arriving = true, true
 	return nil
@@ -217,6 +217,7 @@ func (m *move) arrived() {
 	}
 	c.publications.watchSubscribers()
 	c.speakers.schedule()
+	c.data.awaitReplay()
 	c.quality.start()
 	c.negotiation.proceed()
 }
