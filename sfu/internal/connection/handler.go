@@ -18,8 +18,6 @@ const (
 	// wakeLimit is how long clients may stay silent after this process was paused, because some will
 	// have given up their path.
 	wakeLimit = 3 * time.Second
-	// selectionTime is how long a client takes to select a path that works.
-	selectionTime = int64(500 * time.Millisecond)
 )
 
 // handler implements transport.Handler. Its methods run on the client's media goroutine.
@@ -31,7 +29,6 @@ type handler struct {
 	optional   bool                  // the client may leave this transport unused
 	transport  atomic.Pointer[transport.Session]
 	firstUse   atomic.Pointer[func()] // see Connection.OnFirstUse
-	routedAt   int64                  // see noteRoute
 	silentAt   atomic.Int64
 }
 
@@ -71,19 +68,6 @@ func (h *handler) noteUse() {
 	}
 }
 
-// noteRoute counts a proven path as used after selectionTime. A transport with only data channels
-// has no RTCP that would show its use, and libwebrtc may nominate it seconds later.
-func (h *handler) noteRoute(now int64) {
-	t := h.transport.Load()
-	switch {
-	case h.channels == nil || h.firstUse.Load() == nil || t == nil || t.Route() == nil || h.side.Publishes():
-	case h.routedAt == 0:
-		h.routedAt = now
-	case now-h.routedAt >= selectionTime:
-		h.noteUse()
-	}
-}
-
 func (h *handler) Ready() {
 	c := h.connection
 	c.config.Owner.Post(func() {
@@ -114,7 +98,6 @@ func (h *handler) RTCP(packet []byte, arrival int64) {
 
 func (h *handler) Tick(now int64) {
 	h.side.Tick(now)
-	h.noteRoute(now)
 	t, last := h.transport.Load(), h.silentAt.Load()
 	if t == nil || h.optional || t.Silence() < int64(h.connection.config.SilenceLimit) || last != 0 && now-last < silenceInterval || run.JustWoke(wakeLimit) {
 		return
