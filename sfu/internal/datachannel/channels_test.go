@@ -30,6 +30,23 @@ func TestFileUnderLoss(t *testing.T) {
 	})
 }
 
+// TestFileToABusyReceiver: varying delay is no queue.
+func TestFileToABusyReceiver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, 0.05, fast)
+		w.up.delay, w.down.delay, w.down.stall = time.Millisecond, time.Millisecond, 120*time.Millisecond
+		c, began := w.connect(), time.Now()
+		w.dial(0, "reliable")
+		for n := range 400 { // 4 MB
+			check(t, c.Send("reliable", numbered(n), true))
+		}
+		w.expect(0, 400)
+		if t.Log(time.Since(began)); time.Since(began) > 30*time.Second {
+			t.Error("too slow")
+		}
+	})
+}
+
 func TestFileLeavesRoomForAudio(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 0, 125_000)

@@ -1,9 +1,12 @@
 package datachannel
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
-	minWindow     = 3 * fragmentSize
+	minWindow     = 5 * fragmentSize // enough for a fast retransmission
 	initialWindow = 10 * fragmentSize
 	queueingLimit = 50 * time.Millisecond
 )
@@ -13,6 +16,7 @@ const (
 type window struct {
 	size   int
 	minRTT time.Duration
+	recent [4]time.Duration // a queue delays all of these round trips, jitter only some
 
 	// of the current round trip, which ends when probe or a later TSN is acknowledged
 	probe           uint32
@@ -42,10 +46,12 @@ func (w *window) acknowledged(highest uint32, now time.Time) {
 	if w.minRTT == 0 || rtt < w.minRTT || w.size == minWindow {
 		w.minRTT = rtt
 	}
-	switch {
-	case rtt > w.minRTT+queueingLimit || w.repeated > w.fresh/4:
+	copy(w.recent[1:], w.recent[:])
+	w.recent[0] = rtt
+	switch queueing := slices.Min(w.recent[:]) - w.minRTT; {
+	case queueing > queueingLimit || w.repeated > max(minWindow, w.fresh/4):
 		w.size = max(minWindow, w.size*3/4)
-	case rtt < w.minRTT+queueingLimit/2 && w.fresh >= w.size/2:
+	case queueing < queueingLimit/2 && w.fresh >= w.size/2:
 		w.size = min(flightLimit, w.size+max(fragmentSize, w.size/8))
 	}
 	w.began, w.fresh, w.repeated = time.Time{}, 0, 0

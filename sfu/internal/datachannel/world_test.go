@@ -55,12 +55,15 @@ func (s *sequence) take(t *testing.T, message []byte) {
 	}
 }
 
-// line is one direction of a network with 60 ms RTT and an unlimited queue.
+// line is one direction of a network with an unlimited queue.
 type line struct {
 	mu       sync.Mutex
 	random   *rand.Rand
 	loss     float64
 	rate     int // bytes per second
+	delay    time.Duration
+	stall    time.Duration // the receiver runs only at random times, up to so far apart
+	wakes    time.Time
 	free     time.Time
 	queueing time.Duration // the longest
 }
@@ -74,7 +77,11 @@ func (l *line) carry(p []byte, deliver func([]byte)) {
 	wait := max(0, time.Until(l.free))
 	l.queueing, l.free = max(l.queueing, wait), time.Now().Add(wait+time.Duration(len(p))*time.Second/time.Duration(l.rate))
 	p = bytes.Clone(p)
-	time.AfterFunc(time.Until(l.free)+30*time.Millisecond, func() { deliver(p) })
+	arrival := l.free.Add(l.delay)
+	if l.wakes = l.wakes.Add(time.Microsecond); arrival.After(l.wakes) {
+		l.wakes = arrival.Add(time.Duration(l.random.Float64() * float64(l.stall)))
+	}
+	time.AfterFunc(time.Until(l.wakes), func() { deliver(p) })
 }
 
 // world is Pion as a client, and the link of whichever node serves it.
@@ -97,6 +104,7 @@ func newWorld(t *testing.T, seed uint64, loss float64, rate int) *world {
 	w := &world{t: t, toClient: make(chan []byte, 4096), tasks: run.NewGroup(t.Context(), "test", nil), failed: make(chan error, 200)}
 	for i, l := range []*line{&w.up, &w.down} {
 		l.random, l.loss, l.rate = rand.New(rand.NewPCG(seed, uint64(i))), loss, rate
+		l.delay = 30 * time.Millisecond
 	}
 	t.Cleanup(func() {
 		check(t, w.tasks.StopAndWait(context.Background()))
