@@ -149,8 +149,10 @@ func (s *Socket) check(b []byte, r *Route) {
 	}
 	g.session.yieldToUDP(r)
 	request := bindingRequest{id: m.TransactionID, fragment: fragment, size: len(b), nominates: m.Contains(stun.AttrUseCandidate)}
-	if !g.unanswered.Load() || !g.hold(heldCheck{route: r, respond: func() { g.respond(request, r) }}) {
+	if !g.unanswered.Load() || !g.hold(heldCheck{route: r, request: request}) {
 		g.respond(request, r)
+	} else {
+		g.respondIfOverdue(request, r)
 	}
 }
 
@@ -171,13 +173,20 @@ func (g *generation) respond(request bindingRequest, r *Route) {
 	// to prove its address, so that its next messages find it proven.
 	r.ask(g, request.fragment)
 	g.session.checked(g, r, request.nominates)
+	if reply := g.success(request, r); reply != nil {
+		r.sendControl(reply)
+	}
+}
+
+// success is nil if the response cannot be encoded.
+func (g *generation) success(request bindingRequest, r *Route) []byte {
 	from := r.seen()
 	reply, err := stun.Build(stun.NewTransactionIDSetter(request.id), stun.BindingSuccess,
 		&stun.XORMappedAddress{IP: from.Addr().AsSlice(), Port: int(from.Port())}, g.integrity, stun.Fingerprint)
 	if err != nil {
-		return
+		return nil
 	}
-	r.sendControl(reply.Raw)
+	return reply.Raw
 }
 
 // udpHeadStart covers two retransmissions of a TURN request, which Chromium sends after 250 and 750 ms.

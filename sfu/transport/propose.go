@@ -3,6 +3,7 @@ package transport
 import (
 	"fmt"
 	"slices"
+	"time"
 )
 
 // The server may offer to a client. Its ICE credentials then exist before the client's, and the
@@ -12,9 +13,12 @@ import (
 // maxHeldChecks covers the interfaces and TURN allocations of a client. It repeats any other check.
 const maxHeldChecks = 8
 
+// answerPatience is below the 1.4 s after which Pion gives a path up for good.
+const answerPatience = 800 * time.Millisecond
+
 type heldCheck struct {
 	route   *Route
-	respond func()
+	request bindingRequest
 }
 
 // Propose returns new ICE credentials for an offer to the client. Accept follows. With earlier, it
@@ -34,29 +38,29 @@ func (c *Session) Accept(offered Local, r Remote) error {
 	if err := c.dtls.expect(r.Fingerprint); err != nil {
 		return err
 	}
-	held, err := c.complete(offered, r)
+	g, held, err := c.complete(offered, r)
 	for _, check := range held {
-		check.respond()
+		g.respond(check.request, check.route)
 	}
 	return err
 }
 
-func (c *Session) complete(offered Local, r Remote) (held []heldCheck, err error) {
+func (c *Session) complete(offered Local, r Remote) (g *generation, held []heldCheck, err error) {
 	c.socket.mu.Lock()
 	defer c.socket.mu.Unlock()
-	g := c.socket.byUfrag[offered.Fragment]
+	g = c.socket.byUfrag[offered.Fragment]
 	if g == nil || g.session != c {
-		return nil, fmt.Errorf("%w: no answer is due", ErrRemote)
+		return nil, nil, fmt.Errorf("%w: no answer is due", ErrRemote)
 	}
 	if !g.unanswered.Load() {
-		return nil, nil
+		return g, nil, nil
 	}
 	if !slices.ContainsFunc(c.known, func(o *generation) bool { return !o.unanswered.Load() }) { // DTLS has not begun
 		c.dials = r.Passive
 	}
 	g.remote, held, g.held = newRemote(r), g.held, nil
 	g.unanswered.Store(false)
-	return held, nil
+	return g, held, nil
 }
 
 // hold keeps the newest check of each route until Accept. It reports false after that.
@@ -67,9 +71,23 @@ func (g *generation) hold(check heldCheck) bool {
 	if !g.unanswered.Load() {
 		return false
 	}
-	g.held = slices.DeleteFunc(g.held, func(o heldCheck) bool { return o.route.addr == check.route.addr && o.route.relay == check.route.relay })
+	if at := slices.IndexFunc(g.held, func(o heldCheck) bool { return o.route.addr == check.route.addr && o.route.relay == check.route.relay }); at >= 0 {
+		check.request.nominates = check.request.nominates || g.held[at].request.nominates
+		g.held = slices.Delete(g.held, at, at+1)
+	}
 	if len(g.held) < maxHeldChecks {
 		g.held = append(g.held, check)
 	}
 	return true
+}
+
+// respondIfOverdue keeps a client's path alive while its answer is delayed, for example by losses on its
+// websocket. The check stays held. The address is not proven, so it gets no more bytes than it has sent.
+func (g *generation) respondIfOverdue(request bindingRequest, r *Route) {
+	if g.session.socket.Now()-g.used.Load() < int64(answerPatience) {
+		return
+	}
+	if reply := g.success(request, r); reply != nil && len(reply) <= request.size {
+		r.transmit(reply)
+	}
 }
