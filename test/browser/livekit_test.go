@@ -54,7 +54,7 @@ func lkExchange(peers []*lkPeer, text string) {
 // All SDKs and Fjord's client decode each other on two nodes, and again when browsers have only TURN over TLS.
 func TestLiveKitMeeting(t *testing.T) {
 	cert, key := filepath.Join(t.TempDir(), "cert.pem"), filepath.Join(t.TempDir(), "key.pem")
-	testkit.WriteCertificate(t, cert, key, 1)
+	testkit.WriteCertificate(t, cert, key, 1, "turn.test")
 	l := startLiveKit(t, lkSetup{
 		nodes: 2, path: lossyPath(),
 		env:     map[string]string{"FJ_WEBRTC_TURN_TLS_PORT": "443", "FJ_WEBRTC_TURN_TLS_CERT_PATH": cert, "FJ_WEBRTC_TURN_TLS_KEY_PATH": key},
@@ -62,16 +62,18 @@ func TestLiveKitMeeting(t *testing.T) {
 	})
 	l.runtime("chromium")
 	l.runtime("firefox")
-	t.Run("UDP", func(t *testing.T) { lkMeeting(t, l, lkNodeTwo, lkChromium, lkFirefoxTwo, lkNode) })
+	// A fifth participant would leave two cores no idle time.
+	t.Run("UDP", func(t *testing.T) { lkMeeting(t, l, soak(), lkNodeTwo, lkChromium, lkFirefoxTwo, lkNode) })
 
 	loseUDP(l.host, 100)
 	// The Node SDK has no option to trust a test's certificate, so it moves to a machine with UDP.
 	delete(l.bridges, "node")
 	l.room, l.host = "firewalled", l.Clients
-	t.Run("TLS", func(t *testing.T) { lkMeeting(t, l, lkFirefox, lkChromiumTwo, lkNode) })
+	// The browsers get the first node, which the certificate names.
+	t.Run("TLS", func(t *testing.T) { lkMeeting(t, l, true, lkFirefox, lkNode, lkChromiumTwo) })
 }
 
-func lkMeeting(t *testing.T, l *lkLab, clients ...lkClient) {
+func lkMeeting(t *testing.T, l *lkLab, withFjordClient bool, clients ...lkClient) {
 	var peers []*lkPeer
 	var media []lkMedia
 	for i, with := range clients {
@@ -79,10 +81,14 @@ func lkMeeting(t *testing.T, l *lkLab, clients ...lkClient) {
 		// The microphone does not wait for the subscriptions, and the camera follows a received video.
 		media = append(media, p.microphone())
 		p.decodes(media...)
-		peers, media = append(peers, p), append(media, p.camera(nil))
+		var format map[string]any
+		if with.runtime == "node" { // the layers of a smaller video would have one size
+			format = map[string]any{"width": 960, "height": 540, "rate": 3}
+		}
+		peers, media = append(peers, p), append(media, p.camera(format))
 	}
 	var ours *fjordGuest
-	if lkControl() == "" {
+	if withFjordClient && lkControl() == "" {
 		ours = l.joinWithFjordClient(t)
 		media = append(media, ours.media...)
 	}
@@ -141,7 +147,7 @@ func TestLiveKitData(t *testing.T) {
 	for _, p := range peers {
 		p.until("knows the others", func(v lkView) bool { return len(v.Participants) == len(peers)-1 })
 	}
-	lkExchange(peers, "hello") // a channel's handshakes can outlast the time limit of an RPC
+	lkExchange(peers, "hello")                // a channel's handshakes can outlast the time limit of an RPC
 	text := strings.Repeat("zażółć 🙂 ", 3000) // several chunks
 	for i, from := range peers {
 		to := peers[(i+1)%len(peers)]

@@ -130,7 +130,7 @@ func (l *lkLab) runtime(name string) *bridge {
 		if name == "node" {
 			script = "livekit/processes.mjs"
 		}
-		l.host.SetHosts("127.0.0.1 localhost", l.node(0).Host.Addr()+" turn.test") // the control's TURN needs a domain
+		l.host.SetHosts("127.0.0.1 localhost", l.node(0).Host.Addr()+" turn.test") // Firefox needs a domain for TURN over TLS
 		l.bridges[name] = startBridgeUnder(l.t, name, script, l.host, l.host.Under())
 		l.t.Cleanup(l.bridges[name].close)
 	}

@@ -29,7 +29,7 @@ func (l *lkLab) joinWithFjordClient(t *testing.T) *fjordGuest {
 	g := &fjordGuest{page: l.runtime("chromium").openProgram(t, "random/page.js", ownSDK, "Fjord's client"), lab: l, id: account.Peer.ID}
 	g.media = []lkMedia{{from: g.id, kind: "video", label: label}, {from: g.id, kind: "audio"}}
 	g.call("load", map[string]any{"name": "fjordApp"}, nil)
-	g.call("join", map[string]any{"host": spanlab.Balancer, "token": account.Token}, nil)
+	g.call("join", map[string]any{"host": l.node(0).Address, "token": account.Token}, nil)
 	g.call("start", map[string]any{"source": "camera", "label": label}, nil)
 	g.call("start", map[string]any{"source": "microphone"}, nil)
 	return g
