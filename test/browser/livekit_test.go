@@ -81,11 +81,7 @@ func lkMeeting(t *testing.T, l *lkLab, withFjordClient bool, clients ...lkClient
 		// The microphone does not wait for the subscriptions, and the camera follows a received video.
 		media = append(media, p.microphone())
 		p.decodes(media...)
-		var format map[string]any
-		if with.runtime == "node" { // the layers of a smaller video would have one size
-			format = map[string]any{"width": 960, "height": 540, "rate": 3}
-		}
-		peers, media = append(peers, p), append(media, p.camera(format))
+		peers, media = append(peers, p), append(media, p.camera(nil))
 	}
 	var ours *fjordGuest
 	if withFjordClient && lkControl() == "" {
@@ -101,10 +97,14 @@ func lkMeeting(t *testing.T, l *lkLab, withFjordClient bool, clients ...lkClient
 		}
 	}
 	allDecode()
-	lkSwitchLayers(peers, media)
 
 	for _, p := range peers {
 		p.call("unpublish", nil, nil)
+	}
+	for _, p := range peers {
+		lkSwitchLayers(p, peers)
+	}
+	for _, p := range peers {
 		media = append(slices.DeleteFunc(media, func(m lkMedia) bool { return m.from == p.name }), p.both()...)
 	}
 	allDecode()
@@ -115,25 +115,27 @@ func lkMeeting(t *testing.T, l *lkLab, withFjordClient bool, clients ...lkClient
 	}
 }
 
-// lkSwitchLayers has the browsers choose each layer of all videos. The Node SDK has no such call.
-func lkSwitchLayers(peers []*lkPeer, media []lkMedia) {
+// lkSwitchLayers has the browsers choose the layers of a new video. The Node SDK has no such call.
+func lkSwitchLayers(publisher *lkPeer, peers []*lkPeer) {
 	const lowHeight = 180 // at most
-	browsers := slices.DeleteFunc(slices.Clone(peers), func(p *lkPeer) bool { return p.with.sdk != lkBrowserSDK })
-	for _, quality := range []string{"LOW", "HIGH"} {
+
+	// A frame is one packet, and Fjord takes a layer with fewer than five in a second for inactive.
+	format := map[string]any{"rate": 12}
+	if publisher.with.runtime == "node" { // the layers of a smaller video would have one size
+		format["width"], format["height"] = 960, 540
+	}
+	video := publisher.camera(format)
+	browsers := slices.DeleteFunc(slices.Clone(peers), func(p *lkPeer) bool { return p == publisher || p.with.sdk != lkBrowserSDK })
+	for _, quality := range []string{"HIGH", "LOW", "HIGH"} {
 		for _, p := range browsers {
 			p.call("quality", map[string]any{"name": quality}, nil)
-		}
-		for _, p := range browsers {
-			for _, m := range media {
-				if m.kind == "video" && m.from != p.name {
-					p.until("shows "+quality+" of "+m.from, func(v lkView) bool {
-						height := v.track(m).Height
-						return height > 0 && (height <= lowHeight) == (quality == "LOW")
-					})
-				}
-			}
+			p.until("shows "+quality+" of "+publisher.name, func(v lkView) bool {
+				height := v.track(video).Height
+				return height > 0 && (height <= lowHeight) == (quality == "LOW")
+			})
 		}
 	}
+	publisher.call("unpublish", nil, nil)
 }
 
 // RPC, a text stream and a file cross two nodes, with 5 % loss on the links of all participants and between the nodes.

@@ -76,6 +76,9 @@ func startLiveKit(t *testing.T, setup lkSetup) *lkLab {
 	if setup.nodes < 2 {
 		env["FJ_DIST_ENABLED"], env["FJ_ROOM_ROUTING"], env["FJ_PEER_HOST"] = "false", "off", ""
 	}
+	if setup.nodes == 2 { // they would wait for a third
+		env["FJ_DIST_NODES"] = "n1@10.77.0.1 n2@10.77.0.2"
+	}
 	maps.Copy(env, setup.env)
 	if lkControl() != "" {
 		l.AddNode(nil)

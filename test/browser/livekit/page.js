@@ -47,7 +47,8 @@ function notePlayed() {
 globalThis.peer = {
   watchGaps() {
     gap = 0;
-    watcher ??= setInterval(notePlayed, 5);
+    clearInterval(watcher);
+    watcher = setInterval(notePlayed, 5);
   },
   gap: () => Math.round(gap),
   async join({ url, token, key, twoConnections, options }) {
