@@ -63,17 +63,25 @@ func TestLiveKitMeeting(t *testing.T) {
 	l.runtime("chromium")
 	l.runtime("firefox")
 	// A fifth participant would leave two cores no idle time.
-	t.Run("UDP", func(t *testing.T) { lkMeeting(t, l, soak(), lkNodeTwo, lkChromium, lkFirefoxTwo, lkNode) })
+	t.Run("UDP", func(t *testing.T) {
+		lkMeeting(t, l, lkParts{fjordClient: soak(), layers: true}, lkNodeTwo, lkChromium, lkFirefoxTwo, lkNode)
+	})
 
 	loseUDP(l.host, 100)
 	// The Node SDK has no option to trust a test's certificate, so it moves to a machine with UDP.
 	delete(l.bridges, "node")
 	l.room, l.host = "firewalled", l.Clients
-	// The browsers get the first node, which the certificate names.
-	t.Run("TLS", func(t *testing.T) { lkMeeting(t, l, true, lkFirefox, lkNode, lkChromiumTwo) })
+	// The browsers get the first node, which the certificate names. Over lossy TCP, Firefox can take
+	// over a minute to send its upper layers.
+	t.Run("TLS", func(t *testing.T) {
+		lkMeeting(t, l, lkParts{fjordClient: true, layers: soak()}, lkFirefox, lkNode, lkChromiumTwo)
+	})
 }
 
-func lkMeeting(t *testing.T, l *lkLab, withFjordClient bool, clients ...lkClient) {
+// lkParts are the optional parts of lkMeeting.
+type lkParts struct{ fjordClient, layers bool }
+
+func lkMeeting(t *testing.T, l *lkLab, parts lkParts, clients ...lkClient) {
 	var peers []*lkPeer
 	var media []lkMedia
 	for i, with := range clients {
@@ -84,7 +92,7 @@ func lkMeeting(t *testing.T, l *lkLab, withFjordClient bool, clients ...lkClient
 		peers, media = append(peers, p), append(media, p.camera(nil))
 	}
 	var ours *fjordGuest
-	if withFjordClient && lkControl() == "" {
+	if parts.fjordClient && lkControl() == "" {
 		ours = l.joinWithFjordClient(t)
 		media = append(media, ours.media...)
 	}
@@ -102,7 +110,9 @@ func lkMeeting(t *testing.T, l *lkLab, withFjordClient bool, clients ...lkClient
 		p.call("unpublish", nil, nil)
 	}
 	for _, p := range peers {
-		lkSwitchLayers(p, peers)
+		if parts.layers {
+			lkSwitchLayers(p, peers)
+		}
 	}
 	for _, p := range peers {
 		media = append(slices.DeleteFunc(media, func(m lkMedia) bool { return m.from == p.name }), p.both()...)
