@@ -41,6 +41,9 @@ func readLiveKitKeys(r *reader, v value) {
 func addLiveKitKey(r *reader, v value, pair string) bool {
 	const around = " \t\"'"
 	name, secret, _ := strings.Cut(pair, ":")
+	if _, key, pasted := strings.Cut(name, "LIVEKIT_KEYS="); pasted { // a whole line of LiveKit's environment
+		name = key
+	}
 	name, secret = strings.Trim(name, around), strings.Trim(secret, around)
 	if name == "" || secret == "" || strings.Contains(secret, ": ") || slices.ContainsFunc(r.c.LiveKit.Keys, func(k LiveKitKey) bool { return k.Name == name }) {
 		return false

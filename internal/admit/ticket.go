@@ -22,7 +22,7 @@ var ErrNoSession = errors.New("the token has expired, and its session has ended"
 // ErrNoDialect refuses a client whose signaling protocol the room's node lacks.
 var ErrNoDialect = errors.New("the node of the room does not have the client's dialect")
 
-// OtherDevice is the reason of the removal that a replaced client is told of.
+// OtherDevice is the reason of the removal that a replaced client is sent.
 const OtherDevice = "joined on another device"
 
 // Ticket is what a room learns of the token of a connection. It goes between nodes as JSON.

@@ -41,7 +41,7 @@ func (p *problemProperty) setParts(s *Seat, text string) {
 	p.show(s)
 }
 
-// admit removes the tracks that the seat cannot have, and shows why. p.mu is held.
+// admit removes the tracks that the endpoint cannot have, and shows why. p.mu is held.
 func (p *problemProperty) admit(s *Seat, tracks []*sfu.Track) []*sfu.Track {
 	admitted, text := tracks[:0], ""
 	for _, t := range tracks {

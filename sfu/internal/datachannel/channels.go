@@ -122,7 +122,7 @@ func (c *Channels) start(l link) {
 	l.Listen(c.receive)
 }
 
-// Send sends a message, which nobody may change afterwards. A reliable one waits until its channel
+// Send sends a message, which the caller must not change afterwards. A reliable one waits until its channel
 // is open; a lossy one is dropped unless it can go soon. Both are dropped if the client has closed
 // the channel, and after Close or Stop.
 func (c *Channels) Send(label string, message []byte, reliable bool) error {

@@ -101,7 +101,7 @@ type Session interface {
 	Send(to string, message json.RawMessage, result func(Refusal))
 	// SendPacket sets From, and keeps Payload and To. Any goroutine may call it. A reliable packet blocks
 	// while the sender is too fast, at most until the session ends, so it must not come from the mailbox.
-	// A lossy one never blocks, and is no error if it is dropped.
+	// A lossy one never blocks, and returns nil if it is dropped.
 	SendPacket(Packet) error
 
 	// Changing must precede anything that changes what the client knows. It withdraws the checkpoint.

@@ -22,7 +22,7 @@ type entry struct {
 type gap uint8
 
 const (
-	noGap gap = iota
+	_ gap = iota
 	// gapBefore has those from before this node was in the room. Only a session that moves here misses them.
 	gapBefore
 	gapLost

@@ -108,7 +108,7 @@ func New(newID func() string) *Dispatcher {
 	}
 }
 
-// SetRoster reports whether it has news that rooms may be waiting for.
+// SetRoster reports whether it has a change that rooms may be waiting for.
 func (d *Dispatcher) SetRoster(node string, r Roster, now time.Time) (news bool) {
 	for _, report := range r.Reports {
 		if _, known := d.reports[report.ID]; !known {

@@ -70,8 +70,11 @@ func (s *session) open(ctx context.Context) error {
 	defer cancel()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.join.request.Reconnect || s.join.claims.Refresh.Peer != "" { // a full reconnect must not be interrupted either
+		s.settled = time.Now().Add(admit.ResumeTime)
+	}
 	if s.join.request.Reconnect {
-		s.sid, s.settled = s.join.request.ParticipantSid, time.Now().Add(admit.ResumeTime)
+		s.sid = s.join.request.ParticipantSid
 		return s.resume(ctx)
 	}
 	peer, err := s.handler.Admission.admit(ctx, s.join)
@@ -196,7 +199,7 @@ func (s *session) rejoin() error {
 }
 
 func (s *session) dismiss(l leave, cause string) {
-	s.log.Info("LiveKit client told to leave", "reason", l.reason.String(), "action", l.action.String(), "cause", cause)
+	s.log.Info("LiveKit client must leave", "reason", l.reason.String(), "action", l.action.String(), "cause", cause)
 	s.tokens.stop()
 	s.sendLeave(l.action, l.encode())
 }

@@ -210,7 +210,7 @@ func (m *move) arrived() {
 	c.roster.catchUp()
 	c.self.share()
 	for p, t := range c.roster.tracks {
-		if t.Suspended { // its stream starts anew
+		if t.Suspended { // its stream starts again
 			t.Suspended = false
 			c.reception.tellStream(p, t)
 		}

@@ -30,11 +30,11 @@ const (
 // connection, or asks a client with one connection for an offer.
 type negotiation struct {
 	call   *call
-	rounds int                      // only the timers of the newest count
+	rounds int // only the timers of the newest count
 	// restarting holds back requests for offers after a resume. The Rust SDK stops reading its websocket
 	// if one crosses its ICE restart.
 	restarting bool
-	early  *lkpb.SessionDescription // an offer that the client has yet to apply itself
+	early      *lkpb.SessionDescription // an offer that the client has yet to apply itself
 
 	Outstanding bool // the server has offered, or asked for an offer
 	Again       bool
