@@ -14,7 +14,7 @@ const (
 )
 
 // Estimator estimates one path. Sent may be called from any goroutine, and
-// allocates nothing; the other methods lock.
+// allocates only when more packets await feedback than ever before.
 type Estimator struct {
 	ledger   ledger
 	estimate atomic.Int64
@@ -69,7 +69,7 @@ func (e *Estimator) Sent(seq uint16, size int, now int64) { e.ledger.sent(seq, s
 
 // Prefetch reads what Sent needs into the CPU's cache. The result means nothing.
 func (e *Estimator) Prefetch(seq uint16) uint64 {
-	return e.ledger.entries[seq%ledgerSize].word.Load() + uint64(e.ledger.bytes.Load())
+	return e.ledger.prefetch(seq)
 }
 
 // Resent notes that a packet left again with the same sequence number. Its arrival time then

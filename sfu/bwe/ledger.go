@@ -1,34 +1,87 @@
 package bwe
 
-import "sync/atomic"
-
-// ledgerSize is how many sent packets are remembered: more than two seconds at
-// 1,500 packets per second, four times the longest usual feedback interval.
-const ledgerSize = 4096
-
-const (
-	entryValid = 1 << 63
-	entryLost  = 1 << 62 // a feedback called it lost
+import (
+	"sync"
+	"sync/atomic"
+	"time"
 )
 
-// ledger remembers when packets were sent. Several goroutines may note packets
-// while one looks them up.
+const (
+	// ledgerSize is how many sent packets are remembered at most: more than two seconds at
+	// 1,500 packets per second, four times the longest usual feedback interval.
+	ledgerSize      = 4096
+	firstLedgerSize = 64
+	// overtakenBy ends the wait for a packet: one that was sent this much later has arrived.
+	overtakenBy = int64(2 * time.Second)
+)
+
+// ledger remembers when packets were sent. It is a ring by sequence number that grows with the
+// packets that await feedback, because the full size would be half of a subscriber's memory. The
+// zero value is ready, and it is safe for concurrent use.
 type ledger struct {
-	entries [ledgerSize]entry
-	bytes   atomic.Int64 // sent in all
+	mu     sync.Mutex
+	ring   atomic.Pointer[ring] // atomic for prefetch; nil before the first packet
+	newest int64                // the latest send time of a packet that has arrived
+	bytes  int64                // sent in all
+}
+
+// ring has a length that is a power of two.
+type ring []entry
+
+func (r ring) slot(seq uint16) *entry { return &r[int(seq)&(len(r)-1)] }
+
+func (r ring) doubled() *ring {
+	larger := make(ring, 2*len(r))
+	for _, e := range r {
+		if e.valid {
+			*larger.slot(e.seq) = e
+		}
+	}
+	return &larger
 }
 
 type entry struct {
-	word atomic.Uint64 // flags, sequence number << 32, size
-	at   atomic.Int64
+	at    int64
+	size  uint32
+	seq   uint16
+	valid bool
+	lost  bool // a feedback called it lost
 }
 
 func (l *ledger) sent(seq uint16, size int, now int64) {
-	e := &l.entries[seq%ledgerSize]
-	e.word.Store(0) // nobody reads half an entry
-	e.at.Store(now)
-	e.word.Store(entryValid | uint64(seq)<<32 | uint64(uint32(size)))
-	l.bytes.Add(int64(size))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r := l.ring.Load()
+	if r == nil {
+		first := make(ring, firstLedgerSize)
+		r = &first
+		l.ring.Store(r)
+	}
+	for len(*r) < ledgerSize && l.awaits(r.slot(seq)) {
+		r = r.doubled()
+		l.ring.Store(r)
+	}
+	*r.slot(seq) = entry{at: now, size: uint32(size), seq: seq, valid: true}
+	l.bytes += int64(size)
+}
+
+func (l *ledger) awaits(e *entry) bool { return e.valid && l.newest-e.at < overtakenBy }
+
+func (l *ledger) sentBytes() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.bytes
+}
+
+// prefetch reads an entry without the lock, so its result means nothing.
+//
+//go:norace
+func (l *ledger) prefetch(seq uint16) uint64 {
+	r := l.ring.Load()
+	if r == nil {
+		return 0
+	}
+	return uint64(r.slot(seq).size)
 }
 
 // found is what is known of a packet that a feedback names.
@@ -38,24 +91,37 @@ type found struct {
 	lost bool // it was called lost before
 }
 
+// find returns nil for an unknown packet. l.mu is held.
+func (l *ledger) find(seq uint16) *entry {
+	if r := l.ring.Load(); r != nil {
+		if e := r.slot(seq); e.valid && e.seq == seq {
+			return e
+		}
+	}
+	return nil
+}
+
 // arrived takes a packet out of the ledger.
 func (l *ledger) arrived(seq uint16) (found, bool) {
-	e := &l.entries[seq%ledgerSize]
-	w := e.word.Load()
-	if w&entryValid == 0 || uint16(w>>32) != seq {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e := l.find(seq)
+	if e == nil {
 		return found{}, false
 	}
-	f := found{at: e.at.Load(), size: int(uint32(w)), lost: w&entryLost != 0}
-	return f, e.word.CompareAndSwap(w, 0)
+	e.valid, l.newest = false, max(l.newest, e.at)
+	return found{at: e.at, size: int(e.size), lost: e.lost}, true
 }
 
 // missing marks a packet as lost. It reports false if it was before, or is not
 // known.
 func (l *ledger) missing(seq uint16) (found, bool) {
-	e := &l.entries[seq%ledgerSize]
-	w := e.word.Load()
-	if w&entryValid == 0 || uint16(w>>32) != seq || w&entryLost != 0 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e := l.find(seq)
+	if e == nil || e.lost {
 		return found{}, false
 	}
-	return found{at: e.at.Load(), size: int(uint32(w))}, e.word.CompareAndSwap(w, w|entryLost)
+	e.lost = true
+	return found{at: e.at, size: int(e.size)}, true
 }

@@ -79,7 +79,7 @@ func (e *Estimator) Probe(now int64, wanted int) int {
 		return 0
 	}
 	due := int64(p.rate) * (now - p.start) / (8 * int64(time.Second))
-	bytes := int(min(max(due-(e.ledger.bytes.Load()-p.base), 0), probeMost))
+	bytes := int(min(max(due-(e.ledger.sentBytes()-p.base), 0), probeMost))
 	if bytes > 0 {
 		p.paddedAt = now
 	}
@@ -115,14 +115,14 @@ func (e *Estimator) startProbe(now int64) {
 		ratio = boldRatio
 	}
 	rate := min(1.15*target/probeMargin, max(ratio*e.rate, e.rate+probeStep))
-	p.probe = probe{start: now, end: now + probeLength, rate: rate, base: e.ledger.bytes.Load(), paddedAt: now}
+	p.probe = probe{start: now, end: now + probeLength, rate: rate, base: e.ledger.sentBytes(), paddedAt: now}
 }
 
 // startLossTest replaces any other probe.
 func (e *Estimator) startLossTest(loss float64, now int64) {
 	sending := e.received() / (1 - loss)
 	rate := max(lossTestRatio*sending, sending+lossTestStep)
-	e.probing.probe = probe{start: now, end: now + lossTestLength, rate: rate, base: e.ledger.bytes.Load(), tested: loss, ratio: rate / sending}
+	e.probing.probe = probe{start: now, end: now + lossTestLength, rate: rate, base: e.ledger.sentBytes(), tested: loss, ratio: rate / sending}
 }
 
 // covers reports whether a packet with this send time belongs to the probe.
