@@ -41,11 +41,9 @@ func (s Side) Tick(now int64) {
 
 // RTCP handles a compound packet of the client.
 func (s Side) RTCP(packet []byte, arrival int64) {
-	list, err := rtcp.Unmarshal(packet)
-	if err != nil {
-		return
-	}
-	for _, p := range list {
+	decoder, _ := rtcpDecoders.Get().(*rtcpDecoder)
+	defer rtcpDecoders.Put(decoder)
+	for _, p := range decoder.decode(packet) {
 		if report, ok := p.(*rtcp.SenderReport); ok && s.uplink {
 			s.link.up.senderReport(report, arrival)
 		}
