@@ -54,6 +54,17 @@ func (c *Session) RenewCertificate() error {
 	return nil
 }
 
+// RequireGCM is for a client that is known to have AES-GCM. As the DTLS server, Chromium would choose
+// AES-CM, which costs several times as much. It comes before Answer.
+func (c *Session) RequireGCM() { c.dtls.onlyGCM.Store(true) }
+
+func (d *dtlsEnd) profiles() []dtls.SRTPProtectionProfile {
+	if d.onlyGCM.Load() {
+		return []dtls.SRTPProtectionProfile{dtls.SRTP_AEAD_AES_128_GCM}
+	}
+	return []dtls.SRTPProtectionProfile{dtls.SRTP_AEAD_AES_128_GCM, dtls.SRTP_AES128_CM_HMAC_SHA1_80}
+}
+
 func fingerprintOf(der []byte) (string, error) {
 	parsed, err := x509.ParseCertificate(der)
 	if err != nil {
@@ -70,6 +81,7 @@ type dtlsEnd struct {
 	done    chan struct{}
 	once    sync.Once
 	over    atomic.Bool // the client has nothing more to say
+	onlyGCM atomic.Bool
 	limit   *deadline.Deadline
 	cert    *tls.Certificate        // nil: the socket's
 	records atomic.Pointer[Records] // nil without KeepDTLS
@@ -324,7 +336,7 @@ func (c *Session) newDTLS() (*dtls.Conn, error) {
 		dtls.WithVerifyPeerCertificate(c.dtls.verify),
 		dtls.WithExtendedMasterSecret(dtls.RequestExtendedMasterSecret),
 		dtls.WithCipherSuites(dtls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256),
-		dtls.WithSRTPProtectionProfiles(dtls.SRTP_AEAD_AES_128_GCM, dtls.SRTP_AES128_CM_HMAC_SHA1_80),
+		dtls.WithSRTPProtectionProfiles(c.dtls.profiles()...),
 		dtls.WithFlightInterval(100 * time.Millisecond),
 		dtls.WithMTU(dtlsMTU),
 	} {

@@ -21,6 +21,8 @@ type Inherited struct {
 	Indexes     map[uint32]uint64 // the highest that has arrived, by SSRC
 	// ControlIndexes is the same for SRTCP. Release 915440e2 neither sends nor reads it.
 	ControlIndexes map[uint32]uint32 `json:",omitempty"`
+	// GCM says that the client has negotiated AES-GCM. Unlike the keys, it is part of a checkpoint.
+	GCM bool `json:",omitzero"`
 }
 
 // OnMedia runs a function on the media goroutine, unless the session closes first.
@@ -37,7 +39,10 @@ func (c *Session) Export() (keys []byte, state Inherited) {
 	defer c.mu.Unlock()
 	ours, theirs := c.keys[0], c.keys[1]
 	keys = slices.Concat(binary.BigEndian.AppendUint16(nil, uint16(ours.Profile)), theirs.Key, ours.Key, theirs.Salt, ours.Salt)
-	return keys, Inherited{Fingerprint: c.fingerprint, Indexes: c.opener.Indexes(), ControlIndexes: maps.Clone(c.control.in.highest)}
+	return keys, Inherited{
+		Fingerprint: c.fingerprint, Indexes: c.opener.Indexes(), ControlIndexes: maps.Clone(c.control.in.highest),
+		GCM: ours.Profile == srtp.AEADAES128,
+	}
 }
 
 // Import comes before Answer. The session receives from then on, but has no Sealer and sends no RTCP

@@ -224,6 +224,9 @@ func (c *Connection) Recover(state Snapshot, r Report, newTrack func(forward.Tra
 	}
 	c.link.Receive(inputs)
 	c.dtlsClient = true // the browser would send its ClientHello on the dead path, and retransmit it with a backoff
+	if state.Inherited.GCM {
+		c.transport.RequireGCM()
+	}
 	// A client that has moved away from this node knows its fingerprint, and would keep the old keys.
 	return c.transport.RenewCertificate()
 }
