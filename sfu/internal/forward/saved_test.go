@@ -18,7 +18,7 @@ func checkSavedLink(t *testing.T) {
 		Sending
 	}
 	saved.Check[Link, state](t, saved.As{"meter": "Played", "up": "Reception", "down": "Sending"}, saved.Transient{
-		"the new session supplies them": "node options listener tally",
+		"the new session supplies them": "Side node options listener tally",
 	})
 	saved.Check[uplink, state](t, saved.As{
 		"config": "Lines", "ssrc": "FeedbackSSRC", "sources": "Sources", "order": "Sources", "everLimited": "EverLimited",
@@ -30,7 +30,7 @@ func checkSavedLink(t *testing.T) {
 	})
 	saved.Check[Inputs, state](t, saved.As{
 		"mids": "Lines", "declared": "Lines.SSRC Lines.RTX", "transportNumber": "TransportNumber", "sendTime": "SendTime",
-	}, nil)
+	}, saved.Transient{"the next offer has these m-lines again": "open"})
 	saved.Check[downlink, state](t, saved.As{"cname": "CNAME", "sequence": "TransportSequence", "bandwidth": "Estimate"}, saved.Transient{
 		"they belong to this node":                     "link transport mu realignment numbers",
 		"the subscription policy restarts the streams": "list",
