@@ -8,7 +8,7 @@ import (
 
 func TestLiveKitKeys(t *testing.T) {
 	want := []LiveKitKey{{Name: "a", Secret: "x+/="}, {Name: "b", Secret: "y"}}
-	for _, text := range []string{"a: x+/=, b: y", `"a:x+/=,b:y"`, `{"a": "x+/=", "b": "y"}`, "# old, new\r\nkeys:\r\n  a: 'x+/=' # old\r\n  b: y\r\n"} {
+	for _, text := range []string{"LIVEKIT_KEYS=a: x+/=, b: y", "a: x+/=, b: y", `"a:x+/=,b:y"`, `{"a": "x+/=", "b": "y"}`, "# old, new\r\nkeys:\r\n  a: 'x+/=' # old\r\n  b: y\r\n"} {
 		if got := mustLoad(t, env{"FJ_LIVEKIT_KEYS": text}).LiveKit.Keys; !slices.Equal(got, want) {
 			t.Errorf("%q: %v", text, got)
 		}
