@@ -256,19 +256,35 @@ func TestBadDisks(t *testing.T) {
 	}
 }
 
+func startFromSample(t *testing.T, format, sample, liveKitKeys string) *testkit.Fjord {
+	folder := t.TempDir()
+	if err := os.CopyFS(filepath.Join(folder, "state"), os.DirFS("../../testdata/formats/"+format+"/"+sample)); err != nil {
+		t.Fatal(err)
+	}
+	if sample == "single" {
+		return testkit.StartFjord(t, testkit.FjordOptions{Env: map[string]string{"FJ_RESOURCES_BASE_PATH": folder, "FJ_LIVEKIT_KEYS": liveKitKeys}}).WaitUp(t)
+	}
+	return testkit.NewCluster(t).Node(t, "a@localhost", "FJ_RESOURCES_BASE_PATH", folder, "FJ_ROOM_ROUTING", "spanning", "FJ_LIVEKIT_KEYS", liveKitKeys).WaitUp(t)
+}
+
+func TestFormatAttributes1(t *testing.T) {
+	t.Parallel()
+	const secret = "a-secret-of-livekit-tokens-for-tests-only"
+	token := testkit.SignJWT(secret, `{"alg":"HS256"}`, fmt.Sprintf(`{"iss":"key","exp":%d,"video":{"roomList":true}}`, time.Now().Unix()+600))
+	for _, sample := range []string{"single", "spanning"} {
+		f, body := startFromSample(t, "attributes-1", sample, "key: "+secret).As(token), ""
+		testkit.Within(t, restartLimit, "the room is listed", func() bool {
+			_, body, _ = f.Do("POST", "/twirp/livekit.RoomService/ListRooms", "{}")
+			return strings.Contains(body, "RM_")
+		})
+		mustMatch(t, sample, body, `"name": ?"Café / 1".*"max_participants": ?7.*"metadata": ?"new"`)
+	}
+}
+
 func TestFormatState1(t *testing.T) {
 	t.Parallel()
 	for _, sample := range []string{"single", "spanning"} {
-		folder := t.TempDir()
-		if err := os.CopyFS(filepath.Join(folder, "state"), os.DirFS("../../testdata/formats/state-1/"+sample)); err != nil {
-			t.Fatal(err)
-		}
-		var f *testkit.Fjord
-		if sample == "single" {
-			f = startIn(t, folder).WaitUp(t)
-		} else {
-			f = testkit.NewCluster(t).Node(t, "a@localhost", "FJ_RESOURCES_BASE_PATH", folder, "FJ_ROOM_ROUTING", "spanning").WaitUp(t)
-		}
+		f := startFromSample(t, "state-1", sample, "")
 		testkit.Within(t, restartLimit, "the room is served", func() bool {
 			status, _, _ := f.Do("GET", "/room/kept", "")
 			return status == http.StatusOK
