@@ -29,6 +29,8 @@ const (
 	// leaveWait is how long a client has to close its websocket after a leave. SDKs that see the
 	// server close it first may resume, whatever the leave says.
 	leaveWait = time.Second
+	// reconnectWait replaces it for a client that is to join again, which would wait a round trip for its own close.
+	reconnectWait = 100 * time.Millisecond
 )
 
 var errMalformed = errors.New("malformed SignalRequest")
@@ -215,12 +217,16 @@ func (s *session) sendLeave(action lkpb.LeaveRequest_Action, message []byte) {
 		return
 	}
 	s.client.Send(message)
-	s.awaitClose()
+	wait := leaveWait
+	if action == lkpb.LeaveRequest_RECONNECT {
+		wait = reconnectWait
+	}
+	s.awaitClose(wait)
 }
 
 // awaitClose follows a leave.
-func (s *session) awaitClose() {
+func (s *session) awaitClose(wait time.Duration) {
 	if !s.dismissed.Swap(true) {
-		run.Timer(leaveWait, run.LogPanic, func() { s.client.Close(websocket.StatusNormalClosure, "") })
+		run.Timer(wait, run.LogPanic, func() { s.client.Close(websocket.StatusNormalClosure, "") })
 	}
 }

@@ -243,3 +243,26 @@ func TestReliablePacketsAroundAResume(t *testing.T) {
 		t.Error("a replay that never comes is a silent loss")
 	}
 }
+
+func TestOneConnectionIsAskedForMissingMLines(t *testing.T) {
+	c := &client{Peer: testpeer.New(t), t: t, hello: lk.Hello{Profile: lk.Profile{SID: lk.NewParticipantSID(me)}, OneConnection: true}}
+	c.socket, _ = New(c.Peer)
+	c.connect(false)
+	c.offer("a", "recvonly opus")
+	c.room(&dialect.EndpointAdded{Endpoint: other("ana", lk.NewParticipantSID("ana"))})
+	c.connect(true)
+	c.got = nil
+	audio := c.NewTrack("ana", "a", "opus")
+	c.otherPublishes(audio)
+	c.otherPublishes(audio, c.NewTrack("ana", "v", "VP8"))
+	c.gets("update update") // a request must not cross the ICE restart
+	c.offer("b", "recvonly opus")
+	if more := c.gets("answer media_sections_requirement")[1].GetMediaSectionsRequirement(); more.NumAudios != 0 || more.NumVideos != 1 {
+		t.Errorf("got %v, want one video", more)
+	}
+	c.offer("b", "recvonly opus")
+	c.offer("b", "recvonly opus", "recvonly VP8")
+	if sent := c.gets("answer answer")[1].GetAnswer().MidToTrackId; len(sent) != 2 {
+		t.Errorf("the answer has the tracks %v", sent)
+	}
+}
