@@ -29,8 +29,6 @@ const (
 	// leaveWait is how long a client has to close its websocket after a leave. SDKs that see the
 	// server close it first may resume, whatever the leave says.
 	leaveWait = time.Second
-	// reconnectWait replaces it for a client that is to join again, which would wait a round trip for its own close.
-	reconnectWait = 100 * time.Millisecond
 )
 
 var errMalformed = errors.New("malformed SignalRequest")
@@ -217,16 +215,12 @@ func (s *session) sendLeave(action lkpb.LeaveRequest_Action, message []byte) {
 		return
 	}
 	s.client.Send(message)
-	wait := leaveWait
-	if action == lkpb.LeaveRequest_RECONNECT {
-		wait = reconnectWait
-	}
-	s.awaitClose(wait)
+	s.awaitClose()
 }
 
 // awaitClose follows a leave.
-func (s *session) awaitClose(wait time.Duration) {
+func (s *session) awaitClose() {
 	if !s.dismissed.Swap(true) {
-		run.Timer(wait, run.LogPanic, func() { s.client.Close(websocket.StatusNormalClosure, "") })
+		run.Timer(leaveWait, run.LogPanic, func() { s.client.Close(websocket.StatusNormalClosure, "") })
 	}
 }
