@@ -130,7 +130,7 @@ func rules() []rule {
 		{"internal/archive", nil},
 		{"internal/callreport", []string{"room", "internal/nodes", "internal/statestore"}},
 		{"internal/mediaclient", []string{"sfu/rtp", "proto", "internal/run"}},
-		{"internal/loadtest", []string{"internal/mediaclient", "internal/run", "internal/rawio"}},
+		{"internal/loadtest", []string{"internal/mediaclient", "internal/run", "internal/rawio", "sfu/feedback"}},
 		{"internal/history", nil},
 		{"internal/jsonvalue", nil},
 		{"internal/logx", []string{"internal/logqueue"}},

@@ -14,7 +14,7 @@ func runLargeMeeting(ctx context.Context, c call, args loadArgs, server *loadtes
 	if args.json {
 		table.Out = c.stderr
 	}
-	steps, err := loadtest.RunMeeting(ctx, server, args.load, table.Show)
+	steps, err := loadtest.RunMeeting(ctx, server, args.chosenLoad(), table.Show)
 	end, cancel := context.WithTimeout(context.Background(), toolTimeout)
 	defer cancel()
 	server.Close(end)
@@ -37,5 +37,5 @@ func runLargeMeeting(ctx context.Context, c call, args loadArgs, server *loadtes
 // fixedByLargeMeeting reports whether a flag is set that the scenario would ignore.
 func (a *loadArgs) fixedByLargeMeeting() bool {
 	l := a.load
-	return l.Rooms > 1 || l.Publishers > 1 || l.Meeting || l.Video != usualLoad().Video || !l.Audio || l.Simulcast || l.Loss > 0 || a.plot != ""
+	return l.Rooms > 1 || l.Publishers > 1 || l.Meeting || l.Video != usualLoad().Video || !l.Audio || l.Simulcast || l.FrameRate > 0 || l.Loss > 0 || a.plot != ""
 }

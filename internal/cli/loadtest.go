@@ -19,11 +19,14 @@ import (
 
 // loadArgs are the arguments of fjord loadtest.
 type loadArgs struct {
-	load  loadtest.Load
-	large bool // --large-meeting
-	json  bool
-	plot  string // file
-	at    string // the server
+	load           loadtest.Load
+	large          bool // --large-meeting
+	plain          bool
+	lossGiven      bool // --loss, which may be 0
+	simulcastGiven bool // --simulcast, which may be false
+	json           bool
+	plot           string // file
+	at             string // the server
 }
 
 // usualLoad is one publisher in one room, with more viewers at each step.
@@ -34,6 +37,7 @@ func usualLoad() loadtest.Load {
 func loadtestCommand() command {
 	a := &loadArgs{load: usualLoad()}
 	var noAudio, direct bool
+	simulcast := switchFlag("simulcast", "publish three simulcast layers (the default without --plain)", &a.load.Simulcast)
 	return command{
 		name: "loadtest", args: "[flags] URL", summary: "run a load test against a server, and measure delay, loss, CPU and memory",
 		uses: someVariables("FJ_SERVER_API_TOKEN", "FJ_SERVER_API_TOKEN_FILE"),
@@ -45,15 +49,18 @@ func loadtestCommand() command {
 			switchFlag("large-meeting", "one room on pools of m-lines: 3 speak, 25 send video, each watches 4 thumbnails", &a.large),
 			numberFlag("video", "kbit/s", "video bitrate of each publisher (default 1000; 0: audio only)", &a.load.Video, 0),
 			switchFlag("no-sound", "video only", &noAudio),
-			switchFlag("simulcast", "publish three simulcast layers", &a.load.Simulcast),
+			valueFlag("fps", "number", "video frames per second (default 30)", a.frameRate),
+			switchFlag("plain", "no congestion feedback, and neither simulcast nor loss unless their flags are given", &a.plain),
+			simulcast,
 			switchFlag("direct", "send media without TURN, which the SDKs use", &direct),
-			valueFlag("loss", "percent", "packet loss towards each viewer", a.loss),
+			valueFlag("loss", "percent", "packet loss towards each viewer (default: 1 for a tenth of them)", a.loss),
 			valueFlag("time", "time", "how long to measure each step (default 10s)", a.time),
 			switchFlag("json", "print JSON", &a.json),
 			nameFlag("plot", "file", "plot the steps into this SVG file", &a.plot, "load.svg"),
 		},
 		run: func(c call) int {
 			a.load.Audio, a.load.Relay = !noAudio, !direct
+			a.simulcastGiven = simulcast.IsSet()
 			return runLoadtest(c, *a)
 		},
 	}
@@ -76,8 +83,30 @@ func (a *loadArgs) loss(value string) error {
 	if err != nil || percent < 0 || percent >= 100 {
 		return errors.New("want a percentage below 100")
 	}
-	a.load.Loss = percent / 100
+	a.load.Loss, a.lossGiven = percent/100, true
 	return nil
+}
+
+func (a *loadArgs) frameRate(value string) (err error) {
+	if a.load.FrameRate, err = strconv.Atoi(value); err != nil || a.load.FrameRate < 1 || a.load.FrameRate > loadtest.MaxFrameRate {
+		return fmt.Errorf("want a whole number from 1 to %d", loadtest.MaxFrameRate)
+	}
+	return nil
+}
+
+// chosenLoad is the load of browsers, except where a flag says otherwise.
+func (a *loadArgs) chosenLoad() loadtest.Load {
+	if a.plain {
+		return a.load
+	}
+	l := a.load.OfBrowsers()
+	if a.lossGiven {
+		l.Loss, l.LossyOneIn = a.load.Loss, 0
+	}
+	if a.simulcastGiven {
+		l.Simulcast = a.load.Simulcast
+	}
+	return l
 }
 
 func (a *loadArgs) time(value string) (err error) {
@@ -103,7 +132,7 @@ func (a *loadArgs) target(args []string) (*url.URL, error) {
 func runLoadtest(c call, args loadArgs) int {
 	at, err := args.target(c.args)
 	if err == nil && args.large && args.fixedByLargeMeeting() {
-		err = errors.New("--large-meeting takes only --people, --time, --direct and --json")
+		err = errors.New("--large-meeting takes only --people, --time, --direct, --plain and --json")
 	}
 	if err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord loadtest:", err)
@@ -127,7 +156,7 @@ func runLoadtest(c call, args loadArgs) int {
 	if args.json {
 		table = &loadtest.Table{Out: c.stderr, Live: isTerminal(c.stderr)}
 	}
-	steps, err := loadtest.Run(ctx, server, args.load, table.Show)
+	steps, err := loadtest.Run(ctx, server, args.chosenLoad(), table.Show)
 	end, cancel := context.WithTimeout(context.Background(), toolTimeout)
 	defer cancel()
 	server.Close(end)
@@ -158,6 +187,7 @@ func reportLoad(c call, args loadArgs, steps []loadtest.Step, failed error) int 
 		status = exitFailure
 	}
 	if !args.json {
+		_, _ = fmt.Fprintf(c.stdout, "Negotiated feedback %s.\n", last.Feedback)
 		for _, line := range loadtest.Advice(steps) {
 			_, _ = fmt.Fprintln(c.stdout, line)
 		}

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
@@ -34,6 +35,9 @@ func TestLoadtest(t *testing.T) {
 		if step.People != people || step.Packets < want/2 || step.Packets > want*1.5 || step.Delay.P50 <= 0 || step.Server == nil || step.Server.Cores <= 0 {
 			t.Errorf("%+v, not about %.0f packets", step, want)
 		}
+		if got := step.Feedback.String(); got != "with publishers: nack, rtx, transport-cc; with subscribers: nack, rtx, transport-cc" || step.RTCP == 0 {
+			t.Errorf("%.0f RTCP packets per second, and feedback %s", step.RTCP, got)
+		}
 	}
 	picture, err := os.ReadFile(plot)
 	if err != nil {
@@ -51,6 +55,22 @@ func TestLoadtest(t *testing.T) {
 	}
 }
 
+func TestLoadtestFlagsOverrideTheLoadOfBrowsers(t *testing.T) {
+	for name, c := range map[string]struct {
+		args loadArgs
+		want loadtest.Load
+	}{
+		"default":           {want: loadtest.Load{Simulcast: true, Feedback: true, Loss: 0.01, LossyOneIn: 10}},
+		"--loss=0":          {args: loadArgs{lossGiven: true}, want: loadtest.Load{Simulcast: true, Feedback: true}},
+		"--simulcast=false": {args: loadArgs{simulcastGiven: true}, want: loadtest.Load{Feedback: true, Loss: 0.01, LossyOneIn: 10}},
+		"--plain":           {args: loadArgs{plain: true}},
+	} {
+		if got := c.args.chosenLoad(); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
 // TestLoadtestWords: what is mistyped gets an answer that helps.
 func TestLoadtestWords(t *testing.T) {
 	for _, c := range []struct {
@@ -60,6 +80,7 @@ func TestLoadtestWords(t *testing.T) {
 		{nil, "the server's URL is missing"},
 		{[]string{"--people=many", "x:1"}, `"many" for flag -people: want numbers of viewers`},
 		{[]string{"--loss=200%", "x:1"}, `"200%" for flag -loss: want a percentage`},
+		{[]string{"--fps=0", "x:1"}, `"0" for flag -fps: want a whole number from 1 to 120`},
 		{[]string{"--rooms=0", "x:1"}, `"0" for flag -rooms: want a whole number of at least 1`},
 		{[]string{"--time=soon", "x:1"}, `"soon" for flag -time: want a time`},
 		{[]string{"a:1", "b:1"}, `unexpected argument "b:1"`},

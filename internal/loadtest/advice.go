@@ -19,7 +19,9 @@ func Advice(steps []Step) (lines []string) {
 	if len(carried) == 0 {
 		return lines
 	}
-	if s := carried[len(carried)-1]; s.Server != nil && s.Server.Cores > 0 {
+	if s := carried[len(carried)-1]; s.Reduced() {
+		lines = append(lines, fmt.Sprintf("With %d participants, %.0f %% of the video was of a lower layer, so the full load would cost more.", s.People, 100*s.LowerLayers))
+	} else if s.Server != nil && s.Server.Cores > 0 {
 		lines = append(lines, fmt.Sprintf("One core of the server carries about %.0f such viewers. Plan for half of that.", float64(s.People)/s.Server.Cores))
 	}
 	return lines

@@ -44,7 +44,7 @@ func (f *Fjord) Join(ctx context.Context, p Person) (leave func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	simulcast := false
+	simulcast := p.Client.Variant != ""
 	for _, s := range p.Sources {
 		simulcast = simulcast || len(s.RIDs) > 0
 	}

@@ -1,9 +1,9 @@
 package loadtest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"time"
 
@@ -22,23 +22,45 @@ type Load struct {
 
 	Video     int  // kbit/s of each camera; 0: none
 	Audio     bool // with sound
-	Simulcast bool // cameras send three sizes
+	Simulcast bool // cameras send three layers, of which Video is the top one
+	FrameRate int  // of each camera; 0: 30
+
+	// Feedback has the clients offer transport-cc and REMB, and send what the server negotiates.
+	Feedback bool
 
 	// Relay has the clients use TURN, as the SDKs do.
 	Relay bool
 	// Loss is the share of the packets that clients lose, on their way to them.
 	Loss float64
+	// LossyOneIn limits Loss to one of so many subscribers; 0: all have it.
+	LossyOneIn int
 
 	Joins  int           // clients that join at once; 0: 8
 	Settle time.Duration // before each measurement
 	Window time.Duration // of each measurement
 }
 
-// frameRate is that of every camera.
-const frameRate = 30
+// OfBrowsers adds what browsers bring to a load: simulcast, congestion feedback, and 1 % loss
+// for a tenth of the subscribers.
+func (l Load) OfBrowsers() Load {
+	l.Simulcast, l.Feedback, l.Loss, l.LossyOneIn = true, true, 0.01, 10
+	return l
+}
+
+// lossOf is the loss of the nth subscriber, from 0. Taking the middle of each group rounds the number of lossy ones.
+func (l Load) lossOf(n int) float64 {
+	if l.LossyOneIn > 0 && n%l.LossyOneIn != l.LossyOneIn/2 {
+		return 0
+	}
+	return l.Loss
+}
+
+// MaxFrameRate is the limit of Load.FrameRate.
+const MaxFrameRate = 120
 
 const (
-	defaultJoins = 8
+	defaultFrameRate = 30
+	defaultJoins     = 8
 	// packetRoom is what publishers put into a packet of a frame, at most.
 	packetRoom = 1100
 	// soundSize is a packet of Opus, of which there are 50 a second.
@@ -48,6 +70,7 @@ const (
 // complete fills in what was left out.
 func (l Load) complete() (Load, error) {
 	l.Rooms, l.Publishers = max(l.Rooms, 1), max(l.Publishers, 1)
+	l.FrameRate = cmp.Or(l.FrameRate, defaultFrameRate)
 	if l.Joins <= 0 {
 		l.Joins = defaultJoins
 	}
@@ -88,8 +111,13 @@ func (l Load) expected(n int) int {
 	return l.Publishers * l.tracks()
 }
 
-// taps reports whether media can be counted below Pion, which costs a fifth.
-func (l Load) taps() bool { return runtime.GOOS == "linux" && l.Loss == 0 && !l.Simulcast }
+// topLayer is the index of a camera's best layer.
+func (l Load) topLayer() int {
+	if l.Simulcast {
+		return 2
+	}
+	return 0
+}
 
 // sources makes what a publisher sends. Its name is unique.
 func (l Load) sources(name string) (list []*mediaclient.Source) {
@@ -99,12 +127,12 @@ func (l Load) sources(name string) (list []*mediaclient.Source) {
 	if l.Video == 0 {
 		return list
 	}
-	size, count := frame(l.Video)
-	s := &mediaclient.Source{ID: name + ":picture", Kind: "video", Codec: "VP8", Interval: time.Second / frameRate, Size: size, Packets: count}
+	size, count := l.frame(l.Video)
+	s := &mediaclient.Source{ID: name + ":picture", Kind: "video", Codec: "VP8", Interval: time.Second / time.Duration(l.FrameRate), Size: size, Packets: count}
 	if l.Simulcast {
 		s.RIDs = []string{"l", "m", "h"}
 		for _, share := range []int{16, 5, 1} { // as the SDKs' 150, 500 and 2500 kbit/s
-			size, count := frame(max(l.Video/share, 20))
+			size, count := l.frame(l.Video / share)
 			s.Sizes, s.PacketCounts = append(s.Sizes, size), append(s.PacketCounts, count)
 		}
 	}
@@ -112,8 +140,8 @@ func (l Load) sources(name string) (list []*mediaclient.Source) {
 }
 
 // frame is how the frames of a camera are cut, of so many kbit/s.
-func frame(rate int) (size, count int) {
-	bytes := rate * 1000 / 8 / frameRate
+func (l Load) frame(rate int) (size, count int) {
+	bytes := rate * 1000 / 8 / l.FrameRate
 	count = max(1, (bytes+packetRoom-1)/packetRoom)
 	return max(bytes/count, 40), count
 }

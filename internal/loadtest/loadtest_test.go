@@ -27,36 +27,10 @@ func TestDelays(t *testing.T) {
 	}
 }
 
-// TestArrivals: holes are losses until late packets fill them, and a sample is shown to
-// Pion.
-func TestArrivals(t *testing.T) {
-	v := newViewer(&histogram{}, &histogram{}, true)
-	shown := 0
-	for i := range 160 {
-		if v.arrived(7, uint16(65500+i), 100, time.Now()) {
-			shown++
-		}
-	}
-	if shown != sampledFirst+(160-sampledFirst)/sampled+1 && shown != sampledFirst+(160-sampledFirst)/sampled {
-		t.Errorf("%d packets are shown", shown)
-	}
-	next := uint16(v.streams[7].highest) + 1
-	v.arrived(7, next+2, 100, time.Now())
-	if n := v.lost.Load(); n != 2 {
-		t.Errorf("%d lost instead of 2", n)
-	}
-	v.arrived(7, next, 100, time.Now())
-	if n := v.lost.Load(); n != 1 || v.flowing.Load() != 1 {
-		t.Errorf("%d lost instead of 1, %d streams", n, v.flowing.Load())
-	}
-	if b := v.blocks(); len(b) != 1 || b[0].TotalLost != 1 || b[0].SSRC != 7 || uint16(b[0].LastSequenceNumber) != next+2 {
-		t.Errorf("%+v", b)
-	}
-}
-
 // TestMedia: RTP is found with and without the envelopes of TURN, and nothing else is
 // taken for it.
 func TestMedia(t *testing.T) {
+	var p packet
 	packet := append([]byte{0x80, 96, 1, 2, 0, 0, 0, 0, 0, 0, 0, 9}, make([]byte, 50)...)
 	channel := append([]byte{0x40, 0, 0, byte(len(packet))}, packet...)
 	indication := make([]byte, 20)
@@ -64,13 +38,13 @@ func TestMedia(t *testing.T) {
 	indication = append(indication, 0, 0x12, 0, 3, 1, 2, 3, 0) // another attribute, with its padding
 	indication = append(binary.BigEndian.AppendUint16(append(indication, 0, 0x13), uint16(len(packet))), packet...)
 	for name, b := range map[string][]byte{"direct": packet, "channel": channel, "indication": indication} {
-		if ssrc, number, ok := media(b); !ok || ssrc != 9 || number != 0x102 {
-			t.Errorf("%s: %d %d %v", name, ssrc, number, ok)
+		if ok := p.parse(b); !ok || p.SSRC != 9 || p.SequenceNumber != 0x102 {
+			t.Errorf("%s: %d %d %v", name, p.SSRC, p.SequenceNumber, ok)
 		}
 	}
 	report := append([]byte{0x80, 201}, make([]byte, 30)...)
 	for name, b := range map[string][]byte{"nothing": nil, "RTCP": report, "STUN": append([]byte{0, 1}, make([]byte, 30)...), "cut": indication[:30], "DTLS": append([]byte{22}, make([]byte, 40)...)} {
-		if _, _, ok := media(b); ok {
+		if p.parse(b) {
 			t.Errorf("%s is taken for media", name)
 		}
 	}
@@ -89,7 +63,7 @@ func TestLoads(t *testing.T) {
 	if err != nil || l.People[0] != 20 || l.Rooms != 1 || l.expected(20) != 2 {
 		t.Errorf("%+v, %v", l, err)
 	}
-	if size, count := frame(1000); size*count*8*frameRate < 990_000 || count != 4 {
+	if size, count := l.frame(1000); size*count*8*l.FrameRate < 990_000 || count != 4 {
 		t.Errorf("%d packets of %d bytes", count, size)
 	}
 }

@@ -156,7 +156,7 @@ func (m *Meeting) join(ctx context.Context, speaks, films bool) (*participant, e
 	ctx, cancel := context.WithTimeout(ctx, joinLimit)
 	defer cancel()
 	t, serial := m.test, m.serial.Add(1)
-	p := &participant{viewer: newViewer(&t.delays, &t.first, t.load.taps()), speaks: speaks, heard: make(chan time.Duration, 1)}
+	p := &participant{viewer: t.newViewer(int(serial) - 1), speaks: speaks, heard: make(chan time.Duration, 1)}
 	name := fmt.Sprint("participant-", serial)
 	// With an odd size, the bytes are a valid Opus packet for a browser.
 	p.microphone = &mediaclient.Source{ID: trackID(), Kind: "audio", Codec: "opus", Device: "microphone", Size: soundSize + 1, Level: 25}

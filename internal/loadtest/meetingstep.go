@@ -15,8 +15,8 @@ type MeetingStep struct {
 	Join Join `json:"join"`
 }
 
-// RunMeeting measures a Meeting at each size of l.People; of the other fields, it reads Relay, Settle and
-// Window. It goes on after a step that is overloaded, because bytes and memory still count there.
+// RunMeeting measures a Meeting at each size of l.People; of the other fields, it reads Relay, Feedback,
+// the loss, Settle and Window. It goes on after a step that is overloaded, because bytes and memory still count there.
 func RunMeeting(ctx context.Context, s Server, l Load, done func(MeetingStep)) (steps []MeetingStep, err error) {
 	sizes := slices.Sorted(slices.Values(l.People))
 	if len(sizes) == 0 || sizes[0] < 2 {
@@ -24,6 +24,7 @@ func RunMeeting(ctx context.Context, s Server, l Load, done func(MeetingStep)) (
 	}
 	m := NewMeeting(ctx, s, MeetingOptions{Relay: l.Relay})
 	defer m.End()
+	m.test.load.Feedback, m.test.load.Loss, m.test.load.LossyOneIn = l.Feedback, l.Loss, l.LossyOneIn
 	for _, people := range sizes {
 		if err := m.Grow(ctx, people); err != nil {
 			return steps, err

@@ -1,7 +1,6 @@
 package loadtest
 
 import (
-	"math/rand/v2"
 	"net"
 
 	"github.com/pion/transport/v4"
@@ -41,23 +40,4 @@ func (n *network) ListenPacket(kind, address string) (net.PacketConn, error) {
 		return n.wrap(udp)
 	}
 	return conn, nil
-}
-
-// lossy is a line on which media get lost. What sets up the connection arrives.
-type lossy struct {
-	*net.UDPConn
-	share float64
-}
-
-// ReadFrom implements net.PacketConn.
-func (l *lossy) ReadFrom(b []byte) (int, net.Addr, error) {
-	for {
-		n, from, err := l.UDPConn.ReadFrom(b)
-		if err != nil {
-			return n, from, err
-		}
-		if _, _, ok := media(b[:n]); !ok || rand.Float64() >= l.share {
-			return n, from, nil
-		}
-	}
 }

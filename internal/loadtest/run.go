@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/pion/ice/v4"
-	"github.com/pion/rtcp"
 	"github.com/pion/transport/v4"
 	"github.com/pion/webrtc/v4"
 
@@ -64,11 +63,12 @@ type test struct {
 
 	delays, first histogram
 
-	mu      sync.Mutex
-	leave   []func()
-	sources [][]*mediaclient.Source // by room
-	viewers [][]*viewer
-	people  int // in each room, who watch
+	mu       sync.Mutex
+	feedback Feedback
+	leave    []func()
+	sources  [][]*mediaclient.Source // by room
+	viewers  [][]*viewer
+	people   int // in each room, who watch
 }
 
 // seat is a place that somebody takes.
@@ -76,12 +76,13 @@ type seat struct {
 	room               int
 	name               string
 	publishes, watches bool
+	serial             int // among the subscribers; it selects and seeds the loss
 }
 
 func (t *test) publishers() (list []seat) {
 	for room := range t.load.Rooms {
 		for i := range t.load.Publishers {
-			list = append(list, seat{room, fmt.Sprintf("camera-%d-%d", room, i), true, false})
+			list = append(list, seat{room: room, name: fmt.Sprintf("camera-%d-%d", room, i), publishes: true})
 		}
 	}
 	return list
@@ -115,8 +116,11 @@ func (t *test) join(ctx context.Context, seats []seat) error {
 func (t *test) seat(ctx context.Context, s seat) error {
 	ctx, cancel := context.WithTimeout(ctx, joinLimit)
 	defer cancel()
-	v := newViewer(&t.delays, &t.first, t.load.taps())
+	v := t.newViewer(s.serial)
 	p := Person{Room: fmt.Sprintf("loadtest-%s-%d", t.name, s.room), Name: s.name, Watches: s.watches, Client: mediaclient.Options{Relay: t.load.Relay, Take: v.take}}
+	if t.load.Simulcast {
+		p.Client.Variant = "h"
+	}
 	if s.publishes {
 		p.Sources = t.load.sources(s.name)
 	}
@@ -142,20 +146,8 @@ func (t *test) seat(ctx context.Context, s seat) error {
 
 // equip gives a client its sockets.
 func (t *test) equip(o *mediaclient.Options, v *viewer) error {
-	wrap := func(conn *net.UDPConn) (transport.UDPConn, error) { return conn, nil }
-	switch {
-	case t.load.taps():
-		o.Silent = true
-		o.Connection = func(pc *webrtc.PeerConnection) {
-			t.tasks.Go("report", func(ctx context.Context) error {
-				return v.report(ctx, func(list []rtcp.Packet) error { return pc.WriteRTCP(list) })
-			})
-		}
-		wrap = func(conn *net.UDPConn) (transport.UDPConn, error) { return newTap(conn, v) }
-	case t.load.Loss > 0:
-		wrap = func(conn *net.UDPConn) (transport.UDPConn, error) { return &lossy{conn, t.load.Loss}, nil }
-	}
-	n, err := newNetwork(wrap)
+	o.Silent, o.CongestionFeedback, o.Connection = true, t.load.Feedback, v.connect
+	n, err := newNetwork(func(conn *net.UDPConn) (transport.UDPConn, error) { return newTap(conn, v) })
 	if err != nil {
 		return err
 	}
@@ -171,7 +163,7 @@ func (t *test) step(ctx context.Context, people int) (Step, error) {
 	var seats []seat
 	for i := t.people; i < people; i++ {
 		for room := range t.load.Rooms {
-			seats = append(seats, seat{room, fmt.Sprintf("viewer-%d-%d", room, i), t.load.Meeting, true})
+			seats = append(seats, seat{room: room, name: fmt.Sprintf("viewer-%d-%d", room, i), publishes: t.load.Meeting, watches: true, serial: i*t.load.Rooms + room})
 		}
 	}
 	joined := t.watch(ctx, people)
@@ -219,7 +211,7 @@ func (t *test) watch(ctx context.Context, people int) (stop func()) {
 	return func() { cancel(); <-ended }
 }
 
-// flow waits until all get all tracks, but not for ever: a server with too much to do
+// flow waits until all get all tracks at the top layer, but not indefinitely: an overloaded server
 // never gets there.
 func (t *test) flow(ctx context.Context) {
 	want := int64(t.load.expected(t.people))
@@ -239,7 +231,7 @@ func (t *test) least() int64 {
 	n := int64(1 << 40)
 	for _, room := range t.viewers {
 		for _, v := range room {
-			n = min(n, v.flowing.Load())
+			n = min(n, v.flowing())
 		}
 	}
 	return n

@@ -18,7 +18,7 @@ type Step struct {
 	At         time.Duration `json:"-"`      // since the test began
 	People     int           `json:"people"` // who watch, in all rooms
 	Rooms      int           `json:"rooms"`
-	Packets    float64       `json:"packetsPerSecond"` // that they received
+	Packets    float64       `json:"packetsPerSecond"` // of media that they received, without padding and duplicates
 	Bits       float64       `json:"bitsPerSecond"`
 	Lost       float64       `json:"lost"`                 // share of the packets that never came
 	Delay      Delays        `json:"delayMs"`              // from one client to the other
@@ -26,7 +26,17 @@ type Step struct {
 	Server     *Cost         `json:"server,omitempty"`     // nil: it does not tell
 	Cores      float64       `json:"coresOfTest"`          // that the test itself used
 	Overloaded bool          `json:"overloaded,omitempty"` // much did not arrive, or late: costs say nothing
+
+	Delivered   float64  `json:"delivered"`         // share of the published audio and video frames, of any layer
+	LowerLayers float64  `json:"lowerLayers"`       // share of the received video frames that were not of the top layer
+	Repaired    float64  `json:"repairedPerSecond"` // missing packets that arrived after a NACK
+	Surplus     float64  `json:"surplusPerSecond"`  // padding and duplicates
+	RTCP        float64  `json:"rtcpPerSecond"`     // datagrams that the subscribers sent
+	Feedback    Feedback `json:"feedback"`
 }
+
+// Reduced reports whether the server sent so much video of lower layers that the step understates its cost.
+func (s Step) Reduced() bool { return s.LowerLayers > 0.05 }
 
 // Cost is what a load takes of a server.
 type Cost struct {
@@ -39,27 +49,31 @@ type Cost struct {
 // Limits beyond which a server is overloaded.
 const (
 	mostLost = 0.05
+	mildLoss = 0.005 // from this simulated loss on, a server may rightly pause video
 	mostLate = 500.0 // ms, of 95 %
 	edge     = 100 * time.Millisecond
 )
 
 // snapshot is what was counted until a moment.
 type snapshot struct {
-	at                         time.Time
-	packets, bytes, lost, sent int64
-	delays, first              [370]int64
-	server                     Usage
-	known                      bool
-	own                        time.Duration
+	at time.Time
+	counts
+	sent          int64 // frames that should have arrived
+	feedback      Feedback
+	delays, first [370]int64
+	server        Usage
+	known         bool
+	own           time.Duration
 }
 
 func (t *test) snapshot(ctx context.Context) snapshot {
 	s := snapshot{delays: t.delays.counts(), first: t.first.counts(), own: run.ProcessorTime()}
 	t.mu.Lock()
+	s.feedback = t.feedback
 	for room, viewers := range t.viewers {
 		sent := 0
 		for _, source := range t.sources[room] {
-			sent += source.Sent()
+			sent += source.Frames()
 		}
 		watching := len(viewers)
 		if t.load.Meeting {
@@ -67,9 +81,7 @@ func (t *test) snapshot(ctx context.Context) snapshot {
 		}
 		s.sent += int64(sent * watching)
 		for _, v := range viewers {
-			s.packets += v.packets.Load()
-			s.bytes += v.bytes.Load()
-			s.lost += v.lost.Load()
+			s.add(v.counted())
 		}
 	}
 	t.mu.Unlock()
@@ -88,13 +100,18 @@ func (t *test) between(a, b snapshot, running bool) Step {
 		Running: running, At: b.at.Sub(t.began), People: people, Rooms: t.load.Rooms,
 		Packets: got / seconds, Bits: float64(b.bytes-a.bytes) * 8 / seconds,
 		Delay: between(a.delays, b.delays), FirstFrame: between([370]int64{}, b.first), Cores: (b.own - a.own).Seconds() / seconds,
+		Delivered:   float64(b.frames-a.frames) / float64(max(1, b.sent-a.sent)),
+		LowerLayers: float64(b.lowerFrames-a.lowerFrames) / float64(max(1, b.videoFrames-a.videoFrames)),
+		Repaired:    float64(b.repaired-a.repaired) / seconds, Surplus: max(0, float64(b.arrivals-a.arrivals)-got) / seconds,
+		RTCP: float64(b.rtcp-a.rtcp) / seconds, Feedback: b.feedback,
 	}
 	if all := got + float64(b.lost-a.lost); all > 0 && b.lost > a.lost {
 		s.Lost = float64(b.lost-a.lost) / all
 	}
 	// What is on its way at both ends of a short measurement is not missing.
-	missing := !t.load.Simulcast && got < (1-mostLost-edge.Seconds()/seconds)*float64(b.sent-a.sent)
-	s.Overloaded = missing && t.load.Loss == 0 || s.Lost > mostLost+t.load.Loss || s.Delay.P95 > mostLate
+	missing := s.Delivered < 1-mostLost-edge.Seconds()/seconds
+	loss := t.load.Loss / float64(max(1, t.load.LossyOneIn))
+	s.Overloaded = missing && loss < mildLoss || s.Lost > mostLost+loss || s.Delay.P95 > mostLate
 	if b.known && a.known && got > 0 && b.server.CPU > a.server.CPU {
 		cpu := b.server.CPU - a.server.CPU
 		s.Server = &Cost{

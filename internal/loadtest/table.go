@@ -63,6 +63,8 @@ func (t *Table) Show(s Step) {
 	running := s.Joining || s.Running
 	if s.Overloaded && !running {
 		row.WriteString("  too much")
+	} else if s.Reduced() && !running {
+		row.WriteString("  lower layers")
 	}
 	switch {
 	case t.Live && running:

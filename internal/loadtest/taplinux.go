@@ -79,7 +79,7 @@ func (t *tap) ReadFrom(b []byte) (int, net.Addr, error) {
 			t.next++
 			m := &t.messages[i]
 			datagram := t.memory[i*tapSize:][:m.Size]
-			if ssrc, number, ok := media(datagram); ok && !t.viewer.arrived(ssrc, number, len(datagram), stamp(t.controls[i][:m.Header.Controllen])) {
+			if !t.viewer.arrived(datagram, stamp(t.controls[i][:m.Header.Controllen])) {
 				continue
 			}
 			return copy(b, datagram), net.UDPAddrFromAddrPort(t.names[i].AddrPort()), nil

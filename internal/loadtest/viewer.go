@@ -2,206 +2,214 @@ package loadtest
 
 import (
 	"context"
-	"encoding/binary"
+	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/pion/rtcp"
+	"github.com/pion/rtp"
 	"github.com/pion/webrtc/v4"
 
 	"github.com/fjord-media/fjord/internal/mediaclient"
 )
 
-// sampled is which packets of a stream Pion gets to see when they are counted below it:
-// the first ones, and then one of so many.
-const (
-	sampledFirst = 40
-	sampled      = 16
-)
-
-// viewer counts what comes to a client.
+// viewer connects a client's receiver to its sockets, to Pion and to the clock.
 type viewer struct {
-	delays *histogram
-	first  *histogram // until the first picture
-	tapped bool
-	began  time.Time
+	test     *test
+	topLayer int
+	began    time.Time
+	gap      chan struct{} // a NACK is due
 
-	packets atomic.Int64
-	bytes   atomic.Int64
-	lost    atomic.Int64 // holes in the numbers; late packets fill them
-	flowing atomic.Int64 // tracks that have come
-
-	mu      sync.Mutex
-	streams map[uint32]*stream
-	seen    bool // a picture has come
-	recent  [128]arrival
+	mu       sync.Mutex // test.mu comes first
+	receiver receiver
+	pc       *webrtc.PeerConnection // the one that receives
+	packet   packet                 // reused, so that parsing does not allocate
+	seen     bool                   // video has arrived
+	recent   [128]arrival
 }
 
-// stream is one SSRC.
-type stream struct {
-	base, highest  uint32 // extended sequence numbers
-	count          uint32
-	told, toldLost uint32 // as the newest report has them
-}
-
-// arrival is when a packet came that Pion gets to see.
+// arrival is the time of a packet of the sample.
 type arrival struct {
 	ssrc   uint32
 	number uint16
 	at     time.Time
 }
 
-func newViewer(delays, first *histogram, tapped bool) *viewer {
-	return &viewer{delays: delays, first: first, tapped: tapped, began: time.Now(), streams: map[uint32]*stream{}}
+func (t *test) newViewer(serial int) *viewer {
+	return &viewer{
+		test: t, topLayer: t.load.topLayer(), began: time.Now(), gap: make(chan struct{}, 1),
+		receiver: newReceiver(t.load.lossOf(serial), uint64(serial)),
+	}
 }
 
-// arrived counts a packet. It reports whether it is one of the sample.
-func (v *viewer) arrived(ssrc uint32, number uint16, size int, at time.Time) bool {
-	v.packets.Add(1)
-	v.bytes.Add(int64(size))
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	s := v.streams[ssrc]
-	if s == nil {
-		s = &stream{base: uint32(number), highest: uint32(number)}
-		v.streams[ssrc] = s
-		v.flowing.Add(1)
-	}
-	s.count++
-	if d := int16(number - uint16(s.highest)); d > 0 {
-		v.lost.Add(int64(d) - 1)
-		s.highest += uint32(d)
-	} else if d < 0 {
-		v.lost.Add(-1)
-	}
-	if s.count > sampledFirst && s.count%sampled != 0 {
-		return false
-	}
-	v.recent[number%uint16(len(v.recent))] = arrival{ssrc, number, at}
-	return true
+// connect follows the negotiations of a connection. A client may have another one for publishing.
+func (v *viewer) connect(pc *webrtc.PeerConnection) {
+	var inOrder sync.Mutex // Pion starts a goroutine for each call
+	pc.OnSignalingStateChange(func(state webrtc.SignalingState) {
+		if state != webrtc.SignalingStateStable {
+			return
+		}
+		inOrder.Lock()
+		defer inOrder.Unlock()
+		if remote := pc.CurrentRemoteDescription(); remote != nil && remote.Type == webrtc.SDPTypeAnswer {
+			v.apply(pc, readAnswer(remote.SDP, false))
+		} else if local := pc.CurrentLocalDescription(); local != nil {
+			v.apply(pc, readAnswer(local.SDP, true))
+		}
+	})
 }
 
-// cameAt is when a packet of the sample came; zero: it is not known any more.
-func (v *viewer) cameAt(ssrc uint32, number uint16) time.Time {
+func (v *viewer) apply(pc *webrtc.PeerConnection, n negotiated) {
+	v.test.mu.Lock()
+	v.test.feedback.add(n.Feedback)
+	v.test.mu.Unlock()
+	if !n.receives {
+		return
+	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if a := v.recent[number%uint16(len(v.recent))]; a.ssrc == ssrc && a.number == number {
-		return a.at
+	if v.pc == nil {
+		v.test.tasks.Go("feedback", func(ctx context.Context) error {
+			v.sendFeedback(ctx, pc)
+			return nil
+		})
 	}
-	return time.Time{}
+	v.pc, v.receiver.negotiated = pc, n
+}
+
+// sendFeedback runs until the test or the connection ends.
+func (v *viewer) sendFeedback(ctx context.Context, pc *webrtc.PeerConnection) {
+	// Clients in phase would let the server read their feedback in batches, which real ones do not.
+	next := time.Since(v.began) + rand.N(voiceTransportInterval)
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for pc.ConnectionState() != webrtc.PeerConnectionStateClosed {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		case <-v.gap:
+		}
+		var due []rtcp.Packet
+		v.mu.Lock()
+		now, interval := time.Since(v.began), v.receiver.interval()
+		if now < next {
+			due = v.receiver.requests(now)
+		} else {
+			due, next = v.receiver.periodic(now), next+(now-next).Truncate(interval)+interval
+		}
+		v.receiver.rtcp += int64(len(due))
+		v.mu.Unlock()
+		timer.Reset(next - now)
+		for i := range due {
+			_ = pc.WriteRTCP(due[i : i+1]) // it fails during an ICE restart
+		}
+	}
+}
+
+// arrived takes a datagram from a socket, and reports whether Pion gets it.
+func (v *viewer) arrived(datagram []byte, at time.Time) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	p := &v.packet
+	if !p.parse(datagram) {
+		return true
+	}
+	decrypt, sample := v.receiver.arrived(p, at.Sub(v.began))
+	if sample {
+		v.recent[int(p.SequenceNumber)%len(v.recent)] = arrival{ssrc: p.SSRC, number: p.SequenceNumber, at: at}
+	}
+	if v.receiver.nackDue {
+		select {
+		case v.gap <- struct{}{}:
+		default:
+		}
+	}
+	return decrypt
 }
 
 // take reads a track until it ends.
 func (v *viewer) take(_ string, t *webrtc.TrackRemote) {
-	codec := mediaclient.CodecOf(t)
+	v.test.tasks.Go("sender reports", func(context.Context) error {
+		v.readReports(t)
+		return nil
+	})
+	codec, b := mediaclient.CodecOf(t), make([]byte, 1500)
+	var p rtp.Packet
 	for {
-		p, attributes, err := t.ReadRTP()
+		n, attributes, err := t.Read(b)
 		if err != nil {
 			return
 		}
-		made, ok := mediaclient.MadeAt(codec, p.Payload)
-		if !ok {
-			continue // padding
-		}
-		at := time.Now()
-		if !v.tapped {
-			v.arrived(p.SSRC, p.SequenceNumber, p.MarshalSize(), at)
-		} else if at = v.cameAt(p.SSRC, p.SequenceNumber); at.IsZero() {
-			continue
-		}
-		if attributes.Get(webrtc.AttributeRtxSsrc) == nil { // Pion hands a repeated packet on when it has another one
-			v.delays.add(at.Sub(made))
-		}
-		if t.Kind() == webrtc.RTPCodecTypeVideo {
-			v.picture()
+		if p.Unmarshal(b[:n]) == nil {
+			v.decrypted(codec, &p, attributes.Get(webrtc.AttributeRtxSsrc) != nil)
 		}
 	}
 }
 
-// picture notes the first one.
-func (v *viewer) picture() {
+func (v *viewer) decrypted(codec string, p *rtp.Packet, retransmitted bool) {
+	made, ok := mediaclient.MadeAt(codec, p.Payload)
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if !v.seen {
+	s := v.receiver.find(p.SSRC)
+	if !ok || s == nil {
+		return
+	}
+	if retransmitted {
+		p.Padding = false // it is known to be media
+		v.receiver.fill(s, &packet{Header: p.Header, size: p.MarshalSize()})
+		return
+	}
+	s.decrypted, s.lower = true, s.video && mediaclient.LayerOf(codec, p.Payload) < v.topLayer
+	if a := v.recent[int(p.SequenceNumber)%len(v.recent)]; a.ssrc == p.SSRC && a.number == p.SequenceNumber {
+		v.test.delays.add(a.at.Sub(made))
+	}
+	if s.video && !v.seen {
 		v.seen = true
-		v.first.add(time.Since(v.began))
+		v.test.first.add(time.Since(v.began))
 	}
 }
 
-// reportEvery is how often a client reports what it has received.
-const reportEvery = time.Second
-
-// report tells the server once a second what has come: Pion would see only the sample,
-// and complain of heavy losses.
-func (v *viewer) report(ctx context.Context, write func([]rtcp.Packet) error) error {
-	tick := time.NewTicker(reportEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-		if blocks := v.blocks(); len(blocks) > 0 {
-			_ = write([]rtcp.Packet{&rtcp.ReceiverReport{SSRC: 1, Reports: blocks}}) // it ends with the client
+// readReports notes a track's sender reports until it ends, so that the server can measure the RTT.
+func (v *viewer) readReports(t *webrtc.TrackRemote) {
+	v.mu.Lock()
+	pc := v.pc
+	v.mu.Unlock()
+	if pc == nil {
+		return
+	}
+	for _, r := range pc.GetReceivers() {
+		for r.Track() == t {
+			list, _, err := r.ReadRTCP()
+			if err != nil {
+				return
+			}
+			v.mu.Lock()
+			s := v.receiver.find(uint32(t.SSRC()))
+			for _, p := range list {
+				if report, ok := p.(*rtcp.SenderReport); ok && s != nil && report.SSRC == s.SSRC {
+					s.SenderReport(report.NTPTime, int64(time.Since(v.began)))
+				}
+			}
+			v.mu.Unlock()
 		}
 	}
 }
 
-// maxBlocks is how many a report has room for (RFC 3550 §6.4.2).
-const maxBlocks = 31
-
-func (v *viewer) blocks() (list []rtcp.ReceptionReport) {
+func (v *viewer) counted() counts {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	for ssrc, s := range v.streams {
-		if len(list) == maxBlocks {
-			break
-		}
-		expected := s.highest - s.base + 1
-		lost := expected - min(s.count, expected)
-		b := rtcp.ReceptionReport{SSRC: ssrc, LastSequenceNumber: s.highest, TotalLost: lost & 0xffffff}
-		if since := expected - s.told; since > 0 && lost > s.toldLost {
-			b.FractionLost = uint8(min(255, (lost-s.toldLost)*256/since))
-		}
-		s.told, s.toldLost = expected, lost
-		list = append(list, b)
-	}
-	return list
+	return v.receiver.counts
 }
 
-// media is an RTP packet as it comes from the network, still protected. Its header is in
-// the clear.
-func media(datagram []byte) (ssrc uint32, number uint16, ok bool) {
-	b := unwrap(datagram)
-	if len(b) < 12 || b[0]>>6 != 2 || b[1] >= 192 && b[1] <= 223 {
-		return 0, 0, false
-	}
-	return binary.BigEndian.Uint32(b[8:]), binary.BigEndian.Uint16(b[2:]), true
-}
-
-// unwrap takes the envelope of TURN off: that of a channel, or a Data indication (RFC
-// 8656 §12.4, §11.5).
-func unwrap(b []byte) []byte {
-	if len(b) < 20 {
-		return b
-	}
-	if b[0]>>6 == 1 {
-		return b[4:min(len(b), 4+int(binary.BigEndian.Uint16(b[2:])))]
-	}
-	if b[0] != 0 || b[1] != 0x17 {
-		return b
-	}
-	for a := b[20:]; len(a) >= 4; {
-		size := int(binary.BigEndian.Uint16(a[2:]))
-		if 4+size > len(a) {
-			return b
+// flowing is the number of tracks that arrive at their top layer.
+func (v *viewer) flowing() (n int64) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, s := range v.receiver.streams {
+		if s.decrypted && !s.lower {
+			n++
 		}
-		if binary.BigEndian.Uint16(a) == 0x0013 { // DATA
-			return a[4 : 4+size]
-		}
-		a = a[min(len(a), 4+(size+3)&^3):]
 	}
-	return b
+	return n
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -42,6 +43,8 @@ type Options struct {
 	// Codecs are the video codecs in order of preference: "VP8", "H264", "VP9",
 	// "AV1", "H265"; nil: VP8 and H264.
 	Codecs []string
+	// Variant, if set, is requested for each simulcast track: "l", "m" or "h". Servers send "m" by default.
+	Variant string
 	// Setting, if set, has the last word on how Pion is set up.
 	Setting func(*webrtc.SettingEngine)
 	// Answer, if set, changes the server's answers before Pion reads them.
@@ -54,6 +57,9 @@ type Options struct {
 	// Silent has Pion report nothing of what it receives: somebody else does, who
 	// shows it only some of the packets.
 	Silent bool
+	// CongestionFeedback has a Silent client offer transport-cc and REMB, and put transport-wide sequence
+	// numbers and send times on its packets, as Chromium does. The caller sends the feedback.
+	CongestionFeedback bool
 	// Send takes the client's media events to the server.
 	Send func(mediaEvent []byte) error
 	// Change, if set, alters media events on their way to the server.
@@ -232,7 +238,9 @@ func (c *Client) handleEvent(b []byte) error {
 		return c.poolSlots(e.Data)
 	case "endpointAdded", "endpointRemoved":
 		return c.endpoint(e)
-	case "tracksAdded", "tracksRemoved":
+	case "tracksAdded":
+		return errors.Join(c.remote(e), c.requestVariant(e.Data))
+	case "tracksRemoved":
 		return c.remote(e)
 	case "offerData":
 		return c.offer(e.Data)
@@ -326,13 +334,29 @@ func (c *Client) remote(e Event) error {
 	return nil
 }
 
+func (c *Client) requestVariant(tracksAdded []byte) error {
+	if c.options.Variant == "" {
+		return nil
+	}
+	var f struct {
+		Tracks map[string]struct{ SimulcastConfig struct{ Enabled bool } }
+	}
+	err := json.Unmarshal(tracksAdded, &f)
+	for id, track := range f.Tracks {
+		if track.SimulcastConfig.Enabled {
+			err = errors.Join(err, c.Say("setTargetTrackVariant", true, map[string]any{"trackId": id, "variant": c.options.Variant}))
+		}
+	}
+	return err
+}
+
 // NewAPI prepares Pion with what a browser offers, and loopback.
 func NewAPI(o Options) (*webrtc.API, error) {
 	media := &webrtc.MediaEngine{}
 	if err := registerCodecs(media, o.Codecs); err != nil {
 		return nil, err
 	}
-	registry, err := newInterceptors(media, o.Silent)
+	registry, err := newInterceptors(media, o)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/pion/interceptor"
 	"github.com/pion/interceptor/pkg/nack"
 	"github.com/pion/interceptor/pkg/report"
+	"github.com/pion/sdp/v3"
 	"github.com/pion/webrtc/v4"
 )
 
@@ -38,9 +39,14 @@ func registerCodecs(m *webrtc.MediaEngine, video []string) error {
 	return m.RegisterHeaderExtension(webrtc.RTPHeaderExtensionCapability{URI: "urn:ietf:params:rtp-hdrext:ssrc-audio-level"}, webrtc.RTPCodecTypeAudio)
 }
 
-func newInterceptors(m *webrtc.MediaEngine, silent bool) (*interceptor.Registry, error) {
+func newInterceptors(m *webrtc.MediaEngine, o Options) (*interceptor.Registry, error) {
 	r := &interceptor.Registry{}
-	if silent {
+	if o.Silent {
+		if o.CongestionFeedback { // first, so that a retransmission gets a new transport-wide number
+			if err := offerCongestionFeedback(m, r); err != nil {
+				return nil, err
+			}
+		}
 		return r, addSenders(m, r)
 	}
 	if err := webrtc.RegisterDefaultInterceptors(m, r); err != nil {
@@ -50,6 +56,17 @@ func newInterceptors(m *webrtc.MediaEngine, silent bool) (*interceptor.Registry,
 		return nil, err
 	}
 	return r, nil
+}
+
+func offerCongestionFeedback(m *webrtc.MediaEngine, r *interceptor.Registry) error {
+	m.RegisterFeedback(webrtc.RTCPFeedback{Type: webrtc.TypeRTCPFBGoogREMB}, webrtc.RTPCodecTypeVideo)
+	for _, kind := range []webrtc.RTPCodecType{webrtc.RTPCodecTypeAudio, webrtc.RTPCodecTypeVideo} {
+		m.RegisterFeedback(webrtc.RTCPFeedback{Type: webrtc.TypeRTCPFBTransportCC}, kind)
+		if err := m.RegisterHeaderExtension(webrtc.RTPHeaderExtensionCapability{URI: sdp.ABSSendTimeURI}, kind); err != nil {
+			return err
+		}
+	}
+	return webrtc.ConfigureTWCCHeaderExtensionSender(m, r)
 }
 
 // addSenders adds what a publisher needs: sender reports and retransmissions.

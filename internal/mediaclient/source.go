@@ -12,6 +12,7 @@ import (
 
 	"github.com/pion/rtcp"
 	"github.com/pion/rtp"
+	"github.com/pion/sdp/v3"
 	"github.com/pion/webrtc/v4"
 
 	"github.com/fjord-media/fjord/internal/run"
@@ -50,6 +51,7 @@ type Source struct {
 	keyFrames   atomic.Int64
 	refused     atomic.Int64
 	sent        atomic.Int64
+	frames      atomic.Int64
 }
 
 // layer is one encoding.
@@ -79,6 +81,12 @@ func MadeAt(codec string, payload []byte) (time.Time, bool) {
 	return time.Unix(0, int64(binary.BigEndian.Uint64(payload[size+8:]))), true
 }
 
+// LayerOf is the index of the encoding of a payload that MadeAt accepts.
+func LayerOf(codec string, payload []byte) int {
+	size, _ := head(codec, payload)
+	return int(payload[size+2])
+}
+
 // Disable stops or resumes an encoding by its index.
 func (s *Source) Disable(index int, off bool) { s.disabled[index].Store(off) }
 
@@ -92,6 +100,9 @@ func (s *Source) KeyFrames() int { return int(s.keyFrames.Load()) }
 
 // Sent is how many packets were sent, of all encodings.
 func (s *Source) Sent() int { return int(s.sent.Load()) }
+
+// Frames is how many frames were made, of the first encoding.
+func (s *Source) Frames() int { return int(s.frames.Load()) }
 
 // Refused is how many packets found no path: Pion has none while ICE begins
 // anew.
@@ -226,6 +237,9 @@ func (s *Source) send(ctx context.Context, l *layer) error {
 			l.track.change()
 			l.key.Store(true)
 		}
+		if l.index == 0 {
+			s.frames.Add(1)
+		}
 		key := s.Kind == "video" && l.key.Swap(false)
 		timestamp := uint32(time.Since(start).Seconds()*float64(clock)) + uint32(l.index)*1_000_000 + offset
 		for i := range packets {
@@ -260,6 +274,8 @@ func (s *Source) extend(p *rtp.Packet, l *layer, frame uint32) {
 			value = []byte(s.transceiver.Mid())
 		case e.URI == "urn:ietf:params:rtp-hdrext:sdes:rtp-stream-id" && l.rid != "":
 			value = []byte(l.rid)
+		case e.URI == sdp.ABSSendTimeURI:
+			value, _ = rtp.NewAbsSendTimeExtension(time.Now()).Marshal() // it cannot fail
 		default:
 			continue
 		}

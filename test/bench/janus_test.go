@@ -162,6 +162,9 @@ func (j *janus) Join(ctx context.Context, p loadtest.Person) (leave func(), err 
 	if err == nil {
 		c.pc, err = api.NewPeerConnection(webrtc.Configuration{})
 	}
+	if err == nil && p.Client.Connection != nil {
+		p.Client.Connection(c.pc)
+	}
 	if err == nil && p.Watches {
 		err = j.watch(ctx, c)
 	} else if err == nil {
@@ -223,9 +226,6 @@ func (j *janus) watch(ctx context.Context, c *janusClient) error {
 	}
 	j.mu.Unlock()
 	c.pc.OnTrack(func(t *webrtc.TrackRemote, _ *webrtc.RTPReceiver) { c.person.Client.Take(t.ID(), t) })
-	if c.person.Client.Connection != nil {
-		c.person.Client.Connection(c.pc)
-	}
 	offered, err := c.order(ctx, nil, map[string]any{"request": "join", "ptype": "subscriber", "room": roomNumber(c.person.Room), "streams": streams})
 	if err != nil {
 		return err
@@ -275,7 +275,7 @@ func (c *janusClient) connected(ctx context.Context) error {
 func (c *janusClient) order(ctx context.Context, jsep *webrtc.SessionDescription, body map[string]any) (janusAnswer, error) {
 	message := map[string]any{"janus": "message", "body": body}
 	if jsep != nil {
-		message["jsep"] = jsep
+		message["jsep"] = map[string]any{"type": jsep.Type, "sdp": jsep.SDP, "rid_order": "lmh"} // Janus expects the top layer first otherwise
 	}
 	return c.ask(ctx, message)
 }

@@ -162,12 +162,19 @@ func (c *liveKitClient) publish(ctx context.Context, tasks *run.Group) error {
 		}
 	})
 	for _, s := range c.person.Sources {
+		if len(s.RIDs) > 0 {
+			s.RIDs = []string{"q", "h", "f"} // as LiveKit's SDKs name the layers
+		}
 		if err := s.Attach(up, tasks); err != nil {
 			return err
 		}
 		request := text(text(nil, 1, s.ID), 2, s.ID)
 		if s.Kind == "video" {
 			request = number(number(number(number(request, 3, 1), 4, 1280), 5, 720), 8, 1)
+			for i := range s.RIDs { // VideoLayer: quality, width, height and bitrate
+				bitrate := float64(8*s.Sizes[i]*s.PacketCounts[i]) / s.Interval.Seconds()
+				request = text(request, 9, string(number(number(number(number(nil, 1, uint64(i)), 2, 320<<i), 3, 180<<i), 4, uint64(bitrate))))
+			}
 		} else {
 			request = number(number(request, 8, 2), 13, 1) // without redundancy
 		}
@@ -201,6 +208,9 @@ func (c *liveKitClient) connection(target uint64) (*webrtc.PeerConnection, error
 	if err != nil {
 		return nil, err
 	}
+	if c.person.Client.Connection != nil {
+		c.person.Client.Connection(pc)
+	}
 	pc.OnICECandidate(func(candidate *webrtc.ICECandidate) {
 		if candidate != nil {
 			b, _ := json.Marshal(candidate.ToJSON())
@@ -215,9 +225,6 @@ func (c *liveKitClient) connection(target uint64) (*webrtc.PeerConnection, error
 	}
 	c.down = pc
 	pc.OnTrack(func(t *webrtc.TrackRemote, _ *webrtc.RTPReceiver) { c.person.Client.Take(t.ID(), t) })
-	if c.person.Client.Connection != nil {
-		c.person.Client.Connection(pc)
-	}
 	return pc, nil
 }
 

@@ -49,7 +49,7 @@ func TestBenchMeeting(t *testing.T) {
 	t.Run("load", func(t *testing.T) {
 		fmt.Println("a meeting: 3 speak, 25 send video, each watches 4 thumbnails (target: cores and MB linear from 100; under 1 kB to each other)")
 		table := &loadtest.MeetingTable{Out: os.Stdout}
-		load := loadtest.Load{People: []int{25, 100, 300, 500, 1000}, Relay: true, Settle: 3 * time.Second, Window: 5 * time.Second}
+		load := loadtest.Load{People: []int{25, 100, 300, 500, 1000}, Relay: true, Settle: 3 * time.Second, Window: 5 * time.Second}.OfBrowsers()
 		server, _ := startMeetingNode(t)
 		if _, err := loadtest.RunMeeting(t.Context(), sameCipher{server}, load, table.Show); err != nil {
 			fmt.Println("this machine does not carry the next step:", err)

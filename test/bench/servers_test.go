@@ -3,21 +3,24 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
-	"strings"
+	"strconv"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/pion/dtls/v3"
 	"github.com/pion/webrtc/v4"
+	"golang.org/x/sys/unix"
 
 	"github.com/fjord-media/fjord/internal/loadtest"
 	"github.com/fjord-media/fjord/internal/run"
@@ -32,7 +35,10 @@ type process struct {
 
 // Usage implements loadtest.Server.
 func (p process) Usage(context.Context) (loadtest.Usage, error) {
-	return loadtest.Usage{CPU: cpuTime(p.t, p.pid), Memory: int64(rss(p.t, p.pid))}, nil
+	// The clock of clock_getcpuclockid(3). /proc counts in steps of 10 ms, a tenth of the smallest load.
+	var cpu unix.Timespec
+	err := unix.ClockGettime(int32(^p.pid<<3|2), &cpu)
+	return loadtest.Usage{CPU: time.Duration(cpu.Nano()), Memory: int64(rss(p.t, p.pid))}, err
 }
 
 // ours is a Fjord node.
@@ -61,17 +67,19 @@ func (s sameCipher) Join(ctx context.Context, p loadtest.Person) (func(), error)
 type contender struct {
 	name  string
 	start func(t *testing.T) loadtest.Server
+	// meetings is false for a server that gets only the broadcast.
+	meetings bool
 }
 
 func contenders() []contender {
 	return []contender{
-		{"Fjord", startOurs},
-		{"fjord-livekit", startOursAsLiveKit},
-		{"LiveKit", func(t *testing.T) loadtest.Server { return startLiveKit(t, "") }},
-		{"LiveKit, batch_io", func(t *testing.T) loadtest.Server {
+		{name: "Fjord", start: startOurs, meetings: true},
+		{name: "fjord-livekit", start: startOursAsLiveKit},
+		{name: "LiveKit", start: func(t *testing.T) loadtest.Server { return startLiveKit(t, "") }, meetings: true},
+		{name: "LiveKit, batch_io", meetings: true, start: func(t *testing.T) loadtest.Server {
 			return startLiveKit(t, ", batch_io: {batch_size: 128, max_flush_interval: 2ms}")
 		}},
-		{"Janus", startJanus},
+		{name: "Janus", start: startJanus},
 	}
 }
 
@@ -139,8 +147,6 @@ func startLiveKit(t *testing.T, more string) loadtest.Server {
 	return &liveKit{process: process{t, server.Process.Pid}, at: at, tasks: tasks}
 }
 
-const serverRounds = 3
-
 // benchIP is an address in a network namespace of this test's own: Janus sends no media on
 // loopback.
 const benchIP = "10.77.0.1"
@@ -164,7 +170,12 @@ const benchNetwork = "FJORD_BENCH_NETWORK"
 
 // TestBenchServers: CPU time of each forwarded packet, beside other servers in the same
 // run: medians of three rounds, each server on the first processor, the people on the
-// last.
+// last. These variables change the run:
+//
+//	SERVERS  a regular expression for the servers; by default all but LiveKit without batch_io
+//	LOADS    one for the loads
+//	ROUNDS   the number of rounds
+//	PLAIN    if set, there is no congestion feedback, simulcast or loss
 func TestBenchServers(t *testing.T) {
 	if os.Getenv(benchNetwork) == "" {
 		inNamespace(t)
@@ -174,65 +185,123 @@ func TestBenchServers(t *testing.T) {
 		t.Fatal("it takes two processors")
 	}
 	pinTo(t, os.Getpid(), only(runtime.NumCPU()-1))
-	usual := loadtest.Load{Video: 1000, Audio: true, Relay: true, Settle: time.Second, Window: 4 * time.Second}
-	loads := map[string]loadtest.Load{}
-	broadcast, meeting, rooms := usual, usual, usual
-	broadcast.People = []int{20, 80, 200}
-	meeting.Meeting, meeting.People = true, []int{9}
-	rooms.Meeting, rooms.Rooms, rooms.People = true, 20, []int{3}
-	loads["one camera"], loads["a meeting"], loads["20 rooms of 3"] = broadcast, meeting, rooms
-	for _, name := range []string{"one camera", "a meeting", "20 rooms of 3"} {
-		results := map[string]map[int][]loadtest.Step{}
-		for range serverRounds {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as if started there
+	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("ROUNDS"), "3"))
+	if err != nil {
+		t.Fatal("ROUNDS:", err)
+	}
+	servers, loads := regexp.MustCompile(cmp.Or(os.Getenv("SERVERS"), "(?i)fjord|batch_io|janus")), regexp.MustCompile(os.Getenv("LOADS"))
+	for _, s := range []struct {
+		name string
+		load loadtest.Load
+	}{
+		{name: "one camera", load: loadtest.Load{Video: 1000, People: []int{20, 80, 200}}},
+		{name: "a meeting", load: loadtest.Load{Video: 1000, Meeting: true, People: []int{9}}},
+		{name: "20 rooms of 3", load: loadtest.Load{Video: 1000, Meeting: true, Rooms: 20, People: []int{3}}},
+		{name: "40 voice calls of 2", load: loadtest.Load{Meeting: true, Rooms: 40, People: []int{2}}},
+	} {
+		if !loads.MatchString(s.name) {
+			continue
+		}
+		l := s.load
+		l.Audio, l.Relay, l.Settle, l.Window = true, true, time.Second, 3*time.Second
+		if os.Getenv("PLAIN") == "" {
+			l = l.OfBrowsers()
+		}
+		results := map[string][]loadtest.Step{}
+		for range rounds {
 			for _, c := range contenders() {
-				t.Run(c.name, func(t *testing.T) {
-					server := c.start(t)
-					if server == nil {
-						return // it is not installed
-					}
-					steps, err := loadtest.Run(t.Context(), sameCipher{server}, loads[name], func(loadtest.Step) {})
-					if err != nil {
-						t.Log(c.name, err) // a server may have too much to do
-					}
-					if results[c.name] == nil {
-						results[c.name] = map[int][]loadtest.Step{}
-					}
-					for _, s := range steps {
-						if s.Server != nil && !s.Overloaded {
-							results[c.name][s.People] = append(results[c.name][s.People], s)
-						}
-					}
-				})
+				if servers.MatchString(c.name) && (c.meetings || !l.Meeting) {
+					t.Run(c.name, func(t *testing.T) { results[c.name] = append(results[c.name], c.measure(t, l)...) })
+				}
 			}
 		}
-		compare(name, loads[name], results)
+		compare(s.name, l, results)
 	}
 }
 
-// compare prints the medians of all servers.
-func compare(name string, l loadtest.Load, results map[string]map[int][]loadtest.Step) {
-	for _, people := range l.People {
-		people *= max(l.Rooms, 1)
-		var others []string
-		own := costOf(results["Fjord"][people])
-		for _, c := range contenders()[1:] {
-			if m := costOf(results[c.name][people]); m > 0 {
-				others = append(others, fmt.Sprintf("%s: %.1f (%.1f times as much)", c.name, m, m/own))
-			}
+// measure returns the steps in which the server carried the whole load, and prints why others do not count.
+func (c contender) measure(t *testing.T, l loadtest.Load) (carried []loadtest.Step) {
+	server := c.start(t)
+	if server == nil {
+		return nil // it is not installed
+	}
+	steps, err := loadtest.Run(t.Context(), sameCipher{server}, l, func(loadtest.Step) {})
+	if err != nil {
+		fmt.Printf("%s: %v\n", c.name, err) // an overloaded server is a result, not a failure
+	}
+	for _, s := range steps {
+		if s.Server == nil || s.Overloaded || s.Reduced() {
+			fmt.Printf("%s, %d clients: not counted, with %.1f %% delivered, %.1f %% lost, %.1f %% of lower layers and a p95 of %.0f ms\n",
+				c.name, s.People, 100*s.Delivered, 100*s.Lost, 100*s.LowerLayers, s.Delay.P95)
+			continue
 		}
-		row(fmt.Sprintf("%s, %d people: CPU time of a packet", name, people), fmt.Sprintf("%.1f µs", own), strings.Join(others, "; "))
+		carried = append(carried, s)
+	}
+	return carried
+}
+
+var serverColumns = []struct {
+	head     string
+	decimals int
+	value    func(loadtest.Step) float64
+}{
+	{"µs/packet", 1, perPacket},
+	{"cores", 3, func(s loadtest.Step) float64 { return s.Server.Cores }},
+	{"kB/client", 0, func(s loadtest.Step) float64 { return s.Server.Memory / 1000 }},
+	{"p50 ms", 1, func(s loadtest.Step) float64 { return s.Delay.P50 }},
+	{"p99 ms", 1, func(s loadtest.Step) float64 { return s.Delay.P99 }},
+	{"kbit/s/client", 0, func(s loadtest.Step) float64 { return s.Bits / 1000 / float64(s.People) }},
+	{"delivered %", 1, func(s loadtest.Step) float64 { return 100 * s.Delivered }},
+	{"top layer %", 1, func(s loadtest.Step) float64 { return 100 - 100*s.LowerLayers }},
+	{"lost %", 2, func(s loadtest.Step) float64 { return 100 * s.Lost }},
+	{"repaired/s", 0, func(s loadtest.Step) float64 { return s.Repaired }},
+	{"surplus/s", 0, func(s loadtest.Step) float64 { return s.Surplus }},
+	{"RTCP/s", 0, func(s loadtest.Step) float64 { return s.RTCP }},
+	{"test cores", 2, func(s loadtest.Step) float64 { return s.Cores }},
+}
+
+func perPacket(s loadtest.Step) float64 { return s.Server.PerPacket }
+
+// compare prints the medians of all servers, and the feedback that each has negotiated.
+func compare(name string, l loadtest.Load, results map[string][]loadtest.Step) {
+	for _, clients := range l.People {
+		clients *= max(l.Rooms, 1)
+		stepsOf := func(server string) []loadtest.Step {
+			return slices.DeleteFunc(slices.Clone(results[server]), func(s loadtest.Step) bool { return s.People != clients })
+		}
+		fmt.Printf("%-32s rounds  Fjord/it", fmt.Sprintf("%s, %d clients", name, clients))
+		for _, column := range serverColumns {
+			fmt.Print("  ", column.head)
+		}
+		fmt.Println()
+		for _, c := range contenders() {
+			steps := stepsOf(c.name)
+			if len(steps) == 0 {
+				continue
+			}
+			fmt.Printf("  %-30s %6d  %8.2f", c.name, len(steps), medianOfSteps(stepsOf("Fjord"), perPacket)/medianOfSteps(steps, perPacket))
+			for _, column := range serverColumns {
+				fmt.Printf("  %*.*f", len([]rune(column.head)), column.decimals, medianOfSteps(steps, column.value))
+			}
+			fmt.Println()
+		}
+	}
+	for _, c := range contenders() {
+		if steps := results[c.name]; len(steps) > 0 {
+			fmt.Printf("  %s negotiated %s\n", c.name, steps[0].Feedback)
+		}
 	}
 }
 
-// costOf is the median of a packet's cost.
-func costOf(steps []loadtest.Step) float64 {
+func medianOfSteps(steps []loadtest.Step, value func(loadtest.Step) float64) float64 {
 	if len(steps) == 0 {
 		return 0
 	}
 	var all []float64
 	for _, s := range steps {
-		all = append(all, s.Server.PerPacket)
+		all = append(all, value(s))
 	}
 	slices.Sort(all)
-	return all[len(all)/2]
+	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
 }
