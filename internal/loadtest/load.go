@@ -36,6 +36,7 @@ type Load struct {
 	LossyOneIn int
 
 	Joins  int           // clients that join at once; 0: 8
+	RampUp time.Duration // the longest wait for all tracks at their top layer; 0: 20 s
 	Settle time.Duration // before each measurement
 	Window time.Duration // of each measurement
 }

@@ -1,6 +1,7 @@
 package loadtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -215,7 +216,7 @@ func (t *test) watch(ctx context.Context, people int) (stop func()) {
 // never gets there.
 func (t *test) flow(ctx context.Context) {
 	want := int64(t.load.expected(t.people))
-	ctx, cancel := context.WithTimeout(ctx, flowLimit)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(t.load.RampUp, flowLimit))
 	defer cancel()
 	for pause(ctx, 100*time.Millisecond) == nil {
 		if t.least() >= want {

@@ -79,6 +79,7 @@ func addSenders(m *webrtc.MediaEngine, r *interceptor.Registry) error {
 	if err != nil {
 		return err
 	}
+	r.Add(&repairedRID{})
 	r.Add(reports)
 	r.Add(repeats)
 	return webrtc.ConfigureSimulcastExtensionHeaders(m)

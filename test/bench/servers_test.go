@@ -197,6 +197,8 @@ func TestBenchServers(t *testing.T) {
 	}{
 		{name: "one camera", load: loadtest.Load{Video: 1000, People: []int{20, 80, 200}}},
 		{name: "a meeting", load: loadtest.Load{Video: 1000, Meeting: true, People: []int{9}}},
+		// LiveKit needs about its whole core for 20 rooms, so 10 ensure a comparison.
+		{name: "10 rooms of 3", load: loadtest.Load{Video: 1000, Meeting: true, Rooms: 10, People: []int{3}}},
 		{name: "20 rooms of 3", load: loadtest.Load{Video: 1000, Meeting: true, Rooms: 20, People: []int{3}}},
 		{name: "40 voice calls of 2", load: loadtest.Load{Meeting: true, Rooms: 40, People: []int{2}}},
 	} {
@@ -204,7 +206,7 @@ func TestBenchServers(t *testing.T) {
 			continue
 		}
 		l := s.load
-		l.Audio, l.Relay, l.Settle, l.Window = true, true, time.Second, 3*time.Second
+		l.Audio, l.Relay, l.RampUp, l.Settle, l.Window = true, true, 6*time.Second, time.Second, 3*time.Second
 		if os.Getenv("PLAIN") == "" {
 			l = l.OfBrowsers()
 		}
@@ -232,8 +234,8 @@ func (c contender) measure(t *testing.T, l loadtest.Load) (carried []loadtest.St
 	}
 	for _, s := range steps {
 		if s.Server == nil || s.Overloaded || s.Reduced() {
-			fmt.Printf("%s, %d clients: not counted, with %.1f %% delivered, %.1f %% lost, %.1f %% of lower layers and a p95 of %.0f ms\n",
-				c.name, s.People, 100*s.Delivered, 100*s.Lost, 100*s.LowerLayers, s.Delay.P95)
+			fmt.Printf("%s, %d clients: not counted, with %.2f cores, %.1f %% delivered, %.1f %% lost, %.1f %% of lower layers and a p95 of %.0f ms\n",
+				c.name, s.People, cmp.Or(s.Server, &loadtest.Cost{}).Cores, 100*s.Delivered, 100*s.Lost, 100*s.LowerLayers, s.Delay.P95)
 			continue
 		}
 		carried = append(carried, s)
