@@ -5,7 +5,6 @@ package browser
 import (
 	"fmt"
 	"slices"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -26,11 +25,8 @@ func TestBenchGapsOfLiveKitClients(t *testing.T) {
 		c.start(n)
 	}
 	restart := func(c *lkCall) {
-		if lkControl() != "" { // after one signal, it would wait for the end of the call
-			c.node(0).Signal(c.t, syscall.SIGTERM)
-			time.Sleep(time.Second)
-			c.node(0).Terminate()
-			c.startControl()
+		if lkControl() != "" { // after one SIGTERM it waits for the end of the call, and a second one ends the call
+			kill(c)
 			return
 		}
 		for _, n := range c.Nodes {
