@@ -149,7 +149,7 @@ func rules() []rule {
 func mediaImports() []string {
 	return []string{
 		"sfu/bwe", "sfu/codec", "sfu/feedback", "sfu/jsep", "sfu/rtp", "sfu/srtp", "sfu/tally", "sfu/transport", "sfu/turn", "sfu/vad",
-		"sfu/internal/allocator", "sfu/internal/pacer", "sfu/internal/red", "sfu/internal/svc", "sfu/internal/trunk", "sfu/internal/voice", "internal/run",
+		"sfu/internal/allocator", "sfu/internal/arrivals", "sfu/internal/pacer", "sfu/internal/prefetch", "sfu/internal/red", "sfu/internal/svc", "sfu/internal/trunk", "sfu/internal/voice", "internal/run",
 	}
 }
 

@@ -33,6 +33,12 @@ type Opener struct {
 	streams map[uint32]*received
 	opened  uint64 // packets
 	spare   []byte
+	recent  [4]recentStream // saves the cache misses of the map
+}
+
+type recentStream struct {
+	ssrc  uint32
+	state *received
 }
 
 // received is what is known of one SSRC.
@@ -63,6 +69,7 @@ func (o *Opener) Indexes() map[uint32]uint64 {
 
 // Continue takes the Indexes of another Opener with the same keys. Packets up to them count as replayed.
 func (o *Opener) Continue(indexes map[uint32]uint64) {
+	clear(o.recent[:])
 	for ssrc, index := range indexes {
 		r := &received{highest: index}
 		for i := range r.seen {
@@ -77,7 +84,7 @@ func (o *Opener) Continue(indexes map[uint32]uint64) {
 // ErrReplayed; the packet is of no use then.
 func (o *Opener) Open(packet []byte, headerLen int) ([]byte, error) {
 	ssrc, seq := binary.BigEndian.Uint32(packet[source:]), binary.BigEndian.Uint16(packet[sequence:])
-	r := o.streams[ssrc]
+	r := o.find(ssrc)
 	if r == nil {
 		return o.begin(packet, headerLen, ssrc, seq)
 	}
@@ -103,6 +110,21 @@ func (o *Opener) Open(packet []byte, headerLen int) ([]byte, error) {
 	r.refused = 0
 	o.note(r, index)
 	return out, nil
+}
+
+// find returns nil for an unknown SSRC.
+func (o *Opener) find(ssrc uint32) *received {
+	for _, r := range &o.recent {
+		if r.ssrc == ssrc && r.state != nil {
+			return r.state
+		}
+	}
+	r := o.streams[ssrc]
+	if r != nil {
+		copy(o.recent[1:], o.recent[:])
+		o.recent[0] = recentStream{ssrc: ssrc, state: r}
+	}
+	return r
 }
 
 // begin opens the first packet of an SSRC. A sender may begin with any number:
@@ -143,6 +165,7 @@ func (o *Opener) evict() {
 		}
 	}
 	delete(o.streams, oldest)
+	clear(o.recent[:])
 }
 
 // note counts an authentic packet.

@@ -1,6 +1,10 @@
 package srtp
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/fjord-media/fjord/sfu/internal/prefetch"
+)
 
 // Sealer protects what is sent over one connection.
 type Sealer struct{ session *session }
@@ -17,6 +21,7 @@ func NewSealer(k Keys) (*Sealer, error) {
 // Stream protects the packets of one SSRC. Its owner serialises the calls.
 type Stream struct {
 	session *session
+	keys    [2]prefetch.Range
 	work    scratch
 	begun   bool
 	highest uint16
@@ -26,7 +31,7 @@ type Stream struct {
 // Stream makes the stream of one SSRC. There must never be two of one SSRC
 // under one Sealer: they would use a nonce twice.
 func (s *Sealer) Stream() *Stream {
-	return &Stream{session: s.session, work: s.session.scratch()}
+	return &Stream{session: s.session, keys: [2]prefetch.Range{prefetch.Of(s.session), prefetch.Of(s.session.aead)}, work: s.session.scratch()}
 }
 
 // Seal protects the packet that begins at offset from in buffer, whose header
@@ -76,8 +81,8 @@ func (t *Stream) rollover(seq uint16) uint32 {
 // Prefetch reads what Seal needs into the CPU's cache. Any goroutine may call it, also on nil, and
 // the result means nothing.
 func (t *Stream) Prefetch() uint64 {
-	if t == nil || t.session.aead == nil {
-		return 0
+	if t != nil {
+		prefetch.Load(t.keys[:]...)
 	}
-	return uint64(t.session.aead.Overhead())
+	return 0
 }

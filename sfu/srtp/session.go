@@ -31,15 +31,17 @@ type session struct {
 	salt  [14]byte
 }
 
-func newSession(k Keys) (*session, error) {
+func newSession(k Keys) (*session, error) { return deriveSession(k, 0) }
+
+func deriveSession(k Keys, firstLabel byte) (*session, error) {
 	if k.Profile.MaterialSize() == 0 || len(k.Key) != keySize || len(k.Salt) != k.Profile.saltSize() {
 		return nil, fmt.Errorf("%w %#04x", ErrProfile, uint16(k.Profile))
 	}
-	key, err := derive(k, labelKey, keySize)
+	key, err := derive(k, firstLabel+labelKey, keySize)
 	if err != nil {
 		return nil, err
 	}
-	salt, err := derive(k, labelSalt, k.Profile.saltSize())
+	salt, err := derive(k, firstLabel+labelSalt, k.Profile.saltSize())
 	if err != nil {
 		return nil, err
 	}
@@ -50,9 +52,10 @@ func newSession(k Keys) (*session, error) {
 	}
 	if k.Profile == AEADAES128 {
 		s.aead, err = cipher.NewGCM(s.block)
+		s.block = nil // the AEAD has a copy
 		return s, err
 	}
-	s.auth, err = derive(k, labelAuth, shaKey)
+	s.auth, err = derive(k, firstLabel+labelAuth, shaKey)
 	return s, err
 }
 
