@@ -1,6 +1,7 @@
 package bwe
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,6 +12,8 @@ const (
 	// 1,500 packets per second, four times the longest usual feedback interval.
 	ledgerSize      = 4096
 	firstLedgerSize = 64
+	// maxStragglers is how many overtaken packets wait beside the ring, so that rare losses do not grow it.
+	maxStragglers = 16
 	// overtakenBy ends the wait for a packet: one that was sent this much later has arrived.
 	overtakenBy = int64(2 * time.Second)
 )
@@ -23,6 +26,8 @@ type ledger struct {
 	ring   atomic.Pointer[ring] // atomic for prefetch; nil before the first packet
 	newest int64                // the latest send time of a packet that has arrived
 	bytes  int64                // sent in all
+
+	stragglers []entry
 }
 
 // ring has a length that is a power of two.
@@ -57,12 +62,22 @@ func (l *ledger) sent(seq uint16, size int, now int64) {
 		r = &first
 		l.ring.Store(r)
 	}
-	for len(*r) < ledgerSize && l.awaits(r.slot(seq)) {
+	for len(*r) < ledgerSize && l.awaits(r.slot(seq)) && !l.setAside(*r.slot(seq)) {
 		r = r.doubled()
 		l.ring.Store(r)
 	}
 	*r.slot(seq) = entry{at: now, size: uint32(size), seq: seq, valid: true}
 	l.bytes += int64(size)
+}
+
+// setAside keeps an overtaken packet outside the ring, if there is room.
+func (l *ledger) setAside(e entry) bool {
+	l.stragglers = slices.DeleteFunc(l.stragglers, func(old entry) bool { return !l.awaits(&old) })
+	if e.at >= l.newest || len(l.stragglers) == maxStragglers {
+		return false
+	}
+	l.stragglers = append(l.stragglers, e)
+	return true
 }
 
 func (l *ledger) awaits(e *entry) bool { return e.valid && l.newest-e.at < overtakenBy }
@@ -95,6 +110,11 @@ type found struct {
 func (l *ledger) find(seq uint16) *entry {
 	if r := l.ring.Load(); r != nil {
 		if e := r.slot(seq); e.valid && e.seq == seq {
+			return e
+		}
+	}
+	for i := range l.stragglers {
+		if e := &l.stragglers[i]; e.seq == seq && l.awaits(e) {
 			return e
 		}
 	}

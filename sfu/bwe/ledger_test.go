@@ -12,7 +12,8 @@ func TestLedgerGrowsWithThePacketsThatAwaitFeedback(t *testing.T) {
 		inFlight, lossEvery, size int
 	}{
 		{name: "prompt feedback", inFlight: 40, size: firstLedgerSize},
-		{name: "loss", inFlight: 40, lossEvery: 10, size: 512},
+		{name: "loss", inFlight: 40, lossEvery: 5, size: 512},
+		{name: "rare loss", inFlight: 40, lossEvery: 100, size: firstLedgerSize},
 		{name: "feedback after 20 s", inFlight: ledgerSize - 1, size: ledgerSize},
 	} {
 		var l ledger
@@ -39,5 +40,17 @@ func TestLedgerIsBoundedWithoutFeedback(t *testing.T) {
 	}
 	if got := len(*l.ring.Load()); got != ledgerSize {
 		t.Errorf("%d entries", got)
+	}
+}
+
+func TestLedgerFindsAPacketThatManyHaveOvertaken(t *testing.T) {
+	var l ledger
+	l.sent(0, 123, 1)
+	for i := range uint16(4 * firstLedgerSize) {
+		l.sent(1+i, 1000, 2+int64(i))
+		l.arrived(1 + i)
+	}
+	if got, ok := l.arrived(0); !ok || got != (found{at: 1, size: 123}) {
+		t.Errorf("%+v, %v", got, ok)
 	}
 }

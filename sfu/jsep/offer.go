@@ -73,6 +73,7 @@ func ParseOffer(text string) (Offer, error) {
 	if len(d.MediaDescriptions) > MaxLines {
 		return Offer{}, fmt.Errorf("%w: %d", ErrTooMany, len(d.MediaDescriptions))
 	}
+	detach(&d)
 	o := Offer{AllowMixed: has(d.Attributes, "extmap-allow-mixed")}
 	o.transport(d.Attributes)
 	mids := map[string]bool{}
@@ -94,6 +95,24 @@ func ParseOffer(text string) (Offer, error) {
 		}
 	}
 	return o, nil
+}
+
+// detach copies the strings of a description. They are parts of its text, so a kept ICE fragment or
+// mid would keep the whole offer in memory.
+func detach(d *sdp.SessionDescription) {
+	attributes := func(list []sdp.Attribute) {
+		for i, a := range list {
+			list[i] = sdp.Attribute{Key: strings.Clone(a.Key), Value: strings.Clone(a.Value)}
+		}
+	}
+	attributes(d.Attributes)
+	for _, m := range d.MediaDescriptions {
+		attributes(m.Attributes)
+		m.MediaName.Media = strings.Clone(m.MediaName.Media)
+		for i, format := range m.MediaName.Formats {
+			m.MediaName.Formats[i] = strings.Clone(format)
+		}
+	}
 }
 
 // bundle rejects what would need a connection of its own: there is one for each

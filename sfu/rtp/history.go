@@ -1,7 +1,9 @@
 package rtp
 
 import (
+	"cmp"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -9,18 +11,24 @@ import (
 // who asks for it later shows it no more. Packets are most of what a publisher takes.
 const maxAge = int64(time.Second)
 
+// deliveredAge replaces maxAge for packets that all subscribers have. A new subscriber may begin with them.
+const deliveredAge = maxAge / 2
+
 // History keeps the newest packets of one published stream for all its
 // subscribers' retransmissions and for key frames. It is safe for concurrent
 // use.
 type History struct {
-	mu    sync.Mutex
-	group bool      // see KeepGroup
-	age   int64     // replaces maxAge if it is larger
-	slots []*Packet // by extended sequence number modulo length
-	last  uint64    // highest extended number, 0: none
-	tail  uint64    // nothing is kept below
-	gone  uint64    // highest extended number that was given back for its age
-	key   uint64    // extended number at which the newest key frame begins, 0: none
+	mu        sync.Mutex
+	group     bool      // see KeepGroup
+	age       int64     // replaces maxAge if it is larger
+	delivered int64     // see SetDelivered
+	slots     []*Packet // by extended sequence number modulo length
+	span      atomic.Int64
+	first     uint64 // lowest extended number
+	last      uint64 // highest extended number, 0: none
+	tail      uint64 // nothing is kept below
+	gone      uint64 // highest extended number that was given back for its age
+	key       uint64 // extended number at which the newest key frame begins, 0: none
 
 	// The packets from key up to here, exclusive, have all arrived, and have so many bytes of payload.
 	whole      uint64
@@ -43,6 +51,17 @@ func (h *History) KeepGroup() {
 	defer h.mu.Unlock()
 	h.group = true
 }
+
+// SetDelivered says that all subscribers have the packets that arrived before a time; 0: not known.
+// Those are kept for half a second only, unless KeepFor or KeepGroup applies.
+func (h *History) SetDelivered(before int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.delivered = before
+}
+
+// Span is how many numbers up to the newest one may be kept, or may still arrive. It takes no lock.
+func (h *History) Span() int { return int(h.span.Load()) }
 
 // Size is how many packets fit.
 func (h *History) Size() int { return len(h.slots) }
@@ -73,7 +92,13 @@ func (h *History) Add(p *Packet) bool {
 	if old != nil {
 		old.Release()
 	}
-	h.expire(p.Arrival - max(h.age, maxAge))
+	before := p.Arrival - max(h.age, maxAge)
+	if h.delivered != 0 && h.age == 0 {
+		before = max(before, min(h.delivered, p.Arrival-deliveredAge))
+	}
+	h.expire(before)
+	h.first = min(cmp.Or(h.first, p.Extended), p.Extended)
+	h.span.Store(int64(min(h.last-max(h.gone, h.first)+1, uint64(len(h.slots)))))
 	return true
 }
 

@@ -42,9 +42,9 @@ func (o *Pool) Fit(size int) *Packet {
 	from := &o.sizes[class]
 	p, ok := from.free.Get().(*Packet)
 	if !ok {
-		b := from.slab.take(min((class+1)*sizeStep, MaxSize))
-		p = &Packet{pool: &from.free, data: b.data}
-		runtime.AddCleanup(p, from.slab.give, b)
+		data, b := from.slab.take(min((class+1)*sizeStep, MaxSize))
+		p = &Packet{pool: &from.free, data: data}
+		runtime.AddCleanup(p, buffer.free, b)
 	}
 	p.refs.Store(1)
 	p.size = 0

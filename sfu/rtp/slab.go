@@ -16,56 +16,54 @@ type slab struct {
 }
 
 type block struct {
+	slab   *slab
 	memory []byte
-	free   [][]byte
+	free   []uint16 // offsets
 	count  int
 }
 
-// buffer is a piece of a block; nil: of the Go heap.
+// buffer is a piece of a block. It is small, because each packet's cleanup keeps one on the heap.
 type buffer struct {
-	data []byte
-	from *block
+	from   *block // nil: of the Go heap
+	offset uint16
 }
 
-func (s *slab) take(size int) buffer {
+func (s *slab) take(size int) ([]byte, buffer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.blocks) == 0 {
 		memory, err := allocate(blockSize)
 		if err != nil {
-			return buffer{data: make([]byte, size)}
+			return make([]byte, size), buffer{}
 		}
-		b := &block{memory: memory}
-		for piece := range slices.Chunk(memory, size) {
-			if len(piece) == size {
-				b.free = append(b.free, piece)
-			}
+		b := &block{slab: s, memory: memory, count: blockSize / size, free: make([]uint16, blockSize/size)}
+		for i := range b.free {
+			b.free[i] = uint16(i * size)
 		}
-		b.count = len(b.free)
 		s.blocks = append(s.blocks, b)
 	}
 	last := len(s.blocks) - 1
 	b := s.blocks[last]
-	data := b.free[len(b.free)-1]
+	offset := b.free[len(b.free)-1]
 	if b.free = b.free[:len(b.free)-1]; len(b.free) == 0 {
 		s.blocks = slices.Delete(s.blocks, last, last+1)
 	}
-	return buffer{data, b}
+	return b.memory[offset:][:size:size], buffer{b, offset}
 }
 
-// give takes a buffer back of a packet that nobody can reach any more. A block without
-// others goes back to the system.
-func (s *slab) give(o buffer) {
+// free returns the buffer of a packet that is unreachable. An empty block goes back to the system.
+func (o buffer) free() {
 	b := o.from
 	if b == nil {
 		return
 	}
+	s := b.slab
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(b.free) == 0 {
 		s.blocks = append(s.blocks, b)
 	}
-	b.free = append(b.free, o.data)
+	b.free = append(b.free, o.offset)
 	if len(b.free) == b.count {
 		s.blocks = slices.DeleteFunc(s.blocks, func(o *block) bool { return o == b })
 		release(b.memory)

@@ -234,7 +234,7 @@ func (w *writer) emit() error {
 		return nil
 	}
 	err := w.socket.conn.send(w.buffer)
-	if w.buffer = w.buffer[:0]; cap(w.buffer) > 4096 {
+	if w.buffer = w.buffer[:0]; cap(w.buffer) > 512 {
 		w.buffer = nil // idle sockets hold nothing
 	}
 	return err
