@@ -43,6 +43,7 @@ type train struct {
 	size     int // of each packet with the bytes before it
 	closed   bool
 	framed   bool
+	video    bool
 }
 
 var batches = sync.Pool{New: func() any { return new(Batch) }}
@@ -104,7 +105,7 @@ func (b *Batch) Add(buffer []byte) {
 	if n := len(b.trains); b.joins && n > 0 && b.trains[n-1].take(b.route, len(buffer), size) {
 		return
 	}
-	b.trains = append(b.trains, train{route: b.route, from: from, to: len(buffer), size: size, framed: b.framed})
+	b.trains = append(b.trains, train{route: b.route, from: from, to: len(buffer), size: size, framed: b.framed, video: b.Video})
 }
 
 // take adds a packet, if it fits.
@@ -139,7 +140,7 @@ func (b *Batch) each(t *train) {
 		packet := b.buffer[from:min(from+t.size, t.to)]
 		var c content
 		if t.route.stream != nil {
-			c = contentOf(packet[t.route.headroom():], b.Video)
+			c = contentOf(packet[t.route.headroom():], t.video)
 		}
 		t.route.send(packet, c)
 	}

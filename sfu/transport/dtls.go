@@ -77,7 +77,7 @@ func fingerprintOf(der []byte) (string, error) {
 // dtlsEnd is the packet connection that Pion's DTLS sees.
 type dtlsEnd struct {
 	session *Session
-	in      chan []byte
+	in      chan *[]byte // pointers, because the buffer stays for the whole session
 	done    chan struct{}
 	once    sync.Once
 	over    atomic.Bool // the client has nothing more to say
@@ -98,7 +98,7 @@ type dtlsEnd struct {
 }
 
 func newDTLSEnd(c *Session) *dtlsEnd {
-	return &dtlsEnd{session: c, in: make(chan []byte, dtlsQueue), done: make(chan struct{}), limit: deadline.New()}
+	return &dtlsEnd{session: c, in: make(chan *[]byte, dtlsQueue), done: make(chan struct{}), limit: deadline.New()}
 }
 
 // expect notes the fingerprint of the offer. That of a connection never
@@ -139,7 +139,7 @@ func (d *dtlsEnd) push(b []byte) {
 	}
 	d.mu.Unlock()
 	select {
-	case d.in <- append([]byte(nil), b...):
+	case d.in <- new(bytes.Clone(b)):
 	default: // DTLS repeats
 	}
 }
@@ -204,7 +204,7 @@ func (d *dtlsEnd) sendCloseNotify(alert []byte) {
 func (d *dtlsEnd) ReadFrom(b []byte) (int, net.Addr, error) {
 	select {
 	case p := <-d.in:
-		return copy(b, p), d.LocalAddr(), nil
+		return copy(b, *p), d.LocalAddr(), nil
 	case <-d.done:
 		return 0, nil, net.ErrClosed
 	case <-d.limit.Done():

@@ -8,8 +8,8 @@ import (
 // of a frame at once or nearly so: together they leave with few system calls.
 const frameWait = 500 * time.Microsecond
 
-// frames are the sessions whose newest packet is part of a frame that goes on. The
-// goroutine that reads the socket uses it.
+// frames are the sessions whose newest packet is part of a frame that goes on. Each
+// reader has its own.
 type frames struct {
 	sessions []*Session
 	ready    runQueue // those that wait no longer
@@ -17,10 +17,6 @@ type frames struct {
 }
 
 func (f *frames) add(c *Session, now int64) {
-	if c.waits {
-		return
-	}
-	c.waits = true
 	if len(f.sessions) == 0 {
 		f.since = now
 	}
@@ -36,7 +32,7 @@ func (f *frames) settle(now int64) bool {
 	late := now-f.since >= int64(frameWait)
 	kept := f.sessions[:0]
 	for _, c := range f.sessions {
-		if c.waits = f.waiting(c, late); c.waits {
+		if f.waiting(c, late) {
 			kept = append(kept, c)
 		}
 	}
@@ -51,7 +47,7 @@ func (f *frames) waiting(c *Session, late bool) bool {
 	c.mu.Lock()
 	waits := !c.called && len(c.queue) > 0
 	call := waits && late
-	c.called = c.called || call
+	c.called, c.waits = c.called || call, waits && !late
 	c.mu.Unlock()
 	if call {
 		f.ready = append(f.ready, c)
@@ -74,5 +70,9 @@ func (c *Session) SetVideo(types []uint8) {
 // unfinished reports whether more packets of the same frame follow a protected one.
 func (c *Session) unfinished(packet []byte) bool {
 	t := packet[1]
-	return t < 0x80 && !isRTCP(packet) && c.pictures[t>>6&1].Load()&(1<<(t&63)) != 0
+	return t < 0x80 && !isRTCP(packet) && c.isVideo(t)
+}
+
+func (c *Session) isVideo(payloadType byte) bool {
+	return c.pictures[payloadType>>6&1].Load()&(1<<(payloadType&63)) != 0
 }

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -110,5 +111,23 @@ func TestPace(t *testing.T) {
 	}
 	if p := c.currentPeriod(s.Now(), false); p != idlePeriod {
 		t.Errorf("one without keys: %v", p)
+	}
+}
+
+func TestTickSoonEndsALongPeriod(t *testing.T) {
+	h := ticking{ticks: new(atomic.Int32)}
+	c := &Session{socket: listen(t, Options{}), handler: h}
+	c.SetPeriod(time.Hour)
+	c.SetSendingPeriod(time.Hour)
+	for i, want := range []int32{1, 1, 2, 2} {
+		if i == 2 {
+			c.TickSoon()
+		}
+		now := c.Now() + int64(i)*int64(time.Second)
+		c.heard.Store(now)
+		c.media = now
+		if c.tickIfDue(now, true); h.ticks.Load() != want {
+			t.Fatalf("step %d: %d ticks, want %d", i, h.ticks.Load(), want)
+		}
 	}
 }

@@ -3,10 +3,7 @@ package transport
 import (
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
-
-	psrtp "github.com/pion/srtp/v3"
 
 	"github.com/fjord-media/fjord/sfu/srtp"
 )
@@ -40,7 +37,7 @@ func (c *Session) Export() (keys []byte, state Inherited) {
 	ours, theirs := c.keys[0], c.keys[1]
 	keys = slices.Concat(binary.BigEndian.AppendUint16(nil, uint16(ours.Profile)), theirs.Key, ours.Key, theirs.Salt, ours.Salt)
 	return keys, Inherited{
-		Fingerprint: c.fingerprint, Indexes: c.opener.Indexes(), ControlIndexes: maps.Clone(c.control.in.highest),
+		Fingerprint: c.fingerprint, Indexes: c.opener.Indexes(), ControlIndexes: c.control.in.Indexes(),
 		GCM: ours.Profile == srtp.AEADAES128,
 	}
 }
@@ -70,10 +67,9 @@ func (c *Session) StopControl() map[uint32]uint32 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	indexes := map[uint32]uint32{}
-	for ssrc := range k.senders {
-		indexes[ssrc], _ = k.out.Index(ssrc)
+	if k.out != nil {
+		indexes, k.out = k.out.Indexes(), nil
 	}
-	k.out, k.senders = nil, nil
 	return indexes
 }
 
@@ -86,17 +82,12 @@ func (c *Session) StartSending(indexes map[uint32]uint32) error {
 	if err != nil {
 		return err
 	}
-	out, err := psrtp.CreateContext(ours.Key, ours.Salt, psrtp.ProtectionProfile(ours.Profile))
+	out, err := srtp.NewControl(ours, indexes)
 	if err != nil {
 		return err
 	}
-	senders := map[uint32]struct{}{}
-	for ssrc, index := range indexes {
-		out.SetIndex(ssrc, index)
-		senders[ssrc] = struct{}{}
-	}
 	k.mu.Lock()
-	k.out, k.senders = out, senders
+	k.out = out
 	k.mu.Unlock()
 	c.sealer.Store(sealer)
 	return nil
@@ -108,7 +99,7 @@ func (c *Session) startReceiving(ours, theirs srtp.Keys, state Inherited) error 
 		return err
 	}
 	opener.Continue(state.Indexes)
-	in, err := newControlOpener(theirs, state.ControlIndexes)
+	in, err := srtp.NewControl(theirs, state.ControlIndexes)
 	if err != nil {
 		return err
 	}

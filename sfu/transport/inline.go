@@ -42,34 +42,52 @@ func (q *runQueue) run(s *Socket, now, budget int64) {
 			c.wakeMedia()
 		}
 	}
-	end := now + budget
-	for _, c := range kept {
-		if now < end {
-			now = c.serveInline(now)
+	kept.serve(s, now, now+budget)
+	q.reset()
+}
+
+// tick is run for ticks, whose cost does not follow that of a session's packets.
+func (q *runQueue) tick(s *Socket, now int64) {
+	kept := (*q)[:0]
+	for _, c := range *q {
+		if c.inline.Load() && !c.largeFanOut.Load() && !s.noInline.Load() {
+			c.sets.next.Store(c.sets.control.Load())
+			kept = append(kept, c)
 		} else {
 			c.wakeMedia()
 		}
 	}
+	kept.serve(s, now, now+inlineBudget)
 	q.reset()
+}
+
+// serve serves sessions until a deadline, and wakes the rest.
+func (q *runQueue) serve(s *Socket, now, deadline int64) {
+	sessions := *q
+	if len(sessions) == 0 {
+		return
+	}
+	p, _ := passes.Get().(*pass)
+	sessions[0].sets.next.Load().Load()
+	for i, c := range sessions {
+		if now >= deadline {
+			c.wakeMedia()
+			continue
+		}
+		if i+1 < len(sessions) {
+			sessions[i+1].sets.next.Load().Load()
+		}
+		if now = p.serve(c, now); p.full() {
+			now = p.end(s, now)
+		}
+	}
+	p.end(s, now)
+	passes.Put(p)
 }
 
 func (q *runQueue) reset() {
 	clear(*q)
 	*q = (*q)[:0]
-}
-
-// serveInline returns the time at its end.
-func (c *Session) serveInline(now int64) (end int64) {
-	defer func() {
-		if v := recover(); v != nil { // the session stays busy, so nothing follows
-			c.mu.Lock()
-			c.crash = c.panicError(v)
-			c.mu.Unlock()
-			c.stop()
-			end = c.socket.Now()
-		}
-	}()
-	return c.serve(now)
 }
 
 // noteCost keeps a slowly falling maximum, because cheap audio alternates with video.

@@ -116,3 +116,20 @@ func TestTicksResumeAfterTheLastSession(t *testing.T) {
 		c.Close()
 	}
 }
+
+func TestSessionStaysBusyUntilItsPacketsHaveLeft(t *testing.T) {
+	c := &Session{socket: listen(t, Options{}), wake: make(chan struct{}, 1)}
+	c.due.Store(1 << 62)
+	var first, second pass
+	ran := false
+	first.serve(c, 1)
+	c.calls = append(c.calls, func() { ran = true })
+	if second.end(c.socket, second.serve(c, 1)); ran {
+		t.Fatal("a second pass has overtaken the first")
+	}
+	first.end(c.socket, 1)
+	wait.Receive(t, "the wake-up for the work that has waited", c.wake)
+	if second.serve(c, 1); !ran {
+		t.Error("the work is lost")
+	}
+}

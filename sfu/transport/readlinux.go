@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fjord-media/fjord/internal/rawio"
+	"github.com/fjord-media/fjord/sfu/internal/prefetch"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/turn"
 )
@@ -30,8 +31,10 @@ type inbox struct {
 	localAddrs *localAddrs
 	frames     frames
 	rate       readRate
-	newest     int64 // arrival
-	timed      bool  // the socket has a deadline, at which frames stop waiting
+	newest     int64                // arrival
+	timed      bool                 // the socket has a deadline, at which frames stop waiting
+	routes     [readMessages]*Route // nil: not established
+	datagrams  [readMessages][]byte
 	messages   [readMessages]rawio.Message
 	parts      [readMessages]unix.Iovec
 	names      [readMessages]rawio.Sockaddr
@@ -39,15 +42,26 @@ type inbox struct {
 	buffers    [readMessages][rtp.MaxSize]byte
 }
 
-// readUDP reads datagrams until the socket is closed: those to the private address, if it is given.
-func (s *Socket) readUDP(ctx context.Context, private *localAddr) error {
-	in := &inbox{socket: s, udp: s.portOf(private).udp, private: private, localAddrs: newLocalAddrs(s.raw, s.LocalAddr().Addr())}
+func (s *Socket) newInbox(port *udpPort) *inbox {
+	in := &inbox{socket: s, udp: port.udp, localAddrs: newLocalAddrs(port.raw, s.LocalAddr().Addr())}
 	in.prepare(readMessages)
+	return in
+}
+
+// readUDP reads the datagrams to the private address until the socket is closed.
+func (s *Socket) readUDP(ctx context.Context, private *localAddr) error {
+	in := s.newInbox(private.port)
+	in.private = private
+	return in.read(ctx)
+}
+
+// read reads datagrams until the socket is closed.
+func (in *inbox) read(ctx context.Context) error {
 	for {
 		err := in.udp.ready.Read(in.receive)
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			in.deliverAll(s.Now())
+			in.deliverAll(in.socket.Now())
 		case err != nil || ctx.Err() != nil:
 			return nil // closed
 		}
@@ -66,10 +80,14 @@ func (in *inbox) receive(uintptr) bool {
 		}
 		now = s.Now()
 		wall := in.wallClock()
+		in.resolve(n)
 		for i := range n {
 			in.deliverOne(i, now, wall)
 		}
 		in.prepare(n)
+		if in.private == nil && !in.rate.feedback {
+			s.readers.datagrams.Add(int64(n))
+		}
 		if in.rate.add(n, now) {
 			in.setPolling(in.rate.polling)
 		}
@@ -91,7 +109,7 @@ func (in *inbox) receive(uintptr) bool {
 func (in *inbox) setPolling(on bool) {
 	in.udp.watchSocket(!on)
 	value := 0
-	if on {
+	if on && !in.rate.feedback {
 		value = 1
 	}
 	_ = unix.SetsockoptInt(in.udp.socketFD, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, value) // without it, the time of the read counts
@@ -130,16 +148,32 @@ func (in *inbox) deliverAll(now int64) {
 	in.frames.ready.run(s, now, in.rate.budget())
 }
 
+// resolve finds the routes of the first n messages.
+func (in *inbox) resolve(n int) {
+	s := in.socket
+	s.mu.RLock()
+	for i := range n {
+		in.routes[i], in.datagrams[i] = s.established(in.names[i].AddrPort(), in.buffers[i][:in.messages[i].Size])
+		if r := in.routes[i]; r != nil {
+			prefetch.Object(r.owner.Load())
+		}
+	}
+	s.mu.RUnlock()
+}
+
 // deliverOne hands a datagram on.
 func (in *inbox) deliverOne(i int, now, wall int64) {
-	size, control := int(in.messages[i].Size), in.controls[i][:in.messages[i].Header.Controllen]
-	p := in.socket.pool.Fit(size)
-	p.SetSize(copy(p.Buffer(), in.buffers[i][:size]))
+	control := in.controls[i][:in.messages[i].Header.Controllen]
+	p := in.socket.pool.Fit(len(in.datagrams[i]))
+	p.SetSize(copy(p.Buffer(), in.datagrams[i]))
 	p.Arrival = in.arrival(control, now, wall)
-	v := via{frames: &in.frames}
-	if in.private != nil {
-		v = via{localAddr: in.private} // without frames, because Session.waits belongs to the other reader
-	} else if in.localAddrs.enabled {
+	v := via{frames: &in.frames, localAddr: in.private}
+	if r := in.routes[i]; r != nil {
+		in.routes[i] = nil
+		in.socket.deliver(p, r, v.frames)
+		return
+	}
+	if in.private == nil && in.localAddrs.enabled {
 		v.localAddr = in.localAddrs.find(control)
 	}
 	in.socket.demux(p, turn.Flow{Addr: in.names[i].AddrPort()}, v)

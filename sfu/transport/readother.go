@@ -28,3 +28,14 @@ func (s *Socket) readUDP(ctx context.Context, private *localAddr) error {
 		s.demux(p, turn.Flow{Addr: netip.AddrPortFrom(from.Addr().Unmap(), from.Port())}, via{localAddr: private})
 	}
 }
+
+// readers is one goroutine on this system.
+type readers struct{}
+
+func (readers) start(s *Socket) {
+	s.tasks.Go("udp", func(ctx context.Context) error { return s.readUDP(ctx, nil) })
+}
+
+func (readers) balance(*Socket, int64) {}
+
+func (readers) close() error { return nil }

@@ -20,6 +20,7 @@ type Route struct {
 	name      sockaddr         // addr, for the kernel
 	singly    atomic.Int64     // until when packets are sent one by one; 0: the kernel has refused nothing
 	owner     atomic.Pointer[Session]
+	listed    atomic.Bool // see Socket.establish
 
 	checked   atomic.Pointer[generation] // whose credentials the newest check had
 	nominated atomic.Pointer[generation] // the same of the newest that nominated the route, or found it in use

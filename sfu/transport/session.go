@@ -2,16 +2,12 @@ package transport
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
-	"math"
 	"net/netip"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	psrtp "github.com/pion/srtp/v3"
 
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/rtp"
@@ -47,17 +43,20 @@ type Session struct {
 	due         atomic.Int64 // the next tick
 	inline      atomic.Bool  // see AllowInline
 	largeFanOut atomic.Bool
-	cost        atomic.Int64     // ns that a batch takes, see noteCost
-	turn        int64            // multiple of tickPeriod, see nextTick
-	waits       bool             // is among the frames that wait; of the goroutine that reads the socket
+	cost        atomic.Int64 // ns that a batch takes, see noteCost
+	turn        int64        // multiple of tickPeriod, see nextTick
+	sets        workingSets
 	pictures    [2]atomic.Uint64 // a bit for each payload type of video
 
 	// of the goroutine that has set busy
-	media   int64 // when the client sent media last
-	batches int
-	batch   []arrival
-	opened  []*rtp.Packet
-	timer   *time.Timer // for ticks between those of the socket
+	media         int64 // when the client sent media last
+	batches       int
+	sampled       int64 // the arrival whose latency the pass measures; 0: none
+	out           *Batch
+	sendingPeriod time.Duration
+	batch         []arrival
+	opened        []*rtp.Packet
+	timer         *time.Timer // for ticks between those of the socket
 
 	// guarded by socket.mu
 	closed      bool
@@ -68,10 +67,11 @@ type Session struct {
 	mu          sync.Mutex
 	queue       []arrival
 	called      bool // the media goroutine is about to take the queue
-	busy        bool // a goroutine is in serve
+	waits       bool // it is among the frames of a reader
+	busy        bool // it is in a pass
 	again       bool // another has tried meanwhile
 	stopped     bool
-	crash       error // of serveInline
+	crash       error // of a pass
 	started     bool  // DTLS
 	opener      *srtp.Opener
 	control     *control     // RTCP; nil: no keys yet
@@ -86,20 +86,12 @@ type arrival struct {
 	route  *Route
 }
 
-// control protects RTCP (RFC 3711 §3.4), which is rare: Pion does it.
-type control struct {
-	in      *controlOpener
-	mu      sync.Mutex
-	out     *psrtp.Context      // nil while another node may send
-	senders map[uint32]struct{} // the SSRCs of out
-}
-
 // NewSession makes the connection to a client; name is for logs. Errors:
 // ErrClosed.
 func (s *Socket) NewSession(name string, h Handler) (*Session, error) {
 	c := &Session{candidate: s.Candidate(), socket: s, name: name, handler: h, done: make(chan struct{}), wake: make(chan struct{}, 1), tally: s.options.Tally.Shard()}
 	c.dtls, c.fingerprint = newDTLSEnd(c), s.print
-	c.turn = s.turns.Add(1) % idleTicks * int64(tickPeriod)
+	c.turn = s.turns.Add(1) / passSessions % idleTicks * int64(tickPeriod)
 	c.heard.Store(s.Now())
 	c.timer = run.Timer(tickPeriod, run.LogPanic, c.wakeMedia)
 	s.mu.Lock()
@@ -126,32 +118,6 @@ func (c *Session) Transmit(b *Batch) { b.Flush() }
 
 // Silence implements Transport.
 func (c *Session) Silence() int64 { return c.socket.Now() - c.heard.Load() }
-
-// SendRTCP implements Transport.
-func (c *Session) SendRTCP(packet []byte) error {
-	c.mu.Lock()
-	k := c.control
-	c.mu.Unlock()
-	r := c.route.Load()
-	if k == nil || r == nil {
-		return ErrNotReady
-	}
-	k.mu.Lock()
-	if k.out == nil {
-		k.mu.Unlock()
-		return ErrNotReady
-	}
-	sealed, err := k.out.EncryptRTCP(nil, packet, nil)
-	if err == nil {
-		k.senders[binary.BigEndian.Uint32(packet[4:])] = struct{}{}
-	}
-	k.mu.Unlock()
-	if err != nil {
-		return fmt.Errorf("protect RTCP: %w", err)
-	}
-	r.sendControl(sealed)
-	return nil
-}
 
 // checked notes an authentic check: the client lives, and perhaps nominated
 // its route. The one in use needs no nomination with new credentials: a client
@@ -249,17 +215,22 @@ func (c *Session) enqueue(p *rtp.Packet, r *Route, f *frames) {
 		}
 		return
 	}
+	if len(c.queue) == 0 {
+		c.expect(p.Bytes())
+	}
 	c.queue = append(c.queue, arrival{p, r})
 	waits := f != nil && !c.called && c.unfinished(p.Bytes())
 	call := !waits && !c.called
 	c.called = c.called || call
+	begins := waits && !c.waits
+	c.waits = c.waits || waits
 	c.mu.Unlock()
 	switch {
 	case call && f != nil:
 		f.ready = append(f.ready, c)
 	case call:
 		c.wakeMedia()
-	case waits:
+	case begins:
 		f.add(c, p.Arrival)
 	}
 }
@@ -291,7 +262,9 @@ func (c *Session) mediaLoop(ctx context.Context) (err error) {
 		if stopped {
 			return crash
 		}
-		c.serve(c.socket.Now())
+		p, _ := passes.Get().(*pass)
+		p.end(c.socket, p.serve(c, c.socket.Now()))
+		passes.Put(p)
 	}
 	return nil
 }
@@ -308,85 +281,16 @@ func (c *Session) panicError(v any) error {
 	return &run.PanicError{Name: "session " + c.name, Value: v, Stack: debug.Stack()}
 }
 
-// serve does the media goroutine's work once, and returns the time at its end. While another
-// goroutine is at it, that one wakes the media goroutine afterwards.
-func (c *Session) serve(start int64) (now int64) {
-	c.mu.Lock()
-	if c.busy || c.stopped {
-		c.again = true
-		c.mu.Unlock()
-		return start
-	}
-	c.batch, c.queue, c.called, c.busy = c.queue, c.batch[:0], false, true
-	opener, control, calls := c.opener, c.control, c.calls
-	c.calls = nil
-	c.mu.Unlock()
-	for _, call := range calls {
-		call()
-	}
-	if len(c.batch) > 0 {
-		c.opened = c.measure(c.batch, c.opened[:0], opener, control)
-	}
-	if now = c.socket.Now(); len(c.batch) > 0 {
-		if c.noteCost(now - start); len(c.opened) > 0 {
-			c.media = now
-		}
-	}
-	due := c.due.Load()
-	if now >= due {
-		c.expireRoutes()
-		c.handler.Tick(now)
-		due = math.MaxInt64
-	}
-	if next := c.nextTick(now, c.currentPeriod(now, opener != nil)); next < due {
-		if c.due.Store(next); next%int64(tickPeriod) != 0 { // else see tickSessions
-			c.timer.Reset(time.Duration(next - now))
-		}
-	}
-	c.mu.Lock()
-	again := c.again
-	c.busy, c.again = false, false
-	c.mu.Unlock()
-	if again {
-		c.wakeMedia()
-	}
-	return now
-}
-
-// currentPeriod is the time between ticks at present.
-func (c *Session) currentPeriod(now int64, connected bool) time.Duration {
-	if now-c.heard.Load() > idleAfter || !connected {
-		return idlePeriod
-	}
-	period := tickPeriod
-	if n := c.period.Load(); n > 0 {
-		period = time.Duration(n)
-	}
-	if now-c.media < idleAfter {
-		return min(period, tickPeriod)
-	}
-	return period
-}
-
-// nextTick is when a tick comes that falls on a multiple of the period, as those of all
-// sessions: one timer of the process wakes them all. Those that tick rarely take turns.
-func (c *Session) nextTick(now int64, period time.Duration) int64 {
-	return now + int64(period) - (now+c.turn)%int64(period)
-}
-
 // sampling is how many batches there are for each that is measured: clocks cost.
 const sampling = 8
 
 // measure takes a batch, and now and then looks at the clock.
 func (c *Session) measure(batch []arrival, media []*rtp.Packet, opener *srtp.Opener, k *control) []*rtp.Packet {
-	if c.batches++; c.batches%sampling != 1 {
-		return c.openPackets(batch, media, opener, k)
+	if c.batches++; c.batches%sampling == 1 {
+		c.sampled = batch[0].packet.Arrival
+		c.tally.Queue.Observe(c.socket.Now() - c.sampled)
 	}
-	at := batch[0].packet.Arrival
-	c.tally.Queue.Observe(c.socket.Now() - at)
-	media = c.openPackets(batch, media, opener, k)
-	c.tally.Latency.Observe(c.socket.Now() - at)
-	return media
+	return c.openPackets(batch, media, opener, k)
 }
 
 // openPackets opens packets and hands them on in the order they came.
@@ -409,6 +313,7 @@ func (c *Session) openPackets(batch []arrival, media []*rtp.Packet, opener *srtp
 		if a.route != from {
 			from = a.route
 			c.markHeard(from, p.Arrival)
+			c.socket.establish(from)
 		}
 	}
 	if len(media) > 0 {
@@ -436,16 +341,6 @@ func openRTP(p *rtp.Packet, opener *srtp.Opener) bool {
 	return p.Parse() == nil
 }
 
-func (c *Session) takeRTCP(a arrival, k *control) {
-	plain, err := k.in.open(a.packet.Bytes())
-	if err != nil {
-		return
-	}
-	c.dtls.finish()
-	c.markHeard(a.route, a.packet.Arrival)
-	c.handler.RTCP(plain, a.packet.Arrival)
-}
-
 // Close implements Transport.
 func (c *Session) Close() {
 	s := c.socket
@@ -465,16 +360,16 @@ func (c *Session) Close() {
 		}
 		r.owner.Store(nil)
 	}
+	if r := c.current(); r != nil && s.relayed[r.addr] == r {
+		delete(s.relayed, r.addr)
+		r.listed.Store(false)
+	}
 	c.direct, c.known = nil, nil
 	s.mu.Unlock()
 	c.dtls.shut()
 	close(c.done)
 	c.stop()
 }
-
-// SetPeriod changes the time between ticks; 0: the usual one. It is not longer than that
-// while the client sends media.
-func (c *Session) SetPeriod(d time.Duration) { c.period.Store(int64(d)) }
 
 // Now is the socket's clock.
 func (c *Session) Now() int64 { return c.socket.Now() }

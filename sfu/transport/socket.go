@@ -64,6 +64,7 @@ type Socket struct {
 	print    string // fingerprint of cert
 	pool     rtp.Pool
 	tasks    *run.Group
+	readers  readers
 	alarm    *alarm        // of tickSessions
 	opened   chan struct{} // tells it of a new session
 
@@ -76,6 +77,7 @@ type Socket struct {
 	mu       sync.RWMutex
 	closed   bool
 	direct   map[netip.AddrPort]*Route // paths without TURN
+	relayed  map[netip.AddrPort]*Route // see establish
 	byUfrag  map[string]*generation
 	sessions map[*Session]struct{}
 	streams  map[*stream]struct{} // TCP connections
@@ -101,7 +103,7 @@ func Listen(o Options) (*Socket, error) {
 	s := &Socket{
 		options: o, log: o.Logger, start: time.Now(), tasks: run.NewGroup(context.Background(), "media", o.Logger),
 		direct: map[netip.AddrPort]*Route{}, byUfrag: map[string]*generation{}, sessions: map[*Session]struct{}{}, streams: map[*stream]struct{}{},
-		greeting: make(chan struct{}, o.greetings), unsent: o.Tally.Shard(), opened: make(chan struct{}, 1),
+		relayed: map[netip.AddrPort]*Route{}, greeting: make(chan struct{}, o.greetings), unsent: o.Tally.Shard(), opened: make(chan struct{}, 1),
 	}
 	var err error
 	if s.cert, s.print, err = newCertificate(); err != nil {
@@ -122,7 +124,7 @@ func Listen(o Options) (*Socket, error) {
 		return nil, errors.Join(err, s.closeSockets())
 	}
 	s.turn = turn.NewServer(s.Candidate())
-	s.tasks.Go("udp", func(ctx context.Context) error { return s.readUDP(ctx, nil) })
+	s.readers.start(s)
 	for _, l := range s.listeners() {
 		s.tasks.Go("tcp", func(ctx context.Context) error { return s.accept(ctx, l) })
 	}
@@ -159,7 +161,7 @@ func (s *Socket) listeners() []*net.TCPListener {
 }
 
 func (s *Socket) closeSockets() error {
-	err := s.udp.Close()
+	err := errors.Join(s.readers.close(), s.udp.Close())
 	if at := s.private.Load(); at != nil {
 		err = errors.Join(err, at.port.udp.Close())
 	}
@@ -216,6 +218,7 @@ func (s *Socket) sweep(ctx context.Context) error {
 		case <-tick.C:
 			if !run.JustWoke(refreshLimit) { // else nobody could refresh anything
 				s.turn.Expire(s.Now())
+				s.forgetRelayed()
 			}
 		}
 	}

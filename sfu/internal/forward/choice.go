@@ -27,6 +27,7 @@ type choice struct {
 	pending int  // waits for its key frame; none: no change
 	paused  bool // by the subscriber: current and pending are none
 	reason  string
+	settled bool // the last result of choose
 
 	// What the allocator has granted.
 	limit       int  // bit/s, compared with declared bitrates
@@ -120,7 +121,11 @@ func (d *downTrack) choose(now int64) (settled bool) {
 	if needed == none && c.current != none && d.needsKeyFrame(now) {
 		needed = c.current
 	}
-	settled = c.paused || needed == none && c.current != none && !d.keyFrames.wanted && !d.track.Simulcast()
+	settled = c.paused || needed == none && c.current != none && !d.keyFrames.wanted && d.hasTarget()
+	if c.settled && !settled {
+		d.down.tickSoon()
+	}
+	c.settled = settled
 	if suspended := c.suspended || !c.paused && d.track.trunkPaused.Load(); suspended != c.notified {
 		c.notified = suspended
 		d.link.emit(Suspended{Track: d.track, On: suspended})

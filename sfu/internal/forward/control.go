@@ -30,6 +30,9 @@ func (s Side) RTP(batch []*rtp.Packet) {
 
 // Tick sends the feedback that is due, and chooses layers.
 func (s Side) Tick(now int64) {
+	if s.uplink && now >= s.link.up.report || !s.uplink && now >= s.link.down.report {
+		s.updateWorkingSets()
+	}
 	if s.uplink {
 		s.link.up.tick(now)
 	}
@@ -66,10 +69,15 @@ func (d *downlink) feedback(p rtcp.Packet, arrival int64) {
 			d.keyFrame(f.SSRC, arrival)
 		}
 	case *rtcp.TransportLayerNack:
+		d.delivery.noteLoss(arrival)
 		d.resend(p, arrival)
 	case *rtcp.ExtendedReport:
 		d.referenceTime(p, arrival)
 	case *rtcp.TransportLayerCC:
 		d.congestion(p, arrival)
+		if d.pacing.rate.Load() != 0 { // a paced packet's send time says nothing about its place in the history
+			d.delivery.noteLoss(arrival)
+		}
+		d.delivery.confirm(p, d.bandwidth.estimator, arrival)
 	}
 }

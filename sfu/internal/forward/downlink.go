@@ -34,7 +34,8 @@ type downlink struct {
 	rrtrAt    int64 // when the next reference time report is answered
 	bandwidth bandwidth
 
-	pacing pacing
+	pacing   pacing
+	delivery delivery
 }
 
 func newDownlink(l *Link) *downlink {
@@ -101,7 +102,7 @@ func (d *downlink) referenceTime(report *rtcp.ExtendedReport, arrival int64) {
 	up := d.link.up
 	if answer := feedback.AnswerRRTR(up.ssrc, report, time.Duration(up.now()-arrival)); answer != nil {
 		d.rrtrAt = arrival + reportPeriod/4
-		sendRTCP(d.transport.Load(), &rtcp.ReceiverReport{SSRC: up.ssrc}, answer)
+		sendRTCP(d.transport.Load(), nil, &rtcp.ReceiverReport{SSRC: up.ssrc}, answer)
 	}
 }
 
@@ -118,7 +119,7 @@ func (d *downlink) tick(now int64) {
 		settled = t.choose(now) && settled
 	}
 	if conn != nil {
-		conn.SetPeriod(d.period(settled))
+		conn.SetPeriod(d.period(settled, now))
 		if d.link.options.AnnouncesMuted {
 			d.announceMuted(conn.Route(), now)
 		}
@@ -132,11 +133,11 @@ func (d *downlink) tick(now int64) {
 }
 
 // period is how often there is something to decide for the client; 0: as usual.
-func (d *downlink) period(settled bool) time.Duration {
+func (d *downlink) period(settled bool, now int64) time.Duration {
 	switch {
 	case d.bandwidth.state.Probing:
 		return probeTick
-	case settled && !d.bandwidth.state.Limited:
+	case settled && !d.bandwidth.state.Limited && now >= d.delivery.lossyUntil:
 		return settledTick
 	}
 	return 0
@@ -158,7 +159,7 @@ func (d *downlink) reports(now int64, wall time.Time) {
 			return
 		}
 		if b, err := rtcp.Marshal(append(list, names)); err == nil {
-			_ = t.SendRTCP(b) // no keys or no path: nobody to tell
+			_ = t.AddRTCP(t.Outgoing(), b) // no keys or no path: nobody to tell
 		}
 		list, names = nil, &rtcp.SourceDescription{}
 	}

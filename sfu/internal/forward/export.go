@@ -182,6 +182,7 @@ func (t *Track) takeFacts(list []variantFacts) {
 		v.layers.Store(f.Layers)
 		v.height.Store(f.Height)
 	}
+	announceAvailability(t)
 }
 
 // Facts returns the track's facts if they are due: every second, and at once when speech, loudness

@@ -99,15 +99,16 @@ func (f *fanOut) help() {
 }
 
 func (f *fanOut) run() {
-	out := f.track.newBatch(f.batch)
+	out := transport.NewBatch(false)
 	defer out.Release()
+	f.track.prepareBatch(out, f.batch)
 	for {
 		from := int(f.claimed.Add(fanOutChunk)) - fanOutChunk
 		if from >= len(f.subscribers) {
 			return
 		}
 		chunk := f.subscribers[from:min(from+fanOutChunk, len(f.subscribers))]
-		prefetch(chunk)
+		prefetchSubscribers(chunk)
 		for _, s := range chunk {
 			if _, ok := s.(batcher); ok {
 				f.track.forward(s, f.variant, f.batch, out)
@@ -116,11 +117,9 @@ func (f *fanOut) run() {
 	}
 }
 
-// newBatch returns an empty batch for the subscribers' copies of some packets.
-func (t *Track) newBatch(packets []*rtp.Packet) *transport.Batch {
-	out := transport.NewBatch(t.Kind() == Video)
-	if t.Kind() == Video {
+// prepareBatch sets a batch up for the subscribers' copies of some packets.
+func (t *Track) prepareBatch(out *transport.Batch, packets []*rtp.Packet) {
+	if out.Video, out.Even = t.Kind() == Video, 0; out.Video {
 		out.Even = largest(packets)
 	}
-	return out
 }

@@ -104,7 +104,7 @@ func (l *upLine) save(mid string) lineState {
 // the other node, so subscribers continue without a keyframe. newTrack makes the tracks that were
 // published; the caller announces them, and passes the inputs to Receive after Attach.
 func (l *Link) RestoreReception(state Reception, newTrack func(TrackConfig) *Track) (*Inputs, []*UpTrack, error) {
-	l.up.setSSRC(state.FeedbackSSRC)
+	l.up.ssrc = state.FeedbackSSRC
 	l.up.everLimited, l.down.cname, l.down.bandwidth.estimator = state.EverLimited, state.CNAME, bwe.New(state.Estimate)
 	c := NewInputs()
 	c.transportNumber, c.sendTime = state.TransportNumber, state.SendTime

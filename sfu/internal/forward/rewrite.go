@@ -19,9 +19,10 @@ const keptSegments = 32
 // Invariant: each outgoing number belongs to at most one incoming packet. SRTP nonces depend on it.
 type rewriter struct {
 	clockRate int
-	renumber  bool                  // picture IDs must not skip dropped frames, as in VP8
-	target    svc.Layer             // the layers to forward, from the next switch point on
-	segments  [keptSegments]segment // ring; newest at (count-1)
+	renumber  bool      // picture IDs must not skip dropped frames, as in VP8
+	target    svc.Layer // the layers to forward, from the next switch point on
+	newest    segment   // its index is count-1
+	earlier   []segment // a ring by index, which grows with the first segments
 	count     int
 	stream    int // index of the first segment since the last change
 
@@ -118,12 +119,24 @@ func (r *rewriter) fastForward(newest *rtp.Packet) {
 }
 
 func (r *rewriter) push(s segment) *segment {
+	if i := r.count - 1; i >= keptSegments {
+		r.earlier[i%keptSegments] = r.newest
+	} else if i >= 0 {
+		r.earlier = append(r.earlier[:i], r.newest)
+	}
 	r.count++
 	*r.current() = s
 	return r.current()
 }
 
-func (r *rewriter) current() *segment { return &r.segments[(r.count-1)%keptSegments] }
+func (r *rewriter) current() *segment { return &r.newest }
+
+func (r *rewriter) segmentAt(index int) *segment {
+	if index == r.count-1 {
+		return &r.newest
+	}
+	return &r.earlier[index%keptSegments]
+}
 
 // renewed reports whether a packet of the current variant cannot continue the segment in force:
 // it is of a newer stream, follows an outage, or is too far ahead.
@@ -211,7 +224,7 @@ func (r *rewriter) drop(p *rtp.Packet) {
 func (r *rewriter) late(p *rtp.Packet) (out rewritten, ok bool) {
 	end := r.last + 1
 	for i := r.count - 1; i >= max(r.stream, r.count-keptSegments); i-- {
-		s := &r.segments[i%keptSegments]
+		s := r.segmentAt(i)
 		if p.Extended >= s.first {
 			out = s.apply(p)
 			return out, out.extended < end
@@ -249,7 +262,7 @@ func (r *rewriter) origin(sequence uint16) (s segment, extended uint64, ok bool)
 		return s, 0, false
 	}
 	for i := r.count - 1; i >= 0 && i >= r.count-keptSegments; i-- {
-		s = r.segments[i%keptSegments]
+		s = *r.segmentAt(i)
 		if out >= s.out {
 			return s, s.first + (out - s.out), true
 		}

@@ -25,7 +25,7 @@ func checkSavedLink(t *testing.T) {
 	}, saved.Transient{
 		"they belong to this node":        "link transport tally pool",
 		"they are buffers of one batch":   "run due recovered",
-		"the new path is measured afresh": "clock arrived any backlog inbound limit redundancy gaps packets",
+		"the new path is measured afresh": "clock arrived stability backlog inbound limit redundancy gaps packets",
 		"timers start again":              "report heartbeatAt",
 	})
 	saved.Check[Inputs, state](t, saved.As{
@@ -35,7 +35,7 @@ func checkSavedLink(t *testing.T) {
 		"they belong to this node":                     "link transport mu realignment numbers",
 		"the subscription policy restarts the streams": "list",
 		"the client requests lost packets again":       "pacing",
-		"the new path is measured afresh":              "roundTrip",
+		"the new path is measured afresh":              "roundTrip delivery",
 		"timers start again":                           "report rrtrAt",
 	})
 	saved.Check[bandwidth, state](t, saved.As{"estimator": "Estimate"}, saved.Transient{
@@ -71,7 +71,7 @@ func checkSavedPublications(t *testing.T) {
 		"mutedBy": "Track.MutedBy", "screen": "Track.Source Track.Metadata", "disabled": "Track.Disabled", "audience": "Track.Audience",
 	}, saved.Transient{
 		"they belong to this node":           "owner shadow forwarded tally workers levels socket mu closed lowestUntil trunkPaused",
-		"the new node has other subscribers": "subs joins",
+		"the new node has other subscribers": "subs joins available",
 		"the next packets set them":          "speech loudness spokeAt",
 	})
 	saved.Check[Variant, lineState](t, saved.As{
@@ -97,19 +97,19 @@ func checkSavedSubscriptions(t *testing.T) {
 		"the new path is measured afresh":        "rank upgrades reported",
 	})
 	saved.Check[rewriter, Sent](t, saved.As{
-		"target": "Layer", "segments": "Variant First Out Timestamp Shift Layer", "seen": "Seen", "last": "Last", "given": "Given",
+		"target": "Layer", "newest": "Variant First Out Timestamp Shift Layer", "seen": "Seen", "last": "Last", "given": "Given",
 		"lastRTP": "LastRTP", "lastAt": "Age", "picture": "Picture", "any": "Any", "interrupted": "Variant",
 		"dropped": "Dropped", "droppedRTP": "DroppedRTP", "descriptors": "Descriptors",
 	}, saved.Transient{
 		"they follow from the codec":       "clockRate renumber",
-		"only the newest segment is saved": "count stream",
+		"only the newest segment is saved": "earlier count stream",
 	})
 	saved.Check[segment, Sent](t, saved.As{
 		"variant": "Variant", "first": "First", "out": "Out", "timestamp": "Timestamp", "shift": "Shift", "layer": "Layer",
 	}, saved.Transient{"a segment is not saved while it sends from the cache": "live liveRTP", "descriptors continue from a keyframe": "edit"})
 	saved.Check[choice, Sent](t, saved.As{"current": "Variant", "notified": "Suspended"}, saved.Transient{
 		"the subscription's slot saves them": "wanted paused",
-		"the next allocation sets them":      "target pending reason limit granted grantedRate suspended",
+		"the next allocation sets them":      "target pending reason settled limit granted grantedRate suspended",
 		"timers start again":                 "raisingSince joinedAt",
 	})
 }

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/transport"
@@ -23,11 +24,22 @@ type sealedVideo struct {
 	even      uint16 // see transport.Batch.Even
 }
 
+// fit grows the log to hold a span of numbers. Each entry is copied into both of its new slots, because
+// it also says that the lower numbers of its slot may have been sent.
+func (l *sealedLog) fit(span int) {
+	for len(*l) < span {
+		*l = slices.Concat(*l, *l)
+	}
+}
+
 func tagOf(sealed []byte) uint64 { return binary.BigEndian.Uint64(sealed[len(sealed)-8:]) }
 
 // writeLogged is writeVideo for a subscriber with a sealedLog. A NACK may overtake the first
 // transmission, so either may come first. d.mu is held.
 func (d *downTrack) writeLogged(p *rtp.Packet, numbers rewritten, out *transport.Batch) {
+	if variant := d.choice.current; variant != none {
+		d.sealed.fit(d.track.variants[variant].history.Span())
+	}
 	logged := &d.sealed[numbers.extended%uint64(len(d.sealed))]
 	if logged.extended < numbers.extended {
 		h := d.header(numbers)

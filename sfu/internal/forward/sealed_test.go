@@ -10,7 +10,7 @@ import (
 
 func newSubscriberWithoutRTX(t *testing.T) *subscriber {
 	s := newSubscriber(t, Video, "VP8")
-	s.codec.RTX, s.repair, s.downTrack.sealed = 0, repair{}, make(sealedLog, historySize)
+	s.codec.RTX, s.repair, s.downTrack.sealed = 0, repair{}, make(sealedLog, 1)
 	return s
 }
 

@@ -19,7 +19,7 @@ const (
 // offer declared, or by the header extensions for mid and rid (RFC 8843 §9.2,
 // RFC 8852); nil: not at all, or one that is not listened to.
 func (u *uplink) find(c *Inputs, p *rtp.Packet) *source {
-	s := u.sources[p.SSRC]
+	s := u.sourceOf(p.SSRC)
 	if s == nil {
 		return u.discover(c, p)
 	}
@@ -36,6 +36,16 @@ func (u *uplink) find(c *Inputs, p *rtp.Packet) *source {
 		u.install(s, p)
 	}
 	return s
+}
+
+// sourceOf looks at the first few sources before the map, which costs more cache misses.
+func (u *uplink) sourceOf(ssrc uint32) *source {
+	for _, s := range u.order[:min(len(u.order), 1+MaxVariants)] {
+		if s.reception.SSRC == ssrc {
+			return s
+		}
+	}
+	return u.sources[ssrc]
 }
 
 // maxReordering is above SRTP's replay window.
@@ -110,6 +120,9 @@ func (u *uplink) install(s *source, p *rtp.Packet) {
 	s.unwrap, s.missing = rtp.NewUnwrapper(epoch), feedback.Missing{}
 	s.reception = feedback.Reception{SSRC: p.SSRC, ClockRate: t.config.ClockRate}
 	s.arrivals = nil
+	if t.config.Kind == Video {
+		u.stability.rampsUntil = p.Arrival + rampUpTime
+	}
 	s.repeats, s.told, s.counted = 0, 0, 0
 	u.link.meter.mediaFlows(u.transport.Load())
 	if epoch > 0 {

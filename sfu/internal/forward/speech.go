@@ -48,5 +48,6 @@ func (t *Track) Tick(now int64) {
 	for _, v := range t.variants {
 		v.tick(now)
 	}
+	announceAvailability(t)
 	t.serveJoins(now)
 }

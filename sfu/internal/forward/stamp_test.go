@@ -3,7 +3,6 @@ package forward
 import (
 	"testing"
 
-	"github.com/pion/rtcp"
 	prtp "github.com/pion/rtp"
 
 	"github.com/fjord-media/fjord/sfu/rtp"
@@ -51,12 +50,7 @@ func TestAllArrivalsAreReported(t *testing.T) {
 		batch = append(batch, q)
 	}
 	u.take(batch)
-	reported := 0
-	for _, p := range u.arrived.BuildFeedbackPacket() {
-		if fb, ok := p.(*rtcp.TransportLayerCC); ok {
-			reported += len(fb.RecvDeltas)
-		}
-	}
+	reported := len(decodeFeedback(t, &u.arrived).RecvDeltas)
 	if reported != len(batch) {
 		t.Errorf("%d of %d packets are reported", reported, len(batch))
 	}

@@ -103,7 +103,7 @@ func (l *Link) newDownTrack(s Subscription) *downTrack {
 	if s.Format.RTX != 0 {
 		d.repair = repair{stream: sealer.Stream(), sequence: random.Uint32() & 0x7fff}
 	} else if s.Track.Kind() == Video && s.Format.NACK {
-		d.sealed = make(sealedLog, s.Track.variants[0].history.Size())
+		d.sealed = make(sealedLog, 1)
 	}
 	return d
 }

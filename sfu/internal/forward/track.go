@@ -69,10 +69,11 @@ type Track struct {
 	subs        atomic.Pointer[[]Sink] // copied when changed
 	speech      atomic.Int32
 	loudness    loudness
-	spokeAt     atomic.Int64 // when speech last ended, by speechClock; 0: never
-	screen      atomic.Bool  // it is of a screen share
-	trunkPaused atomic.Bool  // of a remote track, see Export.Paused
-	lowestUntil atomic.Int64 // until when subscribers get the smallest variant: the machine is overloaded
+	spokeAt     atomic.Int64  // when speech last ended, by speechClock; 0: never
+	screen      atomic.Bool   // it is of a screen share
+	trunkPaused atomic.Bool   // of a remote track, see Export.Paused
+	lowestUntil atomic.Int64  // until when subscribers get the smallest variant: the machine is overloaded
+	available   atomic.Uint32 // see announceAvailability
 	joins       joinRequests
 	workers     fanOutWorkers // nil: there is one core
 	levels      levelQueue
@@ -234,7 +235,10 @@ func (t *Track) Unsubscribe(s Sink) {
 // Write hands packets of one variant, parsed and with their extended sequence
 // numbers, to all subscribers. Only the publisher calls it, from one goroutine
 // per track. The slice stays unchanged.
-func (t *Track) Write(variant int, batch []*rtp.Packet) {
+func (t *Track) Write(variant int, batch []*rtp.Packet) { t.write(variant, batch, nil) }
+
+// write is Write for a caller that sends out afterwards; nil: the packets leave at once.
+func (t *Track) write(variant int, batch []*rtp.Packet, out *transport.Batch) {
 	if variant < 0 || variant >= len(t.variants) || len(batch) == 0 {
 		return
 	}
@@ -248,13 +252,19 @@ func (t *Track) Write(variant int, batch []*rtp.Packet) {
 		return
 	}
 	if len(subscribers) >= 2*subscribersPerCore && t.workers != nil {
+		if out != nil {
+			out.Flush() // it may hold earlier packets of this track
+		}
 		t.shareFanOut(variant, batch, subscribers)
 		return
 	}
-	out := t.newBatch(batch)
-	defer out.Release()
+	if out == nil {
+		out = transport.NewBatch(false)
+		defer out.Release()
+	}
+	t.prepareBatch(out, batch)
 	for chunk := range slices.Chunk(subscribers, fanOutChunk) {
-		prefetch(chunk)
+		prefetchSubscribers(chunk)
 		for _, s := range chunk {
 			t.forward(s, variant, batch, out)
 		}

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/pion/interceptor/pkg/twcc"
 	"github.com/pion/rtcp"
 
 	"github.com/fjord-media/fjord/sfu/bwe"
 	"github.com/fjord-media/fjord/sfu/feedback"
+	"github.com/fjord-media/fjord/sfu/internal/arrivals"
 	"github.com/fjord-media/fjord/sfu/internal/red"
 	"github.com/fjord-media/fjord/sfu/jsep"
 	"github.com/fjord-media/fjord/sfu/rtp"
@@ -32,14 +32,14 @@ type uplink struct {
 	clock     ClockOffset
 	tally     *tally.Shard
 
-	sources map[uint32]*source // by SSRC, of media and of retransmissions
-	order   []*source          // those of media
-	arrived *twcc.Recorder
-	any     bool // the recorder has news
-	run     []*rtp.Packet
-	due     []uint16
-	backlog backlog
-	report  int64 // when receiver reports are due
+	sources   map[uint32]*source // by SSRC, of media and of retransmissions
+	order     []*source          // those of media
+	arrived   arrivals.Log
+	run       []*rtp.Packet
+	due       []uint16
+	backlog   backlog
+	stability stability
+	report    int64 // when receiver reports are due
 
 	inbound     bwe.Inbound
 	limit       int // bit/s of the last REMB; 0: none
@@ -95,8 +95,6 @@ type source struct {
 	reception feedback.Reception
 	arrivals  *red.Arrivals // nil without RED
 }
-
-func (u *uplink) setSSRC(ssrc uint32) { u.ssrc, u.arrived = ssrc, twcc.NewRecorder(ssrc) }
 
 // NewInputs begins the configuration of another answer.
 func NewInputs() *Inputs {
@@ -177,6 +175,9 @@ func (u *uplink) take(batch []*rtp.Packet) {
 	}
 	u.recovered = u.recovered[:0]
 	now := u.now()
+	if u.gaps > 0 || u.inbound.Queued() {
+		u.noteTrouble(now)
+	}
 	for _, s := range u.order {
 		if s.missing.Any() {
 			u.ask(s, now)
@@ -196,7 +197,7 @@ func (u *uplink) flush(s *source) {
 		return
 	}
 	if t := s.line.track.track.Load(); t != nil {
-		t.Write(s.variant, u.run)
+		t.write(s.variant, u.run, outgoing(u.transport.Load()))
 	}
 	u.run = u.run[:0]
 }
@@ -210,8 +211,7 @@ func (u *uplink) stamp(c *Inputs, p *rtp.Packet) {
 		return
 	}
 	sequence := binary.BigEndian.Uint16(b)
-	u.arrived.Record(p.SSRC, sequence, p.Arrival/1000)
-	u.any = true
+	u.arrived.Add(p.SSRC, sequence, p.Arrival)
 	if b = p.Extension(c.sendTime); len(b) == 3 {
 		u.inbound.Arrived(sequence, uint32(b[0])<<16|uint32(b[1])<<8|uint32(b[2]), len(p.Bytes())+packetOverhead, p.Arrival)
 	}
@@ -310,13 +310,27 @@ func (s *source) requestKeyFrame(now int64) {
 }
 
 // send sends feedback. Any goroutine may call it.
-func (u *uplink) send(packets ...rtcp.Packet) { sendRTCP(u.transport.Load(), packets...) }
+func (u *uplink) send(packets ...rtcp.Packet) { sendRTCP(u.transport.Load(), nil, packets...) }
 
-func sendRTCP(t *transport.Session, packets ...rtcp.Packet) {
+// sendBatched is send for the media goroutine.
+func (u *uplink) sendBatched(packets ...rtcp.Packet) {
+	t := u.transport.Load()
+	sendRTCP(t, outgoing(t), packets...)
+}
+
+// outgoing is nil outside of a transport's call of its handler.
+func outgoing(t *transport.Session) *transport.Batch {
+	if t == nil {
+		return nil
+	}
+	return t.Outgoing()
+}
+
+func sendRTCP(t *transport.Session, out *transport.Batch, packets ...rtcp.Packet) {
 	if t == nil || len(packets) == 0 {
 		return
 	}
 	if b, err := rtcp.Marshal(packets); err == nil {
-		_ = t.SendRTCP(b) // no keys or no path: nobody to tell
+		_ = t.AddRTCP(out, b) // no keys or no path: nobody to tell
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/pion/rtcp"
 
 	"github.com/fjord-media/fjord/sfu/bwe"
+	"github.com/fjord-media/fjord/sfu/internal/arrivals"
 )
 
 const reportPeriod = int64(time.Second)
@@ -20,20 +21,19 @@ func (u *uplink) tick(now int64) {
 	u.heartbeat(now)
 	u.followLoss(now)
 	u.limitBitrate(now)
-	if u.any {
-		u.any = false
-		u.send(u.arrived.BuildFeedbackPacket()...)
-	}
+	u.reportArrivals()
 	for _, s := range u.order {
 		if s.missing.Any() {
 			u.ask(s, now)
 		}
 	}
-	subscribers := 0
+	subscribers, video := 0, false
 	for _, l := range u.config.Load().mids {
 		if t := l.track.track.Load(); t != nil {
 			subscribers = max(subscribers, len(*t.subs.Load()))
+			video = video || t.Kind() == Video
 			t.Tick(now)
+			trimHistory(t, u.stability.lossy(now))
 			u.rerank(l.track, t, now)
 			if t.Simulcast() && u.link.options.Adaptive {
 				l.track.followSubscribers(t, now)
@@ -42,6 +42,7 @@ func (u *uplink) tick(now int64) {
 	}
 	if t := u.transport.Load(); t != nil {
 		t.SetLargeFanOut(subscribers >= subscribersPerCore)
+		t.SetSendingPeriod(u.stability.period(video, now))
 	}
 	if now < u.report {
 		return
@@ -58,7 +59,15 @@ func (u *uplink) tick(now int64) {
 		}
 	}
 	if len(blocks) > 0 {
-		u.send(&rtcp.ReceiverReport{SSRC: u.ssrc, Reports: blocks})
+		u.sendBatched(&rtcp.ReceiverReport{SSRC: u.ssrc, Reports: blocks})
+	}
+}
+
+// reportArrivals sends transport-wide feedback.
+func (u *uplink) reportArrivals() {
+	for t := u.transport.Load(); t != nil && u.arrived.Pending(); {
+		var buffer [arrivals.MaxReport]byte
+		_ = t.AddRTCP(t.Outgoing(), u.arrived.Report(&buffer, u.ssrc)) // it fails only without keys or a path
 	}
 }
 
@@ -82,7 +91,7 @@ func (u *uplink) limitBitrate(now int64) {
 	for _, s := range u.order {
 		remb.SSRCs = append(remb.SSRCs, s.reception.SSRC)
 	}
-	u.send(remb)
+	u.sendBatched(remb)
 }
 
 // count moves what a source has counted to the node's counters.
@@ -158,6 +167,6 @@ const heartbeatPeriod = int64(400 * time.Millisecond)
 func (u *uplink) heartbeat(now int64) {
 	if u.link.options.Heartbeat && now >= u.heartbeatAt {
 		u.heartbeatAt = now + heartbeatPeriod
-		u.send(&rtcp.ReceiverReport{SSRC: u.ssrc})
+		u.sendBatched(&rtcp.ReceiverReport{SSRC: u.ssrc})
 	}
 }

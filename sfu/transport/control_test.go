@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"testing"
@@ -33,14 +34,14 @@ func TestMovesKeepTheSRTCPReplayWindow(t *testing.T) {
 			check(json.Unmarshal(wire, &state))
 			check(session.Import(keys, state))
 			for i, packet := range sent {
-				if _, err := session.control.in.open(packet); err == nil {
+				if _, err := session.control.in.Open(bytes.Clone(packet)); err == nil {
 					t.Errorf("%v: node %d accepts packet %d again", profile, node, i)
 				}
 			}
 			for range packets {
 				pli, err := client.EncryptRTCP(nil, []byte{0x81, 206, 0, 2, 0, 0, 0, 1, 0, 0, 0, 7}, nil)
 				check(err)
-				_, err = session.control.in.open(pli)
+				_, err = session.control.in.Open(bytes.Clone(pli))
 				check(err)
 				sent = append(sent, pli)
 			}

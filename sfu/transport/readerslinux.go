@@ -1,0 +1,122 @@
+//go:build linux
+
+package transport
+
+import (
+	"errors"
+	"net"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// readerRate is the datagrams per second from which a node adds a reader. One reader could take
+	// more, but would then hand most of them to other goroutines. More readers make smaller batches.
+	readerRate    = 15_000
+	balancePeriod = int64(time.Second)
+)
+
+// readers are the sockets that share the media port, each with a goroutine. The first one also sends.
+// Sockets stay open once they are bound, because closing one would renumber the others.
+type readers struct {
+	datagrams atomic.Int64 // since the last balance, without feedback
+
+	mu      sync.Mutex
+	further []*udpPort // beginning with feedbackSocket
+	active  int        // readers of media
+	most    int        // 0: their number cannot change
+	since   int64
+}
+
+// start begins to read the media port.
+func (r *readers) start(s *Socket) {
+	r.active = 1
+	s.tasks.Go("udp", s.newInbox(&s.udpPort).read)
+	port, err := joinPort(s)
+	if err == nil {
+		if err = steer(s.raw, 1); err != nil {
+			err = errors.Join(err, port.udp.Close())
+		}
+	}
+	if err != nil {
+		s.log.Info("the system cannot share the media port among sockets, so one core reads it", "error", err)
+		return
+	}
+	in := s.newInbox(port)
+	in.rate.feedback = true
+	r.further, r.most = []*udpPort{port}, runtime.GOMAXPROCS(0)
+	s.tasks.Go("udp feedback", in.read)
+}
+
+func joinPort(s *Socket) (*udpPort, error) {
+	config := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) (err error) {
+		failed := raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1) })
+		return errors.Join(failed, err)
+	}}
+	conn, err := config.ListenPacket(s.Context(), "udp", s.local.String())
+	if err != nil {
+		return nil, err
+	}
+	port := &udpPort{}
+	return port, port.open(conn.(*net.UDPConn))
+}
+
+// readersFor is the number of readers for some datagrams per second. It changes rarely, because a change
+// may reorder the packets of one poll.
+func readersFor(rate int64, active, most int) int {
+	needed := min(int(rate/readerRate)+1, most)
+	if needed < active && 3*rate > int64(active)*readerRate {
+		return active
+	}
+	return needed
+}
+
+// balance fits the number of readers to the load, once in each balancePeriod.
+func (r *readers) balance(s *Socket, now int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.most == 0 || now-r.since < balancePeriod {
+		return
+	}
+	wanted := readersFor(r.datagrams.Swap(0)*int64(time.Second)/(now-r.since), r.active, r.most)
+	if r.since = now; wanted == r.active {
+		return
+	}
+	if err := r.resize(s, wanted); err != nil && s.Context().Err() == nil {
+		s.log.Warn("cannot change the number of cores that read the media port", "cores", r.active, "wanted", wanted, "error", err)
+		r.most = 0
+	}
+}
+
+// resize needs r.mu.
+func (r *readers) resize(s *Socket, count int) error {
+	for len(r.further) < count {
+		port, err := joinPort(s)
+		if err != nil {
+			return err
+		}
+		r.further = append(r.further, port)
+		s.tasks.Go("udp", s.newInbox(port).read)
+	}
+	if err := steer(s.raw, count); err != nil {
+		return err
+	}
+	r.active = count
+	s.log.Debug("changed the number of cores that read the media port", "cores", count)
+	return nil
+}
+
+func (r *readers) close() (err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, port := range r.further {
+		err = errors.Join(err, port.udp.Close())
+	}
+	r.further, r.most = nil, 0
+	return err
+}
