@@ -173,7 +173,7 @@ const benchNetwork = "FJORD_BENCH_NETWORK"
 // last. These variables change the run:
 //
 //	SERVERS  a regular expression for the servers; by default all but LiveKit without batch_io
-//	LOADS    one for the loads
+//	LOADS    one for the loads; by default all but "10 rooms of 3"
 //	ROUNDS   the number of rounds
 //	PLAIN    if set, there is no congestion feedback, simulcast or loss
 func TestBenchServers(t *testing.T) {
@@ -190,14 +190,14 @@ func TestBenchServers(t *testing.T) {
 	if err != nil {
 		t.Fatal("ROUNDS:", err)
 	}
-	servers, loads := regexp.MustCompile(cmp.Or(os.Getenv("SERVERS"), "(?i)fjord|batch_io|janus")), regexp.MustCompile(os.Getenv("LOADS"))
+	servers, loads := regexp.MustCompile(cmp.Or(os.Getenv("SERVERS"), "(?i)fjord|batch_io|janus")), regexp.MustCompile(cmp.Or(os.Getenv("LOADS"), "camera|meeting|20 rooms|voice"))
 	for _, s := range []struct {
 		name string
 		load loadtest.Load
 	}{
 		{name: "one camera", load: loadtest.Load{Video: 1000, People: []int{20, 80, 200}}},
 		{name: "a meeting", load: loadtest.Load{Video: 1000, Meeting: true, People: []int{9}}},
-		// LiveKit needs about its whole core for 20 rooms, so 10 ensure a comparison.
+		// For a machine on which 20 rooms overload LiveKit.
 		{name: "10 rooms of 3", load: loadtest.Load{Video: 1000, Meeting: true, Rooms: 10, People: []int{3}}},
 		{name: "20 rooms of 3", load: loadtest.Load{Video: 1000, Meeting: true, Rooms: 20, People: []int{3}}},
 		{name: "40 voice calls of 2", load: loadtest.Load{Meeting: true, Rooms: 40, People: []int{2}}},
@@ -211,8 +211,11 @@ func TestBenchServers(t *testing.T) {
 			l = l.OfBrowsers()
 		}
 		results := map[string][]loadtest.Step{}
-		for range rounds {
+		for round := range rounds {
 			for _, c := range contenders() {
+				if round > 0 && len(results[c.name]) == 0 {
+					continue // overloaded rounds are the longest, and give no figure
+				}
 				if servers.MatchString(c.name) && (c.meetings || !l.Meeting) {
 					t.Run(c.name, func(t *testing.T) { results[c.name] = append(results[c.name], c.measure(t, l)...) })
 				}
