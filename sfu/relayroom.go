@@ -122,8 +122,8 @@ func (s *sharedRoom) link(n *relayNode, hello bool) {
 	}
 	l.send(relayMessage{Present: present})
 	for _, shadow := range l.shadows {
-		for label, t := range shadow.tracks {
-			n.send(relayMessage{Wish: &forward.Demand{Label: label, Variants: t.Demanded()}})
+		for _, t := range shadow.tracks {
+			n.send(relayMessage{Wish: t.Standing()})
 		}
 	}
 }

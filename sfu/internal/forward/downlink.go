@@ -23,6 +23,7 @@ type downlink struct {
 	list      atomic.Pointer[[]*downTrack] // copied when changed
 	sequence  atomic.Uint32                // transport-wide
 	roundTrip atomic.Int64                 // ns, smoothed; 0: not known
+	audioLoss audioLoss
 
 	realignment atomic.Pointer[realignment] // nil but after a checkpoint
 
@@ -87,6 +88,7 @@ func (d *downlink) received(reports []rtcp.ReceptionReport, arrival int64) {
 		t.line.lost.Store(t.lost)
 		t.line.jitter.Store(int64(r.Jitter) * int64(time.Second) / int64(max(1, t.codec.ClockRate)))
 		d.measure(r, arrival)
+		d.audioLoss.note(t, r, arrival)
 		if t.audio != nil && (!d.bandwidth.seen || t.codec.TransportID == 0) { // the estimator does not see its loss
 			t.audio.distance.Store(int32(red.Distance(float64(r.FractionLost) / 256)))
 		}

@@ -35,6 +35,8 @@ type Demand struct {
 	From [MaxVariants]uint64 `json:",omitzero"`
 	// Contested says that the track competes for audio slots, so its level must be measured.
 	Contested bool `json:",omitzero"`
+	// FEC says that subscribers lose audio that only the publisher can protect. Older nodes omit and ignore it.
+	FEC bool `json:",omitzero"`
 }
 
 // Facts are what another node cannot learn from the packets that it gets.
@@ -66,6 +68,7 @@ type Export struct {
 	from   [MaxVariants]atomic.Uint64 // see Demand.From
 
 	contested atomic.Bool // see Demand.Contested
+	fec       atomic.Bool // see Demand.FEC
 
 	withheld    atomic.Uint32 // variants for which the budget has no room
 	interrupted atomic.Uint32 // those that resume at a keyframe
@@ -89,6 +92,7 @@ func (e *Export) Label() uint32 { return e.label }
 func (e *Export) Grant(w Demand) {
 	before := e.wanted.Load()
 	e.cache.Store(w.Cache)
+	e.fec.Store(w.FEC)
 	if was := e.contested.Swap(w.Contested); w.Contested && !was {
 		e.track.loudness.contestedRemotely.Add(1)
 	} else if was && !w.Contested {

@@ -21,6 +21,7 @@ type Import struct {
 	demanded    uint32
 	rank        int
 	contested   bool
+	fec         bool
 	wantedUntil [MaxVariants]int64
 }
 
@@ -51,6 +52,11 @@ func (s *Import) Track() *Track { return s.track }
 
 // Demanded is the set of variants in the last Demand.
 func (s *Import) Demanded() uint32 { return s.demanded }
+
+// Standing repeats the lasting part of the last Demand.
+func (s *Import) Standing() *Demand {
+	return &Demand{Label: s.label, Variants: s.demanded, Highest: ridOf(s.rank), Cache: s.track.caches(), Contested: s.contested, FEC: s.fec}
+}
 
 // Deliver takes packets of one stream of the trunk.
 func (s *Import) Deliver(stream trunk.Stream, packets []*rtp.Packet) {
@@ -91,15 +97,14 @@ func (s *Import) Demand(now int64, r Request) *Demand {
 			demanded |= variantBit(i)
 		}
 	}
-	rank, contested := s.track.highestRank(), s.track.loudness.needsDecoding()
-	if demanded == s.demanded && rank == s.rank && contested == s.contested && r.keyFrames == 0 && from == [MaxVariants]uint64{} {
+	rank, contested, fec := s.track.highestRank(), s.track.loudness.needsDecoding(), s.track.wantsFEC(now)
+	if demanded == s.demanded && rank == s.rank && contested == s.contested && fec == s.fec && r.keyFrames == 0 && from == [MaxVariants]uint64{} {
 		return nil
 	}
-	s.demanded, s.rank, s.contested = demanded, rank, contested
-	return &Demand{
-		Label: s.label, Variants: demanded, KeyFrames: r.keyFrames, Joining: r.joining, Highest: ridOf(rank), Cache: s.track.caches(), From: from,
-		Contested: contested,
-	}
+	s.demanded, s.rank, s.contested, s.fec = demanded, rank, contested, fec
+	d := s.Standing()
+	d.KeyFrames, d.Joining, d.From = r.keyFrames, r.joining, from
+	return d
 }
 
 // TakeFacts applies the result of Export.Facts. offset converts the other node's clock to this one's.

@@ -53,7 +53,7 @@ func (u *uplink) tick(now int64) {
 	for _, s := range u.order {
 		u.count(s)
 		s.tell(u.link.meter)
-		if b, ok := s.reception.Report(now); ok && len(blocks) < maxBlocks {
+		if b, ok := s.report(now); ok && len(blocks) < maxBlocks {
 			blocks = append(blocks, b)
 			u.tally.Jitter.Observe(int64(b.Jitter) * int64(time.Second) / int64(max(1, s.reception.ClockRate)))
 		}
