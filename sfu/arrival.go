@@ -27,7 +27,7 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 		return err
 	}
 	defer link.close()
-	a := &arrival{peer: newPeer(room, PeerOptions{ID: peer}), link: link}
+	a := &arrival{peer: newPeer(room, PeerOptions{ID: peer}), link: link, stopOverlap: func() {}}
 	servers := a.prepare(offer)
 	room.addArrival(a)
 	defer func() {
@@ -92,6 +92,8 @@ type arrival struct {
 	session  *session  // nil before the snapshot
 	messages []Message // until the session has joined
 	closed   bool
+
+	stopOverlap func() // see forward.Link.Overlap
 }
 
 // prepare accepts the TURN credentials that a client with standbys keeps, or makes new ones for a
@@ -124,6 +126,7 @@ func (a *arrival) adopt(state *snapshot, keys []byte) {
 		a.link.fail(fmt.Errorf("the connection cannot be taken over: %w", err))
 		return
 	}
+	a.stopOverlap = s.connection.Link().Overlap(state.parts.Reception, a.peer.room.tracksExcept(""))
 	a.link.send(moveMessage{Event: handover.Adopted, Local: &local})
 	if !state.parts.HasTransport() {
 		switched()
@@ -148,6 +151,7 @@ func (a *arrival) arrive() {
 		a.close()
 		return
 	}
+	a.stopOverlap()
 	s.listAllPublications()
 	for _, m := range a.messages {
 		a.deliver(m)
@@ -182,6 +186,7 @@ func (a *arrival) discard() {
 
 func (a *arrival) close() {
 	a.closed = true
+	a.stopOverlap()
 	if a.session != nil {
 		a.session.close()
 	} else {

@@ -109,6 +109,7 @@ func (d *downTrack) choose(now int64) (settled bool) {
 	d.mu.Lock()
 	c := &d.choice
 	d.retarget()
+	d.watchBackfill(now)
 	best, reason := d.best()
 	switch {
 	case best == none: // nothing is better: what there is may come back
@@ -121,7 +122,7 @@ func (d *downTrack) choose(now int64) (settled bool) {
 	if needed == none && c.current != none && d.needsKeyFrame(now) {
 		needed = c.current
 	}
-	settled = c.paused || needed == none && c.current != none && !d.keyFrames.wanted && d.hasTarget()
+	settled = c.paused || needed == none && c.current != none && !d.keyFrames.wanted && d.backfill == nil && d.hasTarget()
 	if c.settled && !settled {
 		d.down.tickSoon()
 	}

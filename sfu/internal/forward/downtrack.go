@@ -35,6 +35,7 @@ type downTrack struct {
 	repair   repair
 	sealed   sealedLog // nil unless the client sends NACKs for video and has no RTX
 	retries  retries
+	backfill *backfill // nil but after a move
 	outage   outage
 
 	ended bool // of the mailbox
@@ -156,7 +157,8 @@ func (d *downTrack) add(p *rtp.Packet, out *transport.Batch) {
 		return
 	}
 	if p.Extended <= d.replayed {
-		return // late: who misses it asks for it
+		d.supply(p, out)
+		return // late: the client asks for it
 	}
 	numbers, ok := d.place(p)
 	if !ok || numbers.extended <= d.floor {

@@ -33,6 +33,8 @@ type Demand struct {
 	Cache bool `json:",omitzero"`
 	// From is, for each variant, the oldest packet that a subscriber is missing; 0: none.
 	From [MaxVariants]uint64 `json:",omitzero"`
+	// Missing has single packets of each variant, see backfill.go. Older nodes omit and ignore it.
+	Missing map[int][]uint64 `json:",omitzero"`
 	// Contested says that the track competes for audio slots, so its level must be measured.
 	Contested bool `json:",omitzero"`
 	// FEC says that subscribers lose audio that only the publisher can protect. Older nodes omit and ignore it.
@@ -90,6 +92,7 @@ func (e *Export) Label() uint32 { return e.label }
 
 // Grant sends what the other node wants from now on. The zero Demand ends the subscription.
 func (e *Export) Grant(w Demand) {
+	e.backfill(&w)
 	before := e.wanted.Load()
 	e.cache.Store(w.Cache)
 	e.fec.Store(w.FEC)

@@ -29,6 +29,7 @@ type Import struct {
 type Request struct {
 	keyFrames uint32 // variants
 	joining   bool
+	missing   map[int][]uint64
 }
 
 // NewImport also returns the configuration to publish, whose track goes to Attach. Any goroutine
@@ -37,6 +38,7 @@ func (n *Node) NewImport(d Description, request func(Request)) (*Import, TrackCo
 	c := n.Config(d)
 	c.KeyFrame = func(variant int) { request(Request{keyFrames: variantBit(variant)}) }
 	c.joinKeyFrame = func(variant int) { request(Request{keyFrames: variantBit(variant), joining: true}) }
+	c.fetch = func(variant int, numbers []uint64) { request(Request{missing: map[int][]uint64{variant: numbers}}) }
 	c.demand = func() { request(Request{}) }
 	return &Import{label: d.Label, frames: frameParser{payload: codec.For(d.Codec)}}, c
 }
@@ -98,12 +100,13 @@ func (s *Import) Demand(now int64, r Request) *Demand {
 		}
 	}
 	rank, contested, fec := s.track.highestRank(), s.track.loudness.needsDecoding(), s.track.wantsFEC(now)
-	if demanded == s.demanded && rank == s.rank && contested == s.contested && fec == s.fec && r.keyFrames == 0 && from == [MaxVariants]uint64{} {
+	if demanded == s.demanded && rank == s.rank && contested == s.contested && fec == s.fec &&
+		r.keyFrames == 0 && r.missing == nil && from == [MaxVariants]uint64{} {
 		return nil
 	}
 	s.demanded, s.rank, s.contested, s.fec = demanded, rank, contested, fec
 	d := s.Standing()
-	d.KeyFrames, d.Joining, d.From = r.keyFrames, r.joining, from
+	d.KeyFrames, d.Joining, d.From, d.Missing = r.keyFrames, r.joining, from, r.missing
 	return d
 }
 
@@ -132,6 +135,9 @@ var (
 	_, _    batcher   = (*downTrack)(nil), (*Export)(nil)
 	_, _    modest    = (*downTrack)(nil), (*Export)(nil)
 	_, _, _ selective = (*downTrack)(nil), (*Export)(nil), (*Tap)(nil)
+	_       batcher   = (*overlap)(nil)
+	_       modest    = (*overlap)(nil)
+	_       selective = (*overlap)(nil)
 	_       listener  = (*downTrack)(nil)
 	_       failing   = (*downTrack)(nil)
 )

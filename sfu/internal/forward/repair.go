@@ -68,6 +68,7 @@ func (d *downlink) resend(n *rtcp.TransportLayerNack, now int64) {
 	if t.resend(d.numbers[:min(len(d.numbers), historySize)], now, out) {
 		t.choose(now)
 	}
+	t.fetchAwaited(now)
 }
 
 // resend repeats packets by their outgoing numbers, each at most once per RTT. It reports
@@ -110,6 +111,9 @@ func (d *downTrack) resendVideo(sequence uint16, r *retry, now int64, out *trans
 	}
 	history := d.track.variants[s.variant].history
 	p := history.Get(extended)
+	if p == nil && d.backfill.covers(s.variant, now) && !history.Expired(extended) {
+		return d.backfill.await(extended, sequence, now)
+	}
 	if p == nil {
 		// Otherwise it is missing here too, and forwarded if it arrives. One from before the track's
 		// first packet went to the publisher's previous node.

@@ -80,7 +80,7 @@ func checkSavedPublications(t *testing.T) {
 	}, saved.Transient{
 		"they belong to this node":           "track fanOut",
 		"they are on this node's clock":      "heard requested clock relayedJoin",
-		"the new node has other subscribers": "needed",
+		"the new node has other subscribers": "needed fetches",
 		"the next packets set them":          "history first line packets bytes since good meter frames frameTime highest newest flowing expected",
 	})
 }
@@ -88,21 +88,21 @@ func checkSavedPublications(t *testing.T) {
 func checkSavedSubscriptions(t *testing.T) {
 	saved.Check[downTrack, Inheritance](t, saved.As{
 		"track": "Lineage", "rewrite": "Sent", "choice": "Variant Suspended", "behind": "Seen", "stalled": "Variant", "repair": "Repair",
-		"outage": "Unconfirmed", "floor": "Last", "lost": "Lost", "line": "Lost", "packets": "Packets", "octets": "Octets",
+		"outage": "Unconfirmed", "floor": "Last", "lost": "Lost", "line": "Lost", "packets": "Packets", "octets": "Octets", "keyFrames": "WantsKeyFrame",
 	}, saved.Transient{
 		"they belong to this node":               "link down mu stream ended superseded",
 		"the subscription's slot saves them":     "codec ssrc rtx",
 		"they describe how a stream began":       "replayed waiting newSource lead",
-		"they describe this node's last packets": "audio sealed retries keyFrame keyFrames newest",
+		"they describe this node's last packets": "audio sealed retries backfill keyFrame newest",
 		"the new path is measured afresh":        "rank upgrades reported",
 	})
 	saved.Check[rewriter, Sent](t, saved.As{
-		"target": "Layer", "newest": "Variant First Out Timestamp Shift Layer", "seen": "Seen", "last": "Last", "given": "Given",
+		"target": "Layer", "newest": "Variant First Out Timestamp Shift Layer", "earlier": "Earlier", "seen": "Seen", "last": "Last", "given": "Given",
 		"lastRTP": "LastRTP", "lastAt": "Age", "picture": "Picture", "any": "Any", "interrupted": "Variant",
 		"dropped": "Dropped", "droppedRTP": "DroppedRTP", "descriptors": "Descriptors",
 	}, saved.Transient{
-		"they follow from the codec":       "clockRate renumber",
-		"only the newest segment is saved": "earlier count stream",
+		"they follow from the codec":      "clockRate renumber",
+		"only the newest stream is saved": "count stream",
 	})
 	saved.Check[segment, Sent](t, saved.As{
 		"variant": "Variant", "first": "First", "out": "Out", "timestamp": "Timestamp", "shift": "Shift", "layer": "Layer",

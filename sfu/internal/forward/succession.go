@@ -47,6 +47,7 @@ func (d *downTrack) supersede(now int64) Sent {
 	}
 	if s, ok := r.now(); ok && d.choice.current == s.variant && !d.stalled && !r.interrupted && s.live <= r.seen {
 		state.Variant, state.First, state.Out, state.Timestamp, state.Shift, state.Layer = s.variant, s.first, s.out, s.timestamp, s.shift, s.layer
+		state.Earlier, state.WantsKeyFrame = r.saveEarlier(), d.keyFrames.wanted
 	}
 	return state
 }
@@ -66,12 +67,16 @@ func (d *downTrack) inherit(old Inheritance, now int64) (seamless bool) {
 		d.choice.paused || d.track.MutedBy() != "" || d.sealed != nil || d.codec.DescriptorID != 0 {
 		return false
 	}
+	for _, s := range old.Earlier {
+		r.push(segment{variant: old.Variant, first: s.First, out: s.Out, timestamp: old.Timestamp, shift: s.Shift, layer: s.Layer})
+	}
 	r.push(segment{variant: old.Variant, first: old.First, out: old.Out, timestamp: old.Timestamp, shift: old.Shift, layer: old.Layer})
 	r.seen, r.given, r.dropped, r.droppedRTP, r.target = old.Seen, old.Given, old.Dropped, old.DroppedRTP, old.Layer
-	d.choice.current, d.behind = old.Variant, old.Seen+1
+	d.choice.current, d.behind, d.keyFrames.wanted = old.Variant, old.Seen+1, old.WantsKeyFrame
 	from := old.Seen + 1
 	if d.audio == nil {
 		from -= min(repairMargin, from-1)
+		d.backfill = &backfill{variant: old.Variant, until: now + backfillPeriod, awaited: map[uint64]awaitedPacket{}}
 	}
 	d.track.variants[old.Variant].needFrom(from)
 	return true
@@ -108,4 +113,27 @@ type Sent struct {
 	Timestamp  uint32
 	Shift      codec.Shift
 	Layer      svc.Layer
+
+	Earlier       []sentSegment `json:",omitzero"` // oldest first
+	WantsKeyFrame bool          `json:",omitzero"`
+}
+
+// savedSegments is how many earlier segments retransmissions reach into after a move. While layers are
+// dropped, they cover half a second or more.
+const savedSegments = 8
+
+// sentSegment is a segment of the same stream as the current one.
+type sentSegment struct {
+	First, Out uint64
+	Shift      codec.Shift
+	Layer      svc.Layer
+}
+
+func (r *rewriter) saveEarlier() (list []sentSegment) {
+	for i := max(r.stream, r.count-1-savedSegments); i < r.count-1; i++ {
+		if s := r.segmentAt(i); s.live <= s.first { // cached frames have other timestamps
+			list = append(list, sentSegment{First: s.first, Out: s.out, Shift: s.shift, Layer: s.layer})
+		}
+	}
+	return list
 }

@@ -49,7 +49,8 @@ type TrackConfig struct {
 	lineage uint64 // 0: a new one
 	demand  func() // of a remote track: asks its node for what subscribers want, without delay
 
-	joinKeyFrame func(variant int) // of a remote track: KeyFrame for joining subscribers
+	joinKeyFrame func(variant int)                   // of a remote track: KeyFrame for joining subscribers
+	fetch        func(variant int, numbers []uint64) // see Variant.fetch; nil: the publisher does not retransmit
 }
 
 // Track is a published track: what subscribers see of it, and what its

@@ -35,6 +35,7 @@ func (l *Link) NewUpTrack(offered string, c TrackConfig, rids RIDMap) *UpTrack {
 		ssrcs: make([]atomic.Uint32, variants), epochs: make([]uint32, variants),
 	}
 	u.config.KeyFrame, u.config.CacheKeyFrame = u.requestKeyFrame, l.options.CacheKeyFrames
+	u.config.fetch = u.fetch
 	return u
 }
 
