@@ -268,7 +268,7 @@ func (p *Peer) join(s *session) (keptTracks bool, err error) {
 	}
 	keptTracks = len(former) > 0
 	if s.join.Interrupted || s.join.Rejoins && keptTracks {
-		s.connection.StartHandshake()
+		s.connection.StartHandshake(s.join.HasGCM)
 	}
 	m, err := p.room.join(s)
 	if err != nil {

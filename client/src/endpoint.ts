@@ -5,7 +5,7 @@ import { ENCODINGS } from "./layers.js";
 import { LocalTrack, type PublishOptions } from "./localtrack.js";
 import { MessageCursor, messageError, Outbox } from "./messages.js";
 import { Negotiation } from "./negotiation.js";
-import { PlaybackMeter } from "./playbackstats.js";
+import { hasUsedGcm, PlaybackMeter } from "./playbackstats.js";
 import { Pool, type PoolOption, poolSize } from "./pool.js";
 import {
   deserialize,
@@ -133,6 +133,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
       fjordSelection: this.selection.begin(),
       fjordPool: this.poolSize,
       fjordRosterPages: this.rosterPages,
+      fjordGcm: hasUsedGcm() || undefined,
     };
   }
 

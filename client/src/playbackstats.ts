@@ -14,6 +14,11 @@ const REPORT_TICKS = 5; // getStats is slow in large rooms
 const RESUME_MS = 2000;
 const SAMPLES_PER_MS = 48;
 
+let usedGcm = false;
+
+/** Whether this browser has been seen to use AES-GCM. The server may then offer no other cipher. */
+export const hasUsedGcm = (): boolean => usedGcm;
+
 /** Measures concealed audio and frozen video for the call report; docs/reference/reports.md defines both. */
 export class PlaybackMeter {
   private readonly totals = { audioMs: 0, concealedMs: 0, videoMs: 0, frozenMs: 0 };
@@ -53,6 +58,7 @@ export class PlaybackMeter {
     const { totals, previous, sampledAt } = this;
     const tracks = new Map(this.tracks().map((t) => [t.track?.id, t]));
     const all: Untyped[] = [...report.values()];
+    usedGcm ||= all.some((s) => s.srtpCipher?.endsWith("AES_128_GCM"));
     this.previous = new Map();
     this.sampledAt = performance.now();
     for (const stats of all.filter((s) => s.type === "inbound-rtp")) {

@@ -17,6 +17,8 @@ type Connect struct {
 	Selection *Selection
 	// Rejoin is empty for a first join, and for clients that do not report it.
 	Rejoin Rejoin
+	// GCM says that an earlier connection of the client has used AES-GCM.
+	GCM bool
 	// Messages is nil for a client that keeps no cursor.
 	Messages *MessageCursor
 	// RosterPages lets the roster of a client with a pool follow its join, in pages.

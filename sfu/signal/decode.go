@@ -123,6 +123,7 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 		Pages      bool            `json:"fjordRosterPages"`
 		Selection  *Selection      `json:"fjordSelection"`
 		Rejoin     Rejoin          `json:"fjordRejoin"`
+		GCM        bool            `json:"fjordGcm"`
 		Messages   *MessageCursor  `json:"fjordMessages"`
 	}
 	err := fields(data, &f)
@@ -131,7 +132,7 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 	}
 	return Connect{
 		Metadata: metadata(f.Metadata), Extensions: f.Extensions, AdaptiveUplink: f.Extensions && f.Adaptive, Resume: f.Extensions && f.Resume,
-		Pool: f.Pool.bounded(), RosterPages: f.Pages, Selection: f.Selection, Rejoin: f.Rejoin, Messages: f.Messages,
+		Pool: f.Pool.bounded(), RosterPages: f.Pages, Selection: f.Selection, Rejoin: f.Rejoin, GCM: f.GCM, Messages: f.Messages,
 	}, cmp.Or(err, f.Selection.check())
 }
 

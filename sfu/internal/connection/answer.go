@@ -86,6 +86,7 @@ func (c *Connection) Negotiate(offer Offer, subscriptions subscription.Policy) (
 	if err != nil {
 		return nil, invalidOffer{err}
 	}
+	c.chooseRole(offer.SDP)
 	o.Passive = o.Passive || c.dtlsClient
 	c.takesNewKeys = isLibWebRTC(offer.SDP)
 	if isFFmpeg(offer.SDP) {

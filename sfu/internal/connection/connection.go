@@ -77,6 +77,7 @@ type Connection struct {
 	remote     transport.Remote
 	local      transport.Local
 	dtlsClient bool // answers say setup:active
+	early      *earlyHandshake
 	ready      bool // DTLS is done
 
 	hasStandbys  bool // the client knows the TURN servers of other nodes
@@ -182,10 +183,6 @@ func (c *Connection) Open() error {
 	}
 	return nil
 }
-
-// StartHandshake makes this node the DTLS client. For a call that is interrupted, the handshake then
-// begins a round trip earlier than the browser could begin it.
-func (c *Connection) StartHandshake() { c.dtlsClient = true }
 
 // Close ends the transport and revokes the TURN credentials.
 func (c *Connection) Close() {

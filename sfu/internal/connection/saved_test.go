@@ -27,7 +27,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"they belong to this node":               "node handler",
 		"the next offer has these m-lines again": "open",
 		"a move restarts ICE":                    "local",
-		"only a connection that is ready moves":  "ready",
+		"only a connection that is ready moves":  "ready early",
 	})
 	saved.Check[handler, state](t, saved.As{"channels": "Report.Data"}, saved.Transient{"they belong to this node's transport": "connection transport firstUse silentAt side ready optional"})
 	saved.Check[Publisher, state](t, saved.As{"tracks": "Snapshot.Lines Report.Published", "weights": "Report.Published.Weight"}, saved.Transient{

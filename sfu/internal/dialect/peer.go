@@ -73,6 +73,8 @@ type Join struct {
 	MoveDelay time.Duration
 	// Interrupted says that the client's call has stopped, so that each round trip counts.
 	Interrupted bool
+	// HasGCM says that an earlier connection of the client has used AES-GCM.
+	HasGCM bool
 	// Lost is set for a client without a socket. It is called when the last connection has ended,
 	// instead of a crash of the peer. A further Join of such a client prepares a successor.
 	Lost func()

@@ -74,7 +74,7 @@ func (s *socket) connect(e signal.Connect, interrupted bool) {
 		return
 	}
 	j := s.join(features{Extended: e.Extensions, Adaptive: e.AdaptiveUplink, Resumes: e.Resume, Positions: e.Messages != nil})
-	j.Messages = e.Messages
+	j.Messages, j.HasGCM = e.Messages, e.GCM
 	j.Metadata, j.Selection, j.Interrupted = e.Metadata, e.Selection, interrupted
 	j.Rejoin.Cause, j.Rejoin.Detail = e.Rejoin.Cause, e.Rejoin.Detail
 	j.Policy.Pool, j.RosterPages = (*subscription.PoolSize)(e.Pool), e.RosterPages
