@@ -5,6 +5,7 @@ package browser
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -61,6 +62,14 @@ func (c *movingCall) staysSilent(muted string, at *page, flowing []string) {
 	}
 }
 
+func (p *page) usesGCM(v view) {
+	p.t.Helper()
+	p.t.Logf("%s is the DTLS %s", p.name, v.DTLSRole)
+	if !strings.HasSuffix(v.Cipher, "GCM") {
+		p.t.Errorf("%s uses the cipher %q", p.name, v.Cipher)
+	}
+}
+
 // The published SDK without reconnect outlives its media node, if its websocket is on another. Its
 // simulcast layers no longer carry their names by then.
 func TestSpanningFailoverOfPublishedSDK(t *testing.T) {
@@ -106,7 +115,7 @@ func TestRollingRestartOfReconnectingSDK(t *testing.T) {
 		c.home.Signal(t, syscall.SIGTERM)
 		c.home.WaitExit(t, 6*spanlab.Limit)
 		affected.until(mediaLimit, "joins again", func(v view) bool { return v.emitted("joined", "") > 1 })
-		affected.progress(c.tracks[0]...)
+		affected.usesGCM(affected.progress(c.tracks[0]...))
 		events := witness.noticedUntil(before, c.tracks[1])
 		if len(events) == 0 {
 			c.staysSilent(muted, witness, c.tracks[1])
@@ -135,6 +144,7 @@ func TestSpanningCrashKeepsTheRoster(t *testing.T) {
 			for i, p := range c.pages[:2] {
 				p.until(mediaLimit, "sees the third peer leave", func(v view) bool { return v.emitted("peerLeft", before[2].ID) == 1 })
 				now := p.progress(c.tracks[1-i]...)
+				p.usesGCM(now)
 				if len(now.Peers) != 1 {
 					t.Errorf("%s has the peers %v", p.name, now.Peers)
 				}

@@ -1,6 +1,7 @@
 // One peer of a room: what a test asks of it by name (globalThis.peer), done
 // with an unmodified client SDK, bundled in as "sdk".
 import * as sdk from "sdk";
+import { recital } from "./recital.js";
 import { reportRecoveries } from "./recoveries.js";
 
 const Client = sdk.FishjamClient ?? sdk.JellyfishClient;
@@ -155,7 +156,8 @@ function numberedBeeps(pitches) {
 // Processing a microphone takes more CPU time than sending it.
 const rawAudio = { echoCancellation: false, noiseSuppression: false, autoGainControl: false, channelCount: 1 };
 
-async function capture({ kind, width, height, rate, screen, flashes, pitches }) {
+async function capture({ kind, width, height, rate, screen, flashes, pitches, samples }) {
+  if (samples) return recital({ samples, rate });
   if (pitches) return numberedBeeps(pitches);
   if (flashes) return signal({ kind, width, height, rate });
   if (screen) return slides({ width, height });
@@ -168,8 +170,8 @@ const figures = (report) => ({
   frames: report.framesDecoded ?? 0, width: report.frameWidth ?? 0, height: report.frameHeight ?? 0,
   freezes: report.freezeCount ?? 0, frozen: report.totalFreezesDuration ?? 0,
   energy: report.totalAudioEnergy ?? 0, packets: report.packetsReceived ?? 0, lost: report.packetsLost ?? 0,
-  keyframeRequests: (report.pliCount ?? 0) + (report.firCount ?? 0),
-  samples: report.totalSamplesReceived ?? 0, concealed: report.concealedSamples ?? 0,
+  keyframeRequests: (report.pliCount ?? 0) + (report.firCount ?? 0), keyframes: report.keyFramesDecoded ?? 0,
+  samples: report.totalSamplesReceived ?? 0, concealed: report.concealedSamples ?? 0, concealedSilence: report.silentConcealedSamples ?? 0,
 });
 
 // statsOf returns nothing when the connection closes before it has answered: Firefox
@@ -202,6 +204,8 @@ async function statistics() {
     } else if (report.selectedCandidatePairId || report.selected) { // the transport's; Firefox marks the pair
       const pair = all.get(report.selectedCandidatePairId) ?? report;
       result.relay = all.get(pair.localCandidateId)?.relayProtocol ?? "";
+      result.cipher = report.srtpCipher;
+      result.dtlsRole = report.dtlsRole;
       result.arrived = pair.bytesReceived ?? 0;
     }
   });
@@ -220,6 +224,7 @@ const remote = (context, inbound) => {
 
 // A receiver's synchronization source has the time at which it last played a packet.
 const played = new Map(); // id of a remote track → {at, gap}, in milliseconds
+let watcher;
 function notePlayed() {
   const receivers = connections.at(-1).getReceivers();
   for (const [trackId, track] of ready) {
@@ -242,7 +247,9 @@ globalThis.peer = {
   },
 
   watchGaps() {
-    setInterval(notePlayed, 5);
+    for (const entry of played.values()) entry.gap = 0;
+    clearInterval(watcher);
+    watcher = setInterval(notePlayed, 5);
   },
 
   // gaps returns the longest time between two played packets since watchGaps, by kind.
@@ -353,10 +360,10 @@ globalThis.peer = {
 
   // look returns all that is known of the room and its media.
   async look() {
-    const { inbound, outbound, relay, arrived, iceServers } = await statistics();
+    const { inbound, outbound, relay, arrived, iceServers, cipher, dtlsRole } = await statistics();
     const tracks = Object.values(client?.getRemoteTracks() ?? {});
     return {
-      id, status: client?.state?.status, events, outbound, relay, arrived, iceServers, peers: Object.fromEntries(peers),
+      id, status: client?.state?.status, events, outbound, relay, arrived, iceServers, cipher, dtlsRole, peers: Object.fromEntries(peers),
       tracks: Object.fromEntries(tracks.map((context) => [context.trackId, remote(context, inbound)])),
     };
   },

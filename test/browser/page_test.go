@@ -32,6 +32,8 @@ type view struct {
 	Arrived  int    // bytes on the path in use
 
 	ICEServers []string // URLs
+
+	Cipher, DTLSRole string // only in Chromium
 }
 
 // event is one that the SDK emitted.
@@ -53,8 +55,10 @@ type remote struct {
 	Energy        float64 // of the audio
 	Packets, Lost int
 
+	Keyframes          int // decoded
 	KeyframeRequests   int
 	Samples, Concealed int // of the audio
+	ConcealedSilence   int
 	Suspended          bool
 }
 

@@ -3,6 +3,7 @@ import * as sdk from "livekit-client";
 import workerSource from "livekit-client/e2ee-worker" with { type: "text" };
 import { labelled, readFrame, tone } from "../random/devices.js";
 import { CAMERA } from "../random/label.js";
+import { recital } from "../recital.js";
 import { participant, pitchOf } from "./participant.js";
 
 document.head.appendChild(document.createElement("style")).textContent = "video { width: 64px; height: 36px }";
@@ -73,6 +74,9 @@ globalThis.peer = {
   async microphone({ pitch }) {
     const stream = context ? tone(context, pitch) : await navigator.mediaDevices.getUserMedia({ audio: true });
     await room.localParticipant.publishTrack(stream.getTracks()[0], { source: "microphone", dtx: false });
+  },
+  async speak(clip) {
+    await room.localParticipant.publishTrack(recital(clip)[0], { source: "microphone", forceStereo: false });
   },
   async unpublish() {
     for (const { track } of room.localParticipant.getTrackPublications()) await room.localParticipant.unpublishTrack(track);

@@ -1,0 +1,70 @@
+//go:build e2e && bench
+
+package browser
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+)
+
+// TestBenchGapsUnderLoss moves two peers again and again at 1 % loss. It measures the longest time
+// between two frames of any video, in each move and in an equally long time without one.
+func TestBenchGapsUnderLoss(t *testing.T) {
+	const moves, target = 12, 300 // ms
+	c := startMovingCall(t, "chromium", map[string]string{"FJ_REGION": "", "FJ_DRAIN_TIMEOUT": "60"}, lossyPath())
+	defer c.end()
+	c.StartBalancer(nil)
+	for i := range 2 {
+		p := c.browser.open(t, ownSDK, fmt.Sprint("peer ", i))
+		c.invite().enter(p, map[string]any{"host": spanlab.Balancer, "reconnect": true})
+		c.pages, c.tracks = append(c.pages, p), append(c.tracks, []string{p.camera(map[string]any{"rate": 20}), p.microphone()})
+	}
+	everyoneSees(c.pages, c.tracks)
+	var moving, resting []int
+	keyFrames := c.keyFrames()
+	for range moves {
+		n, began := c.mediaNode(), time.Now()
+		moving = append(moving, c.longestVideoGap(func() {
+			n.Terminate()
+			time.Sleep(time.Second)
+		}))
+		took := time.Since(began)
+		t.Logf("a gap of %d ms, %d keyframes so far", moving[len(moving)-1], c.keyFrames()-keyFrames)
+		n.Start()
+		c.WaitTrunks(spanlab.Limit)
+		resting = append(resting, c.longestVideoGap(func() { time.Sleep(took) }))
+	}
+	everyoneSees(c.pages, c.tracks)
+	slices.Sort(moving)
+	slices.Sort(resting)
+	fmt.Printf("video gaps in ms with a move %v, without %v; %d keyframes decoded\n", moving, resting, c.keyFrames()-keyFrames)
+	if moving[moves/2] > target {
+		t.Errorf("the median of %d ms misses the target of %d ms", moving[moves/2], target)
+	}
+}
+
+func (c *movingCall) longestVideoGap(during func()) (ms int) {
+	for _, p := range c.pages {
+		p.call("watchGaps", nil, nil)
+	}
+	during()
+	for _, p := range c.pages {
+		var gaps struct{ Video int }
+		p.call("gaps", nil, &gaps)
+		ms = max(ms, gaps.Video)
+	}
+	return ms
+}
+
+func (c *movingCall) keyFrames() (n int) {
+	for _, v := range c.looks() {
+		for _, track := range v.Tracks {
+			n += track.Keyframes
+		}
+	}
+	return n
+}
