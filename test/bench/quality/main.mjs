@@ -36,6 +36,7 @@ async function call(hosts, name, server, seed) {
   await Promise.all(roles.map((role) => hosts[role].call("sample")));
   const from = Date.now(), before = cpuTicks();
   if (scenario.download) hosts[on].download(seconds);
+  if (scenario.upload) hosts[on].upload(seconds);
   for (const step of steps) await sleep(from + 1000 * step.at - Date.now()).then(() => shape(on, step));
   await sleep(from + 1000 * seconds - Date.now());
   const ticks = cpuTicks().map((n, i) => n - before[i]);

@@ -16,13 +16,15 @@ const SCRATCH = "/run/netns/scratch"; // in memory, and gone with the run
 const sh = (script) => execSync(script, { shell: "/bin/bash", stdio: ["ignore", "ignore", "inherit"] });
 const NO_IPV6 = "sysctl -qw net.ipv6.conf.default.disable_ipv6=1";
 
-/** Sets up the servers' network, the page, an endless download, and the STUN server that LiveKit names to its clients. */
+/** Sets up the servers' network, the page, an endless download and upload, and the STUN server that LiveKit names to its clients. */
 export function startSite() {
   sh(`set -e; mkdir -p /run/netns; mount -t tmpfs none /run/netns; mkdir ${SCRATCH}; ${NO_IPV6}; ip link set lo up
       ip link add v0 type veth peer name v1; ip addr add ${IP}/24 dev v0; ip link set v0 up; ip link set v1 up`);
   const scripts = { "/page.js": new URL("page.js", import.meta.url), "/livekit.js": `${CACHE}/node_modules/livekit-client/dist/livekit-client.esm.mjs` };
   const chunk = Buffer.alloc(1 << 16);
-  createServer(({ url }, response) => {
+  createServer((request, response) => {
+    const { url } = request;
+    if (url === "/upload") return request.resume();
     if (url === "/download") return response.on("drain", () => response.write(chunk)).write(chunk);
     response.setHeader("content-type", scripts[url] ? "text/javascript" : "text/html");
     response.end(scripts[url] ? readFileSync(scripts[url]) : "<!doctype html><body style='margin:0'>");
@@ -144,7 +146,8 @@ export async function startHost(n) {
   await lines.next();
   sh(`set -e; ip netns add ${namespace}; ip netns exec ${namespace} ${NO_IPV6}; ip link set eth${n} netns ${namespace}
       ip link set to${n} up txqueuelen 5000; ip route add 10.78.${n}.2 dev to${n} src ${IP} congctl cubic
-      ip -n ${namespace} -batch - <<< "link set lo up\naddr add 10.78.${n}.2/24 dev eth${n}\nlink set eth${n} up txqueuelen 5000\nroute add ${IP} dev eth${n}"`);
+      ip -n ${namespace} -batch - <<< "link set lo up\naddr add 10.78.${n}.2/24 dev eth${n}\nlink set eth${n} up txqueuelen 5000\nroute add ${IP} dev eth${n} congctl cubic"`);
+  const curl = (seconds, ...args) => spawn("ip", ["netns", "exec", namespace, "curl", "-s", "--noproxy", "*", "-o", "/dev/null", "-m", seconds, ...args], { stdio: "ignore" });
   return {
     ...startBrowser(namespace),
     shape: tell,
@@ -152,6 +155,7 @@ export async function startHost(n) {
       tell({ report: true });
       return JSON.parse((await lines.next()).value);
     },
-    download: (seconds) => spawn("ip", ["netns", "exec", namespace, "curl", "-s", "--noproxy", "*", "-o", "/dev/null", "-m", seconds, `${SITE}/download`], { stdio: "ignore" }),
+    download: (seconds) => curl(seconds, `${SITE}/download`),
+    upload: (seconds) => curl(seconds, "-H", "Expect:", "-T", "/dev/zero", `${SITE}/upload`),
   };
 }
