@@ -43,6 +43,9 @@ type State struct {
 	Limited bool
 	// Competing is set while another flow keeps the bottleneck's queue full.
 	Competing bool
+	// Queued is set while packets wait in a queue, whichever flow fills it. Loss may follow sooner
+	// than feedback can report it.
+	Queued bool
 	// Draining is set from a cut until the queue that caused it is gone.
 	Draining bool
 	// Probing is set while Probe may ask for padding.
@@ -85,6 +88,7 @@ func (e *Estimator) State() State {
 	defer e.mu.Unlock()
 	return State{
 		Limited: e.limited, Competing: e.competing, Probing: e.probing.start != 0,
+		Queued:   e.queue.since != 0 || e.competing,
 		Draining: e.queue.since != 0 && e.congestedAt > e.queue.since && !e.competing,
 		Loss:     e.loss.rate(), RandomLoss: e.randomLoss(), Pace: e.bursts.pace,
 	}

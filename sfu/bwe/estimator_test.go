@@ -194,6 +194,31 @@ func TestFairShareBesideTCP(t *testing.T) {
 	}
 }
 
+// TCP overflows the queue too rarely for the loss rate to keep RED on.
+func TestQueueIsReportedBeforeItOverflows(t *testing.T) {
+	for seed := range uint64(10) {
+		p := newPath(t, 20_000_000, simulcast...)
+		p.random, p.delay = rand.New(rand.NewPCG(seed, 1)), 80*millisecond
+		p.run(10*time.Second, nil)
+		p.capacity, p.queue, p.tcp = 3_000_000, 150*millisecond, &reno{window: 10, threshold: 20}
+		seen, unexpected := 0, 0
+		p.run(time.Minute, func() bool {
+			if !p.e.State().Queued {
+				unexpected += p.overflows - seen
+			}
+			seen = p.overflows
+			return false
+		})
+		if seen == 0 || unexpected > seen/20 { // a queue can fill between two reports
+			t.Errorf("seed %d: %d of %d losses came without a reported queue", seed, unexpected, seen)
+		}
+		p.tcp = nil
+		if p.run(5*time.Second, nil); p.e.State().Queued {
+			t.Errorf("seed %d: a queue is reported 5 s after the download", seed)
+		}
+	}
+}
+
 func TestTailDropsStartPacing(t *testing.T) {
 	p := wide(t, 2_500_000)
 	p.capacity, p.queue = 6_000_000, 10*millisecond

@@ -11,6 +11,11 @@ const (
 	inboundLimitTime = int64(1200 * time.Millisecond)
 	inboundSpacing   = int64(10 * time.Second)
 
+	// A queue is reported if it does not shrink for queuedTime, as the backlog of a stalled process
+	// would. Below queuedRate, in bit/s, redundant audio could itself keep the queue full.
+	queuedTime = int64(40 * time.Millisecond)
+	queuedRate = 200_000
+
 	// abs-send-time has 24 bits, 18 of them fractions of a second.
 	sendTimeFraction = 18
 )
@@ -20,6 +25,7 @@ const (
 // ready. It allocates nothing, and is not safe for concurrent use.
 type Inbound struct {
 	queue    queueMonitor
+	queued   bool
 	begun    bool
 	sequence uint16
 	sendTime uint32
@@ -42,6 +48,17 @@ func (in *Inbound) Arrived(sequence uint16, sendTime uint32, size int, now int64
 	in.sequence, in.sendTime = sequence, sendTime
 	sent := int64(float64(in.ticks) * float64(time.Second) / (1 << sendTimeFraction))
 	in.queue.add(delivery{sent, now}, size, losses{packets: step - 1})
+	w := &in.queue.window
+	if sending := w.last.sent - w.first.sent; sending >= queuedTime && w.span() >= sending && w.rate() >= queuedRate {
+		in.queued = true
+	}
+}
+
+// TakeQueued reports whether packets have waited in a standing queue since the last call, on a link
+// with room for redundant audio.
+func (in *Inbound) TakeQueued() (queued bool) {
+	queued, in.queued = in.queued, false
+	return queued
 }
 
 // Limit is the bitrate that the publisher should not exceed now, or 0 for no limit.

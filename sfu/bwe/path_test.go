@@ -44,6 +44,7 @@ type path struct {
 	wanted    int
 	probed    int
 	delivered int // bytes
+	overflows int // our packets that found the queue full
 }
 
 // newPath sends a video with these steps, and 60 kbit/s of audio.
@@ -81,6 +82,7 @@ func (p *path) send(size int) {
 		p.tokens -= float64(size)
 	}
 	if !p.enqueue(size) {
+		p.overflows++
 		return
 	}
 	at := p.free + p.delay + p.random.Int64N(p.jitter)

@@ -67,6 +67,7 @@ type bandwidth struct {
 
 	distance   int   // of RED
 	distanceAt int64 // when the loss last called for it
+	queued     bool  // state.Queued at the last allocation
 
 	speaker string // endpoint ID
 	ladders []ladder
@@ -93,7 +94,7 @@ func (d *downlink) congestion(p *rtcp.TransportLayerCC, now int64) {
 	before := b.state
 	b.state = b.estimator.State()
 	changed := b.state.Limited && (!before.Limited || b.estimator.Estimate() < b.estimate) ||
-		red.Distance(b.state.Loss) > red.Distance(before.Loss)
+		red.Distance(b.state.Loss) > red.Distance(before.Loss) || b.state.Queued && !b.queued
 	if changed {
 		b.shareAt = now
 	}
@@ -124,7 +125,7 @@ func (d *downlink) allocate(now int64) {
 	b := &d.bandwidth
 	b.estimate, b.wanted, b.copies = b.estimator.Estimate(), 0, copiesFor(b.state)
 	b.limited.Store(b.state.Limited)
-	audio := d.allocateAudio(now)
+	audio, preventive := d.allocateAudio(now)
 	if !b.state.Limited {
 		d.pacing.rate.Store(int64(b.state.Pace * float64(d.videoRate())))
 		return
@@ -135,10 +136,13 @@ func (d *downlink) allocate(now int64) {
 	if wanted > 0 {
 		b.wanted = audio + int(float64(wanted)*(1+retransmitted))
 	}
-	room := max(int(usable*float64(b.estimate))-audio, bwe.Least)
+	if b.state.Competing {
+		preventive = 0 // the link is wider than the estimate, and video needs the margin for repairs
+	}
+	room := max(int(usable*float64(b.estimate))-audio-preventive, bwe.Least)
 	b.repairRate = max(room-video, b.estimate/20)
 	b.copies = min(b.copies, int(float64(b.repairRate)/(1.2*retransmitted*float64(video)+1)))
-	pace := b.paceRate(audio, video, room)
+	pace := b.paceRate(audio+preventive, video, room)
 	d.pacing.rate.Store(int64(pace))
 	b.spareRate.Store(int64(pace - video))
 }
@@ -170,7 +174,10 @@ func copiesFor(s bwe.State) int {
 
 // allocateAudio sets the RED distance and returns the bitrate of the audio that counts against
 // the estimate. Firefox sends no feedback on audio, so its estimate is of the video alone.
-func (d *downlink) allocateAudio(now int64) int {
+//
+// preventive is the bitrate of the copies that only a queue calls for. Like retransmissions, they
+// use the margin above the estimate, and so cost no video layer.
+func (d *downlink) allocateAudio(now int64) (audio, preventive int) {
 	b := &d.bandwidth
 	plain, copied := 0, 0
 	for _, t := range *d.list.Load() {
@@ -189,12 +196,17 @@ func (d *downlink) allocateAudio(now int64) int {
 	for b.state.Limited && distance > 1 && plain+distance*copied > b.estimate {
 		distance--
 	}
+	// Beside TCP the mean loss is low, but it comes in bursts that end before they are reported.
+	more := 0
+	if b.queued = b.state.Queued; b.queued {
+		more = min(red.MaxDistance-distance, int((usable-1)*float64(b.estimate))/max(copied, 1))
+	}
 	for _, t := range *d.list.Load() {
 		if t.audio != nil && t.codec.TransportID != 0 {
-			t.audio.distance.Store(int32(distance))
+			t.audio.distance.Store(int32(distance + more))
 		}
 	}
-	return plain + distance*copied
+	return plain + distance*copied, more * copied
 }
 
 // allocateVideo grants each video its layers. It returns their bitrate, and the budget that all

@@ -13,7 +13,7 @@ import (
 const keptAudio = 32
 
 // downAudio protects the audio of one subscription against loss, with RED and retransmissions.
-// Neither costs anything before the subscriber loses packets.
+// Neither costs anything before packets are lost or queued.
 type downAudio struct {
 	distance atomic.Int32 // how many earlier packets each packet repeats
 

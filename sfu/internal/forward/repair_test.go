@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/sfu/bwe"
 	"github.com/fjord-media/fjord/sfu/internal/red"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/transport"
@@ -82,6 +83,54 @@ func TestREDToSubscribers(t *testing.T) {
 		}
 		if got := s.deliver(0, s.packet(n, uint32(960*n), false, opus(n))); got.PayloadType != payloadType || !bytes.Equal(got.Payload, want) {
 			t.Errorf("packet %d: type %d, % x", n, got.PayloadType, got.Payload)
+		}
+	}
+}
+
+// A queue turns RED on before there is loss, as far as the margin above the estimate allows.
+func TestREDInAQueue(t *testing.T) {
+	const rate = 30_000
+	for _, c := range []struct {
+		estimate        int
+		queued          bool
+		loss            float64
+		counted, copies int
+	}{
+		{1_500_000, false, 0, 0, 0}, {1_500_000, true, 0, 0, 3}, {400_000, true, 0, 0, 1}, {170_000, true, 0, 0, 0},
+		{1_500_000, true, 0.01, 1, 3}, {1_500_000, true, 0.2, 3, 3},
+	} {
+		s := newSubscriber(t, Audio, "opus")
+		s.codec.RED = 63
+		s.deliver(0, s.packet(0, 0, false, opus(0)))
+		s.track.variants[0].measured.Store(rate)
+		b := &s.down.bandwidth
+		b.estimate, b.state = c.estimate, bwe.State{Limited: true, Queued: c.queued, Loss: c.loss}
+		audio, preventive := s.down.allocateAudio(s.now)
+		if copies := int(s.audio.distance.Load()); copies != c.copies || audio != (1+c.counted)*rate || audio+preventive != (1+copies)*rate {
+			t.Errorf("%+v: %d copies, %d and %d bit/s", c, copies, audio, preventive)
+		}
+	}
+}
+
+// Without any loss, a publisher is asked for RED from the start of a queue until 5 s after its end.
+func TestREDInAnUplinkQueue(t *testing.T) {
+	queue := func(at int64) int64 { return max(min((at-10_000)/2, 140, (13_000-at)/2), 0) }
+	stalls := func(at int64) int64 { return max(300-at%1000, 0) }
+	for name, c := range map[string]struct {
+		size  int
+		delay func(at int64) int64 // ms
+		want  bool
+	}{"a TCP upload": {1000, queue, true}, "a narrow link": {100, queue, false}, "a stalling receiver": {1000, stalls, false}} {
+		u := testUplink(t)
+		for at := int64(0); at < 20_000; at += 10 {
+			now := int64(time.Hour) + (at+c.delay(at))*ms
+			u.inbound.Arrived(uint16(at/10), uint32(at<<18/1000), c.size, now)
+			u.packets++
+			u.followLoss(now)
+			want, checked := map[int64]bool{9000: false, 10_200: c.want, 17_000: c.want, 19_000: false}[at]
+			if on, _ := u.redundancy.Update(0, 0, now); checked && on != want {
+				t.Errorf("%s: RED is %v after %d ms", name, on, at)
+			}
 		}
 	}
 }

@@ -40,7 +40,7 @@ func checkSavedLink(t *testing.T) {
 	})
 	saved.Check[bandwidth, state](t, saved.As{"estimator": "Estimate"}, saved.Transient{
 		"the next allocation sets them":   "limited spareRate estimate wanted repairs repairRate copies spares speaker ladders tracks",
-		"the new path is measured afresh": "seen state distance distanceAt",
+		"the new path is measured afresh": "seen state distance distanceAt queued",
 		"timers start again":              "shareAt tellAt",
 	})
 }

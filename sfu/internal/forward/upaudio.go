@@ -51,6 +51,9 @@ func (u *uplink) recoverBlock(s *source, p *rtp.Packet, b red.Block) {
 
 // followLoss tells a client that can switch RED on and off whether its uplink needs it.
 func (u *uplink) followLoss(now int64) {
+	if u.inbound.TakeQueued() {
+		u.redundancy.ExpectLoss(now)
+	}
 	on, changed := u.redundancy.Update(u.gaps, u.packets, now)
 	u.gaps, u.packets = 0, 0
 	if changed && u.link.options.Adaptive {

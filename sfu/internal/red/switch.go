@@ -12,6 +12,8 @@ const (
 	firstHold = int64(4 * time.Second)
 	// Loss comes in periods, and each change costs the publisher a local renegotiation.
 	hold = int64(20 * time.Second)
+	// queueHold covers the time that TCP takes to refill a queue.
+	queueHold = int64(5 * time.Second)
 )
 
 // Switch decides whether a publisher should send RED. The zero value is ready, and on.
@@ -20,6 +22,9 @@ type Switch struct {
 	lost, all float64
 	at, until int64
 }
+
+// ExpectLoss turns RED on with the next Update, because a queue on the uplink may overflow.
+func (s *Switch) ExpectLoss(now int64) { s.until = max(s.until, now+queueHold) }
 
 // Update takes the packets that were lost and received since the last call, and the monotonic
 // time in nanoseconds.
