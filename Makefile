@@ -81,7 +81,7 @@ compat-pin: build ## add what is new to the lists that make compat checks, under
 	@[ "$(origin VERSION)" = "command line" ] || { echo "usage: make compat-pin VERSION=v1.0.0"; exit 1; }
 	$(GO) test -tags $(TAGS),e2e -count=1 ./test/compat -pin "$(VERSION)"
 
-soak: deps build ## the long forms, against OTP 23, 25, 27 and 29: about two hours (makes Debian trees once; needs root)
+soak: deps build ## the long forms, against OTP 23, 25, 27 and 29: over three hours (makes Debian trees once; needs root)
 	FJORD_SOAK=1 $(GO) test -timeout 20m ./cluster/internal/replica
 	@$(MAKE) --no-print-directory soak-kubernetes
 	roots=$$(internal/testkit/otp/trees.sh 23 27 29) && eval "export $$roots" && \
