@@ -32,10 +32,10 @@ func TestCycles(t *testing.T) {
 			n := servedNode(t, int(port))
 			b := testkit.StartBEAM(t, testkit.BEAMOptions{OTP: otp, Name: "b1@localhost", Cookie: cookie, Env: []string{fmt.Sprintf("ERL_EPMD_PORT=%d", port)}})
 			b.Expect(t, "element(1, pg:start(pg)).", "ok")
-			cycle(t, n, b, 6)
+			cycle(t, n, b, otp, 6)
 			was := usage()
 			begin := time.Now()
-			cycle(t, n, b, cycles)
+			cycle(t, n, b, otp, cycles)
 			t.Logf("%d cycles in %s", cycles, time.Since(begin).Round(time.Millisecond))
 			testkit.Within(t, 5*time.Second, "everything is as before", func() bool {
 				is := usage()
@@ -81,19 +81,25 @@ func servedNode(t *testing.T, port int) *node.Node {
 
 // cycle lets a BEAM node connect, do things and disconnect, so many times, 50 at a
 // time: these take seconds. When they do not end, both sides show what they wait for.
-func cycle(t *testing.T, n *node.Node, b *testkit.BEAM, times int) {
+func cycle(t *testing.T, n *node.Node, b *testkit.BEAM, otp testkit.OTP, times int) {
 	t.Helper()
 	const batch, limit = 50, 3 * time.Minute
+	syncEvery := 4
+	if otp.Release < "25" {
+		// If a disconnect interrupts a sync, the old locker can apply its cancellation to the next
+		// connection, which then never syncs.
+		syncEvery = 1
+	}
 	for from := 1; from <= times; from += batch {
 		got, err := b.Try(limit, fmt.Sprintf(`Until = fun U(_, 0) -> late; U(F, N) -> case F() of true -> ok; _ -> timer:sleep(5), U(F, N - 1) end end,
 			C = '%s', [begin
 				true = net_kernel:connect_node(C), C = erpc:call(C, erlang, node, []), link(P = erpc:call(C, erlang, whereis, [member])), unlink(P),
 				M = monitor(process, P),
-				case N rem 4 of 0 -> ok = global:sync(), yes = global:register_name({cycle, N}, self()), global:unregister_name({cycle, N}); _ -> ok end,
+				case N rem %d of 0 -> ok = global:sync(), yes = global:register_name({cycle, N}, self()), global:unregister_name({cycle, N}); _ -> ok end,
 				case N rem 3 of 0 -> ok = Until(fun() -> pg:get_members(cycle) =:= [P] end, 2000); _ -> ok end,
 				true = erlang:disconnect_node(C), receive {'DOWN', M, _, _, noconnection} -> ok after 15000 -> exit(late) end,
 				ok = Until(fun() -> nodes() =:= [] end, 2000)
-			end || N <- lists:seq(%d, %d)], done.`, n.Name(), from, min(times, from+batch-1)))
+			end || N <- lists:seq(%d, %d)], done.`, n.Name(), syncEvery, from, min(times, from+batch-1)))
 		if err != nil || got != "done" {
 			dump(t, n, b)
 			t.Fatal(got, err)
