@@ -56,7 +56,7 @@ func (s *shop) startElixir(t *testing.T) {
 		Path: "elixir", Env: []string{fmt.Sprintf("ERL_EPMD_PORT=%d", s.epmdPort)},
 		Args: []string{
 			"--sname", shopNode, "--cookie", "secret",
-			"--erl", "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} +S 1 +sbwt none +sbwtdcpu none +sbwtdio none",
+			"--erl", "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} +S 1",
 			filepath.Join(testkit.Root(t), "beam/testdata/peer.exs"),
 		},
 	})

@@ -75,6 +75,10 @@ func Start(t testing.TB, c Command) *Process {
 	return p
 }
 
+// noBusyWait makes idle BEAM schedulers sleep. By default they yield in a loop, and on a busy machine
+// that slows code loading until a start takes a minute, or a first connection exceeds net_setuptime.
+const noBusyWait = "ERL_AFLAGS=+sbwt none +sbwtdcpu none +sbwtdio none"
+
 // cmd builds the exec.Cmd; its process id will be that of the program itself,
 // because ip-netns replaces itself by what it runs.
 func (c Command) cmd(t testing.TB) *exec.Cmd {
@@ -90,7 +94,7 @@ func (c Command) cmd(t testing.TB) *exec.Cmd {
 		cmd.Dir = home
 	}
 	// Without STATE_DIRECTORY, root's servers with FJ_DOMAIN would share this machine's /var/lib/fjord.
-	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + home, "STATE_DIRECTORY=" + cmd.Dir, "LANG=C.UTF-8"}, c.Env...)
+	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + home, "STATE_DIRECTORY=" + cmd.Dir, "LANG=C.UTF-8", noBusyWait}, c.Env...)
 	// A test process that is killed must not leave programs behind.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: c.Group}
 	return cmd

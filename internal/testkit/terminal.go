@@ -19,10 +19,6 @@ type Terminal struct {
 	Env  []string // KEY=value, beside what Command sets
 }
 
-// noBusyWait makes idle BEAM schedulers sleep. By default they yield in a loop, and beside other
-// suites that slows code loading until a first TLS connection exceeds net_setuptime.
-const noBusyWait = "ERL_AFLAGS=+sbwt none +sbwtdcpu none +sbwtdio none"
-
 // Type starts a command as it is written. The process is that of the command's
 // last line (of a pipeline's shell), so that signals reach it.
 func (u Terminal) Type(t testing.TB, command string) *Process {
@@ -32,7 +28,7 @@ func (u Terminal) Type(t testing.TB, command string) *Process {
 	if strings.Contains(command, " && ") || strings.Contains(command, " <<") {
 		script = command
 	}
-	env := []string{"PATH=" + binDir(t) + ":" + os.Getenv("PATH"), noBusyWait}
+	env := []string{"PATH=" + binDir(t) + ":" + os.Getenv("PATH")}
 	return Start(t, Command{Name: command, Path: "sh", Args: []string{"-e", "-c", script}, Group: true, Host: u.Host, Dir: u.Dir, Env: append(env, u.Env...)})
 }
 

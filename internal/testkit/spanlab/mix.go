@@ -22,7 +22,7 @@ func (c *Cluster) Mix(dir string, args ...string) *testkit.Process {
 	c.t.Helper()
 	return testkit.Start(c.t, testkit.Command{
 		Name: "mix", Path: "elixir", Host: c.Clients, Dir: dir, Env: []string{"FJORD_NODES=" + c.Nodes[0].Name},
-		Args: append([]string{"--name", "app@" + c.Clients.Addr(), "--cookie", "lab", "--erl", "+sbwt none +sbwtdcpu none +sbwtdio none", "-S", "mix"}, args...),
+		Args: append([]string{"--name", "app@" + c.Clients.Addr(), "--cookie", "lab", "-S", "mix"}, args...),
 	})
 }
 

@@ -26,7 +26,7 @@ func startApp(t *testing.T, host *testkit.Host, env []string, args ...string) *a
 	script := filepath.Join(testkit.Root(t), "test/e2e/mixed/testdata/app.exs")
 	p := testkit.Start(t, testkit.Command{
 		Name: "elixir " + args[1], Path: "elixir", Host: host, Env: env,
-		Args: append(args, "--erl", "-start_epmd false +sbwt none +sbwtdcpu none +sbwtdio none", script),
+		Args: append(args, "--erl", "-start_epmd false", script),
 	})
 	p.WaitLog(t, 10*time.Second, "started\n")
 	return &app{Process: p, t: t}
