@@ -32,7 +32,7 @@ const (
 // for their effects. After every few steps, each participant must decode exactly what the model says
 // (randommodel_test.go). Three nodes are behind a balancer, 60 ms of RTT and 1 % of loss away.
 func TestRandomMeeting(t *testing.T) {
-	provokes(t, unreported, sessionLost, mediaFailed, networkLost) // check allows each only after its cause
+	provokes(t, unreported, offerLost, sessionLost, mediaFailed, networkLost) // check allows each only after its cause
 	cluster := startNodesWithFile(t, map[string]string{"FJ_LIVEKIT_KEYS": lkKeys})
 	host := cluster.AddDistantClients(lossyPath())
 	browsers := map[string]*bridge{}

@@ -157,6 +157,7 @@ func (m *randomMeeting) change(method, path, body string) (response string) {
 
 func loseWebsocket(_ *randomMeeting, p *participant) string {
 	p.link.cut()
+	p.mayRejoin = append(p.mayRejoin, offerLost)
 	if !p.kind.resumes {
 		p.mayRejoin = append(p.mayRejoin, unreported)
 	}
@@ -172,7 +173,7 @@ func restartNode(m *randomMeeting, _ *participant) string {
 	signal := pick(m.random, []syscall.Signal{syscall.SIGTERM, syscall.SIGTERM, syscall.SIGKILL})
 	m.stopped.Signal(m.t, signal)
 	for _, p := range m.participants {
-		p.mayRejoin = append(p.mayRejoin, unreported, sessionLost, mediaFailed)
+		p.mayRejoin = append(p.mayRejoin, unreported, offerLost, sessionLost, mediaFailed)
 	}
 	return fmt.Sprintf("is in the meeting while %s is %s", m.stopped.Name, signal)
 }
@@ -188,7 +189,7 @@ func restartAllNodes(m *randomMeeting, _ *participant) string {
 	}
 	m.startAfterExit(m.cluster.Nodes...)
 	for _, p := range m.participants {
-		p.mayRejoin = append(p.mayRejoin, unreported, sessionLost, mediaFailed, networkLost)
+		p.mayRejoin = append(p.mayRejoin, unreported, offerLost, sessionLost, mediaFailed, networkLost)
 	}
 	return fmt.Sprintf("is in the meeting while all nodes are %s", signal)
 }

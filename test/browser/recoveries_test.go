@@ -16,6 +16,7 @@ const (
 	networkLost = "network-lost"
 	sessionLost = "session-lost"
 	unreported  = "unreported"
+	offerLost   = "offer-lost" // detected by random/livekit.js
 )
 
 var recoveryLine = regexp.MustCompile(`(?:Fjord|SDK): (?:joining again|negotiation failed) \(([a-z-]+)\)`)

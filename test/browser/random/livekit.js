@@ -41,6 +41,23 @@ export function livekitApp(options) {
     tracks[source] = stream?.getTracks()[0];
   }
 
+  // If an offer is unanswered when the SDK resumes, it applies the previous answer again. The browser
+  // refuses that if the offer has changed the tracks, and the SDK joins again, with any server.
+  let offerLost = false;
+  const { setRemoteDescription } = RTCPeerConnection.prototype;
+  RTCPeerConnection.prototype.setRemoteDescription = function (description) {
+    const repeated = description.sdp === this.remoteDescription?.sdp;
+    return setRemoteDescription.call(this, description).catch((error) => {
+      offerLost = repeated;
+      throw error;
+    });
+  };
+
+  function reportRejoin() {
+    console.warn(`SDK: joining again (${offerLost ? "offer-lost" : "unreported"})`);
+    offerLost = false;
+  }
+
   const others = () => [...(room?.remoteParticipants.values() ?? [])];
   const client = {
     getRemotePeers: () => Object.fromEntries(others().filter(({ kind }) => kind === sdk.ParticipantKind.STANDARD).map(({ identity }) => [identity])),
@@ -56,7 +73,7 @@ export function livekitApp(options) {
       for (let attempt = 1; room?.state !== "connected"; attempt++) {
         document.body.replaceChildren();
         room = new sdk.Room({ adaptiveStream: true, dynacast: true, stopLocalTrackOnUnpublish: false, ...options });
-        room.on("reconnecting", () => console.warn("SDK: joining again (unreported)"));
+        room.on("reconnecting", reportRejoin);
         room.on("trackSubscribed", (track, _, { identity }) => {
           document.body.appendChild(track.attach(document.createElement(track.kind))).dataset.peer = identity;
         });
