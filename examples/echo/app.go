@@ -50,7 +50,7 @@ func start(ctx context.Context, o options) (*app, error) {
 	}
 	for _, name := range o.nodes {
 		if name != n.Name() {
-			a.tasks.Go(func() { a.keepDialling(a.ctx, name) })
+			a.tasks.Go(func() { a.keepDialling(a.ctx, name, o.log) })
 		}
 	}
 	return a, nil
