@@ -161,7 +161,7 @@ func (d *downlink) reports(now int64, wall time.Time) {
 			return
 		}
 		if b, err := rtcp.Marshal(append(list, names)); err == nil {
-			_ = t.AddRTCP(t.Outgoing(), b) // no keys or no path: nobody to tell
+			_ = t.AddRTCP(t.Outgoing(), b) // it fails only without keys or a path
 		}
 		list, names = nil, &rtcp.SourceDescription{}
 	}

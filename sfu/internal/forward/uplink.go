@@ -331,6 +331,6 @@ func sendRTCP(t *transport.Session, out *transport.Batch, packets ...rtcp.Packet
 		return
 	}
 	if b, err := rtcp.Marshal(packets); err == nil {
-		_ = t.AddRTCP(out, b) // no keys or no path: nobody to tell
+		_ = t.AddRTCP(out, b) // it fails only without keys or a path
 	}
 }
