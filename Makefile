@@ -52,7 +52,7 @@ fuzz: ## run every fuzz target for FUZZTIME (10s) each
 
 bench: build ## print the figures of a node: latencies, creations per second, memory, start-up
 	$(GO) test -tags $(TAGS),bench -count=1 -timeout 30m -v -run '^TestBench' ./test/bench
-	$(GO) test -run '^$$' -bench 'Lanes|FanOut' -cpu 1,$$(getconf _NPROCESSORS_ONLN) -count 5 ./sfu/internal/trunk ./sfu/internal/forward
+	$(GO) test -run '^$$' -bench 'Lanes|FanOut|Rooms' -cpu 1,$$(getconf _NPROCESSORS_ONLN) -count 5 ./sfu/internal/trunk ./sfu/internal/forward
 	$(GO) test -exec $(CURDIR)/scripts/in-netns.sh -tags $(TAGS),e2e,bench -count=1 -timeout 30m -v -run '^TestBench(Deploy|Join|Voice)' ./test/browser
 	$(GO) test -tags $(TAGS),e2e,bench -count=1 -timeout 30m -v -run '^TestBenchRoster' ./test/browser
 	@$(MAKE) --no-print-directory --keep-going bench-quality bench-fleet
