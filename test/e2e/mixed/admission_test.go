@@ -186,10 +186,15 @@ func (l admissionLab) arrive(guests int, period time.Duration) []error {
 const statusConnected = `"status":"connected"`
 
 func TestAdmission(t *testing.T) {
-	t.Parallel()
+	parallel := func(t *testing.T) {
+		if !testkit.Soak() { // two cores cannot fill several rooms of 1,000 guests at once
+			t.Parallel()
+		}
+	}
+	parallel(t)
 	for mode, nodes := range map[string]int{"one node": 1, "off": 2, "by id": 2, "transparent": 2, "spanning": 3} {
 		t.Run(mode, func(t *testing.T) {
-			t.Parallel()
+			parallel(t)
 			c := startSigning(t, nodes, strings.Replace(mode, "one node", "off", 1))
 			for _, scenario := range []struct {
 				name, room string
