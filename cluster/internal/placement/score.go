@@ -1,7 +1,7 @@
 package placement
 
 const (
-	// tracksPerCPU makes nodes with and without a limit comparable. It follows docs/operate/sizing.md.
+	// tracksPerCPU makes nodes with and without a limit comparable. So many fill about three quarters of a core.
 	tracksPerCPU = 1000
 	// Below notableCPU percent, CPU use mostly reflects requests and garbage collection, and would
 	// make the choice between lightly loaded nodes random.
