@@ -266,3 +266,18 @@ func TestOneConnectionIsAskedForMissingMLines(t *testing.T) {
 		t.Errorf("the answer has the tracks %v", sent)
 	}
 }
+
+func TestRustSDKGetsNoRequestRightAfterAnAnswer(t *testing.T) {
+	c := &client{Peer: testpeer.New(t), t: t, hello: lk.Hello{Profile: lk.Profile{SID: lk.NewParticipantSID(me)}, OneConnection: true}}
+	c.socket, _ = New(c.Peer)
+	c.connect(false)
+	c.Client().(*call).features.Rust = true
+	c.room(&dialect.EndpointAdded{Endpoint: other("ana", lk.NewParticipantSID("ana"))})
+	c.offer("a", "recvonly opus")
+	c.got = nil
+	c.otherPublishes(c.NewTrack("ana", "v", "VP8"))
+	c.Session.Pass(requestPause - 1)
+	c.gets("update")
+	c.Session.Pass(1)
+	c.gets("media_sections_requirement")
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -116,6 +117,8 @@ type features struct {
 	OneConnection bool
 	// Pion may name no codec for a track, and reports a track only at its first packet.
 	Pion bool
+	// Rust is for the Rust SDK and those that wrap it.
+	Rust bool
 	// Replays is explained at the type sequence.
 	Replays bool
 	// FreshLines is for Safari, on which LiveKit reuses no m-line.
@@ -130,6 +133,7 @@ func (s *socket) join(h lk.Hello, request *lkpb.JoinRequest) {
 		OneConnection: h.OneConnection, Pion: client.GetSdk() == lkpb.ClientInfo_GO, AdaptiveStream: settings.GetAdaptiveStream(),
 		Replays:    client.GetSdk() == lkpb.ClientInfo_JS || client.GetSdk() == lkpb.ClientInfo_REACT_NATIVE,
 		FreshLines: strings.Contains(strings.ToLower(client.GetBrowser()), "safari"), Recorder: h.Permission.GetRecorder(),
+		Rust: slices.Contains([]lkpb.ClientInfo_SDK{lkpb.ClientInfo_RUST, lkpb.ClientInfo_NODE, lkpb.ClientInfo_PYTHON, lkpb.ClientInfo_CPP, lkpb.ClientInfo_UNITY}, client.GetSdk()),
 	})
 	c.first = request
 	c.reception.Selection = dialect.Selection{Audio: settings.GetAutoSubscribe(), Video: settings.GetAutoSubscribe()}

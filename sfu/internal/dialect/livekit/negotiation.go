@@ -22,6 +22,9 @@ const (
 	// applyDelay is the time that a client gets to apply an answer, because it does not confirm that. It
 	// would discard the first keyframe of a new track.
 	applyDelay = 60 * time.Millisecond
+	// requestPause separates an answer from the next request for an offer. The Rust SDK never offers again
+	// if a request comes just as its negotiation task ends.
+	requestPause = 150 * time.Millisecond
 	// candidateLimit is how long an early offer waits for a client that sends no candidate.
 	candidateLimit = 500 * time.Millisecond
 )
@@ -33,8 +36,9 @@ type negotiation struct {
 	rounds int // only the timers of the newest count
 	// restarting holds back requests for offers after a resume. The Rust SDK stops reading its websocket
 	// if one crosses its ICE restart.
-	restarting bool
-	early      *lkpb.SessionDescription // an offer that the client has yet to apply itself
+	restarting  bool
+	pausedUntil int64                    // see requestPause
+	early       *lkpb.SessionDescription // an offer that the client has yet to apply itself
 
 	Outstanding bool // the server has offered, or asked for an offer
 	Again       bool
@@ -77,7 +81,7 @@ func (n *negotiation) needed() {
 }
 
 func (n *negotiation) proceed() {
-	if !n.Again || n.Outstanding || n.restarting || !n.call.joined || n.call.move.resumed {
+	if !n.Again || n.Outstanding || n.restarting || !n.call.joined || n.call.move.resumed || n.call.session.Now() < n.pausedUntil {
 		return
 	}
 	if n.offerer() != nil {
@@ -214,6 +218,10 @@ func (n *negotiation) tellAnswer(id uint32, a connection.Answer) {
 	if n.offerer() == nil {
 		n.call.session.Subscriptions().Apply(subscription.Answered{})
 		n.call.session.After(applyDelay, n.startStreams)
+		if n.call.features.Rust {
+			n.pausedUntil = n.call.session.Now() + int64(requestPause)
+			n.call.session.After(requestPause, n.proceed)
+		}
 		n.proceed()
 	}
 }
