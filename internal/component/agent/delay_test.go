@@ -46,6 +46,24 @@ func TestDelayFromAnUnderrunIsRemoved(t *testing.T) {
 	})
 }
 
+func TestDelayFromWaitingForAListenerIsRemoved(t *testing.T) {
+	simulate(t, func(t *testing.T, c *call) {
+		const jitter = 3 * time.Millisecond
+		check(t, c.room.AddEndpoint(&browser{}))
+		c.publish(agentlab.AddTrack("a", rate))
+		for i, chunk := range slices.Collect(slices.Chunk(turns(3), 2*rate/50)) {
+			c.send(agentlab.Data("a", chunk))
+			if c.after(period); i == 0 {
+				c.after(jitter)
+			}
+		}
+		played, _ := c.after(0)
+		if at := onsets(played); played[0].at < 10*period || len(at) != 2 || at[1] != 4*time.Second+jitter {
+			t.Errorf("turns begin at %v and %v; want the first delayed, and the last when it arrives", played[0].at, at)
+		}
+	})
+}
+
 func TestPausesOfABurstKeepTheirLength(t *testing.T) {
 	simulate(t, func(t *testing.T, c *call) {
 		c.publish(agentlab.AddTrack("a", rate))

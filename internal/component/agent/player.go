@@ -46,13 +46,13 @@ type player struct {
 	budget *budget // shared with the agent's other players
 	wake   chan struct{}
 
-	mu        sync.Mutex
-	queue     queue
-	feed      *sfu.Feed // nil: withheld
-	closed    bool
-	gate      gate
-	heldSince time.Time // zero: the gate is open
-	progress  progress
+	mu       sync.Mutex
+	queue    queue
+	feed     *sfu.Feed // nil: withheld
+	closed   bool
+	gate     gate
+	held     bool // the gate is closed
+	progress progress
 
 	// Timestamps follow the clock: that of a frame is base plus the time from start until it is due.
 	start      time.Time
@@ -169,17 +169,16 @@ func (p *player) busy() bool {
 // awaitsAudience reports whether the gate holds the next frame. p.mu is held.
 func (p *player) awaitsAudience(now time.Time) bool {
 	if p.feed != nil && p.gate.holds(now, p.feed.Track().Subscribers(), p.progress.speaking) {
-		if p.heldSince.IsZero() {
-			p.heldSince = now
-		}
+		p.held = true
 		return true
 	}
-	if !p.heldSince.IsZero() {
+	if p.held {
+		delay := now.Sub(p.due).Truncate(framePeriod) // only whole frames can be skipped later
 		// A source that sends in real time would keep the delay. One that sends ahead keeps its pauses.
-		if held := now.Sub(p.heldSince); p.queue.duration() <= held+hangover {
-			p.added += held
+		if p.queue.duration() <= delay+hangover {
+			p.added += delay
 		}
-		p.due, p.heldSince = now, time.Time{}
+		p.due, p.held = p.due.Add(delay), false
 	}
 	return false
 }
@@ -249,10 +248,12 @@ func (p *player) sendFrame() (err error) {
 	if p.progress.advance(f); p.padded >= hangover {
 		p.progress.finish()
 	}
+	// The last frame of the queue may be skipped too, because underrunWait covers the wait for the next.
+	steady := p.steady >= steadyPeriod
 	if p.steady += f.duration; !p.queue.ready() {
 		p.steady = 0
 	}
-	if !f.loud && p.added >= f.duration && p.steady >= steadyPeriod && p.due.Sub(p.quietSince) >= minPause {
+	if !f.loud && p.added >= f.duration && steady && p.due.Sub(p.quietSince) >= minPause {
 		p.added -= f.duration
 		return nil
 	}
