@@ -102,7 +102,7 @@ func rules() []rule {
 		{"sfu/internal/packetbus", nil},
 		{"sfu/internal/subscription", []string{"sfu/internal/forward", "sfu/internal/random", "sfu/jsep"}},
 		{"sfu/internal/forward", append(mediaImports(), "sfu/internal/random")},
-		{"sfu/...", append(mediaImports(), "sfu/internal/dtlsrecord", "internal/rawio", "internal/logx")},
+		{"sfu/...", append(mediaImports(), "sfu/internal/channeldata", "sfu/internal/dtlsrecord", "internal/rawio", "internal/logx")},
 		{"http/token", []string{"node/etf"}},
 		{"http/internal/access", nil},
 		{"internal/notification", []string{"proto", "room", "internal/eventlog"}},

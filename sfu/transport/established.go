@@ -1,11 +1,10 @@
 package transport
 
 import (
-	"encoding/binary"
 	"maps"
 	"net/netip"
 
-	"github.com/fjord-media/fjord/sfu/turn"
+	"github.com/fjord-media/fjord/sfu/internal/channeldata"
 )
 
 // established finds the route of a UDP datagram with SRTP or SRTCP, and removes its TURN header.
@@ -16,10 +15,9 @@ func (s *Socket) established(from netip.AddrPort, datagram []byte) (*Route, []by
 		if r := s.direct[from]; r != nil && r.proven() {
 			return r, datagram
 		}
-	} else if turn.IsChannelData(datagram) {
-		r, size, rest := s.relayed[from], int(binary.BigEndian.Uint16(datagram[2:])), datagram[turn.ChannelHeader:]
-		if r != nil && r.channel() == binary.BigEndian.Uint16(datagram) && size <= len(rest) && isMedia(rest[:size]) {
-			return r, rest[:size]
+	} else if channel, data, ok := channeldata.Parse(datagram); ok && isMedia(data) {
+		if r := s.relayed[from]; r != nil && r.channel() == channel {
+			return r, data
 		}
 	}
 	return nil, datagram

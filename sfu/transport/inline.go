@@ -32,11 +32,8 @@ func (q *runQueue) wake() {
 // run serves the sessions that are expected to fit the budget, after it has woken the others.
 func (q *runQueue) run(s *Socket, now, budget int64) {
 	left, kept := budget, (*q)[:0]
-	if s.noInline.Load() {
-		left = 0
-	}
 	for _, c := range *q {
-		if cost := c.cost.Load(); cost < left && c.inline.Load() && !c.largeFanOut.Load() {
+		if cost := c.cost.Load(); cost < left && s.servesInline(c) {
 			left, kept = left-cost, append(kept, c)
 		} else {
 			c.wakeMedia()
@@ -50,7 +47,7 @@ func (q *runQueue) run(s *Socket, now, budget int64) {
 func (q *runQueue) tick(s *Socket, now int64) {
 	kept := (*q)[:0]
 	for _, c := range *q {
-		if c.inline.Load() && !c.largeFanOut.Load() && !s.noInline.Load() {
+		if s.servesInline(c) {
 			c.sets.next.Store(c.sets.control.Load())
 			kept = append(kept, c)
 		} else {
@@ -59,6 +56,10 @@ func (q *runQueue) tick(s *Socket, now int64) {
 	}
 	kept.serve(s, now, now+inlineBudget)
 	q.reset()
+}
+
+func (s *Socket) servesInline(c *Session) bool {
+	return c.inline.Load() && !c.largeFanOut.Load() && !s.noInline.Load()
 }
 
 // serve serves sessions until a deadline, and wakes the rest.

@@ -6,6 +6,8 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -109,6 +111,44 @@ func TestReadersFollowTheRate(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestNoMediaIsLostWhenTheReadersChange(t *testing.T) {
+	s := listen(t, Options{})
+	var calls []wireCall
+	sequence := 0
+	for _, kind := range slices.Repeat([]string{"direct", "TURN over UDP"}, 3) {
+		c := connectWire(t, s, kind)
+		calls, sequence = append(calls, c), max(sequence, sendUntil(t, c.conn, c.server, c.out, c.handler))
+	}
+	var sent []string
+	for range 10 {
+		for _, count := range []int{2, 4, 1, 3, 1} { // while the previous packets are still queued
+			s.readers.mu.Lock()
+			err := s.readers.resize(s, count)
+			if s.readers.mu.Unlock(); err != nil {
+				t.Fatal(err)
+			}
+			sequence++
+			sent = append(sent, strconv.Itoa(sequence))
+			for _, c := range calls {
+				sendSealed(t, c.conn, c.server, c.out, sequence, strconv.Itoa(sequence))
+			}
+		}
+		for _, c := range calls {
+			wait.For(t, "each packet is decrypted once", func() bool { return c.handler.hasOnce(sent) })
+		}
+	}
+}
+
+func (e *echo) hasOnce(payloads []string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	counts := map[string]int{}
+	for _, b := range e.got {
+		counts[string(b)]++
+	}
+	return !slices.ContainsFunc(payloads, func(p string) bool { return counts[p] != 1 })
 }
 
 func TestFeedbackIsPolledInBatches(t *testing.T) {

@@ -80,7 +80,26 @@ func checkWire(t *testing.T, ip, told netip.Addr, kind string) {
 	case "TURN over TLS":
 		o.TLSPort, o.TLS = freePort(t), testTLS(t)
 	}
-	s := listen(t, o)
+	c := connectWire(t, listen(t, o), kind)
+	send := sendUntil(t, c.conn, c.server, c.out, c.handler)
+	receiveOne(t, c.session, c.conn, c.in)
+	receiveBatch(t, c.session, c.conn, c.in)
+	if r := c.session.Route(); r.Relayed() != (kind != "direct") {
+		t.Errorf("relayed: %v", r.Relayed())
+	}
+	t.Logf("%d packets sent until one came", send)
+}
+
+// wireCall is a session and its client, after the DTLS handshake.
+type wireCall struct {
+	session *Session
+	handler *echo
+	conn    *wire
+	server  net.Addr
+	out, in *psrtp.Context
+}
+
+func connectWire(t *testing.T, s *Socket, kind string) wireCall {
 	h := &echo{ready: make(chan struct{})}
 	c, err := s.NewSession("x", h)
 	if err != nil {
@@ -103,13 +122,7 @@ func checkWire(t *testing.T, ip, told netip.Addr, kind string) {
 	case <-time.After(wireLimit):
 		t.Fatal("not ready")
 	}
-	send := sendUntil(t, conn, server, out, h)
-	receiveOne(t, c, conn, in)
-	receiveBatch(t, c, conn, in)
-	if r := c.Route(); r.Relayed() != (kind != "direct") {
-		t.Errorf("relayed: %v", r.Relayed())
-	}
-	t.Logf("%d packets sent until one came", send)
+	return wireCall{session: c, handler: h, conn: conn, server: server, out: out, in: in}
 }
 
 // wire is the client's end: what arrives is DTLS, for its connection, or else
@@ -320,23 +333,28 @@ func handshakeWire(t *testing.T, conn *wire, server net.Addr, cert tls.Certifica
 	return out, in
 }
 
+func sendSealed(t *testing.T, conn net.PacketConn, server net.Addr, out *psrtp.Context, sequence int, payload string) {
+	t.Helper()
+	b, err := (&prtp.Packet{Header: prtp.Header{Version: 2, SSRC: 7, PayloadType: 96, SequenceNumber: uint16(sequence)}, Payload: []byte(payload)}).Marshal()
+	if err != nil {
+		t.Fatal(err)
+	}
+	sealed, err := out.EncryptRTP(nil, b, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := conn.WriteTo(sealed, server); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // sendUntil sends packets until the server has one.
 func sendUntil(t *testing.T, conn net.PacketConn, server net.Addr, out *psrtp.Context, h *echo) int {
 	t.Helper()
 	n := 0
 	for end := time.Now().Add(wireLimit); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		n++
-		b, err := (&prtp.Packet{Header: prtp.Header{Version: 2, SSRC: 7, PayloadType: 96, SequenceNumber: uint16(n)}, Payload: []byte("up")}).Marshal()
-		if err != nil {
-			t.Fatal(err)
-		}
-		sealed, err := out.EncryptRTP(nil, b, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := conn.WriteTo(sealed, server); err != nil {
-			t.Fatal(err)
-		}
+		sendSealed(t, conn, server, out, n, "up")
 		h.mu.Lock()
 		got := len(h.got) > 0 && string(h.got[0]) == "up"
 		h.mu.Unlock()

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/pion/stun/v4"
+
+	"github.com/fjord-media/fjord/sfu/internal/channeldata"
 )
 
 // Allocation is a client's relayed address.
@@ -48,7 +50,7 @@ func (a *Allocation) Use(now int64) { a.used.Store(now) }
 func (a *Allocation) Used() int64 { return a.used.Load() }
 
 // ChannelHeader is the size in bytes of what comes before a channel's data.
-const ChannelHeader = 4
+const ChannelHeader = channeldata.HeaderSize
 
 // PutChannel writes the header of channel data (RFC 8656 §12.4) of n bytes.
 func PutChannel(header []byte, channel uint16, n int) {
@@ -57,7 +59,7 @@ func PutChannel(header []byte, channel uint16, n int) {
 }
 
 // IsChannelData reports whether a datagram carries channel data.
-func IsChannelData(b []byte) bool { return len(b) >= ChannelHeader && b[0] >= 0x40 && b[0] <= 0x4f }
+func IsChannelData(b []byte) bool { return channeldata.Is(b) }
 
 // Data wraps a datagram from peer for a client without a channel (RFC 8656
 // §11.5).

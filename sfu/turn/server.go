@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/pion/stun/v4"
+
+	"github.com/fjord-media/fjord/sfu/internal/channeldata"
 )
 
 // Server keeps the allocations of one node. It is safe for concurrent use.
@@ -58,17 +60,17 @@ func (s *Server) Find(f Flow) *Allocation {
 // Channel takes the envelope off channel data. ok is false for data nobody
 // waits for.
 func (s *Server) Channel(f Flow, b []byte) (d Delivery, ok bool) {
-	n := int(b[2])<<8 | int(b[3])
-	if n > len(b)-ChannelHeader {
+	channel, data, ok := channeldata.Parse(b)
+	if !ok {
 		return d, false
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	a, channel := s.allocations[f], uint16(b[0])<<8|uint16(b[1])
-	if a == nil || (channel == 0 || channel != a.Channel()) && a.channels[channel].peer != a.user.peer { // the first test saves a lookup
+	a := s.allocations[f]
+	if a == nil || channel != a.Channel() && a.channels[channel].peer != a.user.peer { // the first test saves a lookup
 		return d, false
 	}
-	return Delivery{Allocation: a, Data: b[ChannelHeader : ChannelHeader+n]}, true
+	return Delivery{Allocation: a, Data: data}, true
 }
 
 // Gone ends the allocation of a flow: its connection is closed.

@@ -160,9 +160,7 @@ func (d *downlink) reports(now int64, wall time.Time) {
 		if len(list) == 0 {
 			return
 		}
-		if b, err := rtcp.Marshal(append(list, names)); err == nil {
-			_ = t.AddRTCP(t.Outgoing(), b) // it fails only without keys or a path
-		}
+		sendRTCP(t, t.Outgoing(), append(list, names)...)
 		list, names = nil, &rtcp.SourceDescription{}
 	}
 	for _, o := range *d.list.Load() {
