@@ -111,7 +111,7 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 	case suspendComponent:
 		a.value, a.err = r.suspendComponent(self, m)
 	case savedComponents:
-		a.value = savedComponents{r.entry.snap.Load().Components, r.state.storedComponents()}
+		a.value = savedComponents{r.entry.snap.Load().header.Components, r.state.storedComponents()}
 	case deleteComponent:
 		a.err = r.deleteComponent(self, m)
 	case subscribeComponent:

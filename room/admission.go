@@ -37,7 +37,7 @@ func (s *state) places(newcomer Identity) (places admit.Places[*member]) {
 	now := time.Now()
 	count := 0
 	for i, m := range s.members {
-		if s.auxiliary(s.peers[i]) {
+		if s.auxiliary(*s.peers[i]) {
 			continue
 		}
 		count++

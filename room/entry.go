@@ -18,11 +18,11 @@ type entry struct {
 	local     *Local
 	id        ID
 	life      int64
-	wholeLife atomic.Int64         // see Local.SetPartLife
-	isPart    bool                 // see Local.CreatePart
-	stored    atomic.Bool          // the room is in the state file; after its start, only its actor changes that
-	final     atomic.Pointer[Room] // the last snapshot, while the end is announced
-	snap      atomic.Pointer[Room] // published by the actor, never changed; nil before and after
+	wholeLife atomic.Int64             // see Local.SetPartLife
+	isPart    bool                     // see Local.CreatePart
+	stored    atomic.Bool              // the room is in the state file; after its start, only its actor changes that
+	final     atomic.Pointer[snapshot] // the last snapshot, while the end is announced
+	snap      atomic.Pointer[snapshot] // published by the actor, never changed; nil before and after
 
 	mu        sync.Mutex
 	pid       actor.PID
@@ -60,12 +60,12 @@ func (e *entry) run() error {
 }
 
 // started publishes the room.
-func (e *entry) started(r *Room, dispatch func(Event)) {
+func (e *entry) started(r *snapshot, dispatch func(Event)) {
 	e.snap.Store(r)
 	e.mu.Lock()
 	e.created = true
 	e.mu.Unlock()
-	dispatch(RoomCreated{ID: e.id, WebhookURL: r.Config.webhook()})
+	dispatch(RoomCreated{ID: e.id, WebhookURL: r.header.Config.webhook()})
 	e.mu.Lock()
 	e.announced = true
 	e.mu.Unlock()

@@ -32,7 +32,7 @@ func (a HostAction) Plan(r Room, now int64) (admit.Plan, error) {
 }
 
 func (a HostAction) apply(r *roomActor) error {
-	plan, err := a.Plan(*r.state.snapshot(), time.Now().UnixMicro())
+	plan, err := a.Plan(r.state.snapshot().room(), time.Now().UnixMicro())
 	if err != nil {
 		return err
 	}

@@ -229,7 +229,7 @@ func (l *Local) start(n newcomer) error {
 func (l *Local) Get(_ context.Context, id ID) (Room, error) {
 	if e, ok := l.rooms.get(id); ok {
 		if r := e.snap.Load(); r != nil {
-			return e.withSpeech(*r), nil
+			return e.withSpeech(r.room()), nil
 		}
 	}
 	return Room{}, fmt.Errorf("room %s: %w", id, ErrNotFound)
@@ -240,7 +240,7 @@ func (l *Local) Get(_ context.Context, id ID) (Room, error) {
 func (l *Local) Snapshot(id ID) Room {
 	if e, ok := l.rooms.get(id); ok {
 		if r := cmp.Or(e.snap.Load(), e.final.Load()); r != nil {
-			return *r
+			return r.room()
 		}
 	}
 	return Room{}
@@ -252,7 +252,7 @@ func (l *Local) List(context.Context) ([]Room, error) {
 	rooms := make([]Room, 0, len(entries))
 	for _, e := range entries {
 		if r := e.snap.Load(); r != nil {
-			rooms = append(rooms, e.withSpeech(*r))
+			rooms = append(rooms, e.withSpeech(r.room()))
 		}
 	}
 	return rooms, nil

@@ -17,8 +17,8 @@ func (e *entry) mediaRoom() (MediaRoom, error) {
 		return nil, ErrNotFound
 	}
 	codec := ""
-	if snap := e.snap.Load(); snap != nil && snap.Config.VideoCodec != nil {
-		codec = *snap.Config.VideoCodec
+	if snap := e.snap.Load(); snap != nil && snap.header.Config.VideoCodec != nil {
+		codec = *snap.header.Config.VideoCodec
 	}
 	media, err := e.local.media.NewRoom(MediaRoomOptions{
 		ID: e.id, VideoCodec: codec, Events: e.mediaEvent, Forwarded: e.addTracks, Crashed: e.mediaCrashed,

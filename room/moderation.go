@@ -91,7 +91,7 @@ func (a SetPermissions) apply(r *roomActor) error {
 		return err
 	}
 	r.state.members[i].tokens.Request(time.Now(), a.Permissions, false)
-	r.state.members[i].tokens.Restrict(time.Now(), r.state.peers[i], a.Permissions, r.state.peers[i].Identity)
+	r.state.members[i].tokens.Restrict(time.Now(), *r.state.peers[i], a.Permissions, r.state.peers[i].Identity)
 	r.setPermissions(i, a.Permissions)
 	r.unsaved.peer(r.state.members[i])
 	return nil

@@ -84,7 +84,7 @@ func describe(t *testing.T, n *node, id ID) (lines []string) {
 		}
 		add(r.state.config, r.entry.life, r.state.tokens, r.state.revoked, len(r.state.removedGuests))
 		for i, m := range r.state.members {
-			p := r.state.peers[i]
+			p := *r.state.peers[i]
 			m.mu.Lock()
 			add(p.ID, p.Type, p.Metadata, p.Permissions, p.Identity, p.Subscriptions, m.rules.Permissions, m.rules.Identity, m.rules.Subscriptions,
 				strings.Join(m.rules.Muted, " "), m.simulcast, m.metadata, m.invited, m.signed, m.keyed, m.tokens)

@@ -194,7 +194,7 @@ func (e *entry) suspends(reason error) bool {
 func (r *roomActor) suspendPeers(self *actor.Self, reason error) {
 	l := r.entry.local
 	for len(r.state.peers) > 0 {
-		m, p := r.state.members[0], r.state.peers[0]
+		m, p := r.state.members[0], *r.state.peers[0]
 		if p.Status == Connected {
 			l.dispatch(PeerDisconnected{r.entry.id, p.ID, p.Identity, EndReason(reason)})
 		}

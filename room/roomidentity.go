@@ -11,7 +11,7 @@ import (
 
 // withSubject finds the peer of an identity, else -1.
 func (s *state) withSubject(subject string) int {
-	return slices.IndexFunc(s.peers, func(p Peer) bool { return subject != "" && p.Identity.Subject == subject })
+	return slices.IndexFunc(s.peers, func(p *Peer) bool { return subject != "" && p.Identity.Subject == subject })
 }
 
 // readmit takes an AddPeer for an identity or a guest that the room knows. It reports false for a new one.
@@ -33,7 +33,7 @@ func (r *roomActor) readmit(self *actor.Self, cfg PeerConfig) (_ Peer, known boo
 	if i < 0 {
 		return Peer{}, false, nil
 	}
-	p, m := r.state.peers[i], r.state.members[i]
+	p, m := *r.state.peers[i], r.state.members[i]
 	if cfg.Supersedes(p.Identity, m.tokens) {
 		m.report(Replaced)
 		r.peerLeft(self, left{m, Replaced})
@@ -56,7 +56,7 @@ func (r *roomActor) readmit(self *actor.Self, cfg PeerConfig) (_ Peer, known boo
 	cfg = m.tokens.Add(cfg, p, time.Now())
 	r.setIdentity(i, cfg.Update(p.Identity))
 	r.setPermissions(i, cfg.Permissions)
-	return r.state.peers[i], true, nil
+	return *r.state.peers[i], true, nil
 }
 
 // revoke refuses the tokens of a peer that leaves the room, up to a time, which it returns.
@@ -79,7 +79,7 @@ func (a SetIdentity) apply(r *roomActor) error {
 	if other := r.state.withSubject(a.Subject); other >= 0 && other != i {
 		return ErrIdentityTaken
 	}
-	p, tokens := r.state.peers[i], &r.state.members[i].tokens
+	p, tokens := *r.state.peers[i], &r.state.members[i].tokens
 	id, err := a.Update(p.Identity)
 	if err != nil {
 		return err

@@ -227,7 +227,7 @@ func (r *roomActor) peerLeft(self *actor.Self, m left) {
 	r.removeTracks(i)
 	r.publish()
 	r.armPeer(self, m.member, time.Now())
-	r.restartPeerless(self, r.state.peers[i])
+	r.restartPeerless(self, *r.state.peers[i])
 }
 
 // peerReplaced: the client publishes its tracks anew.

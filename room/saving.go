@@ -69,7 +69,7 @@ func (r *roomActor) save(self *actor.Self) {
 	for _, m := range changed.peers {
 		records[peerRecord+m.id] = nil
 		if i := r.state.index(m); i >= 0 {
-			records[peerRecord+m.id] = r.encode(m.stored(r.state.peers[i]))
+			records[peerRecord+m.id] = r.encode(m.stored(*r.state.peers[i]))
 		}
 	}
 	write := r.entry.local.store.Update

@@ -11,12 +11,13 @@ import (
 type state struct {
 	id         ID
 	config     Config
-	components []Component // in the order of their creation
-	seated     []*seated   // of the components, at the same index
-	peers      []Peer      // likewise; Tracks slices are never changed in place
-	shared     bool        // a snapshot has the peers, too: append only
-	members    []*member   // of the peers, at the same index
-	timers     []*purge    // likewise: of disconnected peers
+	components []Component    // in the order of their creation
+	seated     []*seated      // of the components, at the same index
+	peers      []*Peer        // likewise; Tracks slices are never changed in place
+	shared     bool           // a snapshot has the peers, too: append only
+	edited     map[*Peer]bool // the copies that edit has made since the last snapshot
+	members    []*member      // of the peers, at the same index
+	timers     []*purge       // likewise: of disconnected peers
 	// revoked has, by identity, the time up to which join tokens are refused.
 	revoked map[string]int64
 	// tokens has Issued and Ahead of all join tokens that the room has admitted.
@@ -31,19 +32,18 @@ type state struct {
 
 // snapshot is the state as it is now. It shares the peers, so that a large room
 // costs nothing for each peer that comes.
-func (s *state) snapshot() *Room {
-	s.shared = true
-	return &Room{
+func (s *state) snapshot() *snapshot {
+	s.shared, s.edited = true, nil
+	return &snapshot{peers: s.peers, header: Room{
 		ID:         s.id,
 		Config:     s.config,
 		Components: slices.Clone(s.components),
-		Peers:      slices.Clip(s.peers),
 		Meeting:    s.meeting,
 		Attributes: s.attributes,
-	}
+	}}
 }
 
-// own copies the peers if a snapshot has them.
+// own copies the list of peers if a snapshot has it.
 func (s *state) own() {
 	if s.shared {
 		s.peers, s.shared = slices.Clone(s.peers), false
@@ -53,17 +53,24 @@ func (s *state) own() {
 // edit gives a peer that is about to be changed.
 func (s *state) edit(i int) *Peer {
 	s.own()
-	return &s.peers[i]
+	if s.edited == nil {
+		s.edited = map[*Peer]bool{}
+	}
+	if !s.edited[s.peers[i]] {
+		s.peers[i] = new(*s.peers[i])
+		s.edited[s.peers[i]] = true
+	}
+	return s.peers[i]
 }
 
 // peerless says whether no peer is connected. Peers that were added but never
 // connected do not keep a room alive, nor do auxiliary ones.
 func (s *state) peerless() bool {
-	return !slices.ContainsFunc(s.peers, func(p Peer) bool { return p.Status == Connected && !s.auxiliary(p) })
+	return !slices.ContainsFunc(s.peers, func(p *Peer) bool { return p.Status == Connected && !s.auxiliary(*p) })
 }
 
 func (s *state) add(p Peer, m *member) {
-	s.peers = append(s.peers, p)
+	s.peers = append(s.peers, &p)
 	s.members = append(s.members, m)
 	s.timers = append(s.timers, &purge{})
 }
@@ -71,7 +78,7 @@ func (s *state) add(p Peer, m *member) {
 // remove takes the peer at i out and stops its timer.
 func (s *state) remove(i int) Peer {
 	s.own()
-	p := s.peers[i]
+	p := *s.peers[i]
 	s.timers[i].disarm()
 	s.peers = slices.Delete(s.peers, i, i+1)
 	s.members = slices.Delete(s.members, i, i+1)
@@ -84,7 +91,7 @@ func (s *state) index(m *member) int { return slices.Index(s.members, m) }
 
 // find finds a peer by id, else -1.
 func (s *state) find(id string) int {
-	return slices.IndexFunc(s.peers, func(p Peer) bool { return p.ID == id })
+	return slices.IndexFunc(s.peers, func(p *Peer) bool { return p.ID == id })
 }
 
 // member is the member of a peer's id, or nil.

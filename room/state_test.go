@@ -20,7 +20,7 @@ func TestPeerless(t *testing.T) {
 	for _, tt := range tests {
 		var s state
 		for _, status := range tt.status {
-			s.peers = append(s.peers, Peer{Status: status})
+			s.peers = append(s.peers, &Peer{Status: status})
 		}
 		if got := s.peerless(); got != tt.want {
 			t.Errorf("%v: %v", tt.status, got)
@@ -29,19 +29,35 @@ func TestPeerless(t *testing.T) {
 }
 
 func TestSnapshotIsACopy(t *testing.T) {
-	s := state{id: "r", config: Config{RoomID: "r"}, peers: []Peer{{ID: "p"}}, members: make([]*member, 1), timers: []*purge{{}}, components: []Component{{ID: "c"}}}
+	s := state{id: "r", config: Config{RoomID: "r"}, peers: []*Peer{{ID: "p"}}, members: make([]*member, 1), timers: []*purge{{}}, components: []Component{{ID: "c"}}}
 	snap := s.snapshot()
 	s.add(Peer{ID: "q"}, nil)
 	later := s.snapshot()
 	s.edit(0).ID, s.components[0].ID = "x", "x"
 	s.remove(1)
 	s.add(Peer{ID: "z"}, nil)
-	if len(later.Peers) != 2 || later.Peers[0].ID != "p" || later.Peers[1].ID != "q" {
+	if later := later.room(); len(later.Peers) != 2 || later.Peers[0].ID != "p" || later.Peers[1].ID != "q" {
 		t.Errorf("a later snapshot has %+v", later.Peers)
 	}
-	want := &Room{ID: "r", Config: Config{RoomID: "r"}, Peers: []Peer{{ID: "p"}}, Components: []Component{{ID: "c"}}}
-	if diff := cmp.Diff(want, snap); diff != "" {
+	want := Room{ID: "r", Config: Config{RoomID: "r"}, Peers: []Peer{{ID: "p"}}, Components: []Component{{ID: "c"}}}
+	if diff := cmp.Diff(want, snap.room()); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestEditCopiesOnlyItsPeer(t *testing.T) {
+	var s state
+	s.add(Peer{ID: "p"}, nil)
+	s.add(Peer{ID: "q"}, nil)
+	for _, status := range []string{Connected, Disconnected} {
+		before := s.snapshot()
+		p := s.edit(1)
+		if p.Status = status; s.edit(1) != p {
+			t.Error("a second edit has detached the first")
+		}
+		if after := s.snapshot(); after.peers[0] != before.peers[0] || after.room().Peers[1].Status != status || before.room().Peers[1].Status == status {
+			t.Errorf("before: %+v, after: %+v", before.room().Peers, after.room().Peers)
+		}
 	}
 }
 

@@ -166,7 +166,7 @@ func (a Subscribe) apply(r *roomActor) error {
 		return ErrPeerNotFound
 	}
 	m := r.state.members[i]
-	changes, err := a.Changes(*r.entry.snap.Load(), len(m.subscribed))
+	changes, err := a.Changes(r.entry.snap.Load().room(), len(m.subscribed))
 	if err != nil {
 		return err
 	}
