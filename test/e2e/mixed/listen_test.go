@@ -28,6 +28,7 @@ type listener struct {
 	reports int
 	// messages are all but the metrics reports.
 	messages []*pb.ServerMessage
+	ended    error
 }
 
 // listen opens a server socket of a node, subscribed to notifications and
@@ -82,6 +83,9 @@ func (l *listener) read(ctx context.Context, ws *websocket.Conn) {
 	for {
 		_, b, err := ws.Read(ctx)
 		if err != nil {
+			l.mu.Lock()
+			l.ended = err
+			l.mu.Unlock()
 			return
 		}
 		var m pb.ServerMessage

@@ -18,10 +18,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coder/websocket"
+
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
+
+const checkerTickTime = 12 * time.Second
 
 type checker struct {
 	*spanlab.Cluster
@@ -31,6 +35,8 @@ type checker struct {
 	room    string // of the call
 	call    *lastingCall
 	ledgers []*ledger
+	// tickedOut says that the last fault has outlasted the connections, so a node may have been declared dead.
+	tickedOut bool
 
 	// restarts guards the nodes' processes, and since when their notifications are recorded.
 	restarts  sync.Mutex
@@ -66,7 +72,7 @@ func TestGuaranteesUnderRandomFaults(t *testing.T) {
 	if testkit.Soak() {
 		nodes, end = 4, end.Add(time.Hour)
 	}
-	c := spanlab.StartN(t, nodes, map[string]string{"FJ_DIST_NET_TICKTIME": "12", "FJ_LOG_LEVEL": "warning"})
+	c := spanlab.StartN(t, nodes, map[string]string{"FJ_DIST_NET_TICKTIME": fmt.Sprint(checkerTickTime.Seconds()), "FJ_LOG_LEVEL": "warning"})
 	k := &checker{Cluster: c, audience: newAudience(t, c), t: t, random: seed.Rand(t), listening: map[*spanlab.Node]time.Time{}}
 	for i, n := range c.Nodes {
 		n.Lose(1)
@@ -96,7 +102,9 @@ func (k *checker) run(f fault) {
 	disconnects := k.hook.counts("peer_disconnected")[k.room]
 	k.whileWriting(func() {
 		k.pause(time.Second)
+		began := time.Now()
 		f.inject(k, n, other)
+		k.tickedOut = f.isolates && time.Since(began) > checkerTickTime
 		k.WaitTrunks(4 * spanlab.Limit)
 	})
 	k.call.isWhole()
@@ -235,6 +243,7 @@ func (k *checker) checkLedger(l *ledger) {
 			if room, what = l.contradiction(n); what != "" {
 				return false
 			}
+			k.reopenAfterGap(n)
 			if room, what = l.unreported(k.replay(n), k.listening[n]); what != "" {
 				what = n.Name + ": " + what
 				return false
@@ -249,6 +258,21 @@ func (k *checker) checkLedger(l *ledger) {
 		refusedWith(k.t, k.Cluster, k.Nodes[l.random.IntN(len(k.Nodes))], l.removed[len(l.removed)-1], "not found")
 	}
 	l.tidy(k.Nodes[0])
+}
+
+// reopenAfterGap does what docs/reference/events.md asks of a backend whose node has missed notifications.
+func (k *checker) reopenAfterGap(n *spanlab.Node) {
+	socket := k.sockets[n]
+	socket.mu.Lock()
+	err := socket.ended
+	socket.mu.Unlock()
+	if err == nil {
+		return
+	}
+	if !k.tickedOut || websocket.CloseStatus(err) != websocket.StatusTryAgainLater {
+		k.t.Fatalf("the server websocket of %s has ended: %v", n.Name, err)
+	}
+	k.sockets[n], k.listening[n] = listen(k.t, n.Fjord), time.Now()
 }
 
 // replay returns the rooms and peers that exist by a node's notifications, in which nothing may
