@@ -120,12 +120,16 @@ func StopProbing(joined PeerSession) {
 // clientSilent says that a session has timed out.
 type clientSilent struct{ session *session }
 
-// disconnectSilent closes the websocket with a code after which a client that returns reconnects.
 func (p *peerActor) disconnectSilent(s *session) {
 	if s != p.session || !s.timedOut() {
 		return
 	}
 	p.member.room.logPeer(slog.LevelInfo, p.member.id, "Peer %q has sent nothing for %v, disconnecting it", p.member.id, lostAfter)
+	p.disconnectLost(s)
+}
+
+// disconnectLost closes the websocket with a code after which a client that returns reconnects.
+func (p *peerActor) disconnectLost(s *session) {
 	if p.leave(s, s.reason(ConnectionLost)) {
 		s.close(closeRestart, reasonSilent)
 	}

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -49,8 +50,8 @@ func (p *peerActor) Handle(self *actor.Self, msg any) error {
 		p.awaitPlayout(self, m)
 	case clientSilent:
 		p.disconnectSilent(m.session)
-	case crash:
-		return m.reason
+	case mediaFailed:
+		return p.mediaFailed(m.err)
 	case *actor.Request:
 		p.handleRequest(m)
 	}
@@ -222,8 +223,22 @@ func (p *peerActor) Terminate(_ *actor.Self, reason error) {
 	p.member.drop()
 }
 
-// crash has a peer's actor end with the reason its media gave.
-type crash struct{ reason error }
+// mediaFailed says that a peer's media have ended with an error, which may be nil.
+type mediaFailed struct{ err error }
+
+// mediaFailed returns the reason for a crash, which deletes the peer. A network outage during the DTLS
+// handshake only disconnects it, so that the client's token stays valid.
+func (p *peerActor) mediaFailed(err error) error {
+	switch {
+	case err == nil:
+		return mediaCrash{}
+	case !errors.Is(err, context.DeadlineExceeded):
+		return mediaCrash{err.Error()}
+	case p.session != nil:
+		p.disconnectLost(p.session)
+	}
+	return nil
+}
 
 // mediaCrash is the reason of a peer whose media failed.
 type mediaCrash struct{ text string }

@@ -30,11 +30,7 @@ func (r *roomActor) media(self *actor.Self, e MediaEvent) {
 		r.state.members[i].noteMetadata(e.Metadata)
 		r.metadataUpdated(p, e.Metadata)
 	case MediaEndpointCrashed:
-		text := ""
-		if e.Err != nil {
-			text = e.Err.Error()
-		}
-		_ = self.System().Send(r.state.members[i].pid, crash{mediaCrash{text}}) // no actor: it ended already
+		_ = self.System().Send(r.state.members[i].pid, mediaFailed{e.Err}) // no actor: it ended already
 	}
 }
 

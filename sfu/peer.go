@@ -1,6 +1,7 @@
 package sfu
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -220,6 +221,8 @@ func (p *Peer) crash(err error) {
 		p.log.Warn("media connection failed", "error", err)
 		p.session.lose()
 		err = nil
+	} else if errors.Is(err, context.DeadlineExceeded) {
+		p.log.Warn("media connection timed out", "error", err)
 	} else {
 		p.log.Warn("peer crashed", "error", err)
 	}
