@@ -13,7 +13,7 @@ import (
 // Move hands a peer's connection to another node, where begin must have Admit called with the same id
 // and its argument. Unless the client resumes, pause must return only when Peer.Receive has got its
 // last event. After an error the peer stays here, unless it has left. Otherwise its events are to go to
-// the other node, and Peer.Close must follow.
+// the other node, and Peer.Close must follow. The error is context.DeadlineExceeded if that node was too slow.
 func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin func(offer string), pause func() error) error {
 	link, room, err := r.openMove(roomID, node, id)
 	if err != nil {
@@ -48,6 +48,7 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 			}
 			continue
 		}
+		slowTarget := m.Event == handover.Timeout && source.AwaitsTarget()
 		switch source.Step(m.Event) {
 		case handover.RequestOffer:
 			s.post(func() { d.request(m.Turns) })
@@ -72,13 +73,23 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 		case handover.FallBack:
 			link.send(moveMessage{Event: handover.Abort, Reason: m.Reason})
 			s.post(d.cancel)
-			return errors.New(m.Reason)
+			return fallbackError{m.Reason, slowTarget}
 		default:
 			continue
 		}
 		limit.Reset(moveLimit)
 	}
 }
+
+// fallbackError says why a peer stays on this node.
+type fallbackError struct {
+	reason     string
+	slowTarget bool
+}
+
+func (e fallbackError) Error() string { return e.reason }
+
+func (e fallbackError) Is(other error) bool { return e.slowTarget && other == context.DeadlineExceeded }
 
 // departure is a session while it moves to another node. Its fields are of the mailbox.
 type departure struct {

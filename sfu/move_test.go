@@ -3,6 +3,7 @@ package sfu_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"encoding/json"
 	"fmt"
 	"sync"
@@ -219,6 +220,16 @@ func TestFailedMoveFallsBack(t *testing.T) {
 		}
 		die()
 		wire.Check(t, 200)
+	}
+}
+
+func TestMoveReportsASlowTarget(t *testing.T) {
+	t.Parallel()
+	a, _, _ := movingRoom(t)
+	travel(t, a, "ana")
+	err := a.relay.Move(t.Context(), "room", "ana", "b", "unanswered", func(string) {}, func() error { return nil })
+	if !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got %v", err)
 	}
 }
 

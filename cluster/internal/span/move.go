@@ -13,9 +13,7 @@ import (
 )
 
 const (
-	// concurrentMoves bounds the negotiations that a node has its clients do at once.
-	concurrentMoves = 32
-	moveRetry       = 2 * time.Second
+	moveRetry = 2 * time.Second
 	// redirectPeriod spares a client that cannot reach another node, and so comes back.
 	redirectPeriod = 30 * time.Second
 	// moveWait is how long the records may take to show that a move is over.
@@ -36,6 +34,7 @@ type mover interface {
 	// Move hands a peer's connection to another node. begin must have Admit called there, with the same
 	// id and its argument. pause must return when the client's events have stopped, unless it resumes.
 	// Admit calls join when the connection is ready to be joined. Both block until the move is over.
+	// The error of Move is context.DeadlineExceeded if the other node was too slow.
 	Move(ctx context.Context, room, peer, node, id string, begin func(offer string), pause func() error) error
 	Admit(ctx context.Context, room, peer, node, id, offer string, join func() error) error
 }
@@ -59,6 +58,7 @@ type moves struct {
 	Moves
 	on          bool // until the drain is taken back
 	running     int
+	window      moveWindow
 	redirected  map[string]time.Time // by peer
 	nextReturns time.Time
 	resumedAt   time.Time // see admit.ResumeTime
@@ -164,7 +164,7 @@ func (s *Service) startMoves(now time.Time) {
 		return
 	}
 	for p, peer := range s.moves.order(s.parts, s.mover.Speakers, now) {
-		if s.moves.running >= concurrentMoves {
+		if s.moves.running >= s.moves.window.size() {
 			return
 		}
 		c := p.connections[peer]
@@ -272,6 +272,7 @@ func (s *Service) move(ctx context.Context, p *part, c *connection, target repli
 	s.mu.Lock()
 	defer s.unlock()
 	s.moves.running--
+	s.moves.window.finished(err)
 	current := p.connections[r.Peer] // the client may have resumed here meanwhile
 	switch {
 	case err == nil:

@@ -80,6 +80,9 @@ func (s *Source) Step(e Event) (a Action) {
 // Done reports whether the move is over for this end.
 func (s *Source) Done() bool { return s.phase >= moved }
 
+// AwaitsTarget reports whether the current step is the other node's, and not the client's.
+func (s *Source) AwaitsTarget() bool { return s.phase == begun || s.phase == adopting }
+
 // Overdue describes a timeout in the current step.
 func (s *Source) Overdue() string {
 	switch s.phase {
