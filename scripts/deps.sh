@@ -125,6 +125,18 @@ generator() {
   GOBIN=$target GOWORK=off CGO_ENABLED=0 go install github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen@v2.8.2
 }
 
+# Tests build the earlier releases inside a network namespace, where Go cannot download their modules.
+release_modules() {
+  local commit source
+  for commit in 1528153 915440e2; do
+    git cat-file -e "$commit" 2>/dev/null || continue # a shallow clone or a source archive
+    source=$(mktemp -d)
+    git archive "$commit" | tar -x -C "$source"
+    GOWORK= go -C "$source" list -deps -buildvcs=false -tags nomsgpack ./cmd/fjord >/dev/null
+    rm -rf "$source"
+  done
+}
+
 installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
 
 # select_missing fills missing, and says what each group is for.
@@ -177,3 +189,4 @@ npm_packages serversdk
 [ "$scope" != soak ] || conda kubernetes "The chart's tests on an API server" "kube-apiserver kube-controller-manager kubectl etcd" \
   'kubernetes-server=1.34' 'kubernetes-client=1.34' 'etcd>=3.4'
 go mod download
+[ "$scope" = test ] || release_modules
