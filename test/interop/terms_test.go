@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"slices"
 	"testing"
 	"time"
 
@@ -60,14 +61,15 @@ Gen = fun G(0) -> (element(1 + Rand(tuple_size(Leaves)), Leaves))();
 // node makes them with a seeded generator; they travel in calls of gen_server, of
 // erpc, and as plain messages.
 func TestTerms(t *testing.T) {
-	count := 700
+	const count = 700 // in each batch, which has a deadline of its own
+	batches := 1
 	if testkit.Soak() {
-		count = 10000
+		batches = 15
 	}
 	parallel(t, 2, func(t *testing.T, w *world) {
 		w.cluster(t)
 		seed := seed.Rand(t).Int64N(1e9)
-		for i, b := range w.beams {
+		for i, b := range slices.Repeat(w.beams, batches) {
 			run := fmt.Sprintf(`rand:seed(exsss, {%d, %d, 3}), W = erpc:call($F, echo, spawn_worker, []),`+generator+`
 				Echo = fun(0, T) -> gen_server:call({echo, $Z}, {echo, T}, 30000); (1, T) -> erpc:call($F, echo, echo, [T], 30000);
 					(2, T) -> W ! {echo, self(), T}, receive {W, X} -> X after 30000 -> none end;
