@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/url"
 	"os"
 	"os/signal"
@@ -80,7 +81,7 @@ func (a *loadArgs) people(value string) error {
 
 func (a *loadArgs) loss(value string) error {
 	percent, err := strconv.ParseFloat(strings.TrimSuffix(value, "%"), 64)
-	if err != nil || percent < 0 || percent >= 100 {
+	if err != nil || math.IsNaN(percent) || percent < 0 || percent >= 100 {
 		return errors.New("want a percentage below 100")
 	}
 	a.load.Loss, a.lossGiven = percent/100, true
@@ -121,6 +122,8 @@ func (a *loadArgs) target(args []string) (*url.URL, error) {
 	switch {
 	case len(args) == 0 || args[0] == "":
 		return nil, errors.New("the server's URL is missing; write fjord loadtest https://n1.example.com:8080")
+	case len(args) > 1 && (args[0] == "true" || args[0] == "false"):
+		return nil, fmt.Errorf("unexpected argument %q; write the value of a switch as in --simulcast=%s", args[0], args[0])
 	case len(args) > 1:
 		return nil, fmt.Errorf("unexpected argument %q", args[1])
 	}

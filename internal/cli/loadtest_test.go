@@ -80,6 +80,8 @@ func TestLoadtestWords(t *testing.T) {
 		{nil, "the server's URL is missing"},
 		{[]string{"--people=many", "x:1"}, `"many" for flag -people: want numbers of viewers`},
 		{[]string{"--loss=200%", "x:1"}, `"200%" for flag -loss: want a percentage`},
+		{[]string{"--loss=NaN", "x:1"}, `want a percentage`},
+		{[]string{"--simulcast", "false", "x:1"}, `--simulcast=false`},
 		{[]string{"--fps=0", "x:1"}, `"0" for flag -fps: want a whole number from 1 to 120`},
 		{[]string{"--rooms=0", "x:1"}, `"0" for flag -rooms: want a whole number of at least 1`},
 		{[]string{"--time=soon", "x:1"}, `"soon" for flag -time: want a time`},

@@ -5,6 +5,9 @@ import (
 	"runtime"
 )
 
+// minCoresForSizing is the load below which the fixed costs of a server distort an extrapolation.
+const minCoresForSizing = 0.1
+
 // Advice says in words what steps mean for the size of a machine.
 func Advice(steps []Step) (lines []string) {
 	last := steps[len(steps)-1]
@@ -21,8 +24,10 @@ func Advice(steps []Step) (lines []string) {
 	}
 	if s := carried[len(carried)-1]; s.Reduced() {
 		lines = append(lines, fmt.Sprintf("With %d participants, %.0f %% of the video was of a lower layer, so the full load would cost more.", s.People, 100*s.LowerLayers))
-	} else if s.Server != nil && s.Server.Cores > 0 {
-		lines = append(lines, fmt.Sprintf("One core of the server carries about %.0f such viewers. Plan for half of that.", float64(s.People)/s.Server.Cores))
+	} else if s.Server != nil && s.Server.Cores < minCoresForSizing {
+		lines = append(lines, "The load was too small to size a server. Add participants or rooms until it uses a tenth of a core.")
+	} else if s.Server != nil {
+		lines = append(lines, fmt.Sprintf("One core of the server carries about %.0f such participants. Plan for half of that.", float64(s.People)/s.Server.Cores))
 	}
 	return lines
 }

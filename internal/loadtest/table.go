@@ -25,11 +25,20 @@ var columns = []struct {
 	{"Mbit/s", 8, func(s Step) string { return fmt.Sprintf("%.1f", s.Bits/1e6) }},
 	{"lost %", 7, func(s Step) string { return fmt.Sprintf("%.2f", 100*s.Lost) }},
 	{"delay ms 50 / 95 / 99 %", 24, func(s Step) string { return fmt.Sprintf("%.1f / %.1f / %.1f", s.Delay.P50, s.Delay.P95, s.Delay.P99) }},
-	{"first frame", 14, func(s Step) string { return fmt.Sprintf("%.0f ms", s.FirstFrame.P50) }},
+	{"first frame", 14, func(s Step) string { return ifMeasured("%.0f ms", s.FirstFrame.P50) }},
 	{"server cores", 13, ofServer(func(c *Cost) string { return fmt.Sprintf("%.2f", c.Cores) })},
 	{"µs/packet", 10, ofServer(func(c *Cost) string { return fmt.Sprintf("%.1f", c.PerPacket) })},
 	{"packets/CPU-s", 14, ofServer(func(c *Cost) string { return fmt.Sprintf("%.0f", c.PacketsPerSecond) })},
-	{"kB/person", 10, ofServer(func(c *Cost) string { return fmt.Sprintf("%.0f", c.Memory/1000) })},
+	{"kB/person", 10, ofServer(func(c *Cost) string { return ifMeasured("%.0f", c.Memory/1000) })},
+}
+
+// ifMeasured omits the first frame of a voice call, and the memory of a server that has freed more
+// from earlier calls than the test needs.
+func ifMeasured(format string, value float64) string {
+	if value <= 0 {
+		return "-"
+	}
+	return fmt.Sprintf(format, value)
 }
 
 func ofServer(value func(*Cost) string) func(Step) string {
