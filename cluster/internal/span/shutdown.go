@@ -197,7 +197,7 @@ func (s *Service) interrupt(p *part) {
 	for peer, c := range p.connections {
 		s.replica.Interrupt(p.id, peer, time.Now())
 		if c.endsBecause(room.NodeLost); !c.followsWarnings() || len(p.joining[peer]) > 0 {
-			c.Close(closeRestart, reasonMoved)
+			c.Close(closeRestart, s.reconnectReason(p, c))
 		}
 	}
 	for _, sockets := range p.joining {
@@ -208,4 +208,17 @@ func (s *Service) interrupt(p *part) {
 		}
 	}
 	s.schedule(p.id)
+}
+
+// reconnectReason names another node to a client that has not moved in time. Without a load balancer,
+// it may know only this node's address. s.mu is held.
+func (s *Service) reconnectReason(p *part, c *connection) string {
+	if !c.resumes || !s.Draining() {
+		return reasonMoved
+	}
+	target, found := s.moveTarget(p, c)
+	if address := s.addressHint(target.Address); found && address != "" && address != s.opts.Address {
+		return reasonMovedTo(address)
+	}
+	return reasonMoved
 }

@@ -249,6 +249,20 @@ func TestStopOfANodeWithOnlyTheWebsocket(t *testing.T) {
 	})
 }
 
+// As in the README's cluster, the clients know one address. One of them is too busy to move.
+func TestUnmovedClientLearnsAnotherAddress(t *testing.T) {
+	t.Parallel()
+	p, owner, _, _ := newPair(t, spanlab.Start(t, map[string]string{"FJ_REGION": "", "FJ_PEER_HOST": ""}))
+	p.a = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, spanlab.Audio("a"))
+	p.b = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, camera("b"))
+	p.flows()
+	busy := p.a.PauseAt("offerData")
+	owner.Terminate()
+	busy.Release()
+	testkit.Within(t, spanlab.Limit, "the client joins again", func() bool { return p.a.History().Joins > 1 })
+	p.flows()
+}
+
 // Without a balancer, the close reason names the next node.
 func TestDrainShowsItsMoves(t *testing.T) {
 	t.Parallel()
