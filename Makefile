@@ -50,14 +50,21 @@ race: build ## unit tests under the race detector, with Ergo's cron race mended 
 fuzz: ## run every fuzz target for FUZZTIME (10s) each
 	FUZZTIME=$(FUZZTIME) scripts/fuzz.sh
 
-bench: build ## print the figures of a node: latencies, creations per second, memory, start-up
-	$(GO) test -tags $(TAGS),bench -count=1 -timeout 30m -v -run '^TestBench' ./test/bench
+.PHONY: bench-node bench-forward bench-browser bench-roster
+bench: ## print the figures of a node: latencies, creations per second, memory, start-up
+	@$(MAKE) --no-print-directory --keep-going --jobs=1 bench-node bench-forward bench-browser bench-roster bench-quality bench-fleet
+
+bench-node: deps build
+	$(GO) test -tags $(TAGS),bench -count=1 -timeout 90m -v -run '^TestBench' ./test/bench
+
+bench-forward:
 	$(GO) test -run '^$$' -bench 'Lanes|FanOut|Rooms' -cpu 1,$$(getconf _NPROCESSORS_ONLN) -count 5 ./sfu/internal/trunk ./sfu/internal/forward
-	$(GO) test -exec $(CURDIR)/scripts/in-netns.sh -tags $(TAGS),e2e,bench -count=1 -timeout 30m -v -run '^TestBench(Deploy|Join|Voice)' ./test/browser
+
+bench-browser: deps build
+	$(GO) test -exec $(CURDIR)/scripts/in-netns.sh -tags $(TAGS),e2e,bench -count=1 -timeout 90m -v -run '^TestBench' -skip '^TestBenchRoster' ./test/browser
+
+bench-roster: deps build
 	$(GO) test -tags $(TAGS),e2e,bench -count=1 -timeout 30m -v -run '^TestBenchRoster' ./test/browser
-	@$(MAKE) --no-print-directory --keep-going bench-quality bench-fleet
-	$(GO) test -exec $(CURDIR)/scripts/in-netns.sh -tags $(TAGS),e2e,bench -count=1 -timeout 30m -run '^TestBenchGaps' ./test/browser
-	$(GO) test -exec $(CURDIR)/scripts/in-netns.sh -tags $(TAGS),e2e,bench -count=1 -timeout 30m -v -run '^TestBenchOneName' ./test/browser
 
 bench-quality: build ## compare what browsers decode on bad networks with LiveKit (needs root)
 	@scripts/deps.sh test
@@ -81,14 +88,24 @@ compat-pin: build ## add what is new to the lists that make compat checks, under
 	@[ "$(origin VERSION)" = "command line" ] || { echo "usage: make compat-pin VERSION=v1.0.0"; exit 1; }
 	$(GO) test -tags $(TAGS),e2e -count=1 ./test/compat -pin "$(VERSION)"
 
-soak: deps build ## the long forms, against OTP 23, 25, 27 and 29: over three hours (makes Debian trees once; needs root)
-	FJORD_SOAK=1 $(GO) test -timeout 20m ./cluster/internal/replica
-	@$(MAKE) --no-print-directory soak-kubernetes
+SOAK_SUITES := $(addprefix soak-,interop mixed netns e2e image media components browser rest)
+SOAK_PARTS  := soak-replica soak-kubernetes $(SOAK_SUITES) soak-race
+.PHONY: $(SOAK_PARTS)
+
+# The parts run one at a time, because each long form can fill two cores.
+soak: ## the long forms, against OTP 23, 25, 27 and 29: several hours; soak-SUITE runs one part (needs root)
+	@$(MAKE) --no-print-directory --keep-going --jobs=1 deps $(SOAK_PARTS)
+
+soak-replica:
+	FJORD_SOAK=1 $(GO) test -count=1 -timeout 90m ./cluster/internal/replica
+
+$(SOAK_SUITES): soak-%: deps build
 	roots=$$(internal/testkit/otp/trees.sh 23 27 29) && eval "export $$roots" && \
-	  FJORD_SOAK=1 FJORD_OTP_ROOTS="25=$$(command -v erl) $$FJORD_OTP_ROOTS" $(SUITES) interop mixed netns e2e image media components browser rest
+	  FJORD_SOAK=1 FJORD_OTP_ROOTS="25=$$(command -v erl) $$FJORD_OTP_ROOTS" $(SUITES) $*
+
+soak-race: deps build
 	FJORD_SOAK=1 scripts/race.sh
 
-.PHONY: soak-kubernetes
 soak-kubernetes: build ## the part of make soak that tests the Helm chart on a Kubernetes API server (needs root)
 	@scripts/deps.sh soak
 	FJORD_SOAK=1 $(SUITES) kubernetes

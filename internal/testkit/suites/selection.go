@@ -33,7 +33,10 @@ type selection struct {
 // tag are those behind the tag, so that it does not repeat the unit tests of its
 // packages, and packages without any are not even built.
 func (s suite) selected(root string, p part, asRoot bool) (selection, error) {
-	if s.tags == "" && (s.except == nil || soak()) {
+	if soak() {
+		s.except = s.tooLong
+	}
+	if s.tags == "" && s.except == nil {
 		return selection{packages: s.packages}, nil
 	}
 	if s.tags == "" {

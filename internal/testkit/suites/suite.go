@@ -18,6 +18,7 @@ type suite struct {
 	tags     string           // build tags beside nomsgpack
 	packages []string         // patterns
 	except   []string         // patterns of packages that it leaves to the long forms
+	tooLong  []string         // those of them that its long form leaves out too
 	heavy    string           // names of tests that it leaves to the long forms, divided by |
 	only     string           // the one test that it takes from the packages of another suite
 	module   string           // folder of a module of its own, in which they are; "": the root
@@ -25,7 +26,6 @@ type suite struct {
 	root     bool             // makes namespaces or containers
 	rootOnly string           // pattern of its tests that do; the others run for every user
 	beside   bool             // mostly waits: runs beside the suites that follow it
-	patient  bool             // mostly waits in the long forms: runs beside others then
 	alone    bool             // judges media in real time: starts when all earlier suites have ended
 	netns    bool             // needs no network: as root, each package runs in a network namespace of its own
 	flags    []string         // further ones of go test
@@ -53,6 +53,8 @@ var suites = map[string]suite{
 			"./sfu/bwe", "./sfu/codec", "./sfu/feedback", "./sfu/jsep", "./sfu/signal", "./sfu/vad",
 			"./sfu/internal/allocator", "./sfu/internal/pacer", "./sfu/internal/red", "./sfu/internal/svc",
 		},
+		// make soak has parts for these. The simulations would take hours under the detector.
+		tooLong: []string{"./cluster/internal/replica", "./test/rest"},
 		// These fill a limit with megabytes, which is slow under the detector. The unit suite runs them.
 		heavy: "TestRoomsAreBounded|TestSlowPage|TestWebhooksBeyondTheOutboxAreSentFromTheLog|TestStrangerBodies|TestBodyLimit|TestOggSkipsDamage|TestBombs|TestBombIsDropped",
 		// Workspaces take no -modfile. Tests that run the go command themselves need go.work again, and no cgo.
@@ -61,7 +63,7 @@ var suites = map[string]suite{
 		env: []string{"GOWORK=off", "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0"},
 	},
 	"interop": {
-		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, patient: true, rootOnly: "^TestNetSplit",
+		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, rootOnly: "^TestNetSplit",
 		quick: "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
 		takes: [3]time.Duration{4 * time.Minute, 20 * time.Second, 4 * time.Minute},
 		// The packages that wait longest begin first.
@@ -179,7 +181,7 @@ func seedEnv() []string {
 // waits says whether the suite runs beside others. Without root it cannot have the network
 // namespace that it needs for that.
 func (s suite) waits() bool {
-	return s.beside && (!s.netns || os.Geteuid() == 0) || s.patient && soak()
+	return s.beside && (!s.netns || os.Geteuid() == 0)
 }
 
 // estimate is how long the part keeps others waiting on two quiet cores.

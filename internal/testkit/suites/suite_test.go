@@ -98,4 +98,9 @@ func TestRaceExceptions(t *testing.T) {
 	if err != nil || !slices.Contains(sel.packages, "./sfu") || slices.Contains(sel.packages, "./sfu/bwe") {
 		t.Errorf("selected %v, %v", sel.packages, err)
 	}
+	t.Setenv("FJORD_SOAK", "1")
+	sel, err = s.selected(root, whole, true)
+	if err != nil || !slices.Contains(sel.packages, "./sfu/bwe") || slices.Contains(sel.packages, "./cluster/internal/replica") {
+		t.Errorf("the long form selects %v, %v", sel.packages, err)
+	}
 }
