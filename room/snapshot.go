@@ -3,7 +3,7 @@ package room
 import "sync"
 
 // snapshot is a room at one moment. It shares each peer with the state, and copies them into a Room
-// only when somebody reads them: in a large room, most snapshots are replaced unread.
+// only when a caller reads them: in a large room, most snapshots are replaced unread.
 type snapshot struct {
 	header Room // without Peers
 	peers  []*Peer
