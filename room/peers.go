@@ -13,8 +13,8 @@ import (
 
 // AddPeer implements PeerService.
 func (l *Local) AddPeer(ctx context.Context, id ID, cfg PeerConfig) (Peer, error) {
-	if _, err := l.Get(ctx, id); err != nil {
-		return Peer{}, err
+	if e, ok := l.rooms.get(id); !ok || e.snap.Load() == nil {
+		return Peer{}, fmt.Errorf("room %s: %w", id, ErrNotFound)
 	}
 	if l.noPeers {
 		return Peer{}, fmt.Errorf("room %s: %w", id, ErrPeersDisabled)

@@ -14,7 +14,7 @@ type state struct {
 	components []Component    // in the order of their creation
 	seated     []*seated      // of the components, at the same index
 	peers      []*Peer        // likewise; Tracks slices are never changed in place
-	shared     bool           // a snapshot has the peers, too: append only
+	shared     *peerCopies    // set while a snapshot has the peers, too: append only
 	edited     map[*Peer]bool // the copies that edit has made since the last snapshot
 	members    []*member      // of the peers, at the same index
 	timers     []*purge       // likewise: of disconnected peers
@@ -33,8 +33,10 @@ type state struct {
 // snapshot is the state as it is now. It shares the peers, so that a large room
 // costs nothing for each peer that comes.
 func (s *state) snapshot() *snapshot {
-	s.shared, s.edited = true, nil
-	return &snapshot{peers: s.peers, header: Room{
+	if s.shared == nil {
+		s.shared, s.edited = new(peerCopies), nil
+	}
+	return &snapshot{peers: s.peers, copies: s.shared, header: Room{
 		ID:         s.id,
 		Config:     s.config,
 		Components: slices.Clone(s.components),
@@ -45,8 +47,8 @@ func (s *state) snapshot() *snapshot {
 
 // own copies the list of peers if a snapshot has it.
 func (s *state) own() {
-	if s.shared {
-		s.peers, s.shared = slices.Clone(s.peers), false
+	if s.shared != nil {
+		s.peers, s.shared = slices.Clone(s.peers), nil
 	}
 }
 
