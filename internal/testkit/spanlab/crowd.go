@@ -46,6 +46,13 @@ func (c *Cluster) AddCrowd(n *Node, peers int) *Crowd {
 	return crowd
 }
 
+// Close stops the clients, whose load would otherwise last until the end of the test.
+func (c *Crowd) Close() {
+	for _, p := range c.peers {
+		p.Close()
+	}
+}
+
 // Move drains the node, and returns the time until all peers have resumed on other nodes.
 func (c *Crowd) Move() time.Duration {
 	for _, camera := range c.cameras {

@@ -215,6 +215,7 @@ func TestManyPeersLeaveANode(t *testing.T) {
 	withoutRejoin(t, func() bool {
 		c := spanlab.Start(t, nil)
 		crowd := c.AddCrowd(c.Nodes[0], rounds(40, 500))
+		defer crowd.Close()
 		crowd.Move()
 		c.Nodes[0].Terminate()
 		crowd.AllReceive()
