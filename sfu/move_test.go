@@ -239,10 +239,15 @@ func TestMovesDuringAnAbsence(t *testing.T) {
 	a, b, _ := movingRoom(t)
 	publisher, peer := a.Join(a.room, "publisher", sfupeer.Options{KeepPath: true})
 	publish(t, publisher, audio("s"))
+	other, _ := a.Join(a.room, "other", sfupeer.Options{KeepPath: true})
+	publish(t, other, audio("t"))
 	viewer := travel(t, a, "viewer")
 	a.Flows(viewer.Client, "s", 50)
 	peer.Retire()
 	peer.Close()
+	// Pion closes its sockets for a move, and loses the packets in flight. Later packets on the
+	// same path show that the publisher's last one has arrived.
+	a.Flows(viewer.Client, "t", 25)
 	rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
 	wait.For(t, "a move", func() bool { return viewer.moveTo(t.Context(), b, "a", "b", rules) == nil })
 	wait.For(t, "a move back", func() bool { return viewer.moveTo(t.Context(), a, "b", "a", rules) == nil })
