@@ -9,7 +9,6 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/jsep"
-	"github.com/fjord-media/fjord/sfu/srtp"
 )
 
 // SetAfterFunc replaces the timer for the warning about a client without media.
@@ -53,14 +52,16 @@ func SetJoinBudget(t *Track, full bool) {
 // DefersJoin reports whether a request waits for that budget.
 func DefersJoin(t *Track) bool { return private[atomic.Uint32](t, "joins", "wanted").Load() != 0 }
 
-// PanicInForwarding has the next packet for the peer panic, in a stream without an SRTP context.
+// PanicInForwarding has the next packet for the peer panic, in a stream whose segment index is out of
+// range. It changes only guarded state, because the packet path reads constant fields without the lock.
 func (p *Peer) PanicInForwarding() {
 	p.box.post(func() {
-		stream, _ := p.session.connection.Link().Subscribe(forward.Subscription{Track: p.room.tracksExcept(p.id)[0], SSRC: 1})
+		stream, _ := p.session.connection.Link().Subscribe(forward.Subscription{Track: p.room.tracksExcept(p.id)[0], SSRC: 1, Paused: true})
 		mu := private[sync.Mutex](stream, "mu")
 		mu.Lock()
-		defer mu.Unlock()
-		*private[*srtp.Stream](stream, "stream") = nil
+		*private[int](stream, "rewrite", "count") = 2
+		mu.Unlock()
+		stream.SetPaused(false)
 	})
 }
 
