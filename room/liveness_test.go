@@ -44,6 +44,8 @@ func (p packetPeer) LastPacket() time.Time {
 type activity struct {
 	client                   Client
 	packets, pongs, messages time.Duration
+	// afterLeave runs once on the peer's actor, between the notice to the room and the close of the socket.
+	afterLeave func(*visit)
 }
 
 // visit is a joined client with an activity.
@@ -54,9 +56,17 @@ type visit struct {
 	peer    string
 	session PeerSession
 	reports chan PeerReport
+	left    atomic.Bool
 }
 
 func (v *visit) Client() Client { return v.client }
+
+func (v *visit) Interruption() Disconnect {
+	if v.afterLeave != nil && len(v.reports) > 0 && !v.left.Swap(true) {
+		v.afterLeave(v)
+	}
+	return ""
+}
 
 func startVisit(t *testing.T, a activity) *visit {
 	t.Helper()
@@ -152,6 +162,21 @@ func TestSilentPeerIsDisconnected(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A spanning room removes its local peer as soon as that has left.
+func TestRemovalAfterADisconnectKeepsTheCloseCode(t *testing.T) {
+	onSimulatedTime(t, func(t *testing.T) {
+		removed := make(chan error, 1)
+		v := startVisit(t, activity{pongs: 40 * time.Second, afterLeave: func(v *visit) {
+			removed <- v.people.DeletePeer(t.Context(), v.people.room, v.peer)
+		}})
+		must(t, <-removed)
+		time.Sleep(time.Second)
+		if got := v.closings(); !slices.Equal(got, []closing{{closeRestart, reasonSilent}}) {
+			t.Errorf("closed with %v", got)
+		}
+	})
 }
 
 func TestQuietPeerStays(t *testing.T) {

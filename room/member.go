@@ -104,6 +104,15 @@ func (m *member) enforceRules() {
 	}
 }
 
+// takeSession leaves it to the caller to close the socket. It returns nil if release has closed that.
+func (m *member) takeSession() *session {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.session
+	m.session = nil
+	return s
+}
+
 // drop lets socket and media go, and returns the socket's session if there is
 // one that release has not closed.
 func (m *member) drop() *session {

@@ -167,10 +167,7 @@ func (p *peerActor) receive(m mediaEventReceived) {
 // refuse disconnects an agent. Its peer stays in the room.
 func (p *peerActor) refuse(err *agent.RequestError) {
 	p.member.room.logPeer(slog.LevelWarn, p.member.id, "agent disconnected: %v", err)
-	p.session.report(ConnectionLost)
-	p.tellLeft(ConnectionLost)
-	p.session, p.media = nil, nil
-	if s := p.member.drop(); s != nil {
+	if s := p.session; p.leave(s, ConnectionLost) {
 		s.sink.Close(err.Code, err.Reason)
 	}
 }
@@ -190,12 +187,16 @@ func (p *peerActor) leave(s *session, reason Disconnect) bool {
 		return false
 	}
 	s.report(reason)
+	// A spanning room removes its local peer once that has left, which must not close the socket with "Peer removed".
+	open := p.member.takeSession() != nil
 	p.tellLeft(reason)
 	if s.migrates() {
 		retire(p.media, s)
 	}
 	p.session, p.media = nil, nil
-	return p.member.drop() != nil
+	s.end()
+	p.member.drop()
+	return open
 }
 
 func (p *peerActor) tellLeft(reason Disconnect) {
