@@ -366,9 +366,9 @@ func (c *client) sendOffer() {
 	m.offers++
 	offer, err := m.pc.CreateOffer(&webrtc.OfferOptions{ICERestart: restart})
 	check(c.t, err)
-	gathered := webrtc.GatheringCompletePromise(m.pc)
 	check(c.t, m.pc.SetLocalDescription(offer))
-	wait.Receive(c.t, c.id+" gathers candidates", gathered)
+	// An ICE restart gathers from CreateOffer on, and GatheringCompletePromise can then miss the end.
+	wait.For(c.t, c.id+" gathers candidates", func() bool { return m.pc.ICEGatheringState() == webrtc.ICEGatheringStateComplete })
 
 	mids, metadata, bitrates, devices := object{}, object{}, object{}, object{}
 	for _, s := range m.sources {
