@@ -223,7 +223,9 @@ func (r *Room) arrivingPeer(o PeerOptions) (*Peer, error) {
 	}
 	p := a.peer
 	p.box.post(func() {
-		p.options.Metadata, p.options.Standbys, p.options.Checkpoints, p.arriving = o.Metadata, o.Standbys, o.Checkpoints, a
+		// The move has brought the dialect and the tracks. The other options also apply when the client joins again.
+		o.Dialect, o.Former, o.Checkpoint = p.options.Dialect, nil, nil
+		p.options, p.arriving = o, a
 	})
 	p.dialect.Expect(a.report.dialect)
 	r.peers[o.ID] = p

@@ -39,8 +39,13 @@ func travelWith(t *testing.T, at *relayed, id string, o sfupeer.Options) *travel
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &traveler{t: t, id: id, at: at, peer: peer}
+	return connectTraveler(t, at, peer, o)
+}
+
+func connectTraveler(t *testing.T, at *relayed, peer *sfu.Peer, o sfupeer.Options) *traveler {
+	c := &traveler{t: t, id: peer.ID(), at: at, peer: peer}
 	o.Send = c.send
+	var err error
 	if c.Client, err = sfupeer.New(o); err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +54,7 @@ func travelWith(t *testing.T, at *relayed, id string, o sfupeer.Options) *travel
 	if err := c.Connect(nil); err != nil {
 		t.Fatal(err)
 	}
-	at.Until("connected", c.Client, func() bool { return c.ID() == id })
+	at.Until("connected", c.Client, func() bool { return c.ID() == c.id })
 	return c
 }
 
@@ -78,7 +83,7 @@ func (c *traveler) moveTo(ctx context.Context, to *relayed, from, target string,
 	err := c.at.relay.Move(c.t.Context(), "room", c.id, target, id, func(offer string) {
 		go func() {
 			admitted <- to.relay.Admit(ctx, "room", c.id, from, id, offer, func() (err error) {
-				if arrived, err = to.room.AddPeer(sfu.PeerOptions{ID: c.id, Arriving: true}); err == nil {
+				if arrived, err = to.room.AddPeer(sfu.PeerOptions{ID: c.id, Simulcast: true, Arriving: true}); err == nil {
 					arrived.SetRules(rules)
 					arrived.Attach(func([]byte) {})
 				}
@@ -174,6 +179,17 @@ func TestMove(t *testing.T) {
 		}
 	}
 	wire.Check(t, 1000)
+}
+
+func TestRejoinAfterAMoveKeepsSimulcast(t *testing.T) {
+	t.Parallel()
+	a, b, _ := movingRoom(t)
+	ana, bob := travel(t, a, "ana"), travel(t, b, "bob")
+	rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
+	wait.For(t, "a move", func() bool { return ana.moveTo(t.Context(), b, "a", "b", rules) == nil })
+	ana = connectTraveler(t, b, ana.peer, sfupeer.Options{Extensions: true})
+	publish(t, ana.Client, &sfupeer.Source{ID: "v", Kind: "video", Codec: "VP8", RIDs: []string{"l", "m", "h"}})
+	b.Flows(bob.Client, "v", 10)
 }
 
 // The target's rules are newer than the source's.
