@@ -115,8 +115,8 @@ func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// awaitWhileMoving is await, which also ends when no move has succeeded for moveStall. A slow
-// client that is still at its first attempt extends that once.
+// awaitWhileMoving is await, which also ends when no move has succeeded for moveStall. A move
+// that is running, or that has failed and will be retried, extends that once.
 func (s *Service) awaitWhileMoving(ctx context.Context, limit time.Duration, holds func() bool) (finished bool) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -127,7 +127,7 @@ func (s *Service) awaitWhileMoving(ctx context.Context, limit time.Duration, hol
 			return finished || s.moves.Moved > before.Moved
 		})
 		if !progress && !extended {
-			progress, extended = locked(s, func() bool { return s.moves.running > 0 && s.moves.Failed == before.Failed }), true
+			progress, extended = locked(s, func() bool { return s.moves.running > 0 || s.moves.Failed > before.Failed }), true
 		}
 	}
 	return finished

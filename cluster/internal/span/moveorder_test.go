@@ -36,6 +36,25 @@ func TestStopContinuesWhileMovesSucceed(t *testing.T) {
 	}
 }
 
+func TestStopWaitsForTheRetryOfAMove(t *testing.T) {
+	for succeedsAt, want := range map[time.Duration]time.Duration{7 * time.Second: 7 * time.Second, time.Minute: 2 * moveStall} {
+		synctest.Test(t, func(t *testing.T) {
+			s, began := &Service{}, time.Now()
+			for at, count := range map[time.Duration]*int{4 * time.Second: &s.moves.Failed, 9 * time.Second: &s.moves.Failed, succeedsAt: &s.moves.Moved} {
+				time.AfterFunc(at, func() {
+					s.mu.Lock()
+					defer s.unlock()
+					*count++
+				})
+			}
+			s.awaitWhileMoving(t.Context(), 25*time.Second, func() bool { return s.moves.Moved == 1 })
+			if took := time.Since(began); took != want {
+				t.Errorf("waited %s, want %s", took, want)
+			}
+		})
+	}
+}
+
 func TestSpeakersOfAllRoomsMoveFirst(t *testing.T) {
 	peers := map[string]*connection{"listener": {}, "speaker": {}}
 	parts := map[room.ID]*part{"a": {connections: peers}, "b": {connections: peers}}
