@@ -177,15 +177,18 @@ func (r *report) test(e event, output []string) {
 // testMessage matches the first line of a t.Log or t.Error, unless it heads a dump ("---- output of").
 var testMessage = regexp.MustCompile(`^\s+\w+\.go:\d+: [^-]`)
 
+// finishedWait matches what testkit.Within logs after a success. Many may follow a t.Error.
+var finishedWait = regexp.MustCompile(`: after \S+ \(expected within `)
+
 // lastMessages are repeated in the sum: in a test's output, the logs of its processes bury them.
 func lastMessages(output []string) []string {
 	var lines []string
 	for _, line := range output {
-		if testMessage.MatchString(line) {
+		if testMessage.MatchString(line) && !finishedWait.MatchString(line) {
 			lines = append(lines, strings.TrimSpace(line))
 		}
 	}
-	return lines[max(0, len(lines)-3):]
+	return lines[max(0, len(lines)-6):]
 }
 
 func (r *report) problem(text string) {

@@ -37,6 +37,11 @@ func TestReport(t *testing.T) {
 {"Action":"fail","Package":"p","Test":"TestA"}`,
 			want: "  a_test.go:1: wrong\n  b.go:2: ---- output\n\nTestA: a_test.go:1: wrong\n0 passed, 1 failed\n", code: 1,
 		},
+		"a successful wait is no cause": {
+			events: `{"Action":"output","Package":"p","Test":"TestA","Output":"  a.go:2: x: after 1s (expected within 2s)\n"}
+{"Action":"fail","Package":"p","Test":"TestA"}`,
+			want: "  a.go:2: x: after 1s (expected within 2s)\n\n0 passed, 1 failed\n", code: 1,
+		},
 		"timed out": {
 			events: `{"Action":"output","Package":"p","Test":"TestA","Output":"panic: test timed out\n"}
 {"Action":"fail","Package":"p"}`,
