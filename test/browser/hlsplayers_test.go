@@ -24,7 +24,8 @@ const playersPage = `<!doctype html><title>players</title><body><script src="/hl
 <script src="/shaka-player/dist/shaka-player.compiled.js"></script><script>
 const libraries = {
   "hls.js"(video, url, lowLatencyMode, fail) {
-    const hls = new Hls({ lowLatencyMode });
+    const log = (...words) => video.log.push(words.join(" "));
+    const hls = new Hls({ lowLatencyMode, debug: { log, warn: log, error: log, info: log, debug() {} } });
     hls.on(Hls.Events.ERROR, (_, e) => { if (e.fatal) fail(e.details); });
     hls.loadSource(url);
     hls.attachMedia(video);
@@ -40,7 +41,7 @@ const libraries = {
 const players = {};
 const canvas = new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true });
 function play(library, url, lowLatency) {
-  const video = document.body.appendChild(Object.assign(document.createElement("video"), { autoplay: true, width: 160 }));
+  const video = document.body.appendChild(Object.assign(document.createElement("video"), { autoplay: true, width: 160, log: [] }));
   const state = players[library + (lowLatency ? " with low latency" : "")] = { Colours: [], Faults: [], Waits: [] };
   const fail = (text) => state.Faults.push(text);
   video.onerror = () => fail(video.error.message);
@@ -111,7 +112,12 @@ func TestStreamsPlayToTheirEnd(t *testing.T) {
 		Ended           bool
 		Audio           int
 	}
-	defer func() { t.Logf("%+v", players) }()
+	defer func() {
+		t.Logf("%+v", players)
+		var log string
+		d.do("evaluate", map[string]any{"code": `[...document.querySelectorAll("video")].flatMap((v) => v.ended ? [] : v.log.slice(-40)).join("\n")`}, &log)
+		t.Logf("---- log of the hls.js players that have not ended\n%s", log)
+	}()
 	reach := func(colour string, ended bool) {
 		testkit.Within(t, 2*mediaLimit, "all players show "+colour, func() bool {
 			time.Sleep(200 * time.Millisecond)
