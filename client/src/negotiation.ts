@@ -21,6 +21,8 @@ export class Negotiation<P, T> {
   private steps: Promise<void> = Promise.resolve();
   private unanswered?: { offer: { sdpOffer: RTCSessionDescriptionInit }; tracks: LocalTrack<P, T>[]; askedAgain: boolean };
   private readonly retired: RTCRtpTransceiver[] = []; // stopped with the next offer, not during a round
+  private stepBegunAt?: number;
+  private finishedStepsMs = 0;
   private offers = 0;
   private restartWanted = false;
   private redundancy = true;
@@ -45,6 +47,12 @@ export class Negotiation<P, T> {
       if (this.closed()) clearInterval(poll);
       else for (const track of roster.local.tracks.values()) void this.refit(track);
     }, RESIZE_POLL_MS);
+  }
+
+  /** The time that the browser has taken for offers and answers so far. */
+  get busyMs(): number {
+    const now = performance.now();
+    return this.finishedStepsMs + (this.closed() ? 0 : now - (this.stepBegunAt ?? now));
   }
 
   /** Fits a track's layers to the size of its source. */
@@ -192,7 +200,13 @@ export class Negotiation<P, T> {
 
   private enqueue(step: () => Promise<void>): void {
     this.steps = this.steps
-      .then(() => (this.closed() ? undefined : step()))
+      .then(async () => {
+        if (this.closed()) return;
+        this.stepBegunAt = performance.now();
+        await step();
+        this.finishedStepsMs = this.busyMs;
+        this.stepBegunAt = undefined;
+      })
       .catch((error) => {
         if (this.closed()) return;
         const cause = this.connection.signalingState === "have-local-offer" ? "answer" : "offer";

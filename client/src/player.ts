@@ -9,6 +9,10 @@ export interface Slot {
 
 /** An element that stays paused for this many attempts in a row counts as blocked. */
 const MAX_ATTEMPTS = 3;
+/** Checks of an element that has not started, until video stops waiting for audio. The first may come at once. */
+const CHECKS_UNTIL_VIDEO = 2;
+/** Likewise, until the audio is tried alone again. */
+const CHECKS_UNTIL_RETRY = 5;
 
 /** Keeps one element playing the latest track of each kind, whatever pauses it or replaces its source. */
 export class Player<S extends Slot> {
@@ -22,6 +26,7 @@ export class Player<S extends Slot> {
   private mutedForAutoplay = false;
   private wasConnected = false;
   private attempts = 0;
+  private checksOfStream = 0;
 
   constructor(
     readonly element: HTMLMediaElement,
@@ -46,8 +51,8 @@ export class Player<S extends Slot> {
     this.feed();
   }
 
-  /** Gives the element the tracks of its slots. With `overdue`, video no longer waits for the audio to start. */
-  feed(overdue = false): void {
+  /** Gives the element the tracks of its slots. */
+  feed(): void {
     const { element } = this;
     this.slots = this.slots.filter(({ kind }, i, all) => !kind || !all.slice(i + 1).some((later) => later.kind === kind));
     const [audio, video] = ["audio", "video"].map((kind) => this.slot(kind)?.track);
@@ -56,11 +61,17 @@ export class Player<S extends Slot> {
     const started = element.readyState > 0;
     // Only a new stream clears the last frame. A stream with video plays no audio before its first
     // frame, which a paused video never has, so the audio starts alone.
+    const stalled = !started && playing.length > 1 && this.checksOfStream >= CHECKS_UNTIL_RETRY;
     const renew =
+      stalled ||
       playing.some((track) => track !== audio && track !== video) ||
       (first ? !this.stream || element.srcObject !== this.stream || (!started && !playing.includes(first)) : this.stream);
-    if (renew) element.srcObject = this.stream = first ? new MediaStream([first]) : null;
-    else if (started || overdue) for (const track of [audio, video]) if (track) this.stream?.addTrack(track);
+    if (renew) {
+      element.srcObject = this.stream = first ? new MediaStream([first]) : null;
+      this.checksOfStream = 0;
+    } else if (started || this.checksOfStream >= CHECKS_UNTIL_VIDEO) {
+      for (const track of [audio, video]) if (track) this.stream?.addTrack(track);
+    }
     this.routeAudio(Boolean(renew && video), Boolean(audio && !playing.includes(audio)));
     if (!this.stream) this.setBlocked(false);
     else if (renew) void this.play();
@@ -69,7 +80,8 @@ export class Player<S extends Slot> {
   /** Undoes what the page or the system did to the element. Playback calls it periodically. */
   check(): void {
     const { element } = this;
-    this.feed(true);
+    this.checksOfStream++;
+    this.feed();
     if (!this.stream || this.removed()) {
       if (this.stream) element.pause();
       this.setBlocked(false);

@@ -21,6 +21,13 @@ export interface SessionOptions {
   failFast: boolean;
 }
 
+interface Stall {
+  since: number;
+  /** The ICE restart that is to end it, and `Negotiation.busyMs` at its start. */
+  restart?: { deadline: number; busyMs: number };
+}
+
+const CLOSE_RESTART = 1012;
 const CLOSE_LOST = 4000; // the server reports a plain close as "left"
 const WAITING_RETRY_MS = 2000;
 const TICK_MS = 200;
@@ -29,6 +36,7 @@ const ANSWER_TIMEOUT_MS = 12_000; // above the 10 s that a server may hold an au
 const STALLED_TIMEOUT_MS = 2500; // from then on, joining anew is quicker than the old connection recovers
 const SERVER_TIMEOUT_MS = 60_000;
 const NO_MEDIA_MS = 8000;
+const BUSY_FACTOR = 3; // a browser that negotiates slowly is as slow to check the path, and to report packets
 const HOLD_MS = 250; // for the old socket's answer, once a new one shows that the network works
 const EARLY_HOLD_MS = 40; // for the next packet
 const QUIET_RESUME_MS = 2000; // while media flow, a shorter wait for a websocket is not reported
@@ -64,7 +72,7 @@ export class Session<P, T> {
   private readonly refusalPauses = [...ALREADY_CONNECTED_PAUSES_MS];
   private heardAt = 0;
   private askedAt?: number; // of the ping or authentication that waits for its answer
-  private stall?: { since: number; restartDeadline?: number };
+  private stall?: Stall;
   private pingedAt = 0;
   private log?: EventLog;
   /** From when a media connection is given up until the next join succeeds. */
@@ -165,13 +173,13 @@ export class Session<P, T> {
   /** An ICE restart that has failed would fail on the next websocket too. */
   private canResume(): boolean {
     const state = this.endpoint.negotiation?.connection.connectionState ?? "new";
-    return this.log?.id !== undefined && !this.stall?.restartDeadline && !["closed", "failed"].includes(state);
+    return this.log?.id !== undefined && !this.stall?.restart && !["closed", "failed"].includes(state);
   }
 
   private whyNotResumable(): Rejoin {
     const { failure, connection } = this.endpoint.negotiation ?? {};
     if (failure) return { cause: "negotiation-failed", detail: failure };
-    if (this.stall?.restartDeadline) return { cause: "media-failed", detail: "No media arrived after an ICE restart." };
+    if (this.stall?.restart) return { cause: "media-failed", detail: "No media arrived after an ICE restart." };
     if (this.log?.id) return { cause: "media-failed", detail: `The state of the media connection is ${connection?.connectionState}.` };
     return { cause: "websocket-lost", detail: "This server does not resume sessions." };
   }
@@ -196,7 +204,7 @@ export class Session<P, T> {
     if (this.resuming && event?.type === "pong") this.resume(event.data);
     else if (event) this.deliver(event);
     if (authenticated) this.join();
-    if (this.stall && !this.stall.restartDeadline && this.socket) this.restartIce(this.stall, roundTrip);
+    if (this.stall && !this.stall.restart && this.socket) this.restartIce(this.stall, roundTrip);
   }
 
   private deliver(event: ServerEvent): void {
@@ -225,8 +233,8 @@ export class Session<P, T> {
     this.join();
   }
 
-  private restartIce(stall: { restartDeadline?: number }, roundTrip: number): void {
-    stall.restartDeadline = this.heardAt + Math.min(300 + 8 * roundTrip, NO_MEDIA_MS);
+  private restartIce(stall: Stall, roundTrip: number): void {
+    stall.restart = { deadline: this.heardAt + Math.min(300 + 8 * roundTrip, NO_MEDIA_MS), busyMs: this.endpoint.negotiation?.busyMs ?? 0 };
     this.dialer.dismiss();
     this.attempts = Math.max(0, this.attempts - 1); // that one was not needed
     this.endpoint.negotiation?.restartIce();
@@ -252,6 +260,8 @@ export class Session<P, T> {
   private closed(event?: CloseEvent): void {
     // Without a close frame the node is probably gone. A stall has moved on to the next address already.
     if (this.socket && event?.code === 1006 && this.everJoined && !this.stall) this.dialer.skipAddressInUse();
+    // A move has interrupted the ICE restart, which says nothing about the path to the new node.
+    if (this.stall && event?.code === CLOSE_RESTART) this.stall.restart = undefined;
     this.dropSocket();
     const reason = event?.reason ?? "";
     if (reason === "waiting for the host") {
@@ -373,8 +383,15 @@ export class Session<P, T> {
     return this.stall && !this.resuming ? STALLED_TIMEOUT_MS : ANSWER_TIMEOUT_MS;
   }
 
+  private restartDeadline(): number | undefined {
+    const restart = this.stall?.restart;
+    if (!restart) return undefined;
+    const busyMs = (this.endpoint.negotiation?.busyMs ?? restart.busyMs) - restart.busyMs;
+    return restart.deadline + Math.min(BUSY_FACTOR * busyMs, NO_MEDIA_MS);
+  }
+
   private stalled(now: number, blocked: boolean): void {
-    const overdue = now - (this.stall?.restartDeadline ?? now);
+    const overdue = now - (this.restartDeadline() ?? now);
     const { result } = this.probe;
     if (!this.stall) {
       this.stall = { since: now };

@@ -86,6 +86,27 @@ test("media that an ICE restart does not restore cause a rejoin", async (t) => {
   connectedAfter("media-failed");
 });
 
+for (const [offerMs, ...causes] of [[2000], [60_000, "media-failed"]]) {
+  test(`a browser takes ${offerMs} ms for the offer of an ICE restart`, async (t) => {
+    const { world, clock, connectedAfter } = await inCall(t);
+    world.connection.offerMs = offerMs;
+    world.address = 2;
+    await clock.advance(12_000);
+    connectedAfter(...causes);
+  });
+}
+
+test("a move that ends during an ICE restart resumes", async (t) => {
+  const { world, clock, server, connectedAfter } = await inCall(t);
+  world.connection.broken = true;
+  while (!server.events.some(({ type }) => type === "renegotiateTracks")) await clock.advance(10);
+  server.socket.drop(1012, "Moved, connect again");
+  await clock.advance(50);
+  world.connection.broken = false;
+  await clock.advance(3000);
+  connectedAfter();
+});
+
 for (const userAgent of ["Chrome/1", "Firefox/1"]) {
   test(`${userAgent}: a new address needs only an ICE restart`, async (t) => {
     const { world, clock, connectedAfter } = await inCall(t, { userAgent });

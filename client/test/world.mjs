@@ -174,6 +174,7 @@ const connectionClass = (world) =>
     }
 
     async createOffer({ iceRestart }) {
+      if (this.offerMs) await new Promise((resolve) => setTimeout(resolve, this.offerMs));
       if (iceRestart) this.address = world.address;
       return { type: "offer", sdp: `offer ${++this.offers}` };
     }

@@ -157,7 +157,9 @@ const decodedSince = `(async () => {
 	const kinds = (globalThis.kinds = new Set());
 	for (const [n, connection] of connections.entries()) {
 		if (connection.connectionState !== "connected") continue;
-		for (const report of (await connection.getStats().catch(() => [])).values()) {
+		// Firefox never settles getStats if the connection closes meanwhile.
+		const timeout = new Promise((resolve) => setTimeout(resolve, 2000, []));
+		for (const report of (await Promise.race([connection.getStats().catch(() => []), timeout])).values()) {
 			if (report.type !== "inbound-rtp") continue;
 			const seconds = report.kind === "video" ? report.framesDecoded / 10 : report.jitterBufferEmittedCount / 48000;
 			if (seconds - (marks[n + report.id] ??= seconds || 0) >= 0.5) kinds.add(report.kind);

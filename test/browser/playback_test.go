@@ -36,7 +36,9 @@ const mediaHelpers = `Object.assign(globalThis, {
 		const energy = async () => [...(await call.getStatistics(track)).values()].find((r) => r.type === "inbound-rtp")?.totalAudioEnergy ?? 0;
 		const before = [await energy(), element.currentTime];
 		await sleep(600);
-		return await energy() > before[0] && element.currentTime > before[1] && !element.paused && !element.muted;
+		// Until the first video frame, Firefox outputs the audio but does not advance currentTime.
+		const awaitsFrame = /Firefox/.test(navigator.userAgent) && element.readyState === element.HAVE_METADATA && element.srcObject?.getVideoTracks().length > 0;
+		return await energy() > before[0] && (element.currentTime > before[1] || awaitsFrame) && !element.paused && !element.muted;
 	},
 });`
 
@@ -79,6 +81,9 @@ func TestAttachedElements(t *testing.T) {
 		ben.until("the video is paused", `arrives(remote("camera")).then((yes) => !yes)`)
 		ben.run(`globalThis.detachCamera = call.attach(remote("camera").trackId, video); call.attach(remote("microphone").trackId, video)`)
 		ben.until("audio does not wait for a frame", `audible(video)`)
+		// Each of these events makes the client check the element, as its timer does, before the audio has started.
+		ben.run(`video.srcObject = null; for (let n = 0; n < 3; n++) document.dispatchEvent(new Event("resume"))`)
+		ben.until("audio that starts late does not wait for a frame either", `audible(video)`)
 		ben.run(`video.hidden = false`)
 		plays("one element plays both tracks", "red")
 
