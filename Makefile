@@ -50,9 +50,9 @@ race: build ## unit tests under the race detector, with Ergo's cron race mended 
 fuzz: ## run every fuzz target for FUZZTIME (10s) each
 	FUZZTIME=$(FUZZTIME) scripts/fuzz.sh
 
-.PHONY: bench-node bench-forward bench-browser bench-roster
+.PHONY: bench-node bench-forward bench-browser
 bench: ## print the figures of a node: latencies, creations per second, memory, start-up
-	@$(MAKE) --no-print-directory --keep-going --jobs=1 bench-node bench-forward bench-browser bench-roster bench-quality bench-fleet
+	@$(MAKE) --no-print-directory --keep-going --jobs=1 bench-node bench-forward bench-browser bench-quality bench-fleet
 
 bench-node: deps build
 	$(GO) test -tags $(TAGS),bench -count=1 -timeout 90m -v -run '^TestBench' ./test/bench
@@ -60,11 +60,9 @@ bench-node: deps build
 bench-forward:
 	$(GO) test -run '^$$' -bench 'Lanes|FanOut|Rooms' -cpu 1,$$(getconf _NPROCESSORS_ONLN) -count 5 ./sfu/internal/trunk ./sfu/internal/forward
 
+# Not under scripts/in-netns.sh: a browser that finds only a loopback interface connects no media.
 bench-browser: deps build
-	$(GO) test -exec $(CURDIR)/scripts/in-netns.sh -tags $(TAGS),e2e,bench -count=1 -timeout 90m -v -run '^TestBench' -skip '^TestBenchRoster' ./test/browser
-
-bench-roster: deps build
-	$(GO) test -tags $(TAGS),e2e,bench -count=1 -timeout 30m -v -run '^TestBenchRoster' ./test/browser
+	$(GO) test -tags $(TAGS),e2e,bench -count=1 -timeout 90m -v -run '^TestBench' ./test/browser
 
 bench-quality: build ## compare what browsers decode on bad networks with LiveKit (needs root)
 	@scripts/deps.sh test
