@@ -98,7 +98,7 @@ func (s *sim) restartAll(after time.Duration) {
 // One fault at a time, among them crashes of all nodes and disks from long ago: what was acknowledged
 // of persistent rooms holds afterwards.
 func TestGuaranteesWithDisks(t *testing.T) {
-	seeds := 30
+	seeds := uint64(30)
 	if testkit.Soak() {
 		seeds = 3000
 	}
@@ -107,7 +107,7 @@ func TestGuaranteesWithDisks(t *testing.T) {
 		"old disk starts first": (*history).oldDiskFirst, "lost disk": (*history).kill, "partial partition": (*history).partialPartition,
 	}
 	names := slices.Sorted(maps.Keys(faults))
-	for seed := range uint64(seeds) {
+	eachSeed(t, seeds, func(t *testing.T, seed uint64) {
 		random := rand.New(rand.NewPCG(seed, 2))
 		h := &history{sim: newSimWithDisks(t, 2+random.IntN(3)), random: random, acknowledged: map[string]bool{}, doomed: map[string]bool{}, persistent: true}
 		for range 5 {
@@ -123,7 +123,7 @@ func TestGuaranteesWithDisks(t *testing.T) {
 			h.check("afterwards", h.nodes...)
 			h.checkAgreement(nil)
 		}
-	}
+	})
 }
 
 // bootAll starts all nodes in a random order. Each may be ready before the next one starts.

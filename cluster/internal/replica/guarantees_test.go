@@ -37,7 +37,7 @@ type pendingWrite struct {
 
 // One fault at a time: the guarantees hold during it, when a node becomes ready, and afterwards.
 func TestGuaranteesUnderRandomFaults(t *testing.T) {
-	seeds := 30
+	seeds := uint64(30)
 	if testkit.Soak() {
 		seeds = 3000
 	}
@@ -46,7 +46,7 @@ func TestGuaranteesUnderRandomFaults(t *testing.T) {
 		"partial partition": (*history).partialPartition, "one-way partition": (*history).oneWayPartition,
 	}
 	names := slices.Sorted(maps.Keys(faults))
-	for seed := range uint64(seeds) {
+	eachSeed(t, seeds, func(t *testing.T, seed uint64) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		h := &history{sim: newSim(t, 2+random.IntN(3)), random: random, acknowledged: map[string]bool{}, doomed: map[string]bool{}}
 		for range 6 {
@@ -65,7 +65,7 @@ func TestGuaranteesUnderRandomFaults(t *testing.T) {
 				t.Fatalf("%s keeps %d tombstones although no node is absent: %q", n.self, retained, h.log)
 			}
 		}
-	}
+	})
 }
 
 func (h *history) settle() {
@@ -215,7 +215,11 @@ func (h *history) restart(i int) {
 // catchUp runs a starting node until it is ready, over a slow network and perhaps without a
 // connection to one node.
 func (h *history) catchUp(n *simNode, busy bool) {
-	n.starting, n.skew = true, time.Duration(h.random.IntN(20)-10)*time.Minute
+	n.starting = true
+	// A real node's timers use a monotonic clock, so the time must not go back after the first Tick.
+	if skew := time.Duration(h.random.IntN(20)-10) * time.Minute; skew > 0 || !n.ticked {
+		n.skew = skew
+	}
 	others := slices.DeleteFunc(slices.Clone(h.nodes), func(o *simNode) bool { return o == n || o.side != n.side })
 	if busy && len(others) > 1 {
 		h.cut[link{n, others[0]}] = h.random.IntN(2) == 0

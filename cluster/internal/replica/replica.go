@@ -171,6 +171,7 @@ func (r *Replica) stateOf(id room.ID) *state {
 // Invariant: a record that a node has reaches the home, and from there everybody, even if the
 // node that wrote it dies halfway through its broadcast.
 func (r *Replica) apply(from Node, u Update) {
+	r.followClock()
 	s := r.stateOf(u.ID)
 	authored, refuted, outdated := from == r.self, false, false
 	if authored {

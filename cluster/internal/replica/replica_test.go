@@ -18,14 +18,12 @@ import (
 // Requests, clients, restarts, splits and wrong proofs of death in random order, with skewed clocks
 // and with partial partitions, stalled and reset connections, and long absences. Each event is checked when it is heard.
 func TestRandomHistories(t *testing.T) {
-	seeds := 400
+	seeds := uint64(400)
 	if testkit.Soak() {
 		seeds = 20_000
 	}
-	seed := 0
-	defer func() { t.Logf("up to seed %d", seed) }()
-	for ; seed < seeds; seed++ {
-		random := rand.New(rand.NewPCG(uint64(seed), 0))
+	eachSeed(t, seeds, func(t *testing.T, seed uint64) {
+		random := rand.New(rand.NewPCG(seed, 0))
 		s := newSim(t, 2+random.IntN(3))
 		removed := map[*simNode][]string{}
 		for step := range 300 {
@@ -35,7 +33,7 @@ func TestRandomHistories(t *testing.T) {
 		s.heal()
 		s.run(30)
 		s.checkAgreement(removed)
-	}
+	})
 }
 
 func (s *sim) randomStep(random *rand.Rand, name string, removed map[*simNode][]string) {

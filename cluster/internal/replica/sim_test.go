@@ -49,6 +49,7 @@ type simNode struct {
 	rtt      time.Duration // from every other node
 	draining bool
 	starting bool
+	ticked   bool
 	view     map[Node]Member
 	proven   map[Node]bool
 	latest   map[string]Node    // the last run of each name that it has connected to
@@ -56,6 +57,16 @@ type simNode struct {
 	heard    listener
 	metrics  listener
 	events   []room.Event // as its listeners have heard them
+}
+
+// eachSeed runs a parallel subtest for each seed, so that -run can repeat one.
+func eachSeed(t *testing.T, seeds uint64, test func(t *testing.T, seed uint64)) {
+	for seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			test(t, seed)
+		})
+	}
 }
 
 func newSim(t *testing.T, n int) *sim {
@@ -186,6 +197,7 @@ func (n *simNode) connect(id room.ID, peer string) {
 }
 
 func (n *simNode) tick() {
+	n.ticked = true
 	n.sim.relink()
 	for n.Tick(Conditions{Draining: n.draining, Starting: n.starting}) {
 	}

@@ -80,6 +80,7 @@ type incoming struct {
 func (r *Replica) Connect(n Node, starting bool) {
 	st := &stream{node: n, since: r.ticket, began: r.world.Now(), apart: map[Node]time.Time{}, out: outgoing{size: minBatch}}
 	r.streams[n], r.horizonAt = st, time.Time{}
+	r.contact[n] = max(r.contact[n], r.reach) // the connection may end before the next Tick
 	r.findApart(st, st.began)
 	r.beginCopy(st, starting)
 }

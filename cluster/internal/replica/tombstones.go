@@ -28,6 +28,7 @@ const (
 type tombstones struct {
 	horizonAt time.Time      // of the next updateHorizon
 	contact   map[Node]int64 // for each node, the latest creation time of a record that it may hold
+	reach     int64          // that time for the nodes that are reachable now
 	horizon   int64          // the latest of those among the nodes that are not in sync
 	retained  int
 	discarded int
@@ -36,18 +37,32 @@ type tombstones struct {
 // Tombstones counts those that are kept for absent nodes, and those that exceeded MaxRetained.
 func (r *Replica) Tombstones() (retained, discarded int) { return r.retained, r.discarded }
 
-// updateHorizon reports whether tombstones have become unnecessary.
-func (r *Replica) updateHorizon(now time.Time) bool {
-	r.horizonAt = now.Add(horizonPeriod)
-	reach := max(r.clock, now.UnixMicro()) + contactMargin.Microseconds()
+// noteContact records that the reachable nodes may hold every record up to now.
+func (r *Replica) noteContact(now time.Time) {
+	r.reach = max(r.reach, max(r.clock, now.UnixMicro())+contactMargin.Microseconds())
 	for n := range r.streams {
-		r.contact[n] = reach
+		r.contact[n] = max(r.contact[n], r.reach)
 	}
 	for _, m := range r.world.Heard() {
 		for _, n := range m.Hears {
-			r.contact[n] = reach
+			r.contact[n] = max(r.contact[n], r.reach)
 		}
 	}
+}
+
+// followClock covers a step of the clock, which any node's system time can cause. The connections may
+// end before the next Tick, after they have carried records with the new time.
+func (r *Replica) followClock() {
+	if r.clock > r.reach {
+		r.noteContact(r.world.Now())
+		r.horizonAt = time.Time{}
+	}
+}
+
+// updateHorizon reports whether tombstones have become unnecessary.
+func (r *Replica) updateHorizon(now time.Time) bool {
+	r.horizonAt = now.Add(horizonPeriod)
+	r.noteContact(now)
 	before := r.horizon
 	r.horizon = 0
 	for n, until := range r.contact {
