@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -140,6 +141,14 @@ func runLoadtest(c call, args loadArgs) int {
 	if err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord loadtest:", err)
 		return exitUsage
+	}
+	if args.load.Meeting && args.load.Publishers > 0 {
+		_, _ = fmt.Fprintln(c.stderr, "fjord loadtest: --publishers is ignored, because every peer publishes with --meeting")
+	}
+	// The plot is written last, so a mistyped folder would otherwise waste the whole test.
+	if _, err := os.Stat(filepath.Dir(args.plot)); args.plot != "" && err != nil {
+		_, _ = fmt.Fprintln(c.stderr, "fjord loadtest: the folder of --plot:", err)
+		return exitFailure
 	}
 	cfg, _, ok := load(c)
 	if !ok {

@@ -99,3 +99,11 @@ func TestLoadtestWords(t *testing.T) {
 		t.Errorf("%+v, %v", args, err)
 	}
 }
+
+func TestLoadtestChecksItsFlagsBeforeItConnects(t *testing.T) {
+	plot := filepath.Join(t.TempDir(), "missing", "load.svg")
+	status, _, stderr := (&toolLab{}).fjord("loadtest", "--meeting", "--publishers=2", "--plot="+plot, "127.0.0.1:1")
+	if status != exitFailure || !strings.Contains(stderr, "--publishers is ignored") || !strings.Contains(stderr, "the folder of --plot") {
+		t.Errorf("status %d, %s", status, stderr)
+	}
+}
