@@ -99,7 +99,10 @@ for (const [offerMs, ...causes] of [[2000], [60_000, "media-failed"]]) {
 test("a move that ends during an ICE restart resumes", async (t) => {
   const { world, clock, server, connectedAfter } = await inCall(t);
   world.connection.broken = true;
-  while (!server.events.some(({ type }) => type === "renegotiateTracks")) await clock.advance(10);
+  for (let ms = 0; !server.events.some(({ type }) => type === "renegotiateTracks"); ms += 10) {
+    assert.ok(ms < 30_000, "the client does not restart ICE");
+    await clock.advance(10);
+  }
   server.socket.drop(1012, "Moved, connect again");
   await clock.advance(50);
   world.connection.broken = false;
