@@ -113,6 +113,10 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 		if !errors.Is(err, room.ErrUnreachable) && !errors.Is(err, room.ErrDraining) {
 			return session, err
 		}
+		// Evacuate ends the attempts in progress. Another media node would replace a session that the client can still resume.
+		if locked(s, func() bool { return s.evacuated }) {
+			return nil, fmt.Errorf("room %s: %w", id, room.ErrDraining)
+		}
 		failed = append(failed, mediaNode)
 	}
 }

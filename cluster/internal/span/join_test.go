@@ -2,10 +2,12 @@ package span
 
 import (
 	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -32,5 +34,42 @@ func TestClientCrossesToTheMediaNode(t *testing.T) {
 				t.Errorf("%T: the room sees %+v, want %+v", sink, got, c.client)
 			}
 		}
+	}
+}
+
+// The signaling node leaves while a resume waits for the peer's media node.
+func TestEvacuationKeepsAResumeFromOtherMediaNodes(t *testing.T) {
+	self, media := replica.NodeOf("a@host", 1), replica.NodeOf("b@host", 1)
+	var s *Service
+	s = startService(t, self, func(to string, message []byte) error {
+		if strings.Contains(string(message), `"Join":`) {
+			s.websockets.atSignalingNode(to, toSignalingNode{Socket: 1, Joining: true})
+		}
+		return nil
+	})
+	markReady(s)
+	if _, err := s.Create(t.Context(), room.Config{RoomID: "r"}); err != nil {
+		t.Fatal(err)
+	}
+	peer, err := s.AddPeer(t.Context(), "r", room.PeerConfig{Type: room.PeerWebRTC})
+	if err != nil {
+		t.Fatal(err)
+	}
+	connect(s, media.Name())
+	s.Receive(media.Name(), 1, []byte(`{"Hello":true,"Beat":{}}`))
+	s.mu.Lock()
+	record, _ := s.replica.Peer("r", peer.ID)
+	record.Presence = replica.Presence{Seat: media, Connected: true, Generation: s.replica.Stamp()}
+	s.replica.Receive(media, replica.Message{Update: &replica.Update{Header: replica.Header{ID: "r"}, Peers: []replica.Peer{record}}})
+	s.unlock()
+	result := make(chan error, 1)
+	go func() {
+		_, refusal := s.Join(t.Context(), "r", peer.ID, absentSocket{room.Client{ID: "c"}})
+		result <- refusal
+	}()
+	wait.For(t, "the resume is forwarded", func() bool { return len(s.websockets.forwardedRooms(nil)) > 0 })
+	s.Evacuate(false)
+	if err = <-result; !errors.Is(err, room.ErrDraining) {
+		t.Errorf("got %v, want the client to connect again", err)
 	}
 }
