@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"time"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/opus"
@@ -55,13 +56,18 @@ type player struct {
 type output struct {
 	feed     *sfu.Feed
 	rate     int64
+	base     uint32 // the first timestamp
 	clockDue time.Duration
 }
+
+// newOutput starts at a random timestamp (RFC 3550 §5.1). A recording relies on that to distinguish
+// the runs of a track before and after a move.
+func newOutput(rate int64) output { return output{rate: rate, base: rand.Uint32N(1 << 31)} }
 
 func newPlayer(s *component.Seat, p *plan, problems *component.Problems) (*player, error) {
 	pl := &player{
 		seat: s, plan: p, problems: problems, transcoding: p.obstacles() != "",
-		video: output{rate: videoRate}, audio: output{rate: opusRate}, videoAt: -minFrameGap,
+		video: newOutput(videoRate), audio: newOutput(opusRate), videoAt: -minFrameGap,
 	}
 	var err error
 	if p.video != nil {
@@ -168,7 +174,7 @@ func (p *player) due(ctx context.Context, o *output, at time.Duration) (uint32, 
 	if err := p.wait(ctx, at); err != nil {
 		return 0, err
 	}
-	timestamp := uint32(ticks(at, o.rate))
+	timestamp := o.base + uint32(ticks(at, o.rate))
 	if at >= p.saveDue {
 		p.saveDue = at + time.Second
 		p.save()

@@ -126,11 +126,15 @@ func (g *gate) release() (err error) {
 		return nil
 	}
 	last, marks := -1, previous.Marks[g.id]
-	for _, m := range marks {
-		last = max(last, m.find(g.held, g.clockRate, previous.at))
-		if last >= 0 && !g.video && g.held[last].timestamp == m.Timestamp {
+	// The newest mark decides, because a restarted source may repeat the timestamp of an older one.
+	for _, m := range slices.SortedFunc(slices.Values(marks), func(x, y mark) int { return cmp.Compare(y.Millis, x.Millis) }) {
+		if last = m.find(g.held, g.clockRate, previous.at); last < 0 {
+			continue
+		}
+		if !g.video && g.held[last].timestamp == m.Timestamp {
 			b.begin.CompareAndSwap(0, g.held[last].at-m.Millis*int64(time.Millisecond))
 		}
+		break
 	}
 	if last == len(g.held)-1 || last < 0 && len(marks) > 0 && !b.overdue.Load() {
 		return nil

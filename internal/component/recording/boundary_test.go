@@ -90,3 +90,19 @@ func TestLateTrackSkipsWhatThePreviousPartHas(t *testing.T) {
 		}
 	}
 }
+
+// A camera that starts each connection at timestamp 0 reaches the mark of its previous connection again.
+func TestNewestMarkDecides(t *testing.T) {
+	const frame, end = int64(20 * time.Millisecond), int64(time.Minute)
+	b := &boundary{}
+	g, written := &gate{boundary: b, clockRate: 48000, holding: true}, 0
+	for i := range int64(200) {
+		if i == 145 {
+			b.previous.Store(&ending{Marks: map[uint32][]mark{0: {{Timestamp: 150 * 960, Millis: -2500}, {Timestamp: 110 * 960}}}, at: end})
+		}
+		_, _ = g.pass(unit{timestamp: uint32(i * 960), at: end + (i-110)*frame, write: func(int64) error { written++; return nil }})
+	}
+	if written != 89 {
+		t.Errorf("%d packets are written, want the 89 after the newer mark", written)
+	}
+}
