@@ -98,7 +98,7 @@ func TestGrants(t *testing.T) {
 			t.Errorf("%s: %v", refused, r)
 		}
 	}
-	c.offer("a", "sendonly opus")
+	c.offer("a", "sendonly opus", "sendonly opus", "sendonly opus") // two are those of the refused tracks
 	if c.gets("answer"); len(c.Session.Published) != 0 {
 		t.Fatal("an m-line without add_track is published")
 	}
@@ -112,6 +112,39 @@ func TestGrants(t *testing.T) {
 	c.room(dialect.PermissionsChanged{})
 	if c.gets("track_unpublished update"); len(c.Session.Published) != 0 {
 		t.Error("the track outlasts its permission")
+	}
+}
+
+// Firefox's m-lines do not name their tracks.
+func TestRefusedTrackKeepsItsMLine(t *testing.T) {
+	for order, want := range map[string]string{
+		"refused offer1 allowed offer2": "1",
+		"offer1 refused allowed offer2": "1",
+		"refused allowed offer1 offer2": "1",
+		"refused allowed offer2":        "1",
+		"allowed refused offer2":        "0",
+		"refused wait allowed offer1":   "0",
+		// The first m-line is still open while two more tracks wait for their offer.
+		"refused offer1 refused allowed offer3": "2",
+	} {
+		c := newClient(t, &lkpb.ParticipantPermission{CanPublish: true, CanPublishSources: []lkpb.TrackSource{lkpb.TrackSource_SCREEN_SHARE}})
+		p := &c.Session.Client.(*call).publications
+		for step := range strings.FieldsSeq(order) {
+			switch step {
+			case "refused":
+				c.say(`add_track {cid: "camera" type: VIDEO source: CAMERA}`)
+			case "allowed":
+				c.say(`add_track {cid: "screen" type: VIDEO source: SCREEN_SHARE}`)
+			case "wait":
+				p.Unwanted[0].Requested = time.Now().Add(-2 * offerWait)
+			default:
+				c.offer("a", slices.Repeat([]string{"sendonly VP8"}, int(step[len("offer")]-'0'))...)
+			}
+			c.Run()
+		}
+		if got := p.Tracks[0].Info.Mid; got != want || len(c.Session.Published) != 1 {
+			t.Errorf("%s: the screen has m-line %q, want %q; %d tracks are published", order, got, want, len(c.Session.Published))
+		}
 	}
 }
 

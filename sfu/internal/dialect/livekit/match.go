@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	lk "github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
@@ -17,7 +18,7 @@ import (
 // With answered, the client already sends with the first codec of an open m-line.
 func (p *publications) match(o jsep.Offer, answered bool) map[string]connection.OfferedTrack {
 	lines := slices.DeleteFunc(slices.Clone(o.Lines), func(l jsep.Line) bool { return l.Rejected || l.Direction != jsep.SendOnly || len(l.Codecs) == 0 })
-	byMid := assign(lines, p.Tracks, p.Withdrawn)
+	byMid := p.assignWanted(lines, !answered)
 	p.Tracks = slices.DeleteFunc(p.Tracks, func(t *publication) bool { return t.Info.Mid != "" && byMid[t.Info.Mid] != t })
 	offered := map[string]connection.OfferedTrack{}
 	for _, line := range lines {
@@ -35,14 +36,35 @@ func (p *publications) match(o jsep.Offer, answered bool) map[string]connection.
 	return offered
 }
 
+// assignWanted is assign without the m-lines of unwanted tracks, which it withdraws.
+func (p *publications) assignWanted(lines []jsep.Line, newOffer bool) map[string]*publication {
+	p.Unwanted = slices.DeleteFunc(p.Unwanted, func(t *publication) bool { return t.Info.Mid != "" || time.Since(t.Requested) > offerWait })
+	tracks := slices.Concat(p.Tracks, p.Unwanted)
+	byMid := assign(lines, tracks, p.Withdrawn)
+	for _, t := range tracks {
+		if t.Info.Mid == "" && newOffer {
+			t.Missed++
+		}
+	}
+	for _, t := range p.Unwanted {
+		if t.Info.Mid != "" {
+			delete(byMid, t.Info.Mid)
+			p.withdraw(t)
+		}
+	}
+	return byMid
+}
+
 // assign goes by the msid's track id, then by the earlier offer, and then by the order of add_track,
 // because Firefox writes other ids than its tracks have.
 func assign(lines []jsep.Line, tracks []*publication, withdrawn []string) map[string]*publication {
 	byMid := map[string]*publication{}
 	// A track that an offer has missed may have been cancelled.
-	tracks = slices.SortedStableFunc(slices.Values(tracks), func(a, b *publication) int { return cmp.Compare(a.Missed, b.Missed) })
+	tracks = slices.SortedStableFunc(slices.Values(tracks), func(a, b *publication) int {
+		return cmp.Or(cmp.Compare(a.Missed, b.Missed), a.Requested.Compare(b.Requested))
+	})
 	for _, fits := range []func(jsep.Line, *publication) bool{
-		func(l jsep.Line, t *publication) bool { return t.Info.Mid == "" && t.CID == l.Track },
+		func(l jsep.Line, t *publication) bool { return t.Info.Mid == "" && t.CID != "" && t.CID == l.Track },
 		func(l jsep.Line, t *publication) bool { return t.Info.Mid == l.Mid },
 		func(l jsep.Line, t *publication) bool { return t.Info.Mid == "" && !slices.Contains(withdrawn, l.Mid) },
 	} {
@@ -51,11 +73,6 @@ func assign(lines []jsep.Line, tracks []*publication, withdrawn []string) map[st
 			if at >= 0 && byMid[line.Mid] == nil {
 				byMid[line.Mid], tracks[at].Info.Mid = tracks[at], line.Mid
 			}
-		}
-	}
-	for _, t := range tracks {
-		if t.Info.Mid == "" {
-			t.Missed++
 		}
 	}
 	return byMid

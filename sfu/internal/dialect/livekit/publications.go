@@ -23,6 +23,8 @@ const (
 	maxRestriction  = 128 << 10
 	// subscriberCheck is short because a voice agent waits for track_subscribed before it speaks.
 	subscriberCheck = 200 * time.Millisecond
+	// offerWait is how long a refused track is expected in an offer. SDKs that await the response never offer it.
+	offerWait = 5 * time.Second
 )
 
 // publications are the client's own tracks, from add_track until their m-lines stop sending.
@@ -33,16 +35,20 @@ type publications struct {
 	Tracks []*publication
 	// Restriction names subscribers by identity; nil: all may subscribe.
 	Restriction *lkpb.SubscriptionPermission
-	// Withdrawn has the mids of tracks that have lost their permission.
+	// Withdrawn has the mids of tracks that were refused or have lost their permission.
 	Withdrawn []string
+	// Unwanted are such tracks before an offer has them. livekit-client offers a track without waiting
+	// for the response, and Firefox's next track would be matched with that m-line.
+	Unwanted []*publication
 }
 
 type publication struct {
 	CID        string
 	Info       *lkpb.TrackInfo // its mid is empty until an offer has the track
 	Codec      string          // see connection.OfferedTrack
-	Missed     int             // offers that did not have it
-	Announced  bool            // the client has it in an update
+	Requested  time.Time
+	Missed     int  // offers that did not have it
+	Announced  bool // the client has it in an update
 	Subscribed bool
 	Highest    string // the variant that subscribers need; empty: not known yet
 }
@@ -102,11 +108,24 @@ func (p *publications) add(r *lkpb.AddTrackRequest) {
 	}
 	p.call.data.complain("track refused", refusal.Message)
 	p.call.respond(refusal)
+	p.withdraw(t)
+	p.rematch()
+}
+
+// withdraw keeps other tracks from being matched with the m-line of one that must not be forwarded.
+func (p *publications) withdraw(t *publication) {
+	if t.Info.Mid != "" {
+		p.Withdrawn = append(p.Withdrawn, t.Info.Mid)
+		return
+	}
+	if len(p.Unwanted) < connection.MaxTracks {
+		p.Unwanted = append(p.Unwanted, &publication{Info: &lkpb.TrackInfo{Type: t.Info.Type}, Requested: t.Requested, Missed: t.Missed})
+	}
 }
 
 func newPublication(peer string, r *lkpb.AddTrackRequest) *publication {
 	has := func(f lkpb.AudioTrackFeature) bool { return slices.Contains(r.AudioFeatures, f) }
-	t := &publication{CID: r.Cid, Info: &lkpb.TrackInfo{
+	t := &publication{CID: r.Cid, Requested: time.Now(), Info: &lkpb.TrackInfo{
 		Sid: lk.NewTrackSID(peer), Type: r.Type, Name: r.Name, Muted: r.Muted, Width: r.Width, Height: r.Height, Source: r.Source, Layers: r.Layers,
 		Stereo: r.Stereo || has(lkpb.AudioTrackFeature_TF_STEREO), DisableDtx: r.DisableDtx || has(lkpb.AudioTrackFeature_TF_NO_DTX),
 		DisableRed: r.DisableRed, Encryption: r.Encryption, Stream: r.Stream, AudioFeatures: r.AudioFeatures,
@@ -216,7 +235,7 @@ func (p *publications) enforce() {
 			return false
 		}
 		p.publisher().Remove(t.Info.Sid)
-		p.Withdrawn = append(p.Withdrawn, t.Info.Mid)
+		p.withdraw(t)
 		p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_TrackUnpublished{TrackUnpublished: &lkpb.TrackUnpublishedResponse{TrackSid: t.Info.Sid}}})
 		return true
 	})
