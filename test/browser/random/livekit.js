@@ -74,7 +74,9 @@ export function livekitApp(options) {
         document.body.replaceChildren();
         room = new sdk.Room({ adaptiveStream: true, dynacast: true, stopLocalTrackOnUnpublish: false, ...options });
         room.on("reconnecting", reportRejoin);
-        room.on("trackSubscribed", (track, _, { identity }) => {
+        room.on("trackSubscribed", (track, publication, { identity }) => {
+          // While it resumes, the SDK delays this event but not trackUnsubscribed, so the track may have ended.
+          if (publication.track !== track) return;
           document.body.appendChild(track.attach(document.createElement(track.kind))).dataset.peer = identity;
         });
         room.on("trackUnsubscribed", (track) => track.detach().forEach((element) => element.remove()));
