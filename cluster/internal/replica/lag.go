@@ -18,30 +18,37 @@ type lagProbes []lagProbe
 type lagProbe struct {
 	ticket Ticket
 	at     time.Time
+	oldest time.Time // of the changes that it covers
 }
 
-func (p *lagProbes) add(t Ticket, now time.Time) {
+func (p *lagProbes) add(probe lagProbe) {
 	if len(*p) == maxLagProbes {
-		(*p)[maxLagProbes-1].ticket = t
+		(*p)[maxLagProbes-1].ticket = probe.ticket
 		return
 	}
-	*p = append(*p, lagProbe{ticket: t, at: now})
+	*p = append(*p, probe)
 }
 
 func (p *lagProbes) acknowledge(t Ticket) {
 	*p = slices.DeleteFunc(*p, func(probe lagProbe) bool { return probe.ticket <= t })
 }
 
+// overdue reports whether a node may lack a deletion whose tombstone is about to expire. Its heartbeats
+// do not rule that out: messages may be stuck in one direction, or this process may have been paused.
+func (p *lagProbes) overdue(now time.Time) bool {
+	return len(*p) > 0 && now.Sub((*p)[0].oldest) >= remember/2
+}
+
 func (r *Replica) probeLag(now time.Time) {
-	if !r.unprobed || now.Sub(r.probedAt) < lagPeriod {
+	if r.unprobed.IsZero() || now.Sub(r.probedAt) < lagPeriod {
 		return
 	}
-	r.unprobed, r.probedAt = false, now
 	nodes := slices.DeleteFunc(r.streamNodes(), func(n Node) bool { return !r.streams[n].confirms })
 	ticket := r.ask(nil, nodes)
 	for _, n := range nodes {
-		r.streams[n].probes.add(ticket, now)
+		r.streams[n].probes.add(lagProbe{ticket: ticket, at: now, oldest: r.unprobed})
 	}
+	r.unprobed, r.probedAt = time.Time{}, now
 }
 
 // Lag is the age of the oldest change that a node has not acknowledged, or of its unfinished first

@@ -70,7 +70,7 @@ type Replica struct {
 	conditions Conditions
 	commits    int       // counts this node's changes
 	claimedAt  time.Time // when an orphaned room last got an owner, here or elsewhere
-	unprobed   bool      // a change was broadcast since probedAt
+	unprobed   time.Time // of the first change that was broadcast since probedAt
 	probedAt   time.Time // see probeLag
 }
 
@@ -201,7 +201,9 @@ func (r *Replica) apply(from Node, u Update) {
 		r.noteDistantClaim(s)
 	}
 	if authored || home == r.self || refuted {
-		r.unprobed = true
+		if r.unprobed.IsZero() {
+			r.unprobed = r.world.Now()
+		}
 		r.world.Broadcast(r.message(news))
 	} else {
 		r.forward(from, news, from != home || moved)

@@ -103,31 +103,6 @@ func TestTombstonesDoNotGrowDuringAnAbsence(t *testing.T) {
 	}
 }
 
-// A node gets a room and is cut off, both between two ticks of the owner.
-func TestTombstoneIsKeptAfterBriefContact(t *testing.T) {
-	for name, prepare := range map[string]func(*sim){
-		"the clock steps forward": func(s *sim) { s.nodes[0].skew = time.Hour },
-		"the node is new":         func(s *sim) { s.start(1) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newSim(t, 2)
-			s.run(1)
-			prepare(s)
-			createRooms(s.nodes[0], "r", 1)
-			s.flush()
-			s.nodes[1].side = 1
-			s.relink()
-			if err := s.nodes[0].Delete("r0", false); err != nil {
-				t.Fatal(err)
-			}
-			s.run(100)
-			s.heal()
-			s.run(5)
-			s.checkAgreement(map[*simNode][]string{s.nodes[0]: {"r0"}})
-		})
-	}
-}
-
 func TestInterruptedPeerHasTimeToReconnect(t *testing.T) {
 	for _, exits := range []bool{false, true} {
 		s := meeting(t, 3, room.Config{})

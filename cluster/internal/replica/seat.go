@@ -191,6 +191,9 @@ func (r *Replica) report(s *state, peer string) {
 		r.takeReport(report)
 	default:
 		if next, ok := r.NextHop(s.Home.Value); ok { // else it would wait in a queue, and its retries too
+			if !p.visible() || !s.visible() { // a timer has removed it, and the owner may have dropped the tombstone
+				r.world.Send(next, r.message(Update{Header: s.Header, Peers: []Peer{p.Peer}}))
+			}
 			r.world.Send(next, Message{Clock: r.clock, Report: &report})
 		}
 	}

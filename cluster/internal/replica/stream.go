@@ -42,7 +42,7 @@ type stream struct {
 	began     time.Time
 	confirms  bool // Member.Confirms, which is also needed while the node is silent
 	probes    lagProbes
-	inSync    time.Time          // since when both copies are complete and the node is heard; zero: not
+	inSync    time.Time          // since when both copies are complete, and the node is heard and acknowledges; zero: not
 	apart     map[Node]time.Time // see bridge; zero: the copy has begun
 	out       outgoing
 	in        incoming
@@ -210,7 +210,7 @@ func (r *Replica) tickStreams(now time.Time, rescan bool) {
 	unheard := func(n Node) bool { _, ok := heard[n]; return !ok }
 	for _, n := range r.streamNodes() {
 		st := r.streams[n]
-		if unheard(n) || !st.in.complete || !st.out.complete {
+		if unheard(n) || !st.in.complete || !st.out.complete || st.probes.overdue(now) {
 			st.inSync = time.Time{}
 		} else if st.inSync.IsZero() {
 			st.inSync = now

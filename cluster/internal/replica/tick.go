@@ -35,8 +35,8 @@ func (r *Replica) Tick(c Conditions) (more bool) {
 	r.Since() // reads the heartbeats under the previous conditions
 	r.conditions = c
 	rescan := changed || !now.Before(r.rescanAt)
-	r.tickStreams(now, rescan)
 	r.probeLag(now)
+	r.tickStreams(now, rescan)
 	if (rescan || !now.Before(r.horizonAt)) && r.updateHorizon(now) || rescan {
 		r.evictTombstones()
 		r.beginScan(now)

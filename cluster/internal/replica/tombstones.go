@@ -133,9 +133,13 @@ func (s *state) hasDeleted(u Update) bool {
 	if !u.over(u.Life.At) && s.over(u.Life.At) {
 		return true
 	}
+	missed := func(ours, theirs Register[bool]) bool { return ours.Value && ours.At.Compare(theirs.At) > 0 }
+	if u.Life.At == s.Life.At && missed(s.Purged, u.Purged) {
+		return true
+	}
 	return slices.ContainsFunc(u.Peers, func(theirs Peer) bool {
 		ours := s.peers[theirs.ID]
-		return ours != nil && ours.Removed.Value != nil && theirs.Removed.Value == nil
+		return ours != nil && (ours.Removed.Value != nil && theirs.Removed.Value == nil || missed(ours.Expired, theirs.Expired))
 	})
 }
 
