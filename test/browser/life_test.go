@@ -5,6 +5,7 @@ package browser
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -152,7 +153,8 @@ func TestSocketDrop(t *testing.T) {
 func TestNetworkChange(t *testing.T) {
 	provokes(t, unreported)
 	overlap(t, light)
-	eachClient(t, bothSDKs, func(t *testing.T, with client) {
+	reconnecting := append(slices.DeleteFunc(inChromium(), client.oldest), firefox, ownInFirefox)
+	each(t, bothSDKs, reconnecting, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		b := m.join("b")
 		link := throughLink(t, m.node.API)
