@@ -186,8 +186,8 @@ func (p *creation) release(owner string) {
 // known, which may be after createOn has returned errTimeout.
 func (p *creation) createOn(ctx context.Context, name string, finish func(placement.Outcome)) (room.Created, error) {
 	if name == p.self {
-		finish(placement.Made) // Local counts a room from the moment at which it begins
-		return p.createHere(ctx, p.cfg, p.reservation != nil)
+		defer finish(placement.Made) // the balancer reads the outcome from this node's usage
+		return p.createCounted(ctx, p.cfg, p.reservation != nil)
 	}
 	i := slices.IndexFunc(p.candidates, func(c member) bool { return c.Node == name })
 	if i < 0 { // cannot be: loads come from asked

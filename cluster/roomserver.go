@@ -145,10 +145,9 @@ func (s *roomServer) Usage() (fishjam.Usage, error) {
 	if !s.ready() {
 		return fishjam.Usage{}, errNotReady
 	}
-	return fishjam.Usage{
-		Usage: s.local.offer(), Peers: new(s.local.peers.Count()), UnderWay: s.router.balancer.UnderWay(), New: s.router.balancer.NewRooms(),
-		Resources: s.local.resources(),
-	}, nil
+	u := fishjam.Usage{Usage: s.local.offer(), Peers: new(s.local.peers.Count()), Resources: s.local.resources()}
+	u.Rooms, u.New, u.UnderWay = s.router.balancer.Report()
+	return u, nil
 }
 
 // PeerToken signs one for a room of this node.

@@ -196,7 +196,13 @@ func (r *Router) noNodeLeft() error {
 // createHere makes a room on this node; custom says that a client chose its id. It returns
 // once other nodes are sure to hear of the room, even if this one is killed then.
 func (r *Router) createHere(ctx context.Context, cfg room.Config, custom bool) (room.Created, error) {
-	r.balancer.RoomBegan()
+	r.balancer.BeginLocal()
+	defer r.balancer.EndLocal()
+	return r.createCounted(ctx, cfg, custom)
+}
+
+// createCounted is createHere for a creation that the balancer has counted.
+func (r *Router) createCounted(ctx context.Context, cfg room.Config, custom bool) (room.Created, error) {
 	if cfg.RoomID == "" {
 		cfg.RoomID = r.newID(r.self)
 	}

@@ -15,8 +15,8 @@ import (
 // not show is added. A Fjord member says with its usage how many orders of this
 // node it is done with, so that the difference is exact. For other members it
 // is the orders without an answer and those answered after the usage was asked
-// for, but for those that the number of rooms shows already. The own usage is read when choosing and shows all but
-// what was chosen a moment ago.
+// for, but for those that the number of rooms shows already. The own usage is read when choosing, and
+// localRooms corrects it.
 //
 // While other Fjord nodes place rooms too (they tell how many creations they
 // have under way) each sees an accidental part of what the others do. To fill
@@ -28,9 +28,9 @@ type Balancer struct {
 	plain bool
 	total time.Duration
 	usage func() room.Usage // of this node: counters, which cost nothing
-	fresh *recent           // new rooms of this node
 
 	mu    sync.Mutex
+	local localRooms
 	under int                // creations that have begun and not ended
 	clock uint64             // counts finished creations
 	views []uint64           // clocks at which running questions began, ascending
@@ -48,7 +48,7 @@ type flight struct {
 
 // New makes a Balancer for a router that takes no longer than total for a room.
 func New(self string, plain bool, usage func() room.Usage, total time.Duration) *Balancer {
-	return &Balancer{self: self, plain: plain, usage: usage, total: total, fresh: &recent{late: total}, nodes: map[string]*flight{}}
+	return &Balancer{self: self, plain: plain, usage: usage, total: total, local: localRooms{recent: recent{late: total}}, nodes: map[string]*flight{}}
 }
 
 // Reset begins to count anew when a link comes or goes.
@@ -89,17 +89,27 @@ func (f *Balancer) End() {
 	f.under--
 }
 
-// RoomBegan counts a new room of this node.
-func (f *Balancer) RoomBegan() { f.fresh.add(time.Now()) }
-
-// NewRooms is how many rooms of this node are new.
-func (f *Balancer) NewRooms() int { return f.fresh.count(time.Now()) }
-
-// UnderWay is the number of creations that have begun and not ended.
-func (f *Balancer) UnderWay() int {
+// BeginLocal counts a creation on this node that Choose did not place. EndLocal must follow.
+func (f *Balancer) BeginLocal() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.under
+	f.local.start(time.Now(), f.usage().Rooms)
+}
+
+// EndLocal counts that creation as over.
+func (f *Balancer) EndLocal() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.local.end()
+}
+
+// Report returns this node's rooms, the new ones among them, and the creations between Begin and End.
+// Other nodes subtract the new rooms from all, so both numbers must be from one moment.
+func (f *Balancer) Report() (rooms, fresh, underWay int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	rooms = f.usage().Rooms
+	return rooms, f.local.fresh(time.Now(), rooms), f.under
 }
 
 // Outcome is what became of a creation.
@@ -118,15 +128,20 @@ func (f *Balancer) Choose(view uint64, loads []Load, regions ...string) (ranking
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := time.Now()
-	all := f.under
+	all, polled := f.under, now
 	for _, l := range loads {
 		all += l.UnderWay
+		if !l.At.IsZero() && l.At.Before(polled) {
+			polled = l.At
+		}
 	}
 	for i := range loads {
 		l := &loads[i]
 		if l.Node == f.self {
 			// Now, not before the lock: others have chosen since.
-			l.Usage, l.New = f.usage(), f.fresh.count(now)
+			l.Usage = f.usage()
+			// If this node's orders expired sooner than the members', it would get the rest of a slow burst.
+			l.New, l.At = f.local.fresh(polled, l.Usage.Rooms), polled
 		}
 		if l.InFlight = f.count(*l, view); all > f.under && f.under > 0 {
 			// New is what was new when the member answered: were the orders of that
@@ -143,9 +158,13 @@ func (f *Balancer) Choose(view uint64, loads []Load, regions ...string) (ranking
 	}
 	ranking = rankLoads(loads, f.self, f.plain, regions)
 	fl := f.flight(ranking.Best())
+	fl.recent.add(now)
+	if ranking.Best() == f.self {
+		f.local.start(now, f.usage().Rooms)
+		return ranking, func(Outcome) { f.EndLocal() }, true
+	}
 	fl.pending++
 	fl.sent++
-	fl.recent.add(now)
 	return ranking, func(r Outcome) { f.finish(fl, r) }, true
 }
 
@@ -179,7 +198,7 @@ func (f *Balancer) count(l Load, view uint64) int {
 	case l.Served >= 0:
 		return max(0, fl.sent-l.Served)
 	case l.Node == f.self:
-		return fl.pending
+		return f.local.uncounted(l.Usage.Rooms)
 	}
 	before, _ := slices.BinarySearch(fl.finished, view+1)
 	later := len(fl.finished) - before

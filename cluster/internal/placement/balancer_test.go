@@ -86,8 +86,7 @@ func TestInflightWhenRoomsAreNoLongerNew(t *testing.T) {
 		for range 50 { // each order of ours stands for two
 			ranking, _, _ := f.Choose(f.View(), []Load{{Node: "a", Served: -1}, {Node: "b", UnderWay: 10}})
 			if ranking.Best() == "a" {
-				f.fresh.add(time.Now())
-				f.fresh.add(time.Now())
+				f.BeginLocal()
 				usage.Rooms += 2
 			}
 		}
@@ -99,12 +98,62 @@ func TestInflightWhenRoomsAreNoLongerNew(t *testing.T) {
 			ranking, _, _ := f.Choose(f.View(), loads)
 			got[ranking.Best()]++
 			if ranking.Best() == "a" {
-				f.fresh.add(time.Now())
 				usage.Rooms++
 			}
 		}
 		if got["a"] < 8 || got["a"] > 12 {
 			t.Errorf("the second burst went to %v", got)
+		}
+	})
+}
+
+func TestLocalCreationsCountOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		usage := room.Usage{Rooms: 100}
+		f := New("a", false, func() room.Usage { return usage }, time.Second)
+		check := func(when string, wantRooms, wantOld int) {
+			t.Helper()
+			rooms, fresh, _ := f.Report()
+			all := rooms + f.count(Load{Node: "a", Served: -1, Usage: usage}, 0)
+			if all != wantRooms || rooms-fresh != wantOld {
+				t.Errorf("%s: %d rooms, %d of them old; want %d and %d", when, all, rooms-fresh, wantRooms, wantOld)
+			}
+		}
+		_, finish, _ := f.Choose(f.View(), idle("a"))
+		f.BeginLocal()
+		check("before the usage has them", 102, 100)
+		usage.Rooms++
+		f.BeginLocal()
+		check("when it has one of three", 103, 100)
+		usage.Rooms += 2
+		check("when it has all", 103, 100)
+		finish(Made)
+		f.EndLocal()
+		f.EndLocal()
+		usage.Rooms -= 50
+		f.BeginLocal()
+		check("after deletions", 54, 50)
+		f.EndLocal()
+		time.Sleep(recentFor)
+		check("after a failed creation", 53, 53)
+	})
+}
+
+func TestSlowBurstSpreads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		got := map[string]int{}
+		f := New("a", false, func() room.Usage { return room.Usage{Rooms: got["a"]} }, 2*recentFor)
+		f.Begin()
+		polled := time.Now()
+		for i := range 40 {
+			if i == 20 {
+				time.Sleep(recentFor)
+			}
+			ranking, _, _ := f.Choose(0, []Load{{Node: "a", Served: -1}, {Node: "b", UnderWay: 3, At: polled}})
+			got[ranking.Best()]++
+		}
+		if got["a"] != 20 {
+			t.Errorf("the burst went to %v", got)
 		}
 	})
 }
