@@ -126,8 +126,7 @@ func (g *gate) release() (err error) {
 		return nil
 	}
 	last, marks := -1, previous.Marks[g.id]
-	// The newest mark decides, because a restarted source may repeat the timestamp of an older one.
-	for _, m := range slices.SortedFunc(slices.Values(marks), func(x, y mark) int { return cmp.Compare(y.Millis, x.Millis) }) {
+	for _, m := range marks {
 		if last = m.find(g.held, g.clockRate, previous.at); last < 0 {
 			continue
 		}
@@ -163,6 +162,15 @@ func (g *gate) close(ctx context.Context) error {
 	return g.release()
 }
 
+// setPrevious orders each track's marks from the newest, which decides: a restarted source may repeat
+// the timestamp of an older one.
+func (b *boundary) setPrevious(e ending) {
+	for _, marks := range e.Marks {
+		slices.SortFunc(marks, func(x, y mark) int { return cmp.Compare(y.Millis, x.Millis) })
+	}
+	b.previous.Store(&e)
+}
+
 // follow ends the previous part as soon as this one receives all media. If ctx is done before,
 // this part stays empty, and the previous one has the media.
 func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious func() ending) (err error) {
@@ -181,7 +189,7 @@ func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious fu
 		begin = min(max(now+previous.Wallclock-time.Now().UnixNano(), asked), now)
 	}
 	previous.at = begin
-	b.previous.Store(&previous)
+	b.setPrevious(previous)
 	pause(ctx, markWait)
 	b.overdue.Store(true)
 	for _, g := range b.all() {

@@ -79,7 +79,7 @@ func TestLateTrackSkipsWhatThePreviousPartHas(t *testing.T) {
 		want    int
 	}{"moved": {end - 100*frame, 49}, "restarted": {end + frame, 150}} {
 		b := &boundary{}
-		b.previous.Store(&ending{Marks: map[uint32][]mark{0: {{Timestamp: 100 * 960}}}, at: end})
+		b.setPrevious(ending{Marks: map[uint32][]mark{0: {{Timestamp: 100 * 960}}}, at: end})
 		b.overdue.Store(true)
 		g, written := &gate{boundary: b, clockRate: 48000, holding: true}, 0
 		for i := range int64(150) {
@@ -98,7 +98,7 @@ func TestNewestMarkDecides(t *testing.T) {
 	g, written := &gate{boundary: b, clockRate: 48000, holding: true}, 0
 	for i := range int64(200) {
 		if i == 145 {
-			b.previous.Store(&ending{Marks: map[uint32][]mark{0: {{Timestamp: 150 * 960, Millis: -2500}, {Timestamp: 110 * 960}}}, at: end})
+			b.setPrevious(ending{Marks: map[uint32][]mark{0: {{Timestamp: 150 * 960, Millis: -2500}, {Timestamp: 110 * 960}}}, at: end})
 		}
 		_, _ = g.pass(unit{timestamp: uint32(i * 960), at: end + (i-110)*frame, write: func(int64) error { written++; return nil }})
 	}
