@@ -56,16 +56,19 @@ func inChromium() (all []client) {
 	return all
 }
 
+// allClients adds the newest published SDK and ours in Firefox.
+func allClients() []client { return append(inChromium(), firefox, ownInFirefox) }
+
 // eachSDK runs a test with the given clients, and in make soak with every SDK in Chromium.
 func eachSDK(t *testing.T, clients []client, test func(t *testing.T, with client)) {
 	t.Helper()
 	each(t, clients, inChromium(), test)
 }
 
-// eachClient is eachSDK, but make soak adds the newest published SDK and ours in Firefox.
+// eachClient is eachSDK, but make soak uses allClients.
 func eachClient(t *testing.T, clients []client, test func(t *testing.T, with client)) {
 	t.Helper()
-	each(t, clients, append(inChromium(), firefox, ownInFirefox), test)
+	each(t, clients, allClients(), test)
 }
 
 func each(t *testing.T, clients, inSoak []client, test func(t *testing.T, with client)) {

@@ -153,7 +153,7 @@ func TestSocketDrop(t *testing.T) {
 func TestNetworkChange(t *testing.T) {
 	provokes(t, unreported)
 	overlap(t, light)
-	reconnecting := append(slices.DeleteFunc(inChromium(), client.oldest), firefox, ownInFirefox)
+	reconnecting := slices.DeleteFunc(allClients(), client.oldest)
 	each(t, bothSDKs, reconnecting, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		b := m.join("b")
