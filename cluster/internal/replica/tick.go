@@ -35,7 +35,7 @@ func (r *Replica) Tick(c Conditions) (more bool) {
 	r.Since() // reads the heartbeats under the previous conditions
 	r.conditions = c
 	rescan := changed || !now.Before(r.rescanAt)
-	r.probeLag(now)
+	r.probeLag(now) // first, so that after a pause tickStreams finds the old changes overdue
 	r.tickStreams(now, rescan)
 	if (rescan || !now.Before(r.horizonAt)) && r.updateHorizon(now) || rescan {
 		r.evictTombstones()
