@@ -137,14 +137,17 @@ func (b *Bus) broadcast(e room.Event) {
 
 // announced waits until the other nodes will hear of what was published, even if
 // this process is killed next: bounded by announceWait.
-func (b *Bus) announced() {
+func (b *Bus) announced() { b.flush(b.announceWait) }
+
+// flush waits until what was published has been handed to the connections.
+func (b *Bus) flush(limit time.Duration) {
 	b.mu.Lock()
 	out := b.out
 	b.mu.Unlock()
 	if out == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), b.announceWait)
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	out.Sent(ctx)
 }

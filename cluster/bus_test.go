@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -62,6 +63,33 @@ func TestNotificationsOfAllNodes(t *testing.T) {
 			}
 		}
 		wait.For(t, "reports", func() bool { return len(x.heard.reports()) == len(all) })
+	}
+}
+
+func TestNumberedEventsFollowTheBroadcasts(t *testing.T) {
+	t.Parallel()
+	all := newLab(t).fjords(t, 2)
+	hearEach(t, all)
+	from, to := all[0], all[1]
+	receiver := to.resending.receiver(from.name)
+	wait.For(t, "the subscription", func() bool { return len(from.resending.source.Subscribers()) == 1 && !receiver.Behind() })
+	for _, id := range []room.ID{"a", "b", "c", "d", "e"} {
+		const peers = 100
+		from.resending.unsubscribe(to.name)
+		receiver.Restart()
+		from.bus.broadcast(room.RoomCreated{ID: id})
+		for i := range peers {
+			from.bus.broadcast(room.PeerAdded{ID: id, Peer: strconv.Itoa(i)})
+		}
+		from.resending.source.Serve(receiver.Request(to.name))
+		from.bus.broadcast(room.RoomDeleted{ID: id})
+		if err := to.resending.catchUp(t.Context(), from.name); err != nil {
+			t.Fatal(err)
+		}
+		wait.For(t, "the events", func() bool { return len(to.heard.events(id)) >= peers+2 })
+		if at := slices.Index(to.heard.events(id), "RoomDeleted "+from.name); at != peers+1 {
+			t.Errorf("RoomDeleted is event %d of %d", at+1, peers+2)
+		}
 	}
 }
 

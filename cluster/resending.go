@@ -16,6 +16,8 @@ const (
 	requestResend = "notifications_resend"
 	// maxResendRounds ends a catch-up with a busy node. The next tick continues it.
 	maxResendRounds = 64
+	// broadcastWait bounds the wait, on each side, for the broadcasts that precede a subscription.
+	broadcastWait = 500 * time.Millisecond
 )
 
 // resending connects package resend with the other nodes, so that server websockets and
@@ -67,7 +69,9 @@ func (r *resending) serve(request resend.Request) resend.Response {
 		source, other = other, source
 	}
 	other.Forget(request.Node) // it may have restarted in another routing mode
-	return source.Serve(request)
+	response := source.Serve(request)
+	r.c.bus.flush(broadcastWait) // the response must not overtake the events from before the subscription
+	return response
 }
 
 func (r *resending) withResend(others Questions) Questions {
@@ -142,6 +146,9 @@ func (r *resending) catchUp(ctx context.Context, name string) error {
 		}
 		if err != nil {
 			return err
+		}
+		if !r.c.pubsub.DrainBroadcasts(broadcastWait) {
+			r.c.log.Warn("This node has a backlog of notifications, so those of a node that has just connected may be out of order", "node", name)
 		}
 		receiver.Apply(request, response)
 		if !receiver.Behind() {

@@ -1,6 +1,8 @@
 package fishjam
 
 import (
+	"time"
+
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
 )
@@ -55,4 +57,28 @@ func (s *PubSub) DeliverNumbered(from string, message []byte) {
 	if topic, _ := pair[0].([]byte); string(topic) != topicFjord {
 		s.receive(from, string(topic), pair[1])
 	}
+}
+
+// drainMarker follows the queued messages of a topic. It never leaves this node.
+type drainMarker chan struct{}
+
+// DrainBroadcasts waits until the listener has the events that have arrived without a number. Each
+// topic has its own queue, so numbered events would overtake them. It reports false after limit.
+func (s *PubSub) DrainBroadcasts(limit time.Duration) bool {
+	timeout := time.After(limit)
+	for _, topic := range append([]string{topicEvents}, room.Topics()...) {
+		server, reached := s.fjord, make(drainMarker)
+		if topic == topicEvents {
+			server = s.fishjam
+		}
+		if server.LocalBroadcast(topic, reached) != nil {
+			break // the node stops
+		}
+		select {
+		case <-reached:
+		case <-timeout:
+			return false
+		}
+	}
+	return true
 }

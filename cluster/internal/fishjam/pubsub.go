@@ -128,7 +128,9 @@ func (s *PubSub) listen(p *pubsub.PubSub, topic string, want func(node string) b
 		s.listen(p, topic, want)
 	}
 	_, err := p.Subscribe(topic, func(m pubsub.Message) {
-		if m.Node != "" && m.Node != s.node.Name() && want(m.Node) {
+		if reached, ok := m.Term.(drainMarker); ok {
+			close(reached)
+		} else if m.Node != "" && m.Node != s.node.Name() && want(m.Node) {
 			s.receive(m.Node, m.Topic, m.Term)
 		}
 	}, pubsub.Queue(eventQueue), pubsub.OnEnd(again))
