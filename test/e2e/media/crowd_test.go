@@ -4,6 +4,7 @@ package media
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -35,11 +36,14 @@ func narrow(id string) *sfupeer.Source {
 }
 
 // crowdAudio is sound in long packets, so that the clients leave the node some
-// of the machine; in a soak, in packets as browsers send them.
+// of the machine; in a soak, in packets as browsers send them. Those saturate two slow cores at about
+// 70 rooms. The clients then report their own backlog as congestion, and the node pauses their video.
 func crowdAudio(id string) *sfupeer.Source {
 	s := audio(id)
 	if !testkit.Soak() {
 		s.Interval = 120 * time.Millisecond
+	} else if runtime.NumCPU() < 4 {
+		s.Interval = 60 * time.Millisecond
 	}
 	return s
 }
@@ -77,6 +81,7 @@ type crowdRoom struct {
 func TestManyRooms(t *testing.T) {
 	n := start(t)
 	goroutines, descriptors := n.gauge(t, "go_goroutines"), n.descriptors(t)
+	defer func() { t.Logf("congestion paused a video %v times", n.gauge(t, "fjord_sfu_video_pauses_total")) }()
 	rooms := make([]*crowdRoom, crowdRooms())
 	for i := range rooms {
 		rooms[i] = &crowdRoom{id: n.MustPostRoom(t, "").ID}
