@@ -187,12 +187,15 @@ func TestBenchComponents(t *testing.T) {
 
 	var mu sync.Mutex
 	var late []time.Duration
+	var cached int
+	var replay time.Duration
 	var added struct{ Data struct{ Token string } }
 	_, text, err := f.Do(http.MethodPost, "/room/"+room+"/peer", `{"type":"webrtc"}`)
 	if err != nil || json.Unmarshal([]byte(text), &added) != nil {
 		t.Fatal(text, err)
 	}
 	viewer, err := sfupeer.Enter(f.API, added.Data.Token, sfupeer.Options{Take: func(_ string, track *webrtc.TrackRemote) {
+		subscribed := time.Now()
 		for {
 			var p *rtp.Packet
 			var err error
@@ -201,7 +204,11 @@ func TestBenchComponents(t *testing.T) {
 			}
 			if d, ok := age(p.Payload); ok {
 				mu.Lock()
-				late = append(late, d)
+				if d > time.Since(subscribed) { // the frame is older than the subscription
+					cached, replay = cached+1, time.Since(subscribed)
+				} else {
+					late = append(late, d)
+				}
 				mu.Unlock()
 			}
 		}
@@ -213,6 +220,7 @@ func TestBenchComponents(t *testing.T) {
 	viewer.Leave()
 	mu.Lock()
 	row("camera to a peer, p50 / p99", millis(quantile(slices.Clone(late), 0.5))+" / "+millis(quantile(late, 0.99)), "≤ 300 ms")
+	row("frames from the keyframe cache before those", fmt.Sprintf("%d in %s", cached, millis(replay)), "")
 	late = nil
 	mu.Unlock()
 
