@@ -2,9 +2,8 @@ package placement
 
 import "time"
 
-// localRooms tracks the creations on this node. Its usage includes a room from an unknown moment
-// between the start and the end of the creation. In a burst many creations wait before that moment,
-// and would make the node look emptier than it is. Each rooms argument is the number in the usage.
+// localRooms tracks the creations on this node. The node's usage counts a room only partway through
+// its creation, so it is too low during a burst. Each rooms argument is the current Usage.Rooms.
 type localRooms struct {
 	recent   recent // started creations
 	running  int

@@ -162,8 +162,8 @@ func (g *gate) close(ctx context.Context) error {
 	return g.release()
 }
 
-// setPrevious orders each track's marks from the newest, which decides: a restarted source may repeat
-// the timestamp of an older one.
+// setPrevious stores the previous part's end. It sorts each track's marks newest first, because a
+// restarted source may repeat the timestamp of an older mark.
 func (b *boundary) setPrevious(e ending) {
 	for _, marks := range e.Marks {
 		slices.SortFunc(marks, func(x, y mark) int { return cmp.Compare(y.Millis, x.Millis) })
