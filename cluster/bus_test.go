@@ -2,8 +2,10 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -72,9 +74,15 @@ func TestNumberedEventsFollowTheBroadcasts(t *testing.T) {
 	hearEach(t, all)
 	from, to := all[0], all[1]
 	receiver := to.resending.receiver(from.name)
-	wait.For(t, "the subscription", func() bool { return len(from.resending.source.Subscribers()) == 1 && !receiver.Behind() })
+	// A catch-up that is still running would renew the subscription that each round ends.
+	settled := func() bool {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel() // Wait then names the running goroutines
+		return to.router.members.get(from.name).Identified && !receiver.Behind() && !strings.Contains(fmt.Sprint(to.group.Wait(ctx)), "resend")
+	}
 	for _, id := range []room.ID{"a", "b", "c", "d", "e"} {
 		const peers = 100
+		wait.For(t, "the subscription", settled)
 		from.resending.unsubscribe(to.name)
 		receiver.Restart()
 		from.bus.broadcast(room.RoomCreated{ID: id})

@@ -16,8 +16,6 @@ const (
 	requestResend = "notifications_resend"
 	// maxResendRounds ends a catch-up with a busy node. The next tick continues it.
 	maxResendRounds = 64
-	// broadcastWait bounds the wait, on each side, for the broadcasts that precede a subscription.
-	broadcastWait = 500 * time.Millisecond
 )
 
 // resending connects package resend with the other nodes, so that server websockets and
@@ -70,7 +68,7 @@ func (r *resending) serve(request resend.Request) resend.Response {
 	}
 	other.Forget(request.Node) // it may have restarted in another routing mode
 	response := source.Serve(request)
-	r.c.bus.flush(broadcastWait) // the response must not overtake the events from before the subscription
+	r.c.bus.flush(r.c.router.limits.usage) // the response must not overtake the events from before the subscription
 	return response
 }
 
@@ -147,7 +145,7 @@ func (r *resending) catchUp(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		if !r.c.pubsub.DrainBroadcasts(broadcastWait) {
+		if !r.c.pubsub.DrainBroadcasts(r.c.router.limits.usage) {
 			r.c.log.Warn("This node has a backlog of notifications, so those of a node that has just connected may be out of order", "node", name)
 		}
 		receiver.Apply(request, response)
