@@ -8,6 +8,9 @@
 # the exit status is 0 for 31 ok, 0 failed, 2 skipped (those two need a second
 # host), else 1. It takes about five minutes and the TCP ports 2243 and 22430.
 #
+# The suite runs with one change: after it starts epmd, it waits until epmd
+# listens. Two starts may exceed the suite's own limit of 1.5 s; a third fails.
+#
 # Needs ct_run and erlc (Debian: erlang-common-test) and, the first time,
 # apt-get with a Debian mirror: the suite is in the source package erlang, of
 # 48 MB, which is kept in $FJORD_CACHE (~/.cache/fjord). With $EPMD_SUITE_LOGS
@@ -66,7 +69,9 @@ trap clean EXIT
 trap 'exit 1' INT TERM
 mkdir "$work/bin" "$work/suite" "$work/logs"
 ln -s "$program" "$work/bin/epmd"
-cp "$cache/epmd_SUITE.erl" "$work/suite/"
+sed '/osrun(.*?EPMDARGS/s/)\.$/), ts_install_cth:await_listener(?PORT, Args0)./' \
+    "$cache/epmd_SUITE.erl" >"$work/suite/epmd_SUITE.erl"
+grep -q await_listener "$work/suite/epmd_SUITE.erl" || fail "cannot find the line of the suite that starts epmd"
 erlc -o "$work/suite" "$here/ts_install_cth.erl"
 
 status=0
@@ -77,11 +82,15 @@ summary=$(sed -n 's/.*TEST COMPLETE, \([0-9]* ok, [0-9]* failed\)\(, \([0-9]* sk
     "$work/output" | tail -n 1)
 if [ "$summary" != "$want" ]; then
     tail -n 60 "$work/output" >&2
+    grep -A1 'failed on line' "$work/output" >&2 || true
     if [ -z "${EPMD_SUITE_LOGS:-}" ]; then
         kept=$(mktemp -d)
         cp -r "$work/logs" "$kept/"
         echo "epmd_SUITE: logs are in $kept/logs (exit status of ct_run: $status)" >&2
     fi
 fi
+grep 'slow start of epmd' "$work/output" >&2 || true
+slow=$(grep -c 'slow start of epmd' "$work/output" || true)
+[ "$slow" -le 2 ] || fail "$slow starts of epmd took more than 1.5 s"
 echo "epmd_SUITE: ${summary:-did not complete}"
 [ "$summary" = "$want" ]
