@@ -152,7 +152,8 @@ func TestQuestionsAreAnsweredAtOnce(t *testing.T) {
 	members(t, 3*time.Second, 2, full)
 	full.MustPostRoom(t, "") // one of each
 	full.MustPostRoom(t, "")
-	if status, body, err := draining.Do("POST", "/drain", ""); err != nil || status >= 300 {
+	// Without stay, the idle node exits after 25 s, and the Elixir nodes may take longer to start.
+	if status, body, err := draining.Do("POST", "/drain", `{"stay":true}`); err != nil || status >= 300 {
 		t.Fatalf("drain: %d %s %v", status, body, err)
 	}
 	all := elixir.StartAll(t, w.options("d1@localhost", elixir.Fishjam, "f1@localhost", "f2@localhost"),
