@@ -68,7 +68,9 @@ func (r *resending) serve(request resend.Request) resend.Response {
 	}
 	other.Forget(request.Node) // it may have restarted in another routing mode
 	response := source.Serve(request)
-	r.c.bus.flush(r.c.router.limits.usage) // the response must not overtake the events from before the subscription
+	if !response.Continues(request) {
+		r.c.bus.flush(r.c.router.limits.usage) // the response must not overtake the events from before the subscription
+	}
 	return response
 }
 
@@ -145,7 +147,7 @@ func (r *resending) catchUp(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		if !r.c.pubsub.DrainBroadcasts(r.c.router.limits.usage) {
+		if !response.Continues(request) && !r.c.pubsub.DrainBroadcasts(r.c.router.limits.usage) {
 			r.c.log.Warn("This node has a backlog of notifications, so those of a node that has just connected may be out of order", "node", name)
 		}
 		receiver.Apply(request, response)

@@ -1,6 +1,7 @@
 package resend
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -58,7 +59,7 @@ func (r *Receiver) Request(self string) Request {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.restart.Swap(false) || r.token == 0 {
-		r.token, r.epoch, r.next, r.skipped = 1+rand.Int64N(1<<53), 0, 0, 0
+		r.token, r.epoch, r.next, r.skipped = 1+cmp.Or(r.token, rand.Int64N(1<<53)), 0, 0, 0
 	}
 	r.asking = true
 	return Request{Node: self, Token: r.token, From: r.next}

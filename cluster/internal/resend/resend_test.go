@@ -90,3 +90,33 @@ func TestLossIsReported(t *testing.T) {
 		})
 	}
 }
+
+func TestLateRequestKeepsTheNewSubscription(t *testing.T) {
+	p := subscribed()
+	late := p.receiver.Request("r")
+	p.receiver.Restart()
+	p.ask() // the response is lost
+	p.add("a")()
+	p.receiver.Apply(late, p.source.Serve(late))
+	p.catchUp()
+	if p.add("b")(); fmt.Sprint(p.got) != "[a b]" {
+		t.Error(p.got)
+	}
+}
+
+func TestContinues(t *testing.T) {
+	p := subscribed()
+	check := func(what string, want bool) {
+		request := p.receiver.Request("r")
+		if got := p.source.Serve(request).Continues(request); got != want {
+			t.Errorf("%s: %v", what, got)
+		}
+	}
+	p.add("lost")
+	check("after a short break", true)
+	p.source.Forget("r")
+	check("after the source has ended the subscription", false)
+	p.receiver.Restart()
+	check("a new subscription", false)
+	check("its repeated request", false)
+}

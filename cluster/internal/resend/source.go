@@ -16,6 +16,8 @@ import (
 const (
 	// keepFor covers the time until a node is declared dead, with the default tick time and grace period.
 	keepFor = 2 * time.Minute
+	// A Receiver counts its tokens up from a random one, so a slightly lower token is an earlier one of its own.
+	maxTokenAge = 1 << 10
 	// In bytes:
 	maxKept      = 8 << 20
 	overhead     = 64
@@ -39,6 +41,10 @@ type Response struct {
 	Messages [][]byte
 	More     bool
 }
+
+// Continues reports whether the response follows what the receiver has. Otherwise the subscription
+// may be new, and the events before it were broadcast.
+func (r Response) Continues(request Request) bool { return r.First == request.From }
 
 type subscriber struct{ token, since int64 }
 
@@ -107,7 +113,8 @@ func (s *Source) trim() {
 func (s *Source) Serve(r Request) Response {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.subscribers[r.Node].token != r.Token {
+	// A late request of an earlier subscription must not move the start of the current one.
+	if age := s.subscribers[r.Node].token - r.Token; age < 0 || age > maxTokenAge {
 		s.subscribers[r.Node] = subscriber{r.Token, s.next()}
 	}
 	response := Response{Epoch: s.epoch, First: min(max(r.From, s.subscribers[r.Node].since, s.first), s.next())}
