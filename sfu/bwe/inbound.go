@@ -1,11 +1,18 @@
 package bwe
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 const (
 	// inboundLoss in a standing queue means that the publisher overloads its uplink.
 	inboundLoss = 0.15
 	inboundCut  = 0.7
+	// Beside a TCP upload, a limit hands bandwidth to TCP, and the browser does not regain it. The
+	// arrival rate varies there, so a limit needs two windows within steadyRate of each other, or severeLoss.
+	steadyRate = 0.03
+	severeLoss = 0.5
 	// A limit lasts long enough to drain the queue. Limits are rare, so that random loss on a
 	// link with much jitter cannot lower the bitrate step by step.
 	inboundLimitTime = int64(1200 * time.Millisecond)
@@ -30,6 +37,10 @@ type Inbound struct {
 	sequence uint16
 	sendTime uint32
 	ticks    int64 // sendTime without wrap-around
+
+	overloaded   bool
+	overloadedAt int64
+	overloadRate float64 // of the previous window, if that was overloaded
 
 	limit     int
 	limitedAt int64
@@ -63,13 +74,36 @@ func (in *Inbound) TakeQueued() (queued bool) {
 
 // Limit is the bitrate that the publisher should not exceed now, or 0 for no limit.
 func (in *Inbound) Limit(now int64) int {
-	w, ok := in.queue.take(queueWindow)
-	overloaded := ok && float64(w.lost) > inboundLoss*float64(w.lost+w.packets)
-	if overloaded && (in.limitedAt == 0 || now-in.limitedAt > inboundSpacing) {
-		in.limit, in.limitedAt = max(int(inboundCut*w.rate()), Least), now
+	if w, ok := in.queue.take(queueWindow); ok {
+		in.judge(&w, now)
 	}
 	if now-in.limitedAt > inboundLimitTime {
 		in.limit = 0
 	}
 	return in.limit
+}
+
+// TakeOverloaded reports whether Limit has found the start of an overload, or has set a limit, since
+// the last call.
+func (in *Inbound) TakeOverloaded() (overloaded bool) {
+	overloaded, in.overloaded = in.overloaded, false
+	return overloaded
+}
+
+func (in *Inbound) judge(w *window, now int64) {
+	loss, before := float64(w.lost)/float64(w.lost+w.packets), in.overloadRate
+	if loss <= inboundLoss {
+		in.overloadRate = 0
+		return
+	}
+	in.overloadRate = w.rate()
+	due := func(last int64) bool { return last == 0 || now-last > inboundSpacing }
+	steady := math.Abs(w.rate()-before) < steadyRate*before
+	limits := (steady || loss > severeLoss) && due(in.limitedAt)
+	if limits {
+		in.limit, in.limitedAt = max(int(inboundCut*w.rate()), Least), now
+	}
+	if limits || due(in.overloadedAt) {
+		in.overloaded, in.overloadedAt = true, now
+	}
 }

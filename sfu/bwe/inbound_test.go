@@ -44,3 +44,30 @@ func TestInboundIgnoresRandomLoss(t *testing.T) {
 		}
 	}
 }
+
+func TestInboundLimitsAMildOverload(t *testing.T) {
+	if limit := uplink(1_400_000, 0)[20]; limit < 900_000 || limit > 1_050_000 {
+		t.Errorf("after 1 s %d bit/s", limit)
+	}
+}
+
+// The windows are those of calls in the quality benchmark: loss in percent, and the rate in kbit/s.
+func TestInboundBesideTCP(t *testing.T) {
+	for name, c := range map[string]struct {
+		windows [][2]int
+		limit   int
+	}{
+		"up-tcp":             {[][2]int{{35, 1119}, {19, 1187}, {25, 1231}, {20, 1122}, {4, 1543}}, 0},
+		"up-tcp, two bursts": {[][2]int{{31, 1150}, {11, 1290}, {17, 1117}, {8, 1112}}, 0},
+		"up-step":            {[][2]int{{66, 595}, {72, 598}, {55, 596}}, 416},
+	} {
+		var in Inbound
+		for i, w := range c.windows {
+			const span = 200 * millisecond
+			in.judge(&window{last: delivery{arrived: span}, lost: w[0], packets: 100 - w[0], bytes: 25 * w[1]}, int64(i+1)*span)
+			if overloaded := in.TakeOverloaded(); overloaded != (i == 0) || in.limit/1000 != c.limit {
+				t.Errorf("%s, window %d: overloaded %v, limit %d", name, i, overloaded, in.limit)
+			}
+		}
+	}
+}

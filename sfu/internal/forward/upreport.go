@@ -75,17 +75,17 @@ func (u *uplink) reportArrivals() {
 // an upper bound, so from then on each receiver report comes with one that lifts it.
 func (u *uplink) limitBitrate(now int64) {
 	limit := u.inbound.Limit(now)
-	changed := limit != u.limit
-	u.limit, u.everLimited = limit, u.everLimited || changed
-	if !changed && limit == 0 && (!u.everLimited || now < u.report) {
-		return
-	}
-	if changed && limit > 0 { // the upper layers are damaged, and about to stop
+	if u.inbound.TakeOverloaded() { // the upper layers are damaged, and about to stop
 		for _, s := range u.order {
 			if t := s.line.track.live(); t != nil {
 				t.keepLowestVariant()
 			}
 		}
+	}
+	changed := limit != u.limit
+	u.limit, u.everLimited = limit, u.everLimited || changed
+	if !changed && limit == 0 && (!u.everLimited || now < u.report) {
+		return
 	}
 	remb := &rtcp.ReceiverEstimatedMaximumBitrate{SenderSSRC: u.ssrc, Bitrate: float32(cmp.Or(limit, bwe.Most))}
 	for _, s := range u.order {
