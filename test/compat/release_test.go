@@ -121,6 +121,7 @@ func newScene(t *testing.T) *scene {
 	testkit.WriteCertificate(t, filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), 1)
 	for name, text := range map[string]string{
 		"secret": strings.Repeat("0123456789", 7), "webhook-secret": "whsec_" + strings.Repeat("0123", 10), "address": "127.0.0.1",
+		"livekit-keys": "key: a-secret-of-livekit-tokens-for-tests-only",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
