@@ -52,9 +52,10 @@ func generalVariables() []Variable {
 			show: func(c Config) string { return c.SSLCertPath },
 		},
 		{
-			Name: "FJ_SECRET_KEY_BASE", Type: "string", Default: "in a cluster derived from token and cookie, else random", Secret: true, HasFile: true,
+			Name: "FJ_SECRET_KEY_BASE", Type: "string", Default: "derived from `FJ_CLUSTER_SECRET`, else in a cluster from token and cookie, else generated", Secret: true, HasFile: true,
 			Doc: "Key that signs peer tokens and invitations. Fishjam nodes accept a Fjord node's tokens only if all have the same key. It can't be derived from the " +
-				"default cookie or from a well-known token; then, as on a single node, it is new at each start and tokens are valid on this node only.",
+				"default cookie or from a well-known token; then, as on a single node, Fjord generates a key and stores it, and tokens are valid on this node only. " +
+				"Setting it in a cluster that has derived its key invalidates existing tokens and invitations.",
 			read: secret(func(c *Config) *Secret { return &c.SecretKeyBase }),
 			show: func(c Config) string { return string(c.SecretKeyBase) },
 		},
@@ -76,7 +77,7 @@ func generalVariables() []Variable {
 		},
 		{
 			Name: "FJ_RESOURCES_BASE_PATH", Type: "path", Default: "`./fishjam_resources`; with `FJ_DOMAIN` a [fixed folder](https.md#where-state-is-kept)",
-			Doc:  "Folder for recordings, HLS and file sources.",
+			Doc:  "Folder for the state file, which holds persistent rooms and a generated signing key, and for certificates, recordings, HLS and file sources. Keep it across restarts.",
 			read: func(r *reader, v value) { r.c.ResourcesBasePath = r.expandPath(v.text) },
 			show: func(c Config) string { return c.ResourcesBasePath },
 		},
