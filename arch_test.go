@@ -37,7 +37,7 @@ func rules() []rule {
 		}},
 		{"internal/server", []string{
 			"internal/clusterkey", "internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
-			"internal/actor", "internal/archive", "internal/callreport", "internal/component/...", "internal/overview", "internal/run", "internal/logx",
+			"internal/actor", "internal/archive", "internal/callreport", "internal/component/...", "internal/devmode", "internal/overview", "internal/run", "internal/logx",
 			"internal/hugepage", "internal/admit", "internal/statestore", "internal/eventlog", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/operations", "http/assets",
 		}},
 		{"internal/diagnostics", []string{
@@ -107,13 +107,14 @@ func rules() []rule {
 		{"http/internal/access", nil},
 		{"internal/notification", []string{"proto", "room", "internal/eventlog"}},
 		{"internal/nodes", nil},
+		{"internal/devmode", []string{"internal/logx"}},
 		{"internal/eventlog", []string{"internal/nodes", "internal/statestore", "internal/run", "internal/logx"}},
 		{"internal/eventcluster", []string{"internal/eventlog", "internal/nodes", "internal/run", "internal/logx"}},
 		{"http/internal/metrics", []string{"room"}},
 		{"http/internal/webhook", []string{"http/internal/metrics", "internal/notification", "internal/eventlog", "internal/nodes", "room", "internal/run", "internal/logx"}},
-		{"http/internal/sockets", []string{"internal/agentwire", "http/internal/...", "http/token", "internal/notification", "proto", "room", "internal/run", "internal/logx", "internal/admit"}},
+		{"http/internal/sockets", []string{"internal/agentwire", "internal/devmode", "http/internal/...", "http/token", "internal/notification", "proto", "room", "internal/run", "internal/logx", "internal/admit"}},
 		{"http/internal/livekit/...", []string{"internal/nodes", "internal/eventlog", "internal/roomattr", "http/internal/...", "http/token", "internal/livekit/...", "room", "internal/admit", "internal/run", "internal/logx"}},
-		{"http/...", []string{"internal/operations", "http/...", "room", "proto/...", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/archive", "internal/callreport", "internal/history", "internal/jsonvalue", "internal/overview", "internal/run", "internal/logx", "internal/admit", "internal/whipframe"}},
+		{"http/...", []string{"internal/devmode", "internal/operations", "http/...", "room", "proto/...", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/archive", "internal/callreport", "internal/history", "internal/jsonvalue", "internal/overview", "internal/run", "internal/logx", "internal/admit", "internal/whipframe"}},
 		{"proto/...", nil},
 		{"internal/actor", []string{"internal/run"}},
 		{"internal/actor/...", nil}, // build tools of the façade

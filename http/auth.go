@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/http/internal/access"
+	"github.com/fjord-media/fjord/internal/devmode"
 	"github.com/gin-gonic/gin"
 )
 
@@ -30,7 +31,7 @@ func (a *api) tokenFault(r *http.Request) string {
 	if !access.SameToken(token, a.Token) && !a.OldToken.Accepts(token, r.RemoteAddr) {
 		return "Invalid token"
 	}
-	return ""
+	return devmode.TokenRefusal(r.Context())
 }
 
 func abortUnauthorized(c *gin.Context, text string) {

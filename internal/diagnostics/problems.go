@@ -42,6 +42,9 @@ func settingProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	for _, text := range ReachWarnings(s.in.Config) {
 		list = append(list, advised(overview.SeverityError, overview.KindConfiguration, text))
 	}
+	if text := DevelopmentWarning(s.in.Config); text != "" {
+		list = append(list, advised(overview.SeverityWarning, overview.KindConfiguration, text))
+	}
 	return append(list, ExampleSecrets(s.in.Config)...)
 }
 

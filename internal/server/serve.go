@@ -18,6 +18,7 @@ import (
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/archive"
 	"github.com/fjord-media/fjord/internal/callreport"
+	"github.com/fjord-media/fjord/internal/devmode"
 	"github.com/fjord-media/fjord/internal/diagnostics"
 	"github.com/fjord-media/fjord/internal/domain"
 	"github.com/fjord-media/fjord/internal/hugepage"
@@ -159,6 +160,9 @@ func (s *server) start(ctx context.Context) (err error) {
 	if text := diagnostics.WebhookWarning(s.cfg); text != "" {
 		s.main.Warn(text)
 	}
+	if text := diagnostics.DevelopmentWarning(s.cfg); text != "" {
+		s.main.Warn(text)
+	}
 	if s.listeners, err = listener.Open(ctx, s.cfg, s.main); err != nil {
 		return err
 	}
@@ -233,6 +237,9 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.frontend.group.Go("huge pages", hugepage.Run)
 	s.frontend.group.Go("call reports", s.calls.Run)
 	s.frontend.group.Go("open connections", s.calls.RunStoring)
+	if s.cfg.Development {
+		api = devmode.Guard(api, diagnostics.PublicKey(s.cfg), s.log.Slog("http"))
+	}
 	s.serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(view))...))
 	s.main.Info(diagnostics.PortsLine(view.Ports(ctx).Ports))
 	if text := s.cfg.DevelopmentLine(); text != "" { // last, where it is seen, and once the page is served

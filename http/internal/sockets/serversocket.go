@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/internal/access"
+	"github.com/fjord-media/fjord/internal/devmode"
 	"github.com/fjord-media/fjord/internal/notification"
 	pb "github.com/fjord-media/fjord/proto"
 )
@@ -28,7 +29,7 @@ func (s *Sockets) serveServer(w http.ResponseWriter, r *http.Request) {
 	ctx := context.WithoutCancel(r.Context())
 	for {
 		kind, message, err := socket.read(ctx)
-		if err != nil || !session.handle(kind, message) {
+		if err != nil || !session.handle(ctx, kind, message) {
 			break
 		}
 	}
@@ -63,7 +64,7 @@ func (s *serverSession) unexpected() bool {
 }
 
 // handle reports false after the last message.
-func (s *serverSession) handle(kind websocket.MessageType, text []byte) bool {
+func (s *serverSession) handle(ctx context.Context, kind websocket.MessageType, text []byte) bool {
 	if kind == websocket.MessageText {
 		return s.unexpected()
 	}
@@ -72,7 +73,7 @@ func (s *serverSession) handle(kind websocket.MessageType, text []byte) bool {
 		return s.refuse(closeInternal, "")
 	}
 	if !s.authenticated {
-		return s.authenticate(m.GetAuthRequest())
+		return s.authenticate(ctx, m.GetAuthRequest())
 	}
 	if m.GetSubscribeRequest() == nil {
 		return s.unexpected()
@@ -80,7 +81,7 @@ func (s *serverSession) handle(kind websocket.MessageType, text []byte) bool {
 	return s.subscribe(m.GetSubscribeRequest().GetEventType())
 }
 
-func (s *serverSession) authenticate(request *pb.ServerMessage_AuthRequest) bool {
+func (s *serverSession) authenticate(ctx context.Context, request *pb.ServerMessage_AuthRequest) bool {
 	switch {
 	case request == nil:
 		s.sockets.Logger.Warn("Received message on server WS that is not auth_request.\nClosing the connection.")
@@ -88,6 +89,9 @@ func (s *serverSession) authenticate(request *pb.ServerMessage_AuthRequest) bool
 	case !access.SameToken(request.GetToken(), s.sockets.Token) && !s.sockets.Old.Accepts(request.GetToken(), s.client):
 		s.sockets.authenticationFailed("invalid token")
 		return s.refuse(closeNormal, "invalid token")
+	}
+	if refusal := devmode.TokenRefusal(ctx); refusal != "" {
+		return s.refuse(closeNormal, refusal)
 	}
 	s.authenticated = true
 	s.socket.push(frame(notification.Marshal(&pb.ServerMessage{
