@@ -5,15 +5,28 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 )
+
+// releases are the commits or tags of all releases, newest first.
+var releases = []string{"24202af3", "915440e2", "1528153", "8772480"}
+
+// Releases returns the commits to compare this tree with: the previous release, or all in make soak.
+func Releases() []string {
+	if Soak() {
+		return slices.Clone(releases)
+	}
+	return []string{releases[0]}
+}
 
 // releaseBuild serializes parallel tests, which share the temporary file of their process.
 var releaseBuild sync.Mutex
 
 // ReleaseBinary builds the fjord of an earlier commit, once per machine. It reports false if this
-// copy of the repository lacks that commit, as a shallow clone or a source archive does.
+// copy of the repository lacks that commit, as a shallow clone or a source archive does. With
+// CI=true it fails the test instead, because callers fall back to the binary under test.
 func ReleaseBinary(t testing.TB, commit string) (string, bool) {
 	t.Helper()
 	releaseBuild.Lock()
@@ -31,7 +44,10 @@ func ReleaseBinary(t testing.TB, commit string) (string, bool) {
 		}
 		return nil
 	}
-	if run(Root(t), "git", "archive", "--output", filepath.Join(source, "source.tar"), commit) != nil {
+	if err := run(Root(t), "git", "archive", "--output", filepath.Join(source, "source.tar"), commit); err != nil {
+		if os.Getenv("CI") == "true" {
+			t.Fatalf("CI needs a clone with release %s: %v", commit, err)
+		}
 		return "", false
 	}
 	for _, line := range [][]string{
