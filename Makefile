@@ -78,16 +78,16 @@ e2e: deps build ## the manual's recipes, the SDKs in a browser, clusters in netw
 	$(SUITES) e2e mixed netns image media components backends browser
 
 .PHONY: compat compat-pin
-compat: build ## what earlier versions offered still works: Go names, commands, variables, routes, messages, metrics, calls, client programs
+compat: build ## what earlier versions offered still works: Go names, commands, variables, routes, messages, metrics, calls, backends, client programs
 	@scripts/deps.sh compat
 	$(SUITES) compat clients
 
 compat-pin: build ## add what is new to the lists that make compat checks, under VERSION=v1.0.0
 	@[ "$(origin VERSION)" = "command line" ] || { echo "usage: make compat-pin VERSION=v1.0.0"; exit 1; }
-	$(GO) test -tags $(TAGS),e2e -count=1 ./test/compat -pin "$(VERSION)"
+	$(GO) test -tags $(TAGS),e2e -count=1 -skip TestBackendConclusions ./test/compat -pin "$(VERSION)"
 
 SOAK_SUITES := $(addprefix soak-,interop mixed netns e2e image media components browser rest)
-SOAK_PARTS  := soak-replica soak-kubernetes $(SOAK_SUITES) soak-race
+SOAK_PARTS  := soak-replica soak-compat soak-kubernetes $(SOAK_SUITES) soak-race
 .PHONY: $(SOAK_PARTS)
 
 # The parts run one at a time, because each long form can fill two cores.
@@ -96,6 +96,9 @@ soak: ## the long forms, against OTP 23, 25, 27 and 29: several hours; soak-SUIT
 
 soak-replica:
 	FJORD_SOAK=1 $(GO) test -count=1 -timeout 90m ./cluster/internal/replica
+
+soak-compat: build
+	FJORD_SOAK=1 $(SUITES) compat
 
 $(SOAK_SUITES): soak-%: deps build
 	roots=$$(internal/testkit/otp/trees.sh 23 27 29) && eval "export $$roots" && \

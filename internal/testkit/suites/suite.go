@@ -82,7 +82,8 @@ var suites = map[string]suite{
 		packages: []string{"./test/e2e"},
 	},
 	"compat": {
-		what: "what earlier versions offered", tags: "e2e", timeout: "5m", fresh: true,
+		what: "what earlier versions offered, and what backends conclude", tags: "e2e", timeout: "15m", fresh: true,
+		takes:    [3]time.Duration{2 * time.Minute},
 		packages: []string{"./test/compat"},
 	},
 	"clients": {
