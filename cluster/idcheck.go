@@ -21,6 +21,7 @@ import (
 // A member that times out may be frozen, or slow and creating the same room. So the arbiter decides
 // without it only if a majority has responded, and none of them knows of the room or of another
 // attempt to create it. Any two majorities share a node, which reports the first attempt to the second.
+// Of two halves, only the one with the id's first arbiter counts as a majority.
 // Fishjam nodes record no attempts, so they do not count towards the majority.
 type idCheck struct {
 	ids   *ids
@@ -64,8 +65,6 @@ func (d *ids) check(ctx context.Context, id room.ID, token string) error {
 		return room.ErrExists
 	case c.conclusive():
 		return nil
-	case len(c.responded) == 2 && !c.contested: // a pair has no majority without its frozen node
-		return nil
 	}
 	return fishjam.ErrUndecided
 }
@@ -78,7 +77,11 @@ func (c *idCheck) conclusive() bool {
 			missing++
 		}
 	}
-	return missing+len(c.unchecked) == 0 || !c.contested && 2*missing < len(c.responded)
+	if missing+len(c.unchecked) == 0 {
+		return true
+	}
+	first := arbiterOf(c.id, c.ids.self, slices.Collect(maps.Keys(c.responded)))
+	return !c.contested && (2*missing < len(c.responded) || 2*missing == len(c.responded) && c.responded[first])
 }
 
 func (c *idCheck) record(name string, claim fishjam.Claim) {

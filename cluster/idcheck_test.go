@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,7 +22,7 @@ func TestSlowMembersCauseNoDuplicate(t *testing.T) {
 	random := seed.Rand(t)
 	for round := range 60 {
 		synctest.Test(t, func(t *testing.T) {
-			ms := meshOf(t, 3+round%3)
+			ms := meshOf(t, 2+round%4)
 			for _, m := range ms[:1+random.IntN(len(ms))] {
 				m.hook(func(string) { time.Sleep(below(random, time.Second)) })
 			}
@@ -34,6 +35,31 @@ func TestSlowMembersCauseNoDuplicate(t *testing.T) {
 				if !errors.Is(err, room.ErrExists) && !errors.Is(err, room.ErrUnreachable) {
 					t.Errorf("%s: %v", id, err)
 				}
+			}
+		})
+	}
+}
+
+func TestStalledPairCreatesAnIDOnce(t *testing.T) {
+	for i := range 20 {
+		synctest.Test(t, func(t *testing.T) {
+			ms, id := meshOf(t, 2), room.ID(fmt.Sprint("same", i))
+			resumes := time.Now().Add(time.Duration(1+i) * 300 * time.Millisecond)
+			var requests sync.WaitGroup
+			for _, m := range ms {
+				m.hook(func(string) { time.Sleep(time.Until(resumes)) })
+			}
+			for _, m := range ms {
+				requests.Go(func() {
+					for errors.Is(errorOf(m.router.Create(t.Context(), room.Config{RoomID: id})), room.ErrUnreachable) {
+						time.Sleep(time.Second)
+					}
+				})
+			}
+			requests.Wait()
+			time.Sleep(time.Minute)
+			if n := copies(ms, id); n != 1 {
+				t.Errorf("%d rooms have the id %s", n, id)
 			}
 		})
 	}
@@ -64,6 +90,10 @@ func TestFrozenMemberBlocksOnlyItsOwnIDs(t *testing.T) {
 				if i%3 == 2 {
 					id, want = "old", room.ErrUnreachable
 				}
+				if size == 2 && arbiterOf(id, entry.self, []string{frozen.name}) == frozen.name { // it may be creating the room
+					want = room.ErrUnreachable
+				}
+				expectError(t, "a generated id", errorOf(entry.Create(t.Context(), room.Config{})), nil)
 				began := time.Now()
 				_, err := entry.Create(t.Context(), room.Config{RoomID: id})
 				if !errors.Is(err, want) || time.Since(began) > totalLimit {
