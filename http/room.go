@@ -63,6 +63,7 @@ var createErrors = []struct {
 	{room.ErrExists, http.StatusBadRequest, "room already exists"},
 	{room.ErrCatchingUp, http.StatusServiceUnavailable, room.ErrCatchingUp.Error()},
 	{room.ErrMessageBacklog, http.StatusServiceUnavailable, room.ErrMessageBacklog.Error()},
+	{room.ErrSuspended, http.StatusServiceUnavailable, room.ErrSuspended.Error()},
 	{room.ErrUnconfirmed, http.StatusServiceUnavailable, room.ErrUnconfirmed.Error()},
 	{room.ErrUnreachable, http.StatusServiceUnavailable, "unable to communicate with designated Fishjam instance"},
 	{room.ErrDraining, http.StatusServiceUnavailable, "this Fishjam instance takes no new rooms"},
@@ -135,6 +136,8 @@ func (a *api) roomFailed(c *gin.Context, id room.ID, err error) {
 		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Invalid room ID: %s", id))
 	case errors.Is(err, room.ErrCatchingUp):
 		writeError(c.Writer, http.StatusServiceUnavailable, "This node is still copying the rooms of the cluster; retry the request")
+	case errors.Is(err, room.ErrSuspended):
+		writeError(c.Writer, http.StatusServiceUnavailable, fmt.Sprintf("Room %s is suspended while its node starts, stops or is drained; retry the request", id))
 	case errors.Is(err, room.ErrUnconfirmed):
 		writeError(c.Writer, http.StatusServiceUnavailable, fmt.Sprintf("No other node has confirmed the change of room %s; retry the request", id))
 	case errors.Is(err, room.ErrUnreachable):

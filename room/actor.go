@@ -161,6 +161,8 @@ func (r *roomActor) Terminate(self *actor.Self, reason error) {
 	r.endComponents(self, r.entry.suspends(reason))
 	if r.entry.suspends(reason) {
 		r.suspendPeers(self, reason)
+	} else if r.entry.replaced.Load() { // their tokens may admit them to the newer room
+		r.suspendPeers(self, actor.ErrShutdown)
 	}
 	for len(r.state.peers) > 0 {
 		m := r.state.members[0]

@@ -18,8 +18,10 @@ type entry struct {
 	local     *Local
 	id        ID
 	life      int64
-	wholeLife atomic.Int64             // see Local.SetPartLife
-	isPart    bool                     // see Local.CreatePart
+	wholeLife atomic.Int64 // see Local.SetPartLife
+	isPart    bool         // see Local.CreatePart
+	restored  bool
+	replaced  atomic.Bool              // see Local.Yield
 	stored    atomic.Bool              // the room is in the state file; after its start, only its actor changes that
 	final     atomic.Pointer[snapshot] // the last snapshot, while the end is announced
 	snap      atomic.Pointer[snapshot] // published by the actor, never changed; nil before and after
@@ -138,6 +140,9 @@ func (e *entry) endIf(may func() bool, reason error) bool {
 		_ = l.system.Exit(m.pid, actor.ErrNormal) // likewise
 	}
 	e.closeMedia()
+	if r := e.snap.Load(); r != nil && e.suspends(reason) {
+		l.suspended.add(e.holding(r))
+	}
 	e.final.Store(e.snap.Swap(nil))
 	l.tracks.Add(int64(-tracks))
 	if created {
@@ -151,6 +156,10 @@ func (e *entry) endIf(may func() bool, reason error) bool {
 }
 
 func (e *entry) announceEnd(reason error) {
+	if e.replaced.Load() {
+		e.local.dispatch(RoomCrashed{e.id, ErrReplaced})
+		return
+	}
 	if errors.Is(reason, actor.ErrNormal) {
 		e.local.dispatch(RoomDeleted{e.id})
 		return

@@ -23,10 +23,11 @@ func LifeOf(ctx context.Context, service any, id ID) (int64, error) {
 
 // Life implements Lives.
 func (l *Local) Life(_ context.Context, id ID) (int64, error) {
-	if e, ok := l.rooms.get(id); ok && e.snap.Load() != nil {
-		return e.life, nil
+	e, _, err := l.running(id)
+	if err != nil {
+		return 0, fmt.Errorf("room %s: %w", id, err)
 	}
-	return 0, fmt.Errorf("room %s: %w", id, ErrNotFound)
+	return e.life, nil
 }
 
 // newLife is the time in Unix microseconds, as for a spanning room, so that a stored room keeps its

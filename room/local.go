@@ -70,6 +70,7 @@ type Local struct {
 	webhookChanged func(ID, string)
 
 	rooms       *registry
+	suspended   suspensions
 	calls       callLog
 	connections connections
 	changed     atomic.Pointer[func(ID)] // see OnComponentSaved
@@ -197,7 +198,7 @@ func (l *Local) admit(e *entry) error {
 	if l.refuses(e) {
 		return ErrDraining
 	}
-	if !l.rooms.add(e) {
+	if l.suspended.reserves(e.id) || !l.rooms.add(e) {
 		return ErrExists
 	}
 	l.count.Add(1)
@@ -225,14 +226,13 @@ func (l *Local) start(n newcomer) error {
 }
 
 // Get returns the room's latest snapshot; it never waits for the room.
-// ErrNotFound. The snapshot must not be changed.
+// ErrNotFound, ErrSuspended. The snapshot must not be changed.
 func (l *Local) Get(_ context.Context, id ID) (Room, error) {
-	if e, ok := l.rooms.get(id); ok {
-		if r := e.snap.Load(); r != nil {
-			return e.withSpeech(r.room()), nil
-		}
+	e, r, err := l.running(id)
+	if err != nil {
+		return Room{}, fmt.Errorf("room %s: %w", id, err)
 	}
-	return Room{}, fmt.Errorf("room %s: %w", id, ErrNotFound)
+	return e.withSpeech(r.room()), nil
 }
 
 // Snapshot is Get without Track.Speaking, and zero for a missing room. LocalOptions.Events may call it,
@@ -260,20 +260,20 @@ func (l *Local) List(context.Context) ([]Room, error) {
 
 // Delete ends a room and waits, at most 5 s, until it has: RoomDeleted was
 // dispatched and the id is free when it returns. ErrNotFound, also for all
-// but one of several deletions at once.
+// but one of several deletions at once; ErrSuspended.
 func (l *Local) Delete(ctx context.Context, id ID) error {
 	return l.acknowledge(ctx, id, l.delete(ctx, id))
 }
 
 func (l *Local) delete(ctx context.Context, id ID) error {
-	e, ok := l.rooms.get(id)
-	if !ok || e.snap.Load() == nil {
-		return fmt.Errorf("room %s: %w", id, ErrNotFound)
+	e, _, err := l.running(id)
+	if err != nil {
+		return fmt.Errorf("room %s: %w", id, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	request := &remove{}
-	_, err := l.system.Call(ctx, e.actor(), request)
+	_, err = l.system.Call(ctx, e.actor(), request)
 	switch {
 	case ctx.Err() != nil && !errors.Is(err, actor.ErrNormal):
 		return fmt.Errorf("delete room %s: %w", id, err)
@@ -283,14 +283,15 @@ func (l *Local) delete(ctx context.Context, id ID) error {
 	case actor.Crashed(err) && !errors.Is(err, actor.ErrNoActor):
 		e.end(err) // its watcher would tell a moment later
 	}
-	return fmt.Errorf("room %s: %w", id, ErrNotFound)
+	return fmt.Errorf("room %s: %w", id, l.unlessSuspended(id, ErrNotFound))
 }
 
-// Has says whether the room lives here or is being created, without asking
+// Has says whether the room lives here, or is being created or restored, without asking
 // its actor.
 func (l *Local) Has(id ID) bool {
+	reserved := l.suspended.reserves(id) // first, because Restore adds the room before it ends the reservation
 	_, ok := l.rooms.get(id)
-	return ok
+	return ok || reserved
 }
 
 // Usage reads counters; it costs the same whatever the number of rooms.

@@ -13,8 +13,8 @@ import (
 
 // AddPeer implements PeerService.
 func (l *Local) AddPeer(ctx context.Context, id ID, cfg PeerConfig) (Peer, error) {
-	if e, ok := l.rooms.get(id); !ok || e.snap.Load() == nil {
-		return Peer{}, fmt.Errorf("room %s: %w", id, ErrNotFound)
+	if _, _, err := l.running(id); err != nil {
+		return Peer{}, fmt.Errorf("room %s: %w", id, err)
 	}
 	if l.noPeers {
 		return Peer{}, fmt.Errorf("room %s: %w", id, ErrPeersDisabled)
@@ -64,7 +64,7 @@ func (l *Local) Join(ctx context.Context, id ID, peer string, sink PeerSink) (Pe
 		s, err = l.join(ctx, v.(*member).pid, sink, s)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, err)
+		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, l.unlessSuspended(id, err))
 	}
 	return s, nil
 }
@@ -81,13 +81,14 @@ func (l *Local) join(ctx context.Context, to actor.PID, sink PeerSink, dead *ses
 	return s, err
 }
 
-// ask has the room's actor answer; at most 5 s. ErrNotFound when there is none.
+// ask has the room's actor answer; at most 5 s. ErrNotFound when there is none; ErrSuspended.
 func (l *Local) ask(ctx context.Context, id ID, msg any) (any, error) {
-	e, ok := l.rooms.get(id)
-	if !ok || e.snap.Load() == nil {
-		return nil, ErrNotFound
+	e, _, err := l.running(id)
+	if err != nil {
+		return nil, err
 	}
-	return l.call(ctx, e.actor(), msg, ErrNotFound)
+	v, err := l.call(ctx, e.actor(), msg, ErrNotFound)
+	return v, l.unlessSuspended(id, err)
 }
 
 // call is a call of a room's or peer's actor; ended is the error when it ends

@@ -19,12 +19,25 @@ import (
 const restoreBatch = 256
 
 // Restore starts the rooms of LocalOptions.Store, and returns their ids. The supervisors must run.
+// After StopAll the rooms stay suspended.
 func (l *Local) Restore(ctx context.Context) ([]ID, error) {
+	l.stopping.Lock()
+	defer l.stopping.Unlock()
+	if l.stopped.Load() {
+		l.suspended.reserve(false)
+		return nil, nil
+	}
+	return l.restoreAll(ctx)
+}
+
+// restoreAll is called with l.stopping held. After a failure the rooms stay suspended.
+func (l *Local) restoreAll(ctx context.Context) ([]ID, error) {
 	_ = l.store.Flush(ctx) // the store logs the cause, and no change that it lacks was acknowledged
 	rooms, err := StoredRooms(l.store)
 	if err != nil {
 		return nil, err
 	}
+	rooms = slices.DeleteFunc(rooms, l.suspended.hasYielded)
 	var all errgroup.Group
 	all.SetLimit(2 * runtime.GOMAXPROCS(0))
 	for batch := range slices.Chunk(rooms, restoreBatch) {
@@ -42,11 +55,14 @@ func (l *Local) Restore(ctx context.Context) ([]ID, error) {
 	for i, r := range rooms {
 		ids[i] = r.Config.RoomID
 	}
-	return ids, all.Wait()
+	if err = all.Wait(); err == nil {
+		l.suspended.clear()
+	}
+	return ids, err
 }
 
 func (l *Local) restore(ctx context.Context, r *StoredRoom) error {
-	e := &entry{local: l, id: r.Config.RoomID, life: r.Life}
+	e := &entry{local: l, id: r.Config.RoomID, life: r.Life, restored: true}
 	e.stored.Store(true)
 	if !l.rooms.add(e) {
 		l.yieldToNewRoom(e.id)
@@ -79,7 +95,7 @@ func (l *Local) yieldToNewRoom(id ID) {
 func (l *Local) resume() {
 	l.stopping.Lock()
 	defer l.stopping.Unlock()
-	_, err := l.Restore(context.Background())
+	_, err := l.restoreAll(context.Background())
 	if err != nil {
 		l.logger.Error("cannot restore the persistent rooms after the drain; restart the node", "error", err)
 	}

@@ -89,11 +89,11 @@ func deletedTerm(err error) etf.Term {
 	switch {
 	case err == nil:
 		return etf.Atom("ok")
-	case errors.Is(err, room.ErrNotStored):
+	case errors.Is(err, room.ErrNotStored), errors.Is(err, room.ErrSuspended):
 		failure, _ := failureTerm(err, "")
 		return failure
-	case errors.Is(err, room.ErrUnreachable):
-		return etf.Tuple{atomError, etf.Atom("unavailable")}
+	case errors.Is(err, room.ErrNotFound), errors.Is(err, ErrTerm):
+		return etf.Tuple{atomError, atomNotFound}
 	}
-	return etf.Tuple{atomError, atomNotFound}
+	return etf.Tuple{atomError, etf.Atom("unavailable")} // after a timeout the room may still exist
 }

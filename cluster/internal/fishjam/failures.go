@@ -68,6 +68,7 @@ func failures() []struct {
 		{room.ErrNotManual, "not_manual", false},                   // likewise
 		{room.ErrSourceNotFound, "source_not_found", false},        // likewise
 		{room.ErrNotStored, atomNotStored, false},                  // likewise
+		{room.ErrSuspended, "room_suspended", false},               // likewise
 		{admit.ErrLocked, "room_locked", false},                    // likewise
 		{admit.ErrWaiting, "waiting_for_host", false},              // likewise
 		{admit.ErrDenied, "entry_denied", false},                   // likewise

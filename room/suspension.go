@@ -1,0 +1,237 @@
+package room
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/fjord-media/fjord/internal/jsonvalue"
+	"github.com/fjord-media/fjord/internal/statestore"
+)
+
+// ErrSuspended says that a persistent room is in the state file but does not run, because its node
+// starts, stops or has drained. It is an ErrUnreachable, because clients take "not found" for final.
+var ErrSuspended = error(unavailable("the room is suspended while its node starts, stops or is drained"))
+
+// ErrReplaced is the reason of the RoomCrashed of a room that has yielded to a newer room with its id.
+var ErrReplaced = errors.New("a newer room has its id")
+
+// Holding is a room of this node that runs or is suspended.
+type Holding struct {
+	ID        ID
+	Life      int64
+	Members   []string // the ids of its peers and components
+	Suspended bool
+	Stored    bool // it is suspended, or has been restored
+}
+
+// suspensions has the suspended rooms.
+type suspensions struct {
+	mu    sync.Mutex
+	rooms map[ID]Holding
+	// yielded rooms must not be restored, even if the state file has failed to drop them.
+	yielded map[ID]int64
+	// reserved is true from Hold until Restore. The ids of a drained node may be used again.
+	reserved bool
+}
+
+func (s *suspensions) add(h Holding) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.rooms == nil {
+		s.rooms, s.yielded = map[ID]Holding{}, map[ID]int64{}
+	}
+	h.Suspended, h.Stored = true, true
+	s.rooms[h.ID] = h
+}
+
+func (s *suspensions) get(id ID) (Holding, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h, ok := s.rooms[id]
+	return h, ok
+}
+
+func (s *suspensions) reserves(id ID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.reserved && s.rooms[id].Suspended
+}
+
+func (s *suspensions) reserve(on bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reserved = on
+}
+
+func (s *suspensions) yield(h Holding) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.rooms, h.ID)
+	s.yielded[h.ID] = h.Life
+}
+
+func (s *suspensions) hasYielded(r *StoredRoom) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	life, ok := s.yielded[r.Config.RoomID]
+	return ok && life == r.Life
+}
+
+func (s *suspensions) clear() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.rooms, s.yielded, s.reserved = nil, nil, false
+}
+
+// running returns the entry of a room that takes requests. ErrNotFound, ErrSuspended.
+func (l *Local) running(id ID) (*entry, *snapshot, error) {
+	// The suspensions are read before and after, because the room may stop or return meanwhile.
+	_, wasSuspended := l.suspended.get(id)
+	if e, ok := l.rooms.get(id); ok {
+		if r := e.snap.Load(); r != nil {
+			return e, r, nil
+		}
+	}
+	if wasSuspended {
+		return nil, nil, ErrSuspended
+	}
+	return nil, nil, l.unlessSuspended(id, ErrNotFound)
+}
+
+// unlessSuspended replaces the error of a request that the suspension of its room has interrupted.
+func (l *Local) unlessSuspended(id ID, err error) error {
+	if !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrPeerNotFound) {
+		return err
+	}
+	// A room is added to the suspensions before its entry is removed.
+	if e, ok := l.rooms.get(id); ok && e.stored.Load() && l.stopped.Load() {
+		return ErrSuspended
+	}
+	if _, ok := l.suspended.get(id); ok && !l.isRunning(id) {
+		return ErrSuspended
+	}
+	return err
+}
+
+func (l *Local) isRunning(id ID) bool {
+	e, ok := l.rooms.get(id)
+	return ok && e.snap.Load() != nil
+}
+
+// Hold marks the rooms of LocalOptions.Store as suspended and reserves their ids until Restore, so
+// that the node can first learn what has happened to them during its absence.
+func (l *Local) Hold() error {
+	l.suspended.reserve(true)
+	return l.store.Groups(statestore.Rooms, func(id string, records []statestore.Record) error {
+		r, err := decodeRoom(records)
+		if err != nil {
+			return fmt.Errorf("room %s: %w", id, err)
+		}
+		h := Holding{ID: r.Config.RoomID, Life: r.Life}
+		for _, p := range r.Peers {
+			h.Members = append(h.Members, p.ID)
+		}
+		for _, c := range r.Components {
+			h.Members = append(h.Members, c.ID)
+		}
+		l.suspended.add(h)
+		return nil
+	})
+}
+
+func (e *entry) holding(r *snapshot) Holding {
+	h := Holding{ID: e.id, Life: e.life, Stored: e.restored}
+	for _, p := range r.peers {
+		h.Members = append(h.Members, p.ID)
+	}
+	for _, c := range r.header.Components {
+		h.Members = append(h.Members, c.ID)
+	}
+	return h
+}
+
+// Holding finds a room that runs or is suspended.
+func (l *Local) Holding(id ID) (Holding, bool) {
+	if e, r, err := l.running(id); err == nil {
+		return e.holding(r), true
+	}
+	return l.suspended.get(id)
+}
+
+// Holdings returns all rooms that run or are suspended.
+func (l *Local) Holdings() map[ID]Holding {
+	l.stopping.Lock() // no room is suspended or restored meanwhile
+	defer l.stopping.Unlock()
+	all := map[ID]Holding{}
+	for _, e := range l.rooms.all(nil) {
+		if r := e.snap.Load(); r != nil {
+			all[e.id] = e.holding(r)
+		}
+	}
+	l.suspended.mu.Lock()
+	defer l.suspended.mu.Unlock()
+	maps.Copy(all, l.suspended.rooms)
+	return all
+}
+
+// Yield ends a room that the cluster has deleted or replaced without this node, and reports whether
+// the node still had it. A suspended room ends without events. A running one ends as by Delete, or
+// if it is replaced with ErrReplaced, and its clients reconnect.
+func (l *Local) Yield(ctx context.Context, id ID, life int64, replaced bool) (bool, error) {
+	l.stopping.Lock()
+	defer l.stopping.Unlock()
+	if h, ok := l.suspended.get(id); ok && h.Life == life {
+		l.store.Drop(statestore.Rooms, string(id))
+		l.suspended.yield(h)
+		return true, l.acknowledge(ctx, id, nil)
+	}
+	e, ok := l.rooms.get(id)
+	if !ok || e.life != life {
+		return false, nil
+	}
+	e.replaced.Store(replaced)
+	err := l.Delete(ctx, id)
+	if errors.Is(err, ErrNotFound) {
+		return false, nil
+	}
+	return true, err
+}
+
+// YieldMember removes a peer or component that the cluster has deleted without this node.
+func (l *Local) YieldMember(ctx context.Context, id ID, member string) error {
+	l.stopping.Lock()
+	defer l.stopping.Unlock()
+	if _, ok := l.suspended.get(id); ok {
+		return l.acknowledge(ctx, id, l.dropStoredMember(id, member))
+	}
+	err := l.RemovePeer(ctx, id, member, "")
+	if errors.Is(err, ErrPeerNotFound) {
+		err = l.DeleteComponent(ctx, id, member)
+	}
+	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrComponentNotFound) {
+		return nil
+	}
+	return err
+}
+
+func (l *Local) dropStoredMember(id ID, member string) error {
+	l.store.Delete(statestore.Rooms, string(id), peerRecord+member)
+	record, err := l.store.Get(statestore.Rooms, string(id), componentsRecord)
+	if err != nil || record == nil {
+		return err
+	}
+	var components []StoredComponent
+	if err := jsonvalue.Decode(record, &components); err != nil {
+		return err
+	}
+	record, err = json.Marshal(slices.DeleteFunc(components, func(c StoredComponent) bool { return c.ID == member }))
+	if err == nil {
+		l.store.Put(statestore.Rooms, string(id), componentsRecord, record)
+	}
+	return err
+}
