@@ -239,7 +239,7 @@ func (r *Replica) merge(s *state, u Update, authored bool) (news Update, changed
 	wasHome, isHome := before.Home.Value == r.self, after.Home.Value == r.self
 	switch {
 	case before.visible() && !goesOn:
-		s.tellEnd(r.notifier(s, audience(authored, wasHome)), after.Deleted.Value && after.over(before.Life.At))
+		s.tellEnd(r.notifier(s, audience(authored || wasHome && u.deletesUnknown(), wasHome)), after.Deleted.Value && after.over(before.Life.At))
 	case goesOn && wasHome && !isHome:
 		s.tellEnd(r.notifier(s, Metrics), false)
 	case goesOn && !wasHome && isHome:
@@ -261,7 +261,7 @@ func (r *Replica) merge(s *state, u Update, authored bool) (news Update, changed
 	}
 	for _, p := range u.Peers {
 		tellPeerChange := tellChange
-		if known := s.peers[p.ID]; known != nil && known.retracts(p, r.self) && goesOn {
+		if known := s.peers[p.ID]; known != nil && (known.retracts(p, r.self) || wasHome && p.deletesUnknown()) && goesOn {
 			tellPeerChange = r.notifier(s, audience(true, isHome))
 		}
 		if s.mergePeer(p, now, tellPeerChange) {

@@ -48,12 +48,16 @@ func (s *sim) randomStep(random *rand.Rand, name string, removed map[*simNode][]
 	case x < 4:
 		_ = n.Create(room.Config{RoomID: id, MaxPeers: new(4), PeerlessPurgeTimeout: new(6), PeerDisconnectedTimeout: new(5)})
 	case x < 5:
-		_ = n.Delete(id, false)
+		if n.Delete(id, false) != nil {
+			_ = n.DeleteUnknown(id)
+		}
 	case x < 13:
 		_, _ = n.AddPeer(id, "p"+name, room.PeerConfig{Invited: x%2 == 0})
 	case x < 15:
 		if n.RemovePeer(id, peer, "") == nil {
 			removed[n] = append(removed[n], string(id)+"/"+peer)
+		} else if r, _ := other.Get(id); len(r.Peers) > 0 {
+			_ = n.DeleteUnknownPeer(id, r.Peers[0].ID)
 		}
 	case x < 17:
 		_ = n.SetPermissions(id, room.SetPermissions{Peer: peer, Permissions: room.Permissions{Subscribe: new(x%2 == 0)}})
