@@ -68,6 +68,7 @@ func rules() []rule {
 		{"cluster/internal/cordon", nil},
 		{"cluster/internal/replica", []string{"internal/roomattr", "cluster/internal/placement", "room", "internal/admit", "internal/jsonvalue"}},
 		{"cluster/internal/resend", nil},
+		{"cluster/internal/tombstone", []string{"room", "internal/admit", "internal/logx", "internal/statestore"}},
 		{"cluster/internal/frames", nil},
 		{"cluster/internal/outbox", []string{"cluster/internal/replica", "room"}},
 		{"cluster/internal/span", []string{"internal/agentwire", "cluster/internal/frames", "cluster/internal/membership", "cluster/internal/outbox", "cluster/internal/placement", "cluster/internal/replica", "room", "internal/run", "internal/admit", "internal/statestore"}},

@@ -19,15 +19,15 @@ type anywhere struct {
 	tunnels *tunnel.Service
 }
 
-// searching forwards to the rooms of all Fjord nodes.
-func (r *Router) searching() *forwarder {
+// searching forwards to the rooms of all Fjord nodes, or of all media servers.
+func (r *Router) searching(toFishjam bool) *forwarder {
 	search := r.forwarder
-	search.locator = r.everywhere(false)
+	search.locator = r.everywhere(toFishjam)
 	return &search
 }
 
 func newAnywhere(r *Router) *anywhere {
-	return &anywhere{r.searching(), r, tunnel.New(tunnel.Options{
+	return &anywhere{r.searching(false), r, tunnel.New(tunnel.Options{
 		Self: r.self, Join: r.local.Join, Group: r.group,
 		Ask: func(ctx context.Context, name string, request []byte) ([]byte, error) {
 			return r.askNode(ctx, name, tunnel.Request, request)

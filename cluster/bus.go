@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -63,6 +64,10 @@ func NewBus() *Bus { return &Bus{announceWait: announceWait, tap: func(room.Even
 // room.LocalOptions.Events. It does not block.
 func (b *Bus) Publish(e room.Event) {
 	if divert := b.divert.Load(); divert != nil && (*divert)(e) {
+		return
+	}
+	if crashed, ok := e.(room.RoomCrashed); ok && errors.Is(crashed.Reason, room.ErrReplaced) {
+		b.PublishQuietly(e) // a backend would take it for the end of the newer room
 		return
 	}
 	b.mu.Lock()

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -59,6 +60,15 @@ func (c *capacity) Moderate(ctx context.Context, id room.ID, action room.Action)
 		action = room.Recreate{Config: cfg}
 	}
 	return room.Moderate(ctx, c.Local, id, action)
+}
+
+// holds reports whether a room runs here or is suspended. Unlike Has, that does not prevent a new room with its id.
+func (c *capacity) holds(id room.ID) bool {
+	if c.Has(id) {
+		return true
+	}
+	_, err := c.Life(context.Background(), id)
+	return errors.Is(err, room.ErrSuspended)
 }
 
 // Life implements room.Lives.

@@ -119,7 +119,8 @@ type Cluster struct {
 	peers       atomic.Pointer[[]PeerStatus]
 	cancel      func() // ends the subscription
 	stopped     atomic.Bool
-	failed      chan error // why the supervisor tree gave up; room for that one
+	failed      chan error    // why the node cannot continue; room for the first cause
+	restored    chan struct{} // closed when the persistent rooms run; nil: Start has started them
 
 	cordons   *cordon.Store
 	cordoning sync.Mutex // two cordons at once must not remove the last two nodes
@@ -161,7 +162,8 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 		c.group.Stop()
 		return nil, fmt.Errorf("start cluster: %w", err)
 	}
-	if err := c.restoreRooms(ctx, opts); err != nil {
+	restore, err := c.restoreRooms(ctx, opts)
+	if err != nil {
 		c.group.Stop()
 		return nil, fmt.Errorf("restore rooms: %w", err)
 	}
@@ -171,6 +173,9 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 			return nil, fmt.Errorf("start cluster: %w", err)
 		}
 		c.cancel = n.Subscribe(c.event)
+	}
+	if restore != nil {
+		c.restoreInBackground(restore)
 	}
 	if opts.Node != nil {
 		c.serveAPI(opts)
@@ -186,14 +191,21 @@ func (c *Cluster) supervise(tree actor.Spec) error {
 	}
 	return c.system.Watch(root, func(reason error) {
 		if !c.stopped.Load() {
-			c.failed <- fmt.Errorf("the root supervisor exceeded its restart limit: %w", reason)
+			c.fail(fmt.Errorf("the root supervisor exceeded its restart limit: %w", reason))
 		}
 	})
 }
 
+func (c *Cluster) fail(cause error) {
+	select {
+	case c.failed <- cause:
+	default:
+	}
+}
+
 // Failed delivers one error when the supervisor tree has given up, because its
-// children crashed too often: rooms and discovery are gone, and the program
-// should end, to be started anew.
+// children crashed too often, or when the persistent rooms cannot be restored. The program
+// should end and be restarted.
 func (c *Cluster) Failed() <-chan error { return c.failed }
 
 // distribute makes what a standalone node does not have: the way to other nodes' rooms,
@@ -224,9 +236,12 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	c.resending = newResending(c, parts.members, opts.Missed)
 	parts.local, parts.others, parts.resending = c.local, c.others, c.resending
 	c.router = newRouter(c.node, parts, opts)
+	if c.router.absence, err = newAbsence(c, opts); err != nil {
+		return err
+	}
 	c.anywhere = newAnywhere(c.router)
 	c.server = fishjam.Serve(c.node, &roomServer{
-		ids: c.router.ids, local: c.local, rooms: c.router.servedRooms(), router: c.router, signer: opts.Signer, questions: c.router.withCordons(c.anywhere.withTunnels(c.local.withDiscard(c.resending.withResend(opts.Questions)))), log: c.log,
+		ids: c.router.ids, local: c.local, rooms: c.router.servedRooms(), router: c.router, signer: opts.Signer, questions: c.router.withCordons(c.anywhere.withTunnels(c.local.withDiscard(c.resending.withResend(c.router.absence.withRequests(opts.Questions))))), log: c.log,
 		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Region: opts.region(), Keys: opts.Keys, Dialects: opts.Dialects, Lives: true, Identities: true, Agents: true, Sessions: true, Stores: opts.Store != nil, Spans: opts.Spanning != nil},
 		ready: c.ready,
 	}, c.gateway.anyPid, c.log)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/tombstone"
 	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
@@ -54,7 +55,7 @@ func (c *capacity) tokenTimes(ctx context.Context, id room.ID, peer string) (roo
 		return room.TokenTimes{}, false
 	}
 	times, err := rooms.TokenTimes(ctx, id, peer)
-	return times, !errors.Is(err, room.ErrNotFound)
+	return times, !errors.Is(err, room.ErrNotFound) && !errors.Is(err, room.ErrSuspended)
 }
 
 // revokedUntil is the last millisecond in which the backend signs a token that a deletion now refuses.
@@ -78,6 +79,26 @@ func awaitFreshTokens(ctx context.Context, times room.TokenTimes) {
 	case <-ctx.Done():
 	case <-time.After(wait):
 	}
+}
+
+// deletion is a request that has found nothing to delete.
+type deletion struct {
+	room   room.ID
+	member string // a peer or component; empty for the room itself
+	began  time.Time
+	result error
+}
+
+// deleteMissing keeps a node that is absent from bringing back what a client takes for deleted. It
+// returns an error unless it has stored a tombstone or none is needed.
+func (r *Router) deleteMissing(ctx context.Context, d deletion) error {
+	if errors.Is(d.result, errOnFishjam) || !tombstone.Valid(tombstone.Key(d.room, d.member)) {
+		return nil
+	}
+	if spanning, ok := r.locator.(spanningRooms); ok {
+		return spanning.deleteMissing(ctx, d)
+	}
+	return r.absence.recordDeletion(ctx, d)
 }
 
 // withDiscard adds discardRequest.

@@ -1,17 +1,14 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
-	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/internal/operations"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
@@ -22,7 +19,7 @@ func (c *Cluster) serveAPI(opts Options) {
 	api := erlangapi.Serve(opts.Node, allRooms{c.router, opts.Signer}, c.group, c.log)
 	c.api.Store(api)
 	c.bus.Subscribe(func(n Notification) {
-		if n.Event != nil {
+		if n.Event != nil && !n.Quiet {
 			api.Notify(n.Event, n.Origin)
 		}
 	})
@@ -65,7 +62,6 @@ type allRooms struct {
 // roomHost is the rooms of one node: this one's, or a Member.
 type roomHost interface {
 	Get(ctx context.Context, id room.ID) (room.Room, error)
-	Delete(ctx context.Context, id room.ID) error
 }
 
 func (a allRooms) Create(ctx context.Context, cfg room.Config) (room.Created, error) {
@@ -85,48 +81,30 @@ func (a allRooms) Get(ctx context.Context, id room.ID) (found room.Room, owner s
 }
 
 func (a allRooms) Delete(ctx context.Context, id room.ID) error {
-	return a.atOwner(ctx, id, func(host roomHost) error { return host.Delete(ctx, id) })
+	return a.router.searching(true).Delete(ctx, id)
 }
 
-// List fails if a media server that may still run does not respond.
 func (a allRooms) List(ctx context.Context) (map[string][]room.Room, error) {
 	r := a.router
-	if err := r.locator.ready(ctx); err != nil {
-		return nil, err
-	}
-	own, err := r.local.List(ctx)
+	lists, err := r.listByNode(ctx, r.everywhere(true))
 	if err != nil {
 		return nil, err
 	}
-	var (
-		g  errgroup.Group
-		mu sync.Mutex
-	)
-	all := map[string][]room.Room{r.self: own}
-	for _, x := range r.members.Select(func(x *member) bool { return x.IsServer() && x.State() != membership.Dead && !x.Ended() }) {
-		g.Go(func() error {
-			if !x.Connected {
-				return room.ErrUnreachable
-			}
-			ctx, cancel := context.WithTimeout(ctx, forwardLimit+r.margin(x.Node))
-			defer cancel()
-			rooms, err := r.client.List(ctx, x.Remote)
-			mu.Lock()
-			defer mu.Unlock()
-			all[x.Node] = rooms
-			return err
-		})
+	owners, all := map[room.ID]string{}, map[string][]room.Room{}
+	for _, list := range lists {
+		for _, x := range list.Rooms {
+			owners[x.ID] = list.Node
+		}
 	}
-	return all, g.Wait()
+	for _, x := range r.merge(ctx, lists) {
+		name := cmp.Or(owners[x.ID], r.locator.replicaOwner(x.ID), r.self)
+		all[name] = append(all[name], x)
+	}
+	return all, nil
 }
 
 func (a allRooms) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
-	return a.atOwner(ctx, id, func(host roomHost) error {
-		if m, remote := host.(*Member); remote {
-			return m.RemovePeer(ctx, id, peer, reason)
-		}
-		return room.RemovePeer(ctx, a.router.local, id, peer, reason)
-	})
+	return a.router.searching(true).RemovePeer(ctx, id, peer, reason)
 }
 
 func (a allRooms) AtOwner(ctx context.Context, id room.ID, do func(erlangapi.Owner) error) error {

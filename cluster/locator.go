@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
@@ -37,6 +38,8 @@ type replicas interface {
 	// peerAddress is false for a room that does not span, and so is continues.
 	peerAddress(id room.ID, region string) (string, bool)
 	continues(id room.ID, life int64) bool
+	// replicaOwner is empty for a room that does not span.
+	replicaOwner(id room.ID) string
 	// replicates reports whether this node has a replica of a member's rooms.
 	replicates(name string) bool
 	// whileResponsive bounds a request to a member.
@@ -76,6 +79,7 @@ func (ownRooms) namesOwner() bool                                      { return 
 func (ownRooms) ready(context.Context) error                           { return nil }
 func (ownRooms) peerAddress(room.ID, string) (string, bool)            { return "", false }
 func (ownRooms) continues(room.ID, int64) bool                         { return false }
+func (ownRooms) replicaOwner(room.ID) string                           { return "" }
 func (ownRooms) replicates(string) bool                                { return false }
 func (ownRooms) confirm(context.Context, room.ID) error                { return nil }
 func (ownRooms) discard(room.ID)                                       {}
@@ -141,8 +145,8 @@ func (r *Router) everywhere(toFishjam bool) locator {
 	return all
 }
 
-func (transparentRouting) routes() bool                { return true }
-func (transparentRouting) lists(m fishjam.Remote) bool { return m.Fjord }
+func (transparentRouting) routes() bool                  { return true }
+func (l transparentRouting) lists(m fishjam.Remote) bool { return m.Fjord || l.toFishjam }
 
 func (l transparentRouting) knownOwner(_ context.Context, id room.ID) (string, error) {
 	if name, known := l.directory.known(id); known {
@@ -190,6 +194,7 @@ func (l spanningRooms) peerAddress(id room.ID, region string) (string, bool) {
 	return l.span.PeerAddress(id, region)
 }
 func (l spanningRooms) continues(id room.ID, life int64) bool { return l.span.Continues(id, life) }
+func (l spanningRooms) replicaOwner(id room.ID) string        { return l.span.Home(id) }
 func (l spanningRooms) discard(id room.ID)                    { l.span.Discard(id) }
 func (l spanningRooms) occupied() int                         { return l.span.Status().Occupied }
 
@@ -227,10 +232,25 @@ func (l spanningRooms) at(ctx context.Context, id room.ID, do func(string) error
 	})
 	// A slow node may have used the id again. A suspect one does not count, as in all reads of the replica.
 	var undecided undecidedError
-	if errors.As(err, &undecided) && undecided.suspect && l.span.Deleted(id) {
+	if errors.As(err, &undecided) && undecided.suspect && (l.span.Deleted(id) || l.outvoted(undecided.nodes)) {
 		return do(l.self)
 	}
 	return err
+}
+
+// outvoted reports whether the replica can respond for nodes that are suspect. Every acknowledged room
+// has a copy on a second node, so half of the cluster is enough.
+func (l spanningRooms) outvoted(suspects []string) bool {
+	spanning := l.members.Select(func(x *member) bool { return (x.Spans || x.Info.Spans) && x.State() < membership.Dead })
+	return 2*len(suspects) <= len(spanning)+1 && !slices.ContainsFunc(suspects, func(name string) bool { return !l.replicates(name) })
+}
+
+// deleteMissing leaves a tombstone in the replica for the other side of a network partition.
+func (l spanningRooms) deleteMissing(ctx context.Context, d deletion) error {
+	if len(l.members.Select(func(x *member) bool { return x.Spans && !x.Responsive && !x.Ended() })) == 0 {
+		return nil
+	}
+	return l.span.DeleteUnknown(ctx, d.room, d.member)
 }
 
 func (l spanningRooms) knownOwner(ctx context.Context, id room.ID) (string, error) {

@@ -31,6 +31,9 @@ type members struct {
 type memberConnection struct {
 	probing chan struct{} // semaphore: one probe at a time
 	cordons cordonSync    // guarded by members.mu
+
+	applyOnce sync.Once // see absence.applyFrom
+	applied   chan struct{}
 }
 
 func newMembers(grace time.Duration) *members {

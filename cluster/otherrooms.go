@@ -47,6 +47,9 @@ func (c *Cluster) afterChange(changes []failover.Change) {
 	now := time.Now()
 	lost, young := map[string]int{}, map[string][]room.ID{}
 	for _, x := range changes {
+		if _, created := x.Event.(room.RoomCreated); created {
+			c.router.absence.announced(x.Node, x.ID)
+		}
 		switch {
 		case x.Lost:
 			lost[x.Node]++
@@ -124,6 +127,9 @@ func (r *Router) fetchRooms(ctx context.Context, from fishjam.Remote) {
 	r.others.change(func(rooms *failover.Rooms, now time.Time) []failover.Change {
 		return rooms.List(from.Node, asked, list, now)
 	})
+	for id := range list {
+		r.absence.compareTwins(ctx, from.Node, id)
+	}
 }
 
 // fetchWebhook asks for the webhook of a new room when its node is of the

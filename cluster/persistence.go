@@ -10,29 +10,68 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// restoreRooms starts the persistent rooms of a node whose rooms do not span.
-func (c *Cluster) restoreRooms(ctx context.Context, opts Options) error {
+// restoreRooms starts the persistent rooms of a node whose rooms do not span. In a cluster it only
+// suspends them, and returns the function that starts them.
+func (c *Cluster) restoreRooms(ctx context.Context, opts Options) (later func(context.Context) error, err error) {
 	local, ok := opts.Local.(*room.Local)
 	if !ok || c.spanning != nil || opts.Store == nil {
-		return nil
+		return nil, nil
 	}
+	if opts.Store.HasRecords(statestore.Replicas) {
+		c.log.Warn("the state file has records of spanning rooms, which this node serves only with FJ_ROOM_ROUTING=spanning in a cluster",
+			"file", opts.Store.Path())
+	}
+	if c.router == nil || !opts.Store.HasRecords(statestore.Rooms) {
+		return nil, c.restore(ctx, local, opts.Store)
+	}
+	return func(ctx context.Context) error {
+		c.router.absence.awaitCluster(ctx, c.explored)
+		return c.restore(ctx, local, opts.Store)
+	}, local.Hold()
+}
+
+func (c *Cluster) restore(ctx context.Context, local *room.Local, store *statestore.Store) error {
 	ids, err := local.Restore(ctx)
-	if err != nil {
-		return err
-	}
-	if len(ids) > 0 {
-		c.log.Info("Restored persistent rooms", "rooms", len(ids), "file", opts.Store.Path())
+	if len(ids) > 0 && err == nil {
+		c.log.Info("Restored persistent rooms", "rooms", len(ids), "file", store.Path())
 	}
 	for _, id := range ids {
 		if c.router != nil && !serverMade(id) {
 			c.router.custom.add(id)
 		}
 	}
-	if opts.Store.HasRecords(statestore.Replicas) {
-		c.log.Warn("the state file has records of spanning rooms, which this node serves only with FJ_ROOM_ROUTING=spanning in a cluster",
-			"file", opts.Store.Path())
+	return err
+}
+
+// explored reports whether this node has tried all nodes that discovery names, and whether there are any.
+func (c *Cluster) explored() (done, named bool) {
+	unregistered := func(name string) bool { return !c.router.members.get(name).Connected }
+	return c.exploration.done() && !slices.ContainsFunc(c.Nodes(), unregistered), len(c.Peers()) > 0
+}
+
+// restoreInBackground runs the function of restoreRooms. Until it ends,
+// requests about the stored rooms get room.ErrSuspended.
+func (c *Cluster) restoreInBackground(restore func(context.Context) error) {
+	c.restored = make(chan struct{})
+	c.group.Go("restore rooms", func(ctx context.Context) error {
+		defer close(c.restored)
+		if err := restore(ctx); err != nil && ctx.Err() == nil {
+			c.fail(fmt.Errorf("restore rooms: %w", err))
+		}
+		return nil
+	})
+}
+
+// AwaitRestored waits until the persistent rooms run, but only briefly for other nodes.
+func (c *Cluster) AwaitRestored(ctx context.Context) {
+	if c.restored == nil {
+		return
 	}
-	return nil
+	select {
+	case <-c.restored:
+	case <-ctx.Done():
+	case <-c.router.absence.waiting:
+	}
 }
 
 // recreatable are the rooms of one node, or of all.
@@ -47,7 +86,7 @@ func recreate(ctx context.Context, rooms recreatable, cfg room.Config) (room.Roo
 	if err == nil {
 		return rooms.Get(ctx, cfg.RoomID)
 	}
-	if errors.Is(err, room.ErrNotStored) || errors.Is(err, room.ErrUnconfirmed) {
+	if errors.Is(err, room.ErrNotStored) || errors.Is(err, room.ErrUnconfirmed) || errors.Is(err, room.ErrSuspended) {
 		return room.Room{}, err
 	}
 	return room.Room{}, fmt.Errorf("create room %s: %w", cfg.RoomID, room.ErrExists)
@@ -55,7 +94,7 @@ func recreate(ctx context.Context, rooms recreatable, cfg room.Config) (room.Roo
 
 // recreateAnywhere is recreate for a room of any Fjord node, whatever the routing mode.
 func (r *Router) recreateAnywhere(ctx context.Context, cfg room.Config) (room.Created, error) {
-	search := r.searching()
+	search := r.searching(false)
 	existing, err := recreate(ctx, search, cfg)
 	if err != nil {
 		return room.Created{}, err

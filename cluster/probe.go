@@ -121,6 +121,7 @@ func (r *Router) probeFjord(ctx context.Context, name string) bool {
 	r.members.recordProbe(name, fishjam.Released, &info)
 	r.resending.probed(ctx, name, true)
 	if !r.locator.replicates(name) { // the replica has its rooms, and merges duplicates
+		r.absence.exchange(ctx, name, info)
 		r.fetchRooms(ctx, fishjam.Remote{Node: name, Fjord: true})
 		r.reportTwins(ctx, name)
 	}
@@ -129,7 +130,7 @@ func (r *Router) probeFjord(ctx context.Context, name string) bool {
 }
 
 // reportTwins looks for rooms with client-given ids that run on both sides of a
-// link that has just come up: a split let both be made. Both keep running.
+// link that has just come up. Both keep running, because no tombstone says which one is newer.
 func (r *Router) reportTwins(ctx context.Context, name string) {
 	ids, err := r.client.CustomRooms(ctx, name)
 	if err != nil {

@@ -67,7 +67,7 @@ func (r *Router) servedRooms() fishjam.Rooms {
 		return r.local
 	}
 	onward := r.forwarder
-	onward.locator = lastHop{spanning}
+	onward.locator, onward.missing = lastHop{spanning}, nil
 	return onwardRooms{&onward, spanning.span}
 }
 
@@ -105,7 +105,7 @@ var _ fishjam.Handler = (*roomServer)(nil)
 
 func (s *roomServer) Rooms() fishjam.Rooms     { return s.rooms }
 func (s *roomServer) Info() fishjam.Info       { return s.info }
-func (s *roomServer) Has(id room.ID) bool      { return s.local.Has(id) }
+func (s *roomServer) Has(id room.ID) bool      { return s.local.holds(id) }
 func (s *roomServer) CustomRooms() []room.ID   { return s.router.custom.list() }
 func (s *roomServer) IsFjord(name string) bool { m, _ := s.router.members.find(name); return m.Fjord }
 

@@ -76,6 +76,7 @@ type Router struct {
 	ids           *ids
 	custom        *customRooms
 	stale         *staleRooms
+	absence       *absence // nil: rooms span, or are not a room.Local's
 	usagePolls    usagePolls
 	group         *run.Group
 	log           *slog.Logger
@@ -114,7 +115,7 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 	}
 	r.forwarder = forwarder{
 		self: n.Name(), address: opts.Address, client: client, local: local, locator: newLocator(r, opts.Routing, p.spanning), remote: r.remoteOf,
-		margin: p.members.Margin,
+		margin: p.members.Margin, missing: r.deleteMissing,
 	}
 	return r
 }
@@ -123,8 +124,9 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 // that fail are passed over. room.ErrExists when a client-given id is in use on
 // a media server; room.ErrUnreachable when the chosen member did not answer in
 // time or nobody is left.
-func (r *Router) Create(ctx context.Context, cfg room.Config) (room.Created, error) {
-	created, err := r.createNew(ctx, cfg, nil)
+func (r *Router) Create(ctx context.Context, cfg room.Config) (created room.Created, err error) {
+	defer r.absence.recordCreation(cfg.RoomID, time.Now(), &err)
+	created, err = r.createNew(ctx, cfg, nil)
 	if !errors.Is(err, room.ErrExists) || cfg.RoomID == "" {
 		return created, err
 	}
@@ -233,23 +235,39 @@ func (r *Router) newID(node string) room.ID {
 func (r *Router) List(ctx context.Context) ([]room.Room, error) { return r.list(ctx, r.locator) }
 
 func (r *Router) list(ctx context.Context, mode locator) ([]room.Room, error) {
+	lists, err := r.listByNode(ctx, mode)
+	if err != nil {
+		return nil, err
+	}
+	return r.merge(ctx, lists), nil
+}
+
+// listByNode returns the list of this node first.
+func (r *Router) listByNode(ctx context.Context, mode locator) ([]NodeRooms, error) {
 	if err := r.locator.ready(ctx); err != nil {
 		return nil, err
 	}
 	rooms, err := r.local.List(ctx)
+	lists := []NodeRooms{{Node: r.self, Rooms: rooms}}
 	if err != nil || !mode.routes() {
-		return rooms, err
+		return lists, err
 	}
 	others, err := r.listOthers(ctx, mode)
-	if err != nil {
-		return nil, err
+	return append(lists, others...), err
+}
+
+// merge joins the lists of listByNode, and adds the rooms of the replica that they lack.
+func (r *Router) merge(ctx context.Context, lists []NodeRooms) []room.Room {
+	rooms := lists[0].Rooms
+	for _, list := range lists[1:] {
+		rooms = append(rooms, list.Rooms...)
 	}
-	return r.locator.complete(ctx, append(rooms, others...)), nil
+	return r.locator.complete(ctx, rooms)
 }
 
 // listOthers reads the rooms of the members that take part in routing. Only members whose rooms
 // are in the replica may be missing.
-func (r *Router) listOthers(ctx context.Context, mode locator) ([]room.Room, error) {
+func (r *Router) listOthers(ctx context.Context, mode locator) ([]NodeRooms, error) {
 	ctx, cancel := context.WithTimeout(ctx, forwardLimit+2*r.members.MaxMargin()) // a long list takes several RTTs
 	defer cancel()
 	now := time.Now()
@@ -271,14 +289,14 @@ func (r *Router) listOthers(ctx context.Context, mode locator) ([]room.Room, err
 			asked = append(asked, x.Remote)
 		}
 	}
-	var rooms []room.Room
+	var lists []NodeRooms
 	for _, a := range r.client.Lists(ctx, asked) {
 		if x, _ := r.members.Find(a.Node); a.Err != nil && !x.Leaving && !r.locator.replicates(a.Node) {
 			return nil, missing(a.Node, a.Err)
 		}
-		rooms = append(rooms, a.Value...)
+		lists = append(lists, NodeRooms{Node: a.Node, Rooms: a.Value})
 	}
-	return rooms, nil
+	return lists, nil
 }
 
 // remoteOf is how to talk to a node. One whose link has just gone fails when it is called.

@@ -38,6 +38,8 @@ type forwarder struct {
 	locator locator
 	margin  func(names ...string) time.Duration
 	remote  func(ctx context.Context, name string) fishjam.Remote
+	// missing makes the deletion of something that was not found last. nil: the node of the client does that.
+	missing func(ctx context.Context, d deletion) error
 }
 
 // routed runs an operation where the room is: local on this node, or remote for another.
@@ -67,6 +69,16 @@ func routedError(ctx context.Context, r *forwarder, id room.ID, local func() err
 	return err
 }
 
+// routedDeletion is routedError for the deletion of a room, or of its peer or component.
+func routedDeletion(ctx context.Context, r *forwarder, id room.ID, member string, local func() error, remote func(context.Context, fishjam.Remote) error) error {
+	d := deletion{room: id, member: member, began: time.Now()}
+	d.result = routedError(ctx, r, id, local, remote)
+	if r.missing == nil || !errors.Is(d.result, room.ErrNotFound) && !errors.Is(d.result, room.ErrPeerNotFound) {
+		return d.result
+	}
+	return cmp.Or(r.missing(ctx, d), d.result)
+}
+
 // Get reads a room.
 func (r *forwarder) Get(ctx context.Context, id room.ID) (room.Room, error) {
 	return routed(ctx, r, id, func() (room.Room, error) { return r.local.Get(ctx, id) },
@@ -81,7 +93,7 @@ func (r *forwarder) Life(ctx context.Context, id room.ID) (int64, error) {
 
 // Delete ends a room.
 func (r *forwarder) Delete(ctx context.Context, id room.ID) error {
-	return routedError(ctx, r, id, func() error { return r.local.Delete(ctx, id) },
+	return routedDeletion(ctx, r, id, "", func() error { return r.local.Delete(ctx, id) },
 		func(ctx context.Context, on fishjam.Remote) error { return r.client.Delete(ctx, on, id) })
 }
 
@@ -125,7 +137,7 @@ func (r *forwarder) DeletePeer(ctx context.Context, id room.ID, peer string) err
 // RemovePeer removes a peer with a reason that its client is told. Nodes other than Fjord's
 // remove it without.
 func (r *forwarder) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
-	return routedError(ctx, r, id, func() error { return room.RemovePeer(ctx, r.local, id, peer, reason) },
+	return routedDeletion(ctx, r, id, peer, func() error { return room.RemovePeer(ctx, r.local, id, peer, reason) },
 		func(ctx context.Context, on fishjam.Remote) error {
 			return r.client.RemovePeer(ctx, on, id, peer, reason)
 		})
@@ -153,7 +165,7 @@ func (r *forwarder) AddComponent(ctx context.Context, id room.ID, cfg room.Compo
 
 // DeleteComponent removes a component.
 func (r *forwarder) DeleteComponent(ctx context.Context, id room.ID, component string) error {
-	return routedError(ctx, r, id, func() error { return r.local.DeleteComponent(ctx, id, component) },
+	return routedDeletion(ctx, r, id, component, func() error { return r.local.DeleteComponent(ctx, id, component) },
 		func(ctx context.Context, on fishjam.Remote) error {
 			return r.client.DeleteComponent(ctx, on, id, component)
 		})

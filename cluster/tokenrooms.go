@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/fjord-media/fjord/room"
 )
@@ -17,8 +18,9 @@ func (a *anywhere) Knows(id room.ID) bool {
 }
 
 // CreateForToken creates the room of a join token, unless check fails, on a node that supports identities.
-func (a *anywhere) CreateForToken(ctx context.Context, cfg room.Config, check func(context.Context) error) error {
-	_, err := a.router.createNew(ctx, cfg, check)
+func (a *anywhere) CreateForToken(ctx context.Context, cfg room.Config, check func(context.Context) error) (err error) {
+	defer a.router.absence.recordCreation(cfg.RoomID, time.Now(), &err)
+	_, err = a.router.createNew(ctx, cfg, check)
 	return err
 }
 

@@ -16,7 +16,7 @@ func (c *capacity) AddComponent(ctx context.Context, id room.ID, cfg room.Compon
 	switch {
 	case err == nil:
 		return c.Local.AddComponent(ctx, id, cfg)
-	case !c.Has(id): // as in REST, this fault comes first
+	case !c.holds(id): // as in REST, this fault comes first
 		err = room.ErrNotFound
 	}
 	return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)

@@ -214,6 +214,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.started.Store(s.cluster)
+	s.cluster.AwaitRestored(ctx)
 	previous.close()
 	s.exchangeEvents()
 	s.copyRevocations()

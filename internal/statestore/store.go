@@ -34,6 +34,7 @@ const (
 	Revocations Table = "revocations"
 	Events      Table = "events"
 	Connections Table = "connections"
+	Tombstones  Table = "tombstones"
 )
 
 // separator ends the group in a key, so a group must not contain it.

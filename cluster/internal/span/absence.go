@@ -56,3 +56,28 @@ func anySilent(members *membership.Registry, since time.Time) bool {
 func (s *Service) Deleted(id room.ID) bool {
 	return locked(s, func() bool { return s.replica.Deleted(id, "") })
 }
+
+// DeleteUnknown leaves a tombstone of a room, or of its peer, that only an absent node can have.
+func (s *Service) DeleteUnknown(ctx context.Context, id room.ID, peer string) error {
+	err := s.write(ctx, id, func() error {
+		if peer == "" {
+			return s.replica.DeleteUnknown(id)
+		}
+		return s.replica.DeleteUnknownPeer(id, peer)
+	})
+	if errors.Is(err, room.ErrExists) {
+		return fmt.Errorf("room %s has changed during the request: %w", id, room.ErrUnreachable)
+	}
+	if err != nil {
+		return err
+	}
+	// A node whose clock is behind must have the tombstone before it creates the next room with this id.
+	ping := locked(s, s.replica.Ping)
+	if !s.await(ctx, absenceLimit+s.opts.Members.MaxMargin(), func() bool {
+		_, missing := s.replica.Responses(ping)
+		return missing == 0
+	}) {
+		return fmt.Errorf("room %s: %w", id, room.ErrUnconfirmed)
+	}
+	return nil
+}

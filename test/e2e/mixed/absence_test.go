@@ -1,0 +1,242 @@
+//go:build e2e
+
+package mixed
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+)
+
+// responds retries a request while it gets 503, and decodes the data of a response with the status.
+func responds(t *testing.T, f *testkit.Fjord, want int, method, path, body string, into ...any) {
+	t.Helper()
+	var status int
+	var text string
+	testkit.Within(t, spanlab.Limit, method+" "+path+" at "+f.Name, func() bool {
+		status, text, _ = f.Do(method, path, body)
+		return status == want || status != http.StatusServiceUnavailable
+	})
+	if status != want {
+		t.Fatalf("%s %s at %s: %d %s, want %d", method, path, f.Name, status, text, want)
+	}
+	for _, data := range into {
+		if err := json.Unmarshal([]byte(text), &struct{ Data any }{data}); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func listedIDs(t *testing.T, f *testkit.Fjord) (ids []string) {
+	t.Helper()
+	var list []struct{ ID string }
+	responds(t, f, http.StatusOK, http.MethodGet, "/room", "", &list)
+	for _, r := range list {
+		ids = append(ids, r.ID)
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// addKeyedPeer returns the path of a new peer that has a stream key.
+func addKeyedPeer(t *testing.T, f *testkit.Fjord, room string) string {
+	t.Helper()
+	var added struct{ Peer struct{ ID string } }
+	responds(t, f, http.StatusCreated, http.MethodPost, "/room/"+room+"/peer", `{"type":"webrtc"}`, &added)
+	path := "/room/" + room + "/peer/" + added.Peer.ID
+	responds(t, f, http.StatusCreated, http.MethodPost, path+"/stream_key", "")
+	return path
+}
+
+func peerCount(t *testing.T, f *testkit.Fjord, room string) int {
+	t.Helper()
+	var r struct{ Peers []struct{} }
+	responds(t, f, http.StatusOK, http.MethodGet, "/room/"+room, "", &r)
+	return len(r.Peers)
+}
+
+// The node that took the requests is gone when the rooms' node returns, and the third one has restarted.
+func TestReturningNodeYields(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		routing, firstLists string
+		end                 func(*testkit.Process, testing.TB)
+	}{
+		{"off", "", (*testkit.Process).Stop},
+		{"transparent", "f2@localhost f3@localhost", (*testkit.Process).Kill},
+	} {
+		t.Run(c.routing, func(t *testing.T) {
+			t.Parallel()
+			w, h := newWorld(t), webhooks(t)
+			w.Env["FJ_ROOM_ROUTING"], w.Env["FJ_DIST_GRACE_PERIOD"], w.Env["FJ_WEBHOOK_URL"] = c.routing, "1", h.url
+			folders := map[string]string{"f1": t.TempDir(), "f2": t.TempDir(), "f3": t.TempDir()}
+			start := func(name, lists string) *testkit.Fjord {
+				return w.fjord(name+"@localhost", "FJ_RESOURCES_BASE_PATH", folders[name], "FJ_DIST_NODES", lists)
+			}
+			first, ids := start("f1", c.firstLists), []string{"deleted", "keyed", "recreated", "used"}
+			for _, id := range ids {
+				first.MustPostRoom(t, fmt.Sprintf(`{"roomId":%q}`, id))
+				responds(t, first, http.StatusCreated, http.MethodPost, "/room/"+id+"/invitation", "")
+			}
+			key, _ := addKeyedPeer(t, first, "keyed"), addKeyedPeer(t, first, "keyed")
+			second, third := start("f2", "f1@localhost"), start("f3", "f1@localhost f2@localhost")
+			members(t, spanlab.Limit, 3, first, second, third)
+
+			c.end(first.Process, t)
+			testkit.Within(t, spanlab.Limit, "the rooms have crashed", func() bool { return len(h.counts("room_crashed")) == len(ids) })
+			responds(t, second, http.StatusNotFound, http.MethodDelete, "/room/deleted", "")
+			responds(t, second, http.StatusNotFound, http.MethodDelete, key, "")
+			responds(t, second, http.StatusCreated, http.MethodPost, "/room", `{"roomId":"used","peerlessPurgeTimeout":1}`)
+			testkit.Within(t, spanlab.Limit, "the second room with an id has ended", func() bool { return h.count("room_deleted used") == 1 })
+			second.Stop(t)
+			third.Stop(t)
+			third = start("f3", "f1@localhost")
+			responds(t, third, http.StatusCreated, http.MethodPost, "/room", `{"roomId":"recreated"}`)
+
+			first = start("f1", c.firstLists)
+			testkit.Within(t, 4*spanlab.Limit, "the room that was left alone returns", func() bool { return h.count("room_created keyed") == 2 })
+			if n := peerCount(t, first, "keyed"); n != 1 {
+				t.Errorf("%d peers, want the one that was not deleted", n)
+			}
+			want := map[string]string{"off": "keyed", "transparent": "keyed recreated"}[c.routing]
+			if got := strings.Join(listedIDs(t, first), " "); got != want {
+				t.Errorf("rooms: %s, want %s", got, want)
+			}
+			first.Stop(t) // it sends all its webhooks
+			for id, want := range map[string]string{"deleted": "created crashed", "used": "created crashed created deleted", "recreated": "created crashed created"} {
+				if got := strings.NewReplacer("room_", "", " "+id, "").Replace(strings.Join(h.of(id), " ")); got != want {
+					t.Errorf("events of %s: %s, want %s", id, got, want)
+				}
+			}
+		})
+	}
+}
+
+// The sample present has the tombstone of one of the two rooms of the sample absent.
+func TestFormatTombstones1(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	var last *testkit.Fjord
+	for _, sample := range []string{"present", "absent"} {
+		folder := t.TempDir()
+		if err := os.CopyFS(filepath.Join(folder, "state"), os.DirFS(filepath.Join(testkit.Root(t), "testdata/formats/tombstones-1", sample))); err != nil {
+			t.Fatal(err)
+		}
+		last = w.fjord(sample+"@localhost", "FJ_RESOURCES_BASE_PATH", folder, "FJ_DIST_NODES", "present@localhost")
+	}
+	responds(t, last, http.StatusOK, http.MethodGet, "/room/kept", "")
+	responds(t, last, http.StatusNotFound, http.MethodGet, "/room/deleted", "")
+}
+
+func TestDrainedNodeKeepsItsRoomsSuspended(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.Env["FJ_ROOM_ROUTING"] = "transparent"
+	drained := w.fjord("f1@localhost")
+	for _, id := range []string{"kept", "recreated"} {
+		drained.MustPostRoom(t, fmt.Sprintf(`{"roomId":%q,"persistent":true}`, id))
+	}
+	var link struct{ URL string }
+	responds(t, drained, http.StatusCreated, http.MethodPost, "/room/kept/invitation", "", &link)
+	_, invitation, _ := strings.Cut(link.URL, "#")
+	guest, key := fmt.Sprintf(`{"invitation":%q}`, invitation), addKeyedPeer(t, drained, "kept")
+	other := w.fjord("f2@localhost", "FJ_DIST_NODES", "f1@localhost")
+	members(t, spanlab.Limit, 2, drained, other)
+	responds(t, drained, http.StatusAccepted, http.MethodPost, "/drain", `{"stay":true,"timeout":1}`)
+	drained.WaitLog(t, spanlab.Limit, "Drained: the node stays up")
+
+	app := w.application(t)
+	for _, f := range []*testkit.Fjord{drained, other} {
+		for _, request := range [][2]string{{"GET", "/room/kept"}, {"DELETE", "/room/kept"}, {"DELETE", key}} {
+			if status, text, _ := f.Do(request[0], request[1], ""); status != http.StatusServiceUnavailable || !strings.Contains(text, "is suspended") {
+				t.Errorf("%s %s at %s: %d %s", request[0], request[1], f.Name, status, text)
+			}
+		}
+		responds(t, f, http.StatusNotFound, http.MethodGet, "/room/unknown", "")
+	}
+	responds(t, drained, http.StatusServiceUnavailable, http.MethodPost, "/call/join", guest)
+	app.Expect(t, `app:call(f2@localhost, delete_room, [<<"kept">>]).`, "{error,unreachable}")
+	responds(t, other, http.StatusCreated, http.MethodPost, "/room", `{"roomId":"recreated"}`)
+	drained.WaitLog(t, spanlab.Limit, "room_id=recreated .*room dropped")
+
+	responds(t, drained, http.StatusNoContent, http.MethodDelete, "/drain", "")
+	responds(t, drained, http.StatusCreated, http.MethodPost, "/call/join", guest)
+	if got := strings.Join(listedIDs(t, drained), " "); got != "kept recreated" {
+		t.Errorf("rooms: %s", got)
+	}
+}
+
+func TestSpanningMajorityKnowsWhatIsMissing(t *testing.T) {
+	t.Parallel()
+	w := newImpatientWorld(t)
+	w.Env["FJ_ROOM_ROUTING"], w.Env["FJ_SECRET_KEY_BASE"] = "spanning", strings.Repeat("lab", 22)
+	nodes := w.fjords([]string{"f1@localhost", "f2@localhost", "f3@localhost"})
+	members(t, spanlab.Limit, 3, nodes...)
+	responds(t, nodes[2], http.StatusCreated, http.MethodPost, "/room", `{"roomId":"old"}`)
+	app := w.application(t)
+	nodes[2].Signal(t, syscall.SIGSTOP)
+	for _, f := range nodes[:2] {
+		responds(t, f, http.StatusNotFound, http.MethodGet, "/room/new", "")
+	}
+	app.Expect(t, `app:call(f1@localhost, get_room, [<<"new">>]).`, "{error,room_not_found}")
+	app.Expect(t, `[Id || {ok, Rooms} <- [app:call(f1@localhost, list_rooms, [])], #{id := Id} <- Rooms].`, `[<<"old">>]`)
+	responds(t, nodes[0], http.StatusNotFound, http.MethodDelete, "/room/new", "")
+	responds(t, nodes[1], http.StatusCreated, http.MethodPost, "/room", `{"roomId":"new"}`)
+	responds(t, nodes[0], http.StatusOK, http.MethodGet, "/room/new", "")
+
+	nodes[1].Signal(t, syscall.SIGSTOP)
+	testkit.Within(t, spanlab.Limit, "the last node serves the rooms", func() bool {
+		status, _, _ := nodes[0].Do(http.MethodPost, "/room/old/peer", `{"type":"webrtc"}`)
+		return status == http.StatusCreated
+	})
+	if status, text, _ := nodes[0].Do(http.MethodGet, "/room/unknown", ""); status != http.StatusServiceUnavailable {
+		t.Errorf("one node of three responds with %d %s", status, text)
+	}
+}
+
+// Without replicas, the partition lasts until each side has declared the other dead.
+func TestDeletionsOfWhatTheOtherSideHas(t *testing.T) {
+	t.Parallel()
+	for _, routing := range []string{"transparent", "spanning"} {
+		t.Run(routing, func(t *testing.T) {
+			t.Parallel()
+			env := map[string]string{"FJ_ROOM_ROUTING": routing, "FJ_PEER_HOST": "", "FJ_DIST_NET_TICKTIME": "8", "FJ_DIST_GRACE_PERIOD": "1"}
+			c := spanlab.New(t)
+			for range 3 {
+				c.AddNode(env).Start()
+			}
+			near, far := c.Nodes[0].Fjord, c.Nodes[2].Fjord
+			members(t, spanlab.Limit, 3, near, c.Nodes[1].Fjord, far)
+			c.Split(c.Nodes[2])
+			testkit.Within(t, 2*spanlab.Limit, "the connections are down", func() bool {
+				return near.NodesInCluster() == 2 && c.Nodes[1].NodesInCluster() == 2 && far.NodesInCluster() == 1
+			})
+			for _, id := range []string{"deleted", "keyed", "twice"} {
+				responds(t, far, http.StatusCreated, http.MethodPost, "/room", fmt.Sprintf(`{"roomId":%q}`, id))
+			}
+			key := addKeyedPeer(t, far, "keyed")
+			responds(t, near, http.StatusNotFound, http.MethodDelete, "/room/deleted", "")
+			responds(t, near, http.StatusNotFound, http.MethodDelete, key, "")
+			responds(t, near, http.StatusCreated, http.MethodPost, "/room", `{"roomId":"twice","maxPeers":7}`)
+
+			c.Nodes[2].Host.Mend()
+			members(t, 4*spanlab.Limit, 3, near, c.Nodes[1].Fjord, far)
+			for _, n := range c.Nodes {
+				testkit.Within(t, spanlab.Limit, n.Name+" has the merged rooms", func() bool {
+					_, twice, _ := n.Do(http.MethodGet, "/room/twice", "")
+					return slices.Equal(listedIDs(t, n.Fjord), []string{"keyed", "twice"}) && peerCount(t, n.Fjord, "keyed") == 0 &&
+						strings.Contains(twice, `"maxPeers":7`)
+				})
+			}
+		})
+	}
+}
