@@ -19,8 +19,12 @@ import (
 // declares a silent node dead, so a cluster that responds only then is too slow.
 const retryTime = 45 * time.Second
 
-// errTemporary marks a failure that a backend retries: 503, or a failed connection.
-var errTemporary = errors.New("unavailable")
+var (
+	// errTemporary marks a failure that a backend retries, such as 503 or a failed connection.
+	errTemporary = errors.New("unavailable")
+	// errExists can follow a POST /room that got 503 but took effect.
+	errExists = fmt.Errorf("%w: the room already exists", errTemporary)
+)
 
 // backend is the REST side of an application with meetings. Only the scenario's goroutine uses it.
 type backend struct {
@@ -66,6 +70,8 @@ func (s *server) request(method, path, body string, result any, expected ...int)
 		return 0, fmt.Errorf("%w: %w", errTemporary, err)
 	case status == http.StatusServiceUnavailable:
 		return status, fmt.Errorf("%w: %s %s: %d %s", errTemporary, method, path, status, text)
+	case status == http.StatusBadRequest && strings.Contains(text, "already exists"):
+		return status, errExists
 	case !slices.Contains(expected, status):
 		return status, fmt.Errorf("%s %s: %d %s", method, path, status, text)
 	case result != nil && status < http.StatusMultipleChoices:
@@ -94,23 +100,37 @@ func each(rooms []string, operation func(room string) error) error {
 	return nil
 }
 
-// ensureRoom gets a room, and creates it after 404.
+// getOrCreate gets a room, and creates it after 404.
+func (b *backend) getOrCreate(room string) error {
+	s := b.serverFor(room)
+	status, err := s.request(http.MethodGet, "/room/"+room, "", nil, http.StatusOK, http.StatusNotFound)
+	if err != nil {
+		return err
+	}
+	if status == http.StatusNotFound {
+		return b.postRoom(s, room)
+	}
+	if b.layout == routingOff || b.addresses[room] == "" { // the response to POST /room may have been lost
+		b.addresses[room] = s.address
+	}
+	return nil
+}
+
 func (b *backend) ensureRoom(room string) error {
-	return b.retry(func() error {
-		status, err := b.serverFor(room).request(http.MethodGet, "/room/"+room, "", nil, http.StatusOK, http.StatusNotFound)
-		if err != nil || status == http.StatusOK {
-			return err
-		}
-		return b.postRoom(room)
-	})
+	return b.retry(func() error { return b.getOrCreate(room) })
 }
 
 // createRoom creates a room that the backend believes not to exist.
 func (b *backend) createRoom(room string) error {
-	return b.retry(func() error { return b.postRoom(room) })
+	return b.retry(func() error {
+		if err := b.postRoom(b.balance(), room); !errors.Is(err, errExists) {
+			return err
+		}
+		return nil
+	})
 }
 
-func (b *backend) postRoom(room string) error {
+func (b *backend) postRoom(s *server, room string) error {
 	fields := map[string]any{"roomId": room}
 	if b.options != nil {
 		maps.Copy(fields, b.options(room))
@@ -122,7 +142,7 @@ func (b *backend) postRoom(room string) error {
 	var created struct {
 		Address string `json:"fishjam_address"`
 	}
-	if _, err = b.balance().request(http.MethodPost, "/room", string(body), &created, http.StatusCreated); err == nil {
+	if _, err = s.request(http.MethodPost, "/room", string(body), &created, http.StatusCreated); err == nil {
 		b.addresses[room] = created.Address
 	}
 	return err
@@ -148,17 +168,21 @@ func (b *backend) invite(room string) error {
 
 // join ensures that a room exists, adds a peer, and connects its client.
 func (b *backend) join(room string) error {
-	if err := b.ensureRoom(room); err != nil {
-		return err
-	}
 	return b.retry(func() error {
+		if err := b.getOrCreate(room); err != nil {
+			return err
+		}
 		var added struct {
 			Token string
 			URL   string `json:"peer_websocket_url"`
 			Peer  struct{ ID string }
 		}
 		s := b.serverFor(room)
-		if _, err := s.request(http.MethodPost, "/room/"+room+"/peer", `{"type":"webrtc","options":{}}`, &added, http.StatusCreated); err != nil {
+		status, err := s.request(http.MethodPost, "/room/"+room+"/peer", `{"type":"webrtc","options":{}}`, &added, http.StatusCreated)
+		if status == http.StatusNotFound { // the room has ended since the previous request
+			return fmt.Errorf("%w: %w", errTemporary, err)
+		}
+		if err != nil {
 			return err
 		}
 		address, _, _ := strings.Cut(added.URL, "/")

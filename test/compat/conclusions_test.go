@@ -9,13 +9,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
-// startInterval spreads the starts of the servers, which take most of the test's CPU time.
-const startInterval = time.Second
+// maxStarting limits the scenarios that are starting their servers. Starts take most of the test's
+// CPU time, and on a busy machine they would otherwise starve the scenarios that already run.
+const maxStarting = 2
 
 // scenario is a backend, and the servers and failures with which it runs.
 type scenario struct {
@@ -113,22 +113,25 @@ func TestBackendConclusions(t *testing.T) {
 func compareVersions(t *testing.T, older, newer version) {
 	var running sync.WaitGroup
 	defer running.Wait()
+	starting := make(chan struct{}, maxStarting)
 	for _, s := range scenarios() {
 		for _, l := range s.layouts {
 			for _, i := range s.interruptions {
 				if !newer.supports(l) || i == upgrade && !older.supports(l) {
 					continue
 				}
+				starting <- struct{}{}
+				started := sync.OnceFunc(func() { <-starting })
 				running.Go(func() {
-					t.Run(s.name+","+string(l)+","+string(i), func(t *testing.T) { compareTrials(t, s.play, l, i, older, newer) })
+					defer started()
+					t.Run(s.name+","+string(l)+","+string(i), func(t *testing.T) { compareTrials(t, s.play, l, i, older, newer, started) })
 				})
-				time.Sleep(startInterval)
 			}
 		}
 	}
 }
 
-func compareTrials(t *testing.T, play func(*trial), l layout, i interruption, older, newer version) {
+func compareTrials(t *testing.T, play func(*trial), l layout, i interruption, older, newer version, started func()) {
 	before, after := &trial{}, &trial{}
 	var olderTrial sync.WaitGroup
 	defer olderTrial.Wait()
@@ -143,7 +146,9 @@ func compareTrials(t *testing.T, play func(*trial), l layout, i interruption, ol
 		if i == upgrade {
 			first = older.path
 		}
-		after.run(newDeployment(t, l, i, first, newer.path), play)
+		d := newDeployment(t, l, i, first, newer.path)
+		started()
+		after.run(d, play)
 		if !slices.ContainsFunc(after.conclusions, conclusion.wrong) {
 			before.irrelevant.Store(true)
 		}

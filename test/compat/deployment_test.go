@@ -76,6 +76,8 @@ func newDeployment(t *testing.T, l layout, i interruption, binary, nextBinary st
 			s.env["FJ_DIST_ENABLED"], s.env["FJ_ROOM_ROUTING"] = "true", string(l)
 			s.env["FJ_DIST_NODE_NAME"], s.env["FJ_DIST_NODES"] = name, strings.Join(names, " ")
 			s.env["FJ_DIST_EPMD"], s.env["ERL_EPMD_PORT"] = "external", epmdPort
+			// With the default, a busy machine makes nodes time out and delete a room that they have just created.
+			s.env["FJ_RPC_TIMEOUT"] = "2000"
 		}
 		s.start(t, binary)
 		d.servers = append(d.servers, s)
