@@ -55,10 +55,10 @@ func npmEntries(s source, folder string) ([]entry, error) {
 	return entries, nil
 }
 
-// semver is the version as npm wants it. Before the first tag it is a pre-release of 0.0.0.
+// semver is the version as npm wants it. One without a number is a pre-release of 0.0.0.
 func (s source) semver() string {
 	if regexp.MustCompile(`^\d+\.\d+\.\d+`).MatchString(s.plain()) {
-		return s.plain()
+		return s.ordered()
 	}
 	return "0.0.0-g" + s.commit
 }

@@ -16,10 +16,13 @@ import (
 // git has filled in cmd/fjord/archived.txt.
 type source struct {
 	root    string
-	version string    // v1.2.3, v1.2.3-4-gabcdef0, or a commit's short name
+	version string    // v1.2.3, v1.2.3-4-gabcdef0, or without a tag v1.3.0-dev.gabcdef0
 	commit  string    // short name
 	time    time.Time // of the commit; all files of the release carry it
 }
+
+// untagged separates the next version from the commit, as in internal/cli/version.go.
+const untagged = "-dev.g"
 
 // readSource asks git, or reads archived.txt. version overrides the version found.
 func readSource(root, version string) (source, error) {
@@ -40,6 +43,13 @@ func readSource(root, version string) (source, error) {
 	}
 	if s.version == "" {
 		s.version = fields[0]
+	}
+	if regexp.MustCompile(`^[0-9a-f]{7,40}(-dirty)?$`).MatchString(s.version) {
+		next, err := os.ReadFile(filepath.Join(root, "cmd", "fjord", "next.txt"))
+		if err != nil {
+			return s, err
+		}
+		s.version = "v" + strings.TrimSpace(string(next)) + untagged + s.version
 	}
 	s.commit = fields[len(fields)-2]
 	seconds, err := strconv.ParseInt(fields[len(fields)-1], 10, 64)
@@ -69,10 +79,15 @@ func (s source) plain() string {
 	return s.version
 }
 
+// ordered is plain with the commit's time in a version without a tag, so that later commits sort later.
+func (s source) ordered() string {
+	return strings.Replace(s.plain(), untagged, "-dev."+s.time.Format("20060102150405")+".g", 1)
+}
+
 // debian is the version in Debian's order: a pre-release comes before its
-// release, commits after a tag come after it, and before the first tag the time counts.
+// release, commits after a tag come after it, and in a version without a number the time counts.
 func (s source) debian() string {
-	v := s.plain()
+	v := s.ordered()
 	if !regexp.MustCompile(`^\d+\.`).MatchString(v) {
 		return "0~" + s.time.Format("20060102150405") + "." + strings.ReplaceAll(v, "-", ".")
 	}

@@ -18,4 +18,9 @@ var version string
 //go:embed archived.txt
 var archived string
 
-func main() { os.Exit(cli.Main(os.Args, cli.Version(version, archived))) }
+// next is the number of the next release, which a build without a tag reports with its commit.
+//
+//go:embed next.txt
+var next string
+
+func main() { os.Exit(cli.Main(os.Args, cli.Version(version, archived, next))) }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -35,8 +36,21 @@ func runVersion(c call) int {
 }
 
 // Version is the version of this program, however it was built. linked is what the linker
-// has set, and archived is the content of the file that `git archive` fills in.
-func Version(linked, archived string) string {
+// has set, and archived is the content of the file that `git archive` fills in. next is the
+// number of the next release.
+func Version(linked, archived, next string) string {
 	info, _ := debug.ReadBuildInfo()
-	return versionFrom(linked, archived, info)
+	return numbered(versionFrom(linked, archived, info), strings.TrimSpace(next))
+}
+
+// untagged matches a commit as git names it, or as Go does in a module without tags.
+var untagged = regexp.MustCompile(`^(?:v0\.0\.0-\d{14}-)?([0-9a-f]{7,40})([-+]dirty)?$`)
+
+// numbered turns a commit into a pre-release of the next version, as release/source.go does.
+func numbered(version, next string) string {
+	m := untagged.FindStringSubmatch(version)
+	if m == nil {
+		return version
+	}
+	return "v" + next + "-dev.g" + m[1] + strings.ReplaceAll(m[2], "+", "-")
 }

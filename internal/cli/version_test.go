@@ -30,3 +30,15 @@ func TestVersionFrom(t *testing.T) {
 		}
 	}
 }
+
+func TestUntaggedBuildsReportTheNextVersion(t *testing.T) {
+	for version, want := range map[string]string{
+		"abcdef0": "v0.5.0-dev.gabcdef0", "1234567-dirty": "v0.5.0-dev.g1234567-dirty",
+		"v0.0.0-20261217200700-abcdef012345+dirty": "v0.5.0-dev.gabcdef012345-dirty",
+		"v1.2.3": "v1.2.3", "v1.2.3-4-gabcdef0": "v1.2.3-4-gabcdef0", "dev": "dev",
+	} {
+		if got := Version(version, "", "0.5.0\n"); got != want {
+			t.Errorf("%s: %s, want %s", version, got, want)
+		}
+	}
+}
