@@ -160,6 +160,25 @@ func (l *Log) Settle(at Position, origin nodes.Run) {
 	l.scheduleFlush()
 }
 
+// Refuse notes that a receiver has refused a record's webhook, so that the next process continues its
+// backoff. It does not block.
+func (l *Log) Refuse(at Position) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p := l.index.find(at.page()); p != nil {
+		l.index.refuse(p, at.slot())
+		l.scheduleFlush()
+	}
+}
+
+// Refused reports whether some node has called Refuse. It does not block.
+func (l *Log) Refused(at Position) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := l.index.find(at.page())
+	return p != nil && p.Refused&at.slot() != 0
+}
+
 func (l *Log) scheduleFlush() {
 	select {
 	case l.wake <- struct{}{}:

@@ -205,3 +205,20 @@ func FuzzMerge(f *testing.F) {
 		same(t, "merged twice", all(l), added)
 	})
 }
+
+func TestRefusalsAreStoredAndCopied(t *testing.T) {
+	folder := t.TempDir()
+	l := open(t, folder, Options{})
+	refused, waiting := l.Append(Record{URL: "u"}), l.Append(Record{URL: "u"})
+	l.Refuse(refused.Position)
+	stop(l)
+	l = open(t, folder, Options{})
+	other := open(t, "", Options{})
+	_, _, err := other.Merge(l.NewReplica().Next(l.Streams()).Updates)
+	must(t, err)
+	for _, log := range []*Log{l, other} {
+		if !log.Refused(refused.Position) || log.Refused(waiting.Position) {
+			t.Error("the wrong record is marked")
+		}
+	}
+}

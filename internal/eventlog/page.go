@@ -28,10 +28,11 @@ type PageKey struct {
 func (p Position) page() PageKey { return PageKey{p.Stream, p.Seq / pageSlots} }
 func (p Position) slot() slots   { return 1 << (p.Seq % pageSlots) }
 
-// Marks are the two sets of a page that only grow.
+// Marks are the sets of a page that only grow.
 type Marks struct {
 	Seen    slots // the records that this copy has or has evicted
 	Settled slots // those whose webhook was delivered, superseded or given up
+	Refused slots `json:",omitzero"` // those whose webhook a receiver has refused
 }
 
 type page struct {
@@ -153,6 +154,13 @@ func (x *index) setContent(p *page, c content) {
 func (x *index) settle(p *page, settled slots) {
 	if settled&^p.Settled != 0 {
 		p.Settled |= settled
+		x.touch(p)
+	}
+}
+
+func (x *index) refuse(p *page, refused slots) {
+	if refused&^p.Refused != 0 {
+		p.Refused |= refused
 		x.touch(p)
 	}
 }

@@ -25,6 +25,7 @@ type Query struct {
 	Stream    StreamID            `json:",omitzero"` // 0: all
 	Room      string              `json:",omitzero"` // empty: all
 	Essential bool                `json:",omitzero"` // only that class
+	Pending   bool                `json:",omitzero"` // only those whose webhook is not settled
 }
 
 // Read returns records in the order of their stamps. It holds one page of each stream in memory, and
@@ -92,6 +93,9 @@ func (l *Log) firstCandidate(q Query, from Position) (*page, slots) {
 		}
 		if q.Essential {
 			want &^= p.routine
+		}
+		if q.Pending {
+			want &= p.pending()
 		}
 		if want != 0 && (q.Room == "" || slices.Contains(p.rooms, hash)) {
 			return p, want

@@ -27,6 +27,7 @@ type Update struct {
 	From    nodes.Run // the stream's origin
 	Newest  int64
 	Settled slots
+	Refused slots  `json:",omitzero"`
 	Records []byte `json:",omitzero"`
 }
 
@@ -56,11 +57,12 @@ func (l *Log) merge(u Update, records []Record) (Marks, []Record) {
 			l.index.settle(p, u.Settled&p.Seen)
 			u.Settled |= p.Settled
 		}
-		return Marks{allSlots, u.Settled}, nil
+		return Marks{Seen: allSlots, Settled: u.Settled}, nil
 	}
 	p := l.index.ensure(u.PageKey, Origin{Run: u.From})
 	p.newest = max(p.newest, u.Newest)
 	l.index.settle(p, u.Settled)
+	l.index.refuse(p, u.Refused)
 	records = slices.DeleteFunc(records, func(r Record) bool { return p.Seen&r.slot() != 0 })
 	if len(records) > 0 {
 		l.mu.Unlock()
@@ -145,8 +147,8 @@ func (r *Replica) differences(of Stream) (list []difference) {
 			continue
 		}
 		theirs := r.pages[p.PageKey]
-		if missing := p.present &^ theirs.Seen; missing != 0 || p.Settled&^theirs.Settled != 0 {
-			list = append(list, difference{Update{PageKey: p.PageKey, From: s.Run, Newest: p.newest, Settled: p.Settled}, p, missing})
+		if missing := p.present &^ theirs.Seen; missing != 0 || p.Settled&^theirs.Settled != 0 || p.Refused&^theirs.Refused != 0 {
+			list = append(list, difference{Update{PageKey: p.PageKey, From: s.Run, Newest: p.newest, Settled: p.Settled, Refused: p.Refused}, p, missing})
 		}
 	}
 	return list
@@ -162,6 +164,7 @@ func (r *Replica) Acknowledge(b Batch, marks []Marks) error {
 	defer l.mu.Unlock()
 	defer l.scheduleFlush()
 	for i, u := range b.Updates {
+		marks[i].Refused |= u.Refused // release 24202af3 ignores the set, and never confirms it
 		r.pages[u.PageKey] = marks[i]
 		if p := l.index.find(u.PageKey); p != nil {
 			l.index.settle(p, marks[i].Settled&p.Seen)

@@ -12,10 +12,10 @@ import (
 )
 
 // The table has a group for each stream, named by its id, and the group logGroup. Marks are apart
-// from records, so that a delivery rewrites only 24 bytes.
+// from records, so that a delivery rewrites at most 32 bytes.
 const (
 	originName    = "about"    // sorts before the others
-	marksPrefix   = "marks/"   // and the page's number: Seen, Settled and the newest time
+	marksPrefix   = "marks/"   // and the page's number: Seen, Settled, the newest time, and Refused unless it is empty
 	recordsPrefix = "records/" // and the page's number
 
 	logGroup    = "log"
@@ -94,14 +94,20 @@ func (p *page) restoreMarks(value []byte) error {
 	if len(value) < 24 {
 		return errMalformed
 	}
-	p.Marks = Marks{binary.BigEndian.Uint64(value), binary.BigEndian.Uint64(value[8:])}
+	p.Marks = Marks{Seen: binary.BigEndian.Uint64(value), Settled: binary.BigEndian.Uint64(value[8:])}
 	p.newest = int64(binary.BigEndian.Uint64(value[16:]))
+	if len(value) >= 32 {
+		p.Refused = binary.BigEndian.Uint64(value[24:])
+	}
 	return nil
 }
 
 func (p *page) storedMarks() (value []byte) {
 	for _, n := range [...]uint64{p.Seen, p.Settled, uint64(p.newest)} {
 		value = binary.BigEndian.AppendUint64(value, n)
+	}
+	if p.Refused != 0 {
+		value = binary.BigEndian.AppendUint64(value, p.Refused)
 	}
 	return value
 }
