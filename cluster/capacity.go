@@ -114,7 +114,7 @@ func (c *Cluster) measureResources(limits Limits) func() placement.Resources {
 func (c *capacity) complete(cfg room.Config) (room.Config, error) {
 	cfg.Region = ""
 	if cfg.WebhookURL == nil && c.webhookURL != "" {
-		cfg.WebhookURL = new(c.webhookURL)
+		cfg.WebhookURL, cfg.DefaultWebhook = new(c.webhookURL), true // REST shows the copy, and older nodes post to it
 	}
 	return cfg, cfg.Validate()
 }

@@ -109,7 +109,7 @@ func (s *session) begin(media MediaPeer) {
 		s.stay.life = e.wholeLife.Load()
 	}
 	if r := e.snap.Load(); r != nil {
-		s.stay.webhook = r.header.Config.webhook()
+		s.stay.webhook = r.header.Config.Webhook()
 	}
 	c := &e.local.connections
 	c.mu.Lock()

@@ -67,7 +67,7 @@ func (e *entry) started(r *snapshot, dispatch func(Event)) {
 	e.mu.Lock()
 	e.created = true
 	e.mu.Unlock()
-	dispatch(RoomCreated{ID: e.id, WebhookURL: r.header.Config.webhook()})
+	dispatch(RoomCreated{ID: e.id, WebhookURL: r.header.Config.Webhook(), Restored: e.restored})
 	e.mu.Lock()
 	e.announced = true
 	e.mu.Unlock()

@@ -12,9 +12,11 @@ type Event interface {
 // RoomCreated is dispatched before Create returns.
 type RoomCreated struct {
 	ID ID
-	// WebhookURL is that of Config; "" when there is none, or when it is not known: nodes of
+	// WebhookURL is Config.Webhook; "" when there is none, or when it is not known: nodes of
 	// the original don't tell theirs.
 	WebhookURL string
+	// Restored says that the room continues after a restart. Only the room's own node sets it.
+	Restored bool
 }
 
 // RoomDeleted says that a room was deleted or purged.

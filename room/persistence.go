@@ -100,7 +100,7 @@ func (r *roomActor) reconfigure(cfg Config) {
 	r.state.config = cfg
 	r.state.retention.recreatable = false
 	r.unsaved.header = true
-	r.entry.local.webhookChanged(r.entry.id, cfg.webhook())
+	r.entry.local.webhookChanged(r.entry.id, cfg.Webhook())
 	for i, m := range r.state.members {
 		m.leftOver = r.state.peers[i].Status != Connected
 	}

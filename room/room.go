@@ -17,6 +17,8 @@ type Config struct {
 	PeerDisconnectedTimeout *int // seconds
 	// Persistent has the room return after a restart until it is deleted. See also Retain.
 	Persistent bool `json:",omitzero"`
+	// DefaultWebhook says that WebhookURL is a copy of the default, which a later default replaces.
+	DefaultWebhook bool `json:",omitzero"`
 	// Region is where a cluster should create the room (see ReadRegion). The room does not keep it.
 	Region string `json:"-"`
 	// Dialect is a signaling protocol that the room's node must have. Its clients name their rooms, so
@@ -26,9 +28,14 @@ type Config struct {
 	Attributes Attributes `json:"-"`
 }
 
-func (c Config) webhook() string {
-	if c.WebhookURL == nil {
+// Webhook is the URL that the room's events carry: WebhookURL, with DefaultWebhookSuffix if it is the
+// default, or "" if there is none.
+func (c Config) Webhook() string {
+	switch {
+	case c.WebhookURL == nil:
 		return ""
+	case c.DefaultWebhook:
+		return *c.WebhookURL + DefaultWebhookSuffix
 	}
 	return *c.WebhookURL
 }

@@ -87,7 +87,7 @@ func (r *roomActor) addComponent(self *actor.Self, m addComponent) (any, error) 
 		_ = r.deleteComponent(self, deleteComponent{r.state.components[i].ID}) // it exists
 	}
 	member := &seated{room: r.entry, id: m.id, kind: m.kind, config: m.config, stopped: make(chan struct{})}
-	member.seat = member.newSeat(r.state.config.webhook(), m)
+	member.seat = member.newSeat(r.state.config.Webhook(), m)
 	if err := r.startComponent(self, member); err != nil {
 		return nil, err
 	}

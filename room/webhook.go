@@ -19,3 +19,20 @@ type WebhookSource struct {
 	Creation    uint32
 	Stream, Seq uint64
 }
+
+// DefaultWebhookSuffix ends a URL that stands for the default of the node that posts to it. It is a
+// fragment, which no request includes, so a release that does not know it posts to the URL before it.
+const DefaultWebhookSuffix = "#fjord-default"
+
+// WebhookState is the progress of a Webhook. It goes between nodes as a number, and only rises.
+type WebhookState int
+
+// The states. A webhook may skip the first two.
+const (
+	// WebhookHeld has failed. Later webhooks of its room may pass it, but only through the same sender.
+	WebhookHeld WebhookState = iota + 1
+	// WebhookSetAside is retried without an order.
+	WebhookSetAside
+	// WebhookSettled was delivered, superseded or given up.
+	WebhookSettled
+)

@@ -23,6 +23,7 @@ type detail struct {
 	Reason   room.Disconnect `json:",omitzero"`        // of RoomCrashed
 	Life     int64           `json:",omitzero,string"` // of PeerReport
 	Inferred bool            `json:",omitzero"`        // of PeerReport
+	Restored bool            `json:",omitzero"`        // of RoomCreated
 }
 
 func (d detail) encode() []byte {
@@ -47,6 +48,10 @@ func RecordOf(e room.Event) (eventlog.Record, bool) {
 		r.Class, r.Subject = eventlog.Routine, "peer "+e.Peer
 	case room.TrackMetadataUpdated:
 		r.Class, r.Subject = eventlog.Routine, "track "+e.Track.ID
+	case room.RoomCreated:
+		if e.Restored {
+			r.Detail = detail{Restored: true}.encode()
+		}
 	case room.RoomCrashed:
 		r.Detail = detail{Reason: room.EndReason(e.Reason)}.encode()
 	case room.PeerReport:

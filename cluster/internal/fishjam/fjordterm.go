@@ -216,10 +216,7 @@ func parseHooks(t etf.Term) (map[room.ID]string, error) {
 func roomHooks(rooms []room.Room) map[room.ID]string {
 	list := make(map[room.ID]string, len(rooms))
 	for _, x := range rooms {
-		list[x.ID] = ""
-		if x.Config.WebhookURL != nil {
-			list[x.ID] = *x.Config.WebhookURL
-		}
+		list[x.ID] = x.Config.Webhook()
 	}
 	return list
 }

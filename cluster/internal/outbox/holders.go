@@ -18,6 +18,8 @@ type Member struct {
 	// Markers is false up to release 915440e2. Such a node adopts in the order of names, and assumes
 	// that every node has whole copies.
 	Markers bool
+	// Relays is false up to release 24202af3. Such a node waits for every older webhook of a room.
+	Relays bool
 }
 
 func anyOlder(members []Member) bool {

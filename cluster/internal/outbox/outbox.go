@@ -5,7 +5,8 @@
 // markers. When the node is lost, a holder adopts the copies. So a webhook is lost only with its node
 // and both holders, and repeated only when its node was lost before it could report the delivery.
 //
-// Invariant: a webhook waits while another node is known to have an older one of the same room.
+// Invariant: a webhook waits while another node is known to have an older one of the same room,
+// unless both go through the same sender (see relay.go).
 package outbox
 
 import (
@@ -47,8 +48,10 @@ type World interface {
 	// Send keeps the order, but may lose messages. Then Sync has to follow. A message that is not
 	// urgent may wait a few milliseconds for the next message of any kind.
 	Send(m Message, urgent bool, to ...replica.Node)
-	// Deliver queues a webhook behind those of its room. Done follows, unless it reports false.
+	// Deliver queues a webhook behind those of its room. Progress follows, unless it reports false.
 	Deliver(Entry) bool
+	// Note takes the state of a webhook that another node sends for this one.
+	Note(room.Webhook, room.WebhookState)
 }
 
 // Message tells of its sender's own webhooks. It goes between nodes as JSON: fields may be added, but
@@ -58,6 +61,10 @@ type Message struct {
 	Added []Entry      `json:",omitzero"`
 	From  replica.Node `json:",omitzero"` // the dead node whose webhooks those were
 	Done  *Entry       `json:",omitzero"` // without URL and body
+
+	Held    []Entry `json:",omitzero"` // markers of what the sender holds, whichever node's they are
+	Relayed *Entry  `json:",omitzero"` // for the recipient to send
+	Result  *Result `json:",omitzero"` // of a Relayed of the recipient
 }
 
 // Outbox holds a node's pending webhooks and its copies of the others'. Its methods are called one at a time.
@@ -73,6 +80,10 @@ type Outbox struct {
 	deadSince        map[replica.Node]time.Time
 	unsynced         map[replica.Node][]Entry
 	detached         bool
+
+	holds   map[room.ID]hold
+	relayed map[entryKey]relay        // those of sending that other nodes send
+	guests  map[entryKey]replica.Node // those that we send for other nodes
 }
 
 // New makes an empty one.
@@ -80,6 +91,7 @@ func New(self replica.Node, world World) *Outbox {
 	return &Outbox{
 		self: self, world: world, waiting: newQueues(), sending: newQueues(), copies: map[replica.Node]*queues{},
 		deadSince: map[replica.Node]time.Time{}, unsynced: map[replica.Node][]Entry{},
+		holds: map[room.ID]hold{}, relayed: map[entryKey]relay{}, guests: map[entryKey]replica.Node{},
 	}
 }
 
@@ -189,6 +201,7 @@ func (o *Outbox) Receive(from replica.Node, m Message) {
 		o.copies[from].remove(*m.Done)
 		o.deliverDue(m.Done.Room)
 	}
+	o.receiveRelay(from, m)
 }
 
 func (o *Outbox) copiedBytes() (n int) {
@@ -203,6 +216,7 @@ func (o *Outbox) Sync(to replica.Node) {
 	o.chooseHolders()
 	o.unsynced[to] = o.own()
 	o.syncBatch(to, true)
+	o.syncRelay(to)
 }
 
 func (o *Outbox) syncBatch(to replica.Node, first bool) {
@@ -226,6 +240,7 @@ func (o *Outbox) Tick() {
 	for _, n := range slices.Sorted(maps.Keys(o.copies)) {
 		o.considerAdoption(n)
 	}
+	o.tickRelay()
 	o.deliverAllDue()
 }
 
@@ -271,10 +286,7 @@ func (o *Outbox) deliverAllDue() {
 func (o *Outbox) deliverDue(id room.ID) {
 	for e, ok := o.waiting.first(id); ok && o.due(e); e, ok = o.waiting.first(id) {
 		o.waiting.remove(e)
-		o.sending.add(e)
-		if !o.world.Deliver(e) {
-			o.Done(e)
-		}
+		o.send(e)
 	}
 }
 
@@ -282,8 +294,13 @@ func (o *Outbox) due(e Entry) bool {
 	if o.detached || o.waiting.bytes > maxWaiting {
 		return true
 	}
+	h, held := o.activeHold(e.Room)
 	for n, q := range o.copies {
-		if other, ok := q.first(e.Room); ok && compare(other, e) < 0 && o.world.Health(n) != Indirect {
+		other, ok := q.first(e.Room)
+		if held {
+			other, ok = q.firstAfter(h.upTo)
+		}
+		if ok && compare(other, e) < 0 && o.world.Health(n) != Indirect {
 			return false
 		}
 	}

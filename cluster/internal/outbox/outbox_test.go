@@ -33,6 +33,7 @@ type simNode struct {
 	older    bool
 	inbox    map[replica.Node][][]byte
 	queued   []Entry
+	noted    []string
 }
 
 func newSim(t *testing.T, n int) *sim {
@@ -55,7 +56,7 @@ func (n *simNode) Now() time.Time { return n.sim.now.Add(n.skew) }
 func (n *simNode) Members() (list []Member) {
 	for _, o := range n.sim.nodes {
 		if o != n {
-			list = append(list, Member{Node: o.name, Up: o.side == n.side, Draining: o.draining, Markers: !o.older})
+			list = append(list, Member{Node: o.name, Up: o.side == n.side, Draining: o.draining, Markers: !o.older, Relays: !o.older})
 		}
 	}
 	return list
@@ -84,6 +85,10 @@ func (n *simNode) Deliver(e Entry) bool {
 	return !n.full
 }
 
+func (n *simNode) Note(w room.Webhook, state room.WebhookState) {
+	n.noted = append(n.noted, fmt.Sprint(w.ID, state))
+}
+
 func (n *simNode) read(from *simNode) {
 	for _, text := range n.inbox[from.name] {
 		var m Message
@@ -99,7 +104,7 @@ func (n *simNode) post() {
 	if len(n.queued) > 0 {
 		e := n.queued[0]
 		n.queued, n.sim.received = n.queued[1:], append(n.sim.received, e.ID)
-		n.Done(e)
+		n.Progress(e, room.WebhookSettled)
 	}
 }
 
@@ -156,7 +161,7 @@ func (s *sim) expect(want string) {
 func (s *sim) expectEmpty() {
 	s.t.Helper()
 	for _, n := range s.nodes {
-		if !n.Empty() || len(n.copies)+len(n.deadSince)+len(n.unsynced) > 0 {
+		if !n.Empty() || len(n.copies)+len(n.deadSince)+len(n.unsynced)+len(n.holds)+len(n.relayed)+len(n.guests) > 0 {
 			s.t.Fatalf("node %s keeps %+v", n.name, n.Outbox)
 		}
 	}

@@ -85,6 +85,19 @@ func (q *queues) first(id room.ID) (Entry, bool) {
 	return Entry{}, false
 }
 
+// firstAfter returns the entry that follows e in its room.
+func (q *queues) firstAfter(e Entry) (Entry, bool) {
+	list := q.byRoom[e.Room]
+	i, found := slices.BinarySearchFunc(list, e, compare)
+	if found {
+		i++
+	}
+	if i == len(list) {
+		return Entry{}, false
+	}
+	return list[i], true
+}
+
 func (q *queues) rooms() []room.ID { return slices.Sorted(maps.Keys(q.byRoom)) }
 
 func (q *queues) all() iter.Seq[Entry] {

@@ -62,12 +62,7 @@ func (r *Replica) notifier(s *state, to Audience) func(room.Event) {
 	}
 }
 
-func (s *state) webhook() string {
-	if url := s.config().WebhookURL; url != nil {
-		return *url
-	}
-	return ""
-}
+func (s *state) webhook() string { return s.config().Webhook() }
 
 // The events below come in the order in which package room dispatches them.
 

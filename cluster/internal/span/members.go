@@ -28,6 +28,7 @@ type beat struct {
 	Trunks        []string            // names of the nodes to which a relay link is up
 	Subscriptions bool                `json:",omitzero"` // it enforces manual subscriptions, and hides viewers
 	Markers       bool                `json:",omitzero"` // see outbox.Member
+	Relays        bool                `json:",omitzero"` // likewise
 	Turn          string              `json:",omitzero"` // its mover.TurnServers; empty: it takes over no connections
 	TokenKeys     map[string][]string `json:",omitzero"` // of Options
 	Dialects      []string            `json:",omitzero"` // likewise
@@ -196,7 +197,7 @@ func (s *Service) ownBeat() *beat {
 			Since: s.replica.Since(), Resumes: s.opts.Local.ComponentTypes(), HostTools: true,
 		},
 		Region: s.opts.Region, Address: s.opts.Address, Load: s.opts.Local.Usage().ForwardedTracks,
-		Subscriptions: true, Markers: true, Pending: s.members.pending,
+		Subscriptions: true, Markers: true, Relays: true, Pending: s.members.pending,
 	}
 	b.Dialects = s.opts.Dialects
 	if s.mover != nil {

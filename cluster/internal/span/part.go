@@ -160,7 +160,8 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 		return nil
 	}
 	if !local.Has(p.id) {
-		if err := local.CreatePart(ctx, room.Config{RoomID: p.id, VideoCodec: w.Config.VideoCodec, WebhookURL: w.Config.WebhookURL}); err != nil {
+		cfg := room.Config{RoomID: p.id, VideoCodec: w.Config.VideoCodec, WebhookURL: w.Config.WebhookURL, DefaultWebhook: w.Config.DefaultWebhook}
+		if err := local.CreatePart(ctx, cfg); err != nil {
 			return err
 		}
 		p.peers = map[string]rules{}

@@ -28,6 +28,12 @@ type translator interface {
 	PrepareTranslated(e room.Event, in room.Room, send bool) []room.Webhook
 }
 
+// follower is what Webhooks may have besides: reports of a webhook that is not done yet.
+type follower interface {
+	Follow(ctx context.Context, w room.Webhook, report func(room.WebhookState)) bool
+	Note(room.Webhook, room.WebhookState)
+}
+
 func translated(hooks Webhooks, n replica.Notification) []room.Webhook {
 	t, ok := hooks.(translator)
 	if !ok || n.To&replica.Listeners == 0 {
@@ -47,7 +53,7 @@ func (s *Service) addWebhook(n replica.Notification) {
 	if n.To&replica.Webhook == 0 {
 		return
 	}
-	if w, ok := s.opts.Webhooks.Prepare(n.Webhook, n.Event); ok && n.Webhook != "" {
+	if w, ok := s.opts.Webhooks.Prepare(n.Webhook, n.Event); ok && w.URL != "" {
 		s.outbox.Add(w)
 	}
 }
@@ -90,7 +96,7 @@ func (w outboxWorld) Members() []outbox.Member {
 	list := make([]outbox.Member, 0, len(w.members.byName))
 	for _, m := range w.members.byName {
 		if _, up := w.members.heard[m.node]; !m.heardAt.IsZero() { // else Sync is about to follow
-			list = append(list, outbox.Member{Node: m.node, Up: up, Draining: m.Draining, Markers: m.Markers})
+			list = append(list, outbox.Member{Node: m.node, Up: up, Draining: m.Draining, Markers: m.Markers, Relays: m.Relays})
 		}
 	}
 	return list
@@ -109,9 +115,19 @@ func (w outboxWorld) Send(m outbox.Message, urgent bool, to ...replica.Node) {
 }
 
 func (w outboxWorld) Deliver(e outbox.Entry) bool {
-	return w.opts.Webhooks.Send(w.delivering, e.Webhook, func() {
+	report := func(state room.WebhookState) {
 		w.mu.Lock()
 		defer w.unlock()
-		w.outbox.Done(e)
-	})
+		w.outbox.Progress(e, state)
+	}
+	if f, ok := w.opts.Webhooks.(follower); ok {
+		return f.Follow(w.delivering, e.Webhook, report)
+	}
+	return w.opts.Webhooks.Send(w.delivering, e.Webhook, func() { report(room.WebhookSettled) })
+}
+
+func (w outboxWorld) Note(hook room.Webhook, state room.WebhookState) {
+	if f, ok := w.opts.Webhooks.(follower); ok {
+		f.Note(hook, state)
+	}
 }
