@@ -58,6 +58,7 @@ type Config struct {
 	OldWebhookSecret   Secret   // signs them as well; empty: none
 	WebhookTopics      []string // opt-in notifications that webhooks get; no repetitions
 	WebhookURL         Secret   // of rooms without their own; it may contain credentials
+	OldWebhookURL      Secret   // an earlier WebhookURL, which it replaces in rooms and events
 	WebhookJSON        bool     // webhooks are JSON, not protobuf
 	DisconnectReasons  bool     // protobuf notifications have the field reason
 	PeerTypes          bool     // notifications name the type of WebRTC peers too

@@ -12,7 +12,17 @@ import (
 type LiveKit struct {
 	Keys         []LiveKitKey // the first signs webhooks
 	NoAutoCreate bool         // a join does not create its room
-	WebhookURL   Secret
+	WebhookURL   Secret       // the first receiver of webhooks
+	// MoreWebhookURLs are further receivers. They count only with a WebhookURL.
+	MoreWebhookURLs []Secret
+}
+
+// WebhookURLs lists all receivers of webhooks.
+func (l LiveKit) WebhookURLs() []Secret {
+	if l.WebhookURL == "" {
+		return nil
+	}
+	return append([]Secret{l.WebhookURL}, l.MoreWebhookURLs...)
 }
 
 // LiveKitKey is an API key with its secret.
@@ -71,13 +81,15 @@ func liveKitVariables() []Variable {
 		},
 		show: func(c Config) string { return strconv.FormatBool(!c.LiveKit.NoAutoCreate) },
 	}, {
-		Name: "FJ_LIVEKIT_WEBHOOK_URL", Ancestor: noAncestor, Type: "URL", Default: "none", Secret: true,
-		Doc: "Where webhooks in LiveKit's format go. The first key of `FJ_LIVEKIT_KEYS` signs them.",
-		read: func(r *reader, v value) {
-			if r.c.LiveKit.WebhookURL = webhookURL(r, v); v.text != "" && len(r.c.LiveKit.Keys) == 0 {
-				r.note(slog.LevelWarn, v.name, v.name+" is ignored without FJ_LIVEKIT_KEYS")
+		Name: "FJ_LIVEKIT_WEBHOOK_URL", Ancestor: noAncestor, Type: "URLs separated by spaces or commas", Default: "none", Secret: true,
+		Doc:  "Where [webhooks in LiveKit's format](livekit-service.md#webhooks) go. Each URL gets all of them, signed with the first key of `FJ_LIVEKIT_KEYS`.",
+		read: readLiveKitWebhookURLs,
+		show: func(c Config) string {
+			var urls []string
+			for _, url := range c.LiveKit.WebhookURLs() {
+				urls = append(urls, string(url))
 			}
+			return strings.Join(urls, " ")
 		},
-		show: func(c Config) string { return string(c.LiveKit.WebhookURL) },
 	}}
 }

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,27 +30,17 @@ func readWebhookFormat(r *reader, v value) {
 	}
 }
 
-// maxWebhookURL is room.MaxWebhookURL.
-const maxWebhookURL = 8 << 10
-
-func webhookURL(r *reader, v value) Secret {
-	if v.text == "" {
-		return ""
-	}
-	u, err := url.Parse(v.text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || len(u.String()) > maxWebhookURL {
-		r.problem(v.name, "Invalid webhook URL", "set %s to a URL such as https://example.com/webhook", v.name)
-		return ""
-	}
-	return Secret(u.String())
-}
-
 func webhookTopicVariables() []Variable {
 	return []Variable{{
 		Name: "FJ_WEBHOOK_URL", Ancestor: noAncestor, Type: "URL", Default: "none", Secret: true,
-		Doc:  "The `webhookUrl` of rooms that a request or a join token creates without one. Set it on all nodes.",
+		Doc:  "The [default URL](webhooks.md#the-default-url) for rooms without a `webhookUrl`. A new value also applies to existing rooms and waiting events. Set it on all nodes.",
 		read: func(r *reader, v value) { r.c.WebhookURL = webhookURL(r, v) },
 		show: func(c Config) string { return string(c.WebhookURL) },
+	}, {
+		Name: "FJ_WEBHOOK_URL_OLD", Ancestor: noAncestor, Type: "URL", Default: "none", Secret: true,
+		Doc:  "Rooms and waiting events with exactly this URL use `FJ_WEBHOOK_URL` instead. It is for [rooms that release 24202af3 created](webhooks.md#the-default-url).",
+		read: readOldWebhookURL,
+		show: func(c Config) string { return string(c.OldWebhookURL) },
 	}, {
 		Name: "FJ_WEBHOOK_TOPICS", Ancestor: noAncestor, Type: "names separated by spaces or commas", Default: "none",
 		Doc:  "[Opt-in notifications](webhooks.md#opt-in-notifications) that webhooks get in addition to Fishjam's: `recording`, `sip`, `report`.",

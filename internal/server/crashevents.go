@@ -63,9 +63,7 @@ func (s *server) readEventLog() (*previousRun, error) {
 	if !log.Crashed() { // a stop has reported them, but the log may no longer have those reports
 		clear(connections.Reports)
 	}
-	if !s.spans() {
-		s.resumeWebhooks()
-	}
+	s.resumeWebhooks()
 	return p, nil
 }
 

@@ -52,8 +52,13 @@ func (s *server) adoption() eventcluster.Adoption {
 	return eventcluster.Adoption{Copier: s.events.copier, Send: s.frontend.hooks.Adopt}
 }
 
-// resumeWebhooks queues what this node's earlier runs have left.
+// resumeWebhooks queues what this node's earlier runs have left. With spanning rooms, adoption does
+// that later, because another node's outbox may have them.
 func (s *server) resumeWebhooks() {
+	if s.spans() {
+		s.frontend.hooks.AwaitPending()
+		return
+	}
 	adoption := s.adoption()
 	if s.cfg.Dist.Enabled {
 		adoption.Send = func(r eventlog.Record) { s.frontend.hooks.AdoptAfter(r, rejoinTime) }

@@ -88,6 +88,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		Allow:   httpapi.AddressRule{Public: allow.Public, Prefixes: allow.Prefixes, Hosts: allow.Hosts},
 		Secrets: s.webhookSecrets(), Topics: s.cfg.WebhookTopics, JSON: s.cfg.WebhookJSON, DisconnectReasons: s.cfg.DisconnectReasons,
 		PeerTypes: s.cfg.PeerTypes, Log: s.events.log, RetryFor: s.cfg.WebhookRetryTime,
+		DefaultURL: string(s.cfg.WebhookURL), OldURL: string(s.cfg.OldWebhookURL),
 	}))
 	if s.cfg.WebRTC.Used || len(s.cfg.ComponentsUsed) > 0 {
 		if err := f.openMedia(); err != nil {

@@ -14,6 +14,9 @@ import (
 func (s *server) withLiveKitWebhooks(o httpapi.WebhookOptions) httpapi.WebhookOptions {
 	if keys := s.liveKitKeys(); len(keys) > 0 {
 		o.Translator = &httpapi.LiveKitWebhooks{Keys: keys, URL: string(s.cfg.LiveKit.WebhookURL)}
+		for _, url := range s.cfg.LiveKit.WebhookURLs() {
+			o.TranslatedURLs = append(o.TranslatedURLs, string(url))
+		}
 	}
 	return o
 }

@@ -30,6 +30,7 @@ func (f *frontend) subscribe(bus *cluster.Bus) {
 		case n.Own:
 			f.event(n.Event)
 		default:
+			f.hooks.Observe(n.Event)
 			f.sockets.Notify(n.Event)
 		}
 	})

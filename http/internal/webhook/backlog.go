@@ -38,12 +38,15 @@ func (b *Backlog) add(to *urlQueue) {
 		b.LastError, b.FailedAt = to.lastError.Error(), to.failedAt
 	}
 	for _, q := range to.rooms {
-		b.Waiting += len(q.events)
-		if q.aside {
-			b.SetAside += len(q.events)
-		}
+		b.Waiting += len(q.events) + len(q.held) + len(q.aside)
+		b.SetAside += len(q.aside)
 		if len(q.events) > 0 {
 			b.Oldest = max(b.Oldest, age(q.events[0]))
+		}
+		for _, list := range [...]failures{q.held, q.aside} {
+			if len(list) > 0 {
+				b.Oldest = max(b.Oldest, age(list[0].Stamp))
+			}
 		}
 	}
 }

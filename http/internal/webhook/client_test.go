@@ -73,7 +73,7 @@ func TestRetryAfter(t *testing.T) {
 }
 
 func TestWebhooksTryAgainAfter(t *testing.T) {
-	for _, code := range []int{302, 400, 401, 404, 410, 408, 425, 429, 500, 503} {
+	for _, code := range []int{302, 400, 401, 404, 408, 425, 429, 500, 503} {
 		rc := startReceiver(t, func(n int, w http.ResponseWriter, _ *http.Request) {
 			if n == 1 {
 				w.WriteHeader(code)

@@ -2,10 +2,7 @@ package webhook
 
 import (
 	"context"
-	"errors"
-	"log/slog"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -16,21 +13,6 @@ import (
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 )
-
-const (
-	// maxTracked bounds the memory of the webhooks of Sender.Send, which the outbox holds too.
-	maxTracked = 16 << 20
-	overhead   = 512 // bytes that such a webhook takes beside its body
-)
-
-// tracked is a webhook whose caller waits for its delivery. This node's log may lack its record.
-type tracked struct {
-	room.Webhook
-	withdrawn <-chan struct{}
-	done      func() // nil once it was called
-}
-
-func (t *tracked) size() int { return len(t.Body) + overhead }
 
 // dispatcher runs the requests and timers of the queues, and settles events in the log.
 type dispatcher struct {
@@ -45,60 +27,53 @@ type dispatcher struct {
 	queues       queues
 	tracked      map[eventlog.Stamp]*tracked
 	trackedBytes int
-	released     []func()
+	reports      []func()
 	clock        int64 // orders tracked webhooks as they were sent
 }
 
 // enqueue queues the webhook of a record.
 func (d *dispatcher) enqueue(r eventlog.Record, pause time.Duration) {
+	key, b := queueKey{room.ID(r.Room), eventlog.IsVerbatim(r.Message)}, notification.BoundaryOf(r)
+	url, changed := d.resolve(r.URL, key.ordered)
+	refused := !changed && d.Log.Refused(r.Position)
+	var past []boundary
+	if refused {
+		past = d.recall(key.room)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if to := d.queues.open(r.URL); pause > 0 && !to.paused() {
-		d.pause(to, pause)
+	q := d.queues.openRoom(url, key)
+	if pause > 0 && !q.to.paused() {
+		d.pause(q.to, pause)
 	}
-	d.add(r.URL, subject{room.ID(r.Room), r.Subject}, r.Stamp)
-}
-
-// track queues a webhook. Beyond maxTracked it queues only its record, if the log has that.
-func (d *dispatcher) track(t *tracked) (queued, isTracked bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.clock = max(d.clock+1, time.Now().UnixMicro())
-	s := eventlog.Stamp{Position: eventlog.Position{Stream: eventlog.StreamID(t.Source.Stream), Seq: t.Source.Seq}, Time: d.clock}
-	logged, limit := d.Log.Pending(s.Position), maxTracked
-	if !logged { // there must be space for the outboxes of lost nodes
-		limit *= 4
+	if d.add(q, r.Subject, r.Stamp) && refused {
+		q.resume(r)
+		q.life.recalled = true
 	}
-	isTracked = d.trackedBytes+t.size() <= limit
-	if isTracked {
-		d.tracked[s] = t
-		d.trackedBytes += t.size()
+	for _, p := range past {
+		d.cross(q.life, p.kind, p.at)
 	}
-	if isTracked || logged {
-		d.add(t.URL, subject{t.Room, t.Subject}, s)
-	}
-	if len(d.released) > 0 { // it has superseded another
-		d.group.Go("superseded", func(context.Context) error {
-			d.callReleased()
-			return nil
-		})
-	}
-	return isTracked || logged, isTracked
+	d.cross(q.life, b, r.Time)
+	d.reportSoon()
 }
 
 // add and the other methods that take queues are called with mu held.
-func (d *dispatcher) add(url string, about subject, s eventlog.Stamp) {
-	to := d.queues.open(url)
-	q := d.queues.add(to, queueKey{room: about.room}, s)
-	if earlier := to.latest[about]; about.name != "" && earlier.Compare(s) < 0 {
-		to.latest[about] = s
-		// The first event keeps its place, so that a flood does not reset its retry state.
-		if age(q.events[0]) > backlogAge && earlier != q.inFlight && earlier != q.events[0] && d.queues.remove(q, earlier) {
+func (d *dispatcher) add(q *roomQueue, name string, s eventlog.Stamp) bool {
+	q.stopAwaiting(s.Position)
+	added := d.queues.add(q, s)
+	about := subject{q.room, name}
+	if earlier := q.to.latest[about]; added && name != "" && earlier.Compare(s) < 0 {
+		q.to.latest[about] = s
+		// A failed event keeps its place, so that a flood does not reset its retry state.
+		late := age(q.events[0]) > backlogAge || len(q.held) > 0 && age(q.held[0].Stamp) > backlogAge
+		if late && q.has(earlier) && q.failed[earlier] == nil && !q.inFlight(earlier) {
 			d.counts.Merged.Add(1)
-			d.settle(earlier)
+			d.settle(q, earlier)
 		}
 	}
-	d.startWorker(to.host)
+	q.wake()
+	d.startWorker(q.to.host)
+	return added
 }
 
 func (d *dispatcher) startWorker(host *hostQueue) {
@@ -107,22 +82,16 @@ func (d *dispatcher) startWorker(host *hostQueue) {
 	}
 }
 
-// Outcomes of a turn without a request.
-var (
-	errNotOurs    = errors.New("the event was withdrawn, evicted or sent by another node")
-	errSuperseded = errors.New("a later update supersedes the event")
-)
-
 // work makes one request after the other until no URL of the host has more.
 func (d *dispatcher) work(ctx context.Context, host *hostQueue) error {
 	for ctx.Err() == nil {
-		q, t := d.next(host)
-		if q == nil {
+		a, t := d.next(host)
+		if a == nil {
 			break
 		}
-		hook, err := d.load(q.inFlight, t)
-		if err == nil {
-			err = d.obsolete(q, hook)
+		hook, err := d.load(a.Stamp, t)
+		if hook.URL = a.queue.to.url; err == nil {
+			err = d.obsolete(a, hook)
 		}
 		if err == nil {
 			err = d.post(ctx, hook)
@@ -130,22 +99,48 @@ func (d *dispatcher) work(ctx context.Context, host *hostQueue) error {
 		if err != nil && ctx.Err() != nil { // it was cut off, and stays pending
 			break
 		}
-		d.finish(q, hook, err)
-		d.callReleased()
+		d.finish(a, hook, err)
+		d.callReports()
 	}
 	return nil
 }
 
-func (d *dispatcher) next(host *hostQueue) (*roomQueue, *tracked) {
+func (d *dispatcher) next(host *hostQueue) (*attempt, *tracked) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	q := d.queues.next(host)
-	if q == nil {
-		host.workers--
-		return nil, nil
+	for q := host.next(); q != nil; q = host.next() {
+		a := d.turn(q)
+		if q.to.schedule(); a != nil {
+			d.startWorker(host)
+			return a, d.tracked[a.Stamp]
+		}
 	}
-	d.startWorker(host)
-	return q, d.tracked[q.inFlight]
+	host.workers--
+	return nil, nil
+}
+
+// turn begins the queue's next request, if it has one, and sets its timer.
+func (d *dispatcher) turn(q *roomQueue) *attempt {
+	now := time.Now()
+	if q.timer != nil {
+		q.timer.Stop()
+	}
+	if d.reviewAwaited(q, now); q.idle() {
+		d.queues.close(q)
+		return nil
+	}
+	a := q.choose(now)
+	if a != nil {
+		d.queues.begin(q, a, now)
+		if len(q.failed) > 0 { // a second request may be due
+			q.wake()
+			return a
+		}
+	}
+	if at := q.wakeAt(now); !at.IsZero() {
+		q.timer = d.after(at.Sub(now), q.to, q.wake)
+	}
+	return a
 }
 
 // load may wait for the disk.
@@ -169,107 +164,21 @@ func (d *dispatcher) load(s eventlog.Stamp, t *tracked) (room.Webhook, error) {
 	return hook, nil
 }
 
-// obsolete returns why the event in flight needs no request, or nil.
-func (d *dispatcher) obsolete(q *roomQueue, hook room.Webhook) error {
+// obsolete returns why an attempt needs no request, or nil.
+func (d *dispatcher) obsolete(a *attempt, hook room.Webhook) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	late := q.aside || age(q.inFlight) > backlogAge
-	if hook.Subject != "" && late && q.to.latest[subject{hook.Room, hook.Subject}] != q.inFlight {
+	q := a.queue
+	refused := q.failed[a.Stamp] != nil && q.failed[a.Stamp].refusals > 0
+	switch {
+	case hook.Subject != "" && (refused || age(a.Stamp) > backlogAge) && q.to.latest[subject{hook.Room, hook.Subject}] != a.Stamp:
 		return errSuperseded
-	}
-	if q.to.failing && age(q.inFlight) > d.RetryFor { // a timeout for each would keep a backlog from expiring
+	case refused && q.life.replaced(a.Stamp):
+		return errReplaced
+	case q.to.failing && age(a.Stamp) > d.RetryFor: // a timeout for each would keep a backlog from expiring
 		return q.to.lastError
 	}
 	return nil
-}
-
-// finish ends a queue's turn.
-func (d *dispatcher) finish(q *roomQueue, hook room.Webhook, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	to, s := q.to, q.inFlight
-	to.sending--
-	defer to.schedule()
-	defer func() { q.inFlight = eventlog.Stamp{} }()
-	switch {
-	case errors.Is(err, errNotOurs):
-		d.untrack(s)
-	case errors.Is(err, errSuperseded):
-		d.counts.Merged.Add(1)
-		d.settle(s)
-	case err == nil:
-		to.succeeded(hook)
-		d.counts.Delivered.Add(1)
-		d.settle(s)
-	case errors.Is(err, errRefused) || age(s) > d.RetryFor:
-		to.fail(err)
-		d.counts.Failed.Add(1)
-		d.Logger.Warn("Sending notification through webhook fails, giving up", describe(hook, err)...)
-		d.settle(s)
-	default:
-		to.fail(err)
-		d.retry(q, hook, err)
-		return
-	}
-	if about := (subject{hook.Room, hook.Subject}); to.latest[about] == s {
-		delete(to.latest, about)
-	}
-	d.queues.remove(q, s)
-	d.queues.requeue(q)
-}
-
-func (to *urlQueue) succeeded(hook room.Webhook) {
-	if len(to.refused) > 0 {
-		delete(to.refused, notification.TypeOf(hook.Body))
-	}
-	to.successes++
-	to.failing = false
-	to.host.failures, to.host.probeInterval = 0, 0
-	to.maxSending = min(to.maxSending+1, perURL)
-}
-
-func (to *urlQueue) fail(err error) {
-	to.failing, to.lastError, to.failedAt = true, err, time.Now()
-	to.host.failures++
-}
-
-func describe(hook room.Webhook, err error) []any {
-	return []any{"url", originOf(hook.URL), "room_id", string(hook.Room), "webhook_id", hook.ID, "error", err}
-}
-
-func (d *dispatcher) retry(q *roomQueue, hook room.Webhook, err error) {
-	to := q.to
-	d.counts.Retried.Add(1)
-	d.problems.Log(slog.LevelWarn, to.host.origin+" "+causeOf(err), "Sending notification through webhook fails, retrying", describe(hook, err)...)
-	if status, ok := errors.AsType[*statusError](err); ok && status.wait > 0 {
-		d.pause(to, status.wait)
-		d.queues.requeue(q)
-		return
-	}
-	switch q.failed(notification.TypeOf(hook.Body), err, d.Backoff) {
-	case backOff:
-		d.backOff(q)
-	case probe:
-		d.queues.requeue(q)
-	case setAside:
-		d.Logger.Warn("The receiver refuses a webhook and accepts others, so it is retried out of order", describe(hook, err)...)
-		d.queues.remove(q, q.inFlight)
-		d.queues.add(to, queueKey{aside: true}, q.inFlight)
-		d.queues.requeue(q)
-		d.release(q.inFlight)
-	}
-}
-
-func (d *dispatcher) backOff(q *roomQueue) {
-	q.timer = d.after(q.attempts.backoff(d.Backoff), q.to, func() {
-		q.timer = nil
-		if q.to.host.admitsRetry(d.Backoff) {
-			d.queues.requeue(q)
-			return
-		}
-		q.attempts.failures++
-		d.backOff(q)
-	})
 }
 
 // pause has a URL send nothing for a while, and then one event first: all rooms'
@@ -304,82 +213,59 @@ func (d *dispatcher) retryNow(origin string) {
 		}
 		to.pausedUntil = time.Time{}
 		for _, q := range to.rooms {
-			if q.timer != nil && q.timer.Stop() {
-				q.timer = nil
-				d.queues.requeue(q)
+			q.outage.retryAt, q.roundAt = time.Time{}, time.Now()
+			for _, f := range q.held {
+				f.forced = true
 			}
+			for _, f := range q.aside {
+				if f.timer.Stop() {
+					q.dueAside.add(f)
+				}
+			}
+			q.wake()
 		}
 		to.schedule()
 		d.startWorker(to.host)
 	}
 }
 
-// settle notes in the log that an event needs no further attempt.
-func (d *dispatcher) settle(s eventlog.Stamp) {
+// settle removes an event that needs no further attempt, and notes that in the log.
+func (d *dispatcher) settle(q *roomQueue, s eventlog.Stamp) {
 	var origin nodes.Run
 	if t := d.tracked[s]; t != nil {
-		origin = nodes.Run{Node: t.Source.Node, Creation: t.Source.Creation}
+		origin = originRun(t.Webhook)
 	}
+	d.queues.remove(q, s)
 	d.Log.Settle(s.Position, origin)
-	d.release(s)
+	d.report(s, room.WebhookSettled)
 	d.untrack(s)
-}
-
-// release lets the caller of Send continue with the room's later webhooks, at the next callReleased.
-func (d *dispatcher) release(s eventlog.Stamp) {
-	if t := d.tracked[s]; t != nil && t.done != nil {
-		d.released = append(d.released, t.done)
-		t.done = nil
-	}
-}
-
-// callReleased must not run within Send, whose caller holds the lock that the functions take.
-func (d *dispatcher) callReleased() {
-	d.mu.Lock()
-	released := d.released
-	d.released = nil
-	d.mu.Unlock()
-	for _, done := range released {
-		done()
-	}
-}
-
-func (d *dispatcher) untrack(s eventlog.Stamp) {
-	if t := d.tracked[s]; t != nil {
-		d.trackedBytes -= t.size()
-		delete(d.tracked, s)
-	}
-	select {
-	case d.settled <- struct{}{}:
-	default:
-	}
 }
 
 // forget removes the events that the log has dropped, and calls lost with each that was waiting.
 func (d *dispatcher) forget(dropped []eventlog.Record, lost func(room.Webhook)) {
-	records, urls := map[eventlog.Position]*eventlog.Record{}, map[string]bool{}
+	records, rooms := map[eventlog.Position]*eventlog.Record{}, map[room.ID]bool{}
 	for i, r := range dropped {
-		records[r.Position], urls[r.URL] = &dropped[i], true
+		records[r.Position], rooms[room.ID(r.Room)] = &dropped[i], true
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	gone := func(s eventlog.Stamp) bool { return records[s.Position] != nil && d.tracked[s] == nil }
-	for url := range urls {
-		to := d.queues.urls[url]
-		if to == nil {
+	urls := map[*urlQueue]bool{}
+	for id := range rooms {
+		if d.queues.lives[id] == nil {
 			continue
 		}
-		maps.DeleteFunc(to.latest, func(_ subject, s eventlog.Stamp) bool { return gone(s) })
-		for _, q := range to.rooms {
-			q.events = slices.DeleteFunc(q.events, func(s eventlog.Stamp) bool {
-				if !gone(s) {
-					return false
-				}
-				d.queues.waiting--
-				lost(room.Webhook{URL: url, Room: room.ID(records[s.Position].Room), ID: records[s.Position].ID})
-				return true
-			})
+		for _, q := range d.queues.lives[id].queues {
+			for _, s := range d.queues.removeAll(q, gone) {
+				lost(room.Webhook{URL: q.to.url, Room: id, ID: records[s.Position].ID})
+			}
+			urls[q.to] = true
+			q.wake()
 		}
+	}
+	for to := range urls {
+		maps.DeleteFunc(to.latest, func(_ subject, s eventlog.Stamp) bool { return gone(s) })
+		d.startWorker(to.host)
 	}
 }
 

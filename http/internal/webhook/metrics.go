@@ -10,7 +10,7 @@ import (
 func newMetrics(w *Sender) metrics.Collectors {
 	return metrics.Collectors{
 		metrics.Counter("fjord_webhook_delivered_total", "Webhook notifications delivered", w.counts.Delivered.Load),
-		metrics.Counter("fjord_webhook_failed_total", "Webhook notifications given up after the last attempt", w.counts.Failed.Load),
+		metrics.Counter("fjord_webhook_failed_total", "Webhook notifications given up: refused, expired, or overtaken in LiveKit's format", w.counts.Failed.Load),
 		metrics.Counter("fjord_webhook_dropped_total", "Webhook notifications dropped: queue full", w.counts.Dropped.Load),
 		metrics.Counter("fjord_webhook_retries_total", "Webhook delivery retries", w.counts.Retried.Load),
 		metrics.Counter("fjord_webhook_merged_total", "Metadata updates not sent, because a later one superseded them in a backlog", w.counts.Merged.Load),

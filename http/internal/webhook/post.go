@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/eventlog"
@@ -19,51 +21,12 @@ import (
 
 // Limits of an attempt.
 const (
-	usualTimeout  = 10 * time.Second // usually
-	dialTimeout   = 8 * time.Second  // of that, to connect
+	usualTimeout  = 30 * time.Second
+	dialTimeout   = 8 * time.Second // of that, to connect
 	maxRedirects  = 5
 	maxAnswer     = 64 << 10 // bytes that are read, for the connection's sake
 	maxRetryAfter = 5 * time.Minute
 )
-
-// errRefused is an answer that another attempt would not change.
-var errRefused = errors.New("refused")
-
-// errNoURL replaces the parser's errors, which cite parts of the URL.
-var errNoURL = fmt.Errorf("%w: not a valid URL", errRefused)
-
-// errUnknownType is for a record that a node of a later release has left.
-var errUnknownType = fmt.Errorf("%w: this release cannot encode the event", errRefused)
-
-// statusError is a response outside 2xx.
-type statusError struct {
-	code int
-	wait time.Duration // that the receiver asks for; 0: it does not say
-}
-
-func (e *statusError) Error() string {
-	if e.code/100 == 3 {
-		return fmt.Sprintf("status %d, a redirect that Fjord does not follow", e.code)
-	}
-	return fmt.Sprintf("status %d", e.code)
-}
-
-// mayConcernBody is false for the statuses of proxies and of overload.
-func (e *statusError) mayConcernBody() bool {
-	switch e.code {
-	case http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests:
-		return false
-	}
-	return e.code >= http.StatusBadRequest && e.code <= http.StatusNotImplemented
-}
-
-// causeOf groups errors for the log. The texts of network errors have changing port numbers.
-func causeOf(err error) string {
-	if status, ok := errors.AsType[*statusError](err); ok {
-		return status.Error()
-	}
-	return "network"
-}
 
 // retryAfter reads the header of that name, seconds or a date. It is bounded, for
 // the events that wait behind.
@@ -98,7 +61,7 @@ func (w *Sender) post(ctx context.Context, event room.Webhook) error {
 		}
 		target = next
 	}
-	return errors.New("too many redirects")
+	return errRedirectLoop
 }
 
 func (w *Sender) postOnce(ctx context.Context, target string, event room.Webhook) (redirect string, err error) {
@@ -107,7 +70,7 @@ func (w *Sender) postOnce(ctx context.Context, target string, event room.Webhook
 		return "", errNoURL
 	}
 	if request.URL.Scheme != "http" && request.URL.Scheme != "https" {
-		return "", fmt.Errorf("%w: cannot send to %s URLs", errRefused, request.URL.Scheme)
+		return "", fmt.Errorf("%w: cannot send to %s URLs", errPermanent, request.URL.Scheme)
 	}
 	if request.URL.Host == "" {
 		return "", errNoURL
@@ -115,10 +78,14 @@ func (w *Sender) postOnce(ctx context.Context, target string, event room.Webhook
 	if err := w.setHeaders(request, event); err != nil {
 		return "", err
 	}
-	answer, err := w.client.RoundTrip(request)
+	var connected atomic.Bool
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
+	answer, err := w.client.RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, trace)))
 	switch {
 	case errors.Is(err, errForbidden):
-		return "", fmt.Errorf("%w: %w", errRefused, err)
+		return "", fmt.Errorf("%w: %w", errPermanent, err)
+	case err != nil && !connected.Load():
+		return "", connectError{err}
 	case err != nil:
 		return "", err
 	}
@@ -137,7 +104,7 @@ func (w *Sender) postOnce(ctx context.Context, target string, event room.Webhook
 func (w *Sender) setHeaders(request *http.Request, event room.Webhook) error {
 	if eventlog.IsVerbatim(event.Body) {
 		if w.Translator == nil {
-			return fmt.Errorf("%w: this node has no key for the webhook's format", errRefused)
+			return fmt.Errorf("%w: this node has no key for the webhook's format", errPermanent)
 		}
 		return w.Translator.Sign(request.Header, event.Body)
 	}

@@ -12,6 +12,8 @@ import (
 const (
 	perURL  = 16 // requests at once
 	perHost = 64 // the same, of all URLs of a host
+	// perHostRetries of those may be scheduled retries of refused events, which leaves room for new events.
+	perHostRetries = 8
 	// backlogAge is the delay from which a superseded metadata update is not sent.
 	backlogAge = 2 * time.Second
 )
@@ -19,14 +21,13 @@ const (
 // hostQueue takes turns between the URLs of one host.
 type hostQueue struct {
 	origin    string
-	urls      int         // that have events
-	ready     []*urlQueue // those that may send now
-	workers   int         // goroutines
-	failures  int         // since the last success
-	nextRetry time.Time   // see admitsRetry
-
-	probedAt      time.Time // see admitsProbe
-	probeInterval time.Duration
+	urls      int          // that have events
+	ready     []*urlQueue  // those that may send now
+	workers   int          // goroutines
+	retries   int          // see perHostRetries
+	parked    []*roomQueue // those that wait for one of them
+	failures  int          // since the last success
+	nextRetry time.Time    // see admitsRetry
 }
 
 // urlQueue has the events for one URL. It lasts while there are any.
@@ -40,17 +41,10 @@ type urlQueue struct {
 	sending     int                        // requests
 	maxSending  int                        // requests at once: one after the receiver asked for a pause, one more after each success
 	pausedUntil time.Time                  // the end of that pause
-	refused     map[string]int             // by type of event: the status for which one was set aside
 	successes   int
 	failing     bool // the last attempt has failed
 	lastError   error
 	failedAt    time.Time
-}
-
-// queueKey names a room's queue, or the URL's one queue of events that are set aside.
-type queueKey struct {
-	room  room.ID
-	aside bool
 }
 
 type subject struct {
@@ -58,30 +52,18 @@ type subject struct {
 	name string
 }
 
-// roomQueue refers to the events of one room for a URL. Their bodies stay in the event log, so a
-// waiting event takes 24 bytes. The queue is either in to.ready, or has one request or one timer,
-// which keeps the order.
-type roomQueue struct {
-	queueKey
-	to       *urlQueue
-	events   []eventlog.Stamp // sorted
-	inFlight eventlog.Stamp   // zero: none
-	timer    *time.Timer
-	attempts attempts
-}
-
-func (q *roomQueue) search(s eventlog.Stamp) (int, bool) {
-	return slices.BinarySearchFunc(q.events, s, eventlog.Stamp.Compare)
-}
-
-func age(s eventlog.Stamp) time.Duration { return time.Since(time.UnixMicro(s.Time)) }
-
-// queues decides which event is sent next. Hosts are independent, the URLs of a host take turns, and
+// queues decides which room sends next. Hosts are independent, the URLs of a host take turns, and
 // so do the rooms of a URL.
 type queues struct {
+	opts    *Options
 	urls    map[string]*urlQueue
 	hosts   map[string]*hostQueue
+	lives   map[room.ID]*roomLife
 	waiting int // events, those that are being sent included
+}
+
+func newQueues(o *Options) queues {
+	return queues{opts: o, urls: map[string]*urlQueue{}, hosts: map[string]*hostQueue{}, lives: map[room.ID]*roomLife{}}
 }
 
 // open returns the queues of a URL, which it adds if necessary.
@@ -96,55 +78,87 @@ func (all *queues) open(url string) *urlQueue {
 		all.hosts[origin] = host
 	}
 	host.urls++
-	to := &urlQueue{url: url, host: host, maxSending: perURL, refused: map[string]int{}, rooms: map[queueKey]*roomQueue{}, latest: map[subject]eventlog.Stamp{}}
+	to := &urlQueue{url: url, host: host, maxSending: perURL, rooms: map[queueKey]*roomQueue{}, latest: map[subject]eventlog.Stamp{}}
 	all.urls[url] = to
 	return to
 }
 
-func (all *queues) add(to *urlQueue, key queueKey, s eventlog.Stamp) *roomQueue {
-	q := to.rooms[key]
-	if q == nil {
-		q = &roomQueue{queueKey: key, to: to}
-		to.rooms[key] = q
-		to.ready = append(to.ready, q)
-		to.schedule()
+// openRoom returns the queue of a room, which it adds if necessary. The caller wakes it.
+func (all *queues) openRoom(url string, key queueKey) *roomQueue {
+	to := all.open(url)
+	if q := to.rooms[key]; q != nil {
+		return q
 	}
-	i, _ := q.search(s)
-	q.events = slices.Insert(q.events, i, s)
-	all.waiting++
+	if all.lives[key.room] == nil {
+		all.lives[key.room] = &roomLife{}
+	}
+	q := &roomQueue{queueKey: key, opts: all.opts, to: to, life: all.lives[key.room]}
+	to.rooms[key] = q
+	q.life.queues = append(q.life.queues, q)
 	return q
 }
 
-// remove reports whether the queue had the event. An empty queue ends at its next turn.
-func (all *queues) remove(q *roomQueue, s eventlog.Stamp) bool {
-	i, found := q.search(s)
-	switch {
-	case !found:
+// add reports false if the queue has the event already.
+func (all *queues) add(q *roomQueue, s eventlog.Stamp) bool {
+	if q.has(s) {
 		return false
-	case i == 0: // the usual case must not move a whole backlog
-		q.events = q.events[1:]
-	default:
-		q.events = slices.Delete(q.events, i, i+1)
 	}
-	all.waiting--
+	i, _ := q.search(s)
+	q.events = slices.Insert(q.events, i, s)
+	q.life.latest = max(q.life.latest, s.Time)
+	all.waiting++
 	return true
 }
 
-// requeue gives a queue its next turn, or ends it if it is empty.
-func (all *queues) requeue(q *roomQueue) {
-	to := q.to
-	if len(q.events) > 0 {
-		to.ready = append(to.ready, q)
-		to.schedule()
+// remove takes an event out of its queue. An empty queue ends at its next turn.
+func (all *queues) remove(q *roomQueue, s eventlog.Stamp) {
+	if !q.has(s) {
 		return
 	}
-	delete(to.rooms, q.queueKey)
-	if len(to.rooms) > 0 {
+	all.waiting--
+	if i, found := q.search(s); found {
+		q.events = without(q.events, i)
+	}
+	if f := q.failed[s]; f != nil {
+		q.held.remove(f)
+		q.aside.remove(f)
+		q.dueAside.remove(f)
+		delete(q.failed, s)
+		if f.timer != nil {
+			f.timer.Stop()
+		}
+	}
+}
+
+// removeAll is remove for many events.
+func (all *queues) removeAll(q *roomQueue, which func(eventlog.Stamp) bool) (removed []eventlog.Stamp) {
+	for s := range q.failed {
+		if which(s) {
+			all.remove(q, s)
+			removed = append(removed, s)
+		}
+	}
+	q.events = slices.DeleteFunc(q.events, func(s eventlog.Stamp) bool {
+		if !which(s) {
+			return false
+		}
+		all.waiting--
+		removed = append(removed, s)
+		return true
+	})
+	return removed
+}
+
+func (all *queues) close(q *roomQueue) {
+	if q.life.queues = slices.DeleteFunc(q.life.queues, func(other *roomQueue) bool { return other == q }); len(q.life.queues) == 0 {
+		delete(all.lives, q.room)
+	}
+	to := q.to
+	if delete(to.rooms, q.queueKey); len(to.rooms) > 0 {
 		return
 	}
 	delete(all.urls, to.url)
-	to.host.urls--
-	if to.host.urls == 0 {
+	if to.host.urls--; to.host.urls == 0 {
 		delete(all.hosts, to.host.origin)
 	}
 }
@@ -160,26 +174,50 @@ func (to *urlQueue) schedule() {
 	to.host.ready = append(to.host.ready, to)
 }
 
-// next begins the turn of a queue, and sets its inFlight. It returns nil if none may send.
-func (all *queues) next(host *hostQueue) *roomQueue {
-	for len(host.ready) > 0 {
+// next returns the queue whose turn it is, or nil. The caller schedules its URL afterwards.
+func (host *hostQueue) next() *roomQueue {
+	for {
+		for len(host.ready) == 0 && len(host.parked) > 0 && host.retries < perHostRetries {
+			host.unpark()
+		}
+		if len(host.ready) == 0 {
+			return nil
+		}
 		to := host.ready[0]
-		host.ready[0], host.ready = nil, host.ready[1:]
-		to.scheduled = false
-		if to.paused() { // a timer schedules it again
+		host.ready, to.scheduled = without(host.ready, 0), false
+		if to.paused() || to.sending >= to.maxSending { // a timer or a response schedules it again
 			continue
 		}
 		q := to.ready[0]
-		to.ready[0], to.ready = nil, to.ready[1:]
-		if len(q.events) == 0 {
-			all.requeue(q)
-			to.schedule()
-			continue
-		}
-		q.inFlight = q.choose()
-		to.sending++
-		to.schedule()
+		to.ready, q.ready = without(to.ready, 0), false
 		return q
 	}
-	return nil
+}
+
+func (host *hostQueue) unpark() {
+	q := host.parked[0]
+	host.parked, q.parked = without(host.parked, 0), false
+	q.wake()
+}
+
+func (all *queues) begin(q *roomQueue, a *attempt, now time.Time) {
+	a.queue, a.began, a.successes, *a.slot = q, now, q.to.successes, a.Stamp
+	q.to.sending++
+	if a.background {
+		q.to.host.retries++
+	}
+}
+
+func (all *queues) end(a *attempt) {
+	to := a.queue.to
+	*a.slot = none
+	to.sending--
+	a.queue.wake()
+	to.schedule()
+	if !a.background {
+		return
+	}
+	if to.host.retries--; len(to.host.parked) > 0 {
+		to.host.unpark()
+	}
 }

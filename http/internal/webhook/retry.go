@@ -1,109 +1,125 @@
 package webhook
 
 import (
-	"errors"
 	"math/rand/v2"
-	"net/http"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/eventlog"
 )
 
 const (
-	// maxBackoff is in units of Options.Backoff. With the 10 s of an attempt that hangs, delivery
-	// resumes within 30 s of a receiver's return.
+	// deployTime is how long a failure is taken for a deploy of the receiver, which retries should end soon.
+	deployTime = 3 * time.Minute
+	// maxBackoff applies while a receiver is down. It is in units of Options.Backoff.
 	maxBackoff = 15
-	// asideAfter is how often an event fails before it can be set aside.
-	asideAfter = 4
+	// deployBackoff is the longest backoff of a refused event within deployTime, in the same units.
+	deployBackoff = 30
+	// After longOutage of ambiguous failures, a room retries every longBackoff, because each attempt may
+	// run a handler.
+	longOutage  = 2 * time.Hour
+	longBackoff = 5 * time.Minute
+	// earlyAttempts is the number of refusals from which an event is retried only on its schedule.
+	earlyAttempts = 18
+	// stuckAfter is how often an event fails before other rooms' successes show that the fault is its own.
+	stuckAfter = 4
 	// outageAfter is the number of consecutive failures from which a host counts as down.
 	outageAfter = 16
 	// outageRetries is how many retries such a host gets per Options.Backoff, however many rooms wait.
 	outageRetries = 10
-	// maxProbeDepth is how far behind a refused event the sender looks for one that is accepted.
-	maxProbeDepth = 32
-	// maxProbeInterval is in units of Options.Backoff.
-	maxProbeInterval = 300
 )
 
-// attempts is the retry state of a queue.
-type attempts struct {
-	first    eventlog.Stamp // the event that the rest refers to
-	failures int
-	// The successes of the URL at the last failure, and when the next attempt began. A success during
-	// an attempt proves nothing, because an outage may have ended meanwhile.
-	successesAtFailure, successesAtStart int
-	probing                              bool // the next request is for a later event
-	probes                               int
+// unknownStatus is that of an event which an earlier process has tried.
+const unknownStatus = -1
+
+// failure is the retry state of an event.
+type failure struct {
+	eventlog.Stamp
+	id          string
+	refusals    int
+	since, last time.Time // of its first refusal, and of its last attempt
+	status      int       // of that attempt
+	down        bool      // that attempt found the receiver down
+	stuck       bool      // its ambiguous failures count as refusals
+	passed      bool      // the receiver has accepted a later event
+	forced      bool      // an operator has asked for a retry
+	timer       *time.Timer
 }
 
-// choose returns the event for the next request. Events that are set aside take turns.
-func (q *roomQueue) choose() eventlog.Stamp {
-	a := &q.attempts
-	if q.aside {
-		i, found := q.search(a.first)
-		if found {
-			i++
-		}
-		a.first = q.events[i%len(q.events)]
-		return a.first
-	}
-	if a.first != q.events[0] {
-		*a = attempts{first: q.events[0]}
-	}
-	a.successesAtStart = q.to.successes
-	probing := a.probing && len(q.events) > 1
-	a.probing = false
-	if !probing {
-		return a.first
-	}
-	a.probes++
-	return q.events[1+(a.probes-1)%min(len(q.events)-1, maxProbeDepth)]
-}
+func (f *failure) young(now time.Time) bool { return now.Sub(f.since) < deployTime }
 
-// reaction is what follows a failed attempt.
-type reaction int
-
-const (
-	backOff reaction = iota
-	setAside
-	// probe sends a later event at once. If the URL has no other room, only that tells a refused
-	// event from a receiver that refuses everything.
-	probe
-)
-
-// failed counts a failure of the event in flight.
-func (q *roomQueue) failed(kind string, err error, unit time.Duration) reaction {
-	a := &q.attempts
-	if q.inFlight != a.first {
-		return backOff
+// due is the time of a refused event's next retry. It depends on the time since the first refusal, so
+// that early attempts do not shorten the fast phase. The default options give 19 attempts.
+func (f *failure) due(o *Options) time.Time {
+	if f.forced {
+		return f.last
 	}
-	a.failures++
-	acceptsOthers := a.successesAtStart > a.successesAtFailure
-	a.successesAtFailure = q.to.successes
-	status, responded := errors.AsType[*statusError](err)
+	gap := f.last.Sub(f.since)
 	switch {
-	case !q.aside && responded && q.to.refused[kind] == status.code: // or each would delay its room by four attempts
-		return setAside
-	case q.aside, a.failures < asideAfter, responded && status.code == http.StatusTooManyRequests:
-		return backOff
-	case acceptsOthers:
-		if responded && status.mayConcernBody() {
-			q.to.refused[kind] = status.code
-		}
-		return setAside
-	case q.to.successes > a.successesAtStart:
-		return backOff
-	case responded && status.mayConcernBody() && len(q.events) > 1 && q.to.host.admitsProbe(unit):
-		a.probing = true
-		return probe
+	case gap < deployTime:
+		gap = min(2*gap, deployBackoff*o.Backoff)
+	case f.refusals >= earlyAttempts-2:
+		gap *= 3
 	}
-	return backOff
+	due := f.last.Add(max(min(gap, o.RetryFor/4), o.Backoff))
+	if expiry := time.UnixMicro(f.Time).Add(o.RetryFor + time.Millisecond); f.last.Before(expiry) && expiry.Before(due) {
+		return expiry
+	}
+	return due
 }
 
-// backoff doubles with each failure. Its jitter spreads the retries of rooms that failed together.
-func (a attempts) backoff(unit time.Duration) time.Duration {
-	d := min(unit<<min(max(a.failures-1, 0), 8), maxBackoff*unit)
-	return d - rand.N(d/2+1)
+// failures is sorted by stamp.
+type failures []*failure
+
+// before counts the events that are older than s.
+func (list failures) before(s eventlog.Stamp) int {
+	i, _ := slices.BinarySearchFunc(list, s, func(f *failure, s eventlog.Stamp) int { return f.Compare(s) })
+	return i
+}
+
+func (list failures) has(f *failure) bool {
+	i := list.before(f.Stamp)
+	return i < len(list) && list[i] == f
+}
+
+func (list *failures) add(f *failure) {
+	if !list.has(f) {
+		*list = slices.Insert(*list, list.before(f.Stamp), f)
+	}
+}
+
+func (list *failures) remove(f *failure) {
+	if list.has(f) {
+		*list = without(*list, list.before(f.Stamp))
+	}
+}
+
+func without[S ~[]E, E any](list S, i int) S {
+	if i == 0 { // the usual case must not move a whole backlog
+		clear(list[:1])
+		return list[1:]
+	}
+	return slices.Delete(list, i, i+1)
+}
+
+// outage is the retry state of a room whose receiver is down. A success resets it.
+type outage struct {
+	failures  int
+	successes int       // of the URL, at the last failure
+	since     time.Time // of the first of consecutive ambiguous failures
+	skippedAt time.Time // when a later event was last let through
+	skip      bool      // the next waiting event may have an attempt
+	retryAt   time.Time
+}
+
+// backOff doubles the backoff with each failure. Its jitter spreads the retries of rooms that failed together.
+func (o *outage) backOff(from time.Time, unit time.Duration) {
+	d := min(unit<<min(o.failures, 8), maxBackoff*unit)
+	if !o.since.IsZero() && from.Sub(o.since) > longOutage {
+		d = longBackoff
+	}
+	o.failures++
+	o.retryAt = from.Add(d - rand.N(d/2+1))
 }
 
 // admitsRetry limits the retries to a host that is down. First attempts are not limited.
@@ -113,16 +129,5 @@ func (h *hostQueue) admitsRetry(unit time.Duration) bool {
 		return false
 	}
 	h.nextRetry = now.Add(unit / outageRetries)
-	return true
-}
-
-// admitsProbe makes probes rare while a host accepts nothing. A receiver that returns just between
-// a failure and its probe gets that one event out of order.
-func (h *hostQueue) admitsProbe(unit time.Duration) bool {
-	if time.Since(h.probedAt) < h.probeInterval {
-		return false
-	}
-	h.probedAt = time.Now()
-	h.probeInterval = min(max(2*h.probeInterval, maxBackoff*unit), maxProbeInterval*unit)
 	return true
 }

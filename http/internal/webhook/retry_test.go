@@ -2,13 +2,10 @@ package webhook
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -18,128 +15,25 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-const hookURL = "http://backend.test/sesame"
-
-type posted struct {
-	ID, Type string
-	Data     struct {
-		RoomID, PeerID string
-		Metadata       any
-	}
-}
-
-// simulated is a Sender and its receiver on simulated time. A request takes 150 ms.
-type simulated struct {
-	*Sender
-	lines strings.Builder // read after Close only
-
-	mu       sync.Mutex
-	respond  func(posted) error
-	accepted []posted
-}
-
-func simulate(t *testing.T, o eventlog.Options, test func(*testing.T, *simulated)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		s := &simulated{}
-		s.responds(nil)
-		log, _ := eventlog.Open(o)
-		s.Sender = New(t.Context(), Options{JSON: true, Log: log, Logger: slog.New(slog.NewTextHandler(&s.lines, nil))})
-		s.dispatcher.post = s.post
-		defer log.Close(context.Background())
-		defer s.Close(context.Background(), 0)
-		test(t, s)
-	})
-}
-
-func (s *simulated) post(_ context.Context, hook room.Webhook) error {
-	var p posted
-	_ = json.Unmarshal(hook.Body, &p)
-	s.mu.Lock()
-	err := s.respond(p)
-	if err == nil {
-		s.accepted = append(s.accepted, p)
-	}
-	s.mu.Unlock()
-	time.Sleep(150 * time.Millisecond)
-	if errors.Is(err, context.DeadlineExceeded) {
-		time.Sleep(usualTimeout)
-	}
-	return err
-}
-
-func (s *simulated) responds(err error) { s.decides(func(posted) error { return err }) }
-
-func (s *simulated) decides(respond func(posted) error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.respond = respond
-}
-
-// returnsBetweenProbes avoids the one moment at which an event can overtake; see admitsProbe.
-func (s *simulated) returnsBetweenProbes() {
-	synctest.Wait()
-	s.dispatcher.mu.Lock()
-	defer s.dispatcher.mu.Unlock()
-	for _, host := range s.dispatcher.queues.hosts {
-		host.probedAt, host.probeInterval = time.Now(), time.Hour
-	}
-	s.responds(nil)
-}
-
-// got lists the accepted events of a room by their peer, or else by their metadata.
-func (s *simulated) got(id string) (list []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, p := range s.accepted {
-		if p.Data.RoomID == id && p.Data.Metadata != nil {
-			list = append(list, fmt.Sprint(p.Data.Metadata))
-		} else if p.Data.RoomID == id {
-			list = append(list, p.Data.PeerID)
-		}
-	}
-	return list
-}
-
-func (s *simulated) leaves(id string, peers ...string) {
-	for _, peer := range peers {
-		s.Deliver(hookURL, room.PeerDisconnected{ID: room.ID(id), Peer: peer})
-	}
-}
-
-func (s *simulated) expect(t *testing.T, id string, want ...string) {
-	t.Helper()
-	if got := s.got(id); !slices.Equal(got, want) {
-		t.Fatalf("room %s: got %.200q, want %q", id, got, want)
-	}
-}
-
-func assertEmpty(t *testing.T, w *Sender) {
-	t.Helper()
-	d := w.dispatcher
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if len(d.queues.urls)+len(d.queues.hosts)+d.queues.waiting+len(d.tracked)+d.trackedBytes != 0 {
-		t.Errorf("left: %+v, and %d tracked", d.queues, len(d.tracked))
-	}
-}
-
 func TestOutagesLoseNothing(t *testing.T) {
-	for _, failure := range []error{&statusError{code: 404}, &statusError{code: 502}, errors.New("refused"), context.DeadlineExceeded} {
-		for _, outage := range []time.Duration{3 * time.Second, 30 * time.Second, 10 * time.Minute} {
+	for _, failure := range []error{&statusError{code: 429}, &statusError{code: 502}, connectError{errors.New("refused")}, context.DeadlineExceeded} {
+		for _, outage := range []time.Duration{3 * time.Second, 30 * time.Second, 10 * time.Minute, time.Hour} {
 			simulate(t, eventlog.Options{}, func(t *testing.T, s *simulated) {
 				s.responds(failure)
 				for i := range 20 {
 					s.leaves(fmt.Sprint(i), "a", "b", "c")
 					time.Sleep(outage / 20)
 				}
-				if b := s.Backlogs(); len(b) != 1 || b[0].Waiting != 60 || b[0].Origin != "http://backend.test" || outage > usualTimeout && b[0].LastError != failure.Error() {
+				if b := s.Backlogs(); len(b) != 1 || b[0].Waiting != 60 || b[0].Origin != "http://backend.test" || outage > 2*usualTimeout && b[0].LastError != failure.Error() {
 					t.Errorf("%+v", b)
 				}
-				s.returnsBetweenProbes()
+				s.responds(nil)
 				time.Sleep(30 * time.Second)
+				if errors.Is(failure, context.DeadlineExceeded) { // requests that began before the return run into the timeout
+					time.Sleep(usualTimeout)
+				}
 				for i := range 20 {
-					s.expect(t, fmt.Sprint(i), "a", "b", "c")
+					s.expectOrder(t, fmt.Sprint(i), "a", "b", "c")
 				}
 				assertEmpty(t, s.Sender)
 			})
@@ -207,7 +101,7 @@ func TestRefusedEventsAreSetAside(t *testing.T) {
 				t.Errorf("%v are set aside", n)
 			}
 			s.responds(nil)
-			time.Sleep(30 * time.Second)
+			time.Sleep(deployTime + time.Minute)
 			s.expect(t, "r", "a", "b", "c", "d", "e", "bad", "bad", "bad")
 			assertEmpty(t, s.Sender)
 		})

@@ -28,10 +28,16 @@ type Options struct {
 	URL    func(room.ID) string
 	Allow  AddressRule  // where webhooks may be sent
 	Logger *slog.Logger // nil: nowhere
-	// Timeout bounds one attempt. Zero: 10 s.
+	// DefaultURL gets the events of rooms without their own URL, also those that were logged under
+	// another default. Empty: they go to that earlier default, if there was one.
+	DefaultURL string
+	// OldURL is an earlier default that release 24202af3 has stored like a room's own URL. DefaultURL
+	// replaces it.
+	OldURL string
+	// Timeout bounds one attempt. Zero: 30 s.
 	Timeout time.Duration
 	// Backoff is the pause after the first failed attempt; it doubles with
-	// each further one, up to 15 times as long. Zero: 1 s.
+	// each further one, up to 15 times as long while the receiver is down. Zero: 1 s.
 	Backoff time.Duration
 	// RetryFor is the age up to which a webhook is retried. Zero: 24 hours.
 	RetryFor time.Duration
@@ -50,6 +56,8 @@ type Options struct {
 	PeerTypes bool
 	// Translator adds webhooks in another format. It may be nil.
 	Translator Translator
+	// TranslatedURLs each get all webhooks of the Translator. None: those go to the URLs of their records.
+	TranslatedURLs []string
 }
 
 // WebhookOptions is the name by which a Sender's options are known outside.
@@ -96,7 +104,7 @@ func New(ctx context.Context, opts Options) *Sender {
 	w.dispatcher = &dispatcher{
 		Options: &w.WebhookOptions, counts: &w.counts, post: w.post, problems: logx.NewRepeats(opts.Logger),
 		group: run.NewGroup(context.WithoutCancel(ctx), "webhooks", opts.Logger), settled: make(chan struct{}, 1),
-		queues: queues{urls: map[string]*urlQueue{}, hosts: map[string]*hostQueue{}}, tracked: map[eventlog.Stamp]*tracked{},
+		queues: newQueues(&w.WebhookOptions), tracked: map[eventlog.Stamp]*tracked{},
 	}
 	w.Log.OnDrop(func(records []eventlog.Record) { w.dispatcher.forget(records, w.drop) })
 	w.metrics = newMetrics(w)
@@ -107,16 +115,30 @@ func New(ctx context.Context, opts Options) *Sender {
 func (w *Sender) Counts() *Counts { return &w.counts }
 
 // Notify is Deliver for an event of a room of this node, with that room's URL.
-func (w *Sender) Notify(e room.Event) { w.Deliver(w.urlOf(e), e) }
+func (w *Sender) Notify(e room.Event) {
+	if url := w.urlOf(e); !w.offer(url, e) && url != "" {
+		w.drop(room.Webhook{URL: url, Room: e.Room()})
+	}
+}
+
+// Observe takes an event that another node posts. A new room ends the retries for the last one with its id.
+func (w *Sender) Observe(e room.Event) {
+	switch e.(type) {
+	case room.RoomCreated:
+		w.dispatcher.observe(e.Room(), notification.RoomBegins, 0)
+	case room.RoomDeleted, room.RoomCrashed:
+		w.dispatcher.observe(e.Room(), notification.RoomEnds, 0)
+	}
+}
 
 // Skip is Notify for an event that is neither logged nor posted.
 func (w *Sender) Skip(e room.Event) { w.urlOf(e) }
 
-// SetURL replaces the URL of a room, or with "" removes it.
+// SetURL replaces the URL of a room, or with "" returns it to the default.
 func (w *Sender) SetURL(id room.ID, url string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.rooms[id] = url
+	w.rooms[id] = w.orDefault(url)
 }
 
 // urlOf keeps the URLs of the rooms that live.
@@ -126,6 +148,9 @@ func (w *Sender) urlOf(e room.Event) string {
 	fresh := created.WebhookURL
 	if begins && fresh == "" && w.URL != nil {
 		fresh = w.URL(id)
+	}
+	if begins {
+		fresh = w.orDefault(fresh)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -140,10 +165,10 @@ func (w *Sender) urlOf(e room.Event) string {
 	return url
 }
 
-// Deliver appends an event to the log, and queues its webhook unless the URL is empty. It does not
-// block. After Close, the webhook is dropped and counted.
+// Deliver appends an event to the log, and queues its webhook. An empty URL means the default. It
+// does not block. After Close, the webhook is dropped and counted.
 func (w *Sender) Deliver(url string, e room.Event) {
-	if !w.Offer(url, e) && url != "" {
+	if url = w.orDefault(url); !w.offer(url, e) && url != "" {
 		w.drop(room.Webhook{URL: url, Room: e.Room()})
 	}
 }
@@ -159,7 +184,9 @@ func (w *Sender) drop(hook room.Webhook) {
 }
 
 // Offer is Deliver, but after Close it reports false and leaves the event to the caller.
-func (w *Sender) Offer(url string, e room.Event) bool {
+func (w *Sender) Offer(url string, e room.Event) bool { return w.offer(w.orDefault(url), e) }
+
+func (w *Sender) offer(url string, e room.Event) bool {
 	if w.closed.Load() {
 		return false
 	}
@@ -170,7 +197,11 @@ func (w *Sender) Offer(url string, e room.Event) bool {
 }
 
 // Append is Deliver for an event that is encoded already.
-func (w *Sender) Append(r eventlog.Record) { w.Adopt(w.Log.Append(r)) }
+func (w *Sender) Append(r eventlog.Record) {
+	for _, r := range w.perReceiver(r) {
+		w.Adopt(w.Log.Append(r))
+	}
+}
 
 // Adopt queues the webhook of a record that the log has.
 func (w *Sender) Adopt(r eventlog.Record) { w.AdoptAfter(r, 0) }
@@ -179,6 +210,8 @@ func (w *Sender) Adopt(r eventlog.Record) { w.AdoptAfter(r, 0) }
 func (w *Sender) AdoptAfter(r eventlog.Record, pause time.Duration) {
 	if r.URL != "" {
 		w.dispatcher.enqueue(r, pause)
+	} else {
+		w.dispatcher.observe(room.ID(r.Room), notification.BoundaryOf(r), r.Time)
 	}
 }
 
@@ -208,7 +241,7 @@ func (o *Options) webhookOf(r eventlog.Record) (hook room.Webhook, ok bool) {
 // Prepare appends an event to the log, and encodes it for Send. It reports false for one that has
 // no URL or no notification, or whose topic is not enabled.
 func (w *Sender) Prepare(url string, e room.Event) (room.Webhook, bool) {
-	r, ok := w.recordOf(url, e)
+	r, ok := w.recordOf(w.orDefault(url), e)
 	if ok {
 		r = w.Log.Append(r)
 	}
@@ -237,14 +270,34 @@ func (w *Sender) prepared(r eventlog.Record) (room.Webhook, bool) {
 // While too many such webhooks wait, Send reports false and never calls done. The webhook is then
 // sent from the event log, or dropped if this node's log lacks it.
 func (w *Sender) Send(ctx context.Context, hook room.Webhook, done func()) (ok bool) {
+	var once sync.Once
+	return w.Follow(ctx, hook, func(state room.WebhookState) {
+		if state >= room.WebhookSetAside {
+			once.Do(done)
+		}
+	})
+}
+
+// Follow is Send that reports each change of the webhook's state. Reports may overtake each other.
+func (w *Sender) Follow(ctx context.Context, hook room.Webhook, report func(room.WebhookState)) (ok bool) {
 	queued := false
 	if !w.closed.Load() {
-		queued, ok = w.dispatcher.track(&tracked{hook, ctx.Done(), done})
+		queued, ok = w.dispatcher.track(&tracked{Webhook: hook, withdrawn: ctx.Done(), report: report})
 	}
 	if !queued {
 		w.drop(hook)
 	}
 	return ok
+}
+
+// Note records in the log what another node reports of a webhook that it sends for this one.
+func (w *Sender) Note(hook room.Webhook, state room.WebhookState) {
+	switch state {
+	case room.WebhookSetAside:
+		w.Log.Refuse(positionOf(hook))
+	case room.WebhookSettled:
+		w.Log.Settle(positionOf(hook), originRun(hook))
+	}
 }
 
 // Flush sends what waits as long as deliveries succeed: it returns when nothing

@@ -250,7 +250,7 @@ func TestAddressRule(t *testing.T) {
 	}
 	rc := startReceiver(t, nil)
 	w := startWebhooks(t, nil, AddressRule{Public: true})
-	if err := w.post(context.Background(), room.Webhook{URL: rc.URL}); !errors.Is(err, errForbidden) || !errors.Is(err, errRefused) {
+	if err := w.post(context.Background(), room.Webhook{URL: rc.URL}); !errors.Is(err, errForbidden) || !errors.Is(err, errPermanent) {
 		t.Error(err)
 	}
 	w.Deliver(rc.URL, room.RoomCreated{ID: "a"})
@@ -277,5 +277,23 @@ func TestSendUntilWithdrawn(t *testing.T) {
 	wait.For(t, "nothing waits", func() bool { return w.dispatcher.left() == 0 && len(done) > 0 })
 	if sent, reported := <-got, <-done; sent == "" || sent != reported || len(got)+len(done) > 0 {
 		t.Errorf("sent %q and %d more, reported %q and %d more", sent, len(got), reported, len(done))
+	}
+}
+
+func TestReceiverHasThirtySeconds(t *testing.T) {
+	if w := startWebhooks(t, nil, AddressRule{}); w.Timeout != 30*time.Second {
+		t.Errorf("the timeout is %v", w.Timeout)
+	}
+}
+
+// Only a request that had a connection can have run a handler.
+func TestNetworkErrorsAreClassified(t *testing.T) {
+	crashing := startReceiver(t, func(int, http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	w := startWebhooks(t, nil, AddressRule{})
+	for url, want := range map[string]verdict{crashing.URL: ambiguous, "http://127.0.0.1:" + testkit.FreePortText(t): unavailable} {
+		err := w.post(t.Context(), room.Webhook{URL: url})
+		if got, _ := judge(err); got != want {
+			t.Errorf("%v: verdict %d, want %d", err, got, want)
+		}
 	}
 }

@@ -22,8 +22,10 @@ func (w *Sender) PrepareTranslated(e room.Event, in room.Room, send bool) (hooks
 		return nil
 	}
 	for _, r := range w.Translator.Translate(e, in, send) {
-		hook, _ := w.prepared(w.Log.Append(r)) // it needs no encoding
-		hooks = append(hooks, hook)
+		for _, r := range w.perReceiver(r) {
+			hook, _ := w.prepared(w.Log.Append(r)) // it needs no encoding
+			hooks = append(hooks, hook)
+		}
 	}
 	return hooks
 }
