@@ -65,9 +65,10 @@ type Local struct {
 	noPeers bool
 	kinds   map[string]component.Kind
 
-	store          *statestore.Store
-	quietEvents    func(Event)
-	webhookChanged func(ID, string)
+	store           *statestore.Store
+	quietEvents     func(Event)
+	suspendsQuietly bool // LocalOptions.QuietEvents is set
+	webhookChanged  func(ID, string)
 
 	rooms       *registry
 	suspended   suspensions
@@ -116,6 +117,7 @@ func NewLocal(opts LocalOptions) *Local {
 	if l.events == nil {
 		l.events = func(Event) {}
 	}
+	l.suspendsQuietly = l.quietEvents != nil
 	if l.quietEvents == nil {
 		l.quietEvents = l.events
 	}

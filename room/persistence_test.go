@@ -219,6 +219,26 @@ func TestWhichRoomsAreStored(t *testing.T) {
 	})
 }
 
+func TestRoomThatExpiresWhileSuspendedIsDeleted(t *testing.T) {
+	for quietly, want := range map[bool]string{true: "[room.PeerDeleted room.RoomDeleted]", false: "[]"} {
+		onSimulatedTime(t, func(t *testing.T) {
+			n := boot(t, t.TempDir())
+			n.create(t, Config{RoomID: "r"})
+			_, err := n.AddPeer(t.Context(), "r", PeerConfig{})
+			must(t, errors.Join(err, n.Moderate(t.Context(), "r", Retain{Until: time.Now().Add(time.Hour)}), n.StopAll(t.Context(), true)))
+			time.Sleep(2 * time.Hour)
+			var events []string
+			n.suspendsQuietly, n.Local.events = quietly, func(e Event) { events = append(events, fmt.Sprintf("%T", e)) }
+			n.Drain(false)
+			synctest.Wait()
+			must(t, n.store.Flush(t.Context()))
+			if fmt.Sprint(events) != want || roomIDs(t, n) != "" || n.store.HasRecords(statestore.Rooms) {
+				t.Errorf("quietly %t: events %v, rooms %q, stored %t", quietly, events, roomIDs(t, n), n.store.HasRecords(statestore.Rooms))
+			}
+		})
+	}
+}
+
 func TestTimersContinueAfterARestart(t *testing.T) {
 	onSimulatedTime(t, func(t *testing.T) {
 		n := boot(t, t.TempDir())

@@ -33,7 +33,7 @@ func (l *Local) Restore(ctx context.Context) ([]ID, error) {
 // restoreAll is called with l.stopping held. After a failure the rooms stay suspended.
 func (l *Local) restoreAll(ctx context.Context) ([]ID, error) {
 	_ = l.store.Flush(ctx) // the store logs the cause, and no change that it lacks was acknowledged
-	rooms, err := StoredRooms(l.store)
+	rooms, err := readRooms(l.store, func(r *StoredRoom) { l.endExpired(ctx, r) })
 	if err != nil {
 		return nil, err
 	}

@@ -85,6 +85,12 @@ func (r *StoredRoom) persistent() bool {
 
 // StoredRooms reads the rooms of a state file, and drops those that are no longer persistent.
 func StoredRooms(store *statestore.Store) (rooms []*StoredRoom, err error) {
+	return readRooms(store, func(r *StoredRoom) { store.Drop(statestore.Rooms, string(r.Config.RoomID)) })
+}
+
+// readRooms returns the rooms that are still persistent, and passes the others to expired.
+func readRooms(store *statestore.Store, expired func(*StoredRoom)) (rooms []*StoredRoom, err error) {
+	var others []*StoredRoom
 	err = store.Groups(statestore.Rooms, func(id string, records []statestore.Record) error {
 		r, err := decodeRoom(records)
 		switch {
@@ -93,10 +99,13 @@ func StoredRooms(store *statestore.Store) (rooms []*StoredRoom, err error) {
 		case r.persistent():
 			rooms = append(rooms, r)
 		default:
-			store.Drop(statestore.Rooms, id)
+			others = append(others, r)
 		}
 		return nil
 	})
+	for _, r := range others { // outside of the read transaction, which may block a write
+		expired(r)
+	}
 	return rooms, err
 }
 

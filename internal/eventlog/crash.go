@@ -1,6 +1,7 @@
 package eventlog
 
 import (
+	"cmp"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -42,3 +43,22 @@ func (l *Log) CrashTime(estimate time.Time) time.Time {
 
 // CrashReported notes that the closing events have been appended.
 func (l *Log) CrashReported() { l.crash.reported.Store(true) }
+
+// stopNote is what a process says to the next one about its stop. Only Close stores it.
+type stopNote struct {
+	found string
+	next  atomic.Pointer[string] // nil: found, because this process has not acted on it
+}
+
+func (n *stopNote) record() []byte {
+	if text := *cmp.Or(n.next.Load(), &n.found); text != "" {
+		return []byte(text)
+	}
+	return nil
+}
+
+// StopNote returns what the previous process has given to SetStopNote.
+func (l *Log) StopNote() string { return l.note.found }
+
+// SetStopNote replaces the note for the next process.
+func (l *Log) SetStopNote(text string) { l.note.next.Store(&text) }

@@ -40,6 +40,7 @@ type Log struct {
 	own      StreamID
 	opened   time.Time
 	crash    crash
+	note     stopNote
 	problems *logx.Repeats
 	writer   *run.Group
 	wake     chan struct{} // one value is enough: a flush takes all changes
@@ -211,7 +212,7 @@ func (l *Log) Close(ctx context.Context) error {
 	err := l.writer.StopAndWait(ctx)
 	if err == nil {
 		l.Flush()
-		l.opts.Store.Update(statestore.Events, logGroup, map[string][]byte{runningName: l.crash.marker()})
+		l.opts.Store.Update(statestore.Events, logGroup, map[string][]byte{runningName: l.crash.marker(), noteName: l.note.record()})
 	}
 	return err
 }

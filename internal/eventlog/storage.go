@@ -20,6 +20,7 @@ const (
 
 	logGroup    = "log"
 	runningName = "running" // exists until Close; see crash
+	noteName    = "note"    // see stopNote
 	evictedName = "evicted" // Usage.EvictedUntil in Unix microseconds
 )
 
@@ -48,6 +49,8 @@ func (l *Log) restoreState(values []statestore.Record) (err error) {
 		switch v.Name {
 		case runningName:
 			l.crash.restore(v.Value)
+		case noteName:
+			l.note.found = string(v.Value)
 		case evictedName:
 			l.evictions.until, err = strconv.ParseInt(string(v.Value), 10, 64)
 		}
@@ -57,7 +60,7 @@ func (l *Log) restoreState(values []statestore.Record) (err error) {
 
 func (l *Log) saveState() {
 	l.opts.Store.Update(statestore.Events, logGroup, map[string][]byte{
-		runningName: []byte("true"), evictedName: strconv.AppendInt(nil, l.evictions.until, 10),
+		runningName: []byte("true"), noteName: nil, evictedName: strconv.AppendInt(nil, l.evictions.until, 10),
 	})
 }
 

@@ -2,35 +2,45 @@ package server
 
 import (
 	"context"
-	"errors"
-	"slices"
+	"maps"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/callreport"
-	"github.com/fjord-media/fjord/internal/eventcluster"
 	"github.com/fjord-media/fjord/internal/eventlog"
 	"github.com/fjord-media/fjord/internal/notification"
 	"github.com/fjord-media/fjord/room"
 )
 
+// The notes that a spanning node leaves in its log when it stops. They are stored. A node's log may lack
+// the last events of other nodes, so without a note it would close again what those have closed.
 const (
-	// survivorWait is how long the other nodes have to report a crash, before the restarted node does.
-	survivorWait = 10 * time.Second
-	// closingRounds bounds the attempts while a node, such as one of Fishjam, cannot say what it has reported.
-	closingRounds = 30
+	stopHandedOver = "handed over" // a node that stayed has the rooms
+	stopLast       = "last"        // no node stayed, and every connection was closed
 )
 
-// previousRun is what the last process with this state file left open. After a crash, the backend
-// gets the events that close it.
+// previousRun is what the log shows as open from before this start. The backend gets the events that
+// close whatever of it no longer exists, regardless of how it ended.
+//
+// A single server does that before its first client. In a cluster, closeInCluster first reads the logs of
+// the other nodes, and Precede covers the rooms that are used before then.
 type previousRun struct {
 	s           *server
-	rooms       notification.Unfinished
-	translated  httpapi.LiveKitUnfinished
 	connections callreport.Interrupted
 	end         time.Time
 	local       map[eventlog.StreamID]bool
-	hadOthers   bool // the log has events of other nodes
+	origins     map[string]bool // the other nodes of which the log has events
+	suspended   map[string]bool // rooms that were open at a graceful stop, and should have been restored
+	expired     map[string]bool // spanning rooms whose last invitation has expired since the stop
+	reached     atomic.Bool     // a client has made a request, so this node is not cut off
+
+	mu         sync.Mutex // taken under the lock of the spanning rooms
+	rooms      notification.Unfinished
+	translated httpapi.LiveKitUnfinished
+	appended   map[string]bool // by event id
+	pending    atomic.Bool     // the closing events are not all in the log yet
 }
 
 // readEventLog restores the call reports and the pending webhooks. It precedes the first event.
@@ -40,23 +50,35 @@ func (s *server) readEventLog() (*previousRun, error) {
 		return nil, err
 	}
 	log := s.events.log
-	p := &previousRun{s: s, rooms: notification.Unfinished{}, connections: connections, end: connections.Alive, local: map[eventlog.StreamID]bool{}}
-	p.translated = httpapi.LiveKitUnfinished{}
-	for _, stream := range log.Streams() {
-		p.local[stream.ID] = stream.Local
-		p.hadOthers = p.hadOthers || !stream.Local
+	p := &previousRun{
+		s: s, connections: connections, end: connections.Alive, local: map[eventlog.StreamID]bool{}, origins: map[string]bool{},
+		suspended: map[string]bool{}, expired: map[string]bool{}, appended: map[string]bool{},
+		rooms: notification.Unfinished{}, translated: httpapi.LiveKitUnfinished{},
 	}
+	p.pending.Store(true)
+	for _, stream := range log.Streams() {
+		if p.local[stream.ID] = stream.Local; !stream.Local {
+			p.origins[stream.Node] = true
+		}
+	}
+	open, inspects := notification.Unfinished{}, p.mayHaveLeftRooms()
 	for r := range log.Read(eventlog.Query{Essential: true}) {
 		if report, ok := notification.ReportOf(r); ok {
 			s.calls.Restore(report, p.local[r.Stream])
 			delete(connections.Reports, report.Connection.ID)
-		} else if log.Crashed() {
-			p.rooms.Add(r)
-			p.translated.Add(r)
+		} else if inspects {
+			open.Add(r)
 		}
 		if at := time.UnixMilli(r.At); p.local[r.Stream] && at.After(p.end) {
 			p.end = at
 		}
+	}
+	for id := range open {
+		p.suspended[id] = true
+	}
+	if log.Crashed() || s.spans() { // connections may be open too
+		p.load(p.suspended)
+		clear(p.suspended)
 	}
 	p.end = log.CrashTime(p.end)
 	s.calls.NoteEviction(log.Usage().EvictedUntil)
@@ -67,85 +89,151 @@ func (s *server) readEventLog() (*previousRun, error) {
 	return p, nil
 }
 
+// mayHaveLeftRooms is false if the previous run has closed its rooms, or other nodes continue them.
+func (p *previousRun) mayHaveLeftRooms() bool {
+	log := p.s.events.log
+	switch {
+	case log.Crashed():
+		return true
+	case log.StopNote() == "": // also after a spanning node of release 24202af3, which closed no connection
+		return p.s.spans() || len(p.origins) == 0
+	}
+	return log.StopNote() == stopLast && !p.s.spans()
+}
+
+// load reads what is open in some rooms, with their tracks and their webhooks in LiveKit's format.
+func (p *previousRun) load(ids map[string]bool) {
+	if len(ids) == 0 {
+		return
+	}
+	log := p.s.events.log
+	rooms, translated := notification.Unfinished{}, httpapi.LiveKitUnfinished{}
+	for r := range log.Read(eventlog.Query{}) {
+		if ids[r.Room] {
+			rooms.Add(r)
+			translated.Add(r)
+		}
+	}
+	if !log.Crashed() && log.StopNote() != "" {
+		for _, open := range rooms {
+			open.KeepJoins(noJoin)
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.Copy(p.rooms, rooms)
+	maps.Copy(p.translated, translated)
+}
+
+func noJoin(eventlog.Record, string) bool { return false }
+
 // close follows the restoration of persistent rooms, and precedes the first client.
 func (p *previousRun) close() {
 	s := p.s
+	s.events.log.SetStopNote("")
 	s.calls.ReportInterrupted(p.connections, s.events.log.Flush)
+	maps.DeleteFunc(p.suspended, func(id string, _ bool) bool { return s.rooms.Has(room.ID(id)) })
+	p.load(p.suspended)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	undecided := map[string]bool{}
 	for id, open := range p.rooms {
 		restored := !s.spans() && s.rooms.Has(room.ID(id))
-		if s.node == nil || restored {
-			open.KeepJoins(func(r eventlog.Record, _ string) bool { return s.node == nil || p.local[r.Stream] })
-			p.report(open, p.translated, restored)
-			delete(p.rooms, id)
+		if s.node != nil && !restored {
+			undecided[id] = true
+			continue
 		}
+		open.KeepJoins(func(r eventlog.Record, _ string) bool { return s.node == nil || p.local[r.Stream] })
+		p.report(open, p.translated, restored)
+		delete(p.rooms, id)
 	}
-	s.frontend.group.Go("crash events", p.closeInCluster)
+	if len(undecided) == 0 {
+		p.finish()
+		return
+	}
+	s.frontend.group.Go("closing events", func(ctx context.Context) error {
+		p.closeInCluster(ctx, undecided)
+		return nil
+	})
 }
 
-func (p *previousRun) report(open *notification.UnfinishedRoom, translated httpapi.LiveKitUnfinished, restored bool) {
-	p.s.frontend.appendAll(translated.Close(open.Last.Room, p.s.began, restored, open.Connected))
-	for _, r := range open.Disconnects(p.end) {
-		p.s.frontend.hooks.Append(r)
-	}
-	if !restored {
-		p.s.frontend.hooks.Append(open.Crash(p.end))
-	}
-}
-
-// closeInCluster covers a crash of all nodes. Otherwise a survivor has reported the rooms, or serves them.
-func (p *previousRun) closeInCluster(ctx context.Context) error {
-	var ids []string
-	for id, open := range p.rooms {
-		if p.local[open.Last.Stream] {
-			ids = append(ids, id)
-		}
-	}
-	for round := 0; len(ids) > 0 && round < closingRounds; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(survivorWait):
-		}
-		// A node that is cut off would report the end of rooms that continue.
-		if !p.s.cluster.CatchingUp() && (!p.hadOthers || len(p.s.cluster.RespondingRuns()) > 0) {
-			round++
-			ids = slices.DeleteFunc(ids, func(id string) bool { return ctx.Err() == nil && p.closeRoom(ctx, id) })
-		}
-	}
-	if len(ids) > 0 {
-		p.s.main.Warn("Some nodes have no event log or do not respond, so rooms that ended in the crash may lack room_crashed", "rooms", len(ids))
-	}
+// finish notes that nothing is left to close. p.mu is held.
+func (p *previousRun) finish() {
+	p.rooms, p.translated, p.appended = nil, nil, nil
+	p.pending.Store(false)
 	p.s.events.log.CrashReported()
-	return nil
 }
 
-// closeRoom reports false if it cannot decide yet.
-func (p *previousRun) closeRoom(ctx context.Context, id string) bool {
-	now, err := p.s.cluster.Anywhere().Get(ctx, room.ID(id))
-	exists := err == nil
-	if exists && p.rooms[id].Empty() || !exists && !errors.Is(err, room.ErrNotFound) {
-		return exists
+// report closes the connections of a room, and the room unless it continues. p.mu is held.
+func (p *previousRun) report(open *notification.UnfinishedRoom, translated httpapi.LiveKitUnfinished, continues bool) {
+	id := open.Last.Room
+	records := append(translated.Close(id, p.s.began, continues, open.Connected), open.Disconnects(p.end)...)
+	if !continues && p.expired[id] {
+		records = append(records, open.Finish(p.s.began, false)...)
+	} else if !continues {
+		records = append(records, open.Finish(p.end, true)...)
 	}
-	rooms := notification.Unfinished{}
-	for page := (eventcluster.Page{More: true}); page.More; {
-		page = p.s.events.replay.Read(ctx, page.Next, id, eventcluster.MaxPage)
-		if len(page.Missing) > 0 {
-			return false
-		}
-		for _, r := range page.Records {
-			rooms.Add(r)
+	for _, r := range records {
+		if !p.appended[r.ID] {
+			p.appended[r.ID] = true
+			p.s.frontend.hooks.Append(r)
 		}
 	}
-	if open := rooms[id]; open != nil {
-		open.KeepJoins(func(r eventlog.Record, peer string) bool {
-			return p.precedesCrash(r) && !slices.ContainsFunc(now.Peers, func(x room.Peer) bool { return x.ID == peer && x.Status == room.Connected })
-		})
-		p.report(open, p.s.unfinishedTranslations(ctx, id), exists || !p.precedesCrash(open.Last))
-	}
-	return true
 }
 
-// precedesCrash is false for the events of a later room with the same id, which another node may have.
-func (p *previousRun) precedesCrash(r eventlog.Record) bool {
-	return p.local[r.Stream] || p.s.spans() && r.At < p.s.began.UnixMilli()
+// Precede is called before this node logs an event, so that an earlier connection or room with the same id
+// is closed first. Nodes have run without a break since a time, and close whatever began after it.
+func (p *previousRun) Precede(e room.Event, since time.Time) {
+	if !p.pending.Load() {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	id := string(e.Room())
+	open := p.rooms[id]
+	if open == nil || open.Last.At >= since.UnixMilli() {
+		return
+	}
+	// The event proves only the end of its own subject. This node may be cut off from a running call.
+	switch e := e.(type) {
+	case room.PeerConnected:
+		p.report(open.Take(e.Peer), p.translated, true)
+	case room.PeerDeleted:
+		p.report(open.Take(e.Peer), p.translated, true)
+	case room.RoomDeleted, room.RoomCrashed:
+		p.report(open, p.translated, true)
+		delete(p.rooms, id)
+	case room.RoomCreated:
+		p.report(open, p.translated, false)
+		delete(p.rooms, id)
+	}
+}
+
+// received takes an event of another node, which may have closed something first.
+func (p *previousRun) received(r eventlog.Record) {
+	if p.pending.Load() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.rooms.End(r)
+	}
+}
+
+// Expired takes the spanning rooms that were not restored because of their invitations. It precedes close.
+func (p *previousRun) Expired(ids []room.ID) {
+	for _, id := range ids {
+		p.expired[string(id)] = true
+	}
+	p.load(p.expired)
+}
+
+// Stopped is called when a spanning node has handed over its rooms, or as one of the last has closed them.
+func (p *previousRun) Stopped(last bool) {
+	if p.pending.Load() { // the next start must look again
+		return
+	}
+	note := stopHandedOver
+	if last {
+		note = stopLast
+	}
+	p.s.events.log.SetStopNote(note)
 }

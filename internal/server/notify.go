@@ -28,6 +28,9 @@ func (f *frontend) subscribe(bus *cluster.Bus) {
 			f.translate(n.Event, false)
 			f.count(n.Event)
 		case n.Own:
+			if !f.server.cfg.Dist.Enabled { // restoring a room may end it
+				f.server.previous.Precede(n.Event, f.server.began)
+			}
 			f.event(n.Event)
 		default:
 			f.hooks.Observe(n.Event)

@@ -76,6 +76,7 @@ type server struct {
 	archive   *archive.Archive
 	calls     *callreport.Service
 	events    *events
+	previous  *previousRun
 	agents    *httpapi.LiveKitAgents // nil without FJ_LIVEKIT_KEYS
 
 	state       *statestore.Store // nil: the node runs in memory
@@ -192,7 +193,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.bus, s.calls = cluster.NewBus(), s.newCallReports()
 	s.frontend.subscribe(s.bus)
 	s.openAgents()
-	previous, err := s.readEventLog()
+	s.previous, err = s.readEventLog()
 	if err != nil {
 		return err
 	}
@@ -215,7 +216,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	}
 	s.started.Store(s.cluster)
 	s.cluster.AwaitRestored(ctx)
-	previous.close()
+	s.previous.close()
 	s.exchangeEvents()
 	s.copyRevocations()
 	s.startAgents()
@@ -241,7 +242,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	if s.cfg.Development {
 		api = devmode.Guard(api, diagnostics.PublicKey(s.cfg), s.log.Slog("http"))
 	}
-	s.serve(api, httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(view))...))
+	s.serve(s.previous.noteRequests(api), httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(view))...))
 	s.main.Info(diagnostics.PortsLine(view.Ports(ctx).Ports))
 	if text := s.cfg.DevelopmentLine(); text != "" { // last, where it is seen, and once the page is served
 		s.main.Info(text)

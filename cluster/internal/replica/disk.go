@@ -183,6 +183,9 @@ func (r *Replica) Restore(id room.ID, records map[string][]byte) error {
 	}
 	r.clock = max(r.clock, clock)
 	if header.OnDisks <= r.world.Now().UnixMilli() {
+		if header.visible() {
+			r.expired = append(r.expired, id)
+		}
 		r.disk.Replace(id, nil)
 		return nil
 	}
@@ -202,6 +205,13 @@ func (r *Replica) Restore(id room.ID, records map[string][]byte) error {
 		s.saved.has(name, value)
 	}
 	return nil
+}
+
+// TakeExpired returns the rooms that Restore has dropped because their invitations have expired. It
+// reports no event for them: the disk may be old, and the other nodes have dropped their tombstones too.
+func (r *Replica) TakeExpired() (ids []room.ID) {
+	ids, r.expired = r.expired, nil
+	return ids
 }
 
 // formerRun names a run of this node that has ended.

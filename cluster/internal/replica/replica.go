@@ -48,6 +48,8 @@ type Member struct {
 	Resumes []string `json:",omitzero"`
 	// HostTools says that it enforces Meeting and the marks of package admit. Release 915440e2 does not.
 	HostTools bool `json:",omitzero"`
+	// Closes says that it takes part in a LastStop. Release 24202af3 does not.
+	Closes bool `json:",omitzero"`
 
 	// The receiver measures the RTT without queues and with them. 0: unknown.
 	RTT, ResponseTime time.Duration `json:"-"`
@@ -61,9 +63,10 @@ type Replica struct {
 	rooms map[room.ID]*state
 	schedule
 	tombstones
-	disk   Disk // nil: none
-	stored storedTombstones
-	since  int64 // see Since
+	disk    Disk // nil: none
+	stored  storedTombstones
+	since   int64     // see Since
+	expired []room.ID // see TakeExpired
 
 	streams    map[Node]*stream
 	ticket     Ticket // the last one issued

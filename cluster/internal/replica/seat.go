@@ -99,9 +99,7 @@ func (s *state) endInterruptions(now time.Time) {
 		if p := s.seated[peer]; !p.Interrupted {
 			delete(s.interrupted, peer)
 		} else if now.Sub(since) >= ReconnectWait {
-			p.Connected, p.Interrupted, p.Tracks, p.Version = false, false, nil, p.Version+1
-			p.Reason = room.NodeLost
-			s.seated[peer] = p
+			s.seated[peer] = p.lost()
 		}
 	}
 }
@@ -156,10 +154,7 @@ func (r *Replica) Seated(id room.ID, peer string) (p Peer, stays bool) {
 func (r *Replica) disown(s *state) {
 	for id, p := range s.peers {
 		if _, known := s.seated[id]; !known && p.connected() && p.Presence.Seat == r.self {
-			ended := p.Presence
-			ended.Connected, ended.Interrupted, ended.Tracks, ended.Version = false, false, nil, ended.Version+1
-			ended.Reason = room.NodeLost
-			s.seated[id] = ended
+			s.seated[id] = p.Presence.lost()
 		}
 	}
 }

@@ -54,6 +54,7 @@ type simNode struct {
 	proven   map[Node]bool
 	latest   map[string]Node    // the last run of each name that it has connected to
 	sockets  map[[2]string]bool // by room and peer
+	exited   bool               // it has said goodbye
 	heard    listener
 	metrics  listener
 	events   []room.Event // as its listeners have heard them
@@ -93,6 +94,9 @@ func (s *sim) start(i int) *simNode {
 func (n *simNode) Now() time.Time   { return n.sim.now.Add(n.skew) }
 func (n *simNode) Dead(o Node) bool { return n.proven[o] || n.Ended(o) }
 func (n *simNode) Ended(o Node) bool {
+	if slices.ContainsFunc(n.sim.nodes, func(x *simNode) bool { return x != nil && x.exited && x.self == o }) {
+		return true
+	}
 	return n.latest[o.Name()] != "" && n.latest[o.Name()] != o && n.Lost(o)
 }
 func (n *simNode) Changed(room.ID)        {}
@@ -140,7 +144,7 @@ func (s *sim) relink() {
 	for _, n := range s.nodes {
 		view := map[Node]Member{}
 		for _, o := range hears(n) {
-			m := Member{Draining: o.draining, Confirms: true, HostTools: true, Starting: o.starting, Since: o.Since(), RTT: o.rtt, ResponseTime: o.rtt}
+			m := Member{Draining: o.draining, Confirms: true, HostTools: true, Closes: true, Starting: o.starting, Since: o.Since(), RTT: o.rtt, ResponseTime: o.rtt}
 			for _, third := range hears(o) {
 				m.Hears = append(m.Hears, third.self)
 			}

@@ -120,8 +120,17 @@ func (r *Replica) giveUp(s *state, state *peerState, now time.Time) {
 		r.wake(s, now.Add(retryPeriod))
 		return
 	}
+	r.disconnectLost(s, state, now)
+}
+
+// disconnectLost ends a connection in place of its media node, which refutes that if it returns.
+func (r *Replica) disconnectLost(s *state, state *peerState, now time.Time) {
+	p := state.Peer
 	p.Presence.Connected, p.Presence.Tracks, p.Presence.Reason = false, nil, room.NodeLost
 	p.Presence.Doubts++
+	if r.world.Ended(p.Presence.Seat) { // after its goodbye its process still runs, and must not refute this
+		p.Presence.Version++
+	}
 	p.DisconnectedAt = now.UnixMilli()
 	state.givenUp = p.Presence.Generation
 	r.commit(s.Header, p)

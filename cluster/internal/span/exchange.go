@@ -119,7 +119,7 @@ func (s *Service) receiveLocked(m *member, e envelope) {
 	case e.Beat != nil && !e.Welcome:
 		s.replica.Heartbeat(m.node)
 	}
-	if e.Replica != nil {
+	if e.Replica != nil && (e.Replica.Report == nil || !s.left) { // the next owner takes the report
 		s.replica.Receive(m.node, *e.Replica)
 	}
 	if e.Release != nil {

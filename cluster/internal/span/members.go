@@ -194,7 +194,7 @@ func (s *Service) ownBeat() *beat {
 	b := &beat{
 		Member: replica.Member{
 			Hears: slices.Sorted(maps.Keys(s.members.heard)), Draining: s.Draining(), Confirms: true, Starting: !s.ready, Stopping: s.stopping,
-			Since: s.replica.Since(), Resumes: s.opts.Local.ComponentTypes(), HostTools: true,
+			Since: s.replica.Since(), Resumes: s.opts.Local.ComponentTypes(), HostTools: true, Closes: true,
 		},
 		Region: s.opts.Region, Address: s.opts.Address, Load: s.opts.Local.Usage().ForwardedTracks,
 		Subscriptions: true, Markers: true, Relays: true, Pending: s.members.pending,

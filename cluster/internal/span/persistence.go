@@ -43,6 +43,7 @@ func (s *Service) restore() error {
 	if err != nil {
 		return err
 	}
+	s.closer().Expired(s.replica.TakeExpired())
 	others, err := room.StoredRooms(store)
 	for _, r := range others {
 		s.replica.Import(r)

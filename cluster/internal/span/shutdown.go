@@ -88,13 +88,13 @@ func (s *Service) hasOnlyCopy() bool {
 	return !s.replica.Empty() && !s.isLast()
 }
 
-// Leave hands this node's rooms to the others and sends its clients there. On the last node the
-// rooms end, unless they are persistent. The local rooms are to be stopped next.
+// Leave hands this node's rooms to the others and sends its clients there. On the last node all
+// connections end, and so do the rooms that are not persistent. The local rooms are to be stopped next.
 func (s *Service) Leave(crashed bool) {
 	locked(s, func() bool { s.stopping = true; return true })
 	deadline := time.Now().Add(handOverLimit)
 	s.Evacuate(crashed)
-	for locked(s, func() bool { return s.endRoomsIfLast(crashed) }) && time.Now().Before(deadline) {
+	for locked(s, func() bool { return s.closeIfLast(crashed) }) && time.Now().Before(deadline) {
 		time.Sleep(busyTick)
 	}
 	for s.mover != nil && s.mover.SendingPackets() && time.Now().Before(deadline) { // their senders have moved
@@ -108,26 +108,13 @@ func (s *Service) Leave(crashed bool) {
 	s.links.send(envelope{Goodbye: true}, s.members.names()...)
 }
 
-// endRoomsIfLast covers nodes that stop at the same time, and have handed rooms to each other before
-// they knew it. It reports whether such a node still owns rooms. s.mu is held.
-func (s *Service) endRoomsIfLast(crashed bool) (waits bool) {
-	if !s.isLast() {
-		return false
-	}
-	first := s.members.rank(s.opts.Self) == 0 // it ends the rooms of nodes that have exited
-	exited := map[replica.Node]bool{}
-	for _, n := range s.opts.Members.Select(func(n *membership.Node) bool { return n.Stopped }) {
-		exited[runOf(n)] = true
-	}
-	for _, id := range s.replica.Select(func(id room.ID, owner replica.Node) bool {
-		if s.replica.Persistent(id) {
-			return false
-		}
-		_, heard := s.members.heard[owner]
-		waits = waits || heard || exited[owner] && !first
-		return owner == s.opts.Self || exited[owner] && first
-	}) {
-		_ = s.replica.Delete(id, crashed) // it exists
+// closeIfLast also covers nodes that stop at the same time, and have handed rooms to each other before
+// they knew it. It reports whether such a node has yet to close something. s.mu is held.
+func (s *Service) closeIfLast(crashed bool) (waits bool) {
+	last := s.isLast()
+	waits = last && s.replica.Close(replica.LastStop{Crashed: crashed, First: s.members.rank(s.opts.Self) == 0})
+	if !waits {
+		s.closer().Stopped(last)
 	}
 	return waits
 }

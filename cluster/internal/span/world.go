@@ -57,6 +57,7 @@ func (w world) Notify(n replica.Notification) {
 	}
 	if n.To&replica.Webhook != 0 { // this node has made the change
 		w.logEvent(n.Event)
+		w.closer().Precede(n.Event, time.UnixMicro(w.replica.Since()))
 	}
 	w.addWebhook(n)
 	w.opts.Notify(n)

@@ -18,8 +18,9 @@ type Unfinished map[string]map[string]beginning
 
 type beginning struct {
 	notice
-	url string
-	at  time.Time
+	url    string
+	at     time.Time
+	tracks []*lkpb.WebhookEvent // the track_published of each that has no track_unpublished
 }
 
 // Add takes the next record, of any kind.
@@ -33,11 +34,19 @@ func (u Unfinished) Add(r eventlog.Record) {
 		if u[r.Room] == nil {
 			u[r.Room] = map[string]beginning{}
 		}
-		b := beginning{notice{e, string(r.Detail)}, r.URL, time.UnixMilli(r.At)}
+		b := beginning{notice: notice{e, string(r.Detail)}, url: r.URL, at: time.UnixMilli(r.At)}
 		if _, started := u[r.Room][""]; !started { // a room can be older than the log's retention
 			u[r.Room][""] = b
 		}
 		u[r.Room][identity] = b
+	case trackPublished, trackUnpublished:
+		if b, joined := u[r.Room][identity]; joined && identity != "" {
+			b.tracks = slices.DeleteFunc(b.tracks, func(t *lkpb.WebhookEvent) bool { return t.GetTrack().GetSid() == e.GetTrack().GetSid() })
+			if e.Event == trackPublished {
+				b.tracks = append(b.tracks, e)
+			}
+			u[r.Room][identity] = b
+		}
 	case participantLeft:
 		delete(u[r.Room], identity)
 	case roomFinished:
@@ -53,13 +62,20 @@ func (u Unfinished) Close(id string, crash time.Time, continues bool, left func(
 		if b.at.After(crash) || continues && (identity == "" || !left(b.peer)) {
 			continue
 		}
+		for _, t := range b.tracks {
+			end := notice{WebhookEvent: &lkpb.WebhookEvent{Event: trackUnpublished, Room: t.Room, Participant: t.Participant, Track: t.Track}}
+			records = append(records, end.record(room.ID(id), b.url, end.Event+t.Id, crash))
+		}
 		end := notice{&lkpb.WebhookEvent{Event: roomFinished, Room: b.Room}, b.peer}
 		if end.Room.NumParticipants, end.Room.NumPublishers = 0, 0; identity != "" {
 			end.Event, end.Participant = participantLeft, b.Participant
 			end.Participant.State, end.Participant.DisconnectReason = lkpb.ParticipantInfo_DISCONNECTED, reasonOf(room.NodeLost)
 		}
 		records = append(records, end.record(room.ID(id), b.url, end.Event+b.Id, crash))
+		delete(u[id], identity)
 	}
-	delete(u, id)
+	if !continues {
+		delete(u, id)
+	}
 	return records
 }

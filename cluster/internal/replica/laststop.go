@@ -1,0 +1,73 @@
+package replica
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+// LastStop describes a stop after which no node runs. Several nodes may be part of it.
+type LastStop struct {
+	Crashed bool // rooms end with RoomCrashed
+	First   bool // of the nodes that stop, this one takes the rooms of those that are dead
+}
+
+// Close ends what no disk keeps: the rooms that are not persistent, and the connections in the others.
+// Each room's owner makes the changes, so each is reported once. The caller repeats Close while it
+// reports that another node of the stop has yet to do its part.
+func (r *Replica) Close(stop LastStop) (waits bool) {
+	pending := func(n Node) bool { // another call, here or on another node, closes what n has
+		_, heard := r.world.Heard()[n]
+		return heard || r.world.Dead(n)
+	}
+	for _, s := range slices.Clone(r.order) {
+		if !s.visible() {
+			continue
+		}
+		owner := s.Home.Value
+		ours := owner == r.self || stop.First && r.world.Dead(owner)
+		switch {
+		case r.Persistent(s.ID):
+			r.closeConnections(s, ours)
+			for mediaNode := range s.seats() {
+				waits = waits || pending(s.Home.Value) || pending(mediaNode)
+			}
+		case ours:
+			_ = r.Delete(s.ID, stop.Crashed) // it exists
+		default:
+			waits = waits || pending(owner)
+		}
+	}
+	return waits
+}
+
+// closeConnections leaves those of a running media node to that node, which would refute their end.
+func (r *Replica) closeConnections(s *state, ours bool) {
+	if ours && s.Home.Value != r.self && len(s.seats()) > 0 {
+		r.moveHome(s, r.self)
+	}
+	// An owner of an earlier release takes reports also after its goodbye, as does its successor.
+	owner := s.Home.Value
+	if owner != r.self && (!r.world.Heard()[owner].Closes || r.world.Dead(owner)) {
+		return
+	}
+	for _, peer := range slices.Sorted(maps.Keys(s.seated)) {
+		if p := s.seated[peer]; p.Connected {
+			s.seated[peer] = p.lost()
+			r.report(s, peer)
+		}
+	}
+	for _, p := range s.sorted() {
+		if owner == r.self && p.connected() && r.world.Dead(p.Presence.Seat) {
+			r.disconnectLost(s, p, r.world.Now())
+		}
+	}
+}
+
+// lost is a media node's next record of a connection that has ended through no fault of its client.
+func (p Presence) lost() Presence {
+	p.Connected, p.Interrupted, p.Tracks, p.Reason = false, false, nil, room.NodeLost
+	p.Version++
+	return p
+}

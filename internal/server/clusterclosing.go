@@ -1,0 +1,172 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/eventcluster"
+	"github.com/fjord-media/fjord/internal/eventlog"
+	"github.com/fjord-media/fjord/internal/notification"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	// survivorWait is how long the other nodes have to report a crash, before the restarted node does.
+	survivorWait = 10 * time.Second
+	// absenceWait is how long the nodes of the previous run have to return with their logs.
+	absenceWait = 70 * time.Second
+	// closingRounds bounds the attempts while a node, such as one of Fishjam, cannot say what it has reported.
+	closingRounds = 30
+)
+
+// closingView is what decides whether a node may close rooms now.
+type closingView struct {
+	self       string
+	origins    map[string]bool   // see previousRun
+	responding map[string]uint32 // by name
+	reached    bool
+	running    time.Duration
+}
+
+// decides is false while an absent node may have closed the rooms, or may still serve them. A node
+// that neither nodes nor clients reach is more likely cut off itself.
+func (v closingView) decides() bool {
+	for name := range v.origins {
+		if _, responds := v.responding[name]; !responds && name != v.self {
+			return v.running >= absenceWait && (v.reached || len(v.responding) > 0)
+		}
+	}
+	return true
+}
+
+// turn is the first round in which this node closes what another node has logged. The nodes take
+// turns by name, and each finds the events of the earlier ones in the log.
+func (v closingView) turn() int {
+	turn := 1
+	for name := range v.responding {
+		if name < v.self {
+			turn++
+		}
+	}
+	return turn
+}
+
+// closeInCluster covers the end of all nodes. Otherwise a survivor has reported the rooms, or serves them.
+func (p *previousRun) closeInCluster(ctx context.Context, ids map[string]bool) {
+	s := p.s
+	for round, turn := 0, 0; len(ids) > 0 && round < turn+closingRounds; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(survivorWait):
+		}
+		view := closingView{s.name(), p.origins, s.cluster.RespondingRuns(), p.reached.Load(), time.Since(s.began)}
+		if s.cluster.CatchingUp() || !view.decides() {
+			continue
+		}
+		turn = view.turn()
+		maps.DeleteFunc(ids, func(id string, _ bool) bool { return ctx.Err() == nil && p.closeRoom(ctx, id, round >= turn) })
+		round++
+	}
+	if ctx.Err() != nil {
+		return
+	}
+	if len(ids) > 0 {
+		s.main.Warn("Some nodes have no event log or do not respond, so rooms that ended in the crash may lack room_crashed", "rooms", len(ids))
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.finish()
+}
+
+// closeRoom reports false if it cannot decide yet. With forOthers it also closes what other nodes have logged.
+func (p *previousRun) closeRoom(ctx context.Context, id string, forOthers bool) bool {
+	now, err := p.s.cluster.Anywhere().Get(ctx, room.ID(id))
+	exists := err == nil
+	if !exists && !errors.Is(err, room.ErrNotFound) {
+		return false
+	}
+	// A later room may have the same id. Only a spanning room continues on another node.
+	earlier := func(r eventlog.Record) bool {
+		return p.local[r.Stream] || r.At < p.s.began.UnixMilli() && (p.s.spans() || !exists)
+	}
+	ended := func(r eventlog.Record, peer string) bool {
+		return earlier(r) && !slices.ContainsFunc(now.Peers, func(x room.Peer) bool { return x.ID == peer && x.Status == room.Connected })
+	}
+	if exists && !p.hasEnded(id, ended) {
+		p.forget(id)
+		return true
+	}
+	open, complete := p.s.unfinishedRoom(ctx, id)
+	if !complete {
+		return false
+	}
+	if open != nil {
+		open.KeepJoins(ended)
+	}
+	continues := open == nil || exists || !earlier(open.Last)
+	due := open != nil && (!continues || !open.Empty())
+	if due && !forOthers && !p.local[open.Latest().Stream] {
+		return false
+	}
+	if !due {
+		p.forget(id)
+		return true
+	}
+	translated := p.s.unfinishedTranslations(ctx, id)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.report(open, translated, continues)
+	delete(p.rooms, id)
+	return true
+}
+
+// hasEnded reports whether this node's log lacks the end of a connection that has ended. That saves
+// reading the logs of all nodes for most rooms.
+func (p *previousRun) hasEnded(id string, ended func(eventlog.Record, string) bool) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	open := p.rooms[id]
+	if open != nil {
+		open.KeepJoins(ended)
+	}
+	return open != nil && !open.Empty()
+}
+
+func (p *previousRun) forget(id string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.rooms, id)
+}
+
+// unfinishedRoom reads the logs of all nodes. open is nil if they have the room's end.
+func (s *server) unfinishedRoom(ctx context.Context, id string) (open *notification.UnfinishedRoom, complete bool) {
+	rooms := notification.Unfinished{}
+	for page := (eventcluster.Page{More: true}); page.More; {
+		page = s.events.replay.Read(ctx, page.Next, id, eventcluster.MaxPage)
+		if len(page.Missing) > 0 {
+			return nil, false
+		}
+		for _, r := range page.Records {
+			rooms.Add(r)
+		}
+	}
+	return rooms[id], true
+}
+
+// noteRequests ignores health checks, which also come from the node's own machine.
+func (p *previousRun) noteRequests(next http.Handler) http.Handler {
+	if !p.pending.Load() {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !p.reached.Load() && !slices.Contains([]string{"/livez", "/readyz", "/health"}, r.URL.Path) {
+			p.reached.Store(true)
+		}
+		next.ServeHTTP(w, r)
+	})
+}
