@@ -18,6 +18,7 @@ const (
 	RoomBegins  Boundary = iota + 1
 	RoomResumes          // after a restart
 	RoomEnds
+	RoomCrashes // a persistent room may resume
 )
 
 // BoundaryOf classifies a record.
@@ -39,8 +40,10 @@ func BoundaryOfBody(body []byte) Boundary {
 		switch TypeOf(body) {
 		case "room_created", "room_started":
 			return RoomBegins
-		case "room_deleted", "room_crashed", "room_finished":
+		case "room_deleted", "room_finished":
 			return RoomEnds
+		case "room_crashed":
+			return RoomCrashes
 		}
 		return 0
 	}
@@ -49,8 +52,10 @@ func BoundaryOfBody(body []byte) Boundary {
 	switch m.GetContent().(type) {
 	case *pb.ServerMessage_RoomCreated_:
 		return RoomBegins
-	case *pb.ServerMessage_RoomDeleted_, *pb.ServerMessage_RoomCrashed_:
+	case *pb.ServerMessage_RoomDeleted_:
 		return RoomEnds
+	case *pb.ServerMessage_RoomCrashed_:
+		return RoomCrashes
 	}
 	return 0
 }

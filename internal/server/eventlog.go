@@ -41,6 +41,7 @@ func (s *server) openEvents(ctx context.Context) error {
 		log: log, replay: eventcluster.Replay{Log: log, Cluster: otherNodes{s}}, group: run.NewGroup(context.WithoutCancel(ctx), "events", logger),
 		copier: eventcluster.NewCopier(eventcluster.Options{Log: log, Cluster: otherNodes{s}, Margin: s.margin, Logger: logger, Received: func(r eventlog.Record) {
 			s.previous.received(r)
+			s.frontend.hooks.ObserveRecord(r)
 			if report, ok := notification.ReportOf(r); ok {
 				s.calls.EndedElsewhere(report)
 			}

@@ -295,6 +295,25 @@ func TestRoomThatContinuesKeepsItsRetries(t *testing.T) {
 	})
 }
 
+// This node has adopted the webhooks of a room whose id returns on another node.
+func TestRoomReturnsElsewhereAfterACrash(t *testing.T) {
+	for restored, want := range map[bool][]string{true: {"a"}, false: nil} {
+		simulate(t, eventlog.Options{}, func(t *testing.T, s *simulated) {
+			s.responds(status(404))
+			s.leaves("r", "a")
+			s.send(room.RoomCrashed{ID: "r"})
+			time.Sleep(time.Minute)
+			s.Observe(room.RoomCreated{ID: "r"})
+			r, _ := s.recordOf("", room.RoomCreated{ID: "r", Restored: restored})
+			s.ObserveRecord(s.Log.Append(r))
+			s.responds(nil)
+			time.Sleep(time.Minute)
+			s.expect(t, "r", want...)
+			assertEmpty(t, s.Sender)
+		})
+	}
+}
+
 func TestRestartContinuesTheBackoff(t *testing.T) {
 	inEachSetup(t, false, func(t *testing.T, s *simulated) {
 		s.refuses(status(400))

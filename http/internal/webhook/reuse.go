@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"slices"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/eventlog"
 	"github.com/fjord-media/fjord/internal/notification"
@@ -14,6 +15,7 @@ type roomLife struct {
 	queues []*roomQueue
 	// In Unix microseconds:
 	latest, endedAt, begunAt, replacedAt int64
+	crashes                              []int64 // since begunAt
 
 	recalled bool // the log has been searched for its boundaries
 }
@@ -21,40 +23,77 @@ type roomLife struct {
 // replaced reports whether an event belongs to an earlier room with the id.
 func (l *roomLife) replaced(s eventlog.Stamp) bool { return s.Time < l.replacedAt }
 
-// observe takes a boundary of a room, at a time or with 0 after all its known events.
-func (d *dispatcher) observe(id room.ID, b notification.Boundary, at int64) {
-	if b == 0 {
-		return
+// Observe takes an event that another node posts. A new room ends the retries for the last one with its id.
+func (w *Sender) Observe(e room.Event) {
+	d := w.dispatcher
+	switch e.(type) {
+	case room.RoomCreated:
+		d.withLife(e.Room(), d.announced)
+	case room.RoomDeleted:
+		d.withLife(e.Room(), func(l *roomLife) {
+			l.crashes = nil
+			d.cross(l, notification.RoomEnds, l.latest+1)
+		})
+	case room.RoomCrashed:
+		d.withLife(e.Room(), func(l *roomLife) { d.cross(l, notification.RoomCrashes, l.latest+1) })
 	}
+}
+
+// ObserveRecord is Observe for a record, which also says whether its room was restored.
+func (w *Sender) ObserveRecord(r eventlog.Record) {
+	if b := notification.BoundaryOf(r); b != 0 {
+		w.dispatcher.withLife(room.ID(r.Room), func(l *roomLife) {
+			w.dispatcher.cross(l, b, min(r.Time, max(time.Now().UnixMicro(), l.latest)+1)) // its node's clock may be ahead
+		})
+	}
+}
+
+// withLife calls fn with mu held, if events of the room wait.
+func (d *dispatcher) withLife(id room.ID, fn func(*roomLife)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if l := d.queues.lives[id]; l != nil {
-		if at == 0 {
-			at = l.latest + 1
-		}
-		d.cross(l, b, at)
+		fn(l)
 		d.reportSoon()
 	}
+}
+
+// announced takes a room of another node. After a crash it may be the restored room, which only its
+// record reveals. Until then, only the refused events that would misinform the receiver in either
+// case end: room_crashed, and those in LiveKit's format, which would follow room_started.
+func (d *dispatcher) announced(l *roomLife) {
+	if len(l.crashes) == 0 {
+		d.cross(l, notification.RoomBegins, l.latest+1)
+		return
+	}
+	d.endRefused(l, func(q *roomQueue, f *failure) bool { return q.ordered || slices.Contains(l.crashes, f.Time) })
 }
 
 // cross ends the refused events of a replaced room. Its other events wait for a receiver that is down,
 // and are still delivered in order.
 func (d *dispatcher) cross(l *roomLife, b notification.Boundary, at int64) {
 	l.latest = max(l.latest, at)
-	if b == notification.RoomEnds {
+	if b == notification.RoomCrashes && at > l.begunAt && !slices.Contains(l.crashes, at) {
+		l.crashes = append(l.crashes, at)
+	}
+	if b == notification.RoomEnds || b == notification.RoomCrashes {
 		l.endedAt = max(l.endedAt, at)
 	}
 	if b == 0 || at <= l.endedAt || l.endedAt <= l.begunAt {
 		return
 	}
-	if l.begunAt = at; b == notification.RoomResumes {
-		return
+	l.begunAt, l.crashes = at, nil
+	if b == notification.RoomBegins {
+		l.replacedAt = at
+		d.endRefused(l, func(_ *roomQueue, f *failure) bool { return l.replaced(f.Stamp) })
 	}
-	l.replacedAt = at
+}
+
+func (d *dispatcher) endRefused(l *roomLife, which func(*roomQueue, *failure) bool) {
 	for _, q := range l.queues {
 		var ended failures
 		for _, f := range q.failed {
-			if f.refusals > 0 && l.replaced(f.Stamp) && !q.inFlight(f.Stamp) {
+			if f.refusals > 0 && which(q, f) {
 				ended = append(ended, f)
 			}
 		}

@@ -121,16 +121,6 @@ func (w *Sender) Notify(e room.Event) {
 	}
 }
 
-// Observe takes an event that another node posts. A new room ends the retries for the last one with its id.
-func (w *Sender) Observe(e room.Event) {
-	switch e.(type) {
-	case room.RoomCreated:
-		w.dispatcher.observe(e.Room(), notification.RoomBegins, 0)
-	case room.RoomDeleted, room.RoomCrashed:
-		w.dispatcher.observe(e.Room(), notification.RoomEnds, 0)
-	}
-}
-
 // Skip is Notify for an event that is neither logged nor posted.
 func (w *Sender) Skip(e room.Event) { w.urlOf(e) }
 
@@ -211,7 +201,7 @@ func (w *Sender) AdoptAfter(r eventlog.Record, pause time.Duration) {
 	if r.URL != "" {
 		w.dispatcher.enqueue(r, pause)
 	} else {
-		w.dispatcher.observe(room.ID(r.Room), notification.BoundaryOf(r), r.Time)
+		w.ObserveRecord(r)
 	}
 }
 

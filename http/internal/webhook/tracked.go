@@ -40,10 +40,10 @@ func (d *dispatcher) track(t *tracked) (queued, isTracked bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.clock = max(d.clock+1, time.Now().UnixMicro())
-	if l := d.queues.lives[t.Room]; l != nil {
-		d.clock = max(d.clock, l.latest+1)
-	}
 	s := eventlog.Stamp{Position: positionOf(t.Webhook), Time: d.clock}
+	if l := d.queues.lives[t.Room]; l != nil {
+		s.Time = max(s.Time, l.latest+1)
+	}
 	logged, limit := d.Log.Pending(s.Position), maxTracked
 	if !logged { // there must be space for the outboxes of lost nodes
 		limit *= 4
