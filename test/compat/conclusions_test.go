@@ -28,24 +28,27 @@ type scenario struct {
 // scenarios lists the longest ones first, because they start in this order.
 func scenarios() []scenario {
 	restarts := []interruption{restart, kill}
-	all := []layout{single, routingOff, transparent, spanning}
-	// Spanning rooms have their own path for webhooks. The other clusters share that of a single server.
-	senders := []layout{single, spanning}
-	if testkit.Soak() {
-		senders = all
+	// layouts returns those for CI, or every layout in make soak. Spanning rooms have their own path
+	// for webhooks, and the other clusters share that of a single server.
+	layouts := func(short ...layout) []layout {
+		if testkit.Soak() {
+			return []layout{single, routingOff, transparent, spanning}
+		}
+		return short
 	}
+	clusters := slices.DeleteFunc(layouts(routingOff, transparent), func(l layout) bool { return l == single })
 	return []scenario{
 		{"slow receiver", slowReceiver, []layout{single}, restarts},
+		{"selective receiver", selectiveReceiver, layouts(single, spanning), restarts},
 		{"recreate after room_crashed", recreateAfterCrash, []layout{routingOff, transparent}, restarts},
-		{"reused room ids", reusedRoomIDs, senders, restarts},
-		{"delete during an outage", deleteDuringOutage, []layout{routingOff, transparent, spanning}, restarts},
-		{"selective receiver", selectiveReceiver, senders, restarts},
-		{"redirecting receiver", redirectingReceiver, senders, restarts},
-		{"plain receiver", plainReceiver, senders, restarts},
+		{"reused room ids", reusedRoomIDs, layouts(single, spanning), restarts},
+		{"delete during an outage", deleteDuringOutage, clusters, restarts},
+		{"redirecting receiver", redirectingReceiver, layouts(single), restarts},
 		{"plain receiver", plainReceiver, []layout{spanning}, []interruption{upgrade}},
+		{"plain receiver", plainReceiver, layouts(single), restarts},
 		{"get then create", getThenCreate, []layout{spanning}, []interruption{freeze}},
-		{"get then create", getThenCreate, []layout{transparent, spanning}, []interruption{upgrade}},
-		{"get then create", getThenCreate, all, restarts},
+		{"get then create", getThenCreate, []layout{transparent}, []interruption{upgrade}},
+		{"get then create", getThenCreate, layouts(single, transparent, spanning), restarts},
 	}
 }
 

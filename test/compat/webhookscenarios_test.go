@@ -14,7 +14,8 @@ func plainReceiver(r *trial) { trackAttendance(r, habits{}, 2) }
 // selectiveReceiver responds with 400 to the types that it has no clause for, as Phoenix does.
 func selectiveReceiver(r *trial) {
 	trackAttendance(r, habits{refuse: func(e event) int {
-		if e.kind == "peer_connected" || e.kind == "peer_disconnected" {
+		switch e.kind {
+		case "peer_connected", "peer_disconnected", "peer_deleted": // a room that ends sends only the last
 			return 0
 		}
 		return http.StatusBadRequest
