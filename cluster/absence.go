@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/tombstone"
@@ -34,11 +35,13 @@ const clockTolerance = 250 * time.Millisecond
 // absence reconciles the rooms of nodes that were absent. A nil one does nothing.
 type absence struct {
 	*Router
-	table   *tombstone.Table
-	rooms   *room.Local
-	askAll  func(ctx context.Context, request string, args []byte) []Answer
-	moved   func(owner string, id room.ID) // notifies the other nodes
-	waiting chan struct{}                  // closed when awaitCluster takes longer than a start should
+	table  *tombstone.Table
+	rooms  *room.Local
+	askAll func(ctx context.Context, request string, args []byte) []Answer
+	moved  func(owner string, id room.ID) // notifies the other nodes
+	// rejoining is true from the start of a node that was in a cluster until it has reached that cluster.
+	rejoining atomic.Bool
+	waiting   chan struct{} // closed when awaitCluster takes longer than a start should
 }
 
 type tombstoneEntry struct {
@@ -52,15 +55,20 @@ func newAbsence(c *Cluster, opts Options) (*absence, error) {
 		return nil, nil //nolint:nilnil // the replica has tombstones of its own
 	}
 	table, err := tombstone.Open(opts.Store, c.log)
-	return &absence{
+	a := &absence{
 		Router: c.router, table: table, rooms: local, askAll: c.Ask, waiting: make(chan struct{}),
 		moved: func(owner string, id room.ID) {
 			if c.pubsub != nil {
 				c.pubsub.TellRoomsMoved(c.router.members.allFjord(), owner, []room.ID{id})
 			}
 		},
-	}, err
+	}
+	a.rejoining.Store(table.ClusterSize() > 1)
+	return a, err
 }
+
+// isRejoining reports whether rooms may exist on nodes that this one does not know yet.
+func (a *absence) isRejoining() bool { return a != nil && a.rejoining.Load() }
 
 // withRequests adds the requests of other nodes.
 func (a *absence) withRequests(others Questions) Questions {
@@ -112,6 +120,9 @@ func (a *absence) recordDeletion(ctx context.Context, d deletion) error {
 		return nil
 	} else if !errors.Is(err, room.ErrNotFound) {
 		return fmt.Errorf("find room %s: %w", d.room, err)
+	}
+	if d.member == "" && a.local.revoke != nil && a.others.EndedOnAbsentNode(d.room) {
+		a.local.revoke(ctx, d.room, d.began.UnixMilli()) // as its own node would have
 	}
 	everywhere, err := a.spread(ctx, tombstoneEntry{key, a.table.Next(key, d.began)})
 	if !everywhere {

@@ -236,6 +236,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	c.resending = newResending(c, parts.members, opts.Missed)
 	parts.local, parts.others, parts.resending = c.local, c.others, c.resending
 	c.router = newRouter(c.node, parts, opts)
+	c.router.reportLost = c.reportLost
 	if c.router.absence, err = newAbsence(c, opts); err != nil {
 		return err
 	}

@@ -51,6 +51,9 @@ func (r *Router) place(ctx context.Context, cfg room.Config, asked []member, tok
 		p.release("")
 		return room.Created{}, fmt.Errorf("create room: %w", err)
 	}
+	if held != nil {
+		r.reportLost(cfg.RoomID)
+	}
 	p.usageClock = q.view
 	p.addCandidates(ctx, q)
 	return p.tryAll(ctx)

@@ -35,6 +35,8 @@ type directory struct {
 	others  *otherRooms
 	has     func(room.ID) bool // on this node
 	trouble *logx.Repeats
+	// rejoining reports whether the node has yet to find the other members after its start.
+	rejoining func() bool
 }
 
 // undecidedError says that only nodes which have not responded can have a room.
@@ -81,7 +83,11 @@ func (d *directory) search(ctx context.Context, id room.ID) (string, error) {
 	if before == d.self {
 		return before, nil
 	}
+	rejoining := d.rejoining()
 	name, err := d.query(ctx, id, d.servers(id), searchLimit)
+	if rejoining && errors.Is(err, room.ErrNotFound) {
+		return "", room.ErrCatchingUp
+	}
 	if after, ok := d.known(id); err != nil && ok && after != before { // it was created meanwhile
 		return after, nil
 	}

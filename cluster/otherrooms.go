@@ -104,7 +104,17 @@ func (c *Cluster) tellWebhooks(now time.Time) {
 	if c.stopped.Load() {
 		return
 	}
-	for name, ids := range c.webhooks.SendDue(now, c.greater()) {
+	c.tellWebhooksSent(c.webhooks.SendDue(now, c.greater()))
+}
+
+// reportLost precedes the creation of a room with a custom id.
+func (c *Cluster) reportLost(id room.ID) {
+	c.router.members.Update(func(*membership.Table, time.Time) {}) // waits until the last death has ended its rooms
+	c.tellWebhooksSent(c.webhooks.SendNow(id, time.Now()))
+}
+
+func (c *Cluster) tellWebhooksSent(byNode map[string][]room.ID) {
+	for name, ids := range byNode {
 		if c.pubsub != nil {
 			c.pubsub.TellWebhooksSent(name, ids)
 		}

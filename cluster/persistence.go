@@ -21,7 +21,7 @@ func (c *Cluster) restoreRooms(ctx context.Context, opts Options) (later func(co
 		c.log.Warn("the state file has records of spanning rooms, which this node serves only with FJ_ROOM_ROUTING=spanning in a cluster",
 			"file", opts.Store.Path())
 	}
-	if c.router == nil || !opts.Store.HasRecords(statestore.Rooms) {
+	if c.router == nil || !opts.Store.HasRecords(statestore.Rooms) && !c.router.absence.isRejoining() {
 		return nil, c.restore(ctx, local, opts.Store)
 	}
 	return func(ctx context.Context) error {

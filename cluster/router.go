@@ -67,8 +67,9 @@ type Router struct {
 	forwarder
 	limits        deadlines
 	others        *otherRooms
-	resending     *resending // nil without a Cluster
-	waitAnnounced func()     // waits until the other nodes are notified of a new room
+	resending     *resending    // nil without a Cluster
+	waitAnnounced func()        // waits until the other nodes are notified of a new room
+	reportLost    func(room.ID) // sends the webhook of a lost room that is about to get a successor
 	members       *members
 	cordons       *cordon.Store
 	balancer      *placement.Balancer
@@ -112,7 +113,9 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 			reserved: room.NewReservations(local.Has), group: p.group, log: opts.Logger,
 		},
 		custom: newCustomRooms(local.Has), stale: newStaleRooms(), group: p.group, log: opts.Logger, trouble: trouble, directory: rooms,
+		reportLost: func(room.ID) {},
 	}
+	rooms.rejoining = func() bool { return r.absence.isRejoining() }
 	r.forwarder = forwarder{
 		self: n.Name(), address: opts.Address, client: client, local: local, locator: newLocator(r, opts.Routing, p.spanning), remote: r.remoteOf,
 		margin: p.members.Margin, missing: r.deleteMissing,
@@ -149,6 +152,9 @@ func (r *Router) createNew(ctx context.Context, cfg room.Config, token tokenChec
 	if r.locator.namesOwner() && cfg.Dialect == "" {
 		cfg.RoomID = "" // ids end with their owner's name, so the server makes them
 	}
+	if cfg.RoomID != "" && r.absence.isRejoining() {
+		return room.Created{}, room.ErrCatchingUp
+	}
 	asked := r.members.candidates(time.Now())
 	if len(asked) == 0 && r.cordons.Has(r.self) {
 		return room.Created{}, r.noNodeLeft()
@@ -175,6 +181,7 @@ func (r *Router) createAlone(ctx context.Context, cfg room.Config, token tokenCh
 		return room.Created{}, err
 	}
 	defer held.close(r.self)
+	r.reportLost(cfg.RoomID)
 	return r.createHere(ctx, cfg, true)
 }
 
@@ -246,6 +253,9 @@ func (r *Router) list(ctx context.Context, mode locator) ([]room.Room, error) {
 func (r *Router) listByNode(ctx context.Context, mode locator) ([]NodeRooms, error) {
 	if err := r.locator.ready(ctx); err != nil {
 		return nil, err
+	}
+	if mode.routes() && r.absence.isRejoining() {
+		return nil, room.ErrCatchingUp
 	}
 	rooms, err := r.local.List(ctx)
 	lists := []NodeRooms{{Node: r.self, Rooms: rooms}}

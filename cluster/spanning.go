@@ -155,8 +155,11 @@ func (c *Cluster) OutboxIDs() map[string]bool {
 	return c.spanning.OutboxIDs()
 }
 
-// CatchingUp reports whether this node is still copying the spanning rooms of the others.
-func (c *Cluster) CatchingUp() bool { return c.local.starting() }
+// CatchingUp reports whether this node is still copying the spanning rooms of the others, or after a
+// restart still waits for the other nodes.
+func (c *Cluster) CatchingUp() bool {
+	return c.local.starting() || c.router != nil && c.router.absence.isRejoining()
+}
 
 // PeerCount is the number of peers in the rooms that this node owns.
 func (c *Cluster) PeerCount(ctx context.Context) (n int) {

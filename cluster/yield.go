@@ -17,7 +17,7 @@ import (
 const (
 	tombstonePage  = 2000 // keys in one request
 	tombstoneRetry = time.Second
-	// returnLimit is how long stored rooms wait for the other nodes. A node that does not know them
+	// returnLimit is how long a starting node waits for the others. One that does not know them
 	// must wait for their next attempt to connect, whose backoff is at most 30 s.
 	returnLimit = 35 * time.Second
 	// returnDelay is how much of that may delay the start of the node.
@@ -172,11 +172,12 @@ func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) {
 
 // awaitCluster returns when the stored rooms have yielded to all nodes that can be reached.
 func (a *absence) awaitCluster(ctx context.Context, explored func() (done, named bool)) {
+	defer a.rejoining.Store(false)
 	began, slow := time.Now(), false
 	for !a.caughtUp(explored) && ctx.Err() == nil {
 		switch waited := time.Since(began); {
 		case waited > returnLimit:
-			a.log.Warn("no other node has responded, so the stored rooms start without them; those that were deleted meanwhile end when a node connects")
+			a.log.Warn("no other node has responded, so this node starts alone; stored rooms that were deleted meanwhile end when a node connects")
 			if len(a.members.allFjord()) == 0 {
 				a.table.ResetClusterSize()
 			}
@@ -184,7 +185,7 @@ func (a *absence) awaitCluster(ctx context.Context, explored func() (done, named
 		case waited > returnDelay && !slow:
 			slow = true
 			close(a.waiting)
-			a.log.Info("The stored rooms stay suspended until the other nodes report what was deleted meanwhile", "limit", returnLimit)
+			a.log.Info("Waiting for the other nodes; until then stored rooms, unknown rooms and custom room ids get 503", "limit", returnLimit)
 		}
 		time.Sleep(returnPoll)
 	}

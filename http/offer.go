@@ -368,6 +368,9 @@ func (a *api) offerFailed(ctx context.Context, w http.ResponseWriter, r *http.Re
 			w.WriteHeader(http.StatusTemporaryRedirect)
 			return
 		}
+		if _, lookup := a.Rooms.Get(ctx, id); errors.Is(lookup, room.ErrUnreachable) { // an encoder takes 404 for final
+			err = lookup
+		}
 	}
 	if errors.Is(err, room.ErrNotFound) {
 		a.refuseBearer(w, r, http.StatusNotFound, fmt.Sprintf("Room %s does not exist", id), id)

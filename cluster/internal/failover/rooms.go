@@ -297,6 +297,18 @@ func (r *Rooms) Holders(id room.ID) (names []string) {
 	return names
 }
 
+// EndedOnAbsentNode reports whether a room has ended lately on a node that is not connected.
+func (r *Rooms) EndedOnAbsentNode(id room.ID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for name, m := range r.nodes {
+		if _, ended := r.ended.get(key{name, id}); ended && !m.node.Connected {
+			return true
+		}
+	}
+	return false
+}
+
 // lose ends all rooms of a node.
 func (r *Rooms) lose(node string, m *member, now time.Time) []Change {
 	changes := make([]Change, 0, len(m.rooms))

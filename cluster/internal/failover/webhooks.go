@@ -145,14 +145,29 @@ func (w *Webhooks) SendDue(now time.Time, greater int) map[string][]room.ID {
 		if d.Webhook == "" && greater > 0 { // it is only for the event log, where one node appends it
 			return !d.at.After(turn)
 		}
-		if d.at.After(turn) || !w.report(d.Webhook, room.RoomCrashed{ID: d.ID, Reason: d.cause}) {
-			return false
-		}
-		w.sent.put(d.key(), struct{}{}, now)
-		if d.Webhook != "" { // otherwise another node may know the URL
-			sent[d.Node] = append(sent[d.Node], d.ID)
-		}
-		return true
+		return !d.at.After(turn) && w.sendOne(d, now, sent)
 	})
 	return sent
+}
+
+// SendNow is SendDue for an id that is about to be used again. If the webhook waited for its turn, the
+// backend would take it for the end of the new room.
+func (w *Webhooks) SendNow(id room.ID, now time.Time) map[string][]room.ID {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	sent := map[string][]room.ID{}
+	w.list = slices.DeleteFunc(w.list, func(d due) bool { return d.ID == id && !w.restored[d.key()] && w.sendOne(d, now, sent) })
+	return sent
+}
+
+// sendOne is called with w.mu held.
+func (w *Webhooks) sendOne(d due, now time.Time, sent map[string][]room.ID) bool {
+	if !w.report(d.Webhook, room.RoomCrashed{ID: d.ID, Reason: d.cause}) {
+		return false
+	}
+	w.sent.put(d.key(), struct{}{}, now)
+	if d.Webhook != "" { // otherwise another node may know the URL
+		sent[d.Node] = append(sent[d.Node], d.ID)
+	}
+	return true
 }

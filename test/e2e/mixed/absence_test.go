@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
@@ -121,6 +122,60 @@ func TestReturningNodeYields(t *testing.T) {
 	}
 }
 
+// Only the second node lists the other, and it is frozen while the first one restarts.
+func TestRestartedNodeWaitsForItsCluster(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.Env["FJ_ROOM_ROUTING"] = "transparent"
+	second := w.fjord("f2@localhost", "FJ_DIST_NODES", "f1@localhost")
+	second.MustPostRoom(t, `{"roomId":"live"}`)
+	folder := t.TempDir()
+	first := w.fjord("f1@localhost", "FJ_RESOURCES_BASE_PATH", folder)
+	members(t, spanlab.Limit, 2, first, second)
+	first.Stop(t)
+	second.Signal(t, syscall.SIGSTOP)
+	first = w.fjord("f1@localhost", "FJ_RESOURCES_BASE_PATH", folder)
+	for _, request := range [][3]string{{"GET", "/readyz"}, {"GET", "/room"}, {"GET", "/room/live"}, {"DELETE", "/room/live"}, {"POST", "/room", `{"roomId":"live"}`}} {
+		if status, text, _ := first.Do(request[0], request[1], request[2]); status != http.StatusServiceUnavailable {
+			t.Errorf("%s %s: %d %s", request[0], request[1], status, text)
+		}
+	}
+	first.MustPostRoom(t, "")
+	second.Signal(t, syscall.SIGCONT)
+	responds(t, first, http.StatusOK, http.MethodGet, "/readyz", "")
+	responds(t, first, http.StatusBadRequest, http.MethodPost, "/room", `{"roomId":"live"}`)
+}
+
+// The backend does not wait for room_crashed, and its join tokens could create their rooms.
+func TestRequestsRightAfterTheLossOfANode(t *testing.T) {
+	t.Parallel()
+	const key = "a-key-of-join-tokens-for-tests-only"
+	w, h := newWorld(t), webhooks(t)
+	w.Env["FJ_DIST_GRACE_PERIOD"], w.Env["FJ_WEBHOOK_URL"], w.Env["FJ_JOIN_KEY"] = "1", h.url, key
+	lost := w.fjord("f1@localhost")
+	for _, id := range []string{"deleted", "recreated"} {
+		lost.MustPostRoom(t, fmt.Sprintf(`{"roomId":%q,"persistent":true}`, id))
+	}
+	issued := time.Now().Add(-5 * time.Second).Unix()
+	token := testkit.SignJWT(key, `{"alg":"HS256"}`, fmt.Sprintf(`{"room":"deleted","sub":"ana","create":true,"iat":%d,"exp":%d}`, issued, issued+600))
+	other := w.fjord("f2@localhost", "FJ_DIST_NODES", "f1@localhost", "FJ_ROOM_ROUTING", "transparent")
+	members(t, spanlab.Limit, 2, lost, other)
+	testkit.Within(t, spanlab.Limit, "the other node knows the rooms", func() bool {
+		status, _, _ := other.Do(http.MethodGet, "/hls/recreated/index.m3u8", "")
+		return status != http.StatusNotFound && h.count("room_created recreated") == 1
+	})
+	lost.Kill(t)
+	responds(t, other, http.StatusCreated, http.MethodPost, "/room", `{"roomId":"recreated"}`)
+	testkit.Within(t, spanlab.Limit, "all events have arrived", func() bool { return len(h.of("recreated")) == 3 })
+	if got := h.of("recreated"); got[2] != "room_created recreated" {
+		t.Errorf("events: %q", got)
+	}
+	responds(t, other, http.StatusNotFound, http.MethodDelete, "/room/deleted", "")
+	if err := enter(t, other, token); err == nil || !strings.Contains(err.Error(), "room not found") {
+		t.Errorf("a token from before the deletion: %v", err)
+	}
+}
+
 // The sample present has the tombstone of one of the two rooms of the sample absent.
 func TestFormatTombstones1(t *testing.T) {
 	t.Parallel()
@@ -140,7 +195,7 @@ func TestFormatTombstones1(t *testing.T) {
 func TestDrainedNodeKeepsItsRoomsSuspended(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.Env["FJ_ROOM_ROUTING"] = "transparent"
+	w.Env["FJ_ROOM_ROUTING"], w.Env["FJ_SECRET_KEY_BASE"] = "transparent", strings.Repeat("lab", 22)
 	drained := w.fjord("f1@localhost")
 	for _, id := range []string{"kept", "recreated"} {
 		drained.MustPostRoom(t, fmt.Sprintf(`{"roomId":%q,"persistent":true}`, id))
@@ -149,6 +204,8 @@ func TestDrainedNodeKeepsItsRoomsSuspended(t *testing.T) {
 	responds(t, drained, http.StatusCreated, http.MethodPost, "/room/kept/invitation", "", &link)
 	_, invitation, _ := strings.Cut(link.URL, "#")
 	guest, key := fmt.Sprintf(`{"invitation":%q}`, invitation), addKeyedPeer(t, drained, "kept")
+	var encoder struct{ Token string }
+	responds(t, drained, http.StatusCreated, http.MethodPost, "/room/kept/peer", `{"type":"webrtc"}`, &encoder)
 	other := w.fjord("f2@localhost", "FJ_DIST_NODES", "f1@localhost")
 	members(t, spanlab.Limit, 2, drained, other)
 	responds(t, drained, http.StatusAccepted, http.MethodPost, "/drain", `{"stay":true,"timeout":1}`)
@@ -162,8 +219,9 @@ func TestDrainedNodeKeepsItsRoomsSuspended(t *testing.T) {
 			}
 		}
 		responds(t, f, http.StatusNotFound, http.MethodGet, "/room/unknown", "")
+		responds(t, f, http.StatusServiceUnavailable, http.MethodPost, "/call/join", guest)
+		admissionLab{t: t, room: "kept"}.offers(&spanlab.Node{Fjord: f}, encoder.Token, http.StatusServiceUnavailable)
 	}
-	responds(t, drained, http.StatusServiceUnavailable, http.MethodPost, "/call/join", guest)
 	app.Expect(t, `app:call(f2@localhost, delete_room, [<<"kept">>]).`, "{error,unreachable}")
 	responds(t, other, http.StatusCreated, http.MethodPost, "/room", `{"roomId":"recreated"}`)
 	drained.WaitLog(t, spanlab.Limit, "room_id=recreated .*room dropped")
