@@ -96,7 +96,7 @@ func (r *Router) deleteMissing(ctx context.Context, d deletion) error {
 		return nil
 	}
 	if spanning, ok := r.locator.(spanningRooms); ok {
-		return spanning.deleteMissing(ctx, d)
+		return spanning.span.DeleteUnknown(ctx, d.room, d.member)
 	}
 	return r.absence.recordDeletion(ctx, d)
 }

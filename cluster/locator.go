@@ -245,14 +245,6 @@ func (l spanningRooms) outvoted(suspects []string) bool {
 	return 2*len(suspects) <= len(spanning)+1 && !slices.ContainsFunc(suspects, func(name string) bool { return !l.replicates(name) })
 }
 
-// deleteMissing leaves a tombstone in the replica for the other side of a network partition.
-func (l spanningRooms) deleteMissing(ctx context.Context, d deletion) error {
-	if len(l.members.Select(func(x *member) bool { return x.Spans && !x.Responsive && !x.Ended() })) == 0 {
-		return nil
-	}
-	return l.span.DeleteUnknown(ctx, d.room, d.member)
-}
-
 func (l spanningRooms) knownOwner(ctx context.Context, id room.ID) (string, error) {
 	if err := l.ready(ctx); err != nil {
 		return "", err

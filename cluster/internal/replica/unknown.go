@@ -1,6 +1,10 @@
 package replica
 
-import "github.com/fjord-media/fjord/room"
+import (
+	"errors"
+
+	"github.com/fjord-media/fjord/room"
+)
 
 // A client that deletes something takes "not found" for success, although the other side of a network
 // partition may have created it. These tombstones delete it when the sides merge.
@@ -8,9 +12,15 @@ import "github.com/fjord-media/fjord/room"
 // unknownTime is their creation time. It precedes all others, so they are kept for every absent node.
 const unknownTime = 1
 
+// Knows reports whether a room exists, or with a peer id whether that peer does.
+func (r *Replica) Knows(id room.ID, peer string) bool {
+	_, _, err := r.findPeer(id, peer)
+	return err == nil || peer == "" && errors.Is(err, room.ErrPeerNotFound)
+}
+
 // DeleteUnknown ends all lives of a room up to now. room.ErrExists.
 func (r *Replica) DeleteUnknown(id room.ID) error {
-	if _, err := r.find(id); err == nil {
+	if r.Knows(id, "") {
 		return room.ErrExists
 	}
 	h := endedHeader(id, r.Stamp())
@@ -21,7 +31,7 @@ func (r *Replica) DeleteUnknown(id room.ID) error {
 
 // DeleteUnknownPeer removes a peer of any life of a room. room.ErrExists.
 func (r *Replica) DeleteUnknownPeer(id room.ID, peer string) error {
-	if _, _, err := r.findPeer(id, peer); err == nil {
+	if r.Knows(id, peer) {
 		return room.ErrExists
 	}
 	unknown := Stamp{unknownTime, r.self}

@@ -57,8 +57,20 @@ func (s *Service) Deleted(id room.ID) bool {
 	return locked(s, func() bool { return s.replica.Deleted(id, "") })
 }
 
-// DeleteUnknown leaves a tombstone of a room, or of its peer, that only an absent node can have.
+// DeleteUnknown precedes the response "not found" to the deletion of a room, or of its peer. While a
+// node is absent, it leaves a tombstone for what that node may have created.
 func (s *Service) DeleteUnknown(ctx context.Context, id room.ID, peer string) error {
+	absent := s.anyAbsent()
+	if err := s.awaitUpdates(ctx); err != nil { // a node may be falling silent, or may have just returned
+		return err
+	}
+	exists := fmt.Errorf("room %s has changed during the request: %w", id, room.ErrUnreachable)
+	if locked(s, func() bool { return s.replica.Knows(id, peer) }) {
+		return exists
+	}
+	if !absent && !s.anyAbsent() {
+		return nil
+	}
 	err := s.write(ctx, id, func() error {
 		if peer == "" {
 			return s.replica.DeleteUnknown(id)
@@ -66,18 +78,28 @@ func (s *Service) DeleteUnknown(ctx context.Context, id room.ID, peer string) er
 		return s.replica.DeleteUnknownPeer(id, peer)
 	})
 	if errors.Is(err, room.ErrExists) {
-		return fmt.Errorf("room %s has changed during the request: %w", id, room.ErrUnreachable)
+		return exists
 	}
 	if err != nil {
 		return err
 	}
 	// A node whose clock is behind must have the tombstone before it creates the next room with this id.
+	return s.awaitUpdates(ctx)
+}
+
+func (s *Service) anyAbsent() bool {
+	return len(s.opts.Members.Select(func(n *membership.Node) bool { return n.Spans && !n.Responsive && !n.Ended() })) > 0
+}
+
+// awaitUpdates returns when this node and all responsive ones have each other's earlier changes.
+func (s *Service) awaitUpdates(ctx context.Context) error {
 	ping := locked(s, s.replica.Ping)
 	if !s.await(ctx, absenceLimit+s.opts.Members.MaxMargin(), func() bool {
 		_, missing := s.replica.Responses(ping)
-		return missing == 0
+		complete, _ := s.replica.CaughtUp()
+		return missing == 0 && complete
 	}) {
-		return fmt.Errorf("room %s: %w", id, room.ErrUnconfirmed)
+		return fmt.Errorf("a node has not sent its changes: %w", room.ErrUnreachable)
 	}
 	return nil
 }

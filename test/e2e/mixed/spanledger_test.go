@@ -74,7 +74,9 @@ func (l *ledger) delete(n *spanlab.Node, path string, f *fate, event string) boo
 	acknowledged, refused := l.request(n, http.MethodDelete, path, "", nil)
 	if acknowledged {
 		*f, l.owed = deleted, append(l.owed, event)
-	} else if !refused {
+	} else if refused { // a backend takes 404 for a deletion, so the other side of a partition must not keep it
+		*f = deleted
+	} else {
 		*f = uncertain
 	}
 	return acknowledged
