@@ -52,13 +52,16 @@ var beginsURL = regexp.MustCompile(`^["']?([a-zA-Z]+:/|(?i:https?)[:/])`)
 // beginsHost matches a URL whose scheme is missing.
 var beginsHost = regexp.MustCompile(`^[\w.-]+(:\d+|\.[a-zA-Z]+|/)`)
 
+// otherSeparator matches a semicolon or a bar between two URLs.
+var otherSeparator = regexp.MustCompile(`(\S)\s*[;|]\s*(["']?(?i:https?)://)`)
+
 // splitURLs takes a list as it is written in a shell or in YAML. Within a path or a query, a comma
 // separates only if a URL follows, because a single URL may contain commas.
 func splitURLs(text string) (urls []string) {
 	if text = strings.TrimSpace(text); strings.HasPrefix(text, "[") {
 		text = strings.TrimSuffix(text[1:], "]")
 	}
-	for word := range strings.FieldsSeq(text) {
+	for word := range strings.FieldsSeq(otherSeparator.ReplaceAllString(text, "$1 $2")) {
 		open := false // the last entry may continue
 		for part := range strings.SplitSeq(strings.Trim(word, ","), ",") {
 			if open && !beginsURL.MatchString(part) && (strings.Contains(urls[len(urls)-1], "?") || !beginsHost.MatchString(part)) {

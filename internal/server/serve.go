@@ -258,6 +258,9 @@ func (s *server) start(ctx context.Context) (err error) {
 func (s *server) stop(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
 	if s.cluster != nil {
+		if s.spans() && s.state != nil {
+			s.frontend.hooks.AwaitBacklog()
+		}
 		s.cluster.HandOver(true, !s.drainer.drained())
 		if s.cfg.RoomRouting == config.RoutingSpanning && balancer(s.cfg) == "" {
 			s.listeners.RefuseConnections() // uploads may take longer than a client has to resume

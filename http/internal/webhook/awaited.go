@@ -17,23 +17,40 @@ const (
 // awaited is a pending record that no queue of this process has yet.
 type awaited struct {
 	eventlog.Stamp
+	id    string
 	until time.Time
 }
 
 // AwaitPending makes each room's later webhooks wait for those that the log has pending, whichever
 // node sends them. It is for the start of a node with spanning rooms, when no outbox may have their
 // order any more. It may wait for the disk.
-func (w *Sender) AwaitPending() {
+func (w *Sender) AwaitPending() { w.await(func(eventlog.Record) bool { return true }) }
+
+// AwaitBacklog is AwaitPending for a node that is about to stop. If all nodes stop, each sends its last
+// events at once, and those must not pass the backlog of another node. They stay in the log instead.
+func (w *Sender) AwaitBacklog() {
+	d, own := w.dispatcher, map[eventlog.Position]bool{}
+	d.mu.Lock()
+	for s := range d.tracked {
+		own[s.Position] = true
+	}
+	d.mu.Unlock()
+	w.await(func(r eventlog.Record) bool { return !own[r.Position] })
+}
+
+func (w *Sender) await(which func(eventlog.Record) bool) {
 	d, until := w.dispatcher, time.Now().Add(awaitTime)
 	for r := range w.Log.Read(eventlog.Query{Pending: true}) {
-		if r.Subject != "" { // a later update supersedes it
+		if r.Subject != "" || !which(r) { // a later update supersedes one with a subject
 			continue
 		}
 		ordered := eventlog.IsVerbatim(r.Message)
 		url, _ := w.resolve(r.URL, ordered)
 		d.mu.Lock()
 		q := d.queues.openRoom(url, queueKey{room.ID(r.Room), ordered})
-		q.awaited = append(q.awaited, awaited{r.Stamp, until})
+		if n := len(q.awaited); !q.has(r.Stamp) && (n == 0 || q.awaited[n-1].Compare(r.Stamp) < 0) {
+			q.awaited = append(q.awaited, awaited{r.Stamp, r.ID, until})
+		}
 		q.wake()
 		d.startWorker(q.to.host)
 		d.mu.Unlock()
@@ -50,18 +67,24 @@ func (q *roomQueue) stopAwaiting(at eventlog.Position) {
 	}
 }
 
-// reviewAwaited ends the waits for records that are settled or refused. After awaitTime, this node sends
-// a record itself if a later one waits for it: a duplicate is better than the wrong order.
+// hasLater reports whether an event that is later than s waits or is held.
+func (q *roomQueue) hasLater(s eventlog.Stamp) bool {
+	return len(q.events) > 0 && s.Compare(q.events[len(q.events)-1]) < 0 || q.held.before(s) < len(q.held)
+}
+
+// reviewAwaited ends the waits for records that are settled. This node sends a record itself if a later
+// one waits for it, because a duplicate is better than the wrong order: after awaitTime, or at once if
+// the receiver has refused it during what may be a deploy.
 func (d *dispatcher) reviewAwaited(q *roomQueue, now time.Time) {
 	for len(q.awaited) > 0 {
 		a := q.awaited[0]
-		if d.Log.Pending(a.Position) && !d.Log.Refused(a.Position) {
-			if now.Before(a.until) {
-				return
-			}
-			if n := len(q.events); n > 0 && a.Compare(q.events[n-1]) < 0 {
-				d.queues.add(q, a.Stamp)
-			}
+		refused, precedes := d.Log.Refused(a.Position), q.hasLater(a.Stamp)
+		switch {
+		case !d.Log.Pending(a.Position), refused && age(a.Stamp) > deployTime:
+		case now.Before(a.until) && (!refused || !precedes):
+			return
+		case precedes && d.queues.add(q, a.Stamp) && refused:
+			q.resume(eventlog.Record{Stamp: a.Stamp, ID: a.id})
 		}
 		q.awaited = without(q.awaited, 0)
 	}

@@ -371,6 +371,44 @@ func TestRestartedNodeWaitsForOlderWebhooksOfOthers(t *testing.T) {
 	}
 }
 
+// Another node has the older event, and retries it only after its backoff.
+func TestRestartedNodeKeepsTheOrderOfADeploy(t *testing.T) {
+	for _, refusedToo := range []bool{false, true} {
+		simulate(t, eventlog.Options{}, func(t *testing.T, s *simulated) {
+			r, _ := s.recordOf(hookURL, room.RoomCreated{ID: "r"})
+			s.Log.Refuse(s.Log.Append(r).Position)
+			s.AwaitPending()
+			if time.Sleep(10 * time.Second); refusedToo {
+				s.responds(status(404))
+			}
+			s.leaves("r", "a")
+			time.Sleep(5 * time.Second)
+			s.responds(nil)
+			time.Sleep(time.Minute)
+			s.expect(t, "r", "room_created", "a")
+			assertEmpty(t, s.Sender)
+		})
+	}
+}
+
+func TestStoppingNodeDoesNotPassTheBacklogOfAnother(t *testing.T) {
+	simulate(t, eventlog.Options{}, func(t *testing.T, s *simulated) {
+		var prompt eventlog.Record
+		for _, id := range []room.ID{"late", "prompt"} {
+			r, _ := s.recordOf(hookURL, room.RoomCreated{ID: id})
+			prompt = s.Log.Append(r)
+		}
+		s.AwaitBacklog()
+		s.leaves("late", "a")
+		s.leaves("prompt", "a")
+		time.Sleep(time.Second)
+		s.Log.Settle(prompt.Position, s.Log.Run())
+		time.Sleep(time.Second)
+		s.expect(t, "late")
+		s.expect(t, "prompt", "a")
+	})
+}
+
 func TestOperatorRetriesRefusedEvents(t *testing.T) {
 	simulate(t, eventlog.Options{}, func(t *testing.T, s *simulated) {
 		s.refuses(status(400))
