@@ -214,10 +214,21 @@ func (all *queues) end(a *attempt) {
 	to.sending--
 	a.queue.wake()
 	to.schedule()
+	if a.queue.outage.skip { // after a wait for its turn, the later event could reach a receiver that has returned
+		moveToFront(to.ready, a.queue)
+		moveToFront(to.host.ready, to)
+	}
 	if !a.background {
 		return
 	}
 	if to.host.retries--; len(to.host.parked) > 0 {
 		to.host.unpark()
+	}
+}
+
+func moveToFront[E comparable](list []E, e E) {
+	if i := slices.Index(list, e); i > 0 {
+		copy(list[1:i+1], list[:i])
+		list[0] = e
 	}
 }
