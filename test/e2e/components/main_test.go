@@ -191,13 +191,14 @@ func (n *node) viewer(room string) *viewer {
 }
 
 func (v *viewer) take(_ string, t *webrtc.TrackRemote) {
-	for last := int64(-1); ; {
+	counted := map[uint32]bool{} // a retransmission arrives between the packets of later frames
+	for {
 		p, _, err := t.ReadRTP()
 		if err != nil {
 			return
 		}
-		if int64(p.Timestamp) != last && len(p.Payload) > 0 {
-			last = int64(p.Timestamp)
+		if !counted[p.Timestamp] && len(p.Payload) > 0 {
+			counted[p.Timestamp] = true
 			v.mu.Lock()
 			kind := t.Kind().String()
 			if v.frames[kind]++; v.frames[kind] == 1 {
