@@ -124,9 +124,10 @@ lint-web: ## the terms, plots and links of the docs; tsc and Biome for the brows
 	pyflakes3 examples/gstreamer
 	mypy --strict --ignore-missing-imports --cache-dir=/dev/null examples/gstreamer
 
-lint-go: ## golangci-lint, and the library's build for Windows and macOS
+lint-go: ## golangci-lint, the library's build for Windows, and a type check of all code for macOS
 	scripts/lint-go.sh
-	for os in windows darwin; do GOOS=$$os $(GO) build ./beam ./node/... ./epmd || exit 1; done
+	GOOS=windows $(GO) build ./beam ./node/... ./epmd
+	$(GO) run ./internal/testkit/typecheck darwin/arm64 -tags $(TAGS),e2e,interop,bench ./...
 
 deps: ## install what the tests need (Debian packages; needs root)
 	@scripts/deps.sh

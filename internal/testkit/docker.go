@@ -71,7 +71,7 @@ func (d *Docker) start(dir, driver, iptables string, failures *strings.Builder) 
 		"--storage-driver", driver)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Env = append(os.Environ(), "PATH="+iptablesPath(run, iptables)+os.Getenv("PATH"))
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+	cmd.SysProcAttr = SignalOnExit(syscall.SIGTERM)
 	if err := cmd.Start(); err != nil {
 		d.t.Fatalf("start dockerd: %v", err)
 	}

@@ -8,13 +8,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // Host is one machine of a Lab: a network namespace with its own resolver
@@ -155,30 +152,6 @@ func (h *Host) Inside(f func() error) error {
 	done := make(chan error, 1)
 	beside("in "+h.netns, func() { done <- h.switched(f) })
 	return <-done
-}
-
-func (h *Host) switched(f func() error) error {
-	runtime.LockOSThread()
-	home, err := os.Open("/proc/thread-self/ns/net")
-	if err != nil {
-		return err
-	}
-	defer home.Close()
-	there, err := os.Open("/run/netns/" + h.netns)
-	if err != nil {
-		runtime.UnlockOSThread()
-		return err
-	}
-	defer there.Close()
-	if err := unix.Setns(int(there.Fd()), unix.CLONE_NEWNET); err != nil {
-		runtime.UnlockOSThread()
-		return fmt.Errorf("enter %s: %w", h.netns, err)
-	}
-	result := f()
-	if err := unix.Setns(int(home.Fd()), unix.CLONE_NEWNET); err == nil {
-		runtime.UnlockOSThread()
-	}
-	return result
 }
 
 // Has says whether a process is in the host's network.

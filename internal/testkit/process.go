@@ -96,7 +96,8 @@ func (c Command) cmd(t testing.TB) *exec.Cmd {
 	// Without STATE_DIRECTORY, root's servers with FJ_DOMAIN would share this machine's /var/lib/fjord.
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + home, "STATE_DIRECTORY=" + cmd.Dir, "LANG=C.UTF-8", noBusyWait}, c.Env...)
 	// A test process that is killed must not leave programs behind.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: c.Group}
+	cmd.SysProcAttr = SignalOnExit(syscall.SIGKILL)
+	cmd.SysProcAttr.Setpgid = c.Group
 	return cmd
 }
 

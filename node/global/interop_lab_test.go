@@ -189,7 +189,7 @@ func (w *world) startChild(name, do string) *child {
 	w.t.Helper()
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), "FJORD_GLOBAL_CHILD="+name, "FJORD_GLOBAL_DO="+do, fmt.Sprintf("FJORD_GLOBAL_EPMD=%d", w.EPMDPort))
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = testkit.SignalOnExit(syscall.SIGKILL)
 	cmd.Stderr = os.Stderr
 	if err := cmd.Start(); err != nil {
 		w.t.Fatal(err)

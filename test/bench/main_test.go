@@ -1,4 +1,4 @@
-//go:build bench
+//go:build bench && linux
 
 // Package bench prints the figures of a node, each beside its target and the
 // original's: make bench. It checks nothing but that requests succeed; a slow

@@ -108,7 +108,7 @@ func startBridgeUnder(t *testing.T, browser, script string, host *testkit.Host, 
 		b.cmd.Env = append(b.cmd.Env, "FJORD_BROWSER_RESOLVES=1")
 	}
 	b.cmd.Stderr = os.Stderr
-	b.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+	b.cmd.SysProcAttr = testkit.SignalOnExit(syscall.SIGTERM)
 	if b.in, err = b.cmd.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}

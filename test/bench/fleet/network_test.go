@@ -143,12 +143,9 @@ func (n *node) connectNetwork(i int) {
 		shell(`n=%s; i=%d; ip addr add fd77::$i:1/112 dev v$n nodad; ip -n $n addr add fd77::$i:2/112 dev eth0 nodad
 			ip -n $n route add fd77::/16 via fd77::$i:1 mtu 1420`, n.name, i)
 	} else {
-		fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+		tun, err := netem.OpenTUN("wg0")
 		must(err)
-		request, _ := unix.NewIfreq("wg0")
-		request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
-		must(unix.IoctlIfreq(fd, unix.TUNSETIFF, request))
-		n.tun = os.NewFile(uintptr(fd), n.name)
+		n.tun = tun
 		shell(`n=%s; ip link set wg0 netns $n; ip -n $n link set wg0 mtu 1420 txqueuelen 10000 up; ip -n $n addr add %s/128 dev wg0 nodad
 			ip -n $n route add fd77::/16 dev wg0 congctl %s`, n.name, n.private, env("TCP", "cubic"))
 		go n.route()

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -45,23 +44,6 @@ func CaptureBetween(t testing.TB, hosts ...*Host) *Capture {
 		})
 	}
 	return c
-}
-
-func packetSocket(t testing.TB, h *Host) *os.File {
-	t.Helper()
-	var fd int
-	all := binary.NativeEndian.Uint16([]byte{0, unix.ETH_P_ALL}) // in network byte order
-	err := h.Inside(func() (err error) {
-		fd, err = unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, int(all))
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, 16<<20) // the default loses only bursts
-	socket := os.NewFile(uintptr(fd), "capture")
-	t.Cleanup(func() { _ = socket.Close() })
-	return socket
 }
 
 func (c *Capture) add(packet []byte, senders []netip.Addr) {
