@@ -42,7 +42,7 @@ test: ## all unit tests and short passes of the other suites: at most 5 minutes 
 	@$(SUITES) -quick unit e2e mixed netns interop media components browser
 
 verify: deps build ## all that make test leaves out: about 22 minutes on two cores
-	@$(SUITES) -rest epmdsuite e2e mixed netns release image deploy kubernetes interop media components backends browser
+	@$(SUITES) -rest epmdsuite e2e mixed netns release image deploy packaging kubernetes interop media components backends browser
 
 race: build ## unit tests under the race detector, with Ergo's cron race mended in a copy
 	scripts/race.sh
@@ -86,19 +86,18 @@ compat-pin: build ## add what is new to the lists that make compat checks, under
 	@[ "$(origin VERSION)" = "command line" ] || { echo "usage: make compat-pin VERSION=v1.0.0"; exit 1; }
 	$(GO) test -tags $(TAGS),e2e -count=1 -skip TestBackendConclusions ./test/compat -pin "$(VERSION)"
 
-SOAK_SUITES := $(addprefix soak-,interop mixed netns e2e image media components browser rest)
-SOAK_PARTS  := soak-replica soak-compat soak-kubernetes $(SOAK_SUITES) soak-race
-.PHONY: $(SOAK_PARTS)
+# TestNoTestIsLost reads these lists, and those of test, verify and compat.
+SOAK_PLAIN  := $(addprefix soak-,unit replica rest compat clients epmdsuite backends deploy packaging kubernetes release)
+SOAK_SUITES := $(addprefix soak-,interop mixed netns e2e image media components browser)
+SOAK_PARTS  := $(SOAK_PLAIN) $(SOAK_SUITES) soak-race
+.PHONY: $(SOAK_PARTS) deps-soak
 
 # The parts run one at a time, because each long form can fill two cores.
 soak: ## the long forms, against OTP 23, 25, 27 and 29: several hours; soak-SUITE runs one part (needs root)
 	@$(MAKE) --no-print-directory --keep-going --jobs=1 deps $(SOAK_PARTS)
 
-soak-replica:
-	FJORD_SOAK=1 $(GO) test -count=1 -timeout 90m ./cluster/internal/replica
-
-soak-compat: build
-	FJORD_SOAK=1 $(SUITES) compat
+$(SOAK_PLAIN): soak-%: build
+	FJORD_SOAK=1 $(SUITES) $*
 
 $(SOAK_SUITES): soak-%: deps build
 	roots=$$(internal/testkit/otp/trees.sh 23 27 29) && eval "export $$roots" && \
@@ -107,9 +106,12 @@ $(SOAK_SUITES): soak-%: deps build
 soak-race: deps build
 	FJORD_SOAK=1 scripts/race.sh
 
-soak-kubernetes: build ## the part of make soak that tests the Helm chart on a Kubernetes API server (needs root)
+soak-unit soak-clients soak-epmdsuite soak-backends soak-deploy soak-release: deps
+
+soak-kubernetes: deps-soak ## the part of make soak that tests the Helm chart on a Kubernetes API server (needs root)
+
+deps-soak:
 	@scripts/deps.sh soak
-	FJORD_SOAK=1 $(SUITES) kubernetes
 
 lint: lint-web lint-elixir lint-go ## all of the following
 

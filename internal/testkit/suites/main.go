@@ -6,21 +6,25 @@
 //
 // With -quick each suite runs its short pass only, with -rest what that leaves
 // out: together they run every test once. While a suite runs, a line now and
-// then says what it is doing and about how long all of them still need.
+// then says what it is doing.
 //
 // Suites that mostly wait run beside the ones named after them, up to the first that
-// judges media in real time. With FJORD_SOAK=1 the tests run in their long forms.
+// judges media in real time. With FJORD_SOAK=1 the tests run in their long forms, and those
+// with the directive fjord:soak run too.
+//
+// A failed real-time test is rerun once, alone, after the suites. If it passes then, it is
+// reported as FLAKY. A third failed test gets no rerun, and neither does a panic, a data race or a
+// timeout of the package.
 //
 // The exit code is 1 when a test failed, or when CI=true and anything was
 // skipped or left out. With FJORD_TOTAL=FILE the counts are appended to FILE, too:
-// passed, failed, skipped.
+// passed, failed, skipped. Runs that share the file also share the two reruns.
 package main
 
 import (
 	"flag"
 	"fmt"
 	"os"
-	"time"
 )
 
 func main() {
@@ -37,44 +41,14 @@ func main() {
 	case *rest:
 		p = restOf
 	}
-	os.Exit(runAll(flag.Args(), p))
-}
-
-func runAll(names []string, p part) int {
-	for _, name := range names {
-		if _, ok := suites[name]; !ok {
-			fmt.Fprintf(os.Stderr, "suites: there is no suite %q\n", name)
-			return 2
-		}
+	dir, err := os.Getwd()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "suites:", err)
+		os.Exit(1)
 	}
-	r := &report{out: os.Stdout, clock: newClock(names, p)}
-	began := time.Now()
-	var beside []*running
-	for _, name := range names {
-		s := suites[name]
-		if s.rootOnly != "" && os.Geteuid() != 0 {
-			r.leftOut = append(r.leftOut, fmt.Sprintf("%s of %s (makes network namespaces; needs root)", s.rootOnly, name))
-		}
-		if s.alone && p != quickPass {
-			r.readAll(beside)
-			beside = nil
-		}
-		switch {
-		case s.root && os.Geteuid() != 0:
-			r.leftOut = append(r.leftOut, fmt.Sprintf("%s (%s; needs root)", name, s.what))
-		case s.waits():
-			beside = append(beside, start(name, s, p))
-		default:
-			r.readAll([]*running{start(name, s, p)})
-		}
+	r := runner{
+		dir: dir, suites: suites, out: os.Stdout, total: os.Getenv("FJORD_TOTAL"), strict: inCI(),
+		mode: mode{part: p, soak: os.Getenv("FJORD_SOAK") == "1", root: os.Geteuid() == 0},
 	}
-	r.readAll(beside)
-	r.times = append(r.times, "all "+time.Since(began).Round(time.Second).String())
-	if file := os.Getenv("FJORD_TOTAL"); file != "" {
-		if err := r.addTo(file); err != nil {
-			fmt.Fprintln(os.Stderr, "suites:", err)
-			return 1
-		}
-	}
-	return r.sum(inCI())
+	os.Exit(r.run(flag.Args()))
 }

@@ -24,59 +24,56 @@ type event struct {
 // report collects what the suites say.
 type report struct {
 	out     io.Writer
-	clock   *clock
-	lines   []string // go test's line of each package
-	causes  []string // what failed tests said last
-	leftOut []string // suites that were not run, and why
-	times   []string // how long each suite took
+	lines   []string   // go test's line of each package
+	causes  []string   // what failed tests said last
+	leftOut []string   // suites that were not run, and why
+	times   []string   // how long each suite took
+	held    []*failure // failed real-time tests, until settle decides about their reruns
+	flaky   []string   // a line for each test that passed its rerun
 
 	passed, failed, skipped int
-}
-
-// readAll follows suites to their ends, one after the other.
-func (r *report) readAll(suites []*running) {
-	for _, s := range suites {
-		r.clock.begin(s.suite, s.part)
-		fmt.Fprintf(r.out, "== [%d/%d] %s: %s (%s)\n", r.clock.begun, r.clock.of, s.name, s.suite.what, r.clock)
-		r.read(s)
-		r.clock.end()
-		r.times = append(r.times, s.times())
-	}
 }
 
 // progressEvery is the time between two lines that say what a suite is doing.
 const progressEvery = 15 * time.Second
 
+// reading is the state of a report within one suite.
+type reading struct {
+	job      *job                // nil, or the job whose failed tests may be rerun
+	outputs  map[string][]string // package and test → its output so far
+	failedIn map[string]bool     // packages with a failed test
+}
+
+func newReading(j *job) reading { return reading{j, map[string][]string{}, map[string]bool{}} }
+
 // read follows a suite to its end. Output of tests is kept back and shown for
 // those that fail; lines of packages are shown at once and again in the sum.
 func (r *report) read(s *running) {
-	if s.err != nil {
-		r.problem(fmt.Sprintf("suite %s: %v", s.name, s.err))
-		return
+	state := newReading(nil)
+	if s.job.suite.realTime() && !s.job.rerun {
+		state.job = s.job
 	}
-	before := r.failed
-	outputs := map[string][]string{} // package and test → its output so far
-	failedIn := map[string]bool{}    // packages with a failed test
 	var doing doing
 	news := time.NewTicker(progressEvery)
 	defer news.Stop()
-	for events := s.events(); events != nil; {
+	explained := false
+	for {
 		select {
-		case e, more := <-events:
+		case e, more := <-s.events:
 			if !more {
-				events = nil
-				break
+				if s.err != nil && !explained {
+					r.problem(fmt.Sprintf("suite %s: %v", s.job.name, s.err))
+				}
+				r.times = append(r.times, s.times())
+				return
 			}
+			explained = explained || e.Action == "fail"
 			doing.note(e)
-			r.handle(e, outputs, failedIn)
+			r.handle(e, state)
 		case <-news.C:
-			fmt.Fprintf(r.out, "   … %s: %s; %d tests passed, %s\n", s.name, doing, r.passed, r.clock)
+			fmt.Fprintf(r.out, "   … %s: %s; %d tests passed\n", s.job.name, doing, r.passed)
 		}
 	}
-	if err := s.wait(); err != nil && r.failed == before {
-		r.problem(fmt.Sprintf("suite %s: go test: %v", s.name, err))
-	}
-	_ = s.json.Close()
 }
 
 // doing is the tests that run now, the oldest first.
@@ -106,38 +103,46 @@ func (d doing) String() string {
 	return fmt.Sprintf("%s and %d more", d[0], len(d)-1)
 }
 
-func (r *report) handle(e event, outputs map[string][]string, failedIn map[string]bool) {
+func (r *report) handle(e event, s reading) {
 	key := e.Package + " " + e.Test
-	switch e.Action {
-	case "output":
-		r.output(e, key, outputs)
-	case "build-output":
+	switch {
+	case e.Action == "output":
+		r.output(e, key, s.outputs)
+	case e.Action == "run":
+		s.outputs[key] = nil // a test is unfinished while it has an entry
+	case e.Action == "build-output":
 		fmt.Fprint(r.out, e.Output)
-	case "pass", "fail", "skip":
-		if e.Test != "" {
-			r.test(e, outputs[key])
-			failedIn[e.Package] = failedIn[e.Package] || e.Action == "fail"
-			delete(outputs, key)
-		} else if e.Action == "fail" {
-			r.unfinished(key, outputs)
-			if !failedIn[e.Package] {
-				r.failed++ // did not build, or ended outside a test
-				fmt.Fprint(r.out, strings.Join(outputs[key], ""))
-			}
+	case e.Action != "pass" && e.Action != "fail" && e.Action != "skip":
+	case e.Test != "":
+		if e.Action == "fail" && s.job != nil {
+			r.hold(s.job, e, s.outputs[key])
+		} else {
+			r.test(e, s.outputs[key])
+		}
+		s.failedIn[e.Package] = s.failedIn[e.Package] || e.Action == "fail"
+		delete(s.outputs, key)
+	case e.Action == "fail":
+		output := strings.Join(s.outputs[key], "")
+		if r.unfinished(key, s.outputs) || !s.failedIn[e.Package] || crash.MatchString(output) {
+			r.failed++ // did not build, timed out, or failed outside a test
+			fmt.Fprint(r.out, output)
+			r.release(func(f *failure) bool { return f.pkg == e.Package })
 		}
 	}
 }
 
-// unfinished shows the tests of a package that have no result. After a timeout, the goroutine
-// dump is in their output.
-func (r *report) unfinished(pkg string, outputs map[string][]string) {
+// unfinished shows the tests of a package that have no result, and reports whether there are any.
+// After a timeout, the goroutine dump is in their output.
+func (r *report) unfinished(pkg string, outputs map[string][]string) (found bool) {
 	for _, key := range slices.Sorted(maps.Keys(outputs)) {
 		if test, ok := strings.CutPrefix(key, pkg); ok && test != "" {
 			fmt.Fprint(r.out, strings.Join(outputs[key], ""))
 			r.causes = append(r.causes, test+": did not finish\n")
 			delete(outputs, key)
+			found = true
 		}
 	}
+	return found
 }
 
 // output shows the line that go test prints for a package and keeps the rest.
@@ -196,13 +201,13 @@ func (r *report) problem(text string) {
 	fmt.Fprintln(r.out, text)
 }
 
-// addTo appends the counts to a file, for who sums up several runs.
+// addTo appends the counts and the FLAKY lines to the file that the make targets of one CI run share.
 func (r *report) addTo(file string) error {
 	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(f, r.passed, r.failed, r.skipped)
+	_, err = fmt.Fprintf(f, "%d %d %d\n%s", r.passed, r.failed, r.skipped, strings.Join(r.flaky, ""))
 	return errors.Join(err, f.Close())
 }
 
@@ -210,7 +215,7 @@ func (r *report) addTo(file string) error {
 // failures of skipped tests and of suites that were left out.
 func (r *report) sum(strict bool) int {
 	fmt.Fprintln(r.out)
-	for _, line := range slices.Concat(r.lines, r.causes) {
+	for _, line := range slices.Concat(r.lines, r.causes, r.flaky) {
 		fmt.Fprint(r.out, line)
 	}
 	for _, suite := range r.leftOut {

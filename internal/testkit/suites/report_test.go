@@ -76,9 +76,9 @@ func TestReport(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var out strings.Builder
 			r := &report{out: &out, leftOut: c.leftOut, times: c.times}
-			outputs, failedIn := map[string][]string{}, map[string]bool{}
+			state := newReading(nil)
 			for line := range strings.Lines(c.events) {
-				r.handle(decode(t, line), outputs, failedIn)
+				r.handle(decode(t, line), state)
 			}
 			if code := r.sum(c.strict); code != c.code {
 				t.Errorf("exit code %d, want %d", code, c.code)

@@ -1,13 +1,7 @@
 package main
 
 import (
-	"fmt"
-	"io/fs"
 	"maps"
-	"os"
-	"os/exec"
-	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,75 +16,107 @@ const (
 	restOf         // make verify: all that the short passes leave out
 )
 
-// selection is what go test is told to run: all tests of the packages, or
-// those with the names.
-type selection struct {
-	packages []string
-	names    []string
+// mode is what a run asks of its suites.
+type mode struct {
+	part part
+	soak bool // the long forms, and the tests with soakDirective
+	root bool // the user is root
 }
 
-// selected finds the suite's tests for a part. The tests of a suite with a build
-// tag are those behind the tag, so that it does not repeat the unit tests of its
-// packages, and packages without any are not even built.
-func (s suite) selected(root string, p part, asRoot bool) (selection, error) {
-	if soak() {
-		s.except = s.tooLong
-	}
-	if s.tags == "" && s.except == nil {
-		return selection{packages: s.packages}, nil
-	}
-	if s.tags == "" {
-		folders, err := s.folders(root)
-		return selection{packages: slices.DeleteFunc(folders, func(f string) bool { return matches(s.except, f) })}, err
-	}
-	if s.only != "" {
-		return selection{packages: s.packages, names: []string{s.only}}, nil
-	}
-	tagged, err := taggedTests(root, s.tags)
-	if err != nil {
-		return selection{}, err
-	}
-	quick := regexp.MustCompile("^(" + s.quick + ")$")
-	needsRoot := regexp.MustCompile(s.rootOnly)
-	names := map[string]bool{}
-	var sel selection
-	for _, folder := range slices.Sorted(maps.Keys(tagged)) {
-		if !s.has(folder) {
+// call is what one call of go test runs. Its -run or -skip applies to all of its packages, so no
+// name is in both sets. If skip is nil, the packages' other tests are not known.
+type call struct {
+	packages  []string
+	run, skip map[string]bool
+}
+
+// calls divides the suite's tests among calls of go test. That is one call, unless a name is
+// selected in one package and left out in another. Packages without a selected test are not built.
+func (s suite) calls(tests []test, m mode) []call {
+	selects := s.selector(m)
+	byFolder := map[string]call{}
+	for _, t := range tests {
+		if !s.has(t.folder, m) || t.tag != "" && t.tag != s.tags {
 			continue
 		}
-		any := false
-		for _, name := range tagged[folder] {
-			if p == quickPass && !quick.MatchString(name) || p == restOf && quick.MatchString(name) ||
-				s.rootOnly != "" && !asRoot && needsRoot.MatchString(name) {
-				continue
-			}
-			names[name], any = true, true
+		if _, ok := byFolder[t.folder]; !ok {
+			byFolder[t.folder] = call{[]string{t.folder}, map[string]bool{}, map[string]bool{}}
 		}
-		if any {
-			sel.packages = append(sel.packages, folder)
+		if selects(t) {
+			byFolder[t.folder].run[t.name] = true
+		} else {
+			byFolder[t.folder].skip[t.name] = true
 		}
 	}
-	slices.SortStableFunc(sel.packages, func(a, b string) int { return firstMatch(s.packages, a) - firstMatch(s.packages, b) })
-	sel.names = slices.Sorted(maps.Keys(names))
-	if len(sel.names) == 0 {
-		return sel, fmt.Errorf("no test behind the tag %s is left to run", s.tags)
+	folders := slices.Sorted(maps.Keys(byFolder))
+	slices.SortStableFunc(folders, func(a, b string) int { return firstMatch(s.packages, a) - firstMatch(s.packages, b) })
+	var calls []call
+	for _, folder := range folders {
+		p := byFolder[folder]
+		if len(p.run) == 0 {
+			continue
+		}
+		i := slices.IndexFunc(calls, func(c call) bool { return !overlap(p.run, c.skip) && !overlap(p.skip, c.run) })
+		if i < 0 {
+			calls = append(calls, p)
+			continue
+		}
+		calls[i].packages = append(calls[i].packages, folder)
+		maps.Copy(calls[i].run, p.run)
+		maps.Copy(calls[i].skip, p.skip)
 	}
-	return sel, nil
+	return calls
+}
+
+// selector decides about the tests in the suite's packages. A suite with a build tag has only the
+// tests behind the tag, so that it does not repeat the unit tests of its packages.
+func (s suite) selector(m mode) func(test) bool {
+	quick, only, without := names(s.quick), names(s.only), names(s.without)
+	needsRoot := regexp.MustCompile(s.rootOnly)
+	return func(t test) bool {
+		switch {
+		case t.tag != s.tags,
+			s.only != "" && !only.MatchString(t.name),
+			!m.soak && (t.soak || without.MatchString(t.name)),
+			!m.root && s.rootOnly != "" && needsRoot.MatchString(t.name):
+			return false
+		}
+		return m.part == whole || quick.MatchString(t.name) == (m.part == quickPass)
+	}
+}
+
+// names matches the test names of a list that is divided by |.
+func names(list string) *regexp.Regexp { return regexp.MustCompile("^(" + list + ")$") }
+
+// filter is the flag that selects the call's tests. Thousands of names are too many for an
+// argument, so a call that runs most of its packages' tests names the others.
+func (c call) filter() []string {
+	flag, set := "-run", c.run
+	if c.skip != nil && len(c.skip) < len(c.run) {
+		flag, set = "-skip", c.skip
+	}
+	if len(set) == 0 {
+		return nil
+	}
+	return []string{flag, "^(" + strings.Join(slices.Sorted(maps.Keys(set)), "|") + ")$"}
+}
+
+func overlap(a, b map[string]bool) bool {
+	for name := range a {
+		if b[name] {
+			return true
+		}
+	}
+	return false
 }
 
 // has says whether a folder, such as ./node/pg, is among the suite's packages.
-func (s suite) has(folder string) bool { return matches(s.packages, folder) }
-
-// folders lists the suite's packages that have tests.
-func (s suite) folders(root string) ([]string, error) {
-	const format = `{{if or .TestGoFiles .XTestGoFiles}}.{{slice .ImportPath (len .Module.Path)}}{{end}}`
-	cmd := exec.Command("go", slices.Concat([]string{"list", "-find", "-f", format}, s.packages)...)
-	cmd.Dir, cmd.Stderr = root, os.Stderr
-	out, err := cmd.Output()
-	if err != nil {
-		return nil, fmt.Errorf("go list: %w", err)
+func (s suite) has(folder string, m mode) bool {
+	omitted := s.soakOnly
+	if m.soak {
+		omitted = s.ownSoak
 	}
-	return strings.Fields(string(out)), nil
+	return matches(s.packages, folder) && !matches(s.except, folder) && !matches(omitted, folder)
 }
 
 // matches says whether one of the package patterns matches a folder.
@@ -102,41 +128,4 @@ func firstMatch(patterns []string, folder string) int {
 		base, all := strings.CutSuffix(p, "/...")
 		return folder == base || all && strings.HasPrefix(folder, base+"/")
 	})
-}
-
-var (
-	buildTag = regexp.MustCompile(`(?m)^//go:build (\w+)$`)
-	testName = regexp.MustCompile(`(?m)^func (Test[A-Z0-9]\w*)\(`)
-)
-
-// taggedTests lists the tests in files behind a build tag, by folder.
-func taggedTests(root, tag string) (map[string][]string, error) {
-	tests := map[string][]string{}
-	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if d.IsDir() && name != root && (strings.HasPrefix(d.Name(), ".") || slices.Contains([]string{"bin", "build", "node_modules", "testdata"}, d.Name())) {
-			return filepath.SkipDir
-		}
-		if !strings.HasSuffix(name, "_test.go") {
-			return nil
-		}
-		text, err := os.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		if m := buildTag.FindSubmatch(text); m == nil || string(m[1]) != tag {
-			return nil
-		}
-		relative, err := filepath.Rel(root, filepath.Dir(name))
-		folder := "./" + path.Clean(filepath.ToSlash(relative))
-		for _, m := range testName.FindAllSubmatch(text, -1) {
-			if string(m[1]) != "TestMain" {
-				tests[folder] = append(tests[folder], string(m[1]))
-			}
-		}
-		return err
-	})
-	return tests, err
 }

@@ -1,106 +1,140 @@
 package main
 
 import (
+	"os"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
 const root = "../../.."
 
-// Every test behind a build tag belongs to one suite, or nobody would run it.
-func TestEveryTaggedTestIsInASuite(t *testing.T) {
-	found := 0
-	for _, tag := range []string{"interop", "e2e"} {
-		tests, err := taggedTests(root, tag)
-		if err != nil {
-			t.Fatal(err)
+var projectTests = sync.OnceValues(func() ([]test, error) { return findTests(root) })
+
+// selected lists the project's tests that go test runs with a suite's tags, packages and filter.
+func selected(t *testing.T, name string, m mode) []test {
+	t.Helper()
+	tests, err := projectTests()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, ok := suites[name]
+	if !ok {
+		t.Fatalf("there is no suite %q", name)
+	}
+	var list []test
+	for _, c := range s.calls(tests, m) {
+		filter := c.filter()
+		if filter == nil {
+			filter = []string{"-run", ""}
 		}
-		for folder, names := range tests {
-			found += len(names)
-			in := 0
-			for _, s := range suites {
-				if s.tags == tag && s.has(folder) && s.only != "" && !slices.Contains(names, s.only) {
-					t.Errorf("%s has no %s", folder, s.only)
-				}
-				if s.tags == tag && s.has(folder) && s.only == "" {
-					in++
-				}
-			}
-			if in != 1 {
-				t.Errorf("%s: %d suites run its tests behind the tag %s, want one", folder, in, tag)
+		pattern := regexp.MustCompile(filter[1])
+		for _, test := range tests {
+			if slices.Contains(c.packages, test.folder) && (test.tag == "" || test.tag == s.tags) &&
+				pattern.MatchString(test.name) == (filter[0] == "-run") {
+				list = append(list, test)
 			}
 		}
 	}
-	if found < 100 {
-		t.Errorf("only %d tagged tests found", found)
+	return list
+}
+
+// inMakefile lists the words that the first group of an expression matches in the Makefile.
+func inMakefile(t *testing.T, expr string) []string {
+	t.Helper()
+	text, err := os.ReadFile(root + "/Makefile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var words []string
+	for _, m := range regexp.MustCompile(expr).FindAllStringSubmatch(string(text), -1) {
+		words = append(words, strings.Fields(m[1])...)
+	}
+	if len(words) == 0 {
+		t.Fatalf("nothing in the Makefile matches %s", expr)
+	}
+	return words
+}
+
+func TestNoTestIsLost(t *testing.T) {
+	inCI, inSoak := map[test]int{}, map[test]int{}
+	for _, target := range []struct {
+		suites string
+		mode   mode
+		runs   map[test]int
+	}{
+		{`(?m)^test:.*\n(?:\t.*\n)*\t@?\$\(SUITES\) -quick (.*)`, mode{part: quickPass, root: true}, inCI},
+		{`(?m)^verify:.*\n(?:\t.*\n)*\t@?\$\(SUITES\) -rest (.*)`, mode{part: restOf, root: true}, inCI},
+		{`(?m)^compat:.*\n(?:\t.*\n)*\t@?\$\(SUITES\) (.*)`, mode{root: true}, inCI},
+		{`(?m)^SOAK_\w+ *:= \$\(addprefix soak-,(.*)\)`, mode{soak: true, root: true}, inSoak},
+	} {
+		for _, name := range inMakefile(t, target.suites) {
+			tests := selected(t, name, target.mode)
+			if len(tests) == 0 {
+				t.Errorf("suite %s has no test to run in %+v", name, target.mode)
+			}
+			for _, test := range tests {
+				target.runs[test]++
+			}
+		}
+	}
+	tests, _ := projectTests()
+	if len(tests) < 2000 {
+		t.Errorf("only %d tests found", len(tests))
+	}
+	for _, test := range tests {
+		want := 1
+		if test.soak {
+			want = 0
+		}
+		if inCI[test] != want {
+			t.Errorf("make test, verify and compat run %+v %d times, want %d", test, inCI[test], want)
+		}
+		if inSoak[test] == 0 {
+			t.Errorf("make soak does not run %+v", test)
+		}
+	}
+	parts := inMakefile(t, `(?m)^SOAK_PARTS *:= (.*)`)
+	for _, list := range inMakefile(t, `(?m)^(SOAK_\w+) *:= \$\(addprefix`) {
+		if !slices.Contains(parts, "$("+list+")") {
+			t.Errorf("SOAK_PARTS lacks %s", list)
+		}
 	}
 }
 
-// A short pass names tests that exist; together with the rest it is the whole.
-func TestParts(t *testing.T) {
+func TestTableNamesWhatExists(t *testing.T) {
+	for _, name := range inMakefile(t, `(?m)\$\(SUITES\) -quick (.*)`) {
+		tests := selected(t, name, mode{part: quickPass, root: true})
+		for _, want := range strings.Split(suites[name].quick, "|") {
+			if pattern := names(want); !slices.ContainsFunc(tests, func(t test) bool { return pattern.MatchString(t.name) }) {
+				t.Errorf("%s: its short pass names %s, which it does not run", name, want)
+			}
+		}
+	}
 	for name, s := range suites {
-		if s.tags == "" {
-			continue
-		}
-		all, err := s.selected(root, whole, true)
-		if err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
-		parts := [2]selection{}
-		if s.quick != "" {
-			if parts[0], err = s.selected(root, quickPass, true); err != nil {
-				t.Errorf("%s: %v", name, err)
-			}
-			for _, test := range strings.Split(s.quick, "|") {
-				if !slices.Contains(parts[0].names, test) {
-					t.Errorf("%s: its short pass names %s, which is not there", name, test)
-				}
+		tests := selected(t, name, mode{soak: true, root: true})
+		for want := range strings.FieldsFuncSeq(s.without, func(r rune) bool { return r == '|' }) {
+			if !slices.ContainsFunc(tests, func(t test) bool { return t.name == want }) {
+				t.Errorf("%s: there is no %s to leave out", name, want)
 			}
 		}
-		if parts[1], err = s.selected(root, restOf, true); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
-		both := slices.Sorted(slices.Values(slices.Concat(parts[0].names, parts[1].names)))
-		if !slices.Equal(both, all.names) {
-			t.Errorf("%s: the short pass and the rest run %d tests, the whole has %d", name, len(both), len(all.names))
+		for _, pattern := range s.soakOnly {
+			if !slices.ContainsFunc(tests, func(t test) bool { return matches([]string{pattern}, t.folder) }) {
+				t.Errorf("%s: no package with tests matches %s", name, pattern)
+			}
 		}
 	}
 }
 
 // Users without root run the other tests.
 func TestRootOnly(t *testing.T) {
-	s := suites["interop"]
-	sel, err := s.selected(root, whole, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if slices.ContainsFunc(sel.names, regexp.MustCompile(s.rootOnly).MatchString) {
-		t.Errorf("a test that matches %s runs without root", s.rootOnly)
-	}
-}
-
-// The race run covers new packages by default, and each of its exceptions names a package that exists.
-func TestRaceExceptions(t *testing.T) {
-	t.Setenv("FJORD_SOAK", "")
-	s := suites["race"]
-	all, err := s.folders(root)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, pattern := range s.except {
-		if !slices.ContainsFunc(all, func(folder string) bool { return matches([]string{pattern}, folder) }) {
-			t.Errorf("no package with tests matches %s", pattern)
+	needsRoot := regexp.MustCompile(suites["interop"].rootOnly)
+	for _, root := range []bool{false, true} {
+		tests := selected(t, "interop", mode{soak: true, root: root})
+		if got := slices.ContainsFunc(tests, func(t test) bool { return needsRoot.MatchString(t.name) }); got != root || len(tests) == 0 {
+			t.Errorf("root %t: %d tests, and those that need root run: %t", root, len(tests), got)
 		}
-	}
-	sel, err := s.selected(root, whole, true)
-	if err != nil || !slices.Contains(sel.packages, "./sfu") || slices.Contains(sel.packages, "./sfu/bwe") {
-		t.Errorf("selected %v, %v", sel.packages, err)
-	}
-	t.Setenv("FJORD_SOAK", "1")
-	sel, err = s.selected(root, whole, true)
-	if err != nil || !slices.Contains(sel.packages, "./sfu/bwe") || slices.Contains(sel.packages, "./cluster/internal/replica") {
-		t.Errorf("the long form selects %v, %v", sel.packages, err)
 	}
 }

@@ -132,7 +132,7 @@ func (i installation) stored() string {
 	return i.kubectl("get statefulsets,services,secrets,configmaps,ingresses -o json")
 }
 
-// TestAPIServer runs only in make soak.
+//fjord:soak needs a Kubernetes API server
 func TestAPIServer(t *testing.T) {
 	plane, current := startControlPlane(t), chart(t)
 

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// soakTimeout is that of each package in the long forms, against four releases.
+const soakTimeout = "150m"
+
+// inCI says whether this is a run of .ci/run, in which no result may come from go test's cache.
+func inCI() bool { return os.Getenv("CI") == "true" }
+
+// command is a call of go test in the repository at the absolute path dir.
+func (s suite) command(dir string, c call, m mode) *exec.Cmd {
+	timeout := s.timeout
+	if m.soak {
+		timeout = soakTimeout
+	}
+	// make lint has go vet check all code, once.
+	args := []string{"test", "-json", "-vet=off", "-tags", s.buildTags(), "-timeout", timeout}
+	if s.fresh || inCI() {
+		args = append(args, "-count=1")
+	}
+	if s.fresh {
+		// These tests wait more than they compute, so more may run than there are cores.
+		args = append(args, "-parallel=8")
+	}
+	if s.netns && m.root {
+		args = append(args, "-exec", "'"+filepath.Join(dir, "scripts/in-netns.sh")+"'")
+	}
+	return s.goCommand(dir, m, slices.Concat(args, c.filter(), s.flags), c.packages)
+}
+
+// compile fills the build cache with all that a call of go test compiles, and links nothing.
+func (s suite) compile(dir string, c call, m mode) *exec.Cmd {
+	return s.goCommand(dir, m, []string{"list", "-e", "-export", "-test", "-tags", s.buildTags()}, c.packages)
+}
+
+func (s suite) buildTags() string { return strings.Trim("nomsgpack,"+s.tags, ",") }
+
+func (s suite) goCommand(dir string, m mode, args, folders []string) *exec.Cmd {
+	for _, folder := range folders {
+		args = append(args, filepath.Join(dir, folder))
+	}
+	cmd := exec.Command("go", args...)
+	cmd.Dir, cmd.Stderr = filepath.Join(dir, s.module), os.Stderr
+	var seed []string
+	if !m.soak {
+		// Package seed does the same for the other tests. In the long forms rapid draws a seed, and
+		// prints it when a test fails.
+		seed = []string{"RAPID_SEED=" + cmp.Or(os.Getenv("FJORD_SEED"), "1")}
+	}
+	// With the Makefile's build settings, neither go test nor a test that calls the go command
+	// compiles a package again.
+	settings := []string{"CGO_ENABLED=0", "GOFLAGS=" + strings.TrimSpace(os.Getenv("GOFLAGS")+" -trimpath")}
+	cmd.Env = slices.Concat(seed, cmd.Environ(), settings, s.env)
+	return cmd
+}

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"time"
+)
+
+// runner runs suites in order.
+type runner struct {
+	dir    string // absolute path of the repository
+	suites map[string]suite
+	mode   mode
+	out    io.Writer
+	total  string // file that the runs of one CI run share, if any
+	strict bool   // a skipped test, or a suite that is left out, is a failure
+}
+
+// job is a suite with the tests that a run selected.
+type job struct {
+	name  string
+	suite suite
+	calls []call
+	rerun bool
+}
+
+// run returns the exit code.
+func (n runner) run(names []string) int {
+	began := time.Now()
+	r := &report{out: n.out}
+	jobs, err := n.plan(names, r)
+	if err != nil {
+		fmt.Fprintln(n.out, "suites:", err)
+		return 2
+	}
+	n.compile(jobs, r)
+	read := 0
+	readAll := func(list ...*running) {
+		for _, s := range list {
+			read++
+			fmt.Fprintf(n.out, "== [%d/%d] %s: %s\n", read, len(jobs), s.job.name, s.job.suite.what)
+			r.read(s)
+		}
+	}
+	var beside []*running
+	for _, j := range jobs {
+		if j.suite.alone && n.mode.part != quickPass {
+			readAll(beside...)
+			beside = nil
+		}
+		if j.suite.waits(n.mode) {
+			beside = append(beside, n.start(j))
+		} else {
+			readAll(n.start(j))
+		}
+	}
+	readAll(beside...)
+	n.settle(r)
+	r.times = append(r.times, "all "+time.Since(began).Round(time.Second).String())
+	if n.total != "" {
+		if err := r.addTo(n.total); err != nil {
+			r.problem("suites: " + err.Error())
+		}
+	}
+	return r.sum(n.strict)
+}
+
+// plan selects the tests of the suites, and notes in the report what needs root.
+func (n runner) plan(names []string, r *report) ([]*job, error) {
+	tests, err := findTests(n.dir)
+	if err != nil {
+		return nil, err
+	}
+	var jobs []*job
+	for _, name := range names {
+		s, ok := n.suites[name]
+		if !ok {
+			return nil, fmt.Errorf("there is no suite %q", name)
+		}
+		if s.root && !n.mode.root {
+			r.leftOut = append(r.leftOut, fmt.Sprintf("%s (%s; needs root)", name, s.what))
+			continue
+		}
+		if s.rootOnly != "" && !n.mode.root {
+			r.leftOut = append(r.leftOut, fmt.Sprintf("%s of %s (makes network namespaces; needs root)", s.rootOnly, name))
+		}
+		calls := s.calls(tests, n.mode)
+		if len(calls) == 0 {
+			return nil, fmt.Errorf("suite %s has no test to run", name)
+		}
+		jobs = append(jobs, &job{name: name, suite: s, calls: calls})
+	}
+	return jobs, nil
+}
+
+// compile runs before the first suite, so that no compiler takes the CPU from a real-time test.
+func (n runner) compile(jobs []*job, r *report) {
+	began, compiled := time.Now(), false
+	for _, j := range jobs {
+		if !j.suite.realTime() {
+			continue
+		}
+		if !compiled {
+			fmt.Fprintln(n.out, "== compiling the real-time suites")
+			compiled = true
+		}
+		for _, c := range j.calls {
+			cmd := j.suite.compile(n.dir, c, n.mode)
+			cmd.Stderr = nil
+			_ = cmd.Run() // go test reports the same errors, as a failure of their package
+		}
+	}
+	if compiled {
+		r.times = append(r.times, "compiling "+time.Since(began).Round(time.Second).String())
+	}
+}
