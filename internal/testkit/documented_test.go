@@ -225,7 +225,9 @@ func TestDocumentedMakeTargetsExist(t *testing.T) {
 		}
 		for _, typed := range regexp.MustCompile("(?m)(?:`|^    |&& )make ([a-z][a-z -]*)").FindAllStringSubmatch(string(text), -1) {
 			for target := range strings.FieldsSeq(typed[1]) {
-				if !strings.Contains(string(makefile), "\n"+target+":") {
+				suite, isSoak := strings.CutPrefix(target, "soak-")
+				listed := isSoak && regexp.MustCompile(`addprefix soak-,(.* )?`+suite+`[ )]`).Match(makefile)
+				if !listed && !strings.Contains(string(makefile), "\n"+target+":") {
 					t.Errorf("%s: there is no make %s", page, target)
 				}
 			}
