@@ -21,16 +21,17 @@ const rounds = 41
 // comparison is one measurement against a BEAM node and against ours, in turn,
 // so that both see the same machine.
 type comparison struct {
-	what   string
-	unit   string
-	higher bool    // better
-	target float64 // of the ratio ours : BEAM's
-	limit  string  // what limits ours
-	other  string  // what it is compared with; "" is erl→erl
-	beam   func() float64
-	own    func() float64
-	ops    int // in each measurement; 0: their processor time is not told
-	peers  *peers
+	what    string
+	unit    string
+	higher  bool    // better
+	target  float64 // of the ratio ours : BEAM's
+	binding bool    // missing the target fails the benchmark; other ratios vary between machines
+	limit   string  // what limits ours
+	other   string  // what it is compared with; "" is erl→erl
+	beam    func() float64
+	own     func() float64
+	ops     int // in each measurement; 0: their CPU time is not printed
+	peers   *peers
 }
 
 // run prints the medians, the median of the ratios pair by pair, and the limit.
@@ -53,6 +54,9 @@ func (c comparison) run(t *testing.T) {
 	row(c.what, fmt.Sprintf("%.4g %s", median(own), c.unit),
 		fmt.Sprintf("%s %.4g; ratio %.2f (quarters %.2f–%.2f), target %s %.1f", cmp.Or(c.other, "erl→erl"), median(beam),
 			median(ratios), ratios[len(ratios)/4], ratios[len(ratios)*3/4], sign, c.target))
+	if ratio := median(ratios); c.binding && (c.higher && ratio < c.target || !c.higher && ratio > c.target) {
+		t.Errorf("%s: the ratio %.2f misses its target", c.what, ratio)
+	}
 	if c.ops > 0 {
 		fmt.Printf("    processor time of each: here %s, there %s; erl→erl %s, %s\n",
 			owns.each(0, c.ops), owns.each(2, c.ops), beams.each(0, c.ops), beams.each(1, c.ops))
@@ -102,27 +106,27 @@ func TestBenchDistCalls(t *testing.T) {
 		return func() float64 { return p.ask(t, "fjbench:erpc_calls('%s@localhost', %s, %d).", at, fun, n)[0] / 1e3 }
 	}
 	comparison{
-		what: "gen_server:call from erl, p50", unit: "µs", target: 1.1, ops: n, peers: p,
+		what: "gen_server:call from erl, p50", unit: "µs", target: 1.1, binding: true, ops: n, peers: p,
 		limit: "waking the thread of the server's reader, which answers itself; and again for the demonitor after the answer",
 		beam:  micro("gen_calls", "beam"), own: micro("gen_calls", "go"),
 	}.run(t)
 	comparison{
-		what: "the same request without a monitor, p50", unit: "µs", target: 1.1, ops: n, peers: p,
+		what: "the same request without a monitor, p50", unit: "µs", target: 1.1, binding: true, ops: n, peers: p,
 		limit: "waking the thread of the server's reader",
 		beam:  micro("requests", "beam"), own: micro("requests", "go"),
 	}.run(t)
 	comparison{
-		what: "erpc:call from erl of a quick function, p50", unit: "µs", target: 1, ops: n, peers: p,
+		what: "erpc:call from erl of a quick function, p50", unit: "µs", target: 1, binding: true, ops: n, peers: p,
 		limit: "as a call",
 		beam:  erpc("echo", "beam"), own: erpc("echo", "go"),
 	}.run(t)
 	comparison{
-		what: "erpc:call from erl of one that may block, p50", unit: "µs", target: 1, ops: n, peers: p,
+		what: "erpc:call from erl of one that may block, p50", unit: "µs", target: 1, binding: true, ops: n, peers: p,
 		limit: "as a call, while it does not block; else starting a goroutine, perhaps on another thread, for the function",
 		beam:  erpc("slow", "beam"), own: erpc("slow", "go"),
 	}.run(t)
 	comparison{
-		what: "gen_server:call from Go to erl, p50", unit: "µs", target: 1.1, ops: n, peers: p,
+		what: "gen_server:call from Go to erl, p50", unit: "µs", target: 1.1, binding: true, ops: n, peers: p,
 		limit: "as a call the other way round",
 		beam:  micro("gen_calls", "beam"), own: func() float64 { return p.outgoing(t, n) },
 	}.run(t)

@@ -1,8 +1,8 @@
 //go:build bench && linux
 
 // Package bench prints the figures of a node, each beside its target and the
-// original's: make bench. It checks nothing but that requests succeed; a slow
-// machine makes no failure.
+// original's: make bench. It fails on errors and on some ratios within one run, so a
+// slow machine causes no failure.
 package bench
 
 import (

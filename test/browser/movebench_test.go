@@ -14,7 +14,7 @@ import (
 // TestBenchGapsUnderLoss moves two peers again and again at 1 % loss. It measures the longest time
 // between two frames of any video, in each move and in an equally long time without one.
 func TestBenchGapsUnderLoss(t *testing.T) {
-	const moves, target = 12, 300 // ms
+	const moves, maxRatio = 12, 1.5
 	c := startMovingCall(t, "chromium", map[string]string{"FJ_REGION": "", "FJ_DRAIN_TIMEOUT": "60"}, lossyPath())
 	defer c.end()
 	c.StartBalancer(nil)
@@ -42,8 +42,8 @@ func TestBenchGapsUnderLoss(t *testing.T) {
 	slices.Sort(moving)
 	slices.Sort(resting)
 	fmt.Printf("video gaps in ms with a move %v, without %v; %d keyframes decoded\n", moving, resting, c.keyFrames()-keyFrames)
-	if moving[moves/2] > target {
-		t.Errorf("the median of %d ms misses the target of %d ms", moving[moves/2], target)
+	if float64(moving[moves/2]) > maxRatio*float64(resting[moves/2]) {
+		t.Errorf("the median with a move is over %v times that without", maxRatio)
 	}
 }
 

@@ -63,14 +63,18 @@ func runScenario(t *testing.T, name string, variables ...string) {
 	}
 }
 
-// atMost reports a figure beside its target. A missed target fails the scenario at its end.
+// atMost is report for a count or a ratio. A missed target fails the scenario at its end.
 func atMost[T int | int64 | float64](what string, got, target T) {
-	verdict := "met"
-	if !(got <= target) { // NaN misses it
-		verdict = "MISSED"
+	if !report(what, got, target) {
 		missed.Store(true)
 	}
-	logf("%s: %s is %.4g, target %v", verdict, what, float64(got), target)
+}
+
+// report prints a figure beside its target. Times and traffic are only reported, because they depend on the machine.
+func report[T int | int64 | float64](what string, got, target T) (met bool) {
+	met = got <= target // NaN misses it
+	logf("%s: %s is %.4g, target %v", map[bool]string{true: "met", false: "MISSED"}[met], what, float64(got), target)
+	return met
 }
 
 // conditions shows how far the times of a run can be trusted.

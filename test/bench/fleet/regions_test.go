@@ -64,9 +64,9 @@ func requests() {
 	logf("a join token that creates its room: %v", &tokens)
 	atMost("wrong or failed responses", created.except(201)+named.except(201)+twice.except(400)+reads.except(200), 0)
 	atMost("rooms outside the region", owners.except("syd"), 0)
-	atMost("the median of POST /room in ms", created.median(), 20)
+	report("the median of POST /room in ms", created.median(), 20)
 	atMost("refused join tokens", tokens.except("ok"), 0)
-	atMost("the median of a join that creates its room in ms", float64(tokens.median()), 600*number("DISTANCE", 1))
+	report("the median of a join that creates its room in ms", float64(tokens.median()), 600*number("DISTANCE", 1))
 	logf("takeovers %v; warnings:\n%s", total("fjord_takeovers_total"), warnings())
 }
 
@@ -109,7 +109,7 @@ func call() {
 		sleep(8)
 		allReceiveAudio(30, peers...)
 		logf("fra-syd out for %v s: gap %d ms, within syd %d ms; takeovers %v; %s", outage, audio().gap.Milliseconds(), local().gap.Milliseconds(), total("fjord_takeovers_total"), history(peers))
-		atMost("the gap in s", audio().gap.Seconds(), outage+1)
+		report("the gap in s", audio().gap.Seconds(), outage+1)
 	}
 	sleep(30)
 	logf("30 s later: %s; webhooks %v; warnings:\n%s", history(peers[len(peers)-2:]), &hooks, warnings())
@@ -130,7 +130,7 @@ func catchup() {
 		return n.ready()
 	})
 	logf("ready: %v after %.1f s, with %.1f MB; GET of an unknown room in fra meanwhile: %v; warnings:\n%s", ok, time.Since(start).Seconds(), n.metric("fjord_link_received_bytes_total")/1e6, &missing, warnings())
-	atMost("the time until ready in s", time.Since(start).Seconds(), 8)
+	report("the time until ready in s", time.Since(start).Seconds(), 8)
 }
 
 func numbers(name, missing string) (list []float64) {
@@ -168,7 +168,7 @@ func narrow() {
 		}
 		offered := float64(link.udp.Load()-before) * 8 / 1000 / time.Since(start).Seconds()
 		logf("link of %v times the need (0: no limit): offered %.0f kbit/s; audio %v; video %v; add a peer %v; takeovers %v", share, offered, audio(), video(), &writes, total("fjord_takeovers_total"))
-		atMost("lost or late audio in %", audio().unplayable, 2)
+		report("lost or late audio in %", audio().unplayable, 2)
 		atMost("failed writes", writes.except(201), 0)
 		if share > 0 {
 			atMost("offered / capacity", offered/(share*need), 1.1)
@@ -236,8 +236,8 @@ func roster() {
 		sent := syd.metric("fjord_link_sent_bytes_total") - before
 		get := all[0].call("GET", "/room/"+r.id, nil)
 		logf("50 more peers: %v; the owner sent %.1f kB for each; GET in fra: %d after %d ms", &added, sent/50e3, get.status, get.took.Milliseconds())
-		atMost("the median in ms", added.median(), 20)
-		atMost("kB for each peer", sent/50e3, 4)
+		report("the median in ms", added.median(), 20)
+		report("kB for each peer", sent/50e3, 4)
 	}
 	logf("takeovers %v; warnings:\n%s", total("fjord_takeovers_total"), warnings())
 }

@@ -57,7 +57,7 @@ func idleFleet() {
 	all := lan(count("NODES", 30))
 	sleep(10)
 	c := idle("no rooms")
-	atMost("the CPU of an idle node in % of a core", 100*c.cpu/c.seconds/float64(len(all)), 2)
+	report("the CPU of an idle node in % of a core", 100*c.cpu/c.seconds/float64(len(all)), 2)
 }
 
 // visit is two peers with two tracks each, who are added, receive each other's audio and leave.
@@ -91,7 +91,7 @@ func size() {
 		})
 	}).above(quiet)
 	logf("a visit: %s", visits.per(80))
-	atMost("kB for each visit and other node", visits.bytes/80e3/float64(len(all)-1), 5)
+	report("kB for each visit and other node", visits.bytes/80e3/float64(len(all)-1), 5)
 	logf("  CPU of a node that has no part in it: %.2f ms", (aside.cpu-aside.seconds*quiet.cpu/quiet.seconds/float64(len(all)))*1000/80)
 
 	many := count("ROOMS", 10000)
