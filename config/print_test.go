@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -74,13 +76,9 @@ func TestInspect(t *testing.T) {
 	}
 }
 
-// TestInspectAgainstElixir asks a real Elixir, where there is one.
+// TestInspectAgainstElixir asks a real Elixir.
 func TestInspectAgainstElixir(t *testing.T) {
-	elixir, err := exec.LookPath("elixir")
-	if err != nil {
-		t.Logf("no elixir here: the table above stands alone")
-		return
-	}
+	testkit.NeedTools(t, "elixir")
 	atoms, texts := inspected()
 	var args, want []string
 	for in, out := range atoms {
@@ -92,7 +90,7 @@ func TestInspectAgainstElixir(t *testing.T) {
 		}
 	}
 	script := `for a <- System.argv(), do: IO.puts(case a do "a" <> x -> inspect(String.to_atom(x)); "s" <> x -> inspect(x) end)`
-	cmd := exec.Command(elixir, append([]string{"-e", script, "--"}, args...)...)
+	cmd := exec.Command("elixir", append([]string{"-e", script, "--"}, args...)...)
 	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8", "ELIXIR_ERL_OPTIONS=+fnu")
 	out, err := cmd.Output()
 	if err != nil {

@@ -86,24 +86,5 @@ func moduleRoot() (string, error) {
 	}
 }
 
-// NeedRoot fails the test when it does not run as root; the Makefile leaves
-// such suites out for other users and says so.
-func NeedRoot(t testing.TB) {
-	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Fatal("this suite makes network namespaces or containers and needs root")
-	}
-}
-
-// NeedTools fails the test when a program is missing.
-func NeedTools(t testing.TB, names ...string) {
-	t.Helper()
-	for _, name := range names {
-		if _, err := exec.LookPath(name); err != nil {
-			t.Fatalf("%s is missing: run make deps", name)
-		}
-	}
-}
-
 // Soak says whether the long forms of tests were asked for (FJORD_SOAK=1).
 func Soak() bool { return os.Getenv("FJORD_SOAK") == "1" }

@@ -25,10 +25,7 @@ const (
 // StartBucket starts one; scripts/deps.sh installs the program.
 func StartBucket(t testing.TB) *Bucket {
 	t.Helper()
-	program := filepath.Join(Cache(t), "tools", "versitygw-1.8.0")
-	if _, err := os.Stat(program); err != nil {
-		t.Fatalf("the store is missing, run make deps: %v", err)
-	}
+	program := NeedInstalled(t, "tools/versitygw-1.8.0")
 	root := t.TempDir()
 	b := &Bucket{Folder: filepath.Join(root, BucketName)}
 	if err := os.Mkdir(b.Folder, 0o755); err != nil {

@@ -38,12 +38,7 @@ type project struct {
 func newProject(t *testing.T, node *testkit.Fjord) *project {
 	t.Helper()
 	p := &project{t: t, folder: t.TempDir()}
-	tools, modules := filepath.Join(testkit.Cache(t), "tools", "oapi-codegen-2.8.2"), filepath.Join(testkit.Cache(t), "backends", "node_modules")
-	for _, path := range []string{tools, modules} {
-		if _, err := os.Stat(path); err != nil {
-			t.Fatalf("run make deps: %v", err)
-		}
-	}
+	tools, modules := testkit.NeedInstalled(t, "tools/oapi-codegen-2.8.2"), testkit.NeedInstalled(t, "backends/node_modules")
 	if err := os.CopyFS(p.folder, os.DirFS("testdata")); err != nil {
 		t.Fatal(err)
 	}

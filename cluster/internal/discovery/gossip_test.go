@@ -63,6 +63,7 @@ func startGossip(t *testing.T, name, secret string, port int) *gossiper {
 // Two Fjord nodes and an Elixir node that speaks as libcluster does hear each
 // other, with and without a secret.
 func TestGossipWithElixir(t *testing.T) {
+	testkit.NeedTools(t, "elixir")
 	ports := testkit.FreePorts(t, 2) // what has one secret does not understand the other
 	for i, secret := range []string{"", "s3cret"} {
 		t.Run("secret "+secret, func(t *testing.T) {

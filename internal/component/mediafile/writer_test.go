@@ -22,6 +22,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/mp4"
 	"github.com/fjord-media/fjord/internal/component/sound"
 	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/avsync"
 	"github.com/fjord-media/fjord/internal/testkit/seatlab"
 )
@@ -68,6 +69,7 @@ var encoders = map[string]string{
 // clip is four seconds of video that is white from 1 to 1.2 s of every two.
 func clip(t *testing.T, codec string, width int) (frames []component.Frame) {
 	t.Helper()
+	testkit.NeedTools(t, "ffmpeg", "ffprobe")
 	source := fmt.Sprintf("color=0x202020:size=%dx90:rate=25:duration=4,drawbox=color=white:t=fill:enable='between(mod(n,50),25,29)'", width)
 	data, err := exec.CommandContext(t.Context(), "ffmpeg", slices.Concat([]string{"-v", "error", "-f", "lavfi", "-i", source, "-threads", "1", "-c:v"}, strings.Fields(encoders[codec]), []string{"-"})...).Output()
 	check(t, err)

@@ -10,10 +10,13 @@ import (
 	"testing"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg4audio"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // TestMonoThenStereo: ffmpeg decodes both channels as they went in, also where they begin to differ.
 func TestMonoThenStereo(t *testing.T) {
+	testkit.NeedTools(t, "ffmpeg")
 	for _, differsAt := range []int{0, 1500, Rate / 2, 2 * Rate} {
 		var in []int16
 		for i := range Rate {

@@ -168,10 +168,7 @@ func (a *Agent) Closed() bool { return len(a.closed) > 0 }
 func StartSDK(t testing.TB, host *testkit.Host, url, script string, args ...string) *testkit.Process {
 	t.Helper()
 	testkit.NeedTools(t, "node")
-	folder, modules := t.TempDir(), filepath.Join(testkit.Cache(t), "serversdk", "node_modules")
-	if _, err := os.Stat(modules); err != nil {
-		t.Fatalf("npm packages are missing, run make deps: %v", err)
-	}
+	folder, modules := t.TempDir(), testkit.NeedInstalled(t, "serversdk/node_modules")
 	source := filepath.Join(testkit.Root(t), filepath.Dir(script))
 	files, err := filepath.Glob(filepath.Join(source, "*.*js"))
 	for _, file := range append(files, filepath.Join(source, "package.json")) {

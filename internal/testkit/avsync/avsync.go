@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // Frame is a decoded video frame.
@@ -43,6 +45,7 @@ var (
 // Decode reads a file or a URL to its end.
 func Decode(t testing.TB, source string) (m Media) {
 	t.Helper()
+	testkit.NeedTools(t, "ffmpeg")
 	run := func(args ...string) (out []byte, log string, ok bool) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 		defer cancel()

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // Rate is the sample rate of a Clip.
@@ -26,10 +27,11 @@ type Clip []float32
 // Speech says a text in a voice of espeak-ng, at a mean level in -dBov.
 func Speech(t testing.TB, voice, text string, level float64) (s Clip) {
 	t.Helper()
+	testkit.NeedTools(t, "espeak-ng")
 	const header, rateAt = 44, 24
 	wav, err := exec.CommandContext(t.Context(), "espeak-ng", "--stdout", "-v", voice, text).Output()
 	if err != nil || len(wav) <= header {
-		t.Fatalf("espeak-ng, which make deps installs: %v", err)
+		t.Fatalf("espeak-ng: %v", err)
 	}
 	rate, pcm := int(binary.LittleEndian.Uint32(wav[rateAt:])), wav[header:]
 	for i := range len(pcm) / 2 * Rate / rate / frame * frame {

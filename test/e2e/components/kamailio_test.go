@@ -29,11 +29,11 @@ func writeConfig(t *testing.T, folder string, files map[string]string) {
 // that From names the account. The accounts are "room" and "123". It returns the address.
 func startKamailio(t *testing.T) string {
 	t.Helper()
-	root, folder, database := filepath.Join(testkit.Cache(t), "tools/kamailio"), t.TempDir(), t.TempDir()
+	root, folder, database := testkit.NeedInstalled(t, "tools/kamailio"), t.TempDir(), t.TempDir()
 	stock := func(name string) string {
 		text, err := os.ReadFile(filepath.Join(root, name))
 		if err != nil {
-			t.Fatalf("Kamailio is missing, run make deps: %v", err)
+			t.Fatal(err)
 		}
 		return string(text)
 	}

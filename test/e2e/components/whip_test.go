@@ -38,7 +38,7 @@ func whipFFmpeg(t *testing.T) string {
 			return program
 		}
 	}
-	t.Fatal("ffmpeg 8 or later is missing: run make deps")
+	testkit.Lacks(t, "ffmpeg 8 or later (see make deps)")
 	return ""
 }
 

@@ -34,7 +34,7 @@ func tool(t *testing.T, name, target string) string {
 	}
 	path, err := exec.LookPath(name)
 	if err != nil {
-		t.Fatalf("%s is missing. Put it on the PATH, or install micromamba and run make %s, which gets it from conda-forge.", name, target)
+		testkit.Lacks(t, name+" (with micromamba, make "+target+" gets it from conda-forge)")
 	}
 	return path
 }
