@@ -15,6 +15,8 @@ import (
 
 // Two nodes share a name. Firefox can reach only TCP 443, and its turns: URL leads to the second node,
 // while its media node is the first, behind a local proxy. Chromium has only IPv6. Then both move.
+//
+//fjord:soak two browsers on rare networks; TestTransports covers the transports
 func TestMediaAddressesOfASharedName(t *testing.T) {
 	overlap(t, heavy)
 	testkit.NeedTools(t, "haproxy", "curl")

@@ -11,6 +11,8 @@ import (
 )
 
 // Both SDKs lose their websockets after their tokens have expired. Ours resumes, and the published one joins again.
+//
+//fjord:soak waits for tokens to expire
 func TestCallOutlastsItsTokens(t *testing.T) {
 	provokes(t, unreported)
 	overlap(t, light)
@@ -36,6 +38,8 @@ func TestCallOutlastsItsTokens(t *testing.T) {
 }
 
 // The call page joins with the token in its link, yields to a newer device, and ends with its room.
+//
+//fjord:soak a further test of the call page
 func TestCallPageWithJoinTokens(t *testing.T) {
 	overlap(t, heavy)
 	node := callNode(t, "FJ_JOIN_KEY", testkit.JoinKey)

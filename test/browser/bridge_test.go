@@ -74,11 +74,7 @@ func theBridge(t *testing.T, browser, script string) *bridge {
 // modules is where scripts/deps.sh puts the npm packages.
 func modules(t *testing.T) string {
 	t.Helper()
-	folder := filepath.Join(testkit.Cache(t), "browser")
-	if _, err := os.Stat(filepath.Join(folder, "node_modules", "playwright-core")); err != nil {
-		t.Fatalf("npm packages are missing, run make deps: %v", err)
-	}
-	return folder
+	return filepath.Dir(testkit.NeedInstalled(t, "browser/installed"))
 }
 
 // startBridge starts a browser on a machine (nil: this one), driven by a script of

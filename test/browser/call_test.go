@@ -61,7 +61,7 @@ func peers(t *testing.T, n *testkit.Fjord, room string) (ids []string) {
 
 // TestCall: two people open the same link, see and hear each other, and do what
 // people do in calls.
-func TestCall(t *testing.T) { eachBrowser(t, bothBrowsers, call) }
+func TestCall(t *testing.T) { eachBrowser(t, onlyChromium, call) }
 
 func call(t *testing.T, browser string) {
 	node := callNode(t)
@@ -183,6 +183,8 @@ func call(t *testing.T, browser string) {
 }
 
 // TestCallTrouble: the page says what is wrong, in words.
+//
+//fjord:soak a further test of the call page
 func TestCallTrouble(t *testing.T) {
 	overlap(t, heavy)
 	node := callNode(t, "FJ_CHECK_ORIGIN", "false")

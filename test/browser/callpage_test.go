@@ -40,6 +40,8 @@ func (v *visitor) accessible(screen string) {
 }
 
 // A host and a guest on a phone hold a meeting, on a network with loss and jitter.
+//
+//fjord:soak a further test of the call page
 func TestHostLink(t *testing.T) {
 	overlap(t, heavy)
 	resources := t.TempDir()
@@ -156,6 +158,8 @@ const portrait = `globalThis.portrait = (hue, width, height) => {
 };`
 
 // Every layout fits the window of a desktop and of a phone, with 1, 2, 6 and 12 participants and a screen.
+//
+//fjord:soak a further test of the call page
 func TestCallLayouts(t *testing.T) {
 	overlap(t, heavy)
 	m, page := meet(t, newest, `{"roomId":"design-review"}`), emptyPage(t)

@@ -85,6 +85,8 @@ func (n reportedNode) reports(t *testing.T, identity, what string, holds func(ro
 }
 
 // The figures of a participant behind a bad link are those of the link and of its decoder.
+//
+//fjord:soak collects statistics under loss
 func TestCallReportOnABadNetwork(t *testing.T) {
 	for name, count := range map[string]int{"one node": 1, "spanning": 2} {
 		t.Run(name, func(t *testing.T) {
@@ -154,6 +156,8 @@ func TestCallReportOnABadNetwork(t *testing.T) {
 }
 
 // WHIP and WHEP have the figures that the server measures, and no others.
+//
+//fjord:soak waits for statistics
 func TestCallReportOfWHIPAndWHEP(t *testing.T) {
 	overlap(t, light)
 	node := reportedNode{Fjord: startNode(t, map[string]string{"FJ_JOIN_KEY": testkit.JoinKey})}

@@ -20,6 +20,7 @@ globalThis.tint = (color) => async (track, signal) => {
 	return painted((pen) => { pen.drawImage(source, 0, 0, 160, 90); pen.fillStyle = color; pen.fillRect(0, 0, 80, 90); }, signal).getVideoTracks()[0];
 };`
 
+//fjord:soak a further test of the client's devices
 func TestProcessors(t *testing.T) {
 	overlap(t, light)
 	page := emptyPage(t)
@@ -74,6 +75,7 @@ func TestProcessors(t *testing.T) {
 	ana.quiet()
 }
 
+//fjord:soak a further test of the client's devices
 func TestJoiningAgain(t *testing.T) {
 	overlap(t, light)
 	page := emptyPage(t)
@@ -122,6 +124,8 @@ func TestJoiningAgain(t *testing.T) {
 }
 
 // Publishing and removing tracks reuses m-lines, with and without simulcast.
+//
+//fjord:soak 32 negotiations in each browser
 func TestOffersDoNotGrow(t *testing.T) {
 	overlap(t, light)
 	eachBrowser(t, bothBrowsers, func(t *testing.T, browser string) {
@@ -154,6 +158,7 @@ func TestOffersDoNotGrow(t *testing.T) {
 	})
 }
 
+//fjord:soak starts two browsers for one error message
 func TestContentSecurityPolicyIsNamed(t *testing.T) {
 	overlap(t, light)
 	m := meet(t, newest, "")

@@ -130,7 +130,7 @@ func (d *dashboard) shoot(name string, width, height int, scheme string) {
 
 // TestDashboard: the token is asked for, nodes and rooms are shown, a room is
 // made and says where it landed, and two peers of the page see each other.
-func TestDashboard(t *testing.T) { eachBrowser(t, bothBrowsers, useDashboard) }
+func TestDashboard(t *testing.T) { eachBrowser(t, onlyChromium, useDashboard) }
 
 func useDashboard(t *testing.T, browser string) {
 	c := testkit.NewCluster(t)

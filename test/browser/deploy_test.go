@@ -22,7 +22,7 @@ import (
 )
 
 // A meeting with all that a room can hold continues through a rolling restart, and then through the
-// kill of its owner. TestBenchDeploy judges the times, which depend on the machine's load.
+// kill of its owner. TestBenchDeploy prints the times, which depend on the machine's load.
 func TestSpanningDeploy(t *testing.T) {
 	m := startFullMeeting(t, true)
 	m.rollingRestart()

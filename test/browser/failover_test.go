@@ -12,20 +12,6 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
-// repeatIfLate repeats a scenario that reports events. A client on a busy machine may miss the seconds
-// that it has to connect or to publish again, but not three times in a row.
-func repeatIfLate(t *testing.T, scenario func(*testing.T) []event) {
-	t.Helper()
-	var events []event
-	for range 3 {
-		if !t.Run("attempt", func(t *testing.T) { events = scenario(t) }) || len(events) == 0 {
-			return
-		}
-		t.Logf("noticed: %v", events)
-	}
-	t.Errorf("the call is disturbed: %v", events)
-}
-
 // mutedMicrophone publishes one that another page has heard, and mutes it over REST.
 func (c *movingCall) mutedMicrophone(of, heardBy *page) string {
 	var track string
@@ -36,12 +22,15 @@ func (c *movingCall) mutedMicrophone(of, heardBy *page) string {
 	return track
 }
 
-// noticedUntil waits until a page decodes the tracks, or has got an event since an earlier view.
-func (p *page) noticedUntil(before view, tracks []string) (events []event) {
+// decodesUndisturbed waits until a page decodes the tracks. Any disturbance since an earlier view fails the test.
+func (p *page) decodesUndisturbed(before view, tracks []string) {
 	p.t.Helper()
 	var last view
 	steps := map[string]int{}
-	p.until(mediaLimit, "decodes again, or notices", func(now view) bool {
+	p.until(mediaLimit, "decodes again", func(now view) bool {
+		if events := disturbances(now, len(before.Events)); len(events) > 0 {
+			p.t.Fatalf("%s has noticed: %v", p.name, events)
+		}
 		all := true
 		for _, id := range tracks {
 			if was, track := last.Tracks[id], now.Tracks[id]; track.Frames > was.Frames || track.Kind == "audio" && track.Packets > was.Packets {
@@ -49,10 +38,9 @@ func (p *page) noticedUntil(before view, tracks []string) (events []event) {
 			}
 			all = all && steps[id] > 5 // more than its buffers held
 		}
-		last, events = now, disturbances(now, len(before.Events))
-		return all || len(events) > 0
+		last = now
+		return all
 	})
-	return events
 }
 
 func (c *movingCall) staysSilent(muted string, at *page, flowing []string) {
@@ -72,65 +60,61 @@ func (p *page) usesGCM(v view) {
 
 // The published SDK without reconnect outlives its media node, if its websocket is on another. Its
 // simulcast layers no longer carry their names by then.
+//
+//fjord:soak TestRandomMeeting kills nodes
 func TestSpanningFailoverOfPublishedSDK(t *testing.T) {
 	overlap(t, heavy)
-	repeatIfLate(t, func(t *testing.T) []event {
-		c := newSignalingOnlyCall(t, newest, lossyPath())
-		defer c.end()
-		c.tracks[0] = append(c.tracks[0], c.pages[0].camera(map[string]any{"width": 640, "height": 360, "encodings": []string{"l", "m", "h"}}))
-		muted := c.mutedMicrophone(c.pages[0], c.pages[1])
-		for _, lose := range []func(*spanlab.Node){
-			func(n *spanlab.Node) { n.Kill(t); n.Start(); c.WaitTrunks(spanlab.Limit) },
-			c.UnplugForGood,
-		} {
-			before, lost := c.looks(), c.mediaNode()
-			lose(lost)
-			for i, p := range c.pages {
-				if events := p.noticedUntil(before[i], c.tracks[1-i]); len(events) > 0 {
-					return events
-				}
-			}
-			c.staysSilent(muted, c.pages[1], c.tracks[0])
-			if c.mediaNode() == lost {
-				t.Errorf("REST still names %s", lost.Name)
-			}
+	c := newSignalingOnlyCall(t, newest, lossyPath())
+	defer c.end()
+	c.tracks[0] = append(c.tracks[0], c.pages[0].camera(map[string]any{"width": 640, "height": 360, "encodings": []string{"l", "m", "h"}}))
+	muted := c.mutedMicrophone(c.pages[0], c.pages[1])
+	for _, lose := range []func(*spanlab.Node){
+		func(n *spanlab.Node) { n.Kill(t); n.Start(); c.WaitTrunks(spanlab.Limit) },
+		c.UnplugForGood,
+	} {
+		before, lost := c.looks(), c.mediaNode()
+		lose(lost)
+		for i, p := range c.pages {
+			p.decodesUndisturbed(before[i], c.tracks[1-i])
 		}
-		c.pages[1].progress(c.pages[0].microphone()) // it still negotiates
-		return nil
-	})
+		c.staysSilent(muted, c.pages[1], c.tracks[0])
+		if c.mediaNode() == lost {
+			t.Errorf("REST still names %s", lost.Name)
+		}
+	}
+	c.pages[1].progress(c.pages[0].microphone()) // it still negotiates
 }
 
 // The published SDK with reconnect joins again when its only node stops, under new track ids.
+//
+//fjord:soak a further rolling restart
 func TestRollingRestartOfReconnectingSDK(t *testing.T) {
 	provokes(t, unreported)
 	overlap(t, heavy)
-	repeatIfLate(t, func(t *testing.T) []event {
-		c := newMovingCall(t, newest.browser, nil)
-		defer c.end()
-		c.add(1, newest.sdk, c.second.Address, true)
-		c.add(1, newest.sdk, spanlab.Balancer, true)
-		witness, affected := c.pages[0], c.pages[1]
-		muted := c.mutedMicrophone(affected, witness)
-		before := witness.look()
-		c.home.Signal(t, syscall.SIGTERM)
-		c.home.WaitExit(t, 6*spanlab.Limit)
-		affected.until(mediaLimit, "joins again", func(v view) bool { return v.emitted("joined", "") > 1 })
-		affected.usesGCM(affected.progress(c.tracks[0]...))
-		events := witness.noticedUntil(before, c.tracks[1])
-		if len(events) == 0 {
-			c.staysSilent(muted, witness, c.tracks[1])
-		}
-		return events
-	})
+	c := newMovingCall(t, newest.browser, nil)
+	defer c.end()
+	c.add(1, newest.sdk, c.second.Address, true)
+	c.add(1, newest.sdk, spanlab.Balancer, true)
+	witness, affected := c.pages[0], c.pages[1]
+	muted := c.mutedMicrophone(affected, witness)
+	before := witness.look()
+	c.home.Signal(t, syscall.SIGTERM)
+	c.home.WaitExit(t, 6*spanlab.Limit)
+	affected.until(mediaLimit, "joins again", func(v view) bool { return v.emitted("joined", "") > 1 })
+	affected.usesGCM(affected.progress(c.tracks[0]...))
+	witness.decodesUndisturbed(before, c.tracks[1])
+	c.staysSilent(muted, witness, c.tracks[1])
 }
 
 // All peers of a killed node join again, and the first finds an empty room. Only the peer that does not
 // reconnect has left.
+//
+//fjord:soak TestRandomMeeting kills nodes
 func TestSpanningCrashKeepsTheRoster(t *testing.T) {
 	provokes(t, sessionLost, mediaFailed)
 	overlap(t, light)
 	for _, pool := range []bool{false, true} {
-		repeatIfLate(t, func(t *testing.T) (events []event) {
+		t.Run(fmt.Sprint("pool=", pool), func(t *testing.T) {
 			c := newMovingCall(t, newest.browser, nil)
 			defer c.end()
 			for i := range 3 {
@@ -150,11 +134,10 @@ func TestSpanningCrashKeepsTheRoster(t *testing.T) {
 				}
 				for _, e := range now.Events[len(before[i].Events):] {
 					if e.Detail == before[1-i].ID {
-						events = append(events, e)
+						t.Errorf("%s has noticed the other peer's return: %v", p.name, e)
 					}
 				}
 			}
-			return events
 		})
 	}
 }

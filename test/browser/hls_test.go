@@ -14,6 +14,8 @@ import (
 
 // TestDashboardComponents: a file and a stream are added to a room by clicks, the stream
 // plays in the page, and so does the recording that is left of it. The node requires signed URLs.
+//
+//fjord:soak a further test of the dashboard
 func TestDashboardComponents(t *testing.T) {
 	overlap(t, light)
 	resources := t.TempDir()

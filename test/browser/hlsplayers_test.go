@@ -70,7 +70,7 @@ func TestStreamsPlayToTheirEnd(t *testing.T) {
 	for name, args := range map[string]string{
 		"red.mp4":  "color=red:size=160x90:rate=30:duration=1" + h264,
 		"lime.mp4": "color=lime:size=128x96:rate=1:duration=3" + h264,
-		"blue.mp4": "color=blue:size=192x108:rate=5:duration=2 -profile:v baseline" + h264,
+		"blue.mp4": "color=blue:size=704x396:rate=5:duration=2 -profile:v baseline" + h264,
 		"tone.ogg": "sine=duration=2 -c:a libopus",
 	} {
 		if out, err := exec.Command("ffmpeg", append(strings.Fields("-v error -f lavfi -i "+args), filepath.Join(sources, name))...).CombinedOutput(); err != nil {
@@ -97,11 +97,21 @@ func TestStreamsPlayToTheirEnd(t *testing.T) {
 		}
 	}
 	rooms, videos := []string{"low-latency", "normal"}, map[string]string{}
+	hide := func() {
+		for _, room := range rooms {
+			remove("/room/" + room + "/component/" + videos[room])
+		}
+	}
+	// The index has the largest resolution so far. Black frames of 640×360 may fill any gap between two videos.
+	largest := func(resolution string) {
+		for _, room := range rooms {
+			testkit.Within(t, mediaLimit, room+" has "+resolution, func() bool {
+				return hlscheck.Get(t, client, node.API+"/hls/"+room+"/index.m3u8").Variants[0].Resolution == resolution
+			})
+		}
+	}
 	show := func(colour string) {
 		for _, room := range rooms {
-			if videos[room] != "" {
-				remove("/room/" + room + "/component/" + videos[room])
-			}
 			videos[room] = add(room, "file", `"loop":true,"filePath":"`+colour+`.mp4"`)
 		}
 	}
@@ -153,14 +163,15 @@ func TestStreamsPlayToTheirEnd(t *testing.T) {
 		}
 	}
 	reach("red", false)
+	hide()
 	show("lime")
 	reach("lime", false)
+	hide()
+	largest("640x360")
 	show("blue")
+	largest("704x396")
 	for _, room := range rooms {
 		folder, first := node.API+"/hls/"+room+"/", 0
-		testkit.Within(t, mediaLimit, room+" has blue", func() bool {
-			return hlscheck.Get(t, client, folder+"index.m3u8").Variants[0].Resolution == "192x108"
-		})
 		testkit.Within(t, mediaLimit, room+" has two seconds of blue", func() bool {
 			blue := hlscheck.Get(t, client, folder+"g2QABXZpZGVv.m3u8")
 			first = cmp.Or(first, len(blue.Segments))

@@ -8,6 +8,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
+//fjord:soak a further test of the call page
 func TestHostPanel(t *testing.T) {
 	overlap(t, heavy)
 	n := meetBehindPath(t)

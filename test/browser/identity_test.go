@@ -18,6 +18,8 @@ import (
 
 // TestSignedVideocall runs the variant of examples/videocall that only signs tokens. A published
 // SDK joins with a token of the same backend.
+//
+//fjord:soak a variant of TestVideocall
 func TestSignedVideocall(t *testing.T) {
 	overlap(t, heavy)
 	free := testkit.FreePorts(t, 2)
@@ -107,6 +109,7 @@ func signedCaller(d *dashboard, node *testkit.Fjord, name, page string) *caller 
 	return c
 }
 
+//fjord:soak TestPackages checks identities in the client
 func TestIdentityInTheClient(t *testing.T) {
 	overlap(t, light)
 	node, page := startNode(t, map[string]string{"FJ_JOIN_KEY": testkit.JoinKey}), emptyPage(t)
@@ -142,6 +145,8 @@ func TestIdentityInTheClient(t *testing.T) {
 }
 
 // TestVerifiedNames: a guest who takes a verified name looks different on the call page and in the dashboard.
+//
+//fjord:soak a further test of the call page
 func TestVerifiedNames(t *testing.T) {
 	overlap(t, light)
 	const name = "Teacher <img src=x>"

@@ -10,13 +10,7 @@ import (
 )
 
 // Two peers see and hear each other, with one SDK and across SDKs.
-func TestTwoPeers(t *testing.T) { eachSDK(t, bothSDKs, twoPeers) }
-
-// So do Firefox and Chromium. It is a test of its own since make test has no Firefox.
-func TestFirefoxMeetsChromium(t *testing.T) {
-	both := []client{firefox, ownInFirefox}
-	each(t, both, both, twoPeers)
-}
+func TestTwoPeers(t *testing.T) { eachClient(t, bothSDKs, twoPeers) }
 
 func twoPeers(t *testing.T, with client) {
 	m := meet(t, with, "")
@@ -42,6 +36,8 @@ func twoPeers(t *testing.T, with client) {
 }
 
 // All SDKs meet in one room.
+//
+//fjord:soak TestRandomMeeting mixes clients
 func TestAllSDKsInOneRoom(t *testing.T) {
 	overlap(t, heavy)
 	m := meet(t, newest, "")
@@ -80,6 +76,8 @@ func TestLateJoinFreezesNobody(t *testing.T) {
 }
 
 // Six peers, all with a video, three with audio.
+//
+//fjord:soak fills two cores
 func TestSixPeers(t *testing.T) {
 	m := meet(t, newest, "")
 	var pages []*page

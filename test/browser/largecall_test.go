@@ -10,6 +10,8 @@ import (
 )
 
 // The call page and the dashboard in a room that exceeds the first page of the roster.
+//
+//fjord:soak 41 peers
 func TestLargeCall(t *testing.T) {
 	overlap(t, heavy)
 	m, page := meet(t, newest, ""), emptyPage(t)

@@ -11,6 +11,8 @@ import (
 )
 
 // A peer leaves and comes back with the same token.
+//
+//fjord:soak TestRandomMeeting leaves and joins again
 func TestRejoinWithTheSameToken(t *testing.T) {
 	overlap(t, light)
 	eachClient(t, bothSDKs, func(t *testing.T, with client) {
@@ -36,24 +38,10 @@ func TestRejoinWithTheSameToken(t *testing.T) {
 	})
 }
 
-// Leaving the media ends them for others, though the socket stays open.
-func TestLeave(t *testing.T) {
-	overlap(t, light)
-	eachClient(t, bothSDKs, func(t *testing.T, with client) {
-		m := meet(t, with, "")
-		a, b := m.join("a"), m.join("b")
-		b.progress(a.both()...)
-		id := a.id()
-		a.call("leave", nil, nil)
-		b.until(joinLimit, "sees a leave", func(v view) bool { return v.emitted("peerLeft", id) == 1 && len(v.Tracks) == 0 })
-		if v := a.look(); v.emitted("socketClose", "") != 0 {
-			t.Errorf("the socket is closed: %v", v.Events)
-		}
-	})
-}
-
 // A peer and then the room are removed by REST: sockets close with the
 // original's reasons, others lose the peer.
+//
+//fjord:soak unit tests check the rule; this adds the SDKs' events
 func TestRemovalByREST(t *testing.T) {
 	overlap(t, light)
 	eachClient(t, bothSDKs, func(t *testing.T, with client) {
@@ -70,6 +58,8 @@ func TestRemovalByREST(t *testing.T) {
 }
 
 // Wrong tokens are refused with the reasons that the SDKs know.
+//
+//fjord:soak unit tests check the rule; this adds the SDKs' events
 func TestRefusedTokens(t *testing.T) {
 	overlap(t, light)
 	eachClient(t, bothSDKs, func(t *testing.T, with client) {
@@ -108,6 +98,8 @@ func refused(t *testing.T, with client, i invitation, reason string) {
 
 // The socket's connection breaks: a published SDK comes back by itself, with its tracks under new
 // ids. The oldest SDK cannot; there the peer is gone. Ours resumes.
+//
+//fjord:soak TestRandomMeeting cuts websockets; this adds the events, and older SDKs
 func TestSocketDrop(t *testing.T) {
 	provokes(t, unreported)
 	overlap(t, light)

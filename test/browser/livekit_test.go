@@ -51,7 +51,8 @@ func lkExchange(peers []*lkPeer, text string) {
 	}
 }
 
-// All SDKs and Fjord's client decode each other on two nodes, and again when browsers have only TURN over TLS.
+// All SDKs decode each other on two nodes. The long form adds Fjord's client, and a meeting in which
+// browsers have only TURN over TLS.
 func TestLiveKitMeeting(t *testing.T) {
 	cert, key := filepath.Join(t.TempDir(), "cert.pem"), filepath.Join(t.TempDir(), "key.pem")
 	testkit.WriteCertificate(t, cert, key, 1, "turn.test")
@@ -62,11 +63,13 @@ func TestLiveKitMeeting(t *testing.T) {
 	})
 	l.runtime("chromium")
 	l.runtime("firefox")
-	// A fifth participant would leave two cores no idle time.
 	t.Run("UDP", func(t *testing.T) {
-		lkMeeting(t, l, lkParts{fjordClient: soak(), layers: true}, lkNodeTwo, lkChromium, lkFirefoxTwo, lkNode)
+		lkMeeting(t, l, lkNodeTwo, lkChromium, lkFirefoxTwo, lkNode)
 	})
 
+	if !soak() {
+		return
+	}
 	loseUDP(l.host, 100)
 	// The Node SDK has no option to trust a test's certificate, so it moves to a machine with UDP.
 	delete(l.bridges, "node")
@@ -74,14 +77,11 @@ func TestLiveKitMeeting(t *testing.T) {
 	// The browsers get the first node, which the certificate names. Over lossy TCP, Firefox can take
 	// over a minute to send its upper layers.
 	t.Run("TLS", func(t *testing.T) {
-		lkMeeting(t, l, lkParts{fjordClient: true, layers: soak()}, lkFirefox, lkNode, lkChromiumTwo)
+		lkMeeting(t, l, lkFirefox, lkNode, lkChromiumTwo)
 	})
 }
 
-// lkParts are the optional parts of lkMeeting.
-type lkParts struct{ fjordClient, layers bool }
-
-func lkMeeting(t *testing.T, l *lkLab, parts lkParts, clients ...lkClient) {
+func lkMeeting(t *testing.T, l *lkLab, clients ...lkClient) {
 	var peers []*lkPeer
 	var media []lkMedia
 	for i, with := range clients {
@@ -92,7 +92,7 @@ func lkMeeting(t *testing.T, l *lkLab, parts lkParts, clients ...lkClient) {
 		peers, media = append(peers, p), append(media, p.camera(nil))
 	}
 	var ours *fjordGuest
-	if parts.fjordClient && lkControl() == "" {
+	if soak() && lkControl() == "" { // a fifth participant leaves two cores no idle time
 		ours = l.joinWithFjordClient(t)
 		media = append(media, ours.media...)
 	}
@@ -110,9 +110,7 @@ func lkMeeting(t *testing.T, l *lkLab, parts lkParts, clients ...lkClient) {
 		p.call("unpublish", nil, nil)
 	}
 	for _, p := range peers {
-		if parts.layers {
-			lkSwitchLayers(p, peers)
-		}
+		lkSwitchLayers(p, peers)
 	}
 	for _, p := range peers {
 		media = append(slices.DeleteFunc(media, func(m lkMedia) bool { return m.from == p.name }), p.both()...)
@@ -189,6 +187,8 @@ func TestLiveKitData(t *testing.T) {
 
 // While one receiver's process is stopped, another on its node gets more than all windows hold, before
 // the server gives up on the first.
+//
+//fjord:soak sends 3.5 MB to each receiver
 func TestLiveKitStalledReceiver(t *testing.T) {
 	overlap(t, light)
 	l := startLiveKit(t, lkSetup{nodes: 2})
@@ -243,19 +243,17 @@ func TestLiveKitEncryption(t *testing.T) {
 	}
 
 	loseUDP(l.host, 15)
-	// A server would add RED within the first period. A busy machine can spoil any single one.
+	// A server would add RED within the first period.
 	const period = 5 * 48_000 // samples
 	listen := func(from lkTrack) lkTrack {
 		return browser.until("listens", func(v lkView) bool { return v.track(voice).Samples > from.Samples+period }).track(voice)
 	}
 	before := listen(listen(lkTrack{Samples: -period}))
-	testkit.Within(t, mediaLimit, "under 15 % of the audio is concealed", func() bool {
-		now := listen(before)
-		share := float64(now.Concealed-before.Concealed) / float64(now.Samples-before.Samples)
-		t.Logf("%.1f %% concealed", 100*share)
-		before = now
-		return share < 0.15
-	})
+	now := listen(before)
+	share := float64(now.Concealed-before.Concealed) / float64(now.Samples-before.Samples)
+	if t.Logf("%.1f %% of the audio is concealed", 100*share); share >= 0.15 {
+		t.Error("want under 15 %")
+	}
 	for _, p := range []*lkPeer{ana, ben, browser, native} {
 		p.decodes(media...)
 		p.never("EncryptionError")
@@ -317,6 +315,8 @@ func TestLiveKitRecovery(t *testing.T) {
 }
 
 // Two pages with the VideoConference component show each other's camera and chat.
+//
+//fjord:soak TestLiveKitMeeting has the SDK of these components
 func TestLiveKitVideoConference(t *testing.T) {
 	overlap(t, light)
 	l := startLiveKit(t, lkSetup{nodes: 2, path: lossyPath()})

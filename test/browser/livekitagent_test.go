@@ -93,6 +93,7 @@ func (p *lkPeer) hearsAgent(own lkMedia) string {
 	return own.from
 }
 
+//fjord:soak a worker starts three processes
 func TestLiveKitAgentHasOneJobOnAnotherNode(t *testing.T) {
 	overlap(t, heavy)
 	l := startLiveKit(t, lkSetup{nodes: 2})
@@ -115,22 +116,18 @@ func TestLiveKitAgentHasOneJobOnAnotherNode(t *testing.T) {
 		ana.hearsAgent(voice)
 	}
 
-	jobs := 1
-	if first != second { // on an overloaded machine, a job's process can miss the deadline for joining
-		jobs += int(second.Metric(`fjord_livekit_agent_failures_total{cause="not_joined"}`))
-	}
 	var list struct {
 		Dispatches []struct {
 			ID    string
 			State struct{ Jobs []any }
 		} `json:"agent_dispatches"`
 	}
-	if l.dispatchService(t, second, "ListDispatch", map[string]string{}, &list); len(list.Dispatches) != 1 || len(list.Dispatches[0].State.Jobs) > jobs {
+	if l.dispatchService(t, second, "ListDispatch", map[string]string{}, &list); len(list.Dispatches) != 1 || len(list.Dispatches[0].State.Jobs) != 1 {
 		t.Fatalf("expected one dispatch with one job: %+v", list)
 	}
 	l.dispatchService(t, second, "DeleteDispatch", map[string]string{"dispatch_id": list.Dispatches[0].ID}, new(any))
 	ana.until("sees the agent leave", func(v lkView) bool { return len(v.Participants) == 0 })
-	if offers := worker.Matches("received job request"); len(offers) > jobs {
+	if offers := worker.Matches("received job request"); len(offers) != 1 {
 		t.Errorf("the worker was offered %d jobs", len(offers))
 	}
 }

@@ -76,6 +76,8 @@ func (p *lkPeer) observes(expression string) {
 }
 
 // Each method of RoomService has its effect on clients of two nodes, and each webhook arrives once.
+//
+//fjord:soak unit tests check the methods and grants; this adds the SDKs
 func TestLiveKitRoomService(t *testing.T) {
 	overlap(t, light)
 	l, b := startLiveKitBackend(t, 2)

@@ -29,11 +29,7 @@ func lkControl() string { return os.Getenv("FJORD_LIVEKIT_CONTROL") }
 // lkModules is the folder whose node_modules has the packages of test/livekit.
 func lkModules(t *testing.T) string {
 	t.Helper()
-	folder := filepath.Join(testkit.Cache(t), "livekit")
-	if _, err := os.Stat(filepath.Join(folder, "installed")); err != nil {
-		t.Fatalf("npm packages are missing, run make deps: %v", err)
-	}
-	return folder
+	return filepath.Dir(testkit.NeedInstalled(t, "livekit/installed"))
 }
 
 // lkToken admits an identity to a room. The claims replace the default ones.

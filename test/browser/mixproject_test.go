@@ -12,6 +12,8 @@ import (
 )
 
 // TestMixProject: a new Mix project runs a call without an HTTP client or the API token.
+//
+//fjord:soak compiles a Mix project
 func TestMixProject(t *testing.T) {
 	overlap(t, heavy)
 	const limit = 90 * time.Second

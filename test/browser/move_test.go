@@ -71,7 +71,7 @@ func (c *movingCall) worstSince(before []view) (worst remote) {
 }
 
 // unnoticed checks that no client gets an event because of what happens, and that all decode the
-// same streams afterwards. Gaps depend on the machine's load, so TestBenchGaps and sfu's TestMoveGap judge those.
+// same streams afterwards. Gaps depend on the machine's load, so TestBenchGaps measures those, and sfu's TestMoveGap limits them.
 func (c *movingCall) unnoticed(what string, happen func()) {
 	t := c.test
 	t.Helper()
@@ -106,6 +106,8 @@ func (c *movingCall) mediaNode() *spanlab.Node {
 
 // Each restart hits the node that has the media. With a drain timeout, a move that a busy machine
 // has delayed is retried.
+//
+//fjord:soak TestSpanningDeploy has a rolling restart
 func TestRollingRestart(t *testing.T) {
 	overlap(t, heavy)
 	for browser, restarts := range map[string]int{"chromium": 3, "firefox": 1} {
@@ -144,6 +146,7 @@ func newSignalingOnlyCall(t *testing.T, with client, path netem.Shape) *movingCa
 	return c
 }
 
+//fjord:soak a further rolling restart
 func TestRollingRestartOfPublishedSDK(t *testing.T) {
 	overlap(t, heavy)
 	for _, with := range map[bool][]client{false: {newest}, true: {newest, firefox}}[soak()] {

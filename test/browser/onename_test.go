@@ -255,6 +255,8 @@ func TestClusterRecipe(t *testing.T) {
 }
 
 // Without a balancer, a link may lead to a node that is still copying the rooms.
+//
+//fjord:soak a further test of the call page
 func TestCallPageWaitsForItsNode(t *testing.T) {
 	overlap(t, light)
 	_, link := callLink(t, meet(t, newest, "").node, "", "")

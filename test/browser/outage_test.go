@@ -16,6 +16,8 @@ const recoveryLimit = 3 * time.Second
 // TestOutages: Chromium and Firefox are on a machine whose network fails, a third peer is not.
 // After each fault all see and hear each other again, on the tracks they had. The long form takes
 // ten minutes.
+//
+//fjord:soak waits for outages to pass
 func TestOutages(t *testing.T) {
 	provokes(t, networkLost, sessionLost, mediaFailed)
 	overlap(t, heavy)

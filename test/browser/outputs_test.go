@@ -150,6 +150,8 @@ func widths(m avsync.Media) (list []int) {
 }
 
 // Nothing is transcoded: a stream, an MP4 file and a phone call of one H.264 publisher.
+//
+//fjord:soak records 23 s, and runs alone
 func TestOutputsOnABadNetwork(t *testing.T) {
 	o := startOutputs(t, `{"videoCodec":"h264"}`)
 	provider, phone := telephone.NewProvider(t), telephone.NewPhone(t)
@@ -180,6 +182,8 @@ func TestOutputsOnABadNetwork(t *testing.T) {
 }
 
 // A room without a video codec: WebM files, and a stream and an MP4 file that are composed.
+//
+//fjord:soak records 23 s, and runs alone
 func TestComposedOutputsOnABadNetwork(t *testing.T) {
 	o := startOutputs(t, "")
 	o.add("recording", map[string]any{"format": "webm", "compose": true})

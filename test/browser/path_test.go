@@ -43,6 +43,8 @@ func TestCodecs(t *testing.T) {
 
 // A Firefox that has not loaded its H264 yet keeps its sound in a room that takes
 // nothing else, and stays; only its camera is refused.
+//
+//fjord:soak TestCodecsThatASubscriberLacks has a Firefox without H.264
 func TestWithoutTheRoomsCodec(t *testing.T) {
 	overlap(t, light)
 	m := meet(t, firefox, `{"videoCodec":"h264"}`)
@@ -119,6 +121,8 @@ func TestNoTURN(t *testing.T) {
 
 // A client has a path over UDP and one over TCP. The second dies, and media go on
 // over the first; Firefox has nominated both.
+//
+//fjord:soak counts packets in real time, and runs alone
 func TestLostPath(t *testing.T) {
 	const gap = 75 // packets of sound, of 20 ms each
 	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
@@ -151,6 +155,8 @@ func TestLostPath(t *testing.T) {
 
 // Who finds no new path in round after round of negotiation, since its firewall
 // lets no new flow out, keeps the one it has, and hears who comes.
+//
+//fjord:soak waits 20 s for each SDK
 func TestNoNewPath(t *testing.T) {
 	overlap(t, light)
 	const (
@@ -177,6 +183,8 @@ func TestNoNewPath(t *testing.T) {
 // Who stays while others come and go gets an allocation for each round of
 // negotiation, though browsers keep those of a whole minute, and loses nothing of
 // what another says all the while.
+//
+//fjord:soak 48 negotiations, and runs alone
 func TestManyRounds(t *testing.T) {
 	const gap = 25 // packets of sound: half a second
 	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
@@ -211,6 +219,8 @@ func TestManyRounds(t *testing.T) {
 
 // A room may be on another node than the one asked: peers join there, by the
 // address that was answered.
+//
+//fjord:soak TestDashboard joins a room of a cluster
 func TestRoomOfAnotherNode(t *testing.T) {
 	overlap(t, light)
 	const secret = "shared by the nodes of this cluster, and long enough for that: 64 octets"

@@ -16,6 +16,8 @@ import (
 // TestTestPicture: a browser decodes the test picture and its sound. They stand
 // still for nobody who joins, come back when their connection breaks, and end
 // when their peer is removed.
+//
+//fjord:soak TestDemoCall decodes the test pattern
 func TestTestPicture(t *testing.T) {
 	port := testkit.FreePorts(t, 1)[0]
 	link := throughLink(t, "http://127.0.0.1:"+strconv.Itoa(port))

@@ -76,9 +76,6 @@ func TestPool(t *testing.T) {
 		}
 		viewer.until("only the shown video has media", `!peerOf("lime").camera.track && !peerOf("blue").camera.track`)
 		viewer.until("the hum has the audio slot", `call.getAudioElements().map((e) => e.dataset.peer).join() === peerOf("red").id`)
-		if browser == newest.browser { // Firefox has no audio device here
-			viewer.hearsFirstSyllable(others)
-		}
 		others.run(`peers[0].microphone.setMuted(true); peers[0].updatePeerMetadata({ name: "red", hand: 1 }); peers[1].leave()`)
 		viewer.until("the roster follows", `peerOf("red").microphone.mutedBy === "peer" && peerOf("red").metadata.hand === 1 && left.includes("lime")`)
 		viewer.watches("blue")
@@ -94,6 +91,8 @@ func TestPool(t *testing.T) {
 }
 
 // Neither a frame nor a volume passes from one participant to the next in a slot.
+//
+//fjord:soak a further test of the pool
 func TestSlotsKeepNoState(t *testing.T) {
 	overlap(t, light)
 	m, page := meet(t, newest, ""), emptyPage(t)
@@ -146,30 +145,40 @@ func TestSlotsKeepNoState(t *testing.T) {
 	plays("blue", 0.5)
 }
 
-// hearsFirstSyllable has a silent peer speak until the slot has played most of a word's first 200 ms.
-// Without the server's history, the switch alone takes half of them.
-func (c *caller) hearsFirstSyllable(others *caller) {
-	c.t.Helper()
+// A silent peer speaks, and the slot plays most of the word's first 200 ms. Without the server's history,
+// the switch alone takes half of them.
+//
+//fjord:soak measures audio in real time, and runs alone
+func TestFirstSyllable(t *testing.T) {
+	m, page := meet(t, newest, ""), emptyPage(t)
+	others := coloredCrowd(m, page)
+	c := m.caller(others.dashboard, "viewer", page)
+	c.run(poolTools)
+	c.run(`globalThis.syllableMs = 0; globalThis.call = await sdk.join(url, token, { pool: { audio: 1, video: 1 } })`)
+	c.watches("blue")
+	c.until("the hum has the slot", `!!peerOf("red")?.microphone?.track && call.getAudioElements()[0]?.currentTime > 1`)
 	c.run(`const context = new AudioContext({ sampleRate: 48000 }), ear = context.createScriptProcessor(4096, 1, 1);
 		context.createMediaStreamSource(call.getAudioElements()[0].srcObject).connect(ear).connect(context.destination);
 		ear.onaudioprocess = ({ inputBuffer }) => {
 			const samples = inputBuffer.getChannelData(0);
+			globalThis.listening = true;
 			for (let at = 0; at < samples.length; at += 512) {
 				const block = samples.subarray(at, at + 512), crossings = block.filter((v, i) => i && v < 0 !== block[i - 1] < 0).length;
 				if (Math.max(...block) > 0.1 && crossings >= 9 && crossings <= 12) globalThis.syllableMs += 512 / 48;
+				if (Math.max(...block) > 0.1 && crossings >= 30 && crossings <= 34) globalThis.restHeard = true;
 			}
 		}`)
-	testkit.Within(c.t, dashLimit, "the first syllable is heard", func() bool {
-		c.until("the hum has the slot", `!!peerOf("red").microphone.track`)
-		c.run(`globalThis.syllableMs = 0`)
-		others.run(`voices[2].say(); await new Promise((resolve) => setTimeout(resolve, 1500))`)
-		var heard float64
-		c.do("evaluate", map[string]any{"code": `syllableMs`}, &heard)
-		c.t.Logf("%.0f ms of the first syllable's 200", heard)
-		return heard >= 150
-	})
+	c.until("the analysis runs", `globalThis.listening === true`)
+	others.run(`voices[2].say()`)
+	c.until("the rest of the word is heard", `globalThis.restHeard === true`)
+	var heard float64
+	c.do("evaluate", map[string]any{"code": `syllableMs`}, &heard)
+	if t.Logf("%.0f ms of the first syllable's 200", heard); heard < 150 {
+		t.Error("want at least 150 ms")
+	}
 }
 
+//fjord:soak a further test of the pool
 func TestPoolRecipe(t *testing.T) {
 	overlap(t, light)
 	m, page := meet(t, newest, ""), emptyPage(t)
@@ -198,6 +207,7 @@ func TestPoolFallsBack(t *testing.T) {
 		call.getAudioElements().some((e) => e.dataset.peer === id && e.currentTime > 0.2)).length === 3`)
 }
 
+//fjord:soak counts packets in real time
 func TestPauseUnattachedAndDTX(t *testing.T) {
 	overlap(t, light)
 	m, page := meet(t, newest, ""), emptyPage(t)
@@ -218,6 +228,7 @@ func TestPauseUnattachedAndDTX(t *testing.T) {
 	})()`)
 }
 
+//fjord:soak twenty peers
 func TestCallPagePages(t *testing.T) {
 	overlap(t, heavy)
 	m, page := meet(t, newest, ""), emptyPage(t)

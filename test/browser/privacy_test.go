@@ -88,6 +88,7 @@ func (m *meeting) hidesInEveryWay(publisher *caller, viewers ...*visitor) {
 	}
 }
 
+//fjord:soak TestPackages mutes in the same ways
 func TestMutedVideoLeavesNoFrame(t *testing.T) {
 	overlap(t, heavy)
 	m, page := meet(t, newest, ""), emptyPage(t)
@@ -186,6 +187,7 @@ func (p *project) trackRef(t *testing.T) {
 	m.hidesInEveryWay(ana, ben.visitor)
 }
 
+//fjord:soak a further test of the call page
 func TestPagesDrawAnyMetadata(t *testing.T) {
 	overlap(t, light)
 	m, page := meet(t, newest, ""), emptyPage(t)

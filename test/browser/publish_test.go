@@ -9,51 +9,55 @@ import (
 	"testing"
 )
 
-// A track is published, taken back and published again, several times: others
-// get and lose it each time, and what else plays goes on.
-func TestUnpublishAndRepublish(t *testing.T) {
-	overlap(t, light)
-	eachClient(t, publishedInFirefox, func(t *testing.T, with client) {
-		m := meet(t, with, "")
-		a, b := m.join("a"), m.join("b")
-		microphone, other := a.microphone(), b.camera(nil)
-		for range 3 {
-			camera := a.camera(nil)
-			b.progress(camera, microphone)
-			a.call("unpublish", map[string]any{"track": camera}, nil)
-			b.until(joinLimit, "loses the camera", func(v view) bool {
-				_, still := v.Tracks[camera]
-				return !still && v.emitted("trackRemoved", camera) == 1
-			})
-			b.progress(microphone)
-		}
-		a.progress(other)
-	})
-}
-
-// Metadata of peers and tracks reach others, at once and when they join later.
-func TestMetadata(t *testing.T) {
+// Others get each change of a peer with the right events. TestRandomMeeting checks only what they decode.
+func TestChangesReachOthers(t *testing.T) {
 	overlap(t, light)
 	eachClient(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		a, b := m.join("a"), m.join("b")
-		camera := a.camera(nil)
+		id, camera, microphone, other := a.id(), a.camera(nil), a.microphone(), b.camera(nil)
 		b.until(mediaLimit, "has the camera", func(v view) bool {
 			return v.Tracks[camera].Ready && fmt.Sprint(v.Tracks[camera].Metadata) == "map[type:camera]"
 		})
+
 		a.call("rename", map[string]any{"metadata": map[string]any{"name": "Ада"}}, nil)
 		a.call("retitle", map[string]any{"track": camera, "metadata": map[string]any{"type": "screen"}}, nil)
-		id := a.id()
 		changed := func(v view) bool {
 			return fmt.Sprint(v.Peers[id]) == "map[name:Ада]" && fmt.Sprint(v.Tracks[camera].Metadata) == "map[type:screen]"
 		}
 		b.until(joinLimit, "has new metadata", changed)
 		m.join("c").until(joinLimit, "has new metadata", changed)
+
+		a.call("replace", video(map[string]any{"track": camera, "width": 160, "height": 90, "metadata": map[string]any{"type": "slides"}}), nil)
+		b.until(mediaLimit, "has the replacement on the same track", func(v view) bool {
+			return v.Tracks[camera].Width == 160 && fmt.Sprint(v.Tracks[camera].Metadata) == "map[type:slides]"
+		})
+		b.progress(camera)
+
+		for range 2 {
+			a.call("unpublish", map[string]any{"track": camera}, nil)
+			b.until(joinLimit, "loses the camera", func(v view) bool {
+				_, listed := v.Tracks[camera]
+				return !listed && v.emitted("trackRemoved", camera) == 1
+			})
+			b.progress(microphone)
+			camera = a.camera(nil)
+			b.progress(camera, microphone)
+		}
+		a.progress(other)
+
+		a.call("leave", nil, nil)
+		b.until(joinLimit, "sees a leave", func(v view) bool { return v.emitted("peerLeft", id) == 1 && len(v.Tracks) == 0 })
+		if v := a.look(); v.emitted("socketClose", "") != 0 {
+			t.Errorf("leaving has closed the websocket: %v", v.Events)
+		}
 	})
 }
 
 // All publish everything at the same time: negotiations that cross each other
 // lose nothing.
+//
+//fjord:soak TestRandomMeeting has concurrent negotiations
 func TestPublishAtOnce(t *testing.T) {
 	overlap(t, heavy)
 	eachClient(t, bothSDKs, func(t *testing.T, with client) {
@@ -80,24 +84,5 @@ func TestPublishAtOnce(t *testing.T) {
 				t.Errorf("%s: %v", p.name, v.Events)
 			}
 		}
-	})
-}
-
-// Another picture on the same track reaches others without a new track.
-func TestReplaceTrack(t *testing.T) {
-	overlap(t, light)
-	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
-		m := meet(t, with, "")
-		a := m.join("a")
-		camera := a.camera(nil)
-		b := m.join("b")
-		b.progress(camera)
-		wish := video(map[string]any{"track": camera, "width": 160, "height": 90, "metadata": map[string]any{"type": "screen"}})
-		a.call("replace", wish, nil)
-		b.until(mediaLimit, "has the other picture", func(v view) bool {
-			track := v.Tracks[camera]
-			return track.Width == 160 && fmt.Sprint(track.Metadata) == "map[type:screen]"
-		})
-		b.progress(camera)
 	})
 }

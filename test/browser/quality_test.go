@@ -56,6 +56,8 @@ func (p *page) concealed(track string) float64 {
 }
 
 // RED is sent under loss and not without it, in both directions, and the decoder uses it.
+//
+//fjord:soak measures concealment, and runs alone
 func TestRedundantAudio(t *testing.T) {
 	n := meetBehindPath(t)
 	var red [2]atomic.Int64 // packets up and down
@@ -135,6 +137,8 @@ func TestLayersFitTheSource(t *testing.T) {
 
 // A publisher encodes only the layers that a subscriber on another node wants, and that subscriber
 // can choose the spatial layers of VP9 and AV1.
+//
+//fjord:soak encodes VP9 and AV1, and runs alone
 func TestSpanningLayers(t *testing.T) {
 	c := newSpanningCall(t, nil)
 	a, b := c.joinAt(t, c.second.Address, ownSDK), c.joinAt(t, c.third.Address, ownSDK)

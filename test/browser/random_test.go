@@ -84,7 +84,7 @@ func meetingSeeds(t *testing.T) (seeds []uint64) {
 	case seeds != nil:
 		return seeds
 	case !soak():
-		return []uint64{1, 2, 3, 4, 5, firstLiveKitSeed}
+		return []uint64{1, firstLiveKitSeed}
 	}
 	for range 50 {
 		seeds = append(seeds, uint64(rand.Uint32()))

@@ -13,6 +13,8 @@ import (
 
 // TestDashboardRecordings: the dashboard lists and downloads a local recording, and deletes it
 // only after a confirmation, or two if its upload is pending. A public stream's link is unsigned.
+//
+//fjord:soak a further test of the dashboard
 func TestDashboardRecordings(t *testing.T) {
 	overlap(t, light)
 	resources := t.TempDir()

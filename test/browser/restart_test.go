@@ -20,6 +20,8 @@ import (
 
 // The README's server stops, and is then killed, during a call on its call page. The long form adds a
 // network without delay and loss, and the downtime of a reboot.
+//
+//fjord:soak restarts a server four times
 func TestCallReturnsAfterARestart(t *testing.T) {
 	overlap(t, heavy)
 	t.Run("lossy", func(t *testing.T) { callReturns(t, lossyPath(), 0) })

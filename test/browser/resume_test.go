@@ -79,8 +79,9 @@ func TestResume(t *testing.T) {
 	}
 }
 
-// The client leaves at the moment when it has no websocket, as during a move. On a busy machine it may
-// give up reporting that, so the test allows further attempts.
+// The client leaves at the moment when it has no websocket, as during a move.
+//
+//fjord:soak depends on the client's deadline for its report
 func TestLeaveWhileResuming(t *testing.T) {
 	overlap(t, light)
 	m, page := meet(t, newest, ""), emptyPage(t)
@@ -89,20 +90,16 @@ func TestLeaveWhileResuming(t *testing.T) {
 	c.run(`globalThis.WebSocket = class extends WebSocket {
 		set onclose(handler) { super.onclose = handler && ((event) => { handler(event); call.leave(); }); }
 	}`)
-	var report string
-	for range 3 {
-		c.run(fmt.Sprintf(`globalThis.call = await sdk.join(%q, token); await call.microphone.start()`, link.address()))
-		c.until("audio is sent", `(async () => [...(await call.getStatistics()).values()].some((r) => r.type === "remote-inbound-rtp"))()`)
-		link.cut()
-		testkit.Within(t, mediaLimit, "the peer is disconnected", func() bool {
-			_, room, _ := m.node.Do(http.MethodGet, "/room/"+m.room, "")
-			return strings.Contains(room, `"disconnected"`)
-		})
-		if _, report, _ = m.node.Do(http.MethodGet, "/room/"+m.room+"/report", ""); strings.Contains(report, `"reason":"left"`) {
-			return
-		}
+	c.run(fmt.Sprintf(`globalThis.call = await sdk.join(%q, token); await call.microphone.start()`, link.address()))
+	c.until("audio is sent", `(async () => [...(await call.getStatistics()).values()].some((r) => r.type === "remote-inbound-rtp"))()`)
+	link.cut()
+	testkit.Within(t, mediaLimit, "the peer is disconnected", func() bool {
+		_, room, _ := m.node.Do(http.MethodGet, "/room/"+m.room, "")
+		return strings.Contains(room, `"disconnected"`)
+	})
+	if _, report, _ := m.node.Do(http.MethodGet, "/room/"+m.room+"/report", ""); !strings.Contains(report, `"reason":"left"`) {
+		t.Errorf("the leave is not reported: %s", report)
 	}
-	t.Errorf("the leave is not reported: %s", report)
 }
 
 func (m *meeting) allowMessages(peer string) {

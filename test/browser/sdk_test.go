@@ -91,6 +91,7 @@ func twoCallers(t *testing.T, browser string) (m *meeting, ana, ben *caller) {
 	return m, ana, ben
 }
 
+//fjord:soak waits for layer changes, and runs alone
 func TestLayersFollowTheElement(t *testing.T) {
 	eachBrowser(t, onlyChromium, func(t *testing.T, browser string) {
 		_, ana, ben := twoCallers(t, browser)
@@ -113,6 +114,7 @@ func TestLayersFollowTheElement(t *testing.T) {
 	})
 }
 
+//fjord:soak a further test of the client's devices
 func TestDevices(t *testing.T) {
 	overlap(t, heavy)
 	_, ana, ben := twoCallers(t, "chromium")
@@ -164,6 +166,8 @@ func TestClientIsToldOfModeration(t *testing.T) {
 }
 
 // The published SDK knows no permissions, and goes on sending.
+//
+//fjord:soak TestRandomMeeting changes permissions
 func TestPermissionsHoldAgainstThePublishedSDK(t *testing.T) {
 	overlap(t, light)
 	m := meet(t, newest, "")

@@ -46,6 +46,8 @@ func TestSimulcast(t *testing.T) {
 
 // An encoding that the publisher disables is replaced by the best there is,
 // and comes back; two subscribers have different ones.
+//
+//fjord:soak a further test of simulcast
 func TestDisabledEncodings(t *testing.T) {
 	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
 		m := meet(t, with, "")
@@ -70,6 +72,8 @@ func TestDisabledEncodings(t *testing.T) {
 
 // A track that is published with only its smallest encoding shows that one;
 // a larger one comes once it is enabled.
+//
+//fjord:soak a further test of simulcast
 func TestPublishedWithDisabledEncodings(t *testing.T) {
 	eachClient(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")
@@ -83,6 +87,8 @@ func TestPublishedWithDisabledEncodings(t *testing.T) {
 }
 
 // Who joins while somebody shares a quiet screen in several encodings sees it.
+//
+//fjord:soak waits for an idle screen
 func TestQuietScreen(t *testing.T) {
 	overlap(t, light)
 	eachClient(t, oursInFirefox, func(t *testing.T, with client) {
@@ -99,6 +105,8 @@ func TestQuietScreen(t *testing.T) {
 
 // A large screen arrives as large as it is: Firefox scales it down to the limits of
 // an answer that repeats its own.
+//
+//fjord:soak encodes 2560×1440, and runs alone
 func TestLargeScreen(t *testing.T) {
 	eachClient(t, only(firefox), func(t *testing.T, with client) {
 		m := meet(t, with, "")

@@ -9,6 +9,8 @@ import (
 
 // A meeting goes on: every track progresses all the time, what is sent
 // arrives, and pictures do not stand still.
+//
+//fjord:soak a meeting of three minutes
 func TestMeetingGoesOn(t *testing.T) {
 	step, steps := 3*time.Second, 2
 	if soak() {

@@ -39,6 +39,8 @@ func (c *spanningCall) joinAt(t *testing.T, address, sdk string) *page {
 }
 
 // A client whose websocket is at another node than its media cannot tell.
+//
+//fjord:soak TestRandomMeeting relays websockets; this adds the order of events, and older SDKs
 func TestSpanningDoors(t *testing.T) {
 	overlap(t, light)
 	c := newSpanningCall(t, map[string]string{"FJ_REGION": ""})
@@ -66,6 +68,8 @@ func TestSpanningDoors(t *testing.T) {
 }
 
 // Clients of a lost home come back through the balancer with their tokens; the others go on.
+//
+//fjord:soak TestSpanningDeploy kills the owner
 func TestSpanningLostHome(t *testing.T) {
 	provokes(t, unreported, sessionLost, mediaFailed)
 	overlap(t, heavy)
@@ -126,6 +130,8 @@ func TestSpanningLostHome(t *testing.T) {
 }
 
 // Our client needs no balancer when it is given all addresses.
+//
+//fjord:soak waits for a silent node to time out
 func TestSpanningListOfAddresses(t *testing.T) {
 	provokes(t, sessionLost, mediaFailed)
 	overlap(t, light)
@@ -140,6 +146,8 @@ func TestSpanningListOfAddresses(t *testing.T) {
 }
 
 // Components run on the home, and get the media of all nodes.
+//
+//fjord:soak TestSpanningDeploy records
 func TestSpanningRecording(t *testing.T) {
 	overlap(t, light)
 	terminal := testkit.Terminal{Dir: t.TempDir()}
@@ -154,6 +162,7 @@ func TestSpanningRecording(t *testing.T) {
 	})
 }
 
+//fjord:soak two dashboards with four test peers
 func TestSpanningRecipe(t *testing.T) {
 	overlap(t, heavy)
 	host := testkit.NewLab(t).AddHost("10.77.0.1/24")

@@ -9,6 +9,8 @@ import (
 )
 
 // A hidden viewer chooses its tracks, within what the backend allows.
+//
+//fjord:soak TestRandomMeeting changes subscriptions
 func TestSelectiveViewer(t *testing.T) {
 	overlap(t, light)
 	page := emptyPage(t)

@@ -10,6 +10,8 @@ import (
 )
 
 // A call moves from a single server to its successor, and back.
+//
+//fjord:soak a further rolling restart
 func TestSpanningUpgradeRecipe(t *testing.T) {
 	overlap(t, heavy)
 	startBlue := testkit.Doc(t, "docs/cluster/restart-a-node.md", "Start a call", 1)[0]
