@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Two Fjord nodes on this machine form a cluster and share two rooms, and one of
 # the rooms has a test picture to look at; all stay up until Ctrl-C. Run it with
-# `make demo`.
+# `make demo`. It must work with what macOS has: bash 3.2 and BSD tools.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 fjord=${FJORD_BIN:-bin/fjord}
@@ -27,29 +27,45 @@ die() { echo "demo: $*" >&2; exit 1; }
 # port_free PORT VARIABLE
 port_free() {
   if (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; then
-    die "something already listens on port $1 (the demo's $2); stop it and try again: ss -ltnp 'sport = :$1'"
+    die "something already listens on port $1 (the demo's $2); stop it and try again: lsof -i :$1"
   fi
 }
 
-# node NAME VARIABLE=VALUE... starts a node in the background, in a session of its own
-# so that a terminal's Ctrl-C reaches it once, through finish; its log gets a prefix.
+# prefix NAME prints a node's log with its name, and keeps a copy. It ends after the node.
+prefix() {
+  local line
+  trap '' INT TERM
+  while IFS= read -r line; do
+    printf '%s | %s\n' "$1" "$line"
+  done | tee "$log/$1"
+}
+
+# node NAME VARIABLE=VALUE... starts a node in the background. Job control gives it a process
+# group of its own, so that a terminal's Ctrl-C reaches it once, through finish.
 node() {
   local name=$1
   shift
-  setsid env FJ_SECRET_KEY_BASE=demonstration FJ_DIST_ENABLED=true FJ_DIST_EPMD=embedded \
+  set -m
+  env FJ_SECRET_KEY_BASE=demonstration FJ_DIST_ENABLED=true FJ_DIST_EPMD=embedded \
     "FJ_DIST_NODE_NAME=$name@localhost" "FJ_RESOURCES_BASE_PATH=$log/resources" "$@" \
-    "$fjord" > >(trap '' INT TERM; sed -u "s/^/$name | /" | tee "$log/$name") 2>&1 &
+    "$fjord" </dev/null > >(prefix "$name") 2>&1 &
+  set +m
   pids+=($!)
+}
+
+check_nodes() {
+  local pid
+  for pid in "${pids[@]}"; do
+    kill -0 "$pid" 2>/dev/null || { sleep 0.3; die "a node has ended; its last lines above say why"; }
+  done
 }
 
 # await SECONDS WHAT COMMAND... polls until the command succeeds or a node has ended.
 await() {
-  local tries=$(($1 * 10)) what=$2 pid
+  local tries=$(($1 * 10)) what=$2
   shift 2
   until "$@" >/dev/null 2>&1; do
-    for pid in "${pids[@]}"; do
-      kill -0 "$pid" 2>/dev/null || { sleep 0.3; die "a node has ended; its last lines above say why"; }
-    done
+    check_nodes
     [ $((tries -= 1)) -gt 0 ] || die "$what: not within the time allowed"
     sleep 0.1
   done
@@ -69,7 +85,9 @@ room() {
 call() {
   local address room link bold= plain=
   read -r address room <"$log/rooms"
-  setsid "$testpicture" -api "http://$address" "$room" >"$log/testpicture" &
+  set -m
+  "$testpicture" -api "http://$address" "$room" </dev/null >"$log/testpicture" &
+  set +m
   guest=$!
   await 10 "the test picture is in its room" grep -q "is in room $room" "$log/testpicture"
   link=$(curl -sS -X POST -H "$token" -d host=true "http://$address/room/$room/invitation" | grep -o 'http://[^"]*') || die "no link to the call"
@@ -78,7 +96,7 @@ call() {
   echo "In Firefox, first set media.peerconnection.ice.loopback to true in about:config."
 }
 
-command -v curl >/dev/null || die "curl is missing: apt-get install curl"
+command -v curl >/dev/null || die "curl is missing: install it"
 [ -x "$fjord" ] || die "$fjord is missing: run make build"
 [ -x "$testpicture" ] || die "$testpicture is missing: run make demo"
 port_free 4001 "FJ_PORT of f1"
@@ -98,7 +116,7 @@ echo "The nodes are a cluster. Two rooms, both asked of f2:"
 room
 room
 echo
-[ "$(cut -d' ' -f1 "$log/rooms" | sort -u | wc -l)" = 2 ] || die "both rooms are on one node"
+[ "$(cut -d' ' -f1 "$log/rooms" | sort -u | wc -l)" -eq 2 ] || die "both rooms are on one node"
 
 cat <<'EOF'
 One room is on localhost:4001 and one on localhost:4002: each went to the node with the lowest load.
@@ -120,6 +138,4 @@ or join with a real Erlang shell:
 
 EOF
 call
-wait -n "${pids[@]}"
-sleep 0.3
-die "a node has ended; its last lines above say why"
+while check_nodes; do sleep 0.5; done
