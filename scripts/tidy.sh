@@ -8,4 +8,8 @@ cp go.sum tidy.sum
 GOWORK=off go mod tidy -modfile=tidy.mod "$@"
 go mod edit $(sed -n 's/^replace \([^ ]*\) .*/-dropreplace=\1/p' go.work) tidy.mod
 cp tidy.mod go.mod
-cp tidy.sum go.sum
+# Tidy drops the sums of a replaced module, but a build with GOWORK=off needs them.
+for module in $(sed -n 's/^replace \([^ ]*\) .*/\1/p' go.work); do
+  grep "^$module " go.sum >>tidy.sum
+done
+LC_ALL=C sort -s -k1,1 tidy.sum >go.sum
