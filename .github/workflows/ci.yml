@@ -25,21 +25,11 @@ jobs:
       image: golang:1.26-bookworm
       options: --privileged --init --shm-size=2g
     steps:
-      - name: Install what the setup actions need
-        run: apt-get update && apt-get install --yes --no-install-recommends bzip2
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the linters compare with an earlier release
           persist-credentials: false
-      - name: Let git read the checkout, which belongs to another user
-        run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 20
-      # scripts/deps.sh gets ffmpeg 8, MediaMTX and Helm from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
+      - uses: ./.github/actions/setup
       - run: .ci/run
 
   govulncheck:
@@ -53,5 +43,7 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
+      - name: Check the sums of a build without go.work
+        run: GOWORK=off go list -deps -tags nomsgpack ./cmd/fjord >/dev/null
       - run: go install golang.org/x/vuln/cmd/govulncheck@v1.11.0
       - run: govulncheck -tags nomsgpack ./...
