@@ -90,11 +90,15 @@ compat-pin: build ## add what is new to the lists that make compat checks, under
 SOAK_PLAIN  := $(addprefix soak-,unit replica rest compat clients epmdsuite backends deploy packaging kubernetes release)
 SOAK_SUITES := $(addprefix soak-,interop mixed netns e2e image media components browser)
 SOAK_PARTS  := $(SOAK_PLAIN) $(SOAK_SUITES) soak-race
-.PHONY: $(SOAK_PARTS) deps-soak
+.PHONY: $(SOAK_PARTS) deps-soak list-soak
 
 # The parts run one at a time, because each long form can fill two cores.
 soak: ## the long forms, against OTP 23, 25, 27 and 29: several hours; soak-SUITE runs one part (needs root)
 	@$(MAKE) --no-print-directory --keep-going --jobs=1 deps $(SOAK_PARTS)
+
+# The GitHub workflow runs one job for each.
+list-soak:
+	@echo $(SOAK_PARTS)
 
 $(SOAK_PLAIN): soak-%: build
 	FJORD_SOAK=1 $(SUITES) $*
@@ -115,10 +119,12 @@ deps-soak:
 
 lint: lint-web lint-elixir lint-go ## all of the following
 
-lint-elixir: deps ## mix format and Dialyzer for the Mix package
+lint-elixir: ## mix format and Dialyzer for the Mix package
+	@scripts/deps.sh lint-elixir
 	scripts/lint-elixir.sh
 
 lint-web: ## the terms, plots and links of the docs; tsc and Biome for the browser code; pyflakes and mypy for the Python example
+	@scripts/deps.sh lint-web
 	scripts/lint-words.sh
 	scripts/plots --check
 	$(GO) test -vet=off -tags $(TAGS) -count=1 -run '^TestDocumentedLinks$$' ./internal/testkit

@@ -1,44 +1,46 @@
 #!/usr/bin/env bash
-# Installs what the test suites need, and says what for. Quick when nothing is
-# missing; without root it only says what is.
+# Installs what the tests need, and says what for. Quick when nothing is missing. Without root,
+# or without Debian's package manager, it lists the missing packages and installs the rest.
 #
-#   scripts/deps.sh compat    for make compat
-#   scripts/deps.sh test      for make test
-#   scripts/deps.sh           for everything else but make soak
+#   scripts/deps.sh TARGET    for make compat, test, lint-web or lint-elixir
+#   scripts/deps.sh           for everything but make soak
 #   scripts/deps.sh soak      for everything
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# reason|packages, in the order of installation; "test" first where make test needs them,
-# and "compat" where make compat does too.
+# targets|reason|Debian's packages|programs that show them on other systems
 needs=(
-  "test|real Erlang and Elixir nodes|erlang-base erlang-crypto erlang-ssl erlang-os-mon elixir"
-  "test|machines of their own, in network namespaces|iproute2 nftables dnsmasq-base netcat-openbsd"
-  "compat|the client SDKs and our pages in Chromium|chromium"
-  "test|speech|espeak-ng"
-  "test|cameras and players|ffmpeg"
-  "test|the manual's commands|ca-certificates curl jq procps openssl"
-  "more|the client SDKs and our pages in Firefox|firefox-esr"
-  "more|the image and the compose files on a Docker engine|docker.io docker-compose iptables"
-  "more|OTP's own test suite of the port mapper|erlang-dev erlang-common-test erlang-tools xz-utils"
-  "more|make lint|python3 pyflakes3 mypy"
-  "more|a WHIP encoder and a WHEP player|python3-gi gir1.2-gst-plugins-bad-1.0 gstreamer1.0-plugins-base gstreamer1.0-plugins-good gstreamer1.0-plugins-bad gstreamer1.0-nice"
-  "more|nodes behind a load balancer|haproxy"
-  "more|phones|sip-tester baresip"
-  "more|the checks of the Mix package|erlang-dialyzer git"
-  "more|the manual's backends in Python and Elixir|python3-jwt erlang-jose erlang-jiffy erlang-inets"
-  "more|make race and make generate|gcc libc6-dev protobuf-compiler"
-  "more|fresh Debian systems, and other releases of Erlang (make soak)|debootstrap"
+  "test lint-elixir|real Erlang and Elixir nodes|erlang-base erlang-crypto erlang-ssl erlang-os-mon elixir|erl elixir mix"
+  "test|machines of their own, in network namespaces|iproute2 nftables dnsmasq-base netcat-openbsd|ip nft dnsmasq nc"
+  "test compat|the client SDKs and our pages in Chromium|chromium|chromium"
+  "test|speech|espeak-ng|espeak-ng"
+  "test|cameras and players|ffmpeg|ffmpeg ffprobe"
+  "test|the manual's commands|ca-certificates curl jq procps openssl|curl jq ps openssl"
+  "|the client SDKs and our pages in Firefox|firefox-esr|firefox-esr"
+  "|the image and the compose files on a Docker engine|docker.io docker-compose iptables|docker docker-compose iptables"
+  "|OTP's own test suite of EPMD|erlang-dev erlang-common-test erlang-tools xz-utils|ct_run xz"
+  "lint-web|make lint|python3 pyflakes3 mypy|python3 pyflakes3 mypy"
+  "|a WHIP encoder and a WHEP player|python3-gi gir1.2-gst-plugins-bad-1.0 gstreamer1.0-plugins-base gstreamer1.0-plugins-good gstreamer1.0-plugins-bad gstreamer1.0-nice|gst-inspect-1.0"
+  "|nodes behind a load balancer|haproxy|haproxy"
+  "|phones|sip-tester baresip|sipp baresip"
+  "lint-elixir|the checks of the Mix package|erlang-dialyzer git|dialyzer git"
+  "|the manual's backends in Python and Elixir|python3-jwt erlang-jose erlang-jiffy erlang-inets|python3"
+  "|make race and make generate|gcc libc6-dev protobuf-compiler|gcc protoc"
+  "|fresh Debian systems, and other releases of Erlang (make soak)|debootstrap|debootstrap"
 )
-# Node, from Debian or from elsewhere, drives the browser.
-if ! command -v node >/dev/null || ! command -v npm >/dev/null; then
-  needs+=("compat|Node, which drives the browser|nodejs npm")
+# Some programs are in sbin, which the PATH of an unprivileged user may lack.
+has() { PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null; }
+
+# Node may come from elsewhere than Debian.
+if ! has node || ! has npm; then
+  needs+=("test compat lint-web|Node, which drives the browser|nodejs npm|node npm")
 fi
 
 # npm_packages installs those of a folder of test/, outside the repository.
 npm_packages() {
   local source=test/$1 target=${FJORD_CACHE:-$HOME/.cache/fjord}/$1
   cmp -s "$source/package-lock.json" "$target/installed" && [ -d "$target/node_modules" ] && return
+  has npm || return 0 # it is listed as missing
   echo "installing the npm packages of $source into $target"
   mkdir -p "$target"
   cp "$source/package.json" "$source/package-lock.json" "$target/"
@@ -64,7 +66,7 @@ registrar() {
   (
     cd "$new"
     apt-get -q download kamailio >log 2>&1 || { apt-get update -q && apt-get -q download kamailio; } >log 2>&1 || { cat log >&2; exit 1; }
-  )
+  ) || { rm -r "$new"; [ "$(id -u)" != 0 ]; return; } # only root can update the package lists
   dpkg -x "$new"/kamailio_*.deb "$new"
   rm "$new"/kamailio_*.deb "$new/log"
   mv "$new" "$target"
@@ -141,14 +143,16 @@ installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = i
 
 # select_missing fills missing, and says what each group is for.
 select_missing() {
-  local group reason packages p lacking
+  local targets reason packages programs p lacking
   for need in "${needs[@]}"; do
-    IFS='|' read -r group reason packages <<<"$need"
-    case $scope/$group in test/more | compat/more | compat/test) continue ;; esac
+    IFS='|' read -r targets reason packages programs <<<"$need"
+    [[ " all soak $targets " = *" $scope "* ]] || continue
     lacking=()
-    for p in $packages; do
-      { [ "$debian" = yes ] && installed "$p"; } || lacking+=("$p")
-    done
+    if [ "$debian" = yes ]; then
+      for p in $packages; do installed "$p" || lacking+=("$p"); done
+    else
+      for p in $programs; do has "$p" || lacking+=("$p"); done
+    fi
     [ ${#lacking[@]} = 0 ] && continue
     echo "  for $reason: ${lacking[*]}"
     missing+=("${lacking[@]}")
@@ -156,30 +160,33 @@ select_missing() {
 }
 
 scope=${1:-all}
-case $scope in all | compat | test | soak) ;; *) echo "usage: scripts/deps.sh [compat | test | soak]" >&2; exit 2 ;; esac
+case $scope in
+  all | compat | test | lint-web | lint-elixir | soak) ;;
+  *) echo "usage: scripts/deps.sh [compat | test | lint-web | lint-elixir | soak]" >&2; exit 2 ;;
+esac
 debian=yes
-command -v dpkg-query >/dev/null || debian=no
+has dpkg-query && has apt-get || debian=no
 missing=()
 list=$(mktemp)
 trap 'rm -f "$list"' EXIT
 select_missing >"$list"
 
-if [ ${#missing[@]} -gt 0 ]; then
-  if [ "$debian" = no ]; then
-    echo "This is not a Debian system. The tests need the counterparts of these packages:" >&2
-    cat "$list" >&2
-    exit 0
-  elif [ "$(id -u)" != 0 ]; then
-    echo "The tests need packages that only root can install: sudo apt-get install ${missing[*]}" >&2
-    cat "$list" >&2
-    exit 0
-  fi
+if [ ${#missing[@]} = 0 ]; then
+  :
+elif [ "$debian" = no ]; then
+  echo "These programs are missing, so the tests that need them will be skipped:" >&2
+  cat "$list" >&2
+elif [ "$(id -u)" != 0 ]; then
+  echo "Some tests will be skipped until root installs their packages: sudo apt-get install ${missing[*]}" >&2
+  cat "$list" >&2
+else
   echo "installing Debian packages:"
   cat "$list"
   export DEBIAN_FRONTEND=noninteractive
   install=(apt-get install -y -q --no-install-recommends "${missing[@]}")
   "${install[@]}" >"$list" 2>&1 || { apt-get update -q && "${install[@]}"; } >"$list" 2>&1 || { cat "$list" >&2; exit 1; }
 fi
+[[ $scope != lint-* ]] || exit 0
 npm_packages browser
 [ "$scope" != compat ] || exit 0
 npm_packages serversdk
