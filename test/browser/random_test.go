@@ -84,7 +84,7 @@ func meetingSeeds(t *testing.T) (seeds []uint64) {
 	case seeds != nil:
 		return seeds
 	case !soak():
-		return []uint64{1, firstLiveKitSeed}
+		return []uint64{2, firstLiveKitSeed} // 2 has all other clients, and stops and kills nodes
 	}
 	for range 50 {
 		seeds = append(seeds, uint64(rand.Uint32()))
