@@ -120,6 +120,7 @@ func rules() []rule {
 		{"internal/actor", []string{"internal/run"}},
 		{"internal/actor/...", nil}, // build tools of the façade
 		{"internal/run", nil},
+		{"internal/machine", []string{"internal/run"}},
 		{"internal/logx/logtest", nil}, // for tests
 		{"internal/rawio", nil},
 		{"internal/hugepage", nil},
@@ -313,7 +314,8 @@ func checkOwn(t *testing.T, f file, r rule, imported string) {
 	if !ours {
 		return
 	}
-	if !anyMatches(r.may, folder) {
+	// The interface of the machine goes with package run: both stand for the operating system.
+	if !anyMatches(r.may, folder) && (folder != "internal/machine" || !anyMatches(r.may, "internal/run")) {
 		t.Errorf("%s imports %s; %s may import of ours: %s", f.path, folder, f.folder, orNothing(r.may))
 	}
 	forTests := anyMatches([]string{"internal/testkit/..."}, folder)

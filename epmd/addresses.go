@@ -3,12 +3,13 @@ package epmd
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/machine"
 )
 
 // maxSockets bounds the addresses that a list may ask for.
@@ -89,7 +90,7 @@ func hostLoopbacks(ctx context.Context) []netip.Addr {
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveHost)
 	defer cancel()
-	found, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", name) // a host may have no name that resolves
+	found, _ := machine.From(ctx).LookupNetIP(ctx, "ip", name) // a host may have no name that resolves
 	var list []netip.Addr
 	for _, addr := range found {
 		if addr = addr.Unmap(); addr.IsLoopback() {

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/run"
 )
 
@@ -88,11 +89,11 @@ func (c *Client) dialOne(ctx context.Context, host netip.Addr, left int) (net.Co
 		defer cancel()
 		ctx = part
 	}
-	dial := c.Dialer
-	if dial == nil {
-		dial = (&net.Dialer{}).DialContext
+	address := netip.AddrPortFrom(host, c.port()).String()
+	if c.Dialer != nil {
+		return c.Dialer(ctx, "tcp", address)
 	}
-	return dial(ctx, "tcp", netip.AddrPortFrom(host, c.port()).String())
+	return machine.From(ctx).Dial(ctx, &net.Dialer{}, "tcp", address)
 }
 
 // hosts is host, or the addresses of this host when host is the zero value.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"syscall"
+
+	"github.com/fjord-media/fjord/internal/machine"
 )
 
 // partialText tells what opened.partial means.
@@ -99,7 +101,7 @@ type control func(network, address string, conn syscall.RawConn) error
 // listen opens one socket.
 func (o *opened) listen(ctx context.Context, f family, addr netip.Addr, prepare control) error {
 	config := net.ListenConfig{Control: prepare, KeepAliveConfig: net.KeepAliveConfig{Enable: false}, KeepAlive: -1}
-	l, err := config.Listen(ctx, f.network, net.JoinHostPort(addr.String(), strconv.Itoa(int(o.port))))
+	l, err := machine.From(ctx).Listen(ctx, &config, f.network, net.JoinHostPort(addr.String(), strconv.Itoa(int(o.port))))
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("%w: %w", ErrInUse, err)
 	}

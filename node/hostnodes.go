@@ -14,6 +14,7 @@ func (n *Node) NodesBeside(ctx context.Context, name string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	ctx = n.onMachine(ctx)
 	addrs, err := resolve(ctx, parsed)
 	if err != nil {
 		return nil, err

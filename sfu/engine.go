@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/internal/whipframe"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
@@ -50,6 +51,8 @@ type EngineOptions struct {
 	// SharedTLSPort is the port at TLSName where clients reach the listener that calls
 	// ServeTURN. It is advertised unless there is a TLSPort; 0: none.
 	SharedTLSPort int
+	// Machine is for Fjord's own simulations. Leave it nil.
+	Machine machine.Machine
 	// RawMetadata keeps metadata of peers and their tracks as clients write them: a
 	// json.RawMessage wherever there would be a decoded value, in a hundredth of
 	// the memory. nil stays nil.
@@ -91,6 +94,7 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 	socket, err := transport.Listen(transport.Options{
 		AdvertiseIP: o.AdvertiseIP, ListenIP: o.ListenIP,
 		PortMin: o.PortMin, PortMax: o.PortMax, TCPPort: o.TCPPort, TLSPort: o.TLSPort, TLS: o.TLS, Logger: o.Logger, Tally: counts,
+		Machine: o.Machine,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("media socket: %w", err)

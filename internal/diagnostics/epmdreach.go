@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/node"
 )
@@ -61,7 +62,7 @@ func findEPMDFault(ctx context.Context, d config.Dist, n *node.Node) *epmdFault 
 	if refusedAtAll(ctx, []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}, d.EPMDPort) {
 		return nil // no EPMD is running, which the node's registration reports
 	}
-	if !n.OnLoopback() && refusedAtAll(ctx, ownAddresses(), d.EPMDPort) {
+	if !n.OnLoopback() && refusedAtAll(ctx, ownAddresses(ctx), d.EPMDPort) {
 		return &epmdFault{level: slog.LevelWarn, hidesNode: true, text: "the EPMD of this machine answers on loopback only, so other machines do not find this node", fix: again}
 	}
 	host, addr := unansweredName(ctx, n.Name(), d.EPMDPort)
@@ -91,7 +92,7 @@ func unansweredName(ctx context.Context, node string, port int) (host string, at
 	for _, host := range slices.Compact([]string{given, own}) {
 		found, _ := Addresses(ctx, host) // no program uses a name that does not resolve
 		for _, addr := range found {
-			ours := addr.IsLoopback() || slices.Contains(ownAddresses(), addr)
+			ours := addr.IsLoopback() || slices.Contains(ownAddresses(ctx), addr)
 			if ours && refusedAtAll(ctx, []netip.Addr{addr}, port) {
 				return host, addr
 			}
@@ -101,9 +102,9 @@ func unansweredName(ctx context.Context, node string, port int) (host string, at
 }
 
 // ownAddresses are those of this machine that others can reach.
-func ownAddresses() []netip.Addr {
+func ownAddresses(ctx context.Context) []netip.Addr {
 	var list []netip.Addr
-	all, _ := net.InterfaceAddrs() // without any there is nothing to warn of
+	all, _ := machine.From(ctx).InterfaceAddrs() // without any there is nothing to warn of
 	for _, a := range all {
 		prefix, err := netip.ParsePrefix(a.String())
 		if err == nil && prefix.Addr().IsGlobalUnicast() {
@@ -117,7 +118,7 @@ func ownAddresses() []netip.Addr {
 func refusedAtAll(ctx context.Context, addrs []netip.Addr, port int) bool {
 	dialer := net.Dialer{Timeout: epmdDialLimit}
 	for _, addr := range addrs {
-		conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(addr.String(), strconv.Itoa(port)))
+		conn, err := machine.From(ctx).Dial(ctx, &dialer, "tcp", net.JoinHostPort(addr.String(), strconv.Itoa(port)))
 		if err == nil {
 			_ = conn.Close()
 		}

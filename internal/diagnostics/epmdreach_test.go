@@ -26,7 +26,7 @@ func TestEPMDOnLoopbackOnly(t *testing.T) {
 			t.Errorf("refused at all of %v: %v", c.addrs, got)
 		}
 	}
-	for _, addr := range ownAddresses() {
+	for _, addr := range ownAddresses(t.Context()) {
 		if addr.IsLoopback() {
 			t.Errorf("%v is no address for others", addr)
 		}

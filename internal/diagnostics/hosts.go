@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/machine"
 )
 
 // HostOf is the host of host[:port][/path].
@@ -33,7 +34,7 @@ func Addresses(ctx context.Context, host string) ([]netip.Addr, error) {
 	if addr, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{addr}, nil
 	}
-	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	addrs, err := machine.From(ctx).LookupNetIP(ctx, "ip", host)
 	if err != nil && IsLoopback(host) { // a minimal system has no /etc/hosts
 		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}, nil
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/history"
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/overview"
-	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu"
 	"github.com/fjord-media/fjord/sfu/tally"
 )
@@ -20,6 +20,7 @@ type measurer struct {
 	history *history.History
 
 	// of the goroutine that measures
+	machine  machine.Machine
 	at       time.Time
 	total    sfu.Totals
 	latency  tally.Distribution
@@ -34,13 +35,14 @@ type measurer struct {
 }
 
 func newMeasurer(s *Reporter) *measurer {
-	m := &measurer{s: s, history: history.New("peers", "rooms", "bitsIn", "bitsOut", "lossIn", "lossOut", "delayP99", "cpu"), before: map[peerKey]peerCount{}}
+	m := &measurer{s: s, machine: machine.System{}, history: history.New("peers", "rooms", "bitsIn", "bitsOut", "lossIn", "lossOut", "delayP99", "cpu"), before: map[peerKey]peerCount{}}
 	m.history.Mark("started")
 	return m
 }
 
 // run measures until ctx ends.
 func (m *measurer) run(ctx context.Context) error {
+	m.machine = machine.From(ctx)
 	m.measure(time.Now())
 	return m.history.Run(ctx, m.measure)
 }
@@ -54,7 +56,7 @@ func (m *measurer) measure(now time.Time) map[string]float64 {
 	elapsed := now.Sub(m.at).Seconds()
 	first := m.at.IsZero()
 	m.at = now
-	cpu := run.ProcessorTime()
+	cpu := m.machine.ProcessorTime()
 	if !first && elapsed > 0 {
 		values["cpu"] = (cpu - m.cpu).Seconds() / elapsed
 	}

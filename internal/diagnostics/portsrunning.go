@@ -40,7 +40,7 @@ func (s *Reporter) observe(ctx context.Context, p *httpapi.Port) {
 	case "epmd": // maybe that of another program
 		p.Reached = joined(hostOfNode(s.in.Node.Name()), p.Port)
 		s.observeLoopback(p)
-		p.Open = p.Open && !refusedAtAll(ctx, ownAddresses(), p.Port)
+		p.Open = p.Open && !refusedAtAll(ctx, ownAddresses(ctx), p.Port)
 	}
 }
 

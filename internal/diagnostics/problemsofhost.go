@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/overview"
 )
 
@@ -156,7 +157,7 @@ func nameServerProblems(ctx context.Context, s *Reporter) []overview.Problem {
 	errs := make([]error, min(len(names), maxLookups))
 	var all sync.WaitGroup
 	for i := range errs {
-		all.Go(func() { _, errs[i] = net.DefaultResolver.LookupHost(ctx, names[i]) })
+		all.Go(func() { _, errs[i] = machine.From(ctx).LookupNetIP(ctx, "ip", names[i]) })
 	}
 	all.Wait()
 	for i, err := range errs {

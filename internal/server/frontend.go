@@ -21,6 +21,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/store"
 	"github.com/fjord-media/fjord/internal/listener"
 	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
@@ -91,7 +92,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		DefaultURL: string(s.cfg.WebhookURL), OldURL: string(s.cfg.OldWebhookURL),
 	}))
 	if s.cfg.WebRTC.Used || len(s.cfg.ComponentsUsed) > 0 {
-		if err := f.openMedia(); err != nil {
+		if err := f.openMedia(machine.From(ctx)); err != nil {
 			return nil, errors.Join(listener.AdviseMedia(fmt.Errorf("start media: %w", err)), f.sockets.Close(ctx))
 		}
 	}
@@ -99,7 +100,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 }
 
 // openMedia starts the media plane.
-func (f *frontend) openMedia() error {
+func (f *frontend) openMedia(on machine.Machine) error {
 	w, log := f.server.cfg.WebRTC, f.server.log.Slog("sfu")
 	if !w.Used { // components need rooms with media, and no port
 		w = config.WebRTC{TurnIP: netip.AddrFrom4([4]byte{127, 0, 0, 1}), TurnListenIP: netip.AddrFrom4([4]byte{127, 0, 0, 1}), TurnPortMin: w.TurnPortMin, TurnPortMax: w.TurnPortMax}
@@ -108,7 +109,7 @@ func (f *frontend) openMedia() error {
 		AdvertiseIP: w.TurnIP, ListenIP: w.TurnListenIP, PortMin: w.TurnPortMin, PortMax: w.TurnPortMax,
 		TCPPort: w.TurnTCPPort, TLSPort: w.TurnTLSPort, TLSAdvertise: w.TurnTLSAdvertise,
 		TLSFallback: !w.TurnTLSHidden, TLSName: w.TurnSharedHost, SharedTLSPort: w.TurnSharedPort,
-		RawMetadata: true, Logger: log,
+		RawMetadata: true, Logger: log, Machine: on,
 	}
 	if d := f.server.domain; w.TurnTLSPort != 0 && w.TurnTLSCertPath == "" {
 		f.tlsName = f.server.cfg.Domain

@@ -171,7 +171,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	err = s.openState(nodeName)
+	err = s.openState(ctx, nodeName)
 	if err == nil {
 		err = s.settleSecret(ctx)
 	}

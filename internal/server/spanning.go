@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/room"
 )
@@ -22,7 +22,7 @@ func (s *server) spanning(ctx context.Context) *cluster.Spanning {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	_, host, _ := strings.Cut(s.name(), "@")
-	own, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // without any, the address for clients is left
+	own, _ := machine.From(ctx).LookupNetIP(ctx, "ip", host) // without any, the address for clients is left
 	s.forwardTURN(own)
 	f := s.frontend
 	return &cluster.Spanning{

@@ -5,18 +5,21 @@ import (
 	"errors"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/room"
 )
 
 // openState opens the node's state file. Without a writable folder the node runs in memory, but a
 // file that it cannot read stops it: starting empty would look like the loss of all rooms.
-func (s *server) openState(nodeName string) error {
+func (s *server) openState(ctx context.Context, nodeName string) error {
 	if !s.cfg.Dist.Enabled {
 		nodeName = ""
 	}
 	var err error
-	s.state, err = statestore.Open(statestore.Options{Base: s.cfg.ResourcesBasePath, Node: nodeName, Port: s.cfg.Port, Logger: s.main})
+	s.state, err = statestore.Open(statestore.Options{
+		Base: s.cfg.ResourcesBasePath, Node: nodeName, Port: s.cfg.Port, Logger: s.main, BeforeCommit: machine.From(ctx).AwaitDisk,
+	})
 	if !errors.Is(err, statestore.ErrUnavailable) {
 		return err
 	}

@@ -43,6 +43,8 @@ type Options struct {
 	Node   string // the Erlang node name; "" without distribution
 	Port   int    // FJ_PORT, which tells apart nodes of one machine whose names change
 	Logger *slog.Logger
+	// BeforeCommit may block, as a stalled disk does. It may be nil.
+	BeforeCommit func()
 }
 
 func (o Options) namePart() string {
@@ -66,7 +68,7 @@ func Open(o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w in %s: %w", ErrUnavailable, folder, err)
 	}
-	return newStore(db, path, o.Logger), nil
+	return newStore(db, path, o.Logger, o.BeforeCommit), nil
 }
 
 func openIn(folder string, o Options) (*bolt.DB, string, error) {

@@ -72,12 +72,17 @@ type Store struct {
 	failure error         // of the last attempt
 }
 
-func newStore(db *bolt.DB, path string, log *slog.Logger) *Store {
+func newStore(db *bolt.DB, path string, log *slog.Logger, beforeCommit func()) *Store {
 	s := &Store{
 		db: db, path: path, log: log, wake: make(chan struct{}, 1), queued: batch{}, ended: make(chan struct{}),
 		writer: run.NewGroup(context.Background(), "state", log),
 	}
-	s.commit = func(b batch) error { return b.commit(db) }
+	s.commit = func(b batch) error {
+		if beforeCommit != nil {
+			beforeCommit()
+		}
+		return b.commit(db)
+	}
 	s.writer.Go("writer", s.write)
 	return s
 }

@@ -109,6 +109,9 @@ func NewLink(conn net.Conn, local Local, peer Peer, opts LinkOptions) *Link {
 	}
 	limitUnsent(conn)
 	limitRTO(conn, l.opts.MaxRTO)
+	if tcp, ok := simulated(conn); ok {
+		tcp.LimitRTO(l.opts.MaxRTO)
+	}
 	return l
 }
 

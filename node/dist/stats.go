@@ -48,4 +48,9 @@ func (p Path) BaseRTT() time.Duration {
 }
 
 // Path is zero on systems other than Linux, and once the link is closed.
-func (l *Link) Path() Path { return pathOf(l.conn) }
+func (l *Link) Path() Path {
+	if tcp, ok := simulated(l.conn); ok {
+		return Path{MinRTT: tcp.RoundTripTime(), RTT: tcp.RoundTripTime()}
+	}
+	return pathOf(l.conn)
+}

@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/fjord-media/fjord/internal/machine"
 )
 
 // freeRange is the first of n ports that UDP has free, outside the ephemeral range.
@@ -57,7 +59,7 @@ func claimInTurns(ports string) {
 	}
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
-		conn, err := claim(loopback, from, to)
+		conn, err := claim(machine.System{}, loopback, from, to)
 		if err != nil {
 			fmt.Println(err)
 			return

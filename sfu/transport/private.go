@@ -11,7 +11,7 @@ import (
 // not served there. It may succeed only once.
 func (s *Socket) ListenPrivate(ip netip.Addr) error {
 	port := int(s.LocalAddr().Port())
-	conn, err := claim(ip, port, port)
+	conn, err := claim(s.options.Machine, ip, port, port)
 	if err != nil {
 		return err
 	}
@@ -22,9 +22,14 @@ func (s *Socket) ListenPrivate(ip netip.Addr) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || !s.private.CompareAndSwap(nil, at) {
-		return errors.Join(ErrClosed, at.port.udp.Close())
+		return errors.Join(ErrClosed, at.port.close())
 	}
-	s.tasks.Go("private udp", func(ctx context.Context) error { return s.readUDP(ctx, at) })
+	s.tasks.Go("private udp", func(ctx context.Context) error {
+		if at.port.portable != nil {
+			return s.readPortable(ctx, at)
+		}
+		return s.readUDP(ctx, at)
+	})
 	return nil
 }
 
@@ -36,6 +41,10 @@ func (s *Socket) portOf(at *localAddr) *udpPort {
 	return &s.udpPort
 }
 
+func (s *Socket) dialUDP(to netip.AddrPort) (net.Conn, error) {
+	return s.options.Machine.Dial(s.Context(), &net.Dialer{}, "udp", to.String())
+}
+
 // sourceFor is the private address if a destination is reached from there, and otherwise nil.
 func (s *Socket) sourceFor(to netip.AddrPort) *localAddr {
 	at := s.private.Load()
@@ -45,7 +54,7 @@ func (s *Socket) sourceFor(to netip.AddrPort) *localAddr {
 	if s.LocalAddr().Addr().Is4() != to.Addr().Is4() {
 		return at
 	}
-	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(to)) // a route lookup; nothing is sent
+	conn, err := s.dialUDP(to) // a route lookup; nothing is sent
 	if err != nil {
 		return nil
 	}

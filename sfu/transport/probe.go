@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"net"
 	"net/netip"
 	"sync/atomic"
 	"time"
@@ -18,7 +17,7 @@ const (
 // own says that it has arrived at this socket, as it does through a NAT with hairpinning. mapped is this
 // machine's address as the responder saw it, and invalid without a response.
 func (s *Socket) Probe(ip netip.Addr) (own bool, mapped netip.Addr) {
-	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip, s.LocalAddr().Port())))
+	conn, err := s.dialUDP(netip.AddrPortFrom(ip, s.LocalAddr().Port()))
 	if err != nil {
 		return false, mapped
 	}

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"net"
 	"net/netip"
 	"sync/atomic"
 	"time"
@@ -84,7 +83,7 @@ func (r *Route) Protocol() string {
 	switch {
 	case r.stream == nil:
 		return "udp"
-	case r.stream.conn == net.Conn(r.stream.under):
+	case r.stream.conn == r.stream.under:
 		return "tcp"
 	}
 	return "tls"

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/tally"
@@ -30,6 +31,8 @@ type Options struct {
 	TLS              *tls.Config
 	Logger           *slog.Logger
 	Tally            *tally.Set // counts; nil: nobody wants to know
+	// Machine is for Fjord's own simulations. Leave it nil.
+	Machine machine.Machine
 
 	greetings     int           // TLS handshakes at once; 0: maxGreetings
 	greetingLimit time.Duration // for each; 0: greetingLimit
@@ -55,17 +58,17 @@ type Socket struct {
 	start    time.Time
 	local    *net.UDPAddr
 	unsent   *tally.Shard
-	turns    atomic.Int64     // sessions that were made
-	tcp      *net.TCPListener // TURN over TCP; nil: none
-	secure   *net.TCPListener // TURN over TLS; nil: none
-	greeting chan struct{}    // a place for each TLS handshake under way
+	turns    atomic.Int64  // sessions that were made
+	tcp      net.Listener  // TURN over TCP; nil: none
+	secure   net.Listener  // TURN over TLS; nil: none
+	greeting chan struct{} // a place for each TLS handshake under way
 	turn     *turn.Server
 	cert     tls.Certificate
 	print    string // fingerprint of cert
 	pool     rtp.Pool
 	tasks    *run.Group
 	readers  readers
-	alarm    *alarm        // of tickSessions
+	alarm    alarm         // of tickSessions
 	opened   chan struct{} // tells it of a new session
 
 	public    atomic.Pointer[advertisement] // nil: options.AdvertiseIP
@@ -96,6 +99,9 @@ func Listen(o Options) (*Socket, error) {
 	if o.Tally == nil {
 		o.Tally = &tally.Set{}
 	}
+	if o.Machine == nil {
+		o.Machine = machine.System{}
+	}
 	o.AdvertiseIP = o.AdvertiseIP.Unmap()
 	o.greetings, o.greetingLimit = cmp.Or(o.greetings, maxGreetings), cmp.Or(o.greetingLimit, greetingLimit)
 	o.routeSilence, o.maxStreams = cmp.Or(o.routeSilence, routeSilence), cmp.Or(o.maxStreams, maxStreams)
@@ -109,7 +115,7 @@ func Listen(o Options) (*Socket, error) {
 	if s.cert, s.print, err = newCertificate(); err != nil {
 		return nil, err
 	}
-	conn, err := claim(o.ListenIP, o.PortMin, o.PortMax)
+	conn, err := claim(o.Machine, o.ListenIP, o.PortMin, o.PortMax)
 	if err != nil {
 		return nil, err
 	}
@@ -120,11 +126,15 @@ func Listen(o Options) (*Socket, error) {
 	if err := s.listenStreams(); err != nil {
 		return nil, errors.Join(err, s.closeSockets())
 	}
-	if s.alarm, err = newAlarm(); err != nil {
+	if s.alarm, err = s.newAlarm(); err != nil {
 		return nil, errors.Join(err, s.closeSockets())
 	}
 	s.turn = turn.NewServer(s.Candidate())
-	s.readers.start(s)
+	if s.portable != nil {
+		s.tasks.Go("udp", func(ctx context.Context) error { return s.readPortable(ctx, nil) })
+	} else {
+		s.readers.start(s)
+	}
 	for _, l := range s.listeners() {
 		s.tasks.Go("tcp", func(ctx context.Context) error { return s.accept(ctx, l) })
 	}
@@ -148,22 +158,23 @@ func (s *Socket) listenStreams() (err error) {
 }
 
 // listenTCP opens a port, 0: none.
-func (s *Socket) listenTCP(port int) (*net.TCPListener, error) {
+func (s *Socket) listenTCP(port int) (net.Listener, error) {
 	if port == 0 {
 		return nil, nil
 	}
-	return net.ListenTCP("tcp", net.TCPAddrFromAddrPort(netip.AddrPortFrom(s.options.ListenIP, uint16(port))))
+	address := net.TCPAddrFromAddrPort(netip.AddrPortFrom(s.options.ListenIP, uint16(port)))
+	return s.options.Machine.Listen(s.Context(), &net.ListenConfig{}, "tcp", address.String())
 }
 
 // listeners are those there are.
-func (s *Socket) listeners() []*net.TCPListener {
-	return slices.DeleteFunc([]*net.TCPListener{s.tcp, s.secure}, func(l *net.TCPListener) bool { return l == nil })
+func (s *Socket) listeners() []net.Listener {
+	return slices.DeleteFunc([]net.Listener{s.tcp, s.secure}, func(l net.Listener) bool { return l == nil })
 }
 
 func (s *Socket) closeSockets() error {
-	err := errors.Join(s.readers.close(), s.udp.Close())
+	err := errors.Join(s.readers.close(), s.udpPort.close())
 	if at := s.private.Load(); at != nil {
-		err = errors.Join(err, at.port.udp.Close())
+		err = errors.Join(err, at.port.close())
 	}
 	for _, l := range s.listeners() {
 		err = errors.Join(err, l.Close())
@@ -195,7 +206,7 @@ func (s *Socket) TCP() (addr netip.AddrPort, ok bool) { return s.advertised(s.tc
 // TLS is the address of TURN over TLS; ok is false without.
 func (s *Socket) TLS() (addr netip.AddrPort, ok bool) { return s.advertised(s.secure) }
 
-func (s *Socket) advertised(l *net.TCPListener) (addr netip.AddrPort, ok bool) {
+func (s *Socket) advertised(l net.Listener) (addr netip.AddrPort, ok bool) {
 	if l == nil {
 		return addr, false
 	}

@@ -35,7 +35,7 @@ const (
 // stream is one client's TCP connection for TURN.
 type stream struct {
 	socket *Socket
-	under  *net.TCPConn
+	under  net.Conn // TCP
 	conn   net.Conn // under, or TLS on it
 	flow   turn.Flow
 	since  int64 // when it was accepted
@@ -56,9 +56,9 @@ func (c *stream) turnFlow() turn.Flow {
 }
 
 // accept serves a listener.
-func (s *Socket) accept(ctx context.Context, l *net.TCPListener) error {
+func (s *Socket) accept(ctx context.Context, l net.Listener) error {
 	for {
-		conn, err := l.AcceptTCP()
+		conn, err := l.Accept()
 		switch {
 		case err == nil && s.serve(conn, conn, l == s.secure):
 		case err == nil:
@@ -92,7 +92,7 @@ func (s *Socket) Adopt(conn net.Conn) {
 }
 
 // serve reads from conn, which is under or a layer on it, after a TLS handshake if secure is set.
-func (s *Socket) serve(under *net.TCPConn, conn net.Conn, secure bool) bool {
+func (s *Socket) serve(under, conn net.Conn, secure bool) bool {
 	from := conn.RemoteAddr().(*net.TCPAddr).AddrPort() // behind a proxy, under has the proxy's address
 	s.makeRoom()
 	s.mu.Lock()
@@ -270,7 +270,9 @@ func (c *stream) write(b []byte, of content) {
 
 func (c *stream) drain(ctx context.Context) error {
 	defer c.close()
-	limitUnsent(c.under)
+	if tcp, ok := c.under.(*net.TCPConn); ok {
+		limitUnsent(tcp)
+	}
 	var out []byte
 	for {
 		c.mu.Lock()

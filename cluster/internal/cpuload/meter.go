@@ -3,11 +3,11 @@ package cpuload
 
 import (
 	"context"
-	"os"
 	"runtime"
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/run"
 )
 
@@ -26,10 +26,11 @@ func (m *Meter) Percent() int { return int(m.percent.Load()) }
 
 // Start measures until the group ends.
 func (m *Meter) Start(group *run.Group) {
-	root := os.DirFS("/")
+	host := machine.From(group.Context())
+	root := host.Root()
 	dirs := cgroupDirs(root)
 	read := func() sample {
-		s := sample{at: time.Now(), used: run.ProcessorTime(), procs: runtime.GOMAXPROCS(0), quota: tightestQuota(root, dirs)}
+		s := sample{at: time.Now(), used: host.ProcessorTime(), procs: runtime.GOMAXPROCS(0), quota: tightestQuota(root, dirs)}
 		m.milliCPUs.Store(int64(s.cpus() * 1000))
 		return s
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpproxy"
+
+	"github.com/fjord-media/fjord/internal/machine"
 )
 
 // client connects to allowed addresses only: what a name resolves to is
@@ -20,16 +22,19 @@ import (
 // It is no http.Client, whose errors cite URLs and Location headers.
 type client struct {
 	rule    AddressRule
+	machine machine.Machine
 	proxy   func(*url.URL) (*url.URL, error) // nil: connect directly
 	direct  *http.Transport
 	proxied *http.Transport // connects to proxies, and to nothing else
 }
 
-func newClient(rule AddressRule) *client {
-	c := &client{rule: rule, proxy: httpproxy.FromEnvironment().ProxyFunc()}
+func newClient(rule AddressRule, on machine.Machine) *client {
+	c := &client{rule: rule, machine: on, proxy: httpproxy.FromEnvironment().ProxyFunc()}
 	c.direct = newTransport(c.dial)
 	c.direct.MaxConnsPerHost = perHost
-	c.proxied = newTransport((&net.Dialer{Timeout: dialTimeout}).DialContext)
+	c.proxied = newTransport(func(ctx context.Context, network, address string) (net.Conn, error) {
+		return on.Dial(ctx, &net.Dialer{Timeout: dialTimeout}, network, address)
+	})
 	c.proxied.Proxy = func(r *http.Request) (*url.URL, error) { return c.proxy(r.URL) }
 	return c
 }
@@ -68,7 +73,7 @@ func (c *client) dial(ctx context.Context, network, address string) (net.Conn, e
 		}
 		return nil
 	}}
-	return dialer.DialContext(ctx, network, address)
+	return c.machine.Dial(ctx, &dialer, network, address)
 }
 
 func (c *client) closeIdle() {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
@@ -148,15 +149,15 @@ func TestProxyKeepsTheAddressRule(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := newClient(rule).usesProxy(to); got != want {
+		if got := newClient(rule, machine.System{}).usesProxy(to); got != want {
 			t.Errorf("%s: %v", text, got)
 		}
-		if got := newClient(AddressRule{}).usesProxy(to); !got {
+		if got := newClient(AddressRule{}, machine.System{}).usesProxy(to); !got {
 			t.Errorf("%s: not by proxy where any address is allowed", text)
 		}
 	}
 	to := &url.URL{Scheme: "http", Host: "direct.test"}
-	if newClient(AddressRule{}).usesProxy(to) {
+	if newClient(AddressRule{}, machine.System{}).usesProxy(to) {
 		t.Error("NO_PROXY is not heeded")
 	}
 }

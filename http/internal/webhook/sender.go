@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/metrics"
 	"github.com/fjord-media/fjord/internal/eventlog"
 	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/notification"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
@@ -97,7 +98,7 @@ func New(ctx context.Context, opts Options) *Sender {
 		opts.Timeout = usualTimeout
 	}
 	opts.RetryFor = cmp.Or(opts.RetryFor, 24*time.Hour)
-	w := &Sender{WebhookOptions: opts, client: newClient(opts.Allow), ownsLog: opts.Log == nil, drops: dropLog{log: opts.Logger}, rooms: map[room.ID]string{}}
+	w := &Sender{WebhookOptions: opts, client: newClient(opts.Allow, machine.From(ctx)), ownsLog: opts.Log == nil, drops: dropLog{log: opts.Logger}, rooms: map[room.ID]string{}}
 	if w.ownsLog {
 		w.Log, _ = eventlog.Open(eventlog.Options{}) // only a state file can fail
 	}
