@@ -127,7 +127,7 @@ func StartBEAM(t testing.TB, o BEAMOptions) *BEAM {
 	b.Process = Start(t, Command{Name: "erl " + o.Name, Path: o.OTP.Erl, Args: append(args, "-eval", evaluator), Env: o.Env, Host: o.Host})
 	Within(t, 15*time.Second, b.Name+" is up", func() bool {
 		if b.Exited() {
-			t.Fatalf("%s ended with code %d", b.Name, b.cmd.ProcessState.ExitCode())
+			t.Fatalf("%s ended with code %d", b.Name, b.program.exitCode())
 		}
 		return strings.Contains(b.Log(), "@ready\n")
 	})

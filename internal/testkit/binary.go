@@ -13,6 +13,9 @@ import (
 // Makefile has set it, else one built from this tree, once per test process.
 func Binary(t testing.TB) string {
 	t.Helper()
+	if Simulated() {
+		return "fjord" // Start runs it in this process
+	}
 	path, err := builtOnce()
 	if err != nil {
 		t.Fatalf("find the binary under test: %v", err)

@@ -106,7 +106,7 @@ func (f *Fjord) Client() *http.Client { return f.client }
 
 func httpClient(host *Host) *http.Client {
 	transport := &http.Transport{DisableKeepAlives: true}
-	if host != nil {
+	if host = cmp.Or(host, ThisMachine()); host != nil {
 		transport.DialContext = host.Dial
 	}
 	return &http.Client{Transport: transport, Timeout: 10 * time.Second}
@@ -142,7 +142,7 @@ func (f *Fjord) WaitUp(t testing.TB) *Fjord {
 	t.Helper()
 	Within(t, 5*time.Second, f.Name+" answers /health", func() bool {
 		if f.Exited() {
-			t.Fatalf("%s ended with code %d", f.Name, f.cmd.ProcessState.ExitCode())
+			t.Fatalf("%s ended with code %d", f.Name, f.program.exitCode())
 		}
 		return f.Up()
 	})

@@ -12,15 +12,19 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/simnet"
 )
 
 // Host is one machine of a Lab: a network namespace with its own resolver
-// and hosts file.
+// and hosts file, or a simulated host.
 type Host struct {
 	Addresses []netip.Addr // in the order given to AddHost
+	Simulated *simnet.Host // nil for a network namespace
 
-	t     testing.TB
-	netns string
+	t       testing.TB
+	netns   string
+	sockets *simnet.Process // of the test on a simulated host
 }
 
 // Addr is the host's first address.
@@ -41,6 +45,7 @@ func (h *Host) SetHosts(lines ...string) {
 // write puts a file where ip-netns(8) looks for what it mounts over /etc.
 func (h *Host) write(name, text string) {
 	h.t.Helper()
+	needReal(h.t, "/etc/"+name)
 	dir := filepath.Join("/etc/netns", h.netns)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		h.t.Fatal(err)
@@ -62,6 +67,7 @@ func (h *Host) Run(name string, args ...string) string {
 
 // Try is Run for commands that may fail.
 func (h *Host) Try(name string, args ...string) (string, error) {
+	needReal(h.t, name)
 	out, err := exec.Command("ip", append([]string{"netns", "exec", h.netns, name}, args...)...).CombinedOutput()
 	return string(out), err
 }
@@ -83,6 +89,7 @@ func (h *Host) WaitSteady() {
 // Nft feeds rules to nft(8) on the host.
 func (h *Host) Nft(rules string) {
 	h.t.Helper()
+	needReal(h.t, "nft")
 	cmd := exec.Command("ip", "netns", "exec", h.netns, "nft", "-f", "-")
 	cmd.Stdin = strings.NewReader(rules)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -93,6 +100,10 @@ func (h *Host) Nft(rules string) {
 // Cut drops every packet from and to the peer, silently, until Mend.
 func (h *Host) Cut(peer *Host) {
 	h.t.Helper()
+	if h.Simulated != nil {
+		h.Simulated.Drop(involves(peer))
+		return
+	}
 	var rules strings.Builder
 	rules.WriteString("add table inet cut\n" +
 		"add chain inet cut in { type filter hook input priority 0; }\n" +
@@ -110,6 +121,10 @@ func (h *Host) Cut(peer *Host) {
 // Reset refuses every TCP packet from and to the peer, on either side, until Mend.
 func (h *Host) Reset(peer *Host) {
 	h.t.Helper()
+	if h.Simulated != nil {
+		h.Simulated.Reject(func(p simnet.Packet) bool { return !p.UDP && involves(peer)(p) })
+		return
+	}
 	h.Nft(fmt.Sprintf("add table inet cut\n"+
 		"add chain inet cut in { type filter hook input priority 0; }\n"+
 		"add chain inet cut out { type filter hook output priority 0; }\n"+
@@ -117,14 +132,21 @@ func (h *Host) Reset(peer *Host) {
 		"add rule inet cut out ip daddr %[1]s meta l4proto tcp reject with tcp reset\n", peer.Addr()))
 }
 
-// Mend undoes every Cut and Reset of this host.
+// Mend undoes every Cut, Drop and Reset of this host.
 func (h *Host) Mend() {
 	h.t.Helper()
+	if h.Simulated != nil {
+		h.Simulated.Mend()
+		return
+	}
 	h.Nft("delete table inet cut\n")
 }
 
 // Dial connects from inside the host; address must be an IP literal with a port.
 func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if h.Simulated != nil {
+		return h.sockets.Dial(ctx, &net.Dialer{}, network, address)
+	}
 	var conn net.Conn
 	err := h.Inside(func() error {
 		var err error
@@ -136,6 +158,9 @@ func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, err
 
 // Listen listens inside the host.
 func (h *Host) Listen(network, address string) (net.Listener, error) {
+	if h.Simulated != nil {
+		return h.sockets.Listen(context.Background(), nil, network, address)
+	}
 	var l net.Listener
 	err := h.Inside(func() error {
 		var err error

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/simnet"
 )
 
 // Lab is a small network of its own: one bridge, and hosts made of network
@@ -21,6 +23,8 @@ type Lab struct {
 	t      testing.TB
 	prefix string // of the names of all its namespaces: fj-<pid>-<number>-
 	hosts  int
+
+	simulated *simnet.Network // nil for network namespaces
 }
 
 // labPrefix begins the name of every namespace of every lab; the process id
@@ -32,6 +36,9 @@ var labCount atomic.Int32
 // NewLab makes an empty lab. It is taken down when the test ends.
 func NewLab(t testing.TB) *Lab {
 	t.Helper()
+	if Simulated() {
+		return newSimulatedLab(t)
+	}
 	NeedRoot(t)
 	NeedTools(t, "ip", "nft")
 	sweepLabs()
@@ -48,6 +55,7 @@ func (l *Lab) bridge() string { return l.prefix + "br" }
 // ip runs the ip tool and fails the test if it does.
 func (l *Lab) ip(args ...string) {
 	l.t.Helper()
+	needReal(l.t, "ip")
 	if out, err := exec.Command("ip", args...).CombinedOutput(); err != nil {
 		l.t.Fatalf("ip %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
@@ -64,6 +72,9 @@ func (l *Lab) makeNetns(name string) {
 // Its resolver is 127.0.0.1 until SetResolver changes it.
 func (l *Lab) AddHost(addresses ...string) *Host {
 	l.t.Helper()
+	if l.simulated != nil {
+		return l.addSimulatedHost(addresses)
+	}
 	l.hosts++
 	h := &Host{t: l.t, netns: fmt.Sprintf("%sh%d", l.prefix, l.hosts)}
 	l.makeNetns(h.netns)

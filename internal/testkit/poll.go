@@ -14,19 +14,31 @@ const pollEvery = 20 * time.Millisecond
 // limits are those of a quiet machine, and tests also run on busy ones.
 const Slack = 3
 
+// Tolerated is how long a promised duration may take in a test: Slack times as long, and exactly as long in a simulation.
+func Tolerated(limit time.Duration) time.Duration {
+	if Simulated() {
+		return limit
+	}
+	return Slack * limit
+}
+
 // Within waits for a state that a quiet machine reaches in about the usual time. That time is no
 // promise, so the test fails only after wait.Timeout, or Slack times usual if that is longer.
+// In a simulation, which no load delays, it fails after usual.
 // It logs and returns how long the wait took.
 func Within(t testing.TB, usual time.Duration, what string, cond func() bool) time.Duration {
 	t.Helper()
+	if Simulated() {
+		return poll(t, usual, usual, what, cond)
+	}
 	return poll(t, usual, max(wait.Timeout, Slack*usual), what, cond)
 }
 
 // Deadline is Within for a time that the product promises, such as that of detecting a dead node.
-// The test fails after Slack times limit, before a slower fallback could reach the same state.
+// The test fails after Tolerated(limit), before a slower fallback could reach the same state.
 func Deadline(t testing.TB, limit time.Duration, what string, cond func() bool) time.Duration {
 	t.Helper()
-	return poll(t, limit, Slack*limit, what, cond)
+	return poll(t, limit, Tolerated(limit), what, cond)
 }
 
 func poll(t testing.TB, expected, timeout time.Duration, what string, cond func() bool) time.Duration {

@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"net"
@@ -29,7 +30,9 @@ func FreePorts(t testing.TB, n int) []int {
 		if len(ports) == n {
 			return ports
 		}
-		if port := firstPort + rand.IntN(lastPort-firstPort+1); reservePort(port) {
+		if s := simulation.Load(); s != nil {
+			ports = append(ports, firstPort+int(s.lastPort.Add(1)))
+		} else if port := firstPort + rand.IntN(lastPort-firstPort+1); reservePort(port) {
 			ports = append(ports, port)
 		}
 	}
@@ -58,7 +61,7 @@ func PortOpen(host *Host, address string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	dial := (&net.Dialer{}).DialContext
-	if host != nil {
+	if host = cmp.Or(host, ThisMachine()); host != nil {
 		dial = host.Dial
 	}
 	conn, err := dial(ctx, "tcp", address)

@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -30,42 +31,30 @@ type Command struct {
 // Process is a running program whose output is captured.
 type Process struct {
 	Name string
-	Pid  int
+	Pid  int // 0 in a simulation
 
-	cmd    *exec.Cmd
-	group  bool
-	stdin  io.WriteCloser
-	out    string        // file that takes standard output and standard error
-	exited chan struct{} // closed once the program has been waited for
+	program program
+	stdin   io.WriteCloser
+	exited  chan struct{} // closed once the program has been waited for
+}
+
+// program is a process of the operating system, or a simulated one.
+type program interface {
+	signal(sig os.Signal) error
+	log() string
+	exitCode() int // after its end
 }
 
 // Start starts a program. When the test ends it is stopped, and its output is
 // shown if the test failed.
 func Start(t testing.TB, c Command) *Process {
 	t.Helper()
-	p := &Process{Name: c.Name, group: c.Group, exited: make(chan struct{})}
-	p.cmd = c.cmd(t)
-	if p.Name == "" {
-		p.Name = c.Path
+	p := &Process{Name: cmp.Or(c.Name, c.Path), exited: make(chan struct{})}
+	if Simulated() {
+		p.program = startSimulated(t, c, p.exited)
+	} else {
+		p.program = p.startReal(t, c)
 	}
-	// A file, not a pipe: a daemon that keeps it open must not delay Wait.
-	out, err := os.Create(filepath.Join(t.TempDir(), "output"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer out.Close()
-	p.out, p.cmd.Stdout, p.cmd.Stderr = out.Name(), out, out
-	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
-		t.Fatalf("start %s: %v", p.Name, err)
-	}
-	if err := p.cmd.Start(); err != nil {
-		t.Fatalf("start %s: %v", p.Name, err)
-	}
-	p.Pid = p.cmd.Process.Pid
-	beside("wait for "+p.Name, func() {
-		_ = p.cmd.Wait()
-		close(p.exited)
-	})
 	t.Cleanup(func() {
 		p.Stop(t)
 		if t.Failed() {
@@ -74,6 +63,51 @@ func Start(t testing.TB, c Command) *Process {
 	})
 	return p
 }
+
+type realProcess struct {
+	cmd    *exec.Cmd
+	group  bool
+	out    string // file that takes standard output and standard error
+	exited func() bool
+}
+
+func (p *Process) startReal(t testing.TB, c Command) *realProcess {
+	t.Helper()
+	cmd := c.cmd(t)
+	// A file, not a pipe: a daemon that keeps it open must not delay Wait.
+	out, err := os.Create(filepath.Join(t.TempDir(), "output"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+	cmd.Stdout, cmd.Stderr = out, out
+	if p.stdin, err = cmd.StdinPipe(); err != nil {
+		t.Fatalf("start %s: %v", p.Name, err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatalf("start %s: %v", p.Name, err)
+	}
+	p.Pid = cmd.Process.Pid
+	beside("wait for "+p.Name, func() {
+		_ = cmd.Wait()
+		close(p.exited)
+	})
+	return &realProcess{cmd: cmd, group: c.Group, out: out.Name(), exited: p.Exited}
+}
+
+func (p *realProcess) signal(sig os.Signal) error {
+	if number, ok := sig.(syscall.Signal); ok && p.group && !p.exited() {
+		return syscall.Kill(-p.cmd.Process.Pid, number)
+	}
+	return p.cmd.Process.Signal(sig)
+}
+
+func (p *realProcess) log() string {
+	text, _ := os.ReadFile(p.out)
+	return string(text)
+}
+
+func (p *realProcess) exitCode() int { return p.cmd.ProcessState.ExitCode() }
 
 // noBusyWait makes idle BEAM schedulers sleep. By default they yield in a loop, and on a busy machine
 // that slows code loading until a start takes a minute, or a first connection exceeds net_setuptime.
@@ -102,10 +136,7 @@ func (c Command) cmd(t testing.TB) *exec.Cmd {
 }
 
 // Log returns everything written so far to standard output and standard error.
-func (p *Process) Log() string {
-	text, _ := os.ReadFile(p.out)
-	return string(text)
-}
+func (p *Process) Log() string { return p.program.log() }
 
 // Matches returns all matches of an expression in the log.
 func (p *Process) Matches(expr string) []string {
@@ -142,26 +173,19 @@ func (p *Process) Exited() bool {
 func (p *Process) WaitExit(t testing.TB, limit time.Duration) int {
 	t.Helper()
 	Within(t, limit, p.Name+" exits", p.Exited)
-	return p.cmd.ProcessState.ExitCode()
+	return p.program.exitCode()
 }
 
 // Signal sends a signal to the program. After SIGSTOP it waits until each thread
 // has stopped: on a busy machine those that run may go on for a while.
 func (p *Process) Signal(t testing.TB, sig os.Signal) {
 	t.Helper()
-	if err := p.signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := p.program.signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		t.Fatalf("signal %v to %s: %v", sig, p.Name, err)
 	}
 	if sig == syscall.SIGSTOP {
 		Within(t, 2*time.Second, p.Name+" is stopped", func() bool { return Stopped(p.Pid) })
 	}
-}
-
-func (p *Process) signal(sig os.Signal) error {
-	if number, ok := sig.(syscall.Signal); ok && p.group && !p.Exited() {
-		return syscall.Kill(-p.Pid, number)
-	}
-	return p.cmd.Process.Signal(sig)
 }
 
 // Stopped says whether no thread of a process runs; true where that is not known.
@@ -201,13 +225,13 @@ func (p *Process) Stop(t testing.TB) {
 	if p.Exited() {
 		return
 	}
-	_ = p.signal(syscall.SIGTERM)
-	_ = p.signal(syscall.SIGCONT)
+	_ = p.program.signal(syscall.SIGTERM)
+	_ = p.program.signal(syscall.SIGCONT)
 	select {
 	case <-p.exited:
 	case <-time.After(5 * time.Second):
 		t.Logf("%s did not end on SIGTERM within 5 s and is killed", p.Name)
-		_ = p.signal(syscall.SIGKILL)
+		_ = p.program.signal(syscall.SIGKILL)
 		<-p.exited
 	}
 }

@@ -21,6 +21,12 @@ func Releases() []string {
 	return []string{releases[0]}
 }
 
+// ReleasesSince is Releases without those before a commit, which lack a feature.
+func ReleasesSince(commit string) []string {
+	all := Releases()
+	return all[:min(len(all), slices.Index(releases, commit)+1)]
+}
+
 // releaseBuild serializes parallel tests, which share the temporary file of their process.
 var releaseBuild sync.Mutex
 

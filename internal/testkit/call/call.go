@@ -4,6 +4,7 @@
 package call
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -168,7 +169,7 @@ func enter(from *testkit.Host, api, token, room, picture string, w way) (*person
 
 // Options are those of a client on a machine.
 func Options(from *testkit.Host) (sfupeer.Options, error) {
-	if from == nil {
+	if from = cmp.Or(from, testkit.ThisMachine()); from == nil {
 		return sfupeer.Options{}, nil
 	}
 	n, err := newNetwork(from)

@@ -8,6 +8,7 @@ import (
 	"github.com/pion/transport/v4/stdnet"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simnet"
 )
 
 // network is that of a lab's host, for Pion.
@@ -16,7 +17,10 @@ type network struct {
 	host        *testkit.Host
 }
 
-func newNetwork(host *testkit.Host) (*network, error) {
+func newNetwork(host *testkit.Host) (transport.Net, error) {
+	if host.Simulated != nil {
+		return simnet.PionNet(host.Simulated), nil
+	}
 	n := &network{host: host}
 	err := host.Inside(func() (err error) {
 		n.Net, err = stdnet.NewNet()

@@ -28,12 +28,12 @@ func Watching(t testing.TB, host *testkit.Host, see func([]byte)) func(*sfupeer.
 }
 
 type watchedNetwork struct {
-	*network
+	transport.Net
 	see func([]byte)
 }
 
 func (n *watchedNetwork) ListenUDP(network string, local *net.UDPAddr) (transport.UDPConn, error) {
-	conn, err := n.network.ListenUDP(network, local)
+	conn, err := n.Net.ListenUDP(network, local)
 	if err != nil {
 		return nil, err
 	}

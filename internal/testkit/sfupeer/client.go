@@ -4,9 +4,12 @@ import (
 	"net"
 
 	"github.com/coder/websocket"
+	"github.com/pion/ice/v4"
 	"github.com/pion/webrtc/v4"
 
 	"github.com/fjord-media/fjord/internal/mediaclient"
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simnet"
 )
 
 // What tests use of a client.
@@ -34,6 +37,12 @@ func onLoopback(o Options) Options {
 	o.Setting = func(s *webrtc.SettingEngine) {
 		s.SetInterfaceFilter(func(name string) bool { return name == "lo" })
 		s.SetIPFilter(func(ip net.IP) bool { return ip.IsLoopback() })
+		if host := testkit.ThisMachine(); host != nil { // a simulation
+			s.SetNet(simnet.PionNet(host.Simulated))
+			s.SetInterfaceFilter(nil)
+			s.SetIPFilter(nil)
+			s.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
+		}
 		if setting != nil {
 			setting(s)
 		}

@@ -3,23 +3,28 @@ package spanlab
 import (
 	"fmt"
 	"syscall"
-)
+	"time"
 
-// drop adds an output rule, until Host.Mend.
-func (n *Node) drop(to *Node, match string) {
-	n.t.Helper()
-	n.Host.Nft(fmt.Sprintf("add table inet cut\nadd chain inet cut out { type filter hook output priority 0; }\n"+
-		"add rule inet cut out ip daddr %s %s drop\n", to.Host.Addr(), match))
-}
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/netem"
+	"github.com/fjord-media/fjord/internal/testkit/simnet"
+)
 
 // DropData makes a one-way partition: the node still hears the other, because its TCP
 // acknowledgements pass.
-func (n *Node) DropData(to *Node) { n.drop(to, "meta length > 80") }
+func (n *Node) DropData(to *Node) { n.Host.Drop(testkit.Packets{To: to.Host, LongerThan: 80}) }
 
 // DelayData is DropData for 150 ms, after which TCP retransmits. The kernel ends it, so a slow test
 // cannot prolong it into a partition.
 func (n *Node) DelayData(to *Node) {
 	n.t.Helper()
+	if host := n.Host.Simulated; host != nil {
+		until := time.Now().Add(150 * time.Millisecond)
+		host.Drop(func(p simnet.Packet) bool {
+			return p.To.Addr() == to.Host.Simulated.Addr && p.Size > 0 && time.Now().Before(until)
+		})
+		return
+	}
 	n.Host.Nft(fmt.Sprintf(`table inet delay {
 		set receivers { type ipv4_addr; flags timeout; elements = { %s timeout 150ms }; }
 		chain out { type filter hook output priority 0; ip daddr @receivers meta length > 80 drop; }
@@ -28,19 +33,48 @@ func (n *Node) DelayData(to *Node) {
 }
 
 // DropUDP breaks the relay link to another node.
-func (n *Node) DropUDP(to *Node) { n.drop(to, "meta l4proto udp") }
+func (n *Node) DropUDP(to *Node) { n.Host.Drop(testkit.Packets{To: to.Host, UDP: true}) }
 
-// Throttle limits what the machine sends, to a rate such as "200kbit".
-func (n *Node) Throttle(rate string) {
+// Throttle limits what the machine sends, to kilobits per second. A simulation limits each of its links to the other nodes.
+func (n *Node) Throttle(kbps int) {
 	n.t.Helper()
-	n.Host.Run("tc", "qdisc", "replace", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "4kb", "latency", "500ms")
+	if host := n.Host.Simulated; host != nil {
+		for _, other := range n.cluster.Others(n) {
+			host.SetLink(other.Host.Simulated, netem.Shape{Delay: testkit.LANDelay, Kbps: float64(kbps), Queue: 500})
+		}
+		return
+	}
+	n.Host.Run("tc", "qdisc", "replace", "dev", "eth0", "root", "tbf", "rate", fmt.Sprint(kbps, "kbit"), "burst", "4kb", "latency", "500ms")
 }
 
 // Lose drops a share of the packets from other nodes, for the rest of the test.
 func (n *Node) Lose(percent int) {
 	n.t.Helper()
+	if host := n.Host.Simulated; host != nil {
+		for _, other := range n.cluster.Others(n) {
+			other.Host.Simulated.SetLink(host, netem.Shape{Delay: testkit.LANDelay, Loss: float64(percent)})
+		}
+		return
+	}
 	n.Host.Nft(fmt.Sprintf("table inet loss { chain in { type filter hook input priority 0; "+
 		"ip saddr 10.77.0.1-10.77.0.8 numgen random mod 100 < %d drop; }; }", percent))
+}
+
+// Freeze stops the node's process, and the test calls resume after lasts. A simulation cannot stop goroutines, so it
+// stalls the node's disk and links instead: other machines see the same, but the node's timers still fire.
+func (c *Cluster) Freeze(n *Node, lasts time.Duration) (resume func()) {
+	c.t.Helper()
+	host := n.Host.Simulated
+	if host == nil {
+		n.Signal(c.t, syscall.SIGSTOP)
+		return func() { n.Signal(c.t, syscall.SIGCONT) }
+	}
+	host.StallDisk(lasts)
+	host.StallLink(c.Clients.Simulated, lasts)
+	for _, other := range c.Others(n) {
+		host.StallLink(other.Host.Simulated, lasts)
+	}
+	return func() {}
 }
 
 // Terminate stops the node gracefully, and waits for its exit.

@@ -1,5 +1,5 @@
 // Package spanlab is a cluster whose rooms span nodes: machines in network namespaces, and one
-// more with the clients and a load balancer.
+// more with the clients and a load balancer. Under simlab.Run the same cluster is simulated.
 package spanlab
 
 import (
@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -46,6 +47,7 @@ type Node struct {
 	Address string            // FJ_HOST
 	Binary  string            // for the next Start; "": the one under test
 	Env     map[string]string // likewise
+	cluster *Cluster
 	t       testing.TB
 }
 
@@ -68,7 +70,9 @@ func New(t testing.TB) *Cluster {
 	t.Helper()
 	lab := testkit.NewLab(t)
 	c := &Cluster{Clients: lab.AddHost("10.77.0.9/24"), lab: lab, t: t}
-	c.Clients.Run("ip", "route", "add", "default", "dev", "eth0") // browsers look for one
+	if !testkit.Simulated() {
+		c.Clients.Run("ip", "route", "add", "default", "dev", "eth0") // browsers look for one
+	}
 	return c
 }
 
@@ -86,7 +90,7 @@ func (c *Cluster) AddNode(env map[string]string) *Node {
 	t, i := c.t, len(c.Nodes)+1
 	t.Helper()
 	host := c.lab.AddHost(fmt.Sprintf("10.77.0.%d/24", i))
-	n := &Node{Host: host, Name: fmt.Sprintf("n%d@%s", i, host.Addr()), Address: host.Addr() + ":8080", t: t}
+	n := &Node{Host: host, Name: fmt.Sprintf("n%d@%s", i, host.Addr()), Address: host.Addr() + ":8080", cluster: c, t: t}
 	n.Env = map[string]string{
 		"FJ_IP": "0.0.0.0", "FJ_PORT": "8080", "FJ_METRICS_PORT": "9568", "FJ_HOST": n.Address, "FJ_CHECK_ORIGIN": "false",
 		"FJ_WEBRTC_TURN_IP": host.Addr(), "FJ_WEBRTC_TURN_LISTEN_IP": "0.0.0.0", "FJ_WEBRTC_TURN_PORT_RANGE": "50000-50000",
@@ -129,6 +133,10 @@ func (c *Cluster) WaitTrunks(limit time.Duration) {
 // websockets of a node that fails its checks. The options are added to each server's line.
 func (c *Cluster) StartBalancer(preferred *Node, options ...string) {
 	c.t.Helper()
+	if testkit.Simulated() {
+		c.simulateBalancer(preferred)
+		return
+	}
 	testkit.NeedTools(c.t, "haproxy")
 	text := testkit.Block(c.t, "docs/cluster/spanning-rooms.md", "Set it up", "text")
 	text = strings.ReplaceAll(text[:strings.Index(text, "  server ")], ":8080", Balancer)
@@ -180,11 +188,14 @@ func (c *Cluster) Unplug(n *Node) {
 
 // Split cuts a node off the others, but not off the clients, until Host.Mend.
 func (c *Cluster) Split(n *Node) {
-	for _, o := range c.Nodes {
-		if o != n {
-			n.Host.Cut(o.Host)
-		}
+	for _, o := range c.Others(n) {
+		n.Host.Cut(o.Host)
 	}
+}
+
+// Others are all nodes but one.
+func (c *Cluster) Others(n *Node) []*Node {
+	return slices.DeleteFunc(slices.Clone(c.Nodes), func(o *Node) bool { return o == n })
 }
 
 // Request makes one that must succeed, and reads the data of its answer unless into is nil.

@@ -1,0 +1,109 @@
+package simlab
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/epmd"
+	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/machine"
+	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/server"
+	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/testkit"
+)
+
+// fjord has the two commands that a cluster needs: the server, and epmd.
+func fjord(in testkit.Invocation) int {
+	var err error
+	switch {
+	case len(in.Args) == 0:
+		err = serve(in)
+	case in.Args[0] == "epmd":
+		err = serveEPMD(in)
+	default:
+		panic(fmt.Sprintf("fjord %q needs real processes, and this test is simulated", in.Args))
+	}
+	if err != nil {
+		_, _ = fmt.Fprintln(in.Output, err)
+		return 1
+	}
+	return 0
+}
+
+func serve(in testkit.Invocation) error {
+	cfg, notes, err := config.Load(system(in), nil)
+	if err != nil {
+		return err
+	}
+	log, err := logx.New(logx.Options{Writer: in.Output, JSON: cfg.StructuredLogging, Level: cfg.LogLevel})
+	if err != nil {
+		return err
+	}
+	for _, n := range notes {
+		log.Slog("main").Log(in.Forced, n.Level, n.Message)
+	}
+	in.OnKill(func() error { return detachStateFile(cfg) })
+	return server.Serve(server.Shutdown{Graceful: in.Terminated, Force: in.Forced}, cfg, "simulated", log)
+}
+
+func system(in testkit.Invocation) config.System {
+	s := config.OS()
+	s.Environ = func() []string { return in.Env }
+	s.LookupEnv = func(name string) (string, bool) {
+		for _, pair := range slices.Backward(in.Env) {
+			if value, ok := strings.CutPrefix(pair, name+"="); ok {
+				return value, true
+			}
+		}
+		return "", false
+	}
+	s.Getwd = func() (string, error) { return in.Dir, nil }
+	s.Hostname = func() (string, error) { return "localhost", nil }
+	s.IsRoot = func() bool { return false }
+	s.LookupIPv4 = func(host string) ([]netip.Addr, error) {
+		return machine.From(in.Forced).LookupNetIP(in.Forced, "ip4", host)
+	}
+	return s
+}
+
+// detachStateFile replaces a killed node's state file with a copy. The next run finds what was committed
+// before the kill, and no lock. The goroutines of the killed run keep the old file.
+func detachStateFile(cfg config.Config) error {
+	name := "standalone"
+	if cfg.Dist.Enabled {
+		name = url.PathEscape(cfg.Dist.NodeName)
+	}
+	files, err := filepath.Glob(filepath.Join(cfg.ResourcesBasePath, statestore.Folder, name+"_*.db"))
+	for _, file := range files {
+		data, failure := os.ReadFile(file)
+		if err = errors.Join(err, failure); err == nil {
+			err = cmp.Or(os.Remove(file), os.WriteFile(file, data, 0o600))
+		}
+	}
+	return err
+}
+
+func serveEPMD(in testkit.Invocation) error {
+	flags := flag.NewFlagSet("epmd", flag.ContinueOnError)
+	port, address := flags.Uint("port", epmd.DefaultPort, ""), flags.String("address", "", "")
+	if err := flags.Parse(in.Args[1:]); err != nil {
+		return err
+	}
+	group := run.NewGroup(in.Terminated, "epmd", nil)
+	if _, err := epmd.Ensure(in.Terminated, group, epmd.EnsureOptions{Mode: epmd.ModeEmbedded, Port: uint16(*port), Address: *address}); err != nil {
+		return err
+	}
+	<-in.Terminated.Done()
+	return group.StopAndWait(context.WithoutCancel(in.Terminated))
+}

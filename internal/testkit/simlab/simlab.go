@@ -1,0 +1,47 @@
+// Package simlab runs the body of a cluster test in one of two labs. By default, whole servers run in the
+// test's process, on the simulated time of testing/synctest and the network of simnet. With FJORD_LAB=real,
+// the same body starts the binary in network namespaces, which needs root.
+package simlab
+
+import (
+	"os"
+	"runtime/debug"
+	"sync"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+)
+
+// Run runs a test that needs only Fjord and Go clients. The body must not call t.Run or t.Parallel.
+func Run(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	switch lab := os.Getenv("FJORD_LAB"); lab {
+	case "real":
+		t.Parallel()
+		test(t)
+	case "", "simulated":
+		Simulate(t, test)
+	default:
+		t.Fatalf("FJORD_LAB is %q: set it to real or simulated", lab)
+	}
+}
+
+// Subtest is t.Run with Run.
+func Subtest(t *testing.T, name string, test func(*testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { Run(t, test) })
+}
+
+// Simulate is Run for a test that has no real form, because it stalls links or disks, or asserts times that a busy machine misses.
+func Simulate(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	collectRarely()
+	testkit.Simulate(t, fjord, test)
+}
+
+// collectRarely keeps each server from setting the garbage collector of the whole test process for low memory use.
+var collectRarely = sync.OnceFunc(func() {
+	if os.Getenv("GOGC") == "" && os.Setenv("GOGC", "300") == nil {
+		debug.SetGCPercent(300)
+	}
+})

@@ -1,0 +1,113 @@
+package testkit
+
+import (
+	"net/http"
+	"net/netip"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/netem"
+	"github.com/fjord-media/fjord/internal/testkit/simnet"
+)
+
+// While Simulate runs, a Lab is a simnet.Network, Start runs Fjord in this process, and limits are exact.
+// Ergo pools timers, which belong to their bubble, so a process can have only one simulation at a time.
+var simulation atomic.Pointer[simulationState]
+
+type simulationState struct {
+	program  Program
+	local    *Host // stands for this machine
+	lastPort atomic.Int32
+}
+
+const (
+	// LANDelay is the one-way delay of a simulated lab, in milliseconds.
+	LANDelay = 0.2
+	// lingerTime lets the timeouts of stopped programs and clients expire, because a bubble must end without goroutines.
+	lingerTime = 3 * time.Minute
+	// progressLimit is the real time after which simulated time counts as stopped.
+	progressLimit = 2 * time.Minute
+)
+
+// Simulate runs a test on simulated time and a simulated network. The test must not run in parallel with others.
+func Simulate(t *testing.T, fjord Program, test func(*testing.T)) {
+	t.Helper()
+	state := &simulationState{program: fjord}
+	if !simulation.CompareAndSwap(nil, state) {
+		t.Fatal("another simulation is running: remove t.Parallel from this test and its parents")
+	}
+	defer simulation.Store(nil)
+	emptyPools := func() { runtime.GC(); runtime.GC() }
+	emptyPools()
+	defer emptyPools()
+	var ticks atomic.Int64
+	defer watchProgress(t.Name(), &ticks)()
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(lingerTime) })
+		var tick func()
+		tick = func() { ticks.Add(1); time.AfterFunc(50*time.Millisecond, tick) }
+		tick()
+		state.local = newSimulatedLab(t).AddHost("10.77.0.100/24")
+		transport := http.DefaultTransport
+		http.DefaultTransport = httpClient(nil).Transport       //nolint:reassign // so that no client reaches the real network
+		t.Cleanup(func() { http.DefaultTransport = transport }) //nolint:reassign // as before
+		test(t)
+	})
+}
+
+// watchProgress ends the process, with the stacks of all goroutines, if simulated time stops.
+func watchProgress(test string, ticks *atomic.Int64) (stop func()) {
+	done := make(chan struct{})
+	beside("watch the simulated time", func() {
+		for last := int64(-1); last != ticks.Load(); {
+			last = ticks.Load()
+			select {
+			case <-done:
+				return
+			case <-time.After(progressLimit):
+			}
+		}
+		time.AfterFunc(0, func() { // where no recover ends the panic
+			stacks := make([]byte, 16<<20)
+			panic(test + ": simulated time has stopped, because a goroutine is busy, or waits for a mutex or a real socket\n" +
+				string(stacks[:runtime.Stack(stacks, true)]))
+		})
+	})
+	return func() { close(done) }
+}
+
+// Simulated reports whether the caller runs under Simulate.
+func Simulated() bool { return simulation.Load() != nil }
+
+func newSimulatedLab(t testing.TB) *Lab {
+	return &Lab{t: t, simulated: simnet.New(1, netem.Shape{Delay: LANDelay})}
+}
+
+func (l *Lab) addSimulatedHost(addresses []string) *Host {
+	l.t.Helper()
+	if len(addresses) != 1 {
+		l.t.Fatalf("a simulated host has one IPv4 address, not %q", addresses)
+	}
+	addr := netip.MustParsePrefix(addresses[0]).Addr()
+	host := l.simulated.AddHost(addr)
+	return &Host{Addresses: []netip.Addr{addr}, Simulated: host, t: l.t, sockets: host.NewProcess()}
+}
+
+// ThisMachine is the host that nil stands for: nil, or one of the simulation.
+func ThisMachine() *Host {
+	if s := simulation.Load(); s != nil {
+		return s.local
+	}
+	return nil
+}
+
+// needReal fails a simulated test that needs the kernel or another program.
+func needReal(t testing.TB, what string) {
+	t.Helper()
+	if Simulated() {
+		t.Fatalf("%s needs real processes, and this test is simulated", what)
+	}
+}
