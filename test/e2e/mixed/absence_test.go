@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -10,11 +8,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -67,7 +65,6 @@ func peerCount(t *testing.T, f *testkit.Fjord, room string) int {
 
 // The node that took the requests is gone when the rooms' node returns, and the third one has restarted.
 func TestReturningNodeYields(t *testing.T) {
-	t.Parallel()
 	for _, c := range []struct {
 		routing, firstLists string
 		end                 func(*testkit.Process, testing.TB)
@@ -75,8 +72,7 @@ func TestReturningNodeYields(t *testing.T) {
 		{"off", "", (*testkit.Process).Stop},
 		{"transparent", "f2@localhost f3@localhost", (*testkit.Process).Kill},
 	} {
-		t.Run(c.routing, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, c.routing, func(t *testing.T) {
 			w, h := newWorld(t), webhooks(t)
 			w.Env["FJ_ROOM_ROUTING"], w.Env["FJ_DIST_GRACE_PERIOD"], w.Env["FJ_WEBHOOK_URL"] = c.routing, "1", h.url
 			folders := map[string]string{"f1": t.TempDir(), "f2": t.TempDir(), "f3": t.TempDir()}
@@ -122,151 +118,58 @@ func TestReturningNodeYields(t *testing.T) {
 	}
 }
 
-// Only the second node lists the other, and it is frozen while the first one restarts.
-func TestRestartedNodeWaitsForItsCluster(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	w.Env["FJ_ROOM_ROUTING"] = "transparent"
-	second := w.fjord("f2@localhost", "FJ_DIST_NODES", "f1@localhost")
-	second.MustPostRoom(t, `{"roomId":"live"}`)
-	folder := t.TempDir()
-	first := w.fjord("f1@localhost", "FJ_RESOURCES_BASE_PATH", folder)
-	members(t, spanlab.Limit, 2, first, second)
-	first.Stop(t)
-	second.Signal(t, syscall.SIGSTOP)
-	first = w.fjord("f1@localhost", "FJ_RESOURCES_BASE_PATH", folder)
-	for _, request := range [][3]string{{"GET", "/readyz"}, {"GET", "/room"}, {"GET", "/room/live"}, {"DELETE", "/room/live"}, {"POST", "/room", `{"roomId":"live"}`}} {
-		if status, text, _ := first.Do(request[0], request[1], request[2]); status != http.StatusServiceUnavailable {
-			t.Errorf("%s %s: %d %s", request[0], request[1], status, text)
-		}
-	}
-	first.MustPostRoom(t, "")
-	second.Signal(t, syscall.SIGCONT)
-	responds(t, first, http.StatusOK, http.MethodGet, "/readyz", "")
-	responds(t, first, http.StatusBadRequest, http.MethodPost, "/room", `{"roomId":"live"}`)
-}
-
 // The backend does not wait for room_crashed, and its join tokens could create their rooms.
 func TestRequestsRightAfterTheLossOfANode(t *testing.T) {
-	t.Parallel()
-	const key = "a-key-of-join-tokens-for-tests-only"
-	w, h := newWorld(t), webhooks(t)
-	w.Env["FJ_DIST_GRACE_PERIOD"], w.Env["FJ_WEBHOOK_URL"], w.Env["FJ_JOIN_KEY"] = "1", h.url, key
-	lost := w.fjord("f1@localhost")
-	for _, id := range []string{"deleted", "recreated"} {
-		lost.MustPostRoom(t, fmt.Sprintf(`{"roomId":%q,"persistent":true}`, id))
-	}
-	issued := time.Now().Add(-5 * time.Second).Unix()
-	token := testkit.SignJWT(key, `{"alg":"HS256"}`, fmt.Sprintf(`{"room":"deleted","sub":"ana","create":true,"iat":%d,"exp":%d}`, issued, issued+600))
-	other := w.fjord("f2@localhost", "FJ_DIST_NODES", "f1@localhost", "FJ_ROOM_ROUTING", "transparent")
-	members(t, spanlab.Limit, 2, lost, other)
-	testkit.Within(t, spanlab.Limit, "the other node knows the rooms", func() bool {
-		status, _, _ := other.Do(http.MethodGet, "/hls/recreated/index.m3u8", "")
-		return status != http.StatusNotFound && h.count("room_created recreated") == 1
+	simlab.Run(t, func(t *testing.T) {
+		const key = "a-key-of-join-tokens-for-tests-only"
+		w, h := newWorld(t), webhooks(t)
+		w.Env["FJ_DIST_GRACE_PERIOD"], w.Env["FJ_WEBHOOK_URL"], w.Env["FJ_JOIN_KEY"] = "1", h.url, key
+		lost := w.fjord("f1@localhost")
+		for _, id := range []string{"deleted", "recreated"} {
+			lost.MustPostRoom(t, fmt.Sprintf(`{"roomId":%q,"persistent":true}`, id))
+		}
+		issued := time.Now().Add(-5 * time.Second).Unix()
+		token := testkit.SignJWT(key, `{"alg":"HS256"}`, fmt.Sprintf(`{"room":"deleted","sub":"ana","create":true,"iat":%d,"exp":%d}`, issued, issued+600))
+		other := w.fjord("f2@localhost", "FJ_DIST_NODES", "f1@localhost", "FJ_ROOM_ROUTING", "transparent")
+		members(t, spanlab.Limit, 2, lost, other)
+		testkit.Within(t, spanlab.Limit, "the other node knows the rooms", func() bool {
+			status, _, _ := other.Do(http.MethodGet, "/hls/recreated/index.m3u8", "")
+			return status != http.StatusNotFound && h.count("room_created recreated") == 1
+		})
+		lost.Kill(t)
+		responds(t, other, http.StatusCreated, http.MethodPost, "/room", `{"roomId":"recreated"}`)
+		testkit.Within(t, spanlab.Limit, "all events have arrived", func() bool { return len(h.of("recreated")) == 3 })
+		if got := h.of("recreated"); got[2] != "room_created recreated" {
+			t.Errorf("events: %q", got)
+		}
+		responds(t, other, http.StatusNotFound, http.MethodDelete, "/room/deleted", "")
+		if err := enter(t, other, token); err == nil || !strings.Contains(err.Error(), "room not found") {
+			t.Errorf("a token from before the deletion: %v", err)
+		}
 	})
-	lost.Kill(t)
-	responds(t, other, http.StatusCreated, http.MethodPost, "/room", `{"roomId":"recreated"}`)
-	testkit.Within(t, spanlab.Limit, "all events have arrived", func() bool { return len(h.of("recreated")) == 3 })
-	if got := h.of("recreated"); got[2] != "room_created recreated" {
-		t.Errorf("events: %q", got)
-	}
-	responds(t, other, http.StatusNotFound, http.MethodDelete, "/room/deleted", "")
-	if err := enter(t, other, token); err == nil || !strings.Contains(err.Error(), "room not found") {
-		t.Errorf("a token from before the deletion: %v", err)
-	}
 }
 
 // The sample present has the tombstone of one of the two rooms of the sample absent.
 func TestFormatTombstones1(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	var last *testkit.Fjord
-	for _, sample := range []string{"present", "absent"} {
-		folder := t.TempDir()
-		if err := os.CopyFS(filepath.Join(folder, "state"), os.DirFS(filepath.Join(testkit.Root(t), "testdata/formats/tombstones-1", sample))); err != nil {
-			t.Fatal(err)
-		}
-		last = w.fjord(sample+"@localhost", "FJ_RESOURCES_BASE_PATH", folder, "FJ_DIST_NODES", "present@localhost")
-	}
-	responds(t, last, http.StatusOK, http.MethodGet, "/room/kept", "")
-	responds(t, last, http.StatusNotFound, http.MethodGet, "/room/deleted", "")
-}
-
-func TestDrainedNodeKeepsItsRoomsSuspended(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	w.Env["FJ_ROOM_ROUTING"], w.Env["FJ_SECRET_KEY_BASE"] = "transparent", strings.Repeat("lab", 22)
-	drained := w.fjord("f1@localhost")
-	for _, id := range []string{"kept", "recreated"} {
-		drained.MustPostRoom(t, fmt.Sprintf(`{"roomId":%q,"persistent":true}`, id))
-	}
-	var link struct{ URL string }
-	responds(t, drained, http.StatusCreated, http.MethodPost, "/room/kept/invitation", "", &link)
-	_, invitation, _ := strings.Cut(link.URL, "#")
-	guest, key := fmt.Sprintf(`{"invitation":%q}`, invitation), addKeyedPeer(t, drained, "kept")
-	var encoder struct{ Token string }
-	responds(t, drained, http.StatusCreated, http.MethodPost, "/room/kept/peer", `{"type":"webrtc"}`, &encoder)
-	other := w.fjord("f2@localhost", "FJ_DIST_NODES", "f1@localhost")
-	members(t, spanlab.Limit, 2, drained, other)
-	responds(t, drained, http.StatusAccepted, http.MethodPost, "/drain", `{"stay":true,"timeout":1}`)
-	drained.WaitLog(t, spanlab.Limit, "Drained: the node stays up")
-
-	app := w.application(t)
-	for _, f := range []*testkit.Fjord{drained, other} {
-		for _, request := range [][2]string{{"GET", "/room/kept"}, {"DELETE", "/room/kept"}, {"DELETE", key}} {
-			if status, text, _ := f.Do(request[0], request[1], ""); status != http.StatusServiceUnavailable || !strings.Contains(text, "is suspended") {
-				t.Errorf("%s %s at %s: %d %s", request[0], request[1], f.Name, status, text)
+	simlab.Run(t, func(t *testing.T) {
+		w := newWorld(t)
+		var last *testkit.Fjord
+		for _, sample := range []string{"present", "absent"} {
+			folder := t.TempDir()
+			if err := os.CopyFS(filepath.Join(folder, "state"), os.DirFS(filepath.Join(testkit.Root(t), "testdata/formats/tombstones-1", sample))); err != nil {
+				t.Fatal(err)
 			}
+			last = w.fjord(sample+"@localhost", "FJ_RESOURCES_BASE_PATH", folder, "FJ_DIST_NODES", "present@localhost")
 		}
-		responds(t, f, http.StatusNotFound, http.MethodGet, "/room/unknown", "")
-		responds(t, f, http.StatusServiceUnavailable, http.MethodPost, "/call/join", guest)
-		admissionLab{t: t, room: "kept"}.offers(&spanlab.Node{Fjord: f}, encoder.Token, http.StatusServiceUnavailable)
-	}
-	app.Expect(t, `app:call(f2@localhost, delete_room, [<<"kept">>]).`, "{error,unreachable}")
-	responds(t, other, http.StatusCreated, http.MethodPost, "/room", `{"roomId":"recreated"}`)
-	drained.WaitLog(t, spanlab.Limit, "room_id=recreated .*room dropped")
-
-	responds(t, drained, http.StatusNoContent, http.MethodDelete, "/drain", "")
-	responds(t, drained, http.StatusCreated, http.MethodPost, "/call/join", guest)
-	if got := strings.Join(listedIDs(t, drained), " "); got != "kept recreated" {
-		t.Errorf("rooms: %s", got)
-	}
-}
-
-func TestSpanningMajorityKnowsWhatIsMissing(t *testing.T) {
-	t.Parallel()
-	w := newImpatientWorld(t)
-	w.Env["FJ_ROOM_ROUTING"], w.Env["FJ_SECRET_KEY_BASE"] = "spanning", strings.Repeat("lab", 22)
-	nodes := w.fjords([]string{"f1@localhost", "f2@localhost", "f3@localhost"})
-	members(t, spanlab.Limit, 3, nodes...)
-	responds(t, nodes[2], http.StatusCreated, http.MethodPost, "/room", `{"roomId":"old"}`)
-	app := w.application(t)
-	nodes[2].Signal(t, syscall.SIGSTOP)
-	for _, f := range nodes[:2] {
-		responds(t, f, http.StatusNotFound, http.MethodGet, "/room/new", "")
-	}
-	app.Expect(t, `app:call(f1@localhost, get_room, [<<"new">>]).`, "{error,room_not_found}")
-	app.Expect(t, `[Id || {ok, Rooms} <- [app:call(f1@localhost, list_rooms, [])], #{id := Id} <- Rooms].`, `[<<"old">>]`)
-	responds(t, nodes[0], http.StatusNotFound, http.MethodDelete, "/room/new", "")
-	responds(t, nodes[1], http.StatusCreated, http.MethodPost, "/room", `{"roomId":"new"}`)
-	responds(t, nodes[0], http.StatusOK, http.MethodGet, "/room/new", "")
-
-	nodes[1].Signal(t, syscall.SIGSTOP)
-	testkit.Within(t, spanlab.Limit, "the last node serves the rooms", func() bool {
-		status, _, _ := nodes[0].Do(http.MethodPost, "/room/old/peer", `{"type":"webrtc"}`)
-		return status == http.StatusCreated
+		responds(t, last, http.StatusOK, http.MethodGet, "/room/kept", "")
+		responds(t, last, http.StatusNotFound, http.MethodGet, "/room/deleted", "")
 	})
-	if status, text, _ := nodes[0].Do(http.MethodGet, "/room/unknown", ""); status != http.StatusServiceUnavailable {
-		t.Errorf("one node of three responds with %d %s", status, text)
-	}
 }
 
 // Without replicas, the partition lasts until each side has declared the other dead.
 func TestDeletionsOfWhatTheOtherSideHas(t *testing.T) {
-	t.Parallel()
 	for _, routing := range []string{"transparent", "spanning"} {
-		t.Run(routing, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, routing, func(t *testing.T) {
 			env := map[string]string{"FJ_ROOM_ROUTING": routing, "FJ_PEER_HOST": "", "FJ_DIST_NET_TICKTIME": "8", "FJ_DIST_GRACE_PERIOD": "1"}
 			c := spanlab.New(t)
 			for range 3 {

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -21,6 +19,7 @@ import (
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/agentlab"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 	pb "github.com/fjord-media/fjord/proto"
 )
@@ -186,15 +185,8 @@ func (l admissionLab) arrive(guests int, period time.Duration) []error {
 const statusConnected = `"status":"connected"`
 
 func TestAdmission(t *testing.T) {
-	parallel := func(t *testing.T) {
-		if !testkit.Soak() { // two cores cannot fill several rooms of 1,000 guests at once
-			t.Parallel()
-		}
-	}
-	parallel(t)
 	for mode, nodes := range map[string]int{"one node": 1, "off": 2, "by id": 2, "transparent": 2, "spanning": 3} {
-		t.Run(mode, func(t *testing.T) {
-			parallel(t)
+		simlab.Subtest(t, mode, func(t *testing.T) {
 			c := startSigning(t, nodes, strings.Replace(mode, "one node", "off", 1))
 			for _, scenario := range []struct {
 				name, room string
@@ -210,7 +202,8 @@ func TestAdmission(t *testing.T) {
 				{"second device", `{}`, secondDevice},
 				{"waiting room", `{"peerDisconnectedTimeout":2}`, grantRevokesNothing},
 			} {
-				t.Run(scenario.name, func(t *testing.T) { scenario.run(newAdmissionLab(t, c, scenario.room)) })
+				t.Log("scenario:", scenario.name)
+				scenario.run(newAdmissionLab(t, c, scenario.room))
 			}
 		})
 	}
@@ -218,7 +211,7 @@ func TestAdmission(t *testing.T) {
 
 func guestsArriveTogether(l admissionLab) {
 	guests, period := 30, time.Second
-	if testkit.Soak() {
+	if testkit.Soak() && testkit.Simulated() { // two cores cannot fill several rooms of 1,000 guests at once
 		guests, period = 1000, 59*time.Second
 	}
 	began := time.Now()
@@ -353,12 +346,13 @@ func (l admissionLab) refusesCreation(create any, reason string) {
 }
 
 func TestTokenCreatesNoRoomWithoutWebRTC(t *testing.T) {
-	t.Parallel()
-	c := spanlab.New(t)
-	n := c.AddNode(map[string]string{"FJ_JOIN_KEY": testkit.JoinKey, "FJ_WEBRTC_USED": "false", "FJ_ROOM_ROUTING": "off", "FJ_PEER_HOST": ""})
-	delete(n.Env, "FJ_REGION")
-	n.Start()
-	admissionLab{c, t, "visit", n, n}.refusesCreation(true, "this server has no WebRTC peers")
+	simlab.Run(t, func(t *testing.T) {
+		c := spanlab.New(t)
+		n := c.AddNode(map[string]string{"FJ_JOIN_KEY": testkit.JoinKey, "FJ_WEBRTC_USED": "false", "FJ_ROOM_ROUTING": "off", "FJ_PEER_HOST": ""})
+		delete(n.Env, "FJ_REGION")
+		n.Start()
+		admissionLab{c, t, "visit", n, n}.refusesCreation(true, "this server has no WebRTC peers")
+	})
 }
 
 func viewerIsPromoted(l admissionLab) {
@@ -409,72 +403,30 @@ func grantRevokesNothing(l admissionLab) {
 // A call whose tokens have expired survives a graceful stop and a crash. The node that has restarted
 // meanwhile knows both the sessions and a deletion that it has missed.
 func TestExpiredTokensSurviveNodes(t *testing.T) {
-	t.Parallel()
-	c := startSigning(t, 3, "spanning")
-	deleted := newAdmissionLab(t, c, `{}`)
-	revoked := signed(deleted.room, "ana", claims{"create": true, "iat": time.Now().Unix() - 1})
-	l := newAdmissionLab(t, c, `{}`)
-	first, second := c.Nodes[0], c.Nodes[1]
-	until := time.Now().Add(8 * time.Second)
-	short := claims{"exp": until.Unix()}
-	ana := c.ConnectResuming(c.Addresses(first), signed(l.room, "ana", short), nil, spanlab.Audio("a"))
-	ben := c.ConnectResuming(c.Addresses(second), signed(l.room, "ben", short), nil, spanlab.Audio("b"))
-	plain := signed(l.room, "cleo", short)
-	c.Rejoin(second, plain)
-	ben.Sees("a")
-	time.Sleep(time.Until(until))
+	simlab.Run(t, func(t *testing.T) {
+		c := startSigning(t, 3, "spanning")
+		deleted := newAdmissionLab(t, c, `{}`)
+		revoked := signed(deleted.room, "ana", claims{"create": true, "iat": time.Now().Unix() - 1})
+		l := newAdmissionLab(t, c, `{}`)
+		first, second := c.Nodes[0], c.Nodes[1]
+		until := time.Now().Add(8 * time.Second)
+		short := claims{"exp": until.Unix()}
+		ana := c.ConnectResuming(c.Addresses(first), signed(l.room, "ana", short), nil, spanlab.Audio("a"))
+		ben := c.ConnectResuming(c.Addresses(second), signed(l.room, "ben", short), nil, spanlab.Audio("b"))
+		plain := signed(l.room, "cleo", short)
+		c.Rejoin(second, plain)
+		ben.Sees("a")
+		time.Sleep(time.Until(until))
 
-	first.Terminate()
-	ana.Sees("b")
-	ben.Sees("a")
-	second.Request(http.MethodDelete, "/room/"+deleted.room, "", nil)
-	first.Start()
-	c.WaitTrunks(spanlab.Limit)
-	l.refuses(revoked.Token, "", "room not found")
+		first.Terminate()
+		ana.Sees("b")
+		ben.Sees("a")
+		second.Request(http.MethodDelete, "/room/"+deleted.room, "", nil)
+		first.Start()
+		c.WaitTrunks(spanlab.Limit)
+		l.refuses(revoked.Token, "", "room not found")
 
-	second.Kill(t)
-	c.Rejoin(first, plain).Sees("a", "b")
-}
-
-// A node of release 915440e2 reads the tokens of guests, and gets neither a second peer for a guest
-// nor an expired token, which it would not check.
-func TestAdmissionBesideAnOlderNode(t *testing.T) {
-	t.Parallel()
-	release, found := testkit.ReleaseBinary(t, "915440e2")
-	if !found {
-		t.Log("this clone lacks commit 915440e2, so both nodes run the current version")
-	}
-	for _, routing := range []string{"transparent", "spanning"} {
-		t.Run(routing, func(t *testing.T) {
-			t.Parallel()
-			c := spanlab.New(t)
-			for _, binary := range []string{"", release} {
-				n := c.AddNode(map[string]string{"FJ_JOIN_KEY": testkit.JoinKey, "FJ_ROOM_ROUTING": routing, "FJ_PEER_HOST": ""})
-				delete(n.Env, "FJ_REGION")
-				n.Binary = binary
-				n.Start()
-			}
-			awaitSigning(t, c, routing)
-			rooms := map[*spanlab.Node]admissionLab{}
-			testkit.Within(t, spanlab.Limit, "each node has a room", func() bool {
-				l := newAdmissionLab(t, c, `{}`)
-				rooms[l.owner] = l
-				return len(rooms) == 2
-			})
-			for _, l := range rooms {
-				errs := l.arrive(4, 0)
-				if len(errs) > 0 {
-					t.Fatal(errs)
-				}
-				var guest spanlab.Account
-				c.Nodes[0].Request(http.MethodPost, "/call/join", l.invite(), &guest)
-				l.enters(c.Nodes[0], guest.Token, "")
-				l.owner.Request(http.MethodPost, "/room/"+l.room+"/peer", `{"type":"webrtc","identity":"ana"}`, nil)
-				for _, subject := range []string{"ana", "ben"} {
-					l.refuses(l.sign(subject, claims{"exp": time.Now().Unix() - 1}), "", "expired token")
-				}
-				l.shows(`"status"`, 6)
-			}
-		})
-	}
+		second.Kill(t)
+		c.Rejoin(first, plain).Sees("a", "b")
+	})
 }

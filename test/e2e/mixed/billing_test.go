@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -20,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 	pb "github.com/fjord-media/fjord/proto"
 )
@@ -280,9 +279,8 @@ func (b *billing) audit() {
 // Five hundred peers come and go while the backend fails, a guest floods, and nodes are stopped,
 // killed, partitioned and replaced. The backend then has every visit.
 func TestBilling(t *testing.T) {
-	t.Parallel()
 	for routing, nodes := range map[string]int{"off": 1, "transparent": 3, "spanning": 3} {
-		t.Run(routing, func(t *testing.T) {
+		simlab.Subtest(t, routing, func(t *testing.T) {
 			b := startBilling(t, routing, nodes)
 			for i, status := range []int64{http.StatusOK, http.StatusNotFound, http.StatusOK, 0, http.StatusBadGateway} {
 				b.backend.status.Store(status)
@@ -339,24 +337,25 @@ func TestBilling(t *testing.T) {
 
 // A server websocket gets what happened on another node while their connection was broken.
 func TestNotificationsSurviveABrokenConnection(t *testing.T) {
-	t.Parallel()
-	c := startReporting(t, "transparent", make([]string, 2), func(env map[string]string) {
-		env["FJ_DIST_GRACE_PERIOD"], env["FJ_DIST_NET_TICKTIME"] = "60", "4"
-	})
-	ears := map[*spanlab.Node]*listener{c.Nodes[0]: listen(t, c.Nodes[0].Fjord), c.Nodes[1]: listen(t, c.Nodes[1].Fjord)}
-	room, owner, other, _ := c.Room("")
-	owner.AddPeer(room)
-	agree := func(count int) {
-		testkit.Within(t, 3*spanlab.Limit, "both websockets have the same events", func() bool {
-			return len(ears[owner].of(room)) == count && slices.Equal(ears[owner].of(room), ears[other].of(room))
+	simlab.Run(t, func(t *testing.T) {
+		c := startReporting(t, "transparent", make([]string, 2), func(env map[string]string) {
+			env["FJ_DIST_GRACE_PERIOD"], env["FJ_DIST_NET_TICKTIME"] = "60", "4"
 		})
-	}
-	agree(2)
-	owner.Host.Reset(other.Host)
-	owner.AddPeer(room)
-	testkit.Within(t, 3*spanlab.Limit, "the connection is lost", func() bool { return owner.NodesInCluster() == 1 })
-	owner.AddPeer(room)
-	owner.Request(http.MethodDelete, "/room/"+room, "", nil)
-	owner.Host.Mend()
-	agree(8)
+		ears := map[*spanlab.Node]*listener{c.Nodes[0]: listen(t, c.Nodes[0].Fjord), c.Nodes[1]: listen(t, c.Nodes[1].Fjord)}
+		room, owner, other, _ := c.Room("")
+		owner.AddPeer(room)
+		agree := func(count int) {
+			testkit.Within(t, 3*spanlab.Limit, "both websockets have the same events", func() bool {
+				return len(ears[owner].of(room)) == count && slices.Equal(ears[owner].of(room), ears[other].of(room))
+			})
+		}
+		agree(2)
+		owner.Host.Reset(other.Host)
+		owner.AddPeer(room)
+		testkit.Within(t, 3*spanlab.Limit, "the connection is lost", func() bool { return owner.NodesInCluster() == 1 })
+		owner.AddPeer(room)
+		owner.Request(http.MethodDelete, "/room/"+room, "", nil)
+		owner.Host.Mend()
+		agree(8)
+	})
 }

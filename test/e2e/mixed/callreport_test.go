@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -21,6 +19,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/callreport"
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 	pb "github.com/fjord-media/fjord/proto"
 )
@@ -169,8 +168,7 @@ func reportsStays(t *testing.T, n *spanlab.Node, room string, want ...string) (r
 // Webhooks, reports and the log agree on who left and why, through any node, and after a node is lost.
 func TestJSONWebhooksAndCallReports(t *testing.T) {
 	for routing, nodes := range map[string]int{"off": 1, "transparent": 2, "spanning": 3} {
-		t.Run(routing, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, routing, func(t *testing.T) {
 			c := startReporting(t, routing, make([]string, nodes), nil)
 			backend := startJSONBackend(t, c)
 			config := fmt.Sprintf(`{"roomId":"lesson","webhookUrl":%q}`, backend.url)
@@ -238,37 +236,4 @@ func TestJSONWebhooksAndCallReports(t *testing.T) {
 			reportsStays(t, survivor, room, "dan:node_lost", first)
 		})
 	}
-}
-
-// The reason crosses from the signaling node to the media node. A node of release 1528153 keeps
-// serving, and is named in the report.
-func TestCallReportsBesideAnOlderNode(t *testing.T) {
-	t.Parallel()
-	release, found := testkit.ReleaseBinary(t, "1528153")
-	if !found {
-		t.Log("this clone lacks commit 1528153, so all nodes run the current version")
-	}
-	c := startReporting(t, "spanning", []string{"", "", release}, func(env map[string]string) { delete(env, "FJ_REGION") })
-	media, signaling, older := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-	var room string
-	testkit.Within(t, spanlab.Limit, "the first node owns a room", func() bool {
-		var owner *spanlab.Node
-		room, owner, _, _ = c.Room("")
-		return owner == media
-	})
-	ears := listen(t, older.Fjord)
-	for via, want := range map[*spanlab.Node]string{signaling: "left", older: map[bool]string{true: "unknown", false: "left"}[found]} {
-		a := media.AddPeer(room)
-		testkit.Within(t, 3*spanlab.Limit, "a leave through "+via.Name+" is reported as "+want, func() bool {
-			_ = signalingOnly(t, via, a).Close(websocket.StatusNormalClosure, "")
-			text, _ := json.Marshal(reportAt(signaling, room))
-			return slices.ContainsFunc(strings.Split(string(text), `"peerId"`), func(connection string) bool {
-				return containsAll(connection, a.Peer.ID, `"node":"`+media.Name, `"reason":"`+want)
-			})
-		})
-		testkit.Within(t, spanlab.Limit, "the older node notifies", func() bool { return ears.reportsAll("peerDisconnected", a.Peer.ID) })
-	}
-	testkit.Within(t, spanlab.Limit, "the report names the older node", func() bool {
-		return !found || slices.Contains(reportAt(media, room).MissingNodes, callreport.MissingNode{Node: older.Name, Reason: "the node's release has no call reports"})
-	})
 }

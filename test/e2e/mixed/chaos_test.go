@@ -104,11 +104,6 @@ func TestChaos(t *testing.T) {
 	d.Clean(t)
 }
 
-// upTo is a random duration below the limit.
-func upTo(random *rand.Rand, limit time.Duration) time.Duration {
-	return time.Duration(random.Int64N(int64(limit)))
-}
-
 func (c *chaos) nodes() []*testkit.Fjord {
 	var all []*testkit.Fjord
 	for _, p := range c.entries {

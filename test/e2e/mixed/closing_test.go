@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 // Closing events when the last copy of a room stops.
@@ -18,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -175,7 +174,6 @@ func (l *closingLab) rejoinFirst(at *spanlab.Node, limit time.Duration) {
 }
 
 func TestLastNodesCloseTheConnections(t *testing.T) {
-	t.Parallel()
 	for name, stop := range map[string]func(*closingLab){
 		"together": (*closingLab).stopTogether,
 		"in turn": func(l *closingLab) {
@@ -184,8 +182,7 @@ func TestLastNodesCloseTheConnections(t *testing.T) {
 			}
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, name, func(t *testing.T) {
 			l := startClosingLab(t, "spanning", make([]string, 3), true)
 			stop(l)
 			for _, p := range l.peers {
@@ -198,9 +195,10 @@ func TestLastNodesCloseTheConnections(t *testing.T) {
 }
 
 func TestRestartedNodesCloseTheConnections(t *testing.T) {
-	t.Parallel()
-	l := startClosingLab(t, "spanning", make([]string, 2), true)
-	l.kill(l.Nodes...)
-	l.start(l.Nodes...)
-	l.rejoinFirst(l.Nodes[0], 4*spanlab.Limit)
+	simlab.Run(t, func(t *testing.T) {
+		l := startClosingLab(t, "spanning", make([]string, 2), true)
+		l.kill(l.Nodes...)
+		l.start(l.Nodes...)
+		l.rejoinFirst(l.Nodes[0], 4*spanlab.Limit)
+	})
 }

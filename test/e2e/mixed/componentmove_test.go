@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -14,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -62,46 +61,48 @@ func (l *noiseListener) hearsMore(t *testing.T) (repeated []int, tracks int) {
 
 // A file keeps its id, its track and its position through a drain, a stop and a kill.
 func TestComponentOutlastsItsNodes(t *testing.T) {
-	resources := t.TempDir()
-	if err := os.Mkdir(filepath.Join(resources, "file_component_sources"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	testkit.Terminal{Dir: resources}.Run(t, "ffmpeg -v error -f lavfi -i anoisesrc=d=120 -c:a libopus -compression_level 0 file_component_sources/noise.ogg")
-	c := spanlab.StartN(t, 4, map[string]string{"FJ_COMPONENTS_USED": "file", "FJ_RESOURCES_BASE_PATH": resources})
-	ears := newAudience(t, c)
-	room, _, last, _ := c.Room(ears.config())
-	var file struct{ ID string }
-	last.Request(http.MethodPost, "/room/"+room+"/component", `{"type":"file","options":{"filePath":"noise.ogg"}}`, &file)
-	var listener noiseListener
-	if _, err := c.Connect(last.Address, last.AddPeer(room), func(o *sfupeer.Options) { o.Take = listener.take }); err != nil {
-		t.Fatal(err)
-	}
-	listener.hearsMore(t)
-	last.Request(http.MethodPost, "/cluster/nodes/"+last.Name+"/cordon", "", nil) // so that it takes the room last
-	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *spanlab.Node) bool { return n == last })
-	host := func() *spanlab.Node {
-		t.Helper()
-		i := -1
-		testkit.Within(t, spanlab.Limit, "another node runs the file", func() bool {
-			i = slices.IndexFunc(others, func(n *spanlab.Node) bool { return len(n.Matches(`Added component "`+file.ID)) > 0 })
-			return i >= 0
-		})
-		n := others[i]
-		others = slices.Delete(others, i, i+1)
-		return n
-	}
+	simlab.Run(t, func(t *testing.T) {
+		resources := t.TempDir()
+		if err := os.Mkdir(filepath.Join(resources, "file_component_sources"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		testkit.Terminal{Dir: resources}.Run(t, "ffmpeg -v error -f lavfi -i anoisesrc=d=120 -c:a libopus -compression_level 0 file_component_sources/noise.ogg")
+		c := spanlab.StartN(t, 4, map[string]string{"FJ_COMPONENTS_USED": "file", "FJ_RESOURCES_BASE_PATH": resources})
+		ears := newAudience(t, c)
+		room, _, last, _ := c.Room(ears.config())
+		var file struct{ ID string }
+		last.Request(http.MethodPost, "/room/"+room+"/component", `{"type":"file","options":{"filePath":"noise.ogg"}}`, &file)
+		var listener noiseListener
+		if _, err := c.Connect(last.Address, last.AddPeer(room), func(o *sfupeer.Options) { o.Take = listener.take }); err != nil {
+			t.Fatal(err)
+		}
+		listener.hearsMore(t)
+		last.Request(http.MethodPost, "/cluster/nodes/"+last.Name+"/cordon", "", nil) // so that it takes the room last
+		others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *spanlab.Node) bool { return n == last })
+		host := func() *spanlab.Node {
+			t.Helper()
+			i := -1
+			testkit.Within(t, spanlab.Limit, "another node runs the file", func() bool {
+				i = slices.IndexFunc(others, func(n *spanlab.Node) bool { return len(n.Matches(`Added component "`+file.ID)) > 0 })
+				return i >= 0
+			})
+			n := others[i]
+			others = slices.Delete(others, i, i+1)
+			return n
+		}
 
-	host().BeginMoves()
-	next := host()
-	listener.hearsMore(t)
-	next.Terminate()
-	if repeated, _ := listener.hearsMore(t); len(repeated) > 0 {
-		t.Errorf("planned moves repeated the packets %v", repeated)
-	}
-	host().Kill(t)
-	if repeated, tracks := listener.hearsMore(t); slices.Contains(repeated, 10) || tracks != 1 {
-		t.Errorf("after the kill: %d tracks, repeated packets %v", tracks, repeated)
-	}
-	last.Request(http.MethodDelete, "/room/"+room+"/component/"+file.ID, "", nil)
-	ears.heard(t, room, file.ID, "track_added track_removed", last)
+		host().BeginMoves()
+		next := host()
+		listener.hearsMore(t)
+		next.Terminate()
+		if repeated, _ := listener.hearsMore(t); len(repeated) > 0 {
+			t.Errorf("planned moves repeated the packets %v", repeated)
+		}
+		host().Kill(t)
+		if repeated, tracks := listener.hearsMore(t); slices.Contains(repeated, 10) || tracks != 1 {
+			t.Errorf("after the kill: %d tracks, repeated packets %v", tracks, repeated)
+		}
+		last.Request(http.MethodDelete, "/room/"+room+"/component/"+file.ID, "", nil)
+		ears.heard(t, room, file.ID, "track_added track_removed", last)
+	})
 }

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -10,14 +8,13 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
 func TestMessagesOutlastAKill(t *testing.T) {
-	t.Parallel()
 	for _, role := range []string{"owner", "media node"} {
-		t.Run(role, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, role, func(t *testing.T) {
 			p, owner, second, asked := newPair(t, spanlab.Start(t, nil))
 			if role == "owner" {
 				p.join(owner, owner)

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -12,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 	pb "github.com/fjord-media/fjord/proto"
 )
@@ -64,10 +63,8 @@ func (l admissionLab) knock(text string) lightClient {
 }
 
 func TestHostTools(t *testing.T) {
-	t.Parallel()
 	for _, mode := range []string{"off", "by id", "transparent", "spanning"} {
-		t.Run(mode, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, mode, func(t *testing.T) {
 			c := startSigningWith(t, 2, mode, func(n *spanlab.Node) { n.Env["FJ_RESOURCES_BASE_PATH"] = t.TempDir() })
 			runMeeting(newAdmissionLab(t, c, `{}`), mode)
 		})

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -10,14 +8,13 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 )
 
 // An invitation works on every node, also after a takeover, until its room is deleted.
 func TestInvitationIsBoundToItsRoom(t *testing.T) {
-	t.Parallel()
 	for _, routing := range []string{"transparent", "spanning"} {
-		t.Run(routing, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, routing, func(t *testing.T) {
 			names := []string{"f1@localhost", "f2@localhost"}
 			nodes := newWorld(t).fjords(names, "FJ_ROOM_ROUTING", routing, "FJ_SECRET_KEY_BASE", strings.Repeat("a", 64))
 			members(t, 10*time.Second, 2, nodes...)

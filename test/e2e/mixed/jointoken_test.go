@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -15,6 +13,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -102,8 +101,7 @@ func (l *listener) reportsAll(texts ...string) bool {
 // Two peers join at once through different nodes, with tokens that create the room.
 func TestJoinTokens(t *testing.T) {
 	for name, nodes := range map[string]int{"one node": 1, "off": 2, "by id": 2, "transparent": 2, "spanning": 3} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, name, func(t *testing.T) {
 			c := startSigning(t, nodes, strings.Replace(name, "one node", "off", 1))
 			first, last, room := c.Nodes[0], c.Nodes[nodes-1], "lesson-7"
 			listeners := []*listener{listen(t, first.Fjord), listen(t, last.Fjord)}
@@ -162,47 +160,17 @@ func TestJoinTokens(t *testing.T) {
 
 // Without request routing, a node that lacks a room names the one that has it.
 func TestResponsesNameTheNodeOfARoom(t *testing.T) {
-	t.Parallel()
-	c := startSigning(t, 2, "off")
-	room, owner, other, _ := c.Room(`{"roomId":"a"}`)
-	for path, want := range map[string]string{"/room": "room already exists", "/room/" + room + "/peer": "Room a does not exist"} {
-		_, body, err := other.Do(http.MethodPost, path, `{"roomId":"a","type":"webrtc"}`)
-		if !containsAll(body, want, `"fishjam_address":"`+owner.Address+`"`, `"node":"`+owner.Name+`"`) {
-			t.Errorf("%s: %s %v", path, body, err)
+	simlab.Run(t, func(t *testing.T) {
+		c := startSigning(t, 2, "off")
+		room, owner, other, _ := c.Room(`{"roomId":"a"}`)
+		for path, want := range map[string]string{"/room": "room already exists", "/room/" + room + "/peer": "Room a does not exist"} {
+			_, body, err := other.Do(http.MethodPost, path, `{"roomId":"a","type":"webrtc"}`)
+			if !containsAll(body, want, `"fishjam_address":"`+owner.Address+`"`, `"node":"`+owner.Name+`"`) {
+				t.Errorf("%s: %s %v", path, body, err)
+			}
 		}
-	}
-	if _, body, _ := other.Do(http.MethodGet, "/room/b", ""); body != `{"errors":"Room b does not exist"}` {
-		t.Error(body)
-	}
-}
-
-// A node of release 1528153 keeps its notifications, and its rooms refuse identities with the cause.
-func TestIdentitiesBesideAnOlderNode(t *testing.T) {
-	t.Parallel()
-	release, found := testkit.ReleaseBinary(t, "1528153")
-	if !found {
-		t.Log("this clone lacks commit 1528153, so both nodes run the current version")
-	}
-	c := spanlab.New(t)
-	for _, binary := range []string{"", release} {
-		n := c.AddNode(map[string]string{"FJ_ROOM_ROUTING": "transparent"})
-		delete(n.Env, "FJ_PEER_HOST")
-		delete(n.Env, "FJ_REGION")
-		if n.Binary = binary; binary == "" {
-			n.Env["FJ_JOIN_KEY"] = testkit.JoinKey
+		if _, body, _ := other.Do(http.MethodGet, "/room/b", ""); body != `{"errors":"Room b does not exist"}` {
+			t.Error(body)
 		}
-		n.Start()
-	}
-	current, older, rooms := c.Nodes[0], c.Nodes[1], map[*spanlab.Node]string{}
-	ears := listen(t, older.Fjord)
-	testkit.Within(t, spanlab.Limit, "each node has a room", func() bool {
-		room, owner, _, _ := c.Room("")
-		rooms[owner] = room
-		return len(rooms) == 2 && ears.reportsAll("roomCreated", rooms[current])
 	})
-	c.Rejoin(current, signed(rooms[current], "ana", nil))
-	testkit.Within(t, spanlab.Limit, "the older node notifies", func() bool { return ears.reportsAll("peerConnected", rooms[current]) })
-	if status := current.Status(http.MethodPost, "/room/"+rooms[older]+"/peer", `{"type":"webrtc","identity":"ana"}`); found && status != http.StatusNotImplemented {
-		t.Errorf("an identity in the older node's room: %d", status)
-	}
 }

@@ -1,9 +1,8 @@
-//go:build e2e
-
 package mixed
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/agentlab"
 	"github.com/fjord-media/fjord/internal/testkit/call"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 	"github.com/fjord-media/fjord/room"
 )
@@ -28,9 +28,9 @@ type timedCall struct {
 	rooms            []string
 }
 
-// leftAtLimit is the promised precision, with the margin for a busy machine. Each call lasts
+// leftAtTolerance is the promised precision, with the margin for a busy machine. Each call lasts
 // longer than that, so that the time of the join does not pass.
-const leftAtLimit = testkit.Slack * 2 * time.Second
+func leftAtTolerance() time.Duration { return testkit.Tolerated(2 * time.Second) }
 
 func startTimedCall(t *testing.T, routing string) timedCall {
 	cluster := startReporting(t, routing, []string{"", ""}, func(env map[string]string) { delete(env, "FJ_REGION") })
@@ -51,7 +51,7 @@ func startTimedCall(t *testing.T, routing string) timedCall {
 	c.Rejoin(c.signaling, signed(idle, "remote idle", nil))
 	_, token := agentlab.Add(t, c.media.Fjord, idle, `{"identity":"agent"}`)
 	agentlab.Connect(t, c.media.Fjord, token)
-	time.Sleep(leftAtLimit + time.Second)
+	time.Sleep(leftAtTolerance() + time.Second)
 	return c
 }
 
@@ -106,43 +106,37 @@ func (c timedCall) endsWith(fault func(), at *spanlab.Node, reason room.Disconne
 			return got.LeftAt != nil
 		})
 		c.t.Logf("%s on %s: leftAt %+.1f s, reported after %.1f s", identity, got.Node, got.LeftAt.Sub(after).Seconds(), time.Since(after).Seconds())
-		if *got.Reason != reason || before.Sub(*got.LeftAt) > leftAtLimit || got.LeftAt.Sub(after) > leftAtLimit {
+		if *got.Reason != reason || before.Sub(*got.LeftAt) > leftAtTolerance() || got.LeftAt.Sub(after) > leftAtTolerance() {
 			c.t.Errorf("%s: %s at %v, want %s at %v", identity, *got.Reason, got.LeftAt, reason, after)
 		}
 	}
 }
 
 func TestLeftAtWhenANodeIsKilled(t *testing.T) {
-	t.Parallel()
-	t.Run("media node", func(t *testing.T) {
-		t.Parallel()
+	simlab.Subtest(t, "media node", func(t *testing.T) {
 		c := startTimedCall(t, "transparent")
 		testkit.Within(t, spanlab.Limit, "the standby has the copies", func() bool { return c.signaling.Metric("fjord_report_standby_connections") == 7 })
 		c.endsWith(func() { c.media.Kill(t) }, c.signaling, room.NodeLost, "publisher", "remote viewer", "idle", "remote idle", "agent", "whip", "whep")
 	})
-	t.Run("signaling node", func(t *testing.T) {
-		t.Parallel()
+	simlab.Subtest(t, "signaling node", func(t *testing.T) {
 		c := startTimedCall(t, "spanning")
 		c.endsWith(func() { c.signaling.Kill(t) }, c.media, room.NodeLost, "remote idle")
 	})
 }
 
 func TestSilentPeersAreReported(t *testing.T) {
-	t.Parallel()
 	for _, routing := range []string{"transparent", "spanning"} {
-		t.Run(routing, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, routing, func(t *testing.T) {
 			c := startTimedCall(t, routing)
 			peers := []string{"whip", "whep", "publisher", "remote viewer", "idle", "remote idle"}
-			began := time.Now()
+			began, backendPort := time.Now(), netip.MustParseAddrPort(strings.TrimPrefix(c.backend.url, "http://")).Port()
 			c.endsWith(func() {
 				for _, n := range c.Nodes {
 					// Only the clients' websockets and media, because the backend has the same address.
-					n.Host.Nft(fmt.Sprintf(`table inet cut { chain in { type filter hook input priority 0; ip saddr %s th sport != %s drop; }; }`,
-						c.Clients.Addr(), c.backend.url[strings.LastIndex(c.backend.url, ":")+1:]))
+					n.Host.Drop(testkit.Packets{From: c.Clients, ExceptSourcePort: backendPort})
 				}
 			}, c.media, room.ConnectionLost, peers...)
-			if took := time.Since(began); took > testkit.Slack*15*time.Second {
+			if took := time.Since(began); took > testkit.Tolerated(15*time.Second) {
 				t.Errorf("reported after %v", took)
 			}
 			for _, identity := range peers {

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -192,14 +190,15 @@ type hooks struct {
 	url     string
 	ids     sync.Map // a webhook whose id is known counts as a repeat, and not as an event
 	repeats atomic.Int32
-	delay   atomic.Int64 // of answers, as a time.Duration
-	stalled sync.RWMutex
+	delay   atomic.Int64                  // of answers, as a time.Duration
+	stalled atomic.Pointer[chan struct{}] // closed by resume
 }
 
 // stall has webhooks taken but not answered, until resume.
 func (h *hooks) stall(t testing.TB) (resume func()) {
-	h.stalled.Lock()
-	resume = sync.OnceFunc(h.stalled.Unlock)
+	resumed := make(chan struct{})
+	h.stalled.Store(&resumed)
+	resume = sync.OnceFunc(func() { close(resumed) })
 	t.Cleanup(resume)
 	return resume
 }
@@ -207,7 +206,11 @@ func (h *hooks) stall(t testing.TB) (resume func()) {
 // webhooks starts one on a loopback port.
 func webhooks(t testing.TB) *hooks {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	listen := net.Listen
+	if host := testkit.ThisMachine(); host != nil {
+		listen = host.Listen
+	}
+	l, err := listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -243,7 +246,8 @@ func (h *hooks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	} else {
 		h.take(&m)
 	}
-	h.stalled.RLock()
-	defer h.stalled.RUnlock()
+	if resumed := h.stalled.Load(); resumed != nil {
+		<-*resumed
+	}
 	time.Sleep(time.Duration(h.delay.Load()))
 }

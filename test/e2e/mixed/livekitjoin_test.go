@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -15,6 +13,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -62,8 +61,7 @@ func (s rtcSocket) leaves(want lkpb.DisconnectReason) {
 func TestLiveKitJoinsThroughAnyNode(t *testing.T) {
 	const secret = "0123456789abcdef0123456789abcdef"
 	for _, routing := range []string{"off", "by id", "spanning"} {
-		t.Run(routing, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, routing, func(t *testing.T) {
 			c := startSigningWith(t, 2, routing, func(n *spanlab.Node) {
 				delete(n.Env, "FJ_JOIN_KEY")
 				n.Env["FJ_LIVEKIT_KEYS"] = "key: " + secret

@@ -1,5 +1,3 @@
-//go:build e2e
-
 // Package mixed runs clusters of Fjord nodes and of doubles of the original:
 // the acceptance scenarios of one cluster that never flaps, never hangs and can
 // be drained. Where each is tested (others: tests of other packages):
@@ -174,7 +172,7 @@ func together(t testing.TB) (pairs [][2]testkit.OTP) {
 func answers(t testing.TB, f *testkit.Fjord) testkit.Room {
 	t.Helper()
 	room := f.MustPostRoom(t, "")
-	if room.Took > testkit.Slack*answerLimit {
+	if room.Took > testkit.Tolerated(answerLimit) {
 		t.Errorf("%s: POST /room took %s", f.Name, room.Took)
 	}
 	return room

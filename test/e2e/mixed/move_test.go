@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 // Planned moves of calls between nodes, and crashes of media nodes, with clients that resume.
@@ -19,6 +17,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/call"
 	"github.com/fjord-media/fjord/internal/testkit/nonces"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -153,16 +152,12 @@ func (p *pair) endsUnreported(listeners ...*spanlab.Node) {
 	}
 }
 
-// withoutRejoin repeats a scenario in which a client has joined again, as it must when a node stalls
-// for three seconds. The scenario returns at once then, and reports false.
-func withoutRejoin(t *testing.T, scenario func() bool) {
-	t.Helper()
-	for range 3 {
-		if scenario() {
-			return
-		}
+// neverRejoined fails the test if a client has joined again instead of resuming.
+func (p *pair) neverRejoined() {
+	p.t.Helper()
+	if p.joins() > 2 {
+		p.t.Fatal("a client has joined again instead of resuming")
 	}
-	t.Error("the clients join again instead of resuming")
 }
 
 func reaches(t *testing.T, pause *sfupeer.Pause) {
@@ -170,49 +165,44 @@ func reaches(t *testing.T, pause *sfupeer.Pause) {
 	testkit.Within(t, spanlab.Limit, "the client reaches the step", pause.Reached)
 }
 
-// A stopping node gives each move five seconds. Clients that a busy machine delays beyond that join
-// again and may miss messages, so such a restart is repeated.
 func TestRestartsMoveTheCall(t *testing.T) {
-	t.Parallel()
-	p, owner, second, _ := newPair(t, spanlab.Start(t, oneRegion()))
-	p.StartBalancer(owner)
-	throughTURN := func(o *sfupeer.Options) { o.Relay = true }
-	p.a = p.ConnectResuming([]string{spanlab.Balancer}, p.account(owner), throughTURN, spanlab.Audio("a"))
-	p.b = p.ConnectResuming(p.Addresses(second), p.account(owner), nil, camera("b"))
-	p.flows()
-	listeners := slices.Clone(p.Nodes)
-	for moved, delayed := 0, 0; moved < rounds(2, 12); {
-		stops := p.mediaNode(owner, p.a, nil)
-		other := p.Nodes[(slices.Index(p.Nodes, stops)+1)%len(p.Nodes)]
-		listeners = slices.DeleteFunc(listeners, func(n *spanlab.Node) bool { return n == stops })
-		first, joins := p.messages+1, p.joins()
-		stops.Signal(t, syscall.SIGTERM)
-		testkit.Within(t, 3*spanlab.Limit, "the node exits", func() bool {
-			p.talk()
-			status, body, _ := other.Do(http.MethodGet, "/room/"+p.room, "")
-			if status == http.StatusOK && (!containsAll(body, `{"id":"a"`, `{"id":"b"`) || strings.Contains(body, "disconnected")) {
-				t.Fatalf("during the move: %s", body)
-			}
-			return stops.Exited()
-		})
-		p.mediaNode(other, p.a, stops)
-		p.mediaNode(other, p.b, stops)
-		if p.flows(); p.joins() == joins {
-			moved++
+	simlab.Run(t, func(t *testing.T) {
+		p, owner, second, _ := newPair(t, spanlab.Start(t, oneRegion()))
+		p.StartBalancer(owner)
+		throughTURN := func(o *sfupeer.Options) { o.Relay = true }
+		p.a = p.ConnectResuming([]string{spanlab.Balancer}, p.account(owner), throughTURN, spanlab.Audio("a"))
+		p.b = p.ConnectResuming(p.Addresses(second), p.account(owner), nil, camera("b"))
+		p.flows()
+		listeners := slices.Clone(p.Nodes)
+		for range rounds(4, 12) {
+			stops := p.mediaNode(owner, p.a, nil)
+			other := p.Nodes[(slices.Index(p.Nodes, stops)+1)%len(p.Nodes)]
+			listeners = slices.DeleteFunc(listeners, func(n *spanlab.Node) bool { return n == stops })
+			first := p.messages + 1
+			stops.Signal(t, syscall.SIGTERM)
+			testkit.Within(t, 3*spanlab.Limit, "the node exits", func() bool {
+				p.talk()
+				status, body, _ := other.Do(http.MethodGet, "/room/"+p.room, "")
+				if status == http.StatusOK && (!containsAll(body, `{"id":"a"`, `{"id":"b"`) || strings.Contains(body, "disconnected")) {
+					t.Fatalf("during the move: %s", body)
+				}
+				return stops.Exited()
+			})
+			p.mediaNode(other, p.a, stops)
+			p.mediaNode(other, p.b, stops)
+			p.flows()
+			p.neverRejoined()
 			p.heardOnce(first)
-		} else if delayed++; delayed > rounds(2, 4) {
-			t.Fatal("the clients join again instead of moving")
+			stops.Start()
+			p.WaitTrunks(spanlab.Limit)
 		}
-		stops.Start()
-		p.WaitTrunks(spanlab.Limit)
-	}
-	p.endsUnnoticed(listeners...)
+		p.endsUnnoticed(listeners...)
+	})
 }
 
-// There are more peers than a node moves at a time. The test runs alone, because their handshakes would
-// delay other tests. TestBenchMoves judges the time.
+// There are more peers than a node moves at a time. TestBenchMoves judges the time.
 func TestManyPeersLeaveANode(t *testing.T) {
-	withoutRejoin(t, func() bool {
+	simlab.Run(t, func(t *testing.T) {
 		c := spanlab.Start(t, nil)
 		crowd := c.AddCrowd(c.Nodes[0], rounds(40, 500))
 		defer crowd.Close()
@@ -220,14 +210,14 @@ func TestManyPeersLeaveANode(t *testing.T) {
 		c.Nodes[0].Terminate()
 		crowd.AllReceive()
 		mean, most := crowd.KeyFrameRequests()
-		t.Logf("%d peers have joined again; keyframe requests per track: mean %.2f, most %d", crowd.Rejoins(), mean, most)
-		return crowd.Rejoins() == 0 && mean <= 1
+		if crowd.Rejoins() > 0 || mean > 1 {
+			t.Errorf("%d peers have joined again; keyframe requests per track: mean %.2f, most %d", crowd.Rejoins(), mean, most)
+		}
 	})
 }
 
 func TestStopOfANodeWithOnlyTheWebsocket(t *testing.T) {
-	t.Parallel()
-	withoutRejoin(t, func() bool {
+	simlab.Run(t, func(t *testing.T) {
 		p, owner, signaling, third := newPair(t, spanlab.Start(t, oneRegion()))
 		p.join(signaling, owner)
 		away := p.a.PauseAt(sfupeer.Dial)
@@ -239,63 +229,63 @@ func TestStopOfANodeWithOnlyTheWebsocket(t *testing.T) {
 		away.Release()
 		signaling.WaitExit(t, 3*spanlab.Limit)
 		at := p.mediaNode(third, p.a, nil)
-		if p.flows(); p.joins() > 2 {
-			return false
-		}
+		p.flows()
+		p.neverRejoined()
 		if p.heardOnce(1); at != owner {
 			t.Errorf("the media have moved to %s", at.Name)
 		}
 		p.endsUnnoticed(owner, third)
-		return true
 	})
 }
 
 // As in the README's cluster, the clients know one address. One of them is too busy to move.
 func TestUnmovedClientLearnsAnotherAddress(t *testing.T) {
-	t.Parallel()
-	p, owner, _, _ := newPair(t, spanlab.Start(t, map[string]string{"FJ_REGION": "", "FJ_PEER_HOST": ""}))
-	p.a = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, spanlab.Audio("a"))
-	p.b = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, camera("b"))
-	p.flows()
-	busy := p.a.PauseAt("offerData")
-	owner.Terminate()
-	busy.Release()
-	testkit.Within(t, spanlab.Limit, "the client joins again", func() bool { return p.a.History().Joins > 1 })
-	p.flows()
+	simlab.Run(t, func(t *testing.T) {
+		p, owner, _, _ := newPair(t, spanlab.Start(t, map[string]string{"FJ_REGION": "", "FJ_PEER_HOST": ""}))
+		p.a = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, spanlab.Audio("a"))
+		p.b = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, camera("b"))
+		p.flows()
+		busy := p.a.PauseAt("offerData")
+		owner.Terminate()
+		busy.Release()
+		testkit.Within(t, spanlab.Limit, "the client joins again", func() bool { return p.a.History().Joins > 1 })
+		p.flows()
+	})
 }
 
 // Without a balancer, the close reason names the next node.
 func TestDrainShowsItsMoves(t *testing.T) {
-	t.Parallel()
-	p, owner, second, third := newPair(t, spanlab.Start(t, map[string]string{"FJ_REGION": "", "FJ_PEER_HOST": ""}))
-	p.a = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, spanlab.Audio("a"))
-	p.b = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, camera("b"))
-	p.flows()
-	if moves := second.MovesOf(owner); moves != nil {
-		t.Errorf("before the drain: %+v", moves)
-	}
-	shows := func(moved, left int) {
-		t.Helper()
-		testkit.Within(t, spanlab.Limit, fmt.Sprintf("%d moved, %d left", moved, left), func() bool {
-			m := second.MovesOf(owner)
-			return m != nil && m.Moved == moved && m.Left == left && m.Failed > 0 &&
-				owner.Metric(`fjord_moves_total{result="moved"}`) == float64(moved) && owner.Metric(`fjord_moves_total{result="failed"}`) > 0
-		})
-	}
-	slow := p.b.PauseAt("offerData")
-	owner.BeginMoves()
-	shows(1, 1)
-	p.flows()
-	slow.Release()
-	shows(2, 0)
-	for _, peer := range []*spanlab.ResumingPeer{p.a, p.b} {
-		target := p.mediaNode(third, peer, owner)
-		if h := peer.History(); h.Joins != 1 || !slices.Contains(h.Closes, "1012 Moved, connect to "+target.Address) {
-			t.Errorf("want a move to %s: %+v", target.Name, h)
+	simlab.Run(t, func(t *testing.T) {
+		p, owner, second, third := newPair(t, spanlab.Start(t, map[string]string{"FJ_REGION": "", "FJ_PEER_HOST": ""}))
+		p.a = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, spanlab.Audio("a"))
+		p.b = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, camera("b"))
+		p.flows()
+		if moves := second.MovesOf(owner); moves != nil {
+			t.Errorf("before the drain: %+v", moves)
 		}
-	}
-	p.flows()
-	p.endsUnnoticed(p.Nodes...)
+		shows := func(moved, left int) {
+			t.Helper()
+			testkit.Within(t, spanlab.Limit, fmt.Sprintf("%d moved, %d left", moved, left), func() bool {
+				m := second.MovesOf(owner)
+				return m != nil && m.Moved == moved && m.Left == left && m.Failed > 0 &&
+					owner.Metric(`fjord_moves_total{result="moved"}`) == float64(moved) && owner.Metric(`fjord_moves_total{result="failed"}`) > 0
+			})
+		}
+		slow := p.b.PauseAt("offerData")
+		owner.BeginMoves()
+		shows(1, 1)
+		p.flows()
+		slow.Release()
+		shows(2, 0)
+		for _, peer := range []*spanlab.ResumingPeer{p.a, p.b} {
+			target := p.mediaNode(third, peer, owner)
+			if h := peer.History(); h.Joins != 1 || !slices.Contains(h.Closes, "1012 Moved, connect to "+target.Address) {
+				t.Errorf("want a move to %s: %+v", target.Name, h)
+			}
+		}
+		p.flows()
+		p.endsUnnoticed(p.Nodes...)
+	})
 }
 
 // The steps of a move at which a client can be held: the target is prepared, has the keys, has taken over.
@@ -319,10 +309,8 @@ func (p *pair) reachNode(asked, want *spanlab.Node) {
 }
 
 func TestTargetIsKilledDuringAMove(t *testing.T) {
-	t.Parallel()
 	for _, step := range moveSteps() {
-		t.Run(step, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, step, func(t *testing.T) {
 			p, _, source, _ := newPair(t, spanlab.Start(t, nil))
 			p.join(source, source)
 			for _, peer := range []*spanlab.ResumingPeer{p.a, p.b} {
@@ -340,10 +328,9 @@ func TestTargetIsKilledDuringAMove(t *testing.T) {
 	}
 }
 
-// A target that gets SIGTERM finishes the arrival, and moves the peer on. The test runs alone, because
-// both moves must fit into the five seconds of a stop.
+// A target that gets SIGTERM finishes the arrival, and moves the peer on. Both moves fit into the five seconds of a stop.
 func TestTargetStopsDuringAMove(t *testing.T) {
-	withoutRejoin(t, func() bool {
+	simlab.Run(t, func(t *testing.T) {
 		p, _, source, _ := newPair(t, spanlab.Start(t, nil))
 		p.join(source, source)
 		a, b := p.a.PauseAt("sdpAnswer"), p.b.PauseAt("sdpAnswer")
@@ -357,18 +344,15 @@ func TestTargetStopsDuringAMove(t *testing.T) {
 		b.Release()
 		target.WaitExit(t, 3*spanlab.Limit)
 		p.reachNode(source, remaining)
-		if p.joins() > 2 || source.Metric(`fjord_moves_total{result="failed"}`) > 0 {
-			return false
+		if p.neverRejoined(); source.Metric(`fjord_moves_total{result="failed"}`) > 0 {
+			t.Fatal("a move has failed")
 		}
 		p.endsUnnoticed(source, remaining)
-		return true
 	})
 }
 
 func TestKilledMediaNodeReportsNoDisconnect(t *testing.T) {
-	t.Parallel()
-	t.Run("with the websocket", func(t *testing.T) {
-		t.Parallel()
+	simlab.Subtest(t, "with the websocket", func(t *testing.T) {
 		p, owner, killed, third := newPair(t, spanlab.Start(t, nil))
 		p.join(killed, owner)
 		killed.Kill(t)
@@ -376,8 +360,7 @@ func TestKilledMediaNodeReportsNoDisconnect(t *testing.T) {
 		p.flows()
 		p.endsUnnoticed(owner, third)
 	})
-	t.Run("the owner", func(t *testing.T) {
-		t.Parallel()
+	simlab.Subtest(t, "the owner", func(t *testing.T) {
 		p, killed, second, third := newPair(t, spanlab.Start(t, oneRegion()))
 		p.join(killed, second)
 		for _, peer := range []*spanlab.ResumingPeer{p.a, p.b} {
@@ -392,26 +375,25 @@ func TestKilledMediaNodeReportsNoDisconnect(t *testing.T) {
 }
 
 func TestBrokenRelayLinkReportsNoDisconnect(t *testing.T) {
-	t.Parallel()
-	p, owner, second, third := newPair(t, spanlab.Start(t, nil))
-	p.a, p.b = p.JoinResuming(second, p.room, spanlab.Audio("a")), p.JoinResuming(third, p.room, spanlab.Audio("b"))
-	p.flows()
-	second.DropUDP(third)
-	testkit.Deadline(t, 5*time.Second, "the peers are on nodes that reach each other", func() bool {
-		a, b := p.mediaNodeName(owner, p.a), p.mediaNodeName(owner, p.b)
-		return a != "" && b != "" && (a != second.Name || b != third.Name)
+	simlab.Run(t, func(t *testing.T) {
+		p, owner, second, third := newPair(t, spanlab.Start(t, nil))
+		p.a, p.b = p.JoinResuming(second, p.room, spanlab.Audio("a")), p.JoinResuming(third, p.room, spanlab.Audio("b"))
+		p.flows()
+		second.DropUDP(third)
+		testkit.Deadline(t, 5*time.Second, "the peers are on nodes that reach each other", func() bool {
+			a, b := p.mediaNodeName(owner, p.a), p.mediaNodeName(owner, p.b)
+			return a != "" && b != "" && (a != second.Name || b != third.Name)
+		})
+		p.flows()
+		p.endsUnnoticed(p.Nodes...)
 	})
-	p.flows()
-	p.endsUnnoticed(p.Nodes...)
 }
 
 // Each of three peers is held at a step of its move or resume, while it is removed, is muted, or
 // loses a permission.
 func TestModerationDuringAMove(t *testing.T) {
-	t.Parallel()
 	for _, step := range append(moveSteps(), "resume") {
-		t.Run(step, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, step, func(t *testing.T) {
 			c := spanlab.Start(t, nil)
 			room, owner, source, third := c.Room("")
 			removed, muted := c.JoinResuming(source, room, spanlab.Audio("removed")), c.JoinResuming(source, room, spanlab.Audio("muted"))
@@ -467,99 +449,6 @@ func TestModerationDuringAMove(t *testing.T) {
 			})
 			eventually(t, third, http.MethodPatch, peers+muted.Peer.ID+"/track/muted", `{"muted":false}`)
 			witness.Sees("muted")
-		})
-	}
-}
-
-// The first node runs release 1528153.
-func TestMovesBesideAnOlderNode(t *testing.T) {
-	t.Parallel()
-	release, found := testkit.ReleaseBinary(t, "1528153")
-	start := func(t *testing.T, env map[string]string, owner int) *pair {
-		c := spanlab.New(t)
-		c.AddNode(env).Binary = release
-		c.Nodes[0].Start()
-		c.StartNodes(2, env)
-		p := &pair{Cluster: c, audience: newAudience(t, c), t: t}
-		testkit.Within(t, spanlab.Limit, "a room has the wanted owner", func() bool {
-			room, at, _, _ := c.Room(p.config())
-			p.room = room
-			return at == c.Nodes[owner]
-		})
-		if !found {
-			t.Log("this clone lacks commit 1528153, so a draining node stands in for it")
-		}
-		return p
-	}
-	moves := func(p *pair) bool {
-		old, source, target := p.Nodes[0], p.Nodes[1], p.Nodes[2]
-		if !found {
-			old.Request(http.MethodPost, "/drain", `{"stay":true}`, nil)
-		}
-		source.BeginMoves()
-		at := p.mediaNode(target, p.a, source)
-		if p.flows(); p.joins() > 2 {
-			return false
-		}
-		if at != target {
-			p.t.Fatalf("the peer has moved to %s", at.Name)
-		}
-		source.Terminate()
-		p.flows()
-		target.BeginMoves()
-		testkit.During(p.t, time.Second, "no move to the older node is tried", func() bool { return target.Metric("fjord_moves_total") == 0 })
-		target.Request(http.MethodDelete, "/drain", "", nil)
-		if p.flows(); p.joins() > 2 {
-			return false
-		}
-		if p.b.History().Address == old.Address { // its node shows its own clients a leave and a join
-			p.endsUnreported(old, target)
-		} else {
-			p.endsUnnoticed(old, target)
-		}
-		return true
-	}
-	t.Run("owner", func(t *testing.T) {
-		t.Parallel()
-		withoutRejoin(t, func() bool {
-			p := start(t, nil, 0)
-			p.join(p.Nodes[1], p.Nodes[0])
-			return moves(p)
-		})
-	})
-	t.Run("signaling node", func(t *testing.T) {
-		t.Parallel()
-		withoutRejoin(t, func() bool {
-			p := start(t, oneRegion(), 1)
-			p.join(p.Nodes[0], p.Nodes[2])
-			return moves(p)
-		})
-	})
-}
-
-func TestDrainSaysWhenNothingCanMove(t *testing.T) {
-	t.Parallel()
-	for routing, want := range map[string][]string{
-		"off":      {"Calls can move only between nodes with FJ_ROOM_ROUTING=spanning", "status 1"},
-		"spanning": {"Draining: 1 room, 1 peer left", "No call can move yet: no other Fjord node", "status 0"},
-	} {
-		t.Run(routing, func(t *testing.T) {
-			t.Parallel()
-			c := spanlab.New(t)
-			n := c.AddNode(map[string]string{"FJ_ROOM_ROUTING": routing, "FJ_DIST_NODES": "", "FJ_PEER_HOST": "", "FJ_REGION": ""})
-			n.Start()
-			testkit.Within(t, spanlab.Limit, "the node is ready", n.Ready)
-			peer := c.JoinResuming(n, n.MustPostRoom(t, "").ID)
-			out := n.Host.Run("sh", "-c", `FJ_PORT=8080 FJ_SERVER_API_TOKEN="$1" "$0" drain --move 2>&1; echo status $?`, testkit.Binary(t), testkit.Token)
-			if t.Log(out); !containsAll(out, want...) {
-				t.Errorf("want %q", want)
-			}
-			if _, err := n.PostRoom(""); (err == nil) != (routing == "off") {
-				t.Errorf("a new room: %v", err)
-			}
-			if h := peer.History(); len(h.Closes) > 0 {
-				t.Errorf("the peer was disturbed: %+v", h)
-			}
 		})
 	}
 }

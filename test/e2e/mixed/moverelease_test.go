@@ -10,39 +10,41 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
-// A rolling upgrade moves calls from release 915440e2 to this build, and a rollback moves them back.
+// A rolling upgrade moves calls from a release to this build, and a rollback moves them back.
 // Each peer publishes and subscribes, and neither may join again.
-func TestCallsMoveToAndFromRelease915440e2(t *testing.T) {
+func TestCallsMoveToAndFromARelease(t *testing.T) {
 	t.Parallel()
-	release, found := testkit.ReleaseBinary(t, "915440e2")
-	if !found {
-		t.Log("this clone lacks commit 915440e2, so both nodes run the current version")
+	for _, commit := range testkit.ReleasesSince("915440e2") { // earlier ones cannot move calls
+		realSubtest(t, commit, func(t *testing.T) { moveToAndFrom(t, commit) })
 	}
-	withoutRejoin(t, func() bool {
-		c := spanlab.New(t)
-		current, older := c.AddNode(nil), c.AddNode(nil)
-		older.Binary = release
-		current.Start()
-		older.Start()
-		c.WaitTrunks(spanlab.Limit)
-		p, _, _, _ := newPair(t, c)
-		p.join(current, current)
-		p.reachNode(current, current)
-		for _, move := range []struct{ from, to *spanlab.Node }{{current, older}, {older, current}} {
-			move.from.BeginMoves()
-			p.reachNode(move.to, move.to)
-			testkit.Within(t, spanlab.Limit, "both moves have ended", func() bool {
-				return p.joins() > 2 || move.from.Metric(`fjord_moves_total{result="moved"}`) == 2 &&
-					p.a.History().Address == move.to.Address && p.b.History().Address == move.to.Address
-			})
-			p.flows()
-			if p.joins() > 2 {
-				return false
-			}
-			p.heardOnce(1)
-			move.from.Request(http.MethodDelete, "/drain", "", nil)
-		}
-		p.endsUnnoticed(current, older)
-		return true
-	})
+}
+
+func moveToAndFrom(t *testing.T, commit string) {
+	t.Helper()
+	release, found := testkit.ReleaseBinary(t, commit)
+	if !found {
+		t.Log("this clone lacks the commit, so both nodes run the current version")
+	}
+	c := spanlab.New(t)
+	current, older := c.AddNode(nil), c.AddNode(nil)
+	older.Binary = release
+	current.Start()
+	older.Start()
+	c.WaitTrunks(spanlab.Limit)
+	p, _, _, _ := newPair(t, c)
+	p.join(current, current)
+	p.reachNode(current, current)
+	for _, move := range []struct{ from, to *spanlab.Node }{{current, older}, {older, current}} {
+		move.from.BeginMoves()
+		p.reachNode(move.to, move.to)
+		testkit.Within(t, spanlab.Limit, "both moves have ended", func() bool {
+			return p.joins() > 2 || move.from.Metric(`fjord_moves_total{result="moved"}`) == 2 &&
+				p.a.History().Address == move.to.Address && p.b.History().Address == move.to.Address
+		})
+		p.flows()
+		p.neverRejoined()
+		p.heardOnce(1)
+		move.from.Request(http.MethodDelete, "/drain", "", nil)
+	}
+	p.endsUnnoticed(current, older)
 }

@@ -12,6 +12,8 @@ import (
 )
 
 // A pool gets the speakers and the shown videos of a node of release 1528153, which sends no audio levels.
+//
+//fjord:soak needs a release before the previous one
 func TestPoolBesideAnOlderNode(t *testing.T) {
 	t.Parallel()
 	release, found := testkit.ReleaseBinary(t, "1528153")

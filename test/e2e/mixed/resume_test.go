@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 // Resume where rooms do not span nodes.
@@ -11,15 +9,14 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
 // In a cluster, join tokens enter at the node that does not have the room, which tunnels their websockets.
 func TestResumeWithoutSpanning(t *testing.T) {
-	t.Parallel()
 	for name, nodes := range map[string]int{"one node": 1, "off": 2, "transparent": 2} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, name, func(t *testing.T) {
 			c := startSigning(t, nodes, strings.Replace(name, "one node", "off", 1))
 			p, owner, entry, _ := newPair(t, c)
 			account := func(identity string) spanlab.Account {

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -12,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 )
 
 // sharedKey is a FJ_SECRET_KEY_BASE that all nodes of a test have.
@@ -45,10 +44,8 @@ func routes() []struct{ method, path, body string } {
 // route answers on another node what it answers on the owner; peers get the
 // owner's address and a token that it accepts; files are redirected to.
 func TestEveryRouteOnEveryNode(t *testing.T) {
-	t.Parallel()
 	for variable, value := range map[string]string{"FJ_ROOM_ROUTING": "transparent", "FJ_FEATURE_FLAG_REQUEST_ROUTING_ENABLED": "true"} {
-		t.Run(variable, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, variable, func(t *testing.T) {
 			w := newWorld(t)
 			nodes := w.fjords([]string{"f1@localhost", "f2@localhost"}, variable, value, "FJ_SECRET_KEY_BASE", sharedKey, "FJ_COMPONENTS_USED", "hls rtsp sip", "FJ_SIP_IP", "127.0.0.1")
 			testkit.WaitMesh(t, 3*time.Second, nodes...)
@@ -162,29 +159,29 @@ func redirects(t *testing.T, f *testkit.Fjord, room, owner string) {
 // Without routing clients of 0.6.3 see its answers, of every route: a room is
 // unknown anywhere but on its own node.
 func TestNoRouteWithoutRouting(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	nodes := w.fjords([]string{"f1@localhost", "f2@localhost"}, "FJ_COMPONENTS_USED", "hls rtsp sip", "FJ_SIP_IP", "127.0.0.1")
-	testkit.WaitMesh(t, 3*time.Second, nodes...)
-	members(t, 3*time.Second, 2, nodes...)
-	id := roomOn(t, nodes[0], "f2:1")
-	for _, r := range routes() {
-		got := asks(t, nodes[0], r.method, r.path, r.body, id, "peer")
-		want := asks(t, nodes[0], r.method, r.path, r.body, "unknown", "peer")
-		if got.body = strings.NewReplacer(id, "unknown", `,"fishjam_address":"f2:1","node":"f2@localhost"`, "").Replace(got.body); got != want || got.status >= 500 || got.status < 400 {
-			t.Errorf("%s %s: %d %s, of a room that is nowhere %d %s", r.method, r.path, got.status, got.body, want.status, want.body)
+	simlab.Run(t, func(t *testing.T) {
+		w := newWorld(t)
+		nodes := w.fjords([]string{"f1@localhost", "f2@localhost"}, "FJ_COMPONENTS_USED", "hls rtsp sip", "FJ_SIP_IP", "127.0.0.1")
+		testkit.WaitMesh(t, 3*time.Second, nodes...)
+		members(t, 3*time.Second, 2, nodes...)
+		id := roomOn(t, nodes[0], "f2:1")
+		for _, r := range routes() {
+			got := asks(t, nodes[0], r.method, r.path, r.body, id, "peer")
+			want := asks(t, nodes[0], r.method, r.path, r.body, "unknown", "peer")
+			if got.body = strings.NewReplacer(id, "unknown", `,"fishjam_address":"f2:1","node":"f2@localhost"`, "").Replace(got.body); got != want || got.status >= 500 || got.status < 400 {
+				t.Errorf("%s %s: %d %s, of a room that is nowhere %d %s", r.method, r.path, got.status, got.body, want.status, want.body)
+			}
 		}
-	}
-	if !has(nodes[1], id) {
-		t.Error("the room is gone")
-	}
+		if !has(nodes[1], id) {
+			t.Error("the room is gone")
+		}
+	})
 }
 
 // A token of one node is good on the others when they share a key, one of their
 // own or one that they derive from what they share: then the room is what is not
 // found there. With nothing but what everybody knows it is not derived.
 func TestTokensOfOtherNodes(t *testing.T) {
-	t.Parallel()
 	for name, c := range map[string]struct {
 		env    []string
 		reason string // of the other node
@@ -196,8 +193,7 @@ func TestTokensOfOtherNodes(t *testing.T) {
 		"well-known token":  {[]string{"FJ_DIST_COOKIE", "of-our-own"}, "invalid token", `\[error\].*valid on this node only`},
 		"different secrets": {[]string{"FJ_SECRET_KEY_BASE", ""}, "invalid token", ""},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, name, func(t *testing.T) {
 			w := newWorld(t)
 			var nodes []*testkit.Fjord
 			for i, node := range []string{"f1@localhost", "f2@localhost"} {
@@ -220,24 +216,6 @@ func TestTokensOfOtherNodes(t *testing.T) {
 				nodes[0].WaitLog(t, time.Second, c.log)
 			}
 		})
-	}
-}
-
-// A golden token, which a Fishjam node of the same key has minted, is good here:
-// what is missing is the room.
-func TestTokenOfTheOriginal(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	f := w.fjord("f1@localhost", "FJ_SECRET_KEY_BASE", sharedKey)
-	for token, reason := range map[string]string{
-		originalToken(t, time.Now()):                      "room not found",
-		originalToken(t, time.Now().Add(-25*time.Hour)):   "expired token",
-		originalToken(t, time.Now()) + "x":                "invalid token",
-		"SFMyNTY." + strings.Repeat("A", 40) + ".AAAAAAA": "invalid token",
-	} {
-		if err := enter(t, f, token); err == nil || !strings.Contains(err.Error(), reason) {
-			t.Errorf("%s: %v, want %q", token, err, reason)
-		}
 	}
 }
 

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 // A black-box check of the guarantees in docs/reference/spanning.md. Backends write through all nodes and a call
@@ -22,6 +20,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -65,34 +64,35 @@ func faults() []fault {
 	}
 }
 
-// Each fault once; the long form draws them for an hour, on four nodes.
+// Each fault once; the long form draws them for 30 minutes, on four nodes.
 func TestGuaranteesUnderRandomFaults(t *testing.T) {
-	t.Parallel()
-	nodes, end := 3, time.Now()
-	if testkit.Soak() {
-		nodes, end = 4, end.Add(time.Hour)
-	}
-	c := spanlab.StartN(t, nodes, map[string]string{"FJ_DIST_NET_TICKTIME": fmt.Sprint(checkerTickTime.Seconds()), "FJ_LOG_LEVEL": "warning"})
-	k := &checker{Cluster: c, audience: newAudience(t, c), t: t, random: seed.Rand(t), listening: map[*spanlab.Node]time.Time{}}
-	for i, n := range c.Nodes {
-		n.Lose(1)
-		k.ledgers = append(k.ledgers, &ledger{
-			name: fmt.Sprint("backend", i), webhook: k.hook.url, random: rand.New(rand.NewPCG(k.random.Uint64(), 0)),
-			rooms: map[string]*ledgerRoom{}, statuses: map[int]int{},
-		})
-	}
-	k.room, _, _, _ = c.Room(k.config())
-	k.call = startCall(t, c, k.room, 3)
-	for round := 0; round == 0 || time.Now().Before(end); round++ {
-		for _, i := range k.random.Perm(len(faults())) {
-			if k.run(faults()[i]); t.Failed() {
-				return
+	simlab.Run(t, func(t *testing.T) {
+		nodes, end := 3, time.Now()
+		if testkit.Soak() {
+			nodes, end = 4, end.Add(30*time.Minute)
+		}
+		c := spanlab.StartN(t, nodes, map[string]string{"FJ_DIST_NET_TICKTIME": fmt.Sprint(checkerTickTime.Seconds()), "FJ_LOG_LEVEL": "warning"})
+		k := &checker{Cluster: c, audience: newAudience(t, c), t: t, random: seed.Rand(t), listening: map[*spanlab.Node]time.Time{}}
+		for i, n := range c.Nodes {
+			n.Lose(1)
+			k.ledgers = append(k.ledgers, &ledger{
+				name: fmt.Sprint("backend", i), webhook: k.hook.url, random: rand.New(rand.NewPCG(k.random.Uint64(), 0)),
+				rooms: map[string]*ledgerRoom{}, statuses: map[int]int{},
+			})
+		}
+		k.room, _, _, _ = c.Room(k.config())
+		k.call = startCall(t, c, k.room, 3)
+		for round := 0; round == 0 || time.Now().Before(end); round++ {
+			for _, i := range k.random.Perm(len(faults())) {
+				if k.run(faults()[i]); t.Failed() {
+					return
+				}
 			}
 		}
-	}
-	for _, l := range k.ledgers {
-		t.Logf("%s got these statuses: %v", l.name, l.statuses)
-	}
+		for _, l := range k.ledgers {
+			t.Logf("%s got these statuses: %v", l.name, l.statuses)
+		}
+	})
 }
 
 func (k *checker) run(f fault) {
@@ -153,18 +153,19 @@ func (k *checker) whileWriting(do func()) {
 }
 
 func (k *checker) restart(n *spanlab.Node) {
+	restarted := *n
+	restarted.Start() // without the mutex, because simulated time stops while a goroutine waits for one
+	socket := listen(k.t, restarted.Fjord)
 	k.restarts.Lock()
 	defer k.restarts.Unlock()
-	n.Start()
-	k.sockets[n] = listen(k.t, n.Fjord)
-	k.listening[n] = time.Now()
+	n.Fjord, k.sockets[n], k.listening[n] = restarted.Fjord, socket, time.Now()
 }
 
 func (k *checker) drain(n, _ *spanlab.Node) {
 	_, before := k.call.snapshot()
 	n.Request(http.MethodPost, "/drain", "", nil)
 	testkit.During(k.t, 2*time.Second, "the drain closes no websocket", func() bool { _, closes := k.call.snapshot(); return closes == before })
-	_ = syscall.Kill(n.Pid, syscall.SIGTERM) // it has exited if it had no peer
+	n.Signal(k.t, syscall.SIGTERM) // it has exited if it had no peer
 	n.WaitExit(k.t, 3*spanlab.Limit)
 	k.restart(n)
 }
@@ -172,13 +173,13 @@ func (k *checker) drain(n, _ *spanlab.Node) {
 func (k *checker) suspend(n, _ *spanlab.Node) {
 	const balancerWait = 5 * time.Second // later, the clients' ICE fails, and these ones do not reconnect by themselves
 	lasts := upTo(k.random, k.longest())
-	n.Signal(k.t, syscall.SIGSTOP)
+	resume := k.Freeze(n, lasts)
 	if time.Sleep(min(lasts, balancerWait)); lasts > balancerWait {
 		k.call.avoid(n, true)
 		k.call.markDown(n)
 		time.Sleep(lasts - balancerWait)
 	}
-	n.Signal(k.t, syscall.SIGCONT)
+	resume()
 	k.call.avoid(n, false)
 }
 

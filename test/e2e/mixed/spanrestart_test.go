@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 // Spanning rooms during drains, restarts and upgrades.
@@ -7,7 +5,6 @@ package mixed
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -33,58 +31,12 @@ func refusedWith(t *testing.T, c *spanlab.Cluster, at *spanlab.Node, a spanlab.A
 	}
 }
 
-func TestDrainWaitsForWebsockets(t *testing.T) {
-	t.Parallel()
-	c := spanlab.Start(t, oneRegion())
-	ears := newAudience(t, c)
-	room, owner, draining, third := c.Room(ears.config())
-	a, b := c.Join(draining, room, camera("a")), c.Join(owner, room, camera("b"))
-	a.Sees("b")
-	out := draining.Host.Run("env", "FJ_PORT=8080", "FJ_SERVER_API_TOKEN="+testkit.Token, testkit.Binary(t), "drain")
-	if !strings.Contains(out, "Draining: 1 room, 1 peer left") {
-		t.Errorf("fjord drain: %s", out)
-	}
-	testkit.During(t, 2*time.Second, "the node and its websocket stay", func() bool { return !draining.Exited() && a.Open() })
-	refusedWith(t, c, draining, third.AddPeer(room), "1012")
-	if status := draining.Status(http.MethodGet, "/livez?balancer", ""); status != http.StatusNotFound {
-		t.Errorf("the balancer's check: %d", status)
-	}
-	b.Sees("a")
-	decodes(t, a, "b")
-	a.Leave()
-	draining.WaitExit(t, spanlab.Limit)
-	ears.heard(t, room, a.Peer.ID, cameIn+" peer_disconnected track_removed", owner, third)
-}
-
-// The manual's HAProxy sends new clients past a draining node, and keeps its websockets.
-func TestBalancerDuringADrain(t *testing.T) {
-	t.Parallel()
-	c := spanlab.Start(t, oneRegion())
-	room, owner, draining, _ := c.Room("")
-	c.StartBalancer(draining)
-	first, err := c.Connect(spanlab.Balancer, owner.AddPeer(room), nil, camera("first"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	draining.Request(http.MethodPost, "/drain", "", nil)
-	var second *spanlab.Peer
-	account := owner.AddPeer(room)
-	testkit.Within(t, spanlab.Limit, "a new client gets another node", func() bool {
-		second, err = c.Connect(spanlab.Balancer, account, nil)
-		return err == nil
-	})
-	testkit.During(t, 3*time.Second, "the first websocket stays", first.Open)
-	second.Sees("first")
-}
-
 func TestMediaOutliveTheSignalingNode(t *testing.T) {
-	t.Parallel()
 	for name, fault := range map[string]func(*testing.T, *spanlab.Node){
 		"stopped": func(_ *testing.T, n *spanlab.Node) { n.Terminate() },
 		"killed":  func(t *testing.T, n *spanlab.Node) { n.Kill(t) },
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, name, func(t *testing.T) {
 			c := spanlab.Start(t, oneRegion())
 			ears := newAudience(t, c)
 			room, owner, signaling, third := c.Room(ears.config())
@@ -114,200 +66,143 @@ func TestMediaOutliveTheSignalingNode(t *testing.T) {
 }
 
 func TestGracefulStopReportsNoDisconnect(t *testing.T) {
-	t.Parallel()
-	m := meetOnThree(t, nil)
-	gone := m.Join(m.home, m.room, camera("gone"))
-	m.b.Sees("gone")
-	m.home.Terminate()
-	m.a.Closes(reconnectNow)
-	m.home.Start() // proves the end of its earlier run
-	m.WaitTrunks(spanlab.Limit)
-	m.Rejoin(m.home, m.a.Account, camera("a2")).Sees("b", "c")
-	m.heard(t, m.room, gone.Peer.ID, cameIn+" peer_disconnected track_removed", m.second, m.third)
-	m.heard(t, m.room, m.a.Peer.ID, republished, m.second, m.third)
-	m.undisturbed(t)
+	simlab.Run(t, func(t *testing.T) {
+		m := meetOnThree(t, nil)
+		gone := m.Join(m.home, m.room, camera("gone"))
+		m.b.Sees("gone")
+		m.home.Terminate()
+		m.a.Closes(reconnectNow)
+		m.home.Start() // proves the end of its earlier run
+		m.WaitTrunks(spanlab.Limit)
+		m.Rejoin(m.home, m.a.Account, camera("a2")).Sees("b", "c")
+		m.heard(t, m.room, gone.Peer.ID, cameIn+" peer_disconnected track_removed", m.second, m.third)
+		m.heard(t, m.room, m.a.Peer.ID, republished, m.second, m.third)
+		m.undisturbed(t)
+	})
 }
 
 // Fishjam's SDKs name no source, and publish under new ids when they reconnect.
 func TestMutePassesToTheReplacingTrack(t *testing.T) {
-	t.Parallel()
-	c := spanlab.Start(t, nil)
-	room, owner, second, third := c.Room("")
-	audio := func(id string) *sfupeer.Source { return &sfupeer.Source{ID: id, Kind: "audio", Codec: "opus"} }
-	speaker, hearer := c.Join(second, room, audio("first"), audio("music")), c.Join(third, room)
-	hearer.Sees("first", "music")
-	mute := func(track string, muted bool) {
-		testkit.Within(t, spanlab.Limit, "the owner knows "+track, func() bool {
-			return owner.Status(http.MethodPatch, "/room/"+room+"/peer/"+speaker.Peer.ID+"/track/"+track, fmt.Sprintf(`{"muted":%t}`, muted)) < 300
-		})
-	}
-	mute("first", true)
-	testkit.Within(t, spanlab.Limit, "the track is muted", func() bool { return time.Since(hearer.Received("first").Last) > time.Second })
-	hearer.Sees("music")
-	second.Terminate()
-	c.Rejoin(owner, speaker.Account, audio("second"), camera("video"))
-	hearer.Sees("video")
-	testkit.During(t, time.Second, "the new audio track is silent", func() bool { return hearer.Received("second").Packets == 0 })
-	mute("second", false)
-	hearer.Sees("second")
+	simlab.Run(t, func(t *testing.T) {
+		c := spanlab.Start(t, nil)
+		room, owner, second, third := c.Room("")
+		audio := func(id string) *sfupeer.Source { return &sfupeer.Source{ID: id, Kind: "audio", Codec: "opus"} }
+		speaker, hearer := c.Join(second, room, audio("first"), audio("music")), c.Join(third, room)
+		hearer.Sees("first", "music")
+		mute := func(track string, muted bool) {
+			testkit.Within(t, spanlab.Limit, "the owner knows "+track, func() bool {
+				return owner.Status(http.MethodPatch, "/room/"+room+"/peer/"+speaker.Peer.ID+"/track/"+track, fmt.Sprintf(`{"muted":%t}`, muted)) < 300
+			})
+		}
+		mute("first", true)
+		testkit.Within(t, spanlab.Limit, "the track is muted", func() bool { return time.Since(hearer.Received("first").Last) > time.Second })
+		hearer.Sees("music")
+		second.Terminate()
+		c.Rejoin(owner, speaker.Account, audio("second"), camera("video"))
+		hearer.Sees("video")
+		testkit.During(t, time.Second, "the new audio track is silent", func() bool { return hearer.Received("second").Packets == 0 })
+		mute("second", false)
+		hearer.Sees("second")
+	})
 }
 
 // A rolling restart of two nodes, over a connection that takes seconds for their rooms.
 func TestNodeIsReadyOnlyWithTheRooms(t *testing.T) {
-	t.Parallel()
-	const rooms = 200
-	c := spanlab.New(t)
-	first := c.AddNode(nil)
-	first.Start()
-	testkit.Deadline(t, 5*time.Second, "the first node does not wait for machines that do not exist", first.Ready)
-	var last string
-	for range rooms {
-		last = first.MustPostRoom(t, "").ID
-	}
-	account := first.AddPeer(last)
-
-	second := c.AddNode(nil)
-	second.Host.Cut(first.Host)
-	second.Start()
-	for _, path := range []string{"/readyz", "/livez?balancer", "/room", "/room/" + last} {
-		if status := second.Status(http.MethodGet, path, ""); status != http.StatusServiceUnavailable {
-			t.Errorf("%s before the catch-up: %d", path, status)
+	simlab.Run(t, func(t *testing.T) {
+		const rooms = 200
+		c := spanlab.New(t)
+		first := c.AddNode(nil)
+		first.Start()
+		testkit.Deadline(t, 5*time.Second, "the first node does not wait for machines that do not exist", first.Ready)
+		var last string
+		for range rooms {
+			last = first.MustPostRoom(t, "").ID
 		}
-	}
-	refusedWith(t, c, second, account, "1012")
+		account := first.AddPeer(last)
 
-	first.Throttle("200kbit")
-	second.Host.Mend()
-	testkit.Within(t, spanlab.Limit, "the copy has begun", func() bool { return second.Metric("fjord_trunks") > 0 })
-	first.Signal(t, syscall.SIGTERM)
-	testkit.Within(t, 3*spanlab.Limit, "the second node has the last room", func() bool {
-		status := second.Status(http.MethodGet, "/room/"+last, "")
-		if status == http.StatusNotFound {
-			t.Fatal("the room is not found")
+		second := c.AddNode(nil)
+		second.Host.Cut(first.Host)
+		second.Start()
+		for _, path := range []string{"/readyz", "/livez?balancer", "/room", "/room/" + last} {
+			if status := second.Status(http.MethodGet, path, ""); status != http.StatusServiceUnavailable {
+				t.Errorf("%s before the catch-up: %d", path, status)
+			}
 		}
-		return status == http.StatusOK
+		refusedWith(t, c, second, account, "1012")
+
+		first.Throttle(200)
+		second.Host.Mend()
+		testkit.Within(t, spanlab.Limit, "the copy has begun", func() bool { return second.Metric("fjord_trunks") > 0 })
+		first.Signal(t, syscall.SIGTERM)
+		testkit.Within(t, 3*spanlab.Limit, "the second node has the last room", func() bool {
+			status := second.Status(http.MethodGet, "/room/"+last, "")
+			if status == http.StatusNotFound {
+				t.Fatal("the room is not found")
+			}
+			return status == http.StatusOK
+		})
+		first.WaitExit(t, 3*spanlab.Limit)
+		testkit.Within(t, spanlab.Limit, "it owns all rooms", func() bool { return second.Metric("fishjam_rooms ") == rooms })
+		c.Rejoin(second, account)
+		second.Signal(t, syscall.SIGTERM)
+		testkit.Deadline(t, 5*time.Second, "the last node waits for no other", second.Exited)
 	})
-	first.WaitExit(t, 3*spanlab.Limit)
-	testkit.Within(t, spanlab.Limit, "it owns all rooms", func() bool { return second.Metric("fishjam_rooms ") == rooms })
-	c.Rejoin(second, account)
-	second.Signal(t, syscall.SIGTERM)
-	testkit.Deadline(t, 5*time.Second, "the last node waits for no other", second.Exited)
 }
 
 func TestNoFalseCrashBesideANodeThatDoesNotSpan(t *testing.T) {
-	t.Parallel()
-	c := spanlab.New(t)
-	a, b, plain := c.AddNode(nil), c.AddNode(nil), c.AddNode(map[string]string{"FJ_RPC_TIMEOUT": longRPCTimeout})
-	delete(plain.Env, "FJ_ROOM_ROUTING")
-	delete(plain.Env, "FJ_PEER_HOST")
-	delete(plain.Env, "FJ_REGION")
-	for _, n := range c.Nodes {
-		n.Start()
-	}
-	restored := func() {
-		testkit.Within(t, spanlab.Limit, "both nodes are ready", func() bool { return a.Ready() && b.Ready() })
-		members(t, spanlab.Limit, 3, a.Fjord, b.Fjord, plain.Fjord)
-	}
-	restored()
-	ears := newAudience(t, c)
-	var rooms []string
-	for len(rooms) < 4 {
-		if r := plain.MustPostRoom(t, ears.config()); r.Address != plain.Address {
-			rooms = append(rooms, r.ID)
-			ears.heard(t, r.ID, "room_", "room_created", plain)
+	simlab.Run(t, func(t *testing.T) {
+		c := spanlab.New(t)
+		a, b, plain := c.AddNode(nil), c.AddNode(nil), c.AddNode(map[string]string{"FJ_RPC_TIMEOUT": longRPCTimeout})
+		delete(plain.Env, "FJ_ROOM_ROUTING")
+		delete(plain.Env, "FJ_PEER_HOST")
+		delete(plain.Env, "FJ_REGION")
+		for _, n := range c.Nodes {
+			n.Start()
 		}
-	}
-	for _, n := range []*spanlab.Node{a, b, a} {
-		n.Terminate()
-		n.Start()
+		restored := func() {
+			testkit.Within(t, spanlab.Limit, "both nodes are ready", func() bool { return a.Ready() && b.Ready() })
+			members(t, spanlab.Limit, 3, a.Fjord, b.Fjord, plain.Fjord)
+		}
 		restored()
-	}
-	testkit.During(t, 5*time.Second, "no webhook reports a crash", func() bool { return len(ears.hook.counts("room_crashed")) == 0 })
-	for _, id := range rooms {
-		a.Request(http.MethodDelete, "/room/"+id, "", nil)
-		ears.heard(t, id, "room_", "room_created room_deleted", plain)
-	}
-}
-
-// Three nodes of release 1528153 are upgraded one by one, and rolled back, during a call.
-func TestRollingUpgradeOfSpanningNodes(t *testing.T) {
-	t.Parallel()
-	release, found := testkit.ReleaseBinary(t, "1528153")
-	if !found {
-		t.Log("this clone lacks commit 1528153, so the nodes restart with the current version")
-	}
-	c := spanlab.New(t)
-	for range 3 {
-		c.AddNode(nil).Binary = release
-	}
-	for _, n := range c.Nodes {
-		n.Start()
-	}
-	c.WaitTrunks(spanlab.Limit)
-	ears := newAudience(t, c)
-	room, _, _, _ := c.Room(ears.config())
-	call := startCall(t, c, room, 3)
-	restricted := c.Nodes[0].AddPeer(room)
-	var removed []spanlab.Account
-	for i, n := range slices.Concat(c.Nodes, c.Nodes) {
-		call.avoid(n, true)
-		n.Terminate()
-		n.Binary = map[bool]string{false: release}[i < len(c.Nodes)]
-		n.Start()
-		c.WaitTrunks(spanlab.Limit)
-		call.avoid(n, false)
-		call.isWhole()
-
-		next := c.Nodes[(i+1)%len(c.Nodes)]
-		removed = append(removed, n.AddPeer(room))
-		next.Request(http.MethodDelete, "/room/"+room+"/peer/"+removed[i].Peer.ID, "", nil)
-		n.Request(http.MethodPatch, "/room/"+room+"/peer/"+restricted.Peer.ID, fmt.Sprintf(`{"permissions":{"publishAudio":false,"sendMessages":%t}}`, i%2 == 0), nil)
-		_, body, _ := next.Do(http.MethodGet, "/room/"+room, "")
-		if !containsAll(body, `"publishAudio":false`, fmt.Sprintf(`"sendMessages":%t`, i%2 == 0)) || strings.Count(body, `"type":"webrtc"`) != 4 {
-			t.Fatalf("after restart %d: %s", i, body)
+		ears := newAudience(t, c)
+		var rooms []string
+		for len(rooms) < 4 {
+			if r := plain.MustPostRoom(t, ears.config()); r.Address != plain.Address {
+				rooms = append(rooms, r.ID)
+				ears.heard(t, r.ID, "room_", "room_created", plain)
+			}
 		}
-	}
-	refusedWith(t, c, c.Nodes[2], removed[2], "peer not found")
-	ears.heard(t, room, "room_", "room_created")
+		for _, n := range []*spanlab.Node{a, b, a} {
+			n.Terminate()
+			n.Start()
+			restored()
+		}
+		testkit.During(t, 5*time.Second, "no webhook reports a crash", func() bool { return len(ears.hook.counts("room_crashed")) == 0 })
+		for _, id := range rooms {
+			a.Request(http.MethodDelete, "/room/"+id, "", nil)
+			ears.heard(t, id, "room_", "room_created room_deleted", plain)
+		}
+	})
 }
 
 func TestRoomsEndOnceWhenAllNodesStopTogether(t *testing.T) {
-	t.Parallel()
-	c := spanlab.Start(t, nil)
-	ears := newAudience(t, c)
-	var rooms []string
-	for range 6 {
-		room, _, _, _ := c.Room(ears.config())
-		rooms = append(rooms, room)
-		ears.heard(t, room, "room_", "room_created")
-	}
-	for _, n := range c.Nodes {
-		n.Signal(t, syscall.SIGTERM)
-	}
-	for _, n := range c.Nodes {
-		n.WaitExit(t, 3*spanlab.Limit)
-	}
-	for _, room := range rooms {
-		ears.heard(t, room, "room_", "room_created room_crashed")
-	}
-}
-
-// The node has acknowledged a room without a copy, because the others were silent.
-func TestStoppingNodeWaitsForASilentOne(t *testing.T) {
-	t.Parallel()
-	c := spanlab.StartN(t, 2, nil)
-	stops, frozen := c.Nodes[0], c.Nodes[1]
-	frozen.Signal(t, syscall.SIGSTOP)
-	testkit.Within(t, spanlab.Limit, "fjord check names the node", func() bool {
-		out := stops.Host.Run("sh", "-c", `FJ_PORT=8080 FJ_SERVER_API_TOKEN="$1" "$0" check --peers; echo status $?`, testkit.Binary(t), testkit.Token)
-		return strings.Contains(out, frozen.Name+" is connected, but does not respond") && strings.Contains(out, "status 1")
+	simlab.Run(t, func(t *testing.T) {
+		c := spanlab.Start(t, nil)
+		ears := newAudience(t, c)
+		var rooms []string
+		for range 6 {
+			room, _, _, _ := c.Room(ears.config())
+			rooms = append(rooms, room)
+			ears.heard(t, room, "room_", "room_created")
+		}
+		for _, n := range c.Nodes {
+			n.Signal(t, syscall.SIGTERM)
+		}
+		for _, n := range c.Nodes {
+			n.WaitExit(t, 3*spanlab.Limit)
+		}
+		for _, room := range rooms {
+			ears.heard(t, room, "room_", "room_created room_crashed")
+		}
 	})
-	eventually(t, stops, http.MethodPost, "/room", `{"roomId":"late"}`)
-	stops.Signal(t, syscall.SIGTERM)
-	testkit.During(t, 2*time.Second, "the node waits", func() bool { return !stops.Exited() })
-	frozen.Signal(t, syscall.SIGCONT)
-	stops.WaitExit(t, 3*spanlab.Limit)
-	if status := eventually(t, frozen, http.MethodGet, "/room/late", ""); status != http.StatusOK {
-		t.Errorf("the room: %d", status)
-	}
 }

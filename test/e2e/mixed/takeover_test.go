@@ -1,14 +1,10 @@
-//go:build e2e
-
 package mixed
 
 // Rooms that span nodes, when nodes and networks fail.
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net/http"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -76,205 +73,131 @@ func (m *threeSeats) heirsMetric(prefix string) float64 {
 }
 
 func TestTakeoverOfAKilledHome(t *testing.T) {
-	m := meetOnThree(t, nil)
-	gone := m.Join(m.home, m.room, camera("gone"))
-	m.b.Sees("gone")
-	m.home.Kill(t)
-	oneHome(t, time.Second, m.second, m.third)
-	late := m.Join(m.third, m.room, camera("late"))
-	back := m.Rejoin(m.second, m.a.Account, camera("a2"))
-	back.Sees("b", "c", "late")
-	m.c.Sees("a2")
-	m.heard(t, m.room, gone.Peer.ID, cameIn+" peer_disconnected track_removed", m.second, m.third)
-	m.heard(t, m.room, m.a.Peer.ID, republished, m.second, m.third)
-	m.heard(t, m.room, late.Peer.ID, cameIn, m.second, m.third)
-	m.undisturbed(t)
+	simlab.Run(t, func(t *testing.T) {
+		m := meetOnThree(t, nil)
+		gone := m.Join(m.home, m.room, camera("gone"))
+		m.b.Sees("gone")
+		m.home.Kill(t)
+		oneHome(t, time.Second, m.second, m.third)
+		late := m.Join(m.third, m.room, camera("late"))
+		back := m.Rejoin(m.second, m.a.Account, camera("a2"))
+		back.Sees("b", "c", "late")
+		m.c.Sees("a2")
+		m.heard(t, m.room, gone.Peer.ID, cameIn+" peer_disconnected track_removed", m.second, m.third)
+		m.heard(t, m.room, m.a.Peer.ID, republished, m.second, m.third)
+		m.heard(t, m.room, late.Peer.ID, cameIn, m.second, m.third)
+		m.undisturbed(t)
 
-	m.home.Start()
-	m.WaitTrunks(spanlab.Limit)
-	m.Rejoin(m.home, gone.Account).Sees("a2", "b", "c")
+		m.home.Start()
+		m.WaitTrunks(spanlab.Limit)
+		m.Rejoin(m.home, gone.Account).Sees("a2", "b", "c")
+	})
 }
 
 func TestTakeoverOfAnUnpluggedHome(t *testing.T) {
-	m := meetOnThree(t, nil)
-	m.Unplug(m.home)
-	oneHome(t, 4*time.Second, m.second, m.third)
-	back := m.Rejoin(m.second, m.a.Account, camera("a2"))
-	m.c.Sees("a2")
-	m.heard(t, m.room, m.a.Peer.ID, republished)
-	m.home.Host.Mend()
-	oneHome(t, 5*time.Second, m.Nodes...)
-	m.a.Closes("1000 peer already connected")
-	m.WaitTrunks(5 * time.Second)
-	m.Join(m.home, m.room).Sees("a2", "b", "c")
-	if back.Sees("b", "c"); !back.Open() {
-		t.Error("the newer connection has lost")
-	}
-	m.heard(t, m.room, m.a.Peer.ID, republished, m.Nodes...)
-	if n := m.heirsMetric("fjord_webhook_held"); n != 0 {
-		t.Errorf("%v webhooks still count as held back", n)
-	}
-	m.undisturbed(t)
+	simlab.Run(t, func(t *testing.T) {
+		m := meetOnThree(t, nil)
+		m.Unplug(m.home)
+		oneHome(t, 4*time.Second, m.second, m.third)
+		back := m.Rejoin(m.second, m.a.Account, camera("a2"))
+		m.c.Sees("a2")
+		m.heard(t, m.room, m.a.Peer.ID, republished)
+		m.home.Host.Mend()
+		oneHome(t, 5*time.Second, m.Nodes...)
+		m.a.Closes("1000 peer already connected")
+		m.WaitTrunks(5 * time.Second)
+		m.Join(m.home, m.room).Sees("a2", "b", "c")
+		if back.Sees("b", "c"); !back.Open() {
+			t.Error("the newer connection has lost")
+		}
+		m.heard(t, m.room, m.a.Peer.ID, republished, m.Nodes...)
+		if n := m.heirsMetric("fjord_webhook_held"); n != 0 {
+			t.Errorf("%v webhooks still count as held back", n)
+		}
+		m.undisturbed(t)
+	})
 }
 
 func TestTakeoverInASplit(t *testing.T) {
-	m := meetOnThree(t, nil)
-	doomed := m.Join(m.home, m.room, camera("doomed"))
-	m.b.Sees("doomed")
-	m.Split(m.home)
-	end := time.Now().Add(map[bool]time.Duration{false: 5 * time.Second, true: 30 * time.Second}[testkit.Soak()])
-	oneHome(t, 4*time.Second, m.second, m.third)
-	m.second.Request(http.MethodDelete, "/room/"+m.room+"/peer/"+doomed.Peer.ID, "", nil)
-	here, there := m.Join(m.home, m.room, camera("here")), m.Join(m.third, m.room, camera("there"))
-	here.Sees("a", "doomed")
-	there.Sees("b", "c")
-	time.Sleep(time.Until(end))
-	m.home.Host.Mend()
-	oneHome(t, spanlab.Limit, m.Nodes...)
-	doomed.Closes("1000 Peer removed")
-	here.Sees("a", "b", "c", "there")
-	m.b.Sees("a", "here")
-	m.a.Sees("b", "there")
-	for _, p := range []*spanlab.Peer{m.a, here, there} {
-		m.heard(t, m.room, p.Peer.ID, cameIn, m.Nodes...)
-	}
-	m.heard(t, m.room, doomed.Peer.ID, cameIn+" track_removed peer_disconnected peer_deleted", m.Nodes...)
-	m.undisturbed(t)
+	simlab.Run(t, func(t *testing.T) {
+		m := meetOnThree(t, nil)
+		doomed := m.Join(m.home, m.room, camera("doomed"))
+		m.b.Sees("doomed")
+		m.Split(m.home)
+		end := time.Now().Add(map[bool]time.Duration{false: 5 * time.Second, true: 30 * time.Second}[testkit.Soak()])
+		oneHome(t, 4*time.Second, m.second, m.third)
+		m.second.Request(http.MethodDelete, "/room/"+m.room+"/peer/"+doomed.Peer.ID, "", nil)
+		here, there := m.Join(m.home, m.room, camera("here")), m.Join(m.third, m.room, camera("there"))
+		here.Sees("a", "doomed")
+		there.Sees("b", "c")
+		time.Sleep(time.Until(end))
+		m.home.Host.Mend()
+		oneHome(t, spanlab.Limit, m.Nodes...)
+		doomed.Closes("1000 Peer removed")
+		here.Sees("a", "b", "c", "there")
+		m.b.Sees("a", "here")
+		m.a.Sees("b", "there")
+		for _, p := range []*spanlab.Peer{m.a, here, there} {
+			m.heard(t, m.room, p.Peer.ID, cameIn, m.Nodes...)
+		}
+		m.heard(t, m.room, doomed.Peer.ID, cameIn+" track_removed peer_disconnected peer_deleted", m.Nodes...)
+		m.undisturbed(t)
+	})
 }
 
 // The split lasts until each side has taken the other for dead.
 func TestTakeoverInALongSplit(t *testing.T) {
-	m := meetOnThree(t, map[string]string{"FJ_DIST_NET_TICKTIME": "6"})
-	m.Split(m.home)
-	testkit.Deadline(t, 2*spanlab.Limit, "the sides give each other up", func() bool {
-		return strings.Count(fmt.Sprint(m.hook.of(m.room)), "peer_disconnected") == 3
+	simlab.Run(t, func(t *testing.T) {
+		m := meetOnThree(t, map[string]string{"FJ_DIST_NET_TICKTIME": "6"})
+		m.Split(m.home)
+		testkit.Deadline(t, 2*spanlab.Limit, "the sides give each other up", func() bool {
+			return strings.Count(fmt.Sprint(m.hook.of(m.room)), "peer_disconnected") == 3
+		})
+		m.home.Host.Mend()
+		m.a.Sees("b", "c")
+		m.b.Sees("a")
+		oneHome(t, spanlab.Limit, m.Nodes...)
+		const back = cameIn + " peer_disconnected track_removed peer_connected track_added"
+		m.heard(t, m.room, m.a.Peer.ID, back, m.second, m.third)
+		m.heard(t, m.room, m.b.Peer.ID, back, m.home)
+		if n := m.c.Count("endpointRemoved"); n != 1 || strings.Count(fmt.Sprint(m.sockets[m.second].of(m.room)), "peer_disconnected") != 1 {
+			t.Errorf("those who stayed together have lost %d peers: %v", n, m.sockets[m.second].of(m.room))
+		}
 	})
-	m.home.Host.Mend()
-	m.a.Sees("b", "c")
-	m.b.Sees("a")
-	oneHome(t, spanlab.Limit, m.Nodes...)
-	const back = cameIn + " peer_disconnected track_removed peer_connected track_added"
-	m.heard(t, m.room, m.a.Peer.ID, back, m.second, m.third)
-	m.heard(t, m.room, m.b.Peer.ID, back, m.home)
-	if n := m.c.Count("endpointRemoved"); n != 1 || strings.Count(fmt.Sprint(m.sockets[m.second].of(m.room)), "peer_disconnected") != 1 {
-		t.Errorf("those who stayed together have lost %d peers: %v", n, m.sockets[m.second].of(m.room))
-	}
 }
 
 func TestTakeoverByTheSecondHeir(t *testing.T) {
-	m := meetOnThree(t, nil)
-	m.Join(m.second, m.room).Sees("a") // the node with most peers is the first heir
-	m.home.Kill(t)
-	time.Sleep(upTo(seed.Rand(t), 500*time.Millisecond))
-	m.second.Kill(t)
-	oneHome(t, 2*time.Second, m.third)
-	m.Rejoin(m.third, m.a.Account, camera("a2")).Sees("c")
-	m.c.Sees("a2")
-	m.heard(t, m.room, m.b.Peer.ID, cameIn+" peer_disconnected track_removed", m.third)
-	m.heard(t, m.room, "room_", "room_created", m.third)
+	simlab.Run(t, func(t *testing.T) {
+		m := meetOnThree(t, nil)
+		m.Join(m.second, m.room).Sees("a") // the node with most peers is the first heir
+		m.home.Kill(t)
+		time.Sleep(upTo(seed.Rand(t), 500*time.Millisecond))
+		m.second.Kill(t)
+		oneHome(t, 2*time.Second, m.third)
+		m.Rejoin(m.third, m.a.Account, camera("a2")).Sees("c")
+		m.c.Sees("a2")
+		m.heard(t, m.room, m.b.Peer.ID, cameIn+" peer_disconnected track_removed", m.third)
+		m.heard(t, m.room, "room_", "room_created", m.third)
+	})
 }
 
 // A node that drains or stops hands its rooms over. They end with the last one.
 func TestTakeoverInOrder(t *testing.T) {
-	m := meetOnThree(t, nil)
-	m.home.Request(http.MethodPost, "/drain", "", nil)
-	oneHome(t, 2*time.Second, m.second, m.third)
-	m.b.Sees("a")
-	m.a.Leave()
-	m.home.WaitExit(t, spanlab.Limit)
-	m.undisturbed(t)
-	m.second.Signal(t, syscall.SIGTERM)
-	m.b.Closes("1012 Node lost, connect again")
-	m.Rejoin(m.third, m.b.Account).Sees("c")
-	m.third.Signal(t, syscall.SIGTERM)
-	m.c.Closes("1000 Room stopped")
-	m.heard(t, m.room, "room_", "room_created room_crashed")
-}
-
-// Random kills, pauses, splits and moves. After each, all see each other and every listener's
-// history is legal; at the end nothing is left. The long form takes 30 minutes, on five nodes.
-func TestTakeoverChaos(t *testing.T) {
-	nodes, env := 3, map[string]string{}
-	if testkit.Soak() { // so that nodes are taken for dead by mistake, too
-		env["FJ_DIST_NET_TICKTIME"], env["FJ_DIST_GRACE_PERIOD"] = "4", "1"
-		nodes = 5
-	}
-	c := spanlab.StartN(t, nodes, env)
-	ears := newAudience(t, c)
-	goroutines := c.Nodes[0].Metric("go_goroutines")
-	room, _, _, _ := c.Room(ears.config())
-	random := rand.New(rand.NewPCG(1, 1))
-	peers, tracks, serial := make([]*spanlab.Peer, 4), make([]string, 4), 0
-	connect := func(i int, a spanlab.Account) {
-		serial++
-		tracks[i] = fmt.Sprint("camera ", serial)
-		peers[i] = c.Rejoin(c.Nodes[random.IntN(nodes)], a, camera(tracks[i]))
-	}
-	for i := range peers {
-		connect(i, c.Nodes[0].AddPeer(room))
-	}
-	end := time.Now().Add(map[bool]time.Duration{true: 30 * time.Minute}[testkit.Soak()])
-	for round := 0; round < 5 || time.Now().Before(end); round++ {
-		n, lasts := c.Nodes[random.IntN(nodes)], time.Duration(random.IntN(6000))*time.Millisecond
-		t.Logf("round %d: fault %d of %s for %s", round, round%5, n.Name, lasts)
-		mend := n.Host.Mend
-		switch round % 5 {
-		case 0:
-			n.Kill(t)
-			mend = func() { n.Start(); ears.sockets[n] = listen(t, n.Fjord) }
-		case 1:
-			c.Split(n)
-		case 2:
-			n.Signal(t, syscall.SIGSTOP)
-			mend = func() { n.Signal(t, syscall.SIGCONT) }
-		case 3:
-			for _, o := range slices.DeleteFunc(slices.Clone(c.Nodes), func(o *spanlab.Node) bool { return o == n })[:1+random.IntN(2)] {
-				n.Host.Reset(o.Host)
-			}
-		case 4:
-			i := random.IntN(len(peers))
-			n.Request(http.MethodDelete, "/room/"+room+"/peer/"+peers[i].Peer.ID, "", nil)
-			peers[i].Closes("1000 Peer removed")
-			peers[i].Account, mend, lasts = n.AddPeer(room), func() {}, 0
-		}
-		time.Sleep(lasts)
-		mend()
-		var running []*testkit.Fjord
-		for _, n := range c.Nodes {
-			running = append(running, n.Fjord)
-		}
-		testkit.WaitMesh(t, spanlab.Limit, running...)
-		c.WaitTrunks(spanlab.Limit)
-		oneHome(t, spanlab.Limit, c.Nodes...)
-		testkit.Within(t, spanlab.Limit, "all see each other", func() bool {
-			all := true
-			for i, p := range peers {
-				if !p.Open() {
-					p.Leave()
-					connect(i, p.Account)
-				}
-				for j, track := range tracks {
-					all = all && (i == j || time.Since(peers[i].Received(track).Last) < 200*time.Millisecond && len(peers[i].Tracks()) == len(peers)-1)
-				}
-			}
-			return all
-		})
-		for _, l := range ears.sockets {
-			checkAlternation(t, l.of(room))
-		}
-	}
-	fresh := c.Join(c.Nodes[0], room)
-	for _, track := range tracks {
-		fresh.Sees(track)
-		decodes(t, fresh, track)
-	}
-	c.Nodes[0].Request(http.MethodDelete, "/room/"+room, "", nil)
-	ears.heard(t, room, "room_", "room_created room_deleted")
-	for _, n := range c.Nodes {
-		testkit.Within(t, spanlab.Limit, "nothing is left", func() bool {
-			return n.Metric("go_goroutines") <= goroutines+10 && n.Metric("fjord_trunk_variants")+n.Metric("fjord_rooms_spanning")+n.Metric("fishjam_rooms ") == 0
-		})
-	}
+	simlab.Run(t, func(t *testing.T) {
+		m := meetOnThree(t, nil)
+		m.home.Request(http.MethodPost, "/drain", "", nil)
+		oneHome(t, 2*time.Second, m.second, m.third)
+		m.b.Sees("a")
+		m.a.Leave()
+		m.home.WaitExit(t, spanlab.Limit)
+		m.undisturbed(t)
+		m.second.Signal(t, syscall.SIGTERM)
+		m.b.Closes("1012 Node lost, connect again")
+		m.Rejoin(m.third, m.b.Account).Sees("c")
+		m.third.Signal(t, syscall.SIGTERM)
+		m.c.Closes("1000 Room stopped")
+		m.heard(t, m.room, "room_", "room_created room_crashed")
+	})
 }
 
 // checkAlternation: of peers with one track each, nothing begins or ends twice in a row.

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 // Takeovers while there is much to do: webhooks that wait, many rooms, busy links.
@@ -17,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -30,7 +29,7 @@ func TestTakeoverOfWebhooks(t *testing.T) {
 			home.WaitExit(t, spanlab.Limit)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		simlab.Subtest(t, name, func(t *testing.T) {
 			c := spanlab.Start(t, nil)
 			ears := newAudience(t, c)
 			resume := ears.hook.stall(t)
@@ -58,52 +57,56 @@ func TestTakeoverOfWebhooks(t *testing.T) {
 
 // Nodes that stop together leave nothing to each other.
 func TestWebhooksOfAClusterThatStops(t *testing.T) {
-	c := spanlab.Start(t, nil)
-	ears := newAudience(t, c)
-	ears.hook.delay.Store(int64(100 * time.Millisecond))
-	room, home, second, third := c.Room(ears.config())
-	for range 15 {
-		home.AddPeer(room)
-	}
-	for _, n := range []*spanlab.Node{second, third, home} {
-		n.Signal(t, syscall.SIGTERM)
-	}
-	ears.heard(t, room, "peer_added", strings.Repeat("peer_added ", 15))
+	simlab.Run(t, func(t *testing.T) {
+		c := spanlab.Start(t, nil)
+		ears := newAudience(t, c)
+		ears.hook.delay.Store(int64(100 * time.Millisecond))
+		room, home, second, third := c.Room(ears.config())
+		for range 15 {
+			home.AddPeer(room)
+		}
+		for _, n := range []*spanlab.Node{second, third, home} {
+			n.Signal(t, syscall.SIGTERM)
+		}
+		ears.heard(t, room, "peer_added", strings.Repeat("peer_added ", 15))
+	})
 }
 
 // A call outlives its home among 600 rooms (long form: 9,000), whose lists keep the links busy.
 func TestTakeoverOfManyRooms(t *testing.T) {
-	m := meetOnThree(t, nil)
-	rooms := map[bool]int{false: 600, true: 9000}[testkit.Soak()]
-	var last string
-	for range rooms - 1 {
-		last, _, _, _ = m.Room("")
-		m.second.AddPeer(last)
-	}
-	var lists sync.WaitGroup
-	var over atomic.Bool
-	stop := func() { over.Store(true); lists.Wait() }
-	defer stop()
-	for _, n := range []*spanlab.Node{m.second, m.third} {
-		lists.Go(func() {
-			for !over.Load() {
-				_, _, _ = n.Do(http.MethodGet, "/room", "")
-			}
+	simlab.Run(t, func(t *testing.T) {
+		m := meetOnThree(t, nil)
+		rooms := map[bool]int{false: 600, true: 9000}[testkit.Soak()]
+		var last string
+		for range rooms - 1 {
+			last, _, _, _ = m.Room("")
+			m.second.AddPeer(last)
+		}
+		var lists sync.WaitGroup
+		var over atomic.Bool
+		stop := func() { over.Store(true); lists.Wait() }
+		defer stop()
+		for _, n := range []*spanlab.Node{m.second, m.third} {
+			lists.Go(func() {
+				for !over.Load() {
+					_, _, _ = n.Do(http.MethodGet, "/room", "")
+				}
+			})
+		}
+		lost := m.home.Metric("fishjam_rooms ")
+		m.home.Kill(t)
+		testkit.Within(t, spanlab.Limit, fmt.Sprint(lost, " rooms have a new home"), func() bool {
+			return m.heirsMetric("fishjam_rooms ") == float64(rooms)
 		})
-	}
-	lost := m.home.Metric("fishjam_rooms ")
-	m.home.Kill(t)
-	testkit.Within(t, spanlab.Limit, fmt.Sprint(lost, " rooms have a new home"), func() bool {
-		return m.heirsMetric("fishjam_rooms ") == float64(rooms)
-	})
-	stop()
-	claims := m.heirsMetric("fjord_takeovers_total")
-	t.Logf("%.0f claims, on average %.2f s after the home's last sign of life", claims, m.heirsMetric("fjord_takeover_seconds_total")/claims)
-	m.Rejoin(m.second, m.a.Account, camera("a2")).Sees("b", "c")
-	m.undisturbed(t)
+		stop()
+		claims := m.heirsMetric("fjord_takeovers_total")
+		t.Logf("%.0f claims, on average %.2f s after the home's last sign of life", claims, m.heirsMetric("fjord_takeover_seconds_total")/claims)
+		m.Rejoin(m.second, m.a.Account, camera("a2")).Sees("b", "c")
+		m.undisturbed(t)
 
-	m.home.Start()
-	m.WaitTrunks(spanlab.Limit)
-	m.Rejoin(m.home, m.second.AddPeer(last))
-	t.Logf("resident: %.0f MB", m.second.Metric("process_resident_memory_bytes")/1e6)
+		m.home.Start()
+		m.WaitTrunks(spanlab.Limit)
+		m.Rejoin(m.home, m.second.AddPeer(last))
+		t.Logf("resident: %.0f MB", m.second.Metric("process_resident_memory_bytes")/1e6)
+	})
 }

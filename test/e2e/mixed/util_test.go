@@ -1,8 +1,10 @@
-//go:build e2e
-
 package mixed
 
-import "strings"
+import (
+	"math/rand/v2"
+	"strings"
+	"time"
+)
 
 // contains says whether a line has one of the words.
 func contains(line string, words ...string) bool {
@@ -22,4 +24,9 @@ func containsAll(line string, words ...string) bool {
 		}
 	}
 	return true
+}
+
+// upTo is a random duration below the limit.
+func upTo(random *rand.Rand, limit time.Duration) time.Duration {
+	return time.Duration(random.Int64N(int64(limit)))
 }

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -14,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/mediaclient"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -35,8 +34,7 @@ func knowsNoViewer(t *testing.T, c *spanlab.Cluster, at *spanlab.Node, room stri
 
 func TestHiddenViewersAndSubscriptions(t *testing.T) {
 	for _, routing := range []string{"transparent", "spanning"} {
-		t.Run(routing, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, routing, func(t *testing.T) {
 			c := startSigning(t, 3, routing)
 			room, owner, second, third := c.Room("")
 			ears, path := listen(t, third.Fjord), "/room/"+room+"/peer"
@@ -89,90 +87,56 @@ func TestHiddenViewersAndSubscriptions(t *testing.T) {
 
 // A viewer stays hidden and keeps its selection when it resumes, and when its connection moves.
 func TestSelectiveViewerMoves(t *testing.T) {
-	t.Parallel()
-	c := spanlab.Start(t, nil)
-	room, owner, source, _ := c.Room("")
-	host := c.Join(owner, room, camera("slides"), spanlab.Audio("talk"))
-	var account spanlab.Account
-	source.Request(http.MethodPost, "/room/"+room+"/peer", `{"type":"webrtc","hidden":true}`, &account)
-	viewer := c.ConnectResuming(c.Addresses(source), account, nil)
-	selects := func(kind string) {
-		t.Helper()
-		if err := viewer.Client().Say("setSelection", false, map[string]any{kind: true}); err != nil {
-			t.Fatal(err)
+	simlab.Run(t, func(t *testing.T) {
+		c := spanlab.Start(t, nil)
+		room, owner, source, _ := c.Room("")
+		host := c.Join(owner, room, camera("slides"), spanlab.Audio("talk"))
+		var account spanlab.Account
+		source.Request(http.MethodPost, "/room/"+room+"/peer", `{"type":"webrtc","hidden":true}`, &account)
+		viewer := c.ConnectResuming(c.Addresses(source), account, nil)
+		selects := func(kind string) {
+			t.Helper()
+			if err := viewer.Client().Say("setSelection", false, map[string]any{kind: true}); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	viewer.Sees("talk", "slides")
-	selects("audio")
-	testkit.Within(t, spanlab.Limit, "the video is gone", func() bool { return viewer.Client().Tracks()["slides"] == "" })
-	viewer.Reset()
-	testkit.Within(t, spanlab.Limit, "the viewer is back", func() bool { h := viewer.History(); return h.Resumes+h.Joins > 1 })
-	source.BeginMoves()
-	testkit.Within(t, spanlab.Limit, "the viewer leaves its node", func() bool {
-		node := owner.Seats(room)[account.Peer.ID]
-		return node != "" && node != source.Name
-	})
-	viewer.Sees("talk")
-	knowsNoViewer(t, c, owner, room, host, account.Peer.ID)
-	viewer.Sees("late")
-	if viewer.History().Joins == 1 && viewer.Client().Tracks()["slides"] != "" { // this client does not repeat it when it joins again
-		t.Error("the selection was lost")
-	}
-	selects("video")
-	testkit.Within(t, spanlab.Limit, "the video is back", func() bool { return viewer.Client().Tracks()["slides"] != "" })
-	since := time.Now()
-	testkit.Within(t, spanlab.Limit, "it flows", func() bool { return viewer.Client().Received("slides").Last.After(since) })
-}
-
-// A node of release 1528153 that joins during a webinar never carries a hidden viewer.
-func TestHiddenViewerBesideAnOlderNode(t *testing.T) {
-	t.Parallel()
-	release, found := testkit.ReleaseBinary(t, "1528153")
-	if !found {
-		t.Log("this clone lacks commit 1528153, so both nodes run the current version")
-	}
-	c := spanlab.New(t)
-	current, older := c.AddNode(nil), c.AddNode(nil)
-	current.Start()
-	const room = "webinar"
-	testkit.Within(t, spanlab.Limit, "the room exists", func() bool {
-		current.Status(http.MethodPost, "/room", `{"roomId":"webinar"}`)
-		return current.Status(http.MethodGet, "/room/"+room, "") == http.StatusOK
-	})
-	const request = `{"type":"webrtc","hidden":true}`
-	var account spanlab.Account
-	current.Request(http.MethodPost, "/room/"+room+"/peer", request, &account)
-	older.Binary = release
-	older.Start()
-	c.WaitTrunks(spanlab.Limit)
-	host := c.Rejoin(older, current.AddPeer(room), camera("slides"))
-	if found {
-		if _, err := c.Connect(older.Address, account, nil); err == nil || !strings.Contains(err.Error(), "invalid token") {
-			t.Errorf("at the older node: %v", err)
-		}
-		testkit.Within(t, spanlab.Limit, "another viewer gets 501", func() bool {
-			return current.Status(http.MethodPost, "/room/"+room+"/peer", request) == http.StatusNotImplemented
+		viewer.Sees("talk", "slides")
+		selects("audio")
+		testkit.Within(t, spanlab.Limit, "the video is gone", func() bool { return viewer.Client().Tracks()["slides"] == "" })
+		viewer.Reset()
+		testkit.Within(t, spanlab.Limit, "the viewer is back", func() bool { h := viewer.History(); return h.Resumes+h.Joins > 1 })
+		source.BeginMoves()
+		testkit.Within(t, spanlab.Limit, "the viewer leaves its node", func() bool {
+			node := owner.Seats(room)[account.Peer.ID]
+			return node != "" && node != source.Name
 		})
-	}
-	viewer := c.Rejoin(current, account)
-	viewer.Sees("slides")
-	decodes(t, viewer, "slides")
-	knowsNoViewer(t, c, current, room, host, account.Peer.ID)
+		viewer.Sees("talk")
+		knowsNoViewer(t, c, owner, room, host, account.Peer.ID)
+		viewer.Sees("late")
+		if viewer.History().Joins == 1 && viewer.Client().Tracks()["slides"] != "" { // this client does not repeat it when it joins again
+			t.Error("the selection was lost")
+		}
+		selects("video")
+		testkit.Within(t, spanlab.Limit, "the video is back", func() bool { return viewer.Client().Tracks()["slides"] != "" })
+		since := time.Now()
+		testkit.Within(t, spanlab.Limit, "it flows", func() bool { return viewer.Client().Received("slides").Last.After(since) })
+	})
 }
 
 // Beyond 100 viewers on a node, joins take a shorter path and other changes are gathered.
 func TestViewerInAnAudience(t *testing.T) {
-	t.Parallel()
-	c := startSigning(t, 2, "spanning")
-	const room = "webinar"
-	host := c.Rejoin(c.Nodes[0], signed(room, "host", claims{"create": true}), camera("slides"))
-	for n := range 110 {
-		c.Rejoin(c.Nodes[1], signed(room, fmt.Sprint("viewer", n), claims{"hidden": true, "permissions": claims{"subscribe": false}}))
-	}
-	viewer := c.Rejoin(c.Nodes[1], signed(room, "last", claims{"hidden": true}))
-	viewer.Sees("slides")
-	decodes(t, viewer, "slides")
-	c.Nodes[0].Request(http.MethodDelete, "/room/"+room+"/peer/"+viewer.ID(), "", nil)
-	viewer.Closes("1000 Peer removed")
-	knowsNoViewer(t, c, c.Nodes[0], room, host, viewer.ID(), "viewer")
+	simlab.Run(t, func(t *testing.T) {
+		c := startSigning(t, 2, "spanning")
+		const room = "webinar"
+		host := c.Rejoin(c.Nodes[0], signed(room, "host", claims{"create": true}), camera("slides"))
+		for n := range 110 {
+			c.Rejoin(c.Nodes[1], signed(room, fmt.Sprint("viewer", n), claims{"hidden": true, "permissions": claims{"subscribe": false}}))
+		}
+		viewer := c.Rejoin(c.Nodes[1], signed(room, "last", claims{"hidden": true}))
+		viewer.Sees("slides")
+		decodes(t, viewer, "slides")
+		c.Nodes[0].Request(http.MethodDelete, "/room/"+room+"/peer/"+viewer.ID(), "", nil)
+		viewer.Closes("1000 Peer removed")
+		knowsNoViewer(t, c, c.Nodes[0], room, host, viewer.ID(), "viewer")
+	})
 }

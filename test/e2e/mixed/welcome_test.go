@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -11,14 +9,14 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/call"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
 // A backend acts on peer_connected before the client has sent its connect event.
 func TestRequestsOnPeerConnected(t *testing.T) {
 	for _, routing := range []string{"transparent", "by id", "spanning"} {
-		t.Run(routing, func(t *testing.T) {
-			t.Parallel()
+		simlab.Subtest(t, routing, func(t *testing.T) {
 			c := startSigning(t, 2, routing)
 			room := c.Nodes[0].MustPostRoom(t, "").ID
 			host := c.Rejoin(c.Nodes[0], signed(room, "host", nil), spanlab.Audio("talk"))
@@ -48,34 +46,36 @@ func TestRequestsOnPeerConnected(t *testing.T) {
 
 // The first peer on a node is announced before the room's owner has a media link to that node.
 func TestWelcomeOfTheFirstPeerOnANode(t *testing.T) {
-	t.Parallel()
-	c := spanlab.Start(t, nil)
-	for range 10 {
-		room, owner, node, _ := c.Room("")
-		notifications := listen(t, node.Fjord)
-		account := node.AddPeer(room)
-		client := connectAfter(t, c, node, account, func() {
-			deadline := time.Now().Add(spanlab.Limit)
-			for !notifications.reportsAll("peerConnected", account.Peer.ID) && time.Now().Before(deadline) {
-				time.Sleep(100 * time.Microsecond) // testkit.Within would poll too slowly for this race
-			}
-			owner.Request(http.MethodPost, "/room/"+room+"/peer/"+account.Peer.ID+"/message", `{"message":"welcome"}`, nil)
-		})
-		testkit.Within(t, spanlab.Limit, "the welcome", func() bool { return hasEventWith(client, "welcome") })
-	}
+	simlab.Run(t, func(t *testing.T) {
+		c := spanlab.Start(t, nil)
+		for range 10 {
+			room, owner, node, _ := c.Room("")
+			notifications := listen(t, node.Fjord)
+			account := node.AddPeer(room)
+			client := connectAfter(t, c, node, account, func() {
+				deadline := time.Now().Add(spanlab.Limit)
+				for !notifications.reportsAll("peerConnected", account.Peer.ID) && time.Now().Before(deadline) {
+					time.Sleep(100 * time.Microsecond) // testkit.Within would poll too slowly for this race
+				}
+				owner.Request(http.MethodPost, "/room/"+room+"/peer/"+account.Peer.ID+"/message", `{"message":"welcome"}`, nil)
+			})
+			testkit.Within(t, spanlab.Limit, "the welcome", func() bool { return hasEventWith(client, "welcome") })
+		}
+	})
 }
 
 // A message to the whole room overtakes the update that gives the room's owner a node's first peer.
 func TestRoomMessageReachesTheFirstPeerOnANode(t *testing.T) {
-	t.Parallel()
-	c := spanlab.Start(t, nil)
-	room, owner, node, _ := c.Room("")
-	account := node.AddPeer(room)
-	node.DelayData(owner)
-	client := connectAfter(t, c, node, account, func() {
-		owner.Request(http.MethodPost, "/room/"+room+"/message", `{"message":"welcome"}`, nil)
+	simlab.Run(t, func(t *testing.T) {
+		c := spanlab.Start(t, nil)
+		room, owner, node, _ := c.Room("")
+		account := node.AddPeer(room)
+		node.DelayData(owner)
+		client := connectAfter(t, c, node, account, func() {
+			owner.Request(http.MethodPost, "/room/"+room+"/message", `{"message":"welcome"}`, nil)
+		})
+		testkit.Within(t, spanlab.Limit, "the welcome", func() bool { return hasEventWith(client, "welcome") })
 	})
-	testkit.Within(t, spanlab.Limit, "the welcome", func() bool { return hasEventWith(client, "welcome") })
 }
 
 // connectAfter runs a function between a client's authentication and its connect event.

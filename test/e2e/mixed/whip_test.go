@@ -1,5 +1,3 @@
-//go:build e2e
-
 package mixed
 
 import (
@@ -13,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 	pb "github.com/fjord-media/fjord/proto"
 )
@@ -76,11 +75,10 @@ const whipMetadata = `{"client":"WHIP"}`
 
 // An offer replaces a WHIP session on another node, but never a websocket, whatever its metadata.
 func TestWHIPReplacesOnlyWHIP(t *testing.T) {
-	t.Parallel()
 	c := startSigning(t, 2, "spanning")
 	first, second := c.Nodes[0], c.Nodes[1]
 
-	t.Run("a websocket with the metadata of WHIP", func(t *testing.T) {
+	simlab.Subtest(t, "a websocket with the metadata of WHIP", func(t *testing.T) {
 		l := newAdmissionLab(t, c, `{}`)
 		token := first.AddPeer(l.room).Token
 		client := l.enters(first, token, "")
@@ -88,7 +86,7 @@ func TestWHIPReplacesOnlyWHIP(t *testing.T) {
 		l.awaitOnlyPeer(first, whipMetadata)
 		l.offers(second, token, http.StatusConflict)
 	})
-	t.Run("a WHIP session", func(t *testing.T) {
+	simlab.Subtest(t, "a WHIP session", func(t *testing.T) {
 		l := newAdmissionLab(t, c, `{}`)
 		token := first.AddPeer(l.room).Token
 		l.offers(first, token, http.StatusCreated)
@@ -97,7 +95,7 @@ func TestWHIPReplacesOnlyWHIP(t *testing.T) {
 		l.awaitOnlyPeer(second, whipMetadata)
 	})
 	// The media node replaces the session without a PeerConnected event.
-	t.Run("a websocket that has replaced a WHIP session", func(t *testing.T) {
+	simlab.Subtest(t, "a websocket that has replaced a WHIP session", func(t *testing.T) {
 		l := newAdmissionLab(t, c, `{}`)
 		token := l.sign("ana", claims{})
 		l.offers(first, token, http.StatusCreated)
@@ -108,59 +106,22 @@ func TestWHIPReplacesOnlyWHIP(t *testing.T) {
 	})
 }
 
-// Release 915440e2 does not record how a peer signals, and drops that field from rooms that it owns.
-func TestWHIPBesideAnOlderNode(t *testing.T) {
-	t.Parallel()
-	release, found := testkit.ReleaseBinary(t, "915440e2")
-	if !found {
-		t.Log("this clone lacks commit 915440e2, so both nodes run the current version")
-	}
-	c := spanlab.New(t)
-	for _, binary := range []string{"", release} {
-		n := c.AddNode(nil)
-		n.Binary = binary
-		n.Start()
-	}
-	awaitSigning(t, c, "spanning")
-	current, older := c.Nodes[0], c.Nodes[1]
-	for _, owner := range c.Nodes {
-		newRoom := func() (l admissionLab, token string) {
-			testkit.Within(t, spanlab.Limit, owner.Name+" owns a new room", func() bool {
-				created := owner.MustPostRoom(t, `{}`)
-				l = admissionLab{Cluster: c, t: t, room: created.ID, owner: owner, entry: current}
-				return created.Address == owner.Address
-			})
-			return l, owner.AddPeer(l.room).Token
-		}
-
-		l, token := newRoom()
-		for _, n := range []*spanlab.Node{older, current, older} {
-			l.offers(n, token, http.StatusCreated)
-			l.awaitOnlyPeer(n, whipMetadata)
-		}
-
-		l, token = newRoom()
-		l.enters(older, token, "")
-		l.awaitOnlyPeer(older, `{}`)
-		l.offers(current, token, http.StatusConflict)
-	}
-}
-
 // A drain names the WHIP session that it waits for. The others do not wait for the encoder's retry.
 func TestStopEndsAWHIPSource(t *testing.T) {
-	t.Parallel()
-	c := spanlab.Start(t, nil)
-	room, owner, node, _ := c.Room("")
-	viewer, encoder := c.Join(owner, room), node.AddPeer(room)
-	admissionLab{t: t, room: room}.offers(node, encoder.Token, http.StatusCreated)
-	testkit.Within(t, spanlab.Limit, "the source is seen", func() bool { return hasEventWith(viewer.Client, encoder.Peer.ID) })
-	node.BeginMoves()
-	if _, body, _ := node.Do(http.MethodGet, "/cluster", ""); !strings.Contains(body, "WHIP or WHEP sessions (1 in room "+room+")") {
-		t.Errorf("the drain does not name the session: %s", body)
-	}
-	node.Terminate()
-	testkit.Within(t, spanlab.Limit, "the source leaves", func() bool { return viewer.Count("endpointRemoved") == 1 })
-	if owner.Seats(room)[encoder.Peer.ID] == "" {
-		t.Error("the source has stayed until the encoder's time to retry was over")
-	}
+	simlab.Run(t, func(t *testing.T) {
+		c := spanlab.Start(t, nil)
+		room, owner, node, _ := c.Room("")
+		viewer, encoder := c.Join(owner, room), node.AddPeer(room)
+		admissionLab{t: t, room: room}.offers(node, encoder.Token, http.StatusCreated)
+		testkit.Within(t, spanlab.Limit, "the source is seen", func() bool { return hasEventWith(viewer.Client, encoder.Peer.ID) })
+		node.BeginMoves()
+		if _, body, _ := node.Do(http.MethodGet, "/cluster", ""); !strings.Contains(body, "WHIP or WHEP sessions (1 in room "+room+")") {
+			t.Errorf("the drain does not name the session: %s", body)
+		}
+		node.Terminate()
+		testkit.Within(t, spanlab.Limit, "the source leaves", func() bool { return viewer.Count("endpointRemoved") == 1 })
+		if owner.Seats(room)[encoder.Peer.ID] == "" {
+			t.Error("the source has stayed until the encoder's time to retry was over")
+		}
+	})
 }
