@@ -38,17 +38,17 @@ var suites = map[string]suite{
 		// Many tests wait, so more packages than cores run; those that wait longest begin first.
 		flags:    []string{"-p=4", "-parallel=8"},
 		packages: []string{"./sfu", "./test/rest", "./..."},
-		except:   []string{"./test/cluster", "./deploy", "./release"},
+		except:   []string{"./test/e2e/mixed", "./deploy", "./release"},
 		ownSoak:  []string{"./cluster/internal/replica", "./test/rest"},
 	},
 	"simulated": {
 		what: "whole clusters on simulated time", timeout: "20m",
-		quick:    "TestCallThroughRestarts|TestPartitionAndPowerLoss",
-		packages: []string{"./test/cluster"},
+		quick:    "TestRestartsMoveTheCall|TestClusterReturnsFromItsDisks|TestDeletionsOutlastAnAbsence",
+		packages: []string{"./test/e2e/mixed"},
 	},
 	"cluster-real": {
 		what: "the tests of the simulated clusters, on real processes", timeout: "60m", fresh: true, root: true, netns: true,
-		packages: []string{"./test/cluster"}, env: []string{"FJORD_LAB=real"},
+		packages: []string{"./test/e2e/mixed"}, env: []string{"FJORD_LAB=real"},
 	},
 	"replica": { // also among the unit tests
 		what: "simulations of the replicated store", timeout: "10m", fresh: true,
@@ -65,7 +65,7 @@ var suites = map[string]suite{
 			"./sfu/internal/allocator", "./sfu/internal/pacer", "./sfu/internal/red", "./sfu/internal/svc",
 		},
 		// The long forms of the first three would take hours under the detector.
-		except: []string{"./cluster/internal/replica", "./test/rest", "./test/cluster", "./deploy", "./release"},
+		except: []string{"./cluster/internal/replica", "./test/rest", "./test/e2e/mixed", "./deploy", "./release"},
 		// These fill a limit with megabytes, which is slow under the detector. The unit suite runs them.
 		without: "TestRoomsAreBounded|TestSlowPage|TestWebhooksBeyondTheOutboxAreSentFromTheLog|TestStrangerBodies|TestBodyLimit|TestOggSkipsDamage|TestBombs|TestBombIsDropped",
 		// Workspaces take no -modfile. Tests that run the go command themselves need go.work again, and no cgo.

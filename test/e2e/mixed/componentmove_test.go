@@ -1,6 +1,10 @@
 package mixed
 
 import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -8,7 +12,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/pion/rtp"
 	"github.com/pion/webrtc/v4"
+	"github.com/pion/webrtc/v4/pkg/media/oggwriter"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
@@ -62,11 +68,7 @@ func (l *noiseListener) hearsMore(t *testing.T) (repeated []int, tracks int) {
 // A file keeps its id, its track and its position through a drain, a stop and a kill.
 func TestComponentOutlastsItsNodes(t *testing.T) {
 	simlab.Run(t, func(t *testing.T) {
-		resources := t.TempDir()
-		if err := os.Mkdir(filepath.Join(resources, "file_component_sources"), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		testkit.Terminal{Dir: resources}.Run(t, "ffmpeg -v error -f lavfi -i anoisesrc=d=120 -c:a libopus -compression_level 0 file_component_sources/noise.ogg")
+		resources := resourcesWithNoise(t)
 		c := spanlab.StartN(t, 4, map[string]string{"FJ_COMPONENTS_USED": "file", "FJ_RESOURCES_BASE_PATH": resources})
 		ears := newAudience(t, c)
 		room, _, last, _ := c.Room(ears.config())
@@ -105,4 +107,22 @@ func TestComponentOutlastsItsNodes(t *testing.T) {
 		last.Request(http.MethodDelete, "/room/"+room+"/component/"+file.ID, "", nil)
 		ears.heard(t, room, file.ID, "track_added track_removed", last)
 	})
+}
+
+// resourcesWithNoise returns a FJ_RESOURCES_BASE_PATH with noise.ogg: five minutes of Opus in which no packet repeats.
+func resourcesWithNoise(t *testing.T) string {
+	t.Helper()
+	var file bytes.Buffer
+	ogg, err := oggwriter.NewWith(&file, 48000, 1)
+	for i := uint32(0); i < 5*60*50 && err == nil; i++ {
+		const celt20ms = 0xf8 // any bytes after it decode
+		noise := sha256.Sum256(binary.BigEndian.AppendUint32(nil, i))
+		err = ogg.WriteRTP(&rtp.Packet{Header: rtp.Header{Timestamp: i * 960}, Payload: append([]byte{celt20ms}, noise[:]...)})
+	}
+	resources := t.TempDir()
+	folder := filepath.Join(resources, "file_component_sources")
+	if err := errors.Join(err, os.Mkdir(folder, 0o700), os.WriteFile(filepath.Join(folder, "noise.ogg"), file.Bytes(), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	return resources
 }

@@ -61,7 +61,7 @@ func TestResumeWithoutSpanning(t *testing.T) {
 
 			const left = cameIn + " peer_disconnected track_removed"
 			for _, id := range []string{plain.ID(), crashes.Peer.ID, absent.Peer.ID} {
-				p.heard(t, p.room, id, left, owner)
+				p.heardWithin(t, afterResumeWait, p.room, id, left, owner)
 			}
 			if waited := time.Since(lost); waited < 15*time.Second {
 				t.Errorf("the peer whose packets arrive was disconnected after %s", waited)

@@ -45,13 +45,21 @@ func (a audience) config() string { return fmt.Sprintf(`{"webhookUrl":%q}`, a.ho
 // heard checks the kinds of all events that name something, at the webhook and at some nodes.
 func (a audience) heard(t *testing.T, room, about, want string, nodes ...*spanlab.Node) {
 	t.Helper()
+	a.heardWithin(t, spanlab.Limit, room, about, want, nodes...)
+}
+
+// afterResumeWait is when a peer that has lost only its websocket is reported as disconnected.
+const afterResumeWait = 15*time.Second + 500*time.Millisecond
+
+func (a audience) heardWithin(t *testing.T, limit time.Duration, room, about, want string, nodes ...*spanlab.Node) {
+	t.Helper()
 	ears := []func(string) []string{a.hook.of}
 	for _, n := range nodes {
 		ears = append(ears, a.sockets[n].of)
 	}
 	for i, of := range ears {
 		var got []string
-		testkit.Within(t, spanlab.Limit, want, func() bool {
+		testkit.Within(t, limit, want, func() bool {
 			got = nil
 			for _, event := range of(room) {
 				if strings.Contains(event, about) {

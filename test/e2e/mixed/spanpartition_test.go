@@ -5,8 +5,6 @@ package mixed
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -167,16 +165,12 @@ func TestRevocationOutlastsAnotherChange(t *testing.T) {
 // The whole call and a component are on the owner, and the websockets on the other nodes.
 func TestShortOutageEndsNothing(t *testing.T) {
 	simlab.Run(t, func(t *testing.T) {
-		resources := t.TempDir()
-		if err := os.Mkdir(filepath.Join(resources, "file_component_sources"), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		testkit.Terminal{Dir: resources}.Run(t, "ffmpeg -v error -f lavfi -i sine=d=300 -c:a libopus -b:a 6k -compression_level 0 file_component_sources/tone.ogg")
+		resources := resourcesWithNoise(t)
 		c := spanlab.Start(t, map[string]string{"FJ_REGION": "", "FJ_COMPONENTS_USED": "file", "FJ_RESOURCES_BASE_PATH": resources})
 		ears := newAudience(t, c)
 		room, owner, second, third := c.Room(ears.config())
 		var file struct{ ID string }
-		owner.Request(http.MethodPost, "/room/"+room+"/component", `{"type":"file","options":{"filePath":"tone.ogg"}}`, &file)
+		owner.Request(http.MethodPost, "/room/"+room+"/component", `{"type":"file","options":{"filePath":"noise.ogg"}}`, &file)
 		a, b := c.Join(second, room, camera("a")), c.Join(third, room, camera("b"))
 		a.Sees("b")
 		b.Sees("a")

@@ -57,8 +57,8 @@ func TestMediaOutliveTheSignalingNode(t *testing.T) {
 			decodes(t, viewer, "stays")
 			c.Rejoin(third, returns.Account, camera("again"))
 			viewer.Sees("again")
-			for _, gone := range []*spanlab.Peer{stays, quits} { // after 15 s
-				ears.heard(t, room, gone.Peer.ID, cameIn+" peer_disconnected track_removed", owner, third)
+			for _, gone := range []*spanlab.Peer{stays, quits} {
+				ears.heardWithin(t, afterResumeWait, room, gone.Peer.ID, cameIn+" peer_disconnected track_removed", owner, third)
 			}
 			ears.heard(t, room, returns.Peer.ID, republished, owner, third)
 		})
@@ -75,7 +75,7 @@ func TestGracefulStopReportsNoDisconnect(t *testing.T) {
 		m.home.Start() // proves the end of its earlier run
 		m.WaitTrunks(spanlab.Limit)
 		m.Rejoin(m.home, m.a.Account, camera("a2")).Sees("b", "c")
-		m.heard(t, m.room, gone.Peer.ID, cameIn+" peer_disconnected track_removed", m.second, m.third)
+		m.heardWithin(t, afterResumeWait, m.room, gone.Peer.ID, cameIn+" peer_disconnected track_removed", m.second, m.third)
 		m.heard(t, m.room, m.a.Peer.ID, republished, m.second, m.third)
 		m.undisturbed(t)
 	})

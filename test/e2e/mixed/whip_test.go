@@ -75,10 +75,9 @@ const whipMetadata = `{"client":"WHIP"}`
 
 // An offer replaces a WHIP session on another node, but never a websocket, whatever its metadata.
 func TestWHIPReplacesOnlyWHIP(t *testing.T) {
-	c := startSigning(t, 2, "spanning")
-	first, second := c.Nodes[0], c.Nodes[1]
-
 	simlab.Subtest(t, "a websocket with the metadata of WHIP", func(t *testing.T) {
+		c := startSigning(t, 2, "spanning")
+		first, second := c.Nodes[0], c.Nodes[1]
 		l := newAdmissionLab(t, c, `{}`)
 		token := first.AddPeer(l.room).Token
 		client := l.enters(first, token, "")
@@ -87,6 +86,8 @@ func TestWHIPReplacesOnlyWHIP(t *testing.T) {
 		l.offers(second, token, http.StatusConflict)
 	})
 	simlab.Subtest(t, "a WHIP session", func(t *testing.T) {
+		c := startSigning(t, 2, "spanning")
+		first, second := c.Nodes[0], c.Nodes[1]
 		l := newAdmissionLab(t, c, `{}`)
 		token := first.AddPeer(l.room).Token
 		l.offers(first, token, http.StatusCreated)
@@ -96,6 +97,8 @@ func TestWHIPReplacesOnlyWHIP(t *testing.T) {
 	})
 	// The media node replaces the session without a PeerConnected event.
 	simlab.Subtest(t, "a websocket that has replaced a WHIP session", func(t *testing.T) {
+		c := startSigning(t, 2, "spanning")
+		first, second := c.Nodes[0], c.Nodes[1]
 		l := newAdmissionLab(t, c, `{}`)
 		token := l.sign("ana", claims{})
 		l.offers(first, token, http.StatusCreated)
