@@ -1,61 +1,9 @@
 package deploy
 
 import (
-	"context"
-	"log/slog"
-	"os"
-	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/rulefmt"
-	"github.com/prometheus/prometheus/promql"
-	"github.com/prometheus/prometheus/promql/parser"
-	"github.com/prometheus/prometheus/promql/promqltest"
-	"github.com/prometheus/prometheus/rules"
 )
-
-// firing evaluates a rule file every 30 s for 20 minutes with Prometheus' rule engine, and returns
-// the alerts that fire at the end. Each series is a line in the notation of promtool's rule tests.
-func firing(t *testing.T, file []byte, series ...string) []string {
-	t.Helper()
-	log, promQL := slog.New(slog.DiscardHandler), parser.NewParser(parser.Options{})
-	groups, errs := rulefmt.Parse(file, false, model.UTF8Validation, promQL, log)
-	if len(errs) > 0 {
-		t.Fatal(errs)
-	}
-	storage := promqltest.LoadedStorage(t, "load 30s\n  "+strings.Join(series, "\n  "))
-	engine := rules.EngineQueryFunc(promqltest.NewTestEngine(t, false, 0, 1_000_000), storage)
-	query := func(ctx context.Context, q string, at time.Time) (promql.Vector, error) {
-		result, err := engine(ctx, q, at)
-		return slices.Clone(result), err
-	}
-	var names []string
-	for _, r := range groups.Groups[0].Rules {
-		expression, err := promQL.ParseExpr(r.Expr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		rule := rules.NewAlertingRule(r.Alert, expression, time.Duration(r.For), 0, labels.FromMap(r.Labels), labels.FromMap(r.Annotations), labels.EmptyLabels(), "", true, log)
-		for step := range int64(41) {
-			if _, err := rule.Eval(t.Context(), 0, time.Unix(30*step, 0), query, nil, 0); err != nil {
-				t.Fatalf("%s: %v", r.Alert, err)
-			}
-		}
-		for _, alert := range rule.ActiveAlerts() {
-			if summary := alert.Annotations.Get("summary"); summary == "" || strings.Contains(summary, "<error") {
-				t.Errorf("%s: summary %q", r.Alert, summary)
-			}
-			if alert.State == rules.StateFiring {
-				names = append(names, r.Alert)
-			}
-		}
-	}
-	return names
-}
 
 // target gives series, each "name values", the labels of one scrape target.
 func target(labels string, series ...string) []string {
@@ -67,10 +15,7 @@ func target(labels string, series ...string) []string {
 }
 
 func TestAlerts(t *testing.T) {
-	text, err := os.ReadFile("fjord/files/alerts.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := read(t, "fjord/files/alerts.yaml")
 	node := func(series ...string) []string {
 		return target(`job="fjord",instance="n1"`, append(series, "up 1x40", "fjord_sockets 0x40")...)
 	}
@@ -105,9 +50,7 @@ func TestAlerts(t *testing.T) {
 		"an older node's disk is full":  {node("fjord_disk_free_bytes 1e8x40"), "FjordDiskLow"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := strings.Join(firing(t, text, c.series...), " "); got != c.want {
-				t.Errorf("firing: %q, want %q", got, c.want)
-			}
+			expectFiring(t, text, c.want, c.series...)
 		})
 	}
 }

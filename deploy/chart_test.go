@@ -1,7 +1,7 @@
 package deploy
 
 import (
-	"log/slog"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,20 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/rulefmt"
-	"github.com/prometheus/prometheus/promql/parser"
-	"helm.sh/helm/v4/pkg/chart/common"
-	"helm.sh/helm/v4/pkg/chart/common/util"
-	"helm.sh/helm/v4/pkg/chart/v2/lint"
-	"helm.sh/helm/v4/pkg/chart/v2/lint/support"
-	"helm.sh/helm/v4/pkg/chart/v2/loader"
-	"helm.sh/helm/v4/pkg/engine"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
-	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/yaml"
 )
 
@@ -38,32 +30,64 @@ func with(more values) values {
 	return all
 }
 
-// render makes the manifests of a release.
-func render(v values) (map[string]string, error) {
-	chart, err := loader.Load("fjord")
-	if err != nil {
-		return nil, err
-	}
-	all, err := util.ToRenderValues(chart, v, common.ReleaseOptions{Name: "calls", Namespace: "media", Revision: 1, IsInstall: true}, nil)
-	if err != nil {
-		return nil, err
-	}
-	return engine.Render(chart, all)
+// render makes the manifests of a release, by the name of their template.
+func render(t *testing.T, v values) (map[string]string, error) {
+	t.Helper()
+	return renderChart(t, "fjord", v)
 }
+
+func renderChart(t *testing.T, chart string, v values, flags ...string) (map[string]string, error) {
+	t.Helper()
+	var problems strings.Builder
+	cmd := helm(t, append([]string{"template", "calls", chart, "--namespace", "media", "--values", yamlFile(t, v)}, flags...)...)
+	cmd.Stderr = &problems
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s", err, &problems)
+	}
+	files := map[string]string{}
+	for _, document := range strings.Split(string(out), "---\n# Source: ")[1:] {
+		name, text, _ := strings.Cut(document, "\n")
+		if files[name] != "" {
+			files[name] += "---\n"
+		}
+		files[name] += text
+	}
+	return files, nil
+}
+
+// chartWith returns a copy of the chart in which a file is added or replaced.
+func chartWith(t *testing.T, name string, text []byte) string {
+	t.Helper()
+	chart := filepath.Join(t.TempDir(), "fjord")
+	if err := os.CopyFS(chart, os.DirFS("fjord")); err != nil {
+		t.Fatal(err)
+	}
+	write(t, filepath.Join(chart, name), text)
+	return chart
+}
+
+// withNotes is a template that renders NOTES.txt, which helm template omits.
+const withNotes = `notes: {{ include "fjord/templates/NOTES.txt" . | toJson }}`
 
 // release are the objects of a release. A field that Kubernetes doesn't know fails the test;
 // objects of the Prometheus Operator are left out.
 func release(t *testing.T, v values) []runtime.Object {
 	t.Helper()
-	files, err := render(v)
+	files, err := render(t, v)
 	if err != nil {
 		t.Fatal(err)
 	}
-	decoder := serializer.NewCodecFactory(scheme.Scheme, serializer.EnableStrict).UniversalDeserializer()
+	scheme := runtime.NewScheme()
+	groups := runtime.NewSchemeBuilder(appsv1.AddToScheme, corev1.AddToScheme, networkingv1.AddToScheme, policyv1.AddToScheme)
+	if err := groups.AddToScheme(scheme); err != nil {
+		t.Fatal(err)
+	}
+	decoder := serializer.NewCodecFactory(scheme, serializer.EnableStrict).UniversalDeserializer()
 	var objects []runtime.Object
 	for name, file := range files {
 		for _, document := range regexp.MustCompile(`(?m)^---$`).Split(file, -1) {
-			if strings.HasSuffix(name, "NOTES.txt") || !strings.Contains(document, "\nkind:") || strings.Contains(document, "monitoring.coreos.com") {
+			if !strings.Contains(document, "\nkind:") || strings.Contains(document, "monitoring.coreos.com") {
 				continue
 			}
 			object, _, err := decoder.Decode([]byte(document), nil, nil)
@@ -94,10 +118,8 @@ func pod(t *testing.T, v values) corev1.PodSpec {
 
 // TestLint has Helm look at the chart.
 func TestLint(t *testing.T) {
-	for _, m := range lint.RunAll("fjord", with(nil), "media").Messages {
-		if m.Severity > support.InfoSev {
-			t.Error(m)
-		}
+	if out, err := helm(t, "lint", "fjord", "--strict", "--namespace", "media", "--values", yamlFile(t, with(nil))).CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
 
@@ -206,7 +228,7 @@ func TestRefused(t *testing.T) {
 		"replica":                         with(values{"replica": 3}),
 		"maximum":                         with(values{"ports": values{"api": 80800}}),
 	} {
-		if _, err := render(v); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := render(t, v); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
 		}
 	}
@@ -214,7 +236,7 @@ func TestRefused(t *testing.T) {
 
 // TestOperatorObjects: the rules are those of the file, and the labels select them.
 func TestOperatorObjects(t *testing.T) {
-	files, err := render(variants()["monitoring"])
+	files, err := render(t, variants()["monitoring"])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,9 +264,9 @@ func TestOperatorObjects(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		groups, errs := rulefmt.Parse(rules, false, model.UTF8Validation, parser.NewParser(parser.Options{}), slog.New(slog.DiscardHandler))
-		if len(errs) > 0 || len(groups.Groups) != 1 || len(groups.Groups[0].Rules) < 4 {
-			t.Errorf("%v %v", groups, errs)
+		promtool(t, "check", "rules", yamlFile(t, o.Spec))
+		if list := rulesOf(t, rules); len(list) < 4 {
+			t.Errorf("%v", list)
 		}
 	}
 	if found != 2 {

@@ -4,26 +4,20 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/rulefmt"
-	"github.com/prometheus/prometheus/promql"
-	"github.com/prometheus/prometheus/promql/parser"
-	"github.com/prometheus/prometheus/promql/promqltest"
-	"github.com/prometheus/prometheus/util/teststorage"
 )
 
-// scrapes is how many there are in the storage, 30 s apart.
+// scrapes is the number of values in each series, 30 s apart.
 const scrapes = 21
 
 // freePort returns a port below the ephemeral range, which no outgoing connection takes before the
@@ -45,8 +39,8 @@ func freePort(t *testing.T) string {
 	return ""
 }
 
-// scraped is a storage with the metrics of a node, as if they had stayed the same for ten minutes.
-func scraped(t *testing.T) *teststorage.TestStorage {
+// scraped returns the series of a node, as if they had stayed the same for ten minutes.
+func scraped(t *testing.T) []string {
 	t.Helper()
 	ports := []string{freePort(t), freePort(t), freePort(t), freePort(t)}
 	node := exec.Command(os.Getenv("FJORD_BIN"))
@@ -62,8 +56,7 @@ func scraped(t *testing.T) *teststorage.TestStorage {
 		_ = node.Process.Signal(syscall.SIGTERM)
 		_ = node.Wait()
 	})
-	var load strings.Builder
-	load.WriteString("load 30s\n")
+	series := []string{`up{instance="n1:9568",job="fjord"}` + strings.Repeat(" 1", scrapes)}
 	for line := range strings.Lines(get(t, "http://127.0.0.1:"+ports[1]+"/metrics")) {
 		line = strings.TrimSpace(line)
 		at := strings.LastIndexByte(line, ' ')
@@ -71,10 +64,10 @@ func scraped(t *testing.T) *teststorage.TestStorage {
 			continue
 		}
 		name, labels, _ := strings.Cut(line[:at], "{")
-		fmt.Fprintf(&load, "  %s{instance=\"n1:9568\",job=\"fjord\",%s %s\n", name, strings.TrimSuffix(labels, "}")+"}", strings.Repeat(line[at+1:]+" ", scrapes))
+		labels = strings.TrimSuffix(`instance="n1:9568",job="fjord",`+strings.TrimSuffix(labels, "}"), ",")
+		series = append(series, fmt.Sprintf("%s{%s}%s", name, labels, strings.Repeat(line[at:], scrapes)))
 	}
-	load.WriteString("  up{instance=\"n1:9568\",job=\"fjord\"}" + strings.Repeat(" 1", scrapes) + "\n")
-	return promqltest.LoadedStorage(t, strings.ReplaceAll(load.String(), ",}", "}"))
+	return series
 }
 
 func get(t *testing.T, url string) string {
@@ -116,53 +109,48 @@ func expressions(t *testing.T) map[string]string {
 			all[p.Title+": "+e.LegendFormat] = strings.NewReplacer("$__rate_interval", "2m", "$instance", ".*", "$job", ".*").Replace(e.Expr)
 		}
 	}
-	groups, errs := rulefmt.ParseFile("fjord/files/alerts.yaml", false, model.UTF8Validation, parser.NewParser(parser.Options{}), slog.New(slog.DiscardHandler))
-	if len(errs) > 0 {
-		t.Fatal(errs)
-	}
-	for _, rule := range groups.Groups[0].Rules {
+	for _, rule := range rulesOf(t, read(t, "fjord/files/alerts.yaml")) {
 		all[rule.Alert] = rule.Expr
 	}
 	return all
 }
 
+// promQLTerm matches a list of labels, a range, a function's name, or a name with its matchers, which is the group.
+var promQLTerm = regexp.MustCompile(`\b(?:by|without|on|ignoring|group_left|group_right) *\([^)]*\)|\[[^]]*\]|\w+ *\(|\b([a-zA-Z_][\w:]*(?:\{[^}]*\})?)`)
+
+// selectors lists the series selectors of an expression.
+func selectors(expression string) []string {
+	var list []string
+	for _, m := range promQLTerm.FindAllStringSubmatch(expression, -1) {
+		if !slices.Contains([]string{"", "and", "or", "unless", "bool", "offset", "sum", "min", "max", "avg", "count"}, m[1]) {
+			list = append(list, m[1])
+		}
+	}
+	return list
+}
+
 // TestExpressions runs them on the metrics of a node: each series that they name is there,
 // panels have values, and of the alerts only that for a missing node fires.
 func TestExpressions(t *testing.T) {
-	storage, queries := scraped(t), promqltest.NewTestEngine(t, false, 0, 1_000_000)
-	run := func(name, expression string) promql.Vector {
-		t.Helper()
-		query, err := queries.NewInstantQuery(t.Context(), storage, nil, expression, time.Unix(0, 0).Add((scrapes-1)*30*time.Second))
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		defer query.Close()
-		vector, err := query.Exec(t.Context()).Vector()
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		return append(promql.Vector(nil), vector...)
-	}
 	all := expressions(t)
 	if len(all) < 20 {
 		t.Errorf("%d expressions", len(all))
 	}
+	const end = "10m"
+	var checks []values
 	for name, expression := range all {
-		parsed, err := parser.NewParser(parser.Options{}).ParseExpr(expression)
-		if err != nil {
-			t.Errorf("%s: %v", name, err)
-			continue
+		named := selectors(expression)
+		if len(named) == 0 {
+			t.Errorf("%s: no selector in %s", name, expression)
 		}
-		parser.Inspect(parsed, func(n parser.Node, _ []parser.Node) error {
-			if s, ok := n.(*parser.VectorSelector); ok && len(run(name, s.String())) == 0 {
-				t.Errorf("%s: there is no %s", name, s)
-			}
-			return nil
-		})
-		result := run(name, expression)
-		alert := !strings.Contains(name, ": ")
-		if fires := name == "FjordNodeMissing"; alert && fires != (len(result) > 0) || !alert && len(result) == 0 {
-			t.Errorf("%s: %v", name, result)
+		for _, selector := range named {
+			checks = append(checks, yields("group("+selector+")", end, "{}"))
+		}
+		if alert := !strings.Contains(name, ": "); alert && name != "FjordNodeMissing" {
+			checks = append(checks, yields(expression, end))
+		} else {
+			checks = append(checks, yields("group("+expression+")", end, "{}"))
 		}
 	}
+	evaluate(t, scenario(scraped(t), checks...))
 }

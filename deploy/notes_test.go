@@ -16,6 +16,7 @@ func TestHTTPSWarnings(t *testing.T) {
 		persistent = "persistence: {enabled: true}\n"
 		secret     = "tls: {secretName: t}\n"
 	)
+	chart := chartWith(t, "templates/notes.yaml", []byte(withNotes))
 	for text, want := range map[string]string{
 		domain + port + persistent:                 "",
 		domain + persistent:                        "ports.api: 443",
@@ -26,11 +27,11 @@ func TestHTTPSWarnings(t *testing.T) {
 		secret:                                     "publicHosts",
 		secret + "publicHosts: {a: a.example.com}": "",
 	} {
-		files, err := render(file(t, text))
+		files, err := renderChart(t, chart, file(t, text))
 		if err != nil {
 			t.Fatal(err)
 		}
-		warnings := strings.Split(files["fjord/templates/NOTES.txt"], "WARNING")[1:]
+		warnings := strings.Split(files["fjord/templates/notes.yaml"], "WARNING")[1:]
 		if len(warnings) != min(len(want), 1) || !strings.Contains(strings.Join(warnings, ""), want) {
 			t.Errorf("%s: %q, want %q", text, warnings, want)
 		}

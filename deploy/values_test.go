@@ -1,17 +1,11 @@
 package deploy
 
 import (
-	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"helm.sh/helm/v4/pkg/chart/common"
-	"helm.sh/helm/v4/pkg/chart/common/util"
-	"helm.sh/helm/v4/pkg/chart/v2/loader"
-	"helm.sh/helm/v4/pkg/engine"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -123,7 +117,7 @@ func TestValuesThatCannotWork(t *testing.T) {
 		"{existingSecret: mine, oldCookie: old}":                  "oldSecrets",
 		"{publicAddresses: {a: 192.0.2.1}, publicHosts: {b: b1}}": "lacks the machine",
 	} {
-		if _, err := render(file(t, text)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := render(t, file(t, text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
 	}
@@ -131,26 +125,15 @@ func TestValuesThatCannotWork(t *testing.T) {
 
 // TestReleasedValues: with --reuse-values, the defaults of the installed chart replace this chart's.
 func TestReleasedValues(t *testing.T) {
-	text, err := os.ReadFile("testdata/values-1528153.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	current := chartWith(t, "templates/notes.yaml", []byte(withNotes))
+	reused := chartWith(t, "templates/notes.yaml", []byte(withNotes))
+	write(t, reused+"/values.yaml", read(t, "testdata/values-1528153.yaml"))
 	for name, v := range variants() {
-		want, err := render(v)
+		want, err := renderChart(t, current, v)
 		if err != nil {
 			t.Fatal(err)
 		}
-		chart, err := loader.Load("fjord")
-		if err != nil {
-			t.Fatal(err)
-		}
-		chart.Values = file(t, string(text))
-		maps.Copy(chart.Values, values{"apiToken": "", "cookie": "", "keyBase": ""})
-		all, err := util.ToRenderValues(chart, v, common.ReleaseOptions{Name: "calls", Namespace: "media", Revision: 2, IsUpgrade: true}, nil)
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		got, err := engine.Render(chart, all)
+		got, err := renderChart(t, reused, v, "--is-upgrade")
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
 			t.Errorf("%s: %v\n%s", name, err, diff)
 		}
@@ -159,12 +142,14 @@ func TestReleasedValues(t *testing.T) {
 
 // TestReleaseAlerts: the chart's rules ignore other releases, and expect as many members as replicas.
 func TestReleaseAlerts(t *testing.T) {
-	files, err := render(file(t, "{serviceMonitor: true, prometheusRule: true, replicas: 3}"))
+	files, err := render(t, file(t, "{serviceMonitor: true, prometheusRule: true, replicas: 3}"))
 	if err != nil {
 		t.Fatal(err)
 	}
+	documents := strings.Split(files["fjord/templates/monitoring.yaml"], "\n---\n")
+	at := slices.IndexFunc(documents, func(d string) bool { return strings.Contains(d, "kind: PrometheusRule") })
 	var rule struct{ Spec any }
-	if err := yaml.Unmarshal([]byte(strings.Split(files["fjord/templates/monitoring.yaml"], "\n---\n")[1]), &rule); err != nil {
+	if err := yaml.Unmarshal([]byte(documents[at]), &rule); err != nil {
 		t.Fatal(err)
 	}
 	rules, err := yaml.Marshal(rule.Spec)
@@ -178,9 +163,7 @@ func TestReleaseAlerts(t *testing.T) {
 		"FjordDown FjordNodeDown": {"up 0x40"},
 	} {
 		own := target(`namespace="media",service="calls-fjord-nodes"`, series...)
-		if got := strings.Join(firing(t, rules, append(own, other...)...), " "); got != want {
-			t.Errorf("firing: %q, want %q", got, want)
-		}
+		expectFiring(t, rules, want, append(own, other...)...)
 	}
 }
 
@@ -189,7 +172,7 @@ func TestExpectedNodes(t *testing.T) {
 		"{}":                          {"fjord_cluster_members < 3", "clamp_min(3 - min("},
 		"{FJ_DIST_EXPECTED_NODES: 5}": {"fjord_cluster_members < fjord_cluster_expected_nodes", "clamp_min(max(fjord_cluster_expected_nodes) - min("},
 	} {
-		files, err := render(file(t, "{prometheusRule: true, grafanaDashboard: true, replicas: 3, env: "+env+"}"))
+		files, err := render(t, file(t, "{prometheusRule: true, grafanaDashboard: true, replicas: 3, env: "+env+"}"))
 		for _, expression := range want {
 			if err != nil || !strings.Contains(files["fjord/templates/monitoring.yaml"], expression) {
 				t.Errorf("env %s: no %q (%v)", env, expression, err)

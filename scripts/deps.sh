@@ -57,18 +57,18 @@ bucket() {
   mv "$target/versitygw" "$target/versitygw-1.8.0"
 }
 
-# registrar unpacks a SIP server. Installed as a package, it would serve this machine for good.
-registrar() {
-  local target=${FJORD_CACHE:-$HOME/.cache/fjord}/tools/kamailio new
+# unpack PACKAGE PURPOSE unpacks a server. Installed as a package, it would serve this machine for good.
+unpack() {
+  local target=${FJORD_CACHE:-$HOME/.cache/fjord}/tools/$1 new
   [ -d "$target" ] || [ "$debian" = no ] && return
-  echo "unpacking a SIP server into $target"
+  echo "unpacking $2 into $target"
   new=$(mktemp -d "$target.XXXX")
   (
     cd "$new"
-    apt-get -q download kamailio >log 2>&1 || { apt-get update -q && apt-get -q download kamailio; } >log 2>&1 || { cat log >&2; exit 1; }
+    apt-get -q download "$1" >log 2>&1 || { apt-get update -q && apt-get -q download "$1"; } >log 2>&1 || { cat log >&2; exit 1; }
   ) || { rm -r "$new"; [ "$(id -u)" != 0 ]; return; } # only root can update the package lists
-  dpkg -x "$new"/kamailio_*.deb "$new"
-  rm "$new"/kamailio_*.deb "$new/log"
+  dpkg -x "$new"/*.deb "$new"
+  rm "$new"/*.deb "$new/log"
   mv "$new" "$target"
 }
 
@@ -191,7 +191,7 @@ npm_packages browser
 [ "$scope" != compat ] || exit 0
 npm_packages serversdk
 [ "$scope" = test ] || { npm_packages backends; npm_packages livekit; generator; }
-[ "$scope" = test ] || { bucket; registrar; encoder; player; }
+[ "$scope" = test ] || { bucket; unpack kamailio "a SIP server"; unpack prometheus promtool; encoder; player; }
 [ "$scope" = test ] || conda helm "The chart's tests" helm 'kubernetes-helm=4.2'
 [ "$scope" != soak ] || conda kubernetes "The chart's tests on an API server" "kube-apiserver kube-controller-manager kubectl etcd" \
   'kubernetes-server=1.34' 'kubernetes-client=1.34' 'etcd>=3.4'
