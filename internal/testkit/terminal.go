@@ -110,7 +110,9 @@ func (u Terminal) WithGo(t testing.TB) Terminal {
 	if err != nil || len(folders) != 2 {
 		t.Fatalf("go env: %v: %q", err, out)
 	}
-	u.Env = append([]string{"GOCACHE=" + folders[0], "GOMODCACHE=" + folders[1], "GOPROXY=off", "GOFLAGS=" + os.Getenv("GOFLAGS")}, u.Env...)
+	u.Env = append([]string{"GOCACHE=" + folders[0], "GOMODCACHE=" + folders[1], "GOPROXY=off"}, u.Env...)
+	// Other build settings would compile every package again.
+	u.Env = append([]string{"GOFLAGS=" + os.Getenv("GOFLAGS"), "CGO_ENABLED=" + os.Getenv("CGO_ENABLED")}, u.Env...)
 	return u
 }
 
