@@ -44,6 +44,9 @@ func (s suite) compile(dir string, c call, m mode) *exec.Cmd {
 func (s suite) buildTags() string { return strings.Trim("nomsgpack,"+s.tags, ",") }
 
 func (s suite) goCommand(dir string, m mode, args, folders []string) *exec.Cmd {
+	// Fewer collections save a fifth of the compiler's and the linker's CPU time. The tests must not
+	// inherit the setting, because some measure memory.
+	args = append(args, "-toolexec", "env GOGC=400 GOMEMLIMIT=768MiB")
 	for _, folder := range folders {
 		args = append(args, filepath.Join(dir, folder))
 	}

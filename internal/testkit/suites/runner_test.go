@@ -165,9 +165,6 @@ func TestNoRerun(t *testing.T) {
 		"unit or simulated test": {"unit", "", flaky("TestA", "wrong"), "wrong"},
 		"panic of the test":      {"real", "e2e", `func TestA(t *testing.T) { if first(t) { panic("boom") } }`, "boom"},
 		"panic of another test":  {"real", "e2e", flaky("TestA", "wrong") + `func TestB(t *testing.T) { go panic("boom"); time.Sleep(time.Hour) }`, "boom"},
-		"panic of the server":    {"real", "e2e", flaky("TestA", "---- output of fjord ----\npanic: boom"), "boom"},
-		"recovered panic":        {"real", "e2e", flaky("TestA", `level=ERROR msg="actor panicked"`), "actor panicked"},
-		"data race":              {"real", "e2e", flaky("TestA", "WARNING: DATA RACE"), "DATA RACE"},
 		"early exit":             {"real", "e2e", flaky("TestA", "wrong") + `func TestB(t *testing.T) { os.Exit(1) }`, "TestB: did not finish"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -177,6 +174,14 @@ func TestNoRerun(t *testing.T) {
 			p.ran("real.TestA")
 		})
 	}
+}
+
+func TestNoRerunAfterACrashInTheOutput(t *testing.T) {
+	p := newProject(t)
+	p.add("real", "e2e", flaky("TestServerPanic", "---- output of fjord ----\npanic: boom")+
+		flaky("TestRecoveredPanic", `level=ERROR msg="actor panicked"`)+flaky("TestRace", "WARNING: DATA RACE"))
+	contains(t, p.run(mode{}, 1, "real"), "panic: boom", "actor panicked", "DATA RACE")
+	p.ran("real.TestRace", "real.TestRecoveredPanic", "real.TestServerPanic")
 }
 
 // A real timeout would have to wait, so the report gets go test's events.

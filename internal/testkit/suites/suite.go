@@ -56,18 +56,24 @@ var suites = map[string]suite{
 	},
 	"race": { // scripts/race.sh prepares race.mod
 		what: "unit tests under the race detector", packages: []string{"./..."}, timeout: "10m",
-		// The detector finds nothing in tests that run in one goroutine, or that run the server as a program.
 		soakOnly: []string{
-			".", "./cmd/...", "./config", "./examples/beam", "./test/...", "./internal/testkit", "./internal/testkit/compat/...", "./internal/testkit/suites",
-			"./cluster/internal/fishjam", "./cluster/internal/outbox", "./node/etf",
-			"./http/internal/fields", "./http/token", "./internal/component/mp4", "./internal/component/sound", "./internal/overview",
-			"./sfu/bwe", "./sfu/codec", "./sfu/feedback", "./sfu/jsep", "./sfu/signal", "./sfu/vad",
-			"./sfu/internal/allocator", "./sfu/internal/pacer", "./sfu/internal/red", "./sfu/internal/svc",
+			// The detector finds nothing in tests that run in one goroutine, or that run the server as a program.
+			".", "./cmd/...", "./config", "./examples/...", "./proto", "./test/...", "./internal/testkit/...", "./node/etf",
+			"./cluster/internal/fishjam", "./cluster/internal/frames", "./cluster/internal/outbox", "./cluster/internal/placement",
+			"./http/internal/fields", "./http/internal/livekit/auth", "./http/token", "./internal/actor/racepatch", "./internal/clusterkey",
+			"./internal/component/mediafile", "./internal/component/mp4", "./internal/component/sound", "./internal/component/timeline",
+			"./internal/devmode", "./internal/envfile", "./internal/notification", "./internal/overview",
+			"./sfu/bwe", "./sfu/codec", "./sfu/feedback", "./sfu/jsep", "./sfu/signal", "./sfu/transcript", "./sfu/vad",
+			"./sfu/internal/allocator", "./sfu/internal/handover", "./sfu/internal/pacer", "./sfu/internal/red", "./sfu/internal/svc",
+			// These spend their time in ffmpeg, Elixir, load tests or simulated months.
+			"./cluster/internal/discovery", "./internal/cli", "./internal/component/roomvideo", "./internal/component/rtsp", "./internal/domain",
 		},
 		// The long forms of the first three would take hours under the detector.
 		except: []string{"./cluster/internal/replica", "./test/rest", "./test/e2e/mixed", "./deploy", "./release"},
-		// These fill a limit with megabytes, which is slow under the detector. The unit suite runs them.
-		without: "TestRoomsAreBounded|TestSlowPage|TestWebhooksBeyondTheOutboxAreSentFromTheLog|TestStrangerBodies|TestBodyLimit|TestOggSkipsDamage|TestBombs|TestBombIsDropped",
+		// These fill a limit with megabytes or simulate hours, which is slow under the detector. The unit suite runs them.
+		without: "TestRoomsAreBounded|TestWebhooksBeyondTheOutboxAreSentFromTheLog|TestStrangerBodies|TestBodyLimit|TestOggSkipsDamage|TestBombIsDropped|" +
+			"TestSimulation|TestRandomHistories|TestRefusalDelaysTheNextEventLittle|TestRefusedEventGetsAboutTwentyAttempts|TestOutagesLoseNothing|" +
+			"TestEveryVersionOfThePlaylist|TestComposedFileSpansThePublishers|TestNoEventIsLost|TestStream",
 		// Workspaces take no -modfile. Tests that run the go command themselves need go.work again, and no cgo.
 		flags: []string{"-p=3", "-parallel=4", "-race", "-modfile=race.mod", "-exec", "env GOWORK= CGO_ENABLED=0"},
 		// By default every test program sleeps for a second before it exits.
@@ -136,7 +142,7 @@ var suites = map[string]suite{
 		packages: []string{"./test/e2e/image"},
 	},
 	"deploy": {
-		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, module: "deploy",
+		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, beside: true, module: "deploy",
 		packages: []string{"./deploy"}, env: []string{"GOWORK=off"},
 	},
 	"packaging": {
