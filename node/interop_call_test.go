@@ -132,6 +132,7 @@ func TestInteropWeCallGenServer(t *testing.T) {
 	})
 }
 
+//fjord:soak a rare setup, with its own BEAM nodes
 func TestInteropWeAskSeveral(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		other := w.beam(t, "other")

@@ -11,6 +11,8 @@ import (
 
 // TestDeepCalls: whoever calls with a term that is nested deeper than a message may be is
 // told so, and does not wait for the time-out.
+//
+//fjord:soak a rare setup, with its own BEAM nodes
 func TestDeepCalls(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		w.n.Handle("echo", "echo", 1, func(_ context.Context, _ Caller, args []etf.Term) (etf.Term, error) { return args[0], nil })

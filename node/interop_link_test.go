@@ -27,6 +27,7 @@ func TestInteropPing(t *testing.T) {
 	})
 }
 
+//fjord:soak CI has this for whole clusters in test/interop
 func TestInteropWeDial(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		if made, err := w.n.Connect(short(t), w.b.Node); err != nil || !made {
@@ -82,6 +83,7 @@ func TestInteropHidden(t *testing.T) {
 	})
 }
 
+//fjord:soak CI has this for whole clusters in test/interop
 func TestInteropWrongCookie(t *testing.T) {
 	for _, otp := range testkit.OTPs(t) {
 		w := newWorld(t, otp, kind{host: "localhost"}, "-kernel", "net_setuptime", "2")
@@ -97,6 +99,7 @@ func TestInteropWrongCookie(t *testing.T) {
 	}
 }
 
+//fjord:soak CI has this for whole clusters in test/interop
 func TestInteropNameKinds(t *testing.T) {
 	for _, otp := range testkit.OTPs(t) {
 		w := newWorld(t, otp, kind{long: true, host: "127.0.0.1"})
@@ -108,6 +111,7 @@ func TestInteropNameKinds(t *testing.T) {
 	}
 }
 
+//fjord:soak CI has this for whole clusters in test/interop
 func TestInteropKill(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		heard := record(w.n)
@@ -128,6 +132,8 @@ func TestInteropKill(t *testing.T) {
 
 // TestInteropOwnRestart: our node ends without a farewell and comes back with a
 // new creation, while erl believes in the old connection or not any more.
+//
+//fjord:soak CI has this for whole clusters in test/interop
 func TestInteropOwnRestart(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		w.connect(t)
@@ -144,6 +150,8 @@ func TestInteropOwnRestart(t *testing.T) {
 }
 
 // TestInteropTicks: with a net_ticktime of 4 an idle link must live on.
+//
+//fjord:soak CI has this for whole clusters in test/interop
 func TestInteropTicks(t *testing.T) {
 	stay := 12 * time.Second
 	if testkit.Soak() {

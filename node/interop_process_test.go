@@ -49,6 +49,7 @@ func spawnEcho(t *testing.T, n *Node, name string) *Process {
 	return p
 }
 
+//fjord:soak CI has this for whole clusters in test/interop
 func TestInteropMonitorsAndLinks(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		w.connect(t)
@@ -111,6 +112,7 @@ const terms = `[a, '', 'ünï', 0, -1, 255, 256, -134217729, 1 bsl 59, 1 bsl 64,
 	#{}, #{a => 1, "k" => [2], #{} => #{}}, self(), make_ref(), fun lists:map/2, fun(X) -> X end, hd(erlang:ports()),
 	list_to_atom(lists:duplicate(255, $x)), binary:copy(<<7>>, 100000), list_to_tuple(lists:seq(1, 300))]`
 
+//fjord:soak CI has this for whole clusters in test/interop
 func TestInteropEchoOfTerms(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		handleSamples(w.n)
@@ -129,6 +131,8 @@ count(I, N) -> receive I -> count(I + 1, N); X when is_integer(X) -> {got, X, in
 `
 
 // TestInteropOrderAndLoad sends many numbered messages each way.
+//
+//fjord:soak load
 func TestInteropOrderAndLoad(t *testing.T) {
 	const count = 100_000
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
@@ -156,6 +160,8 @@ func TestInteropOrderAndLoad(t *testing.T) {
 }
 
 // TestInteropBigMessages sends binaries of 10 MB both ways.
+//
+//fjord:soak load
 func TestInteropBigMessages(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		handleSamples(w.n)
@@ -165,6 +171,8 @@ func TestInteropBigMessages(t *testing.T) {
 }
 
 // TestInteropMesh: what a Fishjam cluster of three sees of us.
+//
+//fjord:soak CI has this for whole clusters in test/interop
 func TestInteropMesh(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		other := w.beam(t, "other")

@@ -13,6 +13,8 @@ import (
 // TestSlowProcess: a real node sends 100,000 messages of 1 KB as fast as it can to a process
 // that reads late and slowly. None is lost and their order stays. What other processes of
 // that node send over the same link is there at once, as between BEAM nodes.
+//
+//fjord:soak load
 func TestSlowProcess(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		const count = 100_000

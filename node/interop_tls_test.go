@@ -160,6 +160,8 @@ func checkTLSCall(t *testing.T, n *Node, b *testkit.BEAM) {
 
 // TestInteropTLSVersions has BEAM nodes that speak one version only, and
 // options on the command line.
+//
+//fjord:soak a matrix of TLS settings, with a BEAM node for each
 func TestInteropTLSVersions(t *testing.T) {
 	t.Parallel()
 	for _, otp := range testkit.OTPs(t) {
@@ -196,6 +198,8 @@ func TestInteropTLSVersions(t *testing.T) {
 
 // TestInteropTLSMistakes: neither side lets a wrong certificate in, and ours
 // says why.
+//
+//fjord:soak a matrix of TLS settings, with a BEAM node for each
 func TestInteropTLSMistakes(t *testing.T) {
 	t.Parallel()
 	for _, otp := range testkit.OTPs(t) {
@@ -236,6 +240,8 @@ func TestInteropTLSMistakes(t *testing.T) {
 // TestInteropTLSNewKeys: erl renews the keys of a long link. With TLS 1.2 it
 // renegotiates, which works on links that we dialled (crypto/tls serves no
 // renegotiation on the others; it comes after 2^28 records).
+//
+//fjord:soak a matrix of TLS settings, with a BEAM node for each
 func TestInteropTLSNewKeys(t *testing.T) {
 	t.Parallel()
 	for _, otp := range testkit.OTPs(t) {

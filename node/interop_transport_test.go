@@ -16,6 +16,8 @@ import (
 )
 
 // TestInteropIPv6: nodes that speak inet6_tcp only, found over an EPMD on ::1.
+//
+//fjord:soak a rare setup, with its own BEAM nodes
 func TestInteropIPv6(t *testing.T) {
 	t.Parallel()
 	for _, otp := range testkit.OTPs(t) {
@@ -41,6 +43,8 @@ func TestInteropIPv6(t *testing.T) {
 
 // TestInteropWithoutEPMD: all nodes listen on one port, each on an address of
 // its own.
+//
+//fjord:soak a rare setup, with its own BEAM nodes
 func TestInteropWithoutEPMD(t *testing.T) {
 	t.Parallel()
 	for _, otp := range testkit.OTPs(t) {
@@ -113,6 +117,8 @@ func TestInteropNameless(t *testing.T) {
 }
 
 // TestInteropAskForName: erl names a node of ours.
+//
+//fjord:soak a rare setup, with its own BEAM nodes
 func TestInteropAskForName(t *testing.T) {
 	t.Parallel()
 	for _, otp := range testkit.OTPs(t) {
@@ -149,6 +155,8 @@ func TestInteropAskForName(t *testing.T) {
 }
 
 // TestInteropAllow: a node that is not allowed gets no link, whoever dials.
+//
+//fjord:soak a rare setup, with its own BEAM nodes
 func TestInteropAllow(t *testing.T) {
 	t.Parallel()
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
@@ -167,6 +175,8 @@ func TestInteropAllow(t *testing.T) {
 
 // TestInteropHiddenMesh: a hidden node of ours learns nobody and is learnt by
 // nobody through a third node, and a visible one is not told of it by global.
+//
+//fjord:soak a rare setup, with its own BEAM nodes
 func TestInteropHiddenMesh(t *testing.T) {
 	t.Parallel()
 	for _, otp := range testkit.OTPs(t) {
@@ -196,6 +206,8 @@ func TestInteropHiddenMesh(t *testing.T) {
 
 // TestInteropRounds: both sides dial at the same moment, a hundred times; each
 // round ends with exactly one link, which both believe in.
+//
+//fjord:soak load
 func TestInteropRounds(t *testing.T) {
 	t.Parallel()
 	const rounds = 100

@@ -18,6 +18,8 @@ import (
 
 // TestExamples builds the examples as somebody else's module that gets the library from a
 // git URL, and runs each beside Elixir.
+//
+//fjord:soak compiles the library again; CI has TestOutsideModule
 func TestExamples(t *testing.T) {
 	testkit.NeedTools(t, "elixir", "git")
 	commands := testkit.Doc(t, "examples/beam/README.md", "Go and Elixir", 4)

@@ -159,6 +159,8 @@ func TestInteropGroupsAndNames(t *testing.T) {
 
 // TestInteropSyncNodes: BEAM nodes whose kernel waits for this node come up,
 // whichever starts first.
+//
+//fjord:soak waits for the start of several BEAM nodes
 func TestInteropSyncNodes(t *testing.T) {
 	for _, kind := range []string{"sync_nodes_mandatory", "sync_nodes_optional"} {
 		t.Run(kind, func(t *testing.T) {

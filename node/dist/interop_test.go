@@ -193,6 +193,7 @@ func (l *runningLink) message(t *testing.T) etf.Term {
 	return s.Message
 }
 
+//fjord:soak CI tests whole nodes against the BEAM
 func TestBeam(t *testing.T) {
 	b := startBeam(t)
 	for name, flags := range map[string]Flags{
@@ -436,6 +437,8 @@ func beamAliasAndMonitor(t *testing.T, l *runningLink, from etf.Pid) {
 }
 
 // TestBeamHuge sends 100 MB each way; a small message and its answer pass.
+//
+//fjord:soak load
 func TestBeamHuge(t *testing.T) {
 	const size = 100_000_000
 	b := startBeam(t)
@@ -466,6 +469,7 @@ func TestBeamHuge(t *testing.T) {
 	}
 }
 
+//fjord:soak CI tests whole nodes against the BEAM
 func TestBeamTicks(t *testing.T) {
 	b := startBeam(t, "-kernel", "net_ticktime", "4")
 	l := b.connect(t, "tick@127.0.0.1", fullFlags, LinkOptions{TickTime: 4 * time.Second})
@@ -479,6 +483,7 @@ func TestBeamTicks(t *testing.T) {
 	}
 }
 
+//fjord:soak CI tests whole nodes against the BEAM
 func TestBeamCookie(t *testing.T) {
 	b := startBeam(t)
 	conn := b.dial(t)
@@ -503,6 +508,8 @@ func TestBeamCookie(t *testing.T) {
 }
 
 // TestBeamAlive connects a second time under the same name.
+//
+//fjord:soak CI tests whole nodes against the BEAM
 func TestBeamAlive(t *testing.T) {
 	b := startBeam(t)
 	first := b.connect(t, "twin@127.0.0.1", fullFlags, LinkOptions{})

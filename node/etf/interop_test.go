@@ -98,6 +98,8 @@ func check(t *testing.T, prop func(*rapid.T)) {
 
 // TestInteropOurs: terms made here come back from a real erl unchanged, print
 // and compare there as they do here.
+//
+//fjord:soak thousands of random terms; CI has TestTerms in test/interop
 func TestInteropOurs(t *testing.T) {
 	e := startErlang(t)
 	check(t, func(t *rapid.T) {
@@ -151,6 +153,8 @@ func hasLargeMap(t Term) bool {
 
 // TestInteropTheirs: terms made by erl are decoded, encoded again and equal
 // the originals there.
+//
+//fjord:soak thousands of random terms; CI has TestTerms in test/interop
 func TestInteropTheirs(t *testing.T) {
 	e := startErlang(t)
 	reply, err := e.ask('g', binary.BigEndian.AppendUint32(nil, interopChecks))
@@ -182,6 +186,8 @@ func TestInteropTheirs(t *testing.T) {
 }
 
 // TestInteropOrder: Compare agrees with erl.
+//
+//fjord:soak thousands of random terms; CI has TestTerms in test/interop
 func TestInteropOrder(t *testing.T) {
 	e := startErlang(t)
 	check(t, func(t *rapid.T) {

@@ -19,6 +19,8 @@ const tickTime = 4 * time.Second
 // TestInteropFreeze stops a BEAM node, then one of ours, for longer than the
 // net_ticktime, with SIGSTOP. The others lose it and stay together; when it goes on
 // and is dialled all are in sync again.
+//
+//fjord:soak many BEAM nodes; CI has joins, leaves and freezes in test/interop
 func TestInteropFreeze(t *testing.T) {
 	worlds(t, 3, func(t *testing.T, w *world, otps []testkit.OTP) {
 		ticks := func(o *node.Options) { o.NetTickTime = tickTime }

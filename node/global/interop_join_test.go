@@ -16,6 +16,8 @@ const syncLimit = 5 * time.Second
 
 // TestInteropJoin grows a cluster node by node, each through one member, and
 // checks after each join that all are in sync, then names and locks both ways.
+//
+//fjord:soak many BEAM nodes; CI has joins, leaves and freezes in test/interop
 func TestInteropJoin(t *testing.T) {
 	worlds(t, 3, func(t *testing.T, w *world, otps []testkit.OTP) {
 		g1 := w.ours("g1@localhost")

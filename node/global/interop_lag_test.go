@@ -15,6 +15,8 @@ import (
 // to those before. Both are in sync soon all the same, where two BEAM nodes never are.
 // Not so with OTP 23, which mixes its own sessions up: its locker then waits a minute
 // for a nodeup, whatever the other node does.
+//
+//fjord:soak repeats a rare fault, with many BEAM nodes
 func TestInteropLag(t *testing.T) {
 	for _, otp := range testkit.OTPs(t) {
 		if otp.Release < "25" {

@@ -41,6 +41,8 @@ func (w *world) names2() []string {
 
 // TestInteropKill kills a node of ours that holds a lock, frozen before, and a
 // BEAM node; both come back.
+//
+//fjord:soak many BEAM nodes; CI has joins, leaves and freezes in test/interop
 func TestInteropKill(t *testing.T) {
 	worlds(t, 3, func(t *testing.T, w *world, otps []testkit.OTP) {
 		w.cluster(otps)
@@ -88,6 +90,8 @@ func TestInteropKill(t *testing.T) {
 // TestInteropDisconnect lets a BEAM node disconnect from one of ours, and from
 // another BEAM node. Those that are not concerned stay together, and after our
 // dialling again all are in sync.
+//
+//fjord:soak many BEAM nodes; CI has joins, leaves and freezes in test/interop
 func TestInteropDisconnect(t *testing.T) {
 	worlds(t, 4, func(t *testing.T, w *world, otps []testkit.OTP) {
 		w.cluster(otps)
@@ -147,6 +151,8 @@ func (w *world) together(without ...string) {
 
 // TestInteropLeave stops nodes of ours gracefully: the others keep their mesh, and
 // no line about overlapping partitions names another node.
+//
+//fjord:soak many BEAM nodes; CI has joins, leaves and freezes in test/interop
 func TestInteropLeave(t *testing.T) {
 	worlds(t, 3, func(t *testing.T, w *world, otps []testkit.OTP) {
 		one, two := w.cluster(otps)

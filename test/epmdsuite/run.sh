@@ -1,12 +1,13 @@
 #!/bin/sh
 # Runs OTP's own test suite of the port mapper, epmd_SUITE, against a program.
 #
-#   run.sh EXECUTABLE
+#   run.sh EXECUTABLE [CASE...]
 #
 # EXECUTABLE must be named epmd, or be a program that is an epmd when it is
 # called by that name. The last line is "epmd_SUITE: N ok, N failed, N skipped";
 # the exit status is 0 for 31 ok, 0 failed, 2 skipped (those two need a second
 # host), else 1. It takes about five minutes and the TCP ports 2243 and 22430.
+# With the names of cases it runs only those, and all must pass.
 #
 # The suite runs with one change: after it starts epmd, it waits until epmd
 # listens. Two starts may exceed the suite's own limit of 1.5 s; a third fails.
@@ -58,9 +59,14 @@ clean() {
     rm -rf "$work"
 }
 
-[ $# -eq 1 ] || fail "usage: run.sh EXECUTABLE"
+[ $# -ge 1 ] || fail "usage: run.sh EXECUTABLE [CASE...]"
 [ -x "$1" ] || fail "$1 is not an executable"
 program=$(cd "$(dirname "$1")" && pwd)/$(basename "$1")
+shift
+if [ $# -gt 0 ]; then
+    want="$# ok, 0 failed, "
+    set -- -case "$@"
+fi
 command -v ct_run >/dev/null || fail "ct_run is missing (Debian package erlang-common-test)"
 fetch
 
@@ -76,7 +82,7 @@ erlc -o "$work/suite" "$here/ts_install_cth.erl"
 
 status=0
 EPMD_UNDER_TEST=$work/bin ERL_EPMD_PORT=$private ct_run -noshell -pa "$work/suite" \
-    -dir "$work/suite" -suite epmd_SUITE -logdir "${EPMD_SUITE_LOGS:-$work/logs}" \
+    -dir "$work/suite" -suite epmd_SUITE "$@" -logdir "${EPMD_SUITE_LOGS:-$work/logs}" \
     >"$work/output" 2>&1 || status=$?
 summary=$(sed -n 's/.*TEST COMPLETE, \([0-9]* ok, [0-9]* failed\)\(, \([0-9]* skipped\)\)\{0,1\}.*/\1, \3/p' \
     "$work/output" | tail -n 1)

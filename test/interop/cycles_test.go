@@ -21,6 +21,8 @@ import (
 // TestCycles lets a BEAM node connect and disconnect many times, with calls, names
 // and groups each time: our goroutines, files and memory are then as before. It runs
 // alone, since it measures this process.
+//
+//fjord:soak load
 func TestCycles(t *testing.T) {
 	cycles := 12
 	if testkit.Soak() {

@@ -130,6 +130,8 @@ func compressedLists(t *testing.T, n int) []byte {
 // TestSmallMessagesStaySmall: what a member sends that is small on the wire and large in
 // memory costs the program little, whoever it is for, and its link goes on. The program's
 // peak of memory is the kernel's figure.
+//
+//fjord:soak load
 func TestSmallMessagesStaySmall(t *testing.T) {
 	p := newPair(t, testkit.OTPs(t)[0], bothKinds()[0])
 	m := join(t, p)
@@ -165,6 +167,8 @@ func TestSmallMessagesStaySmall(t *testing.T) {
 
 // TestMemberThatDoesNotRead: a member that asks without end and reads no answer costs
 // neither memory without end nor the others their answers.
+//
+//fjord:soak load
 func TestMemberThatDoesNotRead(t *testing.T) {
 	p := newPair(t, testkit.OTPs(t)[0], bothKinds()[0])
 	b := p.connect(t)

@@ -61,6 +61,8 @@ func TestTransitiveConnect(t *testing.T) {
 
 // TestDisconnectNode lets a BEAM node cut off a Fjord node, and another BEAM node.
 // Those that are not concerned stay together, and all are one again afterwards.
+//
+//fjord:soak a rare setup, with several BEAM nodes
 func TestDisconnectNode(t *testing.T) {
 	parallel(t, 3, func(t *testing.T, w *world) {
 		w.cluster(t)
@@ -155,6 +157,8 @@ const (
 
 // TestNoFlaps: with overlapping partitions prevented, as is the default since OTP
 // 25, a quiet cluster and a busy one keep every link.
+//
+//fjord:soak waits for a timeout
 func TestNoFlaps(t *testing.T) {
 	parallel(t, 2, func(t *testing.T, w *world) {
 		w.tick = 4

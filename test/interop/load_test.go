@@ -12,6 +12,8 @@ import (
 
 // TestBigMessages sends binaries of 10 MB and 100 MB there and back. Calls go on
 // meanwhile, over the same link.
+//
+//fjord:soak load
 func TestBigMessages(t *testing.T) {
 	parallel(t, 2, func(t *testing.T, w *world) {
 		w.tick = 4 // no tick may be held up
@@ -51,6 +53,8 @@ func (w *world) big(t *testing.T, b *testkit.BEAM, megabytes int) {
 
 // TestManyMessages: 100,000 small messages arrive in order and whole, both ways
 // and from all at once.
+//
+//fjord:soak load
 func TestManyMessages(t *testing.T) {
 	const count = 100_000
 	parallel(t, 2, func(t *testing.T, w *world) {

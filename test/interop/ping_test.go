@@ -42,6 +42,7 @@ func TestFjordDialsShell(t *testing.T) {
 	}
 }
 
+//fjord:soak CI has TestWrongCookie
 func TestWrongCookieOfTheShell(t *testing.T) {
 	p := newPair(t, testkit.OTPs(t)[0], bothKinds()[0])
 	b := p.erl(t, "erl")
@@ -51,6 +52,8 @@ func TestWrongCookieOfTheShell(t *testing.T) {
 }
 
 // Three BEAMs of which Fjord lists one: it learns and dials the others.
+//
+//fjord:soak CI has TestTransitiveConnect
 func TestFjordLearnsTheNodesOfABEAM(t *testing.T) {
 	p := newPair(t, testkit.OTPs(t)[0], bothKinds()[0], "FJ_DIST_NODES", "b1@localhost")
 	b1, b2, b3 := p.erl(t, "b1"), p.erl(t, "b2"), p.erl(t, "b3")

@@ -14,6 +14,8 @@ import (
 // TestApartNodes: a BEAM node with connect_all false, a hidden one and one without
 // a name meet a Fjord node beside a cluster. They can use it, and the cluster
 // neither meets them nor waits for them.
+//
+//fjord:soak a rare setup, with several BEAM nodes
 func TestApartNodes(t *testing.T) {
 	parallel(t, 1, func(t *testing.T, w *world) {
 		f := w.fjord(t, "f1@localhost")
@@ -69,6 +71,8 @@ func uses(t *testing.T, b *testkit.BEAM, name string) {
 
 // TestAllow: a BEAM node that lets in only some nodes refuses the others, which say
 // why and harm nobody.
+//
+//fjord:soak a rare setup, with several BEAM nodes
 func TestAllow(t *testing.T) {
 	parallel(t, 1, func(t *testing.T, w *world) {
 		b := w.beam(t)
@@ -87,6 +91,8 @@ func TestAllow(t *testing.T) {
 
 // TestCookieChange: links outlive a change of the cookie, new ones need the same on
 // both sides; a BEAM node may have one for each node.
+//
+//fjord:soak a rare setup, with several BEAM nodes
 func TestCookieChange(t *testing.T) {
 	parallel(t, 1, func(t *testing.T, w *world) {
 		b := w.beam(t)
@@ -106,6 +112,8 @@ func TestCookieChange(t *testing.T) {
 
 // TestRestartAtOnce: a BEAM node ends and comes again at once, and so does a Fjord
 // node, many times, before anybody has noticed; a name of the last life is nobody's.
+//
+//fjord:soak load
 func TestRestartAtOnce(t *testing.T) {
 	times := 1
 	if testkit.Soak() {
@@ -128,6 +136,8 @@ func TestRestartAtOnce(t *testing.T) {
 
 // TestRename: a BEAM process stops distribution and starts it under another name:
 // the Fjord node loses the one and meets the other, whose global names live on.
+//
+//fjord:soak a rare setup, with several BEAM nodes
 func TestRename(t *testing.T) {
 	parallel(t, 1, func(t *testing.T, w *world) {
 		f := w.fjord(t, "f1@localhost")

@@ -36,6 +36,8 @@ func configFile(t *testing.T, otp testkit.OTP, text string) string {
 
 // TestSyncNodes: BEAM nodes whose configuration lists Fjord nodes come up within
 // its time-out, whichever starts first, and Fjord's own wait for nodes does as theirs.
+//
+//fjord:soak a rare setup, with several BEAM nodes
 func TestSyncNodes(t *testing.T) {
 	for _, kind := range []string{"sync_nodes_mandatory", "sync_nodes_optional"} {
 		t.Run(kind, func(t *testing.T) {
@@ -72,6 +74,8 @@ func TestSyncNodes(t *testing.T) {
 
 // TestSyncNodesInVain: what BEAM nodes do without the nodes they wait for does not
 // change by Fjord nodes that are there.
+//
+//fjord:soak waits for a timeout
 func TestSyncNodesInVain(t *testing.T) {
 	parallel(t, 1, func(t *testing.T, w *world) {
 		f := w.fjord(t, "f1@localhost")

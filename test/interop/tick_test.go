@@ -25,6 +25,8 @@ func TestTicks(t *testing.T) {
 }
 
 // A shell that is stopped is given up after the tick time.
+//
+//fjord:soak waits for a timeout
 func TestSilentShell(t *testing.T) {
 	p := newPair(t, testkit.OTPs(t)[0], bothKinds()[0], "FJ_DIST_NET_TICKTIME", "4")
 	b := p.connect(t)

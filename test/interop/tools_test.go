@@ -31,6 +31,8 @@ func (w *world) tool(t *testing.T, args ...string) (status int, stdout, stderr s
 }
 
 // TestTools: names, ping, nodes and rpc against real nodes, which hardly notice.
+//
+//fjord:soak CI has TestInteropTools in internal/cli
 func TestTools(t *testing.T) {
 	parallel(t, 2, func(t *testing.T, w *world) {
 		w.cluster(t)

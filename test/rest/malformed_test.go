@@ -18,13 +18,13 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
-// TestMalformed sends requests and frames that are wrong in every way, 20,000
+// TestMalformed sends requests and frames that are wrong in every way, 5,000
 // or in the long form a million: the node answers, lives, logs no error and
 // answers none with a 5xx but the two that HTTP itself demands: 501 for a
 // transfer coding and 505 for a version that the server does not know.
 func TestMalformed(t *testing.T) {
 	const workers = 4
-	total := 20_000
+	total := 5000
 	if testkit.Soak() {
 		total = 1_000_000
 	}

@@ -229,6 +229,8 @@ func TestMetadataRefused(t *testing.T) {
 
 // TestFloodMemory: peers that send the largest media events as fast as they can take a few
 // megabytes each.
+//
+//fjord:soak load
 func TestFloodMemory(t *testing.T) {
 	t.Parallel()
 	const peers, events, mayMB = 6, 50, 200

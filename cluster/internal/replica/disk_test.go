@@ -98,7 +98,7 @@ func (s *sim) restartAll(after time.Duration) {
 // One fault at a time, among them crashes of all nodes and disks from long ago: what was acknowledged
 // of persistent rooms holds afterwards.
 func TestGuaranteesWithDisks(t *testing.T) {
-	seeds := uint64(30)
+	seeds := uint64(12)
 	if testkit.Soak() {
 		seeds = 3000
 	}

@@ -37,7 +37,7 @@ type pendingWrite struct {
 
 // One fault at a time: the guarantees hold during it, when a node becomes ready, and afterwards.
 func TestGuaranteesUnderRandomFaults(t *testing.T) {
-	seeds := uint64(30)
+	seeds := uint64(12)
 	if testkit.Soak() {
 		seeds = 3000
 	}

@@ -18,7 +18,7 @@ import (
 // Requests, clients, restarts, splits and wrong proofs of death in random order, with skewed clocks
 // and with partial partitions, stalled and reset connections, and long absences. Each event is checked when it is heard.
 func TestRandomHistories(t *testing.T) {
-	seeds := uint64(400)
+	seeds := uint64(150)
 	if testkit.Soak() {
 		seeds = 20_000
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/eventlog"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/room"
 )
@@ -423,8 +424,11 @@ func TestOperatorRetriesRefusedEvents(t *testing.T) {
 
 // A selective receiver has one outage of a random kind, and the node may restart during it.
 func TestRandomHistories(t *testing.T) {
-	random := seed.Rand(t)
-	for range 100 {
+	random, histories := seed.Rand(t), 25
+	if testkit.Soak() {
+		histories = 1000
+	}
+	for range histories {
 		simulate(t, eventlog.Options{}, func(t *testing.T, s *simulated) {
 			s.setup = setup{random.IntN(2) == 0, random.IntN(2) == 0, random.IntN(3) == 0}
 			s.latency = 20 * time.Millisecond

@@ -13,6 +13,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/seatlab"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 )
@@ -164,7 +165,11 @@ func (s *simulation) inSync(o outcome) {
 }
 
 func TestAnyFrameRateAndDelay(t *testing.T) {
-	for _, fps := range []float64{0.2, 0.5, 1, 1.9, 3, 5, 7.5, 12, 15, 24, 29.97, 30, 60} {
+	rates := []float64{0.2, 0.5, 1.9, 7.5, 29.97, 60}
+	if testkit.Soak() {
+		rates = append(rates, 1, 3, 5, 12, 15, 24, 30)
+	}
+	for _, fps := range rates {
 		for _, late := range []time.Duration{-time.Second, 20 * time.Millisecond, 1500 * time.Millisecond} {
 			t.Run(fmt.Sprint(fps, " fps, ", late), func(t *testing.T) {
 				s := simulate(t)
@@ -188,7 +193,11 @@ func TestAnyFrameRateAndDelay(t *testing.T) {
 func TestIrregularVideo(t *testing.T) {
 	random := seed.Rand(t)
 	between := func(from, to time.Duration) time.Duration { return from + time.Duration(random.Int64N(int64(to-from))) }
-	for range 12 {
+	streams := 5
+	if testkit.Soak() {
+		streams = 100
+	}
+	for range streams {
 		s := simulate(t)
 		for at := time.Second; at < 2*time.Minute; {
 			interval, late, obeys := between(16*time.Millisecond, 17*time.Millisecond<<random.IntN(10)), between(-time.Second, 1500*time.Millisecond), random.IntN(3) > 0

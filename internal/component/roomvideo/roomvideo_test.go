@@ -49,6 +49,8 @@ func TestVideoNeverBlanks(t *testing.T) {
 }
 
 // TestEveryCodecFromItsOnlyKeyframe: no camera answers a request for another one.
+//
+//fjord:soak encodes and decodes five codecs in real time
 func TestEveryCodecFromItsOnlyKeyframe(t *testing.T) {
 	t.Parallel()
 	room := seatlab.NewRoom(t)
@@ -61,6 +63,7 @@ func TestEveryCodecFromItsOnlyKeyframe(t *testing.T) {
 	out.awaitColors("red", "blue", "lime", "yellow", "white")
 }
 
+//fjord:soak runs 17 decoders
 func TestScreenAfterSixteenCameras(t *testing.T) {
 	t.Parallel()
 	room, red := seatlab.NewRoom(t), clip(t, "H264", "red", 900)

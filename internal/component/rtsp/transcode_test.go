@@ -8,6 +8,7 @@ import (
 	"github.com/bluenviron/gortsplib/v5/pkg/format"
 
 	"github.com/fjord-media/fjord/internal/component/ffmpeg"
+	"github.com/fjord-media/fjord/internal/testkit"
 	mock "github.com/fjord-media/fjord/internal/testkit/camera"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
@@ -38,6 +39,9 @@ func TestTranscodedVideo(t *testing.T) {
 			return m.Serve(t), 90000 / mock.FrameRate
 		}, "turn off intra refresh"},
 	} {
+		if !testkit.Soak() && slices.Contains([]string{"H.265", "MPEG-4", "10 bits"}, name) {
+			continue // the short form has one case for each remedy
+		}
 		run(name, func(t *testing.T) {
 			uri, step := c.start(t)
 			without, k := watch(t, Kind{}, uri, nil), withFFmpeg(1)
@@ -122,6 +126,9 @@ func TestAudio(t *testing.T) {
 		"5.1":   {mock.Options{Sound: "aac", Encoding: []string{"-ac", "6"}}, true},
 		"LATM":  {mock.Options{Sound: "aac", Encoding: []string{"-rtpflags", "latm"}}, false},
 	} {
+		if !testkit.Soak() && c.transcoded && name != "MP3" && name != "5.1" {
+			continue // the short form has one codec and one channel layout that need ffmpeg
+		}
 		run(name, func(t *testing.T) {
 			l := watch(t, withFFmpeg(1), mock.Start(t, c.Options).URL(), nil)
 			l.hears()

@@ -9,6 +9,8 @@ import (
 )
 
 // TestRegions checks results and no durations, so that it can run on a busy machine.
+//
+//fjord:soak many nodes on emulated links
 func TestRegions(t *testing.T) {
 	for _, mode := range []string{"spanning", "transparent"} {
 		t.Run(mode, func(t *testing.T) { runScenario(t, "guide", "MODE="+mode, "LIMIT=180") })

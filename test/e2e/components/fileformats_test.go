@@ -168,6 +168,8 @@ func unknownClusterSizes(data []byte) []byte {
 }
 
 // TestFileFormats: files that need no ffmpeg play whole, at their own rate and in sync.
+//
+//fjord:soak a matrix of file formats
 func TestFileFormats(t *testing.T) {
 	t.Parallel()
 	video, tone := numberedVideo("25", clipSeconds), lateTone(48000, clipSeconds)
@@ -212,6 +214,8 @@ func TestFileFormats(t *testing.T) {
 
 // TestFileTranscoding: a file that browsers cannot play is transcoded. Without ffmpeg it is
 // refused with a command, whose result plays without ffmpeg.
+//
+//fjord:soak a matrix of file formats
 func TestFileTranscoding(t *testing.T) {
 	t.Parallel()
 	video, tone := numberedVideo("25", clipSeconds), lateTone(48000, clipSeconds)

@@ -20,6 +20,8 @@ import (
 
 // TestChat is the tutorial of examples/chat in containers: two nodes, one is
 // killed and comes again, a third is added while they run.
+//
+//fjord:soak builds an image of its own; CI has TestDocsChat
 func TestChat(t *testing.T) {
 	d := testkit.StartDocker(t)
 	buildChat(t, d)

@@ -16,6 +16,8 @@ import (
 
 // The manual's Compose file for FJ_DOMAIN. The container gets no network from Docker, and is
 // then connected to the lab's, so it can reach no other CA. Its replacement reuses the certificate.
+//
+//fjord:soak CI has TestDomainFromTheREADME and TestOneServer
 func TestDomain(t *testing.T) {
 	const url = "https://call.example.com"
 	d, lab, dir := testkit.StartDocker(t), acmelab.New(t, acmelab.Options{}), acmelab.OpenDir(t)

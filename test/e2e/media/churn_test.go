@@ -31,6 +31,8 @@ const (
 // TestChurn: peers come and go fifty times a second, directly and through TURN
 // over UDP and TCP, at every stage of their negotiation; those who stay keep
 // seeing each other, and nothing is left over.
+//
+//fjord:soak load
 func TestChurn(t *testing.T) {
 	n := start(t)
 	goroutines, descriptors := n.gauge(t, "go_goroutines"), n.descriptors(t)

@@ -78,6 +78,8 @@ type crowdRoom struct {
 // whom get what the others of the room send, at the same time; then all is
 // given back. While rooms fill, those that are full are quiet: the
 // clients take more of the machine than the node does.
+//
+//fjord:soak load
 func TestManyRooms(t *testing.T) {
 	n := start(t)
 	goroutines, descriptors := n.gauge(t, "go_goroutines"), n.descriptors(t)

@@ -42,6 +42,8 @@ func made(t *testing.T) string {
 }
 
 // TestSameBytes makes the release again, from a source archive in another folder.
+//
+//fjord:soak makes a second release
 func TestSameBytes(t *testing.T) {
 	first, archive, again := made(t), t.TempDir(), filepath.Join(t.TempDir(), "dist")
 	command(t, filepath.Join(shared, "clone"), "sh", "-c", `git archive HEAD | tar -x -C "$0"`, archive)
