@@ -42,10 +42,10 @@ run: build ## run one node in development mode (port 5002, loopback only)
 test: ## all unit tests and short passes of the other suites: at most 5 minutes on two cores
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory build
-	@$(SUITES) -quick unit e2e mixed netns interop media components browser
+	@$(SUITES) -quick unit simulated e2e mixed netns interop media components browser
 
 verify: deps build ## all that make test leaves out: about 22 minutes on two cores
-	@$(SUITES) -rest deploy packaging release image epmdsuite e2e mixed netns kubernetes interop backends media components browser
+	@$(SUITES) -rest simulated deploy packaging release image epmdsuite e2e mixed netns kubernetes interop backends media components browser
 
 race: build ## unit tests under the race detector, with Ergo's cron race mended in a copy
 	scripts/race.sh
@@ -90,7 +90,7 @@ compat-pin: build ## add what is new to the lists that make compat checks, under
 	$(GO) test -tags $(TAGS),e2e -count=1 -skip TestBackendConclusions ./test/compat -pin "$(VERSION)"
 
 # TestNoTestIsLost reads these lists, and those of test, verify and compat.
-SOAK_PLAIN  := $(addprefix soak-,unit replica rest compat clients epmdsuite backends deploy packaging kubernetes release)
+SOAK_PLAIN  := $(addprefix soak-,unit simulated cluster-real replica rest compat clients epmdsuite backends deploy packaging kubernetes release)
 SOAK_SUITES := $(addprefix soak-,interop mixed netns e2e image media components browser)
 SOAK_PARTS  := $(SOAK_PLAIN) $(SOAK_SUITES) soak-race
 .PHONY: $(SOAK_PARTS) deps-soak list-soak
@@ -113,7 +113,7 @@ $(SOAK_SUITES): soak-%: deps build
 soak-race: deps build
 	FJORD_SOAK=1 scripts/race.sh
 
-soak-unit soak-clients soak-epmdsuite soak-backends soak-deploy soak-release: deps
+soak-unit soak-simulated soak-cluster-real soak-clients soak-epmdsuite soak-backends soak-deploy soak-release: deps
 
 soak-kubernetes: deps-soak ## the part of make soak that tests the Helm chart on a Kubernetes API server (needs root)
 

@@ -42,7 +42,7 @@ var suites = map[string]suite{
 		ownSoak:  []string{"./cluster/internal/replica", "./test/rest"},
 	},
 	"simulated": {
-		what: "whole clusters on simulated time", timeout: "20m",
+		what: "whole clusters on simulated time", timeout: "20m", beside: true,
 		quick:    "TestRestartsMoveTheCall|TestClusterReturnsFromItsDisks|TestDeletionsOutlastAnAbsence",
 		packages: []string{"./test/e2e/mixed"},
 	},
