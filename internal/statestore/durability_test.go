@@ -1,0 +1,84 @@
+package statestore
+
+import (
+	"context"
+	"errors"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A killed process leaves its writes in the page cache, so only a power loss would show these options.
+func TestCommitsAreSynced(t *testing.T) {
+	s := open(t, t.TempDir(), "", 1)
+	if s.db.NoSync || s.db.NoGrowSync {
+		t.Errorf("NoSync = %t, NoGrowSync = %t", s.db.NoSync, s.db.NoGrowSync)
+	}
+	must(t, s.Close(t.Context()))
+}
+
+// holdCommits makes each commit wait for its result. It reaches the disk only with nil.
+func holdCommits(s *Store) chan<- error {
+	results, commit := make(chan error), s.commit
+	s.commit = func(b batch) error {
+		if err := <-results; err != nil {
+			return err
+		}
+		return commit(b)
+	}
+	return results
+}
+
+func TestLatestWriteWinsThroughAFailedCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir(), "", 1)
+		reads := func(when, group, want string) {
+			t.Helper()
+			synctest.Wait()
+			if got, err := s.Get(Rooms, group, ""); string(got) != want || err != nil {
+				t.Errorf("%s: %q (%v), want %q", when, got, err, want)
+			}
+		}
+		s.Put(Rooms, "dropped", "", []byte("stored"))
+		must(t, s.Flush(t.Context()))
+		results := holdCommits(s)
+		s.Put(Rooms, "a", "", []byte("old"))
+		reads("during a commit", "a", "old")
+		s.Put(Rooms, "a", "", []byte("new"))
+		s.Drop(Rooms, "dropped")
+		reads("behind a commit", "a", "new")
+		reads("behind a commit", "dropped", "")
+		results <- syscall.EIO
+		reads("after a failure", "a", "new")
+		if err := s.Err(); !errors.Is(err, syscall.EIO) {
+			t.Errorf("the store reports %v", err)
+		}
+
+		s.Put(Rooms, "late", "", []byte("queued during the retry"))
+		close(results)
+		synctest.Wait()
+		if got := contents(t, s); len(got) != 2 || got["a/"] != "new" || got["late/"] == "" {
+			t.Errorf("on disk: %v", got)
+		}
+		must(t, s.Close(t.Context()))
+	})
+}
+
+func TestUnfinishedWritesAreNotAcknowledged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir(), "", 1)
+		results := holdCommits(s)
+		s.Put(Rooms, "a", "", []byte("1"))
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		if err := s.Await(ctx, Rooms, "a"); !errors.Is(err, ErrNotStored) {
+			t.Errorf("after the caller's deadline: %v", err)
+		}
+		time.AfterFunc(time.Millisecond, func() { results <- syscall.EIO })
+		if err := s.Close(t.Context()); !errors.Is(err, ErrNotStored) {
+			t.Errorf("a stop that loses a write: %v", err)
+		}
+	})
+}
