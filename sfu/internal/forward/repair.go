@@ -175,6 +175,11 @@ func (d *downTrack) pad(bytes int) {
 	out := transport.NewBatch(d.track.Kind() == Video)
 	defer out.Release()
 	out.Aim(route)
+	d.writePadding(bytes, out)
+}
+
+// writePadding protects the packets of pad into the batch.
+func (d *downTrack) writePadding(bytes int, out *transport.Batch) {
 	var padding [paddingSize]byte
 	padding[paddingSize-1] = paddingSize
 	d.mu.Lock()

@@ -1,0 +1,80 @@
+package livekit
+
+import (
+	"slices"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	lk "github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+)
+
+func (c *client) call() *call { return c.Session.Client.(*call) }
+
+// forwards returns what the room gets of a data packet.
+func (c *client) forwards(user *lkpb.UserPacket) []dialect.Packet {
+	before := len(c.Session.Packets())
+	packet, _ := proto.Marshal(&lkpb.DataPacket{Value: &lkpb.DataPacket_User{User: user}})
+	c.call().data.receive(lossyLabel, packet)
+	return c.Session.Packets()[before:]
+}
+
+func TestDataFollowsThePermission(t *testing.T) {
+	c := newClient(t, everything())
+	if got := c.forwards(&lkpb.UserPacket{DestinationSids: []string{"PA_gone"}}); len(got) != 0 {
+		t.Errorf("a packet for a participant that has left goes to all: %v", got)
+	}
+	if got := c.forwards(&lkpb.UserPacket{}); len(got) != 1 {
+		t.Fatalf("with the permission: %v", got)
+	}
+	c.room(dialect.PermissionsChanged{})
+	if got := c.forwards(&lkpb.UserPacket{}); len(got) != 0 {
+		t.Errorf("without the permission: %v", got)
+	}
+}
+
+// The signaling node signs a refresh token for each profile.
+func TestBackendsRestrictionReachesTheRefreshToken(t *testing.T) {
+	c, restricted := newClient(t, everything()), everything()
+	var latest *lk.Profile
+	c.socket.Attach(func(frame []byte) {
+		if out, _ := lk.DecodeOutbound(frame); out.Profile != nil {
+			latest = out.Profile
+		}
+	})
+	c.frame(lk.EncodeHello(lk.Hello{Profile: c.hello.Profile, Permission: everything(), Continues: true}))
+	restricted.CanUpdateMetadata = false
+	c.room(dialect.Packet{Control: true, Payload: lk.Command{Update: &lkpb.UpdateParticipantRequest{Permission: restricted}}.Encode()})
+	if latest == nil || !proto.Equal(latest.Permission, restricted) {
+		t.Errorf("%+v", latest)
+	}
+}
+
+func TestHiddenParticipantIsNeitherNamedNorCounted(t *testing.T) {
+	c := newClient(t, everything())
+	c.room(dialect.EndpointUpdated{Endpoint: dialect.EndpointInfo{ID: me, Identity: dialect.Identity{Subject: "ana", Hidden: true}}})
+	var packet lkpb.DataPacket
+	if err := proto.Unmarshal(c.forwards(&lkpb.UserPacket{})[0].Payload, &packet); err != nil || packet.ParticipantIdentity+packet.ParticipantSid != "" {
+		t.Errorf("%v, %v", &packet, err)
+	}
+	if count := c.call().roster.describeRoom().NumParticipants; count != 0 {
+		t.Errorf("%d participants", count)
+	}
+}
+
+func TestPublisherChoosesItsAudience(t *testing.T) {
+	c, track := newClient(t, everything()), &publication{Info: &lkpb.TrackInfo{Sid: "TR_a"}}
+	c.say(`subscription_permission {
+		track_permissions {participant_identity: "ana" all_tracks: true}
+		track_permissions {participant_identity: "ben" track_sids: "TR_a"}
+		track_permissions {participant_identity: "cleo" track_sids: "TR_b"}}`)
+	if got := c.call().publications.audience(track); got == nil || !slices.Equal(got.Names, []string{"ana", "ben"}) {
+		t.Errorf("%+v", got)
+	}
+	c.say(`subscription_permission {all_participants: true}`)
+	if got := c.call().publications.audience(track); got != nil {
+		t.Errorf("%+v, want no restriction", got)
+	}
+}
