@@ -39,7 +39,9 @@ func startService(t testing.TB, self replica.Node, post func(string, []byte) err
 	must(err)
 	system, err := actor.Start(context.Background(), "test", nil)
 	must(err)
-	local, group := room.NewLocal(room.LocalOptions{System: system}), run.NewGroup(context.Background(), "test", log)
+	var s *Service
+	local := room.NewLocal(room.LocalOptions{System: system, Media: room.AdaptSFU(engine, log), Events: func(e room.Event) { s.Event(e) }})
+	group := run.NewGroup(context.Background(), "test", log)
 	_, err = system.Supervise(local.SupervisorSpec())
 	must(err)
 	t.Cleanup(func() {
@@ -48,7 +50,7 @@ func startService(t testing.TB, self replica.Node, post func(string, []byte) err
 		must(system.Stop(context.Background()))
 		must(engine.Close())
 	})
-	s, err := New(Options{
+	s, err = New(Options{
 		Self: self, Local: local, Members: membership.NewRegistry(0), Relay: engine.NewRelay(), Webhooks: stuckWebhooks{}, Post: post, Group: group, Logger: log,
 		Explored: func() bool { return true }, Moved: func(string, []room.ID) {}, Notify: func(replica.Notification) {},
 		Cordoned: func(string) bool { return false },

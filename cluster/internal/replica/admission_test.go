@@ -1,0 +1,186 @@
+package replica
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/room"
+)
+
+// lobby is the room r0 on two nodes. Each request goes to the other node than the one before.
+type lobby struct {
+	*sim
+	t     *testing.T
+	turns int
+}
+
+func newLobby(t *testing.T, cfg room.Config) *lobby {
+	l := &lobby{sim: newSim(t, 2), t: t}
+	cfg.RoomID = "r0"
+	wantError(t, l.next().Create(cfg), nil)
+	return l
+}
+
+func (l *lobby) next() *simNode {
+	l.flush()
+	l.now = l.now.Add(10 * time.Millisecond)
+	l.turns++
+	return l.nodes[l.turns%2]
+}
+
+func (l *lobby) adds(id string, cfg room.PeerConfig, want error) room.Peer {
+	l.t.Helper()
+	p, err := l.next().AddPeer("r0", id, cfg)
+	wantError(l.t, err, want)
+	return p
+}
+
+func (l *lobby) token(subject string, step admit.Step) room.PeerConfig {
+	l.now = l.now.Add(10 * time.Millisecond)
+	return room.PeerConfig{Identity: room.Identity{Subject: subject}, Issued: l.now.UnixMilli(), Step: step}
+}
+
+func (l *lobby) record(id string) *Peer {
+	l.t.Helper()
+	p, err := l.next().Peer("r0", id)
+	wantError(l.t, err, nil)
+	return &p
+}
+
+func TestWhoKeepsItsPlaceInAFullRoom(t *testing.T) {
+	l := newLobby(t, room.Config{MaxPeers: new(1)})
+	owner := l.nodes[0] // only the node that has admitted a peer holds its place
+	adds := func(subject string, want error) {
+		t.Helper()
+		l.flush()
+		_, err := owner.AddPeer("r0", subject, l.token(subject, admit.Connect))
+		wantError(t, err, want)
+	}
+	for range 2 { // as a new peer, and as a known one
+		adds("ana", nil)
+		adds("ben", room.ErrPeerLimit)
+		l.now = l.now.Add(admit.Hold)
+	}
+	adds("ben", nil)
+	owner.connect("r0", "ben")
+	l.now = l.now.Add(admit.Hold)
+	adds("cleo", room.ErrPeerLimit)
+}
+
+func TestExpiredTokenContinuesItsSessionOnAnyNode(t *testing.T) {
+	l, own := newLobby(t, room.Config{}), admit.Session{Key: "own"}
+	l.adds("a", room.PeerConfig{}, nil)
+	l.next().connect("r0", "a")
+	other := admit.Ticket{Session: admit.Session{Key: "other"}, Expired: true}
+	wantError(t, l.record("a").CheckTicket(other, l.now), nil) // as after a node of an earlier release
+	l.next().SetSession("r0", "a", own)
+	p := l.record("a")
+	wantError(t, p.CheckTicket(other, l.now), admit.ErrNoSession)
+	for reason, want := range map[room.Disconnect]error{room.ConnectionLost: nil, room.Left: admit.ErrNoSession} {
+		p.Presence, p.DisconnectedAt = Presence{Reason: reason}, l.now.UnixMilli()
+		wantError(t, p.CheckTicket(admit.Ticket{Session: own, Expired: true}, l.now), want)
+	}
+}
+
+func TestTokensOfGuestsEndWithTheirPeerOrRoom(t *testing.T) {
+	l, guest := newLobby(t, room.Config{}), room.PeerConfig{Invited: true, GuestID: "g", Step: admit.Connect}
+	guest.Life, _ = l.next().Life("r0")
+	l.adds("g", guest, nil)
+	wantError(t, l.next().RemovePeer("r0", "g", ""), nil)
+	l.adds("g", guest, room.ErrTokenRevoked)
+	wantError(t, l.next().Delete("r0", false), nil)
+	wantError(t, l.next().Create(room.Config{RoomID: "r0"}), nil)
+	guest.GuestID = "h"
+	l.adds("h", guest, room.ErrNotFound)
+}
+
+func TestTokenThatHasNotJoinedChangesNoConnectedPeer(t *testing.T) {
+	l := newLobby(t, room.Config{})
+	l.adds("a", l.token("ana", admit.Connect), nil)
+	l.next().connect("r0", "a")
+	for _, step := range []admit.Step{admit.Find, admit.Connect, ""} {
+		cfg := l.token("ana", step)
+		cfg.Permissions.SendMessages = new(true)
+		if p := l.adds("b", cfg, nil); p.Permissions.Effective().SendMessages != (step == "") {
+			t.Errorf("step %q: %+v", step, p.Permissions.Effective())
+		}
+	}
+}
+
+func TestOldTokenUndoesNoRestriction(t *testing.T) {
+	l := newLobby(t, room.Config{PeerDisconnectedTimeout: new(5)})
+	l.adds("a", l.token("ana", ""), nil)
+	old := l.token("ana", "")
+	old.Permissions = room.Publishing(true)
+	wantError(t, l.next().SetPermissions("r0", room.SetPermissions{Peer: "a", Permissions: room.Publishing(false)}), nil)
+	if p := l.adds("b", old, nil); p.Permissions.Effective().PublishAudio {
+		t.Error("the peer may publish again")
+	}
+	l.run(10) // the peer times out
+	l.adds("c", old, room.ErrTokenRevoked)
+}
+
+func TestOnlyTheHostMakesAViewerVisible(t *testing.T) {
+	l := newLobby(t, room.Config{})
+	viewer := l.token("ana", "")
+	wantError(t, viewer.ReadHidden(true), nil)
+	l.adds("a", viewer, nil)
+	if !l.record("a").Marked(hiddenMark) {
+		t.Error("a node of release 1528153 would make the viewer visible")
+	}
+	wantError(t, l.next().SetPermissions("r0", room.SetPermissions{Peer: "a", Permissions: room.Publishing(true)}), room.ErrHiddenViewer)
+	l.adds("b", l.token("ana", ""), room.ErrIdentityTaken)
+	l.adds("b", l.token("ben", ""), nil)
+	wantError(t, l.next().SetIdentity("r0", room.SetIdentity{Peer: "b", Subject: "ana"}), room.ErrIdentityTaken)
+	wantError(t, l.next().Host("r0", room.HostAction{Command: admit.Command{Tool: admit.Promote, Target: "a"}}), nil)
+	if p := l.adds("c", viewer, nil); p.Identity.Hidden || !p.Permissions.Effective().PublishAudio {
+		t.Errorf("a viewer's token undoes the promotion: %+v", p)
+	}
+}
+
+func TestOnlyTheHostEndsAWait(t *testing.T) {
+	l, ana := newLobby(t, room.Config{PeerDisconnectedTimeout: new(5)}), room.PeerConfig{Identity: room.Identity{Subject: "ana"}}
+	wantError(t, l.next().Host("r0", turnOn(admit.WaitingRoom)), nil)
+	l.adds("g", room.PeerConfig{Invited: true, GuestID: "g", Step: admit.Announce}, nil)
+	_, err := l.next().Peer("r0", "g")
+	wantError(t, err, room.ErrPeerNotFound)
+
+	l.adds("a", ana, nil)
+	l.run(10) // a timeout must not count as an admission
+	if p := l.adds("b", ana, nil); p.ID != "b" || !p.Waiting {
+		t.Fatalf("%+v", p)
+	}
+
+	newer, older := l.nodes[0], l.nodes[1]
+	l.flush()
+	older.connect("r0", "b") // it ignores the mark
+	l.flush()
+	newer.view[older.self] = Member{Confirms: true, Hears: []Node{newer.self}}
+	newer.Tick(Conditions{})
+	if _, err = newer.Peer("r0", "b"); !errors.Is(err, room.ErrPeerNotFound) {
+		t.Errorf("a waiting peer stays connected to an older node: %v", err)
+	}
+}
+
+func TestLateLockOfADeletedRoomIsIgnored(t *testing.T) {
+	l := newLobby(t, room.Config{})
+	n, other := l.next(), l.next()
+	wantError(t, errors.Join(n.Delete("r0", false), n.Create(room.Config{RoomID: "r0"}), other.Host("r0", turnOn(admit.Locked))), nil)
+	n.Receive(other.self, Message{Update: &Update{Header: other.rooms["r0"].Header, Meeting: other.rooms["r0"].meeting}})
+	wantError(t, guestAt(n, "ana", admit.Connect), nil)
+}
+
+func TestOlderNodeGetsNoMediaOfAMutedPeer(t *testing.T) {
+	l := newLobby(t, room.Config{})
+	l.adds("a", room.PeerConfig{}, nil)
+	n, older := l.next(), l.next().self
+	for tool, want := range map[admit.Tool]int{admit.MuteAll: 1, admit.UnmuteAll: 0} {
+		n.view[older] = Member{HostTools: true}
+		wantError(t, n.Host("r0", room.HostAction{Command: admit.Command{Tool: tool}}), nil)
+		if n.view[older] = (Member{}); len(n.CannotMute("r0")) != want {
+			t.Errorf("after %s: %v", tool, n.CannotMute("r0"))
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package admit
+
+import (
+	"reflect"
+	"testing"
+)
+
+func configure(name string, value int) Command {
+	return Command{Tool: Configure, Settings: map[string]int{name: value}}
+}
+
+func TestWhichCommandsANodeAccepts(t *testing.T) {
+	for _, c := range []struct {
+		command           Command
+		valid, needsNodes bool
+	}{
+		{configure(Locked, 1), true, true},
+		{configure(Locked, 0), true, false},
+		{configure(Locked, -1), false, true},
+		{configure("future", 0), false, false},
+		{Command{Tool: "future"}, false, false},
+		{Command{Tool: MuteAll}, true, true},
+		{Command{Tool: Promote}, true, true},
+		{Command{Tool: LowerHand}, true, true},
+		{Command{Tool: Deny}, true, false},
+	} {
+		if c.command.Valid() != c.valid || c.command.NeedsAllNodes() != c.needsNodes {
+			t.Errorf("want %+v", c)
+		}
+	}
+}
+
+func TestCommandsAffectOnlyTheirTargets(t *testing.T) {
+	type statuses = map[string]Status
+	peers := []Attendee{{ID: "in"}, {ID: "held", Identity: "eve", Waiting: true}, {ID: "viewer", Hidden: true}, {ID: "agent", Agent: true}}
+	all := Plan{Mark: MarkWaiting, Peers: []string{"held"}}
+	for _, c := range []struct {
+		command  Command
+		want     *Plan // without its Change; nil: the target is not found
+		visitors statuses
+	}{
+		{configure(WaitingRoom, 1), &Plan{}, statuses{}},
+		{configure(Locked, 0), &Plan{}, statuses{}},
+		{configure(WaitingRoom, 0), &all, statuses{"waiting": admitted}},
+		{Command{Tool: AdmitAll}, &all, statuses{"waiting": admitted}},
+		{Command{Tool: Admit, Target: "eve"}, &all, statuses{}},
+		{Command{Tool: Admit, Target: "unknown"}, nil, nil},
+		{Command{Tool: Deny, Target: "waiting"}, &Plan{}, statuses{"waiting": denied}},
+		{Command{Tool: Deny, Target: "held"}, &Plan{Remove: "held"}, statuses{VisitorID("its next peer", "eve"): denied}},
+		{Command{Tool: Deny, Target: "in"}, nil, nil},
+		{Command{Tool: MuteAll}, &Plan{Mark: MarkMuted, Set: true, Peers: []string{"in", "held"}}, statuses{}},
+		{Command{Tool: Promote, Target: "viewer"}, &Plan{Mark: MarkPromoted, Set: true, Peers: []string{"viewer"}, Promote: "viewer"}, statuses{}},
+		{Command{Tool: Promote, Target: "in"}, &Plan{}, statuses{}},
+		{Command{Tool: Promote, Target: "waiting"}, nil, nil},
+	} {
+		plan, found := meetingWith(WaitingRoom).Plan(c.command, peers, 20)
+		visitors := statuses{}
+		for id, v := range plan.Change.Visitors {
+			visitors[id] = v.Status
+		}
+		plan.Change = Meeting{}
+		if found != (c.want != nil) || found && (!reflect.DeepEqual(plan, *c.want) || !reflect.DeepEqual(visitors, c.visitors)) {
+			t.Errorf("%+v: found: %t, %+v, %v", c.command, found, plan, visitors)
+		}
+	}
+}

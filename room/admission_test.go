@@ -1,0 +1,264 @@
+package room
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/admit"
+)
+
+// lobby is a stored room on simulated time.
+type lobby struct {
+	*node
+	t *testing.T
+}
+
+func inLobby(t *testing.T, cfg Config, test func(*lobby)) {
+	t.Helper()
+	onSimulatedTime(t, func(t *testing.T) {
+		l := &lobby{boot(t, t.TempDir()), t}
+		cfg.RoomID, cfg.Persistent = "r", true
+		l.create(t, cfg)
+		test(l)
+	})
+}
+
+// crash continues on a node that has only the disk of this one.
+func (l *lobby) crash() {
+	synctest.Wait()
+	l.node = afterCrash(l.t, l.node)
+}
+
+func (l *lobby) adds(cfg PeerConfig, want error) Peer {
+	l.t.Helper()
+	p, err := l.AddPeer(l.t.Context(), "r", cfg)
+	if !errors.Is(err, want) {
+		l.t.Fatalf("add: %v, want %v", err, want)
+	}
+	return p
+}
+
+type ticketSocket struct {
+	fakeSocket
+	ticket admit.Ticket
+	agent  bool
+}
+
+func (s *ticketSocket) Ticket() admit.Ticket { return s.ticket }
+func (s *ticketSocket) Client() Client       { return Client{Agent: s.agent} }
+
+func (l *lobby) joins(peer string, ticket admit.Ticket, want error) PeerSession {
+	l.t.Helper()
+	session, err := l.Join(l.t.Context(), "r", peer, &ticketSocket{ticket: ticket})
+	if !errors.Is(err, want) {
+		l.t.Fatalf("join with %+v: %v, want %v", ticket, err, want)
+	}
+	return session
+}
+
+func (l *lobby) host(c admit.Command) {
+	l.t.Helper()
+	must(l.t, l.Moderate(l.t.Context(), "r", HostAction{Command: c}))
+}
+
+func (l *lobby) turnOn(setting string) {
+	l.host(admit.Command{Tool: admit.Configure, Settings: map[string]int{setting: 1}})
+}
+
+func (l *lobby) peers() []Peer {
+	r, err := l.Get(l.t.Context(), "r")
+	must(l.t, err)
+	return r.Peers
+}
+
+func guestNamed(id string, step admit.Step) PeerConfig {
+	return PeerConfig{Invited: true, GuestID: id, Step: step}
+}
+
+// tokenFor is the request of a join token that is signed a moment later.
+func tokenFor(subject string) PeerConfig {
+	time.Sleep(10 * time.Millisecond)
+	return PeerConfig{Identity: Identity{Subject: subject}, Issued: time.Now().UnixMilli(), Step: admit.Connect}
+}
+
+func TestLockOutlastsACrash(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		l.turnOn(admit.Locked)
+		l.crash()
+		for _, cfg := range []PeerConfig{{}, guestNamed("g", admit.Connect), tokenFor("ana")} {
+			l.adds(cfg, admit.ErrLocked)
+		}
+		l.adds(PeerConfig{Entry: admit.Entry{Exempt: true}}, nil)
+		agent := l.adds(PeerConfig{Identity: Identity{Agent: true}, SampleRate: 16000}, nil)
+		l.joins(agent.ID, admit.Ticket{}, ErrPeerType)
+	})
+}
+
+func TestWaitingRoomAdmitsAGuestOnce(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		l.turnOn(admit.WaitingRoom)
+		l.adds(guestNamed("g", admit.Announce), nil)
+		l.adds(tokenFor("ana"), admit.ErrWaiting)
+		if len(l.peers()) > 0 {
+			l.t.Fatalf("added without the host: %+v", l.peers())
+		}
+		l.host(admit.Command{Tool: admit.Admit, Target: "ana"})
+		must(l.t, l.DeletePeer(l.t.Context(), "r", l.adds(tokenFor("ana"), nil).ID))
+		l.adds(tokenFor("ana"), admit.ErrWaiting)
+	})
+}
+
+func TestPeerOfTheBackendWaitsForTheHost(t *testing.T) {
+	inLobby(t, Config{PeerDisconnectedTimeout: new(5)}, func(l *lobby) {
+		l.turnOn(admit.WaitingRoom)
+		cfg := PeerConfig{Identity: Identity{Subject: "ana"}}
+		l.adds(cfg, nil)
+		time.Sleep(6 * time.Second) // a timeout must not count as an admission
+		p := l.adds(cfg, nil)
+		l.crash()
+		l.joins(p.ID, admit.Ticket{}, admit.ErrWaiting)
+		l.host(admit.Command{Tool: admit.Admit, Target: p.ID})
+		if _, err := l.Join(l.t.Context(), "r", p.ID, &ticketSocket{agent: true}); !errors.Is(err, ErrPeerType) {
+			l.t.Errorf("as an agent: %v", err)
+		}
+		l.joins(p.ID, admit.Ticket{}, nil)
+	})
+}
+
+func TestTokensOfGuestsEndWithTheirPeerOrRoom(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		for _, id := range []string{"first", "second"} {
+			must(l.t, l.DeletePeer(l.t.Context(), "r", l.adds(guestNamed(id, admit.Connect), nil).ID))
+			time.Sleep(InvitedTimeout * time.Second)
+		}
+		l.crash()
+		l.adds(guestNamed("first", admit.Connect), ErrTokenRevoked)
+
+		cfg := guestNamed("third", admit.Connect)
+		life, err := l.Life(l.t.Context(), "r")
+		must(l.t, err)
+		cfg.Life = life - 1
+		l.adds(cfg, ErrNotFound)
+		cfg.Life = life
+		l.adds(cfg, nil)
+	})
+}
+
+func TestPlaceIsHeldUntilTheJoin(t *testing.T) {
+	inLobby(t, Config{MaxPeers: new(1)}, func(l *lobby) {
+		l.adds(tokenFor("ana"), nil)
+		l.adds(tokenFor("ben"), ErrPeerLimit)
+		time.Sleep(admit.Hold)
+		l.adds(tokenFor("ben"), nil)
+	})
+}
+
+func TestExpiredTokenContinuesOnlyItsSession(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		id, own := l.adds(PeerConfig{}, nil).ID, admit.Session{Key: "own"}
+		expired := admit.Ticket{Session: own, Expired: true}
+		end := func(s PeerSession, reason Disconnect) {
+			s.Gone(reason)
+			synctest.Wait()
+		}
+		l.joins(id, expired, admit.ErrNoSession)
+		end(l.joins(id, admit.Ticket{Session: own}, nil), ConnectionLost)
+		l.crash()
+		l.joins(id, admit.Ticket{Session: admit.Session{Key: "other"}, Expired: true}, admit.ErrNoSession)
+		end(l.joins(id, expired, nil), Left)
+		l.joins(id, expired, admit.ErrNoSession)
+
+		end(l.joins(id, admit.Ticket{Session: own}, nil), ConnectionLost)
+		time.Sleep(admit.Grace)
+		l.joins(id, expired, admit.ErrNoSession)
+	})
+}
+
+func TestOnlyANewerTokenReplacesAClient(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		id := l.adds(PeerConfig{}, nil).ID
+		l.joins(id, admit.Ticket{Session: admit.Session{Issued: 5}}, nil)
+		l.joins(id, admit.Ticket{Session: admit.Session{Issued: 6}}, ErrPeerConnected)
+		l.joins(id, admit.Ticket{Session: admit.Session{Issued: 4}, Replace: true}, ErrPeerConnected)
+		l.joins(id, admit.Ticket{Session: admit.Session{Issued: 6}, Replace: true}, nil)
+	})
+}
+
+func TestTokenThatHasNotJoinedChangesNoConnectedPeer(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		l.joins(l.adds(tokenFor("ana"), nil).ID, admit.Ticket{}, nil)
+		for _, step := range []admit.Step{admit.Find, admit.Connect, ""} {
+			cfg := tokenFor("ana")
+			cfg.Step, cfg.Permissions.SendMessages = step, new(true)
+			if p := l.adds(cfg, nil); p.Permissions.Effective().SendMessages != (step == "") {
+				l.t.Errorf("step %q: %+v", step, p.Permissions.Effective())
+			}
+		}
+	})
+}
+
+func TestRestrictionOutlastsACrashOfThePeer(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		old := tokenFor("ana")
+		id := l.adds(old, nil).ID
+		must(l.t, l.Moderate(l.t.Context(), "r", SetPermissions{Peer: id, Permissions: Publishing(false)}))
+		l.joins(id, admit.Ticket{}, nil).Receive([]byte("panic"))
+		synctest.Wait()
+		l.adds(old, ErrTokenRevoked)
+	})
+}
+
+func TestRoomKnowsHowFarTheBackendsClockIsAhead(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		cfg := tokenFor("ana")
+		cfg.Issued += 30_000
+		l.adds(cfg, nil)
+		time.Sleep(time.Second)
+		times, err := l.TokenTimes(l.t.Context(), "r", "")
+		if until := times.Removed(time.Now()); until != cfg.Issued+1000 || err != nil {
+			l.t.Errorf("a deletion revokes until %d ms after the token: %v", until-cfg.Issued, err)
+		}
+	})
+}
+
+func TestOnlyTheHostMakesAViewerVisible(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		viewer := func() PeerConfig {
+			cfg := tokenFor("ana")
+			must(l.t, cfg.ReadHidden(true))
+			return cfg
+		}
+		p := l.adds(viewer(), nil)
+		if may := p.Permissions.Effective(); !p.Identity.Hidden || may.PublishAudio || may.PublishVideo || may.PublishScreen {
+			l.t.Fatalf("%+v may %+v", p, may)
+		}
+		for _, grant := range []Permissions{{PublishAudio: new(true)}, {PublishVideo: new(true)}, {PublishScreen: new(true)}} {
+			err := l.Moderate(l.t.Context(), "r", SetPermissions{Peer: p.ID, Permissions: grant})
+			if !errors.Is(err, ErrHiddenViewer) || (&PeerConfig{Permissions: grant}).ReadHidden(true) == nil {
+				l.t.Errorf("a viewer gets %+v: %v", grant, err)
+			}
+		}
+		l.adds(tokenFor("ana"), ErrIdentityTaken)
+		l.host(admit.Command{Tool: admit.Promote, Target: p.ID})
+		if p = l.adds(viewer(), nil); p.Identity.Hidden || !p.Permissions.Effective().PublishAudio {
+			l.t.Errorf("a viewer's token undoes the promotion: %+v", p)
+		}
+	})
+}
+
+func TestOverridingTokenReplacesAPeerButNoAgent(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		before := l.adds(tokenFor("ana"), nil)
+		l.adds(PeerConfig{Identity: Identity{Subject: "bot", Agent: true}, SampleRate: 16000}, nil)
+		l.adds(tokenFor("bot"), ErrIdentityTaken)
+		for subject, want := range map[string]error{"ana": nil, "bot": ErrIdentityTaken} {
+			cfg := tokenFor(subject)
+			cfg.Entry.Overrides, cfg.Identity.Hidden = true, true
+			if p := l.adds(cfg, want); p.ID == before.ID || len(l.peers()) != 2 {
+				l.t.Errorf("%s: %+v", subject, l.peers())
+			}
+		}
+	})
+}
