@@ -3,9 +3,12 @@
 package seed
 
 import (
+	"cmp"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -26,6 +29,29 @@ func Rand(t testing.TB) *rand.Rand {
 	}
 	t.Logf("replay with FJORD_SEED=%d", seed)
 	return rand.New(&lockedSource{source: rand.NewPCG(seed, 0)})
+}
+
+// List returns the seeds of a test that runs once for each: those in FJORD_SEED, such as "7 20-29". Without
+// that variable, they are 1 to short, or with FJORD_SOAK=1 long consecutive ones from a random start.
+func List(t testing.TB, short, long int) (seeds []uint64) {
+	t.Helper()
+	text := cmp.Or(os.Getenv("FJORD_SEED"), fmt.Sprint("1-", short))
+	if os.Getenv("FJORD_SEED") == "" && os.Getenv("FJORD_SOAK") == "1" {
+		first := rand.IntN(1e9)
+		text = fmt.Sprint(first, "-", first+long-1)
+	}
+	for field := range strings.FieldsSeq(text) {
+		from, to, _ := strings.Cut(field, "-")
+		first, err := strconv.ParseUint(from, 10, 63)
+		last, errLast := strconv.ParseUint(cmp.Or(to, from), 10, 63)
+		if err != nil || errLast != nil || last < first {
+			t.Fatalf("FJORD_SEED: %q is neither a number nor a range such as 20-29", field)
+		}
+		for seed := first; seed <= last; seed++ {
+			seeds = append(seeds, seed)
+		}
+	}
+	return seeds
 }
 
 type lockedSource struct {

@@ -36,13 +36,20 @@ func (c *Cluster) Addresses(first *Node) []string {
 	return addresses
 }
 
-// ConnectResuming connects a client that knows some addresses. change may be nil.
-func (c *Cluster) ConnectResuming(addresses []string, a Account, change func(*sfupeer.Options), sources ...*sfupeer.Source) *ResumingPeer {
+// ClientOptions are those of a client on the clients' machine.
+func (c *Cluster) ClientOptions() sfupeer.Options {
 	c.t.Helper()
 	o, err := call.Options(c.Clients)
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	return o
+}
+
+// ConnectResuming connects a client that knows some addresses. change may be nil.
+func (c *Cluster) ConnectResuming(addresses []string, a Account, change func(*sfupeer.Options), sources ...*sfupeer.Source) *ResumingPeer {
+	c.t.Helper()
+	o := c.ClientOptions()
 	if change != nil {
 		change(&o)
 	}

@@ -108,7 +108,14 @@ func (c *Cluster) AddNode(env map[string]string) *Node {
 // Start starts the node, again if it was killed.
 func (n *Node) Start() {
 	n.t.Helper()
-	n.Fjord = testkit.StartFjord(n.t, testkit.FjordOptions{Host: n.Host, Env: n.Env, Binary: n.Binary}).WaitUp(n.t)
+	n.Launch()
+	n.WaitUp(n.t)
+}
+
+// Launch is Start that does not wait for the node's first response.
+func (n *Node) Launch() {
+	n.t.Helper()
+	n.Fjord = testkit.StartFjord(n.t, testkit.FjordOptions{Host: n.Host, Env: n.Env, Binary: n.Binary})
 }
 
 // WaitTrunks waits until all are up, and all nodes have the rooms.

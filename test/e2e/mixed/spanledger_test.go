@@ -24,6 +24,10 @@ type ledger struct {
 	history       []string
 	notFound      []string // requests for an existing room that got 404
 	statuses      map[int]int
+
+	persistent, reusesIDs bool
+	// serves chooses the node for a request about a room that was created at an address; nil: any node does.
+	serves func(asked *spanlab.Node, address string) *spanlab.Node
 }
 
 // fate is what the responses prove of a room or peer.
@@ -38,6 +42,7 @@ const (
 type ledgerRoom struct {
 	fate    fate
 	created time.Time
+	address string // of the first owner
 	peers   map[string]*ledgerPeer
 }
 
@@ -57,9 +62,10 @@ func pickKey[V any](random *rand.Rand, m map[string]V, want func(V) bool) (key s
 
 // request returns whether it was acknowledged, and whether it was certainly refused.
 func (l *ledger) request(n *spanlab.Node, method, path, body string, into any) (acknowledged, refused bool) {
+	began := time.Now()
 	status, text, err := n.Do(method, path, body)
 	l.statuses[status]++
-	line := fmt.Sprintf("%s %s %s at %s: %d %.100s %v", time.Now().Format("15:04:05.000"), method, path, n.Name, status, text, err)
+	line := fmt.Sprintf("%s to %s: %s %s %.40s at %s: %d %.200s %v", began.Format("15:04:05.000"), time.Now().Format("05.000"), method, path, body, n.Name, status, text, err)
 	l.history = append(l.history[max(0, len(l.history)-5000):], line)
 	if status == http.StatusNotFound && strings.Contains(text, "Room ") {
 		l.notFound = append(l.notFound, line)
@@ -80,19 +86,46 @@ func (l *ledger) delete(n *spanlab.Node, path string, f *fate, event string) boo
 	return acknowledged
 }
 
+// create takes a new id, or sometimes that of a deleted room, whose peers must not return.
+func (l *ledger) create(n *spanlab.Node) {
+	l.serial++
+	id, r := fmt.Sprint(l.name, "-", l.serial), &ledgerRoom{fate: uncertain, created: time.Now(), peers: map[string]*ledgerPeer{}}
+	if old, count := pickKey(l.random, l.rooms, func(r *ledgerRoom) bool { return r.fate == deleted }); l.reusesIDs && count > 0 && l.random.IntN(2) == 0 {
+		id = old
+		for peer := range l.rooms[old].peers {
+			r.peers[peer] = &ledgerPeer{fate: deleted}
+		}
+	}
+	var answer struct {
+		Address string `json:"fishjam_address"`
+		Room    struct{ ID string }
+	}
+	ok, refused := l.request(n, http.MethodPost, "/room", fmt.Sprintf(`{"roomId":%q,"webhookUrl":%q,"persistent":%t}`, id, l.webhook, l.persistent), &answer)
+	if ok {
+		id, r.fate, r.address = answer.Room.ID, exists, answer.Address
+		l.owed = append(l.owed, "room_created "+id)
+	}
+	if !refused {
+		l.rooms[id] = r
+	}
+}
+
+func (l *ledger) nodeFor(asked *spanlab.Node, r *ledgerRoom) *spanlab.Node {
+	if l.serves == nil {
+		return asked
+	}
+	return l.serves(asked, r.address)
+}
+
 func (l *ledger) step(n *spanlab.Node) {
 	id, rooms := pickKey(l.random, l.rooms, func(r *ledgerRoom) bool { return r.fate == exists })
 	dice := l.random.IntN(10)
 	if rooms == 0 || dice < 2 && rooms < 10 {
-		l.serial++
-		id, r := fmt.Sprint(l.name, "-", l.serial), &ledgerRoom{fate: uncertain, created: time.Now(), peers: map[string]*ledgerPeer{}}
-		if ok, _ := l.request(n, http.MethodPost, "/room", fmt.Sprintf(`{"roomId":%q,"webhookUrl":%q}`, id, l.webhook), nil); ok {
-			r.fate, l.owed = exists, append(l.owed, "room_created "+id)
-		}
-		l.rooms[id] = r
+		l.create(n)
 		return
 	}
 	r, path := l.rooms[id], "/room/"+id
+	n = l.nodeFor(n, r)
 	peer, peers := pickKey(l.random, r.peers, func(p *ledgerPeer) bool { return p.fate == exists })
 	switch p := r.peers[peer]; {
 	case dice < 3:
@@ -119,6 +152,10 @@ func (l *ledger) step(n *spanlab.Node) {
 // contradiction compares a node's responses with the ledger, and names a room that differs.
 func (l *ledger) contradiction(n *spanlab.Node) (room, what string) {
 	for id, r := range l.rooms {
+		n := n
+		if r.fate == exists {
+			n = l.nodeFor(n, r)
+		}
 		status, text, _ := n.Do(http.MethodGet, "/room/"+id, "")
 		if want := map[fate]int{exists: http.StatusOK, deleted: http.StatusNotFound}[r.fate]; want != 0 && status != want {
 			return id, fmt.Sprintf("%s responds %d for room %s, want %d", n.Name, status, id, want)

@@ -1,0 +1,315 @@
+package mixed
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/netem"
+	"github.com/fjord-media/fjord/internal/testkit/seed"
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+)
+
+const (
+	// scenarioTickTime is short, so that an outage that ends connections costs little CPU.
+	scenarioTickTime = 12 * time.Second
+	// recoveryLimit covers the backoff of TCP and of reconnections after the longest outage.
+	recoveryLimit = 75 * time.Second
+	faultRounds   = 2
+)
+
+// TestRandomFaults checks what users rely on, in every routing mode, while backends write and a call runs:
+// an id is one room, acknowledged changes and deletions last, every join has a leave, and audio returns.
+// A seed fixes the cluster and its faults, but not the order of goroutines, so a failure prints the history.
+func TestRandomFaults(t *testing.T) {
+	modes := []string{"off", "transparent", "by id", "spanning"}
+	for _, number := range seed.List(t, 16, 1000) {
+		mode, nodes := modes[number%4], 2+int(number/4%2)
+		t.Run(fmt.Sprintf("seed %d, %s, %d nodes", number, mode, nodes), func(t *testing.T) {
+			simlab.Simulate(t, func(t *testing.T) {
+				s := startScenario(t, rand.New(rand.NewPCG(number, 0)), mode, nodes)
+				for range faultRounds {
+					s.round()
+				}
+				s.checkLeaves()
+			})
+		})
+	}
+}
+
+type scenario struct {
+	*spanlab.Cluster
+
+	t       *testing.T
+	random  *rand.Rand
+	mode    string
+	hook    *hooks
+	apis    []*spanlab.Node // the nodes as the backends reach them, whichever process runs there
+	ledgers []*ledger
+	down    map[*spanlab.Node]bool
+	killed  bool
+
+	room     string   // of the call
+	entries  []string // where its clients connect
+	talkers  []*spanlab.ResumingPeer
+	visitors []string // tokens
+	requests sync.WaitGroup
+	contests []*contest
+}
+
+func startScenario(t *testing.T, random *rand.Rand, mode string, nodes int) *scenario {
+	t.Helper()
+	s := &scenario{t: t, random: random, mode: mode, down: map[*spanlab.Node]bool{}}
+	s.Cluster = startSigningWith(t, nodes, mode, func(n *spanlab.Node) {
+		n.Env["FJ_RESOURCES_BASE_PATH"], n.Env["FJ_DIST_NET_TICKTIME"] = t.TempDir(), fmt.Sprint(scenarioTickTime.Seconds())
+		n.Env["FJ_DIST_NODES"] = strings.Join(strings.Fields(n.Env["FJ_DIST_NODES"])[:nodes], " ")
+		delete(n.Env, "FJ_PEER_HOST")
+	})
+	shape := []netem.Shape{{Delay: testkit.LANDelay}, {Delay: testkit.LANDelay}, {Delay: 10, Loss: 1}, {Delay: 125}}[random.IntN(4)]
+	s.note("links between nodes: %v ms each way, %v %% loss", shape.Delay, shape.Loss)
+	for _, n := range s.Nodes {
+		for _, other := range s.Others(n) {
+			n.Host.Simulated.SetLink(other.Host.Simulated, shape)
+		}
+		s.apis = append(s.apis, &spanlab.Node{Name: n.Name, Address: n.Address, Fjord: testkit.ReachFrom(s.Clients, "http://"+n.Address, nil)})
+	}
+	l, err := s.Clients.Listen("tcp", s.Clients.Addr()+":0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.hook = webhooksAt(t, l)
+	for i := range 2 {
+		s.ledgers = append(s.ledgers, &ledger{
+			name: fmt.Sprint("backend", i), webhook: s.hook.url, random: rand.New(rand.NewPCG(random.Uint64(), 0)),
+			rooms: map[string]*ledgerRoom{}, statuses: map[int]int{}, persistent: true, reusesIDs: mode != "by id", serves: s.serves,
+		})
+	}
+	s.startCall()
+	return s
+}
+
+// serves is the node to which a backend sends a request about a room that was created at an address.
+func (s *scenario) serves(asked *spanlab.Node, address string) *spanlab.Node {
+	if s.mode != "off" || address == "" {
+		return asked
+	}
+	return s.apis[slices.IndexFunc(s.apis, func(n *spanlab.Node) bool { return n.Address == address })]
+}
+
+func (s *scenario) startCall() {
+	room := s.Nodes[0].MustPostRoom(s.t, fmt.Sprintf(`{"roomId":"call","persistent":true,"webhookUrl":%q}`, s.hook.url))
+	owner := s.Nodes[slices.IndexFunc(s.Nodes, func(n *spanlab.Node) bool { return n.Address == room.Address })]
+	s.room, s.entries = room.ID, []string{owner.Address}
+	for i, track := range []string{"a", "b"} {
+		if s.mode == "spanning" {
+			s.entries = s.Addresses(s.Nodes[i])
+		}
+		microphone := &sfupeer.Source{ID: track, Kind: "audio", Codec: "opus", Interval: 200 * time.Millisecond}
+		s.talkers = append(s.talkers, s.ConnectResuming(s.entries, owner.AddPeer(s.room), func(o *sfupeer.Options) { o.Silent = true }, microphone))
+	}
+	for range 2 * faultRounds {
+		s.visitors = append(s.visitors, owner.AddPeer(s.room).Token)
+	}
+	s.checkAudio()
+}
+
+func (s *scenario) round() {
+	ctx, stop := context.WithCancel(s.t.Context())
+	defer s.requests.Wait()
+	defer stop()
+	for _, l := range s.ledgers {
+		s.requests.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(upTo(l.random, 600*time.Millisecond)) {
+				l.step(s.apis[l.random.IntN(len(s.apis))])
+			}
+		})
+	}
+	for range 2 {
+		s.visit(upTo(s.random, 5*time.Second), upTo(s.random, 8*time.Second))
+	}
+	contested := len(s.contests)
+	brief := s.injectFaults()
+	time.Sleep(upTo(s.random, 3*time.Second))
+	stop()
+	s.requests.Wait()
+	s.eventually("the cluster has formed again", s.unformed)
+	s.checkAudio()
+	s.checkLedgers()
+	s.checkContests(s.contests[contested:], brief)
+}
+
+// visit has a client join the call for a while, and then vanish.
+func (s *scenario) visit(after, lasts time.Duration) {
+	token := s.visitors[0]
+	s.visitors = s.visitors[1:]
+	addresses := slices.Clone(s.entries)
+	s.random.Shuffle(len(addresses), func(i, j int) { addresses[i], addresses[j] = addresses[j], addresses[i] })
+	o := s.ClientOptions()
+	s.requests.Go(func() {
+		time.Sleep(after)
+		session := sfupeer.NewSession(addresses, token, o)
+		time.Sleep(lasts)
+		session.Close()
+	})
+}
+
+// contest is the creation of one id at all nodes at once.
+type contest struct {
+	id       string
+	statuses []int
+}
+
+func (s *scenario) contestID() {
+	if s.mode == "by id" { // the server chooses the ids
+		return
+	}
+	c := &contest{id: fmt.Sprint("contested-", s.random.Uint32()), statuses: make([]int, len(s.apis))}
+	s.contests = append(s.contests, c)
+	for i, n := range s.apis {
+		s.requests.Go(func() {
+			c.statuses[i] = n.Status(http.MethodPost, "/room", fmt.Sprintf(`{"roomId":%q,"persistent":true}`, c.id))
+		})
+	}
+}
+
+// eventually fails the test with the last problem that a check has found.
+func (s *scenario) eventually(what string, problem func() string) {
+	s.t.Helper()
+	began := time.Now()
+	for found := problem(); found != ""; found = problem() {
+		if time.Since(began) > recoveryLimit {
+			s.t.Fatalf("%s: not within %s: %s", what, recoveryLimit, found)
+		}
+		time.Sleep(500 * time.Millisecond)
+	}
+	s.note("%s after %s", what, time.Since(began).Round(time.Millisecond))
+}
+
+func (s *scenario) unformed() string {
+	for i, n := range s.apis {
+		if s.Nodes[i].Exited() {
+			s.t.Fatalf("%s has exited", n.Name)
+		}
+		if members := clusterOf(n.Fjord).Members; members != len(s.apis) || !n.Ready() {
+			return fmt.Sprintf("%s has %d members, or is not ready", n.Name, members)
+		}
+	}
+	return ""
+}
+
+func (s *scenario) checkAudio() {
+	s.t.Helper()
+	since := time.Now().Add(time.Second) // until packets that were in flight prove nothing
+	s.eventually("the peers hear each other", func() string {
+		for i, p := range s.talkers {
+			if track := []string{"b", "a"}[i]; !p.Client().Received(track).Last.After(since) {
+				return fmt.Sprintf("peer %s gets no packets of %s: %+v", p.Peer.ID, track, p.History())
+			}
+		}
+		return ""
+	})
+}
+
+func (s *scenario) checkLedgers() {
+	s.t.Helper()
+	s.eventually("the cluster has what it has acknowledged", func() string {
+		for _, l := range s.ledgers {
+			for _, n := range s.apis {
+				if room, what := l.contradiction(n); what != "" {
+					return what + "\n" + l.historyOf(room)
+				}
+			}
+			if l.owed = slices.DeleteFunc(l.owed, func(event string) bool { return s.killed || s.hook.count(event) > 0 }); len(l.owed) > 0 {
+				return "no webhook: " + l.owed[0] + "\n" + l.historyOf(strings.Fields(l.owed[0])[1])
+			}
+		}
+		return ""
+	})
+}
+
+// checkContests allows two successes where a node may have taken another for lost. One room must remain.
+func (s *scenario) checkContests(contests []*contest, brief bool) {
+	s.t.Helper()
+	for _, c := range contests {
+		if created := count(c.statuses, http.StatusCreated); brief && created > 1 {
+			s.t.Errorf("the nodes have responded to the creation of %s with %v", c.id, c.statuses)
+		}
+	}
+	s.eventually("each id is one room", func() string {
+		owners, err := s.owners()
+		if err != nil {
+			return err.Error()
+		}
+		for id, nodes := range owners {
+			if len(nodes) > 1 {
+				return fmt.Sprintf("room %s is on %v", id, nodes)
+			}
+		}
+		for _, c := range s.contests {
+			if slices.Contains(c.statuses, http.StatusCreated) && len(owners[c.id]) == 0 {
+				return fmt.Sprintf("no node has room %s, after the responses %v", c.id, c.statuses)
+			}
+		}
+		return ""
+	})
+}
+
+func count[T comparable](list []T, value T) int {
+	return len(slices.DeleteFunc(slices.Clone(list), func(v T) bool { return v != value }))
+}
+
+// owners are the nodes of each room, as the dashboard lists them.
+func (s *scenario) owners() (map[string][]string, error) {
+	var answer struct {
+		Data []struct {
+			Node  string
+			Rooms []struct{ ID string }
+		}
+	}
+	_, body, _ := s.apis[0].Do(http.MethodGet, "/cluster/room", "")
+	if json.Unmarshal([]byte(body), &answer) != nil || strings.Count(body, `"rooms":[`) != len(s.apis) {
+		return nil, fmt.Errorf("GET /cluster/room: %s", body)
+	}
+	owners := map[string][]string{}
+	for _, n := range answer.Data {
+		for _, r := range n.Rooms {
+			owners[r.ID] = append(owners[r.ID], n.Node)
+		}
+	}
+	return owners, nil
+}
+
+// checkLeaves ends the clients, and replays the call's webhooks. As with Fishjam, room_crashed ends all connections of a room.
+func (s *scenario) checkLeaves() {
+	s.t.Helper()
+	for _, p := range s.talkers {
+		p.Close()
+	}
+	s.eventually("every join has a leave", func() string {
+		connected, events := map[string]bool{}, s.hook.of(s.room)
+		for _, event := range events {
+			switch words := strings.Fields(event); words[0] {
+			case "peer_connected":
+				connected[words[2]] = true
+			case "peer_disconnected", "peer_crashed":
+				delete(connected, words[2])
+			case "room_crashed":
+				clear(connected)
+			}
+		}
+		if len(connected) > 0 {
+			return fmt.Sprintf("still connected: %v\n%s", connected, strings.Join(events, "\n"))
+		}
+		return ""
+	})
+}

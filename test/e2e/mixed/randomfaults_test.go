@@ -1,0 +1,112 @@
+package mixed
+
+// The faults of TestRandomFaults. A new kind of fault gets a row in clusterFaults.
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+)
+
+// clusterFault affects a node, or its link to another, for a time.
+type clusterFault struct {
+	name  string
+	begin func(s *scenario, n, other *spanlab.Node, lasts time.Duration) (end func())
+	stall bool // it lasts 0.3 to 6 s, and loses nothing
+	kills bool // the events of the last 50 ms may be lost
+}
+
+func clusterFaults() []clusterFault {
+	type node = *spanlab.Node
+	return []clusterFault{
+		{name: "restart", begin: func(s *scenario, n, _ node, _ time.Duration) func() { return s.signal(syscall.SIGTERM, n) }},
+		{name: "kill", kills: true, begin: func(s *scenario, n, _ node, _ time.Duration) func() { return s.signal(syscall.SIGKILL, n) }},
+		{name: "restart of all nodes", begin: func(s *scenario, _, _ node, _ time.Duration) func() { return s.signal(syscall.SIGTERM, s.Nodes...) }},
+		{name: "kill of all nodes", kills: true, begin: func(s *scenario, _, _ node, _ time.Duration) func() { return s.signal(syscall.SIGKILL, s.Nodes...) }},
+		{name: "partition", begin: func(s *scenario, n, _ node, _ time.Duration) func() { s.Split(n); return n.Host.Mend }},
+		{name: "unplug", begin: func(s *scenario, n, _ node, _ time.Duration) func() { s.Unplug(n); return n.Host.Mend }},
+		{name: "partial partition", begin: func(_ *scenario, n, other node, _ time.Duration) func() { n.Host.Cut(other.Host); return n.Host.Mend }},
+		{name: "one-way partition", begin: func(_ *scenario, n, other node, _ time.Duration) func() { n.DropData(other); return n.Host.Mend }},
+		{name: "TCP resets", begin: func(_ *scenario, n, other node, _ time.Duration) func() { n.Host.Reset(other.Host); return n.Host.Mend }},
+		{name: "no UDP", begin: func(_ *scenario, n, other node, _ time.Duration) func() { n.DropUDP(other); return n.Host.Mend }},
+		{name: "stall of a link", stall: true, begin: func(_ *scenario, n, other node, lasts time.Duration) func() {
+			n.Host.Simulated.StallLink(other.Host.Simulated, lasts)
+			return func() {}
+		}},
+		{name: "stall of the disk", stall: true, begin: func(_ *scenario, n, _ node, lasts time.Duration) func() {
+			n.Host.Simulated.StallDisk(lasts)
+			return func() {}
+		}},
+		{name: "stall of the machine", stall: true, begin: func(s *scenario, n, _ node, lasts time.Duration) func() { return s.Freeze(n, lasts) }},
+	}
+}
+
+// signal ends nodes, and returns the function that starts them again. A node that another fault has ended stays with that fault.
+func (s *scenario) signal(sig syscall.Signal, nodes ...*spanlab.Node) (restart func()) {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *spanlab.Node) bool { return s.down[n] })
+	for _, n := range nodes {
+		s.down[n] = true
+		n.Signal(s.t, sig)
+	}
+	return func() {
+		for _, n := range nodes {
+			n.WaitExit(s.t, time.Minute)
+			s.note("start of %s", n.Name)
+			n.Launch()
+			s.down[n] = false
+		}
+	}
+}
+
+// injectFaults runs one fault, or two that overlap. It reports whether no node can have missed the heartbeats of another.
+func (s *scenario) injectFaults() (brief bool) {
+	type step struct {
+		at time.Duration
+		do func()
+	}
+	var steps []step
+	count := 1 + s.random.IntN(3)/2
+	for range count {
+		f, order := clusterFaults()[s.random.IntN(len(clusterFaults()))], s.random.Perm(len(s.Nodes))
+		n, other, at, lasts := s.Nodes[order[0]], s.Nodes[order[1]], upTo(s.random, 3*time.Second), s.duration(f)
+		brief = count == 1 && f.stall && lasts < 2*time.Second
+		var end func()
+		steps = append(steps, step{at, func() {
+			s.note("%s: %s (other: %s) for %s", f.name, n.Name, other.Name, lasts)
+			s.killed = s.killed || f.kills
+			end = f.begin(s, n, other, lasts)
+			s.contestID()
+		}}, step{at + lasts, func() {
+			end()
+			s.note("end of %s", f.name)
+		}})
+	}
+	slices.SortStableFunc(steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
+	began := time.Now()
+	for _, step := range steps {
+		time.Sleep(time.Until(began.Add(step.at)))
+		step.do()
+	}
+	return brief
+}
+
+// duration is mostly short. Some outages last until the nodes have declared each other dead.
+func (s *scenario) duration(f clusterFault) time.Duration {
+	switch dice := s.random.IntN(8); {
+	case f.stall:
+		return 300*time.Millisecond + upTo(s.random, 5700*time.Millisecond)
+	case dice == 0:
+		return scenarioTickTime + upTo(s.random, 2*scenarioTickTime)
+	default:
+		return upTo(s.random, time.Duration(dice)*time.Second)
+	}
+}
+
+func (s *scenario) note(format string, args ...any) {
+	s.t.Helper()
+	s.t.Log(time.Now().Format("15:04:05.000 ") + fmt.Sprintf(format, args...))
+}
