@@ -131,6 +131,21 @@ func (a *absence) recordDeletion(ctx context.Context, d deletion) error {
 	return err
 }
 
+// recordTwinDeletion does not delay the response, because the room that the client knows has ended.
+func (a *absence) recordTwinDeletion(id room.ID, began time.Time) {
+	key := tombstone.Key(id, "")
+	if a == nil || !tombstone.Valid(key) || !a.anyAbsent() {
+		return
+	}
+	entry := tombstoneEntry{key, a.table.Next(key, began)}
+	a.group.Go("tombstone", func(ctx context.Context) error {
+		if _, err := a.spread(ctx, entry); err != nil && ctx.Err() == nil {
+			a.log.Warn("cannot store a tombstone; an absent node may bring back another room with this id", "room_id", id, "error", err)
+		}
+		return nil
+	})
+}
+
 // recordCreation is deferred by a creation. It does not delay the response, because a room that
 // runs replaces a stored one also without a tombstone.
 func (a *absence) recordCreation(id room.ID, began time.Time, result *error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/cpuload"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
@@ -37,7 +38,9 @@ type capacity struct {
 	// unreachable is Options.Unreachable.
 	unreachable func() bool
 	// revoke and webhookURL are those of Options.
-	revoke     func(ctx context.Context, id room.ID, until int64)
+	revoke func(ctx context.Context, id room.ID, until int64)
+	// deleted follows the deletion of a room whose id a client has chosen. It may be nil.
+	deleted    func(id room.ID, began time.Time)
 	webhookURL string
 	address    string // likewise
 	stores     bool   // the node has a state file

@@ -30,7 +30,12 @@ func (c *capacity) Delete(ctx context.Context, id room.ID) error {
 		c.revoke(ctx, id, revokedUntil(times))
 		defer awaitFreshTokens(ctx, times)
 	}
-	return c.Local.Delete(ctx, id)
+	began := time.Now()
+	err := c.Local.Delete(ctx, id)
+	if err == nil && c.deleted != nil && !serverMade(id) {
+		c.deleted(id, began)
+	}
+	return err
 }
 
 // DeletePeer implements room.PeerService.
@@ -99,6 +104,15 @@ func (r *Router) deleteMissing(ctx context.Context, d deletion) error {
 		return spanning.span.DeleteUnknown(ctx, d.room, d.member)
 	}
 	return r.absence.recordDeletion(ctx, d)
+}
+
+// deleteTwin extends a successful deletion to an earlier room of that id that an absent node may have.
+func (r *Router) deleteTwin(id room.ID, began time.Time) {
+	if spanning, ok := r.locator.(spanningRooms); ok {
+		spanning.span.DeleteTwin(id)
+		return
+	}
+	r.absence.recordTwinDeletion(id, began)
 }
 
 // withDiscard adds discardRequest.

@@ -14,15 +14,24 @@ import (
 // suspends them, and returns the function that starts them.
 func (c *Cluster) restoreRooms(ctx context.Context, opts Options) (later func(context.Context) error, err error) {
 	local, ok := opts.Local.(*room.Local)
-	if !ok || c.spanning != nil || opts.Store == nil {
+	if !ok || c.spanning != nil {
 		return nil, nil
+	}
+	if c.router != nil {
+		later = func(ctx context.Context) error {
+			c.router.absence.awaitDiscovery(ctx, c.explored)
+			return nil
+		}
+	}
+	if opts.Store == nil {
+		return later, nil
 	}
 	if opts.Store.HasRecords(statestore.Replicas) {
 		c.log.Warn("the state file has records of spanning rooms, which this node serves only with FJ_ROOM_ROUTING=spanning in a cluster",
 			"file", opts.Store.Path())
 	}
 	if c.router == nil || !opts.Store.HasRecords(statestore.Rooms) && !c.router.absence.isRejoining() {
-		return nil, c.restore(ctx, local, opts.Store)
+		return later, c.restore(ctx, local, opts.Store)
 	}
 	return func(ctx context.Context) error {
 		c.router.absence.awaitCluster(ctx, c.explored)

@@ -120,6 +120,7 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 		self: n.Name(), address: opts.Address, client: client, local: local, locator: newLocator(r, opts.Routing, p.spanning), remote: r.remoteOf,
 		margin: p.members.Margin, missing: r.deleteMissing,
 	}
+	local.deleted = r.deleteTwin
 	return r
 }
 

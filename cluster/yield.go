@@ -137,7 +137,7 @@ func (a *absence) announced(name string, id room.ID) {
 	if a == nil {
 		return
 	}
-	if h, held := a.rooms.Holding(id); held && h.Stored {
+	if _, held := a.rooms.Holding(id); held {
 		a.group.Go("compare rooms", func(ctx context.Context) error {
 			a.compareTwins(ctx, name, id)
 			return nil
@@ -145,22 +145,23 @@ func (a *absence) announced(name string, id room.ID) {
 	}
 }
 
-// compareTwins has a stored room yield to a newer one of another node. That covers the creations
-// that leave no tombstone: through Fishjam or an older release, and beside a drained node.
+// compareTwins has a room yield to a newer one of another node. That covers the creations that leave no
+// tombstone: through Fishjam or an older release, beside a drained node, and as a connection breaks.
+// Both nodes compare the same two lives, so exactly one yields.
 func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) {
 	if a == nil {
 		return
 	}
 	h, held := a.rooms.Holding(id)
 	other, connected := a.members.find(name)
-	if !held || !h.Stored || !connected {
+	if !held || !connected {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, forwardLimit+a.margin(name))
 	defer cancel()
 	life, err := a.client.Life(ctx, other, id)
 	// A node that reports no life stores no rooms, so its room is newer than a suspended one.
-	if err == nil && (life > h.Life || life == 0 && h.Suspended) {
+	if err == nil && (life > h.Life || life == h.Life && name > a.self || life == 0 && h.Suspended) {
 		if err = a.yield(ctx, h, name); !h.Suspended {
 			a.moved(name, id)
 		}
@@ -187,6 +188,14 @@ func (a *absence) awaitCluster(ctx context.Context, explored func() (done, named
 			close(a.waiting)
 			a.log.Info("Waiting for the other nodes; until then stored rooms, unknown rooms and custom room ids get 503", "limit", returnLimit)
 		}
+		time.Sleep(returnPoll)
+	}
+}
+
+// awaitDiscovery is awaitCluster for a node without stored rooms that has never been in a cluster. It would
+// take the rooms of the nodes that it is about to reach for missing. A silent host delays it only briefly.
+func (a *absence) awaitDiscovery(ctx context.Context, explored func() (done, named bool)) {
+	for began := time.Now(); !a.caughtUp(explored) && ctx.Err() == nil && time.Since(began) < returnDelay; {
 		time.Sleep(returnPoll)
 	}
 }

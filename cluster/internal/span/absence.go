@@ -87,6 +87,14 @@ func (s *Service) DeleteUnknown(ctx context.Context, id room.ID, peer string) er
 	return s.awaitUpdates(ctx)
 }
 
+// DeleteTwin follows the deletion of a room. While a node is absent, it also ends the room that the other side
+// of a network partition may have created under that id.
+func (s *Service) DeleteTwin(id room.ID) {
+	if s.anyAbsent() {
+		_ = locked(s, func() error { return s.replica.DeleteUnknown(id) }) // unless it has been created again
+	}
+}
+
 func (s *Service) anyAbsent() bool {
 	return len(s.opts.Members.Select(func(n *membership.Node) bool { return n.Spans && !n.Responsive && !n.Ended() })) > 0
 }

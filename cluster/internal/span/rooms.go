@@ -96,7 +96,8 @@ func (s *Service) Create(ctx context.Context, cfg room.Config) (room.Created, er
 		return room.Created{}, err
 	}
 	cfg.RoomID = cmp.Or(cfg.RoomID, room.NewID())
-	created := false
+	// A deletion would also end the room that an absent node has created under this id, and acknowledged.
+	created, discardable := false, !s.anyAbsent()
 	err := s.replicate(ctx, cfg.RoomID, func() error {
 		err := s.replica.Create(cfg)
 		created = err == nil
@@ -105,7 +106,7 @@ func (s *Service) Create(ctx context.Context, cfg room.Config) (room.Created, er
 	if cfg.Persistent {
 		err = s.acknowledge(ctx, cfg.RoomID, err)
 	}
-	if created && errors.Is(err, room.ErrNotStored) { // so that a retry can succeed
+	if created && discardable && errors.Is(err, room.ErrNotStored) { // so that a retry can succeed
 		s.Discard(cfg.RoomID)
 	}
 	if err != nil {
