@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"errors"
 	"context"
 	"fmt"
 	"io"
@@ -27,8 +28,8 @@ type Invocation struct {
 	// Terminated ends with the first SIGTERM, and Forced with the second or with SIGKILL.
 	// Both carry the machine.
 	Terminated, Forced context.Context
-	// OnKill registers a function that runs at a SIGKILL, while all goroutines are blocked.
-	OnKill func(func() error)
+	// OnExit registers a function that releases what the kernel would. It runs while all goroutines are blocked.
+	OnExit func(func() error)
 }
 
 // simulatedProcess is a Program on a simulated host. A kill cannot stop its goroutines. It closes
@@ -40,7 +41,7 @@ type simulatedProcess struct {
 	output           logtest.Buffer
 
 	mu         sync.Mutex
-	onKill     []func() error
+	onExit     []func() error
 	terminated bool
 	ended      bool
 	code       int
@@ -59,17 +60,19 @@ func startSimulated(t testing.TB, c Command, exited chan struct{}) *simulatedPro
 		c.Dir = t.TempDir()
 	}
 	p := &simulatedProcess{sockets: c.Host.Simulated.NewProcess(), exited: exited}
-	in := Invocation{Args: c.Args, Env: c.Env, Dir: c.Dir, Output: &p.output, OnKill: func(f func() error) {
+	in := Invocation{Args: c.Args, Env: c.Env, Dir: c.Dir, Output: &p.output, OnExit: func(f func() error) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.onKill = append(p.onKill, f)
+		p.onExit = append(p.onExit, f)
 	}}
 	in.Forced, p.force = context.WithCancel(machine.With(context.Background(), p.sockets))
 	in.Terminated, p.terminate = context.WithCancel(in.Forced)
 	program, returned := simulation.Load().program, make(chan struct{})
 	time.AfterFunc(0, func() { // a panic ends the test, as it would end the server
 		defer close(returned)
-		p.end(program(in))
+		if err := p.exit(program(in)); err != nil && !errors.Is(err, os.ErrProcessDone) {
+			t.Error(err)
+		}
 	})
 	t.Cleanup(func() { <-returned })
 	return p
@@ -99,16 +102,16 @@ func (p *simulatedProcess) signal(sig os.Signal) error {
 		p.terminate()
 		return nil
 	case syscall.SIGKILL:
-		return p.kill()
+		return p.exit(-1)
 	default:
 		return fmt.Errorf("a simulated process cannot take the signal %q", sig)
 	}
 }
 
-func (p *simulatedProcess) kill() error {
+func (p *simulatedProcess) exit(code int) error {
 	time.Sleep(time.Nanosecond) // time advances only when all other goroutines are blocked, so no commit is half written
 	p.mu.Lock()
-	ended, hooks := p.ended, p.onKill
+	ended, hooks := p.ended, p.onExit
 	p.mu.Unlock()
 	if ended {
 		return os.ErrProcessDone
@@ -118,7 +121,7 @@ func (p *simulatedProcess) kill() error {
 			return err
 		}
 	}
-	p.end(-1)
+	p.end(code)
 	return nil
 }
 

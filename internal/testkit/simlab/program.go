@@ -53,7 +53,7 @@ func serve(in testkit.Invocation) error {
 	for _, n := range notes {
 		log.Slog("main").Log(in.Forced, n.Level, n.Message)
 	}
-	in.OnKill(func() error { return detachStateFile(cfg) })
+	in.OnExit(func() error { return detachStateFile(cfg) })
 	return server.Serve(server.Shutdown{Graceful: in.Terminated, Force: in.Forced}, cfg, "simulated", log)
 }
 
@@ -77,8 +77,8 @@ func system(in testkit.Invocation) config.System {
 	return s
 }
 
-// detachStateFile replaces a killed node's state file with a copy. The next run finds what was committed
-// before the kill, and no lock. The goroutines of the killed run keep the old file.
+// detachStateFile replaces the state file of an ended node with a copy. The next run finds what was
+// committed before, and no lock. The goroutines of a killed or stalled run keep the old file.
 func detachStateFile(cfg config.Config) error {
 	name := "standalone"
 	if cfg.Dist.Enabled {

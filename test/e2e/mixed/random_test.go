@@ -235,6 +235,11 @@ func (s *scenario) checkLedgers() {
 		}
 		return ""
 	})
+	for _, l := range s.ledgers {
+		for _, r := range l.rooms {
+			r.reused = false
+		}
+	}
 }
 
 // checkContests allows two successes where a node may have taken another for lost. One room must remain.

@@ -43,7 +43,9 @@ type ledgerRoom struct {
 	fate    fate
 	created time.Time
 	address string // of the first owner
-	peers   map[string]*ledgerPeer
+	// reused is set until the nodes agree again: the other side of a partition may still serve the deleted room.
+	reused bool
+	peers  map[string]*ledgerPeer
 }
 
 type ledgerPeer struct {
@@ -91,7 +93,7 @@ func (l *ledger) create(n *spanlab.Node) {
 	l.serial++
 	id, r := fmt.Sprint(l.name, "-", l.serial), &ledgerRoom{fate: uncertain, created: time.Now(), peers: map[string]*ledgerPeer{}}
 	if old, count := pickKey(l.random, l.rooms, func(r *ledgerRoom) bool { return r.fate == deleted }); l.reusesIDs && count > 0 && l.random.IntN(2) == 0 {
-		id = old
+		id, r.reused = old, true
 		for peer := range l.rooms[old].peers {
 			r.peers[peer] = &ledgerPeer{fate: deleted}
 		}
@@ -136,6 +138,9 @@ func (l *ledger) step(n *spanlab.Node) {
 		p = new(ledgerPeer)
 		if ok, _ := l.request(n, http.MethodPost, path+"/peer", `{"type":"webrtc"}`, &p.Account); ok {
 			r.peers[p.Peer.ID], l.owed = p, append(l.owed, "peer_added "+id+" "+p.Peer.ID)
+			if r.reused {
+				p.fate = uncertain
+			}
 		}
 	case dice == 7:
 		if l.delete(n, path+"/peer/"+peer, &p.fate, "peer_deleted "+id+" "+peer) {
