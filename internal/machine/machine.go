@@ -40,7 +40,7 @@ type UDPConn interface {
 // SimulatedTCP is a connection of a simulated Machine. It has what a kernel offers through socket options.
 type SimulatedTCP interface {
 	RoundTripTime() time.Duration
-	// LimitRTO bounds the pause between retransmissions; 0 keeps the default.
+	// LimitRTO bounds the interval between retransmissions; 0 keeps the default.
 	LimitRTO(limit time.Duration)
 }
 

@@ -136,7 +136,7 @@ func (h *Host) Reset(peer *Host) {
 func (h *Host) Mend() {
 	h.t.Helper()
 	if h.Simulated != nil {
-		h.Simulated.Mend()
+		h.Simulated.ClearRules()
 		return
 	}
 	h.Nft("delete table inet cut\n")

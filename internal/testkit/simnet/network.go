@@ -80,7 +80,7 @@ type rule struct {
 	reject  bool
 }
 
-// Drop silently drops the incoming and outgoing packets that match, until Mend.
+// Drop silently drops the incoming and outgoing packets that match, until ClearRules.
 func (h *Host) Drop(matches func(Packet) bool) { h.addRule(rule{matches: matches}) }
 
 // Reject is Drop that resets TCP connections.
@@ -92,8 +92,8 @@ func (h *Host) addRule(r rule) {
 	h.rules = append(h.rules, r)
 }
 
-// Mend removes the rules of this host. TCP connections continue with their next retransmission.
-func (h *Host) Mend() {
+// ClearRules removes the rules of this host. TCP connections continue with their next retransmission.
+func (h *Host) ClearRules() {
 	h.network.mu.Lock()
 	defer h.network.mu.Unlock()
 	h.rules = nil

@@ -30,7 +30,7 @@ type socket interface{ closeLocked() }
 // NewProcess returns the view of a program that starts on the host.
 func (h *Host) NewProcess() *Process { return &Process{host: h, sockets: map[socket]struct{}{}} }
 
-// Kill closes the sockets of the process, and refuses new ones. Its goroutines reach nobody afterwards.
+// Kill closes the sockets of the process, and refuses new ones. Its goroutines reach no socket afterwards.
 func (p *Process) Kill() {
 	p.host.network.mu.Lock()
 	defer p.host.network.mu.Unlock()

@@ -56,7 +56,7 @@ func TestTimeOfAByte(t *testing.T) {
 		"delay": {func(pair) {}, delay},
 		"stall": {func(p pair) { p.b.StallLink(p.a, time.Second) }, time.Second + delay},
 		// The retransmissions are after 220, 660 and 1,540 ms.
-		"partition": {func(p pair) { p.b.Drop(all); time.AfterFunc(time.Second, p.b.Mend) }, 1540*time.Millisecond + delay},
+		"partition": {func(p pair) { p.b.Drop(all); time.AfterFunc(time.Second, p.b.ClearRules) }, 1540*time.Millisecond + delay},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -123,7 +123,7 @@ func TestDroppedDatagramIsNotRepeated(t *testing.T) {
 		must(t, err)
 		p.a.Drop(all)
 		_, _ = sender.Write([]byte("dropped"))
-		p.a.Mend()
+		p.a.ClearRules()
 		_, _ = sender.Write([]byte("passed"))
 		b := make([]byte, 100)
 		n, from, err := receiver.ReadFromUDPAddrPort(b)

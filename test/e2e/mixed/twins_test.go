@@ -32,7 +32,7 @@ func separate(a, b *spanlab.Node) {
 	time.Sleep(12 * time.Second)
 }
 
-// awaitTwins mends the partition, and checks for some seconds how many nodes have the room.
+// awaitTwins ends the partition, and then checks how many nodes have the room.
 func awaitTwins(t *testing.T, a, b *spanlab.Node, want int) {
 	t.Helper()
 	a.Host.Mend()
