@@ -15,10 +15,11 @@ const (
 	speakerHold = 2 * time.Second
 )
 
-var processStart = time.Now()
+// speechEpoch also precedes the simulated time of testing/synctest, which begins in 2000.
+var speechEpoch = time.Now().Add(-100 * 365 * 24 * time.Hour)
 
 // speechClock is monotonic and positive.
-func speechClock() int64 { return int64(time.Since(processStart)) + 1 }
+func speechClock() int64 { return int64(time.Since(speechEpoch)) }
 
 // lastSpeech is 0 for a track that has never had speech.
 func (t *Track) lastSpeech() int64 {
