@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
@@ -62,40 +63,35 @@ func TestFiveNodesThatListOnlyTheFirst(t *testing.T) {
 }
 
 func TestRealIDStorm(t *testing.T) {
-	all := newLab(t).fjords(t, 4)
-	for round := range 3 {
-		id := room.ID(fmt.Sprint("mine", round))
-		var mu sync.Mutex
-		var wg sync.WaitGroup
-		made, exists, retried := 0, 0, 0
-		for i := range 200 {
-			wg.Go(func() {
-				_, err := all[i%4].Service().Create(context.Background(), room.Config{RoomID: id})
-				retries := 0
-				for end := time.Now().Add(wait.Timeout); errors.Is(err, room.ErrUnreachable) && time.Now().Before(end); retries++ {
-					time.Sleep(100 * time.Millisecond) // on a busy machine the members time out, and a client retries the 503
-					_, err = all[i%4].Service().Create(context.Background(), room.Config{RoomID: id})
-				}
-				mu.Lock()
-				defer mu.Unlock()
-				retried += retries
-				switch {
-				case err == nil:
-					made++
-				case errors.Is(err, room.ErrExists):
-					exists++
-				default:
-					t.Error(err)
-				}
-			})
+	testkit.Simulate(t, nil, func(t *testing.T) {
+		all := newLab(t).fjords(t, 4)
+		for round := range 3 {
+			id := room.ID(fmt.Sprint("mine", round))
+			var mu sync.Mutex
+			var wg sync.WaitGroup
+			made, exists := 0, 0
+			for i := range 200 {
+				wg.Go(func() {
+					_, err := all[i%4].Service().Create(context.Background(), room.Config{RoomID: id})
+					mu.Lock()
+					defer mu.Unlock()
+					switch {
+					case err == nil:
+						made++
+					case errors.Is(err, room.ErrExists):
+						exists++
+					default:
+						t.Error(err)
+					}
+				})
+			}
+			wg.Wait()
+			owners := slices.DeleteFunc(slices.Clone(all), func(n *labNode) bool { return !n.rooms.Has(id) })
+			if made != 1 || exists != 199 || len(owners) != 1 {
+				t.Errorf("%d made, %d refused; %d nodes have the room", made, exists, len(owners))
+			}
 		}
-		wg.Wait()
-		owners := slices.DeleteFunc(slices.Clone(all), func(n *labNode) bool { return !n.rooms.Has(id) })
-		// The response to the one creation may have been the one that timed out.
-		if len(owners) > 1 || made > 1 || retried == 0 && (made != 1 || len(owners) != 1) || made+exists != 200 {
-			t.Errorf("%d made, %d refused, %d retries; %d nodes have the room", made, exists, retried, len(owners))
-		}
-	}
+	})
 }
 
 func TestRealBurst(t *testing.T) {

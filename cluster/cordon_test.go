@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
@@ -112,41 +113,43 @@ func dropCordons(n fishjam.Node) {
 }
 
 func TestCordon(t *testing.T) {
-	t.Parallel()
-	all := newLab(t).fjords(t, 3)
-	f1, f2, old := all[0], all[1], all[2]
-	dropCordons(nodePort{old.erl})
-	describe := func(s CordonStatus, err error) string {
-		if err != nil {
-			return err.Error()
+	testkit.Simulate(t, nil, func(t *testing.T) {
+		all := newLab(t).fjords(t, 3)
+		f1, f2, old := all[0], all[1], all[2]
+		dropCordons(nodePort{old.erl})
+		describe := func(s CordonStatus, err error) string {
+			if err != nil {
+				return err.Error()
+			}
+			var ignoring []string
+			for _, m := range s.Ignoring {
+				ignoring = append(ignoring, m.Node)
+			}
+			return fmt.Sprint(s.Node, " ", s.Cordoned, " ", ignoring, s.Unconfirmed)
 		}
-		var ignoring []string
-		for _, m := range s.Ignoring {
-			ignoring = append(ignoring, m.Node)
+		expect := func(do func(context.Context, string) (CordonStatus, error), typed, want string) {
+			t.Helper()
+			if got := describe(do(t.Context(), typed)); !strings.Contains(got, want) {
+				t.Fatalf("%q gives %q, want %q", typed, got, want)
+			}
 		}
-		return fmt.Sprint(s.Node, " ", s.Cordoned, " ", ignoring, s.Unconfirmed)
-	}
-	// Requests repeat, because a busy machine can make a member miss its deadline.
-	expect := func(do func(context.Context, string) (CordonStatus, error), typed, want string) {
-		t.Helper()
-		wait.For(t, fmt.Sprintf("%q gives %q", typed, want), func() bool { return strings.Contains(describe(do(t.Context(), typed)), want) })
-	}
-	expect(f1.Cordon, "f9@localhost", `node "f9@localhost" is not known; the nodes are f1@localhost, f2@localhost, f3@localhost`)
-	expect(f1.Cordon, " :\"F3@localhost\"\n", "f3@localhost true [f3@localhost] []")
-	expect(f1.Cordon, "f2@localhost", "f2@localhost true [] []") // it reports itself as full
-	if _, refuses := f2.Usage(); !refuses || !slices.Equal(f2.Cordoned(), []string{"f2@localhost", "f3@localhost"}) {
-		t.Errorf("f2 refuses: %v, knows of %q", refuses, f2.Cordoned())
-	}
-	expect(f2.Cordon, "f1@localhost", "cannot cordon f1@localhost: no other node accepts new rooms")
-	expect(f2.Uncordon, "f2@localhost", "f2@localhost false [] []")
-	if !slices.Equal(f1.Cordoned(), []string{"f3@localhost"}) || len(f1.log.Containing("cordon lifted")) != 1 {
-		t.Errorf("f1 knows of %q, log %q", f1.Cordoned(), f1.log.All())
-	}
+		expect(f1.Cordon, "f9@localhost", `node "f9@localhost" is not known; the nodes are f1@localhost, f2@localhost, f3@localhost`)
+		expect(f1.Cordon, " :\"F3@localhost\"\n", "f3@localhost true [f3@localhost] []")
+		expect(f1.Cordon, "f2@localhost", "f2@localhost true [] []") // it reports itself as full
+		if _, refuses := f2.Usage(); !refuses || !slices.Equal(f2.Cordoned(), []string{"f2@localhost", "f3@localhost"}) {
+			t.Errorf("f2 refuses: %v, knows of %q", refuses, f2.Cordoned())
+		}
+		expect(f2.Cordon, "f1@localhost", "cannot cordon f1@localhost: no other node accepts new rooms")
+		expect(f2.Uncordon, "f2@localhost", "f2@localhost false [] []")
+		if !slices.Equal(f1.Cordoned(), []string{"f3@localhost"}) || len(f1.log.Containing("cordon lifted")) != 1 {
+			t.Errorf("f1 knows of %q, log %q", f1.Cordoned(), f1.log.All())
+		}
 
-	if err := f1.Forget("f3@localhost"); !errors.Is(err, ErrLinkedNode) || len(f1.Cordoned()) != 1 {
-		t.Errorf("forgetting a connected node: %v, cordons %q", err, f1.Cordoned())
-	}
-	stopNode(t, old.erl)
-	wait.For(t, "f3 is forgotten", func() bool { return f1.Forget("f3@localhost") == nil })
-	wait.For(t, "its cordon is lifted", func() bool { return len(f1.Cordoned())+len(f2.Cordoned()) == 0 })
+		if err := f1.Forget("f3@localhost"); !errors.Is(err, ErrLinkedNode) || len(f1.Cordoned()) != 1 {
+			t.Errorf("forgetting a connected node: %v, cordons %q", err, f1.Cordoned())
+		}
+		stopNode(t, old.erl)
+		wait.For(t, "f3 is forgotten", func() bool { return f1.Forget("f3@localhost") == nil })
+		wait.For(t, "its cordon is lifted", func() bool { return len(f1.Cordoned())+len(f2.Cordoned()) == 0 })
+	})
 }

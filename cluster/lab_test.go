@@ -11,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/logx/logtest"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
@@ -29,7 +30,7 @@ func newLab(t testing.TB) *lab {
 // node starts a bare Erlang node.
 func (l *lab) node(t testing.TB, name, cookie string) *node.Node {
 	t.Helper()
-	n, err := node.Start(t.Context(), node.Options{Name: name, Cookie: cookie, EPMD: node.EPMDExternal, EPMDPort: l.port})
+	n, err := node.Start(testkit.Context(t), node.Options{Name: name, Cookie: cookie, EPMD: node.EPMDExternal, EPMDPort: l.port})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +128,7 @@ func (l *lab) fjordWith(t testing.TB, name, others string, change func(*Options)
 		},
 	}
 	change(&opts)
-	c, err := Start(t.Context(), opts)
+	c, err := Start(testkit.Context(t), opts)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/epmd"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
@@ -51,7 +52,7 @@ func (l *lab) try(t testing.TB, name string, change ...func(*Options)) (*Node, e
 	for _, c := range change {
 		c(&o)
 	}
-	n, err := Start(t.Context(), o)
+	n, err := Start(testkit.Context(t), o)
 	if err == nil {
 		t.Cleanup(func() { stop(t, n) })
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
@@ -49,30 +50,26 @@ func TestWaitForANodeThatComesLater(t *testing.T) {
 }
 
 func TestWaitForInVain(t *testing.T) {
-	l := newLab(t)
-	a, b := l.start(t, "a@localhost"), l.start(t, "b@localhost")
-	names := []string{"none@localhost", b.Name(), "bad", "long@127.0.0.1"}
-	var err error
-	for limit := 400 * time.Millisecond; limit < 15*time.Second; limit *= 3 {
-		ctx, cancel := context.WithTimeout(t.Context(), limit)
-		err = a.WaitFor(ctx, names...)
-		cancel()
-		if errors.Is(err, ErrNotRegistered) && len(a.Nodes()) == 1 {
-			break // else the machine was too busy for one attempt
+	testkit.Simulate(t, nil, func(t *testing.T) {
+		l := newLab(t)
+		a, b := l.start(t, "a@localhost"), l.start(t, "b@localhost")
+		names := []string{"none@localhost", b.Name(), "bad", "long@127.0.0.1"}
+		ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
+		defer cancel()
+		err := a.WaitFor(ctx, names...)
+		var missing *AbsentError
+		if !errors.As(err, &missing) || strings.Join(missing.Nodes, " ") != "none@localhost bad long@127.0.0.1" {
+			t.Fatalf("got %v", err)
 		}
-	}
-	var missing *AbsentError
-	if !errors.As(err, &missing) || strings.Join(missing.Nodes, " ") != "none@localhost bad long@127.0.0.1" {
-		t.Fatalf("got %v", err)
-	}
-	for _, want := range []error{ErrNotRegistered, ErrBadName, ErrNameKind} {
-		if !errors.Is(err, want) {
-			t.Errorf("%v is not in %v", want, err)
+		for _, want := range []error{ErrNotRegistered, ErrBadName, ErrNameKind} {
+			if !errors.Is(err, want) {
+				t.Errorf("%v is not in %v", want, err)
+			}
 		}
-	}
-	if len(a.Nodes()) != 1 {
-		t.Errorf("linked with %v", a.Nodes())
-	}
+		if len(a.Nodes()) != 1 {
+			t.Errorf("linked with %v", a.Nodes())
+		}
+	})
 }
 
 func TestWaitForEndsWithTheNode(t *testing.T) {

@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"context"
 	"net/http"
 	"net/netip"
 	"runtime"
@@ -9,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/simnet"
 )
@@ -103,6 +105,17 @@ func ThisMachine() *Host {
 	}
 	return nil
 }
+
+// LocalMachine is the machine for code that runs in the test's own process: the real one, or ThisMachine.
+func LocalMachine() machine.Machine {
+	if host := ThisMachine(); host != nil {
+		return host.sockets
+	}
+	return machine.System{}
+}
+
+// Context is t.Context with LocalMachine.
+func Context(t testing.TB) context.Context { return machine.With(t.Context(), LocalMachine()) }
 
 // needReal fails a simulated test that needs the kernel or another program.
 func needReal(t testing.TB, what string) {

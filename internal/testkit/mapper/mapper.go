@@ -11,13 +11,14 @@ import (
 
 	"github.com/fjord-media/fjord/epmd"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // Start serves an EPMD of its own on 127.0.0.1 until the test ends.
 func Start(t testing.TB) *epmd.Server {
 	t.Helper()
 	server := epmd.NewServer(epmd.ServerOptions{})
-	if err := server.Listen(t.Context(), "127.0.0.1", 0); err != nil {
+	if err := server.Listen(testkit.Context(t), "127.0.0.1", 0); err != nil {
 		t.Fatal(err)
 	}
 	group := run.NewGroup(context.Background(), "port mapper of a test", nil)
