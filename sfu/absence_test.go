@@ -34,43 +34,44 @@ func renamed(s *sfupeer.Source) *sfupeer.Source {
 }
 
 func TestTracksOutliveTheirSource(t *testing.T) {
-	t.Parallel()
-	a, b, _ := shareRoom(t)
-	publisher, peer := a.Join(a.room, "publisher", sfupeer.Options{KeepPath: true})
-	publish(t, publisher, video("v"), audio("s"))
-	near, _ := a.Join(a.room, "near", sfupeer.Options{KeepPath: true})
-	far, _ := b.Join(b.room, "far", sfupeer.Options{KeepPath: true})
-	viewers := []*sfupeer.Client{near, far}
-	flows := func() {
-		t.Helper()
-		for _, c := range viewers {
-			for _, id := range []string{"v", "s"} {
-				a.Flows(c, id, 20)
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, b, _ := shareRoom(t)
+		publisher, peer := a.Join(a.room, "publisher", sfupeer.Options{KeepPath: true})
+		publish(t, publisher, video("v"), audio("s"))
+		near, _ := a.Join(a.room, "near", sfupeer.Options{KeepPath: true})
+		far, _ := b.Join(b.room, "far", sfupeer.Options{KeepPath: true})
+		viewers := []*sfupeer.Client{near, far}
+		flows := func() {
+			t.Helper()
+			for _, c := range viewers {
+				for _, id := range []string{"v", "s"} {
+					a.Flows(c, id, 20)
+				}
 			}
 		}
-	}
-	flows()
-	before := []map[string]int{newsOf(near), newsOf(far)}
-	ssrc := far.Received("v").SSRC
-
-	for _, to := range []*relayed{a, b, a} {
-		peer.Retire()
-		peer.Close()
-		publisher.Close()
-		publisher, peer = to.Join(to.room, "publisher", sfupeer.Options{KeepPath: true})
-		publish(t, publisher, renamed(video("v")), renamed(audio("s")))
-		for _, c := range viewers {
-			had := c.Received("v").Packets
-			a.Until("video of the new source", c, func() bool { return c.Received("v").Packets > had+100 })
-		}
 		flows()
-	}
-	for i, c := range viewers {
-		undisturbed(t, c, before[i])
-	}
-	if r := far.Received("v"); r.SSRC != ssrc || r.Keys < 4 {
-		t.Errorf("the stream has not continued with a keyframe each time: %+v", r)
-	}
+		before := []map[string]int{newsOf(near), newsOf(far)}
+		ssrc := far.Received("v").SSRC
+
+		for _, to := range []*relayed{a, b, a} {
+			peer.Retire()
+			peer.Close()
+			publisher.Close()
+			publisher, peer = to.Join(to.room, "publisher", sfupeer.Options{KeepPath: true})
+			publish(t, publisher, renamed(video("v")), renamed(audio("s")))
+			for _, c := range viewers {
+				had := c.Received("v").Packets
+				a.Until("video of the new source", c, func() bool { return c.Received("v").Packets > had+100 })
+			}
+			flows()
+		}
+		for i, c := range viewers {
+			undisturbed(t, c, before[i])
+		}
+		if r := far.Received("v"); r.SSRC != ssrc || r.Keys < 4 {
+			t.Errorf("the stream has not continued with a keyframe each time: %+v", r)
+		}
+	})
 }
 
 func TestAbsenceEndsWhenThePeerIsDisconnected(t *testing.T) {

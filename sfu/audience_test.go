@@ -43,33 +43,34 @@ func microphones(t *testing.T, room *sfu.Room, list ...sfu.TrackInfo) (*sfu.Memb
 }
 
 func TestAudienceAcrossNodesAndMoves(t *testing.T) {
-	t.Parallel()
-	a, b, _ := movingRoom(t)
-	ana, bob := travel(t, a, "ana"), travel(t, b, "bob")
-	pool, peer := b.Join(b.room, "pool", pooled(2, 0))
-	rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
-	peer.SetRules(sfu.Rules{Permissions: rules.Permissions, Identity: sfu.Identity{Subject: "carol"}})
-	publish(t, ana.Client, audio("s"))
-	b.Flows(bob.Client, "s", 10)
-	carries(b.Lab, pool, "s")
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, b, _ := movingRoom(t)
+		ana, bob := travel(t, a, "ana"), travel(t, b, "bob")
+		pool, peer := b.Join(b.room, "pool", pooled(2, 0))
+		rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
+		peer.SetRules(sfu.Rules{Permissions: rules.Permissions, Identity: sfu.Identity{Subject: "carol"}})
+		publish(t, ana.Client, audio("s"))
+		b.Flows(bob.Client, "s", 10)
+		carries(b.Lab, pool, "s")
 
-	ana.peer.SetAudience("s", only("pool")) // an id does not name a peer that has an identity
-	b.Until("the removal", bob.Client, func() bool { return !knows(bob.Client, "s") })
-	b.Until("an empty slot", pool, func() bool { return !knows(pool, "s") && pool.SlotOf("s") == "" })
-	ana.peer.SetAudience("s", only("carol"))
-	carries(b.Lab, pool, "s")
+		ana.peer.SetAudience("s", only("pool")) // an id does not name a peer that has an identity
+		b.Until("the removal", bob.Client, func() bool { return !knows(bob.Client, "s") })
+		b.Until("an empty slot", pool, func() bool { return !knows(pool, "s") && pool.SlotOf("s") == "" })
+		ana.peer.SetAudience("s", only("carol"))
+		carries(b.Lab, pool, "s")
 
-	wait.For(t, "the publisher's move", func() bool { return ana.moveTo(t.Context(), b, "a", "b", rules) == nil })
-	wait.For(t, "the subscriber's move", func() bool { return bob.moveTo(t.Context(), a, "b", "a", rules) == nil })
-	publish(t, ana.Client, audio("open"))
-	a.Flows(bob.Client, "open", 10)
-	carries(b.Lab, pool, "s")
-	if knows(bob.Client, "s") {
-		t.Fatal("the moves have lost the audience")
-	}
-	ana.peer.SetAudience("s", only("bob"))
-	a.Until("the track's return", bob.Client, func() bool { return knows(bob.Client, "s") })
-	a.Flows(bob.Client, "s", 10)
+		ana.move(b, "a", "b", rules)
+		bob.move(a, "b", "a", rules)
+		publish(t, ana.Client, audio("open"))
+		a.Flows(bob.Client, "open", 10)
+		carries(b.Lab, pool, "s")
+		if knows(bob.Client, "s") {
+			t.Fatal("the moves have lost the audience")
+		}
+		ana.peer.SetAudience("s", only("bob"))
+		a.Until("the track's return", bob.Client, func() bool { return knows(bob.Client, "s") })
+		a.Flows(bob.Client, "s", 10)
+	})
 }
 
 func TestClientsWithoutKeysSkipEncryptedTracks(t *testing.T) {

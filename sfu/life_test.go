@@ -173,44 +173,41 @@ func TestRejoin(t *testing.T) {
 func TestSimulcast(t *testing.T) {
 	for _, codec := range []string{"VP8", "H264"} {
 		t.Run(codec, func(t *testing.T) {
-			t.Parallel()
-			lab := sfupeer.NewLab(t)
-			room := lab.Room(sfu.RoomOptions{VideoCodec: map[string]string{"VP8": "vp8", "H264": "h264"}[codec]})
-			a, _ := lab.Join(room, "a", sfupeer.Options{})
-			plain, err := room.AddPeer(sfu.PeerOptions{ID: "b"}) // without simulcast nothing is estimated, which a busy machine would upset
-			if err != nil {
-				t.Fatal(err)
-			}
-			b := lab.Attach(plain, sfupeer.Options{})
-			s := &sfupeer.Source{ID: "a:s", Kind: "video", Codec: codec, RIDs: []string{"l", "m", "h"}}
-			publish(t, a, s)
-			wish := func(variant string, index int) {
-				t.Helper()
-				if variant != "" {
-					if err := b.Say("setTargetTrackVariant", true, map[string]any{"trackId": "a:s", "variant": variant}); err != nil {
-						t.Fatal(err)
+			sfupeer.Simulate(t, func(t *testing.T) {
+				lab := sfupeer.NewLab(t)
+				room := lab.Room(sfu.RoomOptions{VideoCodec: map[string]string{"VP8": "vp8", "H264": "h264"}[codec]})
+				a, _ := lab.Join(room, "a", sfupeer.Options{})
+				b, _ := lab.Join(room, "b", sfupeer.Options{})
+				s := &sfupeer.Source{ID: "a:s", Kind: "video", Codec: codec, RIDs: []string{"l", "m", "h"}}
+				publish(t, a, s)
+				wish := func(variant string, index int) {
+					t.Helper()
+					if variant != "" {
+						if err := b.Say("setTargetTrackVariant", true, map[string]any{"trackId": "a:s", "variant": variant}); err != nil {
+							t.Fatal(err)
+						}
 					}
+					lab.Until("layer "+variant, b, func() bool { r := b.Received("a:s"); return r.Packets > 0 && r.Layer == index })
+					lab.Flows(b, "a:s", 20)
 				}
-				lab.Until("layer "+variant, b, func() bool { r := b.Received("a:s"); return r.Packets > 0 && r.Layer == index })
-				lab.Flows(b, "a:s", 20)
-			}
-			wish("", 1)
-			wish("h", 2)
-			wish("l", 0)
-			wish("h", 2)
-			s.Disable(2, true)
-			wish("", 1)
-			s.Disable(2, false)
-			wish("", 2)
-			say(t, a, "disableTrackEncoding", map[string]any{"trackId": "a:s", "encoding": "h"})
-			say(t, a, "disableTrackEncoding", map[string]any{"trackId": "a:s", "encoding": "h"})
-			say(t, a, "enableTrackEncoding", map[string]any{"trackId": "a:s", "encoding": "h"})
-			lab.Until("toggled", b, func() bool { return b.Count("trackEncodingDisabled") == 1 && b.Count("trackEncodingEnabled") == 1 })
-			lab.Sound(b, "a:s")
-			if r := b.Received("a:s"); r.Gaps != 0 {
-				t.Errorf("%d gaps", r.Gaps)
-			}
-			reasons(t, b)
+				wish("", 1)
+				wish("h", 2)
+				wish("l", 0)
+				wish("h", 2)
+				s.Disable(2, true)
+				wish("", 1)
+				s.Disable(2, false)
+				wish("", 2)
+				say(t, a, "disableTrackEncoding", map[string]any{"trackId": "a:s", "encoding": "h"})
+				say(t, a, "disableTrackEncoding", map[string]any{"trackId": "a:s", "encoding": "h"})
+				say(t, a, "enableTrackEncoding", map[string]any{"trackId": "a:s", "encoding": "h"})
+				lab.Until("toggled", b, func() bool { return b.Count("trackEncodingDisabled") == 1 && b.Count("trackEncodingEnabled") == 1 })
+				lab.Sound(b, "a:s")
+				if r := b.Received("a:s"); r.Gaps != 0 {
+					t.Errorf("%d gaps", r.Gaps)
+				}
+				reasons(t, b)
+			})
 		})
 	}
 }

@@ -76,6 +76,13 @@ func (c *traveler) send(event []byte) error {
 	return c.peer.Receive(event)
 }
 
+func (c *traveler) move(to *relayed, from, target string, rules sfu.Rules) {
+	c.t.Helper()
+	if err := c.moveTo(c.t.Context(), to, from, target, rules); err != nil {
+		c.t.Fatalf("the move of %s to %s: %v", c.id, target, err)
+	}
+}
+
 // moveTo returns the error of the source. ctx is that of the target.
 func (c *traveler) moveTo(ctx context.Context, to *relayed, from, target string, rules sfu.Rules) error {
 	var arrived *sfu.Peer
@@ -146,132 +153,138 @@ func movingRoom(t *testing.T) (a, b *relayed, wire *nonces.Watcher) {
 }
 
 func TestMove(t *testing.T) {
-	t.Parallel()
-	a, b, wire := movingRoom(t)
-	ana, bob, idle := travel(t, a, "ana"), travel(t, a, "bob"), travel(t, b, "idle")
-	publish(t, ana.Client, video("v"), audio("s"))
-	publish(t, bob.Client, audio("t"))
-	flows := func() {
-		t.Helper()
-		for c, tracks := range map[*traveler][]string{ana: {"t"}, bob: {"v", "s"}, idle: {"v", "s", "t"}} {
-			for _, id := range tracks {
-				had := c.Received(id).Packets
-				a.Until("packets of "+id, c.Client, func() bool { return c.Received(id).Packets > had+60 })
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, b, wire := movingRoom(t)
+		ana, bob, idle := travel(t, a, "ana"), travel(t, a, "bob"), travel(t, b, "idle")
+		publish(t, ana.Client, video("v"), audio("s"))
+		publish(t, bob.Client, audio("t"))
+		flows := func() {
+			t.Helper()
+			for c, tracks := range map[*traveler][]string{ana: {"t"}, bob: {"v", "s"}, idle: {"v", "s", "t"}} {
+				for _, id := range tracks {
+					had := c.Received(id).Packets
+					a.Until("packets of "+id, c.Client, func() bool { return c.Received(id).Packets > had+60 })
+				}
 			}
 		}
-	}
-	flows()
-	before := newsOf(idle.Client)
-	rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
-	for _, step := range []struct {
-		to           *relayed
-		from, target string
-	}{{b, "a", "b"}, {a, "b", "a"}} {
-		for _, c := range []*traveler{ana, bob} {
-			wait.For(t, "a move", func() bool { return c.moveTo(t.Context(), step.to, step.from, step.target, rules) == nil })
-		}
 		flows()
-	}
-	undisturbed(t, idle.Client, before)
-	for _, c := range []*traveler{ana, bob} {
-		if news := newsOf(c.Client); news["endpointRemoved"]+news["tracksRemoved"] > 0 {
-			t.Errorf("%s: %v", c.id, news)
+		before := newsOf(idle.Client)
+		rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
+		for _, step := range []struct {
+			to           *relayed
+			from, target string
+		}{{b, "a", "b"}, {a, "b", "a"}} {
+			for _, c := range []*traveler{ana, bob} {
+				c.move(step.to, step.from, step.target, rules)
+			}
+			flows()
 		}
-	}
-	wire.Check(t, 1000)
+		undisturbed(t, idle.Client, before)
+		for _, c := range []*traveler{ana, bob} {
+			if news := newsOf(c.Client); news["endpointRemoved"]+news["tracksRemoved"] > 0 {
+				t.Errorf("%s: %v", c.id, news)
+			}
+		}
+		wire.Check(t, 1000)
+	})
 }
 
 func TestRejoinAfterAMoveKeepsSimulcast(t *testing.T) {
-	t.Parallel()
-	a, b, _ := movingRoom(t)
-	ana, bob := travel(t, a, "ana"), travel(t, b, "bob")
-	rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
-	wait.For(t, "a move", func() bool { return ana.moveTo(t.Context(), b, "a", "b", rules) == nil })
-	ana = connectTraveler(t, b, ana.peer, sfupeer.Options{Extensions: true})
-	publish(t, ana.Client, &sfupeer.Source{ID: "v", Kind: "video", Codec: "VP8", RIDs: []string{"l", "m", "h"}})
-	b.Flows(bob.Client, "v", 10)
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, b, _ := movingRoom(t)
+		ana, bob := travel(t, a, "ana"), travel(t, b, "bob")
+		rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
+		ana.move(b, "a", "b", rules)
+		ana = connectTraveler(t, b, ana.peer, sfupeer.Options{Extensions: true})
+		publish(t, ana.Client, &sfupeer.Source{ID: "v", Kind: "video", Codec: "VP8", RIDs: []string{"l", "m", "h"}})
+		b.Flows(bob.Client, "v", 10)
+	})
 }
 
 // The target's rules are newer than the source's.
 func TestMoveKeepsANewMute(t *testing.T) {
-	t.Parallel()
-	a, b, _ := movingRoom(t)
-	ana, bob := travel(t, a, "ana"), travel(t, b, "bob")
-	publish(t, ana.Client, video("v"), audio("s"))
-	a.Flows(bob.Client, "s", 10)
-	a.Flows(bob.Client, "v", 10)
-	rules := sfu.Rules{Permissions: sfu.DefaultPermissions(), Muted: []string{"s"}}
-	wait.For(t, "a move", func() bool { return ana.moveTo(t.Context(), b, "a", "b", rules) == nil })
-	moreVideo := func() {
-		had := bob.Received("v").Packets
-		a.Until("video", bob.Client, func() bool { return bob.Received("v").Packets > had+60 })
-	}
-	moreVideo()
-	heard := bob.Received("s").Packets
-	if moreVideo(); bob.Received("s").Packets != heard || bob.Count("trackMuted") == 0 {
-		t.Errorf("the track is not muted: %v", bob.Events())
-	}
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, b, _ := movingRoom(t)
+		ana, bob := travel(t, a, "ana"), travel(t, b, "bob")
+		publish(t, ana.Client, video("v"), audio("s"))
+		a.Flows(bob.Client, "s", 10)
+		a.Flows(bob.Client, "v", 10)
+		rules := sfu.Rules{Permissions: sfu.DefaultPermissions(), Muted: []string{"s"}}
+		ana.move(b, "a", "b", rules)
+		moreVideo := func() {
+			had := bob.Received("v").Packets
+			a.Until("video", bob.Client, func() bool { return bob.Received("v").Packets > had+60 })
+		}
+		moreVideo()
+		heard := bob.Received("s").Packets
+		if moreVideo(); bob.Received("s").Packets != heard || bob.Count("trackMuted") == 0 {
+			t.Errorf("the track is not muted: %v", bob.Events())
+		}
+	})
 }
 
 // The target gives up after the client has got its TURN servers, or its answer.
 func TestFailedMoveFallsBack(t *testing.T) {
-	t.Parallel()
-	for _, after := range []string{"offerData", "sdpAnswer"} {
-		a, b, wire := movingRoom(t)
-		ana, bob := travel(t, a, "ana"), travel(t, a, "bob")
-		publish(t, ana.Client, audio("s"))
-		publish(t, bob.Client, audio("t"))
-		a.Flows(bob.Client, "s", 60)
-		a.Flows(ana.Client, "t", 60)
-		ctx, die := context.WithCancel(t.Context())
-		ana.onEvent.Store(new(func(event []byte) {
-			if bytes.Contains(event, []byte(`"`+after+`"`)) {
-				die()
+	sfupeer.Simulate(t, func(t *testing.T) {
+		for _, after := range []string{"offerData", "sdpAnswer"} {
+			a, b, wire := movingRoom(t)
+			ana, bob := travel(t, a, "ana"), travel(t, a, "bob")
+			publish(t, ana.Client, audio("s"))
+			publish(t, bob.Client, audio("t"))
+			a.Flows(bob.Client, "s", 60)
+			a.Flows(ana.Client, "t", 60)
+			ctx, die := context.WithCancel(t.Context())
+			ana.onEvent.Store(new(func(event []byte) {
+				if bytes.Contains(event, []byte(`"`+after+`"`)) {
+					die()
+				}
+			}))
+			t.Log(after, ana.moveTo(ctx, b, "a", "b", sfu.Rules{Permissions: sfu.DefaultPermissions()}))
+			for c, id := range map[*traveler]string{ana: "t", bob: "s"} {
+				had := c.Received(id).Packets
+				a.Until("audio", c.Client, func() bool { return c.Received(id).Packets > had+60 })
 			}
-		}))
-		t.Log(after, ana.moveTo(ctx, b, "a", "b", sfu.Rules{Permissions: sfu.DefaultPermissions()}))
-		for c, id := range map[*traveler]string{ana: "t", bob: "s"} {
-			had := c.Received(id).Packets
-			a.Until("audio", c.Client, func() bool { return c.Received(id).Packets > had+60 })
+			die()
+			wire.Check(t, 200)
 		}
-		die()
-		wire.Check(t, 200)
-	}
+	})
 }
 
 func TestMoveReportsASlowTarget(t *testing.T) {
-	t.Parallel()
-	a, _, _ := movingRoom(t)
-	travel(t, a, "ana")
-	err := a.relay.Move(t.Context(), "room", "ana", "b", "unanswered", func(string) {}, func() error { return nil })
-	if !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("got %v", err)
-	}
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, _, _ := movingRoom(t)
+		travel(t, a, "ana")
+		err := a.relay.Move(t.Context(), "room", "ana", "b", "unanswered", func(string) {}, func() error { return nil })
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v", err)
+		}
+	})
 }
 
 // A subscriber moves twice while its publisher is absent, so the middle node never sends the track.
 func TestMovesDuringAnAbsence(t *testing.T) {
-	t.Parallel()
-	a, b, _ := movingRoom(t)
-	publisher, peer := a.Join(a.room, "publisher", sfupeer.Options{KeepPath: true})
-	publish(t, publisher, audio("s"))
-	other, _ := a.Join(a.room, "other", sfupeer.Options{KeepPath: true})
-	publish(t, other, audio("t"))
-	viewer := travel(t, a, "viewer")
-	a.Flows(viewer.Client, "s", 50)
-	peer.Retire()
-	peer.Close()
-	// Pion closes its sockets for a move, and loses the packets in flight. Later packets on the
-	// same path show that the publisher's last one has arrived.
-	a.Flows(viewer.Client, "t", 25)
-	rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
-	wait.For(t, "a move", func() bool { return viewer.moveTo(t.Context(), b, "a", "b", rules) == nil })
-	wait.For(t, "a move back", func() bool { return viewer.moveTo(t.Context(), a, "b", "a", rules) == nil })
-	before := viewer.Received("s")
-	publisher, _ = a.Join(a.room, "publisher", sfupeer.Options{KeepPath: true})
-	publish(t, publisher, audio("s"))
-	a.Until("audio", viewer.Client, func() bool { return viewer.Received("s").Packets > before.Packets+50 })
-	if now := viewer.Received("s"); now.SSRC == before.SSRC && now.Gaps+now.Back > before.Gaps+before.Back {
-		t.Errorf("the SSRC has not continued its sequence numbers: %+v", now)
-	}
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, b, _ := movingRoom(t)
+		publisher, peer := a.Join(a.room, "publisher", sfupeer.Options{KeepPath: true})
+		publish(t, publisher, audio("s"))
+		other, _ := a.Join(a.room, "other", sfupeer.Options{KeepPath: true})
+		publish(t, other, audio("t"))
+		viewer := travel(t, a, "viewer")
+		a.Flows(viewer.Client, "s", 50)
+		peer.Retire()
+		peer.Close()
+		// Pion closes its sockets for a move, and loses the packets in flight. Later packets on the
+		// same path show that the publisher's last one has arrived.
+		a.Flows(viewer.Client, "t", 25)
+		rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
+		viewer.move(b, "a", "b", rules)
+		viewer.move(a, "b", "a", rules)
+		before := viewer.Received("s")
+		publisher, _ = a.Join(a.room, "publisher", sfupeer.Options{KeepPath: true})
+		publish(t, publisher, audio("s"))
+		a.Until("audio", viewer.Client, func() bool { return viewer.Received("s").Packets > before.Packets+50 })
+		if now := viewer.Received("s"); now.SSRC == before.SSRC && now.Gaps+now.Back > before.Gaps+before.Back {
+			t.Errorf("the SSRC has not continued its sequence numbers: %+v", now)
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
@@ -167,39 +168,40 @@ func TestPacketsCrossNodes(t *testing.T) {
 }
 
 func TestPacketsOutlastMoves(t *testing.T) {
-	t.Parallel()
-	a, b, _ := shareRoom(t)
-	ana, ben, mover := joinWithPackets(t, "ana", a, b), joinWithPackets(t, "ben", b, a), joinWithPackets(t, "mover", a, b)
-	mover.await("the link", func() bool { return mover.known["ben"] })
-	var senders sync.WaitGroup
-	defer senders.Wait()
-	for from, to, round := "a", "b", 0; round < 4; from, to, a, b, round = to, from, b, a, round+1 {
-		senders.Go(func() { ana.send(500, 1000) })
-		senders.Go(func() { ben.send(500, 1000) })
-		mover.send(300, 1000)
-		peer, session, id, admitted := mover.peer, mover.session, string(rune('0'+round)), make(chan error, 1)
-		err := a.relay.Move(t.Context(), "room", "mover", to, id, func(offer string) {
-			go func() {
-				admitted <- b.relay.Admit(t.Context(), "room", "mover", from, id, offer, func() error {
-					return mover.add(b, sfu.PeerOptions{ID: "mover", Arriving: true})
-				})
-			}()
-		}, func() error { return nil })
-		if err == nil {
-			err = <-admitted
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, b, _ := shareRoom(t)
+		ana, ben, mover := joinWithPackets(t, "ana", a, b), joinWithPackets(t, "ben", b, a), joinWithPackets(t, "mover", a, b)
+		mover.await("the link", func() bool { return mover.known["ben"] })
+		var senders sync.WaitGroup
+		defer senders.Wait()
+		for from, to, round := "a", "b", 0; round < 4; from, to, a, b, round = to, from, b, a, round+1 {
+			senders.Go(func() { ana.send(500, 1000) })
+			senders.Go(func() { ben.send(500, 1000) })
+			mover.send(300, 1000)
+			peer, session, id, admitted := mover.peer, mover.session, string(rune('0'+round)), make(chan error, 1)
+			err := a.relay.Move(t.Context(), "room", "mover", to, id, func(offer string) {
+				go func() {
+					admitted <- b.relay.Admit(t.Context(), "room", "mover", from, id, offer, func() error {
+						return mover.add(b, sfu.PeerOptions{ID: "mover", Arriving: true})
+					})
+				}()
+			}, func() error { return nil })
+			if err == nil {
+				err = <-admitted
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			peer.Close()
+			mover.await("the arrival", func() bool { return mover.session != session })
+			if err := session.SendPacket(dialect.Packet{Reliable: true}); !errors.Is(err, sfu.ErrClosed) {
+				t.Errorf("the old session: %v", err)
+			}
+			mover.send(10, 4)
+			senders.Wait()
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		peer.Close()
-		mover.await("the arrival", func() bool { return mover.session != session })
-		if err := session.SendPacket(dialect.Packet{Reliable: true}); !errors.Is(err, sfu.ErrClosed) {
-			t.Errorf("the old session: %v", err)
-		}
-		mover.send(10, 4)
-		senders.Wait()
-	}
-	ana.awaitAllOf(ben, mover)
-	ben.awaitAllOf(ana, mover)
-	mover.awaitAllOf(ana, ben)
+		ana.awaitAllOf(ben, mover)
+		ben.awaitAllOf(ana, mover)
+		mover.awaitAllOf(ana, ben)
+	})
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -82,139 +81,122 @@ func (s *streams) see(down bool, b []byte) {
 // loss, so that everything that repeats packets is at work, no number of any
 // SSRC is seen twice at the socket.
 func TestOneWriter(t *testing.T) {
-	t.Parallel()
-	lab := sfupeer.NewLab(t, behindPath)
-	path := sfupeer.NewPath(t, lab)
-	counted := newStreams()
-	path.Watch(counted.see)
-	room := lab.Room(sfu.RoomOptions{})
-	a, _ := lab.Join(room, "a", sfupeer.Options{})
-	b, _ := lab.Join(room, "b", sfupeer.Options{})
-	publish(t, a, video("a:v"), audio("a:a"))
-	lab.Flows(b, "a:v", 10)
-	lab.Flows(b, "a:a", 5)
-	path.Impair(sfupeer.Impairment{}, sfupeer.Impairment{Loss: 0.1})
-	lab.Flows(b, "a:v", 200)
-	path.Impair(sfupeer.Impairment{}, sfupeer.Impairment{})
-	lab.Flows(b, "a:v", 20)
-	counted.mu.Lock()
-	defer counted.mu.Unlock()
-	for ssrc, numbers := range counted.seen {
-		for n, times := range numbers {
-			if times != 1 {
-				t.Errorf("SSRC %d: number %d was sent %d times", ssrc, n, times)
+	sfupeer.Simulate(t, func(t *testing.T) {
+		lab := sfupeer.NewLab(t, behindPath)
+		path := sfupeer.NewPath(t, lab)
+		counted := newStreams()
+		path.Watch(counted.see)
+		room := lab.Room(sfu.RoomOptions{})
+		a, _ := lab.Join(room, "a", sfupeer.Options{})
+		b, _ := lab.Join(room, "b", sfupeer.Options{})
+		publish(t, a, video("a:v"), audio("a:a"))
+		lab.Flows(b, "a:v", 10)
+		lab.Flows(b, "a:a", 5)
+		path.Impair(sfupeer.Impairment{}, sfupeer.Impairment{Loss: 0.1})
+		lab.Flows(b, "a:v", 200)
+		path.Impair(sfupeer.Impairment{}, sfupeer.Impairment{})
+		lab.Flows(b, "a:v", 20)
+		counted.mu.Lock()
+		defer counted.mu.Unlock()
+		for ssrc, numbers := range counted.seen {
+			for n, times := range numbers {
+				if times != 1 {
+					t.Errorf("SSRC %d: number %d was sent %d times", ssrc, n, times)
+				}
 			}
+			t.Logf("SSRC %d: %d packets", ssrc, len(numbers))
 		}
-		t.Logf("SSRC %d: %d packets", ssrc, len(numbers))
-	}
-	if len(counted.seen) != 3 { // video, its retransmissions, audio
-		t.Errorf("%d SSRCs, want 3", len(counted.seen))
-	}
+		if len(counted.seen) != 3 { // video, its retransmissions, audio
+			t.Errorf("%d SSRCs, want 3", len(counted.seen))
+		}
+	})
 }
 
 // TestLateJoiner: while another peer joins and publishes, and all others
 // negotiate anew, not one packet for them is left out or waits.
 func TestLateJoiner(t *testing.T) {
-	t.Parallel()
-	lab := sfupeer.NewLab(t, behindPath)
-	path := sfupeer.NewPath(t, lab)
-	room := lab.Room(sfu.RoomOptions{})
-	f := newComponent("file")
-	if err := room.AddEndpoint(f); err != nil {
-		t.Fatal(err)
-	}
-	joined, ok := f.next(t).(sfu.Joined)
-	if !ok {
-		t.Fatal("not joined")
-	}
-	asked := make(chan int, 1000)
-	tracks, err := joined.Member.Publish(sfu.TrackConfig{
-		TrackInfo: sfu.TrackInfo{ID: "movie", Kind: sfu.Video, Codec: "VP8"}, ClockRate: 90000, KeyFrame: func(v int) {
-			select {
-			case asked <- v:
-			default:
-			}
-		},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	stop := play(t, tracks[0], asked)
-	defer stop()
-	b, _ := lab.Join(room, "b", sfupeer.Options{})
-	lab.Flows(b, "movie", 20)
-	counted := newStreams()
-	path.Watch(counted.see)
-	ssrc := b.Received("movie").SSRC
-	c, _ := lab.Join(room, "c", sfupeer.Options{})
-	publish(t, c, video("c:v"))
-	lab.Flows(b, "c:v", 20)
-	wait.For(t, "20 packets of the movie are counted", func() bool {
+	sfupeer.Simulate(t, func(t *testing.T) {
+		lab := sfupeer.NewLab(t, behindPath)
+		path := sfupeer.NewPath(t, lab)
+		room := lab.Room(sfu.RoomOptions{})
+		f := newComponent("file")
+		if err := room.AddEndpoint(f); err != nil {
+			t.Fatal(err)
+		}
+		joined, ok := f.next(t).(sfu.Joined)
+		if !ok {
+			t.Fatal("not joined")
+		}
+		asked := make(chan int, 1000)
+		tracks, err := joined.Member.Publish(sfu.TrackConfig{
+			TrackInfo: sfu.TrackInfo{ID: "movie", Kind: sfu.Video, Codec: "VP8"}, ClockRate: 90000, KeyFrame: func(v int) {
+				select {
+				case asked <- v:
+				default:
+				}
+			},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		stop := play(t, tracks[0], asked)
+		defer stop()
+		b, _ := lab.Join(room, "b", sfupeer.Options{})
+		lab.Flows(b, "movie", 20)
+		counted := newStreams()
+		path.Watch(counted.see)
+		ssrc := b.Received("movie").SSRC
+		c, _ := lab.Join(room, "c", sfupeer.Options{})
+		publish(t, c, video("c:v"))
+		lab.Flows(b, "c:v", 20)
+		wait.For(t, "20 packets of the movie are counted", func() bool {
+			counted.mu.Lock()
+			defer counted.mu.Unlock()
+			return len(counted.seen[ssrc]) >= 20
+		})
+		path.Watch(nil)
 		counted.mu.Lock()
 		defer counted.mu.Unlock()
-		return len(counted.seen[ssrc]) >= 20
+		span := int(counted.last[ssrc]-counted.first[ssrc]) + 1
+		if got := len(counted.seen[ssrc]); got != span || span < 20 {
+			t.Errorf("%d of %d packets were sent on", got, span)
+		}
+		t.Logf("%d packets while the other joined", span)
 	})
-	path.Watch(nil)
-	counted.mu.Lock()
-	defer counted.mu.Unlock()
-	span := int(counted.last[ssrc]-counted.first[ssrc]) + 1
-	if got := len(counted.seen[ssrc]); got != span || span < 20 {
-		t.Errorf("%d of %d packets were sent on", got, span)
-	}
-	t.Logf("%d packets while the other joined", span)
 }
 
 // TestFirstFrame: a peer that is connected has the first frame of what it
-// subscribes to soon. A busy machine has several tries.
+// subscribes to soon.
 func TestFirstFrame(t *testing.T) {
-	t.Parallel()
-	const soon, tries = 300 * time.Millisecond, 5
-	lab := sfupeer.NewLab(t)
-	room := lab.Room(sfu.RoomOptions{})
-	a, _ := lab.Join(room, "a", sfupeer.Options{})
-	publish(t, a, video("a:v"))
-	wait.For(t, "published", func() bool { return a.Count("sdpAnswer") == 1 })
-	for i := range tries {
-		c, p := lab.Join(room, "late"+string(rune('0'+i)), sfupeer.Options{})
-		lab.Until("connected", c, func() bool { return c.State().String() == "connected" })
-		connected := time.Now()
-		lab.Until("first frame", c, func() bool { return c.Received("a:v").Packets > 0 })
-		took := c.Received("a:v").First.Sub(connected)
+	sfupeer.Simulate(t, func(t *testing.T) {
+		const soon = 300 * time.Millisecond
+		lab := sfupeer.NewLab(t, behindPath)
+		oneWay := sfupeer.Impairment{Delay: 20 * time.Millisecond}
+		sfupeer.NewPath(t, lab).Impair(oneWay, oneWay)
+		room := lab.Room(sfu.RoomOptions{})
+		a, _ := lab.Join(room, "a", sfupeer.Options{})
+		publish(t, a, video("a:v"))
+		lab.Until("the publisher connects", a, a.Connected)
+		c, _ := lab.Join(room, "late", sfupeer.Options{})
+		lab.Until("the subscriber connects", c, c.Connected)
+		lab.Within(soon, "the first keyframe", c, func() bool { return c.Received("a:v").Keys > 0 })
 		lab.Sound(c, "a:v")
-		p.Close()
-		if took < 3*soon {
-			return
-		}
-	}
-	t.Errorf("not once within %v in %d tries", 3*soon, tries)
+	})
 }
 
-// TestPublishSoon: a client that publishes has its answer soon, at the median. A
-// busy machine has several tries.
+// TestPublishSoon: a client that publishes has its answer soon.
 func TestPublishSoon(t *testing.T) {
-	t.Parallel()
-	const soon, tries, each = 150 * time.Millisecond, 4, 5
-	lab := sfupeer.NewLab(t)
-	room := lab.Room(sfu.RoomOptions{})
-	var median time.Duration
-	for i := range tries {
-		var took []time.Duration
-		for n := range each {
-			id := fmt.Sprintf("p%d.%d", i, n)
+	sfupeer.Simulate(t, func(t *testing.T) {
+		const soon = 150 * time.Millisecond
+		lab := sfupeer.NewLab(t)
+		room := lab.Room(sfu.RoomOptions{})
+		for _, id := range []string{"first", "second"} {
 			c, p := lab.Join(room, id, sfupeer.Options{})
-			begun := time.Now()
 			publish(t, c, audio(id+":a"))
-			lab.Until("answered", c, func() bool { return c.Count("sdpAnswer") > 0 })
-			took = append(took, time.Since(begun))
+			lab.Within(soon, "the answer", c, func() bool { return c.Count("sdpAnswer") > 0 })
 			p.Close()
 		}
-		slices.Sort(took)
-		if median = took[each/2]; median < 3*soon {
-			t.Logf("median %v", median)
-			return
-		}
-	}
-	t.Errorf("median %v in the last of %d tries", median, tries)
+	})
 }
 
 // TestBehindPortMapping: the node listens on another address than clients are
@@ -239,32 +221,33 @@ func TestBehindPortMapping(t *testing.T) {
 // TestSubscribersAskForKeyFrames: their requests reach the publisher, those of
 // many at once as few.
 func TestSubscribersAskForKeyFrames(t *testing.T) {
-	t.Parallel()
-	lab := sfupeer.NewLab(t)
-	room := lab.Room(sfu.RoomOptions{})
-	a, _ := lab.Join(room, "a", sfupeer.Options{})
-	s := video("a:v")
-	publish(t, a, s)
-	var all []*sfupeer.Client
-	for i := range 3 {
-		c, _ := lab.Join(room, fmt.Sprintf("s%d", i), sfupeer.Options{})
-		lab.Flows(c, "a:v", 5)
-		all = append(all, c)
-	}
-	had, begun := s.KeyFrames(), time.Now()
-	for s.KeyFrames() < had+3 {
-		for _, c := range all {
-			if err := c.RequestKeyFrame("a:v"); err != nil {
-				t.Fatal(err)
+	sfupeer.Simulate(t, func(t *testing.T) {
+		lab := sfupeer.NewLab(t)
+		room := lab.Room(sfu.RoomOptions{})
+		a, _ := lab.Join(room, "a", sfupeer.Options{})
+		s := video("a:v")
+		publish(t, a, s)
+		var all []*sfupeer.Client
+		for i := range 3 {
+			c, _ := lab.Join(room, fmt.Sprintf("s%d", i), sfupeer.Options{})
+			lab.Flows(c, "a:v", 5)
+			all = append(all, c)
+		}
+		had, begun := s.KeyFrames(), time.Now()
+		for s.KeyFrames() < had+3 {
+			for _, c := range all {
+				if err := c.RequestKeyFrame("a:v"); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(20 * time.Millisecond)
+			if time.Since(begun) > sfupeer.Limit {
+				t.Fatalf("%d key frames", s.KeyFrames()-had)
 			}
 		}
-		time.Sleep(20 * time.Millisecond)
-		if time.Since(begun) > sfupeer.Limit {
-			t.Fatalf("%d key frames", s.KeyFrames()-had)
+		// One was under way at the start.
+		if most := int(time.Since(begun)/(500*time.Millisecond)) + 2; s.KeyFrames()-had > most {
+			t.Errorf("%d key frames in %v", s.KeyFrames()-had, time.Since(begun))
 		}
-	}
-	// One was under way at the start.
-	if most := int(time.Since(begun)/(500*time.Millisecond)) + 2; s.KeyFrames()-had > most {
-		t.Errorf("%d key frames in %v", s.KeyFrames()-had, time.Since(begun))
-	}
+	})
 }

@@ -266,11 +266,10 @@ func (e *ear) frames(pitch int) (n int) {
 	return n
 }
 
-// hearsFirstSyllable has a new speaker displace the only one that a listener's pool has room for.
-// It reports false if the syllable was clipped, as it is when the machine stalls for longer than audio is kept.
-func hearsFirstSyllable(t *testing.T, here, there *relayed, attempt int) bool {
+// checkFirstSyllable has a new speaker displace the only one that a listener's pool has room for.
+func checkFirstSyllable(t *testing.T, here, there *relayed) {
 	join := func(at *relayed, name string, o sfupeer.Options) *sfupeer.Client {
-		c, p := at.Join(at.room, fmt.Sprint(name, attempt), o)
+		c, p := at.Join(at.room, name, o)
 		t.Cleanup(p.Close)
 		return c
 	}
@@ -288,28 +287,21 @@ func hearsFirstSyllable(t *testing.T, here, there *relayed, attempt int) bool {
 		t.Errorf("the slot's stream is broken: %v", e.faults)
 	}
 	e.mu.Unlock()
-	t.Logf("%d of %d frames of the first syllable", e.frames(syllablePitch), syllableFrames)
-	return e.frames(syllablePitch) >= syllableFrames-1 // the codec's delay mixes one frame with the silence before it
+	if n := e.frames(syllablePitch); n < syllableFrames-1 { // the codec's delay mixes one frame with the silence before it
+		t.Errorf("%d of %d frames of the first syllable", n, syllableFrames)
+	}
 }
 
 func TestPoolKeepsFirstSyllable(t *testing.T) {
-	t.Parallel()
 	for name, remote := range map[string]bool{"one node": false, "two nodes": true} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			heard := false
-			for attempt := 0; attempt < 3 && !heard; attempt++ {
-				t.Run("attempt", func(t *testing.T) {
-					here, there, _ := movingRoom(t)
-					if !remote {
-						there = here
-					}
-					heard = hearsFirstSyllable(t, here, there, attempt)
-				})
-			}
-			if !heard {
-				t.Error("the first syllable is clipped")
-			}
+			sfupeer.Simulate(t, func(t *testing.T) {
+				here, there, _ := movingRoom(t)
+				if !remote {
+					there = here
+				}
+				checkFirstSyllable(t, here, there)
+			})
 		})
 	}
 }
@@ -338,69 +330,71 @@ func TestPoolPullsOnlyShownVideo(t *testing.T) {
 
 // TestPoolMoves also checks, on the wire, that no slot uses an SRTP index twice.
 func TestPoolMoves(t *testing.T) {
-	t.Parallel()
-	a, b, _ := movingRoom(t)
-	o := pooled(1, 2)
-	o.KeepPath = false // a move needs an ICE restart
-	ana, viewer := travelWith(t, a, "ana", o), travelWith(t, a, "viewer", o)
-	bob, _ := b.Join(b.room, "bob", sfupeer.Options{})
-	publish(t, ana.Client, video("v"), audio("s"))
-	publish(t, bob, video("w"))
-	show(t, viewer.Client, "", "ana", "v", "bob", "w")
-	rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
-	for _, step := range []struct {
-		to           *relayed
-		from, target string
-	}{{b, "a", "b"}, {a, "b", "a"}} {
-		kept, emptied := carries(a.Lab, viewer.Client, "v"), carries(a.Lab, viewer.Client, "w")
-		show(t, viewer.Client, "", "ana", "v")
-		a.Until("an empty slot", viewer.Client, func() bool { return viewer.SlotOf("w") == "" })
-		for _, c := range []*traveler{viewer, ana} {
-			wait.For(t, "a move", func() bool { return c.moveTo(t.Context(), step.to, step.from, step.target, rules) == nil })
-		}
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, b, _ := movingRoom(t)
+		o := pooled(1, 2)
+		o.KeepPath = false // a move needs an ICE restart
+		ana, viewer := travelWith(t, a, "ana", o), travelWith(t, a, "viewer", o)
+		bob, _ := b.Join(b.room, "bob", sfupeer.Options{})
+		publish(t, ana.Client, video("v"), audio("s"))
+		publish(t, bob, video("w"))
 		show(t, viewer.Client, "", "ana", "v", "bob", "w")
-		carries(a.Lab, viewer.Client, "s")
-		if v, w := carries(a.Lab, viewer.Client, "v"), carries(a.Lab, viewer.Client, "w"); v != kept || w != emptied {
-			t.Errorf("slots %s and %s became %s and %s", kept, emptied, v, w)
+		rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
+		for _, step := range []struct {
+			to           *relayed
+			from, target string
+		}{{b, "a", "b"}, {a, "b", "a"}} {
+			kept, emptied := carries(a.Lab, viewer.Client, "v"), carries(a.Lab, viewer.Client, "w")
+			show(t, viewer.Client, "", "ana", "v")
+			a.Until("an empty slot", viewer.Client, func() bool { return viewer.SlotOf("w") == "" })
+			for _, c := range []*traveler{viewer, ana} {
+				c.move(step.to, step.from, step.target, rules)
+			}
+			show(t, viewer.Client, "", "ana", "v", "bob", "w")
+			carries(a.Lab, viewer.Client, "s")
+			if v, w := carries(a.Lab, viewer.Client, "v"), carries(a.Lab, viewer.Client, "w"); v != kept || w != emptied {
+				t.Errorf("slots %s and %s became %s and %s", kept, emptied, v, w)
+			}
 		}
-	}
-	for _, e := range viewer.Events() {
-		var roster struct{ Removed []string }
-		if _ = json.Unmarshal(e.Data, &roster); len(roster.Removed) > 0 {
-			t.Errorf("%v left during the moves", roster.Removed)
+		for _, e := range viewer.Events() {
+			var roster struct{ Removed []string }
+			if _ = json.Unmarshal(e.Data, &roster); len(roster.Removed) > 0 {
+				t.Errorf("%v left during the moves", roster.Removed)
+			}
 		}
-	}
-	if got := viewer.Endpoints(); !slices.Equal(got, []string{"ana", "bob"}) {
-		t.Errorf("the roster is %v", got)
-	}
+		if got := viewer.Endpoints(); !slices.Equal(got, []string{"ana", "bob"}) {
+			t.Errorf("the roster is %v", got)
+		}
+	})
 }
 
 func TestRosterFollowsJoinInPages(t *testing.T) {
-	t.Parallel()
-	a, b, _ := movingRoom(t)
-	const silent = 40
-	for i := range silent {
-		a.Join(a.room, fmt.Sprint("p", i), sfupeer.Options{})
-	}
-	speaker, _ := a.Join(a.room, "speaker", sfupeer.Options{})
-	publish(t, speaker, audio("s"))
-	for i, name := range []string{"whole", "paged", "moved"} {
-		o := pooled(1, 0)
-		o.KeepPath, o.RosterPages = false, name != "whole"
-		c := travelWith(t, a, name, o)
-		a.Until("a slot", c.Client, func() bool { return c.SlotOf("s") != "" })
-		if !slices.Contains(c.Endpoints(), "speaker") {
-			t.Errorf("%s: the slot precedes its owner", name)
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, b, _ := movingRoom(t)
+		const silent = 40
+		for i := range silent {
+			a.Join(a.room, fmt.Sprint("p", i), sfupeer.Options{})
 		}
-		if name == "moved" {
-			rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
-			wait.For(t, "a move", func() bool { return c.moveTo(t.Context(), b, "a", "b", rules) == nil })
-		}
-		a.Until("the whole roster", c.Client, func() bool { return len(c.Endpoints()) == silent+1+i })
-		for _, e := range c.Events() {
-			if e.Type == "connected" && bytes.Contains(e.Data, []byte(`"speaker"`)) == o.RosterPages {
-				t.Errorf("%s: connected is %s", name, e.Data)
+		speaker, _ := a.Join(a.room, "speaker", sfupeer.Options{})
+		publish(t, speaker, audio("s"))
+		for i, name := range []string{"whole", "paged", "moved"} {
+			o := pooled(1, 0)
+			o.KeepPath, o.RosterPages = false, name != "whole"
+			c := travelWith(t, a, name, o)
+			a.Until("a slot", c.Client, func() bool { return c.SlotOf("s") != "" })
+			if !slices.Contains(c.Endpoints(), "speaker") {
+				t.Errorf("%s: the slot precedes its owner", name)
+			}
+			if name == "moved" {
+				rules := sfu.Rules{Permissions: sfu.DefaultPermissions()}
+				c.move(b, "a", "b", rules)
+			}
+			a.Until("the whole roster", c.Client, func() bool { return len(c.Endpoints()) == silent+1+i })
+			for _, e := range c.Events() {
+				if e.Type == "connected" && bytes.Contains(e.Data, []byte(`"speaker"`)) == o.RosterPages {
+					t.Errorf("%s: connected is %s", name, e.Data)
+				}
 			}
 		}
-	}
+	})
 }

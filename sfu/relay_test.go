@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/testkit"
-	"github.com/fjord-media/fjord/internal/testkit/race"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
@@ -81,17 +79,12 @@ func awaitTracks(t *testing.T, c *component, n int) map[sfu.Kind]*sfu.Track {
 }
 
 // stalls is a Sink that notes how long a decoder would have waited for each packet that came late.
-// Its clock is the number of packets forwarded, which stops while the test process is stalled.
 type stalls struct {
 	mu     sync.Mutex
 	newest uint64
-	now    time.Duration
-	due    map[uint64]time.Duration
+	due    map[uint64]time.Time
 	waits  []time.Duration
 }
-
-// packetTime is the mean interval between the packets of TestRelayRepairs' camera.
-const packetTime = 33 * time.Millisecond / 10
 
 func (s *stalls) Ended() {}
 
@@ -99,38 +92,34 @@ func (s *stalls) Forward(_ int, batch []*rtp.Packet) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range batch {
-		s.now += packetTime
 		if at, late := s.due[p.Extended]; late {
-			s.waits = append(s.waits, s.now-at)
+			s.waits = append(s.waits, time.Since(at))
 			delete(s.due, p.Extended)
 		}
 		// Under CPU overload the numbers jump to a new epoch, which is not loss.
 		for n := s.newest + 1; s.newest > 0 && rtp.Epoch(n) == rtp.Epoch(p.Extended) && n < p.Extended; n++ {
-			s.due[n] = s.now
+			s.due[n] = time.Now()
 		}
 		s.newest = max(s.newest, p.Extended)
 	}
 }
 
 type repairs struct {
-	missing, of  int
-	repaired     int64
-	longest, rtt time.Duration
+	missing, of int
+	repaired    int64
+	longest     time.Duration
 }
 
 // measureRepairs impairs the path for 3000 packets of a remote video.
 func measureRepairs(b *relayed, path *sfupeer.Path, viewer *sfupeer.Client, track *sfu.Track) (r repairs) {
-	late := &stalls{due: map[uint64]time.Duration{}}
+	late := &stalls{due: map[uint64]time.Time{}}
 	track.Subscribe(late)
 	defer track.Unsubscribe(late)
 	missing, of := viewer.Missing("v")
 	repaired, end := b.relay.Trunks()[0].Repaired, viewer.Received("v").Packets+3000
 	bad := sfupeer.Impairment{Loss: 0.03, Delay: 40 * time.Millisecond}
 	path.Impair(bad, bad)
-	b.Until("3000 packets", viewer, func() bool {
-		r.rtt = max(r.rtt, b.relay.Trunks()[0].RoundTrip)
-		return viewer.Received("v").Packets >= end
-	})
+	b.Until("3000 packets", viewer, func() bool { return viewer.Received("v").Packets >= end })
 	path.Impair(sfupeer.Impairment{}, sfupeer.Impairment{})
 	b.Flows(viewer, "v", 300)
 	r.missing, r.of = viewer.Missing("v")
@@ -144,46 +133,38 @@ func measureRepairs(b *relayed, path *sfupeer.Path, viewer *sfupeer.Client, trac
 // TestRelayRepairs: with 3 % loss and 40 ms of delay each way on the trunk, viewers lose next to
 // nothing, pictures don't stand still, and sound stays with the picture.
 func TestRelayRepairs(t *testing.T) {
-	t.Parallel()
-	a, b, path := shareRoom(t)
-	near, far := newComponent("near"), newComponent("far")
-	if a.room.AddEndpoint(near) != nil || b.room.AddEndpoint(far) != nil {
-		t.Fatal("the components are not let in")
-	}
-	publisher, _ := a.Join(a.room, "publisher", sfupeer.Options{KeepPath: true})
-	camera := video("v")
-	camera.Packets = 10
-	publish(t, publisher, camera, audio("s"))
-	origins, shadows := awaitTracks(t, near, 2), awaitTracks(t, far, 2)
-	// On a busy machine, the estimator of the viewer's own link would pause the video.
-	viewer, _ := b.Join(b.room, "viewer", sfupeer.Options{KeepPath: true, Answer: withoutTransportFeedback})
-	b.Flows(viewer, "v", 100)
-	b.Flows(viewer, "s", 10)
-	for round := 1; ; round++ {
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, b, path := shareRoom(t)
+		near, far := newComponent("near"), newComponent("far")
+		if a.room.AddEndpoint(near) != nil || b.room.AddEndpoint(far) != nil {
+			t.Fatal("the components are not let in")
+		}
+		publisher, _ := a.Join(a.room, "publisher", sfupeer.Options{KeepPath: true})
+		camera := video("v")
+		camera.Packets = 10
+		publish(t, publisher, camera, audio("s"))
+		origins, shadows := awaitTracks(t, near, 2), awaitTracks(t, far, 2)
+		viewer, _ := b.Join(b.room, "viewer", sfupeer.Options{KeepPath: true})
+		b.Flows(viewer, "v", 100)
+		b.Flows(viewer, "s", 10)
 		r := measureRepairs(b, path, viewer, shadows[sfu.Video])
-		t.Logf("%d of %d packets are missing; %d were repaired; longest repair %v, highest RTT %v", r.missing, r.of, r.repaired, r.longest, r.rtt)
-		oneIn := race.Size(1000, 100) // the race detector slows the relay so much that some repairs come too late
-		if r.missing*oneIn <= r.of && r.repaired >= 30 && r.longest <= testkit.Slack*300*time.Millisecond {
-			break
+		t.Logf("%d of %d packets are missing; %d were repaired; longest repair %v", r.missing, r.of, r.repaired, r.longest)
+		if r.missing*1000 > r.of || r.repaired < 30 || r.longest > 300*time.Millisecond {
+			t.Error("want less than one in 1000 missing, by repairs within 300 ms")
 		}
-		// Packets are kept for one second. If a lack of CPU adds half of that to the RTT, the round
-		// has not measured the intended path.
-		if r.rtt < 500*time.Millisecond || round == 4 {
-			t.Fatalf("want less than one in %d missing, by repairs within 300 ms", oneIn)
+		if budget := a.relay.Trunks()[0].Budget; budget != 0 {
+			t.Errorf("random loss has led to a budget of %d bit/s", budget)
 		}
-	}
-	if budget := a.relay.Trunks()[0].Budget; budget != 0 {
-		t.Errorf("random loss has led to a budget of %d bit/s", budget)
-	}
-	// shift is by how much the far node dates a track's packets later than their origin does.
-	shift := func(kind sfu.Kind, rate int64) time.Duration {
-		o, s := origins[kind].Variants()[0].Clock(), shadows[kind].Variants()[0].Clock()
-		if o == nil || s == nil {
-			t.Fatalf("clocks of %s: %v, %v", kind, o, s)
+		// shift is by how much the far node dates a track's packets later than their origin does.
+		shift := func(kind sfu.Kind, rate int64) time.Duration {
+			o, s := origins[kind].Variants()[0].Clock(), shadows[kind].Variants()[0].Clock()
+			if o == nil || s == nil {
+				t.Fatalf("clocks of %s: %v, %v", kind, o, s)
+			}
+			return time.Duration(s.At - o.At - int64(int32(s.Timestamp-o.Timestamp))*int64(time.Second)/rate)
 		}
-		return time.Duration(s.At - o.At - int64(int32(s.Timestamp-o.Timestamp))*int64(time.Second)/rate)
-	}
-	wait.For(t, "sound and picture are within 20 ms", func() bool { return (shift(sfu.Audio, 48000) - shift(sfu.Video, 90000)).Abs() < 20*time.Millisecond })
+		wait.For(t, "sound and picture are within 20 ms", func() bool { return (shift(sfu.Audio, 48000) - shift(sfu.Video, 90000)).Abs() < 20*time.Millisecond })
+	})
 }
 
 // FuzzRelayMessages: lines of JSON from the other node, on a trunk that is up.

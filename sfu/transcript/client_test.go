@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"regexp"
 	"slices"
 	"strconv"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/mediaclient"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -95,16 +95,15 @@ type connection struct {
 
 func newConnection(t *testing.T) *connection {
 	t.Helper()
-	api, err := mediaclient.NewAPI(mediaclient.Options{Setting: func(s *webrtc.SettingEngine) {
+	api, err := mediaclient.NewAPI(sfupeer.OnLoopback(mediaclient.Options{Setting: func(s *webrtc.SettingEngine) {
 		s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4})
-		s.SetIPFilter(net.IP.IsLoopback)
 		s.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
 		// Pion acknowledges probes only on a track that is read. Otherwise a video that begins suspended
 		// could stay so, because the bandwidth estimate would not rise.
 		s.SetFireOnTrackBeforeFirstRTP(true)
 		// The server restarts ICE when a client is silent, which would add a round.
 		s.SetICETimeouts(wait.Timeout, wait.Timeout, 200*time.Millisecond)
-	}})
+	}}))
 	check(t, err)
 	pc, err := api.NewPeerConnection(webrtc.Configuration{BundlePolicy: webrtc.BundlePolicyMaxBundle})
 	check(t, err)

@@ -3,7 +3,6 @@ package transcript_test
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -103,23 +103,12 @@ func bindSample(sample, live object) object {
 }
 
 // move takes a client to the other node, and returns the Snapshot and the Report that this one has sent.
-// Each step of a move has a time limit that a busy machine may miss, so it retries.
 func (n *node) move(c *client, substitute object) object {
 	n.t.Helper()
-	attempt := 0
-	wait.For(n.t, c.id+" moves to "+n.other.name, func() bool {
-		n.mu.Lock()
-		n.sent = object{}
-		n.substitute = substitute
-		n.mu.Unlock()
-		attempt++
-		err := n.tryMove(c, fmt.Sprint(n.name, attempt))
-		if err != nil {
-			n.t.Log("the move has failed:", err)
-			n.settle()
-		}
-		return err == nil
-	})
+	n.mu.Lock()
+	n.sent, n.substitute = object{}, substitute
+	n.mu.Unlock()
+	check(n.t, n.tryMove(c, n.name))
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.sent
@@ -244,31 +233,31 @@ func call(s *scenario, ana, bob *client, o sfu.PeerOptions) (mids []string) {
 // A move sends a snapshot and a report. The target gets the committed samples in their place, and must
 // continue the call from them. The move back shows that it has restored all of their fields.
 func TestMoveFormats(t *testing.T) {
-	t.Parallel()
 	for name, k := range map[string]kind{"plain": fishjamSDK, "resumable": fjordClient, "pool": poolClient} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			file := "move-" + name + ".json"
-			var committed object
-			if !*update {
-				text, err := os.ReadFile(filepath.Join("testdata", file))
-				check(t, err)
-				committed = decode[object](t, text)
-			}
-			a, b := twoNodes(t)
-			ana, bob := a.newClient("ana", k), a.newClient("bob", fjordClient)
-			mids := call(a.scenario, ana, bob, sfu.PeerOptions{Standbys: []string{b.relay.TurnServers()}})
-			continues := func(at *node) {
-				at.step("the call continues", func() {}, flows(ana, mids...), flows(bob, "2", "4"))
-				at.awaitMeasurements(ana)
-			}
+			sfupeer.Simulate(t, func(t *testing.T) {
+				file := "move-" + name + ".json"
+				var committed object
+				if !*update {
+					text, err := os.ReadFile(filepath.Join("testdata", file))
+					check(t, err)
+					committed = decode[object](t, text)
+				}
+				a, b := twoNodes(t)
+				ana, bob := a.newClient("ana", k), a.newClient("bob", fjordClient)
+				mids := call(a.scenario, ana, bob, sfu.PeerOptions{Standbys: []string{b.relay.TurnServers()}})
+				continues := func(at *node) {
+					at.step("the call continues", func() {}, flows(ana, mids...), flows(bob, "2", "4"))
+					at.awaitMeasurements(ana)
+				}
 
-			first := a.move(ana, committed)
-			want := sample(t, file, first)
-			compareShapes(t, "the first move", want, first)
-			continues(b)
-			compareShapes(t, "the move back", want, b.move(ana, nil))
-			continues(a)
+				first := a.move(ana, committed)
+				want := sample(t, file, first)
+				compareShapes(t, "the first move", want, first)
+				continues(b)
+				compareShapes(t, "the move back", want, b.move(ana, nil))
+				continues(a)
+			})
 		})
 	}
 }

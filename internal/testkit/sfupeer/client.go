@@ -31,8 +31,8 @@ const (
 	NoKeyFrame = mediaclient.NoKeyFrame
 )
 
-// onLoopback keeps a client on this machine, unless its Setting says otherwise.
-func onLoopback(o Options) Options {
+// OnLoopback keeps a client on this machine, unless its Setting says otherwise.
+func OnLoopback(o Options) Options {
 	setting := o.Setting
 	o.Setting = func(s *webrtc.SettingEngine) {
 		s.SetInterfaceFilter(func(name string) bool { return name == "lo" })
@@ -51,11 +51,11 @@ func onLoopback(o Options) Options {
 }
 
 // New makes a client on loopback that is not connected.
-func New(o Options) (*Client, error) { return mediaclient.New(onLoopback(o)) }
+func New(o Options) (*Client, error) { return mediaclient.New(OnLoopback(o)) }
 
 // Enter is mediaclient.Enter for a client on loopback.
 func Enter(api, token string, o Options, change func([]byte) []byte) (*Socket, error) {
-	return mediaclient.Enter(api, token, onLoopback(o), change)
+	return mediaclient.Enter(api, token, OnLoopback(o), change)
 }
 
 // DialSocket opens a peer socket of a node, without a word.

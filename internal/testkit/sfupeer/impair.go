@@ -5,13 +5,15 @@ import (
 	"context"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 )
 
@@ -39,17 +41,24 @@ func (i Impairment) link() *netem.Link {
 // listens on 127.0.0.1 and tells clients the address of the forwarder.
 type Path struct {
 	t      testing.TB
-	socket *net.UDPConn
+	socket machine.UDPConn
 	server netip.AddrPort
 
 	mu      sync.Mutex
 	links   [2]*netem.Link // up and down
 	watch   func(down bool, datagram []byte)
-	clients map[netip.AddrPort]*net.UDPConn
-	spared  map[netip.AddrPort]*net.UDPConn
+	clients map[netip.AddrPort]machine.UDPConn
+	spared  map[netip.AddrPort]machine.UDPConn
 	closed  bool
+	resume  time.Time      // the end of a stall
+	held    []heldDatagram // by due time
 	delayed sync.WaitGroup
 	tasks   *run.Group
+}
+
+type heldDatagram struct {
+	due  time.Time
+	send func()
 }
 
 // Advertised is the address that a lab behind a Path must advertise.
@@ -65,11 +74,11 @@ func NewPath(t testing.TB, l *Lab) *Path {
 // NewPathTo is NewPath for any media socket on 127.0.0.1.
 func NewPathTo(t testing.TB, server netip.AddrPort) *Path {
 	t.Helper()
-	socket, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.AddrPortFrom(netip.MustParseAddr(Advertised), server.Port())))
+	socket, err := testkit.LocalMachine().ListenUDP(netip.AddrPortFrom(netip.MustParseAddr(Advertised), server.Port()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Path{t: t, socket: socket, server: server, clients: map[netip.AddrPort]*net.UDPConn{}, tasks: run.NewGroup(context.Background(), "path", nil)}
+	p := &Path{t: t, socket: socket, server: server, clients: map[netip.AddrPort]machine.UDPConn{}, tasks: run.NewGroup(context.Background(), "path", nil)}
 	p.Impair(Impairment{}, Impairment{})
 	p.tasks.Go("clients", p.fromClients)
 	t.Cleanup(p.close)
@@ -83,7 +92,15 @@ func (p *Path) Impair(up, down Impairment) {
 	p.links = [2]*netem.Link{up.link(), down.link()}
 }
 
-// Spare exempts the clients that have sent something so far from Impair and Watch.
+// Stall holds back the datagrams of both directions for a time, as a client does whose process has stopped.
+// Then they all enter the link, so Bitrate is how fast the client catches up, and Queue is its socket buffer.
+func (p *Path) Stall(d time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.resume = time.Now().Add(d)
+}
+
+// Spare exempts the clients that have sent something so far from Impair, Stall and Watch.
 func (p *Path) Spare() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -128,13 +145,13 @@ func (p *Path) fromClients(context.Context) error {
 }
 
 // client is the socket that stands for a client towards the server.
-func (p *Path) client(from netip.AddrPort) *net.UDPConn {
+func (p *Path) client(from netip.AddrPort) machine.UDPConn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if c := p.clients[from]; c != nil || p.closed {
 		return c
 	}
-	c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	c, err := testkit.LocalMachine().ListenUDP(netip.MustParseAddrPort("127.0.0.1:0"))
 	if err != nil {
 		return nil
 	}
@@ -142,7 +159,7 @@ func (p *Path) client(from netip.AddrPort) *net.UDPConn {
 	p.tasks.Go("server", func(context.Context) error {
 		b := make([]byte, 2000)
 		for {
-			n, err := c.Read(b)
+			n, _, err := c.ReadFromUDPAddrPort(b)
 			if err != nil {
 				return nil // closed
 			}
@@ -155,8 +172,8 @@ func (p *Path) client(from netip.AddrPort) *net.UDPConn {
 // pass sends a datagram on, or not, or later.
 func (p *Path) pass(client netip.AddrPort, direction int, b []byte, send func([]byte)) {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	if p.spared[client] != nil {
-		p.mu.Unlock()
 		send(b)
 		return
 	}
@@ -164,18 +181,34 @@ func (p *Path) pass(client netip.AddrPort, direction int, b []byte, send func([]
 		p.watch(direction == 1, b)
 	}
 	// The clock is read under the lock. A link would delay a datagram whose time is before the last one's.
-	delay, ok := p.links[direction].Transit(len(b), time.Now())
-	p.mu.Unlock()
+	now := time.Now()
+	stalled := max(p.resume.Sub(now), 0)
+	delay, ok := p.links[direction].Transit(len(b), now.Add(stalled))
 	if !ok {
 		return
 	}
+	delay += stalled
+	due, i := now.Add(delay), len(p.held)
+	for i > 0 && p.held[i-1].due.After(due) {
+		i--
+	}
+	p.held = slices.Insert(p.held, i, heldDatagram{due, func() { send(b) }})
 	if delay == 0 {
-		send(b)
+		p.sendDue()
 		return
 	}
 	p.delayed.Add(1)
 	time.AfterFunc(delay, func() {
 		defer p.delayed.Done()
-		send(b)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.sendDue()
 	})
+}
+
+// sendDue keeps the order of datagrams that are due at the same time, which timers do not. p.mu is held.
+func (p *Path) sendDue() {
+	for now := time.Now(); len(p.held) > 0 && !p.held[0].due.After(now); p.held = p.held[1:] {
+		p.held[0].send()
+	}
 }

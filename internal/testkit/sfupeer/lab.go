@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/netip"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -23,13 +24,21 @@ type Lab struct {
 	t      testing.TB
 }
 
+// Simulate runs a test whose labs, paths and clients use simulated time and a network in memory.
+// Neither the test nor its parents may call t.Parallel, and the body must not call t.Run.
+func Simulate(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // with so small a heap, the default takes a third of the CPU time
+	testkit.Simulate(t, nil, test)
+}
+
 // NewLab starts an engine that ends with the test; change may alter its
 // options.
 func NewLab(t testing.TB, change ...func(*sfu.EngineOptions)) *Lab {
 	t.Helper()
 	log := slog.New(slog.NewTextHandler(testWriter{t}, &slog.HandlerOptions{Level: slog.LevelInfo}))
 	loopback := netip.MustParseAddr("127.0.0.1")
-	o := sfu.EngineOptions{AdvertiseIP: loopback, ListenIP: loopback, Logger: log}
+	o := sfu.EngineOptions{AdvertiseIP: loopback, ListenIP: loopback, Logger: log, Machine: testkit.LocalMachine()}
 	for _, c := range change {
 		c(&o)
 	}
@@ -106,11 +115,11 @@ func (l *Lab) Until(what string, c *Client, ok func() bool) {
 	l.until(Limit, what, c, ok)
 }
 
-// Within waits for what should take no longer than a limit. It fails at three
-// times the limit, since tests share their machine, and logs what it took.
+// Within waits for what should take no longer than a limit. It fails after
+// testkit.Tolerated(limit), and logs what it took.
 func (l *Lab) Within(limit time.Duration, what string, c *Client, ok func() bool) {
 	l.t.Helper()
-	l.until(3*limit, what, c, ok)
+	l.until(testkit.Tolerated(limit), what, c, ok)
 }
 
 func (l *Lab) until(limit time.Duration, what string, c *Client, ok func() bool) {

@@ -25,7 +25,7 @@ type Plain struct {
 // PlainAPI is Pion as Client uses it: the same codecs, interceptors and
 // candidates, IPv4 only.
 func PlainAPI(moreCodecs ...string) (*webrtc.API, error) {
-	return mediaclient.NewAPI(onLoopback(Options{Codecs: append([]string{"VP8"}, moreCodecs...), Setting: func(s *webrtc.SettingEngine) {
+	return mediaclient.NewAPI(OnLoopback(Options{Codecs: append([]string{"VP8"}, moreCodecs...), Setting: func(s *webrtc.SettingEngine) {
 		s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4})
 	}}))
 }
