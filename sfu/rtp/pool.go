@@ -3,6 +3,7 @@ package rtp
 import (
 	"runtime"
 	"sync"
+	"sync/atomic"
 )
 
 // SmallSize is the size in bytes of the largest packet that Small has room for: most
@@ -19,7 +20,9 @@ type Pool struct{ sizes [sizes]sized }
 // sized recycles packets with buffers of one size.
 type sized struct {
 	free sync.Pool
-	slab slab
+	// The slab is a separate object because each packet's cleanup refers to it. A reference into the
+	// Pool would keep its owner and the owner's packets reachable forever.
+	slab atomic.Pointer[slab]
 }
 
 const (
@@ -42,7 +45,10 @@ func (o *Pool) Fit(size int) *Packet {
 	from := &o.sizes[class]
 	p, ok := from.free.Get().(*Packet)
 	if !ok {
-		data, b := from.slab.take(min((class+1)*sizeStep, MaxSize))
+		if from.slab.Load() == nil {
+			from.slab.CompareAndSwap(nil, &slab{})
+		}
+		data, b := from.slab.Load().take(min((class+1)*sizeStep, MaxSize))
 		p = &Packet{pool: &from.free, data: data}
 		runtime.AddCleanup(p, buffer.free, b)
 	}

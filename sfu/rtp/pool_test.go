@@ -48,7 +48,7 @@ func TestPool(t *testing.T) {
 	clear(held)
 	blocks := func() (n int) {
 		for i := range pool.sizes {
-			s := &pool.sizes[i].slab
+			s := pool.sizes[i].slab.Load()
 			s.mu.Lock()
 			n += len(s.blocks)
 			s.mu.Unlock()
