@@ -42,9 +42,9 @@ run: build ## run one node in development mode (port 5002, loopback only)
 test: ## all unit tests and short passes of the other suites: at most 5 minutes on two cores
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory build
-	@$(SUITES) -quick unit simulated e2e mixed netns interop media components browser
+	@$(SUITES) -quick simulated unit e2e mixed netns interop media components browser
 
-verify: deps build ## all that make test leaves out: about 22 minutes on two cores
+verify: deps build ## what make test leaves out, without the tests of make soak: about 18 minutes on two cores
 	@$(SUITES) -rest simulated deploy packaging release image epmdsuite e2e mixed netns kubernetes interop backends media components browser
 
 race: build ## unit tests under the race detector, with Ergo's cron race mended in a copy
@@ -78,7 +78,7 @@ interop: deps build ## tests against real BEAM nodes (FJORD_OTP_ROOTS chooses th
 	$(SUITES) epmdsuite interop
 
 e2e: deps build ## the manual's recipes, the SDKs in a browser, clusters in network namespaces, the compose files
-	$(SUITES) e2e mixed netns image media components backends browser
+	$(SUITES) simulated e2e mixed netns image media components backends browser
 
 .PHONY: compat compat-pin
 compat: build ## what earlier versions offered still works: Go names, commands, variables, routes, messages, metrics, calls, backends, client programs

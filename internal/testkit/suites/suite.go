@@ -96,7 +96,7 @@ var suites = map[string]suite{
 		packages: []string{"./test/e2e"},
 	},
 	"compat": {
-		what: "what earlier versions offered, and what backends conclude", tags: "e2e", timeout: "15m", fresh: true,
+		what: "what earlier versions offered, and what backends conclude", tags: "e2e", timeout: "15m", fresh: true, beside: true,
 		packages: []string{"./test/compat"},
 	},
 	"clients": {

@@ -61,6 +61,8 @@ func slowly(condition func() bool) func() bool {
 }
 
 // TestTranscodedStream: one VP8 video in a VP8 room, and VP8 beside H.264 in a room of any codec.
+//
+//fjord:soak transcodes and decodes two streams; CI has TestSeveralPictures
 func TestTranscodedStream(t *testing.T) {
 	t.Parallel()
 	n := start(t)

@@ -110,6 +110,7 @@ func TestDocsMediaMTX(t *testing.T) {
 	playsThroughLoss(t, file, path, up)
 }
 
+//fjord:soak CI has TestDocsGStreamer, without loss
 func TestGStreamerPublishesAndPlaysWithLoss(t *testing.T) {
 	t.Parallel()
 	n, path := startBehindPath(t)
