@@ -12,7 +12,7 @@ import (
 // The state of a call reaches the sockets of all nodes that opted in, and no other socket or webhook.
 func TestCallStatesAreOptIn(t *testing.T) {
 	for _, routing := range []string{"transparent", config.RoutingSpanning} {
-		t.Run(routing, func(t *testing.T) {
+		simulateAs(t, routing, func(t *testing.T) {
 			nodes := startPair(t, routing)
 			hook, url := signedWebhook(t)
 			var usual, opted []*inbox

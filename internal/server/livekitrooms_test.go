@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -26,29 +25,24 @@ func (r *running) roomService(t *testing.T, method, body string) (result liveKit
 	token := testkit.SignJWT("secret", `{"alg":"HS256"}`,
 		fmt.Sprintf(`{"iss":"key","exp":%d,"video":{"roomCreate":true,"roomList":true,"roomAdmin":true,"room":"a/b"}}`, time.Now().Unix()+600))
 	url := fmt.Sprintf("http://127.0.0.1:%d/twirp/livekit.RoomService/%s?access_token=%s", r.cfg.Port, method, token)
-	client, status := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}, http.StatusServiceUnavailable
-	for attempt := 0; status == http.StatusServiceUnavailable && attempt < 10; attempt++ {
-		response, err := client.Post(url, "application/json", strings.NewReader(body))
-		if err == nil {
-			status, err = response.StatusCode, json.NewDecoder(response.Body).Decode(&result)
-			_ = response.Body.Close()
-		}
-		if err != nil {
-			t.Error(err)
-		}
+	response, err := http.Post(url, "application/json", strings.NewReader(body))
+	if err != nil {
+		t.Error(err)
+		return result
 	}
-	if status != http.StatusOK {
-		t.Errorf("%s: status %d", method, status)
+	defer response.Body.Close()
+	if err := json.NewDecoder(response.Body).Decode(&result); err != nil || response.StatusCode != http.StatusOK {
+		t.Errorf("%s: status %d: %v", method, response.StatusCode, err)
 	}
 	return result
 }
 
 func TestBurstOfLiveKitCreationsGivesOneRoom(t *testing.T) {
 	for name, routing := range map[string]string{"off": "off", "ids": "off", "transparent": "transparent", "spanning": config.RoutingSpanning} {
-		t.Run(name, func(t *testing.T) {
+		simulateAs(t, name, func(t *testing.T) {
 			var mu sync.Mutex
 			events := map[string][]string{}
-			receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			receiver := testkit.HTTPServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				var e struct {
 					Event string
 					Room  liveKitRoom

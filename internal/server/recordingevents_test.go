@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
@@ -79,7 +79,7 @@ func (b *inbox) expectOutcomes(t *testing.T, who string, want ...string) {
 
 func signedWebhook(t *testing.T) (*inbox, string) {
 	b := &inbox{}
-	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	server := testkit.HTTPServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Webhook-Id") == "" || r.Header.Get("Webhook-Signature") == "" {
 			t.Errorf("unsigned webhook: %v", r.Header)
 		}
@@ -121,6 +121,12 @@ func (r *running) subscribe(t *testing.T, kind pb.ServerMessage_EventType) *inbo
 	return b
 }
 
+// simulateAs is t.Run on simulated time, where no load makes a node miss the deadline of another.
+func simulateAs(t *testing.T, name string, test func(*testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { testkit.Simulate(t, nil, test) })
+}
+
 // startPair starts two connected nodes. Only the first sends recording notifications by webhook.
 func startPair(t *testing.T, routing string) [2]*running { return startPairWith(t, routing, nil) }
 
@@ -159,7 +165,7 @@ func startPairWith(t *testing.T, routing string, further map[string]string) (nod
 // room is deleted and another one has the id. Only those who opted in get the new types.
 func TestRecordingOutcomesReachBackends(t *testing.T) {
 	for _, routing := range []string{"transparent", config.RoutingSpanning} {
-		t.Run(routing, func(t *testing.T) {
+		simulateAs(t, routing, func(t *testing.T) {
 			nodes := startPair(t, routing)
 			first, firstURL := signedWebhook(t)
 			later, laterURL := signedWebhook(t)

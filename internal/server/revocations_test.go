@@ -73,28 +73,30 @@ func TestJoinKeyAloneNeedsRevocations(t *testing.T) {
 }
 
 func TestRevocationsReachTheOtherNode(t *testing.T) {
-	nodes := startPairWith(t, "off", map[string]string{"FJ_LIVEKIT_KEYS": "key: secret"})
-	first, second := nodes[0].frontend.admission, nodes[1].frontend.admission
-	nodes[0].ask(t, "POST", "/room", http.StatusCreated)
-	if err := nodes[0].cluster.Anywhere().Delete(t.Context(), "mine"); err != nil {
-		t.Fatal(err)
-	}
-	if until := first.Deletions.Until("mine"); until == 0 || second.Deletions.Until("mine") != until {
-		t.Errorf("after a deletion: %d and %d", until, second.Deletions.Until("mine"))
-	}
+	testkit.Simulate(t, nil, func(t *testing.T) {
+		nodes := startPairWith(t, "off", map[string]string{"FJ_LIVEKIT_KEYS": "key: secret"})
+		first, second := nodes[0].frontend.admission, nodes[1].frontend.admission
+		nodes[0].ask(t, "POST", "/room", http.StatusCreated)
+		if err := nodes[0].cluster.Anywhere().Delete(t.Context(), "mine"); err != nil {
+			t.Fatal(err)
+		}
+		if until := first.Deletions.Until("mine"); until == 0 || second.Deletions.Until("mine") != until {
+			t.Errorf("after a deletion: %d and %d", until, second.Deletions.Until("mine"))
+		}
 
-	first.Deletions.Add("missed", 5)
-	if second.Deletions.Sync(t.Context(), "missed"); second.Deletions.Until("missed") != 5 {
-		t.Error("a missed deletion is not fetched")
-	}
+		first.Deletions.Add("missed", 5)
+		if second.Deletions.Sync(t.Context(), "missed"); second.Deletions.Until("missed") != 5 {
+			t.Error("a missed deletion is not fetched")
+		}
 
-	first.Notify(room.PeerDeleted{ID: "r", Peer: "peer", Identity: room.Identity{Subject: "ana"}, Revoked: 5, Requested: true})
-	for i := range 2 * revocationsPerPage {
-		first.Deletions.Add(fmt.Sprint(i), 5)
-	}
-	nodes[1].node.Disconnect(nodes[0].node.Name(), nil)
-	wait.For(t, "the removed peer and all three pages are copied", func() bool {
-		_, _ = nodes[1].node.Connect(t.Context(), nodes[0].node.Name()) // it fails while the old connection ends
-		return second.Removed("peer") && len(second.Deletions.Latest(admit.MaxRevocations)) == 2*revocationsPerPage+3
+		first.Notify(room.PeerDeleted{ID: "r", Peer: "peer", Identity: room.Identity{Subject: "ana"}, Revoked: 5, Requested: true})
+		for i := range 2 * revocationsPerPage {
+			first.Deletions.Add(fmt.Sprint(i), 5)
+		}
+		nodes[1].node.Disconnect(nodes[0].node.Name(), nil)
+		wait.For(t, "the removed peer and all three pages are copied", func() bool {
+			_, _ = nodes[1].node.Connect(t.Context(), nodes[0].node.Name()) // it fails while the old connection ends
+			return second.Removed("peer") && len(second.Deletions.Latest(admit.MaxRevocations)) == 2*revocationsPerPage+3
+		})
 	})
 }

@@ -48,7 +48,7 @@ func startServer(t *testing.T, env map[string]string) *running {
 		t.Fatal(err)
 	}
 	r := &running{server: &server{cfg: cfg, log: log, main: log.Slog("main")}, ended: make(chan error, 1)}
-	if err := r.start(t.Context()); err != nil {
+	if err := r.start(testkit.Context(t)); err != nil {
 		t.Fatal(errors.Join(err, r.server.stop(t.Context())))
 	}
 	r.listen()
@@ -97,7 +97,7 @@ func (r *running) send(t *testing.T, method, path, body string, want int) string
 	}
 	request.Header.Set("Authorization", "Bearer "+string(r.cfg.ServerAPIToken))
 	request.Header.Set("Content-Type", "application/json")
-	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	response, err := testkit.Reach("").Client().Transport.RoundTrip(request)
 	if err != nil {
 		t.Fatalf("%s %s: %v", method, path, err)
 	}

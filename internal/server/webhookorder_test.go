@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
@@ -25,7 +26,7 @@ type deployingBackend struct {
 
 func startDeployingBackend(t *testing.T) *deployingBackend {
 	b := &deployingBackend{}
-	b.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	b.Server = testkit.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var e struct {
 			Type string
 			Data struct{ ComponentID string }
@@ -59,28 +60,30 @@ func (b *deployingBackend) await(t *testing.T, list *[]string, name string) []st
 }
 
 func TestDeployKeepsTheOrderBetweenSpanningNodes(t *testing.T) {
-	b := startDeployingBackend(t)
-	pair := startPairWith(t, config.RoutingSpanning, map[string]string{"FJ_WEBHOOK_URL": b.URL, "FJ_WEBHOOK_FORMAT": "json"})
-	if _, err := pair[0].cluster.Hosted().Create(t.Context(), room.Config{RoomID: "r"}); err != nil {
-		t.Fatal(err)
-	}
-	wait.For(t, "the other node has the room", func() bool {
-		rooms, err := pair[1].cluster.Service().List(t.Context())
-		return err == nil && len(rooms) == 1
+	testkit.Simulate(t, nil, func(t *testing.T) {
+		b := startDeployingBackend(t)
+		pair := startPairWith(t, config.RoutingSpanning, map[string]string{"FJ_WEBHOOK_URL": b.URL, "FJ_WEBHOOK_FORMAT": "json"})
+		if _, err := pair[0].cluster.Hosted().Create(t.Context(), room.Config{RoomID: "r"}); err != nil {
+			t.Fatal(err)
+		}
+		wait.For(t, "the other node has the room", func() bool {
+			rooms, err := pair[1].cluster.Service().List(t.Context())
+			return err == nil && len(rooms) == 1
+		})
+		want := []string{"room_created"}
+		for i := range 4 {
+			want = append(want, fmt.Sprint(i))
+			pair[(i+1)%2].bus.Publish(room.HLSPlayable{ID: "r", Component: fmt.Sprint(i)})
+			b.await(t, &b.refused, fmt.Sprint(i))
+		}
+		b.mu.Lock()
+		b.deployed = true
+		b.mu.Unlock()
+		if got := b.await(t, &b.accepted, "3"); !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		for _, r := range pair {
+			wait.For(t, "nothing waits", func() bool { n, _ := r.frontend.hooks.Waiting(); return n == 0 })
+		}
 	})
-	want := []string{"room_created"}
-	for i := range 4 {
-		want = append(want, fmt.Sprint(i))
-		pair[(i+1)%2].bus.Publish(room.HLSPlayable{ID: "r", Component: fmt.Sprint(i)})
-		b.await(t, &b.refused, fmt.Sprint(i))
-	}
-	b.mu.Lock()
-	b.deployed = true
-	b.mu.Unlock()
-	if got := b.await(t, &b.accepted, "3"); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-	for _, r := range pair {
-		wait.For(t, "nothing waits", func() bool { n, _ := r.frontend.hooks.Waiting(); return n == 0 })
-	}
 }

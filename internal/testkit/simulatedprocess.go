@@ -1,8 +1,8 @@
 package testkit
 
 import (
-	"errors"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"

@@ -2,7 +2,9 @@ package testkit
 
 import (
 	"context"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"runtime"
 	"sync/atomic"
@@ -35,6 +37,7 @@ const (
 )
 
 // Simulate runs a test on simulated time and a simulated network. The test must not run in parallel with others.
+// fjord may be nil for a test that does not call Start.
 func Simulate(t *testing.T, fjord Program, test func(*testing.T)) {
 	t.Helper()
 	state := &simulationState{program: fjord}
@@ -116,6 +119,24 @@ func LocalMachine() machine.Machine {
 
 // Context is t.Context with LocalMachine.
 func Context(t testing.TB) context.Context { return machine.With(t.Context(), LocalMachine()) }
+
+// Listen opens a loopback port of ThisMachine.
+func Listen(t testing.TB) net.Listener {
+	t.Helper()
+	l, err := LocalMachine().Listen(t.Context(), &net.ListenConfig{}, "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+// HTTPServer is httptest.NewServer on ThisMachine.
+func HTTPServer(t testing.TB, handler http.Handler) *httptest.Server {
+	t.Helper()
+	s := &httptest.Server{Listener: Listen(t), Config: &http.Server{Handler: handler, ReadHeaderTimeout: time.Minute}}
+	s.Start()
+	return s
+}
 
 // needReal fails a simulated test that needs the kernel or another program.
 func needReal(t testing.TB, what string) {

@@ -206,15 +206,7 @@ func (h *hooks) stall(t testing.TB) (resume func()) {
 // webhooks starts one on a loopback port.
 func webhooks(t testing.TB) *hooks {
 	t.Helper()
-	listen := net.Listen
-	if host := testkit.ThisMachine(); host != nil {
-		listen = host.Listen
-	}
-	l, err := listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return webhooksAt(t, l)
+	return webhooksAt(t, testkit.Listen(t))
 }
 
 func webhooksAt(t testing.TB, l net.Listener) *hooks {
