@@ -105,7 +105,7 @@ func Reach(url string) *Fjord { return &Fjord{API: url, client: httpClient(nil)}
 func (f *Fjord) Client() *http.Client { return f.client }
 
 func httpClient(host *Host) *http.Client {
-	transport := &http.Transport{DisableKeepAlives: true}
+	transport := &http.Transport{DisableKeepAlives: true, DisableCompression: Simulated()} // gzip would dominate a simulation's CPU time
 	if host = cmp.Or(host, ThisMachine()); host != nil {
 		transport.DialContext = host.Dial
 	}

@@ -276,7 +276,7 @@ func (b *billing) audit() {
 	}
 }
 
-// Five hundred peers come and go while the backend fails, a guest floods, and nodes are stopped,
+// Two hundred peers, or 500 in the long form, come and go while the backend fails, a guest floods, and nodes are stopped,
 // killed, partitioned and replaced. The backend then has every visit.
 func TestBilling(t *testing.T) {
 	for routing, nodes := range map[string]int{"off": 1, "transparent": 3, "spanning": 3} {
@@ -284,7 +284,7 @@ func TestBilling(t *testing.T) {
 			b := startBilling(t, routing, nodes)
 			for i, status := range []int64{http.StatusOK, http.StatusNotFound, http.StatusOK, 0, http.StatusBadGateway} {
 				b.backend.status.Store(status)
-				visits, _ := b.arrive(80, spreadRoom)
+				visits, _ := b.arrive(rounds(20, 80), spreadRoom)
 				if i == 3 {
 					b.flood(visits[0])
 				}

@@ -1,5 +1,6 @@
-// Package mixed runs clusters of Fjord nodes and of doubles of the original:
-// the acceptance scenarios of one cluster that never flaps, never hangs and can
+// Package mixed runs clusters. Its tests without a build tag need only Fjord and Go clients, and run on
+// simulated time (docs/develop/simulation.md). Those with the tag e2e start processes, such as doubles of Fishjam.
+// They include the acceptance scenarios of one cluster that never flaps, never hangs and can
 // be drained. Where each is tested (others: tests of other packages):
 //
 //	 1 two nodes, one becomes a double     TestBalance, TestAllGenerationsTogether; e2e and e2e/image
