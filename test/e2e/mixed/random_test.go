@@ -246,7 +246,7 @@ func (s *scenario) checkLedgers() {
 func (s *scenario) checkContests(contests []*contest, brief bool) {
 	s.t.Helper()
 	for _, c := range contests {
-		if created := count(c.statuses, http.StatusCreated); brief && created > 1 {
+		if created := occurrences(c.statuses, http.StatusCreated); brief && created > 1 {
 			s.t.Errorf("the nodes have responded to the creation of %s with %v", c.id, c.statuses)
 		}
 	}
@@ -269,7 +269,7 @@ func (s *scenario) checkContests(contests []*contest, brief bool) {
 	})
 }
 
-func count[T comparable](list []T, value T) int {
+func occurrences[T comparable](list []T, value T) int {
 	return len(slices.DeleteFunc(slices.Clone(list), func(v T) bool { return v != value }))
 }
 

@@ -5,6 +5,7 @@ package mixed
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 	"syscall"
 	"time"
@@ -24,6 +25,7 @@ func clusterFaults() []clusterFault {
 	type node = *spanlab.Node
 	return []clusterFault{
 		{name: "restart", begin: func(s *scenario, n, _ node, _ time.Duration) func() { return s.signal(syscall.SIGTERM, n) }},
+		{name: "drain", begin: (*scenario).drain},
 		{name: "kill", kills: true, begin: func(s *scenario, n, _ node, _ time.Duration) func() { return s.signal(syscall.SIGKILL, n) }},
 		{name: "restart of all nodes", begin: func(s *scenario, _, _ node, _ time.Duration) func() { return s.signal(syscall.SIGTERM, s.Nodes...) }},
 		{name: "kill of all nodes", kills: true, begin: func(s *scenario, _, _ node, _ time.Duration) func() { return s.signal(syscall.SIGKILL, s.Nodes...) }},
@@ -58,6 +60,19 @@ func (s *scenario) signal(sig syscall.Signal, nodes ...*spanlab.Node) (restart f
 			s.note("start of %s", n.Name)
 			n.Launch()
 			s.down[n] = false
+		}
+	}
+}
+
+// drain moves or suspends the node's rooms, and is undone at its end.
+func (s *scenario) drain(n, _ *spanlab.Node, _ time.Duration) (undo func()) {
+	process := n.Fjord
+	if s.down[n] || n.Status(http.MethodPost, "/drain", fmt.Sprintf(`{"stay":true,"timeout":1,"move":%t}`, s.mode == "spanning")) != http.StatusAccepted {
+		return func() {} // another fault has ended the node
+	}
+	return func() {
+		if !s.down[n] && n.Fjord == process {
+			n.Request(http.MethodDelete, "/drain", "", nil)
 		}
 	}
 }
