@@ -26,14 +26,18 @@ type Impairment struct {
 	Queue   time.Duration // what waits at most when Bitrate is exceeded; 0: 200 ms
 }
 
-// link returns an idle link with the impairment.
-func (i Impairment) link() *netem.Link {
+// link returns an idle link with the impairment. In a simulation, stream alone decides which datagrams are lost.
+func (i Impairment) link(stream uint64) *netem.Link {
 	ms := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+	seed := uint64(1)
+	if !testkit.Simulated() {
+		seed = rand.Uint64()
+	}
 	l := &netem.Link{}
 	l.Set(netem.Shape{
 		Loss: 100 * i.Loss, Delay: ms(i.Delay), Jitter: ms(i.Jitter), Reorder: true,
 		Kbps: float64(i.Bitrate) / 1000, Queue: ms(cmp.Or(i.Queue, 200*time.Millisecond)),
-	}, rand.Uint64(), 1, time.Now())
+	}, seed, stream, time.Now())
 	return l
 }
 
@@ -89,7 +93,7 @@ func NewPathTo(t testing.TB, server netip.AddrPort) *Path {
 func (p *Path) Impair(up, down Impairment) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.links = [2]*netem.Link{up.link(), down.link()}
+	p.links = [2]*netem.Link{up.link(0), down.link(1)}
 }
 
 // Stall holds back the datagrams of both directions for a time, as a client does whose process has stopped.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/netip"
+	"runtime"
 	"runtime/debug"
 	"testing"
 	"time"
@@ -28,7 +29,9 @@ type Lab struct {
 // Neither the test nor its parents may call t.Parallel, and the body must not call t.Run.
 func Simulate(t *testing.T, test func(*testing.T)) {
 	t.Helper()
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // with so small a heap, the default takes a third of the CPU time
+	// With the defaults, collections of the small heap and wakeups of threads take half of the CPU time.
+	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	testkit.Simulate(t, nil, test)
 }
 

@@ -25,7 +25,7 @@ type Network struct {
 // NewNetwork makes a network that loses a share of all datagrams, 0–1.
 func NewNetwork(loss float64) (*Network, error) {
 	std, err := stdnet.NewNet()
-	return &Network{Net: std, link: Impairment{Loss: loss}.link()}, err
+	return &Network{Net: std, link: Impairment{Loss: loss}.link(0)}, err
 }
 
 // browserRepeats is after how long libwebrtc first repeats what it said in a DTLS
