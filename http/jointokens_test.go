@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -99,6 +100,21 @@ func TestRevokedJoinTokens(t *testing.T) {
 	}
 }
 
+func TestRevokedTokenDoesNotEnterARoomThatAppearsMeanwhile(t *testing.T) {
+	a := startAdmitting(t)
+	for id, c := range map[room.ID]struct {
+		key  string
+		want error
+	}{"deleted": {"deleted", room.ErrNotFound}, "removed": {admit.SubjectKey("removed", "ana"), room.ErrTokenRevoked}} {
+		a.Deletions.Ask = func(context.Context, []byte) [][]byte {
+			a.Deletions.Add(c.key, 2_000_999)
+			newRoom(t, a.surface, room.Config{RoomID: id})
+			return nil
+		}
+		a.enters(claims{"iat": 2000, "room": id, "create": true}, c.want)
+	}
+}
+
 func TestRemovalsAreKeptForOtherProtocols(t *testing.T) {
 	a := &httpapi.Admission{OtherTokens: true}
 	a.Notify(room.PeerDeleted{ID: "r", Peer: "removed", Identity: room.Identity{Subject: "ana"}, Revoked: 5, Requested: true})
@@ -110,6 +126,7 @@ func TestRemovalsAreKeptForOtherProtocols(t *testing.T) {
 
 func TestWhenAJoinTokenCreatesNoRoom(t *testing.T) {
 	a := startAdmitting(t)
+	a.enters(claims{"room": strings.Repeat("r", room.MaxID+1)}, token.ErrInvalid)
 	for _, c := range []struct {
 		create             any
 		serverIDs, noPeers bool
@@ -121,7 +138,8 @@ func TestWhenAJoinTokenCreatesNoRoom(t *testing.T) {
 		{claims{"maxPeers": 0}, false, false, room.ErrPeerLimit},
 		{true, true, false, token.ErrInvalid},
 		{true, false, true, room.ErrPeersDisabled},
-		{true, false, false, nil},
+		{[]any{true}, false, false, token.ErrInvalid},
+		{claims{"maxPeers": 1}, false, false, nil},
 	} {
 		a.ServerIDs, a.NoPeers = c.serverIDs, c.noPeers
 		if a.enters(claims{"room": "new", "create": c.create}, c.want); a.rooms.Has("new") != (c.want == nil) {
@@ -157,6 +175,29 @@ func TestRefusedJoinChangesNoConnectedPeer(t *testing.T) {
 	a.want(a.Enter(t.Context(), tokenOfAna(claims{"attributes": claims{"role": "host"}}), join), room.ErrPeerConnected)
 	if got := a.peers()[0].Identity.Attributes; got != "" {
 		t.Errorf("attributes %s", got)
+	}
+}
+
+// resumingSocket belongs to a client that replaces its own earlier socket.
+type resumingSocket struct{ silentSocket }
+
+func (resumingSocket) ClientID() string { return "client" }
+
+func TestOnlyAValidTokenThatHasJoinedChangesItsPeer(t *testing.T) {
+	a := startAdmitting(t)
+	for i, c := range []struct {
+		expires any
+		role    string
+		want    room.Attributes
+	}{{4e9, "guest", `{"role":"guest"}`}, {9, "expired", `{"role":"guest"}`}, {4e9, "host", `{"role":"host"}`}} {
+		text := tokenOfAna(claims{"iat": i + 1, "exp": c.expires, "attributes": claims{"role": c.role}})
+		a.want(a.Enter(t.Context(), text, func(c token.Claims, _ admit.Ticket) error {
+			_, err := a.Join(t.Context(), "r", c.Peer, resumingSocket{})
+			return err
+		}), nil)
+		if got := a.peers()[0].Identity.Attributes; got != c.want {
+			t.Errorf("after the token of the role %s: %s", c.role, got)
+		}
 	}
 }
 

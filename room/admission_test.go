@@ -195,6 +195,10 @@ func TestTokenThatHasNotJoinedChangesNoConnectedPeer(t *testing.T) {
 			if p := l.adds(cfg, nil); p.Permissions.Effective().SendMessages != (step == "") {
 				l.t.Errorf("step %q: %+v", step, p.Permissions.Effective())
 			}
+			cfg.Permissions, cfg.Identity.Attributes = Permissions{}, `{"role":"host"}`
+			if p := l.adds(cfg, nil); (p.Identity == cfg.Identity) != (step == "") {
+				l.t.Errorf("step %q: %+v", step, p.Identity)
+			}
 		}
 	})
 }
@@ -240,7 +244,12 @@ func TestOnlyTheHostMakesAViewerVisible(t *testing.T) {
 				l.t.Errorf("a viewer gets %+v: %v", grant, err)
 			}
 		}
-		l.adds(tokenFor("ana"), ErrIdentityTaken)
+		must(l.t, l.Moderate(l.t.Context(), "r", SetPermissions{Peer: p.ID, Permissions: Permissions{SendMessages: new(true)}}))
+		for _, step := range []admit.Step{admit.Connect, admit.Find} {
+			visible := tokenFor("ana")
+			visible.Step = step
+			l.adds(visible, ErrIdentityTaken)
+		}
 		l.host(admit.Command{Tool: admit.Promote, Target: p.ID})
 		if p = l.adds(viewer(), nil); p.Identity.Hidden || !p.Permissions.Effective().PublishAudio {
 			l.t.Errorf("a viewer's token undoes the promotion: %+v", p)
@@ -253,6 +262,13 @@ func TestOverridingTokenReplacesAPeerButNoAgent(t *testing.T) {
 		before := l.adds(tokenFor("ana"), nil)
 		l.adds(PeerConfig{Identity: Identity{Subject: "bot", Agent: true}, SampleRate: 16000}, nil)
 		l.adds(tokenFor("bot"), ErrIdentityTaken)
+		for step, hidden := range map[admit.Step]bool{admit.Connect: false, admit.Find: true} {
+			cfg := tokenFor("ana")
+			cfg.Step, cfg.Entry.Overrides, cfg.Identity.Hidden = step, true, hidden
+			if p := l.adds(cfg, nil); p.ID != before.ID {
+				l.t.Errorf("step %q, hidden = %t: the peer is replaced", step, hidden)
+			}
+		}
 		for subject, want := range map[string]error{"ana": nil, "bot": ErrIdentityTaken} {
 			cfg := tokenFor(subject)
 			cfg.Entry.Overrides, cfg.Identity.Hidden = true, true
@@ -261,4 +277,74 @@ func TestOverridingTokenReplacesAPeerButNoAgent(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestDeniedPeerIsRemovedAndStaysOut(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		l.turnOn(admit.WaitingRoom)
+		cfg := PeerConfig{Identity: Identity{Subject: "eve"}}
+		id := l.adds(cfg, nil).ID
+		l.host(admit.Command{Tool: admit.Deny, Target: id})
+		l.joins(id, admit.Ticket{}, ErrPeerNotFound)
+		l.adds(cfg, admit.ErrDenied)
+		if err := l.Moderate(l.t.Context(), "r", HostAction{Command: admit.Command{Tool: admit.Admit, Target: id}}); !errors.Is(err, ErrPeerNotFound) {
+			l.t.Errorf("admitting the removed peer: %v", err)
+		}
+	})
+}
+
+func TestGuestsTokenUndoesNoRestriction(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		cfg := guestNamed("g", admit.Connect)
+		cfg.Permissions.SendMessages = new(true)
+		l.adds(cfg, nil)
+		must(l.t, l.Moderate(l.t.Context(), "r", SetPermissions{Peer: "g", Permissions: Permissions{SendMessages: new(false)}}))
+		if p := l.adds(cfg, nil); p.Permissions.Effective().SendMessages || len(l.peers()) != 1 {
+			l.t.Errorf("%+v", l.peers())
+		}
+	})
+}
+
+func TestHeldPlaceIsRenewedForAKnownPeer(t *testing.T) {
+	inLobby(t, Config{MaxPeers: new(1)}, func(l *lobby) {
+		l.adds(tokenFor("ana"), nil)
+		time.Sleep(admit.Hold)
+		l.adds(tokenFor("ana"), nil)
+		l.adds(tokenFor("ben"), ErrPeerLimit)
+	})
+}
+
+func TestRestrictionOfATokenOutlastsACrash(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		l.adds(tokenFor("ana"), nil)
+		synctest.Wait()
+		cfg := tokenFor("ana")
+		cfg.Step, cfg.Permissions.Subscribe = "", new(false)
+		l.adds(cfg, nil)
+		if l.crash(); l.peers()[0].Permissions.Effective().Subscribe {
+			l.t.Error("the peer may subscribe again")
+		}
+	})
+}
+
+func TestViewersDoNotCountForJoinMutedAbove(t *testing.T) {
+	inLobby(t, Config{}, func(l *lobby) {
+		l.turnOn(admit.JoinMutedAbove)
+		l.adds(PeerConfig{Identity: Identity{Hidden: true}}, nil)
+		for _, want := range []bool{false, true} {
+			found, err := l.ask(l.t.Context(), "r", findPeer{l.adds(PeerConfig{}, nil).ID})
+			if must(l.t, err); found.(*member).marked(admit.MarkMuted) != want {
+				l.t.Errorf("peer %d: want muted = %t", len(l.peers()), want)
+			}
+		}
+	})
+}
+
+func TestFalseIsNeitherExemptNorHidden(t *testing.T) {
+	for given, want := range map[any]bool{nil: false, false: false, true: true} {
+		cfg := PeerConfig{Permissions: Publishing(false)}
+		if err := errors.Join(cfg.ReadExempt(given), cfg.ReadHidden(given)); err != nil || cfg.Entry.Exempt != want || cfg.Identity.Hidden != want {
+			t.Errorf("%v: %+v, %v", given, cfg, err)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"reflect"
 	"testing"
 	"time"
 
@@ -47,6 +48,38 @@ func TestScreenFollowsVideoUnlessItIsSet(t *testing.T) {
 	for screen, want := range map[*bool]bool{nil: false, new(true): true} {
 		if p := (Permissions{PublishVideo: new(false), PublishScreen: screen}); p.Effective().PublishScreen != want {
 			t.Errorf("want %t: %+v", want, p.Effective())
+		}
+	}
+}
+
+func TestOrderOfTokensAndRequests(t *testing.T) {
+	// The peer may subscribe by a token of the time 5000. The next AddPeer comes at 6000.
+	for name, c := range map[string]struct {
+		issued             int64
+		subscribe, applies bool
+		outdatedUntil      int64
+	}{
+		"the backend restricts":              {0, false, true, 6000},
+		"a newer token restricts":            {5001, false, true, 5000},
+		"a token of the same time restricts": {5000, false, true, 4999},
+		"an older token restricts":           {4999, false, false, 0},
+		"a newer token changes nothing":      {5001, true, true, 0},
+	} {
+		var times TokenTimes
+		times.Add(PeerConfig{Issued: 5000, Permissions: Permissions{Subscribe: new(true)}}, Peer{}, time.UnixMilli(5000))
+		cfg := times.Add(PeerConfig{Issued: c.issued, Permissions: Permissions{Subscribe: &c.subscribe}}, Peer{ID: "p"}, time.UnixMilli(6000))
+		if cfg.Permissions.IsSet() != c.applies || times.Changed != c.outdatedUntil {
+			t.Errorf("%s: applies: %t, %+v", name, cfg.Permissions.IsSet(), times)
+		}
+	}
+}
+
+// A replica passes a record on only if it has changed.
+func TestMergeReportsEachLaterTime(t *testing.T) {
+	for _, later := range []TokenTimes{{Issued: 1}, {Ahead: 1}, {Changed: 1}, {Set: map[string]int64{"subscribe": 1}}} {
+		var times TokenTimes
+		if !times.Merge(later) || times.Merge(later) || times.Merge(TokenTimes{}) || !reflect.DeepEqual(times, later) {
+			t.Errorf("%+v after %+v", times, later)
 		}
 	}
 }

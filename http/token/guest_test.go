@@ -37,3 +37,19 @@ func TestViewerTokensLackThePeerIDThatOlderNodesRead(t *testing.T) {
 		}
 	}
 }
+
+func TestRotationAcceptsNoThirdSecret(t *testing.T) {
+	rotating, claims, now := signer(t, "new").Replacing(signer(t, "old"), nil), Claims{Room: "r", Peer: "p"}, time.Now()
+	for secret, accepted := range map[string]bool{"new": true, "old": true, "third": false} {
+		s, until := signer(t, secret), now.Add(time.Hour)
+		_, peer := rotating.Verify(s.Sign(claims, now), now)
+		_, invitation := rotating.ReadInvitation(s.Invite(Invitation{Room: "r", Life: 7, Host: true, Until: until}), now)
+		_, streamKey := rotating.VerifyForOffer(s.StreamKey(claims), now)
+		_, url := rotating.VerifyURL(s.SignURL(until, "r"), now, "r")
+		for kind, err := range map[string]error{"peer token": peer, "invitation": invitation, "stream key": streamKey, "URL": url} {
+			if (err == nil) != accepted {
+				t.Errorf("%s of the %s secret: %v", kind, secret, err)
+			}
+		}
+	}
+}

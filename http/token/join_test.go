@@ -1,6 +1,7 @@
 package token
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"strings"
@@ -50,5 +51,31 @@ func TestRotationOfJoinKeys(t *testing.T) {
 				t.Errorf("signed with %s, verified with %s: %v", steps[from], steps[to], err)
 			}
 		}
+	}
+}
+
+func TestWhyATextIsNotAJoinToken(t *testing.T) {
+	key := []byte("key")
+	sign := func(method jwt.SigningMethod, header, claims string) string {
+		text := base64.RawURLEncoding.EncodeToString([]byte(header)) + "." + base64.RawURLEncoding.EncodeToString([]byte(claims))
+		signature, _ := method.Sign(text, key)
+		return text + "." + base64.RawURLEncoding.EncodeToString(signature)
+	}
+	valid := sign(jwt.SigningMethodHS256, `{"alg":"HS256"}`, `{}`)
+	for text, want := range map[string]string{
+		sign(jwt.SigningMethodHS512, `{"alg":"HS512"}`, `{}`): "must be HS256",
+		sign(jwt.SigningMethodHS256, `{"alg":"none"}`, `{}`):  "must be HS256",
+		sign(jwt.SigningMethodHS256, `{"alg":"HS256"}`, `[]`): "not a JSON object",
+		valid + "A": "does not match",
+	} {
+		if _, err := (JoinKeys{key}).Verify(text, time.Now()); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+	if _, err := (JoinKeys{}).Verify(valid, time.Now()); !strings.Contains(fmt.Sprint(err), "has no FJ_JOIN_KEY") {
+		t.Errorf("without a key: %v", err)
+	}
+	if IsJoin(valid+".") || IsJoin(signer(t, "secret").Sign(Claims{}, time.Now())) {
+		t.Error("a text of another form counts as a join token")
 	}
 }

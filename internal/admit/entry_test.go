@@ -132,3 +132,10 @@ func TestPlaces(t *testing.T) {
 		}
 	}
 }
+
+func TestVisitorWhoRetriesStaysListed(t *testing.T) {
+	m, _ := meetingWith(WaitingRoom).Merge(meetingWith(WaitingRoom).Enter(Arrival{Peer: "waiting"}, nil, listedFor).Change, listedFor)
+	if got := m.Waiting(2 * listedFor); !slices.Equal(got, []string{"waiting"}) {
+		t.Errorf("%v", got)
+	}
+}

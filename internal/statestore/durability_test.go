@@ -3,6 +3,8 @@ package statestore
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -80,5 +82,33 @@ func TestUnfinishedWritesAreNotAcknowledged(t *testing.T) {
 		if err := s.Close(t.Context()); !errors.Is(err, ErrNotStored) {
 			t.Errorf("a stop that loses a write: %v", err)
 		}
+	})
+}
+
+func TestGroupsAreReadWholeAndWaitOnlyForThemselves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir(), "", 1)
+		s.Update(Rooms, "a", map[string][]byte{"x": {1}, "y": {2}})
+		s.Put(Rooms, "b", "", []byte{3})
+		s.Drop(Keys, "leaves an empty table")
+		must(t, s.Flush(t.Context()))
+		var got []string
+		for _, table := range []Table{Rooms, Keys} {
+			must(t, s.Groups(table, func(group string, records []Record) error {
+				got = append(got, fmt.Sprint(group, len(records)))
+				return nil
+			}))
+		}
+		if !slices.Equal(got, []string{"a2", "b1"}) {
+			t.Errorf("groups with their sizes: %q", got)
+		}
+		results := holdCommits(s)
+		s.Drop(Rooms, "a")
+		synctest.Wait()
+		if err := s.Await(t.Context(), Rooms, "b"); err != nil {
+			t.Errorf("during the commit of another group: %v", err)
+		}
+		close(results)
+		must(t, s.Close(t.Context()))
 	})
 }

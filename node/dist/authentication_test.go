@@ -146,3 +146,30 @@ func TestLinkHasLimitsByDefault(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// A panic here would be open to any client of the port.
+func TestTruncatedHandshakeMessagesAreRefused(t *testing.T) {
+	for name, c := range map[string]struct {
+		whole []byte
+		parse func([]byte) error
+	}{
+		"name":       {helloOf(DefaultFlags, "a@h"), func(b []byte) error { _, err := parseHello(b); return err }},
+		"old name":   {[]byte{tagOldName, 0, 5, 0, 0, 0, 0, 'a'}, func(b []byte) error { _, err := parseHello(b); return err }},
+		"challenge":  {challenge{name: "b@h"}.append(nil), func(b []byte) error { _, err := parseChallenge(b); return err }},
+		"complement": {appendComplement(nil, 0, 1), func(b []byte) error { _, _, err := parseComplement(b); return err }},
+		"named":      {appendNamed(nil, "x@h", 1)[1:], func(b []byte) error { _, _, err := parseNamed(Status(b)); return err }},
+	} {
+		bad := [][]byte{append([]byte{'x'}, c.whole[1:]...)}
+		for size := range c.whole {
+			bad = append(bad, slices.Clip(c.whole[:size]))
+		}
+		for _, b := range bad {
+			if err := c.parse(b); !errors.Is(err, ErrBadHandshake) {
+				t.Errorf("%s as %q: %v", name, b, err)
+			}
+		}
+		if err := c.parse(c.whole); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

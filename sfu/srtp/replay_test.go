@@ -108,3 +108,22 @@ func TestContinuedControlRefusesEarlierPackets(t *testing.T) {
 		}
 	}
 }
+
+func TestPacketsWithoutATagAreRefused(t *testing.T) {
+	for _, p := range profiles {
+		x := newIndexed(t, p)
+		for size := range shaTag {
+			plain, header := packet(t, 1, 1, 20)
+			if _, err := x.in.Open(plain[:header+size], header); !errors.Is(err, ErrForged) {
+				t.Errorf("%v, %d bytes after the header: %v", p, size, err)
+			}
+		}
+	}
+}
+
+// No index is below 0, so a large step from an early packet leads forward.
+func TestStepOfHalfTheRangeInTheFirstCycle(t *testing.T) {
+	x := newIndexed(t, AEADAES128)
+	x.opens(1, nil, 10, 50000)
+	x.opens(1, ErrReplayed, 50000)
+}

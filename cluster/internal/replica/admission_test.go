@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -183,4 +184,73 @@ func TestOlderNodeGetsNoMediaOfAMutedPeer(t *testing.T) {
 			t.Errorf("after %s: %v", tool, n.CannotMute("r0"))
 		}
 	}
+}
+
+func TestGuestsAreBoundedWithoutMaxPeers(t *testing.T) {
+	l := newLobby(t, room.Config{})
+	for i := range room.MaxInvitedAway + 1 {
+		id := fmt.Sprint(i)
+		l.adds(id, room.PeerConfig{Invited: true, GuestID: id, Step: admit.Announce}, nil)
+	}
+	if r, _ := l.next().Get("r0"); len(r.Peers) != room.MaxInvitedAway {
+		t.Errorf("%d guests have not connected", len(r.Peers))
+	}
+}
+
+func TestLatestSessionAndTokenReachAllNodes(t *testing.T) {
+	l := newLobby(t, room.Config{})
+	for _, role := range []string{"guest", "host"} {
+		cfg := l.token("ana", "")
+		cfg.Identity.Attributes = room.Attributes(`{"role":"` + role + `"}`)
+		l.adds("a", cfg, nil)
+		l.next().SetSession("r0", "a", admit.Session{Key: role})
+		for range l.nodes {
+			if p := l.record("a"); p.Session.Value.Key != role || p.Identity.Value != cfg.Identity || !p.Signed {
+				t.Errorf("%s: %+v", role, p)
+			}
+		}
+	}
+	ben := l.token("ben", "")
+	l.adds("b", ben, nil)
+	for peer, newest := range map[string]bool{"": true, "b": true, "a": false} {
+		if times, _ := l.next().TokenTimes("r0", peer); (times.Issued == ben.Issued) != newest {
+			t.Errorf("peer %q: %+v", peer, times)
+		}
+	}
+}
+
+func TestLatestRemovalOfAnIdentityIsKept(t *testing.T) {
+	l := newLobby(t, room.Config{})
+	var last room.PeerConfig
+	for i := range 8 {
+		last = l.token("ana", "")
+		l.adds(fmt.Sprint(i), last, nil)
+		wantError(t, l.next().RemovePeer("r0", fmt.Sprint(i), ""), nil)
+	}
+	l.run(300) // the other tombstones are gone
+	l.adds("again", last, room.ErrTokenRevoked)
+}
+
+func TestOlderNodeCostsNoAdmittedPeerItsPlace(t *testing.T) {
+	l := newLobby(t, room.Config{})
+	newer, older := l.nodes[0], l.nodes[1]
+	add := func(n *simNode, id string, exempt bool, seat *simNode) {
+		l.next()
+		_, err := n.AddPeer("r0", id, room.PeerConfig{Entry: admit.Entry{Exempt: exempt}})
+		wantError(t, err, nil)
+		if l.flush(); seat != nil {
+			seat.connect("r0", id)
+		}
+	}
+	add(older, "before the waiting room", false, older)
+	wantError(t, l.next().Host("r0", turnOn(admit.WaitingRoom)), nil)
+	add(newer, "exempt", true, older)
+	add(newer, "waiting", false, nil)
+	l.flush()
+	newer.view[older.self] = Member{Confirms: true, Hears: []Node{newer.self}}
+	newer.Tick(Conditions{})
+	if r, _ := newer.Get("r0"); len(r.Peers) != 3 {
+		t.Errorf("%+v", r.Peers)
+	}
+	wantError(t, newer.Host("r0", room.HostAction{Command: admit.Command{Tool: admit.Admit, Target: "waiting"}}), nil)
 }

@@ -38,9 +38,11 @@ func withAttribute(name, value string) string {
 }
 
 func TestJoinsBeyondTheGrantsAreRefused(t *testing.T) {
+	tooMany := wrap(&lkpb.JoinRequest{ClientInfo: &lkpb.ClientInfo{Capabilities: make([]lkpb.ClientInfo_Capability, maxCapabilities+1)}})
 	for token, want := range map[string]string{
 		tokenOf("ana", `,"room":""`, ""):                       "401 permissions denied",
 		tokenOf("ana", "", "") + withAttribute("role", "host"): "401 permissions denied",
+		tokenOf("ana", "", "") + "&join_request=" + tooMany:    "400 a client may have",
 		tokenOf("ana", "", "") + "&publish=screen":             "400 the parameter publish",
 	} {
 		_, err := joinOf(token)
@@ -111,6 +113,7 @@ func TestRevokedTokensNeitherJoinNorCreate(t *testing.T) {
 		"a deleted room":           {"r", `,"iat":2000`, errRoomDeleted},
 		"a removed participant":    {admit.SubjectKey("r", "ana"), `,"iat":2000`, room.ErrTokenRevoked},
 		"its refresh token":        {"", `,"fjord":{"peer":"removed"}`, room.ErrTokenRevoked},
+		"a token without a time":   {"r", `,"nbf":0`, nil},
 		"a later token":            {"r", `,"iat":2001`, nil},
 		"another participant gone": {admit.SubjectKey("r", "ben"), `,"iat":2000`, nil},
 	} {
