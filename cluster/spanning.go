@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
@@ -67,6 +68,9 @@ func (c *Cluster) startSpanning(opts Options, m *members, resources func() place
 	s, err := span.New(span.Options{
 		Self: replica.NodeOf(opts.Node.Name(), opts.Node.Creation()), Local: local, Members: m.Registry, Relay: o.Relay, Webhooks: o.Webhooks,
 		Region: opts.region(), Address: opts.Address, PeerHost: o.PeerHost, Post: channel.Post, Explored: c.exploration.done, Cordoned: c.cordons.Has,
+		Unreached: func() bool {
+			return slices.ContainsFunc(c.Peers(), func(p PeerStatus) bool { return p.Wanted && p.State != Up })
+		},
 		Resources: resources, MaxRooms: opts.Limits.Rooms,
 		Notify: func(n replica.Notification) { c.notifySpanning(o, n) },
 		Moved:  c.announceMove,

@@ -60,7 +60,8 @@ func (s *Service) Deleted(id room.ID) bool {
 // DeleteUnknown precedes the response "not found" to the deletion of a room, or of its peer. While a
 // node is absent, it leaves a tombstone for what that node may have created.
 func (s *Service) DeleteUnknown(ctx context.Context, id room.ID, peer string) error {
-	absent := s.anyAbsent()
+	// A node that has restarted knows no member until it reaches one.
+	absent := s.anyAbsent() || s.opts.Unreached != nil && s.opts.Unreached()
 	if err := s.awaitUpdates(ctx); err != nil { // a node may be falling silent, or may have just returned
 		return err
 	}

@@ -59,6 +59,8 @@ type Options struct {
 	Post func(name string, message []byte) error
 	// Explored reports whether every node that discovery names has connected or been found absent.
 	Explored func() bool
+	// Unreached reports whether discovery names a node that is not connected. It may be nil.
+	Unreached func() bool
 	// Cordoned reports whether a node gets peers and rooms only when no other node can take them.
 	Cordoned func(name string) bool
 	// Resources returns this node's; nil: unknown.

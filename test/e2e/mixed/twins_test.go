@@ -110,3 +110,16 @@ func TestNewNodeKnowsTheRoomsAtItsFirstResponse(t *testing.T) {
 		}
 	})
 }
+
+// The restarted node has never seen the other as a member. Only its list of nodes says that one is absent.
+func TestDeletionsAtANodeThatRestartsAloneLast(t *testing.T) {
+	simlab.Run(t, func(t *testing.T) {
+		_, a, b := startPair(t, "spanning")
+		b.Kill(t)
+		a.Host.Reset(b.Host)
+		responds(t, a.Fjord, http.StatusCreated, http.MethodPost, "/room", twinConfig)
+		b.Start()
+		responds(t, b.Fjord, http.StatusNotFound, http.MethodDelete, "/room/twin", "")
+		awaitTwins(t, a, b, 0)
+	})
+}
