@@ -28,7 +28,7 @@ module() {
   [ "$has_release" = no ] || "${lint[@]}" --new-from-rev=1528153 ./...
 }
 
-# The image tests change this folder meanwhile. With a go.mod in it, ./... does not read it.
+# The image tests keep Docker's files in this folder. With a go.mod in it, ./... does not read it.
 mkdir -p build/docker
 echo "module ignored" >build/docker/go.mod
 
