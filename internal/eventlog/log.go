@@ -54,6 +54,7 @@ type Log struct {
 	tail      tail
 	evictions evictions
 	onDrop    func([]Record)
+	joins     joinCounts
 }
 
 // tail is where the next record is appended.
@@ -120,6 +121,9 @@ func (l *Log) Append(r Record) Record {
 	}
 	r.Stamp = Stamp{Position{l.own, t.seq}, t.time}
 	t.seq++
+	if r.Join {
+		l.joins.appended++
+	}
 	p := l.index.ensure(r.page(), Origin{Run: l.self, Local: true})
 	grown := p.content
 	grown.add(r)

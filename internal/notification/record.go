@@ -44,6 +44,8 @@ func RecordOf(e room.Event) (eventlog.Record, bool) {
 	switch e := e.(type) {
 	case room.TrackAdded, room.TrackRemoved:
 		r.Class = eventlog.Routine
+	case room.PeerConnected:
+		r.Join = true
 	case room.PeerMetadataUpdated:
 		r.Class, r.Subject = eventlog.Routine, "peer "+e.Peer
 	case room.TrackMetadataUpdated:

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
@@ -200,5 +201,21 @@ func TestRestartedNodesCloseTheConnections(t *testing.T) {
 		l.kill(l.Nodes...)
 		l.start(l.Nodes...)
 		l.rejoinFirst(l.Nodes[0], 4*spanlab.Limit)
+	})
+}
+
+// The kill comes as soon as the backend knows of the join.
+func TestJoinJustBeforeAKillGetsItsLeave(t *testing.T) {
+	simlab.Run(t, func(t *testing.T) {
+		c := startSigningWith(t, 1, "off", func(n *spanlab.Node) { n.Env["FJ_RESOURCES_BASE_PATH"] = t.TempDir() })
+		n, ears := c.Nodes[0], newAudience(t, c)
+		room := n.MustPostRoom(t, fmt.Sprintf(`{"persistent":true,"webhookUrl":%q}`, ears.hook.url)).ID
+		account := n.AddPeer(room)
+		time.Sleep(time.Second) // so that no write of the log is due
+		t.Cleanup(sfupeer.NewSession([]string{n.Address}, account.Token, c.ClientOptions()).Close)
+		testkit.Within(t, time.Second, "the backend knows of the join", func() bool { return ears.hook.counts("peer_connected")[room] == 1 })
+		n.Kill(t)
+		n.Start()
+		testkit.Within(t, spanlab.Limit, "it learns of the leave", func() bool { return ears.hook.counts("peer_disconnected")[room] > 0 })
 	})
 }
