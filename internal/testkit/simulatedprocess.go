@@ -104,7 +104,7 @@ func (p *simulatedProcess) signal(sig os.Signal) error {
 	case syscall.SIGKILL:
 		return p.exit(-1)
 	default:
-		return fmt.Errorf("a simulated process cannot take the signal %q", sig)
+		return fmt.Errorf("a simulated process cannot take the signal %q: instead of SIGSTOP, use Cluster.Freeze of spanlab", sig)
 	}
 }
 

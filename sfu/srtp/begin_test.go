@@ -123,3 +123,22 @@ func TestOpensAfterALongLoss(t *testing.T) {
 		}
 	}
 }
+
+// A source that the cache still had would be missing from Indexes, and so open to replays after a move.
+func TestEvictedSourceLeavesTheCache(t *testing.T) {
+	out, in := pair(t, AEADAES128)
+	send := func(seq uint16, ssrc uint32) {
+		t.Helper()
+		if err := pass(t, out, in, seq, ssrc, false); err != nil {
+			t.Fatal(err)
+		}
+	}
+	send(1, 1)
+	send(2, 1) // caches the source
+	for i := range uint32(maxStreams) {
+		send(1, 100+i)
+	}
+	if send(3, 1); in.Indexes()[1] != 3 {
+		t.Errorf("the source has the index %d, want 3", in.Indexes()[1])
+	}
+}

@@ -51,6 +51,9 @@ func List(t testing.TB, short, long int) (seeds []uint64) {
 			seeds = append(seeds, seed)
 		}
 	}
+	if len(seeds) == 0 {
+		t.Fatalf("FJORD_SEED is %q, which names no seed", text)
+	}
 	return seeds
 }
 

@@ -46,6 +46,9 @@ func serve(in testkit.Invocation) error {
 	if err != nil {
 		return err
 	}
+	if setting := usesRealNetwork(cfg); setting != "" {
+		return fmt.Errorf("%s would use the real network, so it cannot be simulated: give this test the build tag e2e", setting)
+	}
 	log, err := logx.New(logx.Options{Writer: in.Output, JSON: cfg.StructuredLogging, Level: cfg.LogLevel})
 	if err != nil {
 		return err
@@ -55,6 +58,25 @@ func serve(in testkit.Invocation) error {
 	}
 	in.OnExit(func() error { return detachStateFile(cfg) })
 	return server.Serve(server.Shutdown{Graceful: in.Terminated, Force: in.Forced}, cfg, "simulated", log)
+}
+
+// usesRealNetwork names a setting whose code does not take its sockets from the machine.
+func usesRealNetwork(cfg config.Config) string {
+	switch {
+	case len(cfg.Dist.Servers) > 0:
+		return "FJ_CLUSTER_SERVERS"
+	case cfg.Dist.Uses(config.StrategyDNS), cfg.Dist.Uses(config.StrategyKubernetes), cfg.Dist.Uses(config.StrategyGossip):
+		return "FJ_DIST_STRATEGY_NAME"
+	case cfg.Domain != "":
+		return "FJ_DOMAIN"
+	case cfg.WebRTC.TurnHosts != "":
+		return "a list or a name in FJ_WEBRTC_TURN_IP"
+	case cfg.WebRTC.TurnTLSPort != 0, cfg.WebRTC.TurnSharedPort != 0:
+		return "TURN over TLS"
+	case slices.ContainsFunc(cfg.ComponentsUsed, func(kind string) bool { return kind != "file" }):
+		return "another component than file in FJ_COMPONENTS_USED"
+	}
+	return ""
 }
 
 func system(in testkit.Invocation) config.System {

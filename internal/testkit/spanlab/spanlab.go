@@ -115,6 +115,9 @@ func (n *Node) Start() {
 // Launch is Start that does not wait for the node's first response.
 func (n *Node) Launch() {
 	n.t.Helper()
+	if n.Fjord != nil && n.Process != nil && !n.Exited() {
+		n.t.Fatalf("%s is still running, and would respond for its successor", n.Name)
+	}
 	n.Fjord = testkit.StartFjord(n.t, testkit.FjordOptions{Host: n.Host, Env: n.Env, Binary: n.Binary})
 }
 
