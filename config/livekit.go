@@ -68,7 +68,7 @@ func addLiveKitKey(r *reader, v value, pair string) bool {
 func liveKitVariables() []Variable {
 	return []Variable{{
 		Name: "FJ_LIVEKIT_KEYS", Ancestor: noAncestor, Type: "`key: secret`, separated by commas or lines", Default: "unset: off", Secret: true, HasFile: true,
-		Doc:  "API keys that turn on the routes for [LiveKit's SDKs](livekit-connections.md), the same on all nodes.",
+		Doc:  "API keys that turn on the routes for [LiveKit's SDKs](livekit.md), the same on all nodes.",
 		read: readLiveKitKeys,
 		show: func(c Config) string { return strings.Repeat("*", len(c.LiveKit.Keys)) },
 	}, {
@@ -82,7 +82,7 @@ func liveKitVariables() []Variable {
 		show: func(c Config) string { return strconv.FormatBool(!c.LiveKit.NoAutoCreate) },
 	}, {
 		Name: "FJ_LIVEKIT_WEBHOOK_URL", Ancestor: noAncestor, Type: "URLs separated by spaces or commas", Default: "none", Secret: true,
-		Doc:  "Where [webhooks in LiveKit's format](livekit-service.md#webhooks) go. Each URL gets all of them, signed with the first key of `FJ_LIVEKIT_KEYS`.",
+		Doc:  "Where [webhooks in LiveKit's format](livekit.md#webhooks) go. Each URL gets all of them, signed with the first key of `FJ_LIVEKIT_KEYS`.",
 		read: readLiveKitWebhookURLs,
 		show: func(c Config) string {
 			var urls []string

@@ -1,4 +1,4 @@
-// The client's side of a fixed pool of m-lines; docs/reference/protocol.md describes the events.
+// The client's side of a fixed pool of m-lines; docs/develop/protocol.md describes the events.
 import type { EndpointInfo, Occupant, PoolSize, RosterBatch, Send, ServerEvent, TrackRef } from "./protocol.js";
 import { differ, type Roster } from "./roster.js";
 import type { Track } from "./track.js";

@@ -1,4 +1,4 @@
-// The media events of the server; docs/reference/protocol.md has Fjord's extensions.
+// The media events of the server; docs/develop/protocol.md has Fjord's extensions.
 import type {
   MutedBy,
   Permissions,

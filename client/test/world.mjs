@@ -30,7 +30,7 @@ class Clock {
 const varint = (n) => (n < 128 ? [n] : [(n & 127) | 128, ...varint(n >> 7)]);
 const field = (number, bytes) => [number * 8 + 2, ...varint(bytes.length), ...bytes];
 
-/** Speaks the part of docs/reference/protocol.md that concerns joining and resuming. */
+/** Speaks the part of docs/develop/protocol.md that concerns joining and resuming. */
 class Server {
   /** The close reason for every authentication, if any. */
   refusal;

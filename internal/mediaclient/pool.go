@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// Pool is the size of a fixed pool of m-lines (docs/reference/protocol.md). With one, Options.Take and
+// Pool is the size of a fixed pool of m-lines (docs/develop/protocol.md). With one, Options.Take and
 // Client.Received go by the mid of a slot, not by the id of a track.
 type Pool struct {
 	Audio int `json:"audio"`

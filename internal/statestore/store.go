@@ -23,7 +23,7 @@ import (
 	"github.com/fjord-media/fjord/internal/run"
 )
 
-// Table names a bucket of the file. docs/reference/formats.md lists them.
+// Table names a bucket of the file. docs/develop/formats.md lists them.
 type Table string
 
 // The tables.

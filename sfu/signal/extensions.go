@@ -3,7 +3,7 @@ package signal
 import "encoding/json"
 
 // Fjord's extensions of the protocol. The server sends them only to clients that ask for them in
-// Connect; docs/reference/protocol.md describes them.
+// Connect; docs/develop/protocol.md describes them.
 
 // Sources that a client may name for its tracks.
 const (

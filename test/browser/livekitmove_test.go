@@ -54,7 +54,7 @@ func restartAllUnder(t *testing.T, clients ...lkClient) {
 	for _, p := range c.peers {
 		p.call("startCounting", nil, nil)
 	}
-	for i, p := range c.peers { // see livekit-data-channels.md for an SDK that has sent nothing before a resume
+	for i, p := range c.peers { // see docs/reference/livekit.md for an SDK that has sent nothing before a resume
 		sender := c.peers[(i+1)%len(c.peers)].name
 		p.until("has a message of "+sender, func(v lkView) bool { return len(v.received("data", sender)) > 0 })
 	}

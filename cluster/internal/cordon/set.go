@@ -24,7 +24,7 @@ const (
 	maxTime      = 1 << 53 // exact in every JSON reader, and far from overflow
 	// MaxEncoded bounds an encoded Set, in a message or on disk.
 	MaxEncoded = 1 << 20
-	// version is the number of the format in docs/reference/formats.md.
+	// version is the number of the format in docs/develop/formats.md.
 	version = 1
 )
 

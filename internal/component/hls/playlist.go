@@ -179,7 +179,7 @@ func (m summary) indexText(live bool) []byte {
 		math.Ceil(max(m.peak, average)), math.Ceil(average), m.width, m.height, m.video+","+m.audio, mediaName)
 }
 
-// The format of recordings: see docs/reference/formats.md. To players, the mark is a comment.
+// The format of recordings: see docs/develop/formats.md. To players, the mark is a comment.
 const (
 	versionMark      = "#FJORD-RECORDING:"
 	recordingVersion = 1

@@ -13,7 +13,7 @@ import (
 )
 
 // TestStoredRecordings: the recordings of every version are whole, and can be added to. See
-// docs/reference/formats.md.
+// docs/develop/formats.md.
 func TestStoredRecordings(t *testing.T) {
 	found, err := filepath.Glob("../../../testdata/formats/recording-*")
 	if err != nil || len(found) != recordingVersion {

@@ -10,7 +10,7 @@ import (
 )
 
 // TestStoredRecordings: recordings of every format are listed and served, and a repair finds
-// them whole. See docs/reference/formats.md.
+// them whole. See docs/develop/formats.md.
 func TestStoredRecordings(t *testing.T) {
 	for format, files := range map[string]int{"mp4-1": 2, "mp4-2": 2, "webm-1": 2, "msr-1": 3} {
 		sample, library := filepath.Join("../../../testdata/formats", format), &Library{Root: t.TempDir()}

@@ -25,7 +25,7 @@ const (
 
 var journalPattern = regexp.MustCompile(`^upload(-[0-9]+)?\.json$`)
 
-// journalVersion is the version of the journal's format: see docs/reference/formats.md.
+// journalVersion is the version of the journal's format: see docs/develop/formats.md.
 const journalVersion = 2
 
 // Entry is the content of a journal.

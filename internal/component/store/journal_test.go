@@ -26,7 +26,7 @@ func sample(t testing.TB, version int) []byte {
 	return text
 }
 
-// TestStoredJournals: the journals of every version are read, see docs/reference/formats.md.
+// TestStoredJournals: the journals of every version are read, see docs/develop/formats.md.
 func TestStoredJournals(t *testing.T) {
 	u := New(t.Context(), Options{Key: sampleKey})
 	for version := 1; version <= journalVersion; version++ {

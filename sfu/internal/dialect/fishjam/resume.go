@@ -9,7 +9,7 @@ import (
 )
 
 // A client that has announced resume keeps its session when it changes websockets. Both ends count
-// media events, and resend what the other has not received (docs/reference/protocol.md).
+// media events, and resend what the other has not received (docs/develop/protocol.md).
 
 // resumption is that state of a peer.
 type resumption struct {
