@@ -772,7 +772,7 @@ type ServerMessage_PeerDisconnected struct {
 	PeerType   ServerMessage_PeerType `protobuf:"varint,3,opt,name=peer_type,json=peerType,proto3,enum=fishjam.ServerMessage_PeerType" json:"peer_type,omitempty"`
 	Identity   string                 `protobuf:"bytes,101,opt,name=identity,proto3" json:"identity,omitempty"`
 	Attributes string                 `protobuf:"bytes,102,opt,name=attributes,proto3" json:"attributes,omitempty"`
-	// With FJ_DISCONNECT_REASONS: such as "left"; docs/reference/webhooks.md lists the values.
+	// With FJ_DISCONNECT_REASONS: such as "left"; docs/guides/webhooks.md lists the values.
 	Reason        string `protobuf:"bytes,103,opt,name=reason,proto3" json:"reason,omitempty"`
 	Hidden        bool   `protobuf:"varint,104,opt,name=hidden,proto3" json:"hidden,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2200,7 +2200,7 @@ type ServerMessage_CallStateChanged struct {
 	// "dialing", "ringing", "answered" or "ended".
 	State       string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
 	PhoneNumber string `protobuf:"bytes,4,opt,name=phone_number,json=phoneNumber,proto3" json:"phone_number,omitempty"`
-	// Why the call ended, such as "busy"; docs/reference/components.md lists the values.
+	// Why the call ended, such as "busy"; docs/guides/sip.md lists the values.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The status of the SIP response that ended the call, or 0.
 	SipStatus uint32 `protobuf:"varint,6,opt,name=sip_status,json=sipStatus,proto3" json:"sip_status,omitempty"`

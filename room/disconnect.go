@@ -11,7 +11,7 @@ import (
 // can take it.
 type Disconnect string
 
-// The reasons; docs/reference/webhooks.md describes them.
+// The reasons; docs/guides/webhooks.md describes them.
 const (
 	Left           Disconnect = "left"
 	ConnectionLost Disconnect = "connection_lost"

@@ -25,7 +25,7 @@ const MaxDTMF = component.MaxDTMF
 // maxEndedCalls is how many ended calls a node remembers.
 const maxEndedCalls = 1000
 
-// CallStatus is the state of a SIP component's call; docs/reference/components.md lists the values.
+// CallStatus is the state of a SIP component's call; docs/guides/sip.md lists the values.
 type CallStatus = component.CallStatus
 
 // CallStateChanged reports a new state of a SIP component's call. It may follow RoomDeleted.

@@ -14,7 +14,7 @@ func TestDocsInvitePeople(t *testing.T) {
 	place := testkit.NewPlace(t)
 	terminal := testkit.Terminal{Host: place.Host}
 	terminal.Serve(t, testkit.Doc(t, "docs/reference/config.md", "Development mode", 4)[0], "127.0.0.1:5002")
-	lines := testkit.Doc(t, "docs/guides/invitations.md", "Invite participants", 2)
+	lines := testkit.Doc(t, "docs/guides/meeting.md", "Invite participants", 2)
 	mustMatch(t, "room", terminal.Run(t, lines[0]), `"id":"standup"`)
 	mustMatch(t, "invitation", terminal.Run(t, lines[1]), `{"data":{"expiresAt":"[0-9T:-]+Z","url":"http://[a-z0-9.]+:5002/call#[\w-]{30,}"}}$`)
 
@@ -23,9 +23,9 @@ func TestDocsInvitePeople(t *testing.T) {
 	if peer == nil {
 		t.Fatal(added)
 	}
-	terminal.Run(t, "PEER="+peer[1]+"\n"+testkit.Doc(t, "docs/guides/invitations.md", "Remove a peer", 1)[0])
+	terminal.Run(t, "PEER="+peer[1]+"\n"+testkit.Doc(t, "docs/guides/meeting.md", "Remove a peer", 1)[0])
 	mustMatch(t, "nobody is left", terminal.Run(t, `curl -s -H "authorization: Bearer development" http://localhost:5002/room/standup`), `"peers":\[\]`)
 
-	moderated := terminal.Run(t, strings.Join(testkit.Doc(t, "docs/guides/moderation.md", "Permissions", 4), "\n")+" && api GET")
+	moderated := terminal.Run(t, strings.Join(testkit.Doc(t, "docs/guides/meeting.md", "Decide who may speak", 4), "\n")+" && api GET")
 	mustMatch(t, "permissions", moderated, `^{"data":.*"permissions":{"publishAudio":true,"publishScreen":false,"publishVideo":false,`)
 }

@@ -27,7 +27,7 @@ func TestDocsJoinTokens(t *testing.T) {
 func TestDocsWebinar(t *testing.T) {
 	terminal := testkit.Terminal{Host: testkit.NewPlace(t).Host}
 	terminal.Serve(t, "fjord", "127.0.0.1:5002")
-	requests := strings.Join(testkit.Doc(t, "docs/guides/webinar.md", "Add a speaker and a viewer", 4), "\n")
+	requests := strings.Join(testkit.Doc(t, "docs/guides/meeting.md", "Run a webinar", 4), "\n")
 	mustMatch(t, "the peers", terminal.Run(t, requests+" && true"), `"identity":"speaker-1".*"hidden":true`)
 }
 

@@ -12,7 +12,7 @@ import (
 
 func TestDocsBilling(t *testing.T) {
 	terminal := testkit.Terminal{Host: testkit.NewPlace(t).Host, Dir: t.TempDir()}
-	lines := testkit.Doc(t, "docs/guides/billing.md", "Read the events", 3)
+	lines := testkit.Doc(t, "docs/guides/events.md", "Read the events", 3)
 	terminal.Serve(t, lines[0], "127.0.0.1:5002")
 	terminal.Run(t, lines[1])
 	mustMatch(t, "the log", terminal.Run(t, lines[2]), `"type":"room_created".*"roomId":"demo".*"more":false,"missingNodes":\[\],"evictedUntil":null`)

@@ -61,7 +61,7 @@ func TestLocalRecordingsOverREST(t *testing.T) {
 	n.do(http.MethodDelete, path+"?force=true", "", http.StatusConflict)
 	n.do(http.MethodDelete, "/room/"+room+"/component/"+recorder.ID, "", http.StatusNoContent)
 	await("finished")
-	if response := n.typed(testkit.Doc(t, "docs/reference/recordings-api.md", "Local recordings", 1)[0]); !listed(response, "finished") {
+	if response := n.typed(testkit.Doc(t, "docs/guides/recording.md", "Local recordings", 1)[0]); !listed(response, "finished") {
 		t.Errorf("the documented command prints %s", response)
 	}
 

@@ -54,7 +54,7 @@ func TestSignedStreams(t *testing.T) {
 	t.Parallel()
 	first, second := strings.Repeat("first key ", 7), strings.Repeat("second key ", 7)
 	n, room := startWithVideo(t, map[string]string{"FJ_REQUIRE_SIGNED_URLS": "true", "FJ_SECRET_KEY_BASE": first})
-	live := signedPath(t, n.typed(testkit.Doc(t, "docs/reference/recordings-api.md", "Signed URLs", 1)[0]))
+	live := signedPath(t, n.typed(testkit.Doc(t, "docs/guides/hls.md", "Signed URLs", 1)[0]))
 	n.playable(room, n.add(room, "hls", map[string]any{"lowLatency": true, "persistent": true}))
 	testkit.Within(t, limit, "a segment has video", func() bool {
 		playlist := strings.Replace(live, "index.m3u8", mediaPlaylist, 1)

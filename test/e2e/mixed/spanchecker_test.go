@@ -261,7 +261,7 @@ func (k *checker) checkLedger(l *ledger) {
 	l.tidy(k.Nodes[0])
 }
 
-// reopenAfterGap does what docs/reference/events.md asks of a backend whose node has missed notifications.
+// reopenAfterGap does what docs/guides/events.md asks of a backend whose node has missed notifications.
 func (k *checker) reopenAfterGap(n *spanlab.Node) {
 	socket := k.sockets[n]
 	socket.mu.Lock()
