@@ -76,7 +76,7 @@ func generalVariables() []Variable {
 			show: showProxyProtocolFrom,
 		},
 		{
-			Name: "FJ_RESOURCES_BASE_PATH", Type: "path", Default: "`./fishjam_resources`; with `FJ_DOMAIN` a [fixed folder](https.md#where-state-is-kept)",
+			Name: "FJ_RESOURCES_BASE_PATH", Type: "path", Default: "`./fishjam_resources`; with `FJ_DOMAIN` a [fixed folder](../operate/https.md#where-state-is-kept)",
 			Doc:  "Folder for the state file, which holds persistent rooms and a generated signing key, and for certificates, recordings, HLS and file sources. Keep it across restarts.",
 			read: func(r *reader, v value) { r.c.ResourcesBasePath = r.expandPath(v.text) },
 			show: func(c Config) string { return c.ResourcesBasePath },

@@ -44,7 +44,7 @@ tls:
   # certificate must cover publicHosts and spanning.host. Fjord loads a renewed one without a restart.
   secretName: ""
 
-# Rooms span pods and survive them (docs/reference/spanning.md), so clients can connect through the Service or the Ingress.
+# Rooms span pods and survive them (docs/cluster/spanning-rooms.md), so clients can connect through the Service or the Ingress.
 spanning:
   enabled: false
   host: "" # host[:port] at which clients reach that Service or Ingress

@@ -168,7 +168,7 @@ func TestSpanningRecipe(t *testing.T) {
 	host := testkit.NewLab(t).AddHost("10.77.0.1/24")
 	host.Run("ip", "route", "add", "default", "dev", "eth0") // browsers look for one
 	terminal := testkit.Terminal{Host: host, Dir: t.TempDir()}
-	lines := testkit.Doc(t, "docs/cluster/spanning-rooms.md", "Try it", 3)
+	lines := testkit.Doc(t, "docs/cluster/spanning-rooms.md", "Watch a call survive a crash", 3)
 	first := terminal.Serve(t, lines[0], "127.0.0.1:5002")
 	terminal.Serve(t, lines[1], "127.0.0.1:4002").WaitLog(t, joinLimit, "trunk is up")
 	open := func(url string) *dashboard {

@@ -14,10 +14,10 @@ import (
 //fjord:soak a further rolling restart
 func TestSpanningUpgradeRecipe(t *testing.T) {
 	overlap(t, heavy)
-	startBlue := testkit.Doc(t, "docs/cluster/restart-a-node.md", "Start a call", 1)[0]
-	move := testkit.Doc(t, "docs/cluster/restart-a-node.md", "Move the call to a second node", 2)
-	back := testkit.Doc(t, "docs/cluster/restart-a-node.md", "Start the node again", 2)
-	rolling := testkit.Doc(t, "docs/cluster/restart-a-node.md", "Restart a whole cluster", 2)
+	startBlue := testkit.Doc(t, "docs/cluster/spanning-rooms.md", "Start a call", 1)[0]
+	move := testkit.Doc(t, "docs/cluster/spanning-rooms.md", "Move the call to a second node", 2)
+	back := testkit.Doc(t, "docs/cluster/spanning-rooms.md", "Start the node again", 2)
+	rolling := testkit.Doc(t, "docs/operate/restarts.md", "Restart or upgrade a cluster", 2)
 	startGreen, drainServer := move[0], move[1]
 	restartBlue, drainGreen := back[0], back[1]
 	drainNode, check := rolling[0], rolling[1]

@@ -195,7 +195,7 @@ func TestDocsOperating(t *testing.T) {
 	terminal := newTerminal(t)
 	join := testkit.Doc(t, "docs/start/migrate-from-fishjam.md", "Add a Fjord node", 2)
 	look := testkit.Doc(t, "docs/reference/cluster.md", "Cluster status", 2)
-	drain := testkit.Doc(t, "docs/reference/draining.md", "Draining and graceful shutdown", 4)
+	drain := testkit.Doc(t, "docs/operate/restarts.md", "Draining and graceful shutdown", 4)
 	f := terminal.Serve(t, join[0], "127.0.0.1:5002")
 	testkit.StartBEAM(t, testkit.BEAMOptions{Host: terminal.Host, Name: "fishjam@localhost"})
 	f.WaitLog(t, 10*time.Second, `connected to :fishjam@localhost\n`)

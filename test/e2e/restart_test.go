@@ -321,6 +321,6 @@ func TestRevocationsOutlastNodes(t *testing.T) {
 func TestDocsRestarts(t *testing.T) {
 	terminal := newTerminal(t)
 	terminal.Serve(t, "fjord", "127.0.0.1:5002")
-	mustMatch(t, "POST", terminal.Run(t, testkit.Doc(t, "docs/operate/restarts.md", "Make a room persistent", 1)[0]), `"persistent":true`)
-	mustMatch(t, "backup", terminal.Run(t, testkit.Doc(t, "docs/operate/restarts.md", "Back up and restore", 1)[0]), `Wrote fjord-backup.db`)
+	mustMatch(t, "POST", terminal.Run(t, testkit.Doc(t, "docs/operate/state.md", "Make a room persistent", 1)[0]), `"persistent":true`)
+	mustMatch(t, "backup", terminal.Run(t, testkit.Doc(t, "docs/operate/state.md", "Back up and restore", 1)[0]), `Wrote fjord-backup.db`)
 }

@@ -20,7 +20,7 @@ func TestComposeUpgrade(t *testing.T) {
 	d := testkit.StartDocker(t)
 	name := build(t, d)
 	t.Setenv("FJ_DRAIN_TIMEOUT", "10m")
-	commands := testkit.Doc(t, "docs/operate/rolling-upgrade.md", "Rolling upgrade", 4)[2:]
+	commands := testkit.Doc(t, "docs/operate/restarts.md", "Without spanning rooms", 4)[2:]
 	file := filepath.Join(testkit.Root(t), "compose", "nodes-list.yaml")
 	c := d.Up(t, file)
 	nodes := map[string]*testkit.Fjord{"fishjam1": api("5001"), "fishjam2": api("5002")}

@@ -1,6 +1,6 @@
 package mixed
 
-// A black-box check of the guarantees in docs/reference/spanning.md. Backends write through all nodes and a call
+// A black-box check of the guarantees in docs/cluster/failover.md. Backends write through all nodes and a call
 // runs, while one fault follows another. Only responses, notifications, webhooks and media are judged.
 
 import (

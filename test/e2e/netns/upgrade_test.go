@@ -16,7 +16,7 @@ import (
 // goes on, new rooms go elsewhere, and the node comes back when the call has ended.
 func TestDocsUpgrade(t *testing.T) {
 	t.Parallel()
-	commands := testkit.Doc(t, "docs/operate/rolling-upgrade.md", "Rolling upgrade", 4)
+	commands := testkit.Doc(t, "docs/operate/restarts.md", "Without spanning rooms", 4)
 	lab := testkit.NewLab(t)
 	hosts, people := []*testkit.Host{lab.AddHost("192.0.2.1/24"), lab.AddHost("192.0.2.2/24")}, lab.AddHost("192.0.2.9/24")
 	start := func(h *testkit.Host) *testkit.Fjord {
