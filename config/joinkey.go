@@ -21,7 +21,7 @@ func joinKeyVariables() []Variable {
 	return []Variable{
 		{
 			Name: "FJ_JOIN_KEY", Ancestor: noAncestor, Type: "string", Default: "unset: no join tokens", Secret: true, HasFile: true,
-			Doc:  "Key with which your backend signs [join tokens](identity.md#join-tokens), the same on all nodes: at least 32 characters, used as they are.",
+			Doc:  "Key with which your backend signs [join tokens](../guides/join-tokens.md#claims), the same on all nodes: at least 32 characters, used as they are.",
 			read: readJoinKey(func(c *Config) *Secret { return &c.JoinKey }),
 			show: func(c Config) string { return string(c.JoinKey) },
 		},
@@ -35,7 +35,7 @@ func joinKeyVariables() []Variable {
 		},
 		{
 			Name: "FJ_JOIN_STRICT", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
-			Doc:  "Refuse join tokens with [unknown claims](identity.md#unknown-claims) instead of logging a warning.",
+			Doc:  "Refuse join tokens with [unknown claims](../guides/join-tokens.md#unknown-claims) instead of logging a warning.",
 			read: boolean("FJ_JOIN_STRICT", func(c *Config) *bool { return &c.JoinStrict }),
 			show: func(c Config) string { return strconv.FormatBool(c.JoinStrict) },
 		},

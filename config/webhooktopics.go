@@ -33,27 +33,27 @@ func readWebhookFormat(r *reader, v value) {
 func webhookTopicVariables() []Variable {
 	return []Variable{{
 		Name: "FJ_WEBHOOK_URL", Ancestor: noAncestor, Type: "URL", Default: "none", Secret: true,
-		Doc:  "The [default URL](webhooks.md#the-default-url) for rooms without a `webhookUrl`. A new value also applies to existing rooms and waiting events. Set it on all nodes.",
+		Doc:  "The [default URL](../guides/webhooks.md#the-default-url) for rooms without a `webhookUrl`. A new value also applies to existing rooms and waiting events. Set it on all nodes.",
 		read: func(r *reader, v value) { r.c.WebhookURL = webhookURL(r, v) },
 		show: func(c Config) string { return string(c.WebhookURL) },
 	}, {
 		Name: "FJ_WEBHOOK_URL_OLD", Ancestor: noAncestor, Type: "URL", Default: "none", Secret: true,
-		Doc:  "Rooms and waiting events with exactly this URL use `FJ_WEBHOOK_URL` instead. It is for [rooms that release 0.4.0 created](webhooks.md#the-default-url).",
+		Doc:  "Rooms and waiting events with exactly this URL use `FJ_WEBHOOK_URL` instead. It is for [rooms that release 0.4.0 created](../guides/webhooks.md#the-default-url).",
 		read: readOldWebhookURL,
 		show: func(c Config) string { return string(c.OldWebhookURL) },
 	}, {
 		Name: "FJ_WEBHOOK_TOPICS", Ancestor: noAncestor, Type: "names separated by spaces or commas", Default: "none",
-		Doc:  "[Opt-in notifications](webhooks.md#opt-in-notifications) that webhooks get in addition to Fishjam's: `recording`, `sip`, `report`.",
+		Doc:  "[Opt-in notifications](../guides/webhooks.md#opt-in-notifications) that webhooks get in addition to Fishjam's: `recording`, `sip`, `report`.",
 		read: readWebhookTopics,
 		show: func(c Config) string { return strings.Join(c.WebhookTopics, " ") },
 	}, {
 		Name: "FJ_WEBHOOK_FORMAT", Ancestor: noAncestor, Type: "protobuf or json", Default: "protobuf",
-		Doc:  "The body of webhooks. [JSON](webhooks.md#json) adds an id, a time and the reason for a disconnect.",
+		Doc:  "The body of webhooks. [JSON](../guides/webhooks.md#json) adds an id, a time and the reason for a disconnect.",
 		read: readWebhookFormat,
 		show: func(c Config) string { return map[bool]string{false: "protobuf", true: "json"}[c.WebhookJSON] },
 	}, {
 		Name: "FJ_DISCONNECT_REASONS", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
-		Doc:  "Add the [reason for a disconnect](webhooks.md#disconnect-reasons) to protobuf notifications, in webhooks and on server websockets.",
+		Doc:  "Add the [reason for a disconnect](../guides/webhooks.md#disconnect-reasons) to protobuf notifications, in webhooks and on server websockets.",
 		read: boolean("FJ_DISCONNECT_REASONS", func(c *Config) *bool { return &c.DisconnectReasons }),
 		show: func(c Config) string { return strconv.FormatBool(c.DisconnectReasons) },
 	}, {
