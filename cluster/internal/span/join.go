@@ -200,7 +200,7 @@ func (s *Service) joinMedia(ctx context.Context, j joining, sink room.PeerSink) 
 func (s *Service) reserve(j joining, c *connection) (*part, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, cutOff := s.outweighedBy(j.Room, time.Now()); cutOff || s.stopping {
+	if _, cutOff := s.outweighedBy(j.Room, time.Now()); cutOff || s.stopping || s.evacuated { // its parts are about to end, with a final close
 		return nil, room.ErrUnreachable
 	}
 	if s.hasWarned(j.Room, j.Peer) {

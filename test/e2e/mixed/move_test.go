@@ -15,6 +15,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/call"
+	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/nonces"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
@@ -451,4 +452,22 @@ func TestModerationDuringAMove(t *testing.T) {
 			witness.Sees("muted")
 		})
 	}
+}
+
+// No other node takes the client, so it returns while its node waits for the confirmation of the handover.
+func TestJoinAtTheEndOfADrainIsNoFinalClose(t *testing.T) {
+	simlab.Simulate(t, func(t *testing.T) {
+		c, a, b := startPair(t, "spanning")
+		a.Host.Simulated.SetLink(b.Host.Simulated, netem.Shape{Delay: 250})
+		b.Request(http.MethodPost, "/drain", `{"stay":true}`, nil)
+		time.Sleep(time.Second)
+		peer := c.ConnectResuming([]string{a.Address}, a.AddPeer(a.MustPostRoom(t, twinConfig).ID), nil)
+		a.Request(http.MethodPost, "/drain", `{"stay":true,"timeout":1}`, nil)
+		a.WaitLog(t, spanlab.Limit, "Drained")
+		a.Request(http.MethodDelete, "/drain", "", nil)
+		time.Sleep(2 * time.Second)
+		if h := peer.History(); h.Ended != "" || h.Address == "" {
+			t.Errorf("the client has not returned: %+v", h)
+		}
+	})
 }

@@ -22,6 +22,7 @@ func startPair(t *testing.T, routing string) (c *spanlab.Cluster, a, b *spanlab.
 	t.Helper()
 	c = startSigningWith(t, 2, routing, func(n *spanlab.Node) {
 		n.Env["FJ_DIST_NODES"], n.Env["FJ_DIST_NET_TICKTIME"] = "n1@10.77.0.1 n2@10.77.0.2", "4"
+		delete(n.Env, "FJ_PEER_HOST")
 	})
 	return c, c.Nodes[0], c.Nodes[1]
 }
