@@ -7,7 +7,7 @@ run:
     - interop
     - e2e
     - bench
-  timeout: 15m
+  timeout: 60m # CI runs it at the lowest priority, beside make verify
 
 linters:
   default: none
