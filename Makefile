@@ -39,13 +39,13 @@ demo: build ## start two nodes that form a cluster, and a call with a test pictu
 run: build ## run one node in development mode (port 5002, loopback only)
 	$(BIN)
 
-test: ## all unit tests and short passes of the other suites: at most 5 minutes on two cores
+test: ## the unit tests, except those of transcoding, and short passes of the other suites: at most 5 minutes on two cores
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory build
 	@$(SUITES) -quick simulated unit e2e mixed netns interop media components browser
 
-verify: deps build ## what make test leaves out, without the tests of make soak: about 18 minutes on two cores
-	@$(SUITES) -rest simulated deploy packaging release image epmdsuite e2e mixed netns kubernetes interop backends media components browser
+verify: deps build ## what make test leaves out, without the tests of make soak: about 22 minutes on two cores
+	@$(SUITES) -rest simulated transcoding deploy packaging release image epmdsuite e2e mixed netns kubernetes interop backends media components browser
 
 race: build ## unit tests under the race detector, with Ergo's cron race mended in a copy
 	scripts/race.sh
@@ -90,7 +90,7 @@ compat-pin: build ## add what is new to the lists that make compat checks, under
 	$(GO) test -tags $(TAGS),e2e -count=1 -skip TestBackendConclusions ./test/compat -pin "$(VERSION)"
 
 # TestNoTestIsLost reads these lists, and those of test, verify and compat.
-SOAK_PLAIN  := $(addprefix soak-,unit simulated cluster-real replica rest compat clients epmdsuite backends deploy packaging kubernetes release)
+SOAK_PLAIN  := $(addprefix soak-,unit transcoding simulated cluster-real replica rest compat clients epmdsuite backends deploy packaging kubernetes release)
 SOAK_SUITES := $(addprefix soak-,interop mixed netns e2e image media components browser)
 SOAK_PARTS  := $(SOAK_PLAIN) $(SOAK_SUITES) soak-race
 .PHONY: $(SOAK_PARTS) deps-soak list-soak
@@ -113,7 +113,7 @@ $(SOAK_SUITES): soak-%: deps build
 soak-race: deps build
 	FJORD_SOAK=1 scripts/race.sh
 
-soak-unit soak-simulated soak-cluster-real soak-clients soak-epmdsuite soak-backends soak-deploy soak-release: deps
+soak-unit soak-transcoding soak-simulated soak-cluster-real soak-clients soak-epmdsuite soak-backends soak-deploy soak-release: deps
 
 soak-kubernetes: deps-soak ## the part of make soak that tests the Helm chart on a Kubernetes API server (needs root)
 

@@ -19,7 +19,7 @@ type Packets struct {
 	ExceptSourcePort uint16
 }
 
-// Drop silently drops packets, until Mend.
+// Drop silently drops packets, until `Mend`.
 func (h *Host) Drop(p Packets) {
 	h.t.Helper()
 	if h.Simulated != nil {
@@ -30,7 +30,7 @@ func (h *Host) Drop(p Packets) {
 }
 
 // Count returns a function that reads how many bytes of some packets have passed, with their headers. A host has one
-// such counter, and Mend ends a simulated one.
+// such counter, and `Mend` ends a simulated one.
 func (h *Host) Count(p Packets) (bytes func() int) {
 	h.t.Helper()
 	if h.Simulated != nil {

@@ -132,7 +132,7 @@ func (h *Host) Reset(peer *Host) {
 		"add rule inet cut out ip daddr %[1]s meta l4proto tcp reject with tcp reset\n", peer.Addr()))
 }
 
-// Mend undoes every Cut, Drop and Reset of this host.
+// Mend undoes every Cut and Reset of this host.
 func (h *Host) Mend() {
 	h.t.Helper()
 	if h.Simulated != nil {

@@ -31,6 +31,11 @@ func (s suite) realTime() bool { return s.tags != "" }
 // namespace that it needs for that.
 func (s suite) waits(m mode) bool { return s.beside && (!s.netns || m.root) }
 
+// transcoding are the packages whose unit tests would take a fifth of make test, nearly all of it in ffmpeg.
+func transcoding() []string {
+	return []string{"./internal/component/roomvideo", "./internal/component/mediafile", "./internal/component/rtsp"}
+}
+
 // suites is the table of all suites by name.
 var suites = map[string]suite{
 	"unit": {
@@ -38,8 +43,12 @@ var suites = map[string]suite{
 		// Many tests wait, so more packages than cores run; those that wait longest begin first.
 		flags:    []string{"-p=4", "-parallel=8"},
 		packages: []string{"./sfu", "./test/rest", "./..."},
-		except:   []string{"./test/e2e/mixed", "./deploy", "./release"},
+		except:   append([]string{"./test/e2e/mixed", "./deploy", "./release"}, transcoding()...),
 		ownSoak:  []string{"./cluster/internal/replica", "./test/rest"},
+	},
+	"transcoding": {
+		what: "unit tests that run ffmpeg", timeout: "10m", flags: []string{"-p=3", "-parallel=8"},
+		packages: transcoding(),
 	},
 	"simulated": {
 		what: "whole clusters on simulated time", timeout: "20m", beside: true,

@@ -59,6 +59,8 @@ type chaos struct {
 
 // Rooms are made and deleted through all nodes while nodes are killed and
 // started again. The accounts must be right in the end: see the checks.
+//
+//fjord:soak random kills; CI has TestOwnerKilled and TestRandomFaults
 func TestChaos(t *testing.T) {
 	if testkit.Soak() {
 		t.Parallel() // others wait even longer

@@ -42,6 +42,8 @@ func TestMixPackage(t *testing.T) {
 }
 
 // Through a rolling restart and a kill, no call fails, nothing is created twice, and each event arrives once.
+//
+//fjord:soak load
 func TestSubscribersMissNoEvent(t *testing.T) {
 	c := spanlab.Start(t, map[string]string{"FJ_DIST_HIDDEN_FROM_BEAM": "true", "FJ_REGION": "one"})
 	app := c.RunMixProject("testdata/subscribers.exs")
