@@ -118,11 +118,10 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 		a.err = r.subscribeComponent(m)
 	case callComponent:
 		a.err = r.callComponent(m)
-	case HostAction:
-		m.self = self
+	case interface{ apply(*roomActor) error }:
 		a.err = m.apply(r)
 	case Action:
-		a.err = m.apply(r)
+		a.err = r.apply(self, m)
 		if _, recreated := m.(Recreate); recreated && a.err == nil {
 			r.restartTimers(self)
 		}

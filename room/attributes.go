@@ -7,19 +7,7 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-// SetAttributes is the Action that changes some of Room.Attributes. For each name, the last writer
-// wins. ErrTooLarge.
-type SetAttributes struct {
-	Changes map[string]string // an empty value deletes the attribute
-}
-
-// Check returns the error of the action for a room with these attributes. Concurrent writers may
-// have exceeded the limit together, so it accepts what makes them no larger.
-func (a SetAttributes) Check(attributes map[string]string) error {
-	return atMost("the attributes of a room", roomattr.Size(roomattr.Apply(attributes, a.Changes)), max(roomattr.MaxBytes, roomattr.Size(attributes)))
-}
-
-func (a SetAttributes) apply(r *roomActor) error {
+func (r *roomActor) applySetAttributes(a SetAttributes) error {
 	if err := a.Check(r.state.attributes); err != nil && !r.entry.isPart {
 		return err
 	}

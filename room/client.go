@@ -50,16 +50,6 @@ func ClientOf(sink PeerSink) Client {
 	return client
 }
 
-// Signaling is how a connected client exchanges SDP with the server. The server records it, so
-// unlike metadata, a client cannot choose it. Its values are sent between nodes.
-type Signaling string
-
-// The values of Signaling.
-const (
-	SignalingWebSocket Signaling = "websocket"
-	SignalingHTTP      Signaling = "http" // WHIP or WHEP
-)
-
 // Signaling is SignalingHTTP for a client with OneOffer, and SignalingWebSocket for any other.
 func (c Client) Signaling() Signaling {
 	if c.OneOffer != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/jsonvalue"
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // option is one option of a component.
@@ -100,7 +101,7 @@ func ComponentOptionNames(kind string) map[string][]string {
 func ReadComponentOptions(kind string, v any) (map[string]any, error) {
 	given, isObject := v.(map[string]any)
 	if !isObject {
-		return nil, invalid("options", "an object", v)
+		return nil, roomtype.Invalid("options", "an object", v)
 	}
 	options := map[string]any{}
 	for _, o := range optionsOf(kind) {
@@ -114,13 +115,13 @@ func ReadComponentOptions(kind string, v any) (map[string]any, error) {
 			options[o.name] = nil
 		default:
 			if options[o.name], ok = o.check(v); !ok {
-				return nil, invalid("options."+o.name, o.allowed, v)
+				return nil, roomtype.Invalid("options."+o.name, o.allowed, v)
 			}
 		}
 	}
 	if options["compose"] == true && options["format"] == "msr" { // Fishjam's converter reads every file of the report
 		if format, ok := given["format"]; ok {
-			return nil, invalid("options.format", "'mp4' or 'webm' with 'compose'", format)
+			return nil, roomtype.Invalid("options.format", "'mp4' or 'webm' with 'compose'", format)
 		}
 		options["format"] = "mp4"
 	}
@@ -139,7 +140,7 @@ func checkRegistrar(credentials map[string]any) error {
 			return &InputError{Fault: FieldMissing, Field: name}
 		}
 		if _, ok := v.(string); !ok {
-			return invalid("options.registrarCredentials."+name, "a string", v)
+			return roomtype.Invalid("options.registrarCredentials."+name, "a string", v)
 		}
 	}
 	return nil

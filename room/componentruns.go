@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/component"
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // A component outlasts its node as a sequence of runs, which StoredComponent connects.
@@ -83,14 +84,14 @@ func (s *state) storedComponents() []StoredComponent {
 	list := []StoredComponent{}
 	for i, m := range s.seated {
 		c := m.stored()
-		c.Replaceable = s.components[i].Properties[replaceableProperty] == true
+		c.Replaceable = s.components[i].Properties[roomtype.ReplaceableProperty] == true
 		list = append(list, c)
 	}
 	return list
 }
 
 func asReplaceable(properties map[string]any) map[string]any {
-	marked := map[string]any{replaceableProperty: true}
+	marked := map[string]any{roomtype.ReplaceableProperty: true}
 	maps.Copy(marked, properties)
 	return marked
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // AddComponent implements ComponentService.
@@ -32,7 +34,7 @@ func (l *Local) checkComponent(room Config, cfg ComponentConfig) (request addCom
 	if request.kind == nil {
 		return request, ErrComponentsDisabled
 	}
-	if RuleOfComponent(cfg.Type).Subscribes && !room.RoomID.namesDirectory() {
+	if RuleOfComponent(cfg.Type).Subscribes && !roomtype.NamesDirectory(room.RoomID) {
 		return request, ErrInvalidID
 	}
 	if err := cfg.CheckLimits(); err != nil {

@@ -7,27 +7,6 @@ import (
 	"github.com/fjord-media/fjord/internal/actor"
 )
 
-// Disconnect is the reason why a peer's connection ended. It is an error, so that PeerSession.Gone
-// can take it.
-type Disconnect string
-
-// The reasons; docs/guides/webhooks.md describes them.
-const (
-	Left           Disconnect = "left"
-	ConnectionLost Disconnect = "connection_lost"
-	Removed        Disconnect = "removed"
-	Replaced       Disconnect = "replaced"
-	RoomEnded      Disconnect = "room_ended"
-	NodeLost       Disconnect = "node_lost"
-	Crashed        Disconnect = "crashed"
-	// Moved ends only the report of a connection, which continues on another node.
-	Moved Disconnect = "moved"
-	// UnknownReason is for a connection that passed through a node of release 1528153.
-	UnknownReason Disconnect = "unknown"
-)
-
-func (d Disconnect) Error() string { return string(d) }
-
 // DisconnectOf classifies the argument of PeerSession.Gone.
 func DisconnectOf(err error) Disconnect {
 	if d, ok := errors.AsType[Disconnect](err); ok {
@@ -50,17 +29,6 @@ func EndReason(err error) Disconnect {
 	return Crashed
 }
 
-// ReasonOf is why the connection ended that an event reports, or empty.
-func ReasonOf(e Event) Disconnect {
-	switch e := e.(type) {
-	case PeerDisconnected:
-		return e.Reason
-	case PeerDeleted:
-		return e.Reason
-	}
-	return ""
-}
-
 // Interrupted is a PeerSink that may know better than the room why its connection ends.
 type Interrupted interface {
 	// Interruption is empty if the sink has no reason of its own.
@@ -76,4 +44,5 @@ type LostRoomError struct {
 }
 
 func (e *LostRoomError) Error() string { return e.Err.Error() }
+
 func (e *LostRoomError) Unwrap() error { return e.Err }

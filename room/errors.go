@@ -1,94 +1,133 @@
 package room
 
-import (
-	"errors"
+import roomtype "github.com/fjord-media/fjord/internal/roomtype"
 
-	"github.com/fjord-media/fjord/internal/component"
+// Errors about identities.
+var (
+	ErrIdentityTaken = roomtype.ErrIdentityTaken
+	// ErrTokenRevoked refuses a join token that is older than its peer's removal.
+	ErrTokenRevoked = roomtype.ErrTokenRevoked
+	// ErrNoIdentities says that the room's node is of a release without identities.
+	ErrNoIdentities = roomtype.ErrNoIdentities
+)
+
+// ErrHiddenViewer refuses a permission to publish.
+var ErrHiddenViewer = roomtype.ErrHiddenViewer
+
+// ErrTooLarge says that an input is beyond its limit. The error that wraps it names both.
+var ErrTooLarge = roomtype.ErrTooLarge
+
+// Errors of Subscribe.
+var (
+	ErrNotManual      = roomtype.ErrNotManual
+	ErrSourceNotFound = roomtype.ErrSourceNotFound
 )
 
 // Errors of a Service.
 var (
-	ErrNotFound    = errors.New("room does not exist")
-	ErrExists      = errors.New("room already exists")
-	ErrUnreachable = errors.New("unable to communicate with the designated node") // 503
-	ErrDraining    = errors.New("node takes no new rooms")
+	ErrNotFound    = roomtype.ErrNotFound
+	ErrExists      = roomtype.ErrExists
+	ErrUnreachable = roomtype.ErrUnreachable // 503
+	ErrDraining    = roomtype.ErrDraining
 	// ErrInvalidID says that an id names no node, where ids have to (request
 	// routing).
-	ErrInvalidID = errors.New("invalid room id")
+	ErrInvalidID = roomtype.ErrInvalidID
 	// ErrUnsupported is a room's answer to a request it does not know.
-	ErrUnsupported = errors.New("unknown request")
+	ErrUnsupported = roomtype.ErrUnsupported
 	// ErrReservations says that too many ids are reserved at once.
-	ErrReservations = errors.New("too many reserved room ids")
+	ErrReservations = roomtype.ErrReservations
 )
 
 // Errors of rooms that span nodes. Both are an ErrUnreachable.
 var (
 	// ErrCatchingUp says that the node does not have all rooms yet.
-	ErrCatchingUp = error(unavailable("the node is still copying the rooms of the cluster"))
+	ErrCatchingUp = roomtype.ErrCatchingUp
 	// ErrUnconfirmed says that a change exists on one node only. It may or may not last.
-	ErrUnconfirmed = error(unavailable("no other node has confirmed the change"))
+	ErrUnconfirmed = roomtype.ErrUnconfirmed
 )
 
 // ErrMessageBacklog refuses a message while too many wait for a receiver. It is an ErrUnreachable.
-var ErrMessageBacklog = error(unavailable("too many messages wait for a peer that is reconnecting"))
-
-// unavailable is an ErrUnreachable with its own text.
-type unavailable string
-
-func (u unavailable) Error() string { return string(u) }
-func (unavailable) Unwrap() error   { return ErrUnreachable }
+var ErrMessageBacklog = roomtype.ErrMessageBacklog
 
 // Errors of a PeerService.
 var (
-	ErrPeersDisabled = errors.New("peers are disabled on this node")
-	ErrPeerLimit     = errors.New("the room takes no more peers")
-	ErrPeerNotFound  = errors.New("peer does not exist")
+	ErrPeersDisabled = roomtype.ErrPeersDisabled
+	ErrPeerLimit     = roomtype.ErrPeerLimit
+	ErrPeerNotFound  = roomtype.ErrPeerNotFound
 	// ErrPeerConnected says that another socket of the peer is joined.
-	ErrPeerConnected = errors.New("peer already connected")
+	ErrPeerConnected = roomtype.ErrPeerConnected
 	// ErrNoMedia says that this node has no media plane to join.
-	ErrNoMedia = errors.New("this node carries no media")
+	ErrNoMedia = roomtype.ErrNoMedia
 )
 
 // Errors of a Moderator.
 var (
-	ErrTrackNotFound    = errors.New("track does not exist")
-	ErrPeerNotConnected = errors.New("peer is not connected")
+	ErrTrackNotFound    = roomtype.ErrTrackNotFound
+	ErrPeerNotConnected = roomtype.ErrPeerNotConnected
 	// ErrNoModeration says that the room's node knows no permissions, muting or messages.
-	ErrNoModeration = errors.New("the room's node cannot moderate")
+	ErrNoModeration = roomtype.ErrNoModeration
 )
 
 // Errors of a ComponentService.
 var (
-	ErrComponentsDisabled = errors.New("components of this type are disabled on this node")
-	ErrComponentNotFound  = errors.New("component does not exist")
+	ErrComponentsDisabled = roomtype.ErrComponentsDisabled
+	ErrComponentNotFound  = roomtype.ErrComponentNotFound
 	// ErrComponentCodec says that the room enforces no video codec, or another one than
 	// the component needs.
-	ErrComponentCodec = errors.New("incompatible video codec")
-	ErrComponentLimit = errors.New("the room takes no more components of this type")
+	ErrComponentCodec = roomtype.ErrComponentCodec
+	ErrComponentLimit = roomtype.ErrComponentLimit
 	// ErrSubscribeMode says that the component takes all tracks by itself.
-	ErrSubscribeMode = errors.New("the component subscribes by itself")
+	ErrSubscribeMode = roomtype.ErrSubscribeMode
 	// ErrComponentType says that a component of this type cannot do what was asked.
-	ErrComponentType = errors.New("wrong type of component")
+	ErrComponentType = roomtype.ErrComponentType
 )
 
 // Errors of a component's options.
 var (
-	ErrFileNotFound      = component.ErrFileNotFound
-	ErrFilePath          = component.ErrFilePath
-	ErrFileType          = component.ErrFileType
-	ErrTranscoderLimit   = component.ErrTranscoderLimit
-	ErrFramerate         = component.ErrFramerate
-	ErrFramerateForAudio = component.ErrFramerateForAudio
-	ErrSourceURI         = component.ErrSourceURI
-	ErrNoFFmpeg          = component.ErrNoFFmpeg
-	ErrNoDiskSpace       = component.ErrNoDiskSpace
-	ErrRegistrar         = component.ErrRegistrar
-	ErrSIPCredentials    = component.ErrSIPCredentials
-	ErrCallLimit         = component.ErrCallLimit
-	ErrPhoneNumber       = component.ErrPhoneNumber
-	ErrInCall            = component.ErrInCall
-	ErrNoCredentials     = component.ErrNoCredentials
-	ErrTwoCredentials    = component.ErrTwoCredentials
-	ErrS3Settings        = component.ErrS3Settings
-	ErrTwoPrefixes       = component.ErrTwoPrefixes
+	ErrFileNotFound      = roomtype.ErrFileNotFound
+	ErrFilePath          = roomtype.ErrFilePath
+	ErrFileType          = roomtype.ErrFileType
+	ErrTranscoderLimit   = roomtype.ErrTranscoderLimit
+	ErrFramerate         = roomtype.ErrFramerate
+	ErrFramerateForAudio = roomtype.ErrFramerateForAudio
+	ErrSourceURI         = roomtype.ErrSourceURI
+	ErrNoFFmpeg          = roomtype.ErrNoFFmpeg
+	ErrNoDiskSpace       = roomtype.ErrNoDiskSpace
+	ErrRegistrar         = roomtype.ErrRegistrar
+	ErrSIPCredentials    = roomtype.ErrSIPCredentials
+	ErrCallLimit         = roomtype.ErrCallLimit
+	ErrPhoneNumber       = roomtype.ErrPhoneNumber
+	ErrInCall            = roomtype.ErrInCall
+	ErrNoCredentials     = roomtype.ErrNoCredentials
+	ErrTwoCredentials    = roomtype.ErrTwoCredentials
+	ErrS3Settings        = roomtype.ErrS3Settings
+	ErrTwoPrefixes       = roomtype.ErrTwoPrefixes
+)
+
+// Errors about agents.
+var (
+	// ErrPeerType says that an agent has used the websocket of WebRTC peers, or the reverse.
+	ErrPeerType = roomtype.ErrPeerType
+	// ErrNoAgents says that a node is of a release without agents, hidden viewers and manual subscriptions.
+	ErrNoAgents = roomtype.ErrNoAgents
+)
+
+// ErrNotStored says that a change of a persistent room exists only in memory, where it may or may not
+// last. It is an ErrUnreachable, and the error that wraps it names the cause.
+var ErrNotStored = roomtype.ErrNotStored
+
+// ErrSuspended says that a persistent room is in the state file but does not run, because its node
+// starts, stops or has drained. It is an ErrUnreachable, because clients take "not found" for final.
+var ErrSuspended = roomtype.ErrSuspended
+
+// ErrReplaced is the reason of the RoomCrashed of a room that has yielded to a newer room with its id.
+var ErrReplaced = roomtype.ErrReplaced
+
+// Errors of Phones.
+var (
+	ErrDTMF        = roomtype.ErrDTMF
+	ErrDTMFQueue   = roomtype.ErrDTMFQueue
+	ErrNoCallAudio = roomtype.ErrNoCallAudio
+	// ErrNoPhones says that the room's node has neither the state of calls nor DTMF.
+	ErrNoPhones = roomtype.ErrNoPhones
 )

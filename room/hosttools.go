@@ -1,8 +1,6 @@
 package room
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -11,27 +9,7 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-// HostAction is the Action of the server's own host tools, such as the lock and the waiting room.
-type HostAction struct {
-	Command admit.Command
-
-	self *actor.Self // set by the room
-}
-
-// Plan says what a room must do for the action, at a time in Unix microseconds. ErrPeerNotFound.
-func (a HostAction) Plan(r Room, now int64) (admit.Plan, error) {
-	peers := make([]admit.Attendee, len(r.Peers))
-	for i, p := range r.Peers {
-		peers[i] = admit.Attendee{ID: p.ID, Identity: p.Identity.Subject, Hidden: p.Identity.Hidden, Agent: p.Identity.Agent, Waiting: p.Waiting}
-	}
-	plan, found := r.Meeting.Plan(a.Command, peers, now)
-	if !found {
-		return admit.Plan{}, ErrPeerNotFound
-	}
-	return plan, nil
-}
-
-func (a HostAction) apply(r *roomActor) error {
+func (r *roomActor) applyHostAction(self *actor.Self, a HostAction) error {
 	plan, err := a.Plan(r.state.snapshot().room(), time.Now().UnixMicro())
 	if err != nil {
 		return err
@@ -46,7 +24,7 @@ func (a HostAction) apply(r *roomActor) error {
 	r.publish()
 	switch {
 	case plan.Remove != "":
-		r.dropPeer(a.self, r.state.member(plan.Remove), true, "")
+		r.dropPeer(self, r.state.member(plan.Remove), true, "")
 	case plan.LowerHand != "":
 		r.state.member(plan.LowerHand).changeRules(func(rules *sfu.Rules) { rules.HandLowered++ })
 	case plan.Promote != "":
@@ -54,7 +32,7 @@ func (a HostAction) apply(r *roomActor) error {
 		identity := r.state.peers[i].Identity
 		identity.Hidden = false
 		r.setIdentity(i, identity)
-		return SetPermissions{Peer: plan.Promote, Permissions: Publishing(true)}.apply(r)
+		return r.applySetPermissions(SetPermissions{Peer: plan.Promote, Permissions: Publishing(true)})
 	}
 	return nil
 }
@@ -81,23 +59,4 @@ func (m *member) marked(mark string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Contains(m.rules.Muted, mark)
-}
-
-// Arrival describes the request for a new peer to the room's meeting.
-func (c PeerConfig) Arrival(peer string) admit.Arrival {
-	a := admit.Arrival{Entry: c.Entry, Step: c.Step, Peer: peer, Identity: c.Identity.Subject, ByBackend: !c.IsAdmission(), Hidden: c.Identity.Hidden}
-	name, _ := c.Identity.Attributes.Map()["name"].(string)
-	a.Name = fmt.Sprintf("%.60s", cmp.Or(name, a.Name))
-	a.Exempt = a.Exempt || c.Identity.Agent
-	return a
-}
-
-// ReadExempt adds the field exempt of a request, which may be nil. Its error is an *InputError.
-func (c *PeerConfig) ReadExempt(given any) error {
-	exempt, ok := ReadBoolean(given)
-	if given != nil && !ok {
-		return invalid("exempt", "true or false", given)
-	}
-	c.Entry.Exempt = given != nil && exempt
-	return nil
 }

@@ -47,7 +47,7 @@ func TestComponentLimits(t *testing.T) {
 	stream := ComponentConfig{Type: ComponentHLS, Options: map[string]any{"subscribeMode": "manual"}}
 	_, err := n.AddComponent(timeout(t), "../r", stream)
 	expect("a stream outside of its directory", err, ErrInvalidID)
-	_, err = n.AddComponent(timeout(t), "r", ComponentConfig{Type: ComponentFile, Options: map[string]any{"a": []any{strings.Repeat("x", maxOptions)}}})
+	_, err = n.AddComponent(timeout(t), "r", ComponentConfig{Type: ComponentFile, Options: map[string]any{"a": []any{strings.Repeat("x", 64<<10)}}})
 	expect("large options", err, ErrTooLarge)
 
 	hls, err := n.AddComponent(timeout(t), "r", stream)

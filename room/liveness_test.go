@@ -81,7 +81,7 @@ func startVisit(t *testing.T, a activity) *visit {
 	p.room = p.create(t, Config{})
 	config := PeerConfig{Type: PeerWebRTC}
 	if a.client.Agent {
-		config = PeerConfig{Type: PeerAgent, SampleRate: defaultSampleRate}
+		config = PeerConfig{Type: PeerAgent, SampleRate: 16000}
 	}
 	peer, err := p.AddPeer(t.Context(), p.room, config)
 	must(t, err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/admit"
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -25,7 +26,7 @@ const (
 
 // MaxRemovalReason is how many bytes of a removal's reason fit into a websocket's close
 // frame, behind the text that clients know.
-const MaxRemovalReason = 123 - len(reasonRemoved+": ")
+const MaxRemovalReason = roomtype.MaxRemovalReason
 
 // removalText is the close reason of a removed peer's socket.
 func removalText(reason string) string {

@@ -2,14 +2,14 @@ package room
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/admit"
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 	"github.com/fjord-media/fjord/sfu"
-	"github.com/fjord-media/fjord/sfu/signal"
 )
 
 // Moderator is what a PeerService may have besides: control over the people in a room.
@@ -26,36 +26,6 @@ func Moderate(ctx context.Context, service any, id ID, action Action) error {
 	}
 	return ErrNoModeration
 }
-
-// Action is SetPermissions, SetIdentity, Subscribe, MuteTrack, SendMessage, HostAction, Retain or Recreate.
-type Action interface{ apply(*roomActor) error }
-
-// SetPermissions changes those permissions of a peer that are set in it.
-type SetPermissions struct {
-	Peer        string
-	Permissions Permissions
-}
-
-// MuteTrack mutes a track of a peer, or takes that back. A track that its peer has muted stays so.
-type MuteTrack struct {
-	Peer, Track string
-	Muted       bool
-
-	source string // see WithSource
-}
-
-// SendMessage sends a message to a connected peer, or to all of them.
-type SendMessage struct {
-	Peer    string          // empty: all
-	Message json.RawMessage // at most MaxMessage bytes
-}
-
-// MaxMessage is the size of the largest message, in bytes of JSON.
-const MaxMessage = signal.MaxMessage
-
-// maxMutedTracks is how many muted tracks of a peer are remembered. They outlast its connection,
-// since a client may come back with the same tracks.
-const maxMutedTracks = 128
 
 // What AdaptSFU's rooms and peers have besides the methods of MediaRoom and MediaPeer.
 type (
@@ -82,7 +52,7 @@ func (l *Local) Moderate(ctx context.Context, id ID, action Action) error {
 	return nil
 }
 
-func (a SetPermissions) apply(r *roomActor) error {
+func (r *roomActor) applySetPermissions(a SetPermissions) error {
 	i := r.state.find(a.Peer)
 	if i < 0 {
 		return ErrPeerNotFound
@@ -109,7 +79,7 @@ func (r *roomActor) setPermissions(i int, changes Permissions) {
 }
 
 // The room's state follows when the media plane tells that the track is muted.
-func (a MuteTrack) apply(r *roomActor) error {
+func (r *roomActor) applyMuteTrack(a MuteTrack) error {
 	i := r.state.find(a.Peer)
 	if i < 0 {
 		return ErrPeerNotFound
@@ -140,25 +110,12 @@ func (l *Local) WithSource(id ID, a MuteTrack) MuteTrack {
 
 func (e *entry) withSource(a MuteTrack) MuteTrack {
 	if media, ok := e.startedMedia().(sourcedRoom); ok {
-		a.source = media.MutedSource(a.Peer, a.Track)
+		return roomtype.WithSource(a, media.MutedSource(a.Peer, a.Track))
 	}
 	return a
 }
 
-// Update returns the peer's sfu.Rules.Muted after the action.
-func (a MuteTrack) Update(muted []string) []string {
-	names := []string{a.Track}
-	if a.source != "" {
-		names = append(names, a.source)
-	}
-	muted = slices.DeleteFunc(slices.Clone(muted), func(id string) bool { return slices.Contains(names, id) })
-	if a.Muted {
-		muted = append(muted, names...)
-	}
-	return muted[max(0, len(muted)-maxMutedTracks):]
-}
-
-func (a SendMessage) apply(r *roomActor) error {
+func (r *roomActor) applySendMessage(a SendMessage) error {
 	media, ok := r.entry.startedMedia().(moderatedRoom)
 	switch sent := ok && media.Send(sfu.Message{To: a.Peer, JSON: a.Message}); {
 	case sent || !ok && a.Peer == "":
@@ -194,4 +151,30 @@ func (e *entry) withSpeech(r Room) Room {
 		}
 	}
 	return r
+}
+
+func (r *roomActor) apply(self *actor.Self, action Action) error {
+	switch a := action.(type) {
+	case SetAttributes:
+		return r.applySetAttributes(a)
+	case HostAction:
+		return r.applyHostAction(self, a)
+	case SetPermissions:
+		return r.applySetPermissions(a)
+	case MuteTrack:
+		return r.applyMuteTrack(a)
+	case SendMessage:
+		return r.applySendMessage(a)
+	case SendPacket:
+		return r.applySendPacket(a)
+	case Retain:
+		return r.applyRetain(a)
+	case Recreate:
+		return r.applyRecreate(a)
+	case SetIdentity:
+		return r.applySetIdentity(a)
+	case Subscribe:
+		return r.applySubscribe(a)
+	}
+	return ErrUnsupported
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -36,7 +37,7 @@ func (l *Local) OnComponentFinished(f func(ID)) { l.finished.Store(&f) }
 // MutedSource is the entry of PutPeer's muted that covers a track's replacements. It is empty if
 // the media of the local room do not have the track.
 func (l *Local) MutedSource(id ID, peer, track string) string {
-	return l.WithSource(id, MuteTrack{Peer: peer, Track: track}).source
+	return roomtype.SourceOf(l.WithSource(id, MuteTrack{Peer: peer, Track: track}))
 }
 
 // MediaSilence is how long no packet of a session's client has arrived; 0 if that is unknown.

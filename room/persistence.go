@@ -14,24 +14,6 @@ import (
 // A room is persistent if its Config says so, or implicitly while an invitation or a stream key for it
 // is valid. A persistent room returns after a restart.
 
-// ErrNotStored says that a change of a persistent room exists only in memory, where it may or may not
-// last. It is an ErrUnreachable, and the error that wraps it names the cause.
-var ErrNotStored = error(unavailable(statestore.ErrNotStored.Error()))
-
-// Retain is the Action that makes a room persistent for an invitation or a stream key.
-type Retain struct {
-	Until time.Time // when the invitation expires
-	Peer  string    // of the stream key, which is valid as long as this peer exists
-}
-
-// Recreate is the Action for a backend that creates its rooms again after a restart. It succeeds
-// once, for a restored room that is implicitly persistent, and gives it the new options. The room
-// keeps its peers and components, but they yield to those that the backend adds again. ErrExists.
-type Recreate struct{ Config Config }
-
-// replaceableProperty marks a component of a recreated room.
-const replaceableProperty = "replaceable"
-
 // retention is why a room is persistent, apart from its Config and its peers' stream keys.
 type retention struct {
 	until       time.Time // when the last invitation expires
@@ -46,7 +28,7 @@ func (s *state) persistent() bool {
 		slices.ContainsFunc(s.members, func(m *member) bool { return m.keyed })
 }
 
-func (a Retain) apply(r *roomActor) error {
+func (r *roomActor) applyRetain(a Retain) error {
 	if r.entry.local.stopped.Load() { // StopAll has decided which rooms it keeps
 		return ErrUnreachable
 	}
@@ -77,7 +59,7 @@ func (r *roomActor) armRetention(self *actor.Self) {
 	}
 }
 
-func (a Recreate) apply(r *roomActor) error {
+func (r *roomActor) applyRecreate(a Recreate) error {
 	if !r.state.retention.recreatable && !r.entry.isPart {
 		return ErrExists
 	}
@@ -117,10 +99,6 @@ func (r *roomActor) restartTimers(self *actor.Self) {
 		}
 	}
 }
-
-// IsAdmission reports whether a client adds the peer with its token or invitation. Such a request
-// does not wait for the disk, so that calls continue while the disk is full.
-func (c PeerConfig) IsAdmission() bool { return c.Step != "" || c.Issued != 0 || c.Invited }
 
 // AwaitStored returns the result of a request once the room's changes are on disk, and otherwise
 // ErrNotStored. That includes a refusal: the retry of a deletion gets "not found", which clients take

@@ -2,7 +2,6 @@ package room
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,37 +9,11 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 )
 
-// Errors of Phones.
-var (
-	ErrDTMF        = component.ErrDTMF
-	ErrDTMFQueue   = component.ErrDTMFQueue
-	ErrNoCallAudio = component.ErrNoCallAudio
-	// ErrNoPhones says that the room's node has neither the state of calls nor DTMF.
-	ErrNoPhones = errors.New("the node is too old for call states and DTMF")
-)
-
 // MaxDTMF is how many DTMF digits may wait to be sent in one call.
 const MaxDTMF = component.MaxDTMF
 
 // maxEndedCalls is how many ended calls a node remembers.
 const maxEndedCalls = 1000
-
-// CallStatus is the state of a SIP component's call; docs/guides/sip.md lists the values.
-type CallStatus = component.CallStatus
-
-// CallStateChanged reports a new state of a SIP component's call. It may follow RoomDeleted.
-type CallStateChanged struct {
-	ID        ID
-	Component string
-	CallStatus
-	// Webhook identifies the room's webhook on the call's node, and is empty on other nodes.
-	Webhook string
-}
-
-// Room is the id of the room.
-func (e CallStateChanged) Room() ID { return e.ID }
-
-func (CallStateChanged) event() {}
 
 // Phones is a ComponentService that has more operations on phone calls.
 type Phones interface {

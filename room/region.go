@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 const maxRegion = 255
@@ -16,7 +18,7 @@ func ReadRegion(v any) (string, error) {
 	text, ok := v.(string)
 	region := strings.ToLower(strings.TrimSpace(text))
 	if v != nil && !ok || len(region) > maxRegion || !utf8.ValidString(text) {
-		return "", invalid("region", "a string of at most 255 bytes", v)
+		return "", roomtype.Invalid("region", "a string of at most 255 bytes", v)
 	}
 	return region, nil
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // Defaults of Reservations.
@@ -49,7 +51,7 @@ func NewReservations(live func(ID) bool) *Reservations {
 // when a live room, another token or a committed creation holds the id;
 // ErrReservations when too many are reserved; ErrTooLarge.
 func (r *Reservations) Reserve(id ID, token string) error {
-	if err := atMost("roomId", len(id), MaxID); err != nil {
+	if err := roomtype.AtMost("roomId", len(id), MaxID); err != nil {
 		return err
 	}
 	r.mu.Lock()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/component"
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // Requests of the service to a room.
@@ -64,7 +65,7 @@ func (s *state) component(id string) int {
 // of, that is only one with the same options.
 func (s *state) replacedBy(cfg ComponentConfig) int {
 	for i, c := range s.components {
-		if c.Type == cfg.Type && c.yields() && (cfg.Rule().Single || sameJSON(s.seated[i].config, cfg)) {
+		if c.Type == cfg.Type && roomtype.Yields(c) && (cfg.Rule().Single || sameJSON(s.seated[i].config, cfg)) {
 			return i
 		}
 	}

@@ -71,7 +71,7 @@ func (r *roomActor) revoke(p Peer, until int64) int64 {
 	return until
 }
 
-func (a SetIdentity) apply(r *roomActor) error {
+func (r *roomActor) applySetIdentity(a SetIdentity) error {
 	i := r.state.find(a.Peer)
 	if i < 0 {
 		return ErrPeerNotFound

@@ -266,15 +266,6 @@ func (r *roomActor) peerDue(self *actor.Self, m peerDue) {
 	r.dropPeer(self, m.member, false, "")
 }
 
-// AwayLimit is how many seconds a peer may be disconnected; nil: any time.
-func AwayLimit(cfg Config, invited bool) *int {
-	seconds := cfg.PeerDisconnectedTimeout
-	if invited && (seconds == nil || *seconds > InvitedTimeout) {
-		return new(InvitedTimeout)
-	}
-	return seconds
-}
-
 // armPeer notes since when a peer is disconnected, and starts its purge timer again if it has one.
 func (r *roomActor) armPeer(self *actor.Self, m *member, since time.Time) {
 	m.awaySince = since

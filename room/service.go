@@ -1,10 +1,6 @@
 package room
 
-import (
-	"context"
-
-	"github.com/fjord-media/fjord/internal/admit"
-)
+import "context"
 
 // Service is what the HTTP layer calls; one node or a whole cluster is behind it.
 type Service interface {
@@ -14,60 +10,6 @@ type Service interface {
 	List(ctx context.Context) ([]Room, error)
 	Delete(ctx context.Context, id ID) error
 }
-
-// PeerWebRTC is the type of a peer that is no PeerAgent.
-const PeerWebRTC = "webrtc"
-
-// The states of a Peer.
-const (
-	Connected    = "connected"
-	Disconnected = "disconnected"
-)
-
-// PeerConfig is what a peer is asked to be.
-type PeerConfig struct {
-	Type            string // PeerWebRTC or PeerAgent; see ReadSDKOptions
-	EnableSimulcast bool
-	Metadata        any // unless the peer connects with its own
-	// Invited marks a peer that whoever holds an invitation has added: it goes
-	// InvitedTimeout after it was last connected, and while it is not connected
-	// it makes room for others.
-	Invited     bool
-	Permissions Permissions
-	// Life restricts the peer to the room with this life (see Lives): any other is ErrNotFound. 0: any.
-	Life int64
-	// Identity names the peer. If the room has a peer with its Subject, AddPeer updates and returns that.
-	Identity Identity
-	// Issued is the time in Unix milliseconds of the join token that adds the peer, or 0. In a full
-	// room such a peer makes room for others while it is not connected. ErrTokenRevoked.
-	Issued int64
-	// SampleRate is that of the audio which an agent receives.
-	SampleRate int
-	// Subscriptions are set for the subscribeMode manual. Only PutPeer takes any that are not empty.
-	Subscriptions *Subscriptions
-	// Step is zero except in the server's own admission of tokens.
-	Step admit.Step
-	// GuestID is the id of an invited peer whose token names it, or the id by which a backend can
-	// retry. If the room has that peer, AddPeer returns it. ErrTokenRevoked.
-	GuestID string
-	// Region is where the peer's media node should be in a spanning room (see ReadRegion).
-	Region string
-	// Entry is for the room's lock and waiting room.
-	Entry admit.Entry
-	// HandLowered is that of sfu.Rules. Only PutPeer takes it.
-	HandLowered int64
-}
-
-// Limits of invited peers, so that invitations cannot fill a room with peers that
-// never connect.
-const (
-	// InvitedTimeout is how many seconds an invited peer may be disconnected; a
-	// shorter PeerDisconnectedTimeout of the room wins.
-	InvitedTimeout = 30
-	// MaxInvitedAway is how many invited peers of a room may wait for their clients. A further one
-	// is added when its client connects, or without a GuestID replaces the oldest.
-	MaxInvitedAway = 10
-)
 
 // PeerService is the part of a room's operations that concerns peers.
 type PeerService interface {
@@ -140,12 +82,6 @@ type PeerSession interface {
 	Receive(mediaEvent []byte)
 	// Gone tells, once, that the socket has ended. DisconnectOf classifies the reason.
 	Gone(reason error)
-}
-
-// ComponentConfig is what a component is asked to be.
-type ComponentConfig struct {
-	Type    string         // hls, rtsp, file, sip or recording
-	Options map[string]any // in camel case; see ReadComponentOptions
 }
 
 // ComponentService is the part of a room's operations that concerns

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/admit"
-	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/jsonvalue"
 	"github.com/fjord-media/fjord/internal/statestore"
 )
@@ -63,14 +62,6 @@ type StoredPeer struct {
 	AwaySince time.Time     `json:",omitzero"` // zero: it was connected
 	Session   admit.Session `json:",omitzero"`
 	LostAt    time.Time     `json:",omitzero"` // see admit.Ticket.Check
-}
-
-// StoredComponent is a component of a StoredRoom.
-type StoredComponent struct {
-	ID     string
-	Config ComponentConfig
-	component.Saved
-	Replaceable bool `json:",omitzero"` // see Recreate
 }
 
 // StoredRemovals are the tokens that a StoredRoom refuses.

@@ -13,13 +13,6 @@ import (
 	"github.com/fjord-media/fjord/internal/statestore"
 )
 
-// ErrSuspended says that a persistent room is in the state file but does not run, because its node
-// starts, stops or has drained. It is an ErrUnreachable, because clients take "not found" for final.
-var ErrSuspended = error(unavailable("the room is suspended while its node starts, stops or is drained"))
-
-// ErrReplaced is the reason of the RoomCrashed of a room that has yielded to a newer room with its id.
-var ErrReplaced = errors.New("a newer room has its id")
-
 // Holding is a room of this node that runs or is suspended.
 type Holding struct {
 	ID        ID

@@ -20,10 +20,6 @@ type WebhookSource struct {
 	Stream, Seq uint64
 }
 
-// DefaultWebhookSuffix ends a URL that stands for the default of the node that posts to it. It is a
-// fragment, which no request includes, so a release that does not know it posts to the URL before it.
-const DefaultWebhookSuffix = "#fjord-default"
-
 // WebhookState is the progress of a Webhook. It goes between nodes as a number, and only rises.
 type WebhookState int
 

@@ -2,6 +2,23 @@ package room
 
 import "github.com/fjord-media/fjord/internal/component"
 
+// ComponentConfig is what a component is asked to be.
+type ComponentConfig struct {
+	Type    string         // hls, rtsp, file, sip or recording
+	Options map[string]any // in camel case; see ReadComponentOptions
+}
+
+// StoredComponent is a component of a StoredRoom.
+type StoredComponent struct {
+	ID     string
+	Config ComponentConfig
+	component.Saved
+	Replaceable bool `json:",omitzero"` // see Recreate
+}
+
+// ReplaceableProperty marks a component of a recreated room.
+const ReplaceableProperty = "replaceable"
+
 // The types of components.
 const (
 	ComponentHLS       = "hls"
@@ -51,15 +68,15 @@ func (r ComponentRule) Admits(cfg Config, there []Component, kind string) error 
 		return ErrComponentLimit
 	}
 	for _, c := range there {
-		if r.Single && c.Type == kind && !c.yields() {
+		if r.Single && c.Type == kind && !Yields(c) {
 			return ErrComponentLimit
 		}
 	}
 	return nil
 }
 
-// yields reports whether a new component may replace this one: it only waits for publishers, or its
+// Yields reports whether a new component may replace this one: it only waits for publishers, or its
 // room was recreated.
-func (c Component) yields() bool {
-	return c.Properties[component.Waiting] == true || c.Properties[replaceableProperty] == true
+func Yields(c Component) bool {
+	return c.Properties[component.Waiting] == true || c.Properties[ReplaceableProperty] == true
 }

@@ -1,5 +1,7 @@
 package room
 
+import "github.com/fjord-media/fjord/internal/component"
+
 // ComponentCrashed says that a component's code failed; it is gone.
 type ComponentCrashed struct {
 	ID        ID
@@ -37,3 +39,20 @@ func (ComponentCrashed) event() {}
 func (HLSPlayable) event()      {}
 func (HLSUploaded) event()      {}
 func (HLSUploadCrashed) event() {}
+
+// CallStatus is the state of a SIP component's call; docs/guides/sip.md lists the values.
+type CallStatus = component.CallStatus
+
+// CallStateChanged reports a new state of a SIP component's call. It may follow RoomDeleted.
+type CallStateChanged struct {
+	ID        ID
+	Component string
+	CallStatus
+	// Webhook identifies the room's webhook on the call's node, and is empty on other nodes.
+	Webhook string
+}
+
+// Room is the id of the room.
+func (e CallStateChanged) Room() ID { return e.ID }
+
+func (CallStateChanged) event() {}

@@ -1,8 +1,10 @@
-// Package room is the product's domain: rooms, peers, components. It knows
-// neither HTTP nor Erlang nor RTP.
 package room
 
-import "github.com/fjord-media/fjord/internal/admit"
+import (
+	"github.com/google/uuid"
+
+	"github.com/fjord-media/fjord/internal/admit"
+)
 
 // ID names a room.
 type ID string
@@ -103,3 +105,20 @@ type Usage struct {
 	ForwardedTracks int
 	Rooms           int
 }
+
+// NewID makes a UUID v4 (RFC 9562 §5.4) in its lower-case text form.
+func NewID() ID { return ID(uuid.NewString()) }
+
+// Signaling is how a connected client exchanges SDP with the server. The server records it, so
+// unlike metadata, a client cannot choose it. Its values are sent between nodes.
+type Signaling string
+
+// The values of Signaling.
+const (
+	SignalingWebSocket Signaling = "websocket"
+	SignalingHTTP      Signaling = "http" // WHIP or WHEP
+)
+
+// DefaultWebhookSuffix ends a URL that stands for the default of the node that posts to it. It is a
+// fragment, which no request includes, so a release that does not know it posts to the URL before it.
+const DefaultWebhookSuffix = "#fjord-default"

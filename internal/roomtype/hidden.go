@@ -1,6 +1,8 @@
 package room
 
-import "errors"
+import (
+	"errors"
+)
 
 // ErrHiddenViewer refuses a permission to publish.
 var ErrHiddenViewer = errors.New("a hidden viewer cannot publish")
@@ -11,11 +13,11 @@ func (c *PeerConfig) ReadHidden(given any) error {
 	hidden, ok := ReadBoolean(given)
 	switch {
 	case given != nil && !ok:
-		return invalid("hidden", "true or false", given)
+		return Invalid("hidden", "true or false", given)
 	case given == nil || !hidden:
 		return nil
 	case c.Permissions.grantsPublishing():
-		return invalid("hidden", "false for a peer that may publish", given)
+		return Invalid("hidden", "false for a peer that may publish", given)
 	}
 	c.Identity.Hidden = true
 	c.Permissions.Update(Publishing(false))

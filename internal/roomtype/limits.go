@@ -35,7 +35,8 @@ const (
 // ErrTooLarge says that an input is beyond its limit. The error that wraps it names both.
 var ErrTooLarge = errors.New("input too large")
 
-func atMost(what string, size, limit int) error {
+// AtMost returns ErrTooLarge for a size in bytes that exceeds its limit.
+func AtMost(what string, size, limit int) error {
 	if size > limit {
 		return fmt.Errorf("%w: %s may have at most %d bytes, got %d", ErrTooLarge, what, limit, size)
 	}
@@ -47,22 +48,22 @@ func (c Config) CheckLimits() error {
 	if err := (SetAttributes{Changes: roomattr.Decode(c.Attributes)}).Check(nil); err != nil {
 		return err
 	}
-	if err := atMost("roomId", len(c.RoomID), MaxID); err != nil || c.WebhookURL == nil {
+	if err := AtMost("roomId", len(c.RoomID), MaxID); err != nil || c.WebhookURL == nil {
 		return err
 	}
-	return atMost("webhookUrl", len(*c.WebhookURL), MaxWebhookURL)
+	return AtMost("webhookUrl", len(*c.WebhookURL), MaxWebhookURL)
 }
 
 // CheckLimits returns ErrTooLarge if the metadata are too large.
-func (c PeerConfig) CheckLimits() error { return atMost("metadata", sizeOf(c.Metadata), maxMetadata) }
+func (c PeerConfig) CheckLimits() error { return AtMost("metadata", sizeOf(c.Metadata), maxMetadata) }
 
 // CheckLimits returns ErrTooLarge if the options are too large.
-func (c ComponentConfig) CheckLimits() error { return atMost("options", sizeOf(c.Options), maxOptions) }
+func (c ComponentConfig) CheckLimits() error { return AtMost("options", sizeOf(c.Options), maxOptions) }
 
 // CheckOrigins returns ErrTooLarge if an origin of Subscribe is too long.
 func CheckOrigins(origins []string) error {
 	for _, id := range origins {
-		if err := atMost("an origin", len(id), MaxID); err != nil {
+		if err := AtMost("an origin", len(id), MaxID); err != nil {
 			return err
 		}
 	}
@@ -88,8 +89,12 @@ func sizeOf(v any) (size int) {
 	return size + 2
 }
 
-// namesDirectory reports whether the id is a valid name of one directory. Ids from Erlang calls
+// NamesDirectory reports whether the id is a valid name of one directory. Ids from Erlang calls
 // may have any bytes.
-func (id ID) namesDirectory() bool {
+func NamesDirectory(id ID) bool {
 	return len(id) <= MaxID && id != "." && id != ".." && !strings.ContainsAny(string(id), "/\x00")
 }
+
+// MaxRemovalReason is how many bytes of a removal's reason fit into a websocket's close
+// frame, behind the text that clients know.
+const MaxRemovalReason = 123 - len("Peer removed: ")

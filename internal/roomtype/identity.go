@@ -45,10 +45,10 @@ func ReadIdentity(subject, attributes any) (id Identity, err error) {
 	}
 	object, ok := jsonvalue.Object(attributes)
 	if !ok {
-		return id, invalid("attributes", "an object", attributes)
+		return id, Invalid("attributes", "an object", attributes)
 	}
 	if mark := object[alwaysheard.Attribute]; !alwaysheard.Valid(mark) {
-		return id, invalid(alwaysheard.Attribute, "true, false, or a list of track ids and sources", mark)
+		return id, Invalid(alwaysheard.Attribute, "true, false, or a list of track ids and sources", mark)
 	}
 	id.Attributes, err = mergeAttributes("", object)
 	return id, err
@@ -61,9 +61,9 @@ func readSubject(given any) (string, error) {
 		subject, ok = string(number), !strings.ContainsAny(string(number), ".eE")
 	}
 	if given != nil && (!ok || strings.TrimSpace(subject) == "" || !utf8.ValidString(subject) || strings.ContainsFunc(subject, unicode.IsControl)) {
-		return "", invalid("identity", "a non-empty string without control characters", given)
+		return "", Invalid("identity", "a non-empty string without control characters", given)
 	}
-	return subject, atMost("identity", len(subject), MaxIdentity)
+	return subject, AtMost("identity", len(subject), MaxIdentity)
 }
 
 // mergeAttributes sets the changes, and deletes those whose value is nil.
@@ -79,7 +79,7 @@ func mergeAttributes(a Attributes, changes map[string]any) (Attributes, error) {
 	if err := e.Encode(object); err != nil {
 		return "", fmt.Errorf("attributes: %w", err)
 	}
-	return Attributes(bytes.TrimSpace(text.Bytes())), atMost("attributes", text.Len()-1, MaxAttributes)
+	return Attributes(bytes.TrimSpace(text.Bytes())), AtMost("attributes", text.Len()-1, MaxAttributes)
 }
 
 // SetIdentity is the Action that changes the identity of a peer, and merges its attributes.

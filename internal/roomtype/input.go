@@ -42,7 +42,8 @@ func (e *InputError) Error() string {
 	return fmt.Sprintf("'%s' must be %s", e.Field, e.Expected)
 }
 
-func invalid(field, expected string, got any) error {
+// Invalid is the error of a field whose value is not allowed.
+func Invalid(field, expected string, got any) error {
 	return &InputError{Field: field, Expected: expected, Got: got}
 }
 
@@ -66,17 +67,17 @@ var webhookPattern = regexp.MustCompile(`\A[a-zA-Z][a-zA-Z0-9+.-]*://.`)
 func (c Config) Validate() error {
 	switch {
 	case c.RoomID != "" && !c.RoomID.Valid():
-		return invalid("roomId", "a string of letters, digits, hyphens and underscores", c.RoomID)
+		return Invalid("roomId", "a string of letters, digits, hyphens and underscores", c.RoomID)
 	case c.MaxPeers != nil && *c.MaxPeers < 0:
-		return invalid("maxPeers", "an integer, 0 or more", *c.MaxPeers)
+		return Invalid("maxPeers", "an integer, 0 or more", *c.MaxPeers)
 	case c.VideoCodec != nil && *c.VideoCodec != "h264" && *c.VideoCodec != "vp8":
-		return invalid("videoCodec", "h264 or vp8", *c.VideoCodec)
+		return Invalid("videoCodec", "h264 or vp8", *c.VideoCodec)
 	case c.WebhookURL != nil && (!webhookPattern.MatchString(*c.WebhookURL) || !utf8.ValidString(*c.WebhookURL)):
-		return invalid("webhookUrl", "a URL with a scheme", *c.WebhookURL)
+		return Invalid("webhookUrl", "a URL with a scheme", *c.WebhookURL)
 	case c.PeerlessPurgeTimeout != nil && *c.PeerlessPurgeTimeout <= 0:
-		return invalid("peerlessPurgeTimeout", "a positive integer", *c.PeerlessPurgeTimeout)
+		return Invalid("peerlessPurgeTimeout", "a positive integer", *c.PeerlessPurgeTimeout)
 	case c.PeerDisconnectedTimeout != nil && *c.PeerDisconnectedTimeout <= 0:
-		return invalid("peerDisconnectedTimeout", "a positive integer", *c.PeerDisconnectedTimeout)
+		return Invalid("peerDisconnectedTimeout", "a positive integer", *c.PeerDisconnectedTimeout)
 	}
 	return nil
 }
@@ -98,11 +99,11 @@ func ReadPeerOptions(options any) (PeerConfig, error) {
 	cfg := PeerConfig{Type: PeerWebRTC, EnableSimulcast: true}
 	fields, ok := options.(map[string]any)
 	if !ok {
-		return cfg, invalid("options", "an object", options)
+		return cfg, Invalid("options", "an object", options)
 	}
 	if simulcast, given := fields["enableSimulcast"]; given {
 		if cfg.EnableSimulcast, ok = ReadBoolean(simulcast); !ok {
-			return cfg, invalid("enableSimulcast", "true or false", simulcast)
+			return cfg, Invalid("enableSimulcast", "true or false", simulcast)
 		}
 	}
 	return cfg, nil
@@ -113,7 +114,7 @@ func ReadPeerOptions(options any) (PeerConfig, error) {
 func ReadPermissions(given any) (Permissions, error) {
 	values, ok := jsonvalue.Object(given)
 	if !ok {
-		return Permissions{}, invalid("permissions", "an object", given)
+		return Permissions{}, Invalid("permissions", "an object", given)
 	}
 	var permissions Permissions
 	fields := permissions.ByName()
@@ -126,7 +127,7 @@ func ReadPermissions(given any) (Permissions, error) {
 		}
 		value, ok := ReadBoolean(values[name])
 		if !ok {
-			return Permissions{}, invalid(name, "true or false", values[name])
+			return Permissions{}, Invalid(name, "true or false", values[name])
 		}
 		*fields[name] = &value
 	}
@@ -137,7 +138,7 @@ func ReadPermissions(given any) (Permissions, error) {
 func ReadRemovalReason(given any) (string, error) {
 	reason, ok := given.(string)
 	if reason = strings.TrimSpace(reason); given != nil && !ok || len(reason) > MaxRemovalReason {
-		return "", invalid("reason", fmt.Sprintf("a text of at most %d bytes", MaxRemovalReason), given)
+		return "", Invalid("reason", fmt.Sprintf("a text of at most %d bytes", MaxRemovalReason), given)
 	}
 	return reason, nil
 }

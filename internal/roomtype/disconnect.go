@@ -1,0 +1,33 @@
+package room
+
+// Disconnect is the reason why a peer's connection ended. It is an error, so that PeerSession.Gone
+// can take it.
+type Disconnect string
+
+// The reasons; docs/guides/webhooks.md describes them.
+const (
+	Left           Disconnect = "left"
+	ConnectionLost Disconnect = "connection_lost"
+	Removed        Disconnect = "removed"
+	Replaced       Disconnect = "replaced"
+	RoomEnded      Disconnect = "room_ended"
+	NodeLost       Disconnect = "node_lost"
+	Crashed        Disconnect = "crashed"
+	// Moved ends only the report of a connection, which continues on another node.
+	Moved Disconnect = "moved"
+	// UnknownReason is for a connection that passed through a node of release 1528153.
+	UnknownReason Disconnect = "unknown"
+)
+
+func (d Disconnect) Error() string { return string(d) }
+
+// ReasonOf is why the connection ended that an event reports, or empty.
+func ReasonOf(e Event) Disconnect {
+	switch e := e.(type) {
+	case PeerDisconnected:
+		return e.Reason
+	case PeerDeleted:
+		return e.Reason
+	}
+	return ""
+}

@@ -1,0 +1,3 @@
+// Package room is the product's domain: rooms, peers, components. It knows
+// neither HTTP nor Erlang nor RTP.
+package room
