@@ -10,6 +10,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/cluster/internal/span"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -66,7 +67,7 @@ func (c *Cluster) startSpanning(opts Options, m *members, resources func() place
 	}
 	o, channel := opts.Spanning, fishjam.NewChannel(opts.Node)
 	s, err := span.New(span.Options{
-		Self: replica.NodeOf(opts.Node.Name(), opts.Node.Creation()), Local: local, Members: m.Registry, Relay: o.Relay, Webhooks: o.Webhooks,
+		Self: roomrecord.NodeOf(opts.Node.Name(), opts.Node.Creation()), Local: local, Members: m.Registry, Relay: o.Relay, Webhooks: o.Webhooks,
 		Region: opts.region(), Address: opts.Address, PeerHost: o.PeerHost, Post: channel.Post, Explored: c.exploration.done, Cordoned: c.cordons.Has,
 		Unreached: func() bool {
 			return slices.ContainsFunc(c.Peers(), func(p PeerStatus) bool { return p.Wanted && p.State != Up })
@@ -106,14 +107,14 @@ func (c *Cluster) announceMove(owner string, ids []room.ID) {
 }
 
 func (c *Cluster) notifySpanning(o *Spanning, n replica.Notification) {
-	if n.To&replica.Listeners != 0 {
+	if n.To&roomrecord.Listeners != 0 {
 		c.bus.relay(func(tell func(Notification)) { tell(Notification{Event: n.Event, Origin: n.Home.Name()}) })
 	}
-	if n.To&replica.Metrics != 0 {
+	if n.To&roomrecord.Metrics != 0 {
 		c.local.note(n.Event)
 		o.Hosted(n.Event)
 	}
-	if n.To&replica.Outside != 0 {
+	if n.To&roomrecord.Outside != 0 {
 		c.bus.broadcast(n.Event)
 	}
 }

@@ -182,18 +182,6 @@ func (r *roomActor) restorePeer(self *actor.Self, p StoredPeer) error {
 	return nil
 }
 
-// Config is what the peer would be added with, apart from its token.
-func (p *StoredPeer) Config() PeerConfig {
-	cfg := PeerConfig{
-		Type: PeerType(p.Identity), EnableSimulcast: p.Simulcast, Metadata: p.Metadata, Invited: p.Invited,
-		Permissions: p.Permissions, Identity: p.Identity, SampleRate: p.SampleRate,
-	}
-	if p.Manual {
-		cfg.Subscriptions = SubscriptionsOf(p.Subscribed)
-	}
-	return cfg
-}
-
 func orNow(t time.Time) time.Time {
 	if t.IsZero() {
 		return time.Now()

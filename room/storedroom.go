@@ -7,14 +7,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/jsonvalue"
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 	"github.com/fjord-media/fjord/internal/statestore"
 )
-
-// These types are the format state-1, as JSON: fields may be added, but not renamed.
 
 // The records of a room. Each peer has its own, so that a join does not rewrite a large room.
 const (
@@ -25,54 +22,6 @@ const (
 	attributesRecord = "attributes"
 	peerRecord       = "peer/"
 )
-
-// StoredRoom is a persistent room that does not span nodes, as the state file has it.
-type StoredRoom struct {
-	Config        Config
-	Life          int64
-	InvitedUntil  time.Time  `json:",omitzero"`
-	PeerlessSince time.Time  `json:",omitzero"` // zero: a peer was connected
-	Tokens        TokenTimes `json:",omitzero"`
-
-	Peers      []StoredPeer      `json:"-"` // the oldest first
-	Components []StoredComponent `json:"-"`
-	Meeting    admit.Meeting     `json:"-"`
-	Attributes map[string]string `json:"-"`
-	Removals   StoredRemovals    `json:"-"`
-}
-
-// StoredPeer is a peer of a StoredRoom.
-type StoredPeer struct {
-	ID          string
-	Serial      int64       // orders the peers of a room
-	Simulcast   bool        `json:",omitzero"`
-	SampleRate  int         `json:",omitzero"`
-	Metadata    any         `json:",omitzero"` // from the backend
-	Shown       any         `json:",omitzero"` // Peer.Metadata
-	Invited     bool        `json:",omitzero"`
-	Signed      bool        `json:",omitzero"`
-	Keyed       bool        `json:",omitzero"` // it has a stream key
-	Identity    Identity    `json:",omitzero"`
-	Permissions Permissions `json:",omitzero"`
-	Muted       []string    `json:",omitzero"`
-	Manual      bool        `json:",omitzero"`
-	Subscribed  []string    `json:",omitzero"` // the keys of Subscribe.Changes, the oldest first
-	Tokens      TokenTimes  `json:",omitzero"`
-
-	AwaySince time.Time     `json:",omitzero"` // zero: it was connected
-	Session   admit.Session `json:",omitzero"`
-	LostAt    time.Time     `json:",omitzero"` // see admit.Ticket.Check
-}
-
-// StoredRemovals are the tokens that a StoredRoom refuses.
-type StoredRemovals struct {
-	Identities map[string]int64     `json:",omitzero"`
-	Peers      map[string]time.Time `json:",omitzero"`
-}
-
-func (r *StoredRoom) persistent() bool {
-	return r.Config.Persistent || time.Now().Before(r.InvitedUntil) || slices.ContainsFunc(r.Peers, func(p StoredPeer) bool { return p.Keyed })
-}
 
 // StoredRooms reads the rooms of a state file, and drops those that are no longer persistent.
 func StoredRooms(store *statestore.Store) (rooms []*StoredRoom, err error) {
@@ -87,7 +36,7 @@ func readRooms(store *statestore.Store, expired func(*StoredRoom)) (rooms []*Sto
 		switch {
 		case err != nil:
 			return fmt.Errorf("room %s: %w", id, err)
-		case r.persistent():
+		case roomtype.IsPersistent(r):
 			rooms = append(rooms, r)
 		default:
 			others = append(others, r)

@@ -1,6 +1,8 @@
 package room
 
-import roomtype "github.com/fjord-media/fjord/internal/roomtype"
+import (
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+)
 
 // ID names a room.
 type ID = roomtype.ID
@@ -190,3 +192,12 @@ const MaxSubscriptions = roomtype.MaxSubscriptions
 
 // SubscriptionsOf reads the keys that are set.
 func SubscriptionsOf(keys []string) *Subscriptions { return roomtype.SubscriptionsOf(keys) }
+
+// StoredRoom is a persistent room that does not span nodes, as the state file has it.
+type StoredRoom = roomtype.StoredRoom
+
+// StoredPeer is a peer of a StoredRoom.
+type StoredPeer = roomtype.StoredPeer
+
+// StoredRemovals are the tokens that a StoredRoom refuses.
+type StoredRemovals = roomtype.StoredRemovals

@@ -1,6 +1,8 @@
 package admit
 
-import "slices"
+import (
+	"slices"
+)
 
 // Places describes a room to which a peer is to be added. P refers to a peer.
 type Places[P any] struct {
@@ -40,10 +42,7 @@ const (
 // Decide says how a new peer gets its place, and which peer it replaces. maxWaiting is how many
 // guests the room lists before they connect.
 func (p Places[P]) Decide(step Step, guest bool, maxWaiting int) (_ Verdict, replaced P) {
-	if step == Connect {
-		maxWaiting = MaxGuestsAway
-	}
-	crowded := guest && len(p.Guests) >= maxWaiting
+	crowded := guest && len(p.Guests) >= MaxWaiting(step, maxWaiting)
 	switch {
 	case p.Full && len(p.Yielding) == 0:
 		return Refuse, replaced
@@ -55,4 +54,12 @@ func (p Places[P]) Decide(step Step, guest bool, maxWaiting int) (_ Verdict, rep
 		return Replace, p.Yielding[0]
 	}
 	return Add, replaced
+}
+
+// MaxWaiting is the number of disconnected guests from which a further one gets no place of its own.
+func MaxWaiting(step Step, listed int) int {
+	if step == Connect {
+		return MaxGuestsAway
+	}
+	return listed
 }

@@ -115,7 +115,7 @@ func TestOldTokenUndoesNoRestriction(t *testing.T) {
 	l.adds("a", l.token("ana", ""), nil)
 	old := l.token("ana", "")
 	old.Permissions = room.Publishing(true)
-	wantError(t, l.next().SetPermissions("r0", room.SetPermissions{Peer: "a", Permissions: room.Publishing(false)}), nil)
+	wantError(t, l.next().Do("r0", room.SetPermissions{Peer: "a", Permissions: room.Publishing(false)}), nil)
 	if p := l.adds("b", old, nil); p.Permissions.Effective().PublishAudio {
 		t.Error("the peer may publish again")
 	}
@@ -128,14 +128,14 @@ func TestOnlyTheHostMakesAViewerVisible(t *testing.T) {
 	viewer := l.token("ana", "")
 	wantError(t, viewer.ReadHidden(true), nil)
 	l.adds("a", viewer, nil)
-	if !l.record("a").Marked(hiddenMark) {
+	if !l.record("a").Marked("\x00hidden") {
 		t.Error("a node of release 1528153 would make the viewer visible")
 	}
-	wantError(t, l.next().SetPermissions("r0", room.SetPermissions{Peer: "a", Permissions: room.Publishing(true)}), room.ErrHiddenViewer)
+	wantError(t, l.next().Do("r0", room.SetPermissions{Peer: "a", Permissions: room.Publishing(true)}), room.ErrHiddenViewer)
 	l.adds("b", l.token("ana", ""), room.ErrIdentityTaken)
 	l.adds("b", l.token("ben", ""), nil)
-	wantError(t, l.next().SetIdentity("r0", room.SetIdentity{Peer: "b", Subject: "ana"}), room.ErrIdentityTaken)
-	wantError(t, l.next().Host("r0", room.HostAction{Command: admit.Command{Tool: admit.Promote, Target: "a"}}), nil)
+	wantError(t, l.next().Do("r0", room.SetIdentity{Peer: "b", Subject: "ana"}), room.ErrIdentityTaken)
+	wantError(t, l.next().Do("r0", room.HostAction{Command: admit.Command{Tool: admit.Promote, Target: "a"}}), nil)
 	if p := l.adds("c", viewer, nil); p.Identity.Hidden || !p.Permissions.Effective().PublishAudio {
 		t.Errorf("a viewer's token undoes the promotion: %+v", p)
 	}
@@ -143,7 +143,7 @@ func TestOnlyTheHostMakesAViewerVisible(t *testing.T) {
 
 func TestOnlyTheHostEndsAWait(t *testing.T) {
 	l, ana := newLobby(t, room.Config{PeerDisconnectedTimeout: new(5)}), room.PeerConfig{Identity: room.Identity{Subject: "ana"}}
-	wantError(t, l.next().Host("r0", turnOn(admit.WaitingRoom)), nil)
+	wantError(t, l.next().Do("r0", turnOn(admit.WaitingRoom)), nil)
 	l.adds("g", room.PeerConfig{Invited: true, GuestID: "g", Step: admit.Announce}, nil)
 	_, err := l.next().Peer("r0", "g")
 	wantError(t, err, room.ErrPeerNotFound)
@@ -168,8 +168,8 @@ func TestOnlyTheHostEndsAWait(t *testing.T) {
 func TestLateLockOfADeletedRoomIsIgnored(t *testing.T) {
 	l := newLobby(t, room.Config{})
 	n, other := l.next(), l.next()
-	wantError(t, errors.Join(n.Delete("r0", false), n.Create(room.Config{RoomID: "r0"}), other.Host("r0", turnOn(admit.Locked))), nil)
-	n.Receive(other.self, Message{Update: &Update{Header: other.rooms["r0"].Header, Meeting: other.rooms["r0"].meeting}})
+	wantError(t, errors.Join(n.Delete("r0", false), n.Create(room.Config{RoomID: "r0"}), other.Do("r0", turnOn(admit.Locked))), nil)
+	n.Receive(other.self, Message{Update: &Update{Header: other.rooms["r0"].Header, Meeting: other.rooms["r0"].Whole().Meeting}})
 	wantError(t, guestAt(n, "ana", admit.Connect), nil)
 }
 
@@ -179,7 +179,7 @@ func TestOlderNodeGetsNoMediaOfAMutedPeer(t *testing.T) {
 	n, older := l.next(), l.next().self
 	for tool, want := range map[admit.Tool]int{admit.MuteAll: 1, admit.UnmuteAll: 0} {
 		n.view[older] = Member{HostTools: true}
-		wantError(t, n.Host("r0", room.HostAction{Command: admit.Command{Tool: tool}}), nil)
+		wantError(t, n.Do("r0", room.HostAction{Command: admit.Command{Tool: tool}}), nil)
 		if n.view[older] = (Member{}); len(n.CannotMute("r0")) != want {
 			t.Errorf("after %s: %v", tool, n.CannotMute("r0"))
 		}
@@ -243,7 +243,7 @@ func TestOlderNodeCostsNoAdmittedPeerItsPlace(t *testing.T) {
 		}
 	}
 	add(older, "before the waiting room", false, older)
-	wantError(t, l.next().Host("r0", turnOn(admit.WaitingRoom)), nil)
+	wantError(t, l.next().Do("r0", turnOn(admit.WaitingRoom)), nil)
 	add(newer, "exempt", true, older)
 	add(newer, "waiting", false, nil)
 	l.flush()
@@ -252,5 +252,5 @@ func TestOlderNodeCostsNoAdmittedPeerItsPlace(t *testing.T) {
 	if r, _ := newer.Get("r0"); len(r.Peers) != 3 {
 		t.Errorf("%+v", r.Peers)
 	}
-	wantError(t, newer.Host("r0", room.HostAction{Command: admit.Command{Tool: admit.Admit, Target: "waiting"}}), nil)
+	wantError(t, newer.Do("r0", room.HostAction{Command: admit.Command{Tool: admit.Admit, Target: "waiting"}}), nil)
 }

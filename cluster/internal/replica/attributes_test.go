@@ -36,7 +36,7 @@ func TestLastWriterOfEachAttributeWinsThroughPartitionsAndRestarts(t *testing.T)
 				s.boot(i, n.simDisk().backup())
 			default:
 				changes := map[string]string{fmt.Sprint(random.IntN(4)): []string{"", fmt.Sprint(step)}[random.IntN(2)]}
-				wantError(t, n.SetAttributes("r", room.SetAttributes{Changes: changes}), nil)
+				wantError(t, n.Do("r", room.SetAttributes{Changes: changes}), nil)
 				want = roomattr.Apply(want, changes)
 			}
 		}
@@ -52,15 +52,16 @@ func TestLastWriterOfEachAttributeWinsThroughPartitionsAndRestarts(t *testing.T)
 }
 
 func TestDeletedAttributesAreBounded(t *testing.T) {
+	const maxDeletedAttributes = 256
 	s := newSim(t, 2)
 	wantError(t, s.nodes[0].Create(room.Config{RoomID: "r", Attributes: `{"a":"1"}`}), nil)
 	for i := range maxDeletedAttributes + 10 {
 		s.flush()
-		wantError(t, s.nodes[0].SetAttributes("r", room.SetAttributes{Changes: map[string]string{fmt.Sprint(i): ""}}), nil)
+		wantError(t, s.nodes[0].Do("r", room.SetAttributes{Changes: map[string]string{fmt.Sprint(i): ""}}), nil)
 	}
 	s.run(2)
 	s.wantAttributes(map[string]string{"a": "1"})
-	if n := len(s.nodes[1].rooms["r"].attributes.records); n != maxDeletedAttributes+1 {
+	if n := len(s.nodes[1].rooms["r"].Whole().Attributes); n != maxDeletedAttributes+1 {
 		t.Error(n)
 	}
 }

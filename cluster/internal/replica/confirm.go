@@ -45,7 +45,7 @@ func (r *Replica) Reconfirm(id room.ID) Ticket {
 	for _, n := range r.streamNodes() {
 		st := r.streams[n]
 		if copied := st.out.complete && s.Home.Value == r.self; !copied && st.since >= s.resent {
-			r.world.Send(n, r.message(s.whole()))
+			r.world.Send(n, r.message(s.Whole()))
 		}
 	}
 	s.resent = r.ask(s, r.confirmers())
@@ -61,7 +61,7 @@ func (r *Replica) Ping() Ticket { return r.ask(nil, r.confirmers()) }
 func (r *Replica) PollJoins(id room.ID) (known func() bool) {
 	var outside []Node
 	s := r.rooms[id]
-	if s != nil && s.hasDisconnectedPeer() {
+	if s != nil && s.HasDisconnectedPeer() {
 		inside := r.Nodes(id)
 		outside = slices.DeleteFunc(r.confirmers(), func(n Node) bool { return slices.Contains(inside, n) })
 	}
@@ -71,19 +71,10 @@ func (r *Replica) PollJoins(id room.ID) (known func() bool) {
 	}
 }
 
-func (s *state) hasDisconnectedPeer() bool {
-	for _, p := range s.peers {
-		if p.visible() && !p.connected() {
-			return true
-		}
-	}
-	return false
-}
-
 func (r *Replica) ask(s *state, nodes []Node) Ticket {
 	r.ticket++
 	for _, n := range nodes {
-		r.world.Send(n, Message{Clock: r.clock, Confirm: r.ticket})
+		r.world.Send(n, Message{Clock: r.clock.Time, Confirm: r.ticket})
 	}
 	if s != nil {
 		s.unconfirmed = r.ticket

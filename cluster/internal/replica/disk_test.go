@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/room"
 )
@@ -196,8 +197,8 @@ func TestWhichRoomsReturn(t *testing.T) {
 		_ = n.Create(room.Config{RoomID: id, Persistent: id == "explicit"})
 		_, _ = n.AddPeer(id, "p", room.PeerConfig{})
 	}
-	_ = n.Retain("invited", room.Retain{Until: s.now.Add(time.Hour)})
-	_ = n.Retain("keyed", room.Retain{Peer: "p"})
+	_ = n.Do("invited", room.Retain{Until: s.now.Add(time.Hour)})
+	_ = n.Do("keyed", room.Retain{Peer: "p"})
 	life, _ := n.Life("invited")
 	s.run(1)
 	s.outside = nil
@@ -276,12 +277,12 @@ func TestRecreation(t *testing.T) {
 	for _, peer := range []string{"encoder", "old"} {
 		_, _ = s.nodes[0].AddPeer("r", peer, room.PeerConfig{})
 	}
-	_ = s.nodes[0].Retain("r", room.Retain{Peer: "encoder"})
+	_ = s.nodes[0].Do("r", room.Retain{Peer: "encoder"})
 	life, _ := s.nodes[0].Life("r")
 	s.run(1)
 	expect := func(when string, n *simNode, id room.ID, want error) {
 		t.Helper()
-		if err := n.Recreate(id, room.Config{MaxPeers: new(2), WebhookURL: new("http://new")}); !errors.Is(err, want) {
+		if err := n.Do(id, room.Recreate{Config: room.Config{MaxPeers: new(2), WebhookURL: new("http://new")}}); !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", when, err, want)
 		}
 		s.run(1)
@@ -335,7 +336,7 @@ func TestStoredTombstonesOfARoomAreBounded(t *testing.T) {
 	for i := range maxStoredPerRoom + 10 {
 		s.now = s.now.Add(time.Millisecond)
 		h := n.rooms["r"].Header
-		n.commit(h, Peer{ID: fmt.Sprint(i), Life: h.Life.At, Added: n.Stamp(), Removed: write(n.Replica, &Removal{})})
+		n.commit(h, Peer{ID: fmt.Sprint(i), Life: h.Life.At, Added: n.Stamp(), Removed: write(n.Replica, &roomrecord.Removal{})})
 	}
 	s.now = s.now.Add(time.Hour)
 	s.run(1)

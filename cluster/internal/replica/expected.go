@@ -8,22 +8,22 @@ import (
 // ExpectedTracks estimates how many tracks a peer will receive once it is connected.
 func (r *Replica) ExpectedTracks(id room.ID, peer string) (tracks int) {
 	s := r.rooms[id]
-	if s == nil || s.peers[peer] == nil {
+	if s == nil || s.Entry(peer) == nil {
 		return 0
 	}
-	if p := s.peers[peer]; p.Options != nil && p.Options.Manual {
+	if p := s.Entry(peer); p.Options != nil && p.Options.Manual {
 		return placement.PeerTracks
 	}
-	for _, p := range s.peers {
-		if p.ID != peer && p.connected() {
+	for _, p := range s.Peers() {
+		if p.ID != peer && p.Connected() {
 			tracks += len(p.Presence.Tracks)
 		}
 	}
-	for _, c := range s.running().List {
+	for _, c := range s.Running().List {
 		tracks += len(c.Tracks)
 	}
 	if tracks == 0 { // the call is only beginning
-		return min(len(s.peers)-1, placement.PeerTracks)
+		return min(len(s.Peers())-1, placement.PeerTracks)
 	}
 	return tracks
 }

@@ -58,7 +58,7 @@ func (r *Replica) receiveReport(m Message) {
 		return
 	}
 	if _, heard := r.world.Heard()[s.Home.Value]; heard && !m.Forwarded {
-		r.world.Send(s.Home.Value, Message{Clock: r.clock, Report: m.Report, Forwarded: true})
+		r.world.Send(s.Home.Value, Message{Clock: r.clock.Time, Report: m.Report, Forwarded: true})
 	}
 	r.takeReport(*m.Report)
 }

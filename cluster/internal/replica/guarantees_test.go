@@ -97,7 +97,7 @@ func (h *history) write(n *simNode) {
 	h.serial++
 	w := pendingWrite{node: n, room: room.ID(fmt.Sprint("r", h.serial)), exists: true}
 	dice, peer := h.random.IntN(12), ""
-	if visible := slices.DeleteFunc(slices.Clone(n.order), func(s *state) bool { return !s.visible() }); len(visible) > 0 && dice > 0 {
+	if visible := slices.DeleteFunc(slices.Clone(n.order), func(s *state) bool { return !s.Visible() }); len(visible) > 0 && dice > 0 {
 		w.room = visible[h.random.IntN(len(visible))].ID
 	}
 	r, err := n.Get(w.room)
@@ -120,12 +120,12 @@ func (h *history) write(n *simNode) {
 		n.Observe(peer, room.TrackAdded{ID: w.room, Track: room.Track{ID: fmt.Sprint("t", h.serial)}}, "")
 		h.flush()
 		w.path += fmt.Sprint("/t", h.serial)
-		err = n.MuteTrack(w.room, room.MuteTrack{Peer: peer, Track: fmt.Sprint("t", h.serial), Muted: true}, "")
+		err = n.Do(w.room, room.MuteTrack{Peer: peer, Track: fmt.Sprint("t", h.serial), Muted: true})
 	default:
 		var revoked room.Permissions
 		name := slices.Sorted(maps.Keys(revoked.ByName()))[h.random.IntN(len(revoked.ByName()))]
 		*revoked.ByName()[name], w.path = new(false), w.path+"/"+name
-		err = n.SetPermissions(w.room, room.SetPermissions{Peer: peer, Permissions: revoked})
+		err = n.Do(w.room, room.SetPermissions{Peer: peer, Permissions: revoked})
 	}
 	if err != nil {
 		return

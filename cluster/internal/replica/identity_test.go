@@ -29,8 +29,8 @@ func TestRevokedTokensOutlastARollingRestart(t *testing.T) {
 	}
 	s.run(150)
 	for _, n := range s.nodes {
-		if _, err := n.AddPeer("r0", "third", old); !errors.Is(err, room.ErrTokenRevoked) || len(n.rooms["r0"].peers) != 1 {
-			t.Errorf("%s: %v, with %d tombstones", n.self, err, len(n.rooms["r0"].peers))
+		if _, err := n.AddPeer("r0", "third", old); !errors.Is(err, room.ErrTokenRevoked) || n.rooms["r0"].Size() != 1 {
+			t.Errorf("%s: %v, with %d tombstones", n.self, err, n.rooms["r0"].Size())
 		}
 	}
 	if p, err := s.nodes[1].AddPeer("r0", "third", signedAt(s.nodes[1], "ana")); err != nil || p.ID != "third" {
@@ -44,7 +44,7 @@ func TestOneIdentityIsOnePeerOnAllNodes(t *testing.T) {
 	createRooms(a, "r", 1)
 	token := signedAt(a, "ana")
 	_, err := a.AddPeer("r0", "first", token)
-	err = errors.Join(err, a.SetIdentity("r0", room.SetIdentity{Peer: "first", Attributes: map[string]any{"role": "guest"}}))
+	err = errors.Join(err, a.Do("r0", room.SetIdentity{Peer: "first", Attributes: map[string]any{"role": "guest"}}))
 	s.run(1)
 	p, again := b.AddPeer("r0", "second", token)
 	if errors.Join(err, again) != nil || p.ID != "first" || p.Identity.Attributes != `{"role":"guest"}` {
@@ -60,7 +60,7 @@ func TestFormerIdentityRefusesItsTokens(t *testing.T) {
 	createRooms(s.nodes[0], "r", 1)
 	token := signedAt(s.nodes[0], "ana")
 	_, _ = s.nodes[0].AddPeer("r0", "first", token)
-	_ = s.nodes[0].SetIdentity("r0", room.SetIdentity{Peer: "first", Subject: "anna"})
+	_ = s.nodes[0].Do("r0", room.SetIdentity{Peer: "first", Subject: "anna"})
 	s.run(150)
 	_, err := s.nodes[1].AddPeer("r0", "second", token)
 	if r, _ := s.nodes[1].Get("r0"); !errors.Is(err, room.ErrTokenRevoked) || len(r.Peers) != 1 {

@@ -3,8 +3,6 @@ package replica
 import (
 	"maps"
 	"slices"
-
-	"github.com/fjord-media/fjord/room"
 )
 
 // LastStop describes a stop after which no node runs. Several nodes may be part of it.
@@ -22,7 +20,7 @@ func (r *Replica) Close(stop LastStop) (waits bool) {
 		return heard || r.world.Dead(n)
 	}
 	for _, s := range slices.Clone(r.order) {
-		if !s.visible() {
+		if !s.Visible() {
 			continue
 		}
 		owner := s.Home.Value
@@ -30,7 +28,7 @@ func (r *Replica) Close(stop LastStop) (waits bool) {
 		switch {
 		case r.Persistent(s.ID):
 			r.closeConnections(s, ours)
-			for mediaNode := range s.seats() {
+			for mediaNode := range s.Seats() {
 				waits = waits || pending(s.Home.Value) || pending(mediaNode)
 			}
 		case ours:
@@ -44,7 +42,7 @@ func (r *Replica) Close(stop LastStop) (waits bool) {
 
 // closeConnections leaves those of a running media node to that node, which would refute their end.
 func (r *Replica) closeConnections(s *state, ours bool) {
-	if ours && s.Home.Value != r.self && len(s.seats()) > 0 {
+	if ours && s.Home.Value != r.self && len(s.Seats()) > 0 {
 		r.moveHome(s, r.self)
 	}
 	// An owner of an earlier release takes reports also after its goodbye, as does its successor.
@@ -54,20 +52,13 @@ func (r *Replica) closeConnections(s *state, ours bool) {
 	}
 	for _, peer := range slices.Sorted(maps.Keys(s.seated)) {
 		if p := s.seated[peer]; p.Connected {
-			s.seated[peer] = p.lost()
+			s.seated[peer] = p.Lost()
 			r.report(s, peer)
 		}
 	}
-	for _, p := range s.sorted() {
-		if owner == r.self && p.connected() && r.world.Dead(p.Presence.Seat) {
+	for _, p := range slices.Clone(s.Peers()) {
+		if owner == r.self && p.Connected() && r.world.Dead(p.Presence.Seat) {
 			r.disconnectLost(s, p, r.world.Now())
 		}
 	}
-}
-
-// lost is a media node's next record of a connection that has ended through no fault of its client.
-func (p Presence) lost() Presence {
-	p.Connected, p.Interrupted, p.Tracks, p.Reason = false, false, nil, room.NodeLost
-	p.Version++
-	return p
 }

@@ -70,7 +70,7 @@ func TestRestoreNamesExpiredRooms(t *testing.T) {
 	s := newSimWithDisks(t, 1)
 	n := s.nodes[0]
 	for id, valid := range map[room.ID]time.Duration{"expired": time.Hour, "deleted": time.Hour, "valid": 3 * time.Hour} {
-		if err := errors.Join(n.Create(room.Config{RoomID: id}), n.Retain(id, room.Retain{Until: s.now.Add(valid)})); err != nil {
+		if err := errors.Join(n.Create(room.Config{RoomID: id}), n.Do(id, room.Retain{Until: s.now.Add(valid)})); err != nil {
 			t.Fatal(err)
 		}
 	}

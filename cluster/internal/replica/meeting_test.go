@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -30,7 +31,7 @@ func wantError(t *testing.T, got, want error) {
 func TestLockOutlastsItsNodesAndLetsParticipantsReturn(t *testing.T) {
 	s := newSim(t, 3)
 	createRooms(s.nodes[0], "r", 1)
-	wantError(t, errors.Join(guestAt(s.nodes[0], "ana", admit.Connect), s.nodes[0].Host("r0", turnOn(admit.Locked))), nil)
+	wantError(t, errors.Join(guestAt(s.nodes[0], "ana", admit.Connect), s.nodes[0].Do("r0", turnOn(admit.Locked))), nil)
 	for i := range s.nodes {
 		s.run(60)
 		s.start(i)
@@ -51,13 +52,13 @@ func TestConcurrentHostsAgreeAndOnlyAdmittedGuestsEnter(t *testing.T) {
 	for seed := range uint64(20) {
 		s, random, admitted := newSim(t, 3), rand.New(rand.NewPCG(seed, 0)), map[string]bool{}
 		createRooms(s.nodes[0], "r", 1)
-		wantError(t, s.nodes[0].Host("r0", turnOn(admit.WaitingRoom)), nil)
+		wantError(t, s.nodes[0].Do("r0", turnOn(admit.WaitingRoom)), nil)
 		s.run(1)
 		for range 100 {
 			n, id := s.nodes[random.IntN(3)], fmt.Sprint("g", random.IntN(12))
 			switch k := random.IntN(8); k {
 			case 0, 1:
-				err := n.Host("r0", room.HostAction{Command: admit.Command{Tool: []admit.Tool{admit.Admit, admit.Deny}[k], Target: id}})
+				err := n.Do("r0", room.HostAction{Command: admit.Command{Tool: []admit.Tool{admit.Admit, admit.Deny}[k], Target: id}})
 				admitted[id] = admitted[id] || k == 0 && err == nil
 			case 2:
 				s.run(random.IntN(8))
@@ -69,7 +70,7 @@ func TestConcurrentHostsAgreeAndOnlyAdmittedGuestsEnter(t *testing.T) {
 		}
 		s.run(60)
 		for _, n := range s.nodes {
-			if got, want := n.rooms["r0"].meeting, s.nodes[0].rooms["r0"].meeting; !reflect.DeepEqual(got, want) {
+			if got, want := n.rooms["r0"].Whole().Meeting, s.nodes[0].rooms["r0"].Whole().Meeting; !reflect.DeepEqual(got, want) {
 				t.Fatalf("seed %d: %+v, want %+v", seed, got, want)
 			}
 		}
@@ -80,13 +81,16 @@ func TestOlderNodeKeepsNeitherALockedRoomNorItsGuest(t *testing.T) {
 	s := newSim(t, 2)
 	older, newer := s.nodes[0], s.nodes[1]
 	createRooms(older, "r", 1)
-	wantError(t, older.Host("r0", turnOn(admit.Locked)), nil)
+	wantError(t, older.Do("r0", turnOn(admit.Locked)), nil)
 	s.run(1)
-	older.rooms["r0"].meeting = Meeting{}
+	state := older.rooms["r0"]
+	withoutMeeting := state.Whole()
+	withoutMeeting.Meeting, state.Record = roomrecord.Meeting{}, roomrecord.Record{Header: Header{ID: "r0"}}
+	older.edit(state).Merge(withoutMeeting)
 	wantError(t, guestAt(older, "ben", admit.Connect), nil)
 	s.flush()
 	newer.view[older.self] = Member{Confirms: true, Hears: []Node{newer.self}}
-	wantError(t, newer.Host("r0", turnOn(admit.WaitingRoom)), admit.ErrNoHostTools)
+	wantError(t, newer.Do("r0", turnOn(admit.WaitingRoom)), admit.ErrNoHostTools)
 	newer.Tick(Conditions{})
 	s.flush()
 	_, err := older.Peer("r0", "ben")
@@ -105,9 +109,9 @@ func TestDenialOfAPeerHoldsForItsIdentityUntilItIsAdmitted(t *testing.T) {
 		return err
 	}
 	host := func(tool admit.Tool, target string) error {
-		return s.nodes[0].Host("r0", room.HostAction{Command: admit.Command{Tool: tool, Target: target}})
+		return s.nodes[0].Do("r0", room.HostAction{Command: admit.Command{Tool: tool, Target: target}})
 	}
-	wantError(t, errors.Join(s.nodes[0].Host("r0", turnOn(admit.WaitingRoom)), add(0, "a"), host(admit.Deny, "a")), nil)
+	wantError(t, errors.Join(s.nodes[0].Do("r0", turnOn(admit.WaitingRoom)), add(0, "a"), host(admit.Deny, "a")), nil)
 	wantError(t, add(1, "b"), admit.ErrDenied)
 	wantError(t, errors.Join(host(admit.Admit, "eve"), add(1, "c")), nil)
 }

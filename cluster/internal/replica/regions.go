@@ -14,10 +14,3 @@ func (r *Replica) SetOrigin(id room.ID, peer, region string) {
 	s.seated[peer] = p
 	r.report(s, peer)
 }
-
-// setRegion records the region that a request names, if any.
-func (r *Replica) setRegion(p *Peer, region string) {
-	if region != "" && region != p.Region.Value {
-		p.Region = write(r, region)
-	}
-}

@@ -60,7 +60,7 @@ func (s *sim) randomStep(random *rand.Rand, name string, removed map[*simNode][]
 			_ = n.DeleteUnknownPeer(id, r.Peers[0].ID)
 		}
 	case x < 17:
-		_ = n.SetPermissions(id, room.SetPermissions{Peer: peer, Permissions: room.Permissions{Subscribe: new(x%2 == 0)}})
+		_ = n.Do(id, room.SetPermissions{Peer: peer, Permissions: room.Permissions{Subscribe: new(x%2 == 0)}})
 	case x < 26:
 		n.Demand(id)
 		n.connect(id, peer)

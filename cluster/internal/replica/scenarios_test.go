@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -175,14 +176,14 @@ func TestSettingsBesideAnOlderNode(t *testing.T) {
 	s := meeting(t, 2, room.Config{})
 	n := s.nodes[0]
 	n.Observe("n0", room.TrackAdded{ID: "r", Track: room.Track{ID: "t"}}, "microphone")
-	_ = n.MuteTrack("r", room.MuteTrack{Peer: "n0", Track: "t", Muted: true}, "")
-	_ = n.SetPermissions("r", room.SetPermissions{Peer: "n0", Permissions: room.Permissions{PublishAudio: new(false)}})
+	_ = n.Do("r", room.MuteTrack{Peer: "n0", Track: "t", Muted: true})
+	_ = n.Do("r", room.SetPermissions{Peer: "n0", Permissions: room.Permissions{PublishAudio: new(false)}})
 	p, _ := n.Peer("r", "n0")
 	if p.Permissions.Value.Effective().PublishAudio || !slices.Equal(p.Muted.Value, []string{"microphone", "t"}) {
 		t.Fatalf("summaries %+v, %+v", p.Permissions, p.Muted)
 	}
 	older := func(p Peer) Peer {
-		p.Grants, p.Mutes = Settings{}, Settings{}
+		p.Grants, p.Mutes = roomrecord.Settings{}, roomrecord.Settings{}
 		n.Receive("old", Message{Update: &Update{Header: n.rooms["r"].Header, Peers: []Peer{p}}})
 		s.flush()
 		p, _ = s.nodes[1].Peer("r", "n0")
@@ -192,7 +193,7 @@ func TestSettingsBesideAnOlderNode(t *testing.T) {
 		t.Errorf("an echo has changed them to %+v, %+v", p.Permissions, p.Muted)
 	}
 	later := Stamp{n.Stamp().Time + 1, "old"}
-	p.Permissions, p.Muted = Register[room.Permissions]{later, room.Permissions{PublishAudio: new(true)}}, Register[[]string]{At: later}
+	p.Permissions, p.Muted = roomrecord.Register[room.Permissions]{later, room.Permissions{PublishAudio: new(true)}}, roomrecord.Register[[]string]{At: later}
 	if p = older(p); !p.Permissions.Value.Effective().PublishAudio || len(p.Muted.Value) != 0 {
 		t.Errorf("its write is ignored: %+v, %+v", p.Permissions, p.Muted)
 	}
@@ -227,7 +228,7 @@ func TestRestartedOwnerLeavesTheComponents(t *testing.T) {
 	s.flush()
 	standby := s.nodes[1]
 	state := standby.rooms["r"]
-	stale := state.components
+	stale := state.Whole().Components
 	restarted := s.start(0)
 	s.run(5)
 	standby.moveHome(state, standby.self)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -12,23 +13,18 @@ import (
 // its websocket came: of two connections the later one counts. A peer that still counts as connected
 // keeps its tracks. They are returned: the caller removes those that it does not publish again.
 func (r *Replica) Connected(id room.ID, peer string, generation Stamp, signaling room.Signaling) (kept []Track) {
-	r.clock = max(r.clock, generation.Time)
+	r.clock.Witness(generation.Time)
 	s := r.rooms[id]
-	if s == nil || s.peers[peer] == nil {
+	if s == nil || s.Entry(peer) == nil {
 		return nil
 	}
-	before := s.peers[peer].Presence
-	if own, ok := s.seated[peer]; ok && own.compare(before) > 0 {
+	before := s.Entry(peer).Presence
+	if own, ok := s.seated[peer]; ok && own.Compare(before) > 0 {
 		before = own
 	}
 	delete(s.interrupted, peer)
-	since := before.Since
-	if !before.Connected || since == 0 {
-		since = r.world.Now().UnixMilli()
-	}
-	s.seated[peer] = Presence{
-		Generation: generation, Seat: r.self, Connected: true, Since: since, Signaling: signaling, Metadata: s.peers[peer].Presence.Metadata, Tracks: before.Tracks,
-	}
+	before.Metadata = s.Entry(peer).Presence.Metadata
+	s.seated[peer] = before.Next(generation, r.self, signaling, r.world.Now())
 	r.report(s, peer)
 	return before.Tracks
 }
@@ -99,7 +95,7 @@ func (s *state) endInterruptions(now time.Time) {
 		if p := s.seated[peer]; !p.Interrupted {
 			delete(s.interrupted, peer)
 		} else if now.Sub(since) >= ReconnectWait {
-			s.seated[peer] = p.lost()
+			s.seated[peer] = p.Lost()
 		}
 	}
 }
@@ -111,30 +107,7 @@ func (r *Replica) Observe(peer string, e room.Event, source string) {
 	if s == nil || !s.seated[peer].Connected || s.seated[peer].Interrupted {
 		return
 	}
-	p := s.seated[peer]
-	p.Tracks = slices.Clone(p.Tracks)
-	switch e := e.(type) {
-	case room.PeerDisconnected, room.PeerDeleted:
-		p.Connected, p.Tracks, p.Reason = false, nil, room.ReasonOf(e)
-	case room.PeerCrashed:
-		p.Connected, p.Tracks, p.Crash = false, nil, &Removal{Reason: e.Reason, Crashed: true}
-	case room.PeerMetadataUpdated:
-		p.Metadata = Raw(e.Metadata)
-	case room.TrackAdded:
-		if i := findTrack(p.Tracks, e.Track.ID); i >= 0 { // kept by Reconnected
-			p.Tracks[i] = TrackOf(e.Track, source)
-		} else {
-			p.Tracks = append(p.Tracks, TrackOf(e.Track, source))
-		}
-	case room.TrackRemoved:
-		p.Tracks = slices.DeleteFunc(p.Tracks, func(t Track) bool { return t.ID == e.Track.ID })
-	case room.TrackMetadataUpdated:
-		if i := findTrack(p.Tracks, e.Track.ID); i >= 0 {
-			p.Tracks[i] = TrackOf(e.Track, p.Tracks[i].Source)
-		}
-	}
-	p.Version++
-	s.seated[peer] = p
+	s.seated[peer] = s.seated[peer].After(e, source)
 	r.report(s, peer)
 }
 
@@ -142,19 +115,19 @@ func (r *Replica) Observe(peer string, e room.Event, source string) {
 // that only a timer has removed does: the home could not know of it.
 func (r *Replica) Seated(id room.ID, peer string) (p Peer, stays bool) {
 	s := r.rooms[id]
-	if s == nil || s.peers[peer] == nil {
+	if s == nil || s.Entry(peer) == nil {
 		return Peer{}, false
 	}
-	own, p := s.seated[peer], s.peers[peer].Peer
-	return p, own.Connected && !own.Interrupted && !s.dismisses(&p) && p.Removed.Value == nil && own.Generation.Compare(p.Presence.Generation) >= 0
+	own, p := s.seated[peer], s.Entry(peer).Peer
+	return p, own.Connected && !own.Interrupted && !s.Dismisses(&p) && p.Removed.Value == nil && own.Generation.Compare(p.Presence.Generation) >= 0
 }
 
 // disown reports the connections as ended that the records place on this node, but that it no
 // longer knows: it forgot the peer while the owner was out of reach.
 func (r *Replica) disown(s *state) {
-	for id, p := range s.peers {
-		if _, known := s.seated[id]; !known && p.connected() && p.Presence.Seat == r.self {
-			s.seated[id] = p.Presence.lost()
+	for _, p := range s.Peers() {
+		if _, known := s.seated[p.ID]; !known && p.Connected() && p.Presence.Seat == r.self {
+			s.seated[p.ID] = p.Presence.Lost()
 		}
 	}
 }
@@ -167,55 +140,36 @@ func (r *Replica) repeatReports(s *state) {
 
 // report tells the home what the room's records don't say yet of a peer that is seated here.
 func (r *Replica) report(s *state, peer string) {
-	own, p := s.seated[peer], s.peers[peer]
-	if p == nil || p.Removed.Value != nil || s.dismisses(&p.Peer) || own.Generation.Compare(p.Presence.Generation) < 0 {
+	own, p := s.seated[peer], s.Entry(peer)
+	if p == nil || p.Removed.Value != nil || s.Dismisses(&p.Peer) || own.Generation.Compare(p.Presence.Generation) < 0 {
 		delete(s.seated, peer)
 		return
 	}
-	if own.compare(p.Presence) < 0 { // we were taken for dead
+	if own.Compare(p.Presence) < 0 { // we were taken for dead
 		own.Doubts = p.Presence.Doubts + p.Presence.Doubts%2
 		s.seated[peer] = own
 	}
 	r.wake(s, r.world.Now().Add(retryPeriod))
 	report := Report{s.ID, peer, own}
-	switch recorded := own.compare(p.Presence) == 0; {
+	switch recorded := own.Compare(p.Presence) == 0; {
 	case recorded && !own.Connected:
 		delete(s.seated, peer)
-	case recorded && p.visible() && s.visible():
+	case recorded && p.Visible() && s.Visible():
 	case s.Home.Value == r.self:
 		r.takeReport(report)
 	default:
 		if next, ok := r.NextHop(s.Home.Value); ok { // else it would wait in a queue, and its retries too
-			if !p.visible() || !s.visible() { // a timer has removed it, and the owner may have dropped the tombstone
+			if !p.Visible() || !s.Visible() { // a timer has removed it, and the owner may have dropped the tombstone
 				r.world.Send(next, r.message(Update{Header: s.Header, Peers: []Peer{p.Peer}}))
 			}
-			r.world.Send(next, Message{Clock: r.clock, Report: &report})
+			r.world.Send(next, Message{Clock: r.clock.Time, Report: &report})
 		}
 	}
 }
 
 // takeReport writes down what a seat says. One that is lost or misdirected comes again.
 func (r *Replica) takeReport(report Report) {
-	s := r.rooms[report.Room]
-	if s == nil || s.Home.Value != r.self || s.peers[report.Peer] == nil {
-		return
+	if s := r.rooms[report.Room]; s != nil && s.Home.Value == r.self {
+		r.change(s, func(e *roomrecord.Edit) { e.TakeReport(report.Peer, report.Presence) })
 	}
-	h, p := s.Header, s.peers[report.Peer].Peer
-	if p.Removed.Value != nil || report.Presence.compare(p.Presence) < 0 {
-		return
-	}
-	if p.Presence.Connected && !report.Presence.Connected {
-		p.DisconnectedAt = r.world.Now().UnixMilli()
-	}
-	p.Presence = report.Presence
-	if p.Presence.Crash != nil {
-		p.Removed = write(r, p.Presence.Crash)
-	}
-	if p.Presence.Connected && p.Expired.Value {
-		p.Expired = write(r, false)
-	}
-	if p.Presence.Connected && h.Purged.Value && !s.auxiliary(&p) {
-		h.Purged = write(r, false)
-	}
-	r.commit(h, p)
 }

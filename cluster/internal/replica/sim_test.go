@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -86,7 +87,7 @@ func newSim(t *testing.T, n int) *sim {
 func (s *sim) start(i int) *simNode {
 	s.starts++
 	n := &simNode{sim: s, proven: map[Node]bool{}, sockets: map[[2]string]bool{}, heard: listener{}, metrics: listener{}}
-	n.Replica = New(NodeOf(fmt.Sprint("n", i), s.starts), n)
+	n.Replica = New(roomrecord.NodeOf(fmt.Sprint("n", i), s.starts), n)
 	n.latest, s.nodes[i] = map[string]Node{n.self.Name(): n.self}, n
 	return n
 }
@@ -180,15 +181,15 @@ func (n *simNode) Send(to Node, m Message) {
 }
 
 func (n *simNode) Notify(x Notification) {
-	for to, l := range map[Audience]listener{Listeners: n.heard, Metrics: n.metrics} {
+	for to, l := range map[roomrecord.Audience]listener{roomrecord.Listeners: n.heard, roomrecord.Metrics: n.metrics} {
 		if x.To&to != 0 && !l.hear(x.Event) {
 			n.sim.t.Fatalf("%s, audience %d: %#v is illegal after %v", n.self, to, x.Event, l.facts())
 		}
 	}
-	if x.To&Listeners != 0 {
+	if x.To&roomrecord.Listeners != 0 {
 		n.events = append(n.events, x.Event)
 	}
-	if x.To&Outside != 0 {
+	if x.To&roomrecord.Outside != 0 {
 		n.sim.outside = append(n.sim.outside, strings.TrimPrefix(fmt.Sprintf("%T", x.Event), "room."))
 	}
 }
@@ -217,7 +218,7 @@ func (n *simNode) prove() {
 	n.Rescan()
 	for i := range n.sim.nodes {
 		for creation := range n.sim.starts + 1 {
-			o := NodeOf(fmt.Sprint("n", i), creation)
+			o := roomrecord.NodeOf(fmt.Sprint("n", i), creation)
 			n.proven[o] = n.Lost(o)
 		}
 	}

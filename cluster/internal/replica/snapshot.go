@@ -1,66 +1,11 @@
 package replica
 
 import (
-	"encoding/json"
 	"maps"
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
-
-// Raw is metadata as records keep them.
-func Raw(metadata any) json.RawMessage {
-	text, _ := json.Marshal(metadata) // they came as JSON
-	return text
-}
-
-func value(metadata json.RawMessage) any {
-	if len(metadata) == 0 || string(metadata) == "null" {
-		return nil
-	}
-	return metadata
-}
-
-// TrackOf is a track as records keep it.
-func TrackOf(t room.Track, source string) Track {
-	return Track{ID: t.ID, Type: t.Type, MutedBy: t.MutedBy, Source: source, Metadata: Raw(t.Metadata)}
-}
-
-func (t Track) snapshot() room.Track {
-	return room.Track{ID: t.ID, Type: t.Type, MutedBy: t.MutedBy, Metadata: value(t.Metadata)}
-}
-
-func snapshots(tracks []Track) (list []room.Track) {
-	for _, t := range tracks {
-		list = append(list, t.snapshot())
-	}
-	return list
-}
-
-func (p *Peer) snapshot() room.Peer {
-	s := room.Peer{ID: p.ID, Type: room.PeerType(p.Identity.Value), Status: room.Disconnected, Metadata: value(p.Presence.Metadata), Permissions: p.Permissions.Value, Identity: p.identity()}
-	s.Subscriptions = p.subscriptions()
-	s.Waiting = p.Marked(admit.MarkWaiting)
-	if p.Presence.Connected {
-		s.Status, s.Node, s.Tracks = room.Connected, p.Presence.Seat.Name(), snapshots(p.Presence.Tracks)
-		s.Signaling = p.Presence.Signaling
-	}
-	return s
-}
-
-func (s *state) snapshot() room.Room {
-	r := room.Room{ID: s.ID, Config: s.config(), Meeting: s.meeting.State, Attributes: s.attributes.values}
-	for _, p := range s.sorted() {
-		if p.visible() {
-			r.Peers = append(r.Peers, p.snapshot())
-		}
-	}
-	for _, c := range s.running().List {
-		r.Components = append(r.Components, room.Component{ID: c.ID, Type: c.Config.Type, Properties: c.Properties, Tracks: snapshots(c.Tracks)})
-	}
-	return r
-}
 
 // Get reads a room. room.ErrNotFound.
 func (r *Replica) Get(id room.ID) (room.Room, error) {
@@ -68,7 +13,7 @@ func (r *Replica) Get(id room.ID) (room.Room, error) {
 	if err != nil {
 		return room.Room{}, err
 	}
-	return s.snapshot(), nil
+	return s.Snapshot(), nil
 }
 
 // Owned lists the rooms that this node owns.
@@ -79,7 +24,7 @@ func (r *Replica) Owned() []room.ID {
 // Select lists the matching rooms.
 func (r *Replica) Select(want func(id room.ID, owner Node) bool) (ids []room.ID) {
 	for _, s := range r.order {
-		if s.visible() && want(s.ID, s.Home.Value) {
+		if s.Visible() && want(s.ID, s.Home.Value) {
 			ids = append(ids, s.ID)
 		}
 	}
@@ -100,11 +45,11 @@ func (r *Replica) Home(id room.ID) (Node, bool) {
 
 // Peer finds a peer. room.ErrNotFound, room.ErrPeerNotFound.
 func (r *Replica) Peer(id room.ID, peer string) (Peer, error) {
-	s, p, err := r.findPeer(id, peer)
-	if err == nil && p.Presence.Generation == (Stamp{}) { // a restart of all nodes may have ended its connection
-		p.DisconnectedAt = max(p.DisconnectedAt, s.peers[peer].restoredAt.UnixMilli())
+	s, err := r.find(id)
+	if err != nil {
+		return Peer{}, err
 	}
-	return p, err
+	return s.Peer(peer)
 }
 
 // Nodes are those that take part in the media of a room: its home and its seats, sorted.
@@ -113,13 +58,13 @@ func (r *Replica) Nodes(id room.ID) []Node {
 	if s == nil {
 		return nil
 	}
-	nodes := s.seats()
+	nodes := s.Seats()
 	nodes[s.Home.Value]++
 	for _, n := range r.componentNodes(s) {
 		nodes[n]++
 	}
-	for _, p := range s.peers {
-		if p.connected() && p.Presence.Target != "" {
+	for _, p := range s.Peers() {
+		if p.Connected() && p.Presence.Target != "" {
 			nodes[p.Presence.Target]++
 		}
 	}
@@ -131,20 +76,17 @@ func (r *Replica) Nodes(id room.ID) []Node {
 func (r *Replica) ConnectedPeers(id room.ID) map[string]bool {
 	peers := map[string]bool{}
 	if s := r.rooms[id]; s != nil {
-		for _, p := range s.peers {
+		for _, p := range s.Peers() {
 			if p.Presence.Interrupted && p.Presence.Signaling == room.SignalingHTTP {
 				continue // a WHIP encoder may never retry, and its video would stay frozen
 			}
-			if p.connected() || p.visible() && s.seated[p.ID].Connected {
+			if p.Connected() || p.Visible() && s.seated[p.ID].Connected {
 				peers[p.ID] = true
 			}
 		}
 	}
 	return peers
 }
-
-// TrackSnapshots are the tracks as rooms show them.
-func (p Presence) TrackSnapshots() []room.Track { return snapshots(p.Tracks) }
 
 // Duties are what this node has to run of a room.
 type Duties struct {
@@ -164,13 +106,8 @@ func (r *Replica) Duties(id room.ID) Duties {
 	if s == nil {
 		return Duties{}
 	}
-	d := Duties{Config: s.config(), Attributes: s.attributes.values, Life: s.Life.At, Deleted: s.Deleted.At, Home: s.visible() && s.Home.Value == r.self, Components: s.running()}
-	d.HandedOver, d.InUse = s.Home.At.Node == d.Components.Node, len(d.Components.List) > 0
-	for _, p := range s.peers {
-		if d.InUse = d.InUse || p.connected(); d.InUse {
-			break
-		}
-	}
+	d := Duties{Config: s.Config(), Attributes: s.Attributes(), Life: s.Life.At, Deleted: s.Deleted.At, Home: s.Visible() && s.Home.Value == r.self, Components: s.Running()}
+	d.HandedOver, d.InUse = s.Home.At.Node == d.Components.Node, s.InUse()
 	return d
 }
 
@@ -184,12 +121,12 @@ func (r *Replica) Weights(id room.ID) map[Node]int {
 	if s == nil {
 		return weights
 	}
-	for _, p := range s.peers {
-		if p.connected() && !p.Presence.Interrupted {
+	for _, p := range s.Peers() {
+		if p.Connected() && !p.Presence.Interrupted {
 			weights[p.Presence.Seat]++
 		}
 	}
-	if c := s.running(); len(c.List) > 0 {
+	if c := s.Running(); len(c.List) > 0 {
 		weights[c.Node] += componentWeight
 	}
 	return weights

@@ -3,6 +3,8 @@ package replica
 import (
 	"slices"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/roomrecord"
 )
 
 // A disk may return at any time, under any node name, and from a backup. So no node can tell when the
@@ -24,12 +26,6 @@ type storedTombstones struct {
 // EvictedUntil is the time up to which tombstones have exceeded MaxStoredTombstones, or zero.
 func (r *Replica) EvictedUntil() time.Time { return r.stored.evicted }
 
-// outlastsDisks reports whether a peer's tombstone must stay. A guest or a join token's peer that has
-// only timed out would time out again, and its token could add it anyway.
-func (p *peerState) outlastsDisks() bool {
-	return !p.visible() && (p.Removed.Value != nil || p.Keyed || !p.Invited && !p.Signed)
-}
-
 // keptForDisks returns the peers whose tombstones must stay, and whether that of the room must.
 func (r *Replica) keptForDisks(s *state, now time.Time) (peers map[string]bool, room bool) {
 	r.stored.count -= s.storedTombstones
@@ -37,14 +33,14 @@ func (r *Replica) keptForDisks(s *state, now time.Time) (peers map[string]bool, 
 	if s.OnDisks <= now.UnixMilli() {
 		return nil, false
 	}
-	var kept []*peerState
-	for _, p := range s.peers {
-		if p.outlastsDisks() && p.since.After(r.stored.evicted) {
+	var kept []*roomrecord.PeerState
+	for p := range s.Tombstones() {
+		if p.OutlastsDisks() && p.Since.After(r.stored.evicted) {
 			kept = append(kept, p)
 		}
 	}
 	if len(kept) > maxStoredPerRoom {
-		slices.SortFunc(kept, func(a, b *peerState) int { return b.since.Compare(a.since) })
+		slices.SortFunc(kept, func(a, b *roomrecord.PeerState) int { return b.Since.Compare(a.Since) })
 	}
 	peers = map[string]bool{}
 	for i, p := range kept {
@@ -52,7 +48,7 @@ func (r *Replica) keptForDisks(s *state, now time.Time) (peers map[string]bool, 
 			peers[p.ID] = true
 		}
 	}
-	room = !s.visible() && s.touched.After(r.stored.evicted)
+	room = !s.Visible() && s.EndedAt().After(r.stored.evicted)
 	s.storedTombstones = len(peers)
 	if room {
 		s.storedTombstones++
@@ -71,12 +67,12 @@ func (r *Replica) evictTombstones() {
 		if s.storedTombstones == 0 {
 			continue
 		}
-		if !s.visible() {
-			times = append(times, s.touched)
+		if !s.Visible() {
+			times = append(times, s.EndedAt())
 		}
-		for _, p := range s.peers {
-			if p.outlastsDisks() {
-				times = append(times, p.since)
+		for p := range s.Tombstones() {
+			if p.OutlastsDisks() {
+				times = append(times, p.Since)
 			}
 		}
 	}

@@ -115,7 +115,7 @@ func (r *Replica) send(st *stream, now time.Time) {
 			}
 			r.ticket++
 			out.inFlight = append(out.inFlight, sentBatch{r.ticket, now, batch.Last})
-			r.world.Send(st.node, Message{Clock: r.clock, Batch: &batch, Confirm: r.ticket})
+			r.world.Send(st.node, Message{Clock: r.clock.Time, Batch: &batch, Confirm: r.ticket})
 		}
 	case !now.Before(out.legacyAt):
 		out.ownedOnly, out.legacyAt = false, now.Add(legacyPeriod)
@@ -135,7 +135,7 @@ func (r *Replica) take(st *stream, records int) (rooms []Update) {
 		switch {
 		case s.position < 0:
 		case !out.ownedOnly || !ownerSends || s.Home.Value == st.node || s.restored && out.partial: // the owner may lack what this disk has
-			rooms, records = append(rooms, s.whole()), records-1-len(s.peers)
+			rooms, records = append(rooms, s.Whole()), records-1-s.Size()
 		case !slices.Contains(out.skipped, s.Home.Value):
 			out.skipped = append(out.skipped, s.Home.Value)
 		}
@@ -158,7 +158,7 @@ func (r *Replica) receiveOnStream(st *stream, m Message) {
 		r.settleAwaited()
 	}
 	if m.Confirm != 0 {
-		r.world.Send(st.node, Message{Clock: r.clock, Confirmed: m.Confirm})
+		r.world.Send(st.node, Message{Clock: r.clock.Time, Confirmed: m.Confirm})
 	}
 	if m.Resync {
 		r.beginCopy(st, false)
@@ -220,7 +220,7 @@ func (r *Replica) tickStreams(now time.Time, rescan bool) {
 		}
 		if !st.in.resyncAt.IsZero() && now.After(st.in.resyncAt) && slices.ContainsFunc(st.in.awaited, unheard) {
 			st.in.resyncAt = time.Time{}
-			r.world.Send(n, Message{Clock: r.clock, Resync: true})
+			r.world.Send(n, Message{Clock: r.clock.Time, Resync: true})
 		}
 		if st.out.partial && !r.conditions.Starting && heard[n].Starting { // it waits for a node that has all rooms
 			r.beginCopy(st, st.out.ownedOnly)

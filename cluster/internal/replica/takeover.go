@@ -32,7 +32,7 @@ func (r *Replica) considerTakeover(s *state, now time.Time, sinceClaim time.Dura
 	}
 	home := s.Home.Value
 	// A node without any heartbeats is more likely cut off itself. It must not take all the rooms.
-	if !r.Lost(home) || len(s.seated) == 0 && (!s.visible() || len(r.world.Heard()) == 0 && !r.world.Dead(home) && !r.resumesAlone(s, now)) {
+	if !r.Lost(home) || len(s.seated) == 0 && (!s.Visible() || len(r.world.Heard()) == 0 && !r.world.Dead(home) && !r.resumesAlone(s, now)) {
 		s.orphaned = time.Time{}
 		return
 	}
@@ -56,7 +56,7 @@ const OutageLimit = 15 * time.Second
 // resumesAlone reports whether a room's components have waited long enough for their owner after a
 // restart of all nodes. Unlike a call, they have no client whose request would cause a Demand.
 func (r *Replica) resumesAlone(s *state, now time.Time) bool {
-	if s.restoredAt.IsZero() || s.Home.At.Time >= r.Since() || len(s.running().List) == 0 {
+	if s.restoredAt.IsZero() || s.Home.At.Time >= r.Since() || len(s.Running().List) == 0 {
 		return false
 	}
 	due := s.restoredAt.Add(OutageLimit)
@@ -121,15 +121,15 @@ const reclaimPeriod = 5 * time.Second
 // reclaim rewrites an update that would move a room away from its running components, which happens
 // when a network partition ends. It reports whether this node stays the owner.
 func (r *Replica) reclaim(s *state, u *Update) bool {
-	own, rival := s.running(), u.Components.Value
-	if !s.visible() || s.Home.Value != r.self || own.Node != r.self || r.conditions.Evacuated || u.over(s.Life.At) {
+	own, rival := s.Running(), u.Components.Value
+	if !s.Visible() || s.Home.Value != r.self || own.Node != r.self || r.conditions.Evacuated || u.Over(s.Life.At) {
 		return false
 	}
 	edits, contested := own.Edited.Compare(rival.Edited), rival.Node != r.self && rival.Node != ""
 	switch now := r.world.Now(); {
 	case u.Home.Value == r.self || u.Home.At.Compare(s.Home.At) <= 0:
 		// The room stays, but a later record of the previous owner must not undo a request.
-		if edits <= 0 || !contested || u.Components.At.Compare(s.components.At) <= 0 {
+		if edits <= 0 || !contested || u.Components.At.Compare(s.ComponentsAt()) <= 0 {
 			return false
 		}
 	case len(own.List) > 0 && (!contested || edits >= 0 && r.world.Ended(rival.Node)): // they run nowhere else
@@ -146,9 +146,9 @@ func (r *Replica) reclaim(s *state, u *Update) bool {
 
 // hasMorePeers compares this node with the owner that an update names.
 func (r *Replica) hasMorePeers(s *state, u *Update) bool {
-	lead := s.seats()[r.self]
+	lead := s.Seats()[r.self]
 	for _, p := range u.Peers {
-		if p.connected() && p.Presence.Seat == u.Home.Value {
+		if p.Connected() && p.Presence.Seat == u.Home.Value {
 			lead--
 		}
 	}

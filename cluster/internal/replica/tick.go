@@ -1,9 +1,10 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/roomattr"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -64,8 +65,8 @@ func (r *Replica) visit(s *state, now time.Time, sinceClaim time.Duration) {
 		r.repeatReports(s)
 	}
 	// A room with components stays until the caller hands it over, which it does between two requests.
-	leaves := r.conditions.Evacuated || r.conditions.Draining && len(s.running().List) == 0
-	if s.visible() && s.Home.Value == r.self && (!leaves || !r.handOver(s)) {
+	leaves := r.conditions.Evacuated || r.conditions.Draining && len(s.Running().List) == 0
+	if s.Visible() && s.Home.Value == r.self && (!leaves || !r.handOver(s)) {
 		r.runTimers(s, now)
 	}
 	r.forget(s, now)
@@ -73,34 +74,21 @@ func (r *Replica) visit(s *state, now time.Time, sinceClaim time.Duration) {
 
 // runTimers disconnects the peers of dead media nodes, and removes peers and rooms whose time is up.
 func (r *Replica) runTimers(s *state, now time.Time) {
-	cfg, peerless := s.config(), true
-	due := func(since time.Time, seconds *int) bool {
-		if seconds == nil || s.doubted != "" {
-			return false
+	for _, p := range slices.Clone(s.Peers()) {
+		if p.Connected() && r.Lost(p.Presence.Seat) {
+			r.giveUp(s, p, now)
+		} else {
+			p.Watch.Awaited = Stamp{}
 		}
-		left := float64(*seconds) - now.Sub(since).Seconds()
-		if left > 0 {
-			r.wake(s, now.Add(time.Millisecond+time.Duration(min(left, rescanPeriod.Seconds())*float64(time.Second))))
+	}
+	if s.doubted != "" {
+		return
+	}
+	r.change(s, func(e *roomrecord.Edit) {
+		if e.Tick() {
+			e.Purge()
 		}
-		return left <= 0
-	}
-	for _, state := range s.sorted() {
-		r.noteOccupation(s, &state.Peer)
-		switch p := state.Peer; {
-		case p.connected() && r.Lost(p.Presence.Seat):
-			r.giveUp(s, state, now)
-		case p.connected():
-			state.awaited = Stamp{}
-		case p.visible() && due(state.since, room.AwayLimit(cfg, p.Invited)):
-			r.expire(s, p)
-		}
-		peerless = peerless && (!state.connected() || s.auxiliary(&state.Peer))
-	}
-	if peerless && due(s.touched, roomattr.PeerlessTimeout(s.attributes.values, cfg.PeerlessPurgeTimeout)) {
-		h := s.Header
-		h.Purged = write(r, true)
-		r.commit(h)
-	}
+	})
 }
 
 // heartbeatLag is how much earlier a record may arrive than the heartbeat which reports that its
@@ -108,15 +96,15 @@ func (r *Replica) runTimers(s *state, now time.Time) {
 const heartbeatLag = 2 * time.Second
 
 // giveUp disconnects a peer whose media node is dead, unless the peer still has time to reconnect.
-func (r *Replica) giveUp(s *state, state *peerState, now time.Time) {
+func (r *Replica) giveUp(s *state, state *roomrecord.PeerState, now time.Time) {
 	p := state.Peer
 	dead := r.world.Dead(p.Presence.Seat)
-	if !dead || state.awaited != p.Presence.Generation {
-		state.awaited, state.awaitedAt = p.Presence.Generation, now
+	if !dead || state.Watch.Awaited != p.Presence.Generation {
+		state.Watch.Awaited, state.Watch.AwaitedAt = p.Presence.Generation, now
 	}
-	if !dead || now.Sub(state.since) < heartbeatLag && !r.world.Ended(p.Presence.Seat) ||
-		p.Presence.Interrupted && now.Sub(state.interruptedAt) < ReconnectWait ||
-		p.Presence.Resumes && !p.Presence.Interrupted && now.Sub(state.awaitedAt) < ReconnectWait {
+	if !dead || now.Sub(state.Since) < heartbeatLag && !r.world.Ended(p.Presence.Seat) ||
+		p.Presence.Interrupted && now.Sub(state.Watch.InterruptedAt) < ReconnectWait ||
+		p.Presence.Resumes && !p.Presence.Interrupted && now.Sub(state.Watch.AwaitedAt) < ReconnectWait {
 		r.wake(s, now.Add(retryPeriod))
 		return
 	}
@@ -124,7 +112,7 @@ func (r *Replica) giveUp(s *state, state *peerState, now time.Time) {
 }
 
 // disconnectLost ends a connection in place of its media node, which refutes that if it returns.
-func (r *Replica) disconnectLost(s *state, state *peerState, now time.Time) {
+func (r *Replica) disconnectLost(s *state, state *roomrecord.PeerState, now time.Time) {
 	p := state.Peer
 	p.Presence.Connected, p.Presence.Tracks, p.Presence.Reason = false, nil, room.NodeLost
 	p.Presence.Doubts++
@@ -132,6 +120,6 @@ func (r *Replica) disconnectLost(s *state, state *peerState, now time.Time) {
 		p.Presence.Version++
 	}
 	p.DisconnectedAt = now.UnixMilli()
-	state.givenUp = p.Presence.Generation
+	state.Watch.GivenUp = p.Presence.Generation
 	r.commit(s.Header, p)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -15,7 +16,7 @@ import (
 const (
 	// remember is how long every tombstone is kept, and how long a node must have been in sync
 	// before it counts as having them all.
-	remember = time.Minute
+	remember = roomrecord.Remember
 	// contactMargin covers messages that reach a node after it has gone silent, because its
 	// connections last until the distribution's tick timeout.
 	contactMargin = 5 * time.Minute
@@ -39,7 +40,7 @@ func (r *Replica) Tombstones() (retained, discarded int) { return r.retained, r.
 
 // noteContact records that the reachable nodes may hold every record up to now.
 func (r *Replica) noteContact(now time.Time) {
-	r.reach = max(r.reach, max(r.clock, now.UnixMicro())+contactMargin.Microseconds())
+	r.reach = max(r.reach, max(r.clock.Time, now.UnixMicro())+contactMargin.Microseconds())
 	for n := range r.streams {
 		r.contact[n] = max(r.contact[n], r.reach)
 	}
@@ -53,7 +54,7 @@ func (r *Replica) noteContact(now time.Time) {
 // followClock covers a step of the clock, which any node's system time can cause. The connections may
 // end before the next Tick, after they have carried records with the new time.
 func (r *Replica) followClock() {
-	if r.clock > r.reach {
+	if r.clock.Time > r.reach {
 		r.noteContact(r.world.Now())
 		r.horizonAt = time.Time{}
 	}
@@ -92,59 +93,41 @@ func (r *Replica) inherit(contact map[Node]int64) {
 // forget drops the tombstones of a room that no node needs.
 func (r *Replica) forget(s *state, now time.Time) {
 	r.retained, s.retained = r.retained-s.retained, 0
-	expired := func(deleted time.Time, created int64) bool {
-		switch {
-		case now.Sub(deleted) < remember:
-			r.wake(s, deleted.Add(remember))
-			return false
-		case created > r.horizon:
-			return true
-		case r.retained >= MaxRetained:
-			r.discarded++
-			return true
-		}
-		r.retained, s.retained = r.retained+1, s.retained+1
-		return false
-	}
-	needed := s.revocations()
 	peersStay, roomStays := r.keptForDisks(s, now)
-	var forgotten []string
-	for id, p := range s.peers {
-		if !p.visible() && !s.seated[id].Connected && !needed[id] && !peersStay[id] && expired(p.since, p.Added.Time) {
-			delete(s.peers, id)
-			forgotten = append(forgotten, id)
-		}
-	}
-	if len(forgotten) > 0 || s.OnDisks != 0 && s.saved.extent != s.extent(now) {
-		r.save(s, forgotten...)
-	}
-	if !s.visible() && len(s.seated) == 0 && !roomStays && expired(s.touched, s.created()) {
+	r.change(s, func(e *roomrecord.Edit) {
+		e.Forget(func(p *roomrecord.PeerState) bool {
+			return s.seated[p.ID].Connected || peersStay[p.ID] || r.retains(s, p.Added.Time)
+		})
+	})
+	switch due := s.EndedAt().Add(remember); {
+	case s.Visible() || len(s.seated) > 0 || roomStays:
+	case now.Before(due):
+		r.wake(s, due)
+	case !r.retains(s, s.Created()):
 		r.retained -= s.retained
 		r.stored.count -= s.storedTombstones
 		r.remove(s)
-		if s.saved.extent != nothing {
+		if s.Saved() {
 			r.disk.Replace(s.ID, nil)
 		}
 	}
 }
 
-// hasDeleted reports whether the sender of an update has missed a deletion.
-func (s *state) hasDeleted(u Update) bool {
-	if !u.over(u.Life.At) && s.over(u.Life.At) {
-		return true
+// retains reports whether a tombstone is kept for an absent node, and counts it.
+func (r *Replica) retains(s *state, created int64) bool {
+	switch {
+	case created > r.horizon:
+		return false
+	case r.retained >= MaxRetained:
+		r.discarded++
+		return false
 	}
-	missed := func(ours, theirs Register[bool]) bool { return ours.Value && ours.At.Compare(theirs.At) > 0 }
-	if u.Life.At == s.Life.At && missed(s.Purged, u.Purged) {
-		return true
-	}
-	return slices.ContainsFunc(u.Peers, func(theirs Peer) bool {
-		ours := s.peers[theirs.ID]
-		return ours != nil && (ours.Removed.Value != nil && theirs.Removed.Value == nil || missed(ours.Expired, theirs.Expired))
-	})
+	r.retained, s.retained = r.retained+1, s.retained+1
+	return true
 }
 
 // Deleted reports whether a tombstone proves that a room, or its peer, does not exist.
 func (r *Replica) Deleted(id room.ID, peer string) bool {
 	s := r.rooms[id]
-	return s != nil && (!s.visible() || s.peers[peer] != nil && !s.peers[peer].visible())
+	return s != nil && (!s.Visible() || s.Entry(peer) != nil && !s.Entry(peer).Visible())
 }

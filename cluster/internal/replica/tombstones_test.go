@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -77,7 +78,7 @@ func expiringPeer(t *testing.T) *sim {
 func TestConnectedPeerReturnsAfterTheOwnerHasForgottenIt(t *testing.T) {
 	s := expiringPeer(t)
 	s.nodes[1].connect("r", "p")
-	delete(s.nodes[0].rooms["r"].peers, "p")
+	s.nodes[0].rooms["r"].Drop(s.nodes[0].rooms["r"].Entry("p"))
 	s.run(3)
 	if s.checkAgreement(nil); !s.nodes[0].heard["r/p/connected"] {
 		t.Error(s.nodes[0].heard.facts())
@@ -87,10 +88,10 @@ func TestConnectedPeerReturnsAfterTheOwnerHasForgottenIt(t *testing.T) {
 func TestOwnerCorrectsAStaleCopyOfAnExpiredPeer(t *testing.T) {
 	s := expiringPeer(t)
 	other := s.nodes[1]
-	stale := other.message(other.rooms["r"].whole())
+	stale := other.message(other.rooms["r"].Whole())
 	s.flush()
-	delete(other.rooms["r"].peers, "p")
-	other.Receive(NodeOf("returning", 1), stale)
+	other.rooms["r"].Drop(other.rooms["r"].Entry("p"))
+	other.Receive(roomrecord.NodeOf("returning", 1), stale)
 	s.run(1)
 	s.checkAgreement(map[*simNode][]string{other: {"r/p"}})
 }

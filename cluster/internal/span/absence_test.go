@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
@@ -14,7 +14,7 @@ import (
 func TestOnlyAResponseProvesAbsence(t *testing.T) {
 	t.Parallel()
 	const other = "b@host"
-	s := startService(t, replica.NodeOf("a@host", 1), func(string, []byte) error { return nil })
+	s := startService(t, roomrecord.NodeOf("a@host", 1), func(string, []byte) error { return nil })
 	s.mu.Lock()
 	s.started = s.started.Add(-startWait)
 	s.mu.Unlock()

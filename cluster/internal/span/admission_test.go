@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/cluster/internal/placement"
-	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -17,7 +17,7 @@ type loneNode struct {
 }
 
 func startLoneNode(t *testing.T) loneNode {
-	n := loneNode{startService(t, replica.NodeOf("a", 1), func(string, []byte) error { return nil }), t}
+	n := loneNode{startService(t, roomrecord.NodeOf("a", 1), func(string, []byte) error { return nil }), t}
 	markReady(n.Service)
 	_, err := n.Create(t.Context(), room.Config{RoomID: "r"})
 	n.want(err, nil)

@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/membership"
-	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 )
 
 // After a network partition, the first message on the connection may be a request, not a heartbeat.
 func TestRequestAheadOfTheHeartbeatsIsBacklog(t *testing.T) {
-	s := startService(t, replica.NodeOf("a@host", 1), func(string, []byte) error { return nil })
+	s := startService(t, roomrecord.NodeOf("a@host", 1), func(string, []byte) error { return nil })
 	connect(s, "b@host")
 	s.Receive("b@host", 1, []byte(`{"Hello":true,"Beat":{}}`))
 	backlog := func(from string) bool {

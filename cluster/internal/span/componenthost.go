@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -245,7 +246,7 @@ func (h *componentHost) records(ctx context.Context) (list []replica.Component, 
 		record := replica.Component{StoredComponent: stored[i], Properties: c.Properties}
 		record.Config = r.config
 		for _, t := range c.Tracks {
-			record.Tracks = append(record.Tracks, replica.TrackOf(t, ""))
+			record.Tracks = append(record.Tracks, roomrecord.TrackOf(t, ""))
 			r.inherited = slices.DeleteFunc(slices.Clone(r.inherited), func(o replica.Track) bool { return o.Type == t.Type })
 		}
 		record.Tracks = append(record.Tracks, r.inherited...)

@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
@@ -72,7 +73,7 @@ func markReady(s *Service) {
 
 // FuzzReceive: whatever another node says before it dies, this one goes on making and listing rooms.
 func FuzzReceive(f *testing.F) {
-	a, b := replica.NodeOf("a@host", 1), replica.NodeOf("b@host", 1)
+	a, b := roomrecord.NodeOf("a@host", 1), roomrecord.NodeOf("b@host", 1)
 	var said []byte
 	other := startService(f, b, func(_ string, m []byte) error { said = append(said, m...); return nil })
 	markReady(other)

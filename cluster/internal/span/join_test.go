@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
@@ -39,7 +40,7 @@ func TestClientCrossesToTheMediaNode(t *testing.T) {
 
 // The signaling node leaves while a resume waits for the peer's media node.
 func TestEvacuationKeepsAResumeFromOtherMediaNodes(t *testing.T) {
-	self, media := replica.NodeOf("a@host", 1), replica.NodeOf("b@host", 1)
+	self, media := roomrecord.NodeOf("a@host", 1), roomrecord.NodeOf("b@host", 1)
 	var s *Service
 	s = startService(t, self, func(to string, message []byte) error {
 		if strings.Contains(string(message), `"Join":`) {

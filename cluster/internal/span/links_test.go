@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/frames"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 )
 
 // recorder has links, and what they have posted.
@@ -107,7 +108,7 @@ func TestHelloBeginsAStreamAfterALoss(t *testing.T) {
 
 func TestMissingFrameCausesAHello(t *testing.T) {
 	hellos := make(chan struct{}, 8)
-	s := startService(t, replica.NodeOf("a@host", 1), func(_ string, m []byte) error {
+	s := startService(t, roomrecord.NodeOf("a@host", 1), func(_ string, m []byte) error {
 		if e, _ := decode(m); e.Hello {
 			hellos <- struct{}{}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 )
@@ -108,7 +109,7 @@ func (ms *members) rank(of replica.Node) (rank int) {
 	return rank
 }
 
-func runOf(n membership.Node) replica.Node { return replica.NodeOf(n.Node, n.Creation) }
+func runOf(n membership.Node) replica.Node { return roomrecord.NodeOf(n.Node, n.Creation) }
 
 // memberChanged is the subscription to the membership.
 func (s *Service) memberChanged(c membership.Change) {

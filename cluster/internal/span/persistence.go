@@ -65,7 +65,7 @@ func (s *Service) acknowledge(ctx context.Context, id room.ID, result error) err
 // recreate also has the room's components yield to those that the backend adds again.
 func (s *Service) recreate(ctx context.Context, id room.ID, a room.Recreate) error {
 	return s.write(ctx, id, func() error {
-		err := s.replica.Recreate(id, a.Config)
+		err := s.replica.Do(id, a)
 		if err == nil && len(s.replica.Duties(id).Components.List) > 0 {
 			s.partOf(id).components.recreated.Store(true)
 			s.schedule(id)

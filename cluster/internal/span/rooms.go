@@ -218,27 +218,14 @@ func (s *Service) RemovePeer(ctx context.Context, id room.ID, peer, reason strin
 // Moderate implements room.Moderator.
 func (s *Service) Moderate(ctx context.Context, id room.ID, action room.Action) error {
 	switch a := action.(type) {
-	case room.SetPermissions:
-		return s.write(ctx, id, func() error { return s.replica.SetPermissions(id, a) })
-	case room.SetIdentity:
-		return s.write(ctx, id, func() error { return s.replica.SetIdentity(id, a) })
-	case room.Subscribe:
-		return s.write(ctx, id, func() error { return s.replica.Subscribe(id, a) })
-	case room.HostAction:
-		return s.write(ctx, id, func() error { return s.replica.Host(id, a) })
-	case room.SetAttributes:
-		return s.write(ctx, id, func() error { return s.replica.SetAttributes(id, a) })
-	case room.Retain:
-		return s.write(ctx, id, func() error { return s.replica.Retain(id, a) })
 	case room.Recreate:
 		return s.recreate(ctx, id, a)
 	case room.MuteTrack:
-		source := s.opts.Local.MutedSource(id, a.Peer, a.Track) // the owner's media have the tracks of all nodes
-		return s.write(ctx, id, func() error { return s.replica.MuteTrack(id, a, source) })
+		action = s.opts.Local.WithSource(id, a) // the owner's media have the tracks of all nodes
 	case room.SendMessage:
 		return s.sendMessage(ctx, id, a)
 	case room.SendPacket:
 		return s.sendPacket(ctx, id, a)
 	}
-	return room.ErrUnsupported
+	return s.write(ctx, id, func() error { return s.replica.Do(id, action) })
 }

@@ -6,10 +6,11 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
-var nodeB, nodeC = replica.NodeOf("b", 1), replica.NodeOf("c", 1)
+var nodeB, nodeC = roomrecord.NodeOf("b", 1), roomrecord.NodeOf("c", 1)
 
 // beside runs a check under the lock, while the node has heartbeats of b and c. Both can take any peer,
 // until change edits that of b.

@@ -7,6 +7,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/outbox"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -36,21 +37,21 @@ type follower interface {
 
 func translated(hooks Webhooks, n replica.Notification) []room.Webhook {
 	t, ok := hooks.(translator)
-	if !ok || n.To&replica.Listeners == 0 {
+	if !ok || n.To&roomrecord.Listeners == 0 {
 		return nil
 	}
 	in := room.Room{ID: n.Event.Room(), Attributes: n.Attributes}
 	for _, c := range n.Components {
 		in.Components = append(in.Components, room.Component{ID: c.ID, Type: c.Config.Type})
 	}
-	return t.PrepareTranslated(n.Event, in, n.To&replica.Webhook != 0)
+	return t.PrepareTranslated(n.Event, in, n.To&roomrecord.Webhook != 0)
 }
 
 func (s *Service) addWebhook(n replica.Notification) {
 	for _, w := range translated(s.opts.Webhooks, n) {
 		s.outbox.Add(w)
 	}
-	if n.To&replica.Webhook == 0 {
+	if n.To&roomrecord.Webhook == 0 {
 		return
 	}
 	if w, ok := s.opts.Webhooks.Prepare(n.Webhook, n.Event); ok && w.URL != "" {

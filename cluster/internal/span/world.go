@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -52,10 +53,10 @@ func (w world) Broadcast(m replica.Message) {
 }
 
 func (w world) Notify(n replica.Notification) {
-	if n.To&replica.Metrics != 0 {
+	if n.To&roomrecord.Metrics != 0 {
 		w.count(n.Event)
 	}
-	if n.To&replica.Webhook != 0 { // this node has made the change
+	if n.To&roomrecord.Webhook != 0 { // this node has made the change
 		w.logEvent(n.Event)
 		w.closer().Precede(n.Event, time.UnixMicro(w.replica.Since()))
 	}

@@ -1,4 +1,4 @@
-package replica
+package roomrecord
 
 import (
 	"bytes"
@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fjord-media/fjord/room"
+	room "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // Audience is a set of those who hear of events.
@@ -47,41 +47,33 @@ func audience(authored, home bool) Audience {
 	return to
 }
 
-// Announce notifies of an event that changes no record; false when the room is not known.
-func (r *Replica) Announce(e room.Event, authored bool) bool {
-	s := r.rooms[e.Room()]
-	if s != nil {
-		r.notifier(s, audience(authored, authored))(e)
-	}
-	return s != nil
-}
-
-func (r *Replica) notifier(s *state, to Audience) func(room.Event) {
-	return func(e room.Event) {
-		r.world.Notify(Notification{Event: e, To: to, Webhook: s.webhook(), Home: s.Home.Value, Attributes: s.attributes.values, Components: s.running().List})
+func (e *Edit) notifier(to Audience) func(room.Event) {
+	return func(event room.Event) {
+		n := Notification{Event: event, To: to, Webhook: e.webhook(), Home: e.Home.Value, Attributes: e.attributes.values, Components: e.Running().List}
+		e.Effects.Notifications = append(e.Effects.Notifications, n)
 	}
 }
 
-func (s *state) webhook() string { return s.config().Webhook() }
+func (s *Record) webhook() string { return s.Config().Webhook() }
 
 // The events below come in the order in which package room dispatches them.
 
-func (s *state) tellStart(tell func(room.Event)) {
+func (s *Record) tellStart(tell func(room.Event)) {
 	tell(room.RoomCreated{ID: s.ID, WebhookURL: s.webhook()})
-	for _, p := range s.sorted() {
+	for _, p := range s.index.present {
 		tellPeer(tell, s.ID, Peer{}, p.Peer)
 	}
-	tellComponents(tell, s.ID, Components{}, s.running())
+	tellComponents(tell, s.ID, Components{}, s.Running())
 }
 
-func (s *state) tellEnd(tell func(room.Event), crashed bool) {
+func (s *Record) tellEnd(tell func(room.Event), crashed bool) {
 	reason := room.RoomEnded
 	if crashed {
 		reason = room.NodeLost
 	}
-	tellComponents(tell, s.ID, s.running(), Components{})
+	tellComponents(tell, s.ID, s.Running(), Components{})
 	for _, p := range s.sorted() {
-		if p.visible() {
+		if p.Visible() {
 			tellTracks(tell, s.ID, room.Endpoint{Peer: p.ID}, p.Presence.Tracks, nil)
 			deleted := room.PeerDeleted{ID: s.ID, Peer: p.ID, Identity: p.identity(), Revoked: p.Tokens.Changed}
 			if p.Presence.Connected {
@@ -100,12 +92,12 @@ func (s *state) tellEnd(tell func(room.Event), crashed bool) {
 func tellPeer(tell func(room.Event), id room.ID, before, after Peer) {
 	identity := after.identity()
 	switch {
-	case !after.visible():
-		if before.visible() {
+	case !after.Visible():
+		if before.Visible() {
 			tellRemoval(tell, id, before, after.Removed.Value, after.revoked())
 		}
 		return
-	case !before.visible():
+	case !before.Visible():
 		tell(room.PeerAdded{ID: id, Peer: after.ID, Identity: identity})
 		before = Peer{Permissions: after.Permissions, Identity: after.Identity}
 	}
@@ -179,4 +171,9 @@ func tellComponents(tell func(room.Event), id room.ID, before, after Components)
 	for _, c := range after.List {
 		tellTracks(tell, id, room.Endpoint{Component: c.ID}, tracks[c.ID], c.Tracks)
 	}
+}
+
+// Announce notifies of an event that changes no record.
+func (e *Edit) Announce(event room.Event, authored bool) {
+	e.notifier(audience(authored, authored))(event)
 }

@@ -1,4 +1,4 @@
-package replica
+package roomrecord
 
 import (
 	"encoding/json"
@@ -26,7 +26,7 @@ func TestOptionsSurviveAnOlderNode(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := order[0]
-		if p.merge(second); !reflect.DeepEqual(p.Config(), want) {
+		if p.Merge(second); !reflect.DeepEqual(p.Config(), want) {
 			t.Errorf("%+v", p.Config())
 		}
 	}

@@ -1,11 +1,11 @@
-package replica
+package roomrecord
 
 import (
 	"cmp"
 	"maps"
 	"slices"
 
-	"github.com/fjord-media/fjord/room"
+	room "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // maxSettings bounds the mutes of a peer, and its subscriptions. The oldest are dropped.
@@ -83,9 +83,9 @@ func grantsOf(p Register[room.Permissions]) (s Settings) {
 	return s
 }
 
-// expand derives the switches of a record that has only summaries: one of a new peer, or one that a
+// Expand derives the switches of a record that has only summaries: one of a new peer, or one that a
 // node of release 1528153 has written or passed on.
-func (p *Peer) expand() {
+func (p *Peer) Expand() {
 	if p.Grants.empty() {
 		p.Grants = grantsOf(p.Permissions)
 		p.Grants.Floor = p.Permissions.At

@@ -1,8 +1,8 @@
-package replica
+package roomrecord
 
 import (
 	"github.com/fjord-media/fjord/internal/admit"
-	"github.com/fjord-media/fjord/room"
+	room "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // hiddenMark is an entry of a hidden viewer's Muted, which names no track. Nodes of release 1528153

@@ -1,4 +1,4 @@
-package replica
+package roomrecord
 
 import (
 	"cmp"
@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/roomattr"
-	"github.com/fjord-media/fjord/room"
+	room "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // maxDeletedAttributes bounds the tombstones among a room's attributes. The oldest are dropped.
@@ -37,7 +37,7 @@ func (a *attributes) merge(h *Header, in map[string]Attribute) (fresh map[string
 	merged := attributes{records: map[string]Attribute{}}
 	for _, records := range []map[string]Attribute{a.records, in} {
 		for name, v := range records {
-			if !h.over(v.Life) && v.compare(merged.records[name]) > 0 {
+			if !h.Over(v.Life) && v.compare(merged.records[name]) > 0 {
 				merged.records[name] = v
 			}
 		}
@@ -54,7 +54,7 @@ func (a *attributes) merge(h *Header, in map[string]Attribute) (fresh map[string
 		delete(merged.records, name)
 	}
 	fresh = maps.Clone(in)
-	maps.DeleteFunc(fresh, func(name string, v Attribute) bool { return h.over(v.Life) || merged.records[name] == a.records[name] })
+	maps.DeleteFunc(fresh, func(name string, v Attribute) bool { return h.Over(v.Life) || merged.records[name] == a.records[name] })
 	if *a = (attributes{}); len(merged.records) > 0 {
 		a.records, a.values = merged.records, roomattr.Apply(nil, values)
 	}
@@ -70,11 +70,11 @@ func (a *attributes) stored() []byte {
 }
 
 // withAttributes is an update that writes changes in the header's life.
-func (r *Replica) withAttributes(h Header, changes map[string]string) Update {
+func (e *Edit) withAttributes(h Header, changes map[string]string) Update {
 	u := Update{Header: h}
 	if len(changes) > 0 {
 		u.Attributes = map[string]Attribute{}
-		at := r.Stamp()
+		at := e.Stamp()
 		for name, value := range changes {
 			u.Attributes[name] = Attribute{Life: h.Life.At, At: at, Value: value}
 		}
@@ -82,28 +82,38 @@ func (r *Replica) withAttributes(h Header, changes map[string]string) Update {
 	return u
 }
 
-// SetAttributes changes some attributes of a room.
-func (r *Replica) SetAttributes(id room.ID, a room.SetAttributes) error {
-	s, err := r.find(id)
+// setAttributes changes some attributes of a room.
+func (e *Edit) setAttributes(a room.SetAttributes) error {
+	err := a.Check(e.attributes.values)
 	if err == nil {
-		err = a.Check(s.attributes.values)
-	}
-	if err == nil {
-		r.apply(r.self, r.withAttributes(s.Header, a.Changes))
+		e.Commit(e.withAttributes(e.Header, a.Changes))
 	}
 	return err
 }
 
-func (s *state) auxiliary(p *Peer) bool {
+// Auxiliary reports whether a peer neither keeps the room alive nor takes a place.
+func (s *Record) Auxiliary(p *Peer) bool {
 	return roomattr.IsAuxiliary(s.attributes.values, p.Identity.Value)
 }
 
-// dismisses reports whether a purge ends a peer's connection. That of any other peer takes the purge back.
-func (s *state) dismisses(p *Peer) bool { return s.Purged.Value && s.auxiliary(p) }
+// Dismisses reports whether a purge ends a peer's connection. That of any other peer takes the purge back.
+func (s *Record) Dismisses(p *Peer) bool { return s.Purged.Value && s.Auxiliary(p) }
 
 // noteOccupation also counts a peer that has come and gone since the last visit.
-func (r *Replica) noteOccupation(s *state, p *Peer) {
-	if changes := roomattr.OnConnect(s.attributes.values, p.Identity.Value); changes != nil && p.Presence.Generation != (Stamp{}) {
-		r.apply(r.self, r.withAttributes(s.Header, changes))
+func (e *Edit) noteOccupation(p *Peer) {
+	if changes := roomattr.OnConnect(e.attributes.values, p.Identity.Value); changes != nil && p.Presence.Generation != (Stamp{}) {
+		e.Commit(e.withAttributes(e.Header, changes))
 	}
+}
+
+// mergeAttributes returns what was new.
+func (s *Record) mergeAttributes(in map[string]Attribute) map[string]Attribute {
+	auxiliary := s.attributes.values[roomattr.Auxiliary]
+	fresh := s.attributes.merge(&s.Header, in)
+	if auxiliary != s.attributes.values[roomattr.Auxiliary] {
+		for _, p := range s.peers {
+			s.reindex(p)
+		}
+	}
+	return fresh
 }

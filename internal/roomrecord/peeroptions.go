@@ -1,9 +1,9 @@
-package replica
+package roomrecord
 
 import (
 	"encoding/json"
 
-	"github.com/fjord-media/fjord/room"
+	room "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // PeerOptions are set when a peer is added, and never change.
@@ -51,16 +51,16 @@ func (p *Peer) subscriptions() *room.Subscriptions {
 	return room.SubscriptionsOf(p.Subscriptions.enabled())
 }
 
-// Subscribe changes the subscriptions of a peer whose subscribeMode is manual.
-func (r *Replica) Subscribe(id room.ID, a room.Subscribe) error {
-	return r.changePeer(id, a.Peer, func(p *Peer) error {
-		changes, err := a.Changes(r.rooms[id].snapshot(), len(p.Subscriptions.Values))
+// subscribe changes the subscriptions of a peer whose subscribeMode is manual.
+func (e *Edit) subscribe(a room.Subscribe) error {
+	return e.ChangePeer(a.Peer, func(p *Peer) error {
+		changes, err := a.Changes(e.Snapshot(), len(p.Subscriptions.Values))
 		if err != nil {
 			return err
 		}
 		added := Settings{Values: map[string]Register[bool]{}}
 		for _, c := range changes {
-			added.Values[c.Key] = write(r, c.Set)
+			added.Values[c.Key] = write(e, c.Set)
 		}
 		p.Subscriptions.merge(added, true)
 		return nil

@@ -1,0 +1,120 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/room"
+)
+
+// edit begins a change of a room.
+func (r *Replica) edit(s *state) *roomrecord.Edit {
+	return &roomrecord.Edit{Record: &s.Record, Caller: roomrecord.Caller{Clock: &r.clock, Now: r.world.Now()}}
+}
+
+// change runs a rule of this node, and carries out its effects.
+func (r *Replica) change(s *state, rule func(*roomrecord.Edit)) {
+	e, before := r.edit(s), s.Header
+	rule(e)
+	r.commits += len(e.Effects.Updates)
+	r.publish(s, e, origin{node: r.self, before: before})
+}
+
+// commit makes a change of our own.
+func (r *Replica) commit(h Header, peers ...Peer) {
+	r.change(r.stateOf(h.ID), func(e *roomrecord.Edit) { e.Commit(Update{Header: h, Peers: peers}) })
+}
+
+// apply merges the records of another node.
+func (r *Replica) apply(from Node, u Update) {
+	s := r.stateOf(u.ID)
+	for i := range u.Peers {
+		u.Peers[i].Expand()
+	}
+	refuted, outdated := r.refute(s, &u), s.HasDeleted(u)
+	refuted = r.reclaim(s, &u) || refuted
+	e, before := r.edit(s), s.Header
+	if e.Merge(u); outdated {
+		r.world.Send(from, r.message(s.Whole()))
+	}
+	r.publish(s, e, origin{node: from, before: before, refuted: refuted})
+}
+
+// origin is where a change of a room has come from.
+type origin struct {
+	node    Node
+	before  Header
+	refuted bool // this node has corrected the change
+}
+
+// publish carries out the effects of an edit, and passes on what is new.
+//
+// Invariant: a record that a node has reaches the home, and from there everybody, even if the
+// node that wrote it dies halfway through its broadcast.
+func (r *Replica) publish(s *state, e *roomrecord.Edit, from origin) {
+	r.followClock()
+	r.notify(e)
+	if r.disk != nil {
+		e.Save(r.disk)
+	}
+	if !e.Effects.Wake.IsZero() {
+		r.wake(s, e.Effects.Wake)
+	}
+	news := e.Effects.Updates
+	if len(news) == 0 {
+		return
+	}
+	authored := from.node == r.self
+	home, moved := s.Home.Value, from.before.Home.Value != "" && from.before.Home != s.Home
+	if moved {
+		if !s.orphaned.IsZero() {
+			r.claimedAt = r.world.Now()
+		}
+		news, s.orphaned = []Update{s.Whole()}, time.Time{}
+		r.noteDistantClaim(s)
+	}
+	for _, u := range news {
+		if authored || home == r.self || from.refuted {
+			if r.unprobed.IsZero() {
+				r.unprobed = r.world.Now()
+			}
+			r.world.Broadcast(r.message(u))
+		} else {
+			r.forward(from.node, u, from.node != home || moved)
+		}
+	}
+	r.reportMove(s, from.before, authored)
+	r.wake(s, time.Time{})
+	r.world.Changed(s.ID)
+	if moved {
+		r.repeatReports(s)
+	}
+}
+
+func (r *Replica) notify(e *roomrecord.Edit) {
+	for _, n := range e.Effects.Notifications {
+		r.world.Notify(n)
+	}
+}
+
+// Announce notifies of an event that changes no record; false when the room is not known.
+func (r *Replica) Announce(e room.Event, authored bool) bool {
+	s := r.rooms[e.Room()]
+	if s != nil {
+		r.change(s, func(edit *roomrecord.Edit) { edit.Announce(e, authored) })
+	}
+	return s != nil
+}
+
+// reportMove keeps nodes without a replica from reporting a room as crashed when its former owner
+// exits. They accept a room's end only from its owner.
+func (r *Replica) reportMove(s *state, before Header, authored bool) {
+	was, is := before.Home.Value, s.Home.Value
+	switch {
+	case !before.Visible():
+	case s.Visible() && was != is && (was == r.self || is == r.self):
+		r.world.Moved(s.ID, is)
+	case !s.Visible() && authored && is != r.self:
+		r.world.Moved(s.ID, r.self)
+	}
+}

@@ -1,0 +1,61 @@
+package roomrecord
+
+import room "github.com/fjord-media/fjord/internal/roomtype"
+
+// Import makes a spanning room of one that this node has stored in another routing mode. It belongs to a
+// run that has ended, so that the room gets an owner and its components start.
+func (e *Edit) Import(stored *room.StoredRoom, former Node) {
+	life := Stamp{stored.Life, former}
+	e.Clock.Witness(life.Time)
+	h := Header{ID: stored.Config.RoomID, Life: Register[room.Config]{life, stored.Config}, Home: Register[Node]{life, former}}
+	h.retain(max(0, stored.InvitedUntil.UnixMilli()))
+	if stored.Config.Persistent {
+		h.retain(forever)
+	}
+	var peers []storedPeer
+	for i := range stored.Peers {
+		peers = append(peers, e.importPeer(&stored.Peers[i], life))
+		if stored.Peers[i].Keyed {
+			h.OnDisks = forever
+		}
+	}
+	for id, at := range stored.Removals.Peers {
+		removed := Register[*Removal]{Stamp{at.UnixMicro(), former}, &Removal{}}
+		peers = append(peers, storedPeer{Peer: Peer{ID: id, Life: life, Added: life, Removed: removed}})
+	}
+	for subject, until := range stored.Removals.Identities {
+		peers = append(peers, storedPeer{Peer: Peer{
+			ID: "as " + subject, Life: life, Added: life, Tokens: room.TokenTimes{Changed: until},
+			Identity: Register[room.Identity]{life, room.Identity{Subject: subject}}, Expired: Register[bool]{life, true},
+		}})
+	}
+	u := e.withAttributes(h, stored.Attributes)
+	u.Meeting = Meeting{Life: life, State: stored.Meeting}
+	if len(stored.Components) > 0 {
+		u.Components = write(e, Components{Life: life, Node: former, Continues: true})
+	}
+	for _, c := range stored.Components {
+		u.Components.Value.List = append(u.Components.Value.List, Component{StoredComponent: c})
+	}
+	e.Restore(&Stored{Update: u, peers: peers})
+}
+
+func (e *Edit) importPeer(stored *room.StoredPeer, life Stamp) storedPeer {
+	p := e.newPeer(life, stored.ID, stored.Config())
+	p.Signed = stored.Signed
+	p.Keyed = stored.Keyed
+	p.Tokens = stored.Tokens
+	p.Session = write(e, stored.Session)
+	p.DisconnectedAt = max(0, stored.LostAt.UnixMilli())
+	enable := func(names []string) Settings {
+		s := Settings{Values: map[string]Register[bool]{}}
+		for _, name := range names {
+			s.Values[name] = write(e, true)
+		}
+		return s
+	}
+	p.Mutes.merge(enable(stored.Muted), true)
+	p.Subscriptions.merge(enable(stored.Subscribed), true)
+	p.summarize()
+	return storedPeer{Peer: p, Connected: stored.AwaySince.IsZero()}
+}

@@ -1,0 +1,103 @@
+package roomrecord
+
+import (
+	"cmp"
+	"slices"
+)
+
+// index keeps the peers in order and counts them, so that the cost of a request does not depend on the
+// size of its room. Its lists begin with the oldest peer.
+type index struct {
+	present  peerList
+	away     peerList // present, and not connected
+	yielding peerList // away, and added by an invitation or a join token
+	gone     map[*PeerState]struct{}
+	subjects map[string][]*PeerState // with the tombstones
+
+	placed       int // present, and not auxiliary
+	occupants    int // placed, and connected
+	participants int // present, and not hidden
+	keyed        int // present, with a stream key
+}
+
+// class is what the index has of a peer. The zero value is a peer that it lacks.
+type class struct {
+	present, away, yielding, gone        bool
+	placed, occupant, participant, keyed bool
+	subject                              string
+}
+
+func (s *Record) classify(p *PeerState) class {
+	c := class{present: p.Visible(), gone: !p.Visible(), subject: p.Identity.Value.Subject}
+	if c.present {
+		c.away, c.placed, c.participant, c.keyed = !p.Connected(), !s.Auxiliary(&p.Peer), !p.identity().Hidden, p.Keyed
+		c.yielding, c.occupant = c.away && (p.Invited || p.Signed), c.placed && !c.away
+	}
+	return c
+}
+
+// reindex follows every change of a peer.
+func (s *Record) reindex(p *PeerState) { s.index.move(p, s.classify(p)) }
+
+func (s *Record) put(p *PeerState) {
+	if s.peers == nil {
+		s.peers = map[string]*PeerState{}
+		s.index.gone, s.index.subjects = map[*PeerState]struct{}{}, map[string][]*PeerState{}
+	}
+	s.peers[p.ID] = p
+}
+
+// Drop forgets a peer or its tombstone.
+func (s *Record) Drop(p *PeerState) {
+	s.index.move(p, class{})
+	delete(s.peers, p.ID)
+}
+
+func (x *index) move(p *PeerState, to class) {
+	from := p.class
+	p.class = to
+	x.present.update(p, from.present, to.present)
+	x.away.update(p, from.away, to.away)
+	x.yielding.update(p, from.yielding, to.yielding)
+	x.placed += change(from.placed, to.placed)
+	x.occupants += change(from.occupant, to.occupant)
+	x.participants += change(from.participant, to.participant)
+	x.keyed += change(from.keyed, to.keyed)
+	if delete(x.gone, p); to.gone {
+		x.gone[p] = struct{}{}
+	}
+	if from.subject == to.subject {
+		return
+	}
+	if x.subjects[from.subject] = slices.DeleteFunc(x.subjects[from.subject], func(o *PeerState) bool { return o == p }); len(x.subjects[from.subject]) == 0 {
+		delete(x.subjects, from.subject)
+	}
+	if to.subject != "" {
+		x.subjects[to.subject] = append(x.subjects[to.subject], p)
+	}
+}
+
+func change(was, is bool) int {
+	switch {
+	case is && !was:
+		return 1
+	case was && !is:
+		return -1
+	}
+	return 0
+}
+
+type peerList []*PeerState
+
+func byAge(a, b *PeerState) int { return cmp.Or(a.Added.Compare(b.Added), cmp.Compare(a.ID, b.ID)) }
+
+func (l *peerList) update(p *PeerState, was, is bool) {
+	if was == is {
+		return
+	}
+	if i, _ := slices.BinarySearchFunc(*l, p, byAge); is {
+		*l = slices.Insert(*l, i, p)
+	} else {
+		*l = slices.Delete(*l, i, i+1)
+	}
+}

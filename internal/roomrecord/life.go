@@ -1,0 +1,19 @@
+package roomrecord
+
+import "slices"
+
+// Continues compares with known lives only. A life that is merely later than Deleted proves
+// nothing, because nodes forget deletions.
+func (s *Record) Continues(life int64) bool {
+	return life == 0 || life == s.Life.At.Time || slices.ContainsFunc(s.absorbed, func(at Stamp) bool { return at.Time == life })
+}
+
+// absorb records the lives that a merge has replaced without ending them.
+func (s *Record) absorb(lives ...Stamp) {
+	for _, life := range lives {
+		if life != s.Life.At && !s.Over(life) && !slices.Contains(s.absorbed, life) {
+			s.absorbed = append(s.absorbed, life)
+		}
+	}
+	s.absorbed = slices.DeleteFunc(s.absorbed, s.Over)
+}

@@ -1,0 +1,98 @@
+package roomrecord
+
+import (
+	"slices"
+
+	"github.com/fjord-media/fjord/internal/admit"
+	room "github.com/fjord-media/fjord/internal/roomtype"
+)
+
+// Meeting is a room's admit.Meeting, or a change of it. Releases up to 915440e2 ignore it.
+type Meeting struct {
+	Life  Stamp // it ends with this life
+	State admit.Meeting
+}
+
+// mergeMeeting follows the merge of the header, and returns what was new.
+func (s *Record) mergeMeeting(in Meeting, now int64) (fresh Meeting) {
+	if s.Over(s.meeting.Life) {
+		s.meeting = Meeting{}
+	}
+	if s.Over(in.Life) {
+		return fresh
+	}
+	if in.Life.Compare(s.meeting.Life) > 0 {
+		s.meeting.Life = in.Life
+	}
+	if s.meeting.State, fresh.State = s.meeting.State.Merge(in.State, now); !fresh.State.IsZero() {
+		fresh.Life, s.encodedMeeting = s.meeting.Life, nil
+	}
+	return fresh
+}
+
+// storedMeeting is nil if the disk needs none.
+func (s *Record) storedMeeting() []byte {
+	if s.saved.extent != everything || s.meeting.State.IsZero() {
+		return nil
+	}
+	if s.encodedMeeting == nil {
+		s.encodedMeeting = encode(s.meeting)
+	}
+	return s.encodedMeeting
+}
+
+// commitMeeting is commit with a change of the meeting, so that no node has one without the other.
+func (e *Edit) commitMeeting(change admit.Meeting, peers ...Peer) {
+	u := Update{Header: e.Header, Peers: peers}
+	if !change.IsZero() {
+		u.Meeting = Meeting{Life: e.Life.At, State: change}
+	}
+	e.Commit(u)
+}
+
+// Marked reports whether the peer has one of the marks of package admit.
+func (p *Peer) Marked(mark string) bool { return slices.Contains(p.Muted.Value, mark) }
+
+func (e *Edit) mark(p *Peer, mark string, set bool) {
+	p.Mutes.merge(Settings{Values: map[string]Register[bool]{mark: write(e, set)}}, true)
+	p.summarize()
+}
+
+func (s *Record) participants() int { return s.index.participants }
+
+// host carries out a host's command. admit.ErrNoHostTools.
+func (e *Edit) host(a room.HostAction) error {
+	if a.Command.NeedsAllNodes() && e.NoHostTools {
+		return admit.ErrNoHostTools
+	}
+	plan, err := a.Plan(e.Snapshot(), e.Stamp().Time)
+	switch {
+	case err != nil:
+		return err
+	case plan.Remove != "":
+		e.commitMeeting(plan.Change)
+		return e.RemovePeer(plan.Remove, "")
+	case plan.LowerHand != "":
+		return e.ChangePeer(plan.LowerHand, func(p *Peer) error {
+			p.HandLowered = e.Stamp().Time
+			return nil
+		})
+	}
+	peers := make([]Peer, len(plan.Peers))
+	for i, peer := range plan.Peers {
+		peers[i] = e.peers[peer].Peer
+		e.mark(&peers[i], plan.Mark, plan.Set)
+		if peer == plan.Promote {
+			e.promote(&peers[i])
+		}
+	}
+	e.commitMeeting(plan.Change, peers...)
+	return nil
+}
+
+func (e *Edit) promote(p *Peer) {
+	p.Identity = write(e, p.identity())
+	p.Grants.merge(grantsOf(write(e, room.Publishing(true))), false)
+	p.noteRequest(e.Now, room.Publishing(true), p.Identity.Value, false)
+	e.mark(p, hiddenMark, false)
+}

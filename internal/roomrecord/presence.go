@@ -1,0 +1,77 @@
+package roomrecord
+
+import (
+	"slices"
+	"time"
+
+	room "github.com/fjord-media/fjord/internal/roomtype"
+)
+
+// Lost is a media node's next record of a connection that has ended through no fault of its client.
+func (p Presence) Lost() Presence {
+	p.Connected, p.Interrupted, p.Tracks, p.Reason = false, false, nil, room.NodeLost
+	p.Version++
+	return p
+}
+
+// TakeReport writes down what a peer's media node says. Only the owner does that.
+func (e *Edit) TakeReport(peer string, presence Presence) {
+	if e.peers[peer] == nil {
+		return
+	}
+	h, p := e.Header, e.peers[peer].Peer
+	if p.Removed.Value != nil || presence.Compare(p.Presence) < 0 {
+		return
+	}
+	if p.Presence.Connected && !presence.Connected {
+		p.DisconnectedAt = e.Now.UnixMilli()
+	}
+	p.Presence = presence
+	if p.Presence.Crash != nil {
+		p.Removed = write(e, p.Presence.Crash)
+	}
+	if p.Presence.Connected && p.Expired.Value {
+		p.Expired = write(e, false)
+	}
+	if p.Presence.Connected && h.Purged.Value && !e.Auxiliary(&p) {
+		h.Purged = write(e, false)
+	}
+	e.commit(h, p)
+}
+
+// Next is the presence of a new connection, whose generation is the Stamp of when its websocket came.
+// A peer that still counts as connected keeps its tracks.
+func (p Presence) Next(generation Stamp, mediaNode Node, signaling room.Signaling, now time.Time) Presence {
+	since := p.Since
+	if !p.Connected || since == 0 {
+		since = now.UnixMilli()
+	}
+	return Presence{Generation: generation, Seat: mediaNode, Connected: true, Since: since, Signaling: signaling, Metadata: p.Metadata, Tracks: p.Tracks}
+}
+
+// After is the presence after an event of the peer's media. source is the Track.Source of an added track.
+func (p Presence) After(e room.Event, source string) Presence {
+	p.Tracks = slices.Clone(p.Tracks)
+	switch e := e.(type) {
+	case room.PeerDisconnected, room.PeerDeleted:
+		p.Connected, p.Tracks, p.Reason = false, nil, room.ReasonOf(e)
+	case room.PeerCrashed:
+		p.Connected, p.Tracks, p.Crash = false, nil, &Removal{Reason: e.Reason, Crashed: true}
+	case room.PeerMetadataUpdated:
+		p.Metadata = Raw(e.Metadata)
+	case room.TrackAdded:
+		if i := findTrack(p.Tracks, e.Track.ID); i >= 0 { // kept by Next
+			p.Tracks[i] = TrackOf(e.Track, source)
+		} else {
+			p.Tracks = append(p.Tracks, TrackOf(e.Track, source))
+		}
+	case room.TrackRemoved:
+		p.Tracks = slices.DeleteFunc(p.Tracks, func(t Track) bool { return t.ID == e.Track.ID })
+	case room.TrackMetadataUpdated:
+		if i := findTrack(p.Tracks, e.Track.ID); i >= 0 {
+			p.Tracks[i] = TrackOf(e.Track, p.Tracks[i].Source)
+		}
+	}
+	p.Version++
+	return p
+}

@@ -1,0 +1,165 @@
+package roomrecord
+
+import (
+	"cmp"
+
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/roomattr"
+	room "github.com/fjord-media/fjord/internal/roomtype"
+)
+
+// setRegion records the region that a request names, if any.
+func (e *Edit) setRegion(p *Peer, region string) {
+	if region != "" && region != p.Region.Value {
+		p.Region = write(e, region)
+	}
+}
+
+// Create makes a room whose home is this node.
+func (e *Edit) Create(cfg room.Config) error {
+	attributes := roomattr.Decode(cfg.Attributes)
+	cfg.Attributes, cfg.Dialect = "", ""
+	h := Header{ID: cfg.RoomID, Life: write(e, cfg), Home: write(e, e.Clock.Node)}
+	if e.Visible() {
+		return room.ErrExists
+	}
+	h.Deleted.At = e.Life.At // if it was only purged
+	if cfg.Persistent {
+		h.retain(forever)
+	}
+	e.Commit(e.withAttributes(h, attributes))
+	return nil
+}
+
+// Delete ends a room.
+func (e *Edit) Delete(crashed bool) {
+	h := e.Header
+	h.Deleted = Register[bool]{h.Life.At, crashed}
+	e.commit(h)
+}
+
+// AddPeer adds a peer under a new id, unless the room has one with its identity.
+func (e *Edit) AddPeer(peer string, cfg room.PeerConfig) (room.Peer, error) {
+	if !e.Continues(cfg.Life) {
+		return room.Peer{}, room.ErrNotFound
+	}
+	now := e.Now.UnixMicro()
+	if cfg.Entry.Returning && e.meeting.State.Knows(peer, now) {
+		cfg.Step = admit.Connect
+	}
+	if p, known, err := e.readmit(cfg); known {
+		return p, err
+	}
+	decision := e.meeting.State.Enter(cfg.Arrival(peer), e.participants, now)
+	if decision.Err != nil {
+		e.commitMeeting(decision.Change)
+		return room.Peer{}, decision.Err
+	}
+	verdict, away := e.places(cfg, e.Now).Decide(cfg.Step, cfg.Invited, room.MaxInvitedAway)
+	if decision.Deferred {
+		verdict = admit.Defer
+	}
+	switch verdict {
+	case admit.Refuse:
+		return room.Peer{}, room.ErrPeerLimit
+	case admit.Defer:
+		return room.Peer{ID: peer, Type: room.PeerWebRTC, Status: room.Disconnected, Permissions: cfg.Permissions}, nil
+	case admit.Replace:
+		e.expire(away.Peer)
+	case admit.Add:
+	}
+	p := e.newPeer(e.Life.At, peer, cfg)
+	if former := e.peers[cfg.GuestID]; former != nil { // a guest that has lost its place gets its record back
+		p = former.Peer
+		p.Expired = write(e, false)
+	}
+	for _, mark := range decision.Marks {
+		e.mark(&p, mark, true)
+	}
+	e.commitMeeting(decision.Change, p)
+	e.peers[peer].hold(cfg, e.Now)
+	return p.Snapshot(), nil
+}
+
+// newPeer makes the record of a peer.
+func (e *Edit) newPeer(life Stamp, peer string, cfg room.PeerConfig) Peer {
+	p := Peer{ID: peer, Life: life, Added: e.Stamp(), Simulcast: cfg.EnableSimulcast, Invited: cfg.Invited, Signed: cfg.Issued != 0}
+	if cfg.Identity != (room.Identity{}) {
+		p.Identity = Register[room.Identity]{p.Added, cfg.Identity}
+		p.Tokens.Add(cfg, room.Peer{}, e.Now)
+	}
+	p.Permissions.Value, p.Options = cfg.Permissions, optionsOf(cfg)
+	e.setRegion(&p, cfg.Region)
+	if cfg.Metadata != nil {
+		p.Presence.Metadata = Raw(cfg.Metadata)
+	}
+	if cfg.Identity.Hidden {
+		p.Muted.Value = []string{hiddenMark}
+	}
+	p.Expand()
+	return p
+}
+
+func (e *Edit) expire(p Peer) {
+	p.Expired = write(e, true)
+	var change admit.Meeting
+	if !p.Marked(admit.MarkWaiting) {
+		change = e.meeting.State.Remember(admit.VisitorID(p.ID, p.Identity.Value.Subject), e.Now.UnixMicro())
+	}
+	e.commitMeeting(change, p)
+}
+
+// RemovePeer removes a peer for good.
+func (e *Edit) RemovePeer(peer, reason string) error {
+	return e.ChangePeer(peer, func(p *Peer) error {
+		p.Removed = write(e, &Removal{Reason: reason})
+		return nil
+	})
+}
+
+// setPermissions changes those that are set.
+func (e *Edit) setPermissions(a room.SetPermissions) error {
+	return e.ChangePeer(a.Peer, func(p *Peer) error {
+		if err := a.Check(p.identity()); err != nil {
+			return err
+		}
+		p.Grants.merge(grantsOf(Register[room.Permissions]{e.Stamp(), a.Permissions}), false)
+		p.noteRequest(e.Now, a.Permissions, p.Identity.Value, false)
+		return nil
+	})
+}
+
+// muteTrack mutes a track and its replacements, on any media node. The source of the action replaces
+// Track.Source, which media nodes of release 1528153 do not report.
+func (e *Edit) muteTrack(a room.MuteTrack) error {
+	return e.ChangePeer(a.Peer, func(p *Peer) error {
+		i := findTrack(p.Presence.Tracks, a.Track)
+		if i < 0 {
+			return room.ErrTrackNotFound
+		}
+		muted := write(e, a.Muted)
+		change := Settings{Values: map[string]Register[bool]{a.Track: muted}}
+		if source := cmp.Or(p.Presence.Tracks[i].Source, room.SourceOf(a)); source != "" {
+			change.Values[source] = muted
+		}
+		if !a.Muted && p.Presence.Tracks[i].Type == "audio" && p.Marked(admit.MarkMuted) {
+			change.Values[admit.MarkMuted] = muted
+		}
+		p.Mutes.merge(change, true)
+		return nil
+	})
+}
+
+// ChangePeer commits what change does to a copy of a peer, unless it fails. room.ErrPeerNotFound.
+func (e *Edit) ChangePeer(id string, change func(*Peer) error) error {
+	found := e.peers[id]
+	if found == nil || !found.Visible() {
+		return room.ErrPeerNotFound
+	}
+	p := found.Peer
+	err := change(&p)
+	if err == nil {
+		e.commit(e.Header, p)
+	}
+	return err
+}

@@ -1,0 +1,77 @@
+package roomrecord
+
+import (
+	"encoding/json"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/jsonvalue"
+)
+
+// Stored is a room as a disk has it.
+type Stored struct {
+	Update // without the peers
+	Clock  int64
+
+	header  storedHeader
+	peers   []storedPeer
+	records map[string][]byte
+}
+
+// Decode reads the records of a room.
+func Decode(records map[string][]byte) (*Stored, error) {
+	s := &Stored{records: records}
+	err := errors.Join(json.Unmarshal(records[headerRecord], &s.header), json.Unmarshal(records[clockRecord], &s.Clock))
+	s.Header = s.header.Header
+	if records[componentsRecord] != nil {
+		err = errors.Join(err, jsonvalue.Decode(records[componentsRecord], &s.Components))
+	}
+	if records[meetingRecord] != nil {
+		err = errors.Join(err, json.Unmarshal(records[meetingRecord], &s.Meeting))
+	}
+	if records[attributesRecord] != nil {
+		err = errors.Join(err, json.Unmarshal(records[attributesRecord], &s.Attributes))
+	}
+	for name, value := range records {
+		if strings.HasPrefix(name, peerRecord) {
+			var p storedPeer
+			err = errors.Join(err, json.Unmarshal(value, &p))
+			s.peers = append(s.peers, p)
+		}
+	}
+	return s, err
+}
+
+// Restore fills an empty record from a disk.
+func (e *Edit) Restore(stored *Stored) {
+	e.Clock.Witness(stored.Clock)
+	u := stored.Update
+	for _, p := range stored.peers {
+		if p.Options != nil {
+			p.Presence.Metadata = p.Options.Metadata
+		}
+		u.Peers = append(u.Peers, p.Peer)
+	}
+	e.Merge(u)
+	for _, p := range stored.peers {
+		state := e.peers[p.ID]
+		if state != nil && p.Ended != 0 {
+			state.Since = time.UnixMilli(p.Ended)
+		}
+		if state != nil && p.Connected {
+			state.restoredAt = e.Now
+		}
+	}
+	e.absorbed = stored.header.Absorbed
+	if stored.header.Ended != 0 {
+		e.touched = time.UnixMilli(stored.header.Ended)
+	}
+	e.saved = saved{}
+	if stored.records != nil {
+		e.saved = saved{extent: e.extent(e.Now), deleted: e.Deleted.At, digests: map[string]uint64{}}
+	}
+	for name, value := range stored.records {
+		e.saved.has(name, value)
+	}
+}

@@ -1,0 +1,64 @@
+package roomrecord
+
+import (
+	"encoding/json"
+
+	"github.com/fjord-media/fjord/internal/admit"
+	room "github.com/fjord-media/fjord/internal/roomtype"
+)
+
+// Raw is metadata as records keep them.
+func Raw(metadata any) json.RawMessage {
+	text, _ := json.Marshal(metadata) // they came as JSON
+	return text
+}
+
+func value(metadata json.RawMessage) any {
+	if len(metadata) == 0 || string(metadata) == "null" {
+		return nil
+	}
+	return metadata
+}
+
+// TrackOf is a track as records keep it.
+func TrackOf(t room.Track, source string) Track {
+	return Track{ID: t.ID, Type: t.Type, MutedBy: t.MutedBy, Source: source, Metadata: Raw(t.Metadata)}
+}
+
+func (t Track) snapshot() room.Track {
+	return room.Track{ID: t.ID, Type: t.Type, MutedBy: t.MutedBy, Metadata: value(t.Metadata)}
+}
+
+func snapshots(tracks []Track) (list []room.Track) {
+	for _, t := range tracks {
+		list = append(list, t.snapshot())
+	}
+	return list
+}
+
+// Snapshot is the peer as rooms show it.
+func (p *Peer) Snapshot() room.Peer {
+	s := room.Peer{ID: p.ID, Type: room.PeerType(p.Identity.Value), Status: room.Disconnected, Metadata: value(p.Presence.Metadata), Permissions: p.Permissions.Value, Identity: p.identity()}
+	s.Subscriptions = p.subscriptions()
+	s.Waiting = p.Marked(admit.MarkWaiting)
+	if p.Presence.Connected {
+		s.Status, s.Node, s.Tracks = room.Connected, p.Presence.Seat.Name(), snapshots(p.Presence.Tracks)
+		s.Signaling = p.Presence.Signaling
+	}
+	return s
+}
+
+// Snapshot is the room as it is shown.
+func (s *Record) Snapshot() room.Room {
+	r := room.Room{ID: s.ID, Config: s.Config(), Meeting: s.meeting.State, Attributes: s.attributes.values}
+	for _, p := range s.index.present {
+		r.Peers = append(r.Peers, p.Snapshot())
+	}
+	for _, c := range s.Running().List {
+		r.Components = append(r.Components, room.Component{ID: c.ID, Type: c.Config.Type, Properties: c.Properties, Tracks: snapshots(c.Tracks)})
+	}
+	return r
+}
+
+// TrackSnapshots are the tracks as rooms show them.
+func (p Presence) TrackSnapshots() []room.Track { return snapshots(p.Tracks) }
