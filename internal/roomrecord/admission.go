@@ -42,8 +42,15 @@ func (p *Peer) mergeSession(o Peer) bool {
 	return p.Session.merge(o.Session) || later
 }
 
-// CheckTicket is admit.Ticket.Check for this peer.
-func (p *Peer) CheckTicket(t admit.Ticket, now time.Time) error {
+// MayJoin returns why a client cannot connect as this peer. room.ErrPeerType, admit.ErrWaiting,
+// admit.ErrNoSession.
+func (p *Peer) MayJoin(agent bool, t admit.Ticket, now time.Time) error {
+	if agent != p.Identity.Value.Agent {
+		return room.ErrPeerType
+	}
+	if p.Marked(admit.MarkWaiting) {
+		return admit.ErrWaiting
+	}
 	latest := p.Session.Value
 	if p.Session.At == (Stamp{}) { // the session began on a node of an earlier release, and must survive the upgrade
 		latest = t.Session
@@ -65,11 +72,12 @@ func (e *Edit) SetSession(peer string, session admit.Session) {
 }
 
 // TokenTimes returns those of a peer, or for "" those of the whole room.
-func (s *Record) TokenTimes(peer string) (times room.TokenTimes) {
-	for _, p := range s.peers {
-		if peer == "" || p.ID == peer {
-			times.Merge(room.TokenTimes{Issued: p.Tokens.Issued, Ahead: p.Tokens.Ahead})
-		}
+func (s *Record) TokenTimes(peer string) room.TokenTimes {
+	if peer == "" {
+		return s.tokens
 	}
-	return times
+	if p := s.peers[peer]; p != nil && p.Visible() {
+		return p.Tokens
+	}
+	return room.TokenTimes{}
 }

@@ -101,7 +101,7 @@ func (s *Record) Dismisses(p *Peer) bool { return s.Purged.Value && s.Auxiliary(
 
 // noteOccupation also counts a peer that has come and gone since the last visit.
 func (e *Edit) noteOccupation(p *Peer) {
-	if changes := roomattr.OnConnect(e.attributes.values, p.Identity.Value); changes != nil && p.Presence.Generation != (Stamp{}) {
+	if changes := roomattr.OnConnect(e.attributes.values, p.Identity.Value); changes != nil && e.Visible() && p.Presence.Generation != (Stamp{}) {
 		e.Commit(e.withAttributes(e.Header, changes))
 	}
 }

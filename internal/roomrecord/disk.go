@@ -35,6 +35,9 @@ type storedHeader struct {
 	Header
 	Absorbed []Stamp `json:",omitzero"`
 	Ended    int64   `json:",omitzero"` // in Unix milliseconds, of a tombstone
+	// PeerlessSince is in Unix milliseconds. 0: the timeout begins with the next start.
+	PeerlessSince int64           `json:",omitzero"`
+	Tokens        room.TokenTimes `json:",omitzero"`
 }
 
 // storedPeer has no Presence, which no restart of all nodes outlasts and any running node replaces.
@@ -42,6 +45,8 @@ type storedPeer struct {
 	Peer
 	Connected bool  `json:",omitzero"`
 	Ended     int64 `json:",omitzero"`
+	AwaySince int64 `json:",omitzero"` // like PeerlessSince
+	Left      bool  `json:",omitzero"` // its client has ended its session
 }
 
 // extent is how much of a room the disk has.
@@ -80,7 +85,7 @@ func (e *Edit) Save(disk Disk) {
 		if e.saved = next; next.extent == nothing {
 			put(e.ID, nil)
 		}
-	} else if len(peers)+len(e.Effects.Updates) == 0 {
+	} else if len(peers)+len(e.Effects.Updates) == 0 && !e.timersMoved {
 		return
 	}
 	if e.saved.extent == nothing {
@@ -111,9 +116,11 @@ func (v *saved) has(name string, value []byte) bool {
 }
 
 func (s *Record) records(peers []string) map[string][]byte {
-	header := storedHeader{Header: s.Header, Absorbed: s.absorbed}
+	header := storedHeader{Header: s.Header, Absorbed: s.absorbed, Tokens: s.tokens}
 	if !s.Visible() {
 		header.Ended = s.touched.UnixMilli()
+	} else if s.peerlessLimit() != nil && !s.suspended {
+		header.PeerlessSince = s.touched.UnixMilli()
 	}
 	records := map[string][]byte{headerRecord: encode(header), componentsRecord: nil, meetingRecord: s.storedMeeting()}
 	if s.saved.extent == everything && s.components.At != (Stamp{}) {
@@ -133,10 +140,12 @@ func (s *Record) records(peers []string) map[string][]byte {
 }
 
 func (p *PeerState) stored() storedPeer {
-	record := storedPeer{Peer: p.Peer, Connected: p.Connected()}
+	record := storedPeer{Peer: p.Peer, Connected: p.Connected() || p.suspended, Left: p.Presence.Reason == room.Left}
 	record.Presence = Presence{}
 	if !p.Visible() {
 		record.Ended = p.Since.UnixMilli()
+	} else if !record.Connected {
+		record.AwaySince = p.Since.UnixMilli()
 	}
 	return record
 }

@@ -1,6 +1,8 @@
 package roomrecord
 
 import (
+	"fmt"
+	"log/slog"
 	"reflect"
 	"time"
 
@@ -16,6 +18,8 @@ type Caller struct {
 	Since int64
 	// NoHostTools says that a node of the room would not enforce them.
 	NoHostTools bool
+	// MediaStarted says that the room has media with its codec, even if it is not InUse.
+	MediaStarted bool
 }
 
 // Effects are what the caller must do after an Edit, also after one that has returned an error.
@@ -23,7 +27,15 @@ type Effects struct {
 	Updates       []Update // what is new, for the other copies
 	Peers         []string // that have changed, or are forgotten
 	Notifications []Notification
+	Log           []Line
 	Wake          time.Time // of the next Tick; zero: the edit needs none
+}
+
+// Line is for the log.
+type Line struct {
+	Level slog.Level
+	Peer  string // empty: it is about the room
+	Text  string
 }
 
 // Edit changes a Record, and collects the Effects. Its errors are those of package room.
@@ -31,6 +43,8 @@ type Edit struct {
 	*Record
 	Caller
 	Effects Effects
+
+	timersMoved bool // without a change of any register
 }
 
 // Stamp advances the caller's clock.
@@ -50,6 +64,10 @@ func (e *Edit) wake(at time.Time) {
 	if e.Effects.Wake.IsZero() || at.Before(e.Effects.Wake) {
 		e.Effects.Wake = at
 	}
+}
+
+func (e *Edit) log(level slog.Level, peer, format string, args ...any) {
+	e.Effects.Log = append(e.Effects.Log, Line{level, peer, fmt.Sprintf(format, args...)})
 }
 
 // rules has the rule of each type of action. It changes only during initialization.

@@ -21,6 +21,8 @@ type Header struct {
 	OnDisks int64 `json:",omitzero"`
 	// Recreated replaces the options of a life that is older.
 	Recreated Register[room.Config] `json:",omitzero"`
+	// Faulted is the last life that a panic has ended. Releases up to 24202af3 drop it.
+	Faulted Stamp `json:",omitzero"`
 }
 
 // Created is the time of the earliest life that a stale replica may hold.
@@ -36,6 +38,7 @@ func (h *Header) merge(o Header) bool {
 	if first < h.Life.At.Time {
 		h.First = first
 	}
+	h.Faulted = latest(h.Faulted, o.Faulted)
 	retention := h.mergeRetention(o)
 	return purged || life || deleted || home || retention
 }
@@ -53,4 +56,5 @@ type Update struct {
 	Components Register[Components] `json:",omitzero"`
 	Attributes map[string]Attribute `json:",omitempty"`
 	Meeting    Meeting              `json:",omitzero"`
+	Timers     *Timers              `json:",omitzero"`
 }

@@ -31,7 +31,7 @@ func (p *Peer) revoked() int64 {
 	case p.Identity.Value.Subject == "" || p.Visible():
 		return 0
 	case p.Removed.Value != nil && !p.Removed.Value.Crashed && !p.Removed.Value.Superseded:
-		return p.Tokens.Removed(time.UnixMicro(p.Removed.At.Time))
+		return p.Tokens.Removed(time.UnixMilli(cmp.Or(p.Removed.Value.At, p.Removed.At.Time/1000)))
 	}
 	return p.Tokens.Changed
 }
@@ -109,7 +109,7 @@ func (e *Edit) setIdentity(a room.SetIdentity) error {
 		if former := p.Identity.Value.Subject; former != "" && former != identity.Subject { // its tokens would add a second peer
 			e.commit(e.Header, Peer{
 				ID: p.ID + " as " + former, Life: p.Life, Added: e.Stamp(), Tokens: p.Tokens,
-				Identity: write(e, room.Identity{Subject: former}), Removed: write(e, &Removal{}),
+				Identity: write(e, room.Identity{Subject: former}), Removed: write(e, &Removal{At: e.Now.UnixMilli()}),
 			})
 		}
 		p.noteRequest(e.Now, room.Permissions{}, identity, a.Attributes != nil)

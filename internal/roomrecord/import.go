@@ -37,7 +37,7 @@ func (e *Edit) Import(stored *room.StoredRoom, former Node) {
 	for _, c := range stored.Components {
 		u.Components.Value.List = append(u.Components.Value.List, Component{StoredComponent: c})
 	}
-	e.Restore(&Stored{Update: u, peers: peers})
+	e.Restore(&Stored{Update: u, peers: peers, header: storedHeader{PeerlessSince: max(0, stored.PeerlessSince.UnixMilli()), Tokens: stored.Tokens}})
 }
 
 func (e *Edit) importPeer(stored *room.StoredPeer, life Stamp) storedPeer {
@@ -57,5 +57,5 @@ func (e *Edit) importPeer(stored *room.StoredPeer, life Stamp) storedPeer {
 	p.Mutes.merge(enable(stored.Muted), true)
 	p.Subscriptions.merge(enable(stored.Subscribed), true)
 	p.summarize()
-	return storedPeer{Peer: p, Connected: stored.AwaySince.IsZero()}
+	return storedPeer{Peer: p, Connected: stored.AwaySince.IsZero(), AwaySince: max(0, stored.AwaySince.UnixMilli())}
 }

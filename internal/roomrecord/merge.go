@@ -13,21 +13,23 @@ func (e *Edit) merge(u Update, authored bool) {
 	var news Update
 	now, before, after := e.Now, e.Header, e.Header
 	changed := after.merge(u.Header)
-	if changed {
+	goesOn := before.Visible() && after.Visible() && !after.Over(before.Life.At)
+	if changed && !goesOn {
 		e.touched = now
 	}
-	goesOn := before.Visible() && after.Visible() && !after.Over(before.Life.At)
 	wasHome, isHome := before.Home.Value == e.Clock.Node, after.Home.Value == e.Clock.Node
 	switch {
 	case before.Visible() && !goesOn:
-		e.tellEnd(e.notifier(audience(authored || wasHome && u.deletesUnknown(), wasHome)), after.Deleted.Value && after.Over(before.Life.At))
+		e.tellEnd(e.notifier(audience(authored || wasHome && u.deletesUnknown(), wasHome)), after.endOf(before.Life.At))
 	case goesOn && wasHome && !isHome:
-		e.tellEnd(e.notifier(Metrics), false)
+		e.tellEnd(e.notifier(Metrics), room.RoomEnded)
 	case goesOn && !wasHome && isHome:
 		e.tellStart(e.notifier(Metrics))
-		for _, p := range e.peers {
-			p.Since = now // timers start anew
-		}
+		e.resumedAt = now
+	}
+	// The options are new.
+	if goesOn && (before.Life.At != after.Life.At || before.Recreated.At != after.Recreated.At) {
+		e.RestartTimers()
 	}
 
 	components := e.Running()
@@ -64,7 +66,11 @@ func (e *Edit) merge(u Update, authored bool) {
 		retracted := before.Purged.Value && before.Purged.At.Node == e.Clock.Node && before.Life.At == after.Life.At
 		e.tellStart(e.notifier(audience(authored || retracted, isHome)))
 	}
+	if u.Timers != nil && u.Life.At == after.Life.At {
+		e.takeTimers(u.Timers, !goesOn)
+	}
 	if changed {
+		e.planTimers(news.Peers)
 		e.Effects.Updates = append(e.Effects.Updates, news)
 	}
 }
@@ -93,6 +99,7 @@ func (s *Record) mergePeer(in Peer, now time.Time, tell func(room.Event)) bool {
 		}
 	}
 	s.reindex(p)
+	s.tokens.Merge(room.TokenTimes{Issued: p.Tokens.Issued, Ahead: p.Tokens.Ahead})
 	if before.Visible() != p.Visible() || before.Connected() != p.Connected() {
 		if p.Since = now; roomattr.RestartsTimeout(s.attributes.values, p.Identity.Value, !before.Connected() && !p.Visible()) {
 			s.touched = now

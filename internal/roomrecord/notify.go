@@ -3,6 +3,7 @@ package roomrecord
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -34,7 +35,10 @@ type Notification struct {
 	Components []Component
 }
 
-var errLastNode = fmt.Errorf("its last node has stopped (%w)", room.NodeLost)
+var (
+	errLastNode = fmt.Errorf("its last node has stopped (%w)", room.NodeLost)
+	errPanicked = errors.New("its code has panicked")
+)
 
 func audience(authored, home bool) Audience {
 	to := Listeners
@@ -56,8 +60,6 @@ func (e *Edit) notifier(to Audience) func(room.Event) {
 
 func (s *Record) webhook() string { return s.Config().Webhook() }
 
-// The events below come in the order in which package room dispatches them.
-
 func (s *Record) tellStart(tell func(room.Event)) {
 	tell(room.RoomCreated{ID: s.ID, WebhookURL: s.webhook()})
 	for _, p := range s.index.present {
@@ -66,11 +68,18 @@ func (s *Record) tellStart(tell func(room.Event)) {
 	tellComponents(tell, s.ID, Components{}, s.Running())
 }
 
-func (s *Record) tellEnd(tell func(room.Event), crashed bool) {
-	reason := room.RoomEnded
-	if crashed {
-		reason = room.NodeLost
+// endOf is why a life that is over or purged has ended.
+func (h *Header) endOf(life Stamp) room.Disconnect {
+	switch {
+	case !h.Deleted.Value || !h.Over(life):
+		return room.RoomEnded
+	case h.Faulted == h.Deleted.At:
+		return room.Crashed
 	}
+	return room.NodeLost
+}
+
+func (s *Record) tellEnd(tell func(room.Event), reason room.Disconnect) {
 	tellComponents(tell, s.ID, s.Running(), Components{})
 	for _, p := range s.sorted() {
 		if p.Visible() {
@@ -82,9 +91,12 @@ func (s *Record) tellEnd(tell func(room.Event), crashed bool) {
 			tell(deleted)
 		}
 	}
-	if crashed {
+	switch reason {
+	case room.NodeLost:
 		tell(room.RoomCrashed{ID: s.ID, Reason: errLastNode})
-	} else {
+	case room.Crashed:
+		tell(room.RoomCrashed{ID: s.ID, Reason: errPanicked})
+	default:
 		tell(room.RoomDeleted{ID: s.ID})
 	}
 }
@@ -94,12 +106,15 @@ func tellPeer(tell func(room.Event), id room.ID, before, after Peer) {
 	switch {
 	case !after.Visible():
 		if before.Visible() {
-			tellRemoval(tell, id, before, after.Removed.Value, after.revoked())
+			tellRemoval(tell, id, before, cmp.Or(after.Removed.Value, after.Presence.Crash), after.revoked())
 		}
 		return
 	case !before.Visible():
 		tell(room.PeerAdded{ID: id, Peer: after.ID, Identity: identity})
 		before = Peer{Permissions: after.Permissions, Identity: after.Identity}
+		if before.Presence.Metadata = after.Presence.Metadata; after.Presence.Connected {
+			before.Presence.Metadata = after.givenMetadata()
+		}
 	}
 	was, is, owner := before.Presence, after.Presence, room.Endpoint{Peer: after.ID}
 	switch {
@@ -108,7 +123,7 @@ func tellPeer(tell func(room.Event), id room.ID, before, after Peer) {
 	case was.Connected && !is.Connected:
 		tell(room.PeerDisconnected{ID: id, Peer: after.ID, Identity: identity, Reason: cmp.Or(is.Reason, room.UnknownReason)})
 	}
-	if !bytes.Equal(was.Metadata, is.Metadata) || before.identity() != identity {
+	if is.Metadata != nil && !bytes.Equal(was.Metadata, is.Metadata) || before.identity() != identity {
 		tell(room.PeerMetadataUpdated{ID: id, Peer: after.ID, Metadata: value(is.Metadata), Identity: identity})
 	}
 	tellTracks(tell, id, owner, was.Tracks, is.Tracks)

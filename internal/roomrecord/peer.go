@@ -46,6 +46,9 @@ type Removal struct {
 	Superseded bool `json:",omitzero"` // by a new peer of its identity; see admit.Entry.Overrides
 	Reason     string
 	Crashed    bool
+	// At is the time of day in Unix milliseconds, because the logical clock follows any node that was ever
+	// ahead. Releases up to 24202af3 omit it.
+	At int64 `json:",omitzero"`
 }
 
 // Merge takes over what is newer in o, and reports whether anything was.

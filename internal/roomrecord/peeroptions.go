@@ -66,3 +66,11 @@ func (e *Edit) subscribe(a room.Subscribe) error {
 		return nil
 	})
 }
+
+// givenMetadata are those from the backend.
+func (p *Peer) givenMetadata() json.RawMessage {
+	if p.Options == nil {
+		return nil
+	}
+	return p.Options.Metadata
+}

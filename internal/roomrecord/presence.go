@@ -26,10 +26,13 @@ func (e *Edit) TakeReport(peer string, presence Presence) {
 	if p.Presence.Connected && !presence.Connected {
 		p.DisconnectedAt = e.Now.UnixMilli()
 	}
-	p.Presence = presence
-	if p.Presence.Crash != nil {
-		p.Removed = write(e, p.Presence.Crash)
+	switch crashes := presence.Crash != nil && presence.Compare(p.Presence) > 0; {
+	case crashes && p.Invited && p.Identity.Value.Subject == "": // a guest's token names its peer, and must add it again
+		p.Expired = write(e, true)
+	case crashes:
+		p.Removed = write(e, presence.Crash)
 	}
+	p.Presence = presence
 	if p.Presence.Connected && p.Expired.Value {
 		p.Expired = write(e, false)
 	}
@@ -37,6 +40,7 @@ func (e *Edit) TakeReport(peer string, presence Presence) {
 		h.Purged = write(e, false)
 	}
 	e.commit(h, p)
+	e.noteOccupation(&p)
 }
 
 // Next is the presence of a new connection, whose generation is the Stamp of when its websocket came.
@@ -45,6 +49,9 @@ func (p Presence) Next(generation Stamp, mediaNode Node, signaling room.Signalin
 	since := p.Since
 	if !p.Connected || since == 0 {
 		since = now.UnixMilli()
+	}
+	if value(p.Metadata) == nil { // as on Fishjam, each connection reports that it has none
+		p.Metadata = nil
 	}
 	return Presence{Generation: generation, Seat: mediaNode, Connected: true, Since: since, Signaling: signaling, Metadata: p.Metadata, Tracks: p.Tracks}
 }

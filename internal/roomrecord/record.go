@@ -19,8 +19,11 @@ type Record struct {
 	attributes attributes
 	index      index
 
-	touched  time.Time // when a peer or the room last came, went or changed its owner
-	absorbed []Stamp   // lives that began in a network partition and merged into the present one
+	touched   time.Time       // when the room began or ended, or its peerless timeout last began
+	resumedAt time.Time       // when this node began to run the timers; see overdueGrace
+	suspended bool            // the room had occupants when its last node stopped
+	tokens    room.TokenTimes // Issued and Ahead of all join tokens that it has admitted
+	absorbed  []Stamp         // lives that began in a network partition and merged into the present one
 
 	saved          saved
 	encodedMeeting []byte // nil after a change
@@ -35,6 +38,7 @@ type PeerState struct {
 	heldUntil time.Time // see admit.Hold
 	// restoredAt is the start of this node, for a peer that its disk has as connected.
 	restoredAt time.Time
+	suspended  bool // it was connected when the last node stopped
 	class      class
 }
 

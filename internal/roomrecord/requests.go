@@ -2,6 +2,7 @@ package roomrecord
 
 import (
 	"cmp"
+	"log/slog"
 
 	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/roomattr"
@@ -31,10 +32,14 @@ func (e *Edit) Create(cfg room.Config) error {
 	return nil
 }
 
-// Delete ends a room.
-func (e *Edit) Delete(crashed bool) {
+// End ends the room. The reason is room.RoomEnded, room.NodeLost for the stop of its last node, or
+// room.Crashed for a panic.
+func (e *Edit) End(reason room.Disconnect) {
 	h := e.Header
-	h.Deleted = Register[bool]{h.Life.At, crashed}
+	h.Deleted = Register[bool]{h.Life.At, reason != room.RoomEnded}
+	if reason == room.Crashed {
+		h.Faulted = h.Life.At
+	}
 	e.commit(h)
 }
 
@@ -61,24 +66,29 @@ func (e *Edit) AddPeer(peer string, cfg room.PeerConfig) (room.Peer, error) {
 	}
 	switch verdict {
 	case admit.Refuse:
+		e.log(slog.LevelWarn, "", "Unable to add peer: Reached %s peers limit", room.PeerWebRTC)
 		return room.Peer{}, room.ErrPeerLimit
 	case admit.Defer:
 		return room.Peer{ID: peer, Type: room.PeerWebRTC, Status: room.Disconnected, Permissions: cfg.Permissions}, nil
 	case admit.Replace:
+		e.log(slog.LevelInfo, away.ID, "Removing invited peer because it is disconnected and another one comes")
 		e.expire(away.Peer)
 	case admit.Add:
 	}
 	p := e.newPeer(e.Life.At, peer, cfg)
 	if former := e.peers[cfg.GuestID]; former != nil { // a guest that has lost its place gets its record back
-		p = former.Peer
-		p.Expired = write(e, false)
+		p.Life, p.Added, p.Expired = former.Life, former.Added, write(e, false)
+		if p.Presence = former.Presence; p.Presence.Crash != nil {
+			p.Presence.Crash = nil
+			p.Presence.Version++
+		}
 	}
 	for _, mark := range decision.Marks {
 		e.mark(&p, mark, true)
 	}
 	e.commitMeeting(decision.Change, p)
 	e.peers[peer].hold(cfg, e.Now)
-	return p.Snapshot(), nil
+	return e.peers[peer].Snapshot(), nil
 }
 
 // newPeer makes the record of a peer.
@@ -112,7 +122,7 @@ func (e *Edit) expire(p Peer) {
 // RemovePeer removes a peer for good.
 func (e *Edit) RemovePeer(peer, reason string) error {
 	return e.ChangePeer(peer, func(p *Peer) error {
-		p.Removed = write(e, &Removal{Reason: reason})
+		p.Removed = write(e, &Removal{Reason: reason, At: e.Now.UnixMilli()})
 		return nil
 	})
 }

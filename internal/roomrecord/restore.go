@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/jsonvalue"
+	room "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // Stored is a room as a disk has it.
@@ -48,25 +49,26 @@ func (e *Edit) Restore(stored *Stored) {
 	e.Clock.Witness(stored.Clock)
 	u := stored.Update
 	for _, p := range stored.peers {
-		if p.Options != nil {
-			p.Presence.Metadata = p.Options.Metadata
+		if p.Presence.Metadata = p.givenMetadata(); p.Left {
+			p.Presence.Reason = room.Left
 		}
 		u.Peers = append(u.Peers, p.Peer)
 	}
 	e.Merge(u)
 	for _, p := range stored.peers {
 		state := e.peers[p.ID]
-		if state != nil && p.Ended != 0 {
-			state.Since = time.UnixMilli(p.Ended)
+		if state != nil {
+			state.Since = e.past(max(p.Ended, p.AwaySince))
 		}
 		if state != nil && p.Connected {
 			state.restoredAt = e.Now
 		}
 	}
 	e.absorbed = stored.header.Absorbed
-	if stored.header.Ended != 0 {
-		e.touched = time.UnixMilli(stored.header.Ended)
-	}
+	e.tokens.Merge(stored.header.Tokens)
+	e.touched, e.resumedAt = e.past(max(stored.header.Ended, stored.header.PeerlessSince)), e.Now
+	e.Effects.Wake = time.Time{}
+	e.planTimers(e.Whole().Peers)
 	e.saved = saved{}
 	if stored.records != nil {
 		e.saved = saved{extent: e.extent(e.Now), deleted: e.Deleted.At, digests: map[string]uint64{}}
@@ -74,4 +76,12 @@ func (e *Edit) Restore(stored *Stored) {
 	for name, value := range stored.records {
 		e.saved.has(name, value)
 	}
+}
+
+// past converts a stored time. It is now for 0, and for a time that a wrong clock has written.
+func (e *Edit) past(milliseconds int64) time.Time {
+	if at := time.UnixMilli(milliseconds); milliseconds != 0 && at.Before(e.Now) {
+		return at
+	}
+	return e.Now
 }

@@ -83,7 +83,7 @@ func (e *Edit) recreate(a room.Recreate) error {
 		return room.ErrExists
 	}
 	cfg.RoomID = e.ID
-	if e.InUse() { // its media have started with the codec
+	if e.InUse() || e.MediaStarted { // its media have started with the codec
 		cfg.VideoCodec = e.Config().VideoCodec
 	}
 	h := e.Header
@@ -97,5 +97,5 @@ func (e *Edit) recreate(a room.Recreate) error {
 
 // leftOver reports whether a peer has not connected since its room was recreated.
 func (s *Record) leftOver(p *PeerState) bool {
-	return max(p.Added.Time, p.Presence.Generation.Time) < s.Recreated.At.Time
+	return max(p.Added.Time, p.Presence.Generation.Time, p.DisconnectedAt*1000) < s.Recreated.At.Time
 }

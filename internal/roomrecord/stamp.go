@@ -61,3 +61,10 @@ func (c *Clock) Stamp(now time.Time) Stamp {
 
 // Witness makes all further stamps later than a time.
 func (c *Clock) Witness(at int64) { c.Time = max(c.Time, at) }
+
+func latest(a, b Stamp) Stamp {
+	if b.Compare(a) > 0 {
+		return b
+	}
+	return a
+}

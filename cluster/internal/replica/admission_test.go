@@ -75,13 +75,13 @@ func TestExpiredTokenContinuesItsSessionOnAnyNode(t *testing.T) {
 	l.adds("a", room.PeerConfig{}, nil)
 	l.next().connect("r0", "a")
 	other := admit.Ticket{Session: admit.Session{Key: "other"}, Expired: true}
-	wantError(t, l.record("a").CheckTicket(other, l.now), nil) // as after a node of an earlier release
+	wantError(t, l.record("a").MayJoin(false, other, l.now), nil) // as after a node of an earlier release
 	l.next().SetSession("r0", "a", own)
 	p := l.record("a")
-	wantError(t, p.CheckTicket(other, l.now), admit.ErrNoSession)
+	wantError(t, p.MayJoin(false, other, l.now), admit.ErrNoSession)
 	for reason, want := range map[room.Disconnect]error{room.ConnectionLost: nil, room.Left: admit.ErrNoSession} {
 		p.Presence, p.DisconnectedAt = Presence{Reason: reason}, l.now.UnixMilli()
-		wantError(t, p.CheckTicket(admit.Ticket{Session: own, Expired: true}, l.now), want)
+		wantError(t, p.MayJoin(false, admit.Ticket{Session: own, Expired: true}, l.now), want)
 	}
 }
 

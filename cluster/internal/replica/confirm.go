@@ -45,7 +45,7 @@ func (r *Replica) Reconfirm(id room.ID) Ticket {
 	for _, n := range r.streamNodes() {
 		st := r.streams[n]
 		if copied := st.out.complete && s.Home.Value == r.self; !copied && st.since >= s.resent {
-			r.world.Send(n, r.message(s.Whole()))
+			r.world.Send(n, r.message(s.Copy(r.world.Now())))
 		}
 	}
 	s.resent = r.ask(s, r.confirmers())

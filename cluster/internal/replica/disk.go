@@ -46,7 +46,7 @@ func (r *Replica) Restore(id room.ID, records map[string][]byte) error {
 
 func (r *Replica) restoring(id room.ID) *roomrecord.Edit {
 	s := r.stateOf(id)
-	s.restored, s.restoredAt = true, r.world.Now()
+	s.restored, s.storedTimers, s.restoredAt = true, true, r.world.Now()
 	return r.edit(s)
 }
 

@@ -15,6 +15,7 @@ func (r *Replica) edit(s *state) *roomrecord.Edit {
 // change runs a rule of this node, and carries out its effects.
 func (r *Replica) change(s *state, rule func(*roomrecord.Edit)) {
 	e, before := r.edit(s), s.Header
+	defer r.recoverRoom(s, e)
 	rule(e)
 	r.commits += len(e.Effects.Updates)
 	r.publish(s, e, origin{node: r.self, before: before})
@@ -28,14 +29,20 @@ func (r *Replica) commit(h Header, peers ...Peer) {
 // apply merges the records of another node.
 func (r *Replica) apply(from Node, u Update) {
 	s := r.stateOf(u.ID)
+	e, before := r.edit(s), s.Header
+	defer r.recoverRoom(s, e)
 	for i := range u.Peers {
 		u.Peers[i].Expand()
 	}
 	refuted, outdated := r.refute(s, &u), s.HasDeleted(u)
 	refuted = r.reclaim(s, &u) || refuted
-	e, before := r.edit(s), s.Header
+	// An earlier release sends no timers, and those on this disk may have missed a whole call.
+	if m, heard := r.world.Heard()[from]; heard && !m.Closes && s.storedTimers && s.Visible() {
+		s.storedTimers = false
+		e.RestartTimers()
+	}
 	if e.Merge(u); outdated {
-		r.world.Send(from, r.message(s.Whole()))
+		r.world.Send(from, r.message(s.Copy(r.world.Now())))
 	}
 	r.publish(s, e, origin{node: from, before: before, refuted: refuted})
 }
@@ -53,6 +60,7 @@ type origin struct {
 // node that wrote it dies halfway through its broadcast.
 func (r *Replica) publish(s *state, e *roomrecord.Edit, from origin) {
 	r.followClock()
+	onlyAdds := addsOnePeer(e.Effects)
 	r.notify(e)
 	if r.disk != nil {
 		e.Save(r.disk)
@@ -70,7 +78,7 @@ func (r *Replica) publish(s *state, e *roomrecord.Edit, from origin) {
 		if !s.orphaned.IsZero() {
 			r.claimedAt = r.world.Now()
 		}
-		news, s.orphaned = []Update{s.Whole()}, time.Time{}
+		news, s.orphaned = []Update{s.Copy(r.world.Now())}, time.Time{}
 		r.noteDistantClaim(s)
 	}
 	for _, u := range news {
@@ -85,14 +93,31 @@ func (r *Replica) publish(s *state, e *roomrecord.Edit, from origin) {
 	}
 	r.reportMove(s, from.before, authored)
 	r.wake(s, time.Time{})
-	r.world.Changed(s.ID)
+	if !onlyAdds || moved {
+		r.world.Changed(s.ID)
+	}
 	if moved {
 		r.repeatReports(s)
 	}
 }
 
+// addsOnePeer reports whether the effects change nothing for the room's media, whose reconciliation
+// reads all connected peers.
+func addsOnePeer(fx roomrecord.Effects) bool {
+	if len(fx.Updates) != 1 || len(fx.Notifications) != 1 {
+		return false
+	}
+	_, added := fx.Notifications[0].Event.(room.PeerAdded)
+	return added && len(fx.Updates[0].Peers) == 1 && len(fx.Updates[0].Attributes) == 0 && fx.Updates[0].Components.At == (Stamp{})
+}
+
 func (r *Replica) notify(e *roomrecord.Edit) {
-	for _, n := range e.Effects.Notifications {
+	lines, notifications := e.Effects.Log, e.Effects.Notifications
+	e.Effects.Log, e.Effects.Notifications = nil, nil
+	for _, line := range lines {
+		r.world.Log(e.ID, line)
+	}
+	for _, n := range notifications {
 		r.world.Notify(n)
 	}
 }

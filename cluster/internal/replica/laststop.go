@@ -3,6 +3,8 @@ package replica
 import (
 	"maps"
 	"slices"
+
+	"github.com/fjord-media/fjord/internal/roomrecord"
 )
 
 // LastStop describes a stop after which no node runs. Several nodes may be part of it.
@@ -27,6 +29,7 @@ func (r *Replica) Close(stop LastStop) (waits bool) {
 		ours := owner == r.self || stop.First && r.world.Dead(owner)
 		switch {
 		case r.Persistent(s.ID):
+			r.change(s, (*roomrecord.Edit).Suspend)
 			r.closeConnections(s, ours)
 			for mediaNode := range s.Seats() {
 				waits = waits || pending(s.Home.Value) || pending(mediaNode)

@@ -22,6 +22,7 @@ type World interface {
 	// Broadcast is Send to all other nodes.
 	Broadcast(Message)
 	Notify(Notification)
+	Log(room.ID, roomrecord.Line)
 	// Changed says that the duties of this node in a room may be others now.
 	Changed(room.ID)
 	// TookOver says that this node has become the home in place of a lost one.
@@ -46,7 +47,7 @@ type Member struct {
 	Resumes []string `json:",omitzero"`
 	// HostTools says that it enforces Meeting and the marks of package admit. Release 915440e2 does not.
 	HostTools bool `json:",omitzero"`
-	// Closes says that it takes part in a LastStop. Release 24202af3 does not.
+	// Closes says that it takes part in a LastStop, and sends roomrecord.Timers. Release 24202af3 does not.
 	Closes bool `json:",omitzero"`
 
 	// The receiver measures the RTT without queues and with them. 0: unknown.
@@ -91,6 +92,7 @@ type state struct {
 	retained    int                  // tombstones that are kept for an absent node
 
 	restored         bool // it has come from this node's disk
+	storedTimers     bool // and so have its timers
 	restoredAt       time.Time
 	storedTombstones int
 }

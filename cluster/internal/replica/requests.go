@@ -11,6 +11,7 @@ import (
 
 // Create makes a room whose home is this node.
 func (r *Replica) Create(cfg room.Config) (err error) {
+	err = room.ErrUnreachable // stays if the rule panics
 	r.change(r.stateOf(cfg.RoomID), func(e *roomrecord.Edit) { err = e.Create(cfg) })
 	return err
 }
@@ -19,6 +20,7 @@ func (r *Replica) Create(cfg room.Config) (err error) {
 func (r *Replica) Edit(id room.ID, rule func(*roomrecord.Edit) error) error {
 	s, err := r.find(id)
 	if err == nil {
+		err = room.ErrNotFound // stays if the rule panics, which ends the room
 		r.change(s, func(e *roomrecord.Edit) {
 			e.Since, e.NoHostTools = r.Since(), len(r.withoutHostTools()) > 0
 			err = rule(e)
@@ -27,10 +29,14 @@ func (r *Replica) Edit(id room.ID, rule func(*roomrecord.Edit) error) error {
 	return err
 }
 
-// Delete ends a room.
+// Delete ends a room. crashed says that its last node stops.
 func (r *Replica) Delete(id room.ID, crashed bool) error {
+	reason := room.RoomEnded
+	if crashed {
+		reason = room.NodeLost
+	}
 	return r.Edit(id, func(e *roomrecord.Edit) error {
-		e.Delete(crashed)
+		e.End(reason)
 		return nil
 	})
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"maps"
 	"reflect"
 	"slices"
@@ -29,6 +30,8 @@ type sim struct {
 	stalled map[link]bool // messages wait, in this direction only
 
 	cordoned Node
+
+	expectsPanic bool
 
 	claims    int
 	claimTime time.Duration // how long each takes
@@ -92,17 +95,23 @@ func (s *sim) start(i int) *simNode {
 	return n
 }
 
-func (n *simNode) Now() time.Time   { return n.sim.now.Add(n.skew) }
+func (n *simNode) Now() time.Time { return n.sim.now.Add(n.skew) }
+
 func (n *simNode) Dead(o Node) bool { return n.proven[o] || n.Ended(o) }
+
 func (n *simNode) Ended(o Node) bool {
 	if slices.ContainsFunc(n.sim.nodes, func(x *simNode) bool { return x != nil && x.exited && x.self == o }) {
 		return true
 	}
 	return n.latest[o.Name()] != "" && n.latest[o.Name()] != o && n.Lost(o)
 }
-func (n *simNode) Changed(room.ID)        {}
-func (n *simNode) Moved(room.ID, Node)    {}
-func (n *simNode) Cordoned(o Node) bool   { return o == n.sim.cordoned }
+
+func (n *simNode) Changed(room.ID) {}
+
+func (n *simNode) Moved(room.ID, Node) {}
+
+func (n *simNode) Cordoned(o Node) bool { return o == n.sim.cordoned }
+
 func (n *simNode) Heard() map[Node]Member { return n.view }
 
 func (n *simNode) TookOver(room.ID, Node) {
@@ -335,4 +344,10 @@ func factsOf(rooms []room.Room) (facts []string) {
 	}
 	slices.Sort(facts)
 	return facts
+}
+
+func (n *simNode) Log(_ room.ID, line roomrecord.Line) {
+	if line.Level >= slog.LevelError && !n.sim.expectsPanic {
+		n.sim.t.Error(line.Text)
+	}
 }

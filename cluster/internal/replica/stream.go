@@ -135,7 +135,7 @@ func (r *Replica) take(st *stream, records int) (rooms []Update) {
 		switch {
 		case s.position < 0:
 		case !out.ownedOnly || !ownerSends || s.Home.Value == st.node || s.restored && out.partial: // the owner may lack what this disk has
-			rooms, records = append(rooms, s.Whole()), records-1-s.Size()
+			rooms, records = append(rooms, s.Copy(r.world.Now())), records-1-s.Size()
 		case !slices.Contains(out.skipped, s.Home.Value):
 			out.skipped = append(out.skipped, s.Home.Value)
 		}

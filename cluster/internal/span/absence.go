@@ -60,8 +60,7 @@ func (s *Service) Deleted(id room.ID) bool {
 // DeleteUnknown precedes the response "not found" to the deletion of a room, or of its peer. While a
 // node is absent, it leaves a tombstone for what that node may have created.
 func (s *Service) DeleteUnknown(ctx context.Context, id room.ID, peer string) error {
-	// A node that has restarted knows no member until it reaches one.
-	absent := s.anyAbsent() || s.opts.Unreached != nil && s.opts.Unreached()
+	absent := s.anyAbsent()
 	if err := s.awaitUpdates(ctx); err != nil { // a node may be falling silent, or may have just returned
 		return err
 	}
@@ -96,8 +95,11 @@ func (s *Service) DeleteTwin(id room.ID) {
 	}
 }
 
+// anyAbsent also counts the nodes that discovery names, because a node that has restarted knows no member
+// until it reaches one.
 func (s *Service) anyAbsent() bool {
-	return len(s.opts.Members.Select(func(n *membership.Node) bool { return n.Spans && !n.Responsive && !n.Ended() })) > 0
+	return len(s.opts.Members.Select(func(n *membership.Node) bool { return n.Spans && !n.Responsive && !n.Ended() })) > 0 ||
+		s.opts.Unreached != nil && s.opts.Unreached()
 }
 
 // awaitUpdates returns when this node and all responsive ones have each other's earlier changes.

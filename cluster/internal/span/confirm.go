@@ -30,20 +30,24 @@ func (s *Service) write(ctx context.Context, id room.ID, change func() error) er
 // replicate changes a room in the replica, and returns when another node has the change.
 // room.ErrUnconfirmed means that the change was made here, and may be lost with this node.
 func (s *Service) replicate(ctx context.Context, id room.ID, change func() error) error {
-	s.mu.Lock()
-	err := change()
-	// The retry of an unconfirmed write fails with "not found" or "exists", which the client would
-	// take for a confirmation.
-	if s.replica.Alone() || err != nil && !s.replica.Unconfirmed(id) {
-		s.unlock()
+	var err error
+	var ticket replica.Ticket
+	func() {
+		s.mu.Lock()
+		defer s.unlock()
+		switch err = change(); {
+		case s.replica.Alone():
+		case err == nil:
+			ticket = s.replica.Confirm(id)
+		case s.replica.Unconfirmed(id):
+			// The retry of an unconfirmed write fails with "not found" or "exists", which the client would
+			// take for a confirmation.
+			ticket = s.replica.Reconfirm(id)
+		}
+	}()
+	if ticket == 0 {
 		return err
 	}
-	ask := s.replica.Confirm
-	if err != nil {
-		ask = s.replica.Reconfirm
-	}
-	ticket := ask(id)
-	s.unlock()
 	return cmp.Or(s.awaitConfirmation(ctx, id, ticket), err)
 }
 

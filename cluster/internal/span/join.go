@@ -63,7 +63,7 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 		if err != nil {
 			return nil, err
 		}
-		err = mayJoin(p, client, ticket)
+		err = p.MayJoin(client.Agent, ticket, time.Now())
 		if err != nil {
 			return nil, fmt.Errorf("room %s: %w", id, err)
 		}
@@ -119,16 +119,6 @@ func (s *Service) Join(ctx context.Context, id room.ID, peer string, sink room.P
 		}
 		failed = append(failed, mediaNode)
 	}
-}
-
-func mayJoin(p replica.Peer, client room.Client, ticket admit.Ticket) error {
-	if client.Agent != p.Identity.Value.Agent {
-		return room.ErrPeerType
-	}
-	if p.Marked(admit.MarkWaiting) {
-		return admit.ErrWaiting
-	}
-	return p.CheckTicket(ticket, time.Now())
 }
 
 // refusesClients is true for a draining node only if its clients can reach another one. s.mu is held.

@@ -3,6 +3,7 @@ package span
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -72,12 +73,15 @@ func (s *Service) schedule(id room.ID) {
 		}
 		p.work.Lock()
 		defer p.work.Unlock()
-		if err := s.reconcile(ctx, p); err != nil && !s.Draining() && ctx.Err() == nil {
+		if err := s.reconcile(ctx, p); err != nil && !errors.Is(err, errPartEnded) && !s.Draining() && ctx.Err() == nil {
 			s.opts.Logger.Warn("cannot run this node's part of a room", "room_id", id, "error", err)
 		}
 		return nil
 	})
 }
+
+// errPartEnded is no failure of a scheduled reconciliation, which may follow the one that ended its part.
+var errPartEnded = fmt.Errorf("the room's part on this node has just ended: %w", room.ErrUnreachable)
 
 // plan is what a part is to be.
 type plan struct {
@@ -141,7 +145,7 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 	local := s.opts.Local
 	w, current := s.plan(p)
 	if !current {
-		return room.ErrUnreachable
+		return errPartEnded
 	}
 	if p.life.Compare(w.Deleted) <= 0 {
 		_ = local.Delete(ctx, p.id) // if it is there

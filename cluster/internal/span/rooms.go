@@ -97,7 +97,7 @@ func (s *Service) Create(ctx context.Context, cfg room.Config) (room.Created, er
 	}
 	cfg.RoomID = cmp.Or(cfg.RoomID, room.NewID())
 	// A deletion would also end the room that an absent node has created under this id, and acknowledged.
-	created, discardable := false, !s.anyAbsent()
+	created, discardable := false, cfg.Persistent && !s.anyAbsent()
 	err := s.replicate(ctx, cfg.RoomID, func() error {
 		err := s.replica.Create(cfg)
 		created = err == nil
@@ -117,9 +117,11 @@ func (s *Service) Create(ctx context.Context, cfg room.Config) (room.Created, er
 
 // Get reads a room.
 func (s *Service) Get(ctx context.Context, id room.ID) (room.Room, error) {
-	s.mu.Lock()
-	r, err := s.replica.Get(id)
-	s.mu.Unlock()
+	var r room.Room
+	err := locked(s, func() (err error) {
+		r, err = s.replica.Get(id)
+		return err
+	})
 	return s.withLive(ctx, r), err
 }
 
@@ -145,13 +147,14 @@ func (s *Service) Complete(ctx context.Context, rooms []room.Room) []room.Room {
 func (s *Service) read(ctx context.Context, ids []room.ID) []room.Room {
 	rooms := make([]room.Room, 0, len(ids))
 	for batch := range slices.Chunk(ids, listBatch) {
-		s.mu.Lock()
-		for _, id := range batch {
-			if r, err := s.replica.Get(id); err == nil {
-				rooms = append(rooms, r)
+		rooms = locked(s, func() []room.Room {
+			for _, id := range batch {
+				if r, err := s.replica.Get(id); err == nil {
+					rooms = append(rooms, r)
+				}
 			}
-		}
-		s.mu.Unlock()
+			return rooms
+		})
 	}
 	for i, r := range rooms {
 		rooms[i] = s.withLive(ctx, r)

@@ -1,6 +1,8 @@
 package span
 
 import (
+	"context"
+	"log/slog"
 	"strconv"
 	"time"
 
@@ -16,10 +18,13 @@ const unknownNodeWait = 70 * time.Second
 // world is the Service as its replica sees it. s.mu is held.
 type world struct{ *Service }
 
-func (world) Now() time.Time                           { return time.Now() }
+func (world) Now() time.Time { return time.Now() }
+
 func (w world) Heard() map[replica.Node]replica.Member { return w.members.heard }
-func (w world) Changed(id room.ID)                     { w.schedule(id) }
-func (w world) Cordoned(n replica.Node) bool           { return w.opts.Cordoned(n.Name()) }
+
+func (w world) Changed(id room.ID) { w.schedule(id) }
+
+func (w world) Cordoned(n replica.Node) bool { return w.opts.Cordoned(n.Name()) }
 
 func (w world) Moved(id room.ID, to replica.Node) {
 	w.moved[to.Name()] = append(w.moved[to.Name()], id)
@@ -93,4 +98,12 @@ func (w world) TookOver(id room.ID, from replica.Node) {
 		w.takeovers.Took += time.Since(latest.HeardAt)
 	}
 	w.opts.Logger.Info("Took over a room of a lost node", "room_id", id, "node", from.Name())
+}
+
+func (w world) Log(id room.ID, line roomrecord.Line) {
+	attrs := []slog.Attr{slog.String("room_id", string(id))}
+	if line.Peer != "" {
+		attrs = append(attrs, slog.String("peer_id", line.Peer))
+	}
+	w.opts.Logger.LogAttrs(context.Background(), line.Level, line.Text, attrs...)
 }

@@ -1,0 +1,37 @@
+package replica
+
+import (
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+
+	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/room"
+)
+
+// recoverRoom is deferred around an edit. A panic ends only its room, as it does in a room's actor.
+func (r *Replica) recoverRoom(s *state, failed *roomrecord.Edit) {
+	cause := recover()
+	if cause == nil {
+		return
+	}
+	r.world.Log(s.ID, roomrecord.Line{Level: slog.LevelError, Text: fmt.Sprintf("The room has crashed: %v\n%s", cause, debug.Stack())})
+	header := s.Header
+	if r.tryToEnd(s, failed) {
+		return
+	}
+	// The record is damaged. Without its members, the end of the room is still reported and replicated.
+	s.Record = roomrecord.Record{Header: header}
+	r.tryToEnd(s, r.edit(s))
+}
+
+func (r *Replica) tryToEnd(s *state, failed *roomrecord.Edit) (ended bool) {
+	defer func() { ended = recover() == nil }()
+	r.notify(failed)
+	e, before := r.edit(s), s.Header
+	if s.Visible() {
+		e.End(room.Crashed)
+	}
+	r.publish(s, e, origin{node: r.self, before: before})
+	return true
+}
