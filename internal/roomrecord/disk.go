@@ -21,7 +21,7 @@ type Disk interface {
 	Replace(id room.ID, records map[string][]byte)
 }
 
-// The names of a room's records. They and the types below are the format state-1.
+// The names of a room's records. They and the types below are the format state-2.
 const (
 	headerRecord     = ""
 	clockRecord      = "clock"
@@ -29,6 +29,8 @@ const (
 	meetingRecord    = "meeting"
 	attributesRecord = "attributes"
 	peerRecord       = "peer/"
+	// EndedRecord is the only record of a room that has a Tombstone.
+	EndedRecord = "ended"
 )
 
 type storedHeader struct {
@@ -85,7 +87,7 @@ func (e *Edit) Save(disk Disk) {
 		if e.saved = next; next.extent == nothing {
 			put(e.ID, nil)
 		}
-	} else if len(peers)+len(e.Effects.Updates) == 0 && !e.timersMoved {
+	} else if !e.Effects.Unsaved {
 		return
 	}
 	if e.saved.extent == nothing {
@@ -141,7 +143,9 @@ func (s *Record) records(peers []string) map[string][]byte {
 
 func (p *PeerState) stored() storedPeer {
 	record := storedPeer{Peer: p.Peer, Connected: p.Connected() || p.suspended, Left: p.Presence.Reason == room.Left}
-	record.Presence = Presence{}
+	if record.Presence = (Presence{}); p.Removed.Value != nil {
+		record = storedPeer{Peer: p.strip(p.revoked() != 0)}
+	}
 	if !p.Visible() {
 		record.Ended = p.Since.UnixMilli()
 	} else if !record.Connected {

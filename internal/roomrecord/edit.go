@@ -26,6 +26,7 @@ type Caller struct {
 type Effects struct {
 	Updates       []Update // what is new, for the other copies
 	Peers         []string // that have changed, or are forgotten
+	Unsaved       bool     // Save may have something to write
 	Notifications []Notification
 	Log           []Line
 	Wake          time.Time // of the next Tick; zero: the edit needs none
@@ -43,8 +44,6 @@ type Edit struct {
 	*Record
 	Caller
 	Effects Effects
-
-	timersMoved bool // without a change of any register
 }
 
 // Stamp advances the caller's clock.
@@ -59,6 +58,10 @@ func (e *Edit) Commit(u Update) { e.merge(u, true) }
 func (e *Edit) Merge(u Update) { e.merge(u, false) }
 
 func (e *Edit) commit(h Header, peers ...Peer) { e.Commit(Update{Header: h, Peers: peers}) }
+
+func (e *Edit) changed(peer string) {
+	e.Effects.Peers, e.Effects.Unsaved = append(e.Effects.Peers, peer), true
+}
 
 func (e *Edit) wake(at time.Time) {
 	if e.Effects.Wake.IsZero() || at.Before(e.Effects.Wake) {

@@ -30,6 +30,9 @@ func (h *Header) Created() int64 { return cmp.Or(h.First, h.Life.At.Time) }
 
 func (h *Header) merge(o Header) bool {
 	first := min(cmp.Or(h.Created(), o.Created()), cmp.Or(o.Created(), h.Created()))
+	if h.Life.At == o.Life.At && h.Life.Value == (room.Config{RoomID: h.ID}) { // it may be from a Tombstone
+		h.Life.Value = o.Life.Value
+	}
 	purged := h.Life.At == o.Life.At && h.Purged.merge(o.Purged)
 	life, deleted, home := h.Life.merge(o.Life), h.Deleted.merge(o.Deleted), h.Home.merge(o.Home)
 	if life {

@@ -37,6 +37,9 @@ func (e *Edit) Import(stored *room.StoredRoom, former Node) {
 	for _, c := range stored.Components {
 		u.Components.Value.List = append(u.Components.Value.List, Component{StoredComponent: c})
 	}
+	for _, p := range peers {
+		u.Peers = append(u.Peers, p.restored())
+	}
 	e.Restore(&Stored{Update: u, peers: peers, header: storedHeader{PeerlessSince: max(0, stored.PeerlessSince.UnixMilli()), Tokens: stored.Tokens}})
 }
 

@@ -49,7 +49,7 @@ func (e *Edit) merge(u Update, authored bool) {
 		}
 		if e.mergePeer(p, now, tellPeerChange) {
 			news.Peers, changed = append(news.Peers, e.peers[p.ID].Peer), true
-			e.Effects.Peers = append(e.Effects.Peers, p.ID)
+			e.changed(p.ID)
 		}
 	}
 	news.Meeting = e.mergeMeeting(u.Meeting, now.UnixMicro())
@@ -71,6 +71,7 @@ func (e *Edit) merge(u Update, authored bool) {
 	}
 	if changed {
 		e.planTimers(news.Peers)
+		e.Effects.Unsaved = true
 		e.Effects.Updates = append(e.Effects.Updates, news)
 	}
 }
@@ -98,6 +99,7 @@ func (s *Record) mergePeer(in Peer, now time.Time, tell func(room.Event)) bool {
 			return false
 		}
 	}
+	p.stripped = false
 	s.reindex(p)
 	s.tokens.Merge(room.TokenTimes{Issued: p.Tokens.Issued, Ahead: p.Tokens.Ahead})
 	if before.Visible() != p.Visible() || before.Connected() != p.Connected() {

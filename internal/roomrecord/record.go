@@ -39,6 +39,7 @@ type PeerState struct {
 	// restoredAt is the start of this node, for a peer that its disk has as connected.
 	restoredAt time.Time
 	suspended  bool // it was connected when the last node stopped
+	stripped   bool // since its last change
 	class      class
 }
 

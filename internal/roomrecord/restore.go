@@ -12,8 +12,10 @@ import (
 
 // Stored is a room as a disk has it.
 type Stored struct {
-	Update // without the peers
-	Clock  int64
+	Update
+	Clock     int64
+	EndedAt   time.Time // zero while it is Visible
+	Tombstone Tombstone // if that is all that the disk has
 
 	header  storedHeader
 	peers   []storedPeer
@@ -21,7 +23,11 @@ type Stored struct {
 }
 
 // Decode reads the records of a room.
-func Decode(records map[string][]byte) (*Stored, error) {
+func Decode(id room.ID, records map[string][]byte) (*Stored, error) {
+	if t := records[EndedRecord]; t != nil {
+		h, ended, err := Tombstone(t).Decode(id)
+		return &Stored{Update: Update{Header: h}, Clock: max(h.Life.At.Time, h.Purged.At.Time), Tombstone: Tombstone(t), EndedAt: ended}, err
+	}
 	s := &Stored{records: records}
 	err := errors.Join(json.Unmarshal(records[headerRecord], &s.header), json.Unmarshal(records[clockRecord], &s.Clock))
 	s.Header = s.header.Header
@@ -41,20 +47,19 @@ func Decode(records map[string][]byte) (*Stored, error) {
 			s.peers = append(s.peers, p)
 		}
 	}
+	for _, p := range s.peers {
+		s.Peers = append(s.Peers, p.restored())
+	}
+	if s.header.Ended != 0 {
+		s.EndedAt = time.UnixMilli(s.header.Ended)
+	}
 	return s, err
 }
 
 // Restore fills an empty record from a disk.
 func (e *Edit) Restore(stored *Stored) {
 	e.Clock.Witness(stored.Clock)
-	u := stored.Update
-	for _, p := range stored.peers {
-		if p.Presence.Metadata = p.givenMetadata(); p.Left {
-			p.Presence.Reason = room.Left
-		}
-		u.Peers = append(u.Peers, p.Peer)
-	}
-	e.Merge(u)
+	e.Merge(stored.Update)
 	for _, p := range stored.peers {
 		state := e.peers[p.ID]
 		if state != nil {
@@ -84,4 +89,12 @@ func (e *Edit) past(milliseconds int64) time.Time {
 		return at
 	}
 	return e.Now
+}
+
+func (p *storedPeer) restored() Peer {
+	peer := p.Peer
+	if peer.Presence.Metadata = p.givenMetadata(); p.Left {
+		peer.Presence.Reason = room.Left
+	}
+	return peer
 }

@@ -99,10 +99,10 @@ func (e *Edit) planTimers(peers []Peer) {
 
 // RestartTimers begins all timeouts again.
 func (e *Edit) RestartTimers() {
-	e.touched, e.timersMoved = e.Now, true
+	e.touched, e.Effects.Unsaved = e.Now, true
 	for _, p := range e.index.away {
 		p.Since = e.Now
-		e.Effects.Peers = append(e.Effects.Peers, p.ID)
+		e.changed(p.ID)
 	}
 	e.wake(e.Now)
 }
@@ -151,10 +151,10 @@ func (e *Edit) takeTimers(t *Timers, first bool) {
 		}
 		return newer
 	}
-	e.timersMoved = e.Visible() && take(&e.touched, t.Peerless) || e.timersMoved
+	e.Effects.Unsaved = e.Visible() && take(&e.touched, t.Peerless) || e.Effects.Unsaved
 	for id, milliseconds := range t.Away {
 		if p := e.peers[id]; p != nil && p.class.away && take(&p.Since, milliseconds) {
-			e.Effects.Peers = append(e.Effects.Peers, id)
+			e.changed(id)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"maps"
 	"time"
+
+	room "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // OutlastsDisks reports whether a peer's tombstone must stay. A guest or a join token's peer that has
@@ -18,16 +20,38 @@ const Remember = time.Minute
 // Tombstones yields those of the peers, in no order.
 func (s *Record) Tombstones() iter.Seq[*PeerState] { return maps.Keys(s.index.gone) }
 
-// Forget drops the tombstones of peers, except the revocations and those that another copy needs.
-func (e *Edit) Forget(needed func(*PeerState) bool) {
+// Forget drops the tombstones of peers, except the revocations and those that another copy needs. It
+// strips the ones that stay, unless their peer may still be connected elsewhere and so return.
+func (e *Edit) Forget(needed, mayReturn func(*PeerState) bool) {
 	for p := range e.index.gone {
-		switch {
-		case e.isRevocation(p):
+		switch revocation := e.isRevocation(p); {
 		case e.Now.Sub(p.Since) < Remember:
 			e.wake(p.Since.Add(Remember))
-		case !needed(p):
+			continue
+		case !revocation && !needed(p):
 			e.Drop(p)
-			e.Effects.Peers = append(e.Effects.Peers, p.ID)
+		case p.stripped && (revocation || p.class.subject == ""), p.Removed.Value == nil && mayReturn(p):
+			continue
+		default:
+			p.Peer, p.stripped = p.strip(revocation), true
+			e.reindex(p)
 		}
+		e.changed(p.ID)
 	}
+}
+
+// strip leaves of a tombstone only ids, times and switches. A revocation also keeps its subject. What
+// is left merges as older than what was taken, so a whole copy restores the peer if it returns.
+func (p *Peer) strip(revocation bool) Peer {
+	bare := Peer{ID: p.ID, Life: p.Life, Added: p.Added, Simulcast: p.Simulcast, Invited: p.Invited, Signed: p.Signed, Keyed: p.Keyed, Expired: p.Expired}
+	if why := p.Removed.Value; why != nil {
+		bare.Removed = Register[*Removal]{p.Removed.At, &Removal{Superseded: why.Superseded, Crashed: why.Crashed, At: why.At}}
+	} else {
+		bare.Grants, bare.Mutes, bare.Permissions, bare.Muted, bare.Tokens = p.Grants, p.Mutes, p.Permissions, p.Muted, p.Tokens
+	}
+	if revocation {
+		bare.Identity = Register[room.Identity]{Stamp{Time: UnknownTime}, room.Identity{Subject: p.Identity.Value.Subject}}
+		bare.Tokens.Merge(room.TokenTimes{Issued: p.Tokens.Issued, Ahead: p.Tokens.Ahead, Changed: p.Tokens.Changed})
+	}
+	return bare
 }

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"time"
+
 	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
@@ -18,9 +20,13 @@ func (r *Replica) TakeExpired() (ids []room.ID) {
 // formerRun names a run of this node that has ended.
 func (r *Replica) formerRun() Node { return roomrecord.NodeOf(r.self.Name(), 0) }
 
+// endedLongAgo spares the start a record for each ended room of format state-1. A more recent purge may
+// yet be taken back by a node that this one was cut off from.
+const endedLongAgo = 24 * time.Hour
+
 // Restore takes the records of a room from the disk, before the node connects to others.
 func (r *Replica) Restore(id room.ID, records map[string][]byte) error {
-	stored, err := roomrecord.Decode(records)
+	stored, err := roomrecord.Decode(id, records)
 	if err != nil {
 		return err
 	}
@@ -30,6 +36,14 @@ func (r *Replica) Restore(id room.ID, records map[string][]byte) error {
 			r.expired = append(r.expired, id)
 		}
 		r.disk.Replace(id, nil)
+		return nil
+	}
+	switch {
+	case stored.Tombstone != "":
+		r.ended.put(stored.Header, stored.Tombstone)
+		return nil
+	case stored.Ended() && r.world.Now().Sub(stored.EndedAt) >= endedLongAgo:
+		r.pack(stored.Header, stored.EndedAt)
 		return nil
 	}
 	// A node that restarts within a second may get its previous creation, and so the same name here.

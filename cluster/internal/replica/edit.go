@@ -28,6 +28,9 @@ func (r *Replica) commit(h Header, peers ...Peer) {
 
 // apply merges the records of another node.
 func (r *Replica) apply(from Node, u Update) {
+	if r.takeEnded(&u) {
+		return
+	}
 	s := r.stateOf(u.ID)
 	e, before := r.edit(s), s.Header
 	defer r.recoverRoom(s, e)

@@ -64,6 +64,7 @@ type Replica struct {
 	tombstones
 	disk    roomrecord.Disk // nil: none
 	stored  storedTombstones
+	ended   endedRooms
 	since   int64     // see Since
 	expired []room.ID // see TakeExpired
 
@@ -141,6 +142,7 @@ func (r *Replica) stateOf(id room.ID) *state {
 	if s == nil {
 		s = &state{Record: roomrecord.Record{Header: Header{ID: id}}, seated: map[string]Presence{}}
 		r.add(s)
+		r.unpack(s)
 	}
 	return s
 }

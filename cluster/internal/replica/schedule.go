@@ -53,6 +53,8 @@ func (r *Replica) add(s *state) {
 }
 
 func (r *Replica) remove(s *state) {
+	r.retained -= s.retained
+	r.stored.count -= s.storedTombstones
 	last := len(r.order) - 1
 	r.order[s.position] = r.order[last]
 	r.order[s.position].position = s.position

@@ -12,7 +12,7 @@ import (
 // limits, beyond which the oldest go.
 const (
 	// MaxStoredTombstones bounds those of all rooms and peers.
-	MaxStoredTombstones = 200_000
+	MaxStoredTombstones = roomrecord.MaxTombstones
 	// maxStoredPerRoom bounds those of a room's peers without stream keys, because requests visit all
 	// peers of their room.
 	maxStoredPerRoom = 4096
@@ -57,12 +57,23 @@ func (r *Replica) keptForDisks(s *state, now time.Time) (peers map[string]bool, 
 	return peers, room
 }
 
-// evictTombstones has the next scan drop the oldest, and a tenth more so that this is rare.
-func (r *Replica) evictTombstones() {
-	if r.stored.count <= MaxStoredTombstones {
-		return
+// evictTombstones drops the oldest, and a tenth more so that this is rare. For those in rooms, the next scan does it.
+func (r *Replica) evictTombstones(now time.Time) {
+	over := r.stored.count+len(r.ended.tombstones) > MaxStoredTombstones
+	if over {
+		r.stored.evicted = r.evictionTime()
 	}
+	if over || r.ended.nextExpiry <= now.UnixMilli() {
+		r.dropEnded(now)
+	}
+}
+
+func (r *Replica) evictionTime() time.Time {
 	var times []time.Time
+	for id := range r.ended.tombstones {
+		_, at, _ := r.ended.get(id)
+		times = append(times, at)
+	}
 	for _, s := range r.order {
 		if s.storedTombstones == 0 {
 			continue
@@ -78,6 +89,7 @@ func (r *Replica) evictTombstones() {
 	}
 	slices.SortFunc(times, time.Time.Compare)
 	if excess := len(times) - MaxStoredTombstones*9/10; excess > 0 {
-		r.stored.evicted = times[excess-1]
+		return times[excess-1]
 	}
+	return r.stored.evicted
 }

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/fjord-media/fjord/room"
 )
 
 // Each connection begins with a copy of the rooms in both directions. A starting node gets each room
@@ -49,7 +51,8 @@ type stream struct {
 }
 
 type outgoing struct {
-	rooms     []*state // not sent yet
+	rooms     []*state  // not sent yet
+	ended     []room.ID // likewise, of endedRooms
 	active    bool
 	ownedOnly bool
 	partial   bool // it began while this node was starting
@@ -96,7 +99,7 @@ func (r *Replica) Disconnect(n Node) {
 
 func (r *Replica) beginCopy(st *stream, ownedOnly bool) {
 	st.out.rooms, st.out.active, st.out.ownedOnly, st.out.skipped = slices.Clone(r.order), true, ownedOnly, nil
-	st.out.partial = r.conditions.Starting
+	st.out.partial, st.out.ended = r.conditions.Starting, slices.Collect(maps.Keys(r.ended.tombstones))
 	r.send(st, r.world.Now())
 }
 
@@ -134,14 +137,22 @@ func (r *Replica) take(st *stream, records int) (rooms []Update) {
 		_, ownerSends := r.world.Heard()[s.Home.Value]
 		switch {
 		case s.position < 0:
+			out.ended = append(out.ended, s.ID) // it may have been packed meanwhile
 		case !out.ownedOnly || !ownerSends || s.Home.Value == st.node || s.restored && out.partial: // the owner may lack what this disk has
 			rooms, records = append(rooms, s.Copy(r.world.Now())), records-1-s.Size()
 		case !slices.Contains(out.skipped, s.Home.Value):
 			out.skipped = append(out.skipped, s.Home.Value)
 		}
 	}
-	if len(out.rooms) == 0 {
-		out.rooms, out.active = nil, false
+	for ; records > 0 && len(out.ended) > 0; out.ended, records = out.ended[1:], records-1 {
+		if h, _, found := r.ended.get(out.ended[0]); found {
+			rooms = append(rooms, Update{Header: h})
+		} else if s := r.rooms[out.ended[0]]; s != nil {
+			rooms = append(rooms, s.Copy(r.world.Now()))
+		}
+	}
+	if len(out.rooms)+len(out.ended) == 0 {
+		out.rooms, out.ended, out.active = nil, nil, false
 	}
 	return rooms
 }

@@ -95,19 +95,23 @@ func (r *Replica) forget(s *state, now time.Time) {
 	r.retained, s.retained = r.retained-s.retained, 0
 	peersStay, roomStays := r.keptForDisks(s, now)
 	r.change(s, func(e *roomrecord.Edit) {
-		e.Forget(func(p *roomrecord.PeerState) bool {
+		needed := func(p *roomrecord.PeerState) bool {
 			return s.seated[p.ID].Connected || peersStay[p.ID] || r.retains(s, p.Added.Time)
-		})
+		}
+		e.Forget(needed, func(p *roomrecord.PeerState) bool { return s.seated[p.ID].Connected || p.Added.Time <= r.horizon })
 	})
 	switch due := s.EndedAt().Add(remember); {
-	case s.Visible() || len(s.seated) > 0 || roomStays:
+	case s.Visible() || len(s.seated) > 0:
 	case now.Before(due):
 		r.wake(s, due)
+	case roomStays:
+		// An absent node may take a purge back, and the room then needs what has changed here.
+		if whole := s.Whole(); whole.Ended() && (s.Over(s.Life.At) || s.Created() > r.horizon) {
+			r.remove(s)
+			r.pack(s.Header, s.EndedAt())
+		}
 	case !r.retains(s, s.Created()):
-		r.retained -= s.retained
-		r.stored.count -= s.storedTombstones
-		r.remove(s)
-		if s.Saved() {
+		if r.remove(s); s.Saved() {
 			r.disk.Replace(s.ID, nil)
 		}
 	}
@@ -129,5 +133,5 @@ func (r *Replica) retains(s *state, created int64) bool {
 // Deleted reports whether a tombstone proves that a room, or its peer, does not exist.
 func (r *Replica) Deleted(id room.ID, peer string) bool {
 	s := r.rooms[id]
-	return s != nil && (!s.Visible() || s.Entry(peer) != nil && !s.Entry(peer).Visible())
+	return r.ended.tombstones[id] != "" || s != nil && (!s.Visible() || s.Entry(peer) != nil && !s.Entry(peer).Visible())
 }
