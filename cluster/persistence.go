@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/roomstore"
 	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/room"
 )
@@ -26,17 +29,38 @@ func (c *Cluster) restoreRooms(ctx context.Context, opts Options) (later func(co
 	if opts.Store == nil {
 		return later, nil
 	}
-	if opts.Store.HasRecords(statestore.Replicas) {
-		c.log.Warn("the state file has records of spanning rooms, which this node serves only with FJ_ROOM_ROUTING=spanning in a cluster",
-			"file", opts.Store.Path())
+	claimed, err := c.claimRooms(ctx, opts.Store)
+	if err != nil {
+		return nil, err
 	}
-	if c.router == nil || !opts.Store.HasRecords(statestore.Rooms) && !c.router.absence.isRejoining() {
+	if c.router == nil || claimed.Local == 0 && !c.router.absence.isRejoining() {
 		return later, c.restore(ctx, local, opts.Store)
 	}
 	return func(ctx context.Context) error {
 		c.router.absence.awaitCluster(ctx, c.explored)
 		return c.restore(ctx, local, opts.Store)
 	}, local.Hold()
+}
+
+// claimRooms takes this node's share of the rooms that it has stored while its rooms spanned nodes.
+func (c *Cluster) claimRooms(ctx context.Context, store *statestore.Store) (roomstore.Claimed, error) {
+	name := ""
+	if c.node != nil {
+		name = c.node.Name()
+	}
+	rooms := roomstore.Rooms{Store: store}
+	claimed, err := rooms.Claim(name, time.Now())
+	if err = errors.Join(err, rooms.Prune(time.Now(), roomrecord.MaxTombstones)); err != nil {
+		return claimed, err
+	}
+	if err := store.Flush(ctx); err != nil {
+		c.log.Error("cannot write the state file, so its spanning rooms return only with a later start", "file", store.Path(), "error", err)
+	}
+	for owner, ids := range claimed.Others {
+		c.log.Warn("the state file has spanning rooms that their last owner is to serve; if that node is gone for good, "+
+			"start this one with FJ_ROOM_ROUTING=spanning or without distribution", "node", owner, "rooms", len(ids))
+	}
+	return claimed, nil
 }
 
 func (c *Cluster) restore(ctx context.Context, local *room.Local, store *statestore.Store) error {

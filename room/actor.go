@@ -2,21 +2,24 @@ package room
 
 import (
 	"log/slog"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/roomattr"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 )
 
-// roomActor is a room: it alone changes the room's state.
+// roomActor is a room. Its record has the rules, and the actor carries out their effects: it runs the
+// peers and components, dispatches the events, and writes to the state file.
 type roomActor struct {
-	entry *entry
-	state state
-	purge purge // runs while nobody is connected
-
-	stored         *StoredRoom // until Init, for a restored room
-	unsaved        unsaved
-	retentionArmed bool
+	entry      *entry
+	record     roomrecord.Record
+	clock      roomrecord.Clock
+	since      int64 // see roomrecord.Caller
+	members    members
+	components []*seated // in the order of their creation
+	unsaved    roomrecord.Effects
+	timer      timer
+	config     *Config            // until Init, for a new room
+	stored     *roomrecord.Stored // until it is restored
 }
 
 // remove is the request to end a room. The actor sets done on the one it
@@ -31,28 +34,32 @@ type reply struct {
 }
 
 func newRoomActor(n newcomer) actor.Behaviour {
-	attributes := roomattr.Decode(n.config.Attributes)
-	n.config.Attributes, n.config.Dialect = "", ""
-	return &roomActor{entry: n.entry, state: state{id: n.entry.id, config: n.config, attributes: attributes}, stored: n.stored}
+	r := &roomActor{entry: n.entry, config: &n.config, stored: n.stored}
+	r.record.ID, r.clock = n.entry.id, roomrecord.Clock{Node: roomrecord.Local, Time: n.entry.life}
+	return r
 }
 
-// Init publishes the room and arms the peerless purge.
+// Init publishes the room. A restored one with members stays invisible until it has them, because
+// clients take "peer not found" for final.
 func (r *roomActor) Init(self *actor.Self) error {
 	if err := r.entry.bind(self.PID()); err != nil {
 		return err
 	}
-	if r.stored != nil {
-		r.initStored(self, r.stored)
-		r.stored = nil
-		return nil
+	cfg := *r.config
+	if r.config = nil; r.stored != nil {
+		if len(r.stored.Members()) > 0 {
+			return nil
+		}
+		return r.restore(self, nil)
 	}
 	r.entry.log(slog.LevelInfo, "Initialize room")
-	r.armPeerless(self, time.Now())
-	if r.state.config.Persistent {
-		r.beginSaving()
+	e := r.begin()
+	if err := e.Create(cfg, roomrecord.Stamp{Time: r.entry.life, Node: roomrecord.Local}); err != nil {
+		return err
 	}
-	r.save(self)
-	r.entry.started(r.state.snapshot(), r.entry.local.events)
+	r.plan(self, e.Effects)
+	r.save()
+	r.entry.started(r.snapshot(), r.entry.local.events)
 	return nil
 }
 
@@ -62,35 +69,32 @@ func (r *roomActor) Handle(self *actor.Self, msg any) error {
 	switch m := msg.(type) {
 	case *actor.Request:
 		return r.handleRequest(self, m)
-	case purgeDue:
-		return r.handlePurge(m)
+	case tickDue:
+		if r.tick(self) {
+			return actor.ErrNormal
+		}
 	case joined:
-		r.peerJoined(m)
+		r.peerJoined(self, m)
+	case sessionChanged:
+		r.sessionChanged(self, m)
 	case left:
-		r.peerLeft(self, m)
+		r.observe(self, m.member, PeerDisconnected{Reason: m.reason})
 	case replaced:
-		r.peerReplaced(m)
+		r.peerReplaced(self, m)
 	case peerEnded:
 		r.peerEnded(self, m)
-	case peerDue:
-		r.peerDue(self, m)
 	case componentSet:
-		r.componentSet(m)
+		r.componentSet(self, m)
 	case componentSaved:
-		r.componentsChanged()
+		r.componentsChanged(self)
 	case componentTold:
 		r.componentTold(m)
 	case componentEnded:
-		r.componentEnded(m)
+		r.componentEnded(self, m)
 	case MediaEvent:
 		r.media(self, m)
-	case peerTouched:
-		r.unsaved.peer(m.member)
-	case retentionDue:
-		r.retentionArmed = false
-		r.unsaved.header = true
 	}
-	r.save(self)
+	r.save()
 	return nil
 }
 
@@ -100,81 +104,63 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 	case *remove:
 		m.done = true
 		return actor.ErrNormal // the end is the answer
-	case addPeer:
-		a.value, a.err = r.addPeer(self, m)
-	case putPeer:
-		a.err = r.putPeer(self, m)
-	case deletePeer:
-		a.value, a.err = r.deletePeer(self, m)
+	case rule:
+		a.err = r.edit(self, m)
+	case Action:
+		a.err = r.act(self, m)
 	case addComponent:
 		a.value, a.err = r.addComponent(self, m)
 	case suspendComponent:
 		a.value, a.err = r.suspendComponent(self, m)
 	case savedComponents:
-		a.value = savedComponents{r.entry.snap.Load().header.Components, r.state.storedComponents()}
+		a.value = savedComponents{r.entry.snap.Load().header.Components, r.storedComponents()}
 	case deleteComponent:
 		a.err = r.deleteComponent(self, m)
 	case subscribeComponent:
-		a.err = r.subscribeComponent(m)
+		a.err = r.subscribeComponent(self, m)
 	case callComponent:
 		a.err = r.callComponent(m)
-	case interface{ apply(*roomActor) error }:
-		a.err = m.apply(r)
-	case Action:
-		a.err = r.apply(self, m)
-		if _, recreated := m.(Recreate); recreated && a.err == nil {
-			r.restartTimers(self)
-		}
 	case restoreMembers:
-		a.err = r.restoreMembers(self, m)
-	case readTokenTimes:
-		a.value = r.state.tokenTimes(m.peer)
+		a.err = r.restore(self, m)
 	case findPeer:
-		if a.value = r.state.member(m.id); a.value == (*member)(nil) {
-			a.err = ErrPeerNotFound
-		}
+		a.value, a.err = r.findPeer(m)
 	default:
 		req.Reply(nil, ErrUnsupported)
 		return nil
 	}
-	r.save(self)
+	r.save()
 	req.Reply(a, nil)
 	return nil
 }
 
-func (r *roomActor) handlePurge(due purgeDue) error {
-	if !r.purge.latest(due.n) || !r.state.peerless() || r.state.peerlessTimeout() == nil {
-		return nil
-	}
-	r.entry.log(slog.LevelInfo, "Removing room because it was peerless for %d seconds", *r.state.peerlessTimeout())
-	return actor.ErrNormal
-}
-
-// publish makes the state visible.
-func (r *roomActor) publish() { r.entry.snap.Store(r.state.snapshot()) }
-
 // Terminate announces the end of every peer and of the room, before the id is
 // free again.
 func (r *roomActor) Terminate(self *actor.Self, reason error) {
-	r.purge.disarm()
+	defer r.timer.stop()
 	r.endComponents(self, r.entry.suspends(reason))
-	if r.entry.suspends(reason) {
+	switch {
+	case len(r.members.list) == 0:
+	case r.entry.suspends(reason):
 		r.suspendPeers(self, reason)
-	} else if r.entry.replaced.Load() { // their tokens may admit them to the newer room
+	case r.entry.replaced.Load(): // their tokens may admit them to the newer room
 		r.suspendPeers(self, actor.ErrShutdown)
+	default:
+		r.endPeers(self, EndReason(reason))
 	}
-	for len(r.state.peers) > 0 {
-		m := r.state.members[0]
-		r.removeTracks(0)
-		p := r.state.remove(0)
-		deleted := PeerDeleted{ID: r.entry.id, Peer: p.ID, Identity: p.Identity, Revoked: r.revoke(p, m.tokens.Changed)}
-		if p.Status == Connected {
-			deleted.Reason = EndReason(reason)
-		}
-		r.entry.local.dispatch(deleted)
-		m.report(EndReason(reason))
-		m.release(closeNormal, reasonStopped)
-		_ = self.System().Exit(m.pid, actor.ErrNormal) // no actor: it ended already
+	if r.entry.suspends(reason) {
+		r.save()
 	}
 	r.entry.end(reason)
+}
+
+// endPeers leaves the event of the room's own end to its entry, which also reports a killed actor.
+func (r *roomActor) endPeers(self *actor.Self, reason Disconnect) {
+	e := r.begin()
+	e.End(reason)
+	for event := range events(e.Effects) {
+		r.entry.local.dispatch(event)
+	}
+	for _, m := range r.members.list {
+		m.stop(self, reason, closeNormal, reasonStopped)
+	}
 }

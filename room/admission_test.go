@@ -2,6 +2,7 @@ package room
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -332,8 +333,8 @@ func TestViewersDoNotCountForJoinMutedAbove(t *testing.T) {
 		l.turnOn(admit.JoinMutedAbove)
 		l.adds(PeerConfig{Identity: Identity{Hidden: true}}, nil)
 		for _, want := range []bool{false, true} {
-			found, err := l.ask(l.t.Context(), "r", findPeer{l.adds(PeerConfig{}, nil).ID})
-			if must(l.t, err); found.(*member).marked(admit.MarkMuted) != want {
+			found, err := l.ask(l.t.Context(), "r", findPeer{id: l.adds(PeerConfig{}, nil).ID})
+			if must(l.t, err); slices.Contains(found.(*member).currentRules().Muted, admit.MarkMuted) != want {
 				l.t.Errorf("peer %d: want muted = %t", len(l.peers()), want)
 			}
 		}

@@ -13,16 +13,15 @@ import (
 func TestAttributesAreStoredAndReachThePeers(t *testing.T) {
 	n := boot(t, t.TempDir())
 	id := n.create(t, Config{Persistent: true, Attributes: `{"a":"1","b":"2"}`})
-	_, err := n.AddPeer(t.Context(), id, PeerConfig{Type: PeerWebRTC})
+	peer, err := n.AddPeer(t.Context(), id, PeerConfig{Type: PeerWebRTC})
 	must(t, errors.Join(err, n.Moderate(t.Context(), id, SetAttributes{Changes: map[string]string{"a": "", "c": "3"}})))
 	if err := n.Moderate(t.Context(), id, SetAttributes{Changes: map[string]string{"d": strings.Repeat("x", roomattr.MaxBytes)}}); !errors.Is(err, ErrTooLarge) {
 		t.Error(err)
 	}
 	for _, n := range []*node{n, afterCrash(t, n)} {
-		var ofPeer map[string]string
-		_, err := n.ask(t.Context(), id, inspect(func(r *roomActor) { ofPeer = r.state.members[0].rules.RoomAttributes }))
+		ofPeer := n.rulesOfPeer(t, id, peer.ID).RoomAttributes
 		if got, want := n.Snapshot(id).Attributes, map[string]string{"b": "2", "c": "3"}; !maps.Equal(got, want) || !maps.Equal(ofPeer, want) {
-			t.Error(got, ofPeer, err)
+			t.Error(got, ofPeer)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -21,6 +22,10 @@ type seated struct {
 	seat    *component.Seat
 	pid     actor.PID     // set by the room before anybody else sees it
 	stopped chan struct{} // closed when it has ended, or was left behind
+
+	// Of the room's actor. Neither is changed in place.
+	properties map[string]any
+	tracks     []roomrecord.Track
 }
 
 // componentActor is a component: it keeps what goes wrong in one from all others.

@@ -6,7 +6,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 )
 
@@ -80,14 +82,32 @@ func (m *seated) stored() StoredComponent {
 	return StoredComponent{ID: m.id, Config: m.config, Saved: m.seat.Saved()}
 }
 
-func (s *state) storedComponents() []StoredComponent {
+func (r *roomActor) storedComponents() []StoredComponent {
 	list := []StoredComponent{}
-	for i, m := range s.seated {
-		c := m.stored()
-		c.Replaceable = s.components[i].Properties[roomtype.ReplaceableProperty] == true
-		list = append(list, c)
+	for _, m := range r.components {
+		list = append(list, m.record().StoredComponent)
 	}
 	return list
+}
+
+// record is called by the room's actor.
+func (m *seated) record() roomrecord.Component {
+	c := roomrecord.Component{StoredComponent: m.stored(), Properties: m.properties, Tracks: m.tracks}
+	c.Replaceable = m.properties[roomtype.ReplaceableProperty] == true
+	return c
+}
+
+// recordComponents follows every change of a component. The record derives the events of their tracks.
+func (r *roomActor) recordComponents(self *actor.Self) { r.setComponents(self, r.components) }
+
+func (r *roomActor) setComponents(self *actor.Self, components []*seated) {
+	var list []roomrecord.Component
+	for _, m := range components {
+		list = append(list, m.record())
+	}
+	e := r.begin()
+	e.SetComponents(list, "", false)
+	_ = r.carryOut(self, e) // it adds no peer
 }
 
 func asReplaceable(properties map[string]any) map[string]any {
@@ -111,8 +131,8 @@ func (m addComponent) takeOver() func() (component.Saved, error) {
 }
 
 // componentsChanged has the state file or the replica of a spanning room updated.
-func (r *roomActor) componentsChanged() {
-	r.unsaved.components = true
+func (r *roomActor) componentsChanged(self *actor.Self) {
+	r.recordComponents(self)
 	if changed := r.entry.local.changed.Load(); changed != nil {
 		(*changed)(r.entry.id)
 	}

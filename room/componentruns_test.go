@@ -45,9 +45,9 @@ func TestComponentContinues(t *testing.T) {
 	must(t, err)
 	atA("0 false []")
 	must(t, a.Subscribe(ctx, "r", c.ID, []string{"ana"}))
-	onDisk, err := StoredRooms(a.store)
+	onDisk, err := a.disk().Local()
 	must(t, err)
-	if got := onDisk[0].Components[0]; string(got.State) != "1" || got.Final {
+	if got := onDisk[0].Running().List[0]; string(got.State) != "1" || got.Final {
 		t.Errorf("a crash would leave %+v", got)
 	}
 

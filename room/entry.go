@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 )
 
 // entry is what the node knows of a room without asking its actor. It is
@@ -21,10 +21,11 @@ type entry struct {
 	wholeLife atomic.Int64 // see Local.SetPartLife
 	isPart    bool         // see Local.CreatePart
 	restored  bool
-	replaced  atomic.Bool              // see Local.Yield
-	stored    atomic.Bool              // the room is in the state file; after its start, only its actor changes that
-	final     atomic.Pointer[snapshot] // the last snapshot, while the end is announced
-	snap      atomic.Pointer[snapshot] // published by the actor, never changed; nil before and after
+	replaced  atomic.Bool                       // see Local.Yield
+	stored    atomic.Bool                       // the room is in the state file; after its start, only its actor changes that
+	header    atomic.Pointer[roomrecord.Header] // as it was last stored
+	final     atomic.Pointer[snapshot]          // the last snapshot, while the end is announced
+	snap      atomic.Pointer[snapshot]          // published by the actor, never changed; nil before and after
 
 	mu        sync.Mutex
 	pid       actor.PID
@@ -129,8 +130,8 @@ func (e *entry) endIf(may func() bool, reason error) bool {
 
 	l := e.local
 	// A room that could not start has not replaced what is stored.
-	if e.stored.Load() && created && !e.suspends(reason) {
-		l.store.Drop(statestore.Rooms, string(e.id))
+	if h := e.header.Load(); e.stored.Load() && created && !e.suspends(reason) {
+		l.endStored(*h)
 	}
 	for m := range members { // of a killed room; others have let them go
 		m.release(closeError, reasonCrashed)
@@ -250,6 +251,14 @@ func (e *entry) log(level slog.Level, format string, args ...any) {
 func (e *entry) logPeer(level slog.Level, peer, format string, args ...any) {
 	if e.logs(level) {
 		e.write(level, fmt.Sprintf(format, args...), slog.String("peer_id", peer))
+	}
+}
+
+func (e *entry) logLine(line roomrecord.Line) {
+	if line.Peer == "" {
+		e.write(line.Level, line.Text)
+	} else {
+		e.write(line.Level, line.Text, slog.String("peer_id", line.Peer))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -124,3 +125,17 @@ func timeout(t *testing.T) context.Context {
 }
 
 func ptr[T any](v T) *T { return &v }
+
+func (m *member) currentRules() sfu.Rules {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.rules
+}
+
+// rulesOfPeer are those that a peer's media would obey.
+func (n *node) rulesOfPeer(t *testing.T, id ID, peer string) sfu.Rules {
+	t.Helper()
+	m, err := n.ask(t.Context(), id, findPeer{id: peer})
+	must(t, err)
+	return m.(*member).currentRules()
+}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
@@ -79,15 +81,16 @@ func TestInvitedPeerTimer(t *testing.T) {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}
-	p := startPeople(t, Config{})
-	kept, invited := p.add(), p.invite()
-	v, err := p.ask(timeout(t), p.room, findPeer{invited})
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = p.sys.Send(p.pid(t, p.room), peerDue{v.(*member), 1}) // the timer runs, and is over
-	wait.For(t, "removed", func() bool { return slices.Equal(p.ids(), []string{kept}) })
-	if !strings.Contains(p.log(), "Removing peer because it was disconnected for 30 seconds") {
-		t.Error(p.log())
-	}
+	onSimulatedTime(t, func(t *testing.T) {
+		p := startPeople(t, Config{})
+		kept, _ := p.add(), p.invite()
+		time.Sleep(InvitedTimeout*time.Second - time.Millisecond)
+		if synctest.Wait(); len(p.ids()) != 2 {
+			t.Fatal("removed early")
+		}
+		time.Sleep(time.Millisecond)
+		if synctest.Wait(); !slices.Equal(p.ids(), []string{kept}) || !strings.Contains(p.log(), "Removing peer because it was disconnected for 30 seconds") {
+			t.Error(p.ids(), p.log())
+		}
+	})
 }

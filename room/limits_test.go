@@ -27,8 +27,10 @@ func (idle) Run(ctx context.Context, _ *component.Seat, _ component.Options) err
 type seatsOnly struct{ MediaRoom }
 
 func (seatsOnly) NewRoom(MediaRoomOptions) (MediaRoom, error) { return seatsOnly{}, nil }
-func (seatsOnly) AddEndpoint(sfu.Endpoint) error              { return nil }
-func (seatsOnly) Close()                                      {}
+
+func (seatsOnly) AddEndpoint(sfu.Endpoint) error { return nil }
+
+func (seatsOnly) Close() {}
 
 func TestComponentLimits(t *testing.T) {
 	n := start(t)
@@ -68,11 +70,12 @@ func TestComponentLimits(t *testing.T) {
 }
 
 func TestLongTimeoutDoesNotOverflow(t *testing.T) {
-	var p purge
-	p.arm(math.MaxInt, time.Now(), func(d time.Duration, _ uint64) func() {
-		if d < 24*time.Hour {
-			t.Errorf("the timer expires after %v", d)
+	onSimulatedTime(t, func(t *testing.T) {
+		n := start(t)
+		id := n.create(t, Config{PeerlessPurgeTimeout: new(math.MaxInt)})
+		time.Sleep(24 * time.Hour)
+		if !n.Has(id) {
+			t.Error("the room has ended")
 		}
-		return nil
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/internal/statestore"
 )
 
@@ -78,6 +79,7 @@ type Local struct {
 	finished    atomic.Pointer[func(ID)] // see OnComponentFinished
 	count       atomic.Int64             // rooms, those being created included
 	tracks      atomic.Int64             // forwarded tracks of all rooms
+	tombstones  atomic.Int64             // written since the start
 	lastLife    atomic.Int64
 	draining    atomic.Bool
 	stopped     atomic.Bool // StopAll was called, and the drain not cancelled since
@@ -133,7 +135,7 @@ func (l *Local) dispatch(e Event) { l.events(e) }
 type newcomer struct {
 	entry  *entry
 	config Config
-	stored *StoredRoom // nil: the room is new
+	stored *roomrecord.Stored // nil: the room is new
 }
 
 // SupervisorSpec is the tree of all rooms: a supervisor of rooms, one of peers and

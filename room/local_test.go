@@ -274,12 +274,10 @@ func TestPeerlessPurge(t *testing.T) {
 	}
 }
 
-func TestPurgeOfOldArmingIsIgnored(t *testing.T) {
+func TestEarlyTickAndUnknownMessagesAreIgnored(t *testing.T) {
 	n := start(t)
 	id := n.create(t, Config{PeerlessPurgeTimeout: ptr(3600)})
-	for _, due := range []purgeDue{{0}, {2}} { // the first arming is number 1
-		_ = n.sys.Send(n.pid(t, id), due)
-	}
+	_ = n.sys.Send(n.pid(t, id), tickDue{})
 	_ = n.sys.Send(n.pid(t, id), "nonsense")
 	if _, err := n.sys.Call(timeout(t), n.pid(t, id), "nonsense"); !errors.Is(err, ErrUnsupported) {
 		t.Error(err)
@@ -287,8 +285,6 @@ func TestPurgeOfOldArmingIsIgnored(t *testing.T) {
 	if !n.Has(id) {
 		t.Fatal("purged")
 	}
-	_ = n.sys.Send(n.pid(t, id), purgeDue{1})
-	wait.For(t, "purged", func() bool { return !n.Has(id) })
 }
 
 func TestRoomSupervisorDies(t *testing.T) {

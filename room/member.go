@@ -1,12 +1,12 @@
 package room
 
 import (
+	"reflect"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -43,21 +43,13 @@ func removalText(reason string) string {
 // member is what room and peer actor share of a peer: its actor, and the
 // socket and media that must be let go whichever of the two dies first.
 type member struct {
-	room       *entry
-	id         string
-	simulcast  bool
-	agentRate  int // 0: it is no agent
-	metadata   any // from the backend
-	invited    bool
-	signed     bool       // a join token has added it
-	tokens     TokenTimes // of the room's actor
-	heldUntil  time.Time  // likewise; see admit.Hold
-	subscribed []string   // likewise: the keys of Subscribe.Changes, the oldest first
-	serial     int64      // likewise: its place in the order of the peers
-	awaySince  time.Time  // likewise: when it was added or last disconnected
-	keyed      bool       // likewise: it has a stream key
-	leftOver   bool       // likewise: it has not connected since a Recreate
-	pid        actor.PID  // set by the room before anybody else sees the member
+	room      *entry
+	id        string
+	simulcast bool
+	agentRate int // 0: it is no agent
+	metadata  any // from the backend
+	added     roomrecord.Stamp
+	pid       actor.PID // set by the room before anybody else sees the member
 
 	mu         sync.Mutex
 	ended      bool
@@ -65,14 +57,19 @@ type member struct {
 	media      MediaPeer
 	rules      sfu.Rules
 	clientName string
-	latest     admit.Session
-	lostAt     time.Time // see admit.Ticket.Check
 }
 
-func newMember(room *entry, id string, cfg PeerConfig) *member {
-	return &member{
-		room: room, id: id, simulcast: cfg.EnableSimulcast, agentRate: cfg.SampleRate, metadata: cfg.Metadata, invited: cfg.Invited, signed: cfg.Issued != 0,
-		rules: sfu.Rules{Permissions: cfg.Permissions.Effective(), Identity: cfg.Identity, Subscriptions: cfg.Subscriptions},
+func newMember(room *entry, p *roomrecord.Peer) *member {
+	cfg := p.Config()
+	return &member{room: room, id: p.ID, added: p.Added, simulcast: cfg.EnableSimulcast, agentRate: cfg.SampleRate, metadata: cfg.Metadata}
+}
+
+// rulesOf is what a peer's media obey.
+func rulesOf(p *roomrecord.Peer, attributes map[string]string) sfu.Rules {
+	cfg := p.Config()
+	return sfu.Rules{
+		Permissions: cfg.Permissions.Effective(), Muted: p.Muted.Value, Identity: cfg.Identity, Subscriptions: cfg.Subscriptions,
+		HandLowered: cfg.HandLowered, RoomAttributes: attributes,
 	}
 }
 
@@ -90,12 +87,14 @@ func (m *member) hold(s *session, media MediaPeer) bool {
 	return true
 }
 
-// changeRules changes them for the media that is joined, and for all that comes.
-func (m *member) changeRules(change func(*sfu.Rules)) {
+// setRules sets them for the media that is joined, and for all that comes.
+func (m *member) setRules(rules sfu.Rules) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	change(&m.rules)
-	m.enforceRules()
+	if !reflect.DeepEqual(rules, m.rules) {
+		m.rules = rules
+		m.enforceRules()
+	}
 }
 
 // enforceRules is called with m.mu held, so that the newest rules arrive last.
@@ -149,16 +148,9 @@ func (m *member) release(code int, reason string) {
 	}
 }
 
-// lastSession is what admit.Ticket.Check needs of a peer.
-func (m *member) lastSession() (latest admit.Session, lostAt time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.latest, m.lostAt
-}
-
-func (m *member) noteSession(latest admit.Session, lostAt time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.latest = latest
-	m.lostAt = lostAt
+// stop ends the peer's connection and its actor.
+func (m *member) stop(self *actor.Self, reason Disconnect, code int, text string) {
+	m.report(reason)
+	m.release(code, text)
+	_ = self.System().Exit(m.pid, actor.ErrNormal) // no actor: it has ended already
 }

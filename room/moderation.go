@@ -4,10 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -52,51 +51,23 @@ func (l *Local) Moderate(ctx context.Context, id ID, action Action) error {
 	return nil
 }
 
-func (r *roomActor) applySetPermissions(a SetPermissions) error {
-	i := r.state.find(a.Peer)
-	if i < 0 {
-		return ErrPeerNotFound
-	}
-	if err := a.Check(r.state.peers[i].Identity); err != nil {
-		return err
-	}
-	r.state.members[i].tokens.Request(time.Now(), a.Permissions, false)
-	r.state.members[i].tokens.Restrict(time.Now(), *r.state.peers[i], a.Permissions, r.state.peers[i].Identity)
-	r.setPermissions(i, a.Permissions)
-	r.unsaved.peer(r.state.members[i])
-	return nil
-}
-
-func (r *roomActor) setPermissions(i int, changes Permissions) {
-	p := r.state.edit(i)
-	before := p.Permissions.Effective()
-	p.Permissions.Update(changes)
-	r.publish()
-	if now := p.Permissions.Effective(); now != before {
-		r.state.members[i].changeRules(func(rules *sfu.Rules) { rules.Permissions = now })
-		r.entry.local.dispatch(PeerPermissionsUpdated{r.entry.id, p.ID, p.Permissions, p.Metadata, p.Identity})
-	}
-}
-
-// The room's state follows when the media plane tells that the track is muted.
-func (r *roomActor) applyMuteTrack(a MuteTrack) error {
-	i := r.state.find(a.Peer)
-	if i < 0 {
-		return ErrPeerNotFound
-	}
-	track := findTrack(r.state.peers[i].Tracks, a.Track)
-	if track < 0 {
-		return ErrTrackNotFound
-	}
-	endsMuteAll := !a.Muted && r.state.peers[i].Tracks[track].Type == string(sfu.Audio)
-	a = r.entry.withSource(a)
-	r.state.members[i].changeRules(func(rules *sfu.Rules) {
-		if rules.Muted = a.Update(rules.Muted); endsMuteAll {
-			rules.Muted = MuteTrack{Track: admit.MarkMuted}.Update(rules.Muted)
+// act leaves an action to the record, unless it is for the media.
+func (r *roomActor) act(self *actor.Self, action Action) error {
+	switch a := action.(type) {
+	case SendMessage:
+		return r.sendMessage(a)
+	case SendPacket:
+		return r.sendPacket(a)
+	case Recreate:
+		return r.recreate(self, a)
+	case MuteTrack:
+		action = r.entry.withSource(a)
+	case Retain:
+		if r.entry.local.stopped.Load() { // StopAll has decided which rooms it keeps
+			return ErrUnreachable
 		}
-	})
-	r.unsaved.peer(r.state.members[i])
-	return nil
+	}
+	return r.edit(self, func(e *roomrecord.Edit) error { return e.Do(action) })
 }
 
 // WithSource extends an action to the source of its track, such as the microphone, if the media of
@@ -115,14 +86,14 @@ func (e *entry) withSource(a MuteTrack) MuteTrack {
 	return a
 }
 
-func (r *roomActor) applySendMessage(a SendMessage) error {
+func (r *roomActor) sendMessage(a SendMessage) error {
 	media, ok := r.entry.startedMedia().(moderatedRoom)
 	switch sent := ok && media.Send(sfu.Message{To: a.Peer, JSON: a.Message}); {
 	case sent || !ok && a.Peer == "":
 		return nil
 	case a.Peer == "":
 		return ErrMessageBacklog
-	case r.state.find(a.Peer) < 0:
+	case r.members.byID[a.Peer] == nil:
 		return ErrPeerNotFound
 	}
 	return ErrPeerNotConnected
@@ -151,30 +122,4 @@ func (e *entry) withSpeech(r Room) Room {
 		}
 	}
 	return r
-}
-
-func (r *roomActor) apply(self *actor.Self, action Action) error {
-	switch a := action.(type) {
-	case SetAttributes:
-		return r.applySetAttributes(a)
-	case HostAction:
-		return r.applyHostAction(self, a)
-	case SetPermissions:
-		return r.applySetPermissions(a)
-	case MuteTrack:
-		return r.applyMuteTrack(a)
-	case SendMessage:
-		return r.applySendMessage(a)
-	case SendPacket:
-		return r.applySendPacket(a)
-	case Retain:
-		return r.applyRetain(a)
-	case Recreate:
-		return r.applyRecreate(a)
-	case SetIdentity:
-		return r.applySetIdentity(a)
-	case Subscribe:
-		return r.applySubscribe(a)
-	}
-	return ErrUnsupported
 }

@@ -11,7 +11,7 @@ type packetRoom interface {
 	SendPacket(to []string, reliable, control bool, payload []byte) error
 }
 
-func (r *roomActor) applySendPacket(a SendPacket) error {
+func (r *roomActor) sendPacket(a SendPacket) error {
 	media, ok := r.entry.startedMedia().(packetRoom)
 	if !ok {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -54,31 +54,16 @@ func MediaSilence(joined PeerSession) time.Duration {
 	return 0
 }
 
-// putPeer is the request of PutPeer.
-type putPeer struct {
-	addPeer
-	muted []string
-}
-
 // PutPeer adds a peer under an id of the caller's choice unless it is there, and has its media obey
 // the permissions of cfg and mute some tracks. ErrNotFound.
 func (l *Local) PutPeer(ctx context.Context, id ID, peer string, cfg PeerConfig, muted []string) error {
-	if _, err := l.ask(ctx, id, putPeer{addPeer{peer, cfg}, muted}); err != nil {
+	put := func(e *roomrecord.Edit) error {
+		e.Put(peer, cfg, muted)
+		return nil
+	}
+	if _, err := l.ask(ctx, id, rule(put)); err != nil {
 		return fmt.Errorf("put peer %s into room %s: %w", peer, id, err)
 	}
-	return nil
-}
-
-func (r *roomActor) putPeer(self *actor.Self, m putPeer) error {
-	if r.state.find(m.id) < 0 {
-		if _, err := r.addPeer(self, m.addPeer); err != nil {
-			return err
-		}
-	}
-	r.state.member(m.id).changeRules(func(rules *sfu.Rules) {
-		*rules = sfu.Rules{Permissions: m.config.Permissions.Effective(), Muted: m.muted, Identity: m.config.Identity, Subscriptions: m.config.Subscriptions}
-		rules.HandLowered, rules.RoomAttributes = m.config.HandLowered, r.state.attributes
-	})
 	return nil
 }
 

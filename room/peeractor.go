@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync/atomic"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/admit"
@@ -65,21 +64,14 @@ func (p *peerActor) handleRequest(req *actor.Request) {
 		return
 	}
 	ticket := admit.TicketOf(m.sink)
-	latest, lostAt := p.member.lastSession()
-	err := ticket.Check(latest, p.session != nil, lostAt, time.Now())
-	if err != nil {
-		req.Reply(reply{err: err}, nil)
-		return
-	}
-	if p.session != nil && p.session != m.dead && !ticket.Replaces(latest) {
+	if p.session != nil && p.session != m.dead && !ticket.Replaces(admit.TicketOf(p.session.sink).Session) {
 		req.Reply(reply{value: p.session, err: ErrPeerConnected}, nil)
 		return
 	}
 	replaces := p.session != nil
 	if replaces {
 		if p.changeSocket(req, m) {
-			p.member.noteSession(ticket.Session, time.Time{})
-			_ = p.member.room.local.system.Send(p.member.room.actor(), peerTouched{p.member}) // no room: it has ended
+			_ = p.member.room.local.system.Send(p.member.room.actor(), sessionChanged{p.member, ticket.Session}) // no room: it has ended
 			return
 		}
 		p.replaceSession(replacementText(p.session.sink, m.sink))
@@ -137,7 +129,6 @@ func (p *peerActor) join(req *actor.Request, m joinPeer) error {
 		return ErrPeerNotFound
 	}
 	p.session, p.media = s, peer
-	p.member.noteSession(admit.TicketOf(m.sink).Session, time.Time{})
 	m.session.Store(s)
 	if options.Arriving || options.Checkpoint != nil { // it publishes at once, and the room takes tracks only from a connected peer
 		defer peer.Attach(m.sink.Send)
@@ -200,12 +191,6 @@ func (p *peerActor) leave(s *session, reason Disconnect) bool {
 }
 
 func (p *peerActor) tellLeft(reason Disconnect) {
-	latest, _ := p.member.lastSession()
-	lostAt := time.Now()
-	if reason == Left {
-		lostAt = time.Time{}
-	}
-	p.member.noteSession(latest, lostAt)
 	room := p.member.room
 	_ = room.local.system.Send(room.actor(), left{p.member, reason}) // no room: it has ended
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 )
 
 // AddPeer implements PeerService.
@@ -19,19 +20,22 @@ func (l *Local) AddPeer(ctx context.Context, id ID, cfg PeerConfig) (Peer, error
 	if l.noPeers {
 		return Peer{}, fmt.Errorf("room %s: %w", id, ErrPeersDisabled)
 	}
-	request := addPeer{cmp.Or(cfg.GuestID, string(NewID())), cfg}
-	v, err := l.ask(ctx, id, request)
+	peer, added := cmp.Or(cfg.GuestID, string(NewID())), new(Peer)
+	_, err := l.ask(ctx, id, rule(func(e *roomrecord.Edit) (err error) {
+		*added, err = e.AddPeer(peer, cfg)
+		return err
+	}))
 	if !cfg.IsAdmission() {
 		err = l.acknowledge(ctx, id, err)
 	}
 	// No client gets its token, and it would count towards maxPeers. With an identity, a retry finds it.
 	if errors.Is(err, ErrNotStored) && cfg.Identity.Subject == "" {
-		_, _ = l.ask(context.WithoutCancel(ctx), id, deletePeer{id: request.id}) // if it was added
+		_, _ = l.ask(context.WithoutCancel(ctx), id, removal(peer, "")) // if it was added
 	}
 	if err != nil {
 		return Peer{}, fmt.Errorf("add peer to room %s: %w", id, err)
 	}
-	return v.(Peer), nil
+	return *added, nil
 }
 
 // DeletePeer implements PeerService.
@@ -41,23 +45,33 @@ func (l *Local) DeletePeer(ctx context.Context, id ID, peer string) error {
 
 // RemovePeer implements PeerRemover.
 func (l *Local) RemovePeer(ctx context.Context, id ID, peer, reason string) error {
-	if _, err := l.change(ctx, id, deletePeer{peer, reason}); err != nil {
+	if _, err := l.change(ctx, id, removal(peer, reason)); err != nil {
 		return fmt.Errorf("delete peer %s of room %s: %w", peer, id, err)
 	}
 	return nil
 }
 
+func removal(peer, reason string) rule {
+	return func(e *roomrecord.Edit) error { return e.RemovePeer(peer, reason) }
+}
+
+// TokenTimes returns those of a peer, or for "" those of the whole room. ErrNotFound.
+func (l *Local) TokenTimes(ctx context.Context, id ID, peer string) (TokenTimes, error) {
+	times := new(TokenTimes)
+	if _, err := l.ask(ctx, id, rule(func(e *roomrecord.Edit) error {
+		*times = e.TokenTimes(peer)
+		return nil
+	})); err != nil {
+		return TokenTimes{}, err
+	}
+	return *times, nil
+}
+
 // Join implements PeerService.
 func (l *Local) Join(ctx context.Context, id ID, peer string, sink PeerSink) (PeerSession, error) {
-	v, err := l.ask(ctx, id, findPeer{peer})
+	v, err := l.ask(ctx, id, findPeer{peer, ClientOf(sink).Agent, admit.TicketOf(sink)})
 	if err != nil {
 		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, err)
-	}
-	if ClientOf(sink).Agent != (v.(*member).agentRate != 0) {
-		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, ErrPeerType)
-	}
-	if v.(*member).marked(admit.MarkWaiting) {
-		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, admit.ErrWaiting)
 	}
 	s, err := l.join(ctx, v.(*member).pid, sink, nil)
 	for errors.Is(err, ErrPeerConnected) && s.yieldsTo(ctx, sink) { // s is another one each time: whoever replaced the last one

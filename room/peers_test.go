@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -234,7 +236,7 @@ func TestPeerCrashes(t *testing.T) {
 		"media panics":   {func(_ *people, _ string, s PeerSession) { say(s, "panic") }, "Internal server error", ""},
 		"media gives up": {func(_ *people, _ string, s PeerSession) { say(s, "crash no more keys") }, "no more keys", "no more keys"},
 		"killed": {func(p *people, id string, _ PeerSession) {
-			v, _ := p.ask(timeout(p.t), p.room, findPeer{id})
+			v, _ := p.ask(timeout(p.t), p.room, findPeer{id: id})
 			_ = p.sys.Kill(v.(*member).pid)
 		}, "Internal server error", ""},
 	}
@@ -325,23 +327,21 @@ func TestPeerTimers(t *testing.T) {
 	}
 }
 
-func TestOldPeerTimersAreIgnored(t *testing.T) {
-	p := startPeople(t, Config{PeerDisconnectedTimeout: ptr(3600)})
-	a := p.add()
-	v, err := p.ask(timeout(t), p.room, findPeer{a})
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, session := p.join(a)
-	_ = p.sys.Send(p.pid(t, p.room), peerDue{v.(*member), 1})
-	session.Gone(nil)
-	wait.For(t, "left", func() bool { r, _ := p.Get(timeout(t), p.room); return r.Peers[0].Status == Disconnected })
-	_ = p.sys.Send(p.pid(t, p.room), peerDue{v.(*member), 1})
-	if r, _ := p.Get(timeout(t), p.room); len(r.Peers) != 1 {
-		t.Fatal("an old timer removed the peer")
-	}
-	_ = p.sys.Send(p.pid(t, p.room), peerDue{v.(*member), 2})
-	wait.For(t, "purged", func() bool { r, _ := p.Get(timeout(t), p.room); return len(r.Peers) == 0 })
+func TestPeerTimeoutCountsFromTheLastLeave(t *testing.T) {
+	onSimulatedTime(t, func(t *testing.T) {
+		p := startPeople(t, Config{PeerDisconnectedTimeout: ptr(3600)})
+		_, session := p.join(p.add())
+		time.Sleep(10 * time.Second)
+		session.Gone(nil)
+		time.Sleep(time.Hour - time.Second)
+		if synctest.Wait(); len(p.ids()) != 1 {
+			t.Fatal("the timeout from before the join has removed the peer")
+		}
+		time.Sleep(time.Second)
+		if synctest.Wait(); len(p.ids()) != 0 {
+			t.Error("the peer stays")
+		}
+	})
 }
 
 // Peers come, meet, fail and go in many rooms at once; nothing is left over.

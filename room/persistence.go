@@ -3,102 +3,18 @@ package room
 import (
 	"context"
 	"fmt"
-	"slices"
+	"log/slog"
 	"strings"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/roomstore"
 	"github.com/fjord-media/fjord/internal/statestore"
 )
 
 // A room is persistent if its Config says so, or implicitly while an invitation or a stream key for it
 // is valid. A persistent room returns after a restart.
-
-// retention is why a room is persistent, apart from its Config and its peers' stream keys.
-type retention struct {
-	until       time.Time // when the last invitation expires
-	recreatable bool
-}
-
-// retentionDue is the timer of the last invitation.
-type retentionDue struct{}
-
-func (s *state) persistent() bool {
-	return s.config.Persistent || time.Now().Before(s.retention.until) ||
-		slices.ContainsFunc(s.members, func(m *member) bool { return m.keyed })
-}
-
-func (r *roomActor) applyRetain(a Retain) error {
-	if r.entry.local.stopped.Load() { // StopAll has decided which rooms it keeps
-		return ErrUnreachable
-	}
-	if a.Peer != "" {
-		m := r.state.member(a.Peer)
-		if m == nil {
-			return ErrPeerNotFound
-		}
-		m.keyed = true
-		r.unsaved.peer(m)
-	}
-	if a.Until.After(r.state.retention.until) {
-		r.state.retention.until = a.Until
-	}
-	r.unsaved.header = true
-	if !r.entry.stored.Load() {
-		r.beginSaving()
-	}
-	return nil
-}
-
-// armRetention has the room check whether it is still persistent when its last invitation expires.
-func (r *roomActor) armRetention(self *actor.Self) {
-	left := time.Until(r.state.retention.until)
-	if !r.retentionArmed && left > 0 {
-		r.retentionArmed = true
-		self.SendAfter(left, retentionDue{})
-	}
-}
-
-func (r *roomActor) applyRecreate(a Recreate) error {
-	if !r.state.retention.recreatable && !r.entry.isPart {
-		return ErrExists
-	}
-	for i, c := range r.state.components {
-		r.state.components[i].Properties = asReplaceable(c.Properties)
-		r.unsaved.components = true
-	}
-	if !r.entry.isPart { // the replica has the options and the peers
-		r.reconfigure(a.Config)
-	}
-	r.publish()
-	return nil
-}
-
-func (r *roomActor) reconfigure(cfg Config) {
-	cfg.RoomID = r.entry.id
-	if r.entry.startedMedia() != nil { // its clients have negotiated the codec
-		cfg.VideoCodec = r.state.config.VideoCodec
-	}
-	r.state.config = cfg
-	r.state.retention.recreatable = false
-	r.unsaved.header = true
-	r.entry.local.webhookChanged(r.entry.id, cfg.Webhook())
-	for i, m := range r.state.members {
-		m.leftOver = r.state.peers[i].Status != Connected
-	}
-}
-
-// restartTimers follows a Recreate, which may have changed the timeouts.
-func (r *roomActor) restartTimers(self *actor.Self) {
-	r.purge.disarm()
-	r.armPeerless(self, time.Now())
-	for i, m := range r.state.members {
-		r.state.timers[i].disarm()
-		if r.state.peers[i].Status != Connected {
-			r.armPeer(self, m, time.Now())
-		}
-	}
-}
 
 // AwaitStored returns the result of a request once the room's changes are on disk, and otherwise
 // ErrNotStored. That includes a refusal: the retry of a deletion gets "not found", which clients take
@@ -112,7 +28,7 @@ func AwaitStored(ctx context.Context, store *statestore.Store, table statestore.
 }
 
 func (l *Local) acknowledge(ctx context.Context, id ID, result error) error {
-	return AwaitStored(ctx, l.store, statestore.Rooms, id, result)
+	return AwaitStored(ctx, l.store, statestore.Records, id, result)
 }
 
 // change is ask for a request that changes what is stored of a room. With ErrNotStored it also
@@ -120,4 +36,77 @@ func (l *Local) acknowledge(ctx context.Context, id ID, result error) error {
 func (l *Local) change(ctx context.Context, id ID, msg any) (any, error) {
 	v, err := l.ask(ctx, id, msg)
 	return v, l.acknowledge(ctx, id, err)
+}
+
+// recreate also has the room's components yield to those that the backend adds again.
+func (r *roomActor) recreate(self *actor.Self, a Recreate) error {
+	err := r.edit(self, func(e *roomrecord.Edit) error {
+		e.MediaStarted = r.entry.startedMedia() != nil
+		return e.Do(a)
+	})
+	if err != nil {
+		return err
+	}
+	if !r.entry.isPart {
+		r.entry.local.webhookChanged(r.entry.id, r.record.Config().Webhook())
+	}
+	for _, c := range r.components {
+		c.properties = asReplaceable(c.properties)
+	}
+	r.recordComponents(self)
+	return nil
+}
+
+// save queues the changes of one message together. It comes before the message's reply, so that the
+// caller can wait for them.
+func (r *roomActor) save() {
+	e, entry := r.begin(), r.entry
+	e.Effects, r.unsaved = r.unsaved, roomrecord.Effects{}
+	if entry.local.store == nil || entry.isPart || !e.Visible() {
+		return
+	}
+	switch persistent := e.Persistent(e.Now); {
+	case persistent && e.Effects.Unsaved:
+		if !e.Saved() {
+			if earlier, found := entry.local.disk().Ended(entry.id); found {
+				e.Follow(earlier)
+			}
+		}
+		entry.header.Store(new(e.Header))
+		entry.stored.Store(true)
+		entry.whileRunning(func() { e.Save(entry.local.disk()) })
+	case !persistent && entry.stored.Swap(false):
+		entry.log(slog.LevelInfo, "The room is no longer stored, because all that was issued for it has expired")
+		entry.whileRunning(func() { entry.local.endStored(e.Header) })
+		e.Unsave()
+	}
+}
+
+// whileRunning writes nothing after the room's end, because the id may belong to a new room by then.
+func (e *entry) whileRunning(write func()) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !e.ended {
+		write()
+	}
+}
+
+func (l *Local) disk() roomstore.Rooms { return roomstore.Rooms{Store: l.store} }
+
+// endStored replaces a room in the state file by its tombstone.
+func (l *Local) endStored(h roomrecord.Header) {
+	l.disk().End(h, time.Now())
+	if l.tombstones.Add(1)%roomstore.PrunePeriod != 0 {
+		return
+	}
+	if err := l.disk().Prune(time.Now(), roomrecord.MaxTombstones); err != nil {
+		l.logger.Error("cannot drop the oldest tombstones of rooms", "error", err)
+	}
+}
+
+// StoredRooms reads the rooms that a state file has in the format of release 0.4.0.
+//
+// Deprecated: a server converts them when it starts. Local.Restore and Local.List read a node's rooms.
+func StoredRooms(store *statestore.Store) (rooms []*StoredRoom, err error) {
+	return roomstore.Version1(store)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
@@ -67,32 +68,27 @@ func afterCrash(t *testing.T, n *node) *node {
 	return boot(t, base)
 }
 
-// inspect is an Action that reads the state of a room's actor.
-type inspect func(*roomActor)
-
-func (f inspect) apply(r *roomActor) error {
-	f(r)
-	return nil
-}
-
-// describe has all of a room that a request can change, read from its actor.
+// describe has all of a room that a request can change, read from its record and its members.
 func describe(t *testing.T, n *node, id ID) (lines []string) {
-	_, err := n.ask(t.Context(), id, inspect(func(r *roomActor) {
-		add := func(v ...any) {
-			text, _ := json.Marshal(v)
-			lines = append(lines, string(text))
+	add := func(v ...any) {
+		text, _ := json.Marshal(v)
+		lines = append(lines, string(text))
+	}
+	_, err := n.ask(t.Context(), id, rule(func(e *roomrecord.Edit) error {
+		add(e.Config(), e.Life.At, e.TokenTimes(""))
+		for _, p := range e.Whole().Peers {
+			if add(p.ID, p.Visible(), p.Identity.Value.Subject); p.Visible() {
+				add(p.Simulcast, p.Options, p.Invited, p.Signed, p.Keyed, p.Tokens)
+			}
 		}
-		add(r.state.config, r.entry.life, r.state.tokens, r.state.revoked, len(r.state.removedGuests))
-		for i, m := range r.state.members {
-			p := *r.state.peers[i]
-			m.mu.Lock()
-			add(p.ID, p.Type, p.Metadata, p.Permissions, p.Identity, p.Subscriptions, m.rules.Permissions, m.rules.Identity, m.rules.Subscriptions,
-				strings.Join(m.rules.Muted, " "), m.simulcast, m.metadata, m.invited, m.signed, m.keyed, m.tokens)
-			m.mu.Unlock()
-		}
+		return nil
 	}))
 	if err != nil {
 		return []string{err.Error()}
+	}
+	for _, p := range n.Snapshot(id).Peers {
+		rules := n.rulesOfPeer(t, id, p.ID)
+		add(p.ID, p.Type, p.Metadata, p.Permissions, p.Identity, p.Subscriptions, rules.Permissions, rules.Identity, rules.Subscriptions, strings.Join(rules.Muted, " "))
 	}
 	return lines
 }
@@ -143,10 +139,11 @@ func randomRequest(t *testing.T, n *node, random *rand.Rand) (name string, err e
 		action = Subscribe{Peer: peer(), To: Subscriptions{Peers: []string{peer()}}, Remove: random.IntN(3) == 0}
 	default:
 		mute := MuteTrack{Peer: peer(), Track: fmt.Sprint("t", random.IntN(2)), Muted: random.IntN(3) > 0}
-		_, _ = n.ask(ctx, "r", inspect(func(r *roomActor) {
-			if i := r.state.find(mute.Peer); i >= 0 {
-				r.state.edit(i).Tracks = []Track{{ID: mute.Track}}
+		_, _ = n.ask(ctx, "r", rule(func(e *roomrecord.Edit) error {
+			if p := e.Entry(mute.Peer); p != nil {
+				e.TakeReport(p.ID, p.Presence.After(TrackAdded{Track: Track{ID: mute.Track}}, ""))
 			}
+			return nil
 		}))
 		action = mute
 	}
@@ -208,11 +205,12 @@ func TestWhichRoomsAreStored(t *testing.T) {
 		}
 		must(t, restarted.DeletePeer(ctx, "keyed", encoder.ID))
 		time.Sleep(31 * time.Minute)
-		var stored []string
-		must(t, restarted.store.Groups(statestore.Rooms, func(id string, _ []statestore.Record) error {
-			stored = append(stored, id)
-			return nil
-		}))
+		rooms, err := restarted.disk().Local()
+		must(t, err)
+		var stored []ID
+		for _, r := range rooms {
+			stored = append(stored, r.ID)
+		}
 		if got := roomIDs(t, restarted); fmt.Sprint(stored) != "[explicit]" || got != "explicit invited keyed" {
 			t.Errorf("when all has expired: stored %v, running %s", stored, got)
 		}
@@ -232,8 +230,8 @@ func TestRoomThatExpiresWhileSuspendedIsDeleted(t *testing.T) {
 			n.Drain(false)
 			synctest.Wait()
 			must(t, n.store.Flush(t.Context()))
-			if fmt.Sprint(events) != want || roomIDs(t, n) != "" || n.store.HasRecords(statestore.Rooms) {
-				t.Errorf("quietly %t: events %v, rooms %q, stored %t", quietly, events, roomIDs(t, n), n.store.HasRecords(statestore.Rooms))
+			if fmt.Sprint(events) != want || roomIDs(t, n) != "" || n.store.HasRecords(statestore.Records) {
+				t.Errorf("quietly %t: events %v, rooms %q, stored %t", quietly, events, roomIDs(t, n), n.store.HasRecords(statestore.Records))
 			}
 		})
 	}
@@ -261,7 +259,7 @@ func TestTimersContinueAfterARestart(t *testing.T) {
 			rooms string
 			peers int
 		}{
-			{overdueGrace - time.Second, "long overdue peers", 2},
+			{29 * time.Second, "long overdue peers", 2},
 			{2 * time.Second, "long peers", 2},
 			{168 * time.Second, "long peers", 2},
 			{2 * time.Second, "peers", 1},
@@ -349,8 +347,10 @@ func TestRecreatedRoom(t *testing.T) {
 func TestStoredComponentThatCannotStart(t *testing.T) {
 	n := boot(t, t.TempDir())
 	n.create(t, Config{RoomID: "r", Persistent: true})
-	list, err := json.Marshal([]StoredComponent{{ID: "c", Config: ComponentConfig{Type: ComponentRTSP}}})
-	n.store.Put(statestore.Rooms, "r", componentsRecord, list)
+	_, err := n.ask(t.Context(), "r", rule(func(e *roomrecord.Edit) error {
+		e.SetComponents([]roomrecord.Component{{StoredComponent: StoredComponent{ID: "c", Config: ComponentConfig{Type: ComponentRTSP}}}}, "", false)
+		return nil
+	}))
 	must(t, errors.Join(err, n.store.Flush(t.Context())))
 	n = afterCrash(t, n)
 	wait.For(t, "component_crashed", func() bool { return slices.Contains(n.seen("r"), Event(ComponentCrashed{"r", "c"})) })

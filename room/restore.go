@@ -11,8 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/admit"
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 )
 
 // restoreBatch is how many rooms one goroutine restores.
@@ -33,11 +32,11 @@ func (l *Local) Restore(ctx context.Context) ([]ID, error) {
 // restoreAll is called with l.stopping held. After a failure the rooms stay suspended.
 func (l *Local) restoreAll(ctx context.Context) ([]ID, error) {
 	_ = l.store.Flush(ctx) // the store logs the cause, and no change that it lacks was acknowledged
-	rooms, err := readRooms(l.store, func(r *StoredRoom) { l.endExpired(ctx, r) })
+	rooms, err := l.disk().Local()
 	if err != nil {
 		return nil, err
 	}
-	rooms = slices.DeleteFunc(rooms, l.suspended.hasYielded)
+	rooms = slices.DeleteFunc(rooms, func(r *roomrecord.Stored) bool { return l.endIfExpired(ctx, r) || l.suspended.hasYielded(r) })
 	var all errgroup.Group
 	all.SetLimit(2 * runtime.GOMAXPROCS(0))
 	for batch := range slices.Chunk(rooms, restoreBatch) {
@@ -53,7 +52,7 @@ func (l *Local) restoreAll(ctx context.Context) ([]ID, error) {
 	}
 	ids := make([]ID, len(rooms))
 	for i, r := range rooms {
-		ids[i] = r.Config.RoomID
+		ids[i] = r.ID
 	}
 	if err = all.Wait(); err == nil {
 		l.suspended.clear()
@@ -61,25 +60,51 @@ func (l *Local) restoreAll(ctx context.Context) ([]ID, error) {
 	return ids, err
 }
 
-func (l *Local) restore(ctx context.Context, r *StoredRoom) error {
-	e := &entry{local: l, id: r.Config.RoomID, life: r.Life, restored: true}
+func (l *Local) restore(ctx context.Context, r *roomrecord.Stored) error {
+	e := &entry{local: l, id: r.ID, life: r.Life.At.Time, restored: true}
+	e.header.Store(new(r.Header))
 	e.stored.Store(true)
 	if !l.rooms.add(e) {
 		l.yieldToNewRoom(e.id)
 		return nil
 	}
 	l.count.Add(1)
-	err := l.start(newcomer{entry: e, config: r.Config, stored: r})
-	if err != nil || len(r.Peers)+len(r.Components) == 0 {
+	hasMembers, components := len(r.Members()) > 0, r.Running()
+	err := l.start(newcomer{entry: e, stored: r})
+	if err != nil || !hasMembers {
 		return err
 	}
-	request := restoreMembers{peers: r.Peers}
-	for _, c := range r.Components {
-		add, err := l.checkStored(r.Config, c)
-		request.components = append(request.components, checkedComponent{add, err})
+	var request restoreMembers
+	for _, c := range components.List {
+		if !components.Continues { // under the same id, it would overwrite the finished recording
+			c.ID = string(NewID())
+		}
+		add, err := l.checkStored(r.Config(), c.StoredComponent)
+		request = append(request, checkedComponent{add, err})
 	}
 	_, err = l.call(ctx, e.actor(), request, nil)
 	return err
+}
+
+// endIfExpired ends a stored room whose last invitation has expired while it was suspended. If the
+// suspension was not reported, the room is restored and deleted, so that it has the events of any deletion.
+func (l *Local) endIfExpired(ctx context.Context, r *roomrecord.Stored) bool {
+	if r.Persistent(time.Now()) {
+		return false
+	}
+	if !l.suspendsQuietly || !r.Visible() {
+		l.endStored(r.Header)
+		return true
+	}
+	r.Components.Value.List = nil
+	err := l.restore(ctx, r)
+	if err == nil {
+		err = l.delete(ctx, r.ID)
+	}
+	if err != nil {
+		l.logger.Warn("cannot delete a room whose invitations have expired", "room_id", r.ID, "error", err)
+	}
+	return true
 }
 
 // yieldToNewRoom handles an id that another node has created here before it was restored.
@@ -87,7 +112,7 @@ func (l *Local) yieldToNewRoom(id ID) {
 	e, ok := l.rooms.get(id)
 	if ok && !e.stored.Load() {
 		e.log(slog.LevelWarn, "The stored room is dropped, because a new room with its id was created during the start")
-		l.store.Drop(statestore.Rooms, string(id))
+		l.disk().Replace(id, nil)
 	}
 }
 
@@ -101,112 +126,51 @@ func (l *Local) resume() {
 	}
 }
 
-// restoreMembers is the request that completes a restored room.
-type restoreMembers struct {
-	peers      []StoredPeer
-	components []checkedComponent
+// suspends reports whether a room that ends for a reason stays in the state file.
+func (e *entry) suspends(reason error) bool {
+	return e.stored.Load() && (errors.Is(reason, actor.ErrShutdown) || errors.Is(reason, ErrDraining))
 }
+
+// restoreMembers is the request that completes a restored room.
+type restoreMembers []checkedComponent
 
 type checkedComponent struct {
 	addComponent
 	err error
 }
 
-// initStored is Init for a restored room. One with members stays invisible until it has them,
-// because clients take "peer not found" for final.
-func (r *roomActor) initStored(self *actor.Self, stored *StoredRoom) {
-	r.state.retention = retention{until: stored.InvitedUntil, recreatable: !stored.Config.Persistent}
-	r.state.tokens = stored.Tokens
-	r.state.meeting = stored.Meeting
-	r.state.attributes = stored.Attributes
-	r.state.revoked = stored.Removals.Identities
-	r.state.removedGuests = stored.Removals.Peers
-	r.armRetention(self)
-	r.armPeerless(self, orNow(stored.PeerlessSince))
-	r.unsaved = unsaved{}
-	if len(stored.Peers)+len(stored.Components) == 0 {
-		r.entry.started(r.state.snapshot(), r.entry.local.quietEvents)
+func (r *roomActor) restore(self *actor.Self, components restoreMembers) error {
+	e, stored, l := r.begin(), *r.stored, r.entry.local
+	r.stored, stored.Components = nil, roomrecord.Register[roomrecord.Components]{} // they are recorded when they run
+	e.Restore(&stored)
+	r.since = e.Stamp().Time
+	if _, err := r.updateMembers(self, e); err != nil {
+		return err
 	}
-}
-
-func (r *roomActor) restoreMembers(self *actor.Self, m restoreMembers) error {
-	for _, p := range m.peers {
-		err := r.restorePeer(self, p)
-		if err != nil {
-			return err
-		}
+	r.timer.set(self, e.Effects.Wake)
+	r.entry.started(r.snapshot(), l.quietEvents)
+	for event := range events(e.Effects) {
+		l.quietEvents(event)
 	}
-	r.unsaved = unsaved{} // the file has all that
-	l := r.entry.local
-	r.entry.started(r.state.snapshot(), l.quietEvents)
-	for _, p := range r.state.peers {
-		l.quietEvents(PeerAdded{r.entry.id, p.ID, p.Identity})
-	}
-	for _, c := range m.components {
+	for _, c := range components {
 		if c.err == nil {
 			_, c.err = r.addComponent(self, c.addComponent)
 		}
 		if c.err != nil {
-			r.unsaved.components = true
+			r.unsaved.Unsaved = true
 			r.entry.log(slog.LevelError, "Component %q of type %s cannot start again: %v", c.id, c.config.Type, c.err)
-			l.dispatch(ComponentCrashed{r.entry.id, c.id})
+			l.dispatch(ComponentCrashed{ID: r.entry.id, Component: c.id})
 		}
 	}
 	return nil
-}
-
-func (r *roomActor) restorePeer(self *actor.Self, p StoredPeer) error {
-	cfg := p.Config()
-	m := newMember(r.entry, p.ID, cfg)
-	m.signed = p.Signed
-	m.keyed = p.Keyed
-	m.tokens = p.Tokens
-	m.subscribed = p.Subscribed
-	m.rules.Muted = p.Muted
-	m.latest = p.Session
-	m.lostAt = p.LostAt
-	if p.AwaySince.IsZero() { // the restart has ended its connection
-		m.lostAt = time.Now()
-	}
-	err := r.startPeer(self, m)
-	if err != nil {
-		return err
-	}
-	peer := newPeer(p.ID, cfg)
-	peer.Metadata = p.Shown
-	peer.Waiting = m.marked(admit.MarkWaiting)
-	r.state.add(peer, m)
-	m.serial = p.Serial
-	r.state.serial = p.Serial
-	r.armPeer(self, m, orNow(p.AwaySince))
-	return nil
-}
-
-func orNow(t time.Time) time.Time {
-	if t.IsZero() {
-		return time.Now()
-	}
-	return t
-}
-
-// suspends reports whether a room that ends for a reason stays in the state file.
-func (e *entry) suspends(reason error) bool {
-	return e.stored.Load() && (errors.Is(reason, actor.ErrShutdown) || errors.Is(reason, ErrDraining))
 }
 
 // suspendPeers is the end of a persistent room's peers when the node stops. Their clients reconnect.
 func (r *roomActor) suspendPeers(self *actor.Self, reason error) {
-	l := r.entry.local
-	for len(r.state.peers) > 0 {
-		m, p := r.state.members[0], *r.state.peers[0]
-		if p.Status == Connected {
-			l.dispatch(PeerDisconnected{r.entry.id, p.ID, p.Identity, EndReason(reason)})
-		}
-		r.removeTracks(0)
-		r.state.remove(0)
-		l.quietEvents(PeerDeleted{ID: r.entry.id, Peer: p.ID, Identity: p.Identity})
-		m.report(EndReason(reason))
-		m.release(closeRestart, reasonRestart)
-		_ = self.System().Exit(m.pid, actor.ErrNormal) // no actor: it has ended already
+	r.begin().Suspend()
+	for _, m := range r.members.list {
+		r.observe(self, m, PeerDisconnected{Reason: EndReason(reason)})
+		r.entry.local.quietEvents(PeerDeleted{ID: r.entry.id, Peer: m.id, Identity: r.record.Entry(m.id).Snapshot().Identity})
+		m.stop(self, EndReason(reason), closeRestart, reasonRestart)
 	}
 }

@@ -56,20 +56,27 @@ type (
 	}
 )
 
-// component finds a component by id, else -1.
-func (s *state) component(id string) int {
-	return slices.IndexFunc(s.components, func(c Component) bool { return c.ID == id })
+// component finds a component by id, else nil.
+func (r *roomActor) component(id string) *seated {
+	if i := slices.IndexFunc(r.components, func(c *seated) bool { return c.id == id }); i >= 0 {
+		return r.components[i]
+	}
+	return nil
 }
 
-// replacedBy finds the component that a new one replaces, else -1. Of a type that a room may have several
+func (m *seated) shown() Component {
+	return Component{ID: m.id, Type: m.config.Type, Properties: m.properties}
+}
+
+// replacedBy finds the component that a new one replaces, else nil. Of a type that a room may have several
 // of, that is only one with the same options.
-func (s *state) replacedBy(cfg ComponentConfig) int {
-	for i, c := range s.components {
-		if c.Type == cfg.Type && roomtype.Yields(c) && (cfg.Rule().Single || sameJSON(s.seated[i].config, cfg)) {
-			return i
+func (r *roomActor) replacedBy(cfg ComponentConfig) *seated {
+	for _, c := range r.components {
+		if c.config.Type == cfg.Type && roomtype.Yields(c.shown()) && (cfg.Rule().Single || sameJSON(c.config, cfg)) {
+			return c
 		}
 	}
-	return -1
+	return nil
 }
 
 // sameJSON ignores the types of numbers, which differ after a restart.
@@ -80,140 +87,128 @@ func sameJSON(a, b any) bool {
 }
 
 func (r *roomActor) addComponent(self *actor.Self, m addComponent) (any, error) {
-	kind := m.config.Type
-	if err := m.config.Rule().Admits(r.state.config, r.state.components, kind); err != nil {
+	kind, room := m.config.Type, r.record.WithoutPeers()
+	if err := m.config.Rule().Admits(room.Config, room.Components, kind); err != nil {
 		return nil, err
 	}
-	if i := r.state.replacedBy(m.config); i >= 0 && !m.restored {
-		_ = r.deleteComponent(self, deleteComponent{r.state.components[i].ID}) // it exists
+	if old := r.replacedBy(m.config); old != nil && !m.restored {
+		_ = r.deleteComponent(self, deleteComponent{old.id}) // it exists
 	}
-	member := &seated{room: r.entry, id: m.id, kind: m.kind, config: m.config, stopped: make(chan struct{})}
-	member.seat = member.newSeat(r.state.config.Webhook(), m)
+	member := &seated{room: r.entry, id: m.id, kind: m.kind, config: m.config, stopped: make(chan struct{}), properties: m.properties}
+	member.seat = member.newSeat(room.Config.Webhook(), m)
 	if err := r.startComponent(self, member); err != nil {
 		return nil, err
 	}
-	c := Component{ID: member.id, Type: kind, Properties: m.properties}
-	r.state.components = append(r.state.components, c)
-	r.state.seated = append(r.state.seated, member)
-	r.unsaved.components = true
-	r.publish()
-	r.entry.log(slog.LevelInfo, "Added component %q of type %s", c.ID, kind)
-	return c, nil
+	r.components = append(r.components, member)
+	r.recordComponents(self)
+	r.entry.log(slog.LevelInfo, "Added component %q of type %s", member.id, kind)
+	return member.shown(), nil
 }
 
 // takeComponent removes a component with its tracks. It reports false when it is not
 // there (any more).
-func (r *roomActor) takeComponent(m *seated) bool {
-	i := slices.Index(r.state.seated, m)
+func (r *roomActor) takeComponent(self *actor.Self, m *seated) bool {
+	i := slices.Index(r.components, m)
 	if i < 0 {
 		return false
 	}
-	c := r.state.components[i]
-	r.state.components = slices.Delete(slices.Clone(r.state.components), i, i+1)
-	r.state.seated = slices.Delete(r.state.seated, i, i+1)
-	r.unsaved.components = true
-	r.publish()
-	for _, t := range c.Tracks {
-		r.entry.local.dispatch(TrackRemoved{r.entry.id, Endpoint{Component: c.ID}, t})
-	}
+	r.components = slices.Delete(r.components, i, i+1)
+	r.recordComponents(self)
 	return true
 }
 
 func (r *roomActor) deleteComponent(self *actor.Self, m deleteComponent) error {
-	i := r.state.component(m.id)
-	if i < 0 {
+	member := r.component(m.id)
+	if member == nil {
 		return ErrComponentNotFound
 	}
-	member := r.state.seated[i]
-	r.takeComponent(member)
+	r.takeComponent(self, member)
 	r.entry.log(slog.LevelInfo, "Removed component %q", m.id)
 	_ = self.System().Exit(member.pid, actor.ErrNormal) // no actor: it ended just now
 	return nil
 }
 
 func (r *roomActor) suspendComponent(self *actor.Self, m suspendComponent) (*seated, error) {
-	i := r.state.component(m.id)
-	if i < 0 {
+	member := r.component(m.id)
+	if member == nil {
 		return nil, ErrComponentNotFound
 	}
-	member := r.state.seated[i]
 	member.seat.Suspend()
-	r.takeComponent(member)
+	r.takeComponent(self, member)
 	r.entry.log(slog.LevelInfo, "Suspended component %q", m.id)
 	_ = self.System().Exit(member.pid, actor.ErrNormal) // no actor: it ended just now
 	return member, nil
 }
 
 func (r *roomActor) callComponent(m callComponent) error {
-	i := r.state.component(m.id)
+	c := r.component(m.id)
 	switch {
-	case i < 0:
+	case c == nil:
 		return ErrComponentNotFound
-	case r.state.components[i].Type != ComponentSIP:
+	case c.config.Type != ComponentSIP:
 		return ErrComponentType
 	case m.dtmf != nil:
-		return r.state.seated[i].seat.SendDTMF(*m.dtmf)
+		return c.seat.SendDTMF(*m.dtmf)
 	case m.hangUp:
-		r.state.seated[i].seat.HangUp()
+		c.seat.HangUp()
 		return nil
 	}
 	number, err := component.PhoneNumber(m.number)
 	if err != nil {
 		return err
 	}
-	return r.state.seated[i].seat.Dial(r.state.seated[i].kind, number)
+	return c.seat.Dial(c.kind, number)
 }
 
-func (r *roomActor) subscribeComponent(m subscribeComponent) error {
-	i := r.state.component(m.id)
+func (r *roomActor) subscribeComponent(self *actor.Self, m subscribeComponent) error {
+	c := r.component(m.id)
 	switch {
-	case i < 0:
+	case c == nil:
 		return ErrComponentNotFound
-	case !RuleOfComponent(r.state.components[i].Type).Subscribes:
+	case !RuleOfComponent(c.config.Type).Subscribes:
 		return ErrComponentType
-	case !r.state.seated[i].seat.Manual():
+	case !c.seat.Manual():
 		return ErrSubscribeMode
 	}
-	seat := r.state.seated[i].seat
+	seat := c.seat
 	if seat.Origins()+len(m.origins) > MaxOrigins {
 		return fmt.Errorf("%w: a component may have at most %d origins", ErrTooLarge, MaxOrigins)
 	}
 	seat.Subscribe(m.origins)
-	r.unsaved.components = true
+	r.recordComponents(self)
 	return nil
 }
 
-func (r *roomActor) componentSet(m componentSet) {
-	i := slices.Index(r.state.seated, m.member)
-	if i < 0 {
+func (r *roomActor) componentSet(self *actor.Self, m componentSet) {
+	c := m.member
+	if !slices.Contains(r.components, c) {
 		return
 	}
-	c := &r.state.components[i]
-	c.Properties = maps.Clone(c.Properties)
+	c.properties = maps.Clone(c.properties)
 	if m.value != nil {
-		c.Properties[m.property] = m.value
+		c.properties[m.property] = m.value
 	} else {
-		delete(c.Properties, m.property)
+		delete(c.properties, m.property)
 	}
-	r.publish()
+	r.recordComponents(self)
 }
 
 // componentTold passes on what a component tells.
 func (r *roomActor) componentTold(m componentTold) {
-	if m.event == component.Playable && slices.Contains(r.state.seated, m.member) {
+	if m.event == component.Playable && slices.Contains(r.components, m.member) {
 		r.entry.local.dispatch(HLSPlayable{r.entry.id, m.member.id})
 	}
 }
 
 // componentEnded: whoever removes a component takes it out first, so one that is still
 // here has finished, or crashed.
-func (r *roomActor) componentEnded(m componentEnded) {
-	if !r.takeComponent(m.member) {
+func (r *roomActor) componentEnded(self *actor.Self, m componentEnded) {
+	if !r.takeComponent(self, m.member) {
 		return
 	}
 	if errors.Is(m.reason, actor.ErrNormal) {
 		r.entry.log(slog.LevelInfo, "Component %q has finished", m.member.id)
-		r.componentsChanged()
+		r.componentsChanged(self)
 		if finished := r.entry.local.finished.Load(); finished != nil {
 			(*finished)(r.entry.id)
 		}
@@ -226,21 +221,20 @@ func (r *roomActor) componentEnded(m componentEnded) {
 // endComponents ends all components before the room's media: they see its last packets,
 // and write what they have.
 func (r *roomActor) endComponents(self *actor.Self, suspend bool) {
-	leaving := slices.Clone(r.state.seated)
+	leaving := slices.Clone(r.components)
 	if suspend && len(leaving) > 0 {
-		list := r.state.storedComponents()
 		for _, m := range leaving {
 			m.seat.Suspend()
 		}
-		defer func() {
-			for i, m := range leaving {
-				list[i].Saved = m.seat.Saved()
+		defer func() { // the state file gets their last state, and the snapshot their ids
+			for _, m := range leaving {
+				m.tracks = nil
 			}
-			r.entry.queue(r.entry.local.store.Update, map[string][]byte{componentsRecord: r.encode(list)})
+			r.setComponents(self, leaving)
 		}()
 	}
 	for _, m := range leaving {
-		r.takeComponent(m)
+		r.takeComponent(self, m)
 		_ = self.System().Exit(m.pid, actor.ErrNormal) // no actor: it ended already
 	}
 	limit := time.After(component.Grace + time.Second)

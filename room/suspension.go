@@ -2,15 +2,11 @@ package room
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
-	"slices"
 	"sync"
 
-	"github.com/fjord-media/fjord/internal/jsonvalue"
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/roomrecord"
 )
 
 // Holding is a room of this node that runs or is suspended.
@@ -68,11 +64,11 @@ func (s *suspensions) yield(h Holding) {
 	s.yielded[h.ID] = h.Life
 }
 
-func (s *suspensions) hasYielded(r *StoredRoom) bool {
+func (s *suspensions) hasYielded(r *roomrecord.Stored) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	life, ok := s.yielded[r.Config.RoomID]
-	return ok && life == r.Life
+	life, ok := s.yielded[r.ID]
+	return ok && life == r.Life.At.Time
 }
 
 func (s *suspensions) clear() {
@@ -120,21 +116,14 @@ func (l *Local) isRunning(id ID) bool {
 // that the node can first learn what has happened to them during its absence.
 func (l *Local) Hold() error {
 	l.suspended.reserve(true)
-	return l.store.Groups(statestore.Rooms, func(id string, records []statestore.Record) error {
-		r, err := decodeRoom(records)
-		if err != nil {
-			return fmt.Errorf("room %s: %w", id, err)
-		}
-		h := Holding{ID: r.Config.RoomID, Life: r.Life}
-		for _, p := range r.Peers {
-			h.Members = append(h.Members, p.ID)
-		}
-		for _, c := range r.Components {
-			h.Members = append(h.Members, c.ID)
-		}
-		l.suspended.add(h)
-		return nil
-	})
+	rooms, err := l.disk().Local()
+	if err != nil {
+		return err
+	}
+	for _, r := range rooms {
+		l.suspended.add(Holding{ID: r.ID, Life: r.Life.At.Time, Members: r.Members()})
+	}
+	return nil
 }
 
 func (e *entry) holding(r *snapshot) Holding {
@@ -179,7 +168,7 @@ func (l *Local) Yield(ctx context.Context, id ID, life int64, replaced bool) (bo
 	l.stopping.Lock()
 	defer l.stopping.Unlock()
 	if h, ok := l.suspended.get(id); ok && h.Life == life {
-		l.store.Drop(statestore.Rooms, string(id))
+		l.disk().Replace(id, nil)
 		l.suspended.yield(h)
 		return true, l.acknowledge(ctx, id, nil)
 	}
@@ -200,7 +189,7 @@ func (l *Local) YieldMember(ctx context.Context, id ID, member string) error {
 	l.stopping.Lock()
 	defer l.stopping.Unlock()
 	if _, ok := l.suspended.get(id); ok {
-		return l.acknowledge(ctx, id, l.dropStoredMember(id, member))
+		return l.acknowledge(ctx, id, l.disk().DropMember(id, member))
 	}
 	err := l.RemovePeer(ctx, id, member, "")
 	if errors.Is(err, ErrPeerNotFound) {
@@ -208,23 +197,6 @@ func (l *Local) YieldMember(ctx context.Context, id ID, member string) error {
 	}
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrComponentNotFound) {
 		return nil
-	}
-	return err
-}
-
-func (l *Local) dropStoredMember(id ID, member string) error {
-	l.store.Delete(statestore.Rooms, string(id), peerRecord+member)
-	record, err := l.store.Get(statestore.Rooms, string(id), componentsRecord)
-	if err != nil || record == nil {
-		return err
-	}
-	var components []StoredComponent
-	if err := jsonvalue.Decode(record, &components); err != nil {
-		return err
-	}
-	record, err = json.Marshal(slices.DeleteFunc(components, func(c StoredComponent) bool { return c.ID == member }))
-	if err == nil {
-		l.store.Put(statestore.Rooms, string(id), componentsRecord, record)
 	}
 	return err
 }

@@ -45,7 +45,7 @@ func (p *Peer) mergeSession(o Peer) bool {
 // MayJoin returns why a client cannot connect as this peer. room.ErrPeerType, admit.ErrWaiting,
 // admit.ErrNoSession.
 func (p *Peer) MayJoin(agent bool, t admit.Ticket, now time.Time) error {
-	if agent != p.Identity.Value.Agent {
+	if agent != (p.Identity.Value.Agent || p.Options != nil && p.Options.SampleRate != 0) {
 		return room.ErrPeerType
 	}
 	if p.Marked(admit.MarkWaiting) {

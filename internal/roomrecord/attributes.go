@@ -84,11 +84,11 @@ func (e *Edit) withAttributes(h Header, changes map[string]string) Update {
 
 // setAttributes changes some attributes of a room.
 func (e *Edit) setAttributes(a room.SetAttributes) error {
-	err := a.Check(e.attributes.values)
-	if err == nil {
-		e.Commit(e.withAttributes(e.Header, a.Changes))
+	if err := a.Check(e.attributes.values); err != nil && !e.Part {
+		return err
 	}
-	return err
+	e.Commit(e.withAttributes(e.Header, a.Changes))
+	return nil
 }
 
 // Auxiliary reports whether a peer neither keeps the room alive nor takes a place.
@@ -101,7 +101,7 @@ func (s *Record) Dismisses(p *Peer) bool { return s.Purged.Value && s.Auxiliary(
 
 // noteOccupation also counts a peer that has come and gone since the last visit.
 func (e *Edit) noteOccupation(p *Peer) {
-	if changes := roomattr.OnConnect(e.attributes.values, p.Identity.Value); changes != nil && e.Visible() && p.Presence.Generation != (Stamp{}) {
+	if changes := roomattr.OnConnect(e.attributes.values, p.Identity.Value); changes != nil && !e.Part && e.Visible() && p.Presence.Generation != (Stamp{}) {
 		e.Commit(e.withAttributes(e.Header, changes))
 	}
 }

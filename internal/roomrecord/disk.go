@@ -35,6 +35,7 @@ const (
 
 type storedHeader struct {
 	Header
+	Owned    bool    `json:",omitzero"` // by the spanning node that has written it, whatever its name is now
 	Absorbed []Stamp `json:",omitzero"`
 	Ended    int64   `json:",omitzero"` // in Unix milliseconds, of a tombstone
 	// PeerlessSince is in Unix milliseconds. 0: the timeout begins with the next start.
@@ -48,7 +49,9 @@ type storedPeer struct {
 	Connected bool  `json:",omitzero"`
 	Ended     int64 `json:",omitzero"`
 	AwaySince int64 `json:",omitzero"` // like PeerlessSince
-	Left      bool  `json:",omitzero"` // its client has ended its session
+	// Shown are the metadata of a client, which only format state-1 has stored. They stay until it connects.
+	Shown Metadata `json:",omitzero"`
+	Left  bool     `json:",omitzero"` // its client has ended its session
 }
 
 // extent is how much of a room the disk has.
@@ -93,7 +96,7 @@ func (e *Edit) Save(disk Disk) {
 	if e.saved.extent == nothing {
 		return
 	}
-	records := e.records(peers)
+	records := e.records(e.Clock.Node, peers)
 	maps.DeleteFunc(records, e.saved.has)
 	if len(records) > 0 {
 		records[clockRecord] = encode(e.Clock.Time)
@@ -117,8 +120,8 @@ func (v *saved) has(name string, value []byte) bool {
 	return known && before == digest.Sum64()
 }
 
-func (s *Record) records(peers []string) map[string][]byte {
-	header := storedHeader{Header: s.Header, Absorbed: s.absorbed, Tokens: s.tokens}
+func (s *Record) records(self Node, peers []string) map[string][]byte {
+	header := storedHeader{Header: s.Header, Owned: s.Home.Value == self && self != Local, Absorbed: s.absorbed, Tokens: s.tokens}
 	if !s.Visible() {
 		header.Ended = s.touched.UnixMilli()
 	} else if s.peerlessLimit() != nil && !s.suspended {
@@ -143,6 +146,9 @@ func (s *Record) records(peers []string) map[string][]byte {
 
 func (p *PeerState) stored() storedPeer {
 	record := storedPeer{Peer: p.Peer, Connected: p.Connected() || p.suspended, Left: p.Presence.Reason == room.Left}
+	if shown := p.Presence.Metadata; p.Presence.Generation == (Stamp{}) && shown.shown() != nil && !shown.equal(p.givenMetadata()) {
+		record.Shown = shown
+	}
 	if record.Presence = (Presence{}); p.Removed.Value != nil {
 		record = storedPeer{Peer: p.strip(p.revoked() != 0)}
 	}
@@ -158,3 +164,6 @@ func encode(record any) []byte {
 	text, _ := json.Marshal(record) // all records cross between nodes as JSON
 	return text
 }
+
+// Unsave says that the caller has replaced the room on its disk, so that the next Save writes all of it.
+func (e *Edit) Unsave() { e.saved = saved{} }

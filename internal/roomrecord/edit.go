@@ -20,6 +20,8 @@ type Caller struct {
 	NoHostTools bool
 	// MediaStarted says that the room has media with its codec, even if it is not InUse.
 	MediaStarted bool
+	// Part says that the record only follows a spanning room for its media on one node; see Put.
+	Part bool
 }
 
 // Effects are what the caller must do after an Edit, also after one that has returned an error.

@@ -134,3 +134,10 @@ func (e *Edit) Unpack(h Header, ended time.Time) {
 	e.Clock.Witness(max(h.Life.At.Time, h.Purged.At.Time))
 	e.Header, e.touched = h, ended
 }
+
+// Follow has a local room take the place of the tombstone of an earlier one, which other disks may still have.
+func (e *Edit) Follow(earlier Header) {
+	if earlier.Life.At.Compare(e.Life.At) < 0 {
+		e.commit(Header{ID: e.ID, Life: Register[room.Config]{At: earlier.Life.At}, Deleted: Register[bool]{At: earlier.Life.At}, First: earlier.First, OnDisks: earlier.OnDisks})
+	}
+}

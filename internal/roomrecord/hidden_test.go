@@ -3,7 +3,7 @@ package roomrecord
 import (
 	"testing"
 
-	"github.com/fjord-media/fjord/room"
+	room "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // A node of release 1528153 passes on only the fields that it knows.

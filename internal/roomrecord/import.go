@@ -2,12 +2,11 @@ package roomrecord
 
 import room "github.com/fjord-media/fjord/internal/roomtype"
 
-// Import makes a spanning room of one that this node has stored in another routing mode. It belongs to a
-// run that has ended, so that the room gets an owner and its components start.
-func (e *Edit) Import(stored *room.StoredRoom, former Node) {
-	life := Stamp{stored.Life, former}
+// Import fills an empty record from a room that format state-1 has in its table of local rooms.
+func (e *Edit) Import(stored *room.StoredRoom) {
+	life := Stamp{stored.Life, Local}
 	e.Clock.Witness(life.Time)
-	h := Header{ID: stored.Config.RoomID, Life: Register[room.Config]{life, stored.Config}, Home: Register[Node]{life, former}}
+	h := Header{ID: stored.Config.RoomID, Life: Register[room.Config]{life, stored.Config}, Home: Register[Node]{life, Local}}
 	h.retain(max(0, stored.InvitedUntil.UnixMilli()))
 	if stored.Config.Persistent {
 		h.retain(forever)
@@ -20,7 +19,7 @@ func (e *Edit) Import(stored *room.StoredRoom, former Node) {
 		}
 	}
 	for id, at := range stored.Removals.Peers {
-		removed := Register[*Removal]{Stamp{at.UnixMicro(), former}, &Removal{}}
+		removed := Register[*Removal]{Stamp{at.UnixMicro(), Local}, &Removal{}}
 		peers = append(peers, storedPeer{Peer: Peer{ID: id, Life: life, Added: life, Removed: removed}})
 	}
 	for subject, until := range stored.Removals.Identities {
@@ -32,7 +31,7 @@ func (e *Edit) Import(stored *room.StoredRoom, former Node) {
 	u := e.withAttributes(h, stored.Attributes)
 	u.Meeting = Meeting{Life: life, State: stored.Meeting}
 	if len(stored.Components) > 0 {
-		u.Components = write(e, Components{Life: life, Node: former, Continues: true})
+		u.Components = write(e, Components{Life: life, Node: Local, Continues: true})
 	}
 	for _, c := range stored.Components {
 		u.Components.Value.List = append(u.Components.Value.List, Component{StoredComponent: c})
@@ -50,15 +49,8 @@ func (e *Edit) importPeer(stored *room.StoredPeer, life Stamp) storedPeer {
 	p.Tokens = stored.Tokens
 	p.Session = write(e, stored.Session)
 	p.DisconnectedAt = max(0, stored.LostAt.UnixMilli())
-	enable := func(names []string) Settings {
-		s := Settings{Values: map[string]Register[bool]{}}
-		for _, name := range names {
-			s.Values[name] = write(e, true)
-		}
-		return s
-	}
-	p.Mutes.merge(enable(stored.Muted), true)
-	p.Subscriptions.merge(enable(stored.Subscribed), true)
+	p.Mutes.merge(e.enable(stored.Muted), true)
+	p.Subscriptions.merge(e.enable(stored.Subscribed), true)
 	p.summarize()
-	return storedPeer{Peer: p, Connected: stored.AwaySince.IsZero(), AwaySince: max(0, stored.AwaySince.UnixMilli())}
+	return storedPeer{Peer: p, Shown: MetadataOf(stored.Shown), Connected: stored.AwaySince.IsZero(), AwaySince: max(0, stored.AwaySince.UnixMilli())}
 }

@@ -1,7 +1,6 @@
 package roomrecord
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -123,12 +122,12 @@ func tellPeer(tell func(room.Event), id room.ID, before, after Peer) {
 	case was.Connected && !is.Connected:
 		tell(room.PeerDisconnected{ID: id, Peer: after.ID, Identity: identity, Reason: cmp.Or(is.Reason, room.UnknownReason)})
 	}
-	if is.Metadata != nil && !bytes.Equal(was.Metadata, is.Metadata) || before.identity() != identity {
-		tell(room.PeerMetadataUpdated{ID: id, Peer: after.ID, Metadata: value(is.Metadata), Identity: identity})
+	if !is.Metadata.IsZero() && !was.Metadata.equal(is.Metadata) || before.identity() != identity {
+		tell(room.PeerMetadataUpdated{ID: id, Peer: after.ID, Metadata: is.Metadata.shown(), Identity: identity})
 	}
 	tellTracks(tell, id, owner, was.Tracks, is.Tracks)
 	if permissions := after.Permissions.Value; permissions.Effective() != before.Permissions.Value.Effective() {
-		tell(room.PeerPermissionsUpdated{ID: id, Peer: after.ID, Permissions: permissions, Metadata: value(is.Metadata), Identity: identity})
+		tell(room.PeerPermissionsUpdated{ID: id, Peer: after.ID, Permissions: permissions, Metadata: is.Metadata.shown(), Identity: identity})
 	}
 }
 
@@ -160,7 +159,7 @@ func tellTracks(tell func(room.Event), id room.ID, owner room.Endpoint, before, 
 		switch i := findTrack(before, t.ID); {
 		case i < 0:
 			tell(room.TrackAdded{ID: id, Endpoint: owner, Track: t.snapshot()})
-		case before[i].MutedBy != t.MutedBy || !bytes.Equal(before[i].Metadata, t.Metadata):
+		case before[i].MutedBy != t.MutedBy || !before[i].Metadata.equal(t.Metadata):
 			tell(room.TrackMetadataUpdated{ID: id, Endpoint: owner, Track: t.snapshot()})
 		}
 	}

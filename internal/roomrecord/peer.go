@@ -2,7 +2,6 @@ package roomrecord
 
 import (
 	"cmp"
-	"encoding/json"
 
 	"github.com/fjord-media/fjord/internal/admit"
 	room "github.com/fjord-media/fjord/internal/roomtype"
@@ -100,7 +99,7 @@ type Presence struct {
 	Resumes     bool            `json:",omitzero"` // the client has announced resume, so it gets ReconnectWait when its media node dies
 	Reason      room.Disconnect `json:",omitzero"` // why it is not connected
 	Crash       *Removal        `json:",omitzero"`
-	Metadata    json.RawMessage `json:",omitzero"`
+	Metadata    Metadata        `json:",omitzero"`
 	Tracks      []Track         `json:",omitzero"`
 }
 
@@ -112,7 +111,7 @@ func (p Presence) Compare(o Presence) int {
 // Track is a room.Track whose metadata cross links to the digit.
 type Track struct {
 	ID, Type string
-	MutedBy  string          `json:",omitzero"`
-	Source   string          `json:",omitzero"` // the name in Peer.Mutes that also covers its replacement
-	Metadata json.RawMessage `json:",omitzero"`
+	MutedBy  string   `json:",omitzero"`
+	Source   string   `json:",omitzero"` // the name in Peer.Mutes that also covers its replacement
+	Metadata Metadata `json:",omitzero"`
 }

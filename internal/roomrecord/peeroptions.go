@@ -1,16 +1,12 @@
 package roomrecord
 
-import (
-	"encoding/json"
-
-	room "github.com/fjord-media/fjord/internal/roomtype"
-)
+import room "github.com/fjord-media/fjord/internal/roomtype"
 
 // PeerOptions are set when a peer is added, and never change.
 type PeerOptions struct {
-	SampleRate int             `json:",omitzero"` // of an agent
-	Manual     bool            `json:",omitzero"` // it receives only its Subscriptions
-	Metadata   json.RawMessage `json:",omitzero"` // from the backend
+	SampleRate int      `json:",omitzero"` // of an agent
+	Manual     bool     `json:",omitzero"` // it receives only its Subscriptions
+	Metadata   Metadata `json:",omitzero"` // from the backend
 }
 
 // mergeOptions restores the fields that a node of release 1528153 has dropped.
@@ -28,7 +24,7 @@ func optionsOf(cfg room.PeerConfig) *PeerOptions {
 	}
 	o := &PeerOptions{SampleRate: cfg.SampleRate, Manual: cfg.Subscriptions != nil}
 	if cfg.Metadata != nil {
-		o.Metadata = Raw(cfg.Metadata)
+		o.Metadata = MetadataOf(cfg.Metadata)
 	}
 	return o
 }
@@ -39,7 +35,7 @@ func (p *Peer) Config() room.PeerConfig {
 	cfg := room.PeerConfig{Type: room.PeerType(id), EnableSimulcast: p.Simulcast, Permissions: p.Permissions.Value, Identity: id, Subscriptions: p.subscriptions()}
 	cfg.HandLowered = p.HandLowered
 	if o := p.Options; o != nil {
-		cfg.SampleRate, cfg.Metadata = o.SampleRate, value(o.Metadata)
+		cfg.SampleRate, cfg.Metadata = o.SampleRate, o.Metadata.shown()
 	}
 	return cfg
 }
@@ -68,9 +64,9 @@ func (e *Edit) subscribe(a room.Subscribe) error {
 }
 
 // givenMetadata are those from the backend.
-func (p *Peer) givenMetadata() json.RawMessage {
+func (p *Peer) givenMetadata() Metadata {
 	if p.Options == nil {
-		return nil
+		return Metadata{}
 	}
 	return p.Options.Metadata
 }

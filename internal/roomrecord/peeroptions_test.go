@@ -2,10 +2,9 @@ package roomrecord
 
 import (
 	"encoding/json"
-	"reflect"
 	"testing"
 
-	"github.com/fjord-media/fjord/room"
+	room "github.com/fjord-media/fjord/internal/roomtype"
 )
 
 // A node of release 1528153 passes records on without the fields that it does not know.
@@ -22,11 +21,11 @@ func TestOptionsSurviveAnOlderNode(t *testing.T) {
 	}
 	for _, order := range [][2]Peer{{stripped, full}, {full, stripped}} {
 		var second Peer
-		if err := json.Unmarshal(Raw(order[1]), &second); err != nil {
+		if err := json.Unmarshal(encode(order[1]), &second); err != nil {
 			t.Fatal(err)
 		}
 		p := order[0]
-		if p.Merge(second); !reflect.DeepEqual(p.Config(), want) {
+		if p.Merge(second); string(encode(p.Config())) != string(encode(want)) {
 			t.Errorf("%+v", p.Config())
 		}
 	}

@@ -50,35 +50,44 @@ func (p Presence) Next(generation Stamp, mediaNode Node, signaling room.Signalin
 	if !p.Connected || since == 0 {
 		since = now.UnixMilli()
 	}
-	if value(p.Metadata) == nil { // as on Fishjam, each connection reports that it has none
-		p.Metadata = nil
+	if !p.Connected && p.Metadata.shown() == nil { // as on Fishjam, each connection reports that it has none
+		p.Metadata = Metadata{}
 	}
 	return Presence{Generation: generation, Seat: mediaNode, Connected: true, Since: since, Signaling: signaling, Metadata: p.Metadata, Tracks: p.Tracks}
 }
 
 // After is the presence after an event of the peer's media. source is the Track.Source of an added track.
 func (p Presence) After(e room.Event, source string) Presence {
-	p.Tracks = slices.Clone(p.Tracks)
 	switch e := e.(type) {
 	case room.PeerDisconnected, room.PeerDeleted:
 		p.Connected, p.Tracks, p.Reason = false, nil, room.ReasonOf(e)
 	case room.PeerCrashed:
 		p.Connected, p.Tracks, p.Crash = false, nil, &Removal{Reason: e.Reason, Crashed: true}
 	case room.PeerMetadataUpdated:
-		p.Metadata = Raw(e.Metadata)
-	case room.TrackAdded:
-		if i := findTrack(p.Tracks, e.Track.ID); i >= 0 { // kept by Next
-			p.Tracks[i] = TrackOf(e.Track, source)
-		} else {
-			p.Tracks = append(p.Tracks, TrackOf(e.Track, source))
-		}
-	case room.TrackRemoved:
-		p.Tracks = slices.DeleteFunc(p.Tracks, func(t Track) bool { return t.ID == e.Track.ID })
-	case room.TrackMetadataUpdated:
-		if i := findTrack(p.Tracks, e.Track.ID); i >= 0 {
-			p.Tracks[i] = TrackOf(e.Track, p.Tracks[i].Source)
-		}
+		p.Metadata = MetadataOf(e.Metadata)
+	default:
+		p.Tracks = TracksAfter(p.Tracks, e, source)
 	}
 	p.Version++
 	return p
+}
+
+// TracksAfter returns those of a peer or component after an event of its media.
+func TracksAfter(tracks []Track, e room.Event, source string) []Track {
+	tracks = slices.Clone(tracks)
+	switch e := e.(type) {
+	case room.TrackAdded:
+		if i := findTrack(tracks, e.Track.ID); i >= 0 { // kept by Next
+			tracks[i] = TrackOf(e.Track, source)
+		} else {
+			tracks = append(tracks, TrackOf(e.Track, source))
+		}
+	case room.TrackRemoved:
+		tracks = slices.DeleteFunc(tracks, func(t Track) bool { return t.ID == e.Track.ID })
+	case room.TrackMetadataUpdated:
+		if i := findTrack(tracks, e.Track.ID); i >= 0 {
+			tracks[i].Metadata, tracks[i].MutedBy = MetadataOf(e.Track.Metadata), e.Track.MutedBy
+		}
+	}
+	return tracks
 }

@@ -16,11 +16,11 @@ func (e *Edit) setRegion(p *Peer, region string) {
 	}
 }
 
-// Create makes a room whose home is this node.
-func (e *Edit) Create(cfg room.Config) error {
+// Create makes a room whose home is this node. life is later than its earlier lives.
+func (e *Edit) Create(cfg room.Config, life Stamp) error {
 	attributes := roomattr.Decode(cfg.Attributes)
 	cfg.Attributes, cfg.Dialect = "", ""
-	h := Header{ID: cfg.RoomID, Life: write(e, cfg), Home: write(e, e.Clock.Node)}
+	h := Header{ID: cfg.RoomID, Life: Register[room.Config]{life, cfg}, Home: write(e, e.Clock.Node)}
 	if e.Visible() {
 		return room.ErrExists
 	}
@@ -101,7 +101,7 @@ func (e *Edit) newPeer(life Stamp, peer string, cfg room.PeerConfig) Peer {
 	p.Permissions.Value, p.Options = cfg.Permissions, optionsOf(cfg)
 	e.setRegion(&p, cfg.Region)
 	if cfg.Metadata != nil {
-		p.Presence.Metadata = Raw(cfg.Metadata)
+		p.Presence.Metadata = MetadataOf(cfg.Metadata)
 	}
 	if cfg.Identity.Hidden {
 		p.Muted.Value = []string{hiddenMark}

@@ -78,6 +78,9 @@ func (e *Edit) retainRoom(a room.Retain) error {
 
 // recreate is as room.Recreate says. A room counts as restored if it is older than the cluster.
 func (e *Edit) recreate(a room.Recreate) error {
+	if e.Part {
+		return nil
+	}
 	cfg := a.Config
 	if max(e.Life.At.Time, e.Recreated.At.Time) >= e.Since || e.Config().Persistent || !e.Persistent(e.Now) {
 		return room.ErrExists

@@ -111,3 +111,12 @@ func (p *Peer) summarize() {
 	}
 	p.Muted = Register[[]string]{p.Mutes.latest(), p.Mutes.enabled()}
 }
+
+// enable has switches that are on, the first of them the oldest.
+func (e *Edit) enable(names []string) Settings {
+	s := Settings{Values: map[string]Register[bool]{}}
+	for _, name := range names {
+		s.Values[name] = write(e, true)
+	}
+	return s
+}

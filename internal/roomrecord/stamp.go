@@ -68,3 +68,7 @@ func latest(a, b Stamp) Stamp {
 	}
 	return a
 }
+
+// Local is the node of a room that does not span nodes. The file of such a room may move to a node
+// with another name, so the room does not store one.
+const Local Node = "local 0"

@@ -14,8 +14,9 @@ func (p *PeerState) OutlastsDisks() bool {
 	return !p.Visible() && (p.Removed.Value != nil || p.Keyed || !p.Invited && !p.Signed)
 }
 
-// Remember is how long every tombstone is kept.
-const Remember = time.Minute
+// Remember is how long every tombstone is kept. A removed guest is refused for that long: while its token
+// can add the peer, as long again for the clocks of other nodes, and for the second in which that ends.
+const Remember = (2*room.InvitedTimeout + 1) * time.Second
 
 // Tombstones yields those of the peers, in no order.
 func (s *Record) Tombstones() iter.Seq[*PeerState] { return maps.Keys(s.index.gone) }

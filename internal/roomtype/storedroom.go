@@ -1,7 +1,6 @@
 package room
 
 import (
-	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/admit"
@@ -51,11 +50,6 @@ type StoredPeer struct {
 type StoredRemovals struct {
 	Identities map[string]int64     `json:",omitzero"`
 	Peers      map[string]time.Time `json:",omitzero"`
-}
-
-// IsPersistent reports whether a stored room still is.
-func IsPersistent(r *StoredRoom) bool {
-	return r.Config.Persistent || time.Now().Before(r.InvitedUntil) || slices.ContainsFunc(r.Peers, func(p StoredPeer) bool { return p.Keyed })
 }
 
 // Config is what the peer would be added with, apart from its token.

@@ -53,8 +53,8 @@ func (a Subscribe) Changes(r Room, held int) ([]SubscriptionChange, error) {
 	if r.Peers[at].Subscriptions == nil {
 		return nil, ErrNotManual
 	}
-	e := subscriptionEdit{sources: sourcesOf(r), keys: keysOf(*r.Peers[at].Subscriptions)}
-	for _, key := range keysOf(Subscriptions{Peers: a.To.Peers, Tracks: a.To.Tracks}) {
+	e := subscriptionEdit{sources: sourcesOf(r), keys: KeysOf(*r.Peers[at].Subscriptions)}
+	for _, key := range KeysOf(Subscriptions{Peers: a.To.Peers, Tracks: a.To.Tracks}) {
 		if !e.present(key) && (!a.Remove || !slices.Contains(e.keys, key)) {
 			return nil, ErrSourceNotFound
 		}
@@ -133,7 +133,8 @@ func (e *subscriptionEdit) change(key string, set bool) {
 	}
 }
 
-func keysOf(s Subscriptions) (keys []string) {
+// KeysOf is the inverse of SubscriptionsOf.
+func KeysOf(s Subscriptions) (keys []string) {
 	add := func(prefix string, ids []string) {
 		for _, id := range ids {
 			keys = append(keys, prefix+id)

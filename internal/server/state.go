@@ -3,9 +3,12 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/machine"
+	"github.com/fjord-media/fjord/internal/roomstore"
 	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/room"
 )
@@ -20,12 +23,26 @@ func (s *server) openState(ctx context.Context, nodeName string) error {
 	s.state, err = statestore.Open(statestore.Options{
 		Base: s.cfg.ResourcesBasePath, Node: nodeName, Port: s.cfg.Port, Logger: s.main, BeforeCommit: machine.From(ctx).AwaitDisk,
 	})
+	if err == nil {
+		return s.migrateRooms(ctx)
+	}
 	if !errors.Is(err, statestore.ErrUnavailable) {
 		return err
 	}
 	s.stateless = err
 	s.main.Warn("Running in memory: a restart ends all rooms, invitations, stream keys, revocations and events of this node. "+
 		"Set FJ_RESOURCES_BASE_PATH to a writable folder", "reason", err)
+	return nil
+}
+
+func (s *server) migrateRooms(ctx context.Context) error {
+	n, err := roomstore.Rooms{Store: s.state}.Migrate(ctx, time.Now())
+	if err != nil {
+		return fmt.Errorf("convert the rooms of %s: %w", s.state.Path(), err)
+	}
+	if n > 0 {
+		s.main.Info("Converted the rooms of the state file", "rooms", n, "file", s.state.Path())
+	}
 	return nil
 }
 

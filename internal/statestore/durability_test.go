@@ -38,17 +38,17 @@ func TestLatestWriteWinsThroughAFailedCommit(t *testing.T) {
 		reads := func(when, group, want string) {
 			t.Helper()
 			synctest.Wait()
-			if got, err := s.Get(Rooms, group, ""); string(got) != want || err != nil {
+			if got, err := s.Get(Records, group, ""); string(got) != want || err != nil {
 				t.Errorf("%s: %q (%v), want %q", when, got, err, want)
 			}
 		}
-		s.Put(Rooms, "dropped", "", []byte("stored"))
+		s.Put(Records, "dropped", "", []byte("stored"))
 		must(t, s.Flush(t.Context()))
 		results := holdCommits(s)
-		s.Put(Rooms, "a", "", []byte("old"))
+		s.Put(Records, "a", "", []byte("old"))
 		reads("during a commit", "a", "old")
-		s.Put(Rooms, "a", "", []byte("new"))
-		s.Drop(Rooms, "dropped")
+		s.Put(Records, "a", "", []byte("new"))
+		s.Drop(Records, "dropped")
 		reads("behind a commit", "a", "new")
 		reads("behind a commit", "dropped", "")
 		results <- syscall.EIO
@@ -57,7 +57,7 @@ func TestLatestWriteWinsThroughAFailedCommit(t *testing.T) {
 			t.Errorf("the store reports %v", err)
 		}
 
-		s.Put(Rooms, "late", "", []byte("queued during the retry"))
+		s.Put(Records, "late", "", []byte("queued during the retry"))
 		close(results)
 		synctest.Wait()
 		if got := contents(t, s); len(got) != 2 || got["a/"] != "new" || got["late/"] == "" {
@@ -71,11 +71,11 @@ func TestUnfinishedWritesAreNotAcknowledged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, t.TempDir(), "", 1)
 		results := holdCommits(s)
-		s.Put(Rooms, "a", "", []byte("1"))
+		s.Put(Records, "a", "", []byte("1"))
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
-		if err := s.Await(ctx, Rooms, "a"); !errors.Is(err, ErrNotStored) {
+		if err := s.Await(ctx, Records, "a"); !errors.Is(err, ErrNotStored) {
 			t.Errorf("after the caller's deadline: %v", err)
 		}
 		time.AfterFunc(time.Millisecond, func() { results <- syscall.EIO })
@@ -88,12 +88,12 @@ func TestUnfinishedWritesAreNotAcknowledged(t *testing.T) {
 func TestGroupsAreReadWholeAndWaitOnlyForThemselves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, t.TempDir(), "", 1)
-		s.Update(Rooms, "a", map[string][]byte{"x": {1}, "y": {2}})
-		s.Put(Rooms, "b", "", []byte{3})
+		s.Update(Records, "a", map[string][]byte{"x": {1}, "y": {2}})
+		s.Put(Records, "b", "", []byte{3})
 		s.Drop(Keys, "leaves an empty table")
 		must(t, s.Flush(t.Context()))
 		var got []string
-		for _, table := range []Table{Rooms, Keys} {
+		for _, table := range []Table{Records, Keys} {
 			must(t, s.Groups(table, func(group string, records []Record) error {
 				got = append(got, fmt.Sprint(group, len(records)))
 				return nil
@@ -103,9 +103,9 @@ func TestGroupsAreReadWholeAndWaitOnlyForThemselves(t *testing.T) {
 			t.Errorf("groups with their sizes: %q", got)
 		}
 		results := holdCommits(s)
-		s.Drop(Rooms, "a")
+		s.Drop(Records, "a")
 		synctest.Wait()
-		if err := s.Await(t.Context(), Rooms, "b"); err != nil {
+		if err := s.Await(t.Context(), Records, "b"); err != nil {
 			t.Errorf("during the commit of another group: %v", err)
 		}
 		close(results)

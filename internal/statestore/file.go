@@ -16,7 +16,7 @@ import (
 )
 
 // Version is that of the file's format. It changes when an earlier release would misread a record.
-const Version = 1
+const Version = 2
 
 // The keys of the bucket meta.
 const (

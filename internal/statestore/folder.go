@@ -95,6 +95,9 @@ func openIn(folder string, o Options) (*bolt.DB, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
+	if err := upgrade(db, path, o.Logger); err != nil {
+		return nil, "", errors.Join(err, db.Close())
+	}
 	_ = os.Chmod(path, fileMode) // of a restored copy; some file systems have no modes
 	_ = directory.Sync()         // makes the name durable; some file systems cannot
 	return db, path, nil

@@ -31,7 +31,7 @@ func withUsedPageFree(t *testing.T) []byte {
 	const flagsAt, countAt, headerSize, freelistFlag = 8, 10, 16, 0x10
 	var used uint64
 	file := edited(t, bolt.Options{}, func(tx *bolt.Tx) error {
-		used = uint64(tx.Bucket([]byte(Rooms)).Root())
+		used = uint64(tx.Bucket([]byte(Records)).Root())
 		return nil
 	})
 	for page := file; len(page) > 0; page = page[os.Getpagesize():] {
@@ -53,7 +53,7 @@ func TestUnreadableFileIsNotUnavailable(t *testing.T) {
 		"it has no version": edited(t, bolt.Options{}, func(tx *bolt.Tx) error { return tx.DeleteBucket(metaBucket()) }),
 		`parsing "one"`:     edited(t, bolt.Options{}, setVersion("one")),
 		// bbolt would add the missing list of free pages if it opened the file for writing.
-		"it has version 2":      edited(t, bolt.Options{NoFreelistSync: true}, setVersion("2")),
+		"it has version 3":      edited(t, bolt.Options{NoFreelistSync: true}, setVersion("3")),
 		"its checksum is wrong": bytes.ReplaceAll(whole, []byte("room199"), []byte("room19:")),
 		"unreachable unfreed":   withUsedPageFree(t),
 		" bytes)":               whole[:len(whole)-1],
@@ -102,7 +102,7 @@ func TestNodeWaitsForItsPredecessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		base := t.TempDir()
 		old := open(t, base, "", 1)
-		old.Put(Rooms, "a", "", []byte("1"))
+		old.Put(Records, "a", "", []byte("1"))
 		time.AfterFunc(predecessorWait-time.Second, func() { _ = old.Close(t.Context()) })
 		s := open(t, base, "", 1)
 		if got := contents(t, s); got["a/"] != "1" {
@@ -131,7 +131,7 @@ func TestUndecodableRecordIsDamage(t *testing.T) {
 	s, _, err := restore(t, sample(t))
 	must(t, err)
 	for _, bad := range []string{"room0", "room99"} { // the first and the last
-		err = s.Groups(Rooms, func(group string, _ []Record) error {
+		err = s.Groups(Records, func(group string, _ []Record) error {
 			if group == bad {
 				return os.ErrInvalid
 			}

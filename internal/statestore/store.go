@@ -29,12 +29,13 @@ type Table string
 // The tables.
 const (
 	Keys        Table = "keys"
-	Rooms       Table = "rooms"
-	Replicas    Table = "replicas"
+	Records     Table = "replicas" // of rooms, in every routing mode
 	Revocations Table = "revocations"
 	Events      Table = "events"
 	Connections Table = "connections"
 	Tombstones  Table = "tombstones"
+	// LocalRoomsV1 is empty once package roomstore has converted a file of version 1.
+	LocalRoomsV1 Table = "rooms"
 )
 
 // separator ends the group in a key, so a group must not contain it.

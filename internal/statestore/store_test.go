@@ -40,7 +40,7 @@ func open(t *testing.T, base, node string, port int) *Store {
 func contents(t *testing.T, s *Store) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	must(t, s.Groups(Rooms, func(group string, records []Record) error {
+	must(t, s.Groups(Records, func(group string, records []Record) error {
 		for _, r := range records {
 			all[group+"/"+r.Name] = string(r.Value)
 		}
@@ -72,17 +72,17 @@ func TestWritesSurviveReopening(t *testing.T) {
 			name := []string{"", "x", "y"}[random.IntN(3)]
 			switch random.IntN(10) {
 			case 0:
-				s.Drop(Rooms, group)
+				s.Drop(Records, group)
 				maps.DeleteFunc(want, func(key, _ string) bool { return strings.HasPrefix(key, group+"/") })
 			case 1:
-				s.Delete(Rooms, group, name)
+				s.Delete(Records, group, name)
 				delete(want, group+"/"+name)
 			case 2:
 				if s.Flush(t.Context()) == nil && !maps.Equal(contents(t, s), want) {
 					t.Fatalf("round %d, step %d: a flushed write is not on disk", round, step)
 				}
 			default:
-				s.Put(Rooms, group, name, fmt.Append(nil, step))
+				s.Put(Records, group, name, fmt.Append(nil, step))
 				want[group+"/"+name] = fmt.Sprint(step)
 			}
 		}
@@ -106,16 +106,16 @@ func TestFullAndStalledDisk(t *testing.T) {
 			}
 			return syscall.ENOSPC
 		}
-		s.Put(Rooms, "a", "", []byte("1"))
+		s.Put(Records, "a", "", []byte("1"))
 		began := time.Now()
-		must(t, s.Await(t.Context(), Rooms, "other"))
-		err := s.Await(t.Context(), Rooms, "a")
+		must(t, s.Await(t.Context(), Records, "other"))
+		err := s.Await(t.Context(), Records, "a")
 		if !errors.Is(err, ErrNotStored) || !strings.Contains(err.Error(), s.Path()) || time.Since(began) > 2*stallLimit || s.Err() == nil {
 			t.Fatalf("stalled, after %s: %v", time.Since(began), err)
 		}
 		close(stalled)
 		synctest.Wait()
-		err = s.Await(t.Context(), Rooms, "a")
+		err = s.Await(t.Context(), Records, "a")
 		if !errors.Is(err, ErrNotStored) || !errors.Is(err, syscall.ENOSPC) {
 			t.Fatalf("full: %v", err)
 		}
@@ -149,7 +149,7 @@ func TestNodesFindTheirFiles(t *testing.T) {
 			if got := contents(t, s); len(got) > 0 && got["owner/"] != n.has || filepath.Dir(s.Path()) != filepath.Join(base, Folder) {
 				t.Errorf("%v has %v in %s", n, got, s.Path())
 			}
-			s.Put(Rooms, "owner", "", []byte(n.has))
+			s.Put(Records, "owner", "", []byte(n.has))
 			stores = append(stores, s)
 		}
 		for _, s := range stores {
@@ -187,15 +187,15 @@ func TestFolderThatCannotBeCreated(t *testing.T) {
 	if !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), file) {
 		t.Fatal(err)
 	}
-	s.Put(Rooms, "a", "", []byte("1"))
-	must(t, errors.Join(s.Await(t.Context(), Rooms, "a"), s.Err(), s.Close(t.Context())))
+	s.Put(Records, "a", "", []byte("1"))
+	must(t, errors.Join(s.Await(t.Context(), Records, "a"), s.Err(), s.Close(t.Context())))
 }
 
 // sample returns a snapshot with 200 records.
 func sample(t *testing.T) []byte {
 	s := open(t, t.TempDir(), "", 1)
 	for i := range 200 {
-		s.Put(Rooms, fmt.Sprint("room", i), "", bytes.Repeat([]byte("value"), 20))
+		s.Put(Records, fmt.Sprint("room", i), "", bytes.Repeat([]byte("value"), 20))
 	}
 	must(t, s.Flush(t.Context()))
 	file, err := s.Snapshot()
@@ -245,12 +245,12 @@ func TestDamagedFiles(t *testing.T) {
 func TestNewerVersion(t *testing.T) {
 	s, _, err := restore(t, sample(t))
 	must(t, err)
-	must(t, s.db.Update(func(tx *bolt.Tx) error { return tx.Bucket(metaBucket()).Put([]byte(versionKey), []byte("2")) }))
+	must(t, s.db.Update(func(tx *bolt.Tx) error { return tx.Bucket(metaBucket()).Put([]byte(versionKey), []byte("3")) }))
 	newer, err := s.Snapshot()
 	must(t, errors.Join(err, s.Close(t.Context())))
 	_, path, err := restore(t, newer)
 	after, _ := os.ReadFile(path)
-	if !errors.Is(err, ErrUnreadable) || !strings.Contains(err.Error(), path+": it has version 2") || !bytes.Equal(after, newer) {
+	if !errors.Is(err, ErrUnreadable) || !strings.Contains(err.Error(), path+": it has version 3") || !bytes.Equal(after, newer) {
 		t.Error(err)
 	}
 }

@@ -47,27 +47,16 @@ func (r *Replica) Restore(id room.ID, records map[string][]byte) error {
 		return nil
 	}
 	// A node that restarts within a second may get its previous creation, and so the same name here.
+	// A local room belongs to an ended run too, so that it gets an owner and its components start.
 	for _, node := range []*Node{&stored.Home.Value, &stored.Components.Value.Node} {
-		if *node == r.self {
+		if *node == r.self || *node == roomrecord.Local {
 			*node = r.formerRun()
 		}
 	}
-	e := r.restoring(id)
+	s := r.stateOf(id)
+	s.restored, s.storedTimers, s.restoredAt = true, true, r.world.Now()
+	e := r.edit(s)
 	e.Restore(stored)
 	r.notify(e)
 	return nil
-}
-
-func (r *Replica) restoring(id room.ID) *roomrecord.Edit {
-	s := r.stateOf(id)
-	s.restored, s.storedTimers, s.restoredAt = true, true, r.world.Now()
-	return r.edit(s)
-}
-
-// Import makes a spanning room of one that this node has stored in another routing mode.
-func (r *Replica) Import(stored *room.StoredRoom) {
-	e := r.restoring(stored.Config.RoomID)
-	e.Import(stored, r.formerRun())
-	r.notify(e)
-	e.Save(r.disk)
 }

@@ -306,8 +306,8 @@ func TestRecreation(t *testing.T) {
 
 func TestImportFromAnotherRoutingMode(t *testing.T) {
 	s := newSimWithDisks(t, 1)
-	n := s.boot(0, newDisk())
-	n.Import(&room.StoredRoom{
+	n, e := s.nodes[0], roomrecord.Edit{Record: &roomrecord.Record{Header: Header{ID: "r"}}, Caller: roomrecord.Caller{Clock: &roomrecord.Clock{Node: roomrecord.Local}, Now: s.now}}
+	e.Import(&room.StoredRoom{
 		Config: room.Config{RoomID: "r"}, Life: 77, InvitedUntil: s.now.Add(time.Hour),
 		Peers: []room.StoredPeer{{
 			ID: "p", Identity: room.Identity{Subject: "ann"}, Muted: []string{"microphone"}, Manual: true, Subscribed: []string{"peer q"},
@@ -316,6 +316,7 @@ func TestImportFromAnotherRoutingMode(t *testing.T) {
 		Components: []room.StoredComponent{{ID: "c", Config: room.ComponentConfig{Type: "rtsp"}}},
 		Removals:   room.StoredRemovals{Identities: map[string]int64{"bob": 5000}},
 	})
+	e.Save(n.disk)
 	s.restartAll(time.Minute)
 	n = s.nodes[0]
 	p, err := n.Peer("r", "p")

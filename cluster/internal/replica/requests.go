@@ -12,7 +12,7 @@ import (
 // Create makes a room whose home is this node.
 func (r *Replica) Create(cfg room.Config) (err error) {
 	err = room.ErrUnreachable // stays if the rule panics
-	r.change(r.stateOf(cfg.RoomID), func(e *roomrecord.Edit) { err = e.Create(cfg) })
+	r.change(r.stateOf(cfg.RoomID), func(e *roomrecord.Edit) { err = e.Create(cfg, e.Stamp()) })
 	return err
 }
 

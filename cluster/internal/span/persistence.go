@@ -2,23 +2,12 @@ package span
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/roomstore"
 	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/room"
 )
-
-// disk is the state file as the replica sees it.
-type disk struct{ store *statestore.Store }
-
-func (d disk) Update(id room.ID, records map[string][]byte) {
-	d.store.Update(statestore.Replicas, string(id), records)
-}
-
-func (d disk) Replace(id room.ID, records map[string][]byte) {
-	d.store.Replace(statestore.Replicas, string(id), records)
-}
 
 // restore fills the replica from the state file, also with the rooms of another routing mode.
 func (s *Service) restore() error {
@@ -28,38 +17,23 @@ func (s *Service) restore() error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.replica.UseDisk(disk{store})
-	err := store.Groups(statestore.Replicas, func(id string, records []statestore.Record) error {
-		byName := make(map[string][]byte, len(records))
-		for _, r := range records {
-			byName[r.Name] = r.Value
-		}
-		err := s.replica.Restore(room.ID(id), byName)
-		if err != nil {
-			return fmt.Errorf("room %s: %w", id, err)
-		}
-		return nil
-	})
-	if err != nil {
+	rooms := roomstore.Rooms{Store: store}
+	s.replica.UseDisk(rooms)
+	if err := rooms.Each(s.replica.Restore); err != nil {
 		return err
 	}
 	s.closer().Expired(s.replica.TakeExpired())
-	others, err := room.StoredRooms(store)
-	for _, r := range others {
-		s.replica.Import(r)
-		store.Drop(statestore.Rooms, string(r.Config.RoomID))
-	}
 	s.restored = !s.replica.Empty()
 	if n := len(s.replica.Select(func(room.ID, replica.Node) bool { return true })); n > 0 {
 		s.opts.Logger.Info("Restored persistent rooms", "rooms", n, "file", store.Path())
 	}
-	return err
+	return nil
 }
 
 // acknowledge turns the result of a request into room.ErrNotStored unless this node's disk has the
 // room's changes.
 func (s *Service) acknowledge(ctx context.Context, id room.ID, result error) error {
-	return room.AwaitStored(ctx, s.opts.Store, statestore.Replicas, id, result)
+	return room.AwaitStored(ctx, s.opts.Store, statestore.Records, id, result)
 }
 
 // recreate also has the room's components yield to those that the backend adds again.

@@ -1,0 +1,62 @@
+// Package roomstore keeps the records of rooms in the state file, in one form for all routing modes.
+package roomstore
+
+import (
+	"fmt"
+
+	"github.com/fjord-media/fjord/internal/roomrecord"
+	room "github.com/fjord-media/fjord/internal/roomtype"
+	"github.com/fjord-media/fjord/internal/statestore"
+)
+
+// Rooms are those of a state file. It is the roomrecord.Disk of a node. With a nil Store it keeps nothing.
+type Rooms struct{ Store *statestore.Store }
+
+// Update implements roomrecord.Disk.
+func (r Rooms) Update(id room.ID, records map[string][]byte) {
+	r.Store.Update(statestore.Records, string(id), records)
+}
+
+// Replace implements roomrecord.Disk.
+func (r Rooms) Replace(id room.ID, records map[string][]byte) {
+	r.Store.Replace(statestore.Records, string(id), records)
+}
+
+// Each calls visit with the records of each room that is on disk. They are valid only during the call,
+// which must not wait for a write.
+func (r Rooms) Each(visit func(id room.ID, records map[string][]byte) error) error {
+	return r.Store.Groups(statestore.Records, func(id string, records []statestore.Record) error {
+		byName := make(map[string][]byte, len(records))
+		for _, record := range records {
+			byName[record.Name] = record.Value
+		}
+		if err := visit(room.ID(id), byName); err != nil {
+			return fmt.Errorf("room %s: %w", id, err)
+		}
+		return nil
+	})
+}
+
+// Local returns the rooms that do not span nodes.
+func (r Rooms) Local() (rooms []*roomrecord.Stored, err error) {
+	err = r.Each(func(id room.ID, records map[string][]byte) error {
+		if !roomrecord.IsLocal(records) {
+			return nil
+		}
+		stored, err := roomrecord.Decode(id, records)
+		rooms = append(rooms, stored)
+		return err
+	})
+	return rooms, err
+}
+
+// DropMember removes a peer or a component from a room that does not run.
+func (r Rooms) DropMember(id room.ID, member string) error {
+	records, err := roomrecord.WithoutMember(member, func(name string) ([]byte, error) {
+		return r.Store.Get(statestore.Records, string(id), name)
+	})
+	if err == nil {
+		r.Update(id, records)
+	}
+	return err
+}

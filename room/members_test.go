@@ -1,0 +1,40 @@
+package room
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestSnapshotsKeepTheirPeers(t *testing.T) {
+	var ms members
+	all := map[string]*member{}
+	put := func(id, status string) {
+		if all[id] == nil {
+			all[id] = &member{id: id}
+		}
+		ms.put(all[id], Peer{ID: id, Status: status})
+	}
+	var snapshots []*snapshot
+	for _, change := range []func(){
+		func() { put("b", "new") },
+		func() { put("d", "new") },
+		func() { put("b", "changed") },
+		func() { put("c", "returned") },
+		func() { ms.remove(all["d"]); put("e", "new") },
+	} {
+		change()
+		snapshots = append(snapshots, ms.snapshot(Room{}))
+	}
+	for i, want := range []string{"b new", "b new d new", "b changed d new", "b changed c returned d new", "b changed c returned e new"} {
+		var got []string
+		for _, p := range snapshots[i].room().Peers {
+			got = append(got, p.ID, p.Status)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("snapshot %d has %v, want %s", i, got, want)
+		}
+	}
+	if snapshots[0].copies != snapshots[1].copies || snapshots[1].peers[1] != snapshots[2].peers[1] {
+		t.Error("a change has copied other peers")
+	}
+}
