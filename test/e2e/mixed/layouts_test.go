@@ -1,0 +1,154 @@
+package mixed
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit/seed"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
+)
+
+// documentedDifference rewrites the lines of another layout's step to those of a plain node.
+type documentedDifference struct {
+	page    string // that documents it
+	applies func(layout, transcriptStep) bool
+	rewrite func(lines []string) []string
+}
+
+// documentedDifferences are all that the manual allows. Any other difference is a fault of the server.
+func documentedDifferences() []documentedDifference {
+	return []documentedDifference{
+		{
+			"docs/cluster/spanning-rooms.md#choice-of-the-media-node",
+			func(l layout, _ transcriptStep) bool { return l.spans() },
+			deleteText(`"node":"\*",`),
+		},
+		{
+			"docs/reference/cluster.md#room-placement",
+			func(l layout, _ transcriptStep) bool { return l.routing == "transparent" },
+			deleteText(`,"fishjam_address":"\*","node":"\*"`),
+		},
+		{
+			"docs/operate/state.md#persistent-rooms",
+			func(l layout, s transcriptStep) bool { return !l.spans() && s.restarts() },
+			withoutReportedPause,
+		},
+	}
+}
+
+func deleteText(pattern string) func([]string) []string {
+	text := regexp.MustCompile(pattern)
+	return func(lines []string) []string {
+		for i, line := range lines {
+			lines[i] = text.ReplaceAllString(line, "")
+		}
+		return lines
+	}
+}
+
+// withoutReportedPause deletes the end and the new beginning of each room that a restart has restored.
+func withoutReportedPause(lines []string) []string {
+	var kept []string
+	for i, line := range lines {
+		words := append(strings.Fields(line), "", "")
+		source, kind, room := words[0], words[1], words[2]
+		has := func(lines []string, kind string) bool {
+			return slices.ContainsFunc(lines, func(l string) bool { return strings.HasPrefix(l+" ", source+" "+kind+" "+room+" ") })
+		}
+		ends := (kind == "peer_deleted" || kind == "room_crashed") && has(lines[i:], "room_crashed") && has(lines[i:], "room_created")
+		begins := (kind == "room_created" || kind == "peer_added") && has(lines[:i+1], "room_created")
+		if !ends && !begins {
+			kept = append(kept, line)
+		}
+	}
+	return kept
+}
+
+// TestLayoutsAgree runs the same seeded actions, timers and restarts against a plain node, a spanning node and a cluster in each
+// routing mode. Backends and clients must see the same responses, lists, events and close reasons in all of them.
+func TestLayoutsAgree(t *testing.T) {
+	succeeded := map[string]bool{}
+	for _, number := range seed.List(t, 3, 100) {
+		t.Run(fmt.Sprint("seed ", number), func(t *testing.T) {
+			var reference *transcript
+			for i, l := range layouts() {
+				if l.routing == "by id" && !usesServerIDs(number) {
+					continue
+				}
+				switch got := recordLayout(t, l, number); {
+				case got == nil: // it has failed, or -run excludes it
+				case i == 0:
+					reference = got
+					for action, ok := range got.succeeded {
+						succeeded[action] = succeeded[action] || ok
+					}
+				case reference != nil:
+					if difference := firstDifference(reference, got, l); difference != "" {
+						t.Errorf("%s differs from plain in %s\nrerun: FJORD_SEED=%d go test -tags nomsgpack -run TestLayoutsAgree ./test/e2e/mixed", l.name, difference, number)
+					}
+				}
+			}
+		})
+	}
+	if os.Getenv("FJORD_SEED") != "" {
+		return
+	}
+	for _, action := range append(layoutActions(), layoutAction{name: actionRestart}, layoutAction{name: actionKill}) {
+		if !succeeded[action.name] {
+			t.Errorf("the action %q has not succeeded with any seed", action.name)
+		}
+	}
+}
+
+// recordLayout uses a subtest of its own, so that a difference does not print the logs of all nodes.
+func recordLayout(t *testing.T, l layout, number uint64) (recorded *transcript) {
+	t.Helper()
+	t.Run(l.name, func(t *testing.T) {
+		simlab.Simulate(t, func(t *testing.T) { recorded = runScript(startLayout(t, l, number), number) })
+	})
+	if folder := os.Getenv("FJORD_TRANSCRIPTS"); folder != "" && recorded != nil {
+		if err := os.MkdirAll(folder, 0o750); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(filepath.Join(folder, fmt.Sprintf("%d-%s.txt", number, l.name)), []byte(recorded.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return recorded
+}
+
+// firstDifference describes the first step that differs, after the two steps before it. It is empty if there is none.
+func firstDifference(reference, other *transcript, l layout) string {
+	for i, step := range reference.steps {
+		want, got := step, withoutDocumented(other.steps[i], l)
+		if want.action == got.action && slices.Equal(want.lines, got.lines) {
+			continue
+		}
+		var text strings.Builder
+		line := 0
+		for line < min(len(want.lines), len(got.lines)) && want.lines[line] == got.lines[line] {
+			line++
+		}
+		fmt.Fprintf(&text, "step %d (%s):\n- %s\n+ %s\n\n", i+1, step.action, append(want.lines, "nothing")[line], append(got.lines, "nothing")[line])
+		for before := max(0, i-2); before < i; before++ {
+			text.WriteString(reference.steps[before].format(before))
+		}
+		return text.String() + "plain, " + want.format(i) + l.name + ", " + got.format(i)
+	}
+	return ""
+}
+
+func withoutDocumented(step transcriptStep, l layout) transcriptStep {
+	step.lines = slices.Clone(step.lines)
+	for _, d := range documentedDifferences() {
+		if d.applies(l, step) {
+			step.lines = d.rewrite(step.lines)
+		}
+	}
+	return step
+}
