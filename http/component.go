@@ -10,6 +10,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/internal/operations"
+	"github.com/fjord-media/fjord/internal/roomerr"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -89,40 +90,31 @@ func (a *api) componentFault(cfg room.ComponentConfig, r room.Room) string {
 // componentRefusal is the answer to a component that a room refused, in the original's
 // words; "": it did not.
 func componentRefusal(err error, id room.ID, kind string) (status int, text string) {
-	for _, refusal := range []struct {
-		err    error
-		status int
-		text   string
-	}{
-		{room.ErrComponentCodec, http.StatusBadRequest, fmt.Sprintf("Incompatible video codec enforced in room %s", id)},
-		{room.ErrComponentLimit, http.StatusBadRequest, fmt.Sprintf("Reached %s components limit in room %s", kind, id)},
-		{room.ErrFileNotFound, http.StatusNotFound, "File not found"},
-		{room.ErrFilePath, http.StatusBadRequest, "Invalid file path" + reasonIn(err, room.ErrFilePath)},
-		{room.ErrFileType, http.StatusBadRequest, "Unsupported file type" + reasonIn(err, room.ErrFileType)},
-		{room.ErrTranscoderLimit, http.StatusBadRequest, "Reached transcoders limit" + reasonIn(err, room.ErrTranscoderLimit)},
-		{room.ErrFramerate, http.StatusBadRequest, "Invalid framerate passed" + reasonIn(err, room.ErrFramerate)},
-		{room.ErrFramerateForAudio, http.StatusBadRequest, "Attempted to set framerate for audio component which is not supported."},
-		{room.ErrSourceURI, http.StatusBadRequest, "Invalid source URI" + reasonIn(err, room.ErrSourceURI)},
-		{room.ErrRegistrar, http.StatusBadRequest, "Invalid address of the registrar" + reasonIn(err, room.ErrRegistrar)},
-		{room.ErrS3Settings, http.StatusBadRequest, "Invalid S3 settings" + reasonIn(err, room.ErrS3Settings)},
-		{room.ErrSIPCredentials, http.StatusBadRequest, "Invalid registrarCredentials: the username has a control character, or it or the password has more than 256 bytes"},
-		{room.ErrNoCredentials, http.StatusBadRequest, "S3 credentials has to be passed either by request or at application startup as envs"},
-		{room.ErrTwoCredentials, http.StatusBadRequest, fmt.Sprintf(conflicting, "credentials")},
-		{room.ErrTwoPrefixes, http.StatusBadRequest, fmt.Sprintf(conflicting, "path prefix")},
-		{room.ErrNoFFmpeg, http.StatusBadRequest, "The options 'transcode' and 'compose' need ffmpeg, which is not installed on the room's node (FJ_FFMPEG)"},
-		{room.ErrNoDiskSpace, http.StatusServiceUnavailable, "Not enough disk space for recordings"},
-	} {
-		if errors.Is(err, refusal.err) {
-			return refusal.status, refusal.text
-		}
-	}
-	return 0, ""
+	return errorTexts{
+		{room.ErrComponentCodec, fmt.Sprintf("Incompatible video codec enforced in room %s", id)},
+		{room.ErrComponentLimit, fmt.Sprintf("Reached %s components limit in room %s", kind, id)},
+		{room.ErrFileNotFound, "File not found"},
+		{room.ErrFilePath, "Invalid file path" + reasonIn(err, room.ErrFilePath)},
+		{room.ErrFileType, "Unsupported file type" + reasonIn(err, room.ErrFileType)},
+		{room.ErrTranscoderLimit, "Reached transcoders limit" + reasonIn(err, room.ErrTranscoderLimit)},
+		{room.ErrFramerate, "Invalid framerate passed" + reasonIn(err, room.ErrFramerate)},
+		{room.ErrFramerateForAudio, "Attempted to set framerate for audio component which is not supported."},
+		{room.ErrSourceURI, "Invalid source URI" + reasonIn(err, room.ErrSourceURI)},
+		{room.ErrRegistrar, "Invalid address of the registrar" + reasonIn(err, room.ErrRegistrar)},
+		{room.ErrS3Settings, "Invalid S3 settings" + reasonIn(err, room.ErrS3Settings)},
+		{room.ErrSIPCredentials, "Invalid registrarCredentials: the username has a control character, or it or the password has more than 256 bytes"},
+		{room.ErrNoCredentials, "S3 credentials has to be passed either by request or at application startup as envs"},
+		{room.ErrTwoCredentials, fmt.Sprintf(conflicting, "credentials")},
+		{room.ErrTwoPrefixes, fmt.Sprintf(conflicting, "path prefix")},
+		{room.ErrNoFFmpeg, "The options 'transcode' and 'compose' need ffmpeg, which is not installed on the room's node (FJ_FFMPEG)"},
+		{room.ErrNoDiskSpace, "Not enough disk space for recordings"},
+	}.find(err)
 }
 
 func (a *api) componentFailed(c *gin.Context, id room.ID, kind string, err error) {
 	if errors.Is(err, room.ErrComponentsDisabled) {
 		a.warn(c, howToEnable(kind))
-		writeError(c.Writer, http.StatusBadRequest, disabledComponent(kind))
+		writeError(c.Writer, roomerr.Status(room.ErrComponentsDisabled), disabledComponent(kind))
 		return
 	}
 	if status, text := componentRefusal(err, id, kind); text != "" {
@@ -181,10 +173,10 @@ func (a *api) subscribe(c *gin.Context) {
 	}
 	switch err := a.Components.Subscribe(c.Request.Context(), id, component, ids); {
 	case errors.Is(err, room.ErrSubscribeMode):
-		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Component %s option `subscribe_mode` is set to :auto", component))
+		writeError(c.Writer, roomerr.Status(room.ErrSubscribeMode), fmt.Sprintf("Component %s option `subscribe_mode` is set to :auto", component))
 		return
 	case errors.Is(err, room.ErrComponentType):
-		writeError(c.Writer, http.StatusBadRequest, "Subscribe mode is supported only for HLS and Recording components")
+		writeError(c.Writer, roomerr.Status(room.ErrComponentType), "Subscribe mode is supported only for HLS and Recording components")
 		return
 	case err != nil:
 		a.noComponent(c, http.StatusBadRequest, id, component, err)

@@ -237,18 +237,13 @@ func (a *api) showMeetingToHost(c *gin.Context) {
 // refuseEntry responds to a WHIP or WHEP request that the room's meeting keeps out, and reports
 // whether err says so. Encoders retry after a 503.
 func refuseEntry(w http.ResponseWriter, err error) bool {
-	switch {
-	case errors.Is(err, admit.ErrLocked):
-		writeError(w, http.StatusLocked, "The room is locked")
-	case errors.Is(err, admit.ErrDenied):
-		writeError(w, http.StatusForbidden, "The host has denied entry")
-	case errors.Is(err, admit.ErrWaitingRoomFull):
-		writeError(w, http.StatusServiceUnavailable, "The waiting room is full")
-	case errors.Is(err, admit.ErrWaiting):
+	if errors.Is(err, admit.ErrWaiting) {
 		w.Header().Set("Retry-After", "2")
-		writeError(w, http.StatusServiceUnavailable, "Waiting for the host; retry the request")
-	default:
-		return false
 	}
-	return true
+	return errorTexts{
+		{admit.ErrLocked, "The room is locked"},
+		{admit.ErrDenied, "The host has denied entry"},
+		{admit.ErrWaitingRoomFull, "The waiting room is full"},
+		{admit.ErrWaiting, "Waiting for the host; retry the request"},
+	}.refuse(w, err)
 }

@@ -211,6 +211,7 @@ var callErrors = []struct {
 	{room.ErrPeerNotFound, http.StatusNotFound, "This participant has left."},
 	{room.ErrTrackNotFound, http.StatusNotFound, "This participant no longer sends that."},
 	{room.ErrNoModeration, http.StatusNotImplemented, "The server of this call does not support that."},
+	{room.ErrUnsupported, http.StatusNotImplemented, "A server of this call is too old for that."},
 	{room.ErrNotFound, http.StatusNotFound, "This call has ended."},
 	{room.ErrInvalidID, http.StatusNotFound, "This call has ended."},
 	{room.ErrPeerLimit, http.StatusConflict, "This call is full. Try again when somebody has left."}, // words:ok: a REST error

@@ -10,6 +10,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/internal/operations"
+	"github.com/fjord-media/fjord/internal/roomerr"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -47,9 +48,9 @@ func (a *api) apply(c *gin.Context, actions ...room.Action) {
 	case err == nil:
 		noContent(c)
 	case errors.Is(err, room.ErrTrackNotFound):
-		writeError(c.Writer, http.StatusNotFound, fmt.Sprintf("Peer %s has no track %s", peer, c.Param("track_id")))
+		writeError(c.Writer, roomerr.Status(room.ErrTrackNotFound), fmt.Sprintf("Peer %s has no track %s", peer, c.Param("track_id")))
 	case errors.Is(err, room.ErrPeerNotConnected):
-		writeError(c.Writer, http.StatusConflict, fmt.Sprintf("Peer %s is not connected", peer))
+		writeError(c.Writer, roomerr.Status(room.ErrPeerNotConnected), fmt.Sprintf("Peer %s is not connected", peer))
 	default:
 		a.peerFailed(c, id, peer, err)
 	}

@@ -181,35 +181,25 @@ func (a *api) deletePeer(c *gin.Context) {
 
 func (a *api) peerFailed(c *gin.Context, id room.ID, peer string, err error) {
 	operations.NoteCause(c.Request.Context(), err)
-	switch {
-	case errors.Is(err, room.ErrNoModeration):
-		writeError(c.Writer, http.StatusNotImplemented, fmt.Sprintf("The node that holds room %s is too old for permissions, muting and messages", id))
-	case errors.Is(err, admit.ErrNoHostTools):
-		writeError(c.Writer, http.StatusNotImplemented, fmt.Sprintf("A node that serves room %s is too old for host tools", id))
-	case errors.Is(err, admit.ErrLocked):
-		writeError(c.Writer, http.StatusLocked, fmt.Sprintf("Room %s is locked; unlock it, or add the peer with exempt: true", id))
-	case errors.Is(err, admit.ErrDenied):
-		writeError(c.Writer, http.StatusForbidden, fmt.Sprintf("A host has denied this identity entry to room %s; admit it, or add the peer with exempt: true", id))
-	case errors.Is(err, room.ErrNoIdentities):
-		writeError(c.Writer, http.StatusNotImplemented, tooOldForIdentities(id))
-	case errors.Is(err, room.ErrNoAgents):
-		writeError(c.Writer, http.StatusNotImplemented, fmt.Sprintf("A node that serves room %s is too old for agents, hidden viewers and manual subscriptions", id))
-	case errors.Is(err, room.ErrHiddenViewer):
-		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Peer %s is a hidden viewer, which cannot publish", peer))
-	case errors.Is(err, room.ErrNotManual):
-		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Peer %s was not added with subscribeMode manual", peer))
-	case errors.Is(err, room.ErrSourceNotFound):
-		writeError(c.Writer, http.StatusNotFound, fmt.Sprintf("Room %s has no such publisher or track", id))
-	case errors.Is(err, room.ErrIdentityTaken):
-		writeError(c.Writer, http.StatusConflict, fmt.Sprintf("Another peer of room %s has this identity, or one with other options", id))
-	case errors.Is(err, room.ErrPeerNotFound):
-		writeError(c.Writer, http.StatusNotFound, fmt.Sprintf("Peer %s does not exist", peer))
-	case errors.Is(err, room.ErrPeersDisabled):
+	if errors.Is(err, room.ErrPeersDisabled) {
 		a.warn(c, "unset FJ_WEBRTC_USED on the room's node, and restart it")
-		writeError(c.Writer, http.StatusBadRequest, "Peers of type webrtc are disabled on this Fishjam")
-	case errors.Is(err, room.ErrPeerLimit):
-		writeError(c.Writer, http.StatusServiceUnavailable, fmt.Sprintf("Reached webrtc peers limit in room %s", id))
-	default:
+	}
+	texts := errorTexts{
+		{room.ErrNoModeration, fmt.Sprintf("The node that holds room %s is too old for permissions, muting and messages", id)},
+		{admit.ErrNoHostTools, fmt.Sprintf("A node that serves room %s is too old for host tools", id)},
+		{admit.ErrLocked, fmt.Sprintf("Room %s is locked; unlock it, or add the peer with exempt: true", id)},
+		{admit.ErrDenied, fmt.Sprintf("A host has denied this identity entry to room %s; admit it, or add the peer with exempt: true", id)},
+		{room.ErrNoIdentities, tooOldForIdentities(id)},
+		{room.ErrNoAgents, fmt.Sprintf("A node that serves room %s is too old for agents, hidden viewers and manual subscriptions", id)},
+		{room.ErrHiddenViewer, fmt.Sprintf("Peer %s is a hidden viewer, which cannot publish", peer)},
+		{room.ErrNotManual, fmt.Sprintf("Peer %s was not added with subscribeMode manual", peer)},
+		{room.ErrSourceNotFound, fmt.Sprintf("Room %s has no such publisher or track", id)},
+		{room.ErrIdentityTaken, fmt.Sprintf("Another peer of room %s has this identity, or one with other options", id)},
+		{room.ErrPeerNotFound, fmt.Sprintf("Peer %s does not exist", peer)},
+		{room.ErrPeersDisabled, "Peers of type webrtc are disabled on this Fishjam"},
+		{room.ErrPeerLimit, fmt.Sprintf("Reached webrtc peers limit in room %s", id)},
+	}
+	if !texts.refuse(c.Writer, err) {
 		a.roomFailed(c, id, err)
 	}
 }

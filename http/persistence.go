@@ -3,10 +3,10 @@ package httpapi
 import (
 	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/roomerr"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -26,6 +26,6 @@ func refuseNotStored(c *gin.Context, id room.ID, err error) bool {
 		return false
 	}
 	text := fmt.Sprintf("Cannot store the change of room %s%s; retry the request", id, reasonIn(err, room.ErrNotStored))
-	writeError(c.Writer, http.StatusServiceUnavailable, text)
+	writeError(c.Writer, roomerr.Status(room.ErrNotStored), text)
 	return true
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/internal/operations"
+	"github.com/fjord-media/fjord/internal/roomerr"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -54,37 +55,30 @@ func (a *api) warnOfRegion(c *gin.Context, region string) {
 	}
 }
 
-// createErrors maps refusals of a creation to status and the text's ending.
-var createErrors = []struct {
-	err    error
-	status int
-	text   string
-}{
-	{room.ErrExists, http.StatusBadRequest, "room already exists"},
-	{room.ErrCatchingUp, http.StatusServiceUnavailable, room.ErrCatchingUp.Error()},
-	{room.ErrMessageBacklog, http.StatusServiceUnavailable, room.ErrMessageBacklog.Error()},
-	{room.ErrSuspended, http.StatusServiceUnavailable, room.ErrSuspended.Error()},
-	{room.ErrUnconfirmed, http.StatusServiceUnavailable, room.ErrUnconfirmed.Error()},
-	{room.ErrUnreachable, http.StatusServiceUnavailable, "unable to communicate with designated Fishjam instance"},
-	{room.ErrDraining, http.StatusServiceUnavailable, "this Fishjam instance takes no new rooms"},
+// createErrors are the endings of the texts that refuse a creation.
+var createErrors = errorTexts{
+	{room.ErrExists, "room already exists"},
+	{room.ErrCatchingUp, room.ErrCatchingUp.Error()},
+	{room.ErrMessageBacklog, room.ErrMessageBacklog.Error()},
+	{room.ErrSuspended, room.ErrSuspended.Error()},
+	{room.ErrUnconfirmed, room.ErrUnconfirmed.Error()},
+	{room.ErrUnreachable, "unable to communicate with designated Fishjam instance"},
+	{room.ErrDraining, "this Fishjam instance takes no new rooms"},
 }
 
 func (a *api) createFailed(c *gin.Context, id room.ID, err error) {
 	if refuseNotStored(c, id, err) {
 		return
 	}
-	for _, e := range createErrors {
-		if errors.Is(err, e.err) {
-			text := fmt.Sprintf("Cannot add room with id %q - %s", string(id), e.text)
-			if errors.Is(err, room.ErrExists) {
-				a.writeRoomError(c, e.status, text, id)
-			} else {
-				writeError(c.Writer, e.status, text)
-			}
-			return
-		}
+	status, ending := createErrors.find(err)
+	switch text := fmt.Sprintf("Cannot add room with id %q - %s", string(id), ending); {
+	case ending == "":
+		a.internalError(c, err)
+	case errors.Is(err, room.ErrExists):
+		a.writeRoomError(c, status, text, id)
+	default:
+		writeError(c.Writer, status, text)
 	}
-	a.internalError(c, err)
 }
 
 // listRooms is GET /room.
@@ -128,21 +122,19 @@ func (a *api) deleteRoom(c *gin.Context) {
 
 func (a *api) roomFailed(c *gin.Context, id room.ID, err error) {
 	operations.NoteCause(c.Request.Context(), err)
+	texts := errorTexts{
+		{room.ErrInvalidID, fmt.Sprintf("Invalid room ID: %s", id)},
+		{room.ErrCatchingUp, "This node is still copying the rooms of the cluster; retry the request"},
+		{room.ErrSuspended, fmt.Sprintf("Room %s is suspended while its node starts, stops or is drained; retry the request", id)},
+		{room.ErrUnconfirmed, fmt.Sprintf("No other node has confirmed the change of room %s; retry the request", id)},
+		{room.ErrUnreachable, fmt.Sprintf("Unable to reach Fishjam instance holding room %s", id)},
+		{room.ErrUnsupported, fmt.Sprintf("A node that serves room %s is too old for this request", id)},
+	}
 	switch {
 	case refuseTooLarge(c, err), refuseNotStored(c, id, err):
 	case errors.Is(err, room.ErrNotFound):
-		a.writeRoomError(c, http.StatusNotFound, "Room "+string(id)+" does not exist", id)
-	case errors.Is(err, room.ErrInvalidID):
-		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Invalid room ID: %s", id))
-	case errors.Is(err, room.ErrCatchingUp):
-		writeError(c.Writer, http.StatusServiceUnavailable, "This node is still copying the rooms of the cluster; retry the request")
-	case errors.Is(err, room.ErrSuspended):
-		writeError(c.Writer, http.StatusServiceUnavailable, fmt.Sprintf("Room %s is suspended while its node starts, stops or is drained; retry the request", id))
-	case errors.Is(err, room.ErrUnconfirmed):
-		writeError(c.Writer, http.StatusServiceUnavailable, fmt.Sprintf("No other node has confirmed the change of room %s; retry the request", id))
-	case errors.Is(err, room.ErrUnreachable):
-		writeError(c.Writer, http.StatusServiceUnavailable,
-			fmt.Sprintf("Unable to reach Fishjam instance holding room %s", id))
+		a.writeRoomError(c, roomerr.Status(room.ErrNotFound), "Room "+string(id)+" does not exist", id)
+	case texts.refuse(c.Writer, err), refuseDeclared(c.Writer, err):
 	default:
 		a.internalError(c, err)
 	}

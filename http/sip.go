@@ -9,6 +9,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/roomerr"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -26,20 +27,16 @@ func (a *api) dial(c *gin.Context) {
 		a.refuseBody(c, "'phoneNumber' must be a string of digits")
 		return
 	}
-	if err := a.Components.Dial(c.Request.Context(), id, component, inspect(number)); errors.Is(err, room.ErrComponentType) {
-		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Component %s is not a SIP component", component))
-		return
-	} else if errors.Is(err, room.ErrPhoneNumber) {
-		writeError(c.Writer, http.StatusBadRequest, "Invalid phone number: "+cmp.Or(inspect(number), "it is empty"))
-		return
-	} else if errors.Is(err, room.ErrInCall) {
-		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Component %s is already in a call", component))
-		return
-	} else if errors.Is(err, room.ErrCallLimit) {
-		writeError(c.Writer, http.StatusServiceUnavailable, "Reached the limit of phone calls on this node"+reasonIn(err, room.ErrCallLimit))
-		return
-	} else if err != nil {
-		a.noComponent(c, http.StatusBadRequest, id, component, err)
+	if err := a.Components.Dial(c.Request.Context(), id, component, inspect(number)); err != nil {
+		texts := errorTexts{
+			{room.ErrComponentType, fmt.Sprintf("Component %s is not a SIP component", component)},
+			{room.ErrPhoneNumber, "Invalid phone number: " + cmp.Or(inspect(number), "it is empty")},
+			{room.ErrInCall, fmt.Sprintf("Component %s is already in a call", component)},
+			{room.ErrCallLimit, "Reached the limit of phone calls on this node" + reasonIn(err, room.ErrCallLimit)},
+		}
+		if !texts.refuse(c.Writer, err) {
+			a.noComponent(c, http.StatusBadRequest, id, component, err)
+		}
 		return
 	}
 	writeText(c.Writer, http.StatusCreated, "Successfully schedule calling phone_number: "+inspect(number))
@@ -49,7 +46,7 @@ func (a *api) dial(c *gin.Context) {
 func (a *api) endCall(c *gin.Context) {
 	id, component := room.ID(c.Param("room_id")), c.Param("component_id")
 	if err := a.Components.EndCall(c.Request.Context(), id, component); errors.Is(err, room.ErrComponentType) {
-		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Component %s is not SIP component", component))
+		writeError(c.Writer, roomerr.Status(room.ErrComponentType), fmt.Sprintf("Component %s is not SIP component", component))
 		return
 	} else if err != nil {
 		a.noComponent(c, http.StatusBadRequest, id, component, err)
@@ -86,18 +83,14 @@ func (a *api) sendDTMF(c *gin.Context) {
 }
 
 func (a *api) callFailed(c *gin.Context, id room.ID, component string, err error) {
-	switch {
-	case errors.Is(err, room.ErrComponentType):
-		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Component %s is not a SIP component", component))
-	case errors.Is(err, room.ErrDTMF):
-		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("'digits' must be a string of 1 to %d of the characters 0-9, *, #, A-D and comma", room.MaxDTMF))
-	case errors.Is(err, room.ErrNoCallAudio):
-		writeError(c.Writer, http.StatusConflict, fmt.Sprintf("The call of component %s is not connected, or is on hold", component))
-	case errors.Is(err, room.ErrDTMFQueue):
-		writeError(c.Writer, http.StatusConflict, fmt.Sprintf("At most %d DTMF digits can wait to be sent", room.MaxDTMF))
-	case errors.Is(err, room.ErrNoPhones):
-		writeError(c.Writer, http.StatusNotImplemented, fmt.Sprintf("The node that holds room %s is too old for call states and DTMF", id))
-	default:
+	texts := errorTexts{
+		{room.ErrComponentType, fmt.Sprintf("Component %s is not a SIP component", component)},
+		{room.ErrDTMF, fmt.Sprintf("'digits' must be a string of 1 to %d of the characters 0-9, *, #, A-D and comma", room.MaxDTMF)},
+		{room.ErrNoCallAudio, fmt.Sprintf("The call of component %s is not connected, or is on hold", component)},
+		{room.ErrDTMFQueue, fmt.Sprintf("At most %d DTMF digits can wait to be sent", room.MaxDTMF)},
+		{room.ErrNoPhones, fmt.Sprintf("The node that holds room %s is too old for call states and DTMF", id)},
+	}
+	if !texts.refuse(c.Writer, err) {
 		a.noComponent(c, http.StatusNotFound, id, component, err)
 	}
 }

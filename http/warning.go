@@ -8,6 +8,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/roomerr"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -32,6 +33,6 @@ func refuseTooLarge(c *gin.Context, err error) bool {
 	if !errors.Is(err, room.ErrTooLarge) {
 		return false
 	}
-	writeError(c.Writer, http.StatusBadRequest, "Input too large"+reasonIn(err, room.ErrTooLarge))
+	writeError(c.Writer, roomerr.Status(room.ErrTooLarge), "Input too large"+reasonIn(err, room.ErrTooLarge))
 	return true
 }

@@ -1,12 +1,13 @@
 package admit
 
 import (
-	"errors"
 	"slices"
+
+	"github.com/fjord-media/fjord/internal/roomerr"
 )
 
 // ErrNoHostTools says that a node of the room would not enforce a Command.
-var ErrNoHostTools = errors.New("a node of the room is too old for host tools")
+var ErrNoHostTools = roomerr.New("no_host_tools", 501, "", "a node of the room is too old for host tools")
 
 // Tool is the kind of a Command.
 type Tool string

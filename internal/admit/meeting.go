@@ -2,18 +2,19 @@ package admit
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/roomerr"
 )
 
 // Refusals of a Meeting. Their texts are close reasons of the peer websocket.
 var (
-	ErrLocked          = errors.New("room is locked")
-	ErrWaiting         = errors.New("waiting for the host")
-	ErrDenied          = errors.New("entry denied")
-	ErrWaitingRoomFull = errors.New("waiting room is full")
+	ErrLocked          = roomerr.New("room_locked", 423, "room_locked", "room is locked")
+	ErrWaiting         = roomerr.New("waiting_for_host", 503, "", "waiting for the host")
+	ErrDenied          = roomerr.New("entry_denied", 403, "entry_denied", "entry denied")
+	ErrWaitingRoomFull = roomerr.New("waiting_room_full", 503, "", "waiting room is full")
 )
 
 // The settings of a Meeting, by their names in REST. A switch is 0 or 1.

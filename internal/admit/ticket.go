@@ -8,8 +8,9 @@ package admit
 import (
 	"crypto/sha256"
 	"encoding/base64"
-	"errors"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/roomerr"
 )
 
 // Grace is how long a session outlasts a lost connection. It covers several reconnection attempts
@@ -17,10 +18,10 @@ import (
 const Grace = 2 * time.Minute
 
 // ErrNoSession refuses an expired token that would start a session.
-var ErrNoSession = errors.New("the token has expired, and its session has ended")
+var ErrNoSession = roomerr.New("no_session", 0, "", "the token has expired, and its session has ended")
 
 // ErrNoDialect refuses a client whose signaling protocol the room's node lacks.
-var ErrNoDialect = errors.New("the node of the room does not have the client's dialect")
+var ErrNoDialect = roomerr.New("no_dialect", 0, "", "the node of the room does not have the client's dialect")
 
 // OtherDevice is the reason of the removal that a replaced client is sent.
 const OtherDevice = "joined on another device"

@@ -5,8 +5,9 @@ package component
 
 import (
 	"context"
-	"errors"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/roomerr"
 )
 
 // Grace is how long a component may take to end once it is told to: to write what it has.
@@ -25,21 +26,21 @@ type Kind interface {
 
 // Errors of Check.
 var (
-	ErrFileNotFound      = errors.New("file does not exist")
-	ErrFilePath          = errors.New("file path leads out of the folder of sources")
-	ErrFileType          = errors.New("unsupported file type")
-	ErrTranscoderLimit   = errors.New("no transcoder is free")
-	ErrFramerate         = errors.New("invalid framerate")
-	ErrFramerateForAudio = errors.New("audio has no framerate")
-	ErrSourceURI         = errors.New("invalid source URI")
-	ErrNoFFmpeg          = errors.New("an option needs ffmpeg")
-	ErrNoDiskSpace       = errors.New("not enough disk space")
-	ErrRegistrar         = errors.New("invalid address of the registrar")
-	ErrSIPCredentials    = errors.New("invalid username or password for the registrar")
-	ErrNoCredentials     = errors.New("no credentials for S3")
-	ErrTwoCredentials    = errors.New("credentials for S3 in the request and in the environment")
-	ErrS3Settings        = errors.New("invalid S3 settings")
-	ErrTwoPrefixes       = errors.New("a path prefix for S3 in the request and in the environment")
+	ErrFileNotFound      = roomerr.New("file_not_found", 404, "", "file does not exist")
+	ErrFilePath          = roomerr.New("invalid_file_path", 400, "", "file path leads out of the folder of sources")
+	ErrFileType          = roomerr.New("unsupported_file_type", 400, "", "unsupported file type")
+	ErrTranscoderLimit   = roomerr.New("transcoder_limit", 400, "", "no transcoder is free")
+	ErrFramerate         = roomerr.New("invalid_framerate", 400, "", "invalid framerate")
+	ErrFramerateForAudio = roomerr.New("framerate_for_audio", 400, "", "audio has no framerate")
+	ErrSourceURI         = roomerr.New("invalid_source_uri", 400, "", "invalid source URI")
+	ErrNoFFmpeg          = roomerr.New("no_ffmpeg", 400, "", "an option needs ffmpeg")
+	ErrNoDiskSpace       = roomerr.New("no_disk_space", 503, "", "not enough disk space")
+	ErrRegistrar         = roomerr.New("invalid_registrar", 400, "", "invalid address of the registrar")
+	ErrSIPCredentials    = roomerr.New("invalid_sip_credentials", 400, "", "invalid username or password for the registrar")
+	ErrNoCredentials     = roomerr.New("no_s3_credentials", 400, "", "no credentials for S3")
+	ErrTwoCredentials    = roomerr.New("two_s3_credentials", 400, "", "credentials for S3 in the request and in the environment")
+	ErrS3Settings        = roomerr.New("invalid_s3_settings", 400, "", "invalid S3 settings")
+	ErrTwoPrefixes       = roomerr.New("two_s3_prefixes", 400, "", "a path prefix for S3 in the request and in the environment")
 )
 
 // Waiting is a property that is true while a component only waits for publishers to return.

@@ -1,21 +1,22 @@
 package component
 
 import (
-	"errors"
 	"io"
 	"regexp"
 	"strings"
 	"sync"
+
+	"github.com/fjord-media/fjord/internal/roomerr"
 )
 
 // Errors of calls.
 var (
-	ErrPhoneNumber = errors.New("invalid phone number")
-	ErrInCall      = errors.New("already in a call")
-	ErrCallLimit   = errors.New("the node carries no more calls")
-	ErrDTMF        = errors.New("invalid DTMF digits")
-	ErrDTMFQueue   = errors.New("too many DTMF digits are queued")
-	ErrNoCallAudio = errors.New("the call carries no audio to the phone")
+	ErrPhoneNumber = roomerr.New("invalid_phone_number", 400, "", "invalid phone number")
+	ErrInCall      = roomerr.New("already_in_call", 400, "", "already in a call")
+	ErrCallLimit   = roomerr.New("call_limit", 503, "", "the node carries no more calls")
+	ErrDTMF        = roomerr.New("invalid_dtmf", 400, "", "invalid DTMF digits")
+	ErrDTMFQueue   = roomerr.New("dtmf_queue_full", 409, "", "too many DTMF digits are queued")
+	ErrNoCallAudio = roomerr.New("no_call_audio", 409, "", "the call carries no audio to the phone")
 )
 
 // MaxDTMF is how many DTMF digits may wait to be sent.

@@ -1,11 +1,11 @@
 package room
 
 import (
-	"errors"
+	"github.com/fjord-media/fjord/internal/roomerr"
 )
 
 // ErrHiddenViewer refuses a permission to publish.
-var ErrHiddenViewer = errors.New("a hidden viewer cannot publish")
+var ErrHiddenViewer = roomerr.New("hidden_viewer", 400, "", "a hidden viewer cannot publish")
 
 // ReadHidden adds the field hidden of a request, which may be nil, to a config that has its Identity
 // and Permissions. Its error is an *InputError.

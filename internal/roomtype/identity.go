@@ -3,7 +3,6 @@ package room
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/alwaysheard"
 	"github.com/fjord-media/fjord/internal/jsonvalue"
+	"github.com/fjord-media/fjord/internal/roomerr"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
 
@@ -30,11 +30,11 @@ const (
 
 // Errors about identities.
 var (
-	ErrIdentityTaken = errors.New("another peer of the room has this identity")
+	ErrIdentityTaken = roomerr.New("identity_taken", 409, "identity_taken", "another peer of the room has this identity")
 	// ErrTokenRevoked refuses a join token that is older than its peer's removal.
-	ErrTokenRevoked = errors.New("the token was issued before the peer was removed or changed")
+	ErrTokenRevoked = roomerr.New("token_revoked", 0, "peer_not_found", "the token was issued before the peer was removed or changed")
 	// ErrNoIdentities says that the room's node is of a release without identities.
-	ErrNoIdentities = errors.New("the room's node does not support identities")
+	ErrNoIdentities = roomerr.New("no_identities", 501, "identities_not_supported", "the room's node does not support identities")
 )
 
 // ReadIdentity reads the fields identity and attributes of a request; either may be nil. Its error

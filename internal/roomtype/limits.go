@@ -1,11 +1,11 @@
 package room
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/roomattr"
+	"github.com/fjord-media/fjord/internal/roomerr"
 )
 
 // Limits of what a client may store in a room.
@@ -33,7 +33,7 @@ const (
 )
 
 // ErrTooLarge says that an input is beyond its limit. The error that wraps it names both.
-var ErrTooLarge = errors.New("input too large")
+var ErrTooLarge = roomerr.New("input_too_large", 400, "", "input too large")
 
 // AtMost returns ErrTooLarge for a size in bytes that exceeds its limit.
 func AtMost(what string, size, limit int) error {

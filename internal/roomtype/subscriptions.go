@@ -1,10 +1,10 @@
 package room
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/roomerr"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -17,8 +17,8 @@ const MaxSubscriptions = 256
 
 // Errors of Subscribe.
 var (
-	ErrNotManual      = errors.New("the peer's subscribeMode is not manual")
-	ErrSourceNotFound = errors.New("the room has no such publisher or track")
+	ErrNotManual      = roomerr.New("not_manual", 400, "", "the peer's subscribeMode is not manual")
+	ErrSourceNotFound = roomerr.New("source_not_found", 404, "", "the room has no such publisher or track")
 )
 
 // Subscribe is the Action that gives a peer the tracks of peers and components, and single tracks, or

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/operations"
+	"github.com/fjord-media/fjord/internal/roomerr"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
 )
@@ -47,37 +47,17 @@ func reasonOf(err error) etf.Term {
 	if errors.As(err, &given) {
 		return given.reason
 	}
-	for _, known := range []struct {
-		err    error
-		reason etf.Atom
-	}{
-		{room.ErrNotFound, "room_not_found"},
-		{room.ErrExists, "room_already_exists"},
-		{room.ErrPeerNotFound, "peer_not_found"},
-		{room.ErrTokenRevoked, "peer_not_found"}, // a retry for a peer that was removed meanwhile
-		{room.ErrTrackNotFound, "track_not_found"},
-		{room.ErrComponentNotFound, "component_not_found"},
-		{room.ErrPeerNotConnected, "peer_not_connected"},
-		{room.ErrIdentityTaken, "identity_taken"},
-		{room.ErrNoAgents, "agents_not_supported"},
-		{room.ErrPeerLimit, "room_full"},
-		{admit.ErrLocked, "room_locked"},
-		{admit.ErrDenied, "entry_denied"},
-		{room.ErrPeersDisabled, "peers_disabled"},
-		{room.ErrNoModeration, "permissions_not_supported"},
-		{room.ErrNoIdentities, "identities_not_supported"},
-		{room.ErrNotStored, "not_stored"},
-		{room.ErrUnreachable, atomUnreachable},
-		{room.ErrDraining, "no_capacity"},
-		{room.ErrReservations, "no_capacity"},
-		{context.DeadlineExceeded, atomUnreachable},
-	} {
-		if errors.Is(err, known.err) {
-			return known.reason
-		}
+	if atom := roomerr.Atom(err); atom != "" {
+		return etf.Atom(atom)
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return atomUnreachable
 	}
 	if refusal, ok := errors.AsType[*operations.Refusal](err); ok && refusal.Status != http.StatusInternalServerError {
 		return etf.Tuple{classOf(refusal.Status), refusal.Text}
+	}
+	if errors.Is(err, room.ErrUnsupported) {
+		return etf.Tuple{classOf(http.StatusNotImplemented), err.Error()}
 	}
 	return atomInternal
 }

@@ -82,7 +82,7 @@ func CodeOf(err error) Code {
 		return NotFound
 	case is(room.ErrTooLarge), errors.As(err, &input):
 		return InvalidArgument
-	case is(room.ErrNoModeration, room.ErrNoIdentities, room.ErrNoAgents, room.ErrHiddenViewer, admit.ErrNoHostTools):
+	case is(room.ErrNoModeration, room.ErrNoIdentities, room.ErrNoAgents, room.ErrHiddenViewer, admit.ErrNoHostTools, room.ErrUnsupported):
 		return FailedPrecondition
 	}
 	return Internal
