@@ -211,7 +211,7 @@ func TestNodesOfAPeerAreServed(t *testing.T) {
 		if err != nil || c.Address != "f1@localhost:4000" || !all[0].rooms.Has(id) {
 			t.Errorf("%s: create: %+v %v", d, c, err)
 		}
-		if err := client.Delete(t.Context(), server, id); err != nil || all[0].rooms.Has(id) {
+		if err := client.Rooms(server).Delete(t.Context(), id); err != nil || all[0].rooms.Has(id) {
 			t.Errorf("%s: delete: %v", d, err)
 		}
 	}

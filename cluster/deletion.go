@@ -134,7 +134,7 @@ func (c *capacity) withDiscard(others Questions) Questions {
 
 func (r *Router) discardRemote(ctx context.Context, on fishjam.Remote, id room.ID) error {
 	if !on.Sessions { // such a node revokes nothing
-		return r.client.Delete(ctx, on, id)
+		return r.client.Rooms(on).Delete(ctx, id)
 	}
 	request, _ := json.Marshal(id) // a string
 	_, err := r.askNode(ctx, on.Node, discardRequest, request)

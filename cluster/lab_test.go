@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/rtsp"
 	"github.com/fjord-media/fjord/internal/logx/logtest"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
@@ -116,7 +118,10 @@ func (l *lab) fjordWith(t testing.TB, name, others string, change func(*Options)
 	x.erl = l.node(t, name, "cookie")
 	bus := NewBus()
 	bus.Subscribe(x.heard.hear)
-	x.rooms = room.NewLocal(room.LocalOptions{Address: name + ":4000", System: x.sys, Events: bus.Publish, Media: silentMedia{}})
+	x.rooms = room.NewLocal(room.LocalOptions{
+		Address: name + ":4000", System: x.sys, Events: bus.Publish, Media: silentMedia{},
+		Components: map[string]component.Kind{room.ComponentRTSP: rtsp.Kind{}},
+	})
 	spec := x.rooms.SupervisorSpec()
 	opts := Options{
 		Node: x.erl, System: x.sys, Local: x.rooms, Rooms: &spec, Topology: TopologyNodesList, Address: name + ":4000",

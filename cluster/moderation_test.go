@@ -6,13 +6,18 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/admit"
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
 
 func TestModerationIsRouted(t *testing.T) {
 	t.Parallel()
-	all, ids := routingLab(t, RouteTransparent)
+	inBothFormats(t, RouteTransparent, moderationIsRouted)
+}
+
+func moderationIsRouted(t *testing.T, all []*labNode, ids []room.ID) {
 	wait.For(t, "notifications flow", func() bool { return all[1].pubsub.Nodes() == 3 })
 	asked, id := all[0].Service(), ids[1]
 	p, err := asked.AddPeer(t.Context(), id, room.PeerConfig{Type: room.PeerWebRTC, Permissions: room.Permissions{PublishVideo: new(false)}})
@@ -29,6 +34,13 @@ func TestModerationIsRouted(t *testing.T) {
 		{room.SendMessage{Peer: p.ID, Message: []byte("1")}, room.ErrPeerNotConnected},
 		{room.SendMessage{Message: []byte("1")}, nil},
 		{room.SendPacket{To: []string{p.ID}, Reliable: true, Payload: make([]byte, 256<<10)}, nil},
+		{room.SetIdentity{Peer: p.ID, Subject: "ann", Attributes: map[string]any{"a": "b"}}, nil},
+		{room.Subscribe{Peer: p.ID, To: room.Subscriptions{Peers: []string{p.ID}}}, room.ErrNotManual},
+		{room.SetAttributes{Changes: map[string]string{"a": "b"}}, nil},
+		{room.HostAction{Command: admit.Command{Tool: admit.LowerHand, Target: "none"}}, room.ErrPeerNotFound},
+		{room.Retain{Peer: p.ID}, nil},
+		{room.Recreate{Config: room.Config{RoomID: id}}, room.ErrExists},
+		{unregistered{}, room.ErrUnsupported},
 	} {
 		if err := room.Moderate(t.Context(), asked, id, c.action); !errors.Is(err, c.want) {
 			t.Errorf("%+v: %v, want %v", c.action, err, c.want)
@@ -43,6 +55,8 @@ func TestModerationIsRouted(t *testing.T) {
 	})
 }
 
+type unregistered struct{ roomtype.IsAction }
+
 // withoutPermissions are the rooms of a node that passes over options it does not know.
 type withoutPermissions struct{ Local }
 
@@ -54,6 +68,7 @@ func (w withoutPermissions) AddPeer(ctx context.Context, id room.ID, cfg room.Pe
 func TestOlderNodeGetsNoRestrictedPeer(t *testing.T) {
 	t.Parallel()
 	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing, o.Local = RouteTransparent, withoutPermissions{o.Local} })
+	withoutCommands(t, all)
 	all[1].erl.Handle("fjord", "mute_track", 4, nil)
 	created, err := all[1].router.createHere(t.Context(), room.Config{}, false)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/fjord-media/fjord/cluster/internal/command"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/room"
 )
@@ -46,7 +47,7 @@ func (c *Cluster) roomsOf(ctx context.Context, want func(node string) bool) []No
 	for i, member := range asked {
 		g.Go(func() error {
 			list[i].Node = member.Node
-			list[i].Rooms, list[i].Err = c.router.client.List(ctx, member.Remote)
+			list[i].Rooms, list[i].Err = roomsOn(c.router.client, member.Remote).List(ctx)
 			list[i].Address, _ = c.router.client.PeerAddress(ctx, member.Remote) // some do not tell
 			return nil
 		})
@@ -60,11 +61,12 @@ func (c *Cluster) roomsOf(ctx context.Context, want func(node string) bool) []No
 type Member struct {
 	client fishjam.Client
 	server fishjam.Remote
+	rooms  command.Rooms
 	limit  time.Duration // of one request
 }
 
 func (r *Router) memberAt(server fishjam.Remote) *Member {
-	return &Member{client: r.client, server: server, limit: forwardLimit + r.margin(server.Node)}
+	return &Member{client: r.client, server: server, rooms: roomsOn(r.client, server), limit: forwardLimit + r.margin(server.Node)}
 }
 
 // Member finds one; false when it is not linked, or no media server.
@@ -91,21 +93,21 @@ func (m *Member) Address(ctx context.Context) string {
 func (m *Member) Get(ctx context.Context, id room.ID) (room.Room, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.limit)
 	defer cancel()
-	return m.client.Get(ctx, m.server, id)
+	return m.rooms.Get(ctx, id)
 }
 
 // Delete ends a room.
 func (m *Member) Delete(ctx context.Context, id room.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, m.limit)
 	defer cancel()
-	return m.client.Delete(ctx, m.server, id)
+	return m.rooms.Delete(ctx, id)
 }
 
 // AddPeer adds a peer to a room.
 func (m *Member) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.limit)
 	defer cancel()
-	return m.client.AddPeer(ctx, m.server, id, cfg)
+	return m.rooms.AddPeer(ctx, id, cfg)
 }
 
 // DeletePeer removes a peer.
@@ -117,28 +119,28 @@ func (m *Member) DeletePeer(ctx context.Context, id room.ID, peer string) error 
 func (m *Member) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
 	ctx, cancel := context.WithTimeout(ctx, m.limit)
 	defer cancel()
-	return m.client.RemovePeer(ctx, m.server, id, peer, reason)
+	return m.rooms.RemovePeer(ctx, id, peer, reason)
 }
 
 // Moderate implements room.Moderator.
 func (m *Member) Moderate(ctx context.Context, id room.ID, action room.Action) error {
 	ctx, cancel := context.WithTimeout(ctx, m.limit)
 	defer cancel()
-	return m.client.Moderate(ctx, m.server, id, action)
+	return m.rooms.Moderate(ctx, id, action)
 }
 
 // AddComponent adds a component to a room.
 func (m *Member) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.limit)
 	defer cancel()
-	return m.client.AddComponent(ctx, m.server, id, cfg)
+	return m.rooms.AddComponent(ctx, id, cfg)
 }
 
 // DeleteComponent removes one.
 func (m *Member) DeleteComponent(ctx context.Context, id room.ID, component string) error {
 	ctx, cancel := context.WithTimeout(ctx, m.limit)
 	defer cancel()
-	return m.client.DeleteComponent(ctx, m.server, id, component)
+	return m.rooms.DeleteComponent(ctx, id, component)
 }
 
 // PeerToken has the node sign a token for a peer of its own: it may have a key of its own,

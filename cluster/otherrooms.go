@@ -155,7 +155,7 @@ func (r *Router) fetchWebhook(c failover.Change) {
 	r.group.Go("webhook", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, mesh.NeighboursLimit)
 		defer cancel()
-		x, err := r.client.Get(ctx, owner, c.ID)
+		x, err := r.client.Rooms(owner).Get(ctx, c.ID)
 		if err != nil {
 			r.log.Debug("webhook of a room is not known", "node", c.Node, "room_id", c.ID, "error", err)
 			return nil

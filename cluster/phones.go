@@ -3,24 +3,22 @@ package cluster
 import (
 	"context"
 
-	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/command"
 	"github.com/fjord-media/fjord/room"
 )
 
 // Call implements room.Phones.
 func (r *forwarder) Call(ctx context.Context, id room.ID, component string) (room.CallStatus, error) {
-	return routed(ctx, r, id, func() (room.CallStatus, error) { return r.local.Call(ctx, id, component) },
-		func(ctx context.Context, on fishjam.Remote) (room.CallStatus, error) {
-			return r.client.CallStatus(ctx, on, id, component)
-		})
+	return atOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) (room.CallStatus, error) {
+		return rooms.Call(ctx, id, component)
+	})
 }
 
 // SendDTMF implements room.Phones.
 func (r *forwarder) SendDTMF(ctx context.Context, id room.ID, component, digits string) error {
-	return routedError(ctx, r, id, func() error { return r.local.SendDTMF(ctx, id, component, digits) },
-		func(ctx context.Context, on fishjam.Remote) error {
-			return r.client.SendDTMF(ctx, on, id, component, digits)
-		})
+	return changeAtOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) error {
+		return rooms.SendDTMF(ctx, id, component, digits)
+	})
 }
 
 // Call implements room.Phones.

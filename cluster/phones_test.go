@@ -14,6 +14,7 @@ func TestOlderNodeHasNoCallStates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	withoutCommands(t, all)
 	phones := room.PhonesOf(all[0].Service())
 	for _, want := range []error{room.ErrComponentNotFound, room.ErrNoPhones} {
 		_, err := phones.Call(t.Context(), created.Room.ID, "c")

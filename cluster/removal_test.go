@@ -28,9 +28,16 @@ func (c closeReason) Close(_ int, reason string) { c <- reason }
 // it without the reason.
 func TestRemovalReasonIsRouted(t *testing.T) {
 	t.Parallel()
-	all, ids := routingLab(t, RouteTransparent)
+	inBothFormats(t, RouteTransparent, removalReasonIsRouted)
+}
+
+func removalReasonIsRouted(t *testing.T, all []*labNode, ids []room.ID) {
+	last := "Peer removed"
+	if all[0].router.remote(t.Context(), all[2].name).Commands {
+		last += ": too loud"
+	}
 	all[2].erl.Handle("Elixir.Fishjam.Local.Room", "remove_peer", 3, nil) // as before there were reasons
-	for i, want := range []string{"Peer removed: too loud", "Peer removed: too loud", "Peer removed"} {
+	for i, want := range []string{"Peer removed: too loud", "Peer removed: too loud", last} {
 		p, err := all[i].rooms.AddPeer(t.Context(), ids[i], room.PeerConfig{Type: room.PeerWebRTC})
 		if err != nil {
 			t.Fatal(err)

@@ -61,7 +61,7 @@ type roomServer struct {
 }
 
 // servedRooms are the rooms that other nodes reach on this one.
-func (r *Router) servedRooms() fishjam.Rooms {
+func (r *Router) servedRooms() servedRooms {
 	spanning, ok := r.locator.(spanningRooms)
 	if !ok {
 		return r.local

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
@@ -300,12 +302,20 @@ func (r *Router) listOthers(ctx context.Context, mode locator) ([]NodeRooms, err
 			asked = append(asked, x.Remote)
 		}
 	}
-	var lists []NodeRooms
-	for _, a := range r.client.Lists(ctx, asked) {
-		if x, _ := r.members.Find(a.Node); a.Err != nil && !x.Leaving && !r.locator.replicates(a.Node) {
-			return nil, missing(a.Node, a.Err)
-		}
-		lists = append(lists, NodeRooms{Node: a.Node, Rooms: a.Value})
+	lists := make([]NodeRooms, len(asked))
+	var g errgroup.Group
+	for i, on := range asked {
+		g.Go(func() error {
+			rooms, err := roomsOn(r.client, on).List(ctx)
+			lists[i] = NodeRooms{Node: on.Node, Rooms: rooms}
+			if x, _ := r.members.Find(on.Node); err != nil && !x.Leaving && !r.locator.replicates(on.Node) {
+				return missing(on.Node, err)
+			}
+			return nil
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
 	}
 	return lists, nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/command"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/room"
 )
@@ -54,25 +55,30 @@ func routed[T any](ctx context.Context, r *forwarder, id room.ID, local func() (
 		defer cancel()
 		ctx, release := r.locator.whileResponsive(ctx, name)
 		defer release()
-		if value, err = remote(ctx, r.remote(ctx, name)); err != nil {
+		if value, err = remote(ctx, r.remote(ctx, name)); err != nil && !command.IsRefusal(err) {
 			return fmt.Errorf("room %s on %s: %w", id, name, err)
 		}
-		return nil
+		return err
 	})
 	return value, err
 }
 
-// routedError is routed for operations without a result.
-func routedError(ctx context.Context, r *forwarder, id room.ID, local func() error, remote func(context.Context, fishjam.Remote) error) error {
-	_, err := routed(ctx, r, id, func() (struct{}, error) { return struct{}{}, local() },
-		func(ctx context.Context, on fishjam.Remote) (struct{}, error) { return struct{}{}, remote(ctx, on) })
+// atOwner is routed for a request that is the same on this node and on another.
+func atOwner[T any](ctx context.Context, r *forwarder, id room.ID, do func(context.Context, command.Rooms) (T, error)) (T, error) {
+	return routed(ctx, r, id, func() (T, error) { return do(ctx, r.local) },
+		func(ctx context.Context, on fishjam.Remote) (T, error) { return do(ctx, roomsOn(r.client, on)) })
+}
+
+// changeAtOwner is atOwner for a request without a result.
+func changeAtOwner(ctx context.Context, r *forwarder, id room.ID, do func(context.Context, command.Rooms) error) error {
+	_, err := atOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) (struct{}, error) { return struct{}{}, do(ctx, rooms) })
 	return err
 }
 
-// routedDeletion is routedError for the deletion of a room, or of its peer or component.
-func routedDeletion(ctx context.Context, r *forwarder, id room.ID, member string, local func() error, remote func(context.Context, fishjam.Remote) error) error {
+// deleteAtOwner is changeAtOwner for the deletion of a room, or of its peer or component.
+func deleteAtOwner(ctx context.Context, r *forwarder, id room.ID, member string, do func(context.Context, command.Rooms) error) error {
 	d := deletion{room: id, member: member, began: time.Now()}
-	d.result = routedError(ctx, r, id, local, remote)
+	d.result = changeAtOwner(ctx, r, id, do)
 	if r.missing == nil || !errors.Is(d.result, room.ErrNotFound) && !errors.Is(d.result, room.ErrPeerNotFound) {
 		return d.result
 	}
@@ -81,20 +87,23 @@ func routedDeletion(ctx context.Context, r *forwarder, id room.ID, member string
 
 // Get reads a room.
 func (r *forwarder) Get(ctx context.Context, id room.ID) (room.Room, error) {
-	return routed(ctx, r, id, func() (room.Room, error) { return r.local.Get(ctx, id) },
-		func(ctx context.Context, on fishjam.Remote) (room.Room, error) { return r.client.Get(ctx, on, id) })
+	return atOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) (room.Room, error) {
+		return rooms.Get(ctx, id)
+	})
 }
 
 // Life implements room.Lives.
 func (r *forwarder) Life(ctx context.Context, id room.ID) (int64, error) {
-	return routed(ctx, r, id, func() (int64, error) { return r.local.Life(ctx, id) },
-		func(ctx context.Context, on fishjam.Remote) (int64, error) { return r.client.Life(ctx, on, id) })
+	return atOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) (int64, error) {
+		return rooms.Life(ctx, id)
+	})
 }
 
 // Delete ends a room.
 func (r *forwarder) Delete(ctx context.Context, id room.ID) error {
-	return routedDeletion(ctx, r, id, "", func() error { return r.local.Delete(ctx, id) },
-		func(ctx context.Context, on fishjam.Remote) error { return r.client.Delete(ctx, on, id) })
+	return deleteAtOwner(ctx, r, id, "", func(ctx context.Context, rooms command.Rooms) error {
+		return rooms.Delete(ctx, id)
+	})
 }
 
 // AddPeer adds a peer to a room.
@@ -113,7 +122,7 @@ func (r *forwarder) AddPeerAt(ctx context.Context, id room.ID, cfg room.PeerConf
 		if cfg.Life != 0 && !on.Lives && !r.locator.continues(id, cfg.Life) {
 			return room.AddedPeer{}, room.ErrNotFound // that node would ignore the life
 		}
-		p, err := r.client.AddPeer(ctx, on, id, cfg)
+		p, err := roomsOn(r.client, on).AddPeer(ctx, id, cfg)
 		if err != nil {
 			return room.AddedPeer{}, err
 		}
@@ -137,16 +146,16 @@ func (r *forwarder) DeletePeer(ctx context.Context, id room.ID, peer string) err
 // RemovePeer removes a peer with a reason that its client is told. Nodes other than Fjord's
 // remove it without.
 func (r *forwarder) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
-	return routedDeletion(ctx, r, id, peer, func() error { return room.RemovePeer(ctx, r.local, id, peer, reason) },
-		func(ctx context.Context, on fishjam.Remote) error {
-			return r.client.RemovePeer(ctx, on, id, peer, reason)
-		})
+	return deleteAtOwner(ctx, r, id, peer, func(ctx context.Context, rooms command.Rooms) error {
+		return rooms.RemovePeer(ctx, id, peer, reason)
+	})
 }
 
 // Moderate implements room.Moderator.
 func (r *forwarder) Moderate(ctx context.Context, id room.ID, action room.Action) error {
-	return routedError(ctx, r, id, func() error { return room.Moderate(ctx, r.local, id, action) },
-		func(ctx context.Context, on fishjam.Remote) error { return r.client.Moderate(ctx, on, id, action) })
+	return changeAtOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) error {
+		return rooms.Moderate(ctx, id, action)
+	})
 }
 
 // Join connects a peer's socket. Unless rooms span, the room must live on this node, whose
@@ -157,40 +166,37 @@ func (r *forwarder) Join(ctx context.Context, id room.ID, peer string, sink room
 
 // AddComponent adds a component to a room.
 func (r *forwarder) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
-	return routed(ctx, r, id, func() (room.Component, error) { return r.local.AddComponent(ctx, id, cfg) },
-		func(ctx context.Context, on fishjam.Remote) (room.Component, error) {
-			return r.client.AddComponent(ctx, on, id, cfg)
-		})
+	return atOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) (room.Component, error) {
+		return rooms.AddComponent(ctx, id, cfg)
+	})
 }
 
 // DeleteComponent removes a component.
 func (r *forwarder) DeleteComponent(ctx context.Context, id room.ID, component string) error {
-	return routedDeletion(ctx, r, id, component, func() error { return r.local.DeleteComponent(ctx, id, component) },
-		func(ctx context.Context, on fishjam.Remote) error {
-			return r.client.DeleteComponent(ctx, on, id, component)
-		})
+	return deleteAtOwner(ctx, r, id, component, func(ctx context.Context, rooms command.Rooms) error {
+		return rooms.DeleteComponent(ctx, id, component)
+	})
 }
 
 // Subscribe has a component take tracks of others.
 func (r *forwarder) Subscribe(ctx context.Context, id room.ID, component string, origins []string) error {
-	return routedError(ctx, r, id, func() error { return r.local.Subscribe(ctx, id, component, origins) },
-		func(ctx context.Context, on fishjam.Remote) error {
-			return r.client.Subscribe(ctx, on, id, component, origins)
-		})
+	return changeAtOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) error {
+		return rooms.Subscribe(ctx, id, component, origins)
+	})
 }
 
 // Dial has a SIP component call.
 func (r *forwarder) Dial(ctx context.Context, id room.ID, component, phoneNumber string) error {
-	return routedError(ctx, r, id, func() error { return r.local.Dial(ctx, id, component, phoneNumber) },
-		func(ctx context.Context, on fishjam.Remote) error {
-			return r.client.Dial(ctx, on, id, component, phoneNumber)
-		})
+	return changeAtOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) error {
+		return rooms.Dial(ctx, id, component, phoneNumber)
+	})
 }
 
 // EndCall ends a SIP component's call.
 func (r *forwarder) EndCall(ctx context.Context, id room.ID, component string) error {
-	return routedError(ctx, r, id, func() error { return r.local.EndCall(ctx, id, component) },
-		func(ctx context.Context, on fishjam.Remote) error { return r.client.EndCall(ctx, on, id, component) })
+	return changeAtOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) error {
+		return rooms.EndCall(ctx, id, component)
+	})
 }
 
 // Elsewhere is the FJ_HOST of the other node that has a room; false when the room

@@ -1,13 +1,17 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/fjord-media/fjord/cluster/internal/command"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
+	"github.com/fjord-media/fjord/node"
+	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -27,73 +31,119 @@ func routingLab(t *testing.T, how Routing) ([]*labNode, []room.ID) {
 	return all, ids
 }
 
+// inBothFormats runs a test with commands, and with the terms that released nodes exchange.
+func inBothFormats(t *testing.T, how Routing, test func(t *testing.T, all []*labNode, ids []room.ID)) {
+	t.Helper()
+	for _, format := range []string{"commands", "terms"} {
+		t.Run(format, func(t *testing.T) {
+			t.Parallel()
+			all, ids := routingLab(t, how)
+			if format == "terms" {
+				withoutCommands(t, all)
+			} else {
+				all[0].erl.Handle("Elixir.Fishjam.Local.RoomService", "get_room", 1, nil)
+				all[1].erl.Handle("fjord", "set_permissions", 3, nil)
+			}
+			test(t, all, ids)
+		})
+	}
+}
+
+// withoutCommands makes the nodes advertise what release 24202af3 does. They also stop serving
+// fjord:ask, so that a test fails if it sends a command.
+func withoutCommands(t *testing.T, all []*labNode) {
+	t.Helper()
+	for i, x := range all {
+		other := all[(i+1)%len(all)]
+		info, err := other.erl.Call(t.Context(), x.name, "fjord", "info")
+		if err != nil {
+			t.Fatal(err)
+		}
+		earlier := term(t, strings.Replace(etf.String(info), "room_commands", "unused", 1))
+		x.erl.Handle("fjord", "info", 0, func(context.Context, node.Caller, []etf.Term) (etf.Term, error) { return earlier, nil })
+		x.erl.Handle("fjord", "ask", 2, nil)
+	}
+	for _, x := range all {
+		for _, name := range x.Nodes() {
+			info, err := x.router.client.Info(t.Context(), name)
+			if err != nil || info.Commands {
+				t.Fatalf("%+v, %v", info, err)
+			}
+			x.router.members.recordProbe(name, fishjam.Released, &info)
+		}
+	}
+}
+
 // Every operation works through every node.
 func TestRequestsAreRouted(t *testing.T) {
 	t.Parallel()
 	for name, how := range map[string]Routing{"by id": RouteByID, "transparent": RouteTransparent} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			all, ids := routingLab(t, how)
-			for i, id := range ids {
-				x := all[(i+1)%3].Service()
-				if r, err := x.Get(t.Context(), id); err != nil || r.ID != id {
-					t.Errorf("get %s: %+v, %v", id, r, err)
-				}
-				p, err := x.AddPeer(t.Context(), id, room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true})
-				if err != nil || p.ID == "" || p.Type != "webrtc" || p.Status != room.Disconnected {
-					t.Fatalf("add peer: %+v, %v", p, err)
-				}
-				if r, err := all[i].rooms.Get(t.Context(), id); err != nil || len(r.Peers) != 1 || r.Peers[0].ID != p.ID {
-					t.Errorf("the owner has %+v, %v", r, err)
-				}
-				if address, err := all[(i+2)%3].Address(t.Context(), id); err != nil || address != all[i].name+":4000" {
-					t.Errorf("address %q, %v", address, err)
-				}
-				// A transparent node tells only what it has heard of: the event may be on its way.
-				wait.For(t, "heard of", func() bool {
-					address, elsewhere, err := all[(i+2)%3].Elsewhere(t.Context(), id)
-					return err == nil && elsewhere && address == all[i].name+":4000"
-				})
-				if _, elsewhere, err := all[i].Elsewhere(t.Context(), id); err != nil || elsewhere {
-					t.Errorf("its own room is elsewhere, %v", err)
-				}
-				for range room.MaxInvitedAway + 2 {
-					if _, err := x.AddPeer(t.Context(), id, room.PeerConfig{Type: room.PeerWebRTC, Invited: true}); err != nil {
-						t.Errorf("add invited peer: %v", err)
-					}
-				}
-				if r, err := all[i].rooms.Get(t.Context(), id); err != nil || len(r.Peers) != 1+room.MaxInvitedAway {
-					t.Errorf("the owner has %d peers, %v: they came as invited ones", len(r.Peers), err)
-				}
-				if err := x.DeletePeer(t.Context(), id, "none"); !errors.Is(err, room.ErrPeerNotFound) {
-					t.Errorf("delete no peer: %v", err)
-				}
-				if err := x.DeletePeer(t.Context(), id, p.ID); err != nil {
-					t.Errorf("delete peer: %v", err)
-				}
-				if _, err := x.AddComponent(t.Context(), id, room.ComponentConfig{Type: "hls"}); !errors.Is(err, room.ErrComponentsDisabled) {
-					t.Errorf("add component: %v", err)
-				}
-				if err := x.Subscribe(t.Context(), id, "c", []string{"p"}); !errors.Is(err, room.ErrComponentNotFound) {
-					t.Errorf("subscribe: %v", err)
-				}
-			}
-			rooms, err := all[0].Service().List(t.Context())
-			var listed []room.ID
-			for _, r := range rooms {
-				listed = append(listed, r.ID)
-			}
-			slices.Sort(listed)
-			if want := slices.Sorted(slices.Values(ids)); err != nil || !slices.Equal(listed, want) {
-				t.Errorf("list %v, %v", listed, err)
-			}
-			if err := all[0].Service().Delete(t.Context(), ids[2]); err != nil || all[2].rooms.Has(ids[2]) {
-				t.Errorf("delete: %v", err)
-			}
-			if _, err := all[0].Service().Get(t.Context(), ids[2]); !errors.Is(err, room.ErrNotFound) {
-				t.Errorf("get what is gone: %v", err)
-			}
+			inBothFormats(t, how, requestsAreRouted)
 		})
+	}
+}
+
+func requestsAreRouted(t *testing.T, all []*labNode, ids []room.ID) {
+	for i, id := range ids {
+		x := all[(i+1)%3].Service()
+		if r, err := x.Get(t.Context(), id); err != nil || r.ID != id {
+			t.Errorf("get %s: %+v, %v", id, r, err)
+		}
+		p, err := x.AddPeer(t.Context(), id, room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true})
+		if err != nil || p.ID == "" || p.Type != "webrtc" || p.Status != room.Disconnected {
+			t.Fatalf("add peer: %+v, %v", p, err)
+		}
+		if r, err := all[i].rooms.Get(t.Context(), id); err != nil || len(r.Peers) != 1 || r.Peers[0].ID != p.ID {
+			t.Errorf("the owner has %+v, %v", r, err)
+		}
+		if address, err := all[(i+2)%3].Address(t.Context(), id); err != nil || address != all[i].name+":4000" {
+			t.Errorf("address %q, %v", address, err)
+		}
+		// A transparent node tells only what it has heard of: the event may be on its way.
+		wait.For(t, "heard of", func() bool {
+			address, elsewhere, err := all[(i+2)%3].Elsewhere(t.Context(), id)
+			return err == nil && elsewhere && address == all[i].name+":4000"
+		})
+		if _, elsewhere, err := all[i].Elsewhere(t.Context(), id); err != nil || elsewhere {
+			t.Errorf("its own room is elsewhere, %v", err)
+		}
+		for range room.MaxInvitedAway + 2 {
+			if _, err := x.AddPeer(t.Context(), id, room.PeerConfig{Type: room.PeerWebRTC, Invited: true}); err != nil {
+				t.Errorf("add invited peer: %v", err)
+			}
+		}
+		if r, err := all[i].rooms.Get(t.Context(), id); err != nil || len(r.Peers) != 1+room.MaxInvitedAway {
+			t.Errorf("the owner has %d peers, %v: they came as invited ones", len(r.Peers), err)
+		}
+		if err := x.DeletePeer(t.Context(), id, "none"); !errors.Is(err, room.ErrPeerNotFound) {
+			t.Errorf("delete no peer: %v", err)
+		}
+		if err := x.DeletePeer(t.Context(), id, p.ID); err != nil {
+			t.Errorf("delete peer: %v", err)
+		}
+		if _, err := x.AddComponent(t.Context(), id, room.ComponentConfig{Type: "hls"}); !errors.Is(err, room.ErrComponentsDisabled) {
+			t.Errorf("add component: %v", err)
+		}
+		if err := x.Subscribe(t.Context(), id, "c", []string{"p"}); !errors.Is(err, room.ErrComponentNotFound) {
+			t.Errorf("subscribe: %v", err)
+		}
+	}
+	rooms, err := all[0].Service().List(t.Context())
+	var listed []room.ID
+	for _, r := range rooms {
+		listed = append(listed, r.ID)
+	}
+	slices.Sort(listed)
+	if want := slices.Sorted(slices.Values(ids)); err != nil || !slices.Equal(listed, want) {
+		t.Errorf("list %v, %v", listed, err)
+	}
+	if err := all[0].Service().Delete(t.Context(), ids[2]); err != nil || all[2].rooms.Has(ids[2]) {
+		t.Errorf("delete: %v", err)
+	}
+	if _, err := all[0].Service().Get(t.Context(), ids[2]); !errors.Is(err, room.ErrNotFound) {
+		t.Errorf("get what is gone: %v", err)
 	}
 }
 
@@ -175,7 +225,10 @@ func TestRoutingBeforeTheProbe(t *testing.T) {
 // A node of an earlier release ignores the life, so the node that forwards the request refuses it.
 func TestLifeOnAnOlderNode(t *testing.T) {
 	t.Parallel()
-	all, ids := routingLab(t, RouteTransparent)
+	inBothFormats(t, RouteTransparent, lifeOnAnOlderNode)
+}
+
+func lifeOnAnOlderNode(t *testing.T, all []*labNode, ids []room.ID) {
 	x := all[2]
 	life, err := room.LifeOf(t.Context(), x.Service(), ids[0])
 	if err != nil || life == 0 || !x.BindsInvitations() {
@@ -205,7 +258,9 @@ func TestLimitsOfCalls(t *testing.T) {
 			t.Errorf("room %.10s was created: %v", cfg.RoomID, err)
 		}
 	}
-	if err := client.Subscribe(t.Context(), to, ids[0], "c", []string{long}); !errors.Is(err, room.ErrTooLarge) {
-		t.Errorf("a long origin: %v", err)
+	for _, rooms := range []command.Rooms{client.Rooms(to), roomsOn(client, to)} {
+		if err := rooms.Subscribe(t.Context(), ids[0], "c", []string{long}); !errors.Is(err, room.ErrTooLarge) {
+			t.Errorf("%T: a long origin: %v", rooms, err)
+		}
 	}
 }

@@ -159,7 +159,7 @@ func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, forwardLimit+a.margin(name))
 	defer cancel()
-	life, err := a.client.Life(ctx, other, id)
+	life, err := roomsOn(a.client, other).Life(ctx, id)
 	// A node that reports no life stores no rooms, so its room is newer than a suspended one.
 	if err == nil && (life > h.Life || life == h.Life && name > a.self || life == 0 && h.Suspended) {
 		if err = a.yield(ctx, h, name); !h.Suspended {

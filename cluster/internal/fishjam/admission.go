@@ -43,8 +43,8 @@ func wouldAddSecondPeer(cfg room.PeerConfig) bool {
 }
 
 // findPeer is admit.Find for such a node.
-func (c Client) findPeer(ctx context.Context, on Remote, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
-	r, err := c.Get(ctx, on, id)
+func (c RoomClient) findPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
+	r, err := c.Get(ctx, id)
 	if err != nil {
 		return room.Peer{}, err
 	}

@@ -44,6 +44,7 @@ type Remote struct {
 	Identities bool   // likewise
 	Agents     bool   // likewise
 	Sessions   bool   // likewise
+	Commands   bool   // likewise
 }
 
 // Client calls other media servers. Each call lasts as long as its context allows.

@@ -142,13 +142,13 @@ func (s *Server) serveFjord(n Node) {
 
 type fjordFunction = func(function string, arity int, fn func(ctx context.Context, from string, args []etf.Term) (etf.Term, error))
 
-func (s *Server) ask(ctx context.Context, _ string, args []etf.Term) (etf.Term, error) {
+func (s *Server) ask(ctx context.Context, from string, args []etf.Term) (etf.Term, error) {
 	question, isText := args[0].([]byte)
 	details, isJSON := args[1].([]byte)
 	if !isText || !isJSON {
 		return nil, errBadArgument
 	}
-	json, err := s.handler.Answer(ctx, string(question), details)
+	json, err := s.handler.Answer(withCaller(ctx, from), string(question), details)
 	if err != nil {
 		return etf.Tuple{atomError, []byte(err.Error())}, nil
 	}

@@ -47,6 +47,9 @@ const abilityLives = etf.Atom("room_lives")
 // abilitySpans says that the node's rooms span nodes. Release 1528153 does not advertise that.
 const abilitySpans = etf.Atom("spanning")
 
+// abilityCommands says that the node serves the requests of package command.
+const abilityCommands = etf.Atom("room_commands")
+
 // abilityDialect precedes the name of a signaling protocol that the node's SFU has.
 const abilityDialect = "dialect_"
 
@@ -65,6 +68,7 @@ type Info struct {
 	Agents           bool     // it has abilityAgents
 	Sessions         bool     // it has abilitySessions
 	Stores           bool     // it has abilityStores
+	Commands         bool     // it has abilityCommands
 }
 
 func infoTerm(i Info) etf.Term {
@@ -83,6 +87,9 @@ func infoTerm(i Info) etf.Term {
 	}
 	if i.Stores {
 		abilities = append(abilities, abilityStores)
+	}
+	if i.Commands {
+		abilities = append(abilities, abilityCommands)
 	}
 	if i.Agents {
 		abilities = append(abilities, abilityAgents)
@@ -117,6 +124,7 @@ func parseInfo(t etf.Term) (Info, error) {
 		info.Identities = info.Identities || name == abilityIdentities
 		info.Sessions = info.Sessions || name == abilitySessions
 		info.Stores = info.Stores || name == abilityStores
+		info.Commands = info.Commands || name == abilityCommands
 		info.Agents = info.Agents || name == abilityAgents
 		info.Spans = info.Spans || name == abilitySpans
 		if dialect, ok := strings.CutPrefix(string(name), abilityDialect); ok && len(info.Dialects) < maxKeys {

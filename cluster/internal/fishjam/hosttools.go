@@ -17,12 +17,12 @@ const (
 	keyWaiting = etf.Atom("fjord_waiting")
 )
 
-func (c Client) host(ctx context.Context, on Remote, id room.ID, command admit.Command) error {
-	if !on.Fjord {
+func (c RoomClient) host(ctx context.Context, id room.ID, command admit.Command) error {
+	if !c.on.Fjord {
 		return admit.ErrNoHostTools
 	}
 	text, _ := json.Marshal(command) // only strings and integers
-	err := c.do(ctx, on, moduleFjord, funHost, []byte(id), []byte{}, text)
+	err := c.client.do(ctx, c.on, moduleFjord, funHost, []byte(id), []byte{}, text)
 	if errors.Is(err, node.ErrUndef) {
 		return admit.ErrNoHostTools
 	}

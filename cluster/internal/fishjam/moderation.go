@@ -31,40 +31,42 @@ const (
 )
 
 // Moderate carries an action out. room.ErrNoModeration on nodes of the original, and older ones of
-// Fjord.
-func (c Client) Moderate(ctx context.Context, on Remote, id room.ID, action room.Action) (err error) {
+// Fjord. room.ErrUnsupported for an action that no release without commands has.
+func (c RoomClient) Moderate(ctx context.Context, id room.ID, action room.Action) (err error) {
 	switch a := action.(type) {
 	case room.SetPermissions:
-		err = c.do(ctx, on, moduleFjord, funSetPermissions, []byte(id), []byte(a.Peer), permissionsTerm(a.Permissions))
+		err = c.client.do(ctx, c.on, moduleFjord, funSetPermissions, []byte(id), []byte(a.Peer), permissionsTerm(a.Permissions))
 	case room.SetIdentity:
-		if !on.Identities {
+		if !c.on.Identities {
 			return room.ErrNoIdentities
 		}
-		err = c.do(ctx, on, moduleFjord, funSetIdentity, []byte(id), []byte(a.Peer), identityChangeText(a))
+		err = c.client.do(ctx, c.on, moduleFjord, funSetIdentity, []byte(id), []byte(a.Peer), identityChangeText(a))
 	case room.Subscribe:
-		if !on.Agents {
+		if !c.on.Agents {
 			return room.ErrNoAgents
 		}
 		function := funSubscribePeer
 		if a.Remove {
 			function = funUnsubscribePeer
 		}
-		err = c.do(ctx, on, moduleFjord, function, []byte(id), []byte(a.Peer), subscriptionsText(a.To))
+		err = c.client.do(ctx, c.on, moduleFjord, function, []byte(id), []byte(a.Peer), subscriptionsText(a.To))
 	case room.MuteTrack:
-		err = c.do(ctx, on, moduleFjord, funMuteTrack, []byte(id), []byte(a.Peer), []byte(a.Track), etf.Bool(a.Muted))
+		err = c.client.do(ctx, c.on, moduleFjord, funMuteTrack, []byte(id), []byte(a.Peer), []byte(a.Track), etf.Bool(a.Muted))
 	case room.HostAction:
-		return c.host(ctx, on, id, a.Command)
+		return c.host(ctx, id, a.Command)
 	case room.SetAttributes:
-		err = c.do(ctx, on, moduleFjord, funSetAttributes, []byte(id), []byte{}, []byte(roomattr.Encode(a.Changes)))
+		err = c.client.do(ctx, c.on, moduleFjord, funSetAttributes, []byte(id), []byte{}, []byte(roomattr.Encode(a.Changes)))
 	case room.Retain:
-		err = c.do(ctx, on, moduleFjord, funRetain, retainArgs(id, a)...)
+		err = c.client.do(ctx, c.on, moduleFjord, funRetain, retainArgs(id, a)...)
 	case room.Recreate:
-		err = c.do(ctx, on, moduleFjord, funRecreate, []byte(id), configTerm(on.inRooms().product, a.Config))
+		err = c.client.do(ctx, c.on, moduleFjord, funRecreate, []byte(id), configTerm(c.on.inRooms().product, a.Config))
 	case room.SendMessage:
-		err = c.do(ctx, on, moduleFjord, funSendMessage, []byte(id), []byte(a.Peer), []byte(a.Message))
+		err = c.client.do(ctx, c.on, moduleFjord, funSendMessage, []byte(id), []byte(a.Peer), []byte(a.Message))
 	case room.SendPacket:
 		text, _ := json.Marshal(a) // only strings, booleans and bytes
-		err = c.do(ctx, on, moduleFjord, funSendPacket, []byte(id), []byte{}, text)
+		err = c.client.do(ctx, c.on, moduleFjord, funSendPacket, []byte(id), []byte{}, text)
+	default:
+		return room.ErrUnsupported
 	}
 	if errors.Is(err, node.ErrUndef) {
 		return room.ErrNoModeration

@@ -18,15 +18,15 @@ const (
 
 const atomCallStateChanged = etf.Atom("call_state_changed")
 
-// CallStatus reads the state of a SIP component's call.
-func (c Client) CallStatus(ctx context.Context, on Remote, id room.ID, component string) (room.CallStatus, error) {
-	status, err := get(ctx, c, on, parseCallStatus, moduleFjord, funCallStatus, []byte(id), []byte(component))
+// Call reads the state of a SIP component's call.
+func (c RoomClient) Call(ctx context.Context, id room.ID, component string) (room.CallStatus, error) {
+	status, err := get(ctx, c.client, c.on, parseCallStatus, moduleFjord, funCallStatus, []byte(id), []byte(component))
 	return status, phonesError(err)
 }
 
 // SendDTMF queues digits for a phone.
-func (c Client) SendDTMF(ctx context.Context, on Remote, id room.ID, component, digits string) error {
-	return phonesError(c.do(ctx, on, moduleFjord, funSendDTMF, []byte(id), []byte(component), []byte(digits)))
+func (c RoomClient) SendDTMF(ctx context.Context, id room.ID, component, digits string) error {
+	return phonesError(c.client.do(ctx, c.on, moduleFjord, funSendDTMF, []byte(id), []byte(component), []byte(digits)))
 }
 
 func phonesError(err error) error {

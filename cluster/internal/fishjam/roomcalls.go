@@ -117,7 +117,7 @@ func (s *roomServer) function(op operation) Function {
 		if !ok {
 			return nil, errBadArgument
 		}
-		ctx, cancel := context.WithTimeout(withCaller(ctx, c.Node), serveLimit)
+		ctx, cancel := context.WithTimeout(withCaller(ctx, c.Node), ServeLimit)
 		defer cancel()
 		value, err := op.run(ctx, s, room.ID(id), args[1:])
 		if err == nil {

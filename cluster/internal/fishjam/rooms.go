@@ -58,17 +58,27 @@ func (c Client) do(ctx context.Context, on Remote, module, function string, args
 	return err
 }
 
+// RoomClient calls the rooms of a Fishjam node, or of a Fjord node without Info.Commands. It gets no
+// new features, because those nodes do not have them.
+type RoomClient struct {
+	client Client
+	on     Remote
+}
+
+// Rooms returns the client for the rooms of a server.
+func (c Client) Rooms(on Remote) RoomClient { return RoomClient{c, on} }
+
 // Get reads a room.
-func (c Client) Get(ctx context.Context, on Remote, id room.ID) (room.Room, error) {
-	return get(ctx, c, on, parseState, on.inRooms().rooms, funGet, []byte(id))
+func (c RoomClient) Get(ctx context.Context, id room.ID) (room.Room, error) {
+	return get(ctx, c.client, c.on, parseState, c.on.inRooms().rooms, funGet, []byte(id))
 }
 
 // Life reads the life of a room; 0 on a node that has no lives.
-func (c Client) Life(ctx context.Context, on Remote, id room.ID) (int64, error) {
-	if !on.Lives {
+func (c RoomClient) Life(ctx context.Context, id room.ID) (int64, error) {
+	if !c.on.Lives {
 		return 0, nil
 	}
-	return get(ctx, c, on, func(t etf.Term) (int64, error) {
+	return get(ctx, c.client, c.on, func(t etf.Term) (int64, error) {
 		life, ok := t.(int64)
 		if !ok {
 			return 0, fmt.Errorf("%w: no life", ErrTerm)
@@ -78,24 +88,13 @@ func (c Client) Life(ctx context.Context, on Remote, id room.ID) (int64, error) 
 }
 
 // List reads all rooms of a server.
-func (c Client) List(ctx context.Context, on Remote) ([]room.Room, error) {
-	return get(ctx, c, on, parseStates, on.inRooms().rooms, funList)
-}
-
-// Lists asks several servers for their rooms at once.
-func (c Client) Lists(ctx context.Context, of []Remote) []Answer[[]room.Room] {
-	return askAll(ctx, c.node, of, func(r Remote) (Dialect, string) {
-		d := r.Dialect
-		if r.Fjord {
-			d = Main
-		}
-		return d, d.modules().rooms
-	}, funList, parseStates)
+func (c RoomClient) List(ctx context.Context) ([]room.Room, error) {
+	return get(ctx, c.client, c.on, parseStates, c.on.inRooms().rooms, funList)
 }
 
 // Delete ends a room.
-func (c Client) Delete(ctx context.Context, on Remote, id room.ID) error {
-	return c.do(ctx, on, on.inRooms().rooms, funDelete, []byte(id))
+func (c RoomClient) Delete(ctx context.Context, id room.ID) error {
+	return c.client.do(ctx, c.on, c.on.inRooms().rooms, funDelete, []byte(id))
 }
 
 // CheckPeer returns an error for a peer that the server does not support. Only Fjord nodes take
@@ -117,65 +116,65 @@ func (r Remote) CheckPeer(cfg room.PeerConfig) error {
 }
 
 // AddPeer adds a peer.
-func (c Client) AddPeer(ctx context.Context, on Remote, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
-	if err := on.CheckPeer(cfg); err != nil {
+func (c RoomClient) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
+	if err := c.on.CheckPeer(cfg); err != nil {
 		return room.Peer{}, err
 	}
-	if !on.Fjord {
+	if !c.on.Fjord {
 		cfg.Entry = admit.Entry{}
 		cfg.Region = "" // its rooms do not span
 	}
-	if !on.Sessions && wouldAddSecondPeer(cfg) {
-		return c.findPeer(ctx, on, id, cfg)
+	if !c.on.Sessions && wouldAddSecondPeer(cfg) {
+		return c.findPeer(ctx, id, cfg)
 	}
-	m := on.inRooms()
-	p, err := get(ctx, c, on, parsePeer, m.room, funAddPeer, []byte(id), moduleOf(m.product+peerTypes, room.PeerWebRTC), optionsTerm(peerOptions(cfg)))
+	m := c.on.inRooms()
+	p, err := get(ctx, c.client, c.on, parsePeer, m.room, funAddPeer, []byte(id), moduleOf(m.product+peerTypes, room.PeerWebRTC), optionsTerm(peerOptions(cfg)))
 	// An older node would let the peer do everything. It never gets one with an identity, which may keep its earlier permissions.
 	if err == nil && cfg.Permissions.IsSet() && !p.Permissions.IsSet() && cfg.Identity.Subject == "" {
-		return room.Peer{}, errors.Join(room.ErrNoModeration, c.RemovePeer(ctx, on, id, p.ID, ""))
+		return room.Peer{}, errors.Join(room.ErrNoModeration, c.RemovePeer(ctx, id, p.ID, ""))
 	}
 	return p, err
 }
 
 // RemovePeer removes a peer. Its client is told the reason by Fjord nodes that know how.
-func (c Client) RemovePeer(ctx context.Context, on Remote, id room.ID, peer, reason string) error {
-	if on.Fjord && reason != "" {
-		err := c.do(ctx, on, on.inRooms().room, funRemovePeer, []byte(id), []byte(peer), []byte(reason))
+func (c RoomClient) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
+	if c.on.Fjord && reason != "" {
+		err := c.client.do(ctx, c.on, c.on.inRooms().room, funRemovePeer, []byte(id), []byte(peer), []byte(reason))
 		if !errors.Is(err, node.ErrUndef) {
 			return err
 		}
 	}
-	return c.do(ctx, on, on.inRooms().room, funRemovePeer, []byte(id), []byte(peer))
+	return c.client.do(ctx, c.on, c.on.inRooms().room, funRemovePeer, []byte(id), []byte(peer))
 }
 
 // AddComponent adds a component.
-func (c Client) AddComponent(ctx context.Context, on Remote, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
-	m := on.inRooms()
-	return get(ctx, c, on, parseComponent, m.room, funAddComponent, []byte(id), moduleOf(m.product+componentTypes, cfg.Type), optionsTerm(cfg.Options))
+func (c RoomClient) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
+	m := c.on.inRooms()
+	return get(ctx, c.client, c.on, parseComponent, m.room, funAddComponent, []byte(id), moduleOf(m.product+componentTypes, cfg.Type), optionsTerm(cfg.Options))
 }
 
 // DeleteComponent removes a component.
-func (c Client) DeleteComponent(ctx context.Context, on Remote, id room.ID, component string) error {
-	return c.do(ctx, on, on.inRooms().room, funRemoveComponent, []byte(id), []byte(component))
+func (c RoomClient) DeleteComponent(ctx context.Context, id room.ID, component string) error {
+	return c.client.do(ctx, c.on, c.on.inRooms().room, funRemoveComponent, []byte(id), []byte(component))
 }
 
 // Subscribe has a component take tracks of others.
-func (c Client) Subscribe(ctx context.Context, on Remote, id room.ID, component string, origins []string) error {
+func (c RoomClient) Subscribe(ctx context.Context, id room.ID, component string, origins []string) error {
 	list := make(etf.List, 0, len(origins))
 	for _, o := range origins {
 		list = append(list, []byte(o))
 	}
-	return c.do(ctx, on, on.inRooms().room, funSubscribe, []byte(id), []byte(component), list)
+	return c.client.do(ctx, c.on, c.on.inRooms().room, funSubscribe, []byte(id), []byte(component), list)
 }
 
 // Dial has a SIP component call.
-func (c Client) Dial(ctx context.Context, on Remote, id room.ID, component, phoneNumber string) error {
-	return c.do(ctx, on, on.inRooms().room, funDial, []byte(id), []byte(component), []byte(phoneNumber))
+func (c RoomClient) Dial(ctx context.Context, id room.ID, component, phoneNumber string) error {
+	return c.client.do(ctx, c.on, c.on.inRooms().room, funDial, []byte(id), []byte(component), []byte(phoneNumber))
 }
 
 // EndCall ends a SIP component's call.
-func (c Client) EndCall(ctx context.Context, on Remote, id room.ID, component string) error {
-	return c.do(ctx, on, on.inRooms().room, funEndCall, []byte(id), []byte(component))
+func (c RoomClient) EndCall(ctx context.Context, id room.ID, component string) error {
+	return c.client.do(ctx, c.on, c.on.inRooms().room, funEndCall, []byte(id), []byte(component))
 }
 
 // PeerAddress is the server's FJ_HOST, where its peers connect.

@@ -12,9 +12,9 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// serveLimit bounds what is done for one call of another node: the time-out of the
+// ServeLimit bounds what is done for one call of another node: the time-out of the
 // original's own calls.
-const serveLimit = 5 * time.Second
+const ServeLimit = 5 * time.Second
 
 // Rooms is all that can be done with rooms.
 type Rooms interface {
@@ -141,7 +141,7 @@ func (s *Server) Request(ctx context.Context, from string, request etf.Term, d D
 }
 
 func (s *Server) create(ctx context.Context, from string, config etf.Term, routed bool) (room.Created, error) {
-	ctx, cancel := context.WithTimeout(ctx, serveLimit)
+	ctx, cancel := context.WithTimeout(ctx, ServeLimit)
 	defer cancel()
 	defer func() {
 		s.mu.Lock()
@@ -161,7 +161,7 @@ func (s *Server) delete(ctx context.Context, arg etf.Term) etf.Term {
 	if !ok {
 		return deletedTerm(ErrTerm)
 	}
-	ctx, cancel := context.WithTimeout(ctx, serveLimit)
+	ctx, cancel := context.WithTimeout(ctx, ServeLimit)
 	defer cancel()
 	return deletedTerm(s.handler.Rooms().Delete(ctx, room.ID(id)))
 }

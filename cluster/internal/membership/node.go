@@ -161,7 +161,7 @@ func (p *Probe) Found(dialect fishjam.Dialect, fjord *fishjam.Info) {
 	if fjord != nil {
 		p.Fjord, p.Address, p.Lives, p.Identities, p.Info = true, fjord.Address, fjord.Lives, fjord.Identities, *fjord
 		p.Agents = fjord.Agents
-		p.Sessions = fjord.Sessions
+		p.Sessions, p.Commands = fjord.Sessions, fjord.Commands
 	}
 }
 
