@@ -30,7 +30,19 @@ func (s *Service) awaitPeer(ctx context.Context, id room.ID, peer string) (p rep
 		return err == nil
 	}
 	// A tombstone of the room is not enough, because its id may be in use again.
-	if s.await(ctx, max(newsWait, startWait-time.Since(s.started)), found) || deleted && errors.Is(err, room.ErrPeerNotFound) {
+	gone := func() bool { return deleted && errors.Is(err, room.ErrPeerNotFound) }
+	var asked replica.Ticket
+	settled := func() bool {
+		if found() || !gone() {
+			return err == nil
+		}
+		if asked == 0 { // a guest's token may have added its peer again on another node
+			asked = s.replica.Ping()
+		}
+		_, missing := s.replica.Responses(asked)
+		return missing == 0 && time.Since(s.started) >= startWait
+	}
+	if s.await(ctx, max(newsWait, startWait-time.Since(s.started)), settled) || gone() {
 		return p, err
 	}
 	ping, complete := locked(s, s.replica.Ping), false

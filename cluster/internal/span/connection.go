@@ -17,6 +17,8 @@ const (
 	closeNormal  = 1000
 	closeRestart = 1012
 	reasonMoved  = "Node lost, connect again"
+	// reasonRestart is for the stop of the last node, as in a room that does not span nodes.
+	reasonRestart = "Server restarts, connect again"
 )
 
 // connection is the socket of a peer whose seat is here. Both the Service and the local room close

@@ -66,9 +66,14 @@ func (s *Service) AwaitCopies(ctx context.Context) {
 	s.mu.Lock()
 	s.stopping = true
 	s.beat(time.Now())
-	waits := s.hasOnlyCopy()
+	ping := s.replica.Ping()
 	s.mu.Unlock()
-	if !waits {
+	// A response follows the heartbeat of a node that stops too, so nodes that stop together know it.
+	s.await(ctx, farewellWait, func() bool {
+		_, missing := s.replica.Responses(ping)
+		return missing == 0
+	})
+	if !locked(s, s.hasOnlyCopy) {
 		return
 	}
 	s.opts.Logger.Info("Waiting until another node has the rooms", "limit", copyLimit)
@@ -145,7 +150,11 @@ func (s *Service) Evacuate(crashed bool) {
 				s.interrupt(p)
 			}
 		}
-		s.websockets.closeForwarded()
+		reason := reasonMoved
+		if s.isLast() {
+			reason = reasonRestart
+		}
+		s.websockets.closeForwarded(reason)
 	})
 	for batch := range slices.Chunk(owned, handOverBatch) {
 		s.handOver(ctx, batch, func() {})
@@ -200,6 +209,9 @@ func (s *Service) interrupt(p *part) {
 // reconnectReason names another node to a client that has not moved in time. Without a load balancer,
 // it may know only this node's address. s.mu is held.
 func (s *Service) reconnectReason(p *part, c *connection) string {
+	if s.evacuated && s.isLast() {
+		return reasonRestart
+	}
 	if !c.resumes || !s.Draining() {
 		return reasonMoved
 	}

@@ -94,11 +94,12 @@ func (d *websockets) lose(name string) {
 }
 
 // closeForwarded has the clients reconnect whose media are on other nodes.
-func (d *websockets) closeForwarded() {
+func (d *websockets) closeForwarded(reason string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, socket := range d.forwarded {
-		socket.abandon()
+		socket.abandoned = socket.joined
+		socket.close(closeRestart, reason)
 	}
 }
 

@@ -135,6 +135,7 @@ func (p *peerSession) open(ctx context.Context, text string, sink *peerSink, aut
 	}
 	p.socket.push(frame(authenticated))
 	sink.open()
+	p.socket.joined.Store(true)
 	p.socket.authenticated()
 	return true
 }

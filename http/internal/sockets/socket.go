@@ -47,6 +47,7 @@ type socket struct {
 	limit   int64         // largest message in bytes, once authenticated
 	greeted func()        // ends the wait for the first message; nil: it has come
 	listens atomic.Bool   // a topic says when to write
+	joined  atomic.Bool   // it is the connection of a peer
 	started chan struct{} // closed when pings begin
 	done    chan struct{} // closed when nothing is written any more
 
@@ -219,6 +220,9 @@ func (w *writer) flush() (*closing, error) {
 // own end.
 func (w *writer) leave(ctx context.Context) error {
 	s := w.socket
+	if s.joined.Load() { // its room is on another node, or would have closed it
+		s.close(closeRestart, "Server restarts, connect again")
+	}
 	end, err := w.flush()
 	if err == nil && end != nil {
 		return s.finish(ctx, end, nil)
