@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/rtsp"
 	"github.com/fjord-media/fjord/internal/logx/logtest"
+	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -21,7 +23,11 @@ import (
 )
 
 // lab is an EPMD of its own on loopback, for real nodes in this process.
-type lab struct{ port int }
+type lab struct {
+	port   int
+	folder string // for state files; "": none
+	spans  bool   // the replica stores the rooms
+}
 
 func newLab(t testing.TB) *lab {
 	t.Helper()
@@ -38,6 +44,23 @@ func (l *lab) node(t testing.TB, name, cookie string) *node.Node {
 	}
 	t.Cleanup(func() { stopNode(t, n) })
 	return n
+}
+
+func (l *lab) store(t testing.TB, name string) *statestore.Store {
+	t.Helper()
+	if l.folder == "" {
+		return nil
+	}
+	store, err := statestore.Open(statestore.Options{Base: filepath.Join(l.folder, name), Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := store.Close(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	return store
 }
 
 func stopNode(t testing.TB, n *node.Node) {
@@ -118,7 +141,13 @@ func (l *lab) fjordWith(t testing.TB, name, others string, change func(*Options)
 	x.erl = l.node(t, name, "cookie")
 	bus := NewBus()
 	bus.Subscribe(x.heard.hear)
+	store := l.store(t, name)
+	ofLocal := store
+	if l.spans {
+		ofLocal = nil
+	}
 	x.rooms = room.NewLocal(room.LocalOptions{
+		Store:   ofLocal,
 		Address: name + ":4000", System: x.sys, Events: bus.Publish, Media: silentMedia{},
 		Components: map[string]component.Kind{room.ComponentRTSP: rtsp.Kind{}},
 	})
@@ -126,6 +155,7 @@ func (l *lab) fjordWith(t testing.TB, name, others string, change func(*Options)
 	opts := Options{
 		Node: x.erl, System: x.sys, Local: x.rooms, Rooms: &spec, Topology: TopologyNodesList, Address: name + ":4000",
 		Version: "test", Logger: slog.New(x.log), Grace: time.Second, Strategies: []Strategy{NewNodesList(others, name)}, Bus: bus,
+		Store:      store,
 		UsageLimit: wait.Timeout, // with the default, a member that stalls for half a second gets no rooms
 		Orphan: func(url string, e room.Event) bool {
 			x.hooks.hear(Notification{Event: e, Origin: url})

@@ -35,9 +35,10 @@ const (
 
 type storedHeader struct {
 	Header
-	Owned    bool    `json:",omitzero"` // by the spanning node that has written it, whatever its name is now
-	Absorbed []Stamp `json:",omitzero"`
-	Ended    int64   `json:",omitzero"` // in Unix milliseconds, of a tombstone
+	Owned     bool    `json:",omitzero"` // by the spanning node that has written it, whatever its name is now
+	Transient bool    `json:",omitzero"` // see Edit.Abandon
+	Absorbed  []Stamp `json:",omitzero"`
+	Ended     int64   `json:",omitzero"` // in Unix milliseconds, of a tombstone
 	// PeerlessSince is in Unix milliseconds. 0: the timeout begins with the next start.
 	PeerlessSince int64           `json:",omitzero"`
 	Tokens        room.TokenTimes `json:",omitzero"`
@@ -122,6 +123,7 @@ func (v *saved) has(name string, value []byte) bool {
 
 func (s *Record) records(self Node, peers []string) map[string][]byte {
 	header := storedHeader{Header: s.Header, Owned: s.Home.Value == self && self != Local, Absorbed: s.absorbed, Tokens: s.tokens}
+	header.Transient = s.Visible() && s.saved.extent == deletions
 	if !s.Visible() {
 		header.Ended = s.touched.UnixMilli()
 	} else if s.peerlessLimit() != nil && !s.suspended {

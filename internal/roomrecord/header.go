@@ -23,6 +23,8 @@ type Header struct {
 	Recreated Register[room.Config] `json:",omitzero"`
 	// Faulted is the last life that a panic has ended. Releases up to 24202af3 drop it.
 	Faulted Stamp `json:",omitzero"`
+	// Abandoned is the last purge that was not by a timeout; see Edit.Abandon. Those releases drop it too.
+	Abandoned Stamp `json:",omitzero"`
 }
 
 // Created is the time of the earliest life that a stale replica may hold.
@@ -41,7 +43,7 @@ func (h *Header) merge(o Header) bool {
 	if first < h.Life.At.Time {
 		h.First = first
 	}
-	h.Faulted = latest(h.Faulted, o.Faulted)
+	h.Faulted, h.Abandoned = latest(h.Faulted, o.Faulted), latest(h.Abandoned, o.Abandoned)
 	retention := h.mergeRetention(o)
 	return purged || life || deleted || home || retention
 }

@@ -70,6 +70,8 @@ func (s *Record) tellStart(tell func(room.Event)) {
 // endOf is why a life that is over or purged has ended.
 func (h *Header) endOf(life Stamp) room.Disconnect {
 	switch {
+	case !h.Over(life) && h.Abandoned == h.Purged.At:
+		return room.NodeLost
 	case !h.Deleted.Value || !h.Over(life):
 		return room.RoomEnded
 	case h.Faulted == h.Deleted.At:

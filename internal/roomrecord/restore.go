@@ -15,7 +15,7 @@ func (e *Edit) Restore(stored *Stored) {
 			state.restoredAt = e.Now
 		}
 	}
-	e.absorbed = stored.header.Absorbed
+	e.absorbed, e.transient = stored.header.Absorbed, stored.header.Transient
 	e.tokens.Merge(stored.header.Tokens)
 	e.touched, e.resumedAt = e.past(max(stored.header.Ended, stored.header.PeerlessSince)), e.Now
 	e.Effects.Wake = time.Time{}

@@ -42,6 +42,16 @@ func (e *Edit) Purge() {
 	e.commit(h)
 }
 
+// Abandon purges a restored room that is not persistent. If it was not when its last node ended, and the
+// disk has it only for its tombstones, it has crashed with that node. Otherwise its invitations have expired.
+func (e *Edit) Abandon() {
+	h := e.Header
+	if h.Purged = write(e, true); e.transient {
+		h.Abandoned = h.Purged.At
+	}
+	e.commit(h)
+}
+
 // awayLimit is the timeout that runs for a peer, in seconds, or nil.
 func (s *Record) awayLimit(p *PeerState) *int {
 	if !p.class.away {

@@ -31,6 +31,6 @@ func (r *Replica) Since() int64 {
 // because it may still have a call on a node that this one cannot reach.
 func (r *Replica) endIfExpired(s *state) {
 	if s.restored && s.Visible() && s.Home.At.Time < r.Since() && !s.Persistent(r.world.Now()) && len(s.Seats()) == 0 {
-		r.change(s, (*roomrecord.Edit).Purge)
+		r.change(s, (*roomrecord.Edit).Abandon)
 	}
 }

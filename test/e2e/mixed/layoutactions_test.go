@@ -265,7 +265,7 @@ func (s *layoutScript) enter(v layoutVisit) bool {
 	c := s.connect(v)
 	s.room.clients = append(s.room.clients, c)
 	s.transcript.add(c.name, fmt.Sprintf("connects as %q with the client id %q", v.Peer.ID, v.clientID))
-	time.Sleep(time.Second)
+	time.Sleep(1500 * time.Millisecond) // a spanning node waits 1 s for the record of a guest that it does not know
 	return c.inCall()
 }
 
