@@ -144,17 +144,20 @@ func (s *Service) Evacuate(crashed bool) {
 	defer cancel()
 	// Calls move first, and their clients reconnect while the idle rooms follow.
 	s.handOver(ctx, nil, func() {
+		last := s.isLast()
+		// The other rooms close their websockets when they end, also those that another last node ends.
+		survives := func(id room.ID) bool { return s.replica.Knows(id, "") && (!last || s.replica.Persistent(id)) }
 		for id, p := range s.parts {
-			if _, survives := s.replica.Home(id); survives {
+			if survives(id) {
 				s.replica.HandOver(id)
 				s.interrupt(p)
 			}
 		}
-		reason := reasonMoved
-		if s.isLast() {
-			reason = reasonRestart
+		if last {
+			s.websockets.closeForwarded(reasonRestart, survives)
+		} else {
+			s.websockets.closeForwarded(reasonMoved, func(room.ID) bool { return true })
 		}
-		s.websockets.closeForwarded(reason)
 	})
 	for batch := range slices.Chunk(owned, handOverBatch) {
 		s.handOver(ctx, batch, func() {})

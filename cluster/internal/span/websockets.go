@@ -94,12 +94,14 @@ func (d *websockets) lose(name string) {
 }
 
 // closeForwarded has the clients reconnect whose media are on other nodes.
-func (d *websockets) closeForwarded(reason string) {
+func (d *websockets) closeForwarded(reason string, ofRoom func(room.ID) bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, socket := range d.forwarded {
-		socket.abandoned = socket.joined
-		socket.close(closeRestart, reason)
+		if ofRoom(socket.room) {
+			socket.abandoned = socket.joined
+			socket.close(closeRestart, reason)
+		}
 	}
 }
 

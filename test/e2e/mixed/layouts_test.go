@@ -13,7 +13,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 )
 
-// documentedDifference rewrites the lines of another layout's step to those of a plain node.
+// documentedDifference rewrites a step of the plain node and of another layout, so that they are equal.
 type documentedDifference struct {
 	page    string // that documents it
 	applies func(layout, transcriptStep) bool
@@ -26,26 +26,41 @@ func documentedDifferences() []documentedDifference {
 		{
 			"docs/cluster/spanning-rooms.md#choice-of-the-media-node",
 			func(l layout, _ transcriptStep) bool { return l.spans() },
-			deleteText(`"node":"\*",`),
+			replaceText(`"node":"\*",`, ""),
 		},
 		{
 			"docs/reference/cluster.md#room-placement",
 			func(l layout, _ transcriptStep) bool { return l.routing == "transparent" },
-			deleteText(`,"fishjam_address":"\*","node":"\*"`),
+			replaceText(`,"fishjam_address":"\*","node":"\*"`, ""),
 		},
 		{
 			"docs/operate/state.md#persistent-rooms",
 			func(l layout, s transcriptStep) bool { return !l.spans() && s.restarts() },
 			withoutReportedPause,
 		},
+		{
+			"docs/operate/state.md#persistent-rooms", // a room whose last invitation has expired meanwhile
+			func(l layout, s transcriptStep) bool { return !l.spans() && s.action == actionKill },
+			replaceText(`room_crashed (\S+)( \{"reason":"node_lost"\})?|room_deleted (\S+)( \{\})?`, "room_ended $1$3"),
+		},
+		{
+			"docs/reference/cluster.md", // a peer's address is that of its room's node, which a later room of that id may not be on
+			func(l layout, _ transcriptStep) bool { return !l.spans() },
+			replaceText(`1000 "room not found"`, `1000 "peer not found"`),
+		},
+		{
+			"docs/reference/compat.md", // a websocket on another node than its room
+			func(l layout, s transcriptStep) bool { return !l.spans() && s.action == actionRestart },
+			replaceText(`1000 "Room stopped"`, `1012 "Server restarts, connect again"`),
+		},
 	}
 }
 
-func deleteText(pattern string) func([]string) []string {
+func replaceText(pattern, replacement string) func([]string) []string {
 	text := regexp.MustCompile(pattern)
 	return func(lines []string) []string {
 		for i, line := range lines {
-			lines[i] = text.ReplaceAllString(line, "")
+			lines[i] = text.ReplaceAllString(line, replacement)
 		}
 		return lines
 	}
@@ -64,6 +79,17 @@ func withoutReportedPause(lines []string) []string {
 		begins := (kind == "room_created" || kind == "peer_added") && has(lines[:i+1], "room_created")
 		if !ends && !begins {
 			kept = append(kept, line)
+		}
+	}
+	// The events of peers were sorted between those that are now deleted.
+	peer := regexp.MustCompile(`^(?:event|webhook|socket): (?:peer|track)_\S+ (\S+) .*?\b(id\d+)`)
+	for i := 1; i < len(kept); i++ {
+		for j := i; j > 0; j-- {
+			a, b := peer.FindStringSubmatch(kept[j-1]), peer.FindStringSubmatch(kept[j])
+			if a == nil || b == nil || a[0][0] != b[0][0] || a[1] != b[1] || a[2] <= b[2] {
+				break
+			}
+			kept[j-1], kept[j] = kept[j], kept[j-1]
 		}
 	}
 	return kept
@@ -125,7 +151,7 @@ func recordLayout(t *testing.T, l layout, number uint64) (recorded *transcript) 
 // firstDifference describes the first step that differs, after the two steps before it. It is empty if there is none.
 func firstDifference(reference, other *transcript, l layout) string {
 	for i, step := range reference.steps {
-		want, got := step, withoutDocumented(other.steps[i], l)
+		want, got := withoutDocumented(step, l), withoutDocumented(other.steps[i], l)
 		if want.action == got.action && slices.Equal(want.lines, got.lines) {
 			continue
 		}
