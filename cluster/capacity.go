@@ -10,6 +10,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/cpuload"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -37,8 +38,9 @@ type capacity struct {
 	starting func() bool
 	// unreachable is Options.Unreachable.
 	unreachable func() bool
-	// revoke and webhookURL are those of Options.
+	// revoke, decide and webhookURL are those of Options.
 	revoke func(ctx context.Context, id room.ID, until int64)
+	decide func(context.Context, admit.Decided)
 	// deleted follows the deletion of a room whose id a client has chosen. It may be nil.
 	deleted    func(id room.ID, began time.Time)
 	webhookURL string
@@ -62,6 +64,7 @@ func (c *capacity) Moderate(ctx context.Context, id room.ID, action room.Action)
 		}
 		action = room.Recreate{Config: cfg}
 	}
+	defer c.keepDecision(ctx, id, action)
 	return room.Moderate(ctx, c.Local, id, action)
 }
 
@@ -88,7 +91,7 @@ func newCapacity(local Local, limits Limits) *capacity {
 // hostedRooms is newCapacity with all options of a node.
 func hostedRooms(local Local, opts Options) *capacity {
 	c := newCapacity(local, opts.Limits)
-	c.revoke = opts.Revoke
+	c.revoke, c.decide = opts.Revoke, opts.Decide
 	c.webhookURL = opts.WebhookURL
 	c.address = opts.Address
 	c.stores = opts.Store != nil

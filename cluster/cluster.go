@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/node"
@@ -86,6 +87,8 @@ type Options struct {
 	// Revoke is called before a request deletes a room of this node, with the time in Unix
 	// milliseconds up to which its join tokens are to be refused. nil: there are no join tokens.
 	Revoke func(ctx context.Context, id room.ID, until int64)
+	// Decide is called after a room of this node has recorded what an identity may do. It needs Revoke.
+	Decide func(context.Context, admit.Decided)
 	// WebhookURL is that of the rooms that this node creates without one; "": none.
 	WebhookURL string
 	// Store keeps the persistent rooms, and is that of room.LocalOptions. nil: none are kept.

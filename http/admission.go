@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/grant"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -48,7 +49,7 @@ type Admission struct {
 	NoPeers   bool // as Options.PeersDisabled
 	// OtherTokens keeps revocations without Keys, for the tokens of another protocol.
 	OtherTokens bool
-	// Deletions also has the removed peers, under subjectKey. A room refuses their tokens itself, but
+	// Deletions also has the removed and restricted identities. A room refuses their tokens itself, but
 	// these outlast it, for tokens that create it again.
 	Deletions admit.Deletions
 	// Removals has the time at which the backend or a host removed each peer, by its id. It only
@@ -59,8 +60,6 @@ type Admission struct {
 // Removed reports whether the backend or a host has removed a peer.
 func (a *Admission) Removed(peer string) bool { return a.Removals.Until(peer) != 0 }
 
-func subjectKey(id room.ID, subject string) string { return admit.SubjectKey(string(id), subject) }
-
 // joinRequest is a valid join token.
 type joinRequest struct {
 	room    room.ID
@@ -68,6 +67,10 @@ type joinRequest struct {
 	create  *room.Config
 	replace bool
 	expired bool // and valid otherwise, so it may continue its session
+}
+
+func (r joinRequest) token() admit.Token {
+	return admit.Token{Room: string(r.room), Subject: r.peer.Identity.Subject, Issued: r.peer.Issued, Asks: grant.Effective(r.peer.Permissions.Effective(), 0)}
 }
 
 // Notify takes the events of all nodes' rooms.
@@ -79,7 +82,7 @@ func (a *Admission) Notify(e room.Event) {
 	if !ok || deleted.Revoked == 0 || len(a.Keys) == 0 && !a.OtherTokens {
 		return
 	}
-	a.Deletions.Add(subjectKey(deleted.ID, deleted.Identity.Subject), deleted.Revoked)
+	a.Deletions.PeerEnded(string(deleted.ID), deleted.Identity.Subject, deleted.Revoked, deleted.Requested)
 }
 
 // Admit finds or adds the peer of a token, and its room if the token may create that.
@@ -168,6 +171,9 @@ func (a *Admission) Join(ctx context.Context, id room.ID, peer string, sink room
 // errRoomDeleted has the close reason of room.ErrNotFound, at which clients end the call.
 var errRoomDeleted = fmt.Errorf("the token was issued before the room was deleted: %w", room.ErrNotFound)
 
+// errNeedsPeer keeps a token from creating its room. If the room exists, that decides.
+var errNeedsPeer = errors.New("the token is admitted only while its identity has a peer")
+
 // read verifies a token. token.ErrInvalid, token.ErrExpired, room.ErrTokenRevoked, errRoomDeleted.
 func (a *Admission) read(text string) (r joinRequest, err error) {
 	j, err := a.Policy.verify(a.Keys, text)
@@ -176,6 +182,7 @@ func (a *Admission) read(text string) (r joinRequest, err error) {
 	if err != nil && !expired || invalid != nil || j.Subject == nil {
 		return r, cmp.Or(err, invalid)
 	}
+	r.peer.Entry.Decided = a.Deletions.Summary(string(r.room), r.peer.Identity.Subject)
 	revoked := a.checkRevocations(r)
 	r.expired = expired && revoked == nil
 	return r, cmp.Or(revoked, err)
@@ -185,7 +192,7 @@ func (a *Admission) checkRevocations(r joinRequest) error {
 	switch {
 	case a.Deletions.Revokes(string(r.room), r.peer.Issued):
 		return errRoomDeleted
-	case r.peer.IssuedUntil(a.Deletions.Until(subjectKey(r.room, r.peer.Identity.Subject))):
+	case a.Deletions.Refuses(r.token()):
 		return room.ErrTokenRevoked
 	}
 	return nil
@@ -266,6 +273,8 @@ func (a *Admission) admit(ctx context.Context, r joinRequest) (room.Peer, error)
 			return peer, err
 		case failure == nil:
 			continue
+		case errors.Is(failure, errNeedsPeer):
+			return peer, room.ErrTokenRevoked
 		case !errors.Is(failure, room.ErrExists):
 			return peer, failure
 		}
@@ -289,7 +298,11 @@ func (a *Admission) create(ctx context.Context, r joinRequest) error {
 	}
 	check := func(ctx context.Context) error {
 		a.Deletions.Sync(ctx, string(r.room))
-		return a.checkRevocations(r)
+		err := a.checkRevocations(r)
+		if err == nil && a.Deletions.RefusesNewPeer(r.token()) {
+			return errNeedsPeer
+		}
+		return err
 	}
 	if cluster, ok := a.Rooms().(clusterRooms); ok {
 		return cluster.CreateForToken(ctx, *r.create, check)

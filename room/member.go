@@ -69,7 +69,7 @@ func rulesOf(p *roomrecord.Peer, attributes map[string]string) sfu.Rules {
 	cfg := p.Config()
 	return sfu.Rules{
 		Permissions: cfg.Permissions.Effective(), Muted: p.Muted.Value, Identity: cfg.Identity, Subscriptions: cfg.Subscriptions,
-		HandLowered: cfg.HandLowered, RoomAttributes: attributes,
+		Grants: cfg.Entry.Grants, HandLowered: cfg.HandLowered, RoomAttributes: attributes,
 	}
 }
 

@@ -3,6 +3,7 @@ package sfu
 import (
 	"cmp"
 
+	"github.com/fjord-media/fjord/internal/grant"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 
@@ -18,5 +19,6 @@ func (m *Member) setAudience(id string, a *forward.Audience) {
 
 // inAudience reports whether a track's publisher lets the peer have it.
 func (r Rules) inAudience(t *Track) bool {
-	return r.records || forward.InAudience(t, cmp.Or(r.Identity.Subject, r.endpoint))
+	records := r.Grants.Has(grant.Recorder) || r.records && !r.Grants.Has(grant.Known)
+	return records || forward.InAudience(t, cmp.Or(r.Identity.Subject, r.endpoint))
 }

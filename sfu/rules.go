@@ -5,9 +5,11 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/grant"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
 )
 
 // DefaultPermissions are those of a peer without rules: all that the original's peers can do.
@@ -27,6 +29,8 @@ type Rules struct {
 	Subscriptions *Subscriptions // nil: all tracks
 	// HandLowered grows each time that a host lowers the hand in the peer's metadata.
 	HandLowered int64
+	// Grants refine Permissions for a LiveKit client. The server sets them.
+	Grants grant.Set
 	// RoomAttributes are those of the peer's room. They are never changed in place.
 	RoomAttributes map[string]string
 
@@ -57,7 +61,7 @@ func (r Rules) Mutes(t TrackInfo) bool {
 // SetRules replaces the peer's rules. Those that are set before Attach hold from the start.
 func (p *Peer) SetRules(r Rules) {
 	p.box.post(func() {
-		before, subscribed := p.rules.Permissions, p.rules.Subscriptions
+		before, subscribed, granted := p.rules.Permissions, p.rules.Subscriptions, p.rules.Grants
 		r.selection, r.endpoint, r.decrypts, r.records = p.rules.selection, p.id, p.rules.decrypts, p.rules.records
 		renamed := r.Identity.Subject != p.rules.Identity.Subject
 		lowered := r.HandLowered > p.rules.HandLowered
@@ -67,8 +71,8 @@ func (p *Peer) SetRules(r Rules) {
 		if s == nil || s.closed {
 			return
 		}
-		if r.Permissions != before {
-			s.client.Room(dialect.PermissionsChanged{Permissions: r.Permissions})
+		if r.Permissions != before || r.Grants != granted {
+			s.client.Room(dialect.PermissionsChanged{Permissions: r.Permissions, Grants: r.Grants})
 		}
 		s.member.UpdateIdentity(r.Identity)
 		if roomChanged {
@@ -78,7 +82,10 @@ func (p *Peer) SetRules(r Rules) {
 			s.lowerHand()
 		}
 		s.connection.Publisher().Enforce()
-		if renamed || r.Permissions.Subscribe != before.Subscribe || !reflect.DeepEqual(r.Subscriptions, subscribed) {
+		if (r.Grants ^ granted).Has(grant.Recorder) && s.join.ListsAllTracks { // the dialect reports which are forbidden
+			s.client.Room(dialect.Publications{Endpoints: subscription.ByOwner(p.room.tracksExcept(p.id))})
+		}
+		if renamed || r.Grants != granted || r.Permissions.Subscribe != before.Subscribe || !reflect.DeepEqual(r.Subscriptions, subscribed) {
 			s.listAllPublications()
 			s.roster.rulesChanged()
 		}

@@ -134,7 +134,7 @@ func (s *session) Evicted(error) {
 
 // self is for the client's first update.
 func (s *session) self() dialect.Self {
-	return dialect.Self{Identity: s.peer.rules.Identity, Permissions: s.peer.rules.Permissions, Publications: s.allPublications(), RoomAttributes: s.peer.rules.RoomAttributes}
+	return dialect.Self{Identity: s.peer.rules.Identity, Permissions: s.peer.rules.Permissions, Grants: s.peer.rules.Grants, Publications: s.allPublications(), RoomAttributes: s.peer.rules.RoomAttributes}
 }
 
 // post runs a function on the mailbox while the session lasts. Any goroutine may call it.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/grant"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
@@ -35,6 +36,7 @@ type reportParts struct {
 	Packets     *packetbus.Saved `json:"PacketPort,omitzero"`
 	Metadata    json.RawMessage
 	Permissions Permissions
+	Grants      grant.Set          `json:",omitzero"`
 	Selection   *dialect.Selection `json:",omitzero"`
 	Others      []remoteEndpoint
 
@@ -101,7 +103,7 @@ func (s *session) stopAndReport(d *departure, present []EndpointState) *report {
 func (s *session) ownReport(present []EndpointState) *report {
 	rules := s.peer.rules
 	return &report{parts: reportParts{
-		Metadata: forward.RawJSON(s.member.metadata()), Permissions: rules.Permissions, Selection: rules.selection, Others: s.roster.save(present),
+		Metadata: forward.RawJSON(s.member.metadata()), Permissions: rules.Permissions, Grants: rules.Grants, Selection: rules.selection, Others: s.roster.save(present),
 	}}
 }
 
@@ -123,8 +125,8 @@ func (s *session) continueFrom(r *report, recovering bool) error {
 	if err := s.client.Mover().Continue(r.dialect, recovering); err != nil {
 		return err
 	}
-	if state.Permissions != p.rules.Permissions {
-		s.client.Room(dialect.PermissionsChanged{Permissions: p.rules.Permissions})
+	if state.Permissions != p.rules.Permissions || state.Grants != p.rules.Grants {
+		s.client.Room(dialect.PermissionsChanged{Permissions: p.rules.Permissions, Grants: p.rules.Grants})
 	}
 	subscriptions, err := subscription.Restore(state.State, subscription.Restoration{
 		Placeholder: media.Placeholder, Offered: state.Version > 0, Connected: !recovering && s.connection.Status().Open,

@@ -36,6 +36,9 @@ func SubjectKey(room, subject string) string { return room + "\n" + subject }
 // as most JWT libraries write it.
 func WholeSecond(issued int64) bool { return issued != 0 && issued%1000 == 0 }
 
+// MaxAhead is how many milliseconds the backend's clock may be ahead.
+const MaxAhead = 60_000
+
 // EndOfSecond is the last millisecond of the second that contains a time.
 func EndOfSecond(at int64) int64 { return at - at%1000 + 999 }
 

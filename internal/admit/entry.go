@@ -3,6 +3,8 @@ package admit
 import (
 	"crypto/sha256"
 	"encoding/hex"
+
+	"github.com/fjord-media/fjord/internal/grant"
 )
 
 // Marks are entries among a peer's muted tracks that name no track. Every release stores and
@@ -23,6 +25,13 @@ type Entry struct {
 	// Overrides marks a token that applies at once and in full, whatever other tokens have said, unless
 	// the backend has restricted the peer since. If it changes Hidden, it gets a new peer.
 	Overrides bool
+	// Grants are those of such a token beside Fjord's permissions.
+	Grants grant.Set
+	// Signed is set for a refresh token, to the time of the backend's token that it continues. It may have
+	// been signed while a withdrawal was in flight, so its own time does not order it.
+	Signed int64
+	// Decided is what Deletions has about the identity.
+	Decided grant.Summary
 }
 
 // Arrival is a request for a peer that the room does not have.

@@ -24,7 +24,7 @@ const (
 type Hello struct {
 	// Profile is from the token. Only its SID counts unless this is a new join.
 	Profile Profile
-	// Permission is from the token too.
+	// Permission is from the token too. It counts only for what the room has not recorded.
 	Permission *lkpb.ParticipantPermission
 	// Request is an encoded lkpb.JoinRequest. For /rtc, the handler makes it from the query.
 	Request []byte
@@ -106,12 +106,14 @@ func DecodeOutbound(frame []byte) (out Outbound, err error) {
 	return out, err
 }
 
-// Command is the JSON payload of a control packet for the dialect. One field is set.
+// Command is the JSON payload of a control packet for the dialect. One message is set.
 type Command struct {
 	// Update, Mute and Subscribe are from the backend. Mute is the participant's own, which it may undo.
 	Update    *lkpb.UpdateParticipantRequest `json:",omitempty"`
 	Mute      *lkpb.MuteTrackRequest         `json:",omitempty"`
 	Subscribe *lkpb.UpdateSubscription       `json:",omitempty"`
+	// Recorded says that the room has all of Update.Permission. Release 24202af3 records only a part.
+	Recorded bool `json:",omitempty"`
 	// Quality is that of the sender's connection.
 	Quality *lkpb.ConnectionQualityInfo `json:",omitempty"`
 }

@@ -34,7 +34,7 @@ func TestFjordsPermissionsOverrideTheGrant(t *testing.T) {
 		"true [CAMERA SCREEN_SHARE_AUDIO]": {PublishAudio: true, PublishScreen: true, PublishVideo: true},
 		"false []":                         {PublishAudio: true},
 	} {
-		if p := Effective(granted, now, false); fmt.Sprint(p.CanPublish, p.CanPublishSources) != want {
+		if p := Permission(now, Further(granted), false); fmt.Sprint(p.CanPublish, p.CanPublishSources) != want {
 			t.Errorf("got %v, want %s", p, want)
 		}
 	}

@@ -3,8 +3,7 @@ package livekit
 import (
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
+	"github.com/fjord-media/fjord/internal/grant"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
@@ -14,7 +13,7 @@ func MayPublish(p *lkpb.ParticipantPermission, source lkpb.TrackSource) bool {
 	return p.GetCanPublish() && (len(p.GetCanPublishSources()) == 0 || slices.Contains(p.GetCanPublishSources(), source))
 }
 
-// Permissions are the least of Fjord's that cover LiveKit's. The dialect enforces the difference.
+// Permissions are the least of Fjord's that cover LiveKit's. Further has the difference.
 func Permissions(p *lkpb.ParticipantPermission) signal.Permissions {
 	may := func(source lkpb.TrackSource) bool { return MayPublish(p, source) && !p.GetHidden() }
 	unknown, screenAudio := may(lkpb.TrackSource_UNKNOWN), may(lkpb.TrackSource_SCREEN_SHARE_AUDIO)
@@ -27,38 +26,38 @@ func Permissions(p *lkpb.ParticipantPermission) signal.Permissions {
 	}
 }
 
-// Effective is what a peer may do, given its last LiveKit permission, which may be nil. Fjord's
-// permissions decide where the two differ, because REST and host tools change only those.
-func Effective(granted *lkpb.ParticipantPermission, now signal.Permissions, hidden bool) *lkpb.ParticipantPermission {
-	p := &lkpb.ParticipantPermission{}
-	proto.Merge(p, granted)
-	was := Permissions(granted)
-	p.Hidden, p.CanSubscribe, p.CanPublishData = hidden, now.Subscribe, now.SendMessages
-	if was.Subscribe, was.SendMessages = now.Subscribe, now.SendMessages; was == now && !granted.GetHidden() {
-		return p
-	}
-	p.CanPublishSources = nil
-	const sources = 4
-	for source := lkpb.TrackSource_CAMERA; source <= sources; source++ {
-		if covers(now, source) && (!covers(was, source) || MayPublish(granted, source)) {
-			p.CanPublishSources = append(p.CanPublishSources, source)
-		}
-	}
-	if p.CanPublish = len(p.CanPublishSources) > 0; len(p.CanPublishSources) == sources {
-		p.CanPublishSources = nil
-	}
-	return p
+// sources are in the order in which a permission lists them.
+var sources = [...]grant.Set{
+	lkpb.TrackSource_UNKNOWN: grant.UnknownSource, lkpb.TrackSource_CAMERA: grant.Camera, lkpb.TrackSource_MICROPHONE: grant.Microphone,
+	lkpb.TrackSource_SCREEN_SHARE: grant.ScreenShare, lkpb.TrackSource_SCREEN_SHARE_AUDIO: grant.ScreenAudio,
 }
 
-func covers(p signal.Permissions, source lkpb.TrackSource) bool {
-	switch source {
-	case lkpb.TrackSource_CAMERA:
-		return p.PublishVideo
-	case lkpb.TrackSource_MICROPHONE:
-		return p.PublishAudio
-	case lkpb.TrackSource_SCREEN_SHARE:
-		return p.PublishScreen
-	default:
-		return p.PublishScreen && p.PublishAudio
+// Further is what a permission says beside its Permissions.
+func Further(p *lkpb.ParticipantPermission) grant.Set {
+	covered, listed := grant.Effective(Permissions(p), 0), grant.Set(0)
+	for source, g := range sources {
+		listed |= g.If(slices.Contains(p.GetCanPublishSources(), lkpb.TrackSource(source)))
 	}
+	s := grant.Known | grant.Default
+	if len(p.GetCanPublishSources()) > 0 {
+		s = s&^covered | listed&covered | grant.UnknownSource.If(listed.Has(grant.UnknownSource) && covered.Has(grant.Audio))
+	}
+	return s | grant.UpdateMetadata.If(p.GetCanUpdateMetadata()) | grant.SubscribeMetrics.If(p.GetCanSubscribeMetrics()) |
+		grant.ManageAgentSession.If(p.GetCanManageAgentSession()) | grant.Recorder.If(p.GetRecorder()) | grant.Agent.If(p.GetAgent())
+}
+
+// Permission is the inverse of Permissions and Further.
+func Permission(five signal.Permissions, further grant.Set, hidden bool) *lkpb.ParticipantPermission {
+	s := grant.Effective(five, further)
+	p := &lkpb.ParticipantPermission{
+		CanSubscribe: five.Subscribe, CanPublishData: five.SendMessages, Hidden: hidden,
+		CanUpdateMetadata: s.Has(grant.UpdateMetadata), CanSubscribeMetrics: s.Has(grant.SubscribeMetrics),
+		CanManageAgentSession: s.Has(grant.ManageAgentSession), Recorder: s.Has(grant.Recorder), Agent: s.Has(grant.Agent),
+	}
+	for source, g := range sources {
+		if p.CanPublish = p.CanPublish || s.Has(g); s.Has(g) && !s.Has(grant.AnySource) {
+			p.CanPublishSources = append(p.CanPublishSources, lkpb.TrackSource(source))
+		}
+	}
+	return p
 }

@@ -48,8 +48,22 @@ func TestEffectivePermissionFollowsTheRoom(t *testing.T) {
 		{"can_publish: true hidden: true", true, "hidden: true"},
 		{"", true, "hidden: true"},
 	} {
-		if got := Effective(permission(t, c.granted), signal.Permissions{}, c.hidden); !proto.Equal(got, permission(t, c.want)) {
+		if got := Permission(signal.Permissions{}, Further(permission(t, c.granted)), c.hidden); !proto.Equal(got, permission(t, c.want)) {
 			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}
+
+func TestPermissionSurvivesTheRecord(t *testing.T) {
+	for bits := range 1 << len(sources) {
+		p := permission(t, "can_publish: true can_update_metadata: true recorder: true agent: true can_subscribe_metrics: true can_manage_agent_session: true")
+		for source := range sources {
+			if bits>>source&1 != 0 {
+				p.CanPublishSources = append(p.CanPublishSources, lkpb.TrackSource(source))
+			}
+		}
+		if got := Permission(Permissions(p), Further(p), false); !proto.Equal(got, p) {
+			t.Errorf("%v becomes %v", p, got)
 		}
 	}
 }

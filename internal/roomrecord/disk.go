@@ -152,7 +152,7 @@ func (p *PeerState) stored() storedPeer {
 		record.Shown = shown
 	}
 	if record.Presence = (Presence{}); p.Removed.Value != nil {
-		record = storedPeer{Peer: p.strip(p.revoked() != 0)}
+		record = storedPeer{Peer: p.strip(p.revoked() != 0 || p.class.subject != "" && p.holdsDecision())}
 	}
 	if !p.Visible() {
 		record.Ended = p.Since.UnixMilli()

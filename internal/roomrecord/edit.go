@@ -85,6 +85,7 @@ func Define[A room.Action](rule func(*Edit, A) error) {
 
 func init() {
 	Define((*Edit).setPermissions)
+	Define((*Edit).setGrants)
 	Define((*Edit).setIdentity)
 	Define((*Edit).subscribe)
 	Define((*Edit).muteTrack)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/grant"
 	room "github.com/fjord-media/fjord/internal/roomtype"
 )
 
@@ -16,39 +17,47 @@ func (p *Peer) mergeIdentity(o Peer) bool {
 	return identity || tokens || signed
 }
 
-// noteRequest makes the peer's join tokens older than a request of the backend, which p does not
-// show yet.
-func (p *Peer) noteRequest(now time.Time, permissions room.Permissions, identity room.Identity, attributes bool) {
-	if identity.Subject != "" {
+// noteRequest makes the peer's join tokens older than a request of the backend.
+func (p *Peer) noteRequest(now time.Time, permissions room.Permissions, attributes bool) {
+	if p.Identity.Value.Subject != "" {
 		p.Tokens.Request(now, permissions, attributes)
-		p.Tokens.Restrict(now, p.Snapshot(), permissions, identity)
 	}
 }
 
-// revoked is the time up to which a peer that is gone refuses the tokens of its identity, or 0.
+func (p *Peer) removedByRequest() bool {
+	return p.Removed.Value != nil && !p.Removed.Value.Crashed && !p.Removed.Value.Superseded
+}
+
+// revoked is the time up to which a peer that is gone refuses the tokens of its identity that ask
+// for too much, or 0. Release 24202af3 refuses all of them.
 func (p *Peer) revoked() int64 {
 	switch {
 	case p.Identity.Value.Subject == "" || p.Visible():
 		return 0
-	case p.Removed.Value != nil && !p.Removed.Value.Crashed && !p.Removed.Value.Superseded:
+	case p.removedByRequest():
 		return p.Tokens.Removed(time.UnixMilli(cmp.Or(p.Removed.Value.At, p.Removed.At.Time/1000)))
 	}
 	return p.Tokens.Changed
 }
 
 // isRevocation reports whether a tombstone stays as long as the room: of those of its identity, it
-// refuses the most tokens.
+// refuses the most tokens, or the next peer inherits from it.
 func (s *Record) isRevocation(p *PeerState) bool {
-	return p.revoked() != 0 && !slices.ContainsFunc(s.index.subjects[p.class.subject], func(o *PeerState) bool {
-		return cmp.Or(cmp.Compare(o.revoked(), p.revoked()), cmp.Compare(o.ID, p.ID)) > 0
-	})
+	all := s.index.subjects[p.class.subject]
+	most := func(until func(*Peer) int64) bool {
+		return until(&p.Peer) != 0 && !slices.ContainsFunc(all, func(o *PeerState) bool {
+			return cmp.Or(cmp.Compare(until(&o.Peer), until(&p.Peer)), byAge(o, p)) > 0
+		})
+	}
+	return most((*Peer).revoked) || most((*Peer).refused) ||
+		s.lastOf(p.class.subject) == p && slices.ContainsFunc(all, func(o *PeerState) bool { return !o.Visible() && o.holdsDecision() })
 }
 
 // withSubject finds the peer of an identity, and the time up to which its tokens are refused. If
 // both sides of a network partition have added one, the older counts.
 func (s *Record) withSubject(subject string) (found *PeerState, revoked int64) {
 	for _, p := range s.index.subjects[subject] {
-		if revoked = max(revoked, p.revoked()); p.Visible() && (found == nil || p.Added.Compare(found.Added) < 0) {
+		if revoked = max(revoked, p.refused()); p.Visible() && (found == nil || p.Added.Compare(found.Added) < 0) {
 			found = p
 		}
 	}
@@ -56,10 +65,10 @@ func (s *Record) withSubject(subject string) (found *PeerState, revoked int64) {
 }
 
 // readmit takes an AddPeer for an identity or a guest that the room knows. It reports false for a new one.
-func (e *Edit) readmit(cfg room.PeerConfig) (_ room.Peer, known bool, _ error) {
+func (e *Edit) readmit(cfg room.PeerConfig, d grant.Decisions) (_ room.Peer, known bool, _ error) {
 	found, revoked := e.withSubject(cfg.Identity.Subject)
 	guest := e.peers[cfg.GuestID]
-	if cfg.IssuedUntil(revoked) || guest != nil && guest.Removed.Value != nil {
+	if cfg.IssuedUntil(revoked) || found == nil && refusesNewPeer(cfg, d) || guest != nil && guest.Removed.Value != nil {
 		return room.Peer{}, true, room.ErrTokenRevoked
 	}
 	if guest != nil && guest.Visible() {
@@ -72,6 +81,9 @@ func (e *Edit) readmit(cfg room.PeerConfig) (_ room.Peer, known bool, _ error) {
 		return room.Peer{}, false, nil
 	}
 	p := found.Peer
+	if revealed(cfg, d) {
+		cfg = cfg.Promoted()
+	}
 	if cfg.Supersedes(p.identity(), p.Tokens) {
 		p.Removed = write(e, &Removal{Reason: admit.OtherDevice, Superseded: true})
 		e.expire(p)
@@ -87,10 +99,7 @@ func (e *Edit) readmit(cfg room.PeerConfig) (_ room.Peer, known bool, _ error) {
 	if guest != nil || cfg.Step == admit.Find || cfg.AwaitsJoin(p.Snapshot()) {
 		return p.Snapshot(), true, nil
 	}
-	if cfg = p.Tokens.Add(cfg, p.Snapshot(), e.Now); cfg.Identity.Attributes != "" {
-		p.Identity = write(e, cfg.Update(p.Identity.Value))
-	}
-	p.Grants.merge(grantsOf(write(e, cfg.Permissions)), false)
+	e.applyToken(&p, cfg, d)
 	e.setRegion(&p, cfg.Region)
 	e.commit(e.Header, p)
 	return found.Snapshot(), true, nil
@@ -112,8 +121,10 @@ func (e *Edit) setIdentity(a room.SetIdentity) error {
 				Identity: write(e, room.Identity{Subject: former}), Removed: write(e, &Removal{At: e.Now.UnixMilli()}),
 			})
 		}
-		p.noteRequest(e.Now, room.Permissions{}, identity, a.Attributes != nil)
+		before := *p
 		p.Identity = write(e, identity)
+		p.noteRequest(e.Now, room.Permissions{}, a.Attributes != nil)
+		e.decideByRequest(&before, p, 0)
 		return nil
 	})
 }

@@ -86,13 +86,29 @@ func (e *Edit) host(a room.HostAction) error {
 			e.promote(&peers[i])
 		}
 	}
+	if a.Command.Tool == admit.UnmuteAll {
+		peers = append(peers, e.unmuteAbsent(a.Command.Except)...)
+	}
 	e.commitMeeting(plan.Change, peers...)
 	return nil
 }
 
 func (e *Edit) promote(p *Peer) {
+	before := e.peers[p.ID].Peer
 	p.Identity = write(e, p.identity())
-	p.Grants.merge(grantsOf(write(e, room.Publishing(true))), false)
-	p.noteRequest(e.Now, room.Publishing(true), p.Identity.Value, false)
+	e.permit(p, room.Publishing(true))
 	e.mark(p, hiddenMark, false)
+	p.noteRequest(e.Now, room.Publishing(true), false)
+	e.decideByRequest(&before, p, 0)
+}
+
+// unmuteAbsent lifts mute_all from the tombstones, whose next peers would inherit it.
+func (e *Edit) unmuteAbsent(except []string) (changed []Peer) {
+	for _, p := range e.sorted() {
+		if !p.Visible() && p.Marked(admit.MarkMuted) && !slices.ContainsFunc(except, admit.Attendee{ID: p.ID, Identity: p.class.subject}.Is) {
+			changed = append(changed, p.Peer)
+			e.mark(&changed[len(changed)-1], admit.MarkMuted, false)
+		}
+	}
+	return changed
 }

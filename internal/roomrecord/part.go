@@ -11,6 +11,7 @@ func (e *Edit) Put(id string, cfg room.PeerConfig, muted []string) {
 		p.Subscriptions = e.enable(room.KeysOf(*cfg.Subscriptions))
 		p.Subscriptions.Floor = p.Added
 	}
+	e.setFurther(&p, cfg.Entry.Grants)
 	known, before := e.peers[id] != nil, len(e.Effects.Notifications)
 	if e.commit(e.Header, p); known { // the whole room has reported the change
 		e.Effects.Notifications = e.Effects.Notifications[:before]

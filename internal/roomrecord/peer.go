@@ -29,7 +29,7 @@ type Peer struct {
 
 	HandLowered int64 `json:",omitzero"` // the time of the clock at which a host last did that
 
-	Grants Settings `json:",omitzero"` // by the permission's name in REST
+	Grants Settings `json:",omitzero"` // by the names of package grant
 	Mutes  Settings `json:",omitzero"` // by track id or source
 
 	// Permissions and Muted summarize Grants and Mutes. Release 1528153 knows only the summaries.

@@ -33,7 +33,7 @@ func optionsOf(cfg room.PeerConfig) *PeerOptions {
 func (p *Peer) Config() room.PeerConfig {
 	id := p.identity()
 	cfg := room.PeerConfig{Type: room.PeerType(id), EnableSimulcast: p.Simulcast, Permissions: p.Permissions.Value, Identity: id, Subscriptions: p.subscriptions()}
-	cfg.HandLowered = p.HandLowered
+	cfg.HandLowered, cfg.Entry.Grants = p.HandLowered, p.further()
 	if o := p.Options; o != nil {
 		cfg.SampleRate, cfg.Metadata = o.SampleRate, o.Metadata.shown()
 	}

@@ -52,8 +52,12 @@ func (e *Edit) AddPeer(peer string, cfg room.PeerConfig) (room.Peer, error) {
 	if cfg.Entry.Returning && e.meeting.State.Knows(peer, now) {
 		cfg.Step = admit.Connect
 	}
-	if p, known, err := e.readmit(cfg); known {
+	decided := e.decided(cfg)
+	if p, known, err := e.readmit(cfg, decided); known {
 		return p, err
+	}
+	if revealed(cfg, decided) {
+		cfg.Identity.Hidden = false
 	}
 	decision := e.meeting.State.Enter(cfg.Arrival(peer), e.participants, now)
 	if decision.Err != nil {
@@ -83,6 +87,7 @@ func (e *Edit) AddPeer(peer string, cfg room.PeerConfig) (room.Peer, error) {
 			p.Presence.Version++
 		}
 	}
+	e.inherit(&p, cfg, decided)
 	for _, mark := range decision.Marks {
 		e.mark(&p, mark, true)
 	}
@@ -107,6 +112,7 @@ func (e *Edit) newPeer(life Stamp, peer string, cfg room.PeerConfig) Peer {
 		p.Muted.Value = []string{hiddenMark}
 	}
 	p.Expand()
+	e.setFurther(&p, cfg.Entry.Grants)
 	return p
 }
 
@@ -123,18 +129,6 @@ func (e *Edit) expire(p Peer) {
 func (e *Edit) RemovePeer(peer, reason string) error {
 	return e.ChangePeer(peer, func(p *Peer) error {
 		p.Removed = write(e, &Removal{Reason: reason, At: e.Now.UnixMilli()})
-		return nil
-	})
-}
-
-// setPermissions changes those that are set.
-func (e *Edit) setPermissions(a room.SetPermissions) error {
-	return e.ChangePeer(a.Peer, func(p *Peer) error {
-		if err := a.Check(p.identity()); err != nil {
-			return err
-		}
-		p.Grants.merge(grantsOf(Register[room.Permissions]{e.Stamp(), a.Permissions}), false)
-		p.noteRequest(e.Now, a.Permissions, p.Identity.Value, false)
 		return nil
 	})
 }

@@ -29,7 +29,7 @@ func (e *Edit) Forget(needed, mayReturn func(*PeerState) bool) {
 		case e.Now.Sub(p.Since) < Remember:
 			e.wake(p.Since.Add(Remember))
 			continue
-		case !revocation && !needed(p):
+		case !revocation && !needed(p) && !e.awaitsGuest(p):
 			e.Drop(p)
 		case p.stripped && (revocation || p.class.subject == ""), p.Removed.Value == nil && mayReturn(p):
 			continue
@@ -41,6 +41,13 @@ func (e *Edit) Forget(needed, mayReturn func(*PeerState) bool) {
 	}
 }
 
+// awaitsGuest reports whether a guest may still return to a restricted room, and must then get its mutes
+// and permissions back.
+func (e *Edit) awaitsGuest(p *PeerState) bool {
+	return p.Invited && p.Removed.Value == nil && p.class.subject == "" && (len(p.mutes()) > 0 || p.Permissions.At != Stamp{}) &&
+		e.meeting.State.Knows(p.ID, e.Now.UnixMicro())
+}
+
 // strip leaves of a tombstone only ids, times and switches. A revocation also keeps its subject. What
 // is left merges as older than what was taken, so a whole copy restores the peer if it returns.
 func (p *Peer) strip(revocation bool) Peer {
@@ -49,6 +56,9 @@ func (p *Peer) strip(revocation bool) Peer {
 		bare.Removed = Register[*Removal]{p.Removed.At, &Removal{Superseded: why.Superseded, Crashed: why.Crashed, At: why.At}}
 	} else {
 		bare.Grants, bare.Mutes, bare.Permissions, bare.Muted, bare.Tokens = p.Grants, p.Mutes, p.Permissions, p.Muted, p.Tokens
+	}
+	if revocation && !p.removedByRequest() { // for the next peer of its identity
+		bare.Mutes, bare.Muted, bare.Tokens = p.Mutes, p.Muted, p.Tokens
 	}
 	if revocation {
 		bare.Identity = Register[room.Identity]{Stamp{Time: UnknownTime}, room.Identity{Subject: p.Identity.Value.Subject}}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/grant"
 	"github.com/fjord-media/fjord/internal/roomattr"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
@@ -17,6 +18,31 @@ type Action interface{ action() }
 type SetPermissions struct {
 	Peer        string
 	Permissions Permissions
+}
+
+// SetGrants replaces all grants of a LiveKit participant.
+type SetGrants struct {
+	IsAction
+	Peer        string
+	Permissions Permissions
+	Further     grant.Set
+}
+
+// DecidesAbout is the peer whose grants or attributes an action changes, or "".
+func DecidesAbout(action Action) string {
+	switch a := action.(type) {
+	case SetPermissions:
+		return a.Peer
+	case SetGrants:
+		return a.Peer
+	case SetIdentity:
+		return a.Peer
+	case HostAction:
+		if a.Command.Tool == admit.Promote {
+			return a.Command.Target
+		}
+	}
+	return ""
 }
 
 // MuteTrack mutes a track of a peer, or takes that back. A track that its peer has muted stays so.

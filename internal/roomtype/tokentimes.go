@@ -15,7 +15,8 @@ type TokenTimes struct {
 	Ahead  int64 `json:",omitzero"` // how far the clock of the backend is known to be ahead
 	// Changed is the time up to which tokens are outdated by a later restriction.
 	Changed int64 `json:",omitzero"`
-	// Set says when each permission and the attributes were last set. It is never changed in place.
+	// Set says when each permission and the attributes were last set, and has the identity's
+	// grant.Decisions. It is never changed in place.
 	Set map[string]int64 `json:",omitzero"`
 }
 
@@ -65,17 +66,40 @@ func (t *TokenTimes) Restrict(now time.Time, before Peer, permissions Permission
 
 // restricts reports whether a peer loses a permission or the value of an attribute.
 func restricts(before Peer, permissions Permissions, identity Identity) bool {
-	attributes := identity.Attributes.Map()
-	for name, value := range before.Identity.Attributes.Map() {
-		if !reflect.DeepEqual(value, attributes[name]) {
-			return true
-		}
+	if RestrictsAttributes(before.Identity, identity) {
+		return true
 	}
 	after := before.Permissions
 	after.Update(permissions)
 	was, is := before.Permissions.Effective(), after.Effective()
 	return was.PublishAudio && !is.PublishAudio || was.PublishVideo && !is.PublishVideo || was.PublishScreen && !is.PublishScreen ||
 		was.Subscribe && !is.Subscribe || was.SendMessages && !is.SendMessages
+}
+
+// RestrictsAttributes reports whether an attribute is changed or deleted.
+func RestrictsAttributes(before, after Identity) bool {
+	if before.Attributes == after.Attributes {
+		return false
+	}
+	attributes := after.Attributes.Map()
+	for name, value := range before.Attributes.Map() {
+		if !reflect.DeepEqual(value, attributes[name]) {
+			return true
+		}
+	}
+	return false
+}
+
+// noteClock learns the backend's clock from a token. The time of an overriding token is the end of its
+// second, and is not verified, so one far in the future must not delay the validity of later tokens.
+func (t *TokenTimes) noteClock(c PeerConfig, now time.Time) {
+	ahead := c.Issued - now.UnixMilli()
+	if c.Entry.Overrides {
+		if ahead -= admit.EndOfSecond(0); ahead > admit.MaxAhead {
+			return
+		}
+	}
+	t.Issued, t.Ahead = max(t.Issued, c.Issued), max(t.Ahead, ahead)
 }
 
 // Add notes an AddPeer, and returns it without the attributes and permissions that something newer
@@ -86,10 +110,9 @@ func (t *TokenTimes) Add(c PeerConfig, current Peer, now time.Time) PeerConfig {
 		t.Restrict(now, current, c.Permissions, c.Update(current.Identity))
 		return c
 	}
-	if t.overriddenBy(c) {
+	if t.noteClock(c, now); t.overriddenBy(c) {
 		return c
 	}
-	t.Issued, t.Ahead = max(t.Issued, c.Issued), max(t.Ahead, c.Issued-now.UnixMilli())
 	if c.Identity.Attributes != "" && !t.set(fieldAttributes, c.Issued) && !c.Entry.Overrides {
 		c.Identity.Attributes = ""
 	}

@@ -31,7 +31,7 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 		opts.Dialects = s.frontend.media.Dialects()
 	}
 	if s.revokesTokens() {
-		opts.Revoke = s.revokeRoom
+		opts.Revoke, opts.Decide = s.revokeRoom, s.keepDecision
 	}
 	switch {
 	case s.cfg.FeatureRequestRouting:

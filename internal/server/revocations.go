@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,6 +32,8 @@ const (
 	// A node that has connected may still be starting, so it is asked until copyLimit has passed.
 	copyRetry = 100 * time.Millisecond
 	copyLimit = time.Minute
+	// decisionLimit bounds how long the other nodes and the disk delay the response to a restriction.
+	decisionLimit = 1500 * time.Millisecond
 )
 
 type revocationPage struct {
@@ -52,7 +53,7 @@ func (s *server) keepRevocations(a *httpapi.Admission) error {
 		stored = append(stored, admit.Revocation[string]{Key: key, Until: until})
 		return err
 	})
-	slices.SortFunc(stored, func(a, b admit.Revocation[string]) int { return cmp.Compare(a.Until, b.Until) })
+	slices.SortFunc(stored, admit.ByAge)
 	a.Removals.Limit = admit.MaxRemovals
 	for _, r := range stored {
 		if peer, ok := strings.CutPrefix(r.Key, removalPrefix); ok {
@@ -71,6 +72,25 @@ func (s *server) keepRevocations(a *httpapi.Admission) error {
 		}
 	})
 	return err
+}
+
+// keepDecision is cluster.Options.Decide. A failing disk does not fail the request, because the room
+// enforces the decision, and moderation must work while the disk is full.
+func (s *server) keepDecision(ctx context.Context, d admit.Decided) {
+	send := s.frontend.admission.Deletions.Decide(d)
+	switch {
+	case send == nil:
+	case d.Awaited:
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), decisionLimit+s.margin())
+		defer cancel()
+		send(ctx)
+		_ = s.state.Flush(ctx) // the store logs the cause
+	default:
+		s.frontend.group.Go("send a decision", func(ctx context.Context) error {
+			send(ctx)
+			return nil
+		})
+	}
 }
 
 func (s *server) storeRevocation(key string, until int64) {

@@ -11,6 +11,7 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/grant"
 	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -51,6 +52,26 @@ func TestRevocationsOutlastRestartsInTheirOrder(t *testing.T) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	})
+}
+
+func TestDecisionsAreReadBack(t *testing.T) {
+	folder, want := t.TempDir(), grant.Summary{Withdrawn: grant.Microphone | grant.Hidden, Until: 2e12, Latest: 2e12 + 1, Outdated: 1e12}
+	for _, first := range []bool{true, false} {
+		s, a := withOnlyState(folder), &httpapi.Admission{}
+		if err := errors.Join(s.openState(t.Context(), ""), s.keepRevocations(a)); err != nil {
+			t.Fatal(err)
+		}
+		if first {
+			a.Deletions.Decide(admit.Decided{Room: "r", Subject: "ana", Summary: want})
+			a.Deletions.Add("newest", 3e12)
+		}
+		if got, last := a.Deletions.Summary("r", "ana"), a.Deletions.Latest(1); got != want || last[0].Key != "newest" {
+			t.Errorf("%+v, and the last to be dropped is %v", got, last)
+		}
+		if err := s.state.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // Without its file, the node would accept all revoked tokens again.

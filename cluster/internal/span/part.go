@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/grant"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -43,10 +44,11 @@ type rules struct {
 	identity      room.Identity
 	subscriptions *room.Subscriptions
 	handLowered   int64
+	grants        grant.Set
 }
 
 func (r rules) equal(o rules) bool {
-	return r.handLowered == o.handLowered && r.permissions == o.permissions && r.identity == o.identity && slices.Equal(r.muted, o.muted) && reflect.DeepEqual(r.subscriptions, o.subscriptions)
+	return r.grants == o.grants && r.handLowered == o.handLowered && r.permissions == o.permissions && r.identity == o.identity && slices.Equal(r.muted, o.muted) && reflect.DeepEqual(r.subscriptions, o.subscriptions)
 }
 
 // partOf finds or makes one. s.mu is held.
@@ -206,7 +208,7 @@ func putAttributes(ctx context.Context, local *room.Local, id room.ID, want map[
 // putPeer gives the local room a peer, or its changed rules. p.work is held.
 func (s *Service) putPeer(ctx context.Context, p *part, peer replica.Peer) error {
 	cfg := peer.Config()
-	want := rules{cfg.Permissions.Effective(), peer.Muted.Value, cfg.Identity, cfg.Subscriptions, cfg.HandLowered}
+	want := rules{cfg.Permissions.Effective(), peer.Muted.Value, cfg.Identity, cfg.Subscriptions, cfg.HandLowered, cfg.Entry.Grants}
 	if have, ok := p.peers[peer.ID]; ok && have.equal(want) {
 		return nil
 	}

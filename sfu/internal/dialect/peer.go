@@ -61,7 +61,8 @@ type Join struct {
 	Packets bool
 	// Decrypts says that the client may receive tracks that are encrypted end to end.
 	Decrypts bool
-	// Records exempts the client from the audiences of tracks. Only the backend may grant that.
+	// Records exempts the client from the audiences of tracks. Only the backend may grant that. It counts
+	// only while the rules lack grant.Known.
 	Records bool
 
 	// Rejoins says that the client joins again by itself after a loss. The room then keeps its place

@@ -3,6 +3,7 @@ package dialect
 import (
 	"encoding/json"
 
+	"github.com/fjord-media/fjord/internal/grant"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
 )
@@ -31,6 +32,7 @@ type Update interface{ update() }
 type Self struct {
 	Identity       Identity
 	Permissions    Permissions
+	Grants         grant.Set
 	Publications   *Publications // nil without a selection
 	RoomAttributes map[string]string
 }
@@ -91,7 +93,10 @@ type TrackMuted struct {
 }
 
 // PermissionsChanged has the client's new permissions.
-type PermissionsChanged struct{ Permissions Permissions }
+type PermissionsChanged struct {
+	Permissions Permissions
+	Grants      grant.Set
+}
 
 // RoomUpdated has the new attributes of the room.
 type RoomUpdated struct{ Attributes map[string]string }

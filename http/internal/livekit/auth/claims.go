@@ -28,6 +28,8 @@ type Claims struct {
 type Refresh struct {
 	Peer   string `json:"peer"`
 	Issued int64  `json:"issued"` // in Unix milliseconds
+	// First is the time of the backend's token that it continues. Release 24202af3 omits it.
+	First int64 `json:"first,omitempty"`
 }
 
 // Grant is the claim video.

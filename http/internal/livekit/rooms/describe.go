@@ -44,7 +44,7 @@ func (p Participant) Joining() bool {
 func (p Participant) Info() *lkpb.ParticipantInfo {
 	info := p.Participant()
 	if p.Peer != nil {
-		info.Permission = livekit.Effective(info.Permission, p.Peer.Permissions.Effective(), p.Identity.Hidden)
+		info.Permission = livekit.Permission(p.Peer.Permissions.Effective(), livekit.Further(info.Permission), p.Identity.Hidden)
 	}
 	for _, t := range p.Tracks {
 		info.Tracks = append(info.Tracks, p.Track(t))

@@ -14,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -122,10 +123,11 @@ func (s service) updateProfile(ctx context.Context, p participant, req *lkpb.Upd
 	if _, err := before.With(req.Name, req.Metadata, req.Attributes); err != nil {
 		return p, twirp.Errorf(twirp.InvalidArgument, "%v", err)
 	}
-	if err := s.setPermission(ctx, p, req.Permission); err != nil {
+	recorded, err := s.setPermission(ctx, p, req.Permission)
+	if err != nil {
 		return p, err
 	}
-	if err := s.command(ctx, p, livekit.Command{Update: req}); err != nil {
+	if err := s.command(ctx, p, livekit.Command{Update: req, Recorded: recorded}); err != nil {
 		return p, err
 	}
 	return s.await(ctx, p, func(p participant) bool { return shows(p, req) }, func(p participant) bool {
@@ -139,7 +141,7 @@ func shows(p participant, req *lkpb.UpdateParticipantRequest) bool {
 	now, _ := p.Profile()
 	updated, _ := now.With(req.Name, req.Metadata, req.Attributes)
 	effective := func(p *lkpb.ParticipantPermission) *lkpb.ParticipantPermission {
-		return livekit.Effective(p, livekit.Permissions(p), p.GetHidden())
+		return livekit.Permission(livekit.Permissions(p), livekit.Further(p), p.GetHidden())
 	}
 	return string(updated.Encode()) == string(now.Encode()) && (req.Permission == nil || proto.Equal(effective(now.Permission), effective(req.Permission)))
 }
@@ -160,7 +162,7 @@ func (s service) updateOtherPeer(ctx context.Context, p participant, req *lkpb.U
 	}
 	change, err := room.ReadIdentityChange(p.ID, nil, attributes)
 	if err == nil {
-		err = s.setPermission(ctx, p, req.Permission)
+		_, err = s.setPermission(ctx, p, req.Permission)
 	}
 	if err == nil && len(attributes) > 0 {
 		err = s.do(ctx, p.room.ID, change)
@@ -171,20 +173,28 @@ func (s service) updateOtherPeer(ctx context.Context, p participant, req *lkpb.U
 	return s.find(ctx, p.room.ID, p.Name())
 }
 
-// setPermission replaces all of a peer's permissions, unless granted is nil.
-func (s service) setPermission(ctx context.Context, p participant, granted *lkpb.ParticipantPermission) error {
+// setPermission replaces all of a peer's permissions, unless granted is nil. It reports whether the room
+// has recorded more than Fjord's five, which other clients and owners of release 24202af3 do not.
+func (s service) setPermission(ctx context.Context, p participant, granted *lkpb.ParticipantPermission) (recorded bool, _ error) {
 	switch {
 	case granted == nil:
-		return nil
+		return false, nil
 	case granted.Hidden && !p.Identity.Hidden:
-		return twirp.Errorf(twirp.Unimplemented, "Fjord cannot hide a participant that has joined; put hidden into its token")
+		return false, twirp.Errorf(twirp.Unimplemented, "Fjord cannot hide a participant that has joined; put hidden into its token")
 	case !granted.Hidden && p.Identity.Hidden:
 		if err := s.do(ctx, p.room.ID, room.HostAction{Command: admit.Command{Tool: admit.Promote, Target: p.ID}}); err != nil {
-			return err
+			return false, err
 		}
 	}
 	may := livekit.Permissions(granted)
-	return s.do(ctx, p.room.ID, room.SetPermissions{Peer: p.ID, Permissions: room.Permissions{
+	five := room.Permissions{
 		PublishAudio: &may.PublishAudio, PublishVideo: &may.PublishVideo, PublishScreen: &may.PublishScreen, Subscribe: &may.Subscribe, SendMessages: &may.SendMessages,
-	}})
+	}
+	if _, own := p.Profile(); own {
+		err := s.do(ctx, p.room.ID, roomtype.SetGrants{Peer: p.ID, Permissions: five, Further: livekit.Further(granted)})
+		if !errors.Is(err, room.ErrUnsupported) {
+			return true, err
+		}
+	}
+	return false, s.do(ctx, p.room.ID, room.SetPermissions{Peer: p.ID, Permissions: five})
 }

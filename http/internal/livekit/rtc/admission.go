@@ -8,6 +8,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/grant"
 	"github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/roomattr"
 	"github.com/fjord-media/fjord/room"
@@ -28,11 +29,29 @@ type Admission struct {
 	Removed   func(peer string) bool
 }
 
+func (j *join) token() admit.Token {
+	return admit.Token{
+		Room: string(j.room), Subject: j.claims.Subject, Issued: j.peer.Issued, Signed: j.peer.Entry.Signed,
+		Asks: grant.Effective(j.peer.Permissions.Effective(), j.peer.Entry.Grants),
+	}
+}
+
+// checkCreation is for a room that does not exist.
+func (a Admission) checkCreation(j *join) error {
+	err := a.checkRevocations(j)
+	if err == nil && a.Deletions.RefusesNewPeer(j.token()) {
+		return room.ErrTokenRevoked
+	}
+	return err
+}
+
+// checkRevocations also gives the join the stored decisions, for the room.
 func (a Admission) checkRevocations(j *join) error {
+	j.peer.Entry.Decided = a.Deletions.Summary(string(j.room), j.claims.Subject)
 	switch {
 	case j.peer.IssuedUntil(a.Deletions.Until(string(j.room))):
 		return errRoomDeleted
-	case j.peer.IssuedUntil(a.Deletions.Until(admit.SubjectKey(string(j.room), j.claims.Subject))), a.Removed(j.claims.Refresh.Peer):
+	case a.Deletions.Refuses(j.token()), a.Removed(j.claims.Refresh.Peer):
 		return room.ErrTokenRevoked
 	}
 	return nil
@@ -68,7 +87,7 @@ func (a Admission) add(ctx context.Context, j *join) (peer room.Peer, err error)
 	creator.Recreates = j.claims.Refresh.Peer != "" || j.claims.Video.Agent
 	creator.Check = func(ctx context.Context) error {
 		a.Deletions.Sync(ctx, string(j.room))
-		return a.checkRevocations(j)
+		return a.checkCreation(j)
 	}
 	if _, err = creator.Ensure(ctx, j.create); err != nil {
 		return peer, err
@@ -113,7 +132,7 @@ func (a Admission) validate(ctx context.Context, j *join) error {
 		err = a.checkPlace(ctx, j)
 	}
 	if errors.Is(err, room.ErrNotFound) && a.mayCreate(j) {
-		return nil
+		return a.checkCreation(j)
 	}
 	return err
 }

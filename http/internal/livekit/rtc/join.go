@@ -90,7 +90,11 @@ func (j *join) readPeer() error {
 	j.peer = room.PeerConfig{
 		Type: room.PeerWebRTC, EnableSimulcast: true, Identity: identity, Issued: issued(j.claims),
 		Invited: true, // no backend request would delete the peer
-		Step:    admit.Connect, Entry: admit.Entry{Overrides: true, Exempt: kind == "agent", Name: j.claims.Name},
+		Step:    admit.Connect,
+		Entry: admit.Entry{
+			Overrides: true, Exempt: kind == "agent", Name: j.claims.Name,
+			Grants: livekit.Further(j.claims.Video.Permission()), Signed: j.claims.Refresh.First,
+		},
 		Permissions: room.Permissions{
 			PublishAudio: &may.PublishAudio, PublishVideo: &may.PublishVideo, PublishScreen: &may.PublishScreen,
 			Subscribe: &may.Subscribe, SendMessages: &may.SendMessages,

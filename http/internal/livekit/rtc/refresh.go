@@ -1,11 +1,13 @@
 package rtc
 
 import (
+	"cmp"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/internal/run"
@@ -24,11 +26,25 @@ type refresher struct {
 	first auth.Claims
 	send  func(message []byte)
 	log   *slog.Logger
+	// ahead is how far the first token shows the backend's clock to be ahead, which is exact only to a
+	// second. earliest keeps a refresh token after the revocations that the first token has passed.
+	ahead, earliest int64
 
 	mu              sync.Mutex
 	current         auth.Claims
 	timer           *time.Timer
 	stopped, warned bool
+}
+
+func newRefresher(h *Handler, j *join, send func([]byte), log *slog.Logger) *refresher {
+	r, issued := &refresher{keys: h.Keys, first: j.claims, send: send, log: log}, j.peer.Issued
+	if ahead := issued - admit.EndOfSecond(0) - time.Now().UnixMilli(); ahead <= admit.MaxAhead {
+		d := h.Admission.Deletions
+		revoked := max(d.Until(string(j.room)), d.Summary(string(j.room), j.claims.Subject).Outdated)
+		r.ahead, r.earliest = max(0, ahead), min(issued, revoked+1)
+		r.first.Refresh.First = cmp.Or(j.claims.Refresh.First, issued)
+	}
+	return r
 }
 
 func (r *refresher) update(peer string, p livekit.Profile) {
@@ -52,7 +68,7 @@ func (r *refresher) refresh() {
 	}
 	r.timer.Reset(refreshPeriod)
 	c, life := r.current, max(refreshLife, time.Until(r.first.ExpiresAt.Time))
-	c.Refresh.Issued = time.Now().UnixMilli() + 1 // after the change that it reports
+	c.Refresh.Issued = max(r.earliest, time.Now().UnixMilli()+r.ahead+1) // after the change that it reports, by the backend's clock
 	text, err := r.keys.Sign(c, life)
 	if len(text) > maxRefreshToken {
 		if !r.warned {

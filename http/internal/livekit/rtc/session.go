@@ -61,7 +61,7 @@ type session struct {
 
 func newSession(h *Handler, j *join, c client) *session {
 	log := h.Log.With("room_id", j.room, "identity", j.claims.Subject)
-	return &session{handler: h, client: c, log: log, join: j, tokens: &refresher{keys: h.Keys, first: j.claims, send: c.Send, log: log}}
+	return &session{handler: h, client: c, log: log, join: j, tokens: newRefresher(h, j, c.Send, log)}
 }
 
 // open is the first join.

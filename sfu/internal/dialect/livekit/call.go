@@ -48,9 +48,9 @@ func newCall(s *socket, f features) *call {
 	return c
 }
 
-func (c *call) join() dialect.Join {
+func (c *call) join(records bool) dialect.Join {
 	return dialect.Join{
-		Rejoins: true, MoveDelay: resumeLimit, Packets: true, Decrypts: true, Records: c.features.Recorder, ListsAllTracks: true, Selection: new(c.reception.Selection),
+		Rejoins: true, MoveDelay: resumeLimit, Packets: true, Decrypts: true, Records: records, ListsAllTracks: true, Selection: new(c.reception.Selection),
 		Policy: subscription.Choice{Style: subscription.Style{MSID: c.roster.msid, FreshLines: c.features.FreshLines, Stereo: true}},
 		Profile: connection.Profile{
 			Options: forward.Options{Adaptive: true, AnnouncesMuted: c.features.Pion},
@@ -92,7 +92,7 @@ func (c *call) Room(u dialect.Update) {
 	case dialect.TrackMuted:
 		c.publications.followServerMute(u.Track)
 	case dialect.PermissionsChanged:
-		c.self.setPermissions(u.Permissions)
+		c.self.setPermissions(u.Permissions, u.Grants)
 	case dialect.RoomUpdated:
 		c.roster.attributes = u.Attributes
 		c.roster.tellRoom()
@@ -160,7 +160,7 @@ func (c *call) welcome(u dialect.Joined) {
 		return
 	}
 	c.self.Identity, c.roster.attributes = u.Identity, u.RoomAttributes
-	c.self.setPermissions(u.Permissions)
+	c.self.setPermissions(u.Permissions, u.Grants)
 	for _, o := range u.Others {
 		c.roster.put(endpointOf(o.EndpointInfo), "")
 	}

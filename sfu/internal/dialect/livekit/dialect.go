@@ -124,7 +124,6 @@ type features struct {
 	// FreshLines is for Safari, on which LiveKit reuses no m-line.
 	FreshLines     bool
 	AdaptiveStream bool
-	Recorder       bool
 }
 
 func (s *socket) join(h lk.Hello, request *lkpb.JoinRequest) {
@@ -132,13 +131,13 @@ func (s *socket) join(h lk.Hello, request *lkpb.JoinRequest) {
 	c := newCall(s, features{
 		OneConnection: h.OneConnection, Pion: client.GetSdk() == lkpb.ClientInfo_GO, AdaptiveStream: settings.GetAdaptiveStream(),
 		Replays:    client.GetSdk() == lkpb.ClientInfo_JS || client.GetSdk() == lkpb.ClientInfo_REACT_NATIVE,
-		FreshLines: strings.Contains(strings.ToLower(client.GetBrowser()), "safari"), Recorder: h.Permission.GetRecorder(),
-		Rust: slices.Contains([]lkpb.ClientInfo_SDK{lkpb.ClientInfo_RUST, lkpb.ClientInfo_NODE, lkpb.ClientInfo_PYTHON, lkpb.ClientInfo_CPP, lkpb.ClientInfo_UNITY}, client.GetSdk()),
+		FreshLines: strings.Contains(strings.ToLower(client.GetBrowser()), "safari"),
+		Rust:       slices.Contains([]lkpb.ClientInfo_SDK{lkpb.ClientInfo_RUST, lkpb.ClientInfo_NODE, lkpb.ClientInfo_PYTHON, lkpb.ClientInfo_CPP, lkpb.ClientInfo_UNITY}, client.GetSdk()),
 	})
 	c.first = request
 	c.reception.Selection = dialect.Selection{Audio: settings.GetAutoSubscribe(), Video: settings.GetAutoSubscribe()}
 	c.self.begin(h, request)
-	j := c.join()
+	j := c.join(h.Permission.GetRecorder())
 	j.Metadata = c.self.Profile.Encode()
 	if err := s.peer.Join(j); err != nil {
 		s.end(lkpb.DisconnectReason_JOIN_FAILURE, lkpb.LeaveRequest_DISCONNECT, err)

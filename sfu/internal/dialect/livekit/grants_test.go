@@ -1,11 +1,14 @@
 package livekit
 
 import (
+	"bytes"
+	"encoding/json"
 	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/grant"
 	lk "github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
@@ -76,5 +79,33 @@ func TestPublisherChoosesItsAudience(t *testing.T) {
 	c.say(`subscription_permission {all_participants: true}`)
 	if got := c.call().publications.audience(track); got != nil {
 		t.Errorf("%+v, want no restriction", got)
+	}
+}
+
+func TestRecordOutranksTheTokenAndCommands(t *testing.T) {
+	c, five := newClient(t, everything()), lk.Permissions(everything())
+	c.room(dialect.PermissionsChanged{Permissions: five, Grants: grant.Known | grant.Default&^grant.Microphone})
+	c.room(dialect.Packet{Control: true, Payload: lk.Command{Update: &lkpb.UpdateParticipantRequest{Permission: everything()}, Recorded: true}.Encode()})
+	if may := c.call().self.Profile.Permission; lk.MayPublish(may, lkpb.TrackSource_MICROPHONE) || may.GetCanUpdateMetadata() {
+		t.Error(may)
+	}
+}
+
+// Release 24202af3 reads and writes only Granted and Recorder.
+func TestMoveKeepsTheGrantsBetweenReleases(t *testing.T) {
+	may := &lkpb.ParticipantPermission{CanPublish: true, CanPublishSources: []lkpb.TrackSource{lkpb.TrackSource_SCREEN_SHARE_AUDIO}, Recorder: true}
+	from, to := newClient(t, may), newClient(t, everything())
+	snapshot, _ := json.Marshal(from.call().move.Snapshot())
+	report, _ := json.Marshal(from.call().move.Report())
+	if !bytes.Contains(snapshot, []byte(`"Recorder":true`)) {
+		t.Errorf("%s", snapshot)
+	}
+	for _, text := range [][]byte{report, bytes.Replace(report, []byte(`"Further"`), []byte(`"Unknown"`), 1)} {
+		if err := to.call().move.Continue(text, false); err != nil {
+			t.Fatal(err)
+		}
+		if to.room(dialect.PermissionsChanged{Permissions: lk.Permissions(may)}); !proto.Equal(to.call().self.Profile.Permission, may) {
+			t.Errorf("%v after %s", to.call().self.Profile.Permission, text)
+		}
 	}
 }

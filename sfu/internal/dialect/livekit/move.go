@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"time"
@@ -154,8 +155,19 @@ func (m *move) CancelMove() {
 // wrapped has a state, whose fields would otherwise share an object with those of the connection.
 type wrapped[T any] struct{ LiveKit T }
 
+// snapshot and movedSelf have copies of the grants, which release 24202af3 keeps only in the session.
+type snapshot struct {
+	features
+	Recorder bool
+}
+
+type movedSelf struct {
+	*self
+	Granted *lkpb.ParticipantPermission
+}
+
 type report struct {
-	Self         *self
+	Self         movedSelf
 	Roster       *roster
 	Publications *publications
 	Reception    *reception
@@ -166,14 +178,16 @@ type report struct {
 	Sequence     sequenceState
 }
 
-func (m *move) Snapshot() any { return wrapped[features]{LiveKit: m.call.features} }
+func (m *move) Snapshot() any {
+	return wrapped[snapshot]{LiveKit: snapshot{m.call.features, m.call.self.Profile.Permission.GetRecorder()}}
+}
 
 func (m *move) Report() any { return m.report() }
 
 func (m *move) report() wrapped[report] {
 	c := m.call
 	return wrapped[report]{LiveKit: report{
-		Self: &c.self, Roster: &c.roster, Publications: &c.publications, Reception: &c.reception, Negotiation: &c.negotiation, Speakers: &c.speakers,
+		Self: movedSelf{&c.self, c.self.Profile.Permission}, Roster: &c.roster, Publications: &c.publications, Reception: &c.reception, Negotiation: &c.negotiation, Speakers: &c.speakers,
 		Handled: c.socket.handled, Continues: c.socket.send != nil, Sequence: c.data.sequence.save(),
 	}}
 }
@@ -183,19 +197,21 @@ func (m *move) Stop() any {
 	return m.report()
 }
 
-func (s *socket) Restore(snapshot json.RawMessage) (dialect.Join, error) {
-	var state wrapped[features]
-	if err := json.Unmarshal(snapshot, &state); err != nil {
+func (s *socket) Restore(text json.RawMessage) (dialect.Join, error) {
+	var state wrapped[snapshot]
+	if err := json.Unmarshal(text, &state); err != nil {
 		return dialect.Join{}, err
 	}
-	return newCall(s, state.LiveKit).join(), nil
+	return newCall(s, state.LiveKit.features).join(state.LiveKit.Recorder), nil
 }
 
 func (m *move) Continue(text json.RawMessage, _ bool) error {
 	c, state := m.call, m.report() // its pointers lead to the parts of the call
+	state.LiveKit.Self.Granted, c.self.Further = nil, 0
 	if err := json.Unmarshal(text, &state); err != nil {
 		return err
 	}
+	c.self.Further = cmp.Or(c.self.Further, lk.Further(state.LiveKit.Self.Granted))
 	c.socket.handled, c.socket.continues = state.LiveKit.Handled, state.LiveKit.Continues
 	c.data.sequence.restore(state.LiveKit.Sequence)
 	c.data.setSender(c.self.endpoint().Describe(c.self.Profile))

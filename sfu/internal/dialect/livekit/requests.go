@@ -93,7 +93,7 @@ func (c *call) packet(p dialect.Packet) {
 		c.quality.reported(p.From, command.Quality)
 	case p.From != "":
 	case command.Update != nil:
-		c.self.command(command.Update)
+		c.self.command(command.Update, command.Recorded)
 	case command.Mute != nil:
 		c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Mute{Mute: command.Mute}})
 		c.publications.mute(command.Mute)

@@ -250,7 +250,7 @@ func (r *roster) setTracks(p *participant, tracks []*forward.Track) (changed boo
 		}
 		changed = changed || !proto.Equal(known.Info, info)
 		known.Info, known.RIDs, known.Published = info, t.Config().RIDs, true
-		if forbidden := !r.call.features.Recorder && !forward.InAudience(t, r.call.self.endpoint().Name()); forbidden != known.Forbidden {
+		if forbidden := !r.call.self.Profile.Permission.GetRecorder() && !forward.InAudience(t, r.call.self.endpoint().Name()); forbidden != known.Forbidden {
 			known.Forbidden, permissions = forbidden, append(permissions, known)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/grant"
 	lk "github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
@@ -18,16 +19,18 @@ type self struct {
 	call *call
 
 	Profile     lk.Profile
-	Granted     *lkpb.ParticipantPermission // by the token or RoomService; see lk.Effective
 	Permissions dialect.Permissions
-	Identity    dialect.Identity
+	// Further follow the room's record. The token and commands set them only if a node of release
+	// 24202af3 has kept them from the record.
+	Further  grant.Set
+	Identity dialect.Identity
 }
 
 func (s *self) begin(h lk.Hello, request *lkpb.JoinRequest) {
 	client := request.GetClientInfo()
-	s.Profile, s.Granted = h.Profile, h.Permission
+	s.Profile, s.Further = h.Profile, lk.Further(h.Permission)
 	s.Profile.JoinedAtMs, s.Profile.ClientProtocol = time.Now().UnixMilli(), client.GetClientProtocol()
-	s.Profile.Permission = lk.Effective(h.Permission, lk.Permissions(h.Permission), h.Permission.GetHidden())
+	s.Profile.Permission = lk.Permission(lk.Permissions(h.Permission), s.Further, h.Permission.GetHidden())
 	s.Profile.Capabilities = client.GetCapabilities()[:min(len(client.GetCapabilities()), maxCapabilities)]
 }
 
@@ -55,14 +58,16 @@ func (s *self) setIdentity(id dialect.Identity) {
 	}
 }
 
-func (s *self) setPermissions(p dialect.Permissions) {
-	s.Permissions = p
+func (s *self) setPermissions(p dialect.Permissions, further grant.Set) {
+	s.Permissions, s.Further = p, cmp.Or(further, s.Further)
 	s.impose(s.Profile)
 }
 
 // command takes UpdateParticipant of the backend.
-func (s *self) command(r *lkpb.UpdateParticipantRequest) {
-	s.Granted = cmp.Or(r.Permission, s.Granted)
+func (s *self) command(r *lkpb.UpdateParticipantRequest, recorded bool) {
+	if r.Permission != nil && !recorded {
+		s.Further = lk.Further(r.Permission)
+	}
 	profile, err := s.Profile.With(r.Name, r.Metadata, r.Attributes)
 	if err != nil {
 		s.call.socket.log.Warn("the backend's update of a participant is refused", "error", err)
@@ -73,7 +78,7 @@ func (s *self) command(r *lkpb.UpdateParticipantRequest) {
 
 // impose puts a decision of the backend in force, even if the client has used up its rate of changes.
 func (s *self) impose(profile lk.Profile) {
-	profile.Permission = lk.Effective(s.Granted, s.Permissions, s.Identity.Hidden)
+	profile.Permission = lk.Permission(s.Permissions, s.Further, s.Identity.Hidden)
 	changed := !bytes.Equal(profile.Encode(), s.Profile.Encode())
 	s.Profile = profile
 	s.call.data.setSender(s.endpoint().Describe(profile))
