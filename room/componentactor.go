@@ -104,9 +104,11 @@ func (m *seated) newSeat(webhook string, request addComponent) *component.Seat {
 	mode, _ := m.config.Options["subscribeMode"].(string)
 	return component.NewSeat(component.SeatOptions{
 		Room: string(e.id), ID: m.id, Type: sfu.EndpointType(m.config.Type), Manual: mode == "manual", Webhook: webhook,
-		Set:      func(property string, v any) { _ = e.local.system.Send(e.actor(), componentSet{m, property, v}) }, // no actor: the room has ended
-		Tell:     func(event component.Event) { _ = e.local.system.Send(e.actor(), componentTold{m, event}) },       // likewise
-		Call:     func(status CallStatus) { e.local.callChanged(CallStateChanged{e.id, m.id, status, webhook}) },
+		Set:  func(property string, v any) { _ = e.local.system.Send(e.actor(), componentSet{m, property, v}) }, // no actor: the room has ended
+		Tell: func(event component.Event) { _ = e.local.system.Send(e.actor(), componentTold{m, event}) },       // likewise
+		Call: func(status CallStatus) {
+			e.local.callChanged(CallStateChanged{ID: e.id, Component: m.id, CallStatus: status, Webhook: webhook})
+		},
 		Previous: request.previous, Predecessor: request.takeOver(),
 		Changed: func() { _ = e.local.system.Send(e.actor(), componentSaved{}) },
 		Logger:  e.local.logger.With(slog.String("room_id", string(e.id)), slog.String("component_id", m.id)),

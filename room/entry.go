@@ -158,15 +158,15 @@ func (e *entry) endIf(may func() bool, reason error) bool {
 
 func (e *entry) announceEnd(reason error) {
 	if e.replaced.Load() {
-		e.local.dispatch(RoomCrashed{e.id, ErrReplaced})
+		e.local.dispatch(RoomCrashed{ID: e.id, Reason: ErrReplaced})
 		return
 	}
 	if errors.Is(reason, actor.ErrNormal) {
-		e.local.dispatch(RoomDeleted{e.id})
+		e.local.dispatch(RoomDeleted{ID: e.id})
 		return
 	}
 	if e.suspends(reason) {
-		e.local.quietEvents(RoomCrashed{e.id, reason})
+		e.local.quietEvents(RoomCrashed{ID: e.id, Reason: reason})
 		return
 	}
 	level := slog.LevelWarn
@@ -174,7 +174,7 @@ func (e *entry) announceEnd(reason error) {
 		level = slog.LevelDebug // the node stops: one line per room says nothing
 	}
 	e.log(level, "Process %s is down with reason: %s", e.id, reason)
-	e.local.dispatch(RoomCrashed{e.id, reason})
+	e.local.dispatch(RoomCrashed{ID: e.id, Reason: reason})
 }
 
 // join and part keep the members that must be let go when the room is killed.

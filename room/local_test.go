@@ -45,7 +45,7 @@ func TestRoomFromCreationToDeletion(t *testing.T) {
 	if err := n.Delete(timeout(t), "r-1"); err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff([]Event{RoomCreated{ID: "r-1"}, RoomDeleted{"r-1"}}, n.seen("r-1")); diff != "" {
+	if diff := cmp.Diff([]Event{RoomCreated{ID: "r-1"}, RoomDeleted{ID: "r-1"}}, n.seen("r-1")); diff != "" {
 		t.Error("before Delete returned:", diff)
 	}
 	if _, err := n.Get(timeout(t), "r-1"); !errors.Is(err, ErrNotFound) || !strings.Contains(err.Error(), "r-1") {
@@ -155,7 +155,7 @@ func TestOneOfManyCreationsAndDeletionsWins(t *testing.T) {
 	}
 	var want []Event
 	for range 5 {
-		want = append(want, RoomCreated{ID: "same"}, RoomDeleted{"same"})
+		want = append(want, RoomCreated{ID: "same"}, RoomDeleted{ID: "same"})
 	}
 	if diff := cmp.Diff(want, n.seen("same")); diff != "" {
 		t.Error(diff)
@@ -263,7 +263,7 @@ func TestPeerlessPurge(t *testing.T) {
 	stays := n.create(t, Config{PeerlessPurgeTimeout: ptr(3600)})
 	id := n.create(t, Config{RoomID: "purged", PeerlessPurgeTimeout: ptr(1)})
 	wait.For(t, "purged", func() bool { return len(n.seen(id)) == 2 && !n.Has(id) })
-	if diff := cmp.Diff([]Event{RoomCreated{ID: id}, RoomDeleted{id}}, n.seen(id)); diff != "" {
+	if diff := cmp.Diff([]Event{RoomCreated{ID: id}, RoomDeleted{ID: id}}, n.seen(id)); diff != "" {
 		t.Error(diff)
 	}
 	if !strings.Contains(n.log(), `msg="Removing room because it was peerless for 1 seconds" room_id=purged`) {

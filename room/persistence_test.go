@@ -325,7 +325,7 @@ func TestRecreatedRoom(t *testing.T) {
 	}
 	must(t, n.Moderate(ctx, "r", Retain{Peer: ids[0]}))
 	life, _ := n.Life(ctx, "r")
-	recreate := Recreate{Config{MaxPeers: new(2), WebhookURL: new("http://new")}}
+	recreate := Recreate{Config: Config{MaxPeers: new(2), WebhookURL: new("http://new")}}
 	before := n.Moderate(ctx, "r", recreate)
 	n = afterCrash(t, n)
 	url := make(chan string, 1)
@@ -353,7 +353,7 @@ func TestStoredComponentThatCannotStart(t *testing.T) {
 	}))
 	must(t, errors.Join(err, n.store.Flush(t.Context())))
 	n = afterCrash(t, n)
-	wait.For(t, "component_crashed", func() bool { return slices.Contains(n.seen("r"), Event(ComponentCrashed{"r", "c"})) })
+	wait.For(t, "component_crashed", func() bool { return slices.Contains(n.seen("r"), Event(ComponentCrashed{ID: "r", Component: "c"})) })
 	if !strings.Contains(n.log(), "cannot start again: "+ErrComponentsDisabled.Error()) || roomIDs(t, n) != "r" {
 		t.Error(n.log())
 	}

@@ -196,7 +196,7 @@ func (r *roomActor) componentSet(self *actor.Self, m componentSet) {
 // componentTold passes on what a component tells.
 func (r *roomActor) componentTold(m componentTold) {
 	if m.event == component.Playable && slices.Contains(r.components, m.member) {
-		r.entry.local.dispatch(HLSPlayable{r.entry.id, m.member.id})
+		r.entry.local.dispatch(HLSPlayable{ID: r.entry.id, Component: m.member.id})
 	}
 }
 
@@ -215,7 +215,7 @@ func (r *roomActor) componentEnded(self *actor.Self, m componentEnded) {
 		return
 	}
 	r.entry.log(slog.LevelError, "Component %q of type %s crashed: %v", m.member.id, m.member.config.Type, m.reason)
-	r.entry.local.dispatch(ComponentCrashed{r.entry.id, m.member.id})
+	r.entry.local.dispatch(ComponentCrashed{ID: r.entry.id, Component: m.member.id})
 }
 
 // endComponents ends all components before the room's media: they see its last packets,

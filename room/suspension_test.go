@@ -115,7 +115,7 @@ func TestReplacedRoomHasItsClientsReconnect(t *testing.T) {
 	must(t, err)
 	(&people{node: n, t: t}).closed(socket, closeRestart, reasonRestart)
 	events := n.seen("r")
-	if want := []Event{PeerDisconnected{ID: "r", Peer: p.ID, Reason: NodeLost}, RoomCrashed{"r", ErrReplaced}}; !slices.Equal(events[len(events)-2:], want) {
+	if want := []Event{PeerDisconnected{ID: "r", Peer: p.ID, Reason: NodeLost}, RoomCrashed{ID: "r", Reason: ErrReplaced}}; !slices.Equal(events[len(events)-2:], want) {
 		t.Errorf("%#v", events)
 	}
 	if got := roomIDs(t, afterCrash(t, n)); got != "" {

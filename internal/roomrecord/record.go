@@ -118,8 +118,8 @@ func (s *Record) Running() Components {
 	return s.components.Value
 }
 
-// Seats counts the connected peers by node.
-func (s *Record) Seats() map[Node]int {
+// MediaNodes counts the connected peers by node.
+func (s *Record) MediaNodes() map[Node]int {
 	seats := map[Node]int{}
 	for _, p := range s.index.present {
 		if p.Connected() {

@@ -16,7 +16,7 @@ func (e *Edit) setRegion(p *Peer, region string) {
 	}
 }
 
-// Create makes a room whose home is this node. life is later than its earlier lives.
+// Create makes a room that this node owns. life is later than its earlier lives.
 func (e *Edit) Create(cfg room.Config, life Stamp) error {
 	attributes := roomattr.Decode(cfg.Attributes)
 	cfg.Attributes, cfg.Dialect = "", ""

@@ -31,7 +31,7 @@ func (r *Replica) Close(stop LastStop) (waits bool) {
 		case r.Persistent(s.ID):
 			r.change(s, (*roomrecord.Edit).Suspend)
 			r.closeConnections(s, ours)
-			for mediaNode := range s.Seats() {
+			for mediaNode := range s.MediaNodes() {
 				waits = waits || pending(s.Home.Value) || pending(mediaNode)
 			}
 		case ours:
@@ -45,7 +45,7 @@ func (r *Replica) Close(stop LastStop) (waits bool) {
 
 // closeConnections leaves those of a running media node to that node, which would refute their end.
 func (r *Replica) closeConnections(s *state, ours bool) {
-	if ours && s.Home.Value != r.self && len(s.Seats()) > 0 {
+	if ours && s.Home.Value != r.self && len(s.MediaNodes()) > 0 {
 		r.moveHome(s, r.self)
 	}
 	// An owner of an earlier release takes reports also after its goodbye, as does its successor.

@@ -92,6 +92,7 @@ type state struct {
 	resent      Ticket               // streams that began before it have had the whole room
 	retained    int                  // tombstones that are kept for an absent node
 
+	forgotAt         time.Time
 	restored         bool // it has come from this node's disk
 	storedTimers     bool // and so have its timers
 	restoredAt       time.Time

@@ -30,7 +30,7 @@ func (r *Replica) Since() int64 {
 // endIfExpired ends a room that has come from the disks only for its tombstones. It ends as by a timer,
 // because it may still have a call on a node that this one cannot reach.
 func (r *Replica) endIfExpired(s *state) {
-	if s.restored && s.Visible() && s.Home.At.Time < r.Since() && !s.Persistent(r.world.Now()) && len(s.Seats()) == 0 {
+	if s.restored && s.Visible() && s.Home.At.Time < r.Since() && !s.Persistent(r.world.Now()) && len(s.MediaNodes()) == 0 {
 		r.change(s, (*roomrecord.Edit).Abandon)
 	}
 }

@@ -192,8 +192,8 @@ func TestSettingsBesideAnOlderNode(t *testing.T) {
 	if p = older(p); p.Permissions.Value.Effective().PublishAudio || len(p.Muted.Value) != 2 {
 		t.Errorf("an echo has changed them to %+v, %+v", p.Permissions, p.Muted)
 	}
-	later := Stamp{n.Stamp().Time + 1, "old"}
-	p.Permissions, p.Muted = roomrecord.Register[room.Permissions]{later, room.Permissions{PublishAudio: new(true)}}, roomrecord.Register[[]string]{At: later}
+	later := Stamp{Time: n.Stamp().Time + 1, Node: "old"}
+	p.Permissions, p.Muted = roomrecord.Register[room.Permissions]{At: later, Value: room.Permissions{PublishAudio: new(true)}}, roomrecord.Register[[]string]{At: later}
 	if p = older(p); !p.Permissions.Value.Effective().PublishAudio || len(p.Muted.Value) != 0 {
 		t.Errorf("its write is ignored: %+v, %+v", p.Permissions, p.Muted)
 	}

@@ -58,7 +58,7 @@ func (r *Replica) Nodes(id room.ID) []Node {
 	if s == nil {
 		return nil
 	}
-	nodes := s.Seats()
+	nodes := s.MediaNodes()
 	nodes[s.Home.Value]++
 	for _, n := range r.componentNodes(s) {
 		nodes[n]++

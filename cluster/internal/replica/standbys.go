@@ -28,7 +28,7 @@ func (r *Replica) standbys(s *state, withSelf bool) ([]Node, placement.Ranking) 
 		names = append(names, r.self)
 	}
 	slices.Sort(names)
-	peers := s.Seats()
+	peers := s.MediaNodes()
 	nodes := make([]placement.Node, len(names))
 	for i, n := range names {
 		nodes[i] = placement.Node{Name: n.Name(), Affinity: peers[n], Expected: rendezvous(string(n) + string(s.ID))}

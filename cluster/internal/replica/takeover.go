@@ -146,7 +146,7 @@ func (r *Replica) reclaim(s *state, u *Update) bool {
 
 // hasMorePeers compares this node with the owner that an update names.
 func (r *Replica) hasMorePeers(s *state, u *Update) bool {
-	lead := s.Seats()[r.self]
+	lead := s.MediaNodes()[r.self]
 	for _, p := range u.Peers {
 		if p.Connected() && p.Presence.Seat == u.Home.Value {
 			lead--

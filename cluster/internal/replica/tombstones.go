@@ -24,6 +24,9 @@ const (
 	// MaxRetained bounds the tombstones that are kept for absent nodes.
 	MaxRetained = 200_000
 	maxAbsent   = 1024
+	// Each change of a room causes a visit, so in a room with manyTombstones only one in each forgetPeriod reads them.
+	manyTombstones = 100
+	forgetPeriod   = 5 * time.Second
 )
 
 type tombstones struct {
@@ -92,6 +95,11 @@ func (r *Replica) inherit(contact map[Node]int64) {
 
 // forget drops the tombstones of a room that no node needs.
 func (r *Replica) forget(s *state, now time.Time) {
+	if due := s.forgotAt.Add(forgetPeriod); s.Size()-len(s.Peers()) > manyTombstones && now.Before(due) {
+		r.wake(s, due)
+		return
+	}
+	s.forgotAt = now
 	r.retained, s.retained = r.retained-s.retained, 0
 	peersStay, roomStays := r.keptForDisks(s, now)
 	r.change(s, func(e *roomrecord.Edit) {

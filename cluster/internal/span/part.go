@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/internal/grant"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -37,18 +36,10 @@ type part struct {
 	peers map[string]rules
 }
 
-// rules are those that the local room has for a peer.
+// rules are what the local room was last given for a peer.
 type rules struct {
-	permissions   room.EffectivePermissions
-	muted         []string
-	identity      room.Identity
-	subscriptions *room.Subscriptions
-	handLowered   int64
-	grants        grant.Set
-}
-
-func (r rules) equal(o rules) bool {
-	return r.grants == o.grants && r.handLowered == o.handLowered && r.permissions == o.permissions && r.identity == o.identity && slices.Equal(r.muted, o.muted) && reflect.DeepEqual(r.subscriptions, o.subscriptions)
+	config room.PeerConfig
+	muted  []string
 }
 
 // partOf finds or makes one. s.mu is held.
@@ -182,7 +173,7 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 	s.opts.Relay.Share(string(p.id), w.others)
 	var viewers int64
 	for id, peer := range w.peers {
-		if errs = append(errs, s.putPeer(ctx, p, peer)); p.peers[id].identity.Hidden {
+		if errs = append(errs, s.putPeer(ctx, p, peer)); p.peers[id].config.Identity.Hidden {
 			viewers++
 		}
 	}
@@ -207,13 +198,12 @@ func putAttributes(ctx context.Context, local *room.Local, id room.ID, want map[
 
 // putPeer gives the local room a peer, or its changed rules. p.work is held.
 func (s *Service) putPeer(ctx context.Context, p *part, peer replica.Peer) error {
-	cfg := peer.Config()
-	want := rules{cfg.Permissions.Effective(), peer.Muted.Value, cfg.Identity, cfg.Subscriptions, cfg.HandLowered, cfg.Entry.Grants}
-	if have, ok := p.peers[peer.ID]; ok && have.equal(want) {
+	want := rules{peer.Config(), peer.Muted.Value}
+	if have, ok := p.peers[peer.ID]; ok && reflect.DeepEqual(have, want) {
 		return nil
 	}
 	p.peers[peer.ID] = want
-	return s.opts.Local.PutPeer(ctx, p.id, peer.ID, cfg, peer.Muted.Value)
+	return s.opts.Local.PutPeer(ctx, p.id, peer.ID, want.config, want.muted)
 }
 
 func (s *Service) dissolve(ctx context.Context, p *part) {

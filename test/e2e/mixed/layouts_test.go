@@ -44,7 +44,7 @@ func documentedDifferences() []documentedDifference {
 			replaceText(`room_crashed (\S+)( \{"reason":"node_lost"\})?|room_deleted (\S+)( \{\})?`, "room_ended $1$3"),
 		},
 		{
-			"docs/reference/cluster.md", // a peer's address is that of its room's node, which a later room of that id may not be on
+			"docs/cluster/how-it-works.md#routing-modes", // a peer's address is that of its room's node, which a later room of that id may not be on
 			func(l layout, _ transcriptStep) bool { return !l.spans() },
 			replaceText(`1000 "room not found"`, `1000 "peer not found"`),
 		},
