@@ -8,9 +8,13 @@ import (
 
 // simulated returns the connection under conn if it has no kernel socket to ask.
 func simulated(conn net.Conn) (machine.SimulatedTCP, bool) {
-	if inner, ok := conn.(interface{ NetConn() net.Conn }); ok {
-		conn = inner.NetConn()
-	}
-	tcp, ok := conn.(machine.SimulatedTCP)
+	tcp, ok := withoutTLS(conn).(machine.SimulatedTCP)
 	return tcp, ok
+}
+
+func withoutTLS(conn net.Conn) net.Conn {
+	if inner, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		return inner.NetConn()
+	}
+	return conn
 }

@@ -55,10 +55,7 @@ func setTCPOption(conn net.Conn, option, value int) {
 }
 
 func withSocket(conn net.Conn, use func(fd int)) {
-	if inner, ok := conn.(interface{ NetConn() net.Conn }); ok {
-		conn = inner.NetConn()
-	}
-	tcp, ok := conn.(*net.TCPConn)
+	tcp, ok := withoutTLS(conn).(*net.TCPConn)
 	if !ok {
 		return
 	}

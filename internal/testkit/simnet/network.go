@@ -19,7 +19,6 @@ type Network struct {
 	seed  uint64
 	shape netem.Shape // of links that SetLink has not changed
 	hosts map[netip.Addr]*Host
-	names map[string][]netip.Addr
 	links map[[2]*Host]*link
 }
 
@@ -35,18 +34,10 @@ type link struct {
 func New(seed uint64, shape netem.Shape) *Network {
 	return &Network{
 		seed: seed, shape: shape, hosts: map[netip.Addr]*Host{}, links: map[[2]*Host]*link{},
-		names: map[string][]netip.Addr{"localhost": {loopback()}},
 	}
 }
 
 func loopback() netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 0, 1}) }
-
-// SetName gives a host name its addresses.
-func (n *Network) SetName(name string, addresses ...netip.Addr) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.names[name] = addresses
-}
 
 // Host is a machine with one address, and a loopback interface.
 type Host struct {

@@ -136,15 +136,13 @@ func (p *Process) resolve(ctx context.Context, network, address string) (netip.A
 	return netip.AddrPortFrom(addr, uint16(number)), nil
 }
 
-// LookupNetIP implements machine.Machine with the names of SetName.
+// LookupNetIP implements machine.Machine. The only host name is localhost.
 func (p *Process) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {
 	if addr, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{addr}, nil
 	}
-	p.host.network.mu.Lock()
-	defer p.host.network.mu.Unlock()
-	if addrs := p.host.network.names[host]; len(addrs) > 0 {
-		return addrs, nil
+	if host == "localhost" {
+		return []netip.Addr{loopback()}, nil
 	}
 	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 }
