@@ -18,6 +18,9 @@ import (
 // Version is that of the file's format. It changes when an earlier release would misread a record.
 const Version = 2
 
+// growthStep replaces bbolt's 16 MiB, which is more than most nodes store.
+const growthStep = 1 << 20
+
 // The keys of the bucket meta.
 const (
 	versionKey  = "version"
@@ -44,25 +47,20 @@ func damaged(path string, cause error) error {
 // create makes an empty state file. It gets its name when it is complete, so an incomplete file
 // under that name is known to be damaged.
 func create(path string) error {
-	draft := path + ".new"
-	_ = os.Remove(draft)                    // of a crash; the folder's lock excludes other writers
-	defer func() { _ = os.Remove(draft) }() // fails after the rename
-	db, err := bolt.Open(draft, fileMode, &bolt.Options{Timeout: time.Second})
-	if err != nil {
-		return err
-	}
-	err = db.Update(func(tx *bolt.Tx) error {
-		meta, err := tx.CreateBucket(metaBucket())
+	return replaceFile(path, func(draft string) error {
+		db, err := bolt.Open(draft, fileMode, &bolt.Options{Timeout: time.Second})
 		if err != nil {
 			return err
 		}
-		return errors.Join(meta.Put([]byte(versionKey), []byte(strconv.Itoa(Version))), meta.Put([]byte(checksumKey), make([]byte, 8)))
+		err = db.Update(func(tx *bolt.Tx) error {
+			meta, err := tx.CreateBucket(metaBucket())
+			if err != nil {
+				return err
+			}
+			return errors.Join(meta.Put([]byte(versionKey), []byte(strconv.Itoa(Version))), meta.Put([]byte(checksumKey), make([]byte, 8)))
+		})
+		return errors.Join(err, db.Close())
 	})
-	err = errors.Join(err, db.Close())
-	if err != nil {
-		return err
-	}
-	return os.Rename(draft, path)
 }
 
 // openFile locks and verifies a file. errInUse, ErrUnreadable, or an error of the file system.
@@ -107,6 +105,8 @@ func lock(path string, o bolt.Options) (*bolt.DB, error) {
 		return nil, errInUse
 	case err != nil && !ofFileSystem && !ofKernel:
 		return nil, damaged(path, err)
+	case err == nil:
+		db.AllocSize = growthStep
 	}
 	return db, err
 }

@@ -62,7 +62,7 @@ func (o Options) fileName() string { return o.namePart() + o.portPart()[1:] }
 func Open(o Options) (*Store, error) {
 	folder := filepath.Join(o.Base, Folder)
 	db, path, err := openIn(folder, o)
-	if errors.Is(err, ErrUnreadable) {
+	if errors.Is(err, ErrUnreadable) || errors.Is(err, errNotConverted) {
 		return nil, err
 	}
 	if err != nil {
@@ -95,8 +95,12 @@ func openIn(folder string, o Options) (*bolt.DB, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
+	removeOldCopies(folder, o.Logger)
 	if err := upgrade(db, path, o.Logger); err != nil {
 		return nil, "", errors.Join(err, db.Close())
+	}
+	if db, err = compact(db, path, o.Logger); err != nil {
+		return nil, "", err
 	}
 	_ = os.Chmod(path, fileMode) // of a restored copy; some file systems have no modes
 	_ = directory.Sync()         // makes the name durable; some file systems cannot

@@ -140,15 +140,20 @@ func (s *Store) wakeWriter() {
 // Await returns when all that was queued for a group is on disk, at once if nothing is. ErrNotStored.
 func (s *Store) Await(ctx context.Context, table Table, group string) error {
 	key := groupKey{table, group}
-	return s.await(ctx, func(b batch) bool { return b[key] != nil })
+	return s.await(ctx, func(b batch) bool { return b[key] != nil }, s.stall)
 }
 
 // Flush is Await for all groups.
 func (s *Store) Flush(ctx context.Context) error {
-	return s.await(ctx, func(b batch) bool { return len(b) > 0 })
+	return s.await(ctx, func(b batch) bool { return len(b) > 0 }, s.stall)
 }
 
-func (s *Store) await(ctx context.Context, concerns func(batch) bool) error {
+// Sync is Flush for a start, whose conversion of many rooms may take longer than a request could wait.
+func (s *Store) Sync(ctx context.Context) error {
+	return s.await(ctx, func(b batch) bool { return len(b) > 0 }, func() error { return nil })
+}
+
+func (s *Store) await(ctx context.Context, concerns func(batch) bool, stall func() error) error {
 	if s == nil {
 		return nil
 	}
@@ -165,7 +170,7 @@ func (s *Store) await(ctx context.Context, concerns func(batch) bool) error {
 		if s.failed >= attempt {
 			return fmt.Errorf("%w: %w", ErrNotStored, s.failure)
 		}
-		err := s.awaitCommit(ctx)
+		err := s.awaitCommit(ctx, stall)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrNotStored, err)
 		}
@@ -174,8 +179,8 @@ func (s *Store) await(ctx context.Context, concerns func(batch) bool) error {
 }
 
 // awaitCommit releases s.mu until a commit ends, or for a moment.
-func (s *Store) awaitCommit(ctx context.Context) error {
-	err := s.stall()
+func (s *Store) awaitCommit(ctx context.Context, stall func() error) error {
+	err := stall()
 	if err != nil {
 		return err
 	}
@@ -276,17 +281,45 @@ func (s *Store) Get(table Table, group, name string) (value []byte, err error) {
 	}
 	key := groupKey{table, group}
 	s.mu.Lock()
-	value, found := s.queued[key].get(name)
-	if !found {
-		value, found = s.writing[key].get(name)
-	}
+	value, found := s.pending(key, name)
 	s.mu.Unlock()
 	if found {
 		return value, nil
 	}
+	return s.read(key, name)
+}
+
+// DropIf is Drop for a group one of whose records passes a test. No other write comes between the two.
+func (s *Store) DropIf(table Table, group, name string, test func(value []byte) bool) (err error) {
+	if s == nil {
+		return nil
+	}
+	key := groupKey{table, group}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	value, found := s.pending(key, name)
+	if !found {
+		value, err = s.read(key, name)
+	}
+	if value != nil && test(value) {
+		s.queued.of(key).apply(&change{dropped: true})
+		s.wakeWriter()
+	}
+	return err
+}
+
+// pending is called with s.mu held.
+func (s *Store) pending(key groupKey, name string) ([]byte, bool) {
+	if value, found := s.queued[key].get(name); found {
+		return value, true
+	}
+	return s.writing[key].get(name)
+}
+
+func (s *Store) read(key groupKey, name string) (value []byte, err error) {
 	err = s.db.View(func(tx *bolt.Tx) error {
-		if bucket := tx.Bucket([]byte(table)); bucket != nil {
-			value = bytes.Clone(bucket.Get([]byte(group + separator + name)))
+		if bucket := tx.Bucket([]byte(key.table)); bucket != nil {
+			value = bytes.Clone(bucket.Get([]byte(key.group + separator + name)))
 		}
 		return nil
 	})

@@ -5,30 +5,90 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
+	"regexp"
 	"strconv"
+	"time"
 
 	bolt "go.etcd.io/bbolt"
 )
 
+// copyRetention is how long the copy of an earlier version stays. It has personal data that no deletion reaches.
+const copyRetention = 30 * 24 * time.Hour
+
+var errNotConverted = errors.New("cannot convert the state file")
+
 // upgrade gives a file the present Version before anything is written to it, so that an earlier release
 // refuses the file instead of misreading it. It first copies the file, which is the way back to that release.
+// A file with an earlier version is therefore unchanged, and may replace the copy of an earlier attempt.
 func upgrade(db *bolt.DB, path string, log *slog.Logger) error {
-	var version, backup string
+	var version string
+	var size int64
 	err := db.View(func(tx *bolt.Tx) error {
-		if version = string(tx.Bucket(metaBucket()).Get([]byte(versionKey))); version == strconv.Itoa(Version) {
-			return nil
-		}
-		backup = path + ".version-" + version
-		return errors.Join(tx.CopyFile(backup+".new", fileMode), os.Rename(backup+".new", backup))
+		version, size = string(tx.Bucket(metaBucket()).Get([]byte(versionKey))), tx.Size()
+		return nil
 	})
-	if err == nil && backup != "" {
+	if err != nil || version == strconv.Itoa(Version) {
+		return err
+	}
+	backup := path + ".version-" + version
+	err = replaceFile(backup, func(draft string) error {
+		return db.View(func(tx *bolt.Tx) error { return tx.CopyFile(draft, fileMode) })
+	})
+	if err == nil {
 		err = db.Update(func(tx *bolt.Tx) error {
 			return tx.Bucket(metaBucket()).Put([]byte(versionKey), []byte(strconv.Itoa(Version)))
 		})
-		log.Info("Converting the state file; earlier releases can read only the copy", "file", path, "copy", backup)
 	}
 	if err != nil {
-		return fmt.Errorf("%w %s: it cannot be converted from version %s: %w", ErrUnreadable, path, version, err)
+		return fmt.Errorf("%w %s from version %s: %w. It is unchanged, and its folder needs %d MB of free space for a copy",
+			errNotConverted, path, version, err, size/1e6+1)
 	}
+	log.Info("Converting the state file; earlier releases can read only the copy, which a start removes after 30 days", "file", path, "copy", backup)
 	return nil
+}
+
+// replaceFile gives a draft its name when it is complete and on disk. The caller has locked the folder.
+func replaceFile(path string, write func(draft string) error) error {
+	draft := path + ".new"
+	_ = os.Remove(draft)                    // of a crash
+	defer func() { _ = os.Remove(draft) }() // fails after the rename
+	err := write(draft)
+	if err == nil {
+		err = syncPath(draft)
+	}
+	if err == nil {
+		err = os.Rename(draft, path)
+	}
+	if err == nil {
+		_ = syncPath(filepath.Dir(path)) // some file systems cannot
+	}
+	return err
+}
+
+func syncPath(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Sync(), file.Close())
+}
+
+var copyName = regexp.MustCompile(`\.db\.version-\d+(\.new)?$`)
+
+// removeOldCopies covers those of all nodes, because a file may have been renamed since its conversion.
+func removeOldCopies(folder string, log *slog.Logger) {
+	entries, _ := os.ReadDir(folder) // the caller has just read it
+	for _, entry := range entries {
+		info, err := entry.Info()
+		if err != nil || !copyName.MatchString(entry.Name()) || time.Since(info.ModTime()) < copyRetention {
+			continue
+		}
+		path := filepath.Join(folder, entry.Name())
+		if err := os.Remove(path); err != nil {
+			log.Warn("cannot remove the copy of the state file for earlier releases; delete it, because it has personal data", "error", err)
+		} else {
+			log.Info("Removed the copy of the state file for earlier releases, because it is older than 30 days", "copy", path)
+		}
+	}
 }

@@ -324,3 +324,29 @@ func TestDocsRestarts(t *testing.T) {
 	mustMatch(t, "POST", terminal.Run(t, testkit.Doc(t, "docs/operate/state.md", "Make a room persistent", 1)[0]), `"persistent":true`)
 	mustMatch(t, "backup", terminal.Run(t, testkit.Doc(t, "docs/operate/state.md", "Back up and restore", 1)[0]), `Wrote fjord-backup.db`)
 }
+
+func TestUpgradeOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	testkit.NeedRoot(t)
+	folder := t.TempDir()
+	if out, err := exec.CommandContext(t.Context(), "mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", folder).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	t.Cleanup(func() { _ = exec.Command("umount", "-l", folder).Run() })
+	if err := os.CopyFS(filepath.Join(folder, "state"), os.DirFS("../../testdata/formats/state-1/single")); err != nil {
+		t.Fatal(err)
+	}
+	filler := filepath.Join(folder, "filler")
+	if os.WriteFile(filler, make([]byte, 2<<20), 0o600) == nil {
+		t.Fatal("the disk is not full")
+	}
+	f := startIn(t, folder)
+	if f.WaitExit(t, restartLimit) == 0 {
+		t.Error("the start has not failed")
+	}
+	mustMatch(t, "the log", f.Log(), `cannot convert the state file .*no space left on device.* needs 1 MB of free space`)
+	if err := os.Remove(filler); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, startIn(t, folder).WaitUp(t), http.StatusOK, "GET", "/room/kept", "")
+}
