@@ -37,6 +37,7 @@ type absence struct {
 	*Router
 	table  *tombstone.Table
 	rooms  *room.Local
+	copies *storedCopies
 	askAll func(ctx context.Context, request string, args []byte) []Answer
 	moved  func(owner string, id room.ID) // notifies the other nodes
 	// rejoining is true from the start of a node that was in a cluster until it has reached that cluster.
@@ -49,14 +50,14 @@ type tombstoneEntry struct {
 	Time int64
 }
 
-func newAbsence(c *Cluster, opts Options) (*absence, error) {
+func newAbsence(c *Cluster, opts Options, copies *storedCopies) (*absence, error) {
 	local, ok := opts.Local.(*room.Local)
 	if !ok || opts.Spanning != nil {
 		return nil, nil //nolint:nilnil // the replica has tombstones of its own
 	}
 	table, err := tombstone.Open(opts.Store, c.log)
 	a := &absence{
-		Router: c.router, table: table, rooms: local, askAll: c.Ask, waiting: make(chan struct{}),
+		Router: c.router, table: table, rooms: local, copies: copies, askAll: c.Ask, waiting: make(chan struct{}),
 		moved: func(owner string, id room.ID) {
 			if c.pubsub != nil {
 				c.pubsub.TellRoomsMoved(c.router.members.allFjord(), owner, []room.ID{id})

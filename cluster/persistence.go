@@ -53,12 +53,19 @@ func (c *Cluster) claimRooms(ctx context.Context, store *statestore.Store) (room
 	if err = errors.Join(err, rooms.Prune(time.Now(), roomrecord.MaxTombstones)); err != nil {
 		return claimed, err
 	}
-	if err := store.Flush(ctx); err != nil {
-		c.log.Error("cannot write the state file, so its spanning rooms return only with a later start", "file", store.Path(), "error", err)
+	if err := store.Sync(ctx); err != nil && claimed.Taken > 0 { // the node would respond with 404 for them
+		return claimed, fmt.Errorf("take over the spanning rooms of %s: %w", store.Path(), err)
 	}
-	for owner, ids := range claimed.Others {
+	byOwner := map[string]int{}
+	for _, x := range claimed.Copies {
+		byOwner[x.Owner]++
+	}
+	for owner, n := range byOwner {
 		c.log.Warn("the state file has spanning rooms that their last owner is to serve; if that node is gone for good, "+
-			"start this one with FJ_ROOM_ROUTING=spanning or without distribution", "node", owner, "rooms", len(ids))
+			"start this one with FJ_ROOM_ROUTING=spanning or without distribution", "node", owner, "rooms", n)
+	}
+	if c.router != nil {
+		c.router.absence.copies.keep(claimed.Copies)
 	}
 	return claimed, nil
 }

@@ -88,6 +88,9 @@ func (a *absence) applyFrom(name string) <-chan struct{} {
 
 func (a *absence) apply(ctx context.Context, name string) error {
 	holdings := a.rooms.Holdings()
+	if err := a.compareDisks(ctx, name, holdings); err != nil {
+		return err
+	}
 	var keys []string
 	for id, h := range holdings {
 		keys = append(keys, tombstone.Key(id, ""))
@@ -161,7 +164,11 @@ func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) {
 	defer cancel()
 	life, err := roomsOn(a.client, other).Life(ctx, id)
 	// A node that reports no life stores no rooms, so its room is newer than a suspended one.
-	if err == nil && (life > h.Life || life == h.Life && name > a.self || life == 0 && h.Suspended) {
+	yields := life > h.Life || life == 0 && h.Suspended
+	if err == nil && life == h.Life {
+		yields, err = a.prevails(ctx, name, id)
+	}
+	if err == nil && yields {
 		if err = a.yield(ctx, h, name); !h.Suspended {
 			a.moved(name, id)
 		}

@@ -131,7 +131,7 @@ func (e *entry) endIf(may func() bool, reason error) bool {
 	l := e.local
 	// A room that could not start has not replaced what is stored.
 	if h := e.header.Load(); e.stored.Load() && created && !e.suspends(reason) {
-		l.endStored(*h)
+		l.dropStored(*h, e.replaced.Load())
 	}
 	for m := range members { // of a killed room; others have let them go
 		m.release(closeError, reasonCrashed)

@@ -93,6 +93,15 @@ func (e *entry) whileRunning(write func()) {
 
 func (l *Local) disk() roomstore.Rooms { return roomstore.Rooms{Store: l.store} }
 
+// dropStored leaves no tombstone of a replaced room, because the room that continues may have the same life.
+func (l *Local) dropStored(h roomrecord.Header, replaced bool) {
+	if replaced {
+		l.disk().Replace(h.ID, nil)
+	} else {
+		l.endStored(h)
+	}
+}
+
 // endStored replaces a room in the state file by its tombstone.
 func (l *Local) endStored(h roomrecord.Header) {
 	l.disk().End(h, time.Now())

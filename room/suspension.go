@@ -168,7 +168,12 @@ func (l *Local) Yield(ctx context.Context, id ID, life int64, replaced bool) (bo
 	l.stopping.Lock()
 	defer l.stopping.Unlock()
 	if h, ok := l.suspended.get(id); ok && h.Life == life {
-		l.disk().Replace(id, nil)
+		header, err := l.disk().Header(id)
+		if err != nil {
+			return false, err
+		}
+		header.ID = id // the disk may have nothing of it
+		l.dropStored(header, replaced)
 		l.suspended.yield(h)
 		return true, l.acknowledge(ctx, id, nil)
 	}

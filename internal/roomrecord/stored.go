@@ -83,6 +83,9 @@ func (s *Stored) Persistent(now time.Time) bool {
 		(now.UnixMilli() < s.Retention.Until || slices.ContainsFunc(s.Peers, func(p Peer) bool { return p.Keyed && p.Visible() }))
 }
 
+// Transient reports whether the room was not persistent when it was written, and is stored only for its tombstones.
+func (s *Stored) Transient() bool { return s.header.Transient }
+
 // Members are the ids of its peers and components.
 func (s *Stored) Members() (ids []string) {
 	for _, p := range s.Peers {
@@ -114,11 +117,23 @@ func IsLocal(records map[string][]byte) bool {
 	return bytes.Contains(records[headerRecord], []byte(`"Value":"`+Local+`"`))
 }
 
-// MakeLocal returns the records to write, so that a spanning room becomes a local one.
-func (s *Stored) MakeLocal(now time.Time) map[string][]byte {
-	clock, header := Clock{Local, s.Clock}, s.header
-	header.Home, header.Owned = Register[Node]{clock.Stamp(now), Local}, false
-	return map[string][]byte{headerRecord: encode(header), clockRecord: encode(clock.Time)}
+// MakeLocal returns the records to write, so that a spanning room becomes a local one. The new stamp is
+// barely later than the old one, so a node that has taken the room over since remains its later owner.
+func (s *Stored) MakeLocal() map[string][]byte {
+	header := s.header
+	header.Home, header.Owned = Register[Node]{Stamp{s.Home.At.Time + 1, Local}, Local}, false
+	return map[string][]byte{headerRecord: encode(header), clockRecord: encode(max(s.Clock, header.Home.At.Time))}
+}
+
+// HeaderRecord names the record that DecodeHeader takes.
+const HeaderRecord = headerRecord
+
+// DecodeHeader returns the zero value for nil.
+func DecodeHeader(record []byte) (h Header, err error) {
+	if record != nil {
+		err = json.Unmarshal(record, &h)
+	}
+	return h, err
 }
 
 // WithoutMember returns the records to write, so that a room which does not run loses a peer or a

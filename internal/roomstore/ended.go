@@ -19,7 +19,9 @@ func (r Rooms) End(h roomrecord.Header, now time.Time) {
 		r.Replace(h.ID, nil)
 		return
 	}
-	h.Deleted.At = h.Life.At
+	if !h.Over(h.Life.At) {
+		h.Deleted.At = h.Life.At
+	}
 	r.Replace(h.ID, map[string][]byte{roomrecord.EndedRecord: []byte(roomrecord.TombstoneOf(h, now))})
 }
 

@@ -38,9 +38,14 @@ func (r Rooms) Each(visit func(id room.ID, records map[string][]byte) error) err
 }
 
 // Local returns the rooms that do not span nodes.
-func (r Rooms) Local() (rooms []*roomrecord.Stored, err error) {
+func (r Rooms) Local() ([]*roomrecord.Stored, error) {
+	return r.LocalAmong(func(room.ID) bool { return true })
+}
+
+// LocalAmong is Local that decodes only some rooms.
+func (r Rooms) LocalAmong(wanted func(room.ID) bool) (rooms []*roomrecord.Stored, err error) {
 	err = r.Each(func(id room.ID, records map[string][]byte) error {
-		if !roomrecord.IsLocal(records) {
+		if !wanted(id) || !roomrecord.IsLocal(records) {
 			return nil
 		}
 		stored, err := roomrecord.Decode(id, records)
@@ -52,11 +57,13 @@ func (r Rooms) Local() (rooms []*roomrecord.Stored, err error) {
 
 // DropMember removes a peer or a component from a room that does not run.
 func (r Rooms) DropMember(id room.ID, member string) error {
-	records, err := roomrecord.WithoutMember(member, func(name string) ([]byte, error) {
-		return r.Store.Get(statestore.Records, string(id), name)
-	})
+	records, err := roomrecord.WithoutMember(member, r.reader(id))
 	if err == nil {
 		r.Update(id, records)
 	}
 	return err
+}
+
+func (r Rooms) reader(id room.ID) func(name string) ([]byte, error) {
+	return func(name string) ([]byte, error) { return r.Store.Get(statestore.Records, string(id), name) }
 }

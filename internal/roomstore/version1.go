@@ -35,7 +35,7 @@ func (r Rooms) Migrate(ctx context.Context, now time.Time) (int, error) {
 		e.Save(r)
 		r.Store.Drop(statestore.LocalRoomsV1, string(stored.Config.RoomID))
 	}
-	return len(rooms), r.Store.Flush(ctx)
+	return len(rooms), r.Store.Sync(ctx)
 }
 
 // Version1 reads the local rooms that a file has in format state-1.

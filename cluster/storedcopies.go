@@ -1,0 +1,130 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/roomstore"
+	"github.com/fjord-media/fjord/room"
+)
+
+// A room can be on the disks of several nodes whose rooms do not span: after they have spanned, or if a
+// node has a copy of another's file. Each node compares its disk with those that connect, so that one
+// of them keeps the room, and none if it was deleted.
+
+const storedRead = "stored_read"
+
+// storedRooms is the response to storedRead.
+type storedRooms struct {
+	Began int64 // the start of the node, in Unix microseconds
+	Rooms map[room.ID]roomstore.Status
+}
+
+// storedCopies reads the disk for other nodes, in every routing mode.
+type storedCopies struct {
+	disk  roomstore.Rooms
+	began int64
+
+	mu     sync.Mutex
+	unused map[room.ID]roomstore.Copy // see roomstore.Claimed
+}
+
+func newStoredCopies(opts Options) *storedCopies {
+	return &storedCopies{disk: roomstore.Rooms{Store: opts.Store}, began: time.Now().UnixMicro()}
+}
+
+func (s *storedCopies) withRequest(others Questions) Questions {
+	all := Questions{storedRead: serveJSON(s.read)}
+	maps.Copy(all, others)
+	return all
+}
+
+func (s *storedCopies) read(_ context.Context, ids []room.ID) (storedRooms, error) {
+	found := storedRooms{s.began, map[room.ID]roomstore.Status{}}
+	for _, id := range ids {
+		status, err := s.disk.Status(id)
+		if err != nil {
+			return found, err
+		}
+		if status.Life != 0 {
+			found.Rooms[id] = status
+		}
+	}
+	return found, nil
+}
+
+func (s *storedCopies) keep(copies map[room.ID]roomstore.Copy) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unused = copies
+}
+
+func (s *storedCopies) ids() []room.ID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.unused))
+}
+
+// dropIfSettled drops a copy only when another node has taken or ended the room. If its last owner has
+// lost its disk, or takes this node for the owner, the copy is all that is left.
+func (s *storedCopies) dropIfSettled(id room.ID, theirs roomstore.Status) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c, found := s.unused[id]
+	taken := theirs.Local && (theirs.Life > c.Life || theirs.Owned >= c.Owned)
+	if !found || theirs.Life < c.Life || !taken && !theirs.Ended {
+		return false
+	}
+	delete(s.unused, id)
+	return s.disk.DropCopy(id) == nil // fails only after Close
+}
+
+// compareDisks drops the copies that a node has made unnecessary, and ends the rooms that it has deleted.
+func (a *absence) compareDisks(ctx context.Context, name string, holdings map[room.ID]room.Holding) (err error) {
+	ids, dropped := a.copies.ids(), 0
+	for id, h := range holdings {
+		if h.Stored {
+			ids = append(ids, id)
+		}
+	}
+	for page := range slices.Chunk(ids, tombstonePage) {
+		var found storedRooms
+		if err = a.askJSON(ctx, name, storedRead, page, &found); errors.Is(err, ErrUnknownQuestion) {
+			return nil
+		}
+		for id, theirs := range found.Rooms {
+			if a.copies.dropIfSettled(id, theirs) {
+				dropped++
+			}
+			if h := holdings[id]; theirs.Ended && theirs.Life == h.Life { // other lives would need equal clocks
+				err = errors.Join(err, a.yield(ctx, h, ""))
+			}
+		}
+		if err != nil {
+			break
+		}
+	}
+	if dropped > 0 {
+		a.log.Info("Dropped the copies of formerly spanning rooms that another node has taken or deleted", "node", name, "rooms", dropped)
+	}
+	return err
+}
+
+// prevails reports whether another node keeps a room that both have with the same life. The later owner
+// does, and otherwise the node that has run longer, because a copy of its file lacks its changes since.
+// Both nodes compare the same values, which do not change while they have the room.
+func (a *absence) prevails(ctx context.Context, name string, id room.ID) (bool, error) {
+	var found storedRooms
+	err := a.askJSON(ctx, name, storedRead, []room.ID{id}, &found)
+	if errors.Is(err, ErrUnknownQuestion) {
+		return name > a.self, nil
+	}
+	own, ownErr := a.copies.disk.Status(id)
+	order := cmp.Or(cmp.Compare(found.Rooms[id].Owned, own.Owned), cmp.Compare(a.copies.began, found.Began), cmp.Compare(name, a.self))
+	return order > 0, errors.Join(err, ownErr)
+}
