@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/internal/callreport"
 	"github.com/fjord-media/fjord/internal/eventlog"
 	"github.com/fjord-media/fjord/internal/notification"
+	"github.com/fjord-media/fjord/internal/roomstore"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -31,10 +32,11 @@ type previousRun struct {
 	connections callreport.Interrupted
 	end         time.Time
 	local       map[eventlog.StreamID]bool
-	origins     map[string]bool // the other nodes of which the log has events
-	suspended   map[string]bool // rooms that were open at a graceful stop, and should have been restored
-	expired     map[string]bool // spanning rooms whose last invitation has expired since the stop
-	reached     atomic.Bool     // a client has made a request, so this node is not cut off
+	origins     map[string]bool   // the other nodes of which the log has events
+	suspended   map[string]bool   // rooms that were open at a graceful stop, and should have been restored
+	expired     map[string]bool   // spanning rooms whose last invitation has expired since the stop
+	returned    []eventlog.Record // see findReturned
+	reached     atomic.Bool       // a client has made a request, so this node is not cut off
 
 	mu         sync.Mutex // taken under the lock of the spanning rooms
 	rooms      notification.Unfinished
@@ -62,7 +64,11 @@ func (s *server) readEventLog() (*previousRun, error) {
 		}
 	}
 	open, inspects := notification.Unfinished{}, p.mayHaveLeftRooms()
+	crashed := notification.Crashed{}
 	for r := range log.Read(eventlog.Query{Essential: true}) {
+		if s.spans() || !s.cfg.Dist.Enabled {
+			crashed.Add(r, p.local[r.Stream])
+		}
 		if report, ok := notification.ReportOf(r); ok {
 			s.calls.Restore(report, p.local[r.Stream])
 			delete(connections.Reports, report.Connection.ID)
@@ -86,10 +92,32 @@ func (s *server) readEventLog() (*previousRun, error) {
 		clear(connections.Reports)
 	}
 	s.resumeWebhooks()
-	return p, nil
+	return p, p.findReturned(crashed)
 }
 
-// mayHaveLeftRooms is false if the previous run has closed its rooms, or other nodes continue them.
+// findReturned covers a change from a cluster without spanning rooms, whose stop reports its persistent rooms
+// as crashed, to a mode that restores rooms without events.
+func (p *previousRun) findReturned(crashed notification.Crashed) error {
+	if len(crashed) == 0 {
+		return nil
+	}
+	rooms, err := roomstore.Rooms{Store: p.s.state}.LocalAmong(func(id room.ID) bool { _, found := crashed[string(id)]; return found })
+	for _, r := range rooms {
+		var peers []room.PeerAdded
+		for _, peer := range r.Peers {
+			if peer.Visible() {
+				peers = append(peers, room.PeerAdded{ID: r.ID, Peer: peer.ID, Identity: peer.Snapshot().Identity})
+			}
+		}
+		if r.Persistent(time.Now()) {
+			p.returned = append(p.returned, crashed.Return(r.ID, peers)...)
+		}
+	}
+	return err
+}
+
+// mayHaveLeftRooms is false if the previous run has closed its rooms, or other nodes continue them. After
+// the last stop of a spanning cluster, a node in another mode finds out which rooms have returned.
 func (p *previousRun) mayHaveLeftRooms() bool {
 	log := p.s.events.log
 	switch {
@@ -132,6 +160,10 @@ func (p *previousRun) close() {
 	s := p.s
 	s.events.log.SetStopNote("")
 	s.calls.ReportInterrupted(p.connections, s.events.log.Flush)
+	for _, r := range p.returned {
+		s.frontend.hooks.Append(r)
+	}
+	p.returned = nil
 	maps.DeleteFunc(p.suspended, func(id string, _ bool) bool { return s.rooms.Has(room.ID(id)) })
 	p.load(p.suspended)
 	p.mu.Lock()

@@ -24,6 +24,7 @@ const (
 
 // retiredKeys are the generated keys of servers that ran alone before they joined the cluster. Every
 // node stores and accepts them, because links of that time can reach any node. None signs with them.
+// A single server accepts them too, and adds the key of the cluster that it has left.
 // The set only grows, until a rotation of the signing key deletes it.
 type retiredKeys struct {
 	state  *statestore.Store
@@ -33,13 +34,13 @@ type retiredKeys struct {
 	keys []string
 }
 
-// openRetiredKeys returns nil if this node must not exchange keys.
+// openRetiredKeys returns nil if this node of a cluster must not exchange keys.
 func (s *server) openRetiredKeys() (*retiredKeys, error) {
 	if s.cfg.OldSecretKeyBase != "" {
 		s.state.Drop(statestore.Keys, copiedKeysGroup)
 		return nil, nil
 	}
-	if tls := s.cfg.Dist.TLS; !tls.Used() || tls.Verify == config.VerifyNone {
+	if tls := s.cfg.Dist.TLS; s.cfg.Dist.Enabled && (!tls.Used() || tls.Verify == config.VerifyNone) {
 		return nil, nil
 	}
 	r := &retiredKeys{state: s.state, signer: s.frontend.tokens}
@@ -57,7 +58,16 @@ func (s *server) openRetiredKeys() (*retiredKeys, error) {
 		}
 		return nil
 	})
-	return r, errors.Join(err, r.add(stored))
+	if err = errors.Join(err, r.add(stored)); err != nil || s.cfg.Dist.Enabled {
+		return r, err
+	}
+	former, err := s.state.Get(statestore.Keys, clusterKeyGroup, "")
+	if string(former) != s.keys[0].secret {
+		if err := r.add([]string{string(former)}); err != nil {
+			s.main.Warn("the links of this server's former cluster are no longer valid", "error", err)
+		}
+	}
+	return r, err
 }
 
 func (r *retiredKeys) add(keys []string) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/clusterkey"
 	"github.com/fjord-media/fjord/internal/diagnostics"
 )
 
@@ -51,6 +52,7 @@ func (s *server) settleSecret(ctx context.Context) error {
 			"peer tokens are valid on this node only. Set FJ_SECRET_KEY_BASE to the same value on every node")
 	case cluster.SecretConfigured, cluster.SecretRandom:
 	}
+	s.keepClusterKey(source == cluster.SecretDerived || c.Dist.Secret != "" && key == clusterkey.SigningKey(string(c.Dist.Secret)))
 	if source == cluster.SecretRandom || source == cluster.SecretAlone {
 		s.keepGeneratedKey(ctx, key)
 	} else if stored != "" {

@@ -105,6 +105,7 @@ func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger
 	// The heap is small, for packets live outside of it: collecting it twice as
 	// often costs no CPU time that shows, and saves memory for each peer.
 	setGCPercent(50)
+	s.releaseStartMemory(ctx)
 	return s.wait(signals)
 }
 

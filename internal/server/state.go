@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"runtime/debug"
 	"time"
 
 	"github.com/fjord-media/fjord/config"
@@ -44,6 +46,24 @@ func (s *server) migrateRooms(ctx context.Context) error {
 		s.main.Info("Converted the rooms of the state file", "rooms", n, "file", s.state.Path())
 	}
 	return nil
+}
+
+const (
+	// largeState is the size of a file whose reading leaves more garbage than an idle node has memory.
+	largeState = 4 << 20
+	// conversionLimit bounds the wait for what the start has rewritten, which is in memory until then.
+	conversionLimit = 10 * time.Second
+)
+
+// releaseStartMemory is needed because an idle node collects seldom, and returns the memory slowly.
+func (s *server) releaseStartMemory(ctx context.Context) {
+	if file, err := os.Stat(s.state.Path()); err != nil || file.Size() <= largeState {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, conversionLimit)
+	defer cancel()
+	_ = s.state.Sync(ctx) // the store logs the cause
+	debug.FreeOSMemory()
 }
 
 func (s *server) spans() bool {

@@ -38,3 +38,17 @@ func (s *server) acceptGeneratedKey(key string) {
 	}
 	s.keys = append(s.keys, tokenKey{secret: key, retired: true})
 }
+
+// clusterKeyGroup is the record of the signing key that a node derives from the secrets of its cluster.
+// Those variables go when the node becomes a single server, and openRetiredKeys then accepts the key.
+const clusterKeyGroup = "cluster"
+
+// keepClusterKey replaces the key at each start in a cluster, so a changed secret ends the earlier one.
+func (s *server) keepClusterKey(derived bool) {
+	switch {
+	case derived:
+		s.state.Put(statestore.Keys, clusterKeyGroup, "", []byte(s.keys[0].secret))
+	case s.cfg.Dist.Enabled || s.cfg.OldSecretKeyBase != "":
+		s.state.Drop(statestore.Keys, clusterKeyGroup)
+	}
+}
