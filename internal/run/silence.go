@@ -49,9 +49,12 @@ func (p *pulse) pass() {
 	p.timer.Reset(beatEvery)
 }
 
-// since is SilentSince. In a bubble of synthetic time nothing pauses: now is long
-// before the pulse began.
+// since is SilentSince. In a bubble of synthetic time nothing pauses, and now
+// has no monotonic reading.
 func (p *pulse) since(heard, now time.Time) time.Time {
+	if now == now.Round(0) { // Equal would ignore that reading
+		return heard
+	}
 	at := now
 	if now.Sub(p.begun)-time.Duration(p.beat.Load()) <= beatLate {
 		awake := p.awake.Load()

@@ -40,6 +40,12 @@ const (
 // fjord may be nil for a test that does not call Start.
 func Simulate(t *testing.T, fjord Program, test func(*testing.T)) {
 	t.Helper()
+	SimulateFrom(t, time.Time{}, fjord, test)
+}
+
+// SimulateFrom is Simulate with a clock that begins at a time after the year 2000.
+func SimulateFrom(t *testing.T, begin time.Time, fjord Program, test func(*testing.T)) {
+	t.Helper()
 	state := &simulationState{program: fjord}
 	if !simulation.CompareAndSwap(nil, state) {
 		t.Fatal("another simulation is running: remove t.Parallel from this test and its parents")
@@ -51,6 +57,7 @@ func Simulate(t *testing.T, fjord Program, test func(*testing.T)) {
 	var ticks atomic.Int64
 	defer watchProgress(t.Name(), &ticks)()
 	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(begin))
 		t.Cleanup(func() { time.Sleep(lingerTime) })
 		var tick func()
 		tick = func() { ticks.Add(1); time.AfterFunc(50*time.Millisecond, tick) }

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 )
@@ -37,6 +38,13 @@ func Simulate(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	collectRarely()
 	testkit.Simulate(t, fjord, test)
+}
+
+// SimulateFrom is Simulate for a test with files or tokens of a real date.
+func SimulateFrom(t *testing.T, begin time.Time, test func(*testing.T)) {
+	t.Helper()
+	collectRarely()
+	testkit.SimulateFrom(t, begin, fjord, test)
 }
 
 // collectRarely keeps each server from setting the garbage collector of the whole test process for low memory use.
