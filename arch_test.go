@@ -172,7 +172,7 @@ func dialectImports() []string {
 func foreign() []rule {
 	return []rule{
 		{"ergo.services/ergo", []string{"internal/actor/..."}},
-		{"go.etcd.io/bbolt", []string{"internal/statestore"}},
+		{"go.etcd.io/bbolt", []string{"internal/statestore", "test/bench"}},
 		{"github.com/pires/go-proxyproto", []string{"internal/listener"}},
 		{"github.com/urfave", []string{"internal/cli"}},
 		{"go.uber.org/zap", []string{"internal/logx"}},

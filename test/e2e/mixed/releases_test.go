@@ -250,7 +250,7 @@ func upgradeAndRollBack(t *testing.T, commit string) {
 	}
 	c := spanlab.New(t)
 	for range 3 {
-		c.AddNode(nil).Binary = release
+		c.AddNode(map[string]string{"FJ_RESOURCES_BASE_PATH": t.TempDir()}).Binary = release
 	}
 	for _, n := range c.Nodes {
 		n.Start()
@@ -258,19 +258,31 @@ func upgradeAndRollBack(t *testing.T, commit string) {
 	c.WaitTrunks(spanlab.Limit)
 	ears := newAudience(t, c)
 	room, _, _, _ := c.Room(ears.config())
+	deleted, _, _, _ := c.Room("")
+	for _, id := range []string{room, deleted} { // they are persistent in the releases that store rooms
+		c.Nodes[0].Request(http.MethodPost, "/room/"+id+"/invitation", "", nil)
+	}
 	call := startCall(t, c, room, 3)
 	restricted := c.Nodes[0].AddPeer(room)
 	var removed []spanlab.Account
 	for i, n := range slices.Concat(c.Nodes, c.Nodes) {
 		call.avoid(n, true)
 		n.Terminate()
-		n.Binary = map[bool]string{false: release}[i < len(c.Nodes)]
+		if n.Binary = ""; i >= len(c.Nodes) {
+			n.Binary = release
+			goBack(t, n)
+		}
 		n.Start()
 		c.WaitTrunks(spanlab.Limit)
 		call.avoid(n, false)
 		call.isWhole()
 
 		next := c.Nodes[(i+1)%len(c.Nodes)]
+		if i == len(c.Nodes)-1 { // all copies for the way back have it
+			next.Request(http.MethodDelete, "/room/"+deleted, "", nil)
+		} else if status := n.Status(http.MethodGet, "/room/"+deleted, ""); (status == http.StatusOK) != (i < len(c.Nodes)) {
+			t.Fatalf("after restart %d, the room that is deleted before the rollback gets %d", i, status)
+		}
 		removed = append(removed, n.AddPeer(room))
 		next.Request(http.MethodDelete, "/room/"+room+"/peer/"+removed[i].Peer.ID, "", nil)
 		n.Request(http.MethodPatch, "/room/"+room+"/peer/"+restricted.Peer.ID, fmt.Sprintf(`{"permissions":{"publishAudio":false,"sendMessages":%t}}`, i%2 == 0), nil)
