@@ -23,7 +23,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"only a client that cannot move has a successor": "successor",
 		"rate limits start full":                         "limiter complaints",
 	})
-	saved.Check[Rules, state](t, saved.As{"Permissions": "Report.Permissions", "selection": "Report.Selection"}, saved.Transient{
+	saved.Check[Rules, state](t, saved.As{"Permissions": "Report.Permissions", "Grants": "Report.Grants", "selection": "Report.Selection"}, saved.Transient{
 		"the restored join sets them":             "endpoint decrypts records",
 		"the room sets the rules on the new node": "Muted Identity Subscriptions HandLowered RoomAttributes",
 	})
