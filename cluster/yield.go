@@ -130,7 +130,7 @@ func (a *absence) applyOne(ctx context.Context, x foundTombstone, h room.Holding
 func (a *absence) yield(ctx context.Context, h room.Holding, successor string) error {
 	ended, err := a.rooms.Yield(ctx, h.ID, h.Life, successor != "")
 	if ended {
-		a.log.Warn("room dropped, because it was deleted or created again while this node was absent", "room_id", h.ID, "new_node", successor)
+		a.log.Warn("room dropped, because it was deleted or created again while this node was absent, or another node has the later copy", "room_id", h.ID, "new_node", successor)
 	}
 	return err
 }

@@ -119,9 +119,14 @@ func IsLocal(records map[string][]byte) bool {
 
 // MakeLocal returns the records to write, so that a spanning room becomes a local one. The new stamp is
 // barely later than the old one, so a node that has taken the room over since remains its later owner.
-func (s *Stored) MakeLocal() map[string][]byte {
-	header := s.header
-	header.Home, header.Owned = Register[Node]{Stamp{s.Home.At.Time + 1, Local}, Local}, false
+// A single server has the later stamp of two nodes with the same record, because its operator has chosen
+// it for all rooms, and the last owner's disk lacks its changes.
+func (s *Stored) MakeLocal(singleServer bool) map[string][]byte {
+	header, at := s.header, s.Home.At.Time+1
+	if singleServer {
+		at++
+	}
+	header.Home, header.Owned = Register[Node]{Stamp{at, Local}, Local}, false
 	return map[string][]byte{headerRecord: encode(header), clockRecord: encode(max(s.Clock, header.Home.At.Time))}
 }
 

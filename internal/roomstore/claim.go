@@ -45,7 +45,7 @@ func (r Rooms) Claim(name string, now time.Time) (Claimed, error) {
 		case own:
 			c.Local++
 			c.Taken++
-			r.Update(id, stored.MakeLocal())
+			r.Update(id, stored.MakeLocal(name == ""))
 		case !stored.Persistent(now):
 			r.Replace(id, nil)
 		default:

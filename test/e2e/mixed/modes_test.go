@@ -356,6 +356,32 @@ func TestCopiesOfAFileBringNothingBack(t *testing.T) {
 	}
 }
 
+// The disk of the former owner still names it, and it has run longer.
+func TestFormerOwnerYieldsToASingleServer(t *testing.T) {
+	for _, mode := range []string{"off", "transparent", "spanning"} {
+		simlab.Subtest(t, mode, func(t *testing.T) {
+			l := newModeLab(t, 2)
+			former, single := l.Nodes[0], l.Nodes[1]
+			l.start("spanning", former)
+			l.add(2)
+			l.configure(single, "spanning", l.Nodes...)
+			single.Start()
+			l.WaitTrunks(spanlab.Limit)
+			time.Sleep(5 * time.Second) // both disks have the rooms
+			l.stopAll(syscall.SIGKILL)
+			l.start(standalone, single)
+			l.deleteOldest()
+			later := single.AddPeer(l.kept[0].id)
+			single.Terminate()
+			l.configure(former, mode, l.Nodes...)
+			former.Start()
+			l.restart(single, mode)
+			l.check("in a cluster again")
+			roomShows(t, l.nodeOf(l.kept[0].id), l.kept[0].id, later.Peer.ID)
+		})
+	}
+}
+
 // The disk of a killed node still names it as the owner of its rooms.
 func TestFormerOwnerYieldsAfterAChangeOfMode(t *testing.T) {
 	for _, killed := range []int{0, 1} { // the names would decide for one of them
