@@ -88,13 +88,17 @@ func (e *Edit) decideByRequest(before, p *Peer, denied grant.Set) {
 
 // applyToken gives an existing peer the permissions and attributes of an AddPeer.
 func (e *Edit) applyToken(p *Peer, cfg room.PeerConfig, d grant.Decisions) {
-	before := *p
+	before, asked := *p, cfg.Permissions
 	p.note(d)
 	if cfg = p.Tokens.Add(cfg, p.Snapshot(), e.Now); cfg.Identity.Attributes != "" {
 		p.Identity = write(e, cfg.Update(p.Identity.Value))
 	}
-	e.permit(p, cfg.Permissions)
 	replaced := cfg.IssuedUntil(min(before.Tokens.Changed, p.Tokens.Set[timeOfGrants]))
+	// A LiveKit token gets what it asks for, less the withdrawals, if the decisions have all of those.
+	if cfg.Entry.Overrides && cfg.Entry.Grants != 0 && !cfg.IssuedUntil(before.outdated()) {
+		cfg.Permissions, replaced = asked, false
+	}
+	e.permit(p, cfg.Permissions)
 	unchecked := cfg.Entry.Grants == 0 && withdrawnFrom(cfg, d) != 0
 	if cfg.Entry.Overrides && !replaced && !unchecked {
 		e.setFurther(p, cfg.Entry.Grants)

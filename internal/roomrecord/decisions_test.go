@@ -131,8 +131,8 @@ func TestTokensYieldToLaterDecisions(t *testing.T) {
 					t.Fatalf("seed %d, step %d: a revoked token is admitted", s, step)
 				case l.ana().held()&deniedSince(token.Issued) != 0:
 					t.Fatalf("seed %d, step %d: the token has restored %b", s, step, l.ana().held()&deniedSince(token.Issued))
-				case p == nil && l.ana().held() != asks(token):
-					t.Fatalf("seed %d, step %d: a new peer has %b, want %b", s, step, l.ana().held(), asks(token))
+				case l.ana().held()&^asks(token) != 0, (p == nil || !mayRefuse) && l.ana().held() != asks(token):
+					t.Fatalf("seed %d, step %d: the peer has %b, want %b", s, step, l.ana().held(), asks(token))
 				}
 				for g := range l.ana().held().Each() {
 					delete(denied, g)

@@ -58,6 +58,7 @@ func (e *Edit) AddPeer(peer string, cfg room.PeerConfig) (room.Peer, error) {
 	}
 	if revealed(cfg, decided) {
 		cfg.Identity.Hidden = false
+		cfg.Permissions.Update(room.Publishing(true)) // a hidden token says nothing of these, so the withdrawals decide
 	}
 	decision := e.meeting.State.Enter(cfg.Arrival(peer), e.participants, now)
 	if decision.Err != nil {

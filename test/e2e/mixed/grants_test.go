@@ -243,6 +243,31 @@ func TestReloadRestoresNoWithdrawnGrant(t *testing.T) {
 	})
 }
 
+func TestOlderTokenGetsNoMoreThanItAsksFor(t *testing.T) {
+	inGrantsLabs(t, func(t *testing.T, l *grantsLab) {
+		full, viewer := l.token("ana", ""), l.token("ana", `,"canPublish":false,"canPublishData":false`)
+		l.join(full)
+		l.permit(noMicrophone)
+		if c := l.join(viewer); c.publishes("CAMERA") || c.may.GetCanPublishData() {
+			t.Errorf("the viewer's token: %v", c.may)
+		}
+		if c := l.join(full); !c.publishes("CAMERA") || c.publishes("MICROPHONE") || !c.may.GetCanPublishData() {
+			t.Errorf("the full token: %v", c.may)
+		}
+	})
+}
+
+func TestMissingRoomHasOneMessageInLiveKitsAPI(t *testing.T) {
+	inGrantsLabs(t, func(t *testing.T, l *grantsLab) {
+		for _, method := range []string{"DeleteRoom", "UpdateRoomMetadata"} {
+			_, text := l.fetch(l.backend, "/twirp/livekit.RoomService/"+method, l.token("backend", `,"roomAdmin":true,"roomCreate":true`), `{"room":"r"}`)
+			if text != `{"code":"not_found","msg":"room does not exist"}` {
+				t.Errorf("%s: %s", method, text)
+			}
+		}
+	})
+}
+
 func TestReloadDoesNotHideARevealedParticipant(t *testing.T) {
 	inGrantsLabs(t, func(t *testing.T, l *grantsLab) {
 		token := l.token("ana", `,"hidden":true`)
@@ -254,8 +279,14 @@ func TestReloadDoesNotHideARevealedParticipant(t *testing.T) {
 		}
 		c.leave()
 		time.Sleep(tombstoneGone)
-		if c = l.join(token); c.may.GetHidden() {
+		if c = l.join(token); c.may.GetHidden() || !c.publishes("CAMERA") {
 			t.Errorf("as a new peer: %v", c.may)
+		}
+		l.permit(noMicrophone)
+		c.leave()
+		time.Sleep(tombstoneGone)
+		if c = l.join(token); c.publishes("MICROPHONE") || !c.publishes("CAMERA") {
+			t.Errorf("as a new peer without a microphone: %v", c.may)
 		}
 		if c = l.join(l.token("ana", `,"hidden":true`)); !c.may.GetHidden() {
 			t.Errorf("with a later token: %v", c.may)
