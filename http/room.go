@@ -1,9 +1,11 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/gin-gonic/gin"
 
@@ -92,6 +94,7 @@ func (a *api) listRooms(c *gin.Context) {
 		a.roomFailed(c, "", err)
 		return
 	}
+	slices.SortFunc(rooms, func(a, b room.Room) int { return cmp.Compare(a.ID, b.ID) }) // the same at every node
 	list := make([]roomJSON, len(rooms))
 	for i, r := range rooms {
 		list[i] = toJSON(r).forClient(c.Request)

@@ -183,11 +183,13 @@ func (s *layoutScript) listRooms() bool {
 	for _, n := range nodes {
 		var rooms []struct{ ID string }
 		n.Request(http.MethodGet, "/room", "", &rooms)
-		for _, r := range rooms {
-			ids = append(ids, s.transcript.normalize(r.ID))
+		for i, r := range rooms {
+			if ids = append(ids, s.transcript.normalize(r.ID)); i > 0 && r.ID < rooms[i-1].ID {
+				s.t.Errorf("%s lists its rooms out of order: %v", n.Name, rooms)
+			}
 		}
 	}
-	slices.Sort(ids) // the lists of several nodes have no common order
+	slices.Sort(ids) // the server chooses some ids
 	s.transcript.add("rooms", strings.Join(ids, " "))
 	return len(ids) > 0
 }

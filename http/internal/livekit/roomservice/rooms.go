@@ -2,6 +2,7 @@
 package roomservice
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -90,6 +91,7 @@ func (s service) listRooms(ctx context.Context, c auth.Claims, req *lkpb.ListRoo
 		ids[rooms.ID(name)] = true
 	}
 	found, err := s.read(ctx, ids)
+	slices.SortFunc(found, func(a, b room.Room) int { return cmp.Compare(a.ID, b.ID) }) // the same at every node
 	response := &lkpb.ListRoomsResponse{}
 	for _, r := range found {
 		response.Rooms = append(response.Rooms, rooms.Describe(r))

@@ -88,6 +88,16 @@ func CodeOf(err error) Code {
 	return Internal
 }
 
+// messageOf leaves out the context of a missing room or peer, which depends on the routing mode.
+func messageOf(err error) string {
+	for _, missing := range []error{room.ErrNotFound, room.ErrPeerNotFound} {
+		if errors.Is(err, missing) && CodeOf(err) == NotFound {
+			return missing.Error()
+		}
+	}
+	return err.Error()
+}
+
 // Mux serves all paths below /twirp/. C is the type of a caller's claims.
 type Mux[C any] struct {
 	authenticate func(*http.Request) (C, error)
@@ -123,7 +133,7 @@ func (m *Mux[C]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			m.log.Error("a request of LiveKit's server API failed", "path", r.URL.Path, "error", err)
 		}
 		kind, status = typeJSON, code.Status
-		body, _ = json.Marshal(map[string]string{"code": code.Name, "msg": err.Error()}) // only strings
+		body, _ = json.Marshal(map[string]string{"code": code.Name, "msg": messageOf(err)}) // only strings
 	}
 	w.Header().Set("Content-Type", kind)
 	w.WriteHeader(status)
