@@ -184,6 +184,16 @@ func TestNamesAreKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	types := wireTypes()
+	for name := range types {
+		if !strings.Contains("\n"+string(text), "\n"+name+" ") {
+			t.Errorf("testdata/names.txt lacks %s", name)
+		}
+	}
+	for _, e := range roomerr.All() {
+		if !strings.Contains(string(text), "error "+e.Code+"\n") {
+			t.Errorf("testdata/names.txt lacks the error %s", e.Code)
+		}
+	}
 	for line := range strings.Lines(string(text)) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		switch typ := types[name]; {
