@@ -1,7 +1,11 @@
 package rtc
 
 import (
+	"bufio"
+	"fmt"
 	"log/slog"
+	"net"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -38,6 +42,29 @@ func TestRefusals(t *testing.T) {
 	p := l.enter(creator)
 	l.draining.Store(true)
 	l.responds("/rtc?access_token="+p.resumption(), 503, "connect again")
+}
+
+// The request is that of nginx without proxy_http_version.
+func TestUpgradeOverHTTP10(t *testing.T) {
+	l := start(t, true)
+	conn, err := new(net.Dialer).DialContext(l.ctx, "tcp", strings.TrimPrefix(l.url, "http://"))
+	l.must(err)
+	defer conn.Close()
+	l.must(conn.SetDeadline(time.Now().Add(wait.Timeout)))
+	_, err = fmt.Fprintf(conn, "GET /rtc?access_token=%s HTTP/1.0\r\nHost: proxy\r\nUpgrade: websocket\r\nConnection: upgrade\r\n"+
+		"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n", tokenOf("ana", "", ""))
+	l.must(err)
+	in := bufio.NewReader(conn)
+	r, err := http.ReadResponse(in, nil)
+	l.must(err)
+	defer r.Body.Close()
+	if r.StatusCode != http.StatusSwitchingProtocols || !strings.EqualFold(r.Header.Get("Connection"), "upgrade") {
+		t.Fatalf("%s %v", r.Status, r.Header)
+	}
+	const binaryFrame = 0x82
+	if first, err := in.ReadByte(); err != nil || first != binaryFrame {
+		t.Errorf("the websocket begins with %#x: %v", first, err)
+	}
 }
 
 func TestLatestJoinDecidesTheGrants(t *testing.T) {
