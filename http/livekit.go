@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/agents"
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/gateways"
 	"github.com/fjord-media/fjord/http/internal/livekit/hooks"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/roomservice"
@@ -39,6 +40,7 @@ func (a *api) liveKitAPI() http.Handler {
 	mux := twirp.New(a.LiveKit.Keys.FromRequest, a.Logger)
 	all := rooms.Rooms{Service: a.Admission.Rooms(), Persistent: a.LiveKit.StoresRooms}
 	roomservice.Register(mux, all)
+	gateways.Register(mux)
 	if a.LiveKit.Agents != nil {
 		agents.API{Agents: a.LiveKit.Agents, Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	}

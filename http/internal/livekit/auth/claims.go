@@ -19,6 +19,7 @@ type Claims struct {
 	Attributes map[string]string `json:"attributes,omitempty"`
 	Kind       string            `json:"kind,omitempty"`
 	Video      Grant             `json:"video,omitzero"`
+	SIP        SIPGrant          `json:"sip,omitzero"`
 	RoomConfig json.RawMessage   `json:"roomConfig,omitempty"` // an lkpb.RoomConfiguration
 	SHA256     string            `json:"sha256,omitempty"`     // of a webhook's body, in base64
 	Refresh    Refresh           `json:"fjord,omitzero"`
@@ -32,6 +33,11 @@ type Refresh struct {
 	First int64 `json:"first,omitempty"`
 }
 
+// SIPGrant is the claim sip.
+type SIPGrant struct {
+	Admin bool `json:"admin,omitempty"`
+}
+
 // Grant is the claim video.
 type Grant struct {
 	RoomCreate bool   `json:"roomCreate,omitempty"`
@@ -39,6 +45,9 @@ type Grant struct {
 	RoomAdmin  bool   `json:"roomAdmin,omitempty"`
 	RoomJoin   bool   `json:"roomJoin,omitempty"`
 	Room       string `json:"room,omitempty"`
+
+	RoomRecord   bool `json:"roomRecord,omitempty"`
+	IngressAdmin bool `json:"ingressAdmin,omitempty"`
 
 	CanPublish            *bool    `json:"canPublish,omitempty"`
 	CanSubscribe          *bool    `json:"canSubscribe,omitempty"`

@@ -207,7 +207,7 @@ func TestBadMessagesEndTheirConnection(t *testing.T) {
 
 func TestRefreshTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first, _ := testKeys.Verify(tokenOf("ana", `,"roomAdmin":true`, `,"kind":"agent","metadata":"first"`))
+		first, _ := testKeys.Verify(tokenOf("ana", `,"roomAdmin":true`, `,"kind":"agent","metadata":"first","sip":{"admin":true}`))
 		first.ExpiresAt.Time = time.Now()
 		sent := make(chan []byte, 1)
 		r := &refresher{keys: testKeys, first: first, log: slog.New(slog.DiscardHandler), send: func(m []byte) { sent <- m }}
@@ -219,7 +219,7 @@ func TestRefreshTokens(t *testing.T) {
 				var m lkpb.SignalResponse
 				_ = proto.Unmarshal(<-sent, &m)
 				c, err := testKeys.Verify(m.GetRefreshToken())
-				if err != nil || c.Metadata != want || c.Kind != "agent" || c.Video.RoomAdmin || !proto.Equal(c.Video.Permission(), may) || time.Until(c.ExpiresAt.Time) != refreshLife {
+				if err != nil || c.Metadata != want || c.Kind != "agent" || c.Video.RoomAdmin || c.SIP.Admin || !proto.Equal(c.Video.Permission(), may) || time.Until(c.ExpiresAt.Time) != refreshLife {
 					t.Fatalf("%+v %v", c, err)
 				}
 			}

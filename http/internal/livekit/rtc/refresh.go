@@ -50,7 +50,7 @@ func newRefresher(h *Handler, j *join, send func([]byte), log *slog.Logger) *ref
 func (r *refresher) update(peer string, p livekit.Profile) {
 	c := r.first
 	c.Name, c.Metadata, c.Attributes, c.Refresh.Peer = p.Name, p.Metadata, p.Attributes, peer
-	c.Video = auth.JoinGrant(c.Video.Room, p.Permission) // rights to the server API are not prolonged
+	c.Video, c.SIP = auth.JoinGrant(c.Video.Room, p.Permission), auth.SIPGrant{} // rights to the server API are not prolonged
 	r.mu.Lock()
 	r.current = c
 	r.mu.Unlock()

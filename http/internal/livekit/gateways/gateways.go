@@ -1,0 +1,58 @@
+// Package gateways serves the List methods of LiveKit's Egress, Ingress and SIP services. Fjord refuses
+// the methods that create such resources, so the lists are empty. Applications read them when they start.
+package gateways
+
+import (
+	"context"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+)
+
+// Register adds the methods to a mux.
+func Register(mux *twirp.Mux[auth.Claims]) {
+	twirp.Handle(mux, "livekit.Egress/ListEgress", listEgress)
+	twirp.Handle(mux, "livekit.Ingress/ListIngress", listIngress)
+	handleSIP(mux, "ListSIPTrunk", &lkpb.ListSIPTrunkResponse{})
+	handleSIP(mux, "ListSIPInboundTrunk", &lkpb.ListSIPInboundTrunkResponse{})
+	handleSIP(mux, "ListSIPOutboundTrunk", &lkpb.ListSIPOutboundTrunkResponse{})
+	handleSIP(mux, "ListSIPDispatchRule", &lkpb.ListSIPDispatchRuleResponse{})
+}
+
+func listEgress(_ context.Context, c auth.Claims, req *lkpb.ListEgressRequest) (*lkpb.ListEgressResponse, error) {
+	if !c.Video.RoomRecord {
+		return nil, lacks("roomRecord")
+	}
+	if req.EgressId != "" {
+		return nil, twirp.Errorf(twirp.NotFound, "egress does not exist")
+	}
+	return &lkpb.ListEgressResponse{}, nil
+}
+
+func listIngress(_ context.Context, c auth.Claims, req *lkpb.ListIngressRequest) (*lkpb.ListIngressResponse, error) {
+	if !c.Video.IngressAdmin {
+		return nil, lacks("ingressAdmin")
+	}
+	if req.IngressId != "" {
+		return nil, twirp.Errorf(twirp.NotFound, "ingress does not exist")
+	}
+	return &lkpb.ListIngressResponse{}, nil
+}
+
+// handleSIP ignores the request, which has only filters.
+func handleSIP(mux *twirp.Mux[auth.Claims], method string, empty proto.Message) {
+	twirp.Handle(mux, "livekit.SIP/"+method, func(_ context.Context, c auth.Claims, _ *emptypb.Empty) (proto.Message, error) {
+		if !c.SIP.Admin {
+			return nil, lacks("sip.admin")
+		}
+		return empty, nil
+	})
+}
+
+func lacks(grant string) error {
+	return twirp.Errorf(twirp.Unauthenticated, "permissions denied: the token needs the grant %s", grant)
+}
