@@ -101,6 +101,9 @@ func (s *session) report(reason Disconnect) {
 		if leftAt.IsZero() || reason == Left { // the leave itself came from the client
 			leftAt = reportTime(time.Now())
 		}
+		if media, ok := s.stay.media.(interface{ SetLeaveReason(reason string) }); ok && reason != Moved {
+			media.SetLeaveReason(string(reason))
+		}
 		r.Connection.LeftAt, r.Connection.Reason = &leftAt, &reason
 		if l.reports != nil {
 			l.reports(r)

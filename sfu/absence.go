@@ -1,6 +1,7 @@
 package sfu
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -24,6 +25,7 @@ type absence struct {
 	tracks   []TrackInfo // not published again yet
 	reported []TrackInfo // those of them that RoomOptions.Events has not seen removed
 	returned bool
+	reason   string // why it has left, if it does not return
 	since    time.Time
 	timer    *time.Timer
 }
@@ -32,7 +34,7 @@ type absence struct {
 type endpointAbsent struct{ Endpoint EndpointInfo }
 
 // absenceEnded says that no more of an endpoint's former tracks will return.
-type absenceEnded struct{ ID string }
+type absenceEnded struct{ ID, reason string }
 
 func (endpointAbsent) notice() {}
 func (absenceEnded) notice()   {}
@@ -77,6 +79,7 @@ func (m *Member) retireLocked() {
 		r.absent[id] = a
 	}
 	a.returned, a.since, m.retired = false, time.Now(), true
+	a.reason = cmp.Or(m.reason, reasonNodeLost)
 	r.limitAbsence(id, absenceLimit)
 	tracks := m.remove()
 	for o := range r.everyone() {
@@ -149,10 +152,10 @@ func (r *Room) endAbsence(id string) {
 	}
 	a.timer.Stop()
 	delete(r.absent, id)
-	r.directory.note(absenceEnded{id})
+	r.directory.note(absenceEnded{ID: id})
 	for m := range r.everyone() {
 		if m.keepsAbsent() {
-			m.endpoint.Notify(absenceEnded{id})
+			m.endpoint.Notify(absenceEnded{ID: id, reason: a.reason})
 		}
 	}
 	for _, t := range a.reported {
@@ -176,7 +179,7 @@ func (r *Room) endUnknownAbsences(s *session, ids []string) {
 	defer r.mu.Unlock()
 	for _, id := range ids {
 		if r.absent[id] == nil {
-			s.Notify(absenceEnded{id})
+			s.Notify(absenceEnded{ID: id})
 		}
 	}
 }

@@ -58,6 +58,7 @@ type EndpointAdded struct{ Endpoint EndpointInfo }
 type EndpointRemoved struct {
 	ID     string
 	Tracks []*Track
+	reason string // see Peer.SetLeaveReason
 }
 
 // EndpointUpdated says that an endpoint (possibly the receiver itself) has

@@ -1,6 +1,7 @@
 package sfu
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -19,7 +20,8 @@ type Member struct {
 	info    EndpointInfo
 	tracks  []*Track
 	gone    bool
-	retired bool // it is gone, but may return; see absence
+	retired bool   // it is gone, but may return; see absence
+	reason  string // see Peer.SetLeaveReason
 	// withheld is TracksUnpublished.Withheld of its last such notice, for other nodes.
 	withheld bool
 }
@@ -223,13 +225,16 @@ func (m *Member) leaveLocked(crash error) {
 	if m.gone {
 		return
 	}
+	if crash != nil {
+		m.reason = cmp.Or(m.reason, reasonCrashed)
+	}
 	if m.hidden() {
 		m.gone = true
 		delete(r.viewers, m.info.ID)
 	} else {
 		tracks := m.remove()
 		r.endAbsence(m.info.ID)
-		r.broadcast(nil, EndpointRemoved{ID: m.info.ID, Tracks: tracks})
+		r.broadcast(nil, EndpointRemoved{ID: m.info.ID, Tracks: tracks, reason: m.reason})
 		r.removed(m, tracks)
 		m.changed()
 	}

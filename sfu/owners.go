@@ -43,6 +43,8 @@ func (d dialectPeer) Leave() {
 	}
 }
 
+func (d dialectPeer) SetLeaveReason(reason string) { d.p.SetLeaveReason(reason) }
+
 func (d dialectPeer) Retire() {
 	d.p.room.retireSession(d.p)
 	d.p.end(nil)

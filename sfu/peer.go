@@ -223,6 +223,7 @@ func (p *Peer) crash(err error) {
 		err = nil
 	} else if errors.Is(err, context.DeadlineExceeded) {
 		p.log.Warn("media connection timed out", "error", err)
+		p.SetLeaveReason(reasonConnectionLost)
 	} else {
 		p.log.Warn("peer crashed", "error", err)
 	}

@@ -85,6 +85,9 @@ func (m *Member) describe() (remoteEndpoint, []*Track) {
 	m.room.mu.Lock()
 	info, tracks := m.info, slices.Clone(m.tracks)
 	remote := remoteEndpoint{Gone: m.gone, Retired: m.retired, Withheld: m.withheld, ID: info.ID, Type: info.Type, Identity: info.Identity}
+	if m.gone {
+		remote.Reason = m.reason
+	}
 	m.room.mu.Unlock()
 	remote.Metadata = forward.RawJSON(info.Metadata)
 	return remote, tracks

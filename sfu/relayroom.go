@@ -36,6 +36,7 @@ type remoteEndpoint struct {
 	Gone     bool   `json:",omitzero"`
 	Retired  bool   `json:",omitzero"` // with Gone: it may return
 	Withheld bool   `json:",omitzero"` // a permission is why tracks are missing
+	Reason   string `json:",omitzero"` // with Gone; see Peer.SetLeaveReason
 	ID       string
 	Type     EndpointType
 	Metadata json.RawMessage
@@ -91,6 +92,9 @@ func (s *sharedRoom) receive(n *relayNode, m relayMessage) error {
 		}
 	case m.Endpoint == nil:
 	case m.Endpoint.Gone:
+		if shadow := l.shadows[m.Endpoint.Serial]; shadow != nil && shadow.member != nil {
+			shadow.member.setReason(m.Endpoint.Reason)
+		}
 		s.removeShadow(l, m.Endpoint.Serial, m.Endpoint.Retired)
 	default:
 		return l.updateShadow(*m.Endpoint)

@@ -70,14 +70,14 @@ func (r *eventRoster) handle(n Notice) {
 	case EndpointUpdated:
 		s.client.Room(dialect.EndpointUpdated(n))
 	case EndpointRemoved:
-		s.subscriptions.Apply(subscription.Left{Endpoint: n.ID, Tracks: n.Tracks})
+		s.subscriptions.Apply(subscription.Left{Endpoint: n.ID, Tracks: n.Tracks, Reason: n.reason})
 	case endpointAbsent:
 		r.absent[n.Endpoint.ID] = n.Endpoint
 		s.subscriptions.Apply(subscription.Absent{Endpoint: n.Endpoint.ID})
 	case absenceEnded:
 		_, left := r.absent[n.ID]
 		delete(r.absent, n.ID)
-		s.subscriptions.Apply(subscription.AbsenceEnded{Endpoint: n.ID, Left: left})
+		s.subscriptions.Apply(subscription.AbsenceEnded{Endpoint: n.ID, Left: left, Reason: n.reason})
 	case TracksPublished:
 		s.subscriptions.Apply(subscription.Published(n))
 	case TracksUnpublished:

@@ -122,6 +122,23 @@ func (r *Replica) Seated(id room.ID, peer string) (p Peer, stays bool) {
 	return p, own.Connected && !own.Interrupted && !s.Dismisses(&p) && p.Removed.Value == nil && own.Generation.Compare(p.Presence.Generation) >= 0
 }
 
+// LeaveReason is why the records say that a peer is not connected. It is empty if they do not have the peer.
+func (r *Replica) LeaveReason(id room.ID, peer string) room.Disconnect {
+	s := r.rooms[id]
+	if s == nil || s.Entry(peer) == nil {
+		return ""
+	}
+	switch p := s.Entry(peer); {
+	case p.Removed.Value == nil:
+		return p.Presence.Reason
+	case p.Removed.Value.Crashed:
+		return room.Crashed
+	case p.Removed.Value.Superseded:
+		return room.Replaced
+	}
+	return room.Removed
+}
+
 // disown reports the connections as ended that the records place on this node, but that it no
 // longer knows: it forgot the peer while the owner was out of reach.
 func (r *Replica) disown(s *state) {

@@ -27,6 +27,8 @@ type mover interface {
 	messenger
 	// Expect names the peers of a room whose tracks are kept while their media are interrupted.
 	Expect(room string, peers map[string]bool)
+	// SetLeaveReason precedes the Expect that no longer names a peer.
+	SetLeaveReason(room, peer, reason string)
 	// Speakers names the endpoints of a room that have spoken recently, or share a screen.
 	Speakers(room string) []string
 	// TurnServers describes those of this node, without credentials.

@@ -31,9 +31,10 @@ type part struct {
 	moveRegion  string       // of that move's peer
 	requests    int          // of atHome
 
-	work  sync.Mutex // held while the local room is changed; guards what follows
-	life  replica.Stamp
-	peers map[string]rules
+	work      sync.Mutex // held while the local room is changed; guards what follows
+	life      replica.Stamp
+	peers     map[string]rules
+	connected map[string]bool // of the last plan
 }
 
 // rules are what the local room was last given for a peer.
@@ -133,6 +134,20 @@ func (s *Service) plan(p *part) (plan, bool) {
 	return w, s.parts[p.id] == p
 }
 
+// expect tells the media which peers are connected, and why the others have left. p.work is held.
+func (s *Service) expect(p *part, connected map[string]bool) {
+	for peer := range p.connected {
+		if connected[peer] {
+			continue
+		}
+		if reason := locked(s, func() room.Disconnect { return s.replica.LeaveReason(p.id, peer) }); reason != "" {
+			s.mover.SetLeaveReason(string(p.id), peer, string(reason))
+		}
+	}
+	p.connected = connected
+	s.mover.Expect(string(p.id), connected)
+}
+
 // reconcile brings the local room in line with the replica. p.work is held.
 func (s *Service) reconcile(ctx context.Context, p *part) error {
 	local := s.opts.Local
@@ -144,7 +159,7 @@ func (s *Service) reconcile(ctx context.Context, p *part) error {
 		_ = local.Delete(ctx, p.id) // if it is there
 	}
 	if s.mover != nil {
-		s.mover.Expect(string(p.id), w.connected)
+		s.expect(p, w.connected)
 	}
 	for peer := range p.peers {
 		if _, stays := w.peers[peer]; !stays {

@@ -22,6 +22,8 @@ type Peer interface {
 	Client() Client
 	// Leave ends the session.
 	Leave()
+	// SetLeaveReason precedes a Leave that the client has not asked for. Other clients get the reason.
+	SetLeaveReason(reason string)
 	// Retire ends the session of a client that will join again. The room keeps its place.
 	Retire()
 	// CountFailure counts and logs a failed negotiation. Without a detail, it only counts.

@@ -18,7 +18,11 @@ type Published struct {
 type Unpublished Published
 
 // Left is an endpoint that has left, with the tracks that it had.
-type Left Published
+type Left struct {
+	Endpoint string
+	Tracks   []*forward.Track
+	Reason   string // for EndpointRemoved
+}
 
 // Absent is an endpoint whose tracks have ended, but may return.
 type Absent struct{ Endpoint string }
@@ -26,7 +30,8 @@ type Absent struct{ Endpoint string }
 // AbsenceEnded says that no more of an endpoint's tracks will return.
 type AbsenceEnded struct {
 	Endpoint string
-	Left     bool // the endpoint has not returned either
+	Left     bool   // the endpoint has not returned either
+	Reason   string // for EndpointRemoved
 }
 
 // RulesChanged says that Config.Receives may have other results.

@@ -18,7 +18,10 @@ type Removed struct {
 }
 
 // EndpointRemoved follows the Removed of an endpoint that has left.
-type EndpointRemoved struct{ Endpoint string }
+type EndpointRemoved struct {
+	Endpoint string
+	Reason   string // empty: it has left by its own choice, or its node does not report reasons
+}
 
 // Continued says that a track has taken the slot of its predecessor. To the client they are one track.
 type Continued struct{ Old, New *forward.Track }

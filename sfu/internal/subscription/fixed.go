@@ -24,7 +24,7 @@ func (f *fixed) Apply(c Change) {
 		f.withdraw(c.Endpoint, c.Tracks)
 	case Left:
 		f.withdraw(c.Endpoint, c.Tracks)
-		f.Notify(EndpointRemoved{Endpoint: c.Endpoint})
+		f.Notify(EndpointRemoved{Endpoint: c.Endpoint, Reason: c.Reason})
 	case RulesChanged:
 		f.rulesChanged()
 	case Outdated:

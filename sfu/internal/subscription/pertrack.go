@@ -23,7 +23,7 @@ func (p *perTrack) Apply(c Change) {
 		p.withdraw(c.Endpoint, c.Tracks)
 		negotiate = true
 	case Left:
-		negotiate = p.left(c.Endpoint, c.Tracks)
+		negotiate = p.left(c.Endpoint, c.Tracks, c.Reason)
 	case Absent:
 		p.absent(c.Endpoint)
 	case AbsenceEnded:
@@ -168,14 +168,14 @@ func (p *perTrack) releaseLeaving() (negotiate bool) {
 }
 
 // left releases leaving slots too: the end of an endpoint makes the client forget all its tracks.
-func (p *perTrack) left(endpoint string, list []*forward.Track) (negotiate bool) {
+func (p *perTrack) left(endpoint string, list []*forward.Track, reason string) (negotiate bool) {
 	p.withdraw(endpoint, list)
 	for _, l := range p.slots {
 		if l.phase == leaving && l.owner() == endpoint {
 			l.release()
 		}
 	}
-	p.Notify(EndpointRemoved{Endpoint: endpoint})
+	p.Notify(EndpointRemoved{Endpoint: endpoint, Reason: reason})
 	return len(list) > 0
 }
 
@@ -201,7 +201,7 @@ func (p *perTrack) absenceEnded(c AbsenceEnded) (negotiate bool) {
 		}
 	}
 	if c.Left {
-		return p.left(c.Endpoint, gone)
+		return p.left(c.Endpoint, gone, c.Reason)
 	}
 	p.withdraw(c.Endpoint, gone)
 	return len(gone) > 0

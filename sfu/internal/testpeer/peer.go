@@ -27,6 +27,8 @@ type Peer struct {
 	Failures []string
 	// Retired counts the calls of Retire.
 	Retired int
+	// LeaveReason is that of SetLeaveReason.
+	LeaveReason string
 
 	mu     sync.Mutex
 	posted []func()
@@ -88,6 +90,9 @@ func (p *Peer) Leave() {
 		p.Session.Fail(nil)
 	}
 }
+
+// SetLeaveReason implements dialect.Peer.
+func (p *Peer) SetLeaveReason(reason string) { p.LeaveReason = reason }
 
 // Retire implements dialect.Peer.
 func (p *Peer) Retire() {

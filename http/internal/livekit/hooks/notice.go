@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/fjord-media/fjord/internal/eventlog"
+	"github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/room"
 )
@@ -45,9 +46,5 @@ func (n notice) record(id room.ID, url, key string, at time.Time) eventlog.Recor
 }
 
 func reasonOf(reason room.Disconnect) lkpb.DisconnectReason {
-	return map[room.Disconnect]lkpb.DisconnectReason{
-		room.Left: lkpb.DisconnectReason_CLIENT_INITIATED, room.ConnectionLost: lkpb.DisconnectReason_CONNECTION_TIMEOUT,
-		room.Removed: lkpb.DisconnectReason_PARTICIPANT_REMOVED, room.Replaced: lkpb.DisconnectReason_DUPLICATE_IDENTITY,
-		room.RoomEnded: lkpb.DisconnectReason_ROOM_DELETED, room.NodeLost: lkpb.DisconnectReason_SERVER_SHUTDOWN,
-	}[reason]
+	return livekit.DisconnectReason(string(reason))
 }

@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -116,7 +117,7 @@ func (c *call) Subscription(e subscription.Event) {
 	case subscription.Removed:
 		c.roster.released(e.Endpoint, e.TrackIDs)
 	case subscription.EndpointRemoved:
-		c.roster.remove(e.Endpoint, lkpb.DisconnectReason_CLIENT_INITIATED)
+		c.roster.remove(e.Endpoint, lk.DisconnectReason(cmp.Or(e.Reason, "left")))
 	case subscription.Speech:
 		c.speakers.note(e.Track, e.On)
 	case subscription.Unsupported:

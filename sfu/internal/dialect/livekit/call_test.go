@@ -51,11 +51,14 @@ func TestResumeSendsTheWholeState(t *testing.T) {
 	}
 	before := c.Session.Connection().Offerer().Local().Fragment
 	c.socket.Attach(nil)
-	c.Session.Client.Subscription(subscription.EndpointRemoved{Endpoint: "ana"})
+	c.Session.Client.Subscription(subscription.EndpointRemoved{Endpoint: "ana", Reason: "connection_lost"})
 	c.connect(true)
 	got, states := c.gets("reconnect update room_update speakers_changed offer"), ""
 	for _, p := range got[1].GetUpdate().Participants {
 		states += fmt.Sprint(p.Identity, " ", p.State, ";")
+	}
+	if list := got[1].GetUpdate().Participants; list[len(list)-1].DisconnectReason != lkpb.DisconnectReason_CONNECTION_TIMEOUT {
+		t.Errorf("the departure has lost its reason: %v", list)
 	}
 	if states != "ben ACTIVE;self ACTIVE;ana DISCONNECTED;" || testpeer.Attribute(got[4].GetOffer().Sdp, "ice-ufrag") == before {
 		t.Errorf("participants %s, offer %v", states, got[4])
@@ -80,11 +83,28 @@ func TestFailuresEndTheSessionVisibly(t *testing.T) {
 			c := newClient(t, everything())
 			cause(c)
 			c.Run()
-			if leave := c.got[len(c.got)-1].GetLeave(); leave == nil || leave.Action != want || !c.Session.Ended || c.socket.Resumable() {
+			if leave := c.got[len(c.got)-1].GetLeave(); leave == nil || leave.Action != want || !c.Session.Ended || c.socket.Resumable() ||
+				lk.DisconnectReason(c.LeaveReason) != leave.Reason {
 				t.Errorf("cause %d of %v: got %v", i, want, c.got)
 			}
 		}
 	}
+}
+
+func TestOnlyASilentPublisherIsLost(t *testing.T) {
+	c := newClient(t, everything())
+	expect := func(silence time.Duration, want lkpb.ConnectionQuality) {
+		t.Helper()
+		if got := c.Client().(*call).quality.rateOwn(silence).Quality; got != want {
+			t.Errorf("after %v: %v, want %v", silence, got, want)
+		}
+	}
+	expect(time.Minute, lkpb.ConnectionQuality_EXCELLENT)
+	c.say(`add_track {cid: "muted" source: MICROPHONE muted: true}`)
+	expect(time.Minute, lkpb.ConnectionQuality_EXCELLENT)
+	c.say(`add_track {cid: "camera" type: VIDEO source: CAMERA}`)
+	expect(qualityPeriod-1, lkpb.ConnectionQuality_EXCELLENT)
+	expect(qualityPeriod, lkpb.ConnectionQuality_LOST)
 }
 
 func TestGrants(t *testing.T) {

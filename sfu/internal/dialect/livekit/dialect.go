@@ -155,6 +155,7 @@ func (s *socket) end(reason lkpb.DisconnectReason, action lkpb.LeaveRequest_Acti
 	}
 	s.log.Warn("the session of a LiveKit client ends", "action", action.String(), "reason", fmt.Sprintf("%.300v", cause))
 	s.leave(reason, action)
+	s.peer.SetLeaveReason(reason.String())
 	if c, joined := s.peer.Client().(*call); joined {
 		c.session.Post(s.peer.Leave) // a caller may be in the middle of a change of the subscriptions
 	}

@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	lk "github.com/fjord-media/fjord/internal/livekit"
@@ -70,15 +71,26 @@ func (q *quality) reported(from string, info *lkpb.ConnectionQualityInfo) {
 	q.reports[from] = qualityReport{info: info}
 }
 
-func (q *quality) update() {
+// rateOwn takes the time since the last packet on the client's sending connection. Only a client that
+// should be sending is LOST, because livekit-client joins again if that lasts.
+func (q *quality) rateOwn(silence time.Duration) *lkpb.ConnectionQualityInfo {
 	c, measured := q.call, q.call.session.Connection().Link().Quality()
+	loss := max(lossSince(&q.uplink, measured.Uplink), lossSince(&q.downlink, measured.Downlink))
+	if silence >= qualityPeriod && slices.ContainsFunc(c.publications.Tracks, func(p *publication) bool { return !p.Info.Muted }) {
+		return &lkpb.ConnectionQualityInfo{ParticipantSid: c.self.Profile.SID, Quality: lkpb.ConnectionQuality_LOST, Score: 1}
+	}
+	return rate(c.self.Profile.SID, loss)
+}
+
+func (q *quality) update() {
+	c := q.call
 	var changes []*lkpb.ConnectionQualityInfo
 	note := func(known **lkpb.ConnectionQualityInfo, now *lkpb.ConnectionQualityInfo) {
 		if *known == nil || (*known).Quality != now.Quality {
 			*known, changes = now, append(changes, now)
 		}
 	}
-	note(&q.own, rate(c.self.Profile.SID, max(lossSince(&q.uplink, measured.Uplink), lossSince(&q.downlink, measured.Downlink))))
+	note(&q.own, q.rateOwn(c.session.Connection().Status().Silence))
 	if q.own.Quality != lkpb.ConnectionQuality_EXCELLENT && len(c.publications.Tracks) > 0 && !c.move.frozen {
 		_ = c.session.SendPacket(dialect.Packet{Control: true, Payload: lk.Command{Quality: q.own}.Encode()}) // the next period repeats it
 	}

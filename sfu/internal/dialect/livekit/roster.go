@@ -63,6 +63,7 @@ type remoteTrack struct {
 type departure struct {
 	SID, Identity string
 	At            time.Time
+	Reason        lkpb.DisconnectReason `json:",omitzero"`
 }
 
 func endpointOf(e dialect.EndpointInfo) endpoint {
@@ -203,7 +204,7 @@ func (r *roster) remove(id string, reason lkpb.DisconnectReason) {
 	p.Tracks = nil
 	info := r.describe(p)
 	info.State, info.DisconnectReason = lkpb.ParticipantInfo_DISCONNECTED, reason
-	r.Departed = append(r.Departed, departure{SID: p.SID, Identity: info.Identity, At: time.Now()})
+	r.Departed = append(r.Departed, departure{SID: p.SID, Identity: info.Identity, At: time.Now(), Reason: reason})
 	r.tell(info)
 }
 

@@ -57,7 +57,9 @@ func (r *roster) resume() {
 	}
 	for _, d := range r.Departed {
 		if !present[d.Identity] {
-			list = append(list, &lkpb.ParticipantInfo{Sid: d.SID, Identity: d.Identity, State: lkpb.ParticipantInfo_DISCONNECTED, Version: r.nextVersion()})
+			list = append(list, &lkpb.ParticipantInfo{
+				Sid: d.SID, Identity: d.Identity, State: lkpb.ParticipantInfo_DISCONNECTED, DisconnectReason: d.Reason, Version: r.nextVersion(),
+			})
 		}
 	}
 	r.tell(list...)

@@ -1,0 +1,77 @@
+package mixed
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+)
+
+// enter joins through a node. Such a client has no media, and the server ends its session after 20 s.
+func (l *grantsLab) enter(n *spanlab.Node, identity string) (c grantsClient, sid string) {
+	l.t.Helper()
+	c = grantsClient{rtcSocket: dialRTC(l.t, n, l.token(identity, ""))}
+	sid = c.await("join").GetJoin().GetParticipant().GetSid()
+	c.refresh = c.await("refresh_token").GetRefreshToken()
+	return c, sid
+}
+
+func (c grantsClient) seesLeave(sid string, want lkpb.DisconnectReason) {
+	c.t.Helper()
+	for {
+		for _, p := range c.await("update").GetUpdate().GetParticipants() {
+			if p.Sid == sid && p.State == lkpb.ParticipantInfo_DISCONNECTED {
+				if p.DisconnectReason != want {
+					c.t.Errorf("%s has left with %v, want %v", p.Identity, p.DisconnectReason, want)
+				}
+				return
+			}
+		}
+	}
+}
+
+func TestLiveKitParticipantsGetTheReasonOfALeave(t *testing.T) {
+	inGrantsLabs(t, func(t *testing.T, l *grantsLab) {
+		observer, _ := l.enter(l.backend, "observer")
+		ben, sid := l.enter(l.entry, "ben")
+		time.Sleep(time.Second)
+		ben.leave()
+		observer.seesLeave(sid, lkpb.DisconnectReason_CLIENT_INITIATED)
+
+		_, sid = l.enter(l.entry, "ana")
+		time.Sleep(time.Second)
+		l.call("RemoveParticipant", "")
+		observer.seesLeave(sid, lkpb.DisconnectReason_PARTICIPANT_REMOVED)
+
+		cy, sid := l.enter(l.entry, "cy")
+		time.Sleep(time.Second)
+		cy.say("simulate {node_failure: true}")
+		observer.seesLeave(sid, lkpb.DisconnectReason_STATE_MISMATCH)
+
+		if l.routing == "spanning" {
+			_, sid = l.enter(l.entry, "dan")
+			observer, own := l.enter(l.backend, "observer")
+			time.Sleep(time.Second)
+			l.entry.Kill(t)
+			time.Sleep(18 * time.Second) // dan has 15 s to join again once its node is declared dead
+			observer.rtcSocket = dialRTC(t, l.backend, observer.refresh+"&reconnect=1&sid="+own)
+			observer.seesLeave(sid, lkpb.DisconnectReason_SERVER_SHUTDOWN)
+		}
+	})
+}
+
+func TestLiveKitPublisherWithoutPacketsIsLost(t *testing.T) {
+	inGrantsLabs(t, func(t *testing.T, l *grantsLab) {
+		ana, _ := l.enter(l.entry, "ana")
+		ana.publishes("MICROPHONE")
+		var got []lkpb.ConnectionQuality
+		for range 2 {
+			got = append(got, ana.await("connection_quality").GetConnectionQuality().GetUpdates()[0].GetQuality())
+		}
+		if fmt.Sprint(got) != "[EXCELLENT LOST]" {
+			t.Errorf("got %v", got)
+		}
+	})
+}
