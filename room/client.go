@@ -1,5 +1,7 @@
 package room
 
+import "time"
+
 // Client describes the client behind a PeerSink. It has only facts that do not change while the
 // sink is joined. What a sink can do, such as Prober or Migrating, stays an interface.
 type Client struct {
@@ -13,6 +15,9 @@ type Client struct {
 	// OneOffer is set for a WHIP or WHEP client, which cannot renegotiate. It cannot be sent to
 	// another node, so such a client's media node is the node that received its request.
 	OneOffer OneOffer
+	// ResumeGrace is how long the client can resume after its last packet, and after the end of its
+	// websocket. It only extends the default limits, such as ResumeWait and ResumeSilence.
+	ResumeGrace time.Duration
 }
 
 // NeededDialect is the one that a node must advertise in order to take the client. It is empty for

@@ -106,8 +106,10 @@ func (s *session) check(ctx context.Context) time.Duration {
 // websocket's own timeout.
 func (s *session) timedOut() bool {
 	responsive := !s.client.Agent && (s.stay.liveness.answered.Load() || !s.stay.lastPacket().IsZero())
-	return responsive && s.watching.Err() == nil && run.Silence(s.stay.lastReceived()) >= lostAfter
+	return responsive && s.watching.Err() == nil && run.Silence(s.stay.lastReceived()) >= s.silenceLimit()
 }
+
+func (s *session) silenceLimit() time.Duration { return max(lostAfter, s.client.ResumeGrace) }
 
 // StopProbing is for a caller that has lost the node with a session's websocket, and delays
 // PeerSession.Gone so that the client can reconnect. Failed probes then say nothing about the client.
@@ -124,7 +126,7 @@ func (p *peerActor) disconnectSilent(s *session) {
 	if s != p.session || !s.timedOut() {
 		return
 	}
-	p.member.room.logPeer(slog.LevelInfo, p.member.id, "Peer %q has sent nothing for %v, disconnecting it", p.member.id, lostAfter)
+	p.member.room.logPeer(slog.LevelInfo, p.member.id, "Peer %q has sent nothing for %v, disconnecting it", p.member.id, s.silenceLimit())
 	p.disconnectLost(s)
 }
 

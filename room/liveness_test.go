@@ -164,6 +164,18 @@ func TestSilentPeerIsDisconnected(t *testing.T) {
 	}
 }
 
+func TestResumeGraceExtendsTheSilenceLimit(t *testing.T) {
+	onSimulatedTime(t, func(t *testing.T) {
+		const active, grace = 40 * time.Second, 20 * time.Second
+		v := startVisit(t, activity{client: Client{ResumeGrace: grace}, packets: active})
+		silentAt := time.Now().Add(active)
+		v.expectReport(t, ConnectionLost, active)
+		if after := time.Since(silentAt); after < grace || after > grace+3*time.Second {
+			t.Errorf("reported after %v", after)
+		}
+	})
+}
+
 // A spanning room removes its local peer as soon as that has left.
 func TestRemovalAfterADisconnectKeepsTheCloseCode(t *testing.T) {
 	onSimulatedTime(t, func(t *testing.T) {

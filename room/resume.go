@@ -105,11 +105,12 @@ func (p *peerActor) socketClosed(self *actor.Self, m socketClosed) {
 	m.session.lost.Store(true)
 	media.Reattach(nil)
 	p.member.room.logPeer(slog.LevelInfo, p.member.id, "Peer %q has lost its websocket, waiting for it to resume", p.member.id)
-	p.awaitResume(self, awaitingResume{m, time.Now().Add(ResumeWait)})
+	p.awaitResume(self, awaitingResume{m, time.Now().Add(max(ResumeWait, m.session.client.ResumeGrace))})
 }
 
 func (p *peerActor) awaitResume(self *actor.Self, m awaitingResume) {
-	if media, ok := p.resumable(); ok && m.session == p.session && media.Silence() < ResumeSilence && time.Now().Before(m.deadline) {
+	silenceLimit := max(ResumeSilence, m.session.client.ResumeGrace)
+	if media, ok := p.resumable(); ok && m.session == p.session && media.Silence() < silenceLimit && time.Now().Before(m.deadline) {
 		self.SendAfter(resumeCheckPeriod, m)
 		return
 	}

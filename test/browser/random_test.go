@@ -24,7 +24,7 @@ const (
 	stepsPerCheck = 8
 	// The room is persistent if the seed is a multiple of persistentEvery.
 	persistentEvery = 6
-	// settleLimit exceeds the 15 s for which a peer outlasts its websocket.
+	// settleLimit exceeds the 20 s for which a peer outlasts its websocket.
 	settleLimit = 45 * time.Second
 )
 

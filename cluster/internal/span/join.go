@@ -32,6 +32,8 @@ type joining struct {
 	Region     string `json:",omitzero"` // where the peer belongs
 	Optional   bool   `json:",omitzero"` // a full node is to decline, because another may have space
 
+	ResumeGrace time.Duration `json:",omitzero"`
+
 	// For a client that keeps its websocket, and so its TURN servers, when its media node changes.
 	Standbys   []string      `json:",omitzero"`
 	Checkpoint []byte        `json:",omitzero"`
@@ -41,11 +43,11 @@ type joining struct {
 // newJoining and joining.client convert a room.Client to and from the flat fields that earlier
 // releases read. Client.OneOffer is left out, because such a client never joins another node.
 func newJoining(id room.ID, peer string, client room.Client) joining {
-	return joining{Room: id, Peer: peer, ClientID: client.ID, Dialect: client.Dialect, Agent: client.Agent}
+	return joining{Room: id, Peer: peer, ClientID: client.ID, Dialect: client.Dialect, Agent: client.Agent, ResumeGrace: client.ResumeGrace}
 }
 
 func (j joining) client() room.Client {
-	return room.Client{Dialect: j.Dialect, ID: j.ClientID, Agent: j.Agent}
+	return room.Client{Dialect: j.Dialect, ID: j.ClientID, Agent: j.Agent, ResumeGrace: j.ResumeGrace}
 }
 
 // Join takes a peer's websocket to its media node. This node is its signaling node.

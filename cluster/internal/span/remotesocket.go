@@ -168,13 +168,13 @@ func (s *Service) outliveWebsocket(ctx context.Context, j joining, session room.
 	lostAt := time.Now()
 	ticker := time.NewTicker(beatPeriod)
 	defer ticker.Stop()
-	for time.Since(lostAt) < replica.ReconnectWait {
+	for time.Since(lostAt) < max(replica.ReconnectWait, j.ResumeGrace) {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
 		}
-		if room.MediaSilence(session) >= room.ResumeSilence && s.interruptSilent(j, lostAt) {
+		if room.MediaSilence(session) >= max(room.ResumeSilence, j.ResumeGrace) && s.interruptSilent(j, lostAt) {
 			return
 		}
 	}

@@ -53,13 +53,14 @@ type message struct {
 }
 
 type opening struct {
-	From     string
-	Room     room.ID
-	Peer     string
-	ClientID string
-	Dialect  string       `json:",omitzero"`
-	Agent    bool         `json:",omitzero"`
-	Ticket   admit.Ticket `json:",omitzero"`
+	From        string
+	Room        room.ID
+	Peer        string
+	ClientID    string
+	Dialect     string        `json:",omitzero"`
+	ResumeGrace time.Duration `json:",omitzero"`
+	Agent       bool          `json:",omitzero"`
+	Ticket      admit.Ticket  `json:",omitzero"`
 }
 
 type closing struct {

@@ -75,3 +75,20 @@ func TestLiveKitPublisherWithoutPacketsIsLost(t *testing.T) {
 		}
 	})
 }
+
+func TestLiveKitParticipantHasTwentySecondsToResume(t *testing.T) {
+	inGrantsLabs(t, func(t *testing.T, l *grantsLab) {
+		for i, n := range l.Nodes { // without spanning rooms, one of them forwards the websocket
+			c, sid := l.enter(n, fmt.Sprint("caller", i))
+			_ = c.ws.CloseNow()
+			time.Sleep(17 * time.Second)
+			resumed := dialRTC(t, n, c.refresh+"&reconnect=1&sid="+sid)
+			if first := resumed.await(""); first.GetReconnect() == nil {
+				t.Fatalf("through %s: %v", n.Name, first)
+			}
+			observer, _ := l.enter(l.backend, fmt.Sprint("observer", i))
+			_ = resumed.ws.CloseNow()
+			observer.seesLeave(sid, lkpb.DisconnectReason_CONNECTION_TIMEOUT)
+		}
+	})
+}

@@ -12,7 +12,7 @@ import (
 const (
 	// JoinWait is how long a job's participant has to join, or to join again.
 	JoinWait = 30 * time.Second
-	// lostWait replaces JoinWait for a participant that has already had room.ResumeWait.
+	// lostWait replaces JoinWait for a participant that has already had its time to resume.
 	lostWait = 5 * time.Second
 	// A job of the Node SDK leaves 12.5 to 15 s after its worker's process has died. Only that delay
 	// distinguishes it from a job that has finished.

@@ -3,6 +3,7 @@ package rtc
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/coder/websocket"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -17,6 +18,9 @@ import (
 
 // leaveField is that of lkpb.SignalResponse, whose only member is a oneof.
 const leaveField = 8
+
+// resumeGrace is that of livekit-server: 15 s until ICE fails, and 5 s more.
+const resumeGrace = 20 * time.Second
 
 // sink is the room.PeerSink of one join of a session.
 type sink struct {
@@ -52,5 +56,8 @@ func (k *sink) Close(code int, reason string) {
 }
 
 func (k *sink) Answers(ctx context.Context) bool { return k.session.client.Answers(ctx) }
-func (k *sink) Client() room.Client              { return room.Client{Dialect: livekit.Dialect, ID: k.session.sid} }
 func (k *sink) Ticket() admit.Ticket             { return k.ticket }
+
+func (k *sink) Client() room.Client {
+	return room.Client{Dialect: livekit.Dialect, ID: k.session.sid, ResumeGrace: resumeGrace}
+}
