@@ -17,6 +17,8 @@ type Policy interface {
 	Apply(Change)
 	// Has reports whether a track has a slot.
 	Has(*forward.Track) bool
+	// Streams reports whether the stream of a track has started.
+	Streams(trackID string) bool
 	// Awaited lists the endpoints whose tracks keep their slots while they may return.
 	Awaited() []string
 

@@ -42,6 +42,11 @@ func (b *table) slotOfID(id string) *slot {
 	return b.find(func(l *slot) bool { return l.track != nil && l.track.ID() == id })
 }
 
+func (b *table) Streams(trackID string) bool {
+	l := b.slotOfID(trackID)
+	return l != nil && l.stream != nil
+}
+
 func (b *table) Has(t *forward.Track) bool {
 	l := b.slotOf(t)
 	return l != nil && l.phase != awaiting

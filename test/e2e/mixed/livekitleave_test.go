@@ -92,3 +92,17 @@ func TestLiveKitParticipantHasTwentySecondsToResume(t *testing.T) {
 		}
 	})
 }
+
+func TestLiveKitResumeWithoutASID(t *testing.T) {
+	inGrantsLabs(t, func(t *testing.T, l *grantsLab) {
+		l.enter(l.entry, "ben")
+		dialRTC(t, l.entry, l.token("ana", "")+"&reconnect=1").leaves(lkpb.DisconnectReason_STATE_MISMATCH)
+		ana, _ := l.enter(l.entry, "ana")
+		time.Sleep(time.Second)
+		for _, n := range l.Nodes {
+			if first := dialRTC(t, n, ana.refresh+"&reconnect=1").await(""); first.GetReconnect() == nil {
+				t.Errorf("through %s: %v", n.Name, first)
+			}
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package rtc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -121,6 +122,20 @@ func (a Admission) resume(ctx context.Context, j *join, sid string) (room.Peer, 
 		err = admit.ErrNoSession
 	}
 	return peer, err
+}
+
+// currentSID is for a resume that names none, as those of older Swift SDKs do.
+func (a Admission) currentSID(ctx context.Context, j *join) (string, error) {
+	r, err := a.Rooms.Service.Get(ctx, j.room)
+	if err != nil {
+		return "", cmp.Or(a.checkRevocations(j), err)
+	}
+	for _, p := range rooms.Participants(r) {
+		if profile, ok := p.Profile(); ok && p.Identity.Subject == j.peer.Identity.Subject {
+			return profile.SID, nil
+		}
+	}
+	return "", cmp.Or(a.checkRevocations(j), admit.ErrNoSession)
 }
 
 // validate predicts the result of admit.

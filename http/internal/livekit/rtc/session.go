@@ -74,7 +74,13 @@ func (s *session) open(ctx context.Context) error {
 		s.settled = time.Now().Add(admit.ResumeTime)
 	}
 	if s.join.request.Reconnect {
-		s.sid = s.join.request.ParticipantSid
+		if s.sid = s.join.request.ParticipantSid; s.sid == "" {
+			sid, err := s.handler.Admission.currentSID(ctx, s.join)
+			if err != nil {
+				return err
+			}
+			s.sid = sid
+		}
 		return s.resume(ctx)
 	}
 	peer, err := s.handler.Admission.admit(ctx, s.join)

@@ -121,6 +121,8 @@ type features struct {
 	Rust bool
 	// Replays is explained at the type sequence.
 	Replays bool
+	// ListsDisabled says that sync_state has all disabled tracks, so that the others are enabled. Swift lists none.
+	ListsDisabled bool `json:",omitzero"`
 	// FreshLines is for Safari, on which LiveKit reuses no m-line.
 	FreshLines     bool
 	AdaptiveStream bool
@@ -128,9 +130,10 @@ type features struct {
 
 func (s *socket) join(h lk.Hello, request *lkpb.JoinRequest) {
 	client, settings := request.GetClientInfo(), request.GetConnectionSettings()
+	javaScript := client.GetSdk() == lkpb.ClientInfo_JS || client.GetSdk() == lkpb.ClientInfo_REACT_NATIVE
 	c := newCall(s, features{
 		OneConnection: h.OneConnection, Pion: client.GetSdk() == lkpb.ClientInfo_GO, AdaptiveStream: settings.GetAdaptiveStream(),
-		Replays:    client.GetSdk() == lkpb.ClientInfo_JS || client.GetSdk() == lkpb.ClientInfo_REACT_NATIVE,
+		Replays: javaScript, ListsDisabled: javaScript,
 		FreshLines: strings.Contains(strings.ToLower(client.GetBrowser()), "safari"),
 		Rust:       slices.Contains([]lkpb.ClientInfo_SDK{lkpb.ClientInfo_RUST, lkpb.ClientInfo_NODE, lkpb.ClientInfo_PYTHON, lkpb.ClientInfo_CPP, lkpb.ClientInfo_UNITY}, client.GetSdk()),
 	})

@@ -231,6 +231,7 @@ func (m *move) arrived() {
 			c.reception.tellStream(p, t)
 		}
 	}
+	c.reception.announceStreams()
 	c.publications.watchSubscribers()
 	c.speakers.schedule()
 	c.data.awaitReplay()

@@ -140,6 +140,7 @@ func (n *negotiation) answered(d *lkpb.SessionDescription) {
 func (n *negotiation) startStreams() {
 	if n.offerer() == nil || !n.Outstanding {
 		n.call.session.Subscriptions().Apply(subscription.Applied{})
+		n.call.reception.announceStreams()
 	}
 }
 

@@ -3,6 +3,7 @@ package livekit
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
@@ -10,6 +11,9 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
 )
+
+// announceDelay lets an SDK attach a new track first. Android's ignores the state of a track that it lacks.
+const announceDelay = 250 * time.Millisecond
 
 // reception is what the client wants of the other participants' tracks.
 type reception struct {
@@ -57,10 +61,13 @@ func (r *reception) synchronize(state *lkpb.SyncState) {
 		r.subscribe(state.Subscription)
 	}
 	for _, t := range r.call.roster.tracks {
-		if t.Settings.GetDisabled() && !slices.Contains(state.TrackSidsDisabled, t.Info.Sid) {
-			t.Settings.Disabled = false
-			r.apply(t)
+		disabled := slices.Contains(state.TrackSidsDisabled, t.Info.Sid)
+		if disabled == t.Settings.GetDisabled() || !disabled && !r.call.features.ListsDisabled {
+			continue
 		}
+		t.Settings = r.settingsOf(t)
+		t.Settings.Disabled = disabled
+		r.apply(t)
 	}
 }
 
@@ -87,11 +94,18 @@ func (r *reception) added(track *forward.Track) {
 	}
 }
 
-func (r *reception) apply(t *remoteTrack) {
-	s, subscriptions := t.Settings, r.call.session.Subscriptions()
-	if s == nil && !r.call.features.AdaptiveStream { // an adaptive client starts low, until it knows its element's size
-		s = &lkpb.UpdateTrackSettings{Quality: lkpb.VideoQuality_HIGH}
+func (r *reception) settingsOf(t *remoteTrack) *lkpb.UpdateTrackSettings {
+	switch {
+	case t.Settings != nil:
+		return t.Settings
+	case r.call.features.AdaptiveStream: // it starts low, until it knows its element's size
+		return &lkpb.UpdateTrackSettings{Quality: lkpb.VideoQuality_LOW}
 	}
+	return &lkpb.UpdateTrackSettings{Quality: lkpb.VideoQuality_HIGH}
+}
+
+func (r *reception) apply(t *remoteTrack) {
+	s, subscriptions := r.settingsOf(t), r.call.session.Subscriptions()
 	if t.Info.Type == lkpb.TrackType_VIDEO {
 		subscriptions.Apply(subscription.SetTarget{TrackID: t.ID, Target: targetOf(s, t.RIDs)})
 	}
@@ -122,6 +136,27 @@ func (r *reception) suspended(track *forward.Track, on bool) {
 		t.Suspended = on
 		r.tellStream(p, t)
 	}
+}
+
+// announceStreams sends the state of the videos that have started, which mobile SDKs take for paused until then.
+func (r *reception) announceStreams() {
+	subscriptions, started := r.call.session.Subscriptions(), map[*remoteTrack]bool{}
+	for _, t := range r.call.roster.tracks {
+		if t.HasSlot && !t.Announced && t.Info.Type == lkpb.TrackType_VIDEO && subscriptions.Streams(t.ID) {
+			started[t] = true
+		}
+	}
+	if len(started) == 0 {
+		return
+	}
+	r.call.session.After(announceDelay, func() {
+		for p, t := range r.call.roster.tracks {
+			if started[t] && !t.Announced && subscriptions.Streams(t.ID) {
+				t.Announced = true
+				r.tellStream(p, t)
+			}
+		}
+	})
 }
 
 func (r *reception) tellStream(p *participant, t *remoteTrack) {

@@ -57,6 +57,7 @@ type remoteTrack struct {
 	Published, HasSlot bool
 	Forbidden          bool // by its publisher
 	Suspended          bool
+	Announced          bool `json:",omitzero"` // the client has the first state of its stream
 	Settings           *lkpb.UpdateTrackSettings
 }
 
@@ -276,7 +277,7 @@ func (r *roster) released(owner string, ids []string) {
 	p := r.Others[owner]
 	for _, id := range ids {
 		if t := p.track(id); t != nil {
-			t.HasSlot, t.Suspended = false, false
+			t.HasSlot, t.Suspended, t.Announced = false, false, false
 		}
 	}
 	if p != nil && p.prune() {
