@@ -89,7 +89,7 @@ func rules() []rule {
 		{"internal/s3config", nil},
 		{"internal/whipframe", nil},
 		{"internal/livekit/lkpb", nil},
-		{"internal/livekit", []string{"internal/grant", "internal/livekit/lkpb", "sfu/signal"}},
+		{"internal/livekit", []string{"internal/grant", "internal/roomattr", "internal/livekit/lkpb", "sfu/signal"}},
 		{"internal/alwaysheard", nil},
 		{"sfu", []string{"internal/grant", "sfu/...", "internal/alwaysheard", "internal/run", "internal/logx", "internal/whipframe"}},
 		{"sfu/internal/dialect/fishjam", append(dialectImports(), "sfu/signal", "sfu/internal/eventlog", "sfu/internal/random")},

@@ -22,6 +22,10 @@ const (
 	Auxiliary = "fjord.auxiliary"
 )
 
+// AuxiliaryMark is a verified attribute. In a room with any Auxiliary, a peer for which it is true is
+// auxiliary too. A token that overrides others (admit.Entry.Overrides) sets or clears it.
+const AuxiliaryMark = "fjordAuxiliary"
+
 // MaxBytes bounds the sum of all names and values.
 const MaxBytes = 512 << 10
 
@@ -63,9 +67,19 @@ func Decode(text signal.Attributes) (attributes map[string]string) {
 
 // IsAuxiliary reports whether a peer matches the room's attribute Auxiliary.
 func IsAuxiliary(attributes map[string]string, peer signal.Identity) bool {
-	name, value, set := strings.Cut(attributes[Auxiliary], "=")
+	return Matches(attributes[Auxiliary], peer)
+}
+
+// Matches is IsAuxiliary for a value of Auxiliary.
+func Matches(auxiliary string, peer signal.Identity) bool {
+	name, value, set := strings.Cut(auxiliary, "=")
 	// The search spares decoding the attributes of most peers.
-	return set && strings.Contains(string(peer.Attributes), value) && peer.Attributes.Map()[name] == value
+	return set && (strings.Contains(string(peer.Attributes), value) && peer.Attributes.Map()[name] == value || Marked(peer))
+}
+
+// Marked reports whether a peer has the AuxiliaryMark.
+func Marked(peer signal.Identity) bool {
+	return strings.Contains(string(peer.Attributes), AuxiliaryMark) && peer.Attributes.Map()[AuxiliaryMark] == true
 }
 
 // RestartsTimeout reports whether a peer that comes or goes starts the room's peerless timeout again.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/alwaysheard"
 	"github.com/fjord-media/fjord/internal/jsonvalue"
+	"github.com/fjord-media/fjord/internal/roomattr"
 	"github.com/fjord-media/fjord/internal/roomerr"
 	"github.com/fjord-media/fjord/sfu/signal"
 )
@@ -109,7 +110,9 @@ func (a SetIdentity) Update(id Identity) (_ Identity, err error) {
 // Update returns the identity of an existing peer that is added again.
 func (c PeerConfig) Update(id Identity) Identity {
 	if c.Entry.Overrides { // the attributes that the backend has set stay, if there is room
-		if merged, err := mergeAttributes(id.Attributes, c.Identity.Attributes.Map()); err == nil {
+		changes := map[string]any{roomattr.AuxiliaryMark: nil}
+		maps.Copy(changes, c.Identity.Attributes.Map())
+		if merged, err := mergeAttributes(id.Attributes, changes); err == nil {
 			c.Identity.Attributes = merged
 		}
 	}

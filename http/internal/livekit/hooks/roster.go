@@ -154,7 +154,7 @@ func (r *roster) unpublish(m *member, track room.Track) {
 func (r *roster) tell(event string) *notice {
 	info := livekit.Room(string(r.id), r.attributes)
 	for _, m := range r.members {
-		if m.joined && !m.Identity.Hidden {
+		if m.joined && !m.Dependent() {
 			info.NumParticipants++
 		}
 		if len(m.Tracks) > 0 {

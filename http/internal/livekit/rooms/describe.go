@@ -58,12 +58,12 @@ func (p Participant) Track(t room.Track) *lkpb.TrackInfo {
 	return livekit.Track{Endpoint: p.ID, ID: t.ID, Kind: t.Type, Metadata: t.Metadata, Muted: t.MutedBy != ""}.Info()
 }
 
-// Describe is livekit.Room with the counts, which omit hidden participants.
+// Describe is livekit.Room with the counts, where NumParticipants omits dependent ones.
 func Describe(r room.Room) *lkpb.Room {
 	info := livekit.Room(string(r.ID), r.Attributes)
 	info.ActiveRecording = slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.Type == "recording" })
 	for _, p := range Participants(r) {
-		if !p.Identity.Hidden {
+		if !p.Dependent() {
 			info.NumParticipants++
 		}
 		if len(p.Tracks) > 0 {

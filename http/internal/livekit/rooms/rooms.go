@@ -145,7 +145,7 @@ func (r Rooms) configOf(req *lkpb.CreateRoomRequest) room.Config {
 	}
 	attributes := map[string]string{
 		livekit.RoomAttribute: encode(fixed), livekit.MetadataAttribute: req.GetMetadata(),
-		roomattr.DepartureTimeout: strconv.Itoa(toInt(fixed.DepartureTimeout)), roomattr.Auxiliary: livekit.KindAttribute + "=agent",
+		roomattr.DepartureTimeout: strconv.Itoa(toInt(fixed.DepartureTimeout)), roomattr.Auxiliary: livekit.Auxiliary,
 	}
 	if r.Recreates {
 		attributes[RecreatedAttribute] = "true"

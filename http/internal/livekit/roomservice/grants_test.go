@@ -98,7 +98,7 @@ func TestHiddenParticipantStaysHidden(t *testing.T) {
 		t.Errorf("status %d, actions %s", response.Code, actions)
 	}
 	r, _ := new(fixedRoom).Get(t.Context(), "r")
-	if count := rooms.Describe(r).NumParticipants; count != 3 {
-		t.Errorf("%d participants, want two peers and the camera", count)
+	if count := rooms.Describe(r).NumParticipants; count != 4 {
+		t.Errorf("%d participants, want three peers and the camera", count)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/coder/websocket"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
@@ -107,6 +108,26 @@ func TestOnlyLeaveFreesThePlace(t *testing.T) {
 	wait.For(t, "the peer is disconnected", func() bool { return l.peers()[0].Status == room.Disconnected })
 	l.dial(ana.resumption()).isTold("STATE_MISMATCH RECONNECT")
 	l.enter(tokenOf("bo", "", ""))
+}
+
+func TestDependentParticipantsTakeNoPlace(t *testing.T) {
+	l := start(t, true)
+	l.enter(tokenOf("bot", `,"agent":true`, `,"roomConfig":{"max_participants":1}`))
+	l.enter(tokenOf("recorder", `,"recorder":true`, ""))
+	l.enter(tokenOf("egress", "", `,"kind":"egress"`))
+	l.enter(tokenOf("ana", "", ""))
+	l.enter(tokenOf("agent", "", `,"kind":"agent"`))
+	l.refuses(tokenOf("bo", "", ""), 403, "room is full")
+}
+
+func TestLatestJoinDecidesWhoIsDependent(t *testing.T) {
+	l := start(t, true)
+	for _, grant := range []string{`,"agent":true`, "", `,"recorder":true`} {
+		l.enter(tokenOf("ana", grant, ""))
+		if got := rooms.OfPeer(&l.peers()[0]).Dependent(); got != (grant != "") {
+			t.Errorf("with %q, dependent is %t", grant, got)
+		}
+	}
 }
 
 func TestRemovalAndDeletion(t *testing.T) {

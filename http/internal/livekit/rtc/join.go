@@ -82,7 +82,7 @@ func (j *join) readRoom() error {
 
 func (j *join) readPeer() error {
 	kind, may := cmp.Or(strings.ToLower(j.claims.Kind), "standard"), livekit.Permissions(j.claims.Video.Permission())
-	identity, err := room.ReadIdentity(j.claims.Subject, map[string]any{livekit.KindAttribute: kind})
+	identity, err := room.ReadIdentity(j.claims.Subject, livekit.VerifiedAttributes(kind, j.claims.Video.Permission()))
 	if err != nil {
 		return err
 	}

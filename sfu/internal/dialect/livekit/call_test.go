@@ -107,6 +107,18 @@ func TestOnlyASilentPublisherIsLost(t *testing.T) {
 	expect(qualityPeriod, lkpb.ConnectionQuality_LOST)
 }
 
+func TestDependentParticipantsAreNotCounted(t *testing.T) {
+	c := newClient(t, everything())
+	for id, attributes := range map[string]dialect.Identity{
+		"ana": {}, "bot": {Attributes: `{"fjordAuxiliary":true}`}, "agent of release 24202af3": {Attributes: `{"livekitKind":"agent"}`},
+	} {
+		c.room(&dialect.EndpointAdded{Endpoint: dialect.EndpointInfo{ID: id, Type: "webrtc", Identity: attributes}})
+	}
+	if n := c.Client().(*call).roster.describeRoom().NumParticipants; n != 2 {
+		t.Errorf("%d participants, want the client and ana", n)
+	}
+}
+
 func TestGrants(t *testing.T) {
 	c := newClient(t, &lkpb.ParticipantPermission{CanPublish: true, CanPublishSources: []lkpb.TrackSource{lkpb.TrackSource_SCREEN_SHARE_AUDIO}})
 	for _, refused := range []string{
@@ -209,6 +221,7 @@ func TestSendersOfData(t *testing.T) {
 		{forged + `user {}`, `identity: "ana" permission {can_publish_data: true hidden: true}`, " "},
 		{`user {}`, `permission {}`, "refused"},
 		{`transcription {}`, may, "refused"},
+		{`transcription {}`, `identity: "ana" permission {can_publish_data: true agent: true}`, "ana "},
 		{`speaker {}`, may, "refused"},
 	} {
 		packet, sender, got := &lkpb.DataPacket{}, &lkpb.ParticipantInfo{}, "refused"

@@ -103,7 +103,7 @@ func (d *data) awaitReplay() {
 
 // sign replaces what a packet says about its sender.
 func sign(p *lkpb.DataPacket, sender *lkpb.ParticipantInfo, reliable bool) error {
-	agent := sender.GetKind() == lkpb.ParticipantInfo_AGENT
+	agent := sender.GetKind() == lkpb.ParticipantInfo_AGENT || sender.GetPermission().GetAgent()
 	switch {
 	case !sender.GetPermission().GetCanPublishData():
 		return errors.New("the participant lacks the grant canPublishData")

@@ -55,14 +55,14 @@ func TestBackendsRestrictionReachesTheRefreshToken(t *testing.T) {
 	}
 }
 
-func TestHiddenParticipantIsNeitherNamedNorCounted(t *testing.T) {
+func TestHiddenParticipantIsCountedButNotNamed(t *testing.T) {
 	c := newClient(t, everything())
 	c.room(dialect.EndpointUpdated{Endpoint: dialect.EndpointInfo{ID: me, Identity: dialect.Identity{Subject: "ana", Hidden: true}}})
 	var packet lkpb.DataPacket
 	if err := proto.Unmarshal(c.forwards(&lkpb.UserPacket{})[0].Payload, &packet); err != nil || packet.ParticipantIdentity+packet.ParticipantSid != "" {
 		t.Errorf("%v, %v", &packet, err)
 	}
-	if count := c.call().roster.describeRoom().NumParticipants; count != 0 {
+	if count := c.call().roster.describeRoom().NumParticipants; count != 1 {
 		t.Errorf("%d participants", count)
 	}
 }

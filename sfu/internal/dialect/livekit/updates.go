@@ -69,17 +69,18 @@ func (r *roster) resume() {
 
 func (r *roster) describeRoom() *lkpb.Room {
 	room := lk.Room(r.call.socket.peer.Options().Room, r.attributes)
-	count := func(publishes bool) {
-		if room.NumParticipants++; publishes {
+	count := func(e lk.Endpoint, publishes bool) {
+		if !e.Dependent() {
+			room.NumParticipants++
+		}
+		if publishes {
 			room.NumPublishers++
 		}
 	}
-	if !r.call.self.Identity.Hidden {
-		count(len(r.call.publications.Tracks) > 0)
-	}
+	count(r.call.self.endpoint(), len(r.call.publications.Tracks) > 0)
 	for _, p := range r.Others {
-		if (lk.Endpoint{Type: p.Endpoint.Type}).Listed() {
-			count(len(p.Tracks) > 0)
+		if e := (lk.Endpoint{Type: p.Endpoint.Type, Identity: p.Endpoint.Identity}); e.Listed() {
+			count(e, len(p.Tracks) > 0)
 		} else {
 			room.ActiveRecording = true
 		}
