@@ -100,7 +100,9 @@ type HostAction struct {
 func (a HostAction) Plan(r Room, now int64) (admit.Plan, error) {
 	peers := make([]admit.Attendee, len(r.Peers))
 	for i, p := range r.Peers {
-		peers[i] = admit.Attendee{ID: p.ID, Identity: p.Identity.Subject, Hidden: p.Identity.Hidden, Agent: p.Identity.Agent, Waiting: p.Waiting}
+		// UnmuteAll includes a marked peer, which may have joined muted.
+		agent := p.Identity.Agent || a.Command.Tool == admit.MuteAll && roomattr.Marked(p.Identity)
+		peers[i] = admit.Attendee{ID: p.ID, Identity: p.Identity.Subject, Hidden: p.Identity.Hidden, Agent: agent, Waiting: p.Waiting}
 	}
 	plan, found := r.Meeting.Plan(a.Command, peers, now)
 	if !found {

@@ -130,6 +130,18 @@ func TestLatestJoinDecidesWhoIsDependent(t *testing.T) {
 	}
 }
 
+func TestMuteAllLeavesAgentsOut(t *testing.T) {
+	l := start(t, true)
+	l.enter(tokenOf("ana", "", ""))
+	l.enter(tokenOf("agent", "", `,"kind":"agent"`))
+	r, err := l.Get(l.ctx, "r")
+	l.must(err)
+	plan, err := room.HostAction{Command: admit.Command{Tool: admit.MuteAll}}.Plan(r, 1)
+	if err != nil || len(plan.Peers) != 1 || plan.Peers[0] != r.Peers[0].ID {
+		t.Errorf("it mutes %v of %+v: %v", plan.Peers, r.Peers, err)
+	}
+}
+
 func TestRemovalAndDeletion(t *testing.T) {
 	l := start(t, true)
 	ana := l.enter(tokenOf("ana", "", ""))
