@@ -67,6 +67,17 @@ func TestEachJoinIsReportedOnce(t *testing.T) {
 	}
 }
 
+func TestTrackEventsHaveTheWholeRoom(t *testing.T) {
+	r := roster{id: "r", attributes: map[string]string{livekit.MetadataAttribute: "m"}, members: map[string]*member{}}
+	r.follow(room.PeerConnected{Peer: "p"}, room.Room{})
+	added := room.TrackAdded{Endpoint: room.Endpoint{Peer: "p"}}
+	for _, e := range []room.Event{added, room.TrackRemoved(added)} {
+		if n := r.follow(e, room.Room{})[0]; n.Track == nil || n.Room.Metadata != "m" || n.Room.NumParticipants != 1 {
+			t.Error(n.WebhookEvent)
+		}
+	}
+}
+
 // The records are written out, because state files have them.
 func TestCrashEndsWhatBeganBeforeIt(t *testing.T) {
 	for continues, want := range map[bool]string{

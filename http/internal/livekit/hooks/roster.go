@@ -173,10 +173,8 @@ func (r *roster) tellOf(m *member, event string) *lkpb.ParticipantInfo {
 	return n.Participant
 }
 
-// tellOfTrack only names the room and the participant, as LiveKit does.
+// tellOfTrack only names the participant, as LiveKit does.
 func (r *roster) tellOfTrack(m *member, event string, track room.Track) {
-	in, by := livekit.Room(string(r.id), r.attributes), m.Endpoint.Participant()
-	r.notices = append(r.notices, notice{WebhookEvent: &lkpb.WebhookEvent{
-		Event: event, Room: &lkpb.Room{Sid: in.Sid, Name: in.Name}, Participant: &lkpb.ParticipantInfo{Sid: by.Sid, Identity: by.Identity}, Track: m.Track(track),
-	}})
+	n, by := r.tell(event), m.Endpoint.Participant()
+	n.Participant, n.Track = &lkpb.ParticipantInfo{Sid: by.Sid, Identity: by.Identity}, m.Track(track)
 }
