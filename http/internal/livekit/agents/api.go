@@ -2,6 +2,7 @@ package agents
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
@@ -53,11 +54,29 @@ func (a API) create(ctx context.Context, c auth.Claims, req *lkpb.CreateAgentDis
 		State: &lkpb.AgentDispatchState{CreatedAt: time.Now().UnixNano(), Trigger: lkpb.AgentDispatchTrigger_ADT_DISPATCH_API},
 	}
 	changes := dispatch.Store(d)
-	// The other half of the attributes is for the records of jobs.
-	if len(dispatch.Read(r).Dispatches) >= rooms.MaxAgents || roomattr.Size(r.Attributes)+roomattr.Size(changes) > roomattr.MaxBytes/2 {
-		return nil, twirp.Errorf(twirp.ResourceExhausted, "a room may have %d dispatches with %d bytes in all: delete those that have ended", rooms.MaxAgents, roomattr.MaxBytes/2)
+	if !makeSpace(r, changes) {
+		return nil, twirp.Errorf(twirp.ResourceExhausted, "a room may have %d dispatches that have not ended, with %d bytes in all", rooms.MaxAgents, roomattr.MaxBytes/2)
 	}
 	return d, a.change(ctx, r.ID, changes)
+}
+
+// makeSpace extends the changes that add a dispatch, so that they erase the oldest ended ones until it fits.
+func makeSpace(r room.Room, changes dispatch.Changes) bool {
+	records := dispatch.Read(r)
+	count := len(records.Dispatches)
+	fits := func() bool { // the other half of the attributes is for the records of jobs
+		return count < rooms.MaxAgents && roomattr.Size(roomattr.Apply(r.Attributes, changes)) <= roomattr.MaxBytes/2
+	}
+	for _, d := range records.Dispatches {
+		if fits() {
+			return true
+		}
+		if records.Ended(d.Id) {
+			maps.Copy(changes, dispatch.Erase(d))
+			count--
+		}
+	}
+	return fits()
 }
 
 func (a API) list(ctx context.Context, c auth.Claims, req *lkpb.ListAgentDispatchRequest) (*lkpb.ListAgentDispatchResponse, error) {

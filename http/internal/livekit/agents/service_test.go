@@ -235,3 +235,29 @@ func TestDispatchServiceRefuses(t *testing.T) {
 		gives(twirp.NotFound)(api.delete(ctx, admin, &lkpb.DeleteAgentDispatchRequest{Room: "a"}))
 	})
 }
+
+func TestEndedDispatchesMakeSpace(t *testing.T) {
+	for _, metadata := range []string{"", strings.Repeat("x", 8<<10)} {
+		simulate(t, 0, func(w *world) {
+			t, ctx, api := w.t, w.t.Context(), w.api()
+			var ids []string
+			for i := range 2 * rooms.MaxAgents {
+				d, err := api.create(ctx, admin, &lkpb.CreateAgentDispatchRequest{Room: "a", Metadata: metadata})
+				if err != nil {
+					t.Fatal(i, err)
+				}
+				if ids = append(ids, d.Id); i == 0 { // the oldest still waits for a worker
+					continue
+				}
+				if err := api.change(ctx, "a", dispatch.Job{ID: "AJ_" + d.Id, Dispatch: d.Id, State: dispatch.Done}.Store()); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(time.Millisecond)
+			}
+			r, _ := api.Rooms.Service.Get(ctx, "a")
+			if left := dispatch.Read(r); left.Dispatch(ids[0]) == nil || left.Dispatch(ids[1]) != nil || left.Dispatch(ids[len(ids)-2]) == nil {
+				t.Errorf("the wrong ones are among the %d dispatches", len(left.Dispatches))
+			}
+		})
+	}
+}

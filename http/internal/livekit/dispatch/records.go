@@ -159,6 +159,11 @@ func (r Records) Waits(dispatch, except string) bool {
 	return d != nil && left > 0
 }
 
+// Ended reports whether all jobs of a dispatch are over, and it gets no further one.
+func (r Records) Ended(dispatch string) bool {
+	return !r.Waits(dispatch, "") && !slices.ContainsFunc(r.Jobs, func(j Job) bool { return j.Dispatch == dispatch && !j.State.final() })
+}
+
 // Describe is the job as workers and backends see it.
 func (j Job) Describe(d *lkpb.AgentDispatch, r *lkpb.Room) *lkpb.Job {
 	s := &lkpb.JobState{Error: j.Error, StartedAt: j.Started * 1e6, UpdatedAt: j.Updated * 1e6, ParticipantIdentity: j.Identity, WorkerId: j.Worker}
