@@ -218,6 +218,9 @@ func (l *Local) start(n newcomer) error {
 	pid, err := l.system.StartChild(supervisorName, n)
 	if err != nil {
 		e.end(err)
+		if errors.Is(err, actor.ErrStartTimeout) { // the node is overloaded, so a retry may succeed
+			return fmt.Errorf("%w: %w", ErrUnreachable, err)
+		}
 		return err
 	}
 	if err := l.system.Watch(pid, e.end); err != nil {

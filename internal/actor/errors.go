@@ -25,6 +25,8 @@ var (
 	ErrTaken = errors.New("name is taken")
 	// ErrStopped says that the system is stopping or stopped.
 	ErrStopped = errors.New("actor system is stopped")
+	// ErrStartTimeout says that an actor's Init has taken too long.
+	ErrStartTimeout = errors.New("timed out")
 	// ErrSpec says that a supervisor's Spec makes no sense.
 	ErrSpec = errors.New("bad supervisor spec")
 	// ErrStopTimeout says that actors were still busy when Stop gave up.
@@ -89,6 +91,8 @@ func nodeError(err error) error {
 		return fmt.Errorf("%w: %w", ErrNoActor, ErrStopped)
 	case errors.Is(err, gen.ErrTaken):
 		return ErrTaken
+	case errors.Is(err, gen.ErrTimeout):
+		return ErrStartTimeout
 	}
 	return fromErgo(err)
 }
