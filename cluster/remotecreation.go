@@ -21,6 +21,16 @@ var errTimeout = errors.New("no answer in time")
 // longer than net_ticktime.
 const lateAnswerLimit = 2 * time.Minute
 
+// extraWait extends the creation of a room with a dialect, because the SDKs of other servers do not retry.
+// A second attempt could not replace it: the id stays reserved until the member responds, and the attempt
+// could find the late room just before its deletion.
+func extraWait(cfg room.Config) time.Duration {
+	if cfg.Dialect == "" {
+		return 0
+	}
+	return 5 * time.Second
+}
+
 // remoteCreation is one {create_room, Config} sent to another member.
 type remoteCreation struct {
 	router *Router
@@ -60,21 +70,37 @@ func (o *remoteCreation) run(ctx context.Context, limit time.Duration) (room.Cre
 		o.finish(placement.NotSent)
 		return room.Created{}, fmt.Errorf("create room on %s: %w", o.to.Node, room.ErrUnreachable)
 	}
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
-	select {
-	case out := <-answer:
+	out, answered := awaitOutcome(ctx, answer, limit)
+	if extra := extraWait(o.cfg); !answered && extra > 0 {
+		o.noteTimeout(ctx, limit) // other rooms must not wait for this member meanwhile
+		out, answered = awaitOutcome(ctx, answer, extra)
+	}
+	if answered {
 		return o.done(out)
-	case <-timer.C:
-	case <-ctx.Done():
 	}
 	if !o.decided.CompareAndSwap(false, true) {
 		return o.done(<-answer) // it has just come
 	}
+	o.noteTimeout(ctx, limit)
+	return room.Created{}, fmt.Errorf("create room on %s: %w", o.to.Node, errTimeout)
+}
+
+func awaitOutcome(ctx context.Context, answer <-chan outcome, limit time.Duration) (out outcome, answered bool) {
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
+	select {
+	case out = <-answer:
+		return out, true
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return out, false
+}
+
+func (o *remoteCreation) noteTimeout(ctx context.Context, limit time.Duration) {
 	if !errors.Is(ctx.Err(), context.Canceled) && o.router.members.missed(o.to.Node, time.Now()) {
 		o.router.log.Warn("member left out: it timed out creating a room", "node", o.to.Node, "limit", limit)
 	}
-	return room.Created{}, fmt.Errorf("create room on %s: %w", o.to.Node, errTimeout)
 }
 
 func (o *remoteCreation) done(out outcome) (room.Created, error) {

@@ -168,7 +168,7 @@ func (r *Router) createNew(ctx context.Context, cfg room.Config, token tokenChec
 	if len(asked) == 0 {
 		return r.createAlone(ctx, cfg, token)
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.limits.total+5*r.members.MaxMargin()) // two arbiters, then the owner
+	ctx, cancel := context.WithTimeout(ctx, r.limits.total+extraWait(cfg)+5*r.members.MaxMargin()) // two arbiters, then the owner
 	defer cancel()
 	return r.place(ctx, cfg, asked, token)
 }
