@@ -147,12 +147,9 @@ func (s *Record) records(self Node, peers []string) map[string][]byte {
 }
 
 func (p *PeerState) stored() storedPeer {
-	record := storedPeer{Peer: p.Peer, Connected: p.Connected() || p.suspended, Left: p.Presence.Reason == room.Left}
+	record := storedPeer{Peer: p.afterRestart(), Connected: p.Connected() || p.suspended, Left: p.Presence.Reason == room.Left}
 	if shown := p.Presence.Metadata; p.Presence.Generation == (Stamp{}) && shown.shown() != nil && !shown.equal(p.givenMetadata()) {
 		record.Shown = shown
-	}
-	if p.Presence.Generation == (Stamp{}) { // as Record.Peer has it, so that the session outlasts another restart
-		record.DisconnectedAt = max(record.DisconnectedAt, p.restoredAt.UnixMilli())
 	}
 	if record.Presence = (Presence{}); p.Removed.Value != nil {
 		record = storedPeer{Peer: p.strip(p.revoked() != 0 || p.class.subject != "" && p.holdsDecision())}

@@ -63,11 +63,16 @@ func (s *Record) Peer(id string) (Peer, error) {
 	if p == nil || !p.Visible() {
 		return Peer{}, room.ErrPeerNotFound
 	}
-	found := p.Peer
-	if found.Presence.Generation == (Stamp{}) { // a restart of all nodes may have ended its connection
-		found.DisconnectedAt = max(found.DisconnectedAt, p.restoredAt.UnixMilli())
+	return p.afterRestart(), nil
+}
+
+// afterRestart is the peer with the end of a connection that a restart of all nodes has closed.
+func (p *PeerState) afterRestart() Peer {
+	peer := p.Peer
+	if peer.Presence.Generation == (Stamp{}) {
+		peer.DisconnectedAt = max(peer.DisconnectedAt, p.restoredAt.UnixMilli())
 	}
-	return found, nil
+	return peer
 }
 
 // Peers lists those that exist, the oldest first. The list is valid until the next change.
@@ -111,11 +116,13 @@ func (s *Record) sorted() []*PeerState {
 }
 
 // Running are the components of the present life.
-func (s *Record) Running() Components {
-	if s.Over(s.components.Value.Life) {
+func (s *Record) Running() Components { return s.running(s.components.Value) }
+
+func (h *Header) running(c Components) Components {
+	if h.Over(c.Life) {
 		return Components{}
 	}
-	return s.components.Value
+	return c
 }
 
 // MediaNodes counts the connected peers by node.

@@ -48,11 +48,10 @@ func (h *Header) Config() room.Config {
 }
 
 // Persistent reports whether the room belongs on disk.
-func (s *Record) Persistent(now time.Time) bool {
-	if !s.Visible() || s.OnDisks <= now.UnixMilli() {
-		return false
-	}
-	return now.UnixMilli() < s.Retention.Until || s.index.keyed > 0
+func (s *Record) Persistent(now time.Time) bool { return s.persistent(now, s.index.keyed > 0) }
+
+func (h *Header) persistent(now time.Time, hasStreamKey bool) bool {
+	return h.Visible() && now.UnixMilli() < h.OnDisks && (now.UnixMilli() < h.Retention.Until || hasStreamKey)
 }
 
 // retainRoom makes a room persistent for an invitation or a stream key.

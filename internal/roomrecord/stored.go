@@ -79,8 +79,7 @@ func (p *storedPeer) restored() Peer {
 
 // Persistent is as for a Record.
 func (s *Stored) Persistent(now time.Time) bool {
-	return s.Visible() && now.UnixMilli() < s.OnDisks &&
-		(now.UnixMilli() < s.Retention.Until || slices.ContainsFunc(s.Peers, func(p Peer) bool { return p.Keyed && p.Visible() }))
+	return s.persistent(now, slices.ContainsFunc(s.Peers, func(p Peer) bool { return p.Keyed && p.Visible() }))
 }
 
 // Transient reports whether the room was not persistent when it was written, and is stored only for its tombstones.
@@ -100,12 +99,7 @@ func (s *Stored) Members() (ids []string) {
 }
 
 // Running is as for a Record.
-func (s *Stored) Running() Components {
-	if s.Over(s.Components.Value.Life) {
-		return Components{}
-	}
-	return s.Components.Value
-}
+func (s *Stored) Running() Components { return s.running(s.Components.Value) }
 
 // OwnedBy reports whether the spanning node that has written the disk was the room's owner. name is for
 // format state-1, which does not say so.
