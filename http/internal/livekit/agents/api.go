@@ -30,7 +30,7 @@ func (a API) Register(mux *twirp.Mux[auth.Claims]) {
 
 func (a API) open(ctx context.Context, c auth.Claims, name string, create bool) (room.Room, error) {
 	if !c.Video.RoomAdmin || c.Video.Room != name {
-		return room.Room{}, twirp.Errorf(twirp.Unauthenticated, "permissions denied: the token needs the grant roomAdmin for this room")
+		return room.Room{}, twirp.NeedsGrant("roomAdmin for this room")
 	}
 	if err := rooms.CheckName(name); err != nil {
 		return room.Room{}, err

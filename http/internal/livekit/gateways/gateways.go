@@ -25,7 +25,7 @@ func Register(mux *twirp.Mux[auth.Claims]) {
 
 func listEgress(_ context.Context, c auth.Claims, req *lkpb.ListEgressRequest) (*lkpb.ListEgressResponse, error) {
 	if !c.Video.RoomRecord {
-		return nil, lacks("roomRecord")
+		return nil, twirp.NeedsGrant("roomRecord")
 	}
 	if req.EgressId != "" {
 		return nil, twirp.Errorf(twirp.NotFound, "egress does not exist")
@@ -35,7 +35,7 @@ func listEgress(_ context.Context, c auth.Claims, req *lkpb.ListEgressRequest) (
 
 func listIngress(_ context.Context, c auth.Claims, req *lkpb.ListIngressRequest) (*lkpb.ListIngressResponse, error) {
 	if !c.Video.IngressAdmin {
-		return nil, lacks("ingressAdmin")
+		return nil, twirp.NeedsGrant("ingressAdmin")
 	}
 	if req.IngressId != "" {
 		return nil, twirp.Errorf(twirp.NotFound, "ingress does not exist")
@@ -47,12 +47,8 @@ func listIngress(_ context.Context, c auth.Claims, req *lkpb.ListIngressRequest)
 func handleSIP(mux *twirp.Mux[auth.Claims], method string, empty proto.Message) {
 	twirp.Handle(mux, "livekit.SIP/"+method, func(_ context.Context, c auth.Claims, _ *emptypb.Empty) (proto.Message, error) {
 		if !c.SIP.Admin {
-			return nil, lacks("sip.admin")
+			return nil, twirp.NeedsGrant("sip.admin")
 		}
 		return empty, nil
 	})
-}
-
-func lacks(grant string) error {
-	return twirp.Errorf(twirp.Unauthenticated, "permissions denied: the token needs the grant %s", grant)
 }

@@ -61,6 +61,11 @@ func Errorf(code Code, format string, args ...any) error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
+// NeedsGrant refuses a token that lacks a grant.
+func NeedsGrant(grant string) error {
+	return Errorf(Unauthenticated, "permissions denied: the token needs the grant %s", grant)
+}
+
 // CodeOf also knows the errors of package room.
 func CodeOf(err error) Code {
 	var own *Error
