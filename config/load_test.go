@@ -261,6 +261,22 @@ func TestAnyEnvironmentNeverPanics(t *testing.T) {
 	})
 }
 
+func TestTableNamesEveryVariableInOneRow(t *testing.T) {
+	named := map[string]int{}
+	for row := range strings.Lines(Table()) {
+		if cells := strings.Split(row, "|"); len(cells) > 2 {
+			for _, name := range strings.Fields(strings.NewReplacer("`", "", ",", "").Replace(cells[1] + cells[2])) {
+				named[name]++
+			}
+		}
+	}
+	for _, v := range Variables() {
+		if named[v.Name] != 1 || v.Ancestor != "" && named[v.Ancestor] != 1 {
+			t.Errorf("%s is in %d rows, and %q in %d", v.Name, named[v.Name], v.Ancestor, named[v.Ancestor])
+		}
+	}
+}
+
 func TestGeneratedTablesAreCurrent(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "docs", "reference", "config.md"))
 	if err != nil {

@@ -11,22 +11,42 @@ const (
 	MarkEnd   = "<!-- config:end -->"
 )
 
-// Table describes all variables: a heading and a table for each group.
+// Table describes all variables: a heading and a table for each group. A variable's JF_, _FILE and
+// _OLD forms are named in its row, because one rule explains each form.
 func Table() string {
+	all := Variables()
+	forms := map[string][]string{}
+	for _, v := range all {
+		if v.Ancestor != "" {
+			forms[v.Name] = append(forms[v.Name], "`"+v.Ancestor+"`")
+		}
+		if base := v.base(); base != v.Name {
+			forms[base] = append(forms[base], "`"+v.Name+"`")
+		}
+	}
 	var b strings.Builder
 	var group Group
-	for _, v := range Variables() {
+	for _, v := range all {
+		if v.base() != v.Name {
+			continue
+		}
 		if v.Group != group {
 			group = v.Group
-			fmt.Fprintf(&b, "\n### %s\n\n| variable | also | flag | type | default | meaning |\n|---|---|---|---|---|---|\n", group)
+			fmt.Fprintf(&b, "\n### %s\n\n| variable | also | type | default | meaning |\n|---|---|---|---|---|\n", group)
 		}
-		also := ""
-		if v.Ancestor != "" {
-			also = "`" + v.Ancestor + "`"
-		}
-		fmt.Fprintf(&b, "| `%s` | %s | `--%s` | %s | %s | %s |\n", v.Name, also, v.Flag(), cell(v.Type), cell(v.Default), cell(v.Doc))
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", v.Name, strings.Join(forms[v.Name], ", "), cell(v.Type), cell(v.Default), cell(v.Doc))
 	}
 	return b.String() + "\n"
+}
+
+// base is the name of the variable whose _FILE or _OLD form v is, or else v's own.
+// Only secrets have an _OLD form, and each has a file. FJ_WEBHOOK_URL_OLD means something else.
+func (v Variable) base() string {
+	name, file := strings.CutSuffix(v.Name, "_FILE")
+	if file || v.HasFile {
+		return strings.TrimSuffix(name, oldSuffix)
+	}
+	return name
 }
 
 // Markdown is Table.
