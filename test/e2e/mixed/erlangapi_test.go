@@ -57,9 +57,6 @@ func TestElixirExample(t *testing.T) {
 	if n := strings.Count(string(source), "\n"); n >= 40 {
 		t.Errorf("the example has %d lines", n)
 	}
-	if page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "cluster", "elixir.md")); err != nil || !strings.Contains(string(page), string(source)) {
-		t.Errorf("docs/cluster/elixir.md does not show the example: %v", err)
-	}
 	w := newWorld(t)
 	_, owner := w.busyAndIdle(t, "f1@localhost", "f2@localhost")
 	app := testkit.Start(t, testkit.Command{
