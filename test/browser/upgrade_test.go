@@ -14,12 +14,11 @@ import (
 //fjord:soak a further rolling restart
 func TestSpanningUpgradeRecipe(t *testing.T) {
 	overlap(t, heavy)
-	startBlue := testkit.Doc(t, "docs/cluster/spanning-rooms.md", "Start a call", 1)[0]
-	move := testkit.Doc(t, "docs/cluster/spanning-rooms.md", "Move the call to a second node", 2)
-	back := testkit.Doc(t, "docs/cluster/spanning-rooms.md", "Start the node again", 2)
+	const spanning = "FJ_ROOM_ROUTING=spanning FJ_SECRET_KEY_BASE=change-me FJ_DIST_ENABLED=true "
+	const startBlue = spanning + "FJ_DIST_NODE_NAME=blue@localhost fjord"
+	const restartBlue = spanning + "FJ_DIST_NODE_NAME=blue@localhost FJ_DIST_NODES=green@localhost fjord"
+	const startGreen = spanning + "FJ_DIST_NODE_NAME=green@localhost FJ_DIST_NODES=blue@localhost FJ_PORT=4002 FJ_METRICS_PORT=9468 fjord"
 	rolling := testkit.Doc(t, "docs/operate/restarts.md", "Restart or upgrade a cluster", 2)
-	startGreen, drainServer := move[0], move[1]
-	restartBlue, drainGreen := back[0], back[1]
 	drainNode, check := rolling[0], rolling[1]
 	host := testkit.NewLab(t).AddHost("10.77.0.1/24")
 	host.Run("ip", "route", "add", "default", "dev", "eth0") // browsers look for one
@@ -49,11 +48,11 @@ func TestSpanningUpgradeRecipe(t *testing.T) {
 	}
 
 	green := terminal.Serve(t, startGreen, "127.0.0.1:4002")
-	drain(terminal, drainServer, blue)
+	drain(terminal, drainNode, blue)
 
 	blue = terminal.Serve(t, restartBlue, "127.0.0.1:5002")
 	testkit.Within(t, joinLimit, check+" succeeds", func() bool { return terminal.Type(t, check).WaitExit(t, joinLimit) == 0 })
-	drain(terminal, drainGreen, green)
+	drain(terminal, drainNode+" --port 4002", green)
 
 	// A node that would refuse the clients' tokens gets none of them.
 	terminal.Serve(t, strings.Replace(startGreen, "change-me", "another", 1), "127.0.0.1:4002")
