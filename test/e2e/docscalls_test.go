@@ -26,6 +26,6 @@ func TestDocsInvitePeople(t *testing.T) {
 	terminal.Run(t, "PEER="+peer[1]+"\n"+testkit.Doc(t, "docs/guides/meeting.md", "Remove a peer", 1)[0])
 	mustMatch(t, "nobody is left", terminal.Run(t, `curl -s -H "authorization: Bearer development" http://localhost:5002/room/standup`), `"peers":\[\]`)
 
-	moderated := terminal.Run(t, strings.Join(testkit.Doc(t, "docs/guides/meeting.md", "Decide who may speak", 4), "\n")+" && api GET")
+	moderated := terminal.Run(t, strings.Join(testkit.Doc(t, "docs/guides/meeting.md", "Decide who may speak", 4), "\n")+" && api GET /room/standup")
 	mustMatch(t, "permissions", moderated, `^{"data":.*"permissions":{"publishAudio":true,"publishScreen":false,"publishVideo":false,`)
 }

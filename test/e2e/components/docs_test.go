@@ -17,10 +17,8 @@ import (
 // TestDocsCamera types the documented way from a camera to players, word for word.
 func TestDocsCamera(t *testing.T) {
 	camera.Start(t, camera.Options{Port: 8554, Sound: "aac"})
-	lines := testkit.Doc(t, "docs/guides/camera.md", "Add the camera", 2)
-	terminal := testkit.Terminal{Dir: t.TempDir()}
-	terminal.Serve(t, lines[0], "127.0.0.1:5002")
-	if answer := terminal.Run(t, lines[1]); strings.Contains(answer, "errors") || strings.Count(answer, `{"data":`) != 3 {
+	lines := testkit.Doc(t, "docs/guides/camera.md", "Add the camera", 5)
+	if _, answer := followGuide(t, lines[0], lines[1:]); strings.Contains(answer, "errors") || strings.Count(answer, `{"data":`) != 3 {
 		t.Fatal(answer)
 	}
 	testkit.Within(t, limit, "the stream plays", func() bool {
