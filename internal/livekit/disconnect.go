@@ -16,8 +16,20 @@ func DisconnectReason(reason string) lkpb.DisconnectReason {
 		return lkpb.DisconnectReason_DUPLICATE_IDENTITY
 	case "room_ended":
 		return lkpb.DisconnectReason_ROOM_DELETED
+	case "crashed":
+		return lkpb.DisconnectReason_STATE_MISMATCH
 	case "node_lost":
 		return lkpb.DisconnectReason_SERVER_SHUTDOWN
 	}
 	return lkpb.DisconnectReason(lkpb.DisconnectReason_value[reason])
+}
+
+// PassesOn reports whether others get the reason of a client's own leave. The rest count as CLIENT_INITIATED.
+func PassesOn(r *lkpb.LeaveRequest) bool {
+	switch r.GetReason() {
+	case lkpb.DisconnectReason_USER_UNAVAILABLE, lkpb.DisconnectReason_USER_REJECTED, lkpb.DisconnectReason_AGENT_ERROR:
+		return true
+	default:
+		return false
+	}
 }

@@ -42,11 +42,26 @@ func (e Endpoint) Participant() *lkpb.ParticipantInfo {
 
 // Describe is Participant with a profile that the caller has.
 func (e Endpoint) Describe(p Profile) *lkpb.ParticipantInfo {
+	state := lkpb.ParticipantInfo_ACTIVE
+	if p.Connecting {
+		state = lkpb.ParticipantInfo_JOINED
+	}
 	return &lkpb.ParticipantInfo{
-		Sid: p.SID, Identity: e.Name(), State: lkpb.ParticipantInfo_ACTIVE, Kind: e.kind(),
+		Sid: p.SID, Identity: e.Name(), State: state, Kind: e.kind(), KindDetails: p.KindDetails,
+		Version: p.Version + 1, IsPublisher: p.Published && p.Permission.GetCanPublish(),
 		Name: p.Name, Metadata: p.Metadata, Attributes: p.Attributes, JoinedAt: p.JoinedAtMs / 1000, JoinedAtMs: p.JoinedAtMs,
 		Permission: p.Permission, ClientProtocol: p.ClientProtocol, Capabilities: p.Capabilities,
 	}
+}
+
+// SetTracks completes the result of Describe.
+func SetTracks(info *lkpb.ParticipantInfo, tracks []*lkpb.TrackInfo) {
+	info.Tracks, info.IsPublisher = tracks, info.IsPublisher || len(tracks) > 0 && info.State == lkpb.ParticipantInfo_ACTIVE
+}
+
+// Records reports whether a participant sets the active_recording of its room.
+func Records(info *lkpb.ParticipantInfo) bool {
+	return info.Kind == lkpb.ParticipantInfo_EGRESS || info.Permission.GetRecorder()
 }
 
 // kind is not AGENT for Fjord's agents, because LiveKit's components would wait for their state.

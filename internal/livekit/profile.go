@@ -32,6 +32,18 @@ type Profile struct {
 	Permission     *lkpb.ParticipantPermission  `json:"permission,omitempty"`
 	ClientProtocol int32                        `json:"clientProtocol,omitempty"`
 	Capabilities   []lkpb.ClientInfo_Capability `json:"capabilities,omitempty"`
+
+	// Release 24202af3 omits the rest, so the zero values describe its participants.
+
+	KindDetails []lkpb.ParticipantInfo_KindDetail `json:"kindDetails,omitempty"`
+	// Version counts the changes of the profile.
+	Version uint32 `json:"version,omitempty"`
+	// Connecting is set until the first media connection is up.
+	Connecting bool `json:"connecting,omitempty"`
+	// Published is set from the first track on, because a participant without tracks remains a publisher.
+	Published bool `json:"published,omitempty"`
+	// Ended is why the session has ended, if no room.Disconnect can express that.
+	Ended lkpb.DisconnectReason `json:"ended,omitempty"`
 }
 
 // Encode is the peer's metadata.

@@ -488,6 +488,64 @@ func (ParticipantInfo_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_lkmodels_proto_rawDescGZIP(), []int{2, 1}
 }
 
+type ParticipantInfo_KindDetail int32
+
+const (
+	ParticipantInfo_CLOUD_AGENT        ParticipantInfo_KindDetail = 0
+	ParticipantInfo_FORWARDED          ParticipantInfo_KindDetail = 1
+	ParticipantInfo_CONNECTOR_WHATSAPP ParticipantInfo_KindDetail = 2
+	ParticipantInfo_CONNECTOR_TWILIO   ParticipantInfo_KindDetail = 3
+	ParticipantInfo_BRIDGE_RTSP        ParticipantInfo_KindDetail = 4
+	ParticipantInfo_SIMULATION         ParticipantInfo_KindDetail = 5
+)
+
+// Enum value maps for ParticipantInfo_KindDetail.
+var (
+	ParticipantInfo_KindDetail_name = map[int32]string{
+		0: "CLOUD_AGENT",
+		1: "FORWARDED",
+		2: "CONNECTOR_WHATSAPP",
+		3: "CONNECTOR_TWILIO",
+		4: "BRIDGE_RTSP",
+		5: "SIMULATION",
+	}
+	ParticipantInfo_KindDetail_value = map[string]int32{
+		"CLOUD_AGENT":        0,
+		"FORWARDED":          1,
+		"CONNECTOR_WHATSAPP": 2,
+		"CONNECTOR_TWILIO":   3,
+		"BRIDGE_RTSP":        4,
+		"SIMULATION":         5,
+	}
+)
+
+func (x ParticipantInfo_KindDetail) Enum() *ParticipantInfo_KindDetail {
+	p := new(ParticipantInfo_KindDetail)
+	*p = x
+	return p
+}
+
+func (x ParticipantInfo_KindDetail) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ParticipantInfo_KindDetail) Descriptor() protoreflect.EnumDescriptor {
+	return file_lkmodels_proto_enumTypes[8].Descriptor()
+}
+
+func (ParticipantInfo_KindDetail) Type() protoreflect.EnumType {
+	return &file_lkmodels_proto_enumTypes[8]
+}
+
+func (x ParticipantInfo_KindDetail) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ParticipantInfo_KindDetail.Descriptor instead.
+func (ParticipantInfo_KindDetail) EnumDescriptor() ([]byte, []int) {
+	return file_lkmodels_proto_rawDescGZIP(), []int{2, 2}
+}
+
 type VideoLayer_Mode int32
 
 const (
@@ -524,11 +582,11 @@ func (x VideoLayer_Mode) String() string {
 }
 
 func (VideoLayer_Mode) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[8].Descriptor()
+	return file_lkmodels_proto_enumTypes[9].Descriptor()
 }
 
 func (VideoLayer_Mode) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[8]
+	return &file_lkmodels_proto_enumTypes[9]
 }
 
 func (x VideoLayer_Mode) Number() protoreflect.EnumNumber {
@@ -573,11 +631,11 @@ func (x Encryption_Type) String() string {
 }
 
 func (Encryption_Type) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[9].Descriptor()
+	return file_lkmodels_proto_enumTypes[10].Descriptor()
 }
 
 func (Encryption_Type) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[9]
+	return &file_lkmodels_proto_enumTypes[10]
 }
 
 func (x Encryption_Type) Number() protoreflect.EnumNumber {
@@ -622,11 +680,11 @@ func (x ClientInfo_Capability) String() string {
 }
 
 func (ClientInfo_Capability) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[10].Descriptor()
+	return file_lkmodels_proto_enumTypes[11].Descriptor()
 }
 
 func (ClientInfo_Capability) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[10]
+	return &file_lkmodels_proto_enumTypes[11]
 }
 
 func (x ClientInfo_Capability) Number() protoreflect.EnumNumber {
@@ -710,11 +768,11 @@ func (x ClientInfo_SDK) String() string {
 }
 
 func (ClientInfo_SDK) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[11].Descriptor()
+	return file_lkmodels_proto_enumTypes[12].Descriptor()
 }
 
 func (ClientInfo_SDK) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[11]
+	return &file_lkmodels_proto_enumTypes[12]
 }
 
 func (x ClientInfo_SDK) Number() protoreflect.EnumNumber {
@@ -756,11 +814,11 @@ func (x DataPacket_Kind) String() string {
 }
 
 func (DataPacket_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[12].Descriptor()
+	return file_lkmodels_proto_enumTypes[13].Descriptor()
 }
 
 func (DataPacket_Kind) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[12]
+	return &file_lkmodels_proto_enumTypes[13]
 }
 
 func (x DataPacket_Kind) Number() protoreflect.EnumNumber {
@@ -957,24 +1015,25 @@ func (x *Codec) GetFmtpLine() string {
 }
 
 type ParticipantInfo struct {
-	state            protoimpl.MessageState  `protogen:"open.v1"`
-	Sid              string                  `protobuf:"bytes,1,opt,name=sid,proto3" json:"sid,omitempty"`
-	Identity         string                  `protobuf:"bytes,2,opt,name=identity,proto3" json:"identity,omitempty"`
-	State            ParticipantInfo_State   `protobuf:"varint,3,opt,name=state,proto3,enum=fjord.livekit.ParticipantInfo_State" json:"state,omitempty"`
-	Tracks           []*TrackInfo            `protobuf:"bytes,4,rep,name=tracks,proto3" json:"tracks,omitempty"`
-	Metadata         string                  `protobuf:"bytes,5,opt,name=metadata,proto3" json:"metadata,omitempty"`
-	JoinedAt         int64                   `protobuf:"varint,6,opt,name=joined_at,json=joinedAt,proto3" json:"joined_at,omitempty"`
-	Name             string                  `protobuf:"bytes,9,opt,name=name,proto3" json:"name,omitempty"`
-	Version          uint32                  `protobuf:"varint,10,opt,name=version,proto3" json:"version,omitempty"`
-	Permission       *ParticipantPermission  `protobuf:"bytes,11,opt,name=permission,proto3" json:"permission,omitempty"`
-	Region           string                  `protobuf:"bytes,12,opt,name=region,proto3" json:"region,omitempty"`
-	IsPublisher      bool                    `protobuf:"varint,13,opt,name=is_publisher,json=isPublisher,proto3" json:"is_publisher,omitempty"`
-	Kind             ParticipantInfo_Kind    `protobuf:"varint,14,opt,name=kind,proto3,enum=fjord.livekit.ParticipantInfo_Kind" json:"kind,omitempty"`
-	Attributes       map[string]string       `protobuf:"bytes,15,rep,name=attributes,proto3" json:"attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	DisconnectReason DisconnectReason        `protobuf:"varint,16,opt,name=disconnect_reason,json=disconnectReason,proto3,enum=fjord.livekit.DisconnectReason" json:"disconnect_reason,omitempty"`
-	JoinedAtMs       int64                   `protobuf:"varint,17,opt,name=joined_at_ms,json=joinedAtMs,proto3" json:"joined_at_ms,omitempty"`
-	ClientProtocol   int32                   `protobuf:"varint,20,opt,name=client_protocol,json=clientProtocol,proto3" json:"client_protocol,omitempty"`
-	Capabilities     []ClientInfo_Capability `protobuf:"varint,21,rep,packed,name=capabilities,proto3,enum=fjord.livekit.ClientInfo_Capability" json:"capabilities,omitempty"`
+	state            protoimpl.MessageState       `protogen:"open.v1"`
+	Sid              string                       `protobuf:"bytes,1,opt,name=sid,proto3" json:"sid,omitempty"`
+	Identity         string                       `protobuf:"bytes,2,opt,name=identity,proto3" json:"identity,omitempty"`
+	State            ParticipantInfo_State        `protobuf:"varint,3,opt,name=state,proto3,enum=fjord.livekit.ParticipantInfo_State" json:"state,omitempty"`
+	Tracks           []*TrackInfo                 `protobuf:"bytes,4,rep,name=tracks,proto3" json:"tracks,omitempty"`
+	Metadata         string                       `protobuf:"bytes,5,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	JoinedAt         int64                        `protobuf:"varint,6,opt,name=joined_at,json=joinedAt,proto3" json:"joined_at,omitempty"`
+	Name             string                       `protobuf:"bytes,9,opt,name=name,proto3" json:"name,omitempty"`
+	Version          uint32                       `protobuf:"varint,10,opt,name=version,proto3" json:"version,omitempty"`
+	Permission       *ParticipantPermission       `protobuf:"bytes,11,opt,name=permission,proto3" json:"permission,omitempty"`
+	Region           string                       `protobuf:"bytes,12,opt,name=region,proto3" json:"region,omitempty"`
+	IsPublisher      bool                         `protobuf:"varint,13,opt,name=is_publisher,json=isPublisher,proto3" json:"is_publisher,omitempty"`
+	Kind             ParticipantInfo_Kind         `protobuf:"varint,14,opt,name=kind,proto3,enum=fjord.livekit.ParticipantInfo_Kind" json:"kind,omitempty"`
+	Attributes       map[string]string            `protobuf:"bytes,15,rep,name=attributes,proto3" json:"attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	DisconnectReason DisconnectReason             `protobuf:"varint,16,opt,name=disconnect_reason,json=disconnectReason,proto3,enum=fjord.livekit.DisconnectReason" json:"disconnect_reason,omitempty"`
+	JoinedAtMs       int64                        `protobuf:"varint,17,opt,name=joined_at_ms,json=joinedAtMs,proto3" json:"joined_at_ms,omitempty"`
+	KindDetails      []ParticipantInfo_KindDetail `protobuf:"varint,18,rep,packed,name=kind_details,json=kindDetails,proto3,enum=fjord.livekit.ParticipantInfo_KindDetail" json:"kind_details,omitempty"`
+	ClientProtocol   int32                        `protobuf:"varint,20,opt,name=client_protocol,json=clientProtocol,proto3" json:"client_protocol,omitempty"`
+	Capabilities     []ClientInfo_Capability      `protobuf:"varint,21,rep,packed,name=capabilities,proto3,enum=fjord.livekit.ClientInfo_Capability" json:"capabilities,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1112,6 +1171,13 @@ func (x *ParticipantInfo) GetJoinedAtMs() int64 {
 		return x.JoinedAtMs
 	}
 	return 0
+}
+
+func (x *ParticipantInfo) GetKindDetails() []ParticipantInfo_KindDetail {
+	if x != nil {
+		return x.KindDetails
+	}
+	return nil
 }
 
 func (x *ParticipantInfo) GetClientProtocol() int32 {
@@ -2619,7 +2685,7 @@ const file_lkmodels_proto_rawDesc = "" +
 	"\x10creation_time_ms\x18\x0f \x01(\x03R\x0ecreationTimeMs\"8\n" +
 	"\x05Codec\x12\x12\n" +
 	"\x04mime\x18\x01 \x01(\tR\x04mime\x12\x1b\n" +
-	"\tfmtp_line\x18\x02 \x01(\tR\bfmtpLine\"\xde\a\n" +
+	"\tfmtp_line\x18\x02 \x01(\tR\bfmtpLine\"\xa9\t\n" +
 	"\x0fParticipantInfo\x12\x10\n" +
 	"\x03sid\x18\x01 \x01(\tR\x03sid\x12\x1a\n" +
 	"\bidentity\x18\x02 \x01(\tR\bidentity\x12:\n" +
@@ -2641,7 +2707,8 @@ const file_lkmodels_proto_rawDesc = "" +
 	"attributes\x12L\n" +
 	"\x11disconnect_reason\x18\x10 \x01(\x0e2\x1f.fjord.livekit.DisconnectReasonR\x10disconnectReason\x12 \n" +
 	"\fjoined_at_ms\x18\x11 \x01(\x03R\n" +
-	"joinedAtMs\x12'\n" +
+	"joinedAtMs\x12L\n" +
+	"\fkind_details\x18\x12 \x03(\x0e2).fjord.livekit.ParticipantInfo.KindDetailR\vkindDetails\x12'\n" +
 	"\x0fclient_protocol\x18\x14 \x01(\x05R\x0eclientProtocol\x12H\n" +
 	"\fcapabilities\x18\x15 \x03(\x0e2$.fjord.livekit.ClientInfo.CapabilityR\fcapabilities\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
@@ -2663,7 +2730,16 @@ const file_lkmodels_proto_rawDesc = "" +
 	"\x05AGENT\x10\x04\x12\r\n" +
 	"\tCONNECTOR\x10\a\x12\n" +
 	"\n" +
-	"\x06BRIDGE\x10\b\"\x8d\x05\n" +
+	"\x06BRIDGE\x10\b\"{\n" +
+	"\n" +
+	"KindDetail\x12\x0f\n" +
+	"\vCLOUD_AGENT\x10\x00\x12\r\n" +
+	"\tFORWARDED\x10\x01\x12\x16\n" +
+	"\x12CONNECTOR_WHATSAPP\x10\x02\x12\x14\n" +
+	"\x10CONNECTOR_TWILIO\x10\x03\x12\x0f\n" +
+	"\vBRIDGE_RTSP\x10\x04\x12\x0e\n" +
+	"\n" +
+	"SIMULATION\x10\x05\"\x8d\x05\n" +
 	"\tTrackInfo\x12\x10\n" +
 	"\x03sid\x18\x01 \x01(\tR\x03sid\x12,\n" +
 	"\x04type\x18\x02 \x01(\x0e2\x18.fjord.livekit.TrackTypeR\x04type\x12\x12\n" +
@@ -2894,87 +2970,89 @@ func file_lkmodels_proto_rawDescGZIP() []byte {
 	return file_lkmodels_proto_rawDescData
 }
 
-var file_lkmodels_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
+var file_lkmodels_proto_enumTypes = make([]protoimpl.EnumInfo, 14)
 var file_lkmodels_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_lkmodels_proto_goTypes = []any{
-	(TrackType)(0),                // 0: fjord.livekit.TrackType
-	(TrackSource)(0),              // 1: fjord.livekit.TrackSource
-	(VideoQuality)(0),             // 2: fjord.livekit.VideoQuality
-	(AudioTrackFeature)(0),        // 3: fjord.livekit.AudioTrackFeature
-	(DisconnectReason)(0),         // 4: fjord.livekit.DisconnectReason
-	(JobRestartPolicy)(0),         // 5: fjord.livekit.JobRestartPolicy
-	(ParticipantInfo_State)(0),    // 6: fjord.livekit.ParticipantInfo.State
-	(ParticipantInfo_Kind)(0),     // 7: fjord.livekit.ParticipantInfo.Kind
-	(VideoLayer_Mode)(0),          // 8: fjord.livekit.VideoLayer.Mode
-	(Encryption_Type)(0),          // 9: fjord.livekit.Encryption.Type
-	(ClientInfo_Capability)(0),    // 10: fjord.livekit.ClientInfo.Capability
-	(ClientInfo_SDK)(0),           // 11: fjord.livekit.ClientInfo.SDK
-	(DataPacket_Kind)(0),          // 12: fjord.livekit.DataPacket.Kind
-	(*Room)(nil),                  // 13: fjord.livekit.Room
-	(*Codec)(nil),                 // 14: fjord.livekit.Codec
-	(*ParticipantInfo)(nil),       // 15: fjord.livekit.ParticipantInfo
-	(*TrackInfo)(nil),             // 16: fjord.livekit.TrackInfo
-	(*VideoLayer)(nil),            // 17: fjord.livekit.VideoLayer
-	(*SimulcastCodecInfo)(nil),    // 18: fjord.livekit.SimulcastCodecInfo
-	(*Encryption)(nil),            // 19: fjord.livekit.Encryption
-	(*ParticipantPermission)(nil), // 20: fjord.livekit.ParticipantPermission
-	(*ClientInfo)(nil),            // 21: fjord.livekit.ClientInfo
-	(*ServerInfo)(nil),            // 22: fjord.livekit.ServerInfo
-	(*DataPacket)(nil),            // 23: fjord.livekit.DataPacket
-	(*UserPacket)(nil),            // 24: fjord.livekit.UserPacket
-	(*ActiveSpeakerUpdate)(nil),   // 25: fjord.livekit.ActiveSpeakerUpdate
-	(*Transcription)(nil),         // 26: fjord.livekit.Transcription
-	(*MetricsBatch)(nil),          // 27: fjord.livekit.MetricsBatch
-	(*ChatMessage)(nil),           // 28: fjord.livekit.ChatMessage
-	(*DataStreamHeader)(nil),      // 29: fjord.livekit.DataStreamHeader
-	(*DataStreamChunk)(nil),       // 30: fjord.livekit.DataStreamChunk
-	(*DataStreamTrailer)(nil),     // 31: fjord.livekit.DataStreamTrailer
-	(*RoomConfiguration)(nil),     // 32: fjord.livekit.RoomConfiguration
-	(*RoomEgress)(nil),            // 33: fjord.livekit.RoomEgress
-	(*RoomAgentDispatch)(nil),     // 34: fjord.livekit.RoomAgentDispatch
-	(*ParticipantTracks)(nil),     // 35: fjord.livekit.ParticipantTracks
-	nil,                           // 36: fjord.livekit.ParticipantInfo.AttributesEntry
-	nil,                           // 37: fjord.livekit.RoomAgentDispatch.AttributesEntry
+	(TrackType)(0),                  // 0: fjord.livekit.TrackType
+	(TrackSource)(0),                // 1: fjord.livekit.TrackSource
+	(VideoQuality)(0),               // 2: fjord.livekit.VideoQuality
+	(AudioTrackFeature)(0),          // 3: fjord.livekit.AudioTrackFeature
+	(DisconnectReason)(0),           // 4: fjord.livekit.DisconnectReason
+	(JobRestartPolicy)(0),           // 5: fjord.livekit.JobRestartPolicy
+	(ParticipantInfo_State)(0),      // 6: fjord.livekit.ParticipantInfo.State
+	(ParticipantInfo_Kind)(0),       // 7: fjord.livekit.ParticipantInfo.Kind
+	(ParticipantInfo_KindDetail)(0), // 8: fjord.livekit.ParticipantInfo.KindDetail
+	(VideoLayer_Mode)(0),            // 9: fjord.livekit.VideoLayer.Mode
+	(Encryption_Type)(0),            // 10: fjord.livekit.Encryption.Type
+	(ClientInfo_Capability)(0),      // 11: fjord.livekit.ClientInfo.Capability
+	(ClientInfo_SDK)(0),             // 12: fjord.livekit.ClientInfo.SDK
+	(DataPacket_Kind)(0),            // 13: fjord.livekit.DataPacket.Kind
+	(*Room)(nil),                    // 14: fjord.livekit.Room
+	(*Codec)(nil),                   // 15: fjord.livekit.Codec
+	(*ParticipantInfo)(nil),         // 16: fjord.livekit.ParticipantInfo
+	(*TrackInfo)(nil),               // 17: fjord.livekit.TrackInfo
+	(*VideoLayer)(nil),              // 18: fjord.livekit.VideoLayer
+	(*SimulcastCodecInfo)(nil),      // 19: fjord.livekit.SimulcastCodecInfo
+	(*Encryption)(nil),              // 20: fjord.livekit.Encryption
+	(*ParticipantPermission)(nil),   // 21: fjord.livekit.ParticipantPermission
+	(*ClientInfo)(nil),              // 22: fjord.livekit.ClientInfo
+	(*ServerInfo)(nil),              // 23: fjord.livekit.ServerInfo
+	(*DataPacket)(nil),              // 24: fjord.livekit.DataPacket
+	(*UserPacket)(nil),              // 25: fjord.livekit.UserPacket
+	(*ActiveSpeakerUpdate)(nil),     // 26: fjord.livekit.ActiveSpeakerUpdate
+	(*Transcription)(nil),           // 27: fjord.livekit.Transcription
+	(*MetricsBatch)(nil),            // 28: fjord.livekit.MetricsBatch
+	(*ChatMessage)(nil),             // 29: fjord.livekit.ChatMessage
+	(*DataStreamHeader)(nil),        // 30: fjord.livekit.DataStreamHeader
+	(*DataStreamChunk)(nil),         // 31: fjord.livekit.DataStreamChunk
+	(*DataStreamTrailer)(nil),       // 32: fjord.livekit.DataStreamTrailer
+	(*RoomConfiguration)(nil),       // 33: fjord.livekit.RoomConfiguration
+	(*RoomEgress)(nil),              // 34: fjord.livekit.RoomEgress
+	(*RoomAgentDispatch)(nil),       // 35: fjord.livekit.RoomAgentDispatch
+	(*ParticipantTracks)(nil),       // 36: fjord.livekit.ParticipantTracks
+	nil,                             // 37: fjord.livekit.ParticipantInfo.AttributesEntry
+	nil,                             // 38: fjord.livekit.RoomAgentDispatch.AttributesEntry
 }
 var file_lkmodels_proto_depIdxs = []int32{
-	14, // 0: fjord.livekit.Room.enabled_codecs:type_name -> fjord.livekit.Codec
+	15, // 0: fjord.livekit.Room.enabled_codecs:type_name -> fjord.livekit.Codec
 	6,  // 1: fjord.livekit.ParticipantInfo.state:type_name -> fjord.livekit.ParticipantInfo.State
-	16, // 2: fjord.livekit.ParticipantInfo.tracks:type_name -> fjord.livekit.TrackInfo
-	20, // 3: fjord.livekit.ParticipantInfo.permission:type_name -> fjord.livekit.ParticipantPermission
+	17, // 2: fjord.livekit.ParticipantInfo.tracks:type_name -> fjord.livekit.TrackInfo
+	21, // 3: fjord.livekit.ParticipantInfo.permission:type_name -> fjord.livekit.ParticipantPermission
 	7,  // 4: fjord.livekit.ParticipantInfo.kind:type_name -> fjord.livekit.ParticipantInfo.Kind
-	36, // 5: fjord.livekit.ParticipantInfo.attributes:type_name -> fjord.livekit.ParticipantInfo.AttributesEntry
+	37, // 5: fjord.livekit.ParticipantInfo.attributes:type_name -> fjord.livekit.ParticipantInfo.AttributesEntry
 	4,  // 6: fjord.livekit.ParticipantInfo.disconnect_reason:type_name -> fjord.livekit.DisconnectReason
-	10, // 7: fjord.livekit.ParticipantInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
-	0,  // 8: fjord.livekit.TrackInfo.type:type_name -> fjord.livekit.TrackType
-	1,  // 9: fjord.livekit.TrackInfo.source:type_name -> fjord.livekit.TrackSource
-	17, // 10: fjord.livekit.TrackInfo.layers:type_name -> fjord.livekit.VideoLayer
-	18, // 11: fjord.livekit.TrackInfo.codecs:type_name -> fjord.livekit.SimulcastCodecInfo
-	9,  // 12: fjord.livekit.TrackInfo.encryption:type_name -> fjord.livekit.Encryption.Type
-	3,  // 13: fjord.livekit.TrackInfo.audio_features:type_name -> fjord.livekit.AudioTrackFeature
-	2,  // 14: fjord.livekit.VideoLayer.quality:type_name -> fjord.livekit.VideoQuality
-	17, // 15: fjord.livekit.SimulcastCodecInfo.layers:type_name -> fjord.livekit.VideoLayer
-	8,  // 16: fjord.livekit.SimulcastCodecInfo.video_layer_mode:type_name -> fjord.livekit.VideoLayer.Mode
-	1,  // 17: fjord.livekit.ParticipantPermission.can_publish_sources:type_name -> fjord.livekit.TrackSource
-	11, // 18: fjord.livekit.ClientInfo.sdk:type_name -> fjord.livekit.ClientInfo.SDK
-	10, // 19: fjord.livekit.ClientInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
-	12, // 20: fjord.livekit.DataPacket.kind:type_name -> fjord.livekit.DataPacket.Kind
-	24, // 21: fjord.livekit.DataPacket.user:type_name -> fjord.livekit.UserPacket
-	25, // 22: fjord.livekit.DataPacket.speaker:type_name -> fjord.livekit.ActiveSpeakerUpdate
-	26, // 23: fjord.livekit.DataPacket.transcription:type_name -> fjord.livekit.Transcription
-	27, // 24: fjord.livekit.DataPacket.metrics:type_name -> fjord.livekit.MetricsBatch
-	28, // 25: fjord.livekit.DataPacket.chat_message:type_name -> fjord.livekit.ChatMessage
-	29, // 26: fjord.livekit.DataPacket.stream_header:type_name -> fjord.livekit.DataStreamHeader
-	30, // 27: fjord.livekit.DataPacket.stream_chunk:type_name -> fjord.livekit.DataStreamChunk
-	31, // 28: fjord.livekit.DataPacket.stream_trailer:type_name -> fjord.livekit.DataStreamTrailer
-	33, // 29: fjord.livekit.RoomConfiguration.egress:type_name -> fjord.livekit.RoomEgress
-	34, // 30: fjord.livekit.RoomConfiguration.agents:type_name -> fjord.livekit.RoomAgentDispatch
-	5,  // 31: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
-	37, // 32: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
-	33, // [33:33] is the sub-list for method output_type
-	33, // [33:33] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	8,  // 7: fjord.livekit.ParticipantInfo.kind_details:type_name -> fjord.livekit.ParticipantInfo.KindDetail
+	11, // 8: fjord.livekit.ParticipantInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
+	0,  // 9: fjord.livekit.TrackInfo.type:type_name -> fjord.livekit.TrackType
+	1,  // 10: fjord.livekit.TrackInfo.source:type_name -> fjord.livekit.TrackSource
+	18, // 11: fjord.livekit.TrackInfo.layers:type_name -> fjord.livekit.VideoLayer
+	19, // 12: fjord.livekit.TrackInfo.codecs:type_name -> fjord.livekit.SimulcastCodecInfo
+	10, // 13: fjord.livekit.TrackInfo.encryption:type_name -> fjord.livekit.Encryption.Type
+	3,  // 14: fjord.livekit.TrackInfo.audio_features:type_name -> fjord.livekit.AudioTrackFeature
+	2,  // 15: fjord.livekit.VideoLayer.quality:type_name -> fjord.livekit.VideoQuality
+	18, // 16: fjord.livekit.SimulcastCodecInfo.layers:type_name -> fjord.livekit.VideoLayer
+	9,  // 17: fjord.livekit.SimulcastCodecInfo.video_layer_mode:type_name -> fjord.livekit.VideoLayer.Mode
+	1,  // 18: fjord.livekit.ParticipantPermission.can_publish_sources:type_name -> fjord.livekit.TrackSource
+	12, // 19: fjord.livekit.ClientInfo.sdk:type_name -> fjord.livekit.ClientInfo.SDK
+	11, // 20: fjord.livekit.ClientInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
+	13, // 21: fjord.livekit.DataPacket.kind:type_name -> fjord.livekit.DataPacket.Kind
+	25, // 22: fjord.livekit.DataPacket.user:type_name -> fjord.livekit.UserPacket
+	26, // 23: fjord.livekit.DataPacket.speaker:type_name -> fjord.livekit.ActiveSpeakerUpdate
+	27, // 24: fjord.livekit.DataPacket.transcription:type_name -> fjord.livekit.Transcription
+	28, // 25: fjord.livekit.DataPacket.metrics:type_name -> fjord.livekit.MetricsBatch
+	29, // 26: fjord.livekit.DataPacket.chat_message:type_name -> fjord.livekit.ChatMessage
+	30, // 27: fjord.livekit.DataPacket.stream_header:type_name -> fjord.livekit.DataStreamHeader
+	31, // 28: fjord.livekit.DataPacket.stream_chunk:type_name -> fjord.livekit.DataStreamChunk
+	32, // 29: fjord.livekit.DataPacket.stream_trailer:type_name -> fjord.livekit.DataStreamTrailer
+	34, // 30: fjord.livekit.RoomConfiguration.egress:type_name -> fjord.livekit.RoomEgress
+	35, // 31: fjord.livekit.RoomConfiguration.agents:type_name -> fjord.livekit.RoomAgentDispatch
+	5,  // 32: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
+	38, // 33: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
+	34, // [34:34] is the sub-list for method output_type
+	34, // [34:34] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_lkmodels_proto_init() }
@@ -2998,7 +3076,7 @@ func file_lkmodels_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkmodels_proto_rawDesc), len(file_lkmodels_proto_rawDesc)),
-			NumEnums:      13,
+			NumEnums:      14,
 			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,

@@ -3,6 +3,7 @@ package auth
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -14,15 +15,27 @@ import (
 type Claims struct {
 	jwt.RegisteredClaims
 
-	Name       string            `json:"name,omitempty"`
-	Metadata   string            `json:"metadata,omitempty"`
-	Attributes map[string]string `json:"attributes,omitempty"`
-	Kind       string            `json:"kind,omitempty"`
-	Video      Grant             `json:"video,omitzero"`
-	SIP        SIPGrant          `json:"sip,omitzero"`
-	RoomConfig json.RawMessage   `json:"roomConfig,omitempty"` // an lkpb.RoomConfiguration
-	SHA256     string            `json:"sha256,omitempty"`     // of a webhook's body, in base64
-	Refresh    Refresh           `json:"fjord,omitzero"`
+	Name        string            `json:"name,omitempty"`
+	Metadata    string            `json:"metadata,omitempty"`
+	Attributes  map[string]string `json:"attributes,omitempty"`
+	Kind        string            `json:"kind,omitempty"`
+	KindDetails []string          `json:"kindDetails,omitempty"`
+	Video       Grant             `json:"video,omitzero"`
+	SIP         SIPGrant          `json:"sip,omitzero"`
+	RoomConfig  json.RawMessage   `json:"roomConfig,omitempty"` // an lkpb.RoomConfiguration
+	SHA256      string            `json:"sha256,omitempty"`     // of a webhook's body, in base64
+	Refresh     Refresh           `json:"fjord,omitzero"`
+}
+
+// Details are the KindDetails that the protocol defines, each once.
+func (c Claims) Details() (details []lkpb.ParticipantInfo_KindDetail) {
+	for _, name := range c.KindDetails {
+		number, known := lkpb.ParticipantInfo_KindDetail_value[strings.ToUpper(name)]
+		if d := lkpb.ParticipantInfo_KindDetail(number); known && !slices.Contains(details, d) {
+			details = append(details, d)
+		}
+	}
+	return details
 }
 
 // Refresh marks a token that Fjord has sent to a participant.

@@ -1,6 +1,7 @@
 package hooks
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -58,11 +59,39 @@ func TestEachJoinIsReportedOnce(t *testing.T) {
 		{camera, "participant_joined c INGRESS, track_published c"},
 		{room.TrackRemoved(camera), "track_unpublished c, participant_left c INGRESS CLIENT_INITIATED"},
 		{room.PeerConnected{Peer: "q"}, "participant_joined q"},
-		{room.PeerCrashed{Peer: "q"}, "participant_left q"},
+		{room.PeerCrashed{Peer: "q"}, "participant_left q STATE_MISMATCH"},
 		{room.RoomDeleted{}, "participant_left ana 3 ROOM_DELETED, room_finished"},
 	} {
 		if got := summary(t, slices.Concat(nodes[0].Translate(step.event, in, i%2 == 0), nodes[1].Translate(step.event, in, i%2 == 1))); got != step.want {
 			t.Errorf("step %d: %q, want %q", i, got, step.want)
+		}
+	}
+}
+
+func TestParticipantJoinsWhenItIsActive(t *testing.T) {
+	ana := room.Identity{Subject: "ana", Attributes: `{"livekitKind":"standard"}`}
+	voice, sid := room.TrackAdded{Endpoint: room.Endpoint{Peer: "p"}}, livekit.NewParticipantSID("p")
+	profile := func(p livekit.Profile) room.Event {
+		p.SID = cmp.Or(p.SID, sid)
+		return room.PeerMetadataUpdated{Peer: "p", Identity: ana, Metadata: p.Encode()}
+	}
+	active, lost := profile(livekit.Profile{}), room.PeerDisconnected{Peer: "p", Identity: ana, Reason: room.ConnectionLost}
+	for want, events := range map[string][]room.Event{
+		"": {voice},
+		"participant_joined ana, track_published ana":               {voice, active, active},
+		"participant_joined ana":                                    {voice, room.TrackRemoved(voice), active},
+		"participant_connection_aborted ana CONNECTION_TIMEOUT":     {voice, lost, active, room.PeerDeleted{Peer: "p"}},
+		"participant_connection_aborted ana DUPLICATE_IDENTITY":     {profile(livekit.Profile{SID: livekit.NewParticipantSID("p"), Connecting: true})},
+		"participant_joined ana, participant_left ana SIGNAL_CLOSE": {active, profile(livekit.Profile{Ended: lkpb.DisconnectReason_SIGNAL_CLOSE}), lost},
+	} {
+		node, in := Translator{URL: "u"}, room.Room{ID: "r", Attributes: map[string]string{livekit.RoomAttribute: `{"name":"a b"}`}}
+		node.Translate(room.RoomCreated{}, in, false)
+		var records []eventlog.Record
+		for _, e := range append([]room.Event{room.PeerConnected{Peer: "p", Identity: ana}, profile(livekit.Profile{Connecting: true})}, events...) {
+			records = append(records, node.Translate(e, in, true)...)
+		}
+		if got := summary(t, records); got != want {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

@@ -21,6 +21,7 @@ const (
 	roomFinished      = "room_finished"
 	participantJoined = "participant_joined"
 	participantLeft   = "participant_left"
+	connectionAborted = "participant_connection_aborted"
 	trackPublished    = "track_published"
 	trackUnpublished  = "track_unpublished"
 )

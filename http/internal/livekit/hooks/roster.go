@@ -14,24 +14,28 @@ import (
 // roster is what the webhooks have said about one room.
 //
 // Invariant: each participant_joined is followed by one participant_left, and the events of its
-// tracks come in pairs between them.
+// tracks come in pairs between them. A participant that never becomes active has only connectionAborted.
 type roster struct {
 	id         room.ID
 	attributes map[string]string
+	hasOutput  bool
 	members    map[string]*member // by endpoint id
 	notices    []notice           // of the present event
 }
 
 type member struct {
 	rooms.Participant
-	component         bool
-	connected, joined bool
+	component bool
+	connected bool // its peer is
+	present   bool // and has the profile of this connection
+	joined    bool // and has been announced
+	role      rooms.Role
 }
 
 // follow returns the webhooks of the room's next event.
 func (r *roster) follow(e room.Event, in room.Room) (notices []notice) {
 	if in.ID != "" {
-		r.attributes = in.Attributes
+		r.attributes, r.hasOutput = in.Attributes, rooms.HasOutput(in.Components)
 	}
 	switch e := e.(type) {
 	case room.RoomCreated:
@@ -43,7 +47,7 @@ func (r *roster) follow(e room.Event, in room.Room) (notices []notice) {
 	case room.PeerConnected:
 		m := r.peer(e.Peer, e.Identity)
 		if m.connected = true; e.Identity.Attributes.Map()[livekit.KindAttribute] == nil { // else its profile follows
-			r.join(m)
+			r.enter(m)
 		}
 	case room.PeerMetadataUpdated:
 		r.update(r.peer(e.Peer, e.Identity), e.Metadata)
@@ -86,31 +90,51 @@ func (r *roster) update(m *member, metadata any) {
 	switch {
 	case had && !has: // participant_left needs the sid
 	case is.SID == was.SID:
-		m.Endpoint = next
+		if m.Endpoint = next; m.present {
+			r.enter(m)
+		}
 	default:
 		r.leave(m, room.Replaced)
 		m.Endpoint = next
-		r.join(m)
+		r.enter(m)
 	}
 }
 
-func (r *roster) join(m *member) {
-	if m.connected && !m.joined {
-		m.joined = true
-		r.tellOf(m, participantJoined)
+// enter announces a participant once it is active, and then the tracks that it has negotiated before.
+func (r *roster) enter(m *member) {
+	if !m.connected {
+		return
+	}
+	m.present, m.role = true, m.Role()
+	if profile, _ := m.Profile(); m.joined || profile.Connecting {
+		return
+	}
+	early := m.Tracks
+	m.joined, m.Tracks, m.role.Publishes = true, nil, false
+	r.tellOf(m, participantJoined).IsPublisher = false
+	for _, t := range early {
+		r.addTrack(m, t)
 	}
 }
 
 func (r *roster) leave(m *member, reason room.Disconnect) {
-	if !m.joined {
+	if !m.present {
 		return
 	}
 	for len(m.Tracks) > 0 {
 		r.unpublish(m, m.Tracks[0])
 	}
-	m.joined = false
-	info := r.tellOf(m, participantLeft)
-	info.State, info.DisconnectReason = lkpb.ParticipantInfo_DISCONNECTED, reasonOf(reason)
+	event := participantLeft
+	if !m.joined {
+		if event = connectionAborted; reason == room.Crashed { // the room reports an ICE timeout as a crash
+			reason = room.ConnectionLost
+		}
+	}
+	m.present, m.joined, m.role = false, false, rooms.Role{}
+	profile, _ := m.Profile()
+	info := r.tellOf(m, event)
+	info.State, info.DisconnectReason = lkpb.ParticipantInfo_DISCONNECTED, cmp.Or(profile.Ended, reasonOf(reason))
+	info.Version++
 }
 
 func (r *roster) remove(id string, reason room.Disconnect) {
@@ -124,6 +148,7 @@ func (r *roster) finish(reason room.Disconnect) {
 	for _, id := range slices.Sorted(maps.Keys(r.members)) {
 		r.remove(id, reason)
 	}
+	r.hasOutput = false
 	r.tell(roomFinished)
 }
 
@@ -138,10 +163,14 @@ func (r *roster) publish(e room.TrackAdded, components []room.Component) {
 		}
 	}
 	if m != nil && m.connected {
-		r.join(m)
-		m.Tracks = append(m.Tracks, e.Track)
-		r.tellOfTrack(m, trackPublished, e.Track)
+		r.enter(m)
+		r.addTrack(m, e.Track)
 	}
+}
+
+func (r *roster) addTrack(m *member, track room.Track) {
+	m.Tracks = append(m.Tracks, track)
+	r.tellOfTrack(m, trackPublished, track)
 }
 
 func (r *roster) unpublish(m *member, track room.Track) {
@@ -153,13 +182,9 @@ func (r *roster) unpublish(m *member, track room.Track) {
 
 func (r *roster) tell(event string) *notice {
 	info := livekit.Room(string(r.id), r.attributes)
+	info.ActiveRecording = r.hasOutput
 	for _, m := range r.members {
-		if m.joined && !m.Dependent() {
-			info.NumParticipants++
-		}
-		if len(m.Tracks) > 0 {
-			info.NumPublishers++
-		}
+		m.role.AddTo(info)
 	}
 	r.notices = append(r.notices, notice{WebhookEvent: &lkpb.WebhookEvent{Event: event, Room: info}})
 	return &r.notices[len(r.notices)-1]
@@ -175,6 +200,10 @@ func (r *roster) tellOf(m *member, event string) *lkpb.ParticipantInfo {
 
 // tellOfTrack only names the participant, as LiveKit does.
 func (r *roster) tellOfTrack(m *member, event string, track room.Track) {
+	if !m.joined {
+		return
+	}
+	m.role = m.Role()
 	n, by := r.tell(event), m.Endpoint.Participant()
 	n.Participant, n.Track = &lkpb.ParticipantInfo{Sid: by.Sid, Identity: by.Identity}, m.Track(track)
 }

@@ -67,7 +67,7 @@ func (u Unfinished) Close(id string, crash time.Time, continues bool, left func(
 			records = append(records, end.record(room.ID(id), b.url, end.Event+t.Id, crash))
 		}
 		end := notice{&lkpb.WebhookEvent{Event: roomFinished, Room: b.Room}, b.peer}
-		if end.Room.NumParticipants, end.Room.NumPublishers = 0, 0; identity != "" {
+		if end.Room.NumParticipants, end.Room.NumPublishers, end.Room.ActiveRecording = 0, 0, false; identity != "" {
 			end.Event, end.Participant = participantLeft, b.Participant
 			end.Participant.State, end.Participant.DisconnectReason = lkpb.ParticipantInfo_DISCONNECTED, reasonOf(room.NodeLost)
 		}

@@ -46,10 +46,11 @@ func (p Participant) Info() *lkpb.ParticipantInfo {
 	if p.Peer != nil {
 		info.Permission = livekit.Permission(p.Peer.Permissions.Effective(), livekit.Further(info.Permission), p.Identity.Hidden)
 	}
+	var tracks []*lkpb.TrackInfo
 	for _, t := range p.Tracks {
-		info.Tracks = append(info.Tracks, p.Track(t))
+		tracks = append(tracks, p.Track(t))
 	}
-	info.IsPublisher = len(p.Tracks) > 0
+	livekit.SetTracks(info, tracks)
 	return info
 }
 
@@ -61,14 +62,35 @@ func (p Participant) Track(t room.Track) *lkpb.TrackInfo {
 // Describe is livekit.Room with the counts, where NumParticipants omits dependent ones.
 func Describe(r room.Room) *lkpb.Room {
 	info := livekit.Room(string(r.ID), r.Attributes)
-	info.ActiveRecording = slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.Type == "recording" })
+	info.ActiveRecording = HasOutput(r.Components)
 	for _, p := range Participants(r) {
-		if !p.Dependent() {
-			info.NumParticipants++
-		}
-		if len(p.Tracks) > 0 {
-			info.NumPublishers++
-		}
+		p.Role().AddTo(info)
 	}
 	return info
+}
+
+// HasOutput reports whether a component records or streams the room.
+func HasOutput(components []room.Component) bool {
+	return slices.ContainsFunc(components, func(c room.Component) bool { return !livekit.Endpoint{Type: c.Type}.Listed() })
+}
+
+// Role is what a participant adds to the description of its room.
+type Role struct{ Counts, Publishes, Records bool }
+
+// Role decodes the participant's profile.
+func (p Participant) Role() Role {
+	info := p.Participant()
+	livekit.SetTracks(info, make([]*lkpb.TrackInfo, len(p.Tracks)))
+	return Role{Counts: !p.Dependent(), Publishes: info.IsPublisher, Records: livekit.Records(info)}
+}
+
+// AddTo changes the counts and ActiveRecording.
+func (r Role) AddTo(info *lkpb.Room) {
+	if r.Counts {
+		info.NumParticipants++
+	}
+	if r.Publishes {
+		info.NumPublishers++
+	}
+	info.ActiveRecording = info.ActiveRecording || r.Records
 }

@@ -119,7 +119,7 @@ func (j *join) readProfile() (err error) {
 	}
 	own := j.request.ParticipantAttributes
 	maps.DeleteFunc(own, func(_, value string) bool { return value == "" }) // a join deletes none of the token's
-	j.profile, err = livekit.Profile{Metadata: j.claims.Metadata, Attributes: j.claims.Attributes}.With(j.claims.Name, j.request.Metadata, own)
+	j.profile, err = livekit.Profile{Metadata: j.claims.Metadata, Attributes: j.claims.Attributes, KindDetails: j.claims.Details()}.With(j.claims.Name, j.request.Metadata, own)
 	j.request.Metadata, j.request.ParticipantAttributes = "", nil
 	return err
 }

@@ -29,6 +29,8 @@ const (
 	// leaveWait is how long a client has to close its websocket after a leave. SDKs that see the
 	// server close it first may resume, whatever the leave says.
 	leaveWait = time.Second
+	// reasonLead lets the reason of a client's leave reach all nodes before the disconnect, which takes another path.
+	reasonLead = 250 * time.Millisecond
 )
 
 var errMalformed = errors.New("malformed SignalRequest")
@@ -138,15 +140,23 @@ func (s *session) receive(message []byte) error {
 	if err := proto.Unmarshal(message, &request); err != nil {
 		return fmt.Errorf("%w: %w", errMalformed, err)
 	}
-	if request.GetLeave() != nil {
-		return room.Left
+	if request.GetLeave() == nil {
+		s.forward(message)
+		return nil
 	}
+	if livekit.PassesOn(request.GetLeave()) {
+		s.forward(message)
+		time.Sleep(reasonLead)
+	}
+	return room.Left
+}
+
+func (s *session) forward(message []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.peer != nil {
 		s.peer.Receive(s.recent.add(message, time.Now()))
 	}
-	return nil
 }
 
 // stop takes the error that has ended the reading. Even a clean close is a lost connection, because

@@ -76,6 +76,7 @@ func (c *call) Room(u dialect.Update) {
 		c.welcome(u)
 	case dialect.Arrived:
 		c.move.arrived()
+		c.self.activate()
 	case dialect.Ended:
 		c.socket.ended.Store(true)
 	case *dialect.EndpointAdded:
@@ -128,6 +129,7 @@ func (c *call) Subscription(e subscription.Event) {
 func (c *call) Connection(e connection.Event) {
 	switch e := e.(type) {
 	case connection.Ready:
+		c.self.activate()
 		c.negotiation.startStreams()
 	case connection.MuteChanged:
 		c.publications.followServerMute(e.Track)
@@ -165,9 +167,10 @@ func (c *call) welcome(u dialect.Joined) {
 	for _, o := range u.Others {
 		c.roster.put(endpointOf(o.EndpointInfo), "")
 	}
+	others := c.roster.describeAll()
 	c.roster.room = c.roster.describeRoom()
 	c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Join{Join: &lkpb.JoinResponse{
-		Room: c.roster.room, Participant: c.self.describe(), OtherParticipants: c.roster.describeAll(), IceServers: iceServers(conn.Servers()),
+		Room: c.roster.room, Participant: c.self.describe(), OtherParticipants: others, IceServers: iceServers(conn.Servers()),
 		ServerVersion: lk.ServerVersion, ServerInfo: lk.ServerInfo(), PingInterval: pingInterval, PingTimeout: pingTimeout,
 		SubscriberPrimary: !c.features.OneConnection, FastPublish: true, SifTrailer: []byte(rand.Text()), EnabledPublishCodecs: publishCodecs(conn.VideoCodec()),
 	}}})

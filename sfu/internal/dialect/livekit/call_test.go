@@ -60,7 +60,7 @@ func TestResumeSendsTheWholeState(t *testing.T) {
 	if list := got[1].GetUpdate().Participants; list[len(list)-1].DisconnectReason != lkpb.DisconnectReason_CONNECTION_TIMEOUT {
 		t.Errorf("the departure has lost its reason: %v", list)
 	}
-	if states != "ben ACTIVE;self ACTIVE;ana DISCONNECTED;" || testpeer.Attribute(got[4].GetOffer().Sdp, "ice-ufrag") == before {
+	if states != "ben ACTIVE;self JOINED;ana DISCONNECTED;" || testpeer.Attribute(got[4].GetOffer().Sdp, "ice-ufrag") == before {
 		t.Errorf("participants %s, offer %v", states, got[4])
 	}
 }

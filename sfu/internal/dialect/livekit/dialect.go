@@ -160,6 +160,7 @@ func (s *socket) end(reason lkpb.DisconnectReason, action lkpb.LeaveRequest_Acti
 	s.leave(reason, action)
 	s.peer.SetLeaveReason(reason.String())
 	if c, joined := s.peer.Client().(*call); joined {
+		c.self.end(reason)
 		c.session.Post(s.peer.Leave) // a caller may be in the middle of a change of the subscriptions
 	}
 }

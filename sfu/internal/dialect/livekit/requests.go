@@ -11,7 +11,6 @@ import (
 )
 
 // handle ignores candidates, because the server is ICE-lite, and requests that the schema does not have.
-// The handler takes leave.
 func (c *call) handle(request *lkpb.SignalRequest) {
 	switch m := request.Message.(type) {
 	case *lkpb.SignalRequest_Offer:
@@ -51,6 +50,8 @@ func (c *call) handleSession(request *lkpb.SignalRequest) {
 	case *lkpb.SignalRequest_PingReq:
 		pong := &lkpb.Pong{LastPingTimestamp: m.PingReq.Timestamp, Timestamp: time.Now().UnixMilli()}
 		c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_PongResp{PongResp: pong}})
+	case *lkpb.SignalRequest_Leave:
+		c.self.leave(m.Leave)
 	case *lkpb.SignalRequest_Simulate:
 		c.simulate(m.Simulate)
 	case *lkpb.SignalRequest_PublishDataTrackRequest:

@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -39,6 +40,7 @@ type participant struct {
 	Endpoint endpoint
 	SID      string
 	Tracks   []*remoteTrack
+	Role     role                        `json:",omitzero"`
 	quality  *lkpb.ConnectionQualityInfo // nil: none was sent
 }
 
@@ -147,6 +149,7 @@ func (r *roster) put(e endpoint, sid string) *participant {
 // addedEvent is encoded once for all clients of a room.
 type addedEvent struct {
 	sid   string
+	role  role
 	frame []byte
 }
 
@@ -155,15 +158,18 @@ func (r *roster) added(u *dialect.EndpointAdded) {
 	event := dialect.Cached(&u.Cache, func() addedEvent {
 		info := e.view().Participant()
 		info.Version = 1
-		return addedEvent{sid: info.Sid, frame: r.call.socket.encode(update(info))}
+		return addedEvent{sid: info.Sid, role: roleOf(info), frame: r.call.socket.encode(update(info))}
 	})
-	switch p := r.put(e, event.sid); {
+	p := r.put(e, event.sid)
+	switch p.Role = event.role; {
 	case !e.view().Listed():
-		r.tellRoom()
 	case len(p.Tracks) > 0:
 		r.tell(r.describe(p))
 	default:
 		r.call.socket.tellEncoded(event.frame)
+	}
+	if p.records() {
+		r.tellRoom()
 	}
 }
 
@@ -173,9 +179,10 @@ func (r *roster) updated(info dialect.EndpointInfo) {
 	if p == nil || !e.view().Listed() {
 		return
 	}
-	if sid := e.view().Participant().Sid; sid != p.SID {
+	next := e.view().Participant()
+	if next.Sid != p.SID {
 		r.remove(e.ID, lkpb.DisconnectReason_DUPLICATE_IDENTITY)
-		r.tell(r.describe(r.put(e, sid)))
+		r.tell(r.complete(r.put(e, next.Sid), next))
 		return
 	}
 	if e.view().Name() != p.Endpoint.view().Name() { // SDKs find the receivers of its tracks by the old one
@@ -184,7 +191,7 @@ func (r *roster) updated(info dialect.EndpointInfo) {
 	r.mu.Lock()
 	p.Endpoint = e
 	r.mu.Unlock()
-	r.tell(r.describe(p))
+	r.tell(r.complete(p, next))
 }
 
 func (r *roster) remove(id string, reason lkpb.DisconnectReason) {
@@ -195,14 +202,17 @@ func (r *roster) remove(id string, reason lkpb.DisconnectReason) {
 	r.mu.Lock()
 	delete(r.Others, id)
 	r.mu.Unlock()
-	if !p.Endpoint.view().Listed() {
+	if p.records() {
 		r.tellRoom()
+	}
+	if !p.Endpoint.view().Listed() {
 		return
 	}
 	for len(r.Departed) > 0 && time.Since(r.Departed[0].At) > departedLife {
 		r.Departed = r.Departed[1:]
 	}
-	p.Tracks = nil
+	profile, _ := p.Endpoint.view().Profile()
+	p.Tracks, reason = nil, cmp.Or(profile.Ended, reason) // the room's record has only a room.Disconnect
 	info := r.describe(p)
 	info.State, info.DisconnectReason = lkpb.ParticipantInfo_DISCONNECTED, reason
 	r.Departed = append(r.Departed, departure{SID: p.SID, Identity: info.Identity, At: time.Now(), Reason: reason})

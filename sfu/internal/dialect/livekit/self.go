@@ -29,6 +29,7 @@ type self struct {
 func (s *self) begin(h lk.Hello, request *lkpb.JoinRequest) {
 	client := request.GetClientInfo()
 	s.Profile, s.Further = h.Profile, lk.Further(h.Permission)
+	s.Profile.Connecting = true
 	s.Profile.JoinedAtMs, s.Profile.ClientProtocol = time.Now().UnixMilli(), client.GetClientProtocol()
 	s.Profile.Permission = lk.Permission(lk.Permissions(h.Permission), s.Further, h.Permission.GetHidden())
 	s.Profile.Capabilities = client.GetCapabilities()[:min(len(client.GetCapabilities()), maxCapabilities)]
@@ -38,12 +39,46 @@ func (s *self) endpoint() lk.Endpoint { return lk.Endpoint{ID: s.call.socket.id,
 
 func (s *self) describe() *lkpb.ParticipantInfo {
 	info := s.endpoint().Describe(s.Profile)
-	info.Tracks = s.call.publications.describe()
-	info.IsPublisher, info.Version = len(info.Tracks) > 0, s.call.roster.nextVersion()
+	lk.SetTracks(info, s.call.publications.describe())
+	if info.Version = s.call.roster.nextVersion(); !s.call.joined {
+		info.State = lkpb.ParticipantInfo_JOINING
+	}
 	return info
 }
 
-func (s *self) tell() { s.call.roster.tell(s.describe()) }
+func (s *self) tell() {
+	info := s.describe()
+	if info.IsPublisher && !s.Profile.Published {
+		s.Profile.Published = true
+		s.commit()
+	}
+	s.call.roster.tell(info)
+}
+
+// activate follows a DTLS handshake on either connection.
+func (s *self) activate() {
+	if s.Profile.Connecting {
+		s.Profile.Connecting, s.Profile.Published = false, len(s.call.publications.describe()) > 0
+		s.commit()
+		s.tell()
+	}
+}
+
+// end records the reason in the profile, which webhooks read. The first one counts.
+func (s *self) end(reason lkpb.DisconnectReason) {
+	if s.Profile.Ended == lkpb.DisconnectReason_UNKNOWN_REASON {
+		s.Profile.Ended = reason
+		s.commit()
+	}
+}
+
+// leave takes the client's own. The handler then disconnects the peer.
+func (s *self) leave(r *lkpb.LeaveRequest) {
+	if lk.PassesOn(r) {
+		s.call.socket.peer.SetLeaveReason(r.Reason.String())
+		s.end(r.Reason)
+	}
+}
 
 func (s *self) refreshToken() {
 	if s.call.joined {
@@ -83,11 +118,16 @@ func (s *self) impose(profile lk.Profile) {
 	s.Profile = profile
 	s.call.data.setSender(s.endpoint().Describe(profile))
 	if changed {
-		s.share()
+		s.commit()
 		s.call.publications.enforce()
 		s.tell()
 		s.refreshToken()
 	}
+}
+
+func (s *self) commit() {
+	s.Profile.Version++
+	s.share()
 }
 
 func (s *self) share() {
@@ -106,6 +146,7 @@ func (s *self) request(r *lkpb.UpdateParticipantMetadata) {
 	}
 	profile, err := s.Profile.With(r.Name, r.Metadata, r.Attributes)
 	if err == nil {
+		profile.Version++
 		err = s.call.session.SetMetadata(profile.Encode())
 	}
 	if err != nil {

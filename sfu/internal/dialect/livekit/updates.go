@@ -26,13 +26,28 @@ func (r *roster) nextVersion() uint32 {
 }
 
 func (r *roster) describe(p *participant) *lkpb.ParticipantInfo {
-	info := p.Endpoint.view().Participant()
+	return r.complete(p, p.Endpoint.view().Participant())
+}
+
+// complete adds what a participant's endpoint does not have.
+func (r *roster) complete(p *participant, info *lkpb.ParticipantInfo) *lkpb.ParticipantInfo {
+	var tracks []*lkpb.TrackInfo
 	for _, t := range p.Tracks {
-		info.Tracks = append(info.Tracks, t.Info)
+		tracks = append(tracks, t.Info)
 	}
-	info.Version, info.IsPublisher = r.nextVersion(), len(p.Tracks) > 0
+	lk.SetTracks(info, tracks)
+	info.Version, p.Role = r.nextVersion(), roleOf(info)
 	return info
 }
+
+// role is what describeRoom needs of a participant's last description. It runs too often to decode profiles.
+type role struct{ Publishes, Records bool }
+
+func roleOf(info *lkpb.ParticipantInfo) role {
+	return role{Publishes: info.IsPublisher, Records: lk.Records(info)}
+}
+
+func (p *participant) records() bool { return p.Role.Records || !p.Endpoint.view().Listed() }
 
 // describeAll lists the others in the order in which they joined.
 func (r *roster) describeAll() (list []*lkpb.ParticipantInfo) {
@@ -77,13 +92,14 @@ func (r *roster) describeRoom() *lkpb.Room {
 			room.NumPublishers++
 		}
 	}
-	count(r.call.self.endpoint(), len(r.call.publications.Tracks) > 0)
+	own := roleOf(r.call.self.endpoint().Describe(r.call.self.Profile))
+	count(r.call.self.endpoint(), own.Publishes)
+	room.ActiveRecording = own.Records
 	for _, p := range r.Others {
-		if e := (lk.Endpoint{Type: p.Endpoint.Type, Identity: p.Endpoint.Identity}); e.Listed() {
-			count(e, len(p.Tracks) > 0)
-		} else {
-			room.ActiveRecording = true
+		if e := p.Endpoint.view(); e.Listed() {
+			count(e, p.Role.Publishes)
 		}
+		room.ActiveRecording = room.ActiveRecording || p.records()
 	}
 	return room
 }
