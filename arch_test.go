@@ -45,7 +45,7 @@ func rules() []rule {
 			"internal/component/store", "internal/domain", "internal/history", "internal/overview", "internal/run", "internal/statestore",
 		}},
 		{"internal/listener", []string{"config", "sfu/transport", "internal/run", "internal/logx"}},
-		{"internal/domain", []string{"config", "internal/run", "internal/overview", "internal/nodes"}},
+		{"internal/domain", []string{"config", "internal/machine", "internal/run", "internal/overview", "internal/nodes"}},
 		{"internal/clusterkey", nil},
 		{"config", []string{"internal/clusterkey", "internal/s3config"}},
 		{"config/internal/...", []string{"config"}},

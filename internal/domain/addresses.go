@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/machine"
 )
 
 const (
@@ -60,7 +61,7 @@ type Addresses struct {
 // Resolve looks the domain up once, by DNS and then in /etc/hosts. That order matters:
 // many machines map their own name to a loopback or private address there.
 func Resolve(ctx context.Context, cfg config.Config, dns Lookup) *Addresses {
-	return resolve(ctx, cfg, orHosts(dns), interfaceAddresses)
+	return resolve(ctx, cfg, orHosts(dns), func() []netip.Addr { return interfaceAddresses(ctx) })
 }
 
 func resolve(ctx context.Context, cfg config.Config, lookup Lookup, own func() []netip.Addr) *Addresses {
@@ -97,8 +98,8 @@ func usable(addrs []netip.Addr) (list []netip.Addr) {
 	return slices.Compact(list)
 }
 
-func interfaceAddresses() []netip.Addr {
-	all, _ := net.InterfaceAddrs() // without them, the machine counts as behind NAT
+func interfaceAddresses(ctx context.Context) []netip.Addr {
+	all, _ := machine.From(ctx).InterfaceAddrs() // without them, the machine counts as behind NAT
 	var public, private []netip.Addr
 	for _, a := range all {
 		if prefix, err := netip.ParsePrefix(a.String()); err == nil && isPublic(prefix.Addr()) {

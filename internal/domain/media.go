@@ -54,7 +54,7 @@ type Media struct {
 
 // ResolveMedia makes a first choice, without probes. Attach and Run follow.
 func ResolveMedia(ctx context.Context, cfg config.Config, dns Lookup, log *slog.Logger) *Media {
-	return resolveMedia(ctx, cfg, orHosts(dns), func() []netip.Addr { return listeningAddresses(cfg.WebRTC.TurnListenIP) }, log)
+	return resolveMedia(ctx, cfg, orHosts(dns), func() []netip.Addr { return listeningAddresses(ctx, cfg.WebRTC.TurnListenIP) }, log)
 }
 
 func resolveMedia(ctx context.Context, cfg config.Config, lookup Lookup, own func() []netip.Addr, log *slog.Logger) *Media {
@@ -72,11 +72,14 @@ func resolveMedia(ctx context.Context, cfg config.Config, lookup Lookup, own fun
 
 // listeningAddresses are those of the media socket. Public ones are first, and then that of the default
 // route, so that a container bridge is not mistaken for the LAN.
-func listeningAddresses(bound netip.Addr) []netip.Addr {
+func listeningAddresses(ctx context.Context, bound netip.Addr) []netip.Addr {
 	if bound.IsGlobalUnicast() {
 		return []netip.Addr{bound}
 	}
-	all := interfaceAddresses()
+	all := interfaceAddresses(ctx)
+	if len(all) < 2 {
+		return all
+	}
 	conn, err := net.DialUDP("udp", nil, &net.UDPAddr{IP: net.IPv4(203, 0, 113, 1), Port: 9}) // a route lookup; nothing is sent
 	if err != nil {
 		return all
@@ -113,7 +116,7 @@ func hasPublicCertificate(cfg config.Config) bool {
 func (m *Media) Attach(ctx context.Context, socket MediaSocket) {
 	m.socket = socket
 	m.probe(ctx)
-	m.publish(m.cfg.MediaFollowsDomain() || m.cfg.WebRTC.TurnHosts != "")
+	m.publish(m.cfg.MediaFollowsDomain() || m.cfg.WebRTC.TurnHosts != "" || len(m.Advertised()) > 1)
 }
 
 // Run follows the records and the interfaces until ctx ends.
@@ -204,6 +207,7 @@ func (m *Media) choose() (list []netip.Addr, faults []*fault) {
 			faults = append(faults, f)
 		}
 	}
+	add(m.behindNAT(list)...)
 	switch bound := m.cfg.WebRTC.TurnListenIP; {
 	case len(list) == 0:
 		add(append(slices.Clone(m.own()), netip.AddrFrom4([4]byte{127, 0, 0, 1}))[0])
@@ -223,6 +227,22 @@ func (m *Media) choose() (list []netip.Addr, faults []*fault) {
 		})
 	}
 	return list, faults
+}
+
+// behindNAT is the private address, if none of those in FJ_WEBRTC_TURN_IP is on an interface. Agents
+// on the same network reach livekit-server without it, because that sends its own connectivity checks.
+// Without LiveKit's keys, clients get only the configured addresses, as from Fishjam.
+func (m *Media) behindNAT(list []netip.Addr) []netip.Addr {
+	if len(m.cfg.LiveKit.Keys) == 0 || m.cfg.MediaFollowsDomain() || m.cfg.WebRTC.TurnListenIP.IsLoopback() || len(list) >= maxAdvertised {
+		return nil
+	}
+	c := choice{view: view{records: usable(list), own: m.own()}}
+	for _, f := range c.families() {
+		if len(f.records) > 0 && len(f.own) > 0 && !isPublic(f.own[0]) && !slices.ContainsFunc(f.records, f.isOwn) {
+			return f.own[:1]
+		}
+	}
+	return nil
 }
 
 // publish puts the current choice in force. It logs the addresses if they have changed, or with announce.

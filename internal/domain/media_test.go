@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/fjord-media/fjord/config"
 )
 
 // mediaCase is a machine, its network and a name server.
@@ -18,6 +20,7 @@ type mediaCase struct {
 	later        string // records after the start; "none": the name server fails
 	setting      string // FJ_WEBRTC_TURN_IP
 	cluster      bool
+	liveKit      bool
 	hairpin      string // records that lead back to the node
 	others       string // records where other nodes respond
 	seenAs       string // by them
@@ -59,6 +62,13 @@ func TestMediaAddresses(t *testing.T) {
 		"explicit list":    {own: lan, setting: "media.example.com,10.0.0.9", records: "192.0.2.5", later: both, want: both + " 10.0.0.9"},
 		"explicit private": {own: lan, setting: lan, want: lan, problem: "media address is private"},
 
+		"NAT without LiveKit":     {own: lan, setting: "192.0.2.1", want: "192.0.2.1"},
+		"LiveKit behind NAT":      {liveKit: true, own: lan + " 172.17.0.1", setting: "192.0.2.1", want: "192.0.2.1 " + lan},
+		"LiveKit with a name":     {liveKit: true, own: lan, setting: "media.example.com", records: "192.0.2.5", want: "192.0.2.5 " + lan},
+		"LiveKit with its choice": {liveKit: true, own: "172.17.0.1 " + lan, setting: "192.0.2.1," + lan, want: "192.0.2.1 " + lan},
+		"LiveKit without NAT":     {liveKit: true, own: "192.0.2.1 " + lan, setting: "192.0.2.1", want: "192.0.2.1"},
+		"LiveKit on loopback":     {liveKit: true, own: lan, setting: "127.0.0.1", want: "127.0.0.1"},
+
 		"cluster":                {cluster: true, own: "192.0.2.2", records: three + " 2001:db8::1", want: "192.0.2.2"},
 		"load balancer":          {cluster: true, own: both, records: "192.0.2.9", want: both},
 		"NAT with hairpinning":   {cluster: true, own: lan, records: three, hairpin: "192.0.2.2", want: "192.0.2.2 10.0.0.2"},
@@ -76,7 +86,9 @@ func (c *mediaCase) run(t *testing.T) {
 	if c.setting != "" {
 		cfg = settings(t, "--webrtc-turn-ip="+c.setting)
 	}
-	cfg.Dist.Enabled = c.cluster
+	if cfg.Dist.Enabled = c.cluster; c.liveKit {
+		cfg.LiveKit.Keys = []config.LiveKitKey{{Name: "key"}}
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), unsettledEvery+time.Second)
 	defer cancel()
 	lookup := func(context.Context, string) ([]netip.Addr, error) { return addrs(c.records), nil }
