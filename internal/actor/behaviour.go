@@ -34,8 +34,8 @@ func (s *Self) PID() PID { return PID{&s.p.cell} }
 // System is where the actor runs.
 func (s *Self) System() *System { return s.p.sys }
 
-// SendAfter sends msg to the actor itself after d, which begins anew when this
-// process did not run meanwhile: what others have sent is read first then. Calling
+// SendAfter sends msg to the actor itself after d, which a pause of this process
+// extends as for run.AfterFunc, so that the messages of others are read first. Calling
 // cancel, from any goroutine, prevents that if it has not happened yet; the message
 // may already be in the mailbox then.
 func (s *Self) SendAfter(d time.Duration, msg any) (cancel func()) {

@@ -21,12 +21,21 @@ const (
 	beatLate  = time.Second // since the one before: nothing has run
 )
 
+const (
+	// longLimit is the longest time that AfterFunc starts again in full. On a machine that pauses often,
+	// a longer one would never end.
+	longLimit = 30 * time.Second
+	// wakeGrace is the least that is left of a longer one after a pause, for the messages that have waited.
+	wakeGrace = 2 * time.Second
+)
+
 // pulse knows when this process went on last. Its times are nanoseconds since begun.
 type pulse struct {
 	begun time.Time
 	timer *time.Timer
 	beat  atomic.Int64
 	awake atomic.Int64 // when the process went on; 0: it has never paused
+	lost  atomic.Int64 // the sum of all pauses
 }
 
 // heart is a timer, not a goroutine. It is made at the start: a timer made later
@@ -42,7 +51,8 @@ func newPulse() *pulse {
 
 func (p *pulse) pass() {
 	now := int64(time.Since(p.begun))
-	if now-p.beat.Load() > int64(beatLate) {
+	if gap := now - p.beat.Load(); gap > int64(beatLate) {
+		p.lost.Add(gap)
 		p.awake.Store(now)
 	}
 	p.beat.Store(now) // second: who sees it sees awake, too
@@ -100,10 +110,10 @@ func Write(conn net.Conn, b []byte, limit time.Duration) (n int, err error) {
 }
 
 // AfterFunc is Timer with LogPanic, for the time that others have for something: after a
-// pause of this process they have all of it again. Once stop has returned, fn does
-// not begin.
+// pause of this process they have all of it again, or beyond longLimit the time of the pause. Once
+// stop has returned, fn does not begin.
 func AfterFunc(d time.Duration, fn func()) (stop func()) {
-	l := &limit{d: d, fn: fn, began: time.Now()}
+	l := &limit{d: d, fn: fn, began: time.Now(), lost: heart.lost.Load()}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.timer = Timer(d, LogPanic, l.due)
@@ -114,6 +124,7 @@ type limit struct {
 	d     time.Duration
 	fn    func()
 	began time.Time
+	lost  int64 // of the pulse, when it began
 
 	mu    sync.Mutex
 	timer *time.Timer
@@ -133,12 +144,20 @@ func (l *limit) passed() bool {
 	if l.over {
 		return false
 	}
-	if left := l.d - Silence(l.began); left > 0 {
+	if left := l.left(heart, time.Now()); left > 0 {
 		l.timer.Reset(left)
 		return false
 	}
 	l.over = true
 	return true
+}
+
+func (l *limit) left(p *pulse, now time.Time) time.Duration {
+	awake := p.since(l.began, now)
+	if l.d <= longLimit || awake.Equal(l.began) {
+		return l.d - now.Sub(awake)
+	}
+	return max(l.d+time.Duration(p.lost.Load()-l.lost)-now.Sub(l.began), wakeGrace-now.Sub(awake))
 }
 
 func (l *limit) stop() {
