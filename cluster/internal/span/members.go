@@ -50,6 +50,7 @@ type member struct {
 	beat
 	node    replica.Node
 	heardAt time.Time
+	helloAt time.Time
 	site    site
 	// responsive ends when its heartbeats stop.
 	responsive context.Context
@@ -128,7 +129,7 @@ func (s *Service) memberChanged(c membership.Change) {
 		}
 	case membership.Responsive:
 		if ms.byName[name] == nil {
-			ms.byName[name] = &member{node: node}
+			ms.byName[name] = &member{node: node, helloAt: time.Now()}
 		} else {
 			ms.resumedAt = time.Now()
 		}

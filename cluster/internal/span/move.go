@@ -20,6 +20,8 @@ const (
 	moveWait = time.Second
 	// moveStall is how long a node that stops waits for the next move to succeed.
 	moveStall = 5 * time.Second
+	// trunkWait is how long after its hello a node is expected to get the rooms and its trunks.
+	trunkWait = 10 * time.Second
 )
 
 // mover is a Relay that carries calls through changes of their media nodes.
@@ -104,7 +106,7 @@ func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
 				if !s.moves.on || !c.movable() && !c.followsWarnings() || c.moveFailures >= 2 {
 					continue
 				}
-				if _, found := s.moveTarget(p, c); found {
+				if _, found := s.moveTarget(p, c); found || s.expectsTarget(c) {
 					return false
 				}
 			}
@@ -115,6 +117,18 @@ func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
 		s.opts.Logger.Warn("not all peers have moved in time, so the rest must join again: set FJ_DRAIN_TIMEOUT to wait longer", "limit", limit,
 			"limit_without_progress", moveStall)
 	}
+}
+
+// expectsTarget reports whether a node has just connected that can take a connection once its trunks
+// are up. It is ready before that, and a rolling restart then stops the next node. s.mu is held.
+func (s *Service) expectsTarget(c *connection) bool {
+	unfit := s.unfitTargetsFor(c)
+	for _, m := range s.members.byName {
+		if time.Since(m.helloAt) < trunkWait && s.isTarget(m.node, unfit) {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitWhileMoving is await, which also ends when no move has succeeded for moveStall. A move

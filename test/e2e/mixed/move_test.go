@@ -471,3 +471,23 @@ func TestJoinAtTheEndOfADrainIsNoFinalClose(t *testing.T) {
 		}
 	})
 }
+
+// A node is ready before its trunk is up, and a rolling restart waits only for that.
+func TestStopWaitsForTheTrunkOfARestartedNode(t *testing.T) {
+	simlab.Run(t, func(t *testing.T) {
+		p, stops, restarts, third := newPair(t, spanlab.Start(t, oneRegion()))
+		third.Terminate()
+		restarts.Terminate()
+		p.join(stops, stops)
+		for range 2 {
+			restarts.Start()
+			testkit.Within(t, spanlab.Limit, "the restarted node is ready", func() bool { return restarts.Status(http.MethodGet, "/readyz", "") == http.StatusOK })
+			stops.Terminate()
+			p.mediaNode(restarts, p.a, stops)
+			p.mediaNode(restarts, p.b, stops)
+			p.flows()
+			p.neverRejoined()
+			stops, restarts = restarts, stops
+		}
+	})
+}
