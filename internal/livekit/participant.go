@@ -23,9 +23,12 @@ func (e Endpoint) Listed() bool { return e.Type != "hls" && e.Type != "recording
 // Name is the participant's identity: the peer's own, or else its id.
 func (e Endpoint) Name() string { return cmp.Or(e.Identity.Subject, e.ID) }
 
+// HasSDK reports whether the endpoint has joined with one of LiveKit's tokens.
+func (e Endpoint) HasSDK() bool { return e.Identity.Attributes.Map()[KindAttribute] != nil }
+
 // Profile reports false unless the endpoint has joined with a LiveKit client.
 func (e Endpoint) Profile() (p Profile, ok bool) {
-	if e.Identity.Attributes.Map()[KindAttribute] == nil || json.Unmarshal(compactJSON(e.Metadata), &p) != nil || !IsSIDOf(e.ID, p.SID) {
+	if !e.HasSDK() || json.Unmarshal(compactJSON(e.Metadata), &p) != nil || !IsSIDOf(e.ID, p.SID) {
 		return Profile{}, false
 	}
 	return p, true

@@ -133,6 +133,11 @@ func oldest[T comparable](list []T, current T, used func(T) int64) int {
 	return at
 }
 
+// MatchFragments ignores checks that combine the client's new ICE credentials with the server's old ones.
+// libwebrtc sends them during an ICE restart, and would select their path. It discards that path when it
+// gets the server's new candidate, and reports the connection as disconnected until the next one works.
+func (c *Session) MatchFragments() { c.matches.Store(true) }
+
 // check answers a binding request (RFC 8445 §7.3) that came over a route.
 func (s *Socket) check(b []byte, r *Route) {
 	m := &stun.Message{Raw: b}
@@ -146,6 +151,9 @@ func (s *Socket) check(b []byte, r *Route) {
 	s.mu.RUnlock()
 	if g == nil || g.integrity.Check(m) != nil {
 		return // what is not authentic gets no answer
+	}
+	if g.session.matches.Load() && !g.unanswered.Load() && g.remote.fragment != fragment {
+		return
 	}
 	g.session.yieldToUDP(r)
 	request := bindingRequest{id: m.TransactionID, fragment: fragment, size: len(b), nominates: m.Contains(stun.AttrUseCandidate)}

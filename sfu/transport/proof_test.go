@@ -465,3 +465,37 @@ func FuzzAnswered(f *testing.F) {
 		}
 	})
 }
+
+// The second check shows that the server has handled the first.
+func TestCheckWithTheClientsNextFragment(t *testing.T) {
+	for _, matches := range []bool{false, true} {
+		s := listen(t, Options{})
+		c, err := s.NewSession("x", silent{make(chan int, 10)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if matches {
+			c.MatchFragments()
+		}
+		local, err := c.Answer(offered)
+		if err != nil {
+			t.Fatal(err)
+		}
+		mixed := stun.MustBuild(stun.TransactionID, stun.BindingRequest, stun.NewUsername(local.Fragment+":next"), stun.NewShortTermIntegrity(local.Password), stun.Fingerprint)
+		w := newWire(t, loopbackUDP(t))
+		for _, b := range [][]byte{mixed.Raw, checkMessage(local)} {
+			if _, err := w.WriteTo(b, net.UDPAddrFromAddrPort(s.Candidate())); err != nil {
+				t.Fatal(err)
+			}
+		}
+		m := &stun.Message{}
+		for m.Type != stun.BindingSuccess {
+			if m = (&stun.Message{Raw: w.next(wireLimit)}); m.Decode() != nil {
+				t.Fatal("no response")
+			}
+		}
+		if responded := m.TransactionID == mixed.TransactionID; responded == matches {
+			t.Errorf("fragments must match: %t; the mixed check has a response: %t", matches, responded)
+		}
+	}
+}

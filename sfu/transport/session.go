@@ -30,6 +30,7 @@ type Session struct {
 	socket      *Socket
 	name        string
 	handler     Handler
+	matches     atomic.Bool           // see MatchFragments
 	dials       bool                  // it is the client of DTLS; set before anything can arrive
 	path        atomic.Pointer[Route] // the client's choice
 	route       atomic.Pointer[Route] // where media go: path, or the one before until path is proven; nil: nowhere

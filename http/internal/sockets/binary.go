@@ -15,6 +15,9 @@ var ErrText = errors.New("expected a binary message")
 // Binary is a websocket for a protocol that authenticates its HTTP request, and therefore accepts
 // every origin. Send, Close and Answers may be called from any goroutine, also before Accept.
 type Binary struct {
+	// OmitsCloseFrame, if set before Accept, ends only the TCP connection.
+	OmitsCloseFrame bool
+
 	sockets *Sockets
 	out     *outbox
 	socket  atomic.Pointer[socket]
@@ -49,7 +52,7 @@ func (b *Binary) Accept(w http.ResponseWriter, r *http.Request, limit int64) boo
 		return false
 	}
 	socket := newSocket(ws, conn, b.sockets.clock, limit)
-	socket.outbox = b.out
+	socket.outbox, socket.omitsClose = b.out, b.OmitsCloseFrame
 	socket.authenticated()
 	b.socket.Store(socket)
 	return b.sockets.startWriter(socket, "peer", r.RemoteAddr)

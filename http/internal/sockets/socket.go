@@ -52,6 +52,7 @@ type socket struct {
 	done    chan struct{} // closed when nothing is written any more
 
 	compression *compression // nil: none
+	omitsClose  bool         // see Binary.OmitsCloseFrame
 }
 
 func newSocket(ws *websocket.Conn, conn *socketConn, clock clock, limit int64) *socket {
@@ -162,7 +163,7 @@ func (s *socket) finish(ctx context.Context, end *closing, failed error) error {
 		_, _, end = s.take(nil)
 		failed = nil
 	}
-	if failed != nil {
+	if failed != nil || s.omitsClose {
 		return s.ws.CloseNow()
 	}
 	timer := run.Timer(closeWait, run.LogPanic, func() { _ = s.conn.Close() })
@@ -227,7 +228,7 @@ func (w *writer) leave(ctx context.Context) error {
 	if err == nil && end != nil {
 		return s.finish(ctx, end, nil)
 	}
-	if err == nil {
+	if err == nil && !s.omitsClose {
 		_, _ = s.conn.Write([]byte(goingAwayFrame)) // the client may be gone
 	}
 	return s.ws.CloseNow()

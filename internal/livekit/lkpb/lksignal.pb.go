@@ -1484,11 +1484,12 @@ func (x *TrackPermission) GetParticipantIdentity() string {
 }
 
 type SyncState struct {
-	state             protoimpl.MessageState `protogen:"open.v1"`
-	Answer            *SessionDescription    `protobuf:"bytes,1,opt,name=answer,proto3" json:"answer,omitempty"`
-	Subscription      *UpdateSubscription    `protobuf:"bytes,2,opt,name=subscription,proto3" json:"subscription,omitempty"`
-	Offer             *SessionDescription    `protobuf:"bytes,5,opt,name=offer,proto3" json:"offer,omitempty"`
-	TrackSidsDisabled []string               `protobuf:"bytes,6,rep,name=track_sids_disabled,json=trackSidsDisabled,proto3" json:"track_sids_disabled,omitempty"`
+	state             protoimpl.MessageState    `protogen:"open.v1"`
+	Answer            *SessionDescription       `protobuf:"bytes,1,opt,name=answer,proto3" json:"answer,omitempty"`
+	Subscription      *UpdateSubscription       `protobuf:"bytes,2,opt,name=subscription,proto3" json:"subscription,omitempty"`
+	PublishTracks     []*TrackPublishedResponse `protobuf:"bytes,3,rep,name=publish_tracks,json=publishTracks,proto3" json:"publish_tracks,omitempty"`
+	Offer             *SessionDescription       `protobuf:"bytes,5,opt,name=offer,proto3" json:"offer,omitempty"`
+	TrackSidsDisabled []string                  `protobuf:"bytes,6,rep,name=track_sids_disabled,json=trackSidsDisabled,proto3" json:"track_sids_disabled,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1533,6 +1534,13 @@ func (x *SyncState) GetAnswer() *SessionDescription {
 func (x *SyncState) GetSubscription() *UpdateSubscription {
 	if x != nil {
 		return x.Subscription
+	}
+	return nil
+}
+
+func (x *SyncState) GetPublishTracks() []*TrackPublishedResponse {
+	if x != nil {
+		return x.PublishTracks
 	}
 	return nil
 }
@@ -4088,10 +4096,11 @@ const file_lksignal_proto_rawDesc = "" +
 	"all_tracks\x18\x02 \x01(\bR\tallTracks\x12\x1d\n" +
 	"\n" +
 	"track_sids\x18\x03 \x03(\tR\ttrackSids\x121\n" +
-	"\x14participant_identity\x18\x04 \x01(\tR\x13participantIdentity\"\xf6\x01\n" +
+	"\x14participant_identity\x18\x04 \x01(\tR\x13participantIdentity\"\xc4\x02\n" +
 	"\tSyncState\x129\n" +
 	"\x06answer\x18\x01 \x01(\v2!.fjord.livekit.SessionDescriptionR\x06answer\x12E\n" +
-	"\fsubscription\x18\x02 \x01(\v2!.fjord.livekit.UpdateSubscriptionR\fsubscription\x127\n" +
+	"\fsubscription\x18\x02 \x01(\v2!.fjord.livekit.UpdateSubscriptionR\fsubscription\x12L\n" +
+	"\x0epublish_tracks\x18\x03 \x03(\v2%.fjord.livekit.TrackPublishedResponseR\rpublishTracks\x127\n" +
 	"\x05offer\x18\x05 \x01(\v2!.fjord.livekit.SessionDescriptionR\x05offer\x12.\n" +
 	"\x13track_sids_disabled\x18\x06 \x03(\tR\x11trackSidsDisabled\"\x8c\x03\n" +
 	"\x10SimulateScenario\x12'\n" +
@@ -4437,66 +4446,67 @@ var file_lksignal_proto_depIdxs = []int32{
 	17, // 32: fjord.livekit.SubscriptionPermission.track_permissions:type_name -> fjord.livekit.TrackPermission
 	8,  // 33: fjord.livekit.SyncState.answer:type_name -> fjord.livekit.SessionDescription
 	13, // 34: fjord.livekit.SyncState.subscription:type_name -> fjord.livekit.UpdateSubscription
-	8,  // 35: fjord.livekit.SyncState.offer:type_name -> fjord.livekit.SessionDescription
-	54, // 36: fjord.livekit.UpdateParticipantMetadata.attributes:type_name -> fjord.livekit.UpdateParticipantMetadata.AttributesEntry
-	60, // 37: fjord.livekit.UpdateLocalAudioTrack.features:type_name -> fjord.livekit.AudioTrackFeature
-	28, // 38: fjord.livekit.SignalResponse.join:type_name -> fjord.livekit.JoinResponse
-	8,  // 39: fjord.livekit.SignalResponse.answer:type_name -> fjord.livekit.SessionDescription
-	8,  // 40: fjord.livekit.SignalResponse.offer:type_name -> fjord.livekit.SessionDescription
-	9,  // 41: fjord.livekit.SignalResponse.trickle:type_name -> fjord.livekit.TrickleRequest
-	30, // 42: fjord.livekit.SignalResponse.update:type_name -> fjord.livekit.ParticipantUpdate
-	31, // 43: fjord.livekit.SignalResponse.track_published:type_name -> fjord.livekit.TrackPublishedResponse
-	15, // 44: fjord.livekit.SignalResponse.leave:type_name -> fjord.livekit.LeaveRequest
-	12, // 45: fjord.livekit.SignalResponse.mute:type_name -> fjord.livekit.MuteTrackRequest
-	32, // 46: fjord.livekit.SignalResponse.speakers_changed:type_name -> fjord.livekit.SpeakersChanged
-	34, // 47: fjord.livekit.SignalResponse.room_update:type_name -> fjord.livekit.RoomUpdate
-	35, // 48: fjord.livekit.SignalResponse.connection_quality:type_name -> fjord.livekit.ConnectionQualityUpdate
-	37, // 49: fjord.livekit.SignalResponse.stream_state_update:type_name -> fjord.livekit.StreamStateUpdate
-	39, // 50: fjord.livekit.SignalResponse.subscribed_quality_update:type_name -> fjord.livekit.SubscribedQualityUpdate
-	42, // 51: fjord.livekit.SignalResponse.subscription_permission_update:type_name -> fjord.livekit.SubscriptionPermissionUpdate
-	43, // 52: fjord.livekit.SignalResponse.track_unpublished:type_name -> fjord.livekit.TrackUnpublishedResponse
-	44, // 53: fjord.livekit.SignalResponse.reconnect:type_name -> fjord.livekit.ReconnectResponse
-	45, // 54: fjord.livekit.SignalResponse.pong_resp:type_name -> fjord.livekit.Pong
-	46, // 55: fjord.livekit.SignalResponse.subscription_response:type_name -> fjord.livekit.SubscriptionResponse
-	47, // 56: fjord.livekit.SignalResponse.request_response:type_name -> fjord.livekit.RequestResponse
-	48, // 57: fjord.livekit.SignalResponse.track_subscribed:type_name -> fjord.livekit.TrackSubscribed
-	49, // 58: fjord.livekit.SignalResponse.media_sections_requirement:type_name -> fjord.livekit.MediaSectionsRequirement
-	65, // 59: fjord.livekit.JoinResponse.room:type_name -> fjord.livekit.Room
-	66, // 60: fjord.livekit.JoinResponse.participant:type_name -> fjord.livekit.ParticipantInfo
-	66, // 61: fjord.livekit.JoinResponse.other_participants:type_name -> fjord.livekit.ParticipantInfo
-	29, // 62: fjord.livekit.JoinResponse.ice_servers:type_name -> fjord.livekit.ICEServer
-	67, // 63: fjord.livekit.JoinResponse.server_info:type_name -> fjord.livekit.ServerInfo
-	68, // 64: fjord.livekit.JoinResponse.enabled_publish_codecs:type_name -> fjord.livekit.Codec
-	66, // 65: fjord.livekit.ParticipantUpdate.participants:type_name -> fjord.livekit.ParticipantInfo
-	69, // 66: fjord.livekit.TrackPublishedResponse.track:type_name -> fjord.livekit.TrackInfo
-	33, // 67: fjord.livekit.SpeakersChanged.speakers:type_name -> fjord.livekit.SpeakerInfo
-	65, // 68: fjord.livekit.RoomUpdate.room:type_name -> fjord.livekit.Room
-	36, // 69: fjord.livekit.ConnectionQualityUpdate.updates:type_name -> fjord.livekit.ConnectionQualityInfo
-	1,  // 70: fjord.livekit.ConnectionQualityInfo.quality:type_name -> fjord.livekit.ConnectionQuality
-	38, // 71: fjord.livekit.StreamStateUpdate.stream_states:type_name -> fjord.livekit.StreamStateInfo
-	2,  // 72: fjord.livekit.StreamStateInfo.state:type_name -> fjord.livekit.StreamState
-	40, // 73: fjord.livekit.SubscribedQualityUpdate.subscribed_qualities:type_name -> fjord.livekit.SubscribedQuality
-	41, // 74: fjord.livekit.SubscribedQualityUpdate.subscribed_codecs:type_name -> fjord.livekit.SubscribedCodec
-	63, // 75: fjord.livekit.SubscribedQuality.quality:type_name -> fjord.livekit.VideoQuality
-	40, // 76: fjord.livekit.SubscribedCodec.qualities:type_name -> fjord.livekit.SubscribedQuality
-	29, // 77: fjord.livekit.ReconnectResponse.ice_servers:type_name -> fjord.livekit.ICEServer
-	67, // 78: fjord.livekit.ReconnectResponse.server_info:type_name -> fjord.livekit.ServerInfo
-	3,  // 79: fjord.livekit.SubscriptionResponse.err:type_name -> fjord.livekit.SubscriptionError
-	5,  // 80: fjord.livekit.RequestResponse.reason:type_name -> fjord.livekit.RequestResponse.Reason
-	10, // 81: fjord.livekit.RequestResponse.add_track:type_name -> fjord.livekit.AddTrackRequest
-	24, // 82: fjord.livekit.RequestResponse.publish_data_track:type_name -> fjord.livekit.PublishDataTrackRequest
-	70, // 83: fjord.livekit.JoinRequest.client_info:type_name -> fjord.livekit.ClientInfo
-	51, // 84: fjord.livekit.JoinRequest.connection_settings:type_name -> fjord.livekit.ConnectionSettings
-	55, // 85: fjord.livekit.JoinRequest.participant_attributes:type_name -> fjord.livekit.JoinRequest.ParticipantAttributesEntry
-	10, // 86: fjord.livekit.JoinRequest.add_track_requests:type_name -> fjord.livekit.AddTrackRequest
-	8,  // 87: fjord.livekit.JoinRequest.publisher_offer:type_name -> fjord.livekit.SessionDescription
-	18, // 88: fjord.livekit.JoinRequest.sync_state:type_name -> fjord.livekit.SyncState
-	6,  // 89: fjord.livekit.WrappedJoinRequest.compression:type_name -> fjord.livekit.WrappedJoinRequest.Compression
-	90, // [90:90] is the sub-list for method output_type
-	90, // [90:90] is the sub-list for method input_type
-	90, // [90:90] is the sub-list for extension type_name
-	90, // [90:90] is the sub-list for extension extendee
-	0,  // [0:90] is the sub-list for field type_name
+	31, // 35: fjord.livekit.SyncState.publish_tracks:type_name -> fjord.livekit.TrackPublishedResponse
+	8,  // 36: fjord.livekit.SyncState.offer:type_name -> fjord.livekit.SessionDescription
+	54, // 37: fjord.livekit.UpdateParticipantMetadata.attributes:type_name -> fjord.livekit.UpdateParticipantMetadata.AttributesEntry
+	60, // 38: fjord.livekit.UpdateLocalAudioTrack.features:type_name -> fjord.livekit.AudioTrackFeature
+	28, // 39: fjord.livekit.SignalResponse.join:type_name -> fjord.livekit.JoinResponse
+	8,  // 40: fjord.livekit.SignalResponse.answer:type_name -> fjord.livekit.SessionDescription
+	8,  // 41: fjord.livekit.SignalResponse.offer:type_name -> fjord.livekit.SessionDescription
+	9,  // 42: fjord.livekit.SignalResponse.trickle:type_name -> fjord.livekit.TrickleRequest
+	30, // 43: fjord.livekit.SignalResponse.update:type_name -> fjord.livekit.ParticipantUpdate
+	31, // 44: fjord.livekit.SignalResponse.track_published:type_name -> fjord.livekit.TrackPublishedResponse
+	15, // 45: fjord.livekit.SignalResponse.leave:type_name -> fjord.livekit.LeaveRequest
+	12, // 46: fjord.livekit.SignalResponse.mute:type_name -> fjord.livekit.MuteTrackRequest
+	32, // 47: fjord.livekit.SignalResponse.speakers_changed:type_name -> fjord.livekit.SpeakersChanged
+	34, // 48: fjord.livekit.SignalResponse.room_update:type_name -> fjord.livekit.RoomUpdate
+	35, // 49: fjord.livekit.SignalResponse.connection_quality:type_name -> fjord.livekit.ConnectionQualityUpdate
+	37, // 50: fjord.livekit.SignalResponse.stream_state_update:type_name -> fjord.livekit.StreamStateUpdate
+	39, // 51: fjord.livekit.SignalResponse.subscribed_quality_update:type_name -> fjord.livekit.SubscribedQualityUpdate
+	42, // 52: fjord.livekit.SignalResponse.subscription_permission_update:type_name -> fjord.livekit.SubscriptionPermissionUpdate
+	43, // 53: fjord.livekit.SignalResponse.track_unpublished:type_name -> fjord.livekit.TrackUnpublishedResponse
+	44, // 54: fjord.livekit.SignalResponse.reconnect:type_name -> fjord.livekit.ReconnectResponse
+	45, // 55: fjord.livekit.SignalResponse.pong_resp:type_name -> fjord.livekit.Pong
+	46, // 56: fjord.livekit.SignalResponse.subscription_response:type_name -> fjord.livekit.SubscriptionResponse
+	47, // 57: fjord.livekit.SignalResponse.request_response:type_name -> fjord.livekit.RequestResponse
+	48, // 58: fjord.livekit.SignalResponse.track_subscribed:type_name -> fjord.livekit.TrackSubscribed
+	49, // 59: fjord.livekit.SignalResponse.media_sections_requirement:type_name -> fjord.livekit.MediaSectionsRequirement
+	65, // 60: fjord.livekit.JoinResponse.room:type_name -> fjord.livekit.Room
+	66, // 61: fjord.livekit.JoinResponse.participant:type_name -> fjord.livekit.ParticipantInfo
+	66, // 62: fjord.livekit.JoinResponse.other_participants:type_name -> fjord.livekit.ParticipantInfo
+	29, // 63: fjord.livekit.JoinResponse.ice_servers:type_name -> fjord.livekit.ICEServer
+	67, // 64: fjord.livekit.JoinResponse.server_info:type_name -> fjord.livekit.ServerInfo
+	68, // 65: fjord.livekit.JoinResponse.enabled_publish_codecs:type_name -> fjord.livekit.Codec
+	66, // 66: fjord.livekit.ParticipantUpdate.participants:type_name -> fjord.livekit.ParticipantInfo
+	69, // 67: fjord.livekit.TrackPublishedResponse.track:type_name -> fjord.livekit.TrackInfo
+	33, // 68: fjord.livekit.SpeakersChanged.speakers:type_name -> fjord.livekit.SpeakerInfo
+	65, // 69: fjord.livekit.RoomUpdate.room:type_name -> fjord.livekit.Room
+	36, // 70: fjord.livekit.ConnectionQualityUpdate.updates:type_name -> fjord.livekit.ConnectionQualityInfo
+	1,  // 71: fjord.livekit.ConnectionQualityInfo.quality:type_name -> fjord.livekit.ConnectionQuality
+	38, // 72: fjord.livekit.StreamStateUpdate.stream_states:type_name -> fjord.livekit.StreamStateInfo
+	2,  // 73: fjord.livekit.StreamStateInfo.state:type_name -> fjord.livekit.StreamState
+	40, // 74: fjord.livekit.SubscribedQualityUpdate.subscribed_qualities:type_name -> fjord.livekit.SubscribedQuality
+	41, // 75: fjord.livekit.SubscribedQualityUpdate.subscribed_codecs:type_name -> fjord.livekit.SubscribedCodec
+	63, // 76: fjord.livekit.SubscribedQuality.quality:type_name -> fjord.livekit.VideoQuality
+	40, // 77: fjord.livekit.SubscribedCodec.qualities:type_name -> fjord.livekit.SubscribedQuality
+	29, // 78: fjord.livekit.ReconnectResponse.ice_servers:type_name -> fjord.livekit.ICEServer
+	67, // 79: fjord.livekit.ReconnectResponse.server_info:type_name -> fjord.livekit.ServerInfo
+	3,  // 80: fjord.livekit.SubscriptionResponse.err:type_name -> fjord.livekit.SubscriptionError
+	5,  // 81: fjord.livekit.RequestResponse.reason:type_name -> fjord.livekit.RequestResponse.Reason
+	10, // 82: fjord.livekit.RequestResponse.add_track:type_name -> fjord.livekit.AddTrackRequest
+	24, // 83: fjord.livekit.RequestResponse.publish_data_track:type_name -> fjord.livekit.PublishDataTrackRequest
+	70, // 84: fjord.livekit.JoinRequest.client_info:type_name -> fjord.livekit.ClientInfo
+	51, // 85: fjord.livekit.JoinRequest.connection_settings:type_name -> fjord.livekit.ConnectionSettings
+	55, // 86: fjord.livekit.JoinRequest.participant_attributes:type_name -> fjord.livekit.JoinRequest.ParticipantAttributesEntry
+	10, // 87: fjord.livekit.JoinRequest.add_track_requests:type_name -> fjord.livekit.AddTrackRequest
+	8,  // 88: fjord.livekit.JoinRequest.publisher_offer:type_name -> fjord.livekit.SessionDescription
+	18, // 89: fjord.livekit.JoinRequest.sync_state:type_name -> fjord.livekit.SyncState
+	6,  // 90: fjord.livekit.WrappedJoinRequest.compression:type_name -> fjord.livekit.WrappedJoinRequest.Compression
+	91, // [91:91] is the sub-list for method output_type
+	91, // [91:91] is the sub-list for method input_type
+	91, // [91:91] is the sub-list for extension type_name
+	91, // [91:91] is the sub-list for extension extendee
+	0,  // [0:91] is the sub-list for field type_name
 }
 
 func init() { file_lksignal_proto_init() }

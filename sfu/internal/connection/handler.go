@@ -41,6 +41,9 @@ func (h *handler) open() (*transport.Session, error) {
 	if h.channels != nil {
 		t.KeepDTLS()
 	}
+	if h.connection.config.KeepsPath {
+		t.MatchFragments()
+	}
 	h.transport.Store(t)
 	return t, nil
 }

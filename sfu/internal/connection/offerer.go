@@ -19,6 +19,7 @@ type Offerer struct {
 	handler    handler
 	ready      bool // DTLS is done
 	state      offererState
+	restarted  []jsep.Reply // of the newest offer, if that has restarted ICE
 }
 
 // offererState crosses between nodes as JSON: fields may be added, but not renamed.
@@ -32,17 +33,6 @@ type offererState struct {
 	KeysAt    int
 }
 
-// Restart says what an offer does to ICE.
-type Restart int
-
-// The values of Restart.
-const (
-	NoRestart Restart = iota
-	RestartHere
-	// RestartElsewhere leaves the candidates out. The client keeps its path until it is sent others.
-	RestartElsewhere
-)
-
 // Offerer is nil without Profile.ServerOffers.
 func (c *Connection) Offerer() *Offerer { return c.offerer }
 
@@ -50,8 +40,11 @@ func (c *Connection) Offerer() *Offerer { return c.offerer }
 func (o *Offerer) Local() transport.Local { return o.state.Local }
 
 // Offer describes the slots of a policy. Connection.Open comes first.
-func (o *Offerer) Offer(subscriptions subscription.Policy, restart Restart) (Answer, error) {
-	if restart != NoRestart || o.state.Version == 0 {
+//
+// An offer that restarts ICE has no candidates, and the client keeps its path until the next offer has them.
+// If they came with the new credentials, libwebrtc would discard its working path to the same address.
+func (o *Offerer) Offer(subscriptions subscription.Policy, restart bool) (Answer, error) {
+	if restart || o.state.Version == 0 {
 		local, err := o.transport.Propose(nil)
 		if err != nil {
 			return Answer{}, err
@@ -66,18 +59,40 @@ func (o *Offerer) Offer(subscriptions subscription.Policy, restart Restart) (Ans
 	}
 	replies := make([]jsep.Reply, len(template.Lines))
 	for i, line := range template.Lines {
-		// With further codecs, a client that lacks the track's does not reject the m-line for good.
-		if replies[i] = byMid[line.Mid]; replies[i].Direction == jsep.SendOnly {
-			replies[i].Others = othersThan(line.Codecs, replies[i].Codec)
-		}
+		replies[i] = offerOf(line, byMid[line.Mid])
 	}
+	local := o.state.Local
+	if o.restarted = nil; restart {
+		local.Candidate, local.Alternatives, o.restarted = "", "", replies
+	}
+	return o.describe(template, replies, local), nil
+}
+
+// Redirect repeats the newest offer, which has restarted ICE, with the candidates of another node.
+func (o *Offerer) Redirect(to transport.Local) Answer {
+	local := o.state.Local
+	local.Candidate, local.Alternatives = to.Candidate, to.Alternatives
+	return o.describe(o.template(subscription.Lines{}), o.restarted, local)
+}
+
+func (o *Offerer) describe(template jsep.Offer, replies []jsep.Reply, local transport.Local) Answer {
 	o.state.Version++
-	local := localOf(o.state.Local)
-	local.Session, local.Version, local.Offers, local.Data = o.connection.number+1, o.state.Version, true, true
-	if restart == RestartElsewhere {
-		local.Candidate = ""
+	description := localOf(local)
+	description.Session, description.Version, description.Offers, description.Data = o.connection.number+1, o.state.Version, true, true
+	return Answer{SDP: jsep.Answer(template, description, replies), Sent: sentNames(template, replies)}
+}
+
+// offerOf turns the reply to an m-line of the template into its offer.
+func offerOf(line jsep.Line, reply jsep.Reply) jsep.Reply {
+	switch {
+	case reply.Direction == jsep.SendOnly:
+		// With further codecs, a client that lacks the track's does not reject the m-line for good.
+		reply.Others = othersThan(line.Codecs, reply.Codec)
+	case len(line.Codecs) > 0:
+		// Pion stops a transceiver for good if two offers say inactive. Clients have nothing to send, and answer inactive.
+		reply = jsep.Reply{Direction: jsep.RecvOnly, Codec: line.Codecs[0]}
 	}
-	return Answer{SDP: jsep.Answer(template, local, replies), Sent: sentNames(template, replies)}, nil
+	return reply
 }
 
 func othersThan(list []jsep.Codec, c jsep.Codec) []jsep.Codec {
@@ -132,6 +147,7 @@ func offeredCodecs() map[forward.Kind][]jsep.Codec {
 // snapshot calls done on the media goroutine. The result starts it, on any goroutine.
 func (o *Offerer) snapshot(done func(Snapshot, []byte)) func(Snapshot, []byte) {
 	own := o.state
+	own.Version++ // for Redirect
 	return func(state Snapshot, keys []byte) {
 		o.transport.OnMedia(func() {
 			more, inherited := o.transport.Export()

@@ -72,6 +72,9 @@ type Requested struct{}
 // Answered says that the result of Policy.Reply was sent to the client.
 type Answered struct{}
 
+// Confirmed says that the client has the newest result of Policy.Reply, or will get it before any other.
+type Confirmed struct{}
+
 // Accepted has the client's answer, where the result of Policy.Reply was sent as an offer.
 type Accepted struct{ Answer jsep.Offer }
 
@@ -93,5 +96,6 @@ func (Pause) change()          {}
 func (Show) change()           {}
 func (Requested) change()      {}
 func (Answered) change()       {}
+func (Confirmed) change()      {}
 func (Applied) change()        {}
 func (Accepted) change()       {}

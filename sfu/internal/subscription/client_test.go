@@ -162,6 +162,7 @@ func (c *client) answer() map[string]string {
 		c.t.Fatal(err)
 	}
 	c.replies = replies
+	c.Apply(Confirmed{})
 	c.Apply(Answered{})
 	return tracks
 }

@@ -34,7 +34,7 @@ func (p *perTrack) Apply(c Change) {
 		negotiate = true
 	case Answered:
 		negotiate = p.releaseLeaving()
-		negotiate = p.admitWaiting() || negotiate
+		negotiate = p.admitWaiting() || negotiate || p.awaitsConfirmation()
 	case Applied:
 		p.applied = true
 		for _, l := range p.slots {
@@ -116,6 +116,11 @@ func (p *perTrack) admitWaiting() (negotiate bool) {
 			"left_out", len(p.waiting), "first_endpoint_id", first.Owner(), "first_track_id", first.ID())
 	}
 	return len(admitted) > 0
+}
+
+// awaitsConfirmation reports whether another negotiation would free a slot for a track that does not fit.
+func (p *perTrack) awaitsConfirmation() bool {
+	return p.leftOut && p.find(func(l *slot) bool { return l.phase == unconfirmed }) != nil
 }
 
 // withdraw takes tracks off their slots. A client finds a removed track only in its map of mids, so

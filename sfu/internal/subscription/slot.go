@@ -16,6 +16,9 @@ const (
 	idle phase = iota
 	// released has no track. An answer must say inactive before it takes the next.
 	released
+	// unconfirmed is released in a description that the client may not have. Native libwebrtc reports no
+	// track on an m-line that has not been inactive since the last one.
+	unconfirmed
 	// carrying has a track that the room has too.
 	carrying
 	// awaiting has a track that has ended, and keeps its SSRCs and its codec for a successor.
@@ -30,7 +33,7 @@ const (
 type slot struct {
 	kind    forward.Kind
 	phase   phase
-	track   *forward.Track // nil while idle or released
+	track   *forward.Track // nil while idle, released or unconfirmed
 	target  forward.Target
 	paused  bool // by the client
 	counted bool // the client was asked to offer it

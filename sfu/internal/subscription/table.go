@@ -113,6 +113,12 @@ func (b *table) apply(c Change) {
 		for _, l := range b.slots {
 			l.counted = true
 		}
+	case Confirmed:
+		for _, l := range b.slots {
+			if l.phase == unconfirmed {
+				l.phase = idle
+			}
+		}
 	case Accepted:
 		for _, line := range c.Answer.Lines {
 			b.accepted(c.Answer, line)
@@ -206,7 +212,7 @@ func (b *table) reply(o jsep.Offer, sdp string, answer func(jsep.Line, *slot) js
 	}
 	for _, l := range b.slots {
 		if l.phase == released {
-			l.phase = idle
+			l.phase = unconfirmed
 		}
 	}
 	b.applied = false

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/sockets"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/internal/logx"
 )
 
@@ -88,6 +89,8 @@ func (h *Handler) connect(w http.ResponseWriter, r *http.Request, j *join) error
 	if err != nil {
 		return refusal{http.StatusBadRequest, err}
 	}
+	// After a close frame, Android's SDK notices the end only when its next ping fails, up to 5 s later.
+	socket.OmitsCloseFrame = j.request.ClientInfo.GetSdk() == lkpb.ClientInfo_ANDROID
 	defer h.Sockets.Traffic.Socket()()
 	s := newSession(h, j, socket)
 	defer s.end()

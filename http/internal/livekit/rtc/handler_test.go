@@ -2,7 +2,9 @@ package rtc
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -223,6 +225,16 @@ func TestClientsReturnAfterACrashOrAStop(t *testing.T) {
 	p = l.enter(p.token)
 	l.must(l.handler.Sockets.Close(l.ctx))
 	p.closes(websocket.StatusGoingAway)
+}
+
+func TestAndroidGetsNoCloseFrame(t *testing.T) {
+	l := start(t, true)
+	p := l.enter(tokenOf("ana", "", "") + "&sdk=android")
+	l.draining.Store(true)
+	l.sink.Load().Close(1012, "Moved")
+	if _, _, err := p.ws.Read(l.ctx); !errors.Is(err, io.EOF) || websocket.CloseStatus(err) != -1 {
+		t.Errorf("got %v, want the end of the connection", err)
+	}
 }
 
 func TestBadMessagesEndTheirConnection(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/eventlog"
-	"github.com/fjord-media/fjord/sfu/internal/subscription"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 
@@ -74,7 +73,7 @@ func (m mover) answerHeld(local *transport.Local) bool {
 		return false
 	}
 	c.tellAnswer(move.number, n, answer)
-	c.session.Subscriptions().Apply(subscription.Answered{})
+	c.answered()
 	return true
 }
 

@@ -177,8 +177,14 @@ func (r *rounds) answer(e signal.SDPOffer) error {
 	r.answeredAt = r.since
 	c.tellAnswer(e.Number, n, answer)
 	conn.Publish(n)
-	c.session.Subscriptions().Apply(subscription.Answered{})
+	c.answered()
 	return nil
+}
+
+// answered needs no confirmation, because a client that misses an event gets it when it resumes, or joins again.
+func (c *call) answered() {
+	c.session.Subscriptions().Apply(subscription.Confirmed{})
+	c.session.Subscriptions().Apply(subscription.Answered{})
 }
 
 func (r *rounds) connection(e connection.Event) {

@@ -55,7 +55,7 @@ func (c *call) join(records bool) dialect.Join {
 		Policy: subscription.Choice{Style: subscription.Style{MSID: c.roster.msid, FreshLines: c.features.FreshLines, Stereo: true}},
 		Profile: connection.Profile{
 			Options: forward.Options{Adaptive: true, AnnouncesMuted: c.features.Pion},
-			TLS:     true, KeepsCredentials: true, CodecsInOrder: true, SilenceLimit: silenceLimit, ServerOffers: !c.features.OneConnection,
+			TLS:     true, KeepsCredentials: true, KeepsPath: true, CodecsInOrder: true, SilenceLimit: silenceLimit, ServerOffers: !c.features.OneConnection,
 			Data: c.data.channels(),
 		},
 		Client: func(s dialect.Session) dialect.Client {
@@ -188,17 +188,16 @@ func (c *call) resume(request *lkpb.JoinRequest) {
 	if c.features.Replays {
 		c.data.sequence.resumed(time.Now())
 	}
-	servers, restart := c.move.destination()
 	c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Reconnect{Reconnect: &lkpb.ReconnectResponse{
-		IceServers: iceServers(servers), ServerInfo: lk.ServerInfo(), LastMessageSeq: c.data.sequence.save().Last,
+		IceServers: iceServers(c.move.destination()), ServerInfo: lk.ServerInfo(), LastMessageSeq: c.data.sequence.save().Last,
 	}}})
+	c.publications.resume() // before the client compares its mutes with the roster
 	c.roster.resume()
 	c.self.refreshToken()
-	c.publications.resume()
-	c.reception.tellStates(true)
+	c.reception.resume()
 	c.speakers.resume()
 	c.quality.resume()
-	c.negotiation.resume(restart)
+	c.negotiation.resume()
 	c.takeAttached(request)
 }
 

@@ -250,7 +250,9 @@ func TestACancelledMoveLosesNoRequest(t *testing.T) {
 		t.Errorf("%d snapshots", snapshots)
 	}
 	c.Session.Client.Mover().CancelMove()
-	c.gets("trickle leave update request_response")
+	if offer := c.gets("leave update request_response offer")[3].GetOffer(); !strings.Contains(offer.Sdp, "a=candidate") {
+		t.Errorf("the client cannot connect to this node: %v", offer)
+	}
 }
 
 func TestMoveForgetsNoField(t *testing.T) {

@@ -54,12 +54,12 @@ func (m *move) BeginMove(servers []connection.Server, held func(*connection.Nego
 }
 
 // destination is where a client that resumes restarts ICE.
-func (m *move) destination() ([]connection.Server, connection.Restart) {
+func (m *move) destination() []connection.Server {
 	if m.onHeld == nil {
-		return m.call.session.Connection().Servers(), connection.RestartHere
+		return m.call.session.Connection().Servers()
 	}
 	m.resumed, m.held = true, nil
-	return m.servers, connection.RestartElsewhere
+	return m.servers
 }
 
 // holds takes the offer with which the client moves.
@@ -112,7 +112,7 @@ func (m *move) AnswerMove(local transport.Local) {
 		m.answerHeld(&local)
 		return
 	}
-	n.trickle(local)
+	n.redirect(local)
 	m.call.session.After(downlinkLead, func() {
 		if m.held == held {
 			m.answerHeld(&local)
@@ -139,9 +139,6 @@ func (m *move) CancelMove() {
 	*m = move{call: c}
 	if was.frozen {
 		c.session.Connection().ResumeData()
-	}
-	if o := c.negotiation.offerer(); was.resumed && o != nil {
-		c.negotiation.trickle(o.Local())
 	}
 	if was.resumed {
 		c.socket.leave(lkpb.DisconnectReason_MIGRATION, lkpb.LeaveRequest_RESUME)

@@ -2,7 +2,6 @@ package livekit
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
@@ -36,7 +35,9 @@ type negotiation struct {
 	rounds int // only the timers of the newest count
 	// restarting holds back requests for offers after a resume. The Rust SDK stops reading its websocket
 	// if one crosses its ICE restart.
-	restarting  bool
+	restarting bool
+	// answerSent says that this websocket has carried an answer, which the client's next offer confirms.
+	answerSent  bool
 	pausedUntil int64                    // see requestPause
 	early       *lkpb.SessionDescription // an offer that the client has yet to apply itself
 
@@ -51,16 +52,17 @@ func (n *negotiation) offerer() *connection.Offerer { return n.call.session.Conn
 
 func (n *negotiation) begin() {
 	if n.offerer() != nil {
-		n.offer(connection.NoRestart)
+		n.offer(false)
 	} else {
 		n.await() // the client makes its first offer unasked
 	}
 }
 
 // resume replaces an outstanding offer, which may be lost. The client restarts ICE with an offer of its own.
-func (n *negotiation) resume(restart connection.Restart) {
-	if n.offerer() != nil {
-		n.offer(restart)
+func (n *negotiation) resume() {
+	if n.answerSent = false; n.offerer() != nil {
+		n.offer(true)
+		n.Again = true // with the candidates
 	} else {
 		n.Expected, n.Outstanding = n.Offered, false
 		n.Again, n.restarting = true, true
@@ -85,7 +87,7 @@ func (n *negotiation) proceed() {
 		return
 	}
 	if n.offerer() != nil {
-		n.offer(connection.NoRestart)
+		n.offer(false)
 		return
 	}
 	needed := n.call.session.Subscriptions().Lines()
@@ -108,17 +110,21 @@ func (n *negotiation) await() {
 	})
 }
 
-func (n *negotiation) offer(restart connection.Restart) {
+func (n *negotiation) offer(restart bool) {
 	subscriptions := n.call.session.Subscriptions()
 	offer, err := n.offerer().Offer(subscriptions, restart)
 	if err != nil {
 		n.call.socket.reconnect(err)
 		return
 	}
+	n.tellOffer(offer)
+	subscriptions.Apply(subscription.Answered{})
+}
+
+func (n *negotiation) tellOffer(offer connection.Answer) {
 	n.OfferID++
 	n.await()
 	n.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Offer{Offer: &lkpb.SessionDescription{Type: "offer", Sdp: offer.SDP, Id: n.OfferID, MidToTrackId: offer.Sent}}})
-	subscriptions.Apply(subscription.Answered{})
 }
 
 // answered also takes an answer without an id, which older SDKs send.
@@ -131,6 +137,7 @@ func (n *negotiation) answered(d *lkpb.SessionDescription) {
 		return
 	}
 	n.Outstanding = false
+	n.call.session.Subscriptions().Apply(subscription.Confirmed{})
 	n.startStreams()
 	n.call.move.advance()
 	n.proceed()
@@ -208,6 +215,9 @@ func (n *negotiation) count(o jsep.Offer) {
 	}
 	n.Expected = subscription.Lines{Audio: max(n.Expected.Audio, n.Offered.Audio), Video: max(n.Expected.Video, n.Offered.Video)}
 	subscriptions := n.call.session.Subscriptions()
+	if n.answerSent {
+		subscriptions.Apply(subscription.Confirmed{})
+	}
 	subscriptions.Apply(subscription.Requested{})
 	needed := subscriptions.Lines()
 	// An offer that lacks requested m-lines has crossed the request, and another one follows.
@@ -217,6 +227,7 @@ func (n *negotiation) count(o jsep.Offer) {
 func (n *negotiation) tellAnswer(id uint32, a connection.Answer) {
 	n.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Answer{Answer: &lkpb.SessionDescription{Type: "answer", Sdp: a.SDP, Id: id, MidToTrackId: a.Sent}}})
 	if n.offerer() == nil {
+		n.answerSent = true
 		n.call.session.Subscriptions().Apply(subscription.Answered{})
 		n.call.session.After(applyDelay, n.startStreams)
 		if n.call.features.Rust {
@@ -227,10 +238,5 @@ func (n *negotiation) tellAnswer(id uint32, a connection.Answer) {
 	}
 }
 
-// trickle sends candidates for the second connection.
-func (n *negotiation) trickle(local transport.Local) {
-	for candidate := range strings.Lines(local.Candidate + "\n" + local.Alternatives) {
-		text := forward.RawJSON(map[string]any{"candidate": strings.TrimSpace(candidate), "sdpMid": "0", "sdpMLineIndex": 0})
-		n.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Trickle{Trickle: &lkpb.TrickleRequest{CandidateInit: string(text), Target: lkpb.SignalTarget_SUBSCRIBER}}})
-	}
-}
+// redirect sends the candidates of another node in an offer, because Swift can hold back a trickled one.
+func (n *negotiation) redirect(local transport.Local) { n.tellOffer(n.offerer().Redirect(local)) }

@@ -51,6 +51,10 @@ type publication struct {
 	Announced  bool // the client has it in an update
 	Subscribed bool
 	Highest    string // the variant that subscribers need; empty: not known yet
+
+	// See resync.go.
+	SubscribedAt time.Time `json:",omitzero"`
+	MuteAsked    bool      `json:",omitzero"`
 }
 
 func (p *publications) publisher() *connection.Publisher {
@@ -186,7 +190,7 @@ func (p *publications) watchSubscribers() {
 	p.call.session.After(subscriberCheck, func() {
 		for _, t := range p.Tracks {
 			if track := p.publisher().Track(t.Info.Sid); track != nil && !t.Subscribed && track.Subscribers() > 0 && p.call.socket.send != nil {
-				t.Subscribed = true
+				t.Subscribed, t.SubscribedAt = true, time.Now()
 				p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_TrackSubscribed{TrackSubscribed: &lkpb.TrackSubscribed{TrackSid: t.Info.Sid}}})
 			}
 		}
@@ -197,7 +201,10 @@ func (p *publications) watchSubscribers() {
 
 func (p *publications) mute(r *lkpb.MuteTrackRequest) {
 	t := p.find(r.Sid)
-	if t == nil || t.Info.Muted == r.Muted {
+	if t == nil {
+		return
+	}
+	if t.MuteAsked = false; t.Info.Muted == r.Muted {
 		return
 	}
 	t.Info.Muted = r.Muted
@@ -236,7 +243,7 @@ func (p *publications) enforce() {
 		}
 		p.publisher().Remove(t.Info.Sid)
 		p.withdraw(t)
-		p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_TrackUnpublished{TrackUnpublished: &lkpb.TrackUnpublishedResponse{TrackSid: t.Info.Sid}}})
+		p.tellUnpublished(t.Info.Sid)
 		return true
 	})
 }
@@ -299,5 +306,6 @@ func (p *publications) resume() {
 			p.layersWanted(t.Info.Sid, t.Highest)
 		}
 		p.followServerMute(p.publisher().Track(t.Info.Sid))
+		p.repeat(t)
 	}
 }

@@ -28,6 +28,7 @@ type quality struct {
 	uplink, downlink forward.PacketLoss // at the last rating
 	own              *lkpb.ConnectionQualityInfo
 	reports          map[string]qualityReport // by endpoint
+	absent           []string                 // endpoints at the last rating; one that moves is absent only briefly
 }
 
 type qualityReport struct {
@@ -43,6 +44,10 @@ func rate(sid string, loss float64) *lkpb.ConnectionQualityInfo {
 		return &lkpb.ConnectionQualityInfo{ParticipantSid: sid, Quality: lkpb.ConnectionQuality_GOOD, Score: 3.5}
 	}
 	return &lkpb.ConnectionQualityInfo{ParticipantSid: sid, Quality: lkpb.ConnectionQuality_EXCELLENT, Score: 4.5}
+}
+
+func lost(sid string) *lkpb.ConnectionQualityInfo {
+	return &lkpb.ConnectionQualityInfo{ParticipantSid: sid, Quality: lkpb.ConnectionQuality_LOST, Score: 1}
 }
 
 // lossSince also makes now the last value.
@@ -77,9 +82,23 @@ func (q *quality) rateOwn(silence time.Duration) *lkpb.ConnectionQualityInfo {
 	c, measured := q.call, q.call.session.Connection().Link().Quality()
 	loss := max(lossSince(&q.uplink, measured.Uplink), lossSince(&q.downlink, measured.Downlink))
 	if silence >= qualityPeriod && slices.ContainsFunc(c.publications.Tracks, func(p *publication) bool { return !p.Info.Muted }) {
-		return &lkpb.ConnectionQualityInfo{ParticipantSid: c.self.Profile.SID, Quality: lkpb.ConnectionQuality_LOST, Score: 1}
+		return lost(c.self.Profile.SID)
 	}
 	return rate(c.self.Profile.SID, loss)
+}
+
+// rateOther returns nil for a participant whose quality SDKs are to show as unknown, because only LiveKit
+// clients report theirs. absent says that its node is lost.
+func (q *quality) rateOther(p *participant, absent bool) *lkpb.ConnectionQualityInfo {
+	switch {
+	case len(p.Tracks) == 0:
+		return nil
+	case absent:
+		return lost(p.SID)
+	case p.quality == nil && !p.Endpoint.view().HasSDK():
+		return nil
+	}
+	return cmp.Or(q.reports[p.Endpoint.ID].info, rate(p.SID, 0))
 }
 
 func (q *quality) update() {
@@ -101,12 +120,13 @@ func (q *quality) update() {
 			delete(q.reports, id)
 		}
 	}
+	absent := c.session.Subscriptions().Awaited()
 	for id, p := range c.roster.Others {
-		if len(p.Tracks) > 0 {
-			note(&p.quality, cmp.Or(q.reports[id].info, rate(p.SID, 0)))
+		if info := q.rateOther(p, slices.Contains(absent, id) && slices.Contains(q.absent, id)); info != nil {
+			note(&p.quality, info)
 		}
 	}
-	if len(changes) > 0 {
+	if q.absent = absent; len(changes) > 0 {
 		c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_ConnectionQuality{ConnectionQuality: &lkpb.ConnectionQualityUpdate{Updates: changes}}})
 	}
 	c.roster.tellRoom() // its counts change with each join, which would double the updates

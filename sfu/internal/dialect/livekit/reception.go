@@ -54,23 +54,6 @@ func (r *reception) subscribe(request *lkpb.UpdateSubscription) {
 	}
 }
 
-// synchronize repairs requests that were lost with a websocket. SDKs also list a track as unsubscribed
-// if they merely have not received it yet, so only subscriptions count.
-func (r *reception) synchronize(state *lkpb.SyncState) {
-	if state.GetSubscription().GetSubscribe() {
-		r.subscribe(state.Subscription)
-	}
-	for _, t := range r.call.roster.tracks {
-		disabled := slices.Contains(state.TrackSidsDisabled, t.Info.Sid)
-		if disabled == t.Settings.GetDisabled() || !disabled && !r.call.features.ListsDisabled {
-			continue
-		}
-		t.Settings = r.settingsOf(t)
-		t.Settings.Disabled = disabled
-		r.apply(t)
-	}
-}
-
 func (r *reception) configure(s *lkpb.UpdateTrackSettings) {
 	for _, t := range r.call.roster.tracks {
 		if slices.Contains(s.TrackSids, t.Info.Sid) {
@@ -171,6 +154,13 @@ func (r *reception) tellStream(p *participant, t *remoteTrack) {
 func (r *reception) tellPermission(p *participant, t *remoteTrack) {
 	permission := &lkpb.SubscriptionPermissionUpdate{ParticipantSid: p.SID, TrackSid: t.Info.Sid, Allowed: !t.Forbidden}
 	r.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_SubscriptionPermissionUpdate{SubscriptionPermissionUpdate: permission}})
+}
+
+func (r *reception) resume() {
+	for _, t := range r.call.roster.tracks {
+		t.received = r.call.session.Subscriptions().Streams(t.ID)
+	}
+	r.tellStates(true)
 }
 
 // tellStates sends what a new client does not assume, or all that one may have missed.

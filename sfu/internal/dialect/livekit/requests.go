@@ -35,6 +35,7 @@ func (c *call) handle(request *lkpb.SignalRequest) {
 		c.reception.configure(m.TrackSetting)
 	case *lkpb.SignalRequest_SyncState:
 		c.reception.synchronize(m.SyncState)
+		c.publications.synchronize(m.SyncState.GetPublishTracks())
 	case *lkpb.SignalRequest_UpdateMetadata:
 		c.self.request(m.UpdateMetadata)
 	default:
@@ -96,8 +97,7 @@ func (c *call) packet(p dialect.Packet) {
 	case command.Update != nil:
 		c.self.command(command.Update, command.Recorded)
 	case command.Mute != nil:
-		c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Mute{Mute: command.Mute}})
-		c.publications.mute(command.Mute)
+		c.publications.muteForBackend(command.Mute)
 	case command.Subscribe != nil:
 		c.reception.subscribe(command.Subscribe)
 	}

@@ -61,6 +61,7 @@ type remoteTrack struct {
 	Suspended          bool
 	Announced          bool `json:",omitzero"` // the client has the first state of its stream
 	Settings           *lkpb.UpdateTrackSettings
+	received           bool // by the client before its last resume
 }
 
 type departure struct {
