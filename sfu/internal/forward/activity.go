@@ -88,7 +88,8 @@ func (v *Variant) measure(elapsed int64) {
 // tick judges the activity: once per period, and at once when a layer stops.
 func (v *Variant) tick(now int64) {
 	if v.since == 0 {
-		if v.packets > 0 {
+		// A layer that was active before a move may never arrive here. It is judged once another has.
+		if v.packets > 0 || v.Active() && slices.ContainsFunc(v.track.variants, func(o *Variant) bool { return o.since != 0 }) {
 			v.since = now
 		}
 		return

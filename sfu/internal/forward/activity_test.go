@@ -80,3 +80,28 @@ func TestQuietLayers(t *testing.T) {
 	}
 	check("one is active", 0)
 }
+
+func TestALayerThatStopsDuringAMoveBecomesInactive(t *testing.T) {
+	var pool rtp.Pool
+	track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Video}, RIDs: []string{"l", "h"}}, func(int) {})
+	track.takeFacts([]variantFacts{{Active: true}, {Active: true}})
+	low, high, now := track.variants[0], track.variants[1], int64(time.Hour)
+	for range 3 {
+		now += int64(activityPeriod)
+		track.Tick(now)
+	}
+	if !high.Active() {
+		t.Error("a layer is inactive before the publisher sends to this node")
+	}
+	for n := range uint64(15) {
+		p := pool.Get()
+		p.Extended = n + 1
+		low.take([]*rtp.Packet{p})
+		p.Release()
+		now += int64(activityPeriod) / 10
+		track.Tick(now)
+	}
+	if !low.Active() || high.Active() {
+		t.Errorf("the layers are active: %t and %t", low.Active(), high.Active())
+	}
+}
