@@ -116,6 +116,9 @@ func (m *Monitor) room(r *Room) RoomStats {
 		before := m.counter.Totals().Received.Packets
 		for _, t := range p.tracks {
 			stats.Endpoints[i].Published = append(stats.Endpoints[i].Published, m.counter.Published(t, m.interval)...)
+			if backup := t.Backup(); backup != nil {
+				m.counter.Published(backup, m.interval) // it counts in the totals, but is not another track
+			}
 			if p.link != nil && t.MutedBy() == "" && len(t.Disabled()) < len(t.Variants()) {
 				m.total.UnmutedPeerTracks++
 			}
@@ -125,7 +128,7 @@ func (m *Monitor) room(r *Room) RoomStats {
 		}
 		tracks = append(tracks, p.tracks...)
 	}
-	for _, t := range tracks {
+	for _, t := range forward.WithBackups(tracks...) {
 		for link, received := range m.counter.Received(t) {
 			if e := place[link]; e != nil {
 				e.Receives = append(e.Receives, received)

@@ -24,7 +24,8 @@ type relayed struct {
 	mail  chan []byte
 	trunk atomic.Value // its id
 
-	partitioned atomic.Bool // its mail is discarded
+	partitioned  atomic.Bool // its mail is discarded
+	lacksBackups atomic.Bool // it ignores the fields about them, as release 24202af3 does
 }
 
 // shareRoom shares a room between two engines, a and b, over a trunk that takes the path.
@@ -56,6 +57,9 @@ func (r *relayed) readMail(t testing.TB, from string) {
 		case m := <-r.mail:
 			if r.partitioned.Load() {
 				continue
+			}
+			if r.lacksBackups.Load() {
+				m = bytes.ReplaceAll(m, []byte(`"Backup`), []byte(`"Unknown`))
 			}
 			var head struct{ Trunk string }
 			_ = json.Unmarshal(m, &head)

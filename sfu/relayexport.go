@@ -32,19 +32,27 @@ func (l *roomLink) describe(m *Member) {
 	if !n.restricts && slices.ContainsFunc(tracks, forward.Restricted) {
 		tracks, remote.Withheld = e.withoutRestricted(l.room.id, tracks), true
 	}
-	e.keepOnly(tracks)
+	e.keepOnly(forward.WithBackups(tracks...))
 	remote.Serial = e.serial
 	for _, t := range tracks {
-		if e.tracks[t] == nil {
-			n.lastLabel++
-			e.tracks[t] = forward.NewExport(n.lastLabel, t, n.trunk)
-			n.exports[n.lastLabel] = e.tracks[t]
-		}
 		described := forward.Describe(t)
-		described.Label = e.tracks[t].Label()
+		described.Label = e.export(t)
+		if described.Backup != nil {
+			described.Backup.Label = e.export(t.Backup())
+		}
 		remote.Tracks = append(remote.Tracks, described)
 	}
 	l.send(relayMessage{Endpoint: &remote})
+}
+
+// export returns a track's label, and makes its export if it has none.
+func (e *exportedMember) export(t *Track) (label uint32) {
+	if n := e.node; e.tracks[t] == nil {
+		n.lastLabel++
+		e.tracks[t] = forward.NewExport(n.lastLabel, t, n.trunk)
+		n.exports[n.lastLabel] = e.tracks[t]
+	}
+	return e.tracks[t].Label()
 }
 
 // withoutRestricted is for a node of release 915440e2, which would forward every track to every subscriber.

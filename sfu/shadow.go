@@ -50,7 +50,7 @@ func (s *shadow) leave() {
 
 func (s *shadow) forget(label uint32) {
 	n := s.link.node
-	if s.tracks[label].Demanded() != 0 {
+	if s.tracks[label].Demands() {
 		n.send(relayMessage{Wish: &forward.Demand{Label: label}})
 	}
 	n.imports.set(label, nil)
@@ -66,7 +66,9 @@ func (s *shadow) follow() {
 	m.UpdateMetadata(s.metadata(s.state.Metadata))
 	m.UpdateIdentity(s.state.Identity)
 	for label, t := range s.tracks {
-		if !slices.ContainsFunc(s.state.Tracks, func(r forward.Description) bool { return r.Label == label }) {
+		if !slices.ContainsFunc(s.state.Tracks, func(r forward.Description) bool {
+			return r.Label == label || r.Backup != nil && r.Backup.Label == label
+		}) {
 			m.unpublish(s.state.Withheld, t.Track().ID())
 			s.forget(label)
 		}
@@ -84,23 +86,30 @@ func (s *shadow) follow() {
 
 // publish publishes the new tracks together, so that clients negotiate once.
 func (s *shadow) publish() {
-	var added []*forward.Import
+	var added []*forward.Import // in the order of forward.WithBackups
 	var configs []TrackConfig
 	for _, r := range s.state.Tracks {
 		if s.tracks[r.Label] != nil {
 			continue
 		}
-		var t *forward.Import
-		t, c := s.link.room.engine.media.NewImport(r, func(request forward.Request) { s.link.node.request(t, request) })
-		added, configs = append(added, t), append(configs, c)
+		t, c := s.newImport(r)
+		if added = append(added, t); r.Backup != nil {
+			t, backup := s.newImport(*r.Backup)
+			added, c = append(added, t), forward.WithBackup(c, backup)
+		}
+		configs = append(configs, c)
 	}
 	tracks, _ := s.member.Publish(configs...) // none if it has lost its place
-	for i, track := range tracks {
+	for i, track := range forward.WithBackups(tracks...) {
 		t := added[i]
 		t.Attach(track)
 		s.tracks[t.Label()] = t
 		s.link.node.imports.set(t.Label(), t)
 	}
+}
+
+func (s *shadow) newImport(d forward.Description) (t *forward.Import, c TrackConfig) {
+	return s.link.room.engine.media.NewImport(d, func(request forward.Request) { s.link.node.request(t, request) })
 }
 
 // request has the relay's goroutine update the demand for a track at once. Any goroutine may call it.

@@ -49,9 +49,13 @@ func (t Track) Info() *lkpb.TrackInfo {
 	if t.Codec != "" {
 		info.MimeType = t.Kind + "/" + t.Codec
 	}
+	named := info.Codecs
 	if info.Codecs = nil; t.Kind == "video" {
 		info.Type = lkpb.TrackType_VIDEO
 		info.Codecs = []*lkpb.SimulcastCodecInfo{{MimeType: info.MimeType, Mid: info.Mid, Layers: info.Layers}}
+		if len(named) > 1 && !strings.EqualFold(named[1].GetMimeType(), info.MimeType) { // a backup codec
+			info.Codecs = append(info.Codecs, &lkpb.SimulcastCodecInfo{MimeType: named[1].GetMimeType(), Layers: info.Layers})
+		}
 	}
 	return info
 }

@@ -23,6 +23,15 @@ type codec struct {
 
 func isH264(t *sfu.Track) bool { return strings.EqualFold(t.Config().Codec, "H264") }
 
+// preferH264 replaces each track whose backup is H.264 by that backup, which needs no transcoding.
+func preferH264(tracks []*sfu.Track) {
+	for i, t := range tracks {
+		if backup := t.Backup(); backup != nil && isH264(backup) {
+			tracks[i] = backup
+		}
+	}
+}
+
 // codecOf reports false for a codec that Fjord cannot give to ffmpeg.
 func codecOf(t *sfu.Track) (codec, bool) {
 	switch strings.ToUpper(t.Config().Codec) {

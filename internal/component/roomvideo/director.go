@@ -197,6 +197,9 @@ func (d *director) stopComposer(end int64) {
 // plan adapts to the room's tracks, and returns a channel that is closed when they change.
 func (d *director) plan() <-chan struct{} {
 	tracks, changed := d.seat.Tracks()
+	if d.FFmpeg == "" {
+		preferH264(tracks)
+	}
 	now := d.now()
 	if pause := now - d.planned; pause > int64(4*planPeriod) { // frames could not arrive meanwhile
 		for _, s := range d.sources {

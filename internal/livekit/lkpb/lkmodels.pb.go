@@ -1700,7 +1700,9 @@ type ClientInfo struct {
 	Version        string                  `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	Protocol       int32                   `protobuf:"varint,3,opt,name=protocol,proto3" json:"protocol,omitempty"`
 	Os             string                  `protobuf:"bytes,4,opt,name=os,proto3" json:"os,omitempty"`
+	DeviceModel    string                  `protobuf:"bytes,6,opt,name=device_model,json=deviceModel,proto3" json:"device_model,omitempty"`
 	Browser        string                  `protobuf:"bytes,7,opt,name=browser,proto3" json:"browser,omitempty"`
+	BrowserVersion string                  `protobuf:"bytes,8,opt,name=browser_version,json=browserVersion,proto3" json:"browser_version,omitempty"`
 	ClientProtocol int32                   `protobuf:"varint,12,opt,name=client_protocol,json=clientProtocol,proto3" json:"client_protocol,omitempty"`
 	Capabilities   []ClientInfo_Capability `protobuf:"varint,13,rep,packed,name=capabilities,proto3,enum=fjord.livekit.ClientInfo_Capability" json:"capabilities,omitempty"`
 	unknownFields  protoimpl.UnknownFields
@@ -1765,9 +1767,23 @@ func (x *ClientInfo) GetOs() string {
 	return ""
 }
 
+func (x *ClientInfo) GetDeviceModel() string {
+	if x != nil {
+		return x.DeviceModel
+	}
+	return ""
+}
+
 func (x *ClientInfo) GetBrowser() string {
 	if x != nil {
 		return x.Browser
+	}
+	return ""
+}
+
+func (x *ClientInfo) GetBrowserVersion() string {
+	if x != nil {
+		return x.BrowserVersion
 	}
 	return ""
 }
@@ -2803,14 +2819,16 @@ const file_lkmodels_proto_rawDesc = "" +
 	" \x01(\bR\x11canUpdateMetadata\x12\x14\n" +
 	"\x05agent\x18\v \x01(\bR\x05agent\x122\n" +
 	"\x15can_subscribe_metrics\x18\f \x01(\bR\x13canSubscribeMetrics\x127\n" +
-	"\x18can_manage_agent_session\x18\r \x01(\bR\x15canManageAgentSession\"\xa9\x04\n" +
+	"\x18can_manage_agent_session\x18\r \x01(\bR\x15canManageAgentSession\"\xf5\x04\n" +
 	"\n" +
 	"ClientInfo\x12/\n" +
 	"\x03sdk\x18\x01 \x01(\x0e2\x1d.fjord.livekit.ClientInfo.SDKR\x03sdk\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1a\n" +
 	"\bprotocol\x18\x03 \x01(\x05R\bprotocol\x12\x0e\n" +
-	"\x02os\x18\x04 \x01(\tR\x02os\x12\x18\n" +
+	"\x02os\x18\x04 \x01(\tR\x02os\x12!\n" +
+	"\fdevice_model\x18\x06 \x01(\tR\vdeviceModel\x12\x18\n" +
 	"\abrowser\x18\a \x01(\tR\abrowser\x12'\n" +
+	"\x0fbrowser_version\x18\b \x01(\tR\x0ebrowserVersion\x12'\n" +
 	"\x0fclient_protocol\x18\f \x01(\x05R\x0eclientProtocol\x12H\n" +
 	"\fcapabilities\x18\r \x03(\x0e2$.fjord.livekit.ClientInfo.CapabilityR\fcapabilities\"U\n" +
 	"\n" +

@@ -38,6 +38,10 @@ type OfferedTrack struct {
 	NoRED bool
 	// Variants names the variant of each rid, or "" to ignore it; nil: see Profile.ForeignRIDs.
 	Variants map[string]string
+	// Backup names a second codec in which the client can send the track. It counts only in the first offer of a track.
+	Backup string
+	// BackupOf is the id of the track whose backup this m-line carries. Of the other fields, only Variants counts.
+	BackupOf string
 
 	ID       string
 	Metadata any // for Owner.TakeMetadata
@@ -86,6 +90,7 @@ func (c *Connection) Negotiate(offer Offer, subscriptions subscription.Policy) (
 	if err != nil {
 		return nil, invalidOffer{err}
 	}
+	c.config.Excluded.apply(o, c.config.VideoCodec)
 	c.chooseRole(offer.SDP)
 	o.Passive = o.Passive || c.dtlsClient
 	c.takesNewKeys = isLibWebRTC(offer.SDP)
@@ -111,6 +116,9 @@ func (c *Connection) Negotiate(offer Offer, subscriptions subscription.Policy) (
 			if reply.Direction == jsep.RecvOnly {
 				n.Tracks[line.Mid] = offer.Tracks[line.Mid].ID
 			}
+		}
+		if c.config.ForgetsCodecs && c.config.VideoCodec == "" {
+			reply = withOtherCodecs(reply, line)
 		}
 		n.replies = append(n.replies, reply)
 	}

@@ -27,6 +27,10 @@ type Profile struct {
 	KeepsPath bool
 	// CodecsInOrder takes the first acceptable codec of an offer, instead of the server's favorite.
 	CodecsInOrder bool
+	// ForgetsCodecs says that the client offers only the codecs that its earlier answers had, as Pion does.
+	ForgetsCodecs bool
+	// Excluded are neither accepted nor offered.
+	Excluded Excluded
 	// ForeignRIDs accepts simulcast layers of any name, and ranks them.
 	ForeignRIDs bool
 	// RenamesTracks says that the client gives its tracks new ids when it joins again.

@@ -124,7 +124,7 @@ func (o *Offerer) template(needed subscription.Lines) jsep.Offer {
 	for i, kind := range o.state.Kinds {
 		lines = append(lines, jsep.Line{
 			Mid: strconv.Itoa(i + 1), Kind: string(kind), Protocol: "UDP/TLS/RTP/SAVPF", Direction: jsep.RecvOnly,
-			Codecs: codecs[kind], Extensions: extensions, SmallRTCP: true,
+			Codecs: without(codecs[kind], o.connection.config.Excluded.Receiving), Extensions: extensions, SmallRTCP: true,
 		})
 	}
 	return jsep.Offer{Bundled: true, AllowMixed: true, Lines: lines}

@@ -46,6 +46,9 @@ func (s *sentTracks) reply(line jsep.Line) jsep.Reply {
 	if s.offered[line.Mid].Open {
 		return s.replyOpen(line)
 	}
+	if s.offered[line.Mid].BackupOf != "" {
+		return s.replyBackup(line)
+	}
 	if id == "" || len(id) > maxTrackID || slices.Contains(s.kept, id) {
 		return inactive
 	}
@@ -130,7 +133,7 @@ func (s *sentTracks) codec(id string, line jsep.Line) (c jsep.Codec, ok bool) {
 		s.refuse(id, "the client offers no codec that the room takes", "kind", line.Kind, "room_codec", config.VideoCodec, "offered", codecNames(line.Codecs))
 		return c, false
 	}
-	if len(line.RIDs) > 0 && len(offered.Variants) != 1 && !jsep.CanSimulcast(c) {
+	if len(line.RIDs) > 0 && offered.Variants == nil && !jsep.CanSimulcast(c) {
 		config.Log.Info("no simulcast with this codec", "track_id", id, "codec", c.Name)
 		return c, false
 	}
@@ -154,7 +157,7 @@ func (s *sentTracks) add(offered OfferedTrack, c forward.TrackConfig, rids forwa
 	if former, ok := p.takeFormer(c.TrackInfo, s.offered); ok {
 		c.ID, u.exempt = former.ID, former.MutedBy != forward.MutedByServer
 	}
-	u.UpTrack = p.link.NewUpTrack(offered.ID, c, rids)
+	u.UpTrack = p.link.NewUpTrack(offered.ID, withBackup(c, offered.Backup), rids)
 	s.fresh = append(s.fresh, u)
 	return u
 }

@@ -16,7 +16,12 @@ func InAudience(t *Track, name string) bool {
 }
 
 // SetAudience reports whether the audience has changed. The caller must then notify the subscribers.
-func SetAudience(t *Track, a *Audience) bool { return !SameAudience(t.audience.Swap(a), a) }
+func SetAudience(t *Track, a *Audience) bool {
+	if t.backup != nil {
+		t.backup.audience.Store(a)
+	}
+	return !SameAudience(t.audience.Swap(a), a)
+}
 
 // SameAudience reports whether two audiences list the same names in the same order.
 func SameAudience(a, b *Audience) bool {

@@ -150,7 +150,7 @@ func (d *downTrack) retarget() {
 	if variant := d.track.variantFor(c.wanted); variant != none {
 		c.target = variant
 	}
-	rank := 0
+	rank := none
 	if !c.paused {
 		rank = rankOf(d.track.variants[c.target].rid)
 	}

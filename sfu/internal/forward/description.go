@@ -20,13 +20,20 @@ type Description struct {
 
 	Encrypted bool      `json:",omitzero"`
 	Audience  *Audience `json:",omitzero"`
+
+	// Backup is nested, so that a node of release 24202af3 sees one track.
+	Backup *Description `json:",omitzero"`
 }
 
 func describeConfig(c TrackConfig) Description {
-	return Description{
+	d := Description{
 		ID: c.ID, Kind: c.Kind, Codec: c.Codec, ClockRate: c.ClockRate, FMTP: c.FMTP, Source: c.Source, RIDs: c.RIDs, Metadata: RawJSON(nil),
 		Encrypted: c.Encrypted, Audience: c.Audience,
 	}
+	if c.backup != nil {
+		d.Backup = describeBackup(*c.backup, 0)
+	}
+	return d
 }
 
 // Describe returns the current description of a track, without a label.
@@ -34,18 +41,25 @@ func Describe(t *Track) Description {
 	r := describeConfig(t.config)
 	r.MutedBy, r.Metadata, r.Disabled, r.Cached, r.Lineage = t.MutedBy(), RawJSON(t.Metadata()), t.Disabled(), t.caches(), t.lineage
 	r.Audience = t.audience.Load()
+	if t.backup != nil {
+		r.Backup = describeBackup(t.backup.config, t.backup.lineage)
+	}
 	return r
 }
 
 // Config is the configuration of a track that continues the described one.
 func (n *Node) Config(d Description) TrackConfig {
-	return TrackConfig{
+	c := TrackConfig{
 		TrackInfo: TrackInfo{
 			ID: d.ID, Kind: d.Kind, Codec: d.Codec, Metadata: n.Metadata(d.Metadata), Source: d.Source, MutedBy: d.MutedBy,
 			Encrypted: d.Encrypted, Audience: d.Audience,
 		},
 		ClockRate: d.ClockRate, FMTP: d.FMTP, RIDs: d.RIDs, CacheKeyFrame: d.Cached, lineage: d.Lineage,
 	}
+	if d.Backup != nil {
+		return WithBackup(c, n.Config(*d.Backup))
+	}
+	return c
 }
 
 // Placeholder makes a track without packets. It records what a client that has moved here knows of

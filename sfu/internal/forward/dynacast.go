@@ -38,7 +38,11 @@ func (e *Export) highestRank() int { return int(e.rank.Load()) }
 
 // highestRank is the highest layer that a subscriber targets. The lowest layer always runs, so
 // that a new subscriber gets its first frame at once.
-func (t *Track) highestRank() (rank int) {
+func (t *Track) highestRank() int { return max(t.wantedRank(), 0) }
+
+// wantedRank is none while the track has no subscribers, or only ones that have paused it.
+func (t *Track) wantedRank() (rank int) {
+	rank = none
 	for _, s := range *t.subs.Load() {
 		m, ok := s.(modest)
 		if !ok {
@@ -67,12 +71,24 @@ func (c *dynacast) update(wanted int, subscribed bool, now int64) (rank int) {
 	if c.subscribed = c.subscribed || subscribed; !c.subscribed && now-c.since < dynacastStart {
 		wanted = topRank
 	}
-	c.until[wanted] = now + dynacastLinger
+	c.keep(wanted, now)
+	rank = c.running(now)
+	c.stopped = topRank - rank
+	return rank
+}
+
+func (c *dynacast) keep(rank int, now int64) {
+	if rank != none {
+		c.until[rank] = now + dynacastLinger
+	}
+}
+
+// running is the highest layer that was wanted recently, or none.
+func (c *dynacast) running(now int64) (rank int) {
 	rank = topRank
-	for now >= c.until[rank] {
+	for rank != none && now >= c.until[rank] {
 		rank--
 	}
-	c.stopped = topRank - rank
 	return rank
 }
 

@@ -39,6 +39,8 @@ type Demand struct {
 	Contested bool `json:",omitzero"`
 	// FEC says that subscribers lose audio that only the publisher can protect. Older nodes omit and ignore it.
 	FEC bool `json:",omitzero"`
+	// Needed says that a backup has subscribers. They choose no variant before its publisher sends one.
+	Needed bool `json:",omitzero"`
 }
 
 // Facts are what another node cannot learn from the packets that it gets.
@@ -76,6 +78,7 @@ type Export struct {
 	interrupted atomic.Uint32 // those that resume at a keyframe
 
 	// guarded by Relay.mu
+	granted bool // it is subscribed
 	share   exportShare
 	told    uint32 // active variants, pause and speech
 	toldAt  int64
@@ -110,11 +113,11 @@ func (e *Export) Grant(w Demand) {
 	e.fresh.Or(w.Variants &^ before)
 	e.wanted.Store(w.Variants)
 	e.rank.Store(int32(rankOf(w.Highest)))
-	switch {
-	case before == 0 && w.Variants != 0:
-		e.track.Subscribe(e)
-	case w.Variants == 0:
+	was := e.granted
+	if e.granted = w.Variants != 0 || w.Needed; !e.granted {
 		e.track.Unsubscribe(e)
+	} else if !was {
+		e.track.Subscribe(e)
 	}
 	for i, v := range e.track.variants {
 		switch asked := w.KeyFrames&variantBit(i) != 0; {

@@ -22,6 +22,7 @@ type Import struct {
 	rank        int
 	contested   bool
 	fec         bool
+	needed      bool
 	wantedUntil [MaxVariants]int64
 }
 
@@ -52,12 +53,12 @@ func (s *Import) Label() uint32 { return s.label }
 // Track is the local copy.
 func (s *Import) Track() *Track { return s.track }
 
-// Demanded is the set of variants in the last Demand.
-func (s *Import) Demanded() uint32 { return s.demanded }
+// Demands reports whether the last Demand has asked for anything.
+func (s *Import) Demands() bool { return s.demanded != 0 || s.needed }
 
 // Standing repeats the lasting part of the last Demand.
 func (s *Import) Standing() *Demand {
-	return &Demand{Label: s.label, Variants: s.demanded, Highest: ridOf(s.rank), Cache: s.track.caches(), Contested: s.contested, FEC: s.fec}
+	return &Demand{Label: s.label, Variants: s.demanded, Highest: ridOf(s.rank), Cache: s.track.caches(), Contested: s.contested, FEC: s.fec, Needed: s.needed}
 }
 
 // Deliver takes packets of one stream of the trunk.
@@ -100,11 +101,12 @@ func (s *Import) Demand(now int64, r Request) *Demand {
 		}
 	}
 	rank, contested, fec := s.track.highestRank(), s.track.loudness.needsDecoding(), s.track.wantsFEC(now)
-	if demanded == s.demanded && rank == s.rank && contested == s.contested && fec == s.fec &&
+	needed := s.track.config.isBackup && s.track.wantedRank() != none
+	if demanded == s.demanded && rank == s.rank && contested == s.contested && fec == s.fec && needed == s.needed &&
 		r.keyFrames == 0 && r.missing == nil && from == [MaxVariants]uint64{} {
 		return nil
 	}
-	s.demanded, s.rank, s.contested, s.fec = demanded, rank, contested, fec
+	s.demanded, s.rank, s.contested, s.fec, s.needed = demanded, rank, contested, fec, needed
 	d := s.Standing()
 	d.KeyFrames, d.Joining, d.From, d.Missing = r.keyFrames, r.joining, from, r.missing
 	return d

@@ -21,6 +21,8 @@ type Reception struct {
 	TransportNumber, SendTime uint8
 	Lines                     []lineState
 	Sources                   []sourceState
+	// BackupSources are apart because release 24202af3 refuses an SSRC whose m-line it does not know.
+	BackupSources []sourceState `json:",omitzero"`
 }
 
 // Sending is where the downlink has stopped. It crosses as JSON, like Reception.
@@ -43,6 +45,10 @@ type lineState struct {
 	Stopped                       int // see dynacast
 	Variants                      []variantFacts
 	OfferedRIDs                   []string `json:",omitzero"` // by variant, if the client has other names for them
+
+	// Backup has no Mid before the client has offered it, and no Track.
+	Backup *lineState `json:",omitzero"`
+	Needed int32      `json:",omitzero"` // see UpTrack.needed
 }
 
 // sourceState names an SSRC, because browsers stop sending its mid and rid once it is acknowledged.
@@ -75,14 +81,35 @@ func (l *Link) SaveReception() Reception {
 		TransportNumber: c.transportNumber, SendTime: c.sendTime,
 	}
 	for mid, line := range c.mids {
-		state.Lines = append(state.Lines, line.save(mid))
+		sources := &state.BackupSources
+		if !line.track.config.isBackup {
+			saved := line.save(mid)
+			saved.Backup = c.saveBackup(line.track.backup)
+			state.Lines, sources = append(state.Lines, saved), &state.Sources
+		}
 		for ssrc, from := range l.up.sources {
 			if from.line.track == line.track && from.retired == 0 {
-				state.Sources = append(state.Sources, sourceState{ssrc, mid, from.variant, from.repair, from.skipped, from.epoch, from.unwrap.Highest()})
+				*sources = append(*sources, sourceState{ssrc, mid, from.variant, from.repair, from.skipped, from.epoch, from.unwrap.Highest()})
 			}
 		}
 	}
 	return state
+}
+
+// saveBackup takes nil for a track without one.
+func (c *Inputs) saveBackup(u *UpTrack) *lineState {
+	if u == nil {
+		return nil
+	}
+	mid, line := "", &upLine{track: u}
+	for m, l := range c.mids {
+		if l.track == u {
+			mid, line = m, l
+		}
+	}
+	state := line.save(mid)
+	state.Track, state.OfferedRIDs, state.Needed = Description{Metadata: RawJSON(nil)}, line.rids, u.needed.Load()
+	return &state
 }
 
 func (l *upLine) save(mid string) lineState {
@@ -115,12 +142,12 @@ func (l *Link) RestoreReception(state Reception, newTrack func(TrackConfig) *Tra
 		}
 		u := l.restoreTrack(line, newTrack)
 		tracks = append(tracks, u)
-		c.put(line.Mid, &upLine{
-			track: u, payloadType: line.PayloadType, rtxType: line.RTXType, redType: line.REDType, ssrc: line.SSRC, rtx: line.RTX,
-			mid: line.MidID, rid: line.RID, rrid: line.RepairedRID, level: line.Level, descriptor: line.Descriptor, nack: line.NACK,
-		})
+		c.put(line.Mid, line.restore(u))
+		if err := c.restoreBackup(u.backup, line.Backup); err != nil {
+			return nil, nil, err
+		}
 	}
-	for _, from := range state.Sources {
+	for _, from := range slices.Concat(state.Sources, state.BackupSources) {
 		line := c.mids[from.Mid]
 		if line == nil || from.Variant < 0 || from.Variant >= len(line.track.ssrcs) {
 			return nil, nil, errors.New("an SSRC has no track")
@@ -131,9 +158,39 @@ func (l *Link) RestoreReception(state Reception, newTrack func(TrackConfig) *Tra
 	return c, tracks, nil
 }
 
+func (s lineState) restore(u *UpTrack) *upLine {
+	return &upLine{
+		track: u, payloadType: s.PayloadType, rtxType: s.RTXType, redType: s.REDType, ssrc: s.SSRC, rtx: s.RTX,
+		mid: s.MidID, rid: s.RID, rrid: s.RepairedRID, level: s.Level, descriptor: s.Descriptor, nack: s.NACK,
+	}
+}
+
+func (c *Inputs) restoreBackup(u *UpTrack, state *lineState) error {
+	if u == nil || state == nil {
+		return nil
+	}
+	if len(state.Epochs) != MaxVariants || len(state.OfferedRIDs) > MaxVariants || state.Needed < 0 || state.Needed > MaxVariants {
+		return errors.New("a backup has too many layers")
+	}
+	u.epochs = state.Epochs
+	u.needed.Store(state.Needed)
+	if t := u.Track(); t != nil {
+		t.takeFacts(state.Variants)
+	}
+	if state.Mid != "" {
+		line := state.restore(u)
+		line.rids = state.OfferedRIDs
+		c.put(state.Mid, line)
+	}
+	return nil
+}
+
 func (l *Link) restoreTrack(line lineState, newTrack func(TrackConfig) *Track) *UpTrack {
 	c := l.node.Config(line.Track)
 	c.MutedBy, c.lineage = "", 0
+	if c.backup != nil {
+		c.backup.lineage = 0
+	}
 	if len(line.OfferedRIDs) != len(c.RIDs) {
 		line.OfferedRIDs = c.RIDs
 	}
@@ -147,6 +204,10 @@ func (l *Link) restoreTrack(line lineState, newTrack func(TrackConfig) *Track) *
 	if line.Descriptor == 0 { // the layers of a dependency descriptor can be read only from a keyframe on
 		c.lineage = line.Track.Lineage
 	}
+	if c.backup != nil && line.Backup != nil && line.Backup.Descriptor == 0 {
+		c.backup = new(*c.backup)
+		c.backup.lineage = line.Track.Backup.Lineage
+	}
 	t := newTrack(c)
 	t.takeFacts(line.Variants)
 	u.SetTrack(t)
@@ -159,10 +220,8 @@ func (l *Link) Renumbered(saved Reception) iter.Seq2[string, bool] {
 		mids := l.up.config.Load().mids
 		for _, line := range saved.Lines {
 			renumbered := false
-			if now := mids[line.Mid]; now != nil && now.track.offered == line.Offered && now.track.Track() != nil {
-				for i, v := range now.track.Track().variants {
-					renumbered = renumbered || v.history.Newest() > 0 && rtp.Epoch(v.history.Newest()) >= line.Epochs[i]
-				}
+			if now := mids[line.Mid]; now != nil && now.track.offered == line.Offered {
+				renumbered = line.outdatedBy(now.track.Track()) || line.Backup != nil && line.Backup.outdatedBy(now.track.backup.Track())
 			}
 			if !yield(line.Offered, renumbered) {
 				return
@@ -171,10 +230,20 @@ func (l *Link) Renumbered(saved Reception) iter.Seq2[string, bool] {
 	}
 }
 
+// outdatedBy reports whether a track, which may be nil, has packets of a later epoch.
+func (s lineState) outdatedBy(t *Track) bool {
+	return t != nil && slices.ContainsFunc(t.variants, func(v *Variant) bool {
+		return v.history.Newest() > 0 && rtp.Epoch(v.history.Newest()) >= s.Epochs[v.index]
+	})
+}
+
 // Outdate prepares a Reception from a checkpoint. Packets were lost since, and its numbers are old.
 func (r *Reception) Outdate() {
 	for i := range r.Lines {
 		r.Lines[i].Track.Lineage = 0
+		if backup := r.Lines[i].Track.Backup; backup != nil {
+			backup.Lineage = 0
+		}
 	}
 }
 

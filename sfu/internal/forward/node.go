@@ -31,7 +31,9 @@ func NewNode(socket *transport.Socket, counts *tally.Set, tasks *run.Group, log 
 // gets each change of the number of subscribers.
 func (n *Node) NewTrack(owner string, c TrackConfig, remote bool, forwarded func(delta int)) *Track {
 	t := newTrack(owner, c, forwarded)
-	t.tally, t.shadow, t.workers, t.socket, t.levels = n.tally.Shard(), remote, n.workers, n.socket, n.levels
+	for _, t := range WithBackups(t) {
+		t.tally, t.shadow, t.workers, t.socket, t.levels = n.tally.Shard(), remote, n.workers, n.socket, n.levels
+	}
 	return t
 }
 

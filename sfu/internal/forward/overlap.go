@@ -1,6 +1,8 @@
 package forward
 
 import (
+	"slices"
+
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
@@ -19,13 +21,13 @@ func (l *Link) Overlap(state Reception, remote []*Track) (stop func()) {
 	var running []*overlap
 	for mid, line := range l.up.config.Load().mids {
 		to := line.track.live()
-		if to == nil || to.Kind() != Video {
+		if to == nil || to.Kind() != Video || to.config.isBackup && line.track.needed.Load() == 0 { // a subscriber would restart it
 			continue
 		}
-		for _, from := range remote {
+		for _, from := range WithBackups(remote...) {
 			if from.lineage == to.lineage && len(from.variants) == len(to.variants) {
 				o := &overlap{from: from, to: to}
-				o.start(mid, state.Sources)
+				o.start(mid, slices.Concat(state.Sources, state.BackupSources))
 				running = append(running, o)
 			}
 		}

@@ -48,11 +48,11 @@ func checkSavedLink(t *testing.T) {
 func checkSavedPublications(t *testing.T) {
 	saved.Check[upLine, lineState](t, saved.As{
 		"track": "Track", "payloadType": "PayloadType", "rtxType": "RTXType", "redType": "REDType", "ssrc": "SSRC", "rtx": "RTX",
-		"mid": "MidID", "rid": "RID", "rrid": "RepairedRID", "level": "Level", "descriptor": "Descriptor", "nack": "NACK",
+		"mid": "MidID", "rid": "RID", "rrid": "RepairedRID", "rids": "OfferedRIDs", "level": "Level", "descriptor": "Descriptor", "nack": "NACK",
 	}, nil)
 	saved.Check[UpTrack, Reception](t, saved.As{
 		"config": "Lines.Track", "offered": "Lines.Offered", "track": "Lines.Published", "ssrcs": "Sources.SSRC",
-		"dynacast": "Lines.Stopped", "epochs": "Lines.Epochs",
+		"dynacast": "Lines.Stopped", "epochs": "Lines.Epochs", "backup": "Lines.Backup BackupSources", "needed": "Lines.Needed",
 		"rids": "Lines.Track.RIDs", // only clients that cannot move have rids of their own
 	}, saved.Transient{
 		"it belongs to this node":      "link",
@@ -69,6 +69,7 @@ func checkSavedPublications(t *testing.T) {
 	saved.Check[Track, lineState](t, saved.As{
 		"id": "Track.ID", "config": "Track", "lineage": "Track.Lineage", "variants": "Variants", "metadata": "Track.Metadata",
 		"mutedBy": "Track.MutedBy", "screen": "Track.Source Track.Metadata", "disabled": "Track.Disabled", "audience": "Track.Audience",
+		"backup": "Track.Backup Backup.Variants",
 	}, saved.Transient{
 		"they belong to this node":           "owner shadow forwarded tally workers levels socket mu closed lowestUntil trunkPaused",
 		"the new node has other subscribers": "subs joins available",

@@ -183,7 +183,11 @@ func (u *uplink) identify(s *source, p *rtp.Packet) bool {
 		if s.repair {
 			id = l.rrid
 		}
-		if s.variant = slices.Index(l.track.rids.byVariant, string(p.Extension(id))); s.variant < 0 {
+		rids := l.rids
+		if rids == nil {
+			rids = l.track.rids.byVariant
+		}
+		if s.variant = slices.Index(rids, string(p.Extension(id))); s.variant < 0 {
 			return false
 		}
 	}

@@ -51,6 +51,9 @@ type TrackConfig struct {
 
 	joinKeyFrame func(variant int)                   // of a remote track: KeyFrame for joining subscribers
 	fetch        func(variant int, numbers []uint64) // see Variant.fetch; nil: the publisher does not retransmit
+
+	backup   *TrackConfig // see WithBackup; nil in Track.Config
+	isBackup bool
 }
 
 // Track is a published track: what subscribers see of it, and what its
@@ -62,6 +65,7 @@ type Track struct {
 	config      TrackConfig
 	lineage     uint64 // the same on all nodes for tracks whose packets have the same extended numbers
 	variants    []*Variant
+	backup      *Track // see backup.go; nil: none
 	metadata    atomic.Pointer[any]
 	mutedBy     atomic.Pointer[MutedBy]
 	audience    atomic.Pointer[Audience]
@@ -109,6 +113,9 @@ func newTrack(owner string, c TrackConfig, forwarded func(int)) *Track {
 		t.variants = append(t.variants, newVariant(t, i, rid))
 	}
 	t.classify()
+	if c.backup != nil {
+		t.backup, t.config.backup = newBackup(t, *c.backup), nil
+	}
 	return t
 }
 
@@ -327,5 +334,8 @@ func (t *Track) close() {
 	}
 	for _, v := range t.variants {
 		v.history.Clear()
+	}
+	if t.backup != nil {
+		t.backup.close()
 	}
 }

@@ -9,13 +9,17 @@ func Info(t *Track) TrackInfo { return t.info() }
 
 // SetMetadata replaces a track's metadata, which may mark it as a screen share.
 func SetMetadata(t *Track, metadata any) {
-	t.metadata.Store(&metadata)
-	t.classify()
+	for _, t := range WithBackups(t) {
+		t.metadata.Store(&metadata)
+		t.classify()
+	}
 }
 
 // SetMuted mutes or unmutes a track. A muted track stops counting as a speaker at once.
 func SetMuted(t *Track, by MutedBy) {
-	t.mutedBy.Store(&by)
+	for _, t := range WithBackups(t) {
+		t.mutedBy.Store(&by)
+	}
 	if by != "" && t.Kind() == Audio {
 		t.SetSpeech(false)
 	}
@@ -30,7 +34,11 @@ func SetHeight(v *Variant, pixels int) { v.height.Store(int32(pixels)) }
 
 // NewLineage marks a track whose packets no longer have the numbers that they had on another node,
 // so that its subscribers continue from a keyframe. The track must not be published yet.
-func NewLineage(t *Track) { t.lineage = random.ID() }
+func NewLineage(t *Track) {
+	for _, t := range WithBackups(t) {
+		t.lineage = random.ID()
+	}
+}
 
 // Close ends a track and all its subscriptions.
 func Close(t *Track) { t.close() }

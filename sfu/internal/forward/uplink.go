@@ -73,6 +73,8 @@ type upLine struct {
 	level, descriptor    uint8
 	redType              uint8 // 0: none
 	nack                 bool  // the client answers NACKs
+
+	rids []string // by variant, of a backup; nil: those of the track
 }
 
 // source is one SSRC.

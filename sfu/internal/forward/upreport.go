@@ -35,8 +35,11 @@ func (u *uplink) tick(now int64) {
 			t.Tick(now)
 			trimHistory(t, u.stability.lossy(now))
 			u.rerank(l.track, t, now)
-			if t.Simulcast() && u.link.options.Adaptive {
+			if t.Simulcast() && u.link.options.Adaptive && !t.config.isBackup {
 				l.track.followSubscribers(t, now)
+			}
+			if t.backup != nil && u.link.options.Adaptive {
+				l.track.followBackup(t, now)
 			}
 		}
 	}

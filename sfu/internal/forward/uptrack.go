@@ -18,6 +18,8 @@ type UpTrack struct {
 	offered string                // the client's id for it, which may differ from the published one
 	track   atomic.Pointer[Track] // nil: not published yet, or not permitted
 	ssrcs   []atomic.Uint32       // by variant; 0: nothing came yet
+	backup  *UpTrack              // nil: none
+	needed  atomic.Int32          // of a backup: how many layers the client should send
 
 	// of the media goroutine
 	frames   frameParser
@@ -36,6 +38,10 @@ func (l *Link) NewUpTrack(offered string, c TrackConfig, rids RIDMap) *UpTrack {
 	}
 	u.config.KeyFrame, u.config.CacheKeyFrame = u.requestKeyFrame, l.options.CacheKeyFrames
 	u.config.fetch = u.fetch
+	if c.backup != nil {
+		u.backup = l.NewUpTrack(offered, *c.backup, RIDMap{})
+		u.config.backup = &u.backup.config
+	}
 	return u
 }
 
@@ -49,7 +55,16 @@ func (u *UpTrack) Config() TrackConfig { return u.config }
 func (u *UpTrack) Track() *Track { return u.track.Load() }
 
 // SetTrack says where the packets go; nil: they are dropped.
-func (u *UpTrack) SetTrack(t *Track) { u.track.Store(t) }
+func (u *UpTrack) SetTrack(t *Track) {
+	u.track.Store(t)
+	if u.backup == nil {
+		return
+	}
+	if t != nil {
+		t = t.backup
+	}
+	u.backup.track.Store(t)
+}
 
 func (u *UpTrack) simulcast() bool { return len(u.config.RIDs) > 0 }
 

@@ -147,7 +147,7 @@ func (p *pool) Reply(o jsep.Offer, sdp string) (map[string]jsep.Reply, map[strin
 // formatFor reports false if the client cannot decode the track.
 func (p *pool) formatFor(t *forward.Track) (forward.Format, bool) {
 	f := p.formats[t.Kind()]
-	c, ok := jsep.Match(jsep.Line{Codecs: f.Codecs}, codecOf(t))
+	c, ok := matchTrack(jsep.Line{Codecs: f.Codecs}, t)
 	if !ok {
 		return forward.Format{}, false
 	}

@@ -128,9 +128,6 @@ func codecOf(t *forward.Track) jsep.Codec {
 	return jsep.Codec{Name: c.Codec, ClockRate: c.ClockRate, FMTP: c.FMTP}
 }
 
-// decodes reports whether the client can decode a track with the codec of the slot's current one.
-func (l *slot) decodes(t *forward.Track) bool { return jsep.Continues(codecOf(l.track), codecOf(t)) }
-
 // formatOf leaves the ids of header extensions to the caller.
 func formatOf(c jsep.Codec) forward.Format {
 	return forward.Format{

@@ -99,7 +99,7 @@ func (l *slot) save() slotState {
 		TransportID: f.TransportID, DescriptorID: f.DescriptorID, NACK: f.NACK, RID: l.target.RID, Height: l.target.Height,
 	}
 	if l.track != nil {
-		state.Owner, state.Track = l.track.Owner(), new(forward.Describe(l.track))
+		state.Owner, state.Track = l.track.Owner(), new(l.describe())
 	}
 	return state
 }

@@ -143,7 +143,7 @@ func (b *table) accepted(answer jsep.Offer, line jsep.Line) {
 	if l == nil {
 		return
 	}
-	c, ok := jsep.Match(line, codecOf(l.track))
+	c, ok := l.match(line)
 	if l.sending = ok && !line.Rejected; l.sending {
 		l.format = formatOf(c)
 		l.format.TransportID, l.format.DescriptorID = transportID(line), answer.Dependency(line, c)
@@ -166,8 +166,11 @@ func (b *table) start(l *slot, s forward.Subscription) bool {
 	if l.phase != carrying || !l.sending || l.stream != nil || forward.Closed(l.track) || !b.Sender.CanSend() {
 		return false
 	}
-	s.Track, s.Format, s.SSRC, s.RTX, s.Paused = l.track, l.format, l.ssrc, l.rtx, l.paused
+	s.Track, s.Format, s.SSRC, s.RTX, s.Paused = l.source(), l.format, l.ssrc, l.rtx, l.paused
 	s.Target, s.Switched, s.Previous = cmp.Or(l.target, s.Target), l.switched, l.takeInheritance(b.Sender.Now())
+	if s.Track != l.track && !l.track.Simulcast() { // the client knows of no layers to choose from
+		s.Target.RID = cmp.Or(s.Target.RID, "h")
+	}
 	if s.Previous != nil && l.switched {
 		s.Previous.Lineage = 0 // a track that returns to a slot must not catch up on what it has missed
 	}
@@ -225,7 +228,7 @@ func (b *table) Reply(o jsep.Offer, sdp string) (map[string]jsep.Reply, map[stri
 		if l.track == nil {
 			return jsep.Reply{Direction: jsep.Inactive}
 		}
-		c, ok := jsep.Match(line, codecOf(l.track))
+		c, ok := l.match(line)
 		if !ok && l.phase != leaving && !l.unsupported {
 			l.unsupported = true
 			b.reportUnsupported(l.track)

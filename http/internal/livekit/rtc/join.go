@@ -50,7 +50,7 @@ func readJoin(keys auth.Keys, r *http.Request) (j *join, err error) {
 	if j.request, err = readQuery(q); err != nil {
 		return j, refusal{http.StatusBadRequest, err}
 	}
-	j.request.ClientInfo.Browser = cmp.Or(j.request.ClientInfo.Browser, browserOf(r.UserAgent()))
+	completeClient(j.request.ClientInfo, r.UserAgent())
 	if q.Get("publish") != "" { // as an ordinary join, it would replace the participant's main connection
 		return j, refusal{http.StatusBadRequest, errors.New("the parameter publish is not supported: use a token with another identity")}
 	}

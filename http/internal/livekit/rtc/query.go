@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -50,7 +49,7 @@ func readClient(q url.Values) *lkpb.ClientInfo {
 	sdk := strings.NewReplacer("IOS", "SWIFT", "REACTNATIVE", "REACT_NATIVE", "UNITYWEB", "UNITY_WEB").Replace(strings.ToUpper(q.Get("sdk")))
 	client := &lkpb.ClientInfo{
 		Sdk: lkpb.ClientInfo_SDK(lkpb.ClientInfo_SDK_value[sdk]), Version: text("version"), Os: text("os"), Browser: text("browser"),
-		Protocol: number("protocol"), ClientProtocol: number("client_protocol"),
+		BrowserVersion: text("browser_version"), DeviceModel: text("device_model"), Protocol: number("protocol"), ClientProtocol: number("client_protocol"),
 	}
 	for name := range strings.SplitSeq(q.Get("capabilities"), ",") {
 		if value, known := lkpb.ClientInfo_Capability_value[strings.TrimSpace(name)]; known {
@@ -88,10 +87,4 @@ func unwrap(text string) (*lkpb.JoinRequest, error) {
 // unbase64 takes both alphabets. A plus sign that the client has not escaped arrives as a space.
 func unbase64(text string) ([]byte, error) {
 	return base64.RawURLEncoding.DecodeString(strings.NewReplacer("+", "-", " ", "-", "/", "_", "=", "").Replace(text))
-}
-
-// browserOf names the engine, for SDKs that do not. Chrome also claims to be Safari.
-func browserOf(userAgent string) string {
-	tokens, names := []string{"Firefox/", "Chrome/", "AppleWebKit/"}, []string{"", "Firefox", "Chrome", "Safari"}
-	return names[1+slices.IndexFunc(tokens, func(token string) bool { return strings.Contains(userAgent, token) })]
 }

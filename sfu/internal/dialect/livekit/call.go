@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	lk "github.com/fjord-media/fjord/internal/livekit"
@@ -56,7 +55,7 @@ func (c *call) join(records bool) dialect.Join {
 		Profile: connection.Profile{
 			Options: forward.Options{Adaptive: true, AnnouncesMuted: c.features.Pion},
 			TLS:     true, KeepsCredentials: true, KeepsPath: true, CodecsInOrder: true, SilenceLimit: silenceLimit, ServerOffers: !c.features.OneConnection,
-			Data: c.data.channels(),
+			Data: c.data.channels(), ForgetsCodecs: c.features.Pion, Excluded: c.features.Excluded,
 		},
 		Client: func(s dialect.Session) dialect.Client {
 			c.session = s
@@ -150,6 +149,8 @@ func (c *call) Media(e forward.Event) {
 		c.reception.suspended(e.Track, e.On)
 	case forward.LayersWanted:
 		c.publications.layersWanted(e.Track.ID(), e.Highest)
+	case forward.BackupWanted:
+		c.publications.followBackup(e.Track.ID())
 	case forward.CodecSeen:
 		c.publications.codecSeen(e)
 	}
@@ -172,7 +173,7 @@ func (c *call) welcome(u dialect.Joined) {
 	c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Join{Join: &lkpb.JoinResponse{
 		Room: c.roster.room, Participant: c.self.describe(), OtherParticipants: others, IceServers: iceServers(conn.Servers()),
 		ServerVersion: lk.ServerVersion, ServerInfo: lk.ServerInfo(), PingInterval: pingInterval, PingTimeout: pingTimeout,
-		SubscriberPrimary: !c.features.OneConnection, FastPublish: true, SifTrailer: []byte(rand.Text()), EnabledPublishCodecs: publishCodecs(conn.VideoCodec()),
+		SubscriberPrimary: !c.features.OneConnection, FastPublish: true, SifTrailer: []byte(rand.Text()), EnabledPublishCodecs: c.publishCodecs(),
 	}}})
 	c.joined = true
 	c.self.refreshToken()
@@ -228,14 +229,4 @@ func iceServers(servers []connection.Server) []*lkpb.ICEServer {
 		return nil
 	}
 	return []*lkpb.ICEServer{all}
-}
-
-// publishCodecs takes the room's video codec, or "" for any.
-func publishCodecs(only string) (codecs []*lkpb.Codec) {
-	for _, name := range []string{"VP8", "H264", "VP9", "AV1", "H265"} {
-		if only == "" || strings.EqualFold(only, name) {
-			codecs = append(codecs, &lkpb.Codec{Mime: "video/" + name})
-		}
-	}
-	return append(codecs, &lkpb.Codec{Mime: "audio/opus"}, &lkpb.Codec{Mime: "audio/red"})
 }

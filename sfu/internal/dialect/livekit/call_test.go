@@ -200,7 +200,7 @@ func TestTracksAreMatchedWithMLines(t *testing.T) {
 
 func TestLayers(t *testing.T) {
 	for rids, want := range map[string]string{"q": "map[q:h]", "qh": "map[h:h q:l]", "fhq": "map[f:h h:m q:l]"} {
-		if got := fmt.Sprint(variantsOf(jsep.Line{RIDs: strings.Split(rids, "")}, true)); got != want {
+		if got := fmt.Sprint(variantsOf(jsep.Line{RIDs: strings.Split(rids, "")})); got != want {
 			t.Errorf("%s: %s", rids, got)
 		}
 	}

@@ -24,6 +24,7 @@ type client struct {
 	t      testing.TB
 	socket dialect.Dialect
 	hello  lk.Hello
+	info   *lkpb.ClientInfo
 	got    []*lkpb.SignalResponse
 	sent   uint64
 }
@@ -49,7 +50,7 @@ func (c *client) connect(resume bool) {
 			c.got = append(c.got, r)
 		}
 	})
-	c.hello.Request, _ = proto.Marshal(&lkpb.JoinRequest{Reconnect: resume})
+	c.hello.Request, _ = proto.Marshal(&lkpb.JoinRequest{Reconnect: resume, ClientInfo: c.info})
 	c.sent = 0
 	c.frame(lk.EncodeHello(c.hello))
 }

@@ -14,6 +14,7 @@ import (
 
 	lk "github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 )
 
@@ -126,6 +127,7 @@ type features struct {
 	// FreshLines is for Safari, on which LiveKit reuses no m-line.
 	FreshLines     bool
 	AdaptiveStream bool
+	Excluded       connection.Excluded `json:",omitzero"`
 }
 
 func (s *socket) join(h lk.Hello, request *lkpb.JoinRequest) {
@@ -133,7 +135,7 @@ func (s *socket) join(h lk.Hello, request *lkpb.JoinRequest) {
 	javaScript := client.GetSdk() == lkpb.ClientInfo_JS || client.GetSdk() == lkpb.ClientInfo_REACT_NATIVE
 	c := newCall(s, features{
 		OneConnection: h.OneConnection, Pion: client.GetSdk() == lkpb.ClientInfo_GO, AdaptiveStream: settings.GetAdaptiveStream(),
-		Replays: javaScript, ListsDisabled: javaScript,
+		Replays: javaScript, ListsDisabled: javaScript, Excluded: excludedFor(client),
 		FreshLines: strings.Contains(strings.ToLower(client.GetBrowser()), "safari"),
 		Rust:       slices.Contains([]lkpb.ClientInfo_SDK{lkpb.ClientInfo_RUST, lkpb.ClientInfo_NODE, lkpb.ClientInfo_PYTHON, lkpb.ClientInfo_CPP, lkpb.ClientInfo_UNITY}, client.GetSdk()),
 	})

@@ -19,10 +19,14 @@ import (
 func (p *publications) match(o jsep.Offer, answered bool) map[string]connection.OfferedTrack {
 	lines := slices.DeleteFunc(slices.Clone(o.Lines), func(l jsep.Line) bool { return l.Rejected || l.Direction != jsep.SendOnly || len(l.Codecs) == 0 })
 	byMid := p.assignWanted(lines, !answered)
-	p.Tracks = slices.DeleteFunc(p.Tracks, func(t *publication) bool { return t.Info.Mid != "" && byMid[t.Info.Mid] != t })
+	p.forgetStopped(byMid)
 	offered := map[string]connection.OfferedTrack{}
 	for _, line := range lines {
 		t := byMid[line.Mid]
+		if t != nil && p.find(t.Info.Sid) != t {
+			offered[line.Mid] = p.offeredBackup(p.find(t.Info.Sid), line, answered)
+			continue
+		}
 		if t != nil && line.Kind == string(forward.Video) && !p.call.features.Pion && !t.Announced {
 			t.chooseCodec(line, answered)
 		}
@@ -33,13 +37,32 @@ func (p *publications) match(o jsep.Offer, answered bool) map[string]connection.
 		}
 	}
 	p.Withdrawn = slices.DeleteFunc(p.Withdrawn, func(mid string) bool { return !offered[mid].Open })
+	p.Unclaimed = slices.ContainsFunc(lines, func(l jsep.Line) bool {
+		return l.Kind == string(forward.Video) && byMid[l.Mid] == nil && !slices.Contains(p.Withdrawn, l.Mid)
+	})
 	return offered
+}
+
+// forgetStopped also withdraws the m-line of a backup whose track has stopped.
+func (p *publications) forgetStopped(byMid map[string]*publication) {
+	stopped := func(t *publication) bool { return t.Info.Mid != "" && byMid[t.Info.Mid] != t }
+	for _, t := range p.Tracks {
+		switch line := t.backupLine(); {
+		case line == nil:
+		case stopped(line):
+			t.Backup.Line = nil
+		case stopped(t):
+			delete(byMid, line.Info.Mid)
+			p.withdraw(line)
+		}
+	}
+	p.Tracks = slices.DeleteFunc(p.Tracks, stopped)
 }
 
 // assignWanted is assign without the m-lines of unwanted tracks, which it withdraws.
 func (p *publications) assignWanted(lines []jsep.Line, newOffer bool) map[string]*publication {
 	p.Unwanted = slices.DeleteFunc(p.Unwanted, func(t *publication) bool { return t.Info.Mid != "" || time.Since(t.Requested) > offerWait })
-	tracks := slices.Concat(p.Tracks, p.Unwanted)
+	tracks := slices.Concat(p.Tracks, p.backupLines(), p.Unwanted)
 	byMid := assign(lines, tracks, p.Withdrawn)
 	for _, t := range tracks {
 		if t.Info.Mid == "" && newOffer {
@@ -78,11 +101,13 @@ func assign(lines []jsep.Line, tracks []*publication, withdrawn []string) map[st
 	return byMid
 }
 
+// chooseCodec prefers VP8 for a track that names none, because every subscriber decodes it.
 func (t *publication) chooseCodec(line jsep.Line, answered bool) {
 	if answered {
 		t.Codec = strconv.Itoa(int(line.Codecs[0].PayloadType))
 	}
-	t.Codec = cmp.Or(t.Codec, line.Codecs[0].Name)
+	preferred := slices.IndexFunc(line.Codecs, func(c jsep.Codec) bool { return strings.EqualFold(c.Name, "VP8") })
+	t.Codec = cmp.Or(t.Codec, line.Codecs[max(0, preferred)].Name)
 }
 
 func (t *publication) offered(line jsep.Line, audience *forward.Audience) connection.OfferedTrack {
@@ -91,8 +116,11 @@ func (t *publication) offered(line jsep.Line, audience *forward.Audience) connec
 		return strings.EqualFold(c.Name, t.Codec) || strconv.Itoa(int(c.PayloadType)) == t.Codec
 	}))]
 	o := connection.OfferedTrack{
-		ID: info.Sid, Source: sourceOf(info), Muted: info.Muted, Codec: t.Codec, Variants: variantsOf(line, jsep.CanSimulcast(codec)),
+		ID: info.Sid, Source: sourceOf(info), Muted: info.Muted, Codec: t.Codec, Variants: variantsOf(line),
 		Encrypted: encrypted, Audience: audience, NoRED: info.DisableRed || encrypted,
+	}
+	if t.Backup != nil {
+		o.Backup = t.Backup.Codec
 	}
 	if info.Type == lkpb.TrackType_AUDIO {
 		codec.Name = "opus"
@@ -117,15 +145,14 @@ func sourceOf(t *lkpb.TrackInfo) string {
 	}[t.Source]
 }
 
-// variantsOf names the largest layer h and the smallest l. If the server cannot switch between the
-// layers of a codec, it forwards only the largest.
-func variantsOf(line jsep.Line, switches bool) map[string]string {
+// variantsOf names the largest layer h and the smallest l.
+func variantsOf(line jsep.Line) map[string]string {
 	variants := map[string]string{}
 	for i, name := range jsep.RankRIDs(line) {
 		if name == "m" && len(line.RIDs) == 2 {
 			name = "l"
 		}
-		if name == "h" || name != "" && switches {
+		if name != "" {
 			variants[line.RIDs[i]] = name
 		}
 	}

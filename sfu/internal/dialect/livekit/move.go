@@ -229,7 +229,7 @@ func (m *move) arrived() {
 		}
 	}
 	c.reception.announceStreams()
-	c.publications.watchSubscribers()
+	c.publications.arrived()
 	c.speakers.schedule()
 	c.data.awaitReplay()
 	c.quality.start()

@@ -31,6 +31,7 @@ const (
 type publications struct {
 	call     *call
 	watching bool
+	resumes  int // see expectBackups
 
 	Tracks []*publication
 	// Restriction names subscribers by identity; nil: all may subscribe.
@@ -40,6 +41,8 @@ type publications struct {
 	// Unwanted are such tracks before an offer has them. livekit-client offers a track without waiting
 	// for the response, and Firefox's next track would be matched with that m-line.
 	Unwanted []*publication
+	// Unclaimed says that the newest offer has a video for which no add_track has come.
+	Unclaimed bool `json:",omitzero"`
 }
 
 type publication struct {
@@ -50,7 +53,8 @@ type publication struct {
 	Missed     int  // offers that did not have it
 	Announced  bool // the client has it in an update
 	Subscribed bool
-	Highest    string // the variant that subscribers need; empty: not known yet
+	Highest    string  // the variant that subscribers need; empty: not known yet
+	Backup     *backup `json:",omitzero"`
 
 	// See resync.go.
 	SubscribedAt time.Time `json:",omitzero"`
@@ -90,34 +94,41 @@ func (p *publications) permits(t *lkpb.TrackInfo) bool {
 }
 
 func (p *publications) add(r *lkpb.AddTrackRequest) {
+	if r.Sid != "" {
+		p.addBackup(r)
+		return
+	}
 	t := newPublication(p.call.socket.id, r)
+	t.nameCodecs(r, p.call.videoCodecs())
 	p.Tracks = slices.DeleteFunc(p.Tracks, func(o *publication) bool {
 		return o.Info.Mid == "" && (o.CID == r.Cid || o.Missed > connection.MaxTracks)
 	})
-	refusal := &lkpb.RequestResponse{Reason: lkpb.RequestResponse_LIMIT_EXCEEDED, Request: &lkpb.RequestResponse_AddTrack{AddTrack: r}}
 	switch {
-	case r.Sid != "":
-		refusal.Reason, refusal.Message = lkpb.RequestResponse_UNSUPPORTED_TYPE, "Fjord does not support backup codecs"
 	case !p.permits(t.Info):
-		refusal.Reason, refusal.Message = lkpb.RequestResponse_NOT_ALLOWED, fmt.Sprintf("the participant may not publish %v from the source %v", r.Type, r.Source)
+		p.refuse(r, t, lkpb.RequestResponse_NOT_ALLOWED, fmt.Sprintf("the participant may not publish %v from the source %v", r.Type, r.Source))
 	case proto.Size(r) > maxTrackRequest:
-		refusal.Message = fmt.Sprintf("the description of a track may have at most %d bytes", maxTrackRequest)
+		p.refuse(r, t, lkpb.RequestResponse_LIMIT_EXCEEDED, fmt.Sprintf("the description of a track may have at most %d bytes", maxTrackRequest))
 	case len(p.Tracks) >= connection.MaxTracks:
-		refusal.Message = fmt.Sprintf("a participant may publish at most %d tracks", connection.MaxTracks)
+		p.refuse(r, t, lkpb.RequestResponse_LIMIT_EXCEEDED, fmt.Sprintf("a participant may publish at most %d tracks", connection.MaxTracks))
 	default:
 		p.Tracks = append(p.Tracks, t)
-		p.confirm(t)
+		p.confirm(t.CID, t)
 		p.rematch() // while it resumes, an SDK sends offers ahead of its other requests
-		return
 	}
-	p.call.data.complain("track refused", refusal.Message)
-	p.call.respond(refusal)
+}
+
+func (p *publications) refuse(r *lkpb.AddTrackRequest, t *publication, reason lkpb.RequestResponse_Reason, message string) {
+	p.call.data.complain("track refused", message)
+	p.call.respond(&lkpb.RequestResponse{Reason: reason, Message: message, Request: &lkpb.RequestResponse_AddTrack{AddTrack: r}})
 	p.withdraw(t)
 	p.rematch()
 }
 
 // withdraw keeps other tracks from being matched with the m-line of one that must not be forwarded.
 func (p *publications) withdraw(t *publication) {
+	if line := t.backupLine(); line != nil {
+		p.withdraw(line)
+	}
 	if t.Info.Mid != "" {
 		p.Withdrawn = append(p.Withdrawn, t.Info.Mid)
 		return
@@ -134,20 +145,11 @@ func newPublication(peer string, r *lkpb.AddTrackRequest) *publication {
 		Stereo: r.Stereo || has(lkpb.AudioTrackFeature_TF_STEREO), DisableDtx: r.DisableDtx || has(lkpb.AudioTrackFeature_TF_NO_DTX),
 		DisableRed: r.DisableRed, Encryption: r.Encryption, Stream: r.Stream, AudioFeatures: r.AudioFeatures,
 	}}
-	if len(r.SimulcastCodecs) > 0 && r.Type == lkpb.TrackType_VIDEO {
-		first := r.SimulcastCodecs[0]
-		if t.Codec = strings.TrimPrefix(strings.ToLower(first.Codec), "video/"); t.Codec != "" {
-			t.Info.MimeType = "video/" + strings.ToUpper(t.Codec)
-		}
-		if len(first.Layers) > 0 {
-			t.Info.Layers = first.Layers
-		}
-	}
 	return t
 }
 
-func (p *publications) confirm(t *publication) {
-	p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_TrackPublished{TrackPublished: &lkpb.TrackPublishedResponse{Cid: t.CID, Track: t.Info}}})
+func (p *publications) confirm(cid string, t *publication) {
+	p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_TrackPublished{TrackPublished: &lkpb.TrackPublishedResponse{Cid: cid, Track: t.Info}}})
 }
 
 func (p *publications) codecSeen(e forward.CodecSeen) {
@@ -175,6 +177,7 @@ func (p *publications) published(changed bool) {
 			bitrates, heights := t.layers(track.Config().RIDs)
 			p.publisher().Declare(t.Info.Sid, bitrates, func(variant string) int { return heights[variant] })
 		}
+		p.backupPublished(t)
 	}
 	if changed {
 		p.call.self.tell()
@@ -189,7 +192,7 @@ func (p *publications) watchSubscribers() {
 	p.watching = true
 	p.call.session.After(subscriberCheck, func() {
 		for _, t := range p.Tracks {
-			if track := p.publisher().Track(t.Info.Sid); track != nil && !t.Subscribed && track.Subscribers() > 0 && p.call.socket.send != nil {
+			if track := p.publisher().Track(t.Info.Sid); track != nil && !t.Subscribed && hasSubscribers(track) && p.call.socket.send != nil {
 				t.Subscribed, t.SubscribedAt = true, time.Now()
 				p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_TrackSubscribed{TrackSubscribed: &lkpb.TrackSubscribed{TrackSid: t.Info.Sid}}})
 			}
@@ -197,6 +200,10 @@ func (p *publications) watchSubscribers() {
 		p.watching = false
 		p.watchSubscribers()
 	})
+}
+
+func hasSubscribers(t *forward.Track) bool {
+	return t.Subscribers() > 0 || t.Backup() != nil && t.Backup().Subscribers() > 0
 }
 
 func (p *publications) mute(r *lkpb.MuteTrackRequest) {
@@ -279,33 +286,60 @@ func (p *publications) audience(t *publication) *forward.Audience {
 	return audience
 }
 
-// layersWanted fills both lists, because SDKs read either.
 func (p *publications) layersWanted(sid, highest string) {
-	t, track := p.find(sid), p.publisher().Track(sid)
-	if t == nil || track == nil || len(track.Config().RIDs) < 2 {
+	if t, track := p.find(sid), p.publisher().Track(sid); t != nil && track != nil && len(track.Config().RIDs) > 1 {
+		t.Highest = highest
+		p.tellLayers(t)
+	}
+}
+
+// tellLayers fills both lists, because SDKs read either. It names all codecs, because they keep only the last update.
+func (p *publications) tellLayers(t *publication) {
+	track := p.publisher().Track(t.Info.Sid)
+	if track == nil {
 		return
 	}
-	t.Highest = highest
-	qualities := []*lkpb.SubscribedQuality{
-		{Quality: lkpb.VideoQuality_LOW, Enabled: true},
-		{Quality: lkpb.VideoQuality_MEDIUM, Enabled: highest != "l"},
-		{Quality: lkpb.VideoQuality_HIGH, Enabled: highest == "h"},
+	codecs := []*lkpb.SubscribedCodec{subscribedCodec(track.Config().Codec, cmp.Or(t.Highest, "h"))}
+	if t.Backup != nil && t.Backup.Asked {
+		codecs = append(codecs, subscribedCodec(t.Backup.Codec, t.Backup.Highest))
 	}
 	p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_SubscribedQualityUpdate{SubscribedQualityUpdate: &lkpb.SubscribedQualityUpdate{
-		TrackSid: sid, SubscribedQualities: qualities, SubscribedCodecs: []*lkpb.SubscribedCodec{{Codec: strings.ToLower(track.Config().Codec), Qualities: qualities}},
+		TrackSid: t.Info.Sid, SubscribedQualities: codecs[0].Qualities, SubscribedCodecs: codecs,
 	}}})
+}
+
+// subscribedCodec enables the layers up to a variant, or none for "".
+func subscribedCodec(name, highest string) *lkpb.SubscribedCodec {
+	return &lkpb.SubscribedCodec{Codec: strings.ToLower(name), Qualities: []*lkpb.SubscribedQuality{
+		{Quality: lkpb.VideoQuality_LOW, Enabled: highest != ""},
+		{Quality: lkpb.VideoQuality_MEDIUM, Enabled: highest == "m" || highest == "h"},
+		{Quality: lkpb.VideoQuality_HIGH, Enabled: highest == "h"},
+	}}
 }
 
 // resume repeats what the client may have missed.
 func (p *publications) resume() {
 	for _, t := range p.Tracks {
 		if t.Info.Mid == "" {
-			p.confirm(t)
+			p.confirm(t.CID, t)
 		}
-		if t.Highest != "" {
-			p.layersWanted(t.Info.Sid, t.Highest)
+		if line := t.backupLine(); line != nil && (line.Info.Mid == "" || time.Since(line.Requested) < lossWindow) {
+			p.confirm(line.CID, t)
+		}
+		if t.Highest != "" || t.Backup != nil && t.Backup.Asked {
+			p.tellLayers(t)
 		}
 		p.followServerMute(p.publisher().Track(t.Info.Sid))
 		p.repeat(t)
 	}
+	p.expectBackups()
+}
+
+// arrived follows a move. The packet path has run here since before the dialect had its state.
+func (p *publications) arrived() {
+	for _, t := range p.Tracks {
+		p.followBackup(t.Info.Sid)
+	}
+	p.expectBackups()
+	p.watchSubscribers()
 }

@@ -63,7 +63,7 @@ func (p *publications) synchronize(listed []*lkpb.TrackPublishedResponse) {
 	}
 	for _, t := range p.Tracks { // livekit-client offers a track before it has the response
 		if t.Info.Mid != "" && !known[t.Info.Sid] && time.Since(t.Requested) < lossWindow {
-			p.confirm(t)
+			p.confirm(t.CID, t)
 		}
 	}
 }

@@ -1,0 +1,32 @@
+package rtc
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+)
+
+// completeClient adds the browser and the system, which the JavaScript SDK does not name. It tells apart
+// only what the dialect has rules for, with the names that livekit-server uses.
+func completeClient(client *lkpb.ClientInfo, userAgent string) {
+	has := func(token string) bool { return strings.Contains(userAgent, token) }
+	switch {
+	case client.Browser != "":
+	case has("Firefox/"):
+		client.Browser = "Firefox"
+	case has("Chrome/"): // it also claims to be Safari
+		client.Browser = "Chrome"
+	case has("AppleWebKit/") && has("Mobile/"):
+		client.Browser = "Mobile Safari"
+	case has("AppleWebKit/"):
+		_, version, _ := strings.Cut(userAgent, "Version/")
+		version, _, _ = strings.Cut(version, " ")
+		client.Browser, client.BrowserVersion = "Safari", strings.ToValidUTF8(version, "")
+	}
+	for _, system := range []string{"Android", "Ubuntu", "Fedora", "Linux"} {
+		if has(system) {
+			client.Os = cmp.Or(client.Os, system)
+		}
+	}
+}
