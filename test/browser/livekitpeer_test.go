@@ -37,6 +37,7 @@ type lkJoin struct {
 	key     string         // of end-to-end encryption
 	claims  map[string]any // see lkToken
 	options map[string]any // the SDK's RoomOptions
+	lacks   string         // the MIME type of a video codec that a browser does not receive
 }
 
 // lkPeer is a participant. Its name is its identity, and its functions are in livekit/participant.js.
@@ -90,13 +91,13 @@ func (l *lkLab) join(t *testing.T, with lkClient, identity string, o lkJoin) *lk
 	})}
 	p.page = l.runtime(with.runtime).openProgram(t, program, with.sdk, identity)
 	p.call("join", map[string]any{
-		"url": "ws://" + p.link.address(), "token": lkToken(l.room, identity, o.claims), "key": o.key, "twoConnections": with.twoConnections, "options": o.options,
+		"url": "ws://" + p.link.address(), "token": lkToken(l.room, identity, o.claims), "key": o.key, "twoConnections": with.twoConnections, "options": o.options, "lacks": o.lacks,
 	}, nil)
 	joined.Store(true)
 	return p
 }
 
-// camera publishes VP8 with two layers, unless changes has codec, simulcast, width, height or rate.
+// camera publishes VP8 with two layers, unless changes has codec, backup, simulcast, width, height or rate.
 func (p *lkPeer) camera(changes map[string]any) lkMedia {
 	p.t.Helper()
 	m := lkMedia{from: p.name, kind: "video", label: p.lab.nextLabel()}

@@ -32,6 +32,20 @@ async function read({ track, isEncrypted }) {
   return { ...common, value: stats.totalAudioEnergy, pitch: context && pitchOf(samples, context.sampleRate), samples: stats.totalSamplesReceived, concealed: stats.concealedSamples };
 }
 
+/** Makes this page's connections receive without a codec, as a browser that has no decoder for it. */
+function removeDecoder(mimeType) {
+  const codecs = RTCRtpReceiver.getCapabilities("video").codecs.filter((codec) => codec.mimeType !== mimeType);
+  for (const name of ["createOffer", "createAnswer"]) {
+    const create = RTCPeerConnection.prototype[name];
+    RTCPeerConnection.prototype[name] = function (...args) {
+      for (const t of this.getTransceivers()) {
+        if (t.direction === "recvonly" && t.receiver.track.kind === "video") t.setCodecPreferences(codecs);
+      }
+      return create.apply(this, args);
+    };
+  }
+}
+
 const played = new Map(); // when a packet of a participant's audio was played last
 let [gap, watcher] = [0, undefined];
 
@@ -52,7 +66,8 @@ globalThis.peer = {
     watcher = setInterval(notePlayed, 5);
   },
   gap: () => Math.round(gap),
-  async join({ url, token, key, twoConnections, options }) {
+  async join({ url, token, key, twoConnections, options, lacks }) {
+    if (lacks) removeDecoder(lacks);
     const e2ee = key ? {
       keyProvider: new sdk.ExternalE2EEKeyProvider(),
       worker: new Worker(URL.createObjectURL(new Blob([workerSource], { type: "text/javascript" })), { type: "module" }),
@@ -67,9 +82,18 @@ globalThis.peer = {
     }
     await this.connect(url, token, { peerConnectionTimeout: 60_000, websocketTimeout: 60_000 });
   },
-  async camera({ label, codec = "vp8", simulcast = true, ...format }) {
+  async camera({ label, codec = "vp8", simulcast = true, backup, ...format }) {
     const [track] = labelled(label, { ...CAMERA, ...format }).getTracks();
-    await room.localParticipant.publishTrack(track, { source: "camera", videoCodec: codec, simulcast, backupCodec: false, degradationPreference: "maintain-resolution" });
+    await room.localParticipant.publishTrack(track, {
+      source: "camera", videoCodec: codec, simulcast, degradationPreference: "maintain-resolution",
+      // With another policy, livekit-server would keep all subscribers on the backup.
+      backupCodec: backup ? { codec: backup } : false, backupCodecPolicy: sdk.BackupCodecPolicy.SIMULCAST,
+    });
+  },
+  async backupFrames() {
+    const [backup] = room.localParticipant.getTrackPublication("camera").track.simulcastCodecs.values();
+    const reports = [...((await backup?.sender?.getStats())?.values() ?? [])];
+    return reports.reduce((sum, { type, framesSent }) => sum + (type === "outbound-rtp" ? framesSent : 0), 0);
   },
   async microphone({ pitch }) {
     const stream = context ? tone(context, pitch) : await navigator.mediaDevices.getUserMedia({ audio: true });
