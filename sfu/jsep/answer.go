@@ -32,6 +32,7 @@ type Reply struct {
 	Track     string
 	SSRC, RTX uint32 // of what is sent; RTX 0: none
 	CNAME     string
+	Duplex    bool // a SendOnly m-line also receives
 	PreferRED bool // list RED first, which makes a browser send it
 }
 
@@ -123,7 +124,7 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply, withTransport bo
 	}
 	w("m=%s 9 %s %s", l.Kind, l.Protocol, formats)
 	w("c=IN IP4 0.0.0.0")
-	w("a=%s", r.Direction)
+	w("a=%s", r.direction())
 	if withTransport {
 		writeTransport(w, local)
 	}
@@ -144,7 +145,7 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply, withTransport bo
 	if dependency != 0 {
 		w("a=extmap:%d %s", dependency, ExtDependency)
 	}
-	if r.Direction == RecvOnly && len(r.RIDs) > 0 {
+	if (r.Direction == RecvOnly || r.Duplex) && len(r.RIDs) > 0 {
 		for _, rid := range r.RIDs {
 			w("a=rid:%s recv", rid)
 		}
@@ -156,6 +157,13 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply, withTransport bo
 	if withTransport {
 		writeCandidates(w, local)
 	}
+}
+
+func (r Reply) direction() Direction {
+	if r.Duplex {
+		return "sendrecv"
+	}
+	return r.Direction
 }
 
 func writeCandidates(w writer, local Local) {

@@ -12,8 +12,8 @@ import (
 // Direction is who sends on an m-line, from the view of whose description it is.
 type Direction string
 
-// The directions that are used; sendrecv is taken for sendonly: clients never
-// mean it.
+// The directions that are used; sendrecv is taken for sendonly, because few clients
+// mean it. See Line.Duplex.
 const (
 	SendOnly Direction = "sendonly"
 	RecvOnly Direction = "recvonly"
@@ -38,6 +38,7 @@ type Line struct {
 	Rejected   bool // stopped for good, or of no use to us: answered with port 0
 	Unbundled  bool // Rejected, because it needs a connection of its own
 	Direction  Direction
+	Duplex     bool // it says sendrecv
 	Formats    []string
 	Codecs     []Codec // without repair and redundancy
 	Extensions map[string]uint8
@@ -196,7 +197,7 @@ func (p *lineParser) attribute(a sdp.Attribute) {
 	case "msid":
 		l.Track = rest
 	case "sendonly", "sendrecv":
-		l.Direction = SendOnly
+		l.Direction, l.Duplex = SendOnly, a.Key == "sendrecv"
 	case "recvonly":
 		l.Direction = RecvOnly
 	case "inactive":

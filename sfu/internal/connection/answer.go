@@ -99,7 +99,7 @@ func (c *Connection) Negotiate(offer Offer, subscriptions subscription.Policy) (
 	}
 	received, tracks := map[string]jsep.Reply{}, map[string]string{}
 	if c.offerer == nil {
-		received, tracks, err = subscriptions.Reply(o, offer.SDP)
+		received, tracks, err = subscriptions.Reply(c.config.Receiving(o), offer.SDP)
 	}
 	if err != nil {
 		return nil, err
@@ -119,6 +119,9 @@ func (c *Connection) Negotiate(offer Offer, subscriptions subscription.Policy) (
 		}
 		if c.config.ForgetsCodecs && c.config.VideoCodec == "" {
 			reply = withOtherCodecs(reply, line)
+		}
+		if r := received[line.Mid]; line.Duplex && r.Direction == jsep.SendOnly {
+			reply = duplex(r, reply)
 		}
 		n.replies = append(n.replies, reply)
 	}

@@ -29,6 +29,8 @@ type Profile struct {
 	CodecsInOrder bool
 	// ForgetsCodecs says that the client offers only the codecs that its earlier answers had, as Pion does.
 	ForgetsCodecs bool
+	// SharesLines says that the client may publish on an m-line on which it receives, as Pion's AddTrack does.
+	SharesLines bool
 	// Excluded are neither accepted nor offered.
 	Excluded Excluded
 	// ForeignRIDs accepts simulcast layers of any name, and ranks them.

@@ -55,7 +55,7 @@ func (c *call) join(records bool) dialect.Join {
 		Profile: connection.Profile{
 			Options: forward.Options{Adaptive: true, AnnouncesMuted: c.features.Pion},
 			TLS:     true, KeepsCredentials: true, KeepsPath: true, CodecsInOrder: true, SilenceLimit: silenceLimit, ServerOffers: !c.features.OneConnection,
-			Data: c.data.channels(), ForgetsCodecs: c.features.Pion, Excluded: c.features.Excluded,
+			Data: c.data.channels(), ForgetsCodecs: c.features.Pion, SharesLines: c.features.Pion, Excluded: c.features.Excluded,
 		},
 		Client: func(s dialect.Session) dialect.Client {
 			c.session = s

@@ -182,7 +182,7 @@ func (n *negotiation) offered(d *lkpb.SessionDescription) {
 		return
 	}
 	if n.offerer() == nil {
-		n.count(o)
+		n.count(conn.Profile().Receiving(o))
 	}
 	before := len(c.publications.Tracks)
 	agreed, err := conn.Negotiate(connection.Offer{SDP: d.Sdp, Tracks: c.publications.match(o, false)}, c.session.Subscriptions())

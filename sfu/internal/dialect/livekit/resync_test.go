@@ -83,6 +83,26 @@ func TestOneConnectionConfirmsAnAnswerWithItsNextOffer(t *testing.T) {
 	}
 }
 
+func TestTheGoSDKPublishesOnAnMLineOnWhichItReceives(t *testing.T) {
+	c := &client{Peer: testpeer.New(t), t: t, info: &lkpb.ClientInfo{Sdk: lkpb.ClientInfo_GO}, hello: lk.Hello{Profile: lk.Profile{SID: lk.NewParticipantSID(me)}, Permission: everything(), OneConnection: true}}
+	c.socket, _ = New(c.Peer)
+	c.connect(false)
+	c.room(dialect.PermissionsChanged{Permissions: lk.Permissions(everything())})
+	c.speaks("ana")
+	c.offer("a", "recvonly opus")
+	c.say(`add_track {cid: "mic" source: MICROPHONE}`)
+	c.offer("a", "sendrecv opus")
+	answer := last(c, (*lkpb.SignalResponse).GetAnswer)
+	if !strings.Contains(answer.Sdp, "a=sendrecv") || answer.MidToTrackId["0"] != lk.TrackSID("ana", "ana") || len(c.Session.Published) != 1 {
+		t.Errorf("the published tracks are %v, and the answer is %v", c.Session.Published, answer)
+	}
+	c.speaks("ben")
+	c.offer("a", "sendrecv opus", "recvonly opus")
+	if sent := last(c, (*lkpb.SignalResponse).GetAnswer).MidToTrackId; len(sent) != 2 || c.Client().Negotiating() {
+		t.Errorf("the answer has the tracks %v; the server still waits for an offer: %t", sent, c.Client().Negotiating())
+	}
+}
+
 func TestCandidatesFollowAnICERestartInAnOffer(t *testing.T) {
 	const elsewhere = "candidate:1 1 udp 1 192.0.2.7 50000 typ host"
 	for _, moves := range []bool{false, true} {
