@@ -116,6 +116,8 @@ type Command struct {
 	Recorded bool `json:",omitempty"`
 	// Quality is that of the sender's connection.
 	Quality *lkpb.ConnectionQualityInfo `json:",omitempty"`
+	// Records says that the sender is a hidden recorder.
+	Records bool `json:",omitempty"`
 }
 
 // Encode is the payload.

@@ -45,6 +45,7 @@ func (t Track) Info() *lkpb.TrackInfo {
 		info = &lkpb.TrackInfo{Source: t.source(t.Screen || strings.Contains(strings.ToLower(metadata.Type), "screen")), Simulcast: t.Simulcast}
 		info.Name = strings.ToLower(info.Source.String())
 	}
+	complete(info)
 	info.Sid, info.Muted, info.Type = TrackSID(t.Endpoint, t.ID), t.Muted, lkpb.TrackType_AUDIO
 	if t.Codec != "" {
 		info.MimeType = t.Kind + "/" + t.Codec
@@ -58,6 +59,32 @@ func (t Track) Info() *lkpb.TrackInfo {
 		}
 	}
 	return info
+}
+
+// SetAudioFeatures also sets the older fields for two of them.
+func SetAudioFeatures(info *lkpb.TrackInfo, features []lkpb.AudioTrackFeature) {
+	info.AudioFeatures = features
+	info.Stereo, info.DisableDtx = slices.Contains(features, lkpb.AudioTrackFeature_TF_STEREO), slices.Contains(features, lkpb.AudioTrackFeature_TF_NO_DTX)
+}
+
+// complete fills the fields that livekit-server derives from others.
+func complete(info *lkpb.TrackInfo) {
+	feature := func(f lkpb.AudioTrackFeature, on bool) {
+		if on && !slices.Contains(info.AudioFeatures, f) {
+			info.AudioFeatures = append(info.AudioFeatures, f)
+		}
+	}
+	feature(lkpb.AudioTrackFeature_TF_STEREO, info.Stereo)
+	feature(lkpb.AudioTrackFeature_TF_NO_DTX, info.DisableDtx)
+	slices.SortStableFunc(info.Layers, func(a, b *lkpb.VideoLayer) int { return cmp.Compare(a.Quality, b.Quality) })
+	switch info.Source {
+	case lkpb.TrackSource_CAMERA, lkpb.TrackSource_MICROPHONE:
+		info.Stream = cmp.Or(info.Stream, "camera")
+	case lkpb.TrackSource_SCREEN_SHARE, lkpb.TrackSource_SCREEN_SHARE_AUDIO:
+		info.Stream = cmp.Or(info.Stream, "screen")
+	default:
+		info.Stream = cmp.Or(info.Stream, "unknown")
+	}
 }
 
 func (t Track) source(screen bool) lkpb.TrackSource {

@@ -135,3 +135,13 @@ func TestLiveKitRoomService(t *testing.T) {
 		}
 	}
 }
+
+// The configured address is that of a NAT, to which the server's own network has no route.
+//
+//fjord:soak TestMediaAddresses checks the choice; this adds the SDK of agents
+func TestLiveKitClientBehindTheServersNAT(t *testing.T) {
+	overlap(t, light)
+	l := startLiveKit(t, lkSetup{env: map[string]string{"FJ_WEBRTC_TURN_IP": "192.0.2.1"}})
+	voice := l.join(t, lkNode, "ana", lkJoin{}).microphone()
+	l.join(t, lkNodeTwo, "ben", lkJoin{}).decodes(voice)
+}

@@ -191,3 +191,35 @@ func TestLiveKitWebhooksHaveTheReasonThatParticipantsGet(t *testing.T) {
 		}
 	})
 }
+
+func (c grantsClient) seesRecording(want bool) {
+	c.t.Helper()
+	c.first(func(r *lkpb.SignalResponse) bool {
+		return r.GetRoomUpdate() != nil && r.GetRoomUpdate().Room.ActiveRecording == want
+	})
+}
+
+func TestLiveKitRecorderSetsActiveRecording(t *testing.T) {
+	inBackendLabs(t, func(t *testing.T, l *backendLab) {
+		observer, _ := l.activate(l.backend, "observer")
+		listed := func() bool {
+			_, text := l.fetch(l.backend, "/twirp/livekit.RoomService/ListRooms", l.token("backend", `,"roomList":true`), "{}")
+			var list lkpb.ListRoomsResponse
+			return protojson.Unmarshal([]byte(text), &list) == nil && list.Rooms[0].ActiveRecording
+		}
+		for i, grants := range []string{`,"recorder":true`, `,"recorder":true,"hidden":true`} {
+			name := fmt.Sprint("recorder", i)
+			c := grantsClient{rtcSocket: dialRTC(t, l.entry, l.token(name, grants))}
+			l.connect(c)
+			observer.seesRecording(true)
+			if e := l.receives("participant_joined " + name + " ACTIVE"); !e.Room.ActiveRecording || !listed() {
+				t.Errorf("with %s: %v", grants, e.Room)
+			}
+			c.leave()
+			observer.seesRecording(false)
+			if e := l.receives("participant_left " + name + " DISCONNECTED CLIENT_INITIATED"); e.Room.ActiveRecording || listed() {
+				t.Errorf("after %s: %v", grants, e.Room)
+			}
+		}
+	})
+}

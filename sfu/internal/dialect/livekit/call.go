@@ -44,7 +44,7 @@ func newCall(s *socket, f features) *call {
 	c := &call{socket: s, features: f}
 	c.self.call, c.roster.call, c.publications.call, c.reception.call, c.negotiation.call = c, c, c, c, c
 	c.speakers.call, c.quality.call, c.data.call, c.move.call = c, c, c, c
-	c.roster.Others, c.roster.Version = map[string]*participant{}, 1
+	c.roster.Others, c.roster.Version, c.roster.Recording.call = map[string]*participant{}, 1, c
 	return c
 }
 
@@ -76,6 +76,7 @@ func (c *call) Room(u dialect.Update) {
 	case dialect.Arrived:
 		c.move.arrived()
 		c.self.activate()
+		c.roster.Recording.arrived()
 	case dialect.Ended:
 		c.socket.ended.Store(true)
 	case *dialect.EndpointAdded:

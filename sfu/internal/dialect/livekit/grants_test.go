@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/internal/grant"
 	lk "github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 )
 
@@ -108,4 +109,23 @@ func TestMoveKeepsTheGrantsBetweenReleases(t *testing.T) {
 			t.Errorf("%v after %s", to.call().self.Profile.Permission, text)
 		}
 	}
+}
+
+func TestPublisherRemainsOneUntilItLosesThePermission(t *testing.T) {
+	c := newClient(t, everything())
+	expect := func(step string, want bool) {
+		t.Helper()
+		if c.call().self.describe().IsPublisher != want || (c.call().roster.describeRoom().NumPublishers == 1) != want {
+			t.Errorf("%s: want %t", step, want)
+		}
+	}
+	c.say(`add_track {source: MICROPHONE}`)
+	c.offer("a", "sendonly opus")
+	expect("without a media connection", false)
+	c.call().Connection(connection.Ready{})
+	expect("with a track", true)
+	c.offer("a", "inactive opus")
+	expect("after the track", true)
+	c.room(dialect.PermissionsChanged{})
+	expect("without the permission", false)
 }

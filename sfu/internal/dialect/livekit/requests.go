@@ -24,7 +24,7 @@ func (c *call) handle(request *lkpb.SignalRequest) {
 	case *lkpb.SignalRequest_Mute:
 		c.publications.mute(m.Mute)
 	case *lkpb.SignalRequest_UpdateAudioTrack:
-		c.publications.edit(m.UpdateAudioTrack.TrackSid, func(t *lkpb.TrackInfo) { t.AudioFeatures = m.UpdateAudioTrack.Features })
+		c.publications.edit(m.UpdateAudioTrack.TrackSid, func(t *lkpb.TrackInfo) { lk.SetAudioFeatures(t, m.UpdateAudioTrack.Features) })
 	case *lkpb.SignalRequest_UpdateVideoTrack:
 		c.publications.edit(m.UpdateVideoTrack.TrackSid, func(t *lkpb.TrackInfo) { t.Width, t.Height = m.UpdateVideoTrack.Width, m.UpdateVideoTrack.Height })
 	case *lkpb.SignalRequest_SubscriptionPermission:
@@ -93,6 +93,8 @@ func (c *call) packet(p dialect.Packet) {
 		c.socket.log.Warn("a command for a LiveKit client is malformed", "error", err)
 	case command.Quality != nil:
 		c.quality.reported(p.From, command.Quality)
+	case command.Records:
+		c.roster.Recording.announced()
 	case p.From != "":
 	case command.Update != nil:
 		c.self.command(command.Update, command.Recorded)

@@ -27,9 +27,10 @@ type roster struct {
 	early      map[string][]*forward.Track // of endpoints that are about to be added
 
 	// mu guards changes of Others, and of their endpoints and sids, against namesOf.
-	mu       sync.Mutex
-	Others   map[string]*participant // by endpoint
-	Departed []departure
+	mu        sync.Mutex
+	Others    map[string]*participant // by endpoint
+	Departed  []departure
+	Recording recording
 	// Version counts for this client, so it also rises when either participant changes nodes.
 	Version uint32
 }

@@ -117,6 +117,7 @@ func (s *self) impose(profile lk.Profile) {
 	changed := !bytes.Equal(profile.Encode(), s.Profile.Encode())
 	s.Profile = profile
 	s.call.data.setSender(s.endpoint().Describe(profile))
+	s.call.roster.Recording.announce()
 	if changed {
 		s.commit()
 		s.call.publications.enforce()

@@ -94,7 +94,7 @@ func (r *roster) describeRoom() *lkpb.Room {
 	}
 	own := roleOf(r.call.self.endpoint().Describe(r.call.self.Profile))
 	count(r.call.self.endpoint(), own.Publishes)
-	room.ActiveRecording = own.Records
+	room.ActiveRecording = own.Records || r.Recording.Active
 	for _, p := range r.Others {
 		if e := p.Endpoint.view(); e.Listed() {
 			count(e, p.Role.Publishes)
