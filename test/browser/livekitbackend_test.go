@@ -4,8 +4,11 @@ package browser
 
 import (
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit"
@@ -65,6 +68,25 @@ func (b *lkBackend) admit(identity string, node int) (*lkPeer, string) {
 	b.t.Helper()
 	p := b.lab.join(b.lab.t, lkNode, identity, lkJoin{at: b.lab.node(node)})
 	return p, p.look().SID
+}
+
+// listsAsActive asks the RoomService of each node.
+func (l *lkLab) listsAsActive(participants int) {
+	l.t.Helper()
+	for _, n := range l.Nodes {
+		request, _ := http.NewRequestWithContext(l.t.Context(), http.MethodPost, "http://"+n.Address+"/twirp/livekit.RoomService/ListParticipants",
+			strings.NewReader(fmt.Sprintf(`{"room":%q}`, l.room)))
+		request.Header.Set("Content-Type", "application/json")
+		request.Header.Set("Authorization", "Bearer "+lkToken(l.room, "backend", map[string]any{"video": map[string]any{"roomAdmin": true, "room": l.room}}))
+		response, err := n.Client().Do(request)
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		text, _ := io.ReadAll(response.Body)
+		if _ = response.Body.Close(); strings.Count(string(text), `"ACTIVE"`) != participants {
+			l.t.Errorf("%s lists %s", n.Name, text)
+		}
+	}
 }
 
 func (p *lkPeer) observes(expression string) {

@@ -76,6 +76,7 @@ func restartAllUnder(t *testing.T, clients ...lkClient) {
 			}
 		}
 	}
+	c.listsAsActive(len(c.peers))
 	c.media = append(c.media, c.peers[1].camera(nil)) // both kinds of negotiation still work
 	c.allDecode()
 	for _, p := range c.peers {

@@ -158,6 +158,19 @@ func TestLiveKitParticipantIsActiveWithItsMediaConnection(t *testing.T) {
 	})
 }
 
+func TestLiveKitKindDetailsOutlastAFullReconnect(t *testing.T) {
+	inBackendLabs(t, func(t *testing.T, l *backendLab) {
+		token := testkit.SignJWT(grantsSecret, `{"alg":"HS256"}`,
+			`{"iss":"key","sub":"ana","exp":4e9,"kind":"connector","kindDetails":["connector_twilio","misspelled"],"video":{"roomJoin":true,"room":"r"}}`)
+		for range 2 {
+			token = l.join(token).refresh
+			if p := l.lists("ana", lkpb.ParticipantInfo_JOINED); fmt.Sprint(p.Kind, p.KindDetails) != "CONNECTOR [CONNECTOR_TWILIO]" {
+				t.Error(p)
+			}
+		}
+	})
+}
+
 func TestLiveKitConnectionIsAborted(t *testing.T) {
 	inBackendLabs(t, func(t *testing.T, l *backendLab) {
 		ana, _ := l.enter(l.entry, "ana")
