@@ -41,7 +41,8 @@ func (h *handler) open() (*transport.Session, error) {
 	if h.channels != nil {
 		t.KeepDTLS()
 	}
-	if h.connection.config.KeepsPath {
+	// Not where the server offers: Pion changes its credentials unasked if a second offer follows the first at once.
+	if h.connection.config.KeepsPath && h == &h.connection.handler {
 		t.MatchFragments()
 	}
 	h.transport.Store(t)
