@@ -188,7 +188,7 @@ func TestABackupIsRequestedUntilTheClientAddsIt(t *testing.T) {
 	c.addBackup(sid, "vp8")
 	c.got = nil
 	c.connect(true) // the response was lost
-	if r := c.gets("reconnect track_published subscribed_quality_update update room_update speakers_changed offer")[3].GetTrackPublished(); r.Cid != "backup" || r.Track.Sid != sid {
+	if r := c.gets("reconnect track_published subscribed_quality_update update room_update speakers_changed offer")[1].GetTrackPublished(); r.Cid != "backup" || r.Track.Sid != sid {
 		t.Errorf("got %v", r)
 	}
 	c.answer("third")
