@@ -29,10 +29,10 @@ func (c *Session) Answered(r Remote) error {
 	}
 	c.socket.mu.Lock()
 	defer c.socket.mu.Unlock()
-	if !c.dials || len(c.known) != 1 || c.known[0].remote.fragment != "" || r.Fragment == "" {
+	if !c.dials || len(c.known) != 1 || c.known[0].remote.Load().fragment != "" || r.Fragment == "" {
 		return fmt.Errorf("%w: no answer is due", ErrRemote)
 	}
-	c.known[0].remote = newRemote(r)
+	c.known[0].remote.Store(newRemote(r))
 	return nil
 }
 
@@ -41,7 +41,7 @@ func (c *Session) Check(to netip.AddrPort) {
 	var message []byte
 	c.socket.mu.RLock()
 	if len(c.known) > 0 && c.path.Load() == nil {
-		message = newCheck(c.known[0], c.known[0].remote).message
+		message = newCheck(c.known[0], c.known[0].remote.Load()).message
 	}
 	c.socket.mu.RUnlock()
 	if message != nil {

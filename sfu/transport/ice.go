@@ -25,13 +25,14 @@ const maxDirect = 32
 // connection nothing else happens.
 type generation struct {
 	session   *Session
-	remote    *remote
+	remote    atomic.Pointer[remote]
 	number    int
 	fragment  string
 	integrity stun.MessageIntegrity
 	used      atomic.Int64 // when a check came with it last, at first when it was made
 	confirmed bool         // guarded by session.mu
 
+	proposed   bool        // the server has offered it
 	unanswered atomic.Bool // remote is not known yet; see Propose
 	held       []heldCheck // guarded by socket.mu
 }
@@ -84,10 +85,8 @@ func (c *Session) newGeneration(r Remote) (Local, error) {
 }
 
 func (c *Session) addGeneration(fragment, password string, r Remote, unanswered bool) (Local, error) {
-	g := &generation{
-		session: c, fragment: fragment, integrity: stun.NewShortTermIntegrity(password),
-		remote: newRemote(r),
-	}
+	g := &generation{session: c, fragment: fragment, integrity: stun.NewShortTermIntegrity(password), proposed: unanswered}
+	g.remote.Store(newRemote(r))
 	s := c.socket
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -138,6 +137,13 @@ func oldest[T comparable](list []T, current T, used func(T) int64) int {
 // gets the server's new candidate, and reports the connection as disconnected until the next one works.
 func (c *Session) MatchFragments() { c.matches.Store(true) }
 
+// mixes reports whether MatchFragments excludes a check. That never holds for the server's newest offer,
+// which Pion may answer with other credentials each time. socket.mu is held.
+func (g *generation) mixes(fragment string) bool {
+	c := g.session
+	return c.matches.Load() && g.remote.Load().fragment != fragment && (!g.proposed || g.number < c.generations)
+}
+
 // check answers a binding request (RFC 8445 §7.3) that came over a route.
 func (s *Socket) check(b []byte, r *Route) {
 	m := &stun.Message{Raw: b}
@@ -148,11 +154,12 @@ func (s *Socket) check(b []byte, r *Route) {
 	local, fragment, _ := strings.Cut(name.String(), ":") // the rest is the client's, who may have made another offer since
 	s.mu.RLock()
 	g := s.byUfrag[local]
+	mixed := g != nil && g.mixes(fragment)
 	s.mu.RUnlock()
 	if g == nil || g.integrity.Check(m) != nil {
 		return // what is not authentic gets no answer
 	}
-	if g.session.matches.Load() && !g.unanswered.Load() && g.remote.fragment != fragment {
+	if mixed {
 		return
 	}
 	g.session.yieldToUDP(r)

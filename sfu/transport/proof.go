@@ -153,17 +153,18 @@ func (r *Route) ask(g *generation, fragment string) {
 // remoteOf are the client's credentials with a fragment. A check may come with
 // those of a newer offer than the one that its generation answers.
 func (c *Session) remoteOf(g *generation, fragment string) *remote {
-	if g.remote.fragment == fragment {
-		return g.remote
+	own := g.remote.Load()
+	if own.fragment == fragment {
+		return own
 	}
 	c.socket.mu.RLock()
 	defer c.socket.mu.RUnlock()
 	for _, other := range c.known {
-		if other.remote.fragment == fragment {
-			return other.remote
+		if r := other.remote.Load(); r.fragment == fragment {
+			return r
 		}
 	}
-	return g.remote
+	return own
 }
 
 // checkPriority is that of a peer-reflexive candidate (RFC 8445 §5.1.2.1).

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"slices"
@@ -450,7 +451,7 @@ func FuzzAnswered(f *testing.F) {
 	}
 	from := netip.MustParseAddrPort("127.0.0.3:9")
 	r := c.adopt(newDirect(s, from, nil))
-	r.trial.Load().check = newCheck(c.known[0], c.known[0].remote)
+	r.trial.Load().check = newCheck(c.known[0], c.known[0].remote.Load())
 	id := r.trial.Load().check.id
 	f.Add(stun.MustBuild(stun.NewTransactionIDSetter(id), stun.BindingSuccess, stun.Fingerprint).Raw)
 	f.Add(stun.MustBuild(stun.NewTransactionIDSetter(id), stun.BindingSuccess, stun.NewShortTermIntegrity("y")).Raw)
@@ -466,36 +467,60 @@ func FuzzAnswered(f *testing.F) {
 	})
 }
 
-// The second check shows that the server has handled the first.
 func TestCheckWithTheClientsNextFragment(t *testing.T) {
-	for _, matches := range []bool{false, true} {
+	for name, test := range map[string]struct {
+		matches, responds bool
+		negotiate         func(*Session) (Local, error)
+	}{
+		"by default":      {false, true, func(c *Session) (Local, error) { return c.Answer(offered) }},
+		"after an answer": {true, false, func(c *Session) (Local, error) { return c.Answer(offered) }},
+		"after an offer":  {true, true, func(c *Session) (Local, error) { return offerTo(c, offered) }},
+		"after the next offer": {true, false, func(c *Session) (Local, error) {
+			local, err := offerTo(c, Remote{Fragment: "first", Password: offered.Password, Fingerprint: offered.Fingerprint})
+			err = errors.Join(err, c.Accept(local, offered)) // the newest answer counts
+			_, errNext := c.Propose(nil)
+			return local, errors.Join(err, errNext)
+		}},
+	} {
 		s := listen(t, Options{})
 		c, err := s.NewSession("x", silent{make(chan int, 10)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if matches {
+		if test.matches {
 			c.MatchFragments()
 		}
-		local, err := c.Answer(offered)
+		local, err := test.negotiate(c)
 		if err != nil {
 			t.Fatal(err)
 		}
 		mixed := stun.MustBuild(stun.TransactionID, stun.BindingRequest, stun.NewUsername(local.Fragment+":next"), stun.NewShortTermIntegrity(local.Password), stun.Fingerprint)
-		w := newWire(t, loopbackUDP(t))
-		for _, b := range [][]byte{mixed.Raw, checkMessage(local)} {
-			if _, err := w.WriteTo(b, net.UDPAddrFromAddrPort(s.Candidate())); err != nil {
-				t.Fatal(err)
-			}
+		if responds := firstResponse(t, s, mixed.Raw, checkMessage(local)) == mixed.TransactionID; responds != test.responds {
+			t.Errorf("%s, the check has a response: %t", name, responds)
 		}
-		m := &stun.Message{}
-		for m.Type != stun.BindingSuccess {
-			if m = (&stun.Message{Raw: w.next(wireLimit)}); m.Decode() != nil {
-				t.Fatal("no response")
-			}
+	}
+}
+
+func offerTo(c *Session, answer Remote) (Local, error) {
+	local, err := c.Propose(nil)
+	return local, errors.Join(err, c.Accept(local, answer))
+}
+
+// firstResponse sends checks, and returns the transaction of the first that succeeds.
+func firstResponse(t *testing.T, s *Socket, checks ...[]byte) [stun.TransactionIDSize]byte {
+	w := newWire(t, loopbackUDP(t))
+	for _, b := range checks {
+		if _, err := w.WriteTo(b, net.UDPAddrFromAddrPort(s.Candidate())); err != nil {
+			t.Fatal(err)
 		}
-		if responded := m.TransactionID == mixed.TransactionID; responded == matches {
-			t.Errorf("fragments must match: %t; the mixed check has a response: %t", matches, responded)
+	}
+	for {
+		m := &stun.Message{Raw: w.next(wireLimit)}
+		if m.Decode() != nil {
+			t.Fatal("no response")
+		}
+		if m.Type == stun.BindingSuccess {
+			return m.TransactionID
 		}
 	}
 }

@@ -52,13 +52,16 @@ func (c *Session) complete(offered Local, r Remote) (g *generation, held []heldC
 	if g == nil || g.session != c {
 		return nil, nil, fmt.Errorf("%w: no answer is due", ErrRemote)
 	}
+	if g.remote.Load().fragment != r.Fragment { // Pion restarts ICE if a second offer follows the first at once
+		g.remote.Store(newRemote(r))
+	}
 	if !g.unanswered.Load() {
 		return g, nil, nil
 	}
 	if !slices.ContainsFunc(c.known, func(o *generation) bool { return !o.unanswered.Load() }) { // DTLS has not begun
 		c.dials = r.Passive
 	}
-	g.remote, held, g.held = newRemote(r), g.held, nil
+	held, g.held = g.held, nil
 	g.unanswered.Store(false)
 	return g, held, nil
 }

@@ -41,8 +41,7 @@ func (h *handler) open() (*transport.Session, error) {
 	if h.channels != nil {
 		t.KeepDTLS()
 	}
-	// Not where the server offers: Pion changes its credentials unasked if a second offer follows the first at once.
-	if h.connection.config.KeepsPath && h == &h.connection.handler {
+	if h.connection.config.KeepsPath {
 		t.MatchFragments()
 	}
 	h.transport.Store(t)
