@@ -23,6 +23,7 @@ import (
 	"github.com/pion/transport/v4/deadline"
 
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/sfu/internal/dtlsrecord"
 	"github.com/fjord-media/fjord/sfu/srtp"
 )
 
@@ -92,9 +93,10 @@ type dtlsEnd struct {
 	mixed bool
 	last  *lastFlight // nil unless QuietAfterHandshake
 
-	conn        *dtls.Conn // from the handshake until it is closed
-	closeNotify []byte     // the alert that Pion wrote then
-	notifies    bool       // closeNotify is to be sent
+	conn        *dtls.Conn        // from the handshake until it is closed
+	closeNotify []byte            // the alert that Pion wrote then
+	notifies    bool              // closeNotify is to be sent
+	keys        *dtlsrecord.State // for takeAlert; nil with Records, and after the client's close_notify
 }
 
 func newDTLSEnd(c *Session) *dtlsEnd {
@@ -129,6 +131,8 @@ func parseFingerprint(text string) (string, error) {
 func (d *dtlsEnd) push(b []byte) {
 	if r := d.records.Load(); r != nil {
 		b = r.push(b)
+	} else if d.over.Load() {
+		d.takeAlert(b)
 	}
 	if len(b) == 0 || d.over.Load() {
 		return
@@ -176,7 +180,7 @@ func (d *dtlsEnd) setConn(conn *dtls.Conn) {
 func (c *Session) CloseNotify() {
 	d := c.dtls
 	if r := c.Records(); r != nil {
-		r.send(protocol.ContentTypeAlert, []byte{byte(alert.Warning), byte(alert.CloseNotify)})
+		r.send(protocol.ContentTypeAlert, closeNotifyAlert)
 		return
 	}
 	d.mu.Lock()
@@ -385,6 +389,8 @@ func (c *Session) useKeys(conn *dtls.Conn) error {
 		if err := r.start(&state); err != nil {
 			return err
 		}
+	} else if err := c.dtls.keepKeys(&state); err != nil {
+		return err
 	}
 	material, err := state.ExportKeyingMaterial(srtp.Label, nil, profile.MaterialSize())
 	if err != nil {

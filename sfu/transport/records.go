@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/pion/dtls/v3"
 	"github.com/pion/dtls/v3/pkg/protocol"
@@ -24,10 +25,12 @@ const recordQueue = 512
 type Records struct {
 	session *Session
 	layer   dtlsrecord.Layer
+	ended   atomic.Bool // by the client
 
 	mu      sync.Mutex
 	queue   [][]byte
 	receive func([]byte)
+	closed  func()
 }
 
 // KeepDTLS gives the session its Records. It comes before the handshake or Import.
@@ -56,15 +59,24 @@ func (r *Records) Listen(receive func([]byte)) {
 	r.session.OnMedia(r.deliver)
 }
 
-// push queues the application data of a datagram, and returns its other records.
+// OnClose has a function called on the media goroutine when the client ends DTLS. It comes before Listen.
+func (r *Records) OnClose(closed func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.closed = closed
+}
+
+// push queues the application data and the alerts of a datagram, and returns all but the application data.
 func (r *Records) push(datagram []byte) (rest []byte) {
 	records, _ := recordlayer.UnpackDatagram(datagram) // malformed: none
 	r.mu.Lock()
 	idle := len(r.queue) == 0
 	for _, record := range records {
-		if protocol.ContentType(record[0]) != protocol.ContentTypeApplicationData {
+		data := protocol.ContentType(record[0]) == protocol.ContentTypeApplicationData
+		if !data {
 			rest = append(rest, record...)
-		} else if len(r.queue) < recordQueue { // otherwise SCTP retransmits
+		}
+		if (data || isAlert(record)) && len(r.queue) < recordQueue { // otherwise SCTP retransmits
 			r.queue = append(r.queue, bytes.Clone(record))
 		}
 	}
@@ -78,13 +90,26 @@ func (r *Records) push(datagram []byte) (rest []byte) {
 
 func (r *Records) deliver() {
 	r.mu.Lock()
-	queue, receive := r.queue, r.receive
+	queue, receive, closed := r.queue, r.receive, r.closed
 	r.queue = nil
 	r.mu.Unlock()
 	for _, record := range queue {
-		if payload, ok := r.layer.Open(record); ok {
+		payload, ok := r.layer.Open(record)
+		if !ok || r.ended.Load() {
+			continue
+		}
+		if !isAlert(record) {
 			r.session.dtls.finish()
 			receive(payload)
+			continue
+		}
+		if bytes.Equal(payload, closeNotifyAlert) {
+			r.send(protocol.ContentTypeAlert, closeNotifyAlert)
+		} else if !isFatal(payload) {
+			continue
+		}
+		if r.ended.Store(true); closed != nil {
+			closed()
 		}
 	}
 }
@@ -93,7 +118,7 @@ func (r *Records) deliver() {
 func (r *Records) Send(payload []byte) { r.send(protocol.ContentTypeApplicationData, payload) }
 
 func (r *Records) send(kind protocol.ContentType, payload []byte) {
-	if route := r.session.current(); route != nil && route.consented() {
+	if route := r.session.current(); route != nil && route.consented() && !r.ended.Load() {
 		if record := r.layer.Seal(kind, payload); record != nil {
 			route.sendControl(record)
 		}

@@ -136,12 +136,14 @@ func (l *Layer) Seal(kind protocol.ContentType, payload []byte) []byte {
 	return record
 }
 
-// Open returns the payload of a record of application data that is authentic and new. It overwrites the record.
+// Open returns the payload of a record that is authentic and new, and has application data or an alert.
+// It overwrites the record, except for its header.
 func (l *Layer) Open(record []byte) ([]byte, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var h recordlayer.Header
-	if l.gcm == nil || h.Unmarshal(record) != nil || h.Epoch != 1 || h.ContentType != protocol.ContentTypeApplicationData {
+	if l.gcm == nil || h.Unmarshal(record) != nil || h.Epoch != 1 ||
+		h.ContentType != protocol.ContentTypeApplicationData && h.ContentType != protocol.ContentTypeAlert {
 		return nil, false
 	}
 	n := h.SequenceNumber
