@@ -14,6 +14,7 @@ func TestVerify(t *testing.T) {
 	now := time.Now().Unix()
 	for claims, valid := range map[string]bool{
 		`"nbf":0`: true, fmt.Sprint(`"nbf":`, now+30): true, fmt.Sprint(`"exp":`, now-1): true, `"sip":{},"metadata":null`: true,
+		`"exp":4e12`: true, `"exp":"4000000000"`: true, `"aud":"another-service"`: true, `"exp":"tomorrow"`: false, // as livekit-server
 		`"nbf":3e9`: false, `"iat":3e9`: false, fmt.Sprint(`"exp":`, now-61): false, `"exp":null`: false, `"iss":"a"`: false, `"video":{"canPublish":"no"}`: false,
 	} {
 		if _, err := keys.Verify(testkit.SignJWT("second", `{"alg":"HS256"}`, `{"iss":"b","exp":4e9,`+claims+`}`)); (err == nil) != valid {
