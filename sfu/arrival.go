@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/handover"
+	"github.com/fjord-media/fjord/sfu/internal/packetbus"
 	"github.com/fjord-media/fjord/sfu/transport"
 	"github.com/fjord-media/fjord/sfu/turn"
 )
@@ -147,6 +148,9 @@ func (a *arrival) arrive() {
 	}
 	if err != nil {
 		a.peer.log.Warn("the peer's connection has not moved here, so it must join again", "error", err)
+		if s != nil {
+			s.packets.countLoss(string(packetbus.Moved))
+		}
 		a.peer.room.dropArrival(a)
 		a.close()
 		return

@@ -119,6 +119,7 @@ func (d *departure) request(servers []connection.Server) {
 		return
 	}
 	s.client.Mover().BeginMove(servers, func(held *connection.Negotiation) {
+		s.packets.hurry(true)
 		s.snapshot(held, func(state *snapshot, keys []byte) {
 			d.link.post(moveMessage{Event: handover.Offered, Snapshot: state, keys: keys})
 		})
@@ -128,6 +129,7 @@ func (d *departure) request(servers []connection.Server) {
 // cancel brings the client back to this node's TURN servers.
 func (d *departure) cancel() {
 	d.session.moves.departure = nil
+	d.session.packets.hurry(false)
 	d.session.client.Mover().CancelMove()
 }
 

@@ -12,6 +12,7 @@ import (
 const (
 	causeOther      = "other"
 	causeUnreported = "unreported"
+	causeOverflow   = "overflow"
 )
 
 // causeCounts has a fixed set of keys, because clients choose the causes and each is a metric's label.
@@ -52,7 +53,8 @@ func newFailures() failures {
 		rejoins: newCauseCounts(
 			"negotiation-failed", "media-failed", "network-lost", "websocket-lost", "session-lost", "token-refused", causeUnreported),
 		negotiations: newCauseCounts("offer", "answer", dialect.CauseInvalidOffer, dialect.CauseTimeout),
-		packets:      newCauseCounts(string(packetbus.SlowReceiver), string(packetbus.LinkOutage), string(packetbus.Moved), string(packetbus.NodeLost)),
+		packets: newCauseCounts(
+			string(packetbus.SlowReceiver), string(packetbus.Stalled), string(packetbus.LinkOutage), string(packetbus.Moved), string(packetbus.NodeLost), causeOverflow),
 	}
 }
 

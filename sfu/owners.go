@@ -120,6 +120,8 @@ func (o connectionOwner) Connection(e connection.Event) {
 		s.checkpoints.connected()
 	case connection.Silent, connection.Closed:
 		s.lose()
+	case connection.DataFailed:
+		s.packets.failed(e)
 	case connection.MetadataRefused:
 		s.peer.complain(e.Err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/packetbus"
 )
@@ -17,6 +18,8 @@ const (
 	packetRate = 4 << 20
 	// packetRetry is far less than a sender's backlog lasts at that rate.
 	packetRetry = 20 * time.Millisecond
+	// reportPeriod is how often the bus learns of a client's backlog while that shrinks.
+	reportPeriod = 50 * time.Millisecond
 )
 
 var errNoPackets = errors.New("the session has not joined with packets")
@@ -30,11 +33,17 @@ type packetPort struct {
 	life            context.Context
 	end             context.CancelFunc
 
-	port *packetbus.Port // guarded by hub.mu; nil while the session is not in the room
+	// guarded by hub.mu
+	port    *packetbus.Port // nil while the session is not in the room
+	left    *packetbus.Port // the same after the session's end, unless it has moved
+	hurried bool
 
 	// of the mailbox
-	saved *packetbus.Saved // by the previous node
-	lost  bool
+	saved     *packetbus.Saved // by the previous node
+	lost      bool
+	reported  bool  // the bus knows of a backlog
+	scheduled bool  // the next report is
+	taken     int64 // by the client, when that was scheduled
 }
 
 func newPacketPort(s *session) *packetPort {
@@ -61,6 +70,7 @@ func (p *packetPort) open(self *Member) {
 		p.port = b.Open(r.id, self.info.ID, packetName(self.info), p.wake, now)
 		if p.saved != nil {
 			p.port.Restore(*p.saved, p.session.peer.sessionlessAt, now)
+			p.session.post(p.report)
 		}
 		for _, m := range r.members {
 			b.SetListed(r.id, m.info.ID, true, now)
@@ -109,11 +119,46 @@ func (p *packetPort) read(mark packetbus.Mark) {
 		}
 		s.client.Room(dialect.Packet(packet))
 	}
-	if cause != "" && !p.lost {
-		p.lost = true
+	if p.report(); cause != "" && !p.lost {
 		s.peer.log.Warn("the peer may have missed reliable data packets, so it must reconnect", "cause", cause)
-		s.peer.room.engine.failures.packets.add(string(cause))
+		p.countLoss(string(cause))
 		s.client.Room(dialect.PacketsLost{Reason: string(cause)})
+	}
+}
+
+// report passes the client's backlog to the bus, which slows its senders, and repeats that while there is one.
+func (p *packetPort) report() {
+	waiting, taken := p.session.connection.DataBacklog()
+	if len(waiting) > 0 || p.reported {
+		p.with(func(now time.Time) { p.port.Report(waiting, taken, now) })
+	}
+	if p.reported = len(waiting) > 0; !p.reported || p.scheduled {
+		return
+	}
+	period := reportPeriod
+	if taken == p.taken {
+		period = packetTick
+	}
+	p.scheduled, p.taken = true, taken
+	p.session.after(period, func() {
+		p.scheduled = false
+		p.report()
+	})
+}
+
+// failed counts the end of the data channels, of which the dialect logs the cause.
+func (p *packetPort) failed(e connection.DataFailed) {
+	if e.Overflow() {
+		p.countLoss(causeOverflow)
+	} else {
+		p.countLoss(causeOther)
+	}
+}
+
+func (p *packetPort) countLoss(cause string) {
+	if p != nil && !p.lost {
+		p.lost = true
+		p.session.peer.room.engine.failures.packets.add(cause)
 	}
 }
 
@@ -125,45 +170,75 @@ func (p *packetPort) send(packet packetbus.Packet) error {
 	case err != nil:
 		return err
 	case p.life.Err() != nil:
-		return ErrClosed
+		return p.sendLast(packet)
 	case !packet.Reliable:
 		if !p.lossy.AllowN(time.Now(), packet.Cost()) || !p.try(packet) {
 			p.hub.with(func(b *packetbus.Bus, _ time.Time) { b.Dropped++ })
 		}
 		return nil
 	case p.reliable.WaitN(p.life, packet.Cost()) != nil:
-		return ErrClosed
+		return p.sendLast(packet)
 	}
 	for !p.try(packet) {
 		select {
 		case <-time.After(packetRetry):
 		case <-p.life.Done():
-			return ErrClosed
+			return p.sendLast(packet)
 		}
 	}
 	return nil
 }
 
 func (p *packetPort) try(packet packetbus.Packet) (sent bool) {
-	p.with(func(now time.Time) { sent = p.port.Send(packet, now) })
+	p.with(func(now time.Time) {
+		if sent = p.hurried; sent {
+			p.port.Force(packet, now)
+		} else {
+			sent = p.port.Send(packet, now)
+		}
+	})
 	return sent
 }
 
-// stop closes the port, and returns what another node needs to continue it.
-func (p *packetPort) stop() (saved *packetbus.Saved) {
+// sendLast passes on what a slowed client had sent before its session ended. Its receive window bounds that.
+func (p *packetPort) sendLast(packet packetbus.Packet) error {
+	err := ErrClosed
+	p.hub.with(func(_ *packetbus.Bus, now time.Time) {
+		if p.left != nil && packet.Reliable {
+			p.left.Force(packet, now)
+			err = nil
+		}
+	})
+	return err
+}
+
+// hurry ends the wait of a packet that would keep its sender from moving. The data channels are paused
+// meanwhile, so no further one follows.
+func (p *packetPort) hurry(on bool) { p.with(func(time.Time) { p.hurried = on }) }
+
+func (p *packetPort) close() {
 	if p == nil {
-		return nil
+		return
 	}
+	p.with(func(time.Time) {
+		p.port.Close()
+		p.port, p.left = nil, p.port
+	})
 	p.end()
+}
+
+// depart closes the port, and returns what another node needs to continue it.
+func (p *packetPort) depart() (saved *packetbus.Saved) {
 	p.with(func(now time.Time) {
 		saved = new(p.port.Save(now))
-		p.port.Close()
+		p.port.Depart(now)
 		p.port = nil
 	})
+	p.close()
 	return saved
 }
 
-// restore takes the result of stop. A checkpoint has none.
+// restore takes the result of depart. A checkpoint has none.
 func (p *packetPort) restore(saved *packetbus.Saved) {
 	if p != nil {
 		p.saved = cmp.Or(saved, &packetbus.Saved{Lost: packetbus.NodeLost})

@@ -87,7 +87,8 @@ func (r *Relay) SendingPackets() (sending bool) {
 }
 
 // SendPacket passes binary data of the backend to the peers whose protocol has such packets, on all
-// nodes. It does not block. The error is ErrFlood while too many packets wait for another node.
+// nodes. It does not block. The error is ErrFlood while too many packets wait for another node
+// or for a receiver.
 func (r *Room) SendPacket(to []string, reliable, control bool, payload []byte) error {
 	p := packetbus.Packet{To: to, Reliable: reliable, Control: control, Payload: payload}
 	err := checkPacket(p)

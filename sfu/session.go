@@ -156,7 +156,7 @@ func (s *session) close() {
 		return
 	}
 	s.closed = true
-	s.packets.stop()
+	s.packets.close()
 	s.checkpoints.outdate()
 	s.client.Room(dialect.Ended{})
 	s.subscriptions.Close()

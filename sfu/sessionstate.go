@@ -89,7 +89,7 @@ func (s *session) report(saved *snapshot, present []EndpointState) *report {
 func (s *session) stopAndReport(d *departure, present []EndpointState) *report {
 	r := s.ownReport(present)
 	r.parts.Messages, r.parts.Inbox = d.messages, s.inbox.save()
-	r.parts.Packets = s.packets.stop()
+	r.parts.Packets = s.packets.depart()
 	for _, result := range s.results { // the target is a node of the room, so it gets these messages
 		result.send("")
 	}

@@ -116,4 +116,4 @@ var (
 )
 
 // ErrPacketBacklog refuses a SendPacket. It is an ErrUnreachable.
-var ErrPacketBacklog = roomerr.Refine(ErrUnreachable, "packet_backlog", "", "too many data packets wait for another node")
+var ErrPacketBacklog = roomerr.Refine(ErrUnreachable, "packet_backlog", "", "too many data packets wait for another node or for a receiver")

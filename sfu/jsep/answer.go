@@ -193,7 +193,12 @@ func writeData(w writer, o Offer, l Line, local Local) {
 	w("a=setup:%s", local.setup(o))
 	w("a=mid:%s", l.Mid)
 	w("a=sctp-port:5000")
-	w("a=max-message-size:65535")
+	if local.Offers {
+		// Clients only receive on this connection, and libwebrtc answers that it takes no more than we do.
+		w("a=max-message-size:262144")
+	} else {
+		w("a=max-message-size:65535")
+	}
 	writeCandidates(w, local)
 }
 

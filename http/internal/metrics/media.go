@@ -59,7 +59,7 @@ func paths(stats func() room.MediaStats) Collectors {
 		count("refused_retransmissions_total", "Retransmissions not sent: over the subscriber's send budget or the retry limit", func(p room.MediaPath) int64 { return p.Refused }),
 		count("paced_packets_total", "Video packets that waited in a subscriber's pacer", func(p room.MediaPath) int64 { return p.Paced }),
 		count("video_pauses_total", "Times that a video was paused, or skipped ahead, because a subscriber's bandwidth was too low", func(p room.MediaPath) int64 { return p.Pauses }),
-		count("data_messages_dropped_total", "Data channel messages that were not sent: lossy ones for a client that is slow or not connected, and any for a channel that it has closed", func(p room.MediaPath) int64 { return p.DataDropped }),
+		count("data_messages_dropped_total", "Data channel messages that were not sent: lossy ones that would be late or whose client is not connected, and any for a closed channel or above the client's max-message-size", func(p room.MediaPath) int64 { return p.DataDropped }),
 	}
 }
 

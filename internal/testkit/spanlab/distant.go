@@ -1,6 +1,8 @@
 package spanlab
 
 import (
+	"fmt"
+
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 )
@@ -9,6 +11,12 @@ import (
 func (c *Cluster) AddDistantClients(shape netem.Shape) *testkit.Host {
 	c.t.Helper()
 	return c.lab.AddBehindLink(distantRouter+"/24", shape)
+}
+
+// AddClients adds a further machine for clients, with a number from 1 on. A simulation can shape its links.
+func (c *Cluster) AddClients(number int) *testkit.Host {
+	c.t.Helper()
+	return c.lab.AddHost(fmt.Sprintf("10.77.0.%d/24", 100+number))
 }
 
 const distantRouter = "10.77.0.10"

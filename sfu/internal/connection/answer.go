@@ -92,6 +92,7 @@ func (c *Connection) Negotiate(offer Offer, subscriptions subscription.Policy) (
 	}
 	c.config.Excluded.apply(o, c.config.VideoCodec)
 	c.chooseRole(offer.SDP)
+	c.handler.describeData(offer.SDP)
 	o.Passive = o.Passive || c.dtlsClient
 	c.takesNewKeys = isLibWebRTC(offer.SDP)
 	if isFFmpeg(offer.SDP) {

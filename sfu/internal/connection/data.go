@@ -2,6 +2,9 @@ package connection
 
 import (
 	"errors"
+	"math"
+	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"github.com/fjord-media/fjord/sfu/internal/datachannel"
@@ -27,12 +30,54 @@ func (c *Connection) newChannels(h *handler, opens []datachannel.Spec) {
 	})
 }
 
-// SendData queues a message for the client. It needs Profile.Data. Error: datachannel.ErrOverflow.
-func (c *Connection) SendData(label string, message []byte, reliable bool) error {
+// Overflow reports whether too many messages have waited for the client.
+func (e DataFailed) Overflow() bool { return errors.Is(e.Err, datachannel.ErrOverflow) }
+
+// downlink has the channels on which the client receives. It is nil without Profile.Data.
+func (c *Connection) downlink() *datachannel.Channels {
 	if c.offerer != nil {
-		return c.offerer.handler.channels.Send(label, message, reliable)
+		return c.offerer.handler.channels
 	}
-	return c.handler.channels.Send(label, message, reliable)
+	return c.handler.channels
+}
+
+// SendData is datachannel.Channels.Send. It needs Profile.Data.
+func (c *Connection) SendData(m datachannel.Message) error { return c.downlink().Send(m) }
+
+// DataBacklog is datachannel.Channels.Backlog.
+func (c *Connection) DataBacklog() (waiting map[string]int, taken int64) {
+	if c.downlink() == nil {
+		return nil, 0
+	}
+	return c.downlink().Backlog()
+}
+
+// describeData takes a description of the client that has been parsed without an error.
+func (h *handler) describeData(sdp string) {
+	if h.channels == nil {
+		return
+	}
+	if remote, ok := dataRemote(sdp); ok {
+		h.channels.SetRemote(remote)
+	}
+}
+
+// dataRemote reads the m-line of the data channels, with the defaults of RFC 8841.
+func dataRemote(sdp string) (r datachannel.Remote, found bool) {
+	_, section, found := strings.Cut(sdp, "\nm=application ")
+	section, _, _ = strings.Cut(section, "\nm=")
+	r = datachannel.Remote{Port: 5000, MaxMessageSize: 64 << 10}
+	for line := range strings.Lines(section) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
+		switch n, err := strconv.ParseUint(value, 10, 64); {
+		case err != nil:
+		case name == "a=sctp-port" && n > 0 && n <= math.MaxUint16:
+			r.Port = uint16(n)
+		case name == "a=max-message-size":
+			r.MaxMessageSize = int(min(n, math.MaxInt32))
+		}
+	}
+	return r, found
 }
 
 // ResumeData follows a Snapshot whose move was cancelled.

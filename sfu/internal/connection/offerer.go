@@ -107,6 +107,7 @@ func (o *Offerer) Accept(sdp string, subscriptions subscription.Policy) error {
 	}
 	subscriptions.Apply(subscription.Accepted{Answer: answer})
 	o.state.Remote = remoteOf(answer)
+	o.handler.describeData(sdp)
 	return o.transport.Accept(o.state.Local, o.state.Remote)
 }
 

@@ -7,11 +7,12 @@ import (
 )
 
 const (
-	queueLimit  = 16 << 20
+	// queueLimit is for the sources that cannot be slowed. The others stay far below it.
+	queueLimit  = 32 << 20
 	budgetLimit = 256 << 20
 )
 
-// Budget bounds the reliable messages that wait on a node. A payload counts once, however many
+// Budget bounds the messages that wait on a node. A payload counts once, however many
 // receivers it waits for. The zero value is ready.
 type Budget struct {
 	limit int // 0: budgetLimit
@@ -51,9 +52,9 @@ func (b *Budget) excess() (largest *backlog) {
 	most := 0
 	for q := range b.backlogs {
 		size := 0
-		for _, messages := range q.messages {
-			for _, m := range messages {
-				size += entryCost + len(m)/b.holders[identify(m)]
+		for _, f := range q.flows {
+			for _, m := range f.messages {
+				size += entryCost + len(m.payload)/b.holders[identify(m.payload)]
 			}
 		}
 		if size > most {
@@ -63,56 +64,26 @@ func (b *Budget) excess() (largest *backlog) {
 	return largest
 }
 
-// backlog is the reliable messages that wait for a channel to open, or for room in the flight.
-type backlog struct {
-	budget   *Budget
-	fail     func(error) // empties it
-	messages map[string][][]byte
-	bytes    int
-}
-
-func (q *backlog) push(label string, message []byte) {
-	b, id := q.budget, identify(message)
-	b.mu.Lock()
-	defer b.mu.Unlock()
+// hold and release follow each change of a backlog. b.mu is held.
+func (b *Budget) hold(q *backlog, payload []byte) {
 	if b.holders == nil {
 		b.holders, b.backlogs = map[payloadID]int{}, map[*backlog]struct{}{}
 	}
-	if q.messages == nil {
-		q.messages, b.backlogs[q] = map[string][][]byte{}, struct{}{}
-	}
-	q.messages[label] = append(q.messages[label], message)
-	q.bytes, b.used = q.bytes+cost(message), b.used+entryCost
+	id := identify(payload)
+	b.backlogs[q], b.used = struct{}{}, b.used+entryCost
 	if b.holders[id]++; b.holders[id] == 1 {
-		b.used += len(message)
+		b.used += len(payload)
 	}
 }
 
-func (q *backlog) pop(label string) []byte {
-	b := q.budget
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	message := popLabel(q.messages, label)
-	id := identify(message)
-	q.bytes, b.used = q.bytes-cost(message), b.used-entryCost
+func (b *Budget) release(q *backlog, payload []byte) {
+	id := identify(payload)
+	b.used -= entryCost
 	if b.holders[id]--; b.holders[id] == 0 {
 		delete(b.holders, id)
-		b.used -= len(message)
+		b.used -= len(payload)
 	}
-	if q.bytes == 0 {
-		q.messages = nil
+	if len(q.flows) == 0 {
 		delete(b.backlogs, q)
 	}
-	return message
-}
-
-// take removes all messages.
-func (q *backlog) take() map[string][][]byte {
-	all := map[string][][]byte{}
-	for label, messages := range q.messages {
-		for range messages {
-			all[label] = append(all[label], q.pop(label))
-		}
-	}
-	return all
 }

@@ -2,6 +2,7 @@ package datachannel
 
 import (
 	"slices"
+	"time"
 
 	"github.com/pion/datachannel"
 	"github.com/pion/sctp"
@@ -30,6 +31,20 @@ type channel struct {
 	Open, Closed     bool // neither: the client has not confirmed it
 	Accepted         bool // the client opened it, with OpenTSN
 	OpenTSN          uint32
+	Due              position // of the client's next ordered message
+}
+
+// passed notes that an ordered message was delivered or abandoned.
+func (ch *channel) passed(p position) {
+	if p != 0 && (ch.Due == 0 || int16(p-ch.Due) >= 0) {
+		ch.Due = positionOf(uint16(p) + 1)
+	}
+}
+
+// isDue reports whether no other message of the client must be delivered before this one.
+func (a *association) isDue(m fragment) bool {
+	ch := a.byStream(m.Stream)
+	return ch != nil && (m.Flags&flagUnordered != 0 || m.Position != 0 && m.Position == ch.Due)
 }
 
 func (a *association) byStream(id uint16) *channel {
@@ -52,7 +67,7 @@ func (a *association) byLabel(label string) (open *channel, closed bool) {
 		}
 		closed = closed || ch.Label == label && ch.Closed
 	}
-	return nil, closed
+	return nil, closed || a.Closing
 }
 
 // open opens a channel from this end.
@@ -61,10 +76,10 @@ func (a *association) open(spec Spec, stream uint16) {
 	if spec.Reliable {
 		kind = datachannel.ChannelTypeReliable
 	}
-	ch := &channel{Label: spec.Label, Stream: stream}
+	ch := &channel{Label: spec.Label, Stream: stream, Due: positionOf(0)}
 	a.Channels = append(a.Channels, ch)
 	header := words(messageOpen<<24|uint32(kind)<<16|uint32(datachannel.ChannelPriorityNormal), 0, uint32(len(spec.Label))<<16)
-	a.send(ch, protocolControl, append(header, spec.Label...), true)
+	a.send(ch, protocolControl, append(header, spec.Label...), time.Time{})
 }
 
 // accept takes the client's DATA_CHANNEL_OPEN.
@@ -81,16 +96,18 @@ func (a *association) accept(m fragment) error {
 	}
 	ch := &channel{Label: string(b[openHeader:][:u16(b[8:])]), Stream: m.Stream, Open: true, Accepted: true, OpenTSN: m.TSN}
 	a.Channels = append(a.Channels, ch)
-	a.send(ch, protocolControl, []byte{messageAck}, true)
+	ch.passed(m.Position)
+	a.send(ch, protocolControl, []byte{messageAck}, time.Time{})
 	return nil
 }
 
-func (a *association) send(ch *channel, protocol uint32, payload []byte, reliable bool) {
-	m := outgoing{Stream: ch.Stream, Protocol: protocol, Payload: payload, Lossy: !reliable}
+// send adds a message to the flight. One that expires is lossy.
+func (a *association) send(ch *channel, protocol uint32, payload []byte, expires time.Time) {
+	m := outgoing{Stream: ch.Stream, Protocol: protocol, Payload: payload, Lossy: !expires.IsZero(), expires: expires}
 	if len(payload) == 0 {
 		m.Protocol, m.Payload = protocolEmptyBinary, []byte{0}
 	}
-	if reliable {
+	if !m.Lossy {
 		m.Sequence = ch.Sequence
 		ch.Sequence++
 	}
@@ -109,6 +126,9 @@ func (a *association) deliver(m fragment) error {
 		return nil
 	}
 	ch.Open = true
+	if ch.passed(m.Position); m.Position == 0 && m.Flags&flagUnordered == 0 {
+		ch.Due = 0
+	}
 	switch m.Protocol {
 	case protocolControl:
 		return nil

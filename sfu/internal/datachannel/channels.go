@@ -25,8 +25,6 @@ const MaxMessageSize = 65535
 const (
 	maxSendSize = 256 << 10
 	flightLimit = 256 << 10 // bytes of reliable messages in the flight
-	lossyLimit  = 128 << 10 // and of lossy ones
-	unsentLimit = 16        // fragments that wait in Pion, ahead of the next lossy message
 	tickPeriod  = time.Second
 )
 
@@ -62,6 +60,7 @@ type Config struct {
 // link is what Channels needs of transport.Records.
 type link interface {
 	IsClient() bool
+	OnClose(closed func())
 	Listen(receive func([]byte))
 	Send(packet []byte)
 	CountDropped(messages int)
@@ -81,7 +80,10 @@ type Channels struct {
 	timer   *time.Timer // the same
 	lastTSN uint32      // at the last tick
 	readers map[string]bool
-	dropped int // not counted yet
+	taken   int64    // see Backlog
+	freed   int      // of the receive window, since its last update
+	dropped int      // not counted yet
+	logged  []string // reasons for drops
 	paused  bool
 	onPause func() // nil unless Pause waits for the readers
 	closed  bool
@@ -119,44 +121,87 @@ func (c *Channels) start(l link) {
 		c.state.open(spec, stream)
 	}
 	c.link = l
+	l.OnClose(c.linkClosed)
 	l.Listen(c.receive)
+	c.transmit()
 }
 
-// Send sends a message, which the caller must not change afterwards. A reliable one waits until its channel
-// is open; a lossy one is dropped unless it can go soon. Both are dropped if the client has closed
-// the channel, and after Close or Stop.
-func (c *Channels) Send(label string, message []byte, reliable bool) error {
-	if len(message) > maxSendSize {
-		return fmt.Errorf("a data message of %d bytes exceeds %d", len(message), maxSendSize)
+// SetRemote takes each session description of the client that has data channels.
+func (c *Channels) SetRemote(r Remote) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.state.Remote = r; !c.state.Established {
+		c.state.Initiation.Attempts = maxAttempts
+	}
+	c.transmit()
+}
+
+// Message is for the client.
+type Message struct {
+	Label string
+	// Source names the sender. Sources take turns, and the reliable messages of each keep their order.
+	Source   string
+	Payload  []byte // must not change afterwards
+	Reliable bool
+	Sent     time.Time // when a lossy one left its source; zero: now
+}
+
+// Send sends a message. A reliable one waits until its channel is open; a lossy one is dropped unless
+// it can go soon. Both are dropped if the client has closed the channel or takes only smaller ones,
+// and after Close or Stop. The error is that of Config.Failed, unless the message is too large.
+func (c *Channels) Send(m Message) error {
+	if len(m.Payload) > maxSendSize {
+		return fmt.Errorf("a data message of %d bytes exceeds %d", len(m.Payload), maxSendSize)
 	}
 	defer c.backlog.budget.relieve()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch ch, _ := c.state.byLabel(label); {
+	switch {
 	case c.closed:
-	case reliable && c.backlog.bytes+cost(message) > queueLimit:
+	case c.state.Closing:
+		c.drop(!m.Reliable, reasonClosed)
+	case !m.Reliable:
+		c.queueLossy(m)
+	case c.backlog.bytes+cost(m.Payload) > queueLimit:
 		c.fail(ErrOverflow)
-	case reliable:
-		c.backlog.push(label, message)
-	case ch != nil && c.state.Out.LossyBytes < lossyLimit:
-		c.state.send(ch, protocolBinary, message, false)
 	default:
-		c.dropped++
+		c.backlog.push(flowID{label: m.Label, source: m.Source}, waiting{payload: m.Payload})
 	}
 	c.transmit()
 	return c.err
 }
 
-// Close releases everything, and sends nothing to the client.
+// Backlog returns the bytes of reliable messages that wait, by source, and the bytes of all messages
+// that the client has made room for so far.
+func (c *Channels) Backlog() (waiting map[string]int, taken int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.backlog.bytes == 0 {
+		return nil, c.taken
+	}
+	waiting = map[string]int{}
+	for _, f := range c.backlog.flows {
+		if !f.lossy {
+			waiting[f.source] += f.bytes
+		}
+	}
+	return waiting, c.taken
+}
+
+// Close releases everything, and sends nothing to the client. Receive still gets the messages that
+// have been acknowledged, unless it is paused.
 func (c *Channels) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.close()
+	inboxes := c.state.Inboxes
+	if c.close(); !c.paused {
+		c.state.Inboxes = inboxes
+	}
 }
 
 func (c *Channels) close() {
 	c.closed, c.state = true, &association{}
-	c.backlog.take()
+	c.backlog.drop(func(*flow, waiting) bool { return true })
 	c.stopSender()
 	if c.timer != nil {
 		c.timer.Stop()

@@ -17,7 +17,7 @@ func TestFileUnderLoss(t *testing.T) {
 		w := newWorld(t, 1, 0.05, fast)
 		c, began := w.connect(), time.Now()
 		for n := range 1000 { // 10 MB, before the channel is open
-			check(t, c.Send("reliable", numbered(n), true))
+			check(t, c.Send(reliably("reliable", numbered(n))))
 		}
 		w.dial(0, "reliable")
 		w.expect(0, 1000)
@@ -25,7 +25,7 @@ func TestFileUnderLoss(t *testing.T) {
 			t.Error("too slow")
 		}
 		until(t, "the sender ends", c.idle)
-		check(t, c.Send("reliable", numbered(1000), true))
+		check(t, c.Send(reliably("reliable", numbered(1000))))
 		w.expect(0, 1001)
 	})
 }
@@ -38,7 +38,7 @@ func TestFileToABusyReceiver(t *testing.T) {
 		c, began := w.connect(), time.Now()
 		w.dial(0, "reliable")
 		for n := range 400 { // 4 MB
-			check(t, c.Send("reliable", numbered(n), true))
+			check(t, c.Send(reliably("reliable", numbered(n))))
 		}
 		w.expect(0, 400)
 		if t.Log(time.Since(began)); time.Since(began) > 30*time.Second {
@@ -53,7 +53,7 @@ func TestFileLeavesRoomForAudio(t *testing.T) {
 		c, began := w.connect(), time.Now()
 		w.dial(0, "reliable")
 		for n := range 200 { // 17 s at that rate
-			check(t, c.Send("reliable", numbered(n), true))
+			check(t, c.Send(reliably("reliable", numbered(n))))
 		}
 		w.expect(0, 200)
 		w.down.mu.Lock()
@@ -73,8 +73,8 @@ func TestMovesLoseNothing(t *testing.T) {
 			reliable, lossy := w.dial(0, "reliable"), w.dial(2, "lossy")
 			traffic := func() {
 				for range random.IntN(6) {
-					check(t, c.Send("reliable", numbered(n), true))
-					check(t, c.Send("lossy", lossyMessage(n), false))
+					check(t, c.Send(reliably("reliable", numbered(n))))
+					check(t, c.Send(Message{Label: "lossy", Payload: lossyMessage(n)}))
 					w.write(reliable, numbered(n))
 					w.write(lossy, lossyMessage(n))
 					n++
@@ -134,7 +134,7 @@ func TestLargeBacklogDoesNotMove(t *testing.T) {
 	c := w.node(nil)
 	c.start(w)
 	for range movableBacklog / maxSendSize {
-		check(t, c.Send("reliable", make([]byte, maxSendSize), true))
+		check(t, c.Send(reliably("reliable", make([]byte, maxSendSize))))
 	}
 	if err := w.node(nil).restore(w, c.Stop()); err == nil || err.Error() != errBacklog.Error() {
 		t.Errorf("got %v", err)
@@ -149,14 +149,14 @@ func TestClientCloses(t *testing.T) {
 			ch := w.dial(uint16(n%2*2), "reliable")
 			w.write(ch, numbered(n))
 			w.expect(n+1, n)
-			check(t, c.Send("reliable", numbered(n), true))
+			check(t, c.Send(reliably("reliable", numbered(n))))
 			w.expect(n+1, n+1)
 			check(t, ch.Close())
 			until(t, "the node resets its stream", ch.closed.Load)
-			check(t, c.Send("reliable", []byte("late"), true))
+			check(t, c.Send(reliably("reliable", []byte("late"))))
 		}
 		check(t, w.client.Shutdown(t.Context()))
-		check(t, c.Send("other", []byte("late"), true))
+		check(t, c.Send(reliably("other", []byte("late"))))
 		until(t, "the sender ends", c.idle)
 		if n := w.dropped.Load(); n != 2*maxChannels+1 {
 			t.Errorf("%d dropped messages were counted", n)
@@ -193,12 +193,12 @@ func TestStalledClient(t *testing.T) {
 		time.Sleep(time.Second)
 		message, queued := lossyMessage(255), 0
 		for range 100 {
-			check(t, c.Send("lossy", message, false))
+			check(t, c.Send(Message{Label: "lossy", Payload: message}))
 		}
-		if n := w.dropped.Load(); n != int64(99-lossyLimit/cost(message)) {
+		if n := w.dropped.Load(); n != int64(98-lossyLimit/cost(message)) { // one is in the flight
 			t.Errorf("%d lossy messages were dropped", n)
 		}
-		for c.Send("reliable", message, true) == nil {
+		for c.Send(reliably("reliable", message)) == nil {
 			queued++
 		}
 		if err := <-w.failed; !errors.Is(err, ErrOverflow) || queued != queueLimit/cost(message) {
@@ -211,7 +211,7 @@ func TestBudgetFailsTheLargestShare(t *testing.T) {
 	w, budget := newWorld(t, 1, 0, fast), &Budget{limit: 16 << 20}
 	large := w.node(budget)
 	for range 80 {
-		check(t, large.Send("reliable", make([]byte, 100_000), true))
+		check(t, large.Send(reliably("reliable", make([]byte, 100_000))))
 	}
 	var receivers []*Channels
 	for range 100 {
@@ -220,10 +220,10 @@ func TestBudgetFailsTheLargestShare(t *testing.T) {
 	for range 100 {
 		shared := make([]byte, 100_000)
 		for _, c := range receivers {
-			check(t, c.Send("reliable", shared, true))
+			check(t, c.Send(reliably("reliable", shared)))
 		}
 	}
-	if !errors.Is(large.Send("reliable", nil, true), ErrOverflow) || !errors.Is(<-w.failed, ErrOverflow) {
+	if !errors.Is(large.Send(reliably("reliable", nil)), ErrOverflow) || !errors.Is(<-w.failed, ErrOverflow) {
 		t.Error("the largest queue has not failed")
 	}
 	for _, c := range receivers {
@@ -245,6 +245,12 @@ func FuzzReceive(f *testing.F) {
 		chunk(chunkReconfig, parameter(paramResetRequest, words(1, 0, 4, 0))), chunk(chunkShutdown, words(0)),
 	}, nil))
 	f.Add(initChunk(chunkInit, 1, 1, 1, nil))
+	f.Add(append(pad(initChunk(chunkInitAck, 1, 1, 1, parameter(paramCookie, words(7)))), chunk(chunkCookieAck)...))
+	f.Add(bytes.Join([][]byte{
+		data(flagBegin|flagEnd, 1, protocolControl, words(messageOpen<<24, 0, 4<<16, 0)),
+		data(flagEnd|flagUnordered, 5, protocolBinary, []byte("b")), data(flagBegin|flagUnordered, 4, protocolBinary, []byte("a")),
+		chunk(chunkForwardTSN, words(2, 1)), chunk(chunkAbort),
+	}, nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, established := range []bool{false, true} {
 			a := &association{Established: established, Out: flight{Next: 1}}
@@ -255,10 +261,15 @@ func FuzzReceive(f *testing.F) {
 				if err != nil {
 					break
 				}
+				a.initiate()
 				if a.requestReset(); sack != nil {
 					s.acknowledge(sack, time.Now())
 				}
-				if a.In.HeldBytes < 0 || len(a.In.Held) > 0 && !after(a.In.Held[0].TSN, a.In.Cumulative+1) {
+				held := 0
+				for _, f := range a.In.Held {
+					held += cost(f.Payload)
+				}
+				if a.In.HeldBytes != held || len(a.In.Held) > 0 && !after(a.In.Held[0].TSN, a.In.Cumulative+1) {
 					t.Fatalf("%+v", a.In)
 				}
 			}

@@ -1,6 +1,9 @@
 package datachannel
 
-import "sort"
+import (
+	"sort"
+	"time"
+)
 
 // outgoing is a message that has its TSNs.
 type outgoing struct {
@@ -8,6 +11,9 @@ type outgoing struct {
 	Stream, Sequence uint16
 	Lossy            bool
 	Payload          []byte
+
+	expires  time.Time // of a lossy one; a move resets it, which drops the message
+	withheld bool
 }
 
 func (m *outgoing) lastTSN() uint32 { return m.TSN + uint32((len(m.Payload)-1)/fragmentSize) }
@@ -50,4 +56,12 @@ func (f *flight) first() uint32 {
 // from returns the message that has a TSN, and all later ones.
 func (f *flight) from(tsn uint32) []outgoing {
 	return f.Messages[sort.Search(len(f.Messages), func(i int) bool { return !after(tsn, f.Messages[i].lastTSN()) }):]
+}
+
+// costFrom is that of the fragments from a TSN on.
+func (f *flight) costFrom(tsn uint32) (sum int) {
+	for _, m := range f.from(tsn) {
+		sum += cost(m.Payload) - max(0, int(int32(tsn-m.TSN)))*fragmentSize
+	}
+	return sum
 }

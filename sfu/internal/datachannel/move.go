@@ -35,6 +35,7 @@ type State struct {
 type snapshot struct {
 	Association *association
 	Backlog     map[string][][]byte
+	Sources     map[string][]string // of each message in Backlog; release 24202af3 has none
 }
 
 // Pause stops calling Receive. The client's messages wait, for Resume or in the State, and sending
@@ -81,7 +82,9 @@ func (c *Channels) Stop() State {
 	case c.backlog.bytes > movableBacklog:
 		err = errBacklog
 	default:
-		err = gob.NewEncoder(&plain).Encode(snapshot{Association: c.state, Backlog: c.backlog.take()})
+		state := snapshot{Association: c.state}
+		state.Backlog, state.Sources = c.backlog.take()
+		err = gob.NewEncoder(&plain).Encode(state)
 	}
 	sealed, stopErr := c.link.Stop(plain.Bytes())
 	if err = cmp.Or(err, stopErr); err != nil {
@@ -120,17 +123,14 @@ func (c *Channels) restore(l link, state State) error {
 	if c.closed || c.link != nil {
 		return cmp.Or(c.err, errClosed)
 	}
-	for _, queues := range []map[string][][]byte{old.Backlog, c.backlog.take()} {
-		for label, messages := range queues {
-			for _, message := range messages {
-				c.backlog.push(label, message)
-			}
-		}
-	}
+	messages, sources := c.backlog.take()
+	c.backlog.put(old.Backlog, old.Sources)
+	c.backlog.put(messages, sources)
 	c.link, c.state = l, old.Association
 	if c.state.Established && !c.state.Ended {
 		l.Send(c.state.sack()) // the old node's last one may have been lost
 	}
+	l.OnClose(c.linkClosed)
 	l.Listen(c.receive)
 	c.startReaders()
 	c.transmit()

@@ -41,6 +41,9 @@ const (
 	flagImmediate
 )
 
+// flagReflected is the T bit of ABORT.
+const flagReflected = 1
+
 const (
 	packetHeader = 12
 	dataHeader   = 16

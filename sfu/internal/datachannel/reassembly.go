@@ -20,12 +20,27 @@ func cost(payload []byte) int { return len(payload) + entryCost }
 type fragment struct {
 	TSN, Protocol uint32
 	Stream        uint16
+	Position      position
 	Flags         byte
-	Payload       []byte
+	Payload       []byte // nil: it has been delivered
 }
 
-// reassembly turns DATA chunks into messages in the order of their TSNs, which includes the order
-// of each stream. It keeps all that it has acknowledged.
+func fragmentOf(chunk []byte) fragment {
+	f := fragment{TSN: u32(chunk[4:]), Stream: u16(chunk[8:]), Protocol: u32(chunk[12:]), Flags: chunk[1], Payload: chunk[dataHeader:]}
+	if f.Flags&flagUnordered == 0 {
+		f.Position = positionOf(u16(chunk[10:]))
+	}
+	return f
+}
+
+// position is the sequence number of an ordered message. It is 0 if there is none, or if the state
+// comes from a node that did not record it.
+type position uint32
+
+func positionOf(sequence uint16) position { return 1<<16 | position(sequence) }
+
+// reassembly turns DATA chunks into messages. It keeps all that it has acknowledged. The order of
+// TSNs includes that of each stream, so advance needs no positions.
 type reassembly struct {
 	Cumulative uint32
 	Held       []fragment // above Cumulative, sorted
@@ -33,21 +48,14 @@ type reassembly struct {
 	Partial    *fragment // with the TSN of its latest fragment
 }
 
-// add takes a fragment, unless it is a duplicate or does not fit. With early, an unordered
-// message of one fragment does not wait for lower TSNs.
-func (r *reassembly) add(f fragment, early bool, deliver func(fragment) error) error {
+// add takes a fragment, unless it is a duplicate or does not fit.
+func (r *reassembly) add(f fragment, deliver func(fragment) error) error {
 	offset := f.TSN - r.Cumulative
 	i, duplicate := slices.BinarySearchFunc(r.Held, f.TSN, func(h fragment, tsn uint32) int { return int(int32(h.TSN - tsn)) })
 	if duplicate || offset == 0 || offset > 0xffff || offset > 1 && r.HeldBytes >= receiveLimit {
 		return nil
 	}
 	f.Payload = bytes.Clone(f.Payload)
-	if whole := byte(flagBegin | flagEnd | flagUnordered); early && f.Flags&whole == whole {
-		if err := deliver(f); err != nil {
-			return err
-		}
-		f = fragment{TSN: f.TSN}
-	}
 	r.Held, r.HeldBytes = slices.Insert(r.Held, i, f), r.HeldBytes+cost(f.Payload)
 	return r.advance(r.Cumulative, deliver)
 }
@@ -79,6 +87,37 @@ func (r *reassembly) advance(to uint32, deliver func(fragment) error) error {
 		if f.Flags&flagEnd == 0 {
 			r.Partial = m
 		} else if err := deliver(*m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// overtake delivers the complete messages behind a gap that need not wait for it.
+func (r *reassembly) overtake(isDue func(fragment) bool, deliver func(fragment) error) error {
+	begin := -1
+	for i, f := range r.Held {
+		if f.Flags&flagBegin != 0 {
+			begin = i
+		} else if begin >= 0 && (f.Payload == nil || r.Held[i-1].TSN+1 != f.TSN || r.Held[begin].Stream != f.Stream) {
+			begin = -1
+		}
+		if begin < 0 || f.Flags&flagEnd == 0 {
+			continue
+		}
+		parts := r.Held[begin : i+1]
+		if begin = -1; !isDue(parts[0]) {
+			continue
+		}
+		m := parts[0]
+		m.Payload = nil
+		for j, part := range parts {
+			m.Payload, parts[j] = append(m.Payload, part.Payload...), fragment{TSN: part.TSN}
+		}
+		if r.HeldBytes -= len(m.Payload); len(m.Payload) > MaxMessageSize {
+			return errTooLarge
+		}
+		if err := deliver(m); err != nil {
 			return err
 		}
 	}

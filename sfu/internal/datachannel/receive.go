@@ -24,6 +24,14 @@ func (c *Channels) receive(p []byte) {
 	c.transmit()
 }
 
+// linkClosed takes the end of DTLS, which ends the association as ABORT does.
+func (c *Channels) linkClosed() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.state.Ended = true
+	c.transmit()
+}
+
 func (c *Channels) startReaders() {
 	for label := range c.state.Inboxes {
 		if c.paused || c.readers[label] {
@@ -49,8 +57,12 @@ func (c *Channels) next(label string) ([]byte, bool) {
 		return nil, false
 	}
 	message, before := popLabel(a.Inboxes, label), a.Unread
-	if a.Unread -= cost(message); before > receiveWindow/2 && a.Unread <= receiveWindow/2 && !a.Ended {
-		c.link.Send(a.sack()) // the client may be waiting for the window
+	if a.Unread -= cost(message); before > receiveWindow/2 && !a.Ended {
+		// The client may be waiting for the window, also with its lossy messages, so it opens in small steps.
+		if c.freed += cost(message); c.freed >= minWindow || a.Unread <= receiveWindow/2 {
+			c.freed = 0
+			c.link.Send(a.sack())
+		}
 	}
 	return message, true
 }

@@ -15,6 +15,8 @@ const (
 	// minCwnd keeps a transfer going under random loss. On a narrow link, window is the lower limit.
 	minCwnd   = 32 << 10
 	sackQueue = 64
+	// sackResponse is how soon Pion responds to a SACK, as opposed to its retransmission timer.
+	sackResponse = 100 * time.Millisecond
 )
 
 // sender transmits a flight with an association of Pion, which does loss recovery and congestion
@@ -26,12 +28,16 @@ type sender struct {
 	reliable, lossy *sctp.Stream
 	unwritten       uint32 // the first TSN that Pion does not have
 	highest         uint32 // the last that it has sent
+	arrived         uint32 // the last that the client has acknowledged, perhaps behind a gap
 	window          window
+	completeAt      time.Time // of the last SACK, if no TSN seemed lost then
+	skipped         uint32    // the last TSN that was withheld, or else acknowledged
+	withheld        int       // lossy messages that have expired in Pion, and are not counted yet
 }
 
 // newSender passes Pion's packets to a function, on a goroutine of Pion.
 func newSender(f *flight, output func(*sender, []byte)) (*sender, error) {
-	s := &sender{flight: f, unwritten: f.first(), highest: f.first() - 1, window: window{size: initialWindow}}
+	s := &sender{flight: f, unwritten: f.first(), highest: f.first() - 1, skipped: f.first() - 1, arrived: f.first() - 1, window: window{size: initialWindow, prompt: initialWindow}}
 	s.pipe = &pipe{in: make(chan []byte, sackQueue), out: func(b []byte) { output(s, b) }}
 	token := pad(initChunk(chunkInit, 1, initialWindow, f.first(), nil))
 	a, err := sctp.ClientWithOptions(sctp.WithNetConn(s.pipe), sctp.WithSNAP(token, token),
@@ -73,7 +79,8 @@ func (s *sender) write() error {
 // translate returns the chunks of Pion's packet with the streams and sequence numbers that the client knows.
 func (s *sender) translate(p []byte, now time.Time) (chunks []byte) {
 	for c := range elements(p[packetHeader:]) {
-		if c[0] == chunkForwardTSN {
+		// Pion would skip the lossy messages in flight after every SACK, and each such chunk causes another SACK.
+		if c[0] == chunkForwardTSN && now.Sub(s.completeAt) >= sackResponse {
 			// It lists no streams, because lossy messages are unordered.
 			chunks = append(chunks, chunk(chunkForwardTSN, c[4:8])...)
 		}
@@ -85,9 +92,19 @@ func (s *sender) translate(p []byte, now time.Time) (chunks []byte) {
 		if len(messages) == 0 || after(messages[0].TSN, tsn) {
 			continue // acknowledged meanwhile
 		}
-		m, fresh := messages[0], after(tsn, s.highest)
+		m, fresh := &messages[0], after(tsn, s.highest)
 		if fresh {
 			s.highest = tsn
+		}
+		if m.Lossy && now.After(m.expires) { // Pion takes it for lost, and skips it
+			if fresh {
+				s.skipped = tsn
+			}
+			if fresh && !m.withheld {
+				m.withheld = true
+				s.withheld++
+			}
+			continue
 		}
 		if s.window.sent(tsn, len(c)-dataHeader, fresh, now) || !fresh {
 			c[1] |= flagImmediate
@@ -118,8 +135,14 @@ func (s *sender) acknowledge(sack []byte, now time.Time) {
 		}
 		gaps, top = append(gaps, start<<16|end), end
 	}
+	if s.completeAt = now; len(gaps) > 0 || after(s.skipped, cumulative) {
+		s.completeAt = time.Time{}
+	} else {
+		s.skipped = cumulative
+	}
 	s.flight.acknowledge(cumulative)
-	s.window.acknowledged(cumulative+top, now)
+	s.arrived = cumulative + top
+	s.window.acknowledged(s.arrived, now)
 	credit := min(u32(sack[4:]), uint32(s.window.size))
 	s.pipe.push(packet(defaultPorts, 1, chunk(chunkSack, words(cumulative, credit, uint32(len(gaps))<<16), words(gaps...))))
 }

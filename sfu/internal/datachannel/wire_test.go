@@ -153,7 +153,7 @@ func TestMovesOnTheWire(t *testing.T) {
 			sent := 0
 			send := func() {
 				for range 3 {
-					check(t, source.channels.Send("reliable", numbered(sent), true))
+					check(t, source.channels.Send(reliably("reliable", numbered(sent))))
 					sent++
 				}
 			}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"sync"
@@ -55,7 +56,7 @@ func (s *sequence) take(t *testing.T, message []byte) {
 	}
 }
 
-// line is one direction of a network with an unlimited queue.
+// line is one direction of a network.
 type line struct {
 	mu       sync.Mutex
 	random   *rand.Rand
@@ -63,6 +64,7 @@ type line struct {
 	rate     int // bytes per second
 	delay    time.Duration
 	stall    time.Duration // the receiver runs only at random times, up to so far apart
+	limit    time.Duration // of the queue; 0: none
 	wakes    time.Time
 	free     time.Time
 	queueing time.Duration // the longest
@@ -75,6 +77,9 @@ func (l *line) carry(p []byte, deliver func([]byte)) {
 		return
 	}
 	wait := max(0, time.Until(l.free))
+	if l.limit > 0 && wait > l.limit {
+		return
+	}
 	l.queueing, l.free = max(l.queueing, wait), time.Now().Add(wait+time.Duration(len(p))*time.Second/time.Duration(l.rate))
 	p = bytes.Clone(p)
 	arrival := l.free.Add(l.delay)
@@ -98,6 +103,7 @@ type world struct {
 	lossy, dropped atomic.Int64
 	gate           atomic.Pointer[chan struct{}] // blocks Receive
 	failed         chan error
+	arrived        func([]byte) // takes the client's messages, if they are not numbered
 }
 
 func newWorld(t *testing.T, seed uint64, loss float64, rate int) *world {
@@ -117,6 +123,7 @@ func newWorld(t *testing.T, seed uint64, loss float64, rate int) *world {
 
 func (w *world) IsClient() bool                    { return false }
 func (w *world) Listen(fn func([]byte))            { w.listener.Store(&fn) }
+func (w *world) OnClose(func())                    {}
 func (w *world) CountDropped(n int)                { w.dropped.Add(int64(n)) }
 func (w *world) Stop(b []byte) ([]byte, error)     { return b, nil }
 func (w *world) Continue(b []byte) ([]byte, error) { return b, nil }
@@ -144,7 +151,7 @@ func (w *world) Read(b []byte) (int, error) {
 }
 
 func (w *world) node(budget *Budget) *Channels {
-	c := New(Config{Tasks: w.tasks, Budget: budget, Failed: func(err error) { w.failed <- err }, Receive: func(label string, message []byte) {
+	c := New(Config{Log: slog.New(slog.DiscardHandler), Tasks: w.tasks, Budget: budget, Failed: func(err error) { w.failed <- err }, Receive: func(label string, message []byte) {
 		if gate := w.gate.Load(); gate != nil {
 			<-*gate
 		}
@@ -156,6 +163,10 @@ func (w *world) node(budget *Budget) *Channels {
 	}})
 	w.t.Cleanup(c.Close)
 	return c
+}
+
+func reliably(label string, payload []byte) Message {
+	return Message{Label: label, Source: "ana", Payload: payload, Reliable: true}
 }
 
 func lossyMessage(n int) []byte { return bytes.Repeat([]byte{byte(n)}, 20*int(byte(n))+1) }
@@ -194,6 +205,8 @@ func (w *world) dial(stream uint16, label string) *clientChannel {
 			switch n, err := d.Read(b); {
 			case err != nil:
 				return nil
+			case w.arrived != nil:
+				w.arrived(b[:n])
 			case label == "lossy":
 				w.takeLossy(b[:n])
 			default:

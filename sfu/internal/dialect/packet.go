@@ -1,5 +1,7 @@
 package dialect
 
+import "time"
+
 // MaxPacket is the size of the largest Packet.Payload.
 const MaxPacket = 256 << 10
 
@@ -14,6 +16,8 @@ type Packet struct {
 	Reliable, Control bool
 	// Payload is shared by all receivers, and is never changed.
 	Payload []byte
+	// Sent is when the sender's node accepted a lossy packet, by this node's clock. The core sets it.
+	Sent time.Time
 }
 
 // PacketsLost says that the client may have missed a reliable packet. No Packet follows.

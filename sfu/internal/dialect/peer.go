@@ -105,7 +105,7 @@ type Session interface {
 	// Send passes a message to one endpoint, or with "" to all others. It calls result on the mailbox.
 	Send(to string, message json.RawMessage, result func(Refusal))
 	// SendPacket sets From, and keeps Payload and To. Any goroutine may call it. A reliable packet blocks
-	// while the sender is too fast, at most until the session ends, so it must not come from the mailbox.
+	// while the sender is too fast for a receiver, at most until the session ends, so it must not come from the mailbox.
 	// A lossy one never blocks, and returns nil if it is dropped.
 	SendPacket(Packet) error
 

@@ -14,6 +14,8 @@ const (
 	senderBacklog, roomBacklog = 1 << 20, 8 << 20
 	// backendBacklog is larger, because the backend cannot wait.
 	backendBacklog = 4 << 20
+	// A sender also waits while this much is queued for a link, because the other senders wait behind it.
+	unsentBacklog = 128 << 10
 	// streamCredit bounds what a node has received of a stream, but not admitted.
 	streamCredit = 2 << 20
 	// lossyBacklog bounds the lossy packets that wait for one port or link.
@@ -100,7 +102,7 @@ func (b *Bus) Send(id string, p Packet, now time.Time) bool {
 		return true
 	}
 	r := b.room(id, now)
-	return r.send(&r.backend, p, now)
+	return r.send(&r.backend, p, false, now)
 }
 
 // Receive takes a message of another node.
@@ -112,6 +114,11 @@ func (b *Bus) Receive(m Message, now time.Time) {
 	for _, a := range m.Acks {
 		if r := b.rooms[a.Room]; r != nil && r.own.id == a.Stream {
 			r.outbox.acknowledge(m.Node, a, now)
+		}
+	}
+	for _, c := range m.Credits {
+		if r := b.rooms[c.Room]; r != nil {
+			r.grants[m.Node] = grant{list: c.List, at: now}
 		}
 	}
 	if complete := l.receive(m, now); complete != nil {

@@ -11,7 +11,7 @@ import (
 
 var seeds = flag.Uint64("seeds", 60, "runs of the simulation")
 
-// Clients join, send and move while messages are lost. Even seeds add outages beyond the limits: a
+// Clients join, send, stall and move while messages are lost. Even seeds add outages beyond the limits: a
 // client may then miss packets, but never silently.
 func TestSimulation(t *testing.T) {
 	for seed := range *seeds {
@@ -43,7 +43,13 @@ func simulate(t *testing.T, seed uint64, outages bool) {
 			p := w.pipe(c.node, node)
 			p.cut = true
 			w.after(w.upTo(45*time.Second), func() { p.cut = false })
-		case n < 30:
+		case n < 27:
+			c.rate = 200_000 << w.rng.IntN(4)
+			c.stalled = true
+			w.after(w.upTo(15*time.Second), func() { c.stalled = false })
+		case n < 28:
+			c.send(60, chunk, true)
+		case n < 33:
 			c.send(3, 8+w.rng.IntN(60_000), true)
 		case n < 40:
 			c.send(3, 8+w.rng.IntN(20_000), false)
@@ -54,7 +60,7 @@ func simulate(t *testing.T, seed uint64, outages bool) {
 		}
 		w.run(w.upTo(200 * time.Millisecond))
 	}
-	w.run(time.Minute)
+	w.run(90 * time.Second)
 	w.await(0, slices.DeleteFunc(slices.Clone(w.clients), func(c *client) bool { return outages && c.lost != "" })...)
 	w.end()
 }
@@ -220,6 +226,7 @@ func FuzzReceive(f *testing.F) {
 	f.Add(`[{"Number":1,"Batch":{"Room":"r","Stream":7,"Items":[{"Fence":{"Stream":1,"Number":9}}]}}]`)
 	f.Add(`[{"Number":1,"Batch":{"Room":"r","Stream":7,"Items":[{"Fence":{"Stream":7,"Number":1}}]}}]`)
 	f.Add(`[{"Seen":9,"Acks":[{"Room":"r","Stream":1,"Admitted":1,"Received":0,"Repeat":1}]}]`)
+	f.Add(`[{"Credits":[{"Room":"r","List":[{"From":"ana","Bytes":1},{"To":"x"}]},{"Room":"other"}]},{},{}]`)
 	f.Fuzz(func(t *testing.T, text string) {
 		var list []Message
 		_ = json.Unmarshal([]byte(text), &list)
@@ -229,10 +236,11 @@ func FuzzReceive(f *testing.F) {
 		port := b.Open("r", "ana", "ana", func(Mark) {}, now)
 		for _, m := range list {
 			port.Send(Packet{Reliable: true}, now)
+			port.Report(map[string]int{"x": int(m.Number) * minShare}, int64(m.Seen), now)
 			b.Receive(m, now)
 			b.Outgoing(now)
 		}
-		port.Close()
+		port.Depart(now)
 		for i := 0; b.Active(); i++ {
 			if now = now.Add(idleLimit); i > 10+len(text) {
 				t.Fatal("the state does not expire")

@@ -9,5 +9,9 @@
 // its new node. That node also adds a fence to its own stream, which no node passes before it has
 // admitted what the session sent from its previous node.
 //
+// A slow client slows only the senders that have much waiting for it. Its session reports that backlog,
+// and its node gives each such sender a credit, which the sender's node enforces before it accepts a
+// packet. A stream therefore never waits for a client.
+//
 // Messages between two nodes must keep their order, but any of them may be lost.
 package packetbus

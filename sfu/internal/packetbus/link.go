@@ -9,7 +9,9 @@ const (
 	// batchSize bounds a message. A node that is receiving a long one over a slow path seems silent.
 	batchSize = 16 << 10
 	// lossyLife is how long a lossy packet may wait for a link.
-	lossyLife = time.Second
+	lossyLife = 300 * time.Millisecond
+	// lossyReserve is added to the window for lossy packets, so that they do not wait for a transfer.
+	lossyReserve = batchSize
 )
 
 // link is the exchange with one node. Rooms take turns in its window, and lossy packets get every other turn.
@@ -18,6 +20,7 @@ type link struct {
 	node   string
 	due    bool
 	window window
+	clock  clock
 
 	turns      []*target
 	lossy      []lossyItem
@@ -28,12 +31,12 @@ type link struct {
 	seen     uint64
 	parts    []byte
 	response Message
+	credits  []*room // whose lists are due
 }
 
 type lossyItem struct {
 	item
 	room string
-	at   time.Time
 }
 
 func (l *link) wake() {
@@ -45,14 +48,14 @@ func (l *link) wake() {
 
 // addLossy drops the oldest packets if too many wait.
 func (l *link) addLossy(room string, it item, now time.Time) {
-	l.lossy = append(l.lossy, lossyItem{item: it, room: room, at: now})
+	l.lossy = append(l.lossy, lossyItem{item: it, room: room})
 	l.lossyBytes += it.Cost()
 	l.dropLossy(now)
 	l.wake()
 }
 
 func (l *link) dropLossy(now time.Time) {
-	for len(l.lossy) > 0 && (l.lossyBytes > lossyBacklog || now.Sub(l.lossy[0].at) > lossyLife) {
+	for len(l.lossy) > 0 && (l.lossyBytes > lossyBacklog || now.Sub(l.lossy[0].Sent) > lossyLife) {
 		l.lossyBytes -= shift(&l.lossy).Cost()
 		l.bus.Dropped++
 	}
@@ -63,9 +66,17 @@ func (l *link) addAck(a ack) {
 	l.wake()
 }
 
+func (l *link) addCredits(r *room) {
+	if !slices.Contains(l.credits, r) {
+		l.credits = append(l.credits, r)
+		l.wake()
+	}
+}
+
 // receive returns the message's batch, if it has one and no part of it was lost.
 func (l *link) receive(m Message, now time.Time) *batch {
 	l.window.seen(m.Seen, now)
+	delay := l.clock.delay(m.Clock, now)
 	l.wake()
 	if m.Number == 0 {
 		return nil
@@ -84,6 +95,9 @@ func (l *link) receive(m Message, now time.Time) *batch {
 	if l.parts = nil; b.Parts != len(parts) {
 		return nil
 	}
+	for i := 0; b.Stream == 0 && i < len(b.Items); i++ {
+		b.Items[i].Age += max(0, delay-b.Queued)
+	}
 	if len(parts) > 0 && len(b.Items) > 0 {
 		b.Items[0].Payload = slices.Concat(parts, b.Items[0].Payload)
 	}
@@ -92,7 +106,11 @@ func (l *link) receive(m Message, now time.Time) *batch {
 
 // flush appends what may be sent now.
 func (l *link) flush(list []Message, now time.Time) []Message {
-	if r := l.response; r.Seen != 0 || r.Acks != nil {
+	first := len(list)
+	for len(l.credits) > 0 {
+		l.response.Credits = append(l.response.Credits, shift(&l.credits).credits())
+	}
+	if r := l.response; r.Seen != 0 || r.Acks != nil || r.Credits != nil {
 		r.Node, l.response = l.node, Message{}
 		list = append(list, r)
 	}
@@ -106,8 +124,15 @@ func (l *link) flush(list []Message, now time.Time) []Message {
 		}
 		list = append(list, l.nextMessage(now))
 	}
+	for l.current == nil && len(l.lossy) > 0 && l.window.bytes < l.window.limit+lossyReserve {
+		l.current = l.nextLossy(now)
+		list = append(list, l.nextMessage(now))
+	}
 	if l.window.overdue(now) {
 		list = append(list, Message{Node: l.node, Number: l.window.add(0, now)})
+	}
+	for i := first; i < len(list); i++ {
+		list[i].Clock = l.clock.read(now)
 	}
 	return list
 }
@@ -129,7 +154,7 @@ func (l *link) nextMessage(now time.Time) Message {
 
 func (l *link) nextBatch(now time.Time) *batch {
 	if l.lossyTurn = !l.lossyTurn; l.lossyTurn && len(l.lossy) > 0 {
-		return l.nextLossy()
+		return l.nextLossy(now)
 	}
 	for len(l.turns) > 0 {
 		t := shift(&l.turns)
@@ -142,20 +167,21 @@ func (l *link) nextBatch(now time.Time) *batch {
 		}
 		t.queuedOn = nil
 	}
-	return l.nextLossy()
+	return l.nextLossy(now)
 }
 
-func (l *link) nextLossy() *batch {
+func (l *link) nextLossy(now time.Time) *batch {
 	if len(l.lossy) == 0 {
 		return nil
 	}
-	b := &batch{Room: l.lossy[0].room}
+	b := &batch{Room: l.lossy[0].room, Queued: l.window.queued(now)}
 	for size := 0; len(l.lossy) > 0 && l.lossy[0].room == b.Room; {
 		if size += l.lossy[0].size(); size > batchSize && len(b.Items) > 0 {
 			break
 		}
 		it := shift(&l.lossy).item
 		l.lossyBytes -= it.Cost()
+		it.Age = (now.Sub(it.Sent) + l.window.rtt/2 + b.Queued).Truncate(time.Millisecond)
 		b.Items = append(b.Items, it)
 	}
 	return b

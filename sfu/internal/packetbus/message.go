@@ -1,17 +1,23 @@
 package packetbus
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // The types of this file cross between nodes as JSON. Fields may be added, but not renamed. Times
 // cross as ages, so they seem later by the network's delay.
 
 // Packet has the fields of dialect.Packet.
 type Packet struct {
-	From              string   `json:",omitzero"`
-	To                []string `json:",omitzero"`
-	Reliable, Control bool     `json:",omitzero"`
-	Payload           []byte   `json:",omitzero"`
+	From              string    `json:",omitzero"`
+	To                []string  `json:",omitzero"`
+	Reliable, Control bool      `json:",omitzero"`
+	Payload           []byte    `json:",omitzero"`
+	Sent              time.Time `json:"-"`
 }
+
+func (p Packet) addresses(name string) bool { return len(p.To) == 0 || slices.Contains(p.To, name) }
 
 // Cost is about the memory that a packet takes, in bytes.
 func (p Packet) Cost() int { return p.size() + 192 }
@@ -31,10 +37,30 @@ type Message struct {
 	Node string `json:"-"`
 	// Number counts the messages that need a response, and Seen is that response.
 	Number, Seen uint64 `json:",omitzero"`
+	// Clock is the time since the sender made its link.
+	Clock time.Duration `json:",omitzero"`
 	// Part begins or continues the first payload of the next batch.
 	Part  []byte `json:",omitzero"`
 	Batch *batch `json:",omitzero"`
 	Acks  []ack  `json:",omitzero"`
+	// Release 24202af3 neither sends nor reads Credits.
+	Credits []credits `json:",omitzero"`
+}
+
+// credits replaces a node's previous list for a room. A sender that it does not name is not limited.
+type credits struct {
+	Room string
+	List []credit `json:",omitzero"`
+}
+
+// credit is how much a sender may send to a receiver, beyond what the node has admitted.
+type credit struct {
+	From, To string `json:",omitzero"` // To is empty for all receivers
+	Bytes    int
+	// Others replaces From: each sender without a credit of its own may have Bytes in flight.
+	Others bool `json:",omitzero"`
+
+	current bool // Bytes is what the sender has left
 }
 
 // batch has consecutive packets of a stream, or lossy packets and no stream. An empty one asks for an ack.
@@ -49,6 +75,8 @@ type batch struct {
 	After uint64 `json:",omitzero"`
 	// Round counts retransmissions, so that one loss causes only one.
 	Round uint64 `json:",omitzero"`
+	// Queued is the part of each lossy item's Age that the sender expects it to spend in the network's queues.
+	Queued time.Duration `json:",omitzero"`
 	// Parts is the number of bytes that have come in Message.Part.
 	Parts int    `json:",omitzero"`
 	Items []item `json:",omitzero"`
@@ -56,6 +84,7 @@ type batch struct {
 
 type item struct {
 	Packet
+	// Age, of a lossy packet, includes an estimate of the network's delay.
 	Age time.Duration `json:",omitzero"`
 	// Listed says that the sender is in the roster: it is not hidden, and has not left.
 	Listed bool   `json:",omitzero"`

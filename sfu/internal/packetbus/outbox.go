@@ -59,16 +59,25 @@ func (o *outbox) cost(after, to uint64) int { return o.point(to).end - o.point(a
 
 // blocks reports whether a sender must wait. One with nothing in flight never waits for the others.
 func (o *outbox) blocks(s *sender, now time.Time) bool {
-	settled := o.room.own.admitted
+	settled, sent := o.room.own.admitted, o.last()
 	for _, t := range o.targets {
 		if t.leftAt.IsZero() && t.responds(now) {
-			settled = min(settled, t.acked)
+			settled, sent = min(settled, t.acked), min(sent, t.sent)
 		}
 	}
 	for len(s.flight) > 0 && s.flight[0].number <= settled {
 		s.bytes -= shift(&s.flight).size
 	}
-	return s.bytes >= s.limit || s.bytes >= batchSize && o.cost(settled, o.last()) >= roomBacklog
+	return s.bytes >= s.limit || s.bytes >= batchSize && o.cost(settled, o.last()) >= roomBacklog ||
+		s != &o.room.backend && o.cost(sent, o.last()) >= unsentBacklog && s.hasBatchAfter(sent)
+}
+
+func (s *sender) hasBatchAfter(number uint64) bool {
+	size := 0
+	for i := len(s.flight) - 1; i >= 0 && s.flight[i].number > number && size < batchSize; i-- {
+		size += s.flight[i].size
+	}
+	return size >= batchSize
 }
 
 func (o *outbox) add(from *sender, e *entry, now time.Time) {

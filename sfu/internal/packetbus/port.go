@@ -11,10 +11,11 @@ type Cause string
 
 // Causes.
 const (
-	SlowReceiver Cause = "slow-receiver" // the session has not read it in time
-	LinkOutage   Cause = "link-outage"   // its node could not pass it to this one
-	Moved        Cause = "move"          // the session's new node does not have it
-	NodeLost     Cause = "node-lost"     // the session continues from a checkpoint
+	SlowReceiver Cause = "slow-receiver"    // the session has not read it in time
+	Stalled      Cause = "stalled-receiver" // its client has not kept minRate
+	LinkOutage   Cause = "link-outage"      // its node could not pass it to this one
+	Moved        Cause = "move"             // the session's new node does not have it
+	NodeLost     Cause = "node-lost"        // the session continues from a checkpoint
 )
 
 // Mark is a point in the order in which a node has admitted a room's packets.
@@ -35,6 +36,7 @@ type Port struct {
 	lossyBytes int
 	lost       Cause
 	sender     sender
+	intake     intake
 }
 
 // Open adds the port of an endpoint. wake asks for a Read with its argument, and is not called again
@@ -48,6 +50,7 @@ func (b *Bus) Open(room, id, name string, wake func(Mark), now time.Time) *Port 
 // Close removes the port. What it has sent is still delivered.
 func (p *Port) Close() {
 	p.clear()
+	delete(p.room.slow, p)
 	if delete(p.room.ports, p); len(p.room.ports) == 0 {
 		clear(p.room.listed)
 	}
@@ -56,7 +59,13 @@ func (p *Port) Close() {
 // Send reports false for a reliable packet that must be offered again later.
 func (p *Port) Send(packet Packet, now time.Time) bool {
 	packet.From = p.id
-	return p.room.send(&p.sender, packet, now)
+	return p.room.send(&p.sender, packet, false, now)
+}
+
+// Force is Send without waiting, for the last packets of a session that moves or has ended. It may follow Close.
+func (p *Port) Force(packet Packet, now time.Time) {
+	packet.From = p.id
+	p.room.send(&p.sender, packet, true, now)
 }
 
 // Unread returns the mark for a Read of all that waits, if anything does.
@@ -124,19 +133,21 @@ func (p *Port) offer(e *entry) {
 		if _, begun := p.cursor[e.stream.id]; begun || p.cursor != nil && e.received.Sub(e.at) < idleLimit/2 {
 			p.lose(Moved)
 		}
-	case e.From == p.id || len(e.To) > 0 && !slices.Contains(e.To, p.Name):
+	case e.From == p.id || !e.addresses(p.Name):
+		p.intake.note(e, false)
 	case e.stream == nil && p.lossyBytes >= lossyBacklog:
 		p.room.bus.Dropped++
 	default:
 		if e.unread++; e.stream == nil {
 			p.lossyBytes += e.Cost()
 		}
+		p.intake.note(e, true)
 		p.queue = append(p.queue, e)
 		p.notify()
 	}
 }
 
-// Save describes the port for Restore on another node. Only Close may follow.
+// Save describes the port for Restore on another node. Only Close or Depart may follow.
 func (p *Port) Save(now time.Time) Saved {
 	r := p.room
 	// The limit on Age excludes the streams that this node has forgotten.

@@ -18,6 +18,10 @@ type room struct {
 	history queue // includes every reliable packet that a port has not read
 	head    Mark
 	usedAt  time.Time
+
+	slow                map[*Port]struct{} // those whose intake has accounts
+	slowAt, announcedAt time.Time
+	grants              map[string]grant // by node
 }
 
 // stream is what this node has of one node's reliable packets.
@@ -38,6 +42,7 @@ func (b *Bus) room(id string, now time.Time) *room {
 	r := b.rooms[id]
 	if r == nil {
 		r = &room{bus: b, id: id, ports: map[*Port]struct{}{}, listed: map[string]bool{}, backend: sender{limit: backendBacklog}}
+		r.slow, r.grants = map[*Port]struct{}{}, map[string]grant{}
 		b.lastStream++
 		r.own, r.outbox.room = r.stream(b.lastStream, now), r
 		r.outbox.share(b.shares[id], now)
@@ -59,16 +64,17 @@ func (r *room) stream(id uint64, now time.Time) *stream {
 	return s
 }
 
-func (r *room) send(from *sender, p Packet, now time.Time) bool {
+func (r *room) send(from *sender, p Packet, force bool, now time.Time) bool {
 	switch {
 	case !p.Reliable:
+		p.Sent = now
 		r.deliver(&entry{Packet: p})
 		for _, node := range r.bus.shares[r.id] {
 			if l := r.bus.links[node]; l != nil {
 				l.addLossy(r.id, item{Packet: p, Listed: r.listed[p.From]}, now)
 			}
 		}
-	case r.outbox.blocks(from, now):
+	case !force && (r.outbox.blocks(from, now) || !r.hasCredit(from, p, now)):
 		return false
 	default:
 		r.publish(from, &entry{Packet: p}, now)
@@ -92,7 +98,7 @@ func (r *room) hold(s *stream, e *entry, now time.Time) {
 
 func (r *room) receive(node string, b *batch, now time.Time) {
 	if b.Stream == 0 {
-		r.receiveLossy(b.Items)
+		r.receiveLossy(b.Items, now)
 		return
 	}
 	s := r.stream(b.Stream, now)
@@ -119,11 +125,12 @@ func (r *room) receive(node string, b *batch, now time.Time) {
 	r.acknowledge(s)
 }
 
-func (r *room) receiveLossy(items []item) {
+func (r *room) receiveLossy(items []item, now time.Time) {
 	for _, it := range items {
 		if it.Listed && r.lacks(it.From) {
 			r.bus.Dropped++
 		} else {
+			it.Sent = now.Add(-it.Age)
 			r.deliver(&entry{Packet: it.Packet})
 		}
 	}
@@ -134,6 +141,9 @@ func (r *room) lacks(endpoint string) bool { return len(r.ports) > 0 && !r.liste
 func (r *room) acknowledge(s *stream) {
 	if l := r.bus.links[s.node]; l != nil {
 		l.addAck(ack{Room: r.id, Stream: s.id, Admitted: s.admitted, Received: s.received, Repeat: s.repeat})
+		if len(r.slow) > 0 {
+			l.addCredits(r)
+		}
 	}
 }
 
@@ -205,6 +215,7 @@ func (r *room) forgetOldest() {
 func (r *room) tick(now time.Time) bool {
 	r.advance(now)
 	r.outbox.tick(now)
+	r.tickCredits(now)
 	for len(r.history.entries) > 0 {
 		if e := r.history.entries[0]; e.unread > 0 || len(r.bus.links) > 0 && now.Sub(e.received) < retention {
 			break

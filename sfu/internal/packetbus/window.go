@@ -20,6 +20,7 @@ type window struct {
 	flight       []flight
 	sentAt       time.Time
 	rtt          time.Duration // the least one; 0: unknown
+	latest       time.Duration
 }
 
 type flight struct {
@@ -33,10 +34,18 @@ func (w *window) open() bool { return w.bytes < w.limit }
 // overdue reports whether the last message or its response may be lost.
 func (w *window) overdue(now time.Time) bool { return w.bytes > 0 && now.Sub(w.sentAt) >= pollPeriod }
 
+// queued estimates how long a message would wait in the network now.
+func (w *window) queued(now time.Time) time.Duration {
+	if len(w.flight) == 0 {
+		return 0
+	}
+	return max(w.latest, now.Sub(w.flight[0].at)) - w.rtt
+}
+
 // add returns the number of a message.
 func (w *window) add(size int, now time.Time) uint64 {
 	if now.Sub(w.sentAt) > restartAfter {
-		w.limit, w.rtt = min(w.limit, firstWindow), 0
+		w.limit, w.rtt, w.latest = min(w.limit, firstWindow), 0, 0
 	}
 	w.number++
 	w.bytes, w.sentAt = w.bytes+size, now
@@ -53,7 +62,7 @@ func (w *window) seen(number uint64, now time.Time) {
 		f := shift(&w.flight)
 		w.bytes -= f.size
 		delay := max(now.Sub(f.at), 1)
-		if w.rtt == 0 || delay < w.rtt {
+		if w.latest = delay; w.rtt == 0 || delay < w.rtt {
 			w.rtt = delay
 		}
 		if delay > w.rtt+min(max(2*w.rtt, minQueue), maxQueue) {

@@ -21,7 +21,8 @@ type world struct {
 	nodes   map[string]*Bus
 	pipes   map[[2]string]*pipe
 	clients []*client
-	events  map[int][]func() // by step
+	events  map[int][]func()    // by step
+	sentAt  map[*byte]time.Time // of lossy payloads
 }
 
 type pipe struct {
@@ -29,6 +30,7 @@ type pipe struct {
 	rate         int     // bytes per second; 0: unlimited
 	loss         float64 // of messages, as in a reconnection
 	cut          bool
+	old          bool // it drops credits
 	freeAt       time.Time
 	longestQueue time.Duration
 	messages     int
@@ -44,12 +46,21 @@ type client struct {
 	got      map[string][]uint32
 	lossy    int
 	lost     Cause
+	ageError time.Duration // by which a lossy packet was older than it seemed
+
+	// A slow client has a backlog after Read, which moves with it.
+	rate           int // bytes per second; 0: unlimited
+	stalled        bool
+	backlog        []Packet
+	bytes          map[string]int // by sender
+	taken, allowed int64
+	most           int
 }
 
 func newWorld(t *testing.T, seed uint64, path pipe, names ...string) *world {
 	w := &world{
 		t: t, rng: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(1e9, 0), names: names,
-		nodes: map[string]*Bus{}, pipes: map[[2]string]*pipe{}, events: map[int][]func(){},
+		nodes: map[string]*Bus{}, pipes: map[[2]string]*pipe{}, events: map[int][]func(){}, sentAt: map[*byte]time.Time{},
 	}
 	for _, a := range names {
 		w.nodes[a] = New(w.rng.Uint64())
@@ -86,7 +97,7 @@ func (w *world) enter(node string) {
 }
 
 func (w *world) join(id, node string) *client {
-	c := &client{id: id, node: node, owed: map[string][]uint32{}, got: map[string][]uint32{}}
+	c := &client{id: id, node: node, owed: map[string][]uint32{}, got: map[string][]uint32{}, bytes: map[string]int{}}
 	w.enter(node)
 	w.clients = append(w.clients, c)
 	w.open(c)
@@ -116,12 +127,54 @@ func (w *world) read(c *client, mark Mark) {
 	var list []Packet
 	list, c.lost = c.port.Read(mark)
 	for _, p := range list {
+		if !p.Reliable || c.rate == 0 {
+			w.take(c, p)
+			continue
+		}
+		c.backlog = append(c.backlog, p)
+		c.bytes[p.From] += len(p.Payload)
+	}
+	if c.rate > 0 {
+		w.report(c)
+	}
+}
+
+func (w *world) report(c *client) {
+	total := 0
+	for _, bytes := range c.bytes {
+		total += bytes
+	}
+	c.most = max(c.most, total)
+	c.port.Report(c.bytes, c.taken, w.now)
+}
+
+// drain passes a step's worth of the backlog to a slow client.
+func (w *world) drain(c *client) {
+	if c.rate == 0 || c.port == nil {
+		return
+	}
+	if !c.stalled && len(c.backlog) > 0 {
+		c.allowed += int64(c.rate) / int64(time.Second/step)
+	}
+	for len(c.backlog) > 0 && c.taken+int64(len(c.backlog[0].Payload)) <= c.allowed {
+		p := shift(&c.backlog)
+		c.taken, c.bytes[p.From] = c.taken+int64(len(p.Payload)), c.bytes[p.From]-len(p.Payload)
+		w.take(c, p)
+	}
+	if w.steps%5 == 0 {
+		w.report(c)
+	}
+}
+
+func (w *world) take(c *client, p Packet) {
+	if p.From != "" { // the backend's are not numbered
 		n, size := binary.BigEndian.Uint32(p.Payload), binary.BigEndian.Uint32(p.Payload[len(p.Payload)-4:])
 		switch got := c.got[p.From]; {
 		case int(size^n) != len(p.Payload) || p.From == c.id || p.To != nil && p.To[0] != c.id:
 			w.t.Fatalf("%s got a damaged packet, or one from %s to %v", c.id, p.From, p.To)
 		case !p.Reliable:
 			c.lossy++
+			c.ageError = max(c.ageError, p.Sent.Sub(w.sentAt[&p.Payload[0]]))
 		case len(got) > 0 && got[len(got)-1] >= n:
 			w.t.Fatalf("%s got %d of %s after %d", c.id, n, p.From, got[len(got)-1])
 		default:
@@ -143,7 +196,8 @@ func (w *world) move(c *client, to string) {
 		if err := json.Unmarshal(text, &saved); err != nil {
 			w.t.Fatal(err)
 		}
-		port.Close()
+		port.Depart(w.now)
+		c.taken, c.allowed = 0, 0
 		c.port, c.node = nil, to
 		w.after(delay, func() {
 			w.open(c)
@@ -167,7 +221,9 @@ func (c *client) send(count, size int, reliable bool, to ...string) {
 func (w *world) offer(c *client) {
 	for budget := 40_000; budget > 0 && c.port != nil && len(c.waiting) > 0 && c.port.Send(c.waiting[0], w.now); {
 		p := shift(&c.waiting)
-		budget -= p.Cost()
+		if budget -= p.Cost(); !p.Reliable {
+			w.sentAt[&p.Payload[0]] = w.now
+		}
 		for _, o := range w.clients {
 			if p.Reliable && o != c && (p.To == nil || p.To[0] == o.id) {
 				o.owed[c.id] = append(o.owed[c.id], binary.BigEndian.Uint32(p.Payload))
@@ -190,7 +246,9 @@ func (w *world) transmit(from string, m Message) {
 		p.freeAt = p.freeAt.Add(time.Duration(size) * time.Second / time.Duration(p.rate))
 	}
 	p.longestQueue = max(p.longestQueue, p.freeAt.Sub(w.now))
-	m.Node = from
+	if m.Node = from; p.old {
+		m.Credits = nil
+	}
 	w.after(p.freeAt.Sub(w.now)+p.delay, func() { w.nodes[to].Receive(m, w.now) })
 }
 
@@ -204,6 +262,7 @@ func (w *world) run(d time.Duration) {
 		delete(w.events, w.steps)
 		for _, c := range w.clients {
 			w.offer(c)
+			w.drain(c)
 		}
 		for _, name := range w.names {
 			b := w.nodes[name]

@@ -31,8 +31,9 @@ type data struct {
 	mu         sync.Mutex // guards complaints
 	complaints logx.Quota
 	// The goroutines of the channels read these.
-	sender   atomic.Pointer[lkpb.ParticipantInfo]
-	sequence sequence
+	sender     atomic.Pointer[lkpb.ParticipantInfo]
+	sequence   sequence
+	forwarding atomic.Bool // a reliable packet may be waiting for its receivers
 }
 
 func (d *data) channels() *connection.Data {
@@ -70,7 +71,16 @@ func (d *data) receive(label string, message []byte) {
 		d.complain("data packet refused", err)
 		return
 	}
+	if reliable {
+		defer d.forwarded(time.Now())
+		d.forwarding.Store(true)
+	}
 	d.forward(packet, reliable)
+}
+
+func (d *data) forwarded(began time.Time) {
+	d.sequence.waited(began, time.Now())
+	d.forwarding.Store(false)
 }
 
 var errUnsent = errors.New("its SDK has not sent the reliable packets that it queued while it resumed")
@@ -93,7 +103,8 @@ func (d *data) isNext(number uint32) bool {
 func (d *data) awaitReplay() {
 	if before := d.sequence.save(); before.Awaited > before.Last {
 		d.call.session.After(replayLimit, func() {
-			if d.sequence.save().Last < before.Awaited {
+			// A slow receiver may be holding the replay back.
+			if !d.forwarding.Load() && d.sequence.save().Last == before.Last {
 				d.call.socket.reconnect(errUnsent)
 			}
 			d.awaitReplay()
@@ -182,15 +193,16 @@ func (d *data) deliverMessage(m dialect.Message) {
 		d.complain("message not delivered", err)
 		return
 	}
-	d.deliver(payload, true)
+	d.deliver(dialect.Packet{From: m.From, Reliable: true, Payload: payload})
 }
 
-func (d *data) deliver(payload []byte, reliable bool) {
-	label := lossyLabel
-	if reliable {
-		label = reliableLabel
+func (d *data) deliver(p dialect.Packet) {
+	m := datachannel.Message{Label: lossyLabel, Source: p.From, Payload: p.Payload, Reliable: p.Reliable, Sent: p.Sent}
+	if p.Reliable {
+		m.Label = reliableLabel
 	}
-	if err := d.call.session.Connection().SendData(label, payload, reliable); err != nil && reliable {
+	// An overflow also causes connection.DataFailed, which ends the session.
+	if err := d.call.session.Connection().SendData(m); err != nil && p.Reliable && !errors.Is(err, datachannel.ErrOverflow) {
 		d.call.socket.reconnect(fmt.Errorf("it cannot take reliable data: %w", err))
 	}
 }

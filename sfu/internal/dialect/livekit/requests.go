@@ -84,7 +84,7 @@ func (c *call) simulate(s *lkpb.SimulateScenario) {
 // packet takes data for the client, or a command for the dialect.
 func (c *call) packet(p dialect.Packet) {
 	if !p.Control {
-		c.data.deliver(p.Payload, p.Reliable)
+		c.data.deliver(p)
 		return
 	}
 	var command lk.Command

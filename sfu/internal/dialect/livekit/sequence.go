@@ -62,6 +62,16 @@ func (s *sequence) resumed(now time.Time) {
 	s.state.ResumedAt = now
 }
 
+// waited takes the time for which a packet has kept the later ones unread. That does not count
+// towards replayLimit.
+func (s *sequence) waited(from, to time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if at := s.state.ResumedAt; from.Sub(at) < replayLimit {
+		s.state.ResumedAt = at.Add(max(0, min(to.Sub(from), to.Sub(at))))
+	}
+}
+
 func (s *sequence) save() sequenceState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
