@@ -207,6 +207,17 @@ func TestARecentTrackSubscribedIsRepeated(t *testing.T) {
 	}
 }
 
+func TestAResumeRepeatsOnlyTheLastDepartureOfAnIdentity(t *testing.T) {
+	c := newClient(t, everything())
+	c.room(&dialect.EndpointAdded{Endpoint: other("ana", lk.NewParticipantSID("ana"))})
+	c.room(dialect.EndpointUpdated{Endpoint: other("ana", lk.NewParticipantSID("ana"))})
+	c.Session.Client.Subscription(subscription.EndpointRemoved{Endpoint: "ana"})
+	c.connect(true)
+	if list := last(c, (*lkpb.SignalResponse).GetUpdate).Participants; len(list) != 2 || list[1].DisconnectReason != lkpb.DisconnectReason_CLIENT_INITIATED {
+		t.Error(list)
+	}
+}
+
 func TestQualityOfOtherPublishers(t *testing.T) {
 	c := newClient(t, everything())
 	c.speaks("ana")

@@ -217,6 +217,8 @@ func (r *roster) remove(id string, reason lkpb.DisconnectReason) {
 	p.Tracks, reason = nil, cmp.Or(profile.Ended, reason) // the room's record has only a room.Disconnect
 	info := r.describe(p)
 	info.State, info.DisconnectReason = lkpb.ParticipantInfo_DISCONNECTED, reason
+	// SDKs go by the identity, and would take the reason of an earlier departure.
+	r.Departed = slices.DeleteFunc(r.Departed, func(d departure) bool { return d.Identity == info.Identity })
 	r.Departed = append(r.Departed, departure{SID: p.SID, Identity: info.Identity, At: time.Now(), Reason: reason})
 	r.tell(info)
 }
