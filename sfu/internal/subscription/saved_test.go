@@ -18,7 +18,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"kind": "Kind", "phase": "Idle Leaving Track", "track": "Owner Track", "target": "RID Height", "paused": "Paused", "counted": "Counted",
 		"spare": "Spare", "mid": "Mid", "msid": "Stream", "ssrc": "SSRC", "rtx": "RTX", "mapped": "Mapped", "sending": "Sending",
 		"format":      "Codec ClockRate PayloadType RTXType REDType TransportID DescriptorID NACK",
-		"unsupported": "Unsupported", "stream": "Sent", "ended": "Sent", "inherited": "Sent",
+		"unsupported": "Unsupported", "declined": "Declined", "stream": "Sent", "ended": "Sent", "inherited": "Sent",
 	}, saved.Transient{
 		"they only smooth a change of tracks that is under way": "switched emptiedAt",
 	})

@@ -47,6 +47,7 @@ type slot struct {
 	sending   bool // the newest answer says sendonly
 
 	unsupported bool // the client was notified that it cannot decode the track
+	declined    bool // it has said so in an answer
 
 	stream    forward.Stream       // nil: nothing is sent
 	ended     forward.Stream       // the last stream with these SSRCs

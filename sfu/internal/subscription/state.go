@@ -27,7 +27,7 @@ type slotState struct {
 	Kind                                                         forward.Kind
 	Mid, Stream                                                  string
 	Mapped, Leaving, Idle, Counted, Paused, Sending, Unsupported bool
-	Spare                                                        bool `json:",omitzero"`
+	Spare, Declined                                              bool `json:",omitzero"`
 	SSRC, RTX                                                    uint32
 
 	Codec                                                    string
@@ -94,7 +94,7 @@ func (l *slot) save() slotState {
 	f := l.format
 	state := slotState{
 		Kind: l.kind, Mid: l.mid, Stream: l.msid, Mapped: l.mapped, Leaving: l.phase == leaving, Idle: l.phase == idle, Counted: l.counted,
-		Paused: l.paused, Sending: l.sending, Unsupported: l.unsupported, Spare: l.spare, SSRC: l.ssrc, RTX: l.rtx,
+		Paused: l.paused, Sending: l.sending, Unsupported: l.unsupported, Spare: l.spare, Declined: l.declined, SSRC: l.ssrc, RTX: l.rtx,
 		Codec: f.Name, ClockRate: f.ClockRate, PayloadType: f.PayloadType, RTXType: f.RTX, REDType: f.RED,
 		TransportID: f.TransportID, DescriptorID: f.DescriptorID, NACK: f.NACK, RID: l.target.RID, Height: l.target.Height,
 	}
@@ -143,7 +143,7 @@ func Restore(state State, r Restoration, c Config) (Policy, error) {
 func (s slotState) restore(r Restoration, now int64) *slot {
 	l := &slot{
 		kind: s.Kind, mid: s.Mid, msid: s.Stream, mapped: s.Mapped && s.Track != nil, counted: s.Counted, paused: s.Paused, sending: s.Sending,
-		unsupported: s.Unsupported, spare: s.Spare, ssrc: s.SSRC, rtx: s.RTX, target: forward.Target{RID: s.RID, Height: s.Height},
+		unsupported: s.Unsupported, spare: s.Spare, declined: s.Declined, ssrc: s.SSRC, rtx: s.RTX, target: forward.Target{RID: s.RID, Height: s.Height},
 		format: forward.Format{
 			Name: s.Codec, ClockRate: s.ClockRate, PayloadType: s.PayloadType, RTX: s.RTXType, RED: s.REDType,
 			TransportID: s.TransportID, DescriptorID: s.DescriptorID, NACK: s.NACK,

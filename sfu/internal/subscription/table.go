@@ -147,10 +147,13 @@ func (b *table) accepted(answer jsep.Offer, line jsep.Line) {
 	if l.sending = ok && !line.Rejected; l.sending {
 		l.format = formatOf(c)
 		l.format.TransportID, l.format.DescriptorID = transportID(line), answer.Dependency(line, c)
-	} else if !l.unsupported {
+		return
+	}
+	if l.declined = true; !l.unsupported {
 		l.unsupported = true
 		b.reportUnsupported(l.track)
 	}
+	b.Notify(NegotiationNeeded{}) // the client has a track without media until an offer withdraws it
 }
 
 func (l *slot) setTarget(target forward.Target) {
@@ -236,7 +239,7 @@ func (b *table) Reply(o jsep.Offer, sdp string) (map[string]jsep.Reply, map[stri
 		if b.Style.MSID != nil && !l.mapped {
 			l.msid = b.Style.MSID(l.track)
 		}
-		l.mapped, l.sending = true, ok && l.phase != leaving
+		l.mapped, l.sending = true, ok && l.phase != leaving && !l.declined
 		if !l.sending {
 			return jsep.Reply{Direction: jsep.Inactive}
 		}

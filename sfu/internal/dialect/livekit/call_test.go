@@ -35,9 +35,12 @@ func TestAnUpdatePrecedesItsOffer(t *testing.T) {
 	c.answer("first")
 	c.gets("offer")
 	c.say("answer {sdp: %q}", testpeer.Offer("first", "inactive opus", "recvonly opus", "recvonly VP8"))
-	if r := c.gets("subscription_response")[0].GetSubscriptionResponse(); r.Err != lkpb.SubscriptionError_SE_CODEC_UNSUPPORTED {
-		t.Error(r)
+	got := c.gets("subscription_response offer")
+	if got[0].GetSubscriptionResponse().Err != lkpb.SubscriptionError_SE_CODEC_UNSUPPORTED || len(got[1].GetOffer().MidToTrackId) != 1 {
+		t.Errorf("the client keeps a track that it cannot decode: %v", got)
 	}
+	c.say("answer {sdp: %q}", testpeer.Offer("first", "inactive opus", "recvonly opus", "inactive VP8"))
+	c.gets("")
 }
 
 func TestResumeSendsTheWholeState(t *testing.T) {
