@@ -54,15 +54,15 @@ func FuzzMetadataOfOtherClients(f *testing.F) {
 
 func TestTrackHasTheFieldsThatLiveKitDerives(t *testing.T) {
 	audio := &lkpb.TrackInfo{Source: lkpb.TrackSource_SCREEN_SHARE_AUDIO, Stereo: true}
-	if got := (Track{Kind: "audio", Metadata: TrackMetadata(audio)}).Info(); fmt.Sprint(got.Stream, got.AudioFeatures) != "screen[TF_STEREO]" {
+	if got := (Track{Kind: "audio", Metadata: TrackMetadata("", audio)}).Info(); fmt.Sprint(got.Stream, got.AudioFeatures) != "screen[TF_STEREO]" {
 		t.Error(got)
 	}
 	SetAudioFeatures(audio, []lkpb.AudioTrackFeature{lkpb.AudioTrackFeature_TF_NO_DTX})
-	if got := (Track{Kind: "audio", Metadata: TrackMetadata(audio)}).Info(); got.Stereo || !got.DisableDtx || len(got.AudioFeatures) != 1 {
+	if got := (Track{Kind: "audio", Metadata: TrackMetadata("", audio)}).Info(); got.Stereo || !got.DisableDtx || len(got.AudioFeatures) != 1 {
 		t.Error(got)
 	}
 	video := &lkpb.TrackInfo{Stream: "own", Layers: []*lkpb.VideoLayer{{Quality: lkpb.VideoQuality_HIGH}, {Quality: lkpb.VideoQuality_LOW}}}
-	if got := (Track{Kind: "video", Metadata: TrackMetadata(video)}).Info(); got.Stream != "own" || got.Layers[0].Quality != lkpb.VideoQuality_LOW {
+	if got := (Track{Kind: "video", Metadata: TrackMetadata("", video)}).Info(); got.Stream != "own" || got.Layers[0].Quality != lkpb.VideoQuality_LOW {
 		t.Error(got)
 	}
 }

@@ -13,15 +13,24 @@ import (
 type trackMetadata struct {
 	Type    string          `json:"type"`
 	LiveKit *lkpb.TrackInfo `json:"livekit,omitempty"`
+	// Participant is the publisher's sid. Release 0.4.0 does not write it.
+	Participant string `json:"participant,omitempty"`
 }
 
 // TrackMetadata are those of a LiveKit client's track.
-func TrackMetadata(info *lkpb.TrackInfo) json.RawMessage {
+func TrackMetadata(participant string, info *lkpb.TrackInfo) json.RawMessage {
 	names := map[lkpb.TrackSource]string{
 		lkpb.TrackSource_CAMERA: "camera", lkpb.TrackSource_MICROPHONE: "microphone",
 		lkpb.TrackSource_SCREEN_SHARE: "screenShareVideo", lkpb.TrackSource_SCREEN_SHARE_AUDIO: "screenShareAudio",
 	}
-	return compactJSON(trackMetadata{Type: cmp.Or(names[info.GetSource()], strings.ToLower(info.GetType().String())), LiveKit: info})
+	return compactJSON(trackMetadata{Type: cmp.Or(names[info.GetSource()], strings.ToLower(info.GetType().String())), LiveKit: info, Participant: participant})
+}
+
+// IsOfAnother reports whether a track's metadata name another participant. A peer keeps the tracks of
+// its previous session for some seconds, because other clients than LiveKit's can continue them.
+func IsOfAnother(metadata any, participant string) bool {
+	var m struct{ Participant string }
+	return json.Unmarshal(compactJSON(metadata), &m) == nil && m.Participant != "" && m.Participant != participant
 }
 
 // Track is a track of any endpoint.

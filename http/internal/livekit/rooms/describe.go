@@ -47,11 +47,17 @@ func (p Participant) Info() *lkpb.ParticipantInfo {
 		info.Permission = livekit.Permission(p.Peer.Permissions.Effective(), livekit.Further(info.Permission), p.Identity.Hidden)
 	}
 	var tracks []*lkpb.TrackInfo
-	for _, t := range p.Tracks {
+	for _, t := range p.Published() {
 		tracks = append(tracks, p.Track(t))
 	}
 	livekit.SetTracks(info, tracks)
 	return info
+}
+
+// Published are its tracks without those of an earlier session of its peer.
+func (p Participant) Published() []room.Track {
+	profile, own := p.Profile()
+	return slices.DeleteFunc(slices.Clone(p.Tracks), func(t room.Track) bool { return own && livekit.IsOfAnother(t.Metadata, profile.SID) })
 }
 
 // Track describes one of its tracks.
@@ -80,7 +86,9 @@ type Role struct{ Counts, Publishes, Records bool }
 // Role decodes the participant's profile.
 func (p Participant) Role() Role {
 	info := p.Participant()
-	livekit.SetTracks(info, make([]*lkpb.TrackInfo, len(p.Tracks)))
+	if !info.IsPublisher && len(p.Tracks) > 0 {
+		livekit.SetTracks(info, make([]*lkpb.TrackInfo, len(p.Published())))
+	}
 	return Role{Counts: !p.Dependent(), Publishes: info.IsPublisher, Records: livekit.Records(info)}
 }
 

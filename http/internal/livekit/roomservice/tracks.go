@@ -18,7 +18,7 @@ import (
 const mutedByServer = "server"
 
 func (p participant) track(sid string) (room.Track, error) {
-	for _, t := range p.Tracks {
+	for _, t := range p.Published() {
 		if livekit.TrackSID(p.ID, t.ID) == sid {
 			return t, nil
 		}

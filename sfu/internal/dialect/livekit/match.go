@@ -33,7 +33,7 @@ func (p *publications) match(o jsep.Offer, answered bool) map[string]connection.
 		if t == nil || t.Codec == "" && line.Kind == string(forward.Video) {
 			offered[line.Mid] = connection.OfferedTrack{Open: true}
 		} else {
-			offered[line.Mid] = t.offered(line, p.audience(t))
+			offered[line.Mid] = t.offered(line, p.call.self.Profile.SID, p.audience(t))
 		}
 	}
 	p.Withdrawn = slices.DeleteFunc(p.Withdrawn, func(mid string) bool { return !offered[mid].Open })
@@ -110,7 +110,7 @@ func (t *publication) chooseCodec(line jsep.Line, answered bool) {
 	t.Codec = cmp.Or(t.Codec, line.Codecs[max(0, preferred)].Name)
 }
 
-func (t *publication) offered(line jsep.Line, audience *forward.Audience) connection.OfferedTrack {
+func (t *publication) offered(line jsep.Line, participant string, audience *forward.Audience) connection.OfferedTrack {
 	info, encrypted := t.Info, t.Info.Encryption != lkpb.Encryption_NONE
 	codec := line.Codecs[max(0, slices.IndexFunc(line.Codecs, func(c jsep.Codec) bool {
 		return strings.EqualFold(c.Name, t.Codec) || strconv.Itoa(int(c.PayloadType)) == t.Codec
@@ -133,7 +133,7 @@ func (t *publication) offered(line jsep.Line, audience *forward.Audience) connec
 	}
 	if !t.Announced {
 		info.Simulcast, info.MimeType = len(o.Variants) > 1, line.Kind+"/"+codec.Name
-		o.Metadata = lk.TrackMetadata(info)
+		o.Metadata = lk.TrackMetadata(participant, info)
 	}
 	return o
 }

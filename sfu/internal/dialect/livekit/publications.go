@@ -238,7 +238,7 @@ func (p *publications) edit(sid string, change func(*lkpb.TrackInfo)) {
 	info := proto.CloneOf(t.Info)
 	if change(info); !proto.Equal(info, t.Info) && proto.Size(info) <= 2*maxTrackRequest {
 		t.Info = info
-		p.publisher().SetMetadata(sid, lk.TrackMetadata(info))
+		p.publisher().SetMetadata(sid, lk.TrackMetadata(p.call.self.Profile.SID, info))
 	}
 }
 
