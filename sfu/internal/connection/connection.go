@@ -169,6 +169,15 @@ func (c *Connection) Status() Status {
 	return s
 }
 
+// RestartsDownlink reports whether the transport on which the client receives has newer ICE credentials
+// than its path. Pion receives nothing during that time.
+func (c *Connection) RestartsDownlink() bool {
+	if o := c.offerer; o != nil {
+		return o.handler.confirmed.Load() < int64(o.state.Local.Generation)
+	}
+	return c.handler.confirmed.Load() < int64(c.local.Generation)
+}
+
 // Open makes the transport and the TURN credentials, unless they exist.
 func (c *Connection) Open() error {
 	if c.transport != nil {

@@ -30,6 +30,7 @@ type handler struct {
 	transport  atomic.Pointer[transport.Session]
 	firstUse   atomic.Pointer[func()] // see Connection.OnFirstUse
 	silentAt   atomic.Int64
+	confirmed  atomic.Int64 // the generation of the newest Confirmed
 }
 
 // open and close run on the mailbox.
@@ -86,6 +87,7 @@ func (h *handler) Confirmed(generation int) {
 	if !h.side.Publishes() { // a publisher may nominate a path long before it sends on it
 		h.noteUse()
 	}
+	h.confirmed.Store(int64(generation))
 	h.emit(Confirmed{Generation: generation})
 }
 

@@ -29,7 +29,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"a move restarts ICE":                    "local",
 		"only a connection that is ready moves":  "ready early",
 	})
-	saved.Check[handler, state](t, saved.As{"channels": "Report.Data"}, saved.Transient{"they belong to this node's transport": "connection transport firstUse silentAt side ready optional"})
+	saved.Check[handler, state](t, saved.As{"channels": "Report.Data"}, saved.Transient{"they belong to this node's transport": "connection transport firstUse silentAt confirmed side ready optional"})
 	saved.Check[Publisher, state](t, saved.As{"tracks": "Snapshot.Lines Report.Published", "weights": "Report.Published.Weight"}, saved.Transient{
 		"they belong to this node":                                "config link member",
 		"the new node logs a refused track once more":             "refused",

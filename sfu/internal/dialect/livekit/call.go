@@ -131,6 +131,8 @@ func (c *call) Connection(e connection.Event) {
 	case connection.Ready:
 		c.self.activate()
 		c.negotiation.startStreams()
+	case connection.Confirmed:
+		c.negotiation.pathFound()
 	case connection.MuteChanged:
 		c.publications.followServerMute(e.Track)
 	case connection.DataFailed:

@@ -18,6 +18,9 @@ const (
 	negotiationLimit = 20 * time.Second
 	// restartWait is how long the ICE restart of a resume is awaited. A client without media may make none.
 	restartWait = 5 * time.Second
+	// pathWait is how long new streams wait for the path of a resume's ICE restart. Otherwise their first
+	// keyframe could be lost, and the Go SDK with one connection cannot request another.
+	pathWait = 3 * time.Second
 	// applyDelay is the time that a client gets to apply an answer, because it does not confirm that. It
 	// would discard the first keyframe of a new track.
 	applyDelay = 60 * time.Millisecond
@@ -38,6 +41,8 @@ type negotiation struct {
 	restarting bool
 	// answerSent says that this websocket has carried an answer, which the client's next offer confirms.
 	answerSent  bool
+	pathDue     int64 // see pathWait
+	awaitsPath  bool
 	pausedUntil int64                    // see requestPause
 	early       *lkpb.SessionDescription // an offer that the client has yet to apply itself
 
@@ -60,6 +65,8 @@ func (n *negotiation) begin() {
 
 // resume replaces an outstanding offer, which may be lost. The client restarts ICE with an offer of its own.
 func (n *negotiation) resume() {
+	n.pathDue = n.call.session.Now() + int64(pathWait)
+	n.call.session.After(pathWait, n.pathFound)
 	if n.answerSent = false; n.offerer() != nil {
 		n.offer(true)
 		n.Again = true // with the candidates
@@ -145,9 +152,16 @@ func (n *negotiation) answered(d *lkpb.SessionDescription) {
 
 // startStreams does nothing before DTLS is done, and is called again then.
 func (n *negotiation) startStreams() {
-	if n.offerer() == nil || !n.Outstanding {
+	n.awaitsPath = n.call.session.Now() < n.pathDue && n.call.session.Connection().RestartsDownlink()
+	if !n.awaitsPath && (n.offerer() == nil || !n.Outstanding) {
 		n.call.session.Subscriptions().Apply(subscription.Applied{})
 		n.call.reception.announceStreams()
+	}
+}
+
+func (n *negotiation) pathFound() {
+	if n.awaitsPath {
+		n.startStreams()
 	}
 }
 

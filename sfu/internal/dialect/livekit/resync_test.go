@@ -132,6 +132,22 @@ func TestCandidatesFollowAnICERestartInAnOffer(t *testing.T) {
 	}
 }
 
+func TestNewStreamsWaitForThePathOfAResume(t *testing.T) {
+	c := newClient(t, everything())
+	c.speaks("ana")
+	c.connect(true)
+	c.Session.Applied = nil
+	c.answer("second")
+	c.answer("second")
+	starts := func() bool { return slices.Contains(c.Session.Applied, subscription.Change(subscription.Applied{})) }
+	if c.Session.Pass(pathWait - 1); starts() {
+		t.Error("streams start without a path")
+	}
+	if c.Session.Pass(1); !starts() {
+		t.Error("streams never start on the previous path")
+	}
+}
+
 func TestSyncStateUnsubscribesOnlyFromTracksThatHadArrived(t *testing.T) {
 	for _, test := range []struct{ arrived, pion, want bool }{{true, false, true}, {false, false, false}, {true, true, false}} {
 		c := newClient(t, everything())
