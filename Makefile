@@ -115,6 +115,8 @@ soak-race: deps build
 
 soak-unit soak-transcoding soak-simulated soak-cluster-real soak-clients soak-epmdsuite soak-backends soak-deploy soak-release: deps
 
+soak-browser: deps-soak
+
 soak-kubernetes: deps-soak ## the part of make soak that tests the Helm chart on a Kubernetes API server (needs root)
 
 deps-soak:

@@ -127,6 +127,16 @@ generator() {
   GOBIN=$target GOWORK=off CGO_ENABLED=0 go install github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen@v2.8.2
 }
 
+# livekit_programs builds a participant with LiveKit's Go SDK. For make soak, it also installs LiveKit's server.
+livekit_programs() {
+  local cache=${FJORD_CACHE:-$HOME/.cache/fjord}
+  GOWORK=off CGO_ENABLED=0 go -C test/livekit/gobot build -buildvcs=false -o "$cache/tools/gobot" .
+  [ "$scope" = soak ] && [ ! -x "$cache/peers/livekit-server" ] || return 0
+  echo "installing livekit-server into $cache/peers"
+  GOBIN=$cache/peers GOWORK=off CGO_ENABLED=0 go install github.com/livekit/livekit-server/cmd/server@v1.13.5
+  mv "$cache/peers/server" "$cache/peers/livekit-server"
+}
+
 # Tests build the earlier releases inside a network namespace, where Go cannot download their modules.
 release_modules() {
   local commit source
@@ -190,7 +200,7 @@ fi
 npm_packages browser
 [ "$scope" != compat ] || exit 0
 npm_packages serversdk
-[ "$scope" = test ] || { npm_packages backends; npm_packages livekit; generator; }
+[ "$scope" = test ] || { npm_packages backends; npm_packages livekit; livekit_programs; generator; }
 [ "$scope" = test ] || { bucket; unpack kamailio "a SIP server"; unpack prometheus promtool; encoder; player; }
 [ "$scope" = test ] || conda helm "The chart's tests" helm 'kubernetes-helm=4.2'
 [ "$scope" != soak ] || conda kubernetes "The chart's tests on an API server" "kube-apiserver kube-controller-manager kubectl etcd" \

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs golangci-lint on the three Go modules. Every linter of .golangci.yml applies to code added
+# Runs golangci-lint on the Go modules. Every linter of .golangci.yml applies to code added
 # after release 1528153. Older code is held to go vet, staticcheck, unused and gofmt.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -34,7 +34,7 @@ echo "module ignored" >build/docker/go.mod
 
 status=0
 module || status=1
-for folder in release deploy; do
+for folder in release deploy test/livekit/gobot; do
   (cd "$folder" && GOWORK=off module) || status=1
 done
 exit $status

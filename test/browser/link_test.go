@@ -4,6 +4,7 @@ package browser
 
 import (
 	"io"
+	"math"
 	"net"
 	"strings"
 	"sync"
@@ -23,6 +24,21 @@ type link struct {
 type passed struct {
 	client, server net.Conn
 	silent         atomic.Bool // the server does not hear how it ends
+	// remaining is how many more writes it passes on, in either direction, before it loses all others.
+	remaining atomic.Int64
+}
+
+// lossyWriter writes to one end of a passed connection.
+type lossyWriter struct {
+	*passed
+	to net.Conn
+}
+
+func (w lossyWriter) Write(b []byte) (int, error) {
+	if w.remaining.Add(-1) < 0 {
+		return len(b), nil
+	}
+	return w.to.Write(b)
 }
 
 // throughLink starts a link to an API address (http://host:port).
@@ -59,15 +75,16 @@ func (l *link) serve(dial func() (net.Conn, error)) {
 			continue
 		}
 		c := &passed{client: client, server: server}
+		c.remaining.Store(math.MaxInt64)
 		l.mu.Lock()
 		l.conns = append(l.conns, c)
 		l.mu.Unlock()
 		go func() {
-			_, _ = io.Copy(client, server)
+			_, _ = io.Copy(lossyWriter{c, client}, server)
 			_ = client.Close()
 		}()
 		go func() {
-			_, _ = io.Copy(server, client)
+			_, _ = io.Copy(lossyWriter{c, server}, client)
 			if !c.silent.Load() {
 				_ = server.Close()
 			}
@@ -102,5 +119,14 @@ func (l *link) lose() {
 	for _, c := range l.conns {
 		c.silent.Store(true)
 		_ = c.client.Close()
+	}
+}
+
+// swallow lets each open connection pass on so many more writes. It then loses all data, but stays open.
+func (l *link) swallow(after int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, c := range l.conns {
+		c.remaining.Store(int64(after))
 	}
 }

@@ -22,14 +22,15 @@ type lkBackend struct {
 	expected []string // the webhooks of the room so far
 }
 
-func startLiveKitBackend(t *testing.T, nodes int) (*lkLab, *lkBackend) {
+func startLiveKitBackend(t *testing.T, setup lkSetup) (*lkLab, *lkBackend) {
 	const port = 9400
 	host, _, _ := net.SplitHostPort(spanlab.Balancer)
 	url := fmt.Sprintf("http://%s:%d/hook", host, port)
-	l := startLiveKit(t, lkSetup{
-		nodes: nodes, env: map[string]string{"FJ_LIVEKIT_WEBHOOK_URL": url}, control: fmt.Sprintf("webhook: {api_key: %s, urls: [%q]}", lkKey, url),
-	})
-	b := &lkBackend{lab: l, page: l.runtime("node").openProgram(t, "livekit/backend.mjs", "livekit-server-sdk", "backend")}
+	setup.env, setup.control = map[string]string{"FJ_LIVEKIT_WEBHOOK_URL": url}, fmt.Sprintf("webhook: {api_key: %s, urls: [%q]}", lkKey, url)
+	l := startLiveKit(t, setup)
+	beside := startBridge(t, "node", lkProcesses, l.Clients) // the participants may be distant
+	t.Cleanup(beside.close)
+	b := &lkBackend{lab: l, page: beside.openProgram(t, "livekit/backend.mjs", "livekit-server-sdk", "backend")}
 	b.call("listen", map[string]any{"key": lkKey, "secret": lkSecret, "port": port}, nil)
 	return l, b
 }
@@ -102,7 +103,7 @@ func (p *lkPeer) observes(expression string) {
 //fjord:soak unit tests check the methods and grants; this adds the SDKs
 func TestLiveKitRoomService(t *testing.T) {
 	overlap(t, light)
-	l, b := startLiveKitBackend(t, 2)
+	l, b := startLiveKitBackend(t, lkSetup{nodes: 2})
 	for i, name := range []string{"json", "protobuf: /+= Zürich"} {
 		b.use(l.node(i), name, i == 1)
 		sid := b.run(`const room = await api.createRoom({name, metadata: "first"});

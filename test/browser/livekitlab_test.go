@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -45,6 +46,7 @@ func lkToken(room, identity string, claims map[string]any) string {
 type lkSetup struct {
 	nodes   int               // 0 or 1: a node without distribution; more: a spanning cluster
 	env     map[string]string // of Fjord
+	server  string            // the path of a livekit-server, which is then the control
 	control string            // further YAML of the control
 	path    netem.Shape       // each way between participants and servers
 }
@@ -76,7 +78,7 @@ func startLiveKit(t *testing.T, setup lkSetup) *lkLab {
 		env["FJ_DIST_NODES"] = "n1@10.77.0.1 n2@10.77.0.2"
 	}
 	maps.Copy(env, setup.env)
-	if lkControl() != "" {
+	if l.setup.server = cmp.Or(setup.server, lkControl()); l.setup.server != "" {
 		l.AddNode(nil)
 		l.startControl()
 	} else {
@@ -105,7 +107,7 @@ func (l *lkLab) startControl() {
 	n := l.Nodes[0]
 	config := fmt.Sprintf("port: 8080\nkeys: {%s}\nlogging: {level: warn}\n"+
 		"rtc: {udp_port: 50000, tcp_port: 0, use_external_ip: false, node_ip: %s, stun_servers: ['%[2]s:3478']}\n%s", lkKeys, n.Host.Addr(), l.setup.control)
-	process := testkit.Start(l.t, testkit.Command{Name: "livekit-server", Path: lkControl(), Args: []string{"--config-body", config}, Host: n.Host})
+	process := testkit.Start(l.t, testkit.Command{Name: "livekit-server", Path: l.setup.server, Args: []string{"--config-body", config}, Host: n.Host})
 	n.Fjord = testkit.ReachFrom(n.Host, "http://"+n.Address, process)
 	testkit.Within(l.t, spanlab.Limit, "the control listens", func() bool { return testkit.PortOpen(l.Clients, n.Address) })
 }
@@ -122,12 +124,14 @@ func (l *lkLab) forward(t *testing.T, from string, to func() string) *link {
 	return startLink(t, listener, func() (net.Conn, error) { return l.Clients.Dial(t.Context(), "tcp", to()) })
 }
 
+const lkProcesses = "livekit/processes.mjs"
+
 // runtime returns "chromium", "firefox" or "node" on the participants' machine.
 func (l *lkLab) runtime(name string) *bridge {
 	if l.bridges[name] == nil {
 		script := "bridge.mjs"
 		if name == "node" {
-			script = "livekit/processes.mjs"
+			script = lkProcesses
 		}
 		l.host.SetHosts("127.0.0.1 localhost", l.node(0).Host.Addr()+" turn.test") // Firefox needs a domain for TURN over TLS
 		l.bridges[name] = startBridgeUnder(l.t, name, script, l.host, l.host.Under())

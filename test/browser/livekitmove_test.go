@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
@@ -85,4 +87,40 @@ func restartAllUnder(t *testing.T, clients ...lkClient) {
 			p.never("Reconnecting")
 		}
 	}
+}
+
+// Swift holds back trickled candidates if the server's offer wins a race, and Android ignores close frames.
+func TestLiveKitPhonesMove(t *testing.T) {
+	overlap(t, light)
+	l := startLiveKit(t, lkSetup{nodes: 2, path: netem.Shape{Delay: 40}})
+	var phones []*lkPeer
+	for i, with := range []lkClient{lkSwift, lkAndroid, lkFlutter} {
+		p := l.join(t, with, with.sdk, lkJoin{at: l.Nodes[0], options: map[string]any{"marksRestartLate": with == lkSwift}})
+		p.call("microphone", map[string]any{"pitch": 400 + 100*i}, nil)
+		phones = append(phones, p)
+	}
+	allHear := func() {
+		for _, p := range phones {
+			testkit.Within(t, mediaLimit, p.name+" hears the others", paced(func() bool {
+				var v lkObservation
+				if p.call("observe", nil, &v); strings.HasPrefix(v.State, "disconnected") || len(v.Left) > 0 || len(v.Interruptions) > 0 || v.Ignored > 0 {
+					t.Fatalf("%s observes %+v", p.name, v)
+				}
+				heard := 0
+				for _, other := range v.Others {
+					if len(other.Tracks) == 1 && other.Tracks[0].Decoded != 0 {
+						heard++
+					}
+				}
+				return heard == len(phones)-1
+			}))
+		}
+	}
+	allHear()
+	for _, p := range phones {
+		p.call("watchConnections", map[string]any{"on": true}, nil)
+	}
+	l.Nodes[0].Terminate()
+	time.Sleep(lkRecent) // what was decoded before is no longer recent
+	allHear()
 }

@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -17,7 +18,7 @@ import (
 // lkClient is one of LiveKit's SDKs, by its name in test/livekit/package.json, and where it runs.
 type lkClient struct {
 	runtime, sdk   string
-	twoConnections bool // only livekit-client has a choice
+	twoConnections bool
 }
 
 const lkBrowserSDK = "livekit-client"
@@ -31,8 +32,35 @@ var (
 	lkNodeTwo     = lkClient{runtime: "node", sdk: "rtc-node-0.13.20", twoConnections: true} // like the SDKs of phones
 )
 
+// These have only the functions that TestLiveKitComparison needs.
+var (
+	// Version 0.13.20 crashes in some resumes, also on livekit-server.
+	lkNewNodeTwo = lkClient{runtime: "node", sdk: lkNode.sdk, twoConnections: true}
+	lkGo         = lkClient{runtime: "node", sdk: "go", twoConnections: true}
+	lkGoOne      = lkClient{runtime: "node", sdk: "go-one"}
+	lkSwift      = lkClient{runtime: "node", sdk: "swift", twoConnections: true}
+	lkAndroid    = lkClient{runtime: "node", sdk: "android", twoConnections: true}
+	lkFlutter    = lkClient{runtime: "node", sdk: "flutter", twoConnections: true}
+)
+
+func (c lkClient) isGo() bool    { return c == lkGo || c == lkGoOne }
+func (c lkClient) isPhone() bool { return c == lkSwift || c == lkAndroid || c == lkFlutter }
+
+func (c lkClient) program(t *testing.T) string {
+	switch {
+	case c.isGo():
+		return testkit.NeedInstalled(t, "tools/gobot")
+	case c.isPhone():
+		return "livekit/phone.mjs"
+	case c.runtime == "node":
+		return "livekit/native.mjs"
+	}
+	return "livekit/page.js"
+}
+
 // lkJoin has the optional parts of a join.
 type lkJoin struct {
+	room    string         // "": that of the lab
 	at      *spanlab.Node  // takes the first websocket; all others go to the balancer
 	key     string         // of end-to-end encryption
 	claims  map[string]any // see lkToken
@@ -78,10 +106,6 @@ type lkTrack struct {
 // join connects a participant to l.room, until t ends.
 func (l *lkLab) join(t *testing.T, with lkClient, identity string, o lkJoin) *lkPeer {
 	t.Helper()
-	program := "livekit/page.js"
-	if with.runtime == "node" {
-		program = "livekit/native.mjs"
-	}
 	var joined atomic.Bool
 	p := &lkPeer{lab: l, with: with, link: l.forward(t, l.Clients.Addr()+":0", func() string {
 		if o.at == nil || joined.Load() {
@@ -89,9 +113,9 @@ func (l *lkLab) join(t *testing.T, with lkClient, identity string, o lkJoin) *lk
 		}
 		return o.at.Address
 	})}
-	p.page = l.runtime(with.runtime).openProgram(t, program, with.sdk, identity)
+	p.page = l.runtime(with.runtime).openProgram(t, with.program(t), with.sdk, identity)
 	p.call("join", map[string]any{
-		"url": "ws://" + p.link.address(), "token": lkToken(l.room, identity, o.claims), "key": o.key, "twoConnections": with.twoConnections, "options": o.options, "lacks": o.lacks,
+		"url": "ws://" + p.link.address(), "token": lkToken(cmp.Or(o.room, l.room), identity, o.claims), "key": o.key, "twoConnections": with.twoConnections, "options": o.options, "lacks": o.lacks,
 	}, nil)
 	joined.Store(true)
 	return p

@@ -1,13 +1,10 @@
 // A backend with livekit-server-sdk, in a process of processes.mjs.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
-import { createRequire } from "node:module";
-import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { pathToFileURL } from "node:url";
+import { importPackage, require, serve } from "./child.js";
 
-const require = createRequire(join(process.env.FJORD_BROWSER_MODULES, "../livekit/package.json"));
-const sdk = await import(pathToFileURL(require.resolve(process.argv[2]).replace(/cjs$/, "js")));
+const sdk = await importPackage(process.argv[2]);
 const protocol = require("@livekit/protocol");
 
 // The messages of each method, where they are not named after it.
@@ -32,6 +29,9 @@ const overProtobuf = (url) => async (service, method, data, headers) => {
   return protocol[response].fromBinary(new Uint8Array(await reply.arrayBuffer())).toJson();
 };
 
+const reasonOf = (participant) => participant?.disconnectReason && protocol.DisconnectReason[participant.disconnectReason];
+const summarize = (event, participant, track) => [event, track ? track.name : reasonOf(participant)].filter(Boolean).join(" ");
+
 const events = [];
 let [credentials, client, name] = [];
 
@@ -41,8 +41,8 @@ const backend = {
     const receiver = new sdk.WebhookReceiver(key, secret);
     const server = createServer(async (request, response) => {
       assert.equal(request.headers["content-type"], "application/webhook+json");
-      const { event, room, participant } = await receiver.receive(await text(request), request.headers.authorization);
-      events.push({ room: room.name, text: `${event} ${participant?.sid ?? room.sid}` });
+      const { event, room, participant, track } = await receiver.receive(await text(request), request.headers.authorization);
+      events.push({ room: room.name, text: `${event} ${participant?.sid ?? room.sid}`, identity: participant?.identity ?? "", summary: summarize(event, participant, track) });
       response.end();
     });
     return new Promise((done) => server.listen(port, done));
@@ -57,7 +57,18 @@ const backend = {
       return api;
     };
   },
-  evaluate: ({ code }) => new Function("api", "name", "assert", `return (async () => { ${code} })()`)(client(), name, assert),
+  evaluate: ({ code, room = name }) => new Function("api", "name", "assert", `return (async () => { ${code} })()`)(client(), room, assert),
+  async observe({ room }) {
+    const [participants, [found]] = await Promise.all([client().listParticipants(room), client().listRooms([room])]);
+    return {
+      webhooks: events.filter((event) => event.room === room),
+      room: found && { metadata: found.metadata, participants: found.numParticipants, publishers: found.numPublishers },
+      participants: participants.map(({ identity, state, isPublisher, attributes, permission, tracks }) => ({
+        identity, state: protocol.ParticipantInfo_State[state], isPublisher, attributes, hidden: permission.hidden,
+        tracks: tracks.map(({ name, muted, source, mimeType, width }) => ({ name, muted, width, mimeType, source: protocol.TrackSource[source] })),
+      })),
+    };
+  },
   async refusesOtherRoom({ identity }) {
     const token = new sdk.AccessToken(...credentials);
     token.addGrant({ roomAdmin: true, room: "another" });
@@ -72,11 +83,4 @@ const backend = {
   },
 };
 
-process.on("disconnect", () => process.exit(0));
-process.on("message", async ({ id, name, args }) => {
-  try {
-    process.send({ id, result: (await backend[name](args)) ?? null });
-  } catch (error) {
-    process.send({ id, error: `${error.stack} ${error.msg ?? ""}` });
-  }
-});
+serve(backend);

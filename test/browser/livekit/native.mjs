@@ -1,18 +1,17 @@
 // A participant with @livekit/rtc-node, in a process of processes.mjs. Its argument names the package.
-import { createRequire } from "node:module";
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { CAMERA, colours, readColours } from "../random/label.js";
+import { importPackage, serve } from "./child.js";
+import { Reading } from "./observation.js";
 import { participant, pitchOf } from "./participant.js";
 
-const entry = createRequire(join(process.env.FJORD_BROWSER_MODULES, "../livekit/package.json")).resolve(process.argv[2]);
-const sdk = await import(pathToFileURL(entry.replace(/cjs$/, "js")));
+const sdk = await importPackage(process.argv[2]);
 const RATE = 16_000;
 // Blocks of audio are long, because each call into the native library is slow.
 const [READ_MS, WRITE_MS] = [200, 2000];
 const room = new sdk.Room();
 const readings = new WeakMap(); // by track
-let devices = new AbortController();
+const recent = new WeakMap(); // likewise
+const devices = new Map(); // by the name of the track
 
 async function watch(track) {
   let frames = 0;
@@ -20,6 +19,7 @@ async function watch(track) {
     const { data, width, height } = frame.convert(sdk.VideoBufferType.RGBA);
     const pixel = (share) => data.subarray(4 * (width * (height >> 1) + Math.floor(width * share)));
     readings.set(track, { kind: "video", frames: ++frames, height, ...readColours(pixel(0.25), pixel(0.75)) });
+    recent.get(track).see(readings.get(track).label);
   }
 }
 
@@ -44,14 +44,28 @@ async function listen(track, { identity }) {
     noteSilence(identity, track, data, samples);
     samples += data.length;
     readings.set(track, { kind: "audio", value, samples, pitch: pitchOf(data, RATE) });
+    recent.get(track).hear(data, RATE);
   }
 }
 
-room.on(sdk.RoomEvent.TrackSubscribed, (track, _, from) => (track.kind === sdk.TrackKind.KIND_VIDEO ? watch : listen)(track, from).catch(console.error));
+room.on(sdk.RoomEvent.TrackSubscribed, (track, _, from) => {
+  recent.set(track, new Reading());
+  (track.kind === sdk.TrackKind.KIND_VIDEO ? watch : listen)(track, from).catch(console.error);
+});
+
+const seen = { state: "connected", left: {}, lost: {} };
+const [sids, unwanted] = [new Set(), new Set()];
+for (const [event, state] of [["Reconnecting", "reconnecting"], ["Reconnected", "connected"]]) room.on(sdk.RoomEvent[event], () => (seen.state = state));
+room.on(sdk.RoomEvent.Disconnected, (reason) => (seen.state = `disconnected: ${sdk.DisconnectReason[reason]}`));
+room.on(sdk.RoomEvent.ParticipantDisconnected, (p) => (seen.left[p.identity] = sdk.DisconnectReason[p.disconnectReason ?? 0]));
+room.on(sdk.RoomEvent.ConnectionQualityChanged, (quality, p) => (seen.lost[p?.identity] ||= quality === sdk.ConnectionQuality.QUALITY_LOST));
+
+const publications = (p) => [...p.trackPublications.values()];
+const describe = ({ sid, name, muted, track }) => ({ name, muted, unwanted: unwanted.has(sid), decoded: track && recent.get(track).recent });
 
 // publish calls capture with rising numbers until the track is unpublished.
 async function publish(track, options, capture) {
-  const { signal } = devices;
+  const { signal } = devices.set(track.name, new AbortController()).get(track.name);
   (async () => {
     for (let n = 0; !signal.aborted; n++) await capture(n).catch(console.error);
   })();
@@ -64,11 +78,11 @@ const peer = {
     gap = 0;
   },
   gap: () => Math.round(gap),
-  join({ url, token, key, options }) {
+  join({ url, token, key, twoConnections, options }) {
     // Version 0.13.20 has no defaults for these.
     const keyProviderOptions = { sharedKey: Buffer.from(key), ratchetSalt: Buffer.from("LKFrameEncryptionKey"), ratchetWindowSize: 0, failureTolerance: -1 };
     const e2ee = key ? { keyProviderOptions, encryptionType: sdk.EncryptionType.GCM } : undefined;
-    return this.connect(url, token, { autoSubscribe: true, dynacast: true, e2ee, ...options });
+    return this.connect(url, token, { autoSubscribe: true, dynacast: true, singlePeerConnection: !twoConnections, e2ee, ...options });
   },
   camera({ label, codec = "vp8", simulcast = true, ...format }) {
     const { width, height, rate } = { ...CAMERA, ...format };
@@ -86,18 +100,23 @@ const peer = {
     const options = { source: sdk.TrackSource.SOURCE_MICROPHONE, dtx: false };
     return publish(sdk.LocalAudioTrack.createAudioTrack("microphone", source), options, () => source.captureFrame(new sdk.AudioFrame(block, RATE, 1, block.length)));
   },
-  async unpublish() {
-    devices.abort();
-    devices = new AbortController();
-    for (const sid of [...room.localParticipant.trackPublications.keys()]) await room.localParticipant.unpublishTrack(sid);
+  // unpublish without a kind ends all tracks.
+  async unpublish(args) {
+    for (const { sid, name } of publications(room.localParticipant).filter(({ name }) => name === (args?.kind ?? name))) {
+      devices.get(name).abort();
+      await room.localParticipant.unpublishTrack(sid);
+    }
   },
+  subscribe({ from, kind, on }) {
+    const publication = publications(room.remoteParticipants.get(from)).find(({ name }) => name === kind);
+    unwanted[on ? "delete" : "add"](publication.sid);
+    publication.setSubscribed(on);
+  },
+  observe: () => ({
+    ...seen, sessions: sids.add(room.localParticipant.sid).size, metadata: room.metadata, count: room.numParticipants,
+    own: Object.fromEntries(publications(room.localParticipant).map(({ name, muted }) => [name, muted])),
+    others: Object.fromEntries([...room.remoteParticipants].map(([identity, p]) => [identity, { attributes: p.attributes, tracks: publications(p).map(describe) }])),
+  }),
 };
 
-process.on("disconnect", () => process.kill(process.pid, "SIGKILL")); // native threads can block an exit
-process.on("message", async ({ id, name, args }) => {
-  try {
-    process.send({ id, result: (await peer[name](args)) ?? null });
-  } catch (error) {
-    process.send({ id, error: String(error?.message ?? error) });
-  }
-});
+serve(peer);
