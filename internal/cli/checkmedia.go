@@ -216,7 +216,7 @@ func (r *testRoom) enter(ctx context.Context, p httpapi.Port) (*mediaclient.Sock
 	}
 	s, err := mediaclient.Enter(r.base.String(), added.Data.Token, o, nil)
 	if err != nil {
-		return nil, fmt.Errorf("no websocket at %s: %w. Does a proxy in front of the server pass websockets on?", r.base.Host, err)
+		return nil, fmt.Errorf("no websocket at %s: %w. Does a proxy in front of the server pass websockets on, with HTTP/1.1?", r.base.Host, err)
 	}
 	return s, nil
 }
