@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -325,6 +326,14 @@ func (c *Cluster) Members() []MemberStatus {
 // tell nothing; originals counts them as servers that do.
 func (c *Cluster) Accepts(mark string, originals bool) bool {
 	return c.node == nil || c.router.members.allAcceptKey(mark, originals)
+}
+
+// KeysOf returns the marks of the keys that a connected node accepts (Options.Keys).
+func (c *Cluster) KeysOf(name string) []string {
+	if c.node == nil {
+		return nil
+	}
+	return slices.Clone(c.router.members.get(name).Info.Keys)
 }
 
 // Errors of Forget.

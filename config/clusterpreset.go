@@ -176,6 +176,9 @@ func finishPreset(r *reader) {
 	if d.Secret != "" {
 		derive(clusterSecretName, "FJ_DIST_TLS_CERT", func() { d.TLS.Derived = true })
 	}
+	if cookie := Secret(clusterkey.Cookie(string(d.Secret))); d.Secret != "" && d.Cookie != cookie {
+		d.FallbackCookie = cookie // nodes get or lose FJ_DIST_COOKIE one at a time
+	}
 	if d.TLS.Derived {
 		derive(clusterSecretName, "FJ_DIST_TLS_VERIFY", func() { d.TLS.Verify = VerifyChain })
 	}

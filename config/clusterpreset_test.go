@@ -54,6 +54,9 @@ func TestPresetShowsValuesAndYieldsToSettings(t *testing.T) {
 	if c.Dist.Cookie != "own" || c.Dist.OldCookie != "" || c.OldSecretKeyBase == "" || !c.Dist.Uses(StrategyNodesList) {
 		t.Errorf("with a cookie file, an old secret and a further node: %v", c)
 	}
+	if derived := mustLoad(t, preset(nil)).Dist; c.Dist.FallbackCookie != derived.Cookie || derived.FallbackCookie != "" {
+		t.Error("the cookie of the secret must be accepted beside another, and only then")
+	}
 }
 
 func TestPresetAsTyped(t *testing.T) {

@@ -43,7 +43,7 @@ type Dist struct {
 	Cookie          Secret        // 1–255 characters
 	CookieSet       bool          // false: Cookie is the well-known default
 	OldCookie       Secret        // accepted beside Cookie, which replaces it; empty: none
-	FallbackCookie  Secret        // Jellyfish's default, accepted beside the default Cookie; empty: none
+	FallbackCookie  Secret        // accepted without an OldCookie: Jellyfish's default beside the default Cookie, or that of Secret beside another
 	Nodes           []string      // nodes to connect to, own name included if listed
 	SyncTimeout     time.Duration // how long the start waits for Nodes; 0: not at all
 	Queries         []string      // DNS names to poll

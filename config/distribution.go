@@ -68,7 +68,7 @@ func discoveryVariables() []Variable {
 		},
 		{
 			Name: "FJ_DIST_COOKIE", Type: "string", Default: "fishjam_cookie", Secret: true, HasFile: true,
-			Doc:  "Erlang cookie, the same on all nodes. If it is unset, `FJ_CLUSTER_SECRET` determines it. It authenticates nodes but encrypts nothing: keep the cluster in a private network, or use TLS.",
+			Doc:  "Erlang cookie, the same on all nodes. If it is unset, `FJ_CLUSTER_SECRET` determines it; that cookie stays accepted when you set another. It authenticates nodes but encrypts nothing: keep the cluster in a private network, or use TLS.",
 			read: readCookie(func(d *Dist, cookie Secret) { d.Cookie, d.CookieSet = cookie, true }),
 			show: func(c Config) string { return string(c.Dist.Cookie) },
 		},

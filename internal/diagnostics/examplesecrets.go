@@ -18,8 +18,8 @@ var exampleSecrets = []string{
 
 const exampleWebhookKey = "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYqr"
 
-// isExample also recognizes a recipe's command that no shell has run.
-func isExample(secret config.Secret) bool {
+// IsExample reports whether anyone can know a secret. It also recognizes a recipe's command that no shell has run.
+func IsExample(secret config.Secret) bool {
 	text := strings.ToLower(strings.Trim(string(secret), "\"' \t\r\n"))
 	return slices.Contains(exampleSecrets, text) || strings.HasPrefix(strings.NewReplacer("-", "", "_", "").Replace(text), "changeme") ||
 		strings.Contains(text, "openssl rand") || base64.StdEncoding.EncodeToString([]byte(secret)) == exampleWebhookKey
@@ -34,7 +34,7 @@ func ExampleSecrets(cfg config.Config) (list []overview.Problem) {
 	const generate = "the output of `openssl rand -hex 32`"
 	var liveKit config.Secret
 	for _, key := range cfg.LiveKit.Keys {
-		if isExample(key.Secret) {
+		if IsExample(key.Secret) {
 			liveKit = key.Secret
 		}
 	}
@@ -59,10 +59,10 @@ func ExampleSecrets(cfg config.Config) (list []overview.Problem) {
 				Text: name + " is a public example value, so anyone can " + s.allows + ".", Fix: fix,
 			})
 		}
-		if s.used && cfg.IsSet(s.name) && isExample(s.now) {
+		if s.used && cfg.IsSet(s.name) && IsExample(s.now) {
 			report(s.name, "Set it to "+s.with+", the same on all nodes, and restart.")
 		}
-		if s.used && isExample(s.old) {
+		if s.used && IsExample(s.old) {
 			report(s.name+"_OLD", "Finish the rotation, unset it, and restart.")
 		}
 	}

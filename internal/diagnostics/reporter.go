@@ -35,6 +35,8 @@ type Inputs struct {
 	Uploads  *store.Uploads
 	Webhooks *httpapi.Webhooks
 	OldToken *OldTokenUse
+	// CookieSigns reports whether the node accepts a signing key that is derived from the API token and the cookie.
+	CookieSigns func() bool
 
 	State     *statestore.Store
 	Stateless error // why State is nil

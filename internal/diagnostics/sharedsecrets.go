@@ -45,6 +45,7 @@ func (u *OldTokenUse) recent() (at *time.Time, client string) {
 func (s *Reporter) sharedSecrets() []overview.Secret {
 	api := secretPair("FJ_SERVER_API_TOKEN", s.in.Config.ServerAPIToken, s.in.Config.OldAPIToken)
 	api.Used, api.By = s.in.OldToken.recent()
+	api.Signs = s.in.CookieSigns()
 	list := []overview.Secret{api}
 	if s.in.Config.IsSet("FJ_SECRET_KEY_BASE") {
 		key := secretPair("FJ_SECRET_KEY_BASE", s.in.Config.SecretKeyBase, s.in.Config.OldSecretKeyBase)
@@ -63,7 +64,9 @@ func (s *Reporter) sharedSecrets() []overview.Secret {
 		list = append(list, secretPair("FJ_WEBHOOK_SECRET", s.in.Config.WebhookSecret, s.in.Config.OldWebhookSecret))
 	}
 	if s.in.Config.Dist.Enabled {
-		list = append(list, secretPair("FJ_DIST_COOKIE", s.in.Config.Dist.Cookie, s.in.Config.Dist.OldCookie))
+		cookie := secretPair("FJ_DIST_COOKIE", s.in.Config.Dist.Cookie, s.in.Config.Dist.OldCookie)
+		cookie.Signs = api.Signs
+		list = append(list, cookie)
 	}
 	return foldDerived(list, s.in.Config.Dist)
 }
@@ -86,12 +89,19 @@ func foldDerived(list []overview.Secret, d config.Dist) []overview.Secret {
 	return append(list, secret)
 }
 
-// TokenKeyMarks has, for each key of clients' tokens, the mark of the one in use and then of the old one.
-func TokenKeyMarks(c config.Config) map[string][]string {
+// TokenKeyMarks has, for each key of clients' tokens, the mark of the one in use and then of the other
+// accepted ones. derived are the signing keys that the node accepts beside those of its settings.
+func TokenKeyMarks(c config.Config, derived []string) map[string][]string {
 	marks := map[string][]string{}
 	for _, s := range []overview.Secret{secretPair("FJ_SECRET_KEY_BASE", c.SecretKeyBase, c.OldSecretKeyBase), secretPair("FJ_JOIN_KEY", c.JoinKey, c.OldJoinKey)} {
 		if s.Now != "" {
 			marks[s.Name] = []string{s.Now, s.Old}
+		}
+	}
+	const signing = "FJ_SECRET_KEY_BASE"
+	for _, key := range derived {
+		if mark := markOf(signing, config.Secret(key)); !slices.Contains(marks[signing], mark) {
+			marks[signing] = append(marks[signing], mark)
 		}
 	}
 	return marks

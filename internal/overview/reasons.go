@@ -62,7 +62,8 @@ func causeOf(s Sighting, from string) cause {
 		return cause{KindLink, network, "the name " + host + " has no address",
 			"Add " + host + " to DNS or to /etc/hosts on the host of " + from + ". If the node won't be back, run `fjord forget " + s.Node + "`"}
 	case "cookie_mismatch":
-		return cause{KindCookie, certain, "its cookie is another one", "Set FJ_DIST_COOKIE to the same value on both nodes, and restart the one that you change"}
+		return cause{KindCookie, certain, "its cookie is another one",
+			"Set FJ_DIST_COOKIE as on the nodes that work, or unset it if they have only FJ_CLUSTER_SECRET, and restart the node that you change"}
 	}
 	return rarely(s, host)
 }

@@ -17,6 +17,8 @@ type Secret struct {
 	By   string     `json:"by"`
 	// Needed says that what was made with the old one is still valid.
 	Needed bool `json:"needed"`
+	// Signs says that a signing key is derived from the API token or the cookie.
+	Signs bool `json:"signs,omitempty"`
 }
 
 // holder is a node with a secret that is being replaced.
@@ -67,13 +69,14 @@ func (c cluster) replacement(name string, holders []holder) []Problem {
 			with = append(with, h.node)
 		}
 	}
-	p.Text = fmt.Sprintf("The old %s isn't used any more, and still accepted.", name)
-	p.Fix = fmt.Sprintf("Unset %s_OLD.", name)
+	unset := "Unset " + name + "_OLD"
 	if len(with) > 0 {
-		p.Fix = fmt.Sprintf("Unset %s_OLD on %s.", name, list(with))
+		unset += " on " + list(with)
 	}
-	if name == "FJ_SECRET_KEY_BASE" { // no node knows which invitations exist
-		p.Fix += " Invitations signed with it, which last up to 30 days, then stop working."
+	p.Text, p.Fix = fmt.Sprintf("The old %s isn't used any more, and still accepted.", name), unset+"."
+	if name == "FJ_SECRET_KEY_BASE" || name == "FJ_CLUSTER_SECRET" || slices.ContainsFunc(holders, func(h holder) bool { return h.Signs }) {
+		p.Text = fmt.Sprintf("The old %s is still accepted.", name) // no node knows which links exist
+		p.Fix = unset + " once you no longer need the invitations and stream keys from before the rotation, which then stop working."
 	}
 	return []Problem{p}
 }

@@ -52,12 +52,15 @@ func TestSpanningNodesWithDifferentKeys(t *testing.T) {
 	}
 }
 
-func TestOldKeyWarnsOfInvitations(t *testing.T) {
-	r := report("a")
-	r.Secrets = []Secret{{Name: "FJ_SECRET_KEY_BASE", Now: "2", Old: "1"}}
-	const want = "Unset FJ_SECRET_KEY_BASE_OLD on a. Invitations signed with it, which last up to 30 days, then stop working."
-	if got := Merge([]Report{r}).Problems; len(got) != 1 || got[0].Fix != want {
-		t.Errorf("got %v", got)
+func TestOldKeyWarnsOfLinks(t *testing.T) {
+	for _, s := range []Secret{{Name: "FJ_SECRET_KEY_BASE"}, {Name: "FJ_CLUSTER_SECRET"}, {Name: "FJ_DIST_COOKIE", Signs: true}} {
+		r := report("a")
+		s.Now, s.Old = "2", "1"
+		r.Secrets = []Secret{s}
+		want := "Unset " + s.Name + "_OLD on a once you no longer need the invitations and stream keys from before the rotation, which then stop working."
+		if got := Merge([]Report{r}).Problems; len(got) != 1 || got[0].Fix != want {
+			t.Errorf("got %v", got)
+		}
 	}
 }
 

@@ -52,5 +52,6 @@ func (s *server) newReporter() *diagnostics.Reporter {
 		Cluster: func() *cluster.Cluster { return s.cluster }, Node: s.node, Rooms: s.rooms,
 		Media: f.media, Monitor: f.monitor, TLSName: f.tlsName, Uploads: f.uploads, Webhooks: f.hooks,
 		Certificate: s.domain.certificate, Addresses: s.mediaAddresses, State: s.state, Stateless: s.stateless,
+		CookieSigns: func() bool { return len(s.keys.derived(fromCookie)) > 0 },
 	})
 }

@@ -63,10 +63,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		counts: newComponentMetrics(), meter: httpapi.NewMeter(), traffic: httpapi.NewTraffic(), reports: httpapi.NewReporter(nil),
 	}
 	f.uploads, f.recordings = f.newUploads(ctx), &recording.Library{Root: s.cfg.ResourcesBasePath}
-	var err error
-	if f.tokens, err = s.tokenSigner(); err != nil {
-		return nil, err
-	}
+	f.tokens = s.keys.signer
 	f.admission = &httpapi.Admission{
 		Policy: httpapi.JoinPolicy{Audience: s.cfg.JoinAudience, Strict: s.cfg.JoinStrict, Warnings: logx.NewRepeats(s.log.Slog("http"))},
 
@@ -74,7 +71,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		Rooms: func() httpapi.AdmissionRooms { return s.cluster.Anywhere() },
 	}
 	f.admission.Deletions.Ask, f.admission.Deletions.Margin = s.exchangeDeletion, s.margin
-	err = s.keepRevocations(f.admission)
+	err := s.keepRevocations(f.admission)
 	if err != nil {
 		return nil, err
 	}

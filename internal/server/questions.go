@@ -26,9 +26,8 @@ func (s *server) questions() cluster.Questions {
 	questions[eventcluster.RequestCopy] = s.events.copier.Receive
 	questions[eventcluster.RequestRead] = s.events.replay.Serve
 	questions[ledger.Request] = s.frontend.ledger.Serve
-	if s.retired != nil {
-		questions[questionRetiredKeys] = s.retired.serve
-	}
+	questions[questionSigningKeys] = s.serveSigningKeys
+	questions[questionRetiredKeys] = s.serveRetiredKeys
 	if s.agents != nil {
 		maps.Copy(questions, s.agents.Handlers())
 	}

@@ -128,8 +128,8 @@ func (s *server) copyRevocations() {
 			if !s.awaitFjord(ctx, e.Node) {
 				return nil
 			}
-			if err := s.retired.copyFrom(ctx, s.cluster, e.Node); err != nil {
-				s.main.Warn("cannot copy retired signing keys; this node may refuse links from before the cluster was formed", "node", e.Node, "error", err)
+			if err := s.copyKeysOf(ctx, e.Node); err != nil {
+				s.main.Warn("cannot copy earlier signing keys; this node may refuse older links", "node", e.Node, "error", err)
 			}
 			if s.revokesTokens() {
 				s.copyRevocationsOf(ctx, e.Node)

@@ -4,26 +4,27 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"runtime/debug"
-	"slices"
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/clusterkey"
 	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/statestore"
 )
 
-// settleSecret decides about the key of peer tokens before anything uses it.
-func (s *server) settleSecret(ctx context.Context) error {
+// settleSecret decides about the signing keys before anything uses them.
+func (s *server) settleSecret(ctx context.Context) (err error) {
 	c := &s.cfg
-	stored, err := loadGeneratedKey(s.state)
-	if err != nil {
+	settings := newKeySettings(*c)
+	if s.keys, err = openKeyring(s.state, settings, s.allAccept); err != nil {
 		return err
 	}
+	if s.keys.revoked > 0 {
+		s.main.Info("Deleting earlier signing keys, because a secret has been replaced. Their links no longer work", "keys", s.keys.revoked)
+	}
 	in := cluster.SecretInput{
-		Random: cmp.Or(stored, string(c.SecretKeyBase)), Clustered: c.Dist.Enabled, Development: c.Development,
+		Random: cmp.Or(s.keys.generated, string(c.SecretKeyBase)), Clustered: c.Dist.Enabled, Development: c.Development,
 		APIToken: string(c.ServerAPIToken), Cookie: string(c.Dist.Cookie),
 	}
 	if c.IsSet("FJ_SECRET_KEY_BASE") {
@@ -31,9 +32,9 @@ func (s *server) settleSecret(ctx context.Context) error {
 	}
 	key, source := cluster.ChooseSecret(in)
 	c.SecretKeyBase = config.Secret(key)
-	s.keys = []tokenKey{{secret: key, originals: true}}
+	keys := []tokenKey{{secret: key, originals: true}}
 	if old := string(c.OldSecretKeyBase); old != "" {
-		s.keys = []tokenKey{{secret: key}, {secret: old, originals: true}}
+		keys = []tokenKey{{secret: key}, {secret: old, originals: true}}
 	}
 	severity := func(open slog.Level) slog.Level {
 		if diagnostics.IsLoopback(c.IP.String()) && diagnostics.IsLoopback(diagnostics.HostOf(c.Host)) {
@@ -43,8 +44,10 @@ func (s *server) settleSecret(ctx context.Context) error {
 	}
 	switch source {
 	case cluster.SecretDerived:
-		s.keys = derivedKeys(in, string(c.OldAPIToken), string(c.Dist.OldCookie))
-		debug.FreeOSMemory() // most of what the server has used so far, and it needs no more such
+		keys = settings.derive(c.ServerAPIToken, c.Dist.Cookie)
+		if c.OldAPIToken != "" || c.Dist.OldCookie != "" {
+			keys = append(keys, settings.derive(cmp.Or(c.OldAPIToken, c.ServerAPIToken), cmp.Or(c.Dist.OldCookie, c.Dist.Cookie))...)
+		}
 		s.main.Log(ctx, severity(slog.LevelWarn), "FJ_SECRET_KEY_BASE is not set: the key of peer tokens is derived from FJ_SERVER_API_TOKEN and FJ_DIST_COOKIE. "+
 			"Set it to the same value on every node to have tokens that Fishjam nodes accept too")
 	case cluster.SecretAlone:
@@ -52,59 +55,24 @@ func (s *server) settleSecret(ctx context.Context) error {
 			"peer tokens are valid on this node only. Set FJ_SECRET_KEY_BASE to the same value on every node")
 	case cluster.SecretConfigured, cluster.SecretRandom:
 	}
-	s.keepClusterKey(source == cluster.SecretDerived || c.Dist.Secret != "" && key == clusterkey.SigningKey(string(c.Dist.Secret)))
 	if source == cluster.SecretRandom || source == cluster.SecretAlone {
 		s.keepGeneratedKey(ctx, key)
-	} else if stored != "" {
-		s.acceptGeneratedKey(stored)
 	}
-	return nil
+	return s.keys.use(keys)
 }
 
-// tokenKey is a key of peer tokens.
-type tokenKey struct {
-	secret string
-	// originals: nodes of the original know this key, or no other of this node's.
-	originals bool
-	// retired: this node accepts the key, but never signs with it.
-	retired bool
+// keepGeneratedKey stores the key with which this node signs. If the disk fails, the store retries,
+// and it writes the key before or with any room.
+func (s *server) keepGeneratedKey(ctx context.Context, key string) {
+	s.restartedAt = s.began.UnixMilli()
+	s.state.Put(statestore.Keys, generatedKeyGroup, "", []byte(key))
+	_ = s.state.Await(ctx, statestore.Keys, generatedKeyGroup) // the store logs the cause
 }
 
-// derivedKeys are the newest, which is hard to guess from a token; that of releases
-// before it; and likewise those of an API token and a cookie that are being replaced.
-func derivedKeys(in cluster.SecretInput, oldToken, oldCookie string) []tokenKey {
-	plain, _ := cluster.ChooseSecret(in)
-	keys := []tokenKey{{secret: plain, originals: true}}
-	if stretched := cluster.StretchSecret(in); stretched != "" {
-		keys = []tokenKey{{secret: stretched, originals: true}, {secret: plain, originals: true}}
-	}
-	if oldToken == "" && oldCookie == "" {
-		return keys
-	}
-	in.APIToken, in.Cookie = cmp.Or(oldToken, in.APIToken), cmp.Or(oldCookie, in.Cookie)
-	if _, source := cluster.ChooseSecret(in); source != cluster.SecretDerived {
-		return keys
-	}
-	return append(keys, derivedKeys(in, "", "")...)
-}
-
-// tokenSigner accepts what is signed with any key, and signs with the newest that all
-// connected nodes accept, else with the last that is not retired.
-func (s *server) tokenSigner() (signer *token.Signer, err error) {
-	formerSigns := false
-	for _, key := range slices.Backward(s.keys) {
-		next, err := token.New(key.secret)
-		if err != nil {
-			return nil, err
-		}
-		if signer != nil {
-			mark, fallback := next.Mark(), formerSigns
-			next = next.Replacing(signer, func() bool { return fallback && !s.cluster.Accepts(mark, key.originals) })
-		}
-		formerSigns = !key.retired
-		signer = next
-	}
-	return signer, nil
+// allAccept is false until the node knows the others.
+func (s *server) allAccept(mark string, originals bool) bool {
+	c := s.started.Load()
+	return c != nil && c.Accepts(mark, originals)
 }
 
 // webhookSecrets are the keys that sign webhooks: none, one, or two while one replaces

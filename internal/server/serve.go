@@ -65,8 +65,7 @@ type server struct {
 	bus       *cluster.Bus
 	cluster   *cluster.Cluster
 	drainer   *drainer
-	keys      []tokenKey                      // of peer tokens, the newest first
-	retired   *retiredKeys                    // nil: not exchanged
+	keys      *keyring
 	started   atomic.Pointer[cluster.Cluster] // cluster, for the requests of other nodes
 	waitedFor atomic.Bool                     // FJ_DIST_WAIT_FOR nodes have been linked
 	began     time.Time                       // when it was started
@@ -186,9 +185,6 @@ func (s *server) start(ctx context.Context) (err error) {
 		return fmt.Errorf("start actors: %w", err)
 	}
 	if s.frontend, err = s.openFrontend(ctx); err != nil {
-		return err
-	}
-	if s.retired, err = s.openRetiredKeys(); err != nil {
 		return err
 	}
 	s.bus, s.calls = cluster.NewBus(), s.newCallReports()

@@ -27,7 +27,7 @@ func (s *server) spanning(ctx context.Context) *cluster.Spanning {
 	f := s.frontend
 	return &cluster.Spanning{
 		Relay: f.media.NewRelay(own...), PeerHost: balancer(s.cfg), Webhooks: spanningWebhooks{f.hooks, s.previous}, Hosted: f.count,
-		TokenKeys: diagnostics.TokenKeyMarks(s.cfg),
+		TokenKeys: diagnostics.TokenKeyMarks(s.cfg, s.keys.derived(fromClusterSecret, fromCookie)),
 	}
 }
 

@@ -34,7 +34,10 @@ func (f *frontend) newUploads(ctx context.Context) *store.Uploads {
 		Clustered: true, Development: true, APIToken: string(cfg.ServerAPIToken), Cookie: string(cfg.Dist.Cookie),
 	})
 	o.OldKeys = [][]byte{[]byte(derived)}
-	for _, key := range f.server.keys {
+	if key := clusterKey(cfg.Dist.Secret); key != "" { // release 0.4.0 sealed with it, and did not store it
+		o.OldKeys = append(o.OldKeys, []byte(key))
+	}
+	for _, key := range f.server.keys.all() {
 		o.OldKeys = append(o.OldKeys, []byte(key.secret))
 	}
 	if s3 := cfg.S3; s3.Used() {

@@ -6,6 +6,7 @@ package mixed
 
 import (
 	"bytes"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -184,4 +185,24 @@ func TestWayBackBringsNoDeletedRoomBack(t *testing.T) {
 	l.stopAll(syscall.SIGTERM)
 	l.start("spanning", l.Nodes...)
 	l.check("after a restart of the release")
+}
+
+// The release has not stored its derived key, so the first upgraded node learns it from the other.
+func TestUpgradeThatSetsTheKeyAndTheCookie(t *testing.T) {
+	t.Parallel()
+	release, found := testkit.ReleaseBinary(t, lastWithState1)
+	if !found {
+		t.Skip("this clone lacks commit " + lastWithState1) // with CI=true, ReleaseBinary fails instead
+	}
+	l := newKeyLab(t, 2, rand.Text()+rand.Text())
+	for _, n := range l.Nodes {
+		n.Binary = release
+	}
+	l.start("spanning", l.Nodes...)
+	l.WaitTrunks(spanlab.Limit)
+	l.linksWork()
+	for _, n := range l.Nodes {
+		n.Binary = ""
+	}
+	l.roll(map[string]string{"FJ_SECRET_KEY_BASE": rand.Text(), "FJ_DIST_COOKIE": rand.Text()}, l.linksWork)
 }
