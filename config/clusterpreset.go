@@ -33,8 +33,8 @@ func clusterVariables() []Variable {
 			show: func(c Config) string { return strings.Join(c.Dist.Servers, " ") },
 		},
 		{
-			Name: clusterSecretName, Ancestor: noAncestor, Type: "string", Default: "unset", Secret: true, HasFile: true,
-			Doc:  "At least 32 random characters, the same on all nodes. Fjord derives the cookie, the signing key and the TLS certificates between nodes from it.",
+			Name: clusterSecretName, Ancestor: noAncestor, Type: "string", Default: "unset", Secret: true, HasFile: true, clusterWide: true,
+			Doc:  "At least 32 random characters. Fjord derives the cookie, the signing key and the TLS certificates between nodes from it.",
 			read: readClusterSecret(secret),
 			show: func(c Config) string { return string(c.Dist.Secret) },
 		},

@@ -18,13 +18,13 @@ func componentVariables() []Variable {
 	}
 	return inGroup(GroupComponents, []Variable{
 		{
-			Name: "FJ_COMPONENTS_USED", Type: "names separated by spaces or commas", Default: "none",
+			Name: "FJ_COMPONENTS_USED", Type: "names separated by spaces or commas", Default: "none", clusterWide: true,
 			Doc:  "Components allowed on this node: `hls`, `rtsp`, `file`, `sip`, `recording`.",
 			read: readComponents,
 			show: func(c Config) string { return strings.Join(c.ComponentsUsed, " ") },
 		},
 		{
-			Name: "FJ_REQUIRE_SIGNED_URLS", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Name: "FJ_REQUIRE_SIGNED_URLS", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true, clusterWide: true,
 			Doc:  "Serve live and stored HLS streams only for a signed URL or the API token, not to every client that knows the room's id.",
 			read: boolean("FJ_REQUIRE_SIGNED_URLS", func(c *Config) *bool { return &c.RequireSignedURLs }),
 			show: func(c Config) string { return strconv.FormatBool(c.RequireSignedURLs) },

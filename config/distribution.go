@@ -67,8 +67,8 @@ func discoveryVariables() []Variable {
 			show: func(c Config) string { return c.Dist.NodeName },
 		},
 		{
-			Name: "FJ_DIST_COOKIE", Type: "string", Default: "fishjam_cookie", Secret: true, HasFile: true,
-			Doc:  "Erlang cookie, the same on all nodes. If it is unset, `FJ_CLUSTER_SECRET` determines it; that cookie stays accepted when you set another. It authenticates nodes but encrypts nothing: keep the cluster in a private network, or use TLS.",
+			Name: "FJ_DIST_COOKIE", Type: "string", Default: "fishjam_cookie", Secret: true, HasFile: true, clusterWide: true,
+			Doc:  "Erlang cookie. If it is unset, `FJ_CLUSTER_SECRET` determines it; that cookie stays accepted when you set another. It authenticates nodes but encrypts nothing: keep the cluster in a private network, or use TLS.",
 			read: readCookie(func(d *Dist, cookie Secret) { d.Cookie, d.CookieSet = cookie, true }),
 			show: func(c Config) string { return string(c.Dist.Cookie) },
 		},
@@ -119,7 +119,7 @@ func listenVariables() []Variable {
 			show: func(c Config) string { return showNumber(c.Dist.PeerPort) },
 		},
 		{
-			Name: "FJ_DIST_NET_TICKTIME", Ancestor: noAncestor, Type: "seconds", Default: "60",
+			Name: "FJ_DIST_NET_TICKTIME", Ancestor: noAncestor, Type: "seconds", Default: "60", clusterWide: true,
 			Doc:  "Close a link on which nothing arrives for this long (Erlang's `net_ticktime`).",
 			read: readTickTime,
 			show: func(c Config) string { return strconv.Itoa(int(c.Dist.NetTickTime / time.Second)) },

@@ -13,7 +13,7 @@ import (
 func generalVariables() []Variable {
 	table := []Variable{
 		{
-			Name: "FJ_SERVER_API_TOKEN", Type: "string", Default: "none; without one: development mode", Secret: true, HasFile: true,
+			Name: "FJ_SERVER_API_TOKEN", Type: "string", Default: "none; without one: development mode", Secret: true, HasFile: true, clusterWide: true,
 			Doc: "Secret that your backend sends with REST requests (`Authorization: Bearer …`) and on the server websocket. Without one Fjord starts in development " +
 				"mode: token `development`, port 5002, loopback addresses only.",
 			read: readAPIToken(func(c *Config) *Secret { return &c.ServerAPIToken }),
@@ -52,12 +52,15 @@ func generalVariables() []Variable {
 			show: func(c Config) string { return c.SSLCertPath },
 		},
 		{
-			Name: "FJ_SECRET_KEY_BASE", Type: "string", Default: "derived from `FJ_CLUSTER_SECRET`, else in a cluster from token and cookie, else generated", Secret: true, HasFile: true,
+			Name: "FJ_SECRET_KEY_BASE", Type: "string", Default: "derived from `FJ_CLUSTER_SECRET`, else in a cluster from token and cookie, else generated", Secret: true, HasFile: true, clusterWide: true,
 			Doc: "Key that signs peer tokens and invitations. Fishjam nodes accept a Fjord node's tokens only if all have the same key. It can't be derived from the " +
 				"default cookie or from a well-known token; then, as on a single node, Fjord generates a key and stores it, and tokens are valid on this node only. " +
 				"A generated or derived key [stays accepted](../operate/secrets.md#signing-keys) when you set this variable.",
 			read: secret(func(c *Config) *Secret { return &c.SecretKeyBase }),
 			show: func(c Config) string { return string(c.SecretKeyBase) },
+			compare: func(c Config) string { // a generated key is a node's own
+				return map[bool]string{true: string(c.SecretKeyBase)}[c.IsSet("FJ_SECRET_KEY_BASE")]
+			},
 		},
 		old("FJ_SECRET_KEY_BASE", "Peer tokens and invitations signed with it stay valid.",
 			secret(func(c *Config) *Secret { return &c.OldSecretKeyBase }), func(c *Config) *Secret { return &c.OldSecretKeyBase }),

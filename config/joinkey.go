@@ -20,21 +20,21 @@ func readJoinKey(field func(c *Config) *Secret) func(*reader, value) {
 func joinKeyVariables() []Variable {
 	return []Variable{
 		{
-			Name: "FJ_JOIN_KEY", Ancestor: noAncestor, Type: "string", Default: "unset: no join tokens", Secret: true, HasFile: true,
-			Doc:  "Key with which your backend signs [join tokens](../guides/join-tokens.md#claims), the same on all nodes: at least 32 characters, used as they are.",
+			Name: "FJ_JOIN_KEY", Ancestor: noAncestor, Type: "string", Default: "unset: no join tokens", Secret: true, HasFile: true, clusterWide: true,
+			Doc:  "Key with which your backend signs [join tokens](../guides/join-tokens.md#claims): at least 32 characters, used as they are.",
 			read: readJoinKey(func(c *Config) *Secret { return &c.JoinKey }),
 			show: func(c Config) string { return string(c.JoinKey) },
 		},
 		old("FJ_JOIN_KEY", "Tokens signed with it stay valid.",
 			readJoinKey(func(c *Config) *Secret { return &c.OldJoinKey }), func(c *Config) *Secret { return &c.OldJoinKey }),
 		{
-			Name: "FJ_JOIN_AUDIENCE", Ancestor: noAncestor, Type: "string", Default: "unset",
+			Name: "FJ_JOIN_AUDIENCE", Ancestor: noAncestor, Type: "string", Default: "unset", clusterWide: true,
 			Doc:  "Refuse join tokens whose claim `aud` does not name this value. Set it if the same key signs tokens for other services.",
 			read: func(r *reader, v value) { r.c.JoinAudience = v.text },
 			show: func(c Config) string { return c.JoinAudience },
 		},
 		{
-			Name: "FJ_JOIN_STRICT", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Name: "FJ_JOIN_STRICT", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true, clusterWide: true,
 			Doc:  "Refuse join tokens with [unknown claims](../guides/join-tokens.md#unknown-claims) instead of logging a warning.",
 			read: boolean("FJ_JOIN_STRICT", func(c *Config) *bool { return &c.JoinStrict }),
 			show: func(c Config) string { return strconv.FormatBool(c.JoinStrict) },

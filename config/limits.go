@@ -55,7 +55,7 @@ func limitVariables() []Variable {
 			show: func(c Config) string { return drain.show(c.DrainTimeout) },
 		},
 		{
-			Name: "FJ_WEBHOOK_ALLOW", Ancestor: noAncestor, Type: "addresses, networks, host names, `public`; separated by spaces or commas", Default: "unset: any",
+			Name: "FJ_WEBHOOK_ALLOW", Ancestor: noAncestor, Type: "addresses, networks, host names, `public`; separated by spaces or commas", Default: "unset: any", clusterWide: true,
 			Doc: "Where webhooks may go: to networks (`10.1.0.0/16`), to the Internet (`public`: no loopback, private, link-local or other special addresses), or to " +
 				"hosts (`hooks.example.com`, `*.example.com`), whatever they resolve to. Unset, a room's webhook may be any URL, as in Fishjam.",
 			read: readWebhookAllow,
@@ -111,13 +111,13 @@ func featureVariables() []Variable {
 	const routing = "FJ_FEATURE_FLAG_REQUEST_ROUTING_ENABLED"
 	return inGroup(GroupFeature, []Variable{
 		{
-			Name: routing, Type: "boolean", Default: "false", Boolean: true,
+			Name: routing, Type: "boolean", Default: "false", Boolean: true, clusterWide: true,
 			Doc:  "Put the node's name into room ids, so that any node can pass a request on to the one that has the room.",
 			read: boolean(routing, func(c *Config) *bool { return &c.FeatureRequestRouting }),
 			show: func(c Config) string { return strconv.FormatBool(c.FeatureRequestRouting) },
 		},
 		{
-			Name: "FJ_ROOM_ROUTING", Ancestor: noAncestor, Type: "off, transparent or spanning", Default: "off",
+			Name: "FJ_ROOM_ROUTING", Ancestor: noAncestor, Type: "off, transparent or spanning", Default: "off", clusterWide: true,
 			Doc: "With `transparent`, every Fjord node answers REST requests for the rooms of all Fjord nodes, with ids of your own too. " +
 				"With `spanning`, rooms also span nodes and survive them. With `off`, a room is found on its own node only, as in Fishjam 0.6.",
 			read: readRoomRouting,

@@ -67,12 +67,18 @@ func addLiveKitKey(r *reader, v value, pair string) bool {
 
 func liveKitVariables() []Variable {
 	return []Variable{{
-		Name: "FJ_LIVEKIT_KEYS", Ancestor: noAncestor, Type: "`key: secret`, separated by commas or lines", Default: "unset: off", Secret: true, HasFile: true,
-		Doc:  "API keys that turn on the routes for [LiveKit's SDKs](livekit.md), the same on all nodes.",
+		Name: "FJ_LIVEKIT_KEYS", Ancestor: noAncestor, Type: "`key: secret`, separated by commas or lines", Default: "unset: off", Secret: true, HasFile: true, clusterWide: true,
+		Doc:  "API keys that turn on the routes for [LiveKit's SDKs](livekit.md).",
 		read: readLiveKitKeys,
 		show: func(c Config) string { return strings.Repeat("*", len(c.LiveKit.Keys)) },
+		compare: func(c Config) (pairs string) {
+			for _, key := range c.LiveKit.Keys {
+				pairs += fmt.Sprintf("%x:%x ", key.Name, string(key.Secret))
+			}
+			return pairs
+		},
 	}, {
-		Name: "FJ_LIVEKIT_AUTO_CREATE", Ancestor: noAncestor, Type: "boolean", Default: "true", Boolean: true,
+		Name: "FJ_LIVEKIT_AUTO_CREATE", Ancestor: noAncestor, Type: "boolean", Default: "true", Boolean: true, clusterWide: true,
 		Doc: "Let the join of a LiveKit client create its room.",
 		read: func(r *reader, v value) {
 			on := true
@@ -81,7 +87,7 @@ func liveKitVariables() []Variable {
 		},
 		show: func(c Config) string { return strconv.FormatBool(!c.LiveKit.NoAutoCreate) },
 	}, {
-		Name: "FJ_LIVEKIT_WEBHOOK_URL", Ancestor: noAncestor, Type: "URLs separated by spaces or commas", Default: "none", Secret: true,
+		Name: "FJ_LIVEKIT_WEBHOOK_URL", Ancestor: noAncestor, Type: "URLs separated by spaces or commas", Default: "none", Secret: true, clusterWide: true,
 		Doc:  "Where [webhooks in LiveKit's format](livekit.md#webhooks) go. Each URL gets all of them, signed with the first key of `FJ_LIVEKIT_KEYS`.",
 		read: readLiveKitWebhookURLs,
 		show: func(c Config) string {

@@ -34,6 +34,9 @@ func Table() string {
 			group = v.Group
 			fmt.Fprintf(&b, "\n### %s\n\n| variable | also | type | default | meaning |\n|---|---|---|---|---|\n", group)
 		}
+		if v.clusterWide {
+			v.Doc += " **Cluster-wide.**"
+		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", v.Name, strings.Join(forms[v.Name], ", "), cell(v.Type), cell(v.Default), cell(v.Doc))
 	}
 	return b.String() + "\n"

@@ -33,6 +33,10 @@ type Variable struct {
 	read func(r *reader, v value)
 	// show gives the value in effect.
 	show func(c Config) string
+	// clusterWide: the value must be equal on all nodes, which compare it.
+	clusterWide bool
+	// compare replaces show for that comparison.
+	compare func(c Config) string
 }
 
 // Flag is the variable's flag without dashes: dist-node-name for FJ_DIST_NODE_NAME.

@@ -31,8 +31,8 @@ func readWebhookSecret(field func(c *Config) *Secret) func(*reader, value) {
 func webhookVariables() []Variable {
 	return []Variable{
 		{
-			Name: "FJ_WEBHOOK_SECRET", Ancestor: noAncestor, Type: "`whsec_` and base64", Default: "unset: not signed", Secret: true, HasFile: true,
-			Doc:  "Key that [signs webhooks](../guides/webhooks.md), the same on all nodes: `whsec_` and at least 24 random bytes in base64.",
+			Name: "FJ_WEBHOOK_SECRET", Ancestor: noAncestor, Type: "`whsec_` and base64", Default: "unset: not signed", Secret: true, HasFile: true, clusterWide: true,
+			Doc:  "Key that [signs webhooks](../guides/webhooks.md): `whsec_` and at least 24 random bytes in base64.",
 			read: readWebhookSecret(func(c *Config) *Secret { return &c.WebhookSecret }),
 			show: func(c Config) string { return string(c.WebhookSecret) },
 		},

@@ -32,16 +32,19 @@ type checkArgs struct {
 	media  string // address of a server to have a call at
 	from   string // with ports: address of the server to try; empty: list those of the one here
 	expect int    // members; -1: as many as the server expects
+	// changing are the variables of a rolling restart that is in progress.
+	changing []string
 }
 
 func checkCommand() command {
 	a := checkArgs{expect: -1}
 	return command{
-		name: "check", args: "[flags]", summary: "report whether the server on this machine is ready, and any problems in the cluster",
+		name: "check", args: "[flags]", summary: "report whether the server on this machine is ready, and any problems in the cluster; status 1 after an error",
 		uses: localAPIVariables(), run: func(c call) int { return runCheck(c, a) },
 		flags: []urfave.Flag{
 			switchFlag("peers", "also list the other nodes; status 1 while one is missing", &a.peers),
 			numberFlag("expect", "number", "members that the cluster should have (default FJ_DIST_EXPECTED_NODES); no node is missing while that many are connected", &a.expect, 0),
+			valueFlag("changing", "variables", "variables that a rolling restart is changing, separated by commas; their errors become warnings", a.setChanging),
 			switchFlag("json", "print the response of GET /cluster/view", &a.json),
 			valueFlag("ports", "URL", "test the ports of the server at this URL from here; without a URL, the same as fjord ports", func(value string) error {
 				a.ports, a.from = true, value
@@ -52,8 +55,32 @@ func checkCommand() command {
 	}
 }
 
+func (a *checkArgs) setChanging(value string) error {
+	for name := range strings.FieldsSeq(strings.ReplaceAll(strings.ToUpper(value), ",", " ")) {
+		if !slices.ContainsFunc(config.Variables(), func(v config.Variable) bool { return v.Name == name }) {
+			return fmt.Errorf("%s is not a variable; write --changing=FJ_WEBHOOK_URL,FJ_COMPONENTS_USED", name)
+		}
+		a.changing = append(a.changing, strings.TrimSuffix(strings.TrimSuffix(name, "_FILE"), "_OLD"))
+	}
+	return nil
+}
+
+// excuse makes warnings of the errors that the operator expects: those of a variable that is being
+// changed, and those of absent nodes while the cluster has as many members as it should.
+func (a checkArgs) excuse(view overview.View, r httpapi.ClusterReport) {
+	complete := r.ExpectedNodes > 0 && r.Members >= r.ExpectedNodes
+	for i, p := range view.Problems {
+		absent := p.Kind == overview.KindMissingNode || slices.ContainsFunc(view.Nodes, func(n overview.Node) bool {
+			return n.Node == p.About && (n.State == overview.NodeDown || n.State == overview.NodeUnknown)
+		})
+		if complete && absent || slices.Contains(a.changing, p.Setting) {
+			view.Problems[i].Severity = overview.SeverityWarning
+		}
+	}
+}
+
 // runCheck asks the server of this machine about itself and, with --peers, about
-// the other nodes. Status 0: it is ready, and nobody is missing.
+// the other nodes. Status 0: it is ready, no node is missing, and no error was printed.
 func runCheck(c call, args checkArgs) int {
 	if len(c.args) > 0 {
 		return unexpectedArgument(c, "check")
@@ -79,22 +106,28 @@ func runCheck(c call, args checkArgs) int {
 		printPendingUploads(c.stderr, cfg.ResourcesBasePath)
 		return exitFailure
 	}
-	view, known := askView(ctx, cfg)
-	switch {
-	case args.json && known:
+	view, err := askView(ctx, cfg)
+	var refusal *statusError
+	switch older := errors.As(err, &refusal) && refusal.status == http.StatusNotFound; {
+	case args.json && err == nil:
 		return printJSON(c.stdout, view)
-	case args.json:
+	case args.json && older:
 		_, _ = fmt.Fprintln(c.stderr, "fjord check: the server doesn't know GET /cluster/view: it is an older one")
 		return exitFailure
+	case args.json:
+		_, _ = fmt.Fprintln(c.stderr, "fjord check:", err)
+		return exitFailure
+	case err == nil:
+		report.Warnings = nil // they are among the problems
+	case !older:
+		view.Problems = []overview.Problem{{Severity: overview.SeverityError, Text: "The server has not reported its problems: " + err.Error()}}
 	}
 	if args.expect >= 0 {
 		report.ExpectedNodes = args.expect
 	}
-	if known {
-		report.Warnings = nil // they are among the problems
-	}
+	args.excuse(view, report)
 	status := exitOK
-	if !printSelf(c, report) {
+	if !printSelf(c, report) || slices.ContainsFunc(view.Problems, func(p overview.Problem) bool { return p.Severity == overview.SeverityError }) {
 		status = exitFailure
 	}
 	printProblems(c, view)
@@ -115,10 +148,9 @@ func askCluster(ctx context.Context, cfg config.Config) (httpapi.ClusterReport, 
 	return dataOf[httpapi.ClusterReport](askServer(ctx, cfg, http.MethodGet, "/cluster", nil, http.StatusOK))
 }
 
-// askView returns what GET /cluster/view says; false when the server is an older one.
-func askView(ctx context.Context, cfg config.Config) (view overview.View, ok bool) {
-	view, err := dataOf[overview.View](askServer(ctx, cfg, http.MethodGet, "/cluster/view", nil, http.StatusOK))
-	return view, err == nil
+// askView returns what GET /cluster/view says.
+func askView(ctx context.Context, cfg config.Config) (overview.View, error) {
+	return dataOf[overview.View](askServer(ctx, cfg, http.MethodGet, "/cluster/view", nil, http.StatusOK))
 }
 
 // printProblems shows what is wrong and what to do, two lines each.

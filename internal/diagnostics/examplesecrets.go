@@ -55,7 +55,7 @@ func ExampleSecrets(cfg config.Config) (list []overview.Problem) {
 	} {
 		report := func(name, fix string) {
 			list = append(list, overview.Problem{
-				Severity: overview.SeverityError, Kind: overview.KindExampleSecret,
+				Severity: overview.SeverityError, Kind: overview.KindExampleSecret, Setting: s.name,
 				Text: name + " is a public example value, so anyone can " + s.allows + ".", Fix: fix,
 			})
 		}

@@ -64,6 +64,7 @@ func namesOnly(names map[string][]string) (reports []overview.Report) {
 // own is the report of this node. With ask it asks the others for their load first.
 func (v overviews) own(ctx context.Context, ask bool) overview.Report {
 	r := overview.Report{Node: v.self(ctx), Expected: v.s.in.Config.Dist.ExpectedNodes, Sees: []overview.Sighting{}, Secrets: v.s.sharedSecrets(), Trunks: v.s.trunks()}
+	r.Settings = settingMarks(v.s.in.Config)
 	nodes := v.s.in.Cluster().Report(ctx, ask)
 	r.Cordons = v.s.in.Cluster().Cordoned()
 	r.Paths = v.s.paths.measure(&v.s.in)

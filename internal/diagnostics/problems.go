@@ -39,8 +39,12 @@ func settingProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	for _, text := range s.warnings() {
 		list = append(list, advised(overview.SeverityWarning, overview.KindDefaultCookie, text))
 	}
+	unreachable := overview.SeverityError
+	if IsLoopback(HostOf(s.in.Config.Host)) { // a trial in a container, which advertises itself only to its own machine
+		unreachable = overview.SeverityWarning
+	}
 	for _, text := range ReachWarnings(s.in.Config) {
-		list = append(list, advised(overview.SeverityError, overview.KindConfiguration, text))
+		list = append(list, advised(unreachable, overview.KindConfiguration, text))
 	}
 	if text := DevelopmentWarning(s.in.Config); text != "" {
 		list = append(list, advised(overview.SeverityWarning, overview.KindConfiguration, text))

@@ -71,6 +71,14 @@ func (s *Reporter) sharedSecrets() []overview.Secret {
 	return foldDerived(list, s.in.Config.Dist)
 }
 
+func settingMarks(c config.Config) map[string]string {
+	marks := map[string]string{}
+	for name, value := range c.ClusterWide() {
+		marks[name] = markOf(name, value)
+	}
+	return marks
+}
+
 // foldDerived reports the rotation of a cluster secret under the name that the operator has set.
 func foldDerived(list []overview.Secret, d config.Dist) []overview.Secret {
 	if d.Secret == "" {

@@ -21,8 +21,7 @@ func (c cluster) problems() []Problem {
 	for _, name := range c.names {
 		all = append(all, c.reach(name)...)
 	}
-	all = append(append(all, c.allCordoned()...), c.differentKeys()...)
-	all = append(all, c.differentAPIKeys()...)
+	all = append(append(all, c.allCordoned()...), c.differentSettings()...)
 	all = append(all, c.backlogProblems()...)
 	return sorted(once(append(append(all, c.fewer()...), c.replaced()...)))
 }

@@ -15,6 +15,8 @@ type Report struct {
 	Secrets  []Secret   `json:"secrets"`
 	Cordons  []string   `json:"cordons,omitempty"` // the cordoned nodes
 	Backlogs []Backlog  `json:"backlogs,omitempty"`
+	// Settings has a mark of the value of each cluster-wide variable, or "" for an empty value.
+	Settings map[string]string `json:"settings,omitempty"`
 	// Expected is how many media servers the cluster should have (FJ_DIST_EXPECTED_NODES);
 	// 0: not known.
 	Expected int `json:"expected"`
@@ -97,6 +99,8 @@ type Problem struct {
 	Text     string     `json:"text"`     // what is wrong
 	Fix      string     `json:"fix"`      // what to type or open
 	Since    *time.Time `json:"since"`    // nil: not known
+	// Setting is the variable whose change on all nodes ends the problem, if there is one.
+	Setting string `json:"setting,omitempty"`
 }
 
 // Severities of problems.

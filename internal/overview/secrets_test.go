@@ -37,21 +37,6 @@ func TestReplacedSecrets(t *testing.T) {
 	}
 }
 
-func TestSpanningNodesWithDifferentKeys(t *testing.T) {
-	with := func(node, key string, trunks int) Report {
-		r := report(node)
-		r.Secrets, r.Trunks = []Secret{{Name: "FJ_SECRET_KEY_BASE", Now: key}}, make([]Trunk, trunks)
-		return r
-	}
-	if got := Merge([]Report{with("a", "1", 1), with("b", "1", 1), with("c", "2", 0)}).Problems; len(got) > 0 {
-		t.Errorf("a node that does not span may differ: %v", got)
-	}
-	const want = "FJ_SECRET_KEY_BASE of a differs from that of c, so they reject each other's peer tokens."
-	if got := Merge([]Report{with("a", "1", 2), with("b", "1", 2), with("c", "2", 2)}).Problems; len(got) != 1 || got[0].Text != want {
-		t.Errorf("got %v", got)
-	}
-}
-
 func TestOldKeyWarnsOfLinks(t *testing.T) {
 	for _, s := range []Secret{{Name: "FJ_SECRET_KEY_BASE"}, {Name: "FJ_CLUSTER_SECRET"}, {Name: "FJ_DIST_COOKIE", Signs: true}} {
 		r := report("a")
@@ -61,17 +46,5 @@ func TestOldKeyWarnsOfLinks(t *testing.T) {
 		if got := Merge([]Report{r}).Problems; len(got) != 1 || got[0].Fix != want {
 			t.Errorf("got %v", got)
 		}
-	}
-}
-
-func TestNodesWithDifferentAPIKeys(t *testing.T) {
-	with := func(node, marks string) Report {
-		r := report(node)
-		r.Secrets = []Secret{{Name: "FJ_LIVEKIT_KEYS", Now: marks}}
-		return r
-	}
-	const want = "FJ_LIVEKIT_KEYS of a differs from that of c and d, so some tokens work on only some nodes."
-	if got := Merge([]Report{with("a", "1"), with("b", "1"), with("c", "1 2"), report("d")}).Problems; len(got) != 1 || got[0].Text != want {
-		t.Errorf("got %v", got)
 	}
 }

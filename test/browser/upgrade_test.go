@@ -58,7 +58,7 @@ func TestSpanningUpgradeRecipe(t *testing.T) {
 	terminal.Serve(t, strings.Replace(startGreen, "change-me", "another", 1), "127.0.0.1:4002")
 	testkit.Within(t, joinLimit, "the nodes know each other", func() bool {
 		checking := terminal.Type(t, check)
-		return checking.WaitExit(t, joinLimit) == 0 && strings.Contains(checking.Log(), "differs")
+		return checking.WaitExit(t, joinLimit) == 1 && strings.Contains(checking.Log(), "FJ_SECRET_KEY_BASE differs")
 	})
 	c.unnoticed("a drain without a target", func() {
 		terminal.Type(t, drainNode).WaitLog(t, joinLimit, "FJ_SECRET_KEY_BASE")

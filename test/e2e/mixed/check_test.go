@@ -16,7 +16,7 @@ import (
 // must not while one has crashed.
 func TestUpgradeGate(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newCheckedWorld(t)
 	nodes := w.fjords([]string{"f1@localhost", "f2@localhost", "f3@localhost"})
 	testkit.WaitMesh(t, 5*time.Second, nodes...)
 	members(t, 3*time.Second, 3, nodes...)
@@ -50,6 +50,11 @@ func TestUpgradeGate(t *testing.T) {
 	if code := command(t, f4, "forget", "f2@localhost").code; code != 1 {
 		t.Errorf("a linked node was dismissed: code %d", code)
 	}
+
+	f4.Stop(t)
+	w.fjord("f4@localhost", "FJ_DIST_NODES", "f2@localhost", "FJ_WEBHOOK_FORMAT", "json")
+	expect("a setting differs", 1, "FJ_WEBHOOK_FORMAT differs between the nodes")
+	expect("it is being changed", 0, "FJ_WEBHOOK_FORMAT differs between the nodes", "--changing=FJ_WEBHOOK_FORMAT")
 }
 
 // finished is a command that has ended.
@@ -63,4 +68,13 @@ func (f finished) ok(t *testing.T) {
 	if f.code != 0 {
 		t.Errorf("code %d: %s", f.code, f.out)
 	}
+}
+
+// checkedToken replaces the public token, which is an error on a machine that others reach.
+const checkedToken = "k7Qz9mP2"
+
+// checked adds to the settings of such a machine what fjord check needs to succeed.
+func checked(env map[string]string) map[string]string {
+	env["FJ_SERVER_API_TOKEN"], env["FJ_WEBRTC_USED"] = checkedToken, "false"
+	return env
 }

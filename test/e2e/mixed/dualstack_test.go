@@ -29,14 +29,14 @@ func TestDualStack(t *testing.T) {
 			addresses = append(addresses, a.String())
 		}
 		dns.Set(t, dnsName, addresses...)
-		nodes = append(nodes, on(t, h, "app", byDNS("1000")))
+		nodes = append(nodes, on(t, h, "app", checked(byDNS("1000"))))
 	}
 	testkit.WaitMesh(t, 5*time.Second, nodes...)
 	// The first node learns of the last one's addresses at its next DNS poll, and lists them until it has dialled them.
 	nodes[0].WaitLog(t, 10*time.Second, `"app@fd77::3" is another address`)
 	complete := func(h *testkit.Host) func() bool {
 		return func() bool {
-			out, err := h.Try("env", "FJ_PORT=8080", "FJ_SERVER_API_TOKEN="+testkit.Token, testkit.Binary(t), "check", "--peers")
+			out, err := h.Try("env", "FJ_PORT=8080", "FJ_SERVER_API_TOKEN="+checkedToken, testkit.Binary(t), "check", "--peers")
 			return err == nil && strings.Contains(out, "3 members") && !strings.Contains(out, "fd77::")
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit"
@@ -39,6 +40,9 @@ func (l *modeLab) roll(env map[string]string, afterEach func()) {
 		l.restart(n, "spanning")
 		l.WaitTrunks(spanlab.Limit)
 		afterEach()
+	}
+	if _, view, _ := l.Nodes[0].Do(http.MethodGet, "/cluster/view", ""); strings.Contains(view, "differs between") {
+		l.t.Errorf("equal settings are reported: %s", view)
 	}
 }
 

@@ -21,12 +21,12 @@ func TestReplacedMachineIsGone(t *testing.T) {
 	all := hosts(lab, ns, "10.77.0.%d/24", 3)
 	d := elixir.Start(t, doubleOn(t, all[1], "app", nil))
 	dns.Set(t, dnsName, all[0].Addr(), all[1].Addr())
-	f := on(t, all[0], "app", byDNS("200")).WaitUp(t)
+	f := on(t, all[0], "app", checked(byDNS("200"))).WaitUp(t)
 	members(t, 3*time.Second, 2, f)
 	expect := func(ok bool, text string, flags ...string) {
 		t.Helper()
 		testkit.Within(t, 5*time.Second, "fjord check --peers prints "+text, func() bool {
-			out, err := all[0].Try("env", append([]string{"FJ_PORT=8080", "FJ_SERVER_API_TOKEN=" + testkit.Token, testkit.Binary(t), "check", "--peers"}, flags...)...)
+			out, err := all[0].Try("env", append([]string{"FJ_PORT=8080", "FJ_SERVER_API_TOKEN=" + checkedToken, testkit.Binary(t), "check", "--peers"}, flags...)...)
 			return (err == nil) == ok && strings.Contains(out, text) && (!ok || !contains(out, "missing", "is down", "be reached"))
 		})
 	}
@@ -36,6 +36,6 @@ func TestReplacedMachineIsGone(t *testing.T) {
 	expect(true, "gone: discovery no longer lists it")
 	expect(false, "missing: 1 member of 2", "--expect=2")
 	dns.Set(t, dnsName, all[0].Addr(), all[2].Addr())
-	on(t, all[2], "app", byDNS("200"))
+	on(t, all[2], "app", checked(byDNS("200")))
 	expect(true, "2 members of 2", "--expect=2")
 }

@@ -17,12 +17,13 @@ import (
 func TestDocsUpgrade(t *testing.T) {
 	t.Parallel()
 	commands := testkit.Doc(t, "docs/operate/restarts.md", "Without spanning rooms", 4)
+	const token = "k7Qz9mP2" // the public one is an error for fjord check
 	lab := testkit.NewLab(t)
 	hosts, people := []*testkit.Host{lab.AddHost("192.0.2.1/24"), lab.AddHost("192.0.2.2/24")}, lab.AddHost("192.0.2.9/24")
 	start := func(h *testkit.Host) *testkit.Fjord {
 		return node(t, h, map[string]string{
 			"FJ_DIST_NODE_NAME": "f@" + h.Addr(), "FJ_DIST_NODES": "f@192.0.2.1 f@192.0.2.2", "FJ_WEBRTC_TURN_IP": h.Addr(), "FJ_WEBRTC_TURN_LISTEN_IP": "0.0.0.0",
-			"FJ_RPC_TIMEOUT": longRPCTimeout,
+			"FJ_RPC_TIMEOUT": longRPCTimeout, "FJ_SERVER_API_TOKEN": token,
 		}).WaitUp(t)
 	}
 	nodes := []*testkit.Fjord{start(hosts[0]), start(hosts[1])}
@@ -35,12 +36,12 @@ func TestDocsUpgrade(t *testing.T) {
 		at       int // of the node with the call
 		terminal testkit.Terminal
 	)
-	call.While(t, people, nodes[0].API, testkit.Token, func(room testkit.Room) {
+	call.While(t, people, nodes[0].API, token, func(room testkit.Room) {
 		held = room
 		if strings.HasPrefix(room.Address, hosts[1].Addr()) {
 			at = 1
 		}
-		terminal = testkit.Terminal{Host: hosts[at], Env: []string{"FJ_SERVER_API_TOKEN=" + testkit.Token}}
+		terminal = testkit.Terminal{Host: hosts[at], Env: []string{"FJ_SERVER_API_TOKEN=" + token}}
 		drain = terminal.Type(t, commands[0])
 		testkit.Within(t, 5*time.Second, "the node drains", func() bool { return !nodes[at].Ready() })
 		for range 3 {
@@ -67,5 +68,5 @@ func TestDocsUpgrade(t *testing.T) {
 		p := terminal.Type(t, commands[1])
 		return p.WaitExit(t, 10*time.Second) == 0
 	})
-	call.Flows(t, people, nodes[at].API, testkit.Token)
+	call.Flows(t, people, nodes[at].API, token)
 }

@@ -39,11 +39,11 @@ const trial = `
 active() { echo "$1 $(systemctl is-active fjord)/$(systemctl is-active fjord-epmd)"; }
 until fjord check >/dev/null 2>&1; do sleep 0.1; done
 active started:
-room=$(curl -s -X POST -H "authorization: Bearer secret" http://localhost:8080/room | grep -o '"id":"[^"]*"' | tail -n 1 | cut -d '"' -f 4)
+room=$(curl -s -X POST -H "authorization: Bearer k7Qz9mP2" http://localhost:8080/room | grep -o '"id":"[^"]*"' | tail -n 1 | cut -d '"' -f 4)
 systemctl --no-block stop fjord
 until [ "$(curl -s -o /dev/null -w '%{http_code}' http://localhost:8080/readyz)" = 503 ]; do sleep 0.1; done
 active "stopped with a room:"
-curl -s -X DELETE -H "authorization: Bearer secret" http://localhost:8080/room/$room
+curl -s -X DELETE -H "authorization: Bearer k7Qz9mP2" http://localhost:8080/room/$room
 while [ "$(systemctl is-active fjord)" = deactivating ]; do sleep 0.1; done
 active "its room has ended:"
 echo "result: $(systemctl show --value -p Result fjord), $(systemctl show --value -p NRestarts fjord) restarts"
@@ -65,7 +65,7 @@ func TestUnits(t *testing.T) {
 	command(t, "", "cp", only(t, "*.deb"), filepath.Join(d.root, "fjord.deb"))
 	d.run(t, "dpkg -i /fjord.deb && systemctl enable fjord 2>&1 && systemctl set-default multi-user.target 2>&1")
 	for name, text := range map[string]string{
-		"etc/fjord/fjord.env": "FJ_SERVER_API_TOKEN=secret\nFJ_DIST_ENABLED=true\nFJ_DIST_NODE_NAME=f1@localhost\nFJ_DIST_COOKIE=secret\n",
+		"etc/fjord/fjord.env": "FJ_SERVER_API_TOKEN=k7Qz9mP2\nFJ_DIST_ENABLED=true\nFJ_DIST_NODE_NAME=f1@localhost\nFJ_DIST_COOKIE=w3Xn8rT5\n",
 		"trial.sh":            trial,
 		"etc/systemd/system/trial.service": "[Unit]\nAfter=fjord.service\n[Service]\nType=oneshot\nExecStart=/bin/sh /trial.sh\nStandardOutput=file:/trial.log\nStandardError=file:/trial.log\n" +
 			"[Install]\nWantedBy=multi-user.target\n",

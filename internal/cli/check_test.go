@@ -1,0 +1,52 @@
+package cli
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/fjord-media/fjord/config"
+)
+
+func TestCheckFailsOnTheErrorsThatItPrints(t *testing.T) {
+	const (
+		warning = `{"severity":"warning","text":"W."}`
+		setting = `{"severity":"error","setting":"FJ_JOIN_KEY","text":"S."}`
+		down    = `{"severity":"error","kind":"link","about":"c","text":"D."}`
+		apart   = `{"severity":"error","kind":"link","about":"b","text":"A."}`
+	)
+	for _, c := range []struct {
+		problems, flags string
+		view, status    int
+		want            string
+	}{
+		{warning, "", http.StatusOK, exitOK, "W."},
+		{warning + "," + setting, "", http.StatusOK, exitFailure, "error on a: S."},
+		{setting, "--changing=FJ_WEBHOOK_URL,FJ_JOIN_KEY_FILE", http.StatusOK, exitOK, "warning on a: S."},
+		{setting, "--changing=FJ_WEBHOOK_URL", http.StatusOK, exitFailure, "error on a: S."},
+		{setting, "--changing=FJ_JOINKEY", http.StatusOK, exitUsage, "FJ_JOINKEY is not a variable"},
+		{down, "", http.StatusOK, exitFailure, "error: D."},
+		{down, "--expect=2", http.StatusOK, exitOK, "warning: D."},
+		{apart, "--expect=2", http.StatusOK, exitFailure, "error: A."},
+		{"", "", http.StatusNotFound, exitOK, "ready"},
+		{"", "", http.StatusInternalServerError, exitFailure, "error: The server has not reported its problems"},
+	} {
+		api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/cluster" {
+				_, _ = fmt.Fprint(w, `{"data":{"node":"a","members":2}}`)
+				return
+			}
+			w.WriteHeader(c.view)
+			_, _ = fmt.Fprintf(w, `{"data":{"nodes":[{"node":"a","state":"up"},{"node":"b","state":"up"},{"node":"c","state":"down"}],"problems":[%s]}}`,
+				strings.ReplaceAll(c.problems, `"text"`, `"node":"a","text"`))
+		}))
+		var out strings.Builder
+		sys := config.Env(map[string]string{"FJ_PORT": api.URL[strings.LastIndex(api.URL, ":")+1:]})
+		status := dispatch(strings.Fields("fjord check "+c.flags), call{stdout: &out, stderr: &out, sys: sys})
+		if api.Close(); status != c.status || !strings.Contains(out.String(), c.want) {
+			t.Errorf("%+v: status %d: %s", c, status, &out)
+		}
+	}
+}
