@@ -82,7 +82,7 @@ func componentVariables() []Variable {
 		{
 			Name: "FJ_MIN_FREE_DISK", Ancestor: noAncestor, Type: "MiB", Default: "1024",
 			Doc:  "With less space left at `FJ_RESOURCES_BASE_PATH`, no recording begins.",
-			read: number(0, 1<<30, func(c *Config) *int { return &c.MinFreeDisk }),
+			read: mebibytes(0, 1<<30, func(c *Config) *int { return &c.MinFreeDisk }),
 			show: func(c Config) string { return strconv.Itoa(c.MinFreeDisk) },
 		},
 		s3("FJ_S3_PATH_PREFIX", "Prefix of the names of stored objects.", false,

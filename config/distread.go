@@ -127,6 +127,9 @@ func readPollingInterval(r *reader, v value) {
 		r.problem(v.name, "`FJ_DIST_POLLING_INTERVAL` must be a positivie integer. Got: "+v.text, "set %s to milliseconds, such as 5000", v.name)
 		return
 	}
+	if n <= 60 {
+		r.note(slog.LevelWarn, v.name, fmt.Sprintf("%[1]s=%[2]d means %[2]d milliseconds. Write %[2]d000 for seconds", v.name, n))
+	}
 	r.c.Dist.PollingInterval = time.Duration(n) * time.Millisecond
 }
 

@@ -28,9 +28,9 @@ func limitVariables() []Variable {
 			show: func(c Config) string { return strconv.FormatBool(c.MetricsRoomLabels) },
 		},
 		{
-			Name: "FJ_REPORT_MEMORY", Ancestor: noAncestor, Type: "number", Default: "64",
+			Name: "FJ_REPORT_MEMORY", Ancestor: noAncestor, Type: "MiB", Default: "64",
 			Doc:  "MiB of memory for [call reports](reports.md#memory). With 0, a node serves none after a participant has left, but the event log still has them.",
-			read: number(0, maxReportMemory, func(c *Config) *int { return &c.ReportMemory }),
+			read: mebibytes(0, maxReportMemory, func(c *Config) *int { return &c.ReportMemory }),
 			show: func(c Config) string { return strconv.Itoa(c.ReportMemory) },
 		},
 		{

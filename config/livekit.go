@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // LiveKit configures the routes for LiveKit's SDKs, which exist only if there are Keys.
@@ -49,12 +50,12 @@ func readLiveKitKeys(r *reader, v value) {
 
 // addLiveKitKey accepts a short secret, because LiveKit does, and applications keep their keys.
 func addLiveKitKey(r *reader, v value, pair string) bool {
-	const around = " \t\"'"
+	around := func(c rune) bool { return unicode.IsSpace(c) || invisible(c) || c == '"' || c == '\'' }
 	name, secret, _ := strings.Cut(pair, ":")
 	if _, key, pasted := strings.Cut(name, "LIVEKIT_KEYS="); pasted { // a whole line of LiveKit's environment
 		name = key
 	}
-	name, secret = strings.Trim(name, around), strings.Trim(secret, around)
+	name, secret = strings.TrimFunc(name, around), strings.TrimFunc(secret, around)
 	if name == "" || secret == "" || strings.Contains(secret, ": ") || slices.ContainsFunc(r.c.LiveKit.Keys, func(k LiveKitKey) bool { return k.Name == name }) {
 		return false
 	}

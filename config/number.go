@@ -2,7 +2,10 @@ package config
 
 import (
 	"fmt"
+	"log/slog"
+	"regexp"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -12,6 +15,26 @@ func number(lowest, highest int, field func(c *Config) *int) func(*reader, value
 		n, err := strconv.Atoi(v.text)
 		if err != nil || !digits(v.text) || n < lowest || n > highest {
 			r.problem(v.name, fmt.Sprintf("Expected a whole number, got: %s", v.text), "set %s to a number from %d to %d, or unset it", v.name, lowest, highest)
+			return
+		}
+		*field(&r.c) = n
+	}
+}
+
+// mebibytes makes a reader of a size in lowest–highest MiB, which may have the unit MiB or GiB.
+func mebibytes(lowest, highest int, field func(c *Config) *int) func(*reader, value) {
+	return func(r *reader, v value) {
+		text, large := strings.CutSuffix(strings.ToLower(v.text), "gib")
+		if !large {
+			text = strings.TrimSuffix(text, "mib")
+		}
+		text = strings.TrimSpace(text)
+		n, err := strconv.Atoi(text)
+		if large && n <= highest {
+			n = min(n, highest>>10+1) << 10
+		}
+		if err != nil || !digits(text) || n < lowest || n > highest {
+			r.problem(v.name, "Expected a size in MiB, got: "+v.text, "set %s to a number of MiB from %d to %d, such as 512, 512MiB or 1GiB, or unset it", v.name, lowest, highest)
 			return
 		}
 		*field(&r.c) = n
@@ -28,27 +51,57 @@ type span struct {
 func seconds(lowest, highest time.Duration) span { return span{time.Second, lowest, highest} }
 
 // duration makes a reader of a number of units, or of a number with a unit of
-// its own as Go writes durations: 90, 90s, 1h30m.
+// its own as Go writes durations, or in days: 90, 90s, 1h30m, 7d.
 func duration(s span, field func(c *Config) *time.Duration) func(*reader, value) {
 	return func(r *reader, v value) {
 		d, ok := s.parse(v.text)
 		if !ok {
-			r.problem(v.name, fmt.Sprintf("Expected a time, got: %s", v.text), "set %s to a time from %v to %v, such as %s (in %s) or %v, or unset it",
-				v.name, s.lowest, s.highest, s.show(s.example()), s.unitName(), s.example())
+			r.problem(v.name, fmt.Sprintf("Expected a time, got: %s", v.text), "set %s to a time from %s to %s, such as %s (in %s) or %s, or unset it",
+				v.name, withUnit(s.lowest), withUnit(s.highest), s.show(s.example()), s.unitName(), withUnit(s.example()))
 			return
 		}
 		*field(&r.c) = d
 	}
 }
 
+// longDuration is duration for a variable whose usual values are hours or days.
+func longDuration(s span, field func(c *Config) *time.Duration) func(*reader, value) {
+	return func(r *reader, v value) {
+		duration(s, field)(r, v)
+		if d, ok := s.parse(v.text); ok && digits(v.text) && d < time.Hour {
+			r.note(slog.LevelWarn, v.name, fmt.Sprintf("%[1]s=%[2]s means %[2]s seconds. Write %[2]sh for hours, or %[2]ss to confirm", v.name, v.text))
+		}
+	}
+}
+
+// inDays matches a time that begins with whole days. Four digits cannot overflow.
+var inDays = regexp.MustCompile(`^(\d{1,4})d(\d.*)?$`)
+
 func (s span) parse(text string) (time.Duration, bool) {
 	d, err := time.ParseDuration(text)
-	if digits(text) && len(text) < 12 {
+	if m := inDays.FindStringSubmatch(text); m != nil {
+		days, _ := strconv.Atoi(m[1])
+		d, err = time.ParseDuration(strconv.Itoa(24*days) + "h" + m[2])
+	}
+	if digits(text) && len(text) < 10 { // more would overflow
 		var n int64
 		n, err = strconv.ParseInt(text, 10, 64)
 		d = time.Duration(n) * s.unit
 	}
 	return d, err == nil && d >= s.lowest && d <= s.highest
+}
+
+// withUnit writes a duration in its largest whole unit.
+func withUnit(d time.Duration) string {
+	for _, u := range []struct {
+		size time.Duration
+		name string
+	}{{24 * time.Hour, "d"}, {time.Hour, "h"}, {time.Minute, "m"}} {
+		if d > 0 && d%u.size == 0 {
+			return strconv.FormatInt(int64(d/u.size), 10) + u.name
+		}
+	}
+	return d.String()
 }
 
 func (s span) example() time.Duration { return min(30*s.unit, s.highest) }

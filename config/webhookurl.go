@@ -29,11 +29,17 @@ func parseWebhookURL(text string) (normal Secret, cause string) {
 	return Secret(u.String()), ""
 }
 
+// secondURL matches a list. A query may contain URLs.
+var secondURL = regexp.MustCompile(`^[^?#]+[,;|\s]["']?(?i:https?)://`)
+
 func webhookURL(r *reader, v value) Secret {
 	if v.text == "" {
 		return ""
 	}
 	normal, cause := parseWebhookURL(v.text)
+	if secondURL.MatchString(v.text) && v.variable == "FJ_WEBHOOK_URL" { // FJ_WEBHOOK_URL_OLD must be able to name such a mistake
+		cause = "it is a list, and the variable takes one URL"
+	}
 	if cause != "" {
 		r.problem(v.name, "Invalid webhook URL: "+cause, "set %s to a URL such as https://example.com/webhook", v.name)
 	}
