@@ -66,14 +66,15 @@ func (a *checkArgs) setChanging(value string) error {
 }
 
 // excuse makes warnings of the errors that the operator expects: those of a variable that is being
-// changed, and those of absent nodes while the cluster has as many members as it should.
+// changed, and those of absent nodes while the cluster has as many members as it should. Without
+// --peers, an absent node has never failed the command, which scripts use to wait for this server.
 func (a checkArgs) excuse(view overview.View, r httpapi.ClusterReport) {
-	complete := r.ExpectedNodes > 0 && r.Members >= r.ExpectedNodes
+	tolerated := !a.peers || r.ExpectedNodes > 0 && r.Members >= r.ExpectedNodes
 	for i, p := range view.Problems {
 		absent := p.Kind == overview.KindMissingNode || slices.ContainsFunc(view.Nodes, func(n overview.Node) bool {
 			return n.Node == p.About && (n.State == overview.NodeDown || n.State == overview.NodeUnknown)
 		})
-		if complete && absent || slices.Contains(a.changing, p.Setting) {
+		if tolerated && absent || slices.Contains(a.changing, p.Setting) {
 			view.Problems[i].Severity = overview.SeverityWarning
 		}
 	}

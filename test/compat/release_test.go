@@ -133,9 +133,7 @@ func newScene(t *testing.T) *scene {
 	cluster := testkit.Cluster{EPMDPort: ports[0], Env: map[string]string{
 		"ERL_EPMD_PORT": s.epmdPort, "FJ_DIST_ENABLED": "true", "FJ_DIST_EPMD": "embedded",
 	}}
-	// With the expected number of members, fjord check only warns of the absent third node.
-	s.p1 = cluster.Node(t, "p1@localhost", "FJ_PORT", port(2), "FJ_METRICS_PORT", port(3), "FJ_DIST_NODES", "p2@localhost",
-		"FJ_DIST_EXPECTED_NODES", "2").WaitUp(t)
+	s.p1 = cluster.Node(t, "p1@localhost", "FJ_PORT", port(2), "FJ_METRICS_PORT", port(3), "FJ_DIST_NODES", "p2@localhost").WaitUp(t)
 	s.p2 = cluster.Node(t, "p2@localhost", "FJ_METRICS_PORT", port(4), "FJ_DIST_NODES", "p1@localhost p3@localhost")
 	s.single = testkit.StartFjord(t, testkit.FjordOptions{Env: map[string]string{"FJ_RESOURCES_BASE_PATH": dir}})
 	testkit.Start(t, testkit.Command{
