@@ -2,8 +2,10 @@ package diagnostics
 
 import (
 	"context"
+	"errors"
 
 	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/internal/statestore"
 )
 
 // stateProblems say that the node has no state file, or cannot write to it.
@@ -19,9 +21,16 @@ func stateProblems(_ context.Context, s *Reporter) []overview.Problem {
 	if err == nil {
 		return nil
 	}
+	fix := "Free space on that disk, or repair it. The node retries every second."
+	switch {
+	case errors.Is(err, statestore.ErrDetached):
+		fix = "Move the file back. Or run 'fjord backup' before the node stops, and restore that copy."
+	case errors.Is(err, statestore.ErrBroken):
+		fix = "Restart the node. If it then refuses the file, restore a backup."
+	}
 	return []overview.Problem{{
 		Severity: overview.SeverityError, Kind: overview.KindState,
 		Text: "Changes of persistent rooms get 503, because the state file cannot be written: " + err.Error() + ".",
-		Fix:  "Free space on that disk, or repair it. The node retries every second.",
+		Fix:  fix,
 	}}
 }

@@ -15,15 +15,16 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// openState opens the node's state file. Without a writable folder the node runs in memory, but a
-// file that it cannot read stops it: starting empty would look like the loss of all rooms.
+// openState opens the node's state file. Without a file and a writable folder the node runs in memory,
+// but a file that it cannot use stops it: starting empty would look like the loss of all rooms.
 func (s *server) openState(ctx context.Context, nodeName string) error {
 	if !s.cfg.Dist.Enabled {
 		nodeName = ""
 	}
 	var err error
 	s.state, err = statestore.Open(statestore.Options{
-		Base: s.cfg.ResourcesBasePath, Node: nodeName, Port: s.cfg.Port, Logger: s.main, BeforeCommit: machine.From(ctx).AwaitDisk,
+		Base: s.cfg.ResourcesBasePath, Node: nodeName, Port: s.cfg.Port, Logger: s.main,
+		Stop: ctx.Done(), BeforeCommit: machine.From(ctx).AwaitDisk,
 	})
 	if err == nil {
 		return s.migrateRooms(ctx)

@@ -58,30 +58,22 @@ func (b batch) followedBy(later batch) batch {
 	return b
 }
 
-func (b batch) commit(db *bolt.DB) error {
-	tx, err := db.Begin(true)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = tx.Rollback() }() // fails after a commit
+// write reports whether the transaction has changed anything.
+func (b batch) write(tx *bolt.Tx) (bool, error) {
 	meta := tx.Bucket(metaBucket())
 	before := binary.BigEndian.Uint64(meta.Get([]byte(checksumKey)))
 	e := editor{tx: tx, sum: before}
 	// bbolt splits pages only at the commit, so unsorted insertions would take quadratic time.
 	for _, key := range slices.SortedFunc(maps.Keys(b), compareKeys) {
-		err = e.apply(key, b[key])
+		err := e.apply(key, b[key])
 		if err != nil {
-			return fmt.Errorf("write %s %.64q: %w", key.table, key.group, err)
+			return false, fmt.Errorf("write %s %.64q: %w", key.table, key.group, err)
 		}
 	}
 	if e.sum == before { // the file has these values already
-		return nil
+		return false, nil
 	}
-	err = meta.Put([]byte(checksumKey), binary.BigEndian.AppendUint64(nil, e.sum))
-	if err != nil {
-		return err
-	}
-	return tx.Commit()
+	return true, meta.Put([]byte(checksumKey), binary.BigEndian.AppendUint64(nil, e.sum))
 }
 
 func compareKeys(a, b groupKey) int {

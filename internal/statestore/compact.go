@@ -39,8 +39,5 @@ func compact(db *bolt.DB, path string, log *slog.Logger) (*bolt.DB, error) {
 		return db, nil
 	}
 	_ = db.Close() // its file has no name any more
-	if db, err = openFile(path, 0); err != nil {
-		return nil, damaged(path, err) // and not ErrUnavailable, with which the node would run without its rooms
-	}
-	return db, nil
+	return openFile(path)
 }

@@ -14,8 +14,8 @@ import (
 // A killed process leaves its writes in the page cache, so only a power loss would show these options.
 func TestCommitsAreSynced(t *testing.T) {
 	s := open(t, t.TempDir(), "", 1)
-	if s.db.NoSync || s.db.NoGrowSync {
-		t.Errorf("NoSync = %t, NoGrowSync = %t", s.db.NoSync, s.db.NoGrowSync)
+	if s.disk.db.NoSync || s.disk.db.NoGrowSync {
+		t.Errorf("NoSync = %t, NoGrowSync = %t", s.disk.db.NoSync, s.disk.db.NoGrowSync)
 	}
 	must(t, s.Close(t.Context()))
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"runtime/debug"
 	"strconv"
 	"syscall"
 	"time"
@@ -31,13 +30,15 @@ func metaBucket() []byte { return []byte("meta") }
 
 // Errors of Open. The errors that wrap them name the file and the remedy.
 var (
-	// ErrUnavailable says that the node cannot have a state file, and may run without one.
+	// ErrUnavailable says that the node has no state file and cannot create one, so it may run without one.
 	ErrUnavailable = errors.New("no state file can be written")
 	// ErrUnreadable says that the node's file is damaged or of a newer version. Open has not changed it.
 	ErrUnreadable = errors.New("cannot read the state file")
 
-	errInUse = errors.New("another process uses the file")
+	errInUse = errors.New("another process uses")
 )
+
+func inUse(path string) error { return fmt.Errorf("%w %s", errInUse, path) }
 
 func damaged(path string, cause error) error {
 	return fmt.Errorf("%w %s: it is damaged (%w). Replace it with a copy from 'fjord backup', "+
@@ -64,7 +65,7 @@ func create(path string) error {
 }
 
 // openFile locks and verifies a file. errInUse, ErrUnreadable, or an error of the file system.
-func openFile(path string, lockWait time.Duration) (db *bolt.DB, err error) {
+func openFile(path string) (db *bolt.DB, err error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
@@ -72,37 +73,34 @@ func openFile(path string, lockWait time.Duration) (db *bolt.DB, err error) {
 	if info.Size() == 0 { // bbolt would initialize it
 		return nil, damaged(path, errors.New("it is empty"))
 	}
-	// bbolt maps the file into memory, and panics or faults on pages that are damaged or missing.
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if cause := recover(); cause != nil {
-			db = nil
-			if _, fault := cause.(interface{ Addr() uintptr }); fault {
-				cause = "it refers to pages that it does not have, as a truncated file does"
-			}
-			err = damaged(path, fmt.Errorf("%.200v", cause))
+	err = guard(func() error {
+		// Verification is read-only, because bbolt may write to a file when it opens it for writing.
+		db, err = lock(path, bolt.Options{ReadOnly: true, PreLoadFreelist: true})
+		if err == nil {
+			err = verifyAndClose(db, path)
 		}
-	}()
-	// Verification is read-only, because bbolt may write to a file when it opens it for writing.
-	db, err = lock(path, bolt.Options{ReadOnly: true, PreLoadFreelist: true, Timeout: lockWait})
+		if err == nil {
+			db, err = lock(path, bolt.Options{FreelistType: bolt.FreelistMapType})
+		}
+		return err
+	})
+	if cause, panicked := errors.AsType[pageError](err); panicked {
+		err = damaged(path, cause)
+	}
 	if err != nil {
 		return nil, err
 	}
-	err = verifyAndClose(db, path)
-	if err != nil {
-		return nil, err
-	}
-	return lock(path, bolt.Options{FreelistType: bolt.FreelistMapType, Timeout: lockWait})
+	return db, nil
 }
 
 func lock(path string, o bolt.Options) (*bolt.DB, error) {
-	o.Timeout = max(o.Timeout, time.Millisecond) // 0 would wait forever
+	o.Timeout = time.Millisecond // 0 would wait forever
 	db, err := bolt.Open(path, fileMode, &o)
 	_, ofFileSystem := errors.AsType[*fs.PathError](err)
 	_, ofKernel := errors.AsType[syscall.Errno](err)
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
-		return nil, errInUse
+		return nil, inUse(path)
 	case err != nil && !ofFileSystem && !ofKernel:
 		return nil, damaged(path, err)
 	case err == nil:

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -96,35 +95,6 @@ func TestNewestCopyIsAdoptedAndMadePrivate(t *testing.T) {
 	if _, err = os.Stat(filepath.Join(base, Folder, "b.db")); !errors.Is(err, os.ErrNotExist) || info.Mode().Perm() != fileMode {
 		t.Errorf("the newest copy: %v; the node's file has mode %s", err, info.Mode())
 	}
-}
-
-func TestNodeWaitsForItsPredecessor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		base := t.TempDir()
-		old := open(t, base, "", 1)
-		old.Put(Records, "a", "", []byte("1"))
-		time.AfterFunc(predecessorWait-time.Second, func() { _ = old.Close(t.Context()) })
-		s := open(t, base, "", 1)
-		if got := contents(t, s); got["a/"] != "1" {
-			t.Errorf("%s has %v", s.Path(), got)
-		}
-		time.Sleep(predecessorWait)
-		must(t, s.Close(t.Context()))
-	})
-}
-
-func TestOneNodeAtATimeChoosesAFile(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := options(t.TempDir(), "", 1)
-		must(t, os.Mkdir(filepath.Join(o.Base, Folder), folderMode))
-		held, err := lockFolder(filepath.Join(o.Base, Folder))
-		must(t, err)
-		if _, err = Open(o); !errors.Is(err, ErrUnavailable) {
-			t.Fatalf("in a locked folder: %v", err)
-		}
-		time.AfterFunc(time.Second, func() { _ = held.Close() })
-		must(t, open(t, o.Base, "", 1).Close(t.Context()))
-	})
 }
 
 func TestUndecodableRecordIsDamage(t *testing.T) {

@@ -55,7 +55,7 @@ var ErrNotStored = errors.New("the change is not stored on disk")
 
 // Store is an open state file.
 type Store struct {
-	db     *bolt.DB
+	disk   *disk
 	path   string
 	log    *slog.Logger
 	writer *run.Group
@@ -75,14 +75,14 @@ type Store struct {
 
 func newStore(db *bolt.DB, path string, log *slog.Logger, beforeCommit func()) *Store {
 	s := &Store{
-		db: db, path: path, log: log, wake: make(chan struct{}, 1), queued: batch{}, ended: make(chan struct{}),
+		disk: newDisk(db, path), path: path, log: log, wake: make(chan struct{}, 1), queued: batch{}, ended: make(chan struct{}),
 		writer: run.NewGroup(context.Background(), "state", log),
 	}
 	s.commit = func(b batch) error {
 		if beforeCommit != nil {
 			beforeCommit()
 		}
-		return b.commit(db)
+		return s.disk.commit(b)
 	}
 	s.writer.Go("writer", s.write)
 	return s
@@ -210,8 +210,12 @@ func (s *Store) Err() error {
 		return nil
 	}
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	return errors.Join(s.stall(), s.failure)
+	err := errors.Join(s.stall(), s.failure)
+	s.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return s.disk.check() // an idle node has no commit that would notice
 }
 
 func (s *Store) write(ctx context.Context) error {
@@ -317,7 +321,7 @@ func (s *Store) pending(key groupKey, name string) ([]byte, bool) {
 }
 
 func (s *Store) read(key groupKey, name string) (value []byte, err error) {
-	err = s.db.View(func(tx *bolt.Tx) error {
+	err = s.disk.view(func(tx *bolt.Tx) error {
 		if bucket := tx.Bucket([]byte(key.table)); bucket != nil {
 			value = bytes.Clone(bucket.Get([]byte(key.group + separator + name)))
 		}
@@ -338,7 +342,7 @@ func (s *Store) Groups(table Table, visit func(group string, records []Record) e
 	if s == nil {
 		return nil
 	}
-	err := s.db.View(func(tx *bolt.Tx) error { return walk(tx.Bucket([]byte(table)), visit) })
+	err := s.disk.view(func(tx *bolt.Tx) error { return walk(tx.Bucket([]byte(table)), visit) })
 	if err != nil {
 		return damaged(s.path, fmt.Errorf("table %s: %w", table, err))
 	}
@@ -350,7 +354,7 @@ func (s *Store) HasRecords(table Table) (found bool) {
 	if s == nil {
 		return false
 	}
-	_ = s.db.View(func(tx *bolt.Tx) error { // fails only after Close
+	_ = s.disk.view(func(tx *bolt.Tx) error { // fails only after Close
 		if bucket := tx.Bucket([]byte(table)); bucket != nil {
 			first, _ := bucket.Cursor().First()
 			found = first != nil
@@ -386,7 +390,7 @@ func walk(bucket *bolt.Bucket, visit func(group string, records []Record) error)
 // stays open for a slow reader would block the writer when the file grows.
 func (s *Store) Snapshot() ([]byte, error) {
 	var file bytes.Buffer
-	err := s.db.View(func(tx *bolt.Tx) error {
+	err := s.disk.view(func(tx *bolt.Tx) error {
 		file.Grow(int(tx.Size()))
 		_, err := tx.WriteTo(&file)
 		return err
@@ -405,7 +409,7 @@ func (s *Store) Close(ctx context.Context) error {
 	lost := s.Flush(ctx)
 	err := s.writer.StopAndWait(ctx)
 	if err == nil {
-		err = s.db.Close()
+		err = s.disk.close()
 	}
 	return errors.Join(lost, err)
 }

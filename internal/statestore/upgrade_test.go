@@ -28,7 +28,7 @@ func withVersion1(t *testing.T) (o Options, path string, file []byte) {
 // inspect verifies a file, and returns its version and its number of records.
 func inspect(t *testing.T, path string) string {
 	t.Helper()
-	db, err := openFile(path, 0)
+	db, err := openFile(path)
 	must(t, err)
 	var found string
 	must(t, errors.Join(db.View(func(tx *bolt.Tx) error {

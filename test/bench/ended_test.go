@@ -79,7 +79,7 @@ func measureStart(t *testing.T, binary, folder string) endedCost {
 
 func withStore(t *testing.T, folder string, use func(*statestore.Store) error) {
 	t.Helper()
-	store, err := statestore.Open(statestore.Options{Base: folder, Logger: slog.New(slog.DiscardHandler)})
+	store, err := statestore.Open(statestore.Options{Base: folder, Node: "fjord@localhost", Logger: slog.New(slog.DiscardHandler)})
 	if err == nil {
 		err = errors.Join(use(store), store.Sync(t.Context()), store.Close(t.Context()))
 	}

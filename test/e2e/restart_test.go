@@ -246,6 +246,14 @@ func TestBadDisks(t *testing.T) {
 	f.MustPostRoom(t, `{"roomId":"refused","persistent":true}`)
 	f.Stop(t)
 
+	mount("remount,ro")
+	f = startIn(t, folder)
+	if f.WaitExit(t, restartLimit) == 0 {
+		t.Error("the start without the stored rooms has not failed")
+	}
+	mustMatch(t, "the refusal", f.Log(), `cannot use the stored state in .*\.db: .*Mount its disk writable`)
+	mount("remount,rw")
+
 	files, _ := filepath.Glob(filepath.Join(folder, "state", "*.db"))
 	if len(files) != 1 || os.Truncate(files[0], 9000) != nil {
 		t.Fatal(files)
