@@ -33,7 +33,7 @@ func rules() []rule {
 		{"cmd/fjord", []string{"internal/cli"}},
 		{"internal/cli", []string{
 			"internal/server", "internal/diagnostics", "internal/listener", "config", "epmd", "http", "http/token", "node", "node/etf", "sfu/transport",
-			"internal/clusterkey", "internal/component/store", "internal/envfile", "internal/loadtest", "internal/mediaclient", "internal/overview", "internal/run", "internal/logx",
+			"internal/clusterkey", "internal/component/store", "internal/envfile", "internal/loadtest", "internal/mediaclient", "internal/overview", "internal/run", "internal/logx", "internal/statestore",
 		}},
 		{"internal/server", []string{
 			"internal/clusterkey", "internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",

@@ -1,25 +1,37 @@
 package httpapi
 
 import (
+	"bytes"
+	"io"
 	"net/http"
-	"strconv"
 
 	"github.com/gin-gonic/gin"
 )
 
 // backup is GET /backup: a consistent copy of this node's state file.
 func (a *api) backup(c *gin.Context) {
-	if a.Backup == nil {
+	if !a.hasStateFile() {
 		writeError(c.Writer, http.StatusConflict, "This node runs in memory, and has no state file; fjord check names the cause")
 		return
 	}
-	file, err := a.Backup()
+	file, size, err := a.openBackup()
 	if err != nil {
-		a.internalError(c, err)
+		a.Logger.Error("cannot copy the state file", "error", err)
+		writeError(c.Writer, http.StatusInternalServerError, "No backup: "+err.Error())
 		return
 	}
-	a.Logger.Info("Sent a copy of the state file", "bytes", len(file), "client", c.Request.RemoteAddr)
+	defer func() { _ = file.Close() }()
+	a.Logger.Info("Sent a copy of the state file", "bytes", size, "client", c.Request.RemoteAddr)
 	c.Header("Cache-Control", "no-store")
-	c.Header("Content-Length", strconv.Itoa(len(file))) // so that the client notices a truncated copy
-	c.Data(http.StatusOK, "application/octet-stream", file)
+	c.DataFromReader(http.StatusOK, size, "application/octet-stream", file, nil) // the length lets the client notice a truncated copy
+}
+
+func (a *api) hasStateFile() bool { return a.OpenBackup != nil || a.Backup != nil }
+
+func (a *api) openBackup() (io.ReadCloser, int64, error) {
+	if a.OpenBackup != nil {
+		return a.OpenBackup()
+	}
+	file, err := a.Backup()
+	return io.NopCloser(bytes.NewReader(file)), int64(len(file)), err
 }

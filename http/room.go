@@ -41,7 +41,7 @@ func (a *api) createRoom(c *gin.Context) {
 		return
 	}
 	a.warnOfRegion(c, cfg.Region)
-	if cfg.Persistent && a.Backup == nil {
+	if cfg.Persistent && !a.hasStateFile() {
 		a.warn(c, "this node has no state file, so the room may end with a restart; see fjord check")
 	}
 	writeJSON(c.Writer, http.StatusCreated, data{createdJSON{

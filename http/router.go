@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"net/http"
 
@@ -67,7 +68,9 @@ type Options struct {
 
 	RetryWebhooks WebhookRetrier // nil: no /webhooks/retry
 
-	// Backup copies the node's state file. nil: it has none.
+	// OpenBackup returns a copy of the node's state file, and its size. nil: Backup is used.
+	OpenBackup func() (io.ReadCloser, int64, error)
+	// Backup returns that copy in memory. If both are nil, the node has no state file.
 	Backup func() ([]byte, error)
 
 	Events      Events      // nil: no /events

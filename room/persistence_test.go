@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -60,7 +61,10 @@ func boot(t *testing.T, base string) *node {
 // afterCrash boots a node from what is on another one's disk now.
 func afterCrash(t *testing.T, n *node) *node {
 	t.Helper()
-	file, err := n.store.Snapshot()
+	backup, _, err := n.store.Backup()
+	must(t, err)
+	defer backup.Close()
+	file, err := io.ReadAll(backup)
 	must(t, err)
 	base := t.TempDir()
 	must(t, os.Mkdir(filepath.Join(base, statestore.Folder), 0o700))

@@ -1,19 +1,22 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/statestore"
 )
 
 // backupLimit bounds the download from the local server.
-const backupLimit = 2 * time.Minute
+const backupLimit = 10 * time.Minute
 
 func backupCommand() command {
 	return command{
@@ -33,9 +36,10 @@ func runBackup(c call) int {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), backupLimit)
 	defer cancel()
-	state, err := askServer(ctx, cfg, http.MethodGet, "/backup", nil, http.StatusOK)
+	response, err := callServer(ctx, cfg, http.MethodGet, "/backup", nil, http.StatusOK)
 	if err == nil {
-		err = writePrivately(c.args[0], state)
+		err = writeBackup(c.args[0], response.Body)
+		_ = response.Body.Close()
 	}
 	if err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord backup:", err)
@@ -45,8 +49,26 @@ func runBackup(c call) int {
 	return exitOK
 }
 
-// writePrivately replaces a file only by a complete one, which has mode 0600.
+// writeBackup verifies the copy, because release 0.4.0 sends a damaged file as it is.
+func writeBackup(path string, content io.Reader) error {
+	return replacePrivately(path, content, func(draft string) error {
+		switch err := statestore.Verify(draft); {
+		case err == nil, errors.Is(err, statestore.ErrNewer): // a later release has verified its copy
+			return nil
+		case errors.Is(err, statestore.ErrUnreadable):
+			return fmt.Errorf("the server's copy is damaged, so %s is unchanged. Keep your last backup: the server may refuse its state file at the next start", path)
+		default:
+			return fmt.Errorf("cannot verify the copy: %w", err)
+		}
+	})
+}
+
 func writePrivately(path string, content []byte) error {
+	return replacePrivately(path, bytes.NewReader(content), func(string) error { return nil })
+}
+
+// replacePrivately replaces a file only by a complete and verified one, which has mode 0600.
+func replacePrivately(path string, content io.Reader, verify func(draft string) error) error {
 	info, err := os.Lstat(path)
 	if err == nil && !info.Mode().IsRegular() {
 		return fmt.Errorf("%s exists and is not a regular file", path)
@@ -60,9 +82,12 @@ func writePrivately(path string, content []byte) error {
 		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	defer func() { _ = os.Remove(draft.Name()) }() // fails after the rename
-	_, err = draft.Write(content)
+	_, err = io.Copy(draft, content)
 	err = errors.Join(err, draft.Sync(), draft.Close())
 	if err != nil {
+		return err
+	}
+	if err := verify(draft.Name()); err != nil {
 		return err
 	}
 	return os.Rename(draft.Name(), path)

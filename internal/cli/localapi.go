@@ -23,6 +23,15 @@ const plainToTLS = "Client sent an HTTP request to an HTTPS server"
 // askServer makes a request to the server of this machine. A status other than
 // want is an error that shows the answer.
 func askServer(ctx context.Context, cfg config.Config, method, path string, body []byte, want int) ([]byte, error) {
+	response, err := callServer(ctx, cfg, method, path, body, want)
+	if err != nil {
+		return nil, err
+	}
+	return readAnswer(response)
+}
+
+// callServer is askServer for a body of any size, which the caller closes.
+func callServer(ctx context.Context, cfg config.Config, method, path string, body []byte, want int) (*http.Response, error) {
 	transport := &http.Transport{DisableKeepAlives: true} // no proxy: it is ourselves
 	if cfg.ACME.Used() {
 		// The certificate may be missing, or readable only by the server's user. The connection
@@ -35,12 +44,17 @@ func askServer(ctx context.Context, cfg config.Config, method, path string, body
 		}
 		transport.TLSClientConfig = pinned
 	}
-	answer, status, err := fetch(ctx, transport, method, serverURL(cfg)+path, string(cfg.ServerAPIToken), body)
+	response, err := roundTrip(ctx, transport, method, serverURL(cfg)+path, string(cfg.ServerAPIToken), body)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return nil, &otherSettingsError{fmt.Sprintf("Nothing on port %d. Is the server using other settings? Try --env-file, --port or --domain.", cfg.Port), err}
 	}
-	if err != nil || status == want {
-		return answer, err
+	if err != nil || response.StatusCode == want {
+		return response, err
+	}
+	status := response.StatusCode
+	answer, err := readAnswer(response)
+	if err != nil {
+		return nil, err
 	}
 	err = &statusError{status, answer}
 	if status == http.StatusUnauthorized {
@@ -80,9 +94,23 @@ func dataOf[T any](answer []byte, err error) (T, error) {
 
 // fetch makes one request and returns its answer, whatever the status.
 func fetch(ctx context.Context, transport *http.Transport, method, url, token string, body []byte) (answer []byte, status int, err error) {
-	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+	response, err := roundTrip(ctx, transport, method, url, token, body)
 	if err != nil {
 		return nil, 0, err
+	}
+	answer, err = readAnswer(response)
+	return answer, response.StatusCode, err
+}
+
+func readAnswer(response *http.Response) ([]byte, error) {
+	defer func() { _ = response.Body.Close() }()
+	return io.ReadAll(io.LimitReader(response.Body, maxAnswer))
+}
+
+func roundTrip(ctx context.Context, transport *http.Transport, method, url, token string, body []byte) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
 	}
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
@@ -90,17 +118,7 @@ func fetch(ctx context.Context, transport *http.Transport, method, url, token st
 	if len(body) > 0 {
 		request.Header.Set("Content-Type", "application/json")
 	}
-	response, err := transport.RoundTrip(request) // no client: it would follow redirects, with the token
-	if err != nil {
-		return nil, 0, err
-	}
-	defer func() { _ = response.Body.Close() }()
-	limit := int64(maxAnswer)
-	if response.Header.Get("Content-Type") == "application/octet-stream" { // a backup, which must be whole
-		limit = max(limit, response.ContentLength)
-	}
-	answer, err = io.ReadAll(io.LimitReader(response.Body, limit))
-	return answer, response.StatusCode, err
+	return transport.RoundTrip(request) // no client: it would follow redirects, with the token
 }
 
 // otherSettingsError says which setting of a tool is probably not the server's: most

@@ -25,8 +25,8 @@ func (l *Log) Usage() Usage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e, expired := l.evictions, time.Now().Add(-l.opts.Retention)
-	if l.opts.Store == nil && l.self.Node == "" && l.opened.After(expired) { // nothing has kept the earlier records
-		expired = l.opened
+	if since := time.UnixMicro(l.since); l.self.Node == "" && since.After(expired) { // nothing has kept the earlier records
+		expired = since
 	}
 	return Usage{l.index.size.all, e.routine, e.essential, time.UnixMicro(e.until), expired}
 }

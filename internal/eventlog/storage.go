@@ -18,16 +18,22 @@ const (
 	marksPrefix   = "marks/"   // and the page's number: Seen, Settled, the newest time, and Refused unless it is empty
 	recordsPrefix = "records/" // and the page's number
 
-	logGroup    = "log"
+	logGroup    = statestore.GapGroup
 	runningName = "running" // exists until Close; see crash
 	noteName    = "note"    // see stopNote
 	evictedName = "evicted" // Usage.EvictedUntil in Unix microseconds
+	sinceName   = "since"   // Log.since in Unix microseconds
 )
 
 func hex(n uint64) string { return fmt.Sprintf("%012x", n) }
 
 func (l *Log) restore() error {
+	l.since = l.opened.UnixMicro()
+	isNew := true
 	err := l.opts.Store.Groups(statestore.Events, func(group string, values []statestore.Record) error {
+		if isNew {
+			isNew, l.since = false, 0
+		}
 		if group == logGroup {
 			return l.restoreState(values)
 		}
@@ -35,11 +41,30 @@ func (l *Log) restore() error {
 		if err != nil {
 			return err
 		}
-		return l.index.restore(StreamID(id), values)
+		return l.restoreStream(StreamID(id), values)
 	})
 	clear(l.index.unsaved)
+	if err != nil {
+		return err
+	}
+	if isNew {
+		l.opts.Store.Put(statestore.Events, logGroup, sinceName, strconv.AppendInt(nil, l.since, 10))
+	}
+	err = l.restoreGap()
 	if err == nil && len(l.index.streams) > 0 {
 		l.saveState()
+	}
+	return err
+}
+
+// restoreGap has readers learn that a backup or a repaired file may lack events up to this start.
+func (l *Log) restoreGap() error {
+	now := l.opened.UnixMicro()
+	l.since, l.evictions.until = min(l.since, now), min(l.evictions.until, now) // of a clock that was ahead
+	gap, err := l.opts.Store.Get(statestore.Events, logGroup, statestore.GapName)
+	if gap != nil {
+		l.evictions.until = now
+		l.opts.Store.Update(statestore.Events, logGroup, map[string][]byte{statestore.GapName: nil, evictedName: strconv.AppendInt(nil, now, 10)})
 	}
 	return err
 }
@@ -53,6 +78,8 @@ func (l *Log) restoreState(values []statestore.Record) (err error) {
 			l.note.found = string(v.Value)
 		case evictedName:
 			l.evictions.until, err = strconv.ParseInt(string(v.Value), 10, 64)
+		case sinceName:
+			l.since, err = strconv.ParseInt(string(v.Value), 10, 64)
 		}
 	}
 	return err
@@ -64,7 +91,13 @@ func (l *Log) saveState() {
 	})
 }
 
-func (x *index) restore(id StreamID, values []statestore.Record) error {
+// restoreStream deletes the records whose origin or marks a repair of the file has dropped.
+func (l *Log) restoreStream(id StreamID, values []statestore.Record) error {
+	if values[0].Name != originName {
+		l.opts.Store.Drop(statestore.Events, hex(uint64(id)))
+		return nil
+	}
+	x := &l.index
 	var origin Origin
 	err := json.Unmarshal(values[0].Value, &origin)
 	if err != nil {
@@ -75,6 +108,10 @@ func (x *index) restore(id StreamID, values []statestore.Record) error {
 		number, err := strconv.ParseUint(digits, 16, 64)
 		if err != nil {
 			return err
+		}
+		if kind+"/" == recordsPrefix && x.find(PageKey{id, number}) == nil {
+			l.opts.Store.Delete(statestore.Events, hex(uint64(id)), v.Name)
+			continue
 		}
 		p := x.ensure(PageKey{id, number}, origin)
 		x.touch(p)

@@ -225,7 +225,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		Cluster: view, Nodes: nodeRooms{s},
 		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere, Offers: &s.offers, EndSessionElsewhere: s.endOfferElsewhere,
 		Archive: s.archive, RequireSignedURLs: s.cfg.RequireSignedURLs,
-		BindsInvitations: s.cluster.BindsInvitations, CallReports: s.calls, Backup: s.backup(),
+		BindsInvitations: s.cluster.BindsInvitations, CallReports: s.calls, OpenBackup: s.backup(),
 		Events: s.events.replay, PeerTypes: s.cfg.PeerTypes,
 	})))
 	if err := s.serveOperations(api); err != nil {

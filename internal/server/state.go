@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"runtime/debug"
 	"time"
@@ -83,12 +84,12 @@ func (s *server) keepRooms(o *room.LocalOptions) {
 	}
 }
 
-// backup is httpapi.Options.Backup.
-func (s *server) backup() func() ([]byte, error) {
+// backup is httpapi.Options.OpenBackup.
+func (s *server) backup() func() (io.ReadCloser, int64, error) {
 	if s.state == nil {
 		return nil
 	}
-	return s.state.Snapshot
+	return s.state.Backup
 }
 
 // closeState does not fail the stop, because no change that is lost here was acknowledged.

@@ -3,9 +3,7 @@ package statestore
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"fmt"
-	"hash/crc64"
 	"maps"
 	"slices"
 
@@ -60,9 +58,8 @@ func (b batch) followedBy(later batch) batch {
 
 // write reports whether the transaction has changed anything.
 func (b batch) write(tx *bolt.Tx) (bool, error) {
-	meta := tx.Bucket(metaBucket())
-	before := binary.BigEndian.Uint64(meta.Get([]byte(checksumKey)))
-	e := editor{tx: tx, sum: before}
+	before := storedSums(tx)
+	e := editor{tx: tx, sums: before}
 	// bbolt splits pages only at the commit, so unsorted insertions would take quadratic time.
 	for _, key := range slices.SortedFunc(maps.Keys(b), compareKeys) {
 		err := e.apply(key, b[key])
@@ -70,20 +67,20 @@ func (b batch) write(tx *bolt.Tx) (bool, error) {
 			return false, fmt.Errorf("write %s %.64q: %w", key.table, key.group, err)
 		}
 	}
-	if e.sum == before { // the file has these values already
+	if e.sums == before { // the file has these values already
 		return false, nil
 	}
-	return true, meta.Put([]byte(checksumKey), binary.BigEndian.AppendUint64(nil, e.sum))
+	return true, writeMeta(tx, e.sums)
 }
 
 func compareKeys(a, b groupKey) int {
 	return cmp.Or(cmp.Compare(a.table, b.table), cmp.Compare(a.group, b.group))
 }
 
-// editor changes records, and keeps the file's checksum in step.
+// editor changes records, and keeps the file's checksums in step.
 type editor struct {
-	tx  *bolt.Tx
-	sum uint64
+	tx   *bolt.Tx
+	sums sums
 }
 
 func (e *editor) apply(key groupKey, c *change) error {
@@ -100,9 +97,16 @@ func (e *editor) apply(key groupKey, c *change) error {
 			values[string(k[len(prefix):])] = nil
 		}
 	}
-	maps.Copy(values, c.records)
+	for name, value := range c.records {
+		if values[name] = value; !expendable(table) {
+			continue
+		}
+		if values[name+sealSuffix] = nil; value != nil {
+			values[name+sealSuffix] = seal(table, slices.Concat(prefix, []byte(name)), value)
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		err = e.set(bucket, table, slices.Concat(prefix, []byte(name)), values[name])
+		err = e.sums.set(bucket, table, slices.Concat(prefix, []byte(name)), values[name])
 		if err != nil {
 			return err
 		}
@@ -110,23 +114,15 @@ func (e *editor) apply(key groupKey, c *change) error {
 	return nil
 }
 
-func (e *editor) set(bucket *bolt.Bucket, table, key, value []byte) error {
+// set changes a record, and the sums with it. A nil value deletes it.
+func (s *sums) set(bucket *bolt.Bucket, table, key, value []byte) error {
 	old := bucket.Get(key)
 	if old != nil {
-		e.sum -= checksum(table, key, old)
+		s.add(table, -checksum(table, key, old))
 	}
 	if value == nil {
 		return bucket.Delete(key)
 	}
-	e.sum += checksum(table, key, value)
+	s.add(table, checksum(table, key, value))
 	return bucket.Put(key, value)
-}
-
-// checksum is a record's share of the file's checksum, which is their sum. bbolt protects only its
-// own header, and would return damaged values as they are.
-func checksum(table, key, value []byte) uint64 {
-	polynomial := crc64.MakeTable(crc64.ECMA) // returns a shared table
-	sum := crc64.Update(0, polynomial, table)
-	sum = crc64.Update(sum, polynomial, key)
-	return crc64.Update(sum, polynomial, value)
 }

@@ -138,7 +138,7 @@ func (all candidates) take(overdue bool) (*bolt.DB, candidate, error) {
 		if c.match == foreign || waiting != nil && (c.match != numbered || !overdue) {
 			break
 		}
-		db, err := openFile(c.path)
+		db, err := openFile(c.path, all.Logger)
 		switch {
 		case err == nil:
 			return db, c, nil

@@ -1,20 +1,14 @@
 package statestore
 
 import (
-	"errors"
 	"log/slog"
 	"os"
-	"time"
 
 	bolt "go.etcd.io/bbolt"
 )
 
-const (
-	// minReclaimed is the least free space for which a start rewrites the file.
-	minReclaimed = 8 << 20
-	// compactionBatch bounds the bytes of one transaction, and so the memory.
-	compactionBatch = 1 << 20
-)
+// minReclaimed is the least free space for which a start rewrites the file.
+const minReclaimed = 8 << 20
 
 // compact rewrites a file that consists mostly of free pages, because bbolt never shrinks one. It returns
 // the database to use, and has closed db if that is another one. The caller has locked the folder.
@@ -27,17 +21,12 @@ func compact(db *bolt.DB, path string, log *slog.Logger) (*bolt.DB, error) {
 		return db, err
 	}
 	err = replaceFile(path, func(draft string) error {
-		smaller, err := bolt.Open(draft, fileMode, &bolt.Options{Timeout: time.Second, NoSync: true})
-		if err != nil {
-			return err
-		}
-		smaller.AllocSize = growthStep
-		return errors.Join(bolt.Compact(smaller, db, compactionBatch), smaller.Close())
+		return db.View(func(tx *bolt.Tx) error { return copyRecords(tx, draft, flaw{}, false) })
 	})
 	if err != nil {
 		log.Warn("cannot shrink the state file", "file", path, "error", err)
 		return db, nil
 	}
 	_ = db.Close() // its file has no name any more
-	return openFile(path)
+	return openFile(path, log)
 }

@@ -1,12 +1,10 @@
 package statestore
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"strconv"
+	"log/slog"
 	"syscall"
 	"time"
 
@@ -15,15 +13,19 @@ import (
 )
 
 // Version is that of the file's format. It changes when an earlier release would misread a record.
-const Version = 2
+const Version = 3
+
+// firstSealed is the first version in which damage to events can be told from other damage.
+const firstSealed = 3
 
 // growthStep replaces bbolt's 16 MiB, which is more than most nodes store.
 const growthStep = 1 << 20
 
 // The keys of the bucket meta.
 const (
-	versionKey  = "version"
-	checksumKey = "checksum"
+	versionKey        = "version"
+	checksumKey       = "checksum"
+	eventsChecksumKey = "events checksum"
 )
 
 func metaBucket() []byte { return []byte("meta") }
@@ -41,8 +43,16 @@ var (
 func inUse(path string) error { return fmt.Errorf("%w %s", errInUse, path) }
 
 func damaged(path string, cause error) error {
-	return fmt.Errorf("%w %s: it is damaged (%w). Replace it with a copy from 'fjord backup', "+
-		"or move it out of its folder to start without its rooms and keys", ErrUnreadable, path, cause)
+	return fmt.Errorf("%w %s: it is damaged (%s). Replace it with a copy from 'fjord backup', "+
+		"or move it out of its folder to start without its rooms and keys", ErrUnreadable, path, cause.Error())
+}
+
+// asDamage turns a pageError into ErrUnreadable.
+func asDamage(path string, err error) error {
+	if cause, panicked := errors.AsType[pageError](err); panicked {
+		return damaged(path, cause)
+	}
+	return err
 }
 
 // create makes an empty state file. It gets its name when it is complete, so an incomplete file
@@ -53,44 +63,34 @@ func create(path string) error {
 		if err != nil {
 			return err
 		}
-		err = db.Update(func(tx *bolt.Tx) error {
-			meta, err := tx.CreateBucket(metaBucket())
-			if err != nil {
-				return err
-			}
-			return errors.Join(meta.Put([]byte(versionKey), []byte(strconv.Itoa(Version))), meta.Put([]byte(checksumKey), make([]byte, 8)))
-		})
+		err = db.Update(func(tx *bolt.Tx) error { return writeMeta(tx, sums{}) })
 		return errors.Join(err, db.Close())
 	})
 }
 
-// openFile locks and verifies a file. errInUse, ErrUnreadable, or an error of the file system.
-func openFile(path string) (db *bolt.DB, err error) {
-	info, err := os.Stat(path)
+// openFile verifies and locks a file, and first rewrites one that has a flaw. The caller has locked
+// the folder. errInUse, ErrUnreadable, or an error of the file system.
+func openFile(path string, log *slog.Logger) (db *bolt.DB, err error) {
+	err = inspect(path, func(tx *bolt.Tx, found flaw) error {
+		if found.cause == nil {
+			return nil
+		}
+		// After a damaged header, bbolt uses the previous transaction, so events may be missing then too.
+		err := replaceFile(path, func(draft string) error { return copyRecords(tx, draft, found, true) })
+		if err != nil {
+			return fmt.Errorf("repair it (%s): %w", found.cause.Error(), err)
+		}
+		log.Warn("Repaired the state file. Its rooms and keys are intact, and events may be lost. Check the disk", "file", path, "damage", found.cause)
+		return nil
+	})
 	if err != nil {
 		return nil, err
 	}
-	if info.Size() == 0 { // bbolt would initialize it
-		return nil, damaged(path, errors.New("it is empty"))
-	}
-	err = guard(func() error {
-		// Verification is read-only, because bbolt may write to a file when it opens it for writing.
-		db, err = lock(path, bolt.Options{ReadOnly: true, PreLoadFreelist: true})
-		if err == nil {
-			err = verifyAndClose(db, path)
-		}
-		if err == nil {
-			db, err = lock(path, bolt.Options{FreelistType: bolt.FreelistMapType})
-		}
+	err = guard(func() (err error) {
+		db, err = lock(path, bolt.Options{FreelistType: bolt.FreelistMapType})
 		return err
 	})
-	if cause, panicked := errors.AsType[pageError](err); panicked {
-		err = damaged(path, cause)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return db, nil
+	return db, asDamage(path, err)
 }
 
 func lock(path string, o bolt.Options) (*bolt.DB, error) {
@@ -107,55 +107,4 @@ func lock(path string, o bolt.Options) (*bolt.DB, error) {
 		db.AllocSize = growthStep
 	}
 	return db, err
-}
-
-func verifyAndClose(db *bolt.DB, path string) error {
-	defer db.Close()
-	return db.View(func(tx *bolt.Tx) error {
-		meta := tx.Bucket(metaBucket())
-		if meta == nil {
-			return damaged(path, errors.New("it has no version"))
-		}
-		version, err := strconv.Atoi(string(meta.Get([]byte(versionKey))))
-		if err == nil && version > Version {
-			return fmt.Errorf("%w %s: it has version %d, and this release of Fjord reads up to version %d. "+
-				"Run the release that wrote it, or replace it with a copy from 'fjord backup' of this release", ErrUnreadable, path, version, Version)
-		}
-		if err == nil {
-			err = verify(tx, path)
-		}
-		if err != nil {
-			return damaged(path, err)
-		}
-		return nil
-	})
-}
-
-func verify(tx *bolt.Tx, path string) error {
-	info, err := os.Stat(path)
-	if err == nil && info.Size() < tx.Size() {
-		return fmt.Errorf("it has %d of %d bytes", info.Size(), tx.Size())
-	}
-	var sum uint64
-	err = tx.ForEach(func(table []byte, bucket *bolt.Bucket) error {
-		if string(table) == string(metaBucket()) {
-			return nil
-		}
-		return bucket.ForEach(func(key, value []byte) error {
-			sum += checksum(table, key, value)
-			return nil
-		})
-	})
-	if err == nil && sum != binary.BigEndian.Uint64(tx.Bucket(metaBucket()).Get([]byte(checksumKey))) {
-		err = errors.New("its checksum is wrong")
-	}
-	if err != nil {
-		return err
-	}
-	// Check runs on a goroutine of its own, where a fault would end the process. So it comes after all
-	// pages have been read here. It finds a list of free pages that includes pages in use.
-	for problem := range tx.Check() {
-		err = problem
-	}
-	return err
 }

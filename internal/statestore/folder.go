@@ -92,7 +92,7 @@ func tryOpen(o Options, overdue bool) (*Store, error) {
 		path = files.rename(taken)
 	} else if err = create(path); err != nil {
 		return nil, unavailable(folder, err)
-	} else if db, err = openFile(path); err != nil {
+	} else if db, err = openFile(path, o.Logger); err != nil {
 		return nil, unavailable(folder, errors.Join(err, os.Remove(path)))
 	}
 	files.warnOfUnused(taken)
@@ -105,7 +105,11 @@ func tryOpen(o Options, overdue bool) (*Store, error) {
 	}
 	_ = os.Chmod(path, fileMode) // of a restored copy; some file systems have no modes
 	_ = directory.Sync()         // makes the name durable; some file systems cannot
-	return newStore(db, path, o.Logger, o.BeforeCommit), nil
+	s := newStore(db, path, o.Logger, o.BeforeCommit)
+	if taken.match == copied { // the backups of earlier versions lack the record
+		s.Put(Events, GapGroup, GapName, []byte("true"))
+	}
+	return s, nil
 }
 
 // mayExist is also true for a folder whose parent exists and is closed to this user.

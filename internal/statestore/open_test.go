@@ -52,9 +52,8 @@ func TestUnreadableFileIsNotUnavailable(t *testing.T) {
 		"it has no version": edited(t, bolt.Options{}, func(tx *bolt.Tx) error { return tx.DeleteBucket(metaBucket()) }),
 		`parsing "one"`:     edited(t, bolt.Options{}, setVersion("one")),
 		// bbolt would add the missing list of free pages if it opened the file for writing.
-		"it has version 3":      edited(t, bolt.Options{NoFreelistSync: true}, setVersion("3")),
+		"it has version 4":      edited(t, bolt.Options{NoFreelistSync: true}, setVersion("4")),
 		"its checksum is wrong": bytes.ReplaceAll(whole, []byte("room199"), []byte("room19:")),
-		"unreachable unfreed":   withUsedPageFree(t),
 		" bytes)":               whole[:len(whole)-1],
 	} {
 		_, path, err := restore(t, file)

@@ -62,6 +62,8 @@ type Store struct {
 	wake   chan struct{} // one value is enough: the writer takes all that is queued
 	commit func(batch) error
 
+	backups sync.Mutex // one copy at a time bounds their memory
+
 	mu      sync.Mutex
 	queued  batch
 	writing batch         // nil between commits
@@ -372,6 +374,9 @@ func walk(bucket *bolt.Bucket, visit func(group string, records []Record) error)
 	var records []Record
 	err := bucket.ForEach(func(key, value []byte) (err error) {
 		group, name, _ := strings.Cut(string(key), separator)
+		if strings.HasSuffix(name, sealSuffix) {
+			return nil
+		}
 		if group != current && len(records) > 0 {
 			err = visit(current, records)
 			records = records[:0]
@@ -384,21 +389,6 @@ func walk(bucket *bolt.Bucket, visit func(group string, records []Record) error)
 		return err
 	}
 	return visit(current, records)
-}
-
-// Snapshot returns a consistent copy of the file. It is made in memory, because a transaction that
-// stays open for a slow reader would block the writer when the file grows.
-func (s *Store) Snapshot() ([]byte, error) {
-	var file bytes.Buffer
-	err := s.disk.view(func(tx *bolt.Tx) error {
-		file.Grow(int(tx.Size()))
-		_, err := tx.WriteTo(&file)
-		return err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("copy %s: %w", s.path, err)
-	}
-	return file.Bytes(), nil
 }
 
 // Close writes what is queued, and releases the file unless the disk is stalled.

@@ -180,15 +180,15 @@ func TestFolderThatCannotBeCreated(t *testing.T) {
 	must(t, errors.Join(s.Await(t.Context(), Records, "a"), s.Err(), s.Close(t.Context())))
 }
 
-// sample returns a snapshot with 200 records.
+// sample returns a backup with 200 records.
 func sample(t *testing.T) []byte {
 	s := open(t, t.TempDir(), "", 1)
 	for i := range 200 {
 		s.Put(Records, fmt.Sprint("room", i), "", bytes.Repeat([]byte("value"), 20))
 	}
 	must(t, s.Flush(t.Context()))
-	file, err := s.Snapshot()
-	must(t, errors.Join(err, s.Close(t.Context())))
+	file := backupOf(t, s)
+	must(t, s.Close(t.Context()))
 	return file
 }
 
@@ -232,14 +232,10 @@ func TestDamagedFiles(t *testing.T) {
 }
 
 func TestNewerVersion(t *testing.T) {
-	s, _, err := restore(t, sample(t))
-	must(t, err)
-	must(t, s.disk.db.Update(func(tx *bolt.Tx) error { return tx.Bucket(metaBucket()).Put([]byte(versionKey), []byte("3")) }))
-	newer, err := s.Snapshot()
-	must(t, errors.Join(err, s.Close(t.Context())))
+	newer := edited(t, bolt.Options{}, func(tx *bolt.Tx) error { return tx.Bucket(metaBucket()).Put([]byte(versionKey), []byte("4")) })
 	_, path, err := restore(t, newer)
 	after, _ := os.ReadFile(path)
-	if !errors.Is(err, ErrUnreadable) || !strings.Contains(err.Error(), path+": it has version 3") || !bytes.Equal(after, newer) {
+	if !errors.Is(err, ErrUnreadable) || !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), path+": it has version 4") || !bytes.Equal(after, newer) {
 		t.Error(err)
 	}
 }

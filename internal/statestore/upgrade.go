@@ -16,6 +16,9 @@ import (
 // copyRetention is how long the copy of an earlier version stays. It has personal data that no deletion reaches.
 const copyRetention = 30 * 24 * time.Hour
 
+// draftRetention spares the backup that another node of the folder is writing.
+const draftRetention = time.Minute
+
 var errNotConverted = errors.New("cannot convert the state file")
 
 // upgrade gives a file the present Version before anything is written to it, so that an earlier release
@@ -37,7 +40,8 @@ func upgrade(db *bolt.DB, path string, log *slog.Logger) error {
 	})
 	if err == nil {
 		err = db.Update(func(tx *bolt.Tx) error {
-			return tx.Bucket(metaBucket()).Put([]byte(versionKey), []byte(strconv.Itoa(Version)))
+			s, err := sumTables(tx)
+			return errors.Join(err, writeMeta(tx, s))
 		})
 	}
 	if err != nil {
@@ -81,6 +85,9 @@ func removeOldCopies(folder string, log *slog.Logger) {
 	entries, _ := os.ReadDir(folder) // the caller has just read it
 	for _, entry := range entries {
 		info, err := entry.Info()
+		if draft, _ := filepath.Match(backupDraft, entry.Name()); draft && err == nil && time.Since(info.ModTime()) > draftRetention {
+			_ = os.Remove(filepath.Join(folder, entry.Name())) // of a crash
+		}
 		if err != nil || !copyName.MatchString(entry.Name()) || time.Since(info.ModTime()) < copyRetention {
 			continue
 		}

@@ -25,10 +25,10 @@ func withVersion1(t *testing.T) (o Options, path string, file []byte) {
 	return o, path, file
 }
 
-// inspect verifies a file, and returns its version and its number of records.
-func inspect(t *testing.T, path string) string {
+// describe verifies a file, and returns its version and its number of records.
+func describe(t *testing.T, path string) string {
 	t.Helper()
-	db, err := openFile(path)
+	db, err := openFile(path, options("", "", 1).Logger)
 	must(t, err)
 	var found string
 	must(t, errors.Join(db.View(func(tx *bolt.Tx) error {
@@ -56,7 +56,7 @@ func TestUpgradeResumesAfterAKill(t *testing.T) {
 			must(t, s.Close(t.Context()))
 		}
 		entries, _ := os.ReadDir(filepath.Dir(path))
-		if file, backup := inspect(t, path), inspect(t, path+".version-1"); file != "version 2, 198 records" || backup != "version 1, 200 records" || len(entries) != 2 {
+		if file, backup := describe(t, path), describe(t, path+".version-1"); file != "version 3, 198 records" || backup != "version 1, 200 records" || len(entries) != 2 {
 			t.Errorf("%s: the file has %s, its copy has %s, and the folder %v", name, file, backup, entries)
 		}
 	}

@@ -137,6 +137,7 @@ func (s *scenario) round() {
 	for range 2 {
 		s.visit(upTo(s.random, 5*time.Second), upTo(s.random, 8*time.Second))
 	}
+	s.requests.Go(s.backUp)
 	contested := len(s.contests)
 	brief := s.injectFaults()
 	time.Sleep(upTo(s.random, 3*time.Second))

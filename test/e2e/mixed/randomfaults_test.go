@@ -4,12 +4,16 @@ package mixed
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -73,6 +77,21 @@ func (s *scenario) drain(n, _ *spanlab.Node, _ time.Duration) (undo func()) {
 	return func() {
 		if !s.down[n] && n.Fjord == process {
 			n.Request(http.MethodDelete, "/drain", "", nil)
+		}
+	}
+}
+
+// backUp verifies a copy of each node that responds, during the requests and faults of a round.
+func (s *scenario) backUp() {
+	for _, n := range s.apis {
+		time.Sleep(time.Second)
+		status, file, err := n.Do(http.MethodGet, "/backup", "")
+		if err != nil {
+			continue
+		}
+		path := filepath.Join(s.t.TempDir(), "backup.db")
+		if err = errors.Join(os.WriteFile(path, []byte(file), 0o600), statestore.Verify(path)); status != http.StatusOK || err != nil {
+			s.t.Errorf("the backup of %s: %d %v", n.Name, status, err)
 		}
 	}
 }

@@ -54,7 +54,7 @@ func TestStateOfThisBuildOpensWhole(t *testing.T) {
 			l, n := newSampleLab(t, nil)
 			l.start(mode, n)
 			s := fillSample(l, n)
-			saveSample(t, n, "state-2/full-"+mode, s)
+			saveSample(t, n, "state-3/full-"+mode, s)
 			n.Kill(t)
 			l.start(mode, n)
 			s.check(l, n, "backend")
@@ -84,7 +84,7 @@ func TestUpgradeOfOneServerAndTheWayBack(t *testing.T) {
 
 			n.Binary = release
 			n.Launch()
-			if n.WaitExit(t, spanlab.Limit) == 0 || !strings.Contains(n.Log(), "it has version 2, and this release of Fjord reads up to version 1") {
+			if n.WaitExit(t, spanlab.Limit) == 0 || !strings.Contains(n.Log(), "it has version 3, and this release of Fjord reads up to version 1") {
 				t.Fatal("the release has not refused the converted file")
 			}
 			goBack(t, n)

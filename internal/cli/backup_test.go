@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/iotest"
+)
+
+// The sample is what release 0.4.0 sends.
+func TestBackupReplacesAFileOnlyWithAnIntactCopy(t *testing.T) {
+	good, err := os.ReadFile("../../testdata/formats/events-1/backup.db")
+	path := filepath.Join(t.TempDir(), "nightly.db")
+	if err == nil {
+		err = writeBackup(path, bytes.NewReader(good))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, response := range map[string]io.Reader{
+		"damaged":     bytes.NewReader(bytes.ReplaceAll(good, []byte("marks/"), []byte("Marks/"))),
+		"short":       bytes.NewReader(good[:len(good)/2]),
+		"empty":       bytes.NewReader(nil),
+		"interrupted": io.MultiReader(bytes.NewReader(good), iotest.ErrReader(io.ErrUnexpectedEOF)),
+	} {
+		err := writeBackup(path, response)
+		after, _ := os.ReadFile(path)
+		if files, _ := os.ReadDir(filepath.Dir(path)); err == nil || !bytes.Equal(after, good) || len(files) != 1 {
+			t.Errorf("%s: %v, with the files %v", name, err, files)
+		}
+	}
+}

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package statestore
+
+func dropPages(uintptr, int64) {}
