@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -22,7 +23,9 @@ type overviews struct{ s *Reporter }
 
 // answer tells another node what this one knows.
 func (v overviews) answer(ctx context.Context, _ []byte) ([]byte, error) {
-	return json.Marshal(v.own(ctx, false))
+	r := v.own(ctx, false)
+	r.Clock = time.Now()
+	return json.Marshal(r)
 }
 
 // Overview implements httpapi.Overviewer: Fjord nodes report all that they know, others the
@@ -34,6 +37,7 @@ func (v overviews) Overview(ctx context.Context) overview.View {
 		answers []cluster.Answer
 		names   map[string][]string
 	)
+	sent := time.Now()
 	g.Go(func() error { own = v.own(ctx, true); return nil })
 	g.Go(func() error { answers = v.s.in.Cluster().Ask(ctx, questionOverview, nil); return nil })
 	g.Go(func() error { names = v.s.in.Cluster().Neighbours(ctx, v.s.in.Cluster().Nodes()); return nil })
@@ -46,6 +50,7 @@ func (v overviews) Overview(ctx context.Context) overview.View {
 			delete(names, a.Node)
 		}
 	}
+	reports[0].Problems = slices.Concat(own.Problems, clockProblems(reports[1:], sent, time.Now()))
 	return overview.Merge(append(reports, namesOnly(names)...))
 }
 

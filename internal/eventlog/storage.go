@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/statestore"
 )
@@ -50,6 +51,7 @@ func (l *Log) restore() error {
 	if isNew {
 		l.opts.Store.Put(statestore.Events, logGroup, sinceName, strconv.AppendInt(nil, l.since, 10))
 	}
+	l.warnOfClock()
 	err = l.restoreGap()
 	if err == nil && len(l.index.streams) > 0 {
 		l.saveState()
@@ -57,10 +59,24 @@ func (l *Log) restore() error {
 	return err
 }
 
+// warnOfClock is the only way for a single server to notice a wrong clock.
+func (l *Log) warnOfClock() {
+	var newest int64
+	for _, s := range l.index.streams {
+		for _, p := range s.pages {
+			newest = max(newest, p.newest)
+		}
+	}
+	if ahead := time.UnixMicro(newest).Sub(l.opened); ahead > time.Minute {
+		l.opts.Logger.Warn("The clock is behind the stored events, so it is wrong now or a node's clock was ahead. Synchronize the clocks",
+			"behind", ahead.Truncate(time.Second))
+	}
+}
+
 // restoreGap has readers learn that a backup or a repaired file may lack events up to this start.
 func (l *Log) restoreGap() error {
 	now := l.opened.UnixMicro()
-	l.since, l.evictions.until = min(l.since, now), min(l.evictions.until, now) // of a clock that was ahead
+	l.since = min(l.since, now) // of a clock that was ahead
 	gap, err := l.opts.Store.Get(statestore.Events, logGroup, statestore.GapName)
 	if gap != nil {
 		l.evictions.until = now

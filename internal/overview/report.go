@@ -23,6 +23,8 @@ type Report struct {
 	// NamesOnly says that the node has told no more than the names of the nodes that it is
 	// linked with, as BEAM nodes and older Fjord nodes do.
 	NamesOnly bool `json:"-"`
+	// Clock is the node's time when it sent the report. It is zero for release 0.4.0.
+	Clock time.Time `json:"clock,omitzero"`
 }
 
 // Sighting is another node as one node sees it.
@@ -117,6 +119,7 @@ const (
 	KindMissingNode   = "missing_node"
 	KindDisk          = "disk"
 	KindState         = "state"
+	KindClock         = "clock"
 	KindNameServer    = "name_server"
 	KindCertificate   = "certificate"
 	KindNoMedia       = "no_media"
