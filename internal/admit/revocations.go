@@ -19,7 +19,8 @@ type Revocations[K comparable] struct {
 
 	mu      sync.Mutex
 	until   map[K]int64
-	order   []K // the oldest first
+	shown   map[K]K // what Page has in place of a key
+	order   []K     // the oldest first
 	dropped int
 	changed func(key K, until int64)
 }
@@ -39,14 +40,19 @@ func (r *Revocations[K]) OnChange(changed func(key K, until int64)) {
 }
 
 // Add raises the time of a key.
-func (r *Revocations[K]) Add(key K, until int64) {
+func (r *Revocations[K]) Add(key K, until int64) { r.add(key, key, until) }
+
+func (r *Revocations[K]) add(key, shown K, until int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.until == nil {
+		r.until, r.shown = map[K]int64{}, map[K]K{}
+	}
+	if shown != key && until > 0 {
+		r.shown[key] = shown
+	}
 	if until <= r.until[key] {
 		return
-	}
-	if r.until == nil {
-		r.until = map[K]int64{}
 	}
 	if r.until[key] == 0 {
 		r.order = append(r.order, key)
@@ -55,6 +61,7 @@ func (r *Revocations[K]) Add(key K, until int64) {
 	r.report(key)
 	if len(r.order) > cmp.Or(r.Limit, MaxRevocations) {
 		delete(r.until, r.order[0])
+		delete(r.shown, r.order[0])
 		r.report(r.order[0])
 		r.order = r.order[1:]
 		r.dropped++
@@ -89,7 +96,7 @@ func (r *Revocations[K]) Page(from, size int) (entries []Revocation[K], next int
 	defer r.mu.Unlock()
 	first := min(max(from, r.dropped)-r.dropped, len(r.order))
 	for _, key := range r.order[first:min(first+size, len(r.order))] {
-		entries = append(entries, Revocation[K]{key, r.until[key]})
+		entries = append(entries, Revocation[K]{cmp.Or(r.shown[key], key), r.until[key]})
 	}
 	return entries, r.dropped + first + len(entries)
 }

@@ -8,6 +8,7 @@
 package callreport
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"time"
@@ -28,7 +29,9 @@ type Cluster = nodes.Cluster
 
 // Options of New.
 type Options struct {
-	Limit   int // bytes of ended connections
+	Limit int // bytes of ended connections
+	// Erase is how long after its end a connection is dropped, if that is sooner than usual. 0: it is not.
+	Erase   time.Duration
 	Cluster Cluster
 	Store   *statestore.Store // for the open connections; nil: none
 	// Connections are those that last on this node.
@@ -105,7 +108,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-ticker.C:
 		}
 		now := time.Now()
-		s.store.expire(now)
+		s.store.expire(now, min(keepFor, cmp.Or(s.Erase, keepFor)))
 		for _, r := range s.standby.orphans(s.Cluster, now) {
 			s.finish(r)
 		}

@@ -113,11 +113,11 @@ func (s *store) remove(r *record) {
 	s.usage.Bytes -= r.size()
 }
 
-func (s *store) expire(now time.Time) {
+func (s *store) expire(now time.Time, after time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range []*list.List{&s.own, &s.copies} {
-		for l.Len() > 0 && now.Sub(oldest(l).leftAt) >= keepFor {
+		for l.Len() > 0 && now.Sub(oldest(l).leftAt) >= after {
 			s.remove(oldest(l))
 		}
 	}

@@ -41,7 +41,7 @@ func (p *Peer) refused() int64 {
 // decided merges the decisions about the identity of a request.
 func (s *Record) decided(cfg room.PeerConfig) grant.Decisions {
 	var all Peer
-	for _, p := range s.index.subjects[cfg.Identity.Subject] {
+	for _, p := range s.ofSubject(cfg.Identity.Subject) {
 		all.note(p.decisions().Own())
 		all.note(grant.Outdate(p.refused()))
 	}
@@ -138,7 +138,7 @@ func (e *Edit) noteAdmission(before, p *Peer, cfg room.PeerConfig) {
 
 // lastOf is the newest tombstone of an identity, or nil.
 func (s *Record) lastOf(subject string) (last *PeerState) {
-	for _, p := range s.index.subjects[subject] {
+	for _, p := range s.ofSubject(subject) {
 		if !p.Visible() && (last == nil || byAge(p, last) > 0) {
 			last = p
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	room "github.com/fjord-media/fjord/internal/roomtype"
 )
 
@@ -21,7 +22,7 @@ type Disk interface {
 	Replace(id room.ID, records map[string][]byte)
 }
 
-// The names of a room's records. They and the types below are the format state-2.
+// The names of a room's records. They and the types below are the format state-3.
 const (
 	headerRecord     = ""
 	clockRecord      = "clock"
@@ -140,19 +141,20 @@ func (s *Record) records(self Node, peers []string) map[string][]byte {
 		records[peerRecord+id] = nil
 		p := s.peers[id]
 		if p != nil && (s.saved.extent == everything || !p.Visible()) {
-			records[peerRecord+id] = encode(p.stored())
+			records[peerRecord+id] = encode(p.stored(s.ID))
 		}
 	}
 	return records
 }
 
-func (p *PeerState) stored() storedPeer {
+func (p *PeerState) stored(in room.ID) storedPeer {
 	record := storedPeer{Peer: p.afterRestart(), Connected: p.Connected() || p.suspended, Left: p.Presence.Reason == room.Left}
 	if shown := p.Presence.Metadata; p.Presence.Generation == (Stamp{}) && shown.shown() != nil && !shown.equal(p.givenMetadata()) {
 		record.Shown = shown
 	}
 	if record.Presence = (Presence{}); p.Removed.Value != nil {
 		record = storedPeer{Peer: p.strip(p.revoked() != 0 || p.class.subject != "" && p.holdsDecision())}
+		record.Identity.Value.Subject = admit.Conceal(string(in), record.Identity.Value.Subject)
 	}
 	if !p.Visible() {
 		record.Ended = p.Since.UnixMilli()

@@ -40,10 +40,19 @@ func (p *Peer) revoked() int64 {
 	return p.Tokens.Changed
 }
 
+// ofSubject returns the peers and tombstones of an identity, also those that a disk has restored with its hash.
+func (s *Record) ofSubject(subject string) []*PeerState {
+	found := s.index.subjects[subject]
+	if hash := admit.Conceal(string(s.ID), subject); hash != subject && len(s.index.subjects[hash]) > 0 {
+		return slices.Concat(found, s.index.subjects[hash])
+	}
+	return found
+}
+
 // isRevocation reports whether a tombstone stays as long as the room: of those of its identity, it
 // refuses the most tokens, or the next peer inherits from it.
 func (s *Record) isRevocation(p *PeerState) bool {
-	all := s.index.subjects[p.class.subject]
+	all := s.ofSubject(p.class.subject)
 	most := func(until func(*Peer) int64) bool {
 		return until(&p.Peer) != 0 && !slices.ContainsFunc(all, func(o *PeerState) bool {
 			return cmp.Or(cmp.Compare(until(&o.Peer), until(&p.Peer)), byAge(o, p)) > 0
@@ -56,7 +65,7 @@ func (s *Record) isRevocation(p *PeerState) bool {
 // withSubject finds the peer of an identity, and the time up to which its tokens are refused. If
 // both sides of a network partition have added one, the older counts.
 func (s *Record) withSubject(subject string) (found *PeerState, revoked int64) {
-	for _, p := range s.index.subjects[subject] {
+	for _, p := range s.ofSubject(subject) {
 		if revoked = max(revoked, p.refused()); p.Visible() && (found == nil || p.Added.Compare(found.Added) < 0) {
 			found = p
 		}
@@ -117,7 +126,7 @@ func (e *Edit) setIdentity(a room.SetIdentity) error {
 		}
 		if former := p.Identity.Value.Subject; former != "" && former != identity.Subject { // its tokens would add a second peer
 			e.commit(e.Header, Peer{
-				ID: p.ID + " as " + former, Life: p.Life, Added: e.Stamp(), Tokens: p.Tokens,
+				ID: p.ID + " as " + admit.Conceal(string(e.ID), former)[1:], Life: p.Life, Added: e.Stamp(), Tokens: p.Tokens,
 				Identity: write(e, room.Identity{Subject: former}), Removed: write(e, &Removal{At: e.Now.UnixMilli()}),
 			})
 		}

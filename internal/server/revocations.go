@@ -62,6 +62,12 @@ func (s *server) keepRevocations(a *httpapi.Admission) error {
 			a.Deletions.Add(r.Key, r.Until)
 		}
 	}
+	for _, r := range stored { // earlier versions have stored identities
+		if concealed := admit.ConcealKey(r.Key); concealed != r.Key && !strings.HasPrefix(r.Key, removalPrefix) {
+			s.storeRevocation(concealed, a.Deletions.Until(concealed))
+			s.storeRevocation(r.Key, 0)
+		}
+	}
 	a.Removals.OnChange(func(peer string, at int64) { s.storeRevocation(removalPrefix+peer, at) })
 	warnings := logx.NewRepeats(s.main)
 	a.Deletions.OnChange(func(key string, until int64) {

@@ -48,10 +48,28 @@ func TestRevocationsOutlastRestartsInTheirOrder(t *testing.T) {
 	})
 	restart(func(a *httpapi.Admission) {
 		got := fmt.Sprint(a.Deletions.Latest(9), a.Removals.Latest(9), a.Removals.Limit)
-		if want := fmt.Sprint("[{new 2} {r\nana 4}] [{peer 3}] ", admit.MaxRemovals); got != want {
+		if want := fmt.Sprint("[{new 2} {r\n"+admit.Conceal("r", "ana")+" 4}] [{peer 3}] ", admit.MaxRemovals); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	})
+}
+
+func TestStoredIdentitiesAreConcealed(t *testing.T) {
+	folder, key := t.TempDir(), admit.SubjectKey("r", "ana")
+	for start, want := range []string{"", key, admit.ConcealKey(key)} {
+		s, a := withOnlyState(folder), &httpapi.Admission{}
+		if err := errors.Join(s.openState(t.Context(), ""), s.keepRevocations(a)); err != nil {
+			t.Fatal(err)
+		}
+		if start == 0 {
+			s.storeRevocation(key, 5) // as release 0.4.0 does
+		} else if sent := a.Deletions.Latest(9); a.Deletions.Until(key) != 5 || len(sent) != 1 || sent[0].Key != want {
+			t.Errorf("start %d: other nodes get %+v", start, sent)
+		}
+		if err := s.state.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 func TestDecisionsAreReadBack(t *testing.T) {

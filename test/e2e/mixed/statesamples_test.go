@@ -178,6 +178,8 @@ func TestStateSamplesOpenWhole(t *testing.T) {
 		{"state-1/full-spanning", "backend", false},
 		{"state-2/full-standalone", "backend", true},
 		{"state-2/full-spanning", "backend", true},
+		{"state-3/full-standalone", "backend", true},
+		{"state-3/full-spanning", "backend", true},
 	} {
 		folder := filepath.Join(testkit.Root(t), "testdata", "formats", sample.folder)
 		file, _ := os.ReadFile(filepath.Join(folder, "backup.db"))
