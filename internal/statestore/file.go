@@ -15,7 +15,7 @@ import (
 // Version is that of the file's format. It changes when an earlier release would misread a record.
 const Version = 3
 
-// firstSealed is the first version in which damage to events can be told from other damage.
+// firstSealed is the first version whose events have their own checksums.
 const firstSealed = 3
 
 // growthStep replaces bbolt's 16 MiB, which is more than most nodes store.
