@@ -27,6 +27,7 @@ func askServer(ctx context.Context, cfg config.Config, method, path string, body
 	if err != nil {
 		return nil, err
 	}
+	defer func() { _ = response.Body.Close() }()
 	return readAnswer(response)
 }
 
@@ -52,6 +53,7 @@ func callServer(ctx context.Context, cfg config.Config, method, path string, bod
 		return response, err
 	}
 	status := response.StatusCode
+	defer func() { _ = response.Body.Close() }()
 	answer, err := readAnswer(response)
 	if err != nil {
 		return nil, err
@@ -98,12 +100,12 @@ func fetch(ctx context.Context, transport *http.Transport, method, url, token st
 	if err != nil {
 		return nil, 0, err
 	}
+	defer func() { _ = response.Body.Close() }()
 	answer, err = readAnswer(response)
 	return answer, response.StatusCode, err
 }
 
 func readAnswer(response *http.Response) ([]byte, error) {
-	defer func() { _ = response.Body.Close() }()
 	return io.ReadAll(io.LimitReader(response.Body, maxAnswer))
 }
 
