@@ -99,7 +99,7 @@ func TestStartShrinksAMostlyFreeFile(t *testing.T) {
 	s := open(t, base, "", 1)
 	s.Put(Records, "kept", "", []byte("value"))
 	s.Put(Records, "large", "", bytes.Repeat([]byte("personal"), minReclaimed/4))
-	must(t, s.Flush(t.Context()))
+	must(t, s.Sync(t.Context()))
 	s.Drop(Records, "large")
 	must(t, s.Close(t.Context()))
 
