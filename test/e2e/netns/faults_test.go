@@ -61,7 +61,7 @@ func TestFaultsAreNamed(t *testing.T) {
 			node(t, b, env("f2@192.0.2.2", c.two))
 			out := ""
 			testkit.Within(t, 20*time.Second, c.want, func() bool {
-				out, _ = a.Try(testkit.Binary(t), "check", "--port=8080", "--server-api-token="+testkit.Token) // the status is that of the node
+				out, _ = a.Try(testkit.Binary(t), "check", "--peers", "--port=8080", "--server-api-token="+testkit.Token) // its output is checked
 				return regexp.MustCompile(c.want).MatchString(out)
 			})
 			t.Log(out)
