@@ -77,7 +77,7 @@ func (m *lkRun) observe(counts bool) (facts lkFacts, waiting bool) {
 			note(map[bool]string{false: "participants", true: "participants, of which others are hidden"}[hidden], "%d", *v.Count)
 		}
 		v.noteOwn(note, func(kind string) bool { return strings.HasPrefix(facts["backend: "+kind+" of "+o.name], "muted") })
-		waiting = v.noteOthers(note, m.missed[o.name]) || waiting || v.State != "connected" || v.lags(b, o.name)
+		waiting = v.noteOthers(note) || waiting || v.State != "connected" || v.lags(b, o.name)
 	}
 	return facts, waiting
 }
@@ -114,22 +114,14 @@ func (v lkObservation) noteOwn(note lkNote, listedAsMuted func(kind string) bool
 	}
 }
 
-func (v lkObservation) noteOthers(note lkNote, missed []string) (waiting bool) {
-	key := func(identity string) string {
-		if slices.Contains(missed, identity) {
-			return identity + ", who left while messages were lost"
-		}
-		return identity
-	}
+func (v lkObservation) noteOthers(note lkNote) (waiting bool) {
 	for identity, reason := range v.Left {
-		if note(key(identity), "left: %s", reason); v.Lost[identity] && reason == "CONNECTION_TIMEOUT" {
+		if note(identity, "left: %s", reason); v.Lost[identity] && reason == "CONNECTION_TIMEOUT" {
 			note("quality of "+identity+" before it left", "LOST")
 		}
 	}
 	for identity, p := range v.Others {
-		if note(key(identity), "present %v", p.Attributes); key(identity) != identity {
-			continue
-		}
+		note(identity, "present %v", p.Attributes)
 		for _, t := range p.Tracks {
 			decoded := "nothing"
 			if t.Decoded != 0 {

@@ -23,9 +23,7 @@ type lkRun struct {
 	// observers have not been seen disconnected. Their labels begin the keys of their facts.
 	observers []lkObserver
 	joins     int
-	// missed has, for each identity, the others that have left while it lost messages.
-	missed  map[string][]string
-	restore []func() // after the step's observation
+	restore   []func() // after the step's observation
 }
 
 type lkObserver struct {
@@ -37,7 +35,7 @@ type lkObserver struct {
 func newLkRun(t *testing.T, b *lkBackend, room string) *lkRun {
 	own := *b.page
 	own.t = t
-	return &lkRun{t: t, backend: &lkBackend{page: &own, lab: b.lab}, room: room, peers: map[string]*lkPeer{}, missed: map[string][]string{}}
+	return &lkRun{t: t, backend: &lkBackend{page: &own, lab: b.lab}, room: room, peers: map[string]*lkPeer{}}
 }
 
 // request runs JavaScript statements in the backend, as lkBackend.run does.
@@ -113,16 +111,10 @@ func (m *lkRun) watch(p *lkPeer, on bool) {
 }
 
 func (m *lkRun) loseMessages(name string, passed int, during func(*lkRun)) {
-	p, present := m.peers[name], func() any { return m.request(`return (await api.listParticipants(name)).map((p) => p.identity)`) }
-	before := present().([]any)
+	p := m.peers[name]
 	m.watch(p, true)
 	p.link.swallow(passed)
 	during(m)
-	for _, other := range before {
-		if !slices.Contains(present().([]any), other) {
-			m.missed[name] = append(m.missed[name], other.(string))
-		}
-	}
 	m.cut(p, func() {})
 }
 
