@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -81,7 +82,8 @@ func describe(t *testing.T, n *node, id ID) (lines []string) {
 	_, err := n.ask(t.Context(), id, rule(func(e *roomrecord.Edit) error {
 		add(e.Config(), e.Life.At, e.TokenTimes(""))
 		for _, p := range e.Whole().Peers {
-			if add(p.ID, p.Visible(), p.Identity.Value.Subject); p.Visible() {
+			// The disk has only the hash of a removed peer's identity.
+			if add(p.ID, p.Visible(), admit.Conceal(string(id), p.Identity.Value.Subject)); p.Visible() {
 				add(p.Simulcast, p.Options, p.Invited, p.Signed, p.Keyed, p.Tokens)
 			}
 		}

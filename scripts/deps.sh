@@ -130,7 +130,7 @@ generator() {
 # livekit_programs builds a participant with LiveKit's Go SDK. For make soak, it also installs LiveKit's server.
 livekit_programs() {
   local cache=${FJORD_CACHE:-$HOME/.cache/fjord}
-  GOWORK=off CGO_ENABLED=0 go -C test/livekit/gobot build -buildvcs=false -o "$cache/tools/gobot" .
+  GOWORK=off CGO_ENABLED=0 go -C test/livekit/testdata/gobot build -buildvcs=false -o "$cache/tools/gobot" .
   [ "$scope" = soak ] && [ ! -x "$cache/peers/livekit-server" ] || return 0
   echo "installing livekit-server into $cache/peers"
   GOBIN=$cache/peers GOWORK=off CGO_ENABLED=0 go install github.com/livekit/livekit-server/cmd/server@v1.13.5

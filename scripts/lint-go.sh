@@ -34,7 +34,7 @@ echo "module ignored" >build/docker/go.mod
 
 status=0
 module || status=1
-for folder in release deploy test/livekit/gobot; do
+for folder in release deploy test/livekit/testdata/gobot; do
   (cd "$folder" && GOWORK=off module) || status=1
 done
 exit $status

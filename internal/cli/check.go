@@ -66,15 +66,16 @@ func (a *checkArgs) setChanging(value string) error {
 }
 
 // excuse makes warnings of the errors that the operator expects: those of a variable that is being
-// changed, and those of absent nodes while the cluster has as many members as it should. Without
-// --peers, an absent node has never failed the command, which scripts use to wait for this server.
+// changed, and those of absent nodes. As in earlier releases, such a node fails only --peers, and only
+// if this server misses it while the cluster has fewer members than it should.
 func (a checkArgs) excuse(view overview.View, r httpapi.ClusterReport) {
-	tolerated := !a.peers || r.ExpectedNodes > 0 && r.Members >= r.ExpectedNodes
+	incomplete := a.peers && (r.ExpectedNodes == 0 || r.Members < r.ExpectedNodes)
 	for i, p := range view.Problems {
 		absent := p.Kind == overview.KindMissingNode || slices.ContainsFunc(view.Nodes, func(n overview.Node) bool {
 			return n.Node == p.About && (n.State == overview.NodeDown || n.State == overview.NodeUnknown)
 		})
-		if tolerated && absent || slices.Contains(a.changing, p.Setting) {
+		missed := p.About == "" || slices.ContainsFunc(r.Nodes, func(n httpapi.ClusterNode) bool { return n.Node == p.About && n.Missing })
+		if absent && (!incomplete || !missed) || slices.Contains(a.changing, p.Setting) {
 			view.Problems[i].Severity = overview.SeverityWarning
 		}
 	}

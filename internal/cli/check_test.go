@@ -15,6 +15,7 @@ func TestCheckFailsOnTheErrorsThatItPrints(t *testing.T) {
 		warning = `{"severity":"warning","text":"W."}`
 		setting = `{"severity":"error","setting":"FJ_JOIN_KEY","text":"S."}`
 		down    = `{"severity":"error","kind":"link","about":"c","text":"D."}`
+		unknown = `{"severity":"error","kind":"link","about":"d","text":"U."}`
 		apart   = `{"severity":"error","kind":"link","about":"b","text":"A."}`
 	)
 	for _, c := range []struct {
@@ -30,17 +31,18 @@ func TestCheckFailsOnTheErrorsThatItPrints(t *testing.T) {
 		{down, "", http.StatusOK, exitOK, "warning: D."},
 		{down, "--peers", http.StatusOK, exitFailure, "error: D."},
 		{down, "--peers --expect=2", http.StatusOK, exitOK, "warning: D."},
+		{unknown, "--peers", http.StatusOK, exitFailure, "warning: U."}, // the status is that of c
 		{apart, "--expect=2", http.StatusOK, exitFailure, "error: A."},
 		{"", "", http.StatusNotFound, exitOK, "ready"},
 		{"", "", http.StatusInternalServerError, exitFailure, "error: The server has not reported its problems"},
 	} {
 		api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/cluster" {
-				_, _ = fmt.Fprint(w, `{"data":{"node":"a","members":2}}`)
+				_, _ = fmt.Fprint(w, `{"data":{"node":"a","members":2,"nodes":[{"node":"c","missing":true}]}}`)
 				return
 			}
 			w.WriteHeader(c.view)
-			_, _ = fmt.Fprintf(w, `{"data":{"nodes":[{"node":"a","state":"up"},{"node":"b","state":"up"},{"node":"c","state":"down"}],"problems":[%s]}}`,
+			_, _ = fmt.Fprintf(w, `{"data":{"nodes":[{"node":"a","state":"up"},{"node":"b","state":"up"},{"node":"c","state":"down"},{"node":"d","state":"down"}],"problems":[%s]}}`,
 				strings.ReplaceAll(c.problems, `"text"`, `"node":"a","text"`))
 		}))
 		var out strings.Builder

@@ -1,4 +1,4 @@
-module github.com/fjord-media/fjord/test/livekit/gobot
+module github.com/fjord-media/fjord/test/livekit/testdata/gobot
 
 go 1.26.0
 
