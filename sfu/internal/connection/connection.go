@@ -23,7 +23,7 @@ type Profile struct {
 	// KeepsCredentials keeps the ICE credentials across answers, unless the client restarts ICE.
 	// Otherwise each answer restarts ICE, so that a new path shows that the client has applied it.
 	KeepsCredentials bool
-	// KeepsPath has an ICE restart interrupt no working path. See transport.Session.MatchFragments.
+	// KeepsPath keeps a working path connected during an ICE restart. See transport.Session.MatchFragments.
 	KeepsPath bool
 	// CodecsInOrder takes the first acceptable codec of an offer, instead of the server's favorite.
 	CodecsInOrder bool

@@ -47,7 +47,7 @@ type slot struct {
 	sending   bool // the newest answer says sendonly
 
 	unsupported bool // the client was notified that it cannot decode the track
-	declined    bool // it has said so in an answer
+	declined    bool // the client's answer lacks the track's codec
 
 	stream    forward.Stream       // nil: nothing is sent
 	ended     forward.Stream       // the last stream with these SSRCs

@@ -37,7 +37,7 @@ func OfPeer(p *room.Peer) Participant {
 
 // Joining reports whether it is a LiveKit client whose profile has not arrived yet.
 func (p Participant) Joining() bool {
-	return p.Metadata == nil && p.Identity.Attributes.Map()[livekit.KindAttribute] != nil
+	return p.Metadata == nil && p.HasSDK()
 }
 
 // Info describes the participant with its tracks.

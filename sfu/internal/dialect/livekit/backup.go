@@ -2,7 +2,6 @@ package livekit
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -63,7 +62,7 @@ func (p *publications) addBackup(r *lkpb.AddTrackRequest) {
 		line.Info.Type = t.Info.Type
 		p.refuse(r, line, lkpb.RequestResponse_UNSUPPORTED_TYPE, "the track was not published with this backup codec")
 	case proto.Size(r) > maxTrackRequest:
-		p.refuse(r, line, lkpb.RequestResponse_LIMIT_EXCEEDED, fmt.Sprintf("the description of a track may have at most %d bytes", maxTrackRequest))
+		p.refuseLarge(r, line)
 	case t.Backup.Line != nil && t.Backup.Line.CID == r.Cid:
 		p.confirm(r.Cid, t)
 	default:

@@ -107,7 +107,7 @@ func (p *publications) add(r *lkpb.AddTrackRequest) {
 	case !p.permits(t.Info):
 		p.refuse(r, t, lkpb.RequestResponse_NOT_ALLOWED, fmt.Sprintf("the participant may not publish %v from the source %v", r.Type, r.Source))
 	case proto.Size(r) > maxTrackRequest:
-		p.refuse(r, t, lkpb.RequestResponse_LIMIT_EXCEEDED, fmt.Sprintf("the description of a track may have at most %d bytes", maxTrackRequest))
+		p.refuseLarge(r, t)
 	case len(p.Tracks) >= connection.MaxTracks:
 		p.refuse(r, t, lkpb.RequestResponse_LIMIT_EXCEEDED, fmt.Sprintf("a participant may publish at most %d tracks", connection.MaxTracks))
 	default:
@@ -115,6 +115,10 @@ func (p *publications) add(r *lkpb.AddTrackRequest) {
 		p.confirm(t.CID, t)
 		p.rematch() // while it resumes, an SDK sends offers ahead of its other requests
 	}
+}
+
+func (p *publications) refuseLarge(r *lkpb.AddTrackRequest, t *publication) {
+	p.refuse(r, t, lkpb.RequestResponse_LIMIT_EXCEEDED, fmt.Sprintf("the description of a track may have at most %d bytes", maxTrackRequest))
 }
 
 func (p *publications) refuse(r *lkpb.AddTrackRequest, t *publication, reason lkpb.RequestResponse_Reason, message string) {
