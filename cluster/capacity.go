@@ -38,6 +38,8 @@ type capacity struct {
 	starting func() bool
 	// unreachable is Options.Unreachable.
 	unreachable func() bool
+	// unwritable is true while the node cannot write its state file.
+	unwritable func() bool
 	// revoke, decide and webhookURL are those of Options.
 	revoke func(ctx context.Context, id room.ID, until int64)
 	decide func(context.Context, admit.Decided)
@@ -85,7 +87,7 @@ func (c *capacity) Life(ctx context.Context, id room.ID) (int64, error) {
 func newCapacity(local Local, limits Limits) *capacity {
 	never := func() bool { return false }
 	resources := func() placement.Resources { return placement.Resources{MaxTracks: limits.ForwardedTracks} }
-	return &capacity{Local: local, limits: limits, resources: resources, cordoned: never, starting: never, unreachable: never, reserved: map[room.ID]int{}}
+	return &capacity{Local: local, limits: limits, resources: resources, cordoned: never, starting: never, unreachable: never, unwritable: never, reserved: map[room.ID]int{}}
 }
 
 // hostedRooms is newCapacity with all options of a node.
@@ -96,6 +98,7 @@ func hostedRooms(local Local, opts Options) *capacity {
 	c.address = opts.Address
 	c.stores = opts.Store != nil
 	c.region = opts.region()
+	c.unwritable = func() bool { return opts.Store.Unwritable() != nil }
 	return c
 }
 
@@ -203,7 +206,10 @@ func (c *capacity) note(e room.Event) {
 }
 
 // refuses says whether the node takes no new rooms at present.
-func (c *capacity) refuses() bool {
+func (c *capacity) refuses() bool { return c.unwritable() || c.refusesAll() }
+
+// refusesAll is false for a node that only cannot write, because most rooms need no disk.
+func (c *capacity) refusesAll() bool {
 	if c.Draining() || c.cordoned() || c.starting() || c.unreachable() {
 		return true
 	}

@@ -73,7 +73,7 @@ func (p *creation) addCandidates(ctx context.Context, q *usagePoll) {
 // widen polls the distant members once none of the nearest nodes can take the room.
 func (p *creation) widen(ctx context.Context) {
 	suits := func(l Load) bool {
-		return !l.Resources.Busy() && (l.Node != p.self || p.localNearest && (p.local.stores || !p.cfg.Persistent))
+		return !l.Resources.Busy() && (l.Node != p.self || p.localNearest && !p.local.unwritable() && (p.local.stores || !p.cfg.Persistent))
 	}
 	if len(p.distant) == 0 || p.attemptTimeout(ctx) < p.limits.usage || slices.ContainsFunc(p.remainingLoads(ctx), suits) {
 		return
@@ -90,7 +90,7 @@ func (p *creation) widen(ctx context.Context) {
 func (p *creation) tryAll(ctx context.Context) (room.Created, error) {
 	p.widen(ctx)
 	last := error(room.ErrUnreachable)
-	if p.local.refuses() && len(p.uncordonedLoads()) == 0 {
+	if p.local.refusesAll() && len(p.uncordonedLoads()) == 0 {
 		last = p.noNodeLeft()
 	}
 	for {
@@ -145,7 +145,7 @@ func (p *creation) remainingLoads(ctx context.Context) []Load {
 		p.loads = nil
 	}
 	loads := p.uncordonedLoads()
-	if !p.localFailed && !p.local.refuses() {
+	if !p.localFailed && !p.local.refusesAll() && (len(loads) == 0 || !p.local.unwritable()) {
 		loads = append(loads, Load{Node: p.self, Served: -1, Peers: new(p.local.peers.Count()), Region: p.local.region, Resources: p.local.resources()})
 	}
 	return loads

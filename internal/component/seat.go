@@ -106,7 +106,12 @@ func (s *Seat) Run(ctx context.Context, room Room, k Kind, o Options) error {
 	_ = s.group.Wait(context.WithoutCancel(ctx)) // who waits for this decides how long
 	s.group.Stop()
 	s.Leave()
-	if crash := (*crashError)(nil); errors.As(context.Cause(ctx), &crash) {
+	return Failure(ctx)
+}
+
+// Failure is the argument of Seat.Crash if that has ended the context of a component, and otherwise nil.
+func Failure(ctx context.Context) error {
+	if crash, ok := errors.AsType[*crashError](context.Cause(ctx)); ok {
 		return crash.err
 	}
 	return nil

@@ -15,11 +15,11 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/diskspace"
 	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/room"
 )
 
 // Free space at which operators are told: recordings and logs grow by gigabytes a day.
@@ -31,23 +31,31 @@ const (
 // diskProblems looks at the disk that the server writes to.
 func diskProblems(_ context.Context, s *Reporter) []overview.Problem {
 	path := existing(s.in.Config.ResourcesBasePath)
-	var disk unix.Statfs_t
-	if unix.Statfs(path, &disk) != nil {
-		return nil // it is no disk, or nobody may look
+	if s.in.Disk.Machine == nil {
+		return nil
 	}
-	free, all := disk.Bavail*uint64(disk.Bsize), disk.Blocks*uint64(disk.Bsize)
+	space := s.in.Disk.Space()
+	free, all := space.Free, space.Size
+	records := slices.Contains(s.in.Config.ComponentsUsed, room.ComponentHLS) || slices.Contains(s.in.Config.ComponentsUsed, room.ComponentRecording)
+	refuses := records && space.Below(diskspace.Low)
 	p := overview.Problem{
 		Kind: overview.KindDisk, Fix: "Delete what isn't needed, or set FJ_RESOURCES_BASE_PATH to a folder on another disk.",
 		Text: fmt.Sprintf("The disk with %s has %d MB left.", path, free>>20),
 	}
 	switch {
+	case all == 0:
+		return nil
 	case free < diskFull:
 		p.Severity = overview.SeverityError
 		p.Text = fmt.Sprintf("The disk with %s is full: %d MB are left.", path, free>>20)
-	case free < diskLow && free < all/20:
+	case refuses, free < diskLow && free < all/20:
 		p.Severity = overview.SeverityWarning
 	default:
 		return nil
+	}
+	if refuses {
+		p.Text += fmt.Sprintf(" No recording starts below %d MB (FJ_MIN_FREE_DISK), and recordings end below %d MB.",
+			space.Limit(diskspace.Low)>>20, space.Limit(diskspace.Scarce)>>20)
 	}
 	return []overview.Problem{p}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/diskspace"
 	"github.com/fjord-media/fjord/internal/domain"
 	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/node"
@@ -39,7 +40,8 @@ type Inputs struct {
 	CookieSigns func() bool
 
 	State     *statestore.Store
-	Stateless error // why State is nil
+	Stateless error          // why State is nil
+	Disk      diskspace.Disk // of FJ_RESOURCES_BASE_PATH
 
 	Certificate *domain.Manager // nil without ACME
 	Addresses   *domain.Media   // nil without WebRTC

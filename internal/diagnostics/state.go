@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/internal/statestore"
 )
@@ -19,6 +20,9 @@ func stateProblems(_ context.Context, s *Reporter) []overview.Problem {
 	}
 	err := s.in.State.Err()
 	if err == nil {
+		err = s.in.State.Unwritable()
+	}
+	if err == nil {
 		return nil
 	}
 	fix := "Free space on that disk, or repair it. The node retries every second."
@@ -28,9 +32,15 @@ func stateProblems(_ context.Context, s *Reporter) []overview.Problem {
 	case errors.Is(err, statestore.ErrBroken):
 		fix = "Restart the node. If it then refuses the file, restore a backup."
 	}
+	effect := "Changes of persistent rooms get 503"
+	if cfg := s.in.Config; cfg.Dist.Enabled && cfg.RoomRouting == config.RoutingSpanning {
+		effect = "This node hands its rooms to nodes that can write, and takes no new ones"
+	} else if cfg.Dist.Enabled {
+		effect = "This node leaves new rooms to the others, and changes of its persistent rooms get 503"
+	}
 	return []overview.Problem{{
 		Severity: overview.SeverityError, Kind: overview.KindState,
-		Text: "Changes of persistent rooms get 503, because the state file cannot be written: " + err.Error() + ".",
+		Text: effect + ", because the state file cannot be written: " + err.Error() + ".",
 		Fix:  fix,
 	}}
 }

@@ -39,6 +39,7 @@ type Log struct {
 	opts     Options
 	own      StreamID
 	opened   time.Time
+	capped   int   // the limit while the disk is nearly full, or 0; only the writer uses it
 	since    int64 // in Unix microseconds, when the log began without earlier records; 0: unknown
 	crash    crash
 	note     stopNote

@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"slices"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/diskspace"
 )
 
 // evictions counts the records that the size limit has removed.
@@ -59,23 +61,38 @@ func (l *Log) expire() {
 	})
 }
 
+// limit is the size limit at present, with the advice for a log that has reached it. On a nearly
+// full disk the log keeps its size. A small one may still grow, because it has the webhooks that wait.
+func (l *Log) limit() (bytes int, advice string) {
+	if space := l.opts.Store.Space(); !space.Below(diskspace.Critical) {
+		l.capped = 0
+	} else if l.capped == 0 {
+		l.capped = max(int(space.Limit(diskspace.Critical)/4), l.Usage().Bytes)
+	}
+	if l.capped > 0 && l.capped < l.opts.Limit {
+		return l.capped, "free space on the disk of the state file"
+	}
+	return l.opts.Limit, "raise FJ_EVENT_LOG_SIZE"
+}
+
 // shrink enforces the size limit. It frees a twentieth more, so that it runs rarely.
 func (l *Log) shrink() {
-	if l.Usage().Bytes <= l.opts.Limit {
+	limit, advice := l.limit()
+	if l.Usage().Bytes <= limit {
 		return
 	}
 	size, count := &l.index.size, l.evictions.count
-	fits := func() bool { return size.all <= l.opts.Limit-l.opts.Limit/20 }
+	fits := func() bool { return size.all <= limit-limit/20 }
 	// Routine records keep a quarter, or a log that is full of old joins would hold none of them.
-	routineFits := func() bool { return fits() || size.routine <= l.opts.Limit/4 }
+	routineFits := func() bool { return fits() || size.routine <= limit/4 }
 	l.remove(removal{func(p *page) slots { return p.routine &^ p.pending() }, routineFits, count})
 	l.remove(removal{func(p *page) slots { return p.routine }, routineFits, count})
 	l.remove(removal{func(p *page) slots { return p.present &^ p.pending() }, fits, count})
 	l.remove(removal{func(p *page) slots { return p.routine }, fits, count})
 	l.remove(removal{func(p *page) slots { return p.present }, fits, count})
 	u := l.Usage()
-	l.problems.Log(slog.LevelWarn, "full", "The event log is full, and drops events before their retention ends; raise FJ_EVENT_LOG_SIZE",
-		"limit_mib", l.opts.Limit>>20, "track_and_metadata_events", u.EvictedRoutine, "other_events", u.EvictedEssential)
+	l.problems.Log(slog.LevelWarn, advice, "The event log is full, and drops events before their retention ends; "+advice,
+		"limit_mib", limit>>20, "track_and_metadata_events", u.EvictedRoutine, "other_events", u.EvictedEssential)
 }
 
 func (e *evictions) count(r Record) {

@@ -1,5 +1,5 @@
 // Package machine is what a node uses of the computer that it runs on: its network, its CPU
-// accounting, and the latency of its disk. A simulation gives each node a Machine of its own, so that
+// accounting, and its disk. A simulation gives each node a Machine of its own, so that
 // a whole cluster runs in one process, on simulated time.
 package machine
 
@@ -26,8 +26,11 @@ type Machine interface {
 	ProcessorTime() time.Duration
 	// Root has /proc and /sys.
 	Root() fs.FS
-	// AwaitDisk precedes each commit of the state file. It blocks while a simulated disk is stalled.
-	AwaitDisk()
+	// AwaitDisk precedes each commit of the state file. It blocks while a simulated disk is stalled, and
+	// returns the error of one that fails.
+	AwaitDisk() error
+	// DiskSpace is in bytes, of the file system that has or would have a folder. A size of 0 is unknown.
+	DiskSpace(folder string) (free, size uint64)
 }
 
 // UDPConn is a *net.UDPConn on System. The packet path then uses its descriptor, and not this interface.
@@ -92,6 +95,3 @@ func (System) ProcessorTime() time.Duration { return run.ProcessorTime() }
 
 // Root implements Machine.
 func (System) Root() fs.FS { return os.DirFS("/") }
-
-// AwaitDisk implements Machine.
-func (System) AwaitDisk() {}

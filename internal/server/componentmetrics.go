@@ -9,19 +9,22 @@ import (
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/diskspace"
 	"github.com/fjord-media/fjord/room"
 )
 
 // componentMetrics is what a node counts of its components.
 type componentMetrics struct {
-	running *prometheus.GaugeVec
-	crashed prometheus.Counter
+	running    *prometheus.GaugeVec
+	crashed    prometheus.Counter
+	outOfSpace prometheus.Counter
 }
 
 func newComponentMetrics() componentMetrics {
 	return componentMetrics{
-		running: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fjord_components", Help: "Running components"}, []string{"type"}),
-		crashed: prometheus.NewCounter(prometheus.CounterOpts{Name: "fjord_component_crashes_total", Help: "Component crashes"}),
+		running:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fjord_components", Help: "Running components"}, []string{"type"}),
+		crashed:    prometheus.NewCounter(prometheus.CounterOpts{Name: "fjord_component_crashes_total", Help: "Component crashes"}),
+		outOfSpace: prometheus.NewCounter(prometheus.CounterOpts{Name: "fjord_disk_stopped_components_total", Help: "Recordings and streams that were ended for lack of disk space"}),
 	}
 }
 
@@ -53,16 +56,16 @@ func (c counted) Run(ctx context.Context, s *component.Seat, o component.Options
 }
 
 // collectors are those of the components, and of what they have stored.
-func (m componentMetrics) collectors(uploads *store.Uploads, cfg config.Config) []prometheus.Collector {
-	free := func() float64 { bytes, _ := store.Free(cfg.ResourcesBasePath); return float64(bytes) }
+func (m componentMetrics) collectors(uploads *store.Uploads, disk diskspace.Disk, cfg config.Config) []prometheus.Collector {
+	free := func() float64 { return float64(disk.Space().Free) }
 	records := slices.Contains(cfg.ComponentsUsed, room.ComponentHLS) || slices.Contains(cfg.ComponentsUsed, room.ComponentRecording)
 	minFree := func() float64 {
-		if _, known := store.Free(cfg.ResourcesBasePath); !known || !records {
+		if !records {
 			return 0
 		}
-		return float64(cfg.MinFreeDisk) * (1 << 20)
+		return float64(disk.Space().Limit(diskspace.Low))
 	}
-	return append(uploadCollectors(uploads), m.running, m.crashed,
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_disk_min_free_bytes", Help: "FJ_MIN_FREE_DISK; 0 on a node that does not record"}, minFree),
+	return append(uploadCollectors(uploads), m.running, m.crashed, m.outOfSpace,
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_disk_min_free_bytes", Help: "Free space below which no recording starts; 0 on a node that does not record"}, minFree),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_disk_free_bytes", Help: "Space left at FJ_RESOURCES_BASE_PATH"}, free))
 }

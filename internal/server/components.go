@@ -14,7 +14,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/rtsp"
 	"github.com/fjord-media/fjord/internal/component/sip"
-	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/diskspace"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -22,7 +22,8 @@ import (
 func (f *frontend) components() map[string]component.Kind {
 	cfg := f.server.cfg
 	kinds := map[string]component.Kind{}
-	hasSpace := func(folder string) bool { return store.HasSpace(folder, uint64(cfg.MinFreeDisk)<<20) }
+	disk := f.server.disk
+	hasSpace := func(string) bool { return !disk.Space().Below(diskspace.Low) }
 	program := sync.OnceValue(f.ffmpeg)
 	transcoders := sync.OnceValue(func() *ffmpeg.Transcoders { return ffmpeg.NewTranscoders(program(), cfg.MaxTranscoders) })
 	for _, name := range cfg.ComponentsUsed {
@@ -34,6 +35,7 @@ func (f *frontend) components() map[string]component.Kind {
 		case room.ComponentHLS:
 			f.streams.Peers, f.streams.Resources = streamPeers{archivePeers{f.server}}, cfg.ResourcesBasePath
 			kinds[name] = hls.Kind{Resources: cfg.ResourcesBasePath, Streams: &f.streams, Uploads: f.uploads, HasSpace: hasSpace, FFmpeg: program()}
+			kinds[name] = spaceLimited{kinds[name], disk, hls.Stores, f.counts.outOfSpace}
 		case room.ComponentSIP:
 			f.phones = &sip.Agent{IP: cfg.SIPIP, Port: cfg.SIPPort, Logger: f.server.log.Slog("room")}
 			kinds[name] = sip.Kind{Agent: f.phones}
@@ -41,6 +43,7 @@ func (f *frontend) components() map[string]component.Kind {
 			kinds[name] = recording.Kind{
 				Library: f.recordings, Ledger: &f.ledger, Environment: cfg.S3.Used(), Prefix: cfg.S3.PathPrefix, Uploads: f.uploads, HasSpace: hasSpace, FFmpeg: program(),
 			}
+			kinds[name] = spaceLimited{kinds[name], disk, func(component.Options) bool { return true }, f.counts.outOfSpace}
 		}
 		kinds[name] = f.counts.count(name, kinds[name])
 	}

@@ -178,6 +178,7 @@ func (f *frontend) count(e room.Event) {
 func (f *frontend) collectors() []prometheus.Collector {
 	list := []prometheus.Collector{f.meter, f.traffic, f.hooks, spanningMetrics{f.server}}
 	list = append(list, f.server.events.collectors()...)
+	list = append(list, stateMetrics(f.server.state)...)
 	list = append(list, reportMetrics(f.server.calls)...)
 	list = append(list, f.server.domain.certificate.Collectors()...)
 	if f.server.agents != nil {
@@ -186,7 +187,7 @@ func (f *frontend) collectors() []prometheus.Collector {
 	if f.monitor != nil {
 		list = append(list, httpapi.NewMediaMetrics(f.monitor.Read))
 	}
-	return append(list, f.counts.collectors(f.uploads, f.server.cfg)...)
+	return append(list, f.counts.collectors(f.uploads, f.server.disk, f.server.cfg)...)
 }
 
 // report is this node's metrics report; the cluster asks for it each second.

@@ -20,6 +20,7 @@ import (
 	"github.com/fjord-media/fjord/internal/callreport"
 	"github.com/fjord-media/fjord/internal/devmode"
 	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/diskspace"
 	"github.com/fjord-media/fjord/internal/domain"
 	"github.com/fjord-media/fjord/internal/hugepage"
 	"github.com/fjord-media/fjord/internal/listener"
@@ -80,6 +81,7 @@ type server struct {
 
 	state       *statestore.Store // nil: the node runs in memory
 	stateless   error             // why it does
+	disk        diskspace.Disk    // of FJ_RESOURCES_BASE_PATH
 	restartedAt int64             // see httpapi.SocketOptions
 }
 

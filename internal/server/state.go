@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/diskspace"
 	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/roomstore"
 	"github.com/fjord-media/fjord/internal/statestore"
@@ -22,10 +23,11 @@ func (s *server) openState(ctx context.Context, nodeName string) error {
 	if !s.cfg.Dist.Enabled {
 		nodeName = ""
 	}
+	s.disk = diskspace.Disk{Machine: machine.From(ctx), Folder: s.cfg.ResourcesBasePath, MinFree: uint64(s.cfg.MinFreeDisk) << 20}
 	var err error
 	s.state, err = statestore.Open(statestore.Options{
 		Base: s.cfg.ResourcesBasePath, Node: nodeName, Port: s.cfg.Port, Logger: s.main,
-		Stop: ctx.Done(), BeforeCommit: machine.From(ctx).AwaitDisk,
+		Stop: ctx.Done(), Machine: s.disk.Machine,
 	})
 	if err == nil {
 		return s.migrateRooms(ctx)

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/fjord-media/fjord/internal/diskspace"
 )
 
 // backupDraft is the pattern of a backup's temporary file.
@@ -21,7 +23,7 @@ const backupDraft = ".backup-*"
 func (s *Store) Backup() (_ io.ReadCloser, size int64, err error) {
 	s.backups.Lock()
 	defer s.backups.Unlock()
-	for _, folder := range []string{filepath.Dir(s.path), os.TempDir()} { // the first may be full or deleted
+	for _, folder := range s.backupFolders() {
 		file, size, failure := s.backupIn(folder)
 		if failure == nil {
 			return file, size, nil
@@ -32,6 +34,16 @@ func (s *Store) Backup() (_ io.ReadCloser, size int64, err error) {
 		err = errors.Join(err, failure)
 	}
 	return nil, 0, fmt.Errorf("copy %s: %w", s.path, err)
+}
+
+// backupFolders has two, because either may be full or deleted. The state file's own comes last if the
+// copy would take the space that the file needs.
+func (s *Store) backupFolders() []string {
+	own, space := filepath.Dir(s.path), s.Space()
+	if file, err := os.Stat(s.path); err == nil && space.Free < uint64(file.Size())+space.Limit(diskspace.Scarce) && space.Size > 0 {
+		return []string{os.TempDir(), own}
+	}
+	return []string{own, os.TempDir()}
 }
 
 func (s *Store) backupIn(folder string) (*os.File, int64, error) {

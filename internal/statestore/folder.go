@@ -1,6 +1,7 @@
 package statestore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,6 +10,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/machine"
 )
 
 // Folder is where the state files are, below FJ_RESOURCES_BASE_PATH.
@@ -36,9 +39,8 @@ type Options struct {
 	Port   int    // FJ_PORT, which tells apart nodes of one machine whose names change
 	Logger *slog.Logger
 	// Stop ends the wait for a file that another process holds. It may be nil.
-	Stop <-chan struct{}
-	// BeforeCommit may block, as a stalled disk does. It may be nil.
-	BeforeCommit func()
+	Stop    <-chan struct{}
+	Machine machine.Machine // nil: the real one
 }
 
 // Open opens this node's file, or creates it if the node has none. It waits as long as another
@@ -105,7 +107,7 @@ func tryOpen(o Options, overdue bool) (*Store, error) {
 	}
 	_ = os.Chmod(path, fileMode) // of a restored copy; some file systems have no modes
 	_ = directory.Sync()         // makes the name durable; some file systems cannot
-	s := newStore(db, path, o.Logger, o.BeforeCommit)
+	s := newStore(db, path, o.Logger, cmp.Or[machine.Machine](o.Machine, machine.System{}))
 	if taken.match == copied { // the backups of earlier versions lack the record
 		s.Put(Events, GapGroup, GapName, []byte("true"))
 	}

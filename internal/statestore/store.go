@@ -14,12 +14,16 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/fjord-media/fjord/internal/diskspace"
+	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/run"
 )
 
@@ -62,6 +66,9 @@ type Store struct {
 	wake   chan struct{} // one value is enough: the writer takes all that is queued
 	commit func(batch) error
 
+	volume  diskspace.Disk
+	problem atomic.Pointer[error] // the last that watch has found, until the disk has recovered
+
 	backups sync.Mutex // one copy at a time bounds their memory
 
 	mu      sync.Mutex
@@ -72,21 +79,22 @@ type Store struct {
 	commits uint64        // counts the attempts that have begun
 	written uint64        // the last attempt that has succeeded
 	failed  uint64        // the last attempt that has failed
-	failure error         // of the last attempt
+	writes  Writes
 }
 
-func newStore(db *bolt.DB, path string, log *slog.Logger, beforeCommit func()) *Store {
+func newStore(db *bolt.DB, path string, log *slog.Logger, on machine.Machine) *Store {
 	s := &Store{
 		disk: newDisk(db, path), path: path, log: log, wake: make(chan struct{}, 1), queued: batch{}, ended: make(chan struct{}),
-		writer: run.NewGroup(context.Background(), "state", log),
+		writer: run.NewGroup(context.Background(), "state", log), volume: diskspace.Disk{Machine: on, Folder: filepath.Dir(path)},
 	}
 	s.commit = func(b batch) error {
-		if beforeCommit != nil {
-			beforeCommit()
+		if err := on.AwaitDisk(); err != nil {
+			return err
 		}
 		return s.disk.commit(b)
 	}
 	s.writer.Go("writer", s.write)
+	s.writer.Go("disk space", s.watch)
 	return s
 }
 
@@ -125,7 +133,7 @@ func (s *Store) queue(key groupKey, edit func(*change)) {
 	}
 	s.mu.Lock()
 	edit(s.queued.of(key))
-	healthy := s.failure == nil
+	healthy := s.writes.Failure == nil
 	s.mu.Unlock()
 	if healthy {
 		s.wakeWriter()
@@ -170,7 +178,7 @@ func (s *Store) await(ctx context.Context, concerns func(batch) bool, stall func
 	}
 	for s.written < attempt {
 		if s.failed >= attempt {
-			return fmt.Errorf("%w: %w", ErrNotStored, s.failure)
+			return fmt.Errorf("%w: %w", ErrNotStored, s.writes.Failure)
 		}
 		err := s.awaitCommit(ctx, stall)
 		if err != nil {
@@ -212,7 +220,7 @@ func (s *Store) Err() error {
 		return nil
 	}
 	s.mu.Lock()
-	err := errors.Join(s.stall(), s.failure)
+	err := errors.Join(s.stall(), s.writes.Failure)
 	s.mu.Unlock()
 	if err != nil {
 		return err
@@ -252,9 +260,9 @@ func (s *Store) writeQueued() error {
 	err := s.commit(next)
 
 	s.mu.Lock()
-	before := s.failure
+	before := s.writes.Failure
 	s.writing = nil
-	s.failure = err
+	s.writes.count(time.Since(s.began), err)
 	if err == nil {
 		s.written = s.commits
 	} else {

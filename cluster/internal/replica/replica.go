@@ -49,6 +49,9 @@ type Member struct {
 	HostTools bool `json:",omitzero"`
 	// Closes says that it takes part in a LastStop, and sends roomrecord.Timers. Release 24202af3 does not.
 	Closes bool `json:",omitzero"`
+	// Unwritable says that it cannot write its state file, and InMemory that it has none. Release 24202af3 sends neither.
+	Unwritable bool `json:",omitzero"`
+	InMemory   bool `json:",omitzero"`
 
 	// The receiver measures the RTT without queues and with them. 0: unknown.
 	RTT, ResponseTime time.Duration `json:"-"`

@@ -35,6 +35,9 @@ func (r *Replica) standbys(s *state, withSelf bool) ([]Node, placement.Ranking) 
 		if r.world.Cordoned(n) || heard[n].Starting || n == r.self && r.conditions.Starting {
 			nodes[i].Handicap = placement.Cordoned
 		}
+		if heard[n].Unwritable || n == r.self && r.conditions.Unwritable {
+			nodes[i].Handicap |= placement.Draining
+		}
 	}
 	sites, known := r.world.(Sites)
 	if !known || slices.ContainsFunc(names, func(n Node) bool { return peers[n] > 0 }) {

@@ -26,6 +26,7 @@ const (
 type Conditions struct {
 	Draining, Starting bool
 	Evacuated          bool // it runs no components any more
+	Unwritable         bool // see Member
 }
 
 // Tick does what is due. It is called several times a second, and soon again if it reports that
@@ -63,6 +64,9 @@ func (r *Replica) visit(s *state, now time.Time, sinceClaim time.Duration) {
 	if r.disown(s); len(s.seated) > 0 {
 		s.endInterruptions(now)
 		r.repeatReports(s)
+	}
+	if r.conditions.Unwritable && len(s.Running().List) == 0 {
+		r.HandOverUnstored(s.ID)
 	}
 	// A room with components stays until the caller hands it over, which it does between two requests.
 	leaves := r.conditions.Evacuated || r.conditions.Draining && len(s.Running().List) == 0

@@ -108,7 +108,7 @@ func (h *componentHost) mayRestart(d replica.Duties) bool {
 
 // due reports whether it may have work that no record triggers. Service.mu is held.
 func (h *componentHost) due() bool {
-	return !h.waitsSince.IsZero() || h.active.Load() && (h.s.moves.on || h.s.componentMoves.forced || !h.s.owns(h.id))
+	return !h.waitsSince.IsZero() || h.active.Load() && (h.s.moves.on || h.s.componentMoves.forced || h.s.replica.StoredElsewhere() || !h.s.owns(h.id))
 }
 
 func (h *componentHost) add(id string, cfg room.ComponentConfig) *componentRun {
@@ -266,21 +266,32 @@ func (h *componentHost) publish(list []replica.Component) (pause bool) {
 	h.edited = false
 	forced := s.componentMoves.forced && s.Draining()
 	// A request under way would lose its change in a move.
-	if !forced && (!s.moves.on || slices.ContainsFunc(list, inCall)) || len(list) == 0 || h.from != "" || s.parts[h.id].requests > 0 {
+	if !forced && slices.ContainsFunc(list, inCall) || len(list) == 0 || h.from != "" || s.parts[h.id].requests > 0 {
+		return false
+	}
+	if !forced && !s.moves.on {
+		if next := s.replica.HandOverUnstored(h.id); next != "" {
+			h.announceMove(len(list), next)
+		}
 		return false
 	}
 	switch next, resumes := s.replica.Successor(h.id); {
 	case resumes, forced && next != "":
-		s.opts.Logger.Info("Moving components", "room_id", h.id, "count", len(list), "node", next.Name())
 		s.replica.HandOver(h.id)
-		s.announceMoves()
-		s.schedule(h.id)
+		h.announceMove(len(list), next)
 	case forced && s.isLast() && !s.replica.Persistent(h.id): // they end with the room
 		h.active.Store(false)
 	default:
 		return forced
 	}
 	return false
+}
+
+// announceMove is called with Service.mu held.
+func (h *componentHost) announceMove(count int, to replica.Node) {
+	h.s.opts.Logger.Info("Moving components", "room_id", h.id, "count", count, "node", to.Name())
+	h.s.announceMoves()
+	h.s.schedule(h.id)
 }
 
 func inCall(c replica.Component) bool { return c.Properties["call"] != nil }

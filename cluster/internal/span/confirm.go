@@ -54,6 +54,9 @@ func (s *Service) replicate(ctx context.Context, id room.ID, change func() error
 // Confirm returns room.ErrUnconfirmed while the last change of a room exists on this node only.
 func (s *Service) Confirm(ctx context.Context, id room.ID) error {
 	if !locked(s, func() bool { return s.replica.Unconfirmed(id) }) {
+		if s.leavesToOtherDisks(id) {
+			return nil
+		}
 		return s.acknowledge(ctx, id, nil)
 	}
 	return s.confirmRoom(ctx, id)

@@ -152,7 +152,8 @@ func (ms *members) takeBeat(m *member, b beat) {
 		return
 	}
 	before, was := ms.heard[m.node]
-	ms.changed = ms.changed || !was || !slices.Equal(before.Hears, b.Hears) || before.Draining != b.Draining || before.Starting != b.Starting
+	ms.changed = ms.changed || !was || !slices.Equal(before.Hears, b.Hears) || before.Draining != b.Draining || before.Starting != b.Starting ||
+		before.Unwritable != b.Unwritable
 	ms.heard[m.node] = b.Member
 }
 
@@ -197,6 +198,7 @@ func (s *Service) ownBeat() *beat {
 		Member: replica.Member{
 			Hears: slices.Sorted(maps.Keys(s.members.heard)), Draining: s.Draining(), Confirms: true, Starting: !s.ready, Stopping: s.stopping,
 			Since: s.replica.Since(), Resumes: s.opts.Local.ComponentTypes(), HostTools: true, Closes: true,
+			Unwritable: s.unwritable(), InMemory: s.opts.Store == nil,
 		},
 		Region: s.opts.Region, Address: s.opts.Address, Load: s.opts.Local.Usage().ForwardedTracks,
 		Subscriptions: true, Markers: true, Relays: true, Pending: s.members.pending,

@@ -33,7 +33,18 @@ func (s *Service) restore() error {
 // acknowledge turns the result of a request into room.ErrNotStored unless this node's disk has the
 // room's changes.
 func (s *Service) acknowledge(ctx context.Context, id room.ID, result error) error {
+	if result != nil && s.leavesToOtherDisks(id) {
+		return result
+	}
 	return room.AwaitStored(ctx, s.opts.Store, statestore.Records, id, result)
+}
+
+func (s *Service) unwritable() bool { return s.opts.Store.Unwritable() != nil }
+
+// leavesToOtherDisks reports whether this node may respond that a room exists, or is gone, although its
+// own disk lacks that. Otherwise a node that cannot write would fail requests about the rooms of others.
+func (s *Service) leavesToOtherDisks(id room.ID) bool {
+	return s.unwritable() && locked(s, func() bool { return !s.owns(id) && s.replica.StoredElsewhere() })
 }
 
 // recreate also has the room's components yield to those that the backend adds again.

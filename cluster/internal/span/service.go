@@ -182,7 +182,7 @@ func (s *Service) tick() (more bool) {
 	s.startMoves(now)
 	s.startReturns(now)
 	s.evacuated = s.evacuated && s.Draining()
-	more = s.replica.Tick(replica.Conditions{Draining: s.Draining(), Starting: !s.ready, Evacuated: s.evacuated})
+	more = s.replica.Tick(replica.Conditions{Draining: s.Draining(), Starting: !s.ready, Evacuated: s.evacuated, Unwritable: s.unwritable()})
 	s.announceMoves()
 	s.logDiscardedTombstones()
 	s.logEvictedTombstones()

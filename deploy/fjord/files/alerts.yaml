@@ -67,6 +67,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot obtain or renew its certificate. fjord check names the cause and the expiry."
+      - alert: FjordStateUnwritable
+        expr: fjord_state_unwritable > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its state file, usually because the disk is full. fjord check names the cause."
+      - alert: FjordRecordingsStopped
+        expr: increase(fjord_disk_stopped_components_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has ended recordings or streams, because its disk is nearly full."
       - alert: FjordDiskLow
         # The second half covers nodes that do not report their minimum, such as those of release 1528153.
         expr: fjord_disk_free_bytes < 2 * fjord_disk_min_free_bytes or (fjord_disk_free_bytes < 2 * 1024^3 unless fjord_disk_min_free_bytes)

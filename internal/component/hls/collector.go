@@ -29,6 +29,7 @@ const maxFileSize = 64 << 20
 var (
 	errTooLarge = errors.New("the file is too large")
 	errConflict = errors.New("this node has another recording of the room with the same file names")
+	errLowSpace = errors.New("less than FJ_MIN_FREE_DISK is free")
 	errSplit    = errors.New("the stream has continued in another directory")
 )
 
@@ -41,6 +42,7 @@ type collector struct {
 	folder          string
 	own             numbers // the first of this run
 	stored          bool    // the stream is persistent, or is uploaded
+	lowOnSpace      func() bool
 	log             *slog.Logger
 }
 
@@ -156,8 +158,12 @@ func (c *collector) collect(ctx context.Context, from source) error {
 	if err != nil {
 		return err
 	}
-	copied := false
+	copied, seconds := false, 0.0
 	for _, o := range slices.Backward(list) { // viewers wait for the newest
+		// A live stream keeps its short window on any disk, and lists no more than twice that.
+		if seconds += o.duration; seconds > 2*shortWindow && !c.has(segmentName(o.number)) && c.lowOnSpace() {
+			return errLowSpace
+		}
 		for _, name := range []string{initName(o.init), segmentName(o.number)} {
 			added, err := c.fetch(ctx, from, name)
 			if err != nil {

@@ -58,6 +58,9 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 	return properties, nil
 }
 
+// Stores reports whether a stream keeps its segments on a disk that is low on space.
+func Stores(o component.Options) bool { return o.Is("persistent") || store.TargetOf(o["s3"]) != nil }
+
 // Overlaps implements component.Overlapper.
 func (Kind) Overlaps() {}
 
@@ -136,11 +139,12 @@ func (k Kind) publish(ctx context.Context, out *output, o component.Options, chu
 			return
 		}
 		k.Streams.end(s.Room(), stream, out.ending())
-		out.finish(err)
+		out.finish(cmp.Or(err, component.Failure(ctx)))
 	}()
 	if continues && running {
 		c := &collector{
 			room: s.Room(), component: s.ID(), streams: k.Streams, stream: stream, folder: a.folder, own: stream.numbers(), stored: out.upload != nil, log: s.Log(),
+			lowOnSpace: k.lowOnSpace,
 		}
 		ctx, cancel := context.WithCancel(ctx)
 		collected := make(chan struct{})

@@ -144,7 +144,7 @@ func (q *sequence) write(ctx context.Context, r *recording, upload *store.Upload
 		if r.continues() {
 			upload.Continue()
 		}
-		upload.Finish(r.failure)
+		upload.Finish(cmp.Or(r.failure, component.Failure(ctx)))
 	}()
 	r.record(ctx)
 	r.fail(r.checkpoint(true))

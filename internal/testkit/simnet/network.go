@@ -47,6 +47,8 @@ type Host struct {
 	rules            []rule
 	ports            map[port]any // *listener or *UDPConn
 	lastPort         uint16
+	diskUsed         uint64
+	diskFailure      error
 	diskStalledUntil time.Time
 }
 
@@ -110,6 +112,16 @@ func (h *Host) StallDisk(d time.Duration) {
 	h.network.mu.Lock()
 	defer h.network.mu.Unlock()
 	h.diskStalledUntil = time.Now().Add(d)
+}
+
+// DiskSize is that of every host's disk, in bytes.
+const DiskSize = 100 << 30
+
+// SetDisk sets the free space that the host reports, and the error of all commits. Files take no space.
+func (h *Host) SetDisk(free uint64, failure error) {
+	h.network.mu.Lock()
+	defer h.network.mu.Unlock()
+	h.diskUsed, h.diskFailure = DiskSize-free, failure
 }
 
 func (h *Host) linkTo(to *Host) *link {

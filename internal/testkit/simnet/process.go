@@ -162,11 +162,21 @@ func (*Process) ProcessorTime() time.Duration { return 0 }
 func (*Process) Root() fs.FS { return fstest.MapFS{} }
 
 // AwaitDisk implements machine.Machine.
-func (p *Process) AwaitDisk() {
+func (p *Process) AwaitDisk() error {
 	p.host.network.mu.Lock()
 	until := p.host.diskStalledUntil
 	p.host.network.mu.Unlock()
 	time.Sleep(time.Until(until))
+	p.host.network.mu.Lock()
+	defer p.host.network.mu.Unlock()
+	return p.host.diskFailure
+}
+
+// DiskSpace implements machine.Machine.
+func (p *Process) DiskSpace(string) (free, size uint64) {
+	p.host.network.mu.Lock()
+	defer p.host.network.mu.Unlock()
+	return DiskSize - p.host.diskUsed, DiskSize
 }
 
 func (p *Process) close(s socket) error {

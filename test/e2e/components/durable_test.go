@@ -259,23 +259,19 @@ func TestDrainUploads(t *testing.T) {
 	}
 }
 
-// TestFullDiskOfAStream: a stream that is uploaded says that segments are missing.
+// TestFullDiskOfAStream: a stream that is uploaded ends, and its upload names the cause.
 func TestFullDiskOfAStream(t *testing.T) {
 	t.Parallel()
 	testkit.NeedRoot(t)
 	cam, bucket, n := camera.Start(t, camera.Options{GOP: 15}), testkit.StartBucket(t), start(t)
-	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=200k", "tmpfs", n.resources).CombinedOutput(); err != nil {
+	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", n.resources).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	t.Cleanup(func() { _ = exec.Command("umount", "-l", n.resources).Run() })
 	room := n.room("full")
 	c := n.add(room, "hls", map[string]any{"s3": credentials(bucket, testkit.BucketSecret)})
 	n.add(room, "rtsp", map[string]any{"sourceUri": cam.URL()})
-	testkit.Within(t, limit, "the stream has a problem", func() bool {
-		c, _ := n.component(room, c.ID)
-		return strings.Contains(fmt.Sprint(c.Properties["problem"]), "no space left")
-	})
-	n.do(http.MethodDelete, "/room/full", "", http.StatusNoContent)
+	testkit.Within(t, limit, "the stream has ended", func() bool { _, there := n.component(room, c.ID); return !there })
 	n.WaitLog(t, limit, "no space left.*Uploaded an incomplete recording")
 	if _, err := os.Stat(filepath.Join(bucket.Folder, "full", "index.m3u8")); err != nil {
 		t.Error(err)

@@ -224,12 +224,12 @@ func TestRecordings(t *testing.T) {
 	n.do(http.MethodPost, "/room/films/component", `{"type":"recording"}`, http.StatusBadRequest)
 }
 
-// TestFullDisk: nothing begins on a disk that is nearly full. A recording that fills it ends
-// alone, with what is written intact, and the room goes on.
+// TestFullDisk: nothing begins on a disk that is nearly full. A recording ends before it
+// fills the disk, with a playable file, and the room continues.
 func TestFullDisk(t *testing.T) {
 	testkit.NeedRoot(t)
 	cam, n := camera.Start(t, camera.Options{}), start(t)
-	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=600k", "tmpfs", n.resources).CombinedOutput(); err != nil {
+	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", n.resources).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	t.Cleanup(func() { _ = exec.Command("umount", "-l", n.resources).Run() })
@@ -252,6 +252,7 @@ func TestFullDisk(t *testing.T) {
 	if n := len(n.Matches(`crashed: .*no space left`)); n != 1 {
 		t.Errorf("told %d times of the full disk", n)
 	}
+	n.do(http.MethodPost, "/room", `{"persistent":true}`, http.StatusCreated)
 	seen := v.seen("video")
 	testkit.Within(t, limit, "the room goes on", func() bool { return v.seen("video") > seen+15 })
 	found, _ := filepath.Glob(filepath.Join(n.resources, "raw_recordings", "full", "*", "*.mp4"))

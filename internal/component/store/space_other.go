@@ -1,7 +1,0 @@
-//go:build !linux
-
-package store
-
-import "errors"
-
-func freeSpace(string) (uint64, error) { return 0, errors.ErrUnsupported }
