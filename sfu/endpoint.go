@@ -10,6 +10,7 @@ const (
 	TypeRTSP      EndpointType = "rtsp"
 	TypeFile      EndpointType = "file"
 	TypeSIP       EndpointType = "sip"
+	TypeRTMP      EndpointType = "rtmp"
 )
 
 // Errors of rooms and endpoints.

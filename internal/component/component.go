@@ -33,6 +33,7 @@ var (
 	ErrFramerate         = roomerr.New("invalid_framerate", 400, "", "invalid framerate")
 	ErrFramerateForAudio = roomerr.New("framerate_for_audio", 400, "", "audio has no framerate")
 	ErrSourceURI         = roomerr.New("invalid_source_uri", 400, "", "invalid source URI")
+	ErrStreamURL         = roomerr.New("invalid_stream_url", 400, "", "invalid stream URL")
 	ErrNoFFmpeg          = roomerr.New("no_ffmpeg", 400, "", "an option needs ffmpeg")
 	ErrNoDiskSpace       = roomerr.New("no_disk_space", 503, "", "not enough disk space")
 	ErrRegistrar         = roomerr.New("invalid_registrar", 400, "", "invalid address of the registrar")

@@ -2,7 +2,9 @@ package component
 
 import (
 	"encoding/json"
+	"fmt"
 	"strconv"
+	"time"
 )
 
 // Options are the settings of a component, with the keys of the REST API.
@@ -40,4 +42,10 @@ func (o Options) Or(name string, otherwise int) int {
 		return n
 	}
 	return otherwise
+}
+
+// Seconds is a number of seconds, 0 if there is none.
+func (o Options) Seconds(name string) time.Duration {
+	n, _ := strconv.ParseFloat(fmt.Sprint(o[name]), 64)
+	return time.Duration(n * float64(time.Second))
 }

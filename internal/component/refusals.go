@@ -15,13 +15,13 @@ var (
 )
 
 // Refusal says why Tracks leaves a track out, or is nil. A publisher cannot exclude recordings and
-// HLS, because the backend has ordered them.
+// streams, because the backend has ordered them.
 func (s *Seat) Refusal(t *sfu.Track) error {
 	rules := sfu.Rules{Permissions: sfu.DefaultPermissions(), Identity: sfu.Identity{Subject: s.options.ID}}
 	switch {
 	case t.Config().Encrypted:
 		return errEncrypted
-	case s.options.Type == sfu.TypeRecording, s.options.Type == sfu.TypeHLS, rules.Receives(t):
+	case s.options.Type == sfu.TypeRecording, s.options.Type == sfu.TypeHLS, s.options.Type == sfu.TypeRTMP, rules.Receives(t):
 		return nil
 	}
 	return errAudience

@@ -49,16 +49,16 @@ type Seat struct {
 	continuity continuity
 	problem    problemProperty
 
-	mu         sync.Mutex
-	member     *sfu.Member
-	joined     int64 // when, by Now
-	identities map[string]sfu.Identity
-	clocks     map[clockKey]*sharedClock
-	tracks     []*sfu.Track // of the others, in the order of their coming
-	published  map[sfu.Kind]int
-	origins    map[string]bool
-	withheld   map[string]bool // endpoints whose tracks wait for a permission
-	changed    chan struct{}   // closed when the tracks have changed
+	mu        sync.Mutex
+	member    *sfu.Member
+	joined    int64 // when, by Now
+	others    map[string]sfu.EndpointInfo
+	clocks    map[clockKey]*sharedClock
+	tracks    []*sfu.Track // of the others, in the order of their coming
+	published map[sfu.Kind]int
+	origins   map[string]bool
+	withheld  map[string]bool // endpoints whose tracks wait for a permission
+	changed   chan struct{}   // closed when the tracks have changed
 }
 
 // Room is a room's media, as seats need it.
@@ -70,7 +70,7 @@ func NewSeat(o SeatOptions) *Seat {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	s := &Seat{
-		options: o, log: o.Logger, origins: map[string]bool{}, withheld: map[string]bool{}, identities: map[string]sfu.Identity{}, clocks: map[clockKey]*sharedClock{},
+		options: o, log: o.Logger, origins: map[string]bool{}, withheld: map[string]bool{}, others: map[string]sfu.EndpointInfo{}, clocks: map[clockKey]*sharedClock{},
 		changed: make(chan struct{}), calls: make(chan Call, 1), hungUp: make(chan struct{}),
 		published: map[sfu.Kind]int{}, continuity: continuity{previous: o.Previous, state: o.Previous.State},
 	}
@@ -246,7 +246,7 @@ func (s *Seat) subscribed() (now []*sfu.Track, changed <-chan struct{}) {
 func (s *Seat) Identity(origin string) sfu.Identity {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.identities[origin]
+	return s.others[origin].Identity
 }
 
 // Withheld reports whether an origin of the component has lost a track to a permission, and has
@@ -309,13 +309,12 @@ func (s *Seat) Notify(n sfu.Notice) {
 	case sfu.Joined:
 		s.member, s.joined = n.Member, n.Member.Now()
 		for _, o := range n.Others {
-			s.tracks, s.identities[o.ID] = append(s.tracks, o.Tracks...), o.Identity
+			s.tracks, s.others[o.ID] = append(s.tracks, o.Tracks...), o.EndpointInfo
 		}
 	case sfu.EndpointAdded:
-		s.identities[n.Endpoint.ID] = n.Endpoint.Identity
-		return
+		s.others[n.Endpoint.ID] = n.Endpoint
 	case sfu.EndpointUpdated:
-		s.identities[n.Endpoint.ID] = n.Endpoint.Identity
+		s.others[n.Endpoint.ID] = n.Endpoint
 		return
 	case sfu.TracksPublished:
 		s.tracks = append(s.tracks, n.Tracks...)
@@ -327,7 +326,7 @@ func (s *Seat) Notify(n sfu.Notice) {
 	case sfu.EndpointRemoved:
 		s.forget(n.Tracks)
 		delete(s.withheld, n.ID)
-		delete(s.identities, n.ID)
+		delete(s.others, n.ID)
 	case sfu.TrackUpdated, sfu.AudienceChanged:
 	default:
 		return

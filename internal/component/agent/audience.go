@@ -27,7 +27,7 @@ func (a *audience) add(e sfu.EndpointInfo) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch e.Type {
-	case sfu.TypeWebRTC, sfu.TypeSIP, sfu.TypeRecording, sfu.TypeHLS:
+	case sfu.TypeWebRTC, sfu.TypeSIP, sfu.TypeRecording, sfu.TypeHLS, sfu.TypeRTMP:
 		if a.listeners[e.ID] = true; len(a.listeners) <= maxGreeted {
 			a.joinedAt = time.Now()
 		}

@@ -83,6 +83,13 @@ func (l *Ledger) read(name string) error {
 	}
 	e, _ := l.merge(stored.Manifest)
 	e.Own, e.Warned, e.Changed = append(e.Own, stored.Own...), e.Warned || stored.Warned, stored.Changed
+	if m := stored.Meeting; m != nil {
+		if m.order, err = l.options.Uploads.Unseal(m.Order); err != nil {
+			l.options.Logger.Error("The parts of a recording will not be joined; their files stay on disk", "room_id", e.Room, "reason", err)
+		} else {
+			e.Meeting = m
+		}
+	}
 	if stored.Webhook != nil {
 		if e.webhook, err = l.options.Uploads.Unseal(stored.Webhook); err != nil {
 			l.options.Logger.Warn("The webhook of a recording will not be called", "room_id", e.Room, "reason", err)
@@ -112,9 +119,14 @@ func (l *Ledger) write(e *entry) bool {
 	if e.Webhook = nil; e.webhook != "" && !e.closed() {
 		e.Webhook, err = l.options.Uploads.Seal(e.webhook)
 	}
+	if e.closed() {
+		e.Meeting = nil
+	} else if e.Meeting != nil && err == nil {
+		e.Meeting.Order, err = l.options.Uploads.Seal(e.Meeting.order)
+	}
 	l.hold()
 	text, _ := json.Marshal(e) // strings, booleans and a time of the clock
-	if err = cmp.Or(err, store.WriteFile(l.file(e), text, 0o600, len(e.Own) > 0)); err != nil {
+	if err = cmp.Or(err, store.WriteFile(l.file(e), text, 0o600, len(e.Own) > 0 || e.Meeting != nil)); err != nil {
 		l.options.Logger.Warn("Cannot store the list of a recording's parts", "room_id", e.Room, "reason", err)
 	}
 	return err == nil

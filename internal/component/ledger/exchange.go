@@ -6,6 +6,9 @@ import (
 	"encoding/json"
 	"slices"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // Request is the name of the request that Serve handles.
@@ -66,6 +69,11 @@ func (l *Ledger) receive(manifests []Manifest) (merged []Manifest) {
 // Run calls Sync periodically and after each change, until ctx is done.
 func (l *Ledger) Run(ctx context.Context, ask AskAll) error {
 	defer l.close()
+	joins := run.NewGroup(ctx, "meeting files", l.options.Logger)
+	defer func() { _ = joins.StopAndWait(context.WithoutCancel(ctx)) }()
+	l.mu.Lock()
+	l.joins = joins
+	l.mu.Unlock()
 	tick := time.NewTicker(period)
 	defer tick.Stop()
 	for {
@@ -126,21 +134,39 @@ func (l *Ledger) decide(e *entry, busy, complete bool, now time.Time) bool {
 	if busy || e.idleSince.IsZero() {
 		e.idleSince = now
 	}
-	if e.closed() || !slices.Contains(e.Own, cmp.Or(e.Last, e.Newest())) {
+	if !e.notifies() {
 		return false
 	}
 	o, idle := e.outcome(), now.Sub(e.idleSince)
+	final := e.Last != "" && e.settled() || idle >= missingWait
 	switch {
-	case e.Last != "" && e.settled(), idle >= missingWait:
-	case idle < continueWait, e.Last == "" && !complete: // a node that does not respond may run it
+	case !final && (idle < continueWait || e.Last == "" && !complete): // a node that does not respond may run it
 		return false
-	case e.settled():
+	case e.Meeting != nil:
+		if !busy {
+			l.startJoin(e, idle, now)
+		}
+		return false
+	case final, e.settled():
 	case e.Warned:
 		return false
 	default:
-		e.Warned, o.Retrying = true, true
+		o.Retrying = true
 	}
-	if !o.Retrying {
+	l.notify(e, o)
+	return true
+}
+
+// notifies reports whether a notification is outstanding, and is this node's duty.
+func (e *entry) notifies() bool {
+	return !e.closed() && slices.Contains(e.Own, cmp.Or(e.Last, e.Newest()))
+}
+
+// notify sends the final notification, or with o.Retrying the one warning. l.mu is held.
+func (l *Ledger) notify(e *entry, o store.Outcome) {
+	if o.Retrying {
+		e.Warned = true
+	} else {
 		e.Reported, e.Abandoned = e.Last != "", e.Newest()
 	}
 	if o.Webhook = e.webhook; o.Err != nil {
@@ -148,5 +174,4 @@ func (l *Ledger) decide(e *entry, busy, complete bool, now time.Time) bool {
 	}
 	l.options.Report(o)
 	l.publish(e)
-	return true
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 const kind = "recording"
@@ -34,6 +35,7 @@ type Options struct {
 	Uploads Uploads
 	Stored  func(room, part string) bool // whether this node's disk has a part
 	Report  func(store.Outcome)          // must not block
+	Joiner  Joiner
 	Logger  *slog.Logger
 }
 
@@ -45,6 +47,7 @@ type Ledger struct {
 
 	mu      sync.Mutex
 	entries map[string]*entry // by component
+	joins   *run.Group        // nil before Run
 }
 
 // entry is a manifest with what only this node knows. Its JSON is the format parts-1.
@@ -55,6 +58,7 @@ type entry struct {
 	Webhook []byte    `json:"webhook,omitempty"` // sealed
 	Warned  bool      `json:"warned,omitempty"`  // a missing part has been reported
 	Changed time.Time `json:"changed"`
+	Meeting *meeting  `json:"meeting,omitempty"` // nil unless this node may have to write a meeting file
 
 	webhook   string
 	revision  int       // counts this node's own changes
@@ -73,6 +77,9 @@ func (l *Ledger) merge(m Manifest) (e *entry, changed bool) {
 		l.entries[m.Component] = e
 	}
 	m = e.merged(m)
+	if len(m.Joined) > len(e.Joined) {
+		l.releaseJoined(m)
+	}
 	if changed = !reflect.DeepEqual(m, e.Manifest); changed {
 		e.Manifest, e.Changed = m, time.Now()
 	}
@@ -114,12 +121,17 @@ func (l *Ledger) Note(room, component string, parts []Part) []Part {
 
 // Settle takes every outcome of the node. It reports at once those that need no other part.
 func (l *Ledger) Settle(o store.Outcome) {
+	if o.Kind == MeetingKind {
+		l.settleMeeting(o)
+		return
+	}
 	if o.Kind != kind || !validID(o.Component) || o.Retrying {
 		l.options.Report(o)
 		return
 	}
 	p := l.NewPart(o.Part)
 	p.Location, p.Uploaded, p.Empty = o.Location, o.Uploaded, errors.Is(o.Err, store.ErrNoMedia)
+	p.Composed, p.Bare = o.Excepted, o.NothingElse
 	if o.Err != nil && !p.Empty {
 		p.Failure = o.Err.Error()
 	}

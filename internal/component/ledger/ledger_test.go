@@ -28,6 +28,7 @@ type node struct {
 	root, name string
 	open       int // parts without an outcome
 	down       bool
+	joiner     Joiner
 }
 
 func (n *node) Status() []store.Status        { return []store.Status{{Component: "c"}}[:min(n.open, 1)] }
@@ -50,7 +51,7 @@ func (n *node) restart() {
 	n.Ledger, n.down = &Ledger{}, false
 	n.Open(Options{
 		Root: n.root, Node: n.name, Uploads: n, Logger: slog.New(slog.DiscardHandler), Stored: func(_, _ string) bool { return false },
-		Report: func(o store.Outcome) { n.world.outcomes = append(n.world.outcomes, o) },
+		Joiner: n.joiner, Report: func(o store.Outcome) { n.world.outcomes = append(n.world.outcomes, o) },
 	})
 }
 

@@ -20,6 +20,9 @@ type Part struct {
 	Uploaded bool   `json:"uploaded,omitempty"`
 	Empty    bool   `json:"empty,omitempty"` // it has no media, and no directory
 	Failure  string `json:"failure,omitempty"`
+	// Composed says that the part has left a file on its disk for the meeting file, and Bare that it has no other.
+	Composed bool `json:"composed,omitempty"`
+	Bare     bool `json:"bare,omitempty"`
 }
 
 // Manifest is what is known about a recording. Each field only grows, so copies merge in any order.
@@ -33,6 +36,8 @@ type Manifest struct {
 	// Abandoned is the newest part at the time of a notification for which the component had not
 	// ended, but no node continued it.
 	Abandoned string `json:"abandoned,omitempty"`
+	// Joined are the parts whose composed files are whole in a meeting file that has reached its destination.
+	Joined []string `json:"joined,omitempty"`
 }
 
 // merged does not modify the slices of its operands, so manifests can be shared.
@@ -42,6 +47,7 @@ func (m Manifest) merged(o Manifest) Manifest {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(b.Location, a.Location))
 	})
 	o.Parts = slices.CompactFunc(o.Parts, func(a, b Part) bool { return a.Name == b.Name })
+	o.Joined = slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.Joined, o.Joined))))
 	o.Last, o.Abandoned, o.Reported = max(m.Last, o.Last), max(m.Abandoned, o.Abandoned), m.Reported || o.Reported
 	return o
 }
@@ -87,4 +93,9 @@ func (m Manifest) outcome() store.Outcome {
 		o.Location, o.Err = m.Parts[0].Location, store.ErrNoMedia
 	}
 	return o
+}
+
+// Shown reports whether a part has files, or had them before their upload. The newest one has the meeting file.
+func (m Manifest) Shown(p Part) bool {
+	return len(m.Joined) > 0 && p.Name == m.Newest() || !p.Empty && (!p.Bare || !slices.Contains(m.Joined, p.Name))
 }

@@ -1,7 +1,6 @@
 package recording
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -23,13 +22,10 @@ import (
 
 const (
 	composedStem = "composed"
-	// maxHold bounds how long samples are held. It is longer than rejoinWait.
-	maxHold = rejoinWait + 5*time.Second
+	// holdMargin is how much longer than the wait for a publisher samples may be held.
+	holdMargin = 5 * time.Second
 	// videoEndWait leaves a part of component.Grace for closing the files.
 	videoEndWait = 2200 * time.Millisecond
-	// maxSilence is the longest gap in the mix, in samples, that is filled. Some players ignore
-	// timestamps, and play all audio after an unfilled gap too early.
-	maxSilence = 60 * sound.Rate
 )
 
 // composed is the file of the whole room: all videos in one, and the mixed audio.
@@ -39,13 +35,10 @@ const (
 // waits for a publisher: if the recording gives up, the file ends when the last one left.
 type composed struct {
 	*mediaFile
-	encoder *sound.StreamEncoder
+	maxHold int64
 	// drawing is not one of the writers: on a busy machine, ffmpeg may take longer to exit than the
 	// files can wait.
 	drawing *run.Group
-
-	// of the mixer's goroutine, in samples
-	expected, encoded int64
 
 	// guarded by mediaFile.mu
 	begin            int64 // of the audio; 0: the room has had no track
@@ -65,21 +58,38 @@ type composedSample struct {
 
 // compose writes the file until ctx is done. Call close after all writers have ended.
 func (r *recording) compose(ctx context.Context) (*composed, error) {
-	encoder, err := sound.NewStreamEncoder()
+	o := r.sequence.options
+	mix, err := roommix.NewEncoded(o, usesOpus(o))
 	if err != nil {
 		return nil, err
 	}
-	c := &composed{mediaFile: newMediaFile(r, composedStem, mediafile.Options{Audio: encoder.Codec()}), encoder: encoder}
+	file := mediafile.Options{Audio: mix.Codec()}
+	if usesOpus(o) {
+		file.Audio = nil
+	}
+	c := &composed{mediaFile: newMediaFile(r, composedStem, file), maxHold: int64(r.rejoinWait() + holdMargin)}
+	c.unlisted = o.Is("meetingFile")
 	c.drawing = run.NewGroup(ctx, composedStem, r.seat.Log())
-	c.drawing.Go("video", func(ctx context.Context) error {
-		r.seat.Guard("composed video", func() {
-			if err := roomvideo.Run(ctx, r.seat, roomvideo.Options{Problems: r.problems, FFmpeg: r.ffmpeg, ConstantSize: true, Emit: c.addVideo}); ctx.Err() == nil {
-				r.fail(err)
-			}
+	video := roomvideo.Options{Problems: r.problems, FFmpeg: r.sequence.kind.FFmpeg, ConstantSize: true, Emit: c.addVideo}
+	if o.Is("meetingFile") {
+		video.Format, video.Stills = roomvideo.FormatOf(o), r.stills()
+		if r.boundary.overlaps { // otherwise the joined file repeats the frames since the last keyframe
+			video.Format.KeyFramesFor = component.MaxOverlap + minOverlap
+		}
+	}
+	if o.Is("audioOnly") {
+		c.hasVideo, c.videoAt = true, math.MaxInt64
+	} else {
+		c.drawing.Go("video", func(ctx context.Context) error {
+			r.seat.Guard("composed video", func() {
+				if err := roomvideo.Run(ctx, r.seat, video); ctx.Err() == nil {
+					r.fail(err)
+				}
+			})
+			return nil
 		})
-		return nil
-	})
-	r.start(ctx, "composed audio", func() error { return roommix.Mix(ctx, r.seat, roommix.Paced, c.addMix) })
+	}
+	r.start(ctx, "composed audio", func() error { return mix.Run(ctx, r.seat, c.addAudio) })
 	r.start(ctx, "composed flush", func() error {
 		tick := time.NewTicker(mediafile.FlushPeriod)
 		defer tick.Stop()
@@ -103,26 +113,8 @@ func (c *composed) addVideo(unit [][]byte, at int64) (keyFrameDue bool, err erro
 	return false, err
 }
 
-// addMix takes a piece of the mix, whose first sample has a position.
-func (c *composed) addMix(pcm []byte, position int64) error {
-	if c.expected == 0 {
-		c.expected, c.encoded = position, position-int64(c.encoder.Delay())
-	}
-	if position-c.expected <= maxSilence {
-		for ; c.expected+roommix.Piece <= position; c.expected += roommix.Piece {
-			if err := c.encoder.Encode(make([]byte, len(pcm)), c.addAudio); err != nil {
-				return err
-			}
-		}
-	}
-	c.encoded, c.expected = c.encoded+position-c.expected, position+roommix.Piece
-	return c.encoder.Encode(pcm, c.addAudio)
-}
-
-func (c *composed) addAudio(unit []byte, samples int) error {
-	at := roommix.Time(c.encoded)
-	c.encoded += int64(samples)
-	return c.add(composedSample{component.Frame{At: at, Data: bytes.Clone(unit)}, time.Duration(samples) * time.Second / sound.Rate})
+func (c *composed) addAudio(unit []byte, at int64, duration time.Duration) error {
+	return c.add(composedSample{component.Frame{At: at, Data: unit}, duration})
 }
 
 func (c *composed) add(s composedSample) error {
@@ -131,7 +123,7 @@ func (c *composed) add(s composedSample) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.hasVideo = c.hasVideo || s.NALs != nil
-	if c.begin == 0 && (c.hasVideo || len(tracks) > 0) {
+	if c.begin == 0 && (s.NALs != nil || len(tracks) > 0) {
 		c.begin = seat.Now() - int64(2*roommix.Delay)
 	}
 	switch {
@@ -148,7 +140,7 @@ func (c *composed) add(s composedSample) error {
 		c.audioAt = s.At
 	}
 	c.held = append(c.held, s)
-	if s.At-c.held[0].At > int64(maxHold) {
+	if s.At-c.held[0].At > c.maxHold {
 		c.hasVideo = true // the audio is not lost to an ffmpeg that fails
 		return c.write(math.MaxInt64)
 	}
@@ -232,6 +224,7 @@ func (c *composed) writeSample(s composedSample) error {
 		return err
 	}
 	if c.audio == nil {
+		c.recording.sequence.report(component.Active)
 		encoding := "AAC"
 		if strings.EqualFold(sound.PlayerCodec, "opus") {
 			encoding = "OPUS"

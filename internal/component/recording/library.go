@@ -40,6 +40,8 @@ var ErrRunning = errors.New("the recording is running")
 // Library is the recordings on this node's disk.
 type Library struct {
 	Root string // FJ_RESOURCES_BASE_PATH
+	// AwaitsJoin reports whether a part belongs to a meeting file that is not complete. It may be nil.
+	AwaitsJoin func(room, part string) bool
 
 	mu      sync.Mutex
 	running map[[2]string]bool // by room and part
@@ -125,7 +127,7 @@ func plain(name string) bool {
 }
 
 func listed(name string) bool {
-	return plain(name) && (name == reportName || slices.Contains([]string{".mp4", ".webm", ".msr"}, filepath.Ext(name)))
+	return plain(name) && (name == reportName || slices.Contains([]string{".mp4", ".webm", ".msr", ".ogg", ".jpeg"}, filepath.Ext(name)))
 }
 
 // List returns the recordings, the newest first.
@@ -157,7 +159,7 @@ func (l *Library) describe(room, part, dir string) Stored {
 	s.Started = Started(part)
 	if l.isRunning(room, part) {
 		s.State = StateRecording
-	} else if store.AwaitsUpload(dir) {
+	} else if store.AwaitsUpload(dir) || l.AwaitsJoin != nil && l.AwaitsJoin(room, part) {
 		s.State = StateUploading
 	}
 	entries, _ := os.ReadDir(dir)
@@ -192,6 +194,7 @@ func (l *Library) Delete(room, part string) error {
 	}
 	var errs []error
 	for _, dir := range dirs {
+		l.removeExports(dir)
 		errs = append(errs, store.RemoveFolder(dir))
 	}
 	return errors.Join(errs...)

@@ -18,6 +18,8 @@ import (
 type mediaFile struct {
 	recording *recording
 	stem      string // of its name
+	unlisted  bool   // it has no entry in the report
+	person    string // whose it is, for the report
 
 	mu     sync.Mutex
 	writer *mediafile.Writer
@@ -61,14 +63,14 @@ func (f *mediaFile) takesCodec(codec string) bool {
 }
 
 // copy writes the frames of an input. When ctx is done, it writes those that have arrived.
-func (f *mediaFile) copy(ctx context.Context, in *component.Input, g *gate) error {
+func (g *gate) copy(ctx context.Context, in *component.Input, write func(component.Frame) error) error {
 	defer run.OnDone(ctx, run.LogPanic, in.Stop)()
 	for {
 		frames, err := in.Read(context.WithoutCancel(ctx))
 		for _, frame := range frames {
 			due, failure := g.pass(unit{timestamp: frame.Timestamp, at: frame.At, key: frame.Key, write: func(at int64) error {
 				frame.At = at
-				return f.add(in, frame)
+				return write(frame)
 			}})
 			if err = cmp.Or(err, failure); due {
 				in.RequestKeyFrame()
@@ -137,12 +139,12 @@ func (f *mediaFile) close() error {
 // length of the file.
 func (f *mediaFile) list() {
 	first := cmp.Or(f.video, f.audio)
-	if f.file == nil || first == nil {
+	if f.file == nil || first == nil || f.unlisted {
 		return
 	}
 	first.Identity = cmp.Or(f.recording.seat.Identity(first.Origin), first.Identity) // it may have left
 	entry := first.spanning(f.writer.Start(), f.newest)
-	if f.video != nil && f.audio != nil {
+	if entry.Name = f.person; f.video != nil && f.audio != nil {
 		entry.Encoding += "," + f.audio.Encoding
 	}
 	f.recording.report.add(f.name, entry)

@@ -1,12 +1,16 @@
 package recording
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
+	"unicode"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/mediafile"
 	"github.com/fjord-media/fjord/internal/component/timeline"
 	"github.com/fjord-media/fjord/sfu"
@@ -59,6 +63,10 @@ func (ps *participants) add(ctx context.Context, t *sfu.Track, current []*sfu.Tr
 	if i < 0 {
 		ps.count++
 		file := newMediaFile(ps.recording, fmt.Sprintf("%s_%d_1", t.Owner(), ps.count), mediafile.Options{WebM: ps.webm})
+		if ps.recording.sequence.options.Is("meetingFile") {
+			file.person = ps.recording.seat.Name(t.Owner())
+			file.stem = personalStem(time.Now(), ps.count, cmp.Or(file.person, t.Owner()), t.Screen())
+		}
 		i, ps.files = len(ps.files), append(ps.files, &participant{mediaFile: file, origin: t.Owner(), screen: t.Screen(), writers: map[sfu.Kind]*trackWriter{}})
 	}
 	p, w := ps.files[i], &trackWriter{track: t, done: make(chan struct{})}
@@ -79,7 +87,7 @@ func (ps *participants) add(ctx context.Context, t *sfu.Track, current []*sfu.Tr
 		if previous != nil {
 			<-previous.done // its track has ended, but it may have frames left
 		}
-		return p.copy(ctx, in, gate)
+		return gate.copy(ctx, in, func(frame component.Frame) error { return p.mediaFile.add(in, frame) })
 	}) {
 		end()
 	}
@@ -125,4 +133,17 @@ func (ps *participants) close() {
 	for _, p := range all {
 		ps.recording.fail(p.close())
 	}
+}
+
+// personalStem names a file after its participant, and is unique among all parts. It begins with
+// the time, because a name such as "upload" would otherwise pass for one of Fjord's own files.
+func personalStem(at time.Time, number int, person string, screen bool) string {
+	const maxRunes = 40
+	words := strings.FieldsFunc(person, func(r rune) bool { return !unicode.In(r, unicode.L, unicode.M, unicode.Nd) })
+	name := []rune(cmp.Or(strings.Join(words, "-"), "guest"))
+	stem := fmt.Sprintf("%s_%d_%s", at.UTC().Format("20060102-150405"), number, string(name[:min(len(name), maxRunes)]))
+	if screen {
+		return stem + "_screen"
+	}
+	return stem
 }

@@ -27,7 +27,8 @@ type Kind struct {
 	Prefix      string // FJ_S3_PATH_PREFIX
 	Uploads     *store.Uploads
 	Ledger      *ledger.Ledger
-	FFmpeg      string                   // program; "": there is none
+	FFmpeg      string // program; "": there is none
+	Progress    component.Reporter
 	HasSpace    func(folder string) bool // nil: always
 
 	rejoinWait time.Duration // 0: the constant rejoinWait
@@ -37,7 +38,7 @@ type Kind struct {
 func (k Kind) Check(o component.Options) (map[string]any, error) {
 	prefix := o.Text("pathPrefix")
 	switch given := o["credentials"] != nil; {
-	case given && k.Environment:
+	case given && k.Environment && o.Text("filePath") == "":
 		return nil, component.ErrTwoCredentials
 	case prefix != "" && k.Prefix != "":
 		return nil, component.ErrTwoPrefixes
@@ -51,13 +52,19 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 	if err := store.CheckPrefix(prefix); err != nil {
 		return nil, err
 	}
+	if _, err := newOrder(o, "room", k.Prefix, time.Now()); err != nil {
+		return nil, err
+	}
 	warning, err := store.CheckTarget("credentials", store.TargetOf(o["credentials"]), cmp.Or(prefix, k.Prefix))
 	if err != nil {
 		return nil, err
 	}
 	properties := map[string]any{"subscribeMode": cmp.Or(o.Text("subscribeMode"), "auto")}
-	if o.Is("compose") {
+	if o.Is("compose") && !o.Is("meetingFile") {
 		properties["compose"] = true
+	}
+	if o.Is("meetingFile") {
+		properties["meetingFile"] = true
 	}
 	if warning != "" {
 		properties["problem"] = warning
@@ -78,7 +85,6 @@ type recording struct {
 	report   report
 	// participants is nil for Fishjam's format.
 	participants *participants
-	ffmpeg       string // "": no composed file is written
 
 	sequence    *sequence
 	name        string
@@ -95,6 +101,8 @@ type recording struct {
 const (
 	// rejoinWait is how long a recording waits for a publisher after the last one has left.
 	rejoinWait = 15 * time.Second
+	// emptyWait replaces it with a meeting file, and begins when the last participant has left.
+	emptyWait = 30 * time.Second
 	// checkpointPeriod is how often the report is written, and syncEvery how many checkpoints
 	// pass between two syncs to disk.
 	checkpointPeriod = time.Second
@@ -136,7 +144,7 @@ func (r *recording) record(stop context.Context) {
 	}
 	var emptied, end int64 // when the last track left; the same once no publisher has returned
 	var file *composed
-	if r.ffmpeg != "" {
+	if o := r.sequence.options; o.Is("compose") || o.Is("meetingFile") {
 		var err error
 		if file, err = r.compose(ctx); err != nil {
 			r.fail(err)
@@ -159,13 +167,16 @@ func (r *recording) record(stop context.Context) {
 	recorded, rejoin := r.resumed, resumeWait
 	for {
 		tracks, changed := r.seat.Tracks()
-		switch {
-		case len(tracks) == 0 && recorded && gaveUp == nil && !r.seat.Withheld():
+		switch occupied := len(tracks) > 0 || r.keepsRunning(); {
+		case !occupied && recorded && gaveUp == nil && !r.seat.Withheld():
 			gaveUp, emptied = time.After(cmp.Or(r.sequence.kind.rejoinWait, rejoin)), r.seat.Now()
 			r.seat.Set(component.Waiting, true)
-		case len(tracks) > 0 && gaveUp != nil:
+		case occupied && gaveUp != nil:
 			gaveUp = nil
 			r.seat.Set(component.Waiting, nil)
+		}
+		if r.sequence.options.Is("meetingFile") && r.seat.HasPeers() {
+			recorded, rejoin = true, r.rejoinWait()
 		}
 		maps.DeleteFunc(begun, func(t *sfu.Track, _ bool) bool { return !slices.Contains(tracks, t) })
 		for _, t := range tracks {
@@ -175,7 +186,7 @@ func (r *recording) record(stop context.Context) {
 			if !recorded {
 				r.sequence.update(func(s *state) { s.Recorded = true })
 			}
-			begun[t], recorded, rejoin = true, true, rejoinWait
+			begun[t], recorded, rejoin = true, true, r.rejoinWait()
 			r.add(ctx, t, tracks)
 		}
 		select {
@@ -192,10 +203,27 @@ func (r *recording) record(stop context.Context) {
 	}
 }
 
+func (r *recording) rejoinWait() time.Duration {
+	if r.sequence.options.Is("meetingFile") {
+		return emptyWait
+	}
+	return rejoinWait
+}
+
+// keepsRunning reports whether the recording continues in a room without tracks.
+func (r *recording) keepsRunning() bool {
+	o := r.sequence.options
+	return o.Is("meetingFile") && (o["stopWhenEmpty"] == false || r.seat.HasPeers())
+}
+
 // add starts to record a track. current are all that the recording takes.
 func (r *recording) add(ctx context.Context, t *sfu.Track, current []*sfu.Track) {
 	if r.participants != nil {
 		r.participants.add(ctx, t, current)
+		return
+	}
+	if playable(r.sequence.options) {
+		r.mark(ctx, t)
 		return
 	}
 	tap, gate := r.seat.Tap(t, timeline.Recorded), r.boundary.newGate(t)

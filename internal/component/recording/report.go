@@ -25,6 +25,7 @@ type track struct {
 	Wallclock int64  `json:"start_timestamp_wallclock"` // ns since 1970
 	Metadata  any    `json:"metadata"`
 	Origin    string `json:"origin"`
+	Name      string `json:"name,omitempty"` // with meetingFile
 	sfu.Identity
 
 	sampled int64 // when its first packet was

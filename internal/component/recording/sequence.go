@@ -25,6 +25,8 @@ type state struct {
 	Parts    []ledger.Part `json:"parts"`
 	Recorded bool          `json:"recorded,omitempty"` // the room has had a track
 	Ending   ending        `json:"ending,omitzero"`
+	Began    time.Time     `json:"began,omitzero"`   // with a meeting file
+	Stills   int           `json:"stills,omitempty"` // the number of images
 }
 
 // sequence is the parts of one run.
@@ -32,6 +34,7 @@ type sequence struct {
 	kind    Kind
 	seat    *component.Seat
 	options component.Options
+	order   order // with a meeting file
 
 	mu    sync.Mutex
 	state state
@@ -45,6 +48,9 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 	q := &sequence{kind: k, seat: s, options: o}
 	s.Restore(&q.state)
 	q.state.Ending = ending{}
+	if err := q.prepareMeeting(); err != nil {
+		return err
+	}
 	var endPrevious func() ending
 	if s.Overlapping() {
 		endPrevious = q.takeOver
@@ -86,7 +92,7 @@ func (q *sequence) takeOver() ending {
 	if !q.seat.TakeOver() || !q.seat.Restore(&last) {
 		return ending{}
 	}
-	q.update(func(s *state) { s.Parts = slices.Concat(last.Parts, s.Parts) })
+	q.update(func(s *state) { s.Parts, s.Stills = slices.Concat(last.Parts, s.Parts), last.Stills })
 	return last.Ending
 }
 
@@ -119,16 +125,14 @@ func (q *sequence) begin(endPrevious func() ending) (*recording, *store.Upload, 
 		s.Parts = append(s.Parts, k.Ledger.NewPart(r.name))
 	})
 	r.folder = k.Library.begin(s.Room(), r.name, s.Log())
-	if playable(o) {
+	if playable(o) && o["participantFiles"] != false {
 		r.participants = &participants{recording: r, webm: o.Text("format") == "webm"}
-	}
-	if o.Is("compose") {
-		r.ffmpeg = k.FFmpeg
 	}
 	target := store.TargetOf(o["credentials"])
 	upload, err := k.Uploads.Begin(r.folder.path, store.Entry{
 		Room: s.Room(), Component: s.ID(), Kind: "recording", Webhook: s.Webhook(), Mirror: r.folder.mirrorName,
 		Prefix: path.Join(cmp.Or(o.Text("pathPrefix"), k.Prefix), s.Room(), r.name), Target: target, Local: target == nil && !k.Environment,
+		Selection: q.expectJoin(),
 	})
 	if err != nil {
 		r.folder.removeIfEmpty()
@@ -143,6 +147,8 @@ func (q *sequence) write(ctx context.Context, r *recording, upload *store.Upload
 		q.kind.Library.end(q.seat.Room(), r.name)
 		if r.continues() {
 			upload.Continue()
+		} else {
+			q.report(component.Ending)
 		}
 		upload.Finish(cmp.Or(r.failure, component.Failure(ctx)))
 	}()

@@ -40,6 +40,9 @@ type scene struct {
 // its changes of layout. It decodes from its start on, and draws from begin to end.
 type composer struct {
 	program string
+	format  Format
+	live    bool
+	stills  *Stills
 	now     func() int64
 	emit    func(unit [][]byte, at int64)
 	group   *run.Group
@@ -62,13 +65,13 @@ type composer struct {
 
 func (d *director) startComposer() *composer {
 	c := &composer{
-		program: d.FFmpeg, now: d.now, group: run.NewGroup(d.group.Context(), "composer", d.seat.Log()),
+		program: d.FFmpeg, format: d.Format.withDefaults(), live: d.Live, stills: &d.Stills, now: d.now, group: run.NewGroup(d.group.Context(), "composer", d.seat.Log()),
 		emit:   func(unit [][]byte, at int64) { _, _ = d.emit(unit, at) },
 		ending: make(chan struct{}), done: make(chan struct{}), err: errExited, begin: never, end: never,
 		pace: pace{full: smallSize(), constantSize: d.ConstantSize},
 	}
 	if d.ConstantSize {
-		c.pace.full = fullSize()
+		c.pace.full, c.pace.maxRate = c.format.size, c.format.maxRate
 	}
 	d.group.Go("composer", func(context.Context) error {
 		defer close(c.done)
@@ -95,7 +98,7 @@ func (c *composer) show(s scene) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, t := range s.tiles {
-		if source := t.status().source; len(s.tiles) > 1 || source.width > c.pace.full.width || source.height > c.pace.full.width {
+		if source := t.status().source; !c.pace.constantSize && (len(s.tiles) > 1 || source.width > c.pace.full.width || source.height > c.pace.full.width) {
 			c.pace.full = fullSize()
 		}
 	}
@@ -225,7 +228,8 @@ func (c *composer) draw(ctx context.Context, s scene, canvas size, at int64) (sl
 		}
 		frames = append(frames, m)
 	}
-	if !c.canvas.draw(canvas, frames, screen) && c.encoder != nil && at-c.encoded < int64(stillPeriod) {
+	changed := c.canvas.draw(canvas, frames, screen)
+	if c.stills.offer(c.canvas.image, at); !changed && !c.live && c.encoder != nil && at-c.encoded < int64(stillPeriod) {
 		return slow, nil
 	}
 	c.encoded = at
@@ -238,7 +242,7 @@ func (c *composer) encode(ctx context.Context, at int64) (err error) {
 		_ = c.closeEncoder() // the next one shows whether a fault lasts
 	}
 	if c.encoder == nil {
-		if c.encoder, err = startEncoder(ctx, c.group, c.program, c.canvas.size, at, c.emit); err != nil {
+		if c.encoder, err = startEncoder(ctx, c.group, c.program, c.canvas.size, c.format, at, c.emit); err != nil {
 			return err
 		}
 	}

@@ -66,6 +66,7 @@ type director struct {
 
 	composer      *composer
 	composerSince int64
+	spotlight     spotlight
 	composing     bool // the composer emits, and nothing else does
 	failure       error
 	retryAt       int64
@@ -224,7 +225,8 @@ func (d *director) plan() <-chan struct{} {
 	videos := d.videos(tracks, available, problems)
 	needed := len(videos) > 1 || len(videos) == 1 && !isH264(videos[0])
 	if d.ConstantSize {
-		needed = d.firstTrack != 0
+		needed = d.firstTrack != 0 || d.Live
+		d.spotlight.follow(videos, tracks, now)
 	}
 	switch {
 	case available && needed:
@@ -264,6 +266,9 @@ func (d *director) planComposed(videos []*sfu.Track, now int64, problems map[str
 		d.composer, d.composerSince = d.startComposer(), now
 	}
 	chosen := chooseTiles(videos)
+	if t := d.spotlight.track; t != nil && d.Format.Layout != "" && !slices.Contains(chosen, t) {
+		chosen[len(chosen)-1] = t
+	}
 	if len(chosen) < len(videos) {
 		problems["tiles"] = fmt.Errorf("the composed video shows only %d of the room's %d videos", len(chosen), len(videos))
 	}
@@ -317,6 +322,11 @@ func (d *director) showTiles(tracks []*sfu.Track, now int64, problems map[string
 			}
 		}
 	}
+	var large *tile
+	if s := d.sources[d.spotlight.track]; s != nil {
+		large = s.tile
+	}
+	d.Format.arrange(&next, large)
 	d.composer.show(next)
 }
 

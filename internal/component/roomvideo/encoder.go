@@ -3,6 +3,7 @@ package roomvideo
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,8 +22,7 @@ const encodeTimeout = 30 * time.Second
 
 var errEncoderStuck = errors.New("ffmpeg does not respond")
 
-// encoder is an ffmpeg that encodes images of one size as Constrained Baseline, with a keyframe
-// every 2 s.
+// encoder is an ffmpeg that encodes images of one size as Constrained Baseline.
 type encoder struct {
 	*process
 	size    size
@@ -30,12 +30,12 @@ type encoder struct {
 	emitted atomic.Bool // a frame
 }
 
-func startEncoder(ctx context.Context, group *run.Group, program string, s size, zero int64, emit func([][]byte, int64)) (*encoder, error) {
+func startEncoder(ctx context.Context, group *run.Group, program string, s size, f Format, zero int64, emit func([][]byte, int64)) (*encoder, error) {
 	e := &encoder{size: s, zero: zero}
 	// x264 is given a frame rate for its level and rate control only: frames keep their timestamps.
-	output := fmt.Sprintf(`-c:v libx264 -profile:v baseline -preset superfast -tune zerolatency -threads 2 -crf 23 -maxrate 4M -bufsize 4M
-		-x264-params fps=%d -force_key_frames expr:isnan(prev_forced_t)+gte(t,prev_forced_t+1.99) -sc_threshold 0
-		-flvflags no_duration_filesize -flush_packets 1 -f flv pipe:1`, fullRate)
+	output := fmt.Sprintf(`-c:v libx264 -profile:v baseline -preset superfast -tune zerolatency -threads 2 -crf 23 -maxrate %[2]dk -bufsize %[2]dk
+		-x264-params fps=%[1]d -g 1000 -force_key_frames expr:isnan(prev_forced_t)+gte(t,prev_forced_t+%[3]f)+lt(t,%[4]f) -sc_threshold 0
+		-flvflags no_duration_filesize -flush_packets 1 -f flv pipe:1`, min(fullRate, cmp.Or(f.maxRate, fullRate)), f.bitrate, f.keyFrameInterval.Seconds()-0.01, f.KeyFramesFor.Seconds())
 	var err error
 	if e.process, err = startProcess(ctx, group, program, "", output, func(r *bufio.Reader) error { return e.read(r, emit) }); err != nil {
 		return nil, err

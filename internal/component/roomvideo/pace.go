@@ -1,6 +1,7 @@
 package roomvideo
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -35,6 +36,7 @@ func smallSize() size { return size{1280, 720} }
 type pace struct {
 	full         size
 	constantSize bool
+	maxRate      int // with constantSize; 0: fullRate
 
 	level    int
 	observed int64
@@ -47,7 +49,7 @@ type pace struct {
 
 func (p *pace) quality() quality {
 	if p.constantSize {
-		return quality{p.full, [...]int{fullRate, 16, 12, 8, 4}[p.level]}
+		return quality{p.full, min([...]int{fullRate, 16, 12, 8, 4}[p.level], cmp.Or(p.maxRate, fullRate))}
 	}
 	thirds := [...]int{3, 3, 2, 1, 1}[p.level]
 	return quality{size{p.full.width * thirds / 3 &^ 1, p.full.height * thirds / 3 &^ 1}, [...]int{fullRate, 12, 12, 12, 6}[p.level]}

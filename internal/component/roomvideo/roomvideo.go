@@ -30,6 +30,11 @@ type Options struct {
 	// ConstantSize composes from the room's first track on, also a single video or none, and
 	// never changes the frame size. It needs FFmpeg.
 	ConstantSize bool
+	// Live, with ConstantSize, composes also before the first track, and repeats an unchanged frame
+	// at the full rate. Streaming services end or flag a stream whose frames pause.
+	Live   bool
+	Format Format
+	Stills Stills
 	// Emit receives each access unit with its time on the room's clock, in order and one call at
 	// a time. An error says that the unit is unusable. keyFrameDue asks for a keyframe.
 	Emit func(unit [][]byte, at int64) (keyFrameDue bool, err error)

@@ -3,6 +3,7 @@
 package sound
 
 import (
+	"cmp"
 	"fmt"
 	"math/bits"
 	"slices"
@@ -38,11 +39,10 @@ const monoTolerance = 1.0 / 512
 // choice of windows and the rate control depend on earlier ones.
 const primingFrames = 8
 
-// NewStreamEncoder makes one for stereo at Rate.
-func NewStreamEncoder() (*StreamEncoder, error) {
+func newStreamEncoder(bitrate int) (*StreamEncoder, error) {
 	// With similar channels, the stereo tools leave bits unused, and the encoder repeats each frame
 	// several times to spend them.
-	config := aac.EncoderConfig{SampleRate: Rate, Channels: 1, Bitrate: 64_000, Coder: aac.CoderFast, DisableMS: true, DisableIS: true, DisablePNS: true, Cutoff: 16_000}
+	config := aac.EncoderConfig{SampleRate: Rate, Channels: 1, Bitrate: cmp.Or(bitrate, 128_000) / channels, Coder: aac.CoderFast, DisableMS: true, DisableIS: true, DisablePNS: true, Cutoff: 16_000}
 	e := &StreamEncoder{}
 	var err error
 	if e.mono, err = aac.NewEncoder(config); err == nil {

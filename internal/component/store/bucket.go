@@ -266,6 +266,10 @@ func contentType(key string) string {
 		return "video/mp4"
 	case ".webm":
 		return "video/webm"
+	case ".ogg":
+		return "audio/ogg"
+	case ".jpeg":
+		return "image/jpeg"
 	case ".json":
 		return "application/json"
 	}

@@ -42,7 +42,7 @@ func (up *Upload) files() ([]file, error) {
 	present := map[string]bool{}
 	for _, e := range entries {
 		name := e.Name()
-		if !e.Type().IsRegular() || strings.HasSuffix(name, newSuffix) {
+		if !e.Type().IsRegular() || strings.HasSuffix(name, newSuffix) || !up.entry.Selection.has(name) {
 			continue
 		}
 		present[name] = true
@@ -102,7 +102,7 @@ func (up *Upload) empty() bool {
 		return errors.Is(err, fs.ErrNotExist) || e.Failure == ErrNoMedia.Error()
 	}
 	files, err := up.files()
-	return err == nil && !slices.ContainsFunc(files, func(f file) bool { return e.Kind != kindHLS || strings.HasSuffix(f.name, ".m4s") })
+	return err == nil && !up.hasExcepted() && !slices.ContainsFunc(files, func(f file) bool { return e.Kind != kindHLS || strings.HasSuffix(f.name, ".m4s") })
 }
 
 // size is the number of bytes that an upload would send now.
@@ -118,6 +118,9 @@ func (up *Upload) size() (bytes int64) {
 
 // forget deletes the journal with its progress and playlists, and with media set all the rest.
 func (up *Upload) forget(media bool) error {
+	if media && up.entry.Selection != (Selection{}) {
+		return up.forgetSelection()
+	}
 	dir := up.Folder()
 	if media && up.entry.Mirror != "" {
 		if err := RemoveFolder(filepath.Join(up.uploads.options.Root, up.entry.Mirror)); err != nil {

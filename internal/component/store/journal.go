@@ -26,7 +26,8 @@ const (
 var journalPattern = regexp.MustCompile(`^upload(-[0-9]+)?\.json$`)
 
 // journalVersion is the version of the journal's format: see docs/develop/formats.md.
-const journalVersion = 2
+// A journal without a Selection is written as version 2, which earlier releases read.
+const journalVersion = 3
 
 // Entry is the content of a journal.
 type Entry struct {
@@ -40,7 +41,8 @@ type Entry struct {
 	// Local recordings have no bucket. Their journal lets a restarted node report them.
 	Local bool `json:"local,omitempty"`
 	// Mirror is a directory below Options.Root with hard links to the files.
-	Mirror string `json:"mirror,omitempty"`
+	Mirror    string    `json:"mirror,omitempty"`
+	Selection Selection `json:"selection,omitzero"`
 	// Target is given by a request; nil: that of the node's environment.
 	Target  *Target `json:"target"`
 	Webhook string  `json:"-"`                // see Outcome
@@ -98,7 +100,9 @@ var (
 // write stores the entry, sealed with the current key.
 func (up *Upload) write() error {
 	e := up.entry
-	e.Version, e.Sealed = journalVersion, nil
+	if e.Version, e.Sealed = journalVersion, nil; e.Selection == (Selection{}) {
+		e.Version = 2
+	}
 	s := secrets{Webhook: e.Webhook}
 	if e.Target != nil {
 		s.SecretAccessKey, s.SessionToken = e.Target.SecretAccessKey, e.Target.SessionToken
@@ -130,6 +134,8 @@ func parseEntry(r io.Reader) (e Entry, err error) {
 		return e, errVersion
 	case e.Version < 1:
 		return e, errors.New("journal: no version")
+	case e.Selection.Only != "" && e.Selection.Only != filepath.Base(e.Selection.Only):
+		return e, errors.New("journal: the selected file is not in its directory")
 	case e.Mirror != "" && (!filepath.IsLocal(e.Mirror) || strings.Count(filepath.Clean(e.Mirror), string(filepath.Separator)) != 2):
 		return e, errors.New("journal: mirror is not the directory of a recording") // it is deleted after the upload
 	}

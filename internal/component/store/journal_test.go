@@ -37,6 +37,9 @@ func TestStoredJournals(t *testing.T) {
 			want.SessionToken, webhook = "token", "https://backend.test/hook"
 		}
 		e := up.entry
+		if selection := (Selection{Except: "composed.mp4", Rename: "image_", To: "stills/lobby_"}); (e.Selection == selection) != (version > 2) {
+			t.Errorf("version %d: %+v", version, e.Selection)
+		}
 		if err != nil || e.Version != version || e.Room != "lobby" || e.Kind != "hls" || e.Prefix != "archive/lobby" || !e.Keep || *e.Target != want || e.Webhook != webhook {
 			t.Errorf("version %d: %+v %v", version, e, err)
 		}

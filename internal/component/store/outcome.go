@@ -24,6 +24,8 @@ type Outcome struct {
 	Parts int
 	// Continued means that the component did not end with these files: it was suspended or killed.
 	Continued bool
+	// Excepted says that the file of Selection.Except exists, and NothingElse that it was the only one.
+	Excepted, NothingElse bool
 	// Address is FJ_HOST of the node that wrote Location; "": this node.
 	Address string
 }

@@ -136,11 +136,15 @@ func (up *Upload) arrived(x *transfer) {
 		up.log().Warn("Cannot delete an uploaded recording", "reason", err)
 	}
 	o := up.outcome(nil)
-	o.Location, o.Uploaded = "s3://"+x.bucket.name+"/"+x.prefix(), true
+	prefix := x.prefix()
+	if only := up.entry.Selection.Only; only != "" {
+		prefix, _ = up.entry.Selection.key(prefix, only)
+	}
+	o.Location, o.Uploaded = "s3://"+x.bucket.name+"/"+prefix, true
 	if o.Err != nil {
-		up.log().Error("Uploaded an incomplete recording", "bucket", x.bucket.name, "prefix", x.prefix(), "reason", o.Err)
+		up.log().Error("Uploaded an incomplete recording", "bucket", x.bucket.name, "prefix", prefix, "reason", o.Err)
 	} else {
-		up.log().Info("Uploaded", "bucket", x.bucket.name, "prefix", x.prefix())
+		up.log().Info("Uploaded", "bucket", x.bucket.name, "prefix", prefix)
 	}
 	up.end(o)
 }

@@ -49,13 +49,14 @@ type Uploads struct {
 
 // Upload is one recording, from its beginning until it has reached its destination.
 type Upload struct {
-	uploads *Uploads
-	journal string // path
-	entry   Entry
-	invalid error         // why the journal cannot be used
-	split   chan struct{} // see Split
-	wake    chan struct{} // ends a backoff
-	release func()        // see Hold
+	uploads  *Uploads
+	journal  string // path
+	entry    Entry
+	hadFiles bool          // when it was queued
+	invalid  error         // why the journal cannot be used
+	split    chan struct{} // see Split
+	wake     chan struct{} // ends a backoff
+	release  func()        // see Hold
 
 	retained atomic.Bool // see Retain
 
@@ -145,6 +146,8 @@ func (up *Upload) Finish(failure error) {
 func (up *Upload) queue() {
 	u, e := up.uploads, up.entry
 	if up.invalid == nil {
+		files, _ := up.files()
+		up.hadFiles = len(files) > 0
 		empty := up.empty()
 		if empty || e.Local {
 			o := up.outcome(nil)
@@ -188,6 +191,12 @@ func (up *Upload) outcome(err error) Outcome {
 	o.Part, o.Continued = filepath.Base(up.Folder()), e.Continued
 	if o.Location == "" {
 		o.Location, _ = filepath.Rel(up.uploads.options.Root, up.Folder())
+	}
+	if e.Selection.Only != "" {
+		o.Location = filepath.Join(o.Location, e.Selection.Only)
+	}
+	if o.Excepted = up.hasExcepted(); o.Excepted {
+		o.NothingElse = !up.hadFiles
 	}
 	if err == nil && e.Failure != "" {
 		o.Err = errors.New(e.Failure)

@@ -80,3 +80,18 @@ func CheckPrefix(prefix string) error {
 	}
 	return nil
 }
+
+// URL is the address of an object, which needs the bucket's credentials unless it is public.
+func (t Target) URL(key string) string {
+	if t.Endpoint == "" {
+		return "https://" + t.Bucket + ".s3.amazonaws.com/" + key
+	}
+	host, secure, _ := s3config.Endpoint(t.Endpoint) // the upload has used it
+	if !secure {
+		return "http://" + host + "/" + t.Bucket + "/" + key
+	}
+	return "https://" + host + "/" + t.Bucket + "/" + key
+}
+
+// Environment is the node's own bucket, or nil.
+func (u *Uploads) Environment() *Target { return u.options.Environment }

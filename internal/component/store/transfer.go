@@ -76,8 +76,8 @@ func (x *transfer) shared() bool { return x.upload.entry.Kind == kindHLS && !x.A
 func (x *transfer) attempt(ctx context.Context) error {
 	x.writeOnly = false
 	for x.Sent < len(x.files) {
-		key := path.Join(x.prefix(), x.files[x.Sent].name)
-		err := x.send(ctx, key, x.files[x.Sent])
+		key, replace := x.upload.entry.Selection.key(x.prefix(), x.files[x.Sent].name)
+		err := x.send(ctx, key, replace, x.files[x.Sent])
 		switch {
 		case errors.Is(err, errTaken) && x.shared():
 			x.bucket.abort(ctx, key, &x.Parts)
@@ -96,7 +96,7 @@ func (x *transfer) attempt(ctx context.Context) error {
 	return nil
 }
 
-func (x *transfer) send(ctx context.Context, key string, f file) error {
+func (x *transfer) send(ctx context.Context, key string, replace bool, f file) error {
 	source, err := os.Open(f.path)
 	if err != nil {
 		return err
@@ -110,7 +110,7 @@ func (x *transfer) send(ctx context.Context, key string, f file) error {
 	claim := x.shared() && x.Sent == 0
 
 	// Reading first protects earlier objects in a store that ignores If-None-Match.
-	if !x.writeOnly {
+	if !x.writeOnly && !replace {
 		found, err := x.bucket.compare(ctx, key, data)
 		if err == nil && found == absent && claim { // other servers name the media playlist differently
 			found, err = x.bucket.compare(ctx, path.Join(x.prefix(), indexName), nil)
@@ -133,7 +133,7 @@ func (x *transfer) send(ctx context.Context, key string, f file) error {
 		}
 		x.save()
 	}
-	if err := x.bucket.put(ctx, key, data, false, &x.Parts, partSent); !exists(err) {
+	if err := x.bucket.put(ctx, key, data, replace, &x.Parts, partSent); !exists(err) {
 		return err
 	}
 	found, err := x.bucket.compare(ctx, key, data)

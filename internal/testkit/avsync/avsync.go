@@ -111,8 +111,14 @@ func (m Media) Beeps() (at []float64) {
 func (m Media) Skews(luma float64) (skews []time.Duration) {
 	flashes := m.Flashes(luma)
 	for _, beep := range m.Beeps() {
-		if i := slices.IndexFunc(flashes, func(flash float64) bool { return math.Abs(beep-flash) < 1 }); i >= 0 {
-			skews = append(skews, time.Duration((beep-flashes[i])*float64(time.Second)).Round(time.Millisecond))
+		skew := 1.0
+		for _, flash := range flashes {
+			if math.Abs(beep-flash) < math.Abs(skew) {
+				skew = beep - flash
+			}
+		}
+		if skew != 1 {
+			skews = append(skews, time.Duration(skew*float64(time.Second)).Round(time.Millisecond))
 		}
 	}
 	return skews

@@ -33,7 +33,7 @@ func (s suite) waits(m mode) bool { return s.beside && (!s.netns || m.root) }
 
 // transcoding are the packages whose unit tests would take a fifth of make test, nearly all of it in ffmpeg.
 func transcoding() []string {
-	return []string{"./internal/component/roomvideo", "./internal/component/mediafile", "./internal/component/rtsp"}
+	return []string{"./internal/component/roomvideo", "./internal/component/mediafile", "./internal/component/meetingfile", "./internal/component/rtsp"}
 }
 
 // suites is the table of all suites by name.

@@ -1,0 +1,79 @@
+package meetingfile
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+const (
+	// maxPath and maxName leave room for suffixes within the limits of S3 and of file systems.
+	maxPath = 960
+	maxName = 220
+)
+
+// Names are the values of a template's placeholders, which are LiveKit's.
+type Names struct {
+	RoomName, RoomID string
+	Time             time.Time
+}
+
+// Path expands the template of a file's path. The result ends with an extension such as ".mp4".
+func (n Names) Path(template, extension string) (string, error) {
+	expanded, err := n.Prefix(template)
+	if own := path.Ext(expanded); slices.Contains([]string{".mp4", ".ogg", ".webm", ".mp3", ".ts", ".m3u8", ".ivf", ".jpeg", ".raw"}, own) {
+		expanded = strings.TrimSuffix(expanded, own)
+	}
+	return expanded + extension, err
+}
+
+// Prefix expands a template. The result never leaves the folder that the template names, whatever
+// the room's name is. "{{" stands for "{".
+func (n Names) Prefix(template string) (string, error) {
+	if template = strings.TrimSpace(template); template == "" || strings.HasSuffix(template, "/") {
+		template += "{room_name}-{time}"
+	}
+	if slices.Contains(strings.FieldsFunc(template, isSeparator), "..") {
+		return "", errors.New("must not contain '..' as a folder")
+	}
+	at := n.Time.UTC()
+	expanded := strings.NewReplacer(
+		"{{", "{", "{room_name}", printable(n.RoomName), "{room_id}", n.RoomID, "{time}", at.Format("2006-01-02T150405"),
+		"{utc}", fmt.Sprintf("%s%03d", at.Format("20060102150405"), at.Nanosecond()/1e6),
+	).Replace(strings.TrimPrefix(template, "./"))
+	names := strings.Split(expanded, "/")
+	for i, name := range names {
+		switch {
+		case name == "." || name == "..":
+			names[i] = strings.Repeat("_", len(name))
+		case len(name) > maxName:
+			return "", fmt.Errorf("must have at most %d bytes between two slashes", maxName)
+		}
+	}
+	if len(expanded) > maxPath || !utf8.ValidString(expanded) || printable(expanded) != expanded {
+		return "", fmt.Errorf("must be text of at most %d bytes without control characters and backslashes", maxPath)
+	}
+	return strings.Join(names, "/"), nil
+}
+
+// Key is an expanded path as a relative one.
+func Key(expanded string) string { return strings.TrimPrefix(path.Clean("/"+expanded), "/") }
+
+// Literal is the template that expands to a path.
+func Literal(expanded string) string { return strings.ReplaceAll(expanded, "{", "{{") }
+
+func isSeparator(r rune) bool { return r == '/' || r == '\\' }
+
+func printable(name string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) || r == '\\' {
+			return '_'
+		}
+		return r
+	}, name)
+}

@@ -1,0 +1,47 @@
+package recording
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+const (
+	// ExportFolder has hard links to meeting files and images under the paths that users have chosen.
+	ExportFolder = "meeting_files"
+	// exportList is a file in a part's directory. Each line has the name of a file, a tab, and its link.
+	exportList = "exports.txt"
+)
+
+// export links a file of a part below ExportFolder. It replaces an earlier file, as an upload does.
+func (l *Library) export(f *folder, name, to string) error {
+	list, err := os.OpenFile(filepath.Join(f.path, exportList), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err == nil {
+		_, err = fmt.Fprintf(list, "%s\t%s\n", name, to)
+		err = cmp.Or(err, list.Close())
+	}
+	link := filepath.Join(l.Root, ExportFolder, to)
+	if err = cmp.Or(err, os.MkdirAll(filepath.Dir(link), 0o755)); err == nil {
+		_ = os.Remove(link)
+		err = os.Link(filepath.Join(f.path, name), link)
+	}
+	if err != nil {
+		return fmt.Errorf("%s is only in its recording's directory: %w", name, err)
+	}
+	return nil
+}
+
+// removeExports deletes the links of a part that no later recording has replaced.
+func (l *Library) removeExports(dir string) {
+	list, _ := os.ReadFile(filepath.Join(dir, exportList)) // most parts have none
+	for line := range strings.Lines(string(list)) {
+		name, to, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
+		link := filepath.Join(l.Root, ExportFolder, to)
+		own, _ := os.Lstat(filepath.Join(dir, name))
+		if linked, err := os.Lstat(link); err == nil && filepath.IsLocal(to) && os.SameFile(own, linked) {
+			_ = os.Remove(link)
+		}
+	}
+}

@@ -1,0 +1,187 @@
+package recording
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/ledger"
+	"github.com/fjord-media/fjord/internal/component/meetingfile"
+	"github.com/fjord-media/fjord/internal/component/store"
+)
+
+// Joiner implements ledger.Joiner.
+type Joiner struct {
+	Library *Library
+	Uploads *store.Uploads
+	// Open opens a file on any node's disk, and Responds reports whether Open asks a node.
+	Open     func(ctx context.Context, room, part, name string) (io.ReadSeekCloser, error)
+	Responds func(node string) bool
+	// Fits reports whether the disk has space for a file.
+	Fits     func(bytes int64) bool
+	Progress component.Reporter
+	Logger   *slog.Logger
+}
+
+func readOrder(text string) (d order) {
+	_ = json.Unmarshal([]byte(text), &d) // this package has written it, and its seal is intact
+	return d
+}
+
+func (j Joiner) target(d order) *store.Target {
+	return cmp.Or(store.TargetOf(d.Options["credentials"]), j.Uploads.Environment())
+}
+
+// key is that of the file in the bucket, or without one its path below ExportFolder. A recording
+// that continues after it has counted as ended gets a second file, which must not replace the first.
+func key(job ledger.Job) string {
+	d := readOrder(job.Order)
+	if d.Path == "" || len(job.Joined) == 0 {
+		return d.Path
+	}
+	extension := path.Ext(d.Path)
+	return strings.TrimSuffix(d.Path, extension) + Started(job.Part).Format("_20060102150405") + extension
+}
+
+// inputs are the composed files of a recording that can be read, and why others are missing.
+type inputs struct {
+	parts   []string
+	sources []meetingfile.Source
+	size    int64
+	faults  []string
+	absent  bool // the node of one is down
+}
+
+// Join implements ledger.Joiner.
+func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err error) {
+	in := j.find(ctx, job)
+	defer func() { r.Absent, r.Faults = in.absent, strings.Join(in.faults, "; ") }()
+	if in.absent && !job.Partial || len(in.sources) == 0 {
+		return r, nil
+	}
+	d, f := readOrder(job.Order), j.Library.begin(job.Room, job.Part, j.Logger)
+	defer j.Library.end(job.Room, job.Part)
+	defer f.removeIfEmpty()
+	name := filepath.Join(f.path, d.name())
+	defer os.Remove(name + unfinishedSuffix)
+	result, err := j.write(ctx, job, in, name+unfinishedSuffix)
+	if err != nil {
+		return r, err
+	}
+	for i, fault := range result.Faults {
+		if fault != nil {
+			in.faults = append(in.faults, fmt.Sprintf("the meeting file lacks media of %s: %v", in.parts[i], fault))
+		} else {
+			r.Joined = append(r.Joined, in.parts[i])
+		}
+	}
+	if r.Duration = result.Duration; r.Duration == 0 {
+		return r, nil
+	}
+	info, err := os.Stat(name + unfinishedSuffix)
+	if err = cmp.Or(err, os.Rename(name+unfinishedSuffix, name)); err != nil {
+		return r, err
+	}
+	if f.link(d.name()); j.target(d) == nil && key(job) != "" {
+		if err := j.Library.export(f, d.name(), key(job)); err != nil {
+			in.faults = append(in.faults, err.Error())
+		}
+	}
+	r.Size = info.Size()
+	return r, nil
+}
+
+// write needs as much space as the parts have. On a disk without it, the composed file of a
+// recording with one part becomes the meeting file: it plays, but some players seek slowly in it.
+func (j Joiner) write(ctx context.Context, job ledger.Job, in inputs, name string) (r meetingfile.Result, err error) {
+	o := readOrder(job.Order).Options
+	_ = os.Remove(name) // a crash may have left a link to the composed file
+	if !j.Fits(in.size) {
+		if len(in.parts) > 1 || in.parts[0] != job.Part || isOgg(o) {
+			return r, fmt.Errorf("the disk lacks the space for %d MiB", in.size>>20+1)
+		}
+		r.Faults = []error{nil}
+		r.Duration, err = meetingfile.Duration(in.sources[0])
+		return r, cmp.Or(err, os.Link(filepath.Join(filepath.Dir(name), composedName), name))
+	}
+	file, err := os.Create(name)
+	if err != nil {
+		return r, err
+	}
+	r, err = meetingfile.Join(ctx, file, in.sources, meetingfile.Options{Ogg: isOgg(o), NoAudio: o.Is("videoOnly"), NoVideo: o.Is("audioOnly")})
+	return r, cmp.Or(err, file.Sync(), file.Close())
+}
+
+func (j Joiner) find(ctx context.Context, job ledger.Job) (in inputs) {
+	for _, p := range job.Parts {
+		if p.Empty || slices.Contains(job.Joined, p.Name) {
+			continue
+		}
+		source := func() (io.ReadSeekCloser, error) { return j.Open(ctx, job.Room, p.Name, composedName) }
+		responds := j.Responds(p.Node) // first, because the node may connect in between
+		switch file, err := source(); {
+		case err == nil:
+			size, _ := file.Seek(0, io.SeekEnd) // a failure shows again in the join
+			_ = file.Close()
+			in.parts, in.sources, in.size = append(in.parts, p.Name), append(in.sources, source), in.size+size
+		case p.Location != "" && !p.Composed && errors.Is(err, fs.ErrNotExist): // it ended before its first frame
+		case responds && errors.Is(err, fs.ErrNotExist):
+			in.faults = append(in.faults, fmt.Sprintf("the meeting file lacks %s, which node %q has lost", p.Name, p.Node))
+		default:
+			in.absent, in.faults = true, append(in.faults, fmt.Sprintf("the meeting file lacks %s, because node %q does not respond", p.Name, p.Node))
+		}
+	}
+	return in
+}
+
+// Deliver implements ledger.Joiner.
+func (j Joiner) Deliver(job ledger.Job) {
+	d, f := readOrder(job.Order), j.Library.begin(job.Room, job.Part, j.Logger)
+	j.Library.end(job.Room, job.Part)
+	prefix := path.Join(d.Prefix, job.Room, job.Part)
+	upload, err := j.Uploads.Begin(f.path, store.Entry{
+		Room: job.Room, Component: job.Component, Kind: ledger.MeetingKind, Mirror: f.mirrorName, Closed: true,
+		Prefix: prefix, Target: store.TargetOf(d.Options["credentials"]), Local: j.target(d) == nil,
+		Selection: store.Selection{Only: d.name(), Rename: d.name(), To: cmp.Or(key(job), path.Join(prefix, d.name()))},
+	})
+	if err == nil { // Begin has reported a failure
+		upload.Finish(nil)
+	}
+}
+
+// Release implements ledger.Joiner.
+func (j Joiner) Release(room, part string) {
+	for _, dir := range j.Library.find(room, part) {
+		f := folder{path: dir}
+		f.remove(composedName)
+		f.removeIfEmpty()
+	}
+}
+
+// Notified implements ledger.Joiner.
+func (j Joiner) Notified(text string, r ledger.Result, o store.Outcome) {
+	d := readOrder(text)
+	p := component.Progress{Component: o.Component, Stage: component.Ended, Err: o.Err, NoMedia: errors.Is(o.Err, store.ErrNoMedia), Size: r.Size, Duration: r.Duration}
+	if o.Retrying {
+		p.Stage = component.Ending
+	}
+	switch target := j.target(d); {
+	case r.Size == 0:
+	case target != nil && o.Uploaded:
+		p.Location = target.URL(strings.TrimPrefix(o.Location, "s3://"+target.Bucket+"/"))
+	case d.Path != "":
+		p.Location, _ = filepath.Abs(filepath.Join(j.Library.Root, ExportFolder, d.Path))
+	}
+	j.Progress.Report(d.Options, p)
+}

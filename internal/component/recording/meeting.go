@@ -1,0 +1,129 @@
+package recording
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/meetingfile"
+	"github.com/fjord-media/fjord/internal/component/roomvideo"
+	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/component/timeline"
+	"github.com/fjord-media/fjord/sfu"
+)
+
+const (
+	composedName = composedStem + ".mp4"
+	meetingStem  = "meeting"
+	stillStem    = "image"
+)
+
+// order says which meeting file a recording has, and where that goes. It is part of the format parts-2.
+type order struct {
+	Options     component.Options `json:"options"`
+	Prefix      string            `json:"prefix,omitempty"`      // of the parts in the bucket
+	Path        string            `json:"path,omitempty"`        // the key of the file; "": beside the last part's files
+	ImagePrefix string            `json:"imagePrefix,omitempty"` // likewise
+}
+
+// newOrder expands the paths. prefix is that of the node.
+func newOrder(o component.Options, room, prefix string, began time.Time) (order, error) {
+	d := order{Options: o, Prefix: cmp.Or(o.Text("pathPrefix"), prefix)}
+	names := meetingfile.Names{RoomName: room, RoomID: room, Time: began}
+	if template := o.Text("filePath"); template != "" {
+		expanded, err := names.Path(template, filepath.Ext(d.name()))
+		if d.Path = meetingfile.Key(expanded); err != nil {
+			return d, fmt.Errorf("%w: filePath %w", component.ErrFilePath, err)
+		}
+	}
+	if template := o.Text("imagePrefix"); template != "" {
+		expanded, err := names.Prefix(template)
+		if d.ImagePrefix = meetingfile.Key(expanded + "_"); err != nil {
+			return d, fmt.Errorf("%w: imagePrefix %w", component.ErrFilePath, err)
+		}
+	}
+	return d, nil
+}
+
+func usesOpus(o component.Options) bool {
+	return o.Text("audioCodec") == "opus" || isOgg(o)
+}
+
+func isOgg(o component.Options) bool { return o.Is("audioOnly") && o.Text("container") != "mp4" }
+
+// name is that of the file in its part's directory.
+func (d order) name() string {
+	if isOgg(d.Options) {
+		return meetingStem + ".ogg"
+	}
+	return meetingStem + ".mp4"
+}
+
+// prepareMeeting precedes the first part of a run.
+func (q *sequence) prepareMeeting() (err error) {
+	if !q.options.Is("meetingFile") {
+		return nil
+	}
+	if q.state.Began.IsZero() {
+		q.state.Began = time.Now()
+	}
+	q.report(component.Starting)
+	q.order, err = newOrder(q.options, q.seat.Room(), q.kind.Prefix, q.state.Began)
+	return err
+}
+
+func (q *sequence) report(stage component.Stage) {
+	q.kind.Progress.Report(q.options, component.Progress{Component: q.seat.ID(), Stage: stage})
+}
+
+// expectJoin precedes each part, and says which of its files are uploaded.
+func (q *sequence) expectJoin() (s store.Selection) {
+	if !q.options.Is("meetingFile") {
+		return s
+	}
+	text, _ := json.Marshal(q.order) // the options have come from JSON
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.kind.Ledger.Expect(q.seat.Room(), q.seat.ID(), q.state.Parts, string(text))
+	if s.Except = composedName; q.order.ImagePrefix != "" {
+		s.Rename, s.To = stillStem+"_", q.order.ImagePrefix
+	}
+	return s
+}
+
+// stills are numbered through all parts.
+func (r *recording) stills() roomvideo.Stills {
+	q, o := r.sequence, r.sequence.options
+	return roomvideo.Stills{Interval: o.Seconds("imageInterval"), Width: o.Or("imageWidth", 0), Height: o.Or("imageHeight", 0), Emit: func(jpeg []byte, _ int64) {
+		if !r.hasTakenOver() || r.boundary.end.Load() != 0 {
+			return
+		}
+		var suffix string
+		q.update(func(s *state) { suffix, s.Stills = fmt.Sprintf("%05d.jpeg", s.Stills), s.Stills+1 })
+		name := stillStem + "_" + suffix
+		err := r.folder.replace(name, jpeg, false)
+		if err == nil && q.order.ImagePrefix != "" && o["credentials"] == nil && !q.kind.Environment {
+			err = q.kind.Library.export(r.folder, name, q.order.ImagePrefix+suffix)
+		}
+		r.problems.Report("images", err)
+	}}
+}
+
+// mark passes an audio track through a gate without writing it. The boundary between two parts is
+// then found by RTP timestamps, and does not depend on the clocks of their nodes.
+func (r *recording) mark(ctx context.Context, t *sfu.Track) {
+	if t.Kind() != sfu.Audio {
+		return
+	}
+	in, g := r.seat.Open(t, timeline.Recorded), r.boundary.newGate(t)
+	if !r.start(ctx, "mark", func() error {
+		defer in.Close()
+		return g.copy(ctx, in, func(component.Frame) error { return nil })
+	}) {
+		in.Close()
+	}
+}

@@ -1,0 +1,69 @@
+package roomvideo
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/sfu"
+)
+
+// Layouts beside the default, which is a grid.
+const (
+	LayoutSpeaker       = "speaker"        // the speaker or a screen below a row of the others
+	LayoutSingleSpeaker = "single-speaker" // only the speaker or a screen
+)
+
+// Format is that of a composed video. Each zero field has its default.
+type Format struct {
+	// KeyFramesFor is how long, from the start, every frame is a keyframe.
+	KeyFramesFor time.Duration
+
+	Layout           string
+	size             size
+	maxRate          int
+	bitrate          int // the upper limit, in kbit/s
+	keyFrameInterval time.Duration
+}
+
+// FormatOf reads a component's options. The default size is 1280x720.
+func FormatOf(o component.Options) Format {
+	return Format{
+		Layout: o.Text("layout"), size: size{o.Or("width", smallSize().width) &^ 1, o.Or("height", smallSize().height) &^ 1},
+		maxRate: o.Or("framerate", 0), bitrate: o.Or("videoBitrate", 0), keyFrameInterval: o.Seconds("keyFrameInterval"),
+	}
+}
+
+func (f Format) withDefaults() Format {
+	f.size, f.bitrate, f.keyFrameInterval = cmp.Or(f.size, fullSize()), cmp.Or(f.bitrate, 4000), cmp.Or(f.keyFrameInterval, 2*time.Second)
+	return f
+}
+
+// spotlight is the video that a speaker layout shows large.
+type spotlight struct {
+	track *sfu.Track
+	since int64
+}
+
+// follow keeps a video for the time hold, so that a short remark does not change the layout.
+func (s *spotlight) follow(videos, all []*sfu.Track, now int64) {
+	audio := slices.DeleteFunc(slices.Clone(all), func(t *sfu.Track) bool { return t.Kind() != sfu.Audio })
+	next := choose(slices.Concat(videos, audio), s.track)
+	if next != s.track && (!slices.Contains(videos, s.track) || now-s.since >= int64(hold) || next.Screen()) {
+		s.track, s.since = next, now
+	}
+}
+
+// arrange applies a speaker layout to a scene. large is the tile of the spotlight, and may be nil.
+func (f Format) arrange(s *scene, large *tile) {
+	if len(s.visible) == 0 || f.Layout != LayoutSpeaker && f.Layout != LayoutSingleSpeaker {
+		return
+	}
+	if s.screen = large; !slices.Contains(s.visible, large) {
+		s.screen = s.visible[0]
+	}
+	if f.Layout == LayoutSingleSpeaker {
+		s.visible = []*tile{s.screen}
+	}
+}
