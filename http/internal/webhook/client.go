@@ -2,18 +2,20 @@ package webhook
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
-	"syscall"
 	"time"
 
 	"golang.org/x/net/http/httpproxy"
 
+	"github.com/fjord-media/fjord/internal/addressrule"
 	"github.com/fjord-media/fjord/internal/machine"
 )
+
+// AddressRule says which hosts webhooks may go to.
+type AddressRule = addressrule.Rule
 
 // client connects to allowed addresses only: what a name resolves to is
 // looked at when the connection is made, not before. A proxy resolves names itself,
@@ -58,7 +60,7 @@ func (c *client) usesProxy(to *url.URL) bool {
 		return false
 	}
 	addr, _ := netip.ParseAddr(to.Hostname()) // a name has none, which no network contains
-	return c.rule.allows(to.Hostname(), addr)
+	return c.rule.Allows(to.Hostname(), addr)
 }
 
 func (c *client) dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -66,13 +68,7 @@ func (c *client) dial(ctx context.Context, network, address string) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
-	dialer := net.Dialer{Timeout: dialTimeout, Control: func(_, to string, _ syscall.RawConn) error {
-		at, err := netip.ParseAddrPort(to)
-		if err != nil || !c.rule.allows(host, at.Addr()) {
-			return fmt.Errorf("%w: %s", errForbidden, to)
-		}
-		return nil
-	}}
+	dialer := net.Dialer{Timeout: dialTimeout, Control: c.rule.Control(host, "FJ_WEBHOOK_ALLOW")}
 	return c.machine.Dial(ctx, &dialer, network, address)
 }
 

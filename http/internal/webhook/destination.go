@@ -14,6 +14,12 @@ import (
 // fingerprint of each. It is a fragment, like room.DefaultWebhookSuffix.
 const listSuffix = "#fjord-list="
 
+// OwnFragment begins the fragment of a translated webhook's URL that a request has named, and precedes
+// the name of its signing key. The node's settings never replace such a URL.
+const OwnFragment = "fjord-own="
+
+func isOwn(url string) bool { return strings.Contains(url, "#"+OwnFragment) }
+
 func (o *Options) orDefault(url string) string {
 	if url == "" && o.DefaultURL != "" {
 		return o.DefaultURL + room.DefaultWebhookSuffix
@@ -23,7 +29,7 @@ func (o *Options) orDefault(url string) string {
 
 // perReceiver returns a translated record once for each of its URLs, and any other record unchanged.
 func (o *Options) perReceiver(r eventlog.Record) []eventlog.Record {
-	if len(o.TranslatedURLs) == 0 || !eventlog.IsVerbatim(r.Message) {
+	if len(o.TranslatedURLs) == 0 || !eventlog.IsVerbatim(r.Message) || isOwn(r.URL) {
 		return []eventlog.Record{r}
 	}
 	suffix := ""
@@ -64,7 +70,7 @@ func (o *Options) resolve(stored string, translated bool) (url string, changed b
 // URLs that have stayed have their own copy of the event.
 func (o *Options) resolveTranslated(stored string) (url string, changed bool) {
 	url, list, several := strings.Cut(stored, listSuffix)
-	if slices.Contains(o.TranslatedURLs, url) {
+	if slices.Contains(o.TranslatedURLs, url) || isOwn(url) {
 		return url, false
 	}
 	before, now := fingerprints(url), fingerprints(o.TranslatedURLs...)

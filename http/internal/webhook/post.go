@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/addressrule"
 	"github.com/fjord-media/fjord/internal/eventlog"
 	"github.com/fjord-media/fjord/internal/notification"
 	"github.com/fjord-media/fjord/room"
@@ -83,7 +84,7 @@ func (w *Sender) postOnce(ctx context.Context, target string, event room.Webhook
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
 	answer, err := w.client.RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, trace)))
 	switch {
-	case errors.Is(err, errForbidden):
+	case errors.Is(err, addressrule.ErrForbidden):
 		return "", fmt.Errorf("%w: %w", errPermanent, err)
 	case err != nil && !connected.Load():
 		return "", connectError{err}
@@ -106,6 +107,11 @@ func (w *Sender) setHeaders(request *http.Request, event room.Webhook) error {
 	if eventlog.IsVerbatim(event.Body) {
 		if w.Translator == nil {
 			return fmt.Errorf("%w: this node has no key for the webhook's format", errPermanent)
+		}
+		if chooser, ok := w.Translator.(keyChooser); ok && isOwn(event.URL) {
+			_, escaped, _ := strings.Cut(event.URL, "#"+OwnFragment)
+			key, _ := url.PathUnescape(escaped) // the first key signs for an unknown name
+			return chooser.SignWith(key, request.Header, event.Body)
 		}
 		return w.Translator.Sign(request.Header, event.Body)
 	}

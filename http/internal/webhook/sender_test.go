@@ -17,6 +17,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/addressrule"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
@@ -244,13 +245,13 @@ func TestAddressRule(t *testing.T) {
 		{"x", "0.0.0.0", false}, {"x", "100.64.0.1", false}, {"x", "64:ff9b::7f00:1", false}, {"x", "224.0.0.1", false},
 		{"hooks.test", "127.0.0.1", true}, {"HOOKS.test.", "127.0.0.1", true}, {"a.in.test", "10.9.9.9", true}, {"in.test", "10.9.9.9", false},
 	} {
-		if got := rule.allows(c.host, netip.MustParseAddr(c.addr)); got != c.want {
+		if got := rule.Allows(c.host, netip.MustParseAddr(c.addr)); got != c.want {
 			t.Errorf("%s %s: %v", c.host, c.addr, got)
 		}
 	}
 	rc := startReceiver(t, nil)
 	w := startWebhooks(t, nil, AddressRule{Public: true})
-	if err := w.post(context.Background(), room.Webhook{URL: rc.URL}); !errors.Is(err, errForbidden) || !errors.Is(err, errPermanent) {
+	if err := w.post(context.Background(), room.Webhook{URL: rc.URL}); !errors.Is(err, addressrule.ErrForbidden) || !errors.Is(err, errPermanent) {
 		t.Error(err)
 	}
 	w.Deliver(rc.URL, room.RoomCreated{ID: "a"})

@@ -16,6 +16,11 @@ type Translator interface {
 	Sign(h http.Header, body []byte) error
 }
 
+// keyChooser is a Translator with several keys.
+type keyChooser interface {
+	SignWith(key string, h http.Header, body []byte) error
+}
+
 // PrepareTranslated is Prepare for the webhooks of the Translator.
 func (w *Sender) PrepareTranslated(e room.Event, in room.Room, send bool) (hooks []room.Webhook) {
 	if w.Translator == nil {

@@ -1,0 +1,77 @@
+// Package addressrule limits where the server connects to on behalf of a request.
+package addressrule
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// Rule says which hosts requests of ours may go to. Its zero value
+// allows all.
+type Rule struct {
+	Public   bool           // addresses of no special range
+	Prefixes []netip.Prefix // addresses of these networks
+	Hosts    []string       // lower-case host names, or *.domain for all below a domain
+}
+
+// ErrForbidden says that an address is not allowed.
+var ErrForbidden = errors.New("address not allowed")
+
+// Allows looks at the host as the URL names it, and at the address it has.
+func (a Rule) Allows(host string, addr netip.Addr) bool {
+	addr = addr.Unmap().WithZone("")
+	if !a.Public && len(a.Prefixes) == 0 && len(a.Hosts) == 0 {
+		return true
+	}
+	if a.Public && isPublic(addr) || slices.ContainsFunc(a.Prefixes, func(p netip.Prefix) bool { return p.Contains(addr) }) {
+		return true
+	}
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	return slices.ContainsFunc(a.Hosts, func(h string) bool {
+		parent, wild := strings.CutPrefix(h, "*")
+		return host == h || wild && strings.HasSuffix(host, parent)
+	})
+}
+
+// Control is the net.Dialer.Control for a host. It checks the address of the connection itself, because a
+// name may resolve differently each time. variable names the rule in the error.
+func (a Rule) Control(host, variable string) func(network, address string, _ syscall.RawConn) error {
+	return func(_, to string, _ syscall.RawConn) error {
+		if at, err := netip.ParseAddrPort(to); err != nil || !a.Allows(host, at.Addr()) {
+			return fmt.Errorf("%w by %s: %s", ErrForbidden, variable, to)
+		}
+		return nil
+	}
+}
+
+// Refuses reports whether a host is known to have no allowed address, so that a request can fail at once.
+func (a Rule) Refuses(ctx context.Context, host string) bool {
+	if a.Allows(host, netip.Addr{}) {
+		return false
+	}
+	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	return err == nil && !slices.ContainsFunc(addrs, func(addr netip.Addr) bool { return a.Allows(host, addr) })
+}
+
+// isPublic excludes the special ranges of RFC 6890 and its updates that a
+// server must not be made to reach.
+func isPublic(addr netip.Addr) bool {
+	if !addr.IsGlobalUnicast() || addr.IsPrivate() {
+		return false
+	}
+	for _, special := range []string{
+		"0.0.0.0/8", "100.64.0.0/10", "192.0.0.0/24", "192.0.2.0/24", "192.88.99.0/24", "198.18.0.0/15", "198.51.100.0/24",
+		"203.0.113.0/24", "240.0.0.0/4", "64:ff9b::/96", "64:ff9b:1::/48", "100::/64", "2001::/23", "2001:db8::/32", "2002::/16",
+	} {
+		if netip.MustParsePrefix(special).Contains(addr) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,73 @@
+package rtmp
+
+import (
+	"errors"
+	"net/url"
+	"strings"
+
+	"github.com/fjord-media/fjord/internal/component"
+)
+
+// hidden replaces a stream key wherever users or logs see its URL.
+const hidden = "{key}"
+
+// minSecret keeps a key such as "a" from changing the words of an error.
+const minSecret = 4
+
+// address is where a stream is published.
+type address struct {
+	url               *url.URL
+	application, name string // of the commands connect and publish
+	shown             string
+	secrets           []string
+}
+
+// parse splits a URL as encoders do: the key is what follows the last slash of the path. Its errors
+// do not quote the URL.
+func parse(text string) (a address, err error) {
+	u, err := url.Parse(strings.TrimSpace(text))
+	if err != nil || u.Hostname() == "" || u.Scheme != "rtmp" && u.Scheme != "rtmps" || strings.Trim(u.Path, "/") == "" || u.Fragment != "" {
+		return a, errors.New("it must have the form rtmp://HOST/APPLICATION/KEY, or begin with rtmps://")
+	}
+	if u.User != nil {
+		return a, errors.New("a user and a password are not supported; most servers also take them in the query")
+	}
+	names := strings.FieldsFunc(u.Path, func(r rune) bool { return r == '/' })
+	key := names[len(names)-1]
+	a = address{url: u, application: strings.Join(names[:len(names)-1], "/"), name: strings.TrimSuffix(key+"?"+u.RawQuery, "?"), secrets: []string{u.RawQuery, key}}
+	if a.shown = u.Scheme + "://" + u.Host + "/" + names[0] + "/" + hidden; len(names) == 1 { // the one name may be the secret
+		a.application, a.name, a.shown = a.name, "", u.Scheme+"://"+u.Host+"/"+hidden
+	}
+	return a, nil
+}
+
+// addresses reads the option urls.
+func addresses(o component.Options) (list []address, err error) {
+	urls, _ := o["urls"].([]any)
+	for _, v := range urls {
+		text, _ := v.(string)
+		a, err := parse(text)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, a)
+	}
+	return list, nil
+}
+
+// Shown is a URL without its stream key, or "" for an invalid one.
+func Shown(text string) string {
+	a, _ := parse(text)
+	return a.shown
+}
+
+// describe names the destination of an error, and removes the secrets that a server may have quoted.
+func (a address) describe(err error) error {
+	text := err.Error()
+	for _, secret := range a.secrets {
+		if len(secret) >= minSecret {
+			text = strings.ReplaceAll(text, secret, hidden)
+		}
+	}
+	return errors.New(a.shown + ": " + text)
+}

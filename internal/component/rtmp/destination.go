@@ -1,0 +1,193 @@
+package rtmp
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/bluenviron/gortmplib"
+	"github.com/bluenviron/gortmplib/pkg/codecs"
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg4audio"
+
+	"github.com/fjord-media/fjord/internal/addressrule"
+	"github.com/fjord-media/fjord/internal/run"
+)
+
+const (
+	// maxQueued is about 7 s of units. A destination that is further behind continues at a keyframe.
+	maxQueued                = 512
+	firstBackoff, maxBackoff = 500 * time.Millisecond, 8 * time.Second
+	// settleTime is how long a connection must have carried media to count as live. Some servers
+	// accept any key, and close the connection a moment later.
+	settleTime = 1500 * time.Millisecond
+	// slowHold is how long errSlow shows after media was left out.
+	slowHold = 10 * time.Second
+)
+
+var errSlow = errors.New("the connection is too slow for the bitrate, so media is left out")
+
+// unit is a video frame, or else a unit of AAC.
+type unit struct {
+	at    int64
+	video [][]byte
+	key   bool
+	audio []byte
+}
+
+type status struct {
+	live  bool
+	fault error
+}
+
+// destination keeps one server supplied. A slow or absent one delays no other.
+type destination struct {
+	address
+	allow   addressrule.Rule
+	aac     *mpeg4audio.AudioSpecificConfig
+	changed func()
+	queue   chan unit
+
+	mu        sync.Mutex
+	current   status
+	connected bool
+	needsKey  bool
+	skippedAt time.Time
+}
+
+func newDestination(a address, allow addressrule.Rule, aac *mpeg4audio.AudioSpecificConfig, changed func()) *destination {
+	return &destination{address: a, allow: allow, aac: aac, changed: changed, queue: make(chan unit, maxQueued)}
+}
+
+// offer does not block. The queue begins with a keyframe, and continues with one after an overflow.
+func (d *destination) offer(u unit) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.needsKey = d.needsKey && !u.key; d.needsKey || !d.connected {
+		return
+	}
+	select {
+	case d.queue <- u:
+	default:
+		d.needsKey, d.skippedAt = true, time.Now()
+	}
+}
+
+func (d *destination) status() status {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.current
+}
+
+func (d *destination) setStatus(live bool, fault error) {
+	d.mu.Lock()
+	if live && time.Since(d.skippedAt) < slowHold {
+		fault = errSlow
+	}
+	same := live && d.current.live && (fault == nil) == (d.current.fault == nil)
+	if fault != nil {
+		fault = d.describe(fault)
+	}
+	d.current = status{live, fault}
+	d.mu.Unlock()
+	if !same {
+		d.changed()
+	}
+}
+
+func (d *destination) setConnected(connected bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for d.connected, d.needsKey = connected, true; len(d.queue) > 0; {
+		<-d.queue
+	}
+}
+
+// run reconnects until ctx is done.
+func (d *destination) run(ctx context.Context) error {
+	for backoff := firstBackoff; ; backoff = min(2*backoff, maxBackoff) {
+		err := d.publish(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if d.status().live {
+			backoff = firstBackoff
+		}
+		d.setStatus(false, err)
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(backoff):
+		}
+	}
+}
+
+// publish returns why a connection has ended.
+func (d *destination) publish(ctx context.Context) error {
+	c, err := dial(ctx, d.address, d.allow)
+	if err != nil {
+		return err
+	}
+	reader := run.NewGroup(ctx, "rtmp", nil)
+	defer func() { _ = reader.StopAndWait(context.WithoutCancel(ctx)) }()
+	defer c.close()
+	defer run.OnDone(ctx, run.LogPanic, c.close)()
+	ended := make(chan error, 1)
+	if !reader.Go("read", func(context.Context) error {
+		var err error
+		defer func() { ended <- cmp.Or(err, errClosed) }() // also after a panic
+		for err == nil {
+			_, err = c.Read()
+		}
+		return nil
+	}) {
+		return ctx.Err()
+	}
+	d.setConnected(true)
+	defer d.setConnected(false)
+	return d.send(c, ended)
+}
+
+// send begins the timestamps of each connection at 0.
+func (d *destination) send(c *connection, ended <-chan error) (err error) {
+	var w *gortmplib.Writer
+	for zero, newest := int64(0), int64(0); err == nil; {
+		var u unit
+		select {
+		case err := <-ended:
+			return err
+		case u = <-d.queue:
+		}
+		if w == nil {
+			w, zero = &gortmplib.Writer{Conn: c, Tracks: d.tracks(u.video)}, u.at
+			if err := w.Initialize(); err != nil {
+				return err
+			}
+		}
+		newest = max(newest, u.at) // servers need timestamps in order
+		at := time.Duration(newest - zero)
+		if u.video != nil {
+			err = w.WriteH264(w.Tracks[0], at, at, u.video)
+		} else {
+			err = w.WriteMPEG4Audio(w.Tracks[1], at, u.audio)
+		}
+		if err == nil && at >= settleTime {
+			d.setStatus(true, nil)
+		}
+	}
+	return err
+}
+
+func (d *destination) tracks(keyFrame [][]byte) []*gortmplib.Track {
+	video := &codecs.H264{}
+	for _, nal := range keyFrame {
+		if kind := h264.NALUType(nal[0] & 0x1f); kind == h264.NALUTypeSPS {
+			video.SPS = nal
+		} else if kind == h264.NALUTypePPS {
+			video.PPS = nal
+		}
+	}
+	return []*gortmplib.Track{{Codec: video}, {Codec: &codecs.MPEG4Audio{Config: d.aac}}}
+}

@@ -1,0 +1,189 @@
+// Package rtmp publishes the composed video and the mixed audio of a room to RTMP servers.
+package rtmp
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
+	mp4codecs "github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
+
+	"github.com/fjord-media/fjord/internal/addressrule"
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/roommix"
+	"github.com/fjord-media/fjord/internal/component/roomvideo"
+	"github.com/fjord-media/fjord/internal/component/sound"
+)
+
+const (
+	// firstWait is how long a new stream may fail at all its destinations. Later it retries without
+	// a limit, because its settings have been right.
+	firstWait = 30 * time.Second
+	// maxLead bounds how long audio waits for the video of the same time.
+	maxLead   = 5 * time.Second
+	checkTime = 1500 * time.Millisecond
+)
+
+// Kind is the component type "rtmp".
+type Kind struct {
+	FFmpeg   string // program; "": there is none
+	Allow    addressrule.Rule
+	Progress component.Reporter
+
+	firstWait time.Duration // 0: the constant firstWait
+}
+
+// Check implements component.Kind.
+func (k Kind) Check(o component.Options) (map[string]any, error) {
+	list, err := addresses(o)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%w: %w", component.ErrStreamURL, err)
+	case k.FFmpeg == "":
+		return nil, component.ErrNoFFmpeg
+	case sound.PlayerCodec == "opus":
+		return nil, fmt.Errorf("%w: RTMP needs AAC, and this program was built without it", component.ErrStreamURL)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), checkTime)
+	defer cancel()
+	var shown []any
+	for _, a := range list {
+		if shown = append(shown, a.shown); k.Allow.Refuses(ctx, a.url.Hostname()) {
+			return nil, fmt.Errorf("%w: %s is not allowed by FJ_RTMP_ALLOW", component.ErrStreamURL, a.url.Hostname())
+		}
+	}
+	return map[string]any{"urls": shown, "live": false, "subscribeMode": o.Text("subscribeMode")}, nil
+}
+
+// state is what a run leaves to the next. It is part of the format state-3.
+type state struct {
+	WasLive bool `json:"wasLive,omitempty"`
+}
+
+// stream is one run of the component.
+type stream struct {
+	Kind
+	seat     *component.Seat
+	options  component.Options
+	problems *component.Problems
+
+	mu           sync.Mutex
+	state        state
+	destinations []*destination
+	audio        []unit // waits for the video, which is composed later
+}
+
+// Run implements component.Kind. The run on the previous node has closed its connections, because
+// servers refuse a second publisher with the same key.
+func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (err error) {
+	st := &stream{Kind: k, seat: s, options: o, problems: component.NewProblems(s)}
+	s.Restore(&st.state)
+	k.Progress.Report(o, component.Progress{Component: s.ID(), Stage: component.Starting})
+	defer func() { st.end(ctx, err) }()
+	list, err := addresses(o)
+	if err != nil {
+		return err
+	}
+	mix, err := roommix.NewEncoded(o, false)
+	if err != nil {
+		return err
+	}
+	aac, _ := mix.Codec().(*mp4codecs.MPEG4Audio) // Check has refused a program without AAC
+	for _, a := range list {
+		st.destinations = append(st.destinations, newDestination(a, k.Allow, &aac.Config, st.changed))
+	}
+	for _, d := range st.destinations {
+		s.Go("destination", d.run)
+	}
+	s.Go("audio", func(ctx context.Context) error { return mix.Run(ctx, s, st.addAudio) })
+	s.Go("first connection", st.awaitFirst)
+	return roomvideo.Run(ctx, s, roomvideo.Options{
+		Problems: st.problems, FFmpeg: k.FFmpeg, ConstantSize: true, Live: true, Format: roomvideo.FormatOf(o), Emit: st.addVideo,
+	})
+}
+
+func (st *stream) addAudio(data []byte, at int64, _ time.Duration) error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.audio = append(st.audio, unit{at: at, audio: data})
+	st.sendAudio(at - int64(maxLead))
+	return nil
+}
+
+func (st *stream) addVideo(nals [][]byte, at int64) (keyFrameDue bool, err error) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.sendAudio(at)
+	for _, d := range st.destinations {
+		d.offer(unit{at: at, video: nals, key: h264.IsRandomAccess(nals)})
+	}
+	return false, nil
+}
+
+// sendAudio is called with st.mu held.
+func (st *stream) sendAudio(before int64) {
+	for ; len(st.audio) > 0 && st.audio[0].at < before; st.audio = st.audio[1:] {
+		for _, d := range st.destinations {
+			d.offer(st.audio[0])
+		}
+	}
+}
+
+// faults has one entry for each destination. st.mu is held.
+func (st *stream) faults() (faults []error, live bool) {
+	for _, d := range st.destinations {
+		s := d.status()
+		faults, live = append(faults, s.fault), live || s.live
+	}
+	return faults, live
+}
+
+// changed follows each change of a destination's status.
+func (st *stream) changed() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	faults, live := st.faults()
+	for i, fault := range faults {
+		st.problems.Update(fmt.Sprint("destination ", i), fault)
+	}
+	if st.seat.Set("live", live); live {
+		st.state.WasLive = true
+		st.seat.Save(st.state)
+	}
+	if st.state.WasLive {
+		st.Progress.Report(st.options, component.Progress{Component: st.seat.ID(), Stage: component.Active, Faults: faults})
+	}
+}
+
+func (st *stream) awaitFirst(ctx context.Context) error {
+	wait := cmp.Or(st.firstWait, firstWait)
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-time.After(wait):
+	}
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.state.WasLive {
+		return nil
+	}
+	faults, _ := st.faults()
+	return errors.Join(append([]error{fmt.Errorf("no destination has accepted the stream within %s", wait)}, faults...)...)
+}
+
+func (st *stream) end(ctx context.Context, failure error) {
+	if st.seat.Suspended() {
+		return
+	}
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	failure = cmp.Or(failure, component.Failure(ctx))
+	faults, _ := st.faults()
+	st.Progress.Report(st.options, component.Progress{
+		Component: st.seat.ID(), Stage: component.Ended, Err: failure, NoMedia: failure == nil && !st.state.WasLive, Faults: faults,
+	})
+}
