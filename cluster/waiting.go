@@ -13,7 +13,7 @@ import (
 
 // WaitsFor describes the peers and components that a drain waits for, with one phrase for each kind.
 func (c *Cluster) WaitsFor(ctx context.Context) []string {
-	componentKinds := map[string]string{"sip": "phone calls", "recording": "recordings", "hls": "HLS streams", "rtsp": "RTSP cameras"}
+	componentKinds := map[string]string{"sip": "phone calls", "recording": "recordings", "hls": "HLS streams", "rtsp": "RTSP cameras", "rtmp": "RTMP streams"}
 	kinds := roomsByKind{}
 	if c.spanning != nil {
 		c.spanning.EachRemainingPeer(kinds.note)

@@ -30,12 +30,13 @@ func (w WebhookAllow) String() string {
 	return strings.Join(append(words, w.Hosts...), " ")
 }
 
-func readWebhookAllow(r *reader, v value) {
+func readWebhookAllow(r *reader, v value) { readAllow(r, v, &r.c.WebhookAllow) }
+
+func readAllow(r *reader, v value, allow *WebhookAllow) {
 	words := list(v.text)
 	if len(words) == 0 {
 		r.problem(v.name, "The list is empty.", "set %s to networks, host names or public, or unset it to allow all", v.name)
 	}
-	allow := &r.c.WebhookAllow
 	for _, word := range words {
 		prefix, isPrefix := parsePrefix(word)
 		switch {

@@ -19,7 +19,7 @@ func componentVariables() []Variable {
 	return inGroup(GroupComponents, []Variable{
 		{
 			Name: "FJ_COMPONENTS_USED", Type: "names separated by spaces or commas", Default: "none", clusterWide: true,
-			Doc:  "Components allowed on this node: `hls`, `rtsp`, `file`, `sip`, `recording`.",
+			Doc:  "Components allowed on this node: `hls`, `rtsp`, `file`, `sip`, `recording`, `rtmp`.",
 			read: readComponents,
 			show: func(c Config) string { return strings.Join(c.ComponentsUsed, " ") },
 		},
@@ -28,6 +28,12 @@ func componentVariables() []Variable {
 			Doc:  "Serve live and stored HLS streams only for a signed URL or the API token, not to every client that knows the room's id.",
 			read: boolean("FJ_REQUIRE_SIGNED_URLS", func(c *Config) *bool { return &c.RequireSignedURLs }),
 			show: func(c Config) string { return strconv.FormatBool(c.RequireSignedURLs) },
+		},
+		{
+			Name: "FJ_RTMP_ALLOW", Ancestor: noAncestor, Type: "as `FJ_WEBHOOK_ALLOW`", Default: "unset: any", clusterWide: true,
+			Doc:  "Where the component `rtmp` and LiveKit's `stream_outputs` may send streams, such as `public` or `*.youtube.com`.",
+			read: func(r *reader, v value) { readAllow(r, v, &r.c.RTMPAllow) },
+			show: func(c Config) string { return c.RTMPAllow.String() },
 		},
 		{
 			Name: "FJ_SIP_IP", Type: "IP address", Default: "unset",
@@ -91,7 +97,7 @@ func componentVariables() []Variable {
 }
 
 func readComponents(r *reader, v value) {
-	known := []string{"hls", "rtsp", "file", "sip", "recording"}
+	known := []string{"hls", "rtsp", "file", "sip", "recording", "rtmp"}
 	for _, name := range list(v.text) {
 		switch {
 		case !slices.Contains(known, name):

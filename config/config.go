@@ -50,6 +50,7 @@ type Config struct {
 	MaxForwardedTracks int           // forwarded tracks on this node from which it takes no rooms; 0: no limit
 	DrainTimeout       time.Duration // how long SIGTERM lets rooms end by themselves; 0: not at all
 	WebhookAllow       WebhookAllow
+	RTMPAllow          WebhookAllow
 	JoinKey            Secret   // verifies join tokens; empty: none is accepted
 	OldJoinKey         Secret   // verifies them as well; empty: none
 	JoinAudience       string   // their claim aud must name it; empty: not required

@@ -133,7 +133,7 @@ func TestAllProblemsAtOnceInTheOrderOfTheTable(t *testing.T) {
 		`FJ_IP: Bad FJ_IP environment variable value. Expected valid ip address, got: x" Fix: set FJ_IP to an IPv4 or IPv6 address such as 127.0.0.1`,
 		`JF_PORT: Bad FJ_PORT environment variable value. Expected valid port number, got: 80a Fix: set JF_PORT to a number from 1 to 65535`,
 		`--metrics-port: Bad FJ_METRICS_PORT environment variable value. Expected valid port number, got: x Fix: set --metrics-port to a number from 1 to 65535`,
-		`FJ_COMPONENTS_USED: Invalid value in FJ_COMPONENTS_USED. Expected a lowercase component name, got: foo Fix: use names of hls, rtsp, file, sip, recording, separated by spaces`,
+		`FJ_COMPONENTS_USED: Invalid value in FJ_COMPONENTS_USED. Expected a lowercase component name, got: foo Fix: use names of hls, rtsp, file, sip, recording, rtmp, separated by spaces`,
 		"FJ_SIP_IP: SIP components are allowed, but incorrect IP address was provided as `FJ_SIP_IP` Fix: set FJ_SIP_IP to the address SIP servers reach this node at, or take sip out of FJ_COMPONENTS_USED",
 		"FJ_WEBRTC_TURN_PORT_RANGE: Bad FJ_WEBRTC_TURN_PORT_RANGE environment variable value. Expected \"from-to\", where `from` and `to` are numbers between 0 and 65535 and `from` is not bigger than `to`, got: z Fix: set FJ_WEBRTC_TURN_PORT_RANGE to a range such as 50000-59999",
 		"FJ_DIST_NODE_NAME: FJ_DIST_NODE_NAME has to be in form of <nodename>@<hostname>. Got: x Fix: set FJ_DIST_NODE_NAME to a name such as f1@box",

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -9,12 +10,13 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/operations"
 	"github.com/fjord-media/fjord/internal/roomerr"
 	"github.com/fjord-media/fjord/room"
 )
 
-const componentTypes = "'type' must be hls, rtsp, file, sip or recording"
+const componentTypes = "'type' must be hls, rtsp, file, sip, recording or rtmp"
 
 // addComponent is POST /room/:room_id/component. The checks come in the
 // original's order, all before the room is touched.
@@ -53,6 +55,7 @@ func (a *api) addComponent(c *gin.Context) {
 		a.refuseOptions(c, err)
 		return
 	}
+	delete(options, component.EgressOption)
 	cfg := room.ComponentConfig{Type: kind, Options: options}
 	if refuseTooLarge(c, cfg.CheckLimits()) {
 		return
@@ -60,6 +63,10 @@ func (a *api) addComponent(c *gin.Context) {
 	added, err := a.Components.AddComponent(c.Request.Context(), id, cfg)
 	if err != nil {
 		a.componentFailed(c, id, kind, err)
+		return
+	}
+	if options["meetingFile"] == true && added.Properties["meetingFile"] != true { // release 0.4.0 drops unknown options
+		a.roomFailed(c, id, cmp.Or(a.Components.DeleteComponent(c.Request.Context(), id, added.ID), room.ErrUnsupported))
 		return
 	}
 	writeJSON(c.Writer, http.StatusCreated, data{componentToJSON(added)})
@@ -100,13 +107,14 @@ func componentRefusal(err error, id room.ID, kind string) (status int, text stri
 		{room.ErrFramerate, "Invalid framerate passed" + reasonIn(err, room.ErrFramerate)},
 		{room.ErrFramerateForAudio, "Attempted to set framerate for audio component which is not supported."},
 		{room.ErrSourceURI, "Invalid source URI" + reasonIn(err, room.ErrSourceURI)},
+		{component.ErrStreamURL, "Invalid stream URL" + reasonIn(err, component.ErrStreamURL)},
 		{room.ErrRegistrar, "Invalid address of the registrar" + reasonIn(err, room.ErrRegistrar)},
 		{room.ErrS3Settings, "Invalid S3 settings" + reasonIn(err, room.ErrS3Settings)},
 		{room.ErrSIPCredentials, "Invalid registrarCredentials: the username has a control character, or it or the password has more than 256 bytes"},
 		{room.ErrNoCredentials, "S3 credentials has to be passed either by request or at application startup as envs"},
 		{room.ErrTwoCredentials, fmt.Sprintf(conflicting, "credentials")},
 		{room.ErrTwoPrefixes, fmt.Sprintf(conflicting, "path prefix")},
-		{room.ErrNoFFmpeg, "The options 'transcode' and 'compose' need ffmpeg, which is not installed on the room's node (FJ_FFMPEG)"},
+		{room.ErrNoFFmpeg, "The options 'transcode', 'compose' and 'meetingFile' and the type 'rtmp' need ffmpeg, which is not installed on the room's node (FJ_FFMPEG)"},
 		{room.ErrNoDiskSpace, "Not enough disk space for recordings"},
 	}.find(err)
 }

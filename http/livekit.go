@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/agents"
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/egress"
 	"github.com/fjord-media/fjord/http/internal/livekit/gateways"
 	"github.com/fjord-media/fjord/http/internal/livekit/hooks"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
@@ -22,6 +23,16 @@ type LiveKitWebhooks = hooks.Translator
 // LiveKitUnfinished finds what those webhooks have left open in a crash.
 type LiveKitUnfinished = hooks.Unfinished
 
+type (
+	// LiveKitEgress keeps the egresses, and sends their webhooks.
+	LiveKitEgress = egress.Tracker
+	// LiveKitEgressOptions configure it.
+	LiveKitEgressOptions = egress.Options
+)
+
+// OpenLiveKitEgress reads the stored egresses.
+func OpenLiveKitEgress(o LiveKitEgressOptions) (*LiveKitEgress, error) { return egress.Open(o) }
+
 // LiveKit configures the routes for LiveKit's SDKs. They need Options.Admission.
 type LiveKit struct {
 	Keys auth.Keys
@@ -30,6 +41,7 @@ type LiveKit struct {
 	// StoresRooms makes the rooms persistent that a backend creates or changes.
 	StoresRooms bool
 	Agents      *LiveKitAgents // nil: none
+	Egress      *LiveKitEgress // nil: none
 }
 
 // liveKitAPI is the handler of the paths below /twirp/, or nil.
@@ -41,6 +53,7 @@ func (a *api) liveKitAPI() http.Handler {
 	all := rooms.Rooms{Service: a.Admission.Rooms(), Persistent: a.LiveKit.StoresRooms}
 	roomservice.Register(mux, all)
 	gateways.Register(mux)
+	egress.API{Tracker: a.LiveKit.Egress, Rooms: all, Components: a.Components, Keys: a.LiveKit.Keys}.Register(mux)
 	if a.LiveKit.Agents != nil {
 		agents.API{Agents: a.LiveKit.Agents, Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	}

@@ -32,6 +32,8 @@ func (d description) sample(s schema) any {
 		return *s.Minimum
 	case s.Pattern != "":
 		return strings.Repeat("ab", 32)
+	case s.Type == "array":
+		return []any{"123"}
 	case s.Type == "boolean":
 		return true
 	case s.Type == "string":
@@ -64,7 +66,7 @@ func TestOpenAPIHasEveryComponentOption(t *testing.T) {
 			})
 		}
 	}
-	if want := []string{room.ComponentHLS, room.ComponentRTSP, room.ComponentFile, room.ComponentSIP, room.ComponentRecording}; !slices.Equal(kinds, want) {
+	if want := []string{room.ComponentHLS, room.ComponentRTSP, room.ComponentFile, room.ComponentSIP, room.ComponentRecording, room.ComponentRTMP}; !slices.Equal(kinds, want) {
 		t.Errorf("the types are %q, want %q", kinds, want)
 	}
 }
@@ -78,6 +80,9 @@ func (d description) checkOption(t *testing.T, kind string, options schema, name
 	s := d.resolve(options.Properties[name])
 	read := func(v any) (any, error) {
 		given, _ := d.sample(options).(map[string]any)
+		if _, needsIt := options.Properties["meetingFile"]; needsIt && !slices.Contains([]string{"meetingFile", "format", "compose"}, name) {
+			given["meetingFile"], given["audioOnly"] = true, name == "container"
+		}
 		if given[name] = v; v == (omitted{}) {
 			delete(given, name)
 		}

@@ -152,7 +152,7 @@ func TestWrongOptionIsNamed(t *testing.T) {
 		{`{"type":"rtsp","options":{"sourceUri":"rtsp://x","transport":"quic"}}`, "'options.transport' must be 'auto', 'tcp' or 'udp'", false},
 		{`{"type":"rtsp","options":{"sourceUri":"rtsps://x","certificateFingerprint":"AB:CD"}}`, "'options.certificateFingerprint' must be a SHA-256 fingerprint", false},
 		{`{"type":"hls","options":[]}`, "'options' must be an object", false},
-		{`{}`, "'type' must be hls, rtsp, file, sip or recording", false},
+		{`{}`, "'type' must be hls, rtsp, file, sip, recording or rtmp", false},
 	} {
 		want := fishjam
 		if c.inError {

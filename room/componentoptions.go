@@ -20,6 +20,7 @@ type option struct {
 	name     string
 	required bool
 	nullable bool
+	sparse   bool // the result lacks it unless it is given
 	initial  any
 	check    func(v any) (any, bool)
 	allowed  string   // what check accepts, for messages
@@ -76,12 +77,14 @@ func optionsOf(kind string) []option {
 			{name: "certificateFingerprint", nullable: true, check: fingerprint, allowed: "a SHA-256 fingerprint of 64 hexadecimal digits"},
 		}
 	case ComponentRecording:
-		return []option{
+		return append([]option{
 			{name: "pathPrefix", nullable: true, check: as[string], allowed: "a string"},
 			s3("credentials"), mode,
 			{name: "format", initial: "msr", check: oneOf("msr", "mp4", "webm"), allowed: "'msr', 'mp4' or 'webm'"},
-			flag("compose", false),
-		}
+			flag("compose", false), {name: "meetingFile", sparse: true, check: asBoolean, allowed: "true or false"},
+		}, meetingOptions()...)
+	case ComponentRTMP:
+		return append([]option{{name: "urls", required: true, check: streamURLs, allowed: "a list of 1 to 8 strings"}, mode}, encodingOptions()...)
 	}
 	return nil
 }
@@ -109,19 +112,31 @@ func ReadComponentOptions(kind string, v any) (map[string]any, error) {
 		switch {
 		case !ok && o.required:
 			return nil, &InputError{Fault: FieldMissing, Field: o.name}
+		case !ok && o.sparse:
 		case !ok:
 			options[o.name] = o.initial
 		case v == nil && o.nullable:
 			options[o.name] = nil
 		default:
 			if options[o.name], ok = o.check(v); !ok {
+				if o.name == "urls" { // they have stream keys
+					v = "another value"
+				}
 				return nil, roomtype.Invalid("options."+o.name, o.allowed, v)
 			}
 		}
 	}
-	if options["compose"] == true && options["format"] == "msr" { // Fishjam's converter reads every file of the report
+	if text, ok := given[component.EgressOption].(string); ok {
+		options[component.EgressOption] = text
+	}
+	if kind == ComponentRecording {
+		if err := completeMeetingOptions(options); err != nil {
+			return nil, err
+		}
+	}
+	if (options["compose"] == true || options["meetingFile"] == true) && options["format"] == "msr" { // Fishjam's converter reads every file of the report
 		if format, ok := given["format"]; ok {
-			return nil, roomtype.Invalid("options.format", "'mp4' or 'webm' with 'compose'", format)
+			return nil, roomtype.Invalid("options.format", "'mp4' or 'webm' with 'compose' or 'meetingFile'", format)
 		}
 		options["format"] = "mp4"
 	}

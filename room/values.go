@@ -70,6 +70,7 @@ const (
 	ComponentRTSP      = roomtype.ComponentRTSP
 	ComponentFile      = roomtype.ComponentFile
 	ComponentSIP       = roomtype.ComponentSIP
+	ComponentRTMP      = roomtype.ComponentRTMP
 )
 
 // ComponentRule is what a type of component asks of its room.

@@ -18,7 +18,7 @@ type Endpoint struct {
 }
 
 // Listed reports whether the endpoint is a participant. Outputs are not.
-func (e Endpoint) Listed() bool { return e.Type != "hls" && e.Type != "recording" }
+func (e Endpoint) Listed() bool { return e.Type != "hls" && e.Type != "recording" && e.Type != "rtmp" }
 
 // Name is the participant's identity: the peer's own, or else its id.
 func (e Endpoint) Name() string { return cmp.Or(e.Identity.Subject, e.ID) }

@@ -4,7 +4,7 @@ import "github.com/fjord-media/fjord/internal/component"
 
 // ComponentConfig is what a component is asked to be.
 type ComponentConfig struct {
-	Type    string         // hls, rtsp, file, sip or recording
+	Type    string         // hls, rtsp, file, sip, recording or rtmp
 	Options map[string]any // in camel case; see ReadComponentOptions
 }
 
@@ -26,6 +26,7 @@ const (
 	ComponentRTSP      = "rtsp"
 	ComponentFile      = "file"
 	ComponentSIP       = "sip"
+	ComponentRTMP      = "rtmp"
 )
 
 // ComponentRule is what a type of component asks of its room.
@@ -40,6 +41,8 @@ func RuleOfComponent(kind string) ComponentRule {
 	switch kind {
 	case ComponentHLS, ComponentRecording:
 		return ComponentRule{VideoCodec: "h264", Single: true, Subscribes: true}
+	case ComponentRTMP:
+		return ComponentRule{Subscribes: true}
 	case ComponentRTSP:
 		return ComponentRule{VideoCodec: "h264"}
 	}
@@ -51,7 +54,7 @@ func RuleOfComponent(kind string) ComponentRule {
 func (c ComponentConfig) Rule() ComponentRule {
 	rule, o := RuleOfComponent(c.Type), component.Options(c.Options)
 	// A format that is mistyped is refused for itself, and not for the room's codec.
-	playable := o.Is("compose") || o["format"] != nil && o["format"] != "msr"
+	playable := o.Is("compose") || o.Is("meetingFile") || o["format"] != nil && o["format"] != "msr"
 	if c.Type == ComponentHLS && o.Is("transcode") || c.Type == ComponentRecording && playable {
 		rule.VideoCodec = ""
 	}

@@ -7,11 +7,13 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/fjord-media/fjord/internal/addressrule"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/file"
 	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/recording"
+	"github.com/fjord-media/fjord/internal/component/rtmp"
 	"github.com/fjord-media/fjord/internal/component/rtsp"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/diskspace"
@@ -42,8 +44,11 @@ func (f *frontend) components() map[string]component.Kind {
 		case room.ComponentRecording:
 			kinds[name] = recording.Kind{
 				Library: f.recordings, Ledger: &f.ledger, Environment: cfg.S3.Used(), Prefix: cfg.S3.PathPrefix, Uploads: f.uploads, HasSpace: hasSpace, FFmpeg: program(),
+				Progress: f.reportProgress,
 			}
 			kinds[name] = spaceLimited{kinds[name], disk, func(component.Options) bool { return true }, f.counts.outOfSpace}
+		case room.ComponentRTMP:
+			kinds[name] = rtmp.Kind{FFmpeg: program(), Allow: addressrule.Rule(cfg.RTMPAllow), Progress: f.reportProgress}
 		}
 		kinds[name] = f.counts.count(name, kinds[name])
 	}

@@ -46,7 +46,8 @@ type frontend struct {
 	uploads    *store.Uploads
 	recordings *recording.Library
 	ledger     ledger.Ledger
-	phones     *sip.Agent // nil: no SIP
+	egress     *httpapi.LiveKitEgress // nil: no FJ_LIVEKIT_KEYS
+	phones     *sip.Agent             // nil: no SIP
 	counts     componentMetrics
 	reports    *httpapi.Reporter
 	group      *run.Group
@@ -62,7 +63,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		server: s, pages: origins(s.cfg).Told(s.log.Slog("http")), group: run.NewGroup(context.WithoutCancel(ctx), "frontend", s.main),
 		counts: newComponentMetrics(), meter: httpapi.NewMeter(), traffic: httpapi.NewTraffic(), reports: httpapi.NewReporter(nil),
 	}
-	f.uploads, f.recordings = f.newUploads(ctx), &recording.Library{Root: s.cfg.ResourcesBasePath}
+	f.uploads, f.recordings = f.newUploads(ctx), &recording.Library{Root: s.cfg.ResourcesBasePath, AwaitsJoin: f.ledger.AwaitsJoin}
 	f.tokens = s.keys.signer
 	f.admission = &httpapi.Admission{
 		Policy: httpapi.JoinPolicy{Audience: s.cfg.JoinAudience, Strict: s.cfg.JoinStrict, Warnings: logx.NewRepeats(s.log.Slog("http"))},
@@ -88,6 +89,9 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		PeerTypes: s.cfg.PeerTypes, Log: s.events.log, RetryFor: s.cfg.WebhookRetryTime,
 		DefaultURL: string(s.cfg.WebhookURL), OldURL: string(s.cfg.OldWebhookURL),
 	}))
+	if err := f.openEgress(); err != nil {
+		return nil, errors.Join(err, f.sockets.Close(ctx))
+	}
 	if s.cfg.WebRTC.Used || len(s.cfg.ComponentsUsed) > 0 {
 		if err := f.openMedia(machine.From(ctx)); err != nil {
 			return nil, errors.Join(listener.AdviseMedia(fmt.Errorf("start media: %w", err)), f.sockets.Close(ctx))

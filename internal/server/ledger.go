@@ -3,10 +3,14 @@ package server
 import (
 	"context"
 	"errors"
+	"io"
+	"slices"
 
 	"github.com/fjord-media/fjord/internal/archive"
 	"github.com/fjord-media/fjord/internal/component/ledger"
 	"github.com/fjord-media/fjord/internal/component/recording"
+	"github.com/fjord-media/fjord/internal/diskspace"
+	"github.com/fjord-media/fjord/internal/nodes"
 )
 
 // openLedger must precede the first outcome of an upload.
@@ -15,6 +19,19 @@ func (f *frontend) openLedger() {
 	f.ledger.Open(ledger.Options{
 		Root: s.cfg.ResourcesBasePath, Node: s.name(), Address: s.cfg.Host, Uploads: f.uploads,
 		Stored: f.recordings.Has, Report: f.recordingOutcome, Logger: s.log.Slog("room"),
+		Joiner: recording.Joiner{
+			Library: f.recordings, Uploads: f.uploads, Progress: f.reportProgress, Logger: s.log.Slog("room"),
+			Open: func(ctx context.Context, room, part, name string) (io.ReadSeekCloser, error) {
+				return s.archive.Open(ctx, room, part, name)
+			},
+			Fits: func(bytes int64) bool {
+				space := s.disk.Space()
+				return space.Size == 0 || space.Free >= space.Limit(diskspace.Critical)+uint64(max(bytes, 0))
+			},
+			Responds: func(node string) bool {
+				return node == "" || node == s.name() || slices.ContainsFunc(otherNodes{s}.Others(), func(r nodes.Run) bool { return r.Node == node })
+			},
+		},
 	})
 }
 
@@ -44,7 +61,7 @@ func (f *frontend) continuedRecordings(room string) (list []archive.Recording) {
 			if p.Uploaded {
 				part.State = archive.Uploaded
 			}
-			if !p.Empty {
+			if m.Shown(p) {
 				r.Parts = append(r.Parts, part)
 			}
 		}

@@ -31,6 +31,9 @@ func (s *server) questions() cluster.Questions {
 	if s.agents != nil {
 		maps.Copy(questions, s.agents.Handlers())
 	}
+	if s.frontend.egress != nil {
+		maps.Copy(questions, s.frontend.egress.Handlers())
+	}
 	maps.Copy(questions, s.archive.Own.Handlers())
 	maps.Copy(questions, s.calls.Handlers())
 	if s.domain.certificate != nil && s.node != nil {

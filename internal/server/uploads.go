@@ -81,10 +81,17 @@ func (s *server) flushUploads(ctx context.Context) {
 	flush, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	s.frontend.uploads.Flush(flush)
+	for s.started.Load() != nil && s.frontend.ledger.Joining() > 0 && flush.Err() == nil {
+		time.Sleep(10 * time.Millisecond)
+	}
+	s.frontend.uploads.Flush(flush)
 	if s.started.Load() != nil {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		s.frontend.ledger.Sync(ctx, archivePeers{s}.askLedgers, time.Now())
+		if s.frontend.egress != nil {
+			s.frontend.egress.Flush(ctx)
+		}
 	}
 }
 

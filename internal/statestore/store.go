@@ -38,6 +38,7 @@ const (
 	Events      Table = "events"
 	Connections Table = "connections"
 	Tombstones  Table = "tombstones"
+	Shared      Table = "shared" // see package sharedrecord
 	// LocalRoomsV1 is empty once package roomstore has converted a file of version 1.
 	LocalRoomsV1 Table = "rooms"
 )

@@ -120,6 +120,6 @@ type typeName struct{ rest, module string }
 func typeNames() []typeName {
 	return []typeName{
 		{"webrtc", "WebRTC"}, {"hls", "HLS"}, {"rtsp", "RTSP"},
-		{"file", "File"}, {"sip", "SIP"}, {"recording", "Recording"},
+		{"file", "File"}, {"sip", "SIP"}, {"recording", "Recording"}, {"rtmp", "RTMP"},
 	}
 }

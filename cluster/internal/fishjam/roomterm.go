@@ -78,12 +78,20 @@ func parseConfig(t etf.Term) (c room.Config, custom bool, err error) {
 	return c, isAtom(field(m, keyCustom), "true"), nil
 }
 
+// keyFurtherComponents has the components whose types would make Fishjam and release 0.4.0 refuse the room.
+const keyFurtherComponents = "fjord_components"
+
 // stateTerm is a Room.State struct. Callers read id, config, components and
 // peers; the rest is there for the struct's shape.
 func stateTerm(product string, r room.Room) etf.Term {
 	components := make(etf.Map, 0, len(r.Components))
+	var further etf.Map
 	for _, c := range r.Components {
-		components = append(components, etf.MapEntry{Key: []byte(c.ID), Value: componentTerm(product, c)})
+		if e := (etf.MapEntry{Key: []byte(c.ID), Value: componentTerm(product, c)}); c.Type == room.ComponentRTMP {
+			further = append(further, e)
+		} else {
+			components = append(components, e)
+		}
 	}
 	peers := make(etf.Map, 0, len(r.Peers))
 	for _, p := range r.Peers {
@@ -99,6 +107,9 @@ func stateTerm(product string, r room.Room) etf.Term {
 		{Key: etf.Atom("peers"), Value: peers},
 		{Key: etf.Atom("last_peer_left"), Value: int64(0)},
 	})
+	if further != nil {
+		state = append(state, etf.MapEntry{Key: etf.Atom(keyFurtherComponents), Value: further})
+	}
 	return withAttributes(roomattr.Encode(r.Attributes), state)
 }
 
@@ -117,7 +128,12 @@ func parseState(t etf.Term) (room.Room, error) {
 	if r.Config, _, err = parseConfig(field(m, "config")); err != nil {
 		return room.Room{}, fmt.Errorf("%s: %w", structState, err)
 	}
-	if r.Components, err = parseEach(field(m, "components"), parseComponent); err != nil {
+	components := field(m, "components")
+	if further, ok := field(m, keyFurtherComponents).(etf.Map); ok {
+		known, _ := components.(etf.Map)
+		components = slices.Concat(known, further)
+	}
+	if r.Components, err = parseEach(components, parseComponent); err != nil {
 		return room.Room{}, fmt.Errorf("%s: %w", structState, err)
 	}
 	if r.Peers, err = parseEach(field(m, "peers"), parsePeer); err != nil {

@@ -5,13 +5,14 @@ import { dateTime } from "./format.js";
 import { request } from "./session.js";
 import { action, guarded } from "./view.js";
 
-const names = { rtsp: "Camera", file: "File", hls: "Stream", recording: "Recording", sip: "Phone" };
+const names = { rtsp: "Camera", file: "File", hls: "Stream", recording: "Recording", sip: "Phone", rtmp: "RTMP stream" };
 
 // state says in words how a component is, and what it is about.
 function state({ type, properties: p, tracks }) {
   if (p.problem) return [p.problem, "bad"];
   switch (type) {
     case "hls": return p.playable ? ["live", "good"] : ["waiting for video or audio", "dim"];
+    case "rtmp": return p.live ? ["live", "good"] : ["connects", "dim"];
     case "rtsp": return tracks.length ? ["plays", "good"] : ["connects", "dim"];
     case "file": return [tracks.length ? "plays" : "begins", "good"];
     case "sip": return [p.call?.state ?? "idle", p.call?.state === "answered" ? "good" : "dim"];

@@ -21,50 +21,6 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-type ListEgressRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	EgressId      string                 `protobuf:"bytes,2,opt,name=egress_id,json=egressId,proto3" json:"egress_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListEgressRequest) Reset() {
-	*x = ListEgressRequest{}
-	mi := &file_lkgateways_proto_msgTypes[0]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListEgressRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListEgressRequest) ProtoMessage() {}
-
-func (x *ListEgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[0]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListEgressRequest.ProtoReflect.Descriptor instead.
-func (*ListEgressRequest) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{0}
-}
-
-func (x *ListEgressRequest) GetEgressId() string {
-	if x != nil {
-		return x.EgressId
-	}
-	return ""
-}
-
 type ListIngressRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	IngressId     string                 `protobuf:"bytes,2,opt,name=ingress_id,json=ingressId,proto3" json:"ingress_id,omitempty"`
@@ -74,7 +30,7 @@ type ListIngressRequest struct {
 
 func (x *ListIngressRequest) Reset() {
 	*x = ListIngressRequest{}
-	mi := &file_lkgateways_proto_msgTypes[1]
+	mi := &file_lkgateways_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -86,7 +42,7 @@ func (x *ListIngressRequest) String() string {
 func (*ListIngressRequest) ProtoMessage() {}
 
 func (x *ListIngressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[1]
+	mi := &file_lkgateways_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -99,7 +55,7 @@ func (x *ListIngressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIngressRequest.ProtoReflect.Descriptor instead.
 func (*ListIngressRequest) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{1}
+	return file_lkgateways_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *ListIngressRequest) GetIngressId() string {
@@ -107,86 +63,6 @@ func (x *ListIngressRequest) GetIngressId() string {
 		return x.IngressId
 	}
 	return ""
-}
-
-type EgressInfo struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *EgressInfo) Reset() {
-	*x = EgressInfo{}
-	mi := &file_lkgateways_proto_msgTypes[2]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *EgressInfo) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*EgressInfo) ProtoMessage() {}
-
-func (x *EgressInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[2]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use EgressInfo.ProtoReflect.Descriptor instead.
-func (*EgressInfo) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{2}
-}
-
-type ListEgressResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Items         []*EgressInfo          `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListEgressResponse) Reset() {
-	*x = ListEgressResponse{}
-	mi := &file_lkgateways_proto_msgTypes[3]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListEgressResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListEgressResponse) ProtoMessage() {}
-
-func (x *ListEgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[3]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListEgressResponse.ProtoReflect.Descriptor instead.
-func (*ListEgressResponse) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{3}
-}
-
-func (x *ListEgressResponse) GetItems() []*EgressInfo {
-	if x != nil {
-		return x.Items
-	}
-	return nil
 }
 
 type IngressInfo struct {
@@ -197,7 +73,7 @@ type IngressInfo struct {
 
 func (x *IngressInfo) Reset() {
 	*x = IngressInfo{}
-	mi := &file_lkgateways_proto_msgTypes[4]
+	mi := &file_lkgateways_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -209,7 +85,7 @@ func (x *IngressInfo) String() string {
 func (*IngressInfo) ProtoMessage() {}
 
 func (x *IngressInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[4]
+	mi := &file_lkgateways_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -222,7 +98,7 @@ func (x *IngressInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IngressInfo.ProtoReflect.Descriptor instead.
 func (*IngressInfo) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{4}
+	return file_lkgateways_proto_rawDescGZIP(), []int{1}
 }
 
 type ListIngressResponse struct {
@@ -234,7 +110,7 @@ type ListIngressResponse struct {
 
 func (x *ListIngressResponse) Reset() {
 	*x = ListIngressResponse{}
-	mi := &file_lkgateways_proto_msgTypes[5]
+	mi := &file_lkgateways_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -246,7 +122,7 @@ func (x *ListIngressResponse) String() string {
 func (*ListIngressResponse) ProtoMessage() {}
 
 func (x *ListIngressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[5]
+	mi := &file_lkgateways_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -259,7 +135,7 @@ func (x *ListIngressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIngressResponse.ProtoReflect.Descriptor instead.
 func (*ListIngressResponse) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{5}
+	return file_lkgateways_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ListIngressResponse) GetItems() []*IngressInfo {
@@ -277,7 +153,7 @@ type SIPTrunkInfo struct {
 
 func (x *SIPTrunkInfo) Reset() {
 	*x = SIPTrunkInfo{}
-	mi := &file_lkgateways_proto_msgTypes[6]
+	mi := &file_lkgateways_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -289,7 +165,7 @@ func (x *SIPTrunkInfo) String() string {
 func (*SIPTrunkInfo) ProtoMessage() {}
 
 func (x *SIPTrunkInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[6]
+	mi := &file_lkgateways_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -302,7 +178,7 @@ func (x *SIPTrunkInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPTrunkInfo.ProtoReflect.Descriptor instead.
 func (*SIPTrunkInfo) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{6}
+	return file_lkgateways_proto_rawDescGZIP(), []int{3}
 }
 
 type ListSIPTrunkResponse struct {
@@ -314,7 +190,7 @@ type ListSIPTrunkResponse struct {
 
 func (x *ListSIPTrunkResponse) Reset() {
 	*x = ListSIPTrunkResponse{}
-	mi := &file_lkgateways_proto_msgTypes[7]
+	mi := &file_lkgateways_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -326,7 +202,7 @@ func (x *ListSIPTrunkResponse) String() string {
 func (*ListSIPTrunkResponse) ProtoMessage() {}
 
 func (x *ListSIPTrunkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[7]
+	mi := &file_lkgateways_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -339,7 +215,7 @@ func (x *ListSIPTrunkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSIPTrunkResponse.ProtoReflect.Descriptor instead.
 func (*ListSIPTrunkResponse) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{7}
+	return file_lkgateways_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ListSIPTrunkResponse) GetItems() []*SIPTrunkInfo {
@@ -357,7 +233,7 @@ type SIPInboundTrunkInfo struct {
 
 func (x *SIPInboundTrunkInfo) Reset() {
 	*x = SIPInboundTrunkInfo{}
-	mi := &file_lkgateways_proto_msgTypes[8]
+	mi := &file_lkgateways_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -369,7 +245,7 @@ func (x *SIPInboundTrunkInfo) String() string {
 func (*SIPInboundTrunkInfo) ProtoMessage() {}
 
 func (x *SIPInboundTrunkInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[8]
+	mi := &file_lkgateways_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -382,7 +258,7 @@ func (x *SIPInboundTrunkInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPInboundTrunkInfo.ProtoReflect.Descriptor instead.
 func (*SIPInboundTrunkInfo) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{8}
+	return file_lkgateways_proto_rawDescGZIP(), []int{5}
 }
 
 type ListSIPInboundTrunkResponse struct {
@@ -394,7 +270,7 @@ type ListSIPInboundTrunkResponse struct {
 
 func (x *ListSIPInboundTrunkResponse) Reset() {
 	*x = ListSIPInboundTrunkResponse{}
-	mi := &file_lkgateways_proto_msgTypes[9]
+	mi := &file_lkgateways_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -406,7 +282,7 @@ func (x *ListSIPInboundTrunkResponse) String() string {
 func (*ListSIPInboundTrunkResponse) ProtoMessage() {}
 
 func (x *ListSIPInboundTrunkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[9]
+	mi := &file_lkgateways_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -419,7 +295,7 @@ func (x *ListSIPInboundTrunkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSIPInboundTrunkResponse.ProtoReflect.Descriptor instead.
 func (*ListSIPInboundTrunkResponse) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{9}
+	return file_lkgateways_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListSIPInboundTrunkResponse) GetItems() []*SIPInboundTrunkInfo {
@@ -437,7 +313,7 @@ type SIPOutboundTrunkInfo struct {
 
 func (x *SIPOutboundTrunkInfo) Reset() {
 	*x = SIPOutboundTrunkInfo{}
-	mi := &file_lkgateways_proto_msgTypes[10]
+	mi := &file_lkgateways_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -449,7 +325,7 @@ func (x *SIPOutboundTrunkInfo) String() string {
 func (*SIPOutboundTrunkInfo) ProtoMessage() {}
 
 func (x *SIPOutboundTrunkInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[10]
+	mi := &file_lkgateways_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -462,7 +338,7 @@ func (x *SIPOutboundTrunkInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPOutboundTrunkInfo.ProtoReflect.Descriptor instead.
 func (*SIPOutboundTrunkInfo) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{10}
+	return file_lkgateways_proto_rawDescGZIP(), []int{7}
 }
 
 type ListSIPOutboundTrunkResponse struct {
@@ -474,7 +350,7 @@ type ListSIPOutboundTrunkResponse struct {
 
 func (x *ListSIPOutboundTrunkResponse) Reset() {
 	*x = ListSIPOutboundTrunkResponse{}
-	mi := &file_lkgateways_proto_msgTypes[11]
+	mi := &file_lkgateways_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -486,7 +362,7 @@ func (x *ListSIPOutboundTrunkResponse) String() string {
 func (*ListSIPOutboundTrunkResponse) ProtoMessage() {}
 
 func (x *ListSIPOutboundTrunkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[11]
+	mi := &file_lkgateways_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -499,7 +375,7 @@ func (x *ListSIPOutboundTrunkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSIPOutboundTrunkResponse.ProtoReflect.Descriptor instead.
 func (*ListSIPOutboundTrunkResponse) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{11}
+	return file_lkgateways_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListSIPOutboundTrunkResponse) GetItems() []*SIPOutboundTrunkInfo {
@@ -517,7 +393,7 @@ type SIPDispatchRuleInfo struct {
 
 func (x *SIPDispatchRuleInfo) Reset() {
 	*x = SIPDispatchRuleInfo{}
-	mi := &file_lkgateways_proto_msgTypes[12]
+	mi := &file_lkgateways_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -529,7 +405,7 @@ func (x *SIPDispatchRuleInfo) String() string {
 func (*SIPDispatchRuleInfo) ProtoMessage() {}
 
 func (x *SIPDispatchRuleInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[12]
+	mi := &file_lkgateways_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -542,7 +418,7 @@ func (x *SIPDispatchRuleInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPDispatchRuleInfo.ProtoReflect.Descriptor instead.
 func (*SIPDispatchRuleInfo) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{12}
+	return file_lkgateways_proto_rawDescGZIP(), []int{9}
 }
 
 type ListSIPDispatchRuleResponse struct {
@@ -554,7 +430,7 @@ type ListSIPDispatchRuleResponse struct {
 
 func (x *ListSIPDispatchRuleResponse) Reset() {
 	*x = ListSIPDispatchRuleResponse{}
-	mi := &file_lkgateways_proto_msgTypes[13]
+	mi := &file_lkgateways_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -566,7 +442,7 @@ func (x *ListSIPDispatchRuleResponse) String() string {
 func (*ListSIPDispatchRuleResponse) ProtoMessage() {}
 
 func (x *ListSIPDispatchRuleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[13]
+	mi := &file_lkgateways_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -579,7 +455,7 @@ func (x *ListSIPDispatchRuleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSIPDispatchRuleResponse.ProtoReflect.Descriptor instead.
 func (*ListSIPDispatchRuleResponse) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{13}
+	return file_lkgateways_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListSIPDispatchRuleResponse) GetItems() []*SIPDispatchRuleInfo {
@@ -593,16 +469,10 @@ var File_lkgateways_proto protoreflect.FileDescriptor
 
 const file_lkgateways_proto_rawDesc = "" +
 	"\n" +
-	"\x10lkgateways.proto\x12\rfjord.livekit\"0\n" +
-	"\x11ListEgressRequest\x12\x1b\n" +
-	"\tegress_id\x18\x02 \x01(\tR\begressId\"3\n" +
+	"\x10lkgateways.proto\x12\rfjord.livekit\"3\n" +
 	"\x12ListIngressRequest\x12\x1d\n" +
 	"\n" +
-	"ingress_id\x18\x02 \x01(\tR\tingressId\"\f\n" +
-	"\n" +
-	"EgressInfo\"E\n" +
-	"\x12ListEgressResponse\x12/\n" +
-	"\x05items\x18\x01 \x03(\v2\x19.fjord.livekit.EgressInfoR\x05items\"\r\n" +
+	"ingress_id\x18\x02 \x01(\tR\tingressId\"\r\n" +
 	"\vIngressInfo\"G\n" +
 	"\x13ListIngressResponse\x120\n" +
 	"\x05items\x18\x01 \x03(\v2\x1a.fjord.livekit.IngressInfoR\x05items\"\x0e\n" +
@@ -631,35 +501,31 @@ func file_lkgateways_proto_rawDescGZIP() []byte {
 	return file_lkgateways_proto_rawDescData
 }
 
-var file_lkgateways_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_lkgateways_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_lkgateways_proto_goTypes = []any{
-	(*ListEgressRequest)(nil),            // 0: fjord.livekit.ListEgressRequest
-	(*ListIngressRequest)(nil),           // 1: fjord.livekit.ListIngressRequest
-	(*EgressInfo)(nil),                   // 2: fjord.livekit.EgressInfo
-	(*ListEgressResponse)(nil),           // 3: fjord.livekit.ListEgressResponse
-	(*IngressInfo)(nil),                  // 4: fjord.livekit.IngressInfo
-	(*ListIngressResponse)(nil),          // 5: fjord.livekit.ListIngressResponse
-	(*SIPTrunkInfo)(nil),                 // 6: fjord.livekit.SIPTrunkInfo
-	(*ListSIPTrunkResponse)(nil),         // 7: fjord.livekit.ListSIPTrunkResponse
-	(*SIPInboundTrunkInfo)(nil),          // 8: fjord.livekit.SIPInboundTrunkInfo
-	(*ListSIPInboundTrunkResponse)(nil),  // 9: fjord.livekit.ListSIPInboundTrunkResponse
-	(*SIPOutboundTrunkInfo)(nil),         // 10: fjord.livekit.SIPOutboundTrunkInfo
-	(*ListSIPOutboundTrunkResponse)(nil), // 11: fjord.livekit.ListSIPOutboundTrunkResponse
-	(*SIPDispatchRuleInfo)(nil),          // 12: fjord.livekit.SIPDispatchRuleInfo
-	(*ListSIPDispatchRuleResponse)(nil),  // 13: fjord.livekit.ListSIPDispatchRuleResponse
+	(*ListIngressRequest)(nil),           // 0: fjord.livekit.ListIngressRequest
+	(*IngressInfo)(nil),                  // 1: fjord.livekit.IngressInfo
+	(*ListIngressResponse)(nil),          // 2: fjord.livekit.ListIngressResponse
+	(*SIPTrunkInfo)(nil),                 // 3: fjord.livekit.SIPTrunkInfo
+	(*ListSIPTrunkResponse)(nil),         // 4: fjord.livekit.ListSIPTrunkResponse
+	(*SIPInboundTrunkInfo)(nil),          // 5: fjord.livekit.SIPInboundTrunkInfo
+	(*ListSIPInboundTrunkResponse)(nil),  // 6: fjord.livekit.ListSIPInboundTrunkResponse
+	(*SIPOutboundTrunkInfo)(nil),         // 7: fjord.livekit.SIPOutboundTrunkInfo
+	(*ListSIPOutboundTrunkResponse)(nil), // 8: fjord.livekit.ListSIPOutboundTrunkResponse
+	(*SIPDispatchRuleInfo)(nil),          // 9: fjord.livekit.SIPDispatchRuleInfo
+	(*ListSIPDispatchRuleResponse)(nil),  // 10: fjord.livekit.ListSIPDispatchRuleResponse
 }
 var file_lkgateways_proto_depIdxs = []int32{
-	2,  // 0: fjord.livekit.ListEgressResponse.items:type_name -> fjord.livekit.EgressInfo
-	4,  // 1: fjord.livekit.ListIngressResponse.items:type_name -> fjord.livekit.IngressInfo
-	6,  // 2: fjord.livekit.ListSIPTrunkResponse.items:type_name -> fjord.livekit.SIPTrunkInfo
-	8,  // 3: fjord.livekit.ListSIPInboundTrunkResponse.items:type_name -> fjord.livekit.SIPInboundTrunkInfo
-	10, // 4: fjord.livekit.ListSIPOutboundTrunkResponse.items:type_name -> fjord.livekit.SIPOutboundTrunkInfo
-	12, // 5: fjord.livekit.ListSIPDispatchRuleResponse.items:type_name -> fjord.livekit.SIPDispatchRuleInfo
-	6,  // [6:6] is the sub-list for method output_type
-	6,  // [6:6] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	1, // 0: fjord.livekit.ListIngressResponse.items:type_name -> fjord.livekit.IngressInfo
+	3, // 1: fjord.livekit.ListSIPTrunkResponse.items:type_name -> fjord.livekit.SIPTrunkInfo
+	5, // 2: fjord.livekit.ListSIPInboundTrunkResponse.items:type_name -> fjord.livekit.SIPInboundTrunkInfo
+	7, // 3: fjord.livekit.ListSIPOutboundTrunkResponse.items:type_name -> fjord.livekit.SIPOutboundTrunkInfo
+	9, // 4: fjord.livekit.ListSIPDispatchRuleResponse.items:type_name -> fjord.livekit.SIPDispatchRuleInfo
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_lkgateways_proto_init() }
@@ -673,7 +539,7 @@ func file_lkgateways_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkgateways_proto_rawDesc), len(file_lkgateways_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

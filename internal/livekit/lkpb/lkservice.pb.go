@@ -825,6 +825,7 @@ type WebhookEvent struct {
 	Id            string                 `protobuf:"bytes,6,opt,name=id,proto3" json:"id,omitempty"`
 	CreatedAt     int64                  `protobuf:"varint,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	Track         *TrackInfo             `protobuf:"bytes,8,opt,name=track,proto3" json:"track,omitempty"`
+	EgressInfo    *EgressInfo            `protobuf:"bytes,9,opt,name=egress_info,json=egressInfo,proto3" json:"egress_info,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -901,11 +902,18 @@ func (x *WebhookEvent) GetTrack() *TrackInfo {
 	return nil
 }
 
+func (x *WebhookEvent) GetEgressInfo() *EgressInfo {
+	if x != nil {
+		return x.EgressInfo
+	}
+	return nil
+}
+
 var File_lkservice_proto protoreflect.FileDescriptor
 
 const file_lkservice_proto_rawDesc = "" +
 	"\n" +
-	"\x0flkservice.proto\x12\rfjord.livekit\x1a\x0elkmodels.proto\"\xce\x02\n" +
+	"\x0flkservice.proto\x12\rfjord.livekit\x1a\x0elkegress.proto\x1a\x0elkmodels.proto\"\xce\x02\n" +
 	"\x11CreateRoomRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rempty_timeout\x18\x02 \x01(\rR\femptyTimeout\x12)\n" +
@@ -970,7 +978,7 @@ const file_lkservice_proto_rawDesc = "" +
 	"\x06_topic\"K\n" +
 	"\x19UpdateRoomMetadataRequest\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x1a\n" +
-	"\bmetadata\x18\x02 \x01(\tR\bmetadata\"\xee\x01\n" +
+	"\bmetadata\x18\x02 \x01(\tR\bmetadata\"\xaa\x02\n" +
 	"\fWebhookEvent\x12\x14\n" +
 	"\x05event\x18\x01 \x01(\tR\x05event\x12'\n" +
 	"\x04room\x18\x02 \x01(\v2\x13.fjord.livekit.RoomR\x04room\x12@\n" +
@@ -978,7 +986,9 @@ const file_lkservice_proto_rawDesc = "" +
 	"\x02id\x18\x06 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
 	"created_at\x18\a \x01(\x03R\tcreatedAt\x12.\n" +
-	"\x05track\x18\b \x01(\v2\x18.fjord.livekit.TrackInfoR\x05trackB4Z2github.com/fjord-media/fjord/internal/livekit/lkpbb\x06proto3"
+	"\x05track\x18\b \x01(\v2\x18.fjord.livekit.TrackInfoR\x05track\x12:\n" +
+	"\vegress_info\x18\t \x01(\v2\x19.fjord.livekit.EgressInfoR\n" +
+	"egressInfoB4Z2github.com/fjord-media/fjord/internal/livekit/lkpbb\x06proto3"
 
 var (
 	file_lkservice_proto_rawDescOnce sync.Once
@@ -1017,6 +1027,7 @@ var file_lkservice_proto_goTypes = []any{
 	(*ParticipantPermission)(nil),      // 20: fjord.livekit.ParticipantPermission
 	(*ParticipantTracks)(nil),          // 21: fjord.livekit.ParticipantTracks
 	(DataPacket_Kind)(0),               // 22: fjord.livekit.DataPacket.Kind
+	(*EgressInfo)(nil),                 // 23: fjord.livekit.EgressInfo
 }
 var file_lkservice_proto_depIdxs = []int32{
 	15, // 0: fjord.livekit.CreateRoomRequest.egress:type_name -> fjord.livekit.RoomEgress
@@ -1031,11 +1042,12 @@ var file_lkservice_proto_depIdxs = []int32{
 	17, // 9: fjord.livekit.WebhookEvent.room:type_name -> fjord.livekit.Room
 	18, // 10: fjord.livekit.WebhookEvent.participant:type_name -> fjord.livekit.ParticipantInfo
 	19, // 11: fjord.livekit.WebhookEvent.track:type_name -> fjord.livekit.TrackInfo
-	12, // [12:12] is the sub-list for method output_type
-	12, // [12:12] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	23, // 12: fjord.livekit.WebhookEvent.egress_info:type_name -> fjord.livekit.EgressInfo
+	13, // [13:13] is the sub-list for method output_type
+	13, // [13:13] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_lkservice_proto_init() }
@@ -1043,6 +1055,7 @@ func file_lkservice_proto_init() {
 	if File_lkservice_proto != nil {
 		return
 	}
+	file_lkegress_proto_init()
 	file_lkmodels_proto_init()
 	file_lkservice_proto_msgTypes[11].OneofWrappers = []any{}
 	type x struct{}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/avsync"
 	"github.com/fjord-media/fjord/internal/testkit/camera"
 )
 
@@ -112,6 +113,15 @@ func TestDocsRecording(t *testing.T) {
 		t.Errorf("the downloaded file has these frames: %s", frames)
 	}
 	shell.await(download[0], `"state": null`)
+}
+
+func TestDocsRTMP(t *testing.T) {
+	shell, _ := followGuide(t, testkit.Doc(t, "docs/guides/rtmp.md", "Start a server", 1)[0],
+		testkit.Doc(t, "docs/guides/rtmp.md", "Start the stream", 4))
+	shell.run(testkit.Doc(t, "docs/guides/rtmp.md", "Receive it", 1)...)
+	if m := avsync.Decode(t, filepath.Join(shell.terminal.Dir, "show.flv")); len(m.Frames) < 10 || m.Frames[0].Width != 1280 || len(m.Audio) < 4*avsync.AudioRate {
+		t.Errorf("%d frames and %d samples", len(m.Frames), len(m.Audio))
+	}
 }
 
 func TestDocsHLS(t *testing.T) {

@@ -74,6 +74,12 @@ func playsThroughLoss(t *testing.T, file string, path *sfupeer.Path, up sfupeer.
 	})
 }
 
+func mediaMTX(t *testing.T) string {
+	t.Helper()
+	system, _ := exec.LookPath("mediamtx")
+	return cmp.Or(system, filepath.Join(testkit.Cache(t), "tools", "mediamtx", "bin", "mediamtx"))
+}
+
 // TestDocsMediaMTX: ffmpeg publishes, and MediaMTX, which offers no RTX, plays.
 func TestDocsMediaMTX(t *testing.T) {
 	t.Parallel()
@@ -90,9 +96,8 @@ func TestDocsMediaMTX(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(folder, "mediamtx.yml"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	system, _ := exec.LookPath("mediamtx")
 	testkit.Start(t, testkit.Command{
-		Name: "MediaMTX (make deps)", Path: cmp.Or(system, filepath.Join(testkit.Cache(t), "tools", "mediamtx", "bin", "mediamtx")),
+		Name: "MediaMTX (make deps)", Path: mediaMTX(t),
 		Args: []string{filepath.Join(folder, "mediamtx.yml")},
 		Env: []string{
 			"MTX_RTSPADDRESS=" + rtsp, "MTX_RTSPTRANSPORTS=tcp", "MTX_RTMP=no", "MTX_HLS=no", "MTX_WEBRTC=no", "MTX_SRT=no", // no fixed ports

@@ -1,4 +1,4 @@
-// Package gateways serves the List methods of LiveKit's Egress, Ingress and SIP services. Fjord refuses
+// Package gateways serves the List methods of LiveKit's Ingress and SIP services. Fjord refuses
 // the methods that create such resources, so the lists are empty. Applications read them when they start.
 package gateways
 
@@ -15,22 +15,11 @@ import (
 
 // Register adds the methods to a mux.
 func Register(mux *twirp.Mux[auth.Claims]) {
-	twirp.Handle(mux, "livekit.Egress/ListEgress", listEgress)
 	twirp.Handle(mux, "livekit.Ingress/ListIngress", listIngress)
 	handleSIP(mux, "ListSIPTrunk", &lkpb.ListSIPTrunkResponse{})
 	handleSIP(mux, "ListSIPInboundTrunk", &lkpb.ListSIPInboundTrunkResponse{})
 	handleSIP(mux, "ListSIPOutboundTrunk", &lkpb.ListSIPOutboundTrunkResponse{})
 	handleSIP(mux, "ListSIPDispatchRule", &lkpb.ListSIPDispatchRuleResponse{})
-}
-
-func listEgress(_ context.Context, c auth.Claims, req *lkpb.ListEgressRequest) (*lkpb.ListEgressResponse, error) {
-	if !c.Video.RoomRecord {
-		return nil, twirp.NeedsGrant("roomRecord")
-	}
-	if req.EgressId != "" {
-		return nil, twirp.Errorf(twirp.NotFound, "egress does not exist")
-	}
-	return &lkpb.ListEgressResponse{}, nil
 }
 
 func listIngress(_ context.Context, c auth.Claims, req *lkpb.ListIngressRequest) (*lkpb.ListIngressResponse, error) {

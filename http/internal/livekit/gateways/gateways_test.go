@@ -35,8 +35,8 @@ func post(t *testing.T, claims, method, format, body string) string {
 
 func TestListsAreEmptyAndNeedTheirGrants(t *testing.T) {
 	for method, needed := range map[string]string{
-		"Egress/ListEgress": record, "Ingress/ListIngress": ingress,
-		"SIP/ListSIPTrunk": sip, "SIP/ListSIPInboundTrunk": sip, "SIP/ListSIPOutboundTrunk": sip, "SIP/ListSIPDispatchRule": sip,
+		"Ingress/ListIngress": ingress,
+		"SIP/ListSIPTrunk":    sip, "SIP/ListSIPInboundTrunk": sip, "SIP/ListSIPOutboundTrunk": sip, "SIP/ListSIPDispatchRule": sip,
 	} {
 		if got := post(t, needed, method, "json", `{"room_name":"r","page":{"limit":5}}`); got != `200 {"items":[]}` {
 			t.Errorf("%s in JSON: %s", method, got)
@@ -54,7 +54,7 @@ func TestListsAreEmptyAndNeedTheirGrants(t *testing.T) {
 
 func TestAnIDIsNotFound(t *testing.T) {
 	for _, got := range []string{
-		post(t, record, "Egress/ListEgress", "json", `{"egressId":"EG_x"}`),
+		post(t, ingress, "Ingress/ListIngress", "json", `{"ingressId":"IN_x"}`),
 		post(t, ingress, "Ingress/ListIngress", "protobuf", "\x12\x04IN_x"),
 	} {
 		if !strings.HasPrefix(got, `404 {"code":"not_found"`) {

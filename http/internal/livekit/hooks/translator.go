@@ -57,9 +57,14 @@ func (t *Translator) Translate(e room.Event, in room.Room, send bool) (records [
 }
 
 // Sign implements webhook.Translator.
-func (t *Translator) Sign(h http.Header, body []byte) error {
+func (t *Translator) Sign(h http.Header, body []byte) error { return t.SignWith("", h, body) }
+
+// SignWith is Sign with the key of a name.
+func (t *Translator) SignWith(key string, h http.Header, body []byte) error {
 	sum := sha256.Sum256(body)
-	token, err := t.Keys.Sign(auth.Claims{SHA256: base64.StdEncoding.EncodeToString(sum[:])}, signatureLife)
+	claims := auth.Claims{SHA256: base64.StdEncoding.EncodeToString(sum[:])}
+	claims.Issuer = key
+	token, err := t.Keys.Sign(claims, signatureLife)
 	h.Set("Authorization", token)
 	h.Set("Content-Type", "application/webhook+json")
 	return err

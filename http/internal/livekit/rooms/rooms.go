@@ -123,6 +123,17 @@ func (r Rooms) Ensure(ctx context.Context, req *lkpb.CreateRoomRequest) (room.Ro
 	}
 }
 
+// keepTime is how long a room that a join has created is stored after a backend has changed it.
+const keepTime = 24 * time.Hour
+
+// Keep makes a room persistent that a client has created and that a backend now changes.
+func (r Rooms) Keep(ctx context.Context, changed room.Room) error {
+	if !r.Persistent || changed.Config.Persistent || changed.Attributes[livekit.RoomAttribute] == "" {
+		return nil
+	}
+	return room.Moderate(ctx, r.Service, changed.ID, room.Retain{Until: time.Now().Add(keepTime)})
+}
+
 func (r Rooms) create(ctx context.Context, cfg room.Config) error {
 	if r.Check == nil {
 		r.Check = func(context.Context) error { return nil }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
@@ -21,8 +20,6 @@ import (
 
 const (
 	prefix = "livekit.RoomService/"
-	// metadataRetention is how long a room that a join has created is stored after a change of its metadata.
-	metadataRetention = 24 * time.Hour
 	// maxLookups is the number of names above which ListRooms reads all rooms.
 	maxLookups = 4
 )
@@ -123,8 +120,8 @@ func (s service) updateMetadata(ctx context.Context, id room.ID, req *lkpb.Updat
 	if err == nil {
 		err = s.do(ctx, id, room.SetAttributes{Changes: map[string]string{livekit.MetadataAttribute: req.Metadata}})
 	}
-	if err == nil && s.Persistent && !r.Config.Persistent && r.Attributes[livekit.RoomAttribute] != "" {
-		err = s.do(ctx, id, room.Retain{Until: time.Now().Add(metadataRetention)})
+	if err == nil {
+		err = s.Keep(ctx, r)
 	}
 	info := rooms.Describe(r)
 	info.Metadata = req.Metadata

@@ -1,0 +1,217 @@
+package egress
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"net/url"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/meetingfile"
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	"github.com/fjord-media/fjord/internal/sharedrecord"
+	"github.com/fjord-media/fjord/room"
+)
+
+const maxHooks = 8
+
+// API is livekit.Egress.
+type API struct {
+	Tracker    *Tracker // nil: the list is empty, and no egress starts
+	Rooms      rooms.Rooms
+	Components room.ComponentService
+	Keys       auth.Keys
+}
+
+// Register adds the methods.
+func (a API) Register(mux *twirp.Mux[auth.Claims]) {
+	if a.Tracker == nil {
+		handle(mux, "ListEgress", func(context.Context, *lkpb.ListEgressRequest) (*lkpb.ListEgressResponse, error) {
+			return &lkpb.ListEgressResponse{}, nil
+		})
+		return
+	}
+	handle(mux, "StartRoomCompositeEgress", a.start)
+	handle(mux, "StopEgress", a.stop)
+	handle(mux, "ListEgress", a.list)
+}
+
+func handle[In, Out proto.Message](mux *twirp.Mux[auth.Claims], method string, call func(context.Context, In) (Out, error)) {
+	twirp.Handle(mux, "livekit.Egress/"+method, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
+		if !c.Video.RoomRecord {
+			return out, twirp.NeedsGrant("roomRecord")
+		}
+		return call(ctx, in)
+	})
+}
+
+func (a API) start(ctx context.Context, req *lkpb.RoomCompositeEgressRequest) (*lkpb.EgressInfo, error) {
+	r := readRequest(req)
+	own, err := a.hooksOf(ctx, req.Webhooks)
+	if err = cmp.Or(rooms.CheckName(req.RoomName), r.check(), err); err != nil {
+		return nil, err
+	}
+	in, err := a.Rooms.Service.Get(ctx, rooms.ID(req.RoomName))
+	if err != nil {
+		return nil, err
+	}
+	now, sid := time.Now(), livekit.Room(string(in.ID), in.Attributes).Sid
+	info := &lkpb.EgressInfo{
+		EgressId: "EG_" + rand.Text()[:12], RoomId: sid, RoomName: req.RoomName, StartedAt: now.UnixNano(),
+		Request: &lkpb.EgressInfo_RoomComposite{RoomComposite: r.redacted()},
+	}
+	configs, err := r.components(info, meetingfile.Names{RoomName: req.RoomName, RoomID: sid, Time: now})
+	if err != nil {
+		return nil, err
+	}
+	first := record{Egress: info.EgressId, Room: in.ID, Hooks: own, Outputs: map[string]output{}}
+	if first.Info, err = proto.Marshal(info); err != nil {
+		return nil, err
+	}
+	for i, c := range configs {
+		first.Outputs[c.Type] = output{Stage: component.Starting, Updated: now.UnixNano()}
+		if configs[i].Options, err = room.ReadComponentOptions(c.Type, c.Options); err != nil {
+			return nil, twirp.Errorf(twirp.InvalidArgument, "%v", err)
+		}
+	}
+	if err := a.Rooms.Keep(ctx, in); err != nil {
+		return nil, err
+	}
+	return first.describe(now), a.add(ctx, first, configs)
+}
+
+// add adds all components of an egress, or none.
+func (a API) add(ctx context.Context, first record, configs []roomtype.ComponentConfig) error {
+	r := first
+	for i, c := range configs {
+		text, _ := json.Marshal(tag{first, c.Type}) // plain data
+		c.Options[component.EgressOption] = string(text)
+		added, err := a.Components.AddComponent(ctx, r.Room, c)
+		r = r.with(c.Type, output{Component: added.ID, Stage: component.Starting, Updated: first.Outputs[c.Type].Updated})
+		if err == nil && c.Type == roomtype.ComponentRecording && added.Properties["meetingFile"] != true {
+			err = twirp.Errorf(twirp.FailedPrecondition, "the room's node runs a release without Egress: upgrade it")
+		}
+		if err == nil {
+			continue
+		}
+		if err = refusal(err, c.Type); i > 0 { // the earlier component has reported the egress
+			a.Tracker.records.Put(r.with(c.Type, output{Stage: component.Ended, Updated: time.Now().UnixNano(), Error: err.Error()}))
+			a.Tracker.Flush(ctx)
+		}
+		return cmp.Or(err, a.remove(context.WithoutCancel(ctx), r))
+	}
+	a.Tracker.records.Put(r)
+	a.Tracker.Flush(ctx)
+	return nil
+}
+
+// refusal says in LiveKit's codes why a room has not taken a component.
+func refusal(err error, kind string) error {
+	switch {
+	case errors.Is(err, room.ErrComponentsDisabled):
+		return twirp.Errorf(twirp.FailedPrecondition, "add %s to FJ_COMPONENTS_USED on every node, and restart them", kind)
+	case errors.Is(err, room.ErrNoFFmpeg):
+		return twirp.Errorf(twirp.FailedPrecondition, "video needs ffmpeg on the room's node: install it or set FJ_FFMPEG, and restart the node")
+	case errors.Is(err, room.ErrComponentLimit):
+		return twirp.Errorf(twirp.FailedPrecondition, "the room already has a recording, or %d components", room.MaxComponents)
+	case errors.Is(err, room.ErrNoDiskSpace):
+		return twirp.Errorf(twirp.ResourceExhausted, "the room's node has less free disk space than FJ_MIN_FREE_DISK")
+	case errors.Is(err, room.ErrS3Settings), errors.Is(err, room.ErrFilePath), errors.Is(err, component.ErrStreamURL), errors.Is(err, room.ErrInvalidID):
+		return twirp.Errorf(twirp.InvalidArgument, "%v", err)
+	}
+	return err
+}
+
+func (a API) hooksOf(ctx context.Context, configs []*lkpb.WebhookConfig) (list []hook, err error) {
+	if len(configs) > maxHooks {
+		return nil, twirp.Errorf(twirp.InvalidArgument, "webhooks may have %d entries", maxHooks)
+	}
+	for _, c := range configs {
+		switch u, err := url.Parse(c.Url); {
+		case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
+			return nil, twirp.Errorf(twirp.InvalidArgument, "webhooks.url must begin with http:// or https://")
+		case a.Tracker.options.Allow.Refuses(ctx, u.Hostname()):
+			return nil, twirp.Errorf(twirp.InvalidArgument, "webhooks.url: %s is not allowed by FJ_WEBHOOK_ALLOW", u.Hostname())
+		case c.SigningKey != "" && !slices.ContainsFunc(a.Keys, func(k auth.Key) bool { return k.Name == c.SigningKey }):
+			return nil, twirp.Errorf(twirp.InvalidArgument, "webhooks.signing_key must be the name of a key in FJ_LIVEKIT_KEYS")
+		}
+		list = append(list, hook{c.Url, c.SigningKey, c.GetFilterParams().GetIncludeEvents(), c.GetFilterParams().GetExcludeEvents()})
+	}
+	return list, nil
+}
+
+// stop responds with EGRESS_ENDING also if the egress ends at once, because applications take any other status for a failure.
+func (a API) stop(ctx context.Context, req *lkpb.StopEgressRequest) (*lkpb.EgressInfo, error) {
+	r, err := a.find(ctx, req.EgressId)
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	if r.stage(now) == component.Ended {
+		return nil, twirp.Errorf(twirp.FailedPrecondition, "egress with status %s cannot be stopped", r.describe(now).Status)
+	}
+	if err := a.remove(ctx, r); err != nil {
+		return nil, err
+	}
+	r.Stopped = cmp.Or(r.Stopped, now.UnixNano())
+	a.Tracker.records.Put(r)
+	a.Tracker.Flush(ctx)
+	return r.describe(now), nil
+}
+
+func (a API) remove(ctx context.Context, r record) error {
+	for _, o := range r.Outputs {
+		if o.Component == "" {
+			continue
+		}
+		if err := a.Components.DeleteComponent(ctx, r.Room, o.Component); err != nil && !errors.Is(err, room.ErrNotFound) && !errors.Is(err, room.ErrComponentNotFound) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a API) find(ctx context.Context, id string) (record, error) {
+	if id == "" {
+		return record{}, twirp.Errorf(twirp.InvalidArgument, "egress_id is missing")
+	}
+	switch found, silent := a.Tracker.records.Fetch(ctx, sharedrecord.Selection{ID: id}); {
+	case len(found) > 0:
+		return found[0], nil
+	case len(silent) > 0:
+		return record{}, twirp.Errorf(twirp.Unavailable, "no node that responds has the egress, and %s does not respond", silent[0])
+	}
+	return record{}, twirp.Errorf(twirp.NotFound, "egress does not exist")
+}
+
+// list ignores the other filters beside an id, as LiveKit does.
+func (a API) list(ctx context.Context, req *lkpb.ListEgressRequest) (*lkpb.ListEgressResponse, error) {
+	if req.EgressId != "" {
+		r, err := a.find(ctx, req.EgressId)
+		return &lkpb.ListEgressResponse{Items: []*lkpb.EgressInfo{r.describe(time.Now())}}, err
+	}
+	var wanted sharedrecord.Selection
+	if req.RoomName != "" {
+		wanted.Group = string(rooms.ID(req.RoomName))
+	}
+	found, _ := a.Tracker.records.Fetch(ctx, wanted) // this node has what a silent one has sent before
+	response, now := &lkpb.ListEgressResponse{}, time.Now()
+	for _, r := range found {
+		if !req.Active || r.stage(now) != component.Ended {
+			response.Items = append(response.Items, r.describe(now))
+		}
+	}
+	slices.SortFunc(response.Items, func(x, y *lkpb.EgressInfo) int { return cmp.Compare(x.StartedAt, y.StartedAt) })
+	return response, nil
+}

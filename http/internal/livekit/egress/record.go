@@ -1,0 +1,198 @@
+package egress
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+)
+
+const (
+	// retention is how long an ended egress is listed.
+	retention = 24 * time.Hour
+	// An output that has vanished with its node counts as failed after these times. The node of a
+	// file may still return and deliver it.
+	lostStreamWait, lostFileWait = 30 * time.Second, time.Hour
+)
+
+// record is an egress, in the format egress-1. Its times are in Unix nanoseconds.
+type record struct {
+	Egress string      `json:"id"`
+	Room   roomtype.ID `json:"room"`
+	Info   []byte      `json:"info"` // the EgressInfo of the first response, as protobuf
+	Hooks  []hook      `json:"hooks,omitempty"`
+
+	Outputs map[string]output `json:"outputs"` // by the type of their component
+	Stopped int64             `json:"stopped,omitempty"`
+	Told    component.Stage   `json:"told,omitempty"` // by the last webhook
+}
+
+// hook is a webhook that a request names.
+type hook struct {
+	URL     string   `json:"url"`
+	Key     string   `json:"key,omitempty"`
+	Include []string `json:"include,omitempty"`
+	Exclude []string `json:"exclude,omitempty"`
+}
+
+// output is what is known about one component of an egress.
+type output struct {
+	Component string          `json:"component,omitempty"`
+	Stage     component.Stage `json:"stage"`
+	Updated   int64           `json:"updated"`
+	Began     int64           `json:"began,omitempty"`   // to write or send media
+	Left      int64           `json:"left,omitempty"`    // its room
+	Missing   int64           `json:"missing,omitempty"` // when a node last found it gone without a report
+
+	Error    string   `json:"error,omitempty"`
+	Faults   []string `json:"faults,omitempty"` // by destination
+	NoMedia  bool     `json:"noMedia,omitempty"`
+	Location string   `json:"location,omitempty"`
+	Size     int64    `json:"size,omitempty"`
+	Duration int64    `json:"duration,omitempty"`
+}
+
+// ID implements sharedrecord.Record.
+func (r record) ID() string { return r.Egress }
+
+// Group implements sharedrecord.Record.
+func (r record) Group() string { return string(r.Room) }
+
+// Merged implements sharedrecord.Record.
+func (r record) Merged(other record) record {
+	r.Stopped, r.Told, r.Outputs = earliest(r.Stopped, other.Stopped), max(r.Told, other.Told), maps.Clone(r.Outputs)
+	for kind, a := range r.Outputs {
+		b := other.Outputs[kind]
+		o := slices.MaxFunc([]output{a, b}, func(x, y output) int { return cmp.Or(cmp.Compare(x.Stage, y.Stage), cmp.Compare(x.Updated, y.Updated)) })
+		o.Component, o.Began, o.Left, o.Missing = max(a.Component, b.Component), earliest(a.Began, b.Began), earliest(a.Left, b.Left), max(a.Missing, b.Missing)
+		r.Outputs[kind] = o
+	}
+	return r
+}
+
+// with is a change of one output, for Merged.
+func (r record) with(kind string, o output) record {
+	r.Outputs = maps.Clone(r.Outputs)
+	r.Outputs[kind] = o
+	return r
+}
+
+func earliest(a, b int64) int64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
+
+// Expired implements sharedrecord.Record. An egress whose upload fails is kept for a month.
+func (r record) Expired(now time.Time) bool {
+	stage, age := r.stage(now), now.Sub(time.Unix(0, r.updated(now)))
+	return stage == component.Ended && age > retention || stage == component.Ending && age > 30*retention
+}
+
+// lost reports whether the component has vanished, and has not reported since.
+func (o output) lost() bool { return o.Missing > o.Updated && o.Stage < component.Ending }
+
+// at is the output as users see it at a time.
+func (r record) at(kind string, now time.Time) output {
+	o, wait := r.Outputs[kind], lostStreamWait
+	if !o.lost() {
+		return o
+	}
+	if kind == roomtype.ComponentRecording {
+		wait = lostFileWait
+	}
+	o.Stage, o.Left, o.Updated, o.Error = component.Ending, o.Missing, o.Missing, "the node that ran the egress has not reported its end"
+	if deadline := o.Missing + int64(wait); now.UnixNano() >= deadline {
+		o.Stage, o.Updated = component.Ended, deadline
+	}
+	return o
+}
+
+func (r record) updated(now time.Time) int64 {
+	at := r.Stopped
+	for kind := range r.Outputs {
+		at = max(at, r.at(kind, now).Updated)
+	}
+	return at
+}
+
+// stage is Active while any output is, and Ended when all are.
+func (r record) stage(now time.Time) component.Stage {
+	least, began := component.Ended, false
+	for kind := range r.Outputs {
+		o := r.at(kind, now)
+		least, began = min(least, o.Stage), began || o.Began != 0
+	}
+	switch {
+	case least >= component.Ending:
+		return least
+	case r.Stopped != 0:
+		return component.Ending
+	case began:
+		return component.Active
+	}
+	return component.Starting
+}
+
+func (r record) describe(now time.Time) *lkpb.EgressInfo {
+	info := &lkpb.EgressInfo{}
+	_ = proto.Unmarshal(r.Info, info) // this package has encoded it
+	var failures []string
+	noMedia := true
+	for _, kind := range slices.Sorted(maps.Keys(r.Outputs)) {
+		o := r.at(kind, now)
+		if noMedia = noMedia && o.NoMedia; o.Error != "" && !o.NoMedia {
+			failures = append(failures, o.Error)
+		}
+		if kind == roomtype.ComponentRecording {
+			o.describeFile(info)
+		} else {
+			o.describeStreams(info)
+		}
+	}
+	info.UpdatedAt, info.Details = r.updated(now), strings.Join(failures, "; ")
+	switch stage := r.stage(now); {
+	case stage != component.Ended:
+		info.Status = lkpb.EgressStatus(stage - component.Starting) //nolint:gosec // one of three constants
+		return info
+	case failures != nil:
+		info.Status, info.Error, info.Details, info.ErrorCode = lkpb.EgressStatus_EGRESS_FAILED, info.Details, "", http.StatusInternalServerError
+	case noMedia:
+		info.Status, info.Error, info.ErrorCode = lkpb.EgressStatus_EGRESS_ABORTED, "the egress has ended before it had media", http.StatusPreconditionFailed
+	default:
+		info.Status = lkpb.EgressStatus_EGRESS_COMPLETE
+	}
+	info.EndedAt = info.UpdatedAt
+	return info
+}
+
+func (o output) describeFile(info *lkpb.EgressInfo) {
+	for _, f := range info.FileResults {
+		f.StartedAt, f.EndedAt, f.Location, f.Size, f.Duration = o.Began, o.Left, o.Location, o.Size, o.Duration
+		if len(info.StreamResults) == 0 {
+			info.Result = &lkpb.EgressInfo_File{File: f}
+		}
+	}
+}
+
+func (o output) describeStreams(info *lkpb.EgressInfo) {
+	for i, s := range info.StreamResults {
+		if s.StartedAt, s.EndedAt = o.Began, o.Left; i < len(o.Faults) {
+			s.Error = o.Faults[i]
+		}
+		if o.Stage < component.Ended {
+			continue
+		}
+		if s.Status, s.Error = lkpb.StreamInfo_FINISHED, cmp.Or(s.Error, o.Error); s.Error != "" {
+			s.Status = lkpb.StreamInfo_FAILED
+		}
+		s.Duration = o.Left - cmp.Or(o.Began, o.Left)
+	}
+	if len(info.FileResults) == 0 {
+		info.Result = &lkpb.EgressInfo_Stream{Stream: &lkpb.StreamInfoList{Info: info.StreamResults}}
+	}
+}

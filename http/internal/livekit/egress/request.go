@@ -1,0 +1,192 @@
+package egress
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/component/meetingfile"
+	"github.com/fjord-media/fjord/internal/component/rtmp"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+)
+
+// request is a RoomCompositeEgressRequest in which the deprecated single outputs count as lists.
+type request struct {
+	*lkpb.RoomCompositeEgressRequest
+	file   *lkpb.EncodedFileOutput
+	stream *lkpb.StreamOutput
+	images *lkpb.ImageOutput
+}
+
+func readRequest(req *lkpb.RoomCompositeEgressRequest) request {
+	return request{req, cmp.Or(first(req.FileOutputs), req.GetFile()), cmp.Or(first(req.StreamOutputs), req.GetStream()), first(req.ImageOutputs)}
+}
+
+func first[T any](list []*T) *T {
+	if len(list) == 0 {
+		return nil
+	}
+	return list[0]
+}
+
+func (r request) layout() string {
+	return cmp.Or(strings.TrimSuffix(strings.TrimSuffix(r.Layout, "-light"), "-dark"), "grid")
+}
+
+// ogg is LiveKit's default for audio without video.
+func (r request) ogg() bool {
+	kind := r.file.GetFileType()
+	isDefault := kind == lkpb.EncodedFileType_DEFAULT_FILETYPE && r.AudioOnly
+	return kind == lkpb.EncodedFileType_OGG || isDefault && !strings.HasSuffix(r.file.GetFilepath(), ".mp4") && r.GetAdvanced().GetAudioCodec() != lkpb.AudioCodec_AAC
+}
+
+// check refuses what Fjord would otherwise ignore.
+func (r request) check() error {
+	advanced, s3 := r.GetAdvanced(), r.file.GetS3()
+	foreign := func(url string) bool {
+		scheme, _, found := strings.Cut(strings.ToLower(strings.TrimSpace(url)), "://")
+		return found && slices.Contains([]string{"srt", "ws", "wss", "twitch", "mux"}, scheme)
+	}
+	unsupported := map[string]bool{
+		"custom_base_url": r.CustomBaseUrl != "", "audio_mixing": r.AudioMixing != 0,
+		"segments": r.GetSegments() != nil, "segment_outputs": len(r.SegmentOutputs) > 0,
+		"a layout other than grid, speaker and single-speaker": !r.AudioOnly && !slices.Contains([]string{"grid", "speaker", "single-speaker"}, r.layout()),
+		"file_type MP3": r.file.GetFileType() > lkpb.EncodedFileType_OGG,
+		"gcp":           r.file.GetGcp() != nil || r.images.GetGcp() != nil,
+		"azure":         r.file.GetAzure() != nil || r.images.GetAzure() != nil,
+		"aliOSS":        r.file.GetAliOSS() != nil || r.images.GetAliOSS() != nil,
+		"s3.proxy":      s3.GetProxy() != nil, "s3.assume_role_arn": s3.GetAssumeRoleArn() != "", "s3.metadata": len(s3.GetMetadata()) > 0,
+		"s3.tagging": s3.GetTagging() != "", "s3.content_disposition": s3.GetContentDisposition() != "",
+		"video_codec VP8": advanced.GetVideoCodec() > lkpb.VideoCodec_H264_HIGH, "audio_codec AC_MP3": advanced.GetAudioCodec() > lkpb.AudioCodec_AAC,
+		"an audio_frequency other than 44100 and 48000":   !slices.Contains([]int32{0, 44100, 48000}, advanced.GetAudioFrequency()),
+		"stream_outputs with a protocol other than RTMP":  r.stream.GetProtocol() > lkpb.StreamProtocol_RTMP || slices.ContainsFunc(r.stream.GetUrls(), foreign),
+		"stream_outputs with audio_only":                  r.stream != nil && r.AudioOnly,
+		"image_outputs without file_outputs":              r.images != nil && r.file == nil,
+		"image_outputs with another s3 than file_outputs": r.images != nil && r.file != nil && !proto.Equal(r.images.GetS3(), s3),
+		"several image_outputs":                           len(r.ImageOutputs) > 1,
+		"a filename_suffix other than IMAGE_SUFFIX_INDEX": r.images.GetFilenameSuffix() != 0,
+	}
+	maps.DeleteFunc(unsupported, func(_ string, used bool) bool { return !used })
+	switch {
+	case len(unsupported) > 0:
+		return twirp.Errorf(twirp.Unimplemented, "Fjord does not implement %s", strings.Join(slices.Sorted(maps.Keys(unsupported)), "; "))
+	case r.file == nil && r.stream == nil:
+		return twirp.Errorf(twirp.InvalidArgument, "the request needs file_outputs or stream_outputs")
+	case len(r.FileOutputs) > 1 || len(r.StreamOutputs) > 1:
+		return twirp.Errorf(twirp.InvalidArgument, "file_outputs and stream_outputs may have one entry each")
+	case r.ogg() && (!r.AudioOnly || advanced.GetAudioCodec() == lkpb.AudioCodec_AAC):
+		return twirp.Errorf(twirp.InvalidArgument, "file_type OGG needs audio_only and the audio_codec OPUS")
+	}
+	return nil
+}
+
+// encoding has the options that both components share.
+func (r request) encoding() map[string]any {
+	o, a := map[string]any{"audioOnly": r.AudioOnly, "videoOnly": r.VideoOnly}, r.GetAdvanced()
+	if a == nil {
+		const large, portrait = 2, 4 // the bits of a preset
+		a = &lkpb.EncodingOptions{Width: 1280, Height: 720, VideoBitrate: 3000}
+		if r.GetPreset()&large != 0 {
+			a = &lkpb.EncodingOptions{Width: 1920, Height: 1080, VideoBitrate: 4500}
+		}
+		if r.GetPreset()&portrait != 0 {
+			a.Width, a.Height = a.Height, a.Width
+		}
+	}
+	setNumbers(o, map[string]float64{"audioBitrate": float64(a.AudioBitrate)})
+	if !r.AudioOnly {
+		o["layout"] = r.layout()
+		setNumbers(o, map[string]float64{
+			"width": float64(a.Width), "height": float64(a.Height), "framerate": float64(a.Framerate),
+			"videoBitrate": float64(a.VideoBitrate), "keyFrameInterval": a.KeyFrameInterval,
+		})
+	}
+	return o
+}
+
+// setNumbers leaves out those that the request does not have.
+func setNumbers(options map[string]any, numbers map[string]float64) {
+	for name, n := range numbers {
+		if n != 0 {
+			options[name] = n
+		}
+	}
+}
+
+// components translates the outputs, and adds their results to the first description of the egress.
+func (r request) components(info *lkpb.EgressInfo, names meetingfile.Names) (list []roomtype.ComponentConfig, err error) {
+	if r.file != nil {
+		o, name, err := r.recording(names)
+		if err != nil {
+			return nil, err
+		}
+		list, info.FileResults = append(list, roomtype.ComponentConfig{Type: roomtype.ComponentRecording, Options: o}), []*lkpb.FileInfo{{Filename: name}}
+	}
+	if r.stream != nil {
+		o, urls := r.encoding(), []any{}
+		for _, url := range r.stream.Urls {
+			urls, info.StreamResults = append(urls, url), append(info.StreamResults, &lkpb.StreamInfo{Url: rtmp.Shown(url)})
+		}
+		o["urls"] = urls
+		list = append(list, roomtype.ComponentConfig{Type: roomtype.ComponentRTMP, Options: o})
+	}
+	return list, nil
+}
+
+func (r request) recording(names meetingfile.Names) (o map[string]any, filename string, err error) {
+	o, container := r.encoding(), "mp4"
+	if r.ogg() {
+		container = "ogg"
+	}
+	if filename, err = names.Path(r.file.Filepath, "."+container); err != nil {
+		return nil, "", twirp.Errorf(twirp.InvalidArgument, "filepath %v", err)
+	}
+	maps.Copy(o, map[string]any{"meetingFile": true, "participantFiles": false, "stopWhenEmpty": false, "container": container, "filePath": meetingfile.Literal(filename)})
+	if r.GetAdvanced().GetAudioCodec() == lkpb.AudioCodec_OPUS {
+		o["audioCodec"] = "opus"
+	}
+	if s3 := r.file.GetS3(); s3 != nil && proto.Size(s3) > 0 {
+		o["credentials"] = map[string]any{
+			"accessKeyId": s3.AccessKey, "secretAccessKey": s3.Secret, "sessionToken": s3.SessionToken,
+			"region": cmp.Or(s3.Region, "us-east-1"), "endpoint": s3.Endpoint, "bucket": s3.Bucket,
+		}
+	}
+	if r.images != nil {
+		prefix, err := names.Prefix(r.images.FilenamePrefix)
+		if err != nil {
+			return nil, "", twirp.Errorf(twirp.InvalidArgument, "filename_prefix %v", err)
+		}
+		o["imagePrefix"] = meetingfile.Literal(prefix)
+		setNumbers(o, map[string]float64{"imageInterval": float64(cmp.Or(r.images.CaptureInterval, 10)), "imageWidth": float64(r.images.Width), "imageHeight": float64(r.images.Height)})
+	}
+	return o, filename, nil
+}
+
+// redacted is the request without its secrets. LiveKit puts the same placeholders in their place.
+func (r request) redacted() *lkpb.RoomCompositeEgressRequest {
+	c := proto.CloneOf(r.RoomCompositeEgressRequest)
+	hide := func(text *string, placeholder string) {
+		if *text != "" {
+			*text = placeholder
+		}
+	}
+	for _, s3 := range []*lkpb.S3Upload{c.GetFile().GetS3(), first(c.FileOutputs).GetS3(), first(c.ImageOutputs).GetS3()} {
+		if s3 != nil {
+			hide(&s3.AccessKey, "{access_key}")
+			hide(&s3.Secret, "{secret}")
+			hide(&s3.SessionToken, "{session_token}")
+		}
+	}
+	for _, stream := range []*lkpb.StreamOutput{c.GetStream(), first(c.StreamOutputs)} {
+		for i, url := range stream.GetUrls() {
+			stream.Urls[i] = rtmp.Shown(url)
+		}
+	}
+	c.Webhooks = nil // their URLs may have passwords and tokens
+	return c
+}

@@ -1,0 +1,192 @@
+// Package egress serves LiveKit's Egress service. An egress is a component recording, a component rtmp,
+// or both, and a record that every node has.
+//
+// Each component carries its egress's first record as an option. The node that runs it can therefore
+// update the record and send the webhooks without any other node, also after a move or a restart.
+package egress
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/hooks"
+	"github.com/fjord-media/fjord/internal/addressrule"
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/eventlog"
+	"github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/internal/sharedrecord"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	sweepPeriod = 10 * time.Second
+	// reportWait is how long a component may be absent from its room before it counts as lost. It
+	// covers the time to add it.
+	reportWait = 15 * time.Second
+)
+
+// Options configure a Tracker.
+type Options struct {
+	Records sharedrecord.Options
+	URL     string                // FJ_LIVEKIT_WEBHOOK_URL
+	Allow   addressrule.Rule      // FJ_WEBHOOK_ALLOW
+	Append  func(eventlog.Record) // queues a webhook, and must not block
+}
+
+// Tracker keeps the records of egresses, and sends their webhooks.
+type Tracker struct {
+	options Options
+	records *sharedrecord.Set[record]
+	changed chan struct{}
+	telling sync.Mutex // keeps webhooks in the order of their stages
+}
+
+// tag is the text of component.EgressOption.
+type tag struct {
+	Record record `json:"record"`
+	Output string `json:"output"`
+}
+
+// Open reads the stored records.
+func Open(o Options) (*Tracker, error) {
+	records, err := sharedrecord.Open[record]("egress", o.Records)
+	return &Tracker{options: o, records: records, changed: make(chan struct{}, 1)}, err
+}
+
+// Handlers serve the requests of other nodes.
+func (t *Tracker) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
+	return map[string]func(context.Context, []byte) ([]byte, error){t.records.Request(): t.records.Serve}
+}
+
+// Report is a component.Reporter.
+func (t *Tracker) Report(p component.Progress) {
+	var given tag
+	if err := json.Unmarshal([]byte(p.Egress), &given); err != nil || given.Record.Outputs[given.Output].Stage == 0 {
+		t.options.Records.Logger.Warn("A component has an invalid option egress, so no egress reports it", "component_id", p.Component)
+		return
+	}
+	now := time.Now()
+	o := output{
+		Component: p.Component, Stage: p.Stage, Updated: now.UnixNano(), Error: textOf(p.Err), NoMedia: p.NoMedia,
+		Location: p.Location, Size: p.Size, Duration: int64(p.Duration),
+	}
+	for _, fault := range p.Faults {
+		o.Faults = append(o.Faults, textOf(fault))
+	}
+	if p.Stage == component.Active {
+		o.Began = o.Updated
+	} else if p.Stage > component.Active {
+		o.Left = o.Updated
+	}
+	t.tell(given.Record.with(given.Output, o), now)
+}
+
+func textOf(err error) string {
+	if err == nil {
+		return ""
+	}
+	return strings.ToValidUTF8(strings.ReplaceAll(err.Error(), "\n", "; "), "?") // protobuf refuses other text
+}
+
+// tell stores a change, and sends the webhook of a new stage. Its id is the same on every node.
+func (t *Tracker) tell(change record, now time.Time) {
+	t.telling.Lock()
+	defer t.telling.Unlock()
+	r := t.records.Put(change)
+	if r.Told == 0 {
+		first := r
+		first.Stopped, first.Outputs = 0, map[string]output{}
+		for kind, o := range r.Outputs {
+			first.Outputs[kind] = output{Stage: component.Starting, Updated: o.Updated}
+		}
+		t.send(first, "egress_started", now)
+	}
+	switch stage := r.stage(now); {
+	case stage <= max(r.Told, component.Starting):
+	case stage == component.Ended:
+		t.send(r, "egress_ended", now)
+	default:
+		t.send(r, "egress_updated", now)
+	}
+	r.Told = r.stage(now)
+	t.records.Put(r)
+	select {
+	case t.changed <- struct{}{}:
+	default:
+	}
+}
+
+func (t *Tracker) send(r record, event string, now time.Time) {
+	info := r.describe(now)
+	if t.options.URL != "" {
+		t.options.Append(hooks.OfEgress(r.Room, event, info, t.options.URL, now))
+	}
+	for _, h := range r.Hooks {
+		if slices.Contains(h.Include, event) || len(h.Include) == 0 && !slices.Contains(h.Exclude, event) {
+			t.options.Append(hooks.OfEgress(r.Room, event, info, hooks.OwnURL(h.URL, h.Key), now))
+		}
+	}
+}
+
+// Run passes changes to the other nodes and looks for lost components, until ctx is done.
+func (t *Tracker) Run(ctx context.Context, rooms room.Service) error {
+	tick := time.NewTicker(sweepPeriod)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-t.changed:
+		case <-tick.C:
+			t.sweep(ctx, rooms)
+		}
+		t.Flush(ctx)
+	}
+}
+
+// Flush passes this node's changes to the other nodes.
+func (t *Tracker) Flush(ctx context.Context) { t.records.Send(ctx) }
+
+// sweep ends the egresses whose components have vanished with their nodes. Only the node with the
+// first name does that, so that their webhooks are sent once.
+func (t *Tracker) sweep(ctx context.Context, rooms room.Service) {
+	t.records.Expire(time.Now())
+	cluster := t.options.Records.Nodes
+	if slices.ContainsFunc(cluster.Others(), func(r nodes.Run) bool { return r.Node < cluster.Self().Node }) {
+		return
+	}
+	for _, known := range t.records.Local(sharedrecord.Selection{}) {
+		if known.Told == component.Ended {
+			continue
+		}
+		found, err := rooms.Get(ctx, known.Room)
+		if err != nil && !errors.Is(err, room.ErrNotFound) {
+			continue
+		}
+		current, _ := t.records.Fetch(ctx, sharedrecord.Selection{ID: known.Egress})
+		for _, r := range current {
+			t.checkOutputs(r, found.Components, time.Now())
+		}
+	}
+}
+
+func (t *Tracker) checkOutputs(r record, components []room.Component, now time.Time) {
+	for kind, o := range r.Outputs {
+		runs := slices.ContainsFunc(components, func(c room.Component) bool { return c.ID == o.Component })
+		switch {
+		case runs && o.lost(): // its room has returned
+			o.Updated = now.UnixNano()
+			t.records.Put(r.with(kind, o))
+		case o.lost():
+			t.tell(r, now)
+		case !runs && o.Stage < component.Ending && now.Sub(time.Unix(0, max(o.Updated, r.Stopped))) > reportWait:
+			o.Missing = now.UnixNano()
+			t.records.Put(r.with(kind, o))
+		}
+	}
+}

@@ -1,0 +1,24 @@
+package hooks
+
+import (
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/fjord-media/fjord/http/internal/webhook"
+	"github.com/fjord-media/fjord/internal/eventlog"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/room"
+)
+
+// OfEgress is the webhook for an egress's status. Its id depends only on the egress, the status and the URL.
+func OfEgress(id room.ID, event string, info *lkpb.EgressInfo, to string, at time.Time) eventlog.Record {
+	n := notice{WebhookEvent: &lkpb.WebhookEvent{Event: event, EgressInfo: info}}
+	return n.record(id, to, info.EgressId+info.Status.String()+to, at)
+}
+
+// OwnURL marks a URL that a request has named, with the name of the key that signs for it.
+func OwnURL(to, key string) string {
+	to, _, _ = strings.Cut(to, "#")
+	return to + "#" + webhook.OwnFragment + url.PathEscape(key)
+}

@@ -1,0 +1,37 @@
+package server
+
+import (
+	"context"
+
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/addressrule"
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/sharedrecord"
+)
+
+// openEgress comes before the first component and the first upload, which report to it.
+func (f *frontend) openEgress() (err error) {
+	s := f.server
+	if len(s.cfg.LiveKit.Keys) > 0 {
+		f.egress, err = httpapi.OpenLiveKitEgress(httpapi.LiveKitEgressOptions{
+			Records: sharedrecord.Options{Store: s.state, Sealer: f.uploads, Nodes: otherNodes{s}, Logger: s.log.Slog("http")},
+			URL:     string(s.cfg.LiveKit.WebhookURL), Allow: addressrule.Rule(s.cfg.WebhookAllow), Append: f.hooks.Append,
+		})
+	}
+	return err
+}
+
+func (f *frontend) startEgress() {
+	if f.egress != nil {
+		f.group.Go("egress", func(ctx context.Context) error { return f.egress.Run(ctx, f.server.cluster.Anywhere()) })
+	}
+}
+
+// reportProgress is a component.Reporter.
+func (f *frontend) reportProgress(p component.Progress) {
+	if f.egress == nil {
+		f.server.main.Warn("An egress gets no status and no webhooks from this node, because it lacks FJ_LIVEKIT_KEYS", "component_id", p.Component)
+		return
+	}
+	f.egress.Report(p)
+}
