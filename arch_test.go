@@ -38,7 +38,7 @@ func rules() []rule {
 		{"internal/server", []string{
 			"internal/clusterkey", "internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
 			"internal/actor", "internal/addressrule", "internal/sharedrecord", "internal/archive", "internal/callreport", "internal/component/...", "internal/devmode", "internal/overview", "internal/run", "internal/logx",
-			"internal/diskspace", "internal/hugepage", "internal/admit", "internal/roomstore", "internal/statestore", "internal/eventlog", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/operations", "http/assets",
+			"internal/diskcopy", "internal/diskspace", "internal/hugepage", "internal/admit", "internal/roomstore", "internal/statestore", "internal/eventlog", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/operations", "http/assets",
 		}},
 		{"internal/diagnostics", []string{
 			"internal/clusterkey", "node/dist", "config", "cluster", "http", "http/token", "node", "room", "sfu", "sfu/tally",
@@ -144,6 +144,7 @@ func rules() []rule {
 		{"internal/statestore", []string{"internal/diskspace", "internal/run"}},
 		{"internal/diskspace", []string{"internal/machine"}},
 		{"internal/archive", nil},
+		{"internal/diskcopy", []string{"internal/archive", "internal/component/...", "internal/nodes", "internal/overview", "internal/run"}},
 		{"internal/callreport", []string{"room", "internal/nodes", "internal/statestore"}},
 		{"internal/mediaclient", []string{"sfu/rtp", "proto", "internal/run"}},
 		{"internal/loadtest", []string{"internal/mediaclient", "internal/run", "internal/rawio", "sfu/feedback"}},

@@ -215,6 +215,7 @@ func (c *Cluster) Failed() <-chan error { return c.failed }
 // distribute makes what a standalone node does not have: the way to other nodes' rooms,
 // and the answers to their calls.
 func (c *Cluster) distribute(opts Options) (err error) {
+	c.noteReturn(c.node.Name())
 	c.links, c.visibility = mesh.NewLinks(c.log, opts.Topology), visibilityOf(opts)
 	c.gateway = newGateway(c.node, c.system, c.log)
 	c.webhooks = failover.NewWebhooks(opts.Orphan)
@@ -308,7 +309,7 @@ func (c *Cluster) Nodes() []string {
 // must not be changed.
 func (c *Cluster) Peers() []PeerStatus {
 	if list := c.peers.Load(); list != nil {
-		return *list
+		return c.excusingRemoved(*list)
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func (r *Router) exchangeCordons(ctx context.Context, name string) (rooms int, e
 func (r *Router) spreadCordons() {
 	current := r.cordons.Set()
 	behind := r.members.withCordonSync(func(x *member, s *cordonSync) bool {
-		due := x.Fjord && !s.unsupported && !s.retrying && (s.agreed == nil || !maps.Equal(s.agreed, current))
+		due := x.Fjord && !s.unsupported && !s.retrying && (s.agreed == nil || !current.Agrees(s.agreed))
 		s.retrying = s.retrying || due
 		return due
 	})

@@ -60,7 +60,7 @@ func (c *Cluster) event(ev node.NodeEvent) {
 	c.router.balancer.Reset(ev.Node)
 	// A lost message does no harm: a new actor reads links.
 	if ev.Up {
-		if ev.Member() {
+		if c.noteReturn(ev.Node); ev.Member() {
 			c.router.members.up(ev.Node, ev.Creation)
 		} else if c.hidden {
 			c.identifyNonMember(ev)

@@ -47,7 +47,8 @@ func limitVariables() []Variable {
 		},
 		{
 			Name: "FJ_DRAIN_TIMEOUT", Ancestor: noAncestor, Type: "seconds, or a time such as 10m", Default: "0",
-			Doc: "How long calls may continue after SIGTERM (graceful shutdown). The node accepts no new rooms meanwhile. Rooms that are left after this time, or at a second " +
+			Doc: "How long calls may continue after SIGTERM (graceful shutdown). The node accepts no new rooms meanwhile. " +
+				"A single server does not wait for calls that reconnect after a restart. Rooms that are left after this time, or at a second " +
 				"signal, are ended; with 0, at once. The supervisor must wait longer, or it kills the process before Fjord reports that the rooms have " +
 				"ended. Docker waits 10 s (`stop_grace_period`, `docker run --stop-timeout`), Kubernetes 30 s (`terminationGracePeriodSeconds`), systemd 90 s " +
 				"(`TimeoutStopSec`) by default.",

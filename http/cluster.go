@@ -152,6 +152,12 @@ func (a *api) drain(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, "Calls can move only between nodes with FJ_ROOM_ROUTING=spanning")
 		return
 	}
+	if remove, options, ok := removalOf(c); !ok {
+		return
+	} else if remove {
+		a.remove(c, wait, options)
+		return
+	}
 	switch err := begin(wait); {
 	case errors.Is(err, ErrNotUndone):
 		writeError(c.Writer, http.StatusConflict, err.Error())
@@ -210,6 +216,8 @@ func (a *api) clusterRoutes(auth gin.IRoutes) {
 	auth.GET("/cluster/ports", a.listPorts)
 	auth.DELETE("/cluster/nodes/:node", a.forgetNode)
 	a.cordonRoutes(auth)
+	auth.GET("/drain", a.showRemoval)
+	auth.GET("/drain/end", a.awaitEnd)
 	auth.POST("/drain", a.drain)
 	auth.DELETE("/drain", a.undrain)
 }

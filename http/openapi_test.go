@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -17,6 +18,7 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -213,6 +215,13 @@ var described = []struct {
 	{"drain", "POST", "/drain", `{"timeout":5}`, 202},
 	{"drain", "POST", "/drain", `{"timeout":"x"}`, 400},
 	{"drain", "POST", "/drain", `{"stay":true}`, 409},
+	{"drain", "POST", "/drain", `{"remove":true,"copyTo":"a@h"}`, 202},
+	{"drain", "POST", "/drain", `{"remove":true}`, 409},
+	{"drain", "POST", "/drain", `{"copy":true}`, 400},
+	{"drain", "POST", "/drain", `{"remove":true,"copyTo":1}`, 400},
+	{"drain", "POST", "/drain", `{"remove":1}`, 400},
+	{"get_removal", "GET", "/drain", "", 200},
+	{"await_end", "GET", "/drain/end", "", 200},
 	{"undrain", "DELETE", "/drain", "", 204},
 	{"delete_room", "DELETE", "/room/r", "", 204},
 	{"delete_room", "DELETE", "/room/r", "", 404},
@@ -228,6 +237,19 @@ func (lonely) Ports(context.Context) httpapi.PortReport {
 func (lonely) Drain(time.Duration) error        { return nil }
 func (lonely) Undrain() error                   { return nil }
 func (lonely) DrainAndStay(time.Duration) error { return httpapi.ErrNotUndone }
+
+func (lonely) HoldUntilEnd(conn net.Conn) { _ = conn.Close() }
+
+func (lonely) Remove(_ context.Context, _ time.Duration, o overview.RemovalOptions) error {
+	if !o.Copy {
+		return errors.New("data would be lost")
+	}
+	return nil
+}
+
+func (lonely) Removal(context.Context) (overview.Removal, error) {
+	return overview.Removal{State: overview.RemovalNone, Unshared: []overview.Unshared{{Kind: overview.UnsharedKey}}, Copies: []string{}}, nil
+}
 
 func (lonely) Forget(node string) error {
 	return map[string]error{"linked@h": httpapi.ErrLinkedNode, "unheard-of@h": httpapi.ErrUnknownNode}[node]

@@ -24,16 +24,13 @@ func isPlainFilename(name string) bool {
 
 // listRecordings is GET /recording. A folder that is not there yet is empty.
 func (a *api) listRecordings(c *gin.Context) {
-	entries, err := os.ReadDir(a.recordings())
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	ids, missing, err := a.Archive.StoredStreams(c.Request.Context())
+	if err != nil {
 		writeError(c.Writer, http.StatusNotFound, "Unable to obtain recordings")
 		return
 	}
-	ids := []string{}
-	for _, e := range entries {
-		if e.IsDir() && !a.appends(e.Name()) {
-			ids = append(ids, e.Name())
-		}
+	for _, f := range missing {
+		a.warn(c, fmt.Sprintf("the streams of %s are not listed: %v", f.Node, f.Err))
 	}
 	writeJSON(c.Writer, http.StatusOK, data{ids})
 }

@@ -56,7 +56,7 @@ func fieldsOf(method, route string, p params) fields.Schema {
 	case "POST /room/:room_id/mute_all", "POST /room/:room_id/unmute_all":
 		return toolFields(admit.MuteAll)
 	case "POST /drain":
-		return fields.Of("timeout", "stay", "move")
+		return fields.Of("timeout", "stay", "move", "remove", "copy", "copyTo", "discard")
 	case "PUT /log/level":
 		return fields.Of("level")
 	case "POST /webhooks/retry":

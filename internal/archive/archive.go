@@ -79,7 +79,13 @@ type Archive struct {
 	// Spanning says that rooms span nodes. Only then are the persistent streams that nodes have
 	// of a room id parts of one stream: otherwise they may be of unrelated rooms.
 	Spanning bool
-	Logger   *slog.Logger
+	// Routed says that every node serves every room, and so the stored streams of all nodes.
+	Routed bool
+	// OlderStreams lists the stored streams of a node whose release has no request for that. It may be nil.
+	OlderStreams func(ctx context.Context, node string) ([]string, error)
+	// Removed reports whether a node has left for good, without what it still had. It may be nil.
+	Removed func(node string) bool
+	Logger  *slog.Logger
 	// Down names the nodes that should be connected but are not. It may be nil. They are missing
 	// from a list, but make no other request fail, because they may never return.
 	Down func() []string
@@ -105,15 +111,20 @@ func (a *Archive) List(ctx context.Context, room string, offset, limit int) Page
 	page := a.list(ctx, request{Room: room, Limit: offset + limit, Whole: true})
 	all := page.Recordings
 	page.Recordings = all[min(offset, len(all)):min(offset+limit, len(all))]
+	page.Missing = a.withDown(page.Missing)
+	return page
+}
+
+func (a *Archive) withDown(missing []Failure) []Failure {
 	if a.Down == nil {
-		return page
+		return missing
 	}
 	for _, node := range a.Down() {
-		if !slices.ContainsFunc(page.Missing, func(f Failure) bool { return f.Node == node }) {
-			page.Missing = append(page.Missing, Failure{Node: node, Err: errors.New("the node is not connected")})
+		if !slices.ContainsFunc(missing, func(f Failure) bool { return f.Node == node }) {
+			missing = append(missing, Failure{Node: node, Err: errors.New("the node is not connected")})
 		}
 	}
-	return page
+	return missing
 }
 
 func (a *Archive) list(ctx context.Context, r request) Page {
@@ -124,7 +135,7 @@ func (a *Archive) list(ctx context.Context, r request) Page {
 		lists = append(lists, answer[listing]{a.Own.Name, own})
 	}
 	page := Page{Missing: missing}
-	page.Recordings, page.Total = combine(lists)
+	page.Recordings, page.Total = combine(lists, a.Removed)
 	return page
 }
 
@@ -156,13 +167,20 @@ func (a *Archive) StreamAddress(ctx context.Context, room string) (string, error
 	return "", cmp.Or(failed(failures), fs.ErrNotExist)
 }
 
-// DeleteStream deletes the stored stream of a room, on all nodes if rooms span them. It
+// DeleteStream deletes the stored stream of a room, on all nodes if rooms span them. With
+// other routing, it deletes this node's, or else that of one other node. It
 // deletes nothing if any node refuses: ErrRunning, or ErrUploading without force.
 // fs.ErrNotExist also covers a stream that is only live. With ErrNodeFailed, the nodes that
 // answered have deleted their parts.
 func (a *Archive) DeleteStream(ctx context.Context, room string, force bool) error {
 	r := request{Room: room, Force: force}
 	holders, failures, err := a.holders(ctx, r, a.Spanning)
+	if err == nil && len(holders) == 0 && a.Routed && !a.Spanning {
+		holders, failures, err = a.holders(ctx, r, true)
+		if at := slices.IndexFunc(holders, func(h answer[status]) bool { return h.value.stored() }); at >= 0 {
+			holders, failures = holders[at:at+1], nil
+		}
+	}
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"hash/crc32"
 	"io"
@@ -42,18 +43,35 @@ func (a *Archive) Open(ctx context.Context, room, part, name string) (Download, 
 	}
 	others, failures := askOthers[*stat](ctx, a, questionStat, r)
 	for _, other := range others {
-		if other.value == nil {
-			continue
+		if other.value != nil {
+			return a.openRemote(ctx, other.node, r, *other.value)
 		}
-		if a.relays.Add(1) > MaxRelays {
-			a.relays.Add(-1)
-			return Download{}, ErrBusy
-		}
-		r.File = *other.value
-		remote := &remoteFile{archive: a, ctx: ctx, node: other.node, request: r}
-		return Download{relay{io.NewSectionReader(remote, 0, r.File.Size), a}, r.File.Modified}, nil
 	}
 	return Download{}, cmp.Or(failed(failures), fs.ErrNotExist)
+}
+
+// OpenOn opens a file with the OpenAny of another node. Reads end with ctx. fs.ErrNotExist, ErrBusy.
+func (a *Archive) OpenOn(ctx context.Context, node, room, part, name string) (Download, error) {
+	r := request{Room: room, Part: part, Name: name, Any: true}
+	var file *stat
+	body, err := a.Peers.Ask(ctx, node, questionStat, r.encode())
+	if err == nil {
+		err = json.Unmarshal(body, &file)
+	}
+	if err != nil || file == nil {
+		return Download{}, cmp.Or(err, fs.ErrNotExist)
+	}
+	return a.openRemote(ctx, node, r, *file)
+}
+
+func (a *Archive) openRemote(ctx context.Context, node string, r request, file stat) (Download, error) {
+	if a.relays.Add(1) > MaxRelays {
+		a.relays.Add(-1)
+		return Download{}, ErrBusy
+	}
+	r.File = file
+	remote := &remoteFile{archive: a, ctx: ctx, node: node, request: r}
+	return Download{relay{io.NewSectionReader(remote, 0, file.Size), a}, file.Modified}, nil
 }
 
 // relay holds one of the MaxRelays until it is closed.
@@ -122,7 +140,11 @@ func (n *Node) open(r request) (*os.File, fs.FileInfo, error) {
 	if n.Library == nil {
 		return nil, nil, fs.ErrNotExist
 	}
-	file, err := n.Library.Open(r.Room, r.Part, r.Name)
+	open := n.Library.Open
+	if r.Any && n.OpenAny != nil {
+		open = n.OpenAny
+	}
+	file, err := open(r.Room, r.Part, r.Name)
 	if err != nil {
 		return nil, nil, err
 	}

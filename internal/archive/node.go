@@ -33,15 +33,18 @@ type Node struct {
 	Live    func(room string) bool   // whether a stream is being added to a room's
 	Earlier func(room string) bool   // whether that had a recording before; nil: none had
 	Pending func(folder string) bool // whether a folder waits for its upload; nil: none does
+	// OpenAny opens any file of a part or, without one, of a stream, for a copy. nil: none is copied.
+	OpenAny func(room, part, name string) (*os.File, error)
 }
 
 // Requests between nodes. Their names and fields are shared with other releases.
 const (
-	questionList   = "recordings_list"
-	questionStatus = "recordings_status"
-	questionDelete = "recordings_delete"
-	questionStat   = "recordings_stat"
-	questionRead   = "recordings_read"
+	questionList    = "recordings_list"
+	questionStatus  = "recordings_status"
+	questionDelete  = "recordings_delete"
+	questionStat    = "recordings_stat"
+	questionRead    = "recordings_read"
+	questionStreams = "recordings_streams"
 )
 
 // request holds the arguments of any of them.
@@ -51,6 +54,7 @@ type request struct {
 	Name   string `json:"name,omitempty"`
 	Force  bool   `json:"force,omitempty"`
 	Whole  bool   `json:"whole,omitempty"` // list recordings with their parts, not directories
+	Any    bool   `json:"any,omitempty"`   // the file is opened with OpenAny
 	Limit  int    `json:"limit,omitempty"`
 	Offset int64  `json:"offset,omitempty"`
 	File   stat   `json:"file,omitzero"` // what the file was when the download began
@@ -64,11 +68,12 @@ func (r request) encode() []byte {
 // Handlers serve the requests of other nodes.
 func (n *Node) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
 	return map[string]func(context.Context, []byte) ([]byte, error){
-		questionList:   handler(inJSON(n.list)),
-		questionStatus: handler(inJSON(n.status)),
-		questionDelete: handler(inJSON(n.delete)),
-		questionStat:   handler(inJSON(n.stat)),
-		questionRead:   handler(n.read),
+		questionList:    handler(inJSON(n.list)),
+		questionStatus:  handler(inJSON(n.status)),
+		questionDelete:  handler(inJSON(n.delete)),
+		questionStat:    handler(inJSON(n.stat)),
+		questionRead:    handler(n.read),
+		questionStreams: handler(inJSON(n.storedStreams)),
 	}
 }
 

@@ -25,6 +25,8 @@ type Part struct {
 	State    State     `json:"state"`
 	Location string    `json:"location,omitempty"` // as in notifications, once it is complete
 	Files    []File    `json:"files,omitempty"`
+	// Relocations counts the copies that have changed Node. The highest knows the present one.
+	Relocations int `json:"relocations,omitempty"`
 }
 
 // rank orders what nodes say about one part: the node that has it knows best.
@@ -67,7 +69,7 @@ func (n *Node) whole(room, name string, directories []Recording) (list []Recordi
 }
 
 // combine merges the listings of nodes, the newest recording first.
-func combine(lists []answer[listing]) (all []Recording, total int) {
+func combine(lists []answer[listing], removed func(node string) bool) (all []Recording, total int) {
 	continued, counted, responded := map[string]Recording{}, map[string]bool{}, map[string]bool{}
 	seen := map[[2]string]bool{}
 	for _, l := range lists {
@@ -102,7 +104,7 @@ func combine(lists []answer[listing]) (all []Recording, total int) {
 				r.Parts = append(r.Parts, Part{Name: d.Part, Node: d.Node, Started: d.Started, State: d.State, Files: d.Files})
 			}
 		}
-		continued[id] = r.resolved(responded)
+		continued[id] = r.resolved(func(node string) bool { return responded[node] || removed != nil && removed(node) })
 	}
 	total -= len(all)
 	all = slices.DeleteFunc(all, func(r Recording) bool { // nodes that share a volume list the same recordings
@@ -120,13 +122,14 @@ func combine(lists []answer[listing]) (all []Recording, total int) {
 }
 
 // resolved has each part once, in order, and the state that follows from them.
-func (r Recording) resolved(responded map[string]bool) Recording {
+// lacks reports whether a node is known not to have a part that it has not listed.
+func (r Recording) resolved(lacks func(node string) bool) Recording {
 	slices.SortFunc(r.Parts, func(x, y Part) int {
-		return cmp.Or(cmp.Compare(x.Name, y.Name), x.rank()-y.rank(), cmp.Compare(y.Location, x.Location), cmp.Compare(x.Node, y.Node))
+		return cmp.Or(cmp.Compare(x.Name, y.Name), x.rank()-y.rank(), cmp.Compare(y.Location, x.Location), y.Relocations-x.Relocations, cmp.Compare(x.Node, y.Node))
 	})
 	r.Parts = slices.CompactFunc(r.Parts, func(x, y Part) bool { return x.Name == y.Name })
 	for i, p := range r.Parts {
-		if p.State == Unavailable && responded[p.Node] {
+		if p.State == Unavailable && lacks(p.Node) {
 			r.Parts[i].State = Deleted
 		}
 		if r.Node = p.Node; p.State == Running || p.State == Uploading && r.State != Running {

@@ -26,6 +26,9 @@ const drainPause = 500 * time.Millisecond
 type drainArgs struct {
 	undo, wait, stay, move bool
 	timeout                time.Duration // < 0: FJ_DRAIN_TIMEOUT
+
+	remove, copy, discard bool
+	copyTo                string
 }
 
 func drainCommand() command {
@@ -43,6 +46,10 @@ func drainCommand() command {
 				}
 				return nil
 			}),
+			switchFlag("remove", "take the server out of the cluster for good: move its calls, wait, and refuse to end it while only it has some data", &d.remove),
+			switchFlag("copy", "with --remove: copy its recordings and stored streams to other nodes", &d.copy),
+			nameFlag("copy-to", "node", "with --remove: copy them to this node", &d.copyTo, "fjord@192.0.2.1"),
+			switchFlag("discard", "with --remove: give up what is not copied", &d.discard),
 			switchFlag("undo", "take new rooms again", &d.undo),
 		},
 	}
@@ -53,6 +60,10 @@ func drainCommand() command {
 func runDrain(c call, d drainArgs) int {
 	if len(c.args) > 0 {
 		return unexpectedArgument(c, "drain")
+	}
+	if d.remove && d.undo || !d.remove && (d.copy || d.discard || d.copyTo != "") {
+		_, _ = fmt.Fprintln(c.stderr, "Usage: fjord drain --remove [--copy | --copy-to=NODE] [--discard] [--stay] [--timeout=TIME]")
+		return exitUsage
 	}
 	cfg, _, ok := load(c)
 	if !ok {
@@ -92,11 +103,24 @@ func (d drainArgs) ask(cfg config.Config, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if d.move && cfg.PeerHost == "" {
+	if d.move = d.move || d.remove && before.Trunks != nil; d.move && cfg.PeerHost == "" {
 		if err := checkMoveAddresses(ctx, before); err != nil {
 			return err
 		}
 	}
+	if d.remove {
+		return d.removeServer(cfg, out, before, request)
+	}
+	if before.Members > 1 || d.move && before.Trunks != nil {
+		warnOfUnshared(cfg, out)
+	}
+	var end *serverEnd
+	if d.wait {
+		end = watchEnd(cfg)
+		defer end.stop()
+	}
+	ctx, cancel = context.WithTimeout(context.Background(), toolTimeout) // the list may have used up the first one
+	defer cancel()
 	if _, err = askServer(ctx, cfg, http.MethodPost, "/drain", body, http.StatusAccepted); err != nil {
 		var refusal struct{ Errors string }
 		if refused, ok := errors.AsType[*statusError](err); ok && d.move && json.Unmarshal(refused.body, &refusal) == nil && refusal.Errors != "" {
@@ -114,7 +138,7 @@ func (d drainArgs) ask(cfg config.Config, out io.Writer) error {
 		printErrors(ctx, cfg, out)
 	}
 	if d.wait {
-		return d.await(cfg, out, before)
+		return d.await(cfg, out, before, end)
 	}
 	return nil
 }
@@ -177,16 +201,17 @@ func waitsFor(r httpapi.ClusterReport) (lines string) {
 // errTakenBack says that there is nothing more to wait for.
 var errTakenBack = errors.New("the server takes new rooms again: the drain was taken back, or the server started again")
 
-// await shows what is left, as it changes, and returns when nothing answers any
-// more or, if the server stays, when it has no rooms. It does not give up: the
+// await shows what is left, as it changes, and returns when the process has
+// ended or, if the server stays, when it has no rooms. It does not give up: the
 // server itself has the limit.
-func (d drainArgs) await(cfg config.Config, out io.Writer, last httpapi.ClusterReport) error {
+func (d drainArgs) await(cfg config.Config, out io.Writer, last httpapi.ClusterReport, end *serverEnd) error {
 	for unchanged := 0; ; unchanged++ {
 		ctx, cancel := context.WithTimeout(context.Background(), toolTimeout)
 		now, err := askCluster(ctx, cfg)
 		cancel()
 		switch {
 		case errors.Is(err, syscall.ECONNREFUSED):
+			<-end.closed // the port closes before the last uploads, webhooks and events are sent
 			_, _ = fmt.Fprintln(out, "The server has ended.")
 			return nil
 		case err != nil: // it is ending, or busy
@@ -197,15 +222,24 @@ func (d drainArgs) await(cfg config.Config, out io.Writer, last httpapi.ClusterR
 				_, _ = fmt.Fprintln(out, "Drained: no rooms left. The server stays up.")
 			}
 			return nil
-		case now.Usage.Rooms > 0 && roomsLeft(now)+waitsFor(now) != roomsLeft(last)+waitsFor(last):
-			_, _ = fmt.Fprintln(out, roomsLeft(now)+waitsFor(now))
-			unchanged = 0
-		case now.Usage.Rooms > 0 && d.move && unchanged == stalledPolls:
-			_, _ = fmt.Fprintln(out, whyStalled(now))
+		default:
+			unchanged = d.showLeft(out, last, now, unchanged)
 		}
 		if err == nil {
 			last = now
 		}
 		time.Sleep(drainPause)
 	}
+}
+
+// showLeft prints a change of what is left, and returns for how many polls there has been none.
+func (d drainArgs) showLeft(out io.Writer, last, now httpapi.ClusterReport, unchanged int) int {
+	switch {
+	case now.Usage.Rooms > 0 && roomsLeft(now)+waitsFor(now) != roomsLeft(last)+waitsFor(last):
+		_, _ = fmt.Fprintln(out, roomsLeft(now)+waitsFor(now))
+		return 0
+	case now.Usage.Rooms > 0 && d.move && unchanged == stalledPolls:
+		_, _ = fmt.Fprintln(out, whyStalled(now))
+	}
+	return unchanged
 }

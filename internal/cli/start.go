@@ -31,6 +31,7 @@ func runServe(c call) int {
 		os.Exit(status)
 	})
 	defer release()
+	signals.Exits = true
 	if err := server.Serve(signals, cfg, c.version, log); err != nil {
 		main.Error(err.Error())
 		return exitFailure

@@ -144,6 +144,16 @@ func (c *Copier) Behind() int {
 	return len(plan)
 }
 
+// Receivers names the other nodes that take copies.
+func (c *Copier) Receivers() (names []string) {
+	for _, r := range c.ring() {
+		if r != c.Cluster.Self() {
+			names = append(names, r.Node)
+		}
+	}
+	return names
+}
+
 func (t *target) has(streams []eventlog.Stream) bool {
 	return !t.busy && !slices.ContainsFunc(streams, func(s eventlog.Stream) bool { return !t.replica.Has(s) })
 }

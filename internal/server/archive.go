@@ -22,7 +22,15 @@ func (s *server) newArchive() *archive.Archive {
 			Live: s.frontend.streams.Appends, Earlier: s.frontend.streams.HasEarlier,
 		},
 		Peers: archivePeers{s}, Spanning: s.cfg.RoomRouting == config.RoutingSpanning, Logger: s.log.Slog("http"),
-		Down: s.downNodes,
+		Down: s.downNodes, Routed: s.cfg.RoomRouting != config.RoutingOff,
+		Removed: func(node string) bool { return s.cluster.IsRemoved(node) },
+		OlderStreams: func(ctx context.Context, node string) ([]string, error) {
+			ids, err := s.cluster.StoredStreamsOf(ctx, node)
+			if errors.Is(err, cluster.ErrUnknownQuestion) {
+				err = archive.ErrUnsupported
+			}
+			return ids, err
+		},
 	}
 }
 

@@ -43,7 +43,13 @@ func (v clusterView) Forget(name string) error {
 }
 
 // Undrain takes that back.
-func (v clusterView) Undrain() error { return v.s.drainer.undo() }
+func (v clusterView) Undrain() error {
+	err := v.s.drainer.undo()
+	if err == nil {
+		v.s.remover.cancel()
+	}
+	return err
+}
 
 func (s *server) newReporter() *diagnostics.Reporter {
 	f := s.frontend

@@ -31,11 +31,11 @@ func (f *frontend) components() map[string]component.Kind {
 	for _, name := range cfg.ComponentsUsed {
 		switch name {
 		case room.ComponentFile:
-			kinds[name] = file.Kind{Folder: filepath.Join(cfg.ResourcesBasePath, "file_component_sources"), Transcoders: transcoders()}
+			kinds[name] = file.Kind{Folder: filepath.Join(cfg.ResourcesBasePath, sourcesFolder), Transcoders: transcoders()}
 		case room.ComponentRTSP:
 			kinds[name] = rtsp.Kind{Transcoders: transcoders()}
 		case room.ComponentHLS:
-			f.streams.Peers, f.streams.Resources = streamPeers{archivePeers{f.server}}, cfg.ResourcesBasePath
+			f.streams.Peers = streamPeers{archivePeers{f.server}}
 			kinds[name] = hls.Kind{Resources: cfg.ResourcesBasePath, Streams: &f.streams, Uploads: f.uploads, HasSpace: hasSpace, FFmpeg: program()}
 			kinds[name] = spaceLimited{kinds[name], disk, hls.Stores, f.counts.outOfSpace}
 		case room.ComponentSIP:

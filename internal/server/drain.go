@@ -43,16 +43,21 @@ type drainedUploads interface {
 	Deadline(remaining time.Duration)
 }
 
+// awaited is what one drain waits for.
+type awaited struct {
+	rooms   drainable
+	uploads drainedUploads
+}
+
 // drainer lets the rooms of this node end by themselves while it takes no new
 // ones. It is done when only idle ones are left and all recordings are uploaded, since
 // the disk may go with the node, or when the time is over; then the program ends,
 // unless it was told to stay.
 type drainer struct {
-	rooms   drainable
-	uploads drainedUploads
-	log     *slog.Logger
-	group   *run.Group
-	done    chan struct{} // closed when the drain is over
+	awaited
+	log   *slog.Logger
+	group *run.Group
+	done  chan struct{} // closed when the drain is over
 	// handOver is how much longer a node with spanning rooms may take to stop.
 	handOver time.Duration
 
@@ -63,14 +68,17 @@ type drainer struct {
 
 func newDrainer(ctx context.Context, rooms drainable, uploads drainedUploads, log *slog.Logger) *drainer {
 	return &drainer{
-		rooms: rooms, uploads: uploads, log: log, group: run.NewGroup(context.WithoutCancel(ctx), "drain", log), done: make(chan struct{}),
+		awaited: awaited{rooms, uploads}, log: log, group: run.NewGroup(context.WithoutCancel(ctx), "drain", log), done: make(chan struct{}),
 	}
 }
 
 // begin drains for at most wait (0: without limit), then the program ends. A
 // drain under way gets the new limit. final: it was asked for by a signal, and is
 // not taken back.
-func (d *drainer) begin(wait time.Duration, final bool) {
+func (d *drainer) begin(wait time.Duration, final bool) { d.beginFor(d.awaited, wait, final) }
+
+// beginFor is begin for a drain that waits for only some of the rooms and uploads.
+func (d *drainer) beginFor(what awaited, wait time.Duration, final bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.over() {
@@ -82,23 +90,32 @@ func (d *drainer) begin(wait time.Duration, final bool) {
 		text += fmt.Sprintf(". Whoever stops this process must wait %s before killing it "+
 			"(Docker: stop_grace_period, Kubernetes: terminationGracePeriodSeconds, systemd: TimeoutStopSec)", wait+d.handOver+stopTime+hookTime+drainedUploadTime)
 	}
-	d.start(text, wait, d.finish)
+	d.start(text, what, wait, d.finish)
 }
 
 // beginStaying is begin for a program that goes on without rooms, until the drain
 // is taken back or the program is stopped. ErrNotUndone when it is ending.
 func (d *drainer) beginStaying(wait time.Duration) error {
+	return d.beginUnlessEnding("Draining: no new rooms are taken; the node stays up without rooms", wait, d.rest)
+}
+
+// beginRemoval is beginStaying for a drain whose end is left to remove.
+func (d *drainer) beginRemoval(wait time.Duration, remove func(context.Context)) error {
+	return d.beginUnlessEnding("Draining: no new rooms are taken; the node is to be removed", wait, remove)
+}
+
+func (d *drainer) beginUnlessEnding(text string, wait time.Duration, then func(context.Context)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.final {
 		return httpapi.ErrNotUndone
 	}
-	d.start("Draining: no new rooms are taken; the node stays up without rooms", wait, d.rest)
+	d.start(text, d.awaited, wait, then)
 	return nil
 }
 
 // start puts a drain in the place of the one under way. Call with mu held.
-func (d *drainer) start(text string, wait time.Duration, then func(context.Context)) {
+func (d *drainer) start(text string, what awaited, wait time.Duration, then func(context.Context)) {
 	if d.cancel != nil {
 		d.cancel()
 	}
@@ -108,7 +125,7 @@ func (d *drainer) start(text string, wait time.Duration, then func(context.Conte
 	d.uploads.Retry()
 	d.log.Info(text, "rooms", d.rooms.Usage().Rooms, "limit", limitText(wait))
 	d.group.Go("watch", func(context.Context) error {
-		d.watch(ctx, wait)
+		what.watch(ctx, wait, d.log)
 		then(ctx)
 		return nil
 	})
@@ -123,7 +140,7 @@ func limitText(wait time.Duration) string {
 
 // watch waits for the end of the last call, component and upload, of the time, or of the drain:
 // then ctx is done.
-func (d *drainer) watch(ctx context.Context, wait time.Duration) {
+func (d awaited) watch(ctx context.Context, wait time.Duration, log *slog.Logger) {
 	if wait > 0 {
 		limited, cancel := context.WithTimeout(ctx, wait)
 		defer cancel()
@@ -136,7 +153,7 @@ func (d *drainer) watch(ctx context.Context, wait time.Duration) {
 		if time.Since(loggedAt) >= waitLogPeriod {
 			text := strings.Join(d.rooms.WaitsFor(ctx), "; ")
 			if text != logged && text != "" {
-				d.log.Info("The drain is waiting", "for", text)
+				log.Info("The drain is waiting", "for", text)
 			}
 			logged, loggedAt = text, time.Now()
 		}
@@ -187,21 +204,26 @@ func (d *drainer) rest(ctx context.Context) {
 		return
 	}
 	left := d.rooms.Usage().Rooms
+	switch err := d.endRooms(ctx); {
+	case ctx.Err() != nil: // taken back, or replaced
+	case err != nil:
+		d.log.Warn("Drained, but rooms do not end", "error", err)
+	default:
+		d.log.Info("Drained: the node stays up, and takes new rooms after fjord drain --undo", "rooms ended", left)
+	}
+}
+
+func (d *drainer) endRooms(ctx context.Context) error {
 	// StopAll keeps other calls of it waiting, that at the program's end too.
 	limited, cancel := context.WithTimeout(ctx, stopTime)
 	defer cancel()
 	err := d.rooms.StopAll(limited, false)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	switch {
-	case d.cancel == nil:
+	if d.cancel == nil {
 		d.rooms.Drain(false) // taken back meanwhile, and StopAll drains
-	case ctx.Err() != nil: // begun anew
-	case err != nil:
-		d.log.Warn("Drained, but rooms do not end", "error", err)
-	default:
-		d.log.Info("Drained: the node stays up, and takes new rooms after fjord drain --undo", "rooms ended", left)
 	}
+	return err
 }
 
 // over says whether done is closed. Call with mu held.

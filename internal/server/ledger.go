@@ -57,7 +57,7 @@ func (f *frontend) continuedRecordings(room string) (list []archive.Recording) {
 			r.State = archive.Finished
 		}
 		for _, p := range m.Parts {
-			part := archive.Part{Name: p.Name, Node: p.Node, Started: recording.Started(p.Name), State: archive.Unavailable, Location: p.Location}
+			part := archive.Part{Name: p.Name, Node: p.Node, Started: recording.Started(p.Name), State: archive.Unavailable, Location: p.Location, Relocations: p.Relocations}
 			if p.Uploaded {
 				part.State = archive.Uploaded
 			}

@@ -35,6 +35,7 @@ func (s *server) questions() cluster.Questions {
 		maps.Copy(questions, s.frontend.egress.Handlers())
 	}
 	maps.Copy(questions, s.archive.Own.Handlers())
+	maps.Copy(questions, s.remover.disk.Handlers())
 	maps.Copy(questions, s.calls.Handlers())
 	if s.domain.certificate != nil && s.node != nil {
 		maps.Copy(questions, s.domain.certificate.Share(otherNodes{s}, s.cfg.Dist.TLS.Used()))

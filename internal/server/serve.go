@@ -66,6 +66,7 @@ type server struct {
 	bus       *cluster.Bus
 	cluster   *cluster.Cluster
 	drainer   *drainer
+	remover   *remover
 	keys      *keyring
 	started   atomic.Pointer[cluster.Cluster] // cluster, for the requests of other nodes
 	waitedFor atomic.Bool                     // FJ_DIST_WAIT_FOR nodes have been linked
@@ -95,7 +96,9 @@ func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger
 		if s.cluster != nil {
 			s.cluster.AwaitCopies(signals.Force)
 		}
-		err = errors.Join(err, s.stop(ctx))
+		if err = errors.Join(err, s.stop(ctx)); s.remover != nil {
+			s.remover.announceEnd(signals.Exits)
+		}
 	}()
 	if err := s.start(ctx); err != nil {
 		if ctx.Err() != nil {
@@ -128,7 +131,7 @@ func (s *server) wait(signals Shutdown) error {
 				s.cluster.MoveCalls(signals.Force)
 				return nil
 			}
-			s.drainer.begin(s.cfg.DrainTimeout, true)
+			s.drainAfterSignal()
 			s.cluster.BeginMoves()
 			stop = nil
 		case <-signals.Force.Done():
@@ -210,6 +213,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.events.log.SetRun(otherNodes{s}.Self())
 	s.frontend.resumeUploads()
 	s.archive, s.reporter = s.newArchive(), s.newReporter()
+	s.remover = &remover{s: s, disk: s.newDisk()}
 	if s.cluster, err = s.startCluster(ctx, nodeName); err != nil {
 		return err
 	}
@@ -306,4 +310,5 @@ func (s *server) name() string {
 type Shutdown struct {
 	Graceful context.Context // done: end
 	Force    context.Context // done: do not wait for rooms
+	Exits    bool            // the process exits when Serve returns
 }

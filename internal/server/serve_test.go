@@ -44,7 +44,7 @@ func TestServeEndsWithTheSupervisorTree(t *testing.T) {
 		t.Fatal(err)
 	}
 	ended := make(chan error, 1) // one answer
-	go func() { ended <- s.wait(Shutdown{t.Context(), t.Context()}) }()
+	go func() { ended <- s.wait(Shutdown{Graceful: t.Context(), Force: t.Context()}) }()
 	select {
 	case err := <-ended:
 		if !errors.Is(err, actor.ErrKilled) || !strings.Contains(err.Error(), "restart limit") {

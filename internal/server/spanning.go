@@ -79,9 +79,11 @@ func (d drainedRooms) Running(ctx context.Context) bool {
 		}
 	}
 	rooms, err := d.s.cluster.Hosted().List(ctx)
-	return err != nil || slices.ContainsFunc(rooms, func(r room.Room) bool {
-		return len(r.Components) > 0 || slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.Status == room.Connected })
-	})
+	return err != nil || slices.ContainsFunc(rooms, runsAnything)
+}
+
+func runsAnything(r room.Room) bool {
+	return len(r.Components) > 0 || slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.Status == room.Connected })
 }
 
 func (d drainedRooms) WaitsFor(ctx context.Context) []string { return d.s.cluster.WaitsFor(ctx) }

@@ -55,7 +55,7 @@ func startServer(t *testing.T, env map[string]string) *running {
 	stop, stopNow := context.WithCancel(t.Context())
 	hurry, hurryNow := context.WithCancel(t.Context())
 	r.stop, r.hurry = stopNow, hurryNow
-	go func() { r.ended <- r.wait(Shutdown{stop, hurry}) }()
+	go func() { r.ended <- r.wait(Shutdown{Graceful: stop, Force: hurry}) }()
 	return r
 }
 

@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 	"net/http"
+	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -49,11 +51,14 @@ func (h *storedHolders) maySearch() bool {
 	return h.searches <= searchesPerSecond
 }
 
-// OpenStored returns a file of a stream that another node has stored, or the status 404 or 503. Unless
-// rooms span nodes, that would be the stream of an unrelated room.
+// OpenStored returns a file of a stream that another node has stored, or the status 404 or 503. Without
+// routing, that would be the stream of an unrelated room.
 func (s *streams) OpenStored(ctx context.Context, id, name string) (httpapi.StreamFile, int) {
-	if s.server.cfg.RoomRouting != config.RoutingSpanning || s.server.node == nil {
+	if s.server.cfg.RoomRouting == config.RoutingOff || s.server.node == nil {
 		return nil, http.StatusNotFound
+	}
+	if _, err := os.Lstat(filepath.Join(s.server.archive.Own.Streams, id)); err == nil && s.server.cfg.RoomRouting != config.RoutingSpanning {
+		return nil, http.StatusNotFound // another node's files are not those of this node's stream
 	}
 	if node := s.holders.get(id); node != "" {
 		if file, status := s.relay.OpenStored(ctx, node, id, name); file != nil {

@@ -117,16 +117,20 @@ func (s *streams) sweep(ctx context.Context) error {
 // the rest itself, because it may never return. Streams that run nowhere wait for a restart.
 func (s *streams) handOver(ctx context.Context) {
 	s.stopping.Store(true)
+	s.awaitCollection(ctx, collectTime)
+}
+
+func (s *streams) awaitCollection(ctx context.Context, limit time.Duration) {
 	if len(s.Leftovers.Rooms()) == 0 || len(s.ofOthers(ctx, 0)) == 0 {
 		return
 	}
 	moved := func(id string) bool { _, live := s.locate(ctx, id, streamPoll); return live }
-	for began := time.Now(); time.Since(began) < collectTime; time.Sleep(streamPoll) {
+	for began := time.Now(); time.Since(began) < limit; time.Sleep(streamPoll) {
 		// The next run serves the stream a moment after this node has suspended it.
-		if rooms := s.Leftovers.Rooms(); len(rooms) == 0 || time.Since(began) > 2*time.Second && !slices.ContainsFunc(rooms, moved) {
+		if rooms := s.Leftovers.Rooms(); len(rooms) == 0 || ctx.Err() != nil || time.Since(began) > 2*time.Second && !slices.ContainsFunc(rooms, moved) {
 			return
 		}
 	}
-	s.server.main.Warn("Other nodes have not collected all segments of streams in time, so those are stored apart", "rooms", s.Leftovers.Rooms(), "limit", collectTime)
+	s.server.main.Warn("Other nodes have not collected all segments of streams in time, so those are stored apart", "rooms", s.Leftovers.Rooms(), "limit", limit)
 	s.Leftovers.Sweep(0, func(id, _ string) bool { return moved(id) })
 }

@@ -38,11 +38,14 @@ var (
 type Decision struct {
 	Cordoned bool  `json:"cordoned"`
 	At       int64 `json:"at"` // Unix milliseconds
+	// Removed says that the node has left for good, which also lifts its cordon.
+	Removed bool `json:"removed,omitempty"`
 }
 
 // replaces orders two decisions about one node. On a tie the cordon wins, because it loses no room.
+// Otherwise a removal wins, because release 0.4.0 returns it without that field.
 func (d Decision) replaces(old Decision) bool {
-	return d.At > old.At || d.At == old.At && d.Cordoned
+	return d.At > old.At || d.At == old.At && (d.Cordoned || d.Removed && !old.Cordoned)
 }
 
 // Set is the last decision about each node. It is immutable: methods return a new one.
@@ -66,6 +69,11 @@ func (s Set) Decide(name string, cordoned bool, now time.Time) (Set, error) {
 		return nil, err
 	}
 	return s.Merge(Set{name: d}), nil
+}
+
+// Agrees reports whether another node's copy needs no exchange. Release 0.4.0 never returns Removed.
+func (s Set) Agrees(other Set) bool {
+	return maps.EqualFunc(s, other, func(a, b Decision) bool { return a.At == b.At && a.Cordoned == b.Cordoned })
 }
 
 // Merge combines two copies. Beyond maxDecisions it drops the oldest, lifted cordons first.

@@ -65,6 +65,18 @@ func (s *Store) Decide(name string, cordoned bool) error {
 	return err
 }
 
+// SetRemoved records that a node has left for good, or has returned. It reports whether that is new.
+func (s *Store) SetRemoved(name string, removed bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old := s.Set()[name]
+	if old.Removed == removed {
+		return false
+	}
+	s.commit(s.Set().Merge(Set{name: {Removed: removed, At: max(time.Now().UnixMilli(), old.At+1)}}))
+	return true
+}
+
 // Merge adds the decisions of another node.
 func (s *Store) Merge(other Set) {
 	s.mu.Lock()
@@ -85,6 +97,8 @@ func (s *Store) replace(next Set) {
 	old := *s.current.Swap(&next)
 	for _, name := range slices.Sorted(maps.Keys(next)) {
 		switch {
+		case next[name].Removed && !old[name].Removed:
+			s.log.Info("node is removed, and is not reported as missing", "node", name)
 		case next.Has(name) && !old.Has(name):
 			s.log.Info("node is cordoned and gets no new rooms", "node", name)
 		case !next.Has(name) && old.Has(name):

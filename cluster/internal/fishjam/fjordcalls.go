@@ -116,6 +116,23 @@ func (c Client) Ask(ctx context.Context, name, question string, args []byte) ([]
 	return nil, fmt.Errorf("%s: %w", question, ErrTerm)
 }
 
+// StoredStreams calls get_recordings of a node's Elixir API.
+func (c Client) StoredStreams(ctx context.Context, name string) (ids []string, _ error) {
+	answer, err := c.node.Call(ctx, name, ModuleAPI, "get_recordings")
+	if err != nil {
+		return nil, err
+	}
+	result, ok := etf.AsTuple(answer, 2)
+	if !ok || !etf.Equal(result[0], etf.Atom("ok")) {
+		return nil, errors.New("the node cannot read its stored streams")
+	}
+	list, err := parseIDs(result[1])
+	for _, id := range list {
+		ids = append(ids, string(id))
+	}
+	return ids, err
+}
+
 // serveFjord lists the functions for these calls.
 func (s *Server) serveFjord(n Node) {
 	handle := func(function string, arity int, fn func(ctx context.Context, from string, args []etf.Term) (etf.Term, error)) {

@@ -1,4 +1,4 @@
-// The stored streams of this page's node.
+// The stored streams: those of all nodes, unless routing is off.
 import { play } from "./components.js";
 import { $, el } from "./dom.js";
 import { request } from "./session.js";

@@ -165,3 +165,16 @@ func (o *leftover) discard(copied bool) error {
 	}
 	return store.RemoveFolder(o.folder)
 }
+
+// Size is the number of bytes in their directories.
+func (l *Leftovers) Size() (bytes int64) {
+	for _, o := range l.all() {
+		entries, _ := os.ReadDir(o.folder) // it may just have been collected
+		for _, e := range entries {
+			if info, err := e.Info(); err == nil {
+				bytes += info.Size()
+			}
+		}
+	}
+	return bytes
+}

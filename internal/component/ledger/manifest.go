@@ -23,6 +23,8 @@ type Part struct {
 	// Composed says that the part has left a file on its disk for the meeting file, and Bare that it has no other.
 	Composed bool `json:"composed,omitempty"`
 	Bare     bool `json:"bare,omitempty"`
+	// Relocations counts the changes of Node, see Ledger.Relocate.
+	Relocations int `json:"relocations,omitempty"`
 }
 
 // Manifest is what is known about a recording. Each field only grows, so copies merge in any order.
@@ -44,7 +46,7 @@ type Manifest struct {
 func (m Manifest) merged(o Manifest) Manifest {
 	o.Parts = slices.Concat(m.Parts, o.Parts)
 	slices.SortStableFunc(o.Parts, func(a, b Part) int {
-		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(b.Location, a.Location))
+		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(b.Location, a.Location), b.Relocations-a.Relocations)
 	})
 	o.Parts = slices.CompactFunc(o.Parts, func(a, b Part) bool { return a.Name == b.Name })
 	o.Joined = slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.Joined, o.Joined))))

@@ -1,0 +1,75 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/fjord-media/fjord/node"
+	"github.com/fjord-media/fjord/room"
+)
+
+// SetRemoved announces that this node leaves for good, or takes that back. No node reports a removed
+// one as missing, whatever its discovery names, until a node of that name connects again. It returns
+// the Fjord nodes that have not confirmed the decision.
+func (c *Cluster) SetRemoved(ctx context.Context, removed bool) (unconfirmed []string) {
+	if c.node == nil || !c.cordons.SetRemoved(c.node.Name(), removed) {
+		return nil
+	}
+	nodes := c.Report(ctx, false)
+	_, errs := c.exchangeWithAll(ctx, nodes)
+	for i, n := range nodes {
+		if errs[i] != nil {
+			unconfirmed = append(unconfirmed, n.PeerStatus.Node)
+		}
+	}
+	return unconfirmed
+}
+
+// IsRemoved reports whether a node has left for good.
+func (c *Cluster) IsRemoved(name string) bool { return c.cordons.Set()[name].Removed }
+
+// noteReturn ends the removal of a node that runs again.
+func (c *Cluster) noteReturn(name string) {
+	if c.IsRemoved(name) {
+		c.group.Go("note a node's return", func(context.Context) error {
+			c.cordons.SetRemoved(name, false)
+			return nil
+		})
+	}
+}
+
+// excusingRemoved shows the removed nodes as having left, and as wanted by no strategy.
+func (c *Cluster) excusingRemoved(peers []PeerStatus) []PeerStatus {
+	removed := func(p PeerStatus) bool { return p.State != Up && c.IsRemoved(p.Node) }
+	if !slices.ContainsFunc(peers, removed) {
+		return peers
+	}
+	peers = slices.Clone(peers)
+	for i, p := range peers {
+		if removed(p) {
+			peers[i].Left, peers[i].Missing, peers[i].Wanted = true, false, false
+		}
+	}
+	return peers
+}
+
+// UnsharedRooms lists the persistent spanning rooms that no node which stays has stored.
+func (c *Cluster) UnsharedRooms() []room.ID {
+	if c.spanning == nil {
+		return nil
+	}
+	return c.spanning.UnsharedRooms()
+}
+
+// StoredStreamsOf lists the stored streams of a node of release 0.4.0, which has no request for
+// them but its Elixir API. Earlier releases give ErrUnknownQuestion.
+func (c *Cluster) StoredStreamsOf(ctx context.Context, name string) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, listLimit+c.Margin())
+	defer cancel()
+	ids, err := c.router.client.StoredStreams(ctx, name)
+	if errors.Is(err, node.ErrUndef) {
+		err = ErrUnknownQuestion
+	}
+	return ids, err
+}

@@ -1,0 +1,19 @@
+package ledger
+
+import "slices"
+
+// Relocate records that another node has a copy of one of this node's parts, and is to serve it.
+func (l *Ledger) Relocate(room, part, node, address string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range l.entries {
+		at := slices.IndexFunc(e.Parts, func(p Part) bool { return p.Name == part })
+		if e.Room != room || at < 0 || e.ordinary() || e.Parts[at].Node == node {
+			continue
+		}
+		p := e.Parts[at]
+		p.Node, p.Address, p.Relocations = node, address, p.Relocations+1
+		l.merge(Manifest{Room: room, Component: e.Component, Parts: []Part{p}})
+		l.publish(e)
+	}
+}

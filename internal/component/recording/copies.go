@@ -1,0 +1,73 @@
+package recording
+
+import (
+	"crypto/rand"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/fjord-media/fjord/internal/component/store"
+)
+
+// Directory is that of a part, or "" if this disk does not have it.
+func (l *Library) Directory(room, part string) string {
+	if dirs := l.find(room, part); len(dirs) > 0 {
+		return dirs[0]
+	}
+	return ""
+}
+
+// Directories is List for a caller that must miss no part: it fails if a room's directory is unreadable.
+func (l *Library) Directories() ([]Stored, error) {
+	for _, top := range []string{KeptFolder, Folder} {
+		rooms, _ := os.ReadDir(filepath.Join(l.Root, top)) // List reports that
+		for _, room := range rooms {
+			if _, err := os.ReadDir(filepath.Join(l.Root, top, room.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
+				return nil, err
+			}
+		}
+	}
+	return l.List()
+}
+
+// Import stores a part from another node, where a new part would be. fill writes its files into a
+// directory below drafts, which List ignores. The part appears only when fill has succeeded.
+func (l *Library) Import(room, part, drafts string, log *slog.Logger, fill func(dir string) error) error {
+	if !plain(room) || !plain(part) || !strings.HasPrefix(part, partPrefix) {
+		return fs.ErrInvalid
+	}
+	name := rand.Text()
+	draft := l.begin(drafts, name, log)
+	defer func() {
+		l.end(drafts, name)
+		for _, dir := range l.dirs(drafts, name) {
+			_ = store.RemoveFolder(dir)
+		}
+	}()
+	if err := fill(draft.path); err != nil {
+		return err
+	}
+	dirs := l.dirs(room, part)
+	target := &folder{path: dirs[0], mirror: dirs[1]}
+	existing := l.Directory(room, part)
+	if draft.mirror == "" || existing == dirs[1] {
+		target = &folder{path: dirs[1]}
+	}
+	move := store.MoveFolder
+	if existing == target.path {
+		move = store.MoveFiles
+	}
+	if err := move(draft.path, target.path); err != nil || target.mirror == "" {
+		return err
+	}
+	_ = store.MakeFolder(target.mirror) // like link
+	files, _ := os.ReadDir(target.path)
+	for _, f := range files {
+		target.link(f.Name())
+	}
+	return nil
+}

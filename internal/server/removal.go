@@ -1,0 +1,303 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/diskcopy"
+	"github.com/fjord-media/fjord/internal/overview"
+)
+
+const (
+	// copyRounds is how often a removal copies what is left: a copy may fail, or a file may be added.
+	copyRounds = 3
+	// eventsLimit is how long a removal waits for the other nodes to have the event log.
+	eventsLimit = 2 * time.Minute
+	// collectRate, in bytes per second, is the least that a removal expects of a stream's next run.
+	collectRate = 500_000
+	// maxListed bounds the lists in a response.
+	maxListed = 10_000
+)
+
+// remover takes this node out of the cluster for good. A removal is a drain with further steps, so
+// whatever cancels or replaces a drain does the same to it. Nothing of it is stored: after a restart,
+// the next removal finds the finished copies on the other nodes.
+type remover struct {
+	s       *server
+	disk    *diskcopy.Disk
+	current atomic.Pointer[removal]
+	ends    endWatchers
+}
+
+// removal is one attempt.
+type removal struct {
+	*remover
+	overview.RemovalOptions
+
+	mu     sync.Mutex
+	status overview.Removal
+}
+
+// Remove implements POST /drain with the field remove.
+func (v clusterView) Remove(ctx context.Context, wait time.Duration, o overview.RemovalOptions) error {
+	r := &removal{remover: v.s.remover, RemovalOptions: o, status: overview.Removal{State: overview.RemovalDraining}}
+	inv, err := r.takeInventory(ctx, false)
+	if err == nil {
+		err = r.objection(inv)
+	}
+	if err == nil && o.Copy && (o.CopyTo != "" || inv.copyable() != nil) {
+		_, err = inv.Targets(o.CopyTo, inv.bytesToCopy())
+	}
+	if err != nil {
+		return err
+	}
+	previous := r.current.Swap(r) // first, because a node without rooms may end at once
+	if err := v.s.drainer.beginRemoval(wait, r.run); err != nil {
+		r.current.Store(previous)
+		return err
+	}
+	v.s.cluster.BeginMoves()
+	return nil
+}
+
+// Removal implements GET /drain.
+func (v clusterView) Removal(ctx context.Context) (overview.Removal, error) {
+	status := v.s.remover.progress()
+	if status.State != overview.RemovalNone && status.State != overview.RemovalRefused {
+		return status, nil
+	}
+	inv, err := v.s.remover.takeInventory(ctx, status.State == overview.RemovalRefused)
+	return withUnshared(status, inv.list), err
+}
+
+func withUnshared(status overview.Removal, list []overview.Unshared) overview.Removal {
+	status.Unshared, status.Omitted = append([]overview.Unshared{}, list[:min(len(list), maxListed)]...), max(0, len(list)-maxListed)
+	return status
+}
+
+func (r *remover) progress() overview.Removal {
+	status := overview.Removal{State: overview.RemovalNone}
+	if attempt := r.current.Load(); attempt != nil {
+		attempt.update(func(s *overview.Removal) { status = *s })
+	}
+	if n := r.s.frontend.uploads.Waiting(); n > 0 && status.State == overview.RemovalDraining && status.Detail == "" {
+		status.Detail = "waiting for " + overview.Count(n, "upload")
+	}
+	status.Unshared, status.Copies = append([]overview.Unshared{}, status.Unshared...), append([]string{}, status.Copies...)
+	return status
+}
+
+// cancel follows the end of a drain by DELETE /drain.
+func (r *remover) cancel() {
+	r.current.Store(nil)
+	r.s.cluster.SetRemoved(context.Background(), false)
+}
+
+func (r *removal) update(change func(*overview.Removal)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	change(&r.status)
+}
+
+func (r *removal) report(state, detail string) {
+	r.update(func(s *overview.Removal) { s.State, s.Detail = state, detail })
+}
+
+// objection names what would be lost although the options do not give it up.
+func (r *removal) objection(inv inventory) error {
+	var remedies []string
+	for _, u := range inv.list {
+		if remedy := remedyFor(u.Kind); !r.Discard && !u.Pending && (!u.Copyable || !r.Copy) && !slices.Contains(remedies, remedy) {
+			remedies = append(remedies, remedy)
+		}
+	}
+	if remedies == nil {
+		return nil
+	}
+	return fmt.Errorf("data that only this server has would be lost. %s Add --discard to give up what is not copied", strings.Join(remedies, " "))
+}
+
+func remedyFor(kind string) string {
+	switch kind {
+	case overview.UnsharedUpload:
+		return "For the uploads, fix the cause and try again."
+	case overview.UnsharedSource:
+		return "Copy the source files to another server's " + sourcesFolder + "."
+	case overview.UnsharedRecording, overview.UnsharedStream:
+		return "Add --copy to copy the recordings and streams to another node."
+	}
+	return "Rooms, events and keys stay with a connected node that has spanning rooms and the same FJ_CLUSTER_SECRET, or in a file from fjord backup."
+}
+
+func (inv inventory) copyable() (items []diskcopy.Item) {
+	for _, i := range inv.Unshared {
+		if i.Kind != overview.UnsharedSource {
+			items = append(items, i)
+		}
+	}
+	return items
+}
+
+func (inv inventory) bytesToCopy() (bytes int64) {
+	for _, u := range inv.list {
+		if u.Copyable && !u.Pending {
+			bytes += u.Bytes
+		}
+	}
+	return bytes
+}
+
+// run follows the wait for calls and uploads. ctx is done if the drain was cancelled or replaced.
+func (r *removal) run(ctx context.Context) {
+	s := r.s
+	lost, err := r.secure(ctx)
+	detail := ""
+	if err == nil {
+		if unconfirmed := s.cluster.SetRemoved(ctx, true); unconfirmed != nil {
+			detail = "These nodes have not confirmed the removal, and may report this one as missing: " + strings.Join(unconfirmed, ", ")
+		}
+	}
+	switch {
+	case ctx.Err() != nil:
+		r.report(overview.RemovalNone, "")
+		if err == nil {
+			s.cluster.SetRemoved(context.WithoutCancel(ctx), false)
+		}
+	case err != nil:
+		s.main.Warn("The node is not removed, and stays drained", "reason", err)
+		r.report(overview.RemovalRefused, err.Error())
+	default:
+		for _, u := range lost {
+			s.main.Warn("Giving up what only this node has", "item", u.Text)
+		}
+		s.main.Info("The node is removed from the cluster")
+		r.update(func(s *overview.Removal) {
+			s.State, s.Detail = overview.RemovalDone, detail
+			*s = withUnshared(*s, lost)
+		})
+		if !r.Stay {
+			s.drainer.finish(ctx)
+		}
+	}
+}
+
+// secure brings the node's data to other nodes, and returns what the options give up.
+func (r *removal) secure(ctx context.Context) ([]overview.Unshared, error) {
+	if err := r.closeFiles(ctx); err != nil {
+		return nil, err
+	}
+	var failure error
+	for round := 0; ; round++ {
+		behind := r.awaitEvents(ctx)
+		inv, err := r.takeInventory(ctx, true)
+		if err != nil {
+			return nil, err
+		}
+		if r.Copy && inv.copyable() != nil {
+			if round == copyRounds {
+				return nil, cmp.Or(failure, errors.New("the recordings keep changing, or the nodes with their copies are draining"))
+			}
+			failure = r.copyAll(ctx, inv)
+			continue
+		}
+		if behind && !r.Discard {
+			return nil, errors.New("the other nodes do not have the whole event log yet. Try again when fjord_events_nodes_behind is 0")
+		} else if behind {
+			inv.list = append(inv.list, overview.Unshared{Kind: overview.UnsharedEvents, Text: "the events that other nodes have not copied yet"})
+		}
+		if err := r.objection(inv); err != nil {
+			return nil, err
+		}
+		for _, h := range inv.Held {
+			r.s.frontend.ledger.Relocate(h.Room, h.Part, h.By.Name, h.By.Address)
+		}
+		r.s.frontend.ledger.Sync(ctx, archivePeers{r.s}.askLedgers, time.Now())
+		return inv.list, nil
+	}
+}
+
+// closeFiles ends the rooms that are left, and waits until nothing writes or takes a recording.
+func (r *removal) closeFiles(ctx context.Context) error {
+	s := r.s
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if s.drainer.rooms.Usage().Rooms > 0 {
+		if err := s.drainer.endRooms(ctx); err != nil {
+			return err
+		}
+	}
+	served := s.frontend.served
+	if moved := served.Leftovers.Rooms(); len(moved) > 0 {
+		r.report(overview.RemovalDraining, "waiting for other nodes to collect the streams that have moved")
+		served.awaitCollection(ctx, collectTime+time.Duration(served.Leftovers.Size()/collectRate)*time.Second)
+		if ctx.Err() == nil {
+			served.Leftovers.Sweep(0, func(string, string) bool { return true })
+		}
+		r.report(overview.RemovalDraining, "")
+	}
+	flush, cancel := context.WithTimeout(ctx, drainedUploadTime)
+	defer cancel()
+	s.frontend.uploads.Flush(flush)
+	return ctx.Err()
+}
+
+// awaitEvents reports whether other nodes still lack events after eventsLimit.
+func (r *removal) awaitEvents(ctx context.Context) (behind bool) {
+	for began := time.Now(); r.s.node != nil && r.s.events.copier.Behind() > 0; time.Sleep(drainLook / 4) {
+		if time.Since(began) > eventsLimit || ctx.Err() != nil {
+			return true
+		} else if time.Since(began) > time.Second {
+			r.report(overview.RemovalCopying, "waiting for the other nodes to copy the event log")
+		}
+	}
+	return false
+}
+
+// copyAll sends the items to the first target, and continues with the next one when that fails.
+func (r *removal) copyAll(ctx context.Context, inv inventory) error {
+	total, done := inv.bytesToCopy(), int64(0)
+	targets, err := inv.Targets(r.CopyTo, total)
+	for items := inv.copyable(); len(items) > 0 && len(targets) > 0 && ctx.Err() == nil; {
+		item, target := items[0], targets[0].Name
+		progress := func(bytes int64) {
+			r.report(overview.RemovalCopying, fmt.Sprintf("copying to %s: %s of %s", target, overview.Size(done+bytes), overview.Size(total)))
+		}
+		progress(0)
+		id, failure := r.disk.Send(ctx, item, target, progress)
+		switch {
+		case failure == nil:
+			r.noteCopy(item, target, id)
+		case !errors.Is(failure, fs.ErrNotExist):
+			err, targets = fmt.Errorf("cannot copy the %s to %s: %w", item, target, failure), targets[1:]
+			r.s.main.Warn("A copy has failed", "error", err)
+			continue
+		}
+		items, done = items[1:], done+item.Bytes
+	}
+	if err != nil {
+		time.Sleep(time.Second) // a lost connection is dialled again after that time
+	}
+	return err
+}
+
+func (r *removal) noteCopy(item diskcopy.Item, node, id string) {
+	text := fmt.Sprintf("%s (%s) to %s", item, overview.Size(item.Bytes), node)
+	if id != item.Room {
+		text += fmt.Sprintf(", as %s, because that node has another stream of the room", id)
+	}
+	r.s.main.Info("Copied and verified the " + text)
+	r.update(func(s *overview.Removal) {
+		if len(s.Copies) < maxListed || id != item.Room {
+			s.Copies = append(s.Copies, text)
+		}
+	})
+}

@@ -1,0 +1,119 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/room"
+)
+
+// loneStop is what a node without other media servers waits for after a signal. Such a node refuses
+// every new room while it drains, so it does not wait for what its next start brings back: persistent
+// rooms, their components, and the clients that reconnect by themselves.
+type loneStop struct {
+	drainedRooms
+	*store.Uploads
+
+	mu     sync.Mutex
+	lost   []room.ID
+	looked time.Time
+}
+
+// drainAfterSignal begins the drain that FJ_DRAIN_TIMEOUT asks for.
+func (s *server) drainAfterSignal() {
+	stop := &loneStop{drainedRooms: drainedRooms{s.rooms, s}, Uploads: s.frontend.uploads}
+	if n := len(s.persistentRooms()); n > 0 && stop.applies() {
+		s.main.Info("Not waiting for calls that reconnect after a restart", "persistent rooms", n)
+	}
+	s.drainer.beginFor(awaited{stop, stop}, s.cfg.DrainTimeout, true)
+}
+
+// persistentRooms are those that only this node's state file has.
+func (s *server) persistentRooms() []room.ID {
+	if s.spans() {
+		return s.cluster.UnsharedRooms()
+	}
+	return s.rooms.PersistentRooms()
+}
+
+// applies is checked at each look, because other nodes may come or go during the drain.
+func (l *loneStop) applies() bool {
+	mayServe := func(m cluster.MemberStatus) bool { return !m.NoServer }
+	return l.s.state != nil && l.s.state.Unwritable() == nil && !slices.ContainsFunc(l.s.cluster.Members(), mayServe)
+}
+
+// look finds the rooms that a restart would end or interrupt, and whether anything runs in them.
+func (l *loneStop) look(ctx context.Context) (lost []room.ID, running bool) {
+	rooms, err := l.s.cluster.Hosted().List(ctx)
+	if err != nil {
+		return make([]room.ID, max(1, l.drainedRooms.Usage().Rooms)), true
+	}
+	persistent, interrupted := map[room.ID]bool{}, l.RoomsThatCannotResume()
+	for _, id := range l.s.persistentRooms() {
+		persistent[id] = true
+	}
+	inCall := func(c room.Component) bool { return c.Type == room.ComponentSIP && c.Properties["call"] != nil }
+	for _, r := range rooms {
+		if !persistent[r.ID] || interrupted[r.ID] || slices.ContainsFunc(r.Components, inCall) {
+			lost, running = append(lost, r.ID), running || runsAnything(r)
+		}
+	}
+	return lost, running
+}
+
+// recent is look at most once in idleLook, but never an earlier finding that nothing is left.
+func (l *loneStop) recent() []room.ID {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.lost) == 0 || time.Since(l.looked) >= idleLook {
+		l.lost, _ = l.look(context.Background())
+		l.looked = time.Now()
+	}
+	return l.lost
+}
+
+func (l *loneStop) Usage() room.Usage {
+	usage := l.drainedRooms.Usage()
+	if usage.Rooms > 0 && l.applies() {
+		usage.Rooms = len(l.recent())
+	}
+	return usage
+}
+
+func (l *loneStop) Running(ctx context.Context) bool {
+	if !l.applies() {
+		return l.drainedRooms.Running(ctx)
+	}
+	_, running := l.look(ctx)
+	return running
+}
+
+func (l *loneStop) WaitsFor(ctx context.Context) []string {
+	all := l.drainedRooms.WaitsFor(ctx)
+	if !l.applies() || len(l.s.persistentRooms()) == 0 {
+		return all
+	}
+	lost := l.recent()
+	if len(lost) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("rooms that are not persistent, or whose calls would not reconnect (%d, such as %s)", len(lost), lost[0])}
+}
+
+// Unfinished leaves out the running recordings. Those of rooms that do not return count in Running.
+func (l *loneStop) Unfinished() (n int) {
+	if !l.applies() {
+		return l.Uploads.Unfinished()
+	}
+	for _, s := range l.Status() {
+		if !s.Writing && !s.Refused {
+			n++
+		}
+	}
+	return n
+}
