@@ -37,7 +37,7 @@ func rules() []rule {
 		}},
 		{"internal/server", []string{
 			"internal/clusterkey", "internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
-			"internal/actor", "internal/addressrule", "internal/sharedrecord", "internal/archive", "internal/callreport", "internal/component/...", "internal/devmode", "internal/overview", "internal/run", "internal/logx",
+			"internal/actor", "internal/addressrule", "internal/sharedrecord", "internal/participant/...", "internal/archive", "internal/callreport", "internal/component/...", "internal/devmode", "internal/overview", "internal/run", "internal/logx",
 			"internal/diskcopy", "internal/diskspace", "internal/hugepage", "internal/admit", "internal/roomstore", "internal/statestore", "internal/eventlog", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/operations", "http/assets",
 		}},
 		{"internal/diagnostics", []string{
@@ -80,9 +80,11 @@ func rules() []rule {
 		{"cluster/internal/erlangapi", []string{"internal/roomerr", "internal/admit", "internal/operations", "internal/notification", "cluster/internal/fishjam", "node", "node/etf", "room", "internal/run"}},
 		{"cluster/internal/mesh", []string{"cluster/internal/discovery", "node", "internal/run"}},
 		{"cluster", []string{"internal/grant", "internal/roomtype", "internal/roomrecord", "internal/roomstore", "internal/operations", "cluster/internal/...", "node/...", "room", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
-		{"room", []string{"internal/roomrecord", "internal/roomstore", "internal/roomtype", "sfu/...", "internal/alwaysheard", "internal/jsonvalue", "internal/component", "internal/component/agent", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
+		{"room", []string{"internal/roomrecord", "internal/roomstore", "internal/roomtype", "sfu/...", "internal/alwaysheard", "internal/jsonvalue", "internal/component", "internal/component/agent", "internal/participant/endpoint", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
 		{"internal/addressrule", nil},
 		{"internal/sharedrecord", []string{"internal/nodes", "internal/statestore"}},
+		{"internal/participant", []string{"internal/participant/endpoint", "internal/admit", "internal/component", "internal/livekit/...", "internal/run", "room", "sfu"}},
+		{"internal/participant/endpoint", []string{"internal/component", "internal/component/timeline", "internal/livekit/...", "internal/run", "sfu"}},
 		{"internal/component/sound", nil},
 		{"internal/agentwire", []string{"proto"}},
 		{"internal/component/agent", []string{"internal/agentwire", "internal/component/sound", "sfu/...", "proto", "internal/run"}},

@@ -27,6 +27,8 @@ import (
 type Options struct {
 	// Dialects are those of sfu.Engine. Other nodes send this one no clients that need another.
 	Dialects []string
+	// OwnCalls, if set, names the kind and the room of each call that the program itself carries, for WaitsFor.
+	OwnCalls func(note func(kind string, id room.ID))
 
 	// DisconnectReasons sends the reasons of disconnects to other Fjord nodes, for their server sockets.
 	DisconnectReasons bool
@@ -98,11 +100,12 @@ type Options struct {
 
 // Cluster is this node's view of the cluster, and its part in it.
 type Cluster struct {
-	node    erlang // nil: standalone
-	system  *actor.System
-	local   *capacity
-	bus     *Bus
-	metrics func() map[string]any
+	node     erlang // nil: standalone
+	system   *actor.System
+	local    *capacity
+	bus      *Bus
+	metrics  func() map[string]any
+	ownCalls func(note func(kind string, id room.ID))
 	reportDemand
 	visibility
 	others      *otherRooms
@@ -151,7 +154,7 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 		opts.Bus = NewBus()
 	}
 	c := &Cluster{
-		node: n, system: opts.System, log: opts.Logger, targets: mesh.NewTargets(),
+		node: n, system: opts.System, log: opts.Logger, targets: mesh.NewTargets(), ownCalls: opts.OwnCalls,
 		bus: opts.Bus, metrics: opts.Metrics, reportDemand: reportDemand{listening: opts.Listening}, cancel: func() {}, failed: make(chan error, 1),
 		group: run.NewGroup(context.WithoutCancel(ctx), "cluster", opts.Logger), cordons: openCordons(opts, n != nil),
 	}

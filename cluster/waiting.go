@@ -18,6 +18,9 @@ func (c *Cluster) WaitsFor(ctx context.Context) []string {
 	if c.spanning != nil {
 		c.spanning.EachRemainingPeer(kinds.note)
 	}
+	if c.ownCalls != nil {
+		c.ownCalls(kinds.note)
+	}
 	rooms, _ := c.local.Local.List(ctx) // never fails
 	for _, r := range rooms {
 		for _, component := range r.Components {

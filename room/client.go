@@ -1,6 +1,10 @@
 package room
 
-import "time"
+import (
+	"time"
+
+	"github.com/fjord-media/fjord/internal/participant/endpoint"
+)
 
 // Client describes the client behind a PeerSink. It has only facts that do not change while the
 // sink is joined. What a sink can do, such as Prober or Migrating, stays an interface.
@@ -15,6 +19,8 @@ type Client struct {
 	// OneOffer is set for a WHIP or WHEP client, which cannot renegotiate. It cannot be sent to
 	// another node, so such a client's media node is the node that received its request.
 	OneOffer OneOffer
+	// Local is set for media code of this server, such as a phone call. It is not sent to other nodes.
+	Local endpoint.Local
 	// ResumeGrace is how long the client can resume after its last packet, and after the end of its
 	// websocket. It only extends the default limits, such as ResumeWait and ResumeSilence.
 	ResumeGrace time.Duration

@@ -1,5 +1,7 @@
 package room
 
+import "github.com/fjord-media/fjord/internal/participant/endpoint"
+
 // Media is the media plane as rooms need it: AdaptSFU makes one of a node's
 // sfu.Engine. Media events are opaque bytes here.
 type Media interface {
@@ -44,6 +46,8 @@ type MediaPeerOptions struct {
 	// Checkpoints and Checkpoint are those of sfu.PeerOptions.
 	Checkpoints func(checkpoint []byte)
 	Checkpoint  []byte
+
+	local endpoint.Local
 }
 
 // MediaPeer is the media of a peer while one socket of it is joined. Its

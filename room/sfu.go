@@ -1,9 +1,11 @@
 package room
 
 import (
+	"cmp"
 	"log/slog"
 
 	"github.com/fjord-media/fjord/internal/component/agent"
+	"github.com/fjord-media/fjord/internal/participant/endpoint"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -38,10 +40,10 @@ type sfuRoom struct {
 
 // AddPeer implements MediaRoom.
 func (r sfuRoom) AddPeer(o MediaPeerOptions) (MediaPeer, error) {
-	if o.AgentRate != 0 {
-		log := r.logger
-		if log != nil {
-			log = log.With("room_id", r.ID())
+	if o.AgentRate != 0 || o.Dialect == endpoint.Dialect {
+		log := cmp.Or(r.logger, slog.New(slog.DiscardHandler)).With("room_id", r.ID())
+		if o.AgentRate == 0 {
+			return endpoint.New(r.Room, o.ID, o.local, log.With("peer_id", o.ID)), nil
 		}
 		return agent.New(r.Room, agent.Options{ID: o.ID, SampleRate: o.AgentRate, Dialect: o.Dialect, Metadata: o.Metadata, Logger: log}), nil
 	}

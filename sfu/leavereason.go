@@ -40,6 +40,13 @@ func (r *Relay) SetLeaveReason(roomID, peer, reason string) {
 	}
 }
 
+// SetLeaveReason is that of Peer, for another kind of endpoint.
+func (m *Member) SetLeaveReason(reason string) {
+	m.room.mu.Lock()
+	defer m.room.mu.Unlock()
+	m.reason = cmp.Or(m.reason, reason)
+}
+
 // setReason takes that of a remote endpoint's own node, if there is one.
 func (m *Member) setReason(reason string) {
 	m.room.mu.Lock()

@@ -1,6 +1,7 @@
 package component
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -17,7 +18,7 @@ var (
 // Refusal says why Tracks leaves a track out, or is nil. A publisher cannot exclude recordings and
 // streams, because the backend has ordered them.
 func (s *Seat) Refusal(t *sfu.Track) error {
-	rules := sfu.Rules{Permissions: sfu.DefaultPermissions(), Identity: sfu.Identity{Subject: s.options.ID}}
+	rules := sfu.Rules{Permissions: sfu.DefaultPermissions(), Identity: sfu.Identity{Subject: cmp.Or(s.rules.subject(), s.options.ID)}}
 	switch {
 	case t.Config().Encrypted:
 		return errEncrypted

@@ -48,6 +48,7 @@ type Seat struct {
 
 	continuity continuity
 	problem    problemProperty
+	rules      peerRules
 
 	mu        sync.Mutex
 	member    *sfu.Member
@@ -219,7 +220,7 @@ func (s *Seat) Publish(c sfu.TrackConfig) (*sfu.Feed, error) {
 	if c.ID == "" {
 		c.ID = fmt.Sprintf("%X", sum[:8])
 	}
-	return member.Feed(c)
+	return s.rules.publish(member, c)
 }
 
 // Tracks are those of others that the component takes, in the order of their coming. The
@@ -235,7 +236,7 @@ func (s *Seat) subscribed() (now []*sfu.Track, changed <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.tracks {
-		if !s.options.Manual || s.origins[t.Owner()] {
+		if (!s.options.Manual || s.origins[t.Owner()]) && s.rules.allows(t) {
 			now = append(now, t)
 		}
 	}

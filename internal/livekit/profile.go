@@ -42,6 +42,8 @@ type Profile struct {
 	Connecting bool `json:"connecting,omitempty"`
 	// Published is set from the first track on, because a participant without tracks remains a publisher.
 	Published bool `json:"published,omitempty"`
+	// Hosted is set for media code of the server, such as a phone call, which cannot unmute itself.
+	Hosted bool `json:"hosted,omitempty"`
 	// Ended is why the session has ended, if no room.Disconnect can express that.
 	Ended lkpb.DisconnectReason `json:"ended,omitempty"`
 }

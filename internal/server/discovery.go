@@ -7,6 +7,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/participant/endpoint"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -28,7 +29,7 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 	opts.Missed = s.frontend.sockets.ReportGap
 	opts.WebhookURL = string(s.cfg.WebhookURL)
 	if s.frontend.media != nil {
-		opts.Dialects = s.frontend.media.Dialects()
+		opts.Dialects, opts.OwnCalls = append(s.frontend.media.Dialects(), endpoint.Dialect), s.frontend.participants.Each
 	}
 	if s.revokesTokens() {
 		opts.Revoke, opts.Decide = s.revokeRoom, s.keepDecision

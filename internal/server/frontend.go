@@ -22,6 +22,7 @@ import (
 	"github.com/fjord-media/fjord/internal/listener"
 	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/internal/machine"
+	"github.com/fjord-media/fjord/internal/participant"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
@@ -30,27 +31,28 @@ import (
 // frontend is what clients meet beside REST: both websockets, peer tokens,
 // and the media that peers connect to.
 type frontend struct {
-	server     *server
-	tokens     *token.Signer
-	admission  *httpapi.Admission
-	pages      httpapi.Origins
-	sockets    *httpapi.Sockets
-	hooks      *httpapi.Webhooks
-	meter      *httpapi.Meter
-	traffic    *httpapi.Traffic
-	media      *sfu.Engine // nil: FJ_WEBRTC_USED=false, and no components
-	tlsName    string      // host that is advertised for media over TLS; "": the address
-	monitor    *sfu.Monitor
-	streams    hls.Streams
-	served     *streams
-	uploads    *store.Uploads
-	recordings *recording.Library
-	ledger     ledger.Ledger
-	egress     *httpapi.LiveKitEgress // nil: no FJ_LIVEKIT_KEYS
-	phones     *sip.Agent             // nil: no SIP
-	counts     componentMetrics
-	reports    *httpapi.Reporter
-	group      *run.Group
+	server       *server
+	tokens       *token.Signer
+	admission    *httpapi.Admission
+	pages        httpapi.Origins
+	sockets      *httpapi.Sockets
+	hooks        *httpapi.Webhooks
+	meter        *httpapi.Meter
+	traffic      *httpapi.Traffic
+	media        *sfu.Engine // nil: FJ_WEBRTC_USED=false, and no components
+	tlsName      string      // host that is advertised for media over TLS; "": the address
+	monitor      *sfu.Monitor
+	streams      hls.Streams
+	served       *streams
+	uploads      *store.Uploads
+	recordings   *recording.Library
+	ledger       ledger.Ledger
+	egress       *httpapi.LiveKitEgress // nil: no FJ_LIVEKIT_KEYS
+	phones       *sip.Agent             // nil: no SIP
+	participants participant.Host
+	counts       componentMetrics
+	reports      *httpapi.Reporter
+	group        *run.Group
 
 	lostRoomMu sync.Mutex // lets one lost room at a time read the logs of all nodes
 	stoppingMu sync.RWMutex
@@ -133,6 +135,8 @@ func (f *frontend) openMedia(on machine.Machine) error {
 		f.server.listeners.ShareWithTURN(f.media.ServeTURN)
 		f.advertiseMedia()
 	}
+	f.participants.Engine, f.participants.Logger = f.media, f.server.log.Slog("room")
+	f.participants.Rooms = func() room.PeerService { return f.server.cluster.Anywhere() }
 	f.monitor = sfu.NewMonitor(f.media)
 	f.reports = httpapi.NewReporter(f.monitor.Read)
 	f.traffic.Media = func() (ingress, egress int64) {

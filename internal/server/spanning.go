@@ -64,6 +64,7 @@ type drainedRooms struct {
 // Usage also counts the rooms that have only websockets on this node.
 func (d drainedRooms) Usage() room.Usage {
 	usage := d.Local.Usage()
+	usage.Rooms = max(usage.Rooms, min(1, d.s.frontend.participants.Count()))
 	if d.s.cfg.RoomRouting == config.RoutingSpanning {
 		rooms, _ := d.s.cluster.Remaining(context.Background())
 		usage.Rooms = max(usage.Rooms, rooms)
@@ -73,6 +74,9 @@ func (d drainedRooms) Usage() room.Usage {
 
 // Running also sees the peers of other nodes' rooms that have media or a websocket on this node.
 func (d drainedRooms) Running(ctx context.Context) bool {
+	if d.s.frontend.participants.Count() > 0 {
+		return true
+	}
 	if d.s.cfg.RoomRouting == config.RoutingSpanning {
 		if _, peers := d.s.cluster.Remaining(ctx); peers > 0 {
 			return true

@@ -139,7 +139,7 @@ func (s *Service) refusesClients() bool {
 // mediaNodeOf is where a websocket goes. It sets Region and Optional of j. s.mu is held.
 func (s *Service) mediaNodeOf(j *joining, p replica.Peer, client room.Client, failed, declined []replica.Node) (replica.Node, bool) {
 	j.Region = s.placer.regionOf(p, client)
-	if client.OneOffer != nil {
+	if client.OneOffer != nil || client.Local != nil {
 		return s.opts.Self, len(failed) == 0
 	}
 	failed = slices.Concat(failed, s.members.withoutDialect(client))

@@ -13,7 +13,9 @@ func (s *Service) EachRemainingPeer(note func(kind string, id room.ID)) {
 	defer s.mu.Unlock()
 	for id, p := range s.parts {
 		for _, c := range p.connections {
-			note(c.drainKind(s.moves.on), id)
+			if c.client.Local == nil { // its host names it
+				note(c.drainKind(s.moves.on), id)
+			}
 		}
 		for range p.joining {
 			note("clients that are joining", id)

@@ -32,7 +32,8 @@ type loudness struct {
 	contested         atomic.Bool  // a pool on this node has fewer slots than the room has tracks
 	contestedRemotely atomic.Int32 // on how many other nodes
 
-	reported atomic.Bool // the publisher sends audio levels
+	reported atomic.Bool   // the publisher sends audio levels
+	written  atomic.Uint32 // the latest level of a Writer, plus 1
 
 	mu        sync.Mutex // between that goroutine and the levelQueue's
 	meter     voice.Meter

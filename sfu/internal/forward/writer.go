@@ -80,7 +80,16 @@ func (f *Writer) Write(payload []byte, timestamp uint32, marker bool) error {
 
 // SetLevel gives the next packets an audio level in -dBov (RFC 6464), by which they compete for the
 // audio slots of pools.
-func (f *Writer) SetLevel(level uint8) { f.level, f.hasLevel = level, true }
+func (f *Writer) SetLevel(level uint8) {
+	f.level, f.hasLevel = level, true
+	f.track.loudness.written.Store(uint32(level) + 1)
+}
+
+// FeedLevel is the latest level that the track's Feed was given, if there is one.
+func (t *Track) FeedLevel() (level uint8, known bool) {
+	written := t.loudness.written.Load()
+	return uint8(written - 1), written != 0
+}
 
 // flush hands on what there is of a frame.
 func (f *Writer) flush() {

@@ -34,11 +34,11 @@ func (s service) muteTrack(ctx context.Context, id room.ID, req *lkpb.MuteRoomTr
 		return nil, err
 	}
 	track, err := p.track(req.TrackSid)
-	switch _, own := p.Profile(); {
+	switch profile, own := p.Profile(); {
 	case err != nil:
 	case !req.Muted && track.MutedBy != mutedByServer:
 		err = twirp.Errorf(twirp.FailedPrecondition, "remote unmute not enabled: only the participant can unmute its track")
-	case req.Muted && own:
+	case req.Muted && own && !profile.Hosted:
 		err = s.command(ctx, p, livekit.Command{Mute: &lkpb.MuteTrackRequest{Sid: req.TrackSid, Muted: true}})
 	default:
 		err = s.do(ctx, id, room.MuteTrack{Peer: p.ID, Track: track.ID, Muted: req.Muted})

@@ -1,0 +1,132 @@
+// Package participant lets media code of the server, such as a phone call or an encoder's stream, take
+// part in a room as a peer. It joins as a client does, from the node that has its socket, so the room's
+// admission, rules, events and timeouts apply.
+//
+// Its component.Kind always runs on that node. If the room's media are there too, as in every spanning
+// room, the Kind has the peer's own seat. Otherwise it has a seat in a private room, and an
+// endpoint.Bridge carries the tracks through the tunnel that websockets use.
+package participant
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/sfu"
+)
+
+// joinLimit bounds one attempt to join.
+const joinLimit = 10 * time.Second
+
+// Host has the participants of a node.
+type Host struct {
+	Rooms  func() room.PeerService // of all nodes
+	Engine *sfu.Engine
+	Logger *slog.Logger
+
+	mu      sync.Mutex
+	present map[*Participant]bool
+}
+
+// Options describe a participant.
+type Options struct {
+	Room     room.ID
+	Identity string
+	// Kind is LiveKit's, such as "sip" or "ingress".
+	Kind string
+	// Activity is what a drain calls such participants, such as "phone calls".
+	Activity string
+	// Profile has the name, the metadata and the attributes.
+	Profile livekit.Profile
+	// Listens lets it receive the room's audio.
+	Listens bool
+	// Replaces disconnects a client that has the identity. Otherwise that gives room.ErrPeerConnected.
+	Replaces bool
+	// Exempt is that of admit.Entry, for a participant that the backend has ordered.
+	Exempt bool
+	// Packet, if set, takes the data packets of the others. It must not block.
+	Packet func(*lkpb.DataPacket)
+}
+
+// Join adds a participant to a room that exists. The caller must call Leave. Errors are those of AddPeer
+// and Join of package room. After admit.ErrWaiting, the caller retries every few seconds.
+func (h *Host) Join(ctx context.Context, o Options) (*Participant, error) {
+	ctx, cancel := context.WithTimeout(ctx, joinLimit)
+	defer cancel()
+	peer, err := h.addPeer(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	p := newParticipant(h, o, peer.ID)
+	if err = p.join(ctx); errors.Is(err, admit.ErrNoDialect) {
+		err = fmt.Errorf("upgrade the node of the room, because release 0.4.0 takes no %s from another node: %w", o.Activity, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.present == nil {
+		h.present = map[*Participant]bool{}
+	}
+	h.present[p] = true
+	return p, nil
+}
+
+func (h *Host) addPeer(ctx context.Context, o Options) (peer room.Peer, err error) {
+	if _, err := o.Profile.With("", "", nil); err != nil {
+		return peer, &room.InputError{Field: "participant", Expected: fmt.Sprintf("smaller (%v)", err)}
+	}
+	permission := &lkpb.ParticipantPermission{CanPublish: true, CanPublishData: true, CanSubscribe: o.Listens}
+	may := livekit.Permissions(permission)
+	cfg := room.PeerConfig{
+		Type: room.PeerWebRTC, Issued: admit.EndOfSecond(time.Now().UnixMilli()), Step: admit.Find,
+		Invited: true, // no backend request would delete the peer
+		Entry:   admit.Entry{Overrides: true, Exempt: o.Exempt, Name: o.Profile.Name, Grants: livekit.Further(permission)},
+		Permissions: room.Permissions{
+			PublishAudio: &may.PublishAudio, PublishVideo: &may.PublishVideo, PublishScreen: &may.PublishScreen, Subscribe: &may.Subscribe, SendMessages: &may.SendMessages,
+		},
+	}
+	if cfg.Identity, err = room.ReadIdentity(o.Identity, livekit.VerifiedAttributes(o.Kind, permission)); err != nil {
+		return peer, err
+	}
+	if !o.Replaces { // the next step would change the connected peer
+		if peer, err = h.Rooms().AddPeer(ctx, o.Room, cfg); err == nil && peer.Status == room.Connected {
+			return peer, room.ErrPeerConnected
+		}
+	}
+	cfg.Step = admit.Connect
+	if peer, err = h.Rooms().AddPeer(ctx, o.Room, cfg); err == nil && peer.Waiting {
+		err = admit.ErrWaiting
+	}
+	return peer, err
+}
+
+// Each names the activity and the room of each participant. note must not call the Host.
+func (h *Host) Each(note func(activity string, id room.ID)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for p := range h.present {
+		note(p.options.Activity, p.options.Room)
+	}
+}
+
+// Count is the number of participants.
+func (h *Host) Count() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.present)
+}
+
+func (h *Host) forget(p *Participant) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.present, p)
+}
