@@ -140,9 +140,10 @@ func TestCopies(t *testing.T) {
 	}
 
 	a.write(t, "raw_recordings/r/"+part+"/later.mp4", "later")
+	a.write(t, "raw_recordings/r/"+part+"/exports.txt", "later.mp4\tchosen/name.mp4\n")
 	_, err := a.send(t.Context(), a.unshared(t)[0])
-	if must(t, err); b.files(t)["raw_recordings/r/"+part+"/later.mp4"] != "later" {
-		t.Error("a file that was added later is missing")
+	if must(t, err); b.files(t)["raw_recordings/r/"+part+"/later.mp4"] != "later" || b.files(t)["meeting_files/chosen/name.mp4"] != "later" {
+		t.Error("a file that was added later is missing, or is not exported")
 	}
 	if b.draining.Store(true); len(a.unshared(t)) != 5 {
 		t.Error("the copies on a draining node count")

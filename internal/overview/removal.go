@@ -4,13 +4,14 @@ import "fmt"
 
 // Kinds of Unshared.
 const (
-	UnsharedRecording = "recording"
-	UnsharedStream    = "stream"
-	UnsharedSource    = "source"
-	UnsharedUpload    = "upload"
-	UnsharedRoom      = "room"
-	UnsharedEvents    = "events"
-	UnsharedKey       = "key"
+	UnsharedRecording    = "recording"
+	UnsharedStream       = "stream"
+	UnsharedSource       = "source"
+	UnsharedUpload       = "upload"
+	UnsharedNotification = "notification"
+	UnsharedRoom         = "room"
+	UnsharedEvents       = "events"
+	UnsharedKey          = "key"
 )
 
 // Unshared is something that one node stores, and no node that stays in the cluster.

@@ -21,6 +21,8 @@ const (
 	copyRounds = 3
 	// eventsLimit is how long a removal waits for the other nodes to have the event log.
 	eventsLimit = 2 * time.Minute
+	// owedLimit outlasts the 20 s after which a recording that no node continues counts as ended.
+	owedLimit = 30 * time.Second
 	// collectRate, in bytes per second, is the least that a removal expects of a stream's next run.
 	collectRate = 500_000
 	// maxListed bounds the lists in a response.
@@ -129,6 +131,8 @@ func remedyFor(kind string) string {
 	switch kind {
 	case overview.UnsharedUpload:
 		return "For the uploads, fix the cause and try again."
+	case overview.UnsharedNotification:
+		return "A recording waits for a node that has one of its parts, or for disk space: see the server's log."
 	case overview.UnsharedSource:
 		return "Copy the source files to another server's " + sourcesFolder + "."
 	case overview.UnsharedRecording, overview.UnsharedStream:
@@ -244,10 +248,22 @@ func (r *removal) closeFiles(ctx context.Context) error {
 		}
 		r.report(overview.RemovalDraining, "")
 	}
-	flush, cancel := context.WithTimeout(ctx, drainedUploadTime)
-	defer cancel()
-	s.frontend.uploads.Flush(flush)
+	r.flushUploads(ctx)
+	if ledger := &s.frontend.ledger; len(ledger.Owed()) > 0 {
+		r.report(overview.RemovalDraining, "waiting for the meeting files and notifications of recordings")
+		for idle := time.Now(); len(ledger.Owed()) > 0 && time.Since(idle) < owedLimit && ctx.Err() == nil; time.Sleep(drainLook) {
+			if ledger.Joining() > 0 || s.frontend.uploads.Waiting() > s.frontend.uploads.Failing() {
+				idle = time.Now()
+			}
+		}
+	}
 	return ctx.Err()
+}
+
+func (r *removal) flushUploads(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, drainedUploadTime)
+	defer cancel()
+	r.s.frontend.uploads.Flush(ctx)
 }
 
 // awaitEvents reports whether other nodes still lack events after eventsLimit.

@@ -162,6 +162,20 @@ func (s *Set[T]) Send(ctx context.Context) {
 	}
 }
 
+// SendAll passes every record to the other nodes, which may have joined after its last change. It
+// reports whether each record has reached one of the keepers.
+func (s *Set[T]) SendAll(ctx context.Context, keepers []string) bool {
+	const batchSize = 200
+	for batch := range slices.Chunk(s.Local(Selection{}), batchSize) {
+		args, _ := json.Marshal(exchange[T]{Changed: batch})
+		kept := func(r nodes.Reply) bool { return r.Err == nil && slices.Contains(keepers, r.Node) }
+		if !slices.ContainsFunc(s.options.Nodes.AskAll(ctx, s.Request(), args), kept) {
+			return false
+		}
+	}
+	return true
+}
+
 // Fetch returns the selected records of all nodes that respond, by id, and names the other nodes.
 func (s *Set[T]) Fetch(ctx context.Context, wanted Selection) (values []T, silent []string) {
 	request := exchange[T]{Wanted: &wanted, Known: map[string]uint32{}}

@@ -17,3 +17,18 @@ func (l *Ledger) Relocate(room, part, node, address string) {
 		l.publish(e)
 	}
 }
+
+// Owed lists the rooms of the recordings whose meeting file or final notification is this node's duty.
+// A component that still runs does not count.
+func (l *Ledger) Owed() (rooms []string) {
+	busy := l.busy()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range l.entries {
+		if e.notifies() && (e.Last != "" || !slices.Contains(busy, e.Component)) {
+			rooms = append(rooms, e.Room)
+		}
+	}
+	slices.Sort(rooms)
+	return rooms
+}

@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"io/fs"
@@ -61,8 +62,11 @@ func (l *Library) Import(room, part, drafts string, log *slog.Logger, fill func(
 	if existing == target.path {
 		move = store.MoveFiles
 	}
-	if err := move(draft.path, target.path); err != nil || target.mirror == "" {
+	if err := move(draft.path, target.path); err != nil {
 		return err
+	}
+	if l.restoreExports(target.path, log); target.mirror == "" {
+		return nil
 	}
 	_ = store.MakeFolder(target.mirror) // like link
 	files, _ := os.ReadDir(target.path)
@@ -70,4 +74,13 @@ func (l *Library) Import(room, part, drafts string, log *slog.Logger, fill func(
 		target.link(f.Name())
 	}
 	return nil
+}
+
+// restoreExports links a copy's files under their exported paths, unless other files have those.
+func (l *Library) restoreExports(dir string, log *slog.Logger) {
+	for name, link := range l.exports(dir) {
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(link), 0o755), os.Link(filepath.Join(dir, name), link)); err != nil {
+			log.Warn("A copied file is only in its recording's directory", "file", filepath.Join(dir, name), "reason", err)
+		}
+	}
 }

@@ -3,6 +3,7 @@ package recording
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"os"
 	"path/filepath"
 	"strings"
@@ -33,14 +34,24 @@ func (l *Library) export(f *folder, name, to string) error {
 	return nil
 }
 
+// exports has the names of a part's exported files, with the paths of their links.
+func (l *Library) exports(dir string) iter.Seq2[string, string] {
+	return func(yield func(name, link string) bool) {
+		list, _ := os.ReadFile(filepath.Join(dir, exportList)) // most parts have none
+		for line := range strings.Lines(string(list)) {
+			name, to, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
+			if plain(name) && filepath.IsLocal(to) && !yield(name, filepath.Join(l.Root, ExportFolder, to)) {
+				return
+			}
+		}
+	}
+}
+
 // removeExports deletes the links of a part that no later recording has replaced.
 func (l *Library) removeExports(dir string) {
-	list, _ := os.ReadFile(filepath.Join(dir, exportList)) // most parts have none
-	for line := range strings.Lines(string(list)) {
-		name, to, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
-		link := filepath.Join(l.Root, ExportFolder, to)
+	for name, link := range l.exports(dir) {
 		own, _ := os.Lstat(filepath.Join(dir, name))
-		if linked, err := os.Lstat(link); err == nil && filepath.IsLocal(to) && os.SameFile(own, linked) {
+		if linked, err := os.Lstat(link); err == nil && os.SameFile(own, linked) {
 			_ = os.Remove(link)
 		}
 	}

@@ -194,3 +194,24 @@ func TestStopOfALoneNode(t *testing.T) {
 		})
 	}
 }
+
+// The node of a recording's last part owes the final notification, which waits for the node of the first.
+func TestRemovalOfANodeThatOwesANotification(t *testing.T) {
+	simlab.Run(t, func(t *testing.T) {
+		c := nodesWithDisks(t, 2, nil, func(i int, n *spanlab.Node) {
+			if i == 0 {
+				putFile(t, n, "recording_parts/old/c.json", `{"version":1,"room":"r","component":"c","last":"part_2","own":["part_2"],"changed":"`+time.Now().Format(time.RFC3339)+
+					`","parts":[{"name":"part_1","node":"n3@10.77.0.3"},{"name":"part_2","node":"n1@10.77.0.1","location":"y","uploaded":true}]}`)
+			}
+		})
+		c.WaitTrunks(spanlab.Limit)
+		n := c.Nodes[0]
+		respondsWith(t, n, http.MethodPost, "/drain", `{"remove":true,"copy":true}`, http.StatusAccepted, "")
+		testkit.Within(t, time.Minute, "the removal is refused", func() bool {
+			return strings.Contains(respondsWith(t, n, http.MethodGet, "/drain", "", http.StatusOK, ""), `"state":"refused"`)
+		})
+		respondsWith(t, n, http.MethodGet, "/drain", "", http.StatusOK, "final notification of a recording of room r")
+		respondsWith(t, n, http.MethodPost, "/drain", `{"remove":true,"discard":true}`, http.StatusAccepted, "")
+		n.WaitExit(t, time.Minute)
+	})
+}

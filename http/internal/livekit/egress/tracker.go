@@ -152,6 +152,9 @@ func (t *Tracker) Run(ctx context.Context, rooms room.Service) error {
 // Flush passes this node's changes to the other nodes.
 func (t *Tracker) Flush(ctx context.Context) { t.records.Send(ctx) }
 
+// HandOver reports whether one of some nodes has taken each egress that this node knows.
+func (t *Tracker) HandOver(ctx context.Context, to []string) bool { return t.records.SendAll(ctx, to) }
+
 // sweep ends the egresses whose components have vanished with their nodes. Only the node with the
 // first name does that, so that their webhooks are sent once.
 func (t *Tracker) sweep(ctx context.Context, rooms room.Service) {
