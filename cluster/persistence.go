@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/internal/roomstore"
@@ -49,8 +48,8 @@ func (c *Cluster) claimRooms(ctx context.Context, store *statestore.Store) (room
 		name = c.node.Name()
 	}
 	rooms := roomstore.Rooms{Store: store}
-	claimed, err := rooms.Claim(name, time.Now())
-	if err = errors.Join(err, rooms.Prune(time.Now(), roomrecord.MaxTombstones)); err != nil {
+	claimed, err := rooms.Claim(name, store.ExpiryTime())
+	if err = errors.Join(err, rooms.Prune(store.ExpiryTime(), roomrecord.MaxTombstones)); err != nil {
 		return claimed, err
 	}
 	if err := store.Sync(ctx); err != nil && claimed.Taken > 0 { // the node would respond with 404 for them

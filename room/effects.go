@@ -14,7 +14,9 @@ import (
 type rule func(*roomrecord.Edit) error
 
 func (r *roomActor) begin() *roomrecord.Edit {
-	return &roomrecord.Edit{Record: &r.record, Caller: roomrecord.Caller{Clock: &r.clock, Now: time.Now(), Since: r.since, Part: r.entry.isPart}}
+	return &roomrecord.Edit{Record: &r.record, Caller: roomrecord.Caller{
+		Clock: &r.clock, Now: time.Now(), Aging: r.entry.local.disk().Aging(), Since: r.since, Part: r.entry.isPart,
+	}}
 }
 
 // edit runs a rule, and carries out its effects.

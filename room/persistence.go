@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/roomrecord"
@@ -65,7 +64,7 @@ func (r *roomActor) save() {
 	if entry.local.store == nil || entry.isPart || !e.Visible() {
 		return
 	}
-	switch persistent := e.Persistent(e.Now); {
+	switch persistent := e.Persistent(e.ExpiryTime()); {
 	case persistent && e.Effects.Unsaved:
 		if !e.Saved() {
 			if earlier, found := entry.local.disk().Ended(entry.id); found {
@@ -104,11 +103,11 @@ func (l *Local) dropStored(h roomrecord.Header, replaced bool) {
 
 // endStored replaces a room in the state file by its tombstone.
 func (l *Local) endStored(h roomrecord.Header) {
-	l.disk().End(h, time.Now())
+	l.disk().End(h, l.store.ExpiryTime())
 	if l.tombstones.Add(1)%roomstore.PrunePeriod != 0 {
 		return
 	}
-	if err := l.disk().Prune(time.Now(), roomrecord.MaxTombstones); err != nil {
+	if err := l.disk().Prune(l.store.ExpiryTime(), roomrecord.MaxTombstones); err != nil {
 		l.logger.Error("cannot drop the oldest tombstones of rooms", "error", err)
 	}
 }

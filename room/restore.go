@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"runtime"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -89,7 +88,7 @@ func (l *Local) restore(ctx context.Context, r *roomrecord.Stored) error {
 // endIfExpired ends a stored room whose last invitation has expired while it was suspended. If the
 // suspension was not reported, the room is restored and deleted, so that it has the events of any deletion.
 func (l *Local) endIfExpired(ctx context.Context, r *roomrecord.Stored) bool {
-	if r.Persistent(time.Now()) {
+	if r.Persistent(l.store.ExpiryTime()) {
 		return false
 	}
 	if !l.suspendsQuietly || !r.Visible() {

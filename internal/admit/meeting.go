@@ -32,8 +32,11 @@ const (
 	// attempt in each refreshPeriod is written.
 	refreshPeriod = 20 * second
 	listedFor     = 90 * second
-	rememberedFor = 3600 * second
+	rememberedFor = int64(VisitorMemory / time.Microsecond)
 )
+
+// VisitorMemory is how long a Meeting has a visitor after its last attempt.
+const VisitorMemory = time.Hour
 
 // Limits for a new waiting visitor, which any holder of an invitation can add.
 const (
@@ -109,6 +112,22 @@ func (m Meeting) Merge(change Meeting, now int64) (merged, fresh Meeting) {
 	merged = Meeting{Settings: union(m.Settings, fresh.Settings), Visitors: union(m.Visitors, fresh.Visitors)}
 	maps.DeleteFunc(merged.Visitors, func(_ string, v Visitor) bool { return v.forgotten(now) })
 	return merged, fresh
+}
+
+// Forget returns the meeting without the visitors whose time is up, and when that of the next one is, or 0.
+func (m Meeting) Forget(now int64) (_ Meeting, next int64) {
+	all := m.Visitors
+	for id, v := range all {
+		if due := v.Seen + rememberedFor + 1; !v.forgotten(now) {
+			next = min(due, cmp.Or(next, due))
+			continue
+		}
+		if len(m.Visitors) == len(all) {
+			m.Visitors = maps.Clone(all)
+		}
+		delete(m.Visitors, id)
+	}
+	return m, next
 }
 
 func union[V any](a, b map[string]V) map[string]V {

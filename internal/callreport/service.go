@@ -108,7 +108,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-ticker.C:
 		}
 		now := time.Now()
-		s.store.expire(now, min(keepFor, cmp.Or(s.Erase, keepFor)))
+		s.store.expire(s.Store.ExpiryTime(), min(keepFor, cmp.Or(s.Erase, keepFor)))
 		for _, r := range s.standby.orphans(s.Cluster, now) {
 			s.finish(r)
 		}

@@ -26,11 +26,19 @@ type Usage struct {
 func (l *Log) Usage() Usage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	e, expired := l.evictions, time.Now().Add(-l.opts.Retention)
+	e, expired := l.evictions, l.opts.Store.ExpiryTime().Add(-l.opts.Retention)
 	if since := time.UnixMicro(l.since); l.self.Node == "" && since.After(expired) { // nothing has kept the earlier records
 		expired = since
 	}
 	return Usage{l.index.size.all, e.routine, e.essential, time.UnixMicro(e.until), expired}
+}
+
+// Lag is statestore.Store.Lag, and 0 without a log.
+func (l *Log) Lag() time.Duration {
+	if l == nil {
+		return 0
+	}
+	return l.opts.Store.Lag()
 }
 
 // OnDrop has fn called with the removed records whose webhooks this process still had to send.
@@ -49,7 +57,7 @@ type removal struct {
 }
 
 func (l *Log) expire() {
-	horizon := time.Now().Add(-l.opts.Retention).UnixMicro()
+	horizon := l.opts.Store.ExpiryTime().Add(-l.opts.Retention).UnixMicro()
 	l.remove(removal{
 		victims: func(p *page) slots {
 			if p.newest < horizon {

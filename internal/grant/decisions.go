@@ -29,6 +29,18 @@ type Summary struct {
 	Outdated int64
 }
 
+// Delayed gives a later time to the decisions that a clock which was behind has dated at from or later.
+func (s Summary) Delayed(from, to int64) Summary {
+	const requestTime = 10_000 // between a decision and its report
+	for _, at := range []*int64{&s.Until, &s.Outdated} {
+		if *at != 0 && *at >= from-requestTime {
+			*at = max(*at, to)
+		}
+	}
+	s.Latest = max(s.Latest+1, to)
+	return s
+}
+
 // Own returns a copy without the other times of the map.
 func (d Decisions) Own() Decisions {
 	own := maps.Clone(d)

@@ -84,7 +84,7 @@ func (s *Record) extent(now time.Time) extent {
 
 // Save writes what has changed in the room. Of its peers, it looks only at those of the Effects.
 func (e *Edit) Save(disk Disk) {
-	next := saved{extent: e.extent(e.Now), deleted: e.Deleted.At}
+	next := saved{extent: e.extent(e.ExpiryTime()), deleted: e.Deleted.At}
 	put, peers := disk.Update, e.Effects.Peers
 	if next.extent != e.saved.extent || next.deleted != e.saved.deleted && next.extent != nothing {
 		put, peers = disk.Replace, slices.Collect(maps.Keys(e.peers))
@@ -152,8 +152,8 @@ func (p *PeerState) stored(in room.ID) storedPeer {
 	if shown := p.Presence.Metadata; p.Presence.Generation == (Stamp{}) && shown.shown() != nil && !shown.equal(p.givenMetadata()) {
 		record.Shown = shown
 	}
-	if record.Presence = (Presence{}); p.Removed.Value != nil {
-		record = storedPeer{Peer: p.strip(p.revoked() != 0 || p.class.subject != "" && p.holdsDecision())}
+	if record.Presence = (Presence{}); !p.Visible() {
+		record = storedPeer{Peer: p.strip(p.revoked() != 0 || p.class.subject != "" && (p.Expired.Value || p.holdsDecision()))}
 		record.Identity.Value.Subject = admit.Conceal(string(in), record.Identity.Value.Subject)
 	}
 	if !p.Visible() {

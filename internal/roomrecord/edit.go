@@ -13,6 +13,7 @@ import (
 type Caller struct {
 	Clock *Clock
 	Now   time.Time
+	Aging
 	// Since is the time of the clock from which the room has had a running node. A room that is older has
 	// come from a disk.
 	Since int64

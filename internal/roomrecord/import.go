@@ -1,6 +1,9 @@
 package roomrecord
 
-import room "github.com/fjord-media/fjord/internal/roomtype"
+import (
+	"github.com/fjord-media/fjord/internal/admit"
+	room "github.com/fjord-media/fjord/internal/roomtype"
+)
 
 // Import fills an empty record from a room that format state-1 has in its table of local rooms.
 func (e *Edit) Import(stored *room.StoredRoom) {
@@ -24,7 +27,7 @@ func (e *Edit) Import(stored *room.StoredRoom) {
 	}
 	for subject, until := range stored.Removals.Identities {
 		peers = append(peers, storedPeer{Peer: Peer{
-			ID: "as " + subject, Life: life, Added: life, Tokens: room.TokenTimes{Changed: until},
+			ID: "as " + admit.Conceal(string(h.ID), subject)[1:], Life: life, Added: life, Tokens: room.TokenTimes{Changed: until},
 			Identity: Register[room.Identity]{life, room.Identity{Subject: subject}}, Expired: Register[bool]{life, true},
 		}})
 	}

@@ -2,6 +2,7 @@ package roomrecord
 
 import (
 	"slices"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/admit"
 	room "github.com/fjord-media/fjord/internal/roomtype"
@@ -28,6 +29,17 @@ func (s *Record) mergeMeeting(in Meeting, now int64) (fresh Meeting) {
 		fresh.Life, s.encodedMeeting = s.meeting.Life, nil
 	}
 	return fresh
+}
+
+// forgetVisitors erases the names in a room whose meeting no longer changes.
+func (e *Edit) forgetVisitors() {
+	state, next := e.meeting.State.Forget(e.ExpiryTime().UnixMicro())
+	if len(state.Visitors) < len(e.meeting.State.Visitors) {
+		e.meeting.State, e.encodedMeeting, e.Effects.Unsaved = state, nil, true
+	}
+	if next != 0 {
+		e.wake(time.UnixMicro(next).Add(e.Lag))
+	}
 }
 
 // storedMeeting is nil if the disk needs none.
@@ -105,7 +117,9 @@ func (e *Edit) promote(p *Peer) {
 // unmuteAbsent lifts mute_all from the tombstones, whose next peers would inherit it.
 func (e *Edit) unmuteAbsent(except []string) (changed []Peer) {
 	for _, p := range e.sorted() {
-		if !p.Visible() && p.Marked(admit.MarkMuted) && !slices.ContainsFunc(except, admit.Attendee{ID: p.ID, Identity: p.class.subject}.Is) {
+		if !p.Visible() && p.Marked(admit.MarkMuted) && !slices.ContainsFunc(except, func(name string) bool {
+			return name == p.ID || name != "" && slices.Contains(e.ofSubject(name), p)
+		}) {
 			changed = append(changed, p.Peer)
 			e.mark(&changed[len(changed)-1], admit.MarkMuted, false)
 		}

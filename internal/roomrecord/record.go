@@ -22,6 +22,7 @@ type Record struct {
 	touched   time.Time       // when the room began or ended, or its peerless timeout last began
 	resumedAt time.Time       // when this node began to run the timers; see overdueGrace
 	transient bool            // see Edit.Abandon
+	lapsed    bool            // see Edit.outlivedInvitations
 	suspended bool            // the room had occupants when its last node stopped
 	tokens    room.TokenTimes // Issued and Ahead of all join tokens that it has admitted
 	absorbed  []Stamp         // lives that began in a network partition and merged into the present one

@@ -19,9 +19,12 @@ func (e *Edit) Restore(stored *Stored) {
 	e.tokens.Merge(stored.header.Tokens)
 	e.touched, e.resumedAt = e.past(max(stored.header.Ended, stored.header.PeerlessSince)), e.Now
 	e.Effects.Wake = time.Time{}
+	if e.lapsed = !e.Persistent(e.Now) && e.Persistent(e.ExpiryTime()); e.lapsed {
+		e.wake(e.Now.Add(lagCheck))
+	}
 	e.planTimers(e.Whole().Peers)
 	if e.saved = stored.saved; e.saved.digests != nil {
-		e.saved.extent, e.saved.deleted = e.extent(e.Now), e.Deleted.At
+		e.saved.extent, e.saved.deleted = e.extent(e.ExpiryTime()), e.Deleted.At
 	}
 }
 

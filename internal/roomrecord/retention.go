@@ -81,7 +81,7 @@ func (e *Edit) recreate(a room.Recreate) error {
 		return nil
 	}
 	cfg := a.Config
-	if max(e.Life.At.Time, e.Recreated.At.Time) >= e.Since || e.Config().Persistent || !e.Persistent(e.Now) {
+	if max(e.Life.At.Time, e.Recreated.At.Time) >= e.Since || e.Config().Persistent || !e.Persistent(e.ExpiryTime()) {
 		return room.ErrExists
 	}
 	cfg.RoomID = e.ID

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/roomattr"
 	room "github.com/fjord-media/fjord/internal/roomtype"
 )
@@ -32,7 +33,7 @@ func (e *Edit) Tick() (roomIsDue bool) {
 	if roomIsDue = e.due(e.touched, seconds); roomIsDue {
 		e.log(slog.LevelInfo, "", "Removing room because it was peerless for %d seconds", *seconds)
 	}
-	return roomIsDue
+	return roomIsDue || e.outlivedInvitations()
 }
 
 // Purge ends a room as its timer does. A peer that is connected on another node takes that back.
@@ -53,11 +54,14 @@ func (e *Edit) Abandon() {
 }
 
 // awayLimit is the timeout that runs for a peer, in seconds, or nil.
-func (s *Record) awayLimit(p *PeerState) *int {
+func (e *Edit) awayLimit(p *PeerState) *int {
 	if !p.class.away {
 		return nil
 	}
-	return room.AwayLimit(s.Config(), p.Invited)
+	if seconds := room.AwayLimit(e.Config(), p.Invited); seconds != nil {
+		return seconds
+	}
+	return e.visitorLimit(p)
 }
 
 // peerlessLimit is the timeout that runs for the room, in seconds, or nil.
@@ -69,12 +73,16 @@ func (s *Record) peerlessLimit() *int {
 }
 
 // deadline is 68 years away at most, because much longer durations overflow.
-func (s *Record) deadline(since time.Time, seconds int) time.Time {
+func (e *Edit) deadline(since time.Time, seconds int) time.Time {
 	timeout := time.Duration(min(seconds, math.MaxInt32)) * time.Second
-	if at := since.Add(timeout); at.After(s.resumedAt) {
+	at := since.Add(timeout)
+	if earlier := e.ExpiryTime(); !e.Now.Before(at) && since.Before(earlier) && earlier.Before(at) { // only the Lag makes it due
+		return e.Now.Add(lagCheck)
+	}
+	if at.After(e.resumedAt) {
 		return at
 	}
-	return s.resumedAt.Add(min(timeout, overdueGrace))
+	return e.resumedAt.Add(min(timeout, overdueGrace))
 }
 
 // due reports whether a timeout has expired, and otherwise plans the Tick at which it does.
@@ -104,6 +112,11 @@ func (e *Edit) planTimers(peers []Peer) {
 	}
 	if until := e.Retention.Until; until != forever && e.Now.UnixMilli() < until {
 		e.wake(time.UnixMilli(until))
+	} else if until != forever && e.ExpiryTime().UnixMilli() < until {
+		e.wake(e.Now.Add(lagCheck))
+	}
+	if len(e.meeting.State.Visitors) > 0 {
+		e.wake(e.Now.Add(admit.VisitorMemory))
 	}
 }
 
@@ -137,7 +150,7 @@ type Timers struct {
 func (s *Record) Copy(now time.Time) Update {
 	u, timers := s.Whole(), Timers{Peerless: now.Sub(s.touched).Milliseconds(), Away: map[string]int64{}}
 	for _, p := range s.index.away {
-		if s.awayLimit(p) != nil {
+		if p.Signed || room.AwayLimit(s.Config(), p.Invited) != nil {
 			timers.Away[p.ID] = now.Sub(p.Since).Milliseconds()
 		}
 	}

@@ -24,6 +24,7 @@ func (s *Record) Tombstones() iter.Seq[*PeerState] { return maps.Keys(s.index.go
 // Forget drops the tombstones of peers, except the revocations and those that another copy needs. It
 // strips the ones that stay, unless their peer may still be connected elsewhere and so return.
 func (e *Edit) Forget(needed, mayReturn func(*PeerState) bool) {
+	e.forgetVisitors()
 	for p := range e.index.gone {
 		switch revocation := e.isRevocation(p); {
 		case e.Now.Sub(p.Since) < Remember:

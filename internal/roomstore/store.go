@@ -67,3 +67,8 @@ func (r Rooms) DropMember(id room.ID, member string) error {
 func (r Rooms) reader(id room.ID) func(name string) ([]byte, error) {
 	return func(name string) ([]byte, error) { return r.Store.Get(statestore.Records, string(id), name) }
 }
+
+// Aging does not block. It is zero without a state file.
+func (r Rooms) Aging() roomrecord.Aging {
+	return roomrecord.Aging{Lag: r.Store.Lag(), Visitors: r.Store.Retention()}
+}

@@ -109,7 +109,7 @@ func (p *previousRun) findReturned(crashed notification.Crashed) error {
 				peers = append(peers, room.PeerAdded{ID: r.ID, Peer: peer.ID, Identity: peer.Snapshot().Identity})
 			}
 		}
-		if r.Persistent(time.Now()) {
+		if r.Persistent(p.s.state.ExpiryTime()) {
 			p.returned = append(p.returned, crashed.Return(r.ID, peers)...)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 func (s *server) revokeRoom(ctx context.Context, id room.ID, until int64) {
 	deletions := &s.frontend.admission.Deletions
 	deletions.Add(string(id), until)
+	s.frontend.early.note(earlyRemovals, string(id))
 	deletions.Sync(context.WithoutCancel(ctx), string(id))
 }
 

@@ -34,6 +34,7 @@ type frontend struct {
 	server       *server
 	tokens       *token.Signer
 	admission    *httpapi.Admission
+	early        earlyRevocations
 	pages        httpapi.Origins
 	sockets      *httpapi.Sockets
 	hooks        *httpapi.Webhooks
@@ -76,6 +77,9 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 	}
 	f.admission.Deletions.Ask, f.admission.Deletions.Margin = s.exchangeDeletion, s.margin
 	err := s.keepRevocations(f.admission)
+	if err == nil {
+		err = f.early.restore(s, &f.admission.Deletions)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -87,6 +87,7 @@ func (s *server) keepDecision(ctx context.Context, d admit.Decided) {
 	switch {
 	case send == nil:
 	case d.Awaited:
+		s.frontend.early.note(earlyRestrictions, admit.SubjectKey(d.Room, d.Subject))
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), decisionLimit+s.margin())
 		defer cancel()
 		send(ctx)

@@ -27,7 +27,7 @@ func (s *server) openState(ctx context.Context, nodeName string) error {
 	var err error
 	s.state, err = statestore.Open(statestore.Options{
 		Base: s.cfg.ResourcesBasePath, Node: nodeName, Port: s.cfg.Port, Logger: s.main,
-		Stop: ctx.Done(), Machine: s.disk.Machine,
+		Stop: ctx.Done(), Machine: s.disk.Machine, Retention: s.cfg.EventRetention,
 	})
 	if err == nil {
 		return s.migrateRooms(ctx)
@@ -42,7 +42,7 @@ func (s *server) openState(ctx context.Context, nodeName string) error {
 }
 
 func (s *server) migrateRooms(ctx context.Context) error {
-	n, err := roomstore.Rooms{Store: s.state}.Migrate(ctx, time.Now())
+	n, err := roomstore.Rooms{Store: s.state}.Migrate(ctx, s.state.ExpiryTime())
 	if err != nil {
 		return fmt.Errorf("convert the rooms of %s: %w", s.state.Path(), err)
 	}

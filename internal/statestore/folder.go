@@ -39,8 +39,10 @@ type Options struct {
 	Port   int    // FJ_PORT, which tells apart nodes of one machine whose names change
 	Logger *slog.Logger
 	// Stop ends the wait for a file that another process holds. It may be nil.
-	Stop    <-chan struct{}
-	Machine machine.Machine // nil: the real one
+	Stop <-chan struct{}
+	// Retention is how long the users of the file keep personal data that no request deletes. 0: for good.
+	Retention time.Duration
+	Machine   machine.Machine // nil: the real one
 }
 
 // Open opens this node's file, or creates it if the node has none. It waits as long as another
@@ -98,7 +100,6 @@ func tryOpen(o Options, overdue bool) (*Store, error) {
 		return nil, unavailable(folder, errors.Join(err, os.Remove(path)))
 	}
 	files.warnOfUnused(taken)
-	removeOldCopies(folder, o.Logger)
 	if err := upgrade(db, path, o.Logger); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
@@ -108,6 +109,8 @@ func tryOpen(o Options, overdue bool) (*Store, error) {
 	_ = os.Chmod(path, fileMode) // of a restored copy; some file systems have no modes
 	_ = directory.Sync()         // makes the name durable; some file systems cannot
 	s := newStore(db, path, o.Logger, cmp.Or[machine.Machine](o.Machine, machine.System{}))
+	s.retention = o.Retention
+	removeOldCopies(folder, s.ExpiryTime(), o.Logger)
 	if taken.match == copied { // the backups of earlier versions lack the record
 		s.Put(Events, GapGroup, GapName, []byte("true"))
 	}

@@ -39,6 +39,7 @@ const (
 	Connections Table = "connections"
 	Tombstones  Table = "tombstones"
 	Shared      Table = "shared" // see package sharedrecord
+	Clock       Table = "clock"
 	// LocalRoomsV1 is empty once package roomstore has converted a file of version 1.
 	LocalRoomsV1 Table = "rooms"
 )
@@ -70,6 +71,9 @@ type Store struct {
 	volume  diskspace.Disk
 	problem atomic.Pointer[error] // the last that watch has found, until the disk has recovered
 
+	clock     clock
+	retention time.Duration
+
 	backups sync.Mutex // one copy at a time bounds their memory
 
 	mu      sync.Mutex
@@ -94,6 +98,7 @@ func newStore(db *bolt.DB, path string, log *slog.Logger, on machine.Machine) *S
 		}
 		return s.disk.commit(b)
 	}
+	s.restoreClock()
 	s.writer.Go("writer", s.write)
 	s.writer.Go("disk space", s.watch)
 	return s
@@ -252,6 +257,7 @@ func (s *Store) writeQueued() error {
 		s.mu.Unlock()
 		return nil
 	}
+	s.saveClock(next, false)
 	s.queued = batch{}
 	s.writing = next
 	s.began = time.Now()
@@ -406,6 +412,12 @@ func (s *Store) Close(ctx context.Context) error {
 		return nil
 	}
 	lost := s.Flush(ctx)
+	if lost == nil && s.Err() == nil {
+		s.mu.Lock()
+		s.saveClock(s.queued, true)
+		s.mu.Unlock()
+		_ = s.Flush(ctx) // an earlier time only delays expiries after the next start
+	}
 	err := s.writer.StopAndWait(ctx)
 	if err == nil {
 		err = s.disk.close()

@@ -81,14 +81,14 @@ func syncPath(path string) error {
 var copyName = regexp.MustCompile(`\.db\.version-\d+(\.new)?$`)
 
 // removeOldCopies covers those of all nodes, because a file may have been renamed since its conversion.
-func removeOldCopies(folder string, log *slog.Logger) {
+func removeOldCopies(folder string, now time.Time, log *slog.Logger) {
 	entries, _ := os.ReadDir(folder) // the caller has just read it
 	for _, entry := range entries {
 		info, err := entry.Info()
 		if draft, _ := filepath.Match(backupDraft, entry.Name()); draft && err == nil && time.Since(info.ModTime()) > draftRetention {
 			_ = os.Remove(filepath.Join(folder, entry.Name())) // of a crash
 		}
-		if err != nil || !copyName.MatchString(entry.Name()) || time.Since(info.ModTime()) < copyRetention {
+		if err != nil || !copyName.MatchString(entry.Name()) || now.Sub(info.ModTime()) < copyRetention {
 			continue
 		}
 		path := filepath.Join(folder, entry.Name())

@@ -10,6 +10,17 @@ import (
 // UseDisk comes before Restore and before any change.
 func (r *Replica) UseDisk(d roomrecord.Disk) { r.disk = d }
 
+// aging is zero unless the disk has one.
+func (r *Replica) aging() roomrecord.Aging {
+	if d, ok := r.disk.(interface{ Aging() roomrecord.Aging }); ok {
+		return d.Aging()
+	}
+	return roomrecord.Aging{}
+}
+
+// expiryTime is as in roomrecord.Caller.
+func (r *Replica) expiryTime() time.Time { return r.world.Now().Add(-r.aging().Lag) }
+
 // TakeExpired returns the rooms that Restore has dropped because their invitations have expired. It
 // reports no event for them: the disk may be old, and the other nodes have dropped their tombstones too.
 func (r *Replica) TakeExpired() (ids []room.ID) {
@@ -31,7 +42,7 @@ func (r *Replica) Restore(id room.ID, records map[string][]byte) error {
 		return err
 	}
 	r.clock.Witness(stored.Clock)
-	if stored.OnDisks <= r.world.Now().UnixMilli() {
+	if stored.OnDisks <= r.expiryTime().UnixMilli() {
 		if stored.Visible() {
 			r.expired = append(r.expired, id)
 		}

@@ -9,7 +9,7 @@ import (
 
 // edit begins a change of a room.
 func (r *Replica) edit(s *state) *roomrecord.Edit {
-	return &roomrecord.Edit{Record: &s.Record, Caller: roomrecord.Caller{Clock: &r.clock, Now: r.world.Now()}}
+	return &roomrecord.Edit{Record: &s.Record, Caller: roomrecord.Caller{Clock: &r.clock, Now: r.world.Now(), Aging: r.aging()}}
 }
 
 // change runs a rule of this node, and carries out its effects.

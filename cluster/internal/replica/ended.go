@@ -56,7 +56,7 @@ func (r *Replica) takeEnded(u *Update) bool {
 		return h.EndsAlike(&u.Header)
 	}
 	now := r.world.Now()
-	packed := u.Home.Value == "" && now.UnixMilli() < u.OnDisks // at its sender, so other nodes need not get it from this one
+	packed := u.Home.Value == "" && r.expiryTime().UnixMilli() < u.OnDisks // at its sender, so other nodes need not get it from this one
 	if packed {
 		r.pack(u.Header, now)
 	}

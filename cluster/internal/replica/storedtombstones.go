@@ -27,10 +27,10 @@ type storedTombstones struct {
 func (r *Replica) EvictedUntil() time.Time { return r.stored.evicted }
 
 // keptForDisks returns the peers whose tombstones must stay, and whether that of the room must.
-func (r *Replica) keptForDisks(s *state, now time.Time) (peers map[string]bool, room bool) {
+func (r *Replica) keptForDisks(s *state) (peers map[string]bool, room bool) {
 	r.stored.count -= s.storedTombstones
 	s.storedTombstones = 0
-	if s.OnDisks <= now.UnixMilli() {
+	if s.OnDisks <= r.expiryTime().UnixMilli() {
 		return nil, false
 	}
 	var kept []*roomrecord.PeerState

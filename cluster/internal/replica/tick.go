@@ -40,7 +40,7 @@ func (r *Replica) Tick(c Conditions) (more bool) {
 	r.probeLag(now) // first, so that after a pause tickStreams finds the old changes overdue
 	r.tickStreams(now, rescan)
 	if (rescan || !now.Before(r.horizonAt)) && r.updateHorizon(now) || rescan {
-		r.evictTombstones(now)
+		r.evictTombstones(r.expiryTime())
 		r.beginScan(now)
 	}
 	sinceClaim := now.Sub(r.claimedAt) // read once, or each claim of this pass would put the next one off

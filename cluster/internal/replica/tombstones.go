@@ -101,7 +101,7 @@ func (r *Replica) forget(s *state, now time.Time) {
 	}
 	s.forgotAt = now
 	r.retained, s.retained = r.retained-s.retained, 0
-	peersStay, roomStays := r.keptForDisks(s, now)
+	peersStay, roomStays := r.keptForDisks(s)
 	r.change(s, func(e *roomrecord.Edit) {
 		needed := func(p *roomrecord.PeerState) bool {
 			return s.seated[p.ID].Connected || peersStay[p.ID] || r.retains(s, p.Added.Time)

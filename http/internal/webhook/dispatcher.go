@@ -175,7 +175,7 @@ func (d *dispatcher) obsolete(a *attempt, hook room.Webhook) error {
 		return errSuperseded
 	case refused && q.life.replaced(a.Stamp):
 		return errReplaced
-	case q.to.failing && age(a.Stamp) > d.RetryFor: // a timeout for each would keep a backlog from expiring
+	case q.to.failing && age(a.Stamp)-d.Log.Lag() > d.RetryFor: // a timeout for each would keep a backlog from expiring
 		return q.to.lastError
 	}
 	return nil

@@ -34,7 +34,7 @@ func (d *dispatcher) finish(a *attempt, hook room.Webhook, err error) {
 	case !q.has(a.Stamp): // the log has dropped it meanwhile
 	case errors.Is(err, errReplaced):
 		d.giveUp(q, a.Stamp, hook.ID, err)
-	case v == final || age(a.Stamp) > d.RetryFor:
+	case v == final || age(a.Stamp)-d.Log.Lag() > d.RetryFor:
 		q.to.fail(err)
 		d.giveUp(q, a.Stamp, hook.ID, err)
 	default:

@@ -54,3 +54,45 @@ func TestRemovedUserLeavesNoNameAndStaysOut(t *testing.T) {
 		})
 	}
 }
+
+func TestUsersWhoAreNeverDeletedLeaveNoName(t *testing.T) {
+	const retention = 30 * time.Second
+	for mode, nodes := range map[string]int{"off": 1, "spanning": 2} {
+		simlab.Subtest(t, mode, func(t *testing.T) {
+			c := startSigningWith(t, nodes, mode, func(n *spanlab.Node) {
+				n.Env["FJ_RESOURCES_BASE_PATH"], n.Env["FJ_EVENT_RETENTION"] = t.TempDir(), retention.String()
+			})
+			l := newAdmissionLab(t, c, `{"roomId":"weekly","persistent":true}`)
+			sign := func(name string) string {
+				more := validForADay(time.Now().Add(-5 * time.Second))
+				more["attributes"] = claims{"name": name + " Example"}
+				return l.sign(name+"@example.com", more)
+			}
+			restricted := sign("ana")
+			ana := l.enters(l.entry, restricted, "")
+			l.owner.Request(http.MethodPatch, l.firstPeer(), `{"permissions":{"publishVideo":false}}`, nil)
+			ben := l.enters(l.entry, sign("ben"), "")
+			l.owner.Request(http.MethodPost, "/room/weekly/peer", `{"type":"webrtc","options":{},"identity":"member"}`, nil)
+			_, _ = ana.Close(websocket.StatusNormalClosure, ""), ben.Close(websocket.StatusNormalClosure, "")
+			time.Sleep(4 * time.Minute)
+			for range 2 {
+				for _, n := range l.Nodes {
+					for _, path := range []string{"/backup", "/events", "/room/weekly", "/room/weekly/report"} {
+						status, body, err := n.Do(http.MethodGet, path, "")
+						if status != http.StatusOK || strings.Contains(body, "@example.com") || strings.Contains(body, " Example") {
+							t.Errorf("%s of %s has a user, or fails: %d %v", path, n.Name, status, err)
+						}
+					}
+				}
+				l.shows(`"identity":"member"`, 1)
+				l.refuses(restricted, "", "peer not found")
+				stopAll(t, c)
+				for _, n := range l.Nodes {
+					n.Start()
+				}
+				awaitSigning(t, c, mode)
+			}
+			l.enters(l.entry, sign("ben"), "")
+		})
+	}
+}

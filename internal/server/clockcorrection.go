@@ -1,0 +1,112 @@
+package server
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/room"
+)
+
+// The groups of the table statestore.Clock that an earlyRevocations has. A name is a concealed key of
+// admit.Deletions, and its value the time of day of the request.
+const (
+	earlyRemovals     = "removals"
+	earlyRestrictions = "restrictions"
+)
+
+// earlyRevocations repeats the revocations of a clock that was behind, when it is corrected. Their
+// times were too early to cover all tokens. They cannot get a later time at once, because a clock that
+// has gone back may be the corrected one.
+type earlyRevocations struct {
+	s  *server
+	mu sync.Mutex
+	// kept mirrors the table, by group and key.
+	kept map[[2]string]int64
+}
+
+// restore also applies a correction that has happened during the stop, before any client connects.
+func (r *earlyRevocations) restore(s *server, d *admit.Deletions) error {
+	r.s, r.kept = s, map[[2]string]int64{}
+	err := s.state.Groups(statestore.Clock, func(group string, records []statestore.Record) (err error) {
+		for i := 0; i < len(records) && err == nil && (group == earlyRemovals || group == earlyRestrictions); i++ {
+			r.kept[[2]string{group, records[i].Name}], err = strconv.ParseInt(string(records[i].Value), 10, 64)
+		}
+		return err
+	})
+	r.settle(d) // other nodes copy the result when they connect
+	return err
+}
+
+// note takes a revocation of this moment.
+func (r *earlyRevocations) note(group, key string) {
+	if !r.s.state.ClockBehind() {
+		return
+	}
+	key, now := admit.ConcealKey(key), time.Now().UnixMilli()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.kept) < admit.MaxRevocations {
+		r.kept[[2]string{group, key}] = now
+		r.s.state.Put(statestore.Clock, group, key, strconv.AppendInt(nil, now, 10))
+	}
+}
+
+// notify takes the events of all nodes' rooms.
+func (r *earlyRevocations) notify(e room.Event) {
+	if deleted, ok := e.(room.PeerDeleted); ok && deleted.Requested && deleted.Revoked != 0 && r.s.revokesTokens() {
+		r.note(earlyRemovals, admit.SubjectKey(string(deleted.ID), deleted.Identity.Subject))
+	}
+}
+
+// settle returns the functions that send the repeated revocations to the other nodes.
+func (r *earlyRevocations) settle(d *admit.Deletions) (sends []func(context.Context)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	behind := r.s.state.ClockBehind() // first, so that a correction between the two calls is not missed
+	step := r.s.state.TakeCorrection()
+	if behind && step == 0 || len(r.kept) == 0 {
+		return nil
+	}
+	for name, at := range r.kept {
+		group, key := name[0], name[1]
+		until := min(at+step.Milliseconds(), time.Now().UnixMilli())
+		id, subject, _ := strings.Cut(key, "\n")
+		switch {
+		case step == 0: // the clock has stayed, so it was right
+		case group == earlyRemovals:
+			d.Add(key, until)
+			sends = append(sends, func(ctx context.Context) { d.Sync(ctx, key) })
+		default:
+			if send := d.Decide(admit.Decided{Room: id, Subject: subject, Summary: d.Summary(id, subject).Delayed(at, until)}); send != nil {
+				sends = append(sends, send)
+			}
+		}
+		r.s.state.Delete(statestore.Clock, group, key)
+	}
+	if step != 0 {
+		r.s.main.Warn("The clock was behind, so the deletions and restrictions of that time now also revoke later join tokens", "count", len(r.kept), "by", step.Truncate(time.Second))
+	}
+	clear(r.kept)
+	return sends
+}
+
+// run applies a correction that happens while the node runs.
+func (r *earlyRevocations) run(ctx context.Context) error {
+	for r.s.state != nil {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(run.UntilAligned(time.Second)):
+		}
+		for _, send := range r.settle(&r.s.frontend.admission.Deletions) {
+			send(ctx)
+		}
+	}
+	return nil
+}
