@@ -173,9 +173,9 @@ func (p *Tap) best() int {
 	if !p.track.Simulcast() {
 		return 0
 	}
-	best := none
+	best, since := none, p.track.quietSince()
 	for i, v := range p.track.variants {
-		if v.Active() && (best == none || v.Bitrate() > p.track.variants[best].Bitrate()) {
+		if v.sent(since) && (best == none || v.Bitrate() > p.track.variants[best].Bitrate()) {
 			best = i
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -166,5 +167,44 @@ func TestTapBeginsWithTheBacklog(t *testing.T) {
 	track.Write(0, []*rtp.Packet{tapPacket(1<<16+6, false)})
 	if got := must(tap.Read(t.Context())); len(got) != 5 || got[0].Packet.Extended != 1<<16+2 || got[4].Packet.Extended != 1<<16+6 {
 		t.Errorf("%d packets, want those from 2 to 6", len(got))
+	}
+}
+
+// A nearly still camera sends too few packets for any layer to be active.
+func TestTapOfAStillCamera(t *testing.T) {
+	for _, fps := range []int{1, 2} {
+		var asked []int
+		track := newTrack("a", TrackConfig{
+			TrackInfo: TrackInfo{Kind: Video, Codec: "H264"}, ClockRate: 90000, RIDs: []string{"l", "m", "h"},
+			KeyFrame: func(variant int) { asked = append(asked, variant) },
+		}, func(int) {})
+		track.tally = &tally.Shard{}
+		number, now := uint64(1<<16), int64(time.Hour)
+		second := func(keyFrame bool) {
+			for i := range fps {
+				number, now = number+1, now+int64(time.Second)/int64(fps)
+				for _, v := range track.variants[:2] { // the camera is too small for the third layer
+					p := tapPacket(number, keyFrame && i == 0)
+					p.Arrival = now
+					track.Write(v.index, []*rtp.Packet{p})
+					v.packets = i + 1
+					v.tick(now)
+				}
+			}
+		}
+		for range 3 {
+			second(false)
+		}
+		tap := track.Tap(TapOptions{Packets: 100})
+		second(false)
+		if !slices.Contains(asked, 1) {
+			t.Errorf("%d fps: keyframes were requested of the layers %v, want 1", fps, asked)
+		}
+		second(true)
+		second(false)
+		if media := must(tap.Poll()); len(media) != 2*fps || tap.variant != 1 || track.variants[1].Active() {
+			t.Errorf("%d fps: %d packets of layer %d, want %d of the inactive layer 1", fps, len(media), tap.variant, 2*fps)
+		}
+		tap.Close()
 	}
 }
