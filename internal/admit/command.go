@@ -22,7 +22,11 @@ const (
 	Deny      Tool = "deny"
 	LowerHand Tool = "lower_hand"
 	Promote   Tool = "promote"
+	End       Tool = "end"
 )
+
+// MeetingEnded is the reason of the removals of End. The call page has the same text.
+const MeetingEnded = "the host has ended the call"
 
 // Command is a request of a host. It crosses between nodes as JSON.
 type Command struct {
@@ -39,7 +43,7 @@ func (c Command) Valid() bool {
 			return false
 		}
 	}
-	return slices.Contains([]Tool{Configure, MuteAll, UnmuteAll, AdmitAll, Admit, Deny, LowerHand, Promote}, c.Tool)
+	return slices.Contains([]Tool{Configure, MuteAll, UnmuteAll, AdmitAll, Admit, Deny, LowerHand, Promote, End}, c.Tool)
 }
 
 // Enables reports whether the command turns a setting on.
@@ -90,6 +94,13 @@ func (m Meeting) Plan(c Command, peers []Attendee, now int64) (p Plan, found boo
 		}
 	case AdmitAll:
 		p = m.admitAll(peers, now)
+	case End:
+		p.Change.Visitors = map[string]Visitor{}
+		for _, id := range m.Waiting(now) {
+			if m.Visitors[id].Identity == "" { // a denial would keep an identity out of the next meeting too
+				p.Change.Visitors[id] = m.next(id, denied, now)
+			}
+		}
 	case MuteAll, UnmuteAll:
 		p = Plan{Mark: MarkMuted, Set: c.Tool == MuteAll}
 		for _, a := range peers {

@@ -13,6 +13,7 @@ const (
 	MarkMuted    = "\x00audio"    // all its audio is muted; the SFU has the same constant
 	MarkWaiting  = "\x00waiting"  // the backend has added it, and it cannot connect until it is admitted
 	MarkPromoted = "\x00promoted" // its tokens still say that it is hidden
+	MarkHost     = "\x00host"     // it has joined with a host's invitation
 )
 
 // Entry is what a request for a peer says to a Meeting.

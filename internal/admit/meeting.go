@@ -183,5 +183,21 @@ func (m Meeting) Remember(id string, now int64) Meeting {
 	if !m.Restricted() {
 		return Meeting{}
 	}
+	return m.KeepSession(id, now)
+}
+
+// KeepSession is Remember for a host, whose session also outlasts its peer in an unrestricted room.
+func (m Meeting) KeepSession(id string, now int64) Meeting {
 	return changeOf(id, m.next(id, admitted, now))
+}
+
+// HasSession reports whether a client without a peer may return.
+func (m Meeting) HasSession(id string, now int64) bool { return m.status(id, now) == admitted }
+
+// EndSession is the change that undoes KeepSession.
+func (m Meeting) EndSession(id string, now int64) Meeting {
+	if !m.HasSession(id, now) {
+		return Meeting{}
+	}
+	return changeOf(id, m.next(id, entered, now))
 }

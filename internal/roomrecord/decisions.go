@@ -152,7 +152,7 @@ func (p *Peer) mutes() []string {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(p.Muted.Value), func(name string) bool {
-		return name == hiddenMark || name == admit.MarkWaiting || name == admit.MarkPromoted
+		return name == hiddenMark || name == admit.MarkWaiting || name == admit.MarkPromoted || name == admit.MarkHost
 	})
 }
 

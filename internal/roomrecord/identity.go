@@ -25,7 +25,7 @@ func (p *Peer) noteRequest(now time.Time, permissions room.Permissions, attribut
 }
 
 func (p *Peer) removedByRequest() bool {
-	return p.Removed.Value != nil && !p.Removed.Value.Crashed && !p.Removed.Value.Superseded
+	return p.Removed.Value != nil && !p.Removed.Value.Crashed && !p.Removed.Value.Superseded && !p.Removed.Value.Ended
 }
 
 // revoked is the time up to which a peer that is gone refuses the tokens of its identity that ask

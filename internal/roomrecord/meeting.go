@@ -1,6 +1,7 @@
 package roomrecord
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -81,6 +82,9 @@ func (e *Edit) host(a room.HostAction) error {
 	switch {
 	case err != nil:
 		return err
+	case a.Command.Tool == admit.End:
+		e.endMeeting(plan.Change)
+		return nil
 	case plan.Remove != "":
 		e.commitMeeting(plan.Change)
 		return e.RemovePeer(plan.Remove, "")
@@ -103,6 +107,34 @@ func (e *Edit) host(a room.HostAction) error {
 	}
 	e.commitMeeting(plan.Change, peers...)
 	return nil
+}
+
+// hostRetention is how long a host's session makes its room persistent, whenever the invitations expire.
+const hostRetention = 24 * time.Hour
+
+func (e *Edit) beginHosting(p *Peer) {
+	e.mark(p, admit.MarkHost, true)
+	h := e.Header
+	h.retain(e.Now.Add(hostRetention).UnixMilli())
+	e.commit(h)
+}
+
+// endMeeting removes the peers that are in the call or would reconnect to it. A peer with a stream key
+// stays, because its removal would revoke the key. Hosts keep their sessions, to download the recording.
+func (e *Edit) endMeeting(change admit.Meeting) {
+	var removed []Peer
+	for _, found := range e.sorted() {
+		p := found.Peer
+		if !p.Visible() || p.Keyed || !p.Connected() && !p.Invited && !p.Signed {
+			continue
+		}
+		if p.Marked(admit.MarkHost) {
+			maps.Copy(change.Visitors, e.meeting.State.KeepSession(p.ID, e.Now.UnixMicro()).Visitors)
+		}
+		p.Removed = write(e, &Removal{Ended: true, Reason: admit.MeetingEnded, At: e.Now.UnixMilli()})
+		removed = append(removed, p)
+	}
+	e.commitMeeting(change, removed...)
 }
 
 func (e *Edit) promote(p *Peer) {

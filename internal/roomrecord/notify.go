@@ -148,7 +148,8 @@ func tellRemoval(tell func(room.Event), id room.ID, p Peer, why *Removal, revoke
 		}
 		tell(room.PeerDisconnected{ID: id, Peer: p.ID, Identity: p.identity(), Reason: reason})
 	}
-	tell(room.PeerDeleted{ID: id, Peer: p.ID, Identity: p.identity(), Revoked: revoked, Requested: why != nil && !why.Superseded})
+	requested := why != nil && !why.Superseded && (!why.Ended || revoked == 0) // or it would revoke all tokens up to then
+	tell(room.PeerDeleted{ID: id, Peer: p.ID, Identity: p.identity(), Revoked: revoked, Requested: requested})
 }
 
 func tellTracks(tell func(room.Event), id room.ID, owner room.Endpoint, before, after []Track) {

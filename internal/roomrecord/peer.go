@@ -43,6 +43,7 @@ type Peer struct {
 // Removal says why a peer is gone.
 type Removal struct {
 	Superseded bool `json:",omitzero"` // by a new peer of its identity; see admit.Entry.Overrides
+	Ended      bool `json:",omitzero"` // with the meeting, which revokes no join token; see admit.End
 	Reason     string
 	Crashed    bool
 	// At is the time of day in Unix milliseconds, because the logical clock follows any node that was ever

@@ -92,6 +92,9 @@ func (e *Edit) AddPeer(peer string, cfg room.PeerConfig) (room.Peer, error) {
 	for _, mark := range decision.Marks {
 		e.mark(&p, mark, true)
 	}
+	if cfg.Invited && cfg.Entry.Exempt {
+		e.beginHosting(&p)
+	}
 	e.commitMeeting(decision.Change, p)
 	e.peers[peer].hold(cfg, e.Now)
 	return e.peers[peer].Snapshot(), nil
@@ -120,7 +123,9 @@ func (e *Edit) newPeer(life Stamp, peer string, cfg room.PeerConfig) Peer {
 func (e *Edit) expire(p Peer) {
 	p.Expired = write(e, true)
 	var change admit.Meeting
-	if !p.Marked(admit.MarkWaiting) {
+	if p.Marked(admit.MarkHost) && p.Presence.Generation != (Stamp{}) {
+		change = e.meeting.State.KeepSession(p.ID, e.Now.UnixMicro())
+	} else if !p.Marked(admit.MarkWaiting) {
 		change = e.meeting.State.Remember(admit.VisitorID(p.ID, p.Identity.Value.Subject), e.Now.UnixMicro())
 	}
 	e.commitMeeting(change, p)
@@ -129,6 +134,9 @@ func (e *Edit) expire(p Peer) {
 // RemovePeer removes a peer for good.
 func (e *Edit) RemovePeer(peer, reason string) error {
 	return e.ChangePeer(peer, func(p *Peer) error {
+		if p.Marked(admit.MarkHost) { // it has a session besides its peer if a connection has undone its timeout
+			e.commitMeeting(e.meeting.State.EndSession(p.ID, e.Now.UnixMicro()))
+		}
 		p.Removed = write(e, &Removal{Reason: reason, At: e.Now.UnixMilli()})
 		return nil
 	})

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	room "github.com/fjord-media/fjord/internal/roomtype"
 )
 
@@ -57,7 +58,9 @@ func (h *Header) persistent(now time.Time, hasStreamKey bool) bool {
 // retainRoom makes a room persistent for an invitation or a stream key.
 func (e *Edit) retainRoom(a room.Retain) error {
 	h := e.Header
-	if !a.Until.IsZero() {
+	if a.Until.Equal(admit.NoExpiry) {
+		h.retain(forever)
+	} else if !a.Until.IsZero() {
 		h.retain(a.Until.UnixMilli())
 	}
 	if a.Peer == "" {

@@ -54,7 +54,7 @@ func (e *Edit) awaitsGuest(p *PeerState) bool {
 func (p *Peer) strip(revocation bool) Peer {
 	bare := Peer{ID: p.ID, Life: p.Life, Added: p.Added, Simulcast: p.Simulcast, Invited: p.Invited, Signed: p.Signed, Keyed: p.Keyed, Expired: p.Expired}
 	if why := p.Removed.Value; why != nil {
-		bare.Removed = Register[*Removal]{p.Removed.At, &Removal{Superseded: why.Superseded, Crashed: why.Crashed, At: why.At}}
+		bare.Removed = Register[*Removal]{p.Removed.At, &Removal{Superseded: why.Superseded, Ended: why.Ended, Crashed: why.Crashed, At: why.At}}
 	} else {
 		bare.Grants, bare.Mutes, bare.Permissions, bare.Muted, bare.Tokens = p.Grants, p.Mutes, p.Permissions, p.Muted, p.Tokens
 	}

@@ -76,7 +76,7 @@ func checkHostAction(a HostAction) error {
 
 func checkRetain(a Retain) error {
 	// Twice the limit allows for the clock of the sender.
-	if time.Until(a.Until) >= 2*MaxInvitationSeconds*time.Second {
+	if time.Until(a.Until) >= 2*MaxInvitationSeconds*time.Second && !a.Until.Equal(admit.NoExpiry) {
 		return Invalid("until", "at most 60 days ahead", a.Until.String())
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"unicode/utf8"
 
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/roomattr"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
@@ -57,6 +58,9 @@ func (c RoomClient) Moderate(ctx context.Context, id room.ID, action room.Action
 	case room.SetAttributes:
 		err = c.client.do(ctx, c.on, moduleFjord, funSetAttributes, []byte(id), []byte{}, []byte(roomattr.Encode(a.Changes)))
 	case room.Retain:
+		if a.Until.Equal(admit.NoExpiry) {
+			return room.ErrUnsupported
+		}
 		err = c.client.do(ctx, c.on, moduleFjord, funRetain, retainArgs(id, a)...)
 	case room.Recreate:
 		err = c.client.do(ctx, c.on, moduleFjord, funRecreate, []byte(id), configTerm(c.on.inRooms().product, a.Config))
