@@ -37,7 +37,7 @@ func rules() []rule {
 		}},
 		{"internal/server", []string{
 			"internal/clusterkey", "internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
-			"internal/actor", "internal/addressrule", "internal/sharedrecord", "internal/participant/...", "internal/archive", "internal/callreport", "internal/component/...", "internal/devmode", "internal/overview", "internal/run", "internal/logx",
+			"internal/actor", "internal/addressrule", "internal/sharedrecord", "internal/participant/...", "internal/archive", "internal/hostrec", "internal/callreport", "internal/component/...", "internal/devmode", "internal/overview", "internal/run", "internal/logx",
 			"internal/diskcopy", "internal/diskspace", "internal/hugepage", "internal/admit", "internal/roomstore", "internal/statestore", "internal/eventlog", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/operations", "http/assets",
 		}},
 		{"internal/diagnostics", []string{
@@ -124,7 +124,7 @@ func rules() []rule {
 			"internal/livekit/...", "internal/nodes", "internal/roomtype", "internal/sharedrecord", "room",
 		}},
 		{"http/internal/livekit/...", []string{"internal/grant", "internal/roomtype", "internal/nodes", "internal/eventlog", "internal/roomattr", "http/internal/...", "http/token", "internal/livekit/...", "room", "internal/admit", "internal/run", "internal/logx"}},
-		{"http/...", []string{"internal/component", "internal/grant", "internal/roomerr", "internal/devmode", "internal/operations", "http/...", "room", "proto/...", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/archive", "internal/callreport", "internal/history", "internal/jsonvalue", "internal/overview", "internal/run", "internal/logx", "internal/admit", "internal/whipframe"}},
+		{"http/...", []string{"internal/component", "internal/grant", "internal/roomerr", "internal/devmode", "internal/operations", "http/...", "room", "proto/...", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/archive", "internal/hostrec", "internal/callreport", "internal/history", "internal/jsonvalue", "internal/overview", "internal/run", "internal/logx", "internal/admit", "internal/whipframe"}},
 		{"proto/...", nil},
 		{"internal/actor", []string{"internal/run"}},
 		{"internal/actor/...", nil}, // build tools of the façade
@@ -146,6 +146,7 @@ func rules() []rule {
 		{"internal/statestore", []string{"internal/diskspace", "internal/run"}},
 		{"internal/diskspace", []string{"internal/machine"}},
 		{"internal/archive", nil},
+		{"internal/hostrec", []string{"room", "proto", "internal/archive", "internal/eventcluster"}},
 		{"internal/diskcopy", []string{"internal/archive", "internal/component/...", "internal/nodes", "internal/overview", "internal/run"}},
 		{"internal/callreport", []string{"room", "internal/nodes", "internal/statestore"}},
 		{"internal/mediaclient", []string{"sfu/rtp", "proto", "internal/run"}},

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -20,6 +20,7 @@ var (
 	errNotHost       = errors.New("the invitation is not a host's")
 	errHostQuery     = errors.New("the query of a host tool is invalid")
 	errNotRecordable = errors.New("the room cannot be recorded")
+	errNotListed     = errors.New("the recording runs, but its room does not list it")
 	// A join token, unlike an invitation, may be signed before its room is created.
 	errRoomNotOpen = errors.New("the room of the join token does not exist")
 )
@@ -33,6 +34,10 @@ func (a *api) callRoutes(r gin.IRoutes) {
 	r.POST(callPrefix+"peer/:id/track/:track_id/unmute", a.asHost("unmute a track", a.muteGuest(false)))
 	r.POST(callPrefix+"recording/start", a.asHost("start a recording", a.startRecording))
 	r.POST(callPrefix+"recording/stop", a.asHost("stop a recording", a.stopRecording))
+	r.POST(callPrefix+"recordings", a.listHostRecordings)
+	r.POST(callPrefix+"recordings/:id", a.showHostRecording)
+	r.GET(callPrefix+"recordings/:room_id/:id/:part"+signedFile, a.hostRecordingFile)
+	r.POST(callPrefix+"end", a.asHost("end the meeting", a.endMeeting))
 }
 
 // callInfoJSON is the response to POST /call/info.
@@ -47,6 +52,9 @@ type callInfoJSON struct {
 	GuestInvitation  string `json:"guestInvitation,omitempty"`  // for a host to pass on
 	ViewerInvitation string `json:"viewerInvitation,omitempty"` // likewise
 	Viewer           bool   `json:"viewer,omitempty"`
+	Expired          bool   `json:"expired,omitempty"` // only its session is valid
+	RecordingAdvice  string `json:"recordingAdvice,omitempty"`
+	entryJSON               // for a host
 }
 
 // callInfo is POST /call/info: what a visitor needs to know before joining.
@@ -56,20 +64,19 @@ func (a *api) callInfo(c *gin.Context) {
 		a.joinTokenInfo(c, text)
 		return
 	}
-	invited, ok := a.invitation(c)
-	if !ok {
-		return
-	}
-	r, err := a.invitedRoom(c, invited)
+	invited, r, err := a.caller(c)
 	if err != nil {
-		a.joinFailed(c, err)
+		a.refuseLink(c, err)
 		return
 	}
 	info := callInfoJSON{
 		Room: invited.Room, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Recordable: invited.Host && a.recordable(r),
 		Recording: len(componentsOf(r, room.ComponentRecording)) > 0, Streaming: len(componentsOf(r, room.ComponentHLS)) > 0,
 	}
-	if invited.Host {
+	if info.Expired = invited.Until.IsZero(); invited.Host {
+		info.entryJSON, info.RecordingAdvice = entryOf(r), a.recordingAdvice()
+	}
+	if invited.Host && !info.Expired {
 		invited.Host = false
 		info.GuestInvitation = a.Tokens.Invite(invited)
 		invited.Viewer = true
@@ -107,17 +114,45 @@ func (a *api) joinTokenInfo(c *gin.Context, text string) {
 	}})
 }
 
-// invitation verifies the one of a request, or responds with the reason why it is not valid.
-func (a *api) invitation(c *gin.Context) (token.Invitation, bool) {
+// invitation verifies the one of a request.
+func (a *api) invitation(c *gin.Context) (token.Invitation, error) {
 	text, given := paramsOf(c.Request).body["invitation"].(string)
 	if !given { // the other fields of a request without a token are not kept
 		a.warn(c, "send the field 'invitation' in a JSON object, with Content-Type: application/json")
 	}
-	invited, err := a.Tokens.ReadInvitation(text, time.Now())
-	if err != nil && !(errors.Is(err, token.ErrInvalid) && a.refuseWrongLink(c)) {
+	return a.Tokens.ReadInvitation(text, time.Now())
+}
+
+// refuseLink responds with the reason why a request's link does not allow it.
+func (a *api) refuseLink(c *gin.Context, err error) {
+	if !errors.Is(err, token.ErrInvalid) || !a.refuseWrongLink(c) {
 		a.joinFailed(c, err)
 	}
-	return invited, err == nil
+}
+
+// caller returns what a request is granted, and its room. Expiry limits only the start of a session: after
+// it, the peer token of a session that still runs grants what the invitation did, with a zero Until.
+func (a *api) caller(c *gin.Context) (token.Invitation, room.Room, error) {
+	invited, err := a.invitation(c)
+	if err == nil {
+		r, err := a.invitedRoom(c, invited)
+		return invited, r, err
+	}
+	if !errors.Is(err, token.ErrExpired) {
+		return invited, room.Room{}, err
+	}
+	text, _ := paramsOf(c.Request).body["token"].(string)
+	peer, err := a.Tokens.Read(text, time.Now())
+	if err != nil || peer.Guest == nil {
+		return invited, room.Room{}, token.ErrExpired
+	}
+	invited = token.Invitation{Room: peer.Room, Life: peer.Guest.Life, Chat: peer.Guest.Chat, Host: peer.Guest.Host, Viewer: peer.Guest.Viewer}
+	r, err := a.invitedRoom(c, invited)
+	present := slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer.Peer })
+	if err == nil && !present && !r.Meeting.HasSession(peer.Peer, time.Now().UnixMicro()) {
+		err = token.ErrExpired
+	}
+	return invited, r, err
 }
 
 // invitedRoom is the room of an invitation. A later room with its id is ErrNotFound.
@@ -134,18 +169,14 @@ func (a *api) invitedRoom(c *gin.Context, invited token.Invitation) (room.Room, 
 	return r, err
 }
 
-// hostedRoom is the room of a request with a host's invitation. Otherwise it responds.
-func (a *api) hostedRoom(c *gin.Context) (r room.Room, ok bool) {
-	invited, ok := a.invitation(c)
-	if !ok {
-		return r, false
-	}
-	err := errNotHost
-	if invited.Host {
-		r, err = a.invitedRoom(c, invited)
+// hostedRoom is the room of a host's request. Otherwise it responds.
+func (a *api) hostedRoom(c *gin.Context) (room.Room, bool) {
+	invited, r, err := a.caller(c)
+	if err == nil && !invited.Host {
+		err = errNotHost
 	}
 	if err != nil {
-		a.joinFailed(c, err)
+		a.refuseLink(c, err)
 	}
 	return r, err == nil
 }
@@ -177,57 +208,13 @@ func (a *api) muteGuest(muted bool) func(*gin.Context, room.Room) error {
 	}
 }
 
-// hostRecording is the recording that a host starts.
-func hostRecording() room.ComponentConfig {
-	return room.ComponentConfig{Type: room.ComponentRecording, Options: map[string]any{"format": "mp4"}}
-}
-
-// recordable reports whether the room takes a recording, if it has none.
-func (a *api) recordable(r room.Room) bool {
-	r.Components = nil
-	return a.Components != nil && a.componentFault(hostRecording(), r) == ""
-}
-
-// startRecording succeeds if the room is recorded already, so that two hosts may press at once.
-func (a *api) startRecording(c *gin.Context, r room.Room) error {
-	if !a.recordable(r) {
-		return errNotRecordable
-	}
-	options, err := room.ReadComponentOptions(room.ComponentRecording, hostRecording().Options)
-	if err != nil {
+// endMeeting keeps the room, and so its invitations.
+func (a *api) endMeeting(c *gin.Context, r room.Room) error {
+	err := room.Moderate(c.Request.Context(), a.Peers, r.ID, room.HostAction{Command: admit.Command{Tool: admit.End}})
+	if errors.Is(err, admit.ErrNoHostTools) { // the meeting continues, and so must its recording
 		return err
 	}
-	ctx := c.Request.Context()
-	_, err = a.Components.AddComponent(ctx, r.ID, room.ComponentConfig{Type: room.ComponentRecording, Options: options})
-	if err == nil {
-		return nil
-	}
-	if errors.Is(err, room.ErrComponentLimit) {
-		if now, failed := a.Rooms.Get(ctx, r.ID); failed == nil && len(componentsOf(now, room.ComponentRecording)) > 0 {
-			return nil
-		}
-	}
-	// The host gets a general text, so the operator needs the cause.
-	if errors.Is(err, room.ErrComponentsDisabled) {
-		err = fmt.Errorf("%w: %s", err, howToEnable(room.ComponentRecording))
-	}
-	if _, cause := componentRefusal(err, r.ID, room.ComponentRecording); cause != "" || errors.Is(err, room.ErrComponentsDisabled) {
-		a.Logger.Warn("A host cannot start a recording", "room_id", r.ID, "reason", err)
-		return errors.Join(errNotRecordable, err)
-	}
-	return err
-}
-
-func (a *api) stopRecording(c *gin.Context, r room.Room) error {
-	for _, recording := range componentsOf(r, room.ComponentRecording) {
-		if a.Components == nil {
-			return errNotRecordable
-		}
-		if err := a.Components.DeleteComponent(c.Request.Context(), r.ID, recording.ID); err != nil && !errors.Is(err, room.ErrComponentNotFound) {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(err, a.stopRecording(c, r))
 }
 
 func componentsOf(r room.Room, kind string) []room.Component {

@@ -3,12 +3,15 @@ package httpapi_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -105,6 +108,9 @@ func TestRecordingIsOfferedWhereItWorks(t *testing.T) {
 	host := invitationTo(t, disabled, h264, `{"host":true}`)
 	wantAsVisitor(t, disabled, "info", host, http.StatusOK, `"host":true,"recordable":false`)
 	wantAsVisitor(t, disabled, "recording/start", host, http.StatusConflict, "cannot be recorded")
+	wantAsVisitor(t, disabled, "info", host, http.StatusOK, "FJ_COMPONENTS_USED")
+	withoutFFmpeg := surfaceAPI(s, func(o *httpapi.Options) { o.ComponentsUsed, o.Recorder.NoFFmpeg = []string{"recording"}, true })
+	wantAsVisitor(t, withoutFFmpeg, "info", host, http.StatusOK, "installs ffmpeg")
 	wantAsVisitor(t, enabled, "info", invitationTo(t, enabled, anyCodec, `{"host":true}`), http.StatusOK, `"recordable":true`)
 	host = invitationTo(t, enabled, h264, `{"host":"true","chat":false}`)
 	wantAsVisitor(t, enabled, "info", host, http.StatusOK, `"chat":false,"host":true,"recordable":true`)
@@ -125,5 +131,73 @@ func TestInvitationOptionsAreRefused(t *testing.T) {
 		if _ = response.Body.Close(); response.StatusCode != want {
 			t.Errorf("%s: %d, want %d", body, response.StatusCode, want)
 		}
+	}
+}
+
+func TestHostRightsOutlastTheInvitation(t *testing.T) {
+	s := startSurface(t, nil)
+	api, id := surfaceAPI(s, nil), newRoom(t, s, room.Config{RoomID: "r"})
+	life, _ := s.rooms.Life(t.Context(), id)
+	expired := s.tokens.Invite(token.Invitation{Room: "r", Life: life, Host: true, Until: time.Now().Add(-time.Second)})
+	join := func(options string) (peer, peerToken string) {
+		var joined struct {
+			Data struct {
+				Peer  struct{ ID string }
+				Token string
+			}
+		}
+		_, body := asVisitor(api, "join", invitationTo(t, api, id, options))
+		if err := json.Unmarshal([]byte(body), &joined); err != nil {
+			t.Fatal(err)
+		}
+		return joined.Data.Peer.ID, joined.Data.Token
+	}
+	want := func(path, invitation, peerToken string, status int, text string) {
+		t.Helper()
+		expectAnswer(t, api, http.MethodPost, "/call/"+path, fmt.Sprintf(`{"invitation":%q,"token":%q}`, invitation, peerToken), status, text)
+	}
+	_, host := join(`{"host":true}`)
+	removedPeer, removed := join(`{"host":true}`)
+	guestPeer, guest := join("")
+
+	want("settings?locked=true", expired, host, http.StatusNoContent, "")
+	want("info", expired, host, http.StatusOK, `"streaming":false,"expired":true,`)
+	want("info", expired, host, http.StatusOK, `"locked":true`)
+	want("info", expired, guest, http.StatusOK, `"host":false`)
+	want("join", expired, host, http.StatusGone, "has expired")
+	want("meeting", expired[1:], host, http.StatusBadRequest, "not complete")
+	want("peer/"+removedPeer+"/remove", expired, host, http.StatusNoContent, "")
+	backends := s.tokens.Sign(token.Claims{Room: "r", Peer: guestPeer}, time.Now())
+	for _, path := range []string{"meeting", "recordings", "recordings/x", "recording/stop", "end"} {
+		want(path, expired, guest, http.StatusForbidden, "Only a host")
+		for _, refused := range []string{"", removed, backends, host + "x"} {
+			want(path, expired, refused, http.StatusGone, "has expired")
+		}
+	}
+
+	want("end", expired, host, http.StatusNoContent, "")
+	if r, err := s.rooms.Get(t.Context(), id); err != nil || len(r.Peers) > 0 {
+		t.Errorf("after the end: %+v, %v", r.Peers, err)
+	}
+	want("recordings", expired, host, http.StatusOK, "[]")
+	want("recordings", expired, removed, http.StatusGone, "has expired")
+	if err := s.rooms.Delete(t.Context(), id); err != nil {
+		t.Fatal(err)
+	}
+	newRoom(t, s, room.Config{RoomID: "r"})
+	want("recordings", expired, host, http.StatusNotFound, "has ended")
+}
+
+func TestPermanentInvitation(t *testing.T) {
+	s := startSurface(t, nil)
+	api, id := surfaceAPI(s, nil), newRoom(t, s, room.Config{RoomID: "r"})
+	const path, permanent = "/room/r/invitation", `{"permanent":true}`
+	expectAnswer(t, api, http.MethodPost, path, `{"permanent":true,"validSeconds":60}`, http.StatusBadRequest, "only one of")
+	besideOlderNode := surfaceAPI(s, func(o *httpapi.Options) { o.BindsInvitations = func() bool { return false } })
+	expectAnswer(t, besideOlderNode, http.MethodPost, path, permanent, http.StatusNotImplemented, "permanent")
+	expectAnswer(t, api, http.MethodPost, path, permanent, http.StatusCreated, `"expiresAt":null`)
+	expectAnswer(t, api, http.MethodGet, "/room/r", "", http.StatusOK, `"persistent":true`)
+	if i, err := s.tokens.ReadInvitation(invitationTo(t, api, id, permanent), time.Now().AddDate(100, 0, 0)); err != nil || i.Life == 0 {
+		t.Errorf("in 100 years: %+v, %v", i, err)
 	}
 }

@@ -179,6 +179,16 @@ type meetingJSON struct {
 	WaitingRoom    bool          `json:"waitingRoom"`
 }
 
+// entryJSON has the settings that keep guests out.
+type entryJSON struct {
+	Locked      bool `json:"locked,omitempty"`
+	WaitingRoom bool `json:"waitingRoom,omitempty"`
+}
+
+func entryOf(r room.Room) entryJSON {
+	return entryJSON{r.Meeting.On(admit.Locked), r.Meeting.On(admit.WaitingRoom)}
+}
+
 type visitorJSON struct {
 	Hand     bool   `json:"hand,omitempty"`
 	ID       string `json:"id"`

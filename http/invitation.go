@@ -3,6 +3,7 @@ package httpapi
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"strconv"
 	"strings"
@@ -13,6 +14,8 @@ import (
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/archive"
+	"github.com/fjord-media/fjord/internal/hostrec"
 	"github.com/fjord-media/fjord/internal/jsonvalue"
 	"github.com/fjord-media/fjord/room"
 )
@@ -40,8 +43,8 @@ const (
 
 // invitationJSON is the answer to POST /room/:room_id/invitation.
 type invitationJSON struct {
-	ExpiresAt time.Time `json:"expiresAt"`
-	URL       string    `json:"url"`
+	ExpiresAt *time.Time `json:"expiresAt"` // null: it lasts as long as its room
+	URL       string     `json:"url"`
 }
 
 // createInvitation is POST /room/:room_id/invitation. The invitation stands in the
@@ -66,7 +69,13 @@ func (a *api) createInvitation(c *gin.Context) {
 	if err == nil && invitation != "" {
 		err = a.retain(c, id, room.Retain{Until: grant.Until})
 	}
+	expiry := &grant.Until
+	if isPermanent(grant) {
+		expiry = nil
+	}
 	switch {
+	case expiry == nil && (errors.Is(err, ErrNoInvitationOptions) || errors.Is(err, room.ErrUnsupported)):
+		writeError(c.Writer, http.StatusNotImplemented, "The cluster has a node that is too old for the option permanent")
 	case errors.Is(err, ErrNoInvitationOptions) && grant.Viewer:
 		writeError(c.Writer, http.StatusNotImplemented, "The cluster has a node that is too old for the option viewer")
 	case errors.Is(err, ErrNoInvitationOptions):
@@ -77,7 +86,7 @@ func (a *api) createInvitation(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, "The room's id is too long for an invitation")
 	default:
 		writeJSON(c.Writer, http.StatusCreated, data{invitationJSON{
-			ExpiresAt: grant.Until, URL: access.PublicScheme(c.Request) + "://" + a.peerAddress(id) + "/call#" + invitation,
+			ExpiresAt: expiry, URL: access.PublicScheme(c.Request) + "://" + a.peerAddress(id) + "/call#" + invitation,
 		}})
 	}
 }
@@ -85,10 +94,11 @@ func (a *api) createInvitation(c *gin.Context) {
 // readInvitation reads what a request wants an invitation to grant, or what is wrong with it.
 func readInvitation(p params) (grant token.Invitation, fault string) {
 	seconds := usualInvitation
-	if v, ok := p.get("validSeconds"); ok && v != nil {
-		seconds, ok = jsonvalue.Integer(v)
+	lifetime, ok := p.get("validSeconds")
+	if lifetime != nil {
+		seconds, ok = jsonvalue.Integer(lifetime)
 		if !ok || seconds < 1 || seconds > longestInvitation {
-			return grant, fmt.Sprintf("Expected validSeconds to be a number from 1 to %d, got: %s", longestInvitation, inspect(v))
+			return grant, fmt.Sprintf("Expected validSeconds to be a number from 1 to %d, got: %s", longestInvitation, inspect(lifetime))
 		}
 	}
 	grant.Until = time.Now().Add(time.Duration(seconds) * time.Second).UTC().Truncate(time.Second)
@@ -103,6 +113,11 @@ func readInvitation(p params) (grant token.Invitation, fault string) {
 		}
 		return value
 	}
+	if flag("permanent", false) {
+		if grant.Until = admit.NoExpiry; lifetime != nil {
+			fault = "Expected only one of validSeconds and permanent"
+		}
+	}
 	grant.Host = flag("host", false)
 	grant.Chat = flag("chat", grant.Host)
 	if grant.Viewer = flag("viewer", false); grant.Viewer && grant.Host {
@@ -111,10 +126,12 @@ func readInvitation(p params) (grant token.Invitation, fault string) {
 	return grant, fault
 }
 
+func isPermanent(i token.Invitation) bool { return i.Until.Equal(admit.NoExpiry) }
+
 // signInvitation binds an invitation to the life of its room, where all nodes can read that.
 func (a *api) signInvitation(c *gin.Context, grant token.Invitation) (signed string, err error) {
-	ctx := c.Request.Context()
-	if remote, ok := a.Rooms.(remoteRooms); ok && grant.HasOptions() {
+	ctx, mustBind := c.Request.Context(), grant.HasOptions() || isPermanent(grant)
+	if remote, ok := a.Rooms.(remoteRooms); ok && mustBind {
 		if inviter, ok := remote.node.(NodeInviter); ok {
 			return inviter.Invite(ctx, grant)
 		}
@@ -125,10 +142,10 @@ func (a *api) signInvitation(c *gin.Context, grant token.Invitation) (signed str
 		if grant.Life, err = room.LifeOf(ctx, a.Rooms, room.ID(grant.Room)); err != nil {
 			return "", err
 		}
-	case !grant.HasOptions():
+	case !mustBind:
 		a.warn(c, "deleting the room does not revoke this invitation, because the cluster has a node of an older release")
 	}
-	if grant.HasOptions() && grant.Life == 0 { // it would also be valid for a later room with this id
+	if mustBind && grant.Life == 0 { // it would also be valid for a later room with this id
 		return "", ErrNoInvitationOptions
 	}
 	return a.tokens.Invite(grant), nil
@@ -146,8 +163,9 @@ type joinedJSON struct {
 // joinCall is POST /call/join, for anybody who has an invitation. Nothing is done
 // before its signature is checked.
 func (a *api) joinCall(c *gin.Context) {
-	invited, ok := a.invitation(c)
-	if !ok {
+	invited, err := a.invitation(c)
+	if err != nil {
+		a.refuseLink(c, err)
 		return
 	}
 	name, _ := paramsOf(c.Request).body["name"].(string)
@@ -207,6 +225,12 @@ var callErrors = []struct {
 	{admit.ErrNoHostTools, http.StatusNotImplemented, "A server of this call is too old for that."},
 	{room.ErrNoAgents, http.StatusNotImplemented, "A server of this call is too old for viewers."},
 	{room.ErrNoDiskSpace, http.StatusServiceUnavailable, "The server has no space left for a recording."},
+	{room.ErrComponentsDisabled, http.StatusConflict, recordingIsOff},
+	{errNotListed, http.StatusServiceUnavailable, "The call is being recorded, but the server could not store that. Stop the recording and start it again, or ask the operator for its files."},
+	{fs.ErrNotExist, http.StatusNotFound, "This recording has no files, or they were deleted."},
+	{archive.ErrNodeFailed, http.StatusServiceUnavailable, "The server that has this recording does not respond. Try again later."},
+	{archive.ErrBusy, http.StatusServiceUnavailable, "The server has too many downloads. Try again in a moment."},
+	{hostrec.ErrBucket, http.StatusServiceUnavailable, "The server cannot read this recording from its bucket. Try again, or ask the operator to allow s3:ListBucket and s3:GetObject."},
 	{errNotRecordable, http.StatusConflict, "This call cannot be recorded."},
 	{room.ErrPeerNotFound, http.StatusNotFound, "This participant has left."},
 	{room.ErrTrackNotFound, http.StatusNotFound, "This participant no longer sends that."},

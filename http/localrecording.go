@@ -130,6 +130,11 @@ func (a *api) localRecordingFile(c *gin.Context) {
 		a.archiveFailed(c, err, fileNotFound)
 		return
 	}
+	serveDownload(c, name, file)
+}
+
+// serveDownload closes the file.
+func serveDownload(c *gin.Context, name string, file archive.Download) {
 	defer file.Close()
 	c.Header("Content-Type", localFileType(name))
 	c.Header("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))

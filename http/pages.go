@@ -38,7 +38,7 @@ func pages() []page {
 	}
 	for _, module := range []string{
 		"app", "attendees", "audio", "chat", "connection", "controls", "devices", "elements", "errors", "host", "invitation", "level", "lobby", "notices", "pages", "panels",
-		"links", "participants", "picker", "rows", "session", "shortcuts", "stage", "tiles",
+		"confirm", "links", "participants", "picker", "recordings", "rows", "session", "shortcuts", "stage", "tiles",
 	} {
 		list = append(list, page{"/call/" + module + ".js", "call/" + module + ".js", script})
 	}

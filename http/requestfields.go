@@ -62,7 +62,7 @@ func fieldsOf(method, route string, p params) fields.Schema {
 	case "POST /webhooks/retry":
 		return fields.Of("receiver")
 	case "POST /room/:room_id/invitation":
-		return fields.Of("validSeconds", "host", "chat", "viewer")
+		return fields.Of("validSeconds", "permanent", "host", "chat", "viewer")
 	case "POST /hls/:room_id/url", "POST /recording/:recording_id/url", "POST " + localRecordingPath + "/:filename/url":
 		return fields.Of("validSeconds")
 	case "DELETE /recording/:recording_id", "DELETE " + localRecordingPath:

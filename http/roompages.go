@@ -41,6 +41,7 @@ type (
 		Node    string   `json:"node"`
 		Address string   `json:"address"`
 		Room    roomJSON `json:"room"`
+		entryJSON
 	}
 )
 
@@ -54,7 +55,7 @@ func (a *api) showRoomPage(c *gin.Context) {
 	total, rooms := a.RoomPages.RoomPage(c.Request.Context(), c.Query("search"), offset, limit)
 	page := roomPageJSON{Total: total, Rooms: make([]nodeRoomJSON, 0, len(rooms))}
 	for _, r := range rooms {
-		page.Rooms = append(page.Rooms, nodeRoomJSON{r.Node, r.Address, toJSON(r.Room)})
+		page.Rooms = append(page.Rooms, nodeRoomJSON{r.Node, r.Address, toJSON(r.Room), entryOf(r.Room)})
 	}
 	writeJSON(c.Writer, http.StatusOK, data{page})
 }

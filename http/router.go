@@ -10,6 +10,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/archive"
+	"github.com/fjord-media/fjord/internal/hostrec"
 	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/room"
 )
@@ -60,6 +61,8 @@ type Options struct {
 
 	// Archive is the recordings of the cluster; nil: only the streams below Resources.
 	Archive *archive.Archive
+	// Recorder describes this node to hosts who record.
+	Recorder hostrec.Recorder
 	// RequireSignedURLs closes /hls and /recording to requests without a signature or the token.
 	RequireSignedURLs bool
 	// BindsInvitations reports whether a new invitation may be bound to the life of its room,

@@ -80,8 +80,8 @@ func (a *api) unauthenticatedParams(w http.ResponseWriter, r *http.Request) (par
 	return unauthenticatedTexts(kind, boundary, small[:total])
 }
 
-// unauthenticatedNames are the parameters that somebody asks for: routing, and POST /call/join.
-func unauthenticatedNames() []string { return []string{"_method", "invitation", "name"} }
+// unauthenticatedNames are the parameters that somebody asks for: routing, and the routes below /call.
+func unauthenticatedNames() []string { return []string{"_method", "invitation", "name", "token"} }
 
 func unauthenticatedTexts(kind bodyKind, boundary string, body []byte) (params, error) {
 	var fields map[string]any

@@ -57,14 +57,18 @@ func (f *frontend) components() map[string]component.Kind {
 
 // ffmpeg is the path of the program; "": there is none.
 func (f *frontend) ffmpeg() string {
-	name := cmp.Or(f.server.cfg.FFmpeg, "ffmpeg")
-	if strings.EqualFold(name, "off") {
-		return ""
-	}
-	path, err := exec.LookPath(name)
+	path, err := findFFmpeg(f.server.cfg.FFmpeg)
 	if err != nil {
 		f.server.main.Warn("ffmpeg isn't installed: HLS streams show one video track at a time, recordings are not composed, and cameras and files are not transcoded. Install it, or set FJ_FFMPEG to its path or to `off`")
 		return ""
 	}
 	return path
+}
+
+// findFFmpeg takes the value of FJ_FFMPEG. It returns "" without an error for "off".
+func findFFmpeg(setting string) (string, error) {
+	if strings.EqualFold(setting, "off") {
+		return "", nil
+	}
+	return exec.LookPath(cmp.Or(setting, "ffmpeg"))
 }

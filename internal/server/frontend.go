@@ -219,6 +219,7 @@ func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	f.group.Go("streams", served.sweep)
 	o.Host, o.Resources, o.Streams, o.PastStreams = cfg.Host, cfg.ResourcesBasePath, served, served
 	o.Admission, o.NodeOfRoom = f.admission, f.server.cluster.NodeOf
+	o.Recorder = f.recorder()
 	o.LiveKit = f.server.liveKit()
 	o.RetryWebhooks = f.server.retryWebhooks
 	o.Tokens, o.Sockets, o.Traffic, o.LogLevel = f.tokens, f.sockets, f.traffic, f.server.log

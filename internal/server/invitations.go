@@ -9,6 +9,7 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -17,6 +18,9 @@ const questionInvitation = "invitation"
 
 // questionViewerInvitation is separate, because an older node would sign a participant's invitation.
 const questionViewerInvitation = "viewer invitation"
+
+// questionPermanentInvitation is separate, because an older node would refuse its date with a general error.
+const questionPermanentInvitation = "permanent invitation"
 
 // maxClockSkew is how far the clock of the requesting node may be ahead.
 const maxClockSkew = time.Hour
@@ -28,7 +32,9 @@ func (m member) Invite(ctx context.Context, i token.Invitation) (signed string, 
 		return "", err
 	}
 	question := questionInvitation
-	if i.Viewer {
+	if i.Until.Equal(admit.NoExpiry) {
+		question = questionPermanentInvitation
+	} else if i.Viewer {
 		question = questionViewerInvitation
 	}
 	response, err := m.cluster.AskNode(ctx, m.name, question, request)
@@ -51,7 +57,7 @@ func (s *server) signInvitation(ctx context.Context, request []byte) ([]byte, er
 	switch {
 	case err != nil:
 		return nil, err
-	case time.Until(i.Until) > room.MaxInvitationSeconds*time.Second+maxClockSkew:
+	case time.Until(i.Until) > room.MaxInvitationSeconds*time.Second+maxClockSkew && !i.Until.Equal(admit.NoExpiry):
 		return nil, errors.New("the invitation would be valid for too long")
 	case !s.cluster.BindsInvitations():
 		return json.Marshal("")

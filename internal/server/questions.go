@@ -16,6 +16,7 @@ func (s *server) questions() cluster.Questions {
 	questions[questionEndOffer] = s.answerEndOffer
 	questions[questionInvitation] = s.signInvitation
 	questions[questionViewerInvitation] = s.signInvitation
+	questions[questionPermanentInvitation] = s.signInvitation
 	questions[questionRetryWebhooks] = s.serveWebhookRetry
 	questions[questionStreams] = s.answerStreams
 	questions[hls.QuestionFile] = s.frontend.streams.Answer

@@ -13,6 +13,7 @@ func (f *frontend) recordingOutcome(o store.Outcome) {
 	for _, e := range outcomeEvents(o, cmp.Or(o.Address, f.server.cfg.Host)) {
 		f.server.bus.Publish(e)
 		f.hooks.Deliver(o.Webhook, e)
+		f.noteHostRecording(e)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestInvitationIsBoundToItsRoom(t *testing.T) {
 			}
 			var bodies []string
 			direct, onNode := "/room/standup/invitation", "/cluster/nodes/"+name+"/room/standup/invitation"
-			for _, path := range []string{direct, onNode, direct + "?host=true", onNode + "?host=true"} {
+			for _, path := range []string{direct, onNode, direct + "?permanent=true", onNode + "?permanent=true", direct + "?host=true", onNode + "?host=true"} {
 				var made struct{ Data struct{ URL string } }
 				if err := json.Unmarshal([]byte(answers(other, http.MethodPost, path, "", http.StatusCreated)), &made); err != nil {
 					t.Fatal(err)
@@ -50,7 +50,7 @@ func TestInvitationIsBoundToItsRoom(t *testing.T) {
 				}
 			}
 			join(http.StatusCreated, nodes...)
-			for _, host := range bodies[2:] {
+			for _, host := range bodies[4:] {
 				var joined struct {
 					Data struct{ Peer struct{ ID string } }
 				}
@@ -59,17 +59,27 @@ func TestInvitationIsBoundToItsRoom(t *testing.T) {
 				}
 				answers(other, http.MethodPost, "/call/peer/"+joined.Data.Peer.ID+"/remove", host, http.StatusNoContent)
 			}
+			var made, joined struct{ Data struct{ URL, Token string } }
+			_ = json.Unmarshal([]byte(answers(other, http.MethodPost, direct+"?host=true&validSeconds=3", "", http.StatusCreated)), &made)
+			_, invitation, _ := strings.Cut(made.Data.URL, "#")
+			short := `{"invitation":"` + invitation + `"}`
+			_ = json.Unmarshal([]byte(answers(other, http.MethodPost, "/call/join", short, http.StatusCreated)), &joined)
+			session := `{"invitation":"` + invitation + `","token":"` + joined.Data.Token + `"}`
+			answers(other, http.MethodPost, "/call/meeting", short, http.StatusGone)
+			answers(other, http.MethodPost, "/call/end", session, http.StatusNoContent)
 			if routing == "spanning" {
 				home.Kill(t)
 				nodes = []*testkit.Fjord{other}
-				join(http.StatusCreated, other)
 			}
+			join(http.StatusCreated, other)
+			answers(other, http.MethodPost, "/call/recordings", session, http.StatusOK)
 			answers(other, http.MethodDelete, "/room/standup", "", http.StatusNoContent)
 			answers(other, http.MethodPost, "/room", `{"roomId":"standup"}`, http.StatusCreated)
 			for _, f := range nodes {
 				answers(f, http.MethodGet, "/room/standup", "", http.StatusOK)
 			}
 			join(http.StatusNotFound, nodes...)
+			answers(other, http.MethodPost, "/call/recordings", session, http.StatusNotFound)
 		})
 	}
 }

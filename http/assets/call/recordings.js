@@ -1,0 +1,120 @@
+// @ts-check
+// A host's recordings, with their downloads. The list is in the host's panel during the call, and otherwise in the lobby.
+import { here } from "./api.js";
+import { arrange, byId, make, setText } from "./elements.js";
+import { explain } from "./errors.js";
+import { info, request } from "./invitation.js";
+import { hasComponent, showHint } from "./notices.js";
+
+/** @typedef {{id: string, startedAt: string, state: "recording" | "processing" | "finished", problem?: string}} Recording */
+/** @typedef {{files: {name: string, path: string, size: number}[], unavailableParts: number}} Files */
+
+const POLL_MS = 2000;
+const states = { recording: "is running", processing: "is being prepared…", finished: "" };
+
+/** @type {Recording[] | undefined} */
+let recordings;
+/** @type {Map<string, HTMLElement>} */
+let rows = new Map();
+let trouble = "";
+let outdated = true;
+let oldId = ""; // of the newest recording that had finished when the page was loaded
+let dismissed = "";
+
+const inCall = () => !byId("call").hidden;
+
+/** @param {number} bytes */
+function size(bytes) {
+  const power = Math.min(3, Math.max(1, Math.floor(Math.log10(bytes || 1) / 3)));
+  return `${Math.max(0.1, bytes / 1000 ** power).toLocaleString([], { maximumFractionDigits: 1 })} ${["kB", "MB", "GB"][power - 1]}`;
+}
+
+/** @param {Recording} recording */
+function makeRow({ id, startedAt, state, problem = "" }, newest = false) {
+  const [downloads, failure] = [make("div"), make("p", { className: "bad", role: "alert" })];
+  /** @param {(found: Files) => void} use A path expires, so each click requests new ones. */
+  const withFiles = async (use) => {
+    failure.textContent = "";
+    await request(`recordings/${encodeURIComponent(id)}`).then(use, (error) => (failure.textContent = explain(error)));
+  };
+  /** @param {Files} found */
+  const show = ({ files, unavailableParts }) => {
+    const buttons = files.map(({ name, path, size: bytes }) => {
+      const unsigned = (/** @type {string} */ signed) => signed.replace(/[^/]+(?=\/[^/]+$)/, "");
+      const onclick = () => withFiles((now) => make("a", { href: here(now.files.find((f) => unsigned(f.path) === unsigned(path))?.path ?? path), download: "" }).click());
+      return make("button", { type: "button", ariaLabel: `Download ${name}`, onclick }, make("bdi", {}, `Download ${name}`), size(bytes));
+    });
+    const meeting = /^meeting\.(mp4|ogg)$/.test(files[0]?.name ?? "") ? buttons.splice(0, 1) : [];
+    meeting[0]?.classList.add("primary");
+    downloads.replaceChildren(...meeting, ...(meeting.length && buttons.length ? [make("details", {}, make("summary", {}, "Files of each participant"), ...buttons)] : buttons));
+    if (unavailableParts) failure.textContent = "A part of this recording is on a server that is down.";
+    else if (!files.length) failure.textContent = "This recording has no files, or they were deleted.";
+  };
+  if (state === "finished") downloads.append(make("button", { type: "button", onclick: () => withFiles(show) }, "Show the files"));
+  if (state === "finished" && newest) void withFiles(show);
+  const time = new Date(startedAt).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
+  return make("li", {}, make("p", {}, `Recording of ${time} ${states[state]}`), make("p", { className: "bad" }, problem), downloads, failure);
+}
+
+/** The message about a recording that has ended without a host's request. */
+function alertText() {
+  const [{ id = "", problem = "" } = {}] = recordings ?? [];
+  return id === oldId || `${id} ${problem}` === dismissed ? "" : problem;
+}
+
+export function drawRecordings() {
+  if (!info.host) return;
+  const [section, place] = [byId("recordings"), byId(inCall() ? "host-recordings" : "lobby")];
+  if (section.parentElement !== place) place.append(section);
+  const advice = inCall() ? (info.recordingAdvice ?? "") : "";
+  section.hidden = !rows.size && !advice && !trouble;
+  setText(byId("recording-advice"), advice);
+  setText(byId("recordings-trouble"), trouble);
+  setText(byId("recording-problem"), alertText());
+  byId("recording-alert").hidden = !alertText();
+}
+
+/** @param {Recording[]} list */
+function update(list) {
+  const [newest] = list;
+  if (!recordings && newest?.state === "finished") oldId = newest.id;
+  const before = rows;
+  rows = new Map(list.map((recording, i) => {
+    const key = JSON.stringify(recording);
+    return [key, before.get(key) ?? makeRow(recording, i === 0)];
+  }));
+  arrange(byId("recording-list"), [...rows.values()]);
+  const isNew = recordings && !before.has(JSON.stringify(newest));
+  if (isNew && newest?.state === "finished" && !newest.problem) showHint("The recording is ready. Download it in the host tools.");
+  recordings = list;
+}
+
+async function poll() {
+  const running = inCall() ? hasComponent("recording") : Boolean(info.recording);
+  if ((outdated || running) && (inCall() || !document.hidden)) {
+    try {
+      update(await request("recordings"));
+      [trouble, outdated] = ["", running || Boolean(recordings?.some(({ state }) => state !== "finished"))];
+    } catch (error) {
+      trouble = `The list of recordings may be outdated. ${explain(error)}`;
+      outdated = /** @type {{status?: number}} */ (error).status !== 410 && !trouble.includes("has ended");
+    }
+    drawRecordings();
+  }
+  setTimeout(poll, POLL_MS);
+}
+
+/** Has the next poll load the list. */
+export function refreshRecordings() {
+  outdated = true;
+}
+
+export function startRecordings() {
+  if (!info.host) return;
+  byId("dismiss-alert").onclick = () => {
+    dismissed = `${recordings?.[0]?.id} ${alertText()}`;
+    byId("record").focus();
+    drawRecordings();
+  };
+  void poll();
+}

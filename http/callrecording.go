@@ -1,0 +1,162 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/internal/hostrec"
+	"github.com/fjord-media/fjord/room"
+)
+
+// What the call page and the dashboard say about a server that cannot record the whole meeting.
+const (
+	recordingIsOff = "This call cannot be recorded, because recording is off. To turn it on, the operator adds “recording” to FJ_COMPONENTS_USED and restarts each server."
+	ffmpegIsAbsent = "The file of the meeting has audio only, because the server has no ffmpeg. For video, the operator installs ffmpeg, or sets FJ_FFMPEG to its path, and restarts each server."
+)
+
+func (a *api) recordingAdvice() string {
+	switch {
+	case !slices.Contains(a.ComponentsUsed, room.ComponentRecording):
+		return recordingIsOff
+	case a.Recorder.NoFFmpeg:
+		return ffmpegIsAbsent
+	}
+	return ""
+}
+
+func (a *api) hostRecordings() hostrec.Index {
+	return hostrec.Index{Rooms: a.Peers, Events: a.Events, Archive: a.Archive, Bucket: a.Recorder.Bucket}
+}
+
+// hostRecording is the recording that a host starts. A node of release 0.4.0 ignores meetingFile.
+func hostRecording() room.ComponentConfig {
+	return room.ComponentConfig{Type: room.ComponentRecording, Options: map[string]any{"format": "mp4", "meetingFile": true}}
+}
+
+// recordable reports whether the room takes a recording, if it has none.
+func (a *api) recordable(r room.Room) bool {
+	r.Components = nil
+	return a.Components != nil && a.componentFault(hostRecording(), r) == ""
+}
+
+// startRecording succeeds if the room is recorded already, so that two hosts may press at once.
+func (a *api) startRecording(c *gin.Context, r room.Room) error {
+	if !a.recordable(r) {
+		return room.ErrComponentsDisabled
+	}
+	options, err := room.ReadComponentOptions(room.ComponentRecording, hostRecording().Options)
+	if err != nil {
+		return err
+	}
+	ctx := c.Request.Context()
+	added, err := a.hostRecordings().Start(ctx, r, func() (room.Component, error) {
+		return a.Components.AddComponent(ctx, r.ID, room.ComponentConfig{Type: room.ComponentRecording, Options: options})
+	})
+	if err == nil {
+		return nil
+	}
+	if added.ID != "" {
+		a.Logger.Warn("A host will not be able to download a recording", "room_id", r.ID, "component_id", added.ID, "reason", err)
+		if errors.Is(err, room.ErrNoModeration) { // a retry would not help with a node before release 0.4.0
+			return nil
+		}
+		return errNotListed
+	}
+	if errors.Is(err, room.ErrComponentLimit) {
+		if now, failed := a.Rooms.Get(ctx, r.ID); failed == nil && len(componentsOf(now, room.ComponentRecording)) > 0 {
+			return nil
+		}
+	}
+	// The host gets a general text, so the operator needs the cause.
+	if errors.Is(err, room.ErrComponentsDisabled) {
+		err = fmt.Errorf("%w: %s", err, howToEnable(room.ComponentRecording))
+	}
+	if _, cause := componentRefusal(err, r.ID, room.ComponentRecording); cause != "" || errors.Is(err, room.ErrComponentsDisabled) {
+		a.Logger.Warn("A host cannot start a recording", "room_id", r.ID, "reason", err)
+		return errors.Join(errNotRecordable, err)
+	}
+	return err
+}
+
+func (a *api) stopRecording(c *gin.Context, r room.Room) error {
+	for _, recording := range componentsOf(r, room.ComponentRecording) {
+		if a.Components == nil {
+			return errNotRecordable
+		}
+		if err := a.hostRecordings().Stop(c.Request.Context(), r, recording.ID); err != nil { // it must stop on a full disk too
+			a.Logger.Warn("Cannot store that a host has stopped a recording", "room_id", r.ID, "reason", err)
+		}
+		if err := a.Components.DeleteComponent(c.Request.Context(), r.ID, recording.ID); err != nil && !errors.Is(err, room.ErrComponentNotFound) {
+			return err
+		}
+	}
+	return nil
+}
+
+// listHostRecordings is POST /call/recordings.
+func (a *api) listHostRecordings(c *gin.Context) {
+	if r, ok := a.hostedRoom(c); ok {
+		writeJSON(c.Writer, http.StatusOK, data{a.hostRecordings().List(c.Request.Context(), r)})
+	}
+}
+
+// hostFilesJSON is the response to POST /call/recordings/:id. Its paths are signed.
+type hostFilesJSON struct {
+	Files            []localFileJSON `json:"files"`
+	UnavailableParts int             `json:"unavailableParts"`
+}
+
+func hostFile(roomID, id, part, name string) resource {
+	return resource{folder: []string{"call", "recordings", roomID, id, part}, file: name}
+}
+
+// showHostRecording is POST /call/recordings/:id.
+func (a *api) showHostRecording(c *gin.Context) {
+	r, ok := a.hostedRoom(c)
+	if !ok {
+		return
+	}
+	files, unavailable, err := a.hostRecordings().Files(c.Request.Context(), r, c.Param("id"))
+	if err != nil {
+		a.downloadFailed(c, r.ID, err)
+		return
+	}
+	response, until := hostFilesJSON{[]localFileJSON{}, unavailable}, time.Now().Add(defaultURLValidity)
+	for _, f := range files {
+		path := a.signedPath(hostFile(string(r.ID), c.Param("id"), f.Part, f.Name), f.Name, until)
+		response.Files = append(response.Files, localFileJSON{Name: f.Name, Path: path, Size: f.Size})
+	}
+	writeJSON(c.Writer, http.StatusOK, data{response})
+}
+
+// hostRecordingFile serves a path of showHostRecording. It also reads uploaded files itself, because a
+// browser may not reach the bucket's endpoint.
+func (a *api) hostRecordingFile(c *gin.Context) {
+	roomID, id, part, name := room.ID(c.Param("room_id")), c.Param("id"), c.Param("part"), c.Param("filename")
+	if _, ok := a.admit(c, hostFile(string(roomID), id, part, name)); !ok {
+		return
+	}
+	r, err := a.Rooms.Get(c.Request.Context(), roomID)
+	if err != nil {
+		a.joinFailed(c, err)
+		return
+	}
+	file, err := a.hostRecordings().Open(c.Request.Context(), r, id, part, name)
+	if err != nil {
+		a.downloadFailed(c, roomID, err)
+		return
+	}
+	serveDownload(c, name, file)
+}
+
+func (a *api) downloadFailed(c *gin.Context, id room.ID, err error) {
+	if errors.Is(err, hostrec.ErrBucket) {
+		a.Logger.Warn("A host cannot download a recording", "room_id", id, "reason", err)
+	}
+	a.joinFailed(c, err)
+}
