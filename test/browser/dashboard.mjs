@@ -28,22 +28,35 @@ function smallCamera() {
 }
 const fullSize = process.env.FJORD_SOAK === "1" || process.env.FJORD_SHOTS;
 
+async function newTab(context, lines) {
+  const page = await context.newPage();
+  page.on("console", (message) => lines.push(`${message.type()}: ${message.text()}`));
+  page.on("pageerror", (error) => lines.push(`uncaught: ${error.message}`));
+  return page;
+}
+
 const operations = {
   async open({ url, width, height, touch = false, script }) {
     const context = await browser.newContext({ viewport: { width, height }, hasTouch: touch, isMobile: touch });
     context.setDefaultTimeout?.(timeout); // our Firefox driver has none
     if (!fullSize) await context.addInitScript(smallCamera);
     if (script) await context.addInitScript(`(${script})()`);
-    const page = await context.newPage();
-    const entry = { page, context, console: [] };
-    page.on("console", (message) => entry.console.push(`${message.type()}: ${message.text()}`));
-    page.on("pageerror", (error) => entry.console.push(`uncaught: ${error.message}`));
+    const lines = [];
+    const page = await newTab(context, lines);
+    const entry = { page, context, console: lines };
     await page.goto(url);
     pages.set(++last, entry);
     return last;
   },
   fill: ({ page, selector, text }) => on(page).fill(selector, text, { timeout }),
   reload: ({ page }) => on(page).reload(),
+  async reopen({ page }) { // closes the tab, and opens its address in a new one of the same browser
+    const entry = pages.get(page);
+    const url = entry.page.url();
+    await entry.page.close();
+    entry.page = await newTab(entry.context, entry.console);
+    await entry.page.goto(url);
+  },
   press: ({ page, key }) => on(page).keyboard.press(key),
   click: ({ page, name, nth }) => on(page).getByRole("button", { name, exact: true }).nth(nth ?? 0).click({ timeout }),
   async download({ page, name }) { // clicks a button, and returns the file that the browser saves

@@ -3,6 +3,9 @@
 package browser
 
 import (
+	"encoding/json"
+	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit"
@@ -54,4 +57,106 @@ func TestHostPanel(t *testing.T) {
 	ben.says("#microphone", "Unmute")
 	ana.click("Let everyone unmute")
 	ben.says("#status", "You can unmute now")
+}
+
+// A host whose link expires during the meeting admits a guest, records, ends the call and downloads the recording.
+//
+//fjord:soak a further test of the call page
+func TestHostsWholeMeeting(t *testing.T) {
+	overlap(t, heavy)
+	node := callNode(t, "FJ_COMPONENTS_USED", "recording", "FJ_RESOURCES_BASE_PATH", t.TempDir())
+	board := openDashboard(t, node.API+"/dashboard")
+	board.fill(testkit.Token)
+	node.MustPostRoom(t, `{"roomId":"standup"}`)
+	board.part("rooms")
+	board.click("Invite")
+	board.says("#host-invitation", "record the room")
+	board.do("evaluate", map[string]any{"code": `Object.assign(document.querySelector("#lifetime"), { value: "" }).dispatchEvent(new Event("change"))`}, nil)
+	board.says("#until", "you end the room")
+	board.shoot("invite-lifetime", 390, 844, "light")
+	var guestLink string
+	board.do("evaluate", map[string]any{"code": `document.querySelector("#link-to-call").href`}, &guestLink)
+	board.click("Close")
+
+	var short struct{ Data struct{ URL string } }
+	post(t, node, "/room/standup/invitation", `{"host":true,"validSeconds":20}`, &short)
+	ana := board.visit("Ana", short.Data.URL, 1280, 800)
+	ana.join("camera")
+	ana.click("Host tools")
+	toggle := func(setting string) {
+		ana.do("evaluate", map[string]any{"code": `document.querySelector("#host-` + setting + `").click()`}, nil)
+	}
+	toggle("waitingRoom")
+	ana.says("#restricted", "Waiting room")
+	ana.click("Record")
+	ana.until("the link has expired", `import(new URL("call/invitation.js", location.href)).then((m) => m.request("info")).then((info) => info.expired === true)`)
+	ana.do("evaluate", map[string]any{"code": `(() => { const { start } = OscillatorNode.prototype;
+		OscillatorNode.prototype.start = function () { globalThis.chimed = true; start.call(this); }; })()`}, nil)
+	ben := board.visit("Ben", guestLink, 390, 844)
+	ben.enter("camera")
+	ana.until("a sound and the title report the guest", `globalThis.chimed === true && document.title === "(1 waiting) standup"`)
+	ana.click("Admit Ben")
+	ben.sees("Ana")
+	toggle("locked")
+	ana.says("#restricted", "Locked")
+	board.says("#rooms", "locked")
+	board.shoot("rooms-locked", 1280, 800, "light")
+	board.close()
+
+	ben.click("Chat")
+	ben.do("fill", map[string]any{"selector": "#message", "text": "The agenda"}, nil)
+	ben.click("Send")
+	ben.says("#messages", "The agenda")
+	ben.do("reload", map[string]any{}, nil)
+	ben.join("")
+	ben.click("Chat")
+	ben.says("#messages", "You", "The agenda")
+	ben.do("reopen", map[string]any{}, nil)
+	ben.join("camera")
+	ana.do("reopen", map[string]any{}, nil)
+	ana.says("#lobby", "You are a host", "This call is locked")
+	ana.join("camera")
+	ana.sees("Ben")
+
+	var shown struct {
+		Data struct{ Components []struct{ ID string } }
+	}
+	_, body, _ := node.Do(http.MethodGet, "/room/standup", "")
+	if err := json.Unmarshal([]byte(body), &shown); err != nil || len(shown.Data.Components) != 1 {
+		t.Fatalf("the recording has not outlasted the reloads: %s", body)
+	}
+	_, _, _ = node.Do(http.MethodDelete, "/room/standup/component/"+shown.Data.Components[0].ID, "")
+	ana.says("#recording-alert", "at the request of the operator")
+	ana.click("Host tools")
+	ana.says("#recordings", "Download meeting.mp4")
+	ana.accessible("a recording in the host tools")
+	ana.shoot("call-recordings-desktop", 1280, 800, "light")
+	ana.click("Dismiss")
+	ana.click("Record")
+	ana.says("#recordings", "is running")
+	ana.shoot("call-recordings-phone", 390, 844, "dark")
+	ana.hears("Ben")
+
+	ana.click("End for everyone")
+	ana.click("End the call")
+	for _, v := range []*visitor{ana, ben} {
+		v.says("#trouble", "The host has ended the call for everyone")
+	}
+	ben.until("a guest has no recordings", `document.querySelector("#recordings").hidden`)
+	ana.do("reload", map[string]any{}, nil)
+	ana.until("both recordings have finished", `document.querySelectorAll("#recording-list :is(.primary, div > button:only-child)").length === 2`)
+	ana.says("#lobby #recordings", "Download meeting.mp4")
+	ana.accessible("recordings in the lobby")
+	ana.shoot("call-ended-phone", 390, 844, "light")
+	ana.do("evaluate", map[string]any{"code": `document.querySelector("#recordings details").open = true`}, nil)
+	ana.says("#recordings details", "Ana", "Ben")
+	ana.shoot("call-ended-desktop", 1280, 800, "dark")
+	var file struct{ Name, Text string }
+	if ana.do("download", map[string]any{"name": "Download meeting.mp4"}, &file); file.Name != "meeting.mp4" || !strings.Contains(file.Text, "moov") {
+		t.Errorf("the download is %q, with %d bytes", file.Name, len(file.Text))
+	}
+	ben.click("Join")
+	ben.says("#trouble", "The host has locked this call")
+	ana.quiet()
+	ben.quiet("423")
 }

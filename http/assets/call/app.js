@@ -6,7 +6,7 @@ import { startConnectionIndicator } from "./connection.js";
 import { drawControls, startControls } from "./controls.js";
 import { byId, setText } from "./elements.js";
 import { explain } from "./errors.js";
-import { drawHost, startHost } from "./host.js";
+import { drawHost, startHost, waitingCount } from "./host.js";
 import { invited, loadInfo, resumeExpired, roomName } from "./invitation.js";
 import { drawLobby, refreshLobby, setLobbyMessage, startLobby } from "./lobby.js";
 import { drawNotices, showHint } from "./notices.js";
@@ -14,6 +14,7 @@ import { openPanel, startPanels } from "./panels.js";
 import { drawParticipants } from "./participants.js";
 import { attendees } from "./attendees.js";
 import { drawPicker } from "./picker.js";
+import { drawRecordings, refreshRecordings, startRecordings } from "./recordings.js";
 import { call, endReason } from "./session.js";
 import { startShortcuts } from "./shortcuts.js";
 import { drawStage } from "./stage.js";
@@ -23,10 +24,15 @@ function show(shown) {
   for (const screen of document.querySelectorAll("main")) screen.hidden = screen.id !== shown;
 }
 
+function drawTitle() {
+  const name = roomName() || "Call";
+  document.title = waitingCount() ? `(${waitingCount()} waiting) ${name}` : name;
+  setText(byId("room"), name);
+}
+
 function draw() {
   const present = byId("call").hidden ? [] : attendees();
-  document.title = roomName() || "Call";
-  setText(byId("room"), document.title);
+  drawTitle();
   drawLobby();
   drawPicker();
   drawStage(present);
@@ -35,6 +41,7 @@ function draw() {
   drawChat();
   drawControls();
   drawHost(present);
+  drawRecordings();
   drawNotices(present);
 }
 
@@ -55,6 +62,7 @@ function left() {
   draw();
   byId("enter").focus();
   void refreshLobby();
+  refreshRecordings();
 }
 
 async function start() {
@@ -72,7 +80,8 @@ async function start() {
   startChat();
   startConnectionIndicator(draw);
   startShortcuts();
-  startHost();
+  startHost(drawTitle);
+  startRecordings();
   call.on("changed", draw).on("disconnected", left);
   draw();
 }

@@ -2,25 +2,31 @@
 // The chat. A message is {chat: text}; the backend's announcements are plain strings.
 import { byId, find, make, makeBadge, setButton, setText } from "./elements.js";
 import { explain } from "./errors.js";
+import { chatKey } from "./invitation.js";
 import { withLinks } from "./links.js";
 import { showHint } from "./notices.js";
 import { namesOf } from "./attendees.js";
 import { call } from "./session.js";
+import { tabStorage } from "./storage.js";
 
 const MAX_MESSAGES = 500;
 
 const log = byId("messages");
 const input = find("message", HTMLInputElement);
 let unread = 0;
+let restored = false; // and not shown since
 let failure = "";
+/** @type {Parameters<typeof add>[]} What the log shows. The tab keeps it across a reload. */
+let kept = [];
 
 /**
  * @param {string} sender
  * @param {string} text
  */
-function add(sender, text, { className = "", remark = "", own = false, verified = false } = {}) {
+function add(sender, text, { className = "", remark = "", own = false, verified = false, at = Date.now() } = {}) {
+  kept = [...kept.slice(1 - MAX_MESSAGES), [sender, text, { className, remark, verified, at }]];
   const atEnd = own || log.scrollHeight - log.scrollTop - log.clientHeight < 40;
-  const time = new Date().toLocaleTimeString([], { timeStyle: "short" });
+  const time = new Date(at).toLocaleTimeString([], { timeStyle: "short" });
   const heading = make("small", {}, verified ? makeBadge() : "", make("bdi", {}, sender), ` ${time}${remark}`);
   log.append(make("p", { className }, heading, make("span", { className: "text", dir: "auto" }, ...withLinks(text))));
   while (log.children.length > MAX_MESSAGES) log.firstElementChild?.remove();
@@ -63,8 +69,8 @@ async function send() {
 export function drawChat() {
   const button = byId("show-chat");
   const allowed = call.permissions.sendMessages;
-  if (unread && !byId("chat").hidden) {
-    unread = 0;
+  if ((unread || restored) && !byId("chat").hidden) {
+    [unread, restored] = [0, false];
     log.scrollTop = log.scrollHeight;
   }
   setButton(button, "chat", "Chat");
@@ -78,6 +84,9 @@ export function drawChat() {
 }
 
 export function startChat() {
+  for (const message of JSON.parse(tabStorage.get(chatKey) ?? "[]")) add(.../** @type {Parameters<typeof add>} */ (message));
+  [unread, restored] = [0, true];
+  addEventListener("pagehide", () => tabStorage.set(chatKey, kept.length ? JSON.stringify(kept) : null));
   call.on("message", receive);
   byId("chat-form").onsubmit = (event) => {
     event.preventDefault();

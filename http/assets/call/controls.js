@@ -4,9 +4,10 @@ import { drawDeviceButtons, isOn, turn } from "./devices.js";
 import { copy } from "./dom.js";
 import { byId, setButton } from "./elements.js";
 import { explain } from "./errors.js";
-import { guestLink, info, personal, record } from "./invitation.js";
+import { guestLink, info, loadInfo, personal, record, requireValidLink } from "./invitation.js";
 import { attempt, hasComponent, showHint } from "./notices.js";
 import { openPicker } from "./picker.js";
+import { refreshRecordings } from "./recordings.js";
 import { call, self, setHand } from "./session.js";
 
 /** @typedef {import("./fjord.js").Device} Device */
@@ -45,12 +46,17 @@ async function toggleScreen() {
 
 async function toggleRecording() {
   const starts = !hasComponent("recording");
+  if (starts && !info.recordable) await loadInfo(); // the operator may have followed the advice
+  if (starts && !info.recordable) return showHint(info.recordingAdvice ?? "This call cannot be recorded.");
   await record(starts);
-  if (!starts) showHint("The recording has stopped. The operator of this server has the files.");
+  refreshRecordings();
+  showHint(starts ? (info.recordingAdvice ?? "") : "The recording has stopped. Its download will appear in the host tools.");
 }
 
 async function copyLink() {
-  await copy(guestLink(), byId("call"));
+  // Safari copies only before the first await. An expired link may be the host's own.
+  if (!info.expired) await copy(guestLink(), byId("call"));
+  await requireValidLink();
   showHint(`The link is copied. Anyone who opens it joins this call${info.host ? " as a guest" : ""}.`);
 }
 
@@ -61,7 +67,7 @@ export function drawControls() {
   setButton(byId("screen"), "screen", sharing ? "Stop sharing" : "Share screen", sharing);
   setButton(byId("hand"), "hand", raised ? "Lower hand" : "Raise hand", raised);
   setButton(byId("record"), "record", recording ? "Stop recording" : "Record", recording);
-  byId("record").hidden = !info.recordable;
+  byId("record").hidden = !info.host;
 }
 
 export function startControls() {

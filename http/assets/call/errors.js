@@ -2,6 +2,7 @@
 // Errors in words for a guest. The console gets the technical cause, for the operator.
 import { FjordError } from "./fjord.js";
 
+const ENDED = "Peer removed: the host has ended the call"; // the close reason of "End for everyone"
 const unreachable = "The call cannot be reached. Check your internet connection, or tell your host.";
 const noMedia = "Audio and video cannot get through. Try another network, or tell your host.";
 
@@ -30,7 +31,9 @@ export function explain(error) {
   if (!(error instanceof Error)) return String(error);
   const { silent, status = 0 } = /** @type {{silent?: boolean, status?: number}} */ (error);
   let text = error.message;
+  if (error instanceof FjordError && error.cause === ENDED) return "The host has ended the call for everyone.";
   if (error instanceof FjordError) text = texts[error.code] ?? String(error);
+  else if (status === 404 && text === "Not Found") text = "A server of this call is too old for that.";
   else if (silent || status === 500 || /^Status \d+$/.test(text)) text = unreachable;
   if (!String(error).includes(text) && !logged.has(error)) console.warn(`Fjord: ${error}`);
   logged.add(error);

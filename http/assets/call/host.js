@@ -1,9 +1,13 @@
 // @ts-check
-// The host's panel: settings, muting everyone, the waiting room, raised hands and viewers.
+// The host's panel: settings, muting everyone, the waiting room, raised hands, viewers and the end of the call.
+import { chime } from "./audio.js";
+import { confirmed } from "./confirm.js";
 import { copy } from "./dom.js";
 import { arrange, byId, find, make, makeBadge, setButton, setText } from "./elements.js";
-import { info, request } from "./invitation.js";
+import { explain } from "./errors.js";
+import { info, request, requireValidLink } from "./invitation.js";
 import { attempt, showHint } from "./notices.js";
+import { refreshRecordings } from "./recordings.js";
 import { call } from "./session.js";
 
 /** @typedef {{id: string, name?: string, identity?: string, verified?: boolean, hand?: boolean | number}} Entry */
@@ -20,18 +24,34 @@ let meeting = { waiting: [], viewers: [] };
 let raised = [];
 // A response is outdated if a later request has begun, or while a change is in flight.
 let [requests, changing] = [0, 0];
+let changed = () => {};
+
+export const waitingCount = () => (byId("call").hidden ? 0 : meeting.waiting.length);
+
+/** @param {string} text why the lists are outdated, or "" */
+function setTrouble(text) {
+  if (text && text !== byId("host-trouble").textContent) showHint(text);
+  setText(byId("host-trouble"), text);
+}
 
 async function refresh() {
   const own = ++requests;
-  /** @type {typeof meeting | undefined} The status line reports an outage, and a button its own failure. */
-  const next = await request("meeting").catch(() => undefined);
-  if (own !== requests || changing) return;
+  let trouble = "";
+  /** @type {typeof meeting | undefined} */
+  const next = await request("meeting").catch((error) => {
+    trouble = `The host tools cannot show who is waiting. ${explain(error)}`;
+  });
+  if (own !== requests || changing || byId("call").hidden) return;
+  setTrouble(trouble);
   const known = new Set([...meeting.waiting, ...meeting.viewers.filter(({ hand }) => hand)].map(({ id }) => id));
   meeting = next ?? meeting;
-  if (meeting.waiting.some(({ id }) => !known.has(id))) showHint("A guest is waiting. Open the host tools to admit them.");
-  else if (meeting.viewers.some(({ id, hand }) => hand && !known.has(id))) showHint("A viewer has raised a hand.");
+  if (meeting.waiting.some(({ id }) => !known.has(id))) {
+    showHint("A guest is waiting. Open the host tools to admit them.");
+    chime();
+  } else if (meeting.viewers.some(({ id, hand }) => hand && !known.has(id))) showHint("A viewer has raised a hand.");
   for (const name of settings) find(`host-${name}`, HTMLInputElement).checked = Boolean(meeting[name]);
   drawLists();
+  changed();
 }
 
 /** @param {string} path */
@@ -84,6 +104,7 @@ function drawLists() {
   if (waiting.length) button.dataset.count = String(waiting.length);
   else delete button.dataset.count;
   button.ariaDescription = waiting.length ? `${waiting.length} waiting` : null;
+  setText(byId("restricted"), meeting.locked ? "Locked" : meeting.waitingRoom ? "Waiting room" : "");
   if (byId("host").hidden) return;
   const found = viewers.filter(({ name = "" }) => name.toLowerCase().includes(search.value.trim().toLowerCase()));
   drawWaiting(waiting);
@@ -99,8 +120,16 @@ export function drawHost(attendees) {
 }
 
 async function copyViewerLink() {
-  await copy(new URL(`#${info.viewerInvitation}`, location.href).href, byId("call"));
+  if (info.viewerInvitation) await copy(new URL(`#${info.viewerInvitation}`, location.href).href, byId("call"));
+  await requireValidLink();
   showHint("The link is copied. Anyone who opens it can watch without being seen.");
+}
+
+async function endForEveryone() {
+  if (!(await confirmed("End the call", "End the call for everyone? A recording stops. The links stay valid."))) return;
+  await request("end");
+  meeting.waiting = [];
+  refreshRecordings();
 }
 
 async function poll() {
@@ -108,10 +137,12 @@ async function poll() {
   setTimeout(poll, POLL_MS);
 }
 
-export function startHost() {
+/** @param {() => void} redraw */
+export function startHost(redraw) {
   if (!info.host) return;
+  changed = redraw;
   const button = Object.assign(byId("show-host"), { hidden: false, ariaLabel: "Host tools" });
-  setButton(button, "lock", "Host tools");
+  setButton(button, "host", "Host tools");
   button.addEventListener("click", refresh);
   for (const name of settings) {
     const box = find(`host-${name}`, HTMLInputElement);
@@ -124,6 +155,7 @@ export function startHost() {
     void change("admit_all");
   };
   byId("viewer-link").onclick = () => attempt(copyViewerLink);
+  byId("end-call").onclick = () => attempt(endForEveryone);
   search.oninput = drawLists;
   void poll();
 }

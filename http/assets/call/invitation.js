@@ -1,7 +1,7 @@
 // @ts-check
 // The invitation or join token in this page's link, and the requests that it authorizes.
 import { ask, here } from "./api.js";
-import { tabStorage } from "./storage.js";
+import { browserStorage, tabStorage } from "./storage.js";
 
 /**
  * @typedef {object} Info The response to POST /call/info.
@@ -14,13 +14,25 @@ import { tabStorage } from "./storage.js";
  * @property {string} [guestInvitation]
  * @property {string} [viewerInvitation]
  * @property {boolean} [viewer]
+ * @property {boolean} [expired]
+ * @property {boolean} [locked]
+ * @property {boolean} [waitingRoom]
+ * @property {string} [recordingAdvice]
  */
+
+/** @typedef {{token: string, peer_websocket_url: string, peer: {id: string}, issued?: number}} Peer */
+
+const TOKEN_MS = 24 * 60 * 60 * 1000; // for which a peer token can start a session
 
 // Mail and chat programs add punctuation and spaces to the end of a link.
 const linked = /^#(?:%20|%3C)*(ey[\w=-]+\.[\w=-]+\.[\w-]+|[\w-]*)/.exec(location.hash)?.[1] ?? "";
-const invitation = tabStorage.get(`call host ${linked}`) ?? linked;
+const invitation = tabStorage.get(`call host ${linked}`) ?? browserStorage.get(`call host ${linked}`) ?? linked;
+if (invitation !== linked) tabStorage.set(`call host ${linked}`, invitation);
+let shown = linked; // in the address bar
 
 const [peerKey, roomKey] = [`call ${invitation}`, `call room ${invitation}`];
+
+export const chatKey = `call chat ${invitation}`;
 
 export const invited = Boolean(invitation);
 
@@ -30,8 +42,22 @@ export const personal = invitation.includes(".");
 /** @type {Info} */
 export let info = { room: "" };
 
-/** @param {string} path */
-export const request = (path, fields = {}) => ask("", "POST", `/call/${path}`, { invitation, ...fields });
+/** @returns {Peer | null} */
+const ownPeer = () => JSON.parse(tabStorage.get(peerKey) ?? "null");
+
+/** @returns {Peer | null} The peer of the tab that has last joined with this link, which may be closed. */
+function lastPeer() {
+  const peer = JSON.parse(browserStorage.get(peerKey) ?? "null");
+  if (Date.now() - peer?.issued < TOKEN_MS) return peer;
+  browserStorage.set(peerKey, null);
+  return null;
+}
+
+/**
+ * The token keeps the invitation's rights after that has expired.
+ * @param {string} path
+ */
+export const request = (path, fields = {}) => ask("", "POST", `/call/${path}`, { invitation, token: (ownPeer() ?? lastPeer())?.token, ...fields });
 
 /**
  * A node responds with 503 while it starts or takes over a room, and the browser tries no other then.
@@ -54,19 +80,36 @@ function requestPeer(name = "") {
   });
 }
 
-export const guestLink = () => new URL(`#${info.guestInvitation ?? linked}`, location.href).href;
+export const guestLink = () => new URL(`#${shown}`, location.href).href;
+
+/** The page has replaced a host's link in the address bar. */
+export const hidesHostLink = () => shown !== invitation;
+
+/** Other tabs that are open stay a host's. */
+export function forgetHostLink() {
+  for (const storage of [tabStorage, browserStorage]) storage.set(`call host ${shown}`, null);
+  location.reload();
+}
 
 export async function loadInfo() {
   info = await requestInfo();
   tabStorage.set(roomKey, info.room);
-  if (!info.guestInvitation || location.href === guestLink()) return;
-  // Hosts copy the address bar and share their screens, so it shows the guests' link.
-  tabStorage.set(`call host ${info.guestInvitation}`, invitation);
+  if (!info.guestInvitation || shown === info.guestInvitation) return;
+  // Hosts copy the address bar and share their screens, so it shows the guests' link. They also bookmark it.
+  shown = info.guestInvitation;
+  for (const storage of [tabStorage, browserStorage]) storage.set(`call host ${shown}`, invitation);
   history.replaceState(null, "", guestLink());
 }
 
+/** Rejects if the link that the page has offered for copying admits no further guest. */
+export async function requireValidLink() {
+  const expired = await request("info").then((now) => now.expired, ({ status }) => status === 410);
+  if (expired || info.expired) throw new Error("The link to this call has expired, so new guests cannot join with it. The operator can make a new one.");
+}
+
 /**
- * A participant who reloads after the invitation has expired still has a valid peer token.
+ * A guest who reloads after the invitation has expired may still have a valid peer token: in the waiting
+ * room, or at a node of release 0.4.0.
  * @param {{status?: number}} error of loadInfo
  */
 export function resumeExpired(error) {
@@ -77,16 +120,41 @@ export function resumeExpired(error) {
 /** A room's id is its name, unless the server has generated it. */
 export const roomName = () => (/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/.test(info.room) ? `Room ${info.room.slice(0, 8)}` : info.room);
 
-/** This tab keeps its peer across reloads. The node's own address is tried first, then this page's. */
-export async function credentials(name = "") {
-  if (personal) return { token: invitation, url: [here("/")] };
-  /** @type {{token: string, peer_websocket_url: string}} */
-  const peer = JSON.parse(tabStorage.get(peerKey) ?? "null") ?? (await requestPeer(name));
-  tabStorage.set(peerKey, JSON.stringify(peer));
-  return { token: peer.token, url: [peer.peer_websocket_url, here("/")] };
+/**
+ * Holds a lock while this tab is open, and resolves to false if a tab has it already. Without HTTPS there
+ * are no locks, and the server refuses the second tab instead.
+ * @param {Peer} peer
+ * @returns {Promise<boolean>}
+ */
+const claim = ({ peer }) =>
+  new Promise((resolve) => {
+    const held = navigator.locks?.request(`call ${peer.id}`, { ifAvailable: true }, (lock) => {
+      resolve(Boolean(lock));
+      return lock && new Promise(() => {});
+    });
+    Promise.resolve(held).catch(() => {}).then(() => resolve(true));
+  });
+
+/** @param {Peer} peer */
+function use(peer) {
+  void claim(peer);
+  for (const storage of [tabStorage, browserStorage]) storage.set(peerKey, JSON.stringify(peer));
+  return { token: peer.token, url: [peer.peer_websocket_url, here("/")] }; // the node's own address first
 }
 
-export const forgetPeer = () => tabStorage.set(peerKey, null);
+export const newCredentials = async (name = "") => use({ ...(await requestPeer(name)), issued: Date.now() });
+
+/** A tab keeps its peer across reloads, and takes over that of a closed tab, which passes the lock and the waiting room. */
+export async function credentials(name = "") {
+  if (personal) return { token: invitation, url: [here("/")] };
+  const [own, last] = [ownPeer(), lastPeer()];
+  if (own) return use(own);
+  return last && (await claim(last)) ? use(last) : newCredentials(name);
+}
+
+export function forgetPeer() {
+  for (const storage of [tabStorage, browserStorage]) storage.set(peerKey, null);
+}
 
 /** @param {string} peerId */
 export const removePeer = (peerId) => request(`peer/${encodeURIComponent(peerId)}/remove`);

@@ -3,7 +3,7 @@
 import { drawDeviceButtons, isOn, restoreDevices, sendsTest, turn } from "./devices.js";
 import { byId, find, setText } from "./elements.js";
 import { explain } from "./errors.js";
-import { info, loadInfo, personal, roomName } from "./invitation.js";
+import { forgetHostLink, hidesHostLink, info, loadInfo, personal, roomName } from "./invitation.js";
 import { call, join, self } from "./session.js";
 import { browserStorage } from "./storage.js";
 
@@ -21,6 +21,8 @@ export function drawLobby() {
   byId("preview-off").hidden = !preview.hidden;
   setText(byId("preview-off"), call.camera.starting ? "Starting your camera…" : "Your video is off");
   setText(byId("lobby-room"), roomName() + (info.host ? " · You are a host" : info.viewer ? " · You are a viewer" : ""));
+  byId("forget-host").hidden = !hidesHostLink();
+  setText(byId("lobby-restricted"), info.locked ? "This call is locked: new guests cannot join." : info.waitingRoom ? "New guests wait until a host admits them." : "");
   const waiting = Boolean(call.state.waiting);
   byId("lobby-media").hidden = byId("lobby-devices").hidden = Boolean(info.viewer);
   buttons.listen.hidden = waiting || Boolean(info.viewer);
@@ -83,6 +85,7 @@ export function startLobby(joined) {
     byId(`lobby-${device.source}`).onclick = () => turn(device, !isOn(device)).catch(() => {}); // the picker shows `error`
   }
   call.attach(call.camera, preview);
+  byId("forget-host").onclick = forgetHostLink;
   byId("stop-waiting").onclick = () => call.disconnect({ keepDevices: true });
   if (!info.viewer) restoreDevices();
   setInterval(refreshLobby, INFO_PERIOD_MS);

@@ -1,5 +1,6 @@
 // @ts-check
 // The list of participants, with a host's buttons.
+import { confirmed } from "./confirm.js";
 import { matcher } from "./dom.js";
 import { byId, find, make, makeBadge, setButton, setSymbol, setText } from "./elements.js";
 import { info, muteTrack, removePeer } from "./invitation.js";
@@ -10,18 +11,11 @@ import { PAGE_SIZE } from "./session.js";
 
 /** @typedef {import("./attendees.js").Attendee} Attendee */
 
-const dialog = find("confirm", HTMLDialogElement);
-
 /** @param {Attendee} attendee */
-function confirmRemoval({ id, name }) {
-  byId("confirm-question").replaceChildren("Remove ", make("bdi", {}, name), " from the call?");
-  dialog.returnValue = "";
-  dialog.onclose = () => {
-    if (dialog.returnValue !== "remove") return;
-    byId("participants-title").focus(); // the row is about to go
-    void attempt(() => removePeer(id));
-  };
-  dialog.showModal();
+async function confirmRemoval({ id, name }) {
+  if (!(await confirmed("Remove", "Remove ", make("bdi", {}, name), " from the call?"))) return;
+  byId("participants-title").focus(); // the row is about to go
+  await attempt(() => removePeer(id));
 }
 
 /**

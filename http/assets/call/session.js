@@ -1,7 +1,7 @@
 // @ts-check
 // The page's one Call, and what this participant publishes about itself.
 import { Call } from "./fjord.js";
-import { credentials, forgetPeer, personal } from "./invitation.js";
+import { credentials, forgetPeer, newCredentials, personal } from "./invitation.js";
 
 /** @type {unknown} Why the server has issued no new token. */
 let refusal;
@@ -9,9 +9,8 @@ let refusal;
 /** Replaces a token that has expired, or that another tab uses. */
 async function renewToken() {
   if (personal) return null; // only the backend can sign another
-  forgetPeer();
   try {
-    return await credentials(self.name);
+    return await newCredentials(self.name);
   } catch (error) {
     const { status = 500 } = /** @type {{status?: number}} */ (error);
     if (status >= 500 && call.state.status !== "connecting") throw error; // the client asks again later
@@ -47,4 +46,5 @@ export function setHand(raised) {
 }
 
 call.on("handLowered", () => (self.hand = undefined));
-call.on("disconnected", () => call.state.error && forgetPeer());
+// The server would deny this token for an hour. Any other stays: a host downloads with it, and renewToken replaces it.
+call.on("disconnected", () => call.state.error?.code === "entry-denied" && forgetPeer());

@@ -1,12 +1,58 @@
 // The dialog with a link to a call.
+import { ask } from "./api.js";
 import { $, copy } from "./dom.js";
 import { qr } from "./qr.js";
+import { request } from "./session.js";
+import { guarded } from "./view.js";
+
+const usualLifetime = "86400"; // seconds; "" is the room's
+
+// invite makes links to a call in the room, for guests and for a host, and shows them.
+export const invite = (path) => guarded(async () => {
+  const select = $("lifetime");
+  let lifetime = usualLifetime; // of the links that are shown
+  const [guest, host] = await makeLinks(path, lifetime);
+  showLinks(guest, host);
+  select.value = lifetime;
+  $("invitation-fault").hidden = true;
+  select.onchange = async () => {
+    const chosen = select.value;
+    $("invitation-fault").hidden = true;
+    try {
+      const links = await makeLinks(path, chosen);
+      if (select.value !== chosen || !$("invitation").open) return; // a later choice follows
+      showLinks(...links);
+      lifetime = chosen;
+    } catch (e) {
+      Object.assign($("invitation-fault"), { hidden: false, textContent: e.message });
+      select.value = lifetime;
+    }
+  };
+  $("invitation").showModal();
+  await showRecordingAdvice(path, host);
+});
+
+async function makeLinks(path, lifetime) {
+  const link = (options) => request("POST", `${path}/invitation`, { ...options, ...(lifetime ? { validSeconds: Number(lifetime) } : { permanent: true }) });
+  const host = await link({ host: true }).catch((e) => (e.status === 501 ? undefined : Promise.reject(e)));
+  return [await link(host && { chat: true }), host];
+}
+
+// showRecordingAdvice asks as the call page does, which this node answers only for the rooms that it routes.
+async function showRecordingAdvice(path, host) {
+  $("host-records").hidden = true;
+  $("recording-advice").textContent = "";
+  if (!host || !path.startsWith("/room/")) return;
+  const { recordable, recordingAdvice = "" } = await ask("", "POST", "/call/info", { invitation: new URL(host.url).hash.slice(1) });
+  $("host-records").hidden = !recordable;
+  $("recording-advice").textContent = recordingAdvice;
+}
 
 // host is missing where a node is too old for host links.
-export function showInvitation({ url, expiresAt }, host) {
+function showLinks({ url, expiresAt }, host) {
   const link = $("link-to-call");
   link.href = link.textContent = url;
-  $("until").textContent = new Date(expiresAt).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
+  $("until").textContent = expiresAt ? new Date(expiresAt).toLocaleString([], { dateStyle: "medium", timeStyle: "short" }) : "you end the room";
   $("reach").hidden = !/^(localhost|127\..*|\[::1\])$/.test(new URL(url).hostname);
   $("copied").textContent = "";
   $("host-invitation").hidden = $("copy-host-link").hidden = !host;
@@ -18,7 +64,6 @@ export function showInvitation({ url, expiresAt }, host) {
     };
   }
   draw($("qr"), qr(url));
-  $("invitation").showModal();
 }
 
 // draw paints a pixel for each module, and the margin that readers want.

@@ -37,6 +37,7 @@ export function roomCard(place, room, { join, invite, add, watch, change, messag
   const above = [
     el("h3", { className: "id" }, room.id),
     el("div", { className: "dim" }, place && `on ${place}`, room.config.videoCodec ? `, ${room.config.videoCodec}` : ""),
+    ...(room.locked || room.waitingRoom ? [el("div", {}, mark("warn", room.locked ? "locked: new guests are refused" : "waiting room is on"))] : []),
   ];
   const below = [
     room.components.length ? list(room.components.map((c) => componentItem(c, { remove: () => removeComponent(c.id), watch }))) : "",

@@ -3,7 +3,7 @@ import { nodeAt, ownNode } from "./cluster.js";
 import { addComponent, play } from "./components.js";
 import { $, el } from "./dom.js";
 import { short, whole } from "./format.js";
-import { showInvitation } from "./invite.js";
+import { invite } from "./invite.js";
 import { clusterRooms } from "./older.js";
 import { pager } from "./pager.js";
 import { watch } from "./rates.js";
@@ -31,13 +31,13 @@ export async function refreshRooms() {
   watch(rooms.filter(({ room }) => room.peers.length).map(({ room }) => room.id));
 }
 
-function card({ node, address, room }) {
+function card({ node, address, room, locked, waitingRoom }) {
   const path = pathOf(node, room.id);
   const at = node === ownNode() ? location.host : address;
   const place = node && at ? `${node} (${at})` : node || at;
   const remove = (what) => guarded(() => request("DELETE", what).then(refreshRooms));
   const peerPath = (id) => `${path}/peer/${encodeURIComponent(id)}`;
-  return roomCard(place, room, {
+  return roomCard(place, { ...room, locked, waitingRoom }, {
     invite: () => invite(path),
     join: () => joinWith({ id: room.id, path, place }),
     add: () => addComponent((what) => request("POST", `${path}/component`, what).then(refreshRooms)),
@@ -57,13 +57,6 @@ function card({ node, address, room }) {
     removeRoom: () => remove(path),
   });
 }
-
-// invite makes links to a call in the room, for guests and for a host, and shows them.
-export const invite = (path) => guarded(async () => {
-  const link = (options) => request("POST", `${path}/invitation`, options);
-  const host = await link({ host: true }).catch((e) => (e.status === 501 ? undefined : Promise.reject(e)));
-  showInvitation(await link(host && { chat: true }), host);
-});
 
 // idOf turns a room's name into its id, such as "Café Q3/Q4" into "Cafe-Q3-Q4".
 function idOf(name) {

@@ -3,7 +3,7 @@ import { $, el } from "./dom.js";
 import { Call } from "./fjord.js";
 import { short } from "./format.js";
 import { noCamera, startDevices, startTestPicture } from "./media.js";
-import { invite } from "./rooms.js";
+import { invite } from "./invite.js";
 import { request } from "./session.js";
 import { action, guarded, say } from "./view.js";
 
