@@ -18,7 +18,7 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// The names of the attributes, which the id of a component follows.
+// The names of the attributes, which the id of a component follows. They are the format host-recordings-1.
 const (
 	startKey   = "fjord.recording.start."
 	stopKey    = "fjord.recording.stop."

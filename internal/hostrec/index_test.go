@@ -2,9 +2,11 @@ package hostrec
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"strings"
 	"testing"
 
@@ -92,5 +94,20 @@ func TestListIsBounded(t *testing.T) {
 	}
 	if len(l.room.Attributes) != 3*MaxListed {
 		t.Errorf("%d attributes", len(l.room.Attributes))
+	}
+}
+
+func TestStoredListOpensWhole(t *testing.T) {
+	var r room.Room
+	text, err := os.ReadFile("../../testdata/formats/host-recordings-1/attributes.json")
+	if err = errors.Join(err, json.Unmarshal(text, &r.Attributes)); err != nil {
+		t.Fatal(err)
+	}
+	list := Index{}.List(t.Context(), r)
+	if len(list) != 2 || list[0].StartedAt.Hour() != 11 || list[0].State != Finished || list[0].Problem != "" || !strings.Contains(list[1].Problem, "no space") {
+		t.Fatalf("%+v", list)
+	}
+	if o := (Index{}).outcome(t.Context(), r, list[0].ID, start{}); o.Parts != 2 || !strings.HasPrefix(o.Location, "s3://media/standup/part_") {
+		t.Errorf("%+v", o)
 	}
 }

@@ -33,7 +33,7 @@ func TestInvitationIsBoundToItsRoom(t *testing.T) {
 			}
 			var bodies []string
 			direct, onNode := "/room/standup/invitation", "/cluster/nodes/"+name+"/room/standup/invitation"
-			for _, path := range []string{direct, onNode, direct + "?permanent=true", onNode + "?permanent=true", direct + "?host=true", onNode + "?host=true"} {
+			for _, path := range []string{direct, onNode, direct + "?host=true&permanent=true", onNode + "?host=true&permanent=true"} {
 				var made struct{ Data struct{ URL string } }
 				if err := json.Unmarshal([]byte(answers(other, http.MethodPost, path, "", http.StatusCreated)), &made); err != nil {
 					t.Fatal(err)
@@ -50,7 +50,7 @@ func TestInvitationIsBoundToItsRoom(t *testing.T) {
 				}
 			}
 			join(http.StatusCreated, nodes...)
-			for _, host := range bodies[4:] {
+			for _, host := range bodies[2:] {
 				var joined struct {
 					Data struct{ Peer struct{ ID string } }
 				}
@@ -59,6 +59,7 @@ func TestInvitationIsBoundToItsRoom(t *testing.T) {
 				}
 				answers(other, http.MethodPost, "/call/peer/"+joined.Data.Peer.ID+"/remove", host, http.StatusNoContent)
 			}
+			answers(other, http.MethodPost, onNode+"?host=true", "", http.StatusCreated)
 			var made, joined struct{ Data struct{ URL, Token string } }
 			_ = json.Unmarshal([]byte(answers(other, http.MethodPost, direct+"?host=true&validSeconds=3", "", http.StatusCreated)), &made)
 			_, invitation, _ := strings.Cut(made.Data.URL, "#")
