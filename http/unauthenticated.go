@@ -80,7 +80,7 @@ func (a *api) unauthenticatedParams(w http.ResponseWriter, r *http.Request) (par
 	return unauthenticatedTexts(kind, boundary, small[:total])
 }
 
-// unauthenticatedNames are the parameters that somebody asks for: routing, and the routes below /call.
+// unauthenticatedNames are the parameters that routing and the routes below /call read.
 func unauthenticatedNames() []string { return []string{"_method", "invitation", "name", "token"} }
 
 func unauthenticatedTexts(kind bodyKind, boundary string, body []byte) (params, error) {

@@ -135,7 +135,7 @@ func TestHostsWholeMeeting(t *testing.T) {
 	ana.click("Record")
 	ana.says("#recordings", "is running")
 	ana.shoot("call-recordings-phone", 390, 844, "dark")
-	ana.hears("Ben")
+	ben.hears("Ana")
 
 	ana.click("End for everyone")
 	ana.click("End the call")

@@ -6,11 +6,11 @@ const dialog = find("confirm", HTMLDialogElement);
 
 /**
  * @param {string} label of the button that confirms
- * @param {(Node | string)[]} question
+ * @param {(Node | string)[]} content
  * @returns {Promise<boolean>}
  */
-export function confirmed(label, ...question) {
-  byId("confirm-question").replaceChildren(...question);
+export function confirmed(label, ...content) {
+  byId("confirm-question").replaceChildren(...content);
   byId("confirm-action").textContent = label;
   dialog.returnValue = "";
   dialog.showModal();
