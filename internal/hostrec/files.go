@@ -40,7 +40,7 @@ func (x Index) Files(ctx context.Context, r room.Room, id string) (files []File,
 	if !listed {
 		return nil, 0, fs.ErrNotExist
 	}
-	parts, err := x.parts(ctx, string(r.ID), id, x.outcome(ctx, r, id, s))
+	parts, err := x.parts(ctx, string(r.ID), x.outcome(ctx, r, id, s))
 	if err != nil {
 		return nil, 0, err
 	}
@@ -51,7 +51,7 @@ func (x Index) Files(ctx context.Context, r room.Room, id string) (files []File,
 		if p.State == archive.Unavailable {
 			unavailable++
 		}
-		if p.State != archive.Uploaded || x.Bucket == nil {
+		if !inBucket(p.Location) || x.Bucket == nil {
 			continue
 		}
 		sizes, err := x.Bucket.ListUploaded(ctx, p.Location)
@@ -59,7 +59,9 @@ func (x Index) Files(ctx context.Context, r room.Room, id string) (files []File,
 			return nil, 0, fmt.Errorf("%w: %w", ErrBucket, err)
 		}
 		for name, size := range sizes {
-			files = append(files, File{archive.File{Name: name, Size: size}, p.Name, p.Location})
+			if !slices.ContainsFunc(p.Files, func(f archive.File) bool { return f.Name == name }) {
+				files = append(files, File{archive.File{Name: name, Size: size}, p.Name, p.Location})
+			}
 		}
 	}
 	slices.SortFunc(files, func(a, b File) int {
@@ -78,21 +80,32 @@ func rank(name string) int {
 	return 1
 }
 
-func (x Index) parts(ctx context.Context, roomID, id string, o outcome) ([]archive.Part, error) {
-	first := archive.Part{Name: path.Base(o.Location), State: archive.Uploaded, Location: o.Location}
-	uploaded := strings.HasPrefix(o.Location, "s3://")
-	switch {
-	case o.Location == "":
+// parts lists those of a recording. The location of an outcome is one of them, or the meeting's file in one.
+func (x Index) parts(ctx context.Context, roomID string, o outcome) ([]archive.Part, error) {
+	if o.Location == "" {
 		return nil, fs.ErrNotExist
-	case uploaded && o.Parts < 2:
-		return []archive.Part{first}, nil
 	}
-	found, err := x.Archive.Get(ctx, roomID, first.Name)
-	if err != nil || found.Component == id {
-		return found.Parts, err
+	if folder, file := path.Split(o.Location); rank(file) == 0 {
+		o.Location = strings.TrimSuffix(folder, "/")
 	}
-	return []archive.Part{{Name: found.Part, State: found.State, Files: found.Files}}, nil
+	name := path.Base(o.Location)
+	found, err := x.Archive.Get(ctx, roomID, name)
+	if err != nil && (!inBucket(o.Location) || o.Parts > 1 && !errors.Is(err, fs.ErrNotExist)) {
+		return nil, err
+	}
+	parts := found.Parts
+	if found.Component == "" { // nodes keep no list of a single part
+		parts = []archive.Part{{Name: name, State: found.State, Files: found.Files}}
+	}
+	for i, p := range parts {
+		if p.Name == name && inBucket(o.Location) { // also if the meeting's file is its only one
+			parts[i].State, parts[i].Location = archive.Uploaded, o.Location
+		}
+	}
+	return parts, nil
 }
+
+func inBucket(location string) bool { return strings.HasPrefix(location, "s3://") }
 
 // Open opens one of the Files. It also returns the errors of archive.Archive.Open.
 func (x Index) Open(ctx context.Context, r room.Room, id, part, name string) (d archive.Download, err error) {

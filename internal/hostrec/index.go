@@ -131,7 +131,7 @@ func (x Index) List(ctx context.Context, r room.Room) []Recording {
 func problem(o outcome, s start, stopped bool) string {
 	switch {
 	case o.Retrying:
-		return fmt.Sprintf("The upload of the recording fails: %s. The server keeps the files and retries.", o.Failure)
+		return fmt.Sprintf("The recording is not complete yet: %s. The server keeps the files and retries.", o.Failure)
 	case o.Failure != "":
 		return fmt.Sprintf("The recording has failed: %s.", o.Failure)
 	case stopped:

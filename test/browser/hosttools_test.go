@@ -144,7 +144,7 @@ func TestHostsWholeMeeting(t *testing.T) {
 	}
 	ben.until("a guest has no recordings", `document.querySelector("#recordings").hidden`)
 	ana.do("reload", map[string]any{}, nil)
-	ana.until("both recordings have finished", `document.querySelectorAll("#recording-list :is(.primary, div > button:only-child)").length === 2`)
+	ana.until("both recordings have finished", `document.querySelectorAll("#recording-list :is(.primary, li > div > button)").length === 2`)
 	ana.says("#lobby #recordings", "Download meeting.mp4")
 	ana.accessible("recordings in the lobby")
 	ana.shoot("call-ended-phone", 390, 844, "light")

@@ -14,7 +14,7 @@ import { openPanel, startPanels } from "./panels.js";
 import { drawParticipants } from "./participants.js";
 import { attendees } from "./attendees.js";
 import { drawPicker } from "./picker.js";
-import { drawRecordings, refreshRecordings, startRecordings } from "./recordings.js";
+import { drawRecordings, hasNewRecording, refreshRecordings, startRecordings } from "./recordings.js";
 import { call, endReason } from "./session.js";
 import { startShortcuts } from "./shortcuts.js";
 import { drawStage } from "./stage.js";
@@ -55,7 +55,7 @@ function joined() {
 function left() {
   if (byId("call").hidden) return; // the lobby reports a join that failed
   const reason = endReason();
-  setLobbyMessage(reason ? explain(reason) : "You have left the call.", false);
+  setLobbyMessage((reason ? explain(reason) : "You have left the call.") + (hasNewRecording() ? " The recording is listed below." : ""), false);
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();
   openPanel();
   show("lobby");

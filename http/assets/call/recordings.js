@@ -42,10 +42,10 @@ function makeRow({ id, startedAt, state, problem = "" }, newest = false) {
     const buttons = files.map(({ name, path, size: bytes }) => {
       const unsigned = (/** @type {string} */ signed) => signed.replace(/[^/]+(?=\/[^/]+$)/, "");
       const onclick = () => withFiles((now) => make("a", { href: here(now.files.find((f) => unsigned(f.path) === unsigned(path))?.path ?? path), download: "" }).click());
-      return make("button", { type: "button", ariaLabel: `Download ${name}`, onclick }, make("bdi", {}, `Download ${name}`), size(bytes));
+      return make("div", { className: "file" }, make("button", { type: "button", onclick }, `Download ${name}`), size(bytes));
     });
     const meeting = /^meeting\.(mp4|ogg)$/.test(files[0]?.name ?? "") ? buttons.splice(0, 1) : [];
-    meeting[0]?.classList.add("primary");
+    meeting[0]?.firstElementChild?.classList.add("primary");
     downloads.replaceChildren(...meeting, ...(meeting.length && buttons.length ? [make("details", {}, make("summary", {}, "Files of each participant"), ...buttons)] : buttons));
     if (unavailableParts) failure.textContent = "A part of this recording is on a server that is down.";
     else if (!files.length) failure.textContent = "This recording has no files, or they were deleted.";
@@ -55,6 +55,9 @@ function makeRow({ id, startedAt, state, problem = "" }, newest = false) {
   const time = new Date(startedAt).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
   return make("li", {}, make("p", {}, `Recording of ${time} ${states[state]}`), make("p", { className: "bad" }, problem), downloads, failure);
 }
+
+/** A recording has run since the page was loaded. */
+export const hasNewRecording = () => Boolean(recordings?.length) && recordings?.[0]?.id !== oldId;
 
 /** The message about a recording that has ended without a host's request. */
 function alertText() {

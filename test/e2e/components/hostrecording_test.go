@@ -34,12 +34,18 @@ func TestHostDownloadsFromTheBucket(t *testing.T) {
 
 	host("recording/start", http.StatusNoContent, nil)
 	stop := n.publishWHIP(room, key, "white", "-g 25")
-	first := n.awaitNewVideo(nil)
+	var known []string
+	awaitPart := func() { // it has two videos: the encoder's and the composed one
+		for range 2 {
+			known = append(known, n.awaitNewVideo(known))
+		}
+	}
+	awaitPart()
 	n.Stop(t)
 	stop()
 	n.restart()
 	stop = n.publishWHIP(room, key, "white", "-g 25")
-	n.awaitNewVideo([]string{first})
+	awaitPart()
 	host("end", http.StatusNoContent, nil)
 	stop()
 	var list struct {
@@ -48,6 +54,9 @@ func TestHostDownloadsFromTheBucket(t *testing.T) {
 	testkit.Within(t, limit, "the recording has finished", func() bool {
 		host("recordings", http.StatusOK, &list)
 		return len(list.Data) == 1 && list.Data[0].State == "finished"
+	})
+	testkit.Within(t, limit, "the files have left the disk", func() bool {
+		return strings.Contains(n.do(http.MethodGet, "/local-recording", "", http.StatusOK), `"total":0`)
 	})
 	n.Kill(t)
 	n.restart()
@@ -58,9 +67,6 @@ func TestHostDownloadsFromTheBucket(t *testing.T) {
 	files := found.Data.Files
 	if len(files) < 3 || files[0].Name != "meeting.mp4" || list.Data[0].Problem != "" {
 		t.Fatalf("%+v has the files %+v", list.Data, files)
-	}
-	if local := n.do(http.MethodGet, "/local-recording", "", http.StatusOK); !strings.Contains(local, `"total":0`) {
-		t.Errorf("files are left on the disk: %s", local)
 	}
 	n.decodes(files[0].Path)
 	n.decodes(files[1].Path)
