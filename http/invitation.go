@@ -94,8 +94,9 @@ func (a *api) createInvitation(c *gin.Context) {
 // readInvitation reads what a request wants an invitation to grant, or what is wrong with it.
 func readInvitation(p params) (grant token.Invitation, fault string) {
 	seconds := usualInvitation
-	lifetime, ok := p.get("validSeconds")
+	lifetime, _ := p.get("validSeconds")
 	if lifetime != nil {
+		var ok bool
 		seconds, ok = jsonvalue.Integer(lifetime)
 		if !ok || seconds < 1 || seconds > longestInvitation {
 			return grant, fmt.Sprintf("Expected validSeconds to be a number from 1 to %d, got: %s", longestInvitation, inspect(lifetime))
