@@ -67,7 +67,8 @@ type director struct {
 	composer      *composer
 	composerSince int64
 	spotlight     spotlight
-	composing     bool // the composer emits, and nothing else does
+	slots         []slot // with ConstantSize
+	composing     bool   // the composer emits, and nothing else does
 	failure       error
 	retryAt       int64
 	retry         time.Duration
@@ -189,7 +190,7 @@ func (d *director) stopComposer(end int64) {
 		return
 	}
 	d.composer.finish(end)
-	d.composer, d.composing = nil, false
+	d.composer, d.composing, d.slots = nil, false, nil
 	for _, s := range d.sources {
 		s.tile = nil
 	}
@@ -266,7 +267,7 @@ func (d *director) planComposed(videos []*sfu.Track, now int64, problems map[str
 		d.composer, d.composerSince = d.startComposer(), now
 	}
 	chosen := chooseTiles(videos)
-	if t := d.spotlight.track; t != nil && d.Format.Layout != "" && !slices.Contains(chosen, t) {
+	if t := d.spotlight.track; slices.Contains(videos, t) && d.Format.Layout != "" && !slices.Contains(chosen, t) {
 		chosen[len(chosen)-1] = t
 	}
 	if len(chosen) < len(videos) {
@@ -300,6 +301,7 @@ var errNoKeyFrame = errors.New("it has sent no keyframe")
 // showTiles gives the composer its scene, and requests the keyframes that tiles need.
 func (d *director) showTiles(tracks []*sfu.Track, now int64, problems map[string]error) {
 	next := scene{from: now}
+	var slots []slot
 	for _, t := range tracks {
 		s := d.sources[t]
 		if s == nil || s.tile == nil || s.stopped {
@@ -317,14 +319,25 @@ func (d *director) showTiles(tracks []*sfu.Track, now int64, problems map[string
 		next.tiles = append(next.tiles, s.tile)
 		// A screen may send nothing while it does not change.
 		if status.hasFrame && (screen || !silent) || !silent && status.fault == nil {
-			if next.visible = append(next.visible, s.tile); screen {
-				next.screen = s.tile
-			}
+			slots = append(slots, slot{t, s.tile, now})
 		}
 	}
+	if d.ConstantSize {
+		published, _ := d.seat.Tracks()
+		slots = keepSlots(d.slots, slots, published, now)
+		d.slots = slots
+	}
 	var large *tile
-	if s := d.sources[d.spotlight.track]; s != nil {
-		large = s.tile
+	for _, s := range slots {
+		if next.visible = append(next.visible, s.tile); !slices.Contains(next.tiles, s.tile) {
+			next.tiles = append(next.tiles, s.tile)
+		}
+		if s.track.Screen() {
+			next.screen = s.tile
+		}
+		if continues(s.track, d.spotlight.track) {
+			large = s.tile
+		}
 	}
 	d.Format.arrange(&next, large)
 	d.composer.show(next)

@@ -44,14 +44,20 @@ func (f Format) withDefaults() Format {
 type spotlight struct {
 	track *sfu.Track
 	since int64
+	seen  int64 // when the room last had the track
 }
 
 // follow keeps a video for the time hold, so that a short remark does not change the layout.
 func (s *spotlight) follow(videos, all []*sfu.Track, now int64) {
+	if i := slices.IndexFunc(all, func(t *sfu.Track) bool { return continues(t, s.track) }); i >= 0 {
+		s.track, s.seen = all[i], now
+	} else if s.track != nil && now-s.seen < int64(returnWait) {
+		return
+	}
 	audio := slices.DeleteFunc(slices.Clone(all), func(t *sfu.Track) bool { return t.Kind() != sfu.Audio })
 	next := choose(slices.Concat(videos, audio), s.track)
 	if next != s.track && (!slices.Contains(videos, s.track) || now-s.since >= int64(hold) || next.Screen()) {
-		s.track, s.since = next, now
+		*s = spotlight{next, now, now}
 	}
 }
 

@@ -50,9 +50,13 @@ func layout(canvas size, count, screen int) []place {
 	return places
 }
 
-// grid has as many rows as columns, or one less. The last row is centred.
+// grid has as many rows as columns, or one less. On a portrait canvas its cells are about square.
+// The last row is centred.
 func grid(count, width, height int) []place {
 	columns := int(math.Ceil(math.Sqrt(float64(count))))
+	if height > width {
+		columns = max(1, int(math.Round(math.Sqrt(float64(count*width)/float64(height)))))
+	}
 	rows := (count + columns - 1) / columns
 	w, h := width/columns, height/rows
 	places := make([]place, 0, count)

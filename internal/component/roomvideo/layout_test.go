@@ -5,8 +5,18 @@ import "testing"
 // TestLayout: however many pictures there are, each has a place of its own inside the canvas,
 // and a shared screen the largest.
 func TestLayout(t *testing.T) {
-	for _, canvas := range []size{fullSize(), {640, 360}, {426, 240}} {
+	for _, canvas := range []size{fullSize(), {640, 360}, {426, 240}, {720, 1280}} {
 		checkLayouts(t, canvas)
+	}
+}
+
+func TestPortraitGridStacksItsTiles(t *testing.T) {
+	for count := 2; count <= 3; count++ {
+		for _, tile := range layout(size{720, 1280}, count, -1) {
+			if tile.width < 700 {
+				t.Errorf("one of %d tiles is at %+v", count, tile)
+			}
+		}
 	}
 }
 

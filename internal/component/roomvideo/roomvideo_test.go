@@ -48,6 +48,29 @@ func TestVideoNeverBlanks(t *testing.T) {
 	}
 }
 
+// TestRepublishedTrackKeepsItsPlace: a peer that moves to another node publishes its camera again.
+func TestRepublishedTrackKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+	room := seatlab.NewRoom(t)
+	red, lime := clip(t, "H264", "red", 900), clip(t, "H264", "lime", 900)
+	moving := (&camera{codec: "H264"}).start(room, "moving", red)
+	out := startOutput(t, room, Options{FFmpeg: "ffmpeg", ConstantSize: true, Format: Format{Layout: LayoutSpeaker, size: size{320, 180}}})
+	out.awaitColors("red")
+	(&camera{codec: "H264"}).start(room, "other", clip(t, "H264", "blue", 900))
+	out.awaitColors("red", "blue")
+	before := len(out.frames())
+	_ = moving.Stop()
+	moving = (&camera{codec: "H264"}).start(room, "moving", lime)
+	out.awaitColors("lime", "blue")
+	for i, f := range out.frames()[before:] {
+		if !f.shows("blue") || f.colors["red"]+f.colors["lime"] < thumbnailPixels/2 {
+			t.Fatalf("frame %d has the colors %v", i, f.colors)
+		}
+	}
+	_ = moving.Stop()
+	out.await("a track that does not return is removed", func(f thumbnail) bool { return f.is("blue") })
+}
+
 // TestEveryCodecFromItsOnlyKeyframe: no camera answers a request for another one.
 //
 //fjord:soak encodes and decodes five codecs in real time

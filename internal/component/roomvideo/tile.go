@@ -51,6 +51,7 @@ type tile struct {
 	delivered   time.Time
 	lagging     bool // the composer does not wait for it
 	shown       *image
+	former      *tile // its last frame is drawn until this tile has one
 }
 
 func newTile(frameSize func(component.Frame) size, box size) *tile {
@@ -128,6 +129,23 @@ func (t *tile) resize(box size) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.box = box
+}
+
+// succeed makes the tile continue another, which no scene has from now on.
+func (t *tile) succeed(former *tile) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.former = former
+}
+
+// last is the frame to draw, or nil. t.mu is held.
+func (t *tile) last() *image {
+	if t.shown != nil || t.former == nil {
+		return t.shown
+	}
+	t.former.mu.Lock()
+	defer t.former.mu.Unlock()
+	return t.former.last()
 }
 
 // tileStatus is what the director needs to know of a tile.
@@ -250,7 +268,7 @@ func (t *tile) takeDue() {
 		if t.shown != nil {
 			t.spare = append(t.spare, t.shown)
 		}
-		t.shown = t.decoded[0]
+		t.shown, t.former = t.decoded[0], nil
 		t.decoded = slices.Delete(t.decoded, 0, 1)
 		t.changed.Broadcast()
 	}
@@ -267,5 +285,5 @@ func (t *tile) frame(ctx context.Context) (m *image, slow bool) {
 	t.await(ctx, func() bool { return t.lagging || current() })
 	t.takeDue()
 	t.lagging = !current() || t.fault != nil
-	return t.shown, t.backlog() > skipBacklog/2 && time.Since(t.delivered) < time.Second
+	return t.last(), t.backlog() > skipBacklog/2 && time.Since(t.delivered) < time.Second
 }

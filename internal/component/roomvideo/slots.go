@@ -1,0 +1,44 @@
+package roomvideo
+
+import (
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/sfu"
+)
+
+// returnWait is how long the last frame of a track that has ended stays. A peer whose connection moves
+// to another node leaves, and publishes the same tracks again a moment later.
+const returnWait = time.Second
+
+// slot is a visible tile. It keeps its place in the layout when its track is published again.
+type slot struct {
+	track *sfu.Track
+	tile  *tile
+	seen  int64 // when the tile was last that of a current track
+}
+
+// continues reports whether two tracks are the same, or one is the other's successor.
+func continues(a, b *sfu.Track) bool {
+	return a != nil && b != nil && a.ID() == b.ID() && a.Owner() == b.Owner()
+}
+
+// keepSlots returns the current slots in the order of the former ones. published includes
+// the tracks that are not visible, such as muted ones.
+func keepSlots(former, current []slot, published []*sfu.Track, now int64) (kept []slot) {
+	free := maxTiles - len(current)
+	for _, old := range former {
+		i := slices.IndexFunc(current, func(s slot) bool { return continues(s.track, old.track) })
+		switch {
+		case i >= 0:
+			if current[i].tile != old.tile {
+				current[i].tile.succeed(old.tile)
+			}
+			kept = append(kept, current[i])
+			current = slices.Delete(current, i, i+1)
+		case now-old.seen < int64(returnWait) && free > 0 && !slices.ContainsFunc(published, func(t *sfu.Track) bool { return continues(t, old.track) }):
+			kept, free = append(kept, old), free-1
+		}
+	}
+	return append(kept, current...)
+}
