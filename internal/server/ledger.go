@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/archive"
@@ -24,9 +25,12 @@ func (f *frontend) openLedger() {
 			Open: func(ctx context.Context, room, part, name string) (io.ReadSeekCloser, error) {
 				return s.archive.Open(ctx, room, part, name)
 			},
-			Fits: func(bytes int64) bool {
+			Space: func() (spare, free uint64) {
 				space := s.disk.Space()
-				return space.Size == 0 || space.Free >= space.Limit(diskspace.Critical)+uint64(max(bytes, 0))
+				if space.Size == 0 { // unknown
+					return math.MaxUint64, math.MaxUint64
+				}
+				return space.Free - min(space.Free, space.Limit(diskspace.Critical)), space.Free
 			},
 			Responds: func(node string) bool {
 				return node == "" || node == s.name() || slices.ContainsFunc(otherNodes{s}.Others(), func(r nodes.Run) bool { return r.Node == node })

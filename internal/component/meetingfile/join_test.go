@@ -229,6 +229,7 @@ func TestPaths(t *testing.T) {
 		{"calls/", "yard", "calls/yard-2026-03-09T141502.mp4"},
 		{" {room_id}/{utc}.webm\n", "yard", "RM_1/20260309141502123.mp4"},
 		{"2026-03-09T14:15:02.123Z-{room_name}.mp4", "ü 1", "2026-03-09T14:15:02.123Z-ü 1.mp4"},
+		{"{room_name}", " yard", " yard.mp4"},
 		{"v1.2", "yard", "v1.2.mp4"},
 		{"./a/{room_name}/b", "../../etc", "a/__/__/etc/b.mp4"},
 		{"a/{room_name}/b", "..", "a/__/b.mp4"},

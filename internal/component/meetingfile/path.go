@@ -64,8 +64,8 @@ func (n Names) Prefix(template string) (string, error) {
 // Key is an expanded path as a relative one.
 func Key(expanded string) string { return strings.TrimPrefix(path.Clean("/"+expanded), "/") }
 
-// Literal is the template that expands to a path.
-func Literal(expanded string) string { return strings.ReplaceAll(expanded, "{", "{{") }
+// Literal is the template that expands to a path. Its "./" keeps a leading space.
+func Literal(expanded string) string { return "./" + strings.ReplaceAll(expanded, "{", "{{") }
 
 func isSeparator(r rune) bool { return r == '/' || r == '\\' }
 

@@ -47,11 +47,27 @@ func (l *Library) exports(dir string) iter.Seq2[string, string] {
 	}
 }
 
+// exported is the absolute path of a file's link, or of the file itself if the link is not there.
+// name is relative to Root, and to relative to ExportFolder.
+func (l *Library) exported(name, to string) string {
+	name, link := filepath.Join(l.Root, name), filepath.Join(l.Root, ExportFolder, to)
+	if sameFile(name, link) {
+		name = link
+	}
+	absolute, _ := filepath.Abs(name) // it fails only without a working directory
+	return absolute
+}
+
+func sameFile(a, b string) bool {
+	first, _ := os.Lstat(a)
+	second, _ := os.Lstat(b)
+	return os.SameFile(first, second)
+}
+
 // removeExports deletes the links of a part that no later recording has replaced.
 func (l *Library) removeExports(dir string) {
 	for name, link := range l.exports(dir) {
-		own, _ := os.Lstat(filepath.Join(dir, name))
-		if linked, err := os.Lstat(link); err == nil && os.SameFile(own, linked) {
+		if sameFile(filepath.Join(dir, name), link) {
 			_ = os.Remove(link)
 		}
 	}

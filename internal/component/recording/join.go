@@ -21,6 +21,9 @@ import (
 	"github.com/fjord-media/fjord/internal/component/store"
 )
 
+// journalSpace is what Deliver needs. Its failure is final, so the join waits for that space.
+const journalSpace = 1 << 20
+
 // Joiner implements ledger.Joiner.
 type Joiner struct {
 	Library *Library
@@ -28,8 +31,8 @@ type Joiner struct {
 	// Open opens a file on any node's disk, and Responds reports whether Open asks a node.
 	Open     func(ctx context.Context, room, part, name string) (io.ReadSeekCloser, error)
 	Responds func(node string) bool
-	// Fits reports whether the disk has space for a file.
-	Fits     func(bytes int64) bool
+	// Space returns the bytes that a new file may take, and those that are left in all.
+	Space    func() (spare, free uint64)
 	Progress component.Reporter
 	Logger   *slog.Logger
 }
@@ -107,8 +110,8 @@ func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err 
 func (j Joiner) write(ctx context.Context, job ledger.Job, in inputs, name string) (r meetingfile.Result, err error) {
 	o := readOrder(job.Order).Options
 	_ = os.Remove(name) // a crash may have left a link to the composed file
-	if !j.Fits(in.size) {
-		if len(in.parts) > 1 || in.parts[0] != job.Part || isOgg(o) {
+	if spare, free := j.Space(); spare < uint64(max(in.size, 0)) {
+		if free < journalSpace || len(in.parts) > 1 || in.parts[0] != job.Part || isOgg(o) {
 			return r, fmt.Errorf("the disk lacks the space for %d MiB", in.size>>20+1)
 		}
 		r.Faults = []error{nil}
@@ -135,7 +138,10 @@ func (j Joiner) find(ctx context.Context, job ledger.Job) (in inputs) {
 			size, _ := file.Seek(0, io.SeekEnd) // a failure shows again in the join
 			_ = file.Close()
 			in.parts, in.sources, in.size = append(in.parts, p.Name), append(in.sources, source), in.size+size
-		case p.Location != "" && !p.Composed && errors.Is(err, fs.ErrNotExist): // it ended before its first frame
+		case p.Location != "" && !p.Composed && errors.Is(err, fs.ErrNotExist):
+			if p.Uploaded { // release 0.4.0 uploads the composed file too; otherwise it has ended before its first frame
+				in.faults = append(in.faults, fmt.Sprintf("the meeting file lacks %s, which node %q has uploaded to %s", p.Name, p.Node, p.Location))
+			}
 		case responds && errors.Is(err, fs.ErrNotExist):
 			in.faults = append(in.faults, fmt.Sprintf("the meeting file lacks %s, which node %q has lost", p.Name, p.Node))
 		default:
@@ -180,8 +186,8 @@ func (j Joiner) Notified(text string, r ledger.Result, o store.Outcome) {
 	case r.Size == 0:
 	case target != nil && o.Uploaded:
 		p.Location = target.URL(strings.TrimPrefix(o.Location, "s3://"+target.Bucket+"/"))
-	case d.Path != "":
-		p.Location, _ = filepath.Abs(filepath.Join(j.Library.Root, ExportFolder, d.Path))
+	case target == nil:
+		p.Location = j.Library.exported(o.Location, d.Path)
 	}
 	j.Progress.Report(d.Options, p)
 }

@@ -1,0 +1,52 @@
+package recording
+
+import (
+	"context"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component/ledger"
+)
+
+// On a full disk the delivery would fail for good, and the ledger retries only a join.
+func TestJoinWaitsForSpace(t *testing.T) {
+	part, free := time.Now().UTC().Format(partLayout), uint64(0)
+	j := Joiner{Library: &Library{Root: t.TempDir()}, Logger: slog.Default(), Responds: func(string) bool { return true }, Space: func() (_, _ uint64) { return 0, free }}
+	j.Open = func(_ context.Context, room, part, name string) (io.ReadSeekCloser, error) {
+		return j.Library.Open(room, part, name)
+	}
+	if err := os.WriteFile(filepath.Join(j.Library.begin("r", part, j.Logger).path, composedName), []byte("0"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	job := ledger.Job{Manifest: ledger.Manifest{Room: "r", Parts: []ledger.Part{{Name: part}}}, Part: part}
+	if _, err := j.Join(t.Context(), job); err == nil || !strings.Contains(err.Error(), "space") {
+		t.Errorf("on a full disk: %v", err)
+	}
+	free = journalSpace
+	if _, err := j.Join(t.Context(), job); err != nil {
+		t.Errorf("with space for a journal: %v", err)
+	}
+}
+
+func TestJoinReportsPartsWithoutAComposedFile(t *testing.T) {
+	j := Joiner{
+		Open:     func(context.Context, string, string, string) (io.ReadSeekCloser, error) { return nil, fs.ErrNotExist },
+		Responds: func(string) bool { return true },
+	}
+	for want, part := range map[string]ledger.Part{
+		"":                       {Location: "raw_recordings/r/p"},
+		"has lost":               {Location: "s3://b/r/p", Uploaded: true, Composed: true},
+		"uploaded to s3://b/r/p": {Location: "s3://b/r/p", Uploaded: true}, // by release 0.4.0
+	} {
+		r, err := j.Join(t.Context(), ledger.Job{Manifest: ledger.Manifest{Parts: []ledger.Part{part}}})
+		if err != nil || r.Absent || !strings.HasSuffix(r.Faults, want) || want == "" && r.Faults != "" {
+			t.Errorf("%+v gives %+v (%v), want %q", part, r, err, want)
+		}
+	}
+}
