@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/roomservice"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/room"
 )
 
 // LiveKitKey is an API key of LiveKit's SDKs with its secret.
@@ -53,7 +55,8 @@ func (a *api) liveKitAPI() http.Handler {
 	all := rooms.Rooms{Service: a.Admission.Rooms(), Persistent: a.LiveKit.StoresRooms}
 	roomservice.Register(mux, all)
 	gateways.Register(mux)
-	egress.API{Tracker: a.LiveKit.Egress, Rooms: all, Components: a.Components, Keys: a.LiveKit.Keys}.Register(mux)
+	components, _ := all.Service.(room.ComponentService) // a.Components may not reach the rooms of other nodes
+	egress.API{Tracker: a.LiveKit.Egress, Rooms: all, Components: cmp.Or(components, a.Components), Keys: a.LiveKit.Keys}.Register(mux)
 	if a.LiveKit.Agents != nil {
 		agents.API{Agents: a.LiveKit.Agents, Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	}

@@ -65,7 +65,7 @@ export interface Endpoint<P, T> extends WithMetadata<P>, WithIdentity {
 }
 
 export type Peer<P, T> = Endpoint<P, T> & { type: "webrtc" };
-export type Component<P, T> = Omit<Endpoint<P, T>, "type"> & { type: "recording" | "hls" | "file" | "rtsp" | "sip" };
+export type Component<P, T> = Omit<Endpoint<P, T>, "type"> & { type: "recording" | "hls" | "file" | "rtsp" | "rtmp" | "sip" };
 
 export interface TrackContextEvents<P, T> {
   encodingChanged: (context: TrackContext<P, T>) => void;

@@ -81,6 +81,7 @@ const (
 	EncodingOptionsPreset_PORTRAIT_H264_720P_60  EncodingOptionsPreset = 5
 	EncodingOptionsPreset_PORTRAIT_H264_1080P_30 EncodingOptionsPreset = 6
 	EncodingOptionsPreset_PORTRAIT_H264_1080P_60 EncodingOptionsPreset = 7
+	EncodingOptionsPreset_PASSTHROUGH            EncodingOptionsPreset = 8
 )
 
 // Enum value maps for EncodingOptionsPreset.
@@ -94,6 +95,7 @@ var (
 		5: "PORTRAIT_H264_720P_60",
 		6: "PORTRAIT_H264_1080P_30",
 		7: "PORTRAIT_H264_1080P_60",
+		8: "PASSTHROUGH",
 	}
 	EncodingOptionsPreset_value = map[string]int32{
 		"H264_720P_30":           0,
@@ -104,6 +106,7 @@ var (
 		"PORTRAIT_H264_720P_60":  5,
 		"PORTRAIT_H264_1080P_30": 6,
 		"PORTRAIT_H264_1080P_60": 7,
+		"PASSTHROUGH":            8,
 	}
 )
 
@@ -248,6 +251,7 @@ const (
 	EncodedFileType_MP4              EncodedFileType = 1
 	EncodedFileType_OGG              EncodedFileType = 2
 	EncodedFileType_MP3              EncodedFileType = 3
+	EncodedFileType_MCAP             EncodedFileType = 4
 )
 
 // Enum value maps for EncodedFileType.
@@ -257,12 +261,14 @@ var (
 		1: "MP4",
 		2: "OGG",
 		3: "MP3",
+		4: "MCAP",
 	}
 	EncodedFileType_value = map[string]int32{
 		"DEFAULT_FILETYPE": 0,
 		"MP4":              1,
 		"OGG":              2,
 		"MP3":              3,
+		"MCAP":             4,
 	}
 )
 
@@ -2352,7 +2358,7 @@ const file_lkegress_proto_rawDesc = "" +
 	"\vAudioMixing\x12\x12\n" +
 	"\x0eDEFAULT_MIXING\x10\x00\x12\x16\n" +
 	"\x12DUAL_CHANNEL_AGENT\x10\x01\x12\x1a\n" +
-	"\x16DUAL_CHANNEL_ALTERNATE\x10\x02*\xcf\x01\n" +
+	"\x16DUAL_CHANNEL_ALTERNATE\x10\x02*\xe0\x01\n" +
 	"\x15EncodingOptionsPreset\x12\x10\n" +
 	"\fH264_720P_30\x10\x00\x12\x10\n" +
 	"\fH264_720P_60\x10\x01\x12\x11\n" +
@@ -2361,7 +2367,8 @@ const file_lkegress_proto_rawDesc = "" +
 	"\x15PORTRAIT_H264_720P_30\x10\x04\x12\x19\n" +
 	"\x15PORTRAIT_H264_720P_60\x10\x05\x12\x1a\n" +
 	"\x16PORTRAIT_H264_1080P_30\x10\x06\x12\x1a\n" +
-	"\x16PORTRAIT_H264_1080P_60\x10\a*;\n" +
+	"\x16PORTRAIT_H264_1080P_60\x10\a\x12\x0f\n" +
+	"\vPASSTHROUGH\x10\b*;\n" +
 	"\n" +
 	"AudioCodec\x12\x0e\n" +
 	"\n" +
@@ -2377,12 +2384,13 @@ const file_lkegress_proto_rawDesc = "" +
 	"\rH264_BASELINE\x10\x01\x12\r\n" +
 	"\tH264_MAIN\x10\x02\x12\r\n" +
 	"\tH264_HIGH\x10\x03\x12\a\n" +
-	"\x03VP8\x10\x04*B\n" +
+	"\x03VP8\x10\x04*L\n" +
 	"\x0fEncodedFileType\x12\x14\n" +
 	"\x10DEFAULT_FILETYPE\x10\x00\x12\a\n" +
 	"\x03MP4\x10\x01\x12\a\n" +
 	"\x03OGG\x10\x02\x12\a\n" +
-	"\x03MP3\x10\x03*H\n" +
+	"\x03MP3\x10\x03\x12\b\n" +
+	"\x04MCAP\x10\x04*H\n" +
 	"\x0eStreamProtocol\x12\x14\n" +
 	"\x10DEFAULT_PROTOCOL\x10\x00\x12\b\n" +
 	"\x04RTMP\x10\x01\x12\a\n" +

@@ -364,6 +364,8 @@ func TestEgressRefusals(t *testing.T) {
 		{`"fileOutputs":[{"gcp":{}}],"customBaseUrl":"https://example.com"`, "custom_base_url; gcp", 501},
 		{`"segmentOutputs":[{"playlistName":"a"}]`, "segment_outputs", 501},
 		{`"file":{"fileType":"MP3"}`, "file_type", 501},
+		{`"file":{"fileType":"MCAP"}`, "file_type MCAP", 501},
+		{`"file":{},"preset":"PASSTHROUGH"`, "preset PASSTHROUGH", 501},
 		{`"file":{"s3":{"assumeRoleArn":"a"}}`, "assume_role_arn", 501},
 		{`"file":{},"layout":"tiles"`, "layout", 501},
 		{`"streamOutputs":[{"urls":["srt://127.0.0.1:1"]}]`, "stream_outputs", 501},
@@ -394,5 +396,37 @@ func TestEgressRefusals(t *testing.T) {
 	hooks.expect(t, "/all first", "egress_started EGRESS_STARTING", "egress_updated EGRESS_ENDING", "egress_ended EGRESS_ABORTED")
 	if text := n.twirp("Egress/ListEgress", `{"roomName":"talk","active":true}`, http.StatusOK); strings.Contains(text, "EG_") {
 		t.Error(text)
+	}
+}
+
+// TestEgressWithoutRequestRouting: the node that does not have the room starts and stops it.
+func TestEgressWithoutRequestRouting(t *testing.T) {
+	t.Parallel()
+	pair := startLiveKit(t, "off")
+	pair[0].twirp("RoomService/CreateRoom", `{"name":"talk"}`, http.StatusOK)
+	for i, n := range pair {
+		started := n.egress("StartRoomCompositeEgress", `{"roomName":"talk","audioOnly":true,"file":{}}`)
+		pair[1-i].egress("StopEgress", `{"egressId":"`+started.ID+`"}`)
+		if text := n.twirp("RoomService/CreateRoom", `{"name":"talk"}`, http.StatusOK); strings.Contains(text, `"active_recording":true`) {
+			t.Errorf("the recording continues: %s", text)
+		}
+		n.awaitEgress(started.ID, hasStatus("ABORTED"))
+	}
+}
+
+// TestEgressWhosePathIsTaken: the location is that of the file, also if it could not be linked.
+func TestEgressWhosePathIsTaken(t *testing.T) {
+	t.Parallel()
+	n := startLiveKit(t, "")[0]
+	if err := os.MkdirAll(filepath.Join(n.resources, "meeting_files/talk.ogg/taken"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	n.publishWHIP(n.room("talk"), n.person("talk").token, "black", numberedBeeps)
+	started := n.egress("StartRoomCompositeEgress", `{"roomName":"talk","audioOnly":true,"file":{"filepath":"talk"}}`)
+	n.awaitComposed("talk", 1, 0.5)
+	n.egress("StopEgress", `{"egressId":"`+started.ID+`"}`)
+	info := n.awaitEgress(started.ID, hasStatus("FAILED"))
+	if stat, err := os.Stat(info.FileResults[0].Location); err != nil || stat.IsDir() || stat.Size() != info.FileResults[0].Size {
+		t.Errorf("%+v: %v", info, err)
 	}
 }

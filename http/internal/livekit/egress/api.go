@@ -109,7 +109,7 @@ func (a API) add(ctx context.Context, first record, configs []roomtype.Component
 			a.Tracker.records.Put(r.with(c.Type, output{Stage: component.Ended, Updated: time.Now().UnixNano(), Error: err.Error()}))
 			a.Tracker.Flush(ctx)
 		}
-		return cmp.Or(err, a.remove(context.WithoutCancel(ctx), r))
+		return cmp.Or(err, remove(context.WithoutCancel(ctx), a.Components, r))
 	}
 	a.Tracker.records.Put(r)
 	a.Tracker.Flush(ctx)
@@ -161,7 +161,7 @@ func (a API) stop(ctx context.Context, req *lkpb.StopEgressRequest) (*lkpb.Egres
 	if r.stage(now) == component.Ended {
 		return nil, twirp.Errorf(twirp.FailedPrecondition, "egress with status %s cannot be stopped", r.describe(now).Status)
 	}
-	if err := a.remove(ctx, r); err != nil {
+	if err := remove(ctx, a.Components, r); err != nil {
 		return nil, err
 	}
 	r.Stopped = cmp.Or(r.Stopped, now.UnixNano())
@@ -170,12 +170,12 @@ func (a API) stop(ctx context.Context, req *lkpb.StopEgressRequest) (*lkpb.Egres
 	return r.describe(now), nil
 }
 
-func (a API) remove(ctx context.Context, r record) error {
+func remove(ctx context.Context, components room.ComponentService, r record) error {
 	for _, o := range r.Outputs {
 		if o.Component == "" {
 			continue
 		}
-		if err := a.Components.DeleteComponent(ctx, r.Room, o.Component); err != nil && !errors.Is(err, room.ErrNotFound) && !errors.Is(err, room.ErrComponentNotFound) {
+		if err := components.DeleteComponent(ctx, r.Room, o.Component); err != nil && !errors.Is(err, room.ErrNotFound) && !errors.Is(err, room.ErrComponentNotFound) {
 			return err
 		}
 	}

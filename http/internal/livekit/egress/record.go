@@ -96,6 +96,22 @@ func (r record) Expired(now time.Time) bool {
 // lost reports whether the component has vanished, and has not reported since.
 func (o output) lost() bool { return o.Missing > o.Updated && o.Stage < component.Ending }
 
+func (o output) isAmong(components []roomtype.Component) bool {
+	return slices.ContainsFunc(components, func(c roomtype.Component) bool { return c.ID == o.Component })
+}
+
+// reportedItsEnd is false while a lost component may still return.
+func (r record) reportedItsEnd() bool {
+	return !slices.ContainsFunc(slices.Collect(maps.Values(r.Outputs)), func(o output) bool { return o.Stage < component.Ended })
+}
+
+// outlives reports whether a component runs although the application takes its egress for ended.
+// No application would stop that one, so it would record or broadcast the room unnoticed.
+func (r record) outlives(components []roomtype.Component) bool {
+	runs := slices.ContainsFunc(slices.Collect(maps.Values(r.Outputs)), func(o output) bool { return o.isAmong(components) })
+	return runs && (r.Stopped != 0 || r.Told == component.Ended)
+}
+
 // at is the output as users see it at a time.
 func (r record) at(kind string, now time.Time) output {
 	o, wait := r.Outputs[kind], lostStreamWait

@@ -38,6 +38,12 @@ type Options struct {
 	Append  func(eventlog.Record) // queues a webhook, and must not block
 }
 
+// Rooms are those of all nodes.
+type Rooms interface {
+	room.Service
+	room.ComponentService
+}
+
 // Tracker keeps the records of egresses, and sends their webhooks.
 type Tracker struct {
 	options Options
@@ -134,7 +140,7 @@ func (t *Tracker) send(r record, event string, now time.Time) {
 }
 
 // Run passes changes to the other nodes and looks for lost components, until ctx is done.
-func (t *Tracker) Run(ctx context.Context, rooms room.Service) error {
+func (t *Tracker) Run(ctx context.Context, rooms Rooms) error {
 	tick := time.NewTicker(sweepPeriod)
 	defer tick.Stop()
 	for {
@@ -155,16 +161,16 @@ func (t *Tracker) Flush(ctx context.Context) { t.records.Send(ctx) }
 // HandOver reports whether one of some nodes has taken each egress that this node knows.
 func (t *Tracker) HandOver(ctx context.Context, to []string) bool { return t.records.SendAll(ctx, to) }
 
-// sweep ends the egresses whose components have vanished with their nodes. Only the node with the
-// first name does that, so that their webhooks are sent once.
-func (t *Tracker) sweep(ctx context.Context, rooms room.Service) {
+// sweep ends the egresses whose components have vanished with their nodes, and removes the components
+// that return after that. Only the node with the first name does so, so that webhooks are sent once.
+func (t *Tracker) sweep(ctx context.Context, rooms Rooms) {
 	t.records.Expire(time.Now())
 	cluster := t.options.Records.Nodes
 	if slices.ContainsFunc(cluster.Others(), func(r nodes.Run) bool { return r.Node < cluster.Self().Node }) {
 		return
 	}
 	for _, known := range t.records.Local(sharedrecord.Selection{}) {
-		if known.Told == component.Ended {
+		if known.Told == component.Ended && known.reportedItsEnd() {
 			continue
 		}
 		found, err := rooms.Get(ctx, known.Room)
@@ -173,15 +179,20 @@ func (t *Tracker) sweep(ctx context.Context, rooms room.Service) {
 		}
 		current, _ := t.records.Fetch(ctx, sharedrecord.Selection{ID: known.Egress})
 		for _, r := range current {
-			t.checkOutputs(r, found.Components, time.Now())
+			if !r.outlives(found.Components) {
+				t.checkOutputs(r, found.Components, time.Now())
+			} else if err := remove(ctx, rooms, r); err != nil {
+				t.options.Records.Logger.Warn("Cannot remove the components of an egress that has ended", "room_id", r.Room, "egress_id", r.Egress, "reason", err)
+			} else {
+				t.options.Records.Logger.Info("Removed the components of an egress that has ended while their node was absent", "room_id", r.Room, "egress_id", r.Egress)
+			}
 		}
 	}
 }
 
 func (t *Tracker) checkOutputs(r record, components []room.Component, now time.Time) {
 	for kind, o := range r.Outputs {
-		runs := slices.ContainsFunc(components, func(c room.Component) bool { return c.ID == o.Component })
-		switch {
+		switch runs := o.isAmong(components); {
 		case runs && o.lost(): // its room has returned
 			o.Updated = now.UnixNano()
 			t.records.Put(r.with(kind, o))

@@ -26,7 +26,7 @@ import (
 
 // cluster has nodes that call each other directly, and one room.
 type cluster struct {
-	room.Service
+	Rooms
 	nodes      []*member
 	components []room.Component
 	webhooks   []string
@@ -42,6 +42,11 @@ type member struct {
 
 func (c *cluster) Get(context.Context, room.ID) (room.Room, error) {
 	return room.Room{Components: c.components}, nil
+}
+
+func (c *cluster) DeleteComponent(_ context.Context, _ room.ID, id string) error {
+	c.components = slices.DeleteFunc(c.components, func(c room.Component) bool { return c.ID == id })
+	return nil
 }
 
 func (m *member) Self() nodes.Run { return nodes.Run{Node: m.name} }
@@ -165,6 +170,26 @@ func TestEgressOfALostNodeEnds(t *testing.T) {
 			a.report(first, "recording", component.Ended, nil)
 			c.pass(2 * lostFileWait)
 			c.expect(t, "COMPLETE", "a: a:ACTIVE b:ENDING a:COMPLETE")
+		})
+	}
+}
+
+func TestStreamDoesNotResumeAfterItsEgressHasFailed(t *testing.T) {
+	for absent := range 2 { // the node that sweeps, and another
+		synctest.Test(t, func(t *testing.T) {
+			c, first := newCluster(), newRecord("rtmp")
+			owner := c.nodes[absent]
+			owner.report(first, "rtmp", component.Active, nil)
+			owner.down = true
+			c.pass(2 * time.Minute)
+			sent := strings.Join(c.webhooks, " ")
+			c.expect(t, "FAILED", sent)
+			owner.down, c.components = false, []room.Component{{ID: "rtmp"}}
+			owner.report(first, "rtmp", component.Starting, nil)
+			if c.pass(sweepPeriod); len(c.components) > 0 {
+				t.Error("the stream runs again")
+			}
+			c.expect(t, "FAILED", sent)
 		})
 	}
 }
