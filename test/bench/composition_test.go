@@ -1,0 +1,91 @@
+//go:build bench && linux
+
+package bench
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/camera"
+)
+
+// TestBenchComposition: four 720p cameras in a meeting file of 720p take no more CPU than in the
+// composed HLS stream of release 0.4.0. The two take turns, so that both meet the same machine.
+func TestBenchComposition(t *testing.T) {
+	const rounds, release = 5, "24202af3"
+	old, ok := testkit.ReleaseBinary(t, release)
+	if !ok {
+		t.Fatal("the benchmark needs a clone with release " + release)
+	}
+	source := camera.Start(t, camera.Options{Sound: "libopus", GOP: 48, Encoding: strings.Fields("-r 24 -vf fps=24,scale=1280:720,scroll=h=0.002 -b:v 1500k")}).URL()
+	var file, stream []time.Duration
+	for range rounds {
+		stream = append(stream, composingCost(t, old, source, `{"type":"hls","options":{}}`))
+		file = append(file, composingCost(t, "", source, `{"type":"recording","options":{"meetingFile":true}}`))
+	}
+	cores := func(all []time.Duration) string {
+		return fmt.Sprintf("%.2f (%.2f to %.2f)", quantile(all, 0.5).Seconds(), quantile(all, 0).Seconds(), quantile(all, 1).Seconds())
+	}
+	row("four cameras in the HLS stream of "+release, cores(stream), "cores, with ffmpeg: median and range")
+	row("four cameras in a meeting file", cores(file), "≤ the stream")
+	if quantile(file, 0.5) > quantile(stream, 0.5) {
+		t.Error("the meeting file takes more CPU than the stream")
+	}
+}
+
+// composingCost is the CPU time per second of a new node and its ffmpeg processes.
+func composingCost(t *testing.T, binary, source, output string) time.Duration {
+	t.Helper()
+	const cameras, warmUp, length = 4, 5 * time.Second, 10 * time.Second
+	f := testkit.StartFjord(t, testkit.FjordOptions{Binary: binary, Env: map[string]string{
+		"FJ_COMPONENTS_USED": "rtsp hls recording", "FJ_RESOURCES_BASE_PATH": t.TempDir(), "FJ_LOG_LEVEL": "error", "FJ_MIN_FREE_DISK": "0",
+	}}).WaitUp(t)
+	defer f.Stop(t)
+	room := "/room/" + f.MustPostRoom(t, `{"videoCodec":"h264"}`).ID
+	request := func(method, path, body string) string {
+		status, text, err := f.Do(method, room+path, body)
+		if err != nil || status >= http.StatusBadRequest {
+			t.Fatal(status, text, err)
+		}
+		return text
+	}
+	for range cameras {
+		request(http.MethodPost, "/component", `{"type":"rtsp","options":{"sourceUri":"`+source+`"}}`)
+	}
+	request(http.MethodPost, "/component", output)
+	testkit.Within(t, time.Minute, "four decoders and an encoder run", func() bool { return len(children(f.Pid)) == cameras+1 })
+	time.Sleep(warmUp)
+	processes := append(children(f.Pid), f.Pid)
+	total := func() (sum time.Duration) {
+		for _, pid := range processes {
+			sum += cpuTime(t, pid)
+		}
+		return sum
+	}
+	before, start := total(), time.Now()
+	time.Sleep(length)
+	cost := time.Duration(float64(total()-before) / time.Since(start).Seconds())
+	if _, problem, found := strings.Cut(request(http.MethodGet, "", ""), `"problem":`); found {
+		t.Errorf("%s has a problem, so its %.2f cores are not comparable: %.120s", output, cost.Seconds(), problem)
+	}
+	request(http.MethodDelete, "", "")
+	return cost
+}
+
+func children(parent int) (pids []int) {
+	processes, _ := filepath.Glob("/proc/[0-9]*/stat")
+	for _, name := range processes {
+		text, _ := os.ReadFile(name) // the process may have ended
+		var pid, of int
+		if _, err := fmt.Sscanf(string(text), "%d (ffmpeg) %1s %d", &pid, new(string), &of); err == nil && of == parent {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
