@@ -51,7 +51,7 @@ func startNodesWithFile(t *testing.T, env map[string]string, services ...string)
 	c := spanlab.New(t)
 	for range 3 {
 		n, disk := c.AddNode(env), t.TempDir()
-		n.Env["FJ_RESOURCES_BASE_PATH"], n.Env["FJ_MIN_FREE_DISK"], n.Env["FJ_COMPONENTS_USED"] = disk, "0", "rtsp file hls recording"
+		n.Env["FJ_RESOURCES_BASE_PATH"], n.Env["FJ_MIN_FREE_DISK"], n.Env["FJ_COMPONENTS_USED"] = disk, "0", "rtsp file hls recording rtmp"
 		if err := os.CopyFS(filepath.Join(disk, "file_component_sources"), os.DirFS(sources)); err != nil {
 			t.Fatal(err)
 		}

@@ -132,13 +132,19 @@ func inSync(t *testing.T, source string) avsync.Media {
 func (o outputs) playsInBrowser(p *page, file string, m avsync.Media) {
 	o.t.Helper()
 	url := o.post("/local-recording/"+o.room+"/"+strings.ReplaceAll(filepath.Base(filepath.Dir(file)), " ", "%20")+"/"+filepath.Base(file)+"/url", map[string]any{}).URL
+	playsToTheEnd(o.t, p, url, m)
+}
+
+// playsToTheEnd has a page seek to the last second of a file, and play it.
+func playsToTheEnd(t *testing.T, p *page, url string, m avsync.Media) {
+	t.Helper()
 	var played struct {
 		Duration           float64
 		Frames, AudioBytes int
 	}
 	p.call("playFile", map[string]any{"url": url}, &played)
 	if length := float64(len(m.Audio)) / avsync.AudioRate; played.Frames == 0 || played.AudioBytes == 0 || played.Duration < length-0.5 || played.Duration > length+0.5 {
-		o.t.Errorf("%s of %.1f s: %+v", file, length, played)
+		t.Errorf("%s of %.1f s: %+v", url, length, played)
 	}
 }
 

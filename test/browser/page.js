@@ -153,11 +153,51 @@ function numberedBeeps(pitches) {
   return [stream.getTracks()[0], stream];
 }
 
+// numberedSignal is like signal for 200 ms of each second, and the pitch is that of numberedBeeps.
+// flashDelays has, by second, how late a busy browser has drawn the flash, in ms.
+const flashDelays = [];
+function numberedSignal({ kind, width, height, pitches }) {
+  signalClock ??= new AudioContext({ sampleRate: 48000 });
+  const clock = signalClock;
+  const rate = clock.sampleRate;
+  if (kind === "audio") {
+    const buffer = clock.createBuffer(1, pitches * rate, rate);
+    const samples = buffer.getChannelData(0);
+    for (let n = 0; n < pitches; n++) {
+      for (let i = 0; i < 0.2 * rate; i++) samples[n * rate + i] = 0.5 * Math.sin(2 * Math.PI * (300 + 50 * n) * i / rate);
+    }
+    const source = new AudioBufferSourceNode(clock, { buffer, loop: true });
+    const { stream } = source.connect(new MediaStreamAudioDestinationNode(clock, { channelCount: 1 }));
+    const second = Math.ceil(clock.currentTime + 0.1);
+    source.start(second, second % pitches);
+    return [stream.getTracks()[0], stream];
+  }
+  const canvas = Object.assign(document.createElement("canvas"), { width, height });
+  const pen = canvas.getContext("2d");
+  const stream = canvas.captureStream(0);
+  let shown;
+  setInterval(() => {
+    const now = clock.currentTime;
+    const [second, step] = [Math.floor(now), Math.floor(now * 20)];
+    if (step === shown) return;
+    shown = step;
+    flashDelays[second] ??= Math.round(1000 * (now - second));
+    pen.fillStyle = now - second < 0.2 ? "white" : "#202020";
+    pen.fillRect(0, 0, width, height);
+    pen.fillStyle = "gray";
+    pen.font = "20px sans-serif";
+    pen.fillText(now.toFixed(2), 10, 30);
+    stream.getTracks()[0].requestFrame();
+  }, 5);
+  return [stream.getTracks()[0], stream];
+}
+
 // Processing a microphone takes more CPU time than sending it.
 const rawAudio = { echoCancellation: false, noiseSuppression: false, autoGainControl: false, channelCount: 1 };
 
 async function capture({ kind, width, height, rate, screen, flashes, pitches, samples }) {
   if (samples) return recital({ samples, rate });
+  if (pitches && flashes) return numberedSignal({ kind, width, height, pitches });
   if (pitches) return numberedBeeps(pitches);
   if (flashes) return signal({ kind, width, height, rate });
   if (screen) return slides({ width, height });
@@ -245,6 +285,8 @@ globalThis.peer = {
       }
     }, 100);
   },
+
+  flashDelays: () => Array.from(flashDelays, (ms) => ms ?? 1000),
 
   watchGaps() {
     for (const entry of played.values()) entry.gap = 0;

@@ -3,31 +3,10 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 import { importPackage, require, serve } from "./child.js";
+import { overProtobuf } from "./protobuf.js";
 
 const sdk = await importPackage(process.argv[2]);
 const protocol = require("@livekit/protocol");
-
-// The messages of each method, where they are not named after it.
-const MESSAGES = {
-  CreateRoom: { response: "Room" },
-  UpdateRoomMetadata: { response: "Room" },
-  GetParticipant: { request: "RoomParticipantIdentity", response: "ParticipantInfo" },
-  RemoveParticipant: { request: "RoomParticipantIdentity" },
-  UpdateParticipant: { response: "ParticipantInfo" },
-  MutePublishedTrack: { request: "MuteRoomTrackRequest", response: "MuteRoomTrackResponse" },
-};
-
-// The SDK only speaks JSON, so this transport encodes its requests with LiveKit's schema.
-const overProtobuf = (url) => async (service, method, data, headers) => {
-  const { request = `${method}Request`, response = `${method}Response` } = MESSAGES[method] ?? {};
-  const reply = await fetch(`${url}/twirp/livekit.${service}/${method}`, {
-    method: "POST",
-    headers: { ...headers, "Content-Type": "application/protobuf" },
-    body: protocol[request].fromJson(data).toBinary(),
-  });
-  if (!reply.ok) throw Object.assign(new Error(method), await reply.json(), { status: reply.status });
-  return protocol[response].fromBinary(new Uint8Array(await reply.arrayBuffer())).toJson();
-};
 
 const reasonOf = (participant) => participant?.disconnectReason && protocol.DisconnectReason[participant.disconnectReason];
 const summarize = (event, participant, track) => [event, track ? track.name : reasonOf(participant)].filter(Boolean).join(" ");
