@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +19,8 @@ import (
 // TestBenchComposition: four 720p cameras in a meeting file of 720p take no more CPU than in the
 // composed HLS stream of release 0.4.0. The two take turns, so that both meet the same machine.
 func TestBenchComposition(t *testing.T) {
-	const rounds, release = 5, "24202af3"
+	const release = "24202af3"
+	rounds := map[bool]int{false: 5, true: 1}[testing.Short()]
 	old, ok := testkit.ReleaseBinary(t, release)
 	if !ok {
 		t.Fatal("the benchmark needs a clone with release " + release)
@@ -59,18 +61,16 @@ func composingCost(t *testing.T, binary, source, output string) time.Duration {
 		request(http.MethodPost, "/component", `{"type":"rtsp","options":{"sourceUri":"`+source+`"}}`)
 	}
 	request(http.MethodPost, "/component", output)
-	testkit.Within(t, time.Minute, "four decoders and an encoder run", func() bool { return len(children(f.Pid)) == cameras+1 })
+	testkit.Within(t, time.Minute, "four decoders and an encoder run", func() bool {
+		_, children := treeTime(f.Pid)
+		return children > cameras
+	})
 	time.Sleep(warmUp)
-	processes := append(children(f.Pid), f.Pid)
-	total := func() (sum time.Duration) {
-		for _, pid := range processes {
-			sum += cpuTime(t, pid)
-		}
-		return sum
-	}
-	before, start := total(), time.Now()
+	before, _ := treeTime(f.Pid)
+	start := time.Now()
 	time.Sleep(length)
-	cost := time.Duration(float64(total()-before) / time.Since(start).Seconds())
+	after, _ := treeTime(f.Pid)
+	cost := time.Duration(float64(after-before) / time.Since(start).Seconds())
 	if _, problem, found := strings.Cut(request(http.MethodGet, "", ""), `"problem":`); found {
 		t.Errorf("%s has a problem, so its %.2f cores are not comparable: %.120s", output, cost.Seconds(), problem)
 	}
@@ -78,14 +78,23 @@ func composingCost(t *testing.T, binary, source, output string) time.Duration {
 	return cost
 }
 
-func children(parent int) (pids []int) {
-	processes, _ := filepath.Glob("/proc/[0-9]*/stat")
-	for _, name := range processes {
+// treeTime is the CPU time of a process and its children, including those that have exited: a
+// decoder is replaced when its tile changes size.
+func treeTime(pid int) (total time.Duration, children int) {
+	names, _ := filepath.Glob("/proc/[0-9]*/stat")
+	for _, name := range names {
 		text, _ := os.ReadFile(name) // the process may have ended
-		var pid, of int
-		if _, err := fmt.Sscanf(string(text), "%d (ffmpeg) %1s %d", &pid, new(string), &of); err == nil && of == parent {
-			pids = append(pids, pid)
+		_, rest, _ := strings.Cut(string(text), ") ")
+		fields := strings.Fields(rest)
+		if len(fields) > 14 && fields[1] == strconv.Itoa(pid) {
+			children++
+		} else if len(fields) <= 14 || name != fmt.Sprintf("/proc/%d/stat", pid) {
+			continue
+		}
+		for _, field := range fields[11:15] { // utime, stime, cutime, cstime
+			ticks, _ := strconv.Atoi(field)
+			total += time.Duration(ticks) * 10 * time.Millisecond
 		}
 	}
-	return pids
+	return total, children
 }
