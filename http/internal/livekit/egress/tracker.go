@@ -179,14 +179,24 @@ func (t *Tracker) sweep(ctx context.Context, rooms Rooms) {
 		}
 		current, _ := t.records.Fetch(ctx, sharedrecord.Selection{ID: known.Egress})
 		for _, r := range current {
-			if !r.outlives(found.Components) {
-				t.checkOutputs(r, found.Components, time.Now())
-			} else if err := remove(ctx, rooms, r); err != nil {
-				t.options.Records.Logger.Warn("Cannot remove the components of an egress that has ended", "room_id", r.Room, "egress_id", r.Egress, "reason", err)
+			if r.outlives(found.Components) {
+				t.removeReturned(ctx, rooms, r)
 			} else {
-				t.options.Records.Logger.Info("Removed the components of an egress that has ended while their node was absent", "room_id", r.Room, "egress_id", r.Egress)
+				t.checkOutputs(r, found.Components, time.Now())
 			}
 		}
+	}
+}
+
+// removeReturned sends the record first, so that the components' node does not repeat egress_ended.
+func (t *Tracker) removeReturned(ctx context.Context, rooms Rooms, r record) {
+	t.records.Put(r)
+	t.Flush(ctx)
+	log := t.options.Records.Logger.With("room_id", r.Room, "egress_id", r.Egress)
+	if err := remove(ctx, rooms, r); err != nil {
+		log.WarnContext(ctx, "Cannot remove the components of an egress that has ended", "reason", err)
+	} else {
+		log.InfoContext(ctx, "Removed the components of an egress that has ended while their node was absent")
 	}
 }
 

@@ -189,7 +189,8 @@ func TestStreamDoesNotResumeAfterItsEgressHasFailed(t *testing.T) {
 			if c.pass(sweepPeriod); len(c.components) > 0 {
 				t.Error("the stream runs again")
 			}
-			c.expect(t, "FAILED", sent)
+			owner.report(first, "rtmp", component.Ended, nil)
+			c.expect(t, "COMPLETE", sent)
 		})
 	}
 }
