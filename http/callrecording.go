@@ -55,7 +55,13 @@ func (a *api) startRecording(c *gin.Context, r room.Room) error {
 	}
 	ctx := c.Request.Context()
 	added, err := a.hostRecordings().Start(ctx, r, func() (room.Component, error) {
-		return a.Components.AddComponent(ctx, r.ID, room.ComponentConfig{Type: room.ComponentRecording, Options: options})
+		cfg := room.ComponentConfig{Type: room.ComponentRecording, Options: options}
+		added, err := a.Components.AddComponent(ctx, r.ID, cfg)
+		if errors.Is(err, room.ErrNoFFmpeg) { // on the room's node; the participants' files still have their video
+			options["audioOnly"], options["compose"] = true, false
+			return a.Components.AddComponent(ctx, r.ID, cfg)
+		}
+		return added, err
 	})
 	if err == nil {
 		return nil

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/avsync"
 )
 
 // A host records through a restart into the server's bucket, and downloads the meeting after another.
@@ -77,4 +78,32 @@ func TestHostDownloadsFromTheBucket(t *testing.T) {
 	if status, _, _ := n.get(files[0].Path); status != http.StatusNotFound {
 		t.Errorf("after the end of the room: %d", status)
 	}
+}
+
+func TestHostRecordsWithoutFFmpeg(t *testing.T) {
+	t.Parallel()
+	n := startLiveKit(t, "", "FJ_FFMPEG", "off")[0]
+	room := n.room("standup")
+	var invited struct{ Data struct{ URL string } }
+	_ = json.Unmarshal([]byte(n.do(http.MethodPost, "/room/standup/invitation", `{"host":true}`, http.StatusCreated)), &invited)
+	_, invitation, _ := strings.Cut(invited.Data.URL, "#")
+	body := fmt.Sprintf(`{"invitation":%q}`, invitation)
+	n.do(http.MethodPost, "/call/recording/start", body, http.StatusNoContent)
+	n.publishWHIP(room, n.person(room).token, "white", "-g 25")
+	n.awaitComposed(room, 1, 2)
+	n.do(http.MethodPost, "/call/recording/stop", body, http.StatusNoContent)
+	var list struct{ Data []struct{ ID, State string } }
+	testkit.Within(t, limit, "the recording has finished", func() bool {
+		_ = json.Unmarshal([]byte(n.do(http.MethodPost, "/call/recordings", body, http.StatusOK)), &list)
+		return len(list.Data) == 1 && list.Data[0].State == "finished"
+	})
+	var found struct {
+		Data struct{ Files []struct{ Name, Path string } }
+	}
+	_ = json.Unmarshal([]byte(n.do(http.MethodPost, "/call/recordings/"+list.Data[0].ID, body, http.StatusOK)), &found)
+	files := found.Data.Files
+	if len(files) != 2 || files[0].Name != "meeting.ogg" || len(avsync.Decode(t, n.API+files[0].Path).Audio) < avsync.AudioRate {
+		t.Fatalf("the files are %+v", files)
+	}
+	n.decodes(files[1].Path)
 }
