@@ -176,11 +176,11 @@ func (l *Ledger) conclude(e *entry, r Result, file store.Outcome) {
 		o.Err = store.ErrNoMedia
 	}
 	l.options.Joiner.Notified(order, r, o)
-	l.notify(e, o)
-	if !o.Retrying && r.Size > 0 { // after the notification is stored, because a repeated join needs the files
-		l.merge(Manifest{Room: e.Room, Component: e.Component, Joined: r.Joined})
-		l.publish(e)
+	if !o.Retrying && r.Size > 0 {
+		e.Manifest = e.merged(Manifest{Room: e.Room, Component: e.Component, Joined: r.Joined})
 	}
+	l.notify(e, o)
+	l.releaseJoined(e.Manifest) // after the notification is stored, because a repeated join needs the files
 }
 
 func (l *Ledger) releaseJoined(m Manifest) {

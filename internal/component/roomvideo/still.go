@@ -10,7 +10,7 @@ import (
 // Stills asks for the composed video as JPEG images.
 type Stills struct {
 	Interval      time.Duration // 0: none
-	Width, Height int           // 0: that of the video
+	Width, Height int           // 0: by the video's size or aspect ratio
 	// Emit receives an image with its time on the room's clock.
 	Emit func(jpeg []byte, at int64)
 
@@ -25,8 +25,13 @@ func (s *Stills) offer(m *image, at int64) {
 		s.due = at + int64(s.Interval)
 	}
 	to := size{s.Width &^ 1, s.Height &^ 1}
-	if to.width == 0 || to.height == 0 {
+	switch {
+	case to == size{}:
 		to = m.size
+	case to.width == 0:
+		to.width = max(2, to.height*m.width/m.height&^1)
+	case to.height == 0:
+		to.height = max(2, to.width*m.height/m.width&^1)
 	}
 	var scaled canvas
 	scaled.draw(to, []*image{m}, -1)

@@ -46,6 +46,7 @@ type hook struct {
 // output is what is known about one component of an egress.
 type output struct {
 	Component string          `json:"component,omitempty"`
+	Node      string          `json:"node,omitempty"` // that has reported Stage
 	Stage     component.Stage `json:"stage"`
 	Updated   int64           `json:"updated"`
 	Began     int64           `json:"began,omitempty"`   // to write or send media
@@ -93,8 +94,8 @@ func (r record) Expired(now time.Time) bool {
 	return stage == component.Ended && age > retention || stage == component.Ending && age > 30*retention
 }
 
-// lost reports whether the component has vanished, and has not reported since.
-func (o output) lost() bool { return o.Missing > o.Updated && o.Stage < component.Ending }
+// lost reports whether the component or the node that delivers its file has vanished, and has not reported since.
+func (o output) lost() bool { return o.Missing > o.Updated && o.Stage < component.Ended }
 
 func (o output) isAmong(components []roomtype.Component) bool {
 	return slices.ContainsFunc(components, func(c roomtype.Component) bool { return c.ID == o.Component })
@@ -121,7 +122,7 @@ func (r record) at(kind string, now time.Time) output {
 	if kind == roomtype.ComponentRecording {
 		wait = lostFileWait
 	}
-	o.Stage, o.Left, o.Updated, o.Error = component.Ending, o.Missing, o.Missing, "the node that ran the egress has not reported its end"
+	o.Stage, o.Left, o.Updated, o.Error = component.Ending, cmp.Or(o.Left, o.Missing), o.Missing, "the node that ran the egress has not reported its end"
 	if deadline := o.Missing + int64(wait); now.UnixNano() >= deadline {
 		o.Stage, o.Updated = component.Ended, deadline
 	}

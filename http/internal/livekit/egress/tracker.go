@@ -78,7 +78,7 @@ func (t *Tracker) Report(p component.Progress) {
 	}
 	now := time.Now()
 	o := output{
-		Component: p.Component, Stage: p.Stage, Updated: now.UnixNano(), Error: textOf(p.Err), NoMedia: p.NoMedia,
+		Component: p.Component, Node: t.options.Records.Nodes.Self().Node, Stage: p.Stage, Updated: now.UnixNano(), Error: textOf(p.Err), NoMedia: p.NoMedia,
 		Location: p.Location, Size: p.Size, Duration: int64(p.Duration),
 	}
 	for _, fault := range p.Faults {
@@ -202,13 +202,17 @@ func (t *Tracker) removeReturned(ctx context.Context, rooms Rooms, r record) {
 
 func (t *Tracker) checkOutputs(r record, components []room.Component, now time.Time) {
 	for kind, o := range r.Outputs {
-		switch runs := o.isAmong(components); {
-		case runs && o.lost(): // its room has returned
+		runs := o.isAmong(components)
+		if cluster := t.options.Records.Nodes; o.Stage >= component.Ending {
+			runs = slices.ContainsFunc(append(cluster.Others(), cluster.Self()), func(n nodes.Run) bool { return n.Node == o.Node })
+		}
+		switch {
+		case runs && o.lost(): // its room or its node has returned
 			o.Updated = now.UnixNano()
 			t.records.Put(r.with(kind, o))
 		case o.lost():
 			t.tell(r, now)
-		case !runs && o.Stage < component.Ending && now.Sub(time.Unix(0, max(o.Updated, r.Stopped))) > reportWait:
+		case !runs && o.Stage < component.Ended && now.Sub(time.Unix(0, max(o.Updated, r.Stopped))) > reportWait:
 			o.Missing = now.UnixNano()
 			t.records.Put(r.with(kind, o))
 		}

@@ -195,6 +195,18 @@ func TestStreamDoesNotResumeAfterItsEgressHasFailed(t *testing.T) {
 	}
 }
 
+func TestEgressWhoseNodeDiesDuringTheUploadEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster()
+		c.nodes[0].report(newRecord("recording"), "recording", component.Ending, nil)
+		c.pass(2 * lostFileWait)
+		c.expect(t, "ENDING", "a: a:ENDING")
+		c.nodes[0].down = true
+		c.pass(lostFileWait + time.Minute)
+		c.expect(t, "FAILED", "a: a:ENDING b:FAILED")
+	})
+}
+
 func TestRecordsMergeInAnyOrder(t *testing.T) {
 	random, first := rand.New(rand.NewPCG(1, 1)), newRecord("recording")
 	for range 200 {
