@@ -102,7 +102,7 @@ func TestHostRecordsWithoutFFmpeg(t *testing.T) {
 	}
 	_ = json.Unmarshal([]byte(n.do(http.MethodPost, "/call/recordings/"+list.Data[0].ID, body, http.StatusOK)), &found)
 	files := found.Data.Files
-	if len(files) != 2 || files[0].Name != "meeting.ogg" || len(avsync.Decode(t, n.API+files[0].Path).Audio) < avsync.AudioRate {
+	if len(files) != 3 || files[0].Name != "meeting.ogg" || len(avsync.Decode(t, n.API+files[0].Path).Audio) < avsync.AudioRate {
 		t.Fatalf("the files are %+v", files)
 	}
 	n.decodes(files[1].Path)
