@@ -78,7 +78,7 @@ func (r Replay) own(request readRequest) (s share) {
 			break
 		}
 		s.Records = append(s.Records, record)
-		bytes += len(record.Message)
+		bytes += len(record.Message) + len(record.Detail)
 	}
 	for _, stream := range r.Log.Streams() {
 		s.Streams = append(s.Streams, stream.ID)

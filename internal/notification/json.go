@@ -35,6 +35,9 @@ func JSON(record eventlog.Record, peerTypes bool) ([]byte, bool) {
 		if d.Reason != "" {
 			data["reason"] = d.Reason
 		}
+		if d.Metadata != "" {
+			data["metadata"] = json.RawMessage(d.Metadata)
+		}
 		if body := encodeBody(record, string(content.Name()), data); len(body) > 0 {
 			return body, true
 		}

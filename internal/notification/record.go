@@ -24,6 +24,7 @@ type detail struct {
 	Life     int64           `json:",omitzero,string"` // of PeerReport
 	Inferred bool            `json:",omitzero"`        // of PeerReport
 	Restored bool            `json:",omitzero"`        // of RoomCreated
+	Metadata string          `json:",omitzero"`        // of PeerAdded, as JSON
 }
 
 func (d detail) encode() []byte {
@@ -44,6 +45,10 @@ func RecordOf(e room.Event) (eventlog.Record, bool) {
 	switch e := e.(type) {
 	case room.TrackAdded, room.TrackRemoved:
 		r.Class = eventlog.Routine
+	case room.PeerAdded:
+		if e.Metadata != nil {
+			r.Detail = detail{Metadata: jsonText(e.Metadata)}.encode()
+		}
 	case room.PeerConnected:
 		r.Join = true
 	case room.PeerMetadataUpdated:

@@ -42,9 +42,9 @@ type description struct {
 	OperationID, Summary string
 	Security             json.RawMessage // set for routes that take no API token
 	Parameters           []struct {
-		Name, In string
-		Required bool
-		Schema   *Schema
+		Name, In, Description string
+		Required              bool
+		Schema                *Schema
 	}
 	RequestBody message
 	Responses   map[string]message
@@ -89,6 +89,7 @@ func (o description) query() (s *Schema) {
 		if s == nil {
 			s = &Schema{Type: "object", Properties: map[string]*Schema{}}
 		}
+		p.Schema.Description = p.Description
 		if s.Properties[p.Name] = p.Schema; p.Required {
 			s.Required = append(s.Required, p.Name)
 		}

@@ -7,6 +7,10 @@ import "strings"
 type Schema struct {
 	Ref              string `json:"$ref"`
 	Type, Format     string
+	Description      string
+	Pattern          string
+	MinLength        int
+	MaxLength        int  // 0: none
 	WriteOnly        bool // responses lack it
 	Enum             []any
 	Minimum, Maximum *float64

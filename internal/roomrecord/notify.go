@@ -111,11 +111,11 @@ func tellPeer(tell func(room.Event), id room.ID, before, after Peer) {
 		}
 		return
 	case !before.Visible():
-		tell(room.PeerAdded{ID: id, Peer: after.ID, Identity: identity})
 		before = Peer{Permissions: after.Permissions, Identity: after.Identity}
 		if before.Presence.Metadata = after.Presence.Metadata; after.Presence.Connected {
 			before.Presence.Metadata = after.givenMetadata()
 		}
+		tell(room.PeerAdded{ID: id, Peer: after.ID, Identity: identity, Metadata: before.Presence.Metadata.shown()})
 	}
 	was, is, owner := before.Presence, after.Presence, room.Endpoint{Peer: after.ID}
 	switch {

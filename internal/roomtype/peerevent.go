@@ -5,6 +5,7 @@ type PeerAdded struct {
 	ID       ID
 	Peer     string
 	Identity Identity
+	Metadata any // those that the peer begins with; nil in an event from another node
 }
 
 // PeerDeleted says that a peer was removed by REST, by its timer or with its

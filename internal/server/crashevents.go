@@ -106,7 +106,8 @@ func (p *previousRun) findReturned(crashed notification.Crashed) error {
 		var peers []room.PeerAdded
 		for _, peer := range r.Peers {
 			if peer.Visible() {
-				peers = append(peers, room.PeerAdded{ID: r.ID, Peer: peer.ID, Identity: peer.Snapshot().Identity})
+				shown := peer.Snapshot()
+				peers = append(peers, room.PeerAdded{ID: r.ID, Peer: peer.ID, Identity: shown.Identity, Metadata: shown.Metadata})
 			}
 		}
 		if r.Persistent(p.s.state.ExpiryTime()) {

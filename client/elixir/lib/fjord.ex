@@ -16,7 +16,7 @@ defmodule Fjord do
   in Fjord's repository lists them, and all errors.
   """
 
-  alias Fjord.{Client, Creation}
+  alias Fjord.{Client, Creation, Schema}
 
   @typedoc "An id, or a map that contains it, such as a room, a peer or the details of an event."
   @type id :: String.t() | integer() | atom() | map()
@@ -95,9 +95,6 @@ defmodule Fjord do
     with {:ok, id} <- Fjord.Input.id(room, :room_id), do: Fjord.Events.unsubscribe(id)
   end
 
-  @external_resource path = Path.expand("../priv/operations.term", __DIR__)
-  {:ok, operations} = :file.consult(path)
-
   # These concern one node, so the caller names it.
   of_one_node = ~w(drain undrain get_log_level set_log_level get_ports healthcheck)a
 
@@ -106,7 +103,7 @@ defmodule Fjord do
     sign_hls_url sign_local_recording_url sign_recording_url subscribe_peer subscribe_to
     subscribe_tracks unsubscribe_peer unsubscribe_tracks)a
 
-  for {name, ids, option_names, method, path, summary} <- operations do
+  for {name, ids, option_names, method, path, summary} <- Schema.operations() do
     ids = if name in of_one_node, do: [:node | ids], else: ids
     id_vars = Enum.map(ids, &Macro.var(&1, nil))
     options = if option_names == [], do: [], else: [Macro.var(:options, nil)]
@@ -144,7 +141,7 @@ defmodule Fjord do
     @doc """
     #{summary}. In REST, this is `#{String.upcase("#{method}")} #{path}`.
 
-    #{if options != [], do: "Options: #{Enum.map_join(option_names, ", ", &"`:#{&1}`")}."}
+    #{Schema.describe(name)}
     """
     @spec unquote(name)(unquote_splicing(types)) :: result(unquote(value))
     def unquote(name)(unquote_splicing(id_vars ++ defaults)), do: unquote(body)

@@ -42,6 +42,16 @@ defmodule Fjord.FeedTest do
     assert {[], _} = Feed.caught_up(feed)
   end
 
+  test "a lost promotion is inferred" do
+    [viewer, speaker] =
+      for hidden <- [true, nil],
+          do: play({:peer_connected, %{peer_id: "p", hidden: hidden}}, %Room{exists: true})
+
+    {[], feed} = %Feed{room: viewer} |> Feed.requested() |> Feed.loaded(speaker)
+    {events, _feed} = Feed.caught_up(feed)
+    assert [%{id: "p"}] = Room.participants(Enum.reduce(events, viewer, &play/2))
+  end
+
   test "after an inferred deletion, the log adds only the crash" do
     peer = %{peer_id: "p"}
     room = play({:peer_connected, peer}, %Room{exists: true})
@@ -72,7 +82,12 @@ defmodule Fjord.FeedTest do
     [room_deleted: %{}, peer_added: %{peer_id: "#{:rand.uniform()}"}] ++ of_peers
   end
 
-  defp of_peer(%{status: :disconnected}), do: [peer_connected: %{}, peer_deleted: %{}]
+  defp of_peer(%{status: :disconnected}),
+    do: [
+      peer_connected: %{},
+      peer_deleted: %{},
+      peer_metadata_updated: %{metadata: :rand.uniform()}
+    ]
 
   defp of_peer(peer) do
     changes =

@@ -47,6 +47,34 @@ defmodule FjordTest do
     assert {:error, {:invalid, :room_id, _}} = Fjord.get_room(nil)
   end
 
+  test "a guest and its room have all keys", %{room: room} do
+    assert {:ok, %{identity: nil, attributes: %{}, hidden: false}} = Fjord.add_peer(room)
+    assert {:ok, %{config: %{persistent: false}, peers: [peer]}} = Fjord.get_room(room)
+    assert %{identity: nil, hidden: false, permissions: %{send_messages: false}} = peer
+  end
+
+  test "a viewer is hidden until its promotion", %{room: room} do
+    {:ok, peer} = Fjord.add_peer(room, hidden: true)
+    :ok = Fjord.subscribe(room)
+    assert_received {:fjord, :room_state, state}
+
+    hidden_after = fn count ->
+      for _ <- 1..count, reduce: state do
+        state ->
+          assert_receive {:fjord, type, details}
+          Fjord.Room.apply(state, type, details)
+      end
+      |> then(& &1.peers[peer.id].hidden)
+    end
+
+    {:ok, _} =
+      Fjord.update_peer(room, peer, attributes: [a: 1], permissions: [send_messages: true])
+
+    assert hidden_after.(2)
+    {:ok, _} = Fjord.promote_viewer(room, peer)
+    refute hidden_after.(2)
+  end
+
   test "a topic is not a room id" do
     assert {:error, {:invalid, :room_id, _}} = Fjord.create_room(room_id: "room:1")
   end
@@ -134,6 +162,27 @@ defmodule FjordTest do
              state |> Fjord.Room.apply(:peer_disconnected, details) |> Fjord.Room.participants()
 
     assert_raise RuntimeError, ~r/stub/, fn -> Fjord.create_invitation(room) end
+  end
+
+  @tag :fake
+  test "a stub gets only valid calls", %{room: room} do
+    Fjord.Fake.stub(:add_component, fn _args -> {:ok, :stubbed} end)
+    add = &Fjord.add_component(room, &1)
+    assert add.(type: :recording, options: %{"format" => "mp4"}) == {:ok, :stubbed}
+    assert add.(type: :hls, format: :mp4) == {:error, {:unknown_key, :format}}
+    assert {:error, {:invalid, :type, _}} = add.([])
+    assert {:error, {:invalid, :source_uri, _}} = add.(type: :rtsp)
+  end
+
+  @tag :fake
+  test "the docs have each option" do
+    {:docs_v1, _, _, _, _, _, docs} = Code.fetch_docs(Fjord)
+    [text] = for {{:function, :add_peer, _}, _, _, %{"en" => text}, _} <- docs, do: text
+
+    for key <- ~w(metadata enable_simulcast subscribe_mode send_messages),
+        do: assert(text =~ "`:#{key}`")
+
+    refute text =~ "`:options`"
   end
 
   @tag :fake

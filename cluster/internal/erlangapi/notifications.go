@@ -15,6 +15,10 @@ const keyComponentID = etf.Atom("component_id")
 // notificationTerm is {fjord, Type, Map}, or nil for an event that subscribers do not receive.
 // A type that release 915440e2 did not send is optIn, because it could crash an existing subscriber.
 func notificationTerm(e room.Event, origin string, catalog *operations.Catalog) (term etf.Term, optIn bool) {
+	if added, ok := e.(room.PeerAdded); ok { // only the room's node has the metadata, and all nodes must send the same
+		added.Metadata = nil
+		e = added
+	}
 	kind, details := describe(e)
 	logged, fields := asLogged(e, catalog)
 	kind, optIn = cmp.Or(kind, logged), kind == ""
@@ -102,4 +106,15 @@ func recordingDetails(r room.Recording) etf.Map {
 		m = append(m, entry("part_count", r.PartCount))
 	}
 	return m
+}
+
+// withIdentity adds keys only for a peer that has an identity or attributes, because subscribers match on the released terms.
+func withIdentity(m etf.Map, id room.Identity) etf.Map {
+	if id == (room.Identity{}) {
+		return m
+	}
+	if id.Hidden {
+		m = append(m, entry("hidden", etf.Bool(true)))
+	}
+	return append(m, entry("identity", stringOrNil(id.Subject)), entry("attributes", fishjam.JSONTerm(id.Attributes.Map())))
 }

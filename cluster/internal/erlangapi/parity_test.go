@@ -51,8 +51,8 @@ func TestParity(t *testing.T) {
 		}
 	}
 	tracks := []room.Track{{}}
-	peer := room.Peer{Tracks: tracks, Identity: room.Identity{Subject: "a", Hidden: true}, Subscriptions: &room.Subscriptions{}}
-	checkKeys(t, "room", byName["get_room"].Result, roomTerm(room.Room{Config: room.Config{Persistent: true}, Peers: []room.Peer{peer}}))
+	peer := room.Peer{Tracks: tracks, Subscriptions: &room.Subscriptions{}}
+	checkKeys(t, "room", byName["get_room"].Result, roomTerm(room.Room{Peers: []room.Peer{peer}}))
 }
 
 func checkOptions(t *testing.T, path string, s *operations.Schema, read func(etf.Term) error) {
@@ -150,7 +150,6 @@ func FuzzDerivedOptions(f *testing.F) {
 
 // TestPackageAndManualAreComplete fails when REST gains an operation, an option or an event that they lack.
 func TestPackageAndManualAreComplete(t *testing.T) {
-	const path = "../../../client/elixir/priv/operations.term"
 	c, byName := catalog(t)
 	page, _ := os.ReadFile("../../../docs/reference/elixir-api.md")
 	want := "% Generated from the OpenAPI document by `make generate`. Do not edit.\n% {Function, Arguments, Options, Method, Path, Summary}\n"
@@ -166,13 +165,19 @@ func TestPackageAndManualAreComplete(t *testing.T) {
 			t.Errorf("the manual lacks the event %s", kind)
 		}
 	}
+	checkGenerated(t, "operations.term", want)
+	checkGenerated(t, "schemas.term", schemasFile(t, c, byName))
+}
+
+func checkGenerated(t *testing.T, name, want string) {
+	path := "../../../client/elixir/priv/" + name
 	if *update {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if got, _ := os.ReadFile(path); string(got) != want {
-		t.Error("the operations of the Mix package are outdated; run make generate")
+		t.Errorf("%s of the Mix package is outdated; run make generate", name)
 	}
 }
 

@@ -56,9 +56,7 @@ func roomTerm(r room.Room) etf.Map {
 		entry("webhook_url", optional(c.WebhookURL)),
 		entry("peerless_purge_timeout", optional(c.PeerlessPurgeTimeout)),
 		entry("peer_disconnected_timeout", optional(c.PeerDisconnectedTimeout)),
-	}
-	if c.Persistent {
-		config = append(config, entry("persistent", etf.Bool(true)))
+		entry("persistent", c.Persistent),
 	}
 	return etf.Map{
 		entry("id", string(r.ID)),
@@ -68,23 +66,12 @@ func roomTerm(r room.Room) etf.Map {
 	}
 }
 
-// withIdentity adds keys only for a peer that has an identity or attributes.
-func withIdentity(m etf.Map, id room.Identity) etf.Map {
-	if id == (room.Identity{}) {
-		return m
-	}
-	if id.Hidden {
-		m = append(m, entry("hidden", etf.Bool(true)))
-	}
-	return append(m, entry("identity", stringOrNil(id.Subject)), entry("attributes", fishjam.JSONTerm(id.Attributes.Map())))
-}
-
 func peerTerm(p room.Peer) etf.Map {
 	mode, subscriptions := etf.Atom("auto"), etf.Term(atomNil)
 	if s := p.Subscriptions; s != nil {
 		mode, subscriptions = "manual", etf.Map{entry("peers", stringsTerm(s.Peers)), entry("tracks", stringsTerm(s.Tracks)), entry("except_tracks", stringsTerm(s.Except))}
 	}
-	return withIdentity(etf.Map{
+	return etf.Map{
 		entry("id", p.ID),
 		entry("type", atomOrNil(p.Type)),
 		entry("status", atomOrNil(p.Status)),
@@ -94,7 +81,10 @@ func peerTerm(p room.Peer) etf.Map {
 		entry("node", atomOrNil(p.Node)),
 		entry("subscribe_mode", mode),
 		entry("subscriptions", subscriptions),
-	}, p.Identity)
+		entry("identity", stringOrNil(p.Identity.Subject)),
+		entry("attributes", fishjam.JSONTerm(p.Identity.Attributes.Map())),
+		entry("hidden", p.Identity.Hidden),
+	}
 }
 
 func permissionsTerm(p room.Permissions) etf.Map {

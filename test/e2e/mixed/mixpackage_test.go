@@ -3,16 +3,18 @@
 package mixed
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
-const mixLimit = 90 * time.Second
+const mixLimit = 5 * time.Minute
 
 func mixSucceeds(t *testing.T, p *testkit.Process) {
 	t.Helper()
@@ -21,22 +23,36 @@ func mixSucceeds(t *testing.T, p *testkit.Process) {
 	}
 }
 
-// TestMixPackage runs the package's ExUnit tests with the fake, and with three hidden nodes.
+// mixCluster has three hidden nodes.
+func mixCluster(t *testing.T, mode, binary string) *spanlab.Cluster {
+	c := spanlab.New(t)
+	for range 3 {
+		n := c.AddNode(map[string]string{"FJ_ROOM_ROUTING": mode, "FJ_PEER_HOST": "", "FJ_DIST_HIDDEN_FROM_BEAM": "true", "FJ_COMPONENTS_USED": "recording"})
+		if n.Binary = binary; mode == "fishjam" {
+			n.Env["FJ_ROOM_ROUTING"], n.Env["FJ_FEATURE_FLAG_REQUEST_ROUTING_ENABLED"] = "off", "true"
+		}
+		n.Start()
+	}
+	for _, n := range c.Nodes {
+		testkit.Within(t, spanlab.Limit, "the cluster has formed", func() bool {
+			return n.Metric("fjord_cluster_members") == 3 && n.Status("GET", "/readyz", "") == 200
+		})
+	}
+	return c
+}
+
+// TestMixPackage runs the package's ExUnit tests with the fake, and with three hidden nodes. Its model
+// test, which compares the two, runs in every routing mode.
 func TestMixPackage(t *testing.T) {
 	dir := filepath.Join(spanlab.New(t).MixPackage(), "client", "elixir")
 	mixSucceeds(t, testkit.Start(t, testkit.Command{Path: "mix", Args: []string{"test"}, Dir: dir}))
-	for _, mode := range []string{"off", "spanning"} {
+	for mode, only := range map[string][]string{"off": nil, "spanning": nil, "transparent": {"--only", "model"}, "fishjam": {"--only", "model"}} {
 		t.Run(mode, func(t *testing.T) {
-			c := spanlab.New(t)
-			for range 3 {
-				c.AddNode(map[string]string{"FJ_ROOM_ROUTING": mode, "FJ_PEER_HOST": "", "FJ_DIST_HIDDEN_FROM_BEAM": "true", "FJ_COMPONENTS_USED": "recording"}).Start()
+			args := append([]string{"test", "--seed", fmt.Sprint(1 + seed.Rand(t).IntN(1e6))}, only...)
+			if testkit.Soak() {
+				args = append(args, "--include", "long")
 			}
-			for _, n := range c.Nodes {
-				testkit.Within(t, spanlab.Limit, "the cluster has formed", func() bool {
-					return n.Metric("fjord_cluster_members") == 3 && n.Status("GET", "/readyz", "") == 200
-				})
-			}
-			mixSucceeds(t, c.Mix(dir, "test"))
+			mixSucceeds(t, mixCluster(t, mode, "").Mix(dir, args...))
 		})
 	}
 }

@@ -5,7 +5,7 @@ defmodule Fjord.Events do
 
   use GenServer
   require Logger
-  alias Fjord.{Client, Feed, Log, Room, Telemetry}
+  alias Fjord.{Client, Feed, Log, Room, Schema, Telemetry}
 
   @poll_interval 1_000
   # Each read asks all nodes, so a burst of notifications shares one.
@@ -97,7 +97,7 @@ defmodule Fjord.Events do
         {:noreply, state}
 
       Log.lacks?(state.log, details.node) ->
-        {:noreply, advance(state, id, &Feed.event(&1, {type, details}))}
+        {:noreply, advance(state, id, &Feed.event(&1, {type, Schema.event(type, details)}))}
 
       true ->
         {:noreply, schedule(%{state | signaled: true}, :read, @read_delay)}

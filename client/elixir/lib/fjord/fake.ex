@@ -11,12 +11,14 @@ defmodule Fjord.Fake do
 
   Subscribers have a function's events when it returns, so a test can render a LiveView at once.
 
-  Other functions raise until you `stub/2` them. The fake validates only room ids, and no client
-  can use its tokens. Asynchronous tests share it, so they need different room ids.
+  `Fjord.update_peer/3` and `Fjord.promote_viewer/2` work too. Other functions raise until you `stub/2`
+  them. Every function validates its arguments as a server does, also if it has a stub, but the
+  texts of errors may differ. No client can use the fake's tokens, and its rooms and peers never time out.
+  Asynchronous tests share it, so they need different room ids.
   """
 
   use Agent
-  alias Fjord.Fake.Cluster
+  alias Fjord.Fake.{Arguments, Cluster, JSON}
 
   @doc false
   @spec start_link(term()) :: Agent.on_start()
@@ -25,21 +27,22 @@ defmodule Fjord.Fake do
   @doc "Connects a peer from `Fjord.add_peer/2`, `Fjord.get_room/1`, or the details of an event."
   @spec connect(map(), term()) :: :ok
   def connect(peer, metadata \\ nil) do
-    {:ok, _} = simulate(:connect, [room_of(peer), peer, metadata])
+    {:ok, metadata} = JSON.convert(metadata)
+    {:ok, _} = simulate(:connect, [room_of(peer), id(peer, :peer_id), metadata])
     :ok
   end
 
   @doc "Disconnects a peer."
   @spec disconnect(map(), atom()) :: :ok
   def disconnect(peer, reason \\ :left) do
-    {:ok, _} = simulate(:disconnect, [room_of(peer), peer, reason])
+    {:ok, _} = simulate(:disconnect, [room_of(peer), id(peer, :peer_id), reason])
     :ok
   end
 
   @doc "Sends any event to the subscribers of a room."
   @spec emit(Fjord.id(), atom(), map()) :: :ok
   def emit(room, type, details \\ %{}) do
-    {:ok, _} = simulate(:emit, [room, type, details])
+    {:ok, _} = simulate(:emit, [id(room, :room_id), type, details])
     :ok
   end
 
@@ -65,17 +68,25 @@ defmodule Fjord.Fake do
          end) do
       nil -> simulate(function, args)
       # The third argument is the package's own.
-      reply when function == :add_peer -> reply.(Enum.take(args, 2))
-      reply -> reply.(args)
+      reply when function == :add_peer -> run_stub(reply, function, Enum.take(args, 2))
+      reply -> run_stub(reply, function, args)
     end
   end
 
-  defp room_of(%{room_id: id}), do: id
+  defp run_stub(reply, function, args),
+    do: with({:ok, _valid} <- Arguments.read(function, args), do: reply.(args))
+
+  defp id(given, key) do
+    {:ok, id} = Fjord.Input.id(given, key)
+    id
+  end
+
+  defp room_of(%{room_id: id}), do: id(id, :room_id)
 
   defp room_of(%{id: id}) do
     {:ok, rooms} = simulate(:list_rooms, [])
 
-    Enum.find(rooms, fn room -> Enum.any?(room.peers, &(&1.id == id)) end) ||
+    Enum.find_value(rooms, fn room -> Enum.any?(room.peers, &(&1.id == id)) && room.id end) ||
       raise ArgumentError, "no room has the peer #{id}"
   end
 

@@ -6,7 +6,7 @@ defmodule Fjord.Feed do
   # A killed node can lose its last events. A feed then reads a snapshot, waits until the log has been
   # read to its end, and infers the events that are still missing.
 
-  alias Fjord.Room
+  alias Fjord.{Room, Schema}
 
   # `pending` has the events since a snapshot was requested, newest first, and is nil otherwise.
   # `gone` has the peer ids, and `:room`, whose deletion was inferred last. Their events may follow.
@@ -88,7 +88,8 @@ defmodule Fjord.Feed do
     common = %{room_id: target.room_id, inferred: true}
 
     events =
-      for {type, details} <- changes(feed.room, target), do: {type, Map.merge(details, common)}
+      for {type, details} <- changes(feed.room, target),
+          do: {type, Schema.event(type, Map.merge(details, common))}
 
     {events, next} = Enum.flat_map_reduce(events, %__MODULE__{room: feed.room}, &event(&2, &1))
 
@@ -108,8 +109,8 @@ defmodule Fjord.Feed do
 
   defp peer_changes(nil, to),
     do: [
-      {:peer_added, about(to)}
-      | peer_changes(%{to | status: :disconnected, metadata: nil, tracks: %{}}, to)
+      {:peer_added, about(to, metadata: to.metadata)}
+      | peer_changes(%{to | status: :disconnected, tracks: %{}}, to)
     ]
 
   defp peer_changes(from, nil),
@@ -118,17 +119,17 @@ defmodule Fjord.Feed do
         [{:peer_deleted, about(from, reason: nil)}]
 
   defp peer_changes(from, %{status: :disconnected} = to),
-    do: track_changes(from, to) ++ [{:peer_disconnected, about(to, reason: nil)}]
+    do:
+      update(from, to) ++
+        track_changes(from, to) ++ [{:peer_disconnected, about(to, reason: nil)}]
 
-  defp peer_changes(from, to) do
-    same = Enum.all?([:metadata, :identity, :attributes], &(from[&1] == to[&1]))
+  defp peer_changes(from, to),
+    do: [{:peer_connected, about(to)} | update(from, to)] ++ track_changes(from, to)
 
-    update =
-      if same,
-        do: [],
-        else: [{:peer_metadata_updated, about(to, metadata: to.metadata, permissions: nil)}]
-
-    [{:peer_connected, about(to)} | update] ++ track_changes(from, to)
+  defp update(from, to) do
+    if Enum.all?([:metadata, :identity, :attributes, :hidden], &(from[&1] == to[&1])),
+      do: [],
+      else: [{:peer_metadata_updated, about(to, metadata: to.metadata)}]
   end
 
   defp track_changes(from, to) do

@@ -30,8 +30,12 @@ defmodule Fjord.Input do
   def put(options, key, value) when is_list(options), do: [{key, value} | options]
   def put(other, _key, _value), do: other
 
-  defp named?({name, _value}, key) when is_atom(name) or is_binary(name),
-    do: Macro.underscore(to_string(name)) == Atom.to_string(key)
+  @doc "Returns the key of an option in snake case, or nil."
+  @spec key(term()) :: String.t() | nil
+  def key({name, _value}) when is_atom(name) or is_binary(name),
+    do: Macro.underscore(to_string(name))
 
-  defp named?(_other, _key), do: false
+  def key(_other), do: nil
+
+  defp named?(option, key), do: key(option) == Atom.to_string(key)
 end

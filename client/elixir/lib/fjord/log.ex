@@ -27,7 +27,8 @@ defmodule Fjord.Log do
        when not is_map_key(new, id) and not is_map_key(old, id) do
     new = Map.put(new, id, true)
     seen = if map_size(new) < @remembered, do: {new, old}, else: {%{}, new}
-    {[{event.type, Map.put(event.data, :timestamp, event.timestamp)}], seen}
+    details = Map.put(event.data, :timestamp, event.timestamp)
+    {[{event.type, Fjord.Schema.event(event.type, details)}], seen}
   end
 
   defp once(_repeated_or_unknown, seen), do: {[], seen}

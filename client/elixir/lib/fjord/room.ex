@@ -57,7 +57,10 @@ defmodule Fjord.Room do
     do:
       room
       |> apply(:peer_added, details)
-      |> update(details, &%{identify(&1, details) | status: :connected})
+      |> update(
+        details,
+        &%{identify(&1, details) | status: :connected, hidden: details[:hidden] == true}
+      )
 
   def apply(room, :peer_disconnected, details),
     do: update(room, details, &%{&1 | status: :disconnected, tracks: %{}})
@@ -68,7 +71,15 @@ defmodule Fjord.Room do
     do: %{room | peers: Map.delete(room.peers, details.peer_id)}
 
   def apply(room, :peer_metadata_updated, details),
-    do: update(room, details, &%{identify(&1, details) | metadata: details.metadata})
+    do:
+      update(
+        room,
+        details,
+        &%{identify(&1, details) | metadata: details.metadata, hidden: hidden?(&1, details)}
+      )
+
+  def apply(room, :peer_permissions_updated, details),
+    do: update(room, details, &%{&1 | hidden: hidden?(&1, details)})
 
   def apply(room, type, %{track: track} = details)
       when type in [:track_added, :track_metadata_updated],
@@ -108,6 +119,16 @@ defmodule Fjord.Room do
 
   defp identify(peer, details),
     do: Map.merge(peer, %{identity: details[:identity], attributes: details[:attributes] || %{}})
+
+  # A server's event about a change does not have `hidden`. A viewer can never publish, and its
+  # promotion always lets it, so the permissions show a promotion on every release.
+  defp hidden?(_peer, %{hidden: hidden}) when is_boolean(hidden), do: hidden
+
+  defp hidden?(_peer, %{permissions: %{} = may})
+       when may.publish_audio or may.publish_video or may.publish_screen,
+       do: false
+
+  defp hidden?(peer, _details), do: peer.hidden
 
   defp update(room, details, change),
     do: %{room | peers: Map.replace_lazy(room.peers, details[:peer_id], change)}

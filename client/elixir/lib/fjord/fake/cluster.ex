@@ -2,217 +2,200 @@ defmodule Fjord.Fake.Cluster do
   @moduledoc false
   # The rooms and the event log of Fjord.Fake.
 
-  alias Fjord.Input
+  alias Fjord.Fake.{Arguments, Peer}
+  alias Fjord.Schema
 
   @address "localhost:5002"
-  @id_rule "must be a string of letters, digits, hyphens and underscores"
-  @config ~w(max_peers video_codec webhook_url peerless_purge_timeout peer_disconnected_timeout)a
-  @permissions ~w(publish_audio publish_video publish_screen subscribe send_messages)a
-  @of_a_room ~w(get_room delete_room add_peer delete_peer connect disconnect)a
+  @of_a_peer ~w(delete_peer update_peer promote_viewer connect disconnect)a
+  @of_a_room ~w(get_room delete_room add_peer)a ++ @of_a_peer
 
+  # A room's `peers` are those of `Peer`. The log has the newest event first.
   defstruct rooms: %{}, log: []
 
   @type t :: %__MODULE__{rooms: map(), log: [map()]}
 
   @spec call(t(), atom(), list()) :: {Fjord.result(term()) | :not_simulated, t()}
   def call(cluster, function, args) do
-    case run(cluster, function, args) do
-      {:ok, value, cluster} -> {{:ok, value}, cluster}
+    with {:ok, args} <- Arguments.read(function, args),
+         :ok <- check(function, args),
+         {status, value, cluster} <- run(cluster, function, args) do
+      {{status, value}, cluster}
+    else
       other -> {other, cluster}
     end
   end
 
-  defp run(_cluster, :subscribe, [_pid, _options]), do: {:ok, self()}
-  defp run(cluster, :list_rooms, []), do: {:ok, Map.values(cluster.rooms)}
+  # A server makes these checks before it looks for the room.
+  defp check(:add_peer, [_room, options, _attempt]),
+    do: with({:ok, _peer} <- Peer.new("", options), do: :ok)
 
-  defp run(cluster, :get_events, [options]) do
-    from = Input.get(options, :after)
-    events = Enum.take_while(cluster.log, &(from not in ["now", &1.id]))
+  defp check(:update_peer, [_room, _peer, %{hidden: true}]),
+    do: {:error, {:invalid, :hidden, "must be false, because only a new peer can be hidden"}}
 
-    {:ok,
-     %{
-       events: Enum.reverse(events),
-       cursor: "#{length(cluster.log)}",
-       more: false,
-       missing_nodes: [],
-       evicted_until: nil
-     }}
-  end
-
-  defp run(cluster, :emit, [room, type, details]) do
-    with {:ok, id} <- Input.id(room, :room_id), do: {:ok, nil, emit(cluster, id, type, details)}
-  end
-
-  defp run(cluster, :create_room, [options]) do
-    with {:ok, id} <- Input.id(Input.get(options, :room_id), :room_id),
-         true <- id =~ ~r/\A[A-Za-z0-9_-]+\z/ or {:error, {:invalid, :room_id, @id_rule}},
-         nil <- cluster.rooms[id] && {:error, :room_already_exists} do
-      config = for key <- @config, into: %{room_id: id}, do: {key, Input.get(options, key)}
-      room = %{id: id, config: config, peers: [], components: [], node: Fjord.Fake}
-
-      {:ok, room |> Map.delete(:node) |> Map.put(:address, @address),
-       emit(put_in(cluster.rooms[id], room), id, :room_created, %{})}
+  defp check(:update_peer, [_room, _peer, options]) do
+    cond do
+      options[:permissions] == %{} -> {:error, {:invalid, :permissions, "must not be empty"}}
+      options == %{} -> {:error, {:refused, "Expected an option to change"}}
+      true -> :ok
     end
   end
 
-  defp run(cluster, function, [room | args]) when function in @of_a_room do
-    with {:ok, id} <- Input.id(room, :room_id),
-         %{} = room <- Map.get(cluster.rooms, id, {:error, :room_not_found}),
+  defp check(_function, _args), do: :ok
+
+  defp run(_cluster, :subscribe, [_pid, _options]), do: {:ok, self()}
+
+  defp run(cluster, :list_rooms, []),
+    do: {:ok, Enum.map(Enum.sort(cluster.rooms), &show(elem(&1, 1)))}
+
+  defp run(cluster, :get_events, [options]) do
+    length = length(cluster.log)
+
+    case Integer.parse(with("now" <- options[:after] || "0", do: "#{length}")) do
+      {from, ""} when from >= 0 ->
+        unread = cluster.log |> Enum.take(max(length - from, 0)) |> Enum.reverse()
+        wanted = Enum.filter(unread, &(options[:room] in [nil, &1.data.room_id]))
+        {events, rest} = Enum.split(wanted, options[:limit] || 100)
+        cursor = if rest == [], do: "#{length}", else: List.last(events).id
+
+        {:ok,
+         %{
+           events: events,
+           cursor: cursor,
+           more: rest != [],
+           missing_nodes: [],
+           evicted_until: nil
+         }}
+
+      _other ->
+        {:error, {:invalid, :after, "must be the whole cursor of an earlier response"}}
+    end
+  end
+
+  defp run(cluster, :emit, [id, type, details]),
+    do: {:ok, nil, emit(cluster, id, [{type, details}])}
+
+  defp run(cluster, :create_room, [%{room_id: id}]) when is_map_key(cluster.rooms, id),
+    do: {:error, :room_already_exists}
+
+  defp run(cluster, :create_room, [%{room_id: id} = options]) do
+    %{config: config} = room = Schema.default(:room)
+    room = %{room | id: id, config: Map.merge(config, Map.take(options, Map.keys(config)))}
+
+    {:ok, Map.put(room, :address, @address),
+     emit(put_in(cluster.rooms[id], room), id, room_created: %{})}
+  end
+
+  defp run(cluster, function, [id | args]) when function in @of_a_room do
+    with %{} = room <- Map.get(cluster.rooms, id, {:error, :room_not_found}),
          do: in_room(cluster, room, function, args)
   end
 
   defp run(_cluster, _function, _args), do: :not_simulated
 
-  defp in_room(_cluster, room, :get_room, []), do: {:ok, room}
+  defp in_room(_cluster, room, :get_room, []), do: {:ok, show(room)}
 
   defp in_room(cluster, room, :delete_room, []) do
-    cluster = Enum.reduce(room.peers, cluster, &remove(&2, room.id, &1, :room_ended))
+    events =
+      Enum.flat_map(room.peers, fn peer ->
+        Peer.report(peer, :room_ended) ++
+          [Peer.event(:peer_deleted, peer, reason: peer.connection && :room_ended)]
+      end)
 
-    {:ok, %{id: room.id},
-     emit(%{cluster | rooms: Map.delete(cluster.rooms, room.id)}, room.id, :room_deleted, %{})}
+    cluster = %{cluster | rooms: Map.delete(cluster.rooms, room.id)}
+    {:ok, %{id: room.id}, emit(cluster, room.id, events ++ [room_deleted: %{}])}
   end
 
   defp in_room(cluster, room, :add_peer, [options, %{peer_id: id}]) do
-    peer = new_peer(id, options)
-
-    access =
-      &Map.merge(&1, %{
-        room_id: room.id,
-        token: "fake-#{&1.id}",
-        peer_websocket_url: @address <> "/socket/peer/websocket"
-      })
+    {:ok, new} = Peer.new(id, options)
 
     cond do
-      known = peer.identity && Enum.find(room.peers, &(&1.identity == peer.identity)) ->
-        given = Input.get(options, :permissions)
-
-        permissions =
-          Map.filter(peer.permissions, fn {key, _} -> Input.get(given, key) != nil end)
-
-        attributes =
-          if Input.get(options, :attributes), do: peer.attributes, else: known.attributes
-
-        peer = %{
-          known
-          | attributes: attributes,
-            permissions: Map.merge(known.permissions, permissions)
-        }
-
-        if peer == known,
-          do: {:ok, access.(peer)},
-          else:
-            {:ok, access.(peer),
-             change(cluster, room.id, peer, :peer_metadata_updated, metadata: peer.metadata)}
+      known = with_identity(room, new.shown.identity) ->
+        with {:ok, peer} <- Peer.add_again(known, new),
+             do: {:ok, access(room, peer), change(cluster, room, [known, peer])}
 
       room.config.max_peers && length(room.peers) >= room.config.max_peers ->
         {:error, :room_full}
 
       true ->
-        {:ok, access.(peer),
-         change(
-           put_in(cluster.rooms[room.id].peers, room.peers ++ [peer]),
-           room.id,
-           peer,
-           :peer_added
-         )}
+        cluster = put_in(cluster.rooms[room.id].peers, room.peers ++ [new])
+        {:ok, access(room, new), emit(cluster, room.id, [Peer.event(:peer_added, new)])}
     end
   end
 
-  defp in_room(cluster, room, function, [peer, argument]) do
-    with {:ok, id} <- Input.id(peer, :peer_id),
-         %{} = peer <- Enum.find(room.peers, {:error, :peer_not_found}, &(&1.id == id)) do
-      cluster =
-        case function do
-          :connect ->
-            connect(cluster, room.id, %{
-              peer
-              | status: :connected,
-                metadata: json(argument) || peer.metadata
-            })
+  defp in_room(cluster, room, function, [id | args]) do
+    with %{} = peer <- Enum.find(room.peers, {:error, :peer_not_found}, &(&1.shown.id == id)),
+         do: of_peer(cluster, room, peer, function, args)
+  end
 
-          :disconnect ->
-            disconnect(cluster, room.id, peer, argument)
+  defp of_peer(cluster, room, peer, :delete_peer, [_options]) do
+    {events, _peer} = Peer.disconnect(peer, :removed)
+    cluster = put_in(cluster.rooms[room.id].peers, room.peers -- [peer])
 
-          :delete_peer ->
-            remove(cluster, room.id, peer, :removed)
-        end
+    {:ok, %{id: peer.shown.id, room_id: room.id},
+     emit(cluster, room.id, events ++ [Peer.event(:peer_deleted, peer)])}
+  end
 
-      {:ok, %{id: id, room_id: room.id}, cluster}
+  defp of_peer(cluster, room, peer, :update_peer, [options]) do
+    if with_identity(room, options[:identity]) in [nil, peer] do
+      {steps, reason} = Peer.update(peer, options)
+      cluster = change(cluster, room, [peer | steps])
+      if reason, do: {:error, reason, cluster}, else: {:ok, ids(room, peer), cluster}
+    else
+      {:error, :identity_taken}
     end
   end
 
-  defp new_peer(id, options) do
-    get = &Input.get(options, &1)
+  defp of_peer(cluster, room, peer, :promote_viewer, []),
+    do: {:ok, ids(room, peer), change(cluster, room, [peer, Peer.promote(peer)])}
 
-    identity =
-      with {:ok, text} <- Input.id(get.(:identity), :identity), do: text, else: (_ -> nil)
+  defp of_peer(cluster, room, peer, :connect, [metadata]),
+    do: {:ok, nil, change(cluster, room, [peer, Peer.connect(peer, metadata)])}
 
-    permissions = Map.new(@permissions, &{&1, Input.get(get.(:permissions), &1) != false})
-
-    %{
-      id: id,
-      type: get.(:type) || :webrtc,
-      status: :disconnected,
-      identity: identity,
-      attributes: Map.new(json(get.(:attributes)) || []),
-      metadata: json(get.(:metadata)),
-      hidden: get.(:hidden),
-      permissions: permissions,
-      tracks: [],
-      node: nil
-    }
+  defp of_peer(cluster, room, peer, :disconnect, [reason]) do
+    {events, peer} = Peer.disconnect(peer, reason)
+    {:ok, nil, cluster |> put(room, peer) |> emit(room.id, events)}
   end
 
-  defp connect(cluster, id, peer) do
-    cluster
-    |> change(id, peer, :peer_connected)
-    |> change(id, peer, :peer_metadata_updated, metadata: peer.metadata)
+  defp with_identity(room, identity),
+    do: identity && Enum.find(room.peers, &(&1.shown.identity == identity))
+
+  defp show(room),
+    do: Map.merge(room, %{peers: Enum.map(room.peers, & &1.shown), node: Fjord.Fake})
+
+  defp ids(room, peer), do: %{room_id: room.id, peer_id: peer.shown.id}
+
+  defp access(room, %{shown: peer}) do
+    path = if peer.type == :agent, do: "/socket/agent/websocket", else: "/socket/peer/websocket"
+
+    Map.merge(peer, %{
+      room_id: room.id,
+      token: "fake-#{peer.id}",
+      peer_websocket_url: @address <> path
+    })
   end
 
-  defp disconnect(cluster, _id, %{status: :disconnected}, _reason), do: cluster
-
-  defp disconnect(cluster, id, peer, reason),
-    do: change(cluster, id, %{peer | status: :disconnected}, :peer_disconnected, reason: reason)
-
-  defp remove(cluster, id, peer, reason) do
-    cluster =
-      cluster |> disconnect(id, peer, reason) |> change(id, peer, :peer_deleted, reason: reason)
-
-    update_in(cluster.rooms[id].peers, fn peers -> Enum.reject(peers, &(&1.id == peer.id)) end)
+  defp change(cluster, room, states) do
+    events = Enum.concat(Enum.zip_with(states, tl(states), &Peer.changes/2))
+    cluster |> put(room, List.last(states)) |> emit(room.id, events)
   end
 
-  defp change(cluster, id, peer, type, more \\ []) do
-    details =
-      Enum.into([peer_id: peer.id] ++ more, Map.take(peer, [:identity, :attributes, :hidden]))
-
-    cluster =
-      update_in(cluster.rooms[id].peers, fn peers ->
-        Enum.map(peers, &if(&1.id == peer.id, do: peer, else: &1))
-      end)
-
-    emit(cluster, id, type, details)
+  defp put(cluster, room, peer) do
+    peers = Enum.map(room.peers, &if(&1.shown.id == peer.shown.id, do: peer, else: &1))
+    put_in(cluster.rooms[room.id].peers, peers)
   end
 
-  defp emit(cluster, id, type, details) do
-    event = %{
-      id: "#{length(cluster.log) + 1}",
-      type: type,
-      timestamp: DateTime.utc_now(),
-      data: Map.put(details, :room_id, id)
-    }
+  defp emit(cluster, room_id, events) do
+    for {type, details} <- events, reduce: cluster do
+      %{log: log} ->
+        data = Schema.event(type, Map.put(details, :room_id, room_id))
 
-    %{cluster | log: [event | cluster.log]}
+        %{
+          cluster
+          | log: [
+              %{id: "#{length(log) + 1}", type: type, timestamp: DateTime.utc_now(), data: data}
+              | log
+            ]
+        }
+    end
   end
-
-  # A server returns metadata and attributes as decoded JSON.
-  defp json(%module{} = time) when module in [Date, Time, DateTime, NaiveDateTime],
-    do: module.to_iso8601(time)
-
-  defp json(%{} = map),
-    do: Map.new(Map.to_list(map), fn {key, value} -> {"#{key}", json(value)} end)
-
-  defp json([{_key, _value} | _] = pairs), do: json(Map.new(pairs))
-  defp json(list) when is_list(list), do: Enum.map(list, &json/1)
-  defp json(atom) when is_atom(atom) and atom not in [nil, true, false], do: "#{atom}"
-  defp json(other), do: other
 end
