@@ -17,6 +17,8 @@ type Runner struct {
 	*Catalog
 	Handler http.Handler
 	Token   string
+	// Scheme is that of the node's public URLs. It is empty if a proxy may add TLS.
+	Scheme string
 }
 
 // Request is one call of an operation.
@@ -61,7 +63,7 @@ func (r Runner) Run(ctx context.Context, request Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	in.Header = http.Header{"Authorization": {"Bearer " + r.Token}, "Content-Type": {"application/json"}}
+	in.Header = http.Header{"Authorization": {"Bearer " + r.Token}, "Content-Type": {"application/json"}, "X-Forwarded-Proto": {r.Scheme}}
 	r.Handler.ServeHTTP(w, in)
 	if w.status >= http.StatusMultipleChoices {
 		return nil, w.refusal()

@@ -20,6 +20,12 @@ func (s *server) serveOperations(api http.Handler) error {
 	if err != nil {
 		return err
 	}
-	s.cluster.ServeOperations(operations.Runner{Catalog: catalog, Handler: api, Token: string(s.cfg.ServerAPIToken)}, s.ready)
+	runner := operations.Runner{Catalog: catalog, Handler: api, Token: string(s.cfg.ServerAPIToken)}
+	if s.cfg.TLS() {
+		runner.Scheme = "https"
+	} else if s.cfg.Port == 80 {
+		runner.Scheme = "http"
+	}
+	s.cluster.ServeOperations(runner, s.ready)
 	return nil
 }

@@ -18,7 +18,7 @@ defmodule MyAppWeb.CallLive do
 
     with :ok <- ensure_room(assigns.room_id),
          {:ok, peer} <- Fjord.add_peer(assigns.room_id, user) do
-      access = %{url: peer.peer_websocket_url, token: peer.token}
+      access = %{url: peer.url, token: peer.token}
       {:noreply, socket |> assign(error: nil) |> push_event("call:join", access)}
     else
       {:error, reason} ->

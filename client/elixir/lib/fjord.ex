@@ -36,6 +36,7 @@ defmodule Fjord do
           :room_id => String.t(),
           :token => String.t(),
           :peer_websocket_url => String.t(),
+          :url => String.t(),
           optional(atom()) => term()
         }
   @type start_option ::

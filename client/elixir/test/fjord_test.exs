@@ -53,6 +53,11 @@ defmodule FjordTest do
     assert %{identity: nil, hidden: false, permissions: %{send_messages: false}} = peer
   end
 
+  test "a peer has a complete URL", %{room: room} do
+    {:ok, peer} = Fjord.add_peer(room)
+    assert peer.url == "ws://" <> peer.peer_websocket_url
+  end
+
   test "a viewer is hidden until its promotion", %{room: room} do
     {:ok, peer} = Fjord.add_peer(room, hidden: true)
     :ok = Fjord.subscribe(room)

@@ -38,7 +38,7 @@ func functionName(o operations.Operation) string {
 // Derive adds a function for each operation that Serve has none for. status is the result of node_status/0,
 // which exists only once all other functions do.
 func (s *Server) Derive(runner operations.Runner, status func() Status) {
-	s.catalog.Store(runner.Catalog)
+	s.runner.Store(&runner)
 	for _, o := range runner.Operations {
 		d, name, arity := derived{s, runner, o}, functionName(o), len(o.Arguments)
 		if slices.ContainsFunc(s.functions(), func(f definition) bool { return f.name == name }) {

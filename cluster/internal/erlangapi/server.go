@@ -7,7 +7,9 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
@@ -43,7 +45,7 @@ type Server struct {
 	rooms         Rooms
 	subscriptions *subscriptions
 	log           *slog.Logger
-	catalog       atomic.Pointer[operations.Catalog] // nil before Derive
+	runner        atomic.Pointer[operations.Runner] // empty before Derive
 }
 
 // function is one of the module's functions. It returns the value of {ok, Value}.
@@ -60,6 +62,7 @@ func withoutOptions(f function) function {
 func Serve(n *node.Node, rooms Rooms, group *run.Group, log *slog.Logger) *Server {
 	spawn := func(cb node.Callbacks) (process, error) { return n.Spawn("", cb) }
 	s := &Server{node: n, rooms: rooms, subscriptions: newSubscriptions(spawn, group, log), log: log}
+	s.runner.Store(&operations.Runner{})
 	for _, f := range s.functions() {
 		s.handle(fishjam.ModuleAPI, f)
 	}
@@ -108,7 +111,7 @@ func (s *Server) handle(module string, f definition) {
 
 // Notify sends an event of a room on the node origin to all subscribers. It does not block.
 func (s *Server) Notify(e room.Event, origin string) {
-	s.subscriptions.publish(func() (etf.Term, bool) { return notificationTerm(e, origin, s.catalog.Load()) })
+	s.subscriptions.publish(func() (etf.Term, bool) { return notificationTerm(e, origin, s.runner.Load().Catalog) })
 }
 
 // ReportGap ends all subscriptions, because they have missed notifications.
@@ -177,6 +180,17 @@ func socketPath(cfg room.PeerConfig) string {
 	return "/socket/peer/websocket"
 }
 
+// completeURL adds the scheme to a websocket's address. If the node has no TLS itself, an address
+// without a port is that of a proxy, and browsers need HTTPS for calls.
+func completeURL(scheme, address string) string {
+	host, _, _ := strings.Cut(address, "/")
+	_, port, _ := net.SplitHostPort(host) // it fails without a port
+	if scheme == "https" || port == "443" || port == "" && scheme == "" {
+		return "wss://" + address
+	}
+	return "ws://" + address
+}
+
 func (s *Server) addPeer(ctx context.Context, args []etf.Term) (etf.Term, error) {
 	id, err := idOf(args[0], keyRoomID)
 	if err != nil {
@@ -191,7 +205,8 @@ func (s *Server) addPeer(ctx context.Context, args []etf.Term) (etf.Term, error)
 		return nil, err
 	}
 	a, err := s.rooms.AddPeer(ctx, room.ID(id), cfg, retry)
-	peer := append(peerTerm(a.Peer), entry(keyRoomID, id), entry("token", a.Token), entry("peer_websocket_url", a.Address+socketPath(cfg)))
+	socket := a.Address + socketPath(cfg)
+	peer := append(peerTerm(a.Peer), entry(keyRoomID, id), entry("token", a.Token), entry("peer_websocket_url", socket), entry("url", completeURL(s.runner.Load().Scheme, socket)))
 	return s.withRegionWarning(peer, cfg.Region), err
 }
 

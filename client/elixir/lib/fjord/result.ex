@@ -9,8 +9,14 @@ defmodule Fjord.Result do
     do: {:ok, room(room)}
 
   def complete({:ok, rooms}, :list_rooms), do: {:ok, Enum.map(rooms, &room/1)}
-  def complete({:ok, peer}, :add_peer), do: {:ok, peer(peer)}
+
+  def complete({:ok, peer}, :add_peer),
+    do: {:ok, Map.put_new_lazy(peer(peer), :url, fn -> url(peer.peer_websocket_url) end)}
+
   def complete(result, _function), do: result
+
+  defp url(address),
+    do: if(URI.parse("//" <> address).port in [nil, 443], do: "wss://", else: "ws://") <> address
 
   defp room(room) do
     config = Map.merge(Schema.default(:room).config, room.config)

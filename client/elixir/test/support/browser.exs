@@ -4,7 +4,7 @@ defmodule Fjord.Test.Browser do
   @doc "Connects a result of `Fjord.add_peer/2`, with metadata as JSON text."
   @spec join(map(), String.t()) :: port()
   def join(peer, metadata) do
-    uri = URI.parse("ws://" <> peer.peer_websocket_url)
+    uri = URI.parse(peer.url)
     {:ok, socket} = :gen_tcp.connect(to_charlist(uri.host), uri.port, [:binary, active: false])
 
     :ok =

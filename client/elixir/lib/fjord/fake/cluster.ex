@@ -170,7 +170,8 @@ defmodule Fjord.Fake.Cluster do
     Map.merge(peer, %{
       room_id: room.id,
       token: "fake-#{peer.id}",
-      peer_websocket_url: @address <> path
+      peer_websocket_url: @address <> path,
+      url: "ws://" <> @address <> path
     })
   end
 
