@@ -42,15 +42,22 @@ type Cluster interface {
 // Missing is a node that has not contributed to a response.
 type Missing struct {
 	Node   string `json:"node"`
+	Code   string `json:"code"`
 	Reason string `json:"reason"`
 }
+
+// The codes of Missing, on which programs match.
+const (
+	CodeUnsupported = "unsupported"
+	CodeUnreachable = "unreachable"
+)
 
 // Gather sends a request to all other nodes. It returns their responses, and the nodes that gave
 // none, which are sorted and never nil. unsupported is the reason for ErrUnsupported.
 func Gather[Response any](ctx context.Context, c Cluster, request string, args []byte, unsupported string) ([]Response, []Missing) {
-	reasons := map[string]string{}
+	reasons := map[string]Missing{}
 	for _, node := range c.Silent() {
-		reasons[node] = "the node does not respond"
+		reasons[node] = Missing{node, CodeUnreachable, "the node does not respond"}
 	}
 	var responses []Response
 	for _, reply := range c.AskAll(ctx, request, args) {
@@ -60,9 +67,9 @@ func Gather[Response any](ctx context.Context, c Cluster, request string, args [
 		}
 		switch {
 		case errors.Is(reply.Err, ErrUnsupported):
-			reasons[reply.Node] = unsupported
+			reasons[reply.Node] = Missing{reply.Node, CodeUnsupported, unsupported}
 		case reply.Err != nil:
-			reasons[reply.Node] = reply.Err.Error()
+			reasons[reply.Node] = Missing{reply.Node, CodeUnreachable, reply.Err.Error()}
 		default:
 			delete(reasons, reply.Node)
 			responses = append(responses, response)
@@ -70,7 +77,7 @@ func Gather[Response any](ctx context.Context, c Cluster, request string, args [
 	}
 	missing := []Missing{}
 	for _, node := range slices.Sorted(maps.Keys(reasons)) {
-		missing = append(missing, Missing{node, reasons[node]})
+		missing = append(missing, reasons[node])
 	}
 	return responses, missing
 }

@@ -16,7 +16,7 @@ defmodule Fjord do
   in Fjord's repository lists them, and all errors.
   """
 
-  alias Fjord.{Client, Creation, Schema}
+  alias Fjord.{Client, Creation, Input, Nodes, Schema}
 
   @typedoc "An id, or a map that contains it, such as a room, a peer or the details of an event."
   @type id :: String.t() | integer() | atom() | map()
@@ -39,6 +39,7 @@ defmodule Fjord do
           :url => String.t(),
           optional(atom()) => term()
         }
+  @type wait_option :: {:wait, boolean()} | {:timeout, pos_integer()}
   @type start_option ::
           {:nodes, [node() | String.t()] | String.t()}
           | {:timeout, pos_integer()}
@@ -49,7 +50,7 @@ defmodule Fjord do
 
     * `:nodes` - Fjord nodes to connect to, as a list or as a string with commas or spaces. The child
       also finds every Fjord node that is connected, hidden ones too, and the rest of its cluster.
-    * `:timeout` - milliseconds for a call with all its retries. The default is 15,000.
+    * `:timeout` - milliseconds for a call with all its retries, unless the call has its own. The default is 15,000.
     * `:fake` - uses `Fjord.Fake` instead of nodes.
   """
   @spec child_spec([start_option()]) :: Supervisor.child_spec()
@@ -61,13 +62,13 @@ defmodule Fjord do
   def start_link(options \\ []) do
     options = Keyword.validate!(options, nodes: [], timeout: 15_000, fake: false)
     fake = if options[:fake], do: [Fjord.Fake], else: []
-    children = fake ++ [{Fjord.Nodes, options}, Fjord.Events]
+    children = fake ++ [{Fjord.Nodes, options}, Fjord.Follower.registry(), Fjord.Events]
     Supervisor.start_link(children, strategy: :rest_for_one, name: Fjord.Supervisor)
   end
 
   @doc "Returns the Fjord nodes that respond, the preferred one first."
   @spec nodes() :: [node()]
-  def nodes, do: Keyword.keys(Fjord.Nodes.all())
+  def nodes, do: Keyword.keys(Nodes.all())
 
   @doc """
   Sends the events of a room to the calling process. The room need not exist yet.
@@ -80,20 +81,64 @@ defmodule Fjord do
 
   The call waits for the first message, and fails if the room's state cannot be read in time. With
   `wait: false` it returns at once, and that message arrives when Fjord responds. Use this in a LiveView.
+  `:timeout` sets the milliseconds to wait.
   """
-  @spec subscribe(id(), [{:wait, boolean()}]) :: :ok | {:error, reason()}
-  def subscribe(room, options \\ []) do
-    options = Keyword.validate!(options, wait: true)
+  @spec subscribe(id(), [wait_option()]) :: :ok | {:error, reason()}
+  def subscribe(room, options \\ [])
 
-    with {:ok, id} <- Fjord.Input.id(room, :room_id) do
-      if options[:wait], do: Fjord.Events.subscribe(id), else: Fjord.Events.subscribe_async(id)
+  def subscribe(pid, _options) when is_pid(pid),
+    do:
+      {:error, {:invalid, :room_id, "must be a room; for all rooms, call Fjord.subscribe_all/1"}}
+
+  def subscribe(room, options) do
+    options = Keyword.validate!(options, [:timeout, wait: true])
+
+    with {:ok, id} <- Input.id(room, :room_id),
+         {:ok, wait} <- wait(options),
+         do: Fjord.Events.subscribe(id, wait)
+  end
+
+  @doc """
+  Sends the events of all rooms to the calling process, as `{:fjord, type, details}`.
+
+  After the events that it has read together, the package sends `{:fjord, :cursor, %{cursor: text}}`.
+  A process that stores this text and passes it as `:after` at its next start misses no event. It gets those
+  since that cursor again, so it should store them by their `event_id`, or in one transaction with the cursor.
+  `{:fjord, :gap, %{until: time}}` means that Fjord may have removed unread events up to that time.
+
+    * `:after` - a cursor, `:start` for all events that Fjord still has, or `:now`, which is the default
+    * `:wait`, `:timeout` - as for `subscribe/2`. With `wait: false`, `:now` is when Fjord first responds,
+      and an invalid cursor ends the calling process.
+
+  The package reads no further while the process has 1,000 messages in its mailbox.
+  """
+  @spec subscribe_all([{:after, String.t() | :start | :now | nil} | wait_option()]) ::
+          :ok | {:error, reason()}
+  def subscribe_all(options \\ []) do
+    options = Keyword.validate!(options, [:after, :timeout, wait: true])
+    cursor = if options[:after] != :start, do: options[:after] || "now"
+    with {:ok, wait} <- wait(options), do: Fjord.Follower.subscribe(cursor, wait)
+  end
+
+  # The fake always waits, so that a test does not depend on scheduling.
+  defp wait(options) do
+    with {:ok, timeout, _options} <- Input.pop_timeout(options, :timeout) do
+      distributed = Nodes.check_distributed()
+
+      if options[:wait] || Nodes.fake?(),
+        do: with(:ok <- distributed, do: {:ok, timeout}),
+        else: {:ok, :no_wait}
     end
   end
+
+  @doc "Ends the calling process's subscription of `subscribe_all/1`."
+  @spec unsubscribe_all() :: :ok
+  def unsubscribe_all, do: Fjord.Follower.unsubscribe()
 
   @doc "Ends the calling process's subscription to a room."
   @spec unsubscribe(id()) :: :ok | {:error, reason()}
   def unsubscribe(room) do
-    with {:ok, id} <- Fjord.Input.id(room, :room_id), do: Fjord.Events.unsubscribe(id)
+    with {:ok, id} <- Input.id(room, :room_id), do: Fjord.Events.unsubscribe(id)
   end
 
   # These concern one node, so the caller names it.
@@ -107,10 +152,11 @@ defmodule Fjord do
   for {name, ids, option_names, method, path, summary} <- Schema.operations() do
     ids = if name in of_one_node, do: [:node | ids], else: ids
     id_vars = Enum.map(ids, &Macro.var(&1, nil))
-    options = if option_names == [], do: [], else: [Macro.var(:options, nil)]
-    args = id_vars ++ options
-    defaults = for var <- options, do: {:\\, [], [var, []]}
-    types = for(_ <- ids, do: quote(do: id())) ++ for(_ <- options, do: quote(do: options()))
+    {options, timeout} = {Macro.var(:options, nil), Macro.var(:timeout, nil)}
+    args = if option_names == [], do: id_vars, else: id_vars ++ [options]
+    types = for(_ <- ids, do: quote(do: id())) ++ [quote(do: options())]
+    # A server's option keeps its name.
+    timeout_key = if :timeout in option_names, do: :call_timeout, else: :timeout
 
     value =
       case name do
@@ -124,27 +170,46 @@ defmodule Fjord do
     body =
       cond do
         name in [:create_room, :add_peer] ->
-          quote(do: Creation.unquote(name)(unquote_splicing(args)))
+          quote(do: Creation.unquote(name)(unquote_splicing(args), unquote(timeout)))
 
         name in of_one_node ->
-          quote(do: Client.call_node(unquote(hd(args)), unquote(name), unquote(tl(args))))
+          quote(
+            do:
+              Client.call_node(
+                unquote(hd(args)),
+                unquote(name),
+                unquote(tl(args)),
+                unquote(timeout)
+              )
+          )
 
         method == :delete ->
-          quote(do: Client.delete(unquote(name), unquote(args), unquote(ids)))
+          quote(do: Client.delete(unquote(name), unquote(args), unquote(ids), unquote(timeout)))
 
         method == :post and name not in repeatable_posts ->
-          quote(do: Client.call_once(unquote(name), unquote(args)))
+          quote(do: Client.call_once(unquote(name), unquote(args), unquote(timeout)))
 
         true ->
-          quote(do: Client.call(unquote(name), unquote(args)))
+          quote(do: Client.call(unquote(name), unquote(args), unquote(timeout)))
       end
+
+    body =
+      if option_names == [],
+        do: quote(do: with(:ok <- Input.no_options(unquote(options)), do: unquote(body))),
+        else: body
 
     @doc """
     #{summary}. In REST, this is `#{String.upcase("#{method}")} #{path}`.
 
+    The option `#{inspect(timeout_key)}` sets the milliseconds for this call with all its retries.
+
     #{Schema.describe(name)}
     """
     @spec unquote(name)(unquote_splicing(types)) :: result(unquote(value))
-    def unquote(name)(unquote_splicing(id_vars ++ defaults)), do: unquote(body)
+    def unquote(name)(unquote_splicing(id_vars), unquote(options) \\ []) do
+      with {:ok, unquote(timeout), unquote(options)} <-
+             Input.pop_timeout(unquote(options), unquote(timeout_key)),
+           do: unquote(body)
+    end
   end
 end

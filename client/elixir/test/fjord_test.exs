@@ -145,6 +145,34 @@ defmodule FjordTest do
     assert_receive {:fjord, :peer_added, _}
   end
 
+  test "a subscriber of all rooms resumes from its cursor", %{room: %{id: id} = room} do
+    assert {:error, {:invalid, :after, _}} = Fjord.subscribe_all(after: "nonsense")
+    :ok = Fjord.subscribe_all()
+    assert_received {:fjord, :cursor, %{cursor: cursor}}
+    assert Fjord.subscribe_all() == {:error, :already_subscribed}
+    {:ok, %{id: first}} = Fjord.add_peer(room)
+    assert_receive {:fjord, :peer_added, %{peer_id: ^first, event_id: event_id}}
+    :ok = Fjord.unsubscribe_all()
+    {:ok, %{id: second}} = Fjord.add_peer(room)
+
+    for {from, wait} <- [{cursor, true}, {:start, false}] do
+      :ok = Fjord.subscribe_all(after: from, wait: wait)
+      assert_receive {:fjord, :peer_added, %{peer_id: ^first, event_id: ^event_id}}
+      assert_receive {:fjord, :peer_added, %{peer_id: ^second}}
+      :ok = Fjord.unsubscribe_all()
+    end
+
+    assert_received {:fjord, :room_created, %{room_id: ^id}}
+    refute_received {:fjord, :peer_added, %{room_id: ^id}}
+  end
+
+  test "each call takes a timeout", %{room: room} do
+    assert {:ok, _} = Fjord.add_peer(room, identity: "ana", timeout: 30_000)
+    assert {:ok, _} = Fjord.get_room(room, %{timeout: 30_000})
+    assert {:error, {:invalid, :timeout, _}} = Fjord.list_rooms(timeout: 0)
+    assert Fjord.get_room(room, timeuot: 1) == {:error, {:unknown_key, :timeuot}}
+  end
+
   test "telemetry" do
     Process.put(:telemetry, true)
     Fjord.get_room("unknown")
@@ -167,6 +195,35 @@ defmodule FjordTest do
              state |> Fjord.Room.apply(:peer_disconnected, details) |> Fjord.Room.participants()
 
     assert_raise RuntimeError, ~r/stub/, fn -> Fjord.create_invitation(room) end
+  end
+
+  @tag :fake
+  @tag timeout: 10_000
+  test "a call's timeout ends its retries before the default", %{room: room} do
+    Fjord.Fake.stub(:get_room, fn _args -> {:error, :unreachable} end)
+    assert Fjord.get_room(room, timeout: 50) == {:error, :unreachable}
+    Fjord.Fake.stub(:drain, fn [options] -> {:ok, options} end)
+    assert Fjord.drain(Fjord.Fake, timeout: 5, call_timeout: 50) == {:ok, [timeout: 5]}
+  end
+
+  @tag :fake
+  test "a VM without a node name gets advice at once" do
+    script = """
+    {:ok, _} = Fjord.start_link(nodes: "f1@localhost", timeout: 3_600_000)
+    [{:error, :no_nodes}] = Enum.uniq([Fjord.create_room(), Fjord.subscribe("r"), Fjord.subscribe_all()])
+    Logger.flush()
+    """
+
+    assert {log, 0} = System.cmd("elixir", ["-pa", Mix.Project.compile_path(), "-e", script])
+    assert log =~ "--sname"
+  end
+
+  test "a node without an event log is recognized by its code, or by the text of 0.4.0" do
+    lacks? = &Fjord.Log.lacks?(%Fjord.Log{missing: [Map.put(&1, :node, "f@h")]}, :f@h)
+    text = "the node's release has no event log"
+    assert lacks?.(%{code: :unsupported, reason: "other words"})
+    assert lacks?.(%{reason: text})
+    refute lacks?.(%{code: :unreachable, reason: text})
   end
 
   @tag :fake

@@ -23,6 +23,9 @@ func schemasFile(t *testing.T, c *operations.Catalog, byName map[string]operatio
 		if s == nil {
 			continue
 		}
+		if s.Property("timeout") != nil && name != "drain" {
+			t.Errorf("an option timeout of %s would change the meaning of the Mix package's own", name)
+		}
 		if name == "add_peer" {
 			s = &operations.Schema{Properties: s.Properties} // only REST requires the type
 		}

@@ -136,7 +136,7 @@ func TestCallReportsBesideAnOlderNode(t *testing.T) {
 		testkit.Within(t, spanlab.Limit, "the older node notifies", func() bool { return ears.reportsAll("peerDisconnected", a.Peer.ID) })
 	}
 	testkit.Within(t, spanlab.Limit, "the report names the older node", func() bool {
-		return !found || slices.Contains(reportAt(media, room).MissingNodes, callreport.MissingNode{Node: older.Name, Reason: "the node's release has no call reports"})
+		return !found || slices.Contains(reportAt(media, room).MissingNodes, callreport.MissingNode{Node: older.Name, Code: "unsupported", Reason: "the node's release has no call reports"})
 	})
 }
 

@@ -13,31 +13,41 @@ defmodule Fjord.Client do
   @typedoc "A call that is `:skipped` has not run. One that is `:uncertain` may have."
   @type outcome :: Fjord.result(term()) | {:skipped | :uncertain, Fjord.reason()}
 
-  @spec call(atom(), list()) :: Fjord.result(term())
-  def call(function, args), do: run(function, &request(&1, function, args))
+  @spec call(atom(), list(), pos_integer()) :: Fjord.result(term())
+  def call(function, args, timeout), do: run(function, timeout, &request(&1, function, args))
 
-  @spec call_once(atom(), list()) :: Fjord.result(term())
-  def call_once(function, args), do: run(function, &request_once(&1, function, args))
+  @spec call_once(atom(), list(), pos_integer()) :: Fjord.result(term())
+  def call_once(function, args, timeout),
+    do: run(function, timeout, &request_once(&1, function, args))
 
   @doc "A call of the package itself, which would only clutter the application's telemetry."
-  @spec call_internal(atom(), list()) :: Fjord.result(term())
-  def call_internal(function, args),
-    do: retry(function, &request(&1, function, args), @attempt_timeout)
+  @spec call_internal(atom(), list(), pos_integer() | nil) :: Fjord.result(term())
+  def call_internal(function, args, timeout \\ nil),
+    do: retry(function, &request(&1, function, args), timeout || @attempt_timeout)
 
-  @spec call_node(term(), atom(), list()) :: Fjord.result(term())
-  def call_node(name, function, args) do
+  @doc "Subscribes the caller to one node's live notifications. Returns the monitored subscription, or nil."
+  @spec subscribe_live() :: pid() | nil
+  def subscribe_live do
+    case call_internal(:subscribe, [self(), [all_types: true]]) do
+      {:ok, pid} -> tap(pid, &Process.monitor/1)
+      {:error, _reason} -> nil
+    end
+  end
+
+  @spec call_node(term(), atom(), list(), pos_integer()) :: Fjord.result(term())
+  def call_node(name, function, args, timeout) do
     with {:ok, name} <- Input.id(name, :node) do
       case Enum.find(Nodes.all(), fn {node, _} -> Atom.to_string(node) == name end) do
-        {node, _} -> run(function, &request_once(%{&1 | node: node}, function, args))
+        {node, _} -> run(function, timeout, &request_once(%{&1 | node: node}, function, args))
         nil -> {:error, :not_connected}
       end
     end
   end
 
   @doc "A deletion has succeeded if its retry finds nothing to delete."
-  @spec delete(atom(), list(), [atom()]) :: Fjord.result(term())
-  def delete(function, args, names) do
-    run(function, fn attempt ->
+  @spec delete(atom(), list(), [atom()], pos_integer()) :: Fjord.result(term())
+  def delete(function, args, names, timeout) do
+    run(function, timeout, fn attempt ->
       with {:error, reason} <- request(attempt, function, args) do
         if attempt.repeated and missing?(reason),
           do: {:ok, ids(function, args, names)},
@@ -57,9 +67,12 @@ defmodule Fjord.Client do
     end
   end
 
-  @spec run(atom(), (attempt() -> outcome())) :: Fjord.result(term())
-  def run(function, try_once),
-    do: Telemetry.span(function, fn -> retry(function, try_once, Nodes.timeout()) end)
+  @spec run(atom(), pos_integer(), (attempt() -> outcome())) :: Fjord.result(term())
+  def run(function, timeout, try_once) do
+    Telemetry.span(function, fn ->
+      with :ok <- Nodes.check_distributed(), do: retry(function, try_once, timeout)
+    end)
+  end
 
   defp retry(function, try_once, timeout) do
     loop(%{

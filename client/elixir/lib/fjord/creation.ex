@@ -4,12 +4,12 @@ defmodule Fjord.Creation do
 
   alias Fjord.{Client, Input, Nodes}
 
-  @spec create_room(Fjord.options()) :: Fjord.result(map())
-  def create_room(options) do
+  @spec create_room(Fjord.options(), pos_integer()) :: Fjord.result(map())
+  def create_room(options, timeout) do
     id = with nil <- Input.get(options, :room_id), do: uuid()
     args = [Input.put(options, :room_id, id)]
 
-    Client.run(:create_room, fn
+    Client.run(:create_room, timeout, fn
       %{status: %{chosen_ids: false}} = attempt ->
         Client.request_once(attempt, :create_room, args)
 
@@ -35,12 +35,13 @@ defmodule Fjord.Creation do
     end
   end
 
-  @spec add_peer(Fjord.id(), Fjord.options()) :: Fjord.result(map())
-  def add_peer(room, options) do
+  @spec add_peer(Fjord.id(), Fjord.options(), pos_integer()) :: Fjord.result(map())
+  def add_peer(room, options, timeout) do
     id = uuid()
 
     Client.run(
       :add_peer,
+      timeout,
       &Client.request(&1, :add_peer, [room, options, %{peer_id: id, retry: &1.repeated}])
     )
   end

@@ -19,26 +19,20 @@ defmodule Fjord.Events do
   @spec start_link(term()) :: GenServer.on_start()
   def start_link(_options), do: GenServer.start_link(__MODULE__, nil, name: __MODULE__)
 
-  @spec subscribe(String.t()) :: :ok | {:error, Fjord.reason()}
-  def subscribe(id) do
-    GenServer.call(__MODULE__, {:subscribe, id}, Fjord.Nodes.timeout())
+  @spec subscribe(String.t(), pos_integer() | :no_wait) :: :ok | {:error, Fjord.reason()}
+  def subscribe(id, :no_wait) do
+    # The link comes first, so that the caller notices if its request is lost in a crash.
+    server = Process.whereis(__MODULE__) || exit(:noproc)
+    Process.link(server)
+    GenServer.cast(server, {:subscribe, id, self()})
+  end
+
+  def subscribe(id, timeout) do
+    GenServer.call(__MODULE__, {:subscribe, id}, timeout)
   catch
     :exit, {:timeout, _call} ->
       GenServer.cast(__MODULE__, {:unsubscribe, id, self()})
       {:error, if(Fjord.Nodes.all() == [], do: :no_nodes, else: :unreachable)}
-  end
-
-  @spec subscribe_async(String.t()) :: :ok | {:error, Fjord.reason()}
-  def subscribe_async(id) do
-    # The fake waits, so that a test does not depend on scheduling.
-    if Keyword.has_key?(Fjord.Nodes.all(), Fjord.Fake) do
-      subscribe(id)
-    else
-      # The link comes first, so that the caller notices if its request is lost in a crash.
-      server = Process.whereis(__MODULE__) || exit(:noproc)
-      Process.link(server)
-      GenServer.cast(server, {:subscribe, id, self()})
-    end
   end
 
   @spec unsubscribe(String.t()) :: :ok
@@ -180,14 +174,7 @@ defmodule Fjord.Events do
 
   defp verify(state), do: schedule(state, :verify, @verify_delay)
 
-  defp go_live(%{live: nil} = state) do
-    case Client.call_internal(:subscribe, [self(), [all_types: true]]) do
-      {:ok, pid} -> %{state | live: tap(pid, &Process.monitor/1)}
-      {:error, _reason} -> state
-    end
-  end
-
-  defp go_live(state), do: state
+  defp go_live(state), do: %{state | live: state.live || Client.subscribe_live()}
 
   # The next subscriber begins at the end of the log.
   defp idle(state), do: %{state | log: %Log{}, to_load: [], to_compare: []}
@@ -267,7 +254,7 @@ defmodule Fjord.Events do
       details =
         if type == :room_state,
           do: details,
-          else: Map.put_new_lazy(details, :timestamp, &DateTime.utc_now/0)
+          else: Log.stamp(details)
 
       Enum.each(subscribers, &send(&1, {:fjord, type, details}))
 

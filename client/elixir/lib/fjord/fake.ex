@@ -97,7 +97,11 @@ defmodule Fjord.Fake do
     end
 
     {result, emitted} = Agent.get_and_update(__MODULE__, step)
-    if emitted, do: Fjord.Events.flush()
+
+    if emitted do
+      Fjord.Events.flush()
+      Fjord.Follower.flush()
+    end
 
     with :not_simulated <- result do
       raise "Fjord.Fake does not simulate #{function}; call Fjord.Fake.stub/2 in the test"

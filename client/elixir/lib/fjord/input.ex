@@ -30,6 +30,36 @@ defmodule Fjord.Input do
   def put(options, key, value) when is_list(options), do: [{key, value} | options]
   def put(other, _key, _value), do: other
 
+  @doc "Removes the package's own option for a call's timeout, and returns its value or the default."
+  @spec pop_timeout(term(), atom()) :: {:ok, pos_integer(), term()} | {:error, Fjord.reason()}
+  def pop_timeout(options, key) do
+    {timeout, rest} =
+      cond do
+        is_map(options) ->
+          Map.pop(options, key)
+
+        is_list(options) ->
+          {get(Enum.filter(options, &match?({^key, _}, &1)), key),
+           Enum.reject(options, &match?({^key, _}, &1))}
+
+        true ->
+          {nil, options}
+      end
+
+    cond do
+      timeout == nil -> {:ok, Fjord.Nodes.timeout(), rest}
+      timeout in 1..4_294_967_295 -> {:ok, timeout, rest}
+      true -> {:error, {:invalid, key, "must be a positive number of milliseconds"}}
+    end
+  end
+
+  @doc "Refuses the options of an operation that has none."
+  @spec no_options(term()) :: :ok | {:error, Fjord.reason()}
+  def no_options(%{} = options), do: no_options(Map.to_list(options))
+  def no_options([]), do: :ok
+  def no_options([{key, _value} | _]), do: {:error, {:unknown_key, key}}
+  def no_options(_other), do: {:error, {:invalid, :options, "must be a map or a keyword list"}}
+
   @doc "Returns the key of an option in snake case, or nil."
   @spec key(term()) :: String.t() | nil
   def key({name, _value}) when is_atom(name) or is_binary(name),

@@ -3,19 +3,18 @@ defmodule Fjord.Log do
   # A position in the cluster's event log. It is valid on every node and after restarts.
 
   @page 1_000
-  @no_log "the node's release has no event log"
   # Two nodes can log the same event about a third. They do so within seconds, so recent ids suffice.
   @remembered 10_000
 
   defstruct cursor: "now", missing: [], seen: {%{}, %{}}
 
-  @type t :: %__MODULE__{cursor: String.t(), missing: [map()], seen: {map(), map()}}
+  @type t :: %__MODULE__{cursor: String.t() | nil, missing: [map()], seen: {map(), map()}}
 
   @doc "Returns the next page, whose `events` are `{type, details}`."
-  @spec read(t()) :: {:ok, map(), t()} | {:error, Fjord.reason()}
-  def read(log) do
+  @spec read(t(), pos_integer() | nil) :: {:ok, map(), t()} | {:error, Fjord.reason()}
+  def read(log, timeout \\ nil) do
     with {:ok, page} <-
-           Fjord.Client.call_internal(:get_events, [[after: log.cursor, limit: @page]]) do
+           Fjord.Client.call_internal(:get_events, [[after: log.cursor, limit: @page]], timeout) do
       {events, seen} = Enum.flat_map_reduce(page.events, log.seen, &once/2)
 
       {:ok, %{page | events: events},
@@ -27,14 +26,24 @@ defmodule Fjord.Log do
        when not is_map_key(new, id) and not is_map_key(old, id) do
     new = Map.put(new, id, true)
     seen = if map_size(new) < @remembered, do: {new, old}, else: {%{}, new}
-    details = Map.put(event.data, :timestamp, event.timestamp)
+    details = Map.merge(event.data, %{event_id: id, timestamp: event.timestamp})
     {[{event.type, Fjord.Schema.event(event.type, details)}], seen}
   end
 
   defp once(_repeated_or_unknown, seen), do: {[], seen}
 
+  @doc "Gives an event that is not from the log the keys of one that is."
+  @spec stamp(map()) :: map()
+  def stamp(details),
+    do:
+      details |> Map.put_new(:event_id, nil) |> Map.put_new_lazy(:timestamp, &DateTime.utc_now/0)
+
   @doc "Reports whether a node runs Fishjam or an older release, whose events are not in the log."
   @spec lacks?(t(), node()) :: boolean()
   def lacks?(log, node),
-    do: Enum.any?(log.missing, &(&1.reason == @no_log and &1.node == "#{node}"))
+    do: Enum.any?(log.missing, &(&1.node == "#{node}" and unsupported?(&1)))
+
+  defp unsupported?(%{code: code}), do: code == :unsupported
+  # Release 0.4.0 sends no code, and its text can no longer change.
+  defp unsupported?(missing), do: missing.reason == "the node's release has no event log"
 end

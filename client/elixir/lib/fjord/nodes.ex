@@ -12,6 +12,8 @@ defmodule Fjord.Nodes do
   @max_backoff 60_000
   # Nodes whose RTTs fall into one step are equally near.
   @rtt_step 20
+  @not_distributed "This VM is not distributed. Start it with a node name and Fjord's cookie, as in " <>
+                     "`iex --sname app@localhost --cookie COOKIE -S mix phx.server`. In tests, use `{Fjord, fake: true}`."
 
   @spec start_link(keyword()) :: GenServer.on_start()
   def start_link(options), do: GenServer.start_link(__MODULE__, options, name: __MODULE__)
@@ -22,6 +24,20 @@ defmodule Fjord.Nodes do
 
   @spec timeout() :: pos_integer()
   def timeout, do: lookup(:timeout)
+
+  @spec fake?() :: boolean()
+  def fake?, do: Keyword.has_key?(all(), Fjord.Fake)
+
+  @doc "Fails with advice in the log if waiting for a Fjord node is pointless."
+  @spec check_distributed() :: :ok | {:error, :no_nodes}
+  def check_distributed do
+    if Node.alive?() or fake?() do
+      :ok
+    else
+      Logger.error("Cannot call Fjord. " <> @not_distributed)
+      {:error, :no_nodes}
+    end
+  end
 
   defp lookup(key) do
     :ets.lookup_element(__MODULE__, key, 2)
@@ -144,7 +160,7 @@ defmodule Fjord.Nodes do
   defp advice(state) do
     cond do
       not Node.alive?() ->
-        "Start the application with --sname or --name, and with Fjord's cookie."
+        @not_distributed
 
       state.configured == [] ->
         "Connect this node to one, or set the option :nodes."
