@@ -26,6 +26,9 @@ func TestServeLogsItsConfigurationAndEndsOnSIGTERM(t *testing.T) {
 	if _, ok := wait.Poll(func() bool { return strings.Contains(stdout.String(), "Development mode") }); !ok {
 		t.Fatalf("no start-up log: %s%s", &stdout, &stderr)
 	}
+	if _, body, err := testkit.ReachFrom(nil, "http://127.0.0.1:"+env["FJ_METRICS_PORT"], nil).Do("GET", "/metrics", ""); !strings.Contains(body, "\njellyfish_rooms 0") {
+		t.Errorf("a JF_ variable does not turn on Jellyfish's metrics: %v", err)
+	}
 	if err := syscall.Kill(syscall.Getpid(), syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}

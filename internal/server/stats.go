@@ -1,6 +1,10 @@
 package server
 
 import (
+	"slices"
+	"strings"
+
+	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/room"
 )
@@ -10,6 +14,11 @@ type stats struct{ s *server }
 
 // Usage is the load of this node.
 func (s stats) Usage() room.Usage { return s.s.cluster.Hosted().Usage() }
+
+// ReplacesJellyfish reports whether a JF_ variable is in effect, so that dashboards may expect Jellyfish's metrics.
+func (s stats) ReplacesJellyfish() bool {
+	return slices.ContainsFunc(s.s.cfg.Settings(), func(v config.Setting) bool { return strings.HasPrefix(v.Source, "JF_") })
+}
 
 // Links lists the distribution links that are up.
 func (s stats) Links() []httpapi.LinkStats {

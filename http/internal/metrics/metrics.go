@@ -37,8 +37,12 @@ func New(stats Stats, further ...prometheus.Collector) http.Handler {
 		Gauge("fjord_forwarded_tracks", "Tracks forwarded to subscribers on this node", func() float64 { return float64(stats.Usage().ForwardedTracks) }),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	registry.MustRegister(further...)
+	var gatherer prometheus.Gatherer = registry
+	if s, ok := stats.(jellyfishStats); ok && s.ReplacesJellyfish() {
+		gatherer = withJellyfishNames{registry}
+	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(gatherer, promhttp.HandlerOpts{}))
 	return mux
 }
 
