@@ -11,5 +11,6 @@ defmodule Fjord.MixProject do
     ]
   end
 
-  def application, do: [extra_applications: [:logger, :crypto]]
+  # A release needs :ssl for distribution over TLS.
+  def application, do: [extra_applications: [:logger, :crypto, :ssl]]
 end
