@@ -145,6 +145,9 @@ func (d derived) runFor(ctx context.Context, owner Owner, r operations.Request) 
 // run returns the ids of the request for an operation without a result.
 func (d derived) run(ctx context.Context, r operations.Request) (etf.Term, error) {
 	data, err := d.runner.Run(ctx, r)
+	if errors.Is(err, room.ErrInvalidID) { // Fishjam's request routing finds no node in the id
+		return nil, room.ErrNotFound
+	}
 	if err != nil {
 		return nil, nameField(err, r)
 	}
