@@ -30,7 +30,7 @@ func (pictured) Overview(context.Context) overview.View {
 }
 
 func (pictured) retryWebhooks(context.Context, string) httpapi.WebhookRetry {
-	return httpapi.WebhookRetry{Waiting: 1, MissingNodes: []clusternodes.Missing{{Node: "b@h", Reason: "the node does not respond"}}}
+	return httpapi.WebhookRetry{Waiting: 1, MissingNodes: []clusternodes.Missing{{Node: "b@h", Code: clusternodes.CodeUnreachable, Reason: "the node does not respond"}}}
 }
 
 func (pictured) RoomPage(_ context.Context, search string, offset, limit int) (int, []httpapi.NodeRoom) {

@@ -73,7 +73,7 @@ func (p *people) events(names ...string) []string {
 		if reason := ReasonOf(e); reason != "" {         // disconnect_test.go checks it
 			text = strings.Replace(text, " "+string(reason)+"}", " }", 1)
 		}
-		text = strings.NewReplacer(" { } 0 }", "}", " { } }", "}", " { }}", "}").Replace(text) // a peer without an identity
+		text = strings.NewReplacer(" { } 0 }", "}", " { } <nil>}", "}", " { } }", "}", " { }}", "}").Replace(text) // a peer without an identity
 		text = strings.ReplaceAll(strings.TrimPrefix(text, "room."), string(p.room)+" ", "")
 		for i, name := range names {
 			text = strings.ReplaceAll(text, name, string(rune('a'+i)))
