@@ -69,6 +69,8 @@ defmodule Fjord.ClusterTest do
     assert {:error, :room_not_found} = Fjord.create_invitation("unknown")
   end
 
+  # An older node lacks the newer functions.
+  @tag :same_release
   test "every read without arguments succeeds" do
     {:ok, operations} = :file.consult("priv/operations.term")
 

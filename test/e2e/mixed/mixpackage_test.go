@@ -79,7 +79,7 @@ func TestMixPackageAcrossReleases(t *testing.T) {
 		})
 		t.Run("nodes of "+release, func(t *testing.T) {
 			c := mixCluster(t, "spanning", binary)
-			mixSucceeds(t, c.Mix(filepath.Join(c.MixPackage(), "client", "elixir"), "test", "--exclude", "model"))
+			mixSucceeds(t, c.Mix(filepath.Join(c.MixPackage(), "client", "elixir"), "test", "--exclude", "model", "--exclude", "same_release"))
 		})
 	}
 }
