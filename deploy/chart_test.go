@@ -21,6 +21,8 @@ import (
 
 type values = map[string]any
 
+const clusterSecret = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
+
 // with are values that make a whole release, and more.
 func with(more values) values {
 	all := values{"apiToken": "secret-token", "cookie": "secret-cookie", "keyBase": "secret-key"}
@@ -129,6 +131,7 @@ func variants() map[string]values {
 		"as it comes":      with(nil),
 		"public addresses": with(values{"publicAddresses": values{"node-a": "203.0.113.10"}}),
 		"beside Erlang":    with(values{"epmd": true, "hostNetwork": false, "env": values{"FJ_WEBHOOK_ALLOW": "public", "FJ_MAX_ROOMS": 5}}),
+		"a cluster secret": {"apiToken": "secret-token", "clusterSecret": clusterSecret, "oldClusterSecret": strings.ToUpper(clusterSecret)},
 		"an own secret":    {"existingSecret": "mine", "oldSecrets": true, "drainSeconds": 0},
 		"monitoring":       with(values{"serviceMonitor": true, "prometheusRule": true, "grafanaDashboard": true, "monitorLabels": values{"release": "p"}, "networkPolicy": false}),
 	}
@@ -149,7 +152,7 @@ func TestSettings(t *testing.T) {
 			for _, e := range pod(t, v).Containers[0].Env {
 				value := regexp.MustCompile(`\$\((\w+)\)`).ReplaceAllStringFunc(e.Value, func(s string) string { return known[s[2:len(s)-1]] })
 				if strings.HasPrefix(value, "/run/secrets/fjord/") || strings.HasPrefix(value, "/etc/fjord/") {
-					content := map[string]string{"ip": "203.0.113.10", "host": "203.0.113.10:8080"}[filepath.Base(value)]
+					content := map[string]string{"ip": "203.0.113.10", "host": "203.0.113.10:8080", "cluster-secret": clusterSecret, "cluster-secret-old": strings.ToUpper(clusterSecret)}[filepath.Base(value)]
 					if content == "" {
 						content = "the " + filepath.Base(value)
 					}
@@ -222,11 +225,16 @@ func TestPersistence(t *testing.T) {
 // TestRefused: a release that anybody could get into, or with a misspelt value, is none.
 func TestRefused(t *testing.T) {
 	for want, v := range map[string]values{
-		"Set existingSecret, or apiToken": {},
-		"Set existingSecret, or cookie":   {"apiToken": "a"},
-		"cookie":                          with(values{"cookie": "fishjam_cookie"}),
-		"replica":                         with(values{"replica": 3}),
-		"maximum":                         with(values{"ports": values{"api": 80800}}),
+		"Set existingClusterSecret, or apiToken":      {},
+		"Set existingClusterSecret, or clusterSecret": {"apiToken": "a"},
+		"needs both cookie and keyBase":               {"apiToken": "a", "cookie": "c"},
+		"clusterSecret":                               {"apiToken": "a", "clusterSecret": "short"},
+		"must name the same secret":                   {"existingSecret": "a", "existingClusterSecret": "b"},
+		"its key cluster-secret":                      {"existingSecret": "a", "clusterSecret": clusterSecret},
+		"would drop cookie and keyBase":               with(values{"existingClusterSecret": "a"}),
+		"cookie":                                      with(values{"cookie": "fishjam_cookie"}),
+		"replica":                                     with(values{"replica": 3}),
+		"maximum":                                     with(values{"ports": values{"api": 80800}}),
 	} {
 		if _, err := render(t, v); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)

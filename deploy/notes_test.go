@@ -1,40 +1,56 @@
 package deploy
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	networkingv1 "k8s.io/api/networking/v1"
 )
 
-// TestHTTPSWarnings: values that install, but give clients no valid certificate, get one warning each.
+// TestHTTPSWarnings: values that install, but give clients no valid certificate, get a warning.
 func TestHTTPSWarnings(t *testing.T) {
 	const (
-		domain     = "env: {FJ_DOMAIN: $(MACHINE).example.com}\n"
-		shared     = "env: {FJ_DOMAIN: call.example.com}\n"
-		port       = "ports: {api: 443}\nhostNetwork: false\n"
-		persistent = "persistence: {enabled: true}\n"
-		secret     = "tls: {secretName: t}\n"
+		domain    = "env: {FJ_DOMAIN: $(MACHINE).example.com}\n"
+		shared    = "env: {FJ_DOMAIN: call.example.com}\n"
+		port      = "ports: {api: 443}\nhostNetwork: false\n"
+		transient = "persistence: {enabled: false}\n"
+		secret    = "tls: {secretName: t}\n"
+		named     = "spanning: {host: call.example.com}\n"
 	)
-	chart := chartWith(t, "templates/notes.yaml", []byte(withNotes))
-	for text, want := range map[string]string{
-		domain + port + persistent:                 "",
-		domain + persistent:                        "ports.api: 443",
-		domain + port:                              "persistence.enabled",
-		shared + port + persistent:                 "its own FJ_DOMAIN",
-		shared + port + persistent + "replicas: 1": "",
-		domain + secret:                            "",
-		secret:                                     "publicHosts",
-		secret + "publicHosts: {a: a.example.com}": "",
+	for text, want := range map[string][]string{
+		named + domain + port:                              nil,
+		named + domain:                                     {"ports.api: 443"},
+		named + domain + port + transient:                  {"no claim", "persistence.enabled"},
+		named + shared + port:                              nil,
+		shared + port + "spanning: {enabled: false}":       {"404", "its own FJ_DOMAIN"},
+		shared + port + "replicas: 1":                      nil,
+		named + domain + secret:                            nil,
+		secret:                                             {"publicHosts", "spanning.host"},
+		named + secret + "publicHosts: {a: a.example.com}": nil,
 	} {
-		files, err := renderChart(t, chart, file(t, text))
-		if err != nil {
-			t.Fatal(err)
-		}
-		warnings := strings.Split(files["fjord/templates/notes.yaml"], "WARNING")[1:]
-		if len(warnings) != min(len(want), 1) || !strings.Contains(strings.Join(warnings, ""), want) {
-			t.Errorf("%s: %q, want %q", text, warnings, want)
-		}
+		expectWarnings(t, "clusterSecret: "+clusterSecret+"\n"+text, want...)
+	}
+}
+
+// TestWarningsOfEarlierValues: the notes say how a release without a cluster secret differs from the README's cluster.
+func TestWarningsOfEarlierValues(t *testing.T) {
+	const https = "tls: {secretName: t}\npublicHosts: {a: a.example.com}\n"
+	expectWarnings(t, https, "404", "without TLS", "Replacing a pod ends its rooms")
+	expectWarnings(t, https+"spanning: {enabled: true, host: a.example.com}", "without TLS", "only while one pod runs")
+	expectWarnings(t, https+"replicas: 1\nenv: {FJ_COMPONENTS_USED: hls}\npersistence: {enabled: false}", "Recordings")
+	expectWarnings(t, https+"persistence: {enabled: true}\nenv: {FJ_ROOM_ROUTING: transparent, FJ_DIST_TLS_CERT: /cert}")
+}
+
+// expectWarnings takes a part of each warning in the notes, in order.
+func expectWarnings(t *testing.T, text string, want ...string) {
+	t.Helper()
+	files, err := renderChart(t, chartWith(t, "templates/notes.yaml", []byte(withNotes)), file(t, text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if warnings := strings.Split(files["fjord/templates/notes.yaml"], "WARNING")[1:]; !slices.EqualFunc(warnings, want, strings.Contains) {
+		t.Errorf("%s: %q, want %q", text, warnings, want)
 	}
 }
 

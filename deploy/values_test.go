@@ -126,16 +126,21 @@ func TestValuesThatCannotWork(t *testing.T) {
 // TestReleasedValues: with --reuse-values, the defaults of the installed chart replace this chart's.
 func TestReleasedValues(t *testing.T) {
 	current := chartWith(t, "templates/notes.yaml", []byte(withNotes))
-	reused := chartWith(t, "templates/notes.yaml", []byte(withNotes))
-	write(t, reused+"/values.yaml", read(t, "testdata/values-1528153.yaml"))
-	for name, v := range variants() {
-		want, err := renderChart(t, current, v)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got, err := renderChart(t, reused, v, "--is-upgrade")
-		if diff := cmp.Diff(want, got); err != nil || diff != "" {
-			t.Errorf("%s: %v\n%s", name, err, diff)
+	for _, commit := range []string{"1528153", "24202af3"} {
+		reused := chartWith(t, "templates/notes.yaml", []byte(withNotes))
+		write(t, reused+"/values.yaml", read(t, "testdata/values-"+commit+".yaml"))
+		for name, v := range variants() {
+			if v["clusterSecret"] != nil { // no released chart has it
+				continue
+			}
+			want, err := renderChart(t, current, v)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, err := renderChart(t, reused, v, "--is-upgrade")
+			if diff := cmp.Diff(want, got); err != nil || diff != "" {
+				t.Errorf("%s, %s: %v\n%s", commit, name, err, diff)
+			}
 		}
 	}
 }

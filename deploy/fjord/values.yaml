@@ -8,17 +8,25 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Name of a secret with the keys api-token, cookie and key-base. Or give the three values, and the chart makes one. For more than
-# a trial use your own: values are kept with each release.
-existingSecret: ""
+# Name of a secret with the keys api-token and cluster-secret, each from `openssl rand -hex 32`. Or give the two values, and the
+# chart makes one. For more than a trial use your own: values are kept with each release.
+# With a cluster secret, pods connect over TLS, rooms span pods, and each pod gets a claim.
+existingClusterSecret: ""
 apiToken: ""
+clusterSecret: ""
+
+# Instead, as in earlier charts, and for nodes that must connect without TLS: a secret with the keys api-token, cookie and
+# key-base, or apiToken and these two values. They also apply beside a cluster secret.
+existingSecret: ""
 cookie: ""
 keyBase: ""
+
 # Previous values, which nodes also accept during a rotation (docs/operate/secrets.md). Each is optional.
 oldApiToken: ""
+oldClusterSecret: ""
 oldCookie: ""
 oldKeyBase: ""
-# The same for existingSecret: read whichever of the keys api-token-old, cookie-old and key-base-old it has.
+# The same for a secret of your own: also read each key's previous value, such as cluster-secret-old, if the secret has it.
 oldSecrets: false
 
 # Clients connect straight to the machine of their room, so pods use its network. Open the ports api (TCP) and media (UDP) for
@@ -46,7 +54,7 @@ tls:
 
 # Rooms span pods and survive them (docs/cluster/spanning-rooms.md), so clients can connect through the Service or the Ingress.
 spanning:
-  enabled: false
+  enabled: auto # true, false, or auto: with a cluster secret
   host: "" # host[:port] at which clients reach that Service or Ingress
 
 service:
@@ -73,7 +81,8 @@ drainSeconds: 3600
 
 # A PersistentVolumeClaim per pod for persistent rooms, recordings and pending uploads. Without it they are deleted with the pod.
 persistence:
-  enabled: auto # true, false, or auto: if env.FJ_COMPONENTS_USED has hls or recording. An existing StatefulSet keeps what it has.
+  # auto: with a cluster secret, or if env.FJ_COMPONENTS_USED has hls or recording. An existing StatefulSet keeps what it has.
+  enabled: auto # true, false or auto
   size: 20Gi
   storageClass: "" # default: the cluster's
   existingClaim: "" # instead: one ReadWriteMany claim, with a directory for each pod

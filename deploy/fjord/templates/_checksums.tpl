@@ -4,7 +4,7 @@
 {{- define "fjord.secretsChecksum" -}}
 {{- $read := list (include "fjord.secretData" .) }}
 {{- $sources := .Values.envFrom | default list }}
-{{- with .Values.existingSecret }}{{ $sources = append $sources (dict "secretRef" (dict "name" .)) }}{{ end }}
+{{- with include "fjord.existingSecret" . }}{{ $sources = append $sources (dict "secretRef" (dict "name" .)) }}{{ end }}
 {{- range .Values.env }}{{ if kindIs "map" . }}{{ $sources = append $sources .valueFrom }}{{ end }}{{ end }}
 {{- range $source := $sources }}
 {{- range $field, $kind := dict "secretRef" "Secret" "secretKeyRef" "Secret" "configMapRef" "ConfigMap" "configMapKeyRef" "ConfigMap" }}

@@ -11,7 +11,7 @@ reads, because the chart's FJ_ name would override it.
 {{- range $name, $field := $fields }}
 {{- $all = append $all (list $name (get $env $name | default (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" $field))))) }}
 {{- end }}
-{{- $noJellyfishName := "^FJ_(DRAIN_TIMEOUT|DIST_EPMD|DIST_KUBERNETES_.*|ROOM_ROUTING|PEER_HOST|WEBRTC_TURN_TLS_.*|.*_OLD)$" }}
+{{- $noJellyfishName := "^FJ_(CLUSTER_SECRET|DRAIN_TIMEOUT|DIST_EPMD|DIST_KUBERNETES_.*|ROOM_ROUTING|PEER_HOST|WEBRTC_TURN_TLS_.*|.*_OLD)$" }}
 {{- range $name, $value := include "fjord.defaultEnv" . | fromYaml }}
 {{- $base := trimSuffix "_FILE" $name }}
 {{- $jellyfish := and (hasKey $env (replace "FJ_" "JF_" $base)) (not (regexMatch $noJellyfishName $base)) }}
@@ -68,9 +68,14 @@ FJ_DIST_EPMD: {{ .Values.epmd | ternary "auto" "off" | quote }}
 FJ_DIST_MIN_PORT: {{ $ports.distribution }}
 FJ_DIST_MAX_PORT: {{ $ports.distribution }}
 {{- $secret := include "fjord.secretData" . | fromYaml }}
-{{- range $key, $name := dict "api-token" "FJ_SERVER_API_TOKEN" "cookie" "FJ_DIST_COOKIE" "key-base" "FJ_SECRET_KEY_BASE" }}
+{{- $existing := list }}
+{{- if .Values.existingClusterSecret }}{{ $existing = list "api-token" "cluster-secret" }}{{ end }}
+{{- if .Values.existingSecret }}{{ $existing = concat $existing (list "api-token" "cookie" "key-base") }}{{ end }}
+{{- range $key, $name := dict "api-token" "FJ_SERVER_API_TOKEN" "cluster-secret" "FJ_CLUSTER_SECRET" "cookie" "FJ_DIST_COOKIE" "key-base" "FJ_SECRET_KEY_BASE" }}
+{{- if or (has $key $existing) (hasKey $secret $key) }}
 {{ $name }}_FILE: /run/secrets/fjord/{{ $key }}
-{{- if or (and $.Values.existingSecret $.Values.oldSecrets) (hasKey $secret (print $key "-old")) }}
+{{- end }}
+{{- if or (and (has $key $existing) $.Values.oldSecrets) (hasKey $secret (print $key "-old")) }}
 {{ $name }}_OLD_FILE: /run/secrets/fjord/{{ $key }}-old
 {{- end }}
 {{- end }}

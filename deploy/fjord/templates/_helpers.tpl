@@ -18,8 +18,23 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 
+{{/* The name of the user's own secret, if there is one. */}}
+{{- define "fjord.existingSecret" -}}
+{{- $names := list .Values.existingClusterSecret .Values.existingSecret | compact | uniq }}
+{{- if gt (len $names) 1 }}{{ fail "existingClusterSecret and existingSecret must name the same secret. Add the key cluster-secret to the one that you have." }}{{ end }}
+{{- join "" $names }}
+{{- end }}
+
 {{- define "fjord.secret" -}}
-{{ .Values.existingSecret | default (include "fjord.name" .) }}
+{{ include "fjord.existingSecret" . | default (include "fjord.name" .) }}
+{{- end }}
+
+{{/*
+"true" if the release has a cluster secret, which also turns on spanning rooms and claims. Only values that
+earlier charts lack decide this, so an upgrade keeps its cluster, also in a tool that cannot look up the release.
+*/}}
+{{- define "fjord.preset" -}}
+{{- if or .Values.existingClusterSecret .Values.clusterSecret }}true{{ end }}
 {{- end }}
 
 {{/* A scalar as text. Numbers in a values file are floats, and 1000000 would print as 1e+06. */}}
@@ -70,10 +85,13 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if or (.Values.tls).secretName $env.FJ_SSL_CERT_PATH $env.JF_SSL_CERT_PATH $env.FJ_DOMAIN }}https{{ else }}http{{ end }}
 {{- end }}
 
-{{/* "true" if rooms span nodes. */}}
+{{/* "true" if rooms span nodes. As in Fjord's own preset, auto yields to the settings that exclude them. */}}
 {{- define "fjord.spanning" -}}
 {{- $routing := include "fjord.variable" (list . "ROOM_ROUTING") }}
-{{- if or (eq $routing "spanning") (and (not $routing) (.Values.spanning).enabled) }}true{{ end }}
+{{- $enabled := toString (dig "spanning" "enabled" "auto" .Values.AsMap) }}
+{{- $excluded := or (eq (include "fjord.variable" (list . "FEATURE_FLAG_REQUEST_ROUTING_ENABLED") | lower) "true") (eq (include "fjord.variable" (list . "WEBRTC_USED") | lower) "false") }}
+{{- $wanted := or (eq $enabled "true") (and (eq $enabled "auto") (include "fjord.preset" .) (not $excluded)) }}
+{{- if or (eq $routing "spanning") (and (not $routing) $wanted) }}true{{ end }}
 {{- end }}
 
 {{/* The drain timeout in seconds. env may give it as a duration, such as 10m. */}}
@@ -98,7 +116,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- $has := not (empty ($existing.spec).volumeClaimTemplates) }}
 {{- $wants := eq $enabled "true" }}
 {{- if (.Values.persistence).existingClaim }}{{ $wants = false }}
-{{- else if eq $enabled "auto" }}{{ $wants = empty $existing | ternary (eq (include "fjord.records" .) "true") $has }}
+{{- else if eq $enabled "auto" }}{{ $wants = empty $existing | ternary (not (empty (or (include "fjord.preset" .) (include "fjord.records" .)))) $has }}
 {{- end }}
 {{- if and $existing (ne $has $wants) }}
 {{- fail (printf "Kubernetes cannot change the claims of a StatefulSet. Delete it without its pods, upgrade again, then delete each pod in turn, from number 0 up. Start with: kubectl delete statefulset -n %s %s --cascade=orphan" .Release.Namespace (include "fjord.name" .)) }}

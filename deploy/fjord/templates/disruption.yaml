@@ -6,5 +6,6 @@ metadata:
   labels: {{- include "fjord.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow # by default, two unready pods block the drain of their machines
   selector:
     matchLabels: {{- include "fjord.selector" . | nindent 6 }}

@@ -1,15 +1,26 @@
 {{- define "fjord.secretData" }}
-{{- if not .Values.existingSecret }}
-api-token: {{ required "Set existingSecret, or apiToken: the secret that your backend sends with each request." .Values.apiToken | b64enc | quote }}
-cookie: {{ required "Set existingSecret, or cookie: whoever knows it can join the cluster." .Values.cookie | b64enc | quote }}
-key-base: {{ required "Set existingSecret, or keyBase: the key of peer tokens." .Values.keyBase | b64enc | quote }}
-{{- range $key, $value := dict "api-token-old" .Values.oldApiToken "cookie-old" .Values.oldCookie "key-base-old" .Values.oldKeyBase }}
+{{- $v := .Values }}
+{{- if not (include "fjord.existingSecret" .) }}
+api-token: {{ required "Set existingClusterSecret, or apiToken: the secret that your backend sends with each request." $v.apiToken | b64enc | quote }}
+{{- if not (or $v.clusterSecret (and $v.cookie $v.keyBase)) }}
+{{- fail "Set existingClusterSecret, or clusterSecret: the output of openssl rand -hex 32. A release without one needs both cookie and keyBase." }}
+{{- end }}
+{{- range $key, $value := dict "cluster-secret" $v.clusterSecret "cookie" $v.cookie "key-base" $v.keyBase }}
 {{- if $value }}
 {{ $key }}: {{ b64enc $value | quote }}
 {{- end }}
 {{- end }}
-{{- else if or .Values.oldApiToken .Values.oldCookie .Values.oldKeyBase }}
-{{- fail "With existingSecret, put old values into that secret and set oldSecrets: true." }}
+{{- range $key, $value := dict "api-token-old" $v.oldApiToken "cluster-secret-old" $v.oldClusterSecret "cookie-old" $v.oldCookie "key-base-old" $v.oldKeyBase }}
+{{- if $value }}
+{{ $key }}: {{ b64enc $value | quote }}
+{{- end }}
+{{- end }}
+{{- else if or $v.oldApiToken $v.oldClusterSecret $v.oldCookie $v.oldKeyBase }}
+{{- fail "With a secret of your own, put old values into that secret and set oldSecrets: true." }}
+{{- else if $v.clusterSecret }}
+{{- fail "With a secret of your own, put clusterSecret into its key cluster-secret, and name it in existingClusterSecret." }}
+{{- else if and (not $v.existingSecret) (or $v.cookie $v.keyBase) }}
+{{- fail "existingClusterSecret would drop cookie and keyBase, and their links. Add the keys cookie and key-base to your secret, and name it in existingSecret too." }}
 {{- end }}
 {{- end }}
 

@@ -19,7 +19,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
-// secrets are the values that every release needs.
+// secrets are those of a release without a cluster secret.
 const secrets = "apiToken: " + apiToken + "\ncookie: the-cookie\nkeyBase: the-key\n"
 
 const apiToken = "the-token"
@@ -73,6 +73,8 @@ type object struct {
 		Replicas    int
 		ServiceName string
 		Template    struct{ Spec podSpec }
+
+		VolumeClaimTemplates []struct{ Metadata struct{ Name string } }
 
 		Selector                 map[string]any
 		PublishNotReadyAddresses bool

@@ -1,0 +1,152 @@
+//go:build e2e
+
+package kubernetes
+
+import (
+	"crypto/rand"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+)
+
+// installed returns the objects that the manual's commands create. The secret gets the tests' API token.
+func installed(t *testing.T) string {
+	t.Helper()
+	commands := testkit.Doc(t, "docs/operate/kubernetes.md", "Install", 2)
+	terminal := testkit.Terminal{Dir: testkit.Root(t)}
+	arguments, ok := strings.CutPrefix(commands[0], "kubectl create secret generic ")
+	if !ok {
+		t.Fatalf("this test cannot run %s", commands[0])
+	}
+	words := strings.Fields(terminal.Run(t, "echo "+arguments))
+	var pairs []string
+	for _, word := range words[1:] {
+		key, value, _ := strings.Cut(strings.TrimPrefix(word, "--from-literal="), "=")
+		if key == "api-token" {
+			value = apiToken
+		}
+		pairs = append(pairs, key, value)
+	}
+	return terminal.Run(t, strings.Replace(commands[1], "helm install", tool(t, "helm", "deps")+" template", 1)) + secret(words[0], pairs...)
+}
+
+// TestDocumentedInstallation: every pod serves every room, and the links outlast all pods.
+func TestDocumentedInstallation(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, "default", installed(t))
+	invitations := c.invite(6)
+	c.everyPodServes(invitations)
+	c.checkInPod()
+	for _, p := range slices.Backward(c.pods) {
+		c.replace(syscall.SIGTERM, p)
+	}
+	c.everyPodServes(invitations)
+	c.replace(syscall.SIGKILL, c.pods...)
+	c.everyPodServes(invitations)
+	c.checkInPod()
+	for _, p := range c.pods {
+		p.Kill(t) // the last one would wait for its rooms' peers
+	}
+}
+
+// TestConversion: a release with a cookie and a key keeps its links when it gets a cluster secret.
+func TestConversion(t *testing.T) {
+	t.Parallel()
+	const earlier = "existingSecret: mine\npersistence: {enabled: true}\ndrainSeconds: 0\n"
+	own := secret("mine", "api-token", apiToken, "cookie", rand.Text(), "key-base", rand.Text(), "cluster-secret", rand.Text()+rand.Text())
+	c := startCluster(t, "media", render(t, "media", earlier)+own)
+	invitations := c.invite(4)
+	c.objects = parse(t, render(t, "media", earlier+"existingClusterSecret: mine\n")+own)
+	c.spec = c.objects["StatefulSet/fjord"].Spec.Template.Spec
+	c.replace(syscall.SIGTERM, c.pods...)
+	c.everyPodServes(invitations)
+	c.checkInPod()
+}
+
+// invite creates rooms through the Service, and returns their invitations by the room's id.
+func (c *cluster) invite(rooms int) map[string]string {
+	invitations := map[string]string{}
+	for range rooms {
+		var created struct {
+			Address string `json:"fishjam_address"`
+			Room    struct{ ID string }
+			URL     string
+		}
+		c.post("http://"+serviceHost+":8080/room", "{}", &created)
+		c.post("http://"+created.Address+"/room/"+created.Room.ID+"/invitation", "{}", &created)
+		_, invitations[created.Room.ID], _ = strings.Cut(created.URL, "#")
+	}
+	return invitations
+}
+
+// everyPodServes adds a peer to each room, and follows its invitation, at each pod. It retries nothing.
+func (c *cluster) everyPodServes(invitations map[string]string) {
+	c.t.Helper()
+	for _, p := range c.pods {
+		api := p.url(p.container().ReadinessProbe)
+		for room, invitation := range invitations {
+			if status, body := request(p.client(), http.MethodPost, api+"/room/"+room+"/peer", apiToken, `{"type":"webrtc"}`); status != http.StatusCreated {
+				c.t.Errorf("adding a peer at %s: %d %s", p.name, status, body)
+			}
+			link, err := json.Marshal(map[string]string{"invitation": invitation})
+			c.must(err)
+			if status, body := request(p.client(), http.MethodPost, api+"/call/join", "", string(link)); status != http.StatusCreated {
+				c.t.Errorf("a link at %s: %d %s", p.name, status, body)
+			}
+		}
+	}
+}
+
+// replace ends pods together, and starts them with nothing but their claims.
+func (c *cluster) replace(signal syscall.Signal, pods ...*pod) {
+	c.t.Helper()
+	for _, p := range pods {
+		p.Signal(c.t, signal)
+	}
+	for _, p := range pods {
+		p.WaitExit(c.t, time.Minute)
+	}
+	for _, p := range pods {
+		kept := map[string]string{}
+		for _, claim := range c.objects["StatefulSet/fjord"].Spec.VolumeClaimTemplates {
+			kept[claim.Metadata.Name] = p.volume(claim.Metadata.Name)
+		}
+		p.startWith(kept)
+	}
+	c.waitReady()
+}
+
+// checkInPod runs the command of the chart's notes as kubectl exec does, and checks that the pods use TLS.
+func (c *cluster) checkInPod() {
+	c.t.Helper()
+	p := c.pods[0]
+	var env []string
+	for name, value := range p.env() {
+		env = append(env, name+"="+value)
+	}
+	user := strconv.Itoa(c.spec.SecurityContext.RunAsUser)
+	args := []string{"--target", strconv.Itoa(p.Pid), "--mount", "--net", "--root", "--wd", "--setuid", user, "/fjord", "check", "--peers", fmt.Sprint("--expect=", len(c.pods))}
+	check := testkit.Start(c.t, testkit.Command{Name: "fjord check", Path: "nsenter", Args: args, Env: env})
+	if code := check.WaitExit(c.t, time.Minute); code != 0 {
+		c.t.Errorf("fjord check: status %d\n%s", code, check.Log())
+	}
+	conn, err := c.clients.Dial(c.t.Context(), "tcp", net.JoinHostPort(p.network.Addr(), p.port("distribution")))
+	c.must(err)
+	defer conn.Close()
+	c.must(conn.SetDeadline(time.Now().Add(time.Minute)))
+	var untrusted *tls.CertificateVerificationError
+	if err := tls.Client(conn, &tls.Config{ServerName: p.name}).Handshake(); !errors.As(err, &untrusted) {
+		c.t.Errorf("the distribution port presents no certificate of the cluster's own CA: %v", err)
+	}
+}
