@@ -4,7 +4,6 @@
 #   docker compose -f compose/chat.yaml up --build chat3      adds http://localhost:4003
 #
 # The third lists one node of the cluster and learns of the other from it.
-version: "3.9"
 
 networks:
   chat_network:

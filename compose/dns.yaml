@@ -7,8 +7,7 @@
 # Then open http://localhost:4001/dashboard (the token is development), or :4002.
 #
 # No node name is set: fishjam@(hostname) becomes fishjam@(address). Media need a published UDP port for each node.
-# Everybody knows the token, so all ports are published on 127.0.0.1: nodes-list.yaml says what to change for other machines.
-version: "3"
+# Everybody knows the token, so all ports are published on 127.0.0.1: for a real server, use production.yaml.
 
 networks:
   dns-network:
@@ -37,6 +36,8 @@ services:
     ports:
       - "127.0.0.1:4001:4001"
       - "127.0.0.1:51001:51001/udp"
+    volumes:
+      - app1:/app/fishjam_resources # persistent rooms and recordings; each node needs its own
     networks:
       dns-network:
         aliases:
@@ -52,3 +53,9 @@ services:
     ports:
       - "127.0.0.1:4002:4002"
       - "127.0.0.1:51002:51002/udp"
+    volumes:
+      - app2:/app/fishjam_resources
+
+volumes:
+  app1:
+  app2:

@@ -6,9 +6,8 @@
 # Then open http://localhost:5001/dashboard (the token is development), or :5002.
 #
 # 4369 (EPMD) and 9000 (distribution) need no publishing inside one network. Media do, a UDP port for each node. All ports are
-# published on 127.0.0.1, for clients on this machine, because everybody knows the token. For others set FJ_SERVER_API_TOKEN to a
-# secret of your own, and put this machine's address where 127.0.0.1 stands, into FJ_HOST and into FJ_WEBRTC_TURN_IP.
-version: "3"
+# published on 127.0.0.1, for clients on this machine, because everybody knows the token. For a real server, use
+# production.yaml.
 
 networks:
   fishjam_network:
@@ -38,6 +37,8 @@ services:
       - "127.0.0.1:5001:5001"
       - "127.0.0.1:6001:6001"
       - "127.0.0.1:50001:50001/udp"
+    volumes:
+      - fishjam1:/app/fishjam_resources # persistent rooms and recordings; each node needs its own
     networks:
       - fishjam_network
 
@@ -54,3 +55,9 @@ services:
       - "127.0.0.1:5002:5002"
       - "127.0.0.1:6002:6002"
       - "127.0.0.1:50002:50002/udp"
+    volumes:
+      - fishjam2:/app/fishjam_resources
+
+volumes:
+  fishjam1:
+  fishjam2:

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -17,6 +18,8 @@ import (
 type Docker struct {
 	t    testing.TB
 	sock string // empty: the client's default
+	// program is the command line of an engine that the test starts, without its folders.
+	program []string
 }
 
 // engineStart is how long an engine may take to answer; with a cold disc
@@ -28,7 +31,7 @@ func StartDocker(t testing.TB) *Docker {
 	t.Helper()
 	NeedRoot(t)
 	NeedTools(t, "docker", "docker-compose")
-	d := &Docker{t: t}
+	d := &Docker{t: t, program: []string{"dockerd"}}
 	if _, err := d.Try("", "version"); err == nil {
 		return d
 	}
@@ -38,6 +41,21 @@ func StartDocker(t testing.TB) *Docker {
 		t.Fatal(err)
 	}
 	endLeftover(t, filepath.Join(dir, "pid"))
+	return d.startAnyWay(dir)
+}
+
+// StartDockerOn starts an engine on a machine of a lab. Its containers use the name server at dns.
+func StartDockerOn(t testing.TB, host *Host, dns string) *Docker {
+	t.Helper()
+	NeedTools(t, "docker", "docker-compose", "dockerd", "nsenter")
+	// Not ip netns exec, which hides the control groups.
+	d := &Docker{t: t, program: []string{"nsenter", "--net=/run/netns/" + host.netns, "dockerd", "--dns", dns}}
+	return d.startAnyWay(t.TempDir())
+}
+
+func (d *Docker) startAnyWay(dir string) *Docker {
+	t := d.t
+	t.Helper()
 	var failures strings.Builder
 	// overlay2 is refused where the data folder itself is on an overlay (a
 	// container's file system) and vfs works everywhere; the same for the two iptables.
@@ -66,9 +84,9 @@ func (d *Docker) start(dir, driver, iptables string, failures *strings.Builder) 
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	cmd := exec.Command("dockerd", "--host", "unix://"+run+"/sock", "--group", "root",
-		"--data-root", filepath.Join(dir, "data"), "--exec-root", run+"/exec", "--pidfile", filepath.Join(dir, "pid"),
-		"--storage-driver", driver)
+	cmd := exec.Command(d.program[0], slices.Concat(d.program[1:], []string{"--host", "unix://" + run + "/sock", "--group", "root",
+		"--data-root", filepath.Join(dir, "data"), "--exec-root", run + "/exec", "--pidfile", filepath.Join(dir, "pid"),
+		"--storage-driver", driver})...)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Env = append(os.Environ(), "PATH="+iptablesPath(run, iptables)+os.Getenv("PATH"))
 	cmd.SysProcAttr = SignalOnExit(syscall.SIGTERM)

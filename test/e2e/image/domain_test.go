@@ -6,45 +6,90 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/acmelab"
 )
 
-// The manual's Compose file for FJ_DOMAIN. The container gets no network from Docker, and is
-// then connected to the lab's, so it can reach no other CA. Its replacement reuses the certificate.
+// dockerServer is a machine with its own engine, and the folder of its Compose file.
+type dockerServer struct {
+	testkit.Terminal
+	*testkit.Compose
+	engine *testkit.Docker
+}
+
+// newDockerServer builds an image that trusts only the lab's CA, so the Compose file needs no change.
+func newDockerServer(t *testing.T, lab *acmelab.Lab, address string) *dockerServer {
+	t.Helper()
+	host, context := lab.AddHost(address+"/24"), prebuilt(t)
+	s := &dockerServer{Terminal: testkit.Terminal{Host: host, Dir: t.TempDir()}, engine: testkit.StartDockerOn(t, host, acmelab.NameServer)}
+	s.Run(t, "cp "+lab.DirectoryRoot+" "+context+"/bin/ca-certificates.crt && cp "+testkit.Root(t)+"/compose/production.yaml .")
+	if out, err := s.engine.Try(context, "build", "--target", "prebuilt", "--tag", "fjord", "."); err != nil {
+		t.Fatalf("docker build: %v\n%s", err, out)
+	}
+	return s
+}
+
+// TestProductionCompose follows the manual from one server to the README's cluster, with Docker's own
+// network and published ports. A link of the single server then works at all three.
 //
-//fjord:soak CI has TestDomainFromTheREADME and TestOneServer
-func TestDomain(t *testing.T) {
-	const url = "https://call.example.com"
-	d, lab, dir := testkit.StartDocker(t), acmelab.New(t, acmelab.Options{}), acmelab.OpenDir(t)
-	router, client := lab.AddHost("192.0.2.1/24"), lab.AddHost("192.0.2.9/24")
-	lab.Point("call.example.com", "192.0.2.1")
-	text := regexp.MustCompile(`    ports:\n(      - .*\n)+`).ReplaceAllString(testkit.Block(t, "docs/operate/https.md", "Debian and Docker", "yaml"), "    network_mode: none\n")
-	text = strings.NewReplacer(
-		"image: fjord", "image: "+build(t, d),
-		"    environment:\n", "    environment:\n      FJ_ACME_DIRECTORY: "+acmelab.Directory+"\n      FJ_ACME_CA_CERT_PATH: /test-ca.pem\n",
-		"    volumes:\n", "    volumes:\n      - "+lab.DirectoryRoot+":/test-ca.pem:ro\n      - "+dir+"/resolv.conf:/etc/resolv.conf:ro\n",
-	).Replace(text)
-	for name, text := range map[string]string{"compose.yaml": text, "resolv.conf": "nameserver " + acmelab.NameServer + "\n"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+//fjord:soak starts three engines; CI has TestDomainFromTheREADME and TestOneServer
+func TestProductionCompose(t *testing.T) {
+	const name, url = "call.example.com", "https://call.example.com"
+	lab, addresses := acmelab.New(t, acmelab.Options{}), []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"}
+	client, first := lab.AddHost("192.0.2.9/24"), newDockerServer(t, lab, addresses[0])
+	lab.Point(name, addresses[0])
+	commands := testkit.Doc(t, "docs/start/install.md", "Docker", 3)
+	up := func(s *dockerServer) {
+		file := filepath.Join(s.Dir, strings.Fields(commands[2])[3])
+		if _, err := os.Stat(file); err != nil {
 			t.Fatal(err)
 		}
+		s.Compose = s.engine.Up(t, file)
 	}
-	lab.Token = generateToken(t, dir)
-	inside := lab.AddInside(router, "10.0.0.1/24", "10.0.0.2/24") // for its NAT; the container takes its interface
-	lab.Publish(router, inside, 80, 443, 50000)
-	c := d.Up(t, filepath.Join(dir, "compose.yaml"))
-	inside.Run("sh", "-ec", `ip link set eth0 netns $0
-		nsenter --net --target $0 sh -ec 'ip address add 10.0.0.2/24 dev eth0; ip link set eth0 up; ip route add default via 10.0.0.1'`, strconv.Itoa(c.Pid(t, "fjord")))
+	first.SaveSettings(t, "FJ_ACME_DIRECTORY="+acmelab.Directory+"\n")
+	first.Run(t, commands[0])
+	first.Run(t, commands[1])
+	lab.Token = first.Setting(t, "FJ_SERVER_API_TOKEN")
+	up(first)
+	drains(t, first.Compose, "fjord")
 	lab.WaitReady(client, url)
-	connected(t, c, "media address is now 192.0.2.1|turn_ip: {192, 0, 2, 1}", "fjord")
 	lab.Calls(client, url, "192.0.2.1:50000")
+	post := func(address, path, body string) string {
+		t.Helper()
+		out, err := lab.Curl(client, "--fail-with-body", "--resolve", name+":443:"+address, "--oauth2-bearer", lab.Token, "--json", body, url+path)
+		if err != nil {
+			t.Fatalf("POST %s at %s: %v: %s", path, address, err, out)
+		}
+		return out
+	}
+	post(addresses[0], "/room", `{"roomId":"weekly"}`)
+	invitation := regexp.MustCompile(`#([\w-]+)`).FindStringSubmatch(post(addresses[0], "/room/weekly/invitation", "{}"))[1]
 
-	c.Type(t, "docker compose -f compose.yaml up --detach --force-recreate")
-	connected(t, c, "Using the stored certificate(?s:.*)Clients need", "fjord")
-	c.Type(t, "docker compose -f compose.yaml exec fjord fjord health")
+	lab.Follow(first.Terminal, testkit.Doc(t, "README.md", "Add more servers", 3))
+	first.Compose.Type(t, commands[2])
+	servers := []*dockerServer{first}
+	for _, address := range addresses[1:] {
+		s := newDockerServer(t, lab, address)
+		s.SaveSettings(t, first.Settings(t))
+		up(s)
+		servers = append(servers, s)
+	}
+	lab.Point(name, addresses...)
+	for i, s := range servers {
+		container, inside, _ := strings.Cut(s.Inspect(t, "fjord", "{{.Id}} {{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}"), " ")
+		testkit.Within(t, 30*time.Second, addresses[i]+" is ready, and has trunks to both others", func() bool {
+			_, err := s.engine.Try("", "exec", container, "fjord", "check", "--peers", "--expect=3")
+			metrics, _ := lab.Curl(s.Host, "http://"+inside+":9568/metrics")
+			return err == nil && strings.Contains(metrics, `fjord_trunks{state="up"} 2`)
+		})
+		post(addresses[i], "/call/join", `{"invitation":"`+invitation+`"}`)
+	}
+	lab.Calls(client, url, "192.0.2.")
+	if issued := lab.Issued(); issued != 1 {
+		t.Errorf("the CA has issued %d certificates", issued)
+	}
 }

@@ -215,7 +215,7 @@ func connected(t *testing.T, c *testkit.Compose, expr string, services ...string
 func generateToken(t *testing.T, dir string) string {
 	t.Helper()
 	terminal := testkit.Terminal{Dir: dir}
-	terminal.Run(t, testkit.Doc(t, "docs/start/install.md", "Docker", 1)[0])
+	terminal.Run(t, testkit.Doc(t, "docs/start/install.md", "Without a domain", 3)[0])
 	return terminal.Setting(t, "FJ_SERVER_API_TOKEN")
 }
 
@@ -223,7 +223,7 @@ func generateToken(t *testing.T, dir string) string {
 func TestOneServer(t *testing.T) {
 	d := testkit.StartDocker(t)
 	text := strings.NewReplacer("image: fjord", "image: "+build(t, d), "192.0.2.1", "127.0.0.1").
-		Replace(testkit.Block(t, "docs/start/install.md", "Docker", "yaml"))
+		Replace(testkit.Block(t, "docs/start/install.md", "Without a domain", "yaml"))
 	dir := t.TempDir()
 	token := generateToken(t, dir)
 	file := filepath.Join(dir, "compose.yaml")
