@@ -19,6 +19,7 @@ type life struct {
 	*site
 	current   string   // the package under test
 	first     *machine // it has the recording
+	full      *machine // whose disk is full
 	links     []links
 	recording recording
 	keyBase   bool // the operator also sets FJ_SECRET_KEY_BASE, as the checklist of 0.4.0 asked
@@ -49,6 +50,8 @@ func (l *life) live() {
 		{"harden", l.harden},
 		{"grow", l.grow},
 		{"rotate", l.rotate},
+		{"fill", l.fillDisk},
+		{"free", l.freeDisk},
 		{"back-up", l.backUp},
 		{"restore", l.restore},
 		{"remove", func() { l.remove(l.first) }},
@@ -64,6 +67,9 @@ func (l *life) live() {
 			l.works(links)
 		}
 		l.downloads(l.recording)
+		if l.t.Failed() {
+			return
+		}
 		l.t.Logf("==== %s: everything works, after %s", step.name, time.Since(began).Round(100*time.Millisecond))
 	}
 	l.endRotation()
@@ -192,6 +198,30 @@ func (l *life) rotate() {
 	section(l.t, secretsPage, "Steps").steps(3)[3].says("as long as you need an invitation or a stream key from before the rotation")
 }
 
+// fillDisk fills the disk of a server that owns a room.
+func (l *life) fillDisk() {
+	guide := section(l.t, statePage, "A full disk").says("A node that cannot write stays ready").says("It also hands its rooms")
+	check := guide.commands()[0]
+	const empty = ", 0 rooms,"
+	owner := slices.IndexFunc(l.serving, func(m *machine) bool { return !strings.Contains(m.run(check+" | head -n 1"), empty) })
+	if owner < 0 {
+		l.t.Fatal("no server has a room")
+	}
+	l.full = l.serving[owner]
+	// A smaller file system keeps the filler out of this machine's memory.
+	l.full.run("mount -o remount,size=32M /var/lib/fjord", "! cat /dev/zero >/var/lib/fjord/filler")
+	l.full.await(check + " 2>&1 | tee /root/check | grep -q 'cannot write its state file' && grep -q '" + empty + "' /root/check || { cat /root/check; false; }")
+	if !l.full.api.Ready() {
+		l.t.Fatal("the server with a full disk is not ready")
+	}
+}
+
+func (l *life) freeDisk() {
+	section(l.t, statePage, "A full disk").says("It takes rooms again by itself")
+	l.full.run("rm /var/lib/fjord/filler", "mount -o remount,size=20G /var/lib/fjord")
+	l.full.await("fjord check --peers")
+}
+
 func (l *life) backUp() {
 	l.serving[0].run(testkit.Doc(l.t, "docs/operate/state.md", "Back up and restore", 1)...)
 }
@@ -221,29 +251,29 @@ func (l *life) restore() {
 }
 
 func (l *life) remove(m *machine) {
-	rest := l.others(m)
-	here := func(commands []string) []string {
-		return strings.Split(strings.ReplaceAll(strings.Join(commands, "\n"), "192.0.2.3", m.address()), "\n")
-	}
-	steps := section(l.t, restartsPage, "Remove a server").steps(7)
-	m.run(here(steps[1].commands())...)
+	guide, rest := section(l.t, restartsPage, "Remove a server"), l.others(m)
+	guide.says("First delete the server's address records from your DNS name")
 	l.serve(rest...)
-	m.run(steps[3].commands()...)
-	m.run("cd /var/lib/fjord/fishjam_resources; tar -cf /root/r.tar kept_recordings")
-	command(l.t, "", "cp", m.root+"/root/r.tar", rest[len(rest)-1].root+"/root/")
-	rest[len(rest)-1].run("tar -xf r.tar -C /var/lib/fjord/fishjam_resources")
+	l.t.Log(m.run(testkit.Doc(l.t, "docs/operate/restarts.md", "Remove a server", 1)...))
+	steps := guide.steps(2)
+	m.run(steps[1].says("erase the disk").commands()...)
+	m.run("! systemctl is-active fjord", "rm -r /var/lib/fjord/* "+settingsPath)
+
 	var addresses []string
 	for _, o := range rest {
 		addresses = append(addresses, o.address())
 	}
-	rest[0].unset(steps[5].variables()...)
+	rest[0].unset(steps[2].variables()...)
 	rest[0].set("FJ_CLUSTER_SERVERS="+strings.Join(addresses, ","), fmt.Sprint("FJ_DIST_EXPECTED_NODES=", len(rest)))
 	rest[0].copySettingsTo(rest[1:]...)
-	rest[0].run(here(steps[6].commands()[:1])...)
+	for _, o := range rest {
+		o.await(fmt.Sprint("fjord check --peers --expect=", len(rest)))
+	}
 }
 
 func (l *life) goBack() {
-	l.remove(l.serving[1])
+	// The server that has got the recording goes, so the recording is copied twice.
+	l.remove(l.serving[slices.IndexFunc(l.serving, func(m *machine) bool { return m.run("find /var/lib/fjord -name '*.webm'") != "" })])
 	last, guide := l.serving[0], section(l.t, restartsPage, "Go back to one server")
 	last.unset(guide.sentence("On the last one, delete").variables()...)
 	last.run(guide.commands()...)
@@ -254,11 +284,13 @@ func (l *life) goBack() {
 func (l *life) endRotation() {
 	last, first := l.serving[0], l.links[0]
 	later := l.issue(last, "later")
-	last.unset("FJ_CLUSTER_SECRET_OLD")
-	last.unset(slices.DeleteFunc(section(l.t, restartsPage, "Go back to one server").variables(), func(name string) bool { return name != "FJ_CLUSTER_SECRET" })...)
-	last.run("systemctl restart fjord")
-	last.waitReady()
-	l.works(later)
+	section(l.t, secretsPage, "Steps").steps(3)[3].says("Unset `_OLD`")
+	for _, name := range []string{"FJ_CLUSTER_SECRET_OLD", section(l.t, restartsPage, "Go back to one server").sentence("too, unless").variables()[0]} {
+		last.unset(name)
+		last.run("systemctl restart fjord")
+		last.waitReady()
+		l.works(later)
+	}
 	l.downloads(l.recording)
 	_, err := l.follow(last, first.invitation)
 	l.refused(err, "an invitation from before the rotation", ": 400 ")

@@ -21,6 +21,8 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/acmelab"
+	"github.com/fjord-media/fjord/internal/testkit/call"
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 )
 
 const (
@@ -40,8 +42,9 @@ type site struct {
 type machine struct {
 	booted
 	t       *testing.T
-	api     *testkit.Fjord // the domain, resolved to this machine
-	labOnly []string       // the variables that name the lab's CA
+	api     *testkit.Fjord  // the domain, resolved to this machine
+	client  sfupeer.Options // of a client that connects there
+	labOnly []string        // the variables that name the lab's CA
 }
 
 func newSite(t *testing.T) *site {
@@ -76,6 +79,9 @@ func (s *site) addMachine(address string) *machine {
 			return s.clients.Dial(ctx, network, strings.Replace(to, domain, address, 1))
 		},
 	}
+	m.client, err = call.Options(s.clients)
+	s.must(err, "the clients' network")
+	m.client.HTTP = &http.Client{Transport: m.api.Client().Transport}
 	return m
 }
 

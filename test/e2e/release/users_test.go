@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/pion/webrtc/v4"
@@ -16,7 +17,6 @@ import (
 	"github.com/fjord-media/fjord/internal/mediaclient"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/internal/testkit"
-	"github.com/fjord-media/fjord/internal/testkit/call"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
@@ -78,16 +78,8 @@ func (s *site) must(err error, what string) {
 	}
 }
 
-func (s *site) clientOptions(m *machine) sfupeer.Options {
-	s.t.Helper()
-	options, err := call.Options(s.clients)
-	s.must(err, "the clients' network")
-	options.HTTP = &http.Client{Transport: m.api.Client().Transport}
-	return options
-}
-
 func (s *site) enter(m *machine, token string) (*sfupeer.Socket, error) {
-	return sfupeer.Enter(serverURL, token, s.clientOptions(m), nil)
+	return sfupeer.Enter(serverURL, token, m.client, nil)
 }
 
 // follow joins by an invitation, as the call page does.
@@ -105,18 +97,24 @@ func (s *site) follow(m *machine, invitation string) (*sfupeer.Socket, error) {
 
 // publish sends audio with WHIP until stop is called.
 func (s *site) publish(m *machine, room, key string) (stop func(), err error) {
-	s.t.Helper()
-	api, err := mediaclient.NewAPI(sfupeer.OnLoopback(s.clientOptions(m)))
-	s.must(err, "the encoder")
+	api, err := mediaclient.NewAPI(sfupeer.OnLoopback(m.client))
+	if err != nil {
+		return nil, err
+	}
 	pc, err := api.NewPeerConnection(webrtc.Configuration{})
-	s.must(err, "the encoder's connection")
+	if err != nil {
+		return nil, err
+	}
 	audio := &sfupeer.Source{ID: rand.Text(), Kind: "audio", Codec: "opus", NoLevel: true}
 	tasks := run.NewGroup(s.t.Context(), "encoder", nil)
-	s.must(audio.Attach(pc, tasks), "the encoder's audio")
 	end := func() {
 		audio.Stop()
 		_ = pc.Close()
 		tasks.Stop()
+	}
+	if err := audio.Attach(pc, tasks); err != nil {
+		end()
+		return nil, err
 	}
 	whip := sfupeer.WHIP{Token: key, HTTP: m.api.Client()}
 	session, err := whip.Connect(serverURL+"/whip/"+room, pc)
@@ -126,8 +124,9 @@ func (s *site) publish(m *machine, room, key string) (stop func(), err error) {
 	}
 	return func() {
 		defer end()
-		_, _, err := whip.Do(http.MethodDelete, session.URL, "", "")
-		s.must(err, "the encoder stops")
+		if _, _, err := whip.Do(http.MethodDelete, session.URL, "", ""); err != nil {
+			s.t.Errorf("the encoder stops: %v", err)
+		}
 	}, nil
 }
 
@@ -164,16 +163,22 @@ func (s *site) listen(l links, encoderAt, guestAt *machine, meanwhile func(hears
 // works uses the links at every server. Nothing is retried: the manual has called the step complete.
 func (s *site) works(l links) {
 	s.t.Helper()
+	var refusals sync.WaitGroup // a spanning node can take 2 s to confirm that a peer is gone
+	defer refusals.Wait()
+	for _, m := range s.serving {
+		for _, token := range l.removedTokens {
+			refusals.Go(func() {
+				socket, err := s.enter(m, token)
+				if err == nil {
+					socket.Leave()
+				}
+				s.refused(err, "a token of the removed user at "+m.address(), `"peer not found"`)
+			})
+		}
+		refusals.Go(func() { s.refusedKey(m, l.room, l.removedKey, ": 404 ") })
+	}
 	for i, m := range s.serving {
 		s.listen(l, m, s.serving[(i+1)%len(s.serving)], nil)
-		for _, token := range l.removedTokens {
-			socket, err := s.enter(m, token)
-			if err == nil {
-				socket.Leave()
-			}
-			s.refused(err, "a token of the removed user at "+m.address(), `"peer not found"`)
-		}
-		s.refusedKey(m, l.room, l.removedKey, ": 404 ")
 	}
 	// Otherwise a server that refuses all join tokens would pass.
 	member, err := s.enter(s.serving[0], l.member)
@@ -184,7 +189,7 @@ func (s *site) works(l links) {
 func (s *site) refused(err error, what, cause string) {
 	s.t.Helper()
 	if err == nil || !strings.Contains(err.Error(), cause) {
-		s.t.Fatalf("%s: %v, want %s", what, err, cause)
+		s.t.Errorf("%s: %v, want %s", what, err, cause)
 	}
 }
 
