@@ -207,7 +207,7 @@ func checkPreset(r *reader) {
 	case d.Secret == "":
 	case d.Secret == r.c.ServerAPIToken:
 		r.problem(secret, "The secret is the API token, so every backend could join the cluster and read its keys.", "give %s a value of its own", secret)
-	case !r.set(clusterServersName) && !r.set("FJ_DIST_ENABLED"):
+	case !r.set(clusterServersName) && !r.set("FJ_DIST_ENABLED") && d.OldSecret == "": // a former member needs both until the rotation ends
 		r.note(slog.LevelWarn, secret, secret+" is set, but FJ_CLUSTER_SERVERS is not: this node runs alone")
 	case r.set("FJ_DIST_TLS_CERT") && d.TLS.CertPath == "":
 		r.note(slog.LevelWarn, secret, "FJ_DIST_TLS_CERT is empty, which turns off the encryption that "+secret+" provides")

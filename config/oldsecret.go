@@ -36,7 +36,11 @@ func finishOldSecrets(r *reader) {
 		switch {
 		case *s.old == "":
 		case !r.set(s.name) && s.matters:
-			r.problem(name, fmt.Sprintf("%s is set, but %s is not.", name, s.name), "set %s to the new value, or unset %s", s.name, name)
+			fix := "set %s to the new value, or unset %s"
+			if s.name == clusterSecretName || s.name == "FJ_SECRET_KEY_BASE" {
+				fix += " if you no longer need the invitations and stream keys from before the rotation"
+			}
+			r.problem(name, fmt.Sprintf("%s is set, but %s is not.", name, s.name), fix, s.name, name)
 		case *s.old == *s.now:
 			r.note(slog.LevelWarn, name, fmt.Sprintf("%s is the same as %s, and does nothing", name, r.nameOf(s.name)))
 			*s.old = ""
