@@ -15,16 +15,20 @@ const debianSuite = "trixie"
 // debianPackages are what the recipes need beyond a minimal system.
 const debianPackages = "systemd,curl,openssl"
 
-// DebianRoot copies a fresh Debian system, which is made once and kept in $FJORD_CACHE.
+// DebianRoot mounts a fresh Debian system, which is made once and kept in $FJORD_CACHE. The test's changes stay in memory.
 func DebianRoot(t testing.TB) string {
 	t.Helper()
 	NeedTools(t, "debootstrap")
-	fresh, root := filepath.Join(Cache(t), "debian", debianSuite+"-"+strings.ReplaceAll(debianPackages, ",", "-")), filepath.Join(t.TempDir(), "debian")
+	NeedRoot(t)
+	fresh, dir := filepath.Join(Cache(t), "debian", debianSuite+"-"+strings.ReplaceAll(debianPackages, ",", "-")), t.TempDir()
 	if _, err := os.Stat(fresh); err != nil {
 		bootstrap(t, fresh)
 	}
-	mustRun(t, "", "cp", "-a", fresh, root)
-	return root
+	mustRun(t, "", "mount", "-t", "tmpfs", "tmpfs", dir)
+	t.Cleanup(func() { mustRun(t, "", "umount", "--lazy", dir) })
+	mustRun(t, dir, "mkdir", "-m", "755", "changes", "work", "debian")
+	mustRun(t, dir, "mount", "-t", "overlay", "-o", "lowerdir="+fresh+",upperdir=changes,workdir=work", "overlay", "debian")
+	return filepath.Join(dir, "debian")
 }
 
 // bootstrap makes the system aside and renames it: other runs may do the same.
