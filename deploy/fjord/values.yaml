@@ -1,4 +1,5 @@
 # Pods, each on a machine of its own. New rooms go to the least busy one.
+# Before you lower this, have the last pods hand over their recordings (docs/operate/kubernetes.md, "Upgrades and scaling").
 replicas: 2
 
 # There is no public image yet: run `make image` and push it to a registry of yours.

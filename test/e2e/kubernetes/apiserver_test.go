@@ -68,7 +68,7 @@ func startControlPlane(t *testing.T) *controlPlane {
 		return err == nil
 	})
 	start("kube-controller-manager", "--kubeconfig="+config, "--leader-elect=false", "--secure-port=0",
-		"--controllers=statefulset-controller,garbage-collector-controller,serviceaccount-controller")
+		"--controllers=statefulset-controller,garbage-collector-controller,serviceaccount-controller,persistentvolumeclaim-protection-controller")
 	for plural, kind := range map[string]string{"servicemonitors": "ServiceMonitor", "prometheusrules": "PrometheusRule"} {
 		plane.run(t, "kubectl create -f "+tempFile(t, fmt.Sprintf(operatorResource, plural, kind)))
 	}
@@ -146,6 +146,11 @@ func TestAPIServer(t *testing.T) {
 		if i.apply(current, "", "--reuse-values") == last {
 			t.Error("a change of existingSecret restarts no pod")
 		}
+		scaling := testkit.Doc(t, "docs/operate/kubernetes.md", "Upgrades and scaling", 3)
+		if notes := plane.run(t, scaling[1]); !strings.Contains(notes, "lowers replicas from 3") {
+			t.Errorf("the notes have no warning: %s", notes)
+		}
+		plane.run(t, scaling[2])
 		for _, heading := range []string{"HTTPS", "Spanning rooms", "Secrets and files"} {
 			plane.namespace(t, strings.ToLower(heading[:5])).apply(current, secrets+testkit.Block(t, "docs/operate/kubernetes.md", heading, "yaml"))
 		}

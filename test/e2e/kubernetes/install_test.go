@@ -41,7 +41,7 @@ func installed(t *testing.T) string {
 	return terminal.Run(t, strings.Replace(commands[1], "helm install", tool(t, "helm", "deps")+" template", 1)) + secret(words[0], pairs...)
 }
 
-// TestDocumentedInstallation: every pod serves every room, and the links outlast all pods.
+// TestDocumentedInstallation: every pod serves every room, and the links outlast all pods and the removal of one.
 func TestDocumentedInstallation(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, "default", installed(t))
@@ -54,10 +54,22 @@ func TestDocumentedInstallation(t *testing.T) {
 	c.everyPodServes(invitations)
 	c.replace(syscall.SIGKILL, c.pods...)
 	c.everyPodServes(invitations)
-	c.checkInPod()
-	for _, p := range c.pods {
-		p.Kill(t) // the last one would wait for its rooms' peers
+
+	// The other two commands need an API server.
+	removed := c.pods[2]
+	drain, ok := strings.CutPrefix(testkit.Doc(t, "docs/operate/kubernetes.md", "Upgrades and scaling", 3)[0], "kubectl exec "+removed.name+" -- ")
+	if !ok {
+		t.Fatalf("the manual does not remove %s", removed.name)
 	}
+	removed.exec(drain)
+	if !removed.live() {
+		t.Error("the kubelet would restart the removed pod")
+	}
+	removed.Signal(t, syscall.SIGTERM)
+	removed.WaitExit(t, time.Minute)
+	c.pods = c.pods[:2]
+	c.everyPodServes(invitations)
+	c.checkInPod()
 }
 
 // TestConversion: a release with a cookie and a key keeps its links when it gets a cluster secret.
@@ -127,20 +139,27 @@ func (c *cluster) replace(signal syscall.Signal, pods ...*pod) {
 	c.waitReady()
 }
 
-// checkInPod runs the command of the chart's notes as kubectl exec does, and checks that the pods use TLS.
-func (c *cluster) checkInPod() {
-	c.t.Helper()
-	p := c.pods[0]
+// exec runs a command in the pod, as kubectl exec does. It must succeed.
+func (p *pod) exec(command string) {
+	t := p.cluster.t
+	t.Helper()
 	var env []string
 	for name, value := range p.env() {
 		env = append(env, name+"="+value)
 	}
-	user := strconv.Itoa(c.spec.SecurityContext.RunAsUser)
-	args := []string{"--target", strconv.Itoa(p.Pid), "--mount", "--net", "--root", "--wd", "--setuid", user, "/fjord", "check", "--peers", fmt.Sprint("--expect=", len(c.pods))}
-	check := testkit.Start(c.t, testkit.Command{Name: "fjord check", Path: "nsenter", Args: args, Env: env})
-	if code := check.WaitExit(c.t, time.Minute); code != 0 {
-		c.t.Errorf("fjord check: status %d\n%s", code, check.Log())
+	user := strconv.Itoa(p.cluster.spec.SecurityContext.RunAsUser)
+	args := append([]string{"--target", strconv.Itoa(p.Pid), "--mount", "--net", "--root", "--wd", "--setuid", user}, strings.Fields(command)...)
+	process := testkit.Start(t, testkit.Command{Name: command, Path: "nsenter", Args: args, Env: env})
+	if code := process.WaitExit(t, time.Minute); code != 0 {
+		t.Errorf("%s: status %d\n%s", command, code, process.Log())
 	}
+}
+
+// checkInPod runs the check of the chart's notes, and checks that the pods use TLS.
+func (c *cluster) checkInPod() {
+	c.t.Helper()
+	p := c.pods[0]
+	p.exec(fmt.Sprint("/fjord check --peers --expect=", len(c.pods)))
 	conn, err := c.clients.Dial(c.t.Context(), "tcp", net.JoinHostPort(p.network.Addr(), p.port("distribution")))
 	c.must(err)
 	defer conn.Close()

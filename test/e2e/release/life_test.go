@@ -210,7 +210,7 @@ func (l *life) fillDisk() {
 	l.full = l.serving[owner]
 	// A smaller file system keeps the filler out of this machine's memory.
 	l.full.run("mount -o remount,size=32M /var/lib/fjord", "! cat /dev/zero >/var/lib/fjord/filler")
-	l.full.await(check + " 2>&1 | tee /root/check | grep -q 'cannot write its state file' && grep -q '" + empty + "' /root/check || { cat /root/check; false; }")
+	l.full.await(check + " 2>&1 | tee /root/check | grep -q 'state file cannot be written' && grep -q '" + empty + "' /root/check || { cat /root/check; false; }")
 	if !l.full.api.Ready() {
 		l.t.Fatal("the server with a full disk is not ready")
 	}
