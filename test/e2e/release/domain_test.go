@@ -25,11 +25,7 @@ type booted struct {
 
 func (d *debian) boot(t *testing.T) booted {
 	t.Helper()
-	b := booted{d, testkit.Start(t, testkit.Command{
-		Name: "systemd", Path: "unshare", Host: d.host,
-		Args: []string{"--mount", "--pid", "--fork", "--ipc", "--uts", "--cgroup", "--kill-child", "sh", "-c", boot, "boot", d.root},
-	})}
-	t.Cleanup(func() { b.systemd.Kill(t) })
+	b := booted{d, d.start(t)}
 	testkit.Within(t, time.Minute, "the system has booted", func() bool {
 		out, _ := b.try("systemctl is-system-running --wait")
 		return out == "running\n" || out == "degraded\n"

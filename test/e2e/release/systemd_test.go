@@ -3,7 +3,9 @@
 package release
 
 import (
+	"crypto/rand"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,11 +16,14 @@ import (
 
 // boot has systemd run a Debian system in namespaces of its own, as container engines do.
 const boot = `set -e
-root=$1
+root=$1 group=$2
 mount --bind $root $root # systemd wants its root to be one
 mount -t proc proc $root/proc
 mount -t sysfs sysfs $root/sys
 mount -t cgroup2 cgroup2 $root/sys/fs/cgroup
+mkdir $root/sys/fs/cgroup/$group
+echo 0 >$root/sys/fs/cgroup/$group/cgroup.procs
+umount $root/sys/fs/cgroup
 mount -t tmpfs tmpfs $root/run
 mount -t tmpfs tmpfs $root/tmp
 mount -t tmpfs tmpfs $root/dev
@@ -31,8 +36,28 @@ mount -t devpts devpts $root/dev/pts -o newinstance,ptmxmode=0666
 ln -s pts/ptmx $root/dev/ptmx
 ln -s /proc/self/fd $root/dev/fd
 export container=other
-exec chroot $root /lib/systemd/systemd --show-status=no
+exec unshare --cgroup sh -ec 'mount -t cgroup2 cgroup2 $0/sys/fs/cgroup; exec chroot $0 /lib/systemd/systemd --show-status=no' $root
 `
+
+// start starts systemd in a control group of its own. Systems that share one delete the groups of each other's units.
+func (d *debian) start(t *testing.T) *testkit.Process {
+	t.Helper()
+	group, mount := "fjord-test-"+rand.Text(), t.TempDir()
+	systemd := testkit.Start(t, testkit.Command{
+		Name: "systemd", Path: "unshare", Host: d.host,
+		Args: []string{"--mount", "--pid", "--fork", "--ipc", "--uts", "--cgroup", "--kill-child", "sh", "-c", boot, "boot", d.root, group},
+	})
+	t.Cleanup(func() {
+		if !systemd.Exited() {
+			systemd.Kill(t)
+		}
+		const remove = `mount -t cgroup2 cgroup2 "$0"; [ ! -d "$0/$1" ] || find "$0/$1" -type d -delete`
+		testkit.Within(t, time.Second, "the system's control groups are deleted", func() bool {
+			return exec.Command("unshare", "--mount", "--cgroup", "sh", "-ec", remove, mount, group).Run() == nil
+		})
+	})
+	return systemd
+}
 
 // trial is what an operator does. Each line that it prints is a fact and its value.
 const trial = `
@@ -75,10 +100,7 @@ func TestUnits(t *testing.T) {
 		}
 	}
 	d.run(t, "systemctl enable trial 2>&1")
-	system := testkit.Start(t, testkit.Command{
-		Name: "systemd", Path: "unshare", Host: d.host,
-		Args: []string{"--mount", "--pid", "--fork", "--ipc", "--uts", "--cgroup", "--kill-child", "sh", "-c", boot, "boot", d.root},
-	})
+	system := d.start(t)
 	const want = `started: active/active
 stopped with a room: deactivating/active
 its room has ended: inactive/active
