@@ -10,7 +10,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg4audio"
 	"github.com/pion/rtp"
 
-	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/component/ingest"
 )
 
 // maxFragments is how many packets one AAC frame may have.
@@ -89,51 +89,15 @@ func convertAAC(f format.Format) (converter, error) {
 	if err != nil {
 		return nil, err
 	}
-	if declared.ChannelConfig < 1 || declared.ChannelConfig > 2 || declared.ExtensionType != 0 {
-		return nil, errors.New("HE-AAC, or AAC with more than two channels")
-	}
-	var decode func([]byte) ([]int16, error)
-	var encoder *sound.Encoder
-	count := 0
-	configure := func(channels int) error {
-		config := mpeg4audio.AudioSpecificConfig{Type: declared.Type, SampleRate: declared.SampleRate, ChannelConfig: uint8(channels), FrameLengthFlag: declared.FrameLengthFlag}
-		d, err := sound.NewAACDecoder(&config)
-		if err != nil {
-			return err
-		}
-		e, err := sound.NewEncoder(config.SampleRate, channels)
-		if err == nil {
-			decode, encoder, count = d, e, channels
-		}
-		return err
-	}
-	if err := configure(int(declared.ChannelConfig)); err != nil {
+	convert, err := ingest.NewAAC(declared)
+	if err != nil {
 		return nil, err
 	}
-	corrected := false // once, so that a stream cannot make Fjord build codecs for each frame
 	return func(p *rtp.Packet, emit func([]byte, uint32) error) error {
 		units, err := unpack(p)
 		if err != nil {
 			return err
 		}
-		at := p.Timestamp
-		for _, unit := range units {
-			// Cameras declare the wrong count. The first element is 0 for one channel, and 1 for a pair.
-			if len(unit) > 0 && unit[0]>>5 <= 1 && int(unit[0]>>5)+1 != count && !corrected {
-				corrected = true
-				if err := configure(int(unit[0]>>5) + 1); err != nil {
-					return err
-				}
-			}
-			pcm, err := decode(unit)
-			if err != nil {
-				return err
-			}
-			if err := encoder.Encode(pcm, at, emit); err != nil {
-				return err
-			}
-			at += uint32(len(pcm) / count)
-		}
-		return nil
+		return convert(units, p.Timestamp, emit)
 	}, nil
 }

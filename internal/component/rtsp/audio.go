@@ -2,7 +2,6 @@ package rtsp
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -11,27 +10,22 @@ import (
 	"github.com/pion/rtp"
 
 	"github.com/fjord-media/fjord/internal/component/ffmpeg"
+	"github.com/fjord-media/fjord/internal/component/ingest"
 	"github.com/fjord-media/fjord/internal/component/sound"
-	"github.com/fjord-media/fjord/sfu"
 )
 
-const (
-	// damageTime is how long audio must fail without a good packet before that is a problem.
-	// Packet loss causes shorter failures.
-	damageTime = time.Second
-	setAudio   = "set the camera's audio encoding to AAC-LC or G.711"
-)
+const setAudio = "set the camera's audio encoding to AAC-LC or G.711"
 
 // audioTrack publishes the audio of a session as Opus.
 type audioTrack struct {
 	*session
 	media *description.Media // nil: no audio can be published
 	take  func(p *rtp.Packet, trusted bool, original uint32) (published bool, err error)
+	out   *ingest.Audio
 
-	timeline   timeline
-	previous   uint32 // the camera's latest timestamp
-	failing    time.Time
-	transcoder transcoder
+	timeline         ingest.Timeline
+	begun            bool
+	previous, mapped uint32 // the camera's latest timestamp, and its place on the timeline
 }
 
 // choose prefers a format that needs no ffmpeg. It returns why offered audio is left out.
@@ -67,12 +61,13 @@ func (a *audioTrack) choose(ctx context.Context) (cause error) {
 	return nil
 }
 
-func (a *audioTrack) setup(baseURL *base.URL) error {
-	a.timeline.rate = a.media.Formats[0].ClockRate()
+func (a *audioTrack) setup(baseURL *base.URL) (err error) {
+	a.timeline.Rate = a.media.Formats[0].ClockRate()
 	if err := a.subscribe(baseURL, a.media, 0, a.packet); err != nil {
 		return err
 	}
-	return a.publish(&a.sound, sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Audio, Codec: "opus"}, ClockRate: sound.Rate})
+	a.out, err = a.tracks.PublishAudio(setAudio)
+	return err
 }
 
 func (a *audioTrack) packet(p *rtp.Packet) {
@@ -80,63 +75,34 @@ func (a *audioTrack) packet(p *rtp.Packet) {
 		return
 	}
 	original, trusted := p.Timestamp, false
-	if original != a.previous || a.timeline.arrival.IsZero() { // else it is a fragment of the same frame
-		_, trusted = a.timeline.next(original, time.Now(), false)
+	if original != a.previous || !a.begun { // else it is a fragment of the same frame
+		a.mapped, trusted = a.timeline.Next(original, time.Now(), false)
 	}
-	a.previous, p.Timestamp = original, a.timeline.last
-	switch published, err := a.take(p, trusted, original); {
-	case err == nil && published:
-		a.failing = time.Time{}
-		a.problems.Report("audio", nil)
-	case err == nil:
-	case a.failing.IsZero():
-		a.failing = time.Now()
-	case time.Since(a.failing) >= damageTime:
-		a.problems.Report("audio", fmt.Errorf("the camera's audio is dropped: %w; %s", err, setAudio))
-	}
+	a.begun, a.previous, p.Timestamp = true, original, a.mapped
+	a.out.Note(a.take(p, trusted, original))
 }
 
 func (a *audioTrack) converted(convert converter) func(*rtp.Packet, bool, uint32) (bool, error) {
 	return func(p *rtp.Packet, trusted bool, original uint32) (published bool, err error) {
-		if trusted && a.timeline.rate == sound.Rate { // else the timestamps are others
+		if trusted && a.timeline.Rate == sound.Rate { // else the timestamps are others
 			if at, ok := a.times.sampled(a.media, original); ok {
-				a.sound.SetSampled(p.Timestamp, at)
+				a.out.Feed().SetSampled(p.Timestamp, at)
 			}
 		}
 		err = convert(p, func(packet []byte, timestamp uint32) error {
 			published = true
-			return a.sound.Write(packet, timestamp, false)
+			return a.out.Feed().Write(packet, timestamp, false)
 		})
 		return published, err
 	}
 }
 
-var errNoAudioOutput = errors.New("ffmpeg decodes nothing")
-
 func (a *audioTrack) transcoded(ctx context.Context, stream *audioStream) func(*rtp.Packet, bool, uint32) (bool, error) {
-	var output pcmReader
-	var progress time.Time
 	return func(p *rtp.Packet, _ bool, _ uint32) (bool, error) {
 		data, err := stream.unpack(p)
 		if err != nil || len(data) == 0 {
 			return false, err
 		}
-		if !a.transcoder.running() {
-			output.feed, progress = a.sound, time.Now()
-			if err := a.transcoder.start(ctx, a.camera, stream.input, pcmOutput(), output.read); err != nil {
-				return false, fmt.Errorf("%s needs transcoding: %w", stream.name, err)
-			}
-		}
-		if err := a.transcoder.write(data); err != nil {
-			return false, err
-		}
-		if output.published.Swap(false) {
-			progress = time.Now()
-			return true, nil
-		}
-		if time.Since(progress) > outputTimeout {
-			return false, errNoAudioOutput
-		}
-		return false, nil
+		return a.out.Transcode(ctx, stream.name, stream.input, data)
 	}
 }

@@ -49,7 +49,7 @@ func (s *session) newClient() *gortsplib.Client {
 			if errors.As(err, &liberrors.ErrClientRTPPacketTooBigUDP{}) {
 				err = fmt.Errorf("%w: use TCP, or lower the camera's MTU", err)
 			}
-			s.watchdog.rejected(err)
+			s.tracks.Watchdog.Rejected(err)
 		},
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/bluenviron/gortsplib/v5/pkg/format"
 	"github.com/bluenviron/gortsplib/v5/pkg/format/rtpfragmented"
@@ -12,47 +11,30 @@ import (
 	"github.com/pion/rtp"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/ingest"
 )
-
-// frame is a video frame in any codec.
-type frame struct {
-	parts     [][]byte // NAL units, or the whole frame
-	sets      [][]byte // those parts that configure the decoder
-	timestamp uint32
-	empty     bool // it has no image data
-	key       bool // a browser can start with it
-	entry     bool // ffmpeg can start with it
-	bSlices   bool
-}
 
 // videoCodec is how to receive one codec.
 type videoCodec struct {
-	name            string // for users
-	decoder, fourCC string // for ffmpeg
-	prefix          string // of each part in a byte stream
+	ingest.Codec
 	depacketizer
 }
 
 // depacketizer assembles the frames of one stream.
 type depacketizer interface {
-	push(p *rtp.Packet, emit func(frame)) error
+	push(p *rtp.Packet, emit func(ingest.Frame)) error
 	reset() // after packet loss
 }
-
-const (
-	startCode = "\x00\x00\x00\x01"
-	nameH264  = "H.264"
-)
 
 // newVideoCodec returns nil for a format that Fjord cannot receive.
 func newVideoCodec(f format.Format) *videoCodec {
 	switch f := f.(type) {
 	case *format.H264:
-		return &videoCodec{nameH264, "h264", "H264", startCode, &nalFrames{}}
+		return &videoCodec{ingest.H264, &nalFrames{}}
 	case *format.H265:
-		return &videoCodec{"H.265", "hevc", "HEVC", startCode, &nalFrames{component.Assembler{H265: true}}}
+		return &videoCodec{ingest.H265, &nalFrames{component.Assembler{H265: true}}}
 	case *format.MJPEG:
-		return &videoCodec{"MJPEG", "mjpeg", "MJPG", "", &wholeFrames{
+		return &videoCodec{ingest.MJPEG, &wholeFrames{
 			create: func() (frameDecoder, error) {
 				plain, err := f.CreateDecoder()
 				return jpegDecoder{plain}, err
@@ -60,7 +42,7 @@ func newVideoCodec(f format.Format) *videoCodec {
 			entry: func([]byte) bool { return true },
 		}}
 	case *format.MPEG4Video:
-		return &videoCodec{"MPEG-4", "mpeg4", "FMP4", "", &wholeFrames{
+		return &videoCodec{ingest.MPEG4, &wholeFrames{
 			create: func() (frameDecoder, error) { return f.CreateDecoder() },
 			entry: func(data []byte) bool { // the coding type of the VOP is I
 				_, vop, _ := bytes.Cut(data, []byte{0, 0, 1, 0xb6})
@@ -76,32 +58,10 @@ type nalFrames struct{ assembler component.Assembler }
 
 func (n *nalFrames) reset() { n.assembler.Reset() }
 
-func (n *nalFrames) push(p *rtp.Packet, emit func(frame)) error {
+func (n *nalFrames) push(p *rtp.Packet, emit func(ingest.Frame)) error {
 	return n.assembler.Push(p.Header, p.Payload, func(unit [][]byte, timestamp uint32) {
-		f := frame{parts: unit, timestamp: timestamp, empty: true}
-		whole := false
-		for _, nal := range unit {
-			if slice, first := n.assembler.Slice(nal); slice && f.empty {
-				f.empty, whole = false, first
-			}
-			if n.assembler.H265 {
-				f.readH265(nal)
-			} else {
-				f.readH264(nal)
-			}
-		}
-		f.key, f.entry = f.key && whole, f.entry && whole
-		emit(f)
+		emit(ingest.NALFrame(unit, timestamp, n.assembler.H265))
 	})
-}
-
-func (f *frame) readH265(nal []byte) {
-	switch kind := nal[0] >> 1 & 0x3f; {
-	case kind >= 16 && kind <= 21: // IRAP
-		f.entry = true
-	case kind >= 32 && kind <= 34: // VPS, SPS, PPS
-		f.sets = append(f.sets, nal)
-	}
 }
 
 type frameDecoder interface {
@@ -118,7 +78,7 @@ type wholeFrames struct {
 
 func (w *wholeFrames) reset() { w.decoder, w.packets, w.size = nil, 0, 0 }
 
-func (w *wholeFrames) push(p *rtp.Packet, emit func(frame)) (err error) {
+func (w *wholeFrames) push(p *rtp.Packet, emit func(ingest.Frame)) (err error) {
 	if w.packets, w.size = w.packets+1, w.size+len(p.Payload); w.packets > component.MaxUnitPackets || w.size > component.MaxUnitBytes {
 		w.reset()
 		return fmt.Errorf("a frame has more than %d packets or %d MiB", component.MaxUnitPackets, component.MaxUnitBytes>>20)
@@ -138,29 +98,6 @@ func (w *wholeFrames) push(p *rtp.Packet, emit func(frame)) (err error) {
 		return err
 	}
 	w.packets, w.size = 0, 0
-	emit(frame{parts: [][]byte{data}, timestamp: p.Timestamp, entry: w.entry(data)})
+	emit(ingest.WholeFrame(data, p.Timestamp, w.entry(data)))
 	return nil
-}
-
-// maxSets and maxSetBytes bound the parameter sets that are kept for a new decoder.
-const (
-	maxSets     = 64
-	maxSetBytes = 4096
-)
-
-// remember adds parameter sets to a list in which a later set overrides an earlier one.
-func remember(list, sets [][]byte) [][]byte {
-	for _, set := range sets {
-		if len(set) > maxSetBytes {
-			continue
-		}
-		list = slices.DeleteFunc(list, func(known []byte) bool { return bytes.Equal(known, set) })
-		if len(list) == maxSets {
-			// The oldest of the same type, so that changing PPSs never displace the only SPS.
-			at := max(0, slices.IndexFunc(list, func(known []byte) bool { return known[0] == set[0] }))
-			list = slices.Delete(list, at, at+1)
-		}
-		list = append(list, bytes.Clone(set))
-	}
-	return list
 }

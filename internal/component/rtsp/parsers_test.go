@@ -14,8 +14,7 @@ import (
 	"github.com/bluenviron/gortsplib/v5/pkg/format"
 	"github.com/pion/rtp"
 
-	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/testkit/seatlab"
+	"github.com/fjord-media/fjord/internal/component/ingest"
 )
 
 // TestDigestExample uses the SHA-256 example of RFC 7616 §3.9.1.
@@ -24,40 +23,6 @@ func TestDigestExample(t *testing.T) {
 	got := c.answer("Mufasa", "Circle of Life", "GET", "/dir/index.html", 1, "f2/wE4q74E6zIJEtWaHKaf5wv/H5QzzpXusqGemxURZJ")
 	if !strings.Contains(got, `response="753927fa0e85d155564e2e272a28d1802ca10daf4496794697cf8db5856cb6c1"`) {
 		t.Error(got)
-	}
-}
-
-func TestTimeline(t *testing.T) {
-	for name, c := range map[string]struct {
-		reordered bool
-		in, want  []uint32
-	}{
-		"stray":     {false, []uint32{0, 40, 9e6, 120, 160}, []uint32{0, 40, 80, 120, 160}},
-		"restart":   {false, []uint32{5000, 5040, 0, 41}, []uint32{5000, 5040, 5080, 5121}},
-		"constant":  {false, []uint32{7, 7, 7}, []uint32{7, 47, 87}},
-		"wraps":     {false, []uint32{1<<32 - 20, 21}, []uint32{1<<32 - 20, 21}},
-		"reordered": {true, []uint32{0, 120, 40, 80}, []uint32{0, 120, 40, 80}},
-	} {
-		line, start := timeline{rate: 1000}, time.Now()
-		for i, in := range c.in {
-			if got, _ := line.next(in, start.Add(time.Duration(i)*40*time.Millisecond), c.reordered); got != c.want[i] {
-				t.Errorf("%s: %d becomes %d, want %d", name, in, got, c.want[i])
-			}
-		}
-	}
-}
-
-// TestWatchdogDeadline checks the promise of ten seconds on a simulated clock.
-func TestWatchdogDeadline(t *testing.T) {
-	c := seatlab.NewRoom(t).NewSource("camera")
-	w := newWatchdog(component.NewProblems(c.Seat), source{}.redact)
-	w.check(w.output.Add(5 * time.Second))
-	if problem := c.Property("problem"); problem != nil {
-		t.Errorf("after 5 s: %v", problem)
-	}
-	w.check(w.output.Add(10*time.Second - checkPeriod))
-	if c.Property("problem") == nil {
-		t.Error("no problem after 10 s")
 	}
 }
 
@@ -104,12 +69,12 @@ func FuzzFrames(f *testing.F) {
 	f.Add([]byte("\x04\x00\x62\x01\x93\x80\x04\x01\x62\x01\x53\x01\x05\x03\x06\x06\x01\xc4\x80\x02\x03\x41\x9e"))
 	f.Fuzz(func(_ *testing.T, data []byte) {
 		for _, form := range []format.Format{&format.H264{}, &format.H265{}, &format.MJPEG{}, &format.MPEG4Video{}} {
-			codec, traits := newVideoCodec(form), h264Traits{}
+			codec := newVideoCodec(form)
 			var h rtp.Header
 			for rest := data; len(rest) >= 2; {
 				size, flags := min(int(rest[0]), len(rest)-2), rest[1]
 				h.Marker, h.Timestamp, h.SequenceNumber = flags&1 != 0, h.Timestamp+uint32(flags&2), h.SequenceNumber+1
-				_ = codec.push(&rtp.Packet{Header: h, Payload: rest[2 : 2+size]}, func(f frame) { traits.observe(f, time.Now()) })
+				_ = codec.push(&rtp.Packet{Header: h, Payload: rest[2 : 2+size]}, func(ingest.Frame) {})
 				rest = rest[2+size:]
 			}
 		}

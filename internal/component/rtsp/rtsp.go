@@ -5,15 +5,16 @@ import (
 	"context"
 	"log/slog"
 	"math"
-	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/ffmpeg"
-	"github.com/fjord-media/fjord/sfu"
+	"github.com/fjord-media/fjord/internal/component/ingest"
 )
 
 const (
+	device ingest.Device = "camera"
+
 	defaultPort  = 20000 // and the next one, for UDP
 	defaultDelay = 15000 // ms between two attempts
 )
@@ -43,17 +44,11 @@ func (Kind) Check(o component.Options) (map[string]any, error) {
 type camera struct {
 	source
 	seat        *component.Seat
-	problems    *component.Problems
-	watchdog    *watchdog
+	tracks      *ingest.Source
 	transcoders *ffmpeg.Transcoders
 	port        int
 	transport   string // "tcp", "udp", or else both
 	fingerprint string // of the certificate to trust
-
-	video, sound *sfu.Feed
-
-	mu          sync.Mutex
-	transcoding int // ffmpeg processes
 }
 
 // Run implements component.Kind.
@@ -63,11 +58,11 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 		return err
 	}
 	c := &camera{
-		source: source, seat: s, problems: component.NewProblems(s), transcoders: k.Transcoders,
+		source: source, seat: s, transcoders: k.Transcoders,
 		port: o.Or("rtpPort", defaultPort), transport: o.Text("transport"), fingerprint: o.Text("certificateFingerprint"),
 	}
-	c.watchdog = newWatchdog(c.problems, c.redact)
-	s.Go("watchdog", c.watchdog.run)
+	c.tracks = ingest.NewSource(device, s, k.Transcoders, c.redact)
+	s.Go("watchdog", c.tracks.Watchdog.Run)
 	for {
 		err := c.attempt(ctx)
 		if ctx.Err() != nil {
@@ -75,7 +70,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 		}
 		wait := time.Duration(min(o.Or("reconnectDelay", defaultDelay), math.MaxInt32)) * time.Millisecond
 		err = c.redact(err)
-		c.watchdog.disconnected(err)
+		c.tracks.Watchdog.Disconnected(err)
 		s.Log().Warn("camera is not there", "host", c.host(), "reason", err, slog.Duration("next_try_in", wait))
 		select {
 		case <-ctx.Done():
@@ -83,14 +78,4 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 		case <-time.After(max(wait, 100*time.Millisecond)):
 		}
 	}
-}
-
-// publish announces a track once. On later connections it restarts the track.
-func (c *camera) publish(feed **sfu.Feed, config sfu.TrackConfig) (err error) {
-	if *feed == nil {
-		*feed, err = c.seat.Publish(config)
-	} else {
-		(*feed).Restart()
-	}
-	return err
 }

@@ -57,8 +57,8 @@ func (s *session) play(ctx context.Context) error {
 	video, audio := &videoTrack{session: s}, &audioTrack{session: s}
 	defer func() {
 		s.client.Close() // first, so that no packet arrives later
-		video.transcoder.stop()
-		audio.transcoder.stop()
+		video.out.Close()
+		audio.out.Close()
 	}()
 	defer run.OnDone(ctx, run.LogPanic, s.client.Close)()
 
@@ -89,11 +89,11 @@ func (s *session) play(ctx context.Context) error {
 	if err := s.authorized(func() error { _, err := s.client.Play(nil); return err }); err != nil {
 		return fmt.Errorf("play: %w", err)
 	}
-	s.watchdog.connected(cancel)
+	s.tracks.Watchdog.Connected(cancel)
 	if noAudio != nil {
 		noAudio = fmt.Errorf("the camera's audio is left out: %w", s.redact(noAudio))
 	}
-	s.problems.Report("audio track", noAudio)
+	s.tracks.Problems.Report("audio track", noAudio)
 	s.seat.Log().Info("camera plays", "host", s.host(), "transport", s.plan.protocol.String())
 	err := s.client.Wait()
 	return cmp.Or(context.Cause(ctx), err, io.EOF)

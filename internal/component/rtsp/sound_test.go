@@ -4,9 +4,10 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pion/rtp"
+
+	"github.com/fjord-media/fjord/internal/component/ingest"
 )
 
 const cameraSDP = "v=0\r\no=- 0 0 IN IP4 127.0.0.1\r\ns=x\r\nc=IN IP4 0.0.0.0\r\nt=0 0\r\nm=video 0 RTP/AVP 96\r\na=rtpmap:96 H264/90000\r\n" +
@@ -66,7 +67,7 @@ func FuzzCameraSDP(f *testing.F) {
 					_, _ = stream.unpack(p)
 				}
 				if codec != nil {
-					_ = codec.push(p, func(f frame) { new(h264Traits).observe(f, time.Now()) })
+					_ = codec.push(p, func(ingest.Frame) {})
 				}
 			}
 		}

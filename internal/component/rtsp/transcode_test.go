@@ -8,6 +8,7 @@ import (
 	"github.com/bluenviron/gortsplib/v5/pkg/format"
 
 	"github.com/fjord-media/fjord/internal/component/ffmpeg"
+	"github.com/fjord-media/fjord/internal/component/ingest"
 	"github.com/fjord-media/fjord/internal/testkit"
 	mock "github.com/fjord-media/fjord/internal/testkit/camera"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -24,6 +25,7 @@ func TestTranscodedVideo(t *testing.T) {
 			return mock.Start(t, mock.Options{GOP: 10, Encoding: strings.Fields(encoding)}).URL(), 90000 / 15
 		}
 	}
+	const setH264 = "set the camera's video encoding to H.264"
 	for name, c := range map[string]struct {
 		start  func(*testing.T) (uri string, step int32)
 		remedy string
@@ -80,7 +82,7 @@ func TestJPEGRestartMarkers(t *testing.T) {
 	var received []byte
 	codec := newVideoCodec(&format.MJPEG{})
 	for _, p := range packets {
-		if err := codec.push(p, func(f frame) { received = f.parts[0] }); err != nil {
+		if err := codec.push(p, func(f ingest.Frame) { received = f.Parts[0] }); err != nil {
 			t.Fatal(err)
 		}
 	}

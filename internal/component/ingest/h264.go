@@ -1,4 +1,4 @@
-package rtsp
+package ingest
 
 import (
 	"bytes"
@@ -10,7 +10,7 @@ import (
 )
 
 // readH264 notes what a NAL unit says about its frame.
-func (f *frame) readH264(nal []byte) {
+func (f *Frame) readH264(nal []byte) {
 	switch h264.NALUType(nal[0] & 0x1f) {
 	case h264.NALUTypeSPS, h264.NALUTypePPS:
 		f.sets = append(f.sets, nal)
@@ -49,9 +49,9 @@ func hasRecoveryPoint(nal []byte) bool {
 type obstacle struct{ what, remedy string }
 
 var (
-	bFrames     = obstacle{"H.264 with B-frames", "turn off B-frames in the camera, or choose its Baseline profile"}
-	pixelFormat = obstacle{"H.264 with 4:2:2, 4:4:4 or more than 8 bits", "choose the Baseline, Main or High profile in the camera"}
-	noIDR       = obstacle{"H.264 without IDR keyframes", "turn off intra refresh, open GOP or the smart codec in the camera"}
+	bFrames     = obstacle{"H.264 with B-frames", "turn off B-frames in the {device}, or choose its Baseline profile"}
+	pixelFormat = obstacle{"H.264 with 4:2:2, 4:4:4 or more than 8 bits", "choose the Baseline, Main or High profile in the {device}"}
+	noIDR       = obstacle{"H.264 without IDR keyframes", "turn off intra refresh, open GOP or the smart codec in the {device}"}
 )
 
 // maxIDRInterval is how long a stream that has had an IDR frame may offer only other entry points.
@@ -67,7 +67,7 @@ type h264Traits struct {
 }
 
 // observe returns the zero obstacle if the stream can be passed through.
-func (t *h264Traits) observe(f frame, now time.Time) obstacle {
+func (t *h264Traits) observe(f Frame, now time.Time) obstacle {
 	for _, set := range f.sets {
 		if h264.NALUType(set[0]&0x1f) != h264.NALUTypeSPS || bytes.Equal(set, t.sps) {
 			continue

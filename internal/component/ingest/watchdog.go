@@ -1,4 +1,4 @@
-package rtsp
+package ingest
 
 import (
 	"cmp"
@@ -21,15 +21,16 @@ const (
 	lossWindow = 4 * time.Second
 )
 
-var (
-	errNoResponse = errors.New("the camera has not responded")
-	errNoPackets  = errors.New("the camera sends no video packets")
-	errNoKeyframe = errors.New("the camera has sent no keyframe; set its keyframe (I-frame) interval to 2 s or less, and turn off its smart codec")
+const (
+	noResponse = "the {device} has not responded"
+	noPackets  = "the {device} sends no video packets"
+	noKeyframe = "the {device} has sent no keyframe; set its keyframe (I-frame) interval to 2 s or less, and turn off its smart codec"
 )
 
-// watchdog judges a camera by the video that it publishes, whatever the state of the connection.
+// Watchdog judges a source by the video that it publishes, whatever the state of the connection.
 // Any goroutine may use it.
-type watchdog struct {
+type Watchdog struct {
+	device   Device
 	problems *component.Problems
 	redact   func(error) error
 
@@ -47,12 +48,13 @@ type watchdog struct {
 	lossy       error     // the verdict on the previous window
 }
 
-func newWatchdog(problems *component.Problems, redact func(error) error) *watchdog {
+func newWatchdog(device Device, problems *component.Problems, redact func(error) error) *Watchdog {
 	now := time.Now()
-	return &watchdog{problems: problems, redact: redact, output: now, window: now}
+	return &Watchdog{device: device, problems: problems, redact: redact, output: now, window: now}
 }
 
-func (w *watchdog) run(ctx context.Context) error {
+// Run checks the video until ctx is done.
+func (w *Watchdog) Run(ctx context.Context) error {
 	ticker := time.NewTicker(checkPeriod)
 	defer ticker.Stop()
 	for {
@@ -65,7 +67,7 @@ func (w *watchdog) run(ctx context.Context) error {
 	}
 }
 
-func (w *watchdog) check(now time.Time) {
+func (w *Watchdog) check(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.down {
@@ -73,7 +75,7 @@ func (w *watchdog) check(now time.Time) {
 	}
 	if now.Sub(w.window) >= lossWindow {
 		if w.lossy = nil; w.bad > w.passed/4 && w.passed > 0 {
-			w.lossy = fmt.Errorf("the camera's video is dropped in part: %w", w.fault())
+			w.lossy = fmt.Errorf("the %s's video is dropped in part: %w", w.device, w.fault())
 		}
 		if w.bad == 0 && w.passed > 0 {
 			w.damage, w.refusal = nil, nil
@@ -83,10 +85,10 @@ func (w *watchdog) check(now time.Time) {
 	cause := w.fault()
 	switch {
 	case w.abort == nil:
-		cause = errNoResponse
+		cause = w.device.Error(noResponse)
 	case now.Sub(w.input) >= inputTimeout:
 		w.abort(fmt.Errorf("no video for %v: %w", inputTimeout, cause))
-	case w.waiting != nil && (w.damage == nil || !errors.Is(w.waiting, errNoKeyframe)):
+	case w.waiting != nil && (w.damage == nil || !errors.Is(w.waiting, w.device.Error(noKeyframe))):
 		cause = w.waiting
 	}
 	problem := w.lossy
@@ -97,21 +99,21 @@ func (w *watchdog) check(now time.Time) {
 }
 
 // fault names both kinds, because a refused packet may or may not have been video.
-func (w *watchdog) fault() error {
+func (w *Watchdog) fault() error {
 	if w.damage != nil && w.refusal != nil {
 		return fmt.Errorf("%w (also: %w)", w.damage, w.refusal)
 	}
-	return cmp.Or(w.damage, w.refusal, errNoPackets)
+	return cmp.Or(w.damage, w.refusal, w.device.Error(noPackets))
 }
 
-func (w *watchdog) locked(change func()) {
+func (w *Watchdog) locked(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	change()
 }
 
-// connected starts to watch a session that plays.
-func (w *watchdog) connected(abort func(error)) {
+// Connected starts to watch a session that plays.
+func (w *Watchdog) Connected(abort func(error)) {
 	w.locked(func() {
 		w.down, w.abort, w.input = false, abort, time.Now()
 		w.problems.Report(component.Connection, nil)
@@ -119,8 +121,8 @@ func (w *watchdog) connected(abort func(error)) {
 	w.check(time.Now()) // a camera that has been without video keeps a problem
 }
 
-// disconnected shows why an attempt has ended, in place of all other problems.
-func (w *watchdog) disconnected(err error) {
+// Disconnected shows why an attempt has ended, in place of all other problems.
+func (w *Watchdog) Disconnected(err error) {
 	w.locked(func() {
 		w.down, w.waiting, w.damage, w.refusal, w.lossy, w.bad = true, nil, nil, nil, nil, 0
 		w.problems.Disconnected(err)
@@ -128,17 +130,18 @@ func (w *watchdog) disconnected(err error) {
 }
 
 // arrived notes a whole frame, and why it is not published yet, if it is not.
-func (w *watchdog) arrived(waiting error) {
+func (w *Watchdog) arrived(waiting error) {
 	w.locked(func() {
 		w.input, w.waiting = time.Now(), waiting
-		if errors.Is(waiting, errNoKeyframe) && w.damage != nil {
+		if errors.Is(waiting, w.device.Error(noKeyframe)) && w.damage != nil {
 			w.bad++
 		}
 	})
 }
 
-func (w *watchdog) published() { w.locked(func() { w.output, w.passed = time.Now(), w.passed+1 }) }
+func (w *Watchdog) published() { w.locked(func() { w.output, w.passed = time.Now(), w.passed+1 }) }
 
-func (w *watchdog) dropped(err error) { w.locked(func() { w.damage, w.bad = err, w.bad+1 }) }
+func (w *Watchdog) dropped(err error) { w.locked(func() { w.damage, w.bad = err, w.bad+1 }) }
 
-func (w *watchdog) rejected(err error) { w.locked(func() { w.refusal = err }) }
+// Rejected notes a packet of any track that could not be read.
+func (w *Watchdog) Rejected(err error) { w.locked(func() { w.refusal = err }) }

@@ -1,4 +1,4 @@
-package rtsp
+package ingest
 
 import "strings"
 

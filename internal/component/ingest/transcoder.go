@@ -1,4 +1,4 @@
-package rtsp
+package ingest
 
 import (
 	"bufio"
@@ -21,11 +21,12 @@ const (
 	restartDelay = 3 * time.Second
 )
 
-var errTooSlow = errors.New("ffmpeg cannot transcode in real time; lower the camera's resolution or frame rate")
+const tooSlow = "ffmpeg cannot transcode in real time; lower the {device}'s resolution or frame rate"
 
 // transcoder is the ffmpeg process of one track. Media goes through pipes, so ffmpeg sees neither
 // the camera's address nor its password. One goroutine at a time uses it.
 type transcoder struct {
+	source  *Source
 	process *process // nil unless one has started and stop has not been called
 	failure error
 	retry   time.Time
@@ -57,10 +58,11 @@ func (t *transcoder) running() bool {
 
 // start runs ffmpeg with the options of its input and output. read consumes the output on another
 // goroutine, which has ended when stop returns or running reports false.
-func (t *transcoder) start(ctx context.Context, c *camera, input, output []string, read func(io.Reader) error) error {
+func (t *transcoder) start(ctx context.Context, input, output []string, read func(io.Reader) error) error {
 	if time.Now().Before(t.retry) {
 		return t.failure
 	}
+	c := t.source
 	program, release, err := c.transcoders.Reserve()
 	if err != nil {
 		return err
@@ -119,11 +121,11 @@ func (p *process) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// write queues input for a running process, without blocking. It keeps data. Error: errTooSlow.
+// write queues input for a running process, without blocking. It keeps data. Error: tooSlow.
 func (t *transcoder) write(data []byte) error {
 	p := t.process
 	if len(p.queue) == maxQueued || p.queued.Load()+int64(len(data)) > maxQueuedBytes {
-		return errTooSlow
+		return t.source.device.Error(tooSlow)
 	}
 	p.queued.Add(int64(len(data)))
 	p.queue <- data
@@ -139,12 +141,12 @@ func (t *transcoder) stop() {
 }
 
 // countTranscoder keeps the property "transcoding", which is absent while ffmpeg does not run.
-func (c *camera) countTranscoder(change int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.transcoding += change; c.transcoding > 0 {
-		c.seat.Set("transcoding", true)
+func (s *Source) countTranscoder(change int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.transcoding += change; s.transcoding > 0 {
+		s.seat.Set("transcoding", true)
 	} else {
-		c.seat.Set("transcoding", nil)
+		s.seat.Set("transcoding", nil)
 	}
 }

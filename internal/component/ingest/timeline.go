@@ -1,14 +1,14 @@
-package rtsp
+package ingest
 
 import "time"
 
 // maxJump is how far a timestamp may run ahead of its arrival, or go back in a reordered stream.
 const maxJump = time.Second
 
-// timeline keeps the timestamps of a track continuous. Where the camera's jump or freeze,
+// Timeline keeps the timestamps of a track continuous. Where the source's jump or freeze,
 // arrival times take their place.
-type timeline struct {
-	rate int
+type Timeline struct {
+	Rate int
 
 	arrival  time.Time // of the latest timestamp; zero before the first
 	last     uint32    // the latest result
@@ -16,10 +16,10 @@ type timeline struct {
 	previous uint32 // the offset before the latest jump, which is right again after a stray timestamp
 }
 
-// next maps a timestamp. trusted is false if it had to correct it. Unless the stream is
+// Next maps a timestamp. trusted is false if it had to correct it. Unless the stream is
 // reordered, results increase strictly.
-func (t *timeline) next(timestamp uint32, now time.Time, reordered bool) (result uint32, trusted bool) {
-	ticks := func(d time.Duration) int64 { return int64(d.Seconds() * float64(t.rate)) }
+func (t *Timeline) Next(timestamp uint32, now time.Time, reordered bool) (result uint32, trusted bool) {
+	ticks := func(d time.Duration) int64 { return int64(d.Seconds() * float64(t.Rate)) }
 	elapsed := now.Sub(t.arrival)
 	fits := func(offset uint32) bool {
 		step := int64(int32(timestamp + offset - t.last))
