@@ -43,9 +43,10 @@ type Video struct {
 
 	direct     *component.H264 // nil unless frames are passed through
 	transcoder transcoder
-	pending    [][]byte // parameter sets for the next frame for ffmpeg
-	pts        int64    // of the latest frame for ffmpeg
-	latest     uint32   // its timestamp
+	pending    [][]byte     // parameter sets for the next frame for ffmpeg
+	pts        int64        // of the latest frame for ffmpeg
+	latest     uint32       // its timestamp
+	output     atomic.Int64 // the timestamp of ffmpeg's latest frame; -1 before the first
 	clock      atomic.Pointer[sfu.Clock]
 }
 
@@ -53,7 +54,7 @@ type Video struct {
 // a timestamp, at 90 kHz, was sampled on the node's clock.
 func (s *Source) NewVideo(codec Codec, sets [][]byte, sampled func(timestamp uint32) (at int64, ok bool)) (*Video, error) {
 	v := &Video{source: s, codec: codec, sets: sets, sampled: sampled, timeline: Timeline{Rate: videoRate}, transcoder: transcoder{source: s}}
-	if codec != MPEG4 { // whose configuration is no list of NAL units
+	if codec != MPEG4 { // whose configuration has no NAL units
 		v.sets = remember(nil, sets)
 	}
 	if codec == H264 {
@@ -67,6 +68,12 @@ func (s *Source) NewVideo(codec Codec, sets [][]byte, sampled func(timestamp uin
 // Publish comes before the first Write.
 func (v *Video) Publish() error {
 	return v.source.publish(&v.source.video, sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Video, Codec: "H264"}, ClockRate: videoRate, FMTP: component.FMTP})
+}
+
+// Backlog is how far ffmpeg's output is behind the latest frame of Write. ok is false without such output.
+func (v *Video) Backlog() (_ time.Duration, ok bool) {
+	output := v.output.Load()
+	return time.Duration(int32(v.latest-uint32(output))) * time.Second / videoRate, output >= 0 && v.transcoder.running()
 }
 
 // Close ends the transcoder, after the last Write. v may be nil.
@@ -229,6 +236,7 @@ func (v *Video) orderedSets() [][]byte {
 func (v *Video) startTranscoder(ctx context.Context, timestamp uint32) error {
 	const lead = 60 * videoRate // keeps the times of earlier frames positive
 	origin := timestamp - lead
+	v.output.Store(-1)
 	err := v.transcoder.start(ctx, videoInput(v.codec.decoder), videoOutput(), func(r io.Reader) error {
 		out, err := v.newPublisher()
 		if err != nil {
@@ -237,7 +245,11 @@ func (v *Video) startTranscoder(ctx context.Context, timestamp uint32) error {
 		return ffmpeg.ReadFLV(r, func(unit [][]byte, ms uint32) error {
 			v.source.Watchdog.published()
 			v.source.Problems.Report("video codec", nil)
-			return v.write(out, unit, origin+ms*(videoRate/1000))
+			timestamp := origin + ms*(videoRate/1000)
+			if ms > 0 { // else it has only parameter sets
+				v.output.Store(int64(timestamp))
+			}
+			return v.write(out, unit, timestamp)
 		})
 	})
 	if err != nil {
