@@ -52,6 +52,11 @@ func (e *endpoint) Receive(frame []byte) (func(), error) {
 
 func (e *endpoint) join(request whipframe.Request) error {
 	j := dialect.OfferOnce(e.peer.Options())
+	tracks := 0
+	j.Policy.Style.MSID = func(*forward.Track) string { // browsers synchronize only the tracks of one stream
+		tracks++
+		return fmt.Sprint("whep track", tracks)
+	}
 	if request.Metadata != nil {
 		j.Metadata = request.Metadata
 	}
