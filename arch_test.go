@@ -39,6 +39,7 @@ func rules() []rule {
 			"internal/clusterkey", "internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
 			"internal/actor", "internal/addressrule", "internal/sharedrecord", "internal/participant/...", "internal/archive", "internal/hostrec", "internal/callreport", "internal/component/...", "internal/devmode", "internal/overview", "internal/run", "internal/logx",
 			"internal/diskcopy", "internal/diskspace", "internal/hugepage", "internal/admit", "internal/roomstore", "internal/statestore", "internal/eventlog", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/operations", "http/assets",
+			"internal/livekit/lkpb",
 		}},
 		{"internal/diagnostics", []string{
 			"internal/clusterkey", "node/dist", "config", "cluster", "http", "http/token", "node", "room", "sfu", "sfu/tally",
@@ -89,6 +90,7 @@ func rules() []rule {
 		{"internal/agentwire", []string{"proto"}},
 		{"internal/component/agent", []string{"internal/agentwire", "internal/component/sound", "sfu/...", "proto", "internal/run"}},
 		{"internal/component/recording", []string{"internal/component/...", "sfu/...", "node/etf", "internal/run"}},
+		{"internal/component/rtmpin", []string{"internal/component/...", "internal/run", "internal/logx"}},
 		{"internal/component/...", []string{"internal/addressrule", "internal/roomerr", "internal/component/...", "sfu/...", "internal/run", "internal/rawio", "internal/s3config"}},
 		{"internal/s3config", nil},
 		{"internal/whipframe", nil},
@@ -122,6 +124,9 @@ func rules() []rule {
 		{"http/internal/livekit/egress", []string{
 			"http/internal/livekit/...", "internal/addressrule", "internal/component", "internal/component/meetingfile", "internal/component/rtmp", "internal/eventlog",
 			"internal/livekit/...", "internal/nodes", "internal/roomtype", "internal/sharedrecord", "room",
+		}},
+		{"http/internal/livekit/ingress", []string{
+			"http/internal/livekit/...", "internal/component", "internal/eventlog", "internal/livekit/...", "internal/nodes", "internal/participant", "internal/run", "internal/sharedrecord", "room",
 		}},
 		{"http/internal/livekit/...", []string{"internal/grant", "internal/roomtype", "internal/nodes", "internal/eventlog", "internal/roomattr", "http/internal/...", "http/token", "internal/livekit/...", "room", "internal/admit", "internal/run", "internal/logx"}},
 		{"http/...", []string{"internal/component", "internal/grant", "internal/roomerr", "internal/devmode", "internal/operations", "http/...", "room", "proto/...", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/archive", "internal/hostrec", "internal/callreport", "internal/history", "internal/jsonvalue", "internal/overview", "internal/run", "internal/logx", "internal/admit", "internal/whipframe"}},
@@ -189,7 +194,7 @@ func foreign() []rule {
 		{"go.uber.org/zap", []string{"internal/logx"}},
 		{"github.com/gin-gonic/gin", []string{"http", "test/bench/emptygin"}},
 		{"github.com/bluenviron/gortsplib", []string{"internal/component/...", "internal/testkit/...", "test/..."}},
-		{"github.com/bluenviron/gortmplib", []string{"internal/component/rtmp"}},
+		{"github.com/bluenviron/gortmplib", []string{"internal/component/rtmp", "internal/component/rtmpin"}},
 		{"github.com/bluenviron/mediacommon", []string{"internal/component/..."}},
 		{"github.com/thesyncim/gopus", []string{"sfu/internal/voice", "internal/component/sound", "internal/component/file"}},
 		{"github.com/at-wat/ebml-go", []string{"internal/component/file", "internal/component/mediafile"}},

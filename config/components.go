@@ -30,6 +30,18 @@ func componentVariables() []Variable {
 			show: func(c Config) string { return strconv.FormatBool(c.RequireSignedURLs) },
 		},
 		{
+			Name: "FJ_RTMP_PORT", Ancestor: noAncestor, Type: "port", Default: "unset: off",
+			Doc:  "TCP port on `FJ_IP` at which encoders publish over RTMP, usually 1935.",
+			read: port("FJ_RTMP_PORT", func(c *Config) *int { return &c.RTMPPort }),
+			show: func(c Config) string { return showNumber(c.RTMPPort) },
+		},
+		{
+			Name: "FJ_RTMP_URL", Ancestor: noAncestor, Type: "URL", Default: "`rtmp://`, the clients' host, that port and `/live`",
+			Doc:  "The `url` of LiveKit's RTMP ingresses, if encoders connect through a proxy or another port.",
+			read: readRTMPURL,
+			show: func(c Config) string { return c.RTMPURL },
+		},
+		{
 			Name: "FJ_RTMP_ALLOW", Ancestor: noAncestor, Type: "as `FJ_WEBHOOK_ALLOW`", Default: "unset: any", clusterWide: true,
 			Doc:  "Where the component `rtmp` and LiveKit's `stream_outputs` may send streams, such as `public` or `*.youtube.com`.",
 			read: func(r *reader, v value) { readAllow(r, v, &r.c.RTMPAllow) },
@@ -81,7 +93,7 @@ func componentVariables() []Variable {
 		},
 		{
 			Name: "FJ_MAX_TRANSCODERS", Ancestor: noAncestor, Type: "number", Default: "4",
-			Doc:  "How many ffmpeg processes may transcode cameras and files at a time.",
+			Doc:  "How many ffmpeg processes may transcode cameras, files and RTMP encoders at a time.",
 			read: number(0, 1<<10, func(c *Config) *int { return &c.MaxTranscoders }),
 			show: func(c Config) string { return strconv.Itoa(c.MaxTranscoders) },
 		},
@@ -140,6 +152,7 @@ func jellyfishComponents(r *reader) {
 // finishComponents checks what the allowed components need.
 func finishComponents(r *reader) {
 	jellyfishComponents(r)
+	finishRTMP(r)
 	if !slices.Contains(r.c.ComponentsUsed, "sip") {
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/egress"
 	"github.com/fjord-media/fjord/http/internal/livekit/gateways"
 	"github.com/fjord-media/fjord/http/internal/livekit/hooks"
+	"github.com/fjord-media/fjord/http/internal/livekit/ingress"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/roomservice"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
@@ -30,10 +31,17 @@ type (
 	LiveKitEgress = egress.Tracker
 	// LiveKitEgressOptions configure it.
 	LiveKitEgressOptions = egress.Options
+	// LiveKitIngress keeps the ingresses, and admits their encoders.
+	LiveKitIngress = ingress.Service
+	// LiveKitIngressOptions configure it.
+	LiveKitIngressOptions = ingress.Options
 )
 
 // OpenLiveKitEgress reads the stored egresses.
 func OpenLiveKitEgress(o LiveKitEgressOptions) (*LiveKitEgress, error) { return egress.Open(o) }
+
+// OpenLiveKitIngress reads the stored ingresses.
+func OpenLiveKitIngress(o LiveKitIngressOptions) (*LiveKitIngress, error) { return ingress.Open(o) }
 
 // LiveKit configures the routes for LiveKit's SDKs. They need Options.Admission.
 type LiveKit struct {
@@ -42,8 +50,9 @@ type LiveKit struct {
 	NoAutoCreate bool
 	// StoresRooms makes the rooms persistent that a backend creates or changes.
 	StoresRooms bool
-	Agents      *LiveKitAgents // nil: none
-	Egress      *LiveKitEgress // nil: none
+	Agents      *LiveKitAgents  // nil: none
+	Egress      *LiveKitEgress  // nil: none
+	Ingress     *LiveKitIngress // nil: none
 }
 
 // liveKitAPI is the handler of the paths below /twirp/, or nil.
@@ -57,6 +66,7 @@ func (a *api) liveKitAPI() http.Handler {
 	gateways.Register(mux)
 	components, _ := all.Service.(room.ComponentService) // a.Components may not reach the rooms of other nodes
 	egress.API{Tracker: a.LiveKit.Egress, Rooms: all, Components: cmp.Or(components, a.Components), Keys: a.LiveKit.Keys}.Register(mux)
+	a.LiveKit.Ingress.Register(mux)
 	if a.LiveKit.Agents != nil {
 		agents.API{Agents: a.LiveKit.Agents, Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	}

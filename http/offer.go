@@ -85,6 +85,10 @@ func (a *api) authenticateOffer(w http.ResponseWriter, r *http.Request, path []s
 	if a.Admission != nil && token.IsJoin(bearerToken(r)) {
 		return a.findOfferer(w, r, path)
 	}
+	if a.hasIngressKey(r) {
+		e, claims := a.authenticateEncoder(w, r, path)
+		return claims, e != nil
+	}
 	claims, err := a.Sockets.Tokens.VerifyForOffer(strings.TrimSpace(text), time.Now())
 	if errors.Is(err, token.ErrExpired) && namesSession(path) {
 		var expired token.Peer
@@ -121,8 +125,13 @@ func (a *api) serveOffer(w http.ResponseWriter, r *http.Request, watch bool, pat
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), offerLimit)
 	defer cancel()
-	if r.Method == http.MethodPost && len(path) == 1 && a.Admission != nil && token.IsJoin(bearerToken(r)) {
+	offers := r.Method == http.MethodPost && len(path) == 1
+	if offers && a.Admission != nil && token.IsJoin(bearerToken(r)) {
 		a.takeSignedOffer(ctx, w, r, watch, path)
+		return
+	}
+	if offers && a.hasIngressKey(r) {
+		a.takeIngressOffer(ctx, w, r, path)
 		return
 	}
 	claims, ok := a.authenticateOffer(w, r, path)
@@ -137,7 +146,7 @@ func (a *api) serveOffer(w http.ResponseWriter, r *http.Request, watch bool, pat
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
 		w.Header().Set("Content-Type", sdpType) // by which a player recognizes a WHEP endpoint
 		w.WriteHeader(http.StatusNoContent)
-	case r.Method == http.MethodPost && len(path) == 1:
+	case offers:
 		a.takeOffer(ctx, w, r, request)
 	case r.Method == http.MethodDelete && len(path) > 1:
 		a.endOffer(ctx, w, request)

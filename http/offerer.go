@@ -28,6 +28,7 @@ type offerer struct {
 	over   chan struct{}
 
 	negotiating sync.Mutex // one request at a time
+	metadata    []byte     // guarded by it; nil: the name of the protocol
 
 	mu sync.Mutex
 	// successor replaces current when it connects. opening is in a negotiation, and becomes one of them.
@@ -164,7 +165,8 @@ func (o *offerer) negotiate(ctx context.Context, offer checkedOffer, watch bool)
 		}
 	}()
 	client := map[bool]string{false: clientWHIP, true: clientWHEP}[watch]
-	response, err := o.exchange(ctx, whipframe.Request{SDP: offer.sdp, Tracks: offer.tracks, Metadata: json.RawMessage(`{"client":"` + client + `"}`)})
+	metadata := json.RawMessage(cmp.Or(string(o.metadata), `{"client":"`+client+`"}`))
+	response, err := o.exchange(ctx, whipframe.Request{SDP: offer.sdp, Tracks: offer.tracks, Metadata: metadata})
 	if err != nil {
 		return session, "", err
 	}

@@ -20,7 +20,7 @@ needs=(
   "|the image and the compose files on a Docker engine|docker.io docker-compose iptables|docker docker-compose iptables"
   "|OTP's own test suite of EPMD|erlang-dev erlang-common-test erlang-tools xz-utils|ct_run xz"
   "lint-web|make lint|python3 pyflakes3 mypy|python3 pyflakes3 mypy"
-  "|a WHIP encoder and a WHEP player|python3-gi gir1.2-gst-plugins-bad-1.0 gstreamer1.0-plugins-base gstreamer1.0-plugins-good gstreamer1.0-plugins-bad gstreamer1.0-nice|gst-inspect-1.0"
+  "|WHIP and RTMP encoders, and a WHEP player|gstreamer1.0-tools gstreamer1.0-plugins-ugly python3-gi gir1.2-gst-plugins-bad-1.0 gstreamer1.0-plugins-base gstreamer1.0-plugins-good gstreamer1.0-plugins-bad gstreamer1.0-nice|gst-inspect-1.0"
   "|nodes behind a load balancer|haproxy|haproxy"
   "|phones|sip-tester baresip|sipp baresip"
   "lint-elixir|the checks of the Mix package|erlang-dialyzer git|dialyzer git"

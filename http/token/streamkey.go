@@ -15,7 +15,7 @@ func (s *Signer) streamKeySignature(signed string) []byte {
 	return mac(mac(s.key, "fjord stream key"), signed)
 }
 
-// StreamKey signs one. It is valid for WHIP and WHEP only.
+// StreamKey signs one. It is valid for WHIP, WHEP and RTMP only.
 func (s *Signer) StreamKey(c Claims) string {
 	encode := base64.RawURLEncoding.EncodeToString
 	signed := streamKeyPrefix + "." + encode([]byte(c.Room)) + "." + encode([]byte(c.Peer))

@@ -27,6 +27,7 @@ func ConfiguredPorts(cfg config.Config) []httpapi.Port {
 		shared.Name, shared.Reached = "media_tls", joined(w.TurnSharedHost, w.TurnSharedPort)
 		list = append(list, shared)
 	}
+	list = append(list, rtmpPorts(cfg)...)
 	list = append(list, httpapi.Port{
 		Name: "metrics", For: httpapi.ForPrometheus, Protocol: "tcp", Port: cfg.MetricsPort,
 		Listens: cfg.MetricsIP.String(), Variables: httpapi.PortVariables{Port: "FJ_METRICS_PORT", Listens: "FJ_METRICS_IP"},

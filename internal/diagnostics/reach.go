@@ -29,16 +29,21 @@ func ReachWarnings(cfg config.Config) (list []string) {
 	return list
 }
 
-// DashboardLine says where the dashboard is. An FJ_HOST without a port, or with 443, is taken
-// for that of a proxy with HTTPS.
+// DashboardLine says where the dashboard is.
 func DashboardLine(cfg config.Config) string {
-	address, _, _ := strings.Cut(cfg.Host, "/")
+	return "Dashboard: " + PublicURL(cfg, cfg.Host) + "/dashboard (it asks for FJ_SERVER_API_TOKEN)"
+}
+
+// PublicURL adds the scheme to an address of this node. One without a port, or with 443, is taken
+// for that of a proxy with HTTPS.
+func PublicURL(cfg config.Config, host string) string {
+	address, _, _ := strings.Cut(host, "/")
 	_, port, err := net.SplitHostPort(address)
 	scheme := "http"
 	if cfg.TLS() || port == "443" || err != nil && cfg.Port != 80 {
 		scheme = "https"
 	}
-	return "Dashboard: " + scheme + "://" + strings.TrimRight(cfg.Host, "/") + "/dashboard (it asks for FJ_SERVER_API_TOKEN)"
+	return scheme + "://" + strings.TrimRight(host, "/")
 }
 
 // WebhookWarning says that whoever has the API token can have this server send requests

@@ -44,6 +44,8 @@ type Profile struct {
 	Published bool `json:"published,omitempty"`
 	// Hosted is set for media code of the server, such as a phone call, which cannot unmute itself.
 	Hosted bool `json:"hosted,omitempty"`
+	// Fixed is set for a WHIP encoder, whose profile has no owner that could change it.
+	Fixed bool `json:"fixed,omitempty"`
 	// Ended is why the session has ended, if no room.Disconnect can express that.
 	Ended lkpb.DisconnectReason `json:"ended,omitempty"`
 }

@@ -9,6 +9,7 @@ package participant
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -39,6 +40,9 @@ type Host struct {
 type Options struct {
 	Room     room.ID
 	Identity string
+	// Peer, in place of Identity, Kind and Profile, names a peer that the backend has added. Metadata become its metadata.
+	Peer     string
+	Metadata json.RawMessage
 	// Kind is LiveKit's, such as "sip" or "ingress".
 	Kind string
 	// Activity is what a drain calls such participants, such as "phone calls".
@@ -60,7 +64,7 @@ type Options struct {
 func (h *Host) Join(ctx context.Context, o Options) (*Participant, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinLimit)
 	defer cancel()
-	peer, err := h.addPeer(ctx, o)
+	peer, err := h.AddPeer(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +84,12 @@ func (h *Host) Join(ctx context.Context, o Options) (*Participant, error) {
 	return p, nil
 }
 
-func (h *Host) addPeer(ctx context.Context, o Options) (peer room.Peer, err error) {
+// AddPeer is the first step of Join, for a participant that connects in another way. With
+// room.ErrPeerConnected it returns that peer.
+func (h *Host) AddPeer(ctx context.Context, o Options) (peer room.Peer, err error) {
+	if o.Peer != "" {
+		return room.Peer{ID: o.Peer}, nil
+	}
 	if _, err := o.Profile.With("", "", nil); err != nil {
 		return peer, &room.InputError{Field: "participant", Expected: fmt.Sprintf("smaller (%v)", err)}
 	}

@@ -74,7 +74,7 @@ func (p *Participant) join(ctx context.Context) (err error) {
 		err = p.openPrivateRoom()
 	}
 	if err == nil {
-		p.session.Receive(endpoint.Control{Hello: &profile}.Encode())
+		p.session.Receive(endpoint.Control{Hello: &profile, Metadata: p.options.Metadata}.Encode())
 		err = p.await(ctx)
 	}
 	if err != nil {

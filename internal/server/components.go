@@ -28,6 +28,7 @@ func (f *frontend) components() map[string]component.Kind {
 	hasSpace := func(string) bool { return !disk.Space().Below(diskspace.Low) }
 	program := sync.OnceValue(f.ffmpeg)
 	transcoders := sync.OnceValue(func() *ffmpeg.Transcoders { return ffmpeg.NewTranscoders(program(), cfg.MaxTranscoders) })
+	f.encoders.transcoders = transcoders
 	for _, name := range cfg.ComponentsUsed {
 		switch name {
 		case room.ComponentFile:
@@ -59,7 +60,7 @@ func (f *frontend) components() map[string]component.Kind {
 func (f *frontend) ffmpeg() string {
 	path, err := findFFmpeg(f.server.cfg.FFmpeg)
 	if err != nil {
-		f.server.main.Warn("ffmpeg isn't installed: HLS streams show one video track at a time, recordings are not composed, and cameras and files are not transcoded. Install it, or set FJ_FFMPEG to its path or to `off`")
+		f.server.main.Warn("ffmpeg isn't installed: HLS streams show one video track at a time, recordings are not composed, and cameras, files and RTMP encoders are not transcoded. Install it, or set FJ_FFMPEG to its path or to `off`")
 		return ""
 	}
 	return path

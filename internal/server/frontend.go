@@ -51,6 +51,7 @@ type frontend struct {
 	egress       *httpapi.LiveKitEgress // nil: no FJ_LIVEKIT_KEYS
 	phones       *sip.Agent             // nil: no SIP
 	participants participant.Host
+	encoders     encoders
 	counts       componentMetrics
 	reports      *httpapi.Reporter
 	group        *run.Group
@@ -96,7 +97,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		PeerTypes: s.cfg.PeerTypes, Log: s.events.log, RetryFor: s.cfg.WebhookRetryTime,
 		DefaultURL: string(s.cfg.WebhookURL), OldURL: string(s.cfg.OldWebhookURL),
 	}))
-	if err := f.openEgress(); err != nil {
+	if err := errors.Join(f.openEgress(), f.openIngress()); err != nil {
 		return nil, errors.Join(err, f.sockets.Close(ctx))
 	}
 	if s.cfg.WebRTC.Used || len(s.cfg.ComponentsUsed) > 0 {

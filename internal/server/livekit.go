@@ -9,7 +9,10 @@ func (s *server) liveKit() *httpapi.LiveKit {
 	}
 	// In other clusters, clients create the room of a stopped node again, and it would then exist twice.
 	stores := s.state != nil && (s.spans() || !s.cfg.Dist.Enabled)
-	return &httpapi.LiveKit{Keys: s.liveKitKeys(), NoAutoCreate: s.cfg.LiveKit.NoAutoCreate, StoresRooms: stores, Agents: s.agents, Egress: s.frontend.egress}
+	return &httpapi.LiveKit{
+		Keys: s.liveKitKeys(), NoAutoCreate: s.cfg.LiveKit.NoAutoCreate, StoresRooms: stores, Agents: s.agents, Egress: s.frontend.egress,
+		Ingress: s.frontend.encoders.ingress,
+	}
 }
 
 func (s *server) liveKitKeys() (keys []httpapi.LiveKitKey) {

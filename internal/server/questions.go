@@ -35,6 +35,9 @@ func (s *server) questions() cluster.Questions {
 	if s.frontend.egress != nil {
 		maps.Copy(questions, s.frontend.egress.Handlers())
 	}
+	if s.frontend.encoders.ingress != nil {
+		maps.Copy(questions, s.frontend.encoders.ingress.Handlers())
+	}
 	maps.Copy(questions, s.archive.Own.Handlers())
 	maps.Copy(questions, s.remover.disk.Handlers())
 	maps.Copy(questions, s.calls.Handlers())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -102,7 +103,13 @@ func (l *loneStop) WaitsFor(ctx context.Context) []string {
 	if len(lost) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("rooms that are not persistent, or whose calls would not reconnect (%d, such as %s)", len(lost), lost[0])}
+	hosted := map[string]bool{}
+	l.s.frontend.participants.Each(func(activity string, _ room.ID) { hosted[activity] = true })
+	all = slices.DeleteFunc(all, func(phrase string) bool {
+		kind, _, _ := strings.Cut(phrase, " (")
+		return !hosted[kind]
+	})
+	return append(all, fmt.Sprintf("rooms that are not persistent, or whose calls would not reconnect (%d, such as %s)", len(lost), lost[0]))
 }
 
 // Unfinished leaves out the running recordings. Those of rooms that do not return count in Running.

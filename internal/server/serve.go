@@ -241,6 +241,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.frontend.startEgress()
 	s.frontend.group.Go("recording parts", func(ctx context.Context) error { return s.frontend.ledger.Run(ctx, archivePeers{s}.askLedgers) })
 	s.frontend.group.Go("clock corrections", s.frontend.early.run)
+	s.frontend.serveEncoders()
 	s.frontend.group.Go("huge pages", hugepage.Run)
 	s.frontend.group.Go("call reports", s.calls.Run)
 	s.frontend.group.Go("open connections", s.calls.RunStoring)

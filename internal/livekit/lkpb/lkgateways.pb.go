@@ -21,130 +21,6 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-type ListIngressRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	IngressId     string                 `protobuf:"bytes,2,opt,name=ingress_id,json=ingressId,proto3" json:"ingress_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListIngressRequest) Reset() {
-	*x = ListIngressRequest{}
-	mi := &file_lkgateways_proto_msgTypes[0]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListIngressRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListIngressRequest) ProtoMessage() {}
-
-func (x *ListIngressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[0]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListIngressRequest.ProtoReflect.Descriptor instead.
-func (*ListIngressRequest) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{0}
-}
-
-func (x *ListIngressRequest) GetIngressId() string {
-	if x != nil {
-		return x.IngressId
-	}
-	return ""
-}
-
-type IngressInfo struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *IngressInfo) Reset() {
-	*x = IngressInfo{}
-	mi := &file_lkgateways_proto_msgTypes[1]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *IngressInfo) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*IngressInfo) ProtoMessage() {}
-
-func (x *IngressInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[1]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use IngressInfo.ProtoReflect.Descriptor instead.
-func (*IngressInfo) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{1}
-}
-
-type ListIngressResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Items         []*IngressInfo         `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListIngressResponse) Reset() {
-	*x = ListIngressResponse{}
-	mi := &file_lkgateways_proto_msgTypes[2]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListIngressResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListIngressResponse) ProtoMessage() {}
-
-func (x *ListIngressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[2]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListIngressResponse.ProtoReflect.Descriptor instead.
-func (*ListIngressResponse) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{2}
-}
-
-func (x *ListIngressResponse) GetItems() []*IngressInfo {
-	if x != nil {
-		return x.Items
-	}
-	return nil
-}
-
 type SIPTrunkInfo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -153,7 +29,7 @@ type SIPTrunkInfo struct {
 
 func (x *SIPTrunkInfo) Reset() {
 	*x = SIPTrunkInfo{}
-	mi := &file_lkgateways_proto_msgTypes[3]
+	mi := &file_lkgateways_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -165,7 +41,7 @@ func (x *SIPTrunkInfo) String() string {
 func (*SIPTrunkInfo) ProtoMessage() {}
 
 func (x *SIPTrunkInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[3]
+	mi := &file_lkgateways_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -178,7 +54,7 @@ func (x *SIPTrunkInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPTrunkInfo.ProtoReflect.Descriptor instead.
 func (*SIPTrunkInfo) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{3}
+	return file_lkgateways_proto_rawDescGZIP(), []int{0}
 }
 
 type ListSIPTrunkResponse struct {
@@ -190,7 +66,7 @@ type ListSIPTrunkResponse struct {
 
 func (x *ListSIPTrunkResponse) Reset() {
 	*x = ListSIPTrunkResponse{}
-	mi := &file_lkgateways_proto_msgTypes[4]
+	mi := &file_lkgateways_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -202,7 +78,7 @@ func (x *ListSIPTrunkResponse) String() string {
 func (*ListSIPTrunkResponse) ProtoMessage() {}
 
 func (x *ListSIPTrunkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[4]
+	mi := &file_lkgateways_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -215,7 +91,7 @@ func (x *ListSIPTrunkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSIPTrunkResponse.ProtoReflect.Descriptor instead.
 func (*ListSIPTrunkResponse) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{4}
+	return file_lkgateways_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *ListSIPTrunkResponse) GetItems() []*SIPTrunkInfo {
@@ -233,7 +109,7 @@ type SIPInboundTrunkInfo struct {
 
 func (x *SIPInboundTrunkInfo) Reset() {
 	*x = SIPInboundTrunkInfo{}
-	mi := &file_lkgateways_proto_msgTypes[5]
+	mi := &file_lkgateways_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -245,7 +121,7 @@ func (x *SIPInboundTrunkInfo) String() string {
 func (*SIPInboundTrunkInfo) ProtoMessage() {}
 
 func (x *SIPInboundTrunkInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[5]
+	mi := &file_lkgateways_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -258,7 +134,7 @@ func (x *SIPInboundTrunkInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPInboundTrunkInfo.ProtoReflect.Descriptor instead.
 func (*SIPInboundTrunkInfo) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{5}
+	return file_lkgateways_proto_rawDescGZIP(), []int{2}
 }
 
 type ListSIPInboundTrunkResponse struct {
@@ -270,7 +146,7 @@ type ListSIPInboundTrunkResponse struct {
 
 func (x *ListSIPInboundTrunkResponse) Reset() {
 	*x = ListSIPInboundTrunkResponse{}
-	mi := &file_lkgateways_proto_msgTypes[6]
+	mi := &file_lkgateways_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -282,7 +158,7 @@ func (x *ListSIPInboundTrunkResponse) String() string {
 func (*ListSIPInboundTrunkResponse) ProtoMessage() {}
 
 func (x *ListSIPInboundTrunkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[6]
+	mi := &file_lkgateways_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -295,7 +171,7 @@ func (x *ListSIPInboundTrunkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSIPInboundTrunkResponse.ProtoReflect.Descriptor instead.
 func (*ListSIPInboundTrunkResponse) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{6}
+	return file_lkgateways_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListSIPInboundTrunkResponse) GetItems() []*SIPInboundTrunkInfo {
@@ -313,7 +189,7 @@ type SIPOutboundTrunkInfo struct {
 
 func (x *SIPOutboundTrunkInfo) Reset() {
 	*x = SIPOutboundTrunkInfo{}
-	mi := &file_lkgateways_proto_msgTypes[7]
+	mi := &file_lkgateways_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -325,7 +201,7 @@ func (x *SIPOutboundTrunkInfo) String() string {
 func (*SIPOutboundTrunkInfo) ProtoMessage() {}
 
 func (x *SIPOutboundTrunkInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[7]
+	mi := &file_lkgateways_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -338,7 +214,7 @@ func (x *SIPOutboundTrunkInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPOutboundTrunkInfo.ProtoReflect.Descriptor instead.
 func (*SIPOutboundTrunkInfo) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{7}
+	return file_lkgateways_proto_rawDescGZIP(), []int{4}
 }
 
 type ListSIPOutboundTrunkResponse struct {
@@ -350,7 +226,7 @@ type ListSIPOutboundTrunkResponse struct {
 
 func (x *ListSIPOutboundTrunkResponse) Reset() {
 	*x = ListSIPOutboundTrunkResponse{}
-	mi := &file_lkgateways_proto_msgTypes[8]
+	mi := &file_lkgateways_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -362,7 +238,7 @@ func (x *ListSIPOutboundTrunkResponse) String() string {
 func (*ListSIPOutboundTrunkResponse) ProtoMessage() {}
 
 func (x *ListSIPOutboundTrunkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[8]
+	mi := &file_lkgateways_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -375,7 +251,7 @@ func (x *ListSIPOutboundTrunkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSIPOutboundTrunkResponse.ProtoReflect.Descriptor instead.
 func (*ListSIPOutboundTrunkResponse) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{8}
+	return file_lkgateways_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListSIPOutboundTrunkResponse) GetItems() []*SIPOutboundTrunkInfo {
@@ -393,7 +269,7 @@ type SIPDispatchRuleInfo struct {
 
 func (x *SIPDispatchRuleInfo) Reset() {
 	*x = SIPDispatchRuleInfo{}
-	mi := &file_lkgateways_proto_msgTypes[9]
+	mi := &file_lkgateways_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -405,7 +281,7 @@ func (x *SIPDispatchRuleInfo) String() string {
 func (*SIPDispatchRuleInfo) ProtoMessage() {}
 
 func (x *SIPDispatchRuleInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[9]
+	mi := &file_lkgateways_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -418,7 +294,7 @@ func (x *SIPDispatchRuleInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPDispatchRuleInfo.ProtoReflect.Descriptor instead.
 func (*SIPDispatchRuleInfo) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{9}
+	return file_lkgateways_proto_rawDescGZIP(), []int{6}
 }
 
 type ListSIPDispatchRuleResponse struct {
@@ -430,7 +306,7 @@ type ListSIPDispatchRuleResponse struct {
 
 func (x *ListSIPDispatchRuleResponse) Reset() {
 	*x = ListSIPDispatchRuleResponse{}
-	mi := &file_lkgateways_proto_msgTypes[10]
+	mi := &file_lkgateways_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -442,7 +318,7 @@ func (x *ListSIPDispatchRuleResponse) String() string {
 func (*ListSIPDispatchRuleResponse) ProtoMessage() {}
 
 func (x *ListSIPDispatchRuleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkgateways_proto_msgTypes[10]
+	mi := &file_lkgateways_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -455,7 +331,7 @@ func (x *ListSIPDispatchRuleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSIPDispatchRuleResponse.ProtoReflect.Descriptor instead.
 func (*ListSIPDispatchRuleResponse) Descriptor() ([]byte, []int) {
-	return file_lkgateways_proto_rawDescGZIP(), []int{10}
+	return file_lkgateways_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListSIPDispatchRuleResponse) GetItems() []*SIPDispatchRuleInfo {
@@ -469,13 +345,7 @@ var File_lkgateways_proto protoreflect.FileDescriptor
 
 const file_lkgateways_proto_rawDesc = "" +
 	"\n" +
-	"\x10lkgateways.proto\x12\rfjord.livekit\"3\n" +
-	"\x12ListIngressRequest\x12\x1d\n" +
-	"\n" +
-	"ingress_id\x18\x02 \x01(\tR\tingressId\"\r\n" +
-	"\vIngressInfo\"G\n" +
-	"\x13ListIngressResponse\x120\n" +
-	"\x05items\x18\x01 \x03(\v2\x1a.fjord.livekit.IngressInfoR\x05items\"\x0e\n" +
+	"\x10lkgateways.proto\x12\rfjord.livekit\"\x0e\n" +
 	"\fSIPTrunkInfo\"I\n" +
 	"\x14ListSIPTrunkResponse\x121\n" +
 	"\x05items\x18\x01 \x03(\v2\x1b.fjord.livekit.SIPTrunkInfoR\x05items\"\x15\n" +
@@ -501,31 +371,27 @@ func file_lkgateways_proto_rawDescGZIP() []byte {
 	return file_lkgateways_proto_rawDescData
 }
 
-var file_lkgateways_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_lkgateways_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_lkgateways_proto_goTypes = []any{
-	(*ListIngressRequest)(nil),           // 0: fjord.livekit.ListIngressRequest
-	(*IngressInfo)(nil),                  // 1: fjord.livekit.IngressInfo
-	(*ListIngressResponse)(nil),          // 2: fjord.livekit.ListIngressResponse
-	(*SIPTrunkInfo)(nil),                 // 3: fjord.livekit.SIPTrunkInfo
-	(*ListSIPTrunkResponse)(nil),         // 4: fjord.livekit.ListSIPTrunkResponse
-	(*SIPInboundTrunkInfo)(nil),          // 5: fjord.livekit.SIPInboundTrunkInfo
-	(*ListSIPInboundTrunkResponse)(nil),  // 6: fjord.livekit.ListSIPInboundTrunkResponse
-	(*SIPOutboundTrunkInfo)(nil),         // 7: fjord.livekit.SIPOutboundTrunkInfo
-	(*ListSIPOutboundTrunkResponse)(nil), // 8: fjord.livekit.ListSIPOutboundTrunkResponse
-	(*SIPDispatchRuleInfo)(nil),          // 9: fjord.livekit.SIPDispatchRuleInfo
-	(*ListSIPDispatchRuleResponse)(nil),  // 10: fjord.livekit.ListSIPDispatchRuleResponse
+	(*SIPTrunkInfo)(nil),                 // 0: fjord.livekit.SIPTrunkInfo
+	(*ListSIPTrunkResponse)(nil),         // 1: fjord.livekit.ListSIPTrunkResponse
+	(*SIPInboundTrunkInfo)(nil),          // 2: fjord.livekit.SIPInboundTrunkInfo
+	(*ListSIPInboundTrunkResponse)(nil),  // 3: fjord.livekit.ListSIPInboundTrunkResponse
+	(*SIPOutboundTrunkInfo)(nil),         // 4: fjord.livekit.SIPOutboundTrunkInfo
+	(*ListSIPOutboundTrunkResponse)(nil), // 5: fjord.livekit.ListSIPOutboundTrunkResponse
+	(*SIPDispatchRuleInfo)(nil),          // 6: fjord.livekit.SIPDispatchRuleInfo
+	(*ListSIPDispatchRuleResponse)(nil),  // 7: fjord.livekit.ListSIPDispatchRuleResponse
 }
 var file_lkgateways_proto_depIdxs = []int32{
-	1, // 0: fjord.livekit.ListIngressResponse.items:type_name -> fjord.livekit.IngressInfo
-	3, // 1: fjord.livekit.ListSIPTrunkResponse.items:type_name -> fjord.livekit.SIPTrunkInfo
-	5, // 2: fjord.livekit.ListSIPInboundTrunkResponse.items:type_name -> fjord.livekit.SIPInboundTrunkInfo
-	7, // 3: fjord.livekit.ListSIPOutboundTrunkResponse.items:type_name -> fjord.livekit.SIPOutboundTrunkInfo
-	9, // 4: fjord.livekit.ListSIPDispatchRuleResponse.items:type_name -> fjord.livekit.SIPDispatchRuleInfo
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	0, // 0: fjord.livekit.ListSIPTrunkResponse.items:type_name -> fjord.livekit.SIPTrunkInfo
+	2, // 1: fjord.livekit.ListSIPInboundTrunkResponse.items:type_name -> fjord.livekit.SIPInboundTrunkInfo
+	4, // 2: fjord.livekit.ListSIPOutboundTrunkResponse.items:type_name -> fjord.livekit.SIPOutboundTrunkInfo
+	6, // 3: fjord.livekit.ListSIPDispatchRuleResponse.items:type_name -> fjord.livekit.SIPDispatchRuleInfo
+	4, // [4:4] is the sub-list for method output_type
+	4, // [4:4] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_lkgateways_proto_init() }
@@ -539,7 +405,7 @@ func file_lkgateways_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkgateways_proto_rawDesc), len(file_lkgateways_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

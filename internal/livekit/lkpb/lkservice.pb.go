@@ -826,6 +826,7 @@ type WebhookEvent struct {
 	CreatedAt     int64                  `protobuf:"varint,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	Track         *TrackInfo             `protobuf:"bytes,8,opt,name=track,proto3" json:"track,omitempty"`
 	EgressInfo    *EgressInfo            `protobuf:"bytes,9,opt,name=egress_info,json=egressInfo,proto3" json:"egress_info,omitempty"`
+	IngressInfo   *IngressInfo           `protobuf:"bytes,10,opt,name=ingress_info,json=ingressInfo,proto3" json:"ingress_info,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -909,11 +910,18 @@ func (x *WebhookEvent) GetEgressInfo() *EgressInfo {
 	return nil
 }
 
+func (x *WebhookEvent) GetIngressInfo() *IngressInfo {
+	if x != nil {
+		return x.IngressInfo
+	}
+	return nil
+}
+
 var File_lkservice_proto protoreflect.FileDescriptor
 
 const file_lkservice_proto_rawDesc = "" +
 	"\n" +
-	"\x0flkservice.proto\x12\rfjord.livekit\x1a\x0elkegress.proto\x1a\x0elkmodels.proto\"\xce\x02\n" +
+	"\x0flkservice.proto\x12\rfjord.livekit\x1a\x0elkegress.proto\x1a\x0flkingress.proto\x1a\x0elkmodels.proto\"\xce\x02\n" +
 	"\x11CreateRoomRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rempty_timeout\x18\x02 \x01(\rR\femptyTimeout\x12)\n" +
@@ -978,7 +986,7 @@ const file_lkservice_proto_rawDesc = "" +
 	"\x06_topic\"K\n" +
 	"\x19UpdateRoomMetadataRequest\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x1a\n" +
-	"\bmetadata\x18\x02 \x01(\tR\bmetadata\"\xaa\x02\n" +
+	"\bmetadata\x18\x02 \x01(\tR\bmetadata\"\xe9\x02\n" +
 	"\fWebhookEvent\x12\x14\n" +
 	"\x05event\x18\x01 \x01(\tR\x05event\x12'\n" +
 	"\x04room\x18\x02 \x01(\v2\x13.fjord.livekit.RoomR\x04room\x12@\n" +
@@ -988,7 +996,9 @@ const file_lkservice_proto_rawDesc = "" +
 	"created_at\x18\a \x01(\x03R\tcreatedAt\x12.\n" +
 	"\x05track\x18\b \x01(\v2\x18.fjord.livekit.TrackInfoR\x05track\x12:\n" +
 	"\vegress_info\x18\t \x01(\v2\x19.fjord.livekit.EgressInfoR\n" +
-	"egressInfoB4Z2github.com/fjord-media/fjord/internal/livekit/lkpbb\x06proto3"
+	"egressInfo\x12=\n" +
+	"\fingress_info\x18\n" +
+	" \x01(\v2\x1a.fjord.livekit.IngressInfoR\vingressInfoB4Z2github.com/fjord-media/fjord/internal/livekit/lkpbb\x06proto3"
 
 var (
 	file_lkservice_proto_rawDescOnce sync.Once
@@ -1028,6 +1038,7 @@ var file_lkservice_proto_goTypes = []any{
 	(*ParticipantTracks)(nil),          // 21: fjord.livekit.ParticipantTracks
 	(DataPacket_Kind)(0),               // 22: fjord.livekit.DataPacket.Kind
 	(*EgressInfo)(nil),                 // 23: fjord.livekit.EgressInfo
+	(*IngressInfo)(nil),                // 24: fjord.livekit.IngressInfo
 }
 var file_lkservice_proto_depIdxs = []int32{
 	15, // 0: fjord.livekit.CreateRoomRequest.egress:type_name -> fjord.livekit.RoomEgress
@@ -1043,11 +1054,12 @@ var file_lkservice_proto_depIdxs = []int32{
 	18, // 10: fjord.livekit.WebhookEvent.participant:type_name -> fjord.livekit.ParticipantInfo
 	19, // 11: fjord.livekit.WebhookEvent.track:type_name -> fjord.livekit.TrackInfo
 	23, // 12: fjord.livekit.WebhookEvent.egress_info:type_name -> fjord.livekit.EgressInfo
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	24, // 13: fjord.livekit.WebhookEvent.ingress_info:type_name -> fjord.livekit.IngressInfo
+	14, // [14:14] is the sub-list for method output_type
+	14, // [14:14] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_lkservice_proto_init() }
@@ -1056,6 +1068,7 @@ func file_lkservice_proto_init() {
 		return
 	}
 	file_lkegress_proto_init()
+	file_lkingress_proto_init()
 	file_lkmodels_proto_init()
 	file_lkservice_proto_msgTypes[11].OneofWrappers = []any{}
 	type x struct{}

@@ -45,10 +45,11 @@ type Endpoint struct {
 	member atomic.Pointer[sfu.Member]
 
 	// mu is held during calls of the room.
-	mu      sync.Mutex
-	rules   sfu.Rules
-	profile livekit.Profile
-	packets *sfu.Packets // nil before the Hello
+	mu       sync.Mutex
+	rules    sfu.Rules
+	profile  livekit.Profile
+	metadata json.RawMessage // nil: the profile
+	packets  *sfu.Packets    // nil before the Hello
 }
 
 // New makes an endpoint that joins the room at the participant's Hello.
@@ -73,6 +74,7 @@ func (e *Endpoint) Receive(frame []byte) error {
 	case err != nil:
 	case e.packets == nil:
 		if c.Hello != nil && e.tasks.Context().Err() == nil {
+			e.metadata = c.Metadata
 			e.start(*c.Hello)
 		}
 	case c.Attributes != nil:
@@ -146,14 +148,18 @@ func (e *Endpoint) update(name, metadata string, attributes map[string]string) e
 func (e *Endpoint) commit() {
 	e.profile.Version++
 	e.profile.Permission = livekit.Permission(e.rules.Permissions, cmp.Or(e.rules.Grants, livekit.Further(nil)), e.rules.Identity.Hidden)
-	if m := e.member.Load(); m != nil {
+	if m := e.member.Load(); m != nil && e.metadata == nil {
 		m.UpdateMetadata(e.profile.Encode())
 	}
 }
 
 // info has the type of a peer, because the published SDKs treat other types as components.
 func (e *Endpoint) info() sfu.EndpointInfo {
-	return sfu.EndpointInfo{ID: e.bridge.Seat.ID(), Type: sfu.TypeWebRTC, Metadata: e.profile.Encode(), Identity: e.rules.Identity}
+	metadata := e.metadata
+	if metadata == nil {
+		metadata = e.profile.Encode()
+	}
+	return sfu.EndpointInfo{ID: e.bridge.Seat.ID(), Type: sfu.TypeWebRTC, Metadata: metadata, Identity: e.rules.Identity}
 }
 
 // SetRules replaces the peer's rules.

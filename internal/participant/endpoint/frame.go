@@ -17,6 +17,7 @@ const Dialect = "component"
 type Control struct {
 	// From the participant. Hello is its first frame.
 	Hello      *livekit.Profile      `json:",omitempty"`
+	Metadata   json.RawMessage       `json:",omitempty"` // with Hello: what the room shows in place of the profile
 	Attributes map[string]string     `json:",omitempty"`
 	Leaves     lkpb.DisconnectReason `json:",omitempty"`
 

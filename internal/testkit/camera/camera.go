@@ -33,6 +33,8 @@ type Options struct {
 	GOP      int    // pictures between two key frames; default 30, which are two seconds
 	// Encoding has more output options for ffmpeg, such as another video codec.
 	Encoding []string
+	// Input replaces the test pattern and its encoding with other options for ffmpeg.
+	Input []string
 }
 
 // Camera is a running camera.
@@ -108,6 +110,9 @@ func (c *Camera) Look() {
 		args = append(args, "-f", "lavfi", "-i", fmt.Sprintf("sine=frequency=700:sample_rate=%d", o.Rate), "-c:a", o.Sound, "-ar", fmt.Sprint(o.Rate))
 	}
 	args = append(args, "-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-g", fmt.Sprint(o.GOP), "-pix_fmt", "yuv420p")
+	if o.Input != nil {
+		args = append([]string{"-v", "error"}, o.Input...)
+	}
 	args = append(append(args, o.Encoding...), "-f", "rtsp", "-rtsp_transport", "tcp", fmt.Sprintf("rtsp://source:source@127.0.0.1:%d/camera", c.port))
 	path, err := exec.LookPath("ffmpeg")
 	if err != nil {

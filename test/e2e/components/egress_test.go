@@ -130,7 +130,10 @@ func startLiveKit(t *testing.T, routing string, env ...string) (nodes []*node) {
 func (n *node) twirp(method, body string, want int) string {
 	n.t.Helper()
 	token, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
-		"iss": "first", "exp": time.Now().Add(time.Hour).Unix(), "video": map[string]any{"roomRecord": want != http.StatusUnauthorized, "roomCreate": true},
+		"iss": "first", "exp": time.Now().Add(time.Hour).Unix(), "video": map[string]any{
+			"roomRecord": want != http.StatusUnauthorized, "roomCreate": true,
+			"ingressAdmin": want != http.StatusUnauthorized, "roomAdmin": true, "room": "talk",
+		},
 	}).SignedString([]byte(firstSecret))
 	request, _ := http.NewRequestWithContext(n.t.Context(), http.MethodPost, n.API+"/twirp/livekit."+method, strings.NewReader(body))
 	request.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}

@@ -1,4 +1,4 @@
-// Package gateways serves the List methods of LiveKit's Ingress and SIP services. Fjord refuses
+// Package gateways serves the List methods of LiveKit's SIP service. Fjord refuses
 // the methods that create such resources, so the lists are empty. Applications read them when they start.
 package gateways
 
@@ -15,21 +15,10 @@ import (
 
 // Register adds the methods to a mux.
 func Register(mux *twirp.Mux[auth.Claims]) {
-	twirp.Handle(mux, "livekit.Ingress/ListIngress", listIngress)
 	handleSIP(mux, "ListSIPTrunk", &lkpb.ListSIPTrunkResponse{})
 	handleSIP(mux, "ListSIPInboundTrunk", &lkpb.ListSIPInboundTrunkResponse{})
 	handleSIP(mux, "ListSIPOutboundTrunk", &lkpb.ListSIPOutboundTrunkResponse{})
 	handleSIP(mux, "ListSIPDispatchRule", &lkpb.ListSIPDispatchRuleResponse{})
-}
-
-func listIngress(_ context.Context, c auth.Claims, req *lkpb.ListIngressRequest) (*lkpb.ListIngressResponse, error) {
-	if !c.Video.IngressAdmin {
-		return nil, twirp.NeedsGrant("ingressAdmin")
-	}
-	if req.IngressId != "" {
-		return nil, twirp.Errorf(twirp.NotFound, "ingress does not exist")
-	}
-	return &lkpb.ListIngressResponse{}, nil
 }
 
 // handleSIP ignores the request, which has only filters.

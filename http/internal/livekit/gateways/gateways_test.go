@@ -35,8 +35,7 @@ func post(t *testing.T, claims, method, format, body string) string {
 
 func TestListsAreEmptyAndNeedTheirGrants(t *testing.T) {
 	for method, needed := range map[string]string{
-		"Ingress/ListIngress": ingress,
-		"SIP/ListSIPTrunk":    sip, "SIP/ListSIPInboundTrunk": sip, "SIP/ListSIPOutboundTrunk": sip, "SIP/ListSIPDispatchRule": sip,
+		"SIP/ListSIPTrunk": sip, "SIP/ListSIPInboundTrunk": sip, "SIP/ListSIPOutboundTrunk": sip, "SIP/ListSIPDispatchRule": sip,
 	} {
 		if got := post(t, needed, method, "json", `{"room_name":"r","page":{"limit":5}}`); got != `200 {"items":[]}` {
 			t.Errorf("%s in JSON: %s", method, got)
@@ -48,17 +47,6 @@ func TestListsAreEmptyAndNeedTheirGrants(t *testing.T) {
 			if got := post(t, claims, method, "json", "{}"); claims != needed && !strings.HasPrefix(got, "401") {
 				t.Errorf("%s with %s: %s", method, claims, got)
 			}
-		}
-	}
-}
-
-func TestAnIDIsNotFound(t *testing.T) {
-	for _, got := range []string{
-		post(t, ingress, "Ingress/ListIngress", "json", `{"ingressId":"IN_x"}`),
-		post(t, ingress, "Ingress/ListIngress", "protobuf", "\x12\x04IN_x"),
-	} {
-		if !strings.HasPrefix(got, `404 {"code":"not_found"`) {
-			t.Error(got)
 		}
 	}
 }

@@ -1,0 +1,132 @@
+package ingress
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/sharedrecord"
+	"github.com/fjord-media/fjord/room"
+)
+
+// Register adds the methods. If s is nil, the list is empty and no ingress can be created.
+func (s *Service) Register(mux *twirp.Mux[auth.Claims]) {
+	if s == nil {
+		handle(mux, "ListIngress", func(context.Context, *lkpb.ListIngressRequest) (*lkpb.ListIngressResponse, error) {
+			return &lkpb.ListIngressResponse{}, nil
+		})
+		return
+	}
+	handle(mux, "CreateIngress", s.create)
+	handle(mux, "ListIngress", s.list)
+	handle(mux, "DeleteIngress", s.delete)
+}
+
+func handle[In, Out proto.Message](mux *twirp.Mux[auth.Claims], method string, call func(context.Context, In) (Out, error)) {
+	twirp.Handle(mux, "livekit.Ingress/"+method, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
+		if !c.Video.IngressAdmin {
+			return out, twirp.NeedsGrant("ingressAdmin")
+		}
+		return call(ctx, in)
+	})
+}
+
+func (s *Service) create(ctx context.Context, req *lkpb.CreateIngressRequest) (*lkpb.IngressInfo, error) {
+	if err := check(req); err != nil {
+		return nil, err
+	}
+	d := definition{
+		Key: newKey(), Input: req.InputType, URL: s.options.RTMPURL, Name: req.Name, Room: req.RoomName,
+		Identity: req.ParticipantIdentity, ParticipantName: req.ParticipantName, Metadata: req.ParticipantMetadata,
+	}
+	if d.ID = idOf(d.Key); d.Input == lkpb.IngressInput_WHIP_INPUT {
+		d.URL = s.options.WHIPURL + "/" + string(rooms.ID(d.Room))
+	}
+	if d.URL == "" {
+		return nil, twirp.Errorf(twirp.FailedPrecondition, "RTMP is off: set FJ_RTMP_PORT, and restart the node")
+	}
+	err := s.definitions.Write(ctx, d.ID, d)
+	if errors.Is(err, sharedrecord.ErrFull) {
+		return nil, twirp.Errorf(twirp.ResourceExhausted, "there are %d ingresses: delete some", sharedrecord.MaxRows)
+	}
+	if err != nil { // the caller does not get the key
+		err = errors.Join(err, s.definitions.Delete(ctx, d.ID))
+	}
+	return d.describe(stream{}), err
+}
+
+func check(req *lkpb.CreateIngressRequest) error {
+	_, identity := room.ReadIdentity(req.ParticipantIdentity, nil)
+	_, profile := livekit.Profile{}.With(req.ParticipantName, req.ParticipantMetadata, nil)
+	switch input := req.InputType; {
+	case input == lkpb.IngressInput_URL_INPUT:
+		return twirp.Errorf(twirp.Unimplemented, "Fjord does not support the input_type URL_INPUT")
+	case req.Enabled != nil && !*req.Enabled:
+		return twirp.Errorf(twirp.Unimplemented, "Fjord does not support enabled: false, because it has no UpdateIngress")
+	case input != lkpb.IngressInput_RTMP_INPUT && input != lkpb.IngressInput_WHIP_INPUT:
+		return twirp.Errorf(twirp.InvalidArgument, "input_type is unknown")
+	case req.ParticipantIdentity == "":
+		return twirp.Errorf(twirp.InvalidArgument, "participant_identity is missing")
+	case len(req.Name) > livekit.MaxName:
+		return twirp.Errorf(twirp.InvalidArgument, "name may have %d bytes", livekit.MaxName)
+	case identity != nil || profile != nil:
+		return twirp.Errorf(twirp.InvalidArgument, "the participant's %v", cmp.Or(identity, profile))
+	}
+	return rooms.CheckName(req.RoomName)
+}
+
+// find also fetches the ingress's stream.
+func (s *Service) find(ctx context.Context, id string) (definition, error) {
+	d, found, silent := s.definitions.Find(ctx, id)
+	switch {
+	case found:
+		s.streams.Fetch(ctx, sharedrecord.Selection{ID: id})
+		return d, nil
+	case len(silent) > 0:
+		return d, twirp.Errorf(twirp.Unavailable, "no node that responds has the ingress, and %s does not respond", silent[0])
+	}
+	return d, twirp.Errorf(twirp.NotFound, "ingress does not exist")
+}
+
+// list ignores the room beside an id, as LiveKit does.
+func (s *Service) list(ctx context.Context, req *lkpb.ListIngressRequest) (*lkpb.ListIngressResponse, error) {
+	if req.IngressId != "" {
+		d, err := s.find(ctx, req.IngressId)
+		if err != nil {
+			return nil, err
+		}
+		return &lkpb.ListIngressResponse{Items: []*lkpb.IngressInfo{d.describe(s.latest(d.ID))}}, nil
+	}
+	response := &lkpb.ListIngressResponse{}
+	for _, d := range s.definitions.List(ctx) {
+		if req.RoomName == "" || req.RoomName == d.Room {
+			response.Items = append(response.Items, d.describe(s.latest(d.ID)))
+		}
+	}
+	return response, nil
+}
+
+// delete succeeds also if the encoder's room does not respond. The encoder's own node then disconnects it.
+func (s *Service) delete(ctx context.Context, req *lkpb.DeleteIngressRequest) (*lkpb.IngressInfo, error) {
+	d, err := s.find(ctx, req.IngressId)
+	if err == nil {
+		err = s.definitions.Delete(ctx, d.ID)
+	}
+	if err != nil {
+		return nil, err
+	}
+	last := s.latest(d.ID)
+	if last.runs() {
+		s.disconnect(ctx, last)
+	}
+	info := d.describe(last)
+	info.State.Status = lkpb.IngressState_ENDPOINT_INACTIVE
+	return info, nil
+}

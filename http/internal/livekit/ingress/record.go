@@ -1,0 +1,88 @@
+package ingress
+
+import (
+	"cmp"
+	"crypto/rand"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/room"
+)
+
+// A key has keyPrefix, the id without idPrefix, and a secret.
+const (
+	keyPrefix, idPrefix = "fjin", "IN_"
+	idSize, secretSize  = 12, 26
+	// retention is how long an ingress shows its last stream.
+	retention = 24 * time.Hour
+)
+
+// IsKey reports whether a text has the form of an ingress's key.
+func IsKey(text string) bool {
+	return len(text) == len(keyPrefix)+idSize+secretSize && strings.HasPrefix(text, keyPrefix)
+}
+
+func newKey() string { return keyPrefix + rand.Text()[:idSize] + rand.Text()[:secretSize] }
+
+func idOf(key string) string { return idPrefix + key[len(keyPrefix):][:idSize] }
+
+// definition is an ingress, in the format ingress-1. It never changes.
+type definition struct {
+	ID       string            `json:"id"`
+	Key      string            `json:"key"`
+	Input    lkpb.IngressInput `json:"input"`
+	URL      string            `json:"url"`
+	Name     string            `json:"name,omitempty"`
+	Room     string            `json:"room"` // its name
+	Identity string            `json:"identity"`
+
+	ParticipantName string `json:"participantName,omitempty"`
+	Metadata        string `json:"metadata,omitempty"`
+}
+
+// stream is the latest stream of an ingress, in the format ingress-1. It is a separate record, so that
+// an encoder that reconnects does not rewrite the definition. Its times are in Unix nanoseconds.
+type stream struct {
+	Ingress string    `json:"id"`
+	Node    nodes.Run `json:"node"`
+	Room    room.ID   `json:"room"`
+	RoomSID string    `json:"roomSid"`
+	Peer    string    `json:"peer"`
+	Started int64     `json:"started"`
+	Ended   int64     `json:"ended,omitempty"`
+	Error   string    `json:"error,omitempty"`
+}
+
+// ID implements sharedrecord.Record.
+func (s stream) ID() string { return s.Ingress }
+
+// Group implements sharedrecord.Record.
+func (s stream) Group() string { return string(s.Room) }
+
+// Merged implements sharedrecord.Record.
+func (s stream) Merged(other stream) stream {
+	return slices.MaxFunc([]stream{s, other}, func(a, b stream) int { return cmp.Or(cmp.Compare(a.Started, b.Started), cmp.Compare(a.Ended, b.Ended)) })
+}
+
+// Expired implements sharedrecord.Record.
+func (s stream) Expired(now time.Time) bool {
+	return s.Ended != 0 && now.Sub(time.Unix(0, s.Ended)) > retention
+}
+
+func (s stream) runs() bool { return s.Started != 0 && s.Ended == 0 }
+
+func (d definition) describe(s stream) *lkpb.IngressInfo {
+	state := &lkpb.IngressState{Error: s.Error, RoomId: s.RoomSID, StartedAt: s.Started, EndedAt: s.Ended}
+	if s.runs() {
+		state.Status = lkpb.IngressState_ENDPOINT_PUBLISHING
+	} else if s.Error != "" {
+		state.Status = lkpb.IngressState_ENDPOINT_ERROR
+	}
+	return &lkpb.IngressInfo{
+		IngressId: d.ID, Name: d.Name, StreamKey: d.Key, Url: d.URL, InputType: d.Input, RoomName: d.Room, Reusable: true, State: state,
+		ParticipantIdentity: d.Identity, ParticipantName: d.ParticipantName, ParticipantMetadata: d.Metadata,
+	}
+}

@@ -1,0 +1,33 @@
+package diagnostics
+
+import (
+	"cmp"
+	"net/url"
+
+	"github.com/fjord-media/fjord/config"
+	httpapi "github.com/fjord-media/fjord/http"
+)
+
+// RTMPURL is where encoders publish, or "" if RTMP is off.
+func RTMPURL(cfg config.Config) string {
+	if cfg.RTMPURL != "" || cfg.RTMPPort == 0 {
+		return cfg.RTMPURL
+	}
+	return "rtmp://" + joined(HostOf(cmp.Or(cfg.PeerHost, cfg.Host)), cfg.RTMPPort) + "/live"
+}
+
+func rtmpPorts(cfg config.Config) []httpapi.Port {
+	if cfg.RTMPPort == 0 {
+		return nil
+	}
+	p := httpapi.Port{
+		Name: "rtmp", For: httpapi.ForClients, Protocol: "tcp", Port: cfg.RTMPPort, Listens: cfg.IP.String(),
+		Variables: httpapi.PortVariables{Port: "FJ_RTMP_PORT", Listens: "FJ_IP", Reached: "FJ_RTMP_URL"},
+	}
+	if u, err := url.Parse(RTMPURL(cfg)); err == nil && toldHost(u.Host) != "" {
+		if p.Reached = u.Host; u.Port() == "" {
+			p.Reached = joined(u.Hostname(), map[string]int{"rtmp": 1935, "rtmps": 443}[u.Scheme])
+		}
+	}
+	return []httpapi.Port{p}
+}

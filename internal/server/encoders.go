@@ -1,0 +1,98 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/component/ffmpeg"
+	"github.com/fjord-media/fjord/internal/component/rtmpin"
+	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/participant"
+	"github.com/fjord-media/fjord/internal/sharedrecord"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	encoderActivity = "RTMP encoders"
+	// encoderMetadata are those of a peer that publishes with one of Fjord's stream keys.
+	encoderMetadata = `{"client":"RTMP"}`
+)
+
+var errStreamKey = errors.New("invalid stream key")
+
+// encoders has what lets encoders publish with a key, beside the routes of WHIP.
+type encoders struct {
+	ingress     *httpapi.LiveKitIngress    // nil: no FJ_LIVEKIT_KEYS
+	transcoders func() *ffmpeg.Transcoders // shared with cameras and files
+}
+
+func (f *frontend) openIngress() (err error) {
+	s := f.server
+	if len(s.cfg.LiveKit.Keys) > 0 {
+		f.encoders.ingress, err = httpapi.OpenLiveKitIngress(httpapi.LiveKitIngressOptions{
+			Records:      sharedrecord.Options{Store: s.state, Sealer: f.uploads, Nodes: otherNodes{s}, Logger: s.log.Slog("http")},
+			Participants: &f.participants, AutoCreate: !s.cfg.LiveKit.NoAutoCreate,
+			RTMPURL: diagnostics.RTMPURL(s.cfg), WHIPURL: diagnostics.PublicURL(s.cfg, cmp.Or(s.cfg.PeerHost, s.cfg.Host)) + "/whip",
+			WebhookURL: string(s.cfg.LiveKit.WebhookURL), Append: f.hooks.Append,
+		})
+	}
+	return err
+}
+
+func (f *frontend) serveEncoders() {
+	s := f.server
+	if f.encoders.ingress != nil {
+		f.encoders.ingress.Start(f.group, s.cluster.Anywhere())
+	}
+	if l := s.listeners.RTMP(); l != nil {
+		server := &rtmpin.Server{Authenticate: f.authenticateEncoder, Transcoders: f.encoders.transcoders(), Logger: s.log.Slog("room")}
+		f.group.Go("rtmp", func(ctx context.Context) error { return server.Serve(ctx, l) })
+	}
+}
+
+// authenticateEncoder refuses peer tokens, which allow more than publishing, because RTMP has no encryption.
+func (f *frontend) authenticateEncoder(ctx context.Context, key string) (rtmpin.Publisher, error) {
+	if !strings.HasPrefix(key, "fjsk.") {
+		e, err := f.encoders.ingress.Authenticate(ctx, key, false)
+		return func(ctx context.Context, s *rtmpin.Stream) error { return e.Publish(ctx, encoderActivity, s) }, err
+	}
+	claims, err := f.tokens.VerifyForOffer(key, time.Now())
+	if err != nil {
+		return nil, errStreamKey
+	}
+	return func(ctx context.Context, s *rtmpin.Stream) error {
+		if err := f.publishAsPeer(ctx, claims, s); err != nil && !errors.Is(err, participant.ErrClosed) {
+			return fmt.Errorf("peer %s of room %s: %w", claims.Peer, claims.Room, err)
+		}
+		return nil
+	}, nil
+}
+
+// publishAsPeer replaces an earlier stream, which may be dead without the server knowing, but no other client.
+func (f *frontend) publishAsPeer(ctx context.Context, claims token.Claims, s *rtmpin.Stream) error {
+	r, err := f.server.cluster.Anywhere().Get(ctx, room.ID(claims.Room))
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(r.Peers, func(p room.Peer) bool {
+		metadata, _ := json.Marshal(p.Metadata) // they came as JSON
+		return p.ID == claims.Peer && p.Status == room.Connected && string(metadata) != encoderMetadata
+	}) {
+		return room.ErrPeerConnected
+	}
+	p, err := f.participants.Join(ctx, participant.Options{Room: r.ID, Peer: claims.Peer, Metadata: json.RawMessage(encoderMetadata), Activity: encoderActivity, Replaces: true})
+	if err != nil {
+		return err
+	}
+	defer p.Leave(lkpb.DisconnectReason_CLIENT_INITIATED)
+	return p.Run(s, nil)
+}
