@@ -118,6 +118,14 @@ func (h *Host) AddPeer(ctx context.Context, o Options) (peer room.Peer, err erro
 	return peer, err
 }
 
+// CheckH264 refuses a room that takes no H.264. The SFU checks that only for WebRTC clients.
+func CheckH264(r room.Room) error {
+	if codec := r.Config.VideoCodec; codec != nil && *codec != "h264" {
+		return fmt.Errorf("the stream needs H.264, but the room has the videoCodec %s", *codec)
+	}
+	return nil
+}
+
 // Each names the activity and the room of each participant. note must not call the Host.
 func (h *Host) Each(note func(activity string, id room.ID)) {
 	h.mu.Lock()

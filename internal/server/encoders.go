@@ -80,7 +80,7 @@ func (f *frontend) authenticateEncoder(ctx context.Context, key string) (rtmpin.
 // publishAsPeer replaces an earlier stream, which may be dead without the server knowing, but no other client.
 func (f *frontend) publishAsPeer(ctx context.Context, claims token.Claims, s *rtmpin.Stream) error {
 	r, err := f.server.cluster.Anywhere().Get(ctx, room.ID(claims.Room))
-	if err != nil {
+	if err = cmp.Or(err, participant.CheckH264(r)); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(r.Peers, func(p room.Peer) bool {

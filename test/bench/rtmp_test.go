@@ -32,12 +32,12 @@ func TestBenchRTMP(t *testing.T) {
 				"-c:v libx264 -preset ultrafast -g 60 -b:v 2500k -pix_fmt yuv420p "+c.audio+" "+file)...).CombinedOutput(); err != nil {
 				t.Fatal(err, string(out))
 			}
-			input, port := []string{"-re", "-stream_loop", "-1", "-i", file, "-c", "copy"}, testkit.FreePortText(t)
+			input, port := []string{"-v", "error", "-re", "-stream_loop", "-1", "-i", file, "-c", "copy"}, testkit.FreePortText(t)
 			var nodes [2]*testkit.Fjord
 			for i, env := range []map[string]string{{"FJ_RTMP_PORT": port}, {"FJ_COMPONENTS_USED": "rtsp"}} {
 				env["FJ_FFMPEG"], env["FJ_RESOURCES_BASE_PATH"] = "off", t.TempDir()
 				nodes[i] = testkit.StartFjord(t, testkit.FjordOptions{Env: env}).WaitUp(t)
-				nodes[i].MustPostRoom(t, `{"roomId":"bench"}`)
+				nodes[i].MustPostRoom(t, `{"roomId":"bench","videoCodec":"h264"}`)
 			}
 			var created struct {
 				Data struct {

@@ -39,6 +39,8 @@ function play() {
 </script>`
 
 // TestRTMPPlaysInSync: the video has B-frames, so it passes through ffmpeg, and the audio does not.
+//
+//fjord:soak a busy machine delays the audio in the browser; CI has TestRTMPWithTheEncodingOfOBS
 func TestRTMPPlaysInSync(t *testing.T) {
 	port := testkit.FreePortText(t)
 	node := startNode(t, map[string]string{"FJ_RTMP_PORT": port})

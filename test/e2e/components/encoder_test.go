@@ -102,6 +102,8 @@ func TestRTMPStreamKey(t *testing.T) {
 	key := n.streamKey(room, studio.id)
 	n.refusesRTMP(studio.token, "invalid stream key")
 	n.refusesRTMP(key[:len(key)-4]+"AAAA", "invalid stream key")
+	vp8 := n.MustPostRoom(t, `{"videoCodec":"vp8"}`).ID
+	n.refusesRTMP(n.streamKey(vp8, n.person(vp8).id), "videoCodec vp8")
 	former := n.person(room).id
 	formerKey := n.streamKey(room, former)
 	n.do(http.MethodDelete, "/room/"+room+"/peer/"+former, "", http.StatusNoContent)

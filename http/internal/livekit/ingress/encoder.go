@@ -58,6 +58,9 @@ func (e *Encoder) EnsureRoom(ctx context.Context) (err error) {
 		in, err = all.Service.Get(ctx, e.RoomID())
 	}
 	e.roomSID = livekit.Room(string(in.ID), in.Attributes).Sid
+	if err == nil && e.Input == lkpb.IngressInput_RTMP_INPUT {
+		return participant.CheckH264(in)
+	}
 	return err
 }
 
