@@ -72,7 +72,7 @@ func (r *chunkReader) next() (rawMessage, error) {
 
 func (r *chunkReader) read(b []byte) error {
 	n, err := io.ReadFull(r.in, b)
-	r.received += uint32(n) //nolint:gosec // at most the limit
+	r.received += uint32(n)
 	return err
 }
 

@@ -78,7 +78,7 @@ func chunked(m rawMessage) (data []byte) {
 	for part := range slices.Chunk(m.body, defaultChunkSize) {
 		var c chunk.Chunk = &chunk.Chunk3{ChunkStreamID: id, Body: part}
 		if data == nil {
-			c = &chunk.Chunk0{ChunkStreamID: id, Type: uint8(m.kind), BodyLen: uint32(len(m.body)), Body: part} //nolint:gosec // 24 bits
+			c = &chunk.Chunk0{ChunkStreamID: id, Type: uint8(m.kind), BodyLen: uint32(len(m.body)), Body: part}
 		}
 		encoded, _ := c.Marshal(false) // it never fails
 		data = append(data, encoded...)

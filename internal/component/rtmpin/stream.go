@@ -78,7 +78,7 @@ func (s *Stream) receive(ctx context.Context, t *tracks) error {
 		}
 		cost := 1 + int(s.chunks.received-before)/costBytes
 		if isMedia(m) {
-			cost, latest[m.kind] = max(cost, min(1000, int(int32(m.timestamp-latest[m.kind])))), m.timestamp //nolint:gosec // timestamps wrap around
+			cost, latest[m.kind] = max(cost, min(1000, int(int32(m.timestamp-latest[m.kind])))), m.timestamp
 			_ = s.conn.SetDeadline(time.Now().Add(silenceLimit))
 			err = t.write(ctx, m)
 		}

@@ -53,7 +53,7 @@ func isMedia(m rawMessage) bool {
 
 // write takes a message that isMedia. An error ends the stream.
 func (t *tracks) write(ctx context.Context, m rawMessage) error {
-	t.latest += int64(int32(m.timestamp - uint32(t.latest))) //nolint:gosec // timestamps wrap around
+	t.latest += int64(int32(m.timestamp - uint32(t.latest)))
 	if m.kind == message.TypeVideo {
 		return t.writeVideo(ctx, m.body)
 	}
@@ -93,8 +93,8 @@ func (t *tracks) writeVideo(ctx context.Context, tag []byte) (err error) {
 	default:
 	}
 	if unit != nil {
-		t.shown = t.latest + int64(int32(uint24(tag[2:])<<8)>>8)             //nolint:gosec // a signed number of 24 bits
-		t.video.Write(ctx, ingest.NALFrame(unit, uint32(t.shown*90), false)) //nolint:gosec // timestamps wrap around
+		t.shown = t.latest + int64(int32(uint24(tag[2:])<<8)>>8)
+		t.video.Write(ctx, ingest.NALFrame(unit, uint32(t.shown*90), false))
 		if backlog, transcodes := t.video.Backlog(); transcodes {
 			t.delay.follow(backlog.Milliseconds() - (t.shown - t.latest))
 		} else {
@@ -184,8 +184,6 @@ func (t *tracks) converter(config *mpeg4audio.AudioSpecificConfig) func(context.
 }
 
 // inGo counts from the first frame, so that the timestamps at both sample rates have the same origin.
-//
-//nolint:gosec // timestamps wrap around
 func (t *tracks) inGo(aac ingest.AAC, sampleRate int64) func(context.Context, []byte, int64) (bool, error) {
 	timeline, begun := ingest.Timeline{Rate: 1000}, false
 	var origin, position int64
