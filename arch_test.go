@@ -37,7 +37,7 @@ func rules() []rule {
 		}},
 		{"internal/server", []string{
 			"internal/clusterkey", "internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
-			"internal/actor", "internal/addressrule", "internal/sharedrecord", "internal/participant/...", "internal/archive", "internal/hostrec", "internal/callreport", "internal/component/...", "internal/devmode", "internal/overview", "internal/run", "internal/logx",
+			"internal/actor", "internal/addressrule", "internal/sharedrecord", "internal/participant/...", "internal/telephony", "internal/archive", "internal/hostrec", "internal/callreport", "internal/component/...", "internal/devmode", "internal/overview", "internal/run", "internal/logx",
 			"internal/diskcopy", "internal/diskspace", "internal/hugepage", "internal/admit", "internal/roomstore", "internal/statestore", "internal/eventlog", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/operations", "http/assets",
 			"internal/livekit/lkpb",
 		}},
@@ -84,6 +84,11 @@ func rules() []rule {
 		{"room", []string{"internal/roomrecord", "internal/roomstore", "internal/roomtype", "sfu/...", "internal/alwaysheard", "internal/jsonvalue", "internal/component", "internal/component/agent", "internal/participant/endpoint", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
 		{"internal/addressrule", nil},
 		{"internal/sharedrecord", []string{"internal/nodes", "internal/statestore"}},
+		{"internal/telephony", []string{
+			"internal/admit", "internal/component", "internal/component/sip", "internal/livekit/...", "internal/logx", "internal/nodes", "internal/participant/...",
+			"internal/roomerr", "internal/run", "internal/sharedrecord", "room", "sfu",
+		}},
+		{"http/internal/livekit/phones", []string{"http/internal/livekit/...", "internal/admit", "internal/component", "internal/livekit/...", "internal/telephony", "room"}},
 		{"internal/participant", []string{"internal/participant/endpoint", "internal/admit", "internal/component", "internal/livekit/...", "internal/run", "room", "sfu"}},
 		{"internal/participant/endpoint", []string{"internal/component", "internal/component/timeline", "internal/livekit/...", "internal/run", "sfu"}},
 		{"internal/component/sound", nil},
@@ -129,7 +134,7 @@ func rules() []rule {
 			"http/internal/livekit/...", "internal/component", "internal/eventlog", "internal/livekit/...", "internal/nodes", "internal/participant", "internal/run", "internal/sharedrecord", "room",
 		}},
 		{"http/internal/livekit/...", []string{"internal/grant", "internal/roomtype", "internal/nodes", "internal/eventlog", "internal/roomattr", "http/internal/...", "http/token", "internal/livekit/...", "room", "internal/admit", "internal/run", "internal/logx"}},
-		{"http/...", []string{"internal/component", "internal/grant", "internal/roomerr", "internal/devmode", "internal/operations", "http/...", "room", "proto/...", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/archive", "internal/hostrec", "internal/callreport", "internal/history", "internal/jsonvalue", "internal/overview", "internal/run", "internal/logx", "internal/admit", "internal/whipframe"}},
+		{"http/...", []string{"internal/telephony", "internal/component", "internal/grant", "internal/roomerr", "internal/devmode", "internal/operations", "http/...", "room", "proto/...", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/archive", "internal/hostrec", "internal/callreport", "internal/history", "internal/jsonvalue", "internal/overview", "internal/run", "internal/logx", "internal/admit", "internal/whipframe"}},
 		{"proto/...", nil},
 		{"internal/actor", []string{"internal/run"}},
 		{"internal/actor/...", nil}, // build tools of the façade

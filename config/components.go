@@ -8,6 +8,12 @@ import (
 	"strings"
 )
 
+// SIP has the further settings of phone calls.
+type SIP struct {
+	DialIn              bool
+	FirstPort, LastPort int // of audio
+}
+
 func componentVariables() []Variable {
 	s3 := func(name, doc string, secret bool, field func(c *Config) *string) Variable {
 		return Variable{
@@ -55,9 +61,21 @@ func componentVariables() []Variable {
 		},
 		{
 			Name: "FJ_SIP_PORT", Ancestor: noAncestor, Type: "port", Default: "5060",
-			Doc:  "UDP port for SIP, opened with the first component `sip`. Audio uses the UDP ports 21000 to 21101.",
+			Doc:  "UDP port for SIP, opened with the first call. With dial-in, it is opened at the start, also for TCP.",
 			read: port("FJ_SIP_PORT", func(c *Config) *int { return &c.SIPPort }),
 			show: func(c Config) string { return strconv.Itoa(c.SIPPort) },
+		},
+		{
+			Name: "FJ_SIP_DIAL_IN", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Doc:  "Take the [calls](../guides/sip.md#let-phones-dial-in) that match a trunk. It needs the component `sip`.",
+			read: boolean("FJ_SIP_DIAL_IN", func(c *Config) *bool { return &c.SIP.DialIn }),
+			show: func(c Config) string { return strconv.FormatBool(c.SIP.DialIn) },
+		},
+		{
+			Name: "FJ_SIP_RTP_PORT_RANGE", Ancestor: noAncestor, Type: "from-to", Default: "21000-21101",
+			Doc:  "UDP ports for the audio of phone calls. Each call takes two.",
+			read: readSIPRange,
+			show: func(c Config) string { return fmt.Sprintf("%d-%d", c.SIP.FirstPort, c.SIP.LastPort) },
 		},
 		s3("FJ_S3_BUCKET", "Bucket for recordings. The four credentials are set together or not at all.", false,
 			func(c *Config) *string { return &c.S3.Bucket }),
@@ -108,6 +126,17 @@ func componentVariables() []Variable {
 	})
 }
 
+func readSIPRange(r *reader, v value) {
+	low, high, _ := strings.Cut(v.text, "-")
+	from, okFrom := parsePort(low, 1)
+	to, okTo := parsePort(high, 1)
+	if !okFrom || !okTo || to <= from+from%2 {
+		r.problem(v.name, "Expected a range with an even port and the next one, got: "+v.text, "set %s to a range such as 21000-21101", v.name)
+		return
+	}
+	r.c.SIP.FirstPort, r.c.SIP.LastPort = from, to
+}
+
 func readComponents(r *reader, v value) {
 	known := []string{"hls", "rtsp", "file", "sip", "recording", "rtmp"}
 	for _, name := range list(v.text) {
@@ -154,6 +183,9 @@ func finishComponents(r *reader) {
 	jellyfishComponents(r)
 	finishRTMP(r)
 	if !slices.Contains(r.c.ComponentsUsed, "sip") {
+		if r.c.SIP.DialIn {
+			r.problem("FJ_SIP_DIAL_IN", "Dial-in needs the component sip", "add sip to FJ_COMPONENTS_USED, and set FJ_SIP_IP")
+		}
 		return
 	}
 	v := r.seen["FJ_SIP_IP"]

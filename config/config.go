@@ -72,9 +72,10 @@ type Config struct {
 	ComponentsUsed []string // of hls, rtsp, file, sip, recording; no repetitions
 	SIPIP          string   // external address of SIP components; empty unless sip is used
 	SIPPort        int      // UDP
-	RTMPPort       int      // TCP, for encoders; 0: off
-	RTMPURL        string   // of that port, as encoders reach it; empty: derived
-	FFmpeg         string   // program, or off
+	SIP            SIP
+	RTMPPort       int    // TCP, for encoders; 0: off
+	RTMPURL        string // of that port, as encoders reach it; empty: derived
+	FFmpeg         string // program, or off
 	MaxTranscoders int
 	MinFreeDisk    int // MiB, below which nothing is recorded
 	S3             S3

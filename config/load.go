@@ -59,7 +59,7 @@ func Load(sys System, args []string) (Config, []Note, error) {
 func (r *reader) defaults() Config {
 	return Config{
 		IP:             netip.AddrFrom4([4]byte{127, 0, 0, 1}),
-		MaxTranscoders: 4, MinFreeDisk: 1024, SIPPort: 5060, ResourcesBasePath: r.expandPath(resourcesName),
+		MaxTranscoders: 4, MinFreeDisk: 1024, SIPPort: 5060, SIP: SIP{FirstPort: 21000, LastPort: 21101}, ResourcesBasePath: r.expandPath(resourcesName),
 		MetricsIP:         netip.AddrFrom4([4]byte{127, 0, 0, 1}),
 		MetricsPort:       9568,
 		LogLevel:          "info",

@@ -68,7 +68,7 @@ func TestDefaults(t *testing.T) {
 	want := Config{
 		Development: true, ServerAPIToken: "development", Host: "127.0.0.1:5002", IP: loopback, Port: 5002,
 		SecretKeyBase:  Secret(strings.Repeat("A", 64)),
-		MaxTranscoders: 4, MinFreeDisk: 1024, SIPPort: 5060, ResourcesBasePath: "/srv/fishjam_resources", MetricsIP: loopback, MetricsPort: 9568, LogLevel: "info", GitCommit: "dev",
+		MaxTranscoders: 4, MinFreeDisk: 1024, SIPPort: 5060, SIP: SIP{FirstPort: 21000, LastPort: 21101}, ResourcesBasePath: "/srv/fishjam_resources", MetricsIP: loopback, MetricsPort: 9568, LogLevel: "info", GitCommit: "dev",
 		MetricsRoomLabels: true, RoomRouting: "off", RoomPlacement: "reserved", ReportMemory: 64,
 		EventRetention: 48 * time.Hour, EventLogSize: 256, WebhookRetryTime: 24 * time.Hour,
 		WebRTC: WebRTC{Used: true, TurnIP: loopback, TurnListenIP: loopback, TurnPortMin: 50000, TurnPortMax: 59999},

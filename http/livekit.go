@@ -8,9 +8,9 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/agents"
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/egress"
-	"github.com/fjord-media/fjord/http/internal/livekit/gateways"
 	"github.com/fjord-media/fjord/http/internal/livekit/hooks"
 	"github.com/fjord-media/fjord/http/internal/livekit/ingress"
+	"github.com/fjord-media/fjord/http/internal/livekit/phones"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/roomservice"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
@@ -63,7 +63,7 @@ func (a *api) liveKitAPI() http.Handler {
 	mux := twirp.New(a.LiveKit.Keys.FromRequest, a.Logger)
 	all := rooms.Rooms{Service: a.Admission.Rooms(), Persistent: a.LiveKit.StoresRooms}
 	roomservice.Register(mux, all)
-	gateways.Register(mux)
+	phones.API{Service: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	components, _ := all.Service.(room.ComponentService) // a.Components may not reach the rooms of other nodes
 	egress.API{Tracker: a.LiveKit.Egress, Rooms: all, Components: cmp.Or(components, a.Components), Keys: a.LiveKit.Keys}.Register(mux)
 	a.LiveKit.Ingress.Register(mux)

@@ -229,6 +229,20 @@ var described = []struct {
 	{"undrain", "DELETE", "/drain", "", 204},
 	{"delete_room", "DELETE", "/room/r", "", 204},
 	{"delete_room", "DELETE", "/room/r", "", 404},
+	{"create_trunk", "POST", "/telephony/trunk", `{"direction":"inbound","numbers":["1"],"username":"a","password":"b"}`, 201},
+	{"create_trunk", "POST", "/telephony/trunk", `{"direction":"inbound"}`, 400},
+	{"list_trunks", "GET", "/telephony/trunk", "", 200},
+	{"replace_trunk", "PUT", "/telephony/trunk/a", `{"direction":"inbound","numbers":["1"]}`, 404},
+	{"delete_trunk", "DELETE", "/telephony/trunk/a", "", 404},
+	{"create_dial_in_rule", "POST", "/telephony/rule", `{"roomId":"r","pin":"1"}`, 201},
+	{"list_dial_in_rules", "GET", "/telephony/rule", "", 200},
+	{"delete_dial_in_rule", "DELETE", "/telephony/rule/a", "", 404},
+	{"create_trunk_call", "POST", "/telephony/call", `{"trunkId":"a","phoneNumber":"1","roomId":"r"}`, 404},
+	{"list_trunk_calls", "GET", "/telephony/call", "", 200},
+	{"get_trunk_call", "GET", "/telephony/call/a", "", 404},
+	{"end_trunk_call", "DELETE", "/telephony/call/a", "", 404},
+	{"send_trunk_call_dtmf", "POST", "/telephony/call/a/dtmf", `{"digits":"1"}`, 404},
+	{"transfer_trunk_call", "POST", "/telephony/call/a/transfer", `{"to":"tel:1"}`, 404},
 }
 
 // lonely is a cluster of one node.
@@ -331,7 +345,7 @@ func TestOpenAPIDescribesTheServer(t *testing.T) {
 		o.RetryWebhooks = pictured{}.retryWebhooks
 		o.ComponentsUsed, o.Nodes = []string{"file"}, nodes{s}
 		o.Overview, o.RoomPages, o.Measurements = pictured{}, pictured{}, pictured{}
-		o.CallReports, o.Events = testCallReports(), testEvents(t)
+		o.CallReports, o.Events, o.Telephony = testCallReports(), testEvents(t), testTelephony(t)
 	})
 	invitation := s.tokens.SignInvitation("r", time.Now().Add(time.Hour))
 	driven := map[string]bool{}

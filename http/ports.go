@@ -16,7 +16,7 @@ const (
 
 // Port is a port that a node listens on, and who has to reach it.
 type Port struct {
-	Name      string        `json:"name"`     // api, media, media_tcp, media_tls, rtmp, metrics, epmd, distribution or gossip
+	Name      string        `json:"name"`     // api, media, media_tcp, media_tls, rtmp, sip, sip_tcp, sip_audio, metrics, epmd, distribution or gossip
 	For       string        `json:"for"`      // clients, nodes or prometheus
 	Protocol  string        `json:"protocol"` // tcp or udp
 	Port      int           `json:"port"`     // 0: known once the node has started

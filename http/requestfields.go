@@ -49,8 +49,17 @@ func fieldsOf(method, route string, p params) fields.Schema {
 		return fields.Of("origins")
 	case "POST /sip/:room_id/:component_id/call":
 		return fields.Of("phoneNumber")
-	case "POST /sip/:room_id/:component_id/dtmf":
+	case "POST /sip/:room_id/:component_id/dtmf", "POST /telephony/call/:id/dtmf":
 		return fields.Of("digits")
+	case "POST /telephony/trunk", "PUT /telephony/trunk/:id":
+		return fields.Of("direction", "name", "metadata", "numbers", "username", "password", "allowedAddresses", "allowedCallers", "maxCallSeconds", "address", "transport", "headers")
+	case "POST /telephony/rule":
+		return fields.Of("name", "metadata", "trunkIds", "numbers", "callers", "pin", "roomId", "roomPrefix", "createRoom", "hidePhoneNumber", "attributes")
+	case "POST /telephony/call":
+		return fields.Of("trunkId", "phoneNumber", "callerId", "roomId", "createRoom", "identity", "name", "metadata", "attributes", "hidePhoneNumber",
+			"headers", "digits", "ringingSeconds", "maxCallSeconds")
+	case "POST /telephony/call/:id/transfer":
+		return fields.Of("to", "headers", "ringingSeconds")
 	case "PATCH /room/:room_id/meeting":
 		return toolFields(admit.Configure)
 	case "POST /room/:room_id/mute_all", "POST /room/:room_id/unmute_all":

@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/archive"
 	"github.com/fjord-media/fjord/internal/hostrec"
 	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/telephony"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -80,8 +81,9 @@ type Options struct {
 	PeerTypes   bool        // its events name the type of WebRTC peers too
 	CallReports CallReports // nil: neither /report nor /room/:room_id/report
 
-	LiveKit   *LiveKit   // nil: no routes for LiveKit's SDKs
-	Admission *Admission // nil: WHIP and WHEP take no join tokens
+	Telephony *telephony.Service // nil: phone calls are off
+	LiveKit   *LiveKit           // nil: no routes for LiveKit's SDKs
+	Admission *Admission         // nil: WHIP and WHEP take no join tokens
 	// NodeOfRoom searches the other nodes for a room, and returns the name and FJ_HOST of the one
 	// that has it. nil: there are none.
 	NodeOfRoom func(context.Context, room.ID) (name, address string, found bool)
@@ -187,6 +189,7 @@ func (a *api) routes() *gin.Engine {
 		auth.GET("/sip/:room_id/:component_id/call", a.getCall)
 		auth.POST("/sip/:room_id/:component_id/dtmf", a.sendDTMF)
 	}
+	a.telephonyRoutes(auth)
 	a.clusterRoutes(auth)
 	a.nodeRoutes(auth)
 	a.overviewRoutes(auth)

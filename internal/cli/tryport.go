@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ var errNotTried = errors.New("not tried: nothing answers there")
 func tryPort(ctx context.Context, p httpapi.Port, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, portLimit)
 	defer cancel()
-	if p.Name == "gossip" {
+	if p.Name == "gossip" || p.Name == "sip_audio" {
 		return errNotTried
 	}
 	conn, err := (&net.Dialer{}).DialContext(ctx, p.Protocol, address)
@@ -35,6 +36,9 @@ func tryPort(ctx context.Context, p httpapi.Port, address string) error {
 	}
 	defer func() { _ = conn.Close() }()
 	deadline, _ := ctx.Deadline()
+	if p.Name == "sip" || p.Name == "sip_tcp" {
+		return askSIP(conn, deadline)
+	}
 	if !strings.HasPrefix(p.Name, "media") {
 		return nil
 	}
@@ -46,6 +50,21 @@ func tryPort(ctx context.Context, p httpapi.Port, address string) error {
 		conn = secure
 	}
 	return silence(conn.RemoteAddr(), transport.Ask(conn, deadline))
+}
+
+// askSIP sends OPTIONS, to which a server responds without a call.
+func askSIP(conn net.Conn, deadline time.Time) error {
+	_ = conn.SetDeadline(deadline)
+	_, err := fmt.Fprintf(conn, "OPTIONS sip:%[1]s SIP/2.0\r\nVia: SIP/2.0/%[2]s %[3]s;rport;branch=z9hG4bK%[4]s\r\nFrom: <sip:check@%[3]s>;tag=1\r\n"+
+		"To: <sip:%[1]s>\r\nCall-ID: %[4]s\r\nCSeq: 1 OPTIONS\r\nContent-Length: 0\r\n\r\n", conn.RemoteAddr(), strings.ToUpper(conn.LocalAddr().Network()), conn.LocalAddr(), rand.Text())
+	response := make([]byte, 1500)
+	if err == nil {
+		_, err = conn.Read(response)
+	}
+	if err != nil || !strings.HasPrefix(string(response), "SIP/2.0 ") {
+		return &unreachableError{fmt.Sprintf("No SIP response from %s. Is a firewall blocking it?", conn.RemoteAddr()), err}
+	}
+	return nil
 }
 
 // silence says what it means that a media port has not answered.

@@ -18,6 +18,7 @@ const (
 const (
 	CallLocalHangup    = "local_hangup"
 	CallRemoteHangup   = "remote_hangup"
+	CallTransferred    = "transferred"
 	CallRemoved        = "removed"
 	CallBusy           = "busy"
 	CallDeclined       = "declined"

@@ -9,15 +9,15 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-// peerRules are those of a seat that is a peer. Their lock comes before the room's.
+// peerRules are those of an endpoint that is a peer. Their lock comes before the room's.
 type peerRules struct {
-	current atomic.Pointer[sfu.Rules] // nil: the seat is a component's
+	current atomic.Pointer[sfu.Rules] // nil: the endpoint is a component's
 
 	mu    sync.Mutex
 	feeds []*sfu.Feed
 }
 
-// SetRules makes the seat obey a peer's permissions and mutes, without the help of its Kind. The first
+// SetRules makes the endpoint obey a peer's permissions and mutes, without the help of its Kind. The first
 // call precedes Run.
 func (s *Seat) SetRules(r sfu.Rules) {
 	s.rules.mu.Lock()
@@ -50,13 +50,13 @@ func (p *peerRules) publish(m *sfu.Member, c sfu.TrackConfig) (*sfu.Feed, error)
 	return f, nil
 }
 
-// allows reports whether the backend lets the seat have a track.
+// allows reports whether the backend lets the endpoint have a track.
 func (p *peerRules) allows(t *sfu.Track) bool {
 	r := p.current.Load()
 	return r == nil || r.Permissions.Subscribe && (t.Config().Encrypted || r.Receives(t))
 }
 
-// subject is the name by which publishers allow the seat.
+// subject is the name by which publishers allow the endpoint.
 func (p *peerRules) subject() string {
 	if r := p.current.Load(); r != nil {
 		return r.Identity.Subject

@@ -28,6 +28,7 @@ func ConfiguredPorts(cfg config.Config) []httpapi.Port {
 		list = append(list, shared)
 	}
 	list = append(list, rtmpPorts(cfg)...)
+	list = append(list, sipPorts(cfg)...)
 	list = append(list, httpapi.Port{
 		Name: "metrics", For: httpapi.ForPrometheus, Protocol: "tcp", Port: cfg.MetricsPort,
 		Listens: cfg.MetricsIP.String(), Variables: httpapi.PortVariables{Port: "FJ_METRICS_PORT", Listens: "FJ_METRICS_IP"},
@@ -80,6 +81,22 @@ func mediaPorts(w config.WebRTC, domain string) []httpapi.Port {
 		list = append(list, secure)
 	}
 	return list
+}
+
+// sipPorts are open without a call only with dial-in.
+func sipPorts(cfg config.Config) []httpapi.Port {
+	if !cfg.SIP.DialIn {
+		return nil
+	}
+	udp := httpapi.Port{
+		Name: "sip", For: httpapi.ForClients, Protocol: "udp", Port: cfg.SIPPort, Listens: "0.0.0.0", Reached: joined(cfg.SIPIP, cfg.SIPPort),
+		Variables: httpapi.PortVariables{Port: "FJ_SIP_PORT", Reached: "FJ_SIP_IP"},
+	}
+	tcp, audio := udp, udp
+	tcp.Name, tcp.Protocol = "sip_tcp", "tcp"
+	audio.Name, audio.Port, audio.Range, audio.Reached = "sip_audio", 0, fmt.Sprintf("%d-%d", cfg.SIP.FirstPort, cfg.SIP.LastPort), cfg.SIPIP
+	audio.Variables.Port = "FJ_SIP_RTP_PORT_RANGE"
+	return []httpapi.Port{udp, tcp, audio}
 }
 
 // nodePorts are those between nodes. Where they listen without a choice of the user

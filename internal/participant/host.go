@@ -3,7 +3,7 @@
 // admission, rules, events and timeouts apply.
 //
 // Its component.Kind always runs on that node. If the room's media are there too, as in every spanning
-// room, the Kind has the peer's own seat. Otherwise it has a seat in a private room, and an
+// room, the Kind has the peer's own endpoint. Otherwise it has an endpoint in a private room, and an
 // endpoint.Bridge carries the tracks through the tunnel that websockets use.
 package participant
 

@@ -101,7 +101,7 @@ func (p *Participant) Run(k component.Kind, o component.Options) error {
 	if started {
 		err, returned = <-result
 	}
-	if !returned || at.ctx.Err() != nil { // the cause follows the end of the seat
+	if !returned || at.ctx.Err() != nil { // the cause follows the end of the endpoint
 		select {
 		case <-p.life.Done():
 		case <-time.After(time.Second):

@@ -8,7 +8,7 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-// openPrivateRoom gives the Kind a seat on this node, beside that of the bridge. It precedes the Hello,
+// openPrivateRoom gives the Kind an endpoint on this node, beside that of the bridge. It precedes the Hello,
 // after which tracks arrive.
 func (p *Participant) openPrivateRoom() error {
 	private, err := p.host.Engine.NewRoom(sfu.RoomOptions{ID: "participant " + p.SID, Logger: p.log})
@@ -29,7 +29,7 @@ func (p *Participant) openPrivateRoom() error {
 	return p.addSeat(private, p.Peer, sink{p}.TakeSeat)
 }
 
-// addSeat returns when take has had the seat.
+// addSeat returns when take has had the endpoint.
 func (p *Participant) addSeat(private *sfu.Room, id string, take func(context.Context, *component.Seat)) error {
 	seat := component.NewSeat(component.SeatOptions{Room: string(p.options.Room), ID: id, Type: sfu.TypeSIP, Logger: p.log})
 	p.tasks.Go("seat", func(ctx context.Context) error {

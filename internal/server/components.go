@@ -40,7 +40,6 @@ func (f *frontend) components() map[string]component.Kind {
 			kinds[name] = hls.Kind{Resources: cfg.ResourcesBasePath, Streams: &f.streams, Uploads: f.uploads, HasSpace: hasSpace, FFmpeg: program()}
 			kinds[name] = spaceLimited{kinds[name], disk, hls.Stores, f.counts.outOfSpace}
 		case room.ComponentSIP:
-			f.phones = &sip.Agent{IP: cfg.SIPIP, Port: cfg.SIPPort, Logger: f.server.log.Slog("room")}
 			kinds[name] = sip.Kind{Agent: f.phones}
 		case room.ComponentRecording:
 			kinds[name] = recording.Kind{

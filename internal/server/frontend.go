@@ -24,6 +24,7 @@ import (
 	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/participant"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/telephony"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -50,6 +51,7 @@ type frontend struct {
 	ledger       ledger.Ledger
 	egress       *httpapi.LiveKitEgress // nil: no FJ_LIVEKIT_KEYS
 	phones       *sip.Agent             // nil: no SIP
+	telephony    *telephony.Service     // likewise
 	participants participant.Host
 	encoders     encoders
 	counts       componentMetrics
@@ -97,7 +99,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		PeerTypes: s.cfg.PeerTypes, Log: s.events.log, RetryFor: s.cfg.WebhookRetryTime,
 		DefaultURL: string(s.cfg.WebhookURL), OldURL: string(s.cfg.OldWebhookURL),
 	}))
-	if err := errors.Join(f.openEgress(), f.openIngress()); err != nil {
+	if err := errors.Join(f.openEgress(), f.openIngress(), f.openTelephony()); err != nil {
 		return nil, errors.Join(err, f.sockets.Close(ctx))
 	}
 	if s.cfg.WebRTC.Used || len(s.cfg.ComponentsUsed) > 0 {
@@ -221,7 +223,7 @@ func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	o.Host, o.Resources, o.Streams, o.PastStreams = cfg.Host, cfg.ResourcesBasePath, served, served
 	o.Admission, o.NodeOfRoom = f.admission, f.server.cluster.NodeOf
 	o.Recorder = f.recorder()
-	o.LiveKit = f.server.liveKit()
+	o.LiveKit, o.Telephony = f.server.liveKit(), f.telephony
 	o.RetryWebhooks = f.server.retryWebhooks
 	o.Tokens, o.Sockets, o.Traffic, o.LogLevel = f.tokens, f.sockets, f.traffic, f.server.log
 	return o

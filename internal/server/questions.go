@@ -38,6 +38,9 @@ func (s *server) questions() cluster.Questions {
 	if s.frontend.encoders.ingress != nil {
 		maps.Copy(questions, s.frontend.encoders.ingress.Handlers())
 	}
+	if s.frontend.telephony != nil {
+		maps.Copy(questions, s.frontend.telephony.Handlers())
+	}
 	maps.Copy(questions, s.archive.Own.Handlers())
 	maps.Copy(questions, s.remover.disk.Handlers())
 	maps.Copy(questions, s.calls.Handlers())

@@ -239,6 +239,9 @@ func (s *server) start(ctx context.Context) (err error) {
 	}
 	s.frontend.group.Go("measurements", s.reporter.Run)
 	s.frontend.startEgress()
+	if err := s.frontend.startTelephony(); err != nil {
+		return err
+	}
 	s.frontend.group.Go("recording parts", func(ctx context.Context) error { return s.frontend.ledger.Run(ctx, archivePeers{s}.askLedgers) })
 	s.frontend.group.Go("clock corrections", s.frontend.early.run)
 	s.frontend.serveEncoders()

@@ -19,7 +19,11 @@ spec:
         {{- end }}{{ end }}
         {{- if contains "sip" (include "fjord.variable" (list . "COMPONENTS_USED")) }}
         - {port: {{ include "fjord.variable" (list . "SIP_PORT") | default 5060 }}, protocol: UDP}
-        - {port: 21000, endPort: 21101, protocol: UDP}
+        {{- if include "fjord.variable" (list . "SIP_DIAL_IN") }}
+        - {port: {{ include "fjord.variable" (list . "SIP_PORT") | default 5060 }}}
+        {{- end }}
+        {{- $audio := include "fjord.variable" (list . "SIP_RTP_PORT_RANGE") | default "21000-21101" | splitList "-" }}
+        - {port: {{ first $audio }}, endPort: {{ last $audio }}, protocol: UDP}
         {{- end }}
     - ports: # for the nodes: whoever gets here and knows the cookie is in the cluster
         - {port: {{ $ports.distribution }}}

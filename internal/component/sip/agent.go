@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/emiago/sipgo/sip"
@@ -33,6 +34,10 @@ type Agent struct {
 	IP     string // FJ_SIP_IP, the advertised address
 	Port   int
 	Logger *slog.Logger
+	// FirstPort and LastPort are for audio. Zero means 21000 to 21101.
+	FirstPort, LastPort int
+
+	listener atomic.Pointer[answerer] // nil: it takes no calls
 
 	// Tests replace the network.
 	socket net.PacketConn
@@ -42,7 +47,7 @@ type Agent struct {
 	mu        sync.Mutex
 	tasks     *run.Group // nil until it is open
 	providers map[account]*provider
-	exchanges map[string]*exchange // by Call-ID
+	exchanges map[string]*exchange // by Call-ID or incomingKey
 	contacted map[netip.Addr]time.Time
 }
 
@@ -68,7 +73,7 @@ func (a *Agent) open() (err error) {
 			}
 			source := from.(*net.UDPAddr).AddrPort()
 			source = netip.AddrPortFrom(source.Addr().Unmap(), source.Port())
-			if a.admits(source.Addr(), buffer[:n]) {
+			if a.listener.Load() != nil || a.admits(source.Addr(), buffer[:n]) {
 				a.receive(buffer[:n], link{hop: hop{transport: overUDP, address: source}})
 			}
 		}
@@ -95,6 +100,9 @@ func (a *Agent) Close(ctx context.Context) error {
 		case <-p.done:
 		case <-limited.Done():
 		}
+	}
+	for l := a.listener.Load(); l != nil && l.active.Load() > 0 && limited.Err() == nil; {
+		time.Sleep(10 * time.Millisecond)
 	}
 	_ = a.socket.Close() // which ends its reader
 	return tasks.StopAndWait(ctx)
@@ -129,8 +137,15 @@ func (a *Agent) receive(data []byte, from link) {
 	if m == nil {
 		return
 	}
+	caller := m.To().Params
+	if _, ok := m.(*sip.Request); ok {
+		caller = m.From().Params
+	}
 	a.mu.Lock()
-	e := a.exchanges[m.CallID().Value()]
+	e, known := a.exchanges[incomingKey(m, caller)]
+	if !known && strings.HasPrefix(m.CallID().Value(), callIDPrefix) {
+		e = a.exchanges[m.CallID().Value()]
+	}
 	a.mu.Unlock()
 	switch m := m.(type) {
 	case *sip.Response:
@@ -142,7 +157,9 @@ func (a *Agent) receive(data []byte, from link) {
 		if !m.Via().Params.Has("rport") { // RFC 3261 §18.2.2, RFC 3581 §4
 			from.address = netip.AddrPortFrom(from.address.Addr(), uint16(cmp.Or(m.Via().Port, defaultPort)))
 		}
-		if e != nil && e.onRequest != nil {
+		if l := a.listener.Load(); l != nil && !known && m.IsInvite() && tagOf(m.To().Params) == "" {
+			l.invite(a, m, from, len(data))
+		} else if e != nil && e.onRequest != nil {
 			e.offer(func() { e.onRequest(m, from) })
 		} else if !m.IsAck() {
 			_ = a.send(from, encodeResponse(m, statusOutsideCall(m), nil)) // it retransmits
@@ -177,8 +194,8 @@ func (a *Agent) send(to link, data []byte) error {
 	return err
 }
 
-// localAddress is where the far end of a link reaches this node. Nothing listens for connections,
-// so for a stream it is the connection's own address, by which providers find and reuse it.
+// localAddress is where the far end of a link reaches this node. For a stream that this node
+// has opened, it is the connection's own address, by which providers find and reuse it.
 func (a *Agent) localAddress(l link) string {
 	if l.stream != nil {
 		return *l.stream.local.Load()

@@ -27,10 +27,11 @@ const (
 	statusIntervalTooSmall = 422
 )
 
-// call is the signaling of one outgoing call. This file takes it to the answer or to its end.
+// call is the signaling of one call. This file takes an outgoing one to the answer or to its end.
 type call struct {
 	*exchange
-	provider *provider
+	provider *provider // nil for an incoming call
+	incoming *incoming // nil for an outgoing one
 	line     *line
 	sdp      negotiation
 	wanted   context.Context // done when the component hangs up
@@ -49,10 +50,11 @@ type call struct {
 	acks    map[string]func()      // likewise; each resends the ACK of a 2xx
 	ringEnd *timer
 
-	dialog  *dialog // nil until it is answered
-	session session
-	server  server
-	ended   bool
+	dialog   *dialog // nil until it is answered
+	session  session
+	server   server
+	transfer *transfer
+	ended    bool
 }
 
 // target is a Request-URI, and a server that may take it.
@@ -63,6 +65,10 @@ type target struct {
 
 // call calls a number. It returns at once, and the call ends at the far side when wanted is done.
 func (p *provider) call(wanted context.Context, number, callerID string, l *line, report func(component.CallStatus)) error {
+	return p.newCall(wanted, number, callerID, l, report).begin(number)
+}
+
+func (p *provider) newCall(wanted context.Context, number, callerID string, l *line, report func(component.CallStatus)) *call {
 	c := &call{
 		provider: p, line: l, sdp: newNegotiation(p.agent.IP, l.port), wanted: wanted, report: report, tag: rand.Text(),
 		to: p.account.identity(number), early: map[string]description{}, acks: map[string]func(){},
@@ -77,21 +83,32 @@ func (p *provider) call(wanted context.Context, number, callerID string, l *line
 			sip.NewHeader("P-Asserted-Identity", p.account.identity(callerID)), sip.NewHeader("P-Preferred-Identity", p.account.identity(callerID)),
 		}
 	}
+	return c
+}
+
+func (c *call) begin(number string) error {
+	p := c.provider
 	p.retain()
+	c.exchange = p.agent.newExchange(p.account, c.serve)
 	started := p.agent.tasks.Go("call", func(ctx context.Context) error {
-		c.exchange = p.agent.newExchange(p.account, c.serve)
 		defer c.close()
 		c.runToEnd(ctx, number)
-		over := false // retransmissions and late answers still need responses
-		c.after(transactionTimeout, func() { over = true })
-		c.run(ctx, func() bool { return over })
+		c.linger(ctx)
 		return nil
 	})
 	if !started {
+		c.close()
 		p.release()
 		return errAgentClosed
 	}
 	return nil
+}
+
+// linger follows the call's end, because retransmissions and late answers still need responses.
+func (c *call) linger(ctx context.Context) {
+	over := false
+	c.after(transactionTimeout, func() { over = true })
+	c.run(ctx, func() bool { return over })
 }
 
 // runToEnd returns when the call has ended, and the far end has confirmed that or timed out.
@@ -283,7 +300,7 @@ func (c *call) end(reason string, cause error) {
 		return
 	}
 	c.ended = true
-	status := component.CallStatus{State: component.CallEnded, Reason: reason}
+	status := component.CallStatus{State: component.CallEnded, Reason: c.settleTransfer(reason)}
 	if cause != nil {
 		status.Detail = cause.Error()
 	}
@@ -296,6 +313,8 @@ func (c *call) end(reason string, cause error) {
 	switch {
 	case c.dialog != nil && reason != component.CallRemoteHangup:
 		c.bye(c.dialog)
+	case c.dialog == nil && c.incoming != nil:
+		c.respondToInvite(reply{status: c.incoming.refusal})
 	case c.dialog == nil && c.invite != nil && !c.invite.finished:
 		c.invite.abandon()
 	}

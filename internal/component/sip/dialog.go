@@ -1,6 +1,7 @@
 package sip
 
 import (
+	"context"
 	"slices"
 
 	"github.com/emiago/sipgo/sip"
@@ -28,12 +29,13 @@ func (c *call) newDialog(t *transaction, r *sip.Response) *dialog {
 
 // retarget follows a Contact, which may be nil. A dialog over TCP or TLS stays on its connection.
 // One over UDP goes to its first route or its target, unless only the provider can reach that.
+// That of an incoming call stays with the INVITE's source, so that a caller cannot direct requests at others.
 func (c *call) retarget(d *dialog, contact *sip.ContactHeader) {
 	if contact != nil && contact.Address.Host != "" && !contact.Address.Wildcard {
 		d.target = contact.Address
 		d.target.Headers = nil
 	}
-	if d.first.transport != overUDP {
+	if d.first.transport != overUDP || c.incoming != nil {
 		return
 	}
 	next := d.target
@@ -65,6 +67,9 @@ func (c *call) requestIn(d *dialog, method sip.RequestMethod) request {
 func (c *call) reconnect(d *dialog) error {
 	if d.link.stream == nil || d.link.stream.ctx.Err() == nil {
 		return nil
+	}
+	if c.incoming != nil {
+		return context.Cause(d.link.stream.ctx)
 	}
 	l, err := c.provider.connect(c.provider.lifetime, d.link.hop)
 	if err == nil {

@@ -45,13 +45,16 @@ func (k *keypad) next(timestamp uint32) (key, bool) {
 		k.key.digit, k.key.timestamp = k.digits[0], timestamp
 	}
 	current, frames := k.key, digitFrames
-	if current.digit == ',' {
+	switch current.digit {
+	case ',':
 		frames = pauseFrames
+	case 'W':
+		frames = pauseFrames / 2
 	}
 	if k.key.frame++; k.key.frame == frames {
 		k.digits, k.key = k.digits[1:], key{}
 	}
-	return current, current.digit != ','
+	return current, frames == digitFrames
 }
 
 // event is the payload of RFC 4733 §2.3, at -10 dBm0.
@@ -60,7 +63,7 @@ func (k key) event() []byte {
 	if k.frame+1 >= toneFrames {
 		flags |= 0x80
 	}
-	return []byte{byte(strings.IndexByte("0123456789*#ABCD", k.digit)), flags, byte(duration >> 8), byte(duration)}
+	return []byte{byte(strings.IndexByte(Digits, k.digit)), flags, byte(duration >> 8), byte(duration)}
 }
 
 // tones writes the digit as audio (ITU-T Q.23), for a far end without telephone-event.

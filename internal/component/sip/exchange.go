@@ -22,7 +22,7 @@ const (
 type exchange struct {
 	agent     *Agent
 	account   account
-	id        string
+	key, id   string                   // in Agent.exchanges, and the Call-ID
 	onRequest func(*sip.Request, link) // nil: it has no dialog
 
 	inbox  chan func()
@@ -34,13 +34,18 @@ type exchange struct {
 }
 
 func (a *Agent) newExchange(account account, onRequest func(*sip.Request, link)) *exchange {
+	id := callIDPrefix + rand.Text()[:callIDRandom]
+	return a.addExchange(id, id, account, onRequest)
+}
+
+func (a *Agent) addExchange(key, id string, account account, onRequest func(*sip.Request, link)) *exchange {
 	e := &exchange{
-		agent: a, account: account, id: callIDPrefix + rand.Text()[:callIDRandom], onRequest: onRequest,
+		agent: a, account: account, key: key, id: id, onRequest: onRequest,
 		inbox: make(chan func(), 64), closed: make(chan struct{}), handlers: map[string]func(*sip.Response){},
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.exchanges[e.id] = e
+	a.exchanges[key] = e
 	return e
 }
 
@@ -48,7 +53,7 @@ func (e *exchange) close() {
 	close(e.closed)
 	e.agent.mu.Lock()
 	defer e.agent.mu.Unlock()
-	delete(e.agent.exchanges, e.id)
+	delete(e.agent.exchanges, e.key)
 }
 
 // run handles messages and timers until done returns true or ctx is done.

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pion/rtp"
@@ -19,10 +20,10 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-// The even ports of this range are Fishjam's for RTP. RTCP has the next port of each.
+// The default range is Fishjam's. RTP has an even port, and RTCP the next.
 const (
 	firstPort = 21000
-	lastPort  = 21100
+	lastPort  = 21101
 )
 
 const (
@@ -36,6 +37,9 @@ type line struct {
 	rtp, rtcp    *net.UDPConn
 	negotiated   chan struct{} // closed with the first SDP of the far end
 	negotiateOne sync.Once
+
+	keys keys
+	emit atomic.Pointer[func(pcm []int16, timestamp uint32)] // nil: the call has no room yet
 
 	mu         sync.Mutex
 	remote     remote
@@ -51,9 +55,23 @@ func newLine(port int) *line {
 	return &line{port: port, negotiated: make(chan struct{}), sender: newSender()}
 }
 
+func (a *Agent) ports() (first, last int) {
+	if a.LastPort == 0 {
+		return firstPort, lastPort
+	}
+	return a.FirstPort + a.FirstPort%2, a.LastPort
+}
+
+// Lines is how many calls the agent's ports allow.
+func (a *Agent) Lines() int {
+	first, last := a.ports()
+	return (last - first + 1) / 2
+}
+
 // openLine begins at a random port, so that a call rarely gets the late packets of the one before it.
-func openLine() (*line, error) {
-	const count = (lastPort-firstPort)/2 + 1
+func (a *Agent) openLine() (*line, error) {
+	firstPort, lastPort := a.ports()
+	count := a.Lines()
 	for i, first := 0, rand.N(count); i < count; i++ {
 		l := newLine(firstPort + (first+i)%count*2)
 		var err error
@@ -65,7 +83,7 @@ func openLine() (*line, error) {
 		}
 		_ = l.rtp.Close()
 	}
-	return nil, fmt.Errorf("%w: no pair of UDP ports from %d to %d is free", component.ErrCallLimit, firstPort, lastPort+1)
+	return nil, fmt.Errorf("%w: no pair of UDP ports from %d to %d is free", component.ErrCallLimit, firstPort, lastPort)
 }
 
 // Close frees the ports.
@@ -104,9 +122,9 @@ func (l *line) sendDTMF(digits string) error {
 	return l.sender.keypad.queue(digits)
 }
 
-// talk publishes the phone's track, and carries audio both ways until ctx is done and the line closed.
-func (l *line) talk(ctx context.Context, s *component.Seat) error {
-	feed, err := s.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000})
+// connect publishes the phone's track, and sends it the room's audio until ctx is done.
+func (l *line) connect(ctx context.Context, s *component.Seat, source string) error {
+	feed, err := s.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Audio, Codec: "opus", Source: source}, ClockRate: 48000})
 	if err != nil {
 		return err
 	}
@@ -115,19 +133,28 @@ func (l *line) talk(ctx context.Context, s *component.Seat) error {
 		return err
 	}
 	write := func(packet []byte, timestamp uint32) error { return feed.Write(packet, timestamp, false) }
-	s.Go("from the phone", func(context.Context) error {
+	l.emit.Store(new(func(pcm []int16, timestamp uint32) {
+		feed.SetLevel(sound.Level(pcm))
+		if err := encoder.Encode(pcm, timestamp, write); err != nil {
+			s.Log().Debug("phone audio cannot be encoded", "reason", err)
+		}
+	}))
+	s.Go("to the phone", func(context.Context) error { return roommix.Mix(ctx, s, roommix.Paced, l.send) })
+	return nil
+}
+
+// listen reads the phone's packets and sends reports, until ctx is done and the line closed.
+func (l *line) listen(ctx context.Context, start func(string, func(context.Context) error) bool) {
+	start("from the phone", func(context.Context) error {
 		l.receive(&receiver{emit: func(pcm []int16, timestamp uint32) {
-			feed.SetLevel(sound.Level(pcm))
-			if err := encoder.Encode(pcm, timestamp, write); err != nil {
-				s.Log().Debug("phone audio cannot be encoded", "reason", err)
+			if emit := l.emit.Load(); emit != nil {
+				(*emit)(pcm, timestamp)
 			}
 		}})
 		return nil
 	})
-	s.Go("to the phone", func(context.Context) error { return roommix.Mix(ctx, s, roommix.Paced, l.send) })
-	s.Go("receive RTCP", func(context.Context) error { l.receiveReports(); return nil })
-	s.Go("send RTCP", func(context.Context) error { l.sendReports(ctx); return nil })
-	return nil
+	start("receive RTCP", func(context.Context) error { l.receiveReports(); return nil })
+	start("send RTCP", func(context.Context) error { l.sendReports(ctx); return nil })
 }
 
 func (l *line) receive(r *receiver) {
@@ -157,6 +184,7 @@ func (l *line) receive(r *receiver) {
 				r.restart()
 				previous = current
 			}
+			l.keys.receive(&p, current)
 			r.push(p.Header, current.decode(&p), now)
 		}
 	}

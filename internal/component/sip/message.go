@@ -61,6 +61,8 @@ func finish(m sip.Message, headers []sip.Header, sdp []byte) []byte {
 }
 
 var reasonPhrases = map[int]string{
+	100: "Trying", 180: "Ringing", 403: "Forbidden", 404: "Not Found", 407: "Proxy Authentication Required", 482: "Loop Detected",
+	486: "Busy Here", 487: "Request Terminated", 503: "Service Unavailable", 513: "Message Too Large",
 	200: "OK", 405: "Method Not Allowed", 420: "Bad Extension", 422: "Session Interval Too Small", 480: "Temporarily Unavailable",
 	481: "Call/Transaction Does Not Exist", 488: "Not Acceptable Here", 491: "Request Pending", 500: "Server Internal Error",
 }

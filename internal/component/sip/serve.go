@@ -40,6 +40,14 @@ type reply struct {
 // serve handles a request with the call's Call-ID.
 func (c *call) serve(m *sip.Request, from link) {
 	s := &c.server
+	if c.incoming != nil && tagOf(m.To().Params) == "" {
+		c.serveInitial(m, from)
+		return
+	}
+	if c.owns(m) && m.Method != sip.BYE {
+		c.follow(from)
+		c.confirm()
+	}
 	if m.IsAck() {
 		if c.owns(m) {
 			c.onAck(m)
@@ -56,14 +64,20 @@ func (c *call) serve(m *sip.Request, from link) {
 	s.responses = append(s.responses[max(0, len(s.responses)+1-maxResponses):], sentResponse{key, data})
 	_ = c.agent.send(from, data)                  // likewise
 	if m.IsInvite() && r.status == sip.StatusOK { // RFC 3261 §13.3.1.4
-		s.stopResending()
-		s.unacknowledged, s.offered = m.CSeq().SeqNo, len(sdpOf(m)) == 0
-		s.resend = c.retransmit(from, data, t2)
-		s.timeout = c.after(transactionTimeout, func() {
-			s.stopResending()
-			c.end(component.CallSessionTimeout, errors.New("no ACK for a re-INVITE"))
-		})
+		c.awaitAck(m, from, data)
 	}
+}
+
+// awaitAck retransmits the final response to an INVITE.
+func (c *call) awaitAck(m *sip.Request, from link, response []byte) {
+	s := &c.server
+	s.stopResending()
+	s.unacknowledged, s.offered = m.CSeq().SeqNo, len(sdpOf(m)) == 0
+	s.resend = c.retransmit(from, response, t2)
+	s.timeout = c.after(transactionTimeout, func() {
+		s.stopResending()
+		c.end(component.CallSessionTimeout, errors.New("no ACK for an INVITE"))
+	})
 }
 
 func (s *server) stopResending() {
@@ -93,16 +107,40 @@ func (c *call) respond(m *sip.Request, from link) reply {
 		c.end(component.CallRemoteHangup, cause)
 		return reply{status: sip.StatusOK}
 	}
-	if unknown := slices.DeleteFunc(values(m, "Require"), func(option string) bool { return option == "timer" }); len(unknown) > 0 {
-		return reply{status: sip.StatusBadExtension, headers: []sip.Header{sip.NewHeader("Unsupported", strings.Join(unknown, ", "))}}
+	if r, refused := refusalOfExtensions(m); refused {
+		return r
 	}
 	switch m.Method {
 	case sip.INVITE, sip.UPDATE:
 		return c.modify(m, from)
-	case sip.OPTIONS, sip.INFO, sip.NOTIFY:
-		return reply{status: sip.StatusOK}
+	case sip.INFO:
+		c.line.keys.receiveInfo(m.Body())
+	case sip.NOTIFY:
+		c.onNotify(m)
+	case sip.OPTIONS:
+	default: // also REFER: the far end cannot make this node dial
+		return reply{status: sip.StatusMethodNotAllowed}
 	}
-	return reply{status: sip.StatusMethodNotAllowed}
+	return reply{status: sip.StatusOK}
+}
+
+func refusalOfExtensions(m *sip.Request) (_ reply, refused bool) {
+	unknown := slices.DeleteFunc(values(m, "Require"), func(option string) bool { return option == "timer" })
+	return reply{status: sip.StatusBadExtension, headers: []sip.Header{sip.NewHeader("Unsupported", strings.Join(unknown, ", "))}}, len(unknown) > 0
+}
+
+// refusalOfOffer is for an INVITE or an UPDATE.
+func refusalOfOffer(m *sip.Request) (_ reply, refused bool) {
+	if r, refused := refusalOfExtensions(m); refused {
+		return r, true
+	}
+	if _, err := parseDescription(sdpOf(m)); err != nil && !errors.Is(err, errNoSDP) {
+		return reply{status: sip.StatusNotAcceptableHere, headers: []sip.Header{sip.NewHeader("Warning", fmt.Sprintf("305 fjord %q", err))}}, true
+	}
+	if intervalTooSmall(m) {
+		return reply{status: statusIntervalTooSmall, headers: []sip.Header{sip.NewHeader("Min-SE", formatSeconds(minSessionInterval))}}, true
+	}
+	return reply{}, false
 }
 
 // inOrder records a request's CSeq unless it is older than the latest (RFC 3261 §12.2.2).
@@ -123,13 +161,11 @@ func (c *call) modify(m *sip.Request, from link) reply {
 	offer, err := parseDescription(sdpOf(m))
 	hasOffer := !errors.Is(err, errNoSDP)
 	offering := c.server.offered || c.session.refresh != nil && c.session.refresh.isInvite()
-	switch {
-	case m.IsInvite() && c.dialog == nil, offering && (hasOffer || m.IsInvite()):
+	if c.dialog == nil && (m.IsInvite() || c.incoming != nil) || offering && (hasOffer || m.IsInvite()) {
 		return reply{status: sip.StatusRequestPending}
-	case hasOffer && err != nil:
-		return reply{status: sip.StatusNotAcceptableHere, headers: []sip.Header{sip.NewHeader("Warning", fmt.Sprintf("305 fjord %q", err))}}
-	case intervalTooSmall(m):
-		return reply{status: statusIntervalTooSmall, headers: []sip.Header{sip.NewHeader("Min-SE", formatSeconds(minSessionInterval))}}
+	}
+	if r, refused := refusalOfOffer(m); refused {
+		return r
 	}
 	r := reply{status: sip.StatusOK}
 	if hasOffer {

@@ -1,5 +1,5 @@
-// Package sip has rooms call phones (RFC 3261): it registers with a provider, dials, and
-// carries the audio both ways.
+// Package sip connects rooms with phones (RFC 3261): it registers with a provider, dials, takes calls,
+// and carries the audio both ways.
 //
 // The Agent owns the sockets, and runs one exchange for each registration and call. A call
 // configures its line, whose goroutines belong to the component.
@@ -34,7 +34,7 @@ func (Kind) Check(o component.Options) (map[string]any, error) {
 }
 
 // Reserve implements component.Caller: a call needs two UDP ports.
-func (Kind) Reserve() (io.Closer, error) { return openLine() }
+func (k Kind) Reserve() (io.Closer, error) { return k.Agent.openLine() }
 
 // Run implements component.Kind: it ends with the call.
 func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
@@ -84,9 +84,10 @@ func runCall(ctx context.Context, s *component.Seat, p *provider, dialed compone
 		select {
 		case <-negotiated:
 			negotiated = nil
-			if err := l.talk(ctx, s); err != nil {
+			if err := l.connect(ctx, s, ""); err != nil {
 				return err
 			}
+			l.listen(ctx, s.Go)
 		case status := <-states:
 			if ctx.Err() != nil { // the signaling only knows that this end hung up
 				return nil

@@ -41,6 +41,10 @@ type stream struct {
 	ctx   context.Context // done when it is closed
 	close context.CancelCauseFunc
 	local atomic.Pointer[string] // host and port, as the provider sees them
+
+	// Of a connection that the far end has opened.
+	idle  *time.Timer
+	calls atomic.Int32
 }
 
 // openStream connects within ctx. The stream stays open until it fails or lifetime is done.
@@ -153,7 +157,7 @@ func readMessage(r *bufio.Reader) (data []byte, err error) {
 
 // learnAddress takes the connection's address behind a NAT from a response (RFC 3581).
 func (s *stream) learnAddress(via *sip.ViaHeader) {
-	if address, err := netip.ParseAddrPort(via.Params.GetOr("received", via.Host) + ":" + via.Params.GetOr("rport", "")); err == nil {
+	if address, err := netip.ParseAddrPort(via.Params.GetOr("received", via.Host) + ":" + via.Params.GetOr("rport", "")); err == nil && s.idle == nil {
 		s.local.Store(new(address.String()))
 	}
 }

@@ -7,4 +7,4 @@
 package lkpb
 
 //go:generate go build -o ../../../build/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
-//go:generate protoc --plugin=../../../build/protoc-gen-go --go_out=. --go_opt=paths=source_relative lkagent.proto lkegress.proto lkgateways.proto lkingress.proto lkmodels.proto lkservice.proto lksignal.proto
+//go:generate protoc --plugin=../../../build/protoc-gen-go --go_out=. --go_opt=paths=source_relative lkagent.proto lkegress.proto lkingress.proto lkmodels.proto lkservice.proto lksignal.proto lksip.proto

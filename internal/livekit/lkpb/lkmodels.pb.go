@@ -1889,6 +1889,7 @@ type DataPacket struct {
 	//
 	//	*DataPacket_User
 	//	*DataPacket_Speaker
+	//	*DataPacket_SipDtmf
 	//	*DataPacket_Transcription
 	//	*DataPacket_Metrics
 	//	*DataPacket_ChatMessage
@@ -1990,6 +1991,15 @@ func (x *DataPacket) GetSpeaker() *ActiveSpeakerUpdate {
 	return nil
 }
 
+func (x *DataPacket) GetSipDtmf() *SipDTMF {
+	if x != nil {
+		if x, ok := x.Value.(*DataPacket_SipDtmf); ok {
+			return x.SipDtmf
+		}
+	}
+	return nil
+}
+
 func (x *DataPacket) GetTranscription() *Transcription {
 	if x != nil {
 		if x, ok := x.Value.(*DataPacket_Transcription); ok {
@@ -2056,6 +2066,10 @@ type DataPacket_Speaker struct {
 	Speaker *ActiveSpeakerUpdate `protobuf:"bytes,3,opt,name=speaker,proto3,oneof"`
 }
 
+type DataPacket_SipDtmf struct {
+	SipDtmf *SipDTMF `protobuf:"bytes,6,opt,name=sip_dtmf,json=sipDtmf,proto3,oneof"`
+}
+
 type DataPacket_Transcription struct {
 	Transcription *Transcription `protobuf:"bytes,7,opt,name=transcription,proto3,oneof"`
 }
@@ -2084,6 +2098,8 @@ func (*DataPacket_User) isDataPacket_Value() {}
 
 func (*DataPacket_Speaker) isDataPacket_Value() {}
 
+func (*DataPacket_SipDtmf) isDataPacket_Value() {}
+
 func (*DataPacket_Transcription) isDataPacket_Value() {}
 
 func (*DataPacket_Metrics) isDataPacket_Value() {}
@@ -2095,6 +2111,58 @@ func (*DataPacket_StreamHeader) isDataPacket_Value() {}
 func (*DataPacket_StreamChunk) isDataPacket_Value() {}
 
 func (*DataPacket_StreamTrailer) isDataPacket_Value() {}
+
+type SipDTMF struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          uint32                 `protobuf:"varint,3,opt,name=code,proto3" json:"code,omitempty"`
+	Digit         string                 `protobuf:"bytes,4,opt,name=digit,proto3" json:"digit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SipDTMF) Reset() {
+	*x = SipDTMF{}
+	mi := &file_lkmodels_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SipDTMF) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SipDTMF) ProtoMessage() {}
+
+func (x *SipDTMF) ProtoReflect() protoreflect.Message {
+	mi := &file_lkmodels_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SipDTMF.ProtoReflect.Descriptor instead.
+func (*SipDTMF) Descriptor() ([]byte, []int) {
+	return file_lkmodels_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *SipDTMF) GetCode() uint32 {
+	if x != nil {
+		return x.Code
+	}
+	return 0
+}
+
+func (x *SipDTMF) GetDigit() string {
+	if x != nil {
+		return x.Digit
+	}
+	return ""
+}
 
 type UserPacket struct {
 	state                 protoimpl.MessageState `protogen:"open.v1"`
@@ -2110,7 +2178,7 @@ type UserPacket struct {
 
 func (x *UserPacket) Reset() {
 	*x = UserPacket{}
-	mi := &file_lkmodels_proto_msgTypes[11]
+	mi := &file_lkmodels_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2122,7 +2190,7 @@ func (x *UserPacket) String() string {
 func (*UserPacket) ProtoMessage() {}
 
 func (x *UserPacket) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[11]
+	mi := &file_lkmodels_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2135,7 +2203,7 @@ func (x *UserPacket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserPacket.ProtoReflect.Descriptor instead.
 func (*UserPacket) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{11}
+	return file_lkmodels_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *UserPacket) GetParticipantSid() string {
@@ -2188,7 +2256,7 @@ type ActiveSpeakerUpdate struct {
 
 func (x *ActiveSpeakerUpdate) Reset() {
 	*x = ActiveSpeakerUpdate{}
-	mi := &file_lkmodels_proto_msgTypes[12]
+	mi := &file_lkmodels_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2200,7 +2268,7 @@ func (x *ActiveSpeakerUpdate) String() string {
 func (*ActiveSpeakerUpdate) ProtoMessage() {}
 
 func (x *ActiveSpeakerUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[12]
+	mi := &file_lkmodels_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2213,7 +2281,7 @@ func (x *ActiveSpeakerUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActiveSpeakerUpdate.ProtoReflect.Descriptor instead.
 func (*ActiveSpeakerUpdate) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{12}
+	return file_lkmodels_proto_rawDescGZIP(), []int{13}
 }
 
 type Transcription struct {
@@ -2224,7 +2292,7 @@ type Transcription struct {
 
 func (x *Transcription) Reset() {
 	*x = Transcription{}
-	mi := &file_lkmodels_proto_msgTypes[13]
+	mi := &file_lkmodels_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2236,7 +2304,7 @@ func (x *Transcription) String() string {
 func (*Transcription) ProtoMessage() {}
 
 func (x *Transcription) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[13]
+	mi := &file_lkmodels_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2249,7 +2317,7 @@ func (x *Transcription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transcription.ProtoReflect.Descriptor instead.
 func (*Transcription) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{13}
+	return file_lkmodels_proto_rawDescGZIP(), []int{14}
 }
 
 type MetricsBatch struct {
@@ -2260,7 +2328,7 @@ type MetricsBatch struct {
 
 func (x *MetricsBatch) Reset() {
 	*x = MetricsBatch{}
-	mi := &file_lkmodels_proto_msgTypes[14]
+	mi := &file_lkmodels_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2272,7 +2340,7 @@ func (x *MetricsBatch) String() string {
 func (*MetricsBatch) ProtoMessage() {}
 
 func (x *MetricsBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[14]
+	mi := &file_lkmodels_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2285,7 +2353,7 @@ func (x *MetricsBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsBatch.ProtoReflect.Descriptor instead.
 func (*MetricsBatch) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{14}
+	return file_lkmodels_proto_rawDescGZIP(), []int{15}
 }
 
 type ChatMessage struct {
@@ -2297,7 +2365,7 @@ type ChatMessage struct {
 
 func (x *ChatMessage) Reset() {
 	*x = ChatMessage{}
-	mi := &file_lkmodels_proto_msgTypes[15]
+	mi := &file_lkmodels_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2309,7 +2377,7 @@ func (x *ChatMessage) String() string {
 func (*ChatMessage) ProtoMessage() {}
 
 func (x *ChatMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[15]
+	mi := &file_lkmodels_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2322,7 +2390,7 @@ func (x *ChatMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChatMessage.ProtoReflect.Descriptor instead.
 func (*ChatMessage) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{15}
+	return file_lkmodels_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ChatMessage) GetGenerated() bool {
@@ -2340,7 +2408,7 @@ type DataStreamHeader struct {
 
 func (x *DataStreamHeader) Reset() {
 	*x = DataStreamHeader{}
-	mi := &file_lkmodels_proto_msgTypes[16]
+	mi := &file_lkmodels_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2352,7 +2420,7 @@ func (x *DataStreamHeader) String() string {
 func (*DataStreamHeader) ProtoMessage() {}
 
 func (x *DataStreamHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[16]
+	mi := &file_lkmodels_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2365,7 +2433,7 @@ func (x *DataStreamHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataStreamHeader.ProtoReflect.Descriptor instead.
 func (*DataStreamHeader) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{16}
+	return file_lkmodels_proto_rawDescGZIP(), []int{17}
 }
 
 type DataStreamChunk struct {
@@ -2376,7 +2444,7 @@ type DataStreamChunk struct {
 
 func (x *DataStreamChunk) Reset() {
 	*x = DataStreamChunk{}
-	mi := &file_lkmodels_proto_msgTypes[17]
+	mi := &file_lkmodels_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2388,7 +2456,7 @@ func (x *DataStreamChunk) String() string {
 func (*DataStreamChunk) ProtoMessage() {}
 
 func (x *DataStreamChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[17]
+	mi := &file_lkmodels_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2401,7 +2469,7 @@ func (x *DataStreamChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataStreamChunk.ProtoReflect.Descriptor instead.
 func (*DataStreamChunk) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{17}
+	return file_lkmodels_proto_rawDescGZIP(), []int{18}
 }
 
 type DataStreamTrailer struct {
@@ -2412,7 +2480,7 @@ type DataStreamTrailer struct {
 
 func (x *DataStreamTrailer) Reset() {
 	*x = DataStreamTrailer{}
-	mi := &file_lkmodels_proto_msgTypes[18]
+	mi := &file_lkmodels_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2424,7 +2492,7 @@ func (x *DataStreamTrailer) String() string {
 func (*DataStreamTrailer) ProtoMessage() {}
 
 func (x *DataStreamTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[18]
+	mi := &file_lkmodels_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2437,7 +2505,7 @@ func (x *DataStreamTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataStreamTrailer.ProtoReflect.Descriptor instead.
 func (*DataStreamTrailer) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{18}
+	return file_lkmodels_proto_rawDescGZIP(), []int{19}
 }
 
 type RoomConfiguration struct {
@@ -2454,7 +2522,7 @@ type RoomConfiguration struct {
 
 func (x *RoomConfiguration) Reset() {
 	*x = RoomConfiguration{}
-	mi := &file_lkmodels_proto_msgTypes[19]
+	mi := &file_lkmodels_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2466,7 +2534,7 @@ func (x *RoomConfiguration) String() string {
 func (*RoomConfiguration) ProtoMessage() {}
 
 func (x *RoomConfiguration) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[19]
+	mi := &file_lkmodels_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2479,7 +2547,7 @@ func (x *RoomConfiguration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomConfiguration.ProtoReflect.Descriptor instead.
 func (*RoomConfiguration) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{19}
+	return file_lkmodels_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RoomConfiguration) GetEmptyTimeout() uint32 {
@@ -2532,7 +2600,7 @@ type RoomEgress struct {
 
 func (x *RoomEgress) Reset() {
 	*x = RoomEgress{}
-	mi := &file_lkmodels_proto_msgTypes[20]
+	mi := &file_lkmodels_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2544,7 +2612,7 @@ func (x *RoomEgress) String() string {
 func (*RoomEgress) ProtoMessage() {}
 
 func (x *RoomEgress) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[20]
+	mi := &file_lkmodels_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2557,7 +2625,7 @@ func (x *RoomEgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomEgress.ProtoReflect.Descriptor instead.
 func (*RoomEgress) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{20}
+	return file_lkmodels_proto_rawDescGZIP(), []int{21}
 }
 
 type RoomAgentDispatch struct {
@@ -2572,7 +2640,7 @@ type RoomAgentDispatch struct {
 
 func (x *RoomAgentDispatch) Reset() {
 	*x = RoomAgentDispatch{}
-	mi := &file_lkmodels_proto_msgTypes[21]
+	mi := &file_lkmodels_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2584,7 +2652,7 @@ func (x *RoomAgentDispatch) String() string {
 func (*RoomAgentDispatch) ProtoMessage() {}
 
 func (x *RoomAgentDispatch) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[21]
+	mi := &file_lkmodels_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2597,7 +2665,7 @@ func (x *RoomAgentDispatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomAgentDispatch.ProtoReflect.Descriptor instead.
 func (*RoomAgentDispatch) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{21}
+	return file_lkmodels_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RoomAgentDispatch) GetAgentName() string {
@@ -2638,7 +2706,7 @@ type ParticipantTracks struct {
 
 func (x *ParticipantTracks) Reset() {
 	*x = ParticipantTracks{}
-	mi := &file_lkmodels_proto_msgTypes[22]
+	mi := &file_lkmodels_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2650,7 +2718,7 @@ func (x *ParticipantTracks) String() string {
 func (*ParticipantTracks) ProtoMessage() {}
 
 func (x *ParticipantTracks) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[22]
+	mi := &file_lkmodels_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2663,7 +2731,7 @@ func (x *ParticipantTracks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParticipantTracks.ProtoReflect.Descriptor instead.
 func (*ParticipantTracks) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{22}
+	return file_lkmodels_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ParticipantTracks) GetParticipantSid() string {
@@ -2865,7 +2933,7 @@ const file_lkmodels_proto_rawDesc = "" +
 	"\anode_id\x18\x05 \x01(\tR\x06nodeId\x12\x1d\n" +
 	"\n" +
 	"debug_info\x18\x06 \x01(\tR\tdebugInfo\x12%\n" +
-	"\x0eagent_protocol\x18\a \x01(\x05R\ragentProtocol\"\xa2\x06\n" +
+	"\x0eagent_protocol\x18\a \x01(\x05R\ragentProtocol\"\xd7\x06\n" +
 	"\n" +
 	"DataPacket\x122\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1e.fjord.livekit.DataPacket.KindR\x04kind\x121\n" +
@@ -2874,7 +2942,8 @@ const file_lkmodels_proto_rawDesc = "" +
 	"\bsequence\x18\x10 \x01(\rR\bsequence\x12'\n" +
 	"\x0fparticipant_sid\x18\x11 \x01(\tR\x0eparticipantSid\x12/\n" +
 	"\x04user\x18\x02 \x01(\v2\x19.fjord.livekit.UserPacketH\x00R\x04user\x12>\n" +
-	"\aspeaker\x18\x03 \x01(\v2\".fjord.livekit.ActiveSpeakerUpdateH\x00R\aspeaker\x12D\n" +
+	"\aspeaker\x18\x03 \x01(\v2\".fjord.livekit.ActiveSpeakerUpdateH\x00R\aspeaker\x123\n" +
+	"\bsip_dtmf\x18\x06 \x01(\v2\x16.fjord.livekit.SipDTMFH\x00R\asipDtmf\x12D\n" +
 	"\rtranscription\x18\a \x01(\v2\x1c.fjord.livekit.TranscriptionH\x00R\rtranscription\x127\n" +
 	"\ametrics\x18\b \x01(\v2\x1b.fjord.livekit.MetricsBatchH\x00R\ametrics\x12?\n" +
 	"\fchat_message\x18\t \x01(\v2\x1a.fjord.livekit.ChatMessageH\x00R\vchatMessage\x12F\n" +
@@ -2884,7 +2953,10 @@ const file_lkmodels_proto_rawDesc = "" +
 	"\x04Kind\x12\f\n" +
 	"\bRELIABLE\x10\x00\x12\t\n" +
 	"\x05LOSSY\x10\x01B\a\n" +
-	"\x05value\"\x89\x02\n" +
+	"\x05value\"3\n" +
+	"\aSipDTMF\x12\x12\n" +
+	"\x04code\x18\x03 \x01(\rR\x04code\x12\x14\n" +
+	"\x05digit\x18\x04 \x01(\tR\x05digit\"\x89\x02\n" +
 	"\n" +
 	"UserPacket\x12'\n" +
 	"\x0fparticipant_sid\x18\x01 \x01(\tR\x0eparticipantSid\x12\x18\n" +
@@ -2989,7 +3061,7 @@ func file_lkmodels_proto_rawDescGZIP() []byte {
 }
 
 var file_lkmodels_proto_enumTypes = make([]protoimpl.EnumInfo, 14)
-var file_lkmodels_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_lkmodels_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_lkmodels_proto_goTypes = []any{
 	(TrackType)(0),                  // 0: fjord.livekit.TrackType
 	(TrackSource)(0),                // 1: fjord.livekit.TrackSource
@@ -3016,20 +3088,21 @@ var file_lkmodels_proto_goTypes = []any{
 	(*ClientInfo)(nil),              // 22: fjord.livekit.ClientInfo
 	(*ServerInfo)(nil),              // 23: fjord.livekit.ServerInfo
 	(*DataPacket)(nil),              // 24: fjord.livekit.DataPacket
-	(*UserPacket)(nil),              // 25: fjord.livekit.UserPacket
-	(*ActiveSpeakerUpdate)(nil),     // 26: fjord.livekit.ActiveSpeakerUpdate
-	(*Transcription)(nil),           // 27: fjord.livekit.Transcription
-	(*MetricsBatch)(nil),            // 28: fjord.livekit.MetricsBatch
-	(*ChatMessage)(nil),             // 29: fjord.livekit.ChatMessage
-	(*DataStreamHeader)(nil),        // 30: fjord.livekit.DataStreamHeader
-	(*DataStreamChunk)(nil),         // 31: fjord.livekit.DataStreamChunk
-	(*DataStreamTrailer)(nil),       // 32: fjord.livekit.DataStreamTrailer
-	(*RoomConfiguration)(nil),       // 33: fjord.livekit.RoomConfiguration
-	(*RoomEgress)(nil),              // 34: fjord.livekit.RoomEgress
-	(*RoomAgentDispatch)(nil),       // 35: fjord.livekit.RoomAgentDispatch
-	(*ParticipantTracks)(nil),       // 36: fjord.livekit.ParticipantTracks
-	nil,                             // 37: fjord.livekit.ParticipantInfo.AttributesEntry
-	nil,                             // 38: fjord.livekit.RoomAgentDispatch.AttributesEntry
+	(*SipDTMF)(nil),                 // 25: fjord.livekit.SipDTMF
+	(*UserPacket)(nil),              // 26: fjord.livekit.UserPacket
+	(*ActiveSpeakerUpdate)(nil),     // 27: fjord.livekit.ActiveSpeakerUpdate
+	(*Transcription)(nil),           // 28: fjord.livekit.Transcription
+	(*MetricsBatch)(nil),            // 29: fjord.livekit.MetricsBatch
+	(*ChatMessage)(nil),             // 30: fjord.livekit.ChatMessage
+	(*DataStreamHeader)(nil),        // 31: fjord.livekit.DataStreamHeader
+	(*DataStreamChunk)(nil),         // 32: fjord.livekit.DataStreamChunk
+	(*DataStreamTrailer)(nil),       // 33: fjord.livekit.DataStreamTrailer
+	(*RoomConfiguration)(nil),       // 34: fjord.livekit.RoomConfiguration
+	(*RoomEgress)(nil),              // 35: fjord.livekit.RoomEgress
+	(*RoomAgentDispatch)(nil),       // 36: fjord.livekit.RoomAgentDispatch
+	(*ParticipantTracks)(nil),       // 37: fjord.livekit.ParticipantTracks
+	nil,                             // 38: fjord.livekit.ParticipantInfo.AttributesEntry
+	nil,                             // 39: fjord.livekit.RoomAgentDispatch.AttributesEntry
 }
 var file_lkmodels_proto_depIdxs = []int32{
 	15, // 0: fjord.livekit.Room.enabled_codecs:type_name -> fjord.livekit.Codec
@@ -3037,7 +3110,7 @@ var file_lkmodels_proto_depIdxs = []int32{
 	17, // 2: fjord.livekit.ParticipantInfo.tracks:type_name -> fjord.livekit.TrackInfo
 	21, // 3: fjord.livekit.ParticipantInfo.permission:type_name -> fjord.livekit.ParticipantPermission
 	7,  // 4: fjord.livekit.ParticipantInfo.kind:type_name -> fjord.livekit.ParticipantInfo.Kind
-	37, // 5: fjord.livekit.ParticipantInfo.attributes:type_name -> fjord.livekit.ParticipantInfo.AttributesEntry
+	38, // 5: fjord.livekit.ParticipantInfo.attributes:type_name -> fjord.livekit.ParticipantInfo.AttributesEntry
 	4,  // 6: fjord.livekit.ParticipantInfo.disconnect_reason:type_name -> fjord.livekit.DisconnectReason
 	8,  // 7: fjord.livekit.ParticipantInfo.kind_details:type_name -> fjord.livekit.ParticipantInfo.KindDetail
 	11, // 8: fjord.livekit.ParticipantInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
@@ -3054,23 +3127,24 @@ var file_lkmodels_proto_depIdxs = []int32{
 	12, // 19: fjord.livekit.ClientInfo.sdk:type_name -> fjord.livekit.ClientInfo.SDK
 	11, // 20: fjord.livekit.ClientInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
 	13, // 21: fjord.livekit.DataPacket.kind:type_name -> fjord.livekit.DataPacket.Kind
-	25, // 22: fjord.livekit.DataPacket.user:type_name -> fjord.livekit.UserPacket
-	26, // 23: fjord.livekit.DataPacket.speaker:type_name -> fjord.livekit.ActiveSpeakerUpdate
-	27, // 24: fjord.livekit.DataPacket.transcription:type_name -> fjord.livekit.Transcription
-	28, // 25: fjord.livekit.DataPacket.metrics:type_name -> fjord.livekit.MetricsBatch
-	29, // 26: fjord.livekit.DataPacket.chat_message:type_name -> fjord.livekit.ChatMessage
-	30, // 27: fjord.livekit.DataPacket.stream_header:type_name -> fjord.livekit.DataStreamHeader
-	31, // 28: fjord.livekit.DataPacket.stream_chunk:type_name -> fjord.livekit.DataStreamChunk
-	32, // 29: fjord.livekit.DataPacket.stream_trailer:type_name -> fjord.livekit.DataStreamTrailer
-	34, // 30: fjord.livekit.RoomConfiguration.egress:type_name -> fjord.livekit.RoomEgress
-	35, // 31: fjord.livekit.RoomConfiguration.agents:type_name -> fjord.livekit.RoomAgentDispatch
-	5,  // 32: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
-	38, // 33: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
-	34, // [34:34] is the sub-list for method output_type
-	34, // [34:34] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	26, // 22: fjord.livekit.DataPacket.user:type_name -> fjord.livekit.UserPacket
+	27, // 23: fjord.livekit.DataPacket.speaker:type_name -> fjord.livekit.ActiveSpeakerUpdate
+	25, // 24: fjord.livekit.DataPacket.sip_dtmf:type_name -> fjord.livekit.SipDTMF
+	28, // 25: fjord.livekit.DataPacket.transcription:type_name -> fjord.livekit.Transcription
+	29, // 26: fjord.livekit.DataPacket.metrics:type_name -> fjord.livekit.MetricsBatch
+	30, // 27: fjord.livekit.DataPacket.chat_message:type_name -> fjord.livekit.ChatMessage
+	31, // 28: fjord.livekit.DataPacket.stream_header:type_name -> fjord.livekit.DataStreamHeader
+	32, // 29: fjord.livekit.DataPacket.stream_chunk:type_name -> fjord.livekit.DataStreamChunk
+	33, // 30: fjord.livekit.DataPacket.stream_trailer:type_name -> fjord.livekit.DataStreamTrailer
+	35, // 31: fjord.livekit.RoomConfiguration.egress:type_name -> fjord.livekit.RoomEgress
+	36, // 32: fjord.livekit.RoomConfiguration.agents:type_name -> fjord.livekit.RoomAgentDispatch
+	5,  // 33: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
+	39, // 34: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
+	35, // [35:35] is the sub-list for method output_type
+	35, // [35:35] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_lkmodels_proto_init() }
@@ -3081,6 +3155,7 @@ func file_lkmodels_proto_init() {
 	file_lkmodels_proto_msgTypes[10].OneofWrappers = []any{
 		(*DataPacket_User)(nil),
 		(*DataPacket_Speaker)(nil),
+		(*DataPacket_SipDtmf)(nil),
 		(*DataPacket_Transcription)(nil),
 		(*DataPacket_Metrics)(nil),
 		(*DataPacket_ChatMessage)(nil),
@@ -3088,14 +3163,14 @@ func file_lkmodels_proto_init() {
 		(*DataPacket_StreamChunk)(nil),
 		(*DataPacket_StreamTrailer)(nil),
 	}
-	file_lkmodels_proto_msgTypes[11].OneofWrappers = []any{}
+	file_lkmodels_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkmodels_proto_rawDesc), len(file_lkmodels_proto_rawDesc)),
 			NumEnums:      14,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

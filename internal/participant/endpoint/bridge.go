@@ -18,8 +18,8 @@ import (
 // maxDrift is the ratio by which the clocks of two nodes may differ.
 const maxDrift = 10_000
 
-// Bridge carries tracks between two seats on different nodes, for a room that does not span nodes.
-// One seat is the participant's in its room. The other shares a private room with the participant's Kind.
+// Bridge carries tracks between two endpoints on different nodes, for a room that does not span nodes.
+// One endpoint is the participant's in its room. The other shares a private room with the participant's Kind.
 type Bridge struct {
 	Seat *component.Seat
 	Send func(frame []byte)
@@ -30,7 +30,7 @@ type Bridge struct {
 	offset, measured int64
 }
 
-// Run sends the seat's tracks until ctx is done. From the participant's room, it sends only audio.
+// Run sends the endpoint's tracks until ctx is done. From the participant's room, it sends only audio.
 func (b *Bridge) Run(ctx context.Context, fromRoom bool) {
 	running := map[*sfu.Track]context.CancelFunc{}
 	for key := uint32(0); ; {

@@ -1,5 +1,5 @@
 // Package endpoint is the media of a participant (see package participant) on its room's media node.
-// It is a component's seat with the identity, the rules and the data packets of a peer.
+// It is a component's endpoint with the identity, the rules and the data packets of a peer.
 package endpoint
 
 import (
@@ -21,7 +21,7 @@ import (
 type Local interface {
 	// Attached is called during the participant's Join.
 	Attached()
-	// TakeSeat follows its Hello. The seat lasts until ctx is done.
+	// TakeSeat follows its Hello. The endpoint lasts until ctx is done.
 	TakeSeat(ctx context.Context, s *component.Seat)
 }
 
@@ -203,7 +203,7 @@ func (e *Endpoint) Close() {
 	}
 }
 
-// joiner is the component.Room through which the seat joins as the peer.
+// joiner is the component.Room through which the endpoint joins as the peer.
 type joiner struct{ *Endpoint }
 
 func (j joiner) AddEndpoint(sfu.Endpoint) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/avsync"
 	"github.com/fjord-media/fjord/internal/testkit/camera"
+	"github.com/fjord-media/fjord/internal/testkit/telephone"
 )
 
 // TestDocsCamera types the documented way from a camera to players, word for word.
@@ -134,11 +135,19 @@ func TestDocsHLS(t *testing.T) {
 
 func TestDocsPhone(t *testing.T) {
 	server := strings.Replace(testkit.Doc(t, "docs/guides/sip.md", "Start a server", 1)[0], "192.0.2.1", "127.0.0.1", 1)
+	port := testkit.FreePortText(t)
 	dial := testkit.Doc(t, "docs/guides/sip.md", "Dial", 4)
 	dial[2] = strings.Replace(dial[2], "sip.example.com", provider(t, "provider"), 1)
-	shell, _ := followGuide(t, "FJ_SIP_PORT="+testkit.FreePortText(t)+" "+server, dial)
+	shell, _ := followGuide(t, "FJ_SIP_DIAL_IN=true FJ_SIP_PORT="+port+" "+server, dial)
 	call := testkit.Doc(t, "docs/guides/sip.md", "Follow the call and hang up", 2)
 	shell.await(call[0], `"answered"`)
 	shell.run(call[1])
 	shell.await(call[0], `"local_hangup"`)
+	for _, command := range testkit.Doc(t, "docs/guides/sip.md", "Let phones dial in", 2) {
+		shell.run(strings.Replace(command, "192.0.2.0", "127.0.0.0", 1))
+	}
+	caller := telephone.NewCaller(t, "127.0.0.1:"+port, "+15550111", "+15550100")
+	caller.Call(telephone.NewPhone(t))
+	caller.Press("4711#")
+	shell.await("api GET /room/office", `"sip_\+15550111"`)
 }

@@ -49,6 +49,7 @@ type Refresh struct {
 // SIPGrant is the claim sip.
 type SIPGrant struct {
 	Admin bool `json:"admin,omitempty"`
+	Call  bool `json:"call,omitempty"`
 }
 
 // Grant is the claim video.

@@ -40,6 +40,8 @@ var (
 	Malformed          = Code{"malformed", http.StatusBadRequest}
 	InvalidArgument    = Code{"invalid_argument", http.StatusBadRequest}
 	Unauthenticated    = Code{"unauthenticated", http.StatusUnauthorized} // also for a missing grant, as in LiveKit
+	PermissionDenied   = Code{"permission_denied", http.StatusForbidden}
+	DeadlineExceeded   = Code{"deadline_exceeded", http.StatusRequestTimeout}
 	NotFound           = Code{"not_found", http.StatusNotFound}
 	FailedPrecondition = Code{"failed_precondition", http.StatusPreconditionFailed}
 	ResourceExhausted  = Code{"resource_exhausted", http.StatusTooManyRequests}
@@ -52,6 +54,7 @@ var (
 type Error struct {
 	Code    Code
 	Message string
+	Meta    map[string]string
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -117,7 +120,14 @@ func New[C any](authenticate func(*http.Request) (C, error), log *slog.Logger) *
 
 // Handle adds a method such as "livekit.RoomService/ListRooms", before the Mux serves. call checks the grants.
 func Handle[C any, In, Out proto.Message](m *Mux[C], name string, call func(context.Context, C, In) (Out, error)) {
+	HandleWithin(m, name, callLimit, call)
+}
+
+// HandleWithin is Handle for a method for which the SDKs wait longer.
+func HandleWithin[C any, In, Out proto.Message](m *Mux[C], name string, limit time.Duration, call func(context.Context, C, In) (Out, error)) {
 	m.methods[name] = func(ctx context.Context, claims C, decode func(proto.Message) error) (proto.Message, error) {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
 		var in In
 		in, _ = in.ProtoReflect().New().Interface().(In)
 		if err := decode(in); err != nil {
@@ -138,7 +148,11 @@ func (m *Mux[C]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			m.log.Error("a request of LiveKit's server API failed", "path", r.URL.Path, "error", err)
 		}
 		kind, status = typeJSON, code.Status
-		body, _ = json.Marshal(map[string]string{"code": code.Name, "msg": messageOf(err)}) // only strings
+		fields := map[string]any{"code": code.Name, "msg": messageOf(err)}
+		if own, ok := errors.AsType[*Error](err); ok && own.Meta != nil {
+			fields["meta"] = own.Meta
+		}
+		body, _ = json.Marshal(fields) // only strings
 	}
 	w.Header().Set("Content-Type", kind)
 	w.WriteHeader(status)
@@ -168,9 +182,7 @@ func (m *Mux[C]) call(w http.ResponseWriter, r *http.Request, kind string) ([]by
 		decode = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal
 		encode = protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), callLimit)
-	defer cancel()
-	out, err := method(ctx, claims, func(in proto.Message) error { return decode(body, in) })
+	out, err := method(r.Context(), claims, func(in proto.Message) error { return decode(body, in) })
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,101 @@
+// Package phones serves LiveKit's SIP service, as an adapter over package telephony.
+package phones
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/telephony"
+	"github.com/fjord-media/fjord/room"
+)
+
+// API has the methods.
+type API struct {
+	Service    *telephony.Service // nil: phone calls are off
+	AutoCreate bool
+}
+
+// Register adds the methods to a mux.
+func (a API) Register(mux *twirp.Mux[auth.Claims]) {
+	list(a, mux, "ListSIPTrunk", a.listTrunks)
+	list(a, mux, "ListSIPInboundTrunk", a.listInbound)
+	list(a, mux, "ListSIPOutboundTrunk", a.listOutbound)
+	list(a, mux, "ListSIPDispatchRule", a.listRules)
+	change(a, mux, "CreateSIPInboundTrunk", a.createInbound)
+	change(a, mux, "UpdateSIPInboundTrunk", a.updateInbound)
+	change(a, mux, "CreateSIPOutboundTrunk", a.createOutbound)
+	change(a, mux, "DeleteSIPTrunk", a.deleteTrunk)
+	change(a, mux, "CreateSIPDispatchRule", a.createRule)
+	change(a, mux, "DeleteSIPDispatchRule", a.deleteRule)
+	const limit = telephony.MaxRinging + 15*time.Second
+	twirp.HandleWithin(mux, "livekit.SIP/CreateSIPParticipant", limit, a.dial)
+	twirp.HandleWithin(mux, "livekit.SIP/TransferSIPParticipant", limit, a.transfer)
+}
+
+// list responds with no items while calls are off, because applications list when they start.
+func list[In, Out proto.Message](a API, mux *twirp.Mux[auth.Claims], name string, call func(context.Context, In) Out) {
+	twirp.Handle(mux, "livekit.SIP/"+name, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
+		switch {
+		case !c.SIP.Admin:
+			return out, twirp.NeedsGrant("sip.admin")
+		case a.Service == nil:
+			out, _ = out.ProtoReflect().New().Interface().(Out)
+			return out, nil
+		}
+		return call(ctx, in), nil
+	})
+}
+
+func change[In, Out proto.Message](a API, mux *twirp.Mux[auth.Claims], name string, call func(context.Context, In) (Out, error)) {
+	twirp.Handle(mux, "livekit.SIP/"+name, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
+		if err = a.check(c.SIP.Admin, "sip.admin"); err == nil {
+			out, err = call(ctx, in)
+		}
+		return out, translate(err)
+	})
+}
+
+func (a API) check(granted bool, grant string) error {
+	switch {
+	case !granted:
+		return twirp.NeedsGrant(grant)
+	case a.Service == nil:
+		return translate(telephony.ErrOff)
+	}
+	return nil
+}
+
+func translate(err error) error {
+	for code, known := range map[twirp.Code][]error{
+		twirp.InvalidArgument:    {telephony.ErrInvalid},
+		twirp.NotFound:           {telephony.ErrNoTrunk, telephony.ErrNoRule, telephony.ErrNoCall},
+		twirp.FailedPrecondition: {telephony.ErrOff, telephony.ErrNotInUse, admit.ErrNoDialect, room.ErrPeersDisabled, room.ErrIdentityTaken, room.ErrTokenRevoked},
+		twirp.ResourceExhausted:  {component.ErrCallLimit, room.ErrPeerLimit},
+	} {
+		if slices.ContainsFunc(known, func(target error) bool { return errors.Is(err, target) }) {
+			return twirp.Errorf(code, "%v", err)
+		}
+	}
+	return err
+}
+
+// checkEncryption refuses a message that requires SRTP.
+func checkEncryption(m interface {
+	GetMediaEncryption() lkpb.SIPMediaEncryption
+	GetMedia() *lkpb.SIPMediaConfig
+},
+) error {
+	if max(m.GetMediaEncryption(), m.GetMedia().GetEncryption()) == lkpb.SIPMediaEncryption_SIP_MEDIA_ENCRYPT_REQUIRE {
+		return twirp.Errorf(twirp.Unimplemented, "Fjord does not encrypt the audio of calls, so media_encryption cannot require it")
+	}
+	return nil
+}

@@ -1,0 +1,80 @@
+package phones
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/internal/sharedrecord"
+	"github.com/fjord-media/fjord/internal/telephony"
+)
+
+type alone struct{ nodes.Cluster }
+
+func (alone) Silent() []string                                     { return nil }
+func (alone) AskAll(context.Context, string, []byte) []nodes.Reply { return nil }
+
+func TestMethods(t *testing.T) {
+	const admin, caller = `{"sip":{"admin":true}}`, `{"sip":{"call":true},"video":{"roomAdmin":true,"room":"r"}}`
+	on, err := telephony.Open(telephony.Options{Rooms: Rooms(nil), Records: sharedrecord.Options{Nodes: alone{}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	id := "" // of the latest record
+	for _, c := range []struct {
+		service                    *telephony.Service
+		claims, method, body, want string
+	}{
+		{nil, admin, "ListSIPDispatchRule", `{"page":{"limit":5}}`, `200{"items":\[\]}`},
+		{nil, admin, "CreateSIPInboundTrunk", `{}`, `412.*FJ_COMPONENTS_USED`},
+		{on, caller, "ListSIPInboundTrunk", `{}`, `401`},
+		{on, caller, "DeleteSIPTrunk", `{}`, `401`},
+		{on, admin, "CreateSIPParticipant", `{}`, `401`},
+		{on, caller, "TransferSIPParticipant", `{"room_name":"other"}`, `401`},
+		{on, caller, "TransferSIPParticipant", `{"room_name":"r","participant_identity":"a","transfer_to":"tel:1"}`, `404`},
+		{on, caller, "CreateSIPParticipant", `{"sip_trunk_id":"ST_a","sip_call_to":"1","room_name":"r"}`, `404`},
+		{on, admin, "CreateSIPInboundTrunk", `{}`, `400`},
+		{on, admin, "CreateSIPInboundTrunk", `{"trunk":{"numbers":["1"],"media_encryption":2}}`, `501.*media_encryption`},
+		{on, admin, "CreateSIPOutboundTrunk", `{"trunk":{"address":"a.example","numbers":["1"],"transport":9}}`, `400`},
+		{on, admin, "CreateSIPOutboundTrunk", `{"trunk":{"address":"a.example","numbers":["1"],"transport":3}}`, `200.*SIP_TRANSPORT_TLS`},
+		{on, admin, "UpdateSIPInboundTrunk", `{"sip_trunk_id":"$ID","replace":{"numbers":["2"]}}`, `404`},
+		{on, admin, "CreateSIPInboundTrunk", `{"trunk":{"numbers":["1"]}}`, `200`},
+		{on, admin, "UpdateSIPInboundTrunk", `{"sip_trunk_id":"$ID","replace":{"numbers":["2"]}}`, `200`},
+		{on, admin, "ListSIPInboundTrunk", `{"numbers":["1"]}`, `200{"items":\[\]}`},
+		{on, admin, "ListSIPInboundTrunk", `{"numbers":["2"]}`, `200.*$ID`},
+		{on, admin, "DeleteSIPTrunk", `{"sip_trunk_id":"$ID"}`, `200`},
+		{on, admin, "DeleteSIPTrunk", `{"sip_trunk_id":"$ID"}`, `404`},
+		{on, admin, "CreateSIPDispatchRule", `{"rule":{"dispatch_rule_callee":{}}}`, `501`},
+		{on, admin, "CreateSIPDispatchRule", `{"rule":{"dispatch_rule_direct":{"room_name":"a","pin":"1"}},"name":"n","room_config":{"empty_timeout":7}}`, `200`},
+		{on, admin, "CreateSIPDispatchRule", `{"dispatch_rule":{"rule":{"dispatch_rule_individual":{"pin":"1"}}}}`, `400.*$ID`},
+		{on, admin, "ListSIPDispatchRule", `{}`, `200.*"name":"n".*"empty_timeout":7`},
+		{on, admin, "DeleteSIPDispatchRule", `{"sip_dispatch_rule_id":"$ID"}`, `200.*"pin":"1"`},
+		{on, admin, "CreateSIPDispatchRule", `{"dispatch_rule":{"rule":{"dispatch_rule_individual":{"pin":"1"}}}}`, `200`},
+	} {
+		mux := twirp.New(func(*http.Request) (claims auth.Claims, err error) {
+			err = json.Unmarshal([]byte(c.claims), &claims)
+			return claims, err
+		}, slog.Default())
+		API{Service: c.service}.Register(mux)
+		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/twirp/livekit.SIP/"+c.method, strings.NewReader(strings.ReplaceAll(c.body, "$ID", id)))
+		request.Header.Set("Content-Type", "application/json")
+		response := httptest.NewRecorder()
+		mux.ServeHTTP(response, request)
+		got := strings.ReplaceAll(fmt.Sprint(response.Code, response.Body), " ", "")
+		if !regexp.MustCompile("^" + strings.ReplaceAll(c.want, "$ID", id)).MatchString(got) {
+			t.Errorf("%s %s: %s", c.method, c.body, got)
+		}
+		if found := regexp.MustCompile(`(ST|SDR)_\w+`).FindString(got); found != "" {
+			id = found
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package phones
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/room"
+)
+
+// Rooms implements telephony.Rooms. Like a client's, a call's room is not stored.
+type Rooms func() rooms.Service
+
+// ID implements telephony.Rooms.
+func (Rooms) ID(name string) room.ID { return rooms.ID(name) }
+
+// Check implements telephony.Rooms.
+func (Rooms) Check(name string, config json.RawMessage) error {
+	c, err := configOf(config)
+	if c.GetEgress() != nil {
+		err = errors.New("a room's configuration cannot have an egress")
+	}
+	return cmp.Or(err, rooms.CheckName(name), rooms.CheckMetadata(c.GetMetadata()), rooms.CheckAgents(c.GetAgents()...))
+}
+
+// Ensure implements telephony.Rooms.
+func (r Rooms) Ensure(ctx context.Context, name string, config json.RawMessage) error {
+	c, err := configOf(config)
+	if err == nil {
+		_, err = rooms.Rooms{Service: r()}.Ensure(ctx, &lkpb.CreateRoomRequest{
+			Name: name, EmptyTimeout: c.GetEmptyTimeout(), DepartureTimeout: c.GetDepartureTimeout(), MaxParticipants: c.GetMaxParticipants(),
+			Metadata: c.GetMetadata(), Agents: c.GetAgents(),
+		})
+	}
+	return err
+}
+
+func configOf(text json.RawMessage) (c *lkpb.RoomConfiguration, err error) {
+	if text != nil {
+		c = &lkpb.RoomConfiguration{}
+		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, c)
+	}
+	return c, err
+}

@@ -1,0 +1,121 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/phones"
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/operations"
+	"github.com/fjord-media/fjord/internal/roomerr"
+	"github.com/fjord-media/fjord/internal/telephony"
+)
+
+// PhoneRooms are the rooms of the admission as phone calls name and create them.
+func (a *Admission) PhoneRooms() telephony.Rooms {
+	return phones.Rooms(func() rooms.Service { return a.Rooms() })
+}
+
+// phoneHandler returns the response's data, or nil for 204.
+type phoneHandler func(ctx context.Context, c *gin.Context) (any, error)
+
+func (a *api) telephonyRoutes(auth gin.IRoutes) {
+	s := a.Telephony
+	route := func(method, path string, status int, handle phoneHandler) {
+		auth.Handle(method, "/telephony/"+path, func(c *gin.Context) { a.servePhones(c, status, handle) })
+	}
+	command := func(ctx context.Context, c *gin.Context, command telephony.Command) (any, error) {
+		command.ID = c.Param("id")
+		return s.Do(ctx, command)
+	}
+	putTrunk := withBody(func(ctx context.Context, c *gin.Context, t telephony.Trunk) (any, error) {
+		t.ID = c.Param("id")
+		t, err := s.PutTrunk(ctx, t)
+		return showTrunk(t), err
+	})
+	route("POST", "trunk", http.StatusCreated, putTrunk)
+	route("PUT", "trunk/:id", http.StatusOK, putTrunk)
+	route("GET", "trunk", http.StatusOK, func(ctx context.Context, _ *gin.Context) (any, error) { return showAll(s.Trunks(ctx), showTrunk), nil })
+	route("DELETE", "trunk/:id", http.StatusNoContent, func(ctx context.Context, c *gin.Context) (any, error) { return nil, s.DeleteTrunk(ctx, c.Param("id")) })
+	route("POST", "rule", http.StatusCreated, withBody(func(ctx context.Context, _ *gin.Context, r telephony.Rule) (any, error) {
+		r.RoomConfig = nil
+		r, err := s.AddRule(ctx, r)
+		return showRule(r), err
+	}))
+	route("GET", "rule", http.StatusOK, func(ctx context.Context, _ *gin.Context) (any, error) { return showAll(s.Rules(ctx), showRule), nil })
+	route("DELETE", "rule/:id", http.StatusNoContent, func(ctx context.Context, c *gin.Context) (any, error) { return s.DeleteRule(ctx, c.Param("id")) })
+	route("POST", "call", http.StatusCreated, withBody(func(ctx context.Context, _ *gin.Context, d telephony.Dialing) (any, error) {
+		dialed, err := s.Dial(ctx, d)
+		return dialed.Call, err
+	}))
+	route("GET", "call", http.StatusOK, func(ctx context.Context, _ *gin.Context) (any, error) { return s.Calls(ctx), nil })
+	route("GET", "call/:id", http.StatusOK, func(ctx context.Context, c *gin.Context) (any, error) { return command(ctx, c, telephony.Command{}) })
+	route("DELETE", "call/:id", http.StatusNoContent, func(ctx context.Context, c *gin.Context) (any, error) {
+		return command(ctx, c, telephony.Command{HangUp: true})
+	})
+	route("POST", "call/:id/dtmf", http.StatusNoContent, withBody(func(ctx context.Context, c *gin.Context, body struct{ Digits string }) (any, error) {
+		return command(ctx, c, telephony.Command{Digits: &body.Digits})
+	}))
+	route("POST", "call/:id/transfer", http.StatusOK, withBody(func(ctx context.Context, c *gin.Context, r telephony.Referral) (any, error) {
+		return command(ctx, c, telephony.Command{Transfer: &r})
+	}))
+}
+
+func withBody[Body any](handle func(context.Context, *gin.Context, Body) (any, error)) phoneHandler {
+	return func(ctx context.Context, c *gin.Context) (any, error) {
+		var body Body
+		text, _ := json.Marshal(paramsOf(c.Request).body) // it came as JSON
+		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](json.Unmarshal(text, &body)); ok {
+			return nil, fmt.Errorf("%w: '%.64s' cannot be of the type %.20s", telephony.ErrInvalid, wrong.Field, wrong.Value)
+		}
+		return handle(ctx, c, body)
+	}
+}
+
+func (a *api) servePhones(c *gin.Context, status int, handle phoneHandler) {
+	ctx, cancel := context.WithTimeout(c.Request.Context(), admitLimit)
+	defer cancel()
+	result, err := any(nil), telephony.ErrOff
+	if a.Telephony != nil {
+		result, err = handle(ctx, c)
+	}
+	switch {
+	case err == nil && status == http.StatusNoContent:
+		noContent(c)
+	case err == nil:
+		writeJSON(c.Writer, status, data{result})
+	case errors.Is(err, admit.ErrNoDialect):
+		writeError(c.Writer, http.StatusNotImplemented, err.Error())
+	case errors.Is(err, context.DeadlineExceeded):
+		writeError(c.Writer, http.StatusServiceUnavailable, "A node has not responded in time")
+	case roomerr.Status(err) != 0:
+		operations.NoteCause(ctx, err)
+		writeError(c.Writer, roomerr.Status(err), err.Error())
+	default:
+		a.refuseOptions(c, err)
+	}
+}
+
+func showAll[R any](records []R, show func(R) R) []R {
+	shown := make([]R, len(records))
+	for i, r := range records {
+		shown[i] = show(r)
+	}
+	return shown
+}
+
+func showTrunk(t telephony.Trunk) telephony.Trunk {
+	t.Password = ""
+	return t
+}
+
+func showRule(r telephony.Rule) telephony.Rule {
+	r.Salt, r.RoomConfig = "", nil
+	return r
+}

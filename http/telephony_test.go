@@ -1,0 +1,26 @@
+package httpapi_test
+
+import (
+	"context"
+	"testing"
+
+	httpapi "github.com/fjord-media/fjord/http"
+	cluster "github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/internal/sharedrecord"
+	"github.com/fjord-media/fjord/internal/telephony"
+)
+
+type noOtherNodes struct{ cluster.Cluster }
+
+func (noOtherNodes) Silent() []string                                       { return nil }
+func (noOtherNodes) AskAll(context.Context, string, []byte) []cluster.Reply { return nil }
+
+// testTelephony has records, and makes no calls.
+func testTelephony(t *testing.T) *telephony.Service {
+	t.Helper()
+	s, err := telephony.Open(telephony.Options{Rooms: new(httpapi.Admission).PhoneRooms(), Records: sharedrecord.Options{Nodes: noOtherNodes{}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}

@@ -1,0 +1,204 @@
+package sip
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/emiago/sipgo/sip"
+	"github.com/icholy/digest"
+
+	"github.com/fjord-media/fjord/internal/run"
+)
+
+const (
+	// maxStrangers bounds the TCP connections that have not carried an accepted call. The oldest
+	// makes room for a new one, and each closes after strangerLife.
+	maxStrangers = 256
+	strangerLife = 30 * time.Second
+	// streamIdle closes a connection without a call.
+	streamIdle = 5 * time.Minute
+	// lingerFactor times the number of lines bounds the incoming calls, with those that have ended
+	// and still handle retransmissions.
+	lingerFactor = 16
+	maxStreams   = 1024
+
+	realm     = "fjord"
+	nonceLife = time.Minute
+)
+
+// notNumber matches what is dropped from a caller's number, which becomes part of names and logs.
+var notNumber = regexp.MustCompile(`[^\w+.*-]`)
+
+// answerer takes incoming calls.
+type answerer struct {
+	decide func(*Invite) (status int)
+	secret string       // of nonces
+	kept   atomic.Int32 // exchanges of calls
+	active atomic.Int32 // calls whose end the caller has not confirmed
+
+	mu        sync.Mutex
+	strangers []*stream // oldest first
+	streams   int
+}
+
+// Invite is a request for a new call. Nothing is reserved for it before Accept.
+type Invite struct {
+	// From is the caller's number, and To has the called one as the Request-URI and the To header give it.
+	From   string
+	To     []string
+	Source netip.Addr
+
+	agent   *Agent
+	request *sip.Request
+	link    link
+}
+
+// Listen takes calls on the agent's port, over UDP and TCP. decide runs on the goroutine of a socket,
+// and must not block. It returns 0 after Invite.Accept, or else the status of the refusal, where 407
+// asks for a password.
+func (a *Agent) Listen(decide func(*Invite) (status int)) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if err := a.open(); err != nil {
+		return err
+	}
+	socket, err := net.Listen("tcp4", fmt.Sprintf("0.0.0.0:%d", a.Port))
+	if err != nil {
+		return fmt.Errorf("SIP port %d: %w", a.Port, err)
+	}
+	l := &answerer{decide: decide, secret: rand.Text()}
+	a.listener.Store(l)
+	a.tasks.Go("listener", func(ctx context.Context) error {
+		defer run.OnDone(ctx, run.LogPanic, func() { _ = socket.Close() })()
+		for {
+			conn, err := socket.Accept()
+			if errors.Is(err, net.ErrClosed) {
+				return nil
+			} else if err != nil { // such as a lack of descriptors
+				time.Sleep(t1)
+				continue
+			}
+			l.serve(ctx, a, conn)
+		}
+	})
+	return nil
+}
+
+func (l *answerer) serve(ctx context.Context, a *Agent, conn net.Conn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.strangers) == maxStrangers {
+		l.strangers[0].close(errors.New("too many connections have no call"))
+		l.strangers = slices.Delete(l.strangers, 0, 1)
+	}
+	if l.streams == maxStreams {
+		_ = conn.Close()
+		return
+	}
+	s := &stream{conn: conn}
+	s.local.Store(new(net.JoinHostPort(a.IP, strconv.Itoa(a.Port))))
+	s.ctx, s.close = context.WithCancelCause(ctx)
+	run.OnDone(s.ctx, run.LogPanic, func() { _ = conn.Close() })
+	s.idle = run.Timer(strangerLife, run.LogPanic, func() {
+		if s.calls.Load() == 0 {
+			s.close(errors.New("the connection has no call"))
+		}
+	})
+	l.strangers, l.streams = append(l.strangers, s), l.streams+1
+	from := conn.RemoteAddr().(*net.TCPAddr).AddrPort()
+	to := link{hop{transport: overTCP, address: netip.AddrPortFrom(from.Addr().Unmap(), from.Port())}, s}
+	a.tasks.Go("stream", func(context.Context) error {
+		s.close(s.read(func(data []byte) { a.receive(data, to) }))
+		s.idle.Stop()
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.strangers, l.streams = slices.DeleteFunc(l.strangers, func(o *stream) bool { return o == s }), l.streams-1
+		return nil
+	})
+}
+
+// hold keeps a caller's connection open until release.
+func (l *answerer) hold(s *stream) (release func()) {
+	if s == nil || s.idle == nil {
+		return func() {}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.strangers = slices.DeleteFunc(l.strangers, func(o *stream) bool { return o == s })
+	s.calls.Add(1)
+	return func() {
+		s.calls.Add(-1)
+		s.idle.Reset(streamIdle)
+	}
+}
+
+// invite keeps no state for a call that it refuses.
+func (l *answerer) invite(a *Agent, m *sip.Request, from link, size int) {
+	number := func(uri sip.Uri) string {
+		user := uri.User
+		if uri.Scheme == "tel" {
+			user = uri.Host
+		}
+		user, _, _ = strings.Cut(strings.Replace(strings.ToValidUTF8(user, ""), "%2B", "+", 1), ";")
+		return fmt.Sprintf("%.64s", notNumber.ReplaceAllString(user, ""))
+	}
+	i := &Invite{From: number(m.From().Address), To: []string{number(m.Recipient), number(m.To().Address)}, Source: from.address.Addr(), agent: a, request: m, link: from}
+	r, unusable := refusalOfOffer(m)
+	switch {
+	case size > maxStreamPart:
+		r = reply{status: sip.StatusMessageTooLarge}
+	case unusable:
+	case int(l.kept.Load()) >= lingerFactor*a.Lines():
+		r.status = sip.StatusServiceUnavailable
+	default:
+		if r.status = l.decide(i); r.status == 0 {
+			return
+		}
+	}
+	if r.status == sip.StatusProxyAuthRequired {
+		challenge := digest.Challenge{Realm: realm, Nonce: i.nonce(time.Now().Unix()), Algorithm: "MD5", QOP: []string{"auth"}}
+		r.headers = []sip.Header{sip.NewHeader("Proxy-Authenticate", challenge.String())}
+	}
+	_ = a.send(from, encodeResponse(m, r.status, nil, r.headers...)) // it retransmits
+}
+
+// nonce is valid for one call from one address, so an overheard response opens no other call.
+func (i *Invite) nonce(at int64) string {
+	mac := hmac.New(sha256.New, []byte(i.agent.listener.Load().secret))
+	_, _ = fmt.Fprintln(mac, at, i.Source, incomingKey(i.request, i.request.From().Params), i.From, i.To)
+	return fmt.Sprintf("%d.%x", at, mac.Sum(nil)[:16])
+}
+
+// Proves reports whether the caller knows a password. tried is false if it has not responded to a
+// current challenge.
+func (i *Invite) Proves(username, password string) (proven, tried bool) {
+	for _, h := range slices.Concat(i.request.GetHeaders("Proxy-Authorization"), i.request.GetHeaders("Authorization")) {
+		given, err := digest.ParseCredentials(h.Value())
+		if err != nil {
+			continue
+		}
+		issued, _, _ := strings.Cut(given.Nonce, ".")
+		at, _ := strconv.ParseInt(issued, 10, 64)
+		if time.Since(time.Unix(at, 0)) > nonceLife || !hmac.Equal([]byte(given.Nonce), []byte(i.nonce(at))) {
+			continue
+		}
+		want, err := digest.Digest(&digest.Challenge{Realm: realm, Nonce: given.Nonce, QOP: strings.Fields(given.QOP)}, digest.Options{
+			Method: string(sip.INVITE), URI: given.URI, Username: username, Password: password, Count: given.Nc, Cnonce: given.Cnonce,
+		})
+		return err == nil && hmac.Equal([]byte(want.Response), []byte(given.Response)), true
+	}
+	return false, false
+}

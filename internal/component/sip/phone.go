@@ -1,0 +1,193 @@
+package sip
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+
+	"github.com/emiago/sipgo/sip"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/run"
+)
+
+const (
+	maxHeaderBytes = 4 << 10
+	// maxKeys is how many pressed keys may wait for their reader.
+	maxKeys = 64
+)
+
+var (
+	userName   = regexp.MustCompile(`^\+?[\w.*-]{1,64}$`)
+	headerName = regexp.MustCompile(`^[A-Za-z][\w.-]+$`) // a single letter is the short form of a reserved one
+	reserved   = regexp.MustCompile(`(?i)^(via|from|to|call-id|cseq|contact|max-forwards|(record-)?route|content-.*|(proxy-)?authorization|refer-to|session-expires|min-se)$`)
+)
+
+// Phone is a call that exists apart from a room: before its caller has chosen one, or as a
+// participant. Its owner must call Close.
+type Phone struct {
+	// States has ringing, answered and ended, each at most once.
+	States <-chan component.CallStatus
+	// Keys has the digits that the far end presses.
+	Keys <-chan byte
+
+	agent      *Agent
+	call       *call
+	line       *line
+	life       context.Context
+	hangUp     context.CancelFunc
+	stopPrompt func() // guarded by promptMu
+	promptMu   sync.Mutex
+}
+
+func (a *Agent) newPhone() (p *Phone, report func(component.CallStatus), err error) {
+	l, err := a.openLine()
+	if err != nil {
+		return nil, nil, err
+	}
+	states := make(chan component.CallStatus, 3)
+	l.keys.pressed = make(chan byte, maxKeys)
+	p = &Phone{States: states, Keys: l.keys.pressed, agent: a, line: l, stopPrompt: func() {}}
+	p.life, p.hangUp = context.WithCancel(context.Background())
+	return p, func(s component.CallStatus) { states <- s }, nil
+}
+
+// listen reads the line from the first SDP on, so that keys arrive without a room.
+func (p *Phone) listen() {
+	p.agent.tasks.Go("line", func(ctx context.Context) error {
+		defer run.OnDone(ctx, run.LogPanic, p.Close)()
+		select {
+		case <-p.line.negotiated:
+			p.line.listen(p.life, p.agent.tasks.Go)
+		case <-p.life.Done():
+		}
+		<-p.life.Done()
+		return nil
+	})
+}
+
+// Outgoing describes a call through a trunk that takes no registration.
+type Outgoing struct {
+	Address, Transport string
+	Username, Password string
+	From, To           string // see User
+	Headers            map[string]string
+}
+
+func (o Outgoing) account() (account, error) {
+	credentials := map[string]any{"address": o.Address, "username": o.Username, "password": o.Password}
+	return read(component.Options{"registrarCredentials": credentials, "transport": o.Transport, "register": false})
+}
+
+// Check refuses a trunk or headers that cannot work.
+func (o Outgoing) Check() error {
+	if !slices.Contains([]string{"", overUDP, overTCP, overTLS}, o.Transport) {
+		return fmt.Errorf("the transport must be udp, tcp or tls, got %.20q", o.Transport)
+	}
+	if _, err := o.account(); err != nil {
+		return err
+	}
+	_, err := headersOf(o.Headers)
+	return err
+}
+
+// User reads a phone number with any punctuation, or a SIP user name. component.ErrPhoneNumber.
+func User(text string) (string, error) {
+	number, err := component.PhoneNumber(text)
+	if err != nil && userName.MatchString(text) {
+		return text, nil
+	}
+	return number, err
+}
+
+func headersOf(given map[string]string) (headers []sip.Header, err error) {
+	size := 0
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		if !headerName.MatchString(name) || reserved.MatchString(name) || strings.ContainsFunc(given[name], unicode.IsControl) {
+			return nil, fmt.Errorf("the header %.64q is invalid or reserved", name)
+		}
+		if size += len(name) + len(given[name]); size > maxHeaderBytes {
+			return nil, fmt.Errorf("headers may have %d bytes", maxHeaderBytes)
+		}
+		headers = append(headers, sip.NewHeader(name, given[name]))
+	}
+	return headers, nil
+}
+
+// Dial calls a phone, after Check. It returns at once. component.ErrCallLimit.
+func (a *Agent) Dial(o Outgoing) (*Phone, error) {
+	account, _ := o.account()
+	provider, err := a.acquire(account)
+	if err != nil {
+		return nil, err
+	}
+	defer provider.release()
+	p, report, err := a.newPhone()
+	if err != nil {
+		return nil, err
+	}
+	p.call = provider.newCall(p.life, o.To, "", p.line, report)
+	p.call.from = account.identity(o.From) + ";tag=" + p.call.tag
+	p.call.identity, _ = headersOf(o.Headers)
+	if err := p.call.begin(o.To); err != nil {
+		p.Close()
+		return nil, err
+	}
+	p.listen()
+	return p, nil
+}
+
+// Talk connects the call to a room until ctx is done. The track appears with the first audio.
+func (p *Phone) Talk(ctx context.Context, s *component.Seat) error {
+	select {
+	case <-p.line.negotiated:
+	case <-ctx.Done():
+		return nil
+	}
+	p.Play(nil)
+	if err := p.line.connect(ctx, s, "microphone"); err != nil {
+		return err
+	}
+	<-ctx.Done()
+	return nil
+}
+
+// CheckDigits returns component.ErrDTMF unless Press takes them.
+func CheckDigits(digits string) error {
+	if digits == "" || len(digits) > component.MaxDTMF || strings.Trim(digits, "0123456789*#ABCDabcd,wW") != "" {
+		return component.ErrDTMF
+	}
+	return nil
+}
+
+// Press is component.Seat.SendDTMF, where w is a pause of half a second.
+func (p *Phone) Press(digits string) error {
+	if err := CheckDigits(digits); err != nil {
+		return err
+	}
+	return p.line.sendDTMF(strings.ToUpper(digits))
+}
+
+// Pressing reports whether digits wait to be sent.
+func (p *Phone) Pressing() bool {
+	p.line.mu.Lock()
+	defer p.line.mu.Unlock()
+	return p.line.sender.keypad.digits != ""
+}
+
+// Close hangs up, and frees the ports. It may be called again.
+func (p *Phone) Close() {
+	if p.life.Err() == nil {
+		p.line.sendReport(true)
+	}
+	p.hangUp()
+	_ = p.line.Close() // again, perhaps
+}
+
+// post runs f on the call's goroutine, unless that has ended.
+func (p *Phone) post(f func()) { p.call.post(&timer{}, f)() }

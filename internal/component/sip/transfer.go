@@ -1,0 +1,104 @@
+package sip
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/emiago/sipgo/sip"
+
+	"github.com/fjord-media/fjord/internal/component"
+)
+
+var (
+	referTarget = regexp.MustCompile(`^(tel|sips?):[\w.!~*'()&=+$,;?/:@%#\[\]-]{1,256}$`)
+	statusFrag  = regexp.MustCompile(`^\s*SIP/2\.0 +([2-6]\d\d) *([^\r\n]{0,100})`)
+)
+
+// TransferResult is the outcome of a transfer. SIPStatus is 0 if no response has caused its failure.
+type TransferResult struct {
+	Err       error
+	SIPStatus int
+}
+
+// transfer is a REFER that waits for its result (RFC 3515).
+type transfer struct {
+	done     func(TransferResult)
+	timeout  *timer
+	accepted bool
+}
+
+// Transfer asks the far end to call a tel: or sip: URI instead. After a success the call ends, and
+// after a failure it continues. Unless the request is invalid, done is called once, and must not block.
+func (p *Phone) Transfer(to string, headers map[string]string, limit time.Duration, done func(TransferResult)) error {
+	if to = strings.Trim(to, "<>"); !referTarget.MatchString(to) {
+		return fmt.Errorf("the target must be a tel: or sip: URI, got %.64q", to)
+	}
+	list, err := headersOf(headers)
+	if err != nil {
+		return err
+	}
+	p.post(func() { p.call.refer(append(list, sip.NewHeader("Refer-To", "<"+to+">")), limit, done) })
+	return nil
+}
+
+func (c *call) refer(headers []sip.Header, limit time.Duration, done func(TransferResult)) {
+	if c.ended || c.dialog == nil || c.transfer != nil {
+		done(TransferResult{Err: errors.New("the call is not connected, or is being transferred")})
+		return
+	}
+	t := &transfer{done: done}
+	c.transfer = t
+	t.timeout = c.after(limit, func() {
+		c.endTransfer(TransferResult{fmt.Errorf("no result within %s", limit), sip.StatusRequestTimeout})
+	})
+	_ = c.reconnect(c.dialog) // else the transaction fails
+	r := c.requestIn(c.dialog, sip.REFER)
+	r.headers = append(headers, sip.NewHeader("Contact", c.agent.contact(c.account.user(), c.dialog.link)))
+	c.start(c.dialog.link, r, func(response *sip.Response, err error) {
+		switch {
+		case c.transfer != t:
+		case err != nil:
+			c.endTransfer(TransferResult{Err: err})
+		case response.IsSuccess():
+			t.accepted = true
+		case !response.IsProvisional():
+			c.endTransfer(TransferResult{refusal{response}, response.StatusCode})
+		}
+	})
+}
+
+// onNotify takes the status of the new call. The BYE follows the response to the NOTIFY.
+func (c *call) onNotify(m *sip.Request) {
+	found, event := statusFrag.FindSubmatch(m.Body()), values(m, "Event", "o")
+	if c.transfer == nil || found == nil || len(event) == 0 || !strings.HasPrefix(event[0], "refer") {
+		return
+	}
+	if status, _ := strconv.Atoi(string(found[1])); status >= 300 {
+		c.endTransfer(TransferResult{fmt.Errorf("%d %s", status, found[2]), status})
+		return
+	}
+	c.endTransfer(TransferResult{})
+	c.after(0, func() { c.end(component.CallTransferred, nil) })
+}
+
+func (c *call) endTransfer(result TransferResult) {
+	if t := c.transfer; t != nil {
+		c.transfer = nil
+		t.timeout.stop()
+		t.done(result)
+	}
+}
+
+// settleTransfer is for a call that ends. Some providers hang up on a transferred call without a NOTIFY.
+func (c *call) settleTransfer(reason string) string {
+	if c.transfer != nil && c.transfer.accepted && reason == component.CallRemoteHangup {
+		c.endTransfer(TransferResult{})
+		return component.CallTransferred
+	}
+	c.endTransfer(TransferResult{Err: errors.New("the call has ended")})
+	return reason
+}

@@ -1,0 +1,115 @@
+package telephony
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/fjord-media/fjord/internal/component/sip"
+)
+
+// Statuses of SIP.
+const (
+	statusForbidden   = 403
+	statusNotFound    = 404
+	statusChallenge   = 407
+	statusBusy        = 486
+	statusUnavailable = 503
+)
+
+// A trunk may have failureBurst wrong PINs, and an address as many wrong passwords. One more is allowed
+// in each failurePeriod.
+const (
+	failureBurst  = 30
+	failurePeriod = 2 * time.Second
+	maxFailures   = 10_000
+)
+
+// failures has a rate limit for each trunk and address that has had one lately.
+type failures struct {
+	mu     sync.Mutex
+	limits map[string]*rate.Limiter
+}
+
+// attempt runs try unless a key is at its limit, and counts its failure.
+func (f *failures) attempt(key string, try func() (failed bool)) (allowed bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	limit := f.limits[key]
+	if limit != nil && limit.Tokens() < 1 {
+		return false
+	}
+	if !try() {
+		return true
+	}
+	if limit == nil {
+		if f.limits == nil || len(f.limits) == maxFailures {
+			f.limits = map[string]*rate.Limiter{}
+		}
+		limit = rate.NewLimiter(rate.Every(failurePeriod), failureBurst)
+		f.limits[key] = limit
+	}
+	return limit.Allow()
+}
+
+func (t Trunk) matches(i *sip.Invite) bool {
+	return t.Direction == Inbound && allows(t.Numbers, i.To...) && allows(t.AllowedCallers, i.From) &&
+		(len(t.AllowedAddresses) == 0 || slices.ContainsFunc(t.AllowedAddresses, func(text string) bool {
+			prefix, _ := prefixOf(text) // it was checked
+			return prefix.Contains(i.Source)
+		}))
+}
+
+// trunkOf returns the trunk of a call, or the status and the cause of its refusal. A trunk without
+// numbers takes only those that no other has, so that it cannot replace another one's password.
+func (s *Service) trunkOf(i *sip.Invite) (_ Trunk, status int, cause string) {
+	trunks := s.trunks.Values()
+	named := slices.ContainsFunc(trunks, func(t Trunk) bool { return t.Direction == Inbound && sharesNumber(t.Numbers, i.To) })
+	trunks = slices.DeleteFunc(trunks, func(t Trunk) bool { return named && len(t.Numbers) == 0 || !t.matches(i) })
+	if len(trunks) == 0 {
+		return Trunk{}, statusNotFound, "no trunk matches its numbers and its address"
+	}
+	at, tried := -1, false
+	allowed := s.failures.attempt(i.Source.String(), func() bool {
+		at = slices.IndexFunc(trunks, func(t Trunk) (proven bool) {
+			proven, tried = i.Proves(t.Username, t.Password)
+			return proven || t.Password == ""
+		})
+		return at < 0 && tried
+	})
+	switch {
+	case !allowed:
+		return Trunk{}, statusForbidden, "its address has sent too many wrong passwords"
+	case at >= 0:
+		return trunks[at], 0, ""
+	case tried:
+		return Trunk{}, statusForbidden, "its password is wrong"
+	}
+	return Trunk{}, statusChallenge, ""
+}
+
+// rulesOf lists the rules that a call matches, the most specific first.
+func (s *Service) rulesOf(trunk string, i *sip.Invite) []Rule {
+	rules := slices.DeleteFunc(s.rules.Values(), func(r Rule) bool {
+		return len(r.TrunkIDs) > 0 && !slices.Contains(r.TrunkIDs, trunk) || !allows(r.Numbers, i.To...) || !allows(r.Callers, i.From)
+	})
+	rank := func(r Rule) int { return 4*min(1, len(r.TrunkIDs)) + 2*min(1, len(r.Callers)) + min(1, len(r.Numbers)) }
+	slices.SortStableFunc(rules, func(a, b Rule) int { return cmp.Compare(rank(b), rank(a)) })
+	return rules
+}
+
+// decide takes each INVITE. It reads only this node's records, and reserves nothing for one that it refuses.
+func (s *Service) decide(i *sip.Invite) int {
+	trunk, status, cause := s.trunkOf(i)
+	if status == 0 {
+		status, cause = s.accept(trunk, i)
+	}
+	if cause != "" {
+		s.refusals.Log(slog.LevelWarn, cause, "refused an incoming call", "reason", cause, "status", status, "remote", i.Source, "called", i.To[0])
+	}
+	return status
+}

@@ -1,0 +1,182 @@
+//go:build e2e
+
+package browser
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+	"github.com/fjord-media/fjord/internal/testkit/telephone"
+)
+
+const (
+	handsetPitch  = 1000
+	handsetConfig = "sip_listen %s:0\naudio_player aubridge,nowhere\naudio_source aufile,tone.wav\ncons_listen 127.0.0.1:5555\nmodule_path /usr/lib/baresip/modules\n" +
+		"module cons.so\nmodule g711.so\nmodule aubridge.so\nmodule aufile.so\nmodule sndfile.so\nmodule_app account.so\nmodule_app menu.so\n"
+)
+
+// startPhoneLab has two nodes, of which the first takes the calls.
+func startPhoneLab(t *testing.T) *lkLab {
+	t.Helper()
+	l := startLiveKit(t, lkSetup{nodes: 2, env: map[string]string{"FJ_COMPONENTS_USED": "sip", "FJ_SIP_IP": "10.77.0.1", "FJ_SIP_DIAL_IN": "true"}})
+	sipService(t, l.node(1), "CreateSIPInboundTrunk", `{"trunk":{"numbers":["+15550100"],"auth_username":"carrier","auth_password":"secret"}}`)
+	return l
+}
+
+// sipService returns the id of a trunk.
+func sipService(t *testing.T, at *spanlab.Node, method, body string) string {
+	t.Helper()
+	var response struct {
+		ID string `json:"sip_trunk_id"`
+	}
+	status, text, err := at.As(lkToken("", "", map[string]any{"sip": map[string]any{"admin": true}})).Do(http.MethodPost, "/twirp/livekit.SIP/"+method, body)
+	if err != nil || status != http.StatusOK || json.Unmarshal([]byte(text), &response) != nil {
+		t.Fatalf("%s: %d %s, %v", method, status, text, err)
+	}
+	return response.ID
+}
+
+// handset is a baresip that plays a tone, and stores what it decodes.
+type handset struct {
+	*testkit.Process
+	folder  string
+	console net.Conn
+}
+
+// dialIn returns when the first node has answered.
+func (l *lkLab) dialIn(t *testing.T) *handset {
+	t.Helper()
+	testkit.NeedTools(t, "baresip", "ffmpeg")
+	h, server := &handset{folder: t.TempDir()}, l.node(0).Host.Addr()
+	for name, text := range map[string]string{
+		"config": fmt.Sprintf(handsetConfig, l.Clients.Addr()), "contacts": "",
+		"accounts": "<sip:+15550111@" + server + ">;auth_user=carrier;auth_pass=secret;regint=0\n",
+	} {
+		if err := os.WriteFile(filepath.Join(h.folder, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	tone := fmt.Sprintf("sine=frequency=%d:sample_rate=8000:duration=600", handsetPitch)
+	if out, err := exec.CommandContext(t.Context(), "ffmpeg", "-f", "lavfi", "-i", tone, "-bitexact", filepath.Join(h.folder, "tone.wav")).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	h.Process = testkit.Start(t, testkit.Command{Name: "baresip", Path: "baresip", Dir: h.folder, Host: l.Clients, Args: []string{"-f", h.folder, "-v"}})
+	h.WaitLog(t, spanlab.Limit, "baresip is ready")
+	var err error
+	if h.console, err = l.Clients.Dial(t.Context(), "tcp", "127.0.0.1:5555"); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = h.console.Close() })
+	fmt.Fprintln(h.console, "/dial sip:+15550100@"+server)
+	h.WaitLog(t, workerLimit, "Call established")
+	return h
+}
+
+// hears waits for a pitch in the latest 200 ms. A longer time would have losses, which shift the phase.
+func (h *handset) hears(t *testing.T, pitch int) {
+	t.Helper()
+	pcm := make([]int16, telephone.Rate/5)
+	testkit.Within(t, spanlab.Limit, fmt.Sprint("the phone decodes ", pitch, " Hz"), paced(func() bool {
+		names, _ := filepath.Glob(filepath.Join(h.folder, "dump-*-dec.wav"))
+		if len(names) == 0 {
+			return false
+		}
+		data, _ := os.ReadFile(names[0])
+		_, err := binary.Decode(data[max(0, len(data)&^1-2*len(pcm)):], binary.LittleEndian, pcm)
+		return err == nil && telephone.Share(pcm, float64(pitch)) > 0.8
+	}))
+}
+
+//fjord:soak it takes two nodes, baresip and an SDK
+func TestSoftphoneDialsInAndTalksAcrossNodes(t *testing.T) {
+	overlap(t, heavy)
+	l := startPhoneLab(t)
+	sipService(t, l.node(1), "CreateSIPDispatchRule", `{"rule":{"dispatch_rule_direct":{"room_name":"meeting","pin":"4711"}}}`)
+	ana := l.join(t, lkNode, "ana", lkJoin{at: l.node(1)})
+	voice := ana.microphone()
+	loseUDP(l.Clients, 2)
+	loseUDP(l.node(0).Host, 2)
+	phone := l.dialIn(t)
+	fmt.Fprintln(phone.console, "/sndcode 4711#")
+	ana.decodes(lkMedia{from: "sip_+15550111", kind: "audio", pitch: handsetPitch})
+	phone.hears(t, voice.pitch)
+	seats := map[string]bool{}
+	for _, node := range l.node(1).Seats("meeting") {
+		seats[node] = true
+	}
+	if len(seats) != 2 {
+		t.Errorf("the media nodes are %v", seats)
+	}
+	fmt.Fprintln(phone.console, "/hangup")
+	ana.until("sees the phone leave", func(v lkView) bool { return len(v.Participants) == 0 })
+}
+
+//fjord:soak a worker starts three processes
+func TestLiveKitAgentTakesPlacesAndTransfersCalls(t *testing.T) {
+	overlap(t, heavy)
+	l := startPhoneLab(t)
+	var provider *telephone.Provider
+	var callee *telephone.Phone
+	if err := l.node(0).Host.Inside(func() error { provider, callee = telephone.NewProvider(t), telephone.NewPhone(t); return nil }); err != nil {
+		t.Fatal(err)
+	}
+	trunk := sipService(t, l.node(1), "CreateSIPOutboundTrunk", fmt.Sprintf(`{"trunk":{"address":%q,"numbers":["+15550100"],"headers":{"X-Account":"7"}}}`, provider.Address()))
+	sipService(t, l.node(1), "CreateSIPDispatchRule", fmt.Sprintf(
+		`{"dispatch_rule":{"rule":{"dispatch_rule_individual":{"room_prefix":"call"}},"room_config":{"agents":[{"agent_name":"telephonist","metadata":%q}]}}}`, trunk))
+	folder := lkAgentExample(t)
+	script, err := os.ReadFile(filepath.Join(testkit.Root(t), "test/browser/livekit/telephonist.js"))
+	if err == nil {
+		err = os.WriteFile(filepath.Join(folder, "echo.js"), script, 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	worker := l.startWorker(t, folder, func() string { return l.node(0).Address })
+	reports := func(lines ...string) {
+		t.Helper()
+		for _, line := range lines {
+			worker.WaitLog(t, workerLimit, regexp.QuoteMeta("REPORT "+line))
+		}
+	}
+	phone := l.dialIn(t)
+	reports("caller sip_+15550111 SIP ringing +15550100", "status sip_+15550111 active")
+	fmt.Fprintln(phone.console, "/sndcode 3114#")
+	reports("digits sip_+15550111 3114#")
+
+	provider.Reply(provider.Expect("INVITE"), "486 Busy Here", "")
+	provider.Expect("ACK")
+	provider.Reply(provider.Expect("INVITE"), "603 Decline", "")
+	provider.Expect("ACK")
+	provider.Reply(provider.Expect("INVITE"), "180 Ringing", "")
+	provider.Reply(provider.Expect("CANCEL"), "200 OK", "")
+	invite := provider.Answer(callee)
+	if !strings.HasPrefix(invite.Header("From"), "<sip:+15550100@") || invite.Header("X-Account") != "7" {
+		t.Error(invite.Text)
+	}
+	reports("failed busy resource_exhausted 486", "left busy USER_REJECTED", "failed declined permission_denied 603", "left declined USER_REJECTED",
+		"status unanswered ringing", "failed unanswered deadline_exceeded 408", "left unanswered USER_UNAVAILABLE", "answered callee", "status callee automation")
+	testkit.Within(t, spanlab.Limit, "the callee gets the digits", paced(func() bool { return callee.Digits() == "12#" }))
+	for _, result := range [][2]string{{"+15550133", "404 Not Found"}, {"+15550144", "200 OK"}} {
+		refer := provider.Expect("REFER")
+		if got := refer.Header("Refer-To"); got != "<tel:"+result[0]+">" {
+			t.Error(got)
+		}
+		provider.Reply(refer, "202 Accepted", "")
+		for _, status := range []string{"100 Trying", result[1]} {
+			provider.Request(invite, "NOTIFY", "SIP/2.0 "+status+"\r\n", "Event: refer", "Content-Type: message/sipfrag")
+		}
+	}
+	provider.Reply(provider.Expect("BYE"), "200 OK", "")
+	reports("not transferred tel:+15550133 not_found 404", "transferred tel:+15550144", "status callee hangup", "left callee CLIENT_INITIATED")
+}

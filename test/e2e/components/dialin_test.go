@@ -1,0 +1,273 @@
+//go:build e2e
+
+package components
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/telephony"
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/mapper"
+	"github.com/fjord-media/fjord/internal/testkit/telephone"
+)
+
+func dialInEnv(t *testing.T, further map[string]string) map[string]string {
+	env := map[string]string{"FJ_COMPONENTS_USED": "sip file", "FJ_SIP_IP": "127.0.0.1", "FJ_SIP_PORT": testkit.FreePortText(t), "FJ_SIP_DIAL_IN": "true"}
+	maps.Copy(env, further)
+	return env
+}
+
+func startDialIn(t *testing.T, further map[string]string) *node {
+	t.Helper()
+	n := &node{t: t, resources: t.TempDir(), env: dialInEnv(t, further)}
+	n.restart()
+	return n
+}
+
+func (n *node) sipAddress() string { return "127.0.0.1:" + n.env["FJ_SIP_PORT"] }
+
+func telephonyData[T any](n *node, method, path, body string, want int) T {
+	n.t.Helper()
+	var response struct{ Data T }
+	if err := json.Unmarshal([]byte(n.do(method, "/telephony/"+path, body, want)), &response); err != nil {
+		n.t.Fatal(err)
+	}
+	return response.Data
+}
+
+// create returns the id of a trunk, a rule or a call.
+func (n *node) create(kind, format string, args ...any) string {
+	n.t.Helper()
+	return telephonyData[struct{ ID string }](n, http.MethodPost, kind, fmt.Sprintf(format, args...), http.StatusCreated).ID
+}
+
+func (n *node) awaitCall(what string, matches func(telephony.Call) bool) (found telephony.Call) {
+	n.t.Helper()
+	testkit.Within(n.t, limit, what, func() bool {
+		calls := telephonyData[[]telephony.Call](n, http.MethodGet, "call", "", http.StatusOK)
+		at := slices.IndexFunc(calls, matches)
+		if at >= 0 {
+			found = calls[at]
+		}
+		return at >= 0
+	})
+	return found
+}
+
+func (n *node) awaitState(id, what string, matches func(telephony.Call) bool) {
+	n.t.Helper()
+	testkit.Within(n.t, limit, what, func() bool {
+		return matches(telephonyData[telephony.Call](n, http.MethodGet, "call/"+id, "", http.StatusOK))
+	})
+}
+
+func inRoom(c telephony.Call) bool {
+	return c.Direction == telephony.Inbound && c.Peer != "" && c.Answered
+}
+
+func memberEnv(name, epmd string) map[string]string {
+	return map[string]string{
+		"FJ_DIST_ENABLED": "true", "FJ_DIST_NODE_NAME": name + "@localhost", "FJ_DIST_NODES": "owner@localhost", "FJ_DIST_EPMD": "external", "ERL_EPMD_PORT": epmd,
+	}
+}
+
+// A room of release 0.4.0 takes a phone of another node only if it spans nodes.
+func TestPhoneInTheRoomOfAReleasedNode(t *testing.T) {
+	t.Parallel()
+	binary, ok := testkit.ReleaseBinary(t, "24202af3")
+	if !ok {
+		t.Skip("this clone lacks release 0.4.0")
+	}
+	for routing, want := range map[string]int{"transparent": http.StatusNotImplemented, "spanning": http.StatusCreated} {
+		t.Run(routing, func(t *testing.T) {
+			epmd := fmt.Sprint(mapper.Start(t).Port())
+			oldEnv, newEnv := memberEnv("owner", epmd), memberEnv("called", epmd)
+			oldEnv["FJ_ROOM_ROUTING"], newEnv["FJ_ROOM_ROUTING"], oldEnv["FJ_SECRET_KEY_BASE"] = routing, routing, firstKey
+			old := &node{t: t, Fjord: testkit.StartFjord(t, testkit.FjordOptions{Binary: binary, Env: oldEnv}).WaitUp(t)}
+			room := old.MustPostRoom(t, "").ID
+			ear, n, provider := old.ear(room), startDialIn(t, newEnv), telephone.NewProvider(t)
+			testkit.Within(t, limit, "the new node finds the room", func() bool {
+				status, _, _ := n.Do(http.MethodGet, "/room/"+room, "")
+				return status == http.StatusOK
+			})
+			trunk := n.create("trunk", `{"direction":"outbound","address":%q,"numbers":["1"]}`, provider.Address())
+			text := n.do(http.MethodPost, "/telephony/call", fmt.Sprintf(`{"trunkId":%q,"phoneNumber":"2","roomId":%q}`, trunk, room), want)
+			if want == http.StatusCreated {
+				phone := telephone.NewPhone(t)
+				phone.Play(600)
+				provider.Answer(phone)
+				testkit.Within(t, limit, "the old node's peer hears the phone", func() bool { return ear.hasTone(600) })
+			} else if !strings.Contains(text, "upgrade the node of the room") || len(provider.Received("INVITE")) > 0 {
+				t.Error(text)
+			}
+		})
+	}
+}
+
+func (e *ear) hasTone(hertz float64) bool {
+	e.mu.Lock()
+	tracks := slices.Collect(maps.Keys(e.pcm))
+	e.mu.Unlock()
+	return slices.ContainsFunc(tracks, func(id string) bool { return e.tone(id, hertz) > 0.8 })
+}
+
+// The rooms do not span nodes, and the called node gets its trunk and its rule only by catching up.
+func TestCallerReachesTheRoomOfAnotherNode(t *testing.T) {
+	t.Parallel()
+	epmd := fmt.Sprint(mapper.Start(t).Port())
+	member := func(name string) *node { return startDialIn(t, memberEnv(name, epmd)) }
+	owner := member("owner")
+	room := owner.roomWithTone("")
+	ear := owner.ear(room)
+	owner.create("trunk", `{"direction":"inbound","numbers":["+15550100"]}`)
+	rule := owner.create("rule", `{"roomId":%q,"pin":"42"}`, room)
+	called := member("called")
+	var caller *telephone.Caller
+	phone := telephone.NewPhone(t)
+	testkit.Within(t, limit, "the node has caught up", func() bool {
+		caller = telephone.NewCaller(t, called.sipAddress(), "+15550111", "15550100")
+		return caller.Call(phone) == 200
+	})
+	phone.Play(600)
+	owner.do(http.MethodPatch, "/room/"+room+"/meeting", `{"waitingRoom":true}`, http.StatusNoContent)
+	caller.Press("7#42#")
+	testkit.Within(t, limit, "the caller waits", func() bool {
+		return strings.Contains(owner.do(http.MethodGet, "/room/"+room+"/meeting", "", http.StatusOK), "Phone +15550111")
+	})
+	if phone.Tone(1000) > 0.1 {
+		t.Error("the waiting caller hears the room")
+	}
+	owner.do(http.MethodPatch, "/room/"+room+"/meeting", `{"waitingRoom":false}`, http.StatusNoContent)
+	call := owner.awaitCall("the caller is in the room", inRoom)
+	testkit.Within(t, limit, "both sides hear each other", func() bool { return phone.Tone(1000) > 0.8 && ear.hasTone(600) })
+	if status := caller.Request("REFER", "", "Refer-To: <sip:1@127.0.0.1>").Status(); status != 405 {
+		t.Errorf("a caller's REFER gets %d", status)
+	}
+	owner.do(http.MethodPost, "/telephony/call/"+call.ID+"/dtmf", `{"digits":"5#"}`, http.StatusNoContent)
+	testkit.Within(t, limit, "the phone gets the digits", func() bool { return phone.Digits() == "5#" })
+
+	owner.do(http.MethodPatch, "/room/"+room+"/meeting", `{"locked":true}`, http.StatusNoContent)
+	late := telephone.NewCaller(t, called.sipAddress(), "+15550122", "15550100")
+	late.Call(telephone.NewPhone(t))
+	late.Press("42#")
+	late.AwaitBye()
+	called.WaitLog(t, limit, "room is locked")
+
+	owner.do(http.MethodDelete, "/telephony/rule/"+rule, "", http.StatusNoContent)
+	if status := telephone.NewCaller(t, called.sipAddress(), "1", "15550100").Call(phone); status != 404 {
+		t.Errorf("after the rule's deletion: %d", status)
+	}
+	owner.do(http.MethodDelete, "/room/"+room, "", http.StatusNoContent)
+	caller.AwaitBye()
+}
+
+// The node calls itself, so one call has a password, a PIN in RFC 4733 events, and both ends of TCP.
+func TestTrunksOutlastARestart(t *testing.T) {
+	t.Parallel()
+	n := startDialIn(t, nil)
+	n.create("trunk", `{"direction":"inbound","username":"carrier","password":"hunter2hunter2"}`)
+	n.create("rule", `{"roomPrefix":"line","pin":"42","hidePhoneNumber":true}`)
+	const trunk = `{"direction":"outbound","address":%q,"transport":"tcp","numbers":["+15550111"],"username":"carrier","password":%q}`
+	right, wrong := n.create("trunk", trunk, n.sipAddress(), "hunter2hunter2"), n.create("trunk", trunk, n.sipAddress(), "wrong")
+	for kind, bodies := range map[string][]string{
+		"trunk": {`{"direction":"inbound"}`, `{"direction":"inbound","allowedAddresses":["a"]}`, `{"direction":"inbound","numbers":1}`, `{"direction":"outbound","numbers":["1"]}`},
+		"rule":  {`{"roomId":"other","pin":"42"}`, `{"roomId":"a","pin":"x"}`, `{}`},
+		"call":  {`{"trunkId":"` + right + `","roomId":"a","phoneNumber":"1","headers":{"X-A":"b\r\nVia: c"}}`, `{"trunkId":"` + right + `","roomId":"a","phoneNumber":"1@a"}`},
+	} {
+		for _, body := range bodies {
+			n.do(http.MethodPost, "/telephony/"+kind, body, http.StatusBadRequest)
+		}
+	}
+	n.Kill(t)
+	n.restart()
+	if listed := n.do(http.MethodGet, "/telephony/trunk", "", http.StatusOK); strings.Contains(listed, "hunter2") || strings.Count(listed, "ST_") != 3 {
+		t.Error(listed)
+	}
+	const dialing = `{"trunkId":%q,"phoneNumber":"+15550100","roomId":"office","createRoom":true,"digits":"w42#w9"}`
+	n.awaitState(n.create("call", dialing, wrong), "the password is refused", func(c telephony.Call) bool { return c.SIPStatus == 403 })
+	out := n.create("call", dialing, right)
+	in := n.awaitCall("the caller has a room and presses a key", func(c telephony.Call) bool { return inRoom(c) && c.Digits == "9" })
+	if shown := n.do(http.MethodGet, "/room/"+string(in.Room), "", http.StatusOK); strings.Contains(shown, "15550111") || !strings.Contains(shown, "Phone 0111") {
+		t.Error(shown)
+	}
+	n.do(http.MethodPost, "/telephony/call/"+out+"/transfer", `{"to":"tel:+15550133"}`, http.StatusOK)
+	n.awaitState(out, "the transfer fails, and the call continues", func(c telephony.Call) bool { return c.Transfer.SIPStatus == 405 && c.State == "answered" })
+	if report := n.do(http.MethodPost, "/drain", `{"stay":true}`, http.StatusAccepted) + n.do(http.MethodGet, "/cluster", "", http.StatusOK); !strings.Contains(report, "phone calls (2 in rooms ") {
+		t.Errorf("the drain does not name the calls: %s", report)
+	}
+	n.do(http.MethodDelete, "/telephony/call/"+in.ID, "", http.StatusNoContent)
+	n.awaitState(out, "the other end has hung up", func(c telephony.Call) bool { return c.Reason == "remote_hangup" })
+
+	check := testkit.Start(t, testkit.Command{Path: testkit.Binary(t), Args: []string{"check", "--ports=" + n.API}, Env: []string{"FJ_SERVER_API_TOKEN=development"}})
+	check.WaitExit(t, limit)
+	if len(check.Matches(`open +(UDP|TCP) `+n.env["FJ_SIP_PORT"])) != 2 || len(check.Matches(`21000-21101`)) == 0 {
+		t.Error(check.Log())
+	}
+}
+
+func TestBadCallersMeetLimits(t *testing.T) {
+	t.Parallel()
+	first := 32768 - 16 // between the phones' ports and the kernel's
+	n := &node{t: t, env: dialInEnv(t, map[string]string{"FJ_SIP_RTP_PORT_RANGE": fmt.Sprintf("%d-%d", first, first+7)})}
+	n.Fjord = testkit.StartFjord(t, testkit.FjordOptions{Env: n.env, Under: []string{"prlimit", "--data=" + strconv.Itoa(384<<20)}}).WaitUp(t)
+	n.create("trunk", `{"direction":"inbound","numbers":["100"]}`)
+	n.create("trunk", `{"direction":"inbound","numbers":["200"],"allowedAddresses":["192.0.2.0/24"]}`)
+	n.create("trunk", `{"direction":"inbound","numbers":["300"],"username":"a","password":"b"}`)
+	n.create("rule", `{"roomId":"office","createRoom":true,"pin":"42"}`)
+	phone := telephone.NewPhone(t)
+	dial := func(to string) (*telephone.Caller, int) {
+		c := telephone.NewCaller(t, n.sipAddress(), "%3Cb%3Ex'", to)
+		return c, c.Call(phone)
+	}
+	descriptors := func() int {
+		list, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", n.Pid))
+		return len(list)
+	}
+	before := descriptors() // the requests to the API take up to two more
+	for range 100 {
+		for to, want := range map[string]int{"101": 404, "200": 404, "300": 407} {
+			if _, status := dial(to); status != want {
+				t.Fatalf("a call to %s gets %d", to, status)
+			}
+		}
+	}
+	if rooms := n.do(http.MethodGet, "/room", "", http.StatusOK); descriptors() > before+2 || rooms != `{"data":[]}` {
+		t.Errorf("refused calls have taken %d descriptors, and the rooms %s", descriptors()-before, rooms)
+	}
+	for range 1500 {
+		conn, err := net.Dial("tcp", n.sipAddress())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		_, _ = fmt.Fprintf(conn, "INVITE sip:100@a SIP/2.0\r\nContent-Length: 16000\r\nX: %s\r\n\r\nv", strings.Repeat("x", 16000))
+	}
+	testkit.Within(t, limit, "256 connections are left", func() bool { return descriptors() <= before+2+256 })
+
+	guesser, _ := dial("100")
+	honest, _ := dial("100")
+	if _, status := dial("100"); status != 503 {
+		t.Errorf("with half of the lines waiting for a PIN, a call gets %d", status)
+	}
+	guesser.Press("1#2#3#")
+	guesser.AwaitBye()
+	n.WaitLog(t, limit, "3 wrong PINs")
+	honest.Press("9*42#")
+	if call := n.awaitCall("the caller is in the room", inRoom); !regexp.MustCompile(`^sip_\w+$`).MatchString(call.Identity) {
+		t.Errorf("the identity is %q", call.Identity)
+	}
+	n.Signal(t, os.Interrupt)
+	honest.AwaitBye()
+	n.WaitExit(t, time.Minute)
+}
