@@ -19,7 +19,7 @@ func (s *Seat) HasPeers() bool {
 	return false
 }
 
-// Name is what people call an endpoint: the name from its token or its metadata, or else its identity.
+// Name is the display name of an endpoint: the name from its token or its metadata, or else its identity.
 // It is "" if the endpoint has none of these, and may be any text.
 func (s *Seat) Name(origin string) string {
 	s.mu.Lock()

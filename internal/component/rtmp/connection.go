@@ -44,7 +44,7 @@ type connection struct {
 	writer *message.Writer
 }
 
-// receiveBudget keeps its first error, so that a failure of the socket can be told from a message that is invalid.
+// receiveBudget keeps its first error, so that the caller can distinguish a failed socket from an invalid message.
 type receiveBudget struct {
 	io.LimitedReader
 	err error
