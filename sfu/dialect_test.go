@@ -20,7 +20,7 @@ import (
 )
 
 // This file is a whole signaling protocol, "tiny", with its client. It shows that a dialect needs no
-// edit elsewhere, and is the example of docs/develop/dialects.md.
+// edit elsewhere, and is the example in the comment of package dialect.
 
 // tinyFrame is a message in either direction.
 //
