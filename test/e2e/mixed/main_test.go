@@ -1,5 +1,5 @@
 // Package mixed runs clusters. Its tests without a build tag need only Fjord and Go clients, and run on
-// simulated time (docs/develop/simulation.md). Those with the tag e2e start processes, such as doubles of Fishjam.
+// simulated time (docs/develop/testing.md). Those with the tag e2e start processes, such as doubles of Fishjam.
 // They include the acceptance scenarios of one cluster that never flaps, never hangs and can
 // be drained. Where each is tested (others: tests of other packages):
 //
