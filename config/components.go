@@ -105,7 +105,7 @@ func componentVariables() []Variable {
 		},
 		{
 			Name: "FJ_FFMPEG", Ancestor: noAncestor, Type: "path or `off`", Default: "`ffmpeg` on the `PATH`",
-			Doc:  "Composes all videos of a room into one HLS stream or recording, and transcodes cameras and files that browsers cannot play. Without it, a stream shows one video at a time.",
+			Doc:  "Composes all videos of a room into one stream or recording, and transcodes cameras, files and RTMP encoders that browsers cannot play.",
 			read: text(func(c *Config) *string { return &c.FFmpeg }),
 			show: func(c Config) string { return c.FFmpeg },
 		},

@@ -118,7 +118,7 @@ func meetingVariables() []Variable {
 		},
 		{
 			Name: "FJ_DIST_WAIT_FOR", Ancestor: noAncestor, Type: "number", Default: "0",
-			Doc:  "`/readyz` answers 503 until that many other nodes have been linked at the same time, once. Nothing else waits for it. Behind a headless service of Kubernetes the service needs `publishNotReadyAddresses: true`: otherwise DNS names ready pods only, and none ever becomes ready.",
+			Doc:  "After a start, `/readyz` answers 503 until that many other nodes have been connected at the same time.",
 			read: whenDist(number(0, maxLimit, func(c *Config) *int { return &c.Dist.WaitFor })),
 			show: func(c Config) string { return strconv.Itoa(c.Dist.WaitFor) },
 		},

@@ -44,8 +44,7 @@ func discoveryVariables() []Variable {
 		},
 		{
 			Name: "FJ_DIST_STRATEGY_NAME", Type: "NODES_LIST, STATIC, DNS, GOSSIP, KUBERNETES; separated by spaces or commas", Default: "NODES_LIST",
-			Doc: "How to find other nodes, in one way or several: those in `FJ_DIST_NODES` (`STATIC` waits for them at start, see `FJ_DIST_SYNC_TIMEOUT`), " +
-				"those that `FJ_DIST_QUERY` resolves to, those heard by libcluster's UDP multicast, those behind a headless service of Kubernetes.",
+			Doc:  "How to [find other nodes](cluster.md#discovery-strategies), in one way or several.",
 			read: readStrategy,
 			show: func(c Config) string { return strings.Join(c.Dist.Strategies, " ") },
 		},

@@ -44,8 +44,8 @@ func domainVariables() []Variable {
 	return []Variable{
 		{
 			Name: "FJ_DOMAIN", Ancestor: noAncestor, Type: "domain name", Default: "unset",
-			Doc: "Public name of this node, which turns on [automatic HTTPS](../operate/https.md). It changes the defaults of `FJ_HOST`, `FJ_IP`, `FJ_PORT`, " +
-				"`FJ_REDIRECT_PORT`, `FJ_RESOURCES_BASE_PATH` and the media address and port. Unless `FJ_SSL_CERT_PATH` is set, Fjord obtains a certificate, and accepts the CA's terms for you.",
+			Doc: "Public name of this node, which turns on [automatic HTTPS](../operate/https.md), and changes the defaults of addresses, ports and the resources folder. " +
+				"Unless `FJ_SSL_CERT_PATH` is set, Fjord obtains a certificate, and accepts the CA's terms for you.",
 			read: readDomain,
 			show: func(c Config) string { return c.Domain },
 		},

@@ -47,11 +47,8 @@ func limitVariables() []Variable {
 		},
 		{
 			Name: "FJ_DRAIN_TIMEOUT", Ancestor: noAncestor, Type: "seconds, or a time such as 10m", Default: "0",
-			Doc: "How long calls may continue after SIGTERM (graceful shutdown). The node accepts no new rooms meanwhile. " +
-				"A single server does not wait for calls that reconnect after a restart. Rooms that are left after this time, or at a second " +
-				"signal, are ended; with 0, at once. The supervisor must wait longer, or it kills the process before Fjord reports that the rooms have " +
-				"ended. Docker waits 10 s (`stop_grace_period`, `docker run --stop-timeout`), Kubernetes 30 s (`terminationGracePeriodSeconds`), systemd 90 s " +
-				"(`TimeoutStopSec`) by default.",
+			Doc: "How long calls may continue after SIGTERM (graceful shutdown). Rooms that are left then are ended; with 0, at once. " +
+				"Your supervisor [must wait longer](../operate/restarts.md#draining-and-graceful-shutdown) before it kills the process.",
 			read: duration(drain, func(c *Config) *time.Duration { return &c.DrainTimeout }),
 			show: func(c Config) string { return drain.show(c.DrainTimeout) },
 		},
@@ -136,14 +133,13 @@ func featureVariables() []Variable {
 		},
 		{
 			Name: "FJ_REGION", Ancestor: noAncestor, Type: "text", Default: "none",
-			Doc:  "Label of nodes that are near each other. A room is created in the region of the node that receives the request. In spanning rooms, a peer's media stay in the region of the node that it connects to.",
+			Doc:  "Label of nodes that are near each other, which keeps rooms and media in their [region](../cluster/regions.md).",
 			read: func(r *reader, v value) { r.c.Region = strings.ToLower(strings.TrimSpace(v.text)) },
 			show: func(c Config) string { return c.Region },
 		},
 		{
 			Name: "FJ_ROOM_PLACEMENT", Ancestor: noAncestor, Type: "reserved or plain", Default: "reserved",
-			Doc: "How the node for a new room is chosen. `reserved` takes the one with the least load, and counts empty rooms, added peers and rooms " +
-				"that are still being created, so that a burst spreads. `plain` takes the one with the fewest forwarded tracks, then the fewest rooms, as Fishjam 0.6 does.",
+			Doc:  "How the node for a new room is [chosen](cluster.md#room-placement). `reserved` takes the one with the least load, and `plain` chooses as Fishjam 0.6 does.",
 			read: readRoomPlacement,
 			show: func(c Config) string { return c.RoomPlacement },
 		},
