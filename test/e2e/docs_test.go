@@ -165,12 +165,19 @@ func TestDocsJoinABEAM(t *testing.T) {
 	terminal := newTerminal(t)
 	lines := testkit.Doc(t, "docs/cluster/elixir.md", "Join from an Erlang shell", 4)
 	f := terminal.Serve(t, testkit.Doc(t, "docs/cluster/elixir.md", "Start Fjord", 1)[0], "127.0.0.1:5002")
+	awaitEPMD(t, terminal)
 	app := testkit.StartBEAM(t, testkit.BEAMOptions{Host: terminal.Host, Name: "app@localhost", Cookie: "a-secret"})
 	f.WaitLog(t, 10*time.Second, `connected to :app@localhost\n`)
 	app.Expect(t, `{net_adm:ping(f1@localhost), nodes(), nodes(hidden)}.`, "{pong,[],[f1@localhost]}")
 	app.Expect(t, `global:sync().`, "ok")
 	app.Expect(t, `global:register_name(n, self()).`, "yes")
 	mustMatch(t, "the shell", terminal.Shell(t, lines[0], lines[1:]), `forwarded_tracks_number => 0`)
+}
+
+// awaitEPMD precedes StartBEAM, which starts no EPMD. Fjord opens its own after the API port and the state file.
+func awaitEPMD(t *testing.T, terminal testkit.Terminal) {
+	t.Helper()
+	testkit.Within(t, 10*time.Second, "EPMD listens", func() bool { return testkit.PortOpen(terminal.Host, "127.0.0.1:4369") })
 }
 
 func TestDocsJoinElixir(t *testing.T) {
@@ -197,6 +204,7 @@ func TestDocsOperating(t *testing.T) {
 	look := testkit.Doc(t, "docs/reference/cluster.md", "Cluster status", 2)
 	drain := testkit.Doc(t, "docs/operate/restarts.md", "Draining and graceful shutdown", 4)
 	f := terminal.Serve(t, join[0], "127.0.0.1:5002")
+	awaitEPMD(t, terminal)
 	testkit.StartBEAM(t, testkit.BEAMOptions{Host: terminal.Host, Name: "fishjam@localhost"})
 	f.WaitLog(t, 10*time.Second, `connected to :fishjam@localhost\n`)
 	for _, line := range []string{join[1], look[0]} {

@@ -194,8 +194,9 @@ func TestStalledClient(t *testing.T) {
 		message, queued := lossyMessage(255), 0
 		for range 100 {
 			check(t, c.Send(Message{Label: "lossy", Payload: message}))
+			synctest.Wait() // what Pion has sent decides how much the flight takes
 		}
-		if n := w.dropped.Load(); n != int64(98-lossyLimit/cost(message)) { // one is in the flight
+		if n := w.dropped.Load(); n != int64(97-lossyLimit/cost(message)) { // two are in the flight
 			t.Errorf("%d lossy messages were dropped", n)
 		}
 		for c.Send(reliably("reliable", message)) == nil {
