@@ -74,7 +74,7 @@ export function drawNotices(attendees) {
   before = now;
   alone = !now.size;
   if (news.length) byId("news").textContent = news.length > MAX_NEWS ? `Participants: ${attendees.length}.` : news.join(" ");
-  const uses = [hasComponent("recording") && "recorded", hasComponent("hls") && "streamed"].filter(Boolean).join(" and ");
+  const uses = [hasComponent("recording") && "recorded", ["hls", "rtmp"].some(hasComponent) && "streamed"].filter(Boolean).join(" and ");
   // Full screen would hide a new notice.
   if (uses && !byId("recorded").textContent?.endsWith(uses) && document.fullscreenElement) void document.exitFullscreen();
   setText(byId("recorded"), uses && `This call is being ${uses}`);

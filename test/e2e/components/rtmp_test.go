@@ -3,6 +3,7 @@
 package components
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -82,6 +83,12 @@ func TestStreamIsSeenThroughEveryNode(t *testing.T) {
 	for _, n := range pair {
 		c := n.add("talk", "rtmp", map[string]any{"urls": []string{"rtmps://127.0.0.1:" + testkit.FreePortText(t) + "/app/" + streamKey + "?a=" + streamKey}, "width": 240, "height": 136, "framerate": 1})
 		for _, asked := range pair {
+			var link struct{ Data struct{ URL string } }
+			_ = json.Unmarshal([]byte(asked.do(http.MethodPost, "/room/talk/invitation", "{}", http.StatusCreated)), &link)
+			_, invitation, _ := strings.Cut(link.Data.URL, "#")
+			if info := asked.do(http.MethodPost, "/call/info", `{"invitation":"`+invitation+`"}`, http.StatusOK); !strings.Contains(info, `"streaming":true`) {
+				t.Errorf("the call page does not report the stream: %s", info)
+			}
 			asked.problem("talk", c, "/app/{key}: ")
 			if text := asked.do(http.MethodGet, "/room", "", http.StatusOK); !strings.Contains(text, c.ID) || strings.Contains(text+asked.Log(), streamKey) {
 				t.Error(text)
