@@ -142,7 +142,7 @@ defmodule Fjord do
   end
 
   # These concern one node, so the caller names it.
-  of_one_node = ~w(drain undrain get_log_level set_log_level get_ports healthcheck)a
+  of_one_node = ~w(drain undrain get_removal get_log_level set_log_level get_ports healthcheck)a
 
   repeatable_posts =
     ~w(cordon_node create_invitation create_stream_key refresh_token retry_webhooks
