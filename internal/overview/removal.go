@@ -11,6 +11,7 @@ const (
 	UnsharedNotification = "notification"
 	UnsharedRoom         = "room"
 	UnsharedEvents       = "events"
+	UnsharedRecord       = "record"
 	UnsharedKey          = "key"
 )
 

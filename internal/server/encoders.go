@@ -17,7 +17,6 @@ import (
 	"github.com/fjord-media/fjord/internal/diagnostics"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/internal/participant"
-	"github.com/fjord-media/fjord/internal/sharedrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -39,7 +38,7 @@ func (f *frontend) openIngress() (err error) {
 	s := f.server
 	if len(s.cfg.LiveKit.Keys) > 0 {
 		f.encoders.ingress, err = httpapi.OpenLiveKitIngress(httpapi.LiveKitIngressOptions{
-			Records:      sharedrecord.Options{Store: s.state, Sealer: f.uploads, Nodes: otherNodes{s}, Logger: s.log.Slog("http")},
+			Records:      f.recordOptions(s.log.Slog("http")),
 			Participants: &f.participants, AutoCreate: !s.cfg.LiveKit.NoAutoCreate,
 			RTMPURL: diagnostics.RTMPURL(s.cfg), WHIPURL: diagnostics.PublicURL(s.cfg, cmp.Or(s.cfg.PeerHost, s.cfg.Host)) + "/whip",
 			WebhookURL: string(s.cfg.LiveKit.WebhookURL), Append: f.hooks.Append,

@@ -24,6 +24,7 @@ import (
 	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/participant"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/sharedrecord"
 	"github.com/fjord-media/fjord/internal/telephony"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
@@ -53,6 +54,7 @@ type frontend struct {
 	phones       *sip.Agent             // nil: no SIP
 	telephony    *telephony.Service     // likewise
 	participants participant.Host
+	records      sharedrecord.Registry
 	encoders     encoders
 	counts       componentMetrics
 	reports      *httpapi.Reporter

@@ -6,7 +6,6 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/addressrule"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/sharedrecord"
 )
 
 // openEgress comes before the first component and the first upload, which report to it.
@@ -14,7 +13,7 @@ func (f *frontend) openEgress() (err error) {
 	s := f.server
 	if len(s.cfg.LiveKit.Keys) > 0 {
 		f.egress, err = httpapi.OpenLiveKitEgress(httpapi.LiveKitEgressOptions{
-			Records: sharedrecord.Options{Store: s.state, Sealer: f.uploads, Nodes: otherNodes{s}, Logger: s.log.Slog("http")},
+			Records: f.recordOptions(s.log.Slog("http")),
 			URL:     string(s.cfg.LiveKit.WebhookURL), Allow: addressrule.Rule(s.cfg.WebhookAllow), Append: f.hooks.Append,
 		})
 	}

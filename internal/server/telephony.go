@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/component/sip"
-	"github.com/fjord-media/fjord/internal/sharedrecord"
 	"github.com/fjord-media/fjord/internal/telephony"
 	"github.com/fjord-media/fjord/room"
 )
@@ -19,7 +18,7 @@ func (f *frontend) openTelephony() (err error) {
 	f.phones = &sip.Agent{IP: s.cfg.SIPIP, Port: s.cfg.SIPPort, FirstPort: s.cfg.SIP.FirstPort, LastPort: s.cfg.SIP.LastPort, Logger: log}
 	f.telephony, err = telephony.Open(telephony.Options{
 		Agent: f.phones, Participants: &f.participants, Rooms: f.admission.PhoneRooms(), Group: f.group, Logger: log,
-		Records:  sharedrecord.Options{Store: s.state, Sealer: f.uploads, Nodes: otherNodes{s}, Logger: log},
+		Records:  f.recordOptions(log),
 		Draining: func() bool { return s.rooms.Draining() },
 	})
 	return err

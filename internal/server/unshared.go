@@ -56,13 +56,10 @@ func (r *remover) takeInventory(ctx context.Context, drained bool) (inventory, e
 			staying = append(staying, n.Name)
 		}
 	}
-	inv.list = slices.Concat(s.unsharedKeys(ctx, staying), s.unsharedEvents(staying), s.unsharedUploads(drained))
+	inv.list = slices.Concat(s.unsharedKeys(ctx, staying), s.unsharedEvents(staying), s.unsharedRecords(ctx, staying), s.unsharedUploads(drained))
 	for _, id := range s.frontend.ledger.Owed() {
 		text := "the meeting file or final notification of a recording of room " + id
 		inv.list = append(inv.list, overview.Unshared{Kind: overview.UnsharedNotification, Text: text, Pending: !drained})
-	}
-	if e := s.frontend.egress; drained && e != nil && !e.HandOver(ctx, staying) {
-		inv.list = append(inv.list, overview.Unshared{Kind: overview.UnsharedEvents, Text: "the list of LiveKit's egresses"})
 	}
 	for _, id := range slices.Sorted(slices.Values(s.persistentRooms())) {
 		inv.list = append(inv.list, overview.Unshared{Kind: overview.UnsharedRoom, Text: fmt.Sprintf("persistent room %s, with its invitations and stream keys", id)})

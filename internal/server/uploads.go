@@ -33,7 +33,7 @@ func (f *frontend) newUploads(ctx context.Context) *store.Uploads {
 	derived, _ := cluster.ChooseSecret(cluster.SecretInput{
 		Clustered: true, Development: true, APIToken: string(cfg.ServerAPIToken), Cookie: string(cfg.Dist.Cookie),
 	})
-	o.OldKeys = [][]byte{[]byte(derived)}
+	o.OldKeys = append(f.server.sealingKeys(), []byte(derived))
 	if key := clusterKey(cfg.Dist.Secret); key != "" { // release 0.4.0 sealed with it, and did not store it
 		o.OldKeys = append(o.OldKeys, []byte(key))
 	}

@@ -35,10 +35,11 @@ type Sealer interface {
 
 // Options configure a Set.
 type Options struct {
-	Store  *statestore.Store
-	Sealer Sealer
-	Nodes  nodes.Cluster
-	Logger *slog.Logger
+	Store    *statestore.Store
+	Sealer   Sealer
+	Nodes    nodes.Cluster
+	Registry *Registry // may be nil
+	Logger   *slog.Logger
 }
 
 // Set is one node's copy of the records of one kind.
@@ -88,6 +89,7 @@ func Open[T Record[T]](kind string, o Options) (*Set[T], error) {
 		return nil
 	})
 	s.receive(stored)
+	o.Registry.add(kind, s.SendAll)
 	return s, err
 }
 

@@ -99,3 +99,11 @@ func (u *Uploads) Unseal(sealed []byte) (string, error) {
 	text, _, err := u.keys.open(sealed, "")
 	return string(text), err
 }
+
+// GeneratedKey returns the key of Seal, or nil if that key is configured.
+func (u *Uploads) GeneratedKey() ([]byte, error) {
+	if len(u.keys.key) > 0 {
+		return nil, nil
+	}
+	return u.keys.current()
+}

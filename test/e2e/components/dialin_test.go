@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -170,6 +171,32 @@ func TestCallerReachesTheRoomOfAnotherNode(t *testing.T) {
 	}
 	owner.do(http.MethodDelete, "/room/"+room, "", http.StatusNoContent)
 	caller.AwaitBye()
+}
+
+func TestTrunksAreInABackupAndStopARemoval(t *testing.T) {
+	t.Parallel()
+	n := startDialIn(t, map[string]string{"FJ_SECRET_KEY_BASE": ""})
+	trunk := n.create("trunk", `{"direction":"inbound","username":"carrier","password":"hunter2hunter2"}`)
+	if listed := n.do(http.MethodGet, "/drain", "", http.StatusOK); !strings.Contains(listed, "records of the kind sip_trunk") {
+		t.Errorf("a removal does not name the trunk: %s", listed)
+	}
+	for range 2 { // the second backup has the key of another disk
+		next := t.TempDir()
+		if err := os.Mkdir(filepath.Join(next, "state"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		backup := testkit.Start(t, testkit.Command{
+			Path: testkit.Binary(t), Args: []string{"backup", filepath.Join(next, "state", "backup.db")},
+			Env: []string{"FJ_SERVER_API_TOKEN=" + testkit.Token, "FJ_PORT=" + n.API[strings.LastIndex(n.API, ":")+1:]},
+		})
+		backup.WaitExit(t, limit)
+		n.Kill(t)
+		n.resources = next
+		n.restart()
+		if listed := n.do(http.MethodGet, "/telephony/trunk", "", http.StatusOK); !strings.Contains(listed, trunk) {
+			t.Fatalf("the restored node lists %s after %s", listed, backup.Log())
+		}
+	}
 }
 
 // The node calls itself, so one call has a password, a PIN in RFC 4733 events, and both ends of TCP.

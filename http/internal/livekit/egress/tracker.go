@@ -158,9 +158,6 @@ func (t *Tracker) Run(ctx context.Context, rooms Rooms) error {
 // Flush passes this node's changes to the other nodes.
 func (t *Tracker) Flush(ctx context.Context) { t.records.Send(ctx) }
 
-// HandOver reports whether one of some nodes has taken each egress that this node knows.
-func (t *Tracker) HandOver(ctx context.Context, to []string) bool { return t.records.SendAll(ctx, to) }
-
 // sweep ends the egresses whose components have vanished with their nodes, and removes the components
 // that return after that. Only the node with the first name does so, so that webhooks are sent once.
 func (t *Tracker) sweep(ctx context.Context, rooms Rooms) {

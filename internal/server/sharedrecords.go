@@ -1,0 +1,62 @@
+package server
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/internal/sharedrecord"
+	"github.com/fjord-media/fjord/internal/statestore"
+)
+
+// sealingKeysGroup of the table of keys has each generated key that has sealed a shared record, under its mark.
+const sealingKeysGroup = "sealing"
+
+func (f *frontend) recordOptions(log *slog.Logger) sharedrecord.Options {
+	s := f.server
+	return sharedrecord.Options{Store: s.state, Sealer: &recordSealer{Uploads: f.uploads, state: s.state}, Nodes: otherNodes{s}, Registry: &f.records, Logger: log}
+}
+
+// recordSealer copies a generated key into the state file before the first record that needs it, because
+// a backup has no other file.
+type recordSealer struct {
+	*store.Uploads
+	state  *statestore.Store
+	copied atomic.Bool
+}
+
+// Seal implements sharedrecord.Sealer.
+func (r *recordSealer) Seal(secret string) ([]byte, error) {
+	if !r.copied.Load() {
+		key, err := r.GeneratedKey()
+		if err != nil {
+			return nil, err
+		}
+		if key != nil {
+			r.state.Put(statestore.Keys, sealingKeysGroup, markOf(string(key)), key)
+		}
+		r.copied.Store(true)
+	}
+	return r.Uploads.Seal(secret)
+}
+
+// sealingKeys are the copies of recordSealer.
+func (s *server) sealingKeys() (keys [][]byte) {
+	_ = s.state.Groups(statestore.Keys, func(group string, records []statestore.Record) error { // openKeyring has read this table
+		for i := 0; i < len(records) && group == sealingKeysGroup; i++ {
+			keys = append(keys, append([]byte(nil), records[i].Value...))
+		}
+		return nil
+	})
+	return keys
+}
+
+// unsharedRecords offers the records to the other nodes, and lists those that no node which stays has taken.
+func (s *server) unsharedRecords(ctx context.Context, staying []string) (list []overview.Unshared) {
+	for _, kind := range s.frontend.records.SendAll(ctx, staying) {
+		list = append(list, overview.Unshared{Kind: overview.UnsharedRecord, Text: "the stored records of the kind " + kind})
+	}
+	return list
+}
