@@ -191,7 +191,8 @@ func (r *recording) record(stop context.Context) {
 		}
 		select {
 		case <-stop.Done():
-			if <-followed; r.continues() && r.hasTakenOver() {
+			// The mix is behind the room's clock, so without lingering a meeting file would lack its last words.
+			if <-followed; (r.continues() || r.sequence.options.Is("meetingFile")) && r.hasTakenOver() {
 				r.boundary.linger(ctx, func() bool { return len(tracks) == 0 || file.complete() })
 			}
 			return
