@@ -117,7 +117,7 @@ func componentVariables() []Variable {
 		},
 		{
 			Name: "FJ_MIN_FREE_DISK", Ancestor: noAncestor, Type: "MiB", Default: "1024",
-			Doc:  "With less space left at `FJ_RESOURCES_BASE_PATH`, no recording begins. Running ones end at half of it.",
+			Doc:  "With less space left at `FJ_RESOURCES_BASE_PATH`, or less than 128 MiB, no recording begins. Running ones end at half of it.",
 			read: mebibytes(0, 1<<30, func(c *Config) *int { return &c.MinFreeDisk }),
 			show: func(c Config) string { return strconv.Itoa(c.MinFreeDisk) },
 		},

@@ -149,5 +149,5 @@ func TestDocsPhone(t *testing.T) {
 	caller := telephone.NewCaller(t, "127.0.0.1:"+port, "+15550111", "+15550100")
 	caller.Call(telephone.NewPhone(t))
 	caller.Press("4711#")
-	shell.await("api GET /room/office", `"sip_\+15550111"`)
+	shell.await("api GET /room/office", `"sip_+15550111"`)
 }

@@ -64,7 +64,7 @@ drainSeconds: 0
 envFrom: [{secretRef: {name: more}}]
 env:
   FJ_COMPONENTS_USED: file hls
-  FJ_MIN_FREE_DISK: 1
+  FJ_MIN_FREE_DISK: 256
   FJ_CHECK_ORIGIN: app.example.com
   FJ_MAX_ROOMS: {valueFrom: {secretKeyRef: {name: mine, key: rooms}}}
 extraVolumes: [{name: sources, configMap: {name: sources}}]
@@ -85,7 +85,7 @@ extraVolumeMounts: [{name: sources, mountPath: /app/fishjam_resources/file_compo
 			return len(found) > 0
 		})
 	})
-	if metrics := p.metrics(); !strings.Contains(metrics, "\nfjord_disk_min_free_bytes 1.048576e+06\n") {
+	if metrics := p.metrics(); !strings.Contains(metrics, "\nfjord_disk_min_free_bytes 2.68435456e+08\n") {
 		t.Errorf("FjordDiskLow has no threshold: %q", regexp.MustCompile(`(?m)^fjord_disk.*`).FindAllString(metrics, -1))
 	}
 

@@ -27,7 +27,7 @@ func mixSucceeds(t *testing.T, p *testkit.Process) {
 func mixCluster(t *testing.T, mode, binary string) *spanlab.Cluster {
 	c := spanlab.New(t)
 	for range 3 {
-		n := c.AddNode(map[string]string{"FJ_ROOM_ROUTING": mode, "FJ_PEER_HOST": "", "FJ_DIST_HIDDEN_FROM_BEAM": "true", "FJ_COMPONENTS_USED": "recording"})
+		n := c.AddNode(map[string]string{"FJ_ROOM_ROUTING": mode, "FJ_PEER_HOST": "", "FJ_DIST_HIDDEN_FROM_BEAM": "true", "FJ_COMPONENTS_USED": "recording sip", "FJ_SIP_IP": "127.0.0.1"})
 		if n.Binary = binary; mode == "fishjam" {
 			n.Env["FJ_ROOM_ROUTING"], n.Env["FJ_FEATURE_FLAG_REQUEST_ROUTING_ENABLED"] = "off", "true"
 		}
