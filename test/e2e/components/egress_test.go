@@ -217,8 +217,8 @@ func objects(b *testkit.Bucket) (keys []string) {
 }
 
 // TestEgressThroughARestart: the owner restarts while an encoder on the other node sends numbered beeps.
+// It does not run in parallel, because an encoder without enough CPU drops beeps by itself.
 func TestEgressThroughARestart(t *testing.T) {
-	t.Parallel()
 	hooks, bucket := newReceiver(t), testkit.StartBucket(t)
 	pair := startLiveKit(t, "spanning", "FJ_LIVEKIT_WEBHOOK_URL", hooks.URL+"/all")
 	pair[0].twirp("RoomService/CreateRoom", `{"name":"talk"}`, http.StatusOK)

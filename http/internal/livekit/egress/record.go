@@ -174,7 +174,9 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 	info.UpdatedAt, info.Details = r.updated(now), strings.Join(failures, "; ")
 	switch stage := r.stage(now); {
 	case stage != component.Ended:
-		info.Status = lkpb.EgressStatus(stage - component.Starting) //nolint:gosec // one of three constants
+		info.Status = map[component.Stage]lkpb.EgressStatus{
+			component.Starting: lkpb.EgressStatus_EGRESS_STARTING, component.Active: lkpb.EgressStatus_EGRESS_ACTIVE, component.Ending: lkpb.EgressStatus_EGRESS_ENDING,
+		}[stage]
 		return info
 	case failures != nil:
 		info.Status, info.Error, info.Details, info.ErrorCode = lkpb.EgressStatus_EGRESS_FAILED, info.Details, "", http.StatusInternalServerError
