@@ -19,6 +19,8 @@ type Shape struct {
 	Burst      float64 // length of an outage
 	BurstEvery float64 // mean time between outages; they depend on the seed, not on the traffic
 	Kbps       float64 // of the bottleneck, IP headers included; 0: none
+	Vary       float64 // percent of Kbps, under 100, by which the rate is at most higher or lower
+	VaryEvery  float64 // how long each rate lasts; the rates depend on the seed, not on the traffic
 	Queue      float64 // what the bottleneck holds
 }
 
@@ -53,6 +55,9 @@ type Link struct {
 	shape           Shape
 	random, outages *rand.Rand
 	outage          time.Time // start of the current or next one
+	rates           *rand.Rand
+	kbps            float64   // the current rate
+	rateEnd         time.Time // when the next one begins
 	free            time.Time // when the bottleneck has sent all that it holds
 	last            time.Time // when the newest packet is due
 	inFlight        packets
@@ -70,6 +75,15 @@ func (l *Link) Set(s Shape, seed, stream uint64, now time.Time) {
 	l.shape = s
 	l.random, l.outages = rand.New(rand.NewPCG(seed, stream)), rand.New(rand.NewPCG(seed, 0))
 	l.outage = now.Add(l.interval())
+	l.rates, l.kbps, l.rateEnd = rand.New(rand.NewPCG(seed, ^stream)), s.Kbps, now
+}
+
+// rate is the bottleneck's at a time that is not before that of the last call.
+func (l *Link) rate(at time.Time) float64 {
+	for s := l.shape; s.VaryEvery > 0 && !at.Before(l.rateEnd); l.rateEnd = l.rateEnd.Add(ms(s.VaryEvery)) {
+		l.kbps = s.Kbps * (1 + s.Vary/100*(2*l.rates.Float64()-1))
+	}
+	return l.kbps
 }
 
 func (l *Link) interval() time.Duration {
@@ -151,7 +165,7 @@ func (l *Link) enqueue(size int, now time.Time) (due time.Time, wait time.Durati
 	}
 	l.free = now.Add(wait)
 	if s.Kbps > 0 {
-		l.free = l.free.Add(ms(float64(size) * 8 / s.Kbps))
+		l.free = l.free.Add(ms(float64(size) * 8 / l.rate(l.free)))
 	}
 	due = l.free.Add(ms(s.Delay + s.Jitter*l.random.Float64()))
 	if !s.Reorder && !due.After(l.last) {

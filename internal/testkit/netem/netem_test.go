@@ -60,3 +60,29 @@ func TestTransit(t *testing.T) {
 		t.Error("a datagram passes a link that loses all")
 	}
 }
+
+func TestVaryingRate(t *testing.T) {
+	// rates sends one datagram at the start of every nth period, and returns the rates by period.
+	rates := func(nth int) map[int]float64 {
+		var l Link
+		start, kbps := time.Unix(1000, 0), map[int]float64{}
+		l.Set(Shape{Kbps: 1000, Vary: 50, VaryEvery: 100}, 1, 1, start)
+		for period := 0; period < 200; period += nth {
+			delay, _ := l.Transit(1250-udpHeaders, start.Add(ms(100*float64(period))))
+			kbps[period] = 1250 * 8 / toMs(delay)
+		}
+		return kbps
+	}
+	all, lowest, highest := rates(1), 1000.0, 1000.0
+	for _, kbps := range all {
+		lowest, highest = min(lowest, kbps), max(highest, kbps)
+	}
+	if lowest < 500 || lowest > 550 || highest < 1450 || highest > 1500 {
+		t.Errorf("the rate is between %.0f and %.0f kbit/s", lowest, highest)
+	}
+	for period, kbps := range rates(7) {
+		if kbps != all[period] {
+			t.Errorf("period %d has %.0f kbit/s with little traffic, and %.0f with more", period, kbps, all[period])
+		}
+	}
+}
