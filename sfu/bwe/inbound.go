@@ -1,18 +1,17 @@
 package bwe
 
-import (
-	"math"
-	"time"
-)
+import "time"
 
 const (
 	// inboundLoss in a standing queue means that the publisher overloads its uplink.
 	inboundLoss = 0.15
 	inboundCut  = 0.7
-	// Beside a TCP upload, a limit hands bandwidth to TCP, and the browser does not regain it. The
-	// arrival rate varies there, so a limit needs two windows within steadyRate of each other, or severeLoss.
-	steadyRate = 0.03
-	severeLoss = 0.5
+	// Beside a TCP upload, a limit hands bandwidth to TCP, and the browser does not regain it. So a limit
+	// needs evenPackets whose spacing shows no other flow. severeLoss allows for twice the unevenness,
+	// because jitter causes some too.
+	maxUnevenness = 2
+	evenPackets   = 5
+	severeLoss    = 0.5
 	// A limit lasts long enough to drain the queue. Limits are rare, so that random loss on a
 	// link with much jitter cannot lower the bitrate step by step.
 	inboundLimitTime = int64(1200 * time.Millisecond)
@@ -40,7 +39,6 @@ type Inbound struct {
 
 	overloaded   bool
 	overloadedAt int64
-	overloadRate float64 // of the previous window, if that was overloaded
 
 	limit     int
 	limitedAt int64
@@ -91,15 +89,16 @@ func (in *Inbound) TakeOverloaded() (overloaded bool) {
 }
 
 func (in *Inbound) judge(w *window, now int64) {
-	loss, before := float64(w.lost)/float64(w.lost+w.packets), in.overloadRate
+	loss := float64(w.lost) / float64(w.lost+w.packets)
 	if loss <= inboundLoss {
-		in.overloadRate = 0
 		return
 	}
-	in.overloadRate = w.rate()
 	due := func(last int64) bool { return last == 0 || now-last > inboundSpacing }
-	steady := math.Abs(w.rate()-before) < steadyRate*before
-	limits := (steady || loss > severeLoss) && due(in.limitedAt)
+	tolerated := float64(maxUnevenness)
+	if loss > severeLoss {
+		tolerated *= 2
+	}
+	limits := w.packets >= evenPackets && w.unevenness() < tolerated && due(in.limitedAt)
 	if limits {
 		in.limit, in.limitedAt = max(int(inboundCut*w.rate()), Least), now
 	}

@@ -51,23 +51,34 @@ func TestInboundLimitsAMildOverload(t *testing.T) {
 	}
 }
 
-// The windows are those of calls in the quality benchmark: loss in percent, and the rate in kbit/s.
-func TestInboundBesideTCP(t *testing.T) {
+// Each case is 200 ms of packets from a full queue, at about 1 Mbit/s.
+func TestInboundLimitsOnlyALinkWithoutOtherFlows(t *testing.T) {
 	for name, c := range map[string]struct {
-		windows [][2]int
-		limit   int
+		gaps    []int64 // ms between arrivals, repeated
+		lost    int     // after every second packet
+		limited bool
 	}{
-		"up-tcp":             {[][2]int{{35, 1119}, {19, 1187}, {25, 1231}, {20, 1122}, {4, 1543}}, 0},
-		"up-tcp, two bursts": {[][2]int{{31, 1150}, {11, 1290}, {17, 1117}, {8, 1112}}, 0},
-		"up-step":            {[][2]int{{66, 595}, {72, 598}, {55, 596}}, 416},
+		"a constant rate":           {[]int64{8}, 1, true},
+		"a rate that varies":        {[]int64{5, 5, 5, 5, 5, 5, 12, 12, 12, 12}, 1, true},
+		"jitter, with severe loss":  {[]int64{1, 1, 22}, 3, true},
+		"TCP":                       {[]int64{2, 2, 2, 2, 2, 2, 44}, 1, false},
+		"TCP, with severe loss":     {[]int64{2, 2, 2, 2, 2, 2, 2, 2, 2, 82}, 3, false},
+		"TCP that leaves few slots": {[]int64{60}, 3, false},
 	} {
 		var in Inbound
-		for i, w := range c.windows {
-			const span = 200 * millisecond
-			in.judge(&window{last: delivery{arrived: span}, lost: w[0], packets: 100 - w[0], bytes: 25 * w[1]}, int64(i+1)*span)
-			if overloaded := in.TakeOverloaded(); overloaded != (i == 0) || in.limit/1000 != c.limit {
-				t.Errorf("%s, window %d: overloaded %v, limit %d", name, i, overloaded, in.limit)
-			}
+		var sequence uint16
+		arrive := func(at, delay int64) {
+			sequence++
+			in.Arrived(sequence, uint32((at-delay)<<sendTimeFraction/1000), 1000, at*millisecond)
+		}
+		arrive(1000, 0)
+		at := int64(2000)
+		for i := 0; at <= 2200; i++ {
+			arrive(at, 150)
+			at, sequence = at+c.gaps[i%len(c.gaps)], sequence+uint16(i%2*c.lost)
+		}
+		if limit, overloaded := in.Limit(at*millisecond), in.TakeOverloaded(); limit > 0 != c.limited || !overloaded {
+			t.Errorf("%s: limit %d, overloaded %v", name, limit, overloaded)
 		}
 	}
 }

@@ -35,6 +35,8 @@ type window struct {
 	packets, bytes    int // that arrived after the first
 	lost, lostBytes   int
 	least, finalDelay int64 // queueing delays
+
+	squaredGaps float64 // the sum over the packets of (time since the previous arrival)² / size
 }
 
 type delivery struct{ sent, arrived int64 }
@@ -56,6 +58,8 @@ func (q *queueMonitor) add(d delivery, size int, before losses) (standing bool) 
 		*w = window{first: d, last: d, least: delay, finalDelay: delay}
 		return true
 	}
+	gap := float64(max(d.arrived-w.last.arrived, 0))
+	w.squaredGaps += gap * gap / float64(size)
 	w.last = delivery{d.sent, max(w.last.arrived, d.arrived)}
 	w.packets, w.bytes = w.packets+1, w.bytes+size
 	w.lost, w.lostBytes = w.lost+before.packets, w.lostBytes+before.bytes
@@ -116,6 +120,14 @@ func (w *window) rate() float64 { return bitrate(w.bytes, w.span()) }
 
 // loss is the share of the bytes that were lost.
 func (w *window) loss() float64 { return float64(w.lostBytes) / float64(w.lostBytes+w.bytes) }
+
+// unevenness is 1 if each packet followed the previous one after a time in proportion to its size, as
+// from a bottleneck that serves no other flow. A changing capacity raises it little, and the packets
+// of another flow in between raise it to 3 or more.
+func (w *window) unevenness() float64 {
+	span := float64(w.span())
+	return w.squaredGaps * float64(w.bytes) / (span * span)
+}
 
 // growing reports whether the packets were sent at least a fifth faster than they arrived.
 func (w *window) growing() bool { return 6*(w.last.sent-w.first.sent) < 5*w.span() }
