@@ -73,7 +73,7 @@ var suites = map[string]suite{
 			"./internal/component/mediafile", "./internal/component/mp4", "./internal/component/sound", "./internal/component/timeline",
 			"./internal/devmode", "./internal/envfile", "./internal/notification", "./internal/overview",
 			"./sfu/bwe", "./sfu/codec", "./sfu/feedback", "./sfu/jsep", "./sfu/signal", "./sfu/transcript", "./sfu/vad",
-			"./sfu/internal/allocator", "./sfu/internal/handover", "./sfu/internal/pacer", "./sfu/internal/red", "./sfu/internal/svc",
+			"./sfu/internal/allocator", "./sfu/internal/handover", "./sfu/internal/pacer", "./sfu/internal/qualitysim", "./sfu/internal/red", "./sfu/internal/svc",
 			// These spend their time in ffmpeg, Elixir, load tests or simulated months.
 			"./cluster/internal/discovery", "./internal/cli", "./internal/component/roomvideo", "./internal/component/rtsp", "./internal/domain",
 		},
