@@ -1,4 +1,4 @@
-// Package qualitysim has only tests. They run the scenarios of test/bench/quality on simulated time,
+// Package qualitysim has only tests. They run scenarios of test/bench/quality on simulated time,
 // with the production code of sfu/transport and sfu/internal/forward between two models of Chromium.
 //
 // The models have what decides the benchmark's figures: the publisher's congestion controller, pacer

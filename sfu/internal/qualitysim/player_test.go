@@ -99,7 +99,7 @@ func (p *player) step(now millis, rtt float64) {
 	}
 }
 
-// judge computes frozen seconds and the picture as test/bench/quality/figures.mjs does.
+// judge computes the first two figures as test/bench/quality/figures.mjs does.
 func (p *player) judge(from, to millis) (f figures) {
 	var recent sample
 	f.timeline = slices.Repeat([]byte{'.'}, int(to-from)/1000)

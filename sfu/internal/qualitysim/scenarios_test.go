@@ -42,10 +42,10 @@ func TestScenarios(t *testing.T) {
 				frozen, picture, lostAudio = append(frozen, f.frozen), append(picture, f.picture), append(lostAudio, f.lostAudio)
 				upKbps, limited = append(upKbps, f.upKbps), append(limited, float64(flag(f.limited, 100)))
 			}
-			t.Logf("frozen %.2f ± %.2f s, picture %.1f ± %.1f %%, lost audio %.2f %%, upload %.0f kbit/s, a limit in %.0f %% of the calls",
+			t.Logf("frozen %.2f ± %.2f s, video %.1f ± %.1f %%, lost audio %.2f %%, upload %.0f kbit/s, a limit in %.0f %% of the calls",
 				frozen.mean(), frozen.standardError(), picture.mean(), picture.standardError(), lostAudio.mean(), upKbps.mean(), limited.mean())
 			if frozen.mean() > c.frozen || picture.mean() < c.picture || lostAudio.mean() > c.lostAudio {
-				t.Errorf("want at most %v s frozen, %v %% of the picture, and at most %v %% lost audio", c.frozen, c.picture, c.lostAudio)
+				t.Errorf("want at most %v s frozen, %v %% of the video, and at most %v %% lost audio", c.frozen, c.picture, c.lostAudio)
 			}
 			if c.limited && limited.mean() < 70 || !c.limited && limited.mean() > 15 {
 				t.Errorf("the publisher needs a limit: %v", c.limited)
