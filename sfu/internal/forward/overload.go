@@ -16,8 +16,9 @@ const (
 	// standing is for how long they may be older without a break: a pause of the
 	// machine passes, and lost frames would be worse.
 	standing = int64(500 * time.Millisecond)
-	// lowestFor is how long simulcast then stays at its smallest variant.
-	lowestFor = int64(10 * time.Second)
+	// lowestFor is how long simulcast then stays at its smallest variant. With the keyframe
+	// after it, the top layer returns within 10 s of the overload.
+	lowestFor = int64(7 * time.Second)
 )
 
 // backlog says whether packets always wait for too long.

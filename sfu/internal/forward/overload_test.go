@@ -78,3 +78,28 @@ func TestOverload(t *testing.T) {
 		t.Error("nothing is counted")
 	}
 }
+
+// TestTopLayerReturnsAfterOverload: the node must recover within 10 s of its last dropped frame, of
+// which the tick, the keyframe request and the keyframe may take two.
+func TestTopLayerReturnsAfterOverload(t *testing.T) {
+	const second, top = int64(time.Second), 2
+	u := testUplink(t)
+	line := u.config.Load().mids["0"]
+	track := line.track.track.Load()
+	d := testDownTrack(t, track)
+	d.choice.target = top
+	u.leaveOut(&source{line: line, variant: top}, &rtp.Packet{Arrival: second}, true)
+	for _, step := range []struct {
+		after int64
+		want  int
+	}{{5 * second, 0}, {8 * second, top}} {
+		track.Tick(second + step.after)
+		for i, v := range track.variants {
+			v.active.Store(true)
+			v.measured.Store(int64(100_000 << i))
+		}
+		if got, _ := d.best(); got != step.want {
+			t.Errorf("%v after the overload, the subscriber gets variant %d instead of %d", time.Duration(step.after), got, step.want)
+		}
+	}
+}
