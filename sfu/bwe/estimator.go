@@ -33,6 +33,7 @@ type Estimator struct {
 	loss    lossMeter
 	bursts  burstDetector
 	probing probing
+	stalls  stallFilter
 	controller
 }
 
@@ -143,6 +144,9 @@ func (e *Estimator) missing(seq uint16) {
 		return
 	}
 	e.reported, e.reportedLost = e.reported+1, e.reportedLost+1
+	if e.stalls.covers(p.at) {
+		return
+	}
 	e.gap = losses{e.gap.packets + 1, e.gap.bytes + p.size}
 	if e.probing.covers(p.at) {
 		e.probing.cluster.loss.add(p.size, p.size)
@@ -175,6 +179,12 @@ func (e *Estimator) arrived(seq uint16, at int64) {
 	e.reported++
 	gap := e.gap
 	e.gap, e.newestSent = losses{}, max(e.newestSent, p.at)
+	if e.stalls.begins(d) {
+		e.queue.clear()
+	}
+	if e.stalls.covers(p.at) {
+		return
+	}
 	standing := e.queue.add(d, p.size, gap)
 	if !standing {
 		e.bursts.add(p.at, p.size, false)
