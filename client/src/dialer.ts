@@ -27,6 +27,8 @@ export function abandon(socket?: WebSocket, code?: number): void {
 }
 
 interface Hooks {
+  /** The clock of the timeouts, in milliseconds. */
+  now(): number;
   opened(socket: WebSocket, event: Event): void;
   error(event: Event): void;
   /** Without an event, the time has run out. */
@@ -108,6 +110,15 @@ export class Dialer {
     this.cancel();
   }
 
+  private wait(ms: number, then: () => void): void {
+    const due = this.hooks.now() + ms;
+    this.timer = setTimeout(() => {
+      const left = due - this.hooks.now();
+      if (left > 1) this.wait(left, then);
+      else then();
+    }, ms);
+  }
+
   private open({ holdMs = 0, beforeHandover, newNetwork }: DialOptions): void {
     const url = this.nextUrl;
     const fail = (event?: CloseEvent) => {
@@ -130,7 +141,7 @@ export class Dialer {
     }
     const { socket } = this;
     const hasUntried = this.failures - this.failuresAtOpen < this.urls.length - 1;
-    this.timer = setTimeout(() => fail(), hasUntried || newNetwork ? NEXT_ADDRESS_MS : OPEN_TIMEOUT_MS);
+    this.wait(hasUntried || newNetwork ? NEXT_ADDRESS_MS : OPEN_TIMEOUT_MS, fail);
     // Where Firefox throws, Chromium returns a websocket that never closes.
     this.attempt = new AbortController();
     const violated = ({ blockedURI, disposition }: SecurityPolicyViolationEvent) => {
@@ -144,13 +155,13 @@ export class Dialer {
       this.attempt?.abort();
       this.failuresAtOpen = this.failures;
       clearTimeout(this.timer);
-      this.timer = setTimeout(async () => {
+      this.wait(holdMs, async () => {
         if (beforeHandover) await beforeHandover();
         if (this.socket !== socket) return; // it has cancelled the attempt
         this.socket = this.timer = undefined;
         this.inUse = this.failures;
         this.hooks.opened(socket, event);
-      }, holdMs);
+      });
     };
   }
 }

@@ -25,6 +25,8 @@ export class Negotiation<P, T> {
   private finishedStepsMs = 0;
   private offers = 0;
   private restartWanted = false;
+  private moving = false; // from an offerData with other TURN servers until its answer is applied
+  private moved = false; // since the last takeMoveProgress
   private redundancy = true;
   private settled?: { offer: RTCSessionDescriptionInit; answer: string };
 
@@ -53,6 +55,13 @@ export class Negotiation<P, T> {
   get busyMs(): number {
     const now = performance.now();
     return this.finishedStepsMs + (this.closed() ? 0 : now - (this.stepBegunAt ?? now));
+  }
+
+  /** Whether a round that leads to another node is running, or has run since the last call. */
+  takeMoveProgress(): boolean {
+    const progress = this.moved && !this.closed();
+    this.moved = this.moving;
+    return progress;
   }
 
   /** Fits a track's layers to the size of its source. */
@@ -112,6 +121,7 @@ export class Negotiation<P, T> {
       await this.applyAnswer(this.settled.answer);
       if (this.closed()) return;
       this.unanswered = undefined;
+      this.moving = false;
       for (const { mid, receiver, currentDirection } of this.connection.getTransceivers()) {
         const track = trackOf(mid);
         if (currentDirection !== "recvonly" || !track || track.track || track.endpoint.tracks.get(track.trackId) !== track) continue;
@@ -154,7 +164,7 @@ export class Negotiation<P, T> {
     if (JSON.stringify(integratedTurnServers) !== JSON.stringify(this.turnServers)) {
       this.turnServers = integratedTurnServers;
       connection.setConfiguration({ ...connection.getConfiguration(), iceServers: integratedTurnServers.map(iceServer) });
-      this.restartWanted = true;
+      this.restartWanted = this.moving = this.moved = true;
     }
     // Without Fjord's extensions a round ends only when a new path is found.
     const restart = this.restartWanted || !this.extended || !["connecting", "connected"].includes(connection.connectionState);

@@ -12,6 +12,7 @@ import { ReachabilityProbe } from "./probe.js";
 import { deserialize, type ServerEvent, serialize, type TurnServer, uuid } from "./protocol.js";
 import { backoff, MAX_PAUSE_MS, type ReconnectConfig } from "./reconnect.js";
 import { type Rejoin, SESSION_LOST } from "./rejoin.js";
+import { RunTime } from "./runtime.js";
 
 export interface SessionOptions {
   urls: string[];
@@ -36,6 +37,7 @@ const ANSWER_TIMEOUT_MS = 12_000; // above the 10 s that a server may hold an au
 const STALLED_TIMEOUT_MS = 2500; // from then on, joining anew is quicker than the old connection recovers
 const SERVER_TIMEOUT_MS = 60_000;
 const NO_MEDIA_MS = 8000;
+const MOVE_MS = 5000; // from a step of a move; until then, the nodes need no help to restore the media
 const BUSY_FACTOR = 3; // a browser that negotiates slowly is as slow to check the path, and to report packets
 const HOLD_MS = 250; // for the old socket's answer, once a new one shows that the network works
 const EARLY_HOLD_MS = 40; // for the next packet
@@ -54,13 +56,21 @@ const ALREADY_CONNECTED_PAUSES_MS = [250, 500, 1000];
 export class Session<P, T> {
   private socket?: WebSocket;
   private readonly clientId = uuid();
+  private readonly clock = new RunTime(2 * TICK_MS);
   private readonly ticker = setInterval(() => this.tick(), TICK_MS);
   private readonly dialer: Dialer;
   private readonly networkReturned = () => {
     if (!this.stall && this.socket) return;
     // The browser may not be ready for the first attempt. The next must not wait for the backoff of the outage.
     this.attemptsAtReturn = this.attempts;
-    this.dialer.dial(0, { holdMs: this.socket ? HOLD_MS : 0, newNetwork: true });
+    this.dialer.dial(0, { holdMs: this.socket ? HOLD_MS : 0, beforeHandover: this.recheckStall, newNetwork: true });
+  };
+  /** A second websocket would end the media connection, which may have recovered since the last tick. */
+  private readonly recheckStall = async () => {
+    const liveness = this.endpoint.negotiation?.liveness;
+    if (!liveness || !this.socket || this.resuming || !this.stall?.restart) return;
+    await liveness.poll();
+    if (this.stall && liveness.health() === "alive" && !liveness.missedPolls) this.recovered();
   };
   private readonly probe = new ReachabilityProbe(this.networkReturned);
   private turnServers: TurnServer[] = [];
@@ -74,6 +84,7 @@ export class Session<P, T> {
   private askedAt?: number; // of the ping or authentication that waits for its answer
   private stall?: Stall;
   private pingedAt = 0;
+  private movingUntil = 0;
   private log?: EventLog;
   /** From when a media connection is given up until the next join succeeds. */
   private rejoin?: Rejoin;
@@ -86,6 +97,7 @@ export class Session<P, T> {
     private readonly options: SessionOptions,
   ) {
     this.dialer = new Dialer(options.urls, {
+      now: () => this.clock.now(),
       opened: (socket, event) => this.adopt(socket, event),
       error: (event) => this.socket || this.resuming || events.emit("socketError", event),
       failed: (event) => (this.socket ? this.stall && this.retry() : this.closed(event)),
@@ -143,7 +155,7 @@ export class Session<P, T> {
     socket.onerror = (event) => this.canResume() || this.events.emit("socketError", event);
     socket.onclose = (event) => this.closed(event);
     socket.onmessage = ({ data }) => data instanceof ArrayBuffer && this.receive(data);
-    this.askedAt = performance.now();
+    this.askedAt = this.clock.now();
     socket.send(authFrame(this.options.token, this.clientId, this.endpoint.getLocalEndpoint().id));
     if (this.resuming && this.log) {
       const connect = this.endpoint.connectData();
@@ -166,7 +178,9 @@ export class Session<P, T> {
     abandon(this.socket, leaving ? undefined : CLOSE_LOST);
     this.socket = this.askedAt = undefined;
     if (leaving) this.resuming = undefined;
-    if (!leaving && this.canResume()) this.resuming ??= { since: performance.now() };
+    const now = this.clock.now();
+    if (this.stall && now < this.movingUntil && now - this.stall.since < NO_MEDIA_MS) this.stall.restart = undefined;
+    if (!leaving && this.canResume()) this.resuming ??= { since: now };
     else this.giveUp(this.whyNotResumable());
   }
 
@@ -189,6 +203,7 @@ export class Session<P, T> {
     if (this.everJoined) this.rejoin ??= why;
     const closed = this.resuming?.closed;
     this.log = this.resuming = this.stall = undefined;
+    this.movingUntil = 0;
     this.endpoint.suspend();
     if (closed) this.events.emit("socketClose", closed);
   }
@@ -197,8 +212,8 @@ export class Session<P, T> {
     const { authenticated, mediaEvent } = readFrame(frame);
     const event = mediaEvent ? deserialize(mediaEvent) : undefined;
     if (this.resuming && event?.type !== "pong") return;
-    const roundTrip = performance.now() - ((this.resuming ? this.askedAt : this.stall?.since) ?? 0);
-    this.heardAt = performance.now();
+    const roundTrip = this.clock.now() - ((this.resuming ? this.askedAt : this.stall?.since) ?? 0);
+    this.heardAt = this.clock.now();
     this.askedAt = undefined;
     if (!this.stall) this.dialer.dismiss(); // that of checkEarly
     if (this.resuming && event?.type === "pong") this.resume(event.data);
@@ -322,7 +337,7 @@ export class Session<P, T> {
     this.attempts++;
     // Each attempt without a network would delay the one that can succeed.
     const offline = this.probe.result === "offline";
-    dialer.dial(waited ? 0 : offline ? MAX_PAUSE_MS : pause, { holdMs: this.socket ? HOLD_MS : 0 });
+    dialer.dial(waited ? 0 : offline ? MAX_PAUSE_MS : pause, { holdMs: this.socket ? HOLD_MS : 0, beforeHandover: this.recheckStall });
     this.probe.start(this.turnServers);
     if (this.everJoined && !this.socket && !this.resuming)
       this.setState("reconnecting", `Connection lost. ${offline ? "Waiting for a network" : "Reconnecting"}…`);
@@ -333,8 +348,10 @@ export class Session<P, T> {
   }
 
   private tick(): void {
-    const now = performance.now();
+    this.clock.tick();
+    const now = this.clock.now();
     const { negotiation, joined } = this.endpoint;
+    if (negotiation?.takeMoveProgress()) this.movingUntil = now + MOVE_MS;
     if (this.askedAt && now - this.askedAt > this.answerTimeout()) {
       this.closed(new CloseEvent("close", { code: 1006 }));
       return;
@@ -387,7 +404,9 @@ export class Session<P, T> {
     const restart = this.stall?.restart;
     if (!restart) return undefined;
     const busyMs = (this.endpoint.negotiation?.busyMs ?? restart.busyMs) - restart.busyMs;
-    return restart.deadline + Math.min(BUSY_FACTOR * busyMs, NO_MEDIA_MS);
+    // The server begins no ICE restart during a move.
+    const deadline = Math.max(restart.deadline, Math.min(this.movingUntil, restart.deadline + NO_MEDIA_MS));
+    return deadline + Math.min(BUSY_FACTOR * busyMs, NO_MEDIA_MS);
   }
 
   private stalled(now: number, blocked: boolean): void {
@@ -420,7 +439,7 @@ export class Session<P, T> {
 
   private ping(): void {
     if (this.askedAt || this.resuming || !this.endpoint.extended) return;
-    this.askedAt = this.pingedAt = performance.now();
+    this.askedAt = this.pingedAt = this.clock.now();
     this.send(serialize("ping", this.log?.id ? { received: this.log.received } : undefined));
   }
 

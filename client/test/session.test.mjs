@@ -110,6 +110,65 @@ test("a move that ends during an ICE restart resumes", async (t) => {
   connectedAfter();
 });
 
+for (const [gapMs, ...causes] of [[4000], [60_000, "media-failed"]]) {
+  test(`media stop for ${gapMs} ms during a move`, async (t) => {
+    const { world, clock, server, connectedAfter } = await inCall(t);
+    const { connection } = world;
+    server.beginMove();
+    connection.broken = true;
+    await clock.advance(Math.min(gapMs, 7000));
+    if (!causes.length) {
+      connection.broken = false;
+      server.socket.drop(1012, "Moved, connect again");
+    }
+    await clock.advance(2000);
+    connectedAfter(...causes);
+  });
+}
+
+// The media stop for 1.6 s, so the client checks its websocket and restarts ICE as well.
+test("the page freezes for 1 to 5 s at any moment of a move", async (t) => {
+  for (const seconds of [1, 5]) {
+    for (let at = 0; at < 1700; at += 70) {
+      const { world, clock, server, connectedAfter } = await inCall(t);
+      server.beginMove();
+      world.connection.broken = true;
+      clock.set(() => clock.freeze(1000 * seconds), at);
+      await clock.advance(at + 1000 * seconds);
+      await clock.advance(Math.max(1600 - at, 0));
+      world.connection.broken = false;
+      server.socket.drop(1012, "Moved, connect to b.test");
+      await clock.advance(2000);
+      connectedAfter();
+      t.mock.restoreAll();
+    }
+  }
+});
+
+test("a page that freezes while it opens a websocket keeps that address", async (t) => {
+  const { world, clock, server, connectedAfter } = await inCall(t);
+  server.socket.drop(1012, "Moved, connect to b.test");
+  await clock.advance(15);
+  clock.freeze(5000);
+  await clock.advance(1000);
+  assert.deepEqual(
+    world.dials.map(({ host }) => host),
+    ["b.test"],
+  );
+  connectedAfter();
+});
+
+test("a page that freezes during an ICE restart finishes it", async (t) => {
+  const { world, clock, server, connectedAfter } = await inCall(t);
+  world.connection.broken = true;
+  while (!server.events.some(({ type }) => type === "renegotiateTracks")) await clock.advance(10);
+  clock.freeze(5000);
+  await clock.advance(300);
+  world.connection.broken = false;
+  await clock.advance(2000);
+  connectedAfter();
+});
+
 for (const userAgent of ["Chrome/1", "Firefox/1"]) {
   test(`${userAgent}: a new address needs only an ICE restart`, async (t) => {
     const { world, clock, connectedAfter } = await inCall(t, { userAgent });

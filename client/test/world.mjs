@@ -12,14 +12,25 @@ class Clock {
     return this.ids;
   }
 
+  /** The page does not run. Afterwards its own timers come before anything that has arrived. */
+  freeze(ms) {
+    this.now += ms;
+    for (const timer of this.timers.values()) if (timer.network) timer.at = Math.max(timer.at, this.now + 1);
+  }
+
+  /** Like `set`, for an event of the network. */
+  arrive(run, delay) {
+    this.timers.get(this.set(run, delay)).network = true;
+  }
+
   async advance(ms) {
     const end = this.now + ms;
     for (;;) {
       await new Promise(setImmediate); // lets promises settle
       const [id, timer] = [...this.timers].sort(([, a], [, b]) => a.at - b.at)[0] ?? [];
       if (!timer || timer.at > end) break;
-      this.now = timer.at;
-      if (timer.period) timer.at += timer.period;
+      this.now = Math.max(this.now, timer.at);
+      if (timer.period) timer.at = this.now + timer.period;
       else this.timers.delete(id);
       timer.run();
     }
@@ -35,6 +46,9 @@ class Server {
   /** The close reason for every authentication, if any. */
   refusal;
   removed = false;
+  /** Then it begins no other round. */
+  moving = false;
+  mediaAddress = "192.0.2.1";
   session;
   /** The data of each connect that began a session. */
   joins = [];
@@ -56,7 +70,7 @@ class Server {
     this.events.push({ type, data });
     this.session.received++;
     if (type === "ping") this.send("pong", { received: this.session.received });
-    if (type === "renegotiateTracks") this.requestOffer();
+    if (type === "renegotiateTracks" && !this.moving) this.requestOffer();
     if (type === "sdpOffer") this.send("sdpAnswer", { sdp: data.sdpOffer.sdp, midToTrackId: {}, offerNumber: data.offerNumber });
   }
 
@@ -73,10 +87,15 @@ class Server {
     for (const event of this.session.sent.slice(received)) this.write(event);
   }
 
+  beginMove() {
+    Object.assign(this, { moving: true, mediaAddress: "192.0.2.7" });
+    this.requestOffer();
+  }
+
   requestOffer() {
     this.send("offerData", {
       tracksTypes: { audio: 1 },
-      integratedTurnServers: [{ serverAddr: "192.0.2.1", serverPort: 50000, transport: "udp" }],
+      integratedTurnServers: [{ serverAddr: this.mediaAddress, serverPort: 50000, transport: "udp" }],
     });
   }
 
@@ -102,7 +121,7 @@ const socketClass = (world) =>
       const outcome = world.address ? world.dial(url) : "fails";
       if (outcome === "fails") this.drop();
       if (outcome !== "opens") return;
-      setTimeout(() => {
+      world.clock.arrive(() => {
         if (this.readyState !== 0) return;
         this.readyState = 1;
         this.onopen?.({});
@@ -110,7 +129,7 @@ const socketClass = (world) =>
     }
 
     carry(arrive) {
-      setTimeout(() => !this.dropped && this.address === world.address && arrive(), RTT_MS / 2);
+      world.clock.arrive(() => !this.dropped && this.address === world.address && arrive(), RTT_MS / 2);
     }
 
     send(frame) {
@@ -163,6 +182,8 @@ const connectionClass = (world) =>
       return this.lastPacket;
     }
 
+    getConfiguration = () => ({});
+    setConfiguration() {}
     getTransceivers = () => this.transceivers;
     getStats = async () => new Map([["pair", { id: "pair", type: "candidate-pair", bytesReceived: this.received() }]]);
 
