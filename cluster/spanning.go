@@ -201,7 +201,7 @@ func (c *Cluster) BeginMoves() {
 	}
 }
 
-// MoveLimit bounds MoveCalls while moves succeed. With the rest of a stop, that fits into the 60 s that
+// MoveLimit bounds MoveCalls while moves run. With the rest of a stop, that fits into the 60 s that
 // supervisors are to wait.
 const MoveLimit = 25 * time.Second
 

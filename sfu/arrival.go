@@ -42,7 +42,7 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 	var target handover.Target
 	var state *snapshot
 	var keys []byte
-	limit := time.NewTimer(5 * moveLimit) // the source gives up first
+	limit := time.NewTimer(arrivalLimit)
 	defer limit.Stop()
 	for {
 		m := moveMessage{Event: handover.Timeout, Reason: "the other node has not responded in time"}
@@ -258,6 +258,13 @@ func (m *moves) rejoin(s *session, differences func()) bool {
 		s.roster.endGrace()
 	})
 	return true
+}
+
+// abort has a move to another node fall back, if one is running.
+func (m *moves) abort(cause error) {
+	if m.departure != nil {
+		m.departure.link.fail(cause)
+	}
 }
 
 // isNew reports whether the client lacks a message. Both nodes of a move may get the same one.

@@ -52,8 +52,7 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 		switch source.Step(m.Event) {
 		case handover.RequestOffer:
 			s.post(func() { d.request(m.Turns) })
-			limit.Reset(moveLimit + s.join.MoveDelay)
-			continue
+			limit.Reset(offerLimit)
 		case handover.SendSnapshot:
 			if err := pause(); err != nil {
 				link.fail(err)
@@ -64,10 +63,12 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 			}
 			d.snapshot = m.Snapshot
 			link.send(moveMessage{Event: handover.Snapshot, Snapshot: m.Snapshot})
+			limit.Reset(moveLimit)
 		case handover.Answer:
 			if m.Local != nil {
 				s.post(func() { s.client.Mover().AnswerMove(*m.Local) })
 			}
+			limit.Reset(switchLimit)
 		case handover.StopAndReport:
 			return d.depart()
 		case handover.FallBack:
@@ -75,9 +76,7 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 			s.post(d.cancel)
 			return fallbackError{m.Reason, slowTarget}
 		default:
-			continue
 		}
-		limit.Reset(moveLimit)
 	}
 }
 

@@ -63,6 +63,7 @@ func (c sessionCommands) Now() int64                         { return c.s.connec
 func (c sessionCommands) After(d time.Duration, fn func())   { c.s.after(d, fn) }
 func (c sessionCommands) Post(fn func())                     { c.s.post(fn) }
 func (c sessionCommands) Fail(err error)                     { c.s.fail(err) }
+func (c sessionCommands) AbortMove(cause error)              { c.s.moves.abort(cause) }
 
 func (c sessionCommands) Send(to string, message json.RawMessage, result func(dialect.Refusal)) {
 	c.s.sendMessage(to, message, result)

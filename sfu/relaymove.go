@@ -17,8 +17,17 @@ import (
 // A peer's connection moves to another node by an ICE restart, with its keys and its m-lines.
 // Package handover has the protocol; departure.go and arrival.go are its two ends.
 const (
-	// moveLimit is how long the source waits for each step of the client or the target.
+	// moveLimit is how long the source waits for each step of the target.
 	moveLimit = 3 * time.Second
+	// offerLimit is how long it waits for the client's offer. The call continues meanwhile, and a
+	// client that is gone ends the move with its session.
+	offerLimit = 30 * time.Second
+	// switchLimit is how long the client has to apply the answer and reach the target. It is shorter,
+	// because a client that a firewall keeps from the target gets no new tracks meanwhile. It also stays
+	// below the 15 s after which LiveKit's SDKs miss a pong, and released signaling nodes end a pause.
+	switchLimit = 10 * time.Second
+	// arrivalLimit is above the sum of the source's steps, so that the source gives up first.
+	arrivalLimit = offerLimit + switchLimit + 4*moveLimit
 	// keyRetry is the time between two transmissions of the keys.
 	keyRetry = 50 * time.Millisecond
 )

@@ -156,6 +156,7 @@ func (s *session) close() {
 		return
 	}
 	s.closed = true
+	s.moves.abort(errNotMovable)
 	s.packets.close()
 	s.checkpoints.outdate()
 	s.client.Room(dialect.Ended{})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -18,8 +19,13 @@ const (
 	redirectPeriod = 30 * time.Second
 	// moveWait is how long the records may take to show that a move is over.
 	moveWait = time.Second
-	// moveStall is how long a node that stops waits for the next move to succeed.
+	// moveStall is how long a node that stops waits while no move runs or ends.
 	moveStall = 5 * time.Second
+	// slowMove is when a move leaves the window, so that slow and dead clients do not delay the others.
+	slowMove = 4 * time.Second
+	// stallLimit replaces room.ResumeSilence for a client whose websocket the cluster has closed. Its
+	// silence is then the only sign that it is gone, and a busy device stalls for seconds.
+	stallLimit = 10 * time.Second
 	// trunkWait is how long after its hello a node is expected to get the rooms and its trunks.
 	trunkWait = 10 * time.Second
 )
@@ -62,6 +68,7 @@ type moves struct {
 	Moves
 	on          bool // until the drain is taken back
 	running     int
+	slow        int // of those; see slowMove
 	window      moveWindow
 	redirected  map[string]time.Time // by peer
 	nextReturns time.Time
@@ -69,6 +76,9 @@ type moves struct {
 	speakers    map[room.ID][]string
 	speakersAt  time.Time
 }
+
+// room is how many more moves may begin.
+func (m *moves) room() int { return m.window.size() - (m.running - m.slow) }
 
 // BeginMoves drains this node. It moves the connections of clients that can resume to other nodes,
 // and then their websockets. It goes on until the drain is taken back.
@@ -90,15 +100,15 @@ func (s *Service) BeginMoves() {
 }
 
 // AwaitMoves returns when no peer is left that can be moved. That includes peers that are moving here,
-// because their old node may have stopped sending already. It gives up after limit, or moveStall without progress.
+// because their old node may have stopped sending already. It gives up after limit, or moveStall without a move.
 func (s *Service) AwaitMoves(ctx context.Context, limit time.Duration) {
 	defer s.moveWebsockets()
 	defer s.await(ctx, admit.ResumeTime, func() bool { return time.Since(s.moves.resumedAt) >= admit.ResumeTime })
 	finished := s.awaitWhileMoving(ctx, limit, func() bool {
+		if s.hasArrivals() {
+			return false
+		}
 		for _, p := range s.parts {
-			if p.hasArrivals() {
-				return false
-			}
 			for _, c := range p.connections {
 				if c.target != "" {
 					return false
@@ -131,29 +141,28 @@ func (s *Service) expectsTarget(c *connection) bool {
 	return false
 }
 
-// awaitWhileMoving is await, which also ends when no move has succeeded for moveStall. A move
-// that is running, or that has failed and will be retried, extends that once.
+// awaitWhileMoving is await, which also ends when no move from or to this node has run for moveStall.
 func (s *Service) awaitWhileMoving(ctx context.Context, limit time.Duration, holds func() bool) (finished bool) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for progress, extended := true, false; progress && !finished && ctx.Err() == nil; {
+	for progress := true; progress && !finished && ctx.Err() == nil; {
 		before := locked(s, func() Moves { return s.moves.Moves })
 		progress = s.await(ctx, moveStall, func() bool {
 			finished = holds()
 			return finished || s.moves.Moved > before.Moved
 		})
-		if !progress && !extended {
-			progress, extended = locked(s, func() bool { return s.moves.running > 0 || s.moves.Failed > before.Failed }), true
-		}
+		progress = progress || locked(s, func() bool { return s.moves.running > 0 || s.moves.Failed > before.Failed || s.hasArrivals() })
 	}
 	return finished
 }
 
-// hasArrivals is called with Service.mu held.
-func (p *part) hasArrivals() bool {
-	for _, joining := range p.joining {
-		if slices.ContainsFunc(joining, (*connection).Arrives) {
-			return true
+// hasArrivals is called with s.mu held.
+func (s *Service) hasArrivals() bool {
+	for _, p := range s.parts {
+		for _, joining := range p.joining {
+			if slices.ContainsFunc(joining, (*connection).Arrives) {
+				return true
+			}
 		}
 	}
 	return false
@@ -180,7 +189,7 @@ func (s *Service) startMoves(now time.Time) {
 		return
 	}
 	for p, peer := range s.moves.order(s.parts, s.mover.Speakers, now) {
-		if s.moves.running >= s.moves.window.size() {
+		if s.moves.room() <= 0 {
 			return
 		}
 		c := p.connections[peer]
@@ -273,6 +282,11 @@ func (s *Service) move(ctx context.Context, p *part, c *connection, target repli
 		request.Offer = offer
 		s.links.send(envelope{Move: &request}, target.Name())
 	}
+	slow := run.Timer(slowMove, run.LogPanic, func() {
+		s.mu.Lock()
+		defer s.unlock()
+		s.moves.slow++
+	})
 	err := s.mover.Move(ctx, string(r.Room), r.Peer, target.Name(), r.ID, begin, func() error {
 		if !r.Switches {
 			return nil
@@ -287,7 +301,9 @@ func (s *Service) move(ctx context.Context, p *part, c *connection, target repli
 	}
 	s.mu.Lock()
 	defer s.unlock()
-	s.moves.running--
+	if s.moves.running--; !slow.Stop() {
+		s.moves.slow--
+	}
 	s.moves.window.finished(err)
 	current := p.connections[r.Peer] // the client may have resumed here meanwhile
 	switch {
@@ -346,8 +362,10 @@ func (s *Service) takeMoveRequest(from string, r moveRequest) {
 		return session, err
 	}
 	if r.SignalingNode == "" {
+		client := r.client()
+		client.ResumeGrace = max(client.ResumeGrace, stallLimit)
 		s.opts.Group.Go("admit", func(ctx context.Context) error {
-			if session, err := admit(ctx, absentSocket{r.client()}); err == nil {
+			if session, err := admit(ctx, absentSocket{client}); err == nil {
 				session.Gone(room.NodeLost) // until the client resumes
 			}
 			return nil

@@ -37,7 +37,7 @@ func TestStopContinuesWhileMovesSucceed(t *testing.T) {
 }
 
 func TestStopWaitsForTheRetryOfAMove(t *testing.T) {
-	for succeedsAt, want := range map[time.Duration]time.Duration{7 * time.Second: 7 * time.Second, time.Minute: 2 * moveStall} {
+	for succeedsAt, want := range map[time.Duration]time.Duration{7 * time.Second: 7 * time.Second, time.Minute: 3 * moveStall} {
 		synctest.Test(t, func(t *testing.T) {
 			s, began := &Service{}, time.Now()
 			for at, count := range map[time.Duration]*int{4 * time.Second: &s.moves.Failed, 9 * time.Second: &s.moves.Failed, succeedsAt: &s.moves.Moved} {
@@ -53,6 +53,16 @@ func TestStopWaitsForTheRetryOfAMove(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestStopWaitsForARunningMoveUntilItsLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 25 * time.Second
+		s, began := &Service{moves: moves{running: 1}}, time.Now()
+		if s.awaitWhileMoving(t.Context(), limit, func() bool { return false }) || time.Since(began) != limit {
+			t.Errorf("waited %s", time.Since(began))
+		}
+	})
 }
 
 func TestSpeakersOfAllRoomsMoveFirst(t *testing.T) {

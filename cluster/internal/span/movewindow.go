@@ -13,7 +13,7 @@ const (
 	windowCut, windowGrowth = 0.5, 0.25
 )
 
-// moveWindow is the number of moves that may run at once. Each step of a move has a fixed deadline.
+// moveWindow is the number of moves that may run at once. Each step of the nodes has a fixed deadline.
 // Nodes that are too busy for a full window would miss it in all moves, and again in each retry.
 // The zero value is a full window.
 type moveWindow struct{ reduction float64 }

@@ -97,7 +97,7 @@ func (s *Service) startReturns(now time.Time) {
 	}
 	s.moves.nextReturns = now.Add(time.Second)
 	regions, except := s.members.returnTargets(now)
-	budget := min(returnsPerSecond, s.moves.window.size()-s.moves.running)
+	budget := min(returnsPerSecond, s.moves.room())
 	for _, p := range s.parts {
 		for peer, c := range p.connections {
 			if budget <= 0 || len(regions) == 0 {

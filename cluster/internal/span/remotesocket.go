@@ -174,7 +174,7 @@ func (s *Service) outliveWebsocket(ctx context.Context, j joining, session room.
 			return
 		case <-ticker.C:
 		}
-		if room.MediaSilence(session) >= max(room.ResumeSilence, j.ResumeGrace) && s.interruptSilent(j, lostAt) {
+		if room.MediaSilence(session) >= max(stallLimit, j.ResumeGrace) && s.interruptSilent(j, lostAt) {
 			return
 		}
 	}

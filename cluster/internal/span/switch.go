@@ -16,7 +16,7 @@ const (
 	// TURN allocation in every negotiation.
 	standbyCount = 2
 	// pauseLimit is above the time that a move may take from the pause on.
-	pauseLimit = 15 * time.Second
+	pauseLimit = 20 * time.Second
 )
 
 // standbysFor chooses the nodes that a published SDK can move to later, since it keeps its first TURN

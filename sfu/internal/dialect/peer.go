@@ -72,8 +72,6 @@ type Join struct {
 	Rejoins bool
 	// Rejoin is the client's reason for giving up its previous connection, if it reports one.
 	Rejoin struct{ Cause, Detail string }
-	// MoveDelay is added to the time that Mover.BeginMove may take.
-	MoveDelay time.Duration
 	// Interrupted says that the client's call has stopped, so that each round trip counts.
 	Interrupted bool
 	// HasGCM says that an earlier connection of the client has used AES-GCM.
@@ -117,6 +115,8 @@ type Session interface {
 	After(time.Duration, func())
 	// Post calls a function on the mailbox, unless the session has ended. Any goroutine may call it.
 	Post(func())
+	// AbortMove leads to Mover.CancelMove, unless the client has switched already.
+	AbortMove(cause error)
 	// Fail ends the session.
 	Fail(error)
 }

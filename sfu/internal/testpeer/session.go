@@ -131,6 +131,9 @@ func (s *Session) Packets() []dialect.Packet {
 	return slices.Clone(s.packets)
 }
 
+// AbortMove implements dialect.Session.
+func (s *Session) AbortMove(error) { s.Client.Mover().CancelMove() }
+
 // Changing implements dialect.Session.
 func (s *Session) Changing() {}
 

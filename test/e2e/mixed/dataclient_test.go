@@ -58,6 +58,29 @@ type dataClient struct {
 	ages    map[string][]time.Duration // the same
 	left    *lkpb.LeaveRequest
 	resumes int
+	step    string // of the next stall
+	stall   time.Duration
+}
+
+// stallAt has the client stop once, before it dials, or when it gets "reconnect" or "answer". It
+// returns the step of an earlier call that the client has not reached.
+func (c *dataClient) stallAt(step string, lasts time.Duration) (missed string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	missed, c.step, c.stall = c.step, step, lasts
+	return missed
+}
+
+func (c *dataClient) pass(step string) {
+	c.mu.Lock()
+	stalls, lasts := c.step == step, c.stall
+	if stalls {
+		c.step = ""
+	}
+	c.mu.Unlock()
+	if stalls {
+		freeze(c.lab.Cluster, c.host, lasts)
+	}
 }
 
 func (l *dataLab) join(name string, node, kbps int) *dataClient {
@@ -109,6 +132,7 @@ func (c *dataClient) encode(m proto.Message) []byte {
 func (c *dataClient) signal(n *spanlab.Node) bool {
 	ctx, cancel := context.WithCancel(c.lab.t.Context())
 	defer cancel()
+	c.pass("dial")
 	request := c.encode(&lkpb.WrappedJoinRequest{JoinRequest: c.encode(&lkpb.JoinRequest{ClientInfo: &lkpb.ClientInfo{Protocol: 16}, Reconnect: c.sid != "", ParticipantSid: c.sid})})
 	ws, _, err := websocket.Dial(ctx, "ws://"+n.Address+"/rtc/v1?join_request="+base64.URLEncoding.EncodeToString(request)+"&access_token="+dataToken(c.name, "roomJoin"),
 		&websocket.DialOptions{HTTPClient: n.Client()})
@@ -145,8 +169,10 @@ func (c *dataClient) signal(n *spanlab.Node) bool {
 			c.sid = r.GetJoin().GetParticipant().GetSid()
 			offer(false)
 		case r.GetReconnect() != nil:
+			c.pass("reconnect")
 			offer(true)
 		case r.GetAnswer() != nil:
+			c.pass("answer")
 			c.check(c.pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: r.GetAnswer().Sdp}))
 		}
 	}

@@ -243,8 +243,8 @@ func TestStopOfANodeWithOnlyTheWebsocket(t *testing.T) {
 func TestUnmovedClientLearnsAnotherAddress(t *testing.T) {
 	simlab.Run(t, func(t *testing.T) {
 		p, owner, _, _ := newPair(t, spanlab.Start(t, map[string]string{"FJ_REGION": "", "FJ_PEER_HOST": ""}))
-		p.a = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, spanlab.Audio("a"))
-		p.b = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, camera("b"))
+		p.a = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, sparseAudio("a"))
+		p.b = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, sparseAudio("b"))
 		p.flows()
 		busy := p.a.PauseAt("offerData")
 		owner.Terminate()
@@ -258,8 +258,8 @@ func TestUnmovedClientLearnsAnotherAddress(t *testing.T) {
 func TestDrainShowsItsMoves(t *testing.T) {
 	simlab.Run(t, func(t *testing.T) {
 		p, owner, second, third := newPair(t, spanlab.Start(t, map[string]string{"FJ_REGION": "", "FJ_PEER_HOST": ""}))
-		p.a = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, spanlab.Audio("a"))
-		p.b = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, camera("b"))
+		p.a = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, sparseAudio("a"))
+		p.b = p.ConnectResuming([]string{owner.Address}, p.account(owner), nil, sparseAudio("b"))
 		p.flows()
 		if moves := second.MovesOf(owner); moves != nil {
 			t.Errorf("before the drain: %+v", moves)
@@ -274,6 +274,7 @@ func TestDrainShowsItsMoves(t *testing.T) {
 		}
 		slow := p.b.PauseAt("offerData")
 		owner.BeginMoves()
+		owner.WaitLog(t, 4*spanlab.Limit, "the client has not sent its offer in time")
 		shows(1, 1)
 		p.flows()
 		slow.Release()

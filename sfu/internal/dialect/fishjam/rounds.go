@@ -117,17 +117,21 @@ func (r *rounds) request() {
 	}
 	if r.state != offerRequested {
 		r.requests = 0
+		if r.move != nil && r.move.servers != nil {
+			r.move.requested = true
+		}
 	}
 	r.requests++
-	r.state, r.again = offerRequested, false
+	// A slow client responds to a repeated request with the offer that it has begun for this node. So a
+	// move that began meanwhile needs the next round.
+	r.state, r.again = offerRequested, r.move != nil && !r.move.requested
 	r.arm()
 	c.requestOffer(r.servers())
 }
 
 // servers are the TURN servers for the next offerData.
 func (r *rounds) servers() []connection.Server {
-	if r.move != nil && r.move.servers != nil {
-		r.move.requested = true
+	if r.move != nil && r.move.requested {
 		return r.move.servers
 	}
 	conn := r.call.session.Connection()

@@ -3,6 +3,7 @@ package fishjam
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -44,6 +45,23 @@ func TestRequestIsRepeatedFourTimes(t *testing.T) {
 	c.got()
 	if c.Client().Negotiating() || !slices.Equal(c.Failures, []string{dialect.CauseTimeout}) {
 		t.Errorf("the round has not failed: %q", c.Failures)
+	}
+}
+
+// The offer that a slow client has begun has the candidates of this node's TURN servers.
+func TestMoveDoesNotTakeOverARepeatedRequest(t *testing.T) {
+	const target = "192.0.2.7"
+	c := asked(t, fjordClient)
+	c.Client().Mover().BeginMove([]connection.Server{{Addr: target}}, func(*connection.Negotiation) { t.Error("the move has taken the offer") })
+	c.Session.Pass(offerLimit)
+	if request := c.got("offerData")[0]; strings.Contains(request, target) {
+		t.Errorf("got %s", request)
+	}
+	c.offer("mic", 1)
+	c.got("sdpAnswer", "candidate", "trackMuted")
+	c.Session.Pass(connectLimit)
+	if request := c.got("offerData")[0]; !strings.Contains(request, target) {
+		t.Errorf("the next round is not that of the move: %s", request)
 	}
 }
 

@@ -50,7 +50,7 @@ func newCall(s *socket, f features) *call {
 
 func (c *call) join(records bool) dialect.Join {
 	return dialect.Join{
-		Rejoins: true, MoveDelay: resumeLimit, Packets: true, Decrypts: true, Records: records, ListsAllTracks: true, Selection: new(c.reception.Selection),
+		Rejoins: true, Packets: true, Decrypts: true, Records: records, ListsAllTracks: true, Selection: new(c.reception.Selection),
 		Policy: subscription.Choice{Style: subscription.Style{MSID: c.roster.msid, FreshLines: c.features.FreshLines, Stereo: true}},
 		Profile: connection.Profile{
 			Options: forward.Options{Adaptive: true, AnnouncesMuted: c.features.Pion},

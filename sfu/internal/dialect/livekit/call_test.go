@@ -258,6 +258,22 @@ func TestACancelledMoveLosesNoRequest(t *testing.T) {
 	}
 }
 
+// The client has lost its websocket, and with it perhaps the other node's candidates.
+func TestAResumeDoesNotWaitLongForAMove(t *testing.T) {
+	c := newClient(t, everything())
+	c.Session.Client.Mover().BeginMove(nil, func(*connection.Negotiation) {})
+	c.connect(true)
+	c.gets("leave reconnect update room_update speakers_changed offer")
+	c.answer("second")
+	c.connect(true)
+	c.Session.Pass(helloLimit - time.Millisecond)
+	c.gets("")
+	c.Session.Pass(time.Millisecond)
+	if len(c.got) == 0 || c.got[0].GetReconnect() == nil {
+		t.Errorf("the resume has no response: %v", c.got)
+	}
+}
+
 func TestMoveForgetsNoField(t *testing.T) {
 	type state struct {
 		Features features

@@ -24,8 +24,9 @@ const (
 	// settleTime is how long SDKs take from their offer to the end of a resume: Rust 1 s and JavaScript 2 s.
 	// The resume fails if the websocket closes before, as one on a draining node does at the end of a move.
 	settleTime = 2100 * time.Millisecond
-	// resumeLimit covers the wait for a previous resume, the new websocket and settleTime.
-	resumeLimit = 4 * time.Second
+	// helloLimit is how long a resume waits for the end of a move. SDKs give up after 5 s, and the
+	// client may have lost the answer with its websocket.
+	helloLimit = 3 * time.Second
 	// maxDeferred bounds the requests that wait for the end of a move, in bytes.
 	maxDeferred = 2 << 20
 )
@@ -34,6 +35,7 @@ const (
 type move struct {
 	call     *call
 	arriving bool // until the roster has what differs on this node
+	attempt  int  // the number of canceled moves
 
 	servers   []connection.Server           // of the other node
 	onHeld    func(*connection.Negotiation) // nil: the client is not moving
@@ -97,6 +99,9 @@ func (m *move) defers(in lk.Inbound, size int) bool {
 	if !m.frozen {
 		return false
 	}
+	if in.Hello != nil {
+		m.limitHello()
+	}
 	const overhead = 256
 	if m.deferredSize += size + overhead; m.deferredSize > maxDeferred {
 		m.call.socket.reconnect(errors.New("it has sent too many requests during a move"))
@@ -104,6 +109,15 @@ func (m *move) defers(in lk.Inbound, size int) bool {
 		m.deferred = append(m.deferred, in)
 	}
 	return true
+}
+
+func (m *move) limitHello() {
+	attempt := m.attempt
+	m.call.session.After(helloLimit, func() {
+		if m.attempt == attempt {
+			m.call.session.AbortMove(errors.New("the client has resumed again before it reached the other node"))
+		}
+	})
 }
 
 func (m *move) AnswerMove(local transport.Local) {
@@ -136,7 +150,7 @@ func (m *move) answerHeld(local *transport.Local) {
 func (m *move) CancelMove() {
 	m.answerHeld(nil)
 	c, was := m.call, *m
-	*m = move{call: c}
+	*m = move{call: c, attempt: was.attempt + 1}
 	if was.frozen {
 		c.session.Connection().ResumeData()
 	}
