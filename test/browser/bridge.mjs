@@ -7,6 +7,7 @@ import { createInterface } from "node:readline";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { launch, modules, require } from "./browsers.mjs";
+import { slowdowns } from "./slowdown.mjs";
 
 const esbuild = require("esbuild");
 
@@ -65,6 +66,7 @@ async function newPage() {
 }
 
 const operations = {
+  ...slowdowns(browser, (page) => pages.get(page).page),
   async open({ program, sdk }) {
     const entry = spare.pop() ?? await newPage();
     const { page } = entry;

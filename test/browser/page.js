@@ -276,6 +276,23 @@ function notePlayed() {
   }
 }
 
+// endOfLastFreeze watches the decoded frames for a while. A freeze is 300 ms without one. It returns
+// the time from `since`, a Date.now(), until the first frame or the end of the last freeze.
+let lastFreeze;
+async function endOfLastFreeze(since, ms) {
+  let [frames, decodedAt, end] = [undefined, 0, ms];
+  for (let now = 0; now < ms; now = Date.now() - since) {
+    const total = [...(await statistics()).inbound.values()].reduce((sum, track) => sum + track.frames, 0);
+    if (total > frames) {
+      if (!decodedAt || Date.now() - decodedAt > 300) end = Date.now() - since;
+      decodedAt = Date.now();
+    }
+    frames = total;
+    await new Promise((resolve) => setTimeout(resolve, 50));
+  }
+  return Date.now() - decodedAt > 300 ? ms : end;
+}
+
 globalThis.peer = {
   // playComponents plays the tracks of components from now on. The SDKs emit no trackReady for them.
   playComponents() {
@@ -299,6 +316,11 @@ globalThis.peer = {
     const longest = (of) => Math.round(Math.max(...[...played.values()].filter(({ kind }) => kind === of).map(({ gap }) => gap)));
     return { audio: longest("audio"), video: longest("video") };
   },
+
+  watchReturn({ since, ms }) {
+    lastFreeze = endOfLastFreeze(since, ms);
+  },
+  videoReturn: () => lastFreeze,
 
   join({ host, protocol, url, token, metadata, reconnect, pool, ...over }) {
     ({ transport, tcpPort } = over);
