@@ -10,7 +10,12 @@ export default defineAgent({
   async entry(ctx) {
     const { room } = ctx;
     let digits = "";
-    const entered = new Promise((resolve) => room.on(RoomEvent.DtmfReceived, (_code, digit, from) => (digits += digit).endsWith("#") && resolve(from.identity)));
+    const entered = new Promise((resolve) => {
+      room.on(RoomEvent.DtmfReceived, (_code, digit, from) => {
+        digits += digit;
+        if (digit === "#") resolve(from.identity);
+      });
+    });
     room.on(RoomEvent.ParticipantDisconnected, (p) => report("left", p.identity, DisconnectReason[p.disconnectReason]));
     room.on(RoomEvent.ParticipantAttributesChanged, (changed, p) => report("status", p.identity, changed["sip.callStatus"]));
     await ctx.connect();
