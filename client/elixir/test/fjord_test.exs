@@ -155,7 +155,7 @@ defmodule FjordTest do
     :ok = Fjord.unsubscribe_all()
     {:ok, %{id: second}} = Fjord.add_peer(room)
 
-    for {from, wait} <- [{cursor, true}, {:start, false}] do
+    for {from, wait} <- [{cursor, true}, {"", true}, {:start, false}] do
       :ok = Fjord.subscribe_all(after: from, wait: wait)
       assert_receive {:fjord, :peer_added, %{peer_id: ^first, event_id: ^event_id}}
       assert_receive {:fjord, :peer_added, %{peer_id: ^second}}

@@ -49,8 +49,9 @@ defmodule Fjord.Fake.Cluster do
 
   defp run(cluster, :get_events, [options]) do
     length = length(cluster.log)
+    named = %{nil => "0", "" => "0", "now" => "#{length}"}
 
-    case Integer.parse(with("now" <- options[:after] || "0", do: "#{length}")) do
+    case Integer.parse(Map.get(named, options[:after], options[:after])) do
       {from, ""} when from >= 0 ->
         unread = cluster.log |> Enum.take(max(length - from, 0)) |> Enum.reverse()
         wanted = Enum.filter(unread, &(options[:room] in [nil, &1.data.room_id]))
