@@ -215,7 +215,7 @@ func (d *drainer) rest(ctx context.Context) {
 
 func (d *drainer) endRooms(ctx context.Context) error {
 	// StopAll keeps other calls of it waiting, that at the program's end too.
-	limited, cancel := context.WithTimeout(ctx, stopTime)
+	limited, cancel := context.WithTimeout(ctx, stopTime+componentTime)
 	defer cancel()
 	err := d.rooms.StopAll(limited, false)
 	d.mu.Lock()

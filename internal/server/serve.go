@@ -18,6 +18,7 @@ import (
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/archive"
 	"github.com/fjord-media/fjord/internal/callreport"
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/devmode"
 	"github.com/fjord-media/fjord/internal/diagnostics"
 	"github.com/fjord-media/fjord/internal/diskspace"
@@ -44,6 +45,9 @@ const (
 	hookTime  = 5 * time.Second // for all that wait, and for the handover of the event log
 	hookQuiet = time.Second     // without a delivery that succeeds
 )
+
+// componentTime is added to the time for rooms to end, in which a recording finishes its files.
+const componentTime = component.Grace + time.Second
 
 // stopShare bounds each step of that: a client that hangs must not cost the
 // others their last notifications.
@@ -261,7 +265,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	return nil
 }
 
-// stop ends whatever start has begun, within stopTime plus the time for uploads and events. Rooms end
+// stop ends whatever start has begun, within stopTime plus the time for rooms, uploads and events. Rooms end
 // first, so that their notifications are sent before the connections close. The node leaves the cluster
 // after its last webhook, or another node would send those again.
 func (s *server) stop(ctx context.Context) error {
@@ -286,8 +290,10 @@ func (s *server) stop(ctx context.Context) error {
 			left -= time.Since(began)
 		}
 	}
-	try(s.cluster != nil, func(ctx context.Context) error { return s.rooms.StopAll(ctx, !s.drainer.drained()) })
 	if s.cluster != nil {
+		rooms, cancel := context.WithTimeout(ctx, stopShare+componentTime)
+		errs = append(errs, s.rooms.StopAll(rooms, !s.drainer.drained()))
+		cancel()
 		s.flushUploads(ctx)
 	}
 	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })

@@ -280,6 +280,19 @@ func TestEgressThroughARestart(t *testing.T) {
 	})
 }
 
+// The composer needs more time to finish than the rest of a room.
+func TestStopDuringARecordingSucceeds(t *testing.T) {
+	t.Parallel()
+	n := startLiveKit(t, "")[0]
+	n.publishWHIP(n.room("talk"), n.person("talk").token, "black", numberedBeeps)
+	n.add("talk", "recording", map[string]any{"meetingFile": true, "width": 320, "height": 180})
+	n.awaitComposed("talk", 1, 1)
+	n.Signal(t, syscall.SIGTERM)
+	if code := n.WaitExit(t, limit); code != 0 {
+		t.Errorf("the server exits with %d", code)
+	}
+}
+
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)
