@@ -71,7 +71,7 @@ func (a *api) callInfo(c *gin.Context) {
 	}
 	info := callInfoJSON{
 		Room: invited.Room, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Recordable: invited.Host && a.recordable(r),
-		Recording: len(componentsOf(r, room.ComponentRecording)) > 0, Streaming: isStreamed(r),
+		Recording: len(recordingsOf(r)) > 0, Streaming: isStreamed(r),
 	}
 	if info.Expired = invited.Until.IsZero(); invited.Host {
 		info.entryJSON, info.RecordingAdvice = entryOf(r), a.recordingAdvice()
@@ -110,7 +110,7 @@ func (a *api) joinTokenInfo(c *gin.Context, text string) {
 	writeJSON(c.Writer, http.StatusOK, data{callInfoJSON{
 		Room: string(request.room), Name: cmp.Or(name, request.peer.Identity.Subject), Chat: request.peer.Permissions.Effective().SendMessages,
 		Viewer:    request.peer.Identity.Hidden,
-		Recording: len(componentsOf(r, room.ComponentRecording)) > 0, Streaming: isStreamed(r),
+		Recording: len(recordingsOf(r)) > 0, Streaming: isStreamed(r),
 	}})
 }
 
@@ -217,8 +217,8 @@ func (a *api) endMeeting(c *gin.Context, r room.Room) error {
 	return cmp.Or(err, a.stopRecording(c, r))
 }
 
-func componentsOf(r room.Room, kind string) []room.Component {
-	return slices.DeleteFunc(slices.Clone(r.Components), func(c room.Component) bool { return c.Type != kind })
+func recordingsOf(r room.Room) []room.Component {
+	return slices.DeleteFunc(slices.Clone(r.Components), func(c room.Component) bool { return c.Type != room.ComponentRecording })
 }
 
 func isStreamed(r room.Room) bool {

@@ -74,7 +74,7 @@ func (a *api) startRecording(c *gin.Context, r room.Room) error {
 		return errNotListed
 	}
 	if errors.Is(err, room.ErrComponentLimit) {
-		if now, failed := a.Rooms.Get(ctx, r.ID); failed == nil && len(componentsOf(now, room.ComponentRecording)) > 0 {
+		if now, failed := a.Rooms.Get(ctx, r.ID); failed == nil && len(recordingsOf(now)) > 0 {
 			return nil
 		}
 	}
@@ -90,7 +90,7 @@ func (a *api) startRecording(c *gin.Context, r room.Room) error {
 }
 
 func (a *api) stopRecording(c *gin.Context, r room.Room) error {
-	for _, recording := range componentsOf(r, room.ComponentRecording) {
+	for _, recording := range recordingsOf(r) {
 		if a.Components == nil {
 			return errNotRecordable
 		}
