@@ -1,11 +1,13 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 
@@ -71,8 +73,13 @@ func withBody[Body any](handle func(context.Context, *gin.Context, Body) (any, e
 	return func(ctx context.Context, c *gin.Context) (any, error) {
 		var body Body
 		text, _ := json.Marshal(paramsOf(c.Request).body) // it came as JSON
-		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](json.Unmarshal(text, &body)); ok {
+		decoder := json.NewDecoder(bytes.NewReader(text))
+		decoder.DisallowUnknownFields() // ignoring a mistyped password or PIN would let any caller in
+		err := decoder.Decode(&body)
+		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 			return nil, fmt.Errorf("%w: '%.64s' cannot be of the type %.20s", telephony.ErrInvalid, wrong.Field, wrong.Value)
+		} else if err != nil {
+			return nil, fmt.Errorf("%w: %.100s", telephony.ErrInvalid, strings.TrimPrefix(err.Error(), "json: "))
 		}
 		return handle(ctx, c, body)
 	}

@@ -22,6 +22,8 @@ func (s *Seat) Refusal(t *sfu.Track) error {
 	switch {
 	case t.Config().Encrypted:
 		return errEncrypted
+	case !s.rules.allows(t):
+		return errAudience
 	case s.options.Type == sfu.TypeRecording, s.options.Type == sfu.TypeHLS, s.options.Type == sfu.TypeRTMP, rules.Receives(t):
 		return nil
 	}

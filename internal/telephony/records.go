@@ -125,12 +125,18 @@ func (t Trunk) check() error {
 	switch {
 	case t.Direction == Outbound && len(t.Numbers) == 0:
 		return invalid("an outbound trunk needs a number")
+	case t.Direction == Outbound && len(t.AllowedAddresses)+len(t.AllowedCallers) > 0:
+		return invalid("only an inbound trunk has allowed addresses or callers")
+	case t.Direction == Outbound && t.Address == "":
+		return invalid("an outbound trunk needs the provider's address")
 	case t.Direction == Outbound:
 		if err := t.outgoing().Check(); err != nil {
 			return invalid("%v", err)
 		}
 	case t.Direction != Inbound:
 		return invalid("the direction must be inbound or outbound")
+	case t.Address != "":
+		return invalid("an inbound trunk has allowed addresses instead of an address")
 	case (t.Username == "") != (t.Password == ""):
 		return invalid("an inbound trunk needs both a username and a password, or neither")
 	case len(t.Numbers)+len(t.AllowedAddresses) == 0 && t.Password == "":
@@ -144,7 +150,23 @@ func (t Trunk) check() error {
 	return cmp.Or(checkNumbers(t.Numbers, t.AllowedCallers), checkSize(t))
 }
 
-// PutTrunk creates a trunk, or replaces the one with its id.
+// conflicts reports whether a call could not choose between two valid trunks. One with numbers precedes one without.
+func (t Trunk) conflicts(o Trunk) bool {
+	sharesAddress := slices.ContainsFunc(t.AllowedAddresses, func(a string) bool {
+		return slices.ContainsFunc(o.AllowedAddresses, func(b string) bool {
+			x, _ := prefixOf(a)
+			y, _ := prefixOf(b)
+			return x.Overlaps(y)
+		})
+	})
+	return t.ID != o.ID && t.Direction == Inbound && o.Direction == Inbound && t.Username == o.Username &&
+		(len(t.Numbers)+len(o.Numbers) == 0 || sharesNumber(t.Numbers, o.Numbers)) &&
+		(len(t.AllowedCallers) == 0 || allows(o.AllowedCallers, t.AllowedCallers...)) &&
+		(len(t.AllowedAddresses) == 0 || len(o.AllowedAddresses) == 0 || sharesAddress)
+}
+
+// PutTrunk creates a trunk, or replaces the one with its id. If two requests add conflicting trunks at
+// the same time, calls follow the one with the lower id.
 func (s *Service) PutTrunk(ctx context.Context, t Trunk) (Trunk, error) {
 	if err := t.check(); err != nil {
 		return t, err
@@ -153,6 +175,10 @@ func (s *Service) PutTrunk(ctx context.Context, t Trunk) (Trunk, error) {
 		t.ID = newID("ST_")
 	} else if _, err := s.trunk(ctx, t.ID, t.Direction); err != nil {
 		return t, err
+	}
+	trunks := s.Trunks(ctx)
+	if at := slices.IndexFunc(trunks, t.conflicts); at >= 0 {
+		return t, invalid("the trunk %s takes the same calls", trunks[at].ID)
 	}
 	return t, stored(s.trunks.Write(ctx, t.ID, t))
 }
@@ -214,7 +240,7 @@ func (s *Service) checkRule(r Rule) error {
 	case (r.Room == "") == (r.RoomPrefix == nil):
 		return invalid("a rule needs either a room or a prefix for new rooms")
 	case !pinForm.MatchString(r.PIN):
-		return invalid("a PIN may have %d digits", maxPIN)
+		return invalid("a PIN has only digits, and at most %d", maxPIN)
 	case err != nil:
 		return invalid("%v", err)
 	}

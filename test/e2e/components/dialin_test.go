@@ -173,6 +173,22 @@ func TestCallerReachesTheRoomOfAnotherNode(t *testing.T) {
 	caller.AwaitBye()
 }
 
+// A phone in a room of its own node reads the room's tracks without a bridge.
+func TestPhoneObeysItsPermissions(t *testing.T) {
+	t.Parallel()
+	n := startDialIn(t, nil)
+	room := n.roomWithTone("")
+	n.create("trunk", `{"direction":"inbound","numbers":["+15550100"]}`)
+	n.create("rule", `{"roomId":%q}`, room)
+	phone := telephone.NewPhone(t)
+	telephone.NewCaller(t, n.sipAddress(), "+15550111", "15550100").Call(phone)
+	call := n.awaitCall("the caller is in the room", inRoom)
+	for _, hears := range []bool{true, false, true} {
+		n.do(http.MethodPatch, "/room/"+room+"/peer/"+call.Peer, fmt.Sprintf(`{"permissions":{"subscribe":%t}}`, hears), http.StatusOK)
+		testkit.Within(t, limit, fmt.Sprint("the phone hears the room: ", hears), func() bool { return hears && phone.Tone(1000) > 0.8 || !hears && phone.Tone(1000) < 0.1 })
+	}
+}
+
 func TestTrunksAreInABackupAndStopARemoval(t *testing.T) {
 	t.Parallel()
 	n := startDialIn(t, map[string]string{"FJ_SECRET_KEY_BASE": ""})
@@ -208,9 +224,11 @@ func TestTrunksOutlastARestart(t *testing.T) {
 	const trunk = `{"direction":"outbound","address":%q,"transport":"tcp","numbers":["+15550111"],"username":"carrier","password":%q}`
 	right, wrong := n.create("trunk", trunk, n.sipAddress(), "hunter2hunter2"), n.create("trunk", trunk, n.sipAddress(), "wrong")
 	for kind, bodies := range map[string][]string{
-		"trunk": {`{"direction":"inbound"}`, `{"direction":"inbound","allowedAddresses":["a"]}`, `{"direction":"inbound","numbers":1}`, `{"direction":"outbound","numbers":["1"]}`},
-		"rule":  {`{"roomId":"other","pin":"42"}`, `{"roomId":"a","pin":"x"}`, `{}`},
-		"call":  {`{"trunkId":"` + right + `","roomId":"a","phoneNumber":"1","headers":{"X-A":"b\r\nVia: c"}}`, `{"trunkId":"` + right + `","roomId":"a","phoneNumber":"1@a"}`},
+		"trunk": {`{"direction":"inbound"}`, `{"direction":"inbound","allowedAddresses":["a"]}`, `{"direction":"inbound","numbers":1}`, `{"direction":"outbound","numbers":["1"]}`,
+			`{"direction":"inbound","numbers":["1"],"authPassword":"b"}`, `{"direction":"inbound","numbers":["1"],"address":"192.0.2.1"}`,
+			`{"direction":"inbound","username":"carrier","password":"the same calls"}`},
+		"rule": {`{"roomId":"other","pin":"42"}`, `{"roomId":"a","pin":"x"}`, `{"roomId":"a","pinCode":"7"}`, `{}`},
+		"call": {`{"trunkId":"` + right + `","roomId":"a","phoneNumber":"1","headers":{"X-A":"b\r\nVia: c"}}`, `{"trunkId":"` + right + `","roomId":"a","phoneNumber":"1@a"}`},
 	} {
 		for _, body := range bodies {
 			n.do(http.MethodPost, "/telephony/"+kind, body, http.StatusBadRequest)
