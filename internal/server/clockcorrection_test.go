@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/grant"
 	"github.com/fjord-media/fjord/internal/statestore"
 )
 
@@ -20,6 +21,8 @@ func TestClockSampleRepeatsItsRevocations(t *testing.T) {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
+		var revoked admit.Deletions
+		revoked.Decide(admit.Decided{Room: "office", Subject: "bob", Summary: grant.Summary{Outdated: time.Now().UnixMilli()}})
 		time.Sleep(2 * time.Hour)
 		log := slog.New(slog.DiscardHandler)
 		state, err := statestore.Open(statestore.Options{Base: base, Port: 1, Logger: log})
@@ -27,7 +30,6 @@ func TestClockSampleRepeatsItsRevocations(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer func() { _ = state.Close(t.Context()) }()
-		var revoked admit.Deletions
 		if err := new(earlyRevocations).restore(&server{state: state, main: log}, &revoked); err != nil {
 			t.Fatal(err)
 		}
@@ -35,7 +37,7 @@ func TestClockSampleRepeatsItsRevocations(t *testing.T) {
 		if got := revoked.Until(admit.SubjectKey("office", "ada")); got != now {
 			t.Errorf("ada's tokens are revoked up to %d, want %d", got, now)
 		}
-		if got := revoked.Summary("office", "bob").Latest; got != now {
+		if got := revoked.Summary("office", "bob").Outdated; got != now {
 			t.Errorf("bob's restriction has the time %d, want %d", got, now)
 		}
 	})
