@@ -184,7 +184,7 @@ func TestPhoneObeysItsPermissions(t *testing.T) {
 	telephone.NewCaller(t, n.sipAddress(), "+15550111", "15550100").Call(phone)
 	call := n.awaitCall("the caller is in the room", inRoom)
 	for _, hears := range []bool{true, false, true} {
-		n.do(http.MethodPatch, "/room/"+room+"/peer/"+call.Peer, fmt.Sprintf(`{"permissions":{"subscribe":%t}}`, hears), http.StatusOK)
+		n.do(http.MethodPatch, "/room/"+room+"/peer/"+call.Peer, fmt.Sprintf(`{"permissions":{"subscribe":%t}}`, hears), http.StatusNoContent)
 		testkit.Within(t, limit, fmt.Sprint("the phone hears the room: ", hears), func() bool { return hears && phone.Tone(1000) > 0.8 || !hears && phone.Tone(1000) < 0.1 })
 	}
 }
