@@ -6,6 +6,7 @@ package components
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -16,8 +17,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/avsync"
@@ -142,8 +141,8 @@ func TestRTMPFloodUnderAMemoryCap(t *testing.T) {
 	t.Parallel()
 	n := startRTMP(t, map[string]string{})
 	const most = 256 << 20
-	if err := unix.Prlimit(n.Pid, unix.RLIMIT_DATA, &unix.Rlimit{Cur: most, Max: most}, nil); err != nil {
-		t.Fatal(err)
+	if out, err := exec.CommandContext(t.Context(), "prlimit", fmt.Sprint("--pid=", n.Pid), fmt.Sprint("--data=", most)).CombinedOutput(); err != nil {
+		t.Fatalf("prlimit: %v: %s", err, out)
 	}
 	const largeChunks = "\x02\x00\x00\x00\x00\x00\x04\x01\x00\x00\x00\x00\x00\xa0\x00\x00"
 	connect := "\x02\x00\x07connect\x00\x00\x00\x00\x00\x00\x00\x00\x00\x03\x00\x03app\x02\x00\x00\x00\x05tcUrl\x02\x00\x00\x00\x00\x09"
