@@ -22,6 +22,7 @@ type delay struct {
 
 	rising          bool // all packets since roseAt are late by a large rise
 	roseAt, riseLow int64
+	risen           int64 // when the floor has followed a large rise; 0: never
 }
 
 func newDelay(sample, now int64) delay {
@@ -38,10 +39,16 @@ func (d *delay) add(sample, now int64, rise time.Duration) {
 	switch {
 	case d.rising && now-d.roseAt >= int64(riseWindow):
 		*d = newDelay(d.riseLow, now)
+		d.risen = now
 	case now-d.began < int64(window):
 		d.high = max(d.high, sample)
 	default:
 		d.floor, d.peak, d.previous = d.low, min(d.high, d.previous), d.high
 		d.began, d.low, d.high = now, sample, sample
 	}
+}
+
+// hasRisen reports whether a large rise is under way, or has just ended.
+func (d *delay) hasRisen(now int64) bool {
+	return d.rising || d.risen != 0 && now-d.risen < int64(window)
 }

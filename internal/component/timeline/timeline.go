@@ -42,7 +42,7 @@ const (
 	deadBand = 10 * time.Millisecond
 	// videoSlew is the rate at which video converges on its audio, in parts per million.
 	videoSlew = 250_000
-	// videoStep is how far video may be ahead of its audio before one frame is held to correct that.
+	// videoStep is how far video may be from its audio before a frame is held, or some are skipped.
 	videoStep = 80 * time.Millisecond
 	// audioTimeout is how long video follows an audio track that sends nothing.
 	audioTimeout = 3 * time.Second
@@ -80,6 +80,7 @@ type Track struct {
 	rate   int64
 
 	// guarded by source.mu
+	opened    int64 // the first arrival, which a restart keeps
 	begun     bool
 	timestamp uint32 // of the newest packet
 	ticks     int64  // the same since the first packet, without wrap-around
@@ -133,6 +134,7 @@ func (t *Track) Observe(p Packet) (settled bool) {
 		t.ticks += int64(int32(p.Timestamp - t.timestamp))
 	}
 	t.begun, t.timestamp, t.arrival = true, p.Timestamp, max(t.arrival, p.Arrival)
+	t.opened = cmp.Or(t.opened, p.Arrival)
 	position := t.nanos(t.ticks)
 	sample := p.Arrival - position
 	if paused := p.Sampled - position - t.sender; t.reported && p.Reported && paused > int64(jump/2) {
@@ -147,10 +149,29 @@ func (t *Track) Observe(p Packet) (settled bool) {
 		t.offset -= fall // the timestamps jumped ahead
 		t.delay = newDelay(sample, p.Arrival)
 	} else {
-		t.delay.add(sample, p.Arrival, cmp.Or(t.source.mode.jitter, jump))
+		t.delay.add(sample, p.Arrival, t.largeRise())
 	}
 	t.steer(first, elapsed)
 	return sample-t.delay.floor <= int64(jump)
+}
+
+// largeRise is the increase of delay that counts after riseWindow. A longer path delays audio too.
+// Video that is late alone is being retransmitted or paced, and keeps its place.
+func (t *Track) largeRise() time.Duration {
+	if audio := t.leader(); audio != nil && !audio.delay.hasRisen(t.arrival) {
+		return jump
+	}
+	return cmp.Or(t.source.mode.jitter, jump)
+}
+
+// leader is the audio track that a video track follows, or nil.
+func (t *Track) leader() *Track {
+	for _, audio := range t.source.audio {
+		if !t.audio && audio.begun && t.arrival-audio.arrival <= int64(audioTimeout) {
+			return audio
+		}
+	}
+	return nil
 }
 
 // steer moves the offset towards its goal.
@@ -165,7 +186,11 @@ func (t *Track) steer(first bool, elapsed int64) {
 		t.offset = goal
 	case first:
 		t.offset = goal + t.lead
-	case follows && (goal-t.offset > int64(videoStep) || t.offset-goal > int64(jump)), !follows && goal-t.offset > int64(mode.slack):
+	case follows && time.Duration(goal-t.offset).Abs() > videoStep, !follows && goal-t.offset > int64(mode.slack):
+		t.offset = goal
+	case !t.audio && mode.jitter > 0 && t.arrival-t.opened < int64(riseWindow) && t.offset-goal > int64(deadBand):
+		// A track that comes from another node begins with the frames since its last keyframe. They
+		// arrive at once, and belong to the past.
 		t.offset = goal
 	case follows:
 		t.offset = approach(t.offset, goal, elapsed/1000*videoSlew/1000)
@@ -180,10 +205,7 @@ func (t *Track) goal() (offset int64, follows bool) {
 	if jitter := int64(t.source.mode.jitter); t.audio && jitter > 0 {
 		return t.delay.floor + min(max(0, t.delay.peak-t.delay.floor-jitter), int64(jump)), false
 	}
-	for _, audio := range t.source.audio {
-		if t.audio || !audio.begun || t.arrival-audio.arrival > int64(audioTimeout) {
-			continue
-		}
+	if audio := t.leader(); audio != nil {
 		byArrival, byReports := t.delay.floor+audio.offset-audio.delay.floor, audio.offset+t.sender-audio.sender
 		if later := time.Duration(byArrival - byReports); t.reported && audio.reported && later < maxVideoDelay && -later < maxAudioDelay {
 			return byReports, true

@@ -254,3 +254,51 @@ func TestQuietPacketsAreSkippedFirst(t *testing.T) {
 		t.Error("silence is kept for 30 ms")
 	}
 }
+
+// Another node sends the frames since the last keyframe at once, before or after the first audio.
+func TestCachedFramesDoNotDelayVideo(t *testing.T) {
+	const zero, cached = int64(time.Hour), 20
+	for _, mode := range []Mode{Live, Recorded} {
+		for _, audioFirst := range []bool{true, false} {
+			source := NewSource(mode)
+			audio, video := source.NewTrack(true, 48000), source.NewTrack(false, 90000)
+			if audioFirst {
+				audio.Observe(Packet{Arrival: zero})
+			}
+			for n := range cached + 1 {
+				video.Observe(Packet{Timestamp: uint32(n * 3600), Arrival: zero})
+				video.Time(uint32(n * 3600))
+			}
+			// A recording keeps frames that precede all audio at their own pace, and then catches up.
+			from := 1 + cached*count(mode == Recorded && !audioFirst)
+			for n := 1; n < 50; n++ {
+				now := zero + int64(n)*int64(40*ms)
+				audio.Observe(Packet{Timestamp: uint32(n * 1920), Arrival: now})
+				video.Observe(Packet{Timestamp: uint32((cached + n) * 3600), Arrival: now})
+				skew := time.Duration(video.Time(uint32((cached+n)*3600)) - audio.Time(uint32(n*1920)))
+				if n >= from && skew.Abs() > videoStep {
+					t.Fatalf("live %v, audio first %v: frame %d is %v late", mode == Live, audioFirst, n, skew)
+				}
+			}
+		}
+	}
+}
+
+// A publisher that has moved sends its video late for a moment, and has sent no report yet.
+func TestVideoThatIsLateAloneKeepsItsPlace(t *testing.T) {
+	const zero = int64(time.Hour)
+	source := NewSource(Live)
+	audio, video := source.NewTrack(true, 48000), source.NewTrack(false, 90000)
+	var arrival int64
+	for n := range 100 {
+		now := zero + int64(n)*int64(40*ms)
+		if arrival = max(arrival, now); n >= 30 && n < 45 {
+			arrival = now + int64(250*ms)
+		}
+		audio.Observe(Packet{Timestamp: uint32(n * 1920), Arrival: now})
+		video.Observe(Packet{Timestamp: uint32(n * 3600), Arrival: arrival})
+		if skew := time.Duration(video.Time(uint32(n*3600)) - now); skew.Abs() > deadBand {
+			t.Fatalf("frame %d is %v late", n, skew)
+		}
+	}
+}
