@@ -128,14 +128,21 @@ func (l *line) connect(ctx context.Context, s *component.Seat, source string) er
 	if err != nil {
 		return err
 	}
-	encoder, err := sound.NewEncoder(phoneRate, 1)
+	encoder, err := sound.NewLiveEncoder(phoneRate)
 	if err != nil {
 		return err
 	}
-	write := func(packet []byte, timestamp uint32) error { return feed.Write(packet, timestamp, false) }
+	samples := make([]float32, frameSize)
 	l.emit.Store(new(func(pcm []int16, timestamp uint32) {
 		feed.SetLevel(sound.Level(pcm))
-		if err := encoder.Encode(pcm, timestamp, write); err != nil {
+		for i, sample := range pcm {
+			samples[i] = float32(sample) / (1 << 15)
+		}
+		packet, err := encoder.Encode(samples)
+		if err == nil {
+			err = feed.Write(packet, timestamp*(sound.Rate/phoneRate), false)
+		}
+		if err != nil {
 			s.Log().Debug("phone audio cannot be encoded", "reason", err)
 		}
 	}))
