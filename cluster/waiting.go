@@ -51,7 +51,10 @@ func (k roomsByKind) phrases() (phrases []string) {
 		if len(ids) > named {
 			where += fmt.Sprintf(" and %d more", len(ids)-named)
 		}
-		phrases = append(phrases, fmt.Sprintf("%s (%d in %s)", kind, len(k[kind]), where))
+		if where = " in " + where; ids[0] == "" {
+			where = ""
+		}
+		phrases = append(phrases, fmt.Sprintf("%s (%d%s)", kind, len(k[kind]), where))
 	}
 	return phrases
 }

@@ -46,6 +46,9 @@ func (a *api) telephonyRoutes(auth gin.IRoutes) {
 	route("GET", "trunk", http.StatusOK, func(ctx context.Context, _ *gin.Context) (any, error) { return showAll(s.Trunks(ctx), showTrunk), nil })
 	route("DELETE", "trunk/:id", http.StatusNoContent, func(ctx context.Context, c *gin.Context) (any, error) { return nil, s.DeleteTrunk(ctx, c.Param("id")) })
 	route("POST", "rule", http.StatusCreated, withBody(func(ctx context.Context, _ *gin.Context, r telephony.Rule) (any, error) {
+		if err := s.CheckTrunks(ctx, r); err != nil { // LiveKit's service accepts such a rule
+			return nil, err
+		}
 		r.RoomConfig = nil
 		r, err := s.AddRule(ctx, r)
 		return showRule(r), err

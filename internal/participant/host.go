@@ -34,6 +34,7 @@ type Host struct {
 
 	mu      sync.Mutex
 	present map[*Participant]bool
+	outside map[*string]bool // the activities of those that have no room yet
 }
 
 // Options describe a participant.
@@ -126,12 +127,30 @@ func CheckH264(r room.Room) error {
 	return nil
 }
 
-// Each names the activity and the room of each participant. note must not call the Host.
+// Expect counts one that has no room yet, such as a caller who enters a PIN, until done.
+func (h *Host) Expect(activity string) (done func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.outside == nil {
+		h.outside = map[*string]bool{}
+	}
+	h.outside[&activity] = true
+	return func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		delete(h.outside, &activity)
+	}
+}
+
+// Each names the activity of each participant, and its room if it has one. note must not call the Host.
 func (h *Host) Each(note func(activity string, id room.ID)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for p := range h.present {
 		note(p.options.Activity, p.options.Room)
+	}
+	for activity := range h.outside {
+		note(*activity, "")
 	}
 }
 
@@ -139,7 +158,7 @@ func (h *Host) Each(note func(activity string, id room.ID)) {
 func (h *Host) Count() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return len(h.present)
+	return len(h.present) + len(h.outside)
 }
 
 func (h *Host) forget(p *Participant) {

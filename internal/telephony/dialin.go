@@ -110,6 +110,7 @@ func awaitAudio(ctx context.Context, s *component.Seat) {
 // enter takes the caller into a room, or else returns the call's end.
 func (c caller) enter(rules []Rule) (rule Rule, end *component.CallStatus) {
 	defer c.service.countOutside(-1)
+	defer c.service.options.Participants.Expect("callers who wait for a PIN or a host")()
 	if rule = rules[0]; slices.ContainsFunc(rules, func(r Rule) bool { return r.PIN != "" }) {
 		if rule, end = c.askPIN(); end != nil {
 			return rule, end

@@ -57,7 +57,7 @@ func (f *failures) attempt(key string, try func() (failed bool)) (allowed bool) 
 }
 
 func (t Trunk) matches(i *sip.Invite) bool {
-	return t.Direction == Inbound && allows(t.Numbers, i.To...) && allows(t.AllowedCallers, i.From) &&
+	return t.Direction == Inbound && t.HasNumber(i.To) && allows(t.AllowedCallers, i.From) &&
 		(len(t.AllowedAddresses) == 0 || slices.ContainsFunc(t.AllowedAddresses, func(text string) bool {
 			prefix, _ := prefixOf(text) // it was checked
 			return prefix.Contains(i.Source)

@@ -106,6 +106,9 @@ func sharesNumber(a, b []string) bool {
 	})
 }
 
+// HasNumber reports whether one of the numbers is the trunk's, in any spelling. A trunk without numbers has all.
+func (t Trunk) HasNumber(numbers []string) bool { return allows(t.Numbers, numbers...) }
+
 func allows(list []string, numbers ...string) bool {
 	return len(list) == 0 || sharesNumber(list, numbers)
 }
@@ -245,6 +248,18 @@ func (s *Service) checkRule(r Rule) error {
 		return invalid("%v", err)
 	}
 	return cmp.Or(checkNumbers(r.Numbers, r.Callers), checkSize(r))
+}
+
+// CheckTrunks refuses a rule that no call can match, because it names another than an inbound trunk.
+func (s *Service) CheckTrunks(ctx context.Context, r Rule) error {
+	for _, id := range r.TrunkIDs {
+		if _, err := s.trunk(ctx, id, Inbound); errors.Is(err, ErrNoTrunk) {
+			return invalid("%.64q is not the id of an inbound trunk", id)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // AddRule refuses a rule with the trunk, the numbers and the PIN of another. If two nodes accept such

@@ -98,12 +98,12 @@ func (h *handset) hears(t *testing.T, pitch int) {
 	}))
 }
 
-//fjord:soak it takes two nodes, baresip and an SDK
+//fjord:soak it takes two nodes, baresip and a browser
 func TestSoftphoneDialsInAndTalksAcrossNodes(t *testing.T) {
 	overlap(t, heavy)
 	l := startPhoneLab(t)
 	sipService(t, l.node(1), "CreateSIPDispatchRule", `{"rule":{"dispatch_rule_direct":{"room_name":"meeting","pin":"4711"}}}`)
-	ana := l.join(t, lkNode, "ana", lkJoin{at: l.node(1)})
+	ana := l.join(t, lkChromium, "ana", lkJoin{at: l.node(1)})
 	voice := ana.microphone()
 	loseUDP(l.Clients, 2)
 	loseUDP(l.node(0).Host, 2)

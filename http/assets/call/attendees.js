@@ -13,6 +13,7 @@ import { call, self } from "./session.js";
  * @property {boolean} verified the backend has set the name
  * @property {boolean} own
  * @property {boolean} component
+ * @property {boolean} phone it cannot have video
  * @property {boolean} speaking
  * @property {boolean} muted
  * @property {number} hand when the hand was raised, or 0
@@ -39,7 +40,16 @@ const field = (metadata, name) => /** @type {Record<string, unknown> | null | un
 const shorten = (name) => (typeof name !== "string" ? "" : name.length <= 60 ? name.trim() : [...name.trim()].slice(0, 60).join(""));
 
 /** @param {Named | null} [endpoint] */
-const verifiedName = (endpoint) => shorten(endpoint?.attributes?.name) || shorten(endpoint?.identity);
+const isPhone = (endpoint) => endpoint?.attributes?.livekitKind === "sip";
+
+/**
+ * The server writes the metadata of a phone or an encoder.
+ * @param {Named | null} [endpoint]
+ */
+const hostedName = (endpoint) => (isPhone(endpoint) || endpoint?.attributes?.livekitKind === "ingress" ? field(endpoint?.metadata, "name") : "");
+
+/** @param {Named | null} [endpoint] */
+const verifiedName = (endpoint) => shorten(endpoint?.attributes?.name) || shorten(hostedName(endpoint)) || shorten(endpoint?.identity);
 
 // It stays true when the verified participant leaves, so that a guest cannot take over the name.
 let anyVerified = false;
@@ -74,8 +84,8 @@ function attendeeOf(other) {
   const [raised, reported] = [field(metadata, "hand"), field(metadata, "connection")];
   const hand = typeof raised === "number" ? raised : 0;
   const connection = reported === "fair" || reported === "bad" ? reported : "unknown";
-  const [component, muted] = [type !== "webrtc", !isLive(microphone)];
-  return { id, name, plainName, verified, own: false, component, speaking, muted, hand, connection, camera, screen, screenAudio, tracks };
+  const [component, phone, muted] = [type !== "webrtc", isPhone(other), !isLive(microphone)];
+  return { id, name, plainName, verified, own: false, component, phone, speaking, muted, hand, connection, camera, screen, screenAudio, tracks };
 }
 
 /** @returns {Attendee[]} This participant comes first. */
@@ -87,7 +97,7 @@ export function attendees() {
   const speaking = call.getSpeakers().includes(id);
   const muted = !isLive(tracks.get(call.microphone.trackId));
   return [
-    { ...own, id, ...namesOf(local), own: true, component: false, speaking, muted, hand: self.hand ?? 0, connection: ownLevel },
+    { ...own, id, ...namesOf(local), own: true, component: false, phone: false, speaking, muted, hand: self.hand ?? 0, connection: ownLevel },
     ...others.map(attendeeOf),
   ];
 }

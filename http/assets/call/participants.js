@@ -52,6 +52,7 @@ function makeRow() {
       drawMuteButton(audio, attendee, others("audio"), { mute: ["microphone", `Mute ${who}`], allow: ["microphoneOff", `Let ${who} unmute`] });
       drawMuteButton(video, attendee, others("video"), { mute: ["camera", `Stop video of ${who}`], allow: ["cameraOff", `Let ${who} start video`] });
       drawMuteButton(screen, attendee, shared, { mute: ["screen", `Hide screen of ${who}`], allow: ["screen", `Let ${who} share a screen`] });
+      if (attendee.phone) video.hidden = screen.hidden = true;
       setSymbol(remove, "remove", `Remove ${attendee.name}`);
       remove.onclick = () => confirmRemoval(attendee);
       remove.hidden = !info.host || attendee.own || attendee.component;

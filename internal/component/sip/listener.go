@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -145,17 +146,22 @@ func (l *answerer) hold(s *stream) (release func()) {
 	}
 }
 
+// numberOf returns the user part of a URI, without its parameters.
+func numberOf(uri sip.Uri) string {
+	user := uri.User
+	if uri.Scheme == "tel" {
+		user = uri.Host
+	}
+	user, _, _ = strings.Cut(user, ";")
+	if unescaped, err := url.PathUnescape(user); err == nil {
+		user = unescaped
+	}
+	return fmt.Sprintf("%.64s", notNumber.ReplaceAllString(strings.ToValidUTF8(user, ""), ""))
+}
+
 // invite keeps no state for a call that it refuses.
 func (l *answerer) invite(a *Agent, m *sip.Request, from link, size int) {
-	number := func(uri sip.Uri) string {
-		user := uri.User
-		if uri.Scheme == "tel" {
-			user = uri.Host
-		}
-		user, _, _ = strings.Cut(strings.Replace(strings.ToValidUTF8(user, ""), "%2B", "+", 1), ";")
-		return fmt.Sprintf("%.64s", notNumber.ReplaceAllString(user, ""))
-	}
-	i := &Invite{From: number(m.From().Address), To: []string{number(m.Recipient), number(m.To().Address)}, Source: from.address.Addr(), agent: a, request: m, link: from}
+	i := &Invite{From: numberOf(m.From().Address), To: []string{numberOf(m.Recipient), numberOf(m.To().Address)}, Source: from.address.Addr(), agent: a, request: m, link: from}
 	r, unusable := refusalOfOffer(m)
 	switch {
 	case size > maxStreamPart:

@@ -34,8 +34,9 @@ type transfer struct {
 // Transfer asks the far end to call a tel: or sip: URI instead. After a success the call ends, and
 // after a failure it continues. Unless the request is invalid, done is called once, and must not block.
 func (p *Phone) Transfer(to string, headers map[string]string, limit time.Duration, done func(TransferResult)) error {
-	if to = strings.Trim(to, "<>"); !referTarget.MatchString(to) {
-		return fmt.Errorf("the target must be a tel: or sip: URI, got %.64q", to)
+	to, err := targetOf(to)
+	if err != nil {
+		return err
 	}
 	list, err := headersOf(headers)
 	if err != nil {
@@ -43,6 +44,18 @@ func (p *Phone) Transfer(to string, headers map[string]string, limit time.Durati
 	}
 	p.post(func() { p.call.refer(append(list, sip.NewHeader("Refer-To", "<"+to+">")), limit, done) })
 	return nil
+}
+
+// targetOf reads a URI, or a phone number with any punctuation.
+func targetOf(text string) (string, error) {
+	text = strings.Trim(text, "<> \t\r\n")
+	if number, err := component.PhoneNumber(strings.TrimPrefix(text, "tel:")); err == nil {
+		return "tel:" + number, nil
+	}
+	if !referTarget.MatchString(text) {
+		return "", fmt.Errorf("the target must be a phone number, or a tel: or sip: URI, got %.64q", text)
+	}
+	return text, nil
 }
 
 func (c *call) refer(headers []sip.Header, limit time.Duration, done func(TransferResult)) {

@@ -5,12 +5,12 @@ package components
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -227,7 +227,8 @@ func TestTrunksOutlastARestart(t *testing.T) {
 		"trunk": {`{"direction":"inbound"}`, `{"direction":"inbound","allowedAddresses":["a"]}`, `{"direction":"inbound","numbers":1}`, `{"direction":"outbound","numbers":["1"]}`,
 			`{"direction":"inbound","numbers":["1"],"authPassword":"b"}`, `{"direction":"inbound","numbers":["1"],"address":"192.0.2.1"}`,
 			`{"direction":"inbound","username":"carrier","password":"the same calls"}`},
-		"rule": {`{"roomId":"other","pin":"42"}`, `{"roomId":"a","pin":"x"}`, `{"roomId":"a","pinCode":"7"}`, `{}`},
+		"rule": {`{"roomId":"other","pin":"42"}`, `{"roomId":"a","pin":"x"}`, `{"roomId":"a","pinCode":"7"}`, `{}`,
+			`{"roomId":"a","trunkIds":["ST_unknown"]}`, `{"roomId":"a","trunkIds":["` + right + `"]}`},
 		"call": {`{"trunkId":"` + right + `","roomId":"a","phoneNumber":"1","headers":{"X-A":"b\r\nVia: c"}}`, `{"trunkId":"` + right + `","roomId":"a","phoneNumber":"1@a"}`},
 	} {
 		for _, body := range bodies {
@@ -235,6 +236,15 @@ func TestTrunksOutlastARestart(t *testing.T) {
 		}
 	}
 	n.Kill(t)
+	stored, _ := filepath.Glob(filepath.Join(n.resources, "state", "*.db"))
+	if len(stored) == 0 {
+		t.Fatal("the node has no state file")
+	}
+	for _, name := range stored {
+		if data, err := os.ReadFile(name); err != nil || strings.Contains(string(data), "hunter2") || !strings.Contains(string(data), "sip_trunk") {
+			t.Errorf("%s has the password, or lacks the trunks: %v", name, err)
+		}
+	}
 	n.restart()
 	if listed := n.do(http.MethodGet, "/telephony/trunk", "", http.StatusOK); strings.Contains(listed, "hunter2") || strings.Count(listed, "ST_") != 3 {
 		t.Error(listed)
@@ -246,7 +256,7 @@ func TestTrunksOutlastARestart(t *testing.T) {
 	if shown := n.do(http.MethodGet, "/room/"+string(in.Room), "", http.StatusOK); strings.Contains(shown, "15550111") || !strings.Contains(shown, "Phone 0111") {
 		t.Error(shown)
 	}
-	n.do(http.MethodPost, "/telephony/call/"+out+"/transfer", `{"to":"tel:+15550133"}`, http.StatusOK)
+	n.do(http.MethodPost, "/telephony/call/"+out+"/transfer", `{"to":"+1 555 0133"}`, http.StatusOK)
 	n.awaitState(out, "the transfer fails, and the call continues", func(c telephony.Call) bool { return c.Transfer.SIPStatus == 405 && c.State == "answered" })
 	if report := n.do(http.MethodPost, "/drain", `{"stay":true}`, http.StatusAccepted) + n.do(http.MethodGet, "/cluster", "", http.StatusOK); !strings.Contains(report, "phone calls (2 in rooms ") {
 		t.Errorf("the drain does not name the calls: %s", report)
@@ -309,10 +319,55 @@ func TestBadCallersMeetLimits(t *testing.T) {
 	guesser.AwaitBye()
 	n.WaitLog(t, limit, "3 wrong PINs")
 	honest.Press("9*42#")
-	if call := n.awaitCall("the caller is in the room", inRoom); !regexp.MustCompile(`^sip_\w+$`).MatchString(call.Identity) {
+	if call := n.awaitCall("the caller is in the room", inRoom); call.Identity != "sip_bx" {
 		t.Errorf("the identity is %q", call.Identity)
 	}
 	n.Signal(t, os.Interrupt)
 	honest.AwaitBye()
 	n.WaitExit(t, time.Minute)
+}
+
+func TestDialInIsOffByDefault(t *testing.T) {
+	t.Parallel()
+	n := startDialIn(t, map[string]string{"FJ_SIP_DIAL_IN": ""})
+	n.create("trunk", `{"direction":"inbound","numbers":["100"]}`)
+	n.create("rule", `{"roomId":"office","createRoom":true}`)
+	for _, network := range []string{"tcp", "udp"} {
+		var socket io.Closer
+		var err error
+		if network == "tcp" {
+			socket, err = net.Listen(network, n.sipAddress())
+		} else {
+			socket, err = net.ListenPacket(network, n.sipAddress())
+		}
+		if err != nil {
+			t.Fatalf("the node listens on the SIP port: %v", err)
+		}
+		_ = socket.Close()
+	}
+}
+
+func TestDrainWaitsForACallerAtThePrompt(t *testing.T) {
+	t.Parallel()
+	n := startDialIn(t, nil)
+	n.create("trunk", `{"direction":"inbound","numbers":["100"]}`)
+	n.create("rule", `{"roomId":"office","pin":"42"}`)
+	telephone.NewCaller(t, n.sipAddress(), "1", "100").Call(telephone.NewPhone(t))
+	report := n.do(http.MethodPost, "/drain", `{"stay":true}`, http.StatusAccepted) + n.do(http.MethodGet, "/cluster", "", http.StatusOK)
+	if !strings.Contains(report, "callers who wait for a PIN or a host (1)") {
+		t.Errorf("the drain does not name the caller: %s", report)
+	}
+}
+
+//fjord:soak it waits for a minute
+func TestCallerWithoutAPINIsHungUp(t *testing.T) {
+	t.Parallel()
+	n := startDialIn(t, nil)
+	n.create("trunk", `{"direction":"inbound","numbers":["100"]}`)
+	n.create("rule", `{"roomId":"office","pin":"42"}`)
+	caller, phone := telephone.NewCaller(t, n.sipAddress(), "1", "100"), telephone.NewPhone(t)
+	phone.Play(600)
+	caller.Call(phone)
+	n.WaitLog(t, time.Minute+limit, "no PIN within 1m0s")
+	caller.AwaitBye()
 }

@@ -86,7 +86,7 @@ func passes(filter []string, values ...string) bool {
 
 func trunks[Info any](ctx context.Context, a API, direction string, ids, numbers []string, describe func(telephony.Trunk) Info) (items []Info) {
 	for _, t := range a.Service.Trunks(ctx) {
-		if (direction == "" || t.Direction == direction) && passes(ids, t.ID) && passes(numbers, t.Numbers...) {
+		if (direction == "" || t.Direction == direction) && passes(ids, t.ID) && (len(numbers) == 0 || t.HasNumber(numbers)) {
 			items = append(items, describe(t))
 		}
 	}
