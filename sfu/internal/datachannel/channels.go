@@ -1,7 +1,7 @@
 // Package datachannel is the server's end of WebRTC data channels (RFC 8831, RFC 8832).
 //
 // The state that the client knows is plain data, so it can continue on another node at any moment.
-// Pion's SCTP transmits from that state, and runs only while there is something to send. An idle
+// Pion's SCTP transmits from that state, and runs only for more than a few small messages, or after a loss. An idle
 // connection has no goroutine, timer or buffer. See ADR 006 and ADR 011.
 package datachannel
 
@@ -76,6 +76,7 @@ type Channels struct {
 	link    link // nil before Start or Continue
 	state   *association
 	backlog backlog
+	direct  direct
 	sender  *sender     // nil while idle
 	timer   *time.Timer // the same
 	lastTSN uint32      // at the last tick
@@ -203,6 +204,7 @@ func (c *Channels) close() {
 	c.closed, c.state = true, &association{}
 	c.backlog.drop(func(*flow, waiting) bool { return true })
 	c.stopSender()
+	c.direct.stop()
 	if c.timer != nil {
 		c.timer.Stop()
 	}

@@ -19,6 +19,8 @@ func (c *Channels) receive(p []byte) {
 	}
 	if sack != nil && c.sender != nil {
 		c.sender.acknowledge(sack, time.Now())
+	} else if sack != nil {
+		c.acknowledgeDirect(sack, time.Now())
 	}
 	c.startReaders()
 	c.transmit()

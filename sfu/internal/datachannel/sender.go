@@ -35,9 +35,10 @@ type sender struct {
 	withheld        int       // lossy messages that have expired in Pion, and are not counted yet
 }
 
-// newSender passes Pion's packets to a function, on a goroutine of Pion.
-func newSender(f *flight, output func(*sender, []byte)) (*sender, error) {
+// newSender passes Pion's packets to a function, on a goroutine of Pion. rtt is that of the idle path, or 0.
+func newSender(f *flight, rtt time.Duration, output func(*sender, []byte)) (*sender, error) {
 	s := &sender{flight: f, unwritten: f.first(), highest: f.first() - 1, skipped: f.first() - 1, arrived: f.first() - 1, window: window{size: initialWindow, prompt: initialWindow}}
+	s.window.minRTT, s.window.promptRTT, s.window.recent[0] = rtt, rtt, rtt
 	s.pipe = &pipe{in: make(chan []byte, sackQueue), out: func(b []byte) { output(s, b) }}
 	token := pad(initChunk(chunkInit, 1, initialWindow, f.first(), nil))
 	a, err := sctp.ClientWithOptions(sctp.WithNetConn(s.pipe), sctp.WithSNAP(token, token),

@@ -21,6 +21,7 @@ func (c *Channels) transmit() {
 	if a.Ended && len(a.Out.Messages) > 0 {
 		c.dropped += len(a.Out.Messages)
 		a.Out = flight{Next: a.Out.Next}
+		c.direct.stop()
 	}
 	if c.dropped > 0 {
 		c.link.CountDropped(c.dropped)
@@ -36,8 +37,9 @@ func (c *Channels) transmit() {
 		c.link.Send(a.packet(a.Resets.Request))
 	}
 	var err error
-	if c.sender == nil && len(a.Out.Messages) > 0 {
-		c.sender, err = newSender(&a.Out, c.output)
+	if c.sender == nil && len(a.Out.Messages) > 0 && !c.sendDirectly() {
+		c.direct.stop()
+		c.sender, err = newSender(&a.Out, c.direct.rtt, c.output)
 	}
 	if c.sender != nil {
 		err = c.sender.write()
@@ -89,7 +91,7 @@ func (c *Channels) fillFlight() {
 // are queued, which would age there.
 func (c *Channels) room() int {
 	out := &c.state.Out
-	unsent, unacknowledged, window, prompt := out.first(), out.first(), initialWindow, initialWindow
+	unsent, unacknowledged, window, prompt := out.first()+uint32(c.direct.sent), out.first(), initialWindow, initialWindow
 	if s := c.sender; s != nil {
 		unsent, unacknowledged, window, prompt = s.highest+1, s.arrived+1, s.window.size, s.window.prompt
 	}
