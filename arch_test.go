@@ -36,7 +36,7 @@ func rules() []rule {
 			"internal/clusterkey", "internal/component/store", "internal/envfile", "internal/loadtest", "internal/mediaclient", "internal/overview", "internal/run", "internal/logx", "internal/statestore",
 		}},
 		{"internal/server", []string{
-			"internal/clusterkey", "internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
+			"internal/budget", "internal/unexported", "internal/clusterkey", "internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
 			"internal/actor", "internal/addressrule", "internal/sharedrecord", "internal/participant/...", "internal/telephony", "internal/archive", "internal/hostrec", "internal/callreport", "internal/component/...", "internal/devmode", "internal/overview", "internal/run", "internal/logx",
 			"internal/diskcopy", "internal/diskspace", "internal/hugepage", "internal/admit", "internal/roomstore", "internal/statestore", "internal/eventlog", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/operations", "http/assets",
 			"internal/livekit/lkpb",
@@ -81,7 +81,7 @@ func rules() []rule {
 		{"cluster/internal/erlangapi", []string{"internal/roomerr", "internal/admit", "internal/operations", "internal/notification", "cluster/internal/fishjam", "node", "node/etf", "room", "internal/run"}},
 		{"cluster/internal/mesh", []string{"cluster/internal/discovery", "node", "internal/run"}},
 		{"cluster", []string{"internal/grant", "internal/roomtype", "internal/roomrecord", "internal/roomstore", "internal/operations", "cluster/internal/...", "node/...", "room", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
-		{"room", []string{"internal/roomrecord", "internal/roomstore", "internal/roomtype", "sfu/...", "internal/alwaysheard", "internal/jsonvalue", "internal/component", "internal/component/agent", "internal/participant/endpoint", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
+		{"room", []string{"internal/unexported", "internal/roomrecord", "internal/roomstore", "internal/roomtype", "sfu/...", "internal/alwaysheard", "internal/jsonvalue", "internal/component", "internal/component/agent", "internal/participant/endpoint", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
 		{"internal/addressrule", nil},
 		{"internal/sharedrecord", []string{"internal/nodes", "internal/statestore"}},
 		{"internal/telephony", []string{
@@ -102,7 +102,9 @@ func rules() []rule {
 		{"internal/livekit/lkpb", nil},
 		{"internal/livekit", []string{"internal/grant", "internal/roomattr", "internal/livekit/lkpb", "sfu/signal"}},
 		{"internal/alwaysheard", nil},
-		{"sfu", []string{"internal/grant", "sfu/...", "internal/alwaysheard", "internal/run", "internal/logx", "internal/whipframe"}},
+		{"internal/budget", nil},
+		{"internal/unexported", nil},
+		{"sfu", []string{"internal/budget", "internal/unexported", "internal/grant", "sfu/...", "internal/alwaysheard", "internal/run", "internal/logx", "internal/whipframe"}},
 		{"sfu/internal/dialect/fishjam", append(dialectImports(), "sfu/signal", "sfu/internal/eventlog", "sfu/internal/random")},
 		{"sfu/internal/dialect", append(dialectImports(), "sfu/signal", "internal/grant")}, // for the values that releases have published there
 		{"sfu/internal/dialect/whip", append(dialectImports(), "internal/whipframe")},
@@ -125,7 +127,7 @@ func rules() []rule {
 		{"internal/eventcluster", []string{"internal/eventlog", "internal/nodes", "internal/run", "internal/logx"}},
 		{"http/internal/metrics", []string{"room"}},
 		{"http/internal/webhook", []string{"internal/addressrule", "http/internal/metrics", "internal/notification", "internal/eventlog", "internal/nodes", "room", "internal/run", "internal/logx"}},
-		{"http/internal/sockets", []string{"internal/agentwire", "internal/devmode", "http/internal/...", "http/token", "internal/notification", "proto", "room", "internal/run", "internal/logx", "internal/admit"}},
+		{"http/internal/sockets", []string{"internal/budget", "internal/unexported", "internal/agentwire", "internal/devmode", "http/internal/...", "http/token", "internal/notification", "proto", "room", "internal/run", "internal/logx", "internal/admit"}},
 		{"http/internal/livekit/egress", []string{
 			"http/internal/livekit/...", "internal/addressrule", "internal/component", "internal/component/meetingfile", "internal/component/rtmp", "internal/eventlog",
 			"internal/livekit/...", "internal/nodes", "internal/roomtype", "internal/sharedrecord", "room",
@@ -133,8 +135,8 @@ func rules() []rule {
 		{"http/internal/livekit/ingress", []string{
 			"http/internal/livekit/...", "internal/component", "internal/eventlog", "internal/livekit/...", "internal/nodes", "internal/participant", "internal/run", "internal/sharedrecord", "room",
 		}},
-		{"http/internal/livekit/...", []string{"internal/grant", "internal/roomtype", "internal/nodes", "internal/eventlog", "internal/roomattr", "http/internal/...", "http/token", "internal/livekit/...", "room", "internal/admit", "internal/run", "internal/logx"}},
-		{"http/...", []string{"internal/telephony", "internal/component", "internal/grant", "internal/roomerr", "internal/devmode", "internal/operations", "http/...", "room", "proto/...", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/archive", "internal/hostrec", "internal/callreport", "internal/history", "internal/jsonvalue", "internal/overview", "internal/run", "internal/logx", "internal/admit", "internal/whipframe"}},
+		{"http/internal/livekit/...", []string{"internal/budget", "internal/grant", "internal/roomtype", "internal/nodes", "internal/eventlog", "internal/roomattr", "http/internal/...", "http/token", "internal/livekit/...", "room", "internal/admit", "internal/run", "internal/logx"}},
+		{"http/...", []string{"internal/budget", "internal/telephony", "internal/component", "internal/grant", "internal/roomerr", "internal/devmode", "internal/operations", "http/...", "room", "proto/...", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/archive", "internal/hostrec", "internal/callreport", "internal/history", "internal/jsonvalue", "internal/overview", "internal/run", "internal/logx", "internal/admit", "internal/whipframe"}},
 		{"proto/...", nil},
 		{"internal/actor", []string{"internal/run"}},
 		{"internal/actor/...", nil}, // build tools of the façade

@@ -14,7 +14,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/http/internal/sockets"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -138,6 +140,9 @@ func (a *api) serveOffer(w http.ResponseWriter, r *http.Request, watch bool, pat
 	if !ok {
 		return
 	}
+	if !offers && !a.withinBudget(ctx, w, claims, budget.Negotiations) {
+		return
+	}
 	request := offerRequest{watch: watch, claims: claims}
 	if namesSession(path) {
 		request.session = path[2]
@@ -156,6 +161,19 @@ func (a *api) serveOffer(w http.ResponseWriter, r *http.Request, watch bool, pat
 		w.Header().Set("Allow", offerMethods(path))
 		w.WriteHeader(http.StatusMethodNotAllowed)
 	}
+}
+
+// withinBudget waits for the peer's budget, or responds. A request without a peer changes nothing.
+func (a *api) withinBudget(ctx context.Context, w http.ResponseWriter, c token.Claims, k budget.Kind) bool {
+	if c.Peer == "" {
+		return true
+	}
+	err := sockets.Budget(a.Sockets, c.Room, c.Peer).Admit(ctx, k)
+	if err != nil {
+		w.Header().Set("Retry-After", "2")
+		writeError(w, http.StatusTooManyRequests, err.Error())
+	}
+	return err == nil
 }
 
 func (a *api) endOffer(ctx context.Context, w http.ResponseWriter, request offerRequest) {
@@ -203,6 +221,9 @@ func (a *api) takeOffer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 
 // offererOf checks an offer and finds or connects its peer. It returns nil after an error response.
 func (a *api) offererOf(ctx context.Context, w http.ResponseWriter, r *http.Request, request offerRequest, text string) (*offerer, checkedOffer) {
+	if !a.withinBudget(ctx, w, request.claims, budget.Joins) {
+		return nil, checkedOffer{}
+	}
 	o := a.Offers.find(request.claims)
 	offer, fault := readOffer(text, request)
 	if o == nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/unexported"
 )
 
 // The media of a client that can resume outlive its websocket for ResumeWait, unless no packet has
@@ -96,6 +97,9 @@ func (p *peerActor) socketClosed(self *actor.Self, m socketClosed) {
 	if m.session.client.Agent && m.reason == Left {
 		p.awaitPlayout(self, awaitingPlayout{session: m.session, deadline: time.Now().Add(playoutLimit)})
 		return
+	}
+	if settle := unexported.Of[func()](p.media); settle != nil && m.session == p.session {
+		settle() // the room ignores a change that follows the leave
 	}
 	media, resumable := p.resumable()
 	if m.session != p.session || !resumable || m.final || m.reason != ConnectionLost && m.reason != NodeLost {

@@ -69,7 +69,7 @@ func (m *Member) Retire() {
 func (m *Member) retireLocked() {
 	r, id := m.room, m.info.ID
 	returns := r.expected[id] || r.expected == nil && m.info.Type == TypeWebRTC
-	if m.gone || m.hidden() || !returns {
+	if m.flushUpdates(); m.gone || m.hidden() || !returns {
 		m.leaveLocked(nil)
 		return
 	}

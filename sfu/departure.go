@@ -160,6 +160,7 @@ func (r *Room) retireWith(p *Peer, last func(present []EndpointState)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if last != nil {
+		r.flushUpdates()
 		present := r.states()
 		p.box.post(func() { last(present) })
 	}

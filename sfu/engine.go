@@ -11,8 +11,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/internal/machine"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/unexported"
 	"github.com/fjord-media/fjord/internal/whipframe"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
@@ -63,13 +65,13 @@ type EngineOptions struct {
 
 // Engine is the media plane of one node.
 type Engine struct {
+	budgets
 	log          *slog.Logger
 	socket       *transport.Socket
 	media        *forward.Node
 	connections  *connection.Node
 	dialects     map[string]dialect.Factory // by PeerOptions.Dialect
 	tasks        *run.Group
-	delayed      delayedMailboxes
 	tally        *tally.Set
 	messages     messageRates
 	messageStore messageStore
@@ -80,6 +82,8 @@ type Engine struct {
 	closed bool
 	rooms  map[string]*Room
 }
+
+type budgets = unexported.Value[*budget.Ledger]
 
 // closeLimit bounds how long Close waits for goroutines.
 const closeLimit = 5 * time.Second
@@ -104,6 +108,7 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 		tasks:    run.NewGroup(context.Background(), "sfu", o.Logger),
 		dialects: map[string]dialect.Factory{"": fishjam.New, whipframe.Dialect: whip.New, livekit.Name: livekit.New},
 	}
+	e.budgets = unexported.New(budget.NewLedger(o.Logger))
 	e.packets.bus = packetbus.New(rand.Uint64())
 	e.media = forward.NewNode(socket, counts, e.tasks, o.Logger, o.RawMetadata)
 	e.connections = &connection.Node{

@@ -81,6 +81,6 @@ func (s *session) deliver(m Message) {
 	}
 	if s.moves.isNew(m.id) {
 		s.roster.introduce(m.From)
-		s.client.Room(dialect.Message{From: m.From, Private: m.To != "", JSON: m.JSON, Position: m.position})
+		s.client.Room(dialect.Message{From: m.From, Private: m.To != "", JSON: m.JSON, Position: m.position, Cache: m.cache})
 	}
 }

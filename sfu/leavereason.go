@@ -18,6 +18,7 @@ func (p *Peer) SetLeaveReason(reason string) {
 	if m := r.member(p.id); m != nil {
 		if s, ok := m.endpoint.(*session); ok && s.peer == p {
 			m.reason = cmp.Or(m.reason, reason)
+			m.flushUpdates()
 		}
 	} else if a := r.absent[p.id]; a != nil && r.peers[p.id] == p {
 		a.reason = reason

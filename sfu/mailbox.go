@@ -40,40 +40,47 @@ func (m *mailbox) post(fn func()) {
 	}
 }
 
-// postLater adds a function that may wait for others, up to noticeDelay. It still has its
+// postLater adds a function that may wait for others, until due at most. It still has its
 // turn before what is posted after it.
-func (m *mailbox) postLater(fn func()) {
+func (m *mailbox) postLater(due time.Time, fn func()) {
 	m.mu.Lock()
-	wait := m.add(fn) && !m.waits
+	wait, listed := m.add(fn), m.waits
 	m.waits = m.waits || wait
 	m.mu.Unlock()
 	if wait {
-		m.delayed.add(m)
+		m.delayed.add(m, listed, due)
 	}
 }
-
-// noticeDelay is short enough for a name that appears on a screen.
-const noticeDelay = 100 * time.Millisecond
 
 // delayedMailboxes are those in which nothing is urgent. When many people come to a room,
 // each is told of several at once: with one goroutine and one write.
 type delayedMailboxes struct {
-	mu   sync.Mutex
-	list []*mailbox
+	mu    sync.Mutex
+	list  []*mailbox
+	due   time.Time // the earliest; zero: the timer does not run
+	timer *time.Timer
 }
 
-func (c *delayedMailboxes) add(m *mailbox) {
+func (c *delayedMailboxes) add(m *mailbox, listed bool, due time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.list = append(c.list, m); len(c.list) == 1 {
-		run.Timer(noticeDelay, run.LogPanic, c.startAll)
+	if !listed {
+		c.list = append(c.list, m)
+	}
+	if !c.due.IsZero() && !due.Before(c.due) {
+		return
+	}
+	if c.due = due; c.timer == nil {
+		c.timer = run.Timer(time.Until(due), run.LogPanic, c.startAll)
+	} else {
+		c.timer.Reset(time.Until(due))
 	}
 }
 
 func (c *delayedMailboxes) startAll() {
 	c.mu.Lock()
 	list := c.list
-	c.list = nil
+	c.list, c.due = nil, time.Time{}
 	c.mu.Unlock()
 	for _, m := range list {
 		m.mu.Lock()

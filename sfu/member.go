@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/sfu/internal/connection"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 
@@ -24,6 +25,8 @@ type Member struct {
 	reason  string // see Peer.SetLeaveReason
 	// withheld is TracksUnpublished.Withheld of its last such notice, for other nodes.
 	withheld bool
+	cache    *dialect.Cache // of info
+	waiting  waitingUpdates
 }
 
 // Publish announces tracks to the others; media may be written at once.
@@ -58,6 +61,7 @@ func (m *Member) metadata() any {
 }
 
 func (m *Member) announce(added []*Track) {
+	m.flushUpdates()
 	m.tracks = append(m.tracks, added...)
 	if len(added) > 0 {
 		m.room.broadcast(m, TracksPublished{Endpoint: m.info.ID, Tracks: added})
@@ -99,6 +103,7 @@ func (m *Member) Unpublish(ids ...string) { m.unpublish(false, ids...) }
 func (m *Member) unpublish(withheld bool, ids ...string) {
 	m.room.mu.Lock()
 	defer m.room.mu.Unlock()
+	m.flushUpdates()
 	var removed []*Track
 	for _, id := range ids {
 		if t := m.track(id); t != nil {
@@ -130,9 +135,8 @@ func (m *Member) UpdateMetadata(metadata any) {
 	if m.gone || reflect.DeepEqual(m.info.Metadata, metadata) {
 		return
 	}
-	m.info.Metadata = metadata
-	m.updated()
-	m.report(EndpointMetadataUpdated{Endpoint: m.info.ID, Metadata: metadata})
+	m.info.Metadata, m.cache = metadata, &dialect.Cache{}
+	m.update(change{})
 }
 
 // UpdateIdentity replaces the endpoint's identity, and notifies all endpoints if it has changed.
@@ -143,7 +147,8 @@ func (m *Member) UpdateIdentity(id Identity) {
 	if id.Hidden = id.Hidden && m.hidden(); m.gone || m.info.Identity == id {
 		return
 	}
-	m.info.Identity = id
+	m.flushUpdates()
+	m.info.Identity, m.cache = id, &dialect.Cache{}
 	if promoted {
 		m.promote()
 	}
@@ -160,8 +165,7 @@ func (m *Member) UpdateTrackMetadata(id string, metadata any) {
 		return
 	}
 	forward.SetMetadata(t, metadata)
-	m.room.broadcast(m, TrackUpdated{Track: t, Metadata: metadata})
-	m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: forward.Info(t)})
+	m.update(change{track: t})
 }
 
 // ToggleEncoding tells the others that a variant is paused or resumed. It only
@@ -174,8 +178,7 @@ func (m *Member) ToggleEncoding(id, rid string, disabled bool) {
 	if t == nil || !forward.SetDisabled(t, rid, disabled) {
 		return
 	}
-	m.room.broadcast(m, EncodingToggled{Track: t, RID: rid, Disabled: disabled})
-	m.changed()
+	m.update(change{track: t, rid: rid})
 }
 
 // report tells the room's owner of a change. What shadows do is told on their own node.
@@ -225,7 +228,7 @@ func (m *Member) leaveLocked(crash error) {
 	if m.gone {
 		return
 	}
-	if crash != nil {
+	if m.flushUpdates(); crash != nil {
 		m.reason = cmp.Or(m.reason, reasonCrashed)
 	}
 	if m.hidden() {
@@ -253,7 +256,9 @@ func (m *Member) MuteTrack(id string, by MutedBy) {
 	if t == nil || t.MutedBy() == by {
 		return
 	}
+	ofServer := by == forward.MutedByServer || t.MutedBy() == forward.MutedByServer
 	forward.SetMuted(t, by)
-	m.room.broadcast(nil, TrackMuted{Track: t, By: by})
-	m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: forward.Info(t)})
+	if m.update(change{track: t, muted: true}); ofServer {
+		m.flushUpdates()
+	}
 }

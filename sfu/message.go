@@ -22,6 +22,7 @@ type Message struct {
 	id       uint64 // the same on all nodes
 	position messagelog.Position
 	at       time.Time
+	cache    *dialect.Cache // set for one session
 }
 
 func messageOf(e messagelog.Entry) Message {
@@ -58,6 +59,9 @@ func (r *Room) hasReceiver(m Message) bool {
 func (r *Room) accept(m Message, done func(confirmed bool)) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if from := r.member(m.From); from != nil {
+		from.flushUpdates()
+	}
 	m, ok := r.engine.messageStore.accept(r.id, m, r.awaits, done)
 	if ok {
 		r.deliver(m)
@@ -107,6 +111,9 @@ func (s *session) sendMessage(to string, message json.RawMessage, result func(di
 		message = json.RawMessage("null")
 	}
 	p, cost, now := s.peer, max(len(message), leastMessageCost), time.Now()
+	if s.member != nil {
+		cost += s.member.waitingSize()
+	}
 	switch m := (Message{From: p.id, To: to, JSON: message}); {
 	case !p.rules.Permissions.SendMessages:
 		result(dialect.NotPermitted)

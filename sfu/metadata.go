@@ -8,9 +8,8 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// What a peer writes into its metadata goes to everybody in the room. It may change this
-// many bytes at once, and so many a second after that: a first connect with many
-// tracks fits, and no stream of changes fills the sockets of others.
+// A peer's messages, and the metadata of its joins and new tracks, go to the whole room. They may have
+// this many bytes at once, and so many a second after that. Later changes have budget.Updates instead.
 const (
 	metadataBurst = 2 << 20
 	metadataRate  = 128 << 10
@@ -22,13 +21,18 @@ func newByteLimiter() *rate.Limiter { return rate.NewLimiter(metadataRate, metad
 // metadataOf are the metadata of a dialect.Join as the engine keeps them; the error says
 // why they are not taken.
 func (p *Peer) metadataOf(given any) (any, error) {
+	if raw, _ := given.(json.RawMessage); !p.limiter.AllowN(time.Now(), len(raw)) {
+		return nil, fmt.Errorf("metadata change too fast: at most %d bytes a second are allowed", metadataRate)
+	}
+	return p.changedMetadata(given)
+}
+
+// changedMetadata is metadataOf for a change, which is never too fast.
+func (p *Peer) changedMetadata(given any) (any, error) {
 	if err, refused := given.(error); refused {
 		return nil, err
 	}
 	raw, _ := given.(json.RawMessage) // else there are none
-	if !p.limiter.AllowN(time.Now(), len(raw)) {
-		return nil, fmt.Errorf("metadata change too fast: at most %d bytes a second are allowed", metadataRate)
-	}
 	return p.room.engine.media.Metadata(raw), nil
 }
 

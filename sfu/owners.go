@@ -74,7 +74,7 @@ func (c sessionCommands) SendPacket(p dialect.Packet) error {
 }
 
 func (c sessionCommands) SetMetadata(given any) error {
-	metadata, err := c.s.peer.metadataOf(given)
+	metadata, err := c.s.peer.changedMetadata(given)
 	if err != nil {
 		c.s.peer.complain(err)
 		return err
@@ -99,6 +99,10 @@ type connectionOwner struct{ s *session }
 func (o connectionOwner) Post(fn func())                      { o.s.post(fn) }
 func (o connectionOwner) Fail(err error)                      { o.s.post(func() { o.s.fail(err) }) }
 func (o connectionOwner) TakeMetadata(given any) (any, error) { return o.s.peer.metadataOf(given) }
+
+func (o connectionOwner) ChangeMetadata(given any) (any, error) {
+	return o.s.peer.changedMetadata(given)
+}
 
 func (o connectionOwner) Rules() connection.Rules {
 	return connection.Rules{Permits: o.s.peer.rules.Permits, Muted: o.s.peer.rules.Muted}

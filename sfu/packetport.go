@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/packetbus"
@@ -20,6 +21,10 @@ const (
 	packetRetry = 20 * time.Millisecond
 	// reportPeriod is how often the bus learns of a client's backlog while that shrinks.
 	reportPeriod = 50 * time.Millisecond
+	// A packet costs a delivery for each receiver and each datagramSize. More than maxReceivers do not
+	// count, so that a speaker can send captions to any audience.
+	datagramSize = 1200
+	maxReceivers = 300
 )
 
 var errNoPackets = errors.New("the session has not joined with packets")
@@ -56,6 +61,28 @@ func newPacketPort(s *session) *packetPort {
 	}
 	p.life, p.end = context.WithCancel(context.Background())
 	return p
+}
+
+// limit has the client's data channels read at the rate of its budget, whatever their messages are.
+func (p *packetPort) limit(data *connection.Data) *connection.Data {
+	if p == nil || data == nil {
+		return data
+	}
+	return &connection.Data{Opens: data.Opens, Receive: func(label string, message []byte) {
+		p.session.peer.budget.Spend(budget.Packets, 1, p.life.Done())
+		data.Receive(label, message)
+	}}
+}
+
+// deliveries is 0 for a dialect's own packets, which a client cannot cause.
+func (p *packetPort) deliveries(packet packetbus.Packet) int {
+	if packet.Control {
+		return 0
+	}
+	r := p.session.peer.room
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return min(cmp.Or(len(packet.To), r.size()-1), maxReceivers) * (1 + len(packet.Payload)/datagramSize)
 }
 
 func packetName(e EndpointInfo) string { return cmp.Or(e.Identity.Subject, e.ID) }
@@ -190,13 +217,18 @@ func (p *packetPort) send(packet packetbus.Packet) error {
 }
 
 func (p *packetPort) try(packet packetbus.Packet) (sent bool) {
+	client, cost := p.session.peer.budget, p.deliveries(packet)
+	overdrawn := cost > 0 && client.Delay(budget.Deliveries) > 0
 	p.with(func(now time.Time) {
 		if sent = p.hurried; sent {
 			p.port.Force(packet, now)
 		} else {
-			sent = p.port.Send(packet, now)
+			sent = !overdrawn && p.port.Send(packet, now)
 		}
 	})
+	if sent && cost > 0 {
+		client.Charge(budget.Deliveries, cost)
+	}
 	return sent
 }
 

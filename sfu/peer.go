@@ -12,8 +12,10 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/unexported"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/turn"
@@ -57,6 +59,7 @@ type OneOffer struct {
 // Peer is an endpoint behind a browser's RTCPeerConnection. Its methods may be
 // called from any goroutine; what they cause happens later, in order.
 type Peer struct {
+	settler
 	id      string
 	room    *Room
 	options PeerOptions
@@ -66,6 +69,7 @@ type Peer struct {
 	waiting atomic.Int64 // bytes of media events that are not obeyed yet
 	meter   forward.Meter
 	dialect dialect.Dialect
+	budget  budget.Client
 
 	retired     bool      // guarded by room.mu
 	connectedAt time.Time // since when it counts as connected; guarded by room.mu
@@ -76,16 +80,20 @@ type Peer struct {
 	successor     *session  // see successor.go
 	sessionlessAt time.Time // when the peer was added, or its last session ended
 	rules         Rules
-	limiter       *rate.Limiter // bytes of metadata and messages
+	limiter       *rate.Limiter // bytes of messages, and of the metadata in joins and offers
 	complaints    logx.Quota
 }
+
+// settler gives Peer.settle to package room.
+type settler = unexported.Value[func()]
 
 // newPeer returns a peer that needs useDialect.
 func newPeer(r *Room, o PeerOptions) *Peer {
 	p := &Peer{id: o.ID, room: r, options: o, log: r.log.With("peer_id", o.ID), rules: Rules{Permissions: DefaultPermissions()}, limiter: newByteLimiter()}
+	p.settler, p.budget = unexported.New(p.settle), unexported.Of[*budget.Ledger](r.engine).Client(r.id, o.ID)
 	p.connectedAt = time.Now()
 	p.sessionlessAt = p.connectedAt
-	p.box.tasks, p.box.delayed, p.box.name, p.box.failed = r.engine.tasks, &r.engine.delayed, "peer "+o.ID, p.crash
+	p.box.tasks, p.box.delayed, p.box.name, p.box.failed = r.engine.tasks, &r.delayed, "peer "+o.ID, p.crash
 	return p
 }
 

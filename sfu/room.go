@@ -6,7 +6,9 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
@@ -45,15 +47,20 @@ type Room struct {
 
 	mu       sync.Mutex // also orders notices and events
 	closed   bool
-	members  []*Member              // in order of arrival
-	viewers  map[string]*Member     // see viewers.go
-	added    *dialect.EndpointAdded // see sharedAdded
+	members  []*Member          // in order of arrival
+	viewers  map[string]*Member // see viewers.go
 	peers    map[string]*Peer
 	arrivals map[string]*arrival // that are moving here
 	absent   map[string]*absence
 	expected map[string]bool // see Relay.Expect; nil: any peer
 
 	directory *directory // nil: no client has a pool
+
+	// see fanout.go
+	fanout  fanout
+	wakes   budget.Bucket
+	batchAt time.Time
+	delayed delayedMailboxes
 }
 
 func newRoom(e *Engine, o RoomOptions) *Room {
@@ -103,7 +110,7 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 	if ofClosedPeer(e) {
 		return nil, fmt.Errorf("endpoint %s: %w", info.ID, ErrClosed)
 	}
-	m := &Member{room: r, endpoint: e, info: info}
+	m := &Member{room: r, endpoint: e, info: info, cache: &dialect.Cache{}}
 	e.Notify(Joined{Member: m, Others: r.states()})
 	if s, ok := e.(*session); ok {
 		r.replayMessages(s)
@@ -126,7 +133,6 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 // list adds a member of which the others are notified. r.mu is held.
 func (r *Room) list(m *Member) {
 	r.broadcast(m, EndpointAdded{Endpoint: m.info})
-	r.added = nil
 	r.members = append(r.members, m)
 	r.noteReturn(m.info.ID)
 	r.engine.packets.setListed(m, true)
@@ -169,16 +175,6 @@ func (r *Room) states() []EndpointState {
 		list = append(list, EndpointState{EndpointInfo: m.info, Tracks: slices.Clone(m.tracks)})
 	}
 	return list
-}
-
-// broadcast tells all members but one (nil: all).
-func (r *Room) broadcast(but *Member, n Notice) {
-	r.directory.note(n)
-	for m := range r.everyone() {
-		if m != but {
-			m.endpoint.Notify(n)
-		}
-	}
 }
 
 // AddPeer makes an endpoint for a browser. It joins the room once its client
@@ -283,13 +279,4 @@ func (r *Room) tracksExcept(id string) (tracks []*Track) {
 		}
 	}
 	return tracks
-}
-
-// sharedAdded is the update about the member that joins, which each dialect encodes once for all its
-// clients. r.mu is held.
-func (r *Room) sharedAdded(e EndpointInfo) *dialect.EndpointAdded {
-	if r.added == nil {
-		r.added = &dialect.EndpointAdded{Endpoint: e}
-	}
-	return r.added
 }

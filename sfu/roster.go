@@ -47,28 +47,28 @@ func (r *eventRoster) evicted() {}
 
 func (r *eventRoster) notice(n Notice) {
 	s := r.session
-	added, ok := n.(EndpointAdded)
-	if !ok {
-		s.post(func() { r.handle(n) })
+	if joined, ok := n.(Joined); ok {
+		caches := s.peer.room.caches()
+		s.post(func() {
+			if !s.moves.rejoin(s, func() { r.rejoined(joined.Others) }) {
+				r.joined(joined.Others, caches)
+			}
+		})
 		return
 	}
-	update := s.peer.room.sharedAdded(added.Endpoint)
-	s.peer.box.postLater(func() { // it goes to many clients, and is not urgent
-		if !s.closed && !r.returns(added.Endpoint) {
-			s.client.Room(update)
-		}
-	})
+	cache := s.peer.room.fanout.cache
+	s.postNotice(func() { r.handle(n, cache) })
 }
 
-func (r *eventRoster) handle(n Notice) {
+func (r *eventRoster) handle(n Notice, cache *dialect.Cache) {
 	s := r.session
 	switch n := n.(type) {
-	case Joined:
-		if !s.moves.rejoin(s, func() { r.rejoined(n.Others) }) {
-			r.joined(n.Others)
+	case EndpointAdded:
+		if !r.returns(n.Endpoint) {
+			s.client.Room(&dialect.EndpointAdded{Endpoint: n.Endpoint, Cache: cache})
 		}
 	case EndpointUpdated:
-		s.client.Room(dialect.EndpointUpdated(n))
+		s.client.Room(dialect.EndpointUpdated{Endpoint: n.Endpoint, Cache: cache})
 	case EndpointRemoved:
 		s.subscriptions.Apply(subscription.Left{Endpoint: n.ID, Tracks: n.Tracks, Reason: n.reason})
 	case endpointAbsent:
@@ -87,11 +87,11 @@ func (r *eventRoster) handle(n Notice) {
 			r.rulesChanged()
 		}
 	case TrackUpdated:
-		r.trackChanged(n.Track, dialect.TrackUpdated(n))
+		r.trackChanged(n.Track, dialect.TrackUpdated{Track: n.Track, Metadata: n.Metadata, Cache: cache})
 	case EncodingToggled:
-		r.trackChanged(n.Track, dialect.LayerToggled(n))
+		r.trackChanged(n.Track, dialect.LayerToggled{Track: n.Track, RID: n.RID, Disabled: n.Disabled, Cache: cache})
 	case TrackMuted:
-		r.trackChanged(n.Track, dialect.TrackMuted(n))
+		r.trackChanged(n.Track, dialect.TrackMuted{Track: n.Track, By: n.By, Cache: cache})
 	}
 }
 
@@ -102,7 +102,7 @@ func (r *eventRoster) trackChanged(t *Track, u dialect.Update) {
 }
 
 // joined gives the client the room, and slots for its tracks.
-func (r *eventRoster) joined(others []EndpointState) {
+func (r *eventRoster) joined(others []EndpointState, caches []*dialect.Cache) {
 	s := r.session
 	var all []*Track
 	for _, o := range others {
@@ -112,7 +112,7 @@ func (r *eventRoster) joined(others []EndpointState) {
 	for i, o := range others {
 		others[i].Tracks = admitted[o.ID]
 	}
-	s.client.Room(dialect.Joined{Self: s.self(), Others: others})
+	s.client.Room(dialect.Joined{Self: s.self(), Others: others, Caches: caches})
 	if s.closed { // a dialect may negotiate at once, and fail
 		return
 	}

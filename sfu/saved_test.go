@@ -19,9 +19,9 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"session": "Snapshot Report",
 		"dialect": "Snapshot.Dialect",
 	}, saved.Transient{
-		"the new node makes its own peer":                "id room log box closed waiting retired connectedAt sessionlessAt arriving",
+		"the new node makes its own peer":                "settler id room log box closed waiting retired connectedAt sessionlessAt arriving",
 		"only a client that cannot move has a successor": "successor",
-		"rate limits start full":                         "limiter complaints",
+		"rate limits start full":                         "limiter budget complaints",
 	})
 	saved.Check[Rules, state](t, saved.As{"Permissions": "Report.Permissions", "Grants": "Report.Grants", "selection": "Report.Selection"}, saved.Transient{
 		"the restored join sets them":             "endpoint decrypts records",

@@ -47,15 +47,14 @@ func (s *session) notePublications(n Notice) {
 	if owner == "" || owner == s.peer.id {
 		return
 	}
-	var tracks []*Track
-	if m := s.peer.room.member(owner); m != nil {
-		tracks = slices.Clone(m.tracks)
-	}
-	s.post(func() {
-		if !s.join.ListsAllTracks {
-			tracks = s.peer.rules.allowed(tracks)
+	list := s.peer.room.publicationsOf(owner)
+	s.postNotice(func() {
+		if s.join.ListsAllTracks {
+			s.client.Room(*list)
+			return
 		}
-		s.client.Room(dialect.Publications{Endpoints: map[string][]*Track{owner: tracks}})
+		allowed := s.peer.rules.allowed(slices.Clone(list.Endpoints[owner]))
+		s.client.Room(dialect.Publications{Endpoints: map[string][]*Track{owner: allowed}})
 	})
 }
 

@@ -45,6 +45,7 @@ func newSession(p *Peer, j dialect.Join, credentials turn.Credentials) *session 
 	s.checkpoints.session = s
 	s.packets = newPacketPort(s)
 	p.rules.endpoint, p.rules.decrypts, p.rules.records = p.id, j.Decrypts, j.Records
+	j.Profile.Data = s.packets.limit(j.Profile.Data)
 	j.Profile.Simulcast = p.options.Simulcast
 	s.connection = p.room.engine.connections.New(connection.Config{
 		Profile: j.Profile, Peer: p.id, VideoCodec: p.room.codec, Log: p.log, Meter: &p.meter, Owner: connectionOwner{s}, Credentials: credentials,
@@ -103,16 +104,17 @@ func (s *session) Notify(n Notice) {
 	s.packets.notice(n)
 	switch n := n.(type) {
 	case Message:
-		s.post(func() { s.deliver(n) })
+		n.cache = s.peer.room.fanout.cache
+		s.postNotice(func() { s.deliver(n) })
 		return
 	case EndpointUpdated:
 		if n.Endpoint.ID == s.peer.id {
-			s.post(func() { s.client.Room(dialect.EndpointUpdated(n)) })
+			s.post(func() { s.client.Room(dialect.EndpointUpdated{Endpoint: n.Endpoint}) })
 			return
 		}
 	case TrackMuted:
 		if n.Track.Owner() == s.peer.id {
-			s.post(func() { s.client.Room(dialect.TrackMuted(n)) })
+			s.post(func() { s.client.Room(dialect.TrackMuted{Track: n.Track, By: n.By}) })
 			return
 		}
 	}

@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -87,6 +88,14 @@ func DecodeInbound(frame []byte) (in Inbound, err error) {
 // EncodeResponse makes an outbound frame. It fails for text that is not UTF-8.
 func EncodeResponse(r *lkpb.SignalResponse) ([]byte, error) {
 	return proto.MarshalOptions{}.MarshalAppend([]byte{kindResponse}, r)
+}
+
+// UpdateField is that of lkpb.SignalResponse with a ParticipantUpdate.
+const UpdateField = 5
+
+// EncodeParts is EncodeResponse for the parts of an encoded response.
+func EncodeParts(parts [][]byte) []byte {
+	return bytes.Join(append([][]byte{{kindResponse}}, parts...), nil)
 }
 
 // EncodeProfile makes an outbound frame.

@@ -35,12 +35,14 @@ func (e Endpoint) Profile() (p Profile, ok bool) {
 }
 
 // Participant describes the endpoint without its tracks.
-func (e Endpoint) Participant() *lkpb.ParticipantInfo {
-	p, own := e.Profile()
-	if !own {
-		p = e.foreignProfile()
+func (e Endpoint) Participant() *lkpb.ParticipantInfo { return e.Describe(e.AnyProfile()) }
+
+// AnyProfile derives one for an endpoint that has none.
+func (e Endpoint) AnyProfile() Profile {
+	if p, own := e.Profile(); own {
+		return p
 	}
-	return e.Describe(p)
+	return e.foreignProfile()
 }
 
 // Describe is Participant with a profile that the caller has.

@@ -194,7 +194,7 @@ func (f *frontend) count(e room.Event) {
 
 // collectors are the metrics of the frontend.
 func (f *frontend) collectors() []prometheus.Collector {
-	list := []prometheus.Collector{f.meter, f.traffic, f.hooks, spanningMetrics{f.server}}
+	list := []prometheus.Collector{f.meter, f.traffic, f.hooks, spanningMetrics{f.server}, budgetMetrics{f}}
 	list = append(list, f.server.events.collectors()...)
 	list = append(list, stateMetrics(f.server.state)...)
 	list = append(list, reportMetrics(f.server.calls)...)

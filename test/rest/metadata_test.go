@@ -215,12 +215,14 @@ func TestMetadataRefused(t *testing.T) {
 			t.Errorf("%.20s: %s", text, got)
 		}
 	}
-	// A flood of changes ends at its sender, and the last word of the others' sockets is no close.
+	// Of a flood of changes, the others get a few and the last, so their sockets stay open.
 	for i := range 40 {
 		early.say(t, update(fmt.Sprintf("[%d,%s]", i, sized(maxMetadata-10))))
 	}
-	if got := early.hear(t, "metadataRefused"); !strings.Contains(got, "too fast") {
-		t.Errorf("a flood: %s", got)
+	for n := 1; !strings.Contains(calm.hear(t, "endpointUpdated"), `"metadata":[39,`); n++ {
+		if n == 39 {
+			t.Error("every change of a flood is sent")
+		}
 	}
 	calm.say(t, update(`"still here"`))
 	for !strings.Contains(early.hear(t, "endpointUpdated"), `"still here"`) {

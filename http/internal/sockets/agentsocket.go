@@ -30,6 +30,7 @@ func (p *peerSession) handleAgent(ctx context.Context, kind websocket.MessageTyp
 		return p.authenticateAgent(ctx, message)
 	}
 	p.room.Receive(message)
+	p.socket.conn.budget.Load().spendAgentRequest(message)
 	return true
 }
 

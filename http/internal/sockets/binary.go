@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/coder/websocket"
+
+	"github.com/fjord-media/fjord/internal/budget"
 )
 
 // ErrText is the result of Binary.Read for a text message.
@@ -17,6 +19,8 @@ var ErrText = errors.New("expected a binary message")
 type Binary struct {
 	// OmitsCloseFrame, if set before Accept, ends only the TCP connection.
 	OmitsCloseFrame bool
+	// Budget, if set before Accept, slows Read.
+	Budget *budget.Client
 
 	sockets *Sockets
 	out     *outbox
@@ -53,6 +57,9 @@ func (b *Binary) Accept(w http.ResponseWriter, r *http.Request, limit int64) boo
 	}
 	socket := newSocket(ws, conn, b.sockets.clock, limit)
 	socket.outbox, socket.omitsClose = b.out, b.OmitsCloseFrame
+	if b.Budget != nil {
+		socket.setBudget(*b.Budget, false)
+	}
 	socket.authenticated()
 	b.socket.Store(socket)
 	return b.sockets.startWriter(socket, "peer", r.RemoteAddr)
@@ -66,6 +73,9 @@ func (b *Binary) Read(ctx context.Context) ([]byte, error) {
 	}
 	return message, err
 }
+
+// Spend charges Budget for the last message, and waits like Read.
+func (b *Binary) Spend(k budget.Kind, n int) { b.socket.Load().conn.budget.Load().spend(k, n) }
 
 // Send queues a message. A client that does not read loses its websocket.
 func (b *Binary) Send(message []byte) { b.out.push(frame(message)) }

@@ -3,15 +3,12 @@ package sockets
 import (
 	"bytes"
 	"compress/flate"
-	"context"
 	"net/http"
 	"runtime"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/coder/websocket"
-	"golang.org/x/time/rate"
 )
 
 // Peer sockets use permessage-deflate (RFC 7692) without context takeover, so an idle socket holds no
@@ -20,11 +17,6 @@ const (
 	// minCompressed is the size of the smallest frame that is compressed. Smaller events go to
 	// everybody in a room, and would gain little.
 	minCompressed = 1 << 10
-
-	// A few kilobytes on the wire can inflate to the largest message, so the network no longer limits
-	// what a client has the server parse. These do, in inflated bytes.
-	inflateRate  = 2 * maxPeerMessage // per second
-	inflateBurst = 8 * maxPeerMessage
 )
 
 // peerCompression is the mode for a peer's request. Apple's websocket stack, which all browsers on iOS
@@ -39,24 +31,14 @@ func peerCompression(r *http.Request) websocket.CompressionMode {
 }
 
 // compression is the state of a socket that has negotiated the extension.
-type compression struct{ inflated *rate.Limiter }
+type compression struct{}
 
 // negotiatedCompression reads the response of the handshake; nil: none.
 func negotiatedCompression(response http.Header) *compression {
 	if response.Get("Sec-Websocket-Extensions") == "" {
 		return nil
 	}
-	return &compression{rate.NewLimiter(inflateRate, inflateBurst)}
-}
-
-// throttle delays the reader of a client that sends too much.
-func (c *compression) throttle(ctx context.Context, size int) {
-	if c == nil {
-		return
-	}
-	if delay := c.inflated.ReserveN(time.Now(), size).Delay(); delay > 0 {
-		pauseFor(ctx, delay)
-	}
+	return &compression{}
 }
 
 // A compressor takes about 1 MB, so all sockets share one per core.

@@ -14,13 +14,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/coder/websocket"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
+	"github.com/fjord-media/fjord/internal/unexported"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
 )
@@ -52,6 +53,7 @@ func (c countedConn) Write(b []byte) (int, error) {
 type compressingPeer struct {
 	*websocket.Conn
 	t          *testing.T
+	sockets    *Sockets
 	token      string
 	extensions string
 	wire       atomic.Int64
@@ -63,7 +65,7 @@ func dialCompressing(t *testing.T, userAgent string) *compressingPeer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, address := startSockets(t, func(s *Sockets) {
+	sockets, address := startSockets(t, func(s *Sockets) {
 		s.Tokens = signer
 		s.Join = func(_ context.Context, _ room.ID, _ string, sink room.PeerSink) (room.PeerSession, error) {
 			return echoSession{sink}, nil
@@ -75,7 +77,7 @@ func dialCompressing(t *testing.T, userAgent string) *compressingPeer {
 	}
 	proxy := httptest.NewServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: target.Host}))
 	t.Cleanup(proxy.Close)
-	p := &compressingPeer{t: t, token: signer.Sign(token.Claims{Room: "r", Peer: "p"}, time.Now())}
+	p := &compressingPeer{t: t, sockets: sockets, token: signer.Sign(token.Claims{Room: "r", Peer: "p"}, time.Now())}
 	ws, response, err := websocket.Dial(t.Context(), proxy.URL+"/socket/peer/websocket", &websocket.DialOptions{
 		CompressionMode: websocket.CompressionContextTakeover, CompressionThreshold: 1, HTTPHeader: http.Header{"User-Agent": {userAgent}},
 		HTTPClient: &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -173,16 +175,15 @@ func TestEndlessCompressedMessage(t *testing.T) {
 	t.Error("the server goes on reading")
 }
 
-func TestInflatedBytesAreThrottled(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, began := negotiatedCompression(http.Header{"Sec-Websocket-Extensions": {"permessage-deflate"}}), time.Now()
-		for range (inflateBurst + 10*inflateRate) / maxPeerMessage {
-			c.throttle(t.Context(), maxPeerMessage)
+func TestInflatedBytesCountTowardsTheBudget(t *testing.T) {
+	p := dialCompressing(t, "")
+	p.authenticate()
+	message := payloadOf(mediaEventFrame(make([]byte, maxPeerMessage-100)))
+	for counts := map[string]int64{}; counts["bytes"] == 0; unexported.Of[*budget.Ledger](p.sockets).AddCounts(counts) {
+		if p.exchange(message); p.wire.Load() > maxPeerMessage {
+			t.Fatal("the client is not slowed")
 		}
-		if took := time.Since(began).Round(time.Second); took != 10*time.Second {
-			t.Errorf("took %v", took)
-		}
-	})
+	}
 }
 
 func FuzzCompress(f *testing.F) {

@@ -35,6 +35,7 @@ type socketConn struct {
 	begun   time.Time
 	heard   atomic.Int64                  // nanoseconds after begun; the computer's clock may jump, this one does not
 	awaited atomic.Pointer[chan struct{}] // see nextRead
+	budget  atomic.Pointer[readBudget]
 
 	// Compressed data may inflate to nothing, so the library's limit does not bound what it reads.
 	unread    atomic.Int64 // bytes since the last whole message
@@ -56,6 +57,7 @@ func (c *socketConn) Read(b []byte) (int, error) {
 			close(*read)
 		}
 	}
+	c.budget.Load().spendBytes(n)
 	if most := c.maxUnread.Load(); c.unread.Add(int64(n)) > most && most > 0 {
 		return 0, errEndlessMessage
 	}

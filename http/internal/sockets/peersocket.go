@@ -13,6 +13,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/internal/logx"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
@@ -35,6 +36,7 @@ func (s *Sockets) serveSession(w http.ResponseWriter, r *http.Request, name stri
 	if socket == nil {
 		return
 	}
+	socket.setBudget(Budget(s, "", r.RemoteAddr), false) // until it has a peer
 	peer := peerSession{sockets: s, socket: socket, log: s.Logger}
 	defer peer.end()
 	ctx := context.WithoutCancel(r.Context())
@@ -59,7 +61,8 @@ type peerSession struct {
 	room    room.PeerSession // nil: not authenticated
 	reason  error            // why the socket ended
 
-	lastPeer   string // last_peer_id of the AuthRequest
+	budget     budget.Client // of its peer
+	lastPeer   string        // last_peer_id of the AuthRequest
 	complaints logx.Quota
 	pending    <-chan readResult // see awaitAdmission
 }
@@ -95,7 +98,9 @@ func (p *peerSession) handle(ctx context.Context, kind websocket.MessageType, te
 		return p.authenticate(ctx, m.GetAuthRequest())
 	}
 	if event := m.GetMediaEvent(); event != nil {
-		p.room.Receive([]byte(event.GetData()))
+		data := []byte(event.GetData())
+		p.room.Receive(data)
+		p.socket.conn.budget.Load().spendEvent(data)
 		return true
 	}
 	if isCloudMediaEvent(&m) {
@@ -133,6 +138,7 @@ func (p *peerSession) open(ctx context.Context, text string, sink *peerSink, aut
 	if err != nil {
 		return p.refuseJoin(err, token.IsJoin(strings.TrimSpace(text)))
 	}
+	p.socket.setBudget(p.budget, sink.client.Agent)
 	p.socket.push(frame(authenticated))
 	sink.open()
 	p.socket.joined.Store(true)
@@ -152,6 +158,9 @@ func (p *peerSession) refuseJoin(err error, signed bool) bool {
 			reason = "Peer removed"
 		}
 		return p.refuse(closeNormal, reason)
+	}
+	if errors.Is(err, budget.ErrExceeded) {
+		return p.refuse(closeTryLater, err.Error())
 	}
 	if errors.Is(err, room.ErrUnreachable) || errors.Is(err, room.ErrDraining) || errors.Is(err, context.DeadlineExceeded) {
 		p.log.Warn("peer must reconnect", slog.Any("error", err))
@@ -190,12 +199,16 @@ type joinFunc = func(ctx context.Context, id room.ID, peer string, sink room.Pee
 func (p *peerSession) join(ctx context.Context, join joinFunc, c token.Claims, sink *peerSink) error {
 	p.log = p.sockets.Logger.With(slog.String("room_id", c.Room), slog.String("peer_id", c.Peer))
 	sink.log = p.log
+	client := Budget(p.sockets, c.Room, c.Peer)
+	if err := client.Admit(ctx, budget.Joins); err != nil {
+		return err
+	}
 	session, err := join(ctx, room.ID(c.Room), c.Peer, sink)
 	if sink.ticket.Expired && (errors.Is(err, admit.ErrNoSession) || refusalOf(err) != "") {
 		return fmt.Errorf("%w: %w", token.ErrExpired, err)
 	}
 	if err == nil {
-		p.room = session
+		p.room, p.budget = session, client
 	}
 	return err
 }

@@ -35,6 +35,8 @@ const (
 	leaveWait = 200 * time.Millisecond
 	// maxWrite is how many bytes are written at once.
 	maxWrite = 64 << 10
+	// keptBuffer is the largest buffer that a writer reuses.
+	keptBuffer = 512
 )
 
 // socket is an accepted websocket: frames to the client go through its
@@ -91,7 +93,12 @@ func (s *socket) read(ctx context.Context) (websocket.MessageType, []byte, error
 	if err != nil {
 		s.close(closeProtocol, "")
 	}
-	s.compression.throttle(ctx, max(len(message), int(s.conn.unread.Swap(0))))
+	b := s.conn.budget.Load()
+	b.spendMessage()
+	s.conn.heard.Store(int64(time.Since(s.conn.begun)))           // a slowed client's messages can wait in the buffer for long
+	if wire := int(s.conn.unread.Swap(0)); s.compression != nil { // a few kilobytes can inflate to the largest message
+		b.spendBytes(len(message) - wire)
+	}
 	return kind, message, err
 }
 
@@ -145,12 +152,13 @@ func (s *socket) write(ctx context.Context) error {
 			}
 			silence.Reset(left)
 		case <-s.wake:
+			if pause := writePause - time.Since(w.flushed); pause > 0 && !s.listens.Load() {
+				pauseFor(ctx, pause)
+			}
 			if end, err := w.flush(); end != nil || err != nil {
 				return s.finish(ctx, end, err)
 			}
-			if !s.listens.Load() {
-				pauseFor(ctx, writePause)
-			}
+			w.flushed = time.Now()
 		}
 	}
 }
@@ -178,6 +186,7 @@ type writer struct {
 	started <-chan struct{} // nil: pings run
 	pings   *time.Ticker
 	tick    <-chan time.Time
+	flushed time.Time
 	spare   [][]byte
 	buffer  []byte
 }
@@ -198,7 +207,11 @@ func (w *writer) flush() (*closing, error) {
 				return end, err
 			}
 		}
-		w.buffer = append(w.buffer, f...)
+		if len(frames) == 1 && len(f) > keptBuffer {
+			w.buffer = f // emit lets it go
+		} else {
+			w.buffer = append(w.buffer, f...)
+		}
 	}
 	clear(frames)
 	if w.spare = frames; cap(frames) > 1024 {
@@ -239,7 +252,7 @@ func (w *writer) emit() error {
 		return nil
 	}
 	err := w.socket.conn.send(w.buffer)
-	if w.buffer = w.buffer[:0]; cap(w.buffer) > 512 {
+	if w.buffer = w.buffer[:0]; cap(w.buffer) > keptBuffer {
 		w.buffer = nil // idle sockets hold nothing
 	}
 	return err

@@ -13,8 +13,10 @@ import (
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/internal/metrics"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/internal/notification"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/unexported"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -46,6 +48,7 @@ type SocketOptions = Options
 // that want notifications.
 type Sockets struct {
 	SocketOptions
+	budgets
 	group   *run.Group
 	topics  topics
 	clock   clock
@@ -60,7 +63,10 @@ func New(ctx context.Context, opts Options) *Sockets {
 	if opts.Traffic == nil {
 		opts.Traffic = metrics.NewTraffic()
 	}
-	return &Sockets{SocketOptions: opts, clock: defaultClock(), topics: newTopics(), group: run.NewGroup(context.WithoutCancel(ctx), "sockets", opts.Logger)}
+	return &Sockets{
+		SocketOptions: opts, budgets: unexported.New(budget.NewLedger(opts.Logger)),
+		clock: defaultClock(), topics: newTopics(), group: run.NewGroup(context.WithoutCancel(ctx), "sockets", opts.Logger),
+	}
 }
 
 // Notify sends a server notification, of a room of whatever node, to all that

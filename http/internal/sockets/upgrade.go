@@ -1,6 +1,7 @@
 package sockets
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -88,7 +89,11 @@ func upgrade(w http.ResponseWriter, r *http.Request, allowed func(*http.Request)
 		return refuse(http.StatusBadRequest, fault)
 	}
 	h := &hijacker{ResponseWriter: w}
-	ws, err := websocket.Accept(h, r, &websocket.AcceptOptions{InsecureSkipVerify: true, CompressionMode: mode}) // the origin was checked above
+	ws, err := websocket.Accept(h, r, &websocket.AcceptOptions{
+		InsecureSkipVerify: true, CompressionMode: mode, // the origin was checked above
+		OnPingReceived: func(context.Context, []byte) bool { h.conn.budget.Load().spendMessage(); return true },
+		OnPongReceived: func(context.Context, []byte) { h.conn.budget.Load().spendMessage() },
+	})
 	if err != nil {
 		return nil, nil, false
 	}

@@ -70,6 +70,8 @@ type Owner interface {
 	Rules() Rules
 	// TakeMetadata converts metadata of the client, or says why they are refused.
 	TakeMetadata(given any) (any, error)
+	// ChangeMetadata is TakeMetadata for a track that exists.
+	ChangeMetadata(given any) (any, error)
 }
 
 // Connection is the media connection of one session.

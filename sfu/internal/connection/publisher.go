@@ -126,14 +126,14 @@ func (p *Publisher) SetMetadata(id string, given any) {
 	if u == nil {
 		return
 	}
-	if metadata, ok := p.takeMetadata(id, given); ok {
+	if metadata, ok := p.takeMetadata(id, given, p.config.Owner.ChangeMetadata); ok {
 		u.metadata = metadata
 		p.enforce(u) // they may mark it as a screen share now
 		p.member.UpdateTrackMetadata(u.Config().ID, metadata)
 	}
 }
 
-func (p *Publisher) takeMetadata(id string, given any) (metadata any, ok bool) {
+func (p *Publisher) takeMetadata(id string, given any, convert func(any) (any, error)) (metadata any, ok bool) {
 	raw, _ := given.(json.RawMessage)
 	total := len(raw)
 	for other, weight := range p.weights {
@@ -143,7 +143,7 @@ func (p *Publisher) takeMetadata(id string, given any) (metadata any, ok bool) {
 	}
 	err := fmt.Errorf("metadata of all tracks are too large: at most %d bytes are allowed", maxTracksMetadata)
 	if total <= maxTracksMetadata {
-		metadata, err = p.config.Owner.TakeMetadata(given)
+		metadata, err = convert(given)
 	}
 	if err != nil {
 		p.config.Owner.Connection(MetadataRefused{TrackID: id, Err: err})

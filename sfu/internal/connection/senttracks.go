@@ -150,7 +150,7 @@ func (s *sentTracks) refuse(id, reason string, fields ...any) {
 
 func (s *sentTracks) add(offered OfferedTrack, c forward.TrackConfig, rids forward.RIDMap) *publication {
 	p := s.publisher
-	c.Metadata, _ = p.takeMetadata(offered.ID, offered.Metadata)
+	c.Metadata, _ = p.takeMetadata(offered.ID, offered.Metadata, p.config.Owner.TakeMetadata)
 	c.ID, c.Source, c.Bitrates = offered.ID, offered.Source, offered.Bitrates
 	c.Encrypted = offered.Encrypted
 	u := &publication{metadata: c.Metadata, audience: offered.Audience, mutedByPeer: offered.Muted}

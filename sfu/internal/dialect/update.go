@@ -41,6 +41,7 @@ type Self struct {
 type Joined struct {
 	Self
 	Others []EndpointState
+	Caches []*Cache // for each of them, as in EndpointAdded
 }
 
 // PoolJoined replaces Joined for a client with a pool. RosterBatch, RosterEntries and RosterPresent
@@ -64,19 +65,23 @@ type Arrived struct{}
 // Ended is the last update of a session.
 type Ended struct{}
 
-// EndpointAdded is shared by all clients of a room.
+// EndpointAdded has the cache of this state of the endpoint, which Joined and EndpointUpdated share.
 type EndpointAdded struct {
 	Endpoint EndpointInfo
-	Cache
+	Cache    *Cache
 }
 
 // EndpointUpdated has new metadata or a new identity, possibly the client's own.
-type EndpointUpdated struct{ Endpoint EndpointInfo }
+type EndpointUpdated struct {
+	Endpoint EndpointInfo
+	Cache    *Cache
+}
 
 // TrackUpdated has the new metadata of a track that the client receives.
 type TrackUpdated struct {
 	Track    *forward.Track
 	Metadata any
+	Cache    *Cache
 }
 
 // LayerToggled says that the publisher of such a track has paused or resumed a simulcast layer.
@@ -84,12 +89,14 @@ type LayerToggled struct {
 	Track    *forward.Track
 	RID      string
 	Disabled bool
+	Cache    *Cache
 }
 
 // TrackMuted is about a track that the client receives or publishes.
 type TrackMuted struct {
 	Track *forward.Track
 	By    forward.MutedBy // empty: it is not muted
+	Cache *Cache
 }
 
 // PermissionsChanged has the client's new permissions.
@@ -116,6 +123,7 @@ type Message struct {
 	Private  bool
 	JSON     json.RawMessage
 	Position [2]uint64 // for Join.Messages; zero: it has none
+	Cache    *Cache
 }
 
 // RosterBatch is shared by all clients of a room that have a pool.

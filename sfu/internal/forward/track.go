@@ -69,6 +69,7 @@ type Track struct {
 	metadata    atomic.Pointer[any]
 	mutedBy     atomic.Pointer[MutedBy]
 	audience    atomic.Pointer[Audience]
+	memo        atomic.Pointer[any]
 	forwarded   func(int)
 	tally       *tally.Shard           // of its taps
 	subs        atomic.Pointer[[]Sink] // copied when changed

@@ -201,6 +201,8 @@ func (o owner) Connection(e connection.Event)       { o.s.Client.Connection(e) }
 func (o owner) Rules() connection.Rules             { return o.s.InForce }
 func (o owner) TakeMetadata(given any) (any, error) { return given, nil }
 
+func (o owner) ChangeMetadata(given any) (any, error) { return given, nil }
+
 type silent struct{}
 
 func (silent) Room(dialect.Update)             {}

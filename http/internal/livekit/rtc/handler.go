@@ -11,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/sockets"
+	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/internal/logx"
 )
@@ -75,6 +76,9 @@ func reachable(w http.ResponseWriter, _ *http.Request) {
 
 // validate tells a browser why its websocket has failed, because it cannot read that response.
 func (h *Handler) validate(w http.ResponseWriter, r *http.Request, j *join) error {
+	if err := sockets.Budget(h.Sockets, string(j.room), j.claims.Subject).Admit(r.Context(), budget.Negotiations); err != nil {
+		return refusal{http.StatusTooManyRequests, err}
+	}
 	if !j.request.GetReconnect() { // a resume is refused on its websocket
 		if err := h.Admission.validate(r.Context(), j); err != nil {
 			return err
@@ -91,6 +95,10 @@ func (h *Handler) connect(w http.ResponseWriter, r *http.Request, j *join) error
 	}
 	// After a close frame, Android's SDK notices the end only when its next ping fails, up to 5 s later.
 	socket.OmitsCloseFrame = j.request.ClientInfo.GetSdk() == lkpb.ClientInfo_ANDROID
+	socket.Budget = new(sockets.Budget(h.Sockets, string(j.room), j.claims.Subject))
+	if err = socket.Budget.Admit(r.Context(), budget.Joins); err != nil {
+		return refusal{http.StatusTooManyRequests, err}
+	}
 	defer h.Sockets.Traffic.Socket()()
 	s := newSession(h, j, socket)
 	defer s.end()

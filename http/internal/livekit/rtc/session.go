@@ -15,6 +15,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/sockets"
 	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/internal/run"
@@ -39,6 +40,7 @@ var errMalformed = errors.New("malformed SignalRequest")
 type client interface {
 	room.Prober
 	Send(message []byte)
+	Spend(k budget.Kind, n int)
 	Close(code websocket.StatusCode, reason string)
 }
 
@@ -50,6 +52,7 @@ type session struct {
 	tokens    *refresher
 	settled   time.Time   // see admit.ResumeTime
 	dismissed atomic.Bool // the client has been sent a leave
+	echo      echo
 
 	mu       sync.Mutex // held during a join, so that requests wait for it
 	join     *join
@@ -142,6 +145,7 @@ func (s *session) receive(message []byte) error {
 	}
 	if request.GetLeave() == nil {
 		s.forward(message)
+		s.spend(&request)
 		return nil
 	}
 	if livekit.PassesOn(request.GetLeave()) {

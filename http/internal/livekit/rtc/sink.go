@@ -37,10 +37,15 @@ func (k *sink) Send(frame []byte) {
 	case err != nil:
 		k.Close(int(websocket.StatusInternalError), err.Error())
 	case out.Profile != nil:
+		s.echo.profile.Store(int64(len(frame)))
 		s.tokens.update(k.peer, *out.Profile)
 	case out.Response != nil:
 		var r lkpb.SignalResponse
-		if field, _, _ := protowire.ConsumeTag(out.Response); field == leaveField && proto.Unmarshal(out.Response, &r) == nil {
+		field, _, _ := protowire.ConsumeTag(out.Response)
+		if field == livekit.UpdateField {
+			s.echo.noteUpdate(out.Response, s.sid)
+		}
+		if field == leaveField && proto.Unmarshal(out.Response, &r) == nil {
 			s.sendLeave(r.GetLeave().GetAction(), out.Response)
 		} else {
 			s.client.Send(out.Response)

@@ -16,8 +16,25 @@ const (
 	EventReplaced = "replaced"
 )
 
-// addedEvent is an encoded endpointAdded.
-type addedEvent []byte
+// sharedEvent is an encoded M.
+type sharedEvent[M signal.Message] []byte
+
+// tellShared is call.tell for an event that is the same for all clients of a room.
+func tellShared[M signal.Message](c *call, cache *dialect.Cache, m M) {
+	c.session.Changing()
+	c.socket.tellEncoded(dialect.Cached(cache, func() sharedEvent[M] { return c.socket.encode(m) }))
+}
+
+// tellMessage shares only the form with a position, which current clients get.
+func (c *call) tellMessage(u dialect.Message) {
+	e := signal.MessageReceived{From: u.From, Private: u.Private, Message: u.JSON}
+	if !c.features.Extended || !c.features.Positions {
+		c.tellExtension(e)
+		return
+	}
+	e.Position = u.Position
+	tellShared(c, u.Cache, e)
+}
 
 func (c *call) Room(u dialect.Update) {
 	switch u := u.(type) {
@@ -32,24 +49,24 @@ func (c *call) Room(u dialect.Update) {
 	case dialect.Ended:
 		c.socket.resume.end()
 	case *dialect.EndpointAdded:
-		c.session.Changing()
-		c.socket.tellEncoded(dialect.Cached(&u.Cache, func() addedEvent {
-			e := u.Endpoint
-			return c.socket.encode(signal.EndpointAdded{ID: e.ID, Type: string(e.Type), Metadata: e.Metadata, Identity: e.Identity})
-		}))
+		e := u.Endpoint
+		tellShared(c, u.Cache, signal.EndpointAdded{ID: e.ID, Type: string(e.Type), Metadata: e.Metadata, Identity: e.Identity})
 	case dialect.EndpointUpdated:
-		c.tell(signal.EndpointUpdated{ID: u.Endpoint.ID, EndpointID: u.Endpoint.ID, Metadata: u.Endpoint.Metadata, Identity: u.Endpoint.Identity})
+		e := u.Endpoint
+		tellShared(c, u.Cache, signal.EndpointUpdated{ID: e.ID, EndpointID: e.ID, Metadata: e.Metadata, Identity: e.Identity})
 	case dialect.TrackUpdated:
-		c.tell(signal.TrackUpdated{EndpointID: u.Track.Owner(), TrackID: u.Track.ID(), Metadata: u.Metadata})
+		tellShared(c, u.Cache, signal.TrackUpdated{EndpointID: u.Track.Owner(), TrackID: u.Track.ID(), Metadata: u.Metadata})
 	case dialect.LayerToggled:
 		e := signal.TrackEncodingDisabled{EndpointID: u.Track.Owner(), TrackID: u.Track.ID(), Encoding: u.RID}
 		if u.Disabled {
-			c.tell(e)
+			tellShared(c, u.Cache, e)
 		} else {
-			c.tell(signal.TrackEncodingEnabled(e))
+			tellShared(c, u.Cache, signal.TrackEncodingEnabled(e))
 		}
 	case dialect.TrackMuted:
-		c.tellExtension(signal.TrackMuted{EndpointID: u.Track.Owner(), TrackID: u.Track.ID(), MutedBy: string(u.By)})
+		if c.features.Extended {
+			tellShared(c, u.Cache, signal.TrackMuted{EndpointID: u.Track.Owner(), TrackID: u.Track.ID(), MutedBy: string(u.By)})
+		}
 	case dialect.PermissionsChanged:
 		c.tellExtension(u.Permissions)
 	case dialect.HandLowered:
@@ -60,11 +77,7 @@ func (c *call) Room(u dialect.Update) {
 	case dialect.Publications:
 		c.tell(*publications(&u))
 	case dialect.Message:
-		e := signal.MessageReceived{From: u.From, Private: u.Private, Message: u.JSON}
-		if c.features.Positions {
-			e.Position = u.Position
-		}
-		c.tellExtension(e)
+		c.tellMessage(u)
 	default:
 		c.roster(u)
 	}

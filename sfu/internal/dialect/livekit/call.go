@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/rand"
 	"errors"
@@ -85,7 +86,7 @@ func (c *call) Room(u dialect.Update) {
 		if u.Endpoint.ID == c.socket.id {
 			c.self.setIdentity(u.Endpoint.Identity)
 		} else {
-			c.roster.updated(u.Endpoint)
+			c.roster.updated(u)
 		}
 	case dialect.Publications:
 		for owner, tracks := range u.Endpoints {
@@ -168,16 +169,18 @@ func (c *call) welcome(u dialect.Joined) {
 	}
 	c.self.Identity, c.roster.attributes = u.Identity, u.RoomAttributes
 	c.self.setPermissions(u.Permissions, u.Grants)
-	for _, o := range u.Others {
-		c.roster.put(endpointOf(o.EndpointInfo), "")
+	for i, o := range u.Others {
+		c.roster.put(c.roster.descriptionOf(o.EndpointInfo, u.Caches[i]))
 	}
-	others := c.roster.describeAll()
+	others := c.roster.describeAll(joinParticipants)
 	c.roster.room = c.roster.describeRoom()
-	c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Join{Join: &lkpb.JoinResponse{
-		Room: c.roster.room, Participant: c.self.describe(), OtherParticipants: others, IceServers: iceServers(conn.Servers()),
+	join := &lkpb.JoinResponse{
+		Room: c.roster.room, Participant: c.self.describe(), IceServers: iceServers(conn.Servers()),
 		ServerVersion: lk.ServerVersion, ServerInfo: lk.ServerInfo(), PingInterval: pingInterval, PingTimeout: pingTimeout,
 		SubscriberPrimary: !c.features.OneConnection, FastPublish: true, SifTrailer: []byte(rand.Text()), EnabledPublishCodecs: c.publishCodecs(),
-	}}})
+	}
+	join.ProtoReflect().SetUnknown(bytes.Join(others, nil)) // the encoder copies them as they are
+	c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Join{Join: join}})
 	c.joined = true
 	c.self.refreshToken()
 	c.reception.tellStates(false)

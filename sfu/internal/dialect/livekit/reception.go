@@ -69,7 +69,7 @@ func (r *reception) added(track *forward.Track) {
 	p := roster.Others[track.Owner()]
 	if tracks, due := roster.early[track.Owner()]; due && p != nil { // during an arrival
 		roster.setTracks(p, tracks)
-		roster.tell(roster.describe(p))
+		roster.tellOf(p)
 	}
 	if t := p.track(track.ID()); t != nil {
 		t.HasSlot = true

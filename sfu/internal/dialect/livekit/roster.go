@@ -1,14 +1,13 @@
 package livekit
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
 	"sync"
 	"time"
-
-	"google.golang.org/protobuf/proto"
 
 	lk "github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
@@ -35,14 +34,14 @@ type roster struct {
 	Version uint32
 }
 
-// participant shares its texts with the room. They are decoded for each update, because a client would
-// otherwise hold a copy of every other one.
+// participant shares its texts and its description with the room's other clients.
 type participant struct {
 	Endpoint endpoint
 	SID      string
 	Tracks   []*remoteTrack
 	Role     role                        `json:",omitzero"`
 	quality  *lkpb.ConnectionQualityInfo // nil: none was sent
+	shared   *description                // nil after a move; see roster.shared
 }
 
 type endpoint struct {
@@ -62,7 +61,8 @@ type remoteTrack struct {
 	Suspended          bool
 	Announced          bool `json:",omitzero"` // the client has the first state of its stream
 	Settings           *lkpb.UpdateTrackSettings
-	received           bool // by the client before its last resume
+	received           bool   // by the client before its last resume
+	encoded            []byte // Info; nil after a move
 }
 
 type departure struct {
@@ -135,40 +135,38 @@ func (r *roster) namesOf(sids []string) (names []string) {
 	return names
 }
 
-// put adds a participant. With an empty sid, describeAll follows.
-func (r *roster) put(e endpoint, sid string) *participant {
-	p := &participant{Endpoint: e, SID: sid}
+// put adds a participant.
+func (r *roster) put(d *description) *participant {
+	p := &participant{Endpoint: d.endpoint, SID: d.sid, Role: d.role, shared: d}
 	r.mu.Lock()
-	r.Others[e.ID] = p
+	r.Others[p.Endpoint.ID] = p
 	r.mu.Unlock()
-	r.setTracks(p, r.early[e.ID])
-	if delete(r.early, e.ID); len(r.early) == 0 {
+	r.setTracks(p, r.early[p.Endpoint.ID])
+	if delete(r.early, p.Endpoint.ID); len(r.early) == 0 {
 		r.early = nil
 	}
 	return p
 }
 
-// addedEvent is encoded once for all clients of a room.
-type addedEvent struct {
-	sid   string
-	role  role
-	frame []byte
+func (r *roster) shared(p *participant) *description {
+	if p.shared == nil {
+		p.shared = newDescription(p.Endpoint, r.call.socket.log)
+	}
+	return p.shared
+}
+
+// encoded is nil for a track that has no Info yet.
+func (r *roster) encoded(t *remoteTrack) []byte {
+	if t.encoded == nil && t.Info != nil {
+		t.encoded = encodeTrack(t.Info, r.call.socket.log)
+	}
+	return t.encoded
 }
 
 func (r *roster) added(u *dialect.EndpointAdded) {
-	e := endpointOf(u.Endpoint)
-	event := dialect.Cached(&u.Cache, func() addedEvent {
-		info := e.view().Participant()
-		info.Version = 1
-		return addedEvent{sid: info.Sid, role: roleOf(info), frame: r.call.socket.encode(update(info))}
-	})
-	p := r.put(e, event.sid)
-	switch p.Role = event.role; {
-	case !e.view().Listed():
-	case len(p.Tracks) > 0:
-		r.tell(r.describe(p))
-	default:
-		r.call.socket.tellEncoded(event.frame)
+	p := r.put(r.descriptionOf(u.Endpoint, u.Cache))
+	if p.Endpoint.view().Listed() {
+		r.tellOf(p)
 	}
 	if p.records() {
 		r.tellRoom()
@@ -176,24 +174,24 @@ func (r *roster) added(u *dialect.EndpointAdded) {
 }
 
 // updated takes another sid or identity as a participant that has left, and a new one.
-func (r *roster) updated(info dialect.EndpointInfo) {
-	e, p := endpointOf(info), r.Others[info.ID]
-	if p == nil || !e.view().Listed() {
+func (r *roster) updated(u dialect.EndpointUpdated) {
+	p := r.Others[u.Endpoint.ID]
+	if p == nil || !p.Endpoint.view().Listed() {
 		return
 	}
-	next := e.view().Participant()
-	if next.Sid != p.SID {
-		r.remove(e.ID, lkpb.DisconnectReason_DUPLICATE_IDENTITY)
-		r.tell(r.complete(r.put(e, next.Sid), next))
+	next := r.descriptionOf(u.Endpoint, u.Cache)
+	if next.sid != p.SID {
+		r.remove(u.Endpoint.ID, lkpb.DisconnectReason_DUPLICATE_IDENTITY)
+		r.tellOf(r.put(next))
 		return
 	}
-	if e.view().Name() != p.Endpoint.view().Name() { // SDKs find the receivers of its tracks by the old one
+	if next.endpoint.view().Name() != p.Endpoint.view().Name() { // SDKs find the receivers of its tracks by the old one
 		r.call.socket.reconnect(errors.New("the identity of another participant has changed"))
 	}
 	r.mu.Lock()
-	p.Endpoint = e
+	p.Endpoint, p.shared = next.endpoint, next
 	r.mu.Unlock()
-	r.tell(r.complete(p, next))
+	r.tellOf(p)
 }
 
 func (r *roster) remove(id string, reason lkpb.DisconnectReason) {
@@ -213,14 +211,13 @@ func (r *roster) remove(id string, reason lkpb.DisconnectReason) {
 	for len(r.Departed) > 0 && time.Since(r.Departed[0].At) > departedLife {
 		r.Departed = r.Departed[1:]
 	}
-	profile, _ := p.Endpoint.view().Profile()
-	p.Tracks, reason = nil, cmp.Or(profile.Ended, reason) // the room's record has only a room.Disconnect
-	info := r.describe(p)
-	info.State, info.DisconnectReason = lkpb.ParticipantInfo_DISCONNECTED, reason
+	identity := p.Endpoint.view().Name()
+	p.Tracks, reason = nil, cmp.Or(r.shared(p).ended, reason) // the room's record has only a room.Disconnect
 	// SDKs go by the identity, and would take the reason of an earlier departure.
-	r.Departed = slices.DeleteFunc(r.Departed, func(d departure) bool { return d.Identity == info.Identity })
-	r.Departed = append(r.Departed, departure{SID: p.SID, Identity: info.Identity, At: time.Now(), Reason: reason})
-	r.tell(info)
+	r.Departed = slices.DeleteFunc(r.Departed, func(d departure) bool { return d.Identity == identity })
+	r.Departed = append(r.Departed, departure{SID: p.SID, Identity: identity, At: time.Now(), Reason: reason})
+	gone := appendNumber(appendNumber(nil, infoState, uint64(lkpb.ParticipantInfo_DISCONNECTED)), infoReason, uint64(reason))
+	r.tellParts(r.describe(p, updateParticipants, gone...))
 }
 
 // list takes all tracks that an endpoint publishes now.
@@ -237,7 +234,7 @@ func (r *roster) list(owner string, tracks []*forward.Track) {
 	}
 	changed, permissions := r.setTracks(p, tracks)
 	if changed {
-		r.tell(r.describe(p))
+		r.tellOf(p)
 	}
 	for _, t := range permissions {
 		r.call.reception.tellPermission(p, t)
@@ -259,25 +256,18 @@ func (r *roster) setTracks(p *participant, tracks []*forward.Track) (changed boo
 		known.Published = false
 	}
 	for _, t := range tracks {
-		known, info := p.track(t.ID()), trackInfo(t)
+		known, d := p.track(t.ID()), describeTrack(t, r.call.socket.log)
 		if known == nil {
 			known = &remoteTrack{ID: t.ID()}
 			p.Tracks = append(p.Tracks, known)
 		}
-		changed = changed || !proto.Equal(known.Info, info)
-		known.Info, known.RIDs, known.Published = info, t.Config().RIDs, true
+		changed = changed || !bytes.Equal(r.encoded(known), d.encoded)
+		known.Info, known.encoded, known.RIDs, known.Published = d.info, d.encoded, t.Config().RIDs, true
 		if forbidden := !r.call.self.Profile.Permission.GetRecorder() && !forward.InAudience(t, r.call.self.endpoint().Name()); forbidden != known.Forbidden {
 			known.Forbidden, permissions = forbidden, append(permissions, known)
 		}
 	}
 	return p.prune() || changed, permissions
-}
-
-func trackInfo(t *forward.Track) *lkpb.TrackInfo {
-	return lk.Track{
-		Endpoint: t.Owner(), ID: t.ID(), Kind: string(t.Kind()), Metadata: t.Metadata(), Muted: t.MutedBy() != "",
-		Codec: t.Config().Codec, Screen: t.Screen(), Simulcast: t.Simulcast(),
-	}.Info()
 }
 
 func (p *participant) prune() (changed bool) {
@@ -295,6 +285,6 @@ func (r *roster) released(owner string, ids []string) {
 		}
 	}
 	if p != nil && p.prune() {
-		r.tell(r.describe(p))
+		r.tellOf(p)
 	}
 }

@@ -111,7 +111,7 @@ func (s *self) command(r *lkpb.UpdateParticipantRequest, recorded bool) {
 	s.impose(profile)
 }
 
-// impose puts a decision of the backend in force, even if the client has used up its rate of changes.
+// impose puts a decision of the backend in force.
 func (s *self) impose(profile lk.Profile) {
 	profile.Permission = lk.Permission(s.Permissions, s.Further, s.Identity.Hidden)
 	changed := !bytes.Equal(profile.Encode(), s.Profile.Encode())
@@ -132,9 +132,7 @@ func (s *self) commit() {
 }
 
 func (s *self) share() {
-	if s.call.session.SetMetadata(s.Profile.Encode()) != nil {
-		s.call.session.After(time.Second, s.share)
-	}
+	_ = s.call.session.SetMetadata(s.Profile.Encode()) // it refuses only an error
 }
 
 // request takes the client's own update.
@@ -146,15 +144,12 @@ func (s *self) request(r *lkpb.UpdateParticipantMetadata) {
 		return
 	}
 	profile, err := s.Profile.With(r.Name, r.Metadata, r.Attributes)
-	if err == nil {
-		profile.Version++
-		err = s.call.session.SetMetadata(profile.Encode())
-	}
 	if err != nil {
 		response.Reason, response.Message = lkpb.RequestResponse_LIMIT_EXCEEDED, err.Error()
 		return
 	}
 	s.Profile = profile
+	s.commit()
 	s.tell()
 	s.refreshToken()
 }

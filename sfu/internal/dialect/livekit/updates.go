@@ -2,8 +2,10 @@ package livekit
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	lk "github.com/fjord-media/fjord/internal/livekit"
@@ -25,19 +27,29 @@ func (r *roster) nextVersion() uint32 {
 	return r.Version
 }
 
-func (r *roster) describe(p *participant) *lkpb.ParticipantInfo {
-	return r.complete(p, p.Endpoint.view().Participant())
+func (r *roster) tellOf(p *participant) { r.tellParts(r.describe(p, updateParticipants)) }
+
+// tellParts takes the fields of a ParticipantUpdate.
+func (r *roster) tellParts(update parts) {
+	if r.call.joined && len(update) > 0 {
+		r.call.socket.tellEncoded(lk.EncodeParts(update.asField(lk.UpdateField)))
+	}
 }
 
-// complete adds what a participant's endpoint does not have.
-func (r *roster) complete(p *participant, info *lkpb.ParticipantInfo) *lkpb.ParticipantInfo {
-	var tracks []*lkpb.TrackInfo
-	for _, t := range p.Tracks {
-		tracks = append(tracks, t.Info)
+// describe returns a participant as a field of a message. own are further fields of its ParticipantInfo.
+func (r *roster) describe(p *participant, field protowire.Number, own ...byte) parts {
+	d := r.shared(p)
+	if p.Role = d.role; d.encoded == nil {
+		return nil
 	}
-	lk.SetTracks(info, tracks)
-	info.Version, p.Role = r.nextVersion(), roleOf(info)
-	return info
+	info := append(make(parts, 0, len(p.Tracks)+2), d.encoded)
+	for _, t := range p.Tracks {
+		info = append(info, r.encoded(t))
+	}
+	if len(p.Tracks) > 0 && d.active { // as in lk.SetTracks
+		p.Role.Publishes, own = true, appendNumber(own, infoPublisher, 1)
+	}
+	return append(info, appendNumber(own, infoVersion, uint64(r.nextVersion()))).asField(field)
 }
 
 // role is what describeRoom needs of a participant's last description. It runs too often to decode profiles.
@@ -50,25 +62,25 @@ func roleOf(info *lkpb.ParticipantInfo) role {
 func (p *participant) records() bool { return p.Role.Records || !p.Endpoint.view().Listed() }
 
 // describeAll lists the others in the order in which they joined.
-func (r *roster) describeAll() (list []*lkpb.ParticipantInfo) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, p := range r.Others {
+func (r *roster) describeAll(field protowire.Number) (list parts) {
+	byJoin := func(a, b *participant) int { return cmp.Compare(r.shared(a).joinedAt, r.shared(b).joinedAt) }
+	for _, p := range slices.SortedFunc(maps.Values(r.Others), byJoin) {
 		if p.Endpoint.view().Listed() {
-			info := r.describe(p)
-			p.SID, list = info.Sid, append(list, info)
+			list = append(list, r.describe(p, field)...)
 		}
 	}
-	slices.SortFunc(list, func(a, b *lkpb.ParticipantInfo) int { return cmp.Compare(a.JoinedAtMs, b.JoinedAtMs) })
 	return list
 }
 
 // resume repeats the departures too. SDKs go by the identity, so one that has returned must not be
 // removed: its new sid replaces the old one.
 func (r *roster) resume() {
-	list, present := append(r.describeAll(), r.call.self.describe()), map[string]bool{}
-	for _, info := range list {
-		present[info.Identity] = true
+	others, list := r.describeAll(updateParticipants), []*lkpb.ParticipantInfo{r.call.self.describe()}
+	present := map[string]bool{list[0].Identity: true}
+	for _, p := range r.Others {
+		if p.Endpoint.view().Listed() {
+			present[p.Endpoint.view().Name()] = true
+		}
 	}
 	for _, d := range r.Departed {
 		if !present[d.Identity] {
@@ -77,15 +89,15 @@ func (r *roster) resume() {
 			})
 		}
 	}
-	r.tell(list...)
+	r.tellParts(append(others, encodePart(&lkpb.ParticipantUpdate{Participants: list}, r.call.socket.log)))
 	r.room = nil
 	r.tellRoom()
 }
 
 func (r *roster) describeRoom() *lkpb.Room {
 	room := lk.Room(r.call.socket.peer.Options().Room, r.attributes)
-	count := func(e lk.Endpoint, publishes bool) {
-		if !e.Dependent() {
+	count := func(dependent, publishes bool) {
+		if !dependent {
 			room.NumParticipants++
 		}
 		if publishes {
@@ -93,11 +105,11 @@ func (r *roster) describeRoom() *lkpb.Room {
 		}
 	}
 	own := roleOf(r.call.self.endpoint().Describe(r.call.self.Profile))
-	count(r.call.self.endpoint(), own.Publishes)
+	count(r.call.self.endpoint().Dependent(), own.Publishes)
 	room.ActiveRecording = own.Records || r.Recording.Active
 	for _, p := range r.Others {
-		if e := p.Endpoint.view(); e.Listed() {
-			count(e, p.Role.Publishes)
+		if p.Endpoint.view().Listed() {
+			count(r.shared(p).dependent, p.Role.Publishes)
 		}
 		room.ActiveRecording = room.ActiveRecording || p.records()
 	}

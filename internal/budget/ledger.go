@@ -1,0 +1,140 @@
+package budget
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+)
+
+const (
+	// minDelay lets a slowed client's messages pass in batches, which take fewer timers and writes.
+	minDelay = 20 * time.Millisecond
+	// maxWait is how long a request waits for its budget. Only concurrent requests need longer.
+	maxWait     = 2 * time.Second
+	sweepPeriod = 30 * time.Second
+)
+
+// ErrExceeded is the result of Client.Admit for a request that the client must repeat later.
+var ErrExceeded = errors.New("too many requests of this client")
+
+// Ledger has the budgets of a node's clients. They outlast connections, so reconnecting refills none.
+// Its lock is the last in every order.
+type Ledger struct {
+	log *slog.Logger
+
+	mu       sync.Mutex
+	accounts map[key]*account
+	sweptAt  time.Time
+	limited  [kinds]int64
+}
+
+type key struct{ room, client string }
+
+type account struct {
+	buckets [kinds]Bucket
+	logged  [kinds]bool
+}
+
+// NewLedger returns one in which all budgets are full.
+func NewLedger(log *slog.Logger) *Ledger { return &Ledger{log: log, accounts: map[key]*account{}} }
+
+// AddCounts adds how often each budget has slowed a client, by name. l may be nil.
+func (l *Ledger) AddCounts(counts map[string]int64) {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for k, n := range l.limited {
+		counts[Kind(k).String()] += n
+	}
+}
+
+// account finds or makes one. l.mu is held.
+func (l *Ledger) account(k key, now time.Time) *account {
+	if now.Sub(l.sweptAt) > sweepPeriod {
+		maps.DeleteFunc(l.accounts, func(_ key, a *account) bool { return a.isFull(now) })
+		l.sweptAt = now
+	}
+	a := l.accounts[k]
+	if a == nil {
+		a = &account{}
+		l.accounts[k] = a
+	}
+	return a
+}
+
+func (a *account) isFull(now time.Time) bool {
+	for _, b := range a.buckets {
+		if b.fullAt.After(now) {
+			return false
+		}
+	}
+	return true
+}
+
+// Client is the budgets of one client. Any goroutine may use it.
+type Client struct {
+	ledger *Ledger
+	key    key
+}
+
+// Client takes the id of a peer, or another name that one client has in a room.
+func (l *Ledger) Client(room, name string) Client { return Client{l, key{room, name}} }
+
+// Charge takes an amount, even from an overdrawn budget.
+func (c Client) Charge(k Kind, n int) {
+	l, now := c.ledger, time.Now()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.account(c.key, now).buckets[k].Charge(budgets[k].Limit, n, now)
+}
+
+// Delay is how long the caller must hold the client back. It counts and logs a result above zero.
+func (c Client) Delay(k Kind) time.Duration {
+	l, now := c.ledger, time.Now()
+	l.mu.Lock()
+	a := l.account(c.key, now)
+	delay := a.buckets[k].Delay(budgets[k].Limit, now)
+	first := delay > 0 && !a.logged[k]
+	if delay > 0 {
+		l.limited[k]++
+		a.logged[k], delay = true, max(delay, minDelay)
+	}
+	l.mu.Unlock()
+	if first {
+		l.log.Warn("a client exceeds its budget, so it is slowed", "budget", k.String(), "room_id", c.key.room, "client", c.key.client)
+	}
+	return delay
+}
+
+// Spend charges an amount, and waits until the budget has covered it or stop is closed.
+func (c Client) Spend(k Kind, n int, stop <-chan struct{}) {
+	c.Charge(k, n)
+	sleep(c.Delay(k), stop)
+}
+
+// Admit is Spend for one of many possible concurrent requests. It also delays a refusal, because the
+// client may retry at once.
+func (c Client) Admit(ctx context.Context, k Kind) error {
+	delay := c.Delay(k)
+	if delay > maxWait {
+		sleep(maxWait, ctx.Done())
+		return ErrExceeded
+	}
+	c.Charge(k, 1)
+	sleep(delay, ctx.Done())
+	return nil
+}
+
+func sleep(d time.Duration, stop <-chan struct{}) {
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-stop:
+		}
+	}
+}
