@@ -1,0 +1,319 @@
+//go:build bench && linux
+
+package bench
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/loadtest"
+	"github.com/fjord-media/fjord/internal/testkit/signalclient"
+)
+
+// signalingRate is that of all measured actions, in a room and a second.
+const signalingRate = 20
+
+// signalingRoom is a room of light clients on a server that has the first processor.
+type signalingRoom struct {
+	t       *testing.T
+	server  signalclient.Server
+	process process
+	name    string
+	clients []*signalclient.Client
+}
+
+func newSignalingRoom(t *testing.T, s loadtest.Server, name string) *signalingRoom {
+	t.Helper()
+	l, installed := s.(*liveKit)
+	if !installed {
+		t.Fatal("livekit-server is not installed; see startLiveKit")
+	}
+	server := signalclient.Server{Address: l.at, HTTP: &http.Client{Transport: &http.Transport{}}, Key: liveKitKey, Secret: liveKitSecret}
+	return &signalingRoom{t: t, server: server, process: l.process, name: name}
+}
+
+// onLastProcessor reports false in the process that only starts the test again, in a network namespace.
+func onLastProcessor(t *testing.T) bool {
+	t.Helper()
+	if os.Getenv(benchNetwork) == "" {
+		inNamespace(t)
+		return false
+	}
+	if runtime.NumCPU() < 2 {
+		t.Fatal("it takes two processors")
+	}
+	pinTo(t, os.Getpid(), only(runtime.NumCPU()-1))
+	procs := runtime.GOMAXPROCS(1) // as if started there
+	t.Cleanup(func() { runtime.GOMAXPROCS(procs) })
+	return true
+}
+
+func (r *signalingRoom) limit() context.Context {
+	ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
+	r.t.Cleanup(cancel)
+	return ctx
+}
+
+// repeat starts an action at signalingRate, and waits for all of them.
+func (r *signalingRoom) repeat(times int, action func(i int) error) {
+	var tasks sync.WaitGroup
+	began := time.Now()
+	for i := range times {
+		time.Sleep(time.Until(began.Add(time.Duration(i) * time.Second / signalingRate)))
+		tasks.Go(func() {
+			if err := action(i); err != nil {
+				r.t.Error(err)
+			}
+		})
+	}
+	if tasks.Wait(); r.t.Failed() {
+		r.t.FailNow()
+	}
+}
+
+func (r *signalingRoom) await(what string, clients []*signalclient.Client, met func(*signalclient.Client, *signalclient.View) bool) {
+	ctx := r.limit()
+	for _, c := range clients {
+		if err := c.Await(ctx, func(v *signalclient.View) bool { return met(c, v) }); err != nil {
+			r.t.Fatalf("%s waits for %s: %v", c.Name, what, err)
+		}
+	}
+}
+
+// micCount is how many participants publish a microphone. The next has 10 kB of metadata.
+const micCount = 10
+
+func (r *signalingRoom) fill(size int) {
+	r.clients = make([]*signalclient.Client, size)
+	r.t.Cleanup(func() {
+		for _, c := range r.clients {
+			if c != nil {
+				c.Leave()
+			}
+		}
+	})
+	r.repeat(size, func(i int) (err error) {
+		p := signalclient.Participant{Room: r.name, Name: fmt.Sprint("p", i), Publishes: i < micCount}
+		if i == micCount {
+			p.Metadata = strings.Repeat("x", 10_000)
+		}
+		r.clients[i], err = r.server.Join(r.limit(), p)
+		return err
+	})
+	r.await("all participants", r.clients, func(c *signalclient.Client, v *signalclient.View) bool {
+		return !slices.ContainsFunc(r.clients, func(o *signalclient.Client) bool {
+			return o != c && (v.Participants[o.Name] == nil || o.Publishes && v.Microphone(o.Name) == nil)
+		})
+	})
+}
+
+// signalingActions is how often each action but joins and leaves is repeated. Every microphone ends muted.
+const signalingActions = 90
+
+// signalingSteps each end when every client has the result.
+var signalingSteps = []struct {
+	name string
+	run  func(r *signalingRoom, size int) (actions int)
+}{
+	{"join", func(r *signalingRoom, size int) int { r.fill(size); return size }},
+	{"idle", func(*signalingRoom, int) int { time.Sleep(5 * time.Second); return 5 }},
+	{"attribute", func(r *signalingRoom, _ int) int { return r.setAttributes(r.clients[micCount+1:]) }},
+	{"attribute beside 10 kB", func(r *signalingRoom, _ int) int { return r.setAttributes(r.clients[micCount:][:1]) }},
+	{"mute", func(r *signalingRoom, _ int) int {
+		r.repeat(signalingActions, func(i int) error { return r.clients[i%micCount].Mute(i/micCount%2 == 0) })
+		r.await("the last mute", r.clients, func(_ *signalclient.Client, v *signalclient.View) bool {
+			return !slices.ContainsFunc(r.clients[:micCount], func(o *signalclient.Client) bool { return !v.Microphone(o.Name).GetMuted() })
+		})
+		return signalingActions
+	}},
+	{"data packet", func(r *signalingRoom, _ int) int {
+		r.repeat(signalingActions, func(i int) error { return signalclient.Send(r.clients[i%micCount].Reliable, make([]byte, 200)) })
+		r.await("all packets", r.clients[micCount:], func(_ *signalclient.Client, v *signalclient.View) bool { return v.Packets == signalingActions })
+		return signalingActions
+	}},
+	{"leave", func(r *signalingRoom, size int) int {
+		r.repeat(size-1, func(i int) error { r.clients[size-1-i].Leave(); return nil })
+		r.await("all leaves", r.clients[:1], func(_ *signalclient.Client, v *signalclient.View) bool { return len(v.Participants) == 1 })
+		return size - 1
+	}},
+}
+
+func (r *signalingRoom) setAttributes(by []*signalclient.Client) int {
+	r.repeat(signalingActions, func(i int) error { return by[i%len(by)].SetNumber(i + 1) })
+	r.await("the last attribute", r.clients, func(_ *signalclient.Client, v *signalclient.View) bool {
+		return v.Number(by[(signalingActions-1)%len(by)].Name) == signalingActions
+	})
+	return signalingActions
+}
+
+// signalingCost is the CPU time of one action in milliseconds, and the seconds that the step has for it.
+type signalingCost struct{ cpu, seconds float64 }
+
+func (r *signalingRoom) measure(size int) map[string]signalingCost {
+	cpu := func() time.Duration {
+		usage, err := r.process.Usage(r.t.Context())
+		if err != nil {
+			r.t.Fatal(err)
+		}
+		return usage.CPU
+	}
+	costs := map[string]signalingCost{}
+	for _, step := range signalingSteps {
+		began, before := time.Now(), cpu()
+		actions := float64(step.run(r, size))
+		time.Sleep(500 * time.Millisecond) // for acknowledgements, and writes to the disk
+		costs[step.name] = signalingCost{(cpu() - before).Seconds() * 1000 / actions, time.Since(began).Seconds() / actions}
+	}
+	return costs
+}
+
+// TestBenchSignaling: CPU time of each action of a participant, beside LiveKit with the same client.
+// SIZES lists the sizes of the room, and ROUNDS is the number of rounds.
+func TestBenchSignaling(t *testing.T) {
+	if !onLastProcessor(t) {
+		return
+	}
+	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("ROUNDS"), "3"))
+	if err != nil {
+		t.Fatal("ROUNDS:", err)
+	}
+	for text := range strings.FieldsSeq(cmp.Or(os.Getenv("SIZES"), "30 300")) {
+		size, err := strconv.Atoi(text)
+		if err != nil || size <= micCount+1 {
+			t.Fatalf("SIZES has %q", text)
+		}
+		var ours, theirs []map[string]signalingCost
+		for range rounds {
+			t.Run("Fjord", func(t *testing.T) { ours = append(ours, newSignalingRoom(t, startOursAsLiveKit(t), "r").measure(size)) })
+			t.Run("LiveKit", func(t *testing.T) {
+				theirs = append(theirs, newSignalingRoom(t, startLiveKit(t, ""), "r").measure(size))
+			})
+		}
+		if t.Failed() {
+			return
+		}
+		fmt.Printf("%-28s %9s %9s %6s %14s\n", fmt.Sprint("room of ", size, ", ms of CPU"), "Fjord", "LiveKit", "ratio", "without idling")
+		for _, step := range signalingSteps {
+			a, aNet := signalingMedians(ours, step.name)
+			b, bNet := signalingMedians(theirs, step.name)
+			fmt.Printf("  %-26s %9.2f %9.2f %6.2f", step.name, a, b, a/b)
+			if !slices.Contains([]string{"join", "idle", "leave"}, step.name) { // the room is full throughout
+				fmt.Printf(" %14.2f", aNet/bNet)
+			}
+			fmt.Println()
+		}
+	}
+}
+
+// signalingMedians returns the CPU time of an action, and the same less what the full room uses when it is idle.
+func signalingMedians(rounds []map[string]signalingCost, step string) (whole, net float64) {
+	var wholes, nets []float64
+	for _, costs := range rounds {
+		c, idle := costs[step], costs["idle"]
+		wholes, nets = append(wholes, c.cpu), append(nets, c.cpu-c.seconds*idle.cpu/idle.seconds)
+	}
+	return median(wholes), median(nets)
+}
+
+// probeTimes are in milliseconds: a join, a participant's request and a backend's request, in each room.
+type probeTimes [6][]float64
+
+// probe uses each room for some time.
+func (p *probeTimes) probe(rooms [2]*signalingRoom, names *int, d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		for i, r := range rooms {
+			timed := func(column int, action func() error) {
+				time.Sleep(7 * time.Millisecond)
+				began := time.Now()
+				if err := action(); err != nil {
+					r.t.Fatal(err)
+				}
+				p[3*i+column] = append(p[3*i+column], time.Since(began).Seconds()*1000)
+			}
+			var c *signalclient.Client
+			*names++
+			ctx := r.limit()
+			timed(0, func() (err error) {
+				c, err = r.server.Join(ctx, signalclient.Participant{Room: r.name, Name: fmt.Sprint("probe", *names)})
+				return err
+			})
+			for n := 1; n <= 3; n++ {
+				timed(1, func() error {
+					return cmp.Or(c.SetNumber(n), c.Await(ctx, func(v *signalclient.View) bool { return v.Responses == n }))
+				})
+				timed(2, func() error { _, err := r.server.GetParticipant(ctx, r.clients[0].Participant); return err })
+			}
+			c.Leave()
+		}
+	}
+}
+
+// TestBenchIsolation: median times of joins and requests while one client of a room of 30 repeats a message
+// up to 10,000 times a second, relative to those before and after. FLOODS is a regular expression for their names.
+func TestBenchIsolation(t *testing.T) {
+	if !onLastProcessor(t) {
+		return
+	}
+	server, chosen, names := startOursAsLiveKit(t), regexp.MustCompile(os.Getenv("FLOODS")), 0
+	other := newSignalingRoom(t, server, "other")
+	other.fill(3)
+	fmt.Printf("%-32s %s\n%32s %s\n", "", "in its room, ms (ratio)                      in another room", "",
+		strings.Repeat("join           request        backend        ", 2)+"cores")
+	for i, flood := range signalclient.Floods() {
+		if chosen.MatchString(flood.Name) {
+			t.Run(flood.Name, func(t *testing.T) {
+				r := newSignalingRoom(t, server, fmt.Sprint("room", i))
+				r.fill(30)
+				r.compareUnder(flood, other, &names)
+			})
+		}
+	}
+}
+
+func (r *signalingRoom) compareUnder(flood signalclient.Flood, other *signalingRoom, names *int) {
+	var usual, flooded probeTimes
+	rooms := [2]*signalingRoom{r, {t: r.t, server: other.server, name: other.name, clients: other.clients}}
+	usual.probe(rooms, names, time.Second)
+	f, err := flood.Open(r.t.Context(), r.server, r.name)
+	defer f.Close()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	ended := make(chan error, 1)
+	go func() {
+		_, err := f.Run(100, func() bool { return false })
+		ended <- err
+	}()
+	time.Sleep(100 * time.Millisecond)
+	began := time.Now()
+	before, _ := r.process.Usage(r.t.Context())
+	flooded.probe(rooms, names, 4*time.Second)
+	after, _ := r.process.Usage(r.t.Context())
+	cores := (after.CPU - before.CPU).Seconds() / time.Since(began).Seconds()
+	if len(ended) > 0 {
+		r.t.Error("the flood has ended:", <-ended)
+	}
+	f.Close()
+	time.Sleep(500 * time.Millisecond)
+	usual.probe(rooms, names, time.Second)
+	fmt.Printf("%-32s ", flood.Name)
+	for i := range usual {
+		ratio := median(flooded[i]) / median(usual[i])
+		fmt.Printf("%-15s", fmt.Sprintf("%.2f (%.1f)", median(flooded[i]), ratio))
+		if ratio > 2 {
+			r.t.Fail()
+		}
+	}
+	fmt.Printf("%.2f\n", cores)
+}
