@@ -42,6 +42,8 @@ func (c *counts) add(o counts) {
 	c.rtcp += o.rtcp
 }
 
+func (c *counts) audioFrames() int64 { return c.frames - c.videoFrames }
+
 // receiver is the RTP receiver of a subscriber. It works on headers alone, which makes a client
 // cheaper than the server. It has no clock and no lock; times count from the client's start.
 type receiver struct {

@@ -28,18 +28,13 @@ const (
 // server cannot carry is the last. When ctx ends, so does the test: what was measured
 // until then is returned with the error.
 func Run(ctx context.Context, s Server, l Load, progress func(Step)) ([]Step, error) {
-	l, err := l.complete()
+	t, err := begin(ctx, s, l, progress)
 	if err != nil {
 		return nil, err
 	}
-	t := &test{server: s, load: l, progress: progress, began: time.Now(), name: time.Now().Format("150405"), tasks: run.NewGroup(ctx, "loadtest", nil)}
 	defer t.end()
-	t.empty, _ = s.Usage(ctx)
-	if err := t.join(ctx, t.publishers()); err != nil {
-		return nil, err
-	}
 	var steps []Step
-	for _, people := range l.People {
+	for _, people := range t.load.People {
 		step, err := t.step(ctx, people)
 		if err != nil {
 			return steps, err
@@ -50,6 +45,21 @@ func Run(ctx context.Context, s Server, l Load, progress func(Step)) ([]Step, er
 		}
 	}
 	return steps, nil
+}
+
+// begin connects the publishers. Unless it fails, the caller must end the test.
+func begin(ctx context.Context, s Server, l Load, progress func(Step)) (*test, error) {
+	l, err := l.complete()
+	if err != nil {
+		return nil, err
+	}
+	t := &test{server: s, load: l, progress: progress, began: time.Now(), name: time.Now().Format("150405"), tasks: run.NewGroup(ctx, "loadtest", nil)}
+	t.empty, _ = s.Usage(ctx)
+	if err := t.join(ctx, t.publishers()); err != nil {
+		t.end()
+		return nil, err
+	}
+	return t, nil
 }
 
 // test is a run under way.
@@ -63,6 +73,7 @@ type test struct {
 	empty    Usage // before anybody had joined
 
 	delays, first histogram
+	audioDelays   histogram
 
 	mu       sync.Mutex
 	feedback Feedback
@@ -159,8 +170,8 @@ func (t *test) equip(o *mediaclient.Options, v *viewer) error {
 	return nil
 }
 
-// step has so many people in each room, and measures.
-func (t *test) step(ctx context.Context, people int) (Step, error) {
+// fill adds participants until each room has that many, and waits for their media to settle.
+func (t *test) fill(ctx context.Context, people int) error {
 	var seats []seat
 	for i := t.people; i < people; i++ {
 		for room := range t.load.Rooms {
@@ -171,11 +182,16 @@ func (t *test) step(ctx context.Context, people int) (Step, error) {
 	err := t.join(ctx, seats)
 	joined()
 	if err != nil {
-		return Step{}, err
+		return err
 	}
 	t.people = people
 	t.flow(ctx)
-	if err := pause(ctx, t.load.Settle); err != nil {
+	return pause(ctx, t.load.Settle)
+}
+
+// step has so many people in each room, and measures.
+func (t *test) step(ctx context.Context, people int) (Step, error) {
+	if err := t.fill(ctx, people); err != nil {
 		return Step{}, err
 	}
 	before := t.snapshot(ctx)

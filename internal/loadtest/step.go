@@ -33,6 +33,9 @@ type Step struct {
 	Surplus     float64  `json:"surplusPerSecond"`  // padding and duplicates
 	RTCP        float64  `json:"rtcpPerSecond"`     // datagrams that the subscribers sent
 	Feedback    Feedback `json:"feedback"`
+
+	AudioDelivered float64 `json:"-"` // Delivered, for audio alone
+	AudioDelay     Delays  `json:"-"`
 }
 
 // Reduced reports whether the server sent so much video of lower layers that the step understates its cost.
@@ -59,27 +62,31 @@ type snapshot struct {
 	at time.Time
 	counts
 	sent          int64 // frames that should have arrived
+	sentAudio     int64
 	feedback      Feedback
 	delays, first [370]int64
+	audioDelays   [370]int64
 	server        Usage
 	known         bool
 	own           time.Duration
 }
 
 func (t *test) snapshot(ctx context.Context) snapshot {
-	s := snapshot{delays: t.delays.counts(), first: t.first.counts(), own: run.ProcessorTime()}
+	s := snapshot{delays: t.delays.counts(), first: t.first.counts(), audioDelays: t.audioDelays.counts(), own: run.ProcessorTime()}
 	t.mu.Lock()
 	s.feedback = t.feedback
 	for room, viewers := range t.viewers {
-		sent := 0
-		for _, source := range t.sources[room] {
-			sent += source.Frames()
-		}
 		watching := len(viewers)
 		if t.load.Meeting {
 			watching--
 		}
-		s.sent += int64(sent * watching)
+		for _, source := range t.sources[room] {
+			sent := int64(source.Frames() * watching)
+			s.sent += sent
+			if source.Kind == "audio" {
+				s.sentAudio += sent
+			}
+		}
 		for _, v := range viewers {
 			s.add(v.counted())
 		}
@@ -104,6 +111,8 @@ func (t *test) between(a, b snapshot, running bool) Step {
 		LowerLayers: float64(b.lowerFrames-a.lowerFrames) / float64(max(1, b.videoFrames-a.videoFrames)),
 		Repaired:    float64(b.repaired-a.repaired) / seconds, Surplus: max(0, float64(b.arrivals-a.arrivals)-got) / seconds,
 		RTCP: float64(b.rtcp-a.rtcp) / seconds, Feedback: b.feedback,
+		AudioDelivered: float64(b.audioFrames()-a.audioFrames()) / float64(max(1, b.sentAudio-a.sentAudio)),
+		AudioDelay:     between(a.audioDelays, b.audioDelays),
 	}
 	if all := got + float64(b.lost-a.lost); all > 0 && b.lost > a.lost {
 		s.Lost = float64(b.lost-a.lost) / all

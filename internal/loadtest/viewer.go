@@ -163,6 +163,9 @@ func (v *viewer) decrypted(codec string, p *rtp.Packet, retransmitted bool) {
 	s.decrypted, s.lower = true, s.video && mediaclient.LayerOf(codec, p.Payload) < v.topLayer
 	if a := v.recent[int(p.SequenceNumber)%len(v.recent)]; a.ssrc == p.SSRC && a.number == p.SequenceNumber {
 		v.test.delays.add(a.at.Sub(made))
+		if !s.video {
+			v.test.audioDelays.add(a.at.Sub(made))
+		}
 	}
 	if s.video && !v.seen {
 		v.seen = true

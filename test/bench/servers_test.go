@@ -11,9 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
-	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -76,9 +74,7 @@ func contenders() []contender {
 		{name: "Fjord", start: startOurs, meetings: true},
 		{name: "fjord-livekit", start: startOursAsLiveKit},
 		{name: "LiveKit", start: func(t *testing.T) loadtest.Server { return startLiveKit(t, "") }, meetings: true},
-		{name: "LiveKit, batch_io", meetings: true, start: func(t *testing.T) loadtest.Server {
-			return startLiveKit(t, ", batch_io: {batch_size: 128, max_flush_interval: 2ms}")
-		}},
+		{name: "LiveKit, batch_io", start: startBatchingLiveKit, meetings: true},
 		{name: "Janus", start: startJanus},
 	}
 }
@@ -106,6 +102,10 @@ func startWithKeys(t *testing.T, liveKitKeys string) ours {
 		t.Fatal(err)
 	}
 	return ours{&loadtest.Fjord{API: api, Token: testkit.Token}, process{t, f.Pid}}
+}
+
+func startBatchingLiveKit(t *testing.T) loadtest.Server {
+	return startLiveKit(t, ", batch_io: {batch_size: 128, max_flush_interval: 2ms}")
 }
 
 // startLiveKit starts the server that LIVEKIT names, or that this gets:
@@ -181,15 +181,8 @@ func TestBenchServers(t *testing.T) {
 		inNamespace(t)
 		return
 	}
-	if runtime.NumCPU() < 2 {
-		t.Fatal("it takes two processors")
-	}
-	pinTo(t, os.Getpid(), only(runtime.NumCPU()-1))
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as if started there
-	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("ROUNDS"), "3"))
-	if err != nil {
-		t.Fatal("ROUNDS:", err)
-	}
+	pinClients(t)
+	rounds := int(numberFromEnv(t, "ROUNDS", 3))
 	servers, loads := regexp.MustCompile(cmp.Or(os.Getenv("SERVERS"), "(?i)fjord|batch_io|janus")), regexp.MustCompile(cmp.Or(os.Getenv("LOADS"), "camera|meeting|20 rooms|voice"))
 	for _, s := range []struct {
 		name string
