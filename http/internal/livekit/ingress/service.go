@@ -105,7 +105,7 @@ func (s *Service) begin(e *Encoder, peer string) (end func(error)) {
 	s.finish(e.definition, previous.Started, nil)
 	started := max(time.Now().UnixNano(), previous.Started+1)
 	s.own[e.ID] = started
-	s.tell("ingress_started", e.definition, stream{Ingress: e.ID, Node: s.options.Records.Nodes.Self(), Room: e.RoomID(), RoomSID: e.roomSID, Peer: peer, Started: started})
+	s.notify("ingress_started", e.definition, stream{Ingress: e.ID, Node: s.options.Records.Nodes.Self(), Room: e.RoomID(), RoomSID: e.roomSID, Peer: peer, Started: started})
 	return func(cause error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -124,11 +124,11 @@ func (s *Service) finish(d definition, started int64, cause error) {
 	if last.Ended = max(time.Now().UnixNano(), started); cause != nil {
 		last.Error = strings.ToValidUTF8(cause.Error(), "?") // protobuf refuses other text
 	}
-	s.tell("ingress_ended", d, last)
+	s.notify("ingress_ended", d, last)
 }
 
-// tell omits the key, because the event log stores webhooks without encryption. s.mu is held.
-func (s *Service) tell(event string, d definition, changed stream) {
+// notify omits the key, because the event log stores webhooks without encryption. s.mu is held.
+func (s *Service) notify(event string, d definition, changed stream) {
 	s.streams.Put(changed)
 	if d.Key = ""; s.options.WebhookURL != "" {
 		s.options.Append(hooks.OfIngress(changed.Room, event, d.describe(changed), s.options.WebhookURL, time.Now()))
