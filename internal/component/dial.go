@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"unicode"
 
 	"github.com/fjord-media/fjord/internal/roomerr"
 )
@@ -36,14 +37,15 @@ const maxDigits = 64
 // trunkPrefix matches the (0) behind a country code, which only national calls dial.
 var trunkPrefix = regexp.MustCompile(`^([^0-9]*[0-9]+[^(]*)\( *0 *\)`)
 
-// PhoneNumber reads a number as people write it: with blanks, dots, hyphens and brackets.
+// PhoneNumber reads a number as people write it: with blanks, dots, dashes and brackets. A pasted
+// one may also have a line break at its ends, and invisible marks of the text's direction.
 func PhoneNumber(text string) (string, error) {
 	number := strings.Map(func(r rune) rune {
-		if strings.ContainsRune(" \t\u00a0-.()/", r) {
+		if strings.ContainsRune("\t.()/", r) || unicode.In(r, unicode.Zs, unicode.Pd, unicode.Cf) {
 			return -1
 		}
 		return r
-	}, trunkPrefix.ReplaceAllString(text, "$1"))
+	}, trunkPrefix.ReplaceAllString(strings.TrimSpace(text), "$1"))
 	digits := strings.TrimPrefix(number, "+")
 	if digits == "" || len(digits) > maxDigits || strings.Trim(digits, "0123456789") != "" {
 		return "", ErrPhoneNumber

@@ -154,6 +154,13 @@ func (h *Host) Each(note func(activity string, id room.ID)) {
 	}
 }
 
+// Expected is the number of those without a room.
+func (h *Host) Expected() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.outside)
+}
+
 // Count is the number of participants.
 func (h *Host) Count() int {
 	h.mu.Lock()

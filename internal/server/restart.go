@@ -81,7 +81,7 @@ func (l *loneStop) recent() []room.ID {
 func (l *loneStop) Usage() room.Usage {
 	usage := l.drainedRooms.Usage()
 	if usage.Rooms > 0 && l.applies() {
-		usage.Rooms = len(l.recent())
+		usage.Rooms = max(len(l.recent()), min(1, l.s.frontend.participants.Expected()))
 	}
 	return usage
 }
@@ -91,7 +91,7 @@ func (l *loneStop) Running(ctx context.Context) bool {
 		return l.drainedRooms.Running(ctx)
 	}
 	_, running := l.look(ctx)
-	return running
+	return running || l.s.frontend.participants.Expected() > 0
 }
 
 func (l *loneStop) WaitsFor(ctx context.Context) []string {
@@ -100,15 +100,15 @@ func (l *loneStop) WaitsFor(ctx context.Context) []string {
 		return all
 	}
 	lost := l.recent()
-	if len(lost) == 0 {
-		return nil
-	}
 	hosted := map[string]bool{}
-	l.s.frontend.participants.Each(func(activity string, _ room.ID) { hosted[activity] = true })
+	l.s.frontend.participants.Each(func(activity string, id room.ID) { hosted[activity] = id == "" || len(lost) > 0 })
 	all = slices.DeleteFunc(all, func(phrase string) bool {
 		kind, _, _ := strings.Cut(phrase, " (")
 		return !hosted[kind]
 	})
+	if len(lost) == 0 {
+		return all
+	}
 	return append(all, fmt.Sprintf("rooms that are not persistent, or whose calls would not reconnect (%d, such as %s)", len(lost), lost[0]))
 }
 

@@ -43,13 +43,16 @@ const shorten = (name) => (typeof name !== "string" ? "" : name.length <= 60 ? n
 const isPhone = (endpoint) => endpoint?.attributes?.livekitKind === "sip";
 
 /**
- * The server writes the metadata of a phone or an encoder.
+ * The server writes the metadata of an ingress.
  * @param {Named | null} [endpoint]
  */
-const hostedName = (endpoint) => (isPhone(endpoint) || endpoint?.attributes?.livekitKind === "ingress" ? field(endpoint?.metadata, "name") : "");
+const encoderName = (endpoint) => (endpoint?.attributes?.livekitKind === "ingress" ? field(endpoint?.metadata, "name") : "");
 
-/** @param {Named | null} [endpoint] */
-const verifiedName = (endpoint) => shorten(endpoint?.attributes?.name) || shorten(hostedName(endpoint)) || shorten(endpoint?.identity);
+/**
+ * A caller can claim any number, so a phone's name is not verified.
+ * @param {Named | null} [endpoint]
+ */
+const verifiedName = (endpoint) => (isPhone(endpoint) ? "" : shorten(endpoint?.attributes?.name) || shorten(encoderName(endpoint)) || shorten(endpoint?.identity));
 
 // It stays true when the verified participant leaves, so that a guest cannot take over the name.
 let anyVerified = false;
@@ -63,7 +66,7 @@ export function namesOf(endpoint) {
   const verified = verifiedName(endpoint);
   if (verified) return { name: verified, plainName: verified, verified: true };
   const plainName = shorten(field(endpoint?.metadata, "name")) || componentNames[endpoint?.type ?? ""] || "Guest";
-  const prefixed = anyVerified && !componentNames[endpoint?.type ?? ""] && plainName !== "Guest";
+  const prefixed = anyVerified && !isPhone(endpoint) && !componentNames[endpoint?.type ?? ""] && plainName !== "Guest";
   return { name: prefixed ? `Guest: ${plainName}` : plainName, plainName, verified: false };
 }
 

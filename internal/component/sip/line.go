@@ -132,15 +132,16 @@ func (l *line) connect(ctx context.Context, s *component.Seat, source string) er
 	if err != nil {
 		return err
 	}
-	samples := make([]float32, frameSize)
+	voice, samples := component.Voice{Feed: feed}, make([]float32, frameSize)
 	l.emit.Store(new(func(pcm []int16, timestamp uint32) {
-		feed.SetLevel(sound.Level(pcm))
+		timestamp *= sound.Rate / phoneRate
+		voice.NoteLevel(sound.Level(pcm), timestamp)
 		for i, sample := range pcm {
 			samples[i] = float32(sample) / (1 << 15)
 		}
 		packet, err := encoder.Encode(samples)
 		if err == nil {
-			err = feed.Write(packet, timestamp*(sound.Rate/phoneRate), false)
+			err = feed.Write(packet, timestamp, false)
 		}
 		if err != nil {
 			s.Log().Debug("phone audio cannot be encoded", "reason", err)

@@ -25,7 +25,7 @@ type Bridge struct {
 	Send func(frame []byte)
 
 	mu    sync.Mutex
-	feeds map[uint32]*sfu.Feed
+	feeds map[uint32]*component.Voice
 	// offset is this node's clock minus the other's, by the frame with the least delay.
 	offset, measured int64
 }
@@ -107,9 +107,11 @@ func (b *Bridge) Receive(frame []byte) (c Control, err error) {
 	}
 	feed, err := b.Seat.Publish(sfu.TrackConfig{TrackInfo: c.Track.Info, ClockRate: c.Track.ClockRate, FMTP: c.Track.FMTP})
 	if b.feeds == nil {
-		b.feeds, b.offset = map[uint32]*sfu.Feed{}, math.MaxInt64/2
+		b.feeds, b.offset = map[uint32]*component.Voice{}, math.MaxInt64/2
 	}
-	b.feeds[c.Track.Key] = feed
+	if err == nil {
+		b.feeds[c.Track.Key] = &component.Voice{Feed: feed}
+	}
 	return c, err
 }
 
@@ -129,7 +131,7 @@ func (b *Bridge) write(frame []byte) error {
 		feed.SetSampled(h.Timestamp, h.Sent+b.offset-int64(h.Age))
 	}
 	if h.HasLevel {
-		feed.SetLevel(h.Level)
+		feed.NoteLevel(h.Level, h.Timestamp)
 	}
 	return feed.Write(frame[size:], h.Timestamp, h.Marker)
 }

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -152,6 +153,7 @@ func TestCallerReachesTheRoomOfAnotherNode(t *testing.T) {
 	owner.do(http.MethodPatch, "/room/"+room+"/meeting", `{"waitingRoom":false}`, http.StatusNoContent)
 	call := owner.awaitCall("the caller is in the room", inRoom)
 	testkit.Within(t, limit, "both sides hear each other", func() bool { return phone.Tone(1000) > 0.8 && ear.hasTone(600) })
+	testkit.Within(t, limit, "the phone counts as a speaker", func() bool { return ear.socket.Count("vadNotification") > 0 })
 	if status := caller.Request("REFER", "", "Refer-To: <sip:1@127.0.0.1>").Status(); status != 405 {
 		t.Errorf("a caller's REFER gets %d", status)
 	}
@@ -349,14 +351,18 @@ func TestDialInIsOffByDefault(t *testing.T) {
 
 func TestDrainWaitsForACallerAtThePrompt(t *testing.T) {
 	t.Parallel()
-	n := startDialIn(t, nil)
+	n := startDialIn(t, map[string]string{"FJ_DRAIN_TIMEOUT": "10m"})
 	n.create("trunk", `{"direction":"inbound","numbers":["100"]}`)
 	n.create("rule", `{"roomId":"office","pin":"42"}`)
-	telephone.NewCaller(t, n.sipAddress(), "1", "100").Call(telephone.NewPhone(t))
-	report := n.do(http.MethodPost, "/drain", `{"stay":true}`, http.StatusAccepted) + n.do(http.MethodGet, "/cluster", "", http.StatusOK)
-	if !strings.Contains(report, "callers who wait for a PIN or a host (1)") {
-		t.Errorf("the drain does not name the caller: %s", report)
-	}
+	caller := telephone.NewCaller(t, n.sipAddress(), "1", "100")
+	caller.Call(telephone.NewPhone(t))
+	n.Signal(t, syscall.SIGTERM)
+	testkit.Within(t, limit, "the drain names the caller", func() bool {
+		return strings.Contains(n.do(http.MethodGet, "/cluster", "", http.StatusOK), "callers who wait for a PIN or a host (1)")
+	})
+	caller.Press("1#2#3#")
+	n.WaitLog(t, limit, "3 wrong PINs")
+	n.WaitExit(t, limit)
 }
 
 //fjord:soak it waits for a minute

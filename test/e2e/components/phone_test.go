@@ -108,8 +108,9 @@ func TestPhoneNotReached(t *testing.T) {
 
 // ear decodes the sound of a room.
 type ear struct {
-	mu  sync.Mutex
-	pcm map[string][]float32 // the newest second, by track
+	socket *sfupeer.Socket
+	mu     sync.Mutex
+	pcm    map[string][]float32 // the newest second, by track
 }
 
 func (n *node) ear(room string) *ear {
@@ -120,6 +121,7 @@ func (n *node) ear(room string) *ear {
 		n.t.Fatal(err)
 	}
 	n.t.Cleanup(s.Leave)
+	e.socket = s
 	return e
 }
 
