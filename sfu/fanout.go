@@ -2,28 +2,65 @@ package sfu
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 )
 
-// Waking a session costs a goroutine and a write, however many notices it has. So a busy room wakes its
-// sessions in batches. The notices keep their order, and anything urgent for a session takes them along.
-var wakeLimit = budget.Limit{Rate: 2000, Burst: 1000}
-
-const (
-	// maxWakeCost bounds the delay of a batch to half a second.
-	maxWakeCost = 1000
-	// joinDelay is short enough for a name that appears on a screen.
-	joinDelay = 100 * time.Millisecond
+// Waking a session costs a write, however many notices it has. So a busy room wakes its sessions in
+// batches. The notices keep their order, and anything urgent for a session takes them along.
+var (
+	// An application may wait for a message, whereas a change of a participant is only shown.
+	messageWakes = budget.Limit{Rate: 2000, Burst: 1000}
+	updateWakes  = budget.Limit{Rate: 150, Burst: 300}
 )
+
+// joinDelay is short enough for a name that appears on a screen.
+const joinDelay = 100 * time.Millisecond
+
+// batches spaces the times at which a room wakes its sessions for one kind of notices.
+type batches struct {
+	wakes budget.Bucket
+	due   time.Time
+}
+
+// next is zero if a notice may go at once, and at most half a second away.
+func (b *batches) next(limit budget.Limit, receivers int) time.Time {
+	now := time.Now()
+	if !now.Before(b.due) {
+		b.due = now.Add(b.wakes.Delay(limit, now))
+		b.wakes.Charge(limit, min(receivers, limit.Rate/2), now)
+	}
+	if b.due.Equal(now) {
+		return time.Time{}
+	}
+	return b.due
+}
+
+// nextOfOne is next for what wakes each session by itself.
+func (b *batches) nextOfOne(limit budget.Limit, longest time.Duration) time.Time {
+	now := time.Now()
+	delay := b.wakes.Delay(limit, now)
+	if delay < longest {
+		b.wakes.Charge(limit, 1, now)
+	}
+	if !now.Before(b.due) {
+		if delay == 0 {
+			return time.Time{}
+		}
+		b.due = now.Add(min(delay, longest))
+	}
+	return b.due
+}
 
 // fanout is what the sessions share of the notice that is being broadcast. It is zero at other times.
 type fanout struct {
 	due          time.Time      // zero: at once
 	cache        *dialect.Cache // for the notice's encodings
 	publications *dialect.Publications
+	outdated     *atomic.Bool // see Member.batched
 }
 
 // broadcast tells all members but one (nil: all).
@@ -34,13 +71,23 @@ func (r *Room) broadcast(but *Member, n Notice) {
 	switch n := n.(type) {
 	case EndpointAdded:
 		r.fanout.cache, r.fanout.due = but.cache, time.Now().Add(joinDelay)
-		if r.batchAt.After(r.fanout.due) {
-			r.fanout.due = r.batchAt
+		if due := r.updates.next(updateWakes, r.size()); due.After(r.fanout.due) {
+			r.fanout.due = due
 		}
 	case EndpointUpdated:
-		r.fanout.cache, r.fanout.due = r.member(n.Endpoint.ID).cache, r.nextBatch()
-	case EndpointRemoved, TrackUpdated, TrackMuted, EncodingToggled, Message:
-		r.fanout.due = r.nextBatch()
+		m := r.member(n.Endpoint.ID)
+		r.fanout.cache, r.fanout.due = m.cache, r.updates.next(updateWakes, r.size())
+		if m.batched != nil {
+			m.batched.Store(true)
+		}
+		if m.batched = nil; !r.fanout.due.IsZero() {
+			m.batched = new(atomic.Bool)
+		}
+		r.fanout.outdated = m.batched
+	case EndpointRemoved, TrackUpdated, TrackMuted, EncodingToggled:
+		r.fanout.due = r.updates.next(updateWakes, r.size())
+	case Message:
+		r.fanout.due = r.messages.next(messageWakes, r.size())
 	}
 	for m := range r.everyone() {
 		if m != but {
@@ -51,19 +98,6 @@ func (r *Room) broadcast(but *Member, n Notice) {
 
 // size is the number of a notice's receivers. r.mu is held.
 func (r *Room) size() int { return len(r.members) + len(r.viewers) }
-
-// nextBatch is zero if a notice may go at once. r.mu is held.
-func (r *Room) nextBatch() time.Time {
-	now := time.Now()
-	if !now.Before(r.batchAt) {
-		r.batchAt = now.Add(r.wakes.Delay(wakeLimit, now))
-		r.wakes.Charge(wakeLimit, min(r.size(), maxWakeCost), now)
-	}
-	if r.batchAt.Equal(now) {
-		return time.Time{}
-	}
-	return r.batchAt
-}
 
 // publicationsOf lists an endpoint's tracks. The caller must not change the result. r.mu is held.
 func (r *Room) publicationsOf(owner string) *dialect.Publications {
@@ -91,13 +125,13 @@ func (r *Room) caches() []*dialect.Cache {
 
 // postNotice is post for what follows from a notice. Room.mu is held.
 func (s *session) postNotice(fn func()) {
-	due := s.peer.room.fanout.due
+	due, outdated := s.peer.room.fanout.due, s.peer.room.fanout.outdated
 	if due.IsZero() {
 		s.post(fn)
 		return
 	}
 	s.peer.box.postLater(due, func() {
-		if !s.closed {
+		if !s.closed && (outdated == nil || !outdated.Load()) {
 			fn()
 		}
 	})

@@ -1,7 +1,6 @@
 package sfu
 
 import (
-	"context"
 	"fmt"
 	"runtime/debug"
 	"sync"
@@ -15,12 +14,11 @@ import (
 const mailboxLimit = 1 << 14
 
 // mailbox runs functions one after the other, in the order they came. It has
-// a goroutine only while there is something to do.
+// a goroutine of its runner only while there is something to do.
 type mailbox struct {
-	tasks   *run.Group
-	delayed *delayedMailboxes
-	name    string
-	failed  func(error) // told of panics and of a full mailbox
+	runner *runner
+	name   string
+	failed func(error) // told of panics and of a full mailbox
 
 	mu      sync.Mutex
 	running bool
@@ -36,7 +34,7 @@ func (m *mailbox) post(fn func()) {
 	m.running = m.running || start
 	m.mu.Unlock()
 	if start {
-		m.start()
+		m.runner.start(m)
 	}
 }
 
@@ -48,49 +46,19 @@ func (m *mailbox) postLater(due time.Time, fn func()) {
 	m.waits = m.waits || wait
 	m.mu.Unlock()
 	if wait {
-		m.delayed.add(m, listed, due)
+		m.runner.delay(m, listed, due)
 	}
 }
 
-// delayedMailboxes are those in which nothing is urgent. When many people come to a room,
-// each is told of several at once: with one goroutine and one write.
-type delayedMailboxes struct {
-	mu    sync.Mutex
-	list  []*mailbox
-	due   time.Time // the earliest; zero: the timer does not run
-	timer *time.Timer
-}
-
-func (c *delayedMailboxes) add(m *mailbox, listed bool, due time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !listed {
-		c.list = append(c.list, m)
-	}
-	if !c.due.IsZero() && !due.Before(c.due) {
-		return
-	}
-	if c.due = due; c.timer == nil {
-		c.timer = run.Timer(time.Until(due), run.LogPanic, c.startAll)
-	} else {
-		c.timer.Reset(time.Until(due))
-	}
-}
-
-func (c *delayedMailboxes) startAll() {
-	c.mu.Lock()
-	list := c.list
-	c.list, c.due = nil, time.Time{}
-	c.mu.Unlock()
-	for _, m := range list {
-		m.mu.Lock()
-		m.waits = false
-		start := !m.running && len(m.queue) > 0
-		m.running = m.running || start
-		m.mu.Unlock()
-		if start {
-			m.start()
-		}
+// due starts the mailbox after postLater.
+func (m *mailbox) due() {
+	m.mu.Lock()
+	m.waits = false
+	start := !m.running && len(m.queue) > 0
+	m.running = m.running || start
+	m.mu.Unlock()
+	if start {
+		m.runner.start(m)
 	}
 }
 
@@ -108,22 +76,14 @@ func (m *mailbox) add(fn func()) bool {
 	return !m.running
 }
 
-func (m *mailbox) start() {
-	if !m.tasks.Go(m.name, m.run) {
-		m.mu.Lock()
-		m.running = false
-		m.mu.Unlock()
-	}
-}
-
-func (m *mailbox) run(context.Context) error {
+func (m *mailbox) run() {
 	for {
 		m.mu.Lock()
 		if len(m.queue) == 0 {
 			m.running = false
 			m.queue = nil
 			m.mu.Unlock()
-			return nil
+			return
 		}
 		fn := m.queue[0]
 		m.queue = m.queue[1:]

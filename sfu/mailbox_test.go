@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,7 +16,7 @@ import (
 func TestMailboxOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tasks := run.NewGroup(context.Background(), "test", nil)
-		m := &mailbox{tasks: tasks, delayed: &delayedMailboxes{}, name: "m", failed: func(err error) { t.Error(err) }}
+		m := &mailbox{runner: &runner{tasks: tasks}, name: "m", failed: func(err error) { t.Error(err) }}
 		var mu sync.Mutex
 		var got []int
 		note := func(n int) func() {
@@ -52,5 +53,20 @@ func TestMailboxOrder(t *testing.T) {
 		time.Sleep(time.Millisecond)
 		expect(1, 2, 3, 4, 5, 6, 7, 8)
 		tasks.Stop()
+	})
+}
+
+func TestBlockedMailboxDelaysNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, release := &runner{tasks: run.NewGroup(t.Context(), "test", nil)}, make(chan struct{})
+		var begun atomic.Int32
+		for range 50 {
+			(&mailbox{runner: r}).postLater(time.Now().Add(joinDelay), func() { begun.Add(1); <-release })
+		}
+		time.Sleep(joinDelay)
+		if synctest.Wait(); begun.Load() != 50 {
+			t.Errorf("%d of 50 have begun", begun.Load())
+		}
+		close(release)
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync/atomic"
 
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
@@ -27,6 +28,9 @@ type Member struct {
 	withheld bool
 	cache    *dialect.Cache // of info
 	waiting  waitingUpdates
+	// batched belongs to its last EndpointUpdated, if that waits for a batch and no other notice about
+	// the member has followed. The next one sets it, and sessions then skip the former.
+	batched *atomic.Bool
 }
 
 // Publish announces tracks to the others; media may be written at once.
@@ -153,6 +157,7 @@ func (m *Member) UpdateIdentity(id Identity) {
 		m.promote()
 	}
 	m.updated()
+	m.batched = nil // a dialect may act on the identity, so no session skips it
 	m.changed()
 }
 

@@ -25,6 +25,8 @@ const (
 	// count, so that a speaker can send captions to any audience.
 	datagramSize = 1200
 	maxReceivers = 300
+	// maxPacketDelay is how long a busy room gathers a session's packets. Lossy ones must not expire meanwhile.
+	maxPacketDelay = 50 * time.Millisecond
 )
 
 var errNoPackets = errors.New("the session has not joined with packets")
@@ -42,6 +44,7 @@ type packetPort struct {
 	port    *packetbus.Port // nil while the session is not in the room
 	left    *packetbus.Port // the same after the session's end, unless it has moved
 	hurried bool
+	reading bool
 
 	// of the mailbox
 	saved     *packetbus.Saved // by the previous node
@@ -133,12 +136,34 @@ func (p *packetPort) notice(n Notice) {
 	}
 }
 
-func (p *packetPort) wake(mark packetbus.Mark) { p.session.post(func() { p.read(mark) }) }
+// wake reads at once, unless the room is busy. hub.mu is held.
+func (p *packetPort) wake(mark packetbus.Mark) {
+	s := p.session
+	var due time.Time
+	if !p.reading {
+		due = s.peer.room.packets.nextOfOne(messageWakes, maxPacketDelay)
+	}
+	if due.IsZero() {
+		s.post(func() { p.read(mark) })
+		return
+	}
+	s.peer.box.postLater(due, func() {
+		if !s.closed {
+			s.connection.CorkData(true)
+			p.read(mark) // it posts a further read for the later packets
+			s.post(func() { s.connection.CorkData(false) })
+		}
+	})
+}
 
 func (p *packetPort) read(mark packetbus.Mark) {
 	var list []packetbus.Packet
 	var cause packetbus.Cause
-	p.with(func(time.Time) { list, cause = p.port.Read(mark) })
+	p.with(func(time.Time) {
+		p.reading = true
+		list, cause = p.port.Read(mark)
+		p.reading = false
+	})
 	s := p.session
 	for _, packet := range list {
 		if s.closed {

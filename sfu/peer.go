@@ -93,7 +93,7 @@ func newPeer(r *Room, o PeerOptions) *Peer {
 	p.settler, p.budget = unexported.New(p.settle), unexported.Of[*budget.Ledger](r.engine).Client(r.id, o.ID)
 	p.connectedAt = time.Now()
 	p.sessionlessAt = p.connectedAt
-	p.box.tasks, p.box.delayed, p.box.name, p.box.failed = r.engine.tasks, &r.delayed, "peer "+o.ID, p.crash
+	p.box.runner, p.box.name, p.box.failed = &r.runner, "peer "+o.ID, p.crash
 	return p
 }
 

@@ -6,9 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
-	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
@@ -57,10 +55,10 @@ type Room struct {
 	directory *directory // nil: no client has a pool
 
 	// see fanout.go
-	fanout  fanout
-	wakes   budget.Bucket
-	batchAt time.Time
-	delayed delayedMailboxes
+	fanout            fanout
+	updates, messages batches
+	packets           batches // guarded by packetHub.mu
+	runner            runner
 }
 
 func newRoom(e *Engine, o RoomOptions) *Room {
@@ -69,6 +67,7 @@ func newRoom(e *Engine, o RoomOptions) *Room {
 		events: o.Events, forwarded: o.Forwarded, crashed: o.Crashed, peers: map[string]*Peer{}, absent: map[string]*absence{}, arrivals: map[string]*arrival{},
 	}
 	r.viewers = map[string]*Member{}
+	r.runner.tasks, r.runner.name = e.tasks, "peers of room "+o.ID
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}

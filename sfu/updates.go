@@ -44,7 +44,7 @@ func (m *Member) update(c change) {
 	}
 	s, isClient := m.endpoint.(*session)
 	if !isClient || m.reason != "" { // the room's owner ignores what follows a leave
-		m.flushUpdates()
+		m.announceUpdates()
 		return
 	}
 	if w.timer != nil {
@@ -52,7 +52,7 @@ func (m *Member) update(c change) {
 	}
 	announce := func() {
 		s.peer.budget.Charge(budget.Updates, min(max(minUpdateCost, m.room.size(), m.stateSize()/updateBytes), maxUpdateCost))
-		m.flushUpdates()
+		m.announceUpdates()
 	}
 	delay := s.peer.budget.Delay(budget.Updates)
 	if delay == 0 {
@@ -79,8 +79,14 @@ func (m *Member) stateSize() int {
 	return size
 }
 
-// flushUpdates announces what waits. Room.mu is held.
+// flushUpdates precedes any other notice about the member. Room.mu is held.
 func (m *Member) flushUpdates() {
+	m.announceUpdates()
+	m.batched = nil
+}
+
+// announceUpdates announces what waits. Room.mu is held.
+func (m *Member) announceUpdates() {
 	w := m.waiting
 	if m.waiting = (waitingUpdates{}); w.timer != nil {
 		w.timer.Stop()
@@ -138,7 +144,7 @@ func (p *Peer) settle() {
 	})
 	select {
 	case <-done:
-	case <-p.box.tasks.Context().Done():
+	case <-p.room.engine.tasks.Context().Done():
 	case <-time.After(settleLimit):
 	}
 }

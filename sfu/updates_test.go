@@ -106,7 +106,7 @@ func TestBusyRoomWakesItsClientsInBatches(t *testing.T) {
 		for i := range 100 {
 			peers = append(peers, joinSignaling(t, room, fmt.Sprint("p", i)))
 		}
-		time.Sleep(time.Second)
+		time.Sleep(5 * time.Second)
 		observer, want := peers[0], []string(nil)
 		observer.take()
 		for n, p := range peers[1:] {
@@ -114,11 +114,18 @@ func TestBusyRoomWakesItsClientsInBatches(t *testing.T) {
 			want = append(want, fmt.Sprint("endpointUpdated ", n))
 			time.Sleep(5 * time.Millisecond)
 		}
-		time.Sleep(50 * time.Millisecond)
-		if got, wakes := observer.take(); !slices.Equal(got, want) || wakes > 21 {
+		for n := range 3 {
+			peers[1].set(100 + n)
+		}
+		peers[1].say(`{"type":"sendMessage","data":{"message":"hi"}}`)
+		want = append(want, "endpointUpdated 102", `message "hi"`)
+		if got, wakes := observer.take(); !slices.Equal(got, want) || wakes > 6 {
 			t.Errorf("got %q at %d times", got, wakes)
 		}
-		time.Sleep(100 * time.Millisecond)
+		peers[2].set(999)
+		time.Sleep(500 * time.Millisecond)
+		observer.gets("endpointUpdated 999")
+		time.Sleep(time.Second)
 		peers[1].set(1000)
 		observer.gets("endpointUpdated 1000")
 	})

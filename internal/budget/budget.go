@@ -46,7 +46,7 @@ var budgets = [kinds]struct {
 	AgentBytes:    {"agent_bytes", Limit{4 << 20, 32 << 20}},
 	Updates:       {"updates", Limit{1000, 5000}},
 	Packets:       {"packets", Limit{2000, 4000}},
-	Deliveries:    {"deliveries", Limit{10_000, 30_000}},
+	Deliveries:    {"deliveries", Limit{3000, 6000}},
 }
 
 // String is the label of the metric.

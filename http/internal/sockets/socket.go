@@ -3,6 +3,7 @@ package sockets
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,8 +36,6 @@ const (
 	leaveWait = 200 * time.Millisecond
 	// maxWrite is how many bytes are written at once.
 	maxWrite = 64 << 10
-	// keptBuffer is the largest buffer that a writer reuses.
-	keptBuffer = 512
 )
 
 // socket is an accepted websocket: frames to the client go through its
@@ -188,8 +187,10 @@ type writer struct {
 	tick    <-chan time.Time
 	flushed time.Time
 	spare   [][]byte
-	buffer  []byte
 }
+
+// writeBuffers are shared, so that an idle socket holds none.
+var writeBuffers = sync.Pool{New: func() any { return new([maxWrite]byte) }}
 
 func (w *writer) stop() {
 	if w.pings != nil {
@@ -200,24 +201,12 @@ func (w *writer) stop() {
 // flush writes all that waits, in few writes.
 func (w *writer) flush() (*closing, error) {
 	frames, feeds, end := w.socket.take(w.spare)
-	for _, f := range frames {
-		f = w.socket.compression.compress(f)
-		if len(w.buffer) > 0 && len(w.buffer)+len(f) > maxWrite {
-			if err := w.emit(); err != nil {
-				return end, err
-			}
-		}
-		if len(frames) == 1 && len(f) > keptBuffer {
-			w.buffer = f // emit lets it go
-		} else {
-			w.buffer = append(w.buffer, f...)
-		}
-	}
+	err := w.send(frames)
 	clear(frames)
 	if w.spare = frames; cap(frames) > 1024 {
 		w.spare = nil
 	}
-	if err := w.emit(); err != nil {
+	if err != nil {
 		return end, err
 	}
 	for _, f := range feeds {
@@ -247,15 +236,32 @@ func (w *writer) leave(ctx context.Context) error {
 	return s.ws.CloseNow()
 }
 
-func (w *writer) emit() error {
-	if len(w.buffer) == 0 {
-		return nil
+// send joins consecutive frames into writes of up to maxWrite.
+func (w *writer) send(frames [][]byte) (err error) {
+	for i, f := range frames {
+		frames[i] = w.socket.compression.compress(f)
 	}
-	err := w.socket.conn.send(w.buffer)
-	if w.buffer = w.buffer[:0]; cap(w.buffer) > keptBuffer {
-		w.buffer = nil // idle sockets hold nothing
+	for len(frames) > 0 && err == nil {
+		n, size := 1, len(frames[0])
+		for ; n < len(frames) && size+len(frames[n]) <= maxWrite; n++ {
+			size += len(frames[n])
+		}
+		err, frames = w.sendJoined(frames[:n]), frames[n:]
 	}
 	return err
+}
+
+func (w *writer) sendJoined(frames [][]byte) error {
+	if len(frames) == 1 {
+		return w.socket.conn.send(frames[0])
+	}
+	buffer, _ := writeBuffers.Get().(*[maxWrite]byte)
+	defer writeBuffers.Put(buffer)
+	size := 0
+	for _, f := range frames {
+		size += copy(buffer[size:], f)
+	}
+	return w.socket.conn.send(buffer[:size])
 }
 
 func pauseFor(ctx context.Context, d time.Duration) {

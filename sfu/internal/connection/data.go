@@ -44,6 +44,13 @@ func (c *Connection) downlink() *datachannel.Channels {
 // SendData is datachannel.Channels.Send. It needs Profile.Data.
 func (c *Connection) SendData(m datachannel.Message) error { return c.downlink().Send(m) }
 
+// CorkData is datachannel.Channels.Cork.
+func (c *Connection) CorkData(on bool) {
+	if channels := c.downlink(); channels != nil {
+		channels.Cork(on)
+	}
+}
+
 // DataBacklog is datachannel.Channels.Backlog.
 func (c *Connection) DataBacklog() (waiting map[string]int, taken int64) {
 	if c.downlink() == nil {

@@ -77,6 +77,7 @@ type Channels struct {
 	state   *association
 	backlog backlog
 	direct  direct
+	corked  bool
 	sender  *sender     // nil while idle
 	timer   *time.Timer // the same
 	lastTSN uint32      // at the last tick
@@ -168,8 +169,19 @@ func (c *Channels) Send(m Message) error {
 	default:
 		c.backlog.push(flowID{label: m.Label, source: m.Source}, waiting{payload: m.Payload})
 	}
-	c.transmit()
+	if !c.corked {
+		c.transmit()
+	}
 	return c.err
+}
+
+// Cork lets the messages of several calls of Send share packets. They are sent when it is turned off.
+func (c *Channels) Cork(on bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.corked = on; !on {
+		c.transmit()
+	}
 }
 
 // Backlog returns the bytes of reliable messages that wait, by source, and the bytes of all messages

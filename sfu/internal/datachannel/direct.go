@@ -38,10 +38,15 @@ func (c *Channels) sendDirectly() bool {
 		d.timed = true
 		c.awaitAcknowledgement(now)
 	}
+	var bundle []byte
 	for i := range fresh {
 		m := &fresh[i]
 		m.withheld = true // a sender must not count it as dropped
-		c.link.Send(c.state.packet(m.chunk()))
+		bundle = append(bundle, pad(m.chunk())...)
+		if i+1 == len(fresh) || packetHeader+len(bundle)+dataHeader+len(fresh[i+1].Payload) > packetSize {
+			c.link.Send(c.state.packet(bundle))
+			bundle = nil
+		}
 	}
 	d.sent = len(out.Messages)
 	return true

@@ -45,3 +45,22 @@ func TestSmallMessagesNeedASenderOnlyAfterALoss(t *testing.T) {
 		ages.check(t, 'g', 1, 100*time.Millisecond, 100*time.Millisecond)
 	})
 }
+
+func TestCorkedMessagesArriveTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, 0, 1<<20)
+		c, ages := w.connectStamped()
+		until(t, "the sender ends", c.idle)
+		time.Sleep(5 * time.Second)
+		c.Cork(true)
+		for size := 399; size < 403; size++ { // each padding, and two packets
+			check(t, c.Send(reliably("reliable", stamped('r', size))))
+		}
+		time.Sleep(10 * time.Millisecond)
+		c.Cork(false)
+		if time.Sleep(time.Second); c.hasSender() {
+			t.Error("a sender runs")
+		}
+		ages.check(t, 'r', 4, 45*time.Millisecond, 45*time.Millisecond)
+	})
+}

@@ -1,0 +1,81 @@
+package sfu
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/run"
+)
+
+// runner runs the mailboxes of a room. One goroutine serves many in turn, because starting one and
+// growing its stack costs more than most notices do.
+//
+// Invariant: while a mailbox is ready, a goroutine has been started that has not taken one yet. So a
+// mailbox that blocks delays no other, and idle cores share the work.
+type runner struct {
+	tasks *run.Group
+	name  string
+
+	mu      sync.Mutex
+	ready   []*mailbox
+	spare   bool // that goroutine exists
+	delayed []*mailbox
+	due     time.Time // of the earliest delayed one; zero: the timer does not run
+	timer   *time.Timer
+}
+
+func (r *runner) start(m *mailbox) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ready = append(r.ready, m)
+	r.addSpare()
+}
+
+// addSpare does nothing after the engine has stopped. r.mu is held.
+func (r *runner) addSpare() {
+	if !r.spare && len(r.ready) > 0 {
+		r.spare = r.tasks.Go(r.name, r.serve)
+	}
+}
+
+func (r *runner) serve(context.Context) error {
+	r.mu.Lock()
+	for r.spare = false; len(r.ready) > 0; r.mu.Lock() {
+		m := r.ready[0]
+		r.ready[0], r.ready = nil, r.ready[1:]
+		r.addSpare()
+		r.mu.Unlock()
+		m.run()
+	}
+	r.ready = nil
+	r.mu.Unlock()
+	return nil
+}
+
+// delay starts a mailbox in which nothing is urgent at due, or with others whose time is earlier.
+func (r *runner) delay(m *mailbox, listed bool, due time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !listed {
+		r.delayed = append(r.delayed, m)
+	}
+	if !r.due.IsZero() && !due.Before(r.due) {
+		return
+	}
+	if r.due = due; r.timer == nil {
+		r.timer = run.Timer(time.Until(due), run.LogPanic, r.startDelayed)
+	} else {
+		r.timer.Reset(time.Until(due))
+	}
+}
+
+func (r *runner) startDelayed() {
+	r.mu.Lock()
+	list := r.delayed
+	r.delayed, r.due = nil, time.Time{}
+	r.mu.Unlock()
+	for _, m := range list {
+		m.due()
+	}
+}
