@@ -175,15 +175,20 @@ func (r quotaRun) findCapacity() (least, capacity float64) {
 
 // checkOverload takes the smallest quota that carries the load.
 func (r quotaRun) checkOverload(least float64) {
-	s := r.measure(least/overload, overloadTime)
-	row("  audio at 150 %: delivered, p99", fmt.Sprintf("%.1f %%, %.0f ms", 100*s.AudioDelivered, s.AudioDelay.P99), "at least 99 %")
-	if s.AudioDelivered < leastDelivered {
-		r.t.Error("the overload has lost audio")
-	}
+	r.quota.set(1)
+	time.Sleep(2 * time.Second) // the last windows have left a backlog
+	before := r.meter.Read(r.t.Context())
+	delay := r.measure(least/overload, overloadTime).AudioDelay.P99
 	if took, ok := r.awaitRecovery(least / afterOverload); ok {
 		row("  recovery", took.String(), "at most "+recoveryLimit.String())
 	} else {
 		r.t.Errorf("no recovery within %v of the overload", recoveryLimit)
+	}
+	// The audio that is late at the end of the overload arrives after it, so this counts both times.
+	delivered := r.meter.Between(before, r.meter.Read(r.t.Context())).AudioDelivered
+	row("  audio at 150 %: delivered, p99", fmt.Sprintf("%.1f %%, %.0f ms", 100*delivered, delay), "at least 99 %")
+	if delivered < leastDelivered {
+		r.t.Error("the overload has lost audio")
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"regexp"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,8 +20,8 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/signalclient"
 )
 
-// signalingRate is that of all measured actions, in a room and a second.
-const signalingRate = 20
+// joinRate is in a room and a second. The clients' handshakes allow no more.
+const joinRate = 20
 
 // signalingRoom is a room of light clients on a server that has the first processor.
 type signalingRoom struct {
@@ -31,6 +30,7 @@ type signalingRoom struct {
 	process process
 	name    string
 	clients []*signalclient.Client
+	rate    int // of all other actions
 }
 
 func newSignalingRoom(t *testing.T, s loadtest.Server, name string) *signalingRoom {
@@ -40,23 +40,7 @@ func newSignalingRoom(t *testing.T, s loadtest.Server, name string) *signalingRo
 		t.Fatal("livekit-server is not installed; see startLiveKit")
 	}
 	server := signalclient.Server{Address: l.at, HTTP: &http.Client{Transport: &http.Transport{}}, Key: liveKitKey, Secret: liveKitSecret}
-	return &signalingRoom{t: t, server: server, process: l.process, name: name}
-}
-
-// onLastProcessor reports false in the process that only starts the test again, in a network namespace.
-func onLastProcessor(t *testing.T) bool {
-	t.Helper()
-	if os.Getenv(benchNetwork) == "" {
-		inNamespace(t)
-		return false
-	}
-	if runtime.NumCPU() < 2 {
-		t.Fatal("it takes two processors")
-	}
-	pinTo(t, os.Getpid(), only(runtime.NumCPU()-1))
-	procs := runtime.GOMAXPROCS(1) // as if started there
-	t.Cleanup(func() { runtime.GOMAXPROCS(procs) })
-	return true
+	return &signalingRoom{t: t, server: server, process: l.process, name: name, rate: int(numberFromEnv(t, "RATE", joinRate))}
 }
 
 func (r *signalingRoom) limit() context.Context {
@@ -65,12 +49,12 @@ func (r *signalingRoom) limit() context.Context {
 	return ctx
 }
 
-// repeat starts an action at signalingRate, and waits for all of them.
-func (r *signalingRoom) repeat(times int, action func(i int) error) {
+// repeat starts an action at a rate per second, and waits for all of them.
+func (r *signalingRoom) repeat(times, rate int, action func(i int) error) {
 	var tasks sync.WaitGroup
 	began := time.Now()
 	for i := range times {
-		time.Sleep(time.Until(began.Add(time.Duration(i) * time.Second / signalingRate)))
+		time.Sleep(time.Until(began.Add(time.Duration(i) * time.Second / time.Duration(rate))))
 		tasks.Go(func() {
 			if err := action(i); err != nil {
 				r.t.Error(err)
@@ -103,7 +87,7 @@ func (r *signalingRoom) fill(size int) {
 			}
 		}
 	})
-	r.repeat(size, func(i int) (err error) {
+	r.repeat(size, joinRate, func(i int) (err error) {
 		p := signalclient.Participant{Room: r.name, Name: fmt.Sprint("p", i), Publishes: i < micCount}
 		if i == micCount {
 			p.Metadata = strings.Repeat("x", 10_000)
@@ -118,8 +102,8 @@ func (r *signalingRoom) fill(size int) {
 	})
 }
 
-// signalingActions is how often each action but joins and leaves is repeated. Every microphone ends muted.
-const signalingActions = 90
+// actions is how often each action but joins and leaves is repeated, in about 4.5 s. Every microphone ends muted.
+func (r *signalingRoom) actions() int { return (r.rate*9/2/micCount | 1) * micCount }
 
 // signalingSteps each end when every client has the result.
 var signalingSteps = []struct {
@@ -131,30 +115,30 @@ var signalingSteps = []struct {
 	{"attribute", func(r *signalingRoom, _ int) int { return r.setAttributes(r.clients[micCount+1:]) }},
 	{"attribute beside 10 kB", func(r *signalingRoom, _ int) int { return r.setAttributes(r.clients[micCount:][:1]) }},
 	{"mute", func(r *signalingRoom, _ int) int {
-		r.repeat(signalingActions, func(i int) error { return r.clients[i%micCount].Mute(i/micCount%2 == 0) })
+		r.repeat(r.actions(), r.rate, func(i int) error { return r.clients[i%micCount].Mute(i/micCount%2 == 0) })
 		r.await("the last mute", r.clients, func(_ *signalclient.Client, v *signalclient.View) bool {
 			return !slices.ContainsFunc(r.clients[:micCount], func(o *signalclient.Client) bool { return !v.Microphone(o.Name).GetMuted() })
 		})
-		return signalingActions
+		return r.actions()
 	}},
 	{"data packet", func(r *signalingRoom, _ int) int {
-		r.repeat(signalingActions, func(i int) error { return signalclient.Send(r.clients[i%micCount].Reliable, make([]byte, 200)) })
-		r.await("all packets", r.clients[micCount:], func(_ *signalclient.Client, v *signalclient.View) bool { return v.Packets == signalingActions })
-		return signalingActions
+		r.repeat(r.actions(), r.rate, func(i int) error { return signalclient.Send(r.clients[i%micCount].Reliable, make([]byte, 200)) })
+		r.await("all packets", r.clients[micCount:], func(_ *signalclient.Client, v *signalclient.View) bool { return v.Packets == r.actions() })
+		return r.actions()
 	}},
 	{"leave", func(r *signalingRoom, size int) int {
-		r.repeat(size-1, func(i int) error { r.clients[size-1-i].Leave(); return nil })
+		r.repeat(size-1, r.rate, func(i int) error { r.clients[size-1-i].Leave(); return nil })
 		r.await("all leaves", r.clients[:1], func(_ *signalclient.Client, v *signalclient.View) bool { return len(v.Participants) == 1 })
 		return size - 1
 	}},
 }
 
 func (r *signalingRoom) setAttributes(by []*signalclient.Client) int {
-	r.repeat(signalingActions, func(i int) error { return by[i%len(by)].SetNumber(i + 1) })
+	r.repeat(r.actions(), r.rate, func(i int) error { return by[i%len(by)].SetNumber(i + 1) })
 	r.await("the last attribute", r.clients, func(_ *signalclient.Client, v *signalclient.View) bool {
-		return v.Number(by[(signalingActions-1)%len(by)].Name) == signalingActions
+		return v.Number(by[(r.actions()-1)%len(by)].Name) == r.actions()
 	})
-	return signalingActions
+	return r.actions()
 }
 
 // signalingCost is the CPU time of one action in milliseconds, and the seconds that the step has for it.
@@ -179,15 +163,14 @@ func (r *signalingRoom) measure(size int) map[string]signalingCost {
 }
 
 // TestBenchSignaling: CPU time of each action of a participant, beside LiveKit with the same client.
-// SIZES lists the sizes of the room, and ROUNDS is the number of rounds.
+// SIZES lists the sizes of the room, RATE is the actions in a second, and ROUNDS is the number of rounds.
 func TestBenchSignaling(t *testing.T) {
-	if !onLastProcessor(t) {
+	if os.Getenv(benchNetwork) == "" {
+		inNamespace(t)
 		return
 	}
-	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("ROUNDS"), "3"))
-	if err != nil {
-		t.Fatal("ROUNDS:", err)
-	}
+	pinClients(t)
+	rounds := int(numberFromEnv(t, "ROUNDS", 3))
 	for text := range strings.FieldsSeq(cmp.Or(os.Getenv("SIZES"), "30 300")) {
 		size, err := strconv.Atoi(text)
 		if err != nil || size <= micCount+1 {
@@ -208,7 +191,7 @@ func TestBenchSignaling(t *testing.T) {
 			a, aNet := signalingMedians(ours, step.name)
 			b, bNet := signalingMedians(theirs, step.name)
 			fmt.Printf("  %-26s %9.2f %9.2f %6.2f", step.name, a, b, a/b)
-			if !slices.Contains([]string{"join", "idle", "leave"}, step.name) { // the room is full throughout
+			if step.name != "idle" {
 				fmt.Printf(" %14.2f", aNet/bNet)
 			}
 			fmt.Println()
@@ -216,11 +199,15 @@ func TestBenchSignaling(t *testing.T) {
 	}
 }
 
-// signalingMedians returns the CPU time of an action, and the same less what the full room uses when it is idle.
+// signalingMedians returns the CPU time of an action, and the same less what the room uses when it is idle.
+// During joins and leaves, it is half full on average.
 func signalingMedians(rounds []map[string]signalingCost, step string) (whole, net float64) {
 	var wholes, nets []float64
 	for _, costs := range rounds {
 		c, idle := costs[step], costs["idle"]
+		if step == "join" || step == "leave" {
+			idle.cpu /= 2
+		}
 		wholes, nets = append(wholes, c.cpu), append(nets, c.cpu-c.seconds*idle.cpu/idle.seconds)
 	}
 	return median(wholes), median(nets)
@@ -262,9 +249,11 @@ func (p *probeTimes) probe(rooms [2]*signalingRoom, names *int, d time.Duration)
 // TestBenchIsolation: median times of joins and requests while one client of a room of 30 repeats a message
 // up to 10,000 times a second, relative to those before and after. FLOODS is a regular expression for their names.
 func TestBenchIsolation(t *testing.T) {
-	if !onLastProcessor(t) {
+	if os.Getenv(benchNetwork) == "" {
+		inNamespace(t)
 		return
 	}
+	pinClients(t)
 	server, chosen, names := startOursAsLiveKit(t), regexp.MustCompile(os.Getenv("FLOODS")), 0
 	other := newSignalingRoom(t, server, "other")
 	other.fill(3)

@@ -50,8 +50,9 @@ func Floods() []Flood {
 		{"LiveKit subscriptions", "subscriptions", liveKit("", func(c *Client, n int) error { return c.Subscribe("TR_none", n%2 == 0) })},
 		{"LiveKit offers", "negotiations", liveKit("", func(c *Client, _ int) error { return c.Offer() })},
 		{"LiveKit tracks", "publications", liveKit("", func(c *Client, _ int) error { return c.AddTrack("again") })},
-		{"LiveKit reliable packets", "deliveries", liveKit("", func(c *Client, n int) error { return sendNumber(c.life, c.Reliable, n) })},
-		{"LiveKit lossy packets", "deliveries", liveKit("", func(c *Client, n int) error { return sendNumber(c.life, c.Lossy, n) })},
+		{"LiveKit reliable packets", "deliveries", liveKit("", func(c *Client, n int) error { return sendNumber(c.life, c.Reliable, n, 0) })},
+		{"LiveKit files", "deliveries", liveKit("", func(c *Client, n int) error { return sendNumber(c.life, c.Reliable, n, 15_000) })},
+		{"LiveKit lossy packets", "deliveries", liveKit("", func(c *Client, n int) error { return sendNumber(c.life, c.Lossy, n, 0) })},
 		{"LiveKit joins", "joins", (*Flooding).liveKitJoins},
 		{"Fishjam metadata", "updates", fishjam(`{"type":"updateEndpointMetadata","data":{"metadata":{"name":"NUMBER"}}}`)},
 		{"Fishjam messages", "messages", fishjam(`{"type":"sendMessage","data":{"message":NUMBER}}`)},
@@ -101,14 +102,14 @@ func liveKit(metadata string, repeat func(*Client, int) error) func(*Flooding) (
 }
 
 // sendNumber costs the budget of 30 receivers, also in a room that has only the first of them.
-func sendNumber(ctx context.Context, channel *webrtc.DataChannel, n int) error {
+func sendNumber(ctx context.Context, channel *webrtc.DataChannel, n, size int) error {
 	for channel.BufferedAmount() > 64<<10 && sleep(ctx, 10*time.Millisecond) {
 	}
 	to := make([]string, 30)
 	for i := range to {
 		to[i] = fmt.Sprint("p", i)
 	}
-	return Send(channel, []byte(strconv.Itoa(n)), to...)
+	return Send(channel, fmt.Appendf(nil, "%*d", size, n), to...)
 }
 
 func (f *Flooding) liveKitJoins() (func(int) error, error) {

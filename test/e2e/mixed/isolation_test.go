@@ -108,8 +108,9 @@ var floodBounds = map[string]struct{ responses, received, events int }{
 	"LiveKit subscriptions":           {0, 5, 30},
 	"LiveKit offers":                  {265, 5, 30},
 	"LiveKit tracks":                  {0, 5, 30},
-	"LiveKit reliable packets":        {0, 2010, 30},
-	"LiveKit lossy packets":           {0, 2010, 30},
+	"LiveKit reliable packets":        {0, 510, 30},
+	"LiveKit files":                   {0, 45, 30},
+	"LiveKit lossy packets":           {0, 510, 30},
 	"LiveKit joins":                   {0, 140, 165},
 	"Fishjam metadata":                {0, 85, 115},
 	"Fishjam messages":                {0, 5, 30},
@@ -186,7 +187,9 @@ func (l *isolationLab) hasLastState(flood string, observer *signalclient.Client,
 		time.Sleep(floodTime) // the state alternates until the node has read all
 		arrived, stored = func(v *signalclient.View) bool { return v.Microphone(name).GetMuted() == (last%2 == 0) }, fmt.Sprint(`"muted":`, last%2 == 0)
 	case flood == "LiveKit reliable packets":
-		arrived = func(v *signalclient.View) bool { return v.Packets == last && string(v.LastPacket) == strconv.Itoa(last) }
+		arrived = func(v *signalclient.View) bool {
+			return v.Packets == last && string(v.LastPacket) == strconv.Itoa(last)
+		}
 	case flood == "Fishjam metadata":
 		arrived, stored = func(v *signalclient.View) bool { return v.Participants[name].GetName() == strconv.Itoa(last) }, fmt.Sprintf(`"name":"%d"`, last)
 	default:
