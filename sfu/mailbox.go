@@ -18,7 +18,7 @@ const mailboxLimit = 1 << 14
 type mailbox struct {
 	runner *runner
 	name   string
-	failed func(error) // told of panics and of a full mailbox
+	failed func(error) // notified of panics and of a full mailbox
 
 	mu      sync.Mutex
 	running bool

@@ -37,7 +37,7 @@ const maxDigits = 64
 // trunkPrefix matches the (0) behind a country code, which only national calls dial.
 var trunkPrefix = regexp.MustCompile(`^([^0-9]*[0-9]+[^(]*)\( *0 *\)`)
 
-// PhoneNumber reads a number as people write it: with blanks, dots, dashes and brackets. A pasted
+// PhoneNumber reads a number as users write it: with blanks, dots, dashes and brackets. A pasted
 // one may also have a line break at its ends, and invisible marks of the text's direction.
 func PhoneNumber(text string) (string, error) {
 	number := strings.Map(func(r rune) rune {

@@ -32,15 +32,10 @@ func (s *server) questions() cluster.Questions {
 	if s.agents != nil {
 		maps.Copy(questions, s.agents.Handlers())
 	}
-	if s.frontend.egress != nil {
-		maps.Copy(questions, s.frontend.egress.Handlers())
-	}
-	if s.frontend.encoders.ingress != nil {
-		maps.Copy(questions, s.frontend.encoders.ingress.Handlers())
-	}
 	if s.frontend.telephony != nil {
 		maps.Copy(questions, s.frontend.telephony.Handlers())
 	}
+	maps.Copy(questions, s.frontend.records.Handlers())
 	maps.Copy(questions, s.archive.Own.Handlers())
 	maps.Copy(questions, s.remover.disk.Handlers())
 	maps.Copy(questions, s.calls.Handlers())

@@ -44,10 +44,8 @@ func (r *recordSealer) Seal(secret string) ([]byte, error) {
 
 // sealingKeys are the copies of recordSealer.
 func (s *server) sealingKeys() (keys [][]byte) {
-	_ = s.state.Groups(statestore.Keys, func(group string, records []statestore.Record) error { // openKeyring has read this table
-		for i := 0; i < len(records) && group == sealingKeysGroup; i++ {
-			keys = append(keys, append([]byte(nil), records[i].Value...))
-		}
+	_ = s.state.Group(statestore.Keys, sealingKeysGroup, func(r statestore.Record) error { // openKeyring has read this table
+		keys = append(keys, append([]byte(nil), r.Value...))
 		return nil
 	})
 	return keys

@@ -74,22 +74,17 @@ type exchange[T any] struct {
 func Open[T Record[T]](kind string, o Options) (*Set[T], error) {
 	s := &Set[T]{kind: kind, options: o, records: map[string]entry[T]{}, unsent: map[string]bool{}}
 	var stored []T
-	err := o.Store.Groups(statestore.Shared, func(group string, records []statestore.Record) error {
-		for _, r := range records {
-			var value T
-			if group != kind {
-				break
-			}
-			if text, err := o.Sealer.Unseal(r.Value); err != nil || json.Unmarshal([]byte(text), &value) != nil {
-				o.Logger.Warn("Cannot read a stored record, because the key that sealed it is no longer accepted", "kind", kind, "id", r.Name)
-			} else {
-				stored = append(stored, value)
-			}
+	err := o.Store.Group(statestore.Shared, kind, func(r statestore.Record) error {
+		var value T
+		if text, err := o.Sealer.Unseal(r.Value); err != nil || json.Unmarshal([]byte(text), &value) != nil {
+			o.Logger.Warn("Cannot read a stored record, because the key that sealed it is no longer accepted", "kind", kind, "id", r.Name)
+		} else {
+			stored = append(stored, value)
 		}
 		return nil
 	})
 	s.receive(stored)
-	o.Registry.add(kind, s.SendAll)
+	o.Registry.add(kind, s)
 	return s, err
 }
 

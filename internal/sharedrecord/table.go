@@ -55,7 +55,7 @@ func (r Row[V]) Merged(o Row[V]) Row[V] {
 	return r
 }
 
-// Table is a Set of rows. Its owner runs Run, and registers Serve. Values are never changed in place.
+// Table is a Set of rows. Its owner runs Run. Values are never changed in place.
 type Table[V any] struct{ *Set[Row[V]] }
 
 // OpenTable is Open.

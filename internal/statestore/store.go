@@ -366,6 +366,16 @@ func (s *Store) Groups(table Table, visit func(group string, records []Record) e
 	return nil
 }
 
+// Group is Groups for the records of one group.
+func (s *Store) Group(table Table, group string, visit func(Record) error) error {
+	return s.Groups(table, func(name string, records []Record) (err error) {
+		for i := 0; i < len(records) && name == group && err == nil; i++ {
+			err = visit(records[i])
+		}
+		return err
+	})
+}
+
 // HasRecords reports whether a table has a record on disk.
 func (s *Store) HasRecords(table Table) (found bool) {
 	if s == nil {

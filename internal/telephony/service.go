@@ -79,9 +79,7 @@ func Open(o Options) (s *Service, err error) {
 
 // Handlers serve the requests of other nodes.
 func (s *Service) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
-	return map[string]func(context.Context, []byte) ([]byte, error){
-		s.trunks.Request(): s.trunks.Serve, s.rules.Request(): s.rules.Serve, commandRequest: s.serveCommand,
-	}
+	return map[string]func(context.Context, []byte) ([]byte, error){commandRequest: s.serveCommand}
 }
 
 // Start follows the start of the cluster. With dialIn, it opens the SIP port.

@@ -64,11 +64,6 @@ func Open(o Options) (*Tracker, error) {
 	return &Tracker{options: o, records: records, changed: make(chan struct{}, 1)}, err
 }
 
-// Handlers serve the requests of other nodes.
-func (t *Tracker) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
-	return map[string]func(context.Context, []byte) ([]byte, error){t.records.Request(): t.records.Serve}
-}
-
 // Report is a component.Reporter.
 func (t *Tracker) Report(p component.Progress) {
 	var given tag

@@ -64,7 +64,7 @@ func (m *member) Others() (runs []nodes.Run) {
 func (m *member) AskAll(ctx context.Context, request string, args []byte) (replies []nodes.Reply) {
 	for _, o := range m.cluster.nodes {
 		if o != m && !o.down {
-			body, err := o.Handlers()[request](ctx, args)
+			body, err := o.records.Serve(ctx, args)
 			replies = append(replies, nodes.Reply{Node: o.name, Body: body, Err: err})
 		}
 	}

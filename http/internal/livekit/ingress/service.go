@@ -64,11 +64,6 @@ func Open(o Options) (_ *Service, err error) {
 	return s, err
 }
 
-// Handlers serve the requests of other nodes.
-func (s *Service) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
-	return map[string]func(context.Context, []byte) ([]byte, error){s.definitions.Request(): s.definitions.Serve, s.streams.Request(): s.streams.Serve}
-}
-
 // Start comes before the first request and the first encoder.
 func (s *Service) Start(tasks *run.Group, all rooms.Service) {
 	s.tasks, s.rooms = tasks, rooms.Rooms{Service: all}
