@@ -88,6 +88,7 @@ func (m mover) CancelMove() {
 		r.state = idle
 	}
 	if requested || r.again {
+		r.retries = 0 // the move may have used them up, and the client still needs this node's servers
 		r.needed()
 	}
 }
