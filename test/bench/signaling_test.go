@@ -275,10 +275,10 @@ func (r *signalingRoom) compareUnder(flood signalclient.Flood, other *signalingR
 	rooms := [2]*signalingRoom{r, {t: r.t, server: other.server, name: other.name, clients: other.clients}}
 	usual.probe(rooms, names, time.Second)
 	f, err := flood.Open(r.t.Context(), r.server, r.name)
-	defer f.Close()
 	if err != nil {
 		r.t.Fatal(err)
 	}
+	defer f.Close()
 	ended := make(chan error, 1)
 	go func() {
 		_, err := f.Run(100, func() bool { return false })

@@ -63,12 +63,15 @@ func Floods() []Flood {
 	}
 }
 
-// Open connects the client to a room that exists. Close must follow.
+// Open connects the client to a room that exists. Close must follow a success.
 func (f Flood) Open(ctx context.Context, s Server, room string) (flooding *Flooding, err error) {
 	flooding = &Flooding{server: s, room: room}
 	flooding.life, flooding.end = context.WithCancel(ctx)
-	flooding.repeat, err = f.open(flooding)
-	return flooding, err
+	if flooding.repeat, err = f.open(flooding); err != nil {
+		flooding.Close()
+		return nil, err
+	}
+	return flooding, nil
 }
 
 // Run repeats the message with rising numbers from 1, so many times in each 10 ms unless the server
