@@ -106,7 +106,7 @@ func (c Client) Delay(k Kind) time.Duration {
 	}
 	l.mu.Unlock()
 	if first {
-		l.log.Warn("a client exceeds its budget, so it is slowed", "budget", k.String(), "room_id", c.key.room, "client", c.key.client)
+		l.log.Warn("a client exceeds its budget", "budget", k.String(), "room_id", c.key.room, "client", c.key.client)
 	}
 	return delay
 }

@@ -123,6 +123,8 @@ type Command struct {
 	Subscribe *lkpb.UpdateSubscription       `json:",omitempty"`
 	// Recorded says that the room has all of Update.Permission. Release 24202af3 records only a part.
 	Recorded bool `json:",omitempty"`
+	// Change identifies Update, for Profile.Change.
+	Change uint32 `json:",omitempty"`
 	// Quality is that of the sender's connection.
 	Quality *lkpb.ConnectionQualityInfo `json:",omitempty"`
 	// Records says that the sender is a hidden recorder.

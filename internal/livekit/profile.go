@@ -38,6 +38,8 @@ type Profile struct {
 	KindDetails []lkpb.ParticipantInfo_KindDetail `json:"kindDetails,omitempty"`
 	// Version counts the changes of the profile.
 	Version uint32 `json:"version,omitempty"`
+	// Change is that of the backend's last Command. It confirms one that the client has overwritten since.
+	Change uint32 `json:"change,omitempty"`
 	// Connecting is set until the first media connection is up.
 	Connecting bool `json:"connecting,omitempty"`
 	// Published is set from the first track on, because a participant without tracks remains a publisher.

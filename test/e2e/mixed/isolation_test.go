@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -140,8 +141,8 @@ func (l *isolationLab) withstands(flood signalclient.Flood) {
 	observer := l.join(l.last, signalclient.Participant{Room: room, Name: "p0"})
 	defer observer.Leave()
 	f, err := flood.Open(t.Context(), l.first, room)
-	defer f.Close()
 	l.check(flood.Name, err)
+	defer f.Close()
 	time.Sleep(time.Second)
 	usual := max(l.probe(room), l.probe("other"))
 	times, lines := l.slowed(flood.Budget)
@@ -222,4 +223,26 @@ func TestLastChangeBeforeALeaveIsLogged(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The room never shows the backend's value, because the client's next change replaces it.
+func TestOverwrittenUpdateOfTheBackendIsConfirmed(t *testing.T) {
+	simlab.Simulate(t, func(t *testing.T) {
+		l := startIsolationLab(t, 2)
+		c, end := l.join(l.first, signalclient.Participant{Room: "r", Name: "ana"}), time.Now().Add(6*time.Second)
+		var changes sync.WaitGroup
+		defer changes.Wait()
+		changes.Go(func() {
+			for n := 1; time.Now().Before(end) && c.SetNumber(n) == nil; n++ {
+				time.Sleep(5 * time.Millisecond)
+			}
+		})
+		time.Sleep(time.Second)
+		began := time.Now()
+		_, err := l.last.Post(l.limit(), "/twirp/livekit.RoomService/UpdateParticipant", l.last.Token(signalclient.Participant{Room: "r", Name: "backend"}),
+			"application/json", `{"room":"r","identity":"ana","attributes":{"n":"of the backend"}}`)
+		if took := time.Since(began); err != nil || took > time.Second {
+			t.Errorf("%v after %v", err, took)
+		}
+	})
 }

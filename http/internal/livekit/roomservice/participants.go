@@ -3,6 +3,7 @@ package roomservice
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"reflect"
 	"time"
 
@@ -130,10 +131,15 @@ func (s service) updateProfile(ctx context.Context, p participant, req *lkpb.Upd
 	if err != nil {
 		return p, err
 	}
-	if err := s.command(ctx, p, livekit.Command{Update: req, Recorded: recorded}); err != nil {
+	change := rand.Uint32() | 1
+	if err := s.command(ctx, p, livekit.Command{Update: req, Recorded: recorded, Change: change}); err != nil {
 		return p, err
 	}
-	return s.await(ctx, p, func(p participant) bool { return shows(p, req) }, func(p participant) bool {
+	done := func(p participant) bool {
+		now, _ := p.Profile()
+		return shows(p, req) || now.Change == change && shows(p, &lkpb.UpdateParticipantRequest{Permission: req.Permission})
+	}
+	return s.await(ctx, p, done, func(p participant) bool {
 		now, _ := p.Profile()
 		return now.SID == before.SID && !reflect.DeepEqual(now, before)
 	})

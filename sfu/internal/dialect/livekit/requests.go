@@ -97,7 +97,7 @@ func (c *call) packet(p dialect.Packet) {
 		c.roster.Recording.announced()
 	case p.From != "":
 	case command.Update != nil:
-		c.self.command(command.Update, command.Recorded)
+		c.self.command(command)
 	case command.Mute != nil:
 		c.publications.muteForBackend(command.Mute)
 	case command.Subscribe != nil:

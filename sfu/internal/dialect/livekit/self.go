@@ -99,14 +99,18 @@ func (s *self) setPermissions(p dialect.Permissions, further grant.Set) {
 }
 
 // command takes UpdateParticipant of the backend.
-func (s *self) command(r *lkpb.UpdateParticipantRequest, recorded bool) {
-	if r.Permission != nil && !recorded {
+func (s *self) command(c lk.Command) {
+	r := c.Update
+	if r.Permission != nil && !c.Recorded {
 		s.Further = lk.Further(r.Permission)
 	}
 	profile, err := s.Profile.With(r.Name, r.Metadata, r.Attributes)
 	if err != nil {
 		s.call.socket.log.Warn("the backend's update of a participant is refused", "error", err)
 		profile = s.Profile
+	}
+	if !bytes.Equal(profile.Encode(), s.Profile.Encode()) {
+		profile.Change = c.Change
 	}
 	s.impose(profile)
 }
