@@ -83,7 +83,12 @@ func moveSlowly(t *testing.T, c *spanlab.Cluster, p *page, list []slowdown, medi
 	}
 }
 
-// startCallOfTwoBrowsers gives each page a browser of its own. The third node is cordoned, and has no media.
+func runningNode(c *spanlab.Cluster) *spanlab.Node {
+	return c.Nodes[slices.IndexFunc(c.Nodes, func(n *spanlab.Node) bool { return !n.Exited() })]
+}
+
+// startCallOfTwoBrowsers gives each page a browser of its own. The third node is cordoned, so it gets
+// media only while no other node is ready.
 func startCallOfTwoBrowsers(t *testing.T, sdk string, camera map[string]any) *movingCall {
 	c := &movingCall{spanningCall: &spanningCall{Cluster: spanlab.Start(t, map[string]string{"FJ_REGION": ""}), meeting: &meeting{t: t}}, test: t}
 	c.room, c.home, c.second, c.third = c.Room("")
@@ -112,7 +117,7 @@ func TestSlowBrowserMoves(t *testing.T) {
 			c := startCallOfTwoBrowsers(t, sdk, nil)
 			defer c.end()
 			before, id := c.looks(), c.pages[0].id()
-			mediaNode := func() string { return c.third.Seats(c.room)[id] }
+			mediaNode := func() string { return runningNode(c.Cluster).Seats(c.room)[id] }
 			moveSlowly(t, c.Cluster, c.pages[0], slowdowns(steps...), mediaNode, func() { everyoneSees(c.pages, c.tracks) })
 			for i, now := range c.looks() {
 				if events := disturbances(now, len(before[i].Events)); len(events) > 0 {
@@ -131,10 +136,7 @@ func TestLiveKitSlowBrowserMoves(t *testing.T) {
 			slow := c.peers[0]
 			c.media = append(c.media, c.peers[1].camera(nil))
 			c.allDecode()
-			mediaNode := func() string {
-				running := c.Nodes[slices.IndexFunc(c.Nodes, func(n *spanlab.Node) bool { return !n.Exited() })]
-				return peerOfIdentity(running, c.room, slow.name).Node
-			}
+			mediaNode := func() string { return peerOfIdentity(runningNode(c.Cluster), c.room, slow.name).Node }
 			moveSlowly(t, c.Cluster, slow.page, slowdowns("offer", "answer", "switch", "dial"), mediaNode, c.allDecode)
 			slow.never("Reconnecting")
 			for _, p := range c.peers {
