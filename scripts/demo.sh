@@ -14,7 +14,9 @@ guest=  # pid of the test picture, which ends with its room
 
 finish() {
   trap - EXIT INT TERM HUP
-  [ ${#pids[@]} -eq 0 ] || kill $guest "${pids[@]}" 2>/dev/null
+  # The test picture ends first, because it would report the stop of its node.
+  [ -z "$guest" ] || { kill "$guest" 2>/dev/null && wait "$guest"; } || true
+  [ ${#pids[@]} -eq 0 ] || kill "${pids[@]}" 2>/dev/null
   wait
   rm -rf "$log"
   exit "$1"
