@@ -78,7 +78,10 @@ func encode(m proto.Message) []byte {
 }
 
 func (s Server) dial(ctx context.Context, path string) (*websocket.Conn, error) {
-	ws, _, err := websocket.Dial(ctx, "ws://"+s.Address+path, &websocket.DialOptions{HTTPClient: s.HTTP}) //nolint:bodyclose // Dial does
+	ws, response, err := websocket.Dial(ctx, "ws://"+s.Address+path, &websocket.DialOptions{HTTPClient: s.HTTP})
+	if response != nil && response.Body != nil {
+		_ = response.Body.Close()
+	}
 	if err == nil {
 		ws.SetReadLimit(-1)
 	}
