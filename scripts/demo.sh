@@ -14,7 +14,7 @@ guest=  # pid of the test picture, which ends with its room
 
 finish() {
   trap - EXIT INT TERM HUP
-  # The test picture ends first, because it would report the stop of its node.
+  # The test pattern stops before the nodes, or it would log a lost connection.
   [ -z "$guest" ] || { kill "$guest" 2>/dev/null && wait "$guest"; } || true
   [ ${#pids[@]} -eq 0 ] || kill "${pids[@]}" 2>/dev/null
   wait
