@@ -26,7 +26,7 @@ type batches struct {
 	due   time.Time
 }
 
-// next is zero if a notice may go at once, and at most half a second away.
+// next returns when a broadcast is due, at most half a second from now. The zero time means at once.
 func (b *batches) next(limit budget.Limit, receivers int) time.Time {
 	now := time.Now()
 	if !now.Before(b.due) {
@@ -39,7 +39,7 @@ func (b *batches) next(limit budget.Limit, receivers int) time.Time {
 	return b.due
 }
 
-// nextOfOne is next for what wakes each session by itself.
+// nextOfOne is next for a caller that asks once for each session instead of once for the room.
 func (b *batches) nextOfOne(limit budget.Limit, longest time.Duration) time.Time {
 	now := time.Now()
 	delay := b.wakes.Delay(limit, now)

@@ -127,7 +127,7 @@ func CheckH264(r room.Room) error {
 	return nil
 }
 
-// Expect counts one that has no room yet, such as a caller who enters a PIN, until done.
+// Expect counts a participant that has no room yet, such as a caller who enters a PIN, until done is called.
 func (h *Host) Expect(activity string) (done func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -154,7 +154,7 @@ func (h *Host) Each(note func(activity string, id room.ID)) {
 	}
 }
 
-// Expected is the number of those without a room.
+// Expected is the number of participants that Expect counts.
 func (h *Host) Expected() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
