@@ -45,7 +45,7 @@ func rules() []rule {
 			"internal/clusterkey", "node/dist", "config", "cluster", "http", "http/token", "node", "room", "sfu", "sfu/tally",
 			"internal/component/store", "internal/diskspace", "internal/domain", "internal/history", "internal/overview", "internal/run", "internal/statestore",
 		}},
-		{"internal/listener", []string{"config", "sfu/transport", "internal/run", "internal/logx"}},
+		{"internal/listener", []string{"config", "sfu/transport", "internal/rawio", "internal/run", "internal/logx"}},
 		{"internal/domain", []string{"config", "internal/machine", "internal/run", "internal/overview", "internal/nodes"}},
 		{"internal/clusterkey", nil},
 		{"config", []string{"internal/clusterkey", "internal/s3config"}},
@@ -54,7 +54,7 @@ func rules() []rule {
 		{"beam", []string{"node/...", "epmd", "internal/run"}}, // the short way to all of these
 		{"node/etf", nil},
 		{"node/internal/fast", []string{"internal/rawio", "internal/run"}},
-		{"node/dist", []string{"node/etf", "node/internal/fast", "internal/run"}},
+		{"node/dist", []string{"node/etf", "node/internal/fast", "internal/rawio", "internal/run"}},
 		{"node/global", []string{"node", "node/etf", "internal/run"}},
 		{"node/pg", []string{"node", "node/etf", "node/internal/feed", "internal/run"}},
 		{"node/pubsub", []string{"node", "node/etf", "node/pg", "node/internal/feed", "internal/run"}},
@@ -83,7 +83,7 @@ func rules() []rule {
 		{"cluster", []string{"internal/grant", "internal/roomtype", "internal/roomrecord", "internal/roomstore", "internal/operations", "cluster/internal/...", "node/...", "room", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
 		{"room", []string{"internal/unexported", "internal/roomrecord", "internal/roomstore", "internal/roomtype", "sfu/...", "internal/alwaysheard", "internal/jsonvalue", "internal/component", "internal/component/agent", "internal/participant/endpoint", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
 		{"internal/addressrule", nil},
-		{"internal/sharedrecord", []string{"internal/nodes", "internal/statestore"}},
+		{"internal/sharedrecord", []string{"internal/nodes", "internal/run", "internal/statestore"}},
 		{"internal/telephony", []string{
 			"internal/admit", "internal/component", "internal/component/sip", "internal/livekit/...", "internal/logx", "internal/nodes", "internal/participant/...",
 			"internal/roomerr", "internal/run", "internal/sharedrecord", "room", "sfu",
@@ -108,7 +108,7 @@ func rules() []rule {
 		{"sfu/internal/dialect/fishjam", append(dialectImports(), "sfu/signal", "sfu/internal/eventlog", "sfu/internal/random")},
 		{"sfu/internal/dialect", append(dialectImports(), "sfu/signal", "internal/grant")}, // for the values that releases have published there
 		{"sfu/internal/dialect/whip", append(dialectImports(), "internal/whipframe")},
-		{"sfu/internal/dialect/livekit", append(dialectImports(), "internal/grant", "internal/livekit", "internal/livekit/lkpb", "sfu/internal/datachannel", "sfu/jsep", "internal/logx")},
+		{"sfu/internal/dialect/livekit", append(dialectImports(), "internal/budget", "internal/grant", "internal/livekit", "internal/livekit/lkpb", "sfu/internal/datachannel", "sfu/jsep", "internal/logx")},
 		{"sfu/internal/dialect/...", dialectImports()},
 		{"sfu/internal/testpeer", append(dialectImports(), "sfu/tally", "internal/run")}, // for tests
 		{"sfu/internal/connection", []string{
@@ -127,7 +127,7 @@ func rules() []rule {
 		{"internal/eventcluster", []string{"internal/eventlog", "internal/nodes", "internal/run", "internal/logx"}},
 		{"http/internal/metrics", []string{"room"}},
 		{"http/internal/webhook", []string{"internal/addressrule", "http/internal/metrics", "internal/notification", "internal/eventlog", "internal/nodes", "room", "internal/run", "internal/logx"}},
-		{"http/internal/sockets", []string{"internal/budget", "internal/unexported", "internal/agentwire", "internal/devmode", "http/internal/...", "http/token", "internal/notification", "proto", "room", "internal/run", "internal/logx", "internal/admit"}},
+		{"http/internal/sockets", []string{"internal/budget", "internal/rawio", "internal/unexported", "internal/agentwire", "internal/devmode", "http/internal/...", "http/token", "internal/notification", "proto", "room", "internal/run", "internal/logx", "internal/admit"}},
 		{"http/internal/livekit/egress", []string{
 			"http/internal/livekit/...", "internal/addressrule", "internal/component", "internal/component/meetingfile", "internal/component/rtmp", "internal/eventlog",
 			"internal/livekit/...", "internal/nodes", "internal/roomtype", "internal/sharedrecord", "room",
@@ -160,7 +160,7 @@ func rules() []rule {
 		{"internal/archive", nil},
 		{"internal/hostrec", []string{"room", "proto", "internal/archive", "internal/eventcluster"}},
 		{"internal/diskcopy", []string{"internal/archive", "internal/component/...", "internal/nodes", "internal/overview", "internal/run"}},
-		{"internal/callreport", []string{"room", "internal/nodes", "internal/statestore"}},
+		{"internal/callreport", []string{"room", "internal/nodes", "internal/run", "internal/statestore"}},
 		{"internal/mediaclient", []string{"sfu/rtp", "proto", "internal/run"}},
 		{"internal/loadtest", []string{"internal/mediaclient", "internal/run", "internal/rawio", "sfu/feedback"}},
 		{"internal/history", nil},

@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// probeAfter is the silence after which a client's websocket is pinged. A client whose media flow
-	// therefore costs no pings.
+	// probeAfter is the silence by which a client's websocket is pinged, up to run.CoarseStep earlier.
+	// A client whose media flow therefore costs no pings.
 	probeAfter = 1500 * time.Millisecond
-	// probeRetry is the least time between the starts of two probes.
+	// probeRetry is the same for the time between the starts of two probes.
 	probeRetry = time.Second
 	// presentFor is how long a client counts as present after anything has arrived from it. It is the
 	// precision of Connection.LeftAt, and leaves a probe half a second of RTT.
@@ -76,7 +76,7 @@ func (s *session) watch() {
 
 // checkAfter uses a timer, so that a session has no goroutine between its probes.
 func (s *session) checkAfter(d time.Duration) {
-	run.Timer(d, run.LogPanic, func() {
+	run.Timer(run.Coarse(d), run.LogPanic, func() {
 		if s.watching.Err() == nil {
 			s.checkAfter(s.check(s.watching))
 		}
@@ -86,7 +86,7 @@ func (s *session) checkAfter(d time.Duration) {
 // check returns the time until the next one.
 func (s *session) check(ctx context.Context) time.Duration {
 	began := time.Now()
-	if silence := began.Sub(s.stay.lastReceived()); silence < probeAfter {
+	if silence := began.Sub(s.stay.lastReceived()); silence <= probeAfter-run.CoarseStep {
 		return probeAfter - silence
 	}
 	if Answers(ctx, s.sink) && ctx.Err() == nil { // a Prober reports true when it is canceled

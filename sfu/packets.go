@@ -11,7 +11,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/packetbus"
 )
 
-const packetTick = 250 * time.Millisecond
+const packetTick = run.CoarseStep
 
 var errPacketSize = errors.New("a data packet may have 256 KiB, and its list of receivers 63 KiB")
 
@@ -33,7 +33,7 @@ func (h *packetHub) with(fn func(b *packetbus.Bus, now time.Time)) {
 		h.relay.later(nil, nil)
 	}
 	if h.bus.Active() && h.timer == nil && !h.closed {
-		h.timer = run.Timer(packetTick, run.LogPanic, h.tick)
+		h.timer = run.Timer(run.UntilAligned(packetTick), run.LogPanic, h.tick)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/room"
 )
@@ -29,13 +30,11 @@ type diskCopy map[string]sentCopy
 
 // RunStoring stores the open connections until ctx ends. It is apart from Run, which may wait for a standby.
 func (s *Service) RunStoring(ctx context.Context) error {
-	ticker := time.NewTicker(time.Second)
-	defer ticker.Stop()
 	for onDisk := (diskCopy{}); s.Store != nil; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-ticker.C:
+		case <-time.After(run.UntilAligned(time.Second)):
 			onDisk.save(s.Store, s.live(), time.Now())
 		}
 	}

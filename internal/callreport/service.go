@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/room"
 )
@@ -96,8 +97,6 @@ func (s *Service) live() []room.PeerReport {
 
 // Run does the periodic work until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
-	ticker := time.NewTicker(time.Second)
-	defer ticker.Stop()
 	var sender copySender
 	var warnedAt time.Time
 	var warned int64
@@ -105,7 +104,7 @@ func (s *Service) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-ticker.C:
+		case <-time.After(run.UntilAligned(time.Second)):
 		}
 		now := time.Now()
 		s.store.expire(s.Store.ExpiryTime(), min(keepFor, cmp.Or(s.Erase, keepFor)))

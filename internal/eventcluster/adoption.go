@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	adoptionPeriod = 200 * time.Millisecond
+	adoptionPeriod = run.CoarseStep
 	// outboxWait lets the outbox of spanning rooms take over first, because it keeps the order
 	// between nodes. It also lets a restarted node receive the outboxes of the others.
 	outboxWait = 4 * time.Second

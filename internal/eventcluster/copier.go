@@ -92,11 +92,19 @@ func (c *Copier) Receive(_ context.Context, args []byte) ([]byte, error) {
 // Run copies until the group stops.
 func (c *Copier) Run(g *run.Group) {
 	g.Go("copier", func(ctx context.Context) error {
-		for pause(ctx, run.UntilAligned(copyPeriod)) {
+		for pause(ctx, run.UntilAligned(c.period())) {
 			c.round(g)
 		}
 		return nil
 	})
+}
+
+// period is longer for a node that is alone, which only has to notice another one.
+func (c *Copier) period() time.Duration {
+	if len(c.Cluster.Others()) == 0 {
+		return run.CoarseStep
+	}
+	return copyPeriod
 }
 
 // withMargin adapts a timeout to the distance between the nodes.

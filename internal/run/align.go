@@ -11,3 +11,14 @@ func Aligned(now time.Time, period time.Duration) time.Time {
 
 // UntilAligned is the time until Aligned.
 func UntilAligned(period time.Duration) time.Duration { return time.Until(Aligned(time.Now(), period)) }
+
+// CoarseStep is the period at which an idle process wakes in any case, to notice its own pauses.
+const CoarseStep = 250 * time.Millisecond
+
+// Coarse shortens a wait by less than CoarseStep, so that its end needs no wakeup of its own. It is for
+// the periodic work of each client, whose timers would otherwise be spread evenly. A shorter wait than
+// CoarseStep ends at the next step.
+func Coarse(wait time.Duration) time.Duration {
+	now := time.Now()
+	return Aligned(now.Add(max(wait-CoarseStep, 0)), CoarseStep).Sub(now)
+}

@@ -17,7 +17,7 @@ import (
 // Times of the pulse, a timer that notices when it comes late. The limits to which it
 // matters are seconds.
 const (
-	beatEvery = 250 * time.Millisecond
+	beatEvery = CoarseStep
 	beatLate  = time.Second // since the one before: nothing has run
 )
 
@@ -56,7 +56,7 @@ func (p *pulse) pass() {
 		p.awake.Store(now)
 	}
 	p.beat.Store(now) // second: who sees it sees awake, too
-	p.timer.Reset(beatEvery)
+	p.timer.Reset(UntilAligned(beatEvery))
 }
 
 // since is SilentSince. In a bubble of synthetic time nothing pauses, and now

@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -102,7 +103,7 @@ func (s *streams) sweep(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(time.Second):
+		case <-time.After(run.UntilAligned(time.Second)):
 		}
 		s.relay.Expire()
 		s.Leftovers.Sweep(sweepTolerance, func(id, component string) bool {

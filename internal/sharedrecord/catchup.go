@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 const (
@@ -19,8 +20,6 @@ const (
 // Run keeps this node's copy complete until ctx is done, for readers that cannot wait for a Fetch. It
 // fetches all records at its start, when a node joins or returns, and once a minute. It also expires them.
 func (s *Set[T]) Run(ctx context.Context) error {
-	tick := time.NewTicker(memberPeriod)
-	defer tick.Stop()
 	var fetchedFrom []nodes.Run
 	var fetchedAt time.Time
 	for {
@@ -38,7 +37,7 @@ func (s *Set[T]) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-time.After(run.UntilAligned(memberPeriod)):
 		}
 	}
 }

@@ -74,14 +74,12 @@ func (l *Ledger) Run(ctx context.Context, ask AskAll) error {
 	l.mu.Lock()
 	l.joins = joins
 	l.mu.Unlock()
-	tick := time.NewTicker(period)
-	defer tick.Stop()
 	for {
 		l.Sync(ctx, ask, time.Now())
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-time.After(run.UntilAligned(period)):
 		case <-l.wake:
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
 	"github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -93,7 +94,7 @@ func (s *Service) announce(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-s.workers.changed:
-		case <-time.After(rosterPeriod):
+		case <-time.After(run.UntilAligned(rosterPeriod)):
 			if r := s.workers.roster(); len(r.Workers)+len(r.Reports) == 0 {
 				continue
 			}

@@ -90,7 +90,7 @@ func (o *owner) run(ctx context.Context) error {
 			f()
 		}
 		if o.sweepDue {
-			timer.Reset(max(sweepPeriod, time.Duration(o.sweep(ctx))*sweepPerRoom))
+			timer.Reset(run.Coarse(max(sweepPeriod, time.Duration(o.sweep(ctx))*sweepPerRoom)))
 		}
 		o.visitDue(ctx)
 	}
