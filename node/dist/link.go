@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/rawio"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/fast"
@@ -104,7 +105,7 @@ func NewLink(conn net.Conn, local Local, peer Peer, opts LinkOptions) *Link {
 	}
 	l.queue = newQueue(l.opts.Buffer, peer.Flags)
 	l.out = &writer{
-		conn: conn, direct: fast.NewWriter(conn), vectored: vectored(conn),
+		conn: conn, direct: rawio.NewWriter(conn), vectored: vectored(conn),
 		queue: l.queue, stats: &l.stats, clock: l.clock,
 	}
 	limitUnsent(conn)

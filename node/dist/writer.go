@@ -4,7 +4,7 @@ import (
 	"context"
 	"net"
 
-	"github.com/fjord-media/fjord/node/internal/fast"
+	"github.com/fjord-media/fjord/internal/rawio"
 )
 
 // Sizes of one write. What is handed to the socket cannot be overtaken.
@@ -19,8 +19,8 @@ const (
 // writing field of the queue says that somebody does.
 type writer struct {
 	conn     net.Conn
-	direct   *fast.Writer // writes without waiting; nil: conn cannot
-	vectored bool         // many pieces are one system call
+	direct   *rawio.Writer // writes without waiting; nil: conn cannot
+	vectored bool          // many pieces are one system call
 	queue    *queue
 	cache    atomCacheOut
 	stats    *counters

@@ -77,8 +77,8 @@ func (b *Binary) Read(ctx context.Context) ([]byte, error) {
 // Spend charges Budget for the last message, and waits like Read.
 func (b *Binary) Spend(k budget.Kind, n int) { b.socket.Load().conn.budget.Load().spend(k, n) }
 
-// Send queues a message. A client that does not read loses its websocket.
-func (b *Binary) Send(message []byte) { b.out.push(frame(message)) }
+// Send queues a message, which must not change afterwards. A client that does not read loses its websocket.
+func (b *Binary) Send(message []byte) { b.out.add(queued{data: message, isPayload: true}) }
 
 // Close ends the websocket after the queued messages. Only the first call counts.
 func (b *Binary) Close(code websocket.StatusCode, reason string) { b.out.close(int(code), reason) }

@@ -30,15 +30,9 @@ func peerCompression(r *http.Request) websocket.CompressionMode {
 	return websocket.CompressionNoContextTakeover
 }
 
-// compression is the state of a socket that has negotiated the extension.
-type compression struct{}
-
-// negotiatedCompression reads the response of the handshake; nil: none.
-func negotiatedCompression(response http.Header) *compression {
-	if response.Get("Sec-Websocket-Extensions") == "" {
-		return nil
-	}
-	return &compression{}
+// negotiatedCompression reads the response of the handshake.
+func negotiatedCompression(response http.Header) bool {
+	return response.Get("Sec-Websocket-Extensions") != ""
 }
 
 // A compressor takes about 1 MB, so all sockets share one per core.
@@ -51,8 +45,8 @@ var (
 )
 
 // compress returns a frame of the outbox as it is to be written.
-func (c *compression) compress(f []byte) []byte {
-	if c == nil || len(f) < minCompressed { // also all control frames
+func compress(f []byte) []byte {
+	if len(f) < minCompressed { // also all control frames
 		return f
 	}
 	const compressedBit, flushMarker = 0x40, 4 // RFC 7692 §7.2.1

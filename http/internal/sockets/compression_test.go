@@ -194,7 +194,7 @@ func FuzzCompress(f *testing.F) {
 	f.Add(noise, uint8(40))
 	f.Fuzz(func(t *testing.T, part []byte, count uint8) {
 		payload := bytes.Repeat(part, int(count))
-		written := new(compression).compress(frame(payload))
+		written := compress(frame(payload))
 		got := payloadOf(written)
 		if written[0]&0x40 != 0 {
 			var err error

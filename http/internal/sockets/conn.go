@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/rawio"
 	"github.com/fjord-media/fjord/internal/run"
 )
 
@@ -98,6 +99,7 @@ func (c *socketConn) Write(b []byte) (int, error) {
 	}
 	var n int
 	n, c.broken = run.Write(c.Conn, b, limit)
+	_ = c.SetWriteDeadline(time.Time{}) // its timer would wake the process; a failure shows in the next write
 	return n, c.broken
 }
 
@@ -146,6 +148,7 @@ func (h *hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if err := rw.Writer.Flush(); err != nil { // the 101
 		return nil, nil, err
 	}
+	rawio.Enable(conn)
 	h.conn = &socketConn{Conn: conn, begun: time.Now()}
 	return h.conn, bufio.NewReadWriter(rw.Reader, bufio.NewWriterSize(h.conn, controlBuffer)), nil
 }

@@ -23,9 +23,12 @@ func mediaEventFrame(event []byte) []byte {
 }
 
 // frameFor begins a frame with a payload of n bytes, and has room for it.
-func frameFor(n int) []byte {
+func frameFor(n int) []byte { return appendHeader(make([]byte, 0, maxHeader+n), n) }
+
+const maxHeader = 10
+
+func appendHeader(b []byte, n int) []byte {
 	const finalBinary = 0x82
-	b := make([]byte, 0, n+10)
 	switch {
 	case n < 126:
 		b = append(b, finalBinary, byte(n))

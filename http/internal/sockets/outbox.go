@@ -18,13 +18,34 @@ type closing struct {
 	reason string
 }
 
+// queued is a frame, or the payload of a binary one, which the writer then copies only once.
+type queued struct {
+	data      []byte
+	isPayload bool
+}
+
+// size is at least that of the frame.
+func (q queued) size() int {
+	if q.isPayload {
+		return maxHeader + len(q.data)
+	}
+	return len(q.data)
+}
+
+func (q queued) appendTo(b []byte) []byte {
+	if q.isPayload {
+		b = appendHeader(b, len(q.data))
+	}
+	return append(b, q.data...)
+}
+
 // outbox is what waits to be written to one client: frames of its own, in
 // order, and then what the streams that it follows have for it.
 type outbox struct {
 	wake chan struct{} // has a value when there is something to do
 
 	mu      sync.Mutex
-	frames  [][]byte
+	frames  []queued
 	bytes   int
 	largest int // bytes of the largest frame that came
 	feeds   []*feed
@@ -36,20 +57,22 @@ func newOutbox() *outbox { return &outbox{wake: make(chan struct{}, 1)} }
 // push adds a frame. The one too many cuts the client off, with all that
 // waits. Who joins a large room is told of everybody in one frame, and of all
 // tracks again in others, at once: that is no sign of a slow client.
-func (o *outbox) push(f []byte) {
+func (o *outbox) push(f []byte) { o.add(queued{data: f}) }
+
+func (o *outbox) add(f queued) {
 	o.mu.Lock()
-	o.largest = max(o.largest, len(f))
+	o.largest = max(o.largest, f.size())
 	switch {
 	case o.end != nil:
 		o.mu.Unlock()
 		return
-	case len(o.frames) >= maxQueuedFrames || o.bytes+len(f) > maxQueuedBytes+2*o.largest:
+	case len(o.frames) >= maxQueuedFrames || o.bytes+f.size() > maxQueuedBytes+2*o.largest:
 		o.mu.Unlock()
 		o.closeSlow()
 		return
 	}
 	o.frames = append(o.frames, f)
-	o.bytes += len(f)
+	o.bytes += f.size()
 	o.mu.Unlock()
 	o.signal()
 }
@@ -91,7 +114,7 @@ func (o *outbox) close(code int, reason string) {
 }
 
 // take empties it, but for the streams; spare is reused for the next frames.
-func (o *outbox) take(spare [][]byte) (frames [][]byte, feeds []*feed, end *closing) {
+func (o *outbox) take(spare []queued) (frames []queued, feeds []*feed, end *closing) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	frames, o.frames, o.bytes = o.frames, spare[:0], 0

@@ -52,8 +52,8 @@ type socket struct {
 	started chan struct{} // closed when pings begin
 	done    chan struct{} // closed when nothing is written any more
 
-	compression *compression // nil: none
-	omitsClose  bool         // see Binary.OmitsCloseFrame
+	compresses bool
+	omitsClose bool // see Binary.OmitsCloseFrame
 }
 
 func newSocket(ws *websocket.Conn, conn *socketConn, clock clock, limit int64) *socket {
@@ -75,7 +75,7 @@ const readSlack = 64 << 10
 
 // setReadLimit bounds the bytes of a message.
 func (s *socket) setReadLimit(limit int64) {
-	if s.ws.SetReadLimit(limit); s.compression != nil {
+	if s.ws.SetReadLimit(limit); s.compresses {
 		s.conn.maxUnread.Store(limit + readSlack)
 	}
 }
@@ -94,8 +94,8 @@ func (s *socket) read(ctx context.Context) (websocket.MessageType, []byte, error
 	}
 	b := s.conn.budget.Load()
 	b.spendMessage()
-	s.conn.heard.Store(int64(time.Since(s.conn.begun)))           // a slowed client's messages can wait in the buffer for long
-	if wire := int(s.conn.unread.Swap(0)); s.compression != nil { // a few kilobytes can inflate to the largest message
+	s.conn.heard.Store(int64(time.Since(s.conn.begun)))   // a slowed client's messages can wait in the buffer for long
+	if wire := int(s.conn.unread.Swap(0)); s.compresses { // a few kilobytes can inflate to the largest message
 		b.spendBytes(len(message) - wire)
 	}
 	return kind, message, err
@@ -186,7 +186,7 @@ type writer struct {
 	pings   *time.Ticker
 	tick    <-chan time.Time
 	flushed time.Time
-	spare   [][]byte
+	spare   []queued
 }
 
 // writeBuffers are shared, so that an idle socket holds none.
@@ -200,6 +200,10 @@ func (w *writer) stop() {
 
 // flush writes all that waits, in few writes.
 func (w *writer) flush() (*closing, error) {
+	select {
+	case <-w.socket.wake: // for something that this flush takes
+	default:
+	}
 	frames, feeds, end := w.socket.take(w.spare)
 	err := w.send(frames)
 	clear(frames)
@@ -237,31 +241,33 @@ func (w *writer) leave(ctx context.Context) error {
 }
 
 // send joins consecutive frames into writes of up to maxWrite.
-func (w *writer) send(frames [][]byte) (err error) {
+func (w *writer) send(frames []queued) (err error) {
 	for i, f := range frames {
-		frames[i] = w.socket.compression.compress(f)
+		if w.socket.compresses && !f.isPayload {
+			frames[i].data = compress(f.data)
+		}
 	}
 	for len(frames) > 0 && err == nil {
-		n, size := 1, len(frames[0])
-		for ; n < len(frames) && size+len(frames[n]) <= maxWrite; n++ {
-			size += len(frames[n])
+		n, size := 1, frames[0].size()
+		for ; n < len(frames) && size+frames[n].size() <= maxWrite; n++ {
+			size += frames[n].size()
 		}
 		err, frames = w.sendJoined(frames[:n]), frames[n:]
 	}
 	return err
 }
 
-func (w *writer) sendJoined(frames [][]byte) error {
-	if len(frames) == 1 {
-		return w.socket.conn.send(frames[0])
+func (w *writer) sendJoined(frames []queued) error {
+	if len(frames) == 1 && !frames[0].isPayload {
+		return w.socket.conn.send(frames[0].data)
 	}
 	buffer, _ := writeBuffers.Get().(*[maxWrite]byte)
 	defer writeBuffers.Put(buffer)
-	size := 0
+	joined := buffer[:0] // a single larger message replaces it
 	for _, f := range frames {
-		size += copy(buffer[size:], f)
+		joined = f.appendTo(joined)
 	}
-	return w.socket.conn.send(buffer[:size])
+	return w.socket.conn.send(joined)
 }
 
 func pauseFor(ctx context.Context, d time.Duration) {

@@ -142,7 +142,7 @@ func (s *Sockets) accept(w http.ResponseWriter, r *http.Request, name string, li
 	}
 	s.Logger.Info("New incoming " + name + " WebSocket connection, accepting")
 	socket := newSocket(ws, conn, s.clock, limit)
-	socket.compression = negotiatedCompression(w.Header())
+	socket.compresses = negotiatedCompression(w.Header())
 	socket.setReadLimit(int64(maxFirstMessage + max(len(s.Token), len(s.Old.Token))))
 	socket.greeted = s.waiting.add(socket)
 	if !s.startWriter(socket, name, r.RemoteAddr) {

@@ -86,5 +86,7 @@ func unwrap(text string) (*lkpb.JoinRequest, error) {
 
 // unbase64 takes both alphabets. A plus sign that the client has not escaped arrives as a space.
 func unbase64(text string) ([]byte, error) {
-	return base64.RawURLEncoding.DecodeString(strings.NewReplacer("+", "-", " ", "-", "/", "_", "=", "").Replace(text))
+	return base64.RawURLEncoding.DecodeString(toRawURL.Replace(text))
 }
+
+var toRawURL = strings.NewReplacer("+", "-", " ", "-", "/", "_", "=", "")

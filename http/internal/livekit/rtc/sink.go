@@ -40,17 +40,22 @@ func (k *sink) Send(frame []byte) {
 		s.echo.profile.Store(int64(len(frame)))
 		s.tokens.update(k.peer, *out.Profile)
 	case out.Response != nil:
+		s.respond(out.Response)
+	}
+}
+
+func (s *session) respond(response []byte) {
+	switch field, _, _ := protowire.ConsumeTag(response); field {
+	case livekit.UpdateField:
+		s.echo.noteUpdate(response, s.sid)
+	case leaveField:
 		var r lkpb.SignalResponse
-		field, _, _ := protowire.ConsumeTag(out.Response)
-		if field == livekit.UpdateField {
-			s.echo.noteUpdate(out.Response, s.sid)
-		}
-		if field == leaveField && proto.Unmarshal(out.Response, &r) == nil {
-			s.sendLeave(r.GetLeave().GetAction(), out.Response)
-		} else {
-			s.client.Send(out.Response)
+		if proto.Unmarshal(response, &r) == nil {
+			s.sendLeave(r.GetLeave().GetAction(), response)
+			return
 		}
 	}
+	s.client.Send(response)
 }
 
 // Close must not block, and its caller may hold locks that Gone and Join need.

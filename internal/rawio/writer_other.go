@@ -1,13 +1,13 @@
 //go:build !unix
 
-package fast
+package rawio
 
 import "net"
 
 // Writer is for systems on which a socket can be written to without waiting.
 type Writer struct{}
 
-// NewWriter is nil: whoever sends leaves writing to the link's goroutine.
+// NewWriter is nil: the caller makes an ordinary write.
 func NewWriter(net.Conn) *Writer { return nil }
 
 // TryWrite is never called.

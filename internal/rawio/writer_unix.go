@@ -1,12 +1,10 @@
 //go:build unix
 
-package fast
+package rawio
 
 import (
 	"net"
 	"syscall"
-
-	"github.com/fjord-media/fjord/internal/rawio"
 )
 
 // Writer writes to a socket as much as that takes without waiting.
@@ -43,6 +41,6 @@ func (w *Writer) TryWrite(b []byte) int {
 
 // once makes one system call. It is never to be repeated.
 func (w *Writer) once(fd uintptr) bool {
-	w.n, _ = rawio.Write(fd, w.data) // see TryWrite
+	w.n, _ = Write(fd, w.data) // see TryWrite
 	return true
 }
