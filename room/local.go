@@ -14,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/roomrecord"
 	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/unexported"
 )
 
 // Registered names of the supervisors.
@@ -57,6 +58,7 @@ type LocalOptions struct {
 // Local is the rooms of this node; it implements Service. Each room is an
 // actor; the room supervisor starts and ends them, and restarts none.
 type Local struct {
+	headers
 	address string
 	system  *actor.System
 	logger  *slog.Logger
@@ -113,6 +115,7 @@ func NewLocal(opts LocalOptions) *Local {
 		quietEvents:    opts.QuietEvents,
 		webhookChanged: opts.WebhookChanged,
 	}
+	l.headers = unexported.New(l.header)
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
 	}
@@ -245,12 +248,28 @@ func (l *Local) Get(_ context.Context, id ID) (Room, error) {
 // Snapshot is Get without Track.Speaking, and zero for a missing room. LocalOptions.Events may call it,
 // also for the end of the room.
 func (l *Local) Snapshot(id ID) Room {
-	if e, ok := l.rooms.get(id); ok {
-		if r := cmp.Or(e.snap.Load(), e.final.Load()); r != nil {
-			return r.room()
-		}
+	if r := l.lastSnapshot(id); r != nil {
+		return r.room()
 	}
 	return Room{}
+}
+
+// headers gives Local.header to package server.
+type headers = unexported.Value[func(ID) Room]
+
+// header is Snapshot without Room.Peers, which each change of a peer would copy again.
+func (l *Local) header(id ID) Room {
+	if r := l.lastSnapshot(id); r != nil {
+		return r.header
+	}
+	return Room{}
+}
+
+func (l *Local) lastSnapshot(id ID) *snapshot {
+	if e, ok := l.rooms.get(id); ok {
+		return cmp.Or(e.snap.Load(), e.final.Load())
+	}
+	return nil
 }
 
 // List returns snapshots of all rooms, in no order.

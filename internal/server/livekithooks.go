@@ -7,6 +7,7 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/eventcluster"
 	"github.com/fjord-media/fjord/internal/eventlog"
+	"github.com/fjord-media/fjord/internal/unexported"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -24,7 +25,8 @@ func (s *server) withLiveKitWebhooks(o httpapi.WebhookOptions) httpapi.WebhookOp
 // translate takes the events of this node's rooms that do not span.
 func (f *frontend) translate(e room.Event, send bool) {
 	if f.hooks.Translator != nil && !room.OutlivesRoom(e) {
-		f.appendAll(f.hooks.Translator.Translate(e, f.server.rooms.Snapshot(e.Room()), send))
+		withoutPeers := unexported.Of[func(room.ID) room.Room](f.server.rooms)
+		f.appendAll(f.hooks.Translator.Translate(e, withoutPeers(e.Room()), send))
 	}
 }
 
