@@ -11,7 +11,7 @@ import (
 const (
 	pageSlots = 64
 	// pageBytes ends a page early, because each flush writes the whole last page again.
-	pageBytes = 32 << 10
+	pageBytes = 8 << 10
 )
 
 // slots is a set of a page's records.
