@@ -66,7 +66,7 @@ func (s *Socket) deliver(p *rtp.Packet, r *Route, f *frames) {
 	case owner == nil:
 		p.Release()
 	case isDTLS(b):
-		owner.dtls.push(b)
+		owner.dtls.push(b, f)
 		p.Release()
 	case isMedia(b):
 		owner.enqueue(p, r, f)

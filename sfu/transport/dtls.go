@@ -128,9 +128,9 @@ func parseFingerprint(text string) (string, error) {
 	return strings.ToUpper(value), nil
 }
 
-func (d *dtlsEnd) push(b []byte) {
+func (d *dtlsEnd) push(b []byte, f *frames) {
 	if r := d.records.Load(); r != nil {
-		b = r.push(b)
+		b = r.push(b, f)
 	} else if d.over.Load() {
 		d.takeAlert(b)
 	}

@@ -23,11 +23,18 @@ type Inherited struct {
 }
 
 // OnMedia runs a function on the media goroutine, unless the session closes first.
-func (c *Session) OnMedia(fn func()) {
+func (c *Session) OnMedia(fn func()) { c.call(fn, nil) }
+
+// call is OnMedia for a reader, which may run the function itself after its present batch. f is as in enqueue.
+func (c *Session) call(fn func(), f *frames) {
 	c.mu.Lock()
 	c.calls = append(c.calls, fn)
 	c.mu.Unlock()
-	c.wakeMedia()
+	if f != nil {
+		f.ready = append(f.ready, c)
+	} else {
+		c.wakeMedia()
+	}
 }
 
 // Export runs on the media goroutine, after Handler.Ready. The keys must never be sent unencrypted.

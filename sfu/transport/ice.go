@@ -233,7 +233,10 @@ func (r *Route) sendControl(b []byte) {
 }
 
 func (r *Route) transmit(b []byte) {
-	r.send(append(make([]byte, r.headroom(), r.headroom()+len(b)), b...), content{})
+	if room := r.headroom(); room > 0 {
+		b = append(make([]byte, room, room+len(b)), b...)
+	}
+	r.send(b, content{})
 }
 
 // forgetDirect forgets the address that was used longest ago, but never the one

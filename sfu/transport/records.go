@@ -67,7 +67,7 @@ func (r *Records) OnClose(closed func()) {
 }
 
 // push queues the application data and the alerts of a datagram, and returns all but the application data.
-func (r *Records) push(datagram []byte) (rest []byte) {
+func (r *Records) push(datagram []byte, f *frames) (rest []byte) {
 	records, _ := recordlayer.UnpackDatagram(datagram) // malformed: none
 	r.mu.Lock()
 	idle := len(r.queue) == 0
@@ -83,7 +83,7 @@ func (r *Records) push(datagram []byte) (rest []byte) {
 	wake := idle && len(r.queue) > 0 && r.receive != nil
 	r.mu.Unlock()
 	if wake {
-		r.session.OnMedia(r.deliver)
+		r.session.call(r.deliver, f)
 	}
 	return rest
 }

@@ -62,7 +62,7 @@ type link interface {
 	IsClient() bool
 	OnClose(closed func())
 	Listen(receive func([]byte))
-	Send(packet []byte)
+	Send(packet []byte) // it does not keep the packet
 	CountDropped(messages int)
 	Stop(state []byte) ([]byte, error)
 	Continue(sealed []byte) ([]byte, error)

@@ -3,6 +3,7 @@ package datachannel
 import (
 	"encoding/binary"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/run"
@@ -13,17 +14,24 @@ const (
 	directLimit = minPrompt
 	// minDirectWait keeps jitter from starting a sender.
 	minDirectWait = 100 * time.Millisecond
+	// A client acknowledges every second packet, and a single one after sackDelay (RFC 9260 §6.2).
+	sackDelay = 200 * time.Millisecond
+	// streamGap is the longest time between packets after which a further one is expected within sackDelay.
+	streamGap = 150 * time.Millisecond
 )
 
-// direct transmits a flight of a few small messages once. That is all that most messages need, and
-// costs far less than Pion's association. At any sign of loss, a sender transmits the whole flight again.
+// direct transmits a flight of a few small messages. That is all that most messages need, and
+// costs far less than Pion's association. After a gap or a second timeout, a sender transmits the whole flight again.
 type direct struct {
-	sent   int           // messages at the head of the flight
-	since  time.Time     // of the first of them, or of the last progress
-	rtt    time.Duration // of the last message that had an empty flight; 0: not known
-	timed  bool          // since is when the first was sent
-	failed bool
-	timer  *time.Timer
+	sent     int           // messages at the head of the flight
+	since    time.Time     // of the first of them, or of the last progress
+	rtt      time.Duration // of the last message that had an empty flight; 0: not known
+	last     time.Time     // of the last packet
+	deferred bool          // the flight is one packet, whose SACK may wait for the next
+	timed    bool          // since is when the first was sent
+	repeated bool          // without progress since
+	failed   bool
+	timer    *time.Timer
 }
 
 // sendDirectly reports false if the flight needs a sender.
@@ -34,42 +42,62 @@ func (c *Channels) sendDirectly() bool {
 	if d.failed || out.Bytes+out.LossyBytes > directLimit || len(c.backlog.flows) > 0 || slices.ContainsFunc(fresh, unfit) {
 		return false
 	}
-	if d.sent == 0 {
-		d.timed = true
+	if len(fresh) == 0 {
+		return true
+	}
+	// A SACK costs as much as a packet, so a stream gets one for two. It shows a loss by its next packet.
+	begins := d.sent == 0 || d.deferred
+	d.deferred, d.last = d.sent == 0 && now.Sub(d.last) < streamGap && out.Bytes+out.LossyBytes < fragmentSize/2, now
+	if begins {
+		d.timed = !d.deferred
 		c.awaitAcknowledgement(now)
 	}
-	var bundle []byte
-	for i := range fresh {
-		m := &fresh[i]
-		m.withheld = true // a sender must not count it as dropped
-		bundle = append(bundle, pad(m.chunk())...)
-		if i+1 == len(fresh) || packetHeader+len(bundle)+dataHeader+len(fresh[i+1].Payload) > packetSize {
-			c.link.Send(c.state.packet(bundle))
-			bundle = nil
-		}
-	}
+	c.sendBundled(fresh)
 	d.sent = len(out.Messages)
 	return true
 }
 
-// chunk is the DATA chunk of a message of one fragment. It asks for a SACK without delay.
-func (m *outgoing) chunk() []byte {
-	flags := uint32(flagBegin | flagEnd | flagImmediate)
+var packetBuffers = sync.Pool{New: func() any { return new([packetSize]byte) }}
+
+// sendBundled takes messages of one fragment each.
+func (c *Channels) sendBundled(list []outgoing) {
+	buffer, _ := packetBuffers.Get().(*[packetSize]byte)
+	defer packetBuffers.Put(buffer)
+	for len(list) > 0 {
+		p := appendHeader(buffer[:0], c.state.Ports, c.state.PeerTag)
+		for ; len(list) > 0 && len(p)+dataHeader+len(list[0].Payload) <= packetSize; list = list[1:] {
+			list[0].withheld = true // a sender must not count it as dropped
+			p = list[0].appendChunk(p, !c.direct.deferred)
+		}
+		c.link.Send(sealPacket(p))
+	}
+}
+
+// appendChunk adds the DATA chunk of a message of one fragment.
+func (m *outgoing) appendChunk(b []byte, immediateSack bool) []byte {
+	flags := uint32(flagBegin | flagEnd)
+	if immediateSack {
+		flags |= flagImmediate
+	}
 	if m.Lossy {
 		flags |= flagUnordered
 	}
-	b := make([]byte, 0, dataHeader+len(m.Payload))
-	for _, word := range [...]uint32{chunkData<<24 | flags<<16 | uint32(cap(b)), m.TSN, uint32(m.Stream)<<16 | uint32(m.Sequence), m.Protocol} {
+	size := uint32(dataHeader + len(m.Payload))
+	for _, word := range [...]uint32{chunkData<<24 | flags<<16 | size, m.TSN, uint32(m.Stream)<<16 | uint32(m.Sequence), m.Protocol} {
 		b = binary.BigEndian.AppendUint32(b, word)
 	}
-	return append(b, m.Payload...)
+	return pad(append(b, m.Payload...))
 }
 
 func (d *direct) wait() time.Duration {
 	if d.rtt == 0 {
 		return maxRTO * time.Millisecond
 	}
-	return min(max(minDirectWait, 2*d.rtt), maxRTO*time.Millisecond)
+	wait := max(minDirectWait, 2*d.rtt)
+	if d.deferred {
+		wait += sackDelay
+	}
+	return min(wait, maxRTO*time.Millisecond)
 }
 
 func (c *Channels) awaitAcknowledgement(now time.Time) {
@@ -82,10 +110,24 @@ func (c *Channels) awaitAcknowledgement(now time.Time) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if d.sent > 0 && time.Since(d.since) >= d.wait() {
-			d.failed = true
-			c.transmit()
+			c.acknowledgementOverdue()
 		}
 	})
+}
+
+// acknowledgementOverdue repeats a reliable flight once, because a busy client is more often the
+// cause than a loss. Lossy messages need a sender, which can abandon them.
+func (c *Channels) acknowledgementOverdue() {
+	d, out := &c.direct, &c.state.Out
+	if d.repeated || out.LossyBytes > 0 {
+		d.failed = true
+		c.transmit()
+		return
+	}
+	d.deferred = false
+	d.repeated, d.timed, d.rtt = true, false, d.wait() // that doubles the wait (RFC 9260 §6.3.3)
+	c.sendBundled(out.Messages[:d.sent])
+	c.awaitAcknowledgement(time.Now())
 }
 
 // acknowledgeDirect takes the body of a SACK. After a move it may cover TSNs that only the old node has sent.
@@ -103,6 +145,7 @@ func (c *Channels) acknowledgeDirect(sack []byte, now time.Time) {
 	if d.timed {
 		d.rtt, d.timed = max(now.Sub(d.since), 1), false
 	}
+	d.repeated, d.deferred = false, false
 	if d.sent -= arrived; d.sent > 0 {
 		c.awaitAcknowledgement(now)
 	} else {
@@ -112,7 +155,7 @@ func (c *Channels) acknowledgeDirect(sack []byte, now time.Time) {
 
 // stop leaves the flight to a sender, or follows the flight's end.
 func (d *direct) stop() {
-	if d.sent, d.failed = 0, false; d.timer != nil {
+	if d.sent, d.deferred, d.repeated, d.failed = 0, false, false, false; d.timer != nil {
 		d.timer.Stop()
 	}
 }

@@ -1,6 +1,7 @@
 package datachannel
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,5 +63,69 @@ func TestCorkedMessagesArriveTogether(t *testing.T) {
 			t.Error("a sender runs")
 		}
 		ages.check(t, 'r', 4, 45*time.Millisecond, 45*time.Millisecond)
+	})
+}
+
+func TestAStreamGetsOneSackForTwoPackets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, 0, 1<<20)
+		c, ages := w.connectStamped()
+		until(t, "the sender ends", c.idle)
+		var sacks atomic.Int32
+		receive := *w.listener.Load()
+		w.Listen(func(p []byte) { sacks.Add(1); receive(p) })
+		for _, count := range []int{100, 101} { // the last packet asks for its SACK, or does not
+			for range count {
+				check(t, c.Send(reliably("reliable", stamped('r', 200))))
+				time.Sleep(80 * time.Millisecond)
+			}
+			if time.Sleep(500 * time.Millisecond); c.hasSender() {
+				t.Error("a sender runs")
+			}
+		}
+		if n := sacks.Load(); n > 104 {
+			t.Errorf("%d SACKs for 201 packets", n)
+		}
+		ages.check(t, 'r', 201, 35*time.Millisecond, 35*time.Millisecond)
+	})
+}
+
+func TestEachLossInAStreamIsRepaired(t *testing.T) {
+	for lost := range 6 {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 1, 0, 1<<20)
+			c, ages := w.connectStamped()
+			until(t, "the sender ends", c.idle)
+			check(t, c.Send(reliably("reliable", stamped('t', 200)))) // measures the RTT
+			time.Sleep(time.Second)
+			for n := range 6 {
+				if n == lost {
+					w.down.setLoss(1)
+				}
+				check(t, c.Send(reliably("reliable", stamped('r', 200))))
+				w.down.setLoss(0)
+				time.Sleep(80 * time.Millisecond)
+			}
+			time.Sleep(3 * time.Second)
+			ages.check(t, 'r', 6, 100*time.Millisecond, 360*time.Millisecond)
+		})
+	}
+}
+
+func TestABusyClientNeedsNoSender(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, 0, 1<<20)
+		c, ages := w.connectStamped()
+		until(t, "the sender ends", c.idle)
+		w.down.mu.Lock()
+		w.down.stall = 200 * time.Millisecond
+		w.down.mu.Unlock()
+		for range 200 {
+			check(t, c.Send(reliably("reliable", stamped('r', 200))))
+			if time.Sleep(400 * time.Millisecond); c.hasSender() {
+				t.Fatal("a sender runs")
+			}
+		}
+		ages.check(t, 'r', 200, 200*time.Millisecond, 235*time.Millisecond)
 	})
 }

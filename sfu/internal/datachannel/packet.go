@@ -81,6 +81,8 @@ func words(values ...uint32) []byte {
 	return b
 }
 
+func padded(size int) int { return (size + 3) &^ 3 }
+
 func pad(b []byte) []byte { return append(b, make([]byte, -len(b)&3)...) }
 
 // parameter pads all parts but the last, whose padding does not count in the length.
@@ -96,7 +98,15 @@ func parameter(kind uint16, parts ...[]byte) []byte {
 func chunk(kind byte, parts ...[]byte) []byte { return parameter(uint16(kind)<<8, parts...) }
 
 func packet(ports, tag uint32, chunks []byte) []byte {
-	b := pad(append(words(ports, tag, 0), chunks...))
+	return sealPacket(pad(append(appendHeader(make([]byte, 0, packetHeader+padded(len(chunks))), ports, tag), chunks...)))
+}
+
+func appendHeader(b []byte, ports, tag uint32) []byte {
+	return append(binary.BigEndian.AppendUint64(b, uint64(ports)<<32|uint64(tag)), 0, 0, 0, 0)
+}
+
+// sealPacket sets the checksum.
+func sealPacket(b []byte) []byte {
 	binary.LittleEndian.PutUint32(b[8:], crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
 	return b
 }

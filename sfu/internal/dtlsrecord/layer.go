@@ -119,6 +119,9 @@ func (l *Layer) IsClient() bool {
 	return l.state[clientAt] == 1
 }
 
+// plaintexts are for Pion's Encrypt, which copies its result.
+var plaintexts = sync.Pool{New: func() any { return new([]byte) }}
+
 // Seal returns a record, or nil unless the layer runs.
 func (l *Layer) Seal(kind protocol.ContentType, payload []byte) []byte {
 	l.mu.Lock()
@@ -129,7 +132,10 @@ func (l *Layer) Seal(kind protocol.ContentType, payload []byte) []byte {
 		return nil
 	}
 	l.next++
-	record, err := l.gcm.Encrypt(&recordlayer.RecordLayer{Header: h}, append(header, payload...))
+	plain, _ := plaintexts.Get().(*[]byte)
+	defer plaintexts.Put(plain)
+	*plain = append(append((*plain)[:0], header...), payload...)
+	record, err := l.gcm.Encrypt(&recordlayer.RecordLayer{Header: h}, *plain)
 	if err != nil {
 		return nil
 	}
