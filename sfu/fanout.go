@@ -5,89 +5,72 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/subscription"
 )
-
-// Waking a session costs a write, however many notices it has. So a busy room wakes its sessions in
-// batches. The notices keep their order, and anything urgent for a session takes them along.
-var (
-	// An application may wait for a message, whereas a change of a participant is only shown.
-	messageWakes = budget.Limit{Rate: 2000, Burst: 1000}
-	updateWakes  = budget.Limit{Rate: 150, Burst: 300}
-)
-
-// joinDelay is short enough for a name that appears on a screen.
-const joinDelay = 100 * time.Millisecond
-
-// batches spaces the times at which a room wakes its sessions for one kind of notices.
-type batches struct {
-	wakes budget.Bucket
-	due   time.Time
-}
-
-// next returns when a broadcast is due, at most half a second from now. The zero time means at once.
-func (b *batches) next(limit budget.Limit, receivers int) time.Time {
-	now := time.Now()
-	if !now.Before(b.due) {
-		b.due = now.Add(b.wakes.Delay(limit, now))
-		b.wakes.Charge(limit, min(receivers, limit.Rate/2), now)
-	}
-	if b.due.Equal(now) {
-		return time.Time{}
-	}
-	return b.due
-}
-
-// nextOfOne is next for a caller that asks once for each session instead of once for the room.
-func (b *batches) nextOfOne(limit budget.Limit, longest time.Duration) time.Time {
-	now := time.Now()
-	delay := b.wakes.Delay(limit, now)
-	if delay < longest {
-		b.wakes.Charge(limit, 1, now)
-	}
-	if !now.Before(b.due) {
-		if delay == 0 {
-			return time.Time{}
-		}
-		b.due = now.Add(min(delay, longest))
-	}
-	return b.due
-}
 
 // fanout is what the sessions share of the notice that is being broadcast. It is zero at other times.
 type fanout struct {
-	due          time.Time      // zero: at once
-	cache        *dialect.Cache // for the notice's encodings
+	due          time.Time // zero: at once
+	notice       *sharedNotice
 	publications *dialect.Publications
-	outdated     *atomic.Bool // see Member.batched
+}
+
+// sharedNotice is a notice with what its receivers need to make only once.
+type sharedNotice struct {
+	Notice
+	cache    *dialect.Cache      // for its encodings; nil: it has one receiver
+	update   dialect.Update      // of an EndpointAdded or EndpointUpdated
+	left     subscription.Change // of an EndpointRemoved
+	outdated atomic.Bool         // see Member.batched
+}
+
+func newSharedNotice(n Notice, cache *dialect.Cache) *sharedNotice {
+	shared := &sharedNotice{Notice: n, cache: cache}
+	switch n := n.(type) {
+	case EndpointAdded:
+		shared.update = &dialect.EndpointAdded{Endpoint: n.Endpoint, Cache: cache}
+	case EndpointUpdated:
+		shared.update = dialect.EndpointUpdated{Endpoint: n.Endpoint, Cache: cache}
+	case EndpointRemoved:
+		shared.left = subscription.Left{Endpoint: n.ID, Tracks: n.Tracks, Reason: n.reason}
+	}
+	return shared
+}
+
+// of takes the argument of Endpoint.Notify.
+func (f *fanout) of(n Notice) *sharedNotice {
+	if f.notice != nil {
+		return f.notice
+	}
+	return newSharedNotice(n, nil)
 }
 
 // broadcast tells all members but one (nil: all).
 func (r *Room) broadcast(but *Member, n Notice) {
 	r.directory.note(n)
-	r.fanout = fanout{cache: &dialect.Cache{}}
 	defer func() { r.fanout = fanout{} }()
-	switch n := n.(type) {
+	switch about := n.(type) {
 	case EndpointAdded:
-		r.fanout.cache, r.fanout.due = but.cache, time.Now().Add(joinDelay)
-		if due := r.updates.next(updateWakes, r.size()); due.After(r.fanout.due) {
-			r.fanout.due = due
-		}
+		r.fanout = fanout{due: r.batches.ofJoin(r.size()), notice: newSharedNotice(n, but.cache)}
 	case EndpointUpdated:
-		m := r.member(n.Endpoint.ID)
-		r.fanout.cache, r.fanout.due = m.cache, r.updates.next(updateWakes, r.size())
+		m := r.member(about.Endpoint.ID)
+		r.fanout = fanout{due: r.batches.ofChange(len(m.tracks) > 0, r.size()), notice: newSharedNotice(n, m.cache)}
 		if m.batched != nil {
-			m.batched.Store(true)
+			m.batched.outdated.Store(true)
 		}
 		if m.batched = nil; !r.fanout.due.IsZero() {
-			m.batched = new(atomic.Bool)
+			m.batched = r.fanout.notice
 		}
-		r.fanout.outdated = m.batched
-	case EndpointRemoved, TrackUpdated, TrackMuted, EncodingToggled:
-		r.fanout.due = r.updates.next(updateWakes, r.size())
+	case EndpointRemoved:
+		r.fanout.due = r.batches.ofChange(len(about.Tracks) > 0, r.size())
+	case TrackUpdated, TrackMuted, EncodingToggled:
+		r.fanout.due = r.batches.ofChange(true, r.size())
 	case Message:
-		r.fanout.due = r.messages.next(messageWakes, r.size())
+		r.fanout.due = r.batches.ofMessage(r.size())
+	}
+	if r.fanout.notice == nil {
+		r.fanout.notice = newSharedNotice(n, &dialect.Cache{})
 	}
 	for m := range r.everyone() {
 		if m != but {
@@ -108,7 +91,7 @@ func (r *Room) publicationsOf(owner string) *dialect.Publications {
 	if m := r.member(owner); m != nil {
 		list.Endpoints[owner] = slices.Clone(m.tracks)
 	}
-	if r.fanout.cache != nil {
+	if r.fanout.notice != nil {
 		r.fanout.publications = list
 	}
 	return list
@@ -125,13 +108,8 @@ func (r *Room) caches() []*dialect.Cache {
 
 // postNotice is post for what follows from a notice. Room.mu is held.
 func (s *session) postNotice(fn func()) {
-	due, outdated := s.peer.room.fanout.due, s.peer.room.fanout.outdated
-	if due.IsZero() {
-		s.post(fn)
-		return
-	}
-	s.peer.box.postLater(due, func() {
-		if !s.closed && (outdated == nil || !outdated.Load()) {
+	s.peer.box.postLater(s.peer.room.fanout.due, func() {
+		if !s.closed {
 			fn()
 		}
 	})

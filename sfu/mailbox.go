@@ -24,13 +24,26 @@ type mailbox struct {
 	running bool
 	waits   bool // among the delayed ones
 	full    bool
-	queue   []func()
+	queue   []task
 }
 
+// task is a function, or a notice for a session's eventRoster. A room has one of those for each pair
+// of a change and a client, so they need no closure.
+type task struct {
+	fn     func()
+	roster *eventRoster
+	notice *sharedNotice
+}
+
+// keptTasks is the largest queue that an idle mailbox keeps for the next batch.
+const keptTasks = 64
+
 // post adds a function. It never blocks.
-func (m *mailbox) post(fn func()) {
+func (m *mailbox) post(fn func()) { m.postTask(task{fn: fn}) }
+
+func (m *mailbox) postTask(t task) {
 	m.mu.Lock()
-	start := m.add(fn)
+	start := m.add(t)
 	m.running = m.running || start
 	m.mu.Unlock()
 	if start {
@@ -39,10 +52,16 @@ func (m *mailbox) post(fn func()) {
 }
 
 // postLater adds a function that may wait for others, until due at most. It still has its
-// turn before what is posted after it.
-func (m *mailbox) postLater(due time.Time, fn func()) {
+// turn before what is posted after it. The zero time means at once.
+func (m *mailbox) postLater(due time.Time, fn func()) { m.postTaskLater(due, task{fn: fn}) }
+
+func (m *mailbox) postTaskLater(due time.Time, t task) {
+	if due.IsZero() {
+		m.postTask(t)
+		return
+	}
 	m.mu.Lock()
-	wait, listed := m.add(fn), m.waits
+	wait, listed := m.add(t), m.waits
 	m.waits = m.waits || wait
 	m.mu.Unlock()
 	if wait {
@@ -62,42 +81,47 @@ func (m *mailbox) due() {
 	}
 }
 
-// add appends a function and reports whether nobody is there to run it. m.mu is held.
-func (m *mailbox) add(fn func()) bool {
+// add appends a task and reports whether the mailbox needs a goroutine. m.mu is held.
+func (m *mailbox) add(t task) bool {
 	if m.full {
 		return false
 	}
 	if len(m.queue) >= mailboxLimit {
 		m.full = true
-		m.queue = []func(){func() { m.failed(fmt.Errorf("%s: %d events wait", m.name, mailboxLimit)) }}
+		m.queue = []task{{fn: func() { m.failed(fmt.Errorf("%s: %d events wait", m.name, mailboxLimit)) }}}
 	} else {
-		m.queue = append(m.queue, fn)
+		m.queue = append(m.queue, t)
 	}
 	return !m.running
 }
 
 func (m *mailbox) run() {
-	for {
-		m.mu.Lock()
-		if len(m.queue) == 0 {
-			m.running = false
-			m.queue = nil
-			m.mu.Unlock()
-			return
-		}
-		fn := m.queue[0]
-		m.queue = m.queue[1:]
+	m.mu.Lock()
+	first, ran := m.queue[:cap(m.queue)], 0
+	for ; len(m.queue) > 0; ran++ {
+		t := m.queue[0]
+		m.queue[0], m.queue = task{}, m.queue[1:]
 		m.mu.Unlock()
-		m.call(fn)
+		m.call(t)
+		m.mu.Lock()
 	}
+	if m.running, m.queue = false, nil; len(first) <= keptTasks {
+		clear(first[:min(ran, len(first))]) // a queue that has grown meanwhile has left its tasks here
+		m.queue = first[:0]
+	}
+	m.mu.Unlock()
 }
 
 // call keeps a panic to the peer that caused it.
-func (m *mailbox) call(fn func()) {
+func (m *mailbox) call(t task) {
 	defer func() {
 		if v := recover(); v != nil {
 			m.failed(&run.PanicError{Name: m.name, Value: v, Stack: debug.Stack()})
 		}
 	}()
-	fn()
+	if t.fn != nil {
+		t.fn()
+	} else {
+		t.roster.take(t.notice)
+	}
 }

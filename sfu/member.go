@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"sync/atomic"
 
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
@@ -28,9 +27,9 @@ type Member struct {
 	withheld bool
 	cache    *dialect.Cache // of info
 	waiting  waitingUpdates
-	// batched belongs to its last EndpointUpdated, if that waits for a batch and no other notice about
-	// the member has followed. The next one sets it, and sessions then skip the former.
-	batched *atomic.Bool
+	// batched is its last EndpointUpdated, if that waits for a batch and no other notice about
+	// the member has followed. The next one outdates it, and sessions then skip it.
+	batched *sharedNotice
 }
 
 // Publish announces tracks to the others; media may be written at once.

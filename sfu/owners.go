@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
@@ -61,9 +62,12 @@ func (c sessionCommands) Receives(t *Track) bool             { return c.s.receiv
 func (c sessionCommands) Select(s dialect.Selection)         { c.s.changeSelection(s) }
 func (c sessionCommands) Now() int64                         { return c.s.connection.Link().Now() }
 func (c sessionCommands) After(d time.Duration, fn func())   { c.s.after(d, fn) }
-func (c sessionCommands) Post(fn func())                     { c.s.post(fn) }
-func (c sessionCommands) Fail(err error)                     { c.s.fail(err) }
-func (c sessionCommands) AbortMove(cause error)              { c.s.moves.abort(cause) }
+
+func (c sessionCommands) AfterAtMost(d time.Duration, fn func()) { c.After(run.Coarse(d), fn) }
+
+func (c sessionCommands) Post(fn func())        { c.s.post(fn) }
+func (c sessionCommands) Fail(err error)        { c.s.fail(err) }
+func (c sessionCommands) AbortMove(cause error) { c.s.moves.abort(cause) }
 
 func (c sessionCommands) Send(to string, message json.RawMessage, result func(dialect.Refusal)) {
 	c.s.sendMessage(to, message, result)

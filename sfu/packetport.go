@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -25,8 +26,6 @@ const (
 	// count, so that a speaker can send captions to any audience.
 	datagramSize = 1200
 	maxReceivers = 300
-	// maxPacketDelay is how long a busy room gathers a session's packets. Lossy ones must not expire meanwhile.
-	maxPacketDelay = 50 * time.Millisecond
 )
 
 var errNoPackets = errors.New("the session has not joined with packets")
@@ -39,6 +38,7 @@ type packetPort struct {
 	reliable, lossy *rate.Limiter
 	life            context.Context
 	end             context.CancelFunc
+	woken           atomic.Bool // false: no packet waits. Reading it needs no lock.
 
 	// guarded by hub.mu
 	port    *packetbus.Port // nil while the session is not in the room
@@ -49,6 +49,7 @@ type packetPort struct {
 	// of the mailbox
 	saved     *packetbus.Saved // by the previous node
 	lost      bool
+	corked    bool
 	reported  bool  // the bus knows of a backlog
 	scheduled bool  // the next report is
 	taken     int64 // by the client, when that was scheduled
@@ -128,6 +129,9 @@ func (p *packetPort) notice(n Notice) {
 			p.with(func(time.Time) { p.port.Name = packetName(n.Endpoint) })
 		}
 	case EndpointRemoved, endpointAbsent: // its last packets go first
+		if p == nil || !p.woken.Load() {
+			return
+		}
 		p.with(func(time.Time) {
 			if mark, waits := p.port.Unread(); waits {
 				p.wake(mark)
@@ -140,8 +144,8 @@ func (p *packetPort) notice(n Notice) {
 func (p *packetPort) wake(mark packetbus.Mark) {
 	s := p.session
 	var due time.Time
-	if !p.reading {
-		due = s.peer.room.packets.nextOfOne(messageWakes, maxPacketDelay)
+	if p.woken.Store(true); !p.reading {
+		due = s.peer.room.packets.nextOfOne(p.pace())
 	}
 	if due.IsZero() {
 		s.post(func() { p.read(mark) })
@@ -149,11 +153,26 @@ func (p *packetPort) wake(mark packetbus.Mark) {
 	}
 	s.peer.box.postLater(due, func() {
 		if !s.closed {
+			p.corked = true
 			s.connection.CorkData(true)
 			p.read(mark) // it posts a further read for the later packets
-			s.post(func() { s.connection.CorkData(false) })
+			s.post(p.uncork)
 		}
 	})
+}
+
+func (p *packetPort) uncork() {
+	p.corked = false
+	p.session.connection.CorkData(false)
+	p.report()
+}
+
+// pace is called with hub.mu held.
+func (p *packetPort) pace() pace {
+	if time.Since(p.port.LastLossy()) < lossyMemory {
+		return lossyPace
+	}
+	return packetPace
 }
 
 func (p *packetPort) read(mark packetbus.Mark) {
@@ -162,6 +181,8 @@ func (p *packetPort) read(mark packetbus.Mark) {
 	p.with(func(time.Time) {
 		p.reading = true
 		list, cause = p.port.Read(mark)
+		_, waits := p.port.Unread()
+		p.woken.Store(waits)
 		p.reading = false
 	})
 	s := p.session
@@ -180,6 +201,9 @@ func (p *packetPort) read(mark packetbus.Mark) {
 
 // report passes the client's backlog to the bus, which slows its senders, and repeats that while there is one.
 func (p *packetPort) report() {
+	if p.corked { // what waits for the end of a batch is no backlog
+		return
+	}
 	waiting, taken := p.session.connection.DataBacklog()
 	if len(waiting) > 0 || p.reported {
 		p.with(func(now time.Time) { p.port.Report(waiting, taken, now) })

@@ -55,10 +55,10 @@ type Room struct {
 	directory *directory // nil: no client has a pool
 
 	// see fanout.go
-	fanout            fanout
-	updates, messages batches
-	packets           batches // guarded by packetHub.mu
-	runner            runner
+	fanout  fanout
+	batches batches
+	packets batch // guarded by packetHub.mu
+	runner  runner
 }
 
 func newRoom(e *Engine, o RoomOptions) *Room {

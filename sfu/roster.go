@@ -56,21 +56,25 @@ func (r *eventRoster) notice(n Notice) {
 		})
 		return
 	}
-	cache := s.peer.room.fanout.cache
-	s.postNotice(func() { r.handle(n, cache) })
+	fanout := &s.peer.room.fanout
+	s.peer.box.postTaskLater(fanout.due, task{roster: r, notice: fanout.of(n)})
 }
 
-func (r *eventRoster) handle(n Notice, cache *dialect.Cache) {
-	s := r.session
-	switch n := n.(type) {
+// take runs on the mailbox.
+func (r *eventRoster) take(shared *sharedNotice) {
+	s, cache := r.session, shared.cache
+	if s.closed || shared.outdated.Load() {
+		return
+	}
+	switch n := shared.Notice.(type) {
 	case EndpointAdded:
 		if !r.returns(n.Endpoint) {
-			s.client.Room(&dialect.EndpointAdded{Endpoint: n.Endpoint, Cache: cache})
+			s.client.Room(shared.update)
 		}
 	case EndpointUpdated:
-		s.client.Room(dialect.EndpointUpdated{Endpoint: n.Endpoint, Cache: cache})
+		s.client.Room(shared.update)
 	case EndpointRemoved:
-		s.subscriptions.Apply(subscription.Left{Endpoint: n.ID, Tracks: n.Tracks, Reason: n.reason})
+		s.subscriptions.Apply(shared.left)
 	case endpointAbsent:
 		r.absent[n.Endpoint.ID] = n.Endpoint
 		s.subscriptions.Apply(subscription.Absent{Endpoint: n.Endpoint.ID})

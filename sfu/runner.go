@@ -46,6 +46,7 @@ func (r *runner) serve(context.Context) error {
 		r.ready[0], r.ready = nil, r.ready[1:]
 		r.addSpare()
 		r.mu.Unlock()
+		run.GrowStack()
 		m.run()
 	}
 	r.ready = nil

@@ -39,9 +39,14 @@ func (s *session) notePublications(n Notice) {
 	if joined, ok := n.(Joined); ok && s.join.ListsAllTracks {
 		all := dialect.Publications{Endpoints: map[string][]*Track{}, Complete: true}
 		for _, o := range joined.Others {
-			all.Endpoints[o.ID] = o.Tracks
+			if len(o.Tracks) > 0 || s.moves.arrived { // a client that has moved may have earlier lists
+				all.Endpoints[o.ID] = o.Tracks
+			}
 		}
 		s.post(func() { s.client.Room(all) })
+	}
+	if left, ok := n.(EndpointRemoved); ok && len(left.Tracks) == 0 && s.join.ListsAllTracks {
+		return // the client has that empty list
 	}
 	owner := publisherOf(n)
 	if owner == "" || owner == s.peer.id {

@@ -102,9 +102,9 @@ func (s *session) Info() EndpointInfo {
 func (s *session) Notify(n Notice) {
 	s.notePublications(n)
 	s.packets.notice(n)
-	switch n := n.(type) {
+	switch notice := n; n := n.(type) {
 	case Message:
-		n.cache = s.peer.room.fanout.cache
+		n.cache = s.peer.room.fanout.of(notice).cache
 		s.postNotice(func() { s.deliver(n) })
 		return
 	case EndpointUpdated:

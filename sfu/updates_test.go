@@ -123,7 +123,7 @@ func TestBusyRoomWakesItsClientsInBatches(t *testing.T) {
 			t.Errorf("got %q at %d times", got, wakes)
 		}
 		peers[2].set(999)
-		time.Sleep(500 * time.Millisecond)
+		time.Sleep(time.Second)
 		observer.gets("endpointUpdated 999")
 		time.Sleep(time.Second)
 		peers[1].set(1000)

@@ -5,6 +5,8 @@ import (
 	"runtime/debug"
 
 	"ergo.services/ergo/gen"
+
+	"github.com/fjord-media/fjord/internal/run"
 )
 
 // process runs one Behaviour as an Ergo process.
@@ -53,6 +55,7 @@ func (p *process) init() error {
 // ProcessRun is Ergo's callback: handle what is in the mailbox. An error is
 // the end.
 func (p *process) ProcessRun() error {
+	run.GrowStack()
 	err := p.run()
 	if err != nil {
 		p.awaitLink()

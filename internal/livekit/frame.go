@@ -1,12 +1,12 @@
 package livekit
 
 import (
-	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
@@ -93,9 +93,11 @@ func EncodeResponse(r *lkpb.SignalResponse) ([]byte, error) {
 // UpdateField is that of lkpb.SignalResponse with a ParticipantUpdate.
 const UpdateField = 5
 
-// EncodeParts is EncodeResponse for the parts of an encoded response.
-func EncodeParts(parts [][]byte) []byte {
-	return bytes.Join(append([][]byte{{kindResponse}}, parts...), nil)
+// BeginResponse begins an outbound frame whose response has a message of a size in a field. It has
+// room for that message, which the caller appends.
+func BeginResponse(field protowire.Number, size int) []byte {
+	frame := append(make([]byte, 0, 1+protowire.SizeTag(field)+protowire.SizeBytes(size)), kindResponse)
+	return protowire.AppendVarint(protowire.AppendTag(frame, field, protowire.BytesType), uint64(size))
 }
 
 // EncodeProfile makes an outbound frame.

@@ -113,6 +113,8 @@ type Session interface {
 	Now() int64
 	// After calls a function on the mailbox after a delay, unless the session has ended.
 	After(time.Duration, func())
+	// AfterAtMost is After for periodic work. It may come a little earlier, together with that of other sessions.
+	AfterAtMost(d time.Duration, fn func())
 	// Post calls a function on the mailbox, unless the session has ended. Any goroutine may call it.
 	Post(func())
 	// AbortMove leads to Mover.CancelMove, unless the client has switched already.

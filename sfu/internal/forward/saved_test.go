@@ -72,7 +72,7 @@ func checkSavedPublications(t *testing.T) {
 		"backup": "Track.Backup Backup.Variants",
 	}, saved.Transient{
 		"they belong to this node":           "owner shadow memo forwarded tally workers levels socket mu closed lowestUntil trunkPaused",
-		"the new node has other subscribers": "subs joins available",
+		"the new node has other subscribers": "subs awaited joins available",
 		"the next packets set them":          "speech loudness spokeAt",
 	})
 	saved.Check[Variant, lineState](t, saved.As{

@@ -88,6 +88,7 @@ type Track struct {
 	mu       sync.Mutex
 	closed   bool
 	disabled []string // variants the publisher paused
+	awaited  func()   // see AwaitSubscriber
 }
 
 // Sink takes the media of a subscribed track.
@@ -211,6 +212,7 @@ func (t *Track) Subscribe(s Sink) bool {
 	}
 	list := append(slices.Clone(*t.subs.Load()), s)
 	t.subs.Store(&list)
+	t.endWait()
 	t.mu.Unlock()
 	t.forwarded(1)
 	return true
@@ -326,6 +328,7 @@ func (t *Track) close() {
 	t.closed = true
 	list := *t.subs.Load()
 	t.subs.Store(new([]Sink))
+	t.endWait()
 	t.mu.Unlock()
 	if len(list) > 0 {
 		t.forwarded(-len(list))

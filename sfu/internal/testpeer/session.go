@@ -78,6 +78,9 @@ func (s *Session) After(d time.Duration, fn func()) {
 	slices.SortStableFunc(s.timers, func(a, b timer) int { return cmp.Compare(a.at, b.at) })
 }
 
+// AfterAtMost implements dialect.Session.
+func (s *Session) AfterAtMost(d time.Duration, fn func()) { s.After(d, fn) }
+
 // Post runs a function with Peer.Run, unless the session has ended.
 func (s *Session) Post(fn func()) {
 	s.peer.post(func() {

@@ -1,12 +1,13 @@
 package livekit
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	lk "github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
@@ -169,18 +170,23 @@ func (c *call) welcome(u dialect.Joined) {
 	}
 	c.self.Identity, c.roster.attributes = u.Identity, u.RoomAttributes
 	c.self.setPermissions(u.Permissions, u.Grants)
+	c.roster.expect(len(u.Others))
 	for i, o := range u.Others {
 		c.roster.put(c.roster.descriptionOf(o.EndpointInfo, u.Caches[i]))
 	}
-	others := c.roster.describeAll(joinParticipants)
+	others := c.roster.describeAll()
 	c.roster.room = c.roster.describeRoom()
 	join := &lkpb.JoinResponse{
 		Room: c.roster.room, Participant: c.self.describe(), IceServers: iceServers(conn.Servers()),
 		ServerVersion: lk.ServerVersion, ServerInfo: lk.ServerInfo(), PingInterval: pingInterval, PingTimeout: pingTimeout,
 		SubscriberPrimary: !c.features.OneConnection, FastPublish: true, SifTrailer: []byte(rand.Text()), EnabledPublishCodecs: c.publishCodecs(),
 	}
-	join.ProtoReflect().SetUnknown(bytes.Join(others, nil)) // the encoder copies them as they are
-	c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Join{Join: join}})
+	rest, err := proto.Marshal(join)
+	if err != nil {
+		c.session.Fail(fmt.Errorf("encode the join response: %w", err))
+		return
+	}
+	c.roster.tellAll(joinField, joinParticipants, others, rest)
 	c.joined = true
 	c.self.refreshToken()
 	c.reception.tellStates(false)

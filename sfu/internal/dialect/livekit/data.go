@@ -177,7 +177,7 @@ func (d *data) sendMessage(to []string, message json.RawMessage) {
 		return
 	}
 	for id, p := range d.call.roster.Others {
-		if slices.Contains(to, p.Endpoint.view().Name()) {
+		if slices.Contains(to, p.name) {
 			d.call.session.Send(id, message, result)
 		}
 	}
@@ -186,7 +186,7 @@ func (d *data) sendMessage(to []string, message json.RawMessage) {
 func (d *data) deliverMessage(m dialect.Message) {
 	user := &lkpb.UserPacket{Topic: new(messageTopic), Payload: m.JSON}
 	if p := d.call.roster.Others[m.From]; p != nil {
-		user.ParticipantIdentity, user.ParticipantSid = p.Endpoint.view().Name(), p.SID
+		user.ParticipantIdentity, user.ParticipantSid = p.name, p.sid
 	}
 	payload, err := proto.Marshal(&lkpb.DataPacket{ParticipantIdentity: user.ParticipantIdentity, ParticipantSid: user.ParticipantSid, Value: &lkpb.DataPacket_User{User: user}})
 	if err != nil {

@@ -3,6 +3,8 @@ package livekit
 import (
 	"log/slog"
 	"reflect"
+	"sync/atomic"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -18,6 +20,7 @@ import (
 
 // Numbers of fields.
 const (
+	joinField          protowire.Number = 1 // of SignalResponse
 	updateParticipants protowire.Number = 1 // of ParticipantUpdate
 	joinParticipants   protowire.Number = 3 // of JoinResponse
 
@@ -28,16 +31,21 @@ const (
 	infoReason    protowire.Number = 16
 )
 
-// description is one state of a participant, without its tracks. It is never changed.
+// description is one state of a participant, without its tracks. Only departure changes.
 type description struct {
 	endpoint  endpoint
 	sid       string
 	joinedAt  int64
 	ended     lkpb.DisconnectReason
+	name      string // the identity
 	role      role
+	listed    bool
+	hasSDK    bool
 	active    bool
 	dependent bool
 	encoded   []byte // a ParticipantInfo without a version; nil: it cannot be encoded
+
+	departure atomic.Pointer[departure] // the first one that a client has noted
 }
 
 func (r *roster) descriptionOf(e dialect.EndpointInfo, cache *dialect.Cache) *description {
@@ -49,9 +57,20 @@ func newDescription(e endpoint, log *slog.Logger) *description {
 	info := e.view().Describe(profile)
 	info.Version = 0
 	return &description{
-		endpoint: e, sid: info.Sid, joinedAt: info.JoinedAtMs, ended: profile.Ended, role: roleOf(info),
+		endpoint: e, sid: info.Sid, name: info.Identity, listed: e.view().Listed(), hasSDK: e.view().HasSDK(),
+		joinedAt: info.JoinedAtMs, ended: profile.Ended, role: roleOf(info),
 		active: info.State == lkpb.ParticipantInfo_ACTIVE, dependent: e.view().Dependent(), encoded: encodePart(info, log),
 	}
+}
+
+// departed lets the clients of a room share one record, because each keeps those of all participants.
+func (d *description) departed(reason lkpb.DisconnectReason) *departure {
+	if first := d.departure.Load(); first != nil && first.Reason == reason {
+		return first
+	}
+	gone := &departure{SID: d.sid, Identity: d.name, At: time.Now(), Reason: reason}
+	d.departure.CompareAndSwap(nil, gone)
+	return gone
 }
 
 func encodePart(m proto.Message, log *slog.Logger) []byte {
@@ -95,17 +114,46 @@ func appendNumber(b []byte, field protowire.Number, value uint64) []byte {
 	return protowire.AppendVarint(protowire.AppendTag(b, field, protowire.VarintType), value)
 }
 
-// parts make up one message, or the fields of one.
-type parts [][]byte
+// appendHeader begins a field with a message of a size.
+func appendHeader(b []byte, field protowire.Number, size int) []byte {
+	return protowire.AppendVarint(protowire.AppendTag(b, field, protowire.BytesType), uint64(size))
+}
 
-func (p parts) size() (size int) {
-	for _, part := range p {
-		size += len(part)
+// encodedInfo is one client's ParticipantInfo of another participant, before it is copied into a message.
+type encodedInfo struct {
+	shared []byte // nil: it cannot be encoded, and is left out
+	tracks []*remoteTrack
+	own    [24]byte // four numbers
+	used   int
+}
+
+func (i *encodedInfo) set(field protowire.Number, value uint32) {
+	i.used = len(appendNumber(i.own[:i.used], field, uint64(value)))
+}
+
+func (i *encodedInfo) size() int {
+	size := len(i.shared) + i.used
+	for _, t := range i.tracks {
+		size += len(t.encoded)
 	}
 	return size
 }
 
-// asField returns the message as a field of another one.
-func (p parts) asField(field protowire.Number) parts {
-	return append(parts{protowire.AppendVarint(protowire.AppendTag(nil, field, protowire.BytesType), uint64(p.size()))}, p...)
+// fieldSize is that of appendAs, for a field below 16.
+func (i *encodedInfo) fieldSize() int {
+	if i.shared == nil {
+		return 0
+	}
+	return 1 + protowire.SizeBytes(i.size())
+}
+
+func (i *encodedInfo) appendAs(b []byte, field protowire.Number) []byte {
+	if i.shared == nil {
+		return b
+	}
+	b = append(appendHeader(b, field, i.size()), i.shared...)
+	for _, t := range i.tracks {
+		b = append(b, t.encoded...)
+	}
+	return append(b, i.own[:i.used]...)
 }

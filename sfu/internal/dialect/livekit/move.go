@@ -198,7 +198,7 @@ func (m *move) Report() any { return m.report() }
 func (m *move) report() wrapped[report] {
 	c := m.call
 	return wrapped[report]{LiveKit: report{
-		Self: movedSelf{&c.self, c.self.Profile.Permission}, Roster: &c.roster, Publications: &c.publications, Reception: &c.reception, Negotiation: &c.negotiation, Speakers: &c.speakers,
+		Self: movedSelf{&c.self, c.self.Profile.Permission}, Roster: c.roster.save(), Publications: &c.publications, Reception: &c.reception, Negotiation: &c.negotiation, Speakers: &c.speakers,
 		Handled: c.socket.handled, Continues: c.socket.send != nil, Sequence: c.data.sequence.save(),
 	}}
 }
@@ -222,6 +222,7 @@ func (m *move) Continue(text json.RawMessage, _ bool) error {
 	if err := json.Unmarshal(text, &state); err != nil {
 		return err
 	}
+	c.roster.restore()
 	c.self.Further = cmp.Or(c.self.Further, lk.Further(state.LiveKit.Self.Granted))
 	c.socket.handled, c.socket.continues = state.LiveKit.Handled, state.LiveKit.Continues
 	c.data.sequence.restore(state.LiveKit.Sequence)

@@ -189,21 +189,28 @@ func (p *publications) published(changed bool) {
 	}
 }
 
+// watchSubscribers sends track_subscribed for each track when it gets its first subscriber.
 func (p *publications) watchSubscribers() {
-	if p.watching || !slices.ContainsFunc(p.Tracks, func(t *publication) bool { return t.Announced && !t.Subscribed }) {
-		return
+	if !p.watching && slices.ContainsFunc(p.Tracks, func(t *publication) bool { return t.Announced && !t.Subscribed }) {
+		p.watching = true
+		p.call.session.After(subscriberCheck, p.checkSubscribers)
 	}
-	p.watching = true
-	p.call.session.After(subscriberCheck, func() {
-		for _, t := range p.Tracks {
-			if track := p.publisher().Track(t.Info.Sid); track != nil && !t.Subscribed && hasSubscribers(track) && p.call.socket.send != nil {
-				t.Subscribed, t.SubscribedAt = true, time.Now()
-				p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_TrackSubscribed{TrackSubscribed: &lkpb.TrackSubscribed{TrackSid: t.Info.Sid}}})
-			}
+}
+
+func (p *publications) checkSubscribers() {
+	p.watching = false
+	for _, t := range p.Tracks {
+		switch track := p.publisher().Track(t.Info.Sid); {
+		case t.Subscribed:
+		case track == nil || p.call.socket.send == nil:
+			p.watchSubscribers()
+		case hasSubscribers(track):
+			t.Subscribed, t.SubscribedAt = true, time.Now()
+			p.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_TrackSubscribed{TrackSubscribed: &lkpb.TrackSubscribed{TrackSid: t.Info.Sid}}})
+		default:
+			forward.AwaitSubscriber(track, func() { p.call.session.Post(p.watchSubscribers) })
 		}
-		p.watching = false
-		p.watchSubscribers()
-	})
+	}
 }
 
 func hasSubscribers(t *forward.Track) bool {

@@ -60,7 +60,7 @@ func lossSince(last, now *forward.PacketLoss) float64 {
 	return loss
 }
 
-func (q *quality) start() { q.call.session.After(time.Second, q.update) }
+func (q *quality) start() { q.call.session.AfterAtMost(time.Second, q.update) }
 
 func (q *quality) resume() {
 	q.own = nil
@@ -94,11 +94,11 @@ func (q *quality) rateOther(p *participant, absent bool) *lkpb.ConnectionQuality
 	case len(p.Tracks) == 0:
 		return nil
 	case absent:
-		return lost(p.SID)
-	case p.quality == nil && !p.Endpoint.view().HasSDK():
+		return lost(p.sid)
+	case p.quality == nil && !p.hasSDK:
 		return nil
 	}
-	return cmp.Or(q.reports[p.Endpoint.ID].info, rate(p.SID, 0))
+	return cmp.Or(q.reports[p.endpoint.ID].info, rate(p.sid, 0))
 }
 
 func (q *quality) update() {
@@ -129,6 +129,6 @@ func (q *quality) update() {
 	if q.absent = absent; len(changes) > 0 {
 		c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_ConnectionQuality{ConnectionQuality: &lkpb.ConnectionQualityUpdate{Updates: changes}}})
 	}
-	c.roster.tellRoom() // its counts change with each join, which would double the updates
-	c.session.After(qualityPeriod, q.update)
+	c.roster.tellCounts() // they change with each join, which would double the updates
+	c.session.AfterAtMost(qualityPeriod, q.update)
 }

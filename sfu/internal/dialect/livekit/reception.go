@@ -143,7 +143,7 @@ func (r *reception) announceStreams() {
 }
 
 func (r *reception) tellStream(p *participant, t *remoteTrack) {
-	state := &lkpb.StreamStateInfo{ParticipantSid: p.SID, TrackSid: t.Info.Sid}
+	state := &lkpb.StreamStateInfo{ParticipantSid: p.sid, TrackSid: t.Info.Sid}
 	if t.Suspended {
 		state.State = lkpb.StreamState_PAUSED
 	}
@@ -152,7 +152,7 @@ func (r *reception) tellStream(p *participant, t *remoteTrack) {
 }
 
 func (r *reception) tellPermission(p *participant, t *remoteTrack) {
-	permission := &lkpb.SubscriptionPermissionUpdate{ParticipantSid: p.SID, TrackSid: t.Info.Sid, Allowed: !t.Forbidden}
+	permission := &lkpb.SubscriptionPermissionUpdate{ParticipantSid: p.sid, TrackSid: t.Info.Sid, Allowed: !t.Forbidden}
 	r.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_SubscriptionPermissionUpdate{SubscriptionPermissionUpdate: permission}})
 }
 

@@ -24,24 +24,24 @@ type roster struct {
 	attributes map[string]string
 	room       *lkpb.Room                  // the last one that was sent
 	early      map[string][]*forward.Track // of endpoints that are about to be added
+	counts     counts
+	compared   uint32 // Version, when that room was last compared
 
-	// mu guards changes of Others, and of their endpoints and sids, against namesOf.
+	// mu guards changes of Others, and of their descriptions, against namesOf.
 	mu        sync.Mutex
 	Others    map[string]*participant // by endpoint
-	Departed  []departure
+	Departed  []*departure            // oldest first; see lastDepartures
 	Recording recording
 	// Version counts for this client, so it also rises when either participant changes nodes.
 	Version uint32
 }
 
-// participant shares its texts and its description with the room's other clients.
+// participant is small, because a room has one for each pair of clients. They share the description.
 type participant struct {
-	Endpoint endpoint
-	SID      string
-	Tracks   []*remoteTrack
-	Role     role                        `json:",omitzero"`
-	quality  *lkpb.ConnectionQualityInfo // nil: none was sent
-	shared   *description                // nil after a move; see roster.shared
+	*description
+	Tracks  []*remoteTrack
+	Role    role                        // as last sent
+	quality *lkpb.ConnectionQualityInfo // nil: none was sent
 }
 
 type endpoint struct {
@@ -109,7 +109,7 @@ func (r *roster) sidOf(endpoint string) string {
 		return r.call.self.Profile.SID
 	}
 	if p := r.Others[endpoint]; p != nil {
-		return p.SID
+		return p.sid
 	}
 	return ""
 }
@@ -128,31 +128,46 @@ func (r *roster) namesOf(sids []string) (names []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range r.Others {
-		if slices.Contains(sids, p.SID) {
-			names = append(names, p.Endpoint.view().Name())
+		if slices.Contains(sids, p.sid) {
+			names = append(names, p.name)
 		}
 	}
 	return names
 }
 
+// expect makes room for the first participants.
+func (r *roster) expect(n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.Others) == 0 {
+		r.Others = make(map[string]*participant, n)
+	}
+}
+
+// replace takes nil to remove a participant.
+func (r *roster) replace(id string, p *participant) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if before := r.Others[id]; before != nil {
+		r.counts.add(before, -1)
+	}
+	if p == nil {
+		delete(r.Others, id)
+		return
+	}
+	r.Others[id] = p
+	r.counts.add(p, 1)
+}
+
 // put adds a participant.
 func (r *roster) put(d *description) *participant {
-	p := &participant{Endpoint: d.endpoint, SID: d.sid, Role: d.role, shared: d}
-	r.mu.Lock()
-	r.Others[p.Endpoint.ID] = p
-	r.mu.Unlock()
-	r.setTracks(p, r.early[p.Endpoint.ID])
-	if delete(r.early, p.Endpoint.ID); len(r.early) == 0 {
+	p := &participant{description: d, Role: d.role}
+	r.replace(p.endpoint.ID, p)
+	r.setTracks(p, r.early[p.endpoint.ID])
+	if delete(r.early, p.endpoint.ID); len(r.early) == 0 {
 		r.early = nil
 	}
 	return p
-}
-
-func (r *roster) shared(p *participant) *description {
-	if p.shared == nil {
-		p.shared = newDescription(p.Endpoint, r.call.socket.log)
-	}
-	return p.shared
 }
 
 // encoded is nil for a track that has no Info yet.
@@ -165,7 +180,7 @@ func (r *roster) encoded(t *remoteTrack) []byte {
 
 func (r *roster) added(u *dialect.EndpointAdded) {
 	p := r.put(r.descriptionOf(u.Endpoint, u.Cache))
-	if p.Endpoint.view().Listed() {
+	if p.listed {
 		r.tellOf(p)
 	}
 	if p.records() {
@@ -176,21 +191,23 @@ func (r *roster) added(u *dialect.EndpointAdded) {
 // updated takes another sid or identity as a participant that has left, and a new one.
 func (r *roster) updated(u dialect.EndpointUpdated) {
 	p := r.Others[u.Endpoint.ID]
-	if p == nil || !p.Endpoint.view().Listed() {
+	if p == nil || !p.listed {
 		return
 	}
 	next := r.descriptionOf(u.Endpoint, u.Cache)
-	if next.sid != p.SID {
+	if next.sid != p.sid {
 		r.remove(u.Endpoint.ID, lkpb.DisconnectReason_DUPLICATE_IDENTITY)
 		r.tellOf(r.put(next))
 		return
 	}
-	if next.endpoint.view().Name() != p.Endpoint.view().Name() { // SDKs find the receivers of its tracks by the old one
+	if next.name != p.name { // SDKs find the receivers of its tracks by the old one
 		r.call.socket.reconnect(errors.New("the identity of another participant has changed"))
 	}
+	r.counts.add(p, -1)
 	r.mu.Lock()
-	p.Endpoint, p.shared = next.endpoint, next
+	p.description = next
 	r.mu.Unlock()
+	r.counts.add(p, 1)
 	r.tellOf(p)
 }
 
@@ -199,25 +216,31 @@ func (r *roster) remove(id string, reason lkpb.DisconnectReason) {
 	if p == nil {
 		return
 	}
-	r.mu.Lock()
-	delete(r.Others, id)
-	r.mu.Unlock()
-	if p.records() {
+	if r.replace(id, nil); p.records() {
 		r.tellRoom()
 	}
-	if !p.Endpoint.view().Listed() {
+	if !p.listed {
 		return
 	}
 	for len(r.Departed) > 0 && time.Since(r.Departed[0].At) > departedLife {
 		r.Departed = r.Departed[1:]
 	}
-	identity := p.Endpoint.view().Name()
-	p.Tracks, reason = nil, cmp.Or(r.shared(p).ended, reason) // the room's record has only a room.Disconnect
-	// SDKs go by the identity, and would take the reason of an earlier departure.
-	r.Departed = slices.DeleteFunc(r.Departed, func(d departure) bool { return d.Identity == identity })
-	r.Departed = append(r.Departed, departure{SID: p.SID, Identity: identity, At: time.Now(), Reason: reason})
-	gone := appendNumber(appendNumber(nil, infoState, uint64(lkpb.ParticipantInfo_DISCONNECTED)), infoReason, uint64(reason))
-	r.tellParts(r.describe(p, updateParticipants, gone...))
+	reason = cmp.Or(p.ended, reason) // the room's record has only a room.Disconnect
+	r.Departed = append(r.Departed, p.departed(reason))
+	info := encodedInfo{shared: p.encoded}
+	info.set(infoVersion, r.nextVersion())
+	info.set(infoState, uint32(lkpb.ParticipantInfo_DISCONNECTED))
+	info.set(infoReason, uint32(reason))
+	r.tellInfo(&info)
+}
+
+// lastDepartures has one for each identity. SDKs go by that, and would take the reason of an earlier one.
+func (r *roster) lastDepartures() []*departure {
+	last := map[string]*departure{}
+	for _, d := range r.Departed {
+		last[d.Identity] = d
+	}
+	return slices.DeleteFunc(slices.Clone(r.Departed), func(d *departure) bool { return last[d.Identity] != d })
 }
 
 // list takes all tracks that an endpoint publishes now.

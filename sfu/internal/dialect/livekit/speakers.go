@@ -86,7 +86,7 @@ func (s *speakers) resume() {
 	all := []*lkpb.SpeakerInfo{state(s.call.self.Profile.SID)}
 	for _, p := range s.call.roster.Others {
 		if len(p.Tracks) > 0 {
-			all = append(all, state(p.SID))
+			all = append(all, state(p.sid))
 		}
 	}
 	s.tell(all)

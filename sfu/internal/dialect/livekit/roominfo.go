@@ -1,0 +1,67 @@
+package livekit
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	lk "github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+)
+
+// role is what the room's description needs of a participant's last description.
+type role struct{ Publishes, Records bool }
+
+func roleOf(info *lkpb.ParticipantInfo) role {
+	return role{Publishes: info.IsPublisher, Records: lk.Records(info)}
+}
+
+func (p *participant) records() bool { return p.Role.Records || !p.listed }
+
+// counts are sums over roster.Others. Each client reads them periodically, so a loop would cost the
+// square of the room's size.
+type counts struct{ participants, publishers, recorders int }
+
+// add takes 1 after a participant has been added or changed, and -1 before it is removed or changed.
+func (c *counts) add(p *participant, sign int) {
+	if p.listed && !p.dependent {
+		c.participants += sign
+	}
+	if p.listed && p.Role.Publishes {
+		c.publishers += sign
+	}
+	if p.records() {
+		c.recorders += sign
+	}
+}
+
+func (r *roster) setRole(p *participant, to role) {
+	if p.Role != to {
+		r.counts.add(p, -1)
+		p.Role = to
+		r.counts.add(p, 1)
+	}
+}
+
+func (r *roster) describeRoom() *lkpb.Room {
+	self, all := r.call.self.endpoint(), r.counts
+	all.add(&participant{description: &description{listed: true, dependent: self.Dependent()}, Role: roleOf(self.Describe(r.call.self.Profile))}, 1)
+	room := lk.Room(r.call.socket.peer.Options().Room, r.attributes)
+	room.NumParticipants, room.NumPublishers = uint32(all.participants), uint32(all.publishers)
+	room.ActiveRecording = all.recorders > 0 || r.Recording.Active
+	return room
+}
+
+// tellRoom sends the room if it has changed.
+func (r *roster) tellRoom() {
+	r.compared = r.Version
+	if room := r.describeRoom(); r.call.joined && !proto.Equal(room, r.room) {
+		r.room = room
+		r.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_RoomUpdate{RoomUpdate: &lkpb.RoomUpdate{Room: room}}})
+	}
+}
+
+// tellCounts is tellRoom for the changes of participants, each of which has taken a version.
+func (r *roster) tellCounts() {
+	if r.compared != r.Version {
+		r.tellRoom()
+	}
+}
