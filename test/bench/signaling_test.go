@@ -105,15 +105,25 @@ func (r *signalingRoom) fill(size int) {
 // actions is how often each action but joins and leaves is repeated, in about 4.5 s. Every microphone ends muted.
 func (r *signalingRoom) actions() int { return (r.rate*9/2/micCount | 1) * micCount }
 
-// signalingSteps each end when every client has the result.
-var signalingSteps = []struct {
+// signalingStep ends when every client has the result.
+type signalingStep struct {
 	name string
 	run  func(r *signalingRoom, size int) (actions int)
-}{
+}
+
+const largeState = "attribute beside 10 kB"
+
+// stepsFor leaves out largeState in a large room. LiveKit sends each change to all clients, and
+// disconnects them, because one core cannot read that much.
+func stepsFor(size int) []signalingStep {
+	return slices.DeleteFunc(slices.Clone(signalingSteps), func(s signalingStep) bool { return s.name == largeState && size > 100 })
+}
+
+var signalingSteps = []signalingStep{
 	{"join", func(r *signalingRoom, size int) int { r.fill(size); return size }},
 	{"idle", func(*signalingRoom, int) int { time.Sleep(5 * time.Second); return 5 }},
 	{"attribute", func(r *signalingRoom, _ int) int { return r.setAttributes(r.clients[micCount+1:]) }},
-	{"attribute beside 10 kB", func(r *signalingRoom, _ int) int { return r.setAttributes(r.clients[micCount:][:1]) }},
+	{largeState, func(r *signalingRoom, _ int) int { return r.setAttributes(r.clients[micCount:][:1]) }},
 	{"mute", func(r *signalingRoom, _ int) int {
 		r.repeat(r.actions(), r.rate, func(i int) error { return r.clients[i%micCount].Mute(i/micCount%2 == 0) })
 		r.await("the last mute", r.clients, func(_ *signalclient.Client, v *signalclient.View) bool {
@@ -153,7 +163,7 @@ func (r *signalingRoom) measure(size int) map[string]signalingCost {
 		return usage.CPU
 	}
 	costs := map[string]signalingCost{}
-	for _, step := range signalingSteps {
+	for _, step := range stepsFor(size) {
 		began, before := time.Now(), cpu()
 		actions := float64(step.run(r, size))
 		time.Sleep(500 * time.Millisecond) // for acknowledgements, and writes to the disk
@@ -187,7 +197,7 @@ func TestBenchSignaling(t *testing.T) {
 			return
 		}
 		fmt.Printf("%-28s %9s %9s %6s %14s\n", fmt.Sprint("room of ", size, ", ms of CPU"), "Fjord", "LiveKit", "ratio", "without idling")
-		for _, step := range signalingSteps {
+		for _, step := range stepsFor(size) {
 			a, aNet := signalingMedians(ours, step.name)
 			b, bNet := signalingMedians(theirs, step.name)
 			fmt.Printf("  %-26s %9.2f %9.2f %6.2f", step.name, a, b, a/b)
