@@ -115,6 +115,7 @@ func rules() []rule {
 			"sfu/internal/datachannel", "sfu/internal/subscription", "sfu/internal/forward", "sfu/internal/random", "sfu/jsep", "sfu/rtp", "sfu/transport", "sfu/turn", "internal/run",
 		}},
 		{"sfu/internal/packetbus", nil},
+		{"sfu/internal/wakeups", []string{"internal/budget"}},
 		{"sfu/internal/subscription", []string{"sfu/internal/forward", "sfu/internal/random", "sfu/jsep"}},
 		{"sfu/internal/forward", append(mediaImports(), "sfu/internal/random")},
 		{"sfu/...", append(mediaImports(), "sfu/internal/channeldata", "sfu/internal/dtlsrecord", "internal/rawio", "internal/logx")},

@@ -10,6 +10,7 @@ import (
 )
 
 // fanout is what the sessions share of the notice that is being broadcast. It is zero at other times.
+// Notices that wait keep their order, and anything urgent for a session takes them along.
 type fanout struct {
 	due          time.Time // zero: at once
 	notice       *sharedNotice
@@ -52,10 +53,10 @@ func (r *Room) broadcast(but *Member, n Notice) {
 	defer func() { r.fanout = fanout{} }()
 	switch about := n.(type) {
 	case EndpointAdded:
-		r.fanout = fanout{due: r.batches.ofJoin(r.size()), notice: newSharedNotice(n, but.cache)}
+		r.fanout = fanout{due: r.batches.OfJoin(r.size()), notice: newSharedNotice(n, but.cache)}
 	case EndpointUpdated:
 		m := r.member(about.Endpoint.ID)
-		r.fanout = fanout{due: r.batches.ofChange(len(m.tracks) > 0, r.size()), notice: newSharedNotice(n, m.cache)}
+		r.fanout = fanout{due: r.batches.OfChange(len(m.tracks) > 0, r.size()), notice: newSharedNotice(n, m.cache)}
 		if m.batched != nil {
 			m.batched.outdated.Store(true)
 		}
@@ -63,11 +64,11 @@ func (r *Room) broadcast(but *Member, n Notice) {
 			m.batched = r.fanout.notice
 		}
 	case EndpointRemoved:
-		r.fanout.due = r.batches.ofChange(len(about.Tracks) > 0, r.size())
+		r.fanout.due = r.batches.OfChange(len(about.Tracks) > 0, r.size())
 	case TrackUpdated, TrackMuted, EncodingToggled:
-		r.fanout.due = r.batches.ofChange(true, r.size())
+		r.fanout.due = r.batches.OfChange(true, r.size())
 	case Message:
-		r.fanout.due = r.batches.ofMessage(r.size())
+		r.fanout.due = r.batches.OfMessage(r.size())
 	}
 	if r.fanout.notice == nil {
 		r.fanout.notice = newSharedNotice(n, &dialect.Cache{})

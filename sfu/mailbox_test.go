@@ -12,6 +12,8 @@ import (
 	"github.com/fjord-media/fjord/internal/run"
 )
 
+const batchDelay = 100 * time.Millisecond
+
 // TestMailboxOrder: what may wait keeps its turn, and goes at once with what may not.
 func TestMailboxOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -35,20 +37,20 @@ func TestMailboxOrder(t *testing.T) {
 				t.Errorf("ran %v, not %v", got, want)
 			}
 		}
-		m.postLater(time.Now().Add(joinDelay), note(1))
-		m.postLater(time.Now().Add(joinDelay), note(2))
+		m.postLater(time.Now().Add(batchDelay), note(1))
+		m.postLater(time.Now().Add(batchDelay), note(2))
 		expect()
 		m.post(note(3))
 		expect(1, 2, 3)
-		m.postLater(time.Now().Add(joinDelay), note(4))
-		time.Sleep(joinDelay - time.Microsecond)
-		m.postLater(time.Now().Add(joinDelay), note(5))
+		m.postLater(time.Now().Add(batchDelay), note(4))
+		time.Sleep(batchDelay - time.Microsecond)
+		m.postLater(time.Now().Add(batchDelay), note(5))
 		time.Sleep(time.Millisecond)
 		expect(1, 2, 3, 4, 5)
-		m.postLater(time.Now().Add(joinDelay), note(6))
-		time.Sleep(joinDelay + 1)
+		m.postLater(time.Now().Add(batchDelay), note(6))
+		time.Sleep(batchDelay + 1)
 		expect(1, 2, 3, 4, 5, 6)
-		m.postLater(time.Now().Add(joinDelay), note(7))
+		m.postLater(time.Now().Add(batchDelay), note(7))
 		m.postLater(time.Now().Add(time.Millisecond), note(8))
 		time.Sleep(time.Millisecond)
 		expect(1, 2, 3, 4, 5, 6, 7, 8)
@@ -61,9 +63,9 @@ func TestBlockedMailboxDelaysNoOther(t *testing.T) {
 		r, release := &runner{tasks: run.NewGroup(t.Context(), "test", nil)}, make(chan struct{})
 		var begun atomic.Int32
 		for range 50 {
-			(&mailbox{runner: r}).postLater(time.Now().Add(joinDelay), func() { begun.Add(1); <-release })
+			(&mailbox{runner: r}).postLater(time.Now().Add(batchDelay), func() { begun.Add(1); <-release })
 		}
-		time.Sleep(joinDelay)
+		time.Sleep(batchDelay)
 		if synctest.Wait(); begun.Load() != 50 {
 			t.Errorf("%d of 50 have begun", begun.Load())
 		}

@@ -145,7 +145,7 @@ func (p *packetPort) wake(mark packetbus.Mark) {
 	s := p.session
 	var due time.Time
 	if p.woken.Store(true); !p.reading {
-		due = s.peer.room.packets.nextOfOne(p.pace())
+		due = s.peer.room.packets.Next(p.port.LastLossy())
 	}
 	if due.IsZero() {
 		s.post(func() { p.read(mark) })
@@ -165,14 +165,6 @@ func (p *packetPort) uncork() {
 	p.corked = false
 	p.session.connection.CorkData(false)
 	p.report()
-}
-
-// pace is called with hub.mu held.
-func (p *packetPort) pace() pace {
-	if time.Since(p.port.LastLossy()) < lossyMemory {
-		return lossyPace
-	}
-	return packetPace
 }
 
 func (p *packetPort) read(mark packetbus.Mark) {

@@ -10,6 +10,7 @@ import (
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/wakeups"
 )
 
 // RoomOptions configures a room's media.
@@ -56,8 +57,8 @@ type Room struct {
 
 	// see fanout.go
 	fanout  fanout
-	batches batches
-	packets batch // guarded by packetHub.mu
+	batches wakeups.Notices
+	packets wakeups.Packets // guarded by packetHub.mu
 	runner  runner
 }
 

@@ -123,7 +123,7 @@ func appendHeader(b []byte, field protowire.Number, size int) []byte {
 type encodedInfo struct {
 	shared []byte // nil: it cannot be encoded, and is left out
 	tracks []*remoteTrack
-	own    [24]byte // four numbers
+	own    [24]byte // three numbers
 	used   int
 }
 

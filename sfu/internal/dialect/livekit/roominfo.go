@@ -52,16 +52,8 @@ func (r *roster) describeRoom() *lkpb.Room {
 
 // tellRoom sends the room if it has changed.
 func (r *roster) tellRoom() {
-	r.compared = r.Version
 	if room := r.describeRoom(); r.call.joined && !proto.Equal(room, r.room) {
 		r.room = room
 		r.call.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_RoomUpdate{RoomUpdate: &lkpb.RoomUpdate{Room: room}}})
-	}
-}
-
-// tellCounts is tellRoom for the changes of participants, each of which has taken a version.
-func (r *roster) tellCounts() {
-	if r.compared != r.Version {
-		r.tellRoom()
 	}
 }

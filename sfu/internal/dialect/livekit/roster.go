@@ -25,7 +25,6 @@ type roster struct {
 	room       *lkpb.Room                  // the last one that was sent
 	early      map[string][]*forward.Track // of endpoints that are about to be added
 	counts     counts
-	compared   uint32 // Version, when that room was last compared
 
 	// mu guards changes of Others, and of their descriptions, against namesOf.
 	mu        sync.Mutex

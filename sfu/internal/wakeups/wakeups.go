@@ -1,13 +1,12 @@
-package sfu
+// Package wakeups says when a room wakes its sessions. Each wakeup costs a write, however many notices
+// the session has, so a busy room does that in batches. In all results, the zero time means at once.
+package wakeups
 
 import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/budget"
 )
-
-// Waking a session costs a write, however many notices it has. So a busy room wakes its sessions in
-// batches. The notices keep their order, and anything urgent for a session takes them along.
 
 // pace is a limit on the wakeups for one kind of notices, and the longest wait that it may cause.
 type pace struct {
@@ -32,21 +31,23 @@ const lossyMemory = 10 * time.Second
 // joinDelay is short enough for a name that appears on a screen.
 const joinDelay = 100 * time.Millisecond
 
-// batches says when the notices of a room are due. The zero time means at once. Room.mu guards it.
-type batches struct{ publishers, listeners, messages batch }
+// Notices is the state of one room. Its methods return when a notice to some receivers is due.
+type Notices struct{ publishers, listeners, messages batch }
 
-func (b *batches) ofMessage(receivers int) time.Time { return b.messages.next(messagePace, receivers) }
+// OfMessage is for a message to all.
+func (b *Notices) OfMessage(receivers int) time.Time { return b.messages.next(messagePace, receivers) }
 
-func (b *batches) ofChange(publishes bool, receivers int) time.Time {
+// OfChange is for the update or the leave of a participant that has tracks or not.
+func (b *Notices) OfChange(publishes bool, receivers int) time.Time {
 	if publishes {
 		return b.publishers.next(publisherPace, receivers)
 	}
 	return b.listeners.next(listenerPace, receivers)
 }
 
-// ofJoin always waits, because the participant's tracks usually follow.
-func (b *batches) ofJoin(receivers int) time.Time {
-	if due := b.ofChange(false, receivers); time.Until(due) > joinDelay {
+// OfJoin always waits, because the participant's tracks usually follow.
+func (b *Notices) OfJoin(receivers int) time.Time {
+	if due := b.OfChange(false, receivers); time.Until(due) > joinDelay {
 		return due
 	}
 	return time.Now().Add(joinDelay)
@@ -68,9 +69,22 @@ func (b *batch) next(p pace, receivers int) time.Time {
 	return b.dueAfter(now)
 }
 
-// nextOfOne is for a caller that asks for each session that is not waiting yet.
-func (b *batch) nextOfOne(p pace) time.Time {
-	now := time.Now()
+func (b *batch) dueAfter(now time.Time) time.Time {
+	if b.due.Equal(now) {
+		return time.Time{}
+	}
+	return b.due
+}
+
+// Packets is the state of one room's data packets, which may each have other receivers.
+type Packets struct{ batch }
+
+// Next is called for each session that gets a packet and is not waiting yet. It returns when that is due.
+func (b *Packets) Next(lastLossy time.Time) time.Time {
+	now, p := time.Now(), packetPace
+	if now.Sub(lastLossy) < lossyMemory {
+		p = lossyPace
+	}
 	delay := b.wakes.Delay(p.Limit, now)
 	if delay < p.longest {
 		b.wakes.Charge(p.Limit, 1, now)
@@ -79,11 +93,4 @@ func (b *batch) nextOfOne(p pace) time.Time {
 		b.due = now.Add(min(delay, p.longest))
 	}
 	return b.dueAfter(now)
-}
-
-func (b *batch) dueAfter(now time.Time) time.Time {
-	if b.due.Equal(now) {
-		return time.Time{}
-	}
-	return b.due
 }
