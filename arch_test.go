@@ -108,7 +108,7 @@ func rules() []rule {
 		{"sfu/internal/dialect/fishjam", append(dialectImports(), "sfu/signal", "sfu/internal/eventlog", "sfu/internal/random")},
 		{"sfu/internal/dialect", append(dialectImports(), "sfu/signal", "internal/grant")}, // for the values that releases have published there
 		{"sfu/internal/dialect/whip", append(dialectImports(), "internal/whipframe")},
-		{"sfu/internal/dialect/livekit", append(dialectImports(), "internal/budget", "internal/grant", "internal/livekit", "internal/livekit/lkpb", "sfu/internal/datachannel", "sfu/jsep", "internal/logx")},
+		{"sfu/internal/dialect/livekit", append(dialectImports(), "internal/grant", "internal/livekit", "internal/livekit/lkpb", "sfu/internal/datachannel", "sfu/jsep", "internal/logx")},
 		{"sfu/internal/dialect/...", dialectImports()},
 		{"sfu/internal/testpeer", append(dialectImports(), "sfu/tally", "internal/run")}, // for tests
 		{"sfu/internal/connection", []string{

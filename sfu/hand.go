@@ -17,6 +17,6 @@ func (s *session) lowerHand() {
 		return
 	}
 	delete(fields, handKey)
-	s.member.UpdateMetadata(s.peer.room.engine.media.Metadata(forward.RawJSON(fields)))
+	s.member.updateMetadata(s.peer.room.engine.media.Metadata(forward.RawJSON(fields)), byServer)
 	s.client.Room(dialect.HandLowered{})
 }

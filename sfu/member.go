@@ -132,14 +132,16 @@ func (r *Room) removed(m *Member, tracks []*Track) {
 
 // UpdateMetadata replaces the endpoint's metadata. Nobody is told when nothing
 // changed.
-func (m *Member) UpdateMetadata(metadata any) {
+func (m *Member) UpdateMetadata(metadata any) { m.updateMetadata(metadata, byClient) }
+
+func (m *Member) updateMetadata(metadata any, by author) {
 	m.room.mu.Lock()
 	defer m.room.mu.Unlock()
 	if m.gone || reflect.DeepEqual(m.info.Metadata, metadata) {
 		return
 	}
 	m.info.Metadata, m.cache = metadata, &dialect.Cache{}
-	m.update(change{})
+	m.update(change{}, by)
 }
 
 // UpdateIdentity replaces the endpoint's identity, and notifies all endpoints if it has changed.
@@ -169,7 +171,7 @@ func (m *Member) UpdateTrackMetadata(id string, metadata any) {
 		return
 	}
 	forward.SetMetadata(t, metadata)
-	m.update(change{track: t})
+	m.update(change{track: t}, byClient)
 }
 
 // ToggleEncoding tells the others that a variant is paused or resumed. It only
@@ -182,7 +184,7 @@ func (m *Member) ToggleEncoding(id, rid string, disabled bool) {
 	if t == nil || !forward.SetDisabled(t, rid, disabled) {
 		return
 	}
-	m.update(change{track: t, rid: rid})
+	m.update(change{track: t, rid: rid}, byClient)
 }
 
 // report tells the room's owner of a change. What shadows do is told on their own node.
@@ -260,9 +262,10 @@ func (m *Member) MuteTrack(id string, by MutedBy) {
 	if t == nil || t.MutedBy() == by {
 		return
 	}
-	ofServer := by == forward.MutedByServer || t.MutedBy() == forward.MutedByServer
-	forward.SetMuted(t, by)
-	if m.update(change{track: t, muted: true}); ofServer {
-		m.flushUpdates()
+	changedBy := byClient
+	if by == forward.MutedByServer || t.MutedBy() == forward.MutedByServer {
+		changedBy = byServer
 	}
+	forward.SetMuted(t, by)
+	m.update(change{track: t, muted: true}, changedBy)
 }

@@ -77,7 +77,10 @@ func (c sessionCommands) SendPacket(p dialect.Packet) error {
 	return c.s.packets.send(packetbus.Packet(p))
 }
 
-func (c sessionCommands) SetMetadata(given any) error {
+func (c sessionCommands) SetMetadata(given any) error { return c.setMetadata(given, byClient) }
+func (c sessionCommands) ImposeMetadata(given any)    { _ = c.setMetadata(given, byServer) } // it has logged the cause
+
+func (c sessionCommands) setMetadata(given any, by author) error {
 	metadata, err := c.s.peer.changedMetadata(given)
 	if err != nil {
 		c.s.peer.complain(err)
@@ -86,7 +89,7 @@ func (c sessionCommands) SetMetadata(given any) error {
 	if c.s.member == nil { // a successor, or a session that is arriving
 		c.s.metadata = metadata
 	} else {
-		c.s.member.UpdateMetadata(metadata)
+		c.s.member.updateMetadata(metadata, by)
 	}
 	return nil
 }

@@ -30,6 +30,14 @@ type change struct {
 	rid   string // a layer of the track; with neither this nor muted, the track's metadata
 }
 
+// author is who has made a change. Only the client's own count towards its budget.
+type author int
+
+const (
+	byClient author = iota
+	byServer        // for the backend or a host
+)
+
 // waitingUpdates are guarded by Room.mu.
 type waitingUpdates struct {
 	changes []change
@@ -37,10 +45,14 @@ type waitingUpdates struct {
 }
 
 // update announces a change now or later. Room.mu is held.
-func (m *Member) update(c change) {
+func (m *Member) update(c change, by author) {
 	w := &m.waiting
 	if !slices.Contains(w.changes, c) {
 		w.changes = append(w.changes, c)
+	}
+	if by == byServer {
+		m.flushUpdates()
+		return
 	}
 	s, isClient := m.endpoint.(*session)
 	if !isClient || m.reason != "" { // the room's owner ignores what follows a leave

@@ -98,6 +98,8 @@ type Session interface {
 
 	// SetMetadata takes the same as Join.Metadata. The client may be shown its error.
 	SetMetadata(given any) error
+	// ImposeMetadata is SetMetadata for a change by the backend, which the client's budget does not delay.
+	ImposeMetadata(given any)
 	// Select replaces the client's selection.
 	Select(Selection)
 	// Send passes a message to one endpoint, or with "" to all others. It calls result on the mailbox.

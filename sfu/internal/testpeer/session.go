@@ -110,6 +110,9 @@ func (s *Session) Receives(*forward.Track) bool { return true }
 // SetMetadata implements dialect.Session.
 func (s *Session) SetMetadata(any) error { return nil }
 
+// ImposeMetadata implements dialect.Session.
+func (s *Session) ImposeMetadata(any) {}
+
 // Select implements dialect.Session.
 func (s *Session) Select(dialect.Selection) {}
 

@@ -246,3 +246,24 @@ func TestOverwrittenUpdateOfTheBackendIsConfirmed(t *testing.T) {
 		}
 	})
 }
+
+func TestBackendsUpdatesDoNotCountTowardsTheClientsBudget(t *testing.T) {
+	for _, nodes := range []int{1, 2} {
+		simlab.Simulate(t, func(t *testing.T) {
+			l := startIsolationLab(t, nodes)
+			l.join(l.first, signalclient.Participant{Room: "r", Name: "ana"})
+			var first time.Duration
+			for n := range 40 {
+				began := time.Now()
+				_, err := l.last.Post(l.limit(), "/twirp/livekit.RoomService/UpdateParticipant", l.last.Token(signalclient.Participant{Room: "r", Name: "backend"}),
+					"application/json", fmt.Sprintf(`{"room":"r","identity":"ana","metadata":"%060000d"}`, n))
+				if n == 0 {
+					first = time.Since(began)
+				}
+				if took := time.Since(began); err != nil || took > 2*first {
+					t.Fatalf("%d nodes, update %d: %v after %v; the first took %v", nodes, n, err, took, first)
+				}
+			}
+		})
+	}
+}

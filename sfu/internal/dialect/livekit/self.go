@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/internal/grant"
 	lk "github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
@@ -15,14 +14,9 @@ import (
 // maxCapabilities is far above the number that the protocol defines.
 const maxCapabilities = 32
 
-// ownRefreshes limits the tokens that follow a client's own changes. A token matters only for a full reconnect.
-var ownRefreshes = budget.Limit{Rate: 1, Burst: 4}
-
 // self is the client's own participant.
 type self struct {
-	call         *call
-	refreshes    budget.Bucket
-	refreshWaits bool
+	call *call
 
 	Profile     lk.Profile
 	Permissions dialect.Permissions
@@ -129,7 +123,8 @@ func (s *self) impose(profile lk.Profile) {
 	s.call.data.setSender(s.endpoint().Describe(profile))
 	s.call.roster.Recording.announce()
 	if changed {
-		s.commit()
+		s.Profile.Version++
+		s.call.session.ImposeMetadata(s.Profile.Encode())
 		s.call.publications.enforce()
 		s.tell()
 		s.refreshToken()
@@ -161,23 +156,5 @@ func (s *self) request(r *lkpb.UpdateParticipantMetadata) {
 	s.Profile = profile
 	s.commit()
 	s.tell()
-	s.refreshSoon()
-}
-
-// refreshSoon is refreshToken for a change that the client can repeat at will.
-func (s *self) refreshSoon() {
-	if s.refreshWaits {
-		return
-	}
-	now := time.Unix(0, s.call.session.Now())
-	delay := s.refreshes.Delay(ownRefreshes, now)
-	if s.refreshes.Charge(ownRefreshes, 1, now); delay == 0 {
-		s.refreshToken()
-		return
-	}
-	s.refreshWaits = true
-	s.call.session.After(delay, func() {
-		s.refreshWaits = false
-		s.refreshToken()
-	})
+	s.refreshToken()
 }

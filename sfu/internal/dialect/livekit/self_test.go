@@ -2,40 +2,27 @@ package livekit
 
 import (
 	"fmt"
-	"slices"
 	"testing"
-	"time"
 
 	lk "github.com/fjord-media/fjord/internal/livekit"
 	"github.com/fjord-media/fjord/internal/livekit/lkpb"
-	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
 
-func TestRepeatedChangesShareARefreshToken(t *testing.T) {
-	c, names := newClient(t, everything()), []string(nil)
+// A full reconnect starts from the newest token, so one that lagged would undo changes.
+func TestEachChangeGetsARefreshToken(t *testing.T) {
+	c, newest := newClient(t, everything()), ""
 	c.socket.Attach(func(frame []byte) {
 		if out, _ := lk.DecodeOutbound(frame); out.Profile != nil {
-			names = append(names, out.Profile.Name)
+			newest = out.Profile.Name
 		}
 	})
 	c.frame(lk.EncodeHello(lk.Hello{Profile: c.hello.Profile, Permission: everything(), Continues: true}))
-	expect := func(want ...string) {
-		t.Helper()
-		if !slices.Equal(names, want) {
-			t.Errorf("tokens for %q, want %q", names, want)
-		}
-		names = nil
-	}
 	for n := range 50 {
-		c.say("update_metadata {name: %q}", fmt.Sprint(n))
+		if c.say("update_metadata {name: %q}", fmt.Sprint(n)); newest != fmt.Sprint(n) {
+			t.Fatalf("after change %d, the token has %q", n, newest)
+		}
 	}
-	expect("0", "1", "2", "3", "4")
-	c.Session.Pass(time.Second)
-	expect("49")
-	c.say(`update_metadata {name: "own"}`)
-	c.room(dialect.Packet{Control: true, Payload: lk.Command{Update: &lkpb.UpdateParticipantRequest{Name: "backend"}}.Encode()})
-	expect("backend")
 }
 
 type idleSink struct{}
