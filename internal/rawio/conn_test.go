@@ -64,7 +64,7 @@ func TestConnKeepsTheErrorsOfTCP(t *testing.T) {
 	}
 	_ = server.SetDeadline(time.Time{})
 	_ = client.(*net.TCPConn).CloseWrite()
-	if _, err := server.Read(make([]byte, 1)); err != io.EOF {
+	if _, err := server.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("a read after the end: %v", err)
 	}
 	_ = server.Close()
