@@ -12,7 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/run"
 )
 
-const batchDelay = 100 * time.Millisecond
+const taskDelay = 100 * time.Millisecond
 
 // TestMailboxOrder: what may wait keeps its turn, and goes at once with what may not.
 func TestMailboxOrder(t *testing.T) {
@@ -37,20 +37,20 @@ func TestMailboxOrder(t *testing.T) {
 				t.Errorf("ran %v, not %v", got, want)
 			}
 		}
-		m.postLater(time.Now().Add(batchDelay), note(1))
-		m.postLater(time.Now().Add(batchDelay), note(2))
+		m.postLater(time.Now().Add(taskDelay), note(1))
+		m.postLater(time.Now().Add(taskDelay), note(2))
 		expect()
 		m.post(note(3))
 		expect(1, 2, 3)
-		m.postLater(time.Now().Add(batchDelay), note(4))
-		time.Sleep(batchDelay - time.Microsecond)
-		m.postLater(time.Now().Add(batchDelay), note(5))
+		m.postLater(time.Now().Add(taskDelay), note(4))
+		time.Sleep(taskDelay - time.Microsecond)
+		m.postLater(time.Now().Add(taskDelay), note(5))
 		time.Sleep(time.Millisecond)
 		expect(1, 2, 3, 4, 5)
-		m.postLater(time.Now().Add(batchDelay), note(6))
-		time.Sleep(batchDelay + 1)
+		m.postLater(time.Now().Add(taskDelay), note(6))
+		time.Sleep(taskDelay + 1)
 		expect(1, 2, 3, 4, 5, 6)
-		m.postLater(time.Now().Add(batchDelay), note(7))
+		m.postLater(time.Now().Add(taskDelay), note(7))
 		m.postLater(time.Now().Add(time.Millisecond), note(8))
 		time.Sleep(time.Millisecond)
 		expect(1, 2, 3, 4, 5, 6, 7, 8)
@@ -63,9 +63,9 @@ func TestBlockedMailboxDelaysNoOther(t *testing.T) {
 		r, release := &runner{tasks: run.NewGroup(t.Context(), "test", nil)}, make(chan struct{})
 		var begun atomic.Int32
 		for range 50 {
-			(&mailbox{runner: r}).postLater(time.Now().Add(batchDelay), func() { begun.Add(1); <-release })
+			(&mailbox{runner: r}).postLater(time.Now().Add(taskDelay), func() { begun.Add(1); <-release })
 		}
-		time.Sleep(batchDelay)
+		time.Sleep(taskDelay)
 		if synctest.Wait(); begun.Load() != 50 {
 			t.Errorf("%d of 50 have begun", begun.Load())
 		}
