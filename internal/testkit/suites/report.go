@@ -170,7 +170,11 @@ func (r *report) test(e event, output []string) {
 	case "fail":
 		r.failed++
 		fmt.Fprint(r.out, strings.Join(output, ""))
-		for _, line := range lastMessages(output) {
+		messages := lastMessages(output)
+		if len(messages) == 0 {
+			messages = []string{"failed"}
+		}
+		for _, line := range messages {
 			r.causes = append(r.causes, fmt.Sprintf("%s: %.300s\n", e.Test, line))
 		}
 	case "skip":
@@ -198,16 +202,26 @@ func lastMessages(output []string) []string {
 
 func (r *report) problem(text string) {
 	r.failed++
+	r.causes = append(r.causes, text+"\n")
 	fmt.Fprintln(r.out, text)
 }
 
-// addTo appends the counts and the FLAKY lines to the file that the make targets of one CI run share.
+// failedPrefix starts the lines that .ci/run repeats at its end, because only that part of a long log may be kept.
+const failedPrefix = "FAILED: "
+
+// addTo appends the counts, the causes of failures and the FLAKY lines to the file that the make targets of one CI run share.
 func (r *report) addTo(file string) error {
 	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(f, "%d %d %d\n%s", r.passed, r.failed, r.skipped, strings.Join(r.flaky, ""))
+	text := fmt.Sprintf("%d %d %d\n", r.passed, r.failed, r.skipped)
+	for _, line := range slices.Concat(r.lines, r.causes) {
+		if !strings.HasPrefix(line, "ok ") {
+			text += failedPrefix + line
+		}
+	}
+	_, err = f.WriteString(text + strings.Join(r.flaky, ""))
 	return errors.Join(err, f.Close())
 }
 

@@ -29,7 +29,7 @@ func TestReport(t *testing.T) {
 {"Action":"fail","Package":"p","Test":"TestA","Elapsed":0.1}
 {"Action":"output","Package":"p","Output":"FAIL\tp\t0.1s\n"}
 {"Action":"fail","Package":"p"}`,
-			want: "shown\nFAIL\tp\t0.1s\n\nFAIL\tp\t0.1s\n0 passed, 1 failed\n", code: 1,
+			want: "shown\nFAIL\tp\t0.1s\n\nFAIL\tp\t0.1s\nTestA: failed\n0 passed, 1 failed\n", code: 1,
 		},
 		"the cause is repeated": {
 			events: `{"Action":"output","Package":"p","Test":"TestA","Output":"  a_test.go:1: wrong\n"}
@@ -40,7 +40,7 @@ func TestReport(t *testing.T) {
 		"a successful wait is no cause": {
 			events: `{"Action":"output","Package":"p","Test":"TestA","Output":"  a.go:2: x: after 1s (expected within 2s)\n"}
 {"Action":"fail","Package":"p","Test":"TestA"}`,
-			want: "  a.go:2: x: after 1s (expected within 2s)\n\n0 passed, 1 failed\n", code: 1,
+			want: "  a.go:2: x: after 1s (expected within 2s)\n\nTestA: failed\n0 passed, 1 failed\n", code: 1,
 		},
 		"timed out": {
 			events: `{"Action":"output","Package":"p","Test":"TestA","Output":"panic: test timed out\n"}
@@ -106,15 +106,16 @@ func TestDoing(t *testing.T) {
 	}
 }
 
-// The counts of several runs stand in one file, a line each.
+// The counts of several runs are in one file, a line each, with the causes of their failures.
 func TestTotal(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "total")
-	for _, r := range []report{{passed: 5, failed: 1, skipped: 2}, {passed: 7}} {
+	failed := report{passed: 5, failed: 1, skipped: 2, lines: []string{"ok  \ta\n", "FAIL\tb\n"}, causes: []string{"TestB: too late\n"}}
+	for _, r := range []report{failed, {passed: 7}} {
 		if err := r.addTo(file); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if text, err := os.ReadFile(file); err != nil || string(text) != "5 1 2\n7 0 0\n" {
+	if text, err := os.ReadFile(file); err != nil || string(text) != "5 1 2\nFAILED: FAIL\tb\nFAILED: TestB: too late\n7 0 0\n" {
 		t.Errorf("%q, %v", text, err)
 	}
 }

@@ -134,5 +134,5 @@ func earlierFlaky(total string) (int, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
 	}
-	return strings.Count(string(text), flakyPrefix), err
+	return strings.Count(string(text), "\n"+flakyPrefix), err
 }
