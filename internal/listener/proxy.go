@@ -144,14 +144,3 @@ func (c *directConn) Read(b []byte) (int, error) {
 
 // NetConn returns the underlying connection.
 func (c *directConn) NetConn() net.Conn { return c.Conn }
-
-// socketOf returns the connection below all wrappers.
-func socketOf(conn net.Conn) net.Conn {
-	for {
-		outer, ok := conn.(interface{ NetConn() net.Conn })
-		if !ok {
-			return conn
-		}
-		conn = outer.NetConn()
-	}
-}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/rawio"
 	"github.com/fjord-media/fjord/internal/run"
 )
 
@@ -25,7 +26,7 @@ func (l takingListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	limitUnsent(socketOf(conn))
+	limitUnsent(rawio.Socket(conn))
 	return &takingConn{Conn: conn, limit: l.limit}, nil
 }
 
@@ -88,7 +89,7 @@ func (c *takingConn) slow() bool {
 // abort closes the connection and drops what the system still holds for the client.
 // Otherwise TLS would wait some seconds to say goodbye, and the system minutes.
 func (c *takingConn) abort() {
-	if tcp, ok := socketOf(c).(*net.TCPConn); ok {
+	if tcp, ok := rawio.Socket(c).(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0)
 	}
 	_ = c.Conn.Close()
@@ -119,7 +120,7 @@ func (c *takingConn) NetConn() net.Conn { return c.Conn }
 
 // CloseWrite has net/http end a connection so that the client gets the last answer.
 func (c *takingConn) CloseWrite() error {
-	if half, ok := socketOf(c).(interface{ CloseWrite() error }); ok {
+	if half, ok := rawio.Socket(c).(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}
 	return nil

@@ -1,7 +1,9 @@
 package rawio
 
 import (
+	"crypto/tls"
 	"io"
+	"iter"
 	"math"
 	"net"
 )
@@ -15,16 +17,39 @@ type Conn struct {
 
 // Enable switches the Conn below the wrappers of a connection, if there is one. It is for a protocol of
 // small messages. No read or write may be in progress, and later writes must not overlap.
-func Enable(conn net.Conn) {
-	for {
-		switch c := conn.(type) {
+// It returns the Conn's Writer unless TLS is in between. That needs no deadline, because it never waits.
+func Enable(conn net.Conn) (direct *Writer) {
+	plain := true
+	for layer := range layers(conn) {
+		switch c := layer.(type) {
+		case interface{ ConnectionState() tls.ConnectionState }:
+			plain = false
 		case *Conn:
-			c.reader, c.writer = NewReader(c.Conn, math.MaxInt64), NewWriter(c.Conn)
-			return
-		case interface{ NetConn() net.Conn }:
-			conn = c.NetConn()
-		default:
-			return
+			if c.reader, c.writer = NewReader(c.Conn, math.MaxInt64), NewWriter(c.Conn); plain {
+				direct = c.writer
+			}
+		}
+	}
+	return direct
+}
+
+// Socket returns the connection below all wrappers.
+func Socket(conn net.Conn) (lowest net.Conn) {
+	for layer := range layers(conn) {
+		lowest = layer
+	}
+	return lowest
+}
+
+// layers begins with the connection itself. A wrapper has the method NetConn, as tls.Conn does.
+func layers(conn net.Conn) iter.Seq[net.Conn] {
+	return func(yield func(net.Conn) bool) {
+		for yield(conn) {
+			outer, ok := conn.(interface{ NetConn() net.Conn })
+			if !ok {
+				return
+			}
+			conn = outer.NetConn()
 		}
 	}
 }

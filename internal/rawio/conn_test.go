@@ -2,6 +2,7 @@ package rawio
 
 import (
 	"bytes"
+	"crypto/tls"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -70,5 +71,12 @@ func TestConnKeepsTheErrorsOfTCP(t *testing.T) {
 	_ = server.Close()
 	if _, err := server.Write([]byte("x")); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("a write after Close: %v", err)
+	}
+}
+
+func TestNoWriterBypassesTLS(t *testing.T) {
+	server, _ := enabledPair(t)
+	if Enable(wrapper{server}) == nil || Enable(wrapper{tls.Server(wrapper{server}, &tls.Config{})}) != nil {
+		t.Error("want a Writer only without TLS")
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/rawio"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/turn"
@@ -78,14 +79,7 @@ func (s *Socket) accept(ctx context.Context, l net.Listener) error {
 // Adopt serves TURN on a connection that another listener has accepted, within the same limits
 // as the socket's own. It closes one that has no *net.TCPConn under it, or for which there is no room.
 func (s *Socket) Adopt(conn net.Conn) {
-	under := conn
-	for {
-		outer, ok := under.(interface{ NetConn() net.Conn })
-		if !ok {
-			break
-		}
-		under = outer.NetConn()
-	}
+	under := rawio.Socket(conn)
 	if tcp, ok := under.(*net.TCPConn); !ok || !s.serve(tcp, conn, false) {
 		_ = under.Close()
 	}

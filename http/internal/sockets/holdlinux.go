@@ -6,6 +6,8 @@ import (
 	"net"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/fjord-media/fjord/internal/rawio"
 )
 
 // heldBytes is the most that Linux lets everybody ask for (net.core.wmem_max, unless it
@@ -15,7 +17,7 @@ const heldBytes = 208 << 10
 // holdMore has the system hold more bytes for a client than it did, which lets a write
 // that waits go on.
 func holdMore(conn net.Conn) {
-	tcp, ok := underTLS(conn).(*net.TCPConn)
+	tcp, ok := rawio.Socket(conn).(*net.TCPConn)
 	if !ok {
 		return
 	}

@@ -243,7 +243,7 @@ func (w *writer) leave(ctx context.Context) error {
 // send joins consecutive frames into writes of up to maxWrite.
 func (w *writer) send(frames []queued) (err error) {
 	for i, f := range frames {
-		if w.socket.compresses && !f.isPayload {
+		if w.socket.compresses { // a Binary, which queues payloads, never does
 			frames[i].data = compress(f.data)
 		}
 	}
