@@ -69,29 +69,29 @@ func (c *movingCall) keyFrames() (n int) {
 	return n
 }
 
-// TestBenchVideoAfterAStall stops one of two browsers, without a move. It measures how long after each
-// stall the video that it receives, and the video that it sends, has its last freeze.
+// TestBenchVideoAfterAStall stops one of two browsers, without a move. It measures how long after the
+// stall the video that it receives, and the video that it sends, has its last freeze. Each stall has its
+// own call, because the other browser's jitter buffers stay long after one.
 func TestBenchVideoAfterAStall(t *testing.T) {
-	c := startCallOfTwoBrowsers(t, ownSDK, map[string]any{"width": 640, "height": 480, "rate": 20})
-	defer c.end()
 	var returns [2][]int
 	for _, seconds := range []int{1, 2, 3, 4, 5} {
-		time.Sleep(6 * time.Second)
-		ended := c.pages[0].drive("stall", map[string]any{"ms": 1000 * seconds})
-		for _, p := range c.pages {
-			p.call("watchReturn", map[string]any{"since": ended, "ms": 5000}, nil)
-		}
-		for i, p := range c.pages {
-			var ms int
-			p.call("videoReturn", nil, &ms)
-			returns[i] = append(returns[i], ms)
-		}
+		t.Run(fmt.Sprint(seconds, "s"), func(t *testing.T) {
+			c := startCallOfTwoBrowsers(t, ownSDK, map[string]any{"width": 640, "height": 480, "rate": 20})
+			defer c.end()
+			time.Sleep(6 * time.Second)
+			ended := c.pages[0].drive("stall", map[string]any{"ms": 1000 * seconds})
+			for _, p := range c.pages {
+				p.call("watchReturn", map[string]any{"since": ended, "ms": 5000}, nil)
+			}
+			for i, p := range c.pages {
+				var ms int
+				p.call("videoReturn", nil, &ms)
+				if returns[i] = append(returns[i], ms); ms > 1000 {
+					t.Errorf("the video of %s plays after %d ms", p.name, ms)
+				}
+			}
+			everyoneSees(c.pages, c.tracks)
+		})
 	}
-	everyoneSees(c.pages, c.tracks)
 	fmt.Printf("ms from stalls of 1 to 5 s until video plays: received %v, sent %v\n", returns[0], returns[1])
-	for _, list := range returns {
-		if slices.Sort(list); list[len(list)/2] > 1000 {
-			t.Error("the median is over a second")
-		}
-	}
 }

@@ -57,13 +57,16 @@ func (s Side) RTCP(packet []byte, arrival int64) {
 }
 
 func (d *downlink) feedback(p rtcp.Packet, arrival int64) {
+	for _, ssrc := range d.stall.requests(p, arrival) {
+		d.wantKeyFrame(ssrc, arrival)
+	}
 	switch p := p.(type) {
 	case *rtcp.SenderReport:
 		d.received(p.Reports, arrival)
 	case *rtcp.ReceiverReport:
 		d.received(p.Reports, arrival)
 	case *rtcp.PictureLossIndication:
-		d.keyFrame(p.MediaSSRC, arrival)
+		d.countKeyFrameRequest(p.MediaSSRC)
 	case *rtcp.FullIntraRequest:
 		for _, f := range p.FIR {
 			d.keyFrame(f.SSRC, arrival)

@@ -37,6 +37,7 @@ type downlink struct {
 
 	pacing   pacing
 	delivery delivery
+	stall    stall
 }
 
 func newDownlink(l *Link) *downlink {
@@ -111,6 +112,7 @@ func (d *downlink) referenceTime(report *rtcp.ExtendedReport, arrival int64) {
 // tick chooses variants and sends sender reports.
 func (d *downlink) tick(now int64) {
 	d.share(now)
+	d.stall.tick(uint16(d.sequence.Load()), now)
 	settled, conn := true, d.transport.Load()
 	silence, hasRoute := int64(0), false
 	if conn != nil {

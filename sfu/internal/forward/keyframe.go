@@ -38,11 +38,21 @@ func (k *keyFrameBackoff) due(now int64) bool {
 
 // keyFrame handles a client's request for a keyframe of a track.
 func (d *downlink) keyFrame(ssrc uint32, now int64) {
+	d.countKeyFrameRequest(ssrc)
+	d.wantKeyFrame(ssrc, now)
+}
+
+func (d *downlink) countKeyFrameRequest(ssrc uint32) {
+	if d.find(ssrc) != nil {
+		d.link.tally.KeyFrames.Add(1)
+	}
+}
+
+func (d *downlink) wantKeyFrame(ssrc uint32, now int64) {
 	t := d.find(ssrc)
 	if t == nil {
 		return
 	}
-	d.link.tally.KeyFrames.Add(1)
 	if t.track.screen.Load() && d.pacing.backlog(now) > int64(keyFrameSpacing) {
 		return // the client waits for a frame that is in the pacer, and asks again if that does not help
 	}
