@@ -123,9 +123,9 @@ func TestBusyRoomWakesItsClientsInBatches(t *testing.T) {
 			t.Errorf("got %q at %d times", got, wakes)
 		}
 		peers[2].set(999)
-		time.Sleep(time.Second)
+		time.Sleep(2 * time.Second)
 		observer.gets("endpointUpdated 999")
-		time.Sleep(time.Second)
+		time.Sleep(2 * time.Second)
 		peers[1].set(1000)
 		observer.gets("endpointUpdated 1000")
 	})

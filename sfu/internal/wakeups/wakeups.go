@@ -19,7 +19,7 @@ var (
 	messagePace   = pace{budget.Limit{Rate: 2000, Burst: 1000}, 500 * time.Millisecond}
 	publisherPace = pace{budget.Limit{Rate: 100, Burst: 150}, 500 * time.Millisecond}
 	// A participant without tracks is only a name in a list. LiveKit delays its changes by up to 3 s.
-	listenerPace = pace{budget.Limit{Rate: 60, Burst: 150}, time.Second}
+	listenerPace = pace{budget.Limit{Rate: 60, Burst: 150}, 2 * time.Second}
 	// Lossy packets carry what is soon outdated, such as the positions of pointers.
 	packetPace = pace{messagePace.Limit, 100 * time.Millisecond}
 	lossyPace  = pace{messagePace.Limit, 50 * time.Millisecond}

@@ -19,8 +19,8 @@ func TestDelaysOfABusyRoom(t *testing.T) {
 		{"publisher", ofPublisher, 30, 300 * time.Millisecond},
 		{"publisher", ofPublisher, 3000, 500 * time.Millisecond},
 		{"listener", ofListener, 30, 500 * time.Millisecond},
-		{"listener", ofListener, 3000, time.Second},
-		{"join", (*Notices).OfJoin, 3000, time.Second},
+		{"listener", ofListener, 3000, 2 * time.Second},
+		{"join", (*Notices).OfJoin, 3000, 2 * time.Second},
 		{"message", (*Notices).OfMessage, 300, 150 * time.Millisecond},
 		{"message", (*Notices).OfMessage, 3000, 500 * time.Millisecond},
 	} {
