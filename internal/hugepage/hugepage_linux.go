@@ -27,8 +27,8 @@ const (
 	failurePause = time.Minute
 )
 
-// Run works until ctx ends. It returns at once where it has nothing to do.
-func Run(ctx context.Context) error {
+// Run works until ctx ends, whenever the process forwards media. It returns at once where it has nothing to do.
+func Run(ctx context.Context, forwards func() bool) error {
 	setting, _ := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled") // missing: there are none
 	if !strings.Contains(string(setting), "[madvise]") || os.Getpagesize() != pageSize {
 		return nil
@@ -39,6 +39,10 @@ func Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-timer.C:
+		}
+		if !forwards() {
+			timer.Reset(period)
+			continue
 		}
 		var u unix.Rusage
 		_ = unix.Getrusage(unix.RUSAGE_SELF, &u) // it fails only for wrong arguments

@@ -5,4 +5,4 @@ package hugepage
 import "context"
 
 // Run does nothing on this system.
-func Run(context.Context) error { return nil }
+func Run(context.Context, func() bool) error { return nil }

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"runtime/debug"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +21,7 @@ import (
 	"github.com/fjord-media/fjord/internal/diagnostics"
 	"github.com/fjord-media/fjord/internal/diskspace"
 	"github.com/fjord-media/fjord/internal/domain"
+	"github.com/fjord-media/fjord/internal/gcpace"
 	"github.com/fjord-media/fjord/internal/hugepage"
 	"github.com/fjord-media/fjord/internal/listener"
 	"github.com/fjord-media/fjord/internal/logx"
@@ -94,7 +93,7 @@ type server struct {
 // supervisor tree gives up.
 func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger) (err error) {
 	ctx := signals.Graceful
-	setGCPercent(300) // most of what a start allocates is restored rooms, which stay
+	gcpace.Starting()
 	s := &server{cfg: cfg, version: version, log: log, main: log.Slog("main"), began: time.Now()}
 	defer func() {
 		if s.cluster != nil {
@@ -110,17 +109,9 @@ func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger
 		}
 		return err
 	}
-	// The heap is small, for packets live outside of it: collecting it twice as
-	// often costs no CPU time that shows, and saves memory for each peer.
-	setGCPercent(50)
+	s.frontend.group.Go("garbage collection", gcpace.Run)
 	s.releaseStartMemory(ctx)
 	return s.wait(signals)
-}
-
-func setGCPercent(percent int) {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(percent)
-	}
 }
 
 // wait returns when the server is told to stop, and the rooms have had the time
@@ -249,7 +240,9 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.frontend.group.Go("recording parts", func(ctx context.Context) error { return s.frontend.ledger.Run(ctx, archivePeers{s}.askLedgers) })
 	s.frontend.group.Go("clock corrections", s.frontend.early.run)
 	s.frontend.serveEncoders()
-	s.frontend.group.Go("huge pages", hugepage.Run)
+	s.frontend.group.Go("huge pages", func(ctx context.Context) error {
+		return hugepage.Run(ctx, func() bool { return s.rooms.Usage().ForwardedTracks > 0 })
+	})
 	s.frontend.group.Go("call reports", s.calls.Run)
 	s.frontend.group.Go("open connections", s.calls.RunStoring)
 	if s.cfg.Development {
