@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// probeAfter is the silence by which a client's websocket is pinged, up to run.CoarseStep earlier.
-	// A client whose media flow therefore costs no pings.
+	// probeAfter is the silence after which the node pings a client's websocket, so a client that sends
+	// media gets no pings. run.Coarse may shorten this and probeRetry.
 	probeAfter = 1500 * time.Millisecond
-	// probeRetry is the same for the time between the starts of two probes.
+	// probeRetry is the time between the starts of two probes.
 	probeRetry = time.Second
 	// presentFor is how long a client counts as present after anything has arrived from it. It is the
 	// precision of Connection.LeftAt, and leaves a probe half a second of RTT.
