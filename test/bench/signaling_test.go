@@ -151,8 +151,8 @@ func (r *signalingRoom) setAttributes(by []*signalclient.Client) int {
 	return r.actions()
 }
 
-// signalingCost is the CPU time of one action in milliseconds, and the seconds that the step has for it.
-type signalingCost struct{ cpu, seconds float64 }
+// signalingCost is the CPU time of one action in milliseconds, the seconds that the step has for it, and their number.
+type signalingCost struct{ cpu, seconds, actions float64 }
 
 func (r *signalingRoom) measure(size int) map[string]signalingCost {
 	cpu := func() time.Duration {
@@ -167,7 +167,7 @@ func (r *signalingRoom) measure(size int) map[string]signalingCost {
 		began, before := time.Now(), cpu()
 		actions := float64(step.run(r, size))
 		time.Sleep(500 * time.Millisecond) // for acknowledgements, and writes to the disk
-		costs[step.name] = signalingCost{(cpu() - before).Seconds() * 1000 / actions, time.Since(began).Seconds() / actions}
+		costs[step.name] = signalingCost{(cpu() - before).Seconds() * 1000 / actions, time.Since(began).Seconds() / actions, actions}
 	}
 	return costs
 }
@@ -197,15 +197,22 @@ func TestBenchSignaling(t *testing.T) {
 			return
 		}
 		fmt.Printf("%-28s %9s %9s %6s %14s\n", fmt.Sprint("room of ", size, ", ms of CPU"), "Fjord", "LiveKit", "ratio", "without idling")
+		var stay, run [2]float64
 		for _, step := range stepsFor(size) {
 			a, aNet := signalingMedians(ours, step.name)
 			b, bNet := signalingMedians(theirs, step.name)
 			fmt.Printf("  %-26s %9.2f %9.2f %6.2f", step.name, a, b, a/b)
-			if step.name != "idle" {
+			if actions := ours[0][step.name].actions; step.name != "idle" {
 				fmt.Printf(" %14.2f", aNet/bNet)
+				run = [2]float64{run[0] + a*actions, run[1] + b*actions}
+			}
+			if step.name == "join" || step.name == "leave" {
+				stay = [2]float64{stay[0] + a, stay[1] + b}
 			}
 			fmt.Println()
 		}
+		fmt.Printf("  %-26s %9.2f %9.2f %6.2f\n", "a join and its leave", stay[0], stay[1], stay[0]/stay[1])
+		fmt.Printf("  %-26s %9.0f %9.0f %6.2f\n", "all actions of the run", run[0], run[1], run[0]/run[1])
 	}
 }
 
