@@ -174,3 +174,9 @@ func TestRefreshTokenEndsWithItsPeer(t *testing.T) {
 		t.Errorf("%+v: %v", j.peer, err)
 	}
 }
+
+func TestALateResumeIsNotBlamedOnTheToken(t *testing.T) {
+	if cause := causeForResume(admit.ErrNoSession); strings.Contains(cause, "token") {
+		t.Errorf("the log says %q", cause)
+	}
+}

@@ -107,7 +107,7 @@ func (h *Handler) connect(w http.ResponseWriter, r *http.Request, j *join) error
 		if !j.request.GetReconnect() || !final {
 			return err
 		}
-		s.dismiss(leave, err.Error()) // an HTTP error would end the call, or repeat the resume
+		s.dismiss(leave, causeForResume(err)) // an HTTP error would end the call, or repeat the resume
 	}
 	if !socket.Accept(w, r, maxMessage) {
 		return nil

@@ -82,6 +82,14 @@ func leaveForResume(err error) (_ leave, final bool) {
 	return leave{lkpb.DisconnectReason_MIGRATION, lkpb.LeaveRequest_RESUME}, false
 }
 
+// causeForResume is for the log. A resume has the ticket of an expired token, however new its token is.
+func causeForResume(err error) string {
+	if errors.Is(err, admit.ErrNoSession) {
+		return "the session that it resumes has ended"
+	}
+	return err.Error()
+}
+
 // leaveForClose translates the close reasons of the peer websocket, which are public and do not change.
 func leaveForClose(code websocket.StatusCode, reason string) leave {
 	switch {

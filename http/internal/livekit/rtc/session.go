@@ -197,7 +197,7 @@ func (s *session) closed(by *sink, code websocket.StatusCode, reason string) {
 	default:
 		if err := s.rejoin(); err != nil {
 			leave, _ := leaveForResume(err)
-			s.dismiss(leave, err.Error())
+			s.dismiss(leave, causeForResume(err))
 		}
 	}
 }
