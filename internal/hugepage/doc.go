@@ -1,4 +1,4 @@
-// Package hugepage has Linux back the densely used memory of a process that forwards media with huge pages.
+// Package hugepage has Linux use huge pages for the densely used memory of a process that forwards media.
 //
 // Each packet touches dozens of small objects that were last used milliseconds ago, and in a virtual
 // machine their address translations cost about a tenth of all CPU time. Where transparent huge
