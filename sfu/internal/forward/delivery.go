@@ -29,9 +29,11 @@ func (d *delivery) noteLoss(now int64) {
 	d.before.Store(0)
 }
 
+func reportsLoss(p *rtcp.TransportLayerCC) bool { return len(p.RecvDeltas) < int(p.PacketStatusCount) }
+
 // confirm takes feedback after the estimator has.
 func (d *delivery) confirm(p *rtcp.TransportLayerCC, e *bwe.Estimator, now int64) {
-	if len(p.RecvDeltas) < int(p.PacketStatusCount) {
+	if reportsLoss(p) {
 		d.noteLoss(now)
 	} else if e != nil && now >= d.lossyUntil {
 		d.before.Store(e.NewestDelivered())

@@ -52,7 +52,7 @@ func (s *stall) requests(p rtcp.Packet, now int64) []uint32 {
 	case *rtcp.TransportLayerNack:
 		return s.release()
 	case *rtcp.TransportLayerCC:
-		complete := p.BaseSequenceNumber == s.next && len(p.RecvDeltas) >= int(p.PacketStatusCount)
+		complete := p.BaseSequenceNumber == s.next && !reportsLoss(p)
 		if s.heard, s.next = now, p.BaseSequenceNumber+p.PacketStatusCount; !complete {
 			return s.release()
 		}
