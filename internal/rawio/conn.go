@@ -17,7 +17,7 @@ type Conn struct {
 
 // Enable switches the Conn below the wrappers of a connection, if there is one. It is for a protocol of
 // small messages. No read or write may be in progress, and later writes must not overlap.
-// It returns the Conn's Writer unless TLS is in between. That needs no deadline, because it never waits.
+// It returns the Conn's Writer, which never waits and so needs no deadline, or nil if a wrapper is TLS.
 func Enable(conn net.Conn) (direct *Writer) {
 	plain := true
 	for layer := range layers(conn) {

@@ -243,7 +243,7 @@ func (w *writer) leave(ctx context.Context) error {
 // send joins consecutive frames into writes of up to maxWrite.
 func (w *writer) send(frames []queued) (err error) {
 	for i, f := range frames {
-		if w.socket.compresses { // a Binary, which queues payloads, never does
+		if w.socket.compresses { // only a Binary queues payloads, and it has no compression
 			frames[i].data = compress(f.data)
 		}
 	}
