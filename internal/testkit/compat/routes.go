@@ -109,6 +109,9 @@ func (s *server) ask(ctx context.Context, r route) (status int, answer string, e
 		return 0, "", err
 	}
 	defer response.Body.Close()
+	if response.Header.Get("Content-Type") == "application/x-ndjson" { // such a stream lasts until the server stops
+		return response.StatusCode, "", nil
+	}
 	text, err := io.ReadAll(response.Body)
 	s.learn(r, text)
 	return response.StatusCode, string(text), err
