@@ -11,6 +11,12 @@ type Voice struct {
 	detector vad.Detector
 }
 
+// Restart says that the next packet is of another stream. The detector would take its timestamps for late ones.
+func (v *Voice) Restart() {
+	v.detector.Reset()
+	v.Feed.Restart()
+}
+
 // NoteLevel precedes the packet with a timestamp. The level is in -dBov.
 func (v *Voice) NoteLevel(level uint8, timestamp uint32) {
 	v.SetLevel(level)

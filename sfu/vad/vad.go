@@ -1,7 +1,8 @@
 // Package vad decides from the audio levels that clients measure (RFC 6464)
 // whether somebody speaks, by the rule of the original, whose three tiers
 // reduce to this: of the newest 10 packets at least 2 are loud, and of the 7
-// groups of 10 packets before now at least one has 3 loud ones.
+// groups of 10 packets before now at least one has 3 loud ones. Unlike
+// Fishjam, it does not wait for 70 packets: the missing ones count as silent.
 package vad
 
 // The rule's numbers.
@@ -19,7 +20,7 @@ const (
 type Detector struct {
 	loud      [window]bool // ring
 	at        int
-	filled    int
+	started   bool
 	timestamp uint32
 	sequence  uint16
 	speech    bool
@@ -29,7 +30,7 @@ type Detector struct {
 // speech would outlast its end by seconds.
 func (d *Detector) Packet(level uint8, sequence uint16, timestamp uint32) {
 	const frame, longestPacket = 960, 6 * 960 // ticks of Opus
-	if gap := int32(timestamp - d.timestamp); d.filled > 0 && sequence == d.sequence+1 && gap > longestPacket {
+	if gap := int32(timestamp - d.timestamp); d.started && sequence == d.sequence+1 && gap > longestPacket {
 		for range min(gap/frame-1, window) {
 			d.Level(127, d.timestamp+frame)
 		}
@@ -41,18 +42,18 @@ func (d *Detector) Packet(level uint8, sequence uint16, timestamp uint32) {
 // Level takes a packet's level in -dBov (0 is the loudest, 127 silence). It
 // reports whether the state changed.
 func (d *Detector) Level(level uint8, timestamp uint32) (changed bool) {
-	if d.filled > 0 {
+	if d.started {
 		if diff := int32(timestamp - d.timestamp); diff <= 0 && diff > -lateness {
 			return false // late
 		}
 		if timestamp < d.timestamp { // wrapped
-			d.filled, d.at = 0, 0
+			d.loud = [window]bool{}
 		}
 	}
 	d.timestamp = timestamp
 	d.loud[d.at] = level <= threshold
 	d.at = (d.at + 1) % window
-	d.filled = min(d.filled+1, window)
+	d.started = true
 	was := d.speech
 	d.speech = d.decide()
 	return d.speech != was
@@ -66,9 +67,6 @@ func (d *Detector) Reset() { *d = Detector{speech: d.speech} }
 func (d *Detector) Speech() bool { return d.speech }
 
 func (d *Detector) decide() bool {
-	if d.filled < window {
-		return false
-	}
 	most := 0
 	for g := range window / group {
 		n := 0

@@ -14,12 +14,13 @@ func TestDetector(t *testing.T) {
 		}
 		return changes
 	}
-	if feed(69, 10) != 0 || d.Speech() {
-		t.Error("speech with 69 packets")
+	if feed(2, 10) != 0 || d.Speech() {
+		t.Error("speech with 2 packets")
 	}
 	if feed(1, 10) != 1 || !d.Speech() {
-		t.Error("no speech with 70 loud packets")
+		t.Error("no speech with 3 loud packets")
 	}
+	feed(67, 10)
 	if feed(8, 33) != 0 || feed(1, 33) != 1 || d.Speech() {
 		t.Error("silence must begin when the newest ten hold one loud packet")
 	}
