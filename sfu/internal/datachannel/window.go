@@ -27,6 +27,26 @@ type window struct {
 	probe           uint32
 	began           time.Time
 	fresh, repeated int // bytes
+	newest          uint32
+
+	train   train
+	settled bool // the path has queued or lost data, so the size no longer doubles
+}
+
+// train is the data that were in flight at the end of a round trip. The pace of their acknowledgements
+// is the rate of the link, before any queue shows in a round trip.
+type train struct {
+	began         time.Time
+	first, newest uint32 // TSNs; the first one was acknowledged when it began
+	fragment      int    // the mean size in bytes
+}
+
+// delivered is how many of its bytes have arrived, or 0 if that has taken longer than limit.
+func (t train) delivered(highest uint32, now time.Time, limit time.Duration) int {
+	if now.Sub(t.began) > limit || after(t.first, highest) {
+		return 0
+	}
+	return int(min(highest-t.first, t.newest-t.first)+1) * t.fragment
 }
 
 // sent notes a fragment, and reports whether it begins a round trip.
@@ -35,6 +55,7 @@ func (w *window) sent(tsn uint32, size int, fresh bool, now time.Time) bool {
 		w.repeated += size
 		return false
 	}
+	w.newest = tsn
 	if w.fresh += size; !w.began.IsZero() {
 		return false
 	}
@@ -66,7 +87,17 @@ func (w *window) adjustPrompt(rtt time.Duration) {
 	w.prompt = min(w.prompt, w.size)
 }
 
+// double raises the size to at most what the link has shown that it carries in one round trip, and in
+// queueingLimit. To double until a round trip shows a queue would delay audio on a narrow link twice as long.
+func (w *window) double(highest uint32, now time.Time) {
+	if !w.settled {
+		delivered := w.train.delivered(highest, now, min(w.minRTT, queueingLimit)/2)
+		w.size = max(w.size, min(flightLimit, 2*delivered))
+	}
+}
+
 func (w *window) acknowledged(highest uint32, now time.Time) {
+	w.double(highest, now)
 	if w.began.IsZero() || after(w.probe, highest) {
 		return
 	}
@@ -79,10 +110,12 @@ func (w *window) acknowledged(highest uint32, now time.Time) {
 	w.recent[0] = rtt
 	switch queueing := slices.Min(w.recent[:]) - w.minRTT; {
 	case queueing > queueingLimit || w.repeated > max(minWindow, w.fresh/4):
-		w.size = max(minWindow, w.size*3/4)
+		w.size, w.settled = max(minWindow, w.size*3/4), true
 	case queueing < queueingLimit/2 && w.fresh >= w.size/2:
 		w.size = min(flightLimit, w.size+max(fragmentSize, w.size/8))
 	}
 	w.adjustPrompt(rtt)
+	w.settled = w.settled || rtt-w.minRTT >= queueingLimit/2
+	w.train = train{began: now, first: highest, newest: w.newest, fragment: w.fresh / int(w.newest-w.probe+1)}
 	w.began, w.fresh, w.repeated = time.Time{}, 0, 0
 }
