@@ -104,6 +104,10 @@ func (p *publications) add(r *lkpb.AddTrackRequest) {
 		return o.Info.Mid == "" && (o.CID == r.Cid || o.Missed > connection.MaxTracks)
 	})
 	switch {
+	case r.Type != lkpb.TrackType_AUDIO && r.Type != lkpb.TrackType_VIDEO:
+		p.refuse(r, t, lkpb.RequestResponse_UNSUPPORTED_TYPE, fmt.Sprintf("Fjord does not support tracks of the type %v", r.Type))
+	case !p.permits(t.Info) && p.call.self.Identity.Hidden:
+		p.refuse(r, t, lkpb.RequestResponse_NOT_ALLOWED, "Fjord does not let hidden participants publish tracks")
 	case !p.permits(t.Info):
 		p.refuse(r, t, lkpb.RequestResponse_NOT_ALLOWED, fmt.Sprintf("the participant may not publish %v from the source %v", r.Type, r.Source))
 	case proto.Size(r) > maxTrackRequest:

@@ -44,7 +44,6 @@ func (c *call) handle(request *lkpb.SignalRequest) {
 }
 
 func (c *call) handleSession(request *lkpb.SignalRequest) {
-	const noBlobs = "Fjord does not support data blobs"
 	switch m := request.Message.(type) {
 	case *lkpb.SignalRequest_Ping:
 		c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Pong{Pong: time.Now().UnixMilli()}})
@@ -56,15 +55,19 @@ func (c *call) handleSession(request *lkpb.SignalRequest) {
 	case *lkpb.SignalRequest_Simulate:
 		c.simulate(m.Simulate)
 	case *lkpb.SignalRequest_PublishDataTrackRequest:
-		c.respond(&lkpb.RequestResponse{
-			Reason: lkpb.RequestResponse_NOT_ALLOWED, Message: "Fjord does not support data tracks",
-			Request: &lkpb.RequestResponse_PublishDataTrack{PublishDataTrack: m.PublishDataTrackRequest},
-		})
+		c.refuseUnsupported("data tracks", &lkpb.RequestResponse{Request: &lkpb.RequestResponse_PublishDataTrack{PublishDataTrack: m.PublishDataTrackRequest}})
 	case *lkpb.SignalRequest_StoreDataBlobRequest:
-		c.respond(&lkpb.RequestResponse{RequestId: m.StoreDataBlobRequest.RequestId, Reason: lkpb.RequestResponse_NOT_ALLOWED, Message: noBlobs})
+		c.refuseUnsupported("data blobs", &lkpb.RequestResponse{RequestId: m.StoreDataBlobRequest.RequestId})
 	case *lkpb.SignalRequest_GetDataBlobRequest:
-		c.respond(&lkpb.RequestResponse{RequestId: m.GetDataBlobRequest.RequestId, Reason: lkpb.RequestResponse_NOT_ALLOWED, Message: noBlobs})
+		c.refuseUnsupported("data blobs", &lkpb.RequestResponse{RequestId: m.GetDataBlobRequest.RequestId})
 	}
+}
+
+// refuseUnsupported avoids NOT_ALLOWED, for which SDKs replace the message with one about a missing grant.
+func (c *call) refuseUnsupported(feature string, r *lkpb.RequestResponse) {
+	r.Reason, r.Message = lkpb.RequestResponse_UNSUPPORTED_TYPE, "Fjord does not support "+feature
+	c.data.complain("request refused", r.Message)
+	c.respond(r)
 }
 
 func (c *call) respond(r *lkpb.RequestResponse) {
