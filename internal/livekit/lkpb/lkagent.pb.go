@@ -377,6 +377,7 @@ type RegisterWorkerRequest struct {
 	Namespace          *string                `protobuf:"bytes,6,opt,name=namespace,proto3,oneof" json:"namespace,omitempty"`
 	AllowedPermissions *ParticipantPermission `protobuf:"bytes,7,opt,name=allowed_permissions,json=allowedPermissions,proto3" json:"allowed_permissions,omitempty"`
 	AgentName          string                 `protobuf:"bytes,8,opt,name=agent_name,json=agentName,proto3" json:"agent_name,omitempty"`
+	Deployment         string                 `protobuf:"bytes,9,opt,name=deployment,proto3" json:"deployment,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -449,6 +450,13 @@ func (x *RegisterWorkerRequest) GetAllowedPermissions() *ParticipantPermission {
 func (x *RegisterWorkerRequest) GetAgentName() string {
 	if x != nil {
 		return x.AgentName
+	}
+	return ""
+}
+
+func (x *RegisterWorkerRequest) GetDeployment() string {
+	if x != nil {
+		return x.Deployment
 	}
 	return ""
 }
@@ -796,6 +804,7 @@ type Job struct {
 	AgentName     string                 `protobuf:"bytes,7,opt,name=agent_name,json=agentName,proto3" json:"agent_name,omitempty"`
 	State         *JobState              `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`
 	DispatchId    string                 `protobuf:"bytes,9,opt,name=dispatch_id,json=dispatchId,proto3" json:"dispatch_id,omitempty"`
+	Deployment    string                 `protobuf:"bytes,11,opt,name=deployment,proto3" json:"deployment,omitempty"`
 	Attributes    map[string]string      `protobuf:"bytes,12,rep,name=attributes,proto3" json:"attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -890,6 +899,13 @@ func (x *Job) GetState() *JobState {
 func (x *Job) GetDispatchId() string {
 	if x != nil {
 		return x.DispatchId
+	}
+	return ""
+}
+
+func (x *Job) GetDeployment() string {
+	if x != nil {
+		return x.Deployment
 	}
 	return ""
 }
@@ -1389,6 +1405,7 @@ type CreateAgentDispatchRequest struct {
 	Room          string                 `protobuf:"bytes,2,opt,name=room,proto3" json:"room,omitempty"`
 	Metadata      string                 `protobuf:"bytes,3,opt,name=metadata,proto3" json:"metadata,omitempty"`
 	RestartPolicy JobRestartPolicy       `protobuf:"varint,4,opt,name=restart_policy,json=restartPolicy,proto3,enum=fjord.livekit.JobRestartPolicy" json:"restart_policy,omitempty"`
+	Deployment    string                 `protobuf:"bytes,5,opt,name=deployment,proto3" json:"deployment,omitempty"`
 	Attributes    map[string]string      `protobuf:"bytes,6,rep,name=attributes,proto3" json:"attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1450,6 +1467,13 @@ func (x *CreateAgentDispatchRequest) GetRestartPolicy() JobRestartPolicy {
 		return x.RestartPolicy
 	}
 	return JobRestartPolicy_JRP_ON_FAILURE
+}
+
+func (x *CreateAgentDispatchRequest) GetDeployment() string {
+	if x != nil {
+		return x.Deployment
+	}
+	return ""
 }
 
 func (x *CreateAgentDispatchRequest) GetAttributes() map[string]string {
@@ -1615,6 +1639,7 @@ type AgentDispatch struct {
 	Metadata      string                 `protobuf:"bytes,4,opt,name=metadata,proto3" json:"metadata,omitempty"`
 	State         *AgentDispatchState    `protobuf:"bytes,5,opt,name=state,proto3" json:"state,omitempty"`
 	RestartPolicy JobRestartPolicy       `protobuf:"varint,6,opt,name=restart_policy,json=restartPolicy,proto3,enum=fjord.livekit.JobRestartPolicy" json:"restart_policy,omitempty"`
+	Deployment    string                 `protobuf:"bytes,7,opt,name=deployment,proto3" json:"deployment,omitempty"`
 	Attributes    map[string]string      `protobuf:"bytes,8,rep,name=attributes,proto3" json:"attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1690,6 +1715,13 @@ func (x *AgentDispatch) GetRestartPolicy() JobRestartPolicy {
 		return x.RestartPolicy
 	}
 	return JobRestartPolicy_JRP_ON_FAILURE
+}
+
+func (x *AgentDispatch) GetDeployment() string {
+	if x != nil {
+		return x.Deployment
+	}
+	return ""
 }
 
 func (x *AgentDispatch) GetAttributes() map[string]string {
@@ -1781,7 +1813,7 @@ const file_lkagent_proto_rawDesc = "" +
 	"\x04ping\x18\x05 \x01(\v2\x19.fjord.livekit.WorkerPingH\x00R\x04ping\x12C\n" +
 	"\vmigrate_job\x18\a \x01(\v2 .fjord.livekit.MigrateJobRequestH\x00R\n" +
 	"migrateJobB\t\n" +
-	"\amessage\"\xa9\x02\n" +
+	"\amessage\"\xc9\x02\n" +
 	"\x15RegisterWorkerRequest\x12*\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x16.fjord.livekit.JobTypeR\x04type\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\tR\aversion\x12#\n" +
@@ -1789,7 +1821,10 @@ const file_lkagent_proto_rawDesc = "" +
 	"\tnamespace\x18\x06 \x01(\tH\x00R\tnamespace\x88\x01\x01\x12U\n" +
 	"\x13allowed_permissions\x18\a \x01(\v2$.fjord.livekit.ParticipantPermissionR\x12allowedPermissions\x12\x1d\n" +
 	"\n" +
-	"agent_name\x18\b \x01(\tR\tagentNameB\f\n" +
+	"agent_name\x18\b \x01(\tR\tagentName\x12\x1e\n" +
+	"\n" +
+	"deployment\x18\t \x01(\tR\n" +
+	"deploymentB\f\n" +
 	"\n" +
 	"_namespace\"\xe4\x03\n" +
 	"\x14AvailabilityResponse\x12\x15\n" +
@@ -1820,7 +1855,7 @@ const file_lkagent_proto_rawDesc = "" +
 	"\ttimestamp\x18\x01 \x01(\x03R\ttimestamp\"T\n" +
 	"\x11MigrateJobRequest\x12\x17\n" +
 	"\ajob_ids\x18\x02 \x03(\tR\x06jobIds\x12&\n" +
-	"\x04jobs\x18\x03 \x03(\v2\x12.fjord.livekit.JobR\x04jobs\"\xed\x03\n" +
+	"\x04jobs\x18\x03 \x03(\v2\x12.fjord.livekit.JobR\x04jobs\"\x8d\x04\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12*\n" +
 	"\x04type\x18\x02 \x01(\x0e2\x16.fjord.livekit.JobTypeR\x04type\x12'\n" +
@@ -1832,7 +1867,10 @@ const file_lkagent_proto_rawDesc = "" +
 	"agent_name\x18\a \x01(\tR\tagentName\x12-\n" +
 	"\x05state\x18\b \x01(\v2\x17.fjord.livekit.JobStateR\x05state\x12\x1f\n" +
 	"\vdispatch_id\x18\t \x01(\tR\n" +
-	"dispatchId\x12B\n" +
+	"dispatchId\x12\x1e\n" +
+	"\n" +
+	"deployment\x18\v \x01(\tR\n" +
+	"deployment\x12B\n" +
 	"\n" +
 	"attributes\x18\f \x03(\v2\".fjord.livekit.Job.AttributesEntryR\n" +
 	"attributes\x1a=\n" +
@@ -1876,13 +1914,16 @@ const file_lkagent_proto_rawDesc = "" +
 	"\x0elast_timestamp\x18\x01 \x01(\x03R\rlastTimestamp\x12\x1c\n" +
 	"\ttimestamp\x18\x02 \x01(\x03R\ttimestamp\"'\n" +
 	"\x0eJobTermination\x12\x15\n" +
-	"\x06job_id\x18\x01 \x01(\tR\x05jobId\"\xcd\x02\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\"\xed\x02\n" +
 	"\x1aCreateAgentDispatchRequest\x12\x1d\n" +
 	"\n" +
 	"agent_name\x18\x01 \x01(\tR\tagentName\x12\x12\n" +
 	"\x04room\x18\x02 \x01(\tR\x04room\x12\x1a\n" +
 	"\bmetadata\x18\x03 \x01(\tR\bmetadata\x12F\n" +
-	"\x0erestart_policy\x18\x04 \x01(\x0e2\x1f.fjord.livekit.JobRestartPolicyR\rrestartPolicy\x12Y\n" +
+	"\x0erestart_policy\x18\x04 \x01(\x0e2\x1f.fjord.livekit.JobRestartPolicyR\rrestartPolicy\x12\x1e\n" +
+	"\n" +
+	"deployment\x18\x05 \x01(\tR\n" +
+	"deployment\x12Y\n" +
 	"\n" +
 	"attributes\x18\x06 \x03(\v29.fjord.livekit.CreateAgentDispatchRequest.AttributesEntryR\n" +
 	"attributes\x1a=\n" +
@@ -1898,7 +1939,7 @@ const file_lkagent_proto_rawDesc = "" +
 	"dispatchId\x12\x12\n" +
 	"\x04room\x18\x02 \x01(\tR\x04room\"d\n" +
 	"\x19ListAgentDispatchResponse\x12G\n" +
-	"\x10agent_dispatches\x18\x01 \x03(\v2\x1c.fjord.livekit.AgentDispatchR\x0fagentDispatches\"\xfc\x02\n" +
+	"\x10agent_dispatches\x18\x01 \x03(\v2\x1c.fjord.livekit.AgentDispatchR\x0fagentDispatches\"\x9c\x03\n" +
 	"\rAgentDispatch\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -1906,7 +1947,10 @@ const file_lkagent_proto_rawDesc = "" +
 	"\x04room\x18\x03 \x01(\tR\x04room\x12\x1a\n" +
 	"\bmetadata\x18\x04 \x01(\tR\bmetadata\x127\n" +
 	"\x05state\x18\x05 \x01(\v2!.fjord.livekit.AgentDispatchStateR\x05state\x12F\n" +
-	"\x0erestart_policy\x18\x06 \x01(\x0e2\x1f.fjord.livekit.JobRestartPolicyR\rrestartPolicy\x12L\n" +
+	"\x0erestart_policy\x18\x06 \x01(\x0e2\x1f.fjord.livekit.JobRestartPolicyR\rrestartPolicy\x12\x1e\n" +
+	"\n" +
+	"deployment\x18\a \x01(\tR\n" +
+	"deployment\x12L\n" +
 	"\n" +
 	"attributes\x18\b \x03(\v2,.fjord.livekit.AgentDispatch.AttributesEntryR\n" +
 	"attributes\x1a=\n" +

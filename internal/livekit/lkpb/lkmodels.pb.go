@@ -2633,6 +2633,7 @@ type RoomAgentDispatch struct {
 	AgentName     string                 `protobuf:"bytes,1,opt,name=agent_name,json=agentName,proto3" json:"agent_name,omitempty"`
 	Metadata      string                 `protobuf:"bytes,2,opt,name=metadata,proto3" json:"metadata,omitempty"`
 	RestartPolicy JobRestartPolicy       `protobuf:"varint,3,opt,name=restart_policy,json=restartPolicy,proto3,enum=fjord.livekit.JobRestartPolicy" json:"restart_policy,omitempty"`
+	Deployment    string                 `protobuf:"bytes,4,opt,name=deployment,proto3" json:"deployment,omitempty"`
 	Attributes    map[string]string      `protobuf:"bytes,5,rep,name=attributes,proto3" json:"attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2687,6 +2688,13 @@ func (x *RoomAgentDispatch) GetRestartPolicy() JobRestartPolicy {
 		return x.RestartPolicy
 	}
 	return JobRestartPolicy_JRP_ON_FAILURE
+}
+
+func (x *RoomAgentDispatch) GetDeployment() string {
+	if x != nil {
+		return x.Deployment
+	}
+	return ""
 }
 
 func (x *RoomAgentDispatch) GetAttributes() map[string]string {
@@ -2983,12 +2991,15 @@ const file_lkmodels_proto_rawDesc = "" +
 	" \x03(\v2 .fjord.livekit.RoomAgentDispatchR\x06agents\x12\x1a\n" +
 	"\bmetadata\x18\v \x01(\tR\bmetadata\"\f\n" +
 	"\n" +
-	"RoomEgress\"\xa7\x02\n" +
+	"RoomEgress\"\xc7\x02\n" +
 	"\x11RoomAgentDispatch\x12\x1d\n" +
 	"\n" +
 	"agent_name\x18\x01 \x01(\tR\tagentName\x12\x1a\n" +
 	"\bmetadata\x18\x02 \x01(\tR\bmetadata\x12F\n" +
-	"\x0erestart_policy\x18\x03 \x01(\x0e2\x1f.fjord.livekit.JobRestartPolicyR\rrestartPolicy\x12P\n" +
+	"\x0erestart_policy\x18\x03 \x01(\x0e2\x1f.fjord.livekit.JobRestartPolicyR\rrestartPolicy\x12\x1e\n" +
+	"\n" +
+	"deployment\x18\x04 \x01(\tR\n" +
+	"deployment\x12P\n" +
 	"\n" +
 	"attributes\x18\x05 \x03(\v20.fjord.livekit.RoomAgentDispatch.AttributesEntryR\n" +
 	"attributes\x1a=\n" +

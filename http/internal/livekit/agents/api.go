@@ -42,7 +42,7 @@ func (a API) open(ctx context.Context, c auth.Claims, name string, create bool) 
 }
 
 func (a API) create(ctx context.Context, c auth.Claims, req *lkpb.CreateAgentDispatchRequest) (*lkpb.AgentDispatch, error) {
-	if err := rooms.CheckAgents(&lkpb.RoomAgentDispatch{AgentName: req.AgentName, Metadata: req.Metadata, Attributes: req.Attributes}); err != nil {
+	if err := rooms.CheckAgents(&lkpb.RoomAgentDispatch{AgentName: req.AgentName, Deployment: req.Deployment, Metadata: req.Metadata, Attributes: req.Attributes}); err != nil {
 		return nil, err
 	}
 	r, err := a.open(ctx, c, req.Room, a.AutoCreate)
@@ -51,7 +51,7 @@ func (a API) create(ctx context.Context, c auth.Claims, req *lkpb.CreateAgentDis
 	}
 	d := &lkpb.AgentDispatch{
 		Id: "AD_" + newID(), Room: req.Room, AgentName: req.AgentName, Metadata: req.Metadata, Attributes: req.Attributes, RestartPolicy: req.RestartPolicy,
-		State: &lkpb.AgentDispatchState{CreatedAt: time.Now().UnixNano(), Trigger: lkpb.AgentDispatchTrigger_ADT_DISPATCH_API},
+		Deployment: req.Deployment, State: &lkpb.AgentDispatchState{CreatedAt: time.Now().UnixNano(), Trigger: lkpb.AgentDispatchTrigger_ADT_DISPATCH_API},
 	}
 	changes := dispatch.Store(d)
 	if !makeSpace(r, changes) {

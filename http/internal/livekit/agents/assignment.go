@@ -33,6 +33,7 @@ var (
 	errNoResponse = errors.New("the worker has not responded")
 	errWorkerGone = errors.New("the worker has disconnected")
 	errNotWaiting = errors.New("the dispatch has a job, or was deleted")
+	errDeployment = errors.New("another worker has the deployment of the dispatch")
 )
 
 func (s *Service) beginOffer(owner string, o dispatch.Offer) error {
@@ -52,7 +53,7 @@ func (s *Service) beginOffer(owner string, o dispatch.Offer) error {
 func (s *Service) offerFailed(o dispatch.Offer, err error) {
 	cause, level := dispatch.NotAssigned, slog.LevelWarn
 	switch {
-	case errors.Is(err, errNotWaiting), errors.Is(err, room.ErrNotFound), errors.Is(err, context.Canceled):
+	case errors.Is(err, errNotWaiting), errors.Is(err, errDeployment), errors.Is(err, room.ErrNotFound), errors.Is(err, context.Canceled):
 		return
 	case errors.Is(err, errRefused):
 		cause, level = dispatch.Refused, slog.LevelInfo
@@ -67,6 +68,10 @@ func (s *Service) offer(ctx context.Context, w *worker, o dispatch.Offer) error 
 	r, d, err := s.waiting(ctx, o)
 	if err != nil {
 		return err
+	}
+	// An owner of release 0.5.0 chooses by the name alone, and one that has just started may lack a roster.
+	if w.deployment != d.Deployment && s.owner.deployed(ctx, d.AgentName, d.Deployment) {
+		return errDeployment
 	}
 	info, now := rooms.Describe(r), time.Now().UnixMilli()
 	job := dispatch.Job{ID: o.Job, Dispatch: d.Id, Agent: d.AgentName, Worker: w.id, State: dispatch.Assigned, Started: now, Updated: now}
@@ -89,6 +94,10 @@ func (s *Service) offer(ctx context.Context, w *worker, o dispatch.Offer) error 
 	return s.claim(ctx, o, job, func() error {
 		if s.workers.find(w.id) == nil {
 			return errWorkerGone
+		}
+		if w.deployment != d.Deployment {
+			s.warnings.Log(slog.LevelWarn, "deployment "+w.id, "no worker has the deployment of a dispatch, so one of another deployment gets its job",
+				"room_id", o.Room, "agent", job.Agent, "deployment", d.Deployment, "worker", w.id, "worker_deployment", w.deployment)
 		}
 		s.jobs.Inc()
 		s.log.Info("job assigned to an agent worker", "room_id", o.Room, "agent", job.Agent, "job", job.ID, "worker", w.id)

@@ -59,6 +59,7 @@ func wire(m any) []byte {
 // fakeWorker reconnects to the next node when its own stops. Its jobs continue meanwhile.
 type fakeWorker struct {
 	agent, fault, identity string
+	deployment             string
 	load                   float32
 
 	w    *world
@@ -83,7 +84,7 @@ func (f *fakeWorker) connect(alive context.Context, s *Service) {
 	ctx, cancel := context.WithCancel(s.group.Context())
 	defer cancel()
 	p := newPipe()
-	p.in <- wire(&lkpb.RegisterWorkerRequest{AgentName: f.agent})
+	p.in <- wire(&lkpb.RegisterWorkerRequest{AgentName: f.agent, Deployment: f.deployment})
 	p.in <- wire(&lkpb.UpdateWorkerStatus{Load: f.load, Draining: f.fault == "is full"})
 	f.w.locked(func() { f.pipe = p })
 	go s.serve(ctx, p, "key")

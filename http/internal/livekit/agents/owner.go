@@ -71,6 +71,17 @@ func (o *owner) settle(offer dispatch.Offer) {
 	})
 }
 
+func (o *owner) deployed(ctx context.Context, agent, deployment string) bool {
+	result := make(chan bool, 1)
+	o.post(func() { result <- o.dispatcher.Deployed(agent, deployment) })
+	select {
+	case deployed := <-result:
+		return deployed
+	case <-ctx.Done():
+		return false
+	}
+}
+
 func (o *owner) run(ctx context.Context) error {
 	timer := time.NewTimer(sweepPeriod)
 	defer timer.Stop()

@@ -142,7 +142,7 @@ func (x *session) register(r *lkpb.RegisterWorkerRequest) error {
 	}
 	x.registered()
 	x.worker = w
-	x.log.Info("agent worker registered", "agent", w.agent, "worker", w.id)
+	x.log.Info("agent worker registered", "agent", w.agent, "deployment", w.deployment, "worker", w.id)
 	return nil
 }
 

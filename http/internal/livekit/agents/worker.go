@@ -25,6 +25,7 @@ const (
 // worker is a registered websocket.
 type worker struct {
 	id, agent  string
+	deployment string
 	key        string // the API key that signs its jobs' tokens
 	permission *lkpb.ParticipantPermission
 	socket     socket
@@ -43,10 +44,12 @@ func newWorker(c socket, key string, r *lkpb.RegisterWorkerRequest) (*worker, er
 		return nil, fmt.Errorf("the worker type %s is not supported: use JT_ROOM", r.Type)
 	case len(r.AgentName) > livekit.MaxName:
 		return nil, fmt.Errorf("an agent name may have %d bytes", livekit.MaxName)
+	case len(r.Deployment) > livekit.MaxName:
+		return nil, fmt.Errorf("a deployment may have %d bytes", livekit.MaxName)
 	}
 	return &worker{
 		id: "AW_" + newID(), agent: r.AgentName, key: key, socket: c, gone: make(chan struct{}), offers: map[string]chan *lkpb.AvailabilityResponse{},
-		permission: cmp.Or(r.AllowedPermissions, auth.Grant{CanUpdateOwnMetadata: true}.Permission()),
+		deployment: r.Deployment, permission: cmp.Or(r.AllowedPermissions, auth.Grant{CanUpdateOwnMetadata: true}.Permission()),
 	}, nil
 }
 
@@ -60,7 +63,7 @@ func send(c socket, m *lkpb.ServerMessage) {
 func (w *worker) describe() dispatch.Worker {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	d := dispatch.Worker{ID: w.id, Agent: w.agent, Load: w.load, Full: w.full}
+	d := dispatch.Worker{ID: w.id, Agent: w.agent, Deployment: w.deployment, Load: w.load, Full: w.full}
 	if time.Since(w.ignored) < ignoredFor {
 		d.Load = ignoredLoad
 	}

@@ -17,10 +17,11 @@ const (
 
 // Worker is a registration. A worker that reconnects gets another id, and keeps its jobs.
 type Worker struct {
-	ID    string
-	Agent string  `json:",omitzero"`
-	Load  float32 `json:",omitzero"`
-	Full  bool    `json:",omitzero"`
+	ID         string
+	Agent      string  `json:",omitzero"`
+	Deployment string  `json:",omitzero"`
+	Load       float32 `json:",omitzero"`
+	Full       bool    `json:",omitzero"`
 }
 
 // Report is a worker's notice that a job has ended. Not every SDK sends one. With the id of a worker,
@@ -34,6 +35,8 @@ type Report struct {
 type Roster struct {
 	Workers []Worker
 	Reports []Report
+	// Deployments is false at nodes of release 0.5.0 and older, which do not report them.
+	Deployments bool `json:",omitzero"`
 }
 
 // Plan is what a room's owner has to do. The rest follows only if the Changes are written.
@@ -103,7 +106,7 @@ type watch struct {
 // New makes a Dispatcher. newID returns unique text.
 func New(newID func() string) *Dispatcher {
 	return &Dispatcher{
-		pool:    pool{newID: newID, rosters: map[string]timed[[]Worker]{}, usage: map[string]*usage{}},
+		pool:    pool{newID: newID, rosters: map[string]timed[[]Worker]{}, usage: map[string]*usage{}, deployed: map[deployment]timed[struct{}]{}},
 		reports: map[string]timed[Report]{}, departures: map[participant]timed[room.Disconnect]{}, rooms: map[room.ID]*watch{},
 	}
 }
@@ -115,7 +118,13 @@ func (d *Dispatcher) SetRoster(node string, r Roster, now time.Time) (news bool)
 			d.reports[report.ID], news = timed[Report]{report, now}, news || report.Error != ""
 		}
 	}
-	return d.pool.set(node, r.Workers, now) || news
+	return d.pool.set(node, r, now) || news
+}
+
+// Deployed reports whether a worker has both the agent name and the deployment, or has just had them.
+// Otherwise any worker of that name may get the job.
+func (d *Dispatcher) Deployed(agent, name string) bool {
+	return d.pool.isDeployed(deployment{agent, name})
 }
 
 // IsAgent reports whether a peer may be the participant of a job.

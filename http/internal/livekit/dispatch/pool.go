@@ -16,14 +16,19 @@ const (
 	// offerLoad, or one worker would get a whole burst of rooms.
 	offerLoad = 0.05
 	loadDelay = 5 * time.Second
+	// deploymentLife is how long a deployment keeps its dispatches while its workers reconnect.
+	deploymentLife = 15 * time.Second
 )
 
 // pool has the workers of all nodes.
 type pool struct {
-	newID   func() string
-	rosters map[string]timed[[]Worker] // by node
-	usage   map[string]*usage          // by worker
+	newID    func() string
+	rosters  map[string]timed[[]Worker] // by node
+	usage    map[string]*usage          // by worker
+	deployed map[deployment]timed[struct{}]
 }
+
+type deployment struct{ agent, name string }
 
 type usage struct {
 	pending map[string]timed[struct{}] // by job
@@ -32,22 +37,26 @@ type usage struct {
 }
 
 // set reports whether a worker has become available.
-func (p *pool) set(node string, workers []Worker, now time.Time) (more bool) {
+func (p *pool) set(node string, r Roster, now time.Time) (more bool) {
 	available := map[string]bool{}
 	for _, w := range p.rosters[node].value {
 		available[w.ID] = !w.Full
 	}
-	for _, w := range workers {
+	for _, w := range r.Workers {
+		if r.Deployments {
+			p.deployed[deployment{w.Agent, w.Deployment}] = timed[struct{}]{at: now}
+		}
 		if more = more || !w.Full && !available[w.ID]; p.usage[w.ID] == nil {
 			p.usage[w.ID] = &usage{pending: map[string]timed[struct{}]{}}
 		}
 	}
-	p.rosters[node] = timed[[]Worker]{workers, now}
+	p.rosters[node] = timed[[]Worker]{r.Workers, now}
 	return more
 }
 
 func (p *pool) prune(now time.Time) {
 	expire(p.rosters, now.Add(-rosterLife))
+	expire(p.deployed, now.Add(-deploymentLife))
 	kept := map[string]*usage{}
 	for _, roster := range p.rosters {
 		for _, w := range roster.value {
@@ -60,13 +69,19 @@ func (p *pool) prune(now time.Time) {
 	p.usage = kept
 }
 
-func (p *pool) has(agent string) bool {
+func (p *pool) has(match func(Worker) bool) bool {
 	for _, roster := range p.rosters {
-		if slices.ContainsFunc(roster.value, func(w Worker) bool { return w.Agent == agent }) {
+		if slices.ContainsFunc(roster.value, match) {
 			return true
 		}
 	}
 	return false
+}
+
+// isDeployed also counts workers that are full, so that a busy deployment does not pass its jobs to another.
+func (p *pool) isDeployed(d deployment) bool {
+	_, recent := p.deployed[d]
+	return recent || p.has(func(w Worker) bool { return w.Agent == d.agent && w.Deployment == d.name })
 }
 
 func (p *pool) pending(o Offer) (open bool) {
@@ -94,9 +109,10 @@ func (p *pool) offer(id room.ID, d *lkpb.AgentDispatch, now time.Time, history f
 		load           float32
 	}
 	var all []candidate
+	deployed := p.isDeployed(deployment{d.AgentName, d.Deployment})
 	for node, roster := range p.rosters {
 		for _, w := range roster.value {
-			if w.Agent != d.AgentName || w.Full {
+			if w.Agent != d.AgentName || w.Full || deployed && w.Deployment != d.Deployment {
 				continue
 			}
 			if failures, ok := history(w.ID); ok {

@@ -15,7 +15,7 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// The format agents-1. Each job has an attribute of its own, so that no job hides another after a
+// The format agents-2. Each job has an attribute of its own, so that no job hides another after a
 // network partition.
 const (
 	dispatchPrefix = "livekit.dispatch." // the JSON of an lkpb.AgentDispatch, or deleted
@@ -128,7 +128,7 @@ func initial(r room.Room) (all []*lkpb.AgentDispatch) {
 		if id := fmt.Sprintf("AD_%s%02d", strings.TrimPrefix(info.Sid, "RM_"), i); r.Attributes[dispatchPrefix+id] != deleted {
 			all = append(all, &lkpb.AgentDispatch{
 				Id: id, Room: info.Name, AgentName: a.GetAgentName(), Metadata: a.GetMetadata(), Attributes: a.GetAttributes(),
-				RestartPolicy: a.GetRestartPolicy(), State: &lkpb.AgentDispatchState{CreatedAt: info.CreationTimeMs * 1e6},
+				Deployment: a.GetDeployment(), RestartPolicy: a.GetRestartPolicy(), State: &lkpb.AgentDispatchState{CreatedAt: info.CreationTimeMs * 1e6},
 			})
 		}
 	}
@@ -175,5 +175,5 @@ func (j Job) Describe(d *lkpb.AgentDispatch, r *lkpb.Room) *lkpb.Job {
 	default:
 		s.Status = lkpb.JobStatus_JS_RUNNING
 	}
-	return &lkpb.Job{Id: j.ID, DispatchId: d.Id, AgentName: d.AgentName, Metadata: d.Metadata, Attributes: d.Attributes, Room: r, State: s}
+	return &lkpb.Job{Id: j.ID, DispatchId: d.Id, AgentName: d.AgentName, Deployment: d.Deployment, Metadata: d.Metadata, Attributes: d.Attributes, Room: r, State: s}
 }

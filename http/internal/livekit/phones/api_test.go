@@ -59,6 +59,8 @@ func TestMethods(t *testing.T) {
 		{on, admin, "ListSIPDispatchRule", `{}`, `200.*"name":"n".*"empty_timeout":7`},
 		{on, admin, "DeleteSIPDispatchRule", `{"sip_dispatch_rule_id":"$ID"}`, `200.*"pin":"1"`},
 		{on, admin, "CreateSIPDispatchRule", `{"dispatch_rule":{"rule":{"dispatch_rule_individual":{"pin":"1"}}}}`, `200`},
+		{on, admin, "CreateSIPDispatchRule", `{"rule":{"dispatch_rule_individual":{"pin":"2"}},"room_config":{"agents":[{"deployment":"eu"}]}}`, `200`},
+		{on, admin, "ListSIPDispatchRule", `{}`, `200.*"deployment":"eu"`},
 	} {
 		mux := twirp.New(func(*http.Request) (claims auth.Claims, err error) {
 			err = json.Unmarshal([]byte(c.claims), &claims)

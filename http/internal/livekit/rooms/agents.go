@@ -20,6 +20,9 @@ func CheckAgents(agents ...*lkpb.RoomAgentDispatch) error {
 		return &room.InputError{Field: "agents", Expected: fmt.Sprintf("a list of at most %d", MaxAgents)}
 	}
 	for _, a := range agents {
+		if len(a.GetDeployment()) > livekit.MaxName {
+			return &room.InputError{Field: "deployment", Expected: fmt.Sprintf("at most %d bytes", livekit.MaxName)}
+		}
 		if _, err := (livekit.Profile{}).With(a.GetAgentName(), a.GetMetadata(), a.GetAttributes()); err != nil {
 			return &room.InputError{Field: "agent", Expected: fmt.Sprintf("smaller (%v)", err)}
 		}
