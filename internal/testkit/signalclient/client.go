@@ -15,6 +15,7 @@ import (
 
 	"github.com/coder/websocket"
 	"github.com/pion/ice/v4"
+	"github.com/pion/rtp"
 	"github.com/pion/webrtc/v4"
 	"google.golang.org/protobuf/proto"
 
@@ -30,10 +31,23 @@ type Server struct {
 	Settings    webrtc.SettingEngine
 }
 
-// Participant describes a join. It subscribes to no track.
+// Participant describes a join. It subscribes to no track unless it calls Subscribe.
 type Participant struct {
 	Room, Name, Metadata string
 	Publishes            bool // a microphone with one packet a second
+	Speaks               bool // that microphone sends a packet every 20 ms
+	Observer             Observer
+}
+
+// Observer gets single events, which a View only sums up. Each function may be nil.
+// Update and Packet run with the view locked, so they must not call Read, Await or Mute.
+type Observer struct {
+	// Update gets each state of a participant that replaces one in the view, or is the first.
+	Update func(before, after *lkpb.ParticipantInfo)
+	// Packet gets each data packet with a user's payload.
+	Packet func(*Client, *View, *lkpb.DataPacket)
+	// Audio gets the packets of subscribed microphones. Without it, the client negotiates no subscription.
+	Audio func(*rtp.Packet)
 }
 
 // View is what a client has received.
@@ -128,6 +142,9 @@ func (c *Client) connect(ctx context.Context) (err error) {
 	if c.Lossy, err = c.open("_lossy", &webrtc.DataChannelInit{Ordered: new(false), MaxRetransmits: new(uint16(0))}); err != nil {
 		return err
 	}
+	if c.Observer.Audio != nil {
+		c.pc.OnTrack(c.readAudio)
+	}
 	c.Lossy.OnOpen(func() { c.note(func(v *View) { v.open = true }) })
 	if err = c.Await(ctx, func(v *View) bool { return v.joined }); err == nil && c.Publishes {
 		err = c.addMicrophone(ctx)
@@ -135,11 +152,32 @@ func (c *Client) connect(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	offer, err := c.pc.CreateOffer(nil)
-	if err = cmp.Or(err, c.pc.SetLocalDescription(offer), c.Offer()); err != nil {
+	if err = c.negotiate(0); err != nil {
 		return err
 	}
 	return c.Await(ctx, func(v *View) bool { return v.open })
+}
+
+// negotiate sends a new offer, with further sections for receiving audio.
+func (c *Client) negotiate(audioSections uint32) error {
+	for range audioSections {
+		_, err := c.pc.AddTransceiverFromKind(webrtc.RTPCodecTypeAudio, webrtc.RTPTransceiverInit{Direction: webrtc.RTPTransceiverDirectionRecvonly})
+		if err != nil {
+			return err
+		}
+	}
+	offer, err := c.pc.CreateOffer(nil)
+	return cmp.Or(err, c.pc.SetLocalDescription(offer), c.Offer())
+}
+
+func (c *Client) readAudio(track *webrtc.TrackRemote, _ *webrtc.RTPReceiver) {
+	for {
+		packet, _, err := track.ReadRTP()
+		if err != nil {
+			return
+		}
+		c.Observer.Audio(packet)
+	}
 }
 
 func (c *Client) open(label string, init *webrtc.DataChannelInit) (*webrtc.DataChannel, error) {
@@ -150,7 +188,12 @@ func (c *Client) open(label string, init *webrtc.DataChannelInit) (*webrtc.DataC
 	d.OnMessage(func(m webrtc.DataChannelMessage) {
 		var p lkpb.DataPacket
 		if proto.Unmarshal(m.Data, &p) == nil && p.GetUser() != nil {
-			c.note(func(v *View) { v.Packets, v.LastPacket = v.Packets+1, p.GetUser().GetPayload() })
+			c.note(func(v *View) {
+				v.Packets, v.LastPacket = v.Packets+1, p.GetUser().GetPayload()
+				if c.Observer.Packet != nil {
+					c.Observer.Packet(c, v, &p)
+				}
+			})
 		}
 	})
 	return d, nil
@@ -164,11 +207,15 @@ func (c *Client) addMicrophone(ctx context.Context) error {
 	if _, err = c.pc.AddTransceiverFromTrack(track, webrtc.RTPTransceiverInit{Direction: webrtc.RTPTransceiverDirectionSendonly}); err != nil {
 		return err
 	}
-	var n byte
-	c.every(time.Second, func() error { // livekit-server publishes a track at its first packet
-		n++
-		_, err := track.Write([]byte{0x80, 111, 0, n, 0, n, 0, 0, 0, 0, 0, 0, 0xf8, 0xff, 0xfe})
-		return err
+	period := time.Second
+	if c.Speaks {
+		period = 20 * time.Millisecond
+	}
+	silence := rtp.Packet{Header: rtp.Header{Version: 2}, Payload: []byte{0xf8, 0xff, 0xfe}}
+	c.every(period, func() error { // livekit-server publishes a track at its first packet
+		silence.SequenceNumber++
+		silence.Timestamp += uint32(48 * period.Milliseconds())
+		return track.WriteRTP(&silence)
 	})
 	return cmp.Or(c.AddTrack(track.ID()), c.Await(ctx, func(v *View) bool { return v.Track != "" }))
 }
@@ -192,6 +239,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 
 func (c *Client) read() error {
 	var candidates []webrtc.ICECandidateInit
+	var required *lkpb.MediaSectionsRequirement // waits for the answer to an earlier offer
 	for {
 		_, data, err := c.ws.Read(c.life)
 		r := &lkpb.SignalResponse{}
@@ -201,8 +249,10 @@ func (c *Client) read() error {
 		switch {
 		case r.GetLeave() != nil:
 			return fmt.Errorf("the server has ended the session: %v", r)
-		case r.GetAnswer() != nil && c.pc.RemoteDescription() == nil:
+		case r.GetAnswer() != nil && c.pc.SignalingState() == webrtc.SignalingStateHaveLocalOffer:
 			err = c.pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: r.GetAnswer().GetSdp()})
+		case r.GetMediaSectionsRequirement() != nil && c.Observer.Audio != nil:
+			required = &lkpb.MediaSectionsRequirement{NumAudios: required.GetNumAudios() + r.GetMediaSectionsRequirement().GetNumAudios()}
 		case r.GetTrickle() != nil:
 			candidates = append(candidates, webrtc.ICECandidateInit{})
 			err = json.Unmarshal([]byte(r.GetTrickle().GetCandidateInit()), &candidates[len(candidates)-1])
@@ -210,14 +260,17 @@ func (c *Client) read() error {
 		for ; err == nil && len(candidates) > 0 && c.pc.RemoteDescription() != nil; candidates = candidates[1:] {
 			err = c.pc.AddICECandidate(candidates[0])
 		}
+		if err == nil && required != nil && c.pc.RemoteDescription() != nil && c.pc.SignalingState() == webrtc.SignalingStateStable {
+			err, required = c.negotiate(required.GetNumAudios()), nil
+		}
 		if err != nil {
 			return err
 		}
-		c.note(func(v *View) { v.take(r) })
+		c.note(func(v *View) { v.take(r, c.Observer) })
 	}
 }
 
-func (v *View) take(r *lkpb.SignalResponse) {
+func (v *View) take(r *lkpb.SignalResponse, o Observer) {
 	participants := r.GetUpdate().GetParticipants()
 	switch m := r.GetMessage().(type) {
 	case *lkpb.SignalResponse_Join:
@@ -237,6 +290,9 @@ func (v *View) take(r *lkpb.SignalResponse) {
 			delete(v.Participants, p.GetIdentity())
 		} else if known.GetSid() != p.GetSid() || known.GetVersion() <= p.GetVersion() { // as the SDKs do
 			v.Participants[p.GetIdentity()] = p
+			if o.Update != nil {
+				o.Update(known, p)
+			}
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (c *Client) Ping() error {
 	return c.say(&lkpb.SignalRequest{Message: &lkpb.SignalRequest_Ping{Ping: 1}})
 }
 
-// Offer sends the client's one offer, also again.
+// Offer sends the client's latest offer, also again.
 func (c *Client) Offer() error {
 	offer := &lkpb.SessionDescription{Type: "offer", Sdp: c.pc.LocalDescription().SDP}
 	return c.say(&lkpb.SignalRequest{Message: &lkpb.SignalRequest_Offer{Offer: offer}})
@@ -39,6 +39,12 @@ func (c *Client) AddTrack(cid string) error {
 // SetNumber sets an attribute, which Number reads.
 func (c *Client) SetNumber(n int) error {
 	request := &lkpb.UpdateParticipantMetadata{RequestId: uint32(n), Attributes: map[string]string{"n": strconv.Itoa(n)}}
+	return c.say(&lkpb.SignalRequest{Message: &lkpb.SignalRequest_UpdateMetadata{UpdateMetadata: request}})
+}
+
+// SetAttribute sets any attribute.
+func (c *Client) SetAttribute(name, value string) error {
+	request := &lkpb.UpdateParticipantMetadata{Attributes: map[string]string{name: value}}
 	return c.say(&lkpb.SignalRequest{Message: &lkpb.SignalRequest_UpdateMetadata{UpdateMetadata: request}})
 }
 
@@ -65,9 +71,28 @@ func (c *Client) Subscribe(track string, on bool) error {
 	return c.say(&lkpb.SignalRequest{Message: &lkpb.SignalRequest_Subscription{Subscription: request}})
 }
 
+// AllowOnly lets one participant subscribe to the client's tracks.
+func (c *Client) AllowOnly(identity string) error {
+	request := &lkpb.SubscriptionPermission{TrackPermissions: []*lkpb.TrackPermission{{ParticipantIdentity: identity, AllTracks: true}}}
+	return c.say(&lkpb.SignalRequest{Message: &lkpb.SignalRequest_SubscriptionPermission{SubscriptionPermission: request}})
+}
+
 // Send sends a data packet to some identities, or else to all others.
 func Send(channel *webrtc.DataChannel, payload []byte, to ...string) error {
-	return channel.Send(encode(&lkpb.DataPacket{DestinationIdentities: to, Value: &lkpb.DataPacket_User{User: &lkpb.UserPacket{Payload: payload}}}))
+	return SendTopic(channel, "", payload, to...)
+}
+
+// SendTopic is Send with a topic.
+func SendTopic(channel *webrtc.DataChannel, topic string, payload []byte, to ...string) error {
+	user := &lkpb.UserPacket{Payload: payload}
+	if topic != "" {
+		user.Topic = &topic
+	}
+	packet := &lkpb.DataPacket{DestinationIdentities: to, Value: &lkpb.DataPacket_User{User: user}}
+	if !channel.Ordered() {
+		packet.Kind = lkpb.DataPacket_LOSSY
+	}
+	return channel.Send(encode(packet))
 }
 
 // Post returns the body of a successful response.
