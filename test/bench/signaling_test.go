@@ -263,8 +263,11 @@ func (p *probeTimes) probe(rooms [2]*signalingRoom, names *int, d time.Duration)
 	}
 }
 
-// TestBenchIsolation: median times of joins and requests while one client of a room of 30 repeats a message
-// up to 10,000 times a second, relative to those before and after. FLOODS is a regular expression for their names.
+// isolationLimit is in milliseconds. It bounds the p95 of requests beside a flood, and what a flood adds to the median join.
+const isolationLimit = 25
+
+// TestBenchIsolation: times of joins and requests while one client of a room of 30 repeats a message
+// up to 10,000 times a second. FLOODS is a regular expression for the names of the floods.
 func TestBenchIsolation(t *testing.T) {
 	if os.Getenv(benchNetwork) == "" {
 		inNamespace(t)
@@ -274,7 +277,7 @@ func TestBenchIsolation(t *testing.T) {
 	server, chosen, names := startOursAsLiveKit(t), regexp.MustCompile(os.Getenv("FLOODS")), 0
 	other := newSignalingRoom(t, server, "other")
 	other.fill(3)
-	fmt.Printf("%-32s %s\n%32s %s\n", "", "in its room, ms (ratio)                      in another room", "",
+	fmt.Printf("%-32s %s\n%32s %s\n", "", "in its room, median / p95 ms                 in another room", "",
 		strings.Repeat("join           request        backend        ", 2)+"cores")
 	for i, flood := range signalclient.Floods() {
 		if chosen.MatchString(flood.Name) {
@@ -315,11 +318,21 @@ func (r *signalingRoom) compareUnder(flood signalclient.Flood, other *signalingR
 	usual.probe(rooms, names, time.Second)
 	fmt.Printf("%-32s ", flood.Name)
 	for i := range usual {
-		ratio := median(flooded[i]) / median(usual[i])
-		fmt.Printf("%-15s", fmt.Sprintf("%.2f (%.1f)", median(flooded[i]), ratio))
-		if ratio > 2 {
-			r.t.Fail()
-		}
+		fmt.Printf("%-15s", fmt.Sprintf("%.1f / %.1f", median(flooded[i]), p95(flooded[i])))
 	}
 	fmt.Printf("%.2f\n", cores)
+	for i, room := range []string{"its room", "another room"} {
+		added := median(flooded[3*i]) - median(usual[3*i])
+		if added >= isolationLimit {
+			r.t.Errorf("in %s, the flood adds %.1f ms to the median join, want under %d", room, added, isolationLimit)
+		}
+		slowest := max(p95(flooded[3*i+1]), p95(flooded[3*i+2]))
+		if slowest >= isolationLimit {
+			r.t.Errorf("in %s, requests have a p95 of %.1f ms, want under %d", room, slowest, isolationLimit)
+		}
+	}
+}
+
+func p95(values []float64) float64 {
+	return slices.Sorted(slices.Values(values))[len(values)*95/100]
 }
