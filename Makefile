@@ -21,7 +21,7 @@ LESS_GC := GOGC=400 GOMEMLIMIT=768MiB
 SUITES := $(GO) run ./internal/testkit/suites
 
 .DEFAULT_GOAL := help
-.PHONY: help build client demo run test verify race fuzz bench bench-quality bench-fleet interop e2e soak lint lint-web lint-elixir lint-go deps tidy generate install release image image-ffmpeg clean
+.PHONY: help build client demo run test verify race fuzz bench bench-quality bench-fleet bench-latency interop e2e soak lint lint-web lint-elixir lint-go deps tidy generate install release image image-ffmpeg clean
 
 help: ## show this list
 	@awk 'BEGIN {FS = ":.*## "} /^[a-z0-9-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -55,7 +55,7 @@ fuzz: ## run every fuzz target for FUZZTIME (10s) each
 
 .PHONY: bench-node bench-forward bench-browser
 bench: ## print the figures of a node: latencies, creations per second, memory, start-up
-	@$(MAKE) --no-print-directory --keep-going --jobs=1 bench-node bench-forward bench-browser bench-quality bench-fleet
+	@$(MAKE) --no-print-directory --keep-going --jobs=1 bench-node bench-forward bench-browser bench-quality bench-fleet bench-latency
 
 bench-node: deps build
 	$(GO) test -tags $(TAGS),bench -count=1 -timeout 90m -v -run '^TestBench' ./test/bench
@@ -73,6 +73,10 @@ bench-quality: build ## compare what browsers decode on bad networks with LiveKi
 
 bench-fleet: build ## measure large and distant clusters on emulated links, or one SCENARIO (needs root)
 	$(GO) test -tags $(TAGS),e2e,bench -count=1 -timeout 90m -v -run '^TestBenchFleet/$(SCENARIO)' ./test/bench/fleet
+
+bench-latency: build ## compare what clients wait for with release 0.4.0 and LiveKit; takes ROWS, COLS and ROUNDS (needs root)
+	@scripts/deps.sh test
+	$(GO) test -tags $(TAGS),bench -count=1 -timeout 90m -v -run '^TestBenchLatency$$' ./test/bench/latency
 
 interop: deps build ## tests against real BEAM nodes (FJORD_OTP_ROOTS chooses them) and OTP's own epmd_SUITE
 	$(SUITES) epmdsuite interop
