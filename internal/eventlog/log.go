@@ -18,9 +18,6 @@ const (
 	// flushDelay is how long changes are collected for one write. A crash loses that much, plus
 	// the write that is in progress.
 	flushDelay = 50 * time.Millisecond
-	// updatePeriod replaces it, counted from the last write, while only records with a Subject wait.
-	// A client can produce those at will, and each write has the whole last page.
-	updatePeriod = time.Second
 	// expiryPeriod is how often a log looks for records beyond their retention.
 	expiryPeriod = 10 * time.Second
 
@@ -49,7 +46,6 @@ type Log struct {
 	problems *logx.Repeats
 	writer   *run.Group
 	wake     chan struct{} // one value is enough: a flush takes all changes
-	updated  chan struct{} // the same for records with a Subject
 
 	// rewrite is held, before mu, while a page is read from the file, changed and put back.
 	rewrite sync.Mutex
@@ -81,8 +77,7 @@ func Open(o Options) (*Log, error) {
 		o.Limit = memoryLimit
 	}
 	l := &Log{
-		opts: o, opened: time.Now(), own: 1 + rand.N[StreamID](1<<48-1), problems: logx.NewRepeats(o.Logger),
-		wake: make(chan struct{}, 1), updated: make(chan struct{}, 1),
+		opts: o, opened: time.Now(), own: 1 + rand.N[StreamID](1<<48-1), problems: logx.NewRepeats(o.Logger), wake: make(chan struct{}, 1),
 		index: index{streams: map[StreamID]*stream{}, unsaved: map[PageKey]bool{}}, onDrop: func([]Record) {},
 	}
 	err := l.restore()
@@ -140,11 +135,7 @@ func (l *Log) Append(r Record) Record {
 	if p.size.all >= pageBytes {
 		t.endPage()
 	}
-	if r.Subject != "" {
-		signal(l.updated)
-	} else {
-		l.scheduleFlush()
-	}
+	l.scheduleFlush()
 	return r
 }
 
@@ -195,11 +186,9 @@ func (l *Log) Refused(at Position) bool {
 	return p != nil && p.Refused&at.slot() != 0
 }
 
-func (l *Log) scheduleFlush() { signal(l.wake) }
-
-func signal(c chan<- struct{}) {
+func (l *Log) scheduleFlush() {
 	select {
-	case c <- struct{}{}:
+	case l.wake <- struct{}{}:
 	default:
 	}
 }
@@ -207,40 +196,21 @@ func signal(c chan<- struct{}) {
 func (l *Log) write(ctx context.Context) error {
 	expiry := time.NewTicker(expiryPeriod)
 	defer expiry.Stop()
-	for flushed := (time.Time{}); ctx.Err() == nil; {
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 		case <-expiry.C:
 			l.expire()
-		case <-l.updated:
+		case <-l.wake:
 			select {
 			case <-ctx.Done():
-			case <-l.wake:
-			case <-time.After(time.Until(flushed.Add(updatePeriod - flushDelay))):
+			case <-time.After(flushDelay):
 			}
-			flushed = l.collect(ctx)
-		case <-l.wake:
-			flushed = l.collect(ctx)
 		}
 		l.shrink()
 		l.Flush()
 	}
 	return nil
-}
-
-// collect waits for flushDelay, and takes the signals of the changes that the next flush has.
-func (l *Log) collect(ctx context.Context) time.Time {
-	select {
-	case <-ctx.Done():
-	case <-time.After(flushDelay):
-	}
-	for _, c := range [...]chan struct{}{l.wake, l.updated} {
-		select {
-		case <-c:
-		default:
-		}
-	}
-	return time.Now()
 }
 
 // Close gives the last changes to the state file, which the caller closes next.
