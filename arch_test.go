@@ -38,7 +38,7 @@ func rules() []rule {
 		{"internal/server", []string{
 			"internal/budget", "internal/unexported", "internal/clusterkey", "internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
 			"internal/actor", "internal/addressrule", "internal/sharedrecord", "internal/participant/...", "internal/telephony", "internal/archive", "internal/hostrec", "internal/callreport", "internal/component/...", "internal/devmode", "internal/overview", "internal/run", "internal/logx",
-			"internal/diskcopy", "internal/diskspace", "internal/gcpace", "internal/hugepage", "internal/admit", "internal/roomstore", "internal/statestore", "internal/eventlog", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/operations", "http/assets",
+			"internal/diskcopy", "internal/diskspace", "internal/hugepage", "internal/admit", "internal/roomstore", "internal/statestore", "internal/eventlog", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/operations", "http/assets",
 			"internal/livekit/lkpb",
 		}},
 		{"internal/diagnostics", []string{
@@ -146,7 +146,6 @@ func rules() []rule {
 		{"internal/logx/logtest", nil}, // for tests
 		{"internal/rawio", nil},
 		{"internal/hugepage", nil},
-		{"internal/gcpace", []string{"internal/run"}},
 		{"internal/envfile", nil},
 		{"internal/logqueue", []string{"internal/run"}},
 		{"internal/overview", nil},

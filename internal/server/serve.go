@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"runtime/debug"
 	"sync/atomic"
 	"time"
 
@@ -21,7 +23,6 @@ import (
 	"github.com/fjord-media/fjord/internal/diagnostics"
 	"github.com/fjord-media/fjord/internal/diskspace"
 	"github.com/fjord-media/fjord/internal/domain"
-	"github.com/fjord-media/fjord/internal/gcpace"
 	"github.com/fjord-media/fjord/internal/hugepage"
 	"github.com/fjord-media/fjord/internal/listener"
 	"github.com/fjord-media/fjord/internal/logx"
@@ -93,7 +94,7 @@ type server struct {
 // supervisor tree gives up.
 func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger) (err error) {
 	ctx := signals.Graceful
-	gcpace.Starting()
+	setGCPercent(300) // most of what a start allocates is restored rooms, which stay
 	s := &server{cfg: cfg, version: version, log: log, main: log.Slog("main"), began: time.Now()}
 	defer func() {
 		if s.cluster != nil {
@@ -109,9 +110,15 @@ func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger
 		}
 		return err
 	}
-	s.frontend.group.Go("garbage collection", gcpace.Run)
+	setGCPercent(50) // forwarding allocates almost nothing, so a small target saves memory at little cost
 	s.releaseStartMemory(ctx)
 	return s.wait(signals)
+}
+
+func setGCPercent(percent int) {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(percent)
+	}
 }
 
 // wait returns when the server is told to stop, and the rooms have had the time
