@@ -15,7 +15,6 @@ import (
 	"github.com/pires/go-proxyproto"
 	"golang.org/x/time/rate"
 
-	"github.com/fjord-media/fjord/internal/rawio"
 	"github.com/fjord-media/fjord/internal/run"
 )
 
@@ -48,7 +47,6 @@ func (l *proxyListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn = &rawio.Conn{Conn: conn}
 	tcp, _ := conn.RemoteAddr().(*net.TCPAddr)
 	from := tcp.AddrPort().Addr().Unmap().WithZone("")
 	if !slices.ContainsFunc(l.trusted, func(p netip.Prefix) bool { return p.Contains(from) }) {

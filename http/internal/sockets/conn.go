@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/rawio"
 	"github.com/fjord-media/fjord/internal/run"
 )
 
@@ -45,9 +44,8 @@ type socketConn struct {
 	limit time.Duration // for a write; 0: writeTimeout
 	late  atomic.Bool   // a write has taken as long as that
 
-	mu     sync.Mutex    // held while writing
-	direct *rawio.Writer // nil: each write needs a deadline
-	broken error         // of a write: others would land inside a frame
+	mu     sync.Mutex // held while writing
+	broken error      // of a write: others would land inside a frame
 }
 
 // Read notes the time.
@@ -89,12 +87,6 @@ func (c *socketConn) Write(b []byte) (int, error) {
 	if c.broken != nil {
 		return 0, c.broken
 	}
-	n := 0
-	if c.direct != nil {
-		if n = c.direct.TryWrite(b); n == len(b) {
-			return n, nil
-		}
-	}
 	limit := farewellTimeout
 	if !c.late.Load() {
 		wait := cmp.Or(c.limit, writeTimeout)
@@ -104,10 +96,10 @@ func (c *socketConn) Write(b []byte) (int, error) {
 			holdMore(c.Conn)
 		})()
 	}
-	var more int
-	more, c.broken = run.Write(c.Conn, b[n:], limit)
+	var n int
+	n, c.broken = run.Write(c.Conn, b, limit)
 	_ = c.SetWriteDeadline(time.Time{}) // its timer would wake the process; a failure shows in the next write
-	return n + more, c.broken
+	return n, c.broken
 }
 
 // send is Write for frames that others are to follow.
@@ -144,6 +136,6 @@ func (h *hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if err := rw.Writer.Flush(); err != nil { // the 101
 		return nil, nil, err
 	}
-	h.conn = &socketConn{Conn: conn, direct: rawio.Enable(conn), begun: time.Now()}
+	h.conn = &socketConn{Conn: conn, begun: time.Now()}
 	return h.conn, bufio.NewReadWriter(rw.Reader, bufio.NewWriterSize(h.conn, controlBuffer)), nil
 }
