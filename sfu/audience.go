@@ -12,9 +12,7 @@ func (m *Member) setAudience(id string, a *forward.Audience) {
 	m.room.mu.Lock()
 	defer m.room.mu.Unlock()
 	if t := m.track(id); t != nil && forward.SetAudience(t, a) {
-		m.flushUpdates()
-		m.room.broadcast(m, AudienceChanged{Track: t})
-		m.changed()
+		m.update(change{track: t, audience: true}, byClient)
 	}
 }
 

@@ -10,14 +10,12 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
+	"github.com/fjord-media/fjord/sfu/internal/wakeups"
 )
 
-// A batch costs a write for each pool, so its delay grows with their number. That bounds the rate of
-// writes however fast peers join.
 const (
-	batchDelay        = 20 * time.Millisecond
-	batchDelayPerPool = 500 * time.Microsecond
-	longestBatchDelay = time.Second
+	// batchDelay joins the steps of one action, such as the arrival of an endpoint and of its tracks.
+	batchDelay = time.Millisecond
 	// With fewer than smallRoom pools, a client that joins starts from a roster that is up to date.
 	smallRoom = 20
 )
@@ -33,6 +31,7 @@ type directory struct {
 	// guarded by Room.mu
 	dirty   []string // endpoints, in the order of their first change
 	isDirty map[string]bool
+	updates []*dialect.Entry // the state after each update of those, so that a batch skips none
 	timer   *time.Timer
 	dueAt   time.Time // zero: the timer does not run
 
@@ -84,7 +83,7 @@ func (d *directory) note(n Notice) {
 	case EndpointAdded:
 		d.touch(n.Endpoint.ID)
 	case EndpointUpdated:
-		d.touch(n.Endpoint.ID)
+		d.noteUpdate(n.Endpoint.ID)
 	case EndpointRemoved:
 		d.touch(n.ID)
 	case absenceEnded:
@@ -96,19 +95,19 @@ func (d *directory) note(n Notice) {
 	case TracksUnpublished:
 		d.touch(n.Endpoint)
 	case TrackUpdated:
-		d.touch(n.Track.Owner())
+		d.noteUpdate(n.Track.Owner())
 	case EncodingToggled:
-		d.touch(n.Track.Owner())
+		d.noteUpdate(n.Track.Owner())
 	case AudienceChanged:
 		d.touch(n.Track.Owner())
 	case TrackMuted:
-		d.touch(n.Track.Owner())
+		d.noteUpdate(n.Track.Owner())
 	}
 }
 
-// introduce has clients know an endpoint before its message. d may be nil. Room.mu is held.
+// introduce has clients know an endpoint's state before its message. d may be nil. Room.mu is held.
 func (d *directory) introduce(id string) {
-	if d != nil && d.isDirty[id] && d.entries[id] == nil {
+	if d != nil && d.isDirty[id] {
 		d.flush()
 	}
 }
@@ -117,7 +116,15 @@ func (d *directory) touch(id string) {
 	if !d.isDirty[id] {
 		d.isDirty[id], d.dirty = true, append(d.dirty, id)
 	}
-	d.flushWithin(min(batchDelay+time.Duration(len(d.pools))*batchDelayPerPool, longestBatchDelay))
+	if d.dueAt.IsZero() {
+		d.flushWithin(max(batchDelay, d.room.runner.pace.Wake(len(d.pools), wakeups.NoticeWait(len(d.pools)))))
+	}
+}
+
+// noteUpdate takes a change of a member's metadata, mutes or layers.
+func (d *directory) noteUpdate(id string) {
+	d.touch(id)
+	d.updates = append(d.updates, d.describe(d.room.member(id), d.entries[id]))
 }
 
 func (d *directory) flushWithin(delay time.Duration) {
@@ -138,6 +145,7 @@ func (d *directory) flush() {
 		return
 	}
 	dirty, hadTracks := d.dirty, slices.ContainsFunc(d.dirty, d.publishes)
+	d.announce(d.takeUpdates())
 	batch := d.update()
 	if !hadTracks && !slices.ContainsFunc(dirty, d.publishes) {
 		d.announce(batch)
@@ -170,7 +178,7 @@ func (d *directory) publishes(id string) bool {
 	return e != nil && len(e.Tracks) > 0
 }
 
-// announce sends a batch that concerns no track. It assigns no slots, because each pool with an empty
+// announce sends a batch that needs no other slots. It assigns no slots, because each pool with an empty
 // audio slot would search all tracks of the room. Room.mu is held.
 func (d *directory) announce(batch *dialect.RosterBatch) {
 	if len(batch.Changed)+len(batch.Removed) == 0 {
@@ -178,6 +186,30 @@ func (d *directory) announce(batch *dialect.RosterBatch) {
 	}
 	for p := range d.pools {
 		p.session.post(func() { p.session.client.Room(batch) })
+	}
+}
+
+// takeUpdates is a batch of its own, because clients apply the removals of a batch before its entries.
+func (d *directory) takeUpdates() *dialect.RosterBatch {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	batch := &dialect.RosterBatch{}
+	for _, e := range d.updates {
+		d.put(e, batch)
+	}
+	d.updates = nil
+	return batch
+}
+
+// put replaces an entry, and adds it to a batch if clients can tell the difference. d.mu is held.
+func (d *directory) put(e *dialect.Entry, batch *dialect.RosterBatch) {
+	id := e.Endpoint.ID
+	old := d.entries[id]
+	if d.entries[id] = e; old == nil {
+		d.order = append(d.order, id)
+	}
+	if old == nil || !old.Equal(e) {
+		batch.Changed = append(batch.Changed, e)
 	}
 }
 
@@ -200,13 +232,7 @@ func (d *directory) update() *dialect.RosterBatch {
 			}
 			continue
 		}
-		e := d.describe(m, old)
-		if d.entries[id] = e; old == nil {
-			d.order = append(d.order, id)
-		}
-		if old == nil || !old.Equal(e) {
-			batch.Changed = append(batch.Changed, e)
-		}
+		d.put(d.describe(m, old), batch)
 	}
 	if len(batch.Removed) > 0 {
 		d.order = slices.DeleteFunc(d.order, func(id string) bool { return d.entries[id] == nil })

@@ -2,17 +2,17 @@ package sfu
 
 import (
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
+	"github.com/fjord-media/fjord/sfu/internal/wakeups"
 )
 
 // fanout is what the sessions share of the notice that is being broadcast. It is zero at other times.
 // Notices that wait keep their order, and anything urgent for a session takes them along.
 type fanout struct {
-	due          time.Time // zero: at once
+	longestWait  time.Duration // in a busy room; 0: the notice is urgent
 	notice       *sharedNotice
 	publications *dialect.Publications
 }
@@ -20,10 +20,9 @@ type fanout struct {
 // sharedNotice is a notice with what its receivers need to make only once.
 type sharedNotice struct {
 	Notice
-	cache    *dialect.Cache      // for its encodings; nil: it has one receiver
-	update   dialect.Update      // of an EndpointAdded or EndpointUpdated
-	left     subscription.Change // of an EndpointRemoved
-	outdated atomic.Bool         // see Member.batched
+	cache  *dialect.Cache      // for its encodings; nil: it has one receiver
+	update dialect.Update      // of an EndpointAdded or EndpointUpdated
+	left   subscription.Change // of an EndpointRemoved
 }
 
 func newSharedNotice(n Notice, cache *dialect.Cache) *sharedNotice {
@@ -51,28 +50,16 @@ func (f *fanout) of(n Notice) *sharedNotice {
 func (r *Room) broadcast(but *Member, n Notice) {
 	r.directory.note(n)
 	defer func() { r.fanout = fanout{} }()
+	cache, wait := &dialect.Cache{}, wakeups.NoticeWait(r.size())
 	switch about := n.(type) {
 	case EndpointAdded:
-		r.fanout = fanout{due: r.batches.OfJoin(r.size()), notice: newSharedNotice(n, but.cache)}
+		cache = but.cache
 	case EndpointUpdated:
-		m := r.member(about.Endpoint.ID)
-		r.fanout = fanout{due: r.batches.OfChange(len(m.tracks) > 0, r.size()), notice: newSharedNotice(n, m.cache)}
-		if m.batched != nil {
-			m.batched.outdated.Store(true)
-		}
-		if m.batched = nil; !r.fanout.due.IsZero() {
-			m.batched = r.fanout.notice
-		}
-	case EndpointRemoved:
-		r.fanout.due = r.batches.OfChange(len(about.Tracks) > 0, r.size())
-	case TrackUpdated, TrackMuted, EncodingToggled:
-		r.fanout.due = r.batches.OfChange(true, r.size())
-	case Message:
-		r.fanout.due = r.batches.OfMessage(r.size())
+		cache = r.member(about.Endpoint.ID).cache
+	case TracksPublished, TracksUnpublished: // media wait for these
+		wait = 0
 	}
-	if r.fanout.notice == nil {
-		r.fanout.notice = newSharedNotice(n, &dialect.Cache{})
-	}
+	r.fanout = fanout{longestWait: wait, notice: newSharedNotice(n, cache)}
 	for m := range r.everyone() {
 		if m != but {
 			m.endpoint.Notify(n)
@@ -90,7 +77,7 @@ func (r *Room) publicationsOf(owner string) *dialect.Publications {
 	}
 	list := &dialect.Publications{Endpoints: map[string][]*Track{owner: nil}}
 	if m := r.member(owner); m != nil {
-		list.Endpoints[owner] = slices.Clone(m.tracks)
+		list.Endpoints[owner], list.States = slices.Clone(m.tracks), dialect.StatesOf(m.tracks)
 	}
 	if r.fanout.notice != nil {
 		r.fanout.publications = list
@@ -109,9 +96,9 @@ func (r *Room) caches() []*dialect.Cache {
 
 // postNotice is post for what follows from a notice. Room.mu is held.
 func (s *session) postNotice(fn func()) {
-	s.peer.box.postLater(s.peer.room.fanout.due, func() {
+	s.peer.box.postPaced(s.peer.room.fanout.longestWait, task{fn: func() {
 		if !s.closed {
 			fn()
 		}
-	})
+	}})
 }

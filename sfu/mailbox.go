@@ -39,11 +39,9 @@ type task struct {
 const keptTasks = 64
 
 // post adds a function. It never blocks.
-func (m *mailbox) post(fn func()) { m.postTask(task{fn: fn}) }
-
-func (m *mailbox) postTask(t task) {
+func (m *mailbox) post(fn func()) {
 	m.mu.Lock()
-	start := m.add(t)
+	start := m.add(task{fn: fn})
 	m.running = m.running || start
 	m.mu.Unlock()
 	if start {
@@ -51,25 +49,29 @@ func (m *mailbox) postTask(t task) {
 	}
 }
 
-// postLater adds a function that may wait for others, until due at most. It still has its
-// turn before what is posted after it. The zero time means at once.
-func (m *mailbox) postLater(due time.Time, fn func()) { m.postTaskLater(due, task{fn: fn}) }
-
-func (m *mailbox) postTaskLater(due time.Time, t task) {
-	if due.IsZero() {
-		m.postTask(t)
+// postPaced adds a task that waits for a batch while the room is beyond its limit of wakeups, for the
+// given time at most. The task still has its turn before what is posted after it.
+func (m *mailbox) postPaced(longest time.Duration, t task) {
+	m.mu.Lock()
+	if !m.add(t) {
+		m.mu.Unlock()
 		return
 	}
-	m.mu.Lock()
-	wait, listed := m.add(t), m.waits
-	m.waits = m.waits || wait
+	listed, wakeups := m.waits, 1
+	if listed { // its wakeup is counted already
+		wakeups = 0
+	}
+	delay := m.runner.pace.Wake(wakeups, longest)
+	m.running, m.waits = delay == 0, listed || delay > 0
 	m.mu.Unlock()
-	if wait {
-		m.runner.delay(m, listed, due)
+	if delay == 0 {
+		m.runner.start(m)
+	} else {
+		m.runner.delay(m, listed, time.Now().Add(delay))
 	}
 }
 
-// due starts the mailbox after postLater.
+// due starts the mailbox after postPaced.
 func (m *mailbox) due() {
 	m.mu.Lock()
 	m.waits = false

@@ -14,6 +14,12 @@ import (
 
 const taskDelay = 100 * time.Millisecond
 
+// postLater posts in a room whose pace is overdrawn, so that the function waits for the whole delay.
+func (m *mailbox) postLater(due time.Time, fn func()) {
+	m.runner.pace.Wake(1_000_000, time.Second)
+	m.postPaced(time.Until(due), task{fn: fn})
+}
+
 // TestMailboxOrder: what may wait keeps its turn, and goes at once with what may not.
 func TestMailboxOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

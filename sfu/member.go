@@ -26,10 +26,8 @@ type Member struct {
 	// withheld is TracksUnpublished.Withheld of its last such notice, for other nodes.
 	withheld bool
 	cache    *dialect.Cache // of info
-	waiting  waitingUpdates
-	// batched is its last EndpointUpdated, if that waits for a batch and no other notice about
-	// the member has followed. The next one outdates it, and sessions then skip it.
-	batched *sharedNotice
+	// updates wait for budget.Updates, and audiences for budget.Subscriptions.
+	updates, audiences waitingUpdates
 }
 
 // Publish announces tracks to the others; media may be written at once.
@@ -68,6 +66,7 @@ func (m *Member) announce(added []*Track) {
 	m.tracks = append(m.tracks, added...)
 	if len(added) > 0 {
 		m.room.broadcast(m, TracksPublished{Endpoint: m.info.ID, Tracks: added})
+		m.changed()
 	}
 	for _, t := range added {
 		m.report(TrackAdded{Endpoint: m.info.ID, Track: forward.Info(t)})
@@ -120,6 +119,7 @@ func (m *Member) unpublish(withheld bool, ids ...string) {
 	m.withheld = withheld
 	m.room.broadcast(m, TracksUnpublished{Endpoint: m.info.ID, Tracks: removed, Withheld: withheld})
 	m.room.removed(m, removed)
+	m.changed()
 }
 
 // removed closes tracks that nobody knows any more and tells the owner.
@@ -158,7 +158,6 @@ func (m *Member) UpdateIdentity(id Identity) {
 		m.promote()
 	}
 	m.updated()
-	m.batched = nil // a dialect may act on the identity, so no session skips it
 	m.changed()
 }
 
@@ -191,14 +190,14 @@ func (m *Member) ToggleEncoding(id, rid string, disabled bool) {
 func (m *Member) report(e Event) {
 	if !m.isShadow() {
 		m.room.events(e)
-		m.changed()
 	}
 }
 
-// changed has the room's other nodes told.
+// changed sends the member's present state to the room's other nodes. It follows each change once. Room.mu is held.
 func (m *Member) changed() {
 	if relay := m.room.relay.Load(); relay != nil && !m.isShadow() && !m.hidden() {
-		relay.later(m, nil)
+		relay.changes.add(m.state())
+		relay.later(nil)
 	}
 }
 

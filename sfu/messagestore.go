@@ -52,7 +52,7 @@ func (s *messageStore) tick() {
 		run.Timer(messagelog.RetryPeriod, run.LogPanic, s.tick)
 	}
 	if relay := s.relay.Load(); relay != nil {
-		relay.later(nil, nil)
+		relay.later(nil)
 	}
 }
 
@@ -62,7 +62,7 @@ func (s *messageStore) accept(room string, m Message, awaited func(messagelog.En
 	var e messagelog.Entry
 	s.with(func(l *messagelog.Log) { e, ok = l.Append(room, m.entry(), awaited, done) })
 	if relay := s.relay.Load(); relay != nil && ok {
-		relay.later(nil, func() { relay.passOn(room, messageOf(e)) })
+		relay.later(func() { relay.passOn(room, messageOf(e)) })
 	}
 	return messageOf(e), ok
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
@@ -93,6 +94,9 @@ func (c sessionCommands) setMetadata(given any, by author) error {
 	}
 	return nil
 }
+
+func (c sessionCommands) WhenAnnounced(fn func()) { c.s.whenAnnounced(fn) }
+func (c sessionCommands) MayAddTrack() bool       { return c.s.peer.budget.Take(budget.Publications) }
 
 func (c sessionCommands) Changing() {
 	if c.s.peer.session == c.s {

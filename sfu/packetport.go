@@ -13,6 +13,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/packetbus"
+	"github.com/fjord-media/fjord/sfu/internal/wakeups"
 )
 
 const (
@@ -23,9 +24,12 @@ const (
 	// reportPeriod is how often the bus learns of a client's backlog while that shrinks.
 	reportPeriod = 50 * time.Millisecond
 	// A packet costs a delivery for each receiver and each datagramSize. More than maxReceivers do not
-	// count, so that a speaker can send captions to any audience.
+	// count, so that a speaker can send ten captions a second to any audience.
 	datagramSize = 1200
-	maxReceivers = 300
+	maxReceivers = 3000
+	// lossyDebt is how far lossy packets may overdraw the budget. Reliable ones wait instead, so a
+	// client's file does not displace its own lossy packets.
+	lossyDebt = 250 * time.Millisecond
 )
 
 var errNoPackets = errors.New("the session has not joined with packets")
@@ -44,7 +48,6 @@ type packetPort struct {
 	port    *packetbus.Port // nil while the session is not in the room
 	left    *packetbus.Port // the same after the session's end, unless it has moved
 	hurried bool
-	reading bool
 
 	// of the mailbox
 	saved     *packetbus.Saved // by the previous node
@@ -78,11 +81,7 @@ func (p *packetPort) limit(data *connection.Data) *connection.Data {
 	}}
 }
 
-// deliveries is 0 for a dialect's own packets, which a client cannot cause.
 func (p *packetPort) deliveries(packet packetbus.Packet) int {
-	if packet.Control {
-		return 0
-	}
 	r := p.session.peer.room
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -142,23 +141,8 @@ func (p *packetPort) notice(n Notice) {
 
 // wake reads at once, unless the room is busy. hub.mu is held.
 func (p *packetPort) wake(mark packetbus.Mark) {
-	s := p.session
-	var due time.Time
-	if p.woken.Store(true); !p.reading {
-		due = s.peer.room.packets.Next(p.port.LastLossy())
-	}
-	if due.IsZero() {
-		s.post(func() { p.read(mark) })
-		return
-	}
-	s.peer.box.postLater(due, func() {
-		if !s.closed {
-			p.corked = true
-			s.connection.CorkData(true)
-			p.read(mark) // it posts a further read for the later packets
-			s.post(p.uncork)
-		}
-	})
+	p.woken.Store(true)
+	p.session.peer.box.postPaced(wakeups.PacketWait, task{fn: func() { p.read(mark) }})
 }
 
 func (p *packetPort) uncork() {
@@ -167,24 +151,39 @@ func (p *packetPort) uncork() {
 	p.report()
 }
 
+// read lets the packets that wait share datagrams. Those after the mark have the next read.
 func (p *packetPort) read(mark packetbus.Mark) {
+	s := p.session
+	if s.closed {
+		return
+	}
 	var list []packetbus.Packet
 	var cause packetbus.Cause
+	var more bool
 	p.with(func(time.Time) {
-		p.reading = true
 		list, cause = p.port.Read(mark)
-		_, waits := p.port.Unread()
-		p.woken.Store(waits)
-		p.reading = false
+		_, more = p.port.Unread()
+		p.woken.Store(more)
 	})
-	s := p.session
+	if !p.corked && (more || len(list) > 1) {
+		p.corked = true
+		s.connection.CorkData(true)
+		if more {
+			s.post(p.uncork) // after the next read, even if packets keep coming
+		}
+	}
 	for _, packet := range list {
 		if s.closed {
 			return
 		}
 		s.client.Room(dialect.Packet(packet))
 	}
-	if p.report(); cause != "" && !p.lost {
+	if p.corked && !more {
+		p.uncork()
+	} else {
+		p.report()
+	}
+	if cause != "" && !p.lost {
 		s.peer.log.Warn("the peer may have missed reliable data packets, so it must reconnect", "cause", cause)
 		p.countLoss(string(cause))
 		s.client.Room(dialect.PacketsLost{Reason: string(cause)})
@@ -240,14 +239,15 @@ func (p *packetPort) send(packet packetbus.Packet) error {
 	case p.life.Err() != nil:
 		return p.sendLast(packet)
 	case !packet.Reliable:
-		if !p.lossy.AllowN(time.Now(), packet.Cost()) || !p.try(packet) {
+		if !p.lossy.AllowN(time.Now(), packet.Cost()) || !p.try(packet, p.debt(packet) > lossyDebt) {
 			p.hub.with(func(b *packetbus.Bus, _ time.Time) { b.Dropped++ })
 		}
 		return nil
 	case p.reliable.WaitN(p.life, packet.Cost()) != nil:
 		return p.sendLast(packet)
 	}
-	for !p.try(packet) {
+	// Only the present debt counts, or the client's lossy packets could keep this one waiting.
+	for due := time.Now().Add(p.debt(packet)); !p.try(packet, time.Now().Before(due)); {
 		select {
 		case <-time.After(packetRetry):
 		case <-p.life.Done():
@@ -257,9 +257,16 @@ func (p *packetPort) send(packet packetbus.Packet) error {
 	return nil
 }
 
-func (p *packetPort) try(packet packetbus.Packet) (sent bool) {
-	client, cost := p.session.peer.budget, p.deliveries(packet)
-	overdrawn := cost > 0 && client.Delay(budget.Deliveries) > 0
+// debt is the time until the client's budget covers its earlier packets. It is 0 for a dialect's own
+// packets, which a client cannot cause.
+func (p *packetPort) debt(packet packetbus.Packet) time.Duration {
+	if packet.Control {
+		return 0
+	}
+	return p.session.peer.budget.Delay(budget.Deliveries)
+}
+
+func (p *packetPort) try(packet packetbus.Packet, overdrawn bool) (sent bool) {
 	p.with(func(now time.Time) {
 		if sent = p.hurried; sent {
 			p.port.Force(packet, now)
@@ -267,8 +274,8 @@ func (p *packetPort) try(packet packetbus.Packet) (sent bool) {
 			sent = !overdrawn && p.port.Send(packet, now)
 		}
 	})
-	if sent && cost > 0 {
-		client.Charge(budget.Deliveries, cost)
+	if sent && !packet.Control {
+		p.session.peer.budget.Charge(budget.Deliveries, p.deliveries(packet))
 	}
 	return sent
 }

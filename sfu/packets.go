@@ -30,7 +30,7 @@ func (h *packetHub) with(fn func(b *packetbus.Bus, now time.Time)) {
 	defer h.mu.Unlock()
 	fn(h.bus, time.Now())
 	if h.bus.Due() && h.relay != nil {
-		h.relay.later(nil, nil)
+		h.relay.later(nil)
 	}
 	if h.bus.Active() && h.timer == nil && !h.closed {
 		h.timer = run.Timer(run.UntilAligned(packetTick), run.LogPanic, h.tick)
@@ -66,12 +66,16 @@ func (h *packetHub) receive(node string, m packetbus.Message) {
 	h.with(func(b *packetbus.Bus, now time.Time) { b.Receive(m, now) })
 }
 
-// flush sends what is due. That needs no trunk. Relay.mu is held, which keeps the messages in order.
-func (h *packetHub) flush(nodes map[string]*relayNode) {
-	var list []packetbus.Message
+// outgoing takes the messages that are due. Relay.mu is held until they are sent, which keeps them in order.
+func (h *packetHub) outgoing() (list []packetbus.Message) {
 	h.with(func(b *packetbus.Bus, now time.Time) { list = b.Outgoing(now) })
+	return list
+}
+
+// sendPackets needs no trunk. r.mu is held.
+func (r *Relay) sendPackets(list []packetbus.Message) {
 	for _, m := range list {
-		nodes[m.Node].send(relayMessage{Bus: &m})
+		r.nodes[m.Node].send(relayMessage{Bus: &m})
 	}
 }
 

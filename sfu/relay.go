@@ -42,8 +42,9 @@ type Relay struct {
 	// missing has the rooms of which other nodes may have messages that this one lacks.
 	missing map[string]bool
 
+	changes changeQueue
+
 	pendingMu sync.Mutex
-	changed   map[*Member]struct{}
 	pending   []func()
 	wake      chan struct{} // has a value while something is pending
 }
@@ -89,7 +90,7 @@ type relayMessage struct {
 // clients are told.
 func (e *Engine) NewRelay(hosts ...netip.Addr) *Relay {
 	r := &Relay{engine: e, nodes: map[string]*relayNode{}, rooms: map[string]*sharedRoom{}, moves: map[string]*moveLink{},
-		missing: map[string]bool{}, changed: map[*Member]struct{}{}, wake: make(chan struct{}, 1)}
+		missing: map[string]bool{}, wake: make(chan struct{}, 1)}
 	bound := e.socket.LocalAddr()
 	if !bound.Addr().IsUnspecified() {
 		hosts = append(e.listenForTrunks(bound.Addr(), hosts), bound.Addr())
@@ -164,12 +165,9 @@ func (r *Relay) tick() time.Duration {
 	return relayTick
 }
 
-// later has the relay's goroutine describe a member anew, or run a function; either may be nil.
-func (r *Relay) later(m *Member, fn func()) {
+// later wakes the relay's goroutine, which then runs a function unless that is nil.
+func (r *Relay) later(fn func()) {
 	r.pendingMu.Lock()
-	if m != nil {
-		r.changed[m] = struct{}{}
-	}
 	if fn != nil && len(r.pending) < maxRelayed {
 		r.pending = append(r.pending, fn)
 	}
@@ -182,17 +180,12 @@ func (r *Relay) later(m *Member, fn func()) {
 
 func (r *Relay) workOff() {
 	r.pendingMu.Lock()
-	changed, pending := r.changed, r.pending
-	r.changed, r.pending = map[*Member]struct{}{}, nil
+	pending := r.pending
+	r.pending = nil
 	r.pendingMu.Unlock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.engine.packets.flush(r.nodes) // before their senders are reported as gone
-	for m := range changed {
-		if shared := r.rooms[m.room.id]; shared != nil && shared.room == m.room {
-			shared.memberChanged(m)
-		}
-	}
+	r.sendChanges()
 	for _, fn := range pending {
 		fn()
 	}

@@ -14,15 +14,14 @@ type exportedMember struct {
 	warned bool // see withoutRestricted
 }
 
-// describe tells the node how a local endpoint is now.
-func (l *roomLink) describe(m *Member) {
-	remote, tracks := m.describe()
+// describe sends the node one state of a local endpoint.
+func (l *roomLink) describe(s memberState) {
+	m, remote, tracks := s.member, s.remote, s.tracks
 	n, e := l.node, l.exports[m]
 	switch {
-	case m.isShadow() || remote.Gone && e == nil:
+	case remote.Gone && e == nil:
 		return
 	case remote.Gone:
-		tracks = nil
 		delete(l.exports, m)
 	case e == nil:
 		n.lastLabel++
@@ -30,14 +29,15 @@ func (l *roomLink) describe(m *Member) {
 		l.exports[m] = e
 	}
 	if !n.restricts && slices.ContainsFunc(tracks, forward.Restricted) {
-		tracks, remote.Withheld = e.withoutRestricted(l.room.id, tracks), true
+		tracks, remote.Withheld = e.withoutRestricted(l.room.id, slices.Clone(tracks)), true
 	}
 	e.keepOnly(forward.WithBackups(tracks...))
-	remote.Serial = e.serial
+	remote.Serial, remote.Tracks = e.serial, nil
 	for _, t := range tracks {
-		described := forward.Describe(t)
+		described := s.remote.Tracks[slices.Index(s.tracks, t)]
 		described.Label = e.export(t)
 		if described.Backup != nil {
+			described.Backup = new(*described.Backup) // the links share the state
 			described.Backup.Label = e.export(t.Backup())
 		}
 		remote.Tracks = append(remote.Tracks, described)
@@ -86,17 +86,4 @@ func (n *relayNode) tellFacts(now int64) {
 	if list != nil {
 		n.send(relayMessage{Now: now, Facts: list})
 	}
-}
-
-// describe is the member as other nodes learn it, without a serial, and its tracks.
-func (m *Member) describe() (remoteEndpoint, []*Track) {
-	m.room.mu.Lock()
-	info, tracks := m.info, slices.Clone(m.tracks)
-	remote := remoteEndpoint{Gone: m.gone, Retired: m.retired, Withheld: m.withheld, ID: info.ID, Type: info.Type, Identity: info.Identity}
-	if m.gone {
-		remote.Reason = m.reason
-	}
-	m.room.mu.Unlock()
-	remote.Metadata = forward.RawJSON(info.Metadata)
-	return remote, tracks
 }

@@ -72,6 +72,9 @@ func (r *Relay) exchange(fn func(*messagelog.Log)) {
 		}
 		packets = l.Outgoing()
 	})
+	if len(packets) > 0 {
+		r.sendChanges() // a message follows its sender's earlier updates
+	}
 	for _, p := range packets {
 		if n := r.nodes[p.Node]; n != nil && n.logs {
 			n.send(relayMessage{Log: &p})

@@ -138,7 +138,7 @@ func (n *relayNode) takeMove(m moveMessage) {
 
 func (n *relayNode) takeSecret(secret []byte) {
 	id, keys, _ := bytes.Cut(bytes.Clone(secret), []byte{0})
-	n.relay.later(nil, func() { n.takeMove(moveMessage{ID: string(id), Event: handover.Keys, keys: keys}) })
+	n.relay.later(func() { n.takeMove(moveMessage{ID: string(id), Event: handover.Keys, keys: keys}) })
 }
 
 // failMoves is called with Relay.mu held, when the relay link ends.

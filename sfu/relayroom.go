@@ -107,6 +107,7 @@ func (s *sharedRoom) link(n *relayNode, hello bool) {
 	if !slices.Contains(s.nodes, n.name) {
 		return
 	}
+	s.relay.sendChanges() // or older states would follow the present ones
 	if s.links[n.name] == nil {
 		s.links[n.name] = &roomLink{node: n, room: s.room, exports: map[*Member]*exportedMember{}, shadows: map[uint32]*shadow{}}
 	}
@@ -114,8 +115,8 @@ func (s *sharedRoom) link(n *relayNode, hello bool) {
 	if hello {
 		l.send(relayMessage{Welcome: true})
 	}
-	for _, m := range s.room.visibleMembers() {
-		l.describe(m)
+	for _, state := range s.room.visibleStates() {
+		l.describe(state)
 	}
 	s.releaseMessages(n.name)
 	s.relay.shareMessages(s.room.id)
@@ -164,11 +165,11 @@ func (s *sharedRoom) removeShadow(l *roomLink, serial uint32, mayReturn bool) {
 	}
 }
 
-func (s *sharedRoom) memberChanged(m *Member) {
+func (s *sharedRoom) memberChanged(state memberState) {
 	for _, l := range s.links {
-		l.describe(m)
+		l.describe(state)
 	}
-	s.fill(m.info.ID)
+	s.fill(state.remote.ID)
 }
 
 // fill gives an id that is free to a shadow that waits for it. A peer that moves is on two nodes
@@ -185,12 +186,6 @@ func (s *sharedRoom) fill(id string) {
 			}
 		}
 	}
-}
-
-func (r *Room) visibleMembers() []*Member {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.members)
 }
 
 func (r *Room) has(id string) bool {

@@ -10,7 +10,6 @@ import (
 	"github.com/fjord-media/fjord/internal/run"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
-	"github.com/fjord-media/fjord/sfu/internal/wakeups"
 )
 
 // RoomOptions configures a room's media.
@@ -56,10 +55,8 @@ type Room struct {
 	directory *directory // nil: no client has a pool
 
 	// see fanout.go
-	fanout  fanout
-	batches wakeups.Notices
-	packets wakeups.Packets // guarded by packetHub.mu
-	runner  runner
+	fanout fanout
+	runner runner
 }
 
 func newRoom(e *Engine, o RoomOptions) *Room {
@@ -127,6 +124,7 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 		}
 	}
 	m.report(EndpointMetadataUpdated{Endpoint: info.ID, Metadata: info.Metadata})
+	m.changed()
 	return m, nil
 }
 

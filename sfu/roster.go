@@ -57,13 +57,13 @@ func (r *eventRoster) notice(n Notice) {
 		return
 	}
 	fanout := &s.peer.room.fanout
-	s.peer.box.postTaskLater(fanout.due, task{roster: r, notice: fanout.of(n)})
+	s.peer.box.postPaced(fanout.longestWait, task{roster: r, notice: fanout.of(n)})
 }
 
 // take runs on the mailbox.
 func (r *eventRoster) take(shared *sharedNotice) {
 	s, cache := r.session, shared.cache
-	if s.closed || shared.outdated.Load() {
+	if s.closed {
 		return
 	}
 	switch n := shared.Notice.(type) {

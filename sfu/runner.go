@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/sfu/internal/wakeups"
 )
 
 // runner runs the mailboxes of a room. One goroutine serves many in turn, because starting one and
@@ -16,6 +17,7 @@ import (
 type runner struct {
 	tasks *run.Group
 	name  string
+	pace  wakeups.Pace
 
 	mu      sync.Mutex
 	ready   []*mailbox

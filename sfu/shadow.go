@@ -114,7 +114,7 @@ func (s *shadow) newImport(d forward.Description) (t *forward.Import, c TrackCon
 
 // request has the relay's goroutine update the demand for a track at once. Any goroutine may call it.
 func (n *relayNode) request(t *forward.Import, r forward.Request) {
-	n.relay.later(nil, func() {
+	n.relay.later(func() {
 		if n.imports.tracks[t.Label()] == t {
 			n.updateDemand(t, n.relay.engine.socket.Now(), r)
 		}

@@ -9,25 +9,28 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 
-// A change of a member's metadata, mutes or layers takes effect at once. Its announcement, to the other
-// endpoints, the other nodes and the room's owner, waits while the client's budget.Updates is overdrawn,
+// A change of a member's metadata, mutes, layers or audiences takes effect at once. Its announcement, to
+// the other endpoints, the other nodes and the room's owner, waits while the client's budget is overdrawn,
 // and then has only the newest state.
 //
-// Invariant: waiting updates precede all other notices and events about their member.
+// Invariant: waiting updates precede the member's messages, changes of tracks, and leave.
 
-// An announcement costs 1 for each receiver or for each updateBytes of the member's state, whichever is
-// more, within these bounds. The upper one is also the longest wait, in milliseconds.
+// An announcement counts once for each updateBytes that it sends. So that the budget also bounds the
+// number of writes, and the bandwidth of each receiver, the state counts as at least minStateSize and
+// the room as at least minReceivers. maxUpdateCost keeps the wait within 2 s.
 const (
-	minUpdateCost = 100
-	maxUpdateCost = 2000
-	updateBytes   = 128
+	updateBytes   = 300 << 10
+	minStateSize  = 1 << 10
+	minReceivers  = 60
+	maxUpdateCost = 200
 )
 
 // change names a part of a member's state. The zero value is the member's own metadata.
 type change struct {
-	track *Track
-	muted bool
-	rid   string // a layer of the track; with neither this nor muted, the track's metadata
+	track    *Track
+	muted    bool
+	audience bool
+	rid      string // a layer of the track; with none of these three, the track's metadata
 }
 
 // author is who has made a change. Only the client's own count towards its budget.
@@ -42,31 +45,31 @@ const (
 type waitingUpdates struct {
 	changes []change
 	timer   *time.Timer // nil: none waits
+	then    []func()    // see session.whenAnnounced
 }
 
 // update announces a change now or later. Room.mu is held.
 func (m *Member) update(c change, by author) {
-	w := &m.waiting
+	w, kind := &m.updates, budget.Updates
+	if c.audience {
+		w, kind = &m.audiences, budget.Subscriptions
+	}
 	if !slices.Contains(w.changes, c) {
 		w.changes = append(w.changes, c)
 	}
-	if by == byServer {
-		m.flushUpdates()
-		return
-	}
 	s, isClient := m.endpoint.(*session)
-	if !isClient || m.reason != "" { // the room's owner ignores what follows a leave
-		m.announceUpdates()
+	if by == byServer || !isClient || m.reason != "" { // the room's owner ignores what follows a leave
+		m.flushUpdates()
 		return
 	}
 	if w.timer != nil {
 		return
 	}
 	announce := func() {
-		s.peer.budget.Charge(budget.Updates, min(max(minUpdateCost, m.room.size(), m.stateSize()/updateBytes), maxUpdateCost))
-		m.announceUpdates()
+		s.peer.budget.Charge(kind, m.updateCost(kind))
+		m.announceUpdates(w)
 	}
-	delay := s.peer.budget.Delay(budget.Updates)
+	delay := s.peer.budget.Delay(kind)
 	if delay == 0 {
 		announce()
 		return
@@ -82,6 +85,33 @@ func (m *Member) update(c change, by author) {
 	w.timer = timer
 }
 
+// updateCost is called with Room.mu held.
+func (m *Member) updateCost(kind budget.Kind) int {
+	size := minStateSize
+	if kind == budget.Updates {
+		size = max(size, m.stateSize())
+	}
+	return min(max(1, size*max(minReceivers, m.room.size())/updateBytes), maxUpdateCost)
+}
+
+// whenAnnounced implements dialect.Session.WhenAnnounced.
+func (s *session) whenAnnounced(fn func()) {
+	if s.member == nil || !s.member.afterUpdates(func() { s.post(fn) }) {
+		fn()
+	}
+}
+
+// afterUpdates reports false, and does not call the function, if no update waits.
+func (m *Member) afterUpdates(fn func()) bool {
+	m.room.mu.Lock()
+	defer m.room.mu.Unlock()
+	if m.updates.timer == nil {
+		return false
+	}
+	m.updates.then = append(m.updates.then, fn)
+	return true
+}
+
 // stateSize is in bytes. Some dialects send the whole state with each update. Room.mu is held.
 func (m *Member) stateSize() int {
 	size := len(forward.RawJSON(m.info.Metadata))
@@ -93,25 +123,28 @@ func (m *Member) stateSize() int {
 
 // flushUpdates precedes any other notice about the member. Room.mu is held.
 func (m *Member) flushUpdates() {
-	m.announceUpdates()
-	m.batched = nil
+	m.announceUpdates(&m.updates)
+	m.announceUpdates(&m.audiences)
 }
 
 // announceUpdates announces what waits. Room.mu is held.
-func (m *Member) announceUpdates() {
-	w := m.waiting
-	if m.waiting = (waitingUpdates{}); w.timer != nil {
+func (m *Member) announceUpdates(waiting *waitingUpdates) {
+	w := *waiting
+	if *waiting = (waitingUpdates{}); w.timer != nil {
 		w.timer.Stop()
+	}
+	if m.gone || len(w.changes) == 0 {
+		return
 	}
 	for _, c := range w.changes {
 		switch t := c.track; {
-		case m.gone:
 		case t == nil:
 			m.updated()
 			m.report(EndpointMetadataUpdated{Endpoint: m.info.ID, Metadata: m.info.Metadata})
+		case c.audience:
+			m.room.broadcast(m, AudienceChanged{Track: t})
 		case c.rid != "":
 			m.room.broadcast(m, EncodingToggled{Track: t, RID: c.rid, Disabled: slices.Contains(t.Disabled(), c.rid)})
-			m.changed()
 		case c.muted:
 			m.room.broadcast(nil, TrackMuted{Track: t, By: t.MutedBy()})
 			m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: forward.Info(t)})
@@ -119,6 +152,10 @@ func (m *Member) announceUpdates() {
 			m.room.broadcast(m, TrackUpdated{Track: t, Metadata: t.Metadata()})
 			m.report(TrackMetadataUpdated{Endpoint: m.info.ID, Track: forward.Info(t)})
 		}
+	}
+	m.changed()
+	for _, fn := range w.then {
+		fn()
 	}
 }
 
@@ -134,7 +171,7 @@ func (r *Room) flushUpdates() {
 func (m *Member) waitingSize() int {
 	m.room.mu.Lock()
 	defer m.room.mu.Unlock()
-	if len(m.waiting.changes) == 0 {
+	if len(m.updates.changes) == 0 {
 		return 0
 	}
 	return m.stateSize()

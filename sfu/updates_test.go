@@ -24,6 +24,12 @@ type signalingPeer struct {
 }
 
 func joinSignaling(t *testing.T, room *sfu.Room, id string) *signalingPeer {
+	return joinSignalingWith(t, room, id, "")
+}
+
+const withPool = `,"fjordPool":{"audio":1,"video":0}`
+
+func joinSignalingWith(t *testing.T, room *sfu.Room, id, options string) *signalingPeer {
 	peer, err := room.AddPeer(sfu.PeerOptions{ID: id})
 	if err != nil {
 		t.Fatal(err)
@@ -33,14 +39,28 @@ func joinSignaling(t *testing.T, room *sfu.Room, id string) *signalingPeer {
 	peer.Attach(func(event []byte) {
 		var e struct {
 			Type string
-			Data struct{ Metadata, Message json.RawMessage }
+			Data struct {
+				Metadata, Message json.RawMessage
+				Endpoints         []struct{ Metadata json.RawMessage }
+				Removed           []string
+			}
 		}
 		_ = json.Unmarshal(event, &e) // other shapes have neither
 		p.mu.Lock()
 		defer p.mu.Unlock()
+		if e.Type == "roster" { // as the client applies it
+			p.wakes[time.Now()] = true
+			for range e.Data.Removed {
+				p.events = append(p.events, "endpointRemoved ")
+			}
+			for _, entry := range e.Data.Endpoints {
+				p.events = append(p.events, fmt.Sprintf("endpointUpdated %s", entry.Metadata))
+			}
+			return
+		}
 		p.events, p.wakes[time.Now()] = append(p.events, fmt.Sprintf("%s %s%s", e.Type, e.Data.Metadata, e.Data.Message)), true
 	})
-	p.say(`{"type":"connect","data":{"fjordExtensions":true}}`)
+	p.say(`{"type":"connect","data":{"fjordExtensions":true%s}}`, options)
 	return p
 }
 
@@ -72,21 +92,23 @@ func (p *signalingPeer) gets(want ...string) {
 	}
 }
 
-func TestOnlyTheNewestUpdateIsAnnounced(t *testing.T) {
+func TestBeyondTheBudgetOnlyTheNewestUpdateIsAnnounced(t *testing.T) {
 	sfupeer.Simulate(t, func(t *testing.T) {
 		room := sfupeer.NewLab(t).Room(sfu.RoomOptions{})
 		ana, ben := joinSignaling(t, room, "ana"), joinSignaling(t, room, "ben")
 		ben.take()
-		for n := 1; n <= 51; n++ {
-			ana.set(n)
-			ben.gets(fmt.Sprint("endpointUpdated ", n))
+		for n := 1; n <= 401; n++ {
+			ana.set(1000 + n)
+			ben.gets(fmt.Sprint("endpointUpdated ", 1000+n))
 		}
 		ana.set(52)
 		ana.set(53)
 		ben.gets()
-		time.Sleep(100 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond)
 		ben.gets("endpointUpdated 53")
 
+		ana.set(51)
+		ben.gets("endpointUpdated 51")
 		ana.set(54)
 		ana.set(55)
 		ana.say(`{"type":"sendMessage","data":{"message":"hi"}}`)
@@ -99,34 +121,57 @@ func TestOnlyTheNewestUpdateIsAnnounced(t *testing.T) {
 	})
 }
 
+// eachRoster runs a test in a room of 150, without pools and with them. The first peer only observes.
+func eachRoster(t *testing.T, test func(t *testing.T, observer *signalingPeer, others []*signalingPeer)) {
+	for name, options := range map[string]string{"events": "", "pools": withPool} {
+		t.Run(name, func(t *testing.T) {
+			sfupeer.Simulate(t, func(t *testing.T) {
+				room := sfupeer.NewLab(t).Room(sfu.RoomOptions{})
+				var peers []*signalingPeer
+				for i := range 150 {
+					peers = append(peers, joinSignalingWith(t, room, fmt.Sprint("p", i), options))
+				}
+				time.Sleep(time.Second)
+				peers[0].take()
+				test(t, peers[0], peers[1:])
+			})
+		})
+	}
+}
+
+func TestIdleRoomSendsAtOnce(t *testing.T) {
+	eachRoster(t, func(_ *testing.T, observer *signalingPeer, others []*signalingPeer) {
+		for n := range 60 {
+			others[0].set(n)
+			time.Sleep(time.Millisecond) // a pool's batch
+			observer.gets(fmt.Sprint("endpointUpdated ", n))
+			time.Sleep(15 * time.Millisecond)
+		}
+		others[0].say(`{"type":"disconnect"}`)
+		time.Sleep(time.Millisecond)
+		observer.gets("endpointRemoved ")
+	})
+}
+
 func TestBusyRoomWakesItsClientsInBatches(t *testing.T) {
-	sfupeer.Simulate(t, func(t *testing.T) {
-		room := sfupeer.NewLab(t).Room(sfu.RoomOptions{})
-		var peers []*signalingPeer
-		for i := range 100 {
-			peers = append(peers, joinSignaling(t, room, fmt.Sprint("p", i)))
-		}
-		time.Sleep(5 * time.Second)
-		observer, want := peers[0], []string(nil)
-		observer.take()
-		for n, p := range peers[1:] {
-			p.set(n)
+	eachRoster(t, func(t *testing.T, observer *signalingPeer, others []*signalingPeer) {
+		var want []string
+		for n := range 200 {
+			others[n/4].set(n)
 			want = append(want, fmt.Sprint("endpointUpdated ", n))
-			time.Sleep(5 * time.Millisecond)
+			time.Sleep(time.Millisecond)
 		}
-		for n := range 3 {
-			peers[1].set(100 + n)
+		for _, n := range []int{1000, 1001, 1000} {
+			others[0].set(n)
+			want = append(want, fmt.Sprint("endpointUpdated ", n))
 		}
-		peers[1].say(`{"type":"sendMessage","data":{"message":"hi"}}`)
-		want = append(want, "endpointUpdated 102", `message "hi"`)
-		if got, wakes := observer.take(); !slices.Equal(got, want) || wakes > 6 {
+		others[0].say(`{"type":"sendMessage","data":{"message":"hi"}}`)
+		others[0].set(2000)
+		others[0].say(`{"type":"disconnect"}`)
+		want = append(want, `message "hi"`, "endpointUpdated 2000", "endpointRemoved ")
+		time.Sleep(100 * time.Millisecond)
+		if got, wakes := observer.take(); !slices.Equal(got, want) || wakes > 35 {
 			t.Errorf("got %q at %d times", got, wakes)
 		}
-		peers[2].set(999)
-		time.Sleep(2 * time.Second)
-		observer.gets("endpointUpdated 999")
-		time.Sleep(2 * time.Second)
-		peers[1].set(1000)
-		observer.gets("endpointUpdated 1000")
 	})
 }

@@ -1,30 +1,34 @@
-// Package budget bounds the rate at which one client makes a node work. A client that exceeds a budget
-// is slowed, so none of its messages is lost. docs/reference/limits.md states the budgets.
+// Package budget bounds the rate at which one client makes a node work. docs/reference/limits.md states
+// the budgets, and what happens beyond each.
 package budget
 
-import "time"
+import (
+	"runtime"
+	"time"
+)
 
 // Kind is what a budget counts.
 type Kind int
 
-// The signaling node charges the kinds up to AgentBytes, and the media node the others.
+// Browsers do not slow down when their websocket is read slowly, so a steady excess there would delay
+// their pings without end. Therefore the reader of a client's websocket waits only for its total
+// volume, and for requests that SDKs send one at a time. The media node applies the other budgets.
 const (
 	// Messages are those of a websocket, with its pings and pongs.
 	Messages Kind = iota
-	// Bytes are theirs, and those of the state that a request makes the server send back.
+	// Bytes are theirs.
 	Bytes
 	// Joins include resumes.
 	Joins
-	// Negotiations are offers and answers, and HTTP requests about a session. Other clients'
-	// Publications cause offers, so this rate is far higher.
+	// Negotiations are offers and answers, and HTTP requests about a session.
 	Negotiations
-	// Publications are requests that make the room's other clients negotiate.
+	// Publications are requests for a new track.
 	Publications
-	// Subscriptions are requests that choose among the room's tracks.
+	// Subscriptions are announced changes of who may subscribe to a track.
 	Subscriptions
 	// AgentBytes replace Messages and Bytes for an agent, which uploads minutes of speech at once.
 	AgentBytes
-	// Updates are changes of state that the room announces, in thousandths of a second.
+	// Updates are announced changes of metadata, mutes and layers.
 	Updates
 	// Packets are the messages of data channels.
 	Packets
@@ -33,6 +37,7 @@ const (
 	kinds
 )
 
+// Each rate but that of Joins allows one call for each video frame, at 60 frames a second.
 var budgets = [kinds]struct {
 	name string
 	Limit
@@ -40,13 +45,14 @@ var budgets = [kinds]struct {
 	Messages:      {"messages", Limit{500, 1000}},
 	Bytes:         {"bytes", Limit{2 << 20, 8 << 20}},
 	Joins:         {"joins", Limit{2, 60}},
-	Negotiations:  {"negotiations", Limit{20, 200}},
-	Publications:  {"publications", Limit{2, 128}},
-	Subscriptions: {"subscriptions", Limit{50, 600}},
+	Negotiations:  {"negotiations", Limit{60, 200}},
+	Publications:  {"publications", Limit{60, 300}},
+	Subscriptions: {"subscriptions", Limit{60, 300}},
 	AgentBytes:    {"agent_bytes", Limit{4 << 20, 32 << 20}},
-	Updates:       {"updates", Limit{1000, 5000}},
-	Packets:       {"packets", Limit{2000, 4000}},
-	Deliveries:    {"deliveries", Limit{3000, 6000}},
+	Updates:       {"updates", Limit{100, 400}},
+	Packets:       {"packets", Limit{10_000, 20_000}},
+	// 30,000 a second can take most of a core.
+	Deliveries: {"deliveries", Limit{15_000 * min(runtime.GOMAXPROCS(0), 2), 60_000}},
 }
 
 // String is the label of the metric.

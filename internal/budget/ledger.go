@@ -111,6 +111,15 @@ func (c Client) Delay(k Kind) time.Duration {
 	return delay
 }
 
+// Take charges one, or reports false if the budget is overdrawn.
+func (c Client) Take(k Kind) bool {
+	if c.Delay(k) > 0 {
+		return false
+	}
+	c.Charge(k, 1)
+	return true
+}
+
 // Spend charges an amount, and waits until the budget has covered it or stop is closed.
 func (c Client) Spend(k Kind, n int, stop <-chan struct{}) {
 	c.Charge(k, n)

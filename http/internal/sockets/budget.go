@@ -10,7 +10,7 @@ import (
 	"github.com/fjord-media/fjord/internal/unexported"
 )
 
-// A client's budgets are enforced by reading its websocket more slowly. That protects the parsers and
+// These budgets of a client are enforced by reading its websocket more slowly. That protects the parsers and
 // the links to other nodes too, and works with a media node of any release.
 
 type budgets = unexported.Value[*budget.Ledger]
@@ -70,12 +70,8 @@ func (b *readBudget) spendEvent(event []byte) {
 	switch e.Type {
 	case "disconnect":
 		b.spend(budget.Joins, 1)
-	case "renegotiateTracks":
-		b.spend(budget.Publications, 1)
 	case "sdpOffer", "pathRestored":
 		b.spend(budget.Negotiations, 1)
-	case "setSelection", "showTracks":
-		b.spend(budget.Subscriptions, 1)
 	}
 }
 

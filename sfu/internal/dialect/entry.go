@@ -28,6 +28,21 @@ func StateOf(t *forward.Track) TrackState {
 	return TrackState{Track: t, Metadata: t.Metadata(), MutedBy: t.MutedBy(), Disabled: t.Disabled(), Audience: forward.Info(t).Audience}
 }
 
+// TrackStates are those of one endpoint's tracks at one moment, which all receivers of a notice share.
+type TrackStates struct {
+	List []TrackState
+	Cache
+}
+
+// StatesOf has the current states, in the order of the tracks.
+func StatesOf(tracks []*forward.Track) *TrackStates {
+	states := &TrackStates{}
+	for _, t := range tracks {
+		states.List = append(states.List, StateOf(t))
+	}
+	return states
+}
+
 // Track is nil if the entry has none with this id.
 func (e *Entry) Track(id string) *forward.Track {
 	for _, t := range e.Tracks {

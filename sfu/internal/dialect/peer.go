@@ -100,6 +100,11 @@ type Session interface {
 	SetMetadata(given any) error
 	// ImposeMetadata is SetMetadata for a change by the backend, which the client's budget does not delay.
 	ImposeMetadata(given any)
+	// WhenAnnounced calls a function at once, or on the mailbox when the client's budget has let the room
+	// announce the client's changes.
+	WhenAnnounced(func())
+	// MayAddTrack counts a new track, and reports false if the client is beyond its budget for those.
+	MayAddTrack() bool
 	// Select replaces the client's selection.
 	Select(Selection)
 	// Send passes a message to one endpoint, or with "" to all others. It calls result on the mailbox.

@@ -115,6 +115,8 @@ type HandLowered struct{}
 type Publications struct {
 	Endpoints map[string][]*forward.Track
 	Complete  bool // all other endpoints have none
+	// States is set if Endpoints has all tracks of one endpoint after a change. The tracks may have changed again since.
+	States *TrackStates
 }
 
 // Message is from another peer, or with an empty From from the backend.

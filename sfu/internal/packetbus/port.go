@@ -71,9 +71,6 @@ func (p *Port) Force(packet Packet, now time.Time) {
 // Unread returns the mark for a Read of all that waits, if anything does.
 func (p *Port) Unread() (Mark, bool) { return p.room.head, len(p.queue) > 0 }
 
-// LastLossy is when the room last had a lossy packet. wake may call it.
-func (p *Port) LastLossy() time.Time { return p.room.lossyAt }
-
 // Read returns the packets up to a mark. Later ones may be from a sender of which the session has yet
 // to learn. No packet comes with or after a cause.
 func (p *Port) Read(to Mark) (list []Packet, lost Cause) {

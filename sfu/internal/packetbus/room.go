@@ -18,7 +18,6 @@ type room struct {
 	history queue // includes every reliable packet that a port has not read
 	head    Mark
 	usedAt  time.Time
-	lossyAt time.Time // when the last lossy packet was sent
 
 	slow                map[*Port]struct{} // those whose intake has accounts
 	slowAt, announcedAt time.Time
@@ -185,9 +184,7 @@ func (r *room) ready(e *entry, now time.Time) bool {
 
 func (r *room) deliver(e *entry) {
 	r.head++
-	if e.index = r.head; e.stream == nil {
-		r.lossyAt = e.Sent
-	}
+	e.index = r.head
 	for p := range r.ports {
 		p.offer(e)
 	}

@@ -113,6 +113,12 @@ func (s *Session) SetMetadata(any) error { return nil }
 // ImposeMetadata implements dialect.Session.
 func (s *Session) ImposeMetadata(any) {}
 
+// WhenAnnounced implements dialect.Session.
+func (s *Session) WhenAnnounced(fn func()) { fn() }
+
+// MayAddTrack implements dialect.Session.
+func (s *Session) MayAddTrack() bool { return true }
+
 // Select implements dialect.Session.
 func (s *Session) Select(dialect.Selection) {}
 

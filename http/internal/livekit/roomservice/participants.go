@@ -22,7 +22,7 @@ import (
 // A command has no response, so the room is read until it shows the effect.
 const (
 	effectWait = 4 * time.Second
-	firstPoll  = 5 * time.Millisecond
+	firstPoll  = time.Millisecond
 	lastPoll   = 250 * time.Millisecond
 )
 

@@ -52,7 +52,6 @@ type session struct {
 	tokens    *refresher
 	settled   time.Time   // see admit.ResumeTime
 	dismissed atomic.Bool // the client has been sent a leave
-	echo      echo
 
 	mu       sync.Mutex // held during a join, so that requests wait for it
 	join     *join
@@ -145,7 +144,9 @@ func (s *session) receive(message []byte) error {
 	}
 	if request.GetLeave() == nil {
 		s.forward(message)
-		s.spend(&request)
+		if request.GetOffer() != nil || request.GetAnswer() != nil {
+			s.client.Spend(budget.Negotiations, 1)
+		}
 		return nil
 	}
 	if livekit.PassesOn(request.GetLeave()) {

@@ -37,7 +37,6 @@ func (k *sink) Send(frame []byte) {
 	case err != nil:
 		k.Close(int(websocket.StatusInternalError), err.Error())
 	case out.Profile != nil:
-		s.echo.profile.Store(int64(len(frame)))
 		s.tokens.update(k.peer, *out.Profile)
 	case out.Response != nil:
 		s.respond(out.Response)
@@ -45,10 +44,7 @@ func (k *sink) Send(frame []byte) {
 }
 
 func (s *session) respond(response []byte) {
-	switch field, _, _ := protowire.ConsumeTag(response); field {
-	case livekit.UpdateField:
-		s.echo.noteUpdate(response, s.sid)
-	case leaveField:
+	if field, _, _ := protowire.ConsumeTag(response); field == leaveField {
 		var r lkpb.SignalResponse
 		if proto.Unmarshal(response, &r) == nil {
 			s.sendLeave(r.GetLeave().GetAction(), response)

@@ -91,7 +91,7 @@ func (c *call) Room(u dialect.Update) {
 		}
 	case dialect.Publications:
 		for owner, tracks := range u.Endpoints {
-			c.roster.list(owner, tracks)
+			c.roster.list(owner, tracks, u.States)
 		}
 	case dialect.TrackMuted:
 		c.publications.followServerMute(u.Track)

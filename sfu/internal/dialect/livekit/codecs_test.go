@@ -198,7 +198,7 @@ func TestABackupIsRequestedUntilTheClientAddsIt(t *testing.T) {
 	if c.Session.Pass(time.Minute); c.updates() != "" || c.Session.Ended {
 		t.Error("the request is repeated after the client has followed it")
 	}
-	if info := describeTrack(c.Session.Published[sid], c.Given.Log).info; len(c.Session.Published) != 1 || len(info.Codecs) != 2 || info.Codecs[1].MimeType != "video/VP8" {
+	if info := describeTrack(c.Session.Published[sid], c.Session.Published[sid].Metadata(), "", c.Given.Log).info; len(c.Session.Published) != 1 || len(info.Codecs) != 2 || info.Codecs[1].MimeType != "video/VP8" {
 		t.Errorf("%d tracks; others see %v", len(c.Session.Published), info)
 	}
 }

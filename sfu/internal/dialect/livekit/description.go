@@ -89,9 +89,25 @@ type trackDescription struct {
 	encoded []byte // see encodeTrack
 }
 
-func describeTrack(t *forward.Track, log *slog.Logger) *trackDescription {
+// describeTracks takes nil for the present states.
+func describeTracks(tracks []*forward.Track, states *dialect.TrackStates, log *slog.Logger) (list []*trackDescription) {
+	if states == nil {
+		for _, t := range tracks {
+			list = append(list, describeTrack(t, t.Metadata(), t.MutedBy(), log))
+		}
+		return list
+	}
+	return dialect.Cached(&states.Cache, func() []*trackDescription {
+		for _, s := range states.List {
+			list = append(list, describeTrack(s.Track, s.Metadata, s.MutedBy, log))
+		}
+		return list
+	})
+}
+
+func describeTrack(t *forward.Track, metadata any, mutedBy forward.MutedBy, log *slog.Logger) *trackDescription {
 	state := lk.Track{
-		Endpoint: t.Owner(), ID: t.ID(), Kind: string(t.Kind()), Metadata: t.Metadata(), Muted: t.MutedBy() != "",
+		Endpoint: t.Owner(), ID: t.ID(), Kind: string(t.Kind()), Metadata: metadata, Muted: mutedBy != "",
 		Codec: t.Config().Codec, Screen: t.Screen(), Simulcast: t.Simulcast(),
 	}
 	if memo := forward.Memo(t).Load(); memo != nil {

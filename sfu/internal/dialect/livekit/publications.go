@@ -114,6 +114,8 @@ func (p *publications) add(r *lkpb.AddTrackRequest) {
 		p.refuseLarge(r, t)
 	case len(p.Tracks) >= connection.MaxTracks:
 		p.refuse(r, t, lkpb.RequestResponse_LIMIT_EXCEEDED, fmt.Sprintf("a participant may publish at most %d tracks", connection.MaxTracks))
+	case !p.call.session.MayAddTrack():
+		p.refuse(r, t, lkpb.RequestResponse_LIMIT_EXCEEDED, "the participant adds tracks too fast")
 	default:
 		p.Tracks = append(p.Tracks, t)
 		p.confirm(t.CID, t)
@@ -231,7 +233,7 @@ func (p *publications) mute(r *lkpb.MuteTrackRequest) {
 	}
 	t.Info.Muted = r.Muted
 	p.publisher().Mute(r.Sid, r.Muted)
-	p.call.self.tell()
+	p.call.self.confirm()
 	p.followServerMute(p.publisher().Track(r.Sid))
 }
 

@@ -68,7 +68,7 @@ func (r *reception) added(track *forward.Track) {
 	roster := &r.call.roster
 	p := roster.Others[track.Owner()]
 	if tracks, due := roster.early[track.Owner()]; due && p != nil { // during an arrival
-		roster.setTracks(p, tracks)
+		roster.setTracks(p, tracks, nil)
 		roster.tellOf(p)
 	}
 	if t := p.track(track.ID()); t != nil {

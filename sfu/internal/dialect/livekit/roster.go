@@ -162,7 +162,7 @@ func (r *roster) replace(id string, p *participant) {
 func (r *roster) put(d *description) *participant {
 	p := &participant{description: d, Role: d.role}
 	r.replace(p.endpoint.ID, p)
-	r.setTracks(p, r.early[p.endpoint.ID])
+	r.setTracks(p, r.early[p.endpoint.ID], nil)
 	if delete(r.early, p.endpoint.ID); len(r.early) == 0 {
 		r.early = nil
 	}
@@ -242,8 +242,8 @@ func (r *roster) lastDepartures() []*departure {
 	return slices.DeleteFunc(slices.Clone(r.Departed), func(d *departure) bool { return last[d.Identity] != d })
 }
 
-// list takes all tracks that an endpoint publishes now.
-func (r *roster) list(owner string, tracks []*forward.Track) {
+// list takes all tracks that an endpoint publishes, with their states or nil for the present ones.
+func (r *roster) list(owner string, tracks []*forward.Track, states *dialect.TrackStates) {
 	p := r.Others[owner]
 	if p == nil || r.call.move.arriving {
 		if r.early == nil {
@@ -254,7 +254,7 @@ func (r *roster) list(owner string, tracks []*forward.Track) {
 		}
 		return
 	}
-	changed, permissions := r.setTracks(p, tracks)
+	changed, permissions := r.setTracks(p, tracks, states)
 	if changed {
 		r.tellOf(p)
 	}
@@ -268,17 +268,18 @@ func (r *roster) catchUp() {
 	early := r.early
 	r.early = nil
 	for owner, tracks := range early {
-		r.list(owner, tracks)
+		r.list(owner, tracks, nil)
 	}
 }
 
 // setTracks also returns the tracks that their publisher has just allowed or forbidden.
-func (r *roster) setTracks(p *participant, tracks []*forward.Track) (changed bool, permissions []*remoteTrack) {
+func (r *roster) setTracks(p *participant, tracks []*forward.Track, states *dialect.TrackStates) (changed bool, permissions []*remoteTrack) {
 	for _, known := range p.Tracks {
 		known.Published = false
 	}
-	for _, t := range tracks {
-		known, d := p.track(t.ID()), describeTrack(t, r.call.socket.log)
+	described := describeTracks(tracks, states, r.call.socket.log)
+	for i, t := range tracks {
+		known, d := p.track(t.ID()), described[i]
 		if known == nil {
 			known = &remoteTrack{ID: t.ID()}
 			p.Tracks = append(p.Tracks, known)

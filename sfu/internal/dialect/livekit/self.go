@@ -17,6 +17,8 @@ const maxCapabilities = 32
 // self is the client's own participant.
 type self struct {
 	call *call
+	// The client has not been sent its last change, or a token with it. See confirm.
+	staleInfo, staleToken bool
 
 	Profile     lk.Profile
 	Permissions dialect.Permissions
@@ -143,7 +145,7 @@ func (s *self) share() {
 // request takes the client's own update.
 func (s *self) request(r *lkpb.UpdateParticipantMetadata) {
 	response := &lkpb.RequestResponse{RequestId: r.RequestId}
-	defer s.call.respond(response)
+	defer s.call.session.WhenAnnounced(func() { s.call.respond(response) })
 	if !s.Profile.Permission.GetCanUpdateMetadata() {
 		response.Reason, response.Message = lkpb.RequestResponse_NOT_ALLOWED, "the token lacks the grant canUpdateOwnMetadata"
 		return
@@ -153,8 +155,22 @@ func (s *self) request(r *lkpb.UpdateParticipantMetadata) {
 		response.Reason, response.Message = lkpb.RequestResponse_LIMIT_EXCEEDED, err.Error()
 		return
 	}
-	s.Profile = profile
+	s.Profile, s.staleToken = profile, true
 	s.commit()
-	s.tell()
-	s.refreshToken()
+	s.confirm()
+}
+
+// confirm sends the client its own change when the others get it. That is its whole state, however
+// small the request was, so the changes that wait for its budget share one update.
+func (s *self) confirm() {
+	s.staleInfo = true
+	s.call.session.WhenAnnounced(func() {
+		if s.staleInfo {
+			s.tell()
+		}
+		if s.staleToken {
+			s.refreshToken()
+		}
+		s.staleInfo, s.staleToken = false, false
+	})
 }
