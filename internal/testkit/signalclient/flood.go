@@ -45,9 +45,10 @@ type Flooding struct {
 func Floods() []Flood {
 	return []Flood{
 		{"LiveKit attributes", "updates", liveKit("", (*Client).SetNumber)},
-		{"LiveKit attributes beside 10 kB", "bytes", liveKit(strings.Repeat("x", 10_000), (*Client).SetNumber)},
+		{"LiveKit attributes beside 10 kB", "updates", liveKit(strings.Repeat("x", 10_000), (*Client).SetNumber)},
 		{"LiveKit mutes", "messages", liveKit("", func(c *Client, n int) error { return c.Mute(n%2 == 0) })},
-		{"LiveKit subscriptions", "subscriptions", liveKit("", func(c *Client, n int) error { return c.Subscribe("TR_none", n%2 == 0) })},
+		{"LiveKit permissions", "subscriptions", liveKit("", func(c *Client, n int) error { return c.AllowOnly(strconv.Itoa(n)) })},
+		{"LiveKit subscriptions", "messages", liveKit("", func(c *Client, n int) error { return c.Subscribe("TR_none", n%2 == 0) })},
 		{"LiveKit offers", "negotiations", liveKit("", func(c *Client, _ int) error { return c.Offer() })},
 		{"LiveKit tracks", "publications", liveKit("", func(c *Client, _ int) error { return c.AddTrack("again") })},
 		{"LiveKit reliable packets", "deliveries", liveKit("", func(c *Client, n int) error { return sendNumber(c.life, c.Reliable, n, 0) })},
@@ -104,11 +105,11 @@ func liveKit(metadata string, repeat func(*Client, int) error) func(*Flooding) (
 	}
 }
 
-// sendNumber costs the budget of 30 receivers, also in a room that has only the first of them.
+// sendNumber costs the budget of 100 receivers, also in a room that has only the first of them.
 func sendNumber(ctx context.Context, channel *webrtc.DataChannel, n, size int) error {
 	for channel.BufferedAmount() > 64<<10 && sleep(ctx, 10*time.Millisecond) {
 	}
-	to := make([]string, 30)
+	to := make([]string, 100)
 	for i := range to {
 		to[i] = fmt.Sprint("p", i)
 	}

@@ -141,7 +141,6 @@ func (b *billing) flood(v *visit) {
 		if err := v.socket.Write(b.t.Context(), websocket.MessageBinary, message); err != nil {
 			b.t.Fatal(err)
 		}
-		time.Sleep(100 * time.Millisecond) // of faster changes, the log gets only the newest
 	}
 	b.until("the flood is in the log", func() bool { return b.count(v.room, "peer_metadata_updated") == floodSize })
 }

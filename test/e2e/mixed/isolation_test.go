@@ -4,6 +4,7 @@ package mixed
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -92,33 +93,44 @@ func (l *isolationLab) slowed(budget string) (times float64, lines int) {
 	return times, lines
 }
 
-// logged counts a room's events.
-func (l *isolationLab) logged(room string) int {
-	_, text, err := l.Nodes[len(l.Nodes)-1].Do(http.MethodGet, "/events?limit=1000&room="+room, "")
-	l.check("GET /events", err)
-	return strings.Count(text, `"roomId":"`+room+`"`)
+// logged returns a room's events, without the backslashes of nested JSON.
+func (l *isolationLab) logged(room string) (events []string) {
+	for cursor, more := "", true; more; {
+		var page struct {
+			Events []json.RawMessage
+			Cursor string
+			More   bool
+		}
+		l.Nodes[len(l.Nodes)-1].Request(http.MethodGet, "/events?limit=1000&room="+room+"&after="+cursor, "", &page)
+		for _, e := range page.Events {
+			events = append(events, strings.ReplaceAll(string(e), `\`, ""))
+		}
+		cursor, more = page.Cursor, page.More
+	}
+	return events
 }
 
 // floodBounds has the most that a flood may cause within floodTime: responses to the flooder, updates or
 // packets for another client, and events. The first is 0 where the client does not count them.
-// The other clients cause up to 30 of the events.
+// Each is a budget's burst and three seconds of its rate. The other clients cause up to 30 of the events.
 var floodBounds = map[string]struct{ responses, received, events int }{
-	"LiveKit attributes":              {2500, 85, 115},
-	"LiveKit attributes beside 10 kB": {750, 85, 115},
-	"LiveKit mutes":                   {2500, 85, 115},
+	"LiveKit attributes":              {2500, 710, 740},
+	"LiveKit attributes beside 10 kB": {2500, 360, 390},
+	"LiveKit mutes":                   {710, 710, 740},
+	"LiveKit permissions":             {0, 5, 30},
 	"LiveKit subscriptions":           {0, 5, 30},
-	"LiveKit offers":                  {265, 5, 30},
+	"LiveKit offers":                  {385, 5, 30},
 	"LiveKit tracks":                  {0, 5, 30},
-	"LiveKit reliable packets":        {0, 510, 30},
-	"LiveKit files":                   {0, 45, 30},
-	"LiveKit lossy packets":           {0, 510, 30},
+	"LiveKit reliable packets":        {0, 1510, 30},
+	"LiveKit files":                   {0, 125, 30},
+	"LiveKit lossy packets":           {0, 1585, 30},
 	"LiveKit joins":                   {0, 140, 165},
-	"Fishjam metadata":                {0, 85, 115},
+	"Fishjam metadata":                {0, 710, 740},
 	"Fishjam messages":                {0, 5, 30},
 	"Fishjam connects":                {0, 140, 115},
 	"websocket pings":                 {0, 5, 30},
 	"WHIP offers":                     {0, 140, 160},
-	"agent tracks":                    {0, 280, 300},
+	"agent tracks":                    {0, 970, 1000},
 }
 
 func TestOneClientCannotSlowTheOthers(t *testing.T) {
@@ -161,7 +173,7 @@ func (l *isolationLab) withstands(flood signalclient.Flood) {
 	time.Sleep(time.Until(end))
 
 	received := signalclient.Read(observer, func(v *signalclient.View) int { return v.Updates[signalclient.Flooder] + v.Packets })
-	responses, events, most := 0, l.logged(room), floodBounds[flood.Name]
+	responses, events, most := 0, len(l.logged(room)), floodBounds[flood.Name]
 	if f.Client != nil {
 		responses = signalclient.Read(f.Client, func(v *signalclient.View) int { return max(v.Responses, v.Answers, v.Updates[signalclient.Flooder]) })
 	}
@@ -210,14 +222,14 @@ func TestLastChangeBeforeALeaveIsLogged(t *testing.T) {
 				l := startIsolationLab(t, nodes)
 				l.join(l.last, signalclient.Participant{Room: "r", Name: "observer"})
 				c := l.join(l.first, signalclient.Participant{Room: "r", Name: "ana"})
-				for n := 1; n <= 200; n++ {
+				for n := 1; n <= 600; n++ {
 					l.check("request", c.SetNumber(n))
 				}
 				c.Leave()
 				time.Sleep(2 * time.Second)
 				_, text, err := l.Nodes[nodes-1].Do(http.MethodGet, "/events?limit=1000&room=r", "")
 				before, _, left := strings.Cut(text, "peer_disconnected")
-				if err != nil || !left || !strings.Contains(strings.ReplaceAll(before, `\`, ""), `"n":"200"`) {
+				if err != nil || !left || !strings.Contains(strings.ReplaceAll(before, `\`, ""), `"n":"600"`) {
 					t.Errorf("%v: the events end with %s", err, text[max(0, len(text)-2000):])
 				}
 			})
