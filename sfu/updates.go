@@ -180,15 +180,20 @@ func (m *Member) waitingSize() int {
 // settleLimit bounds the wait for a mailbox that has failed or is overloaded.
 const settleLimit = time.Second
 
-// settle returns when the room's owner has all updates from the events that Receive has taken.
+// settle returns when the room's owner has all updates from the events that Receive has taken, and the
+// relay has sent them. The leave that follows can end the room's link to another node.
 func (p *Peer) settle() {
 	done := make(chan struct{})
 	p.box.post(func() {
-		defer close(done)
 		if s := p.session; s != nil {
 			p.room.mu.Lock()
 			defer p.room.mu.Unlock()
 			s.member.flushUpdates()
+		}
+		if relay := p.room.relay.Load(); relay != nil {
+			relay.later(func() { close(done) })
+		} else {
+			close(done)
 		}
 	})
 	select {

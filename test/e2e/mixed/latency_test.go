@@ -273,3 +273,21 @@ func TestAFileDisplacesNoLossyPacketOfItsSender(t *testing.T) {
 		}
 	})
 }
+
+// The leave ends its node's part of the room.
+func TestUpdatesOfANodesLastClientPrecedeItsLeave(t *testing.T) {
+	simlab.Simulate(t, func(t *testing.T) {
+		l := startIsolationLab(t, 2)
+		var seen history
+		ben := l.join(l.last, signalclient.Participant{Room: "r", Name: "ben", Observer: signalclient.Observer{Update: seen.note}})
+		ana := l.join(l.first, signalclient.Participant{Room: "r", Name: "ana"})
+		for n := 1; n <= 300; n++ {
+			l.check("attribute", ana.SetNumber(n))
+		}
+		ana.Leave()
+		l.check("the leave", ben.Await(l.limit(), func(v *signalclient.View) bool { return v.Updates["ana"] > 1 && v.Participants["ana"] == nil }))
+		if len(seen.numbers) != 300 || !slices.IsSorted(seen.numbers) {
+			t.Errorf("got %v", seen.numbers)
+		}
+	})
+}
