@@ -85,16 +85,16 @@ e2e: deps build ## the manual's recipes, the SDKs in a browser, clusters in netw
 	$(SUITES) simulated e2e mixed netns image media components backends browser
 
 .PHONY: compat compat-pin
-compat: build ## what earlier versions offered still works: Go names, commands, variables, routes, messages, metrics, calls, backends, client programs
+compat: build ## what earlier versions offered still works: Go names, commands, variables, routes, messages, metrics, calls, backends, client programs, their own tests
 	@scripts/deps.sh compat
-	$(SUITES) compat clients
+	$(SUITES) compat clients previous
 
 compat-pin: build ## add what is new to the lists that make compat checks, under VERSION=v1.0.0
 	@[ "$(origin VERSION)" = "command line" ] || { echo "usage: make compat-pin VERSION=v1.0.0"; exit 1; }
 	$(GO) test -tags $(TAGS),e2e -count=1 -skip TestBackendConclusions ./test/compat -pin "$(VERSION)"
 
 # TestNoTestIsLost reads these lists, and those of test, verify and compat.
-SOAK_PLAIN  := $(addprefix soak-,unit transcoding simulated cluster-real replica rest compat clients epmdsuite backends deploy packaging kubernetes release)
+SOAK_PLAIN  := $(addprefix soak-,unit transcoding simulated cluster-real replica rest compat clients previous epmdsuite backends deploy packaging kubernetes release)
 SOAK_SUITES := $(addprefix soak-,interop mixed netns e2e image media components browser)
 SOAK_PARTS  := $(SOAK_PLAIN) $(SOAK_SUITES) soak-race
 .PHONY: $(SOAK_PARTS) deps-soak list-soak
@@ -119,7 +119,7 @@ soak-race: deps build
 
 soak-unit soak-transcoding soak-simulated soak-cluster-real soak-clients soak-epmdsuite soak-backends soak-deploy soak-release: deps
 
-soak-browser: deps-soak
+soak-browser soak-previous: deps-soak
 
 soak-kubernetes: deps-soak ## the part of make soak that tests the Helm chart on a Kubernetes API server (needs root)
 

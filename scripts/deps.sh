@@ -10,8 +10,8 @@ cd "$(dirname "$0")/.."
 
 # targets|reason|Debian's packages|programs that show them on other systems
 needs=(
-  "test lint-elixir|real Erlang and Elixir nodes|erlang-base erlang-crypto erlang-ssl erlang-os-mon elixir|erl elixir mix"
-  "test|machines of their own, in network namespaces|iproute2 nftables dnsmasq-base netcat-openbsd|ip nft dnsmasq nc"
+  "test compat lint-elixir|real Erlang and Elixir nodes|erlang-base erlang-crypto erlang-ssl erlang-os-mon elixir|erl elixir mix"
+  "test compat|machines of their own, in network namespaces|iproute2 nftables dnsmasq-base netcat-openbsd|ip nft dnsmasq nc"
   "test compat|the client SDKs and our pages in Chromium|chromium|chromium"
   "test|speech|espeak-ng|espeak-ng"
   "test|cameras and players|ffmpeg|ffmpeg ffprobe"
@@ -140,7 +140,7 @@ livekit_programs() {
 # Tests build the earlier releases inside a network namespace, where Go cannot download their modules.
 release_modules() {
   local commit source
-  for commit in 1528153 915440e2; do
+  for commit in $(grep '^var releases = ' internal/testkit/release.go | grep -o '"[^"]*"' | tr -d '"'); do
     git cat-file -e "$commit" 2>/dev/null || continue # a shallow clone or a source archive
     source=$(mktemp -d)
     git archive "$commit" | tar -x -C "$source"

@@ -10,12 +10,18 @@ import (
 // test: $FJORD_CACHE, else ~/.cache/fjord.
 func Cache(t testing.TB) string {
 	t.Helper()
-	if folder := os.Getenv("FJORD_CACHE"); folder != "" {
-		return folder
-	}
-	home, err := os.UserHomeDir()
+	folder, err := CacheFolder()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return filepath.Join(home, ".cache", "fjord")
+	return folder
+}
+
+// CacheFolder is Cache for programs that are not tests.
+func CacheFolder() (string, error) {
+	if folder := os.Getenv("FJORD_CACHE"); folder != "" {
+		return folder, nil
+	}
+	home, err := os.UserHomeDir()
+	return filepath.Join(home, ".cache", "fjord"), err
 }

@@ -17,12 +17,8 @@ func inCI() bool { return os.Getenv("CI") == "true" }
 
 // command is a call of go test in the repository at the absolute path dir.
 func (s suite) command(dir string, c call, m mode) *exec.Cmd {
-	timeout := s.timeout
-	if m.soak {
-		timeout = soakTimeout
-	}
 	// make lint has go vet check all code, once.
-	args := []string{"test", "-json", "-vet=off", "-tags", s.buildTags(), "-timeout", timeout}
+	args := []string{"test", "-json", "-vet=off", "-tags", s.buildTags(), "-timeout", s.timeoutIn(m)}
 	if s.fresh || inCI() {
 		args = append(args, "-count=1")
 	}
@@ -41,6 +37,13 @@ func (s suite) compile(dir string, c call, m mode) *exec.Cmd {
 	return s.goCommand(dir, m, []string{"list", "-e", "-export", "-test", "-tags", s.buildTags()}, c.packages)
 }
 
+func (s suite) timeoutIn(m mode) string {
+	if m.soak {
+		return soakTimeout
+	}
+	return s.timeout
+}
+
 func (s suite) buildTags() string { return strings.Trim("nomsgpack,"+s.tags, ",") }
 
 func (s suite) goCommand(dir string, m mode, args, folders []string) *exec.Cmd {
@@ -52,6 +55,11 @@ func (s suite) goCommand(dir string, m mode, args, folders []string) *exec.Cmd {
 	}
 	cmd := exec.Command("go", args...)
 	cmd.Dir, cmd.Stderr = filepath.Join(dir, s.module), os.Stderr
+	cmd.Env = s.environment(cmd, m)
+	return cmd
+}
+
+func (s suite) environment(cmd *exec.Cmd, m mode) []string {
 	var seed []string
 	if !m.soak {
 		// Package seed does the same for the other tests. In the long forms rapid draws a seed, and
@@ -61,6 +69,5 @@ func (s suite) goCommand(dir string, m mode, args, folders []string) *exec.Cmd {
 	// With the Makefile's build settings, neither go test nor a test that calls the go command
 	// compiles a package again.
 	settings := []string{"CGO_ENABLED=0", "GOFLAGS=" + strings.TrimSpace(os.Getenv("GOFLAGS")+" -trimpath")}
-	cmd.Env = slices.Concat(seed, cmd.Environ(), settings, s.env)
-	return cmd
+	return slices.Concat(seed, cmd.Environ(), settings, s.env)
 }

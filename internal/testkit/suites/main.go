@@ -16,15 +16,21 @@
 // reported as FLAKY. A third failed test gets no rerun, and neither does a panic, a data race or a
 // timeout of the package.
 //
+// The suite previous runs the tests of the previous release, or of FJORD_COMPAT_OLD, against
+// FJORD_BIN. FJORD_COMPAT_TESTS chooses among them, with names divided by |.
+//
 // The exit code is 1 when a test failed, or when CI=true and anything was
 // skipped or left out. With FJORD_TOTAL=FILE the counts are appended to FILE, too:
 // passed, failed, skipped. Runs that share the file also share the two reruns.
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 func main() {
@@ -46,9 +52,16 @@ func main() {
 		fmt.Fprintln(os.Stderr, "suites:", err)
 		os.Exit(1)
 	}
+	cache, err := testkit.CacheFolder()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "suites:", err)
+		os.Exit(1)
+	}
+	chosen := os.Getenv("FJORD_COMPAT_OLD")
 	r := runner{
 		dir: dir, suites: suites, out: os.Stdout, total: os.Getenv("FJORD_TOTAL"), strict: inCI(),
-		mode: mode{part: p, soak: os.Getenv("FJORD_SOAK") == "1", root: os.Geteuid() == 0},
+		mode:     mode{part: p, soak: os.Getenv("FJORD_SOAK") == "1", root: os.Geteuid() == 0},
+		previous: previous{commit: cmp.Or(chosen, testkit.Releases()[0]), chosen: chosen != "", tests: os.Getenv("FJORD_COMPAT_TESTS"), cache: cache},
 	}
 	os.Exit(r.run(flag.Args()))
 }

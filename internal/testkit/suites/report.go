@@ -30,6 +30,7 @@ type report struct {
 	times   []string   // how long each suite took
 	held    []*failure // failed real-time tests, until settle decides about their reruns
 	flaky   []string   // a line for each test that passed its rerun
+	notes   []string   // a line for each test in correctedFile that ran
 
 	passed, failed, skipped int
 }
@@ -42,15 +43,21 @@ type reading struct {
 	job      *job                // nil, or the job whose failed tests may be rerun
 	outputs  map[string][]string // package and test → its output so far
 	failedIn map[string]bool     // packages with a failed test
+
+	corrected       corrected       // tests that may fail
+	subtestsAllowed map[string]bool // package and test with failed subtests → whether all of them may fail
 }
 
-func newReading(j *job) reading { return reading{j, map[string][]string{}, map[string]bool{}} }
+func newReading(j *job) reading {
+	return reading{job: j, outputs: map[string][]string{}, failedIn: map[string]bool{}, subtestsAllowed: map[string]bool{}}
+}
 
 // read follows a suite to its end. Output of tests is kept back and shown for
 // those that fail; lines of packages are shown at once and again in the sum.
 func (r *report) read(s *running) {
 	state := newReading(nil)
-	if s.job.suite.realTime() && !s.job.rerun {
+	state.corrected = s.job.corrected
+	if s.job.realTime() && !s.job.rerun {
 		state.job = s.job
 	}
 	var doing doing
@@ -114,9 +121,11 @@ func (r *report) handle(e event, s reading) {
 		fmt.Fprint(r.out, e.Output)
 	case e.Action != "pass" && e.Action != "fail" && e.Action != "skip":
 	case e.Test != "":
-		if e.Action == "fail" && s.job != nil {
+		switch {
+		case r.excuse(e, s, s.outputs[key]):
+		case e.Action == "fail" && s.job != nil:
 			r.hold(s.job, e, s.outputs[key])
-		} else {
+		default:
 			r.test(e, s.outputs[key])
 		}
 		s.failedIn[e.Package] = s.failedIn[e.Package] || e.Action == "fail"
@@ -229,7 +238,7 @@ func (r *report) addTo(file string) error {
 // failures of skipped tests and of suites that were left out.
 func (r *report) sum(strict bool) int {
 	fmt.Fprintln(r.out)
-	for _, line := range slices.Concat(r.lines, r.causes, r.flaky) {
+	for _, line := range slices.Concat(r.lines, r.notes, r.causes, r.flaky) {
 		fmt.Fprint(r.out, line)
 	}
 	for _, suite := range r.leftOut {

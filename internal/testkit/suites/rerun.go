@@ -101,7 +101,9 @@ func (n runner) settle(r *report) {
 func (n runner) passesAlone(f *failure, r *report) bool {
 	fmt.Fprintf(r.out, "== rerun of %s, alone\n", f.name)
 	again := &report{out: r.out}
-	again.read(n.start(&job{name: "rerun of " + f.name, suite: f.job.suite, rerun: true, calls: []call{f.call()}}))
+	alone := *f.job
+	alone.name, alone.rerun, alone.calls = "rerun of "+f.name, true, []call{f.call()}
+	again.read(n.start(&alone))
 	r.times = append(r.times, again.times...)
 	if again.failed > 0 || again.skipped > 0 || again.passed == 0 {
 		r.causes = append(r.causes, f.name+": did not pass its rerun either\n")

@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
+	"os/exec"
 	"time"
 )
 
@@ -14,6 +16,8 @@ type runner struct {
 	out    io.Writer
 	total  string // file that the runs of one CI run share, if any
 	strict bool   // a skipped test, or a suite that is left out, is a failure
+
+	previous previous
 }
 
 // job is a suite with the tests that a run selected.
@@ -22,18 +26,38 @@ type job struct {
 	suite suite
 	calls []call
 	rerun bool
+
+	release   *release  // whose tests these are; nil: today's
+	corrected corrected // those of them that may fail
+}
+
+func (j *job) realTime() bool { return j.release != nil || j.suite.realTime() }
+
+func (j *job) command(dir string, c call, m mode) *exec.Cmd {
+	if j.release != nil {
+		return j.release.command(dir, j.suite, c, m)
+	}
+	return j.suite.command(dir, c, m)
 }
 
 // run returns the exit code.
 func (n runner) run(names []string) int {
 	began := time.Now()
 	r := &report{out: n.out}
-	jobs, err := n.plan(names, r)
+	scratch, err := os.MkdirTemp("", "fjord-suites-")
 	if err != nil {
 		fmt.Fprintln(n.out, "suites:", err)
 		return 2
 	}
-	n.compile(jobs, r)
+	defer os.RemoveAll(scratch)
+	jobs, err := n.plan(names, scratch, r)
+	if err == nil {
+		err = n.compile(jobs, r)
+	}
+	if err != nil {
+		fmt.Fprintln(n.out, "suites:", err)
+		return 2
+	}
 	read := 0
 	readAll := func(list ...*running) {
 		for _, s := range list {
@@ -66,7 +90,7 @@ func (n runner) run(names []string) int {
 }
 
 // plan selects the tests of the suites, and notes in the report what needs root.
-func (n runner) plan(names []string, r *report) ([]*job, error) {
+func (n runner) plan(names []string, scratch string, r *report) ([]*job, error) {
 	tests, err := findTests(n.dir)
 	if err != nil {
 		return nil, err
@@ -77,12 +101,16 @@ func (n runner) plan(names []string, r *report) ([]*job, error) {
 		if !ok {
 			return nil, fmt.Errorf("there is no suite %q", name)
 		}
-		if s.root && !n.mode.root {
-			r.leftOut = append(r.leftOut, fmt.Sprintf("%s (%s; needs root)", name, s.what))
+		if s.released != nil {
+			old, err := n.planPrevious(name, s, scratch, r)
+			if err != nil {
+				return nil, err
+			}
+			jobs = append(jobs, old...)
 			continue
 		}
-		if s.rootOnly != "" && !n.mode.root {
-			r.leftOut = append(r.leftOut, fmt.Sprintf("%s of %s (makes network namespaces; needs root)", s.rootOnly, name))
+		if !n.mayRun(name, s, r) {
+			continue
 		}
 		calls := s.calls(tests, n.mode)
 		if len(calls) == 0 {
@@ -93,11 +121,23 @@ func (n runner) plan(names []string, r *report) ([]*job, error) {
 	return jobs, nil
 }
 
+// mayRun says whether this user can run any of a suite's tests, and notes in the report what needs root.
+func (n runner) mayRun(name string, s suite, r *report) bool {
+	if s.root && !n.mode.root {
+		r.leftOut = append(r.leftOut, fmt.Sprintf("%s (%s; needs root)", name, s.what))
+		return false
+	}
+	if s.rootOnly != "" && !n.mode.root {
+		r.leftOut = append(r.leftOut, fmt.Sprintf("%s of %s (makes network namespaces; needs root)", s.rootOnly, name))
+	}
+	return true
+}
+
 // compile runs before the first suite, so that no compiler takes the CPU from a real-time test.
-func (n runner) compile(jobs []*job, r *report) {
+func (n runner) compile(jobs []*job, r *report) error {
 	began, compiled := time.Now(), false
 	for _, j := range jobs {
-		if !j.suite.realTime() {
+		if !j.realTime() {
 			continue
 		}
 		if !compiled {
@@ -105,6 +145,12 @@ func (n runner) compile(jobs []*job, r *report) {
 			compiled = true
 		}
 		for _, c := range j.calls {
+			if j.release != nil {
+				if err := j.release.compile(j.suite, c.packages[0]); err != nil {
+					return err
+				}
+				continue
+			}
 			cmd := j.suite.compile(n.dir, c, n.mode)
 			cmd.Stderr = nil
 			_ = cmd.Run() // go test reports the same errors, as a failure of their package
@@ -113,4 +159,5 @@ func (n runner) compile(jobs []*job, r *report) {
 	if compiled {
 		r.times = append(r.times, "compiling "+time.Since(began).Round(time.Second).String())
 	}
+	return nil
 }

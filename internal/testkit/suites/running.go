@@ -35,7 +35,7 @@ func (n runner) start(j *job) *running {
 		}
 		began := time.Now()
 		for _, c := range j.calls {
-			r.err = errors.Join(r.err, r.follow(j.suite.command(n.dir, c, n.mode), emit))
+			r.err = errors.Join(r.err, r.follow(j.command(n.dir, c, n.mode), emit))
 		}
 		r.took = time.Since(began)
 		for _, e := range kept {

@@ -21,6 +21,14 @@ type suite struct {
 	flags    []string // further ones of go test
 	env      []string // further variables
 	fresh    bool     // runs programs that go test's cache does not know of
+
+	released []releasedSuite // it runs the previous release's tests of these suites, with today's settings of each
+}
+
+// releasedSuite is a suite whose tests of the previous release run against today's binary.
+type releasedSuite struct {
+	suite string
+	inCI  string // names of the tests that make compat runs, divided by |; make soak runs all
 }
 
 // realTime says whether the suite's tests run real programs on the wall clock. Those are the tests
@@ -107,6 +115,21 @@ var suites = map[string]suite{
 	"compat": {
 		what: "what earlier versions offered, and what backends conclude", tags: "e2e", timeout: "15m", fresh: true, beside: true,
 		packages: []string{"./test/compat"},
+	},
+	"previous": {
+		what:     "the previous release's own tests, against today's binary",
+		packages: []string{"./test/..."},
+		// These build the server or the library from the release's source.
+		without: "TestDocsTryIt|TestDocsHello|TestDocsEcho|TestDocsChat",
+		released: []releasedSuite{
+			{"rest", "TestTables|TestSockets|TestSDKs|TestMetadataText|TestMetadataRefused|TestWebhooks"},
+			{"mixed", "TestCheckPeers|TestBalance|TestEveryNotification|TestNotificationsCross"},
+			{"cluster-real", "TestBilling|TestJSONWebhooksAndCallReports|TestJoinTokens|TestRequestsOnPeerConnected|TestEveryNodeGivesTheOwnersResponse|" +
+				"TestLiveKitJoinsThroughAnyNode|TestLiveKitParticipantsGetTheReasonOfALeave|TestLiveKitWebhooksHaveTheReasonThatParticipantsGet"},
+			{"media", "TestPermissionToPublish|TestPermissionToSubscribe|TestMute|TestMessages"},
+			{suite: "components"}, {suite: "epmdsuite"}, {suite: "e2e"}, {suite: "netns"},
+			{suite: "backends"}, {suite: "kubernetes"}, {suite: "image"},
+		},
 	},
 	"clients": {
 		what: "the client programs of earlier versions, in Chromium", tags: "e2e", timeout: "10m", fresh: true,

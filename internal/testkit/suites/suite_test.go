@@ -60,6 +60,7 @@ func inMakefile(t *testing.T, expr string) []string {
 
 func TestNoTestIsLost(t *testing.T) {
 	inCI, inSoak := map[test]int{}, map[test]int{}
+	var released []mode
 	for _, target := range []struct {
 		suites string
 		mode   mode
@@ -71,6 +72,10 @@ func TestNoTestIsLost(t *testing.T) {
 		{`(?m)^SOAK_\w+ *:= \$\(addprefix soak-,(.*)\)`, mode{soak: true, root: true}, inSoak},
 	} {
 		for _, name := range inMakefile(t, target.suites) {
+			if suites[name].released != nil {
+				released = append(released, target.mode)
+				continue
+			}
 			tests := selected(t, name, target.mode)
 			if len(tests) == 0 {
 				t.Errorf("suite %s has no test to run in %+v", name, target.mode)
@@ -79,6 +84,9 @@ func TestNoTestIsLost(t *testing.T) {
 				target.runs[test]++
 			}
 		}
+	}
+	if want := []mode{{root: true}, {soak: true, root: true}}; !slices.Equal(released, want) {
+		t.Errorf("the previous release's tests run in %+v, want once in make compat and once in make soak", released)
 	}
 	tests, _ := projectTests()
 	if len(tests) < 2000 {
@@ -114,6 +122,9 @@ func TestTableNamesWhatExists(t *testing.T) {
 		}
 	}
 	for name, s := range suites {
+		if s.released != nil {
+			continue // its names are those of a release
+		}
 		tests := selected(t, name, mode{soak: true, root: true})
 		for want := range strings.FieldsFuncSeq(s.without, func(r rune) bool { return r == '|' }) {
 			if !slices.ContainsFunc(tests, func(t test) bool { return t.name == want }) {
