@@ -21,8 +21,8 @@ import (
 const (
 	updateBytes   = 300 << 10
 	minStateSize  = 1 << 10
-	minReceivers  = 60
-	maxUpdateCost = 200
+	minReceivers  = 120
+	maxUpdateCost = 200 * budget.Announcement
 )
 
 // change names a part of a member's state. The zero value is the member's own metadata.
@@ -91,7 +91,8 @@ func (m *Member) updateCost(kind budget.Kind) int {
 	if kind == budget.Updates {
 		size = max(size, m.stateSize())
 	}
-	return min(max(1, size*max(minReceivers, m.room.size())/updateBytes), maxUpdateCost)
+	bytes := size * max(minReceivers, m.room.size())
+	return min(max(budget.Announcement, bytes/(updateBytes/budget.Announcement)), maxUpdateCost)
 }
 
 // whenAnnounced implements dialect.Session.WhenAnnounced.

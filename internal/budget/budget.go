@@ -37,6 +37,9 @@ const (
 	kinds
 )
 
+// Announcement is what a small change costs of Updates or Subscriptions. A large one costs more, in fractions of this.
+const Announcement = 100
+
 // Each rate but that of Joins allows one call for each video frame, at 60 frames a second.
 var budgets = [kinds]struct {
 	name string
@@ -47,9 +50,9 @@ var budgets = [kinds]struct {
 	Joins:         {"joins", Limit{2, 60}},
 	Negotiations:  {"negotiations", Limit{60, 200}},
 	Publications:  {"publications", Limit{60, 300}},
-	Subscriptions: {"subscriptions", Limit{60, 300}},
+	Subscriptions: {"subscriptions", Limit{60 * Announcement, 300 * Announcement}},
 	AgentBytes:    {"agent_bytes", Limit{4 << 20, 32 << 20}},
-	Updates:       {"updates", Limit{100, 400}},
+	Updates:       {"updates", Limit{100 * Announcement, 400 * Announcement}},
 	Packets:       {"packets", Limit{10_000, 20_000}},
 	// 30,000 a second can take most of a core.
 	Deliveries: {"deliveries", Limit{15_000 * min(runtime.GOMAXPROCS(0), 2), 60_000}},

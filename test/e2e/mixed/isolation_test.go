@@ -115,7 +115,7 @@ func (l *isolationLab) logged(room string) (events []string) {
 // Each is a budget's burst and three seconds of its rate. The other clients cause up to 30 of the events.
 var floodBounds = map[string]struct{ responses, received, events int }{
 	"LiveKit attributes":              {2500, 710, 740},
-	"LiveKit attributes beside 10 kB": {2500, 360, 390},
+	"LiveKit attributes beside 10 kB": {2500, 180, 210},
 	"LiveKit mutes":                   {710, 710, 740},
 	"LiveKit permissions":             {0, 5, 30},
 	"LiveKit subscriptions":           {0, 5, 30},

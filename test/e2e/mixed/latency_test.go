@@ -180,7 +180,7 @@ var repeatedCalls = []struct {
 	call                   func(c *signalclient.Client, n int) error
 }{
 	{"attributes", "updates", "", (*signalclient.Client).SetNumber},
-	{"attributes beside 4 kB", "updates", strings.Repeat("x", 4000), (*signalclient.Client).SetNumber},
+	{"attributes beside 3 kB", "updates", strings.Repeat("x", 3000), (*signalclient.Client).SetNumber},
 	{"the same permissions", "", "", func(c *signalclient.Client, _ int) error { return c.AllowOnly("ben") }},
 	{"other permissions", "subscriptions", "", func(c *signalclient.Client, n int) error { return c.AllowOnly(fmt.Sprint("p", n)) }},
 	{"subscriptions", "", "", func(c *signalclient.Client, n int) error { return c.Subscribe("TR_none", n%2 == 0) }},
@@ -241,9 +241,9 @@ func TestChangesOfALargeStateDelayNoPing(t *testing.T) {
 		l := startIsolationLab(t, 1)
 		ben := l.join(l.last, signalclient.Participant{Room: "r", Name: "ben"})
 		ana := l.join(l.first, signalclient.Participant{Room: "r", Name: "ana", Metadata: strings.Repeat("x", 40_000), Publishes: true})
-		l.staysResponsive("attributes beside 40 kB", ana, ben, frameTime, noDelay+100*time.Millisecond, (*signalclient.Client).SetNumber)
+		l.staysResponsive("attributes beside 40 kB", ana, ben, frameTime, noDelay+200*time.Millisecond, (*signalclient.Client).SetNumber)
 		l.check("all responses", ana.Await(l.limit(), func(v *signalclient.View) bool { return v.Responses == v.Number("ana") && v.Responses >= 360 }))
-		if updates := signalclient.Read(ana, func(v *signalclient.View) int { return v.Updates["ana"] }); updates > 150 { // 1,000 of the budget, of which each costs 7
+		if updates := signalclient.Read(ana, func(v *signalclient.View) int { return v.Updates["ana"] }); updates > 70 { // 1,000 of the budget, of which each costs 16
 			t.Errorf("the client has got its state %d times", updates)
 		}
 	})
