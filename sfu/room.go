@@ -7,7 +7,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/fjord-media/fjord/internal/budget"
 	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/unexported"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
@@ -57,6 +59,7 @@ type Room struct {
 	// see fanout.go
 	fanout fanout
 	runner runner
+	budget budget.Client // see updates.go
 }
 
 func newRoom(e *Engine, o RoomOptions) *Room {
@@ -64,6 +67,7 @@ func newRoom(e *Engine, o RoomOptions) *Room {
 		id: o.ID, codec: o.VideoCodec, engine: e, log: o.Logger,
 		events: o.Events, forwarded: o.Forwarded, crashed: o.Crashed, peers: map[string]*Peer{}, absent: map[string]*absence{}, arrivals: map[string]*arrival{},
 	}
+	r.budget = unexported.Of[*budget.Ledger](e).Room(o.ID)
 	r.viewers = map[string]*Member{}
 	r.runner.tasks, r.runner.name = e.tasks, "peers of room "+o.ID
 	if r.log == nil {

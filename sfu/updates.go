@@ -10,8 +10,8 @@ import (
 )
 
 // A change of a member's metadata, mutes, layers or audiences takes effect at once. Its announcement, to
-// the other endpoints, the other nodes and the room's owner, waits while the client's budget is overdrawn,
-// and then has only the newest state.
+// the other endpoints, the other nodes and the room's owner, waits while the client's budget or the
+// room's is overdrawn, and then has only the newest state.
 //
 // Invariant: waiting updates precede the member's messages, changes of tracks, and leave.
 
@@ -69,7 +69,7 @@ func (m *Member) update(c change, by author) {
 		s.peer.budget.Charge(kind, m.updateCost(kind))
 		m.announceUpdates(w)
 	}
-	delay := s.peer.budget.Delay(kind)
+	delay := max(s.peer.budget.Delay(kind), m.room.budget.Delay(budget.RoomUpdates))
 	if delay == 0 {
 		announce()
 		return
@@ -137,6 +137,7 @@ func (m *Member) announceUpdates(waiting *waitingUpdates) {
 	if m.gone || len(w.changes) == 0 {
 		return
 	}
+	m.room.budget.Charge(budget.RoomUpdates, len(w.changes)*m.room.size())
 	for _, c := range w.changes {
 		switch t := c.track; {
 		case t == nil:

@@ -175,3 +175,30 @@ func TestBusyRoomWakesItsClientsInBatches(t *testing.T) {
 		}
 	})
 }
+
+// Together, these clients would cause 600,000 updates a second, and fill each other's mailboxes on a real CPU.
+func TestRoomBeyondItsBudgetAnnouncesTheNewestStates(t *testing.T) {
+	sfupeer.Simulate(t, func(t *testing.T) {
+		room := sfupeer.NewLab(t).Room(sfu.RoomOptions{})
+		observer, senders := joinSignaling(t, room, "observer"), make([]*sfu.Peer, 99)
+		for i := range senders {
+			senders[i], _ = room.AddPeer(sfu.PeerOptions{ID: fmt.Sprint("p", i)})
+			senders[i].Attach(func([]byte) {})
+			_ = senders[i].Receive([]byte(`{"type":"connect","data":{}}`))
+		}
+		observer.take()
+		for n := 1; n <= 60; n++ {
+			for _, p := range senders {
+				_ = p.Receive(fmt.Appendf(nil, `{"type":"updateEndpointMetadata","data":{"metadata":%d}}`, n))
+			}
+			time.Sleep(time.Second / 60)
+		}
+		time.Sleep(300 * time.Millisecond)
+		got, _ := observer.take()
+		all := len(got)
+		last := len(slices.DeleteFunc(got, func(e string) bool { return e != "endpointUpdated 60" }))
+		if all < 3000 || all > 4300 || last != len(senders) {
+			t.Errorf("got %d updates, of which %d are the last of their sender", all, last)
+		}
+	})
+}

@@ -34,6 +34,8 @@ const (
 	Packets
 	// Deliveries are the datagrams that carry those to their receivers.
 	Deliveries
+	// RoomUpdates are the announced changes of all of a room's endpoints, once for each receiver. See Ledger.Room.
+	RoomUpdates
 	kinds
 )
 
@@ -55,7 +57,8 @@ var budgets = [kinds]struct {
 	Updates:       {"updates", Limit{100 * Announcement, 400 * Announcement}},
 	Packets:       {"packets", Limit{10_000, 20_000}},
 	// 30,000 a second can take most of a core.
-	Deliveries: {"deliveries", Limit{15_000 * min(runtime.GOMAXPROCS(0), 2), 60_000}},
+	Deliveries:  {"deliveries", Limit{15_000 * min(runtime.GOMAXPROCS(0), 2), 60_000}},
+	RoomUpdates: {"room_updates", Limit{100_000, 300_000}},
 }
 
 // String is the label of the metric.
@@ -78,6 +81,13 @@ func (b *Bucket) Charge(l Limit, n int, now time.Time) {
 		b.fullAt = now
 	}
 	b.fullAt = b.fullAt.Add(l.duration(n))
+}
+
+// Forgive reduces the debt to what takes a time to repay.
+func (b *Bucket) Forgive(l Limit, longest time.Duration, now time.Time) {
+	if excess := b.Delay(l, now) - longest; excess > 0 {
+		b.fullAt = b.fullAt.Add(-excess)
+	}
 }
 
 // Delay is the time until the bucket is no longer overdrawn.

@@ -57,3 +57,13 @@ func TestConcurrentRequestsAreRefused(t *testing.T) {
 		}
 	})
 }
+
+func TestRoomWaitsAtMostTwoSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		room := NewLedger(slog.New(slog.DiscardHandler)).Room("r")
+		room.Charge(RoomUpdates, 100*budgets[RoomUpdates].Rate)
+		if got := room.Delay(RoomUpdates); got != 2*time.Second {
+			t.Errorf("waits %v", got)
+		}
+	})
+}

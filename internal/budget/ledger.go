@@ -85,12 +85,20 @@ type Client struct {
 // Client takes the id of a peer, or another name that one client has in a room.
 func (l *Ledger) Client(room, name string) Client { return Client{l, key{room, name}} }
 
+// Room has the budgets that a room's clients share. They wait for those at most maxWait, because the
+// backend and other nodes can overdraw them without being slowed.
+func (l *Ledger) Room(room string) Client { return l.Client(room, "") }
+
 // Charge takes an amount, even from an overdrawn budget.
 func (c Client) Charge(k Kind, n int) {
 	l, now := c.ledger, time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.account(c.key, now).buckets[k].Charge(budgets[k].Limit, n, now)
+	bucket := &l.account(c.key, now).buckets[k]
+	bucket.Charge(budgets[k].Limit, n, now)
+	if k == RoomUpdates {
+		bucket.Forgive(budgets[k].Limit, maxWait, now)
+	}
 }
 
 // Delay is how long the caller must hold the client back. It counts and logs a result above zero.
@@ -105,7 +113,9 @@ func (c Client) Delay(k Kind) time.Duration {
 		a.logged[k], delay = true, max(delay, minDelay)
 	}
 	l.mu.Unlock()
-	if first {
+	if first && k == RoomUpdates {
+		l.log.Warn("a room exceeds its budget", "budget", k.String(), "room_id", c.key.room)
+	} else if first {
 		l.log.Warn("a client exceeds its budget", "budget", k.String(), "room_id", c.key.room, "client", c.key.client)
 	}
 	return delay

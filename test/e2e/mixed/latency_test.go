@@ -20,7 +20,7 @@ import (
 
 const (
 	frameTime = time.Second / 60
-	// noDelay is the delay of an isolationLab's links to its clients, and the pause between two writes to a websocket.
+	// noDelay is the delay of an isolationLab's links to its clients, and the interval between two writes to a websocket.
 	noDelay = 12 * time.Millisecond
 )
 
@@ -189,7 +189,7 @@ var repeatedCalls = []struct {
 }
 
 func (l *isolationLab) timesSlowed() (sum float64) {
-	for _, budget := range strings.Fields("messages bytes joins negotiations publications subscriptions updates packets deliveries") {
+	for _, budget := range strings.Fields("messages bytes joins negotiations publications subscriptions updates packets deliveries room_updates") {
 		times, _ := l.slowed(budget)
 		sum += times
 	}
