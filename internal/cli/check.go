@@ -29,6 +29,7 @@ type checkArgs struct {
 	peers  bool
 	json   bool
 	ports  bool
+	strict bool
 	media  string // address of a server to have a call at
 	from   string // with ports: address of the server to try; empty: list those of the one here
 	expect int    // members; -1: as many as the server expects
@@ -39,12 +40,13 @@ type checkArgs struct {
 func checkCommand() command {
 	a := checkArgs{expect: -1}
 	return command{
-		name: "check", args: "[flags]", summary: "report whether the server on this machine is ready, and any problems in the cluster; status 1 after an error",
+		name: "check", args: "[flags]", summary: "report whether the server on this machine is ready, and any problems in the cluster; status 1 for a fault of the installation",
 		uses: localAPIVariables(), run: func(c call) int { return runCheck(c, a) },
 		flags: []urfave.Flag{
 			switchFlag("peers", "also list the other nodes; status 1 while one is missing", &a.peers),
 			numberFlag("expect", "number", "members that the cluster should have (default FJ_DIST_EXPECTED_NODES); no node is missing while that many are connected", &a.expect, 0),
 			valueFlag("changing", "variables", "variables that a rolling restart is changing, separated by commas; their errors become warnings", a.setChanging),
+			switchFlag("strict", "status 1 after a warning too, unless --changing names its variable", &a.strict),
 			switchFlag("json", "print the response of GET /cluster/view", &a.json),
 			valueFlag("ports", "URL", "test the ports of the server at this URL from here; without a URL, the same as fjord ports", func(value string) error {
 				a.ports, a.from = true, value
@@ -65,9 +67,20 @@ func (a *checkArgs) setChanging(value string) error {
 	return nil
 }
 
-// excuse makes warnings of the errors that the operator expects: those of a variable that is being
-// changed, and those of absent nodes. As in earlier releases, such a node fails only --peers, and only
-// if this server misses it while the cluster has fewer members than it should.
+// causedByRooms reports whether a problem comes from a room's bucket, its clients or the current load.
+// Deployment scripts wait for the status, so one customer must not be able to change it.
+func causedByRooms(p overview.Problem) bool {
+	return p.Kind == overview.KindUpload && p.Setting == "" || p.Kind == overview.KindNoMedia || p.Kind == overview.KindOverload
+}
+
+// fails reports whether a problem gives status 1.
+func (a checkArgs) fails(p overview.Problem) bool {
+	return (a.strict || p.Severity == overview.SeverityError) && !slices.Contains(a.changing, p.Setting)
+}
+
+// excuse makes warnings of the errors that are not faults of the installation: those that rooms cause, those
+// of a variable that is being changed, and those of absent nodes. As in earlier releases, such a node fails
+// only --peers, and only if this server misses it while the cluster has fewer members than it should.
 func (a checkArgs) excuse(view overview.View, r httpapi.ClusterReport) {
 	incomplete := a.peers && (r.ExpectedNodes == 0 || r.Members < r.ExpectedNodes)
 	for i, p := range view.Problems {
@@ -75,7 +88,7 @@ func (a checkArgs) excuse(view overview.View, r httpapi.ClusterReport) {
 			return n.Node == p.About && (n.State == overview.NodeDown || n.State == overview.NodeUnknown)
 		})
 		missed := p.About == "" || slices.ContainsFunc(r.Nodes, func(n httpapi.ClusterNode) bool { return n.Node == p.About && n.Missing })
-		if absent && (!incomplete || !missed) || slices.Contains(a.changing, p.Setting) {
+		if absent && (!incomplete || !missed) || causedByRooms(p) || slices.Contains(a.changing, p.Setting) {
 			view.Problems[i].Severity = overview.SeverityWarning
 		}
 	}
@@ -111,6 +124,9 @@ func runCheck(c call, args checkArgs) int {
 	view, err := askView(ctx, cfg)
 	var refusal *statusError
 	switch older := errors.As(err, &refusal) && refusal.status == http.StatusNotFound; {
+	case args.json && err == nil && args.strict && slices.ContainsFunc(view.Problems, args.fails):
+		printJSON(c.stdout, view)
+		return exitFailure
 	case args.json && err == nil:
 		return printJSON(c.stdout, view)
 	case args.json && older:
@@ -129,7 +145,7 @@ func runCheck(c call, args checkArgs) int {
 	}
 	args.excuse(view, report)
 	status := exitOK
-	if !printSelf(c, report) || slices.ContainsFunc(view.Problems, func(p overview.Problem) bool { return p.Severity == overview.SeverityError }) {
+	if !printSelf(c, report) || slices.ContainsFunc(view.Problems, args.fails) || args.strict && len(report.Warnings) > 0 {
 		status = exitFailure
 	}
 	printProblems(c, view)

@@ -17,6 +17,11 @@ func TestCheckFailsOnTheErrorsThatItPrints(t *testing.T) {
 		down    = `{"severity":"error","kind":"link","about":"c","text":"D."}`
 		unknown = `{"severity":"error","kind":"link","about":"d","text":"U."}`
 		apart   = `{"severity":"error","kind":"link","about":"b","text":"A."}`
+		upload  = `{"severity":"error","kind":"upload","text":"R."}`
+		bucket  = `{"severity":"error","kind":"upload","setting":"FJ_S3_BUCKET","text":"B."}`
+		silent  = `{"severity":"error","kind":"no_media","text":"M."}`
+		busy    = `{"severity":"error","kind":"overload","text":"O."}`
+		disk    = `{"severity":"error","kind":"disk","text":"F."}`
 	)
 	for _, c := range []struct {
 		problems, flags string
@@ -33,6 +38,16 @@ func TestCheckFailsOnTheErrorsThatItPrints(t *testing.T) {
 		{down, "--peers --expect=2", http.StatusOK, exitOK, "warning: D."},
 		{unknown, "--peers", http.StatusOK, exitFailure, "warning: U."}, // the status is that of c
 		{apart, "--expect=2", http.StatusOK, exitFailure, "error: A."},
+		{upload + "," + silent + "," + busy, "", http.StatusOK, exitOK, "warning on a: R."},
+		{upload + "," + bucket, "", http.StatusOK, exitFailure, "error on a: B."},
+		{disk, "", http.StatusOK, exitFailure, "error on a: F."},
+		{"", "--strict", http.StatusOK, exitOK, "ready"},
+		{warning, "--strict", http.StatusOK, exitFailure, "warning on a: W."},
+		{upload, "--strict", http.StatusOK, exitFailure, "warning on a: R."},
+		{down, "--strict", http.StatusOK, exitFailure, "warning: D."},
+		{setting, "--strict --changing=FJ_JOIN_KEY", http.StatusOK, exitOK, "warning on a: S."},
+		{setting, "--json", http.StatusOK, exitOK, `"S."`},
+		{warning, "--json --strict", http.StatusOK, exitFailure, `"W."`},
 		{"", "", http.StatusNotFound, exitOK, "ready"},
 		{"", "", http.StatusInternalServerError, exitFailure, "error: The server has not reported its problems"},
 	} {

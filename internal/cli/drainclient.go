@@ -143,11 +143,11 @@ func (d drainArgs) ask(cfg config.Config, out io.Writer) error {
 	return nil
 }
 
-// printErrors shows the cluster's errors, such as different secrets, which keep calls from moving.
+// printErrors shows the cluster's errors and different settings, which can keep calls from moving.
 func printErrors(ctx context.Context, cfg config.Config, out io.Writer) {
 	view, _ := askView(ctx, cfg)
 	view.Problems = slices.DeleteFunc(view.Problems, func(p overview.Problem) bool {
-		return p.Severity != overview.SeverityError || p.Kind == overview.KindExampleSecret
+		return p.Severity != overview.SeverityError && p.Setting == "" || p.Kind == overview.KindExampleSecret
 	})
 	if len(view.Problems) > 0 {
 		_, _ = fmt.Fprintln(out, "The drain continues, but these problems may keep calls from moving:")

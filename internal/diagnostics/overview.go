@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/node"
 )
@@ -70,6 +71,7 @@ func namesOnly(names map[string][]string) (reports []overview.Report) {
 func (v overviews) own(ctx context.Context, ask bool) overview.Report {
 	r := overview.Report{Node: v.self(ctx), Expected: v.s.in.Config.Dist.ExpectedNodes, Sees: []overview.Sighting{}, Secrets: v.s.sharedSecrets(), Trunks: v.s.trunks()}
 	r.Settings = settingMarks(v.s.in.Config)
+	r.OwnRoomsOnly = v.s.in.Config.RoomRouting == config.RoutingOff && !v.s.in.Config.FeatureRequestRouting
 	nodes := v.s.in.Cluster().Report(ctx, ask)
 	r.Cordons = v.s.in.Cluster().Cordoned()
 	r.Paths = v.s.paths.measure(&v.s.in)

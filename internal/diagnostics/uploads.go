@@ -17,6 +17,7 @@ func uploadProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	}
 	if err := s.in.Uploads.EnvironmentFault(); err != nil {
 		add(fmt.Sprintf("Recordings cannot be uploaded: %v.", err), "Check the FJ_S3_ variables and the store. Recordings wait on disk meanwhile.")
+		list[0].Setting = "FJ_S3_BUCKET" // fjord check fails for the installation's bucket, but not for a room's
 	}
 	failing := 0
 	for _, up := range s.in.Uploads.Status() {

@@ -25,6 +25,8 @@ type Report struct {
 	NamesOnly bool `json:"-"`
 	// Clock is the node's time when it sent the report. It is zero for release 0.4.0.
 	Clock time.Time `json:"clock,omitzero"`
+	// OwnRoomsOnly is set in the report of the node that makes the View if it forwards no requests to other nodes.
+	OwnRoomsOnly bool `json:"-"`
 }
 
 // Sighting is another node as one node sees it.

@@ -19,7 +19,7 @@ func (r Report) marks() map[string]string {
 	return marks
 }
 
-// differentSettings has an error for each cluster-wide setting that is not equal on the nodes that report it.
+// differentSettings has a problem for each cluster-wide setting that is not equal on the nodes that report it.
 func (c cluster) differentSettings() (list []Problem) {
 	nodes := map[string]map[string][]string{} // by variable and mark
 	for _, r := range c.reports {
@@ -66,8 +66,23 @@ func (c cluster) difference(name string, byMark map[string][]string) Problem {
 		fix += " If you replace a value that you had set, keep it in " + name + "_OLD, or its links end."
 	}
 	return Problem{
-		Severity: SeverityError, Kind: KindConfiguration, Node: c.reports[0].Node.Node, Setting: name,
+		Severity: c.severityOfDifference(name), Kind: KindConfiguration, Node: c.reports[0].Node.Node, Setting: name,
 		Text: fmt.Sprintf("%s differs between the nodes: %s.", name, strings.Join(groups, "; ")),
 		Fix:  fix + " During that rolling restart, use `fjord check --changing=" + name + "`.",
 	}
+}
+
+// severityOfDifference is a warning for the settings with whose differences a cluster works. Any other
+// difference leaves one node open, or makes nodes and receivers refuse each other's tokens and webhooks.
+func (c cluster) severityOfDifference(name string) string {
+	switch name {
+	case "FJ_COMPONENTS_USED", "FJ_ROOM_ROUTING", "FJ_FEATURE_FLAG_REQUEST_ROUTING_ENABLED", "FJ_DIST_NET_TICKTIME", "FJ_EVENT_RETENTION",
+		"FJ_WEBHOOK_URL", "FJ_LIVEKIT_WEBHOOK_URL", "FJ_WEBHOOK_TOPICS", "FJ_WEBHOOK_RETRY_TIME", "FJ_DISCONNECT_REASONS", "FJ_PEER_TYPES":
+		return SeverityWarning
+	case "FJ_SECRET_KEY_BASE":
+		if c.reports[0].OwnRoomsOnly { // the node that signs a token is the one that verifies it
+			return SeverityWarning
+		}
+	}
+	return SeverityError
 }

@@ -220,6 +220,9 @@ func TestDrainUploads(t *testing.T) {
 	n.do(http.MethodDelete, "/room/stranded", "", http.StatusNoContent)
 	n.counts("fjord_uploads_waiting 1", "fjord_uploads_failing 1")
 	testkit.Within(t, limit, "fjord check names it", func() bool { return strings.Contains(check(), "The upload of room stranded in "+n.resources) })
+	if out := check(); !strings.Contains(out, "warning: The upload of room stranded") {
+		t.Errorf("one room's bucket is not a warning: %s", out)
+	}
 	n.Signal(t, syscall.SIGTERM)
 	if n.WaitExit(t, limit); len(n.Matches(`kept_recordings/stranded/part_.*Stopping with a pending upload`)) != 1 {
 		t.Error("the log does not name the pending upload")

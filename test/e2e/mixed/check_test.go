@@ -52,9 +52,14 @@ func TestUpgradeGate(t *testing.T) {
 	}
 
 	f4.Stop(t)
-	w.fjord("f4@localhost", "FJ_DIST_NODES", "f2@localhost", "FJ_WEBHOOK_FORMAT", "json")
+	f4 = w.fjord("f4@localhost", "FJ_DIST_NODES", "f2@localhost", "FJ_WEBHOOK_FORMAT", "json")
 	expect("a setting differs", 1, "FJ_WEBHOOK_FORMAT differs between the nodes")
 	expect("it is being changed", 0, "FJ_WEBHOOK_FORMAT differs between the nodes", "--changing=FJ_WEBHOOK_FORMAT")
+
+	f4.Stop(t)
+	w.fjord("f4@localhost", "FJ_DIST_NODES", "f2@localhost", "FJ_COMPONENTS_USED", "recording")
+	expect("a difference works", 0, "FJ_COMPONENTS_USED differs between the nodes")
+	expect("it fails the strict check", 1, "FJ_COMPONENTS_USED differs between the nodes", "--strict")
 }
 
 // finished is a command that has ended.

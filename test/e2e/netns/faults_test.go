@@ -102,7 +102,7 @@ func TestBadLinesAreNamed(t *testing.T) {
 		_, err := call.Try(people, f.API, token, 30*time.Second)
 		tried <- err
 	}()
-	says(`error: No audio or video arrives from 2 peers of 2: peer .*\n  .* run .fjord check --ports=http://192\.0\.2\.1:8080. on a client's machine\.\n`)
+	says(`warning: No audio or video arrives from 2 peers of 2: peer .*\n  .* run .fjord check --ports=http://192\.0\.2\.1:8080. on a client's machine\.\n`)
 	if err := <-tried; err == nil {
 		t.Error("the call worked")
 	}
