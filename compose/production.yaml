@@ -8,6 +8,7 @@ services:
     env_file: fjord.env
     environment:
       FJ_DRAIN_TIMEOUT: 10m
+      FJ_RESTART_IN_PLACE: "true" # the next container gets the same volume
     ports:
       - 80:80
       - 443:443

@@ -49,6 +49,7 @@ type Config struct {
 	MaxRooms           int           // rooms on this node; 0: no limit
 	MaxForwardedTracks int           // forwarded tracks on this node from which it takes no rooms; 0: no limit
 	DrainTimeout       time.Duration // how long SIGTERM lets rooms end by themselves; 0: not at all
+	RestartInPlace     bool          // after SIGTERM, this server returns with its ResourcesBasePath
 	WebhookAllow       WebhookAllow
 	RTMPAllow          WebhookAllow
 	JoinKey            Secret   // verifies join tokens; empty: none is accepted

@@ -53,6 +53,13 @@ func limitVariables() []Variable {
 			show: func(c Config) string { return drain.show(c.DrainTimeout) },
 		},
 		{
+			Name: "FJ_RESTART_IN_PLACE", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Doc: "Says that this server returns with its resources folder after SIGTERM. A server without other media servers then " +
+				"[does not wait](../operate/restarts.md#upgrade-a-single-server) for the calls that reconnect after the restart.",
+			read: boolean("FJ_RESTART_IN_PLACE", func(c *Config) *bool { return &c.RestartInPlace }),
+			show: func(c Config) string { return strconv.FormatBool(c.RestartInPlace) },
+		},
+		{
 			Name: "FJ_WEBHOOK_ALLOW", Ancestor: noAncestor, Type: "addresses, networks, host names, `public`; separated by spaces or commas", Default: "unset: any", clusterWide: true,
 			Doc: "Where webhooks may go: to networks (`10.1.0.0/16`), to the Internet (`public`: no loopback, private, link-local or other special addresses), or to " +
 				"hosts (`hooks.example.com`, `*.example.com`), whatever they resolve to. Unset, a room's webhook may be any URL, as in Fishjam.",

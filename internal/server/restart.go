@@ -42,10 +42,11 @@ func (s *server) persistentRooms() []room.ID {
 	return s.rooms.PersistentRooms()
 }
 
-// applies is checked at each look, because other nodes may come or go during the drain.
+// applies is checked at each look, because other nodes may come or go during the drain. A writable
+// state file does not prove that the next process gets it, so the operator must say so.
 func (l *loneStop) applies() bool {
 	mayServe := func(m cluster.MemberStatus) bool { return !m.NoServer }
-	return l.s.state != nil && l.s.state.Unwritable() == nil && !slices.ContainsFunc(l.s.cluster.Members(), mayServe)
+	return l.s.cfg.RestartInPlace && l.s.state != nil && l.s.state.Unwritable() == nil && !slices.ContainsFunc(l.s.cluster.Members(), mayServe)
 }
 
 // look finds the rooms that a restart would end or interrupt, and whether anything runs in them.

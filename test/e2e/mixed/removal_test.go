@@ -166,6 +166,7 @@ func TestStopOfALoneNode(t *testing.T) {
 	} {
 		simlab.Subtest(t, name, func(t *testing.T) {
 			env["FJ_DIST_NODES"], env["FJ_PEER_HOST"], env["FJ_DRAIN_TIMEOUT"] = "", "", "10m"
+			env["FJ_RESTART_IN_PLACE"] = "true"
 			c := nodesWithDisks(t, 1, env, nil)
 			n := c.Nodes[0]
 			room := n.MustPostRoom(t, `{"persistent":true}`).ID
@@ -191,6 +192,29 @@ func TestStopOfALoneNode(t *testing.T) {
 				leave()
 				n.WaitExit(t, 5*time.Second)
 			}
+		})
+	}
+}
+
+// Without FJ_RESTART_IN_PLACE, the next process may have another folder, so a call gets the whole timeout.
+func TestSignalWaitsForTheDrainTimeout(t *testing.T) {
+	for name, env := range map[string]map[string]string{
+		"standalone":              {"FJ_DIST_ENABLED": "false", "FJ_ROOM_ROUTING": "off"},
+		"the last node, off":      {"FJ_ROOM_ROUTING": "off"},
+		"the last node, spanning": {},
+	} {
+		simlab.Subtest(t, name, func(t *testing.T) {
+			env["FJ_DIST_NODES"], env["FJ_PEER_HOST"], env["FJ_DRAIN_TIMEOUT"] = "", "", "30s"
+			c := nodesWithDisks(t, 1, env, nil)
+			n := c.Nodes[0]
+			room := n.MustPostRoom(t, `{"persistent":true}`).ID
+			c.JoinResuming(n, room, spanlab.Audio("a"))
+			listener := c.JoinResuming(n, room)
+			listener.Sees("a")
+			n.Signal(t, syscall.SIGTERM)
+			testkit.During(t, 25*time.Second, "the node waits for the call", func() bool { return !n.Exited() })
+			listener.Sees("a")
+			n.WaitExit(t, 15*time.Second)
 		})
 	}
 }
