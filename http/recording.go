@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 
@@ -24,6 +25,19 @@ func isPlainFilename(name string) bool {
 
 // listRecordings is GET /recording. A folder that is not there yet is empty.
 func (a *api) listRecordings(c *gin.Context) {
+	node, ok := namedNode(c)
+	if !ok {
+		return
+	}
+	if node != "" {
+		ids, err := a.Archive.StreamsOn(c.Request.Context(), node)
+		if err != nil {
+			a.archiveFailed(c, err, recordingNotFound)
+			return
+		}
+		writeJSON(c.Writer, http.StatusOK, data{ids})
+		return
+	}
 	ids, missing, err := a.Archive.StoredStreams(c.Request.Context())
 	if err != nil {
 		writeError(c.Writer, http.StatusNotFound, "Unable to obtain recordings")
@@ -46,11 +60,36 @@ func (a *api) deleteRecording(c *gin.Context) {
 	if !ok {
 		return
 	}
-	if err := a.Archive.DeleteStream(c.Request.Context(), id, force); err != nil {
+	node, ok := namedNode(c)
+	if !ok {
+		return
+	}
+	var err error
+	if node == "" {
+		err = a.Archive.DeleteStream(c.Request.Context(), id, force)
+	} else {
+		err = a.Archive.DeleteStreamOn(c.Request.Context(), node, id, force)
+	}
+	if err != nil {
 		a.archiveFailed(c, err, recordingNotFound)
 		return
 	}
 	noContent(c)
+}
+
+// namedNode reads the parameter node, as forced does. It refuses an empty one, because a script
+// whose variable is unset would otherwise delete on all nodes.
+func namedNode(c *gin.Context) (node string, ok bool) {
+	v, given := paramsOf(c.Request).get("node")
+	if !given || v == nil {
+		return "", true
+	}
+	node, _ = v.(string)
+	ok = node == archive.ThisNode || strings.Contains(node, "@")
+	if !ok {
+		writeError(c.Writer, http.StatusBadRequest, "Expected node to be self or a node's name, got: "+inspect(v))
+	}
+	return node, ok
 }
 
 // forced reads the parameter force. If that is invalid, it responds and returns false for ok.
@@ -78,6 +117,8 @@ func (a *api) archiveFailed(c *gin.Context, err error, notFound gin.HandlerFunc)
 	case errors.Is(err, archive.ErrNodeFailed), errors.Is(err, archive.ErrBusy):
 		c.Header("Retry-After", "1")
 		writeError(c.Writer, http.StatusServiceUnavailable, "Try again: "+err.Error())
+	case errors.Is(err, archive.ErrUnsupported):
+		writeError(c.Writer, http.StatusNotImplemented, "Send the request to that node: "+err.Error())
 	default:
 		a.internalError(c, err)
 	}

@@ -57,6 +57,8 @@ var (
 	ErrUnsupported = errors.New("the node runs a release without this request")
 )
 
+var errNotConnected = errors.New("the node is not connected")
+
 // Peers are the other connected Fjord nodes.
 type Peers interface {
 	// AskAll sends a request to all of them.
@@ -89,6 +91,8 @@ type Archive struct {
 	// Down names the nodes that should be connected but are not. It may be nil. They are missing
 	// from a list, but make no other request fail, because they may never return.
 	Down func() []string
+	// Connected reports whether another node is connected. It may be nil.
+	Connected func(node string) bool
 
 	relays atomic.Int32 // open files of other nodes
 }
@@ -121,7 +125,7 @@ func (a *Archive) withDown(missing []Failure) []Failure {
 	}
 	for _, node := range a.Down() {
 		if !slices.ContainsFunc(missing, func(f Failure) bool { return f.Node == node }) {
-			missing = append(missing, Failure{Node: node, Err: errors.New("the node is not connected")})
+			missing = append(missing, Failure{Node: node, Err: errNotConnected})
 		}
 	}
 	return missing

@@ -2,7 +2,9 @@ package archive
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -52,4 +54,60 @@ func (a *Archive) StoredStreams(ctx context.Context) (ids []string, missing []Fa
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids), a.withDown(missing), nil
+}
+
+// ThisNode names the node that gets a request. No real name equals it, because those have an @.
+const ThisNode = "self"
+
+// StreamsOn lists the finished streams on one node's disk. ErrNodeFailed, ErrUnsupported.
+func (a *Archive) StreamsOn(ctx context.Context, node string) ([]string, error) {
+	if node == ThisNode || node == a.Own.Name {
+		return a.Own.storedStreams(request{})
+	}
+	ids, err := askOne[[]string](ctx, a, node, questionStreams, request{})
+	if errors.Is(err, ErrUnsupported) && a.OlderStreams != nil {
+		ids, err = a.OlderStreams(ctx, node)
+	}
+	return append([]string{}, ids...), failureOf(node, err)
+}
+
+// DeleteStreamOn deletes one node's stream of a room, and leaves those of the others. It has
+// the errors of DeleteStream, and ErrUnsupported.
+func (a *Archive) DeleteStreamOn(ctx context.Context, node, room string, force bool) (err error) {
+	r, holder := request{Room: room, Force: force}, answer[status]{node: node}
+	if node == ThisNode || node == a.Own.Name {
+		holder.node = a.Own.Name
+		holder.value, err = a.Own.status(r)
+	} else {
+		holder.value, err = askOne[status](ctx, a, node, questionStatus, r)
+	}
+	switch {
+	case err != nil:
+		return failureOf(node, err)
+	case !holder.value.stored():
+		return fs.ErrNotExist
+	}
+	return a.delete(ctx, r, []answer[status]{holder})
+}
+
+// askOne takes a name from a client, so it never makes this node dial.
+func askOne[T any](ctx context.Context, a *Archive, node, question string, r request) (value T, _ error) {
+	if a.Connected == nil || !a.Connected(node) {
+		return value, errNotConnected
+	}
+	body, err := a.Peers.Ask(ctx, node, question, r.encode())
+	if err == nil {
+		err = json.Unmarshal(body, &value)
+	}
+	return value, err
+}
+
+func failureOf(node string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, ErrUnsupported):
+		return fmt.Errorf("%s: %w", node, err)
+	}
+	return failed([]Failure{{node, err}})
 }

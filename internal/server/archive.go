@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
@@ -23,13 +24,13 @@ func (s *server) newArchive() *archive.Archive {
 		},
 		Peers: archivePeers{s}, Spanning: s.cfg.RoomRouting == config.RoutingSpanning, Logger: s.log.Slog("http"),
 		Down: s.downNodes, Routed: s.cfg.RoomRouting != config.RoutingOff,
+		Connected: func(node string) bool {
+			return slices.ContainsFunc(s.cluster.Peers(), func(p cluster.PeerStatus) bool { return p.Node == node && p.State == cluster.Up })
+		},
 		Removed: func(node string) bool { return s.cluster.IsRemoved(node) },
 		OlderStreams: func(ctx context.Context, node string) ([]string, error) {
 			ids, err := s.cluster.StoredStreamsOf(ctx, node)
-			if errors.Is(err, cluster.ErrUnknownQuestion) {
-				err = archive.ErrUnsupported
-			}
-			return ids, err
+			return ids, archiveError(err)
 		},
 	}
 }
@@ -78,14 +79,19 @@ func (p archivePeers) AskAll(ctx context.Context, question string, args []byte) 
 		replies = append(replies, archive.Reply{Node: name, Err: errors.New("the node does not respond")})
 	}
 	for _, a := range p.s.cluster.Ask(ctx, question, args) {
-		if errors.Is(a.Err, cluster.ErrUnknownQuestion) {
-			a.Err = archive.ErrUnsupported
-		}
-		replies = append(replies, archive.Reply{Node: a.Node, Body: a.JSON, Err: a.Err})
+		replies = append(replies, archive.Reply{Node: a.Node, Body: a.JSON, Err: archiveError(a.Err)})
 	}
 	return replies
 }
 
 func (p archivePeers) Ask(ctx context.Context, node, question string, args []byte) ([]byte, error) {
-	return p.s.cluster.AskNode(ctx, node, question, args)
+	body, err := p.s.cluster.AskNode(ctx, node, question, args)
+	return body, archiveError(err)
+}
+
+func archiveError(err error) error {
+	if errors.Is(err, cluster.ErrUnknownQuestion) {
+		return archive.ErrUnsupported
+	}
+	return err
 }

@@ -71,3 +71,50 @@ func TestRecordingsOfOtherNodes(t *testing.T) {
 		}
 	})
 }
+
+// A job on each node copies that node's folder, and then deletes the streams that the node lists.
+func TestStreamsOfOneNode(t *testing.T) {
+	for _, routing := range []string{"off", "transparent", "spanning"} {
+		simlab.Subtest(t, routing, func(t *testing.T) {
+			c := pairWith(t, routing, nil)
+			first, second := c.Nodes[0], c.Nodes[1]
+			putFile(t, first, "recordings/a/index.m3u8", "#EXTM3U")
+			putFile(t, first, "recordings/both/index.m3u8", "#EXTM3U")
+			putFile(t, second, "recordings/b/index.m3u8", "#EXTM3U")
+			putFile(t, second, "recordings/b/upload.json", "{}")
+			putFile(t, second, "recordings/both/index.m3u8", "#EXTM3U")
+			lists := func(query, want string) {
+				t.Helper()
+				respondsWith(t, first, http.MethodGet, "/recording"+query, "", http.StatusOK, `{"data":`+want+`}`)
+			}
+			deletes := func(path string, status int) {
+				t.Helper()
+				respondsWith(t, first, http.MethodDelete, "/recording/"+path, "", status, "")
+			}
+			if routing == "off" {
+				lists("", `["a","both"]`)
+			} else {
+				lists("", `["a","b","both"]`)
+			}
+			lists("?node=self", `["a","both"]`)
+			lists("?node="+first.Name, `["a","both"]`)
+			deletes("both?node=", http.StatusBadRequest)
+			deletes("both?node=n3@10.77.0.3", http.StatusServiceUnavailable)
+			deletes("b?node=self", http.StatusNotFound)
+			deletes("a?node="+second.Name, http.StatusNotFound)
+			deletes("a?node="+first.Name, http.StatusNoContent)
+			deletes("both?node=self", http.StatusNoContent)
+			deletes("both?node=self", http.StatusNotFound)
+			lists("?node=self", `[]`)
+			lists("?node="+second.Name, `["b","both"]`)
+			deletes("b?node="+second.Name, http.StatusConflict)
+			deletes("b?force=true&node="+second.Name, http.StatusNoContent)
+			deletes("both?node="+second.Name, http.StatusNoContent)
+			lists("?node="+second.Name, `[]`)
+
+			second.Kill(t)
+			respondsWith(t, first, http.MethodGet, "/recording?node="+second.Name, "", http.StatusServiceUnavailable, second.Name)
+			lists("?node=self", `[]`)
+		})
+	}
+}
