@@ -190,10 +190,10 @@ func (q *roomQueue) planRound(now time.Time) {
 
 func (q *roomQueue) isDue(f *failure, now time.Time) bool { return !f.due(q.opts).After(now) }
 
-// eligible bounds the attempts of an event. LiveKit's format has no bound during a deploy, because a new
-// event that is accepted first ends all held ones.
+// eligible bounds the attempts of an event. LiveKit's format has no bound, because a new event that is
+// accepted first ends all held ones.
 func (q *roomQueue) eligible(f *failure, now time.Time) bool {
-	return f.refusals < earlyAttempts || q.ordered && f.young(now) || q.isDue(f, now)
+	return f.refusals < earlyAttempts || q.ordered || q.isDue(f, now)
 }
 
 // oldestEligible does not look beyond an event that may be waiting for the end of a deploy.
@@ -226,18 +226,22 @@ func (q *roomQueue) deadline() time.Time {
 	return arrival.Add(refusalWait)
 }
 
-// checkAt is when to retry the oldest held event for the sake of the next one. It reports false if the
-// receiver has refused an event since that one's arrival, or if the room has no early retry left.
+// checkAt is when to retry the oldest held event for the sake of the next one. It reports false if that
+// one may pass at once, because the receiver has just refused an event or the room has no early retry left.
 func (q *roomQueue) checkAt(now time.Time) (time.Time, bool) {
-	if q.down || q.round != nil || !q.behindHeld() || q.refusedAt.UnixMicro() >= q.events[0].Time {
+	if q.down || q.round != nil || !q.behindHeld() {
 		return time.Time{}, false
 	}
 	f := q.oldestEligible(now)
 	if f == nil {
 		return time.Time{}, false
 	}
+	if q.refusedAt.UnixMicro() >= q.events[0].Time {
+		// An event that waits for its deadline gets a retry then, because the receiver may have recovered.
+		return q.deadline(), q.afterServerError() && q.refusedAt.Sub(q.held[0].since) < serverErrorRetries && q.refusedAt.Before(q.deadline())
+	}
 	at := q.refusedAt.Add(checkSpacing)
-	if q.ordered && f.young(now) {
+	if q.ordered {
 		q.checkCredit = time.Time{}
 	}
 	at = later(at, q.checkCredit.Add(-(checkBurst-1)*checkPeriod))
@@ -258,7 +262,7 @@ func (q *roomQueue) passAt(now time.Time) (at time.Time, ok bool) {
 	case q.retrying != none && q.round != nil:
 		return later(q.deadline(), q.round.began.Add(refusalWait-checkSpacing)), true
 	}
-	if _, check := q.checkAt(now); check || q.afterServerError() && q.refusedAt.Sub(q.held[0].since) < serverErrorRetries {
+	if _, check := q.checkAt(now); check {
 		return q.deadline(), true
 	}
 	return at, true

@@ -476,3 +476,36 @@ func TestRandomHistories(t *testing.T) {
 		})
 	}
 }
+
+// The receiver's database is down, so it responds with 500 to everything while 30 rooms have visits.
+// An event may pass a refused one only at the response to a refusal, so that only a recovery during
+// that request can change the order.
+func TestEventPassesOnlyAtARefusal(t *testing.T) {
+	random := seed.Rand(t)
+	for _, outage := range []time.Duration{13 * time.Second, 25 * time.Second, 10 * time.Minute} {
+		inEachSetup(t, true, func(t *testing.T, s *simulated) {
+			if outage > deployTime && !s.liveKit { // Fjord's format drops nothing, and bounds the attempts instead
+				return
+			}
+			s.latency = 5 * time.Millisecond
+			s.responds(status(500))
+			sent := map[string][]string{}
+			time.AfterFunc(outage, func() { s.responds(nil) })
+			for end := time.Now().Add(outage + 5*time.Second); time.Now().Before(end); {
+				id := fmt.Sprint(random.IntN(30))
+				sent[id] = append(sent[id], fmt.Sprintf("%03d", len(sent[id])))
+				s.leaves(id, sent[id][len(sent[id])-1])
+				time.Sleep(time.Duration(random.Int64N(int64(outage / 100))))
+			}
+			time.Sleep(time.Hour)
+			for id, want := range sent {
+				requests := s.seen(func(p posted) bool { return p.Data.RoomID == id })
+				first := slices.IndexFunc(requests, func(p posted) bool { return p.err == nil })
+				if first > 0 && requests[first].at.Sub(requests[first-1].at) <= s.latency {
+					continue // the receiver has recovered during the room's last refusal
+				}
+				s.expect(t, id, want...)
+			}
+		})
+	}
+}

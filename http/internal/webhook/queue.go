@@ -214,7 +214,7 @@ func (all *queues) end(a *attempt) {
 	to.sending--
 	a.queue.wake()
 	to.schedule()
-	if a.queue.outage.skip { // after a wait for its turn, the later event could reach a receiver that has returned
+	if a.queue.outage.skip || !a.queue.down && a.queue.behindHeld() { // after a wait for its turn, the later event could reach a receiver that has returned
 		moveToFront(to.ready, a.queue)
 		moveToFront(to.host.ready, to)
 	}
