@@ -17,7 +17,8 @@ var (
 	// process name.
 	ErrBadName = errors.New("not a valid name")
 	// ErrNameTaken: another node of the host holds our alive name in EPMD, or
-	// another process of this node the process name.
+	// another process of this node the process name. A link ends with it and with
+	// ErrReplaced when two machines connect under one name.
 	ErrNameTaken = errors.New("the name is taken")
 	// ErrPortsInUse: no port of the configured range is free.
 	ErrPortsInUse = errors.New("all distribution ports are in use")

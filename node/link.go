@@ -2,8 +2,11 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
@@ -30,6 +33,8 @@ type link struct {
 	conn    net.Conn
 	ready   chan struct{} // closed when up and announced
 	gone    chan struct{} // closed when all is over and the name is free
+
+	ousted atomic.Pointer[ousted] // nil unless it has replaced a link from another address
 
 	mu     sync.Mutex
 	peer   dist.Peer
@@ -73,6 +78,37 @@ func (l *link) beats(old *link, self string) bool {
 		return true
 	}
 	return l.dialled == (self > l.name)
+}
+
+// ousted is the address of a replaced link, and the time of that replacement.
+type ousted struct {
+	host string
+	at   time.Time
+}
+
+// redialTime covers the longest backoff of a node whose link was replaced.
+const redialTime = time.Minute
+
+// replace returns the reason with which old ends. A node that restarts with another address replaces
+// its link once. If the earlier address then takes the name back, two machines have that name.
+func (l *link) replace(old *link) error {
+	from, to := old.remoteHost(), l.remoteHost()
+	if from == to {
+		return ErrReplaced
+	}
+	l.ousted.Store(&ousted{from, time.Now()})
+	if before := old.ousted.Load(); before != nil && before.host == to && time.Since(before.at) < redialTime {
+		return fmt.Errorf("%w: it connects from both %s and %s, so its link was %w", ErrNameTaken, min(from, to), max(from, to), ErrReplaced)
+	}
+	return fmt.Errorf("%w from %s, in place of %s", ErrReplaced, to, from)
+}
+
+func (l *link) remoteHost() string {
+	if l.conn == nil {
+		return ""
+	}
+	host, _, _ := net.SplitHostPort(l.conn.RemoteAddr().String())
+	return host
 }
 
 // begin makes the distribution link of a finished handshake. It fails when the

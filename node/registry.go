@@ -164,7 +164,7 @@ func (r *registry) admit(ctx context.Context, l *link) error {
 		if err != nil || old == nil {
 			return err
 		}
-		old.close(ErrReplaced)
+		old.close(l.replace(old))
 		select {
 		case <-old.gone:
 		case <-ctx.Done():

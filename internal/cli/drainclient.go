@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"slices"
 	"syscall"
 	"time"
@@ -69,11 +70,24 @@ func runDrain(c call, d drainArgs) int {
 	if !ok {
 		return exitFailure
 	}
+	if (d.wait || d.remove) && !d.stay && !d.undo && endsWithServer(c.sys) {
+		_, _ = fmt.Fprintln(c.stdout, "This command runs in the server's container, which ends with the server and can kill it (status 137). "+
+			"To wait reliably, add --stay, and then stop the container.")
+	}
 	if err := d.ask(cfg, c.stdout); err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord drain:", err)
 		return exitFailure
 	}
 	return exitOK
+}
+
+// endsWithServer reports whether this command was started in a running container of Fjord: one of its
+// image, or one whose process 1 is this program.
+func endsWithServer(sys config.System) bool {
+	_, image := sys.LookupEnv("FJORD_DEFAULT_IP")
+	first, _ := os.Stat("/proc/1/exe") // nil if it is another user's
+	self, _ := os.Stat("/proc/self/exe")
+	return os.Getpid() != 1 && (image || os.SameFile(first, self))
 }
 
 func (d drainArgs) ask(cfg config.Config, out io.Writer) error {

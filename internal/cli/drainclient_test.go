@@ -3,10 +3,12 @@ package cli
 import (
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/logx/logtest"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
@@ -81,5 +83,24 @@ func TestDrainWaitsForTheEnd(t *testing.T) {
 	r.over(t)
 	if err := <-done; err != nil || out.String() != "No rooms left. The server ends now.\nThe server has ended.\n" {
 		t.Errorf("%v, printed %q", err, &out)
+	}
+}
+
+func TestDrainInTheServersContainerNamesStay(t *testing.T) {
+	for _, c := range []struct {
+		flags        string
+		image, names bool
+	}{{"--wait", true, true}, {"--remove", true, true}, {"--wait --stay", true, false}, {"", true, false}, {"--wait", false, false}} {
+		api := httptest.NewServer(http.NotFoundHandler()) // the advice precedes the request, after which the server may be gone
+		env := map[string]string{"FJ_PORT": api.URL[strings.LastIndex(api.URL, ":")+1:]}
+		if c.image {
+			env["FJORD_DEFAULT_IP"] = "127.0.0.1"
+		}
+		var out strings.Builder
+		dispatch(strings.Fields("fjord drain "+c.flags), call{stdout: &out, stderr: &out, sys: config.Env(env)})
+		api.Close()
+		if strings.Contains(out.String(), "add --stay") != c.names {
+			t.Errorf("%+v: %s", c, &out)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/overview"
 )
 
@@ -40,7 +41,7 @@ func settingProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 		list = append(list, advised(overview.SeverityWarning, overview.KindDefaultCookie, text))
 	}
 	unreachable := overview.SeverityError
-	if IsLoopback(HostOf(s.in.Config.Host)) { // a trial in a container, which advertises itself only to its own machine
+	if isLocalSetup(s.in.Config) {
 		unreachable = overview.SeverityWarning
 	}
 	for _, text := range ReachWarnings(s.in.Config) {
@@ -50,6 +51,13 @@ func settingProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 		list = append(list, advised(overview.SeverityWarning, overview.KindConfiguration, text))
 	}
 	return append(list, ExampleSecrets(s.in.Config)...)
+}
+
+// isLocalSetup reports whether nothing suggests that clients come from other machines: the server advertises
+// loopback, or it listens there and advertises a short name. A reverse proxy has a domain or an address.
+func isLocalSetup(cfg config.Config) bool {
+	host := HostOf(cfg.Host)
+	return IsLoopback(host) || cfg.IP.IsLoopback() && !strings.ContainsAny(host, ".:")
 }
 
 // domainProblems are those of FJ_DOMAIN's certificate, and of the media addresses.

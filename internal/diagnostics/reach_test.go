@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/overview"
 )
 
 // TestReachWarnings: what an operator forgets when others are to call in.
@@ -82,6 +83,21 @@ func TestDashboardLine(t *testing.T) {
 	} {
 		if got := DashboardLine(cfg); !strings.Contains(got, " "+want+" ") {
 			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
+func TestMediaOnLoopbackIsAnErrorIfOtherMachinesReachTheServer(t *testing.T) {
+	for addresses, want := range map[[2]string]string{
+		{"127.0.0.1", "node1:8080"}:         overview.SeverityWarning,
+		{"0.0.0.0", "localhost:8080"}:       overview.SeverityWarning,
+		{"0.0.0.0", "node1:8080"}:           overview.SeverityError,
+		{"127.0.0.1", "media.example.com"}:  overview.SeverityError,
+		{"127.0.0.1", "[2001:db8::1]:8080"}: overview.SeverityError,
+	} {
+		cfg := loaded(t, map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": addresses[0], "FJ_HOST": addresses[1]})
+		if got := settingProblems(t.Context(), New(Inputs{Config: cfg})); len(got) != 1 || got[0].Severity != want {
+			t.Errorf("%v: %+v, want one %s", addresses, got, want)
 		}
 	}
 }

@@ -55,6 +55,7 @@ type Reporter struct {
 	reverseDials reverseDials
 	paths        pathMeter
 	tlsFallback  tlsFallback
+	conflicts    nameConflicts
 }
 
 // New returns a Reporter. Its history stays empty until Run is called.
@@ -64,8 +65,14 @@ func New(in Inputs) *Reporter {
 	return s
 }
 
-// Run samples the node's load and its peers' connection quality until ctx ends.
-func (s *Reporter) Run(ctx context.Context) error { return s.measurer.run(ctx) }
+// Run samples the node's load and its peers' connection quality, and watches its links, until ctx ends.
+func (s *Reporter) Run(ctx context.Context) error {
+	if s.in.Node != nil {
+		cancel := s.in.Node.Subscribe(s.conflicts.note)
+		defer cancel()
+	}
+	return s.measurer.run(ctx)
+}
 
 // Handlers serve requests from the Reporters of other nodes.
 func (s *Reporter) Handlers() cluster.Questions {

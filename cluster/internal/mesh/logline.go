@@ -53,7 +53,8 @@ func (l linkLog) substituted(name, other string) {
 // unsteady logs that links to a node keep ending soon after they came up.
 func (l linkLog) unsteady(name string, reason error, ended int) {
 	l.log.Warn(l.prefix()+"links with "+node.InspectName(name)+" keep ending soon after they came up: "+reasonOf(reason).about(name)+
-		". BEAM nodes with libcluster's DNS strategy disconnect a node that DNS does not name, such as a pod that is not ready. This is logged once an hour", "links", ended)
+		". Another machine may have this node's FJ_DIST_NODE_NAME: fjord check on the other node then prints both addresses"+
+		". BEAM nodes with libcluster's DNS strategy also disconnect a node that DNS does not name, such as a pod that is not ready. This is logged once an hour", "links", ended)
 }
 
 // failed logs a dial that failed. A node that nobody listed (learned from

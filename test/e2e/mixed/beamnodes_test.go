@@ -54,7 +54,7 @@ func TestBurstOverTheOriginal(t *testing.T) {
 // that joins later. Jellyfish in turn respects the cordon of a Fjord node.
 func TestCordonPersistsAndSpreads(t *testing.T) {
 	t.Parallel()
-	w := newCheckedWorld(t)
+	w := newWorld(t)
 	d := w.double("d1@localhost", elixir.Jellyfish)
 	settings := []string{"FJ_DIST_NODES", "d1@localhost", "FJ_RESOURCES_BASE_PATH", t.TempDir()}
 	f1 := w.fjord("f1@localhost", settings...)

@@ -13,7 +13,7 @@ import (
 // Jellyfish's manual sets neither a name nor a cookie for DNS discovery.
 func TestJellyfishWithItsDefaults(t *testing.T) {
 	t.Parallel()
-	w := newCheckedWorld(t)
+	w := newWorld(t)
 	o := w.options("jellyfish@localhost", elixir.Jellyfish)
 	o.Cookie = "jellyfish_cookie"
 	elixir.Start(t, o)

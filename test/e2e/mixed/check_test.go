@@ -16,7 +16,7 @@ import (
 // must not while one has crashed.
 func TestUpgradeGate(t *testing.T) {
 	t.Parallel()
-	w := newCheckedWorld(t)
+	w := newWorld(t)
 	nodes := w.fjords([]string{"f1@localhost", "f2@localhost", "f3@localhost"})
 	testkit.WaitMesh(t, 5*time.Second, nodes...)
 	members(t, 3*time.Second, 3, nodes...)

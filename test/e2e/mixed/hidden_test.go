@@ -104,7 +104,7 @@ func warns(t *testing.T, f *testkit.Fjord, text string) {
 // they remain one cluster throughout.
 func TestSwitchToHiddenFromBEAM(t *testing.T) {
 	t.Parallel()
-	w := newCheckedWorld(t)
+	w := newWorld(t)
 	a := startApp(t, nil, w.EPMDEnv(), "--sname", "app@localhost", "--cookie", "fishjam_cookie")
 	names := []string{"f1@localhost", "f2@localhost"}
 	nodes := w.fjords(names, "FJ_DIST_NODES", "app@localhost")

@@ -61,14 +61,6 @@ func newWorld(t testing.TB) *world {
 	return w
 }
 
-// newCheckedWorld is for tests of the status of fjord check, to which a media port on loopback is an error.
-func newCheckedWorld(t testing.TB) *world {
-	t.Helper()
-	w := newWorld(t)
-	w.Env["FJ_WEBRTC_USED"] = "false"
-	return w
-}
-
 // newImpatientWorld has the default deadlines, for tests of members that do not answer.
 func newImpatientWorld(t testing.TB) *world {
 	t.Helper()

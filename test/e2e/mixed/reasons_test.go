@@ -83,7 +83,7 @@ func TestNameTakenByTheOriginal(t *testing.T) {
 // fjord check --peers is content when all are linked.
 func TestCheckPeers(t *testing.T) {
 	t.Parallel()
-	w := newCheckedWorld(t)
+	w := newWorld(t)
 	d := w.double("b@localhost", elixir.Fishjam)
 	a := w.fjord("a@localhost", "FJ_DIST_NODES", "b@localhost")
 	testkit.WaitMesh(t, 3*time.Second, a, d.REST)

@@ -3,6 +3,7 @@ package mixed
 import (
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -65,15 +66,46 @@ func TestSeverityOfDifferentSettings(t *testing.T) {
 				return
 			}
 			for _, n := range lab.Nodes { // a call works on each node
-				var id string
-				testkit.Within(t, time.Minute, "a room is placed on "+n.Name, func() bool {
-					room := lab.Nodes[0].MustPostRoom(t, "")
-					id = room.ID
-					return room.Address == n.Address
-				})
+				id := n.MustPostRoom(t, "").ID // each node prefers its own region
 				lab.Join(n, id, spanlab.Audio("a"))
 				lab.Join(n, id).Sees("a")
 			}
 		})
 	}
+}
+
+func TestClonedMachineIsReported(t *testing.T) {
+	simlab.Simulate(t, func(t *testing.T) {
+		c := pairWith(t, "off", nil)
+		first, original := c.Nodes[0], c.Nodes[1]
+		reported := func() bool {
+			return slices.ContainsFunc(problemsOf(first), func(p overview.Problem) bool {
+				return p.Severity == overview.SeverityError && strings.Contains(p.Text, "Two machines use the name "+original.Name) &&
+					strings.Contains(p.Text, "both 10.77.0.2 and 10.77.0.3")
+			})
+		}
+		clone := c.AddNode(map[string]string{"FJ_DIST_NODE_NAME": original.Name, "FJ_DIST_NODES": original.Env["FJ_DIST_NODES"], "FJ_ROOM_ROUTING": "off", "FJ_PEER_HOST": ""})
+		clone.Start()
+		testkit.Within(t, 15*time.Second, "both addresses are reported", reported)
+		first.WaitLog(t, time.Second, `name_taken.*both 10\.77\.0\.2 and 10\.77\.0\.3`)
+		time.Sleep(3 * time.Minute)
+		if !reported() {
+			t.Error("the report has ended before the conflict")
+		}
+		clone.Stop(t)
+		time.Sleep(2 * time.Minute)
+		if reported() {
+			t.Error("the report outlasts the conflict")
+		}
+
+		// A machine that loses power and returns with another address is not a conflict.
+		members(t, time.Minute, 2, first.Fjord, original.Fjord)
+		c.Unplug(original)
+		clone.Start()
+		first.WaitLog(t, 15*time.Second, `from 10\.77\.0\.3, in place of 10\.77\.0\.2`)
+		time.Sleep(20 * time.Second)
+		if reported() {
+			t.Error("a new address is reported as a conflict")
+		}
+	})
 }
