@@ -79,4 +79,15 @@ defmodule Fjord.ClusterTest do
       assert {^name, {:ok, _}} = {name, apply(Fjord, name, args)}
     end
   end
+
+  test "the list of stored streams works with every release" do
+    assert Fjord.get_recordings() == {:ok, []}
+  end
+
+  @tag :same_release
+  test "the stored streams of one node" do
+    assert Fjord.get_recordings(node: hd(Node.list(:connected))) == {:ok, []}
+    assert Fjord.get_recordings(node: :self) == {:ok, []}
+    assert {:error, _} = Fjord.get_recordings(node: "no name")
+  end
 end
