@@ -12,7 +12,7 @@ import (
 const choiceMemory = time.Second
 
 // choices are the media nodes that this node has just chosen, which neither heartbeats nor the replica
-// show yet. The zero value is ready. It is guarded by Service.mu.
+// show yet. The zero value is ready. It is guarded by shared.mu.
 type choices struct {
 	queue  []*choice // the oldest first
 	byNode map[replica.Node]int
