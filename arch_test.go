@@ -80,7 +80,7 @@ func rules() []rule {
 		{"internal/operations", nil},
 		{"cluster/internal/erlangapi", []string{"internal/roomerr", "internal/admit", "internal/operations", "internal/notification", "cluster/internal/fishjam", "node", "node/etf", "room", "internal/run"}},
 		{"cluster/internal/mesh", []string{"cluster/internal/discovery", "node", "internal/run"}},
-		{"cluster", []string{"internal/grant", "internal/roomtype", "internal/roomrecord", "internal/roomstore", "internal/operations", "cluster/internal/...", "node/...", "room", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
+		{"cluster", []string{"internal/grant", "internal/roomattr", "internal/roomtype", "internal/roomrecord", "internal/roomstore", "internal/operations", "cluster/internal/...", "node/...", "room", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
 		{"room", []string{"internal/unexported", "internal/roomrecord", "internal/roomstore", "internal/roomtype", "sfu/...", "internal/alwaysheard", "internal/jsonvalue", "internal/component", "internal/component/agent", "internal/participant/endpoint", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
 		{"internal/addressrule", nil},
 		{"internal/sharedrecord", []string{"internal/nodes", "internal/run", "internal/statestore"}},

@@ -14,8 +14,8 @@ import (
 )
 
 // Without replicas, the other nodes report the rooms of an absent node as crashed. The backend may
-// then delete those rooms or use their ids again. This file records that in tombstones, and yield.go
-// applies them on the node that returns.
+// then delete those rooms or their peers. This file records that in tombstones, and yield.go applies
+// them on the node that returns. Release 0.5.0 also records the creation of a room that way.
 //
 // A room yields only to a tombstone that is later than both the room and its own node's tombstone.
 // Every connected node gets each tombstone, so an offset between clocks cannot end a room that was
@@ -40,9 +40,9 @@ type absence struct {
 	copies *storedCopies
 	askAll func(ctx context.Context, request string, args []byte) []Answer
 	moved  func(owner string, id room.ID) // notifies the other nodes
-	// rejoining is true from the start of a node that was in a cluster until it has reached that cluster.
+	// rejoining is true from the start of a node that was in a cluster until it is ready.
 	rejoining atomic.Bool
-	waiting   chan struct{} // closed when awaitCluster takes longer than a start should
+	waiting   chan struct{} // closed when the node is ready, but still holds its stored rooms
 }
 
 type tombstoneEntry struct {
@@ -64,6 +64,7 @@ func newAbsence(c *Cluster, opts Options, copies *storedCopies) (*absence, error
 			}
 		},
 	}
+	local.OnTimeout(func(id room.ID) { c.router.deleteTwin(id, time.Now()) })
 	a.rejoining.Store(table.ClusterSize() > 1)
 	return a, err
 }
@@ -104,23 +105,26 @@ func (a *absence) askJSON(ctx context.Context, name, request string, in, out any
 	return json.Unmarshal(response, out)
 }
 
-// anyAbsent reports whether a Fjord node may have rooms and is not connected.
+// anyAbsent reports whether a Fjord node may have rooms and is not connected, or does not respond.
 func (a *absence) anyAbsent() bool {
 	return len(a.members.allFjord())+1 < a.table.ClusterSize() ||
-		len(a.members.Select(func(x *member) bool { return x.Fjord && !x.Connected })) > 0
+		len(a.members.Select(func(x *member) bool { return x.Fjord && (!x.Connected || x.PingOverdue) })) > 0
 }
 
 // recordDeletion precedes the response "not found" to a deletion.
 func (a *absence) recordDeletion(ctx context.Context, d deletion) error {
 	key := tombstone.Key(d.room, d.member)
-	if a == nil || !errors.Is(d.result, room.ErrNotFound) || !a.anyAbsent() {
+	if a == nil || !a.anyAbsent() {
 		return nil
 	}
-	// Not every routing mode has searched, and a tombstone must not end a room of a connected node.
-	if _, err := a.directory.search(ctx, d.room); err == nil {
-		return nil
-	} else if !errors.Is(err, room.ErrNotFound) {
-		return fmt.Errorf("find room %s: %w", d.room, err)
+	// Not every routing mode has searched, and a tombstone must not end a room of a connected node. A room
+	// that only lacks the peer may yet absorb one that has it.
+	if errors.Is(d.result, room.ErrNotFound) {
+		if _, err := a.directory.search(ctx, d.room); err == nil {
+			return nil
+		} else if !errors.Is(err, room.ErrNotFound) {
+			return fmt.Errorf("find room %s: %w", d.room, err)
+		}
 	}
 	if d.member == "" && a.local.revoke != nil && a.others.EndedOnAbsentNode(d.room) {
 		a.local.revoke(ctx, d.room, d.began.UnixMilli()) // as its own node would have
@@ -142,31 +146,6 @@ func (a *absence) recordTwinDeletion(id room.ID, began time.Time) {
 	a.group.Go("tombstone", func(ctx context.Context) error {
 		if _, err := a.spread(ctx, entry); err != nil && ctx.Err() == nil {
 			a.log.Warn("cannot store a tombstone; an absent node may bring back another room with this id", "room_id", id, "error", err)
-		}
-		return nil
-	})
-}
-
-// recordCreation is deferred by a creation. It does not delay the response, because a room that
-// runs replaces a stored one also without a tombstone.
-func (a *absence) recordCreation(id room.ID, began time.Time, result *error) {
-	if a == nil || id == "" || *result != nil || !a.anyAbsent() {
-		return
-	}
-	owner, known := a.directory.known(id)
-	if !known { // the routing mode has chosen another id
-		return
-	}
-	entry := tombstoneEntry{tombstone.Key(id, ""), a.table.Next(tombstone.Key(id, ""), began)}
-	a.group.Go("tombstone", func(ctx context.Context) (err error) {
-		if owner != a.self { // first, or a crash of the owner could leave the new room without it
-			err = a.askJSON(ctx, owner, tombstoneAdd, entry, new(bool))
-		}
-		if err == nil {
-			_, err = a.spread(ctx, entry)
-		}
-		if err != nil && ctx.Err() == nil && a.members.get(owner).Fjord && !errors.Is(err, ErrUnknownQuestion) {
-			a.log.Warn("cannot store a tombstone; an absent node may bring back an earlier room with this id", "room_id", id, "error", err)
 		}
 		return nil
 	})

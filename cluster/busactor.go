@@ -16,7 +16,10 @@ const (
 
 // busActor sends this node's metrics report each second and looks after the
 // rooms of lost nodes.
-type busActor struct{ cluster *Cluster }
+type busActor struct {
+	cluster *Cluster
+	ticks   int
+}
 
 func (a *busActor) Init(self *actor.Self) error {
 	self.SendAfter(reportEvery, wake{})
@@ -32,6 +35,8 @@ func (a *busActor) Handle(self *actor.Self, msg any) error {
 	c.report(time.Now())
 	if c.node != nil {
 		c.router.members.Tick()
+		a.ticks++
+		c.router.pingMembers(a.ticks)
 		c.others.change((*failover.Rooms).Tick)
 		c.tellWebhooks(time.Now())
 		c.resending.tick(time.Now())

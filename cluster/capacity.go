@@ -43,7 +43,7 @@ type capacity struct {
 	// revoke, decide and webhookURL are those of Options.
 	revoke func(ctx context.Context, id room.ID, until int64)
 	decide func(context.Context, admit.Decided)
-	// deleted follows the deletion of a room whose id a client has chosen. It may be nil.
+	// deleted follows the deletion of a room. It may be nil.
 	deleted    func(id room.ID, began time.Time)
 	webhookURL string
 	address    string // likewise

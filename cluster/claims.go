@@ -134,6 +134,13 @@ func (c *customRooms) add(id room.ID) {
 	}
 }
 
+func (c *customRooms) contains(id room.ID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, found := c.ids[id]
+	return found
+}
+
 func (c *customRooms) sweep() {
 	for id := range c.ids {
 		if !c.has(id) {

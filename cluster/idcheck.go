@@ -21,7 +21,8 @@ import (
 // A member that times out may be frozen, or slow and creating the same room. So the arbiter decides
 // without it only if a majority has responded, and none of them knows of the room or of another
 // attempt to create it. Any two majorities share a node, which reports the first attempt to the second.
-// Of two halves, only the one with the id's first arbiter counts as a majority.
+// Of two halves, only the one with the id's first arbiter counts as a majority. A suspect node does not
+// count, so a longer partition can create an id twice, and compareTwins or the replicas merge the two rooms.
 // Fishjam nodes record no attempts, so they do not count towards the majority.
 type idCheck struct {
 	ids   *ids

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
@@ -31,6 +32,7 @@ type members struct {
 type memberConnection struct {
 	probing chan struct{} // semaphore: one probe at a time
 	cordons cordonSync    // guarded by members.mu
+	pinging atomic.Bool
 
 	applyOnce sync.Once // see absence.applyFrom
 	applied   chan struct{}

@@ -138,7 +138,9 @@ func (r *Router) fetchRooms(ctx context.Context, from fishjam.Remote) {
 		return rooms.List(from.Node, asked, list, now)
 	})
 	for id := range list {
-		r.absence.compareTwins(ctx, from.Node, id)
+		if r.absence.compareTwins(ctx, from.Node, id) != nil {
+			r.absence.announced(from.Node, id) // retries
+		}
 	}
 }
 

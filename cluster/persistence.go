@@ -21,7 +21,7 @@ func (c *Cluster) restoreRooms(ctx context.Context, opts Options) (later func(co
 	}
 	if c.router != nil {
 		later = func(ctx context.Context) error {
-			c.router.absence.awaitDiscovery(ctx, c.explored)
+			c.router.absence.awaitCluster(ctx, c.explored)
 			return nil
 		}
 	}
@@ -32,7 +32,7 @@ func (c *Cluster) restoreRooms(ctx context.Context, opts Options) (later func(co
 	if err != nil {
 		return nil, err
 	}
-	if c.router == nil || claimed.Local == 0 && !c.router.absence.isRejoining() {
+	if c.router == nil || claimed.Local == 0 {
 		return later, c.restore(ctx, local, opts.Store)
 	}
 	return func(ctx context.Context) error {
@@ -75,7 +75,7 @@ func (c *Cluster) restore(ctx context.Context, local *room.Local, store *statest
 		c.log.Info("Restored persistent rooms", "rooms", len(ids), "file", store.Path())
 	}
 	for _, id := range ids {
-		if c.router != nil && !serverMade(id) {
+		if c.router != nil { // a client may have chosen an id that looks generated
 			c.router.custom.add(id)
 		}
 	}

@@ -130,7 +130,7 @@ func (r *Router) probeFjord(ctx context.Context, name string) bool {
 }
 
 // reportTwins looks for rooms with client-given ids that run on both sides of a
-// link that has just come up. compareTwins ends the older one, if its node runs this release.
+// link that has just come up. compareTwins merges them.
 func (r *Router) reportTwins(ctx context.Context, name string) {
 	ids, err := r.client.CustomRooms(ctx, name)
 	if err != nil {
@@ -139,7 +139,7 @@ func (r *Router) reportTwins(ctx context.Context, name string) {
 	}
 	for _, id := range ids {
 		if r.local.Has(id) && !r.locator.replicates(name) {
-			r.log.Error("room exists on two nodes, created during a network partition; the older one ends, unless its node runs Fishjam or an older release",
+			r.log.Error("room exists on two nodes, created during a network partition; the two merge, unless a node runs Fishjam or an older release",
 				"room_id", id, "node", r.self, "other_node", name)
 		}
 	}

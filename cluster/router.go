@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -81,6 +82,7 @@ type Router struct {
 	stale         *staleRooms
 	absence       *absence // nil: rooms span, or are not a room.Local's
 	usagePolls    usagePolls
+	pings         atomic.Int32 // that await a response
 	group         *run.Group
 	log           *slog.Logger
 	trouble       *logx.Repeats // with members
@@ -130,9 +132,8 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 // that fail are passed over. room.ErrExists when a client-given id is in use on
 // a media server; room.ErrUnreachable when the chosen member did not answer in
 // time or nobody is left.
-func (r *Router) Create(ctx context.Context, cfg room.Config) (created room.Created, err error) {
-	defer r.absence.recordCreation(cfg.RoomID, time.Now(), &err)
-	created, err = r.createNew(ctx, cfg, nil)
+func (r *Router) Create(ctx context.Context, cfg room.Config) (room.Created, error) {
+	created, err := r.createNew(ctx, cfg, nil)
 	if !errors.Is(err, room.ErrExists) || cfg.RoomID == "" {
 		return created, err
 	}

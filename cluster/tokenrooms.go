@@ -3,8 +3,8 @@ package cluster
 import (
 	"context"
 	"slices"
-	"time"
 
+	"github.com/fjord-media/fjord/internal/roomattr"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -18,9 +18,9 @@ func (a *anywhere) Knows(id room.ID) bool {
 }
 
 // CreateForToken creates the room of a join token, unless check fails, on a node that supports identities.
-func (a *anywhere) CreateForToken(ctx context.Context, cfg room.Config, check func(context.Context) error) (err error) {
-	defer a.router.absence.recordCreation(cfg.RoomID, time.Now(), &err)
-	_, err = a.router.createNew(ctx, cfg, check)
+func (a *anywhere) CreateForToken(ctx context.Context, cfg room.Config, check func(context.Context) error) error {
+	cfg.Attributes = roomattr.Encode(roomattr.Apply(roomattr.Decode(cfg.Attributes), map[string]string{roomattr.Implicit: "true"}))
+	_, err := a.router.createNew(ctx, cfg, check)
 	return err
 }
 

@@ -17,7 +17,7 @@ import (
 const (
 	tombstonePage  = 2000 // keys in one request
 	tombstoneRetry = time.Second
-	// returnLimit is how long a starting node waits for the others. One that does not know them
+	// returnLimit is how long a starting node holds its stored rooms for the others. One that does not know them
 	// must wait for their next attempt to connect, whose backoff is at most 30 s.
 	returnLimit = 35 * time.Second
 	// returnDelay is how much of that may delay the start of the node.
@@ -72,22 +72,35 @@ func (a *absence) applyFrom(name string) <-chan struct{} {
 		c.applied = make(chan struct{})
 		a.group.Go("tombstones", func(ctx context.Context) error {
 			defer close(c.applied)
-			for err := a.apply(ctx, name); err != nil && a.members.connection(name) == c; err = a.apply(ctx, name) {
-				a.memberFailed(slog.LevelWarn, "cannot apply the tombstones of a member, retrying", name, err)
-				select {
-				case <-ctx.Done():
-					return nil
-				case <-time.After(tombstoneRetry):
-				}
-			}
+			a.applyAll(ctx, name)
 			return nil
 		})
 	})
 	return c.applied
 }
 
-func (a *absence) apply(ctx context.Context, name string) error {
-	holdings := a.rooms.Holdings()
+func (a *absence) applyAll(ctx context.Context, name string) {
+	a.retry(ctx, name, "cannot apply the tombstones of a member, retrying", func() error { return a.apply(ctx, name, a.rooms.Holdings()) })
+}
+
+// retry repeats a request to a node until it succeeds, or the connection ends.
+func (a *absence) retry(ctx context.Context, name, warning string, request func() error) {
+	c := a.members.connection(name)
+	for c != nil && a.members.connection(name) == c {
+		err := request()
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		a.memberFailed(slog.LevelWarn, warning, name, err)
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(tombstoneRetry):
+		}
+	}
+}
+
+func (a *absence) apply(ctx context.Context, name string, holdings map[room.ID]room.Holding) error {
 	if err := a.compareDisks(ctx, name, holdings); err != nil {
 		return err
 	}
@@ -130,7 +143,7 @@ func (a *absence) applyOne(ctx context.Context, x foundTombstone, h room.Holding
 func (a *absence) yield(ctx context.Context, h room.Holding, successor string) error {
 	ended, err := a.rooms.Yield(ctx, h.ID, h.Life, successor != "")
 	if ended {
-		a.log.Warn("room dropped, because it was deleted or created again while this node was absent, or another node has the later copy", "room_id", h.ID, "new_node", successor)
+		a.log.Warn("room dropped here, because it was deleted while this node was absent, or continues on another node", "room_id", h.ID, "new_node", successor)
 	}
 	return err
 }
@@ -142,30 +155,31 @@ func (a *absence) announced(name string, id room.ID) {
 	}
 	if _, held := a.rooms.Holding(id); held {
 		a.group.Go("compare rooms", func(ctx context.Context) error {
-			a.compareTwins(ctx, name, id)
+			a.retry(ctx, name, "cannot merge a room with that of a member, retrying", func() error { return a.compareTwins(ctx, name, id) })
 			return nil
 		})
 	}
 }
 
-// compareTwins has a room yield to a newer one of another node. That covers the creations that leave no
-// tombstone: through Fishjam or an older release, beside a drained node, and as a connection breaks.
+// compareTwins has a room yield to a newer one of another node, which takes over its peers and links.
 // Both nodes compare the same two lives, so exactly one yields.
-func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) {
+func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) error {
 	if a == nil {
-		return
+		return nil
 	}
 	h, held := a.rooms.Holding(id)
 	other, connected := a.members.find(name)
 	if !held || !connected {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, forwardLimit+a.margin(name))
 	defer cancel()
 	life, err := roomsOn(a.client, other).Life(ctx, id)
 	// A node that reports no life stores no rooms, so its room is newer than a suspended one.
-	yields := life > h.Life || life == 0 && h.Suspended
-	if err == nil && life == h.Life {
+	yields := life == 0 && h.Suspended
+	if err == nil && life > h.Life {
+		yields, err = a.handOver(ctx, other, h)
+	} else if err == nil && life == h.Life {
 		yields, err = a.prevails(ctx, name, id)
 	}
 	if err == nil && yields {
@@ -173,37 +187,56 @@ func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) {
 			a.moved(name, id)
 		}
 	}
-	if err != nil && !errors.Is(err, room.ErrNotFound) {
-		a.log.Warn("cannot compare a stored room with that of another node", "room_id", id, "node", name, "error", err)
+	if errors.Is(err, room.ErrNotFound) || errors.Is(err, room.ErrSuspended) && life == 0 { // a room that returns is announced
+		return nil
 	}
+	return err
 }
 
-// awaitCluster returns when the stored rooms have yielded to all nodes that can be reached.
+// handOver gives the newer room of another node all that the backend has not deleted, and reports whether
+// this one is to yield. Beside a node of an earlier release, a stored room stays for the sake of its links.
+func (a *absence) handOver(ctx context.Context, to fishjam.Remote, h room.Holding) (bool, error) {
+	if err := a.apply(ctx, to.Node, map[room.ID]room.Holding{h.ID: h}); err != nil {
+		return false, err
+	}
+	if _, held := a.rooms.Holding(h.ID); !held || a.table.Time(tombstone.Key(h.ID, "")) > h.Life {
+		return true, nil
+	}
+	action, err := a.rooms.Handover(ctx, h)
+	if action != nil {
+		err = roomsOn(a.client, to).Moderate(ctx, h.ID, action)
+	}
+	if errors.Is(err, room.ErrUnsupported) || errors.Is(err, room.ErrNoModeration) {
+		if h.Stored {
+			a.log.Warn("room exists on two nodes, which merge them once both run this release", "room_id", h.ID, "other_node", to.Node)
+		}
+		return !h.Stored, nil
+	}
+	return true, err
+}
+
+// awaitCluster returns when the stored rooms may run. A silent host delays the node by returnDelay at most.
+// One that has been in a cluster holds its rooms for longer, until it has the tombstones of any other node:
+// every connected node gets each of them.
 func (a *absence) awaitCluster(ctx context.Context, explored func() (done, named bool)) {
 	defer a.rejoining.Store(false)
-	began, slow := time.Now(), false
-	for !a.caughtUp(explored) && ctx.Err() == nil {
+	applied := func(x member) bool { return x.Fjord && x.Identified && isClosed(a.applyFrom(x.Node)) }
+	for began := time.Now(); !a.caughtUp(explored) && ctx.Err() == nil; time.Sleep(returnPoll) {
 		switch waited := time.Since(began); {
+		case waited < returnDelay:
+		case a.table.ClusterSize() <= 1 || slices.ContainsFunc(a.members.list((*member).IsServer), applied):
+			return
 		case waited > returnLimit:
-			a.log.Warn("no other node has responded, so this node starts alone; stored rooms that were deleted meanwhile end when a node connects")
+			a.log.Warn("no other node has responded, so this node runs alone; stored rooms that were deleted meanwhile end when a node connects")
 			if len(a.members.allFjord()) == 0 {
 				a.table.ResetClusterSize()
 			}
 			return
-		case waited > returnDelay && !slow:
-			slow = true
+		case !isClosed(a.waiting):
+			a.rejoining.Store(false)
 			close(a.waiting)
-			a.log.Info("Waiting for the other nodes; until then stored rooms, unknown rooms and custom room ids get 503", "limit", returnLimit)
+			a.log.Info("No other node has responded yet; until one does, requests about stored rooms get 503", "limit", returnLimit)
 		}
-		time.Sleep(returnPoll)
-	}
-}
-
-// awaitDiscovery is awaitCluster for a node without stored rooms that has never been in a cluster. It would
-// take the rooms of the nodes that it is about to reach for missing. A silent host delays it only briefly.
-func (a *absence) awaitDiscovery(ctx context.Context, explored func() (done, named bool)) {
-	for began := time.Now(); !a.caughtUp(explored) && ctx.Err() == nil && time.Since(began) < returnDelay; {
-		time.Sleep(returnPoll)
 	}
 }
 

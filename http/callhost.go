@@ -40,6 +40,18 @@ func (a *api) callRoutes(r gin.IRoutes) {
 	r.POST(callPrefix+"end", a.asHost("end the meeting", a.endMeeting))
 }
 
+// forInvitations returns the handlers of the requests that have an invitation.
+func (a *api) forInvitations() *api {
+	if a.InvitedRooms == nil {
+		return a
+	}
+	opts := a.Options
+	opts.Rooms, opts.Peers, opts.Components = a.InvitedRooms, nil, nil
+	invited := newAPI(opts)
+	invited.wrongLinks = a.wrongLinks
+	return invited
+}
+
 // callInfoJSON is the response to POST /call/info.
 type callInfoJSON struct {
 	Room             string `json:"room"`
@@ -163,8 +175,13 @@ func (a *api) invitedRoom(c *gin.Context, invited token.Invitation) (room.Room, 
 		return r, err
 	}
 	life, err := room.LifeOf(ctx, a.Rooms, id)
-	if err == nil && life != invited.Life {
-		err = room.ErrNotFound
+	if err != nil || life == invited.Life {
+		return r, err
+	}
+	// The room may have absorbed that of the invitation. Then it lacks only the peer that is looked up.
+	_, err = a.addPeerAt(ctx, id, room.PeerConfig{Type: room.PeerWebRTC, Invited: true, Life: invited.Life, Step: admit.Find})
+	if errors.Is(err, room.ErrPeerNotFound) {
+		err = nil
 	}
 	return r, err
 }

@@ -24,18 +24,18 @@ const settingRetention = 24 * time.Hour
 const maxExcept = 1000
 
 // hostRoutes adds each tool for the backend and for a host's invitation.
-func (a *api) hostRoutes(auth, public gin.IRoutes) {
+func (a *api) hostRoutes(auth, public gin.IRoutes, invited *api) {
 	const prefix = "/room/:room_id/"
 	auth.GET(prefix+"meeting", a.showMeeting)
-	public.POST(callPrefix+"meeting", a.showMeetingToHost)
+	public.POST(callPrefix+"meeting", invited.showMeetingToHost)
 	auth.PATCH(prefix+"meeting", a.backendTool(admit.Configure))
-	public.POST(callPrefix+"settings", a.hostTool(admit.Configure))
+	public.POST(callPrefix+"settings", invited.hostTool(admit.Configure))
 	for tool, below := range map[admit.Tool]string{
 		admit.MuteAll: "", admit.UnmuteAll: "", admit.AdmitAll: "",
 		admit.Admit: "waiting/:id/", admit.Deny: "waiting/:id/", admit.LowerHand: "peer/:id/", admit.Promote: "peer/:id/",
 	} {
 		auth.POST(prefix+below+string(tool), a.backendTool(tool))
-		public.POST(callPrefix+below+string(tool), a.hostTool(tool))
+		public.POST(callPrefix+below+string(tool), invited.hostTool(tool))
 	}
 }
 

@@ -393,7 +393,11 @@ func (a *api) offerFailed(ctx context.Context, w http.ResponseWriter, r *http.Re
 		a.refuseBearer(w, r, http.StatusNotFound, "Peer does not exist", id)
 		return
 	case errors.Is(err, room.ErrNotFound) && a.RoomElsewhere != nil:
-		if address, elsewhere, err := a.RoomElsewhere(ctx, id); err == nil && elsewhere {
+		address, elsewhere, failed := a.RoomElsewhere(ctx, id)
+		if failed == nil && !elsewhere && a.InvitedRooms != nil { // a stream key follows its room too
+			_, address, elsewhere = a.nodeOf(ctx, id)
+		}
+		if failed == nil && elsewhere {
 			w.Header().Set("Location", elsewhereURL(r, address))
 			w.WriteHeader(http.StatusTemporaryRedirect)
 			return

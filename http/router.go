@@ -88,6 +88,10 @@ type Options struct {
 	// that has it. nil: there are none.
 	NodeOfRoom func(context.Context, room.ID) (name, address string, found bool)
 
+	// InvitedRooms serves the requests that have an invitation; nil: Rooms does. It finds a room that has
+	// merged with one of another node, whose links still name this one.
+	InvitedRooms room.Service
+
 	Offers *OfferSessions // WHIP and WHEP sessions; nil: the handler keeps its own
 	// EndOfferElsewhere has the other nodes call OfferSessions.End, and reports whether one
 	// had the session. nil: DELETE ends only local sessions.
@@ -109,7 +113,7 @@ type api struct {
 	tokens          signer       // Tokens, or another node
 	uptime          func() int64 // whole seconds since the API was made
 	unauthenticated unauthenticatedBodies
-	wrongLinks      wrongLinks
+	wrongLinks      *wrongLinks
 	warnings        *logx.Repeats
 }
 
@@ -138,7 +142,7 @@ func newAPI(opts Options) *api {
 	if opts.Offers == nil {
 		opts.Offers = &OfferSessions{}
 	}
-	a := &api{Options: opts, tokens: opts.Tokens, uptime: startClock(), warnings: logx.NewRepeats(opts.Logger)}
+	a := &api{Options: opts, tokens: opts.Tokens, uptime: startClock(), wrongLinks: new(wrongLinks), warnings: logx.NewRepeats(opts.Logger)}
 	if a.Archive == nil {
 		a.Archive = &archive.Archive{Own: archive.Node{Address: a.Host, Streams: a.recordings(), Live: a.appends}, Logger: a.Logger}
 	}
@@ -177,8 +181,9 @@ func (a *api) routes() *gin.Engine {
 		moderationRoutes(auth, "/room/:room_id", func(handle func(*api, *gin.Context)) gin.HandlerFunc {
 			return func(c *gin.Context) { handle(a, c) }
 		})
-		a.callRoutes(r)
-		a.hostRoutes(auth, r)
+		invited := a.forInvitations()
+		invited.callRoutes(r)
+		a.hostRoutes(auth, r, invited)
 	}
 	if a.Components != nil {
 		auth.POST("/room/:room_id/component", a.addComponent)

@@ -15,7 +15,7 @@ type rule func(*roomrecord.Edit) error
 
 func (r *roomActor) begin() *roomrecord.Edit {
 	return &roomrecord.Edit{Record: &r.record, Caller: roomrecord.Caller{
-		Clock: &r.clock, Now: time.Now(), Aging: r.entry.local.disk().Aging(), Since: r.since, Part: r.entry.isPart,
+		Clock: &r.clock, Now: time.Now(), Lag: r.entry.local.store.Lag(), Since: r.since, Part: r.entry.isPart,
 	}}
 }
 
@@ -116,5 +116,8 @@ func (r *roomActor) tick(self *actor.Self) (due bool) {
 	// An earlier copy of the state file must not bring a stream key back if this node later spans rooms.
 	e.Forget(func(p *roomrecord.PeerState) bool { return p.Keyed && r.entry.stored.Load() }, func(*roomrecord.PeerState) bool { return false })
 	_ = r.carryOut(self, e) // it adds no peer
+	if f := r.entry.local.timedOut.Load(); due && f != nil && !r.record.Implicit() {
+		(*f)(r.entry.id)
+	}
 	return due
 }

@@ -79,6 +79,7 @@ type Local struct {
 	connections connections
 	changed     atomic.Pointer[func(ID)] // see OnComponentSaved
 	finished    atomic.Pointer[func(ID)] // see OnComponentFinished
+	timedOut    atomic.Pointer[func(ID)] // see OnTimeout
 	count       atomic.Int64             // rooms, those being created included
 	tracks      atomic.Int64             // forwarded tracks of all rooms
 	tombstones  atomic.Int64             // written since the start

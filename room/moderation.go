@@ -60,6 +60,8 @@ func (r *roomActor) act(self *actor.Self, action Action) error {
 		return r.sendPacket(a)
 	case Recreate:
 		return r.recreate(self, a)
+	case roomtype.Absorb:
+		return r.absorb(self, a)
 	case MuteTrack:
 		action = r.entry.withSource(a)
 	case Retain:

@@ -17,7 +17,7 @@ import (
 const restoreBatch = 256
 
 // Restore starts the rooms of LocalOptions.Store, and returns their ids. The supervisors must run.
-// After StopAll the rooms stay suspended.
+// After StopAll the rooms stay suspended. After Hold it starts only the rooms that are still held.
 func (l *Local) Restore(ctx context.Context) ([]ID, error) {
 	l.stopping.Lock()
 	defer l.stopping.Unlock()
@@ -25,13 +25,13 @@ func (l *Local) Restore(ctx context.Context) ([]ID, error) {
 		l.suspended.reserve(false)
 		return nil, nil
 	}
-	return l.restoreAll(ctx)
+	return l.restoreAll(ctx, l.suspended.awaitsRestore)
 }
 
 // restoreAll is called with l.stopping held. After a failure the rooms stay suspended.
-func (l *Local) restoreAll(ctx context.Context) ([]ID, error) {
+func (l *Local) restoreAll(ctx context.Context, wanted func(ID) bool) ([]ID, error) {
 	_ = l.store.Flush(ctx) // the store logs the cause, and no change that it lacks was acknowledged
-	rooms, err := l.disk().Local()
+	rooms, err := l.disk().LocalAmong(wanted)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +119,7 @@ func (l *Local) yieldToNewRoom(id ID) {
 func (l *Local) resume() {
 	l.stopping.Lock()
 	defer l.stopping.Unlock()
-	_, err := l.restoreAll(context.Background())
+	_, err := l.restoreAll(context.Background(), func(ID) bool { return true })
 	if err != nil {
 		l.logger.Error("cannot restore the persistent rooms after the drain; restart the node", "error", err)
 	}

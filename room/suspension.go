@@ -26,6 +26,7 @@ type suspensions struct {
 	yielded map[ID]int64
 	// reserved is true from Hold until Restore. The ids of a drained node may be used again.
 	reserved bool
+	held     bool // Hold was called, so the state file may also have rooms that were created since
 }
 
 func (s *suspensions) add(h Holding) {
@@ -54,7 +55,13 @@ func (s *suspensions) reserves(id ID) bool {
 func (s *suspensions) reserve(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.reserved = on
+	s.reserved, s.held = on, s.held || on
+}
+
+func (s *suspensions) awaitsRestore(id ID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.held || s.rooms[id].Suspended
 }
 
 func (s *suspensions) yield(h Holding) {

@@ -20,6 +20,9 @@ const (
 	// Auxiliary is "name=value". Peers with that verified attribute neither keep the room alive nor count
 	// towards its limit of peers.
 	Auxiliary = "fjord.auxiliary"
+	// Implicit marks a room of a cluster that a join token or LiveKit's API has created because it found none.
+	// Such a request would not have changed an existing room, so the options yield to those of an older one.
+	Implicit = "fjord.implicit"
 )
 
 // AuxiliaryMark is a verified attribute. In a room with any Auxiliary, a peer for which it is true is

@@ -54,10 +54,28 @@ func withdrawnFrom(cfg room.PeerConfig, d grant.Decisions) grant.Set {
 	return d.Withdrawn(cmp.Or(cfg.Entry.Signed, cfg.Issued)).If(cfg.Issued != 0)
 }
 
-// refusesNewPeer reports whether a token is refused because its identity has no peer.
-func refusesNewPeer(cfg room.PeerConfig, d grant.Decisions) bool {
-	return cfg.IssuedUntil(d.Summary().Outdated) || grant.Effective(cfg.Permissions.Effective(), cfg.Entry.Grants)&withdrawnFrom(cfg, d) != 0
+// refusesNewPeer reports whether a token is refused because its identity has no peer. A peer that has
+// only lost its place returns with its latest token.
+func (s *Record) refusesNewPeer(cfg room.PeerConfig, d grant.Decisions) bool {
+	excess := grant.Effective(cfg.Permissions.Effective(), cfg.Entry.Grants) & withdrawnFrom(cfg, d)
+	former := s.lastOf(cfg.Identity.Subject)
+	returns := former.evicted() && cfg.Issued >= former.Tokens.Issued
+	return cfg.IssuedUntil(d.Summary().Outdated) || excess != 0 && !returns
 }
+
+// evictedMark is an entry of Muted, which names no track. It marks the tombstone of a restricted peer that
+// has lost its place in a full room. The next peer of its identity continues with its restrictions.
+const evictedMark = "\x00evicted"
+
+func (e *Edit) evict(p Peer) {
+	if p.Identity.Value.Subject != "" && p.holdsDecision() {
+		e.mark(&p, evictedMark, true)
+	}
+	e.expire(p)
+}
+
+// evicted is false for nil.
+func (p *PeerState) evicted() bool { return p != nil && p.Marked(evictedMark) }
 
 // revealed reports whether the backend has made the peer of a hidden LiveKit token visible since.
 func revealed(cfg room.PeerConfig, d grant.Decisions) bool {
@@ -114,9 +132,15 @@ func (e *Edit) inherit(p *Peer, cfg room.PeerConfig, d grant.Decisions) {
 	}
 	p.note(d)
 	before := Peer{Tokens: room.TokenTimes{Set: d}}
+	former := e.lastOf(cfg.Identity.Subject)
+	if former.evicted() { // as for a peer that has stayed, only a permission that is named changes
+		kept := former.Permissions.Value
+		kept.Update(cfg.Permissions)
+		e.limit(p, deniedBy(kept))
+	}
 	if cfg.Issued != 0 {
 		e.limit(p, withdrawnFrom(cfg, d)&p.held())
-		if former := e.lastOf(cfg.Identity.Subject); former != nil && p.Mutes.merge(e.enable(former.mutes()), true) {
+		if former != nil && p.Mutes.merge(e.enable(former.mutes()), true) {
 			p.summarize()
 		}
 		before = *p
@@ -152,7 +176,7 @@ func (p *Peer) mutes() []string {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(p.Muted.Value), func(name string) bool {
-		return name == hiddenMark || name == admit.MarkWaiting || name == admit.MarkPromoted || name == admit.MarkHost
+		return name == hiddenMark || name == evictedMark || name == admit.MarkWaiting || name == admit.MarkPromoted || name == admit.MarkHost
 	})
 }
 

@@ -13,7 +13,8 @@ import (
 type Caller struct {
 	Clock *Clock
 	Now   time.Time
-	Aging
+	// Lag is how far the time of day may be ahead. It lasts for minutes, and nothing ends that only it makes due.
+	Lag time.Duration
 	// Since is the time of the clock from which the room has had a running node. A room that is older has
 	// come from a disk.
 	Since int64
@@ -94,6 +95,7 @@ func init() {
 	Define((*Edit).setAttributes)
 	Define((*Edit).retainRoom)
 	Define((*Edit).recreate)
+	Define((*Edit).absorbRoom)
 }
 
 // Do carries out an action. room.ErrUnsupported if it has no rule.

@@ -77,7 +77,7 @@ func (s *Record) withSubject(subject string) (found *PeerState, revoked int64) {
 func (e *Edit) readmit(cfg room.PeerConfig, d grant.Decisions) (_ room.Peer, known bool, _ error) {
 	found, revoked := e.withSubject(cfg.Identity.Subject)
 	guest := e.peers[cfg.GuestID]
-	if cfg.IssuedUntil(revoked) || found == nil && refusesNewPeer(cfg, d) || guest != nil && guest.Removed.Value != nil {
+	if cfg.IssuedUntil(revoked) || found == nil && e.refusesNewPeer(cfg, d) || guest != nil && guest.Removed.Value != nil {
 		return room.Peer{}, true, room.ErrTokenRevoked
 	}
 	if guest != nil && guest.Visible() {

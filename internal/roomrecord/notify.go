@@ -106,8 +106,12 @@ func tellPeer(tell func(room.Event), id room.ID, before, after Peer) {
 	identity := after.identity()
 	switch {
 	case !after.Visible():
+		revoked := after.revoked()
+		if after.Marked(evictedMark) { // its latest token stays valid
+			revoked = after.refused()
+		}
 		if before.Visible() {
-			tellRemoval(tell, id, before, cmp.Or(after.Removed.Value, after.Presence.Crash), after.revoked())
+			tellRemoval(tell, id, before, cmp.Or(after.Removed.Value, after.Presence.Crash), revoked)
 		}
 		return
 	case !before.Visible():

@@ -77,7 +77,7 @@ func (e *Edit) AddPeer(peer string, cfg room.PeerConfig) (room.Peer, error) {
 		return room.Peer{ID: peer, Type: room.PeerWebRTC, Status: room.Disconnected, Permissions: cfg.Permissions}, nil
 	case admit.Replace:
 		e.log(slog.LevelInfo, away.ID, "Removing invited peer because it is disconnected and another one comes")
-		e.expire(away.Peer)
+		e.evict(away.Peer)
 	case admit.Add:
 	}
 	p := e.newPeer(e.Life.At, peer, cfg)

@@ -100,7 +100,8 @@ func (e *Edit) recreate(a room.Recreate) error {
 	return nil
 }
 
-// leftOver reports whether a peer has not connected since its room was recreated.
+// leftOver reports whether a peer has not connected since its room was recreated. Options with the
+// time of the life are those of an older room; see KeepOlderOptions.
 func (s *Record) leftOver(p *PeerState) bool {
-	return max(p.Added.Time, p.Presence.Generation.Time, p.DisconnectedAt*1000) < s.Recreated.At.Time
+	return s.Recreated.At.Time != s.Life.At.Time && max(p.Added.Time, p.Presence.Generation.Time, p.DisconnectedAt*1000) < s.Recreated.At.Time
 }

@@ -58,10 +58,7 @@ func (e *Edit) awayLimit(p *PeerState) *int {
 	if !p.class.away {
 		return nil
 	}
-	if seconds := room.AwayLimit(e.Config(), p.Invited); seconds != nil {
-		return seconds
-	}
-	return e.visitorLimit(p)
+	return room.AwayLimit(e.Config(), p.Invited)
 }
 
 // peerlessLimit is the timeout that runs for the room, in seconds, or nil.
@@ -150,7 +147,7 @@ type Timers struct {
 func (s *Record) Copy(now time.Time) Update {
 	u, timers := s.Whole(), Timers{Peerless: now.Sub(s.touched).Milliseconds(), Away: map[string]int64{}}
 	for _, p := range s.index.away {
-		if p.Signed || room.AwayLimit(s.Config(), p.Invited) != nil {
+		if room.AwayLimit(s.Config(), p.Invited) != nil {
 			timers.Away[p.ID] = now.Sub(p.Since).Milliseconds()
 		}
 	}

@@ -2,7 +2,9 @@
 package roomstore
 
 import (
+	"bytes"
 	"fmt"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/roomrecord"
 	room "github.com/fjord-media/fjord/internal/roomtype"
@@ -68,7 +70,15 @@ func (r Rooms) reader(id room.ID) func(name string) ([]byte, error) {
 	return func(name string) ([]byte, error) { return r.Store.Get(statestore.Records, string(id), name) }
 }
 
-// Aging does not block. It is zero without a state file.
-func (r Rooms) Aging() roomrecord.Aging {
-	return roomrecord.Aging{Lag: r.Store.Lag(), Visitors: r.Store.Retention()}
+// Lag is that of roomrecord.Caller. It does not block.
+func (r Rooms) Lag() time.Duration { return r.Store.Lag() }
+
+// Records returns those of one room that are on disk.
+func (r Rooms) Records(id room.ID) (map[string][]byte, error) {
+	records := map[string][]byte{}
+	err := r.Store.Group(statestore.Records, string(id), func(record statestore.Record) error {
+		records[record.Name] = bytes.Clone(record.Value)
+		return nil
+	})
+	return records, err
 }

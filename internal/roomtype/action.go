@@ -133,6 +133,12 @@ type Retain struct {
 // keeps its peers and components, but they yield to those that the backend adds again. ErrExists.
 type Recreate struct{ Config Config }
 
+// Absorb is the Action that gives a room the peers, the links and the persistence of an older room with its id.
+type Absorb struct {
+	IsAction
+	Records map[string][]byte // of the older room, in the format of the state file
+}
+
 func (SetAttributes) action()  {}
 func (HostAction) action()     {}
 func (SetPermissions) action() {}

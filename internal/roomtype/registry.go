@@ -34,6 +34,7 @@ var _ = []ActionKind{
 	Register("host_action", checkHostAction),
 	Register("retain", checkRetain),
 	Register("recreate", checkRecreate),
+	Register[Absorb]("absorb", nil),
 }
 
 // Register lets the actions of a struct type cross between nodes, with all their exported fields.

@@ -224,6 +224,9 @@ func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	f.group.Go("streams", served.sweep)
 	o.Host, o.Resources, o.Streams, o.PastStreams = cfg.Host, cfg.ResourcesBasePath, served, served
 	o.Admission, o.NodeOfRoom = f.admission, f.server.cluster.NodeOf
+	if cfg.Dist.Enabled && cfg.RoomRouting == config.RoutingOff && !cfg.FeatureRequestRouting {
+		o.InvitedRooms = f.server.cluster.Anywhere()
+	}
 	o.Recorder = f.recorder()
 	o.LiveKit, o.Telephony = f.server.liveKit(), f.telephony
 	o.RetryWebhooks = f.server.retryWebhooks

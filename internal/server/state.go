@@ -27,7 +27,7 @@ func (s *server) openState(ctx context.Context, nodeName string) error {
 	var err error
 	s.state, err = statestore.Open(statestore.Options{
 		Base: s.cfg.ResourcesBasePath, Node: nodeName, Port: s.cfg.Port, Logger: s.main,
-		Stop: ctx.Done(), Machine: s.disk.Machine, Retention: s.cfg.EventRetention,
+		Stop: ctx.Done(), Machine: s.disk.Machine,
 	})
 	if err == nil {
 		return s.migrateRooms(ctx)

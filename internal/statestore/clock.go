@@ -136,11 +136,3 @@ func (s *Store) TakeCorrection() (step time.Duration) {
 	step, s.clock.correction = s.clock.correction, 0
 	return step
 }
-
-// Retention is Options.Retention.
-func (s *Store) Retention() time.Duration {
-	if s == nil {
-		return 0
-	}
-	return s.retention
-}

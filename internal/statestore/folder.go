@@ -39,10 +39,8 @@ type Options struct {
 	Port   int    // FJ_PORT, which tells apart nodes of one machine whose names change
 	Logger *slog.Logger
 	// Stop ends the wait for a file that another process holds. It may be nil.
-	Stop <-chan struct{}
-	// Retention is how long the users of the file keep personal data that no request deletes. 0: for good.
-	Retention time.Duration
-	Machine   machine.Machine // nil: the real one
+	Stop    <-chan struct{}
+	Machine machine.Machine // nil: the real one
 }
 
 // Open opens this node's file, or creates it if the node has none. It waits as long as another
@@ -109,7 +107,6 @@ func tryOpen(o Options, overdue bool) (*Store, error) {
 	_ = os.Chmod(path, fileMode) // of a restored copy; some file systems have no modes
 	_ = directory.Sync()         // makes the name durable; some file systems cannot
 	s := newStore(db, path, o.Logger, cmp.Or[machine.Machine](o.Machine, machine.System{}))
-	s.retention = o.Retention
 	removeOldCopies(folder, s.ExpiryTime(), o.Logger)
 	if taken.match == copied { // the backups of earlier versions lack the record
 		s.Put(Events, GapGroup, GapName, []byte("true"))

@@ -71,8 +71,7 @@ type Store struct {
 	volume  diskspace.Disk
 	problem atomic.Pointer[error] // the last that watch has found, until the disk has recovered
 
-	clock     clock
-	retention time.Duration
+	clock clock
 
 	backups sync.Mutex // one copy at a time bounds their memory
 

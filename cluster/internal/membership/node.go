@@ -28,7 +28,7 @@ type State int
 const (
 	Probing State = iota // connected, and of unknown kind
 	Member               // connected, and the probe has found out what it is
-	Suspect              // its heartbeats or its connection have stopped
+	Suspect              // its heartbeats, its responses to pings or its connection have stopped
 	Dead                 // declared dead; after a long network partition it may return
 	Left                 // it shut down gracefully
 )
@@ -61,7 +61,7 @@ func (n *Node) State() State {
 		return Left
 	case n.Declared:
 		return Dead
-	case !n.Connected, n.greeted && !n.Responsive:
+	case !n.Connected, n.PingOverdue, n.greeted && !n.Responsive:
 		return Suspect
 	case n.Probed:
 		return Member
@@ -80,6 +80,7 @@ type Probe struct {
 	Identified     bool          // a probe has found a media server and requested its rooms
 	Server         bool          // it has responded as a media server
 	ResponseTime   time.Duration // last measured usage latency; 0: not slow
+	PingOverdue    bool          // it sends no heartbeats, and has not responded to a ping for SuspectAfter
 
 	leftOutUntil   time.Time
 	notServerUntil time.Time

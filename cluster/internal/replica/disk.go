@@ -10,16 +10,16 @@ import (
 // UseDisk comes before Restore and before any change.
 func (r *Replica) UseDisk(d roomrecord.Disk) { r.disk = d }
 
-// aging is zero unless the disk has one.
-func (r *Replica) aging() roomrecord.Aging {
-	if d, ok := r.disk.(interface{ Aging() roomrecord.Aging }); ok {
-		return d.Aging()
+// lag is zero unless the disk has one.
+func (r *Replica) lag() time.Duration {
+	if d, ok := r.disk.(interface{ Lag() time.Duration }); ok {
+		return d.Lag()
 	}
-	return roomrecord.Aging{}
+	return 0
 }
 
 // expiryTime is as in roomrecord.Caller.
-func (r *Replica) expiryTime() time.Time { return r.world.Now().Add(-r.aging().Lag) }
+func (r *Replica) expiryTime() time.Time { return r.world.Now().Add(-r.lag()) }
 
 // TakeExpired returns the rooms that Restore has dropped because their invitations have expired. It
 // reports no event for them: the disk may be old, and the other nodes have dropped their tombstones too.

@@ -9,7 +9,7 @@ import (
 
 // edit begins a change of a room.
 func (r *Replica) edit(s *state) *roomrecord.Edit {
-	return &roomrecord.Edit{Record: &s.Record, Caller: roomrecord.Caller{Clock: &r.clock, Now: r.world.Now(), Aging: r.aging()}}
+	return &roomrecord.Edit{Record: &s.Record, Caller: roomrecord.Caller{Clock: &r.clock, Now: r.world.Now(), Lag: r.lag()}}
 }
 
 // change runs a rule of this node, and carries out its effects.
@@ -32,7 +32,7 @@ func (r *Replica) apply(from Node, u Update) {
 		return
 	}
 	s := r.stateOf(u.ID)
-	e, before := r.edit(s), s.Header
+	e, before := r.edit(s), s.Options()
 	defer r.recoverRoom(s, e)
 	for i := range u.Peers {
 		u.Peers[i].Expand()
@@ -47,7 +47,10 @@ func (r *Replica) apply(from Node, u Update) {
 	if e.Merge(u); outdated {
 		r.world.Send(from, r.message(s.Copy(r.world.Now())))
 	}
-	r.publish(s, e, origin{node: from, before: before, refuted: refuted})
+	r.publish(s, e, origin{node: from, before: before.Header, refuted: refuted})
+	if before.Visible() && u.Visible() && before.Life.At != u.Life.At && s.Implicit() {
+		r.change(s, func(e *roomrecord.Edit) { e.KeepOlderOptions(before, u) })
+	}
 }
 
 // origin is where a change of a room has come from.

@@ -1,4 +1,4 @@
-// Package tombstone records the deletions and creations that a cluster without replicas has served
+// Package tombstone records the deletions that a cluster without replicas has served
 // while a node was absent, so that the node's rooms yield to them when it returns.
 //
 // A tombstone is a key and a time in Unix microseconds. It ends every room with that id, or every peer
@@ -86,7 +86,7 @@ func Open(store *statestore.Store, log *slog.Logger) (*Table, error) {
 			return
 		}
 		store.Drop(statestore.Tombstones, key)
-		warnings.Log(slog.LevelWarn, "tombstones", "too many rooms were deleted or created while a node was absent, dropping the oldest tombstones; "+
+		warnings.Log(slog.LevelWarn, "tombstones", "too many rooms were deleted while a node was absent, dropping the oldest tombstones; "+
 			"a node that has been absent since then may bring back a deleted room", "limit", Limit)
 	})
 	return t, err

@@ -55,14 +55,14 @@ func TestRemovedUserLeavesNoNameAndStaysOut(t *testing.T) {
 	}
 }
 
-func TestUsersWhoAreNeverDeletedLeaveNoName(t *testing.T) {
+func TestUsersWhoTimeOutLeaveNoName(t *testing.T) {
 	const retention = 30 * time.Second
 	for mode, nodes := range map[string]int{"off": 1, "spanning": 2} {
 		simlab.Subtest(t, mode, func(t *testing.T) {
 			c := startSigningWith(t, nodes, mode, func(n *spanlab.Node) {
 				n.Env["FJ_RESOURCES_BASE_PATH"], n.Env["FJ_EVENT_RETENTION"] = t.TempDir(), retention.String()
 			})
-			l := newAdmissionLab(t, c, `{"roomId":"weekly","persistent":true}`)
+			l := newAdmissionLab(t, c, `{"roomId":"weekly","persistent":true,"peerDisconnectedTimeout":120}`)
 			sign := func(name string) string {
 				more := validForADay(time.Now().Add(-5 * time.Second))
 				more["attributes"] = claims{"name": name + " Example"}
@@ -72,7 +72,6 @@ func TestUsersWhoAreNeverDeletedLeaveNoName(t *testing.T) {
 			ana := l.enters(l.entry, restricted, "")
 			l.owner.Request(http.MethodPatch, l.firstPeer(), `{"permissions":{"publishVideo":false}}`, nil)
 			ben := l.enters(l.entry, sign("ben"), "")
-			l.owner.Request(http.MethodPost, "/room/weekly/peer", `{"type":"webrtc","options":{},"identity":"member"}`, nil)
 			_, _ = ana.Close(websocket.StatusNormalClosure, ""), ben.Close(websocket.StatusNormalClosure, "")
 			time.Sleep(4 * time.Minute)
 			for range 2 {
@@ -84,7 +83,6 @@ func TestUsersWhoAreNeverDeletedLeaveNoName(t *testing.T) {
 						}
 					}
 				}
-				l.shows(`"identity":"member"`, 1)
 				l.refuses(restricted, "", "peer not found")
 				stopAll(t, c)
 				for _, n := range l.Nodes {

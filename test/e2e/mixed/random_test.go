@@ -29,7 +29,8 @@ const (
 )
 
 // TestRandomFaults checks what users rely on, in every routing mode, while backends write and a call runs:
-// an id is one room, acknowledged changes and deletions last, every join has a leave, and audio returns.
+// an id is one room, acknowledged changes, links and deletions last, survivors create rooms, every join has a
+// leave, and audio returns.
 // A seed fixes the cluster and its faults, but not the order of goroutines, so a failure prints the history.
 func TestRandomFaults(t *testing.T) {
 	modes := []string{"off", "transparent", "by id", "spanning"}
@@ -41,6 +42,7 @@ func TestRandomFaults(t *testing.T) {
 				for range faultRounds {
 					s.round()
 				}
+				s.loseMachine()
 				s.checkLeaves()
 			})
 		})
@@ -91,7 +93,7 @@ func startScenario(t *testing.T, random *rand.Rand, mode string, nodes int) *sce
 	for i := range 2 {
 		s.ledgers = append(s.ledgers, &ledger{
 			name: fmt.Sprint("backend", i), webhook: s.hook.url, random: rand.New(rand.NewPCG(random.Uint64(), 0)),
-			rooms: map[string]*ledgerRoom{}, statuses: map[int]int{}, persistent: true, reusesIDs: mode != "by id", serves: s.serves,
+			rooms: map[string]*ledgerRoom{}, statuses: map[int]int{}, persistent: true, invites: true, reusesIDs: mode != "by id", serves: s.serves,
 		})
 	}
 	s.startCall()
@@ -147,6 +149,32 @@ func (s *scenario) round() {
 	s.checkAudio()
 	s.checkLedgers()
 	s.checkContests(s.contests[contested:], brief)
+}
+
+// loseMachine unplugs the node of a room with links, until a survivor has created the room again.
+func (s *scenario) loseMachine() {
+	l := newAdmissionLab(s.t, s.Cluster, `{"roomId":"linked","persistent":true}`)
+	links := l.issueLinks()
+	s.note("unplug: %s", l.owner.Name)
+	s.Unplug(l.owner)
+	time.Sleep(survivorDelay)
+	for i := range 8 {
+		l.entry.MustPostRoom(s.t, fmt.Sprintf(`{"roomId":"new-%d"}`, i))
+	}
+	if s.mode != "by id" { // the server chooses the ids
+		s.eventually("a token joins the room of the lost node", func() string {
+			_, err := l.dial(l.entry.Address, l.sign("ana", claims{"create": true}), "")
+			if err != nil {
+				return err.Error()
+			}
+			return ""
+		})
+	}
+	l.owner.Host.Mend()
+	s.eventually("the cluster has formed again", s.unformed)
+	s.checkContests(nil, false)
+	links.work()
+	s.checkLedgers()
 }
 
 // visit has a client join the call for a while, and then vanish.

@@ -17,27 +17,30 @@ import (
 )
 
 // Only the second node lists the other, and it is frozen while the first one restarts.
-func TestRestartedNodeWaitsForItsCluster(t *testing.T) {
+func TestRestartedNodeServesBeforeItsClusterResponds(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.Env["FJ_ROOM_ROUTING"] = "transparent"
 	second := w.fjord("f2@localhost", "FJ_DIST_NODES", "f1@localhost")
 	second.MustPostRoom(t, `{"roomId":"live"}`)
+	addPeer(t, second, "live")
 	folder := t.TempDir()
 	first := w.fjord("f1@localhost", "FJ_RESOURCES_BASE_PATH", folder)
 	members(t, spanlab.Limit, 2, first, second)
 	first.Stop(t)
 	second.Signal(t, syscall.SIGSTOP)
 	first = w.fjord("f1@localhost", "FJ_RESOURCES_BASE_PATH", folder)
-	for _, request := range [][3]string{{"GET", "/readyz"}, {"GET", "/room"}, {"GET", "/room/live"}, {"DELETE", "/room/live"}, {"POST", "/room", `{"roomId":"live"}`}} {
-		if status, text, _ := first.Do(request[0], request[1], request[2]); status != http.StatusServiceUnavailable {
-			t.Errorf("%s %s: %d %s", request[0], request[1], status, text)
+	for _, path := range []string{"/readyz", "/room"} {
+		if status, text, _ := first.Do(http.MethodGet, path, ""); status != http.StatusOK {
+			t.Errorf("GET %s: %d %s", path, status, text)
 		}
 	}
-	first.MustPostRoom(t, "")
+	first.MustPostRoom(t, `{"roomId":"live"}`)
 	second.Signal(t, syscall.SIGCONT)
-	responds(t, first, http.StatusOK, http.MethodGet, "/readyz", "")
-	responds(t, first, http.StatusBadRequest, http.MethodPost, "/room", `{"roomId":"live"}`)
+	second.WaitLog(t, 4*spanlab.Limit, "room_id=live .*room dropped")
+	if n := peerCount(t, second, "live"); n != 1 {
+		t.Errorf("the merged room has %d peers, want that of the older room", n)
+	}
 }
 
 func TestSpanningMajorityKnowsWhatIsMissing(t *testing.T) {

@@ -25,7 +25,7 @@ type ledger struct {
 	notFound      []string // requests for an existing room that got 404
 	statuses      map[int]int
 
-	persistent, reusesIDs bool
+	persistent, reusesIDs, invites bool
 	// serves chooses the node for a request about a room that was created at an address; nil: any node does.
 	serves func(asked *spanlab.Node, address string) *spanlab.Node
 }
@@ -45,7 +45,9 @@ type ledgerRoom struct {
 	address string // of the first owner
 	// reused is set until the nodes agree again: the other side of a partition may still serve the deleted room.
 	reused bool
-	peers  map[string]*ledgerPeer
+	// invitation is the body of a request with one of the room's invitations, or empty.
+	invitation string
+	peers      map[string]*ledgerPeer
 }
 
 type ledgerPeer struct {
@@ -130,6 +132,12 @@ func (l *ledger) step(n *spanlab.Node) {
 	n = l.nodeFor(n, r)
 	peer, peers := pickKey(l.random, r.peers, func(p *ledgerPeer) bool { return p.fate == exists })
 	switch p := r.peers[peer]; {
+	case dice < 3 && l.invites && r.invitation == "" && !r.reused:
+		var made struct{ URL string }
+		if ok, _ := l.request(n, http.MethodPost, path+"/invitation", "", &made); ok {
+			_, invitation, _ := strings.Cut(made.URL, "#")
+			r.invitation = fmt.Sprintf(`{"invitation":%q}`, invitation)
+		}
 	case dice < 3:
 		l.request(n, http.MethodGet, path, "", nil)
 	case dice == 3:
@@ -167,6 +175,9 @@ func (l *ledger) contradiction(n *spanlab.Node) (room, what string) {
 		}
 		if r.fate != exists {
 			continue
+		}
+		if r.invitation != "" && n.Status(http.MethodPost, "/call/info", r.invitation) != http.StatusOK {
+			return id, fmt.Sprintf("%s refuses the invitation of room %s", n.Name, id)
 		}
 		type listed struct {
 			ID          string

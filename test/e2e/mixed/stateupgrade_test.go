@@ -149,6 +149,29 @@ func TestRollingUpgradeWithoutSpanning(t *testing.T) {
 	}
 }
 
+// The release cannot take the stored room over, so both rooms run until its node is upgraded too.
+func TestLinksOutlastACreationDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	release, found := testkit.ReleaseBinary(t, lastWithState1)
+	if !found {
+		t.Skip("this clone lacks commit " + lastWithState1) // with CI=true, ReleaseBinary fails instead
+	}
+	c := startSigningWith(t, 2, "off", func(n *spanlab.Node) {
+		n.Binary, n.Env["FJ_RESOURCES_BASE_PATH"], n.Env["FJ_DIST_GRACE_PERIOD"] = release, t.TempDir(), "1"
+	})
+	l := newAdmissionLab(t, c, `{"roomId":"weekly","persistent":true}`).issueLinks()
+	l.owner.Terminate()
+	responds(t, l.entry.Fjord, http.StatusCreated, http.MethodPost, "/room", `{"roomId":"weekly","persistent":true}`)
+	l.owner.Binary, l.entry.Binary = "", ""
+	l.owner.Start()
+	l.owner.WaitLog(t, spanlab.Limit, "room exists on two nodes, which merge them")
+	responds(t, l.owner.Fjord, http.StatusOK, http.MethodPost, "/call/info", l.invitation)
+	l.entry.Terminate()
+	l.entry.Start()
+	l.merged()
+	l.work()
+}
+
 // The release gets the deletion from a node that has only the room's tombstone.
 //
 //fjord:soak waits until the ended room has become a tombstone
