@@ -36,6 +36,9 @@ type Ticket struct {
 	Replace bool `json:",omitzero"` // the claim of a join token
 	// JoinsMove is for a client whose move begins with a new websocket. That must not wait for the move to end.
 	JoinsMove bool
+	// Finishes is for a websocket on a draining node whose media have moved. It passes its last requests on,
+	// and its handler then closes it.
+	Finishes bool `json:"-"`
 }
 
 // Session identifies the token and the client of a peer's latest connection.

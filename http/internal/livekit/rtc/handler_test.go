@@ -199,6 +199,32 @@ func TestWebsocketOutlastsAMove(t *testing.T) {
 	p.closes(websocket.StatusServiceRestart)
 }
 
+// The websocket of a resume stays open until the SDK has finished that resume.
+func TestDrainingNodeForwardsRequestsUntilItCloses(t *testing.T) {
+	l := start(t, true)
+	first := l.enter(tokenOf("ana", "", ""))
+	p := l.dial(first.resumption())
+	l.frame()
+	p.ping()
+	l.frame()
+	l.draining.Store(true)
+	l.sink.Load().Close(1012, "Moved, connect again")
+	if h := l.frame().Hello; h == nil || !h.Continues {
+		t.Fatalf("the new media node gets %+v", h)
+	}
+	if repeated := l.frame().Number; repeated != 1 {
+		t.Errorf("request %d is repeated", repeated)
+	}
+	for {
+		if _, _, err := p.ws.Read(l.ctx); err != nil {
+			if websocket.CloseStatus(err) != websocket.StatusServiceRestart {
+				t.Error(err)
+			}
+			return
+		}
+	}
+}
+
 func TestClientsReturnAfterACrashOrAStop(t *testing.T) {
 	l := start(t, true)
 	p := l.enter(tokenOf("ana", "", ""))

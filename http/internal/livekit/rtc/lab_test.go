@@ -79,7 +79,7 @@ type lab struct {
 }
 
 func (l *lab) Join(ctx context.Context, id room.ID, peer string, s room.PeerSink) (room.PeerSession, error) {
-	if l.draining.Load() {
+	if l.draining.Load() && !admit.TicketOf(s).Finishes {
 		return nil, room.ErrDraining
 	}
 	l.sink.Store(s.(*sink))

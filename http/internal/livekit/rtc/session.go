@@ -53,14 +53,15 @@ type session struct {
 	settled   time.Time   // see admit.ResumeTime
 	dismissed atomic.Bool // the client has been sent a leave
 
-	mu       sync.Mutex // held during a join, so that requests wait for it
-	join     *join
-	sid      string
-	sink     *sink
-	peer     room.PeerSession // nil: not joined
-	recent   requests
-	rejoins  int
-	rejoined time.Time
+	mu        sync.Mutex // held during a join, so that requests wait for it
+	join      *join
+	sid       string
+	sink      *sink
+	peer      room.PeerSession // nil: not joined
+	recent    requests
+	rejoins   int
+	rejoined  time.Time
+	finishing bool // see finishRequests
 }
 
 func newSession(h *Handler, j *join, c client) *session {
@@ -101,7 +102,7 @@ func (s *session) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.attach(ctx, peer.ID, admit.Ticket{Expired: true, JoinsMove: s.sink == nil})
+	return s.attach(ctx, peer.ID, admit.Ticket{Expired: true, JoinsMove: s.sink == nil, Finishes: s.finishing})
 }
 
 // attach is called with s.mu held.
@@ -195,6 +196,9 @@ func (s *session) closed(by *sink, code websocket.StatusCode, reason string) {
 		s.dismiss(leave{lkpb.DisconnectReason_CONNECTION_TIMEOUT, lkpb.LeaveRequest_RECONNECT}, reason)
 	case code != websocket.StatusServiceRestart:
 		s.dismiss(leaveForClose(code, reason), reason)
+	case s.handler.Draining():
+		s.finishRequests(reason)
+		s.dismiss(leave{lkpb.DisconnectReason_MIGRATION, lkpb.LeaveRequest_RESUME}, room.ErrDraining.Error())
 	default:
 		if err := s.rejoin(); err != nil {
 			leave, _ := leaveForResume(err)
@@ -203,11 +207,20 @@ func (s *session) closed(by *sink, code websocket.StatusCode, reason string) {
 	}
 }
 
+// finishRequests follows a move that this websocket has begun, although the websocket must end soon. SDKs
+// repeat neither the requests that waited for the move, nor those that they send until then. s.mu is held.
+func (s *session) finishRequests(closeReason string) {
+	if s.finishing || !strings.HasPrefix(closeReason, "Moved") || time.Since(s.settled) > rejoinLimit {
+		return
+	}
+	s.finishing = true
+	if err := s.rejoin(); err != nil {
+		s.log.Info("requests that a LiveKit client sends during its move may be lost", "cause", causeForResume(err))
+	}
+}
+
 // rejoin is called with s.mu held.
 func (s *session) rejoin() error {
-	if s.handler.Draining() {
-		return room.ErrDraining
-	}
 	if time.Since(s.rejoined) > rejoinLimit {
 		s.rejoins = 0
 	}
