@@ -69,7 +69,7 @@ func rules() []rule {
 		{"cluster/internal/cordon", nil},
 		{"cluster/internal/replica", []string{"internal/roomrecord", "cluster/internal/placement", "room", "internal/admit"}},
 		{"cluster/internal/resend", nil},
-		{"cluster/internal/tombstone", []string{"room", "internal/admit", "internal/logx", "internal/statestore"}},
+		{"cluster/internal/tombstone", []string{"room", "internal/statestore"}},
 		{"cluster/internal/frames", nil},
 		{"cluster/internal/outbox", []string{"cluster/internal/replica", "room"}},
 		{"cluster/internal/span", []string{"internal/grant", "internal/roomstore", "internal/roomrecord", "internal/agentwire", "cluster/internal/frames", "cluster/internal/membership", "cluster/internal/outbox", "cluster/internal/placement", "cluster/internal/replica", "room", "internal/run", "internal/admit", "internal/statestore"}},

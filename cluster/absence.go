@@ -5,10 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/tombstone"
 	"github.com/fjord-media/fjord/room"
 )
@@ -16,6 +20,9 @@ import (
 // Without replicas, the other nodes report the rooms of an absent node as crashed. The backend may
 // then delete those rooms or their peers. This file records that in tombstones, and yield.go applies
 // them on the node that returns. Release 0.5.0 also records the creation of a room that way.
+//
+// A deletion is recorded also when no node seems to be absent, because a node may be unknown to this one,
+// may have yet to hand its room over, or may later return to a backup.
 //
 // A room yields only to a tombstone that is later than both the room and its own node's tombstone.
 // Every connected node gets each tombstone, so an offset between clocks cannot end a room that was
@@ -32,6 +39,9 @@ const (
 // next room with that id is later by that node's clock too.
 const clockTolerance = 250 * time.Millisecond
 
+// storeWait bounds how long a slow disk delays the response to a deletion while no node is known to be absent.
+const storeWait = 250 * time.Millisecond
+
 // absence reconciles the rooms of nodes that were absent. A nil one does nothing.
 type absence struct {
 	*Router
@@ -43,11 +53,17 @@ type absence struct {
 	// rejoining is true from the start of a node that was in a cluster until it is ready.
 	rejoining atomic.Bool
 	waiting   chan struct{} // closed when the node is ready, but still holds its stored rooms
+	missed    atomic.Int64  // the tombstones since all nodes were last present
+	merging   sync.Map      // the ids of the rooms that this node is handing over
 }
 
 type tombstoneEntry struct {
 	Key  string
 	Time int64
+	// Deleted is false from release 0.5.0, whose tombstone may stand for the creation of a room that runs.
+	Deleted bool `json:",omitzero"`
+	// Merging says that the newer room may have absorbed the deleted one.
+	Merging bool `json:",omitzero"`
 }
 
 func newAbsence(c *Cluster, opts Options, copies *storedCopies) (*absence, error) {
@@ -55,7 +71,11 @@ func newAbsence(c *Cluster, opts Options, copies *storedCopies) (*absence, error
 	if !ok || opts.Spanning != nil {
 		return nil, nil //nolint:nilnil // the replica has tombstones of its own
 	}
-	table, err := tombstone.Open(opts.Store, c.log)
+	// Its own tombstone protects a room that looks older than the deletion because of an offset between clocks.
+	table, err := tombstone.Open(opts.Store, func(key string, at int64) bool {
+		h, held := local.Holding(room.ID(key))
+		return held && h.Life < at
+	})
 	a := &absence{
 		Router: c.router, table: table, rooms: local, copies: copies, askAll: c.Ask, waiting: make(chan struct{}),
 		moved: func(owner string, id room.ID) {
@@ -64,7 +84,8 @@ func newAbsence(c *Cluster, opts Options, copies *storedCopies) (*absence, error
 			}
 		},
 	}
-	local.OnTimeout(func(id room.ID) { c.router.deleteTwin(id, time.Now()) })
+	local.OnTimeout(func(id room.ID) { a.record(a.newEntry(id, "", time.Now())) })
+	local.SetDeletions(table)
 	a.rejoining.Store(table.ClusterSize() > 1)
 	return a, err
 }
@@ -111,72 +132,157 @@ func (a *absence) anyAbsent() bool {
 		len(a.members.Select(func(x *member) bool { return x.Fjord && (!x.Connected || x.PingOverdue) })) > 0
 }
 
-// recordDeletion precedes the response "not found" to a deletion.
+func (a *absence) newEntry(id room.ID, member string, at time.Time) tombstoneEntry {
+	key := tombstone.Key(id, member)
+	_, merging := a.merging.Load(id)
+	return tombstoneEntry{Key: key, Time: a.table.Next(key, at), Deleted: true, Merging: merging}
+}
+
+// recordDeletion precedes the response "not found" to a deletion. If a node is known to be absent, the
+// tombstone is the deletion's only effect, so the response waits until all others have stored it.
 func (a *absence) recordDeletion(ctx context.Context, d deletion) error {
-	key := tombstone.Key(d.room, d.member)
-	if a == nil || !a.anyAbsent() {
+	if a == nil {
 		return nil
 	}
 	// Not every routing mode has searched, and a tombstone must not end a room of a connected node. A room
 	// that only lacks the peer may yet absorb one that has it.
 	if errors.Is(d.result, room.ErrNotFound) {
-		if _, err := a.directory.search(ctx, d.room); err == nil {
-			return nil
-		} else if !errors.Is(err, room.ErrNotFound) {
-			return fmt.Errorf("find room %s: %w", d.room, err)
+		err := a.findOnFjord(ctx, d.room)
+		if !errors.Is(err, room.ErrNotFound) {
+			return err
 		}
+	}
+	entry := a.newEntry(d.room, d.member, d.began)
+	if !a.anyAbsent() {
+		a.record(entry)
+		a.awaitRecord(ctx, entry)
+		return a.enforce(ctx, entry)
 	}
 	if d.member == "" && a.local.revoke != nil && a.others.EndedOnAbsentNode(d.room) {
 		a.local.revoke(ctx, d.room, d.began.UnixMilli()) // as its own node would have
 	}
-	everywhere, err := a.spread(ctx, tombstoneEntry{key, a.table.Next(key, d.began)})
-	if !everywhere {
+	if _, err := a.add(ctx, entry); err != nil {
+		return err
+	}
+	if !a.spread(ctx, entry) {
 		time.Sleep(clockTolerance)
 	}
-	return err
+	return nil
 }
 
-// recordTwinDeletion does not delay the response, because the room that the client knows has ended.
-func (a *absence) recordTwinDeletion(id room.ID, began time.Time) {
-	key := tombstone.Key(id, "")
-	if a == nil || !tombstone.Valid(key) || !a.anyAbsent() {
+// findOnFjord returns nil if a node that applies tombstones has a room. room.ErrNotFound.
+func (a *absence) findOnFjord(ctx context.Context, id room.ID) error {
+	if a.local.Has(id) {
+		return nil
+	}
+	rejoining := a.isRejoining()
+	servers := slices.DeleteFunc(a.directory.servers(id), func(x member) bool { return x.Identified && !x.Fjord })
+	_, err := a.directory.query(ctx, id, servers, searchLimit)
+	if rejoining && errors.Is(err, room.ErrNotFound) {
+		err = room.ErrCatchingUp
+	}
+	if err != nil {
+		return fmt.Errorf("find room %s: %w", id, err)
+	}
+	return nil
+}
+
+// recordTwinDeletion follows a successful deletion. That of a peer matters only while its room is being handed over.
+func (a *absence) recordTwinDeletion(ctx context.Context, d deletion) {
+	if a == nil {
 		return
 	}
-	entry := tombstoneEntry{key, a.table.Next(key, began)}
-	a.group.Go("tombstone", func(ctx context.Context) error {
-		if _, err := a.spread(ctx, entry); err != nil && ctx.Err() == nil {
-			a.log.Warn("cannot store a tombstone; an absent node may bring back another room with this id", "room_id", id, "error", err)
+	if entry := a.newEntry(d.room, d.member, d.began); d.member == "" || entry.Merging {
+		a.record(entry)
+		if a.isCustom(d.room) { // other ids are rarely used again
+			a.awaitRecord(ctx, entry)
 		}
+	}
+}
+
+// record puts a tombstone in the table, and sends it to the other nodes. It does not block.
+func (a *absence) record(entry tombstoneEntry) {
+	if !tombstone.Valid(entry.Key) {
+		return
+	}
+	a.set(entry)
+	a.group.Go("tombstone", func(ctx context.Context) error {
+		a.spread(ctx, entry)
 		return nil
 	})
 }
 
-// spread stores a tombstone here, and then on the other nodes.
-func (a *absence) spread(ctx context.Context, entry tombstoneEntry) (everywhere bool, err error) {
-	if _, err := a.add(ctx, entry); err != nil {
-		return false, err
+// awaitRecord does not fail the deletion, because the tombstone is in memory, and its write stays queued.
+func (a *absence) awaitRecord(ctx context.Context, entry tombstoneEntry) {
+	ctx, cancel := context.WithTimeout(ctx, storeWait)
+	defer cancel()
+	if err := a.table.Await(ctx, entry.Key); err != nil && ctx.Err() == nil {
+		a.trouble.Log(slog.LevelWarn, "tombstone write", "cannot store a tombstone; after a restart, an absent node may bring back a deleted room", "error", err)
 	}
-	request, _ := json.Marshal(entry) // a string and an integer
+}
+
+// set warns only when a node has missed more than the table holds, because a busy cluster fills the table in normal use.
+func (a *absence) set(entry tombstoneEntry) {
+	a.table.Set(entry.Key, entry.Time)
+	if !a.anyAbsent() {
+		a.missed.Store(0)
+	} else if a.missed.Add(1)%tombstone.Limit == 0 {
+		a.table.MarkIncomplete()
+		a.log.Warn("too many rooms were deleted while a node was absent, dropping the oldest tombstones; "+
+			"a node that has been absent since then may bring back a deleted room", "limit", tombstone.Limit)
+	}
+}
+
+// spread reports whether all connected nodes have stored a tombstone.
+func (a *absence) spread(ctx context.Context, entry tombstoneEntry) bool {
+	request, _ := json.Marshal(entry) // it has only plain values
 	stored := 0
 	for _, response := range a.askAll(ctx, tombstoneAdd, request) {
 		if response.Err == nil {
 			stored++
 		}
 	}
-	return stored == len(a.members.allFjord()), nil
+	return stored == len(a.members.allFjord())
 }
 
 func (a *absence) add(ctx context.Context, entry tombstoneEntry) (bool, error) {
 	if !tombstone.Valid(entry.Key) {
 		return false, fmt.Errorf("invalid tombstone %.64q", entry.Key)
 	}
-	// A drained node is connected, but its ids are free.
-	if h, ok := a.rooms.Holding(room.ID(entry.Key)); ok && h.Suspended && a.outlives(entry, h) {
+	if h, held := a.rooms.Holding(room.ID(entry.Key)); held && a.outlives(entry, h) && endsAtOnce(entry, h) {
 		if err := a.yield(ctx, h, ""); err != nil {
 			return false, err
 		}
 	}
-	return true, a.table.Add(ctx, entry.Key, entry.Time)
+	a.set(entry)
+	return true, errors.Join(a.enforce(ctx, entry), a.table.Await(ctx, entry.Key))
+}
+
+// endsAtOnce reports whether a room is known to be from before a deletion that has just happened. One that
+// this node has created within the last seconds may only look so, because of an offset between clocks.
+func endsAtOnce(entry tombstoneEntry, h room.Holding) bool {
+	return h.Suspended || entry.Deleted && (h.Stored || entry.Merging || time.Since(time.UnixMicro(h.Life)) > membership.SuspectAfter)
+}
+
+// enforce removes the member of a tombstone that is in the table. A room that absorbs another reads the table,
+// so the member is removed in either order.
+func (a *absence) enforce(ctx context.Context, entry tombstoneEntry) error {
+	id, member := tombstone.Split(entry.Key)
+	h, held := a.rooms.Holding(id)
+	if member == "" || !held {
+		return nil
+	}
+	if !h.Suspended { // it keeps its components, because the request may have named one as a peer
+		err := a.rooms.RemovePeer(ctx, id, member, "")
+		if errors.Is(err, room.ErrNotFound) || errors.Is(err, room.ErrPeerNotFound) {
+			return nil
+		}
+		return err
+	}
+	if !slices.Contains(h.Members, member) {
+		return nil
+	}
+	return a.rooms.YieldMemberAt(ctx, id, member, time.UnixMicro(entry.Time))
 }
 
 // outlives reports whether a tombstone is later than a room of this node.
@@ -187,6 +293,8 @@ func (a *absence) outlives(entry tombstoneEntry, h room.Holding) bool {
 type tombstoneQuery struct {
 	From string
 	Keys []string
+	// Relay includes the tombstones of the nodes that the receiver reaches. The sender may not have connected to them yet.
+	Relay bool `json:",omitzero"`
 }
 
 type foundTombstone struct {
@@ -194,13 +302,22 @@ type foundTombstone struct {
 	Owner string `json:",omitzero"` // of another room with that id
 }
 
-func (a *absence) read(_ context.Context, q tombstoneQuery) (found []foundTombstone, _ error) {
+func (a *absence) read(ctx context.Context, q tombstoneQuery) (found []foundTombstone, _ error) {
+	if q.Relay {
+		request, _ := json.Marshal(tombstoneQuery{From: q.From, Keys: q.Keys}) // strings
+		for _, response := range a.askAll(ctx, tombstoneRead, request) {
+			var theirs []foundTombstone
+			if response.Err == nil && json.Unmarshal(response.JSON, &theirs) == nil {
+				found = append(found, theirs...)
+			}
+		}
+	}
 	for _, key := range q.Keys {
 		at := a.table.Time(key)
 		if at == 0 {
 			continue
 		}
-		x := foundTombstone{tombstoneEntry: tombstoneEntry{key, at}}
+		x := foundTombstone{tombstoneEntry: tombstoneEntry{Key: key, Time: at}}
 		for _, name := range a.others.Holders(room.ID(key)) {
 			if name != q.From {
 				x.Owner = name

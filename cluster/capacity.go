@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/cpuload"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
@@ -43,8 +42,8 @@ type capacity struct {
 	// revoke, decide and webhookURL are those of Options.
 	revoke func(ctx context.Context, id room.ID, until int64)
 	decide func(context.Context, admit.Decided)
-	// deleted follows the deletion of a room. It may be nil.
-	deleted    func(id room.ID, began time.Time)
+	// deleted follows the deletion of a room or a peer. It may be nil.
+	deleted    func(context.Context, deletion)
 	webhookURL string
 	address    string // likewise
 	stores     bool   // the node has a state file

@@ -37,6 +37,7 @@ func (a *absence) exchange(ctx context.Context, name string, info fishjam.Info) 
 		return
 	}
 	a.table.RaiseClusterSize(len(a.members.allFjord()) + 1)
+	a.table.Begin(time.Now())
 	applied := a.applyFrom(name)
 	ctx, cancel := context.WithTimeout(ctx, listLimit+a.margin(name)) // the rest of the probe needs time too
 	defer cancel()
@@ -80,7 +81,7 @@ func (a *absence) applyFrom(name string) <-chan struct{} {
 }
 
 func (a *absence) applyAll(ctx context.Context, name string) {
-	a.retry(ctx, name, "cannot apply the tombstones of a member, retrying", func() error { return a.apply(ctx, name, a.rooms.Holdings()) })
+	a.retry(ctx, name, "cannot apply the tombstones of a member, retrying", func() error { return a.apply(ctx, name, a.rooms.Holdings(), false) })
 }
 
 // retry repeats a request to a node until it succeeds, or the connection ends.
@@ -100,7 +101,7 @@ func (a *absence) retry(ctx context.Context, name, warning string, request func(
 	}
 }
 
-func (a *absence) apply(ctx context.Context, name string, holdings map[room.ID]room.Holding) error {
+func (a *absence) apply(ctx context.Context, name string, holdings map[room.ID]room.Holding, relay bool) error {
 	if err := a.compareDisks(ctx, name, holdings); err != nil {
 		return err
 	}
@@ -113,7 +114,7 @@ func (a *absence) apply(ctx context.Context, name string, holdings map[room.ID]r
 	}
 	for page := range slices.Chunk(keys, tombstonePage) {
 		var found []foundTombstone
-		err := a.askJSON(ctx, name, tombstoneRead, tombstoneQuery{a.self, page}, &found)
+		err := a.askJSON(ctx, name, tombstoneRead, tombstoneQuery{a.self, page, relay}, &found)
 		if errors.Is(err, ErrUnknownQuestion) {
 			return nil
 		}
@@ -136,7 +137,7 @@ func (a *absence) applyOne(ctx context.Context, x foundTombstone, h room.Holding
 		return a.yield(ctx, h, x.Owner)
 	}
 	a.log.Info("Removing a peer or component that was deleted while this node was absent", "room_id", h.ID, "id", member)
-	return a.rooms.YieldMember(ctx, h.ID, member)
+	return a.rooms.YieldMemberAt(ctx, h.ID, member, time.UnixMicro(x.Time))
 }
 
 // yield ends a room. successor is the node of a newer room with its id, if one is known.
@@ -178,7 +179,9 @@ func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) err
 	// A node that reports no life stores no rooms, so its room is newer than a suspended one.
 	yields := life == 0 && h.Suspended
 	if err == nil && life > h.Life {
-		yields, err = a.handOver(ctx, other, h)
+		a.merging.Store(id, true)
+		defer a.merging.Delete(id)
+		yields, err = true, a.handOver(ctx, other, h, life)
 	} else if err == nil && life == h.Life {
 		yields, err = a.prevails(ctx, name, id)
 	}
@@ -193,26 +196,35 @@ func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) err
 	return err
 }
 
-// handOver gives the newer room of another node all that the backend has not deleted, and reports whether
-// this one is to yield. Beside a node of an earlier release, a stored room stays for the sake of its links.
-func (a *absence) handOver(ctx context.Context, to fishjam.Remote, h room.Holding) (bool, error) {
-	if err := a.apply(ctx, to.Node, map[room.ID]room.Holding{h.ID: h}); err != nil {
-		return false, err
+// handOver gives the newer room of another node all that the backend has not deleted. It gives nothing unless
+// both nodes were recording deletions when that room was created, which the other node checks for itself.
+func (a *absence) handOver(ctx context.Context, to fishjam.Remote, h room.Holding, newer int64) error {
+	if err := a.apply(ctx, to.Node, map[room.ID]room.Holding{h.ID: h}, true); err != nil {
+		return err
 	}
-	if _, held := a.rooms.Holding(h.ID); !held || a.table.Time(tombstone.Key(h.ID, "")) > h.Life {
-		return true, nil
+	if _, held := a.rooms.Holding(h.ID); !held || a.table.Deleted(h.ID, "") > h.Life {
+		return nil
 	}
-	action, err := a.rooms.Handover(ctx, h)
-	if action != nil {
-		err = roomsOn(a.client, to).Moderate(ctx, h.ID, action)
+	var err error
+	if since := a.table.CompleteSince(); since == 0 || since > newer {
+		err = room.ErrUnsupported
+	} else {
+		err = a.sendRoom(ctx, to, h)
 	}
 	if errors.Is(err, room.ErrUnsupported) || errors.Is(err, room.ErrNoModeration) {
-		if h.Stored {
-			a.log.Warn("room exists on two nodes, which merge them once both run this release", "room_id", h.ID, "other_node", to.Node)
-		}
-		return !h.Stored, nil
+		a.log.Warn("the links of a room end, because its id was created again while a node ran an older release or was new to the cluster",
+			"room_id", h.ID, "other_node", to.Node)
+		return nil
 	}
-	return true, err
+	return err
+}
+
+func (a *absence) sendRoom(ctx context.Context, to fishjam.Remote, h room.Holding) error {
+	action, err := a.rooms.Handover(ctx, h)
+	if action == nil {
+		return err
+	}
+	return roomsOn(a.client, to).Moderate(ctx, h.ID, action)
 }
 
 // awaitCluster returns when the stored rooms may run. A silent host delays the node by returnDelay at most.

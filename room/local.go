@@ -77,12 +77,13 @@ type Local struct {
 	suspended   suspensions
 	calls       callLog
 	connections connections
-	changed     atomic.Pointer[func(ID)] // see OnComponentSaved
-	finished    atomic.Pointer[func(ID)] // see OnComponentFinished
-	timedOut    atomic.Pointer[func(ID)] // see OnTimeout
-	count       atomic.Int64             // rooms, those being created included
-	tracks      atomic.Int64             // forwarded tracks of all rooms
-	tombstones  atomic.Int64             // written since the start
+	changed     atomic.Pointer[func(ID)]  // see OnComponentSaved
+	finished    atomic.Pointer[func(ID)]  // see OnComponentFinished
+	timedOut    atomic.Pointer[func(ID)]  // see OnTimeout
+	deletions   atomic.Pointer[Deletions] // see SetDeletions
+	count       atomic.Int64              // rooms, those being created included
+	tracks      atomic.Int64              // forwarded tracks of all rooms
+	tombstones  atomic.Int64              // written since the start
 	lastLife    atomic.Int64
 	draining    atomic.Bool
 	stopped     atomic.Bool // StopAll was called, and the drain not cancelled since

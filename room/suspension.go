@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"sync"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/roomrecord"
 )
@@ -198,10 +199,16 @@ func (l *Local) Yield(ctx context.Context, id ID, life int64, replaced bool) (bo
 
 // YieldMember removes a peer or component that the cluster has deleted without this node.
 func (l *Local) YieldMember(ctx context.Context, id ID, member string) error {
+	return l.YieldMemberAt(ctx, id, member, time.Now())
+}
+
+// YieldMemberAt is YieldMember with the time of the deletion, after which a suspended room accepts new join tokens of the peer.
+func (l *Local) YieldMemberAt(ctx context.Context, id ID, member string, at time.Time) error {
 	l.stopping.Lock()
 	defer l.stopping.Unlock()
 	if _, ok := l.suspended.get(id); ok {
-		return l.acknowledge(ctx, id, l.disk().DropMember(id, member))
+		_ = l.store.Flush(ctx) // as in restoreAll
+		return l.acknowledge(ctx, id, l.disk().DropMember(id, member, at))
 	}
 	err := l.RemovePeer(ctx, id, member, "")
 	if errors.Is(err, ErrPeerNotFound) {

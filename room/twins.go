@@ -2,9 +2,13 @@ package room
 
 import (
 	"context"
+	"log/slog"
+	"maps"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/actor"
 	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/roomstore"
 	roomtype "github.com/fjord-media/fjord/internal/roomtype"
 )
 
@@ -39,7 +43,12 @@ func (r *roomActor) absorb(self *actor.Self, a roomtype.Absorb) error {
 	if l.stopped.Load() { // StopAll has decided which rooms it keeps
 		return ErrUnreachable
 	}
-	err := r.edit(self, func(e *roomrecord.Edit) error {
+	records, err := r.withoutDeleted(a.Records)
+	if records == nil {
+		return err
+	}
+	a.Records = records
+	err = r.edit(self, func(e *roomrecord.Edit) error {
 		if earlier, found := l.disk().Ended(r.entry.id); found { // the older room may be a copy of that one
 			e.Follow(earlier)
 		}
@@ -48,6 +57,51 @@ func (r *roomActor) absorb(self *actor.Self, a roomtype.Absorb) error {
 	})
 	l.webhookChanged(r.entry.id, r.record.Config().Webhook())
 	return err
+}
+
+// Deletions is what a cluster has recorded of deleted rooms and members, with times in Unix microseconds.
+// Its methods must not block.
+type Deletions interface {
+	// Deleted is the time of the last deletion of a member, or of the room if member is empty. It is 0 for none.
+	Deleted(id ID, member string) int64
+	// CompleteSince is the time before which deletions may be missing. It is 0 if any may be.
+	CompleteSince() int64
+}
+
+// SetDeletions keeps a room from taking over what was deleted of an older room with its id.
+func (l *Local) SetDeletions(d Deletions) { l.deletions.Store(&d) }
+
+// withoutDeleted returns what this room may take over of an older one, or nil. It runs in the room's actor,
+// so that no deletion can finish between the check and the merge.
+func (r *roomActor) withoutDeleted(records map[string][]byte) (map[string][]byte, error) {
+	id, set := r.entry.id, r.entry.local.deletions.Load()
+	if set == nil {
+		return records, nil
+	}
+	deletions := *set
+	older, err := roomrecord.Decode(id, records)
+	// A second copy of an absorbed room, as from a backup, has the peers that were deleted since the merge.
+	if err != nil || deletions.Deleted(id, "") > older.Life.At.Time || r.record.Continues(older.Life.At.Time) {
+		return nil, err
+	}
+	if since := deletions.CompleteSince(); since == 0 || since > r.entry.life {
+		r.entry.log(slog.LevelWarn, "The links of an older room with this id end, because this node cannot tell whether that room was deleted")
+		return nil, nil
+	}
+	records = maps.Clone(records)
+	for _, member := range older.Members() {
+		at := deletions.Deleted(id, member)
+		if at == 0 {
+			continue
+		}
+		changes, err := roomstore.Removal(id, records, member, time.UnixMicro(at))
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(records, changes)
+	}
+	maps.DeleteFunc(records, func(_ string, value []byte) bool { return value == nil })
+	return records, nil
 }
 
 // OnTimeout sets a function that a room calls before a timeout ends it, unless the backend has not chosen

@@ -4,6 +4,7 @@ package roomstore
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/roomrecord"
@@ -58,12 +59,44 @@ func (r Rooms) LocalAmong(wanted func(room.ID) bool) (rooms []*roomrecord.Stored
 }
 
 // DropMember removes a peer or a component from a room that does not run.
-func (r Rooms) DropMember(id room.ID, member string) error {
-	records, err := roomrecord.WithoutMember(member, r.reader(id))
+func (r Rooms) DropMember(id room.ID, member string, at time.Time) error {
+	records, err := r.Records(id)
+	if err != nil || len(records) == 0 {
+		return err
+	}
+	changes, err := Removal(id, records, member, at)
 	if err == nil {
-		r.Update(id, records)
+		r.Update(id, changes)
 	}
 	return err
+}
+
+// Removal returns the records to write, so that a room loses a peer or a component. A peer leaves
+// the tombstone that refuses its join tokens up to a time.
+func Removal(id room.ID, records map[string][]byte, member string, at time.Time) (map[string][]byte, error) {
+	stored, err := roomrecord.Decode(id, records)
+	if err != nil {
+		return nil, err
+	}
+	e := roomrecord.Edit{
+		Record: &roomrecord.Record{Header: roomrecord.Header{ID: id}},
+		Caller: roomrecord.Caller{Clock: &roomrecord.Clock{Node: roomrecord.Local}, Now: time.Now()},
+	}
+	e.Restore(stored)
+	p := e.Entry(member)
+	if p == nil {
+		return roomrecord.WithoutMember(member, func(name string) ([]byte, error) { return records[name], nil })
+	}
+	if !p.Visible() {
+		return map[string][]byte{}, nil
+	}
+	before := e.Export()
+	e.Now = at
+	err = e.RemovePeer(member, "")
+	changes := e.Export()
+	// The other records stay as they are, because Restore has changed them for a room that runs.
+	maps.DeleteFunc(changes, func(name string, value []byte) bool { return bytes.Equal(value, before[name]) })
+	return changes, err
 }
 
 func (r Rooms) reader(id room.ID) func(name string) ([]byte, error) {

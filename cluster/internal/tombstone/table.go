@@ -1,5 +1,5 @@
-// Package tombstone records the deletions that a cluster without replicas has served
-// while a node was absent, so that the node's rooms yield to them when it returns.
+// Package tombstone records the deletions that a cluster without replicas has served, so that
+// the rooms of a node that was absent, or has an old disk, yield to them when it returns.
 //
 // A tombstone is a key and a time in Unix microseconds. It ends every room with that id, or every peer
 // or component with that id, whose room was created earlier.
@@ -7,16 +7,14 @@ package tombstone
 
 import (
 	"cmp"
+	"container/list"
 	"context"
-	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/admit"
-	"github.com/fjord-media/fjord/internal/logx"
 	"github.com/fjord-media/fjord/internal/statestore"
 	"github.com/fjord-media/fjord/room"
 )
@@ -29,7 +27,9 @@ const (
 
 	// sizeGroup is the record of ClusterSize. No key begins with the separator.
 	sizeGroup = separator + "size"
-	separator = "\n"
+	// sinceGroup is the record of CompleteSince. Release 0.5.0 takes it for a tombstone that matches nothing.
+	sinceGroup = separator + "since"
+	separator  = "\n"
 )
 
 // Key is that of a room if member is empty, and otherwise of its peer or component.
@@ -55,41 +55,48 @@ func Valid(key string) bool {
 // Table has the tombstones of a node. It is the format tombstones-1: each key is a group of the
 // state file, whose one record is the time in decimal.
 type Table struct {
-	times admit.Revocations[string]
-	store *statestore.Store
+	store  *statestore.Store
+	needed func(key string, at int64) bool
 
-	mu   sync.Mutex
-	size int64
+	mu    sync.Mutex
+	keys  map[string]*list.Element
+	order list.List // of entries, the oldest first
+	size  int64
+	since int64
 }
 
-// Open reads the table from a store, which may be nil.
-func Open(store *statestore.Store, log *slog.Logger) (*Table, error) {
-	t := &Table{times: admit.Revocations[string]{Limit: Limit}, store: store}
-	var stored []admit.Revocation[string]
+type entry struct {
+	key string
+	at  int64
+}
+
+// Open reads the table from a store, which may be nil. A tombstone outlasts the Limit while needed
+// reports true. That function must not use the table.
+func Open(store *statestore.Store, needed func(key string, at int64) bool) (*Table, error) {
+	t := &Table{store: store, needed: needed, keys: map[string]*list.Element{}}
+	var stored []entry
 	err := store.Groups(statestore.Tombstones, func(key string, records []statestore.Record) error {
 		value, err := strconv.ParseInt(string(records[0].Value), 10, 64)
-		if key == sizeGroup {
+		switch key {
+		case sizeGroup:
 			t.size = value
-		} else {
-			stored = append(stored, admit.Revocation[string]{Key: key, Until: value})
+		case sinceGroup:
+			t.since = value
+		default:
+			stored = append(stored, entry{key, value})
 		}
 		return err
 	})
-	slices.SortFunc(stored, func(a, b admit.Revocation[string]) int { return cmp.Compare(a.Until, b.Until) })
-	for _, r := range stored {
-		t.times.Add(r.Key, r.Until)
+	slices.SortFunc(stored, func(a, b entry) int { return cmp.Compare(a.at, b.at) })
+	for _, e := range stored {
+		t.keys[e.key] = t.order.PushBack(&e)
 	}
-	warnings := logx.NewRepeats(log)
-	t.times.OnChange(func(key string, at int64) {
-		if at != 0 {
-			t.put(key, at)
-			return
-		}
-		store.Drop(statestore.Tombstones, key)
-		warnings.Log(slog.LevelWarn, "tombstones", "too many rooms were deleted while a node was absent, dropping the oldest tombstones; "+
-			"a node that has been absent since then may bring back a deleted room", "limit", Limit)
-	})
 	return t, err
+}
+
+func entryOf(element *list.Element) *entry {
+	e, _ := element.Value.(*entry) // the list has nothing else
+	return e
 }
 
 func (t *Table) put(group string, value int64) {
@@ -97,15 +104,75 @@ func (t *Table) put(group string, value int64) {
 }
 
 // Time is 0 for a key without a tombstone.
-func (t *Table) Time(key string) int64 { return t.times.Until(key) }
+func (t *Table) Time(key string) int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if element := t.keys[key]; element != nil {
+		return entryOf(element).at
+	}
+	return 0
+}
+
+// Deleted implements room.Deletions.
+func (t *Table) Deleted(id room.ID, member string) int64 { return t.Time(Key(id, member)) }
 
 // Next is the time for a new tombstone. It is later than the present one, whatever the clock says.
 func (t *Table) Next(key string, at time.Time) int64 { return max(at.UnixMicro(), t.Time(key)+1) }
 
-// Add raises the time of a key, and returns when that is on disk. room.ErrNotStored.
-func (t *Table) Add(ctx context.Context, key string, at int64) error {
-	t.times.Add(key, at)
+// Set raises the time of a key, and queues the write.
+func (t *Table) Set(key string, at int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if earlier := t.keys[key]; earlier != nil {
+		if entryOf(earlier).at >= at {
+			return
+		}
+		t.order.Remove(earlier)
+	}
+	t.keys[key] = t.order.PushBack(&entry{key, at})
+	t.put(key, at)
+	for range min(2, len(t.keys)-Limit) { // the second makes up for one that was needed
+		oldest := t.order.Front()
+		e := entryOf(oldest)
+		if t.needed(e.key, e.at) {
+			t.order.MoveToBack(oldest)
+			continue
+		}
+		t.order.Remove(oldest)
+		delete(t.keys, e.key)
+		t.store.Drop(statestore.Tombstones, e.key)
+	}
+}
+
+// Await returns when the time of a key is on disk. room.ErrNotStored.
+func (t *Table) Await(ctx context.Context, key string) error {
 	return room.AwaitStored(ctx, t.store, statestore.Tombstones, room.ID(key), nil)
+}
+
+// CompleteSince is the time from which the table has recorded the deletions of a cluster, or 0. Earlier ones
+// were served by an older release, or with a state file that is lost.
+func (t *Table) CompleteSince() int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.since
+}
+
+// Begin sets CompleteSince, unless it is set.
+func (t *Table) Begin(now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.since == 0 {
+		t.since = now.UnixMicro()
+		t.put(sinceGroup, t.since)
+	}
+}
+
+// MarkIncomplete resets CompleteSince.
+func (t *Table) MarkIncomplete() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.since = 0
+	t.store.Drop(statestore.Tombstones, sinceGroup)
 }
 
 // ClusterSize is the most Fjord nodes that are known to have been connected at once, or 0. It lets

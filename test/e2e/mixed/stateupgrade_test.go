@@ -149,8 +149,8 @@ func TestRollingUpgradeWithoutSpanning(t *testing.T) {
 	}
 }
 
-// The release cannot take the stored room over, so both rooms run until its node is upgraded too.
-func TestLinksOutlastACreationDuringAnUpgrade(t *testing.T) {
+// The release records no deletion, so its room must not get the older links, before or after its node is upgraded.
+func TestDeletionThroughTheReleaseLasts(t *testing.T) {
 	t.Parallel()
 	release, found := testkit.ReleaseBinary(t, lastWithState1)
 	if !found {
@@ -161,15 +161,15 @@ func TestLinksOutlastACreationDuringAnUpgrade(t *testing.T) {
 	})
 	l := newAdmissionLab(t, c, `{"roomId":"weekly","persistent":true}`).issueLinks()
 	l.owner.Terminate()
+	responds(t, l.entry.Fjord, http.StatusNotFound, http.MethodDelete, "/room/weekly", "")
 	responds(t, l.entry.Fjord, http.StatusCreated, http.MethodPost, "/room", `{"roomId":"weekly","persistent":true}`)
 	l.owner.Binary, l.entry.Binary = "", ""
 	l.owner.Start()
-	l.owner.WaitLog(t, spanlab.Limit, "room exists on two nodes, which merge them")
-	responds(t, l.owner.Fjord, http.StatusOK, http.MethodPost, "/call/info", l.invitation)
+	l.owner.WaitLog(t, spanlab.Limit, "the links of a room end")
+	l.haveEnded(http.StatusNotFound)
 	l.entry.Terminate()
 	l.entry.Start()
-	l.merged()
-	l.work()
+	l.haveEnded(http.StatusNotFound)
 }
 
 // The release gets the deletion from a node that has only the room's tombstone.
