@@ -27,6 +27,24 @@ func (p *Peer) outdated() int64 {
 	return s.Outdated
 }
 
+// explained are the decisions with those of release 24202af3, as far as the times of the permissions and
+// attributes tell them. What they do not tell stays outdated.
+func (p Peer) explained() grant.Decisions {
+	if t := p.Tokens; p.outdated() > p.decisions().Summary().Outdated {
+		for g, name := range grant.Five.Each() {
+			p.note(p.decisions().Withdraw(g.If(t.Set[name] != 0), min(t.Set[name], t.Changed)))
+		}
+		p.note(p.decisions().Restore(p.held()&grant.Five, t.Changed))
+		attributes := t.AttributesSet()
+		if attributes == t.Issued { // the latest token has them
+			attributes--
+		}
+		p.note(grant.Outdate(min(attributes, t.Changed)))
+	}
+	p.note(grant.Outdate(p.outdated()))
+	return p.decisions().Own()
+}
+
 // refused is the time up to which a peer that is gone refuses all tokens of its identity, or 0.
 func (p *Peer) refused() int64 {
 	switch {
@@ -68,6 +86,7 @@ func (s *Record) refusesNewPeer(cfg room.PeerConfig, d grant.Decisions) bool {
 const evictedMark = "\x00evicted"
 
 func (e *Edit) evict(p Peer) {
+	p.note(p.explained())
 	if p.Identity.Value.Subject != "" && p.holdsDecision() {
 		e.mark(&p, evictedMark, true)
 	}
@@ -85,7 +104,7 @@ func revealed(cfg room.PeerConfig, d grant.Decisions) bool {
 // decide notes what a peer has lost or is denied, and what it holds again.
 func (p *Peer) decide(before *Peer, denied grant.Set, at int64) {
 	lost := before.held() &^ p.held()
-	p.note(grant.Outdate(before.outdated()))
+	p.note(before.explained())
 	if room.RestrictsAttributes(before.Identity.Value, p.Identity.Value) {
 		p.note(grant.Outdate(at))
 		p.Tokens.Changed = max(p.Tokens.Changed, at)

@@ -211,3 +211,38 @@ func TestGuestOfALockedRoomStaysMuted(t *testing.T) {
 		t.Error("it is heard again")
 	}
 }
+
+// Release 24202af3 has stored only the permission and its times.
+func TestRestrictionOfAnEarlierReleaseOutlastsAPlace(t *testing.T) {
+	for name, c := range map[string]struct {
+		attendsFirst, attributes bool
+		link                     error
+	}{"at once": {}, "after a visit": {attendsFirst: true}, "with changed attributes": {attributes: true, link: room.ErrTokenRevoked}} {
+		t.Run(name, func(t *testing.T) {
+			l := newDecisionLab(t)
+			link := room.PeerConfig{Identity: room.Identity{Subject: "ana", Attributes: `{"role":"host"}`}, Issued: l.Now.UnixMilli()}
+			l.must(l.join(link))
+			l.Now = l.Now.Add(time.Second)
+			p, silent := l.ana().Peer, room.Permissions{PublishAudio: new(false)}
+			p.Tokens.Request(l.Now, silent, c.attributes)
+			p.Tokens.Restrict(l.Now, p.Snapshot(), silent, p.Identity.Value)
+			l.permit(&p, silent)
+			l.commit(l.Header, p)
+			if c.attendsFirst {
+				l.must(l.join(link))
+			}
+			returns := func(token room.PeerConfig, want error) {
+				t.Helper()
+				if p := l.ana(); p != nil {
+					l.evict(p.Peer)
+				}
+				l.age()
+				if err := l.join(token); !errors.Is(err, want) || err == nil && l.ana().held().Has(grant.Audio) {
+					t.Fatalf("%v, want %v: %+v", err, want, l.ana())
+				}
+			}
+			returns(link, c.link)
+			returns(room.PeerConfig{Identity: link.Identity, Issued: l.Now.UnixMilli()}, nil)
+		})
+	}
+}

@@ -62,4 +62,6 @@ type Update struct {
 	Attributes map[string]Attribute `json:",omitempty"`
 	Meeting    Meeting              `json:",omitzero"`
 	Timers     *Timers              `json:",omitzero"`
+	// Absorbed are the lives that the present one continues. Releases up to f99d79c3 drop them.
+	Absorbed []Stamp `json:",omitempty"`
 }

@@ -8,12 +8,13 @@ func (s *Record) Continues(life int64) bool {
 	return life == 0 || life == s.Life.At.Time || slices.ContainsFunc(s.absorbed, func(at Stamp) bool { return at.Time == life })
 }
 
-// absorb records the lives that a merge has replaced without ending them.
-func (s *Record) absorb(lives ...Stamp) {
+// absorb records the lives that a merge has replaced without ending them, and returns the new ones.
+func (s *Record) absorb(lives ...Stamp) (added []Stamp) {
 	for _, life := range lives {
 		if life != s.Life.At && !s.Over(life) && !slices.Contains(s.absorbed, life) {
-			s.absorbed = append(s.absorbed, life)
+			s.absorbed, added = append(s.absorbed, life), append(added, life)
 		}
 	}
 	s.absorbed = slices.DeleteFunc(s.absorbed, s.Over)
+	return added
 }

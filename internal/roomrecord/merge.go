@@ -34,7 +34,8 @@ func (e *Edit) merge(u Update, authored bool) {
 
 	components := e.Running()
 	e.Header, news.Header = after, after
-	e.absorb(before.Life.At, u.Life.At)
+	news.Absorbed = append(e.absorb(before.Life.At, u.Life.At), e.absorb(u.Absorbed...)...)
+	changed = changed || len(news.Absorbed) > 0
 	tellChange := e.notifier(audience(authored, isHome))
 	if !goesOn {
 		tellChange = func(room.Event) {}

@@ -104,7 +104,7 @@ func (s *Record) EndedAt() time.Time { return s.touched }
 
 // Whole has all records of the room, with the tombstones of its peers.
 func (s *Record) Whole() Update {
-	u := Update{Header: s.Header, Components: s.components, Meeting: s.meeting, Attributes: s.attributes.records}
+	u := Update{Header: s.Header, Components: s.components, Meeting: s.meeting, Attributes: s.attributes.records, Absorbed: slices.Clone(s.absorbed)}
 	for _, p := range s.sorted() {
 		u.Peers = append(u.Peers, p.Peer)
 	}

@@ -43,6 +43,9 @@ func (t *TokenTimes) set(field string, at int64) bool {
 	return true
 }
 
+// AttributesSet is the time of the last request or token that has set attributes.
+func (t TokenTimes) AttributesSet() int64 { return t.Set[fieldAttributes] }
+
 // Request notes a request of the backend that sets some permissions, and perhaps attributes.
 func (t *TokenTimes) Request(now time.Time, permissions Permissions, attributes bool) {
 	at := t.Removed(now)

@@ -1,0 +1,26 @@
+package roomrecord
+
+import (
+	"testing"
+
+	room "github.com/fjord-media/fjord/internal/roomtype"
+)
+
+// The node of the older room may have merged the newer one before it sends its own.
+func TestAbsorbedLivesReachTheOtherCopies(t *testing.T) {
+	older, newer := newDesk(room.Config{}), newDesk(room.Config{})
+	life := older.Life.At.Time
+	newer.Life.At.Time += 1000
+	e := older.edit()
+	e.Merge(newer.Whole())
+	for name, u := range map[string]Update{"whole": older.Whole(), "change": e.Effects.Updates[0]} {
+		other := &desk{Record: Record{Header: newer.Header}, now: newer.now}
+		if other.edit().Merge(u); !other.Continues(life) {
+			t.Errorf("%s: the invitations of the older room have ended", name)
+		}
+	}
+	newer.edit().End(room.RoomEnded)
+	if newer.edit().Merge(older.Whole()); newer.Continues(life) {
+		t.Error("a deleted room continues")
+	}
+}
