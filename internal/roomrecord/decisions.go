@@ -52,6 +52,8 @@ func (p *Peer) refused() int64 {
 		return 0
 	case p.removedByRequest():
 		return p.revoked()
+	case p.Marked(mergedMark):
+		return 0
 	}
 	return p.outdated()
 }
@@ -127,6 +129,9 @@ func (e *Edit) decideByRequest(before, p *Peer, denied grant.Set) {
 func (e *Edit) applyToken(p *Peer, cfg room.PeerConfig, d grant.Decisions) {
 	before, asked := *p, cfg.Permissions
 	p.note(d)
+	if cfg.Issued == 0 && p.Signed {
+		p.note(grant.Decisions{hasPeerToken: 1})
+	}
 	if cfg = p.Tokens.Add(cfg, p.Snapshot(), e.Now); cfg.Identity.Attributes != "" {
 		p.Identity = write(e, cfg.Update(p.Identity.Value))
 	}
@@ -182,7 +187,7 @@ func (e *Edit) noteAdmission(before, p *Peer, cfg room.PeerConfig) {
 // lastOf is the newest tombstone of an identity, or nil.
 func (s *Record) lastOf(subject string) (last *PeerState) {
 	for _, p := range s.ofSubject(subject) {
-		if !p.Visible() && (last == nil || byAge(p, last) > 0) {
+		if !p.Visible() && !p.Marked(mergedMark) && (last == nil || byAge(p, last) > 0) {
 			last = p
 		}
 	}
@@ -195,7 +200,8 @@ func (p *Peer) mutes() []string {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(p.Muted.Value), func(name string) bool {
-		return name == hiddenMark || name == evictedMark || name == admit.MarkWaiting || name == admit.MarkPromoted || name == admit.MarkHost
+		return name == hiddenMark || name == evictedMark || name == mergedMark ||
+			name == admit.MarkWaiting || name == admit.MarkPromoted || name == admit.MarkHost
 	})
 }
 

@@ -20,6 +20,8 @@ type Caller struct {
 	Since int64
 	// NoHostTools says that a node of the room would not enforce them.
 	NoHostTools bool
+	// NoMerges says that a node of the room would revoke the tokens of a restricted peer that merges into another.
+	NoMerges bool
 	// MediaStarted says that the room has media with its codec, even if it is not InUse.
 	MediaStarted bool
 	// Part says that the record only follows a spanning room for its media on one node; see Put.

@@ -36,6 +36,8 @@ func (p *Peer) revoked() int64 {
 		return 0
 	case p.removedByRequest():
 		return p.Tokens.Removed(time.UnixMilli(cmp.Or(p.Removed.Value.At, p.Removed.At.Time/1000)))
+	case p.Marked(mergedMark):
+		return 0
 	}
 	return p.Tokens.Changed
 }
@@ -62,11 +64,10 @@ func (s *Record) isRevocation(p *PeerState) bool {
 		s.lastOf(p.class.subject) == p && slices.ContainsFunc(all, func(o *PeerState) bool { return !o.Visible() && o.holdsDecision() })
 }
 
-// withSubject finds the peer of an identity, and the time up to which its tokens are refused. If
-// both sides of a network partition have added one, the older counts.
+// withSubject finds the peer of an identity, and the time up to which its tokens are refused.
 func (s *Record) withSubject(subject string) (found *PeerState, revoked int64) {
 	for _, p := range s.ofSubject(subject) {
-		if revoked = max(revoked, p.refused()); p.Visible() && (found == nil || p.Added.Compare(found.Added) < 0) {
+		if revoked = max(revoked, p.refused()); p.Visible() && (found == nil || byClaim(p, found) < 0) {
 			found = p
 		}
 	}

@@ -102,6 +102,7 @@ func (s *Record) mergePeer(in Peer, now time.Time, tell func(room.Event)) bool {
 	}
 	p.stripped = false
 	s.reindex(p)
+	s.unsettled = s.unsettled || s.mayBeDuplicate(p, before.ID == "")
 	s.tokens.Merge(room.TokenTimes{Issued: p.Tokens.Issued, Ahead: p.Tokens.Ahead})
 	if before.Visible() != p.Visible() || before.Connected() != p.Connected() {
 		if p.Since = now; roomattr.RestartsTimeout(s.attributes.values, p.Identity.Value, !before.Connected() && !p.Visible()) {

@@ -24,6 +24,7 @@ type Record struct {
 	transient bool            // see Edit.Abandon
 	lapsed    bool            // see Edit.outlivedInvitations
 	suspended bool            // the room had occupants when its last node stopped
+	unsettled bool            // see Edit.mergeDuplicates
 	tokens    room.TokenTimes // Issued and Ahead of all join tokens that it has admitted
 	absorbed  []Stamp         // lives that began in a network partition and merged into the present one
 

@@ -131,15 +131,27 @@ func (e *Edit) expire(p Peer) {
 	e.commitMeeting(change, p)
 }
 
-// RemovePeer removes a peer for good.
+// RemovePeer removes a peer for good, with any other peer of its identity. room.ErrPeerNotFound.
 func (e *Edit) RemovePeer(peer, reason string) error {
-	return e.ChangePeer(peer, func(p *Peer) error {
-		if p.Marked(admit.MarkHost) { // it has a session besides its peer if a connection has undone its timeout
-			e.commitMeeting(e.meeting.State.EndSession(p.ID, e.Now.UnixMicro()))
+	found := e.resolve(peer)
+	if found == nil {
+		return room.ErrPeerNotFound
+	}
+	why := Removal{Reason: reason, At: e.Now.UnixMilli()}
+	for _, p := range append([]*PeerState{found}, e.index.subjects[found.class.subject]...) {
+		if p.Visible() {
+			e.remove(p.Peer, why)
 		}
-		p.Removed = write(e, &Removal{Reason: reason, At: e.Now.UnixMilli()})
-		return nil
-	})
+	}
+	return nil
+}
+
+func (e *Edit) remove(p Peer, why Removal) {
+	if p.Marked(admit.MarkHost) { // it has a session besides its peer if a connection has undone its timeout
+		e.commitMeeting(e.meeting.State.EndSession(p.ID, e.Now.UnixMicro()))
+	}
+	p.Removed = write(e, &why)
+	e.commit(e.Header, p)
 }
 
 // muteTrack mutes a track and its replacements, on any media node. The source of the action replaces
@@ -165,8 +177,8 @@ func (e *Edit) muteTrack(a room.MuteTrack) error {
 
 // ChangePeer commits what change does to a copy of a peer, unless it fails. room.ErrPeerNotFound.
 func (e *Edit) ChangePeer(id string, change func(*Peer) error) error {
-	found := e.peers[id]
-	if found == nil || !found.Visible() {
+	found := e.resolve(id)
+	if found == nil {
 		return room.ErrPeerNotFound
 	}
 	p := found.Peer

@@ -17,6 +17,7 @@ const overdueGrace = 30 * time.Second
 
 // Tick removes the peers whose time is up, and reports whether that of the room is. Only the owner calls it.
 func (e *Edit) Tick() (roomIsDue bool) {
+	e.mergeDuplicates()
 	if roomattr.OnConnect(e.attributes.values, room.Identity{}) != nil { // an owner of an earlier release may have missed that
 		for _, p := range e.sorted() {
 			e.noteOccupation(&p.Peer)
@@ -97,6 +98,9 @@ func (e *Edit) due(since time.Time, seconds *int) bool {
 
 // planTimers sets Effects.Wake for the room and for some of its peers.
 func (e *Edit) planTimers(peers []Peer) {
+	if e.unsettled && len(peers) > 0 && e.Home.Value == e.Clock.Node {
+		e.wake(e.Now)
+	}
 	for i := range peers {
 		if p := e.peers[peers[i].ID]; !p.Visible() {
 			e.wake(p.Since.Add(Remember))

@@ -47,6 +47,7 @@ func (e *Edit) absorbRoom(a room.Absorb) error {
 	e.tokens.Merge(older.header.Tokens)
 	e.Effects.Unsaved = true
 	e.KeepOlderOptions(own, older.Update)
+	e.mergeDuplicates()
 	return nil
 }
 

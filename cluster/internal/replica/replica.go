@@ -49,6 +49,8 @@ type Member struct {
 	HostTools bool `json:",omitzero"`
 	// Closes says that it takes part in a LastStop, and sends roomrecord.Timers. Release 24202af3 does not.
 	Closes bool `json:",omitzero"`
+	// Merges says that it revokes no token when a peer merges into another. Release f99d79c3 does.
+	Merges bool `json:",omitzero"`
 	// Unwritable says that it cannot write its state file, and InMemory that it has none. Release 24202af3 sends neither.
 	Unwritable bool `json:",omitzero"`
 	InMemory   bool `json:",omitzero"`

@@ -154,7 +154,7 @@ func (s *sim) relink() {
 	for _, n := range s.nodes {
 		view := map[Node]Member{}
 		for _, o := range hears(n) {
-			m := Member{Draining: o.draining, Confirms: true, HostTools: true, Closes: true, Starting: o.starting, Since: o.Since(), RTT: o.rtt, ResponseTime: o.rtt}
+			m := Member{Draining: o.draining, Confirms: true, HostTools: true, Closes: true, Merges: true, Starting: o.starting, Since: o.Since(), RTT: o.rtt, ResponseTime: o.rtt}
 			for _, third := range hears(o) {
 				m.Hears = append(m.Hears, third.self)
 			}

@@ -89,6 +89,9 @@ func (r *Replica) runTimers(s *state, now time.Time) {
 		return
 	}
 	r.change(s, func(e *roomrecord.Edit) {
+		for _, m := range r.world.Heard() {
+			e.NoMerges = e.NoMerges || !m.Merges
+		}
 		if e.Tick() {
 			e.Purge()
 		}

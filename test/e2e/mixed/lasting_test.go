@@ -314,3 +314,36 @@ func TestRoomsOfAShortPartitionMerge(t *testing.T) {
 		all[1].work()
 	})
 }
+
+func TestMemberOfBothRoomsHasOnePeer(t *testing.T) {
+	for _, mode := range []string{"off", "transparent", "spanning"} {
+		simlab.Subtest(t, mode, func(t *testing.T) {
+			c := startLasting(t, 2, mode)
+			c.Nodes[1].Terminate()
+			l := newAdmissionLab(t, c, `{"roomId":"weekly","persistent":true}`)
+			first, second := l.owner, l.entry
+			l.entry = first
+			link := l.weeklyToken("ana")
+			l.attend(link)
+			stored, links := l.firstPeer(), l.issueLinks()
+			first.Request(http.MethodPatch, stored, `{"permissions":{`+withoutAudio+`}}`, nil)
+			first.Terminate()
+			second.Start()
+			testkit.Within(t, 4*spanlab.Limit, "a token creates the room", func() bool {
+				_, err := l.dial(second.Address, l.sign("ana", claims{"create": true}), "")
+				return err == nil
+			})
+			first.Start()
+			l.owner, l.entry = second, second
+			l.shows(withoutAudio, 1)
+			l.shows(`"identity":"ana"`, 1)
+			l.shows(statusConnected, 1)
+			second.Request(http.MethodPatch, stored, `{"permissions":{"publishVideo":false}}`, nil)
+			l.shows(`"publishVideo":false`, 1)
+			second.Request(http.MethodDelete, stored, "", nil)
+			l.shows(`"identity":"ana"`, 0)
+			l.refuses(link, "", "peer not found")
+			links.work()
+		})
+	}
+}
