@@ -222,7 +222,8 @@ func TestBudgetsAllowACallInEachFrame(t *testing.T) {
 			ben := l.join(l.last, signalclient.Participant{Room: room, Name: "ben"})
 			ana := l.join(l.first, signalclient.Participant{Room: room, Name: "ana", Metadata: c.metadata, Publishes: true})
 			all := l.timesSlowed()
-			if l.staysResponsive(c.name, ana, ben, frameTime, noDelay, c.call); l.timesSlowed() > all {
+			l.staysResponsive(c.name, ana, ben, frameTime, noDelay, c.call)
+			if l.timesSlowed() > all {
 				t.Errorf("%s in each frame exceed a budget", c.name)
 			}
 			l.staysResponsive(c.name, ana, ben, time.Second/400, noDelay+20*time.Millisecond, c.call)
