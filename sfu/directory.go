@@ -205,7 +205,8 @@ func (d *directory) takeUpdates() *dialect.RosterBatch {
 func (d *directory) put(e *dialect.Entry, batch *dialect.RosterBatch) {
 	id := e.Endpoint.ID
 	old := d.entries[id]
-	if d.entries[id] = e; old == nil {
+	d.entries[id] = e
+	if old == nil {
 		d.order = append(d.order, id)
 	}
 	if old == nil || !old.Equal(e) {

@@ -131,7 +131,8 @@ func (m *Member) flushUpdates() {
 // announceUpdates announces what waits. Room.mu is held.
 func (m *Member) announceUpdates(waiting *waitingUpdates) {
 	w := *waiting
-	if *waiting = (waitingUpdates{}); w.timer != nil {
+	*waiting = waitingUpdates{}
+	if w.timer != nil {
 		w.timer.Stop()
 	}
 	if m.gone || len(w.changes) == 0 {

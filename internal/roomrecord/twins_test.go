@@ -15,12 +15,14 @@ func TestAbsorbedLivesReachTheOtherCopies(t *testing.T) {
 	e.Merge(newer.Whole())
 	for name, u := range map[string]Update{"whole": older.Whole(), "change": e.Effects.Updates[0]} {
 		other := &desk{Record: Record{Header: newer.Header}, now: newer.now}
-		if other.edit().Merge(u); !other.Continues(life) {
+		other.edit().Merge(u)
+		if !other.Continues(life) {
 			t.Errorf("%s: the invitations of the older room have ended", name)
 		}
 	}
 	newer.edit().End(room.RoomEnded)
-	if newer.edit().Merge(older.Whole()); newer.Continues(life) {
+	newer.edit().Merge(older.Whole())
+	if newer.Continues(life) {
 		t.Error("a deleted room continues")
 	}
 }
