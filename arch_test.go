@@ -7,6 +7,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
 	"path"
@@ -20,161 +21,118 @@ import (
 
 const module = "github.com/fjord-media/fjord"
 
-// rule says what the packages of one folder may import of ours. Patterns are
-// folders; "x/..." is x and everything below it.
+// layers is the table of docs/develop/architecture.md, from the top. A package imports only packages
+// of its own row and of the rows below it. It belongs to the row that names its nearest folder.
+func layers() [][]string {
+	return [][]string{
+		{"cmd", "examples", "test", "internal/testkit"},
+		{"internal/cli"},
+		{"internal/server"},
+		{"http", "cluster"}, // neither imports the other
+		{"internal/services"},
+		{"internal/events"},
+		{"room"},
+		{"internal/rooms"},
+		{"internal/component"},
+		{"sfu"},
+		{"internal/wire"},
+		{"internal/rules"},
+		{"internal/state"},
+		{"config", "beam", "node", "epmd", "proto", "sfu/signal"},
+		{"internal/base"},
+	}
+}
+
+// maxMethods is the limit for a type.
+const maxMethods = 60
+
+// largeTypes are the exceptions to maxMethods. Their counts may only fall, and no type joins them.
+func largeTypes() map[string]int {
+	return map[string]int{
+		"cluster.Cluster":                  96,
+		"cluster/internal/replica.Replica": 145,
+		"http.api":                         176,
+		"internal/rooms/roomrecord.Edit":   80,
+		"internal/server.server":           81,
+		"node.Node":                        134,
+		"node/global.core":                 84,
+		"room.Local":                       83,
+		"sfu/internal/forward.downTrack":   70,
+		"sfu/transport.Session":            74,
+	}
+}
+
+// rule says what the packages of one folder may import. Patterns are folders; "x/..." is x and
+// everything below it.
 type rule struct {
 	folder string
 	may    []string
 }
 
-// rules is the table of docs/develop/architecture.md. The first match counts.
-func rules() []rule {
+// innerRules order the packages inside node, cluster and sfu. A rule limits only the imports from
+// its own top-level folder, and the first match counts.
+func innerRules() []rule {
 	return []rule{
-		{"cmd/fjord", []string{"internal/cli"}},
-		{"internal/cli", []string{
-			"internal/server", "internal/diagnostics", "internal/listener", "config", "epmd", "http", "http/token", "node", "node/etf", "sfu/transport",
-			"internal/clusterkey", "internal/component/store", "internal/envfile", "internal/loadtest", "internal/mediaclient", "internal/overview", "internal/run", "internal/logx", "internal/statestore",
-		}},
-		{"internal/server", []string{
-			"internal/budget", "internal/unexported", "internal/clusterkey", "internal/listener", "internal/diagnostics", "internal/domain", "config", "cluster", "http", "http/token", "node", "room", "sfu",
-			"internal/actor", "internal/addressrule", "internal/sharedrecord", "internal/participant/...", "internal/telephony", "internal/archive", "internal/hostrec", "internal/callreport", "internal/component/...", "internal/devmode", "internal/overview", "internal/run", "internal/logx",
-			"internal/diskcopy", "internal/diskspace", "internal/hugepage", "internal/admit", "internal/roomstore", "internal/statestore", "internal/eventlog", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/operations", "http/assets",
-			"internal/livekit/lkpb",
-		}},
-		{"internal/diagnostics", []string{
-			"internal/clusterkey", "node/dist", "config", "cluster", "http", "http/token", "node", "room", "sfu", "sfu/tally",
-			"internal/component/store", "internal/diskspace", "internal/domain", "internal/history", "internal/overview", "internal/run", "internal/statestore",
-		}},
-		{"internal/listener", []string{"config", "sfu/transport", "internal/rawio", "internal/run", "internal/logx"}},
-		{"internal/domain", []string{"config", "internal/machine", "internal/run", "internal/overview", "internal/nodes"}},
-		{"internal/clusterkey", nil},
-		{"config", []string{"internal/clusterkey", "internal/s3config"}},
-		{"config/internal/...", []string{"config"}},
-		{"epmd", []string{"internal/run", "internal/logqueue"}},
-		{"beam", []string{"node/...", "epmd", "internal/run"}}, // the short way to all of these
-		{"node/etf", nil},
-		{"node/internal/fast", []string{"internal/rawio", "internal/run"}},
-		{"node/dist", []string{"node/etf", "node/internal/fast", "internal/rawio", "internal/run"}},
-		{"node/global", []string{"node", "node/etf", "internal/run"}},
-		{"node/pg", []string{"node", "node/etf", "node/internal/feed", "internal/run"}},
-		{"node/pubsub", []string{"node", "node/etf", "node/pg", "node/internal/feed", "internal/run"}},
-		{"node/internal/feed", []string{"internal/run"}},
-		{"node/internal/lab", []string{"node", "epmd", "internal/run", "internal/testkit/wait"}}, // for tests
-		{"node", []string{"node/etf", "node/dist", "node/internal/fast", "epmd", "internal/run"}},
-		{"cluster/internal/membership", []string{"cluster/internal/fishjam", "internal/run"}},
-		{"cluster/internal/failover", []string{"cluster/internal/membership", "room"}},
-		{"cluster/internal/discovery", []string{"cluster/internal/discovery/heartbeat", "internal/run", "internal/logx"}},
-		{"cluster/internal/discovery/heartbeat", []string{"node", "node/etf"}},
-		{"cluster/internal/cpuload", []string{"internal/run"}},
-		{"cluster/internal/cordon", nil},
-		{"cluster/internal/replica", []string{"internal/roomrecord", "cluster/internal/placement", "room", "internal/admit"}},
-		{"cluster/internal/resend", nil},
-		{"cluster/internal/tombstone", []string{"room", "internal/statestore"}},
-		{"cluster/internal/frames", nil},
-		{"cluster/internal/outbox", []string{"cluster/internal/replica", "room"}},
-		{"cluster/internal/span", []string{"internal/grant", "internal/roomstore", "internal/roomrecord", "internal/agentwire", "cluster/internal/frames", "cluster/internal/membership", "cluster/internal/outbox", "cluster/internal/placement", "cluster/internal/replica", "room", "internal/run", "internal/admit", "internal/statestore"}},
-		{"cluster/internal/tunnel", []string{"room", "internal/run", "internal/admit"}},
-		{"cluster/internal/placement", []string{"room"}},
-		{"cluster/internal/fishjam", []string{"internal/roomattr", "cluster/internal/placement", "node/...", "room", "internal/admit"}},
-		{"cluster/internal/command", []string{"room", "internal/jsonvalue", "internal/roomerr", "internal/roomtype"}},
-		{"internal/operations", nil},
-		{"cluster/internal/erlangapi", []string{"internal/roomerr", "internal/admit", "internal/operations", "internal/notification", "cluster/internal/fishjam", "node", "node/etf", "room", "internal/run"}},
-		{"cluster/internal/mesh", []string{"cluster/internal/discovery", "node", "internal/run"}},
-		{"cluster", []string{"internal/grant", "internal/roomattr", "internal/roomtype", "internal/roomrecord", "internal/roomstore", "internal/operations", "cluster/internal/...", "node/...", "room", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
-		{"room", []string{"internal/unexported", "internal/roomrecord", "internal/roomstore", "internal/roomtype", "sfu/...", "internal/alwaysheard", "internal/jsonvalue", "internal/component", "internal/component/agent", "internal/participant/endpoint", "internal/run", "internal/logx", "internal/actor", "internal/admit", "internal/statestore"}},
-		{"internal/addressrule", nil},
-		{"internal/sharedrecord", []string{"internal/nodes", "internal/run", "internal/statestore"}},
-		{"internal/telephony", []string{
-			"internal/admit", "internal/component", "internal/component/sip", "internal/livekit/...", "internal/logx", "internal/nodes", "internal/participant/...",
-			"internal/roomerr", "internal/run", "internal/sharedrecord", "room", "sfu",
-		}},
-		{"http/internal/livekit/phones", []string{"http/internal/livekit/...", "internal/admit", "internal/component", "internal/livekit/...", "internal/telephony", "room"}},
-		{"internal/participant", []string{"internal/participant/endpoint", "internal/admit", "internal/component", "internal/livekit/...", "internal/run", "room", "sfu"}},
-		{"internal/participant/endpoint", []string{"internal/component", "internal/component/timeline", "internal/livekit/...", "internal/run", "sfu"}},
-		{"internal/component/sound", nil},
-		{"internal/agentwire", []string{"proto"}},
-		{"internal/component/agent", []string{"internal/agentwire", "internal/component/sound", "sfu/...", "proto", "internal/run"}},
-		{"internal/component/recording", []string{"internal/component/...", "sfu/...", "node/etf", "internal/run"}},
-		{"internal/component/rtmpin", []string{"internal/component/...", "internal/run", "internal/logx"}},
-		{"internal/component/...", []string{"internal/addressrule", "internal/roomerr", "internal/component/...", "sfu/...", "internal/run", "internal/rawio", "internal/s3config"}},
-		{"internal/s3config", nil},
-		{"internal/whipframe", nil},
-		{"internal/livekit/lkpb", nil},
-		{"internal/livekit", []string{"internal/grant", "internal/roomattr", "internal/livekit/lkpb", "sfu/signal"}},
-		{"internal/alwaysheard", nil},
-		{"internal/budget", nil},
-		{"internal/unexported", nil},
-		{"sfu", []string{"internal/budget", "internal/unexported", "internal/grant", "sfu/...", "internal/alwaysheard", "internal/run", "internal/logx", "internal/whipframe"}},
+		{"node", []string{"node/etf", "node/dist", "node/internal/fast"}},
+		{"node/dist", []string{"node/etf", "node/internal/fast"}},
+		{"node/global", []string{"node", "node/etf"}},
+		{"node/pg", []string{"node", "node/etf", "node/internal/feed"}},
+		{"node/pubsub", []string{"node", "node/etf", "node/pg", "node/internal/feed"}},
+		{"node/internal/lab", []string{"node"}},
+		{"node/...", nil},
+
+		{"cluster", []string{"cluster/internal/..."}},
+		{"cluster/internal/span/...", clusterParts("span/...", "frames", "membership", "outbox", "placement", "replica")},
+		{"cluster/internal/outbox", clusterParts("replica")},
+		{"cluster/internal/replica", clusterParts("placement")},
+		{"cluster/internal/failover", clusterParts("membership")},
+		{"cluster/internal/membership", clusterParts("fishjam")},
+		{"cluster/internal/erlangapi", clusterParts("fishjam")},
+		{"cluster/internal/fishjam", clusterParts("placement")},
+		{"cluster/internal/mesh", clusterParts("discovery")},
+		{"cluster/internal/discovery", clusterParts("discovery/heartbeat")},
+		{"cluster/...", nil},
+
+		{"sfu", []string{"sfu/..."}},
+		{"sfu/internal/dialect", append(dialectImports(), "sfu/signal")},
 		{"sfu/internal/dialect/fishjam", append(dialectImports(), "sfu/signal", "sfu/internal/eventlog", "sfu/internal/random")},
-		{"sfu/internal/dialect", append(dialectImports(), "sfu/signal", "internal/grant")}, // for the values that releases have published there
-		{"sfu/internal/dialect/whip", append(dialectImports(), "internal/whipframe")},
-		{"sfu/internal/dialect/livekit", append(dialectImports(), "internal/grant", "internal/livekit", "internal/livekit/lkpb", "sfu/internal/datachannel", "sfu/jsep", "internal/logx")},
+		{"sfu/internal/dialect/livekit", append(dialectImports(), "sfu/internal/datachannel", "sfu/jsep")},
 		{"sfu/internal/dialect/...", dialectImports()},
-		{"sfu/internal/testpeer", append(dialectImports(), "sfu/tally", "internal/run")}, // for tests
+		{"sfu/internal/testpeer", append(dialectImports(), "sfu/tally")}, // for tests
 		{"sfu/internal/connection", []string{
-			"sfu/internal/datachannel", "sfu/internal/subscription", "sfu/internal/forward", "sfu/internal/random", "sfu/jsep", "sfu/rtp", "sfu/transport", "sfu/turn", "internal/run",
+			"sfu/internal/datachannel", "sfu/internal/subscription", "sfu/internal/forward", "sfu/internal/random", "sfu/jsep", "sfu/rtp", "sfu/transport", "sfu/turn",
 		}},
-		{"sfu/internal/packetbus", nil},
-		{"sfu/internal/wakeups", []string{"internal/budget"}},
 		{"sfu/internal/subscription", []string{"sfu/internal/forward", "sfu/internal/random", "sfu/jsep"}},
 		{"sfu/internal/forward", append(mediaImports(), "sfu/internal/random")},
-		{"sfu/...", append(mediaImports(), "sfu/internal/channeldata", "sfu/internal/dtlsrecord", "internal/rawio", "internal/logx")},
-		{"http/token", []string{"node/etf"}},
-		{"http/internal/access", nil},
-		{"internal/notification", []string{"proto", "room", "internal/eventlog"}},
-		{"internal/nodes", nil},
-		{"internal/devmode", []string{"internal/logx"}},
-		{"internal/eventlog", []string{"internal/diskspace", "internal/nodes", "internal/statestore", "internal/run", "internal/logx"}},
-		{"internal/eventcluster", []string{"internal/eventlog", "internal/nodes", "internal/run", "internal/logx"}},
-		{"http/internal/metrics", []string{"room"}},
-		{"http/internal/webhook", []string{"internal/addressrule", "http/internal/metrics", "internal/notification", "internal/eventlog", "internal/nodes", "room", "internal/run", "internal/logx"}},
-		{"http/internal/sockets", []string{"internal/budget", "internal/rawio", "internal/unexported", "internal/agentwire", "internal/devmode", "http/internal/...", "http/token", "internal/notification", "proto", "room", "internal/run", "internal/logx", "internal/admit"}},
-		{"http/internal/livekit/egress", []string{
-			"http/internal/livekit/...", "internal/addressrule", "internal/component", "internal/component/meetingfile", "internal/component/rtmp", "internal/eventlog",
-			"internal/livekit/...", "internal/nodes", "internal/roomtype", "internal/sharedrecord", "room",
-		}},
-		{"http/internal/livekit/ingress", []string{
-			"http/internal/livekit/...", "internal/component", "internal/eventlog", "internal/livekit/...", "internal/nodes", "internal/participant", "internal/run", "internal/sharedrecord", "room",
-		}},
-		{"http/internal/livekit/...", []string{"internal/budget", "internal/grant", "internal/roomtype", "internal/nodes", "internal/eventlog", "internal/roomattr", "http/internal/...", "http/token", "internal/livekit/...", "room", "internal/admit", "internal/run", "internal/logx"}},
-		{"http/...", []string{"internal/budget", "internal/telephony", "internal/component", "internal/grant", "internal/roomerr", "internal/devmode", "internal/operations", "http/...", "room", "proto/...", "internal/eventcluster", "internal/nodes", "internal/notification", "internal/archive", "internal/hostrec", "internal/callreport", "internal/history", "internal/jsonvalue", "internal/overview", "internal/run", "internal/logx", "internal/admit", "internal/whipframe"}},
-		{"proto/...", nil},
-		{"internal/actor", []string{"internal/run"}},
-		{"internal/actor/...", nil}, // build tools of the façade
-		{"internal/run", nil},
-		{"internal/machine", []string{"internal/run"}},
-		{"internal/logx/logtest", nil}, // for tests
-		{"internal/rawio", nil},
-		{"internal/hugepage", nil},
-		{"internal/envfile", nil},
-		{"internal/logqueue", []string{"internal/run"}},
-		{"internal/overview", nil},
-		{"internal/roomerr", nil},
-		{"internal/grant", []string{"sfu/signal"}},
-		{"internal/admit", []string{"internal/grant", "internal/roomerr"}},
-		{"internal/roomattr", []string{"sfu/signal"}},
-		{"internal/roomrecord", []string{"internal/grant", "internal/roomtype", "internal/roomattr", "internal/admit", "internal/jsonvalue"}},
-		{"internal/roomstore", []string{"internal/roomrecord", "internal/roomtype", "internal/statestore", "internal/jsonvalue"}},
-		{"internal/roomtype", []string{"internal/grant", "sfu", "sfu/signal", "internal/admit", "internal/alwaysheard", "internal/component", "internal/component/agent", "internal/jsonvalue", "internal/roomattr", "internal/statestore", "internal/roomerr"}},
-		{"internal/statestore", []string{"internal/diskspace", "internal/run"}},
-		{"internal/diskspace", []string{"internal/machine"}},
-		{"internal/archive", nil},
-		{"internal/hostrec", []string{"room", "proto", "internal/archive", "internal/eventcluster"}},
-		{"internal/diskcopy", []string{"internal/archive", "internal/component/...", "internal/nodes", "internal/overview", "internal/run"}},
-		{"internal/callreport", []string{"room", "internal/nodes", "internal/run", "internal/statestore"}},
-		{"internal/mediaclient", []string{"sfu/rtp", "proto", "internal/run"}},
-		{"internal/loadtest", []string{"internal/mediaclient", "internal/run", "internal/rawio", "sfu/feedback"}},
-		{"internal/history", nil},
-		{"internal/jsonvalue", nil},
-		{"internal/logx", []string{"internal/logqueue"}},
+		{"sfu/...", append(mediaImports(), "sfu/internal/channeldata", "sfu/internal/dtlsrecord")},
+	}
+}
+
+func clusterParts(names ...string) []string {
+	for i, name := range names {
+		names[i] = "cluster/internal/" + name
+	}
+	return names
+}
+
+// narrowRules limit folders further than their layer does, and the first match counts.
+func narrowRules() []rule {
+	library := []string{"beam", "node/...", "epmd"}
+	return []rule{
+		{"cmd/...", []string{"internal/cli"}},
+		{"examples/...", library},
+		{"node/internal/lab", append(library, "internal/base/...", "internal/testkit/wait")}, // for tests
+		// A program that uses Erlang distribution as a library links nothing of the media server.
+		{"beam", append(library, "internal/base/...")},
+		{"node/...", append(library, "internal/base/...")},
+		{"epmd", []string{"internal/base/..."}},
+		// The tests of every package import these.
 		{"internal/testkit/race", nil},
 		{"internal/testkit/seed", nil},
-		{"internal/testkit/wait", nil}, // the tests of every package import it
-		{"internal/testkit/...", []string{"..."}},
-		{"test/...", []string{"..."}},
-		{"examples/...", []string{"beam", "node/...", "epmd"}},
-		{"release", nil}, // a module of its own
-		{"deploy", nil},  // likewise
+		{"internal/testkit/wait", nil},
+		// These are modules of their own.
+		{"release", nil},
+		{"deploy", nil},
 	}
 }
 
@@ -182,7 +140,7 @@ func rules() []rule {
 func mediaImports() []string {
 	return []string{
 		"sfu/bwe", "sfu/codec", "sfu/feedback", "sfu/jsep", "sfu/rtp", "sfu/srtp", "sfu/tally", "sfu/transport", "sfu/turn", "sfu/vad",
-		"sfu/internal/allocator", "sfu/internal/arrivals", "sfu/internal/pacer", "sfu/internal/prefetch", "sfu/internal/red", "sfu/internal/svc", "sfu/internal/trunk", "sfu/internal/voice", "internal/run",
+		"sfu/internal/allocator", "sfu/internal/arrivals", "sfu/internal/pacer", "sfu/internal/prefetch", "sfu/internal/red", "sfu/internal/svc", "sfu/internal/trunk", "sfu/internal/voice",
 	}
 }
 
@@ -195,25 +153,25 @@ func dialectImports() []string {
 // their place.
 func foreign() []rule {
 	return []rule{
-		{"ergo.services/ergo", []string{"internal/actor/..."}},
-		{"go.etcd.io/bbolt", []string{"internal/statestore", "test/bench"}},
-		{"github.com/pires/go-proxyproto", []string{"internal/listener"}},
+		{"ergo.services/ergo", []string{"internal/base/actor/..."}},
+		{"go.etcd.io/bbolt", []string{"internal/state/statestore", "test/bench"}},
+		{"github.com/pires/go-proxyproto", []string{"internal/server/listener"}},
 		{"github.com/urfave", []string{"internal/cli"}},
-		{"go.uber.org/zap", []string{"internal/logx"}},
+		{"go.uber.org/zap", []string{"internal/base/logx"}},
 		{"github.com/gin-gonic/gin", []string{"http", "test/bench/emptygin"}},
 		{"github.com/bluenviron/gortsplib", []string{"internal/component/...", "internal/testkit/...", "test/..."}},
 		{"github.com/bluenviron/gortmplib", []string{"internal/component/rtmp", "internal/component/rtmpin"}},
 		{"github.com/bluenviron/mediacommon", []string{"internal/component/..."}},
-		{"github.com/thesyncim/gopus", []string{"sfu/internal/voice", "internal/component/sound", "internal/component/file"}},
-		{"github.com/at-wat/ebml-go", []string{"internal/component/file", "internal/component/mediafile"}},
-		{"github.com/caddyserver/certmagic", []string{"internal/domain"}},
-		{"github.com/mholt/acmez", []string{"internal/domain"}},
+		{"github.com/thesyncim/gopus", []string{"sfu/internal/voice", "internal/component/media/sound", "internal/component/file"}},
+		{"github.com/at-wat/ebml-go", []string{"internal/component/file", "internal/component/media/mediafile"}},
+		{"github.com/caddyserver/certmagic", []string{"internal/server/domain"}},
+		{"github.com/mholt/acmez", []string{"internal/server/domain"}},
 		{"github.com/letsencrypt/pebble", []string{"internal/testkit/..."}},
 		{"github.com/golang-jwt/jwt", []string{"http/token", "http/internal/livekit/auth"}},
 		{"github.com/emiago/sipgo", []string{"internal/component/sip"}},
-		{"github.com/minio/minio-go", []string{"internal/component/store"}},
-		{"github.com/tphakala/go-aac", []string{"internal/component/sound"}},
-		{"github.com/pion", []string{"sfu/...", "internal/component/...", "internal/logx", "internal/mediaclient", "internal/loadtest", "internal/testkit/...", "test/..."}},
+		{"github.com/minio/minio-go", []string{"internal/component/storage/store"}},
+		{"github.com/tphakala/go-aac", []string{"internal/component/media/sound"}},
+		{"github.com/pion", []string{"sfu/...", "internal/component/...", "internal/base/logx", "internal/cli/mediaclient", "internal/cli/loadtest", "internal/testkit/...", "test/..."}},
 		{"github.com/miekg/dns", []string{"cluster/internal/discovery", "internal/testkit/...", "test/..."}},
 	}
 }
@@ -247,7 +205,9 @@ func TestArchitecture(t *testing.T) {
 		name string
 		run  func(t *testing.T, set *token.FileSet, files []file)
 	}{
-		{"imports follow the table", checkImports},
+		{"imports follow the layers", checkImports},
+		{"the architecture page lists the layers", checkLayersInDocs},
+		{"no type has too many methods", checkMethods},
 		{"every package has a doc comment", checkPackageDocs},
 		{"no bare go statement", checkNoBareGo},
 		{"no bare AfterFunc", checkNoBareAfterFunc},
@@ -317,45 +277,151 @@ func imports(f file) []string {
 	return list
 }
 
+// layerOf returns the row of layers that a folder belongs to, and the entry that names it. The row is
+// -1 for a folder in no layer.
+func layerOf(folder string) (int, string) {
+	for ; folder != "."; folder = path.Dir(folder) {
+		for row, names := range layers() {
+			if slices.Contains(names, folder) {
+				return row, folder
+			}
+		}
+	}
+	return -1, ""
+}
+
+func ruleFor(rules []rule, folder string) (rule, bool) {
+	at := slices.IndexFunc(rules, func(r rule) bool { return matches(r.folder, folder) })
+	if at < 0 {
+		return rule{}, false
+	}
+	return rules[at], true
+}
+
 // checkImports applies the tables.
 func checkImports(t *testing.T, _ *token.FileSet, files []file) {
 	for _, f := range files {
-		if f.folder == "." {
-			continue // this test
-		}
-		at := slices.IndexFunc(rules(), func(r rule) bool { return matches(r.folder, f.folder) })
-		if at < 0 {
-			t.Errorf("%s: folder %s has no rule; add one to arch_test.go and docs/develop/architecture.md", f.path, f.folder)
+		row, _ := layerOf(f.folder)
+		if row < 0 && !slices.Contains([]string{".", "release", "deploy"}, f.folder) {
+			t.Errorf("%s is in no layer; move it below one of the folders that docs/develop/architecture.md lists", f.path)
 			continue
 		}
 		if f.test {
 			continue // tests may import what they need
 		}
 		for _, imported := range imports(f) {
-			checkOwn(t, f, rules()[at], imported)
-			checkForeign(t, f, imported)
+			folder, ours := strings.CutPrefix(imported, module+"/")
+			if !ours {
+				checkForeign(t, f, imported)
+			} else if reason := forbidden(f.folder, folder); reason != "" {
+				t.Errorf("%s imports %s: %s", f.path, folder, reason)
+			}
 		}
 	}
 }
 
-// checkOwn applies the table to an import of one of our packages.
-func checkOwn(t *testing.T, f file, r rule, imported string) {
-	t.Helper()
-	folder, ours := strings.CutPrefix(imported, module+"/")
-	if !ours {
-		return
+// forbidden says why one of our packages may not import another, or returns "".
+func forbidden(from, to string) string {
+	fromRow, fromLayer := layerOf(from)
+	toRow, toLayer := layerOf(to)
+	narrow, isNarrow := ruleFor(narrowRules(), from)
+	inner, hasInner := ruleFor(innerRules(), from)
+	top, _, _ := strings.Cut(from, "/")
+	switch {
+	case isNarrow && !anyMatches(narrow.may, to):
+		return from + " may import of ours only " + orNothing(narrow.may)
+	case toLayer == "cmd":
+		return "no package imports cmd"
+	case toRow < fromRow && !isNarrow:
+		return "the layer " + toLayer + " is above " + fromLayer
+	case fromLayer == "http" && toLayer == "cluster", fromLayer == "cluster" && toLayer == "http":
+		return "http and cluster meet only in internal/server"
+	case hasInner && matches(top+"/...", to) && !anyMatches(inner.may, to):
+		return "inside " + top + ", " + from + " may import only " + orNothing(inner.may)
 	}
-	// The interface of the machine goes with package run: both stand for the operating system.
-	if !anyMatches(r.may, folder) && (folder != "internal/machine" || !anyMatches(r.may, "internal/run")) {
-		t.Errorf("%s imports %s; %s may import of ours: %s", f.path, folder, f.folder, orNothing(r.may))
+	return ""
+}
+
+func TestForbiddenImports(t *testing.T) {
+	for _, c := range [][2]string{
+		{"internal/base/run", "config"}, {"internal/state/nodes", "internal/rules/admit"}, {"sfu", "room"}, {"sfu/signal", "sfu/rtp"},
+		{"http/internal/sockets", "cluster"}, {"cluster", "http/token"}, {"room", "internal/testkit/wait"}, {"node", "config"},
+		{"sfu/internal/forward", "sfu/internal/dialect"}, {"cluster/internal/replica", "cluster/internal/span"}, {"examples/chat", "room"},
+	} {
+		if forbidden(c[0], c[1]) == "" {
+			t.Errorf("%s may import %s", c[0], c[1])
+		}
 	}
-	forTests := anyMatches([]string{"internal/testkit/..."}, folder)
-	if forTests && !anyMatches([]string{"cmd/...", "examples/...", "node/internal/lab", "internal/testkit/...", "test/..."}, f.folder) {
-		t.Errorf("%s imports %s, which is for tests, cmd and examples", f.path, folder)
+	if row, _ := layerOf("internal/helpers"); row >= 0 {
+		t.Error("a new folder of internal is in a layer")
 	}
-	if matches("cmd/...", folder) {
-		t.Errorf("%s imports %s; nobody imports cmd", f.path, folder)
+}
+
+// checkLayersInDocs: the first table of the architecture page has the rows of layers, in their order.
+func checkLayersInDocs(t *testing.T, _ *token.FileSet, _ []file) {
+	const page = "docs/develop/architecture.md"
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
 	}
+	cells := regexp.MustCompile("(?m)^\\| (`[^|]*`) \\|").FindAllStringSubmatch(string(text), -1)
+	for row, names := range layers()[1:] {
+		want := "`" + strings.Join(names, "`, `") + "`"
+		if row >= len(cells) || cells[row][1] != want {
+			t.Fatalf("%s: row %d of the layers is not %s", page, row+1, want)
+		}
+	}
+}
+
+// checkMethods applies maxMethods and largeTypes.
+func checkMethods(t *testing.T, _ *token.FileSet, files []file) {
+	counts := methodCounts(files)
+	for name, count := range counts {
+		if _, listed := largeTypes()[name]; !listed && count > maxMethods {
+			t.Errorf("%s has %d methods, and the limit is %d; give a part of its state its own type", name, count, maxMethods)
+		}
+	}
+	for name, limit := range largeTypes() {
+		switch count := counts[name]; {
+		case count > limit:
+			t.Errorf("%s has %d methods, and its limit is %d; give a part of its state its own type", name, count, limit)
+		case count <= maxMethods:
+			t.Errorf("%s has %d methods; remove it from largeTypes", name, count)
+		case count < limit:
+			t.Errorf("%s has %d methods; lower its count in largeTypes from %d", name, count, limit)
+		}
+	}
+}
+
+// methodCounts has an entry "folder.Type" for each type outside of tests and generated files.
+func methodCounts(files []file) map[string]int {
+	counts, seen := map[string]int{}, map[string]bool{}
+	for _, f := range files {
+		if f.test || f.generated {
+			continue
+		}
+		for name := range declarations(f.syntax) {
+			typ, _, isMethod := strings.Cut(name, ".")
+			if isMethod && !seen[f.folder+"."+name] { // a method can have a form for each operating system
+				seen[f.folder+"."+name] = true
+				counts[f.folder+"."+typ]++
+			}
+		}
+	}
+	return counts
+}
+
+// typeName is T for T, *T and T[K].
+func typeName(typ ast.Expr) string {
+	switch x := typ.(type) {
+	case *ast.StarExpr:
+		return typeName(x.X)
+	case *ast.IndexExpr:
+		return typeName(x.X)
+	case *ast.IndexListExpr:
+		return typeName(x.X)
+	}
+	return types.ExprString(typ)
 }
 
 func checkForeign(t *testing.T, f file, imported string) {
@@ -392,7 +458,7 @@ func checkPackageDocs(t *testing.T, _ *token.FileSet, files []file) {
 // checkNoBareGo: goroutines have an owner and a name.
 func checkNoBareGo(t *testing.T, set *token.FileSet, files []file) {
 	for _, f := range files {
-		if f.test || f.folder == "internal/run" || matches("examples/...", f.folder) {
+		if f.test || f.folder == "internal/base/run" || matches("examples/...", f.folder) {
 			continue // examples show what any program can do
 		}
 		ast.Inspect(f.syntax, func(n ast.Node) bool {
@@ -408,7 +474,7 @@ func checkNoBareGo(t *testing.T, set *token.FileSet, files []file) {
 func checkNoBareAfterFunc(t *testing.T, set *token.FileSet, files []file) {
 	instead := map[string]string{"time": "run.Timer", "context": "run.OnDone"}
 	for _, f := range files {
-		if f.test || anyMatches([]string{"internal/run", "examples/...", "internal/testkit/...", "test/..."}, f.folder) {
+		if f.test || anyMatches([]string{"internal/base/run", "examples/...", "internal/testkit/...", "test/..."}, f.folder) {
 			continue
 		}
 		for n := range ast.Preorder(f.syntax) {
@@ -495,13 +561,7 @@ func declarations(f *ast.File) map[string]bool {
 		case *ast.FuncDecl:
 			name := d.Name.Name
 			if d.Recv != nil {
-				typ := d.Recv.List[0].Type
-				if star, ok := typ.(*ast.StarExpr); ok {
-					typ = star.X
-				}
-				if id, ok := typ.(*ast.Ident); ok {
-					name = id.Name + "." + name
-				}
+				name = typeName(d.Recv.List[0].Type) + "." + name
 			}
 			names[name] = true
 		case *ast.GenDecl:

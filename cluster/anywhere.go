@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/tunnel"
-	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/failover"
-	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/base/actor"
 )
 
 // Names and times of the actor of the bus.

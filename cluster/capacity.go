@@ -9,7 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/cpuload"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
-	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
 

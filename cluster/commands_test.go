@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
-	"github.com/fjord-media/fjord/internal/admit"
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
 

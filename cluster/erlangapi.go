@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
-	"github.com/fjord-media/fjord/internal/operations"
+	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
 )

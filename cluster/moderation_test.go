@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/admit"
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )

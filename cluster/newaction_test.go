@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/roomrecord"
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )

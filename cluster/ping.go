@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/membership"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // A machine that loses power keeps its connection until net_ticktime has passed. Pings find it within

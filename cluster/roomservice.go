@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
-	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/base/actor"
 )
 
 // roomService is the actor behind a registered name that takes

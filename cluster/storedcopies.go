@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/roomstore"
+	"github.com/fjord-media/fjord/internal/rooms/roomstore"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/roomattr"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/fjord-media/fjord/internal/clusterkey"
+	"github.com/fjord-media/fjord/internal/base/clusterkey"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fjord-media/fjord/internal/s3config"
+	"github.com/fjord-media/fjord/internal/base/s3config"
 )
 
 // finishS3 checks that the credentials are complete. Four empty ones, which a

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/machine"
+	"github.com/fjord-media/fjord/internal/base/machine"
 )
 
 // maxSockets bounds the addresses that a list may ask for.

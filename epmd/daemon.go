@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // programName is what the process of its own is called, so that pgrep, pidof

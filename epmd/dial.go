@@ -9,8 +9,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/machine"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // Bounds of answers, in bytes: of a look-up or registration (both text fields

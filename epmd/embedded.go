@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // embedded is the server of ModeEmbedded.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // Mode says where a node's EPMD comes from.

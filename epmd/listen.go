@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/fjord-media/fjord/internal/machine"
+	"github.com/fjord-media/fjord/internal/base/machine"
 )
 
 // partialText tells what opened.partial means.

@@ -9,7 +9,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/logqueue"
+	"github.com/fjord-media/fjord/internal/base/logqueue"
 )
 
 // Variables of the environment that the program reads. The last one counts by

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // DefaultPacketTimeout is how long a connection without a registration may be

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/admit"
-	"github.com/fjord-media/fjord/internal/grant"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/grant"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/http/internal/access"
-	"github.com/fjord-media/fjord/internal/devmode"
+	"github.com/fjord-media/fjord/internal/rules/devmode"
 	"github.com/gin-gonic/gin"
 )
 

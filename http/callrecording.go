@@ -9,7 +9,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/internal/hostrec"
+	"github.com/fjord-media/fjord/internal/services/hostrec"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/internal/callreport"
+	"github.com/fjord-media/fjord/internal/events/callreport"
 	"github.com/fjord-media/fjord/room"
 )
 

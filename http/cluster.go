@@ -8,8 +8,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/internal/jsonvalue"
-	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 	"github.com/fjord-media/fjord/room"
 )
 

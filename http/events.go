@@ -9,9 +9,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/internal/eventcluster"
-	"github.com/fjord-media/fjord/internal/nodes"
-	"github.com/fjord-media/fjord/internal/notification"
+	"github.com/fjord-media/fjord/internal/events/eventcluster"
+	"github.com/fjord-media/fjord/internal/events/notification"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 const usualEventPage = 100

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/internal/operations"
+	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/fields"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/base/logx"
 )
 
 // JoinPolicy handles correctly signed join tokens that may be meant for another service, or that

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/agents"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 type (

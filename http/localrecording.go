@@ -9,7 +9,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/internal/archive"
+	"github.com/fjord-media/fjord/internal/services/archive"
 )
 
 const localRecordingPath = "/local-recording/:room_id/:part"

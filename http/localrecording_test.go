@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/archive"
+	"github.com/fjord-media/fjord/internal/services/archive"
 )
 
 // library has recordings of the room r, which all have the same files.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/internal/history"
-	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/internal/wire/history"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // Measurements are what all nodes have measured.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/sockets"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/budget"
+	"github.com/fjord-media/fjord/internal/rules/budget"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/fjord-media/fjord/internal/whipframe"
+	"github.com/fjord-media/fjord/internal/wire/whipframe"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fjord-media/fjord/internal/whipframe"
+	"github.com/fjord-media/fjord/internal/wire/whipframe"
 	"github.com/fjord-media/fjord/room"
 )
 

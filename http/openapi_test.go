@@ -18,7 +18,7 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 	"github.com/fjord-media/fjord/room"
 )
 

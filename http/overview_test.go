@@ -10,9 +10,9 @@ import (
 	"time"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/history"
-	clusternodes "github.com/fjord-media/fjord/internal/nodes"
-	"github.com/fjord-media/fjord/internal/overview"
+	clusternodes "github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/wire/history"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 	"github.com/fjord-media/fjord/room"
 )
 

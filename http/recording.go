@@ -12,7 +12,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/internal/archive"
+	"github.com/fjord-media/fjord/internal/services/archive"
 )
 
 // recordings is the folder of recordings below the resources.

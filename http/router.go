@@ -9,10 +9,10 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/archive"
-	"github.com/fjord-media/fjord/internal/hostrec"
-	"github.com/fjord-media/fjord/internal/logx"
-	"github.com/fjord-media/fjord/internal/telephony"
+	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/services/archive"
+	"github.com/fjord-media/fjord/internal/services/hostrec"
+	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/room"
 )
 

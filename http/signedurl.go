@@ -11,7 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/jsonvalue"
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 )
 
 // How long a signed URL is valid. The longest is as long as operators keep a replaced key.

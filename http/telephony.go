@@ -13,10 +13,10 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/phones"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
-	"github.com/fjord-media/fjord/internal/admit"
-	"github.com/fjord-media/fjord/internal/operations"
-	"github.com/fjord-media/fjord/internal/roomerr"
-	"github.com/fjord-media/fjord/internal/telephony"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/roomerr"
+	"github.com/fjord-media/fjord/internal/services/telephony"
+	"github.com/fjord-media/fjord/internal/wire/operations"
 )
 
 // PhoneRooms are the rooms of the admission as phone calls name and create them.

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	cluster "github.com/fjord-media/fjord/internal/nodes"
-	"github.com/fjord-media/fjord/internal/sharedrecord"
-	"github.com/fjord-media/fjord/internal/telephony"
+	"github.com/fjord-media/fjord/internal/services/telephony"
+	cluster "github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 )
 
 type noOtherNodes struct{ cluster.Cluster }

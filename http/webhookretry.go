@@ -7,7 +7,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // WebhookRetry is the response of POST /webhooks/retry.

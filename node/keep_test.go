@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/logx/logtest"
+	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/fjord-media/fjord/epmd"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
 )

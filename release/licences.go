@@ -187,7 +187,7 @@ func (p *part) identify() error {
 func licences(parts []part) []byte {
 	var b bytes.Buffer
 	b.WriteString("Fjord contains the work of others, under these terms. Its own are in LICENSE.\n")
-	// No module carries this notice, because internal/livekit/lkpb declares the messages itself.
+	// No module carries this notice, because internal/wire/livekit/lkpb declares the messages itself.
 	b.WriteString("\nThe names and numbers of the messages for LiveKit's SDKs are those of github.com/livekit/protocol,\n" +
 		"Copyright 2023 LiveKit, Inc., under the Apache License, Version 2.0, whose text is in LICENSE.\n")
 	for _, p := range parts {

@@ -1,6 +1,6 @@
 package room
 
-import roomtype "github.com/fjord-media/fjord/internal/roomtype"
+import roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 
 // SetIdentity is the Action that changes the identity of a peer, and merges its attributes.
 // ErrIdentityTaken, ErrTooLarge.

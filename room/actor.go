@@ -3,8 +3,8 @@ package room
 import (
 	"log/slog"
 
-	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 )
 
 // roomActor is a room. Its record has the rules, and the actor carries out their effects: it runs the

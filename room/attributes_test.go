@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/roomattr"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 )
 
 func TestAttributesAreStoredAndReachThePeers(t *testing.T) {

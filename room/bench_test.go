@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/room"
 )
 

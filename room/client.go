@@ -3,7 +3,7 @@ package room
 import (
 	"time"
 
-	"github.com/fjord-media/fjord/internal/participant/endpoint"
+	"github.com/fjord-media/fjord/internal/component/endpoint"
 )
 
 // Client describes the client behind a PeerSink. It has only facts that do not change while the

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/roomrecord"
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 )
 
 // A component outlasts its node as a sequence of runs, which StoredComponent connects.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 )
 
 // AddComponent implements ComponentService.

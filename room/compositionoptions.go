@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 )
 
 const maxStreamURLs = 8

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/base/actor"
 )
 
 // DisconnectOf classifies the argument of PeerSession.Gone.

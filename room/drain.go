@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/fjord-media/fjord/internal/actor"
+	"github.com/fjord-media/fjord/internal/base/actor"
 )
 
 // Drain has Create refuse new rooms with ErrDraining (or accept them again).

@@ -1,6 +1,6 @@
 package room
 
-import roomtype "github.com/fjord-media/fjord/internal/roomtype"
+import roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 
 // Errors about identities.
 var (

@@ -1,6 +1,6 @@
 package room
 
-import roomtype "github.com/fjord-media/fjord/internal/roomtype"
+import roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 
 // Event is a server notification as a Go value. Those of one room are
 // dispatched in order: RoomCreated first, then exactly one of RoomDeleted and

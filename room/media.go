@@ -1,6 +1,6 @@
 package room
 
-import "github.com/fjord-media/fjord/internal/participant/endpoint"
+import "github.com/fjord-media/fjord/internal/component/endpoint"
 
 // Media is the media plane as rooms need it: AdaptSFU makes one of a node's
 // sfu.Engine. Media events are opaque bytes here.

@@ -3,7 +3,7 @@ package room
 import (
 	"errors"
 
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/sfu"
 )
 

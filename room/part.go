@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/roomrecord"
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/sfu"
 )
 

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/admit"
-	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 // AddPeer implements PeerService.

@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/roomrecord"
-	"github.com/fjord-media/fjord/internal/roomstore"
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	"github.com/fjord-media/fjord/internal/rooms/roomstore"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
 // A room is persistent if its Config says so, or implicitly while an invitation or a stream key for it

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 )
 
 const maxRegion = 255

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 )
 
 // Defaults of Reservations.

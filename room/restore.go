@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 )
 
 // restoreBatch is how many rooms one goroutine restores.

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/unexported"
+	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/base/unexported"
 )
 
 // The media of a client that can resume outlive its websocket for ResumeWait, unless no packet has

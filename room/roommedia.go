@@ -3,8 +3,8 @@ package room
 import (
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 )
 
 // media applies what the media plane tells. Events of endpoints and tracks

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/fjord-media/fjord/internal/component/agent"
-	"github.com/fjord-media/fjord/internal/participant/endpoint"
+	"github.com/fjord-media/fjord/internal/component/endpoint"
 	"github.com/fjord-media/fjord/sfu"
 )
 

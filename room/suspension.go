@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 )
 
 // Holding is a room of this node that runs or is suspended.

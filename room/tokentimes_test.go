@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 func TestEachRestrictionOutdatesEarlierTokens(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/roomrecord"
-	"github.com/fjord-media/fjord/internal/roomstore"
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	"github.com/fjord-media/fjord/internal/rooms/roomstore"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 )
 
 // Handover returns the action with which a newer room of another node takes over the peers and links of a

@@ -1,7 +1,7 @@
 package room
 
 import (
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 )
 
 // ID names a room.

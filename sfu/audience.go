@@ -3,7 +3,7 @@ package sfu
 import (
 	"cmp"
 
-	"github.com/fjord-media/fjord/internal/grant"
+	"github.com/fjord-media/fjord/internal/rules/grant"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 

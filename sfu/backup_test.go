@@ -9,7 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
-	"github.com/fjord-media/fjord/internal/whipframe"
+	"github.com/fjord-media/fjord/internal/wire/whipframe"
 	"github.com/fjord-media/fjord/sfu"
 )
 

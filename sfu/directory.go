@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/alwaysheard"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/rules/alwaysheard"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"

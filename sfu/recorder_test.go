@@ -3,7 +3,7 @@ package sfu_test
 import (
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/grant"
+	"github.com/fjord-media/fjord/internal/rules/grant"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/sfu"
 )

@@ -3,7 +3,7 @@ package sfu
 import (
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // A node with a room pings all its trunks ten times a second, because other nodes judge by their

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/random"
 	"github.com/fjord-media/fjord/sfu/internal/trunk"

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/budget"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/rules/budget"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/mediaclient"
+	"github.com/fjord-media/fjord/internal/cli/mediaclient"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/sfu"
 )

@@ -18,10 +18,10 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/component/store"
-	"github.com/fjord-media/fjord/internal/listener"
-	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/server"
+	"github.com/fjord-media/fjord/internal/server/listener"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // checkArgs are the flags of fjord check.

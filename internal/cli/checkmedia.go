@@ -14,8 +14,8 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/diagnostics"
-	"github.com/fjord-media/fjord/internal/mediaclient"
+	"github.com/fjord-media/fjord/internal/cli/mediaclient"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
 
 // checkPorts is fjord check --ports=URL: it tries the ports of a server from this

@@ -1,4 +1,3 @@
-// Package cli implements the commands of the fjord program.
 package cli
 
 import (

@@ -14,7 +14,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // cordonArgs are the flags of fjord cordon.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/config"
-	"github.com/fjord-media/fjord/internal/clusterkey"
+	"github.com/fjord-media/fjord/internal/base/clusterkey"
 )
 
 // sslDistConf turns off the check of host names: a certificate of the cluster's CA proves membership.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/internal/server"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // drainPause is the pause between two looks at what the server has left.

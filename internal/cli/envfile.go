@@ -11,7 +11,7 @@ import (
 	urfave "github.com/urfave/cli/v3"
 
 	"github.com/fjord-media/fjord/config"
-	"github.com/fjord-media/fjord/internal/envfile"
+	"github.com/fjord-media/fjord/internal/cli/envfile"
 )
 
 const (

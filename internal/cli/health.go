@@ -12,7 +12,7 @@ import (
 	"strconv"
 
 	"github.com/fjord-media/fjord/config"
-	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
 
 // runHealth asks the server of this machine for /health: the HEALTHCHECK of an

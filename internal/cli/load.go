@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/config"
-	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
 
 // load reads the configuration. If it is invalid, load prints the problems and returns false.

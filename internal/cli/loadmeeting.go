@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/loadtest"
+	"github.com/fjord-media/fjord/internal/cli/loadtest"
 )
 
 // runLargeMeeting is fjord loadtest --large-meeting. Status 0: the server has carried every step.

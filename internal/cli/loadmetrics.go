@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/loadtest"
-	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/internal/cli/loadtest"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // findMetrics gives a load test the metrics of all Fjord nodes, because any of them may get its rooms.

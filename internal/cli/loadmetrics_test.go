@@ -12,7 +12,7 @@ import (
 	"time"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/loadtest"
+	"github.com/fjord-media/fjord/internal/cli/loadtest"
 )
 
 // meteredNode has used so many seconds of CPU, and as many bytes.

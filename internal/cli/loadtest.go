@@ -16,7 +16,7 @@ import (
 
 	urfave "github.com/urfave/cli/v3"
 
-	"github.com/fjord-media/fjord/internal/loadtest"
+	"github.com/fjord-media/fjord/internal/cli/loadtest"
 )
 
 // loadArgs are the arguments of fjord loadtest.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/loadtest"
+	"github.com/fjord-media/fjord/internal/cli/loadtest"
 )
 
 // TestLoadtest: a meeting at a real server, as a table with advice, as JSON and as a

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 func TestWhyNoTarget(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/logx/logtest"
+	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 )
 
 // A single server has nowhere to copy to, so only --discard removes it.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/server"
 )
 

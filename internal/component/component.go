@@ -1,13 +1,10 @@
-// Package component is what all server-side endpoints of a room share: a place in the
-// room (Seat) from which they take tracks and publish their own, and the rules by which
-// one that fails ends alone.
 package component
 
 import (
 	"context"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/roomerr"
+	"github.com/fjord-media/fjord/internal/rules/roomerr"
 )
 
 // Grace is how long a component may take to end once it is told to: to write what it has.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"unicode"
 
-	"github.com/fjord-media/fjord/internal/roomerr"
+	"github.com/fjord-media/fjord/internal/rules/roomerr"
 )
 
 // Errors of calls.

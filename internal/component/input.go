@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/component/timeline"
+	"github.com/fjord-media/fjord/internal/component/media/timeline"
 	"github.com/fjord-media/fjord/sfu"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/sfu"
 )
 

@@ -3,8 +3,8 @@ package server
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/fjord-media/fjord/internal/budget"
-	"github.com/fjord-media/fjord/internal/unexported"
+	"github.com/fjord-media/fjord/internal/base/unexported"
+	"github.com/fjord-media/fjord/internal/rules/budget"
 )
 
 var clientsSlowed = prometheus.NewDesc("fjord_clients_slowed_total", "Times that a client was slowed because it exceeded a budget", []string{"budget"}, nil)

@@ -3,7 +3,7 @@ package server
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/fjord-media/fjord/internal/callreport"
+	"github.com/fjord-media/fjord/internal/events/callreport"
 	"github.com/fjord-media/fjord/room"
 )
 

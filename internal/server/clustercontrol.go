@@ -6,7 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
 
 // clusterView adds to the reports of GET /cluster the requests that change this node.

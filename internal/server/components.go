@@ -7,16 +7,16 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/fjord-media/fjord/internal/addressrule"
+	"github.com/fjord-media/fjord/internal/base/addressrule"
+	"github.com/fjord-media/fjord/internal/base/diskspace"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/file"
 	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/rtmp"
 	"github.com/fjord-media/fjord/internal/component/rtsp"
 	"github.com/fjord-media/fjord/internal/component/sip"
-	"github.com/fjord-media/fjord/internal/diskspace"
 	"github.com/fjord-media/fjord/room"
 )
 

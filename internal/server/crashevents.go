@@ -8,10 +8,10 @@ import (
 	"time"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/callreport"
-	"github.com/fjord-media/fjord/internal/eventlog"
-	"github.com/fjord-media/fjord/internal/notification"
-	"github.com/fjord-media/fjord/internal/roomstore"
+	"github.com/fjord-media/fjord/internal/events/callreport"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/events/notification"
+	"github.com/fjord-media/fjord/internal/rooms/roomstore"
 	"github.com/fjord-media/fjord/room"
 )
 

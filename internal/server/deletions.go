@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
-	"github.com/fjord-media/fjord/internal/participant/endpoint"
+	"github.com/fjord-media/fjord/internal/component/endpoint"
 	"github.com/fjord-media/fjord/room"
 )
 

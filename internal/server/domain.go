@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/fjord-media/fjord/internal/domain"
-	"github.com/fjord-media/fjord/internal/listener"
+	"github.com/fjord-media/fjord/internal/server/domain"
+	"github.com/fjord-media/fjord/internal/server/listener"
 )
 
 // publicName is what a node runs for FJ_DOMAIN. It is zero without one.

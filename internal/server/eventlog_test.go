@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/callreport"
-	"github.com/fjord-media/fjord/internal/eventcluster"
-	"github.com/fjord-media/fjord/internal/eventlog"
-	"github.com/fjord-media/fjord/internal/nodes"
-	"github.com/fjord-media/fjord/internal/notification"
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/events/callreport"
+	"github.com/fjord-media/fjord/internal/events/eventcluster"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/events/notification"
+	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
 type noOtherNodes struct{ nodes.Cluster }

@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"github.com/fjord-media/fjord/internal/hostrec"
+	"github.com/fjord-media/fjord/internal/services/hostrec"
 	"github.com/fjord-media/fjord/room"
 )
 

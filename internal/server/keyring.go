@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
 // The groups of the table of keys.

@@ -9,8 +9,8 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/clusterkey"
-	"github.com/fjord-media/fjord/internal/diagnostics"
+	"github.com/fjord-media/fjord/internal/base/clusterkey"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
 
 // The variables from which a key is derived. They are stored, in keyRecord.Source.

@@ -7,11 +7,11 @@ import (
 	"math"
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/archive"
-	"github.com/fjord-media/fjord/internal/component/ledger"
+	"github.com/fjord-media/fjord/internal/base/diskspace"
 	"github.com/fjord-media/fjord/internal/component/recording"
-	"github.com/fjord-media/fjord/internal/diskspace"
-	"github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/internal/component/storage/ledger"
+	"github.com/fjord-media/fjord/internal/services/archive"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // openLedger must precede the first outcome of an upload.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/internal/domain"
+	"github.com/fjord-media/fjord/internal/server/domain"
 )
 
 func lookupRecords(ctx context.Context, name string) ([]netip.Addr, error) {

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/fjord-media/fjord/http/assets"
-	"github.com/fjord-media/fjord/internal/operations"
+	"github.com/fjord-media/fjord/internal/wire/operations"
 )
 
 // serveOperations makes the operations of REST callable over distribution, where the cookie replaces the API token.

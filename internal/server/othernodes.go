@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // otherNodes implements nodes.Cluster.

@@ -4,10 +4,10 @@ import (
 	"maps"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/internal/admit"
 	"github.com/fjord-media/fjord/internal/component/hls"
-	"github.com/fjord-media/fjord/internal/component/ledger"
-	"github.com/fjord-media/fjord/internal/eventcluster"
+	"github.com/fjord-media/fjord/internal/component/storage/ledger"
+	"github.com/fjord-media/fjord/internal/events/eventcluster"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 // questions are what this node answers other Fjord nodes.

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/diskcopy"
-	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/internal/services/diskcopy"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 const (

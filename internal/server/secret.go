@@ -9,8 +9,8 @@ import (
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/diagnostics"
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
 // settleSecret decides about the signing keys before anything uses them.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/config"
-	"github.com/fjord-media/fjord/internal/logx"
-	"github.com/fjord-media/fjord/internal/logx/logtest"
+	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 )
 
 // TestLevelOfAMissingKey: what is logged of FJ_SECRET_KEY_BASE is an error only where

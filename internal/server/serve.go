@@ -1,5 +1,3 @@
-// Package server wires rooms, media, the cluster and the HTTP API into one node, and
-// starts, drains and stops it.
 package server
 
 import (
@@ -15,18 +13,18 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/actor"
-	"github.com/fjord-media/fjord/internal/archive"
-	"github.com/fjord-media/fjord/internal/callreport"
+	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/base/diskspace"
+	"github.com/fjord-media/fjord/internal/base/hugepage"
+	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/devmode"
-	"github.com/fjord-media/fjord/internal/diagnostics"
-	"github.com/fjord-media/fjord/internal/diskspace"
-	"github.com/fjord-media/fjord/internal/domain"
-	"github.com/fjord-media/fjord/internal/hugepage"
-	"github.com/fjord-media/fjord/internal/listener"
-	"github.com/fjord-media/fjord/internal/logx"
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/events/callreport"
+	"github.com/fjord-media/fjord/internal/rules/devmode"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
+	"github.com/fjord-media/fjord/internal/server/domain"
+	"github.com/fjord-media/fjord/internal/server/listener"
+	"github.com/fjord-media/fjord/internal/services/archive"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
 )

@@ -5,10 +5,10 @@ import (
 	"log/slog"
 	"sync/atomic"
 
-	"github.com/fjord-media/fjord/internal/component/store"
-	"github.com/fjord-media/fjord/internal/overview"
-	"github.com/fjord-media/fjord/internal/sharedrecord"
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
+	"github.com/fjord-media/fjord/internal/state/statestore"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // sealingKeysGroup of the table of keys has each generated key that has sealed a shared record, under its mark.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
 func stateMetrics(store *statestore.Store) []prometheus.Collector {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/component/sip"
-	"github.com/fjord-media/fjord/internal/telephony"
+	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/room"
 )
 

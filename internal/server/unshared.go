@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/component/store"
-	"github.com/fjord-media/fjord/internal/diskcopy"
-	"github.com/fjord-media/fjord/internal/diskspace"
-	"github.com/fjord-media/fjord/internal/overview"
+	"github.com/fjord-media/fjord/internal/base/diskspace"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/services/diskcopy"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // sourcesFolder has the files of the component "file", below FJ_RESOURCES_BASE_PATH.

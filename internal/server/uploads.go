@@ -10,7 +10,7 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/recording"
-	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/room"
 )
 

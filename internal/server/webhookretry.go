@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // questionRetryWebhooks takes a receiver's origin as a JSON string, and returns how many webhooks waited.

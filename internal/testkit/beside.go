@@ -3,7 +3,7 @@ package testkit
 import (
 	"context"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // beside runs f in a goroutine of its own.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/envfile"
+	"github.com/fjord-media/fjord/internal/cli/envfile"
 )
 
 // settingsFile is the name that the manual's recipes give to their file of variables.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/logx/logtest"
-	"github.com/fjord-media/fjord/internal/machine"
+	"github.com/fjord-media/fjord/internal/base/logx/logtest"
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/testkit/simnet"
 )
 

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // Local is what we are in a handshake.

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/rawio"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/rawio"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/internal/fast"
 )

@@ -3,7 +3,7 @@ package dist
 import (
 	"net"
 
-	"github.com/fjord-media/fjord/internal/machine"
+	"github.com/fjord-media/fjord/internal/base/machine"
 )
 
 // simulated returns the connection under conn if it has no kernel socket to ask.

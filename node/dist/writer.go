@@ -4,7 +4,7 @@ import (
 	"context"
 	"net"
 
-	"github.com/fjord-media/fjord/internal/rawio"
+	"github.com/fjord-media/fjord/internal/base/rawio"
 )
 
 // Sizes of one write. What is handed to the socket cannot be overtaken.

@@ -6,7 +6,7 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/fjord-media/fjord/internal/machine"
+	"github.com/fjord-media/fjord/internal/base/machine"
 )
 
 // ErrNoPort says that no port of the range is free.

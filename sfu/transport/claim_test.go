@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/machine"
+	"github.com/fjord-media/fjord/internal/base/machine"
 )
 
 // freeRange is the first of n ports that UDP has free, outside the ephemeral range.

@@ -22,7 +22,7 @@ import (
 	"github.com/pion/dtls/v3/pkg/protocol/alert"
 	"github.com/pion/transport/v4/deadline"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/sfu/internal/dtlsrecord"
 	"github.com/fjord-media/fjord/sfu/srtp"
 )

@@ -18,7 +18,7 @@ import (
 
 	"github.com/pion/stun/v4"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/fjord-media/fjord/internal/rawio"
+	"github.com/fjord-media/fjord/internal/base/rawio"
 )
 
 // poller wakes the reader of the UDP socket: for each datagram, or by a timer while datagrams are

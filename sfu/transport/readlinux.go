@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/fjord-media/fjord/internal/rawio"
+	"github.com/fjord-media/fjord/internal/base/rawio"
 	"github.com/fjord-media/fjord/sfu/internal/prefetch"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/turn"

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/loadtest"
+	"github.com/fjord-media/fjord/internal/cli/loadtest"
 )
 
 const (

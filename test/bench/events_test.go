@@ -12,8 +12,8 @@ import (
 	"time"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/eventlog"
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/room"
 )

@@ -20,9 +20,9 @@ import (
 	"github.com/coder/websocket"
 	"github.com/pion/webrtc/v4"
 
-	"github.com/fjord-media/fjord/internal/loadtest"
-	"github.com/fjord-media/fjord/internal/mediaclient"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/cli/loadtest"
+	"github.com/fjord-media/fjord/internal/cli/mediaclient"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 

@@ -18,9 +18,9 @@ import (
 	"github.com/pion/webrtc/v4"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/fjord-media/fjord/internal/loadtest"
-	"github.com/fjord-media/fjord/internal/mediaclient"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/cli/loadtest"
+	"github.com/fjord-media/fjord/internal/cli/mediaclient"
 )
 
 // liveKit is a LiveKit server: protobuf over a websocket, and two connections for media.

@@ -23,7 +23,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/fjord-media/fjord/internal/loadtest"
+	"github.com/fjord-media/fjord/internal/cli/loadtest"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 

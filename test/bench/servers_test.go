@@ -20,8 +20,8 @@ import (
 	"github.com/pion/webrtc/v4"
 	"golang.org/x/sys/unix"
 
-	"github.com/fjord-media/fjord/internal/loadtest"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/cli/loadtest"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/loadtest"
+	"github.com/fjord-media/fjord/internal/cli/loadtest"
 	"github.com/fjord-media/fjord/internal/testkit/signalclient"
 )
 

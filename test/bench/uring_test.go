@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/fjord-media/fjord/internal/rawio"
+	"github.com/fjord-media/fjord/internal/base/rawio"
 )
 
 // From linux/io_uring.h.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/callreport"
+	"github.com/fjord-media/fjord/internal/events/callreport"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/room"

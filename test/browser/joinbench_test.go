@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/mediaclient"
+	"github.com/fjord-media/fjord/internal/cli/mediaclient"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 

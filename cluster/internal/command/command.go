@@ -12,8 +12,8 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/fjord-media/fjord/internal/jsonvalue"
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/room"
 )
 

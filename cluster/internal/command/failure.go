@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/fjord-media/fjord/internal/roomerr"
+	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	roomtype "github.com/fjord-media/fjord/internal/roomtype"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/room"
 )
 

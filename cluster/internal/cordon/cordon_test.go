@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/logx/logtest"
+	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 )
 

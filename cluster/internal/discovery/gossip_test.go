@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/discovery/heartbeat"
-	"github.com/fjord-media/fjord/internal/logx/logtest"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/logx/logtest"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // addressesFor is how long the addresses of this machine are taken to be as they were

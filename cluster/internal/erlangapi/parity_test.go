@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/http/assets"
-	"github.com/fjord-media/fjord/internal/operations"
+	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
 )

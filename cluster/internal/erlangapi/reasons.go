@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/fjord-media/fjord/internal/operations"
-	"github.com/fjord-media/fjord/internal/roomerr"
+	"github.com/fjord-media/fjord/internal/rules/roomerr"
+	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/operations"
+	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
 )

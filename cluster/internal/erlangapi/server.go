@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
-	"github.com/fjord-media/fjord/internal/operations"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"

@@ -7,8 +7,8 @@ import (
 	"errors"
 	"unicode/utf8"
 
-	"github.com/fjord-media/fjord/internal/admit"
-	"github.com/fjord-media/fjord/internal/roomattr"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"

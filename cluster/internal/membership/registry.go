@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // Registry shares a Table between goroutines, and delivers its changes to subscribers in order.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/node"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/discovery"
-	"github.com/fjord-media/fjord/internal/logx/logtest"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/logx/logtest"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit/race"
 	"github.com/fjord-media/fjord/node"
 )

@@ -1,6 +1,6 @@
 package replica
 
-import "github.com/fjord-media/fjord/internal/roomrecord"
+import "github.com/fjord-media/fjord/internal/rooms/roomrecord"
 
 // The types of package roomrecord that the methods of a Replica take and return.
 type (

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/roomattr"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/admit"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
 

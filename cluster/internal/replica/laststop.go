@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 )
 
 // LastStop describes a stop after which no node runs. Several nodes may be part of it.

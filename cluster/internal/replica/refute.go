@@ -3,7 +3,7 @@ package replica
 import (
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 )
 
 // A node that was cut off for long has taken the others for dead, and its timers may have removed

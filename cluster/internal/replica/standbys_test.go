@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/placement"
-	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 )
 
 // A disk may return at any time, under any node name, and from a backup. So no node can tell when the

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/roomrecord"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/frames"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 const (

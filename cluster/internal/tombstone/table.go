@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/room"
 )
 

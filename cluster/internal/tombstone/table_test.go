@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
 func TestTableOutlastsARestart(t *testing.T) {

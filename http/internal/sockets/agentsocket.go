@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/agentwire"
+	"github.com/fjord-media/fjord/internal/wire/agentwire"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
 )

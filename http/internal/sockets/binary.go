@@ -8,7 +8,7 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/fjord-media/fjord/internal/budget"
+	"github.com/fjord-media/fjord/internal/rules/budget"
 )
 
 // ErrText is the result of Binary.Read for a text message.

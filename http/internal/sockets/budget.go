@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/fjord-media/fjord/internal/budget"
-	"github.com/fjord-media/fjord/internal/unexported"
+	"github.com/fjord-media/fjord/internal/base/unexported"
+	"github.com/fjord-media/fjord/internal/rules/budget"
 )
 
 // These budgets of a client are enforced by reading its websocket more slowly. That protects the parsers and

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/fjord-media/fjord/internal/rawio"
+	"github.com/fjord-media/fjord/internal/base/rawio"
 )
 
 // heldBytes is the most that Linux lets everybody ask for (net.core.wmem_max, unless it

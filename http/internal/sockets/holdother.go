@@ -5,7 +5,7 @@ package sockets
 import (
 	"net"
 
-	"github.com/fjord-media/fjord/internal/rawio"
+	"github.com/fjord-media/fjord/internal/base/rawio"
 )
 
 // holdMore has the system hold more bytes for a client than it did.

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/internal/access"
-	"github.com/fjord-media/fjord/internal/devmode"
-	"github.com/fjord-media/fjord/internal/notification"
+	"github.com/fjord-media/fjord/internal/events/notification"
+	"github.com/fjord-media/fjord/internal/rules/devmode"
 	pb "github.com/fjord-media/fjord/proto"
 )
 

@@ -4,7 +4,7 @@ import (
 	"container/list"
 	"sync"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // maxWaiting is how many sockets may wait for their first message at once. Clients

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/net/http/httpproxy"
 
-	"github.com/fjord-media/fjord/internal/addressrule"
-	"github.com/fjord-media/fjord/internal/machine"
+	"github.com/fjord-media/fjord/internal/base/addressrule"
+	"github.com/fjord-media/fjord/internal/base/machine"
 )
 
 // AddressRule says which hosts webhooks may go to.

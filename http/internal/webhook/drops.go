@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/eventlog"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
 )
 
 // This file decides which event of a room is sent next. The rule: the oldest event goes first, and the

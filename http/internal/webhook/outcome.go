@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/eventlog"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/room"
 )
 

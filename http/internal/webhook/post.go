@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/addressrule"
-	"github.com/fjord-media/fjord/internal/eventlog"
-	"github.com/fjord-media/fjord/internal/notification"
+	"github.com/fjord-media/fjord/internal/base/addressrule"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/eventlog"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
 )
 
 const (

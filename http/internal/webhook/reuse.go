@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/eventlog"
-	"github.com/fjord-media/fjord/internal/notification"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/room"
 )
 

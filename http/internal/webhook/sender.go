@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/metrics"
-	"github.com/fjord-media/fjord/internal/eventlog"
-	"github.com/fjord-media/fjord/internal/logx"
-	"github.com/fjord-media/fjord/internal/machine"
-	"github.com/fjord-media/fjord/internal/notification"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/room"
 )
 

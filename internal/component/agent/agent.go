@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/agentwire"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/wire/agentwire"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/sfu"
 )

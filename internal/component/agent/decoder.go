@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/sfu"
 )

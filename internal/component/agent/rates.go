@@ -1,6 +1,6 @@
 package agent
 
-import "github.com/fjord-media/fjord/internal/component/sound"
+import "github.com/fjord-media/fjord/internal/component/media/sound"
 
 // opusRates has, for each sample rate of agents, the one at which the codec runs.
 var opusRates = map[int]int{8000: 8000, 16000: 16000, 22050: 24000, 24000: 24000, 32000: 48000, 44100: 48000, 48000: 48000}

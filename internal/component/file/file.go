@@ -9,9 +9,9 @@ import (
 	"os"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/ffmpeg"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 )
 
 // Limits of the option framerate, in frames per second.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/ffmpeg"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/component/mp4"
-	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 // archive writes the files of a stream. Only the disk's goroutine uses it.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/mp4"
-	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/testkit/hlscheck"
 	"github.com/fjord-media/fjord/internal/testkit/seatlab"
 	"github.com/fjord-media/fjord/internal/testkit/wait"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 // Peers are the other Fjord nodes.

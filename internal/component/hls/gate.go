@@ -3,7 +3,7 @@ package hls
 import (
 	"sync"
 
-	"github.com/fjord-media/fjord/internal/component/mp4"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
 // gate holds the first chunks of a run until the previous run has said which numbers they get.

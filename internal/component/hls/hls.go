@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/mp4"
-	"github.com/fjord-media/fjord/internal/component/roommix"
-	"github.com/fjord-media/fjord/internal/component/roomvideo"
-	"github.com/fjord-media/fjord/internal/component/sound"
-	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
+	"github.com/fjord-media/fjord/internal/component/media/roommix"
+	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/sfu"
 )
 

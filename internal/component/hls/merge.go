@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/component/mp4"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
 func byNumber(a, b *segment) int { return a.number - b.number }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 // output manages the directory and the upload of a stream. When a drain splits the upload, it

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/component/mp4"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
 // track is the media playlist's name: what the released Fishjam image calls it.

@@ -3,7 +3,7 @@ package hls
 import (
 	"time"
 
-	"github.com/fjord-media/fjord/internal/component/mp4"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
 // Limits of a saved playlist, which every node gets once per segment.

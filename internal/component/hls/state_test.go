@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/mp4"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
 	"github.com/fjord-media/fjord/internal/testkit/hlscheck"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 )

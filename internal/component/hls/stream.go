@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/component/mp4"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
 // segment is a few seconds of a stream.

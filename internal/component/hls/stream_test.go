@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/component/mp4"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
 	"github.com/fjord-media/fjord/internal/testkit/hlscheck"
 	"github.com/fjord-media/fjord/internal/testkit/race"
 	"github.com/fjord-media/fjord/internal/testkit/seed"

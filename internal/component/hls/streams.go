@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // KeepFor is how long segments may be kept by whoever passes them on.

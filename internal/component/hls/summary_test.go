@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/component/mp4"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
 func TestIndexDescribesAllOfAStream(t *testing.T) {

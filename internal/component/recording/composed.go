@@ -11,12 +11,12 @@ import (
 
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/mediafile"
-	"github.com/fjord-media/fjord/internal/component/roommix"
-	"github.com/fjord-media/fjord/internal/component/roomvideo"
-	"github.com/fjord-media/fjord/internal/component/sound"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/component/media/mediafile"
+	"github.com/fjord-media/fjord/internal/component/media/roommix"
+	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
 	"github.com/fjord-media/fjord/sfu"
 )
 

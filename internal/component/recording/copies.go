@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 // Directory is that of a part, or "" if this disk does not have it.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 // unfinishedSuffix marks a file of createWhole. Uploads ignore it.

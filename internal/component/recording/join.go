@@ -16,9 +16,9 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/ledger"
-	"github.com/fjord-media/fjord/internal/component/meetingfile"
-	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
+	"github.com/fjord-media/fjord/internal/component/storage/ledger"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 // journalSpace is what Deliver needs. Its failure is final, so the join waits for that space.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/component/ledger"
+	"github.com/fjord-media/fjord/internal/component/storage/ledger"
 )
 
 // On a full disk the delivery would fail for good, and the ledger retries only a join.

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/component/store"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 // Recordings are in KeptFolder/{room}/{part}, with hard links in Folder/{room}/{part}. Users

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/mediafile"
-	"github.com/fjord-media/fjord/internal/component/store"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/component/media/mediafile"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/sfu"
 )
 

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/meetingfile"
-	"github.com/fjord-media/fjord/internal/component/roomvideo"
-	"github.com/fjord-media/fjord/internal/component/store"
-	"github.com/fjord-media/fjord/internal/component/timeline"
+	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
+	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
+	"github.com/fjord-media/fjord/internal/component/media/timeline"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/sfu"
 )
 

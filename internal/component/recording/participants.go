@@ -11,8 +11,8 @@ import (
 	"unicode"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/mediafile"
-	"github.com/fjord-media/fjord/internal/component/timeline"
+	"github.com/fjord-media/fjord/internal/component/media/mediafile"
+	"github.com/fjord-media/fjord/internal/component/media/timeline"
 	"github.com/fjord-media/fjord/sfu"
 )
 

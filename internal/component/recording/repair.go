@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/fjord-media/fjord/internal/component/mediafile"
-	"github.com/fjord-media/fjord/internal/component/mp4"
+	"github.com/fjord-media/fjord/internal/component/media/mediafile"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
 // Repair cuts each file of an interrupted recording back to its last whole fragment or term.

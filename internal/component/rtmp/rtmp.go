@@ -12,11 +12,11 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 	mp4codecs "github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 
-	"github.com/fjord-media/fjord/internal/addressrule"
+	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/roommix"
-	"github.com/fjord-media/fjord/internal/component/roomvideo"
-	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/component/media/roommix"
+	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
 )
 
 const (

@@ -18,10 +18,10 @@ import (
 	"github.com/bluenviron/gortmplib/pkg/amf0"
 	"github.com/bluenviron/gortmplib/pkg/message"
 
+	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/ingest"
-	"github.com/fjord-media/fjord/internal/logx/logtest"
-	"github.com/fjord-media/fjord/internal/participant/endpoint"
+	"github.com/fjord-media/fjord/internal/component/endpoint"
+	"github.com/fjord-media/fjord/internal/component/media/ingest"
 	"github.com/fjord-media/fjord/internal/testkit/seatlab"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"

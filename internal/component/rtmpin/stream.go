@@ -18,10 +18,10 @@ import (
 	"github.com/bluenviron/gortmplib/pkg/message"
 	"golang.org/x/time/rate"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/ffmpeg"
-	"github.com/fjord-media/fjord/internal/component/ingest"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
+	"github.com/fjord-media/fjord/internal/component/media/ingest"
 )
 
 const (

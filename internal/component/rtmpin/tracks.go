@@ -11,8 +11,8 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg4audio"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/ingest"
-	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/component/media/ingest"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
 )
 
 const setAudio = "set the encoder's audio encoding to AAC-LC"

@@ -9,9 +9,9 @@ import (
 	"github.com/bluenviron/gortsplib/v5/pkg/description"
 	"github.com/pion/rtp"
 
-	"github.com/fjord-media/fjord/internal/component/ffmpeg"
-	"github.com/fjord-media/fjord/internal/component/ingest"
-	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
+	"github.com/fjord-media/fjord/internal/component/media/ingest"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
 )
 
 const setAudio = "set the camera's audio encoding to AAC-LC or G.711"

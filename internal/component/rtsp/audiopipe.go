@@ -8,7 +8,7 @@ import (
 	"github.com/bluenviron/gortsplib/v5/pkg/format"
 	"github.com/pion/rtp"
 
-	"github.com/fjord-media/fjord/internal/component/ingest"
+	"github.com/fjord-media/fjord/internal/component/media/ingest"
 )
 
 // audioStream turns packets that only ffmpeg decodes into a byte stream for it.

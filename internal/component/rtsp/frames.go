@@ -11,7 +11,7 @@ import (
 	"github.com/pion/rtp"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/ingest"
+	"github.com/fjord-media/fjord/internal/component/media/ingest"
 )
 
 // videoCodec is how to receive one codec.

@@ -11,8 +11,8 @@ import (
 	"github.com/pion/rtp/codecs"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/ffmpeg"
-	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/seatlab"
 	"github.com/fjord-media/fjord/internal/testkit/wait"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/bluenviron/gortsplib/v5/pkg/format"
 
-	"github.com/fjord-media/fjord/internal/component/ffmpeg"
-	"github.com/fjord-media/fjord/internal/component/ingest"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
+	"github.com/fjord-media/fjord/internal/component/media/ingest"
 	"github.com/fjord-media/fjord/internal/testkit"
 	mock "github.com/fjord-media/fjord/internal/testkit/camera"
 	"github.com/fjord-media/fjord/internal/testkit/wait"

@@ -11,7 +11,7 @@ import (
 	"github.com/bluenviron/gortsplib/v5/pkg/format"
 	"github.com/pion/rtp"
 
-	"github.com/fjord-media/fjord/internal/component/ingest"
+	"github.com/fjord-media/fjord/internal/component/media/ingest"
 )
 
 var errUDPLoss = errors.New("UDP packets are lost; use TCP, or lower the camera's bitrate")

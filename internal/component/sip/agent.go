@@ -17,7 +17,7 @@ import (
 
 	"github.com/emiago/sipgo/sip"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 const (

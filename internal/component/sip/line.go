@@ -15,8 +15,8 @@ import (
 	"github.com/pion/rtp"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/roommix"
-	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/component/media/roommix"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
 	"github.com/fjord-media/fjord/sfu"
 )
 

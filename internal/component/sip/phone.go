@@ -12,8 +12,8 @@ import (
 
 	"github.com/emiago/sipgo/sip"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/run"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/component/roommix"
-	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/component/media/roommix"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
 )
 
 // Prompt is what a caller without a room hears: one pitch in hertz, or 0 for silence, for each 100 ms.

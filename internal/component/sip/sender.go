@@ -6,7 +6,7 @@ import (
 
 	"github.com/pion/rtp"
 
-	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
 )
 
 // sender turns the room's mix into RTP for the phone. Its timestamps follow the mix's clock, also

@@ -19,7 +19,7 @@ import (
 
 	"github.com/pion/rtp"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // FrameRate is that of a Model.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/epmd"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 

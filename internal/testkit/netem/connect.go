@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // Connect carries the IPv4 packets of one TUN device to another, over a link that is perfect until

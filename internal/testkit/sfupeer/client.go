@@ -7,7 +7,7 @@ import (
 	"github.com/pion/ice/v4"
 	"github.com/pion/webrtc/v4"
 
-	"github.com/fjord-media/fjord/internal/mediaclient"
+	"github.com/fjord-media/fjord/internal/cli/mediaclient"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/simnet"
 )

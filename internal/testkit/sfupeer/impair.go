@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/machine"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 )

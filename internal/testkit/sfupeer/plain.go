@@ -7,8 +7,8 @@ import (
 
 	"github.com/pion/webrtc/v4"
 
-	"github.com/fjord-media/fjord/internal/mediaclient"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/cli/mediaclient"
 )
 
 // Plain is a WHIP encoder that publishes Source or, without one, a WHEP player

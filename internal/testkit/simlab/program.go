@@ -15,11 +15,11 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/epmd"
-	"github.com/fjord-media/fjord/internal/logx"
-	"github.com/fjord-media/fjord/internal/machine"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/server"
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 

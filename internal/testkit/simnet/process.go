@@ -12,7 +12,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/machine"
+	"github.com/fjord-media/fjord/internal/base/machine"
 )
 
 var errKilled = errors.New("the process has been killed")

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 

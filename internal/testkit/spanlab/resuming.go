@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/call"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // ResumingPeer is a client that resumes and follows moves, made with Pion.

@@ -17,10 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/call"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // Limit is for what has no promised time, on a quiet machine.

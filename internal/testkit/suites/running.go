@@ -9,7 +9,7 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // running is a started job. The fields after events are valid once that is closed.

@@ -41,7 +41,7 @@ func (s suite) waits(m mode) bool { return s.beside && (!s.netns || m.root) }
 
 // transcoding are the packages whose unit tests would take a fifth of make test, nearly all of it in ffmpeg.
 func transcoding() []string {
-	return []string{"./internal/component/roomvideo", "./internal/component/mediafile", "./internal/component/meetingfile", "./internal/component/rtsp"}
+	return []string{"./internal/component/media/roomvideo", "./internal/component/media/mediafile", "./internal/component/media/meetingfile", "./internal/component/rtsp"}
 }
 
 // suites is the table of all suites by name.
@@ -77,13 +77,13 @@ var suites = map[string]suite{
 			// The detector finds nothing in tests that run in one goroutine, or that run the server as a program.
 			".", "./cmd/...", "./config", "./examples/...", "./proto", "./test/...", "./internal/testkit/...", "./node/etf",
 			"./cluster/internal/fishjam", "./cluster/internal/frames", "./cluster/internal/outbox", "./cluster/internal/placement",
-			"./http/internal/fields", "./http/internal/livekit/auth", "./http/token", "./internal/actor/racepatch", "./internal/clusterkey",
-			"./internal/component/mediafile", "./internal/component/mp4", "./internal/component/sound", "./internal/component/timeline",
-			"./internal/devmode", "./internal/envfile", "./internal/notification", "./internal/overview",
+			"./http/internal/fields", "./http/internal/livekit/auth", "./http/token", "./internal/base/actor/racepatch", "./internal/base/clusterkey",
+			"./internal/component/media/mediafile", "./internal/component/media/mp4", "./internal/component/media/sound", "./internal/component/media/timeline",
+			"./internal/rules/devmode", "./internal/cli/envfile", "./internal/events/notification", "./internal/wire/overview",
 			"./sfu/bwe", "./sfu/codec", "./sfu/feedback", "./sfu/jsep", "./sfu/signal", "./sfu/transcript", "./sfu/vad",
 			"./sfu/internal/allocator", "./sfu/internal/handover", "./sfu/internal/pacer", "./sfu/internal/qualitysim", "./sfu/internal/red", "./sfu/internal/svc",
 			// These spend their time in ffmpeg, Elixir, load tests or simulated months.
-			"./cluster/internal/discovery", "./internal/cli", "./internal/component/roomvideo", "./internal/component/rtsp", "./internal/domain",
+			"./cluster/internal/discovery", "./internal/cli", "./internal/component/media/roomvideo", "./internal/component/rtsp", "./internal/server/domain",
 		},
 		// The long forms of the first three would take hours under the detector.
 		except: []string{"./cluster/internal/replica", "./test/rest", "./test/e2e/mixed", "./deploy", "./release"},

@@ -16,8 +16,8 @@ import (
 	"github.com/pion/rtcp"
 	"github.com/pion/rtp"
 
-	"github.com/fjord-media/fjord/internal/component/sound"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
 )
 
 // Rate is the number of samples per second.

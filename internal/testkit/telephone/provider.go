@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // Provider is a registrar and a callee. It accepts every REGISTER unless Registrar says otherwise,

@@ -11,7 +11,7 @@
 //   - Nothing is written for itself that can wait for what comes next (SendLater, PostLater and
 //     PostSoon of package dist): a call from Go to a BEAM node takes 0.80 so, and 1.20 when
 //     the end of its monitor is written at once.
-//   - NewReader: reads do not tell Go's scheduler of themselves (see internal/rawio). A
+//   - NewReader: reads do not tell Go's scheduler of themselves (see internal/base/rawio). A
 //     request and its answer take 0.96 with it, 1.21 without.
 //   - Inline and Promptness: the reader runs a function that has always returned at once,
 //     and hands reading over when it does not. An erpc:call takes 0.82 with it, 1.1 to 1.2

@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/rawio"
+	"github.com/fjord-media/fjord/internal/base/rawio"
 )
 
 // NewReader reads from conn in the way that costs least. Handlers of messages may compute for

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/epmd"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 )

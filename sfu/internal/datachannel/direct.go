@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // transmit sends what can be sent. It follows every change of the state.

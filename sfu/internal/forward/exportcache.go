@@ -1,7 +1,7 @@
 package forward
 
 import (
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/sfu/internal/trunk"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/transport"

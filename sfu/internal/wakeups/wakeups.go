@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/budget"
+	"github.com/fjord-media/fjord/internal/rules/budget"
 )
 
 // A wakeup takes 30 to 50 µs, so this rate is a third to a half of a core.

@@ -18,9 +18,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/signalclient"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // The targets apply to the columns of thisBuild, and refer to those of baseline and liveKit.

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/internal/testkit/signalclient"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 func small(t *trial) {

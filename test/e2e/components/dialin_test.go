@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/telephony"
+	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
 	"github.com/fjord-media/fjord/internal/testkit/telephone"

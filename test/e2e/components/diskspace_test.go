@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/machine"
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 

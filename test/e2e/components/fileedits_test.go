@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/component/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/file"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 )
 
 // withEdits replaces the edit lists of an MP4 file that ends with its moov box. A part is a start

@@ -20,8 +20,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	core "github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/file"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	core "github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/file"
-	"github.com/fjord-media/fjord/internal/component/sound"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/sfu"
 	"github.com/fjord-media/fjord/sfu/rtp"

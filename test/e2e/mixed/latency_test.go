@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/signalclient"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 // enter joins through a node. Such a client has no media, and the server ends its session after 20 s.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/statestore"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 

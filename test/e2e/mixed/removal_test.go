@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // nodesWithDisks starts nodes that each have a folder of their own.

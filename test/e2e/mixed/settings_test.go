@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/overview"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // pairWith starts two nodes with their own folders. Only the second has the variables in second.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
-	"github.com/fjord-media/fjord/internal/livekit"
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
-	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 // expectDeployments compares the deployments of each running job and its worker, after some seconds.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
-	"github.com/fjord-media/fjord/internal/nodes"
-	"github.com/fjord-media/fjord/internal/run"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -17,10 +17,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/eventlog"
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
-	"github.com/fjord-media/fjord/internal/nodes"
-	"github.com/fjord-media/fjord/internal/sharedrecord"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
-	"github.com/fjord-media/fjord/internal/eventlog"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/room"
 )
 

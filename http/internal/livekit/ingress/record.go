@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
-	"github.com/fjord-media/fjord/internal/nodes"
+	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/room"
 )
 

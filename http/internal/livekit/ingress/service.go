@@ -14,11 +14,11 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/hooks"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
-	"github.com/fjord-media/fjord/internal/eventlog"
-	"github.com/fjord-media/fjord/internal/nodes"
-	"github.com/fjord-media/fjord/internal/participant"
-	"github.com/fjord-media/fjord/internal/run"
-	"github.com/fjord-media/fjord/internal/sharedrecord"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/services/participant"
+	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
-	"github.com/fjord-media/fjord/internal/nodes"
-	"github.com/fjord-media/fjord/internal/sharedrecord"
-	"github.com/fjord-media/fjord/internal/telephony"
+	"github.com/fjord-media/fjord/internal/services/telephony"
+	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 )
 
 type alone struct{ nodes.Cluster }

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
-	"github.com/fjord-media/fjord/internal/telephony"
+	"github.com/fjord-media/fjord/internal/services/telephony"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 // transports are in the order of lkpb.SIPTransport.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/sockets"
-	"github.com/fjord-media/fjord/internal/budget"
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
-	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/rules/budget"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 // maxMessage is in bytes, as for other peers.

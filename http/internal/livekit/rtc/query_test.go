@@ -11,7 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 const plainQuery = "sdk=reactnative&protocol=16&client_protocol=1&capabilities=CAP_PACKET_TRAILER,NEW&adaptive_stream=true&reconnect=1&sid=~~~???"

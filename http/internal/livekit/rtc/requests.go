@@ -3,7 +3,7 @@ package rtc
 import (
 	"time"
 
-	"github.com/fjord-media/fjord/internal/livekit"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/room"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 // completeClient adds the browser and the system, which the JavaScript SDK does not name. It tells apart

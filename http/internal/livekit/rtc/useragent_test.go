@@ -3,7 +3,7 @@ package rtc
 import (
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 func TestUserAgents(t *testing.T) {

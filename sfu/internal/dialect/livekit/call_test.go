@@ -12,9 +12,9 @@ import (
 
 	"google.golang.org/protobuf/encoding/prototext"
 
-	lk "github.com/fjord-media/fjord/internal/livekit"
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
 	"github.com/fjord-media/fjord/internal/testkit/saved"
+	lk "github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"

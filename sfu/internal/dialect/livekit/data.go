@@ -11,8 +11,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
-	"github.com/fjord-media/fjord/internal/logx"
+	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/datachannel"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"

@@ -1,4 +1,4 @@
-// Package livekit is the dialect of LiveKit's SDKs. Package internal/livekit has the frames that it
+// Package livekit is the dialect of LiveKit's SDKs. Package internal/wire/livekit has the frames that it
 // exchanges with the websocket's handler.
 //
 // The protocol sends whole participants, so a client that resumes gets the current state, and there is

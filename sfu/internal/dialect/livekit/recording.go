@@ -3,7 +3,7 @@ package livekit
 import (
 	"time"
 
-	lk "github.com/fjord-media/fjord/internal/livekit"
+	lk "github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	lk "github.com/fjord-media/fjord/internal/livekit"
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	lk "github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 )
 

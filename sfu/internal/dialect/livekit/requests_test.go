@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 func TestUnsupportedRequestsNameTheirCause(t *testing.T) {

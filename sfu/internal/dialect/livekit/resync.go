@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 // A websocket can lose its last messages in both directions. The client's sync_state makes up for

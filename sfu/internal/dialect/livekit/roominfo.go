@@ -3,8 +3,8 @@ package livekit
 import (
 	"google.golang.org/protobuf/proto"
 
-	lk "github.com/fjord-media/fjord/internal/livekit"
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	lk "github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 // role is what the room's description needs of a participant's last description.

@@ -5,9 +5,9 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/grant"
-	lk "github.com/fjord-media/fjord/internal/livekit"
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/rules/grant"
+	lk "github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 )
 

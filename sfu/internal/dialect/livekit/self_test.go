@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	lk "github.com/fjord-media/fjord/internal/livekit"
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	lk "github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
 

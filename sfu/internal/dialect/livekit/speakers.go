@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/livekit/lkpb"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 

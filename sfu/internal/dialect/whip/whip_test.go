@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/whipframe"
+	"github.com/fjord-media/fjord/internal/wire/whipframe"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"

@@ -1,0 +1,52 @@
+package roommix
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
+)
+
+// maxSilence is the longest gap in the mix, in samples, that is filled. Some players ignore
+// timestamps, and play all audio after an unfilled gap too early.
+const maxSilence = 60 * sound.Rate
+
+// Encoded is the mix as the audio track of a file or a stream.
+type Encoded struct {
+	sound.MixEncoder
+	silent bool
+}
+
+// NewEncoded reads a component's options audioBitrate and videoOnly. With the latter, the track is silent.
+func NewEncoded(o component.Options, opus bool) (Encoded, error) {
+	encoder, err := sound.NewMixEncoder(opus, o.Or("audioBitrate", 0)*1000)
+	return Encoded{encoder, o.Is("videoOnly")}, err
+}
+
+// Run emits each unit with its time on the room's clock, until ctx is done. emit may keep the unit.
+func (e Encoded) Run(ctx context.Context, s *component.Seat, emit func(unit []byte, at int64, duration time.Duration) error) error {
+	var expected, encoded int64 // in samples
+	add := func(unit []byte, samples int) error {
+		at := Time(encoded)
+		encoded += int64(samples)
+		return emit(bytes.Clone(unit), at, time.Duration(samples)*time.Second/sound.Rate)
+	}
+	return Mix(ctx, s, Paced, func(pcm []byte, position int64) error {
+		if expected == 0 {
+			expected, encoded = position, position-int64(e.Delay())
+		}
+		if position-expected <= maxSilence {
+			for ; expected+Piece <= position; expected += Piece {
+				if err := e.Encode(make([]byte, len(pcm)), add); err != nil {
+					return err
+				}
+			}
+		}
+		if encoded, expected = encoded+position-expected, position+Piece; e.silent {
+			clear(pcm)
+		}
+		return e.Encode(pcm, add)
+	})
+}

@@ -1,0 +1,69 @@
+package roomvideo
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/timeline"
+	"github.com/fjord-media/fjord/sfu"
+)
+
+// keyFramePeriod is the time between two requests for one keyframe. It is longer than the RTT of
+// a bad network, so that a publisher does not answer twice.
+const keyFramePeriod = time.Second
+
+// source is a video track that the director reads. Its times are on the room's clock.
+type source struct {
+	track     *sfu.Track
+	input     *component.Input
+	stopped   bool  // its last frames are being read
+	heard     int64 // when it was opened, or its last frame arrived
+	requested int64 // when a keyframe was
+	tile      *tile // nil unless there is a composer
+}
+
+// arrival is a result of Input.Read. A source's last one has no frames.
+type arrival struct {
+	source *source
+	frames []component.Frame
+}
+
+// subscribe opens the tracks that are not read yet, and stops reading all others.
+func (d *director) subscribe(tracks []*sfu.Track) {
+	for t, s := range d.sources {
+		if !s.stopped && !slices.Contains(tracks, t) {
+			s.stopped = true
+			s.input.Stop()
+		}
+	}
+	for _, t := range tracks {
+		if d.sources[t] != nil {
+			continue
+		}
+		now := d.now()
+		s := &source{track: t, input: d.seat.Open(t, timeline.Live), heard: now, requested: now - int64(keyFramePeriod/2)}
+		d.sources[t] = s
+		d.group.Go("input", func(ctx context.Context) error {
+			defer s.input.Close()
+			for {
+				frames, err := s.input.Read(ctx)
+				select {
+				case d.arrivals <- arrival{s, frames}:
+				case <-ctx.Done():
+				}
+				if err != nil {
+					return nil // the track has ended, or the director
+				}
+			}
+		})
+	}
+}
+
+func (s *source) requestKeyFrame(now int64) {
+	if now-s.requested >= int64(keyFramePeriod) {
+		s.requested = now
+		s.input.RequestKeyFrame()
+	}
+}

@@ -1,0 +1,103 @@
+package ledger
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/fjord-media/fjord/internal/component/storage/store"
+)
+
+// Part is one directory of a recording.
+type Part struct {
+	Name    string `json:"name"` // sorts by time
+	Node    string `json:"node,omitempty"`
+	Address string `json:"address,omitempty"` // FJ_HOST of Node
+	// Location is that of store.Outcome, or "" until the part has reached its destination.
+	Location string `json:"location,omitempty"`
+	Uploaded bool   `json:"uploaded,omitempty"`
+	Empty    bool   `json:"empty,omitempty"` // it has no media, and no directory
+	Failure  string `json:"failure,omitempty"`
+	// Composed says that the part has left a file on its disk for the meeting file, and Bare that it has no other.
+	Composed bool `json:"composed,omitempty"`
+	Bare     bool `json:"bare,omitempty"`
+	// Relocations counts the changes of Node, see Ledger.Relocate.
+	Relocations int `json:"relocations,omitempty"`
+}
+
+// Manifest is what is known about a recording. Each field only grows, so copies merge in any order.
+type Manifest struct {
+	Room      string `json:"room"`
+	Component string `json:"component"`
+	Parts     []Part `json:"parts"` // by name
+	// Last is the part with which the component ended. Its node sends the notification.
+	Last     string `json:"last,omitempty"`
+	Reported bool   `json:"reported,omitempty"`
+	// Abandoned is the newest part at the time of a notification for which the component had not
+	// ended, but no node continued it.
+	Abandoned string `json:"abandoned,omitempty"`
+	// Joined are the parts whose composed files are whole in a meeting file that has reached its destination.
+	Joined []string `json:"joined,omitempty"`
+}
+
+// merged does not modify the slices of its operands, so manifests can be shared.
+func (m Manifest) merged(o Manifest) Manifest {
+	o.Parts = slices.Concat(m.Parts, o.Parts)
+	slices.SortStableFunc(o.Parts, func(a, b Part) int {
+		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(b.Location, a.Location), b.Relocations-a.Relocations)
+	})
+	o.Parts = slices.CompactFunc(o.Parts, func(a, b Part) bool { return a.Name == b.Name })
+	o.Joined = slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.Joined, o.Joined))))
+	o.Last, o.Abandoned, o.Reported = max(m.Last, o.Last), max(m.Abandoned, o.Abandoned), m.Reported || o.Reported
+	return o
+}
+
+// Newest is the name of the newest part, or "".
+func (m Manifest) Newest() string {
+	if len(m.Parts) == 0 {
+		return ""
+	}
+	return m.Parts[len(m.Parts)-1].Name
+}
+
+// Ended reports whether no further part is expected.
+func (m Manifest) Ended() bool { return m.Last != "" || m.closed() }
+
+// closed reports whether the final notification has been sent.
+func (m Manifest) closed() bool { return m.Reported || m.Last == "" && m.Abandoned == m.Newest() }
+
+func (m Manifest) settled() bool {
+	return !slices.ContainsFunc(m.Parts, func(p Part) bool { return p.Location == "" })
+}
+
+// outcome has the location of the first part with media, and the failures of all.
+func (m Manifest) outcome() store.Outcome {
+	o := store.Outcome{Room: m.Room, Component: m.Component, Kind: kind}
+	var failures []string
+	for _, p := range m.Parts {
+		if p.Location == "" {
+			failures = append(failures, fmt.Sprintf("%s is on node %q, which is down or has lost it", p.Name, p.Node))
+		} else if p.Failure != "" {
+			failures = append(failures, p.Name+": "+p.Failure)
+		}
+		if !p.Empty && len(m.Parts) > 1 {
+			o.Parts++
+		}
+		if o.Location == "" && !p.Empty {
+			o.Location, o.Uploaded, o.Address = p.Location, p.Uploaded, p.Address
+		}
+	}
+	if failures != nil {
+		o.Err = errors.New(strings.Join(failures, "; "))
+	} else if o.Location == "" {
+		o.Location, o.Err = m.Parts[0].Location, store.ErrNoMedia
+	}
+	return o
+}
+
+// Shown reports whether a part has files, or had them before their upload. The newest one has the meeting file.
+func (m Manifest) Shown(p Part) bool {
+	return len(m.Joined) > 0 && p.Name == m.Newest() || !p.Empty && (!p.Bare || !slices.Contains(m.Joined, p.Name))
+}

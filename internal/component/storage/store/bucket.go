@@ -1,0 +1,277 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"net/http"
+	"path"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/base/s3config"
+)
+
+const (
+	minPartSize = 5 << 20 // S3's lower limit
+	maxParts    = 1000    // keeps the progress file small; larger files get larger parts
+	// stallTimeout is how long a request may move no data. It doubles after each stall, up to
+	// maxStallTimeout: on a slow link the socket's send buffer alone can take longer to drain.
+	stallTimeout    = 30 * time.Second
+	maxStallTimeout = 4 * time.Minute
+)
+
+var errStalled = errors.New("the store stopped responding")
+
+// bucket makes the requests of one upload. It does not retry.
+type bucket struct {
+	core  *minio.Core
+	name  string
+	stall time.Duration
+	// unconditional is set once the store has said that it does not implement If-None-Match.
+	unconditional bool
+}
+
+func openBucket(t Target) (*bucket, error) {
+	host, secure := "s3."+t.Region+".amazonaws.com", true
+	if t.Endpoint != "" {
+		var err error
+		if host, secure, err = s3config.Endpoint(t.Endpoint); err != nil {
+			return nil, fmt.Errorf("the endpoint %w", err)
+		}
+	}
+	creds := t.Role
+	if creds == nil {
+		creds = credentials.NewStaticV4(t.AccessKeyID, t.SecretAccessKey, t.SessionToken)
+	}
+	core, err := minio.NewCore(host, &minio.Options{Creds: creds, Secure: secure, Region: t.Region, MaxRetries: 1, Transport: http.DefaultTransport})
+	if err != nil {
+		return nil, fmt.Errorf("bucket %s: %w", t.Bucket, err)
+	}
+	return &bucket{core: core, name: t.Bucket, stall: stallTimeout}, nil
+}
+
+// responseOf is the store's error response within err. Its status is 0 if there was none.
+func responseOf(err error) (response minio.ErrorResponse) {
+	errors.As(err, &response)
+	return response
+}
+
+// refused reports whether the store rejected a request for a reason that time alone does not fix.
+func refused(err error) bool {
+	response := responseOf(err)
+	switch response.Code {
+	case "RequestTimeout", "IncompleteBody", "BadDigest", "SlowDown", "NoSuchUpload", "InvalidPart":
+		return false
+	}
+	switch response.StatusCode {
+	case http.StatusMovedPermanently, http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed:
+		return true
+	}
+	return false
+}
+
+// exists reports whether a conditional write failed because its key is taken.
+func exists(err error) bool { return responseOf(err).StatusCode == http.StatusPreconditionFailed }
+
+// request runs do, and cancels it when no reader that watch has wrapped moves for b.stall.
+func (b *bucket) request(ctx context.Context, do func(ctx context.Context, watch func(io.Reader) io.Reader) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stall := b.stall
+	timer := run.Timer(stall, run.LogPanic, func() { cancel(errStalled) })
+	defer timer.Stop()
+	err := do(ctx, func(r io.Reader) io.Reader {
+		return watchedReader{r, func() { timer.Reset(stall) }}
+	})
+	if err != nil && errors.Is(context.Cause(ctx), errStalled) {
+		b.stall = min(2*stall, maxStallTimeout)
+		return fmt.Errorf("%w for %s", errStalled, stall)
+	}
+	if response := responseOf(err); response.Code != response.Message && response.Code != "" {
+		return fmt.Errorf("%s: %w", response.Code, err)
+	}
+	return err
+}
+
+type watchedReader struct {
+	io.Reader
+	moved func()
+}
+
+func (r watchedReader) Read(p []byte) (int, error) {
+	r.moved()
+	return r.Reader.Read(p)
+}
+
+// presence is what a bucket has under a key, compared with a local file.
+type presence int
+
+const (
+	unreadable presence = iota // the policy forbids reading
+	absent
+	identical
+	different
+)
+
+// compare reads an object to compare it with a file. ETags cannot replace this: they are no
+// checksums of multipart or encrypted objects. A nil file differs from every object.
+func (b *bucket) compare(ctx context.Context, key string, file *io.SectionReader) (found presence, err error) {
+	err = b.request(ctx, func(ctx context.Context, watch func(io.Reader) io.Reader) error {
+		info, err := b.core.StatObject(ctx, b.name, key, minio.StatObjectOptions{})
+		if found = different; err != nil || file == nil || info.Size != file.Size() {
+			return err
+		}
+		body, _, _, err := b.core.GetObject(ctx, b.name, key, minio.GetObjectOptions{})
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		there, err := sum(sha256.New(), watch(io.LimitReader(body, file.Size()+1)))
+		if err != nil {
+			return err
+		}
+		here, err := sum(sha256.New(), watch(section(file, 0, file.Size())))
+		if bytes.Equal(here, there) {
+			found = identical
+		}
+		return err
+	})
+	switch status := responseOf(err).StatusCode; {
+	case status == http.StatusNotFound:
+		return absent, nil
+	case refused(err), status == http.StatusNotImplemented:
+		return unreadable, nil
+	}
+	return found, err
+}
+
+func sum(h hash.Hash, r io.Reader) ([]byte, error) {
+	_, err := io.Copy(h, r)
+	return h.Sum(nil), err
+}
+
+func section(file *io.SectionReader, offset, size int64) *io.SectionReader {
+	return io.NewSectionReader(file, offset, min(size, file.Size()-offset))
+}
+
+// contentMD5 lets the store check what it received, which makes its 200 the confirmation.
+func contentMD5(data *io.SectionReader) (string, error) {
+	digest, err := sum(md5.New(), section(data, 0, data.Size()))
+	return base64.StdEncoding.EncodeToString(digest), err
+}
+
+// multipart is the state of a multipart upload that has not been completed.
+type multipart struct {
+	ID    string   `json:"id,omitempty"`
+	ETags []string `json:"etags,omitempty"`
+}
+
+// put stores a file. Unless replace is set, it fails if the key is taken, see exists. A large
+// file continues from parts, and changed is called after each change of parts.
+func (b *bucket) put(ctx context.Context, key string, file *io.SectionReader, replace bool, parts *multipart, changed func()) error {
+	options := minio.PutObjectOptions{ContentType: contentType(key)}
+	if file.Size() > minPartSize {
+		if err := b.putParts(ctx, key, file, options, parts, changed); err != nil {
+			return forgetIfGone(parts, err)
+		}
+	}
+	conditional := !replace && !b.unconditional
+	if conditional {
+		options.SetMatchETagExcept("*")
+	}
+	err := b.request(ctx, func(ctx context.Context, watch func(io.Reader) io.Reader) error {
+		if file.Size() > minPartSize {
+			list := make([]minio.CompletePart, len(parts.ETags))
+			for i, tag := range parts.ETags {
+				list[i] = minio.CompletePart{PartNumber: i + 1, ETag: tag}
+			}
+			_, err := b.core.CompleteMultipartUpload(ctx, b.name, key, parts.ID, list, options)
+			return err
+		}
+		digest, err := contentMD5(file)
+		if err == nil {
+			_, err = b.core.PutObject(ctx, b.name, key, watch(section(file, 0, file.Size())), file.Size(), digest, "", options)
+		}
+		return err
+	})
+	if response := responseOf(err); conditional && (response.StatusCode == http.StatusNotImplemented || response.Code == "NotImplemented") {
+		b.unconditional = true
+		return b.put(ctx, key, file, replace, parts, changed)
+	}
+	return forgetIfGone(parts, err)
+}
+
+// forgetIfGone starts a multipart upload again when the store no longer has its parts.
+func forgetIfGone(parts *multipart, err error) error {
+	if code := responseOf(err).Code; code == "NoSuchUpload" || code == "InvalidPart" {
+		*parts = multipart{}
+	}
+	return err
+}
+
+// putParts sends the parts of a file that the store does not have yet.
+func (b *bucket) putParts(ctx context.Context, key string, file *io.SectionReader, options minio.PutObjectOptions, parts *multipart, changed func()) error {
+	size := max(minPartSize, (file.Size()+maxParts-1)/maxParts)
+	for int64(len(parts.ETags))*size < file.Size() {
+		err := b.request(ctx, func(ctx context.Context, watch func(io.Reader) io.Reader) (err error) {
+			if parts.ID == "" {
+				parts.ID, err = b.core.NewMultipartUpload(ctx, b.name, key, options)
+				return err
+			}
+			data := section(file, int64(len(parts.ETags))*size, size)
+			digest, err := contentMD5(data)
+			if err != nil {
+				return err
+			}
+			part, err := b.core.PutObjectPart(ctx, b.name, key, parts.ID, len(parts.ETags)+1, watch(data), data.Size(), minio.PutObjectPartOptions{Md5Base64: digest})
+			if err == nil {
+				parts.ETags = append(parts.ETags, part.ETag)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		changed()
+	}
+	return nil
+}
+
+// abort frees the parts of a multipart upload that is not needed. A write-only policy forbids
+// this, and then the bucket's lifecycle rule has to do it.
+func (b *bucket) abort(ctx context.Context, key string, parts *multipart) {
+	if parts.ID != "" {
+		_ = b.request(ctx, func(ctx context.Context, _ func(io.Reader) io.Reader) error {
+			return b.core.AbortMultipartUpload(ctx, b.name, key, parts.ID)
+		})
+	}
+	*parts = multipart{}
+}
+
+func contentType(key string) string {
+	switch path.Ext(key) {
+	case ".m3u8":
+		return "application/vnd.apple.mpegurl"
+	case ".mp4", ".m4s":
+		return "video/mp4"
+	case ".webm":
+		return "video/webm"
+	case ".ogg":
+		return "audio/ogg"
+	case ".jpeg":
+		return "image/jpeg"
+	case ".json":
+		return "application/json"
+	}
+	return "application/octet-stream"
+}

@@ -1,0 +1,264 @@
+// Package store brings recordings to their destination and reports the outcome. A journal lies
+// beside the files from before the first is written until the last is in the S3 bucket, so a
+// restarted node continues what it did not finish.
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/base/run"
+)
+
+// Options configure Uploads.
+type Options struct {
+	Root        string  // FJ_RESOURCES_BASE_PATH
+	Environment *Target // of the node; nil: none
+	// Key seals the secrets in journals; nil: a key that is kept in a file below Root.
+	Key     []byte
+	OldKeys [][]byte // open the journals of earlier runs
+	Report  func(Outcome)
+	Logger  *slog.Logger
+	// Paused gets the streams that Resume finds unfinished, see Upload.Pause; nil: they are finished.
+	Paused func(*Upload, Entry)
+}
+
+// atOnce is the number of uploads that send data at the same time.
+const atOnce = 4
+
+// Uploads are the recordings of a node that have not reached their destination yet.
+type Uploads struct {
+	options Options
+	keys    keyring
+	group   *run.Group
+	slots   chan struct{}
+	failed  atomic.Int64
+
+	mu               sync.Mutex
+	open             map[string]*Upload // by journal
+	environmentFault error
+}
+
+// Upload is one recording, from its beginning until it has reached its destination.
+type Upload struct {
+	uploads  *Uploads
+	journal  string // path
+	entry    Entry
+	hadFiles bool          // when it was queued
+	invalid  error         // why the journal cannot be used
+	split    chan struct{} // see Split
+	wake     chan struct{} // ends a backoff
+	release  func()        // see Hold
+
+	retained atomic.Bool // see Retain
+
+	// guarded by uploads.mu
+	writing     bool
+	splitting   bool
+	destination string    // store, bucket and prefix, once it is queued
+	failure     error     // of the last attempt
+	failedAt    time.Time // of the last attempt
+	refused     bool      // waiting does not fix failure
+}
+
+// New makes it. Uploads end with ctx, and continue after the next Resume.
+func New(ctx context.Context, o Options) *Uploads {
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Report == nil {
+		o.Report = func(Outcome) {}
+	}
+	return &Uploads{
+		options: o, keys: keyring{key: o.Key, older: o.OldKeys, file: filepath.Join(o.Root, keyName)},
+		group: run.NewGroup(ctx, "uploads", o.Logger), slots: make(chan struct{}, atOnce), open: map[string]*Upload{},
+	}
+}
+
+func (u *Uploads) newUpload(journal string) *Upload {
+	return &Upload{uploads: u, journal: journal, split: make(chan struct{}), wake: make(chan struct{}, 1), release: func() {}}
+}
+
+// Folder is the directory of the recording's files.
+func (up *Upload) Folder() string { return filepath.Dir(up.journal) }
+
+func (up *Upload) log() *slog.Logger {
+	return up.uploads.options.Logger.With("room_id", up.entry.Room, "folder", up.Folder())
+}
+
+// Begin creates the directory and the journal of a recording. It reports a failure as the outcome.
+func (u *Uploads) Begin(folder string, e Entry) (*Upload, error) {
+	up := u.newUpload(filepath.Join(folder, journalStem+".json"))
+	up.entry, up.writing = e, true
+	up.entry.Began = time.Now()
+	u.mu.Lock()
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(up.journal); err != nil && u.open[up.journal] == nil {
+			break
+		}
+		up.journal = filepath.Join(folder, fmt.Sprintf("%s-%d.json", journalStem, n))
+	}
+	u.open[up.journal] = up
+	u.mu.Unlock()
+	err := MakeFolder(folder)
+	if err == nil {
+		up.release = Hold(folder)
+		up.removeCompanions()
+		err = up.write()
+	}
+	if err != nil {
+		_ = os.Remove(folder) // if it is empty
+		up.end(up.outcome(err))
+		return nil, err
+	}
+	return up, nil
+}
+
+// ErrNoMedia is the failure of a recording that has no files.
+var ErrNoMedia = errors.New("no media was received")
+
+// Continue says, before Finish, that the component continues in another directory.
+func (up *Upload) Continue() { up.entry.Continued = true }
+
+// Finish says that nothing more is written, and queues the upload. failure is why the recording
+// is incomplete, if it is; what was written is uploaded all the same.
+func (up *Upload) Finish(failure error) {
+	up.entry.Closed = true
+	if failure != nil {
+		up.entry.Failure = failure.Error()
+	}
+	syncFolder(up.Folder())
+	if !up.entry.Local {
+		_ = up.write() // on a full disk the first version of the journal is enough
+	}
+	up.queue()
+}
+
+// queue ends a recording that has nothing to upload, and starts the upload of any other.
+func (up *Upload) queue() {
+	u, e := up.uploads, up.entry
+	if up.invalid == nil {
+		files, _ := up.files()
+		up.hadFiles = len(files) > 0
+		empty := up.empty()
+		if empty || e.Local {
+			o := up.outcome(nil)
+			if empty && o.Err == nil {
+				o.Err = ErrNoMedia
+			}
+			if err := up.forget(empty && !e.Keep); err != nil {
+				up.log().Warn("Cannot delete the journal of a recording", "reason", err)
+			}
+			switch {
+			case e.Continued && e.Closed && e.Failure == "":
+				up.log().Info("Part of a recording finished")
+			case o.Err != nil:
+				up.log().Warn("Recording failed", "reason", o.Err)
+			default:
+				up.log().Info("Recording finished")
+			}
+			up.end(o)
+			return
+		}
+	}
+	target, _ := up.target()
+	destination := fmt.Sprint(target.Endpoint, "\x00", target.Bucket, "\x00", e.Prefix)
+	u.mu.Lock()
+	second := false
+	for _, other := range u.open {
+		second = second || other.destination == destination && !other.refused
+	}
+	up.writing, up.destination, up.failure, up.refused = false, destination, up.invalid, up.invalid != nil
+	u.mu.Unlock()
+	u.group.Go("upload", func(ctx context.Context) error {
+		up.run(ctx, second)
+		return nil
+	})
+}
+
+// outcome describes the files on disk.
+func (up *Upload) outcome(err error) Outcome {
+	e := up.entry
+	o := Outcome{Room: e.Room, Component: e.Component, Kind: e.Kind, Webhook: e.Webhook, Location: e.Mirror, Err: err}
+	o.Part, o.Continued = filepath.Base(up.Folder()), e.Continued
+	if o.Location == "" {
+		o.Location, _ = filepath.Rel(up.uploads.options.Root, up.Folder())
+	}
+	if e.Selection.Only != "" {
+		o.Location = filepath.Join(o.Location, e.Selection.Only)
+	}
+	if o.Excepted = up.hasExcepted(); o.Excepted {
+		o.NothingElse = !up.hadFiles
+	}
+	if err == nil && e.Failure != "" {
+		o.Err = errors.New(e.Failure)
+	}
+	return o
+}
+
+// end reports the last outcome. The upload counts as pending until then, so that a node that
+// stops still sends the notification.
+func (up *Upload) end(o Outcome) {
+	u := up.uploads
+	up.release()
+	u.options.Report(o)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	delete(u.open, up.journal)
+}
+
+// Resume continues with what earlier runs have left below some directories of the root. It
+// must return before a component begins. repair is called for each recording that its
+// component did not finish.
+func (u *Uploads) Resume(repair func(folder string, e Entry) error, folders ...string) {
+	journals, err := FindJournals(u.options.Root, folders...)
+	if err != nil {
+		u.options.Logger.Warn("Cannot look for all unfinished uploads", "reason", err)
+	}
+	var found []*Upload
+	for _, journal := range journals {
+		found = append(found, u.load(journal))
+	}
+	slices.SortFunc(found, func(a, b *Upload) int { return a.entry.Began.Compare(b.entry.Began) })
+	for _, up := range found {
+		up.release = Hold(up.Folder())
+		up.log().Info("Continuing with a recording of an earlier run")
+		if up.invalid == nil && !up.entry.Closed {
+			up.Continue()
+			if err := repair(up.Folder(), up.entry); err != nil {
+				up.log().Warn("Cannot repair an interrupted recording", "reason", err)
+			}
+			if up.entry.Kind == kindHLS && up.entry.Component != "" && u.options.Paused != nil {
+				u.options.Paused(up, up.entry)
+				continue
+			}
+		}
+		u.mu.Lock()
+		u.open[up.journal] = up
+		u.mu.Unlock()
+		up.queue()
+	}
+}
+
+// load reads a journal and migrates it.
+func (u *Uploads) load(journal string) *Upload {
+	up := u.newUpload(journal)
+	stale, err := up.read()
+	if err == nil && up.entry.Version == 1 && up.entry.Keep {
+		err = up.copyPlaylists()
+	}
+	if up.invalid = err; err == nil && stale {
+		if err := up.write(); err != nil {
+			up.log().Warn("Cannot seal a journal with the current key", "reason", err)
+		}
+	}
+	return up
+}

@@ -1,0 +1,97 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/fjord-media/fjord/internal/base/s3config"
+	"github.com/fjord-media/fjord/internal/component"
+)
+
+// Target is a bucket and the credentials that may write to it.
+type Target struct {
+	Endpoint        string `json:"endpoint"` // URL or host; "": Amazon's of the region
+	Region          string `json:"region"`
+	Bucket          string `json:"bucket"`
+	AccessKeyID     string `json:"accessKeyId"`
+	SecretAccessKey string `json:"-"`
+	SessionToken    string `json:"-"`
+	// Role replaces the keys, see Role. Only the node's own target has one.
+	Role *credentials.Credentials `json:"-"`
+}
+
+// TargetOf reads the bucket that a request names; nil: none. It drops the white space that
+// copying a value or reading it from a file adds.
+func TargetOf(v any) *Target {
+	fields, ok := v.(map[string]any)
+	if !ok {
+		return nil
+	}
+	text := func(name string) string { s, _ := fields[name].(string); return strings.TrimSpace(s) }
+	return &Target{
+		Endpoint: text("endpoint"), Region: text("region"), Bucket: text("bucket"),
+		AccessKeyID: text("accessKeyId"), SecretAccessKey: text("secretAccessKey"), SessionToken: text("sessionToken"),
+	}
+}
+
+// settingError names the field of a Target that cannot work.
+type settingError struct {
+	field string // as in requests
+	cause error
+}
+
+func (e *settingError) Error() string { return e.field + " " + e.cause.Error() }
+
+// validate finds what is wrong without asking the store.
+func (t Target) validate() *settingError {
+	var endpoint error
+	if t.Endpoint != "" {
+		_, _, endpoint = s3config.Endpoint(t.Endpoint)
+	}
+	anonymous := t.Endpoint != "" && t.AccessKeyID == "" && t.SecretAccessKey == ""
+	key := func(text string) error {
+		if text == "" && !anonymous {
+			return errors.New("is empty")
+		}
+		return s3config.CheckCredential(text)
+	}
+	for _, e := range []settingError{
+		{"endpoint", endpoint},
+		{"bucket", s3config.CheckBucket(t.Bucket)},
+		{"region", s3config.CheckRegion(t.Region, t.Endpoint != "")},
+		{"accessKeyId", key(t.AccessKeyID)},
+		{"secretAccessKey", key(t.SecretAccessKey)},
+		{"sessionToken", s3config.CheckCredential(t.SessionToken)},
+	} {
+		if e.cause != nil {
+			return &e
+		}
+	}
+	return nil
+}
+
+// CheckPrefix refuses a pathPrefix option that cannot work.
+func CheckPrefix(prefix string) error {
+	if err := s3config.CheckPrefix(prefix); err != nil {
+		return fmt.Errorf("%w: pathPrefix %w", component.ErrS3Settings, err)
+	}
+	return nil
+}
+
+// URL is the address of an object, which needs the bucket's credentials unless it is public.
+func (t Target) URL(key string) string {
+	if t.Endpoint == "" {
+		return "https://" + t.Bucket + ".s3.amazonaws.com/" + key
+	}
+	host, secure, _ := s3config.Endpoint(t.Endpoint) // the upload has used it
+	if !secure {
+		return "http://" + host + "/" + t.Bucket + "/" + key
+	}
+	return "https://" + host + "/" + t.Bucket + "/" + key
+}
+
+// Environment is the node's own bucket, or nil.
+func (u *Uploads) Environment() *Target { return u.options.Environment }

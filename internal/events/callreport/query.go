@@ -1,0 +1,149 @@
+package callreport
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/room"
+)
+
+// Requests between nodes. Their JSON may gain fields, but none is renamed.
+const (
+	requestRoom  = "report_room"
+	requestRooms = "report_rooms"
+	requestCopy  = "report_copy"
+)
+
+// Gaps says why a response may be incomplete.
+type Gaps struct {
+	MissingNodes []MissingNode `json:"missingNodes"`
+	// EvictedUntil is set if connections of any room that ended up to then were evicted.
+	EvictedUntil *time.Time `json:"evictedUntil"`
+}
+
+// MissingNode is a node that has not contributed.
+type MissingNode = nodes.Missing
+
+// Report is the calls under one room id, newest first.
+type Report struct {
+	RoomID room.ID `json:"roomId"`
+	Calls  []Call  `json:"calls"`
+	Gaps
+}
+
+// RoomList is a page of the room ids that have reports: active ones first, then the latest.
+type RoomList struct {
+	Rooms []ListedRoom `json:"rooms"`
+	More  bool         `json:"more"`
+	Gaps
+}
+
+// ListedRoom is a room id that has a report.
+type ListedRoom struct {
+	RoomID  room.ID    `json:"roomId"`
+	EndedAt *time.Time `json:"endedAt"` // of its last call; nil while a participant is connected
+}
+
+type query struct {
+	Room   room.ID `json:",omitzero"`
+	Search string  `json:",omitzero"`
+	Most   int     `json:",omitzero"`
+}
+
+// share is what one node contributes to a response.
+type share struct {
+	Reports, Copies []room.PeerReport `json:",omitzero"`
+	Rooms           []ListedRoom      `json:",omitzero"`
+	EvictedUntil    time.Time         `json:",omitzero"`
+}
+
+// Handlers respond to the requests of other nodes.
+func (s *Service) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
+	handler := func(respond func(query) share) func(context.Context, []byte) ([]byte, error) {
+		return func(_ context.Context, args []byte) ([]byte, error) {
+			var q query
+			if err := json.Unmarshal(args, &q); err != nil {
+				return nil, err
+			}
+			return json.Marshal(respond(q))
+		}
+	}
+	return map[string]func(context.Context, []byte) ([]byte, error){
+		requestRoom: handler(s.ownRoom), requestRooms: handler(s.ownRooms), requestCopy: s.takeCopies,
+	}
+}
+
+// ownRoom reads the store last, because connections move there.
+func (s *Service) ownRoom(q query) share {
+	live := slices.DeleteFunc(s.live(), func(r room.PeerReport) bool { return r.ID != q.Room })
+	copies := s.standby.of(q.Room)
+	return share{Reports: append(live, s.store.of(q.Room)...), Copies: copies, EvictedUntil: s.Usage().EvictedUntil}
+}
+
+func (s *Service) ownRooms(q query) share {
+	var rooms []ListedRoom
+	for _, r := range s.Connections() {
+		rooms = append(rooms, ListedRoom{RoomID: r.ID})
+	}
+	for id, at := range s.store.lastLeaves() {
+		if time.Since(at) < Retention {
+			rooms = append(rooms, ListedRoom{id, &at})
+		}
+	}
+	search := strings.ToLower(q.Search)
+	rooms = newestFirst(slices.DeleteFunc(rooms, func(r ListedRoom) bool { return !strings.Contains(strings.ToLower(string(r.RoomID)), search) }))
+	return share{Rooms: rooms[:min(len(rooms), max(q.Most, 0))], EvictedUntil: s.Usage().EvictedUntil}
+}
+
+// newestFirst also keeps only the newest entry of each id.
+func newestFirst(rooms []ListedRoom) []ListedRoom {
+	never := time.Unix(1<<40, 0)
+	order := func(a, b ListedRoom) int {
+		return cmp.Or(cmp.Or(b.EndedAt, &never).Compare(*cmp.Or(a.EndedAt, &never)), cmp.Compare(a.RoomID, b.RoomID))
+	}
+	newest := map[room.ID]ListedRoom{}
+	for _, r := range rooms {
+		if known, ok := newest[r.RoomID]; !ok || order(r, known) < 0 {
+			newest[r.RoomID] = r
+		}
+	}
+	return slices.SortedFunc(maps.Values(newest), order)
+}
+
+// gather joins the shares of all nodes.
+func (s *Service) gather(ctx context.Context, request string, q query, own func(query) share) (share, Gaps) {
+	args, _ := json.Marshal(q) // it has only texts and a number
+	parts, missing := nodes.Gather[share](ctx, s.Cluster, request, args, "the node's release has no call reports")
+	all := own(q)
+	for _, part := range parts {
+		all.Reports, all.Copies, all.Rooms = append(all.Reports, part.Reports...), append(all.Copies, part.Copies...), append(all.Rooms, part.Rooms...)
+		if part.EvictedUntil.After(all.EvictedUntil) {
+			all.EvictedUntil = part.EvictedUntil
+		}
+	}
+	gaps := Gaps{MissingNodes: missing}
+	if time.Since(all.EvictedUntil) < Retention {
+		gaps.EvictedUntil = &all.EvictedUntil
+	}
+	return all, gaps
+}
+
+// Report merges what all nodes have of a room id.
+func (s *Service) Report(ctx context.Context, id room.ID) Report {
+	all, gaps := s.gather(ctx, requestRoom, query{Room: id}, s.ownRoom)
+	return Report{RoomID: id, Calls: callsOf(merge(all.Reports, all.Copies), time.Now()), Gaps: gaps}
+}
+
+// Rooms lists a page of the room ids that contain search.
+func (s *Service) Rooms(ctx context.Context, search string, offset, limit int) RoomList {
+	all, gaps := s.gather(ctx, requestRooms, query{Search: search, Most: offset + limit + 1}, s.ownRooms)
+	rooms := newestFirst(all.Rooms)
+	page := rooms[min(offset, len(rooms)):min(offset+limit, len(rooms))]
+	return RoomList{Rooms: append([]ListedRoom{}, page...), More: len(rooms) > offset+limit, Gaps: gaps}
+}

@@ -1,0 +1,211 @@
+package roomrecord
+
+import (
+	"cmp"
+	"slices"
+
+	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/grant"
+)
+
+// A token never gives more than the backend's later decision, and a token that asks for no more is
+// admitted. One that asks for more gets the rest of its grants while its identity has a peer, and is
+// refused otherwise. Each peer inherits the decisions about the earlier peers of its identity.
+
+func (p *Peer) decisions() grant.Decisions { return p.Tokens.Set }
+
+func (p *Peer) note(change grant.Decisions) { p.Tokens.Merge(room.TokenTimes{Set: change}) }
+
+// outdated is the time up to which all tokens are refused when the peer is gone. Release 24202af3
+// raises only Tokens.Changed, without saying what it has restricted.
+func (p *Peer) outdated() int64 {
+	s := p.decisions().Summary()
+	if p.Tokens.Changed > s.Until {
+		return max(s.Outdated, p.Tokens.Changed)
+	}
+	return s.Outdated
+}
+
+// explained are the decisions with those of release 24202af3, as far as the times of the permissions and
+// attributes tell them. What they do not tell stays outdated.
+func (p Peer) explained() grant.Decisions {
+	if t := p.Tokens; p.outdated() > p.decisions().Summary().Outdated {
+		for g, name := range grant.Five.Each() {
+			p.note(p.decisions().Withdraw(g.If(t.Set[name] != 0), min(t.Set[name], t.Changed)))
+		}
+		p.note(p.decisions().Restore(p.held()&grant.Five, t.Changed))
+		attributes := t.AttributesSet()
+		if attributes == t.Issued { // the latest token has them
+			attributes--
+		}
+		p.note(grant.Outdate(min(attributes, t.Changed)))
+	}
+	p.note(grant.Outdate(p.outdated()))
+	return p.decisions().Own()
+}
+
+// refused is the time up to which a peer that is gone refuses all tokens of its identity, or 0.
+func (p *Peer) refused() int64 {
+	switch {
+	case p.Identity.Value.Subject == "" || p.Visible():
+		return 0
+	case p.removedByRequest():
+		return p.revoked()
+	case p.Marked(mergedMark):
+		return 0
+	}
+	return p.outdated()
+}
+
+// decided merges the decisions about the identity of a request.
+func (s *Record) decided(cfg room.PeerConfig) grant.Decisions {
+	var all Peer
+	for _, p := range s.ofSubject(cfg.Identity.Subject) {
+		all.note(p.decisions().Own())
+		all.note(grant.Outdate(p.refused()))
+	}
+	all.note(all.decisions().Recall(cfg.Entry.Decided))
+	return all.decisions()
+}
+
+// withdrawnFrom are the grants that a request does not get. The backend's own gets all.
+func withdrawnFrom(cfg room.PeerConfig, d grant.Decisions) grant.Set {
+	return d.Withdrawn(cmp.Or(cfg.Entry.Signed, cfg.Issued)).If(cfg.Issued != 0)
+}
+
+// refusesNewPeer reports whether a token is refused because its identity has no peer. A peer that has
+// only lost its place returns with its latest token.
+func (s *Record) refusesNewPeer(cfg room.PeerConfig, d grant.Decisions) bool {
+	excess := grant.Effective(cfg.Permissions.Effective(), cfg.Entry.Grants) & withdrawnFrom(cfg, d)
+	former := s.lastOf(cfg.Identity.Subject)
+	returns := former.evicted() && cfg.Issued >= former.Tokens.Issued
+	return cfg.IssuedUntil(d.Summary().Outdated) || excess != 0 && !returns
+}
+
+// evictedMark is an entry of Muted, which names no track. It marks the tombstone of a restricted peer that
+// has lost its place in a full room. The next peer of its identity continues with its restrictions.
+const evictedMark = "\x00evicted"
+
+func (e *Edit) evict(p Peer) {
+	p.note(p.explained())
+	if p.Identity.Value.Subject != "" && p.holdsDecision() {
+		e.mark(&p, evictedMark, true)
+	}
+	e.expire(p)
+}
+
+// evicted is false for nil.
+func (p *PeerState) evicted() bool { return p != nil && p.Marked(evictedMark) }
+
+// revealed reports whether the backend has made the peer of a hidden LiveKit token visible since.
+func revealed(cfg room.PeerConfig, d grant.Decisions) bool {
+	return cfg.Entry.Overrides && cfg.Identity.Hidden && withdrawnFrom(cfg, d).Has(grant.Hidden)
+}
+
+// decide notes what a peer has lost or is denied, and what it holds again.
+func (p *Peer) decide(before *Peer, denied grant.Set, at int64) {
+	lost := before.held() &^ p.held()
+	p.note(before.explained())
+	if room.RestrictsAttributes(before.Identity.Value, p.Identity.Value) {
+		p.note(grant.Outdate(at))
+		p.Tokens.Changed = max(p.Tokens.Changed, at)
+	}
+	if lost&^grant.Hidden != 0 {
+		p.Tokens.Changed = max(p.Tokens.Changed, at)
+	}
+	p.note(p.decisions().Withdraw(lost|denied, at))
+}
+
+func (e *Edit) decideByRequest(before, p *Peer, denied grant.Set) {
+	if p.Identity.Value.Subject != "" {
+		at := p.Tokens.Removed(e.Now)
+		p.decide(before, denied, at)
+		p.note(p.decisions().Restore(p.held(), at))
+	}
+}
+
+// applyToken gives an existing peer the permissions and attributes of an AddPeer.
+func (e *Edit) applyToken(p *Peer, cfg room.PeerConfig, d grant.Decisions) {
+	before, asked := *p, cfg.Permissions
+	p.note(d)
+	if cfg.Issued == 0 && p.Signed {
+		p.note(grant.Decisions{hasPeerToken: 1})
+	}
+	if cfg = p.Tokens.Add(cfg, p.Snapshot(), e.Now); cfg.Identity.Attributes != "" {
+		p.Identity = write(e, cfg.Update(p.Identity.Value))
+	}
+	replaced := cfg.IssuedUntil(min(before.Tokens.Changed, p.Tokens.Set[timeOfGrants]))
+	// A LiveKit token gets what it asks for, less the withdrawals, if the decisions have all of those.
+	if cfg.Entry.Overrides && cfg.Entry.Grants != 0 && !cfg.IssuedUntil(before.outdated()) {
+		cfg.Permissions, replaced = asked, false
+	}
+	e.permit(p, cfg.Permissions)
+	unchecked := cfg.Entry.Grants == 0 && withdrawnFrom(cfg, d) != 0
+	if cfg.Entry.Overrides && !replaced && !unchecked {
+		e.setFurther(p, cfg.Entry.Grants)
+	}
+	e.limit(p, withdrawnFrom(cfg, d)&p.held()&^before.held())
+	e.noteAdmission(&before, p, cfg)
+}
+
+// inherit gives a new peer the decisions about its identity.
+func (e *Edit) inherit(p *Peer, cfg room.PeerConfig, d grant.Decisions) {
+	if cfg.Identity.Subject == "" {
+		return
+	}
+	p.note(d)
+	before := Peer{Tokens: room.TokenTimes{Set: d}}
+	former := e.lastOf(cfg.Identity.Subject)
+	if former.evicted() { // as for a peer that has stayed, only a permission that is named changes
+		kept := former.Permissions.Value
+		kept.Update(cfg.Permissions)
+		e.limit(p, deniedBy(kept))
+	}
+	if cfg.Issued != 0 {
+		e.limit(p, withdrawnFrom(cfg, d)&p.held())
+		if former != nil && p.Mutes.merge(e.enable(former.mutes()), true) {
+			p.summarize()
+		}
+		before = *p
+	}
+	e.noteAdmission(&before, p, cfg)
+}
+
+// noteAdmission treats a token as a decision of its time. LiveKit's tokens do not restrict each other.
+func (e *Edit) noteAdmission(before, p *Peer, cfg room.PeerConfig) {
+	if cfg.Issued == 0 {
+		e.decideByRequest(before, p, deniedBy(cfg.Permissions))
+		return
+	}
+	if !cfg.Entry.Overrides {
+		p.decide(before, 0, cfg.Issued-1)
+	}
+	p.note(p.decisions().Restore(p.held()&^withdrawnFrom(cfg, p.decisions()), cmp.Or(cfg.Entry.Signed, cfg.Issued)))
+}
+
+// lastOf is the newest tombstone of an identity, or nil.
+func (s *Record) lastOf(subject string) (last *PeerState) {
+	for _, p := range s.ofSubject(subject) {
+		if !p.Visible() && !p.Marked(mergedMark) && (last == nil || byAge(p, last) > 0) {
+			last = p
+		}
+	}
+	return last
+}
+
+// mutes are the entries of Muted that the next peer of its identity gets.
+func (p *Peer) mutes() []string {
+	if p.removedByRequest() {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.Muted.Value), func(name string) bool {
+		return name == hiddenMark || name == evictedMark || name == mergedMark ||
+			name == admit.MarkWaiting || name == admit.MarkPromoted || name == admit.MarkHost
+	})
+}
+
+// holdsDecision reports whether a peer that follows this one would inherit anything from it.
+func (p *Peer) holdsDecision() bool {
+	return p.decisions().Summary() != grant.Summary{} || len(p.mutes()) > 0
+}

@@ -1,0 +1,160 @@
+package roomrecord
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+)
+
+// Meeting is a room's admit.Meeting, or a change of it. Releases up to 915440e2 ignore it.
+type Meeting struct {
+	Life  Stamp // it ends with this life
+	State admit.Meeting
+}
+
+// mergeMeeting follows the merge of the header, and returns what was new.
+func (s *Record) mergeMeeting(in Meeting, now int64) (fresh Meeting) {
+	if s.Over(s.meeting.Life) {
+		s.meeting = Meeting{}
+	}
+	if s.Over(in.Life) {
+		return fresh
+	}
+	if in.Life.Compare(s.meeting.Life) > 0 {
+		s.meeting.Life = in.Life
+	}
+	if s.meeting.State, fresh.State = s.meeting.State.Merge(in.State, now); !fresh.State.IsZero() {
+		fresh.Life, s.encodedMeeting = s.meeting.Life, nil
+	}
+	return fresh
+}
+
+// forgetVisitors erases the names in a room whose meeting no longer changes.
+func (e *Edit) forgetVisitors() {
+	state, next := e.meeting.State.Forget(e.ExpiryTime().UnixMicro())
+	if len(state.Visitors) < len(e.meeting.State.Visitors) {
+		e.meeting.State, e.encodedMeeting, e.Effects.Unsaved = state, nil, true
+	}
+	if next != 0 {
+		e.wake(time.UnixMicro(next).Add(e.Lag))
+	}
+}
+
+// storedMeeting is nil if the disk needs none.
+func (s *Record) storedMeeting() []byte {
+	if s.saved.extent != everything || s.meeting.State.IsZero() {
+		return nil
+	}
+	if s.encodedMeeting == nil {
+		s.encodedMeeting = encode(s.meeting)
+	}
+	return s.encodedMeeting
+}
+
+// commitMeeting is commit with a change of the meeting, so that no node has one without the other.
+func (e *Edit) commitMeeting(change admit.Meeting, peers ...Peer) {
+	u := Update{Header: e.Header, Peers: peers}
+	if !change.IsZero() {
+		u.Meeting = Meeting{Life: e.Life.At, State: change}
+	}
+	e.Commit(u)
+}
+
+// Marked reports whether the peer has one of the marks of package admit.
+func (p *Peer) Marked(mark string) bool { return slices.Contains(p.Muted.Value, mark) }
+
+func (e *Edit) mark(p *Peer, mark string, set bool) {
+	p.Mutes.merge(Settings{Values: map[string]Register[bool]{mark: write(e, set)}}, true)
+	p.summarize()
+}
+
+func (s *Record) participants() int { return s.index.participants }
+
+// host carries out a host's command. admit.ErrNoHostTools.
+func (e *Edit) host(a room.HostAction) error {
+	if a.Command.NeedsAllNodes() && e.NoHostTools {
+		return admit.ErrNoHostTools
+	}
+	plan, err := a.Plan(e.Snapshot(), e.Stamp().Time)
+	switch {
+	case err != nil:
+		return err
+	case a.Command.Tool == admit.End:
+		e.endMeeting(plan.Change)
+		return nil
+	case plan.Remove != "":
+		e.commitMeeting(plan.Change)
+		return e.RemovePeer(plan.Remove, "")
+	case plan.LowerHand != "":
+		return e.ChangePeer(plan.LowerHand, func(p *Peer) error {
+			p.HandLowered = e.Stamp().Time
+			return nil
+		})
+	}
+	peers := make([]Peer, len(plan.Peers))
+	for i, peer := range plan.Peers {
+		peers[i] = e.peers[peer].Peer
+		e.mark(&peers[i], plan.Mark, plan.Set)
+		if peer == plan.Promote {
+			e.promote(&peers[i])
+		}
+	}
+	if a.Command.Tool == admit.UnmuteAll {
+		peers = append(peers, e.unmuteAbsent(a.Command.Except)...)
+	}
+	e.commitMeeting(plan.Change, peers...)
+	return nil
+}
+
+// hostRetention is how long a host's session makes its room persistent, whenever the invitations expire.
+const hostRetention = 24 * time.Hour
+
+func (e *Edit) beginHosting(p *Peer) {
+	e.mark(p, admit.MarkHost, true)
+	h := e.Header
+	h.retain(e.Now.Add(hostRetention).UnixMilli())
+	e.commit(h)
+}
+
+// endMeeting removes the peers that are in the call or would reconnect to it. A peer with a stream key
+// stays, because its removal would revoke the key. Hosts keep their sessions, to download the recording.
+func (e *Edit) endMeeting(change admit.Meeting) {
+	var removed []Peer
+	for _, found := range e.sorted() {
+		p := found.Peer
+		if !p.Visible() || p.Keyed || !p.Connected() && !p.Invited && !p.Signed {
+			continue
+		}
+		if p.Marked(admit.MarkHost) {
+			maps.Copy(change.Visitors, e.meeting.State.KeepSession(p.ID, e.Now.UnixMicro()).Visitors)
+		}
+		p.Removed = write(e, &Removal{Ended: true, Reason: admit.MeetingEnded, At: e.Now.UnixMilli()})
+		removed = append(removed, p)
+	}
+	e.commitMeeting(change, removed...)
+}
+
+func (e *Edit) promote(p *Peer) {
+	before := e.peers[p.ID].Peer
+	p.Identity = write(e, p.identity())
+	e.permit(p, room.Publishing(true))
+	e.mark(p, hiddenMark, false)
+	p.noteRequest(e.Now, room.Publishing(true), false)
+	e.decideByRequest(&before, p, 0)
+}
+
+// unmuteAbsent lifts mute_all from the tombstones, whose next peers would inherit it.
+func (e *Edit) unmuteAbsent(except []string) (changed []Peer) {
+	for _, p := range e.sorted() {
+		if !p.Visible() && p.Marked(admit.MarkMuted) && !slices.ContainsFunc(except, func(name string) bool {
+			return name == p.ID || name != "" && slices.Contains(e.ofSubject(name), p)
+		}) {
+			changed = append(changed, p.Peer)
+			e.mark(&changed[len(changed)-1], admit.MarkMuted, false)
+		}
+	}
+	return changed
+}

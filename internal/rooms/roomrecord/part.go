@@ -1,0 +1,19 @@
+package roomrecord
+
+import room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+
+// Put gives a Caller.Part a peer, or its changed rules, that the record of the whole room has admitted.
+// The peer begins without metadata, so that those of each connection are reported.
+func (e *Edit) Put(id string, cfg room.PeerConfig, muted []string) {
+	p := Peer{ID: id, Life: e.Life.At, Added: e.Stamp(), Simulcast: cfg.EnableSimulcast, Options: optionsOf(cfg), HandLowered: cfg.HandLowered}
+	p.Identity, p.Permissions, p.Muted = write(e, cfg.Identity), write(e, cfg.Permissions), write(e, muted)
+	if p.Expand(); cfg.Subscriptions != nil {
+		p.Subscriptions = e.enable(room.KeysOf(*cfg.Subscriptions))
+		p.Subscriptions.Floor = p.Added
+	}
+	e.setFurther(&p, cfg.Entry.Grants)
+	known, before := e.peers[id] != nil, len(e.Effects.Notifications)
+	if e.commit(e.Header, p); known { // the whole room has reported the change
+		e.Effects.Notifications = e.Effects.Notifications[:before]
+	}
+}

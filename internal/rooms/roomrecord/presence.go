@@ -1,0 +1,93 @@
+package roomrecord
+
+import (
+	"slices"
+	"time"
+
+	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+)
+
+// Lost is a media node's next record of a connection that has ended through no fault of its client.
+func (p Presence) Lost() Presence {
+	p.Connected, p.Interrupted, p.Tracks, p.Reason = false, false, nil, room.NodeLost
+	p.Version++
+	return p
+}
+
+// TakeReport writes down what a peer's media node says. Only the owner does that.
+func (e *Edit) TakeReport(peer string, presence Presence) {
+	if e.peers[peer] == nil {
+		return
+	}
+	h, p := e.Header, e.peers[peer].Peer
+	if p.Removed.Value != nil || presence.Compare(p.Presence) < 0 {
+		return
+	}
+	if p.Presence.Connected && !presence.Connected {
+		p.DisconnectedAt = e.Now.UnixMilli()
+	}
+	switch crashes := presence.Crash != nil && presence.Compare(p.Presence) > 0; {
+	case crashes && p.Invited && p.Identity.Value.Subject == "": // a guest's token names its peer, and must add it again
+		p.Expired = write(e, true)
+	case crashes:
+		p.Removed = write(e, presence.Crash)
+	}
+	p.Presence = presence
+	if p.Presence.Connected && p.Expired.Value {
+		p.Expired = write(e, false)
+	}
+	if p.Presence.Connected && h.Purged.Value && !e.Auxiliary(&p) {
+		h.Purged = write(e, false)
+	}
+	e.commit(h, p)
+	e.noteOccupation(&p)
+}
+
+// Next is the presence of a new connection, whose generation is the Stamp of when its websocket came.
+// A peer that still counts as connected keeps its tracks.
+func (p Presence) Next(generation Stamp, mediaNode Node, signaling room.Signaling, now time.Time) Presence {
+	since := p.Since
+	if !p.Connected || since == 0 {
+		since = now.UnixMilli()
+	}
+	if !p.Connected && p.Metadata.shown() == nil { // as on Fishjam, each connection reports that it has none
+		p.Metadata = Metadata{}
+	}
+	return Presence{Generation: generation, Seat: mediaNode, Connected: true, Since: since, Signaling: signaling, Metadata: p.Metadata, Tracks: p.Tracks}
+}
+
+// After is the presence after an event of the peer's media. source is the Track.Source of an added track.
+func (p Presence) After(e room.Event, source string) Presence {
+	switch e := e.(type) {
+	case room.PeerDisconnected, room.PeerDeleted:
+		p.Connected, p.Tracks, p.Reason = false, nil, room.ReasonOf(e)
+	case room.PeerCrashed:
+		p.Connected, p.Tracks, p.Crash = false, nil, &Removal{Reason: e.Reason, Crashed: true}
+	case room.PeerMetadataUpdated:
+		p.Metadata = MetadataOf(e.Metadata)
+	default:
+		p.Tracks = TracksAfter(p.Tracks, e, source)
+	}
+	p.Version++
+	return p
+}
+
+// TracksAfter returns those of a peer or component after an event of its media.
+func TracksAfter(tracks []Track, e room.Event, source string) []Track {
+	tracks = slices.Clone(tracks)
+	switch e := e.(type) {
+	case room.TrackAdded:
+		if i := findTrack(tracks, e.Track.ID); i >= 0 { // kept by Next
+			tracks[i] = TrackOf(e.Track, source)
+		} else {
+			tracks = append(tracks, TrackOf(e.Track, source))
+		}
+	case room.TrackRemoved:
+		tracks = slices.DeleteFunc(tracks, func(t Track) bool { return t.ID == e.Track.ID })
+	case room.TrackMetadataUpdated:
+		if i := findTrack(tracks, e.Track.ID); i >= 0 {
+			tracks[i].Metadata, tracks[i].MutedBy = MetadataOf(e.Track.Metadata), e.Track.MutedBy
+		}
+	}
+	return tracks
+}

@@ -1,0 +1,190 @@
+package roomrecord
+
+import (
+	"cmp"
+	"log/slog"
+
+	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
+)
+
+// setRegion records the region that a request names, if any.
+func (e *Edit) setRegion(p *Peer, region string) {
+	if region != "" && region != p.Region.Value {
+		p.Region = write(e, region)
+	}
+}
+
+// Create makes a room that this node owns. life is later than its earlier lives.
+func (e *Edit) Create(cfg room.Config, life Stamp) error {
+	attributes := roomattr.Decode(cfg.Attributes)
+	cfg.Attributes, cfg.Dialect = "", ""
+	h := Header{ID: cfg.RoomID, Life: Register[room.Config]{life, cfg}, Home: write(e, e.Clock.Node)}
+	if e.Visible() {
+		return room.ErrExists
+	}
+	h.Deleted.At = e.Life.At // if it was only purged
+	if cfg.Persistent {
+		h.retain(forever)
+	}
+	e.Commit(e.withAttributes(h, attributes))
+	return nil
+}
+
+// End ends the room. The reason is room.RoomEnded, room.NodeLost for the stop of its last node, or
+// room.Crashed for a panic.
+func (e *Edit) End(reason room.Disconnect) {
+	h := e.Header
+	h.Deleted = Register[bool]{h.Life.At, reason != room.RoomEnded}
+	if reason == room.Crashed {
+		h.Faulted = h.Life.At
+	}
+	e.commit(h)
+}
+
+// AddPeer adds a peer under a new id, unless the room has one with its identity.
+func (e *Edit) AddPeer(peer string, cfg room.PeerConfig) (room.Peer, error) {
+	if !e.Continues(cfg.Life) {
+		return room.Peer{}, room.ErrNotFound
+	}
+	now := e.Now.UnixMicro()
+	if cfg.Entry.Returning && e.meeting.State.Knows(peer, now) {
+		cfg.Step = admit.Connect
+	}
+	decided := e.decided(cfg)
+	if p, known, err := e.readmit(cfg, decided); known {
+		return p, err
+	}
+	if revealed(cfg, decided) {
+		cfg.Identity.Hidden = false
+		cfg.Permissions.Update(room.Publishing(true)) // a hidden token says nothing of these, so the withdrawals decide
+	}
+	decision := e.meeting.State.Enter(cfg.Arrival(peer), e.participants, now)
+	if decision.Err != nil {
+		e.commitMeeting(decision.Change)
+		return room.Peer{}, decision.Err
+	}
+	verdict, away := e.places(cfg, e.Now).Decide(cfg.Step, cfg.Invited, room.MaxInvitedAway)
+	if decision.Deferred {
+		verdict = admit.Defer
+	}
+	switch verdict {
+	case admit.Refuse:
+		e.log(slog.LevelWarn, "", "Unable to add peer: Reached %s peers limit", room.PeerWebRTC)
+		return room.Peer{}, room.ErrPeerLimit
+	case admit.Defer:
+		return room.Peer{ID: peer, Type: room.PeerWebRTC, Status: room.Disconnected, Permissions: cfg.Permissions}, nil
+	case admit.Replace:
+		e.log(slog.LevelInfo, away.ID, "Removing invited peer because it is disconnected and another one comes")
+		e.evict(away.Peer)
+	case admit.Add:
+	}
+	p := e.newPeer(e.Life.At, peer, cfg)
+	if former := e.peers[cfg.GuestID]; former != nil { // a guest that has lost its place gets its record back
+		p.Life, p.Added, p.Expired = former.Life, former.Added, write(e, false)
+		if p.Presence = former.Presence; p.Presence.Crash != nil {
+			p.Presence.Crash = nil
+			p.Presence.Version++
+		}
+	}
+	e.inherit(&p, cfg, decided)
+	for _, mark := range decision.Marks {
+		e.mark(&p, mark, true)
+	}
+	if cfg.Invited && cfg.Entry.Exempt {
+		e.beginHosting(&p)
+	}
+	e.commitMeeting(decision.Change, p)
+	e.peers[peer].hold(cfg, e.Now)
+	return e.peers[peer].Snapshot(), nil
+}
+
+// newPeer makes the record of a peer.
+func (e *Edit) newPeer(life Stamp, peer string, cfg room.PeerConfig) Peer {
+	p := Peer{ID: peer, Life: life, Added: e.Stamp(), Simulcast: cfg.EnableSimulcast, Invited: cfg.Invited, Signed: cfg.Issued != 0}
+	if cfg.Identity != (room.Identity{}) {
+		p.Identity = Register[room.Identity]{p.Added, cfg.Identity}
+		p.Tokens.Add(cfg, room.Peer{}, e.Now)
+	}
+	p.Permissions.Value, p.Options = cfg.Permissions, optionsOf(cfg)
+	e.setRegion(&p, cfg.Region)
+	if cfg.Metadata != nil {
+		p.Presence.Metadata = MetadataOf(cfg.Metadata)
+	}
+	if cfg.Identity.Hidden {
+		p.Muted.Value = []string{hiddenMark}
+	}
+	p.Expand()
+	e.setFurther(&p, cfg.Entry.Grants)
+	return p
+}
+
+func (e *Edit) expire(p Peer) {
+	p.Expired = write(e, true)
+	var change admit.Meeting
+	if p.Marked(admit.MarkHost) && p.Presence.Generation != (Stamp{}) {
+		change = e.meeting.State.KeepSession(p.ID, e.Now.UnixMicro())
+	} else if !p.Marked(admit.MarkWaiting) {
+		change = e.meeting.State.Remember(admit.VisitorID(p.ID, p.Identity.Value.Subject), e.Now.UnixMicro())
+	}
+	e.commitMeeting(change, p)
+}
+
+// RemovePeer removes a peer for good, with any other peer of its identity. room.ErrPeerNotFound.
+func (e *Edit) RemovePeer(peer, reason string) error {
+	found := e.resolve(peer)
+	if found == nil {
+		return room.ErrPeerNotFound
+	}
+	why := Removal{Reason: reason, At: e.Now.UnixMilli()}
+	for _, p := range append([]*PeerState{found}, e.index.subjects[found.class.subject]...) {
+		if p.Visible() {
+			e.remove(p.Peer, why)
+		}
+	}
+	return nil
+}
+
+func (e *Edit) remove(p Peer, why Removal) {
+	if p.Marked(admit.MarkHost) { // it has a session besides its peer if a connection has undone its timeout
+		e.commitMeeting(e.meeting.State.EndSession(p.ID, e.Now.UnixMicro()))
+	}
+	p.Removed = write(e, &why)
+	e.commit(e.Header, p)
+}
+
+// muteTrack mutes a track and its replacements, on any media node. The source of the action replaces
+// Track.Source, which media nodes of release 1528153 do not report.
+func (e *Edit) muteTrack(a room.MuteTrack) error {
+	return e.ChangePeer(a.Peer, func(p *Peer) error {
+		i := findTrack(p.Presence.Tracks, a.Track)
+		if i < 0 {
+			return room.ErrTrackNotFound
+		}
+		muted := write(e, a.Muted)
+		change := Settings{Values: map[string]Register[bool]{a.Track: muted}}
+		if source := cmp.Or(p.Presence.Tracks[i].Source, room.SourceOf(a)); source != "" {
+			change.Values[source] = muted
+		}
+		if !a.Muted && p.Presence.Tracks[i].Type == "audio" && p.Marked(admit.MarkMuted) {
+			change.Values[admit.MarkMuted] = muted
+		}
+		p.Mutes.merge(change, true)
+		return nil
+	})
+}
+
+// ChangePeer commits what change does to a copy of a peer, unless it fails. room.ErrPeerNotFound.
+func (e *Edit) ChangePeer(id string, change func(*Peer) error) error {
+	found := e.resolve(id)
+	if found == nil {
+		return room.ErrPeerNotFound
+	}
+	p := found.Peer
+	err := change(&p)
+	if err == nil {
+		e.commit(e.Header, p)
+	}
+	return err
+}

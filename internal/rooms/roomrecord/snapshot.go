@@ -1,0 +1,60 @@
+package roomrecord
+
+import (
+	"slices"
+
+	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+)
+
+// TrackOf is a track as records keep it.
+func TrackOf(t room.Track, source string) Track {
+	return Track{ID: t.ID, Type: t.Type, MutedBy: t.MutedBy, Source: source, Metadata: MetadataOf(t.Metadata)}
+}
+
+func (t Track) snapshot() room.Track {
+	return room.Track{ID: t.ID, Type: t.Type, MutedBy: t.MutedBy, Metadata: t.Metadata.shown()}
+}
+
+func snapshots(tracks []Track) (list []room.Track) {
+	for _, t := range tracks {
+		list = append(list, t.snapshot())
+	}
+	return list
+}
+
+// Snapshot is the peer as rooms show it.
+func (p *Peer) Snapshot() room.Peer {
+	s := room.Peer{ID: p.ID, Type: room.PeerType(p.Identity.Value), Status: room.Disconnected, Metadata: p.Presence.Metadata.shown(), Permissions: p.Permissions.Value, Identity: p.identity()}
+	s.Subscriptions = p.subscriptions()
+	s.Waiting = p.Marked(admit.MarkWaiting)
+	if p.Presence.Connected {
+		s.Status, s.Tracks = room.Connected, snapshots(p.Presence.Tracks)
+	}
+	if p.Presence.Connected && p.Presence.Seat != Local {
+		s.Node, s.Signaling = p.Presence.Seat.Name(), p.Presence.Signaling
+	}
+	return s
+}
+
+// Snapshot is the room as it is shown.
+func (s *Record) Snapshot() room.Room {
+	r := s.WithoutPeers()
+	r.Peers = slices.Grow(r.Peers, len(s.index.present))
+	for _, p := range s.index.present {
+		r.Peers = append(r.Peers, p.Snapshot())
+	}
+	return r
+}
+
+// WithoutPeers is the rest of Snapshot.
+func (s *Record) WithoutPeers() room.Room {
+	r := room.Room{ID: s.ID, Config: s.Config(), Meeting: s.meeting.State, Attributes: s.attributes.values}
+	for _, c := range s.Running().List {
+		r.Components = append(r.Components, room.Component{ID: c.ID, Type: c.Config.Type, Properties: c.Properties, Tracks: snapshots(c.Tracks)})
+	}
+	return r
+}
+
+// TrackSnapshots are the tracks as rooms show them.
+func (p Presence) TrackSnapshots() []room.Track { return snapshots(p.Tracks) }

@@ -1,0 +1,86 @@
+package roomrecord
+
+import (
+	"maps"
+	"slices"
+
+	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
+)
+
+// An id has two rooms if it was created while its first room was out of reach. The two become one, which
+// has the later life and continues the earlier one.
+
+// Export returns the records of a room.Absorb, also for a room that is not persistent.
+func (e *Edit) Export() map[string][]byte {
+	whole := *e.Record
+	whole.saved = saved{extent: everything}
+	records := whole.records(e.Clock.Node, slices.Collect(maps.Keys(e.peers)))
+	records[clockRecord] = encode(e.Clock.Time)
+	maps.DeleteFunc(records, func(_ string, value []byte) bool { return value == nil })
+	return records
+}
+
+// absorbRoom is as room.Absorb says. It ignores a room that this one knows as deleted. room.ErrExists.
+func (e *Edit) absorbRoom(a room.Absorb) error {
+	older, err := Decode(e.ID, a.Records)
+	if err != nil || !older.Visible() || e.Over(older.Life.At) {
+		return err
+	}
+	if older.ID != e.ID || older.Life.At.Compare(e.Life.At) >= 0 {
+		return room.ErrExists
+	}
+	u, own := older.Update, e.Options()
+	u.Home, u.Components = e.Home, Register[Components]{}
+	for i, p := range older.peers {
+		if p.Connected {
+			u.Peers[i].DisconnectedAt = e.Now.UnixMilli()
+		}
+	}
+	// A backend that has created the room again adds its peers again too. The action may be a retry.
+	if !e.Implicit() && !e.Continues(older.Life.At.Time) {
+		u.Recreated = Register[room.Config]{Stamp{e.Life.At.Time + 1, e.Life.At.Node}, e.Config()}
+	}
+	e.Clock.Witness(older.Clock)
+	e.Commit(u)
+	e.absorb(older.header.Absorbed...)
+	e.tokens.Merge(older.header.Tokens)
+	e.Effects.Unsaved = true
+	e.KeepOlderOptions(own, older.Update)
+	e.mergeDuplicates()
+	return nil
+}
+
+// Implicit reports whether the present life has the attribute roomattr.Implicit.
+func (s *Record) Implicit() bool {
+	mark := s.attributes.records[roomattr.Implicit]
+	return mark.Value != "" && mark.Life == s.Life.At
+}
+
+// Options are the header and the attributes.
+func (s *Record) Options() Update { return Update{Header: s.Header, Attributes: s.attributes.records} }
+
+// KeepOlderOptions follows the merge of two rooms. If the newer one is Implicit, the options and attributes
+// of its creation yield to those of the older one.
+func (e *Edit) KeepOlderOptions(a, b Update) {
+	older := a
+	if a.Life.At == e.Life.At {
+		older = b
+	}
+	if !e.Implicit() || older.Life.At == e.Life.At || !older.Visible() || e.Over(older.Life.At) {
+		return
+	}
+	h, cfg := e.Header, older.Config()
+	if e.InUse() || e.MediaStarted { // its media have started with the codec
+		cfg.VideoCodec = e.Config().VideoCodec
+	}
+	// The stamp is the next after the life, so every request of the backend is later.
+	h.Recreated = Register[room.Config]{Stamp{h.Life.At.Time, h.Life.At.Node + "+"}, cfg}
+	changes := map[string]string{}
+	for name, v := range e.attributes.records {
+		if v.At == e.attributes.records[roomattr.Implicit].At {
+			changes[name] = older.Attributes[name].Value
+		}
+	}
+	e.Commit(e.withAttributes(h, changes))
+}

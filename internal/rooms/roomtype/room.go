@@ -1,0 +1,124 @@
+package room
+
+import (
+	"github.com/google/uuid"
+
+	"github.com/fjord-media/fjord/internal/rules/admit"
+)
+
+// ID names a room.
+type ID string
+
+// Config is what a room was asked to be; nil means not set.
+type Config struct {
+	RoomID                  ID
+	MaxPeers                *int
+	VideoCodec              *string // "h264" or "vp8"
+	WebhookURL              *string
+	PeerlessPurgeTimeout    *int // seconds
+	PeerDisconnectedTimeout *int // seconds
+	// Persistent has the room return after a restart until it is deleted. See also Retain.
+	Persistent bool `json:",omitzero"`
+	// DefaultWebhook says that WebhookURL is a copy of the default, which a later default replaces.
+	DefaultWebhook bool `json:",omitzero"`
+	// Region is where a cluster should create the room (see ReadRegion). The room does not keep it.
+	Region string `json:"-"`
+	// Dialect is a signaling protocol that the room's node must have. Its clients name their rooms, so
+	// RoomID counts in every routing mode. The room does not keep it.
+	Dialect string `json:"-"`
+	// Attributes is an object of strings, which become Room.Attributes.
+	Attributes Attributes `json:"-"`
+}
+
+// Webhook is the URL that the room's events carry: WebhookURL, with DefaultWebhookSuffix if it is the
+// default, or "" if there is none.
+func (c Config) Webhook() string {
+	switch {
+	case c.WebhookURL == nil:
+		return ""
+	case c.DefaultWebhook:
+		return *c.WebhookURL + DefaultWebhookSuffix
+	}
+	return *c.WebhookURL
+}
+
+// Room is a snapshot of a room.
+type Room struct {
+	ID         ID
+	Config     Config
+	Components []Component
+	Peers      []Peer
+	Meeting    admit.Meeting
+	// Attributes are texts that last as long as the room, and reach the media of its peers.
+	Attributes map[string]string `json:",omitzero"`
+}
+
+// Component is a server-side endpoint of a room.
+type Component struct {
+	ID         string
+	Type       string
+	Properties map[string]any
+	Tracks     []Track
+}
+
+// Peer is a user of a room.
+type Peer struct {
+	ID            string
+	Type          string
+	Status        string // Connected or Disconnected
+	Tracks        []Track
+	Metadata      any
+	Permissions   Permissions
+	Node          string // that carries its media, while it is connected to a room that spans nodes
+	Identity      Identity
+	Subscriptions *Subscriptions // nil: it receives all tracks
+	// Signaling is set only with Node. It is empty if the media node or the room's owner runs a
+	// release that does not record it.
+	Signaling Signaling
+	// Waiting says that it cannot connect until a host admits it.
+	Waiting bool
+}
+
+// Track is a published track.
+type Track struct {
+	ID       string
+	Type     string // "audio" or "video"
+	Metadata any
+	MutedBy  string // "peer" or "server"; empty: it is not muted
+	Speaking bool   // set by Get and List only
+}
+
+// Created is the answer to a creation: the room and where it lives.
+type Created struct {
+	Room    Room
+	Address string // FJ_HOST of the owner
+}
+
+// AddedPeer is a new peer and where it connects.
+type AddedPeer struct {
+	Peer    Peer
+	Address string // FJ_HOST of the room's node; "" when it does not tell
+}
+
+// Usage is what placement compares.
+type Usage struct {
+	ForwardedTracks int
+	Rooms           int
+}
+
+// NewID makes a UUID v4 (RFC 9562 §5.4) in its lower-case text form.
+func NewID() ID { return ID(uuid.NewString()) }
+
+// Signaling is how a connected client exchanges SDP with the server. The server records it, so
+// unlike metadata, a client cannot choose it. Its values are sent between nodes.
+type Signaling string
+
+// The values of Signaling.
+const (
+	SignalingWebSocket Signaling = "websocket"
+	SignalingHTTP      Signaling = "http" // WHIP or WHEP
+)
+
+// DefaultWebhookSuffix ends a URL that stands for the default of the node that posts to it. It is a
+// fragment, which no request includes, so a release that does not know it posts to the URL before it.
+const DefaultWebhookSuffix = "#fjord-default"

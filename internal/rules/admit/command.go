@@ -1,0 +1,162 @@
+package admit
+
+import (
+	"slices"
+
+	"github.com/fjord-media/fjord/internal/rules/roomerr"
+)
+
+// ErrNoHostTools says that a node of the room would not enforce a Command.
+var ErrNoHostTools = roomerr.New("no_host_tools", 501, "", "a node of the room is too old for host tools")
+
+// Tool is the kind of a Command.
+type Tool string
+
+// The tools.
+const (
+	Configure Tool = "configure"
+	MuteAll   Tool = "mute_all"
+	UnmuteAll Tool = "unmute_all"
+	AdmitAll  Tool = "admit_all"
+	Admit     Tool = "admit"
+	Deny      Tool = "deny"
+	LowerHand Tool = "lower_hand"
+	Promote   Tool = "promote"
+	End       Tool = "end"
+)
+
+// MeetingEnded is the reason of the removals of End. The call page has the same text.
+const MeetingEnded = "the host has ended the call"
+
+// Command is a request of a host. It crosses between nodes as JSON.
+type Command struct {
+	Tool     Tool
+	Target   string         `json:",omitzero"` // the id of a peer or a visitor; for Admit and Deny, also an identity
+	Except   []string       `json:",omitzero"` // peer ids or identities, for MuteAll and UnmuteAll
+	Settings map[string]int `json:",omitzero"` // for Configure
+}
+
+// Valid reports whether this release knows the tool and the settings.
+func (c Command) Valid() bool {
+	for name, value := range c.Settings {
+		if value < 0 || !slices.Contains([]string{Locked, WaitingRoom, JoinMuted, JoinMutedAbove}, name) {
+			return false
+		}
+	}
+	return slices.Contains([]Tool{Configure, MuteAll, UnmuteAll, AdmitAll, Admit, Deny, LowerHand, Promote, End}, c.Tool)
+}
+
+// Enables reports whether the command turns a setting on.
+func (c Command) Enables() bool {
+	for _, value := range c.Settings {
+		if value != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// NeedsAllNodes is false for the commands that an older node cannot defeat.
+func (c Command) NeedsAllNodes() bool {
+	return c.Enables() || c.Tool == MuteAll || c.Tool == LowerHand || c.Tool == Promote
+}
+
+// Attendee is a peer as a Command sees it.
+type Attendee struct {
+	ID, Identity           string
+	Hidden, Agent, Waiting bool
+}
+
+// Is reports whether a name is the peer's id or identity.
+func (a Attendee) Is(name string) bool { return name == a.ID || name != "" && name == a.Identity }
+
+// Plan is what a room does for a Command.
+type Plan struct {
+	Change Meeting
+	// Mark is set on the Peers, or cleared.
+	Mark  string
+	Set   bool
+	Peers []string
+
+	Remove, Promote, LowerHand string // a peer, or empty
+}
+
+// Plan reports false if the command's target does not exist. Repeating a command changes nothing.
+func (m Meeting) Plan(c Command, peers []Attendee, now int64) (p Plan, found bool) {
+	switch c.Tool {
+	case Configure:
+		if value, given := c.Settings[WaitingRoom]; given && value == 0 {
+			p = m.admitAll(peers, now)
+		}
+		p.Change.Settings = map[string]Setting{}
+		for name, value := range c.Settings {
+			p.Change.Settings[name] = Setting{At: max(now, m.Settings[name].At+1), Value: value}
+		}
+	case AdmitAll:
+		p = m.admitAll(peers, now)
+	case End:
+		p.Change.Visitors = map[string]Visitor{}
+		for _, id := range m.Waiting(now) {
+			if m.Visitors[id].Identity == "" { // a denial would keep an identity out of the next meeting too
+				p.Change.Visitors[id] = m.next(id, denied, now)
+			}
+		}
+	case MuteAll, UnmuteAll:
+		p = Plan{Mark: MarkMuted, Set: c.Tool == MuteAll}
+		for _, a := range peers {
+			if !a.Hidden && !a.Agent && !slices.ContainsFunc(c.Except, a.Is) {
+				p.Peers = append(p.Peers, a.ID)
+			}
+		}
+	case Admit, Deny, LowerHand, Promote:
+		if i := slices.IndexFunc(peers, func(a Attendee) bool { return a.ID == c.Target }); i >= 0 {
+			return m.planForPeer(c.Tool, peers[i], now)
+		}
+		status := map[Tool]Status{Admit: admitted, Deny: denied}[c.Tool]
+		if status == "" {
+			return p, false
+		}
+		if _, isVisitor := m.Visitors[c.Target]; !isVisitor {
+			if i := slices.IndexFunc(peers, func(a Attendee) bool { return a.Is(c.Target) }); i >= 0 {
+				return m.planForPeer(c.Tool, peers[i], now)
+			}
+			c.Target = VisitorID("", c.Target)
+		}
+		if !m.Knows(c.Target, now) {
+			return p, c.Tool == Admit && m.Visitors[c.Target].Status == entered
+		}
+		p.Change = changeOf(c.Target, m.next(c.Target, status, now))
+	}
+	return p, true
+}
+
+func (m Meeting) planForPeer(tool Tool, a Attendee, now int64) (p Plan, found bool) {
+	switch {
+	case tool == Deny:
+		id := VisitorID(a.ID, a.Identity)
+		if p.Remove = a.ID; a.Identity != "" { // otherwise it has no other way to return
+			p.Change = changeOf(id, m.next(id, denied, now))
+		}
+		return p, a.Waiting
+	case tool == Admit && a.Waiting:
+		p = Plan{Mark: MarkWaiting, Peers: []string{a.ID}}
+	case tool == Promote && a.Hidden:
+		p = Plan{Mark: MarkPromoted, Set: true, Peers: []string{a.ID}, Promote: a.ID}
+	case tool == LowerHand:
+		p.LowerHand = a.ID
+	}
+	return p, true
+}
+
+func (m Meeting) admitAll(peers []Attendee, now int64) Plan {
+	p := Plan{Change: Meeting{Visitors: map[string]Visitor{}}, Mark: MarkWaiting}
+	for _, id := range m.Waiting(now) {
+		p.Change.Visitors[id] = m.next(id, admitted, now)
+	}
+	for _, a := range peers {
+		if a.Waiting {
+			p.Peers = append(p.Peers, a.ID)
+		}
+	}
+	return p
+}

@@ -1,0 +1,117 @@
+package admit
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+
+	"github.com/fjord-media/fjord/internal/rules/grant"
+)
+
+// Marks are entries among a peer's muted tracks that name no track. Every release stores and
+// replicates that list, so an older node cannot drop them from a record that it passes on.
+const (
+	MarkMuted    = "\x00audio"    // all its audio is muted; the SFU has the same constant
+	MarkWaiting  = "\x00waiting"  // the backend has added it, and it cannot connect until it is admitted
+	MarkPromoted = "\x00promoted" // its tokens still say that it is hidden
+	MarkHost     = "\x00host"     // it has joined with a host's invitation
+)
+
+// Entry is what a request for a peer says to a Meeting.
+type Entry struct {
+	Exempt bool   // from the lock, the waiting room and JoinMuted
+	Name   string // that a guest has chosen
+	// Returning turns Find into Connect for a visitor that the Meeting knows. A node without
+	// meetings only finds, and so adds no peer.
+	Returning bool
+	// Overrides marks a token that applies at once and in full, whatever other tokens have said, unless
+	// the backend has restricted the peer since. If it changes Hidden, it gets a new peer.
+	Overrides bool
+	// Grants are those of such a token beside Fjord's permissions.
+	Grants grant.Set
+	// Signed is set for a refresh token, to the time of the backend's token that it continues. It may have
+	// been signed while a withdrawal was in flight, so its own time does not order it.
+	Signed int64
+	// Decided is what Deletions has about the identity.
+	Decided grant.Summary
+}
+
+// Arrival is a request for a peer that the room does not have.
+type Arrival struct {
+	Entry
+	Step           Step
+	Peer, Identity string
+	ByBackend      bool
+	Hidden         bool
+}
+
+// VisitorID is the same for all tokens of an identity, and safe in a URL.
+func VisitorID(peer, identity string) string {
+	if identity == "" {
+		return peer
+	}
+	sum := sha256.Sum256([]byte(identity))
+	return hex.EncodeToString(sum[:16])
+}
+
+// Decision is the result of Meeting.Enter.
+type Decision struct {
+	Err      error
+	Deferred bool     // the guest gets its token but no peer
+	Change   Meeting  // applies with Err, or when the peer is added
+	Marks    []string // of the new peer
+}
+
+// Enter decides about an arrival. participants counts the peers that are not hidden.
+func (m Meeting) Enter(a Arrival, participants func() int, now int64) (d Decision) {
+	if m.IsZero() {
+		return d
+	}
+	id := VisitorID(a.Peer, a.Identity)
+	status := m.status(id, now)
+	switch {
+	case a.Exempt || !m.Restricted() || status == admitted:
+	case status == denied:
+		return Decision{Err: ErrDenied}
+	case m.On(Locked) && (status != waiting || !m.On(WaitingRoom)):
+		return Decision{Err: ErrLocked}
+	case a.ByBackend:
+		d.Marks = append(d.Marks, MarkWaiting)
+	case a.Step == Announce:
+		return Decision{Deferred: true}
+	default:
+		return m.wait(id, a, now)
+	}
+	if status != "" {
+		d.Change = changeOf(id, m.next(id, entered, now))
+	}
+	if !a.Exempt && !a.Hidden && (m.On(JoinMuted) || m.On(JoinMutedAbove) && participants() >= m.Settings[JoinMutedAbove].Value) {
+		d.Marks = append(d.Marks, MarkMuted)
+	}
+	return d
+}
+
+func (m Meeting) wait(id string, a Arrival, now int64) Decision {
+	v := m.Visitors[id]
+	switch known := m.Knows(id, now); {
+	case known && now-v.Seen < refreshPeriod:
+		return Decision{Err: ErrWaiting}
+	case known:
+		v.Seen = now
+	case m.full(now):
+		return Decision{Err: ErrWaitingRoomFull}
+	default:
+		v = m.next(id, waiting, now)
+		v.Name, v.Identity = a.Name, a.Identity
+	}
+	return Decision{Err: ErrWaiting, Change: changeOf(id, v)}
+}
+
+func (m Meeting) full(now int64) bool {
+	remembered := 0
+	for _, v := range m.Visitors {
+		if !v.forgotten(now) {
+			remembered++
+		}
+	}
+	return remembered >= maxVisitors || len(m.Waiting(now)) >= maxWaiting
+}

@@ -1,0 +1,43 @@
+package diagnostics
+
+import (
+	"strings"
+	"time"
+	"unicode"
+
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/wire/overview"
+)
+
+// These bound a node's report: each room can have its own receiver, and an error can quote a response.
+const (
+	maxBacklogs   = 100
+	maxErrorRunes = 300
+)
+
+// reportedBacklogs omits healthy receivers, for which events also wait while a request is in flight.
+func reportedBacklogs(all []httpapi.WebhookBacklog) (list []overview.Backlog) {
+	for _, b := range all {
+		if b.LastError != "" || b.Oldest >= overview.BacklogWarningAge {
+			list = append(list, overview.Backlog{
+				Receiver: b.Origin, Waiting: b.Waiting, SetAside: b.SetAside, OldestSeconds: int(b.Oldest / time.Second),
+				LastError: printableError(b.LastError), FailedAt: timeOf(b.FailedAt),
+			})
+		}
+	}
+	overview.SortBacklogs(list)
+	return list[:min(len(list), maxBacklogs)]
+}
+
+// printableError keeps a receiver's control characters from the terminal of fjord check.
+func printableError(text string) string {
+	if runes := []rune(text); len(runes) > maxErrorRunes {
+		text = string(runes[:maxErrorRunes]) + "…"
+	}
+	return strings.Map(func(r rune) rune {
+		if !unicode.IsPrint(r) {
+			return ' '
+		}
+		return r
+	}, text)
+}

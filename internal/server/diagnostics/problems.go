@@ -1,0 +1,89 @@
+package diagnostics
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/wire/overview"
+)
+
+// problemsEvery is how often a node looks for what is wrong with itself at most.
+const problemsEvery = 5 * time.Second
+
+// problems are what is wrong with this node, as far as it can tell.
+type problems struct {
+	mu     sync.Mutex
+	looked time.Time
+	found  []overview.Problem
+}
+
+// look returns what was found at most problemsEvery ago.
+func (p *problems) look(ctx context.Context, s *Reporter) []overview.Problem {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.looked) < problemsEvery {
+		return p.found
+	}
+	found := []overview.Problem{}
+	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, stateProblems, certificateProblems, domainProblems, roleProblems, epmdProblems, nameServerProblems, mediaProblems, tlsFallbackProblems, uploadProblems, cordonProblems} {
+		found = append(found, check(ctx, s)...)
+	}
+	p.looked, p.found = time.Now(), found
+	return found
+}
+
+// settingProblems are those of the configuration.
+func settingProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
+	for _, text := range s.warnings() {
+		list = append(list, advised(overview.SeverityWarning, overview.KindDefaultCookie, text))
+	}
+	unreachable := overview.SeverityError
+	if isLocalSetup(s.in.Config) {
+		unreachable = overview.SeverityWarning
+	}
+	for _, text := range ReachWarnings(s.in.Config) {
+		list = append(list, advised(unreachable, overview.KindConfiguration, text))
+	}
+	if text := DevelopmentWarning(s.in.Config); text != "" {
+		list = append(list, advised(overview.SeverityWarning, overview.KindConfiguration, text))
+	}
+	return append(list, ExampleSecrets(s.in.Config)...)
+}
+
+// isLocalSetup reports whether nothing suggests that clients come from other machines: the server advertises
+// loopback, or it listens there and advertises a short name. A reverse proxy has a domain or an address.
+func isLocalSetup(cfg config.Config) bool {
+	host := HostOf(cfg.Host)
+	return IsLoopback(host) || cfg.IP.IsLoopback() && !strings.ContainsAny(host, ".:")
+}
+
+// domainProblems are those of FJ_DOMAIN's certificate, and of the media addresses.
+func domainProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
+	if s.in.Certificate != nil {
+		list = s.in.Certificate.Problems()
+	}
+	if s.in.Addresses != nil {
+		list = append(list, s.in.Addresses.Problems()...)
+	}
+	return list
+}
+
+// advised makes a problem of a warning that ends with what to set.
+func advised(severity, kind, text string) overview.Problem {
+	what, fix, _ := strings.Cut(text, ": set ")
+	if fix != "" {
+		fix = "Set " + fix + "."
+	}
+	return overview.Problem{Severity: severity, Kind: kind, Text: capital(what) + ".", Fix: fix}
+}
+
+// capital makes a sentence of a clause.
+func capital(text string) string {
+	if text == "" {
+		return ""
+	}
+	return strings.ToUpper(text[:1]) + text[1:]
+}

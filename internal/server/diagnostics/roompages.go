@@ -1,0 +1,134 @@
+package diagnostics
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/fjord-media/fjord/cluster"
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/wire/overview"
+	"github.com/fjord-media/fjord/room"
+)
+
+// questionRooms asks a node for the ids of its rooms: overview.RoomQuery and RoomList.
+const questionRooms = "rooms"
+
+// roomPages is the rooms of all nodes, a page at a time.
+type roomPages struct{ s *Reporter }
+
+// answer tells another node of the rooms here.
+func (v roomPages) answer(ctx context.Context, args []byte) ([]byte, error) {
+	var q overview.RoomQuery
+	if err := json.Unmarshal(args, &q); err != nil {
+		return nil, err
+	}
+	return json.Marshal(v.own(ctx, q))
+}
+
+func (v roomPages) own(ctx context.Context, q overview.RoomQuery) overview.RoomList {
+	rooms, _ := v.s.in.Cluster().Hosted().List(ctx) // never fails
+	list := q.Find(idsOf(rooms))
+	list.Node = v.s.name()
+	return list
+}
+
+func idsOf(rooms []room.Room) []string {
+	ids := make([]string, len(rooms))
+	for i, r := range rooms {
+		ids[i] = string(r.ID)
+	}
+	return ids
+}
+
+// RoomPage implements httpapi.RoomPager. Fjord nodes tell the ids that can be on the page, and
+// then the rooms that are. Others tell all their rooms.
+func (v roomPages) RoomPage(ctx context.Context, search string, offset, limit int) (int, []httpapi.NodeRoom) {
+	q := overview.RoomQuery{Search: search, First: offset + limit}
+	lists, whole := v.others(ctx, q)
+	total, refs := overview.Page(append(lists, v.own(ctx, q)), offset, limit)
+	page := make([]*httpapi.NodeRoom, len(refs))
+	var g errgroup.Group
+	g.SetLimit(roomsAtOnce)
+	for i, ref := range refs {
+		g.Go(func() error {
+			if r, ok := whole[ref]; ok {
+				page[i] = &r
+			} else if r, err := v.get(ctx, ref); err == nil {
+				page[i] = &r
+			}
+			return nil // a room may have ended meanwhile
+		})
+	}
+	_ = g.Wait() // never fails
+	rooms := make([]httpapi.NodeRoom, 0, len(page))
+	for _, r := range page {
+		if r != nil {
+			rooms = append(rooms, *r)
+		}
+	}
+	return total, rooms
+}
+
+// roomsAtOnce is how many rooms of other nodes are asked for at once.
+const roomsAtOnce = 32
+
+// others asks the other nodes. whole has the rooms of those that tell all at once.
+func (v roomPages) others(ctx context.Context, q overview.RoomQuery) (lists []overview.RoomList, whole map[overview.RoomRef]httpapi.NodeRoom) {
+	args, err := json.Marshal(q)
+	if err != nil {
+		return nil, nil
+	}
+	var unable []string // to answer the question
+	for _, m := range v.s.in.Cluster().Members() {
+		if m.Server && !m.Fjord {
+			unable = append(unable, m.Node)
+		}
+	}
+	for _, a := range v.s.in.Cluster().Ask(ctx, questionRooms, args) {
+		var list overview.RoomList
+		switch {
+		case a.Err == nil && json.Unmarshal(a.JSON, &list) == nil:
+			list.Node = a.Node
+			lists = append(lists, list)
+		case !errors.Is(a.Err, context.DeadlineExceeded):
+			unable = append(unable, a.Node)
+		}
+	}
+	whole = map[overview.RoomRef]httpapi.NodeRoom{}
+	if len(unable) > 0 {
+		for _, n := range v.s.in.Cluster().RoomsOf(ctx, unable) {
+			lists = append(lists, take(n, q, whole))
+		}
+	}
+	return lists, whole
+}
+
+// take keeps the rooms of a node that has told all.
+func take(n cluster.NodeRooms, q overview.RoomQuery, whole map[overview.RoomRef]httpapi.NodeRoom) overview.RoomList {
+	for _, r := range n.Rooms {
+		whole[overview.RoomRef{Node: n.Node, ID: string(r.ID)}] = httpapi.NodeRoom{Node: n.Node, Address: n.Address, Room: r}
+	}
+	list := q.Find(idsOf(n.Rooms))
+	list.Node = n.Node
+	return list
+}
+
+// get reads one room, here or elsewhere.
+func (v roomPages) get(ctx context.Context, ref overview.RoomRef) (httpapi.NodeRoom, error) {
+	found := httpapi.NodeRoom{Node: ref.Node, Address: v.s.in.Config.Host}
+	var err error
+	if ref.Node == v.s.name() {
+		found.Room, err = v.s.in.Cluster().Hosted().Get(ctx, room.ID(ref.ID))
+		return found, err
+	}
+	m, ok := v.s.in.Cluster().Member(ref.Node)
+	if !ok {
+		return found, room.ErrUnreachable
+	}
+	found.Address = m.Address(ctx)
+	found.Room, err = m.Get(ctx, room.ID(ref.ID))
+	return found, err
+}

@@ -1,0 +1,64 @@
+package diagnostics
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/wire/overview"
+	"github.com/fjord-media/fjord/sfu"
+)
+
+// fallbackWindow is how long a peer counts as recent.
+const fallbackWindow = 10 * time.Minute
+
+// tlsFallback detects that all recent peers have used TLS. It takes two peers, because one more likely
+// has a firewall of its own.
+type tlsFallback struct {
+	latest   [2]string // room and id of the peer that was last seen on TLS
+	latestAt time.Time
+	secondAt time.Time // when another peer was
+	plainAt  time.Time // when any peer was last seen without TLS
+
+	active atomic.Bool
+}
+
+// observe takes a sample, and reports whether the fallback has just begun.
+func (f *tlsFallback) observe(now time.Time, rooms []sfu.RoomStats) (began bool) {
+	for _, r := range rooms {
+		for _, e := range r.Endpoints {
+			switch peer := [2]string{r.ID, e.ID}; {
+			case e.Path == "":
+			case e.Path != "tls":
+				f.plainAt = now
+			case peer == f.latest:
+				f.latestAt = now
+			default:
+				f.latest, f.latestAt, f.secondAt = peer, now, f.latestAt
+			}
+		}
+	}
+	active := now.Sub(f.secondAt) < fallbackWindow && now.Sub(f.plainAt) >= fallbackWindow
+	return !f.active.Swap(active) && active
+}
+
+func (s *Reporter) watchTransports(now time.Time, rooms []sfu.RoomStats) {
+	if s.tlsFallback.observe(now, rooms) {
+		for _, p := range tlsFallbackProblems(context.Background(), s) {
+			s.in.Logger.Warn(p.Text + " " + p.Fix)
+		}
+	}
+}
+
+func tlsFallbackProblems(_ context.Context, s *Reporter) []overview.Problem {
+	if !s.tlsFallback.active.Load() {
+		return nil
+	}
+	return []overview.Problem{{
+		Severity: overview.SeverityWarning, Kind: overview.KindConfiguration,
+		Text: "All recent peers have sent their media over TLS, so UDP is probably blocked. Calls have more delay, and Fishjam's SDKs may have no media.",
+		Fix: fmt.Sprintf("Open UDP port %d in every firewall. If clients cannot reach %s, set FJ_WEBRTC_TURN_IP to this server's public address.",
+			s.in.Media.MediaAddr().Port(), s.in.Addresses.Advertised()[0]),
+	}}
+}

@@ -1,0 +1,150 @@
+// Package hostrec knows which recordings the hosts of a room have made, how they ended, and where their
+// files are.
+//
+// The list is in the room's attributes, so it moves, restarts and ends with the room. Each fact has its
+// own attribute, because different nodes write them and the last writer of an attribute wins.
+package hostrec
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/services/archive"
+	"github.com/fjord-media/fjord/room"
+)
+
+// The names of the attributes, which the id of a component follows. They are the format host-recordings-1.
+const (
+	startKey   = "fjord.recording.start."
+	stopKey    = "fjord.recording.stop."
+	outcomeKey = "fjord.recording.outcome."
+)
+
+// MaxListed is how many recordings a room lists. The files of older ones stay.
+const MaxListed = 20
+
+// start is the value of a startKey. Fields may be added, but not renamed.
+type start struct {
+	At int64 // in Unix milliseconds
+	// Cursor precedes the recording's outcome in the event log.
+	Cursor string `json:",omitzero"`
+	// Plain says that the room's node has ignored the option meetingFile.
+	Plain bool `json:",omitzero"`
+}
+
+// Recorder is what differs between servers that record.
+type Recorder struct {
+	Bucket   Bucket // nil: no file is uploaded
+	NoFFmpeg bool
+}
+
+// Index reads and writes the lists of all rooms.
+type Index struct {
+	Rooms   any // a room.Moderator
+	Events  Events
+	Archive *archive.Archive
+	Bucket  Bucket
+}
+
+// The states of a Recording.
+const (
+	Running    = "recording"
+	Processing = "processing" // its files are being joined or uploaded
+	Finished   = "finished"
+)
+
+// Recording is an entry of a room's list, as a host gets it.
+type Recording struct {
+	ID        string    `json:"id"`
+	StartedAt time.Time `json:"startedAt"`
+	State     string    `json:"state"`
+	Problem   string    `json:"problem,omitempty"`
+}
+
+// Start lists the component that add returns. The component is valid even with an error.
+func (x Index) Start(ctx context.Context, r room.Room, add func() (room.Component, error)) (room.Component, error) {
+	s := start{At: time.Now().UnixMilli(), Cursor: x.endOfEvents(ctx)}
+	added, err := add()
+	if err != nil {
+		return room.Component{}, err
+	}
+	s.Plain = added.Properties["meetingFile"] != true
+	changes := map[string]string{startKey + added.ID: encode(s)}
+	ids, _ := starts(r)
+	for _, old := range ids[min(len(ids), MaxListed-1):] {
+		changes[startKey+old], changes[stopKey+old], changes[outcomeKey+old] = "", "", ""
+	}
+	return added, x.set(ctx, r.ID, changes)
+}
+
+// Stop notes that a host stops a recording. It precedes the deletion of the component.
+func (x Index) Stop(ctx context.Context, r room.Room, id string) error {
+	if r.Attributes[startKey+id] == "" {
+		return nil
+	}
+	return x.set(ctx, r.ID, map[string]string{stopKey + id: "true"})
+}
+
+// set outlasts its request, because the change that it describes has been made.
+func (x Index) set(ctx context.Context, id room.ID, changes map[string]string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	defer cancel()
+	return room.Moderate(ctx, x.Rooms, id, room.SetAttributes{Changes: changes})
+}
+
+// starts has the ids of a room's recordings, the newest first.
+func starts(r room.Room) (ids []string, byID map[string]start) {
+	byID = map[string]start{}
+	for name, value := range r.Attributes {
+		var s start
+		if id, ok := strings.CutPrefix(name, startKey); ok && json.Unmarshal([]byte(value), &s) == nil {
+			ids, byID[id] = append(ids, id), s
+		}
+	}
+	slices.SortFunc(ids, func(a, b string) int { return cmp.Or(cmp.Compare(byID[b].At, byID[a].At), cmp.Compare(a, b)) })
+	return ids, byID
+}
+
+// List returns the recordings of a room, the newest first.
+func (x Index) List(ctx context.Context, r room.Room) []Recording {
+	list := []Recording{}
+	ids, byID := starts(r)
+	for _, id := range ids {
+		entry := Recording{ID: id, StartedAt: time.UnixMilli(byID[id].At).UTC(), State: Running}
+		if !slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.ID == id }) {
+			o := x.outcome(ctx, r, id, byID[id])
+			if entry.State = Processing; o != (outcome{}) {
+				entry.State = Finished
+			}
+			entry.Problem = problem(o, byID[id], r.Attributes[stopKey+id] != "")
+		}
+		list = append(list, entry)
+	}
+	return list
+}
+
+func problem(o outcome, s start, stopped bool) string {
+	switch {
+	case o.Retrying:
+		return fmt.Sprintf("The recording is not complete yet: %s. The server keeps the files and retries.", o.Failure)
+	case o.Failure != "":
+		return fmt.Sprintf("The recording has failed: %s.", o.Failure)
+	case stopped:
+		return ""
+	case o == outcome{}:
+		return "The recording has stopped, although no host has stopped it."
+	case s.Plain:
+		return "The recording has stopped because no participant sent audio or video for 15 seconds, or at the request of the operator."
+	}
+	return "The recording has stopped because the call was empty, or at the request of the operator."
+}
+
+func encode(value any) string {
+	text, _ := json.Marshal(value) // only strings, numbers and booleans
+	return string(text)
+}

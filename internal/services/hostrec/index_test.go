@@ -1,0 +1,113 @@
+package hostrec
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/events/eventcluster"
+	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/events/notification"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
+	"github.com/fjord-media/fjord/room"
+)
+
+// lab is one room and its event log.
+type lab struct {
+	room.Service
+	room   room.Room
+	events []eventlog.Record
+}
+
+func (l *lab) Get(context.Context, room.ID) (room.Room, error) { return l.room, nil }
+
+func (l *lab) Moderate(_ context.Context, _ room.ID, a room.Action) error {
+	l.room.Attributes = roomattr.Apply(l.room.Attributes, a.(room.SetAttributes).Changes)
+	return nil
+}
+
+func (l *lab) End(context.Context) eventcluster.Page { return eventcluster.Page{} }
+
+func (l *lab) Read(context.Context, eventcluster.Cursor, string, int) eventcluster.Page {
+	return eventcluster.Page{Records: l.events}
+}
+
+func (l *lab) log(e room.Event) {
+	record, _ := notification.RecordOf(e)
+	l.events = append(l.events, record)
+}
+
+func (l *lab) start(t *testing.T, id string) room.Recording {
+	t.Helper()
+	added := room.Component{ID: id, Properties: map[string]any{"meetingFile": true}}
+	if _, err := (Index{Rooms: l}).Start(t.Context(), l.room, func() (room.Component, error) { return added, nil }); err != nil {
+		t.Fatal(err)
+	}
+	return room.Recording{ID: "r", Component: id, Location: "raw_recordings/r/part_1"}
+}
+
+func TestHostLearnsHowARecordingEnded(t *testing.T) {
+	l := &lab{room: room.Room{ID: "r", Components: []room.Component{{ID: "a"}}}}
+	x := Index{Rooms: l, Events: l}
+	want := func(state, problem string) {
+		t.Helper()
+		got := x.List(t.Context(), l.room)
+		if len(got) != 1 || got[0].State != state || !strings.Contains(got[0].Problem, problem) || problem == "" && got[0].Problem != "" {
+			t.Errorf("%+v, want one that is %s with the problem %q", got, state, problem)
+		}
+	}
+	recording := l.start(t, "a")
+	want(Running, "")
+	l.room.Components = nil
+	backends := room.RecordingFinished{Recording: room.Recording{ID: "r", Component: "b", Location: "raw_recordings/r/part_0"}}
+	if l.log(backends); Note(t.Context(), l, backends) != nil || len(l.room.Attributes) != 1 {
+		t.Errorf("a recording of the backend has changed the room: %v", l.room.Attributes)
+	}
+	if _, _, err := x.Files(t.Context(), l.room, "b"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the files of the backend's recording: %v", err)
+	}
+	want(Processing, "no host has stopped it")
+	l.log(room.RecordingFailed{Recording: recording, Reason: "AccessDenied", Retrying: true})
+	want(Finished, "AccessDenied. The server keeps the files")
+	l.log(room.RecordingFinished{Recording: recording})
+	want(Finished, "the call was empty")
+	l.events = nil // the room has the outcome now
+	_ = x.Stop(t.Context(), l.room, "a")
+	want(Finished, "")
+
+	l.room.Attributes = nil
+	_ = Note(t.Context(), l, room.RecordingFailed{Recording: l.start(t, "c"), Reason: "no space left on device"})
+	want(Finished, "has failed: no space left on device")
+}
+
+func TestListIsBounded(t *testing.T) {
+	l := &lab{room: room.Room{ID: "r"}}
+	for i := range 2 * MaxListed {
+		recording := l.start(t, fmt.Sprint(i))
+		_ = Index{Rooms: l}.Stop(t.Context(), l.room, recording.Component)
+		_ = Note(t.Context(), l, room.RecordingFinished{Recording: recording})
+	}
+	if len(l.room.Attributes) != 3*MaxListed {
+		t.Errorf("%d attributes", len(l.room.Attributes))
+	}
+}
+
+func TestStoredListOpensWhole(t *testing.T) {
+	var r room.Room
+	text, err := os.ReadFile("../../../testdata/formats/host-recordings-1/attributes.json")
+	if err = errors.Join(err, json.Unmarshal(text, &r.Attributes)); err != nil {
+		t.Fatal(err)
+	}
+	list := Index{}.List(t.Context(), r)
+	if len(list) != 2 || list[0].StartedAt.Hour() != 11 || list[0].State != Finished || list[0].Problem != "" || !strings.Contains(list[1].Problem, "no space") {
+		t.Fatalf("%+v", list)
+	}
+	if o := (Index{}).outcome(t.Context(), r, list[0].ID, start{}); o.Parts != 2 || !strings.HasPrefix(o.Location, "s3://media/standup/part_") {
+		t.Errorf("%+v", o)
+	}
+}

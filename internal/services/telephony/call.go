@@ -1,0 +1,280 @@
+package telephony
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/endpoint"
+	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/services/participant"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	// maxEnded is how many ended calls a node remembers.
+	maxEnded = 1000
+	// pollPeriod is how soon a call notices that its digits are sent.
+	pollPeriod = 50 * time.Millisecond
+
+	statusAttribute = "sip.callStatus"
+)
+
+// Call is the state of a call. Its JSON goes between nodes, and is that of REST.
+type Call struct {
+	ID          string  `json:"id"`
+	Direction   string  `json:"direction"`
+	TrunkID     string  `json:"trunkId,omitempty"`
+	PhoneNumber string  `json:"phoneNumber,omitempty"`
+	Room        room.ID `json:"roomId,omitempty"`
+	Peer        string  `json:"peerId,omitempty"`
+	Identity    string  `json:"identity,omitempty"`
+	// The next four are those of component.CallStatus.
+	State     string `json:"state"`
+	Reason    string `json:"reason,omitempty"`
+	SIPStatus int    `json:"sipStatus,omitempty"`
+	Detail    string `json:"detail,omitempty"`
+	// Answered stays true after the end.
+	Answered bool `json:"answered"`
+	// Digits are the latest that the phone has pressed in its room.
+	Digits   string    `json:"digits,omitempty"`
+	Transfer *Transfer `json:"transfer,omitempty"`
+}
+
+// call runs on one goroutine. Its lock guards what commands read and change.
+type call struct {
+	service *Service
+	log     *slog.Logger
+	life    context.Context
+	hangUp  context.CancelFunc
+	settled chan struct{} // closed at the answer or the end
+	settle  func()
+
+	// Of its goroutine.
+	member            *participant.Participant // nil: it has no room yet
+	dtmf              string                   // to press after the answer
+	ringing, duration time.Duration            // limits; 0: none
+
+	mu     sync.Mutex
+	phone  *sip.Phone // nil before it is dialed
+	status Call
+}
+
+func (s *Service) newCall(status Call) *call {
+	status.ID = newID("SCL_")
+	c := &call{service: s, status: status, settled: make(chan struct{}), log: s.options.Logger.With("call_id", status.ID)}
+	c.settle = sync.OnceFunc(func() { close(c.settled) })
+	c.life, c.hangUp = context.WithCancel(s.options.Group.Context())
+	return c
+}
+
+// start lists the call, and runs it to its end.
+func (c *call) start(run func() component.CallStatus) {
+	s := c.service
+	s.mu.Lock()
+	s.calls[c.status.ID] = c
+	s.mu.Unlock()
+	if !s.options.Group.Go("call", func(context.Context) error {
+		status := ended(component.CallFailed, "internal error")
+		defer func() { c.end(status) }()
+		status = run()
+		return nil
+	}) {
+		c.end(c.stopped())
+	}
+}
+
+func ended(reason, detail string) component.CallStatus {
+	return component.CallStatus{State: component.CallEnded, Reason: reason, Detail: detail}
+}
+
+// stopped is the status after c.life.
+func (c *call) stopped() component.CallStatus {
+	if c.service.options.Group.Context().Err() != nil {
+		return ended(component.CallRemoved, "the node is stopping")
+	}
+	return ended(component.CallLocalHangup, "")
+}
+
+func (c *call) change(edit func(*Call)) Call {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	edit(&c.status)
+	return c.status
+}
+
+func (c *call) read() Call { return c.change(func(*Call) {}) }
+
+func (c *call) note(s component.CallStatus) Call {
+	return c.change(func(c *Call) {
+		c.State, c.Reason, c.SIPStatus, c.Detail = s.State, s.Reason, s.SIPStatus, strings.ToValidUTF8(s.Detail, "?")
+		c.Answered = c.Answered || s.State == component.CallAnswered
+		if s.State == component.CallEnded && c.Transfer != nil && c.Transfer.State == TransferPending {
+			c.Transfer = &Transfer{State: TransferFailed, Detail: "the call has ended"}
+		}
+	})
+}
+
+func (c *call) end(status component.CallStatus) {
+	c.hangUp()
+	c.phone.Close()
+	final := c.note(status)
+	c.settle()
+	c.log.Info("phone call has ended", "direction", final.Direction, "room_id", final.Room, "reason", final.Reason, "status", final.SIPStatus, "detail", final.Detail)
+	if c.member != nil {
+		c.member.SetAttributes(map[string]string{statusAttribute: "hangup"})
+		c.member.Leave(disconnectReason(final))
+	}
+	s := c.service
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.calls[final.ID] = &call{status: final, hangUp: func() {}} // without its buffers and its endpoint
+	if s.ended = append(s.ended, final.ID); len(s.ended) > maxEnded {
+		delete(s.calls, s.ended[0])
+		s.ended = s.ended[1:]
+	}
+}
+
+func disconnectReason(c Call) lkpb.DisconnectReason {
+	switch c.Reason {
+	case component.CallLocalHangup, component.CallRemoteHangup, component.CallTransferred:
+		return lkpb.DisconnectReason_CLIENT_INITIATED
+	case component.CallRemoved:
+		return lkpb.DisconnectReason_SERVER_SHUTDOWN
+	case component.CallNoAnswer:
+		return lkpb.DisconnectReason_USER_UNAVAILABLE
+	case component.CallBusy, component.CallDeclined:
+		return lkpb.DisconnectReason_USER_REJECTED
+	}
+	return lkpb.DisconnectReason_SIP_TRUNK_FAILURE
+}
+
+// describe has the attributes that LiveKit's agents read.
+func (c *call) describe(given map[string]string, status, trunkNumber string, hide bool) livekit.Profile {
+	p := livekit.Profile{Name: "Phone " + c.status.PhoneNumber, Attributes: map[string]string{}}
+	maps.Copy(p.Attributes, given)
+	maps.Copy(p.Attributes, map[string]string{"sip.callID": c.status.ID, "sip.trunkID": c.status.TrunkID, statusAttribute: status})
+	if number := c.status.PhoneNumber; hide {
+		p.Name = "Phone " + number[max(0, len(number)-4):]
+	} else {
+		p.Attributes["sip.phoneNumber"], p.Attributes["sip.trunkPhoneNumber"] = number, trunkNumber
+	}
+	maps.DeleteFunc(p.Attributes, func(_, value string) bool { return value == "" })
+	return p
+}
+
+func (c *call) join(ctx context.Context, o participant.Options) (err error) {
+	o.Kind, o.Activity, o.Listens, o.Packet = "sip", "phone calls", true, c.receive
+	if c.member, err = c.service.options.Participants.Join(ctx, o); err == nil {
+		c.change(func(s *Call) { s.Room, s.Peer, s.Identity = o.Room, c.member.Peer, o.Identity })
+	}
+	return err
+}
+
+// receive presses the keys that a participant sends.
+func (c *call) receive(packet *lkpb.DataPacket) {
+	key := packet.GetSipDtmf()
+	if key == nil {
+		return
+	}
+	digits := key.Digit
+	if digits == "" && int(key.Code) < len(sip.Digits) {
+		digits = sip.Digits[key.Code:][:1]
+	}
+	if err := c.press(digits); err != nil {
+		c.service.refusals.Log(slog.LevelWarn, "digits", "a participant's digits are not sent to the phone", "call_id", c.read().ID, "reason", err)
+	}
+}
+
+func (c *call) press(digits string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.phone == nil || c.status.State == component.CallEnded {
+		return component.ErrNoCallAudio
+	}
+	return c.phone.Press(digits)
+}
+
+// talk follows the join, and returns the call's end. before runs first on the participant's endpoint.
+func (c *call) talk(before func(context.Context, *component.Seat)) component.CallStatus {
+	media := make(chan error, 1)
+	c.service.options.Group.Go("phone audio", func(context.Context) error {
+		media <- c.member.Run(endpoint.Func(func(ctx context.Context, s *component.Seat) error {
+			before(ctx, s)
+			return c.phone.Talk(ctx, s)
+		}), nil)
+		return nil
+	})
+	var pressing <-chan time.Time
+	limit := after(c.ringing)
+	if c.read().Answered {
+		limit = after(c.duration)
+	}
+	for {
+		select {
+		case status := <-c.phone.States:
+			if status.State == component.CallEnded {
+				return status
+			}
+			if c.note(status).Answered {
+				limit, pressing = after(c.duration), c.onAnswer()
+			} else {
+				c.setStatus("ringing")
+			}
+		case <-pressing:
+			if !c.phone.Pressing() {
+				pressing = nil
+				c.setStatus("active")
+			}
+		case key := <-c.phone.Keys:
+			c.change(func(s *Call) { s.Digits = s.Digits[max(0, len(s.Digits)+1-component.MaxDTMF):] + string(key) })
+			digit := &lkpb.SipDTMF{Code: uint32(strings.IndexByte(sip.Digits, key)), Digit: string(key)}
+			c.member.Send(&lkpb.DataPacket{Value: &lkpb.DataPacket_SipDtmf{SipDtmf: digit}})
+		case <-limit:
+			if c.read().Answered {
+				return ended(component.CallLocalHangup, "the call has reached its time limit")
+			}
+			return ended(component.CallNoAnswer, "not answered within "+c.ringing.String())
+		case err := <-media:
+			if c.member.Context().Err() != nil {
+				return ended(component.CallRemoved, err.Error())
+			}
+			return ended(component.CallFailed, cmp.Or(err, context.Canceled).Error())
+		case <-c.life.Done():
+			return c.stopped()
+		}
+	}
+}
+
+// onAnswer returns the ticks at which to check whether the first digits are sent, or nil.
+func (c *call) onAnswer() <-chan time.Time {
+	defer c.settle()
+	if c.dtmf != "" {
+		err := c.phone.Press(c.dtmf)
+		if err == nil {
+			c.setStatus("automation")
+			return time.Tick(pollPeriod)
+		}
+		c.log.Warn("the digits of a call are not sent", "reason", err)
+	}
+	c.setStatus("active")
+	return nil
+}
+
+func (c *call) setStatus(status string) {
+	c.member.SetAttributes(map[string]string{statusAttribute: status})
+}
+
+func after(d time.Duration) <-chan time.Time {
+	if d <= 0 {
+		return nil
+	}
+	return time.After(d)
+}

@@ -1,0 +1,127 @@
+package telephony
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math/rand/v2"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/services/participant"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
+	"github.com/fjord-media/fjord/room"
+)
+
+// DefaultRinging is how long a call or a transfer may ring unless its request says otherwise, and
+// MaxRinging the most that a request may wait.
+const (
+	DefaultRinging = 30 * time.Second
+	MaxRinging     = 80 * time.Second
+)
+
+// Dialing is a request to call a phone. Its JSON is that of REST.
+type Dialing struct {
+	TrunkID     string `json:"trunkId"`
+	Trunk       *Trunk `json:"-"` // instead of a stored one
+	PhoneNumber string `json:"phoneNumber"`
+	CallerID    string `json:"callerId"`
+	Room        string `json:"roomId"`
+	CreateRoom  bool   `json:"createRoom"`
+
+	Identity        string            `json:"identity"`
+	Name            string            `json:"name"`
+	Metadata        string            `json:"metadata"`
+	Attributes      map[string]string `json:"attributes"`
+	HidePhoneNumber bool              `json:"hidePhoneNumber"`
+
+	Headers        map[string]string `json:"headers"`
+	Digits         string            `json:"digits"`
+	RingingSeconds float64           `json:"ringingSeconds"`
+	MaxCallSeconds float64           `json:"maxCallSeconds"`
+}
+
+// seconds bounds its argument, so that the duration cannot overflow.
+func seconds(n float64) time.Duration {
+	return time.Duration(min(max(n, 0), 1e9) * float64(time.Second))
+}
+
+// Dialed is a call of this node.
+type Dialed struct {
+	Call
+	SID  string // of its participant
+	call *call
+}
+
+// Await returns the call once it is answered or has ended, or as it is when ctx is done.
+func (d Dialed) Await(ctx context.Context) Call {
+	select {
+	case <-d.call.settled:
+	case <-ctx.Done():
+	}
+	return d.call.read()
+}
+
+func (s *Service) outgoing(ctx context.Context, d Dialing) (o sip.Outgoing, err error) {
+	var trunk Trunk
+	switch {
+	case d.Trunk != nil:
+		trunk = *d.Trunk
+	case d.TrunkID == "":
+		return o, invalid("a call needs a trunk")
+	default:
+		if trunk, err = s.trunk(ctx, d.TrunkID, Outbound); err != nil {
+			return o, err
+		}
+	}
+	if d.CallerID == "" && len(trunk.Numbers) > 0 {
+		d.CallerID = trunk.Numbers[rand.N(len(trunk.Numbers))]
+	}
+	o = trunk.outgoing()
+	o.Headers = map[string]string{}
+	maps.Copy(o.Headers, trunk.Headers)
+	maps.Copy(o.Headers, d.Headers)
+	o.From, _ = sip.User(d.CallerID)
+	o.To, _ = sip.User(d.PhoneNumber)
+	if err = cmp.Or(o.Check(), s.options.Rooms.Check(d.Room, nil)); err == nil && d.Digits != "" {
+		err = sip.CheckDigits(d.Digits)
+	}
+	if err != nil {
+		return o, invalid("%v", err)
+	}
+	return o, checkNumbers([]string{d.PhoneNumber, d.CallerID})
+}
+
+// Dial returns when the phone is a participant and its call has begun.
+func (s *Service) Dial(ctx context.Context, d Dialing) (Dialed, error) {
+	o, err := s.outgoing(ctx, d)
+	if err == nil && s.options.Draining() {
+		err = room.ErrDraining
+	}
+	if err == nil && d.CreateRoom {
+		err = s.options.Rooms.Ensure(ctx, d.Room, nil)
+	}
+	if err != nil {
+		return Dialed{}, err
+	}
+	c := s.newCall(Call{Direction: Outbound, TrunkID: d.TrunkID, PhoneNumber: o.To, State: component.CallDialing})
+	c.dtmf, c.ringing, c.duration = d.Digits, cmp.Or(seconds(d.RingingSeconds), DefaultRinging), seconds(d.MaxCallSeconds)
+	profile, identity := c.describe(d.Attributes, "dialing", o.From, d.HidePhoneNumber), "sip-"+o.To
+	if profile.Name, profile.Metadata = cmp.Or(d.Name, profile.Name), d.Metadata; d.HidePhoneNumber {
+		identity = "sip-" + c.status.ID
+	}
+	if err := c.join(ctx, participant.Options{Room: s.options.Rooms.ID(d.Room), Identity: cmp.Or(d.Identity, identity), Profile: profile, Replaces: true, Exempt: true}); err != nil {
+		c.hangUp()
+		return Dialed{}, err
+	}
+	phone, err := s.options.Agent.Dial(o)
+	if err != nil {
+		c.hangUp()
+		c.member.Leave(lkpb.DisconnectReason_SIP_TRUNK_FAILURE)
+		return Dialed{}, err
+	}
+	dialed := Dialed{c.change(func(*Call) { c.phone = phone }), c.member.SID, c}
+	c.start(func() component.CallStatus { return c.talk(func(context.Context, *component.Seat) {}) })
+	return dialed, nil
+}

@@ -1,0 +1,300 @@
+package telephony
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/room"
+)
+
+// The directions of trunks and calls.
+const (
+	Inbound  = "inbound"
+	Outbound = "outbound"
+)
+
+const (
+	maxPIN = 16
+	// maxRecord bounds the JSON of a trunk or a rule, which every node keeps in memory.
+	maxRecord = 64 << 10
+)
+
+var pinForm = regexp.MustCompile(fmt.Sprintf(`^[0-9]{0,%d}$`, maxPIN))
+
+// Trunk is an account at a provider, for one direction. Its JSON is stored, and is that of REST.
+type Trunk struct {
+	ID        string `json:"id"`
+	Direction string `json:"direction"`
+	Name      string `json:"name,omitempty"`
+	Metadata  string `json:"metadata,omitempty"`
+	// Numbers are those that callers dial, or those from which calls come.
+	Numbers  []string `json:"numbers,omitempty"`
+	Username string   `json:"username,omitempty"`
+	Password string   `json:"password,omitempty"`
+
+	AllowedAddresses []string `json:"allowedAddresses,omitempty"`
+	AllowedCallers   []string `json:"allowedCallers,omitempty"`
+	MaxCallSeconds   int      `json:"maxCallSeconds,omitempty"`
+
+	Address   string            `json:"address,omitempty"`
+	Transport string            `json:"transport,omitempty"`
+	Headers   map[string]string `json:"headers,omitempty"`
+}
+
+// Rule gives callers their room. Its JSON is stored, and is that of REST.
+type Rule struct {
+	ID       string `json:"id"`
+	Name     string `json:"name,omitempty"`
+	Metadata string `json:"metadata,omitempty"`
+	// An empty one of these lists matches all.
+	TrunkIDs []string `json:"trunkIds,omitempty"`
+	Numbers  []string `json:"numbers,omitempty"`
+	Callers  []string `json:"callers,omitempty"`
+	PIN      string   `json:"pin,omitempty"`
+
+	// Either Room or RoomPrefix is set. With the latter, each caller gets a new room.
+	Room       string          `json:"roomId,omitempty"`
+	RoomPrefix *string         `json:"roomPrefix,omitempty"`
+	CreateRoom bool            `json:"createRoom,omitempty"`
+	RoomConfig json.RawMessage `json:"roomConfig,omitempty"`
+
+	HidePhoneNumber bool              `json:"hidePhoneNumber,omitempty"`
+	Attributes      map[string]string `json:"attributes,omitempty"`
+	// Salt keeps a hidden number from being found by hashing all numbers.
+	Salt string `json:"salt,omitempty"`
+}
+
+func newID(prefix string) string { return prefix + rand.Text()[:12] }
+
+func checkSize(record any) error {
+	if text, _ := json.Marshal(record); len(text) > maxRecord { // plain data
+		return invalid("a record may have %d bytes", maxRecord)
+	}
+	return nil
+}
+
+func checkNumbers(lists ...[]string) error {
+	for _, n := range slices.Concat(lists...) {
+		if _, err := sip.User(n); err != nil {
+			return invalid("%.64q is not a phone number", n)
+		}
+	}
+	return nil
+}
+
+// sameNumber ignores the spelling, and the + that many providers omit.
+func sameNumber(a, b string) bool {
+	a, _ = sip.User(a)
+	b, _ = sip.User(b)
+	return a != "" && strings.TrimPrefix(a, "+") == strings.TrimPrefix(b, "+")
+}
+
+func sharesNumber(a, b []string) bool {
+	return slices.ContainsFunc(a, func(x string) bool {
+		return slices.ContainsFunc(b, func(y string) bool { return sameNumber(x, y) })
+	})
+}
+
+// HasNumber reports whether one of the numbers is the trunk's, in any spelling. A trunk without numbers has all.
+func (t Trunk) HasNumber(numbers []string) bool { return allows(t.Numbers, numbers...) }
+
+func allows(list []string, numbers ...string) bool {
+	return len(list) == 0 || sharesNumber(list, numbers)
+}
+
+func prefixOf(text string) (netip.Prefix, error) {
+	if ip, err := netip.ParseAddr(text); err == nil {
+		return ip.Prefix(ip.BitLen())
+	}
+	return netip.ParsePrefix(text)
+}
+
+func (t Trunk) outgoing() sip.Outgoing {
+	return sip.Outgoing{Address: t.Address, Transport: t.Transport, Username: t.Username, Password: t.Password, Headers: t.Headers}
+}
+
+func (t Trunk) check() error {
+	switch {
+	case t.Direction == Outbound && len(t.Numbers) == 0:
+		return invalid("an outbound trunk needs a number")
+	case t.Direction == Outbound && len(t.AllowedAddresses)+len(t.AllowedCallers) > 0:
+		return invalid("only an inbound trunk has allowed addresses or callers")
+	case t.Direction == Outbound && t.Address == "":
+		return invalid("an outbound trunk needs the provider's address")
+	case t.Direction == Outbound:
+		if err := t.outgoing().Check(); err != nil {
+			return invalid("%v", err)
+		}
+	case t.Direction != Inbound:
+		return invalid("the direction must be inbound or outbound")
+	case t.Address != "":
+		return invalid("an inbound trunk has allowed addresses instead of an address")
+	case (t.Username == "") != (t.Password == ""):
+		return invalid("an inbound trunk needs both a username and a password, or neither")
+	case len(t.Numbers)+len(t.AllowedAddresses) == 0 && t.Password == "":
+		return invalid("an inbound trunk needs numbers, allowed addresses or a password")
+	}
+	for _, address := range t.AllowedAddresses {
+		if _, err := prefixOf(address); err != nil {
+			return invalid("%.64q is not an IP address or a CIDR range", address)
+		}
+	}
+	return cmp.Or(checkNumbers(t.Numbers, t.AllowedCallers), checkSize(t))
+}
+
+// conflicts reports whether a call could not choose between two valid trunks. One with numbers precedes one without.
+func (t Trunk) conflicts(o Trunk) bool {
+	sharesAddress := slices.ContainsFunc(t.AllowedAddresses, func(a string) bool {
+		return slices.ContainsFunc(o.AllowedAddresses, func(b string) bool {
+			x, _ := prefixOf(a)
+			y, _ := prefixOf(b)
+			return x.Overlaps(y)
+		})
+	})
+	return t.ID != o.ID && t.Direction == Inbound && o.Direction == Inbound && t.Username == o.Username &&
+		(len(t.Numbers)+len(o.Numbers) == 0 || sharesNumber(t.Numbers, o.Numbers)) &&
+		(len(t.AllowedCallers) == 0 || allows(o.AllowedCallers, t.AllowedCallers...)) &&
+		(len(t.AllowedAddresses) == 0 || len(o.AllowedAddresses) == 0 || sharesAddress)
+}
+
+// PutTrunk creates a trunk, or replaces the one with its id. If two requests add conflicting trunks at
+// the same time, calls follow the one with the lower id.
+func (s *Service) PutTrunk(ctx context.Context, t Trunk) (Trunk, error) {
+	if err := t.check(); err != nil {
+		return t, err
+	}
+	if t.ID == "" {
+		t.ID = newID("ST_")
+	} else if _, err := s.trunk(ctx, t.ID, t.Direction); err != nil {
+		return t, err
+	}
+	trunks := s.Trunks(ctx)
+	if at := slices.IndexFunc(trunks, t.conflicts); at >= 0 {
+		return t, invalid("the trunk %s takes the same calls", trunks[at].ID)
+	}
+	return t, stored(s.trunks.Write(ctx, t.ID, t))
+}
+
+func stored(err error) error {
+	if errors.Is(err, sharedrecord.ErrFull) {
+		return invalid("a cluster may have %d such records", sharedrecord.MaxRows)
+	}
+	return err
+}
+
+func find[V any](ctx context.Context, table sharedrecord.Table[V], id string, missing error) (V, error) {
+	value, found, silent := table.Find(ctx, id)
+	if found {
+		return value, nil
+	}
+	return value, unlessSilent(missing, silent)
+}
+
+func unlessSilent(missing error, silent []string) error {
+	if len(silent) > 0 {
+		return fmt.Errorf("%s may have it: %w", strings.Join(silent, ", "), room.ErrUnreachable)
+	}
+	return missing
+}
+
+func (s *Service) trunk(ctx context.Context, id, direction string) (Trunk, error) {
+	t, err := find(ctx, s.trunks, id, ErrNoTrunk)
+	if err == nil && t.Direction != direction {
+		err = ErrNoTrunk
+	}
+	return t, err
+}
+
+// Trunks lists those of the cluster.
+func (s *Service) Trunks(ctx context.Context) []Trunk { return s.trunks.List(ctx) }
+
+// DeleteTrunk ends no call.
+func (s *Service) DeleteTrunk(ctx context.Context, id string) error {
+	if _, err := find(ctx, s.trunks, id, ErrNoTrunk); err != nil {
+		return err
+	}
+	return s.trunks.Delete(ctx, id)
+}
+
+// conflicts reports whether a call could not choose between two rules.
+func (r Rule) conflicts(o Rule) bool {
+	overlap := func(a, b []string) bool { return len(a)+len(b) == 0 || sharesNumber(a, b) }
+	return r.PIN == o.PIN && overlap(r.TrunkIDs, o.TrunkIDs) && overlap(r.Numbers, o.Numbers) && overlap(r.Callers, o.Callers)
+}
+
+func (s *Service) checkRule(r Rule) error {
+	name := r.Room
+	if r.RoomPrefix != nil {
+		name = *r.RoomPrefix + strings.Repeat("_", maxRoomSuffix)
+	}
+	_, tooLarge := livekit.Profile{}.With("", r.Metadata, r.Attributes)
+	switch err := cmp.Or(s.options.Rooms.Check(name, r.RoomConfig), tooLarge); {
+	case (r.Room == "") == (r.RoomPrefix == nil):
+		return invalid("a rule needs either a room or a prefix for new rooms")
+	case !pinForm.MatchString(r.PIN):
+		return invalid("a PIN has only digits, and at most %d", maxPIN)
+	case err != nil:
+		return invalid("%v", err)
+	}
+	return cmp.Or(checkNumbers(r.Numbers, r.Callers), checkSize(r))
+}
+
+// CheckTrunks refuses a rule that no call can match, because it names another than an inbound trunk.
+func (s *Service) CheckTrunks(ctx context.Context, r Rule) error {
+	for _, id := range r.TrunkIDs {
+		if _, err := s.trunk(ctx, id, Inbound); errors.Is(err, ErrNoTrunk) {
+			return invalid("%.64q is not the id of an inbound trunk", id)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// AddRule refuses a rule with the trunk, the numbers and the PIN of another. If two nodes accept such
+// rules at the same time, calls follow the one with the lower id.
+func (s *Service) AddRule(ctx context.Context, r Rule) (Rule, error) {
+	if err := s.checkRule(r); err != nil {
+		return r, err
+	}
+	r.ID, r.Salt = newID("SDR_"), rand.Text()
+	s.rules.List(ctx)
+	s.mu.Lock()
+	rules := append(s.rules.Values(), s.adding...)
+	at := slices.IndexFunc(rules, r.conflicts)
+	if at < 0 {
+		s.adding = append(s.adding, r)
+	}
+	s.mu.Unlock()
+	if at >= 0 {
+		return r, invalid("the rule %s has the same trunk, numbers and PIN", rules[at].ID)
+	}
+	err := s.rules.Write(ctx, r.ID, r)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.adding = slices.DeleteFunc(s.adding, func(o Rule) bool { return o.ID == r.ID })
+	return r, stored(err)
+}
+
+// Rules lists those of the cluster.
+func (s *Service) Rules(ctx context.Context) []Rule { return s.rules.List(ctx) }
+
+// DeleteRule returns the rule. It ends no call.
+func (s *Service) DeleteRule(ctx context.Context, id string) (Rule, error) {
+	r, err := find(ctx, s.rules, id, ErrNoRule)
+	if err != nil {
+		return r, err
+	}
+	return r, s.rules.Delete(ctx, id)
+}

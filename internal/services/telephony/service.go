@@ -1,0 +1,93 @@
+// Package telephony makes phones participants of rooms. It has the trunks and the dial-in rules, which
+// every node stores, and the calls, each of which belongs to the node that has its SIP dialog and ends
+// with that node. REST and LiveKit's SIP service are its adapters.
+package telephony
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"sync"
+
+	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/rules/roomerr"
+	"github.com/fjord-media/fjord/internal/services/participant"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
+	"github.com/fjord-media/fjord/room"
+)
+
+// Errors, beside those of rooms and calls. The text of ErrInvalid is followed by the cause.
+var (
+	ErrOff      = roomerr.New("telephony_off", 412, "", "phone calls are off: add sip to FJ_COMPONENTS_USED, and set FJ_SIP_IP")
+	ErrInvalid  = roomerr.New("invalid_telephony_request", 400, "", "invalid request")
+	ErrNoTrunk  = roomerr.New("trunk_not_found", 404, "", "requested sip trunk does not exist")
+	ErrNoRule   = roomerr.New("rule_not_found", 404, "", "requested sip dispatch rule does not exist")
+	ErrNoCall   = roomerr.New("call_not_found", 404, "", "requested sip call does not exist")
+	ErrNotInUse = roomerr.New("call_not_connected", 409, "", "the call is not connected, or is being transferred")
+)
+
+func invalid(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))
+}
+
+// Rooms turns the names of rooms into ids.
+type Rooms interface {
+	ID(name string) room.ID
+	// Ensure creates a room unless it exists. config is LiveKit's RoomConfiguration as JSON, or nil.
+	Ensure(ctx context.Context, name string, config json.RawMessage) error
+	Check(name string, config json.RawMessage) error
+}
+
+// Options configure a Service.
+type Options struct {
+	Agent        *sip.Agent
+	Participants *participant.Host
+	Rooms        Rooms
+	Records      sharedrecord.Options
+	Draining     func() bool
+	// Group runs the calls, which hang up when it stops.
+	Group  *run.Group
+	Logger *slog.Logger
+}
+
+// Service is that of one node.
+type Service struct {
+	options  Options
+	trunks   sharedrecord.Table[Trunk]
+	rules    sharedrecord.Table[Rule]
+	refusals *logx.Repeats
+	failures failures
+
+	mu      sync.Mutex
+	calls   map[string]*call
+	ended   []string // ids, oldest first
+	outside int      // incoming calls that are not in a room yet
+	adding  []Rule   // that have passed the check for conflicts
+}
+
+// Open reads the stored records.
+func Open(o Options) (s *Service, err error) {
+	s = &Service{options: o, calls: map[string]*call{}, refusals: logx.NewRepeats(o.Logger)}
+	if s.trunks, err = sharedrecord.OpenTable[Trunk]("sip_trunk", o.Records); err == nil {
+		s.rules, err = sharedrecord.OpenTable[Rule]("sip_rule", o.Records)
+	}
+	return s, err
+}
+
+// Handlers serve the requests of other nodes.
+func (s *Service) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
+	return map[string]func(context.Context, []byte) ([]byte, error){commandRequest: s.serveCommand}
+}
+
+// Start follows the start of the cluster. With dialIn, it opens the SIP port.
+func (s *Service) Start(dialIn bool) error {
+	s.options.Group.Go("trunks", s.trunks.Run)
+	s.options.Group.Go("dial-in rules", s.rules.Run)
+	if !dialIn {
+		return nil
+	}
+	return s.options.Agent.Listen(s.decide)
+}

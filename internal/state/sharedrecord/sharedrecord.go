@@ -1,0 +1,237 @@
+// Package sharedrecord keeps small records that outlive their rooms, such as egresses, on every node.
+//
+// A node stores a change in its state file, and sends it to the others. A reader first fetches the
+// records that differ on other nodes, so it also sees what its node has missed.
+package sharedrecord
+
+import (
+	"context"
+	"encoding/json"
+	"hash/crc32"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/state/statestore"
+)
+
+// Record is a value whose copies merge to the same result in any order.
+type Record[T any] interface {
+	ID() string
+	// Group is what readers select records by. It never changes.
+	Group() string
+	Merged(T) T
+	Expired(now time.Time) bool
+}
+
+// Sealer encrypts records for the disk, because they may have secrets.
+type Sealer interface {
+	Seal(secret string) ([]byte, error)
+	Unseal(sealed []byte) (string, error)
+}
+
+// Options configure a Set.
+type Options struct {
+	Store    *statestore.Store
+	Sealer   Sealer
+	Nodes    nodes.Cluster
+	Registry *Registry // may be nil
+	Logger   *slog.Logger
+}
+
+// Set is one node's copy of the records of one kind.
+type Set[T Record[T]] struct {
+	kind    string
+	options Options
+
+	mu      sync.Mutex
+	records map[string]entry[T]
+	unsent  map[string]bool
+}
+
+type entry[T any] struct {
+	value T
+	sum   uint32 // of its JSON
+}
+
+// Selection names records. Its zero value selects all.
+type Selection struct {
+	ID    string `json:"id,omitempty"`
+	Group string `json:"group,omitempty"`
+}
+
+// exchange is the request between nodes. The response has the selected records whose checksums differ.
+type exchange[T any] struct {
+	Changed []T               `json:"changed,omitempty"`
+	Wanted  *Selection        `json:"wanted,omitempty"`
+	Known   map[string]uint32 `json:"known,omitempty"`
+}
+
+// Open reads the stored records of a kind, and seals them with the current key.
+func Open[T Record[T]](kind string, o Options) (*Set[T], error) {
+	s := &Set[T]{kind: kind, options: o, records: map[string]entry[T]{}, unsent: map[string]bool{}}
+	var stored []T
+	err := o.Store.Group(statestore.Shared, kind, func(r statestore.Record) error {
+		var value T
+		if text, err := o.Sealer.Unseal(r.Value); err != nil || json.Unmarshal([]byte(text), &value) != nil {
+			o.Logger.Warn("Cannot read a stored record, because the key that sealed it is no longer accepted", "kind", kind, "id", r.Name)
+		} else {
+			stored = append(stored, value)
+		}
+		return nil
+	})
+	s.receive(stored)
+	o.Registry.add(kind, s)
+	return s, err
+}
+
+// Request is the name of the request that Serve handles.
+func (s *Set[T]) Request() string { return "shared_" + s.kind }
+
+// Put merges a change, and returns the result. It does not block; Send passes the change on.
+func (s *Set[T]) Put(change T) T {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unsent[change.ID()] = true
+	return s.merge(change)
+}
+
+// merge is called with s.mu held.
+func (s *Set[T]) merge(value T) T {
+	old, known := s.records[value.ID()]
+	if known {
+		value = old.value.Merged(value)
+	}
+	text, _ := json.Marshal(value) // records are plain data
+	sum := crc32.ChecksumIEEE(text)
+	if known && sum == old.sum {
+		return value
+	}
+	s.records[value.ID()] = entry[T]{value, sum}
+	if s.options.Store == nil {
+		return value
+	}
+	if sealed, err := s.options.Sealer.Seal(string(text)); err != nil {
+		s.options.Logger.Error("Cannot store a record; a restart loses it unless another node has it", "kind", s.kind, "id", value.ID(), "reason", err)
+	} else {
+		s.options.Store.Put(statestore.Shared, s.kind, value.ID(), sealed)
+	}
+	return value
+}
+
+func (s *Set[T]) receive(values []T) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, value := range values {
+		if value.ID() != "" {
+			s.merge(value)
+		}
+	}
+}
+
+// Expire deletes the records whose time is over.
+func (s *Set[T]) Expire(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id, e := range s.records {
+		if e.value.Expired(now) {
+			delete(s.records, id)
+			delete(s.unsent, id)
+			s.options.Store.Delete(statestore.Shared, s.kind, id)
+		}
+	}
+}
+
+// Send passes this node's changes to the nodes that respond.
+func (s *Set[T]) Send(ctx context.Context) {
+	var request exchange[T]
+	s.mu.Lock()
+	for id := range s.unsent {
+		request.Changed = append(request.Changed, s.records[id].value)
+	}
+	clear(s.unsent)
+	s.mu.Unlock()
+	if len(request.Changed) > 0 {
+		s.ask(ctx, request)
+	}
+}
+
+// SendAll passes every record to the other nodes, which may have joined after its last change. It
+// reports whether each record has reached one of the keepers.
+func (s *Set[T]) SendAll(ctx context.Context, keepers []string) bool {
+	const batchSize = 200
+	for batch := range slices.Chunk(s.Local(Selection{}), batchSize) {
+		args, _ := json.Marshal(exchange[T]{Changed: batch})
+		kept := func(r nodes.Reply) bool { return r.Err == nil && slices.Contains(keepers, r.Node) }
+		if !slices.ContainsFunc(s.options.Nodes.AskAll(ctx, s.Request(), args), kept) {
+			return false
+		}
+	}
+	return true
+}
+
+// Fetch returns the selected records of all nodes that respond, by id, and names the other nodes.
+func (s *Set[T]) Fetch(ctx context.Context, wanted Selection) (values []T, silent []string) {
+	request := exchange[T]{Wanted: &wanted, Known: map[string]uint32{}}
+	for _, e := range s.selected(wanted) {
+		request.Known[e.value.ID()] = e.sum
+	}
+	silent = s.ask(ctx, request)
+	return s.Local(wanted), silent
+}
+
+// Local is Fetch without the other nodes.
+func (s *Set[T]) Local(wanted Selection) (values []T) {
+	for _, e := range s.selected(wanted) {
+		values = append(values, e.value)
+	}
+	return values
+}
+
+func (s *Set[T]) selected(wanted Selection) (entries []entry[T]) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ids, now := []string{wanted.ID}, time.Now()
+	if wanted.ID == "" {
+		ids = slices.Sorted(maps.Keys(s.records))
+	}
+	for _, id := range ids {
+		if e, ok := s.records[id]; ok && (wanted.Group == "" || wanted.Group == e.value.Group()) && !e.value.Expired(now) {
+			entries = append(entries, e)
+		}
+	}
+	return entries
+}
+
+func (s *Set[T]) ask(ctx context.Context, request exchange[T]) (silent []string) {
+	const unsupported = "unsupported" // such a node has no records
+	args, _ := json.Marshal(request)
+	responses, missing := nodes.Gather[[]T](ctx, s.options.Nodes, s.Request(), args, unsupported)
+	s.receive(slices.Concat(responses...))
+	for _, m := range missing {
+		if m.Reason != unsupported {
+			silent = append(silent, m.Node)
+		}
+	}
+	return silent
+}
+
+// Serve handles the request of another node.
+func (s *Set[T]) Serve(_ context.Context, args []byte) ([]byte, error) {
+	var request exchange[T]
+	if err := json.Unmarshal(args, &request); err != nil {
+		return nil, err
+	}
+	differing := []T{}
+	if s.receive(request.Changed); request.Wanted != nil {
+		for _, e := range s.selected(*request.Wanted) {
+			if sum, known := request.Known[e.value.ID()]; !known || sum != e.sum {
+				differing = append(differing, e.value)
+			}
+		}
+	}
+	return json.Marshal(differing)
+}

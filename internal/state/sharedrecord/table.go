@@ -1,0 +1,131 @@
+package sharedrecord
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/state/statestore"
+)
+
+// tombstoneLife is how long a deletion is remembered. A node that was absent for longer brings the record back.
+const tombstoneLife = 30 * 24 * time.Hour
+
+// MaxRows bounds the rows of a Table, without the deleted ones.
+const MaxRows = 100_000
+
+// ErrFull refuses a row beyond MaxRows.
+var ErrFull = errors.New("too many records")
+
+// Row is a Record that a backend creates, replaces and deletes. The latest change wins, but a deletion
+// wins over all, so a key must not be used again.
+type Row[V any] struct {
+	Key     string `json:"key"`
+	At      int64  `json:"at"` // in Unix nanoseconds
+	Deleted bool   `json:"deleted,omitempty"`
+	Value   V      `json:"value,omitzero"`
+}
+
+// ID implements Record.
+func (r Row[V]) ID() string { return r.Key }
+
+// Group implements Record.
+func (Row[V]) Group() string { return "" }
+
+// Expired implements Record.
+func (r Row[V]) Expired(now time.Time) bool {
+	return r.Deleted && now.Sub(time.Unix(0, r.At)) > tombstoneLife
+}
+
+// Merged implements Record.
+func (r Row[V]) Merged(o Row[V]) Row[V] {
+	wins := o.At > r.At
+	if r.Deleted != o.Deleted {
+		wins = o.Deleted
+	} else if r.At == o.At {
+		own, _ := json.Marshal(r.Value) // plain data
+		other, _ := json.Marshal(o.Value)
+		wins = bytes.Compare(other, own) > 0
+	}
+	if wins {
+		return o
+	}
+	return r
+}
+
+// Table is a Set of rows. Its owner runs Run. Values are never changed in place.
+type Table[V any] struct{ *Set[Row[V]] }
+
+// OpenTable is Open.
+func OpenTable[V any](kind string, o Options) (Table[V], error) {
+	s, err := Open[Row[V]](kind, o)
+	return Table[V]{s}, err
+}
+
+// Write returns when a value is on this node's disk, and on the nodes that respond. After
+// statestore.ErrNotStored the value is in force all the same. ErrFull.
+func (t Table[V]) Write(ctx context.Context, key string, value V) error {
+	row := Row[V]{Key: key, At: time.Now().UnixNano(), Value: value}
+	if old := t.Local(Selection{ID: key}); len(old) > 0 {
+		row.At = max(row.At, old[0].At+1)
+	} else if t.size() >= MaxRows && len(t.Values()) >= MaxRows {
+		return ErrFull
+	}
+	return t.commit(ctx, row)
+}
+
+// Delete is Write for a tombstone, which has none of the value's secrets.
+func (t Table[V]) Delete(ctx context.Context, key string) error {
+	return t.commit(ctx, Row[V]{Key: key, At: time.Now().UnixNano(), Deleted: true})
+}
+
+func (t Table[V]) commit(ctx context.Context, row Row[V]) error {
+	t.Put(row)
+	t.ask(ctx, exchange[Row[V]]{Changed: []Row[V]{row}}) // Send may find that another caller is sending it
+	t.mu.Lock()
+	delete(t.unsent, row.Key)
+	t.mu.Unlock()
+	return t.options.Store.Await(ctx, statestore.Shared, t.kind)
+}
+
+// Get reads this node's copy.
+func (t Table[V]) Get(key string) (value V, found bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e, found := t.records[key]
+	return e.value.Value, found && !e.value.Deleted
+}
+
+// Find is Get, but asks the other nodes for a key that this one lacks. If it is not found, silent
+// names the nodes that may have it.
+func (t Table[V]) Find(ctx context.Context, key string) (value V, found bool, silent []string) {
+	if key != "" && len(t.Local(Selection{ID: key})) == 0 {
+		_, silent = t.Fetch(ctx, Selection{ID: key})
+	}
+	value, found = t.Get(key)
+	return value, found, silent
+}
+
+// Values are those of this node's copy, sorted by key.
+func (t Table[V]) Values() (values []V) {
+	for _, r := range t.Local(Selection{}) {
+		if !r.Deleted {
+			values = append(values, r.Value)
+		}
+	}
+	return values
+}
+
+// List is Values after a Fetch.
+func (t Table[V]) List(ctx context.Context) []V {
+	t.Fetch(ctx, Selection{})
+	return t.Values()
+}
+
+func (t Table[V]) size() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.records)
+}

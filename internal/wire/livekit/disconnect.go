@@ -1,0 +1,35 @@
+package livekit
+
+import "github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
+
+// DisconnectReason translates a room.Disconnect, for webhooks and for other participants. It also takes
+// the name of one of LiveKit's reasons, with which the dialect has ended a session.
+func DisconnectReason(reason string) lkpb.DisconnectReason {
+	switch reason {
+	case "left":
+		return lkpb.DisconnectReason_CLIENT_INITIATED
+	case "connection_lost":
+		return lkpb.DisconnectReason_CONNECTION_TIMEOUT
+	case "removed":
+		return lkpb.DisconnectReason_PARTICIPANT_REMOVED
+	case "replaced":
+		return lkpb.DisconnectReason_DUPLICATE_IDENTITY
+	case "room_ended":
+		return lkpb.DisconnectReason_ROOM_DELETED
+	case "crashed":
+		return lkpb.DisconnectReason_STATE_MISMATCH
+	case "node_lost":
+		return lkpb.DisconnectReason_SERVER_SHUTDOWN
+	}
+	return lkpb.DisconnectReason(lkpb.DisconnectReason_value[reason])
+}
+
+// PassesOn reports whether others get the reason of a client's own leave. The rest count as CLIENT_INITIATED.
+func PassesOn(r *lkpb.LeaveRequest) bool {
+	switch r.GetReason() {
+	case lkpb.DisconnectReason_USER_UNAVAILABLE, lkpb.DisconnectReason_USER_REJECTED, lkpb.DisconnectReason_AGENT_ERROR:
+		return true
+	default:
+		return false
+	}
+}
