@@ -11,6 +11,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
@@ -42,11 +43,12 @@ func (a *api) callRoutes(r gin.IRoutes) {
 
 // forInvitations returns the handlers of the requests that have an invitation.
 func (a *api) forInvitations() *api {
-	if a.InvitedRooms == nil {
+	rooms := unexported.Of[room.Service](a.Options)
+	if rooms == nil {
 		return a
 	}
 	opts := a.Options
-	opts.Rooms, opts.Peers, opts.Components = a.InvitedRooms, nil, nil
+	opts.Rooms, opts.Peers, opts.Components = rooms, nil, nil
 	invited := newAPI(opts)
 	invited.wrongLinks = a.wrongLinks
 	return invited

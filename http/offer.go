@@ -16,6 +16,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/sockets"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/budget"
 	"github.com/fjord-media/fjord/room"
 )
@@ -394,7 +395,7 @@ func (a *api) offerFailed(ctx context.Context, w http.ResponseWriter, r *http.Re
 		return
 	case errors.Is(err, room.ErrNotFound) && a.RoomElsewhere != nil:
 		address, elsewhere, failed := a.RoomElsewhere(ctx, id)
-		if failed == nil && !elsewhere && a.InvitedRooms != nil { // a stream key follows its room too
+		if failed == nil && !elsewhere && unexported.Of[room.Service](a.Options) != nil { // a stream key follows its room too
 			_, address, elsewhere = a.nodeOf(ctx, id)
 		}
 		if failed == nil && elsewhere {

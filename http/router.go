@@ -10,6 +10,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/services/archive"
 	"github.com/fjord-media/fjord/internal/services/hostrec"
 	"github.com/fjord-media/fjord/internal/services/telephony"
@@ -88,17 +89,19 @@ type Options struct {
 	// that has it. nil: there are none.
 	NodeOfRoom func(context.Context, room.ID) (name, address string, found bool)
 
-	// InvitedRooms serves the requests that have an invitation; nil: Rooms does. It finds a room that has
-	// merged with one of another node, whose links still name this one.
-	InvitedRooms room.Service
-
 	Offers *OfferSessions // WHIP and WHEP sessions; nil: the handler keeps its own
 	// EndOfferElsewhere has the other nodes call OfferSessions.End, and reports whether one
 	// had the session. nil: DELETE ends only local sessions.
 	EndOfferElsewhere func(context.Context, token.Claims) bool
 	// EndSessionElsewhere is the same for OfferSessions.EndSession, and takes precedence.
 	EndSessionElsewhere func(ctx context.Context, peer token.Claims, session string) bool
+
+	invitedRooms
 }
+
+// invitedRooms serves the requests that have an invitation; nil: Rooms does. It finds a room that has
+// merged with one of another node, whose links still name this one.
+type invitedRooms = unexported.Value[room.Service]
 
 // Distribution is what /health says of the cluster.
 type Distribution interface {

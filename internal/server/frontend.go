@@ -17,6 +17,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/sip"
@@ -225,7 +226,7 @@ func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	o.Host, o.Resources, o.Streams, o.PastStreams = cfg.Host, cfg.ResourcesBasePath, served, served
 	o.Admission, o.NodeOfRoom = f.admission, f.server.cluster.NodeOf
 	if cfg.Dist.Enabled && cfg.RoomRouting == config.RoutingOff && !cfg.FeatureRequestRouting {
-		o.InvitedRooms = f.server.cluster.Anywhere()
+		unexported.Set[room.Service](&o, f.server.cluster.Anywhere())
 	}
 	o.Recorder = f.recorder()
 	o.LiveKit, o.Telephony = f.server.liveKit(), f.telephony

@@ -10,6 +10,11 @@ func New[T any](v T) Value[T] { return Value[T]{v} }
 
 func (p Value[T]) private() T { return p.v }
 
+func (p *Value[T]) setPrivate(v T) { p.v = v }
+
+// Set stores v in the Value that a holder embeds.
+func Set[T any](holder interface{ setPrivate(T) }, v T) { holder.setPrivate(v) }
+
 // Of returns the value that a holder embeds, or else zero.
 func Of[T any](holder any) (v T) {
 	if h, ok := holder.(interface{ private() T }); ok {
