@@ -51,7 +51,6 @@ func largeTypes() map[string]int {
 	return map[string]int{
 		"cluster.Cluster":                  96,
 		"cluster/internal/replica.Replica": 145,
-		"http.api":                         176,
 		"internal/rooms/roomrecord.Edit":   80,
 		"internal/server.server":           81,
 		"node.Node":                        134,

@@ -10,9 +10,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/http/internal/livekit/phones"
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/grant"
+	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -325,4 +328,9 @@ func (a *Admission) find(ctx context.Context, r joinRequest) (room.Peer, error) 
 		return peer, token.ErrExpired
 	}
 	return peer, err
+}
+
+// PhoneRooms are the rooms of the admission as phone calls name and create them.
+func (a *Admission) PhoneRooms() telephony.Rooms {
+	return phones.Rooms(func() rooms.Service { return a.Rooms() })
 }

@@ -9,8 +9,14 @@ import (
 	"github.com/gin-gonic/gin"
 )
 
+// apiToken checks the bearer token of the backend.
+type apiToken struct {
+	Token    string
+	OldToken OldToken
+}
+
 // bearer lets a request pass that has the token.
-func (a *api) bearer(c *gin.Context) {
+func (a apiToken) bearer(c *gin.Context) {
 	if fault := a.tokenFault(c.Request); fault != "" {
 		abortUnauthorized(c, fault)
 	}
@@ -19,7 +25,7 @@ func (a *api) bearer(c *gin.Context) {
 // tokenFault is what is wrong with the token of a request; empty: nothing. There
 // must be one Authorization header, exactly "Bearer <token>". The scheme is
 // case-sensitive, as in the original.
-func (a *api) tokenFault(r *http.Request) string {
+func (a apiToken) tokenFault(r *http.Request) string {
 	headers := r.Header.Values("Authorization")
 	if len(headers) != 1 {
 		return "Missing token"

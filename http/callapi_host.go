@@ -11,7 +11,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
@@ -25,34 +24,6 @@ var (
 	// A join token, unlike an invitation, may be signed before its room is created.
 	errRoomNotOpen = errors.New("the room of the join token does not exist")
 )
-
-// callRoutes adds the routes that take an invitation in place of the API token.
-func (a *api) callRoutes(r gin.IRoutes) {
-	r.POST(joinPath, a.joinCall)
-	r.POST(callPrefix+"info", a.callInfo)
-	r.POST(callPrefix+"peer/:id/remove", a.asHost("remove a peer", a.removeGuest))
-	r.POST(callPrefix+"peer/:id/track/:track_id/mute", a.asHost("mute a track", a.muteGuest(true)))
-	r.POST(callPrefix+"peer/:id/track/:track_id/unmute", a.asHost("unmute a track", a.muteGuest(false)))
-	r.POST(callPrefix+"recording/start", a.asHost("start a recording", a.startRecording))
-	r.POST(callPrefix+"recording/stop", a.asHost("stop a recording", a.stopRecording))
-	r.POST(callPrefix+"recordings", a.listHostRecordings)
-	r.POST(callPrefix+"recordings/:id", a.showHostRecording)
-	r.GET(callPrefix+"recordings/:room_id/:id/:part"+signedFile, a.hostRecordingFile)
-	r.POST(callPrefix+"end", a.asHost("end the meeting", a.endMeeting))
-}
-
-// forInvitations returns the handlers of the requests that have an invitation.
-func (a *api) forInvitations() *api {
-	rooms := unexported.Of[room.Service](a.Options)
-	if rooms == nil {
-		return a
-	}
-	opts := a.Options
-	opts.Rooms, opts.Peers, opts.Components = rooms, nil, nil
-	invited := newAPI(opts)
-	invited.wrongLinks = a.wrongLinks
-	return invited
-}
 
 // callInfoJSON is the response to POST /call/info.
 type callInfoJSON struct {
@@ -72,7 +43,7 @@ type callInfoJSON struct {
 }
 
 // callInfo is POST /call/info: what a visitor needs to know before joining.
-func (a *api) callInfo(c *gin.Context) {
+func (a *callAPI) callInfo(c *gin.Context) {
 	text, _ := paramsOf(c.Request).body["invitation"].(string)
 	if a.Admission != nil && token.IsJoin(text) {
 		a.joinTokenInfo(c, text)
@@ -100,7 +71,7 @@ func (a *api) callInfo(c *gin.Context) {
 }
 
 // joinTokenInfo is callInfo for a link with a join token. It creates neither the room nor the peer.
-func (a *api) joinTokenInfo(c *gin.Context, text string) {
+func (a *callAPI) joinTokenInfo(c *gin.Context, text string) {
 	request, err := a.Admission.read(text)
 	if err != nil {
 		a.warnings.Log(slog.LevelWarn, "call page token", "the call page's join token was refused", "reason", err)
@@ -129,16 +100,16 @@ func (a *api) joinTokenInfo(c *gin.Context, text string) {
 }
 
 // invitation verifies the one of a request.
-func (a *api) invitation(c *gin.Context) (token.Invitation, error) {
+func (a *callAPI) invitation(c *gin.Context) (token.Invitation, error) {
 	text, given := paramsOf(c.Request).body["invitation"].(string)
 	if !given { // the other fields of a request without a token are not kept
-		a.warn(c, "send the field 'invitation' in a JSON object, with Content-Type: application/json")
+		a.errors.warn(c, "send the field 'invitation' in a JSON object, with Content-Type: application/json")
 	}
 	return a.Tokens.ReadInvitation(text, time.Now())
 }
 
 // refuseLink responds with the reason why a request's link does not allow it.
-func (a *api) refuseLink(c *gin.Context, err error) {
+func (a *callAPI) refuseLink(c *gin.Context, err error) {
 	if !errors.Is(err, token.ErrInvalid) || !a.refuseWrongLink(c) {
 		a.joinFailed(c, err)
 	}
@@ -146,7 +117,7 @@ func (a *api) refuseLink(c *gin.Context, err error) {
 
 // caller returns what a request is granted, and its room. Expiry limits only the start of a session: after
 // it, the peer token of a session that still runs grants what the invitation did, with a zero Until.
-func (a *api) caller(c *gin.Context) (token.Invitation, room.Room, error) {
+func (a *callAPI) caller(c *gin.Context) (token.Invitation, room.Room, error) {
 	invited, err := a.invitation(c)
 	if err == nil {
 		r, err := a.invitedRoom(c, invited)
@@ -170,7 +141,7 @@ func (a *api) caller(c *gin.Context) (token.Invitation, room.Room, error) {
 }
 
 // invitedRoom is the room of an invitation. A later room with its id is ErrNotFound.
-func (a *api) invitedRoom(c *gin.Context, invited token.Invitation) (room.Room, error) {
+func (a *callAPI) invitedRoom(c *gin.Context, invited token.Invitation) (room.Room, error) {
 	ctx, id := c.Request.Context(), room.ID(invited.Room)
 	r, err := a.Rooms.Get(ctx, id)
 	if err != nil || invited.Life == 0 {
@@ -181,7 +152,7 @@ func (a *api) invitedRoom(c *gin.Context, invited token.Invitation) (room.Room, 
 		return r, err
 	}
 	// The room may have absorbed that of the invitation. Then it lacks only the peer that is looked up.
-	_, err = a.addPeerAt(ctx, id, room.PeerConfig{Type: room.PeerWebRTC, Invited: true, Life: invited.Life, Step: admit.Find})
+	_, err = a.addresses.addPeerAt(ctx, a.Peers, id, room.PeerConfig{Type: room.PeerWebRTC, Invited: true, Life: invited.Life, Step: admit.Find})
 	if errors.Is(err, room.ErrPeerNotFound) {
 		err = nil
 	}
@@ -189,7 +160,7 @@ func (a *api) invitedRoom(c *gin.Context, invited token.Invitation) (room.Room, 
 }
 
 // hostedRoom is the room of a host's request. Otherwise it responds.
-func (a *api) hostedRoom(c *gin.Context) (room.Room, bool) {
+func (a *callAPI) hostedRoom(c *gin.Context) (room.Room, bool) {
 	invited, r, err := a.caller(c)
 	if err == nil && !invited.Host {
 		err = errNotHost
@@ -202,7 +173,7 @@ func (a *api) hostedRoom(c *gin.Context) (room.Room, bool) {
 
 // asHost is the handler of an action that needs a host's invitation. The room is always that of
 // the invitation, never one that the request names.
-func (a *api) asHost(action string, do func(*gin.Context, room.Room) error) gin.HandlerFunc {
+func (a *callAPI) asHost(action string, do func(*gin.Context, room.Room) error) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		r, ok := a.hostedRoom(c)
 		if !ok {
@@ -217,18 +188,18 @@ func (a *api) asHost(action string, do func(*gin.Context, room.Room) error) gin.
 	}
 }
 
-func (a *api) removeGuest(c *gin.Context, r room.Room) error {
+func (a *callAPI) removeGuest(c *gin.Context, r room.Room) error {
 	return room.RemovePeer(c.Request.Context(), a.Peers, r.ID, c.Param("id"), "")
 }
 
-func (a *api) muteGuest(muted bool) func(*gin.Context, room.Room) error {
+func (a *callAPI) muteGuest(muted bool) func(*gin.Context, room.Room) error {
 	return func(c *gin.Context, r room.Room) error {
 		return room.Moderate(c.Request.Context(), a.Peers, r.ID, room.MuteTrack{Peer: c.Param("id"), Track: c.Param("track_id"), Muted: muted})
 	}
 }
 
 // endMeeting keeps the room, and so its invitations.
-func (a *api) endMeeting(c *gin.Context, r room.Room) error {
+func (a *callAPI) endMeeting(c *gin.Context, r room.Room) error {
 	err := room.Moderate(c.Request.Context(), a.Peers, r.ID, room.HostAction{Command: admit.Command{Tool: admit.End}})
 	if errors.Is(err, admit.ErrNoHostTools) { // the meeting continues, and so must its recording
 		return err
@@ -242,4 +213,26 @@ func recordingsOf(r room.Room) []room.Component {
 
 func isStreamed(r room.Room) bool {
 	return slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.Type == room.ComponentHLS || c.Type == room.ComponentRTMP })
+}
+
+// hostTool reads the query, because only the invitation is kept of the body.
+func (a *callAPI) hostTool(tool admit.Tool) gin.HandlerFunc {
+	return a.asHost(string(tool), func(c *gin.Context, r room.Room) error {
+		command, err := readCommand(tool, c.Param("id"), params{query: formParams(c.Request.URL.Query())})
+		if err != nil {
+			return errHostQuery
+		}
+		for _, action := range actionsOf(command) {
+			if err := room.Moderate(c.Request.Context(), a.Peers, r.ID, action); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (a *callAPI) showMeetingToHost(c *gin.Context) {
+	if r, ok := a.hostedRoom(c); ok {
+		writeJSON(c.Writer, http.StatusOK, data{meetingToJSON(r)})
+	}
 }

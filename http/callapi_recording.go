@@ -19,7 +19,7 @@ const (
 	ffmpegIsAbsent = "The file of the meeting has audio only, because the server has no ffmpeg. For video, the operator installs ffmpeg, or sets FJ_FFMPEG to its path, and restarts each server."
 )
 
-func (a *api) recordingAdvice() string {
+func (a *callAPI) recordingAdvice() string {
 	switch {
 	case !slices.Contains(a.ComponentsUsed, room.ComponentRecording):
 		return recordingIsOff
@@ -29,7 +29,7 @@ func (a *api) recordingAdvice() string {
 	return ""
 }
 
-func (a *api) hostRecordings() hostrec.Index {
+func (a *callAPI) hostRecordings() hostrec.Index {
 	return hostrec.Index{Rooms: a.Peers, Events: a.Events, Archive: a.Archive, Bucket: a.Recorder.Bucket}
 }
 
@@ -39,13 +39,13 @@ func hostRecording() room.ComponentConfig {
 }
 
 // recordable reports whether the room takes a recording, if it has none.
-func (a *api) recordable(r room.Room) bool {
+func (a *callAPI) recordable(r room.Room) bool {
 	r.Components = nil
-	return a.Components != nil && a.componentFault(hostRecording(), r) == ""
+	return a.Components != nil && componentFault(a.Rooms, a.ComponentsUsed, hostRecording(), r) == ""
 }
 
 // startRecording succeeds if the room is recorded already, so that two hosts may press at once.
-func (a *api) startRecording(c *gin.Context, r room.Room) error {
+func (a *callAPI) startRecording(c *gin.Context, r room.Room) error {
 	if !a.recordable(r) {
 		return room.ErrComponentsDisabled
 	}
@@ -89,7 +89,7 @@ func (a *api) startRecording(c *gin.Context, r room.Room) error {
 	return err
 }
 
-func (a *api) stopRecording(c *gin.Context, r room.Room) error {
+func (a *callAPI) stopRecording(c *gin.Context, r room.Room) error {
 	for _, recording := range recordingsOf(r) {
 		if a.Components == nil {
 			return errNotRecordable
@@ -105,7 +105,7 @@ func (a *api) stopRecording(c *gin.Context, r room.Room) error {
 }
 
 // listHostRecordings is POST /call/recordings.
-func (a *api) listHostRecordings(c *gin.Context) {
+func (a *callAPI) listHostRecordings(c *gin.Context) {
 	if r, ok := a.hostedRoom(c); ok {
 		writeJSON(c.Writer, http.StatusOK, data{a.hostRecordings().List(c.Request.Context(), r)})
 	}
@@ -122,7 +122,7 @@ func hostFile(roomID, id, part, name string) resource {
 }
 
 // showHostRecording is POST /call/recordings/:id.
-func (a *api) showHostRecording(c *gin.Context) {
+func (a *callAPI) showHostRecording(c *gin.Context) {
 	r, ok := a.hostedRoom(c)
 	if !ok {
 		return
@@ -134,7 +134,7 @@ func (a *api) showHostRecording(c *gin.Context) {
 	}
 	response, until := hostFilesJSON{[]localFileJSON{}, unavailable}, time.Now().Add(defaultURLValidity)
 	for _, f := range files {
-		path := a.signedPath(hostFile(string(r.ID), c.Param("id"), f.Part, f.Name), f.Name, until)
+		path := a.urls.signedPath(hostFile(string(r.ID), c.Param("id"), f.Part, f.Name), f.Name, until)
 		response.Files = append(response.Files, localFileJSON{Name: f.Name, Path: path, Size: f.Size})
 	}
 	writeJSON(c.Writer, http.StatusOK, data{response})
@@ -142,9 +142,9 @@ func (a *api) showHostRecording(c *gin.Context) {
 
 // hostRecordingFile serves a path of showHostRecording. It also reads uploaded files itself, because a
 // browser may not reach the bucket's endpoint.
-func (a *api) hostRecordingFile(c *gin.Context) {
+func (a *callAPI) hostRecordingFile(c *gin.Context) {
 	roomID, id, part, name := room.ID(c.Param("room_id")), c.Param("id"), c.Param("part"), c.Param("filename")
-	if _, ok := a.admit(c, hostFile(string(roomID), id, part, name)); !ok {
+	if _, ok := a.urls.admit(c, hostFile(string(roomID), id, part, name)); !ok {
 		return
 	}
 	r, err := a.Rooms.Get(c.Request.Context(), roomID)
@@ -160,7 +160,7 @@ func (a *api) hostRecordingFile(c *gin.Context) {
 	serveDownload(c, name, file)
 }
 
-func (a *api) downloadFailed(c *gin.Context, id room.ID, err error) {
+func (a *callAPI) downloadFailed(c *gin.Context, id room.ID, err error) {
 	if errors.Is(err, hostrec.ErrBucket) {
 		a.Logger.Warn("A host cannot download a recording", "room_id", id, "reason", err)
 	}

@@ -3,6 +3,9 @@
 // It knows rooms through [room.Service] and nothing of Erlang: whether one node
 // or a whole cluster answers is decided where the server is wired.
 //
+// Five types have the handlers, each in the files that begin with its name: roomAPI, callAPI, whipAPI,
+// fileAPI and operatorAPI. Type api authenticates requests, and routes them to these.
+//
 // A request passes, in the order of the original server, through: request id,
 // body parsing, method override, HEAD, CORS, routing, the Accept check, the
 // bearer check, and at last its handler. That order decides which error a

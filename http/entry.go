@@ -44,10 +44,10 @@ func (a *api) entry(routes http.Handler) http.Handler {
 			writeDetail(w, http.StatusBadRequest)
 			return
 		}
-		if watch, path, ok := a.offerPath(r.URL.Path); ok && a.Sockets != nil {
+		if watch, path, ok := a.whip.offerPath(r.URL.Path); ok && a.Sockets != nil {
 			values := commonValues(requestID(r))
 			setCommonHeaders(w.Header(), values[:])
-			a.serveOffer(w, r, watch, path)
+			a.whip.serveOffer(w, r, watch, path)
 			return
 		}
 		if liveKit != nil && isTwirp(r) {

@@ -2,29 +2,40 @@ package httpapi
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"strconv"
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
+	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/room"
 )
 
+// errorWriter writes the warnings and error responses that several handler types share.
+type errorWriter struct {
+	Logger    *slog.Logger
+	warnings  *logx.Repeats
+	token     apiToken
+	addresses roomAddresses
+}
+
 // warn reports a problem with a request in a Warning header (RFC 7234 §5.5) and in the log.
 // It does not use the body, which stays Fishjam's. The caller bounds the length of text.
-func (a *api) warn(c *gin.Context, text string) {
+func (e errorWriter) warn(c *gin.Context, text string) {
 	h := c.Writer.Header()
 	h.Add("Warning", "299 - "+strconv.QuoteToASCII(text))
 	h.Set("Access-Control-Expose-Headers", "Warning")
 	route := c.Request.Method + " " + c.FullPath()
-	a.warnings.Log(slog.LevelWarn, route+" "+text, route+": "+text, "request_id", h.Get("X-Request-Id"))
+	e.warnings.Log(slog.LevelWarn, route+" "+text, route+": "+text, "request_id", h.Get("X-Request-Id"))
 }
 
 // refuseBody responds with Fishjam's text for a wrong body, and gives the cause as a warning.
-func (a *api) refuseBody(c *gin.Context, cause string) {
-	a.warn(c, cause)
+func (e errorWriter) refuseBody(c *gin.Context, cause string) {
+	e.warn(c, cause)
 	writeError(c.Writer, http.StatusBadRequest, invalidBody)
 }
 
@@ -34,5 +45,55 @@ func refuseTooLarge(c *gin.Context, err error) bool {
 		return false
 	}
 	writeError(c.Writer, roomerr.Status(room.ErrTooLarge), "Input too large"+reasonIn(err, room.ErrTooLarge))
+	return true
+}
+
+func (e errorWriter) roomFailed(c *gin.Context, id room.ID, err error) {
+	operations.NoteCause(c.Request.Context(), err)
+	texts := errorTexts{
+		{room.ErrInvalidID, fmt.Sprintf("Invalid room ID: %s", id)},
+		{room.ErrCatchingUp, "This node is still copying the rooms of the cluster; retry the request"},
+		{room.ErrSuspended, fmt.Sprintf("Room %s is suspended while its node starts, stops or is drained; retry the request", id)},
+		{room.ErrUnconfirmed, fmt.Sprintf("No other node has confirmed the change of room %s; retry the request", id)},
+		{room.ErrUnreachable, fmt.Sprintf("Unable to reach Fishjam instance holding room %s", id)},
+		{room.ErrUnsupported, fmt.Sprintf("A node that serves room %s is too old for this request", id)},
+	}
+	switch {
+	case refuseTooLarge(c, err), refuseNotStored(c, id, err):
+	case errors.Is(err, room.ErrNotFound):
+		e.writeRoomError(c, roomerr.Status(room.ErrNotFound), "Room "+string(id)+" does not exist", id)
+	case texts.refuse(c.Writer, err), refuseDeclared(c.Writer, err):
+	default:
+		e.internalError(c, err)
+	}
+}
+
+func (e errorWriter) internalError(c *gin.Context, err error) {
+	e.Logger.ErrorContext(c.Request.Context(), "request failed",
+		"request_id", c.Writer.Header().Get("X-Request-Id"),
+		"method", c.Request.Method, "path", c.Request.URL.Path, "error", err)
+	writeDetail(c.Writer, http.StatusInternalServerError)
+}
+
+// writeRoomError is writeError that names the other node which has the room. Without request
+// routing, a node would otherwise say both that a room exists and that it does not.
+func (e errorWriter) writeRoomError(c *gin.Context, status int, text string, id room.ID) {
+	if e.token.tokenFault(c.Request) == "" { // other clients may not make the node search the cluster
+		if name, address, found := e.addresses.nodeOf(c.Request.Context(), id); found {
+			c.Header("Fjord-Room-Address", address)
+			writeJSON(c.Writer, status, map[string]string{"errors": text, "fishjam_address": address, "node": name})
+			return
+		}
+	}
+	writeError(c.Writer, status, text)
+}
+
+// refuseNotStored responds to a room.ErrNotStored, and reports whether err is one.
+func refuseNotStored(c *gin.Context, id room.ID, err error) bool {
+	if !errors.Is(err, room.ErrNotStored) {
+		return false
+	}
+	text := fmt.Sprintf("Cannot store the change of room %s%s; retry the request", id, reasonIn(err, room.ErrNotStored))
+	writeError(c.Writer, roomerr.Status(room.ErrNotStored), text)
 	return true
 }

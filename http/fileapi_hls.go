@@ -79,10 +79,10 @@ func isStreamFile(name string) bool {
 }
 
 // streams reports whether a room is streamed now.
-func (a *api) streams(id string) bool { return a.Streams != nil && a.Streams.Live(id) }
+func (a *fileAPI) streams(id string) bool { return a.Streams != nil && a.Streams.Live(id) }
 
 // appends reports whether a stream is being added to the recording of a room.
-func (a *api) appends(id string) bool {
+func (a *fileAPI) appends(id string) bool {
 	if a.PastStreams == nil {
 		return a.streams(id)
 	}
@@ -94,24 +94,24 @@ func liveStream(id room.ID) resource {
 }
 
 // signStream is POST /hls/:room_id/url. The room need not have a stream yet.
-func (a *api) signStream(c *gin.Context) {
+func (a *fileAPI) signStream(c *gin.Context) {
 	id := room.ID(c.Param("room_id"))
 	until, ok := urlExpiry(c)
 	if !ok {
 		return
 	}
 	if _, err := a.Rooms.Get(c.Request.Context(), id); err != nil {
-		a.roomFailed(c, id, err)
+		a.errors.roomFailed(c, id, err)
 		return
 	}
-	a.writeSignedURL(c, a.peerAddress(id), liveStream(id), indexPlaylist, until)
+	a.urls.writeSignedURL(c, a.addresses.peerAddress(id), liveStream(id), indexPlaylist, until)
 }
 
 // hlsFile is GET /hls/:room_id/:filename, and its signed form. It redirects to another node only
 // for a stream that this node cannot relay.
-func (a *api) hlsFile(c *gin.Context) {
+func (a *fileAPI) hlsFile(c *gin.Context) {
 	id, name := room.ID(c.Param("room_id")), c.Param("filename")
-	v, ok := a.admit(c, liveStream(id))
+	v, ok := a.urls.admit(c, liveStream(id))
 	if !ok {
 		return
 	}
@@ -133,7 +133,7 @@ func (a *api) hlsFile(c *gin.Context) {
 }
 
 // clusterFile reports whether it has responded.
-func (a *api) clusterFile(c *gin.Context, v viewer, id, name string) bool {
+func (a *fileAPI) clusterFile(c *gin.Context, v viewer, id, name string) bool {
 	streams, ok := a.Streams.(clusterStreams)
 	if !ok {
 		return false
@@ -145,7 +145,7 @@ func (a *api) clusterFile(c *gin.Context, v viewer, id, name string) bool {
 	return status != 0
 }
 
-func (a *api) streamFile(c *gin.Context, v viewer, id, name string) {
+func (a *fileAPI) streamFile(c *gin.Context, v viewer, id, name string) {
 	file, status := a.Streams.Open(c.Request.Context(), id, name, c.Request.URL.Query())
 	writeStreamFile(c, v, name, file, status)
 }
@@ -173,7 +173,7 @@ func writeStreamFile(c *gin.Context, v viewer, name string, file StreamFile, sta
 
 // endedStreamFile lets viewers finish a stream that has ended here. New ones go to the room's live
 // stream if another node has one, as after a handover.
-func (a *api) endedStreamFile(c *gin.Context, v viewer, id room.ID, name string) {
+func (a *fileAPI) endedStreamFile(c *gin.Context, v viewer, id room.ID, name string) {
 	if name == indexPlaylist {
 		if address, live := a.PastStreams.Locate(c.Request.Context(), string(id)); live {
 			a.redirectViewer(c, v, id, name, address)
@@ -183,7 +183,7 @@ func (a *api) endedStreamFile(c *gin.Context, v viewer, id room.ID, name string)
 	a.streamFile(c, v, string(id), name)
 }
 
-func (a *api) hlsElsewhere(c *gin.Context, v viewer, id room.ID, name string) {
+func (a *fileAPI) hlsElsewhere(c *gin.Context, v viewer, id room.ID, name string) {
 	address, elsewhere, err := a.RoomElsewhere(c.Request.Context(), id)
 	if err == nil && !elsewhere && a.PastStreams != nil { // a stream outlasts its room
 		address, _ = a.PastStreams.Locate(c.Request.Context(), string(id))
@@ -191,7 +191,7 @@ func (a *api) hlsElsewhere(c *gin.Context, v viewer, id room.ID, name string) {
 	}
 	switch {
 	case err != nil:
-		a.roomFailed(c, id, err)
+		a.errors.roomFailed(c, id, err)
 	case !elsewhere:
 		fileNotFound(c)
 	default:
@@ -199,10 +199,10 @@ func (a *api) hlsElsewhere(c *gin.Context, v viewer, id room.ID, name string) {
 	}
 }
 
-func (a *api) redirectViewer(c *gin.Context, v viewer, id room.ID, name, address string) {
+func (a *fileAPI) redirectViewer(c *gin.Context, v viewer, id room.ID, name, address string) {
 	switch {
 	case v.byToken && a.Tokens != nil: // most clients drop the token when they follow a redirect
-		to := access.PublicScheme(c.Request) + "://" + address + a.signedPath(liveStream(id), name, time.Now().Add(defaultURLValidity))
+		to := access.PublicScheme(c.Request) + "://" + address + a.urls.signedPath(liveStream(id), name, time.Now().Add(defaultURLValidity))
 		if query := c.Request.URL.RawQuery; query != "" {
 			to += "?" + query
 		}

@@ -60,7 +60,7 @@ func localRecording(room, part, file string) resource {
 }
 
 // listLocalRecordings is GET /local-recording.
-func (a *api) listLocalRecordings(c *gin.Context) {
+func (a *fileAPI) listLocalRecordings(c *gin.Context) {
 	offset, limit, err := pageOf(c)
 	if err != nil {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
@@ -97,7 +97,7 @@ func describeRecording(r archive.Recording) localRecordingJSON {
 }
 
 // getLocalRecording is GET /local-recording/:room_id/:part.
-func (a *api) getLocalRecording(c *gin.Context) {
+func (a *fileAPI) getLocalRecording(c *gin.Context) {
 	r, err := a.Archive.Get(c.Request.Context(), c.Param("room_id"), c.Param("part"))
 	if err != nil {
 		a.archiveFailed(c, err, recordingNotFound)
@@ -107,7 +107,7 @@ func (a *api) getLocalRecording(c *gin.Context) {
 }
 
 // deleteLocalRecording is DELETE /local-recording/:room_id/:part.
-func (a *api) deleteLocalRecording(c *gin.Context) {
+func (a *fileAPI) deleteLocalRecording(c *gin.Context) {
 	force, ok := forced(c)
 	if !ok {
 		return
@@ -120,9 +120,9 @@ func (a *api) deleteLocalRecording(c *gin.Context) {
 }
 
 // localRecordingFile is GET /local-recording/:room_id/:part/:filename, and its signed form.
-func (a *api) localRecordingFile(c *gin.Context) {
+func (a *fileAPI) localRecordingFile(c *gin.Context) {
 	room, part, name := c.Param("room_id"), c.Param("part"), c.Param("filename")
-	if _, ok := a.admit(c, localRecording(room, part, name)); !ok {
+	if _, ok := a.urls.admit(c, localRecording(room, part, name)); !ok {
 		return
 	}
 	file, err := a.Archive.Open(c.Request.Context(), room, part, name)
@@ -165,7 +165,7 @@ func localFileType(name string) string {
 }
 
 // signLocalRecording is POST /local-recording/:room_id/:part/:filename/url.
-func (a *api) signLocalRecording(c *gin.Context) {
+func (a *fileAPI) signLocalRecording(c *gin.Context) {
 	room, part, name := c.Param("room_id"), c.Param("part"), c.Param("filename")
 	until, ok := urlExpiry(c)
 	if !ok {
@@ -177,12 +177,12 @@ func (a *api) signLocalRecording(c *gin.Context) {
 		return
 	}
 	defer file.Close()
-	a.writeSignedURL(c, a.Host, localRecording(room, part, name), name, until)
+	a.urls.writeSignedURL(c, a.addresses.Host, localRecording(room, part, name), name, until)
 }
 
 // localRecordingRoutes adds what this file serves. Files are not in the group auth, which
 // refuses clients that do not accept JSON: their handler checks the token.
-func (a *api) localRecordingRoutes(r, auth gin.IRoutes) {
+func (a *fileAPI) localRecordingRoutes(r, auth gin.IRoutes) {
 	const path = localRecordingPath
 	auth.GET("/local-recording", a.listLocalRecordings)
 	auth.GET(path, a.getLocalRecording)

@@ -16,7 +16,7 @@ import (
 )
 
 // recordings is the folder of recordings below the resources.
-func (a *api) recordings() string { return filepath.Join(a.Resources, "recordings") }
+func (a *fileAPI) recordings() string { return filepath.Join(a.Resources, "recordings") }
 
 // isPlainFilename says whether a name from a client is that of a file in a folder: no path.
 func isPlainFilename(name string) bool {
@@ -24,7 +24,7 @@ func isPlainFilename(name string) bool {
 }
 
 // listRecordings is GET /recording. A folder that is not there yet is empty.
-func (a *api) listRecordings(c *gin.Context) {
+func (a *fileAPI) listRecordings(c *gin.Context) {
 	node, ok := namedNode(c)
 	if !ok {
 		return
@@ -44,13 +44,13 @@ func (a *api) listRecordings(c *gin.Context) {
 		return
 	}
 	for _, f := range missing {
-		a.warn(c, fmt.Sprintf("the streams of %s are not listed: %v", f.Node, f.Err))
+		a.errors.warn(c, fmt.Sprintf("the streams of %s are not listed: %v", f.Node, f.Err))
 	}
 	writeJSON(c.Writer, http.StatusOK, data{ids})
 }
 
 // deleteRecording is DELETE /recording/:recording_id.
-func (a *api) deleteRecording(c *gin.Context) {
+func (a *fileAPI) deleteRecording(c *gin.Context) {
 	id := c.Param("recording_id")
 	if !isPlainFilename(id) {
 		writeError(c.Writer, http.StatusBadRequest, "Invalid recording id, got: "+id)
@@ -106,7 +106,7 @@ func forced(c *gin.Context) (force, ok bool) {
 }
 
 // archiveFailed responds with an error of the archive.
-func (a *api) archiveFailed(c *gin.Context, err error, notFound gin.HandlerFunc) {
+func (a *fileAPI) archiveFailed(c *gin.Context, err error, notFound gin.HandlerFunc) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		notFound(c)
@@ -120,7 +120,7 @@ func (a *api) archiveFailed(c *gin.Context, err error, notFound gin.HandlerFunc)
 	case errors.Is(err, archive.ErrUnsupported):
 		writeError(c.Writer, http.StatusNotImplemented, "Send the request to that node: "+err.Error())
 	default:
-		a.internalError(c, err)
+		a.errors.internalError(c, err)
 	}
 }
 
@@ -133,7 +133,7 @@ func storedStream(id string) resource {
 }
 
 // signRecording is POST /recording/:recording_id/url.
-func (a *api) signRecording(c *gin.Context) {
+func (a *fileAPI) signRecording(c *gin.Context) {
 	id := c.Param("recording_id")
 	until, ok := urlExpiry(c)
 	if !ok {
@@ -144,13 +144,13 @@ func (a *api) signRecording(c *gin.Context) {
 		a.archiveFailed(c, err, recordingNotFound)
 		return
 	}
-	a.writeSignedURL(c, address, storedStream(id), indexPlaylist, until)
+	a.urls.writeSignedURL(c, address, storedStream(id), indexPlaylist, until)
 }
 
 // recordingFile is GET /recording/:recording_id/:filename, and its signed form.
-func (a *api) recordingFile(c *gin.Context) {
+func (a *fileAPI) recordingFile(c *gin.Context) {
 	id, name := c.Param("recording_id"), c.Param("filename")
-	if _, ok := a.admit(c, storedStream(id)); !ok {
+	if _, ok := a.urls.admit(c, storedStream(id)); !ok {
 		return
 	}
 	switch {
@@ -168,7 +168,7 @@ func (a *api) recordingFile(c *gin.Context) {
 }
 
 // storedStreamFile serves a recording from this node's disk, or else from another node.
-func (a *api) storedStreamFile(c *gin.Context, id, name string) {
+func (a *fileAPI) storedStreamFile(c *gin.Context, id, name string) {
 	folder := filepath.Join(a.recordings(), id)
 	streams, clustered := a.Streams.(clusterStreams)
 	if _, err := os.Lstat(filepath.Join(folder, name)); err == nil || !clustered {
@@ -187,7 +187,7 @@ func (a *api) storedStreamFile(c *gin.Context, id, name string) {
 }
 
 // earlierFile serves a recording without the stream that is being added to it.
-func (a *api) earlierFile(c *gin.Context, id, name string) {
+func (a *fileAPI) earlierFile(c *gin.Context, id, name string) {
 	var file StreamFile
 	if a.PastStreams != nil {
 		file = a.PastStreams.OpenEarlier(id, name)

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gin-gonic/gin"
-
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
@@ -23,66 +21,13 @@ const settingRetention = 24 * time.Hour
 // maxExcept bounds the peers that mute_all leaves out.
 const maxExcept = 1000
 
-// hostRoutes adds each tool for the backend and for a host's invitation.
-func (a *api) hostRoutes(auth, public gin.IRoutes, invited *api) {
-	const prefix = "/room/:room_id/"
-	auth.GET(prefix+"meeting", a.showMeeting)
-	public.POST(callPrefix+"meeting", invited.showMeetingToHost)
-	auth.PATCH(prefix+"meeting", a.backendTool(admit.Configure))
-	public.POST(callPrefix+"settings", invited.hostTool(admit.Configure))
-	for tool, below := range map[admit.Tool]string{
+// toolPaths has what precedes each tool's name in its route. roomAPI serves the tools to the backend, and
+// callAPI to a host's invitation.
+func toolPaths() map[admit.Tool]string {
+	return map[admit.Tool]string{
 		admit.MuteAll: "", admit.UnmuteAll: "", admit.AdmitAll: "",
 		admit.Admit: "waiting/:id/", admit.Deny: "waiting/:id/", admit.LowerHand: "peer/:id/", admit.Promote: "peer/:id/",
-	} {
-		auth.POST(prefix+below+string(tool), a.backendTool(tool))
-		public.POST(callPrefix+below+string(tool), invited.hostTool(tool))
 	}
-}
-
-func (a *api) backendTool(tool admit.Tool) gin.HandlerFunc {
-	return func(c *gin.Context) {
-		command, err := readCommand(tool, c.Param("id"), paramsOf(c.Request))
-		if err != nil {
-			writeError(c.Writer, http.StatusBadRequest, err.Error())
-			return
-		}
-		a.warnOfAbsent(c, command.Except)
-		a.apply(c, actionsOf(command)...)
-	}
-}
-
-// warnOfAbsent reports the first entry of except that matches no peer. That is not an error, because
-// a presenter may just have left.
-func (a *api) warnOfAbsent(c *gin.Context, except []string) {
-	if len(except) == 0 {
-		return
-	}
-	r, err := a.Rooms.Get(c.Request.Context(), room.ID(c.Param("room_id")))
-	if err != nil {
-		return // the command reports it
-	}
-	for i, name := range except {
-		if !slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return admit.Attendee{ID: p.ID, Identity: p.Identity.Subject}.Is(name) }) {
-			a.warn(c, fmt.Sprintf("except[%d] is neither the id nor the identity of a peer in this room", i))
-			return
-		}
-	}
-}
-
-// hostTool reads the query, because only the invitation is kept of the body.
-func (a *api) hostTool(tool admit.Tool) gin.HandlerFunc {
-	return a.asHost(string(tool), func(c *gin.Context, r room.Room) error {
-		command, err := readCommand(tool, c.Param("id"), params{query: formParams(c.Request.URL.Query())})
-		if err != nil {
-			return errHostQuery
-		}
-		for _, action := range actionsOf(command) {
-			if err := room.Moderate(c.Request.Context(), a.Peers, r.ID, action); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
 }
 
 func actionsOf(command admit.Command) []room.Action {
@@ -225,22 +170,6 @@ func visitorOf(p room.Peer) visitorJSON {
 	return visitorJSON{
 		ID: p.ID, Identity: p.Identity.Subject, Name: fmt.Sprintf("%.60s", cmp.Or(name, p.Identity.Subject, chosen)),
 		Hand: !slices.Contains([]any{nil, false, 0.0}, metadata["hand"]),
-	}
-}
-
-func (a *api) showMeeting(c *gin.Context) {
-	id := room.ID(c.Param("room_id"))
-	r, err := a.Rooms.Get(c.Request.Context(), id)
-	if err != nil {
-		a.roomFailed(c, id, err)
-		return
-	}
-	writeJSON(c.Writer, http.StatusOK, data{meetingToJSON(r)})
-}
-
-func (a *api) showMeetingToHost(c *gin.Context) {
-	if r, ok := a.hostedRoom(c); ok {
-		writeJSON(c.Writer, http.StatusOK, data{meetingToJSON(r)})
 	}
 }
 

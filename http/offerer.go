@@ -7,6 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -251,4 +255,53 @@ func iceServers(servers []whipframe.Server) (links []string) {
 			scheme, t.Addr, t.Port, transport, t.Username, t.Password))
 	}
 	return links
+}
+
+// adopt sets the peer's metadata, and reports whether it had none. Later sessions keep them, because they have its sid.
+func (o *offerer) adopt(metadata []byte) (first bool) {
+	o.negotiating.Lock()
+	defer o.negotiating.Unlock()
+	if first = o.metadata == nil; first {
+		o.metadata = metadata
+	}
+	return first
+}
+
+func (o *offerer) ended() bool {
+	select {
+	case <-o.over:
+		return true
+	default:
+		return false
+	}
+}
+
+// restartICE is called with o.negotiating held.
+func (o *offerer) restartICE(ctx context.Context, w http.ResponseWriter, session *offerSession, fragment string) {
+	offer := session.offer
+	for _, name := range []string{"ice-ufrag", "ice-pwd"} {
+		offer.sdp = regexp.MustCompile(`a=`+name+`:\S*`).ReplaceAllLiteralString(offer.sdp, "a="+name+":"+attribute(fragment, name))
+	}
+	answer, err := o.exchange(ctx, whipframe.Request{SDP: offer.sdp, Restart: true})
+	if err != nil {
+		writeError(w, http.StatusServiceUnavailable, err.Error())
+		return
+	}
+	session.offer.sdp, session.etag = offer.sdp, newETag()
+	w.Header().Set("Content-Type", fragmentType)
+	w.Header().Set("ETag", session.etag)
+	_, _ = io.WriteString(w, iceFragment(answer.SDP))
+}
+
+// iceFragment keeps the ICE attributes of an answer's first usable m-line (RFC 8840 §9).
+func iceFragment(answer string) string {
+	sections := strings.Split(answer, "\nm=")
+	i := max(0, slices.IndexFunc(sections, func(section string) bool { return attribute(section, "ice-ufrag") != "" }))
+	var kept strings.Builder
+	for line := range strings.Lines(sections[0] + "\nm=" + strings.TrimSpace(sections[i]) + "\r\n") {
+		if slices.ContainsFunc([]string{"m=", "a=ice-", "a=group:", "a=mid:", "a=candidate:"}, func(p string) bool { return strings.HasPrefix(line, p) }) {
+			kept.WriteString(line)
+		}
+	}
+	return kept.String() + "a=end-of-candidates\r\n"
 }

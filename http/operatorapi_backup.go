@@ -9,7 +9,7 @@ import (
 )
 
 // backup is GET /backup: a consistent copy of this node's state file.
-func (a *api) backup(c *gin.Context) {
+func (a *operatorAPI) backup(c *gin.Context) {
 	if !a.hasStateFile() {
 		writeError(c.Writer, http.StatusConflict, "This node runs in memory, and has no state file; fjord check names the cause")
 		return
@@ -26,9 +26,9 @@ func (a *api) backup(c *gin.Context) {
 	c.DataFromReader(http.StatusOK, size, "application/octet-stream", file, nil) // the length lets the client notice a truncated copy
 }
 
-func (a *api) hasStateFile() bool { return a.OpenBackup != nil || a.Backup != nil }
+func (a *operatorAPI) hasStateFile() bool { return a.OpenBackup != nil || a.Backup != nil }
 
-func (a *api) openBackup() (io.ReadCloser, int64, error) {
+func (a *operatorAPI) openBackup() (io.ReadCloser, int64, error) {
 	if a.OpenBackup != nil {
 		return a.OpenBackup()
 	}

@@ -18,12 +18,12 @@ type CallReports interface {
 
 // showCallReport is GET /room/:room_id/report. A room id without calls is not a 404, because the
 // response also says whether nodes are missing or reports were evicted.
-func (a *api) showCallReport(c *gin.Context) {
+func (a *operatorAPI) showCallReport(c *gin.Context) {
 	writeJSON(c.Writer, http.StatusOK, data{a.CallReports.Report(c.Request.Context(), room.ID(c.Param("room_id")))})
 }
 
 // listCallReports is GET /report.
-func (a *api) listCallReports(c *gin.Context) {
+func (a *operatorAPI) listCallReports(c *gin.Context) {
 	offset, limit, err := pageOf(c)
 	if err != nil {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
@@ -32,7 +32,7 @@ func (a *api) listCallReports(c *gin.Context) {
 	writeJSON(c.Writer, http.StatusOK, data{a.CallReports.Rooms(c.Request.Context(), c.Query("search"), offset, limit)})
 }
 
-func (a *api) callReportRoutes(auth gin.IRoutes) {
+func (a *operatorAPI) callReportRoutes(auth gin.IRoutes) {
 	if a.CallReports != nil {
 		auth.GET("/room/:room_id/report", a.showCallReport)
 		auth.GET("/report", a.listCallReports)

@@ -108,13 +108,13 @@ type ClusterNode struct {
 }
 
 // showCluster is GET /cluster.
-func (a *api) showCluster(c *gin.Context) {
+func (a *operatorAPI) showCluster(c *gin.Context) {
 	writeJSON(c.Writer, http.StatusOK, data{a.Cluster.Cluster(c.Request.Context(), true)})
 }
 
 // drain is POST /drain: {"timeout": seconds, "stay": boolean, "move": boolean}; without a timeout the
 // node waits for its rooms however long that takes, and without stay it ends then.
-func (a *api) drain(c *gin.Context) {
+func (a *operatorAPI) drain(c *gin.Context) {
 	wait := time.Duration(0)
 	params := paramsOf(c.Request)
 	if v, ok := params.get("timeout"); ok && v != nil {
@@ -162,7 +162,7 @@ func (a *api) drain(c *gin.Context) {
 	case errors.Is(err, ErrNotUndone):
 		writeError(c.Writer, http.StatusConflict, err.Error())
 	case err != nil:
-		a.internalError(c, err)
+		a.errors.internalError(c, err)
 	default:
 		if move {
 			mover.MoveCalls()
@@ -176,19 +176,19 @@ func (a *api) drain(c *gin.Context) {
 const maxDrainSeconds = 7 * 24 * 60 * 60
 
 // undrain is DELETE /drain.
-func (a *api) undrain(c *gin.Context) {
+func (a *operatorAPI) undrain(c *gin.Context) {
 	switch err := a.Cluster.Undrain(); {
 	case errors.Is(err, ErrNotUndone):
 		writeError(c.Writer, http.StatusConflict, err.Error())
 	case err != nil:
-		a.internalError(c, err)
+		a.errors.internalError(c, err)
 	default:
 		noContent(c)
 	}
 }
 
 // forgetNode is DELETE /cluster/nodes/{node}.
-func (a *api) forgetNode(c *gin.Context) {
+func (a *operatorAPI) forgetNode(c *gin.Context) {
 	name := c.Param("node")
 	view, ok := a.Cluster.(Forgetter)
 	err := ErrUnknownNode
@@ -201,14 +201,14 @@ func (a *api) forgetNode(c *gin.Context) {
 	case errors.Is(err, ErrLinkedNode):
 		writeError(c.Writer, http.StatusConflict, "Node "+name+" is linked")
 	case err != nil:
-		a.internalError(c, err)
+		a.errors.internalError(c, err)
 	default:
 		noContent(c)
 	}
 }
 
 // clusterRoutes adds what this file serves.
-func (a *api) clusterRoutes(auth gin.IRoutes) {
+func (a *operatorAPI) clusterRoutes(auth gin.IRoutes) {
 	if a.Cluster == nil {
 		return
 	}

@@ -38,7 +38,7 @@ type CordonStatus struct {
 	Warnings []string `json:"warnings"`
 }
 
-func (a *api) cordonRoutes(auth gin.IRoutes) {
+func (a *operatorAPI) cordonRoutes(auth gin.IRoutes) {
 	view, ok := a.Cluster.(Cordoner)
 	if !ok {
 		return
@@ -49,7 +49,7 @@ func (a *api) cordonRoutes(auth gin.IRoutes) {
 	auth.DELETE(path, a.cordonHandler(view.Uncordon))
 }
 
-func (a *api) cordonHandler(do func(context.Context, string) (CordonStatus, error)) gin.HandlerFunc {
+func (a *operatorAPI) cordonHandler(do func(context.Context, string) (CordonStatus, error)) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		status, err := do(c.Request.Context(), c.Param("node"))
 		var refused *CordonError
@@ -57,7 +57,7 @@ func (a *api) cordonHandler(do func(context.Context, string) (CordonStatus, erro
 		case err == nil:
 			writeJSON(c.Writer, http.StatusOK, data{status})
 		case !errors.As(err, &refused):
-			a.internalError(c, err)
+			a.errors.internalError(c, err)
 		case refused.UnknownNode:
 			writeError(c.Writer, http.StatusNotFound, refused.Text)
 		default:

@@ -31,7 +31,7 @@ type eventPage struct {
 }
 
 // listEvents is GET /events.
-func (a *api) listEvents(c *gin.Context) {
+func (a *operatorAPI) listEvents(c *gin.Context) {
 	for name := range c.Request.URL.Query() { // with "cursor" for "after", a backend would read the first page forever
 		if name != "after" && name != "room" && name != "limit" {
 			writeError(c.Writer, http.StatusBadRequest, "Expected only the parameters after, room and limit, got: "+inspect(name))
@@ -56,7 +56,7 @@ func (a *api) listEvents(c *gin.Context) {
 	a.writeEvents(c, a.Events.Read(c.Request.Context(), after, c.Query("room"), limit))
 }
 
-func (a *api) writeEvents(c *gin.Context, page eventcluster.Page) {
+func (a *operatorAPI) writeEvents(c *gin.Context, page eventcluster.Page) {
 	response := eventPage{[]json.RawMessage{}, page.Next.String(), page.More, page.Missing, page.EvictedUntil}
 	for _, r := range page.Records {
 		body, _ := notification.JSON(r, a.PeerTypes) // an unknown type has a body too
@@ -65,7 +65,7 @@ func (a *api) writeEvents(c *gin.Context, page eventcluster.Page) {
 	writeJSON(c.Writer, http.StatusOK, data{response})
 }
 
-func (a *api) eventRoutes(auth gin.IRoutes) {
+func (a *operatorAPI) eventRoutes(auth gin.IRoutes) {
 	if a.Events != nil {
 		auth.GET("/events", a.listEvents)
 	}

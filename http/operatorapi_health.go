@@ -38,7 +38,7 @@ type distributionJSON struct {
 }
 
 // health is GET /health: always 200 for whoever has the token.
-func (a *api) health(c *gin.Context) {
+func (a *operatorAPI) health(c *gin.Context) {
 	d := a.Distribution
 	status := "DOWN"
 	if d.Up() {
@@ -57,7 +57,7 @@ func (a *api) health(c *gin.Context) {
 //
 // With ?balancer it is a check for HAProxy, which has no other way to keep the websockets of a
 // draining node and close those of a failed one. Older releases ignore the parameter.
-func (a *api) livez(c *gin.Context) {
+func (a *operatorAPI) livez(c *gin.Context) {
 	switch {
 	case !c.Request.URL.Query().Has("balancer") || a.Ready == nil:
 		c.String(http.StatusOK, "ok")
@@ -69,7 +69,7 @@ func (a *api) livez(c *gin.Context) {
 }
 
 // readyz is GET /readyz: 503 with the reason while the node takes no work.
-func (a *api) readyz(c *gin.Context) {
+func (a *operatorAPI) readyz(c *gin.Context) {
 	if a.Ready == nil {
 		c.String(http.StatusOK, "ok")
 		return

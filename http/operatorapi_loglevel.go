@@ -16,11 +16,11 @@ type levelJSON struct {
 	Level string `json:"level"`
 }
 
-func (a *api) showLogLevel(c *gin.Context) {
+func (a *operatorAPI) showLogLevel(c *gin.Context) {
 	writeJSON(c.Writer, http.StatusOK, data{levelJSON{a.LogLevel.Level()}})
 }
 
-func (a *api) setLogLevel(c *gin.Context) {
+func (a *operatorAPI) setLogLevel(c *gin.Context) {
 	v, _ := paramsOf(c.Request).get("level")
 	level, ok := v.(string)
 	if !ok || level == "" || a.LogLevel.SetLevel(level) != nil {

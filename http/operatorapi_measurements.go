@@ -27,7 +27,7 @@ type historyJSON struct {
 }
 
 // showHistory is GET /cluster/history.
-func (a *api) showHistory(c *gin.Context) {
+func (a *operatorAPI) showHistory(c *gin.Context) {
 	var after time.Time
 	if text := c.Query("after"); text != "" {
 		var err error
@@ -41,7 +41,7 @@ func (a *api) showHistory(c *gin.Context) {
 }
 
 // showPeerPage is GET /cluster/peers.
-func (a *api) showPeerPage(c *gin.Context) {
+func (a *operatorAPI) showPeerPage(c *gin.Context) {
 	offset, limit, err := pageOf(c)
 	if err != nil {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
@@ -51,7 +51,7 @@ func (a *api) showPeerPage(c *gin.Context) {
 }
 
 // measurementRoutes adds what this file serves.
-func (a *api) measurementRoutes(auth gin.IRoutes) {
+func (a *operatorAPI) measurementRoutes(auth gin.IRoutes) {
 	if a.Measurements != nil {
 		auth.GET("/cluster/history", a.showHistory)
 		auth.GET("/cluster/peers", a.showPeerPage)

@@ -16,12 +16,12 @@ type Overviewer interface {
 }
 
 // showOverview is GET /cluster/view.
-func (a *api) showOverview(c *gin.Context) {
+func (a *operatorAPI) showOverview(c *gin.Context) {
 	writeJSON(c.Writer, http.StatusOK, data{a.Overview.Overview(c.Request.Context())})
 }
 
 // overviewRoutes adds what this file serves.
-func (a *api) overviewRoutes(auth gin.IRoutes) {
+func (a *operatorAPI) overviewRoutes(auth gin.IRoutes) {
 	if a.Overview != nil {
 		auth.GET("/cluster/view", a.showOverview)
 	}

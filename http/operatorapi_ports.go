@@ -50,7 +50,7 @@ type PortLister interface {
 }
 
 // listPorts is GET /cluster/ports.
-func (a *api) listPorts(c *gin.Context) {
+func (a *operatorAPI) listPorts(c *gin.Context) {
 	view, ok := a.Cluster.(PortLister)
 	if !ok {
 		notFound(c)

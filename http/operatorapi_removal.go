@@ -53,7 +53,7 @@ func removalOf(c *gin.Context) (remove bool, o overview.RemovalOptions, ok bool)
 }
 
 // remove is POST /drain with the field remove.
-func (a *api) remove(c *gin.Context, wait time.Duration, o overview.RemovalOptions) {
+func (a *operatorAPI) remove(c *gin.Context, wait time.Duration, o overview.RemovalOptions) {
 	err := errors.New("this node cannot be removed")
 	if view, can := a.Cluster.(remover); can {
 		err = view.Remove(c.Request.Context(), wait, o)
@@ -67,7 +67,7 @@ func (a *api) remove(c *gin.Context, wait time.Duration, o overview.RemovalOptio
 }
 
 // showRemoval is GET /drain.
-func (a *api) showRemoval(c *gin.Context) {
+func (a *operatorAPI) showRemoval(c *gin.Context) {
 	view, can := a.Cluster.(remover)
 	if !can {
 		notFound(c)
@@ -83,7 +83,7 @@ func (a *api) showRemoval(c *gin.Context) {
 
 // awaitEnd is GET /drain/end. It takes the connection from the listener, which closes before the
 // node has handed over its events.
-func (a *api) awaitEnd(c *gin.Context) {
+func (a *operatorAPI) awaitEnd(c *gin.Context) {
 	view, can := a.Cluster.(remover)
 	inner, wraps := c.Writer.(interface{ Unwrap() http.ResponseWriter })
 	if !can || !wraps {

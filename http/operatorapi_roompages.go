@@ -46,7 +46,7 @@ type (
 )
 
 // showRoomPage is GET /cluster/rooms.
-func (a *api) showRoomPage(c *gin.Context) {
+func (a *operatorAPI) showRoomPage(c *gin.Context) {
 	offset, limit, err := pageOf(c)
 	if err != nil {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
@@ -83,7 +83,7 @@ func wholeNumber(c *gin.Context, name string, usual, least, most int) (int, erro
 }
 
 // roomPageRoutes adds what this file serves.
-func (a *api) roomPageRoutes(auth gin.IRoutes) {
+func (a *operatorAPI) roomPageRoutes(auth gin.IRoutes) {
 	if a.RoomPages != nil {
 		auth.GET("/cluster/rooms", a.showRoomPage)
 	}

@@ -20,7 +20,7 @@ type WebhookRetry struct {
 type WebhookRetrier func(ctx context.Context, origin string) WebhookRetry
 
 // retryWebhooks is POST /webhooks/retry.
-func (a *api) retryWebhooks(c *gin.Context) {
+func (a *operatorAPI) retryWebhooks(c *gin.Context) {
 	given, _ := paramsOf(c.Request).get("receiver")
 	origin, _ := given.(string)
 	if given != nil && !isWebhookOrigin(origin) { // not echoed, because a full URL may be secret

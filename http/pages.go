@@ -84,7 +84,7 @@ func (a *api) pageRoutes(r gin.IRoutes) {
 		}
 		r.GET(p.path, func(c *gin.Context) {
 			if err := p.serve(c, packed, plain); err != nil {
-				a.internalError(c, err)
+				a.errors.internalError(c, err)
 			}
 		})
 	}
@@ -100,7 +100,7 @@ func (a *api) frontPage(c *gin.Context) {
 	}
 	p := page{"/", "index.html", "text/html; charset=utf-8"}
 	if err := p.serve(c, nil, func() ([]byte, error) { return assets.Read(p.file) }); err != nil {
-		a.internalError(c, err)
+		a.errors.internalError(c, err)
 	}
 }
 

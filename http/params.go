@@ -72,7 +72,7 @@ func (a *api) readParams(w http.ResponseWriter, r *http.Request) (params, error)
 	if r.URL.RawQuery == "" && !carriesBody(r) {
 		return p, nil
 	}
-	if takesInvitation(r) || a.tokenFault(r) != "" {
+	if takesInvitation(r) || a.token.tokenFault(r) != "" {
 		return a.unauthenticatedParams(w, r)
 	}
 	if r.URL.RawQuery != "" {

@@ -136,7 +136,7 @@ func (a *api) checkFields(c *gin.Context) {
 		warnings = append(warnings, known.Warnings(p.body, "_format", "_method")...)
 	}
 	for _, text := range warnings {
-		a.warn(c, text)
+		a.errors.warn(c, text)
 	}
 }
 

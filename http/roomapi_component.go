@@ -20,32 +20,32 @@ const componentTypes = "'type' must be hls, rtsp, file, sip, recording or rtmp"
 
 // addComponent is POST /room/:room_id/component. The checks come in the
 // original's order, all before the room is touched.
-func (a *api) addComponent(c *gin.Context) {
+func (a *roomAPI) addComponent(c *gin.Context) {
 	p := paramsOf(c.Request)
 	id := room.ID(c.Param("room_id"))
 	given, ok := p.get("type")
 	if !ok {
-		a.refuseBody(c, componentTypes)
+		a.errors.refuseBody(c, componentTypes)
 		return
 	}
 	kind, _ := given.(string)
 	if len(room.ComponentOptionNames(kind)) == 0 {
-		a.warn(c, componentTypes)
+		a.errors.warn(c, componentTypes)
 		writeError(c.Writer, http.StatusBadRequest, "Invalid component type")
 		return
 	}
 	r, err := a.Rooms.Get(c.Request.Context(), id)
 	if err != nil {
-		a.roomFailed(c, id, err)
+		a.errors.roomFailed(c, id, err)
 		return
 	}
 	unchecked, _ := p.options().(map[string]any)
-	if fault := a.componentFault(room.ComponentConfig{Type: kind, Options: unchecked}, r); fault != "" {
+	if fault := componentFault(a.Rooms, a.ComponentsUsed, room.ComponentConfig{Type: kind, Options: unchecked}, r); fault != "" {
 		if len(r.Components) >= room.MaxComponents {
-			a.warn(c, fmt.Sprintf("a room has at most %d components", room.MaxComponents))
+			a.errors.warn(c, fmt.Sprintf("a room has at most %d components", room.MaxComponents))
 		}
 		if fault == disabledComponent(kind) {
-			a.warn(c, howToEnable(kind))
+			a.errors.warn(c, howToEnable(kind))
 		}
 		writeError(c.Writer, http.StatusBadRequest, fault)
 		return
@@ -66,7 +66,7 @@ func (a *api) addComponent(c *gin.Context) {
 		return
 	}
 	if options["meetingFile"] == true && added.Properties["meetingFile"] != true { // release 0.4.0 drops unknown options
-		a.roomFailed(c, id, cmp.Or(a.Components.DeleteComponent(c.Request.Context(), id, added.ID), room.ErrUnsupported))
+		a.errors.roomFailed(c, id, cmp.Or(a.Components.DeleteComponent(c.Request.Context(), id, added.ID), room.ErrUnsupported))
 		return
 	}
 	writeJSON(c.Writer, http.StatusCreated, data{componentToJSON(added)})
@@ -81,10 +81,10 @@ func howToEnable(kind string) string {
 	return "add " + kind + " to FJ_COMPONENTS_USED on the room's node, and restart it"
 }
 
-// componentFault is what a room or this node has against a component.
-func (a *api) componentFault(cfg room.ComponentConfig, r room.Room) string {
+// componentFault is what a room or this node has against a component. used is FJ_COMPONENTS_USED.
+func componentFault(rooms room.Service, used []string, cfg room.ComponentConfig, r room.Room) string {
 	kind := cfg.Type
-	if _, away := a.Rooms.(remoteRooms); !away && !slices.Contains(a.ComponentsUsed, kind) { // another node says itself
+	if _, away := rooms.(remoteRooms); !away && !slices.Contains(used, kind) { // another node says itself
 		return disabledComponent(kind)
 	}
 	if err := cfg.Rule().Admits(r.Config, r.Components, kind); err != nil {
@@ -119,20 +119,20 @@ func componentRefusal(err error, id room.ID, kind string) (status int, text stri
 	}.find(err)
 }
 
-func (a *api) componentFailed(c *gin.Context, id room.ID, kind string, err error) {
+func (a *roomAPI) componentFailed(c *gin.Context, id room.ID, kind string, err error) {
 	if errors.Is(err, room.ErrComponentsDisabled) {
-		a.warn(c, howToEnable(kind))
+		a.errors.warn(c, howToEnable(kind))
 		writeError(c.Writer, roomerr.Status(room.ErrComponentsDisabled), disabledComponent(kind))
 		return
 	}
 	if status, text := componentRefusal(err, id, kind); text != "" {
 		if errors.Is(err, room.ErrFileType) && reasonIn(err, room.ErrFileType) == "" {
-			a.warn(c, "the file is empty, or its content is not video or audio in a known format")
+			a.errors.warn(c, "the file is empty, or its content is not video or audio in a known format")
 		}
 		writeError(c.Writer, status, text)
 		return
 	}
-	a.roomFailed(c, id, err)
+	a.errors.roomFailed(c, id, err)
 }
 
 const conflicting = "Conflicting S3 %s supplied via environment variables and the REST API. Overrides on existing values are disallowed"
@@ -144,7 +144,7 @@ func reasonIn(err, known error) string {
 }
 
 // deleteComponent is DELETE /room/:room_id/component/:id.
-func (a *api) deleteComponent(c *gin.Context) {
+func (a *roomAPI) deleteComponent(c *gin.Context) {
 	id, component := room.ID(c.Param("room_id")), c.Param("id")
 	if err := a.Components.DeleteComponent(c.Request.Context(), id, component); err != nil {
 		a.noComponent(c, http.StatusNotFound, id, component, err)
@@ -155,26 +155,26 @@ func (a *api) deleteComponent(c *gin.Context) {
 
 // noComponent answers with status where the original says that a component
 // does not exist: not the same everywhere.
-func (a *api) noComponent(c *gin.Context, status int, id room.ID, component string, err error) {
+func (a *roomAPI) noComponent(c *gin.Context, status int, id room.ID, component string, err error) {
 	operations.NoteCause(c.Request.Context(), err)
 	if errors.Is(err, room.ErrComponentNotFound) {
 		writeError(c.Writer, status, fmt.Sprintf("Component %s does not exist", component))
 		return
 	}
-	a.roomFailed(c, id, err)
+	a.errors.roomFailed(c, id, err)
 }
 
 // subscribe is POST /room/:room_id/component/:id/subscribe.
-func (a *api) subscribe(c *gin.Context) {
+func (a *roomAPI) subscribe(c *gin.Context) {
 	id, component := room.ID(c.Param("room_id")), c.Param("id")
 	origins, ok := paramsOf(c.Request).get("origins")
 	if !ok {
-		a.refuseBody(c, "'origins' must be a list of peer and component ids")
+		a.errors.refuseBody(c, "'origins' must be a list of peer and component ids")
 		return
 	}
 	ids := texts(origins)
 	if list, ok := origins.([]any); !ok || len(ids) < len(list) {
-		a.warn(c, "'origins' must be a list of peer and component ids; other values are ignored")
+		a.errors.warn(c, "'origins' must be a list of peer and component ids; other values are ignored")
 	}
 	if refuseTooLarge(c, room.CheckOrigins(ids)) {
 		return

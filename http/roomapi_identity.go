@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 
@@ -21,7 +20,7 @@ func peerField(p params, name string) any {
 }
 
 // changePeer is PATCH /room/:room_id/peer/:id. It validates all of the request before it changes anything.
-func (a *api) changePeer(c *gin.Context) {
+func (a *roomAPI) changePeer(c *gin.Context) {
 	p := paramsOf(c.Request)
 	identity, err := room.ReadIdentityChange(c.Param("id"), peerField(p, "identity"), peerField(p, "attributes"))
 	if err != nil {
@@ -58,24 +57,4 @@ func refuseIdentity(c *gin.Context, err error) {
 
 func tooOldForIdentities(id room.ID) string {
 	return fmt.Sprintf("The node that holds room %s is too old for identities and join tokens", id)
-}
-
-func (a *api) nodeOf(ctx context.Context, id room.ID) (name, address string, found bool) {
-	if _, onNamedNode := a.Rooms.(remoteRooms); a.NodeOfRoom == nil || onNamedNode {
-		return "", "", false
-	}
-	return a.NodeOfRoom(ctx, id)
-}
-
-// writeRoomError is writeError that names the other node which has the room. Without request
-// routing, a node would otherwise say both that a room exists and that it does not.
-func (a *api) writeRoomError(c *gin.Context, status int, text string, id room.ID) {
-	if a.tokenFault(c.Request) == "" { // other clients may not make the node search the cluster
-		if name, address, found := a.nodeOf(c.Request.Context(), id); found {
-			c.Header("Fjord-Room-Address", address)
-			writeJSON(c.Writer, status, map[string]string{"errors": text, "fishjam_address": address, "node": name})
-			return
-		}
-	}
-	writeError(c.Writer, status, text)
 }

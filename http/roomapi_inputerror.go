@@ -26,18 +26,18 @@ func explainInput(err error) error {
 
 // refuseOptions responds to invalid options of a component. Most keep Fishjam's text, which does not
 // name the cause.
-func (a *api) refuseOptions(c *gin.Context, err error) {
+func (a *roomAPI) refuseOptions(c *gin.Context, err error) {
 	operations.NoteCause(c.Request.Context(), err)
 	var bad *room.InputError
 	switch {
 	case !errors.As(err, &bad):
-		a.internalError(c, err)
+		a.errors.internalError(c, err)
 	case bad.Fault == room.FieldMissing:
 		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Required field %q missing", bad.Field))
 	case slices.Contains([]string{"options.format", "options.framerate", "options.loop"}, bad.Field):
-		a.warn(c, err.Error())
+		a.errors.warn(c, err.Error())
 		writeError(c.Writer, http.StatusBadRequest, invalidBody+": "+err.Error())
 	default:
-		a.refuseBody(c, err.Error())
+		a.errors.refuseBody(c, err.Error())
 	}
 }

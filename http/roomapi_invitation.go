@@ -3,10 +3,7 @@ package httpapi
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -15,25 +12,11 @@ import (
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/internal/services/archive"
-	"github.com/fjord-media/fjord/internal/services/hostrec"
 	"github.com/fjord-media/fjord/room"
-)
-
-const (
-	// callPrefix begins the paths that take an invitation in place of the API token.
-	callPrefix = "/call/"
-	// joinPath is where holders of an invitation get a peer token.
-	joinPath = callPrefix + "join"
 )
 
 // ErrNoInvitationOptions says that a node which may receive an invitation cannot read its options.
 var ErrNoInvitationOptions = errors.New("host and chat need all nodes upgraded")
-
-// takesInvitation reports whether a request is authorized by an invitation.
-func takesInvitation(r *http.Request) bool {
-	return strings.HasPrefix(trimSlashes(r.URL.Path), callPrefix)
-}
 
 // How long an invitation is good, in seconds.
 const (
@@ -49,7 +32,7 @@ type invitationJSON struct {
 
 // createInvitation is POST /room/:room_id/invitation. The invitation stands in the
 // link's fragment, which browsers send to nobody.
-func (a *api) createInvitation(c *gin.Context) {
+func (a *roomAPI) createInvitation(c *gin.Context) {
 	grant, fault := readInvitation(paramsOf(c.Request))
 	if fault != "" {
 		writeError(c.Writer, http.StatusBadRequest, fault)
@@ -57,7 +40,7 @@ func (a *api) createInvitation(c *gin.Context) {
 	}
 	id := room.ID(c.Param("room_id"))
 	if _, err := a.Rooms.Get(c.Request.Context(), id); err != nil {
-		a.roomFailed(c, id, err)
+		a.errors.roomFailed(c, id, err)
 		return
 	}
 	if a.PeersDisabled {
@@ -81,12 +64,12 @@ func (a *api) createInvitation(c *gin.Context) {
 	case errors.Is(err, ErrNoInvitationOptions):
 		writeError(c.Writer, http.StatusNotImplemented, "The cluster has a node that is too old for the options host and chat")
 	case err != nil:
-		a.roomFailed(c, id, err)
+		a.errors.roomFailed(c, id, err)
 	case invitation == "":
 		writeError(c.Writer, http.StatusBadRequest, "The room's id is too long for an invitation")
 	default:
 		writeJSON(c.Writer, http.StatusCreated, data{invitationJSON{
-			ExpiresAt: expiry, URL: access.PublicScheme(c.Request) + "://" + a.peerAddress(id) + "/call#" + invitation,
+			ExpiresAt: expiry, URL: access.PublicScheme(c.Request) + "://" + a.addresses.peerAddress(id) + "/call#" + invitation,
 		}})
 	}
 }
@@ -130,7 +113,7 @@ func readInvitation(p params) (grant token.Invitation, fault string) {
 func isPermanent(i token.Invitation) bool { return i.Until.Equal(admit.NoExpiry) }
 
 // signInvitation binds an invitation to the life of its room, where all nodes can read that.
-func (a *api) signInvitation(c *gin.Context, grant token.Invitation) (signed string, err error) {
+func (a *roomAPI) signInvitation(c *gin.Context, grant token.Invitation) (signed string, err error) {
 	ctx, mustBind := c.Request.Context(), grant.HasOptions() || isPermanent(grant)
 	if remote, ok := a.Rooms.(remoteRooms); ok && mustBind {
 		if inviter, ok := remote.node.(NodeInviter); ok {
@@ -144,113 +127,10 @@ func (a *api) signInvitation(c *gin.Context, grant token.Invitation) (signed str
 			return "", err
 		}
 	case !mustBind:
-		a.warn(c, "deleting the room does not revoke this invitation, because the cluster has a node of an older release")
+		a.errors.warn(c, "deleting the room does not revoke this invitation, because the cluster has a node of an older release")
 	}
 	if mustBind && grant.Life == 0 { // it would also be valid for a later room with this id
 		return "", ErrNoInvitationOptions
 	}
 	return a.tokens.Invite(grant), nil
-}
-
-// joinedJSON is the answer to POST /call/join: of the peer nothing but its id.
-type joinedJSON struct {
-	Peer struct {
-		ID string `json:"id"`
-	} `json:"peer"`
-	PeerWebsocketURL string `json:"peer_websocket_url"` // without a scheme
-	Token            string `json:"token"`
-}
-
-// joinCall is POST /call/join, for anybody who has an invitation. Nothing is done
-// before its signature is checked.
-func (a *api) joinCall(c *gin.Context) {
-	invited, err := a.invitation(c)
-	if err != nil {
-		a.refuseLink(c, err)
-		return
-	}
-	name, _ := paramsOf(c.Request).body["name"].(string)
-	guest := token.Guest{Life: invited.Life, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Name: fmt.Sprintf("%.60s", strings.TrimSpace(name))}
-	cfg := guestConfig(string(room.NewID()), guest, admit.Announce)
-	added, err := a.addPeerAt(c.Request.Context(), room.ID(invited.Room), cfg)
-	if err != nil {
-		a.joinFailed(c, err)
-		return
-	}
-	guest.Issued = time.Now()
-	answer := joinedJSON{
-		PeerWebsocketURL: added.Address + peerSocketPath,
-		Token:            a.Tokens.SignGuest(token.Claims{Room: invited.Room, Peer: added.Peer.ID}, guest),
-	}
-	answer.Peer.ID = added.Peer.ID
-	writeJSON(c.Writer, http.StatusCreated, data{answer})
-}
-
-func guestConfig(peer string, guest token.Guest, step admit.Step) room.PeerConfig {
-	cfg := room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true, Invited: true, GuestID: peer, Life: guest.Life, Step: step}
-	cfg.Entry = admit.Entry{Exempt: guest.Host, Name: guest.Name}
-	if guest.Viewer {
-		cfg.Identity.Hidden, cfg.Permissions = true, room.Publishing(false)
-	}
-	if guest.Chat {
-		cfg.Permissions.SendMessages = new(true)
-	}
-	return cfg
-}
-
-// refuseWrongLink counts an invalid invitation, and responds if its address has sent too many.
-func (a *api) refuseWrongLink(c *gin.Context) bool {
-	wait := a.wrongLinks.add(c.Request, time.Now())
-	if wait > 0 {
-		c.Header("Retry-After", strconv.Itoa(int(wait.Seconds())+1))
-		writeError(c.Writer, http.StatusTooManyRequests,
-			"This link is not complete, or not from this server, like many others that were tried from your address. Ask for a new one.")
-	}
-	return wait > 0
-}
-
-// callErrors are what visitors are told, who know nothing of this server.
-var callErrors = []struct {
-	err    error
-	status int
-	text   string
-}{
-	{token.ErrNotYetValid, http.StatusBadRequest, "This link is not valid yet. Open it again when the call begins."},
-	{errRoomNotOpen, http.StatusNotFound, "This call has not begun yet, or it is over. If you are early, open this link again later."},
-	{token.ErrInvalid, http.StatusBadRequest, "This link is not complete, or not from this server. Ask for a new one."},
-	{token.ErrExpired, http.StatusGone, "This invitation has expired. Ask for a new link."},
-	{room.ErrTokenRevoked, http.StatusGone, "This link is no longer valid. Ask for a new one."},
-	{errNotHost, http.StatusForbidden, "Only a host can do that."},
-	{errHostQuery, http.StatusBadRequest, "Expected a query such as ?locked=true or ?except=PEER_ID."},
-	{admit.ErrLocked, http.StatusLocked, "The host has locked this call."},
-	{admit.ErrNoHostTools, http.StatusNotImplemented, "A server of this call is too old for that."},
-	{room.ErrNoAgents, http.StatusNotImplemented, "A server of this call is too old for viewers."},
-	{room.ErrNoDiskSpace, http.StatusServiceUnavailable, "The server has no space left for a recording."},
-	{room.ErrComponentsDisabled, http.StatusConflict, recordingIsOff},
-	{errNotListed, http.StatusServiceUnavailable, "The call is being recorded, but the server could not store that. Stop the recording and start it again, or ask the operator for its files."},
-	{fs.ErrNotExist, http.StatusNotFound, "This recording has no files, or they were deleted."},
-	{archive.ErrNodeFailed, http.StatusServiceUnavailable, "The server that has this recording does not respond. Try again later."},
-	{archive.ErrBusy, http.StatusServiceUnavailable, "The server has too many downloads. Try again in a moment."},
-	{hostrec.ErrBucket, http.StatusServiceUnavailable, "The server cannot read this recording from its bucket. Try again, or ask the operator to allow s3:ListBucket and s3:GetObject."},
-	{errNotRecordable, http.StatusConflict, "This call cannot be recorded."},
-	{room.ErrPeerNotFound, http.StatusNotFound, "This participant has left."},
-	{room.ErrTrackNotFound, http.StatusNotFound, "This participant no longer sends that."},
-	{room.ErrNoModeration, http.StatusNotImplemented, "The server of this call does not support that."},
-	{room.ErrUnsupported, http.StatusNotImplemented, "A server of this call is too old for that."},
-	{room.ErrNotFound, http.StatusNotFound, "This call has ended."},
-	{room.ErrInvalidID, http.StatusNotFound, "This call has ended."},
-	{room.ErrPeerLimit, http.StatusConflict, "This call is full. Try again when somebody has left."}, // words:ok: a REST error
-	{room.ErrPeersDisabled, http.StatusNotImplemented, "This server carries no calls: WebRTC is switched off."},
-	{room.ErrNotStored, http.StatusServiceUnavailable, "The server cannot write to its disk, so this change may not outlast a restart."},
-	{room.ErrUnreachable, http.StatusServiceUnavailable, "The server that holds this call does not answer. Try again in a moment."},
-}
-
-func (a *api) joinFailed(c *gin.Context, err error) {
-	for _, e := range callErrors {
-		if errors.Is(err, e.err) {
-			writeError(c.Writer, e.status, e.text)
-			return
-		}
-	}
-	a.internalError(c, err)
 }

@@ -16,8 +16,8 @@ import (
 
 // moderationRoutes adds the routes of this file below the path of a room. bind says whose rooms
 // a handler works with.
-func moderationRoutes(r gin.IRoutes, path string, bind func(func(*api, *gin.Context)) gin.HandlerFunc) {
-	r.PATCH(path+"/peer/:id", bind((*api).changePeer))
+func moderationRoutes(r gin.IRoutes, path string, bind func(func(*roomAPI, *gin.Context)) gin.HandlerFunc) {
+	r.PATCH(path+"/peer/:id", bind((*roomAPI).changePeer))
 	r.PATCH(path+"/peer/:id/track/:track_id", bind(moderate(muteAction)))
 	r.POST(path+"/peer/:id/message", bind(moderate(messageAction)))
 	r.POST(path+"/message", bind(moderate(messageAction)))
@@ -25,8 +25,8 @@ func moderationRoutes(r gin.IRoutes, path string, bind func(func(*api, *gin.Cont
 
 // moderate is the handler that carries out what parse makes of a request. The text of its error
 // is the answer's.
-func moderate(parse func(*gin.Context, params) (room.Action, error)) func(*api, *gin.Context) {
-	return func(a *api, c *gin.Context) {
+func moderate(parse func(*gin.Context, params) (room.Action, error)) func(*roomAPI, *gin.Context) {
+	return func(a *roomAPI, c *gin.Context) {
 		action, err := parse(c, paramsOf(c.Request))
 		if err != nil {
 			writeError(c.Writer, http.StatusBadRequest, err.Error())
@@ -37,7 +37,7 @@ func moderate(parse func(*gin.Context, params) (room.Action, error)) func(*api, 
 }
 
 // apply carries actions out until one fails, and responds.
-func (a *api) apply(c *gin.Context, actions ...room.Action) {
+func (a *roomAPI) apply(c *gin.Context, actions ...room.Action) {
 	id, peer := room.ID(c.Param("room_id")), c.Param("id")
 	var err error
 	for i := 0; i < len(actions) && err == nil; i++ {

@@ -63,7 +63,7 @@ type nodeRoomsJSON struct {
 }
 
 // listNodeRooms is GET /cluster/room.
-func (a *api) listNodeRooms(c *gin.Context) {
+func (a *roomAPI) listNodeRooms(c *gin.Context) {
 	nodes := a.Nodes.Rooms(c.Request.Context())
 	list := make([]nodeRoomsJSON, 0, len(nodes))
 	for _, n := range nodes {
@@ -83,19 +83,19 @@ func (a *api) listNodeRooms(c *gin.Context) {
 
 // nodeRoutes adds what this file serves: requests about a room of the node that the path
 // names.
-func (a *api) nodeRoutes(auth gin.IRoutes) {
+func (a *roomAPI) nodeRoutes(auth gin.IRoutes) {
 	if a.Nodes == nil {
 		return
 	}
 	const path = "/cluster/nodes/:node/room/:room_id"
 	auth.GET("/cluster/room", a.listNodeRooms)
-	auth.DELETE(path, a.onNode((*api).deleteRoom))
-	auth.POST(path+"/peer", a.onNode((*api).addPeer))
-	auth.DELETE(path+"/peer/:id", a.onNode((*api).deletePeer))
+	auth.DELETE(path, a.onNode((*roomAPI).deleteRoom))
+	auth.POST(path+"/peer", a.onNode((*roomAPI).addPeer))
+	auth.DELETE(path+"/peer/:id", a.onNode((*roomAPI).deletePeer))
 	moderationRoutes(auth, path, a.onNode)
-	auth.POST(path+"/component", a.onNode((*api).addComponent))
-	auth.DELETE(path+"/component/:id", a.onNode((*api).deleteComponent))
-	auth.POST(path+"/invitation", a.onNode(func(a *api, c *gin.Context) {
+	auth.POST(path+"/component", a.onNode((*roomAPI).addComponent))
+	auth.DELETE(path+"/component/:id", a.onNode((*roomAPI).deleteComponent))
+	auth.POST(path+"/invitation", a.onNode(func(a *roomAPI, c *gin.Context) {
 		if e, ok := a.Rooms.(remoteRooms); ok && !e.node.Calls() {
 			writeError(c.Writer, http.StatusBadRequest, "Node "+c.Param("node")+" has no page for calls")
 			return
@@ -105,7 +105,7 @@ func (a *api) nodeRoutes(auth gin.IRoutes) {
 }
 
 // onNode has a handler work with the rooms of another node.
-func (a *api) onNode(handle func(*api, *gin.Context)) gin.HandlerFunc {
+func (a *roomAPI) onNode(handle func(*roomAPI, *gin.Context)) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		ctx := c.Request.Context()
 		node, ok := a.Nodes.Node(c.Param("node"))
@@ -114,11 +114,14 @@ func (a *api) onNode(handle func(*api, *gin.Context)) gin.HandlerFunc {
 			return
 		}
 		rooms := remoteRooms{node: node}
-		b := &api{Options: a.Options, tokens: nodeSigner{ctx, node}, uptime: a.uptime, warnings: a.warnings}
+		b := *a
+		b.tokens = nodeSigner{ctx, node}
 		b.Rooms, b.Peers, b.PeersDisabled = rooms, rooms, false // the node knows
 		b.Components, b.ComponentsUsed = rooms, nil             // likewise
-		b.PeerAddress = func(room.ID) string { return node.Address(ctx) }
-		handle(b, c)
+		b.addresses.PeerAddress = func(room.ID) string { return node.Address(ctx) }
+		b.addresses.NodeOfRoom = nil // the path names the node, so an error must not name another
+		b.errors.addresses = b.addresses
+		handle(&b, c)
 	}
 }
 

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -36,16 +35,16 @@ type addedPeerJSON struct {
 
 // addPeer is POST /room/:room_id/peer. Options are checked last, as in the
 // original, but before the room is touched.
-func (a *api) addPeer(c *gin.Context) {
+func (a *roomAPI) addPeer(c *gin.Context) {
 	p := paramsOf(c.Request)
 	id := room.ID(c.Param("room_id"))
 	kind, ok := p.get("type")
 	switch {
 	case !ok:
-		a.refuseBody(c, peerTypes)
+		a.errors.refuseBody(c, peerTypes)
 		return
 	case kind != any(room.PeerWebRTC) && kind != any(room.PeerAgent):
-		a.warn(c, peerTypes)
+		a.errors.warn(c, peerTypes)
 		writeError(c.Writer, http.StatusBadRequest, "Invalid peer type")
 		return
 	}
@@ -79,7 +78,7 @@ func (a *api) addPeer(c *gin.Context) {
 		refuseIdentity(c, err)
 		return
 	}
-	added, err := a.addPeerAt(c.Request.Context(), id, cfg)
+	added, err := a.addresses.addPeerAt(c.Request.Context(), a.Peers, id, cfg)
 	if err != nil {
 		a.peerFailed(c, id, "", err)
 		return
@@ -93,7 +92,7 @@ func (a *api) addPeer(c *gin.Context) {
 }
 
 // refreshToken is POST /room/:room_id/peer/:id/refresh_token.
-func (a *api) refreshToken(c *gin.Context) {
+func (a *roomAPI) refreshToken(c *gin.Context) {
 	if r, claims, ok := a.findPeer(c); ok {
 		p := r.Peers[slices.IndexFunc(r.Peers, func(p room.Peer) bool { return p.ID == claims.Peer })]
 		writeJSON(c.Writer, http.StatusCreated, data{map[string]string{"token": a.peerToken(r.ID, p)}})
@@ -101,7 +100,7 @@ func (a *api) refreshToken(c *gin.Context) {
 }
 
 // peerToken signs one. Another node that signs finds out itself whether the peer is hidden.
-func (a *api) peerToken(id room.ID, p room.Peer) string {
+func (a *roomAPI) peerToken(id room.ID, p room.Peer) string {
 	claims := token.Claims{Room: string(id), Peer: p.ID}
 	if own, ok := a.tokens.(*token.Signer); ok && p.Identity.Hidden {
 		return own.SignHidden(claims, time.Now())
@@ -110,7 +109,7 @@ func (a *api) peerToken(id room.ID, p room.Peer) string {
 }
 
 // findPeer responds and reports false unless the peer of the request's path exists.
-func (a *api) findPeer(c *gin.Context) (room.Room, token.Claims, bool) {
+func (a *roomAPI) findPeer(c *gin.Context) (room.Room, token.Claims, bool) {
 	id, peer := room.ID(c.Param("room_id")), c.Param("id")
 	r, err := a.Rooms.Get(c.Request.Context(), id)
 	if err == nil && !slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer }) {
@@ -122,49 +121,23 @@ func (a *api) findPeer(c *gin.Context) (room.Room, token.Claims, bool) {
 	return r, token.Claims{Room: string(id), Peer: peer}, err == nil
 }
 
-// PeerPlacer is what a room.PeerService may have besides: it adds a peer and says where that
-// connects, so that the room's node is looked for once.
-type PeerPlacer interface {
-	AddPeerAt(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.AddedPeer, error)
-}
-
-func (a *api) addPeerAt(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.AddedPeer, error) {
-	if placer, ok := a.Peers.(PeerPlacer); ok {
-		added, err := placer.AddPeerAt(ctx, id, cfg)
-		added.Address = cmp.Or(added.Address, a.Host)
-		return added, err
-	}
-	peer, err := a.Peers.AddPeer(ctx, id, cfg)
-	if err != nil {
-		return room.AddedPeer{}, err
-	}
-	return room.AddedPeer{Peer: peer, Address: a.peerAddress(id)}, nil
-}
-
-func (a *api) peerAddress(id room.ID) string {
-	if a.PeerAddress == nil {
-		return a.Host
-	}
-	return a.PeerAddress(id)
-}
-
 // peerOptionsFailed tells of the faults that come before wrong options.
-func (a *api) peerOptionsFailed(c *gin.Context, id room.ID) {
+func (a *roomAPI) peerOptionsFailed(c *gin.Context, id room.ID) {
 	r, err := a.Rooms.Get(c.Request.Context(), id)
 	switch limit := r.Config.MaxPeers; {
 	case err != nil:
-		a.roomFailed(c, id, err)
+		a.errors.roomFailed(c, id, err)
 	case a.PeersDisabled:
 		a.peerFailed(c, id, "", room.ErrPeersDisabled)
 	case limit != nil && len(r.Peers) >= *limit:
 		a.peerFailed(c, id, "", room.ErrPeerLimit)
 	default:
-		a.refuseBody(c, "'options' must be an object, and 'options.enableSimulcast' true or false")
+		a.errors.refuseBody(c, "'options' must be an object, and 'options.enableSimulcast' true or false")
 	}
 }
 
 // deletePeer is DELETE /room/:room_id/peer/:id, perhaps with a reason.
-func (a *api) deletePeer(c *gin.Context) {
+func (a *roomAPI) deletePeer(c *gin.Context) {
 	id, peer := room.ID(c.Param("room_id")), c.Param("id")
 	given, _ := paramsOf(c.Request).get("reason")
 	reason, err := room.ReadRemovalReason(given)
@@ -179,10 +152,10 @@ func (a *api) deletePeer(c *gin.Context) {
 	noContent(c)
 }
 
-func (a *api) peerFailed(c *gin.Context, id room.ID, peer string, err error) {
+func (a *roomAPI) peerFailed(c *gin.Context, id room.ID, peer string, err error) {
 	operations.NoteCause(c.Request.Context(), err)
 	if errors.Is(err, room.ErrPeersDisabled) {
-		a.warn(c, "unset FJ_WEBRTC_USED on the room's node, and restart it")
+		a.errors.warn(c, "unset FJ_WEBRTC_USED on the room's node, and restart it")
 	}
 	texts := errorTexts{
 		{room.ErrNoModeration, fmt.Sprintf("The node that holds room %s is too old for permissions, muting and messages", id)},
@@ -200,6 +173,6 @@ func (a *api) peerFailed(c *gin.Context, id room.ID, peer string, err error) {
 		{room.ErrPeerLimit, fmt.Sprintf("Reached webrtc peers limit in room %s", id)},
 	}
 	if !texts.refuse(c.Writer, err) {
-		a.roomFailed(c, id, err)
+		a.errors.roomFailed(c, id, err)
 	}
 }

@@ -9,8 +9,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/internal/rules/roomerr"
-	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -23,7 +21,7 @@ type createdJSON struct {
 }
 
 // createRoom is POST /room.
-func (a *api) createRoom(c *gin.Context) {
+func (a *roomAPI) createRoom(c *gin.Context) {
 	cfg, err := roomConfig(paramsOf(c.Request), a.IgnoreRoomID)
 	if err != nil {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
@@ -41,8 +39,8 @@ func (a *api) createRoom(c *gin.Context) {
 		return
 	}
 	a.warnOfRegion(c, cfg.Region)
-	if cfg.Persistent && !a.hasStateFile() {
-		a.warn(c, "this node has no state file, so the room may end with a restart; see fjord check")
+	if cfg.Persistent && !a.hasStateFile {
+		a.errors.warn(c, "this node has no state file, so the room may end with a restart; see fjord check")
 	}
 	writeJSON(c.Writer, http.StatusCreated, data{createdJSON{
 		FishjamAddress:   created.Address,
@@ -51,9 +49,9 @@ func (a *api) createRoom(c *gin.Context) {
 	}})
 }
 
-func (a *api) warnOfRegion(c *gin.Context, region string) {
+func (a *roomAPI) warnOfRegion(c *gin.Context, region string) {
 	if text := room.RegionWarning(a.Rooms, region); text != "" {
-		a.warn(c, text)
+		a.errors.warn(c, text)
 	}
 }
 
@@ -68,30 +66,30 @@ var createErrors = errorTexts{
 	{room.ErrDraining, "this Fishjam instance takes no new rooms"},
 }
 
-func (a *api) createFailed(c *gin.Context, id room.ID, err error) {
+func (a *roomAPI) createFailed(c *gin.Context, id room.ID, err error) {
 	if refuseNotStored(c, id, err) {
 		return
 	}
 	status, ending := createErrors.find(err)
 	switch text := fmt.Sprintf("Cannot add room with id %q - %s", string(id), ending); {
 	case ending == "":
-		a.internalError(c, err)
+		a.errors.internalError(c, err)
 	case errors.Is(err, room.ErrExists):
-		a.writeRoomError(c, status, text, id)
+		a.errors.writeRoomError(c, status, text, id)
 	default:
 		writeError(c.Writer, status, text)
 	}
 }
 
 // listRooms is GET /room.
-func (a *api) listRooms(c *gin.Context) {
+func (a *roomAPI) listRooms(c *gin.Context) {
 	rooms, err := a.Rooms.List(c.Request.Context())
 	if errors.Is(err, room.ErrUnreachable) && !errors.Is(err, room.ErrCatchingUp) {
 		writeError(c.Writer, http.StatusServiceUnavailable, "A node has not listed its rooms; retry the request")
 		return
 	}
 	if err != nil {
-		a.roomFailed(c, "", err)
+		a.errors.roomFailed(c, "", err)
 		return
 	}
 	slices.SortFunc(rooms, func(a, b room.Room) int { return cmp.Compare(a.ID, b.ID) }) // the same at every node
@@ -103,49 +101,22 @@ func (a *api) listRooms(c *gin.Context) {
 }
 
 // showRoom is GET /room/:room_id.
-func (a *api) showRoom(c *gin.Context) {
+func (a *roomAPI) showRoom(c *gin.Context) {
 	id := room.ID(c.Param("room_id"))
 	r, err := a.Rooms.Get(c.Request.Context(), id)
 	if err != nil {
-		a.roomFailed(c, id, err)
+		a.errors.roomFailed(c, id, err)
 		return
 	}
 	writeJSON(c.Writer, http.StatusOK, data{toJSON(r).forClient(c.Request)})
 }
 
 // deleteRoom is DELETE /room/:room_id. It answers when the room has ended.
-func (a *api) deleteRoom(c *gin.Context) {
+func (a *roomAPI) deleteRoom(c *gin.Context) {
 	id := room.ID(c.Param("room_id"))
 	if err := a.Rooms.Delete(c.Request.Context(), id); err != nil {
-		a.roomFailed(c, id, err)
+		a.errors.roomFailed(c, id, err)
 		return
 	}
 	noContent(c)
-}
-
-func (a *api) roomFailed(c *gin.Context, id room.ID, err error) {
-	operations.NoteCause(c.Request.Context(), err)
-	texts := errorTexts{
-		{room.ErrInvalidID, fmt.Sprintf("Invalid room ID: %s", id)},
-		{room.ErrCatchingUp, "This node is still copying the rooms of the cluster; retry the request"},
-		{room.ErrSuspended, fmt.Sprintf("Room %s is suspended while its node starts, stops or is drained; retry the request", id)},
-		{room.ErrUnconfirmed, fmt.Sprintf("No other node has confirmed the change of room %s; retry the request", id)},
-		{room.ErrUnreachable, fmt.Sprintf("Unable to reach Fishjam instance holding room %s", id)},
-		{room.ErrUnsupported, fmt.Sprintf("A node that serves room %s is too old for this request", id)},
-	}
-	switch {
-	case refuseTooLarge(c, err), refuseNotStored(c, id, err):
-	case errors.Is(err, room.ErrNotFound):
-		a.writeRoomError(c, roomerr.Status(room.ErrNotFound), "Room "+string(id)+" does not exist", id)
-	case texts.refuse(c.Writer, err), refuseDeclared(c.Writer, err):
-	default:
-		a.internalError(c, err)
-	}
-}
-
-func (a *api) internalError(c *gin.Context, err error) {
-	a.Logger.ErrorContext(c.Request.Context(), "request failed",
-		"request_id", c.Writer.Header().Get("X-Request-Id"),
-		"method", c.Request.Method, "path", c.Request.URL.Path, "error", err)
-	writeDetail(c.Writer, http.StatusInternalServerError)
 }

@@ -15,7 +15,7 @@ import (
 
 // dial is POST /sip/:room_id/:component_id/call. Numbers and null pass, as in
 // the original; objects and lists fail there.
-func (a *api) dial(c *gin.Context) {
+func (a *roomAPI) dial(c *gin.Context) {
 	id, component := room.ID(c.Param("room_id")), c.Param("component_id")
 	number, ok := paramsOf(c.Request).get("phoneNumber")
 	switch number.(type) {
@@ -24,7 +24,7 @@ func (a *api) dial(c *gin.Context) {
 		ok = false
 	}
 	if !ok {
-		a.refuseBody(c, "'phoneNumber' must be a string of digits")
+		a.errors.refuseBody(c, "'phoneNumber' must be a string of digits")
 		return
 	}
 	if err := a.Components.Dial(c.Request.Context(), id, component, inspect(number)); err != nil {
@@ -43,7 +43,7 @@ func (a *api) dial(c *gin.Context) {
 }
 
 // endCall is DELETE /sip/:room_id/:component_id/call.
-func (a *api) endCall(c *gin.Context) {
+func (a *roomAPI) endCall(c *gin.Context) {
 	id, component := room.ID(c.Param("room_id")), c.Param("component_id")
 	if err := a.Components.EndCall(c.Request.Context(), id, component); errors.Is(err, room.ErrComponentType) {
 		writeError(c.Writer, roomerr.Status(room.ErrComponentType), fmt.Sprintf("Component %s is not SIP component", component))
@@ -56,7 +56,7 @@ func (a *api) endCall(c *gin.Context) {
 }
 
 // getCall is GET /sip/:room_id/:component_id/call.
-func (a *api) getCall(c *gin.Context) {
+func (a *roomAPI) getCall(c *gin.Context) {
 	id, component := room.ID(c.Param("room_id")), c.Param("component_id")
 	status, err := room.PhonesOf(a.Components).Call(c.Request.Context(), id, component)
 	if err != nil {
@@ -67,7 +67,7 @@ func (a *api) getCall(c *gin.Context) {
 }
 
 // sendDTMF is POST /sip/:room_id/:component_id/dtmf.
-func (a *api) sendDTMF(c *gin.Context) {
+func (a *roomAPI) sendDTMF(c *gin.Context) {
 	id, component := room.ID(c.Param("room_id")), c.Param("component_id")
 	given, _ := paramsOf(c.Request).get("digits")
 	digits, _ := given.(string)
@@ -82,7 +82,7 @@ func (a *api) sendDTMF(c *gin.Context) {
 	noContent(c)
 }
 
-func (a *api) callFailed(c *gin.Context, id room.ID, component string, err error) {
+func (a *roomAPI) callFailed(c *gin.Context, id room.ID, component string, err error) {
 	texts := errorTexts{
 		{room.ErrComponentType, fmt.Sprintf("Component %s is not a SIP component", component)},
 		{room.ErrDTMF, fmt.Sprintf("'digits' must be a string of 1 to %d of the characters 0-9, *, #, A-D and comma", room.MaxDTMF)},

@@ -9,7 +9,7 @@ import (
 )
 
 // createStreamKey is POST /room/:room_id/peer/:id/stream_key.
-func (a *api) createStreamKey(c *gin.Context) {
+func (a *roomAPI) createStreamKey(c *gin.Context) {
 	r, claims, ok := a.findPeer(c)
 	if !ok {
 		return

@@ -11,23 +11,16 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/http/internal/livekit/phones"
-	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/internal/wire/operations"
 )
 
-// PhoneRooms are the rooms of the admission as phone calls name and create them.
-func (a *Admission) PhoneRooms() telephony.Rooms {
-	return phones.Rooms(func() rooms.Service { return a.Rooms() })
-}
-
 // phoneHandler returns the response's data, or nil for 204.
 type phoneHandler func(ctx context.Context, c *gin.Context) (any, error)
 
-func (a *api) telephonyRoutes(auth gin.IRoutes) {
+func (a *roomAPI) telephonyRoutes(auth gin.IRoutes) {
 	s := a.Telephony
 	route := func(method, path string, status int, handle phoneHandler) {
 		auth.Handle(method, "/telephony/"+path, func(c *gin.Context) { a.servePhones(c, status, handle) })
@@ -88,7 +81,7 @@ func withBody[Body any](handle func(context.Context, *gin.Context, Body) (any, e
 	}
 }
 
-func (a *api) servePhones(c *gin.Context, status int, handle phoneHandler) {
+func (a *roomAPI) servePhones(c *gin.Context, status int, handle phoneHandler) {
 	ctx, cancel := context.WithTimeout(c.Request.Context(), admitLimit)
 	defer cancel()
 	result, err := any(nil), telephony.ErrOff

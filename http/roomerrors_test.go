@@ -23,7 +23,7 @@ func TestErrorsWithoutATextOfTheRoute(t *testing.T) {
 		w := httptest.NewRecorder()
 		ctx, _ := gin.CreateTestContext(w)
 		ctx.Request = httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)
-		new(api).peerFailed(ctx, "r", "p", fmt.Errorf("room r: %w", c.err))
+		new(roomAPI).peerFailed(ctx, "r", "p", fmt.Errorf("room r: %w", c.err))
 		if got := fmt.Sprint(w.Code, " ", w.Body); got != c.want {
 			t.Errorf("%s, want %s", got, c.want)
 		}

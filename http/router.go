@@ -110,14 +110,29 @@ type Distribution interface {
 	NodesInCluster() int // connected visible nodes and this one; 0 when not distributed
 }
 
-// api holds what the handlers share.
+// api routes and authenticates requests. Its capitalized fields are those of Options.
 type api struct {
-	Options
-	tokens          signer       // Tokens, or another node
-	uptime          func() int64 // whole seconds since the API was made
+	Sockets    *Sockets
+	Traffic    *Traffic
+	Pages      *Origins
+	Release    string
+	Ready      func() error
+	LiveKit    *LiveKit
+	Admission  *Admission
+	Telephony  *telephony.Service
+	Components room.ComponentService
+	Logger     *slog.Logger
+
+	token           apiToken
 	unauthenticated unauthenticatedBodies
-	wrongLinks      *wrongLinks
 	warnings        *logx.Repeats
+	errors          errorWriter
+
+	rooms    *roomAPI
+	call     *callAPI
+	whip     *whipAPI
+	files    *fileAPI
+	operator *operatorAPI
 }
 
 // New makes the handler of the public listener.
@@ -126,7 +141,7 @@ func New(opts Options) http.Handler {
 	return a.entry(a.routes())
 }
 
-func newAPI(opts Options) *api {
+func withDefaults(opts Options) Options {
 	if opts.Logger == nil {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -145,14 +160,28 @@ func newAPI(opts Options) *api {
 	if opts.Offers == nil {
 		opts.Offers = &OfferSessions{}
 	}
-	a := &api{Options: opts, tokens: opts.Tokens, uptime: startClock(), wrongLinks: new(wrongLinks), warnings: logx.NewRepeats(opts.Logger)}
-	if a.Archive == nil {
-		a.Archive = &archive.Archive{Own: archive.Node{Address: a.Host, Streams: a.recordings(), Live: a.appends}, Logger: a.Logger}
+	return opts
+}
+
+func newAPI(opts Options) *api {
+	o := withDefaults(opts)
+	a := &api{
+		Sockets: o.Sockets, Traffic: o.Traffic, Pages: o.Pages, Release: o.Release, Ready: o.Ready, LiveKit: o.LiveKit,
+		Admission: o.Admission, Telephony: o.Telephony, Components: o.Components, Logger: o.Logger,
+		token: apiToken{Token: o.Token, OldToken: o.OldToken}, warnings: logx.NewRepeats(o.Logger),
 	}
+	addresses := roomAddresses{Host: o.Host, PeerAddress: o.PeerAddress, NodeOfRoom: o.NodeOfRoom}
+	urls := urlSigner{Tokens: o.Tokens, RequireSignedURLs: o.RequireSignedURLs, token: a.token}
+	a.errors = errorWriter{Logger: o.Logger, warnings: a.warnings, token: a.token, addresses: addresses}
+	a.operator = newOperatorAPI(o, a.errors)
+	a.files = newFileAPI(o, a.errors, urls)
+	a.rooms = newRoomAPI(o, a.errors, a.operator.hasStateFile())
+	a.call = newCallAPI(o, a.errors, urls, a.files.Archive)
+	a.whip = newWHIPAPI(o, a.warnings, addresses)
 	return a
 }
 
-// routes is the whole route table.
+// routes joins the route tables of the handler types.
 func (a *api) routes() *gin.Engine {
 	gin.SetMode(gin.ReleaseMode)
 	r := gin.New()
@@ -161,69 +190,14 @@ func (a *api) routes() *gin.Engine {
 	r.NoRoute(notFound)
 	r.Use(a.timeRoute)
 
-	r.GET("/livez", a.livez)
-	r.GET("/readyz", a.readyz)
-
-	auth := r.Group("/", acceptJSON, a.bearer, a.checkFields)
-	auth.GET("/health", a.health)
+	auth := r.Group("/", acceptJSON, a.token.bearer, a.checkFields)
 	auth.GET("/validate", validateCredentials)
-	auth.POST("/room", a.createRoom)
-	auth.GET("/room", a.listRooms)
-	auth.GET("/room/:room_id", a.showRoom)
-	auth.DELETE("/room/:room_id", a.deleteRoom)
-	if a.Peers != nil && a.Tokens != nil {
-		auth.POST("/room/:room_id/peer", a.addPeer)
-		auth.DELETE("/room/:room_id/peer/:id", a.deletePeer)
-		auth.POST("/room/:room_id/peer/:id/stream_key", a.createStreamKey)
-		auth.POST("/room/:room_id/peer/:id/refresh_token", a.refreshToken)
-		auth.POST("/room/:room_id/peer/:id/subscribe_peer", func(c *gin.Context) { moderate(subscribePeerAction)(a, c) })
-		auth.POST("/room/:room_id/peer/:id/subscribe_tracks", func(c *gin.Context) { moderate(subscribeTracksAction)(a, c) })
-		auth.POST("/room/:room_id/peer/:id/unsubscribe_peer", func(c *gin.Context) { moderate(unsubscribing(subscribePeerAction))(a, c) })
-		auth.POST("/room/:room_id/peer/:id/unsubscribe_tracks", func(c *gin.Context) { moderate(unsubscribing(subscribeTracksAction))(a, c) })
-		auth.POST("/room/:room_id/invitation", a.createInvitation)
-		moderationRoutes(auth, "/room/:room_id", func(handle func(*api, *gin.Context)) gin.HandlerFunc {
-			return func(c *gin.Context) { handle(a, c) }
-		})
-		invited := a.forInvitations()
-		invited.callRoutes(r)
-		a.hostRoutes(auth, r, invited)
+	a.rooms.routes(auth)
+	if a.rooms.servesPeers() {
+		a.call.routes(r)
 	}
-	if a.Components != nil {
-		auth.POST("/room/:room_id/component", a.addComponent)
-		auth.DELETE("/room/:room_id/component/:id", a.deleteComponent)
-		auth.POST("/room/:room_id/component/:id/subscribe", a.subscribe)
-		auth.POST("/sip/:room_id/:component_id/call", a.dial)
-		auth.DELETE("/sip/:room_id/:component_id/call", a.endCall)
-		auth.GET("/sip/:room_id/:component_id/call", a.getCall)
-		auth.POST("/sip/:room_id/:component_id/dtmf", a.sendDTMF)
-	}
-	a.telephonyRoutes(auth)
-	a.clusterRoutes(auth)
-	a.nodeRoutes(auth)
-	a.overviewRoutes(auth)
-	a.roomPageRoutes(auth)
-	a.measurementRoutes(auth)
-	a.callReportRoutes(auth)
-	a.eventRoutes(auth)
-	auth.GET("/recording", a.listRecordings)
-	auth.DELETE("/recording/:recording_id", a.deleteRecording)
-	r.GET("/recording/:recording_id/:filename", a.recordingFile)
-	r.GET("/hls/:room_id/:filename", a.hlsFile)
-	if a.Tokens != nil {
-		auth.POST("/recording/:recording_id/url", a.signRecording)
-		auth.POST("/hls/:room_id/url", a.signStream)
-		r.GET("/recording/:recording_id"+signedFile, a.recordingFile)
-		r.GET("/hls/:room_id"+signedFile, a.hlsFile)
-	}
-	a.localRecordingRoutes(r, auth)
-	auth.GET("/backup", a.backup)
-	if a.RetryWebhooks != nil {
-		auth.POST("/webhooks/retry", a.retryWebhooks)
-	}
-	if a.LogLevel != nil {
-		auth.GET("/log/level", a.showLogLevel)
-		auth.PUT("/log/level", a.setLogLevel)
-	}
+	a.files.routes(r, auth)
+	a.operator.routes(r, auth)
 	a.pageRoutes(r)
 	return r
 }

@@ -27,6 +27,13 @@ const signedFile = "/signed/:signature/:filename"
 // indexPlaylist is the file that players begin with.
 const indexPlaylist = "index.m3u8"
 
+// urlSigner signs the URLs of files, and checks the requests for them.
+type urlSigner struct {
+	Tokens            *token.Signer
+	RequireSignedURLs bool
+	token             apiToken
+}
+
 // resource is what one signature opens.
 type resource struct {
 	folder []string // segments of the path
@@ -35,7 +42,7 @@ type resource struct {
 }
 
 // isPublic reports whether clients may read a resource without a signature or the API token.
-func (a *api) isPublic(r resource) bool { return r.stream && !a.RequireSignedURLs }
+func (s urlSigner) isPublic(r resource) bool { return r.stream && !s.RequireSignedURLs }
 
 func (r resource) signed() []string { return append([]string{r.file}, r.folder...) }
 
@@ -50,8 +57,8 @@ func (r resource) path(more ...string) (path string) {
 }
 
 // signedPath is the path of a file of a resource, with a signature.
-func (a *api) signedPath(r resource, file string, until time.Time) string {
-	return r.path("signed", a.Tokens.SignURL(until, r.signed()...), file)
+func (s urlSigner) signedPath(r resource, file string, until time.Time) string {
+	return r.path("signed", s.Tokens.SignURL(until, r.signed()...), file)
 }
 
 type signedURLJSON struct {
@@ -62,10 +69,10 @@ type signedURLJSON struct {
 }
 
 // writeSignedURL responds with the signed URL of a file at an address.
-func (a *api) writeSignedURL(c *gin.Context, address string, r resource, file string, until time.Time) {
-	path := a.signedPath(r, file, until)
+func (s urlSigner) writeSignedURL(c *gin.Context, address string, r resource, file string, until time.Time) {
+	path := s.signedPath(r, file, until)
 	writeJSON(c.Writer, http.StatusCreated, data{signedURLJSON{
-		URL: access.PublicScheme(c.Request) + "://" + address + path, Path: path, ExpiresAt: until, Required: !a.isPublic(r),
+		URL: access.PublicScheme(c.Request) + "://" + address + path, Path: path, ExpiresAt: until, Required: !s.isPublic(r),
 	}})
 }
 
@@ -93,17 +100,17 @@ type viewer struct {
 
 // admit checks that a request may read a resource: by its signature, by the API token, or
 // because the resource is public. Otherwise it responds and returns false.
-func (a *api) admit(c *gin.Context, r resource) (v viewer, ok bool) {
+func (s urlSigner) admit(c *gin.Context, r resource) (v viewer, ok bool) {
 	signature, signed := c.Params.Get("signature")
 	var err error
 	if signed {
-		if v.until, err = a.Tokens.VerifyURL(signature, time.Now(), r.signed()...); err == nil {
+		if v.until, err = s.Tokens.VerifyURL(signature, time.Now(), r.signed()...); err == nil {
 			return v, true
 		}
-	} else if a.isPublic(r) {
+	} else if s.isPublic(r) {
 		return viewer{}, true
 	}
-	switch fault := a.tokenFault(c.Request); {
+	switch fault := s.token.tokenFault(c.Request); {
 	case fault == "":
 		return viewer{byToken: true}, true
 	case errors.Is(err, token.ErrExpired):

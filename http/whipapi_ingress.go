@@ -11,12 +11,12 @@ import (
 )
 
 // hasIngressKey reports whether a WHIP request has the key of one of LiveKit's ingresses as its token.
-func (a *api) hasIngressKey(r *http.Request) bool {
+func (a *whipAPI) hasIngressKey(r *http.Request) bool {
 	return a.LiveKit != nil && ingress.IsKey(bearerToken(r))
 }
 
 // authenticateEncoder returns nil after an error response. The key is valid for its room and its peer only.
-func (a *api) authenticateEncoder(w http.ResponseWriter, r *http.Request, path []string) (*ingress.Encoder, token.Claims) {
+func (a *whipAPI) authenticateEncoder(w http.ResponseWriter, r *http.Request, path []string) (*ingress.Encoder, token.Claims) {
 	claims := token.Claims{Room: path[0]}
 	e, err := a.LiveKit.Ingress.Authenticate(r.Context(), bearerToken(r), true)
 	if watch, _, _ := a.offerPath(r.URL.Path); err == nil && (watch || e.RoomID() != room.ID(claims.Room)) {
@@ -41,7 +41,7 @@ func (a *api) authenticateEncoder(w http.ResponseWriter, r *http.Request, path [
 
 // takeIngressOffer is takeOffer with such a key. It checks the offer first, so that an invalid one adds
 // neither a room nor a peer.
-func (a *api) takeIngressOffer(ctx context.Context, w http.ResponseWriter, r *http.Request, path []string) {
+func (a *whipAPI) takeIngressOffer(ctx context.Context, w http.ResponseWriter, r *http.Request, path []string) {
 	e, claims := a.authenticateEncoder(w, r, path)
 	if e == nil {
 		return
@@ -72,24 +72,5 @@ func (a *api) takeIngressOffer(ctx context.Context, w http.ResponseWriter, r *ht
 		if a.answerOffer(ctx, w, r, request, o, offer); first && !o.ended() {
 			e.Follow(request.claims.Peer, o.over)
 		}
-	}
-}
-
-// adopt sets the peer's metadata, and reports whether it had none. Later sessions keep them, because they have its sid.
-func (o *offerer) adopt(metadata []byte) (first bool) {
-	o.negotiating.Lock()
-	defer o.negotiating.Unlock()
-	if first = o.metadata == nil; first {
-		o.metadata = metadata
-	}
-	return first
-}
-
-func (o *offerer) ended() bool {
-	select {
-	case <-o.over:
-		return true
-	default:
-		return false
 	}
 }

@@ -16,7 +16,6 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/sockets"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/budget"
 	"github.com/fjord-media/fjord/room"
 )
@@ -36,28 +35,6 @@ type offerRequest struct {
 	watch   bool // WHEP
 	claims  token.Claims
 	session string // from its URL; "": whichever the peer has
-}
-
-// offerPath says whether a path is of WHIP or WHEP, and what follows: the room, and for a session
-// the peer and its id.
-func (a *api) offerPath(path string) (watch bool, rest []string, ok bool) {
-	if !strings.Contains(path, "whip/") && !strings.Contains(path, "whep/") {
-		return false, nil, false
-	}
-	// A client that bypasses the proxy keeps the prefix of a Location.
-	parts := strings.Split(strings.Trim(strings.TrimPrefix(path, pathPrefix(a.Host)+"/"), "/"), "/")
-	if len(parts) < 2 || len(parts) > 4 || parts[0] != "whip" && parts[0] != "whep" {
-		return false, nil, false
-	}
-	return parts[0] == "whep", parts[1:], true
-}
-
-// pathPrefix is "/media" for the address "example.com/media".
-func pathPrefix(address string) string {
-	if _, prefix, _ := strings.Cut(address, "/"); strings.Trim(prefix, "/") != "" {
-		return "/" + strings.Trim(prefix, "/")
-	}
-	return ""
 }
 
 // offerOptions answers OPTIONS (RFC 9725 §4.2), which CORS sends without a token.
@@ -83,7 +60,7 @@ func offerMethods(path []string) string {
 }
 
 // authenticateOffer takes a peer token, a stream key or a join token.
-func (a *api) authenticateOffer(w http.ResponseWriter, r *http.Request, path []string) (token.Claims, bool) {
+func (a *whipAPI) authenticateOffer(w http.ResponseWriter, r *http.Request, path []string) (token.Claims, bool) {
 	scheme, text, _ := strings.Cut(strings.TrimSpace(r.Header.Get("Authorization")), " ")
 	if a.Admission != nil && token.IsJoin(bearerToken(r)) {
 		return a.findOfferer(w, r, path)
@@ -113,59 +90,14 @@ func (a *api) authenticateOffer(w http.ResponseWriter, r *http.Request, path []s
 }
 
 // refuseBearer also logs the refusal, because encoders show little of a response.
-func (a *api) refuseBearer(w http.ResponseWriter, r *http.Request, status int, text string, id room.ID) {
+func (a *whipAPI) refuseBearer(w http.ResponseWriter, r *http.Request, status int, text string, id room.ID) {
 	a.warnings.Log(slog.LevelWarn, fmt.Sprintf("bearer %.200s %.100s", text, id), "refused a WHIP or WHEP request", "reason", text,
 		"room_id", fmt.Sprintf("%.100s", id), "remote", r.RemoteAddr, "request_id", w.Header().Get("X-Request-Id"))
 	writeError(w, status, text)
 }
 
-// serveOffer answers all requests of both protocols.
-func (a *api) serveOffer(w http.ResponseWriter, r *http.Request, watch bool, path []string) {
-	w.Header().Set("Access-Control-Expose-Headers", "Location, Link, ETag, Accept-Post, Accept-Patch, Retry-After")
-	if r.Method == http.MethodOptions {
-		offerOptions(w, path)
-		return
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), offerLimit)
-	defer cancel()
-	offers := r.Method == http.MethodPost && len(path) == 1
-	if offers && a.Admission != nil && token.IsJoin(bearerToken(r)) {
-		a.takeSignedOffer(ctx, w, r, watch, path)
-		return
-	}
-	if offers && a.hasIngressKey(r) {
-		a.takeIngressOffer(ctx, w, r, path)
-		return
-	}
-	claims, ok := a.authenticateOffer(w, r, path)
-	if !ok {
-		return
-	}
-	if !offers && !a.withinBudget(ctx, w, claims, budget.Negotiations) {
-		return
-	}
-	request := offerRequest{watch: watch, claims: claims}
-	if namesSession(path) {
-		request.session = path[2]
-	}
-	switch {
-	case r.Method == http.MethodGet || r.Method == http.MethodHead:
-		w.Header().Set("Content-Type", sdpType) // by which a player recognizes a WHEP endpoint
-		w.WriteHeader(http.StatusNoContent)
-	case offers:
-		a.takeOffer(ctx, w, r, request)
-	case r.Method == http.MethodDelete && len(path) > 1:
-		a.endOffer(ctx, w, request)
-	case r.Method == http.MethodPatch && len(path) > 1:
-		a.patchOffer(ctx, w, r, request)
-	default:
-		w.Header().Set("Allow", offerMethods(path))
-		w.WriteHeader(http.StatusMethodNotAllowed)
-	}
-}
-
 // withinBudget waits for the peer's budget, or responds. A request without a peer changes nothing.
-func (a *api) withinBudget(ctx context.Context, w http.ResponseWriter, c token.Claims, k budget.Kind) bool {
+func (a *whipAPI) withinBudget(ctx context.Context, w http.ResponseWriter, c token.Claims, k budget.Kind) bool {
 	if c.Peer == "" {
 		return true
 	}
@@ -177,7 +109,7 @@ func (a *api) withinBudget(ctx context.Context, w http.ResponseWriter, c token.C
 	return err == nil
 }
 
-func (a *api) endOffer(ctx context.Context, w http.ResponseWriter, request offerRequest) {
+func (a *whipAPI) endOffer(ctx context.Context, w http.ResponseWriter, request offerRequest) {
 	o := a.Offers.find(request.claims)
 	if o != nil && o.endSession(request.session) || o == nil && a.endOfferElsewhere(ctx, request) {
 		w.WriteHeader(http.StatusOK)
@@ -186,7 +118,7 @@ func (a *api) endOffer(ctx context.Context, w http.ResponseWriter, request offer
 	writeError(w, http.StatusNotFound, "Peer "+request.claims.Peer+" is not connected")
 }
 
-func (a *api) endOfferElsewhere(ctx context.Context, request offerRequest) bool {
+func (a *whipAPI) endOfferElsewhere(ctx context.Context, request offerRequest) bool {
 	if a.EndSessionElsewhere != nil {
 		return a.EndSessionElsewhere(ctx, request.claims, request.session)
 	}
@@ -209,7 +141,7 @@ func readOfferBody(w http.ResponseWriter, r *http.Request, mediaType string) (st
 }
 
 // takeOffer connects the peer, or begins a session that replaces its earlier one.
-func (a *api) takeOffer(ctx context.Context, w http.ResponseWriter, r *http.Request, request offerRequest) {
+func (a *whipAPI) takeOffer(ctx context.Context, w http.ResponseWriter, r *http.Request, request offerRequest) {
 	text, ok := readOfferBody(w, r, sdpType)
 	if !ok {
 		return
@@ -221,7 +153,7 @@ func (a *api) takeOffer(ctx context.Context, w http.ResponseWriter, r *http.Requ
 }
 
 // offererOf checks an offer and finds or connects its peer. It returns nil after an error response.
-func (a *api) offererOf(ctx context.Context, w http.ResponseWriter, r *http.Request, request offerRequest, text string) (*offerer, checkedOffer) {
+func (a *whipAPI) offererOf(ctx context.Context, w http.ResponseWriter, r *http.Request, request offerRequest, text string) (*offerer, checkedOffer) {
 	if !a.withinBudget(ctx, w, request.claims, budget.Joins) {
 		return nil, checkedOffer{}
 	}
@@ -237,7 +169,7 @@ func (a *api) offererOf(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	return o, offer
 }
 
-func (a *api) answerOffer(ctx context.Context, w http.ResponseWriter, r *http.Request, request offerRequest, o *offerer, offer checkedOffer) {
+func (a *whipAPI) answerOffer(ctx context.Context, w http.ResponseWriter, r *http.Request, request offerRequest, o *offerer, offer checkedOffer) {
 	id := room.ID(request.claims.Room)
 	if offer.origin = r.URL.Query().Get("origin"); request.watch && offer.origin == "" {
 		offer.origin = a.oldestSource(ctx, id)
@@ -255,13 +187,13 @@ func (a *api) answerOffer(ctx context.Context, w http.ResponseWriter, r *http.Re
 	w.Header().Set("Accept-Patch", fragmentType)
 	// OBS takes a relative URL for the whole path.
 	protocol := map[bool]string{false: "/whip/", true: "/whep/"}[request.watch]
-	w.Header().Set("Location", pathPrefix(a.Host)+protocol+url.PathEscape(string(id))+"/"+url.PathEscape(request.claims.Peer)+"/"+session.id)
+	w.Header().Set("Location", pathPrefix(a.addresses.Host)+protocol+url.PathEscape(string(id))+"/"+url.PathEscape(request.claims.Peer)+"/"+session.id)
 	w.WriteHeader(http.StatusCreated)
 	_, _ = io.WriteString(w, answer)
 }
 
 // joinOfferer connects a peer that has no session on this node, or responds with an error.
-func (a *api) joinOfferer(ctx context.Context, w http.ResponseWriter, r *http.Request, request offerRequest, fault error) *offerer {
+func (a *whipAPI) joinOfferer(ctx context.Context, w http.ResponseWriter, r *http.Request, request offerRequest, fault error) *offerer {
 	id := room.ID(request.claims.Room)
 	peer, known := a.peerOf(ctx, request.claims)
 	switch {
@@ -307,7 +239,7 @@ func offersOverHTTP(p room.Peer) bool {
 	return metadata.Client == clientWHIP || metadata.Client == clientWHEP
 }
 
-func (a *api) refuseNegotiation(ctx context.Context, w http.ResponseWriter, id room.ID, err error) {
+func (a *whipAPI) refuseNegotiation(ctx context.Context, w http.ResponseWriter, id room.ID, err error) {
 	switch {
 	case errors.Is(err, errNobodyThere):
 		w.Header().Set("Retry-After", "2")
@@ -353,7 +285,7 @@ func refuseOffer(w http.ResponseWriter, fault error) {
 	writeError(w, http.StatusBadRequest, fmt.Sprintf("Invalid offer: %.300v", fault))
 }
 
-func (a *api) peerOf(ctx context.Context, c token.Claims) (room.Peer, bool) {
+func (a *whipAPI) peerOf(ctx context.Context, c token.Claims) (room.Peer, bool) {
 	r, _ := a.Rooms.Get(ctx, room.ID(c.Room)) // a join reports the error
 	if i := slices.IndexFunc(r.Peers, func(p room.Peer) bool { return p.ID == c.Peer }); i >= 0 {
 		return r.Peers[i], true
@@ -362,7 +294,7 @@ func (a *api) peerOf(ctx context.Context, c token.Claims) (room.Peer, bool) {
 }
 
 // oldestSource is who has published for longest.
-func (a *api) oldestSource(ctx context.Context, id room.ID) string {
+func (a *whipAPI) oldestSource(ctx context.Context, id room.ID) string {
 	r, err := a.Rooms.Get(ctx, id)
 	if err != nil {
 		return ""
@@ -380,7 +312,7 @@ func (a *api) oldestSource(ctx context.Context, id room.ID) string {
 	return ""
 }
 
-func (a *api) offerFailed(ctx context.Context, w http.ResponseWriter, r *http.Request, id room.ID, err error) {
+func (a *whipAPI) offerFailed(ctx context.Context, w http.ResponseWriter, r *http.Request, id room.ID, err error) {
 	switch {
 	case refuseEntry(w, err):
 		return
@@ -395,8 +327,8 @@ func (a *api) offerFailed(ctx context.Context, w http.ResponseWriter, r *http.Re
 		return
 	case errors.Is(err, room.ErrNotFound) && a.RoomElsewhere != nil:
 		address, elsewhere, failed := a.RoomElsewhere(ctx, id)
-		if failed == nil && !elsewhere && unexported.Of[room.Service](a.Options) != nil { // a stream key follows its room too
-			_, address, elsewhere = a.nodeOf(ctx, id)
+		if failed == nil && !elsewhere && a.followsMerges { // a stream key follows its room too
+			_, address, elsewhere = a.addresses.nodeOf(ctx, id)
 		}
 		if failed == nil && elsewhere {
 			w.Header().Set("Location", elsewhereURL(r, address))

@@ -30,7 +30,7 @@ func bearerToken(r *http.Request) string {
 }
 
 // readOfferToken verifies the join token of a WHIP or WHEP request.
-func (a *api) readOfferToken(r *http.Request, path []string) (joinRequest, error) {
+func (a *whipAPI) readOfferToken(r *http.Request, path []string) (joinRequest, error) {
 	request, err := a.Admission.read(bearerToken(r))
 	if request.expired && namesSession(path) {
 		err = nil
@@ -42,7 +42,7 @@ func (a *api) readOfferToken(r *http.Request, path []string) (joinRequest, error
 }
 
 // findOfferer authenticates a request that has a join token and is no offer, or responds.
-func (a *api) findOfferer(w http.ResponseWriter, r *http.Request, path []string) (token.Claims, bool) {
+func (a *whipAPI) findOfferer(w http.ResponseWriter, r *http.Request, path []string) (token.Claims, bool) {
 	request, err := a.readOfferToken(r, path)
 	if err == nil && len(path) == 1 {
 		return token.Claims{Room: path[0]}, true
@@ -63,7 +63,7 @@ func (a *api) findOfferer(w http.ResponseWriter, r *http.Request, path []string)
 
 // takeSignedOffer is takeOffer with a join token. It checks the offer first, so that an invalid one
 // adds neither a room nor a peer.
-func (a *api) takeSignedOffer(ctx context.Context, w http.ResponseWriter, r *http.Request, watch bool, path []string) {
+func (a *whipAPI) takeSignedOffer(ctx context.Context, w http.ResponseWriter, r *http.Request, watch bool, path []string) {
 	signed, err := a.readOfferToken(r, path)
 	if err != nil {
 		a.refuseJoinToken(w, r, room.ID(path[0]), err)
@@ -103,7 +103,7 @@ func (a *api) takeSignedOffer(ctx context.Context, w http.ResponseWriter, r *htt
 }
 
 // addOfferingGuest adds the peer of a request that has a guest's token.
-func (a *api) addOfferingGuest(ctx context.Context, r *http.Request) error {
+func (a *whipAPI) addOfferingGuest(ctx context.Context, r *http.Request) error {
 	peer, _ := a.Sockets.Tokens.Read(bearerToken(r), time.Now()) // it may be a stream key or a join token
 	if peer.Guest == nil || a.Admission == nil {
 		return nil
@@ -115,8 +115,8 @@ func (a *api) addOfferingGuest(ctx context.Context, r *http.Request) error {
 }
 
 // redirectOffer responds, and reports true, if the room is on another node.
-func (a *api) redirectOffer(w http.ResponseWriter, r *http.Request, id room.ID) bool {
-	_, address, elsewhere := a.nodeOf(r.Context(), id)
+func (a *whipAPI) redirectOffer(w http.ResponseWriter, r *http.Request, id room.ID) bool {
+	_, address, elsewhere := a.addresses.nodeOf(r.Context(), id)
 	if elsewhere {
 		w.Header().Set("Location", elsewhereURL(r, address))
 		w.WriteHeader(http.StatusTemporaryRedirect)
@@ -124,7 +124,7 @@ func (a *api) redirectOffer(w http.ResponseWriter, r *http.Request, id room.ID) 
 	return elsewhere
 }
 
-func (a *api) refuseJoinToken(w http.ResponseWriter, r *http.Request, id room.ID, err error) {
+func (a *whipAPI) refuseJoinToken(w http.ResponseWriter, r *http.Request, id room.ID, err error) {
 	if refuseEntry(w, err) {
 		return
 	}

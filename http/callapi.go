@@ -1,0 +1,69 @@
+package httpapi
+
+import (
+	"log/slog"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/unexported"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/services/archive"
+	"github.com/fjord-media/fjord/internal/services/hostrec"
+	"github.com/fjord-media/fjord/room"
+)
+
+// callAPI serves the call page below /call/. Its capitalized fields are those of Options.
+type callAPI struct {
+	Rooms          room.Service
+	Peers          room.PeerService
+	Components     room.ComponentService
+	ComponentsUsed []string
+	Tokens         *token.Signer
+	Admission      *Admission
+	Archive        *archive.Archive
+	Recorder       hostrec.Recorder
+	Events         Events
+	Logger         *slog.Logger
+
+	wrongLinks wrongLinks
+	warnings   *logx.Repeats
+	addresses  roomAddresses
+	urls       urlSigner
+	errors     errorWriter
+}
+
+func newCallAPI(o Options, errs errorWriter, urls urlSigner, recordings *archive.Archive) *callAPI {
+	a := &callAPI{
+		Rooms: o.Rooms, Peers: o.Peers, Components: o.Components, ComponentsUsed: o.ComponentsUsed,
+		Tokens: o.Tokens, Admission: o.Admission, Archive: recordings, Recorder: o.Recorder, Events: o.Events, Logger: o.Logger,
+		warnings: errs.warnings, addresses: errs.addresses, urls: urls, errors: errs,
+	}
+	if invited := unexported.Of[room.Service](o); invited != nil {
+		a.Rooms = invited
+		a.Peers, _ = invited.(room.PeerService)
+		a.Components, _ = invited.(room.ComponentService)
+	}
+	return a
+}
+
+// routes adds the routes that take an invitation in place of the API token.
+func (a *callAPI) routes(r gin.IRoutes) {
+	r.POST(joinPath, a.joinCall)
+	r.POST(callPrefix+"info", a.callInfo)
+	r.POST(callPrefix+"peer/:id/remove", a.asHost("remove a peer", a.removeGuest))
+	r.POST(callPrefix+"peer/:id/track/:track_id/mute", a.asHost("mute a track", a.muteGuest(true)))
+	r.POST(callPrefix+"peer/:id/track/:track_id/unmute", a.asHost("unmute a track", a.muteGuest(false)))
+	r.POST(callPrefix+"recording/start", a.asHost("start a recording", a.startRecording))
+	r.POST(callPrefix+"recording/stop", a.asHost("stop a recording", a.stopRecording))
+	r.POST(callPrefix+"recordings", a.listHostRecordings)
+	r.POST(callPrefix+"recordings/:id", a.showHostRecording)
+	r.GET(callPrefix+"recordings/:room_id/:id/:part"+signedFile, a.hostRecordingFile)
+	r.POST(callPrefix+"end", a.asHost("end the meeting", a.endMeeting))
+	r.POST(callPrefix+"meeting", a.showMeetingToHost)
+	r.POST(callPrefix+"settings", a.hostTool(admit.Configure))
+	for tool, below := range toolPaths() {
+		r.POST(callPrefix+below+string(tool), a.hostTool(tool))
+	}
+}

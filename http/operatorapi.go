@@ -1,0 +1,62 @@
+package httpapi
+
+import (
+	"io"
+	"log/slog"
+
+	"github.com/gin-gonic/gin"
+)
+
+// operatorAPI serves health checks, the state and maintenance of the cluster, events and reports. Its
+// capitalized fields are those of Options.
+type operatorAPI struct {
+	Distribution  Distribution
+	Version       string
+	GitCommit     string
+	Ready         func() error
+	Cluster       ClusterView
+	Overview      Overviewer
+	RoomPages     RoomPager
+	Measurements  Measurements
+	Events        Events
+	PeerTypes     bool
+	CallReports   CallReports
+	OpenBackup    func() (io.ReadCloser, int64, error)
+	Backup        func() ([]byte, error)
+	RetryWebhooks WebhookRetrier
+	LogLevel      LogLevel
+	Logger        *slog.Logger
+
+	uptime func() int64 // whole seconds since the API was made
+	errors errorWriter
+}
+
+func newOperatorAPI(o Options, errs errorWriter) *operatorAPI {
+	return &operatorAPI{
+		Distribution: o.Distribution, Version: o.Version, GitCommit: o.GitCommit, Ready: o.Ready,
+		Cluster: o.Cluster, Overview: o.Overview, RoomPages: o.RoomPages, Measurements: o.Measurements,
+		Events: o.Events, PeerTypes: o.PeerTypes, CallReports: o.CallReports, OpenBackup: o.OpenBackup, Backup: o.Backup,
+		RetryWebhooks: o.RetryWebhooks, LogLevel: o.LogLevel, Logger: o.Logger, uptime: startClock(), errors: errs,
+	}
+}
+
+// routes adds the probes to r, and the other routes to auth.
+func (a *operatorAPI) routes(r, auth gin.IRoutes) {
+	r.GET("/livez", a.livez)
+	r.GET("/readyz", a.readyz)
+	auth.GET("/health", a.health)
+	a.clusterRoutes(auth)
+	a.overviewRoutes(auth)
+	a.roomPageRoutes(auth)
+	a.measurementRoutes(auth)
+	a.callReportRoutes(auth)
+	a.eventRoutes(auth)
+	auth.GET("/backup", a.backup)
+	if a.RetryWebhooks != nil {
+		auth.POST("/webhooks/retry", a.retryWebhooks)
+	}
+	if a.LogLevel != nil {
+		auth.GET("/log/level", a.showLogLevel)
+		auth.PUT("/log/level", a.setLogLevel)
+	}
+}

@@ -1,0 +1,62 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/room"
+)
+
+// meetingRoutes adds each host tool for the backend.
+func (a *roomAPI) meetingRoutes(auth gin.IRoutes) {
+	const prefix = "/room/:room_id/"
+	auth.GET(prefix+"meeting", a.showMeeting)
+	auth.PATCH(prefix+"meeting", a.backendTool(admit.Configure))
+	for tool, below := range toolPaths() {
+		auth.POST(prefix+below+string(tool), a.backendTool(tool))
+	}
+}
+
+func (a *roomAPI) backendTool(tool admit.Tool) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		command, err := readCommand(tool, c.Param("id"), paramsOf(c.Request))
+		if err != nil {
+			writeError(c.Writer, http.StatusBadRequest, err.Error())
+			return
+		}
+		a.warnOfAbsent(c, command.Except)
+		a.apply(c, actionsOf(command)...)
+	}
+}
+
+// warnOfAbsent reports the first entry of except that matches no peer. That is not an error, because
+// a presenter may just have left.
+func (a *roomAPI) warnOfAbsent(c *gin.Context, except []string) {
+	if len(except) == 0 {
+		return
+	}
+	r, err := a.Rooms.Get(c.Request.Context(), room.ID(c.Param("room_id")))
+	if err != nil {
+		return // the command reports it
+	}
+	for i, name := range except {
+		if !slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return admit.Attendee{ID: p.ID, Identity: p.Identity.Subject}.Is(name) }) {
+			a.errors.warn(c, fmt.Sprintf("except[%d] is neither the id nor the identity of a peer in this room", i))
+			return
+		}
+	}
+}
+
+func (a *roomAPI) showMeeting(c *gin.Context) {
+	id := room.ID(c.Param("room_id"))
+	r, err := a.Rooms.Get(c.Request.Context(), id)
+	if err != nil {
+		a.errors.roomFailed(c, id, err)
+		return
+	}
+	writeJSON(c.Writer, http.StatusOK, data{meetingToJSON(r)})
+}
