@@ -34,12 +34,12 @@ func documentedDifferences() []documentedDifference {
 			replaceText(`,"fishjam_address":"\*","node":"\*"`, ""),
 		},
 		{
-			"docs/operate/state.md#persistent-rooms",
+			"docs/reference/state.md#persistent-rooms",
 			func(l layout, s transcriptStep) bool { return !l.spans() && s.restarts() },
 			withoutReportedPause,
 		},
 		{
-			"docs/operate/state.md#persistent-rooms", // a room whose last invitation has expired meanwhile
+			"docs/reference/state.md#persistent-rooms", // a room whose last invitation has expired meanwhile
 			func(l layout, s transcriptStep) bool { return !l.spans() && s.action == actionKill },
 			replaceText(`room_crashed (\S+)( \{"reason":"node_lost"\})?|room_deleted (\S+)( \{\})?`, "room_ended $1$3"),
 		},
