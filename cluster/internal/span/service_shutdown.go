@@ -164,14 +164,6 @@ func (s *Service) Evacuate(crashed bool) {
 	}
 }
 
-// isLast reports whether the rooms end with this node. A node that is connected but silent may be
-// alive, and would receive the deletions later.
-func (s *shared) isLast() bool {
-	return len(s.opts.Members.Select(func(n *membership.Node) bool {
-		return n.Spans && n.Connected && !n.Stopped && !s.members.heard[runOf(*n)].Stopping
-	})) == 0
-}
-
 // handOver moves rooms to other nodes, and waits for all nodes to know it. before runs with s.mu held.
 func (s *Service) handOver(ctx context.Context, ids []room.ID, before func()) {
 	if ctx.Err() != nil {
@@ -191,36 +183,37 @@ func (s *Service) handOver(ctx context.Context, ids []room.ID, before func()) {
 	})
 }
 
-// interrupt has the clients of a part reconnect, without reporting them as disconnected. s.mu is held.
-func (s *mediaNode) interrupt(p *part) {
-	for peer, c := range p.connections {
-		s.replica.Interrupt(p.id, peer, time.Now())
-		if c.endsBecause(room.NodeLost); !c.followsWarnings() || len(p.joining[peer]) > 0 {
-			c.Close(closeRestart, s.placer.reconnectReason(p, c))
-		}
+// UnsharedRooms lists the persistent rooms, unless a node that stays has them in its state file.
+func (s *Service) UnsharedRooms() []room.ID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	keepers := s.opts.Members.Select(func(n *membership.Node) bool {
+		m, heard := s.members.heard[runOf(*n)]
+		return heard && n.Connected && n.Info.Stores && !m.Starting && !m.Draining && !m.Stopping && !m.Unwritable
+	})
+	if len(keepers) > 0 && !s.replica.OnlyCopy() {
+		return nil
 	}
-	for _, sockets := range p.joining {
-		for _, c := range sockets {
-			c.interrupted = true
-			c.endsBecause(room.NodeLost)
-			c.Close(closeRestart, reasonMoved)
-		}
-	}
-	s.schedule(p.id)
+	return s.replica.Select(func(id room.ID, _ replica.Node) bool { return s.replica.Persistent(id) })
 }
 
-// reconnectReason names another node to a client that has not moved in time. Without a load balancer,
-// it may know only this node's address. s.mu is held.
-func (s *placer) reconnectReason(p *part, c *connection) string {
-	if s.evacuated && s.isLast() {
-		return reasonRestart
+// EachRemainingPeer names the kind of each peer that Remaining counts. note must not call the Service.
+func (s *Service) EachRemainingPeer(note func(kind string, id room.ID)) {
+	for id, sockets := range s.signaling.websockets.forwardedRooms(locked(s.shared, s.sameAddressNodes)) {
+		for range sockets {
+			note("websockets with media on another node", id)
+		}
 	}
-	if !c.resumes || !s.Draining() {
-		return reasonMoved
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id, p := range s.media.parts {
+		for _, c := range p.connections {
+			if c.client.Local == nil { // its host names it
+				note(c.drainKind(s.moving), id)
+			}
+		}
+		for range p.joining {
+			note("clients that are joining", id)
+		}
 	}
-	target, found := s.moveTarget(p, c)
-	if address := s.addressHint(target.Address); found && address != "" && address != s.opts.Address {
-		return reasonMovedTo(address)
-	}
-	return reasonMoved
 }

@@ -9,51 +9,6 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// componentChanged has the records updated, or a new owner would continue from an earlier state.
-func (s *mediaNode) componentChanged(id room.ID) {
-	s.mu.Lock()
-	defer s.unlock()
-	s.schedule(id)
-}
-
-// atHome does something with the part of a room that this node owns.
-func (s *mediaNode) atHome(ctx context.Context, id room.ID, do func(*part) error) error {
-	p, err := s.holdPart(id)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		p.requests--
-		s.schedule(id)
-	}()
-	p.work.Lock()
-	defer p.work.Unlock()
-	if err := s.reconcile(ctx, p); err != nil {
-		return err
-	}
-	if err := do(p); err != nil {
-		return err
-	}
-	return s.reconcile(ctx, p)
-}
-
-// holdPart keeps the part of an idle room for a request.
-func (s *mediaNode) holdPart(id room.ID) (*part, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch owner, exists := s.replica.Home(id); {
-	case !exists:
-		return nil, fmt.Errorf("room %s: %w", id, room.ErrNotFound)
-	case owner != s.opts.Self:
-		return nil, fmt.Errorf("room %s on %s: %w", id, owner.Name(), room.ErrUnreachable)
-	}
-	p := s.partOf(id)
-	p.requests++
-	return p, nil
-}
-
 // withComponents is atHome for requests about components, which fail while those may still run on
 // the previous owner.
 func (s *Rooms) withComponents(ctx context.Context, id room.ID, do func(*part) error) error {
@@ -139,37 +94,4 @@ func (s *Rooms) Call(ctx context.Context, id room.ID, component string) (status 
 // SendDTMF implements room.Phones.
 func (s *Rooms) SendDTMF(ctx context.Context, id room.ID, component, digits string) error {
 	return s.withComponents(ctx, id, func(*part) error { return s.opts.Local.SendDTMF(ctx, id, component, digits) })
-}
-
-// notice is an event that no record of the replica shows.
-type notice struct {
-	Crashed  *room.ComponentCrashed `json:",omitzero"`
-	Playable *room.HLSPlayable      `json:",omitzero"`
-	// Only older releases read these two. This one takes them from the sender's broadcast.
-	Uploaded      *room.HLSUploaded      `json:",omitzero"`
-	UploadCrashed *room.HLSUploadCrashed `json:",omitzero"`
-}
-
-func noticeOf(e room.Event) *notice {
-	switch e := e.(type) {
-	case room.ComponentCrashed:
-		return &notice{Crashed: &e}
-	case room.HLSPlayable:
-		return &notice{Playable: &e}
-	case room.HLSUploaded:
-		return &notice{Uploaded: &e}
-	case room.HLSUploadCrashed:
-		return &notice{UploadCrashed: &e}
-	}
-	return nil
-}
-
-func (n *notice) event() room.Event {
-	switch {
-	case n.Crashed != nil:
-		return *n.Crashed
-	case n.Playable != nil:
-		return *n.Playable
-	}
-	return nil
 }

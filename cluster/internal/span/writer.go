@@ -8,6 +8,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -20,6 +21,13 @@ const (
 	// maxConfirmMargin has a write fail before a node that is cut off counts as alone.
 	maxConfirmMargin = 500 * time.Millisecond
 )
+
+// writer waits until a change is on a second node and on the disk.
+type writer struct {
+	*shared
+	startup *startup
+	overdue time.Time // since when no write has been confirmed; zero: the last one was
+}
 
 // write is replicate for a request of the backend, which also waits for this node's disk if the room is
 // persistent. room.ErrNotStored.
@@ -62,17 +70,6 @@ func (s *writer) Confirm(ctx context.Context, id room.ID) error {
 	return s.confirmRoom(ctx, id)
 }
 
-// Lag is the age of the oldest change that a node has not acknowledged, to within a second. It is 0 for
-// a node that is not connected, or whose rooms do not span.
-func (s *shared) Lag(name string) time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if m := s.members.byName[name]; m != nil {
-		return s.replica.Lag(m.node)
-	}
-	return 0
-}
-
 // confirmRoom is write for changes that were made earlier.
 func (s *writer) confirmRoom(ctx context.Context, id room.ID) error {
 	ticket := locked(s.shared, func() replica.Ticket { return s.replica.Reconfirm(id) })
@@ -109,4 +106,24 @@ func (s *writer) awaitConfirmation(ctx context.Context, id room.ID, first replic
 		}
 	}
 	return nil
+}
+
+// acknowledge turns the result of a request into room.ErrNotStored unless this node's disk has the
+// room's changes.
+func (s *writer) acknowledge(ctx context.Context, id room.ID, result error) error {
+	if result != nil && s.leavesToOtherDisks(id) {
+		return result
+	}
+	return room.AwaitStored(ctx, s.opts.Store, statestore.Records, id, result)
+}
+
+// leavesToOtherDisks reports whether this node may respond that a room exists, or is gone, although its
+// own disk lacks that. Otherwise a node that cannot write would fail requests about the rooms of others.
+func (s *writer) leavesToOtherDisks(id room.ID) bool {
+	return s.unwritable() && locked(s.shared, func() bool { return !s.owns(id) && s.replica.StoredElsewhere() })
+}
+
+// Discard deletes a room whose creation has failed with room.ErrUnconfirmed.
+func (s *writer) Discard(id room.ID) {
+	_ = locked(s.shared, func() error { return s.replica.Delete(id, false) }) // if it exists
 }

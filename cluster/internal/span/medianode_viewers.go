@@ -15,18 +15,6 @@ const (
 	maxPause       = 500 * time.Millisecond
 )
 
-// gatherChanges delays a scheduled reconciliation, the longer the more it costs.
-func (p *part) gatherChanges(ctx context.Context) {
-	viewers := p.viewers.Load()
-	if viewers < minAudience {
-		return
-	}
-	select {
-	case <-time.After(min(time.Duration(viewers)*pausePerViewer, maxPause)):
-	case <-ctx.Done():
-	}
-}
-
 // addViewer reports false if the part must be reconciled instead. p.work is held.
 func (s *mediaNode) addViewer(ctx context.Context, p *part, peer string) bool {
 	if _, known := p.peers[peer]; known || p.viewers.Load() < minAudience {

@@ -1,7 +1,6 @@
 package span
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -56,45 +55,4 @@ func (s *mediaNode) watchRelayLinks(now time.Time) {
 			s.interrupt(p)
 		}
 	}
-}
-
-// reachable is the set of nodes whose heartbeats arrive here, or at a node whose heartbeats do.
-func (ms *members) reachable() map[replica.Node]bool {
-	nodes := make(map[replica.Node]bool, len(ms.heard)+1)
-	for n, m := range ms.heard {
-		nodes[n] = true
-		for _, third := range m.Hears {
-			nodes[third] = true
-		}
-	}
-	return nodes
-}
-
-// isQuiet reports whether a connected node's heartbeats are late.
-func (ms *members) isQuiet(n replica.Node, now time.Time) bool {
-	m := ms.byName[n.Name()]
-	return m != nil && now.Sub(m.heardAt) > silenceLimit
-}
-
-// relayLinkSilent reports whether a relay link that is up has carried nothing for silenceLimit.
-func (s *shared) relayLinkSilent(n replica.Node) bool {
-	return !run.JustWoke(time.Second) && slices.ContainsFunc(s.opts.Relay.Trunks(), func(t room.Trunk) bool {
-		return t.Up && t.Node == n.Name() && t.Silence > silenceLimit
-	})
-}
-
-// outweighedBy finds a node that this one is cut off from, and that keeps its share of a call.
-func (s *shared) outweighedBy(id room.ID, now time.Time) (replica.Node, bool) {
-	weights := s.replica.Weights(id)
-	for n := range weights {
-		if at, known := s.members.cutOffAt[n]; known && now.After(at) && compareWeights(weights, n, s.opts.Self) > 0 {
-			return n, true
-		}
-	}
-	return "", false
-}
-
-// compareWeights is the same total order on all nodes.
-func compareWeights(weights map[replica.Node]int, a, b replica.Node) int {
-	return cmp.Or(cmp.Compare(weights[a], weights[b]), cmp.Compare(b, a))
 }

@@ -1,23 +1,19 @@
 package span
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
 // Clients take "not found" for final. So a node waits for updates that a token may have overtaken.
 // After its start it waits longer, for nodes that list it but that it does not list.
-const (
-	newsWait  = time.Second
-	startWait = 5 * time.Second
-)
+const newsWait = time.Second
 
 // joining is a websocket that wants to be a peer's connection.
 type joining struct {
@@ -48,117 +44,6 @@ func newJoining(id room.ID, peer string, client room.Client) joining {
 
 func (j joining) client() room.Client {
 	return room.Client{Dialect: j.Dialect, ID: j.ClientID, Agent: j.Agent, ResumeGrace: j.ResumeGrace}
-}
-
-// Join takes a peer's websocket to its media node. This node is its signaling node.
-// room.ErrUnreachable and room.ErrDraining mean that the client should reconnect.
-func (s *signalingNode) Join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
-	ticket := admit.TicketOf(sink)
-	// A client with JoinsMove may come before the balancer knows of a drain, and would join again after a refusal.
-	if locked(s.shared, func() bool {
-		return s.refusesClients() && (s.stopping || !ticket.JoinsMove && !ticket.Finishes) || s.media.hasWarned(id, peer)
-	}) {
-		return nil, fmt.Errorf("room %s: %w", id, room.ErrDraining)
-	}
-	client := room.ClientOf(sink)
-	var failed, declined []replica.Node
-	for {
-		p, err := s.startup.awaitPeer(ctx, id, peer)
-		if err != nil {
-			return nil, err
-		}
-		err = p.MayJoin(client.Agent, ticket, time.Now())
-		if err != nil {
-			return nil, fmt.Errorf("room %s: %w", id, err)
-		}
-		// The client may know before this node that its connection has moved.
-		moved := p.Presence.Target != "" && (!ticket.JoinsMove || len(failed) > 0)
-		if moved && p.Presence.Connected && !p.Presence.Interrupted && !locked(s.shared, func() bool { return s.replica.Lost(p.Presence.Seat) }) {
-			s.await(ctx, moveWait+s.opts.Members.MaxMargin(), func() bool {
-				p, _ = s.replica.Peer(id, peer)
-				return p.Presence.Target == ""
-			})
-		}
-		// Silence from before the peer connected means nothing, because a node without media pings rarely.
-		settled := time.Since(time.UnixMilli(p.Presence.Since)) > silenceLimit
-		if seat := p.Presence.Seat; p.Presence.Resumes && client.ID != "" && settled && s.relayLinkSilent(seat) {
-			failed = append(failed, seat) // its heartbeats take longer to show that
-		}
-		var mediaNode replica.Node
-		j := newJoining(id, peer, client)
-		j.Evicts = ticket.Replaces(p.Session.Value)
-		// After a failure, the nodes need a moment to agree on which of them are left.
-		if !s.await(ctx, takeoverWait, func() (found bool) {
-			s.replica.Demand(id)
-			mediaNode, found = s.placer.mediaNodeOf(&j, p, client, failed, declined)
-			j.Generation = s.replica.Stamp()
-			return found
-		}) {
-			return nil, fmt.Errorf("room %s: no node takes the peer: %w", id, room.ErrUnreachable)
-		}
-		var session room.PeerSession
-		if mediaNode == s.opts.Self {
-			session, err = s.media.joinMedia(ctx, j, sink)
-		} else {
-			session, err = s.websockets.open(ctx, mediaNode.Name(), j, sink)
-		}
-		if err == nil {
-			s.mu.Lock()
-			s.replica.SetSession(id, peer, ticket.Session)
-			if ticket.JoinsMove {
-				s.resumedAt = time.Now()
-			}
-			s.unlock()
-		}
-		if errors.Is(err, errFull) && j.Optional {
-			declined = append(declined, mediaNode)
-			continue
-		}
-		if !errors.Is(err, room.ErrUnreachable) && !errors.Is(err, room.ErrDraining) {
-			return session, err
-		}
-		// Evacuate ends the attempts in progress. Another media node would replace a session that the client can still resume.
-		if locked(s.shared, func() bool { return s.evacuated }) {
-			return nil, fmt.Errorf("room %s: %w", id, room.ErrDraining)
-		}
-		failed = append(failed, mediaNode)
-	}
-}
-
-// refusesClients is true for a draining node only if its clients can reach another one. s.mu is held.
-func (s *signalingNode) refusesClients() bool {
-	if s.stopping || !s.Draining() || s.opts.PeerHost == "" {
-		return s.stopping
-	}
-	for _, m := range s.members.heard {
-		if !m.Draining && !m.Starting {
-			return true
-		}
-	}
-	return false
-}
-
-// mediaNodeOf is where a websocket goes. It sets Region and Optional of j. s.mu is held.
-func (s *placer) mediaNodeOf(j *joining, p replica.Peer, client room.Client, failed, declined []replica.Node) (replica.Node, bool) {
-	j.Region = s.regionOf(p, client)
-	if client.OneOffer != nil || client.Local != nil {
-		return s.opts.Self, len(failed) == 0
-	}
-	failed = slices.Concat(failed, s.members.withoutDialect(client))
-	// Only the media node can tell whether the connection that it has is alive.
-	current, connected := p.Presence.Seat, p.Presence.Connected && !p.Presence.Interrupted
-	if _, heard := s.members.heard[current]; connected && (heard || current == s.opts.Self) && !slices.Contains(failed, current) {
-		return current, true
-	}
-	if client.Agent { // Opus crosses a relay link at a tenth of the cost of PCM
-		return s.opts.Self, !slices.Contains(failed, s.opts.Self)
-	}
-	c, found := s.choose(request{room: j.Room, region: j.Region, except: slices.Concat(s.members.unfitFor(p.Config()), s.replica.CannotMute(j.Room), failed), declined: declined})
-	if found {
-		j.Optional = !c.atLimit // so each node declines once at most, and a full cluster refuses no peer
-		s.commit(c, j.Room, j.Peer, forJoin)
-	}
-	return c.node, found
 }
 
 // joinMedia joins a websocket, of this node or another, to the media of this one.
@@ -244,4 +129,21 @@ func (s *mediaNode) connect(ctx context.Context, p *part, record replica.Peer, c
 		s.mover.ExpectReturn(string(p.id), record.ID, time.UnixMilli(was.Since), was.Seat != s.opts.Self || was.Interrupted)
 	}
 	return s.opts.Local.Join(ctx, p.id, record.ID, c)
+}
+
+func (s *mediaNode) newConnection(j joining, record replica.Peer, sink room.PeerSink) *connection {
+	c := &connection{PeerSink: sink, client: room.ClientOf(sink), generation: j.Generation, evicts: j.Evicts, openedAt: time.Now(), former: record.Presence.TrackSnapshots()}
+	c.region = cmp.Or(j.Region, record.Region.Value)
+	if r, ok := sink.(*remoteSocket); ok && j.Switches && !j.Agent && s.mover != nil {
+		c.switchable, c.checkpoint, c.ownTurn = r, j.Checkpoint, s.mover.TurnServers()
+	}
+	c.willResume = func() {
+		s.mu.Lock()
+		defer s.unlock()
+		if c.resumes = true; c.switchable != nil {
+			c.switchable.send(toSignalingNode{Resumes: true})
+		}
+		s.replica.WillResume(j.Room, j.Peer)
+	}
+	return c
 }

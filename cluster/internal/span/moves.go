@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"iter"
-	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
@@ -26,8 +25,6 @@ const (
 	// stallLimit replaces room.ResumeSilence for a client whose websocket the cluster has closed. Its
 	// silence is then the only sign that it is gone, and a busy device stalls for seconds.
 	stallLimit = 10 * time.Second
-	// trunkWait is how long after its hello a node is expected to get the rooms and its trunks.
-	trunkWait = 10 * time.Second
 )
 
 // mover is a Relay that carries calls through changes of their media nodes.
@@ -133,18 +130,6 @@ func (s *moves) AwaitMoves(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// expectsTarget reports whether a node has just connected that can take a connection once its trunks
-// are up. It is ready before that, and a rolling restart then stops the next node. s.mu is held.
-func (s *placer) expectsTarget(c *connection) bool {
-	unfit := s.unfitTargetsFor(c)
-	for _, m := range s.members.byName {
-		if time.Since(m.helloAt) < trunkWait && s.isTarget(m.node, unfit) {
-			return true
-		}
-	}
-	return false
-}
-
 // awaitWhileMoving is await, which also ends when no move from or to this node has run for moveStall.
 func (s *moves) awaitWhileMoving(ctx context.Context, limit time.Duration, holds func() bool) (finished bool) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -158,33 +143,6 @@ func (s *moves) awaitWhileMoving(ctx context.Context, limit time.Duration, holds
 		progress = progress || locked(s.shared, func() bool { return s.running > 0 || s.Failed > before.Failed || s.media.hasArrivals() })
 	}
 	return finished
-}
-
-// hasArrivals is called with s.mu held.
-func (s *mediaNode) hasArrivals() bool {
-	for _, p := range s.parts {
-		for _, joining := range p.joining {
-			if slices.ContainsFunc(joining, (*connection).Arrives) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// backsOff reports whether a connection waits after a failed move. The backoff protects a client that
-// cannot move, so it ends if the target has stopped or begun to drain. s.mu is held.
-func (s *placer) backsOff(c *connection, now time.Time) bool {
-	if now.Before(c.moveAfter) && !s.isTarget(c.failedTarget, s.unfitTargets("")) {
-		c.moveAfter, c.moveFailures = time.Time{}, c.moveFailures-1
-	}
-	return now.Before(c.moveAfter)
-}
-
-// isTarget is called with s.mu held.
-func (s *placer) isTarget(n replica.Node, unfit []replica.Node) bool {
-	_, heard := s.members.heard[n]
-	return heard && !slices.Contains(unfit, n)
 }
 
 // startMoves is called with s.mu held, at each tick.
@@ -251,25 +209,6 @@ func (s *moves) startMove(p *part, peer string, c *connection, target candidate,
 		request.Standbys = without(c.knownTurns(), target.Turn)
 	}
 	s.opts.Group.Go("move", func(ctx context.Context) error { s.move(ctx, p, c, target.node, request, why); return nil })
-}
-
-// moveTarget keeps a room's peers of one region together, until their target is full. s.mu is held.
-func (s *placer) moveTarget(p *part, c *connection) (candidate, bool) {
-	except := append(s.unfitTargetsFor(c), s.replica.CannotMute(p.id)...)
-	if p.moveRegion == c.region && s.isTarget(p.moveTarget, except) {
-		if previous := s.candidate(p.moveTarget, p.id); !previous.atLimit && !previous.Full {
-			return previous, true
-		}
-	}
-	return s.choose(request{room: p.id, region: c.region, except: except})
-}
-
-// addressHint is empty where clients reach the other nodes under the address that they have.
-func (s *shared) addressHint(address string) string {
-	if s.opts.PeerHost != "" {
-		return ""
-	}
-	return address
 }
 
 // reasonMovedTo is the close reason by which Fjord's client learns another address.
@@ -382,38 +321,3 @@ func (s *moves) takeMoveRequest(from string, r moveRequest) {
 		return admit(ctx, socket)
 	})
 }
-
-// admit takes over a connection.
-func (s *mediaNode) admit(ctx context.Context, from string, r moveRequest, sink room.PeerSink) (session room.PeerSession, err error) {
-	record, err := s.startup.awaitPeer(ctx, r.Room, r.Peer)
-	if err != nil {
-		return nil, err
-	}
-	c := s.newConnection(r.joining, record, sink)
-	c.arrives, c.resumes, c.standbys = true, r.SignalingNode == "", r.Standbys
-	p, err := s.reserve(r.joining, c)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { s.settle(p, r.Peer, c, session) }()
-	p.work.Lock()
-	err = s.reconcile(ctx, p)
-	p.work.Unlock()
-	if err != nil {
-		return nil, err
-	}
-	// Nodes of release 1528153 share the room only once this node has a peer of it.
-	s.await(ctx, newsWait+s.opts.Members.MaxMargin(), func() bool { return s.opts.Relay.Synced(string(r.Room)) })
-	err = s.mover.Admit(ctx, string(r.Room), r.Peer, from, r.ID, r.Offer, func() (err error) {
-		session, err = s.opts.Local.Join(ctx, r.Room, r.Peer, c)
-		return err
-	})
-	return session, err
-}
-
-// absentSocket stands for the websocket that a client is about to open.
-type absentSocket struct{ client room.Client }
-
-func (absentSocket) Send([]byte)           {}
-func (absentSocket) Close(int, string)     {}
-func (a absentSocket) Client() room.Client { return a.client }

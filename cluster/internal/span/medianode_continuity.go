@@ -45,3 +45,36 @@ func (s *mediaNode) dropFormerTracks(ctx context.Context, id room.ID, peer strin
 		}
 	}
 }
+
+// outliveWebsocket keeps the media of a peer whose signaling node is lost, while its packets arrive
+// and until it reconnects. ctx ends when it does, or when the peer is removed.
+func (s *mediaNode) outliveWebsocket(ctx context.Context, j joining, session room.PeerSession) {
+	room.StopProbing(session)
+	lostAt := time.Now()
+	ticker := time.NewTicker(beatPeriod)
+	defer ticker.Stop()
+	for time.Since(lostAt) < max(replica.ReconnectWait, j.ResumeGrace) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		if room.MediaSilence(session) >= max(stallLimit, j.ResumeGrace) && s.interruptSilent(j, lostAt) {
+			return
+		}
+	}
+}
+
+// interruptSilent reports false while another websocket of the peer is about to replace this one.
+func (s *mediaNode) interruptSilent(j joining, since time.Time) bool {
+	s.mu.Lock()
+	defer s.unlock()
+	p := s.parts[j.Room]
+	if p == nil || len(p.joining[j.Peer]) > 0 {
+		return p == nil
+	}
+	if c := p.connections[j.Peer]; c != nil && c.generation == j.Generation {
+		s.replica.Interrupt(j.Room, j.Peer, since)
+	}
+	return true
+}

@@ -19,9 +19,11 @@ type closer interface {
 
 type noCloser struct{}
 
-func (noCloser) Expired([]room.ID)             {}
+func (noCloser) Expired([]room.ID) {}
+
 func (noCloser) Precede(room.Event, time.Time) {}
-func (noCloser) Stopped(bool)                  {}
+
+func (noCloser) Stopped(bool) {}
 
 func (s *shared) closer() closer {
 	if c, ok := s.opts.Webhooks.(closer); ok {

@@ -1,0 +1,82 @@
+package span
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+// hasWarned reports whether a peer's next websocket belongs on another node. s.mu is held.
+func (s *mediaNode) hasWarned(id room.ID, peer string) bool {
+	p := s.parts[id]
+	return s.moving && p != nil && p.connections[peer] != nil && p.connections[peer].suggested != ""
+}
+
+// hasArrivals is called with s.mu held.
+func (s *mediaNode) hasArrivals() bool {
+	for _, p := range s.parts {
+		for _, joining := range p.joining {
+			if slices.ContainsFunc(joining, (*connection).Arrives) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// admit takes over a connection.
+func (s *mediaNode) admit(ctx context.Context, from string, r moveRequest, sink room.PeerSink) (session room.PeerSession, err error) {
+	record, err := s.startup.awaitPeer(ctx, r.Room, r.Peer)
+	if err != nil {
+		return nil, err
+	}
+	c := s.newConnection(r.joining, record, sink)
+	c.arrives, c.resumes, c.standbys = true, r.SignalingNode == "", r.Standbys
+	p, err := s.reserve(r.joining, c)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { s.settle(p, r.Peer, c, session) }()
+	p.work.Lock()
+	err = s.reconcile(ctx, p)
+	p.work.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	// Nodes of release 1528153 share the room only once this node has a peer of it.
+	s.await(ctx, newsWait+s.opts.Members.MaxMargin(), func() bool { return s.opts.Relay.Synced(string(r.Room)) })
+	err = s.mover.Admit(ctx, string(r.Room), r.Peer, from, r.ID, r.Offer, func() (err error) {
+		session, err = s.opts.Local.Join(ctx, r.Room, r.Peer, c)
+		return err
+	})
+	return session, err
+}
+
+// absentSocket stands for the websocket that a client is about to open.
+type absentSocket struct{ client room.Client }
+
+func (absentSocket) Send([]byte) {}
+
+func (absentSocket) Close(int, string) {}
+
+func (a absentSocket) Client() room.Client { return a.client }
+
+// interrupt has the clients of a part reconnect, without reporting them as disconnected. s.mu is held.
+func (s *mediaNode) interrupt(p *part) {
+	for peer, c := range p.connections {
+		s.replica.Interrupt(p.id, peer, time.Now())
+		if c.endsBecause(room.NodeLost); !c.followsWarnings() || len(p.joining[peer]) > 0 {
+			c.Close(closeRestart, s.placer.reconnectReason(p, c))
+		}
+	}
+	for _, sockets := range p.joining {
+		for _, c := range sockets {
+			c.interrupted = true
+			c.endsBecause(room.NodeLost)
+			c.Close(closeRestart, reasonMoved)
+		}
+	}
+	s.schedule(p.id)
+}
