@@ -244,14 +244,16 @@ func (s *moves) move(ctx context.Context, p *part, c *connection, target replica
 	}
 	s.mu.Lock()
 	defer s.unlock()
-	if s.running--; !slow.Stop() {
+	s.running--
+	if !slow.Stop() {
 		s.slow--
 	}
 	s.window.finished(err)
 	current := p.connections[r.Peer] // the client may have resumed here meanwhile
 	switch {
 	case err == nil:
-		if s.Moved++; current != nil {
+		s.Moved++
+		if current != nil {
 			s.replica.Interrupt(r.Room, r.Peer, time.Now())
 			current.switching = nil // the target may not have the connection
 			current.closeMoved()

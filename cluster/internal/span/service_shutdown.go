@@ -38,7 +38,8 @@ func (s *Service) Remaining() (rooms, peers int) {
 		rooms -= len(s.replica.Select(func(id room.ID, owner replica.Node) bool { return owner == s.opts.Self && s.replica.Persistent(id) }))
 	}
 	for id, n := range inUse {
-		if peers += n; !s.owns(id) {
+		peers += n
+		if !s.owns(id) {
 			rooms++
 		}
 	}
