@@ -12,8 +12,6 @@ import (
 // cordonFile is below FJ_RESOURCES_BASE_PATH.
 const cordonFile = "cordons.json"
 
-var _ httpapi.Cordoner = clusterView{}
-
 // Cordon implements httpapi.Cordoner.
 func (v clusterView) Cordon(ctx context.Context, node string) (httpapi.CordonStatus, error) {
 	return v.cordonResponse(v.s.cluster.Cordon(ctx, node))

@@ -1,0 +1,54 @@
+package server
+
+import (
+	"context"
+	"net"
+	"net/url"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster"
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/wire/overview"
+	"github.com/fjord-media/fjord/room"
+)
+
+// The packages http and cluster find these interfaces by type assertions. A value that loses one of the methods
+// would still compile, and silently lack the feature. An interface that its package does not export is repeated here.
+var (
+	_ httpapi.Cordoner   = clusterView{}
+	_ httpapi.Forgetter  = clusterView{}
+	_ httpapi.Mover      = clusterView{}
+	_ httpapi.PortLister = clusterView{}
+	_ httpapi.Stayer     = clusterView{}
+	_ interface {        // remover of http
+		Remove(ctx context.Context, wait time.Duration, o overview.RemovalOptions) error
+		Removal(ctx context.Context) (overview.Removal, error)
+		HoldUntilEnd(conn net.Conn)
+	} = clusterView{}
+
+	_ httpapi.NodeComponents = member{}
+	_ httpapi.NodeInviter    = member{}
+	_ room.Moderator         = member{}
+	_ room.PeerRemover       = member{}
+
+	_ httpapi.PeerPlacer = (*cluster.Router)(nil)
+
+	_ cluster.BindingSigner = (*frontend)(nil)
+	_ cluster.HidingSigner  = (*frontend)(nil)
+)
+
+// Package http finds these methods by a type assertion to its clusterStreams.
+var _ interface {
+	OpenStored(ctx context.Context, room, name string) (httpapi.StreamFile, int)
+	OpenAnywhere(ctx context.Context, room, name string, query url.Values) (httpapi.StreamFile, int)
+} = (*streams)(nil)
+
+// Package span finds these methods by type assertions to its closer, translator and follower.
+var _ interface {
+	Expired([]room.ID)
+	Precede(e room.Event, since time.Time)
+	Stopped(last bool)
+	PrepareTranslated(e room.Event, in room.Room, send bool) []room.Webhook
+	Follow(ctx context.Context, w room.Webhook, report func(room.WebhookState)) bool
+	Note(room.Webhook, room.WebhookState)
+} = spanningWebhooks{}
