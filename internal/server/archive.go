@@ -22,7 +22,7 @@ func (s *server) newArchive() *archive.Archive {
 			Streams: filepath.Join(s.cfg.ResourcesBasePath, hls.RecordingsFolder), Pending: store.AwaitsUpload,
 			Live: s.frontend.streams.Appends, Earlier: s.frontend.streams.HasEarlier,
 		},
-		Peers: archivePeers{s}, Spanning: s.cfg.RoomRouting == config.RoutingSpanning, Logger: s.log.Slog("http"),
+		Nodes: &s.nodes, Spanning: s.cfg.RoomRouting == config.RoutingSpanning, Logger: s.log.Slog("http"),
 		Down: s.downNodes, Routed: s.cfg.RoomRouting != config.RoutingOff,
 		Connected: func(node string) bool {
 			return slices.ContainsFunc(s.cluster.Peers(), func(p cluster.PeerStatus) bool { return p.Node == node && p.State == cluster.Up })
@@ -69,24 +69,6 @@ func (l archiveLibrary) Delete(room, part string) error {
 		return archive.ErrRunning
 	}
 	return err
-}
-
-// archivePeers implements archive.Peers.
-type archivePeers struct{ s *server }
-
-func (p archivePeers) AskAll(ctx context.Context, question string, args []byte) (replies []archive.Reply) {
-	for _, name := range p.s.cluster.SilentNodes() { // Ask skips them, but they may have recordings
-		replies = append(replies, archive.Reply{Node: name, Err: errors.New("the node does not respond")})
-	}
-	for _, a := range p.s.cluster.Ask(ctx, question, args) {
-		replies = append(replies, archive.Reply{Node: a.Node, Body: a.JSON, Err: archiveError(a.Err)})
-	}
-	return replies
-}
-
-func (p archivePeers) Ask(ctx context.Context, node, question string, args []byte) ([]byte, error) {
-	body, err := p.s.cluster.AskNode(ctx, node, question, args)
-	return body, archiveError(err)
 }
 
 func archiveError(err error) error {

@@ -10,7 +10,7 @@ import (
 // newCallReports comes before the rooms and the cluster, which it uses only once they report or ask.
 func (s *server) newCallReports() *callreport.Service {
 	return callreport.New(callreport.Options{
-		Limit: s.cfg.ReportMemory << 20, Erase: s.cfg.EventRetention, Cluster: otherNodes{s}, Store: s.state, Logger: s.log.Slog("report"),
+		Limit: s.cfg.ReportMemory << 20, Erase: s.cfg.EventRetention, Cluster: &s.nodes, Store: s.state, Logger: s.log.Slog("report"),
 		Connections: func() []room.PeerReport { return s.rooms.Connections() },
 		Publish: func(r room.PeerReport) {
 			s.bus.Publish(r)

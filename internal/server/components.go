@@ -36,7 +36,7 @@ func (f *frontend) components() map[string]component.Kind {
 		case room.ComponentRTSP:
 			kinds[name] = rtsp.Kind{Transcoders: transcoders()}
 		case room.ComponentHLS:
-			f.streams.Peers = streamPeers{archivePeers{f.server}}
+			f.streams.Nodes = &f.server.nodes
 			kinds[name] = hls.Kind{Resources: cfg.ResourcesBasePath, Streams: &f.streams, Uploads: f.uploads, HasSpace: hasSpace, FFmpeg: program()}
 			kinds[name] = spaceLimited{kinds[name], disk, hls.Stores, f.counts.outOfSpace}
 		case room.ComponentSIP:

@@ -19,7 +19,7 @@ func (s *server) revokeRoom(ctx context.Context, id room.ID, until int64) {
 
 // exchangeDeletion is admit.Deletions.Ask.
 func (s *server) exchangeDeletion(ctx context.Context, request []byte) (responses [][]byte) {
-	c := s.started.Load()
+	c := s.nodes.cluster.Load()
 	if c == nil { // another node's request has arrived before cluster.Start has returned
 		return nil
 	}

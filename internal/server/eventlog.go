@@ -38,8 +38,8 @@ func (s *server) openEvents(ctx context.Context) error {
 		return err
 	}
 	s.events = &events{
-		log: log, replay: eventcluster.Replay{Log: log, Cluster: otherNodes{s}}, group: run.NewGroup(context.WithoutCancel(ctx), "events", logger),
-		copier: eventcluster.NewCopier(eventcluster.Options{Log: log, Cluster: otherNodes{s}, Margin: s.margin, Logger: logger, Received: func(r eventlog.Record) {
+		log: log, replay: eventcluster.Replay{Log: log, Cluster: &s.nodes}, group: run.NewGroup(context.WithoutCancel(ctx), "events", logger),
+		copier: eventcluster.NewCopier(eventcluster.Options{Log: log, Cluster: &s.nodes, Margin: s.nodes.margin, Logger: logger, Received: func(r eventlog.Record) {
 			s.previous.received(r)
 			s.frontend.hooks.ObserveRecord(r)
 			if report, ok := notification.ReportOf(r); ok {

@@ -81,7 +81,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		Keys: s.joinKeys(), OtherTokens: s.revokesTokens(), ServerIDs: s.cfg.FeatureRequestRouting && s.cfg.Dist.Enabled, NoPeers: !s.cfg.WebRTC.Used,
 		Rooms: func() httpapi.AdmissionRooms { return s.cluster.Anywhere() },
 	}
-	f.admission.Deletions.Ask, f.admission.Deletions.Margin = s.exchangeDeletion, s.margin
+	f.admission.Deletions.Ask, f.admission.Deletions.Margin = s.exchangeDeletion, s.nodes.margin
 	err := s.keepRevocations(f.admission)
 	if err == nil {
 		err = f.early.restore(s, &f.admission.Deletions)
@@ -220,7 +220,7 @@ func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	if cfg.RESTChecksOrigin() {
 		o.Pages = &f.pages
 	}
-	served := &streams{Streams: &f.streams, server: f.server, rooms: o.Rooms, relay: hls.Relay{Peers: streamPeers{archivePeers{f.server}}}}
+	served := &streams{Streams: &f.streams, server: f.server, rooms: o.Rooms, relay: hls.Relay{Nodes: &f.server.nodes}}
 	f.served = served
 	f.group.Go("streams", served.sweep)
 	o.Host, o.Resources, o.Streams, o.PastStreams = cfg.Host, cfg.ResourcesBasePath, served, served

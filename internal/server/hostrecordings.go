@@ -14,7 +14,7 @@ func (f *frontend) recorder() hostrec.Recorder {
 
 // noteHostRecording does not block. It need not succeed, because a host's request also reads the event log.
 func (f *frontend) noteHostRecording(e room.Event) {
-	c := f.server.started.Load()
+	c := f.server.nodes.cluster.Load()
 	if c == nil {
 		return
 	}

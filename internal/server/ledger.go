@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"io"
 	"math"
 	"slices"
@@ -33,23 +32,10 @@ func (f *frontend) openLedger() {
 				return space.Free - min(space.Free, space.Limit(diskspace.Critical)), space.Free
 			},
 			Responds: func(node string) bool {
-				return node == "" || node == s.name() || slices.ContainsFunc(otherNodes{s}.Others(), func(r nodes.Run) bool { return r.Node == node })
+				return node == "" || node == s.name() || slices.ContainsFunc(s.nodes.Others(), func(r nodes.Run) bool { return r.Node == node })
 			},
 		},
 	})
-}
-
-// askLedgers implements ledger.AskAll.
-func (p archivePeers) askLedgers(ctx context.Context, request []byte) (responses [][]byte, complete bool) {
-	complete = true
-	for _, reply := range p.AskAll(ctx, ledger.Request, request) {
-		if reply.Err == nil {
-			responses = append(responses, reply.Body)
-		} else if !errors.Is(reply.Err, archive.ErrUnsupported) {
-			complete = false
-		}
-	}
-	return responses, complete
 }
 
 // continuedRecordings implements archive.Node.Continued.

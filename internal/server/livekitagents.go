@@ -15,6 +15,6 @@ func (s *server) openAgents() {
 
 func (s *server) startAgents() {
 	if s.agents != nil {
-		s.agents.Start(httpapi.LiveKitCluster{Nodes: otherNodes{s}, Rooms: s.cluster.Anywhere(), Hosted: s.cluster.Hosted(), Owns: s.cluster.Owns})
+		s.agents.Start(httpapi.LiveKitCluster{Nodes: &s.nodes, Rooms: s.cluster.Anywhere(), Hosted: s.cluster.Hosted(), Owns: s.cluster.Owns})
 	}
 }

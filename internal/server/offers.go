@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // questionEndOffer has a node end the WHIP or WHEP session of an offerSession. The answer is whether
@@ -26,7 +26,7 @@ func (s *server) endOfferElsewhere(ctx context.Context, peer token.Claims, sessi
 		return false
 	}
 	args, _ := json.Marshal(offerSession{peer, session}) // three strings
-	return slices.ContainsFunc(s.cluster.Ask(ctx, questionEndOffer, args), func(a cluster.Answer) bool { return string(a.JSON) == "true" })
+	return slices.ContainsFunc(s.nodes.AskAll(ctx, questionEndOffer, args), func(a nodes.Reply) bool { return string(a.Body) == "true" })
 }
 
 func (s *server) answerEndOffer(_ context.Context, args []byte) ([]byte, error) {

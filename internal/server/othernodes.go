@@ -3,46 +3,72 @@ package server
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/node"
+	"github.com/fjord-media/fjord/room"
 )
 
-// otherNodes implements nodes.Cluster.
-type otherNodes struct{ s *server }
-
-func (c otherNodes) Self() nodes.Run {
-	if c.s.node == nil {
-		return nodes.Run{}
-	}
-	return nodes.Run{Node: c.s.node.Name(), Creation: c.s.node.Creation()}
+// otherNodes implements nodes.Cluster. Other nodes send requests, and restored components run, before
+// cluster.Start returns, so every method also works while a field is still nil.
+type otherNodes struct {
+	node    atomic.Pointer[node.Node] // stays nil if the node is not distributed
+	cluster atomic.Pointer[cluster.Cluster]
 }
 
-func (c otherNodes) Others() (runs []nodes.Run) {
-	for name, creation := range c.s.cluster.RespondingRuns() {
+func (o *otherNodes) Self() nodes.Run {
+	n := o.node.Load()
+	if n == nil {
+		return nodes.Run{}
+	}
+	return nodes.Run{Node: n.Name(), Creation: n.Creation()}
+}
+
+func (o *otherNodes) Others() (runs []nodes.Run) {
+	c := o.cluster.Load()
+	if c == nil {
+		return nil
+	}
+	for name, creation := range c.RespondingRuns() {
 		runs = append(runs, nodes.Run{Node: name, Creation: creation})
 	}
 	return runs
 }
 
-func (c otherNodes) Silent() []string { return c.s.cluster.SilentNodes() }
-
-func (c otherNodes) Lost(r nodes.Run) bool {
-	return c.s.node == nil || c.s.cluster.RunLost(r.Node, r.Creation)
+func (o *otherNodes) Silent() []string {
+	if c := o.cluster.Load(); c != nil {
+		return c.SilentNodes()
+	}
+	return nil
 }
 
-func (c otherNodes) Ask(ctx context.Context, node, request string, args []byte) ([]byte, error) {
-	body, err := c.s.cluster.AskNode(ctx, node, request, args)
+func (o *otherNodes) Lost(r nodes.Run) bool {
+	c := o.cluster.Load()
+	return o.node.Load() == nil || c != nil && c.RunLost(r.Node, r.Creation)
+}
+
+func (o *otherNodes) Ask(ctx context.Context, node, request string, args []byte) ([]byte, error) {
+	c := o.cluster.Load()
+	if c == nil {
+		return nil, room.ErrUnreachable
+	}
+	body, err := c.AskNode(ctx, node, request, args)
 	return body, unsupported(err)
 }
 
-func (c otherNodes) AskAll(ctx context.Context, request string, args []byte) (replies []nodes.Reply) {
-	for _, a := range c.s.cluster.Ask(ctx, request, args) {
+func (o *otherNodes) AskAll(ctx context.Context, request string, args []byte) (replies []nodes.Reply) {
+	c := o.cluster.Load()
+	if c == nil {
+		return nil
+	}
+	for _, a := range c.Ask(ctx, request, args) {
 		replies = append(replies, nodes.Reply{Node: a.Node, Body: a.JSON, Err: unsupported(a.Err)})
 	}
-	for _, name := range c.s.cluster.FishjamNodes() {
-		replies = append(replies, nodes.Reply{Node: name, Err: nodes.ErrUnsupported})
+	for _, name := range c.FishjamNodes() {
+		replies = append(replies, nodes.Reply{Node: name, Err: nodes.ErrFishjam})
 	}
 	return replies
 }
@@ -55,8 +81,8 @@ func unsupported(err error) error {
 }
 
 // margin is cluster.Cluster.Margin, also before the cluster has started.
-func (s *server) margin() time.Duration {
-	if c := s.started.Load(); c != nil {
+func (o *otherNodes) margin() time.Duration {
+	if c := o.cluster.Load(); c != nil {
 		return c.Margin()
 	}
 	return 0

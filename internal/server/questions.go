@@ -40,7 +40,7 @@ func (s *server) questions() cluster.Questions {
 	maps.Copy(questions, s.remover.disk.Handlers())
 	maps.Copy(questions, s.calls.Handlers())
 	if s.domain.certificate != nil && s.node != nil {
-		maps.Copy(questions, s.domain.certificate.Share(otherNodes{s}, s.cfg.Dist.TLS.Used()))
+		maps.Copy(questions, s.domain.certificate.Share(&s.nodes, s.cfg.Dist.TLS.Used()))
 	}
 	return questions
 }

@@ -225,7 +225,7 @@ func (r *removal) secure(ctx context.Context) ([]overview.Unshared, error) {
 		for _, h := range inv.Held {
 			r.s.frontend.ledger.Relocate(h.Room, h.Part, h.By.Name, h.By.Address)
 		}
-		r.s.frontend.ledger.Sync(ctx, archivePeers{r.s}.askLedgers, time.Now())
+		r.s.frontend.ledger.Sync(ctx, &r.s.nodes, time.Now())
 		return inv.list, nil
 	}
 }

@@ -88,7 +88,7 @@ func (s *server) keepDecision(ctx context.Context, d admit.Decided) {
 	case send == nil:
 	case d.Awaited:
 		s.frontend.early.note(earlyRestrictions, admit.SubjectKey(d.Room, d.Subject))
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), decisionLimit+s.margin())
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), decisionLimit+s.nodes.margin())
 		defer cancel()
 		send(ctx)
 		_ = s.state.Flush(ctx) // the store logs the cause

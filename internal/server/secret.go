@@ -71,7 +71,7 @@ func (s *server) keepGeneratedKey(ctx context.Context, key string) {
 
 // allAccept is false until the node knows the others.
 func (s *server) allAccept(mark string, originals bool) bool {
-	c := s.started.Load()
+	c := s.nodes.cluster.Load()
 	return c != nil && c.Accepts(mark, originals)
 }
 

@@ -70,9 +70,9 @@ type server struct {
 	drainer   *drainer
 	remover   *remover
 	keys      *keyring
-	started   atomic.Pointer[cluster.Cluster] // cluster, for the requests of other nodes
-	waitedFor atomic.Bool                     // FJ_DIST_WAIT_FOR nodes have been linked
-	began     time.Time                       // when it was started
+	nodes     otherNodes
+	waitedFor atomic.Bool // FJ_DIST_WAIT_FOR nodes have been linked
+	began     time.Time   // when it was started
 	oldToken  diagnostics.OldTokenUse
 	reporter  *diagnostics.Reporter
 	offers    httpapi.OfferSessions
@@ -210,14 +210,15 @@ func (s *server) start(ctx context.Context) (err error) {
 	if s.node, err = startNode(ctx, s.cfg, nodeName, s.log); err != nil {
 		return err
 	}
-	s.events.log.SetRun(otherNodes{s}.Self())
+	s.nodes.node.Store(s.node)
+	s.events.log.SetRun(s.nodes.Self())
 	s.frontend.resumeUploads()
 	s.archive, s.reporter = s.newArchive(), s.newReporter()
 	s.remover = &remover{s: s, disk: s.newDisk()}
 	if s.cluster, err = s.startCluster(ctx, nodeName); err != nil {
 		return err
 	}
-	s.started.Store(s.cluster)
+	s.nodes.cluster.Store(s.cluster)
 	s.cluster.AwaitRestored(ctx)
 	s.previous.close()
 	s.exchangeEvents()
@@ -242,7 +243,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	if err := s.frontend.startTelephony(); err != nil {
 		return err
 	}
-	s.frontend.group.Go("recording parts", func(ctx context.Context) error { return s.frontend.ledger.Run(ctx, archivePeers{s}.askLedgers) })
+	s.frontend.group.Go("recording parts", func(ctx context.Context) error { return s.frontend.ledger.Run(ctx, &s.nodes) })
 	s.frontend.group.Go("clock corrections", s.frontend.early.run)
 	s.frontend.serveEncoders()
 	s.frontend.group.Go("huge pages", func(ctx context.Context) error {

@@ -16,7 +16,7 @@ const sealingKeysGroup = "sealing"
 
 func (f *frontend) recordOptions(log *slog.Logger) sharedrecord.Options {
 	s := f.server
-	return sharedrecord.Options{Store: s.state, Sealer: &recordSealer{Uploads: f.uploads, state: s.state}, Nodes: otherNodes{s}, Registry: &f.records, Logger: log}
+	return sharedrecord.Options{Store: s.state, Sealer: &recordSealer{Uploads: f.uploads, state: s.state}, Nodes: &s.nodes, Registry: &f.records, Logger: log}
 }
 
 // recordSealer copies a generated key into the state file before the first record that needs it, because

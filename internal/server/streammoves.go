@@ -25,23 +25,6 @@ const (
 	sweepTolerance = 2
 )
 
-// streamPeers implements hls.Peers.
-type streamPeers struct{ archivePeers }
-
-func (p streamPeers) AskAll(ctx context.Context, question string, args []byte) map[string][]byte {
-	responses := map[string][]byte{}
-	started := p.s.started.Load()
-	if started == nil { // components are restored while the cluster starts
-		return nil
-	}
-	for _, a := range started.Ask(ctx, question, args) {
-		if a.Err == nil {
-			responses[a.Node] = a.JSON
-		}
-	}
-	return responses
-}
-
 // OpenAnywhere is Open for a stream on any node, or between two runs. The status 0 leaves the request
 // to Fishjam's redirect.
 func (s *streams) OpenAnywhere(ctx context.Context, id, name string, query url.Values) (httpapi.StreamFile, int) {

@@ -100,9 +100,9 @@ func (s *streams) ofOthers(ctx context.Context, fresh time.Duration) (others []n
 	if time.Since(s.asked) < fresh {
 		return *s.others.Load()
 	}
-	for _, answer := range s.server.cluster.Ask(context.WithoutCancel(ctx), questionStreams, []byte("{}")) {
+	for _, answer := range s.server.nodes.AskAll(context.WithoutCancel(ctx), questionStreams, []byte("{}")) {
 		node := nodeStreams{name: answer.Node}
-		if answer.Err == nil && json.Unmarshal(answer.JSON, &node) == nil {
+		if answer.Err == nil && json.Unmarshal(answer.Body, &node) == nil {
 			others = append(others, node)
 		}
 	}

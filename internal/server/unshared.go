@@ -20,7 +20,7 @@ const sourcesFolder = "file_component_sources"
 func (s *server) newDisk() *diskcopy.Disk {
 	d := &diskcopy.Disk{
 		Root: s.cfg.ResourcesBasePath, Sources: filepath.Join(s.cfg.ResourcesBasePath, sourcesFolder), Address: s.cfg.Host, Space: s.spaceForCopies,
-		Library: s.frontend.recordings, Archive: s.archive, Cluster: otherNodes{s}, Draining: s.rooms.Draining, Group: s.frontend.group, Logger: s.main,
+		Library: s.frontend.recordings, Archive: s.archive, Cluster: &s.nodes, Draining: s.rooms.Draining, Group: s.frontend.group, Logger: s.main,
 	}
 	s.archive.Own.OpenAny = d.Open
 	d.Clean()

@@ -81,14 +81,14 @@ func (s *server) flushUploads(ctx context.Context) {
 	flush, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	s.frontend.uploads.Flush(flush)
-	for s.started.Load() != nil && s.frontend.ledger.Joining() > 0 && flush.Err() == nil {
+	for s.nodes.cluster.Load() != nil && s.frontend.ledger.Joining() > 0 && flush.Err() == nil {
 		time.Sleep(10 * time.Millisecond)
 	}
 	s.frontend.uploads.Flush(flush)
-	if s.started.Load() != nil {
+	if s.nodes.cluster.Load() != nil {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		s.frontend.ledger.Sync(ctx, archivePeers{s}.askLedgers, time.Now())
+		s.frontend.ledger.Sync(ctx, &s.nodes, time.Now())
 		if s.frontend.egress != nil {
 			s.frontend.egress.Flush(ctx)
 		}

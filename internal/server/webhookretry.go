@@ -15,7 +15,7 @@ const questionRetryWebhooks = "retry_webhooks"
 func (s *server) retryWebhooks(ctx context.Context, origin string) httpapi.WebhookRetry {
 	waiting := s.retryOwnWebhooks(origin)
 	args, _ := json.Marshal(origin) // a string always encodes
-	counts, missing := nodes.Gather[int](ctx, otherNodes{s}, questionRetryWebhooks, args, "the node's release cannot retry on request")
+	counts, missing := nodes.Gather[int](ctx, &s.nodes, questionRetryWebhooks, args, "the node's release cannot retry on request")
 	for _, n := range counts {
 		waiting += n
 	}

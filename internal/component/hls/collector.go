@@ -13,13 +13,6 @@ import (
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
-// Peers are the other Fjord nodes.
-type Peers interface {
-	// AskAll returns the responses by node, without the nodes that have failed.
-	AskAll(ctx context.Context, question string, args []byte) map[string][]byte
-	Ask(ctx context.Context, node, question string, args []byte) ([]byte, error)
-}
-
 // collectEvery is how often a stream that has moved looks for a node that has returned.
 const collectEvery = 2 * time.Second
 
@@ -69,10 +62,10 @@ func (c *collector) run(ctx context.Context) {
 	args, _ := json.Marshal(leftoverRequest{Room: c.room, Component: c.component})
 	for {
 		collect("", c.streams.Leftovers.of(c.room, c.component))
-		for node, text := range c.streams.Peers.AskAll(ctx, QuestionLeftovers, args) {
+		for _, reply := range c.streams.Nodes.AskAll(ctx, QuestionLeftovers, args) {
 			var ids []string
-			if json.Unmarshal(text, &ids) == nil {
-				collect(node, ids)
+			if reply.Err == nil && json.Unmarshal(reply.Body, &ids) == nil {
+				collect(reply.Node, ids)
 			}
 		}
 		select {
@@ -89,7 +82,7 @@ func (c *collector) ask(ctx context.Context, from source, r leftoverRequest) ([]
 	if from.node == "" {
 		return c.streams.Leftovers.Answer(ctx, args)
 	}
-	return c.streams.Peers.Ask(ctx, from.node, QuestionLeftovers, args)
+	return c.streams.Nodes.Ask(ctx, from.node, QuestionLeftovers, args)
 }
 
 func (c *collector) read(ctx context.Context, from source, name string) (data []byte, _ error) {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // QuestionFile is the request that Streams.Answer serves.
@@ -92,7 +94,7 @@ func (l *Streams) openFor(ctx context.Context, r fileRequest) (f *File, status i
 
 // Relay gets files from the streams of other nodes. Viewers of the same file share one transfer.
 type Relay struct {
-	Peers Peers
+	Nodes nodes.Cluster
 
 	mu      sync.Mutex
 	fetches map[fetchKey]*fetch
@@ -137,7 +139,7 @@ func (r *Relay) open(ctx context.Context, node string, request fileRequest) (*Fi
 		return nil, http.StatusServiceUnavailable
 	}
 	if first {
-		f.status = f.run(context.WithoutCancel(ctx), r.Peers)
+		f.status = f.run(context.WithoutCancel(ctx), r.Nodes)
 		r.finish(f)
 	}
 	switch <-f.done; {
@@ -185,7 +187,7 @@ func (r *Relay) Expire() {
 	}
 }
 
-func (f *fetch) run(ctx context.Context, peers Peers) int {
+func (f *fetch) run(ctx context.Context, peers nodes.Cluster) int {
 	for r := f.request; r.Offset < maxFileSize; r.Offset += chunkSize {
 		args, _ := json.Marshal(r)
 		response, err := peers.Ask(ctx, f.node, QuestionFile, args)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/testkit/hlscheck"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 )
@@ -87,7 +88,7 @@ func TestOtherMediaOfTheSameNameIsNotMerged(t *testing.T) {
 
 // onePeer is a node that counts its requests.
 type onePeer struct {
-	Peers
+	nodes.Cluster
 	streams  Streams
 	requests int
 }
@@ -102,7 +103,7 @@ func TestRelay(t *testing.T) {
 	owner.streams.begin("r", s)
 	addSegments(s, 3)
 	s.add(mp4.Chunk{Data: bytes.Repeat([]byte("abc"), chunkSize), Duration: 0.5, EndsSegment: true})
-	relay := &Relay{Peers: owner}
+	relay := &Relay{Nodes: owner}
 	for _, name := range []string{indexName, mediaName, initName(0), segmentName(3), segmentName(3), segmentName(9)} {
 		if content(relay.Open(t.Context(), "a", true, "r", name, nil)) != content(s.open(t.Context(), name, nil)) {
 			t.Errorf("%s differs", name)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // KeepFor is how long segments may be kept by whoever passes them on.
@@ -23,8 +24,8 @@ const spaceCheck = minWindow * time.Second
 // Streams are the streams of this node's rooms, including those that have ended and are still
 // served. The zero value is ready.
 type Streams struct {
-	Peers     Peers  // must be set before a component continues
-	Resources string // see Kind; "": other nodes get no stored streams
+	Nodes     nodes.Cluster // must be set before a component continues
+	Resources string        // see Kind; "": other nodes get no stored streams
 	Leftovers Leftovers
 
 	mu      sync.Mutex

@@ -17,6 +17,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // State is that of a recording.
@@ -59,25 +61,10 @@ var (
 
 var errNotConnected = errors.New("the node is not connected")
 
-// Peers are the other connected Fjord nodes.
-type Peers interface {
-	// AskAll sends a request to all of them.
-	AskAll(ctx context.Context, question string, args []byte) []Reply
-	// Ask sends a request to one.
-	Ask(ctx context.Context, node, question string, args []byte) ([]byte, error)
-}
-
-// Reply is the response of one node. Err is ErrUnsupported for a node of an older release.
-type Reply struct {
-	Node string
-	Body []byte
-	Err  error
-}
-
 // Archive is the recordings of a cluster as one node sees them.
 type Archive struct {
 	Own   Node
-	Peers Peers // nil: no cluster
+	Nodes nodes.Cluster // nil: no cluster
 	// Spanning says that rooms span nodes. Only then are the persistent streams that nodes have
 	// of a room id parts of one stream: otherwise they may be of unrelated rooms.
 	Spanning bool
@@ -245,7 +232,7 @@ func (a *Archive) delete(ctx context.Context, r request, holders []answer[status
 	for _, h := range holders {
 		if h.node == a.Own.Name {
 			_, own = a.Own.delete(r)
-		} else if _, err := a.Peers.Ask(ctx, h.node, questionDelete, r.encode()); err != nil {
+		} else if _, err := a.ask(ctx, h.node, questionDelete, r.encode()); err != nil {
 			failures = append(failures, Failure{h.node, err})
 		}
 	}
@@ -281,19 +268,35 @@ type answer[T any] struct {
 }
 
 func askOthers[T any](ctx context.Context, a *Archive, question string, r request) (answers []answer[T], failures []Failure) {
-	if a.Peers == nil {
+	if a.Nodes == nil {
 		return nil, nil
 	}
-	for _, reply := range a.Peers.AskAll(ctx, question, r.encode()) {
+	for _, reply := range nodes.Replies(ctx, a.Nodes, question, r.encode()) {
+		if errors.Is(reply.Err, nodes.ErrFishjam) { // it is not part of the archive
+			continue
+		}
 		var value T
 		if reply.Err == nil {
 			reply.Err = json.Unmarshal(reply.Body, &value)
 		}
 		if reply.Err != nil {
-			failures = append(failures, Failure{reply.Node, reply.Err})
+			failures = append(failures, Failure{reply.Node, unsupported(reply.Err)})
 		} else {
 			answers = append(answers, answer[T]{reply.Node, value})
 		}
 	}
 	return answers, failures
+}
+
+func (a *Archive) ask(ctx context.Context, node, question string, args []byte) ([]byte, error) {
+	body, err := a.Nodes.Ask(ctx, node, question, args)
+	return body, unsupported(err)
+}
+
+// unsupported replaces nodes.ErrUnsupported, because REST responses contain the text of ErrUnsupported.
+func unsupported(err error) error {
+	if errors.Is(err, nodes.ErrUnsupported) {
+		return ErrUnsupported
+	}
+	return err
 }

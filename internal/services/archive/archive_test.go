@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // testNode is a node with a disk of its own.
@@ -56,10 +58,25 @@ func (n *testNode) hasStream(room string) bool { return n.streamState(room) != "
 
 type testPeers []*testNode
 
-func (p testPeers) AskAll(ctx context.Context, question string, args []byte) (replies []Reply) {
+func (testPeers) Self() nodes.Run     { return nodes.Run{Node: "a"} }
+func (testPeers) Others() []nodes.Run { return nil }
+func (testPeers) Lost(nodes.Run) bool { return false }
+
+func (p testPeers) Silent() (names []string) {
+	for _, n := range p {
+		if errors.Is(n.err, nodes.ErrSilent) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+func (p testPeers) AskAll(ctx context.Context, question string, args []byte) (replies []nodes.Reply) {
 	for _, n := range p {
 		body, err := p.Ask(ctx, n.Name, question, args)
-		replies = append(replies, Reply{n.Name, body, err})
+		if !errors.Is(err, nodes.ErrSilent) {
+			replies = append(replies, nodes.Reply{Node: n.Name, Body: body, Err: err})
+		}
 	}
 	return replies
 }
@@ -83,7 +100,7 @@ func threeNodes(t *testing.T) (archive *Archive, a, b, c *testNode, log *bytes.B
 		return n
 	}
 	a, b, c, log = node("a"), node("b"), node("c"), &bytes.Buffer{}
-	return &Archive{Own: a.Node, Peers: testPeers{b, c}, Spanning: true, Logger: slog.New(slog.NewTextHandler(log, nil))}, a, b, c, log
+	return &Archive{Own: a.Node, Nodes: testPeers{b, c}, Spanning: true, Logger: slog.New(slog.NewTextHandler(log, nil))}, a, b, c, log
 }
 
 func expect(t *testing.T, what string, got, want error) {
@@ -93,6 +110,16 @@ func expect(t *testing.T, what string, got, want error) {
 	}
 }
 
+func TestSilentNodesAreMissingButFishjamNodesAreNot(t *testing.T) {
+	archive, _, b, c, _ := threeNodes(t)
+	b.err, c.err = nodes.ErrFishjam, nodes.ErrSilent
+	if got := archive.List(t.Context(), "", 0, 9).Missing; !slices.Equal(got, []Failure{{"c", nodes.ErrSilent}}) {
+		t.Errorf("missing: %v", got)
+	}
+	_, err := archive.StreamAddress(t.Context(), "r")
+	expect(t, "a stream that the silent node may have", err, ErrNodeFailed)
+}
+
 func TestListMergesNodes(t *testing.T) {
 	archive, a, b, c, _ := threeNodes(t)
 	a.record("r", "1", 1, Finished)
@@ -100,7 +127,7 @@ func TestListMergesNodes(t *testing.T) {
 	b.record("r", "2", 2, Finished)
 	b.record("other", "3", 3, Finished)
 	b.record("r", "4", 4, Running)
-	c.err = ErrUnsupported
+	c.err = nodes.ErrUnsupported
 	for _, q := range []struct {
 		room          string
 		offset, limit int
@@ -156,7 +183,7 @@ func TestDeleteStreamNamesNodesThatItMissed(t *testing.T) {
 	archive, a, b, c, log := threeNodes(t)
 	a.stream("r")
 	b.stream("r")
-	b.err, c.err = context.DeadlineExceeded, ErrUnsupported
+	b.err, c.err = context.DeadlineExceeded, nodes.ErrUnsupported
 	err := archive.DeleteStream(t.Context(), "r", false)
 	if !errors.Is(err, ErrNodeFailed) || !strings.HasSuffix(err.Error(), "(b: context deadline exceeded)") || a.hasStream("r") {
 		t.Errorf("while b is silent: %v", err)

@@ -54,7 +54,7 @@ func (a *Archive) Open(ctx context.Context, room, part, name string) (Download, 
 func (a *Archive) OpenOn(ctx context.Context, node, room, part, name string) (Download, error) {
 	r := request{Room: room, Part: part, Name: name, Any: true}
 	var file *stat
-	body, err := a.Peers.Ask(ctx, node, questionStat, r.encode())
+	body, err := a.ask(ctx, node, questionStat, r.encode())
 	if err == nil {
 		err = json.Unmarshal(body, &file)
 	}
@@ -111,7 +111,7 @@ func (f *remoteFile) ReadAt(p []byte, offset int64) (n int, err error) {
 
 func (f *remoteFile) fetch(offset int64) (err error) {
 	f.request.Offset = offset
-	f.chunk, err = f.archive.Peers.Ask(f.ctx, f.node, questionRead, f.request.encode())
+	f.chunk, err = f.archive.ask(f.ctx, f.node, questionRead, f.request.encode())
 	if err == nil && len(f.chunk) == 0 {
 		err = io.ErrUnexpectedEOF
 	}

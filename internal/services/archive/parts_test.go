@@ -39,10 +39,10 @@ func TestPartsAreOneRecording(t *testing.T) {
 	}
 	shows("id", "[recording uploaded finished finished finished]")
 	expect(t, "between two runs", archive.Delete(ctx, "r", "1", false), ErrRunning)
-	state, archive.Peers = Finished, testPeers{b}
+	state, archive.Nodes = Finished, testPeers{b}
 	expect(t, "without c", archive.Delete(ctx, "r", "1", false), ErrNodeFailed)
 	shows("3", "[finished uploaded unavailable deleted deleted]")
-	archive.Peers = testPeers{b, c}
+	archive.Nodes = testPeers{b, c}
 	expect(t, "with c", archive.Delete(ctx, "r", "1", false), nil)
 	expect(t, "again", archive.Delete(ctx, "r", "1", false), fs.ErrNotExist)
 	if page := archive.List(ctx, "", 0, 5); page.Total != 1 {

@@ -95,7 +95,7 @@ func askOne[T any](ctx context.Context, a *Archive, node, question string, r req
 	if a.Connected == nil || !a.Connected(node) {
 		return value, errNotConnected
 	}
-	body, err := a.Peers.Ask(ctx, node, question, r.encode())
+	body, err := a.ask(ctx, node, question, r.encode())
 	if err == nil {
 		err = json.Unmarshal(body, &value)
 	}

@@ -37,6 +37,9 @@ type testNode struct {
 func (n *testNode) Self() nodes.Run     { return nodes.Run{Node: n.name} }
 func (n *testNode) Others() []nodes.Run { return []nodes.Run{{Node: n.other.name}} }
 
+func (*testNode) Silent() []string                                     { return nil }
+func (*testNode) AskAll(context.Context, string, []byte) []nodes.Reply { return nil }
+
 func (n *testNode) Ask(ctx context.Context, _, request string, args []byte) ([]byte, error) {
 	handlers := n.other.disk.Handlers()
 	maps.Copy(handlers, n.other.disk.Archive.Own.Handlers())
@@ -46,10 +49,6 @@ func (n *testNode) Ask(ctx context.Context, _, request string, args []byte) ([]b
 	}
 	return response, err
 }
-
-type peers struct{ *testNode }
-
-func (peers) AskAll(context.Context, string, []byte) []archive.Reply { return nil }
 
 type noLibrary struct{ archive.Library }
 
@@ -65,7 +64,7 @@ func pair(t *testing.T, roots ...string) (a, b *testNode) {
 			Root: root, Sources: filepath.Join(root, "sources"), Library: &recording.Library{Root: root}, Cluster: n, Draining: n.draining.Load,
 			Group: run.NewGroup(t.Context(), "copies", log), Logger: log, Space: func() int64 { return math.MaxInt64 },
 		}
-		n.disk.Archive = &archive.Archive{Own: archive.Node{Streams: filepath.Join(root, "recordings"), Library: noLibrary{}, OpenAny: n.disk.Open}, Peers: peers{n}, Logger: log}
+		n.disk.Archive = &archive.Archive{Own: archive.Node{Streams: filepath.Join(root, "recordings"), Library: noLibrary{}, OpenAny: n.disk.Open}, Nodes: n, Logger: log}
 	}
 	return a, b
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 )
@@ -25,7 +26,14 @@ type Reply struct {
 // ErrUnsupported is the error of a node that does not know a request.
 var ErrUnsupported = errors.New("the node does not support the request")
 
-// Cluster is the other Fjord nodes.
+// ErrFishjam is the ErrUnsupported of a Fishjam node, which knows no request. It has the same text.
+var ErrFishjam = fmt.Errorf("%w", ErrUnsupported)
+
+// ErrSilent is the error of a node that Cluster.Silent names.
+var ErrSilent = errors.New("the node does not respond")
+
+// Cluster is the other Fjord nodes. Its methods may be called at any time: until this node has joined
+// the cluster, it knows no other node.
 type Cluster interface {
 	Self() Run
 	// Others are the runs that respond, and Silent the names of the nodes that have stopped
@@ -35,8 +43,17 @@ type Cluster interface {
 	// Lost reports whether a run has ended or has been declared dead.
 	Lost(Run) bool
 	Ask(ctx context.Context, node, request string, args []byte) ([]byte, error)
-	// AskAll has a reply for each media server that is not silent.
+	// AskAll has a reply for each media server that is not silent. That of a Fishjam node is ErrFishjam.
 	AskAll(ctx context.Context, request string, args []byte) []Reply
+}
+
+// Replies is Cluster.AskAll for a caller that must know whether a node is missing. The replies begin
+// with ErrSilent for each silent node.
+func Replies(ctx context.Context, c Cluster, request string, args []byte) (replies []Reply) {
+	for _, node := range c.Silent() {
+		replies = append(replies, Reply{Node: node, Err: ErrSilent})
+	}
+	return append(replies, c.AskAll(ctx, request, args)...)
 }
 
 // Missing is a node that has not contributed to a response.
@@ -56,11 +73,8 @@ const (
 // none, which are sorted and never nil. unsupported is the reason for ErrUnsupported.
 func Gather[Response any](ctx context.Context, c Cluster, request string, args []byte, unsupported string) ([]Response, []Missing) {
 	reasons := map[string]Missing{}
-	for _, node := range c.Silent() {
-		reasons[node] = Missing{node, CodeUnreachable, "the node does not respond"}
-	}
 	var responses []Response
-	for _, reply := range c.AskAll(ctx, request, args) {
+	for _, reply := range Replies(ctx, c, request, args) {
 		var response Response
 		if reply.Err == nil {
 			reply.Err = json.Unmarshal(reply.Body, &response)

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // Request is the name of the request that Serve handles.
@@ -23,9 +25,6 @@ const (
 	missingWait = time.Hour
 	maxBatch    = 100 // manifests in one request
 )
-
-// AskAll sends a Request to the other nodes. complete is false if one of them did not respond.
-type AskAll func(ctx context.Context, request []byte) (responses [][]byte, complete bool)
 
 type response struct {
 	Manifests []Manifest `json:"manifests"`
@@ -67,7 +66,7 @@ func (l *Ledger) receive(manifests []Manifest) (merged []Manifest) {
 }
 
 // Run calls Sync periodically and after each change, until ctx is done.
-func (l *Ledger) Run(ctx context.Context, ask AskAll) error {
+func (l *Ledger) Run(ctx context.Context, others nodes.Cluster) error {
 	defer l.close()
 	joins := run.NewGroup(ctx, "meeting files", l.options.Logger)
 	defer func() { _ = joins.StopAndWait(context.WithoutCancel(ctx)) }()
@@ -75,7 +74,7 @@ func (l *Ledger) Run(ctx context.Context, ask AskAll) error {
 	l.joins = joins
 	l.mu.Unlock()
 	for {
-		l.Sync(ctx, ask, time.Now())
+		l.Sync(ctx, others, time.Now())
 		select {
 		case <-ctx.Done():
 			return nil
@@ -86,14 +85,14 @@ func (l *Ledger) Run(ctx context.Context, ask AskAll) error {
 }
 
 // Sync exchanges the manifests that need it, and sends the notifications that are due.
-func (l *Ledger) Sync(ctx context.Context, ask AskAll, now time.Time) {
-	if l.exchange(ctx, ask, now) {
-		l.exchange(ctx, ask, now) // the others learn of the notification, also if this node stops now
+func (l *Ledger) Sync(ctx context.Context, others nodes.Cluster, now time.Time) {
+	if l.exchange(ctx, others, now) {
+		l.exchange(ctx, others, now) // the others learn of the notification, also if this node stops now
 	}
 	l.expire(now)
 }
 
-func (l *Ledger) exchange(ctx context.Context, ask AskAll, now time.Time) (notified bool) {
+func (l *Ledger) exchange(ctx context.Context, others nodes.Cluster, now time.Time) (notified bool) {
 	var due []Manifest
 	revisions := map[string]int{}
 	l.mu.Lock()
@@ -105,7 +104,7 @@ func (l *Ledger) exchange(ctx context.Context, ask AskAll, now time.Time) (notif
 	l.mu.Unlock()
 	for batch := range slices.Chunk(due, maxBatch) {
 		request, _ := json.Marshal(batch) // strings and booleans
-		bodies, complete := ask(ctx, request)
+		bodies, complete := askLedgers(ctx, others, request)
 		busy := l.busy()
 		for _, body := range bodies {
 			var r response
@@ -125,6 +124,19 @@ func (l *Ledger) exchange(ctx context.Context, ask AskAll, now time.Time) (notif
 		l.mu.Unlock()
 	}
 	return notified
+}
+
+// askLedgers sends a Request to the other nodes. complete is false if one of them did not respond.
+func askLedgers(ctx context.Context, others nodes.Cluster, request []byte) (responses [][]byte, complete bool) {
+	complete = true
+	for _, reply := range nodes.Replies(ctx, others, Request, request) {
+		if reply.Err == nil {
+			responses = append(responses, reply.Body)
+		} else if !errors.Is(reply.Err, nodes.ErrUnsupported) {
+			complete = false
+		}
+	}
+	return responses, complete
 }
 
 // decide notifies if that is this node's duty and is due. l.mu is held.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // world is a cluster on simulated time, with the one recording "c".
@@ -68,18 +69,27 @@ func (n *node) begin(continued bool) func() {
 }
 
 func (n *node) sync() {
-	if n.down {
-		return
+	if !n.down {
+		n.Sync(context.Background(), othersOf{node: n}, n.world.now)
 	}
-	n.Sync(context.Background(), func(ctx context.Context, request []byte) (responses [][]byte, _ bool) {
-		for _, o := range n.world.nodes {
-			if o != n && !o.down {
-				body, _ := o.Serve(ctx, request)
-				responses = append(responses, body)
-			}
+}
+
+// othersOf is a cluster in which a node that is down has been declared dead.
+type othersOf struct {
+	nodes.Cluster
+	node *node
+}
+
+func (othersOf) Silent() []string { return nil }
+
+func (c othersOf) AskAll(ctx context.Context, _ string, request []byte) (replies []nodes.Reply) {
+	for _, o := range c.node.world.nodes {
+		if o != c.node && !o.down {
+			body, err := o.Serve(ctx, request)
+			replies = append(replies, nodes.Reply{Node: o.name, Body: body, Err: err})
 		}
-		return responses, true
-	}, n.world.now)
+	}
+	return replies
 }
 
 func (w *world) pass(d time.Duration) {
