@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"io"
-	"math"
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/base/diskspace"
@@ -26,10 +25,7 @@ func (f *frontend) openLedger() {
 			},
 			Space: func() (spare, free uint64) {
 				space := s.disk.Space()
-				if space.Size == 0 { // unknown
-					return math.MaxUint64, math.MaxUint64
-				}
-				return space.Free - min(space.Free, space.Limit(diskspace.Critical)), space.Free
+				return space.Spare(diskspace.Critical), space.Free
 			},
 			Responds: func(node string) bool {
 				return node == "" || node == s.name() || slices.ContainsFunc(s.nodes.Others(), func(r nodes.Run) bool { return r.Node == node })

@@ -29,11 +29,7 @@ func (s *server) newDisk() *diskcopy.Disk {
 
 // spaceForCopies leaves as much free as a new recording needs.
 func (s *server) spaceForCopies() int64 {
-	space := s.disk.Space()
-	if space.Size == 0 {
-		return math.MaxInt64
-	}
-	return int64(min(space.Free-min(space.Free, space.Limit(diskspace.Low)), math.MaxInt64))
+	return int64(min(s.disk.Space().Spare(diskspace.Low), math.MaxInt64))
 }
 
 // inventory is what would be lost with this node's disk.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/machine"
@@ -69,6 +70,14 @@ func (s Space) Limit(l Level) uint64 {
 
 // Below reports whether a level applies.
 func (s Space) Below(l Level) bool { return s.Free < s.Limit(l) }
+
+// Spare is how much can be written before a level applies. It is unlimited if the space is unknown.
+func (s Space) Spare(l Level) uint64 {
+	if s.Size == 0 {
+		return math.MaxUint64
+	}
+	return s.Free - min(s.Free, s.Limit(l))
+}
 
 // Check returns an error with the figures if a level applies.
 func (d Disk) Check(l Level) error {
