@@ -10,17 +10,6 @@ import (
 // UseDisk comes before Restore and before any change.
 func (r *Replica) UseDisk(d roomrecord.Disk) { r.disk = d }
 
-// lag is zero unless the disk has one.
-func (r *Replica) lag() time.Duration {
-	if d, ok := r.disk.(interface{ Lag() time.Duration }); ok {
-		return d.Lag()
-	}
-	return 0
-}
-
-// expiryTime is as in roomrecord.Caller.
-func (r *Replica) expiryTime() time.Time { return r.world.Now().Add(-r.lag()) }
-
 // TakeExpired returns the rooms that Restore has dropped because their invitations have expired. It
 // reports no event for them: the disk may be old, and the other nodes have dropped their tombstones too.
 func (r *Replica) TakeExpired() (ids []room.ID) {
@@ -51,10 +40,10 @@ func (r *Replica) Restore(id room.ID, records map[string][]byte) error {
 	}
 	switch {
 	case stored.Tombstone != "":
-		r.ended.put(stored.Header, stored.Tombstone)
+		r.Tombstones.ended.put(stored.Header, stored.Tombstone)
 		return nil
 	case stored.Ended() && r.world.Now().Sub(stored.EndedAt) >= endedLongAgo:
-		r.pack(stored.Header, stored.EndedAt)
+		r.Tombstones.pack(stored.Header, stored.EndedAt)
 		return nil
 	}
 	// A node that restarts within a second may get its previous creation, and so the same name here.

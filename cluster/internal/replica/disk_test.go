@@ -342,7 +342,7 @@ func TestStoredTombstonesOfARoomAreBounded(t *testing.T) {
 	s.now = s.now.Add(time.Hour)
 	s.run(1)
 	n.simDisk().flush()
-	if n.Deleted("r", "9") || !n.Deleted("r", "10") || len(n.simDisk().rooms["r"]) != maxStoredPerRoom+2 {
+	if n.Tombstones.Deleted("r", "9") || !n.Tombstones.Deleted("r", "10") || len(n.simDisk().rooms["r"]) != maxStoredPerRoom+2 {
 		t.Errorf("%d records", len(n.simDisk().rooms["r"]))
 	}
 }

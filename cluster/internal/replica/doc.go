@@ -8,6 +8,8 @@
 // media nodes of its peers report. Every other node is a standby. Older names, and the fields that
 // cross between nodes, call these `Home`, `Seat` and `heir`.
 //
+// A Replica has two parts with their own state, Streams and Tombstones. Their files begin with their names.
+//
 // Notifications are not sent between replicas. Each derives them from the changes of its own copy,
 // so its listeners get a valid history, with each event once. Webhooks come from the node that made
 // the change; package outbox delivers them.

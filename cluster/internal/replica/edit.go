@@ -7,11 +7,6 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// edit begins a change of a room.
-func (r *Replica) edit(s *state) *roomrecord.Edit {
-	return &roomrecord.Edit{Record: &s.Record, Caller: roomrecord.Caller{Clock: &r.clock, Now: r.world.Now(), Lag: r.lag()}}
-}
-
 // change runs a rule of this node, and carries out its effects.
 func (r *Replica) change(s *state, rule func(*roomrecord.Edit)) {
 	e, before := r.edit(s), s.Header
@@ -28,7 +23,7 @@ func (r *Replica) commit(h Header, peers ...Peer) {
 
 // apply merges the records of another node.
 func (r *Replica) apply(from Node, u Update) {
-	if r.takeEnded(&u) {
+	if r.Tombstones.takeEnded(&u) {
 		return
 	}
 	s := r.stateOf(u.ID)
@@ -65,7 +60,7 @@ type origin struct {
 // Invariant: a record that a node has reaches the home, and from there everybody, even if the
 // node that wrote it dies halfway through its broadcast.
 func (r *Replica) publish(s *state, e *roomrecord.Edit, from origin) {
-	r.followClock()
+	r.Tombstones.followClock()
 	onlyAdds := addsOnePeer(e.Effects)
 	r.notify(e)
 	if r.disk != nil {
@@ -89,12 +84,9 @@ func (r *Replica) publish(s *state, e *roomrecord.Edit, from origin) {
 	}
 	for _, u := range news {
 		if authored || home == r.self || from.refuted {
-			if r.unprobed.IsZero() {
-				r.unprobed = r.world.Now()
-			}
-			r.world.Broadcast(r.message(u))
+			r.Streams.broadcast(u)
 		} else {
-			r.forward(from.node, u, from.node != home || moved)
+			r.Streams.forward(from.node, u, from.node != home || moved)
 		}
 	}
 	r.reportMove(s, from.before, authored)

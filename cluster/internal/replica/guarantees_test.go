@@ -61,7 +61,7 @@ func TestGuaranteesUnderRandomFaults(t *testing.T) {
 		}
 		h.pass(10 * time.Minute)
 		for _, n := range h.nodes {
-			if retained, _ := n.Tombstones(); retained > 0 {
+			if retained, _ := n.Tombstones.Count(); retained > 0 {
 				t.Fatalf("%s keeps %d tombstones although no node is absent: %q", n.self, retained, h.log)
 			}
 		}
@@ -133,7 +133,7 @@ func (h *history) write(n *simNode) {
 	if !w.exists {
 		h.doomed[w.path] = true
 	}
-	w.ticket = n.Confirm(w.room)
+	w.ticket = n.Streams.Confirm(w.room)
 	h.pending = append(h.pending, w)
 }
 
@@ -142,7 +142,7 @@ func (h *history) acknowledge() {
 		if !slices.Contains(h.nodes, w.node) {
 			return true
 		}
-		done := w.node.Alone() || w.node.Confirmed(w.room, w.ticket)
+		done := w.node.Streams.Alone() || w.node.Streams.Confirmed(w.room, w.ticket)
 		if done && w.node.disk != nil {
 			w.node.simDisk().flush()
 		}
@@ -203,7 +203,7 @@ func (h *history) restart(i int) {
 	next := (i + 1) % len(h.nodes)
 	first := h.start(i)
 	first.starting = true
-	for h.relink(); h.nodes[next].OnlyCopy(); {
+	for h.relink(); h.nodes[next].Streams.OnlyCopy(); {
 		h.deliver(h.random.IntN(len(h.queue)))
 	}
 	second := h.start(next)
@@ -226,7 +226,7 @@ func (h *history) catchUp(n *simNode, busy bool) {
 	}
 	for step := 0; ; step++ {
 		h.relink()
-		if complete, _ := n.CaughtUp(); complete {
+		if complete, _ := n.Streams.CaughtUp(); complete {
 			break
 		}
 		if step > 10_000 {

@@ -61,25 +61,14 @@ type Member struct {
 
 // Replica is one node's copy. Its methods are called one at a time.
 type Replica struct {
-	self  Node
-	world World
-	clock roomrecord.Clock
-	rooms map[room.ID]*state
-	schedule
-	tombstones
-	disk    roomrecord.Disk // nil: none
-	stored  storedTombstones
-	ended   endedRooms
-	since   int64     // see Since
-	expired []room.ID // see TakeExpired
+	*shared
+	Streams    *Streams
+	Tombstones *Tombstones
 
-	streams    map[Node]*stream
-	ticket     Ticket // the last one issued
-	conditions Conditions
-	commits    int       // counts this node's changes
-	claimedAt  time.Time // when an orphaned room last got an owner, here or elsewhere
-	unprobed   time.Time // of the first change that was broadcast since probedAt
-	probedAt   time.Time // see probeLag
+	since     int64     // see Since
+	expired   []room.ID // see TakeExpired
+	commits   int       // counts this node's changes
+	claimedAt time.Time // when an orphaned room last got an owner, here or elsewhere
 }
 
 // state is a room's record, with what the exchange between nodes needs.
@@ -106,10 +95,12 @@ type state struct {
 
 // New makes an empty one.
 func New(self Node, world World) *Replica {
-	return &Replica{
-		self: self, clock: roomrecord.Clock{Node: self}, world: world, rooms: map[room.ID]*state{}, streams: map[Node]*stream{},
-		tombstones: tombstones{contact: map[Node]int64{}}, conditions: Conditions{Starting: true},
-	}
+	c := &shared{self: self, clock: roomrecord.Clock{Node: self}, world: world, rooms: map[room.ID]*state{}, conditions: Conditions{Starting: true}}
+	r := &Replica{shared: c}
+	r.Streams = &Streams{shared: c, byNode: map[Node]*stream{}, nodesOf: r.Nodes, empty: r.Empty}
+	r.Tombstones = &Tombstones{shared: c, contact: map[Node]int64{}, change: r.change, connected: r.Streams.connected, inSync: r.Streams.inSync}
+	r.Streams.tombstones = r.Tombstones
+	return r
 }
 
 // Stamp reads the clock.
@@ -135,12 +126,10 @@ func (r *Replica) Receive(from Node, m Message) {
 			r.apply(from, u)
 		}
 	}
-	if st := r.streams[from]; st != nil {
-		r.receiveOnStream(st, m)
+	if st := r.Streams.byNode[from]; st != nil {
+		r.Streams.receiveOnStream(st, m)
 	}
 }
-
-func (r *Replica) message(u Update) Message { return Message{Clock: r.clock.Time, Update: &u} }
 
 // stateOf finds or adds one.
 func (r *Replica) stateOf(id room.ID) *state {
@@ -148,7 +137,7 @@ func (r *Replica) stateOf(id room.ID) *state {
 	if s == nil {
 		s = &state{Record: roomrecord.Record{Header: Header{ID: id}}, seated: map[string]Presence{}}
 		r.add(s)
-		r.unpack(s)
+		r.Tombstones.unpack(s)
 	}
 	return s
 }

@@ -32,7 +32,7 @@ func TestStartingNodeGetsEachRoomOnce(t *testing.T) {
 	for _, rooms := range s.copied {
 		total += rooms
 	}
-	if complete, _ := late.CaughtUp(); !complete || total != 300 || len(late.rooms) != 300 {
+	if complete, _ := late.Streams.CaughtUp(); !complete || total != 300 || len(late.rooms) != 300 {
 		t.Errorf("complete: %t; %d rooms were sent, and it has %d", complete, total, len(late.rooms))
 	}
 }
@@ -47,7 +47,7 @@ func TestNodesThatStartTogether(t *testing.T) {
 	first.starting = false
 	for range 10 {
 		s.relink()
-		if complete, fromReady := second.CaughtUp(); complete && fromReady {
+		if complete, fromReady := second.Streams.CaughtUp(); complete && fromReady {
 			if len(second.rooms) != 100 {
 				t.Errorf("it is ready with %d rooms", len(second.rooms))
 			}
@@ -95,7 +95,7 @@ func TestTombstonesDoNotGrowDuringAnAbsence(t *testing.T) {
 		_ = owner.Delete(id, false)
 	}
 	s.run(100)
-	if retained, _ := owner.Tombstones(); retained != 3 || len(owner.rooms) != 3 {
+	if retained, _ := owner.Tombstones.Count(); retained != 3 || len(owner.rooms) != 3 {
 		t.Errorf("%d tombstones in %d rooms, want 3", retained, len(owner.rooms))
 	}
 	s.start(1)

@@ -24,7 +24,8 @@ type slot struct {
 // timers is a heap.Interface.
 type timers []*state
 
-func (t timers) Len() int           { return len(t) }
+func (t timers) Len() int { return len(t) }
+
 func (t timers) Less(i, j int) bool { return t[i].due.Before(t[j].due) }
 
 func (t timers) Swap(i, j int) {
@@ -44,22 +45,6 @@ func (t *timers) Pop() any {
 	s := (*t)[last]
 	(*t)[last], *t, s.timer = nil, (*t)[:last], 0
 	return s
-}
-
-func (r *Replica) add(s *state) {
-	s.position = len(r.order)
-	r.rooms[s.ID], r.order = s, append(r.order, s)
-	r.wake(s, time.Time{})
-}
-
-func (r *Replica) remove(s *state) {
-	r.retained -= s.retained
-	r.stored.count -= s.storedTombstones
-	last := len(r.order) - 1
-	r.order[s.position] = r.order[last]
-	r.order[s.position].position = s.position
-	r.order[last], r.order, s.position = nil, r.order[:last], -1
-	delete(r.rooms, s.ID)
 }
 
 // wake has the first Tick at or after a time visit a room, unless an earlier visit is planned.

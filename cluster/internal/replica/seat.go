@@ -175,7 +175,7 @@ func (r *Replica) report(s *state, peer string) {
 	case s.Home.Value == r.self:
 		r.takeReport(report)
 	default:
-		if next, ok := r.NextHop(s.Home.Value); ok { // else it would wait in a queue, and its retries too
+		if next, ok := r.Streams.NextHop(s.Home.Value); ok { // else it would wait in a queue, and its retries too
 			if !p.Visible() || !s.Visible() { // a timer has removed it, and the owner may have dropped the tombstone
 				r.world.Send(next, r.message(Update{Header: s.Header, Peers: []Peer{p.Peer}}))
 			}
@@ -189,4 +189,15 @@ func (r *Replica) takeReport(report Report) {
 	if s := r.rooms[report.Room]; s != nil && s.Home.Value == r.self {
 		r.change(s, func(e *roomrecord.Edit) { e.TakeReport(report.Peer, report.Presence) })
 	}
+}
+
+func (r *Replica) receiveReport(m Message) {
+	s := r.rooms[m.Report.Room]
+	if s == nil {
+		return
+	}
+	if _, heard := r.world.Heard()[s.Home.Value]; heard && !m.Forwarded {
+		r.world.Send(s.Home.Value, Message{Clock: r.clock.Time, Report: m.Report, Forwarded: true})
+	}
+	r.takeReport(*m.Report)
 }

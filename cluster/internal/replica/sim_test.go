@@ -136,8 +136,8 @@ func (s *sim) disconnect(a, b *simNode) {
 	s.queue = slices.DeleteFunc(s.queue, func(l letter) bool { return l.link == link{a, b} || l.link == link{b, a} })
 	delete(s.links, link{a, b})
 	delete(s.links, link{b, a})
-	a.Disconnect(b.self)
-	b.Disconnect(a.self)
+	a.Streams.Disconnect(b.self)
+	b.Streams.Disconnect(a.self)
 }
 
 // relink brings connections and heartbeats in line with the faults.
@@ -171,7 +171,7 @@ func (s *sim) relink() {
 		}
 	}
 	for _, l := range fresh {
-		l.from.Connect(l.to.self, l.from.starting || l.to.starting)
+		l.from.Streams.Connect(l.to.self, l.from.starting || l.to.starting)
 	}
 }
 

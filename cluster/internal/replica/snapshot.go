@@ -32,7 +32,7 @@ func (r *Replica) Select(want func(id room.ID, owner Node) bool) (ids []room.ID)
 }
 
 // Empty reports whether the replica holds neither rooms nor tombstones.
-func (r *Replica) Empty() bool { return len(r.rooms)+len(r.ended.tombstones) == 0 }
+func (r *Replica) Empty() bool { return len(r.rooms)+len(r.Tombstones.ended.tombstones) == 0 }
 
 // Home is the home of a room; false when there is no such room.
 func (r *Replica) Home(id room.ID) (Node, bool) {

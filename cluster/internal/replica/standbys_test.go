@@ -44,7 +44,7 @@ func TestNodesAgreeOnTakeovers(t *testing.T) {
 		for _, self := range names {
 			heard := map[Node]Member{"far": {}, "large": {}, "small": {}}
 			delete(heard, self)
-			r := &Replica{self: self, world: sitedWorld{heard: heard, sites: sites, random: random}}
+			r := &Replica{shared: &shared{self: self, world: sitedWorld{heard: heard, sites: sites, random: random}}}
 			turns[r.turn(s)] = self
 		}
 		if slices.Contains(turns, "") {

@@ -37,10 +37,10 @@ func (r *Replica) Tick(c Conditions) (more bool) {
 	r.Since() // reads the heartbeats under the previous conditions
 	r.conditions = c
 	rescan := changed || !now.Before(r.rescanAt)
-	r.probeLag(now) // first, so that after a pause tickStreams finds the old changes overdue
-	r.tickStreams(now, rescan)
-	if (rescan || !now.Before(r.horizonAt)) && r.updateHorizon(now) || rescan {
-		r.evictTombstones(r.expiryTime())
+	r.Streams.probeLag(now) // first, so that after a pause tickStreams finds the old changes overdue
+	r.Streams.tickStreams(now, rescan)
+	if (rescan || !now.Before(r.Tombstones.horizonAt)) && r.Tombstones.updateHorizon(now) || rescan {
+		r.Tombstones.evictTombstones(r.expiryTime())
 		r.beginScan(now)
 	}
 	sinceClaim := now.Sub(r.claimedAt) // read once, or each claim of this pass would put the next one off
@@ -73,7 +73,7 @@ func (r *Replica) visit(s *state, now time.Time, sinceClaim time.Duration) {
 	if s.Visible() && s.Home.Value == r.self && (!leaves || !r.handOver(s)) {
 		r.runTimers(s, now)
 	}
-	r.forget(s, now)
+	r.Tombstones.forget(s, now)
 }
 
 // runTimers disconnects the peers of dead media nodes, and removes peers and rooms whose time is up.

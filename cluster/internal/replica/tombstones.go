@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -29,117 +30,142 @@ const (
 	forgetPeriod   = 5 * time.Second
 )
 
-type tombstones struct {
+// Tombstones decides how long deleted rooms and peers are kept for absent nodes and for disks.
+type Tombstones struct {
+	*shared
+	change    func(*state, func(*roomrecord.Edit)) // Replica.change
+	connected func() iter.Seq[Node]                // Streams.connected
+	inSync    func(Node) time.Time                 // Streams.inSync
+
 	horizonAt time.Time      // of the next updateHorizon
 	contact   map[Node]int64 // for each node, the latest creation time of a record that it may hold
 	reach     int64          // that time for the nodes that are reachable now
 	horizon   int64          // the latest of those among the nodes that are not in sync
 	retained  int
 	discarded int
+	stored    storedTombstones
+	ended     endedRooms
 }
 
-// Tombstones counts those that are kept for absent nodes, and those that exceeded MaxRetained.
-func (r *Replica) Tombstones() (retained, discarded int) { return r.retained, r.discarded }
+// Count counts those that are kept for absent nodes, and those that exceeded MaxRetained.
+func (ts *Tombstones) Count() (retained, discarded int) { return ts.retained, ts.discarded }
 
 // noteContact records that the reachable nodes may hold every record up to now.
-func (r *Replica) noteContact(now time.Time) {
-	r.reach = max(r.reach, max(r.clock.Time, now.UnixMicro())+contactMargin.Microseconds())
-	for n := range r.streams {
-		r.contact[n] = max(r.contact[n], r.reach)
+func (ts *Tombstones) noteContact(now time.Time) {
+	ts.reach = max(ts.reach, max(ts.clock.Time, now.UnixMicro())+contactMargin.Microseconds())
+	for n := range ts.connected() {
+		ts.contact[n] = max(ts.contact[n], ts.reach)
 	}
-	for _, m := range r.world.Heard() {
+	for _, m := range ts.world.Heard() {
 		for _, n := range m.Hears {
-			r.contact[n] = max(r.contact[n], r.reach)
+			ts.contact[n] = max(ts.contact[n], ts.reach)
 		}
 	}
 }
 
+// noteConnection is noteContact for a node that has just connected, because the connection may end before the next Tick.
+func (ts *Tombstones) noteConnection(n Node) {
+	ts.contact[n] = max(ts.contact[n], ts.reach)
+	ts.expireHorizon()
+}
+
+// expireHorizon has the next Tick call updateHorizon.
+func (ts *Tombstones) expireHorizon() { ts.horizonAt = time.Time{} }
+
 // followClock covers a step of the clock, which any node's system time can cause. The connections may
 // end before the next Tick, after they have carried records with the new time.
-func (r *Replica) followClock() {
-	if r.clock.Time > r.reach {
-		r.noteContact(r.world.Now())
-		r.horizonAt = time.Time{}
+func (ts *Tombstones) followClock() {
+	if ts.clock.Time > ts.reach {
+		ts.noteContact(ts.world.Now())
+		ts.expireHorizon()
 	}
 }
 
 // updateHorizon reports whether tombstones have become unnecessary.
-func (r *Replica) updateHorizon(now time.Time) bool {
-	r.horizonAt = now.Add(horizonPeriod)
-	r.noteContact(now)
-	before := r.horizon
-	r.horizon = 0
-	for n, until := range r.contact {
-		if n == r.self || r.world.Ended(n) {
-			delete(r.contact, n)
-		} else if st := r.streams[n]; st == nil || st.inSync.IsZero() || now.Sub(st.inSync) < remember {
-			r.horizon = max(r.horizon, until)
+func (ts *Tombstones) updateHorizon(now time.Time) bool {
+	ts.horizonAt = now.Add(horizonPeriod)
+	ts.noteContact(now)
+	before := ts.horizon
+	ts.horizon = 0
+	for n, until := range ts.contact {
+		if n == ts.self || ts.world.Ended(n) {
+			delete(ts.contact, n)
+		} else if since := ts.inSync(n); since.IsZero() || now.Sub(since) < remember {
+			ts.horizon = max(ts.horizon, until)
 		}
 	}
-	if excess := len(r.contact) - maxAbsent; excess > 0 {
-		byAge := slices.SortedFunc(maps.Keys(r.contact), func(a, b Node) int { return cmp.Compare(r.contact[a], r.contact[b]) })
+	if excess := len(ts.contact) - maxAbsent; excess > 0 {
+		byAge := slices.SortedFunc(maps.Keys(ts.contact), func(a, b Node) int { return cmp.Compare(ts.contact[a], ts.contact[b]) })
 		for _, n := range byAge[:excess] {
-			delete(r.contact, n)
+			delete(ts.contact, n)
 		}
 	}
-	return r.horizon < before && r.retained > 0
+	return ts.horizon < before && ts.retained > 0
 }
 
 // inherit adds the nodes that another replica knows, so that their tombstones outlive that replica.
-func (r *Replica) inherit(contact map[Node]int64) {
-	r.horizonAt = time.Time{}
+func (ts *Tombstones) inherit(contact map[Node]int64) {
+	ts.expireHorizon()
 	for n, until := range contact {
-		r.contact[n] = max(r.contact[n], until)
+		ts.contact[n] = max(ts.contact[n], until)
 	}
 }
 
 // forget drops the tombstones of a room that no node needs.
-func (r *Replica) forget(s *state, now time.Time) {
+func (ts *Tombstones) forget(s *state, now time.Time) {
 	if due := s.forgotAt.Add(forgetPeriod); s.Size()-len(s.Peers()) > manyTombstones && now.Before(due) {
-		r.wake(s, due)
+		ts.wake(s, due)
 		return
 	}
 	s.forgotAt = now
-	r.retained, s.retained = r.retained-s.retained, 0
-	peersStay, roomStays := r.keptForDisks(s)
-	r.change(s, func(e *roomrecord.Edit) {
+	ts.retained, s.retained = ts.retained-s.retained, 0
+	peersStay, roomStays := ts.keptForDisks(s)
+	ts.change(s, func(e *roomrecord.Edit) {
 		needed := func(p *roomrecord.PeerState) bool {
-			return s.seated[p.ID].Connected || peersStay[p.ID] || r.retains(s, p.Added.Time)
+			return s.seated[p.ID].Connected || peersStay[p.ID] || ts.retains(s, p.Added.Time)
 		}
-		e.Forget(needed, func(p *roomrecord.PeerState) bool { return s.seated[p.ID].Connected || p.Added.Time <= r.horizon })
+		e.Forget(needed, func(p *roomrecord.PeerState) bool { return s.seated[p.ID].Connected || p.Added.Time <= ts.horizon })
 	})
 	switch due := s.EndedAt().Add(remember); {
 	case s.Visible() || len(s.seated) > 0:
 	case now.Before(due):
-		r.wake(s, due)
+		ts.wake(s, due)
 	case roomStays:
 		// An absent node may take a purge back, and the room then needs what has changed here.
-		if whole := s.Whole(); whole.Ended() && (s.Over(s.Life.At) || s.Created() > r.horizon) {
-			r.remove(s)
-			r.pack(s.Header, s.EndedAt())
+		if whole := s.Whole(); whole.Ended() && (s.Over(s.Life.At) || s.Created() > ts.horizon) {
+			ts.drop(s)
+			ts.pack(s.Header, s.EndedAt())
 		}
-	case !r.retains(s, s.Created()):
-		if r.remove(s); s.Saved() {
-			r.disk.Replace(s.ID, nil)
+	case !ts.retains(s, s.Created()):
+		ts.drop(s)
+		if s.Saved() {
+			ts.disk.Replace(s.ID, nil)
 		}
 	}
 }
 
+// drop removes a room, and its tombstones from the counts.
+func (ts *Tombstones) drop(s *state) {
+	ts.retained -= s.retained
+	ts.stored.count -= s.storedTombstones
+	ts.remove(s)
+}
+
 // retains reports whether a tombstone is kept for an absent node, and counts it.
-func (r *Replica) retains(s *state, created int64) bool {
+func (ts *Tombstones) retains(s *state, created int64) bool {
 	switch {
-	case created > r.horizon:
+	case created > ts.horizon:
 		return false
-	case r.retained >= MaxRetained:
-		r.discarded++
+	case ts.retained >= MaxRetained:
+		ts.discarded++
 		return false
 	}
-	r.retained, s.retained = r.retained+1, s.retained+1
+	ts.retained, s.retained = ts.retained+1, s.retained+1
 	return true
 }
 
 // Deleted reports whether a tombstone proves that a room, or its peer, does not exist.
-func (r *Replica) Deleted(id room.ID, peer string) bool {
-	s := r.rooms[id]
-	return r.ended.tombstones[id] != "" || s != nil && (!s.Visible() || s.Entry(peer) != nil && !s.Entry(peer).Visible())
+func (ts *Tombstones) Deleted(id room.ID, peer string) bool {
+	s := ts.rooms[id]
+	return ts.ended.tombstones[id] != "" || s != nil && (!s.Visible() || s.Entry(peer) != nil && !s.Entry(peer).Visible())
 }

@@ -56,7 +56,7 @@ func TestTombstoneIsKeptUntilItIsAcknowledged(t *testing.T) {
 			s.heal()
 			s.run(100)
 			s.checkAgreement(map[*simNode][]string{s.nodes[0]: {"r/n1"}})
-			if s.nodes[0].Deleted("r", "n1") {
+			if s.nodes[0].Tombstones.Deleted("r", "n1") {
 				t.Error("the tombstone stays after its acknowledgement")
 			}
 		})

@@ -27,11 +27,11 @@ func TestTheNearestNodesConfirm(t *testing.T) {
 	}
 	createRooms(s.nodes[0], "r", 1)
 	s.flush()
-	s.nodes[0].Confirm("r0")
+	s.nodes[0].Streams.Confirm("r0")
 	if got := s.receivers("Confirm"); !slices.Equal(got, []int{2, 4}) {
 		t.Errorf("asked nodes %v", got)
 	}
-	if got := s.nodes[0].ConfirmRTT(); got != 200*time.Millisecond {
+	if got := s.nodes[0].Streams.ConfirmRTT(); got != 200*time.Millisecond {
 		t.Errorf("expects a confirmation after %s", got)
 	}
 }
@@ -43,12 +43,12 @@ func TestRetryResendsARoomOnceAndOnlyOnANewStream(t *testing.T) {
 	s.flush()
 	s.disconnect(owner, s.nodes[2])
 	s.relink()
-	owner.Reconfirm("r0")
-	ticket := owner.Reconfirm("r0")
+	owner.Streams.Reconfirm("r0")
+	ticket := owner.Streams.Reconfirm("r0")
 	if got := s.receivers("Update"); !slices.Equal(got, []int{2}) {
 		t.Errorf("sent the room to nodes %v", got)
 	}
-	if s.flush(); !owner.Confirmed("r0", ticket) {
+	if s.flush(); !owner.Streams.Confirmed("r0", ticket) {
 		t.Error("not confirmed")
 	}
 }
@@ -104,18 +104,18 @@ func TestLag(t *testing.T) {
 	s := newSim(t, 3)
 	owner, slow, fast := s.nodes[0], s.nodes[1], s.nodes[2]
 	s.stalled[link{owner, slow}], s.stalled[link{slow, owner}] = true, true
-	if s.run(5); owner.Lag(slow.self) != 0 {
+	if s.run(5); owner.Streams.Lag(slow.self) != 0 {
 		t.Error("a node lags without a change")
 	}
 	for i := range 2 * maxLagProbes {
 		createRooms(owner, time.Duration(i).String(), 1)
 		s.run(1)
-		if got := owner.Lag(slow.self); got != time.Duration(i)*time.Second || owner.Lag(fast.self) != 0 {
-			t.Fatalf("after %d s the lags are %s and %s", i, got, owner.Lag(fast.self))
+		if got := owner.Streams.Lag(slow.self); got != time.Duration(i)*time.Second || owner.Streams.Lag(fast.self) != 0 {
+			t.Fatalf("after %d s the lags are %s and %s", i, got, owner.Streams.Lag(fast.self))
 		}
 	}
 	clear(s.stalled)
-	if s.flush(); owner.Lag(slow.self) != 0 {
+	if s.flush(); owner.Streams.Lag(slow.self) != 0 {
 		t.Error("the lag stays")
 	}
 }

@@ -20,7 +20,7 @@ func (s *exchange) memberChanged(c membership.Change) {
 	switch c.Kind {
 	case membership.Connected, membership.Disconnected:
 		if m := ms.byName[name]; m != nil {
-			s.replica.Disconnect(m.node)
+			s.replica.Streams.Disconnect(m.node)
 			delete(ms.byName, name)
 		}
 		if s.links.forget(name); c.Kind == membership.Connected && !s.left {

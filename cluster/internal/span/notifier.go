@@ -35,7 +35,7 @@ func (s *notifier) announceMoves() {
 }
 
 func (s *notifier) logDiscardedTombstones() {
-	if _, n := s.replica.Tombstones(); n > 2*s.discarded { // ever more rarely
+	if _, n := s.replica.Tombstones.Count(); n > 2*s.discarded { // ever more rarely
 		s.discarded = n
 		s.opts.Logger.Warn("too many deletions are kept for absent nodes; restart such a node before it reconnects, "+
 			"or it may restore deleted rooms and peers", "limit", replica.MaxRetained, "discarded", n)
@@ -43,7 +43,7 @@ func (s *notifier) logDiscardedTombstones() {
 }
 
 func (s *notifier) logEvictedTombstones() {
-	if until := s.replica.EvictedUntil(); until != s.evictedUntil {
+	if until := s.replica.Tombstones.EvictedUntil(); until != s.evictedUntil {
 		s.evictedUntil = until
 		s.opts.Logger.Warn("too many deletions of persistent rooms and their peers are stored, dropping the oldest; "+
 			"do not start a node with a state file from before that time", "limit", replica.MaxStoredTombstones, "until", until)

@@ -25,10 +25,10 @@ func (s *Rooms) sendMessage(ctx context.Context, id room.ID, a room.SendMessage)
 	var p replica.Peer
 	known := func() bool {
 		p, _ = s.replica.Peer(id, a.Peer)
-		return p.Presence.Connected || s.replica.Alone()
+		return p.Presence.Connected || s.replica.Streams.Alone()
 	}
 	if a.Peer == "" {
-		known = locked(s.shared, func() func() bool { return s.replica.PollJoins(id) })
+		known = locked(s.shared, func() func() bool { return s.replica.Streams.PollJoins(id) })
 	}
 	s.await(ctx, newsWait+s.opts.Members.MaxMargin(), known)
 	var confirmed <-chan bool
@@ -67,7 +67,7 @@ func receivesMessages(p replica.Presence, self replica.Node, trunks []room.Trunk
 
 // sendPacket passes a packet of the backend to the owner's part, which is shared with all media nodes.
 func (s *Rooms) sendPacket(ctx context.Context, id room.ID, a room.SendPacket) error {
-	known := locked(s.shared, func() func() bool { return s.replica.PollJoins(id) }) // as in sendMessage
+	known := locked(s.shared, func() func() bool { return s.replica.Streams.PollJoins(id) }) // as in sendMessage
 	s.await(ctx, newsWait+s.opts.Members.MaxMargin(), known)
 	return s.media.atHome(ctx, id, func(*part) error { return s.opts.Local.Moderate(ctx, id, a) })
 }

@@ -67,11 +67,11 @@ func (s *Service) AwaitCopies(ctx context.Context) {
 	s.mu.Lock()
 	s.stopping = true
 	s.exchange.beat(time.Now())
-	ping := s.replica.Ping()
+	ping := s.replica.Streams.Ping()
 	s.mu.Unlock()
 	// A response follows the heartbeat of a node that stops too, so nodes that stop together know it.
 	s.await(ctx, farewellWait, func() bool {
-		_, missing := s.replica.Responses(ping)
+		_, missing := s.replica.Streams.Responses(ping)
 		return missing == 0
 	})
 	if !locked(s.shared, s.hasOnlyCopy) {
@@ -88,7 +88,7 @@ func (s *Service) AwaitCopies(ctx context.Context) {
 func (s *Service) hasOnlyCopy() bool {
 	for _, m := range s.members.heard {
 		if !m.Stopping {
-			return s.replica.OnlyCopy()
+			return s.replica.Streams.OnlyCopy()
 		}
 	}
 	return !s.replica.Empty() && !s.isLast()
@@ -176,10 +176,10 @@ func (s *Service) handOver(ctx context.Context, ids []room.ID, before func()) {
 		s.replica.HandOver(id)
 	}
 	s.notifier.announceMoves()
-	ticket := s.replica.Ping()
+	ticket := s.replica.Streams.Ping()
 	s.unlock()
 	s.await(ctx, farewellWait+s.opts.Members.MaxMargin(), func() bool {
-		_, missing := s.replica.Responses(ticket)
+		_, missing := s.replica.Streams.Responses(ticket)
 		return missing == 0
 	})
 }
@@ -192,7 +192,7 @@ func (s *Service) UnsharedRooms() []room.ID {
 		m, heard := s.members.heard[runOf(*n)]
 		return heard && n.Connected && n.Info.Stores && !m.Starting && !m.Draining && !m.Stopping && !m.Unwritable
 	})
-	if len(keepers) > 0 && !s.replica.OnlyCopy() {
+	if len(keepers) > 0 && !s.replica.Streams.OnlyCopy() {
 		return nil
 	}
 	return s.replica.Select(func(id room.ID, _ replica.Node) bool { return s.replica.Persistent(id) })

@@ -91,7 +91,7 @@ func (s *shared) Lag(name string) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if m := s.members.byName[name]; m != nil {
-		return s.replica.Lag(m.node)
+		return s.replica.Streams.Lag(m.node)
 	}
 	return 0
 }

@@ -28,7 +28,7 @@ func (s *startup) awaitPeer(ctx context.Context, id room.ID, peer string) (p rep
 	began, deleted := time.Now(), false
 	found := func() bool {
 		p, err = s.replica.Peer(id, peer)
-		deleted = s.replica.Deleted(id, peer)
+		deleted = s.replica.Tombstones.Deleted(id, peer)
 		return err == nil
 	}
 	// A tombstone of the room is not enough, because its id may be in use again.
@@ -39,18 +39,18 @@ func (s *startup) awaitPeer(ctx context.Context, id room.ID, peer string) (p rep
 			return err == nil
 		}
 		if asked == 0 { // a guest's token may have added its peer again on another node
-			asked = s.replica.Ping()
+			asked = s.replica.Streams.Ping()
 		}
-		_, missing := s.replica.Responses(asked)
+		_, missing := s.replica.Streams.Responses(asked)
 		return missing == 0 && time.Since(s.started) >= startWait
 	}
 	if s.await(ctx, max(newsWait, startWait-time.Since(s.started)), settled) || gone() {
 		return p, err
 	}
-	ping, complete := locked(s.shared, s.replica.Ping), false
+	ping, complete := locked(s.shared, s.replica.Streams.Ping), false
 	responded := s.await(ctx, absenceLimit+s.opts.Members.MaxMargin(), func() bool {
-		_, missing := s.replica.Responses(ping)
-		complete, _ = s.replica.CaughtUp()
+		_, missing := s.replica.Streams.Responses(ping)
+		complete, _ = s.replica.Streams.CaughtUp()
 		return found() || missing == 0
 	})
 	if err == nil || responded && (deleted || complete && !anySilent(s.opts.Members, began)) {
@@ -68,10 +68,10 @@ func anySilent(members *membership.Registry, since time.Time) bool {
 
 // awaitUpdates returns when this node and all responsive ones have each other's earlier changes.
 func (s *startup) awaitUpdates(ctx context.Context) error {
-	ping := locked(s.shared, s.replica.Ping)
+	ping := locked(s.shared, s.replica.Streams.Ping)
 	if !s.await(ctx, absenceLimit+s.opts.Members.MaxMargin(), func() bool {
-		_, missing := s.replica.Responses(ping)
-		complete, _ := s.replica.CaughtUp()
+		_, missing := s.replica.Streams.Responses(ping)
+		complete, _ := s.replica.Streams.CaughtUp()
 		return missing == 0 && complete
 	}) {
 		return fmt.Errorf("a node has not sent its changes: %w", room.ErrUnreachable)

@@ -44,13 +44,13 @@ func (s *writer) replicate(ctx context.Context, id room.ID, change func() error)
 		s.mu.Lock()
 		defer s.unlock()
 		switch err = change(); {
-		case s.replica.Alone():
+		case s.replica.Streams.Alone():
 		case err == nil:
-			ticket = s.replica.Confirm(id)
-		case s.replica.Unconfirmed(id):
+			ticket = s.replica.Streams.Confirm(id)
+		case s.replica.Streams.Unconfirmed(id):
 			// The retry of an unconfirmed write fails with "not found" or "exists", which the client would
 			// take for a confirmation.
-			ticket = s.replica.Reconfirm(id)
+			ticket = s.replica.Streams.Reconfirm(id)
 		}
 	}()
 	if ticket == 0 {
@@ -61,7 +61,7 @@ func (s *writer) replicate(ctx context.Context, id room.ID, change func() error)
 
 // Confirm returns room.ErrUnconfirmed while the last change of a room exists on this node only.
 func (s *writer) Confirm(ctx context.Context, id room.ID) error {
-	if !locked(s.shared, func() bool { return s.replica.Unconfirmed(id) }) {
+	if !locked(s.shared, func() bool { return s.replica.Streams.Unconfirmed(id) }) {
 		if s.leavesToOtherDisks(id) {
 			return nil
 		}
@@ -72,23 +72,23 @@ func (s *writer) Confirm(ctx context.Context, id room.ID) error {
 
 // confirmRoom is write for changes that were made earlier.
 func (s *writer) confirmRoom(ctx context.Context, id room.ID) error {
-	ticket := locked(s.shared, func() replica.Ticket { return s.replica.Reconfirm(id) })
+	ticket := locked(s.shared, func() replica.Ticket { return s.replica.Streams.Reconfirm(id) })
 	return s.acknowledge(ctx, id, s.awaitConfirmation(ctx, id, ticket))
 }
 
 func (s *writer) awaitConfirmation(ctx context.Context, id room.ID, first replica.Ticket) error {
 	began, tickets := time.Now(), []replica.Ticket{first}
 	confirmed := func() bool {
-		ok := s.replica.Alone()
+		ok := s.replica.Streams.Alone()
 		for _, t := range tickets {
-			ok = s.replica.Confirmed(id, t) || ok
+			ok = s.replica.Streams.Confirmed(id, t) || ok
 		}
 		if ok {
 			s.overdue = time.Time{}
 		}
 		return ok
 	}
-	rtt := locked(s.shared, s.replica.ConfirmRTT)
+	rtt := locked(s.shared, s.replica.Streams.ConfirmRTT)
 	limit := confirmLimit + min(2*rtt, maxConfirmMargin)
 	for !s.await(ctx, confirmRetry+rtt, confirmed) {
 		s.mu.Lock()
@@ -97,7 +97,7 @@ func (s *writer) awaitConfirmation(ctx context.Context, id room.ID, first replic
 		}
 		failed := ctx.Err() != nil || run.Silence(s.overdue) >= limit || run.Silence(began) >= limit
 		if !failed {
-			tickets = append(tickets, s.replica.Reconfirm(id))
+			tickets = append(tickets, s.replica.Streams.Reconfirm(id))
 		}
 		s.mu.Unlock()
 		if failed {

@@ -10,7 +10,7 @@ import (
 
 // Deleted reports whether the replica has a tombstone of a room.
 func (s *writer) Deleted(id room.ID) bool {
-	return locked(s.shared, func() bool { return s.replica.Deleted(id, "") })
+	return locked(s.shared, func() bool { return s.replica.Tombstones.Deleted(id, "") })
 }
 
 // DeleteUnknown precedes the response "not found" to the deletion of a room, or of its peer. While a

@@ -19,73 +19,73 @@ const firstConfirmers = 2
 const rttStep = 5 * time.Millisecond
 
 // Confirm asks the nearest nodes to confirm a change of a room that this node has just made.
-func (r *Replica) Confirm(id room.ID) Ticket { return r.ask(r.rooms[id], r.nearestConfirmers()) }
+func (ss *Streams) Confirm(id room.ID) Ticket { return ss.ask(ss.rooms[id], ss.nearestConfirmers()) }
 
 // ConfirmRTT is the longest RTT to the nodes that Confirm asks.
-func (r *Replica) ConfirmRTT() (rtt time.Duration) {
-	for _, n := range r.nearestConfirmers() {
-		rtt = max(rtt, r.world.Heard()[n].ResponseTime)
+func (ss *Streams) ConfirmRTT() (rtt time.Duration) {
+	for _, n := range ss.nearestConfirmers() {
+		rtt = max(rtt, ss.world.Heard()[n].ResponseTime)
 	}
 	return rtt
 }
 
-func (r *Replica) nearestConfirmers() []Node {
-	nodes, heard := r.confirmers(), r.world.Heard()
+func (ss *Streams) nearestConfirmers() []Node {
+	nodes, heard := ss.confirmers(), ss.world.Heard()
 	slices.SortStableFunc(nodes, func(a, b Node) int { return cmp.Compare(heard[a].ResponseTime/rttStep, heard[b].ResponseTime/rttStep) })
 	return nodes[:min(len(nodes), firstConfirmers)]
 }
 
 // Reconfirm asks all nodes to confirm this node's earlier changes of a room. A stream loses nothing,
 // so it carries the room at most once more, and only if its copy may have lacked the room.
-func (r *Replica) Reconfirm(id room.ID) Ticket {
-	s := r.rooms[id]
+func (ss *Streams) Reconfirm(id room.ID) Ticket {
+	s := ss.rooms[id]
 	if s == nil {
-		return r.Ping()
+		return ss.Ping()
 	}
-	for _, n := range r.streamNodes() {
-		st := r.streams[n]
-		if copied := st.out.complete && s.Home.Value == r.self; !copied && st.since >= s.resent {
-			r.world.Send(n, r.message(s.Copy(r.world.Now())))
+	for _, n := range ss.streamNodes() {
+		st := ss.byNode[n]
+		if copied := st.out.complete && s.Home.Value == ss.self; !copied && st.since >= s.resent {
+			ss.world.Send(n, ss.message(s.Copy(ss.world.Now())))
 		}
 	}
-	s.resent = r.ask(s, r.confirmers())
+	s.resent = ss.ask(s, ss.confirmers())
 	return s.resent
 }
 
 // Ping asks all nodes that confirm for a response.
-func (r *Replica) Ping() Ticket { return r.ask(nil, r.confirmers()) }
+func (ss *Streams) Ping() Ticket { return ss.ask(nil, ss.confirmers()) }
 
 // PollJoins covers a peer that has just connected on a node which had no part in its room. The
 // function that it returns reports whether this replica has every such connection that began before
 // the call. Nodes are asked only if the room has a disconnected peer.
-func (r *Replica) PollJoins(id room.ID) (known func() bool) {
+func (ss *Streams) PollJoins(id room.ID) (known func() bool) {
 	var outside []Node
-	s := r.rooms[id]
+	s := ss.rooms[id]
 	if s != nil && s.HasDisconnectedPeer() {
-		inside := r.Nodes(id)
-		outside = slices.DeleteFunc(r.confirmers(), func(n Node) bool { return slices.Contains(inside, n) })
+		inside := ss.nodesOf(id)
+		outside = slices.DeleteFunc(ss.confirmers(), func(n Node) bool { return slices.Contains(inside, n) })
 	}
-	ticket := r.ask(nil, outside)
+	ticket := ss.ask(nil, outside)
 	return func() bool { // a node's response follows its earlier updates
-		return !slices.ContainsFunc(outside, func(n Node) bool { return r.streams[n] != nil && r.streams[n].confirmed < ticket })
+		return !slices.ContainsFunc(outside, func(n Node) bool { return ss.byNode[n] != nil && ss.byNode[n].confirmed < ticket })
 	}
 }
 
-func (r *Replica) ask(s *state, nodes []Node) Ticket {
-	r.ticket++
+func (ss *Streams) ask(s *state, nodes []Node) Ticket {
+	ss.ticket++
 	for _, n := range nodes {
-		r.world.Send(n, Message{Clock: r.clock.Time, Confirm: r.ticket})
+		ss.world.Send(n, Message{Clock: ss.clock.Time, Confirm: ss.ticket})
 	}
 	if s != nil {
-		s.unconfirmed = r.ticket
+		s.unconfirmed = ss.ticket
 	}
-	return r.ticket
+	return ss.ticket
 }
 
 // confirmers lists the nodes that confirm copies and are not about to exit.
-func (r *Replica) confirmers() (nodes []Node) {
-	for _, n := range r.heardNodes() {
-		if m := r.world.Heard()[n]; m.Confirms && !m.Stopping {
+func (ss *Streams) confirmers() (nodes []Node) {
+	for _, n := range ss.heardNodes() {
+		if m := ss.world.Heard()[n]; m.Confirms && !m.Stopping {
 			nodes = append(nodes, n)
 		}
 	}
@@ -93,13 +93,13 @@ func (r *Replica) confirmers() (nodes []Node) {
 }
 
 // Alone reports whether no node could confirm a change.
-func (r *Replica) Alone() bool { return len(r.confirmers()) == 0 }
+func (ss *Streams) Alone() bool { return len(ss.confirmers()) == 0 }
 
 // Confirmed reports whether another node has received a change of a room.
-func (r *Replica) Confirmed(id room.ID, t Ticket) bool {
-	for _, st := range r.streams {
+func (ss *Streams) Confirmed(id room.ID, t Ticket) bool {
+	for _, st := range ss.byNode {
 		if st.since < t && t <= st.confirmed { // an earlier connection may have lost the change
-			if s := r.rooms[id]; s != nil && s.unconfirmed == t {
+			if s := ss.rooms[id]; s != nil && s.unconfirmed == t {
 				s.unconfirmed = 0
 			}
 			return true
@@ -109,16 +109,16 @@ func (r *Replica) Confirmed(id room.ID, t Ticket) bool {
 }
 
 // Unconfirmed reports whether the last change that was requested in a room may exist only here.
-func (r *Replica) Unconfirmed(id room.ID) bool {
-	s := r.rooms[id]
+func (ss *Streams) Unconfirmed(id room.ID) bool {
+	s := ss.rooms[id]
 	return s != nil && s.unconfirmed != 0
 }
 
 // Responses counts the nodes that confirm: those that have responded to a ticket or a later one,
 // and the others.
-func (r *Replica) Responses(t Ticket) (received, missing int) {
-	for _, n := range r.confirmers() {
-		if st := r.streams[n]; st != nil && st.confirmed >= t {
+func (ss *Streams) Responses(t Ticket) (received, missing int) {
+	for _, n := range ss.confirmers() {
+		if st := ss.byNode[n]; st != nil && st.confirmed >= t {
 			received++
 		} else {
 			missing++

@@ -18,7 +18,7 @@ func TestPollJoinsWaitsForADelayedUpdate(t *testing.T) {
 	s.flush()
 	s.stalled[link{media, owner}] = true
 	media.connect("r0", "ana")
-	known := owner.PollJoins("r0")
+	known := owner.Streams.PollJoins("r0")
 	s.flush()
 	if known() {
 		t.Error("the poll has ended without the response of the peer's node")
@@ -28,7 +28,7 @@ func TestPollJoinsWaitsForADelayedUpdate(t *testing.T) {
 	if !known() || !slices.Contains(owner.Nodes("r0"), media.self) {
 		t.Errorf("the poll has ended: %t; the room is on %v", known(), owner.Nodes("r0"))
 	}
-	if !owner.PollJoins("r0")() {
+	if !owner.Streams.PollJoins("r0")() {
 		t.Error("it waits although all peers are connected")
 	}
 }

@@ -17,14 +17,14 @@ const forwarders = 2
 // Nodes that start or fail are apart for a moment.
 const bridgeDelay = time.Second
 
-func (r *Replica) heardNodes() []Node { return slices.Sorted(maps.Keys(r.world.Heard())) }
+func (ss *Streams) heardNodes() []Node { return slices.Sorted(maps.Keys(ss.world.Heard())) }
 
 // forward passes new records on to the nodes that do not hear their sender, and to the owner.
-func (r *Replica) forward(from Node, news Update, toOwner bool) {
-	heard := r.world.Heard()
+func (ss *Streams) forward(from Node, news Update, toOwner bool) {
+	heard := ss.world.Heard()
 	var targets []Node
 	for n, m := range heard {
-		if n != from && !slices.Contains(m.Hears, from) && (!r.apart(from, n) || r.bridgeRank(from, n) < forwarders) {
+		if n != from && !slices.Contains(m.Hears, from) && (!ss.apart(from, n) || ss.bridgeRank(from, n) < forwarders) {
 			targets = append(targets, n)
 		}
 	}
@@ -33,48 +33,37 @@ func (r *Replica) forward(from Node, news Update, toOwner bool) {
 	}
 	slices.Sort(targets)
 	for _, n := range targets {
-		r.world.Send(n, r.message(news))
+		ss.world.Send(n, ss.message(news))
 	}
 }
 
 // NextHop is the node itself if the two hear each other, or else a node that forwards to it.
-func (r *Replica) NextHop(to Node) (Node, bool) {
-	heard := r.world.Heard()
+func (ss *Streams) NextHop(to Node) (Node, bool) {
+	heard := ss.world.Heard()
 	m, direct := heard[to]
-	if slices.Contains(m.Hears, r.self) {
+	if slices.Contains(m.Hears, ss.self) {
 		return to, true
 	}
-	for _, n := range r.heardNodes() {
-		if m := heard[n]; m.Confirms && !m.Starting && slices.Contains(m.Hears, to) && slices.Contains(m.Hears, r.self) {
+	for _, n := range ss.heardNodes() {
+		if m := heard[n]; m.Confirms && !m.Starting && slices.Contains(m.Hears, to) && slices.Contains(m.Hears, ss.self) {
 			return n, true
 		}
 	}
 	return to, direct
 }
 
-func (r *Replica) receiveReport(m Message) {
-	s := r.rooms[m.Report.Room]
-	if s == nil {
-		return
-	}
-	if _, heard := r.world.Heard()[s.Home.Value]; heard && !m.Forwarded {
-		r.world.Send(s.Home.Value, Message{Clock: r.clock.Time, Report: m.Report, Forwarded: true})
-	}
-	r.takeReport(*m.Report)
-}
-
 // apart reports whether two ready nodes reach this one, but the first does not reach the second.
-func (r *Replica) apart(from, to Node) bool {
-	sender, hearsSender := r.world.Heard()[from]
-	receiver, hearsReceiver := r.world.Heard()[to]
+func (ss *Streams) apart(from, to Node) bool {
+	sender, hearsSender := ss.world.Heard()[from]
+	receiver, hearsReceiver := ss.world.Heard()[to]
 	return hearsSender && hearsReceiver && from != to && !sender.Starting && !receiver.Starting && !slices.Contains(receiver.Hears, from)
 }
 
 // bridgeRank counts the nodes that can pass records from one node to another, and precede this one.
 // The order is a hash, so that different pairs use different nodes.
-func (r *Replica) bridgeRank(from, to Node) (rank int) {
+func (ss *Streams) bridgeRank(from, to Node) (rank int) {
 	hash := func(n Node) uint32 { return crc32.ChecksumIEEE([]byte(from + n + to)) }
-	heard, own := r.world.Heard(), hash(r.self)
+	heard, own := ss.world.Heard(), hash(ss.self)
 	for _, n := range heard[to].Hears {
 		if m := heard[n]; m.Confirms && !m.Starting && slices.Contains(m.Hears, from) && slices.Contains(m.Hears, to) && hash(n) < own {
 			rank++
@@ -84,10 +73,10 @@ func (r *Replica) bridgeRank(from, to Node) (rank int) {
 }
 
 // findApart notes the nodes whose records this one has to copy to the node of a stream.
-func (r *Replica) findApart(st *stream, now time.Time) {
-	bridges := func(n Node) bool { return r.apart(n, st.node) && r.bridgeRank(n, st.node) == 0 }
+func (ss *Streams) findApart(st *stream, now time.Time) {
+	bridges := func(n Node) bool { return ss.apart(n, st.node) && ss.bridgeRank(n, st.node) == 0 }
 	maps.DeleteFunc(st.apart, func(n Node, _ time.Time) bool { return !bridges(n) })
-	for n := range r.world.Heard() {
+	for n := range ss.world.Heard() {
 		if _, known := st.apart[n]; !known && bridges(n) {
 			st.apart[n] = now
 		}
@@ -96,7 +85,7 @@ func (r *Replica) findApart(st *stream, now time.Time) {
 
 // bridge sends a whole copy to a node that has stopped hearing a third one, because it has missed
 // what that node sent before forward began.
-func (r *Replica) bridge(st *stream, now time.Time) {
+func (ss *Streams) bridge(st *stream, now time.Time) {
 	due := false
 	for n, since := range st.apart {
 		if !since.IsZero() && now.Sub(since) >= bridgeDelay {
@@ -104,6 +93,6 @@ func (r *Replica) bridge(st *stream, now time.Time) {
 		}
 	}
 	if due {
-		r.beginCopy(st, false)
+		ss.beginCopy(st, false)
 	}
 }

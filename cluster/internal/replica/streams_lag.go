@@ -39,27 +39,35 @@ func (p *lagProbes) overdue(now time.Time) bool {
 	return len(*p) > 0 && now.Sub((*p)[0].oldest) >= remember/2
 }
 
-func (r *Replica) probeLag(now time.Time) {
-	if r.unprobed.IsZero() || now.Sub(r.probedAt) < lagPeriod {
+// broadcast sends a change to all nodes, and has the next probe cover it.
+func (ss *Streams) broadcast(u Update) {
+	if ss.unprobed.IsZero() {
+		ss.unprobed = ss.world.Now()
+	}
+	ss.world.Broadcast(ss.message(u))
+}
+
+func (ss *Streams) probeLag(now time.Time) {
+	if ss.unprobed.IsZero() || now.Sub(ss.probedAt) < lagPeriod {
 		return
 	}
-	nodes := slices.DeleteFunc(r.streamNodes(), func(n Node) bool { return !r.streams[n].confirms })
-	ticket := r.ask(nil, nodes)
+	nodes := slices.DeleteFunc(ss.streamNodes(), func(n Node) bool { return !ss.byNode[n].confirms })
+	ticket := ss.ask(nil, nodes)
 	for _, n := range nodes {
-		r.streams[n].probes.add(lagProbe{ticket: ticket, at: now, oldest: r.unprobed})
+		ss.byNode[n].probes.add(lagProbe{ticket: ticket, at: now, oldest: ss.unprobed})
 	}
-	r.unprobed, r.probedAt = time.Time{}, now
+	ss.unprobed, ss.probedAt = time.Time{}, now
 }
 
 // Lag is the age of the oldest change that a node has not acknowledged, or of its unfinished first
 // copy. It may be too low by lagPeriod. It is 0 without a stream, and for release 1528153.
-func (r *Replica) Lag(n Node) time.Duration {
-	switch st := r.streams[n]; {
+func (ss *Streams) Lag(n Node) time.Duration {
+	switch st := ss.byNode[n]; {
 	case st == nil || !st.confirms:
 	case !st.out.complete:
-		return r.world.Now().Sub(st.began)
+		return ss.world.Now().Sub(st.began)
 	case len(st.probes) > 0:
-		return r.world.Now().Sub(st.probes[0].at)
+		return ss.world.Now().Sub(st.probes[0].at)
 	}
 	return 0
 }

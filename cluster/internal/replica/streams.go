@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -33,7 +34,20 @@ type Batch struct {
 	Last    bool           `json:",omitzero"`
 	Partial bool           `json:",omitzero"` // with Last: the sender was starting itself
 	Skipped []Node         `json:",omitzero"` // with Last: the owners that send their rooms themselves
-	Contact map[Node]int64 `json:",omitzero"` // with Last: see tombstones
+	Contact map[Node]int64 `json:",omitzero"` // with Last: see Tombstones
+}
+
+// Streams exchanges records with the other nodes: the first copy, confirmations and forwarding.
+type Streams struct {
+	*shared
+	tombstones *Tombstones
+	nodesOf    func(room.ID) []Node // Replica.Nodes
+	empty      func() bool          // Replica.Empty
+
+	byNode   map[Node]*stream
+	ticket   Ticket    // the last one issued
+	unprobed time.Time // of the first change that was broadcast since probedAt
+	probedAt time.Time // see probeLag
 }
 
 // stream is the exchange with one node since the last Connect.
@@ -80,75 +94,75 @@ type incoming struct {
 
 // Connect begins the exchange with a node, again if messages may have been lost. starting says that
 // either node has nothing but what it is copying from the others.
-func (r *Replica) Connect(n Node, starting bool) {
-	st := &stream{node: n, since: r.ticket, began: r.world.Now(), apart: map[Node]time.Time{}, out: outgoing{size: minBatch}}
-	r.streams[n], r.horizonAt = st, time.Time{}
-	r.contact[n] = max(r.contact[n], r.reach) // the connection may end before the next Tick
-	r.findApart(st, st.began)
-	r.beginCopy(st, starting)
+func (ss *Streams) Connect(n Node, starting bool) {
+	st := &stream{node: n, since: ss.ticket, began: ss.world.Now(), apart: map[Node]time.Time{}, out: outgoing{size: minBatch}}
+	ss.byNode[n] = st
+	ss.tombstones.noteConnection(n)
+	ss.findApart(st, st.began)
+	ss.beginCopy(st, starting)
 }
 
 // Exchanging reports whether Connect was called since the last Disconnect.
-func (r *Replica) Exchanging(n Node) bool { return r.streams[n] != nil }
+func (ss *Streams) Exchanging(n Node) bool { return ss.byNode[n] != nil }
 
 // Disconnect says that messages to or from a node may have been lost.
-func (r *Replica) Disconnect(n Node) {
-	delete(r.streams, n)
-	r.horizonAt = time.Time{}
+func (ss *Streams) Disconnect(n Node) {
+	delete(ss.byNode, n)
+	ss.tombstones.expireHorizon()
 }
 
-func (r *Replica) beginCopy(st *stream, ownedOnly bool) {
-	st.out.rooms, st.out.active, st.out.ownedOnly, st.out.skipped = slices.Clone(r.order), true, ownedOnly, nil
-	st.out.partial, st.out.ended = r.conditions.Starting, slices.Collect(maps.Keys(r.ended.tombstones))
-	r.send(st, r.world.Now())
+func (ss *Streams) beginCopy(st *stream, ownedOnly bool) {
+	st.out.rooms, st.out.active, st.out.ownedOnly, st.out.skipped = slices.Clone(ss.order), true, ownedOnly, nil
+	st.out.partial, st.out.ended = ss.conditions.Starting, slices.Collect(maps.Keys(ss.tombstones.ended.tombstones))
+	ss.send(st, ss.world.Now())
 }
 
 // send continues a copy as far as flow control allows.
-func (r *Replica) send(st *stream, now time.Time) {
-	m, heard := r.world.Heard()[st.node]
+func (ss *Streams) send(st *stream, now time.Time) {
+	m, heard := ss.world.Heard()[st.node]
 	st.confirms = st.confirms || m.Confirms
 	out := &st.out
 	switch {
 	case !heard || !out.active:
 	case m.Confirms:
 		for out.active && len(out.inFlight) < batchesInFlight {
-			batch := Batch{Rooms: r.take(st, out.size)}
+			batch := Batch{Rooms: ss.take(st, out.size)}
 			if batch.Last = !out.active; batch.Last {
-				batch.Partial, batch.Skipped, batch.Contact = out.partial, out.skipped, maps.Clone(r.contact)
+				batch.Partial, batch.Skipped, batch.Contact = out.partial, out.skipped, maps.Clone(ss.tombstones.contact)
 			}
-			r.ticket++
-			out.inFlight = append(out.inFlight, sentBatch{r.ticket, now, batch.Last})
-			r.world.Send(st.node, Message{Clock: r.clock.Time, Batch: &batch, Confirm: r.ticket})
+			ss.ticket++
+			out.inFlight = append(out.inFlight, sentBatch{ss.ticket, now, batch.Last})
+			ss.world.Send(st.node, Message{Clock: ss.clock.Time, Batch: &batch, Confirm: ss.ticket})
 		}
 	case !now.Before(out.legacyAt):
 		out.ownedOnly, out.legacyAt = false, now.Add(legacyPeriod)
-		for _, u := range r.take(st, legacyBatch) {
-			r.world.Send(st.node, r.message(u))
+		for _, u := range ss.take(st, legacyBatch) {
+			ss.world.Send(st.node, ss.message(u))
 		}
 		out.complete = out.complete || !out.active
 	}
 }
 
 // take removes rooms with about so many records from a copy.
-func (r *Replica) take(st *stream, records int) (rooms []Update) {
+func (ss *Streams) take(st *stream, records int) (rooms []Update) {
 	out := &st.out
 	for ; records > 0 && len(out.rooms) > 0; out.rooms = out.rooms[1:] {
 		s := out.rooms[0]
-		_, ownerSends := r.world.Heard()[s.Home.Value]
+		_, ownerSends := ss.world.Heard()[s.Home.Value]
 		switch {
 		case s.position < 0:
 			out.ended = append(out.ended, s.ID) // it may have been packed meanwhile
 		case !out.ownedOnly || !ownerSends || s.Home.Value == st.node || s.restored && out.partial: // the owner may lack what this disk has
-			rooms, records = append(rooms, s.Copy(r.world.Now())), records-1-s.Size()
+			rooms, records = append(rooms, s.Copy(ss.world.Now())), records-1-s.Size()
 		case !slices.Contains(out.skipped, s.Home.Value):
 			out.skipped = append(out.skipped, s.Home.Value)
 		}
 	}
 	for ; records > 0 && len(out.ended) > 0; out.ended, records = out.ended[1:], records-1 {
-		if h, _, found := r.ended.get(out.ended[0]); found {
+		if h, _, found := ss.tombstones.ended.get(out.ended[0]); found {
 			rooms = append(rooms, Update{Header: h})
-		} else if s := r.rooms[out.ended[0]]; s != nil {
-			rooms = append(rooms, s.Copy(r.world.Now()))
+		} else if s := ss.rooms[out.ended[0]]; s != nil {
+			rooms = append(rooms, s.Copy(ss.world.Now()))
 		}
 	}
 	if len(out.rooms)+len(out.ended) == 0 {
@@ -157,28 +171,28 @@ func (r *Replica) take(st *stream, records int) (rooms []Update) {
 	return rooms
 }
 
-func (r *Replica) receiveOnStream(st *stream, m Message) {
-	now := r.world.Now()
+func (ss *Streams) receiveOnStream(st *stream, m Message) {
+	now := ss.world.Now()
 	if m.Update != nil {
 		st.in.updates++
 	}
 	if m.Batch != nil && m.Batch.Last {
 		st.in.complete, st.in.awaited, st.in.resyncAt = true, m.Batch.Skipped, now.Add(ownerWait)
 		st.in.partial = m.Batch.Partial
-		r.inherit(m.Batch.Contact)
-		r.settleAwaited()
+		ss.tombstones.inherit(m.Batch.Contact)
+		ss.settleAwaited()
 	}
 	if m.Confirm != 0 {
-		r.world.Send(st.node, Message{Clock: r.clock.Time, Confirmed: m.Confirm})
+		ss.world.Send(st.node, Message{Clock: ss.clock.Time, Confirmed: m.Confirm})
 	}
 	if m.Resync {
-		r.beginCopy(st, false)
+		ss.beginCopy(st, false)
 	}
 	if m.Confirmed > st.confirmed {
 		st.confirmed = m.Confirmed
 		st.probes.acknowledge(m.Confirmed)
-		st.out.acknowledge(m.Confirmed, now, r.world.Heard()[st.node].RTT)
-		r.send(st, now)
+		st.out.acknowledge(m.Confirmed, now, ss.world.Heard()[st.node].RTT)
+		ss.send(st, now)
 	}
 }
 
@@ -196,31 +210,41 @@ func (out *outgoing) acknowledge(t Ticket, now time.Time, rtt time.Duration) {
 
 // Heartbeat finds the end of a copy from release 1528153, which sends at least one full batch
 // between two heartbeats until it has finished.
-func (r *Replica) Heartbeat(from Node) {
-	st := r.streams[from]
-	if m, heard := r.world.Heard()[from]; st == nil || !heard || m.Confirms || st.in.complete {
+func (ss *Streams) Heartbeat(from Node) {
+	st := ss.byNode[from]
+	if m, heard := ss.world.Heard()[from]; st == nil || !heard || m.Confirms || st.in.complete {
 		return
 	}
 	st.in.heartbeat++
 	st.in.complete, st.in.updates = st.in.heartbeat > 1 && st.in.updates < legacyBatch, 0
-	r.settleAwaited()
+	ss.settleAwaited()
 }
 
-func (r *Replica) settleAwaited() {
-	for _, st := range r.streams {
+func (ss *Streams) settleAwaited() {
+	for _, st := range ss.byNode {
 		st.in.awaited = slices.DeleteFunc(st.in.awaited, func(owner Node) bool {
-			return r.streams[owner] != nil && r.streams[owner].in.complete
+			return ss.byNode[owner] != nil && ss.byNode[owner].in.complete
 		})
 	}
 }
 
-func (r *Replica) streamNodes() []Node { return slices.Sorted(maps.Keys(r.streams)) }
+func (ss *Streams) connected() iter.Seq[Node] { return maps.Keys(ss.byNode) }
 
-func (r *Replica) tickStreams(now time.Time, rescan bool) {
-	heard := r.world.Heard()
+func (ss *Streams) streamNodes() []Node { return slices.Sorted(ss.connected()) }
+
+// inSync is stream.inSync, or zero without a stream.
+func (ss *Streams) inSync(n Node) time.Time {
+	if st := ss.byNode[n]; st != nil {
+		return st.inSync
+	}
+	return time.Time{}
+}
+
+func (ss *Streams) tickStreams(now time.Time, rescan bool) {
+	heard := ss.world.Heard()
 	unheard := func(n Node) bool { _, ok := heard[n]; return !ok }
-	for _, n := range r.streamNodes() {
-		st := r.streams[n]
+	for _, n := range ss.streamNodes() {
+		st := ss.byNode[n]
 		if unheard(n) || !st.in.complete || !st.out.complete || st.probes.overdue(now) {
 			st.inSync = time.Time{}
 		} else if st.inSync.IsZero() {
@@ -231,24 +255,24 @@ func (r *Replica) tickStreams(now time.Time, rescan bool) {
 		}
 		if !st.in.resyncAt.IsZero() && now.After(st.in.resyncAt) && slices.ContainsFunc(st.in.awaited, unheard) {
 			st.in.resyncAt = time.Time{}
-			r.world.Send(n, Message{Clock: r.clock.Time, Resync: true})
+			ss.world.Send(n, Message{Clock: ss.clock.Time, Resync: true})
 		}
-		if st.out.partial && !r.conditions.Starting && heard[n].Starting { // it waits for a node that has all rooms
-			r.beginCopy(st, st.out.ownedOnly)
+		if st.out.partial && !ss.conditions.Starting && heard[n].Starting { // it waits for a node that has all rooms
+			ss.beginCopy(st, st.out.ownedOnly)
 		}
 		if rescan {
-			r.findApart(st, now)
+			ss.findApart(st, now)
 		}
-		r.bridge(st, now)
-		r.send(st, now)
+		ss.bridge(st, now)
+		ss.send(st, now)
 	}
 }
 
 // CaughtUp reports whether the copies of all nodes that this one hears have arrived, and whether
 // one of those nodes had all rooms itself.
-func (r *Replica) CaughtUp() (complete, fromReadyNode bool) {
-	for n := range r.world.Heard() {
-		st := r.streams[n]
+func (ss *Streams) CaughtUp() (complete, fromReadyNode bool) {
+	for n := range ss.world.Heard() {
+		st := ss.byNode[n]
 		if st == nil || !st.in.complete || len(st.in.awaited) > 0 {
 			return false, false
 		}
@@ -258,16 +282,16 @@ func (r *Replica) CaughtUp() (complete, fromReadyNode bool) {
 }
 
 // OnlyCopy reports whether this node still has to send its rooms to every node that stays.
-func (r *Replica) OnlyCopy() (only bool) {
-	for n, m := range r.world.Heard() {
+func (ss *Streams) OnlyCopy() (only bool) {
+	for n, m := range ss.world.Heard() {
 		if m.Stopping {
 			continue
 		}
 		// A starting node may still need the rooms of other owners from this one.
-		if st := r.streams[n]; st != nil && st.out.complete && (!m.Starting || !st.out.active && len(st.out.inFlight)+len(st.out.skipped) == 0) {
+		if st := ss.byNode[n]; st != nil && st.out.complete && (!m.Starting || !st.out.active && len(st.out.inFlight)+len(st.out.skipped) == 0) {
 			return false
 		}
 		only = true
 	}
-	return only && !r.Empty()
+	return only && !ss.empty()
 }

@@ -10,7 +10,7 @@ import (
 
 // endedRooms are the rooms that stay only because a disk may still have them. Each is a
 // roomrecord.Tombstone instead of a record, and no Tick visits it. An id is never both here and in
-// Replica.rooms.
+// shared.rooms.
 type endedRooms struct {
 	tombstones map[room.ID]roomrecord.Tombstone
 	nextExpiry int64 // no Header.OnDisks is earlier
@@ -31,49 +31,49 @@ func (e *endedRooms) put(h Header, t roomrecord.Tombstone) {
 }
 
 // pack keeps a room that has no record as a tombstone, also on the disk.
-func (r *Replica) pack(h Header, ended time.Time) {
+func (ts *Tombstones) pack(h Header, ended time.Time) {
 	t := roomrecord.TombstoneOf(h, ended)
-	r.ended.put(h, t)
-	if r.disk != nil {
-		r.disk.Replace(h.ID, map[string][]byte{roomrecord.EndedRecord: []byte(t)})
+	ts.ended.put(h, t)
+	if ts.disk != nil {
+		ts.disk.Replace(h.ID, map[string][]byte{roomrecord.EndedRecord: []byte(t)})
 	}
 }
 
 // unpack gives a new record the tombstone of its id.
-func (r *Replica) unpack(s *state) {
-	if h, ended, found := r.ended.get(s.ID); found {
-		delete(r.ended.tombstones, s.ID)
-		r.edit(s).Unpack(h, ended)
+func (ts *Tombstones) unpack(s *state) {
+	if h, ended, found := ts.ended.get(s.ID); found {
+		delete(ts.ended.tombstones, s.ID)
+		ts.edit(s).Unpack(h, ended)
 	}
 }
 
 // takeEnded spares a record for each ended room of a copy. It reports false if the update needs one.
-func (r *Replica) takeEnded(u *Update) bool {
-	if r.rooms[u.ID] != nil || !u.Ended() {
+func (ts *Tombstones) takeEnded(u *Update) bool {
+	if ts.rooms[u.ID] != nil || !u.Ended() {
 		return false
 	}
-	if h, _, found := r.ended.get(u.ID); found {
+	if h, _, found := ts.ended.get(u.ID); found {
 		return h.EndsAlike(&u.Header)
 	}
-	now := r.world.Now()
-	packed := u.Home.Value == "" && r.expiryTime().UnixMilli() < u.OnDisks // at its sender, so other nodes need not get it from this one
+	now := ts.world.Now()
+	packed := u.Home.Value == "" && ts.expiryTime().UnixMilli() < u.OnDisks // at its sender, so other nodes need not get it from this one
 	if packed {
-		r.pack(u.Header, now)
+		ts.pack(u.Header, now)
 	}
 	return packed
 }
 
 // dropEnded drops the tombstones that are evicted, or that neither a disk nor an absent node can need.
-func (r *Replica) dropEnded(now time.Time) {
-	r.ended.nextExpiry = math.MaxInt64
-	for id := range r.ended.tombstones {
-		h, ended, _ := r.ended.get(id)
-		if ended.After(r.stored.evicted) && (now.UnixMilli() < h.OnDisks || h.Created() <= r.horizon) {
-			r.ended.nextExpiry = min(r.ended.nextExpiry, h.OnDisks)
+func (ts *Tombstones) dropEnded(now time.Time) {
+	ts.ended.nextExpiry = math.MaxInt64
+	for id := range ts.ended.tombstones {
+		h, ended, _ := ts.ended.get(id)
+		if ended.After(ts.stored.evicted) && (now.UnixMilli() < h.OnDisks || h.Created() <= ts.horizon) {
+			ts.ended.nextExpiry = min(ts.ended.nextExpiry, h.OnDisks)
 			continue
 		}
-		if delete(r.ended.tombstones, id); r.disk != nil {
-			r.disk.Replace(id, nil)
+		if delete(ts.ended.tombstones, id); ts.disk != nil {
+			ts.disk.Replace(id, nil)
 		}
 	}
 }

@@ -24,18 +24,18 @@ type storedTombstones struct {
 }
 
 // EvictedUntil is the time up to which tombstones have exceeded MaxStoredTombstones, or zero.
-func (r *Replica) EvictedUntil() time.Time { return r.stored.evicted }
+func (ts *Tombstones) EvictedUntil() time.Time { return ts.stored.evicted }
 
 // keptForDisks returns the peers whose tombstones must stay, and whether that of the room must.
-func (r *Replica) keptForDisks(s *state) (peers map[string]bool, room bool) {
-	r.stored.count -= s.storedTombstones
+func (ts *Tombstones) keptForDisks(s *state) (peers map[string]bool, room bool) {
+	ts.stored.count -= s.storedTombstones
 	s.storedTombstones = 0
-	if s.OnDisks <= r.expiryTime().UnixMilli() {
+	if s.OnDisks <= ts.expiryTime().UnixMilli() {
 		return nil, false
 	}
 	var kept []*roomrecord.PeerState
 	for p := range s.Tombstones() {
-		if p.OutlastsDisks() && p.Since.After(r.stored.evicted) {
+		if p.OutlastsDisks() && p.Since.After(ts.stored.evicted) {
 			kept = append(kept, p)
 		}
 	}
@@ -48,33 +48,33 @@ func (r *Replica) keptForDisks(s *state) (peers map[string]bool, room bool) {
 			peers[p.ID] = true
 		}
 	}
-	room = !s.Visible() && s.EndedAt().After(r.stored.evicted)
+	room = !s.Visible() && s.EndedAt().After(ts.stored.evicted)
 	s.storedTombstones = len(peers)
 	if room {
 		s.storedTombstones++
 	}
-	r.stored.count += s.storedTombstones
+	ts.stored.count += s.storedTombstones
 	return peers, room
 }
 
 // evictTombstones drops the oldest, and a tenth more so that this is rare. For those in rooms, the next scan does it.
-func (r *Replica) evictTombstones(now time.Time) {
-	over := r.stored.count+len(r.ended.tombstones) > MaxStoredTombstones
+func (ts *Tombstones) evictTombstones(now time.Time) {
+	over := ts.stored.count+len(ts.ended.tombstones) > MaxStoredTombstones
 	if over {
-		r.stored.evicted = r.evictionTime()
+		ts.stored.evicted = ts.evictionTime()
 	}
-	if over || r.ended.nextExpiry <= now.UnixMilli() {
-		r.dropEnded(now)
+	if over || ts.ended.nextExpiry <= now.UnixMilli() {
+		ts.dropEnded(now)
 	}
 }
 
-func (r *Replica) evictionTime() time.Time {
+func (ts *Tombstones) evictionTime() time.Time {
 	var times []time.Time
-	for id := range r.ended.tombstones {
-		_, at, _ := r.ended.get(id)
+	for id := range ts.ended.tombstones {
+		_, at, _ := ts.ended.get(id)
 		times = append(times, at)
 	}
-	for _, s := range r.order {
+	for _, s := range ts.order {
 		if s.storedTombstones == 0 {
 			continue
 		}
@@ -91,5 +91,5 @@ func (r *Replica) evictionTime() time.Time {
 	if excess := len(times) - MaxStoredTombstones*9/10; excess > 0 {
 		return times[excess-1]
 	}
-	return r.stored.evicted
+	return ts.stored.evicted
 }
