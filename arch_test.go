@@ -50,7 +50,7 @@ const maxMethods = 60
 func largeTypes() map[string]int {
 	return map[string]int{
 		"cluster.Cluster":                  96,
-		"cluster/internal/replica.Replica": 89,
+		"cluster/internal/replica.Replica": 90,
 		"internal/rooms/roomrecord.Edit":   80,
 		"internal/server.server":           80,
 		"node.Node":                        134,

@@ -29,39 +29,51 @@ func (r *Replica) Connected(id room.ID, peer string, generation Stamp, signaling
 	return before.Tracks
 }
 
-// WillResume says that the client of a peer that is connected here has announced resume.
-func (r *Replica) WillResume(id room.ID, peer string) {
-	if s := r.rooms[id]; s != nil && s.seated[peer].Connected && !s.seated[peer].Resumes {
-		p := s.seated[peer]
-		p.Resumes, p.Version = true, p.Version+1
+// changePresence applies change to the Presence of a peer that is connected here. If change returns true,
+// the result gets a new version and is reported to the room's owner.
+func (r *Replica) changePresence(id room.ID, peer string, change func(*Presence) bool) {
+	s := r.rooms[id]
+	if s == nil || !s.seated[peer].Connected {
+		return
+	}
+	p := s.seated[peer]
+	if change(&p) {
+		p.Version++
 		s.seated[peer] = p
 		r.report(s, peer)
 	}
+}
+
+// replace sets a field, and reports whether it had another value.
+func replace[T comparable](field *T, value T) bool {
+	changed := *field != value
+	*field = value
+	return changed
+}
+
+// WillResume says that the client of a peer that is connected here has announced resume.
+func (r *Replica) WillResume(id room.ID, peer string) {
+	r.changePresence(id, peer, func(p *Presence) bool { return replace(&p.Resumes, true) })
 }
 
 // SetSignaling updates the record of a peer that is connected here. A client that replaces another
 // on the same media node continues its Presence, but may signal differently.
 func (r *Replica) SetSignaling(id room.ID, peer string, signaling room.Signaling) {
-	s := r.rooms[id]
-	if s == nil || !s.seated[peer].Connected || s.seated[peer].Signaling == signaling {
-		return
-	}
-	p := s.seated[peer]
-	p.Signaling = signaling
-	p.Version++
-	s.seated[peer] = p
-	r.report(s, peer)
+	r.changePresence(id, peer, func(p *Presence) bool { return replace(&p.Signaling, signaling) })
+}
+
+// SetOrigin sets the Presence.Origin of a peer that is connected here.
+func (r *Replica) SetOrigin(id room.ID, peer, region string) {
+	r.changePresence(id, peer, func(p *Presence) bool { return replace(&p.Origin, region) })
 }
 
 // SetTarget says that a connection of this node is moving to another, or with "" that it is not.
 // The other nodes share the room with the target from then on.
 func (r *Replica) SetTarget(id room.ID, peer string, target Node) {
-	if s := r.rooms[id]; s != nil && s.seated[peer].Connected {
-		p := s.seated[peer]
-		p.Target, p.Version = target, p.Version+1
-		s.seated[peer] = p
-		r.report(s, peer)
-	}
+	r.changePresence(id, peer, func(p *Presence) bool {
+		p.Target = target
+		return true
+	})
 }
 
 // ReconnectWait is how long a peer counts as connected after a node has closed or lost its websocket.
@@ -70,17 +82,17 @@ const ReconnectWait = room.ResumeWait
 // Interrupt says that this node is closing a peer's connection, and expects the client to reconnect
 // within ReconnectWait of since. The peer is reported as disconnected only if it does not.
 func (r *Replica) Interrupt(id room.ID, peer string, since time.Time) {
-	s := r.rooms[id]
-	if s == nil || !s.seated[peer].Connected || s.seated[peer].Interrupted {
-		return
-	}
-	if s.interrupted == nil {
-		s.interrupted = map[string]time.Time{}
-	}
-	p := s.seated[peer]
-	p.Interrupted, p.Version = true, p.Version+1
-	s.seated[peer], s.interrupted[peer] = p, since
-	r.report(s, peer)
+	r.changePresence(id, peer, func(p *Presence) bool {
+		if !replace(&p.Interrupted, true) {
+			return false
+		}
+		s := r.rooms[id]
+		if s.interrupted == nil {
+			s.interrupted = map[string]time.Time{}
+		}
+		s.interrupted[peer] = since
+		return true
+	})
 }
 
 // Interrupted reports whether Interrupt was called for the peer's latest connection to this node.
