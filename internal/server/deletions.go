@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -19,16 +19,14 @@ func (s *server) revokeRoom(ctx context.Context, id room.ID, until int64) {
 
 // exchangeDeletion is admit.Deletions.Ask.
 func (s *server) exchangeDeletion(ctx context.Context, request []byte) (responses [][]byte) {
-	c := s.nodes.cluster.Load()
-	if c == nil { // another node's request has arrived before cluster.Start has returned
-		return nil
-	}
-	for _, response := range c.Ask(ctx, admit.DeletionRequest, request) {
+	replies := s.nodes.AskAll(ctx, admit.DeletionRequest, request)
+	s.catchUp.Sent(questionRevocations, replies)
+	for _, reply := range replies {
 		switch {
-		case response.Err == nil:
-			responses = append(responses, response.JSON)
-		case !errors.Is(response.Err, cluster.ErrUnknownQuestion):
-			s.main.Warn("cannot exchange the revocation of a room's join tokens", "node", response.Node, "error", response.Err)
+		case reply.Err == nil:
+			responses = append(responses, reply.Body)
+		case !errors.Is(reply.Err, nodes.ErrUnsupported):
+			s.main.Warn("cannot exchange the revocation of a room's join tokens", "node", reply.Node, "error", reply.Err)
 		}
 	}
 	return responses

@@ -74,7 +74,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 	}
 	f.uploads, f.recordings = f.newUploads(ctx), &recording.Library{Root: s.cfg.ResourcesBasePath, AwaitsJoin: f.ledger.AwaitsJoin}
 	f.streams.Resources = s.cfg.ResourcesBasePath // also without the component, a node serves the streams that it has
-	f.tokens = s.keys.signer
+	f.tokens, f.records.CatchUp = s.keys.signer, &s.catchUp
 	f.admission = &httpapi.Admission{
 		Policy: httpapi.JoinPolicy{Audience: s.cfg.JoinAudience, Strict: s.cfg.JoinStrict, Warnings: logx.NewRepeats(s.log.Slog("http"))},
 

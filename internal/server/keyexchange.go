@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 const (
@@ -92,19 +93,16 @@ func (s *server) serveRetiredKeys(context.Context, []byte) ([]byte, error) {
 	return json.Marshal(keys)
 }
 
-func (s *server) copyKeysOf(ctx context.Context, node string) error {
-	var offer keyOffer
-	response, err := s.cluster.AskNode(ctx, node, questionSigningKeys, nil)
-	switch {
-	case errors.Is(err, cluster.ErrUnknownQuestion):
-		offer, err = s.offerOfOlderNode(ctx, node)
-	case err == nil:
-		err = json.Unmarshal(response, &offer)
+// copyKeysOf is a nodes.Copy.
+func (s *server) copyKeysOf(ctx context.Context, other nodes.Run) error {
+	offer, err := nodes.Call[keyOffer](ctx, &s.nodes, other.Node, questionSigningKeys, nil)
+	if errors.Is(err, nodes.ErrUnsupported) {
+		offer, err = s.offerOfOlderNode(ctx, other.Node)
 	}
-	if errors.Is(err, context.Canceled) {
-		return nil
+	if refused := s.keys.adopt(offer, s.privateLinks()); refused != nil { // a retry would not help
+		s.main.Warn("cannot copy earlier signing keys; this node may refuse older links", "node", other.Node, "error", refused)
 	}
-	return errors.Join(err, s.keys.adopt(offer, s.privateLinks()))
+	return err
 }
 
 // offerOfOlderNode has the marks that the node advertises, and the generated keys that it shares.

@@ -80,6 +80,20 @@ func unsupported(err error) error {
 	return err
 }
 
+// startCatchUp follows the start of the cluster, and the opening of all replicated kinds.
+func (s *server) startCatchUp() {
+	s.frontend.group.Go("shared records", s.frontend.records.Run)
+	if s.node == nil {
+		return
+	}
+	s.node.Subscribe(func(e node.NodeEvent) { // it ends with the node
+		if e.Up {
+			s.catchUp.Connected(e.Node)
+		}
+	})
+	s.frontend.group.Go("catch-up", func(ctx context.Context) error { return s.catchUp.Run(ctx, &s.nodes, s.main) })
+}
+
 // margin is cluster.Cluster.Margin, also before the cluster has started.
 func (o *otherNodes) margin() time.Duration {
 	if c := o.cluster.Load(); c != nil {

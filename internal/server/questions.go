@@ -8,6 +8,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
 	"github.com/fjord-media/fjord/internal/events/eventcluster"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // questions are what this node answers other Fjord nodes.
@@ -22,8 +23,10 @@ func (s *server) questions() cluster.Questions {
 	questions[hls.QuestionFile] = s.frontend.streams.Answer
 	questions[hls.QuestionLeftovers] = s.frontend.streams.Leftovers.Answer
 	questions[admit.DeletionRequest] = s.frontend.admission.Deletions.Handle
-	questions[questionRevocations] = s.serveRevocations
-	questions[questionRemovals] = s.serveRemovals
+	questions[questionRevocations] = s.revocations.serveRevocations
+	questions[questionRecentRevocations] = s.revocations.serveRecent
+	questions[questionRemovals] = s.revocations.serveRemovals
+	questions[nodes.RequestCatchUp] = s.catchUp.Serve
 	questions[eventcluster.RequestCopy] = s.events.copier.Receive
 	questions[eventcluster.RequestRead] = s.events.replay.Serve
 	questions[ledger.Request] = s.frontend.ledger.Serve

@@ -20,6 +20,7 @@ func (s *server) settleSecret(ctx context.Context) (err error) {
 	if s.keys, err = openKeyring(s.state, settings, s.allAccept); err != nil {
 		return err
 	}
+	s.catchUp.Register(questionSigningKeys, s.copyKeysOf)
 	if s.keys.revoked > 0 {
 		s.main.Info("Deleting earlier signing keys, because a secret has been replaced. Their links no longer work", "keys", s.keys.revoked)
 	}

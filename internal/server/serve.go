@@ -24,6 +24,7 @@ import (
 	"github.com/fjord-media/fjord/internal/server/domain"
 	"github.com/fjord-media/fjord/internal/server/listener"
 	"github.com/fjord-media/fjord/internal/services/archive"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
@@ -81,6 +82,9 @@ type server struct {
 	events    *events
 	previous  *previousRun
 	agents    *httpapi.LiveKitAgents // nil without FJ_LIVEKIT_KEYS
+
+	catchUp     nodes.CatchUp
+	revocations *revocationCopier
 
 	state       *statestore.Store // nil: the node runs in memory
 	stateless   error             // why it does
@@ -222,7 +226,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.cluster.AwaitRestored(ctx)
 	s.previous.close()
 	s.exchangeEvents()
-	s.copyRevocations()
+	s.startCatchUp()
 	s.startAgents()
 	s.waitForNodes(ctx, nodeName) // other nodes can request tokens meanwhile, and signing needs s.cluster
 	view := clusterView{s.reporter, s}

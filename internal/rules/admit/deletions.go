@@ -50,6 +50,16 @@ func (d *Deletions) Revokes(room string, issued int64) bool {
 	return issued <= d.Until(room)
 }
 
+// Merge adds the entries of another node. A full list ignores those that are older than what they would
+// displace. Otherwise each would displace the next one to be copied, and the last ones this node's newest.
+func (d *Deletions) Merge(entries []Revocation[string]) {
+	for _, r := range entries {
+		if oldest, full := d.nextDropped(); !full || ByAge(r, oldest) > 0 || d.Until(r.Key) != 0 {
+			d.Add(r.Key, r.Until)
+		}
+	}
+}
+
 // Sync exchanges the revocation of a room with the other nodes.
 func (d *Deletions) Sync(ctx context.Context, room string) {
 	if d.Ask == nil {

@@ -12,6 +12,9 @@ const MaxRevocations = 200_000
 // MaxRemovals is the Limit of the list of removed peers. An entry is needed only until its client reconnects.
 const MaxRemovals = 20_000
 
+// maxRecent bounds the changes that Since can list.
+const maxRecent = 2000
+
 // Revocations has, for each key, the time in Unix milliseconds up to which join tokens are refused.
 // The zero value is ready for use.
 type Revocations[K comparable] struct {
@@ -22,6 +25,8 @@ type Revocations[K comparable] struct {
 	shown   map[K]K // what Page has in place of a key
 	order   []K     // the oldest first
 	dropped int
+	recent  []K // the keys of the latest changes, the oldest first
+	changes int
 	changed func(key K, until int64)
 }
 
@@ -59,6 +64,8 @@ func (r *Revocations[K]) add(key, shown K, until int64) {
 	}
 	r.until[key] = until
 	r.report(key)
+	r.recent = append(r.recent[max(0, len(r.recent)+1-maxRecent):], key)
+	r.changes++
 	if len(r.order) > cmp.Or(r.Limit, MaxRevocations) {
 		delete(r.until, r.order[0])
 		delete(r.shown, r.order[0])
@@ -99,4 +106,34 @@ func (r *Revocations[K]) Page(from, size int) (entries []Revocation[K], next int
 		entries = append(entries, Revocation[K]{cmp.Or(r.shown[key], key), r.until[key]})
 	}
 	return entries, r.dropped + first + len(entries)
+}
+
+// Changes counts the keys that this process has added or raised.
+func (r *Revocations[K]) Changes() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.changes
+}
+
+// Since returns the entries that have changed after an earlier result of Changes, unless they are too many.
+func (r *Revocations[K]) Since(changes int) (entries []Revocation[K], complete bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if changes > r.changes || changes < r.changes-len(r.recent) {
+		return nil, false
+	}
+	for _, key := range r.recent[len(r.recent)-(r.changes-changes):] {
+		entries = append(entries, Revocation[K]{cmp.Or(r.shown[key], key), r.until[key]})
+	}
+	return entries, true
+}
+
+// nextDropped returns the entry that a new key would displace.
+func (r *Revocations[K]) nextDropped() (entry Revocation[K], full bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.order) < cmp.Or(r.Limit, MaxRevocations) {
+		return entry, false
+	}
+	return Revocation[K]{r.order[0], r.until[r.order[0]]}, true
 }

@@ -84,8 +84,6 @@ func (s *Service) Handlers() map[string]func(context.Context, []byte) ([]byte, e
 
 // Start follows the start of the cluster. With dialIn, it opens the SIP port.
 func (s *Service) Start(dialIn bool) error {
-	s.options.Group.Go("trunks", s.trunks.Run)
-	s.options.Group.Go("dial-in rules", s.rules.Run)
 	if !dialIn {
 		return nil
 	}

@@ -56,6 +56,19 @@ func Replies(ctx context.Context, c Cluster, request string, args []byte) (repli
 	return append(replies, c.AskAll(ctx, request, args)...)
 }
 
+// Call sends a request to one node, and decodes its response. After an error, the response is zero.
+func Call[Response any](ctx context.Context, c Cluster, node, request string, args []byte) (Response, error) {
+	var response, zero Response
+	body, err := c.Ask(ctx, node, request, args)
+	if err == nil {
+		err = json.Unmarshal(body, &response)
+	}
+	if err != nil {
+		return zero, err
+	}
+	return response, nil
+}
+
 // Missing is a node that has not contributed to a response.
 type Missing struct {
 	Node   string `json:"node"`

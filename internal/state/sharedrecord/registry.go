@@ -4,10 +4,20 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
+
+// exchangePeriod bounds how long a node lacks a change whose sender has not reported the loss, because
+// it has died or runs release 0.5.0.
+const exchangePeriod = time.Minute
 
 // Registry has the sets of a node. They are all opened before it is used.
 type Registry struct {
+	CatchUp *nodes.CatchUp
+
 	sets map[string]anySet // by kind
 }
 
@@ -16,6 +26,8 @@ type anySet interface {
 	Request() string
 	Serve(ctx context.Context, args []byte) ([]byte, error)
 	SendAll(ctx context.Context, keepers []string) bool
+	Expire(now time.Time)
+	copyFrom(ctx context.Context, other nodes.Run) error
 }
 
 func (r *Registry) add(kind string, s anySet) {
@@ -26,6 +38,23 @@ func (r *Registry) add(kind string, s anySet) {
 		r.sets = map[string]anySet{}
 	}
 	r.sets[kind] = s
+	r.CatchUp.Register(s.Request(), s.copyFrom)
+}
+
+// Run expires the records of all sets, and compares them with those of the other nodes, until ctx is done.
+func (r *Registry) Run(ctx context.Context) error {
+	for len(r.sets) > 0 {
+		for _, s := range r.sets {
+			s.Expire(time.Now())
+			r.CatchUp.Repeat(s.Request())
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(run.Coarse(exchangePeriod)):
+		}
+	}
+	return nil
 }
 
 // Handlers serve the requests of other nodes for all sets.

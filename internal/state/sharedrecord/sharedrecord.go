@@ -1,7 +1,8 @@
 // Package sharedrecord keeps small records that outlive their rooms, such as egresses, on every node.
 //
 // A node stores a change in its state file, and sends it to the others. A reader first fetches the
-// records that differ on other nodes, so it also sees what its node has missed.
+// records that differ on other nodes, so it also sees what its node has missed. For readers that cannot
+// wait for that, Open registers the set with the node's nodes.CatchUp.
 package sharedrecord
 
 import (
@@ -147,15 +148,23 @@ func (s *Set[T]) Expire(now time.Time) {
 
 // Send passes this node's changes to the nodes that respond.
 func (s *Set[T]) Send(ctx context.Context) {
-	var request exchange[T]
+	var changed []T
 	s.mu.Lock()
 	for id := range s.unsent {
-		request.Changed = append(request.Changed, s.records[id].value)
+		changed = append(changed, s.records[id].value)
 	}
 	clear(s.unsent)
 	s.mu.Unlock()
-	if len(request.Changed) > 0 {
-		s.ask(ctx, request)
+	if len(changed) > 0 {
+		s.send(ctx, changed)
+	}
+}
+
+func (s *Set[T]) send(ctx context.Context, changed []T) {
+	args, _ := json.Marshal(exchange[T]{Changed: changed})
+	replies := s.options.Nodes.AskAll(ctx, s.Request(), args)
+	if r := s.options.Registry; r != nil {
+		r.CatchUp.Sent(s.Request(), replies)
 	}
 }
 
@@ -175,12 +184,32 @@ func (s *Set[T]) SendAll(ctx context.Context, keepers []string) bool {
 
 // Fetch returns the selected records of all nodes that respond, by id, and names the other nodes.
 func (s *Set[T]) Fetch(ctx context.Context, wanted Selection) (values []T, silent []string) {
+	const unsupported = "unsupported" // such a node has no records
+	responses, missing := nodes.Gather[[]T](ctx, s.options.Nodes, s.Request(), s.query(wanted), unsupported)
+	s.receive(slices.Concat(responses...))
+	for _, m := range missing {
+		if m.Reason != unsupported {
+			silent = append(silent, m.Node)
+		}
+	}
+	return s.Local(wanted), silent
+}
+
+// copyFrom is a nodes.Copy.
+func (s *Set[T]) copyFrom(ctx context.Context, other nodes.Run) error {
+	differing, err := nodes.Call[[]T](ctx, s.options.Nodes, other.Node, s.Request(), s.query(Selection{}))
+	s.receive(differing)
+	return err
+}
+
+// query is the request for the selected records that differ from this node's.
+func (s *Set[T]) query(wanted Selection) []byte {
 	request := exchange[T]{Wanted: &wanted, Known: map[string]uint32{}}
 	for _, e := range s.selected(wanted) {
 		request.Known[e.value.ID()] = e.sum
 	}
-	silent = s.ask(ctx, request)
-	return s.Local(wanted), silent
+	args, _ := json.Marshal(request)
+	return args
 }
 
 // Local is Fetch without the other nodes.
@@ -204,19 +233,6 @@ func (s *Set[T]) selected(wanted Selection) (entries []entry[T]) {
 		}
 	}
 	return entries
-}
-
-func (s *Set[T]) ask(ctx context.Context, request exchange[T]) (silent []string) {
-	const unsupported = "unsupported" // such a node has no records
-	args, _ := json.Marshal(request)
-	responses, missing := nodes.Gather[[]T](ctx, s.options.Nodes, s.Request(), args, unsupported)
-	s.receive(slices.Concat(responses...))
-	for _, m := range missing {
-		if m.Reason != unsupported {
-			silent = append(silent, m.Node)
-		}
-	}
-	return silent
 }
 
 // Serve handles the request of another node.

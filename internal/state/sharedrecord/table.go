@@ -55,7 +55,7 @@ func (r Row[V]) Merged(o Row[V]) Row[V] {
 	return r
 }
 
-// Table is a Set of rows. Its owner runs Run. Values are never changed in place.
+// Table is a Set of rows. Values are never changed in place.
 type Table[V any] struct{ *Set[Row[V]] }
 
 // OpenTable is Open.
@@ -83,7 +83,7 @@ func (t Table[V]) Delete(ctx context.Context, key string) error {
 
 func (t Table[V]) commit(ctx context.Context, row Row[V]) error {
 	t.Put(row)
-	t.ask(ctx, exchange[Row[V]]{Changed: []Row[V]{row}}) // Send may find that another caller is sending it
+	t.send(ctx, []Row[V]{row}) // Send may find that another caller is sending it
 	t.mu.Lock()
 	delete(t.unsent, row.Key)
 	t.mu.Unlock()

@@ -19,6 +19,8 @@ type pair struct {
 	apart, lossy *atomic.Bool
 }
 
+func (p pair) Self() nodes.Run { return nodes.Run{} }
+
 func (p pair) Silent() []string { return nil }
 
 func (p pair) Others() []nodes.Run {
@@ -26,6 +28,13 @@ func (p pair) Others() []nodes.Run {
 		return nil
 	}
 	return []nodes.Run{{Node: "other"}}
+}
+
+func (p pair) Ask(ctx context.Context, _, request string, args []byte) ([]byte, error) {
+	if p.lossy.Load() || request == nodes.RequestCatchUp { // as release 0.5.0
+		return nil, nodes.ErrUnsupported
+	}
+	return p.other.Serve(ctx, args)
 }
 
 func (p pair) AskAll(ctx context.Context, _ string, args []byte) []nodes.Reply {
@@ -51,12 +60,16 @@ func TestTablesConvergeWithoutAReader(t *testing.T) {
 		}
 		for i := range tables {
 			var err error
-			tables[i], err = OpenTable[string]("test", Options{Nodes: pair{other: &tables[1-i], apart: &apart, lossy: &lossy}, Logger: slog.Default()})
+			tables[i], err = OpenTable[string]("test", Options{
+				Nodes: pair{other: &tables[1-i], apart: &apart, lossy: &lossy}, Registry: &Registry{CatchUp: &nodes.CatchUp{}}, Logger: slog.Default(),
+			})
 			must(err)
 		}
 		ctx := t.Context()
 		for _, table := range tables {
-			go func() { _ = table.Run(ctx) }()
+			o := table.options
+			go func() { _ = o.Registry.Run(ctx) }()
+			go func() { _ = o.Registry.CatchUp.Run(ctx, o.Nodes, o.Logger) }()
 		}
 		expect := func(after time.Duration, want ...string) {
 			t.Helper()
@@ -75,11 +88,11 @@ func TestTablesConvergeWithoutAReader(t *testing.T) {
 		apart.Store(true)
 		must(tables[0].Delete(ctx, "a"))
 		must(tables[0].Write(ctx, "b", "b2"))
-		time.Sleep(2 * memberPeriod)
+		time.Sleep(2 * time.Second)
 		must(tables[1].Write(ctx, "a", "later than its deletion"))
 		must(tables[1].Write(ctx, "b", "b3"))
 		apart.Store(false)
-		expect(memberPeriod, "b3")
+		expect(time.Second, "b3")
 
 		lossy.Store(true)
 		must(tables[0].Write(ctx, "c", "c1"))

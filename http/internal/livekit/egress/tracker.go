@@ -156,7 +156,6 @@ func (t *Tracker) Flush(ctx context.Context) { t.records.Send(ctx) }
 // sweep ends the egresses whose components have vanished with their nodes, and removes the components
 // that return after that. Only the node with the first name does so, so that webhooks are sent once.
 func (t *Tracker) sweep(ctx context.Context, rooms Rooms) {
-	t.records.Expire(time.Now())
 	cluster := t.options.Records.Nodes
 	if slices.ContainsFunc(cluster.Others(), func(r nodes.Run) bool { return r.Node < cluster.Self().Node }) {
 		return

@@ -67,8 +67,6 @@ func Open(o Options) (_ *Service, err error) {
 // Start comes before the first request and the first encoder.
 func (s *Service) Start(tasks *run.Group, all rooms.Service) {
 	s.tasks, s.rooms = tasks, rooms.Rooms{Service: all}
-	tasks.Go("ingresses", s.definitions.Run)
-	tasks.Go("ingress streams", s.streams.Run)
 	tasks.Go("ingress changes", func(ctx context.Context) error {
 		tick := time.NewTicker(sweepPeriod)
 		defer tick.Stop()
