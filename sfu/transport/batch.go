@@ -117,8 +117,8 @@ func (t *train) take(r *Route, end, size int) bool {
 	return true
 }
 
-// Flush sends what there is. Nothing blocks for long; what the system does not take is
-// lost, as on any network.
+// Flush sends what there is, and does not block. What the system does not take at once waits
+// for a fraction of a second, and is then lost, as on any network.
 func (b *Batch) Flush() {
 	if len(b.trains) > 0 {
 		b.send()

@@ -18,6 +18,10 @@ func (c *Session) SetLargeFanOut(large bool) { c.largeFanOut.Store(large) }
 // ForbidInline overrides AllowInline for all sessions, for good.
 func (s *Socket) ForbidInline() { s.noInline.Store(true) }
 
+// ReadIfLate reads the socket if its own goroutines have had no turn for some milliseconds. A goroutine
+// that forwards media calls it between batches, with a time of Now. It must hold no lock.
+func (s *Socket) ReadIfLate(now int64) { s.readers.readIfLate(now) }
+
 // runQueue holds sessions with packets to forward or a tick that is due.
 type runQueue []*Session
 

@@ -73,6 +73,12 @@ func (p *poller) watchSocket(on bool) {
 	_ = unix.EpollCtl(p.epollFD, unix.EPOLL_CTL_MOD, p.socketFD, &event) // it fails only for wrong arguments
 }
 
+// takeEvents discards the events of the epoll instance. Linux does not need that.
+func (p *poller) takeEvents() {
+	var events [2]unix.EpollEvent
+	_, _ = unix.EpollWait(p.epollFD, events[:], 0) // the reader finds out itself what is ready
+}
+
 // wakeAfter sets the timer, in nanoseconds.
 func (p *poller) wakeAfter(wait int64) { rawio.SetTimer(uintptr(p.timerFD), wait) }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -24,7 +25,9 @@ const (
 // readers are the sockets that share the media port, each with a goroutine. The first one also sends.
 // Sockets stay open once they are bound, because closing one would renumber the others.
 type readers struct {
-	datagrams atomic.Int64 // since the last balance, without feedback
+	datagrams    atomic.Int64             // since the last balance, without feedback
+	media        atomic.Pointer[[]*inbox] // all but that of feedback; replaced under mu
+	waitsOnEpoll bool                     // constant once a reader runs
 
 	mu      sync.Mutex
 	further []*udpPort // beginning with feedbackSocket
@@ -36,13 +39,17 @@ type readers struct {
 // start begins to read the media port.
 func (r *readers) start(s *Socket) {
 	r.active = 1
-	s.tasks.Go("udp", s.newInbox(&s.udpPort).read)
+	first := s.newInbox(&s.udpPort)
+	r.addMedia(first)
 	port, err := joinPort(s)
 	if err == nil {
 		if err = steer(s.raw, 1); err != nil {
 			err = errors.Join(err, port.udp.Close())
 		}
 	}
+	// gVisor is such a system, and reports a further event of an epoll instance only after epoll_wait.
+	r.waitsOnEpoll = err != nil
+	s.tasks.Go("udp", first.read)
 	if err != nil {
 		s.log.Info("the system cannot share the media port among sockets, so one core reads it", "error", err)
 		return
@@ -101,7 +108,9 @@ func (r *readers) resize(s *Socket, count int) error {
 			return err
 		}
 		r.further = append(r.further, port)
-		s.tasks.Go("udp", s.newInbox(port).read)
+		in := s.newInbox(port)
+		r.addMedia(in)
+		s.tasks.Go("udp", in.read)
 	}
 	if err := steer(s.raw, count); err != nil {
 		return err
@@ -109,6 +118,30 @@ func (r *readers) resize(s *Socket, count int) error {
 	r.active = count
 	s.log.Debug("changed the number of cores that read the media port", "cores", count)
 	return nil
+}
+
+// addMedia needs r.mu once a reader runs.
+func (r *readers) addMedia(in *inbox) {
+	var list []*inbox
+	if old := r.media.Load(); old != nil {
+		list = *old
+	}
+	r.media.Store(new(append(slices.Clip(list), in)))
+}
+
+func (r *readers) readIfLate(now int64) {
+	if list := r.media.Load(); list != nil {
+		for _, in := range *list {
+			in.readIfLate(now)
+		}
+	}
+}
+
+// ports are the sockets beside the first.
+func (r *readers) ports() []*udpPort {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.further)
 }
 
 func (r *readers) close() (err error) {

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"os"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -21,13 +23,22 @@ const (
 	// readMessages is how many datagrams one system call reads at most.
 	readMessages  = 64
 	maxKernelWait = int64(5 * time.Millisecond)
+	// lateRead is the time without a read after which a goroutine that forwards media reads the socket.
+	lateRead = 2 * pollPeriod
 )
 
 // inbox reads the socket.
 type inbox struct {
-	socket     *Socket
-	udp        udpSocket
-	private    *localAddr
+	socket   *Socket
+	udp      udpSocket
+	raw      syscall.RawConn
+	private  *localAddr
+	readAt   atomic.Int64
+	readLate func(fd uintptr) // in.readForReader, made once
+
+	mu         sync.Mutex // held by the goroutine that reads
+	drops      uint32     // the kernel's count
+	lateSince  int64      // when readIfLate began
 	localAddrs *localAddrs
 	frames     frames
 	rate       readRate
@@ -43,7 +54,8 @@ type inbox struct {
 }
 
 func (s *Socket) newInbox(port *udpPort) *inbox {
-	in := &inbox{socket: s, udp: port.udp, localAddrs: newLocalAddrs(port.raw, s.LocalAddr().Addr())}
+	in := &inbox{socket: s, udp: port.udp, raw: port.raw, localAddrs: newLocalAddrs(port.raw, s.LocalAddr().Addr())}
+	in.readLate = in.readForReader
 	in.prepare(readMessages)
 	return in
 }
@@ -52,6 +64,9 @@ func (s *Socket) newInbox(port *udpPort) *inbox {
 func (s *Socket) readUDP(ctx context.Context, private *localAddr) error {
 	in := s.newInbox(private.port)
 	in.private = private
+	s.readers.mu.Lock()
+	s.readers.addMedia(in)
+	s.readers.mu.Unlock()
 	return in.read(ctx)
 }
 
@@ -61,7 +76,9 @@ func (in *inbox) read(ctx context.Context) error {
 		err := in.udp.ready.Read(in.receive)
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded):
+			in.mu.Lock()
 			in.deliverAll(in.socket.Now())
+			in.mu.Unlock()
 		case err != nil || ctx.Err() != nil:
 			return nil // closed
 		}
@@ -71,14 +88,33 @@ func (in *inbox) read(ctx context.Context) error {
 // receive handles what is there, and then has the caller wait for more: of what comes in
 // the meantime, the poller knows.
 func (in *inbox) receive(uintptr) bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.socket.readers.waitsOnEpoll {
+		in.udp.takeEvents()
+	}
+	now, ok := in.readAll(uintptr(in.udp.socketFD), true)
+	if !ok {
+		return true
+	}
+	if in.rate.polling {
+		in.udp.wakeAfter(in.rate.period())
+	}
+	in.deliverAll(now)
+	return false
+}
+
+// readAll reads to the end of the socket's queue, and returns the time of the last read. Only the
+// socket's own goroutine may change how it is woken.
+func (in *inbox) readAll(fd uintptr, own bool) (now int64, ok bool) {
 	s := in.socket
-	var now int64
 	for {
-		n, err := rawio.ReceiveMany(uintptr(in.udp.socketFD), in.messages[:])
+		n, err := rawio.ReceiveMany(fd, in.messages[:])
 		if err != nil && !errors.Is(err, syscall.EAGAIN) { // an ICMP error of some client's address
-			return true
+			return 0, false
 		}
 		now = s.Now()
+		in.readAt.Store(now)
 		wall := in.wallClock()
 		in.resolve(n)
 		for i := range n {
@@ -88,20 +124,46 @@ func (in *inbox) receive(uintptr) bool {
 		if in.private == nil && !in.rate.feedback {
 			s.readers.datagrams.Add(int64(n))
 		}
-		if in.rate.add(n, now) {
+		if !own {
+			in.rate.datagrams += int64(n)
+		} else if in.rate.add(n, now) {
 			in.setPolling(in.rate.polling)
 		}
 		if n < readMessages { // it has seen the end of the queue
-			break
+			return now, true
 		}
+		in.noteDrops(fd, now)
 		in.frames.settle(now)
 		in.frames.ready.wake() // the reader is behind
+		if !own && now-in.lateSince > lateRead {
+			return now, true // a flood must not keep the caller from its own packets
+		}
 	}
-	if in.rate.polling {
-		in.udp.wakeAfter(in.rate.period())
+}
+
+// noteDrops follows a full read. Linux's default buffer holds more datagrams than that, so no overflow is missed.
+func (in *inbox) noteDrops(fd uintptr, now int64) {
+	if drops := rawio.Drops(fd); drops != in.drops && !in.rate.feedback {
+		in.drops = drops
+		in.socket.overflows.note(now)
 	}
-	in.deliverAll(now)
-	return false
+}
+
+// readIfLate reads in place of the socket's goroutine. Go's scheduler runs that one only after all that
+// are forwarding, and by then a small receive buffer has dropped audio and video alike. In the
+// sessions' queues, the overload rule can tell them apart.
+func (in *inbox) readIfLate(now int64) {
+	if now-in.readAt.Load() > lateRead && in.mu.TryLock() {
+		defer in.mu.Unlock()
+		in.lateSince = now
+		_ = in.raw.Control(in.readLate) // a closed socket has nothing to read
+	}
+}
+
+func (in *inbox) readForReader(fd uintptr) {
+	now, _ := in.readAll(fd, false)
+	in.frames.settle(max(now, in.frames.since) + int64(frameWait)) // no deadline would end the wait of a frame
+	in.frames.ready.wake()
 }
 
 // setPolling switches between a wake-up for each datagram and one per pollPeriod. Polling would

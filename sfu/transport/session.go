@@ -264,8 +264,9 @@ func (c *Session) mediaLoop(ctx context.Context) (err error) {
 			return crash
 		}
 		p, _ := passes.Get().(*pass)
-		p.end(c.socket, p.serve(c, c.socket.Now()))
+		now := p.end(c.socket, p.serve(c, c.socket.Now()))
 		passes.Put(p)
+		c.socket.ReadIfLate(now)
 	}
 	return nil
 }

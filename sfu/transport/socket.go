@@ -76,6 +76,7 @@ type Socket struct {
 	probes    sync.Map                      // *atomic.Bool by transaction id; see Probe
 	private   atomic.Pointer[localAddr]     // see ListenPrivate
 	noInline  atomic.Bool
+	overflows overflows
 
 	mu       sync.RWMutex
 	closed   bool
@@ -215,6 +216,9 @@ func (s *Socket) advertised(l net.Listener) (addr netip.AddrPort, ok bool) {
 
 // Turn is the TURN server on the socket.
 func (s *Socket) Turn() *turn.Server { return s.turn }
+
+// Tally has the counters of the socket and its sessions.
+func (s *Socket) Tally() *tally.Set { return s.options.Tally }
 
 // Pool is where the socket's packets come from.
 func (s *Socket) Pool() *rtp.Pool { return &s.pool }
