@@ -211,8 +211,12 @@ func (e *Export) Paused() bool {
 	return e.withheld.Load() == allVariants && e.wanted.Load() != 0 && e.track.MutedBy() == ""
 }
 
-// endsPause reports whether a trunk resumes a video with this packet. The packets before it will never
-// arrive, so the subscriber must not see a gap. d.mu is held.
+// endsPause reports whether an imported video resumes with this packet, after the trunk or this node has
+// dropped those before it. They will never be sent, so the subscriber must not see a gap. d.mu is held.
 func (d *downTrack) endsPause(p *rtp.Packet) bool {
-	return p.Frame.KeyFrame && d.audio == nil && d.track.shadow && p.Extended > d.rewrite.seen+pauseGap && p.Arrival-d.rewrite.lastAt > pauseTime
+	if !p.Frame.KeyFrame || d.audio != nil || !d.track.shadow || p.Extended <= d.rewrite.seen+1 {
+		return false
+	}
+	return p.Extended == d.track.variants[d.choice.current].resumed.Load() ||
+		p.Extended > d.rewrite.seen+pauseGap && p.Arrival-d.rewrite.lastAt > pauseTime
 }

@@ -18,6 +18,11 @@ type Import struct {
 	track  *Track
 	frames frameParser
 
+	// of Deliver
+	backlog backlog
+	skips   [MaxVariants]skip
+	kept    []*rtp.Packet
+
 	demanded    uint32
 	rank        int
 	contested   bool
@@ -61,10 +66,10 @@ func (s *Import) Standing() *Demand {
 	return &Demand{Label: s.label, Variants: s.demanded, Highest: ridOf(s.rank), Cache: s.track.caches(), Contested: s.contested, FEC: s.fec, Needed: s.needed}
 }
 
-// Deliver takes packets of one stream of the trunk.
+// Deliver takes packets of one stream of the trunk. No packets mean that the trunk has dropped some.
 func (s *Import) Deliver(stream trunk.Stream, packets []*rtp.Packet) {
 	variant := int(stream.Variant &^ cacheFlag)
-	if variant >= len(s.track.variants) {
+	if variant >= min(len(s.track.variants), MaxVariants) {
 		return
 	}
 	for _, p := range packets {
@@ -73,11 +78,33 @@ func (s *Import) Deliver(stream trunk.Stream, packets []*rtp.Packet) {
 			s.track.variants[variant].RequestKeyFrame(p.Arrival)
 		}
 	}
-	if stream.Variant&cacheFlag != 0 {
+	switch {
+	case stream.Variant&cacheFlag != 0:
 		s.takeCache(variant, packets)
-	} else {
+	case s.track.Kind() == Audio:
 		s.track.Write(variant, packets)
+	case len(packets) == 0:
+		s.skips[variant].active = true
+	default:
+		s.writeVideo(variant, packets)
 	}
+}
+
+func (s *Import) writeVideo(variant int, packets []*rtp.Packet) {
+	t, now := s.track, packets[0].Arrival
+	if t.socket != nil {
+		now = t.socket.Now()
+	}
+	t.releaseLowest(now)
+	overloaded := t.overload.affects(&s.backlog, packets[0].Arrival, now)
+	for _, p := range packets {
+		if !s.skips[variant].drops(t.variants[variant], p, overloaded) {
+			s.kept = append(s.kept, p)
+		}
+	}
+	t.Write(variant, s.kept)
+	clear(s.kept)
+	s.kept = s.kept[:0]
 }
 
 // Demand is what to ask of the publisher's node now, or nil if that has not changed.

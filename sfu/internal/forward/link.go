@@ -46,7 +46,7 @@ func (n *Node) NewLink(o Options, meter *Meter, listener Listener) *Link {
 func newLink(n *Node, o Options, meter *Meter, listener Listener) *Link {
 	l := &Link{node: n, options: o, listener: listener, meter: meter, tally: n.tally.Shard()}
 	l.Side = Side{link: l, uplink: true, downlink: true}
-	l.up = &uplink{link: l, tally: l.tally, sources: map[uint32]*source{}}
+	l.up = &uplink{link: l, tally: l.tally, overload: n.overload, sources: map[uint32]*source{}}
 	l.up.ssrc = random.Uint32()
 	l.up.config.Store(&Inputs{})
 	l.down = newDownlink(l)

@@ -17,6 +17,7 @@ type Node struct {
 	tally       *tally.Set
 	workers     fanOutWorkers
 	levels      levelQueue
+	overload    *overload
 	rawMetadata bool
 }
 
@@ -24,7 +25,7 @@ type Node struct {
 func NewNode(socket *transport.Socket, counts *tally.Set, tasks *run.Group, log *slog.Logger, rawMetadata bool) *Node {
 	levels := make(levelQueue, levelBacklog)
 	tasks.Go("audio levels", func(ctx context.Context) error { return levels.serve(ctx, log) })
-	return &Node{socket: socket, tally: counts, workers: startFanOutWorkers(tasks), levels: levels, rawMetadata: rawMetadata}
+	return &Node{socket: socket, tally: counts, workers: startFanOutWorkers(tasks), levels: levels, overload: &overload{socket: socket}, rawMetadata: rawMetadata}
 }
 
 // NewTrack makes a track of an endpoint. remote says that the endpoint is on another node. forwarded
@@ -33,6 +34,7 @@ func (n *Node) NewTrack(owner string, c TrackConfig, remote bool, forwarded func
 	t := newTrack(owner, c, forwarded)
 	for _, t := range WithBackups(t) {
 		t.tally, t.shadow, t.workers, t.socket, t.levels = n.tally.Shard(), remote, n.workers, n.socket, n.levels
+		t.overload = n.overload
 	}
 	return t
 }

@@ -1,12 +1,18 @@
 package forward
 
 import (
+	"math"
+	"net/netip"
 	"testing"
 	"time"
 
 	prtp "github.com/pion/rtp"
 
+	"github.com/fjord-media/fjord/sfu/codec"
+	"github.com/fjord-media/fjord/sfu/internal/trunk"
 	"github.com/fjord-media/fjord/sfu/rtp"
+	"github.com/fjord-media/fjord/sfu/tally"
+	"github.com/fjord-media/fjord/sfu/transport"
 )
 
 // TestOverload: a publisher whose packets always wait for too long has its sound
@@ -100,6 +106,103 @@ func TestTopLayerReturnsAfterOverload(t *testing.T) {
 		}
 		if got, _ := d.best(); got != step.want {
 			t.Errorf("%v after the overload, the subscriber gets variant %d instead of %d", time.Duration(step.after), got, step.want)
+		}
+	}
+}
+
+// overloadedImport is a remote video with one subscriber. Its node is overloaded while its backlog stands.
+type overloadedImport struct {
+	*subscriber
+	remote *Import
+	got    []*prtp.Packet
+}
+
+func (o *overloadedImport) Forward(variant int, batch []*rtp.Packet) {
+	o.got = append(o.got, o.receive(func(out *transport.Batch) { o.fill(variant, batch, out) })...)
+}
+
+func (o *overloadedImport) arrives(number int, keyFrame bool) {
+	payload := vp8Payload(4, true, 100)
+	if keyFrame {
+		payload = vp8Payload(0, true, 100)
+	}
+	o.remote.Deliver(trunk.Stream{}, []*rtp.Packet{o.packet(number, uint32(3000*number), true, payload)})
+}
+
+func TestImportedVideoResumesAtAKeyFrameWithoutAGap(t *testing.T) {
+	for name, interrupt := range map[string]func(*overloadedImport){
+		"a full lane": func(o *overloadedImport) { o.remote.Deliver(trunk.Stream{}, nil) },
+		"packets that wait": func(o *overloadedImport) {
+			now := o.track.socket.Now()
+			for i, age := range []int64{2 * standing, standing / 2} {
+				o.now = now - age
+				o.arrives(1-i, false) // the first is a duplicate, and begins the backlog
+			}
+			o.arrives(2, false)
+		},
+	} {
+		o := &overloadedImport{subscriber: newSubscriber(t, Video, "VP8")}
+		o.track.shadow, o.track.tally, o.track.socket = true, new(tally.Shard), loopbackSocket(t)
+		o.remote = &Import{track: o.track, frames: frameParser{payload: codec.For("VP8")}}
+		o.track.subs.Store(&[]Sink{struct{ Sink }{o}})
+		inTime := func() { o.now = o.track.socket.Now() + int64(time.Hour) }
+		inTime()
+		o.arrives(0, true)
+		o.arrives(1, false)
+		interrupt(o)
+		inTime()
+		o.arrives(3, false)
+		o.arrives(0, true) // a late repetition of the first keyframe
+		o.arrives(4, false)
+		if len(o.got) != 2 || len(o.requested) != 1 || o.track.tally.Dropped.Load() == 0 {
+			t.Errorf("%s: %d packets before the keyframe, %d requests for it, %d dropped", name, len(o.got), len(o.requested), o.track.tally.Dropped.Load())
+		}
+		o.arrives(5, true)
+		o.arrives(6, false)
+		if len(o.got) != 4 || o.got[3].SequenceNumber-o.got[0].SequenceNumber != 3 {
+			t.Errorf("%s: the subscriber gets %v", name, o.got)
+		}
+	}
+}
+
+func loopbackSocket(t *testing.T) *transport.Socket {
+	socket, err := transport.Listen(transport.Options{ListenIP: netip.MustParseAddr("127.0.0.1")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = socket.Close() })
+	return socket
+}
+
+func TestVideoOfAComponentGivesWayIfItCanResume(t *testing.T) {
+	for _, c := range []struct {
+		name            string
+		kind            Kind
+		keyFramesBefore int
+		want            int64
+	}{{"a camera", Video, 2, 2}, {"a file with one keyframe", Video, 1, 0}, {"audio", Audio, 2, 0}} {
+		track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: c.kind, Codec: "VP8"}, ClockRate: 90000}, func(int) {})
+		track.socket, track.tally, track.shadow = loopbackSocket(t), new(tally.Shard), c.kind == Audio
+		track.overload = &overload{socket: track.socket}
+		w, frames := NewWriter(track), 0
+		first := w.next
+		write := func(picture int) {
+			frames++
+			if err := w.Write(vp8Payload(picture, true, 100), uint32(3000*frames), true); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for range c.keyFramesBefore {
+			write(0)
+		}
+		track.overload.until.Store(math.MaxInt64)
+		write(4)
+		track.overload.until.Store(0)
+		write(4)
+		write(0)
+		write(4)
+		if dropped, newest := track.tally.Dropped.Load(), track.variants[0].highest; dropped != c.want || newest != first+uint64(frames-1)-uint64(c.want) {
+			t.Errorf("%s: %d of %d frames are dropped, and the last has number %d", c.name, dropped, frames, newest-first)
 		}
 	}
 }

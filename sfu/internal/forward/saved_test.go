@@ -25,7 +25,7 @@ func checkSavedLink(t *testing.T) {
 	}, saved.Transient{
 		"they belong to this node":        "link transport tally pool",
 		"they are buffers of one batch":   "run due recovered",
-		"the new path is measured afresh": "clock arrived stability backlog inbound limit redundancy gaps packets",
+		"the new path is measured afresh": "clock arrived stability backlog overload inbound limit redundancy gaps packets",
 		"timers start again":              "report heartbeatAt",
 	})
 	saved.Check[Inputs, state](t, saved.As{
@@ -71,7 +71,7 @@ func checkSavedPublications(t *testing.T) {
 		"mutedBy": "Track.MutedBy", "screen": "Track.Source Track.Metadata", "disabled": "Track.Disabled", "audience": "Track.Audience",
 		"backup": "Track.Backup Backup.Variants",
 	}, saved.Transient{
-		"they belong to this node":           "owner shadow memo forwarded tally workers levels socket mu closed lowestUntil trunkPaused",
+		"they belong to this node":           "owner shadow memo forwarded tally workers levels overload socket mu closed lowestUntil trunkPaused",
 		"the new node has other subscribers": "subs awaited joins available",
 		"the next packets set them":          "speech loudness spokeAt",
 	})
@@ -79,7 +79,7 @@ func checkSavedPublications(t *testing.T) {
 		"index": "Track.RIDs", "rid": "Track.RIDs", "declared": "Variants.Declared", "measured": "Variants.Measured", "active": "Variants.Active",
 		"layers": "Variants.Layers", "height": "Variants.Height",
 	}, saved.Transient{
-		"they belong to this node":           "track fanOut",
+		"they belong to this node":           "track fanOut resumed",
 		"they are on this node's clock":      "heard requested clock relayedJoin",
 		"the new node has other subscribers": "needed fetches",
 		"the next packets set them":          "history first line packets bytes since good meter frames frameTime highest newest flowing expected",

@@ -42,9 +42,7 @@ func (t *Track) Speech() (on, known bool) {
 // calls it a few times a second on the goroutine of Write, with the monotonic
 // time of the packets' arrival.
 func (t *Track) Tick(now int64) {
-	if until := t.lowestUntil.Load(); until != 0 && now > until {
-		t.lowestUntil.Store(0)
-	}
+	t.releaseLowest(now)
 	for _, v := range t.variants {
 		v.tick(now)
 	}

@@ -83,6 +83,7 @@ type Track struct {
 	joins       joinRequests
 	workers     fanOutWorkers // nil: there is one core
 	levels      levelQueue
+	overload    *overload
 	socket      *transport.Socket // nil in tests
 
 	mu       sync.Mutex

@@ -38,6 +38,7 @@ type uplink struct {
 	run       []*rtp.Packet
 	due       []uint16
 	backlog   backlog
+	overload  *overload
 	stability stability
 	report    int64 // when receiver reports are due
 
@@ -149,7 +150,7 @@ func (u *uplink) take(batch []*rtp.Packet) {
 	config := u.config.Load()
 	var current *source
 	u.run = u.run[:0]
-	overloaded := len(batch) > 0 && u.backlog.stands(batch[0].Arrival, u.now())
+	overloaded := len(batch) > 0 && u.overload.affects(&u.backlog, batch[0].Arrival, u.now())
 	for _, p := range batch {
 		u.stamp(config, p)
 		s := u.find(config, p)

@@ -27,6 +27,7 @@ type Variant struct {
 	height    atomic.Int32              // pixels, as the publisher declares; 0: not known
 	first     atomic.Uint64             // the extended number of its first packet
 	needed    atomic.Uint64             // see needFrom
+	resumed   atomic.Uint64             // the extended number of the keyframe that has ended the last skip
 	fetches   fetches
 	line      lineCount
 

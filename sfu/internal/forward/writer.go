@@ -19,6 +19,15 @@ const feedPayloadType = 96
 // maxFrame is how many packets of a frame are handed on at once.
 const maxFrame = 64
 
+// longestSkip is the longest time between keyframes of a source whose video gives way to audio.
+const longestSkip = int64(5 * time.Second)
+
+type lastKeyFrame struct {
+	timestamp uint32
+	at        int64
+	regular   bool // it came within longestSkip of the one before
+}
+
 // Writer turns payloads into the packets of a track. One goroutine at a time may use it.
 type Writer struct {
 	track *Track
@@ -33,6 +42,10 @@ type Writer struct {
 	tickDue  int64
 	level    uint8
 	hasLevel bool
+	skip     skip
+	backlog  backlog
+	keyFrame lastKeyFrame
+	inFrame  bool // the last packet had no marker
 }
 
 // NewWriter returns the only writer of a track.
@@ -67,6 +80,10 @@ func (f *Writer) Write(payload []byte, timestamp uint32, marker bool) error {
 		return fmt.Errorf("track %s: %d bytes: %w", f.track.id, len(payload), ErrPacketSize)
 	}
 	p.Extended, p.Arrival, p.Frame = f.next, socket.Now(), f.parse(payload)
+	if f.drops(p) {
+		p.Release()
+		return nil
+	}
 	if f.next++; f.hasLevel {
 		NoteLevel(f.track, f.level, p)
 	}
@@ -76,6 +93,22 @@ func (f *Writer) Write(payload []byte, timestamp uint32, marker bool) error {
 		f.flush()
 	}
 	return nil
+}
+
+// drops applies the overload rule from the start of a frame on. A dropped packet gets no number, so
+// subscribers see no gap. A source with rare keyframes that cannot be asked for one keeps its video.
+func (f *Writer) drops(p *rtp.Packet) bool {
+	if f.track.Kind() != Video {
+		return false
+	}
+	if p.Frame.KeyFrame && p.Timestamp != f.keyFrame.timestamp {
+		f.keyFrame.regular = f.keyFrame.at != 0 && p.Arrival-f.keyFrame.at <= longestSkip
+		f.keyFrame.timestamp, f.keyFrame.at = p.Timestamp, p.Arrival
+	}
+	resumes := f.track.config.KeyFrame != nil || f.keyFrame.regular
+	overloaded := resumes && (!f.inFrame || f.skip.active) && f.track.overload.affectsOthers(&f.backlog, p.Arrival)
+	f.inFrame = !p.Marker
+	return f.skip.drops(f.track.variants[0], p, overloaded)
 }
 
 // SetLevel gives the next packets an audio level in -dBov (RFC 6464), by which they compete for the

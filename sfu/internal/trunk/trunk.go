@@ -71,10 +71,11 @@ type Trunk struct {
 }
 
 // New makes an end that is yet to be connected. deliver gets runs of packets with their extended
-// numbers. The runs of one label come one at a time and in order; those of others concurrently.
+// numbers. The runs of one label come one at a time and in order; those of others concurrently. A run
+// without packets stands for video that this node has dropped because deliver was too slow.
 func New(socket *transport.Socket, name string, counters *Counters, deliver func(Stream, []*rtp.Packet)) (t *Trunk, err error) {
 	t = &Trunk{counters: counters}
-	t.workers = newWorkers(socket.Context(), deliver, t.Failed)
+	t.workers = newWorkers(socket, &socket.Tally().Shard().Dropped, deliver, t.Failed)
 	if t.Session, err = socket.NewSession("trunk "+name, t); err != nil {
 		return nil, err
 	}

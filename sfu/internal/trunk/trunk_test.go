@@ -3,6 +3,7 @@ package trunk
 import (
 	"log/slog"
 	"net/netip"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -75,7 +76,7 @@ func FuzzReceive(f *testing.F) {
 	f.Add(packet(1), packet(2), appendWords([]byte("\x80\xcc\x00\x0c\x00\x00\x00\x00rprt"), 1, 2, 3, 4, 5))
 	connected := connect(f, func(Stream, []*rtp.Packet) {})
 	f.Fuzz(func(t *testing.T, first, second, control []byte) {
-		end := &Trunk{Session: connected.Session, counters: &Counters{}, workers: newWorkers(t.Context(), func(s Stream, run []*rtp.Packet) {
+		end := &Trunk{Session: connected.Session, counters: &Counters{}, workers: newWorkers(testHost{t.Context()}, new(atomic.Int64), func(s Stream, run []*rtp.Packet) {
 			if tag, _ := readTag(run[0]); tag.Stream != s || tag.extended != run[0].Extended {
 				t.Errorf("%+v came as %+v, %d", tag, s, run[0].Extended)
 			}

@@ -1,14 +1,25 @@
 package trunk
 
 import (
+	"context"
 	"crypto/aes"
 	"crypto/cipher"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
+
+type testHost struct{ ctx context.Context }
+
+func (h testHost) Context() context.Context { return h.ctx }
+func (testHost) Now() int64                 { return time.Now().UnixNano() }
+func (testHost) ReadIfLate(int64)           {}
 
 // dispatchBatch passes one packet of each label, and releases them as the media goroutine does.
 func dispatchBatch(ws *workers, pool *rtp.Pool, number uint64, labels ...uint32) {
@@ -23,7 +34,7 @@ func dispatchBatch(ws *workers, pool *rtp.Pool, number uint64, labels ...uint32)
 func TestBusyLaneDelaysNoOther(t *testing.T) {
 	const packets = 100
 	busy, arrived := make(chan struct{}), [2]chan uint64{make(chan uint64, packets), make(chan uint64, packets)}
-	ws := newWorkers(t.Context(), func(s Stream, run []*rtp.Packet) {
+	ws := newWorkers(testHost{t.Context()}, new(atomic.Int64), func(s Stream, run []*rtp.Packet) {
 		if s.Label == 0 {
 			<-busy
 		}
@@ -49,6 +60,69 @@ func TestBusyLaneDelaysNoOther(t *testing.T) {
 	}
 }
 
+// The trunk's goroutine must return to its pings, however long a lane takes.
+func TestFullLaneDropsVideoAndKeepsAudio(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const surplus, audioLabel = 100, lanes // the lane of the video
+		var dropped atomic.Int64
+		var video []int64 // -1: a gap
+		audio, busy := 0, make(chan struct{})
+		ws := newWorkers(testHost{t.Context()}, &dropped, func(s Stream, run []*rtp.Packet) {
+			<-busy
+			if s.Label == audioLabel {
+				audio += len(run)
+				return
+			}
+			if len(run) == 0 {
+				video = append(video, -1)
+			}
+			for _, p := range run {
+				video = append(video, int64(p.Extended))
+			}
+		}, func(err error) { t.Error(err) })
+		var pool rtp.Pool
+		send := func(label uint32, payloadType uint8, number int) {
+			p := pool.Get()
+			p.PayloadType, p.Extended = payloadType, uint64(number)
+			ws.dispatch(Stream{Label: label}, []*rtp.Packet{p}, false)
+			p.Release()
+		}
+		var want []int64
+		for n := range videoQueue {
+			send(0, typeVideo, n)
+			want = append(want, int64(n))
+		}
+		for n := range surplus {
+			send(0, typeVideo, videoQueue+n)
+			send(audioLabel, typeAudio, n)
+		}
+		close(busy)
+		synctest.Wait()
+		send(0, typeVideo, 5000)
+		synctest.Wait()
+		if want = append(want, -1, 5000); !slices.Equal(video, want) || audio != surplus || dropped.Load() != surplus {
+			t.Errorf("the video ends with %v; %d audio packets; %d dropped", video[len(video)-3:], audio, dropped.Load())
+		}
+	})
+}
+
+func TestTrunkLeavesSlowDeliveriesToTheLane(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const delivery = 10 * time.Millisecond
+		ws := newWorkers(testHost{t.Context()}, new(atomic.Int64), func(Stream, []*rtp.Packet) { time.Sleep(delivery) }, nil)
+		var pool rtp.Pool
+		dispatchBatch(ws, &pool, 0, 0) // its cost is not known yet
+		for number := range uint64(20) {
+			began := time.Now()
+			dispatchBatch(ws, &pool, number+1, 0)
+			if waited := time.Since(began); waited != 0 {
+				t.Errorf("packet %d has held the trunk for %v", number, waited)
+			}
+			time.Sleep(2 * delivery)
+		}
+	})
+}
+
 // BenchmarkLanes forwards 16 tracks of one relay link to 20 subscribers each, whose cost is their
 // encryption. Compare its results for -cpu 1,2,….
 func BenchmarkLanes(b *testing.B) {
@@ -58,7 +132,7 @@ func BenchmarkLanes(b *testing.B) {
 	must(b, err)
 	var buffers [lanes][1200]byte
 	var inFlight sync.WaitGroup
-	ws := newWorkers(b.Context(), func(s Stream, run []*rtp.Packet) {
+	ws := newWorkers(testHost{b.Context()}, new(atomic.Int64), func(s Stream, run []*rtp.Packet) {
 		buffer := buffers[s.Label][:]
 		for range 20 * len(run) {
 			gcm.Seal(buffer[:0], buffer[1188:], buffer[:1100], nil)
