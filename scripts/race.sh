@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Unit tests under the race detector, against a copy of Ergo in build/ with its
-# races mended (internal/base/actor/racepatch); go.mod stays as it is.
+# races fixed (internal/base/actor/racepatch); go.mod stays as it is.
 #
 #   scripts/race.sh [PACKAGES]
 set -euo pipefail
