@@ -44,7 +44,7 @@ test: ## the unit tests, except those of transcoding, and short passes of the ot
 	@$(MAKE) --no-print-directory build
 	@$(SUITES) -quick simulated unit e2e mixed netns interop media components browser
 
-verify: deps build ## what make test leaves out, without the tests of make soak: about 22 minutes on two cores
+verify: deps build ## what make test leaves out, without the tests of make soak: about 20 minutes on two cores
 	@$(SUITES) -rest simulated transcoding deploy packaging release image epmdsuite e2e mixed netns kubernetes interop backends media components browser
 
 race: build ## unit tests under the race detector, with Ergo's cron race mended in a copy
@@ -93,29 +93,23 @@ compat-pin: build ## add what is new to the lists that make compat checks, under
 	@[ "$(origin VERSION)" = "command line" ] || { echo "usage: make compat-pin VERSION=v1.0.0"; exit 1; }
 	$(GO) test -tags $(TAGS),e2e -count=1 -skip TestBackendConclusions ./test/compat -pin "$(VERSION)"
 
-# TestNoTestIsLost reads these lists, and those of test, verify and compat.
-SOAK_PLAIN  := $(addprefix soak-,unit transcoding simulated cluster-real replica rest compat clients previous epmdsuite backends deploy packaging kubernetes release)
-SOAK_SUITES := $(addprefix soak-,interop mixed netns e2e image media components browser)
-SOAK_PARTS  := $(SOAK_PLAIN) $(SOAK_SUITES) soak-race
+# TestNoTestIsLost reads this list, and those of test, verify and compat.
+SOAK_PARTS := $(addprefix soak-,unit transcoding simulated cluster-real replica rest compat clients previous epmdsuite backends deploy packaging kubernetes release interop mixed netns e2e image media components browser race)
 .PHONY: $(SOAK_PARTS) deps-soak list-soak
 
-# The parts run one at a time, because each long form can fill two cores.
-soak: ## the long forms, against OTP 23, 25, 27 and 29: several hours; soak-SUITE runs one part (needs root)
-	@$(MAKE) --no-print-directory --keep-going --jobs=1 deps $(SOAK_PARTS)
+# Not with go run, which would not pass SIGTERM on to the runner.
+soak: deps-soak build ## the long forms that have not passed on this commit: several hours, or until LIMIT=2h; PARTS chooses suites (needs root)
+	@$(GO) build -o bin/suites ./internal/testkit/suites
+	@exec bin/suites -resume -limit '$(or $(LIMIT),0)' $(or $(PARTS),$(SOAK_PARTS:soak-%=%))
 
 # The GitHub workflow runs one job for each.
 list-soak:
 	@echo $(SOAK_PARTS)
 
-$(SOAK_PLAIN): soak-%: build
+$(SOAK_PARTS): soak-%: build
 	FJORD_SOAK=1 $(SUITES) $*
 
-$(SOAK_SUITES): soak-%: deps build
-	roots=$$(internal/testkit/otp/trees.sh 23 27 29) && eval "export $$roots" && \
-	  FJORD_SOAK=1 FJORD_OTP_ROOTS="25=$$(command -v erl) $$FJORD_OTP_ROOTS" $(SUITES) $*
-
-soak-race: deps build
-	FJORD_SOAK=1 scripts/race.sh
+soak-interop soak-mixed soak-netns soak-e2e soak-image soak-media soak-components soak-race: deps
 
 soak-unit soak-transcoding soak-simulated soak-cluster-real soak-clients soak-epmdsuite soak-backends soak-deploy soak-release: deps
 

@@ -5,12 +5,10 @@
 #   scripts/race.sh [PACKAGES]
 set -euo pipefail
 cd "$(dirname "$0")/.."
-trap 'rm -f race.mod race.sum' EXIT
 export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath" # as in the Makefile
-go run ./internal/base/actor/racepatch
 # Workspaces take no -modfile. Tests that run the go command themselves need go.work again.
 if [ $# = 0 ]; then
-  go run ./internal/testkit/suites race
+  scripts/with-race-patch.sh go run ./internal/testkit/suites race
 else
-  GOWORK=off CGO_ENABLED=1 go test -race -vet=off -modfile=race.mod -exec 'env GOWORK= CGO_ENABLED=0' -tags nomsgpack -timeout 10m "$@"
+  GOWORK=off CGO_ENABLED=1 scripts/with-race-patch.sh go test -race -vet=off -modfile=race.mod -exec 'env GOWORK= CGO_ENABLED=0' -tags nomsgpack -timeout 10m "$@"
 fi

@@ -19,7 +19,7 @@ func inCI() bool { return os.Getenv("CI") == "true" }
 func (s suite) command(dir string, c call, m mode) *exec.Cmd {
 	// make lint has go vet check all code, once.
 	args := []string{"test", "-json", "-vet=off", "-tags", s.buildTags(), "-timeout", s.timeoutIn(m)}
-	if s.fresh || inCI() {
+	if s.fresh || m.soak || inCI() {
 		args = append(args, "-count=1")
 	}
 	if s.fresh {
@@ -29,7 +29,11 @@ func (s suite) command(dir string, c call, m mode) *exec.Cmd {
 	if s.netns && m.root {
 		args = append(args, "-exec", "'"+filepath.Join(dir, "scripts/in-netns.sh")+"'")
 	}
-	return s.goCommand(dir, m, slices.Concat(args, c.filter(), s.flags), c.packages)
+	cmd := s.goCommand(dir, m, slices.Concat(args, c.filter(), s.flags), c.packages)
+	if m.soak && s.soakWrapper != "" {
+		wrap(cmd, filepath.Join(dir, s.soakWrapper))
+	}
+	return cmd
 }
 
 // compile fills the build cache with all that a call of go test compiles, and links nothing.
@@ -69,5 +73,8 @@ func (s suite) environment(cmd *exec.Cmd, m mode) []string {
 	// With the Makefile's build settings, neither go test nor a test that calls the go command
 	// compiles a package again.
 	settings := []string{"CGO_ENABLED=0", "GOFLAGS=" + strings.TrimSpace(os.Getenv("GOFLAGS")+" -trimpath")}
+	if m.soak {
+		settings = append(settings, "FJORD_SOAK=1")
+	}
 	return slices.Concat(seed, cmd.Environ(), settings, s.env)
 }

@@ -16,6 +16,11 @@
 // reported as FLAKY. A third failed test gets no rerun, and neither does a panic, a data race or a
 // timeout of the package.
 //
+// A suite that exceeds its time budget is reported with its slowest tests, and does not fail.
+//
+// With -resume, which is make soak, the long forms run one suite at a time, and each result is kept
+// below FJORD_CACHE. Only tests that have not passed on this commit run, until the time of -limit.
+//
 // The suite previous runs the tests of the previous release, or of FJORD_COMPAT_OLD, against
 // FJORD_BIN. FJORD_COMPAT_TESTS chooses among them, with names divided by |.
 //
@@ -26,9 +31,14 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"flag"
 	"fmt"
 	"os"
+	"os/signal"
+	"path/filepath"
+	"syscall"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 )
@@ -36,11 +46,16 @@ import (
 func main() {
 	quick := flag.Bool("quick", false, "run the short pass of each suite")
 	rest := flag.Bool("rest", false, "run what the short passes leave out")
+	resume := flag.Bool("resume", false, "run the long forms that have not passed on this commit, and keep their results")
+	limit := flag.Duration("limit", 0, "with -resume, stop after this time, such as 2h or 90m")
 	flag.Parse()
 	p := whole
 	switch {
-	case *quick && *rest:
-		fmt.Fprintln(os.Stderr, "suites: -quick and -rest exclude each other")
+	case *quick && *rest, *resume && (*quick || *rest):
+		fmt.Fprintln(os.Stderr, "suites: -quick, -rest and -resume exclude each other")
+		os.Exit(2)
+	case *limit < 0, *limit > 0 && !*resume:
+		fmt.Fprintln(os.Stderr, "suites: -limit needs -resume and a positive time")
 		os.Exit(2)
 	case *quick:
 		p = quickPass
@@ -60,8 +75,22 @@ func main() {
 	chosen := os.Getenv("FJORD_COMPAT_OLD")
 	r := runner{
 		dir: dir, suites: suites, out: os.Stdout, total: os.Getenv("FJORD_TOTAL"), strict: inCI(),
-		mode:     mode{part: p, soak: os.Getenv("FJORD_SOAK") == "1", root: os.Geteuid() == 0},
+		mode:     mode{part: p, soak: *resume || os.Getenv("FJORD_SOAK") == "1", root: os.Geteuid() == 0},
 		previous: previous{commit: cmp.Or(chosen, testkit.Releases()[0]), chosen: chosen != "", tests: os.Getenv("FJORD_COMPAT_TESTS"), cache: cache},
 	}
+	if *resume {
+		os.Exit(resumeSoak(r, filepath.Join(cache, "soak", "results.jsonl"), *limit, flag.Args()))
+	}
 	os.Exit(r.run(flag.Args()))
+}
+
+func resumeSoak(r runner, file string, limit time.Duration, names []string) int {
+	commit, err := revision(r.dir)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "suites: results are kept by commit, so make soak needs a clone:", err)
+		return 2
+	}
+	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer cancel()
+	return soak{runner: r, file: file, commit: commit, limit: limit}.resume(ctx, names)
 }

@@ -56,15 +56,15 @@ func (n runner) planPrevious(name string, s suite, scratch string, r *report) ([
 	}
 	var jobs []*job
 	for _, part := range s.released {
-		j := &job{name: part.suite + " of " + commit, suite: n.suites[part.suite], release: &old, corrected: listed[part.suite]}
+		j := &job{name: part.suite + " of " + commit, suite: n.suites[part.suite], tests: tests, release: &old, corrected: listed[part.suite]}
 		j.suite.only = wanted[part.suite]
 		if j.suite.only == "" || len(j.suite.calls(tests, everyTest)) == 0 || !n.mayRun(j.name, j.suite, r) {
 			continue
 		}
-		for _, c := range j.suite.calls(tests, mode{soak: true, root: n.mode.root}) {
-			for _, folder := range c.packages {
-				j.calls = append(j.calls, call{packages: []string{folder}, run: c.run})
-			}
+		all := mode{soak: true, root: n.mode.root}
+		j.choose(j.suite.selector(all), all)
+		if !n.mode.soak && n.previous.tests == "" {
+			j.budget = part.budget
 		}
 		if len(j.calls) > 0 {
 			jobs = append(jobs, j)
@@ -186,16 +186,17 @@ func (old release) program(s suite, folder string) (path, tags string) {
 }
 
 // compile builds a package's tests, once per machine.
-func (old release) compile(s suite, folder string) error {
+func (old release) compile(s suite, folder string, execute func(*exec.Cmd) error) error {
 	path, tags := old.program(s, folder)
 	if _, err := os.Stat(path); err == nil {
 		return nil
 	}
 	aside := fmt.Sprintf("%s.%d", path, os.Getpid())
 	cmd := s.goCommand(old.source, mode{}, []string{"test", "-c", "-vet=off", "-buildvcs=false", "-tags", tags, "-o", aside}, []string{folder})
-	cmd.Env, cmd.Stderr = append(cmd.Env, "GOWORK="), nil
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("compile %s of release %s: %w\n%s", folder, old.name, err, out)
+	var out strings.Builder
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Env, "GOWORK="), &out, &out
+	if err := execute(cmd); err != nil {
+		return fmt.Errorf("compile %s of release %s: %w\n%s", folder, old.name, err, &out)
 	}
 	return os.Rename(aside, path)
 }

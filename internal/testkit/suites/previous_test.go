@@ -77,7 +77,7 @@ func (p *releasedProject) check(selected, list string, code int, output ...strin
 	n.out, n.suites = &out, map[string]suite{
 		"real":     {packages: []string{"./test/real"}, tags: "e2e", timeout: "5m"},
 		"rooted":   {packages: []string{"./test/real"}, tags: "e2e", timeout: "5m", root: true},
-		"previous": {packages: []string{"./test/..."}, without: "TestBuildsTheServer", released: []releasedSuite{{"real", selected}, {suite: "rooted"}}},
+		"previous": {packages: []string{"./test/..."}, without: "TestBuildsTheServer", released: []releasedSuite{{suite: "real", inCI: selected}, {suite: "rooted"}}},
 	}
 	if got := n.run([]string{"previous"}); got != code {
 		p.t.Errorf("%s with the list %q: exit code %d, want %d:\n%s", selected, list, got, code, &out)

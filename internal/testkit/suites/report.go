@@ -21,6 +21,9 @@ type event struct {
 	Elapsed float64 // seconds
 }
 
+// isResult says whether the event ends a test or a package.
+func (e event) isResult() bool { return e.Action == "pass" || e.Action == "fail" || e.Action == "skip" }
+
 // report collects what the suites say.
 type report struct {
 	out     io.Writer
@@ -32,7 +35,22 @@ type report struct {
 	flaky   []string   // a line for each test that passed its rerun
 	notes   []string   // a line for each test in correctedFile that ran
 
+	overBudget []string // a line for each suite that exceeded its budget, followed by its slowest tests
+	recorder   *recorder
+
 	passed, failed, skipped int
+}
+
+// add adds a settled report.
+func (r *report) add(other *report) {
+	// The lines of the packages that passed would repeat for each batch of make soak.
+	r.lines = append(r.lines, slices.DeleteFunc(other.lines, func(line string) bool { return strings.HasPrefix(line, "ok ") })...)
+	r.causes = append(r.causes, other.causes...)
+	r.flaky = append(r.flaky, other.flaky...)
+	r.notes = append(r.notes, other.notes...)
+	r.passed += other.passed
+	r.failed += other.failed
+	r.skipped += other.skipped
 }
 
 // progressEvery is the time between two lines that say what a suite is doing.
@@ -61,6 +79,7 @@ func (r *report) read(s *running) {
 		state.job = s.job
 	}
 	var doing doing
+	took := durations{}
 	news := time.NewTicker(progressEvery)
 	defer news.Stop()
 	explained := false
@@ -72,10 +91,12 @@ func (r *report) read(s *running) {
 					r.problem(fmt.Sprintf("suite %s: %v", s.job.name, s.err))
 				}
 				r.times = append(r.times, s.times())
+				r.checkBudget(s, took)
 				return
 			}
 			explained = explained || e.Action == "fail"
 			doing.note(e)
+			took.note(e)
 			r.handle(e, state)
 		case <-news.C:
 			fmt.Fprintf(r.out, "   … %s: %s; %d tests passed\n", s.job.name, doing, r.passed)
@@ -112,6 +133,7 @@ func (d doing) String() string {
 
 func (r *report) handle(e event, s reading) {
 	key := e.Package + " " + e.Test
+	excused := false
 	switch {
 	case e.Action == "output":
 		r.output(e, key, s.outputs)
@@ -119,10 +141,11 @@ func (r *report) handle(e event, s reading) {
 		s.outputs[key] = nil // a test is unfinished while it has an entry
 	case e.Action == "build-output":
 		fmt.Fprint(r.out, e.Output)
-	case e.Action != "pass" && e.Action != "fail" && e.Action != "skip":
+	case !e.isResult():
 	case e.Test != "":
+		excused = r.excuse(e, s, s.outputs[key])
 		switch {
-		case r.excuse(e, s, s.outputs[key]):
+		case excused:
 		case e.Action == "fail" && s.job != nil:
 			r.hold(s.job, e, s.outputs[key])
 		default:
@@ -132,12 +155,17 @@ func (r *report) handle(e event, s reading) {
 		delete(s.outputs, key)
 	case e.Action == "fail":
 		output := strings.Join(s.outputs[key], "")
-		if r.unfinished(key, s.outputs) || !s.failedIn[e.Package] || crash.MatchString(output) {
+		broken := r.unfinished(key, s.outputs) || !s.failedIn[e.Package] || crash.MatchString(output)
+		if broken {
 			r.failed++ // did not build, timed out, or failed outside a test
 			fmt.Fprint(r.out, output)
 			r.release(func(f *failure) bool { return f.pkg == e.Package })
 		}
+		r.recorder.endPackage(e, broken)
+	default:
+		r.recorder.endPackage(e, false)
 	}
+	r.recorder.test(e, excused)
 }
 
 // unfinished shows the tests of a package that have no result, and reports whether there are any.
@@ -218,7 +246,7 @@ func (r *report) problem(text string) {
 // failedPrefix starts the lines that .ci/run repeats at its end, because only that part of a long log may be kept.
 const failedPrefix = "FAILED: "
 
-// addTo appends the counts, the causes of failures and the FLAKY lines to the file that the make targets of one CI run share.
+// addTo appends the counts, the causes of failures, the exceeded budgets and the FLAKY lines to the file that the make targets of one CI run share.
 func (r *report) addTo(file string) error {
 	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -230,7 +258,7 @@ func (r *report) addTo(file string) error {
 			text += failedPrefix + line
 		}
 	}
-	_, err = f.WriteString(text + strings.Join(r.flaky, ""))
+	_, err = f.WriteString(text + strings.Join(slices.Concat(r.overBudget, r.flaky), ""))
 	return errors.Join(err, f.Close())
 }
 
@@ -238,7 +266,7 @@ func (r *report) addTo(file string) error {
 // failures of skipped tests and of suites that were left out.
 func (r *report) sum(strict bool) int {
 	fmt.Fprintln(r.out)
-	for _, line := range slices.Concat(r.lines, r.notes, r.causes, r.flaky) {
+	for _, line := range slices.Concat(r.lines, r.notes, r.overBudget, r.causes, r.flaky) {
 		fmt.Fprint(r.out, line)
 	}
 	for _, suite := range r.leftOut {

@@ -76,6 +76,9 @@ func (n runner) settle(r *report) {
 	}
 	var failedIn []string
 	for _, f := range slices.Clone(r.held) {
+		if n.stopped() {
+			break
+		}
 		if used++; used > maxReruns {
 			r.causes = append(r.causes, fmt.Sprintf("%s: not rerun, because %d other tests failed before it\n", f.name, maxReruns))
 		} else if n.passesAlone(f, r) {
@@ -85,6 +88,7 @@ func (n runner) settle(r *report) {
 				fmt.Fprint(r.out, "  | ", text)
 			}
 			r.flaky = append(r.flaky, line)
+			r.recorder.passedRerun(f)
 			r.held = slices.DeleteFunc(r.held, func(other *failure) bool { return other == f })
 			failedIn = append(failedIn, f.pkg)
 		}
@@ -103,8 +107,13 @@ func (n runner) passesAlone(f *failure, r *report) bool {
 	again := &report{out: r.out}
 	alone := *f.job
 	alone.name, alone.rerun, alone.calls = "rerun of "+f.name, true, []call{f.call()}
+	alone.budget = 0
 	again.read(n.start(&alone))
 	r.times = append(r.times, again.times...)
+	if n.stopped() {
+		r.causes = append(r.causes, f.name+": its rerun was stopped\n")
+		return false
+	}
 	if again.failed > 0 || again.skipped > 0 || again.passed == 0 {
 		r.causes = append(r.causes, f.name+": did not pass its rerun either\n")
 		return false
@@ -114,17 +123,9 @@ func (n runner) passesAlone(f *failure, r *report) bool {
 	return true
 }
 
-// call selects only the failed test. Its folder is the longest one with which the import path ends.
+// call selects only the failed test.
 func (f *failure) call() call {
-	folder := "."
-	for _, c := range f.job.calls {
-		for _, p := range c.packages {
-			if strings.HasSuffix(f.pkg, p[1:]) && len(p) > len(folder) {
-				folder = p
-			}
-		}
-	}
-	return call{packages: []string{folder}, run: map[string]bool{f.name: true}}
+	return call{packages: []string{f.job.folder(f.pkg)}, run: map[string]bool{f.name: true}}
 }
 
 // earlierFlaky counts the flaky tests of the earlier make targets of a CI run.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"time"
 )
 
@@ -17,27 +16,9 @@ type runner struct {
 	total  string // file that the runs of one CI run share, if any
 	strict bool   // a skipped test, or a suite that is left out, is a failure
 
+	stop <-chan struct{} // closed to end the running tests; nil: they always run to their end
+
 	previous previous
-}
-
-// job is a suite with the tests that a run selected.
-type job struct {
-	name  string
-	suite suite
-	calls []call
-	rerun bool
-
-	release   *release  // whose tests these are; nil: today's
-	corrected corrected // those of them that may fail
-}
-
-func (j *job) realTime() bool { return j.release != nil || j.suite.realTime() }
-
-func (j *job) command(dir string, c call, m mode) *exec.Cmd {
-	if j.release != nil {
-		return j.release.command(dir, j.suite, c, m)
-	}
-	return j.suite.command(dir, c, m)
 }
 
 // run returns the exit code.
@@ -116,7 +97,7 @@ func (n runner) plan(names []string, scratch string, r *report) ([]*job, error) 
 		if len(calls) == 0 {
 			return nil, fmt.Errorf("suite %s has no test to run", name)
 		}
-		jobs = append(jobs, &job{name: name, suite: s, calls: calls})
+		jobs = append(jobs, &job{name: name, suite: s, tests: tests, calls: calls, budget: s.budget.of(n.mode)})
 	}
 	return jobs, nil
 }
@@ -146,14 +127,14 @@ func (n runner) compile(jobs []*job, r *report) error {
 		}
 		for _, c := range j.calls {
 			if j.release != nil {
-				if err := j.release.compile(j.suite, c.packages[0]); err != nil {
+				if err := j.release.compile(j.suite, c.packages[0], n.execute); err != nil {
 					return err
 				}
 				continue
 			}
 			cmd := j.suite.compile(n.dir, c, n.mode)
 			cmd.Stderr = nil
-			_ = cmd.Run() // go test reports the same errors, as a failure of their package
+			_ = n.execute(cmd) // go test reports the same errors, as a failure of their package
 		}
 	}
 	if compiled {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -60,17 +61,20 @@ func first(t *testing.T) bool {
 `, tag, folder+".", strings.ReplaceAll(source, "; ", "\n")))
 }
 
-// run runs suites with the given exit code, and returns the output.
-func (p project) run(m mode, code int, names ...string) string {
-	p.t.Helper()
+func (p project) runner(m mode, out io.Writer) runner {
 	env := []string{"GOWORK=off"}
-	var out strings.Builder
-	n := runner{dir: p.dir, mode: m, out: &out, total: filepath.Join(p.dir, "total"), suites: map[string]suite{
+	return runner{dir: p.dir, mode: m, out: out, total: filepath.Join(p.dir, "total"), suites: map[string]suite{
 		"unit":  {packages: []string{"./..."}, timeout: "5m", fresh: true, env: env},
 		"real":  {packages: []string{"./real/..."}, tags: "e2e", timeout: "5m", fresh: true, beside: true, env: env},
 		"other": {packages: []string{"./other"}, tags: "e2e", timeout: "5m", fresh: true, env: env},
 	}}
-	if got := n.run(names); got != code {
+}
+
+// run runs suites with the given exit code, and returns the output.
+func (p project) run(m mode, code int, names ...string) string {
+	p.t.Helper()
+	var out strings.Builder
+	if got := p.runner(m, &out).run(names); got != code {
 		p.t.Fatalf("exit code %d, want %d:\n%s", got, code, &out)
 	}
 	return out.String()

@@ -35,7 +35,9 @@ func (n runner) start(j *job) *running {
 		}
 		began := time.Now()
 		for _, c := range j.calls {
-			r.err = errors.Join(r.err, r.follow(j.command(n.dir, c, n.mode), emit))
+			if !n.stopped() {
+				r.err = errors.Join(r.err, n.follow(r, j.command(n.dir, c, n.mode), emit))
+			}
 		}
 		r.took = time.Since(began)
 		for _, e := range kept {
@@ -46,27 +48,28 @@ func (n runner) start(j *job) *running {
 	return r
 }
 
-// follow runs go test and passes its events on.
-func (r *running) follow(cmd *exec.Cmd, emit func(event)) error {
+// follow runs go test and passes its events on. After a stop, it drops the failures that the stop causes.
+func (n runner) follow(r *running, cmd *exec.Cmd, emit func(event)) error {
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return err
 	}
-	if err := cmd.Start(); err != nil {
+	wait, err := n.launch(cmd)
+	if err != nil {
 		return err
 	}
 	for lines := bufio.NewReader(out); err == nil; {
 		var text []byte
 		var e event
-		if text, err = lines.ReadBytes('\n'); json.Unmarshal(text, &e) == nil {
+		if text, err = lines.ReadBytes('\n'); json.Unmarshal(text, &e) == nil && !n.stopped() {
 			emit(e)
 		}
 	}
-	err = cmd.Wait()
+	err = wait()
 	if cmd.ProcessState != nil {
 		r.cpu += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	}
-	if err != nil {
+	if err != nil && !n.stopped() {
 		return fmt.Errorf("go test: %w", err)
 	}
 	return nil

@@ -30,10 +30,12 @@ type call struct {
 	run, skip map[string]bool
 }
 
-// calls divides the suite's tests among calls of go test. That is one call, unless a name is
+// calls returns the calls of go test that run the suite's tests in a mode.
+func (s suite) calls(tests []test, m mode) []call { return s.divide(tests, m, s.selector(m)) }
+
+// divide divides the selected tests among calls of go test. That is one call, unless a name is
 // selected in one package and left out in another. Packages without a selected test are not built.
-func (s suite) calls(tests []test, m mode) []call {
-	selects := s.selector(m)
+func (s suite) divide(tests []test, m mode, selects func(test) bool) []call {
 	byFolder := map[string]call{}
 	for _, t := range tests {
 		if !s.has(t.folder, m) || t.tag != "" && t.tag != s.tags {

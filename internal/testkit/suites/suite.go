@@ -1,5 +1,7 @@
 package main
 
+import "time"
+
 // suite is a set of tests that run with the same settings.
 type suite struct {
 	what     string   // in a few words, for the reader of the output
@@ -22,6 +24,9 @@ type suite struct {
 	env      []string // further variables
 	fresh    bool     // runs programs that go test's cache does not know of
 
+	budget      budget
+	soakWrapper string // script that prepares each call of go test in the long form, and runs it
+
 	released []releasedSuite // it runs the previous release's tests of these suites, with today's settings of each
 }
 
@@ -29,7 +34,12 @@ type suite struct {
 type releasedSuite struct {
 	suite string
 	inCI  string // names of the tests that make compat runs, divided by |; make soak runs all
+
+	budget time.Duration // of those in make compat
 }
+
+// everyOTP is the wrapper of the suites whose long forms run against four releases of Erlang/OTP.
+const everyOTP = "internal/testkit/otp/with-all.sh"
 
 // realTime says whether the suite's tests run real programs on the wall clock. Those are the tests
 // behind a build tag.
@@ -48,6 +58,7 @@ func transcoding() []string {
 var suites = map[string]suite{
 	"unit": {
 		what: "unit tests", timeout: "10m", quick: ".*",
+		budget: budget{quick: 210 * time.Second},
 		// Many tests wait, so more packages than cores run; those that wait longest begin first.
 		flags:    []string{"-p=4", "-parallel=8"},
 		packages: []string{"./sfu", "./test/rest", "./..."},
@@ -56,10 +67,12 @@ var suites = map[string]suite{
 	},
 	"transcoding": {
 		what: "unit tests that run ffmpeg", timeout: "10m", flags: []string{"-p=3", "-parallel=8"},
+		budget:   budget{rest: 45 * time.Second},
 		packages: transcoding(),
 	},
 	"simulated": {
 		what: "whole clusters on simulated time", timeout: "20m", beside: true,
+		budget:   budget{quick: 30 * time.Second, rest: 8 * time.Minute},
 		quick:    "TestRestartsMoveTheCall|TestClusterReturnsFromItsDisks|TestDeletionsOutlastAnAbsence",
 		packages: []string{"./test/e2e/mixed"},
 	},
@@ -71,8 +84,9 @@ var suites = map[string]suite{
 		what: "simulations of the replicated store", timeout: "10m", fresh: true,
 		packages: []string{"./cluster/internal/replica"},
 	},
-	"race": { // scripts/race.sh prepares race.mod
+	"race": { // scripts/race.sh prepares race.mod for the short form
 		what: "unit tests under the race detector", packages: []string{"./..."}, timeout: "10m",
+		budget: budget{rest: 330 * time.Second}, soakWrapper: "scripts/with-race-patch.sh",
 		soakOnly: []string{
 			// The detector finds nothing in tests that run in one goroutine, or that run the server as a program.
 			".", "./cmd/...", "./config", "./examples/...", "./proto", "./test/...", "./internal/testkit/...", "./node/etf",
@@ -98,6 +112,7 @@ var suites = map[string]suite{
 	},
 	"interop": {
 		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, rootOnly: "^TestNetSplit",
+		budget: budget{quick: 20 * time.Second, rest: 210 * time.Second}, soakWrapper: everyOTP,
 		quick: "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
 		// The packages that wait longest begin first.
 		packages: []string{"./test/interop", "./node/...", "./examples/...", "./beam", "./epmd/...", "./internal/cli", "./internal/testkit"},
@@ -105,15 +120,18 @@ var suites = map[string]suite{
 	},
 	"epmdsuite": {
 		what: "OTP's own epmd_SUITE", tags: "interop", timeout: "12m", fresh: true, beside: true,
+		budget:   budget{rest: 210 * time.Second},
 		packages: []string{"./test/epmdsuite"},
 	},
 	"e2e": {
 		what: "the demo and the manual's recipes", tags: "e2e", timeout: "20m", fresh: true, beside: true, netns: true,
+		budget: budget{quick: 25 * time.Second, rest: 3 * time.Minute}, soakWrapper: everyOTP,
 		quick:    "TestDemo|TestDocsDevelopmentMode|TestDocsJoinABEAM",
 		packages: []string{"./test/e2e"},
 	},
 	"compat": {
 		what: "what earlier versions offered, and what backends conclude", tags: "e2e", timeout: "15m", fresh: true, beside: true,
+		budget:   budget{rest: 70 * time.Second},
 		packages: []string{"./test/compat"},
 	},
 	"previous": {
@@ -122,46 +140,53 @@ var suites = map[string]suite{
 		// These build the server or the library from the release's source.
 		without: "TestDocsTryIt|TestDocsHello|TestDocsEcho|TestDocsChat",
 		released: []releasedSuite{
-			{"rest", "TestTables|TestSockets|TestSDKs|TestMetadataText|TestMetadataRefused|TestWebhooks"},
-			{"mixed", "TestCheckPeers|TestBalance|TestEveryNotification|TestNotificationsCross"},
+			{"rest", "TestTables|TestSockets|TestSDKs|TestMetadataText|TestMetadataRefused|TestWebhooks", 10 * time.Second},
+			{"mixed", "TestCheckPeers|TestBalance|TestEveryNotification|TestNotificationsCross", 30 * time.Second},
 			{"cluster-real", "TestBilling|TestJSONWebhooksAndCallReports|TestJoinTokens|TestRequestsOnPeerConnected|TestEveryNodeGivesTheOwnersResponse|" +
-				"TestLiveKitJoinsThroughAnyNode|TestLiveKitParticipantsGetTheReasonOfALeave|TestLiveKitWebhooksHaveTheReasonThatParticipantsGet"},
-			{"media", "TestPermissionToPublish|TestPermissionToSubscribe|TestMute|TestMessages"},
+				"TestLiveKitJoinsThroughAnyNode|TestLiveKitParticipantsGetTheReasonOfALeave|TestLiveKitWebhooksHaveTheReasonThatParticipantsGet", 2 * time.Minute},
+			{"media", "TestPermissionToPublish|TestPermissionToSubscribe|TestMute|TestMessages", 20 * time.Second},
 			{suite: "components"}, {suite: "epmdsuite"}, {suite: "e2e"}, {suite: "netns"},
 			{suite: "backends"}, {suite: "kubernetes"}, {suite: "image"},
 		},
 	},
 	"clients": {
 		what: "the client programs of earlier versions, in Chromium", tags: "e2e", timeout: "10m", fresh: true,
+		budget:   budget{rest: time.Minute},
 		packages: []string{"./test/browser"}, only: "TestReleasedPrograms",
 	},
 	"browser": {
 		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^Test(ClusterRecipe|LiveKit|MediaAddresses|Outages|OnlyPort443|RandomMeeting|RollingRestart|Spanning)",
+		budget: budget{quick: 20 * time.Second, rest: 500 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestTwoPeers|TestClientUnitTests",
 		without:  "TestReleasedPrograms",
 		packages: []string{"./test/browser"},
 	},
 	"mixed": {
 		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "30m", fresh: true, root: true, beside: true, netns: true,
+		budget: budget{quick: 25 * time.Second, rest: 5 * time.Minute}, soakWrapper: everyOTP,
 		quick:    "TestBalance",
 		packages: []string{"./test/e2e/mixed"},
 	},
 	"media": {
 		what: "the media plane of the binary, with Pion clients", tags: "e2e", timeout: "10m", fresh: true, alone: true, beside: true,
+		budget: budget{quick: 10 * time.Second, rest: 90 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestPaths",
 		packages: []string{"./test/e2e/media"},
 	},
 	"components": {
 		what: "cameras, files and players, with ffmpeg", tags: "e2e", timeout: "10m", fresh: true, rootOnly: "^TestFullDisk",
+		budget: budget{quick: 10 * time.Second, rest: 150 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestCameraToPlayers",
 		packages: []string{"./test/e2e/components"},
 	},
 	"backends": {
 		what: "the manual's backends, and clients generated from the OpenAPI document", tags: "e2e", timeout: "10m", fresh: true,
+		budget:   budget{rest: 35 * time.Second},
 		packages: []string{"./test/backends"},
 	},
 	"netns": {
 		what: "clusters in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, beside: true, netns: true,
+		budget: budget{quick: 20 * time.Second, rest: 3 * time.Minute}, soakWrapper: everyOTP,
 		quick:    "TestDocsSecondServer",
 		packages: []string{"./internal/testkit", "./test/e2e/netns", "./test/bench/fleet"},
 	},
@@ -171,22 +196,27 @@ var suites = map[string]suite{
 	},
 	"image": {
 		what: "the image and the compose files on a Docker engine", tags: "e2e", timeout: "10m", fresh: true, root: true,
+		budget: budget{rest: 100 * time.Second}, soakWrapper: everyOTP,
 		packages: []string{"./test/e2e/image"},
 	},
 	"deploy": {
 		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, beside: true, module: "deploy",
+		budget:   budget{rest: 35 * time.Second},
 		packages: []string{"./deploy"}, env: []string{"GOWORK=off"},
 	},
 	"packaging": {
 		what: "unit tests of the program that makes a release", timeout: "10m", module: "release",
+		budget:   budget{rest: 10 * time.Second},
 		packages: []string{"./release"}, env: []string{"GOWORK=off"},
 	},
 	"kubernetes": {
 		what: "the chart's pods in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, netns: true,
+		budget:   budget{rest: 25 * time.Second},
 		packages: []string{"./test/e2e/kubernetes"},
 	},
 	"release": {
 		what: "a release: the package in a fresh Debian system, the image", tags: "e2e", timeout: "20m", fresh: true, root: true,
+		budget:   budget{rest: 90 * time.Second},
 		packages: []string{"./test/e2e/release"},
 	},
 }

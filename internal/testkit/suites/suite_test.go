@@ -58,6 +58,13 @@ func inMakefile(t *testing.T, expr string) []string {
 	return words
 }
 
+// These find the suites of a target in the Makefile.
+const (
+	makeTest   = `(?m)^test:.*\n(?:\t.*\n)*\t@?\$\(SUITES\) -quick (.*)`
+	makeVerify = `(?m)^verify:.*\n(?:\t.*\n)*\t@?\$\(SUITES\) -rest (.*)`
+	makeCompat = `(?m)^compat:.*\n(?:\t.*\n)*\t@?\$\(SUITES\) (.*)`
+)
+
 func TestNoTestIsLost(t *testing.T) {
 	inCI, inSoak := map[test]int{}, map[test]int{}
 	var released []mode
@@ -66,10 +73,10 @@ func TestNoTestIsLost(t *testing.T) {
 		mode   mode
 		runs   map[test]int
 	}{
-		{`(?m)^test:.*\n(?:\t.*\n)*\t@?\$\(SUITES\) -quick (.*)`, mode{part: quickPass, root: true}, inCI},
-		{`(?m)^verify:.*\n(?:\t.*\n)*\t@?\$\(SUITES\) -rest (.*)`, mode{part: restOf, root: true}, inCI},
-		{`(?m)^compat:.*\n(?:\t.*\n)*\t@?\$\(SUITES\) (.*)`, mode{root: true}, inCI},
-		{`(?m)^SOAK_\w+ *:= \$\(addprefix soak-,(.*)\)`, mode{soak: true, root: true}, inSoak},
+		{makeTest, mode{part: quickPass, root: true}, inCI},
+		{makeVerify, mode{part: restOf, root: true}, inCI},
+		{makeCompat, mode{root: true}, inCI},
+		{`(?m)^SOAK_PARTS *:= \$\(addprefix soak-,(.*)\)`, mode{soak: true, root: true}, inSoak},
 	} {
 		for _, name := range inMakefile(t, target.suites) {
 			if suites[name].released != nil {
@@ -79,6 +86,9 @@ func TestNoTestIsLost(t *testing.T) {
 			tests := selected(t, name, target.mode)
 			if len(tests) == 0 {
 				t.Errorf("suite %s has no test to run in %+v", name, target.mode)
+			}
+			if name == "race" {
+				continue // it repeats unit tests
 			}
 			for _, test := range tests {
 				target.runs[test]++
@@ -102,12 +112,6 @@ func TestNoTestIsLost(t *testing.T) {
 		}
 		if inSoak[test] == 0 {
 			t.Errorf("make soak does not run %+v", test)
-		}
-	}
-	parts := inMakefile(t, `(?m)^SOAK_PARTS *:= (.*)`)
-	for _, list := range inMakefile(t, `(?m)^(SOAK_\w+) *:= \$\(addprefix`) {
-		if !slices.Contains(parts, "$("+list+")") {
-			t.Errorf("SOAK_PARTS lacks %s", list)
 		}
 	}
 }

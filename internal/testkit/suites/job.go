@@ -1,0 +1,73 @@
+package main
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+// job is a suite with the tests that a run selected.
+type job struct {
+	name   string
+	suite  suite
+	tests  []test // all that are in the source
+	calls  []call
+	budget time.Duration // 0: none
+	rerun  bool
+
+	release   *release  // whose tests these are; nil: today's
+	corrected corrected // those of them that may fail
+}
+
+// choose sets the calls that run the selected tests.
+func (j *job) choose(selects func(test) bool, m mode) {
+	calls := j.suite.divide(j.tests, m, selects)
+	if j.release == nil {
+		j.calls = calls
+		return
+	}
+	j.calls = nil // each package of a release is a program of its own
+	for _, c := range calls {
+		for _, folder := range c.packages {
+			j.calls = append(j.calls, call{packages: []string{folder}, run: c.run})
+		}
+	}
+}
+
+// selected lists the tests that the job's calls run.
+func (j *job) selected() []test {
+	var list []test
+	for _, c := range j.calls {
+		for _, t := range j.tests {
+			if c.run[t.name] && t.tag == j.suite.tags && slices.Contains(c.packages, t.folder) {
+				list = append(list, t)
+			}
+		}
+	}
+	return list
+}
+
+func (j *job) soakTest(t test) soakTest { return soakTest{j.name, t.folder, t.name} }
+
+// folder returns the folder of one of the job's packages: the longest one with which the import path ends.
+func (j *job) folder(importPath string) string {
+	folder := "."
+	for _, c := range j.calls {
+		for _, p := range c.packages {
+			if strings.HasSuffix(importPath, p[1:]) && len(p) > len(folder) {
+				folder = p
+			}
+		}
+	}
+	return folder
+}
+
+func (j *job) realTime() bool { return j.release != nil || j.suite.realTime() }
+
+func (j *job) command(dir string, c call, m mode) *exec.Cmd {
+	if j.release != nil {
+		return j.release.command(dir, j.suite, c, m)
+	}
+	return j.suite.command(dir, c, m)
+}
