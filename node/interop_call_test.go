@@ -17,6 +17,7 @@ func TestInteropTheyCall(t *testing.T) {
 		handleSamples(w.n)
 		w.connect(t)
 		w.ask(t, `erpc:call(GO, m, echo, [{a, <<"b">>, [1], #{k => 1.5}, self()}]) =:= {a, <<"b">>, [1], #{k => 1.5}, self()}.`, "true")
+		w.ask(t, `[T || T <- `+terms+`, erpc:call(GO, m, echo, [T]) =/= T].`, "[]")
 		w.ask(t, `rpc:call(GO, m, echo, [42]).`, "42")
 		w.ask(t, `rpc:multicall([GO], m, echo, [x]).`, "{[x],[]}")
 		w.ask(t, `erpc:multicall([GO, node()], erlang, node, []) =:= [{ok, GO}, {ok, node()}].`, "true")
@@ -182,3 +183,9 @@ func TestInteropTheyCallGenServer(t *testing.T) {
 		w.ask(t, `catch global:set_lock({x, self()}, [node(), GO], 0).`, "true")
 	})
 }
+
+// terms are what an echo must give back unchanged, in Erlang.
+const terms = `[a, '', 'ünï', 0, -1, 255, 256, -134217729, 1 bsl 59, 1 bsl 64, -(1 bsl 64), 1 bsl 3000, 1.5, -0.0, 1.0e300,
+	<<>>, <<1,2,3>>, <<5:3>>, <<1,2,3:7>>, [], [1,2,3], "string", lists:seq(1, 70000), [a|b], [[a|b]|c], {}, {a}, {a,{b}},
+	#{}, #{a => 1, "k" => [2], #{} => #{}}, self(), make_ref(), fun lists:map/2, fun(X) -> X end, hd(erlang:ports()),
+	list_to_atom(lists:duplicate(255, $x)), binary:copy(<<7>>, 100000), list_to_tuple(lists:seq(1, 300))]`

@@ -4,7 +4,6 @@ package node
 
 import (
 	"errors"
-	"syscall"
 	"testing"
 	"time"
 
@@ -24,19 +23,10 @@ func TestInteropPing(t *testing.T) {
 		if got := heard.all(); len(got) != 1 || got[0].Dialled || got[0].Hidden {
 			t.Errorf("events %+v", got)
 		}
-	})
-}
-
-//fjord:soak CI has this for whole clusters in test/interop
-func TestInteropWeDial(t *testing.T) {
-	eachBEAM(t, nil, func(t *testing.T, w *world) {
-		if made, err := w.n.Connect(short(t), w.b.Node); err != nil || !made {
-			t.Fatal(made, err)
+		bad := w.start(t, w.kind.name("bad"), w.kind.set, func(o *Options) { o.Cookie = "wrong" })
+		if _, err := bad.Connect(short(t), w.b.Node); !errors.Is(err, ErrCookieMismatch) || len(bad.Nodes()) != 0 {
+			t.Errorf("with a wrong cookie: %v, nodes %v", err, bad.Nodes())
 		}
-		if err := w.n.Ping(short(t), w.b.Node); err != nil { // erl sends its ack before it lists the link
-			t.Error(err)
-		}
-		w.ask(t, `nodes() =:= [GO].`, "true")
 		stop(t, w.n)
 		testkit.Deadline(t, time.Second, "erl notices our leaving", func() bool { return w.b.Eval(t, "nodes().") == "[]" })
 	})
@@ -83,23 +73,7 @@ func TestInteropHidden(t *testing.T) {
 	})
 }
 
-//fjord:soak CI has this for whole clusters in test/interop
-func TestInteropWrongCookie(t *testing.T) {
-	for _, otp := range testkit.OTPs(t) {
-		w := newWorld(t, otp, kind{host: "localhost"}, "-kernel", "net_setuptime", "2")
-		bad := w.start(t, "bad@localhost", func(o *Options) { o.Cookie = "wrong" })
-		_, err := bad.Connect(short(t), w.b.Node)
-		if !errors.Is(err, ErrCookieMismatch) {
-			t.Errorf("we dial: %v", err)
-		}
-		w.b.Expect(t, `net_adm:ping('bad@localhost').`, "pang")
-		if len(bad.Nodes()) != 0 {
-			t.Errorf("nodes %v", bad.Nodes())
-		}
-	}
-}
-
-//fjord:soak CI has this for whole clusters in test/interop
+//fjord:soak a rare setup, with its own BEAM node
 func TestInteropNameKinds(t *testing.T) {
 	for _, otp := range testkit.OTPs(t) {
 		w := newWorld(t, otp, kind{long: true, host: "127.0.0.1"})
@@ -108,72 +82,5 @@ func TestInteropNameKinds(t *testing.T) {
 			t.Errorf("short dials long: %v", err)
 		}
 		w.b.Expect(t, `net_adm:ping('small@localhost').`, "pang")
-	}
-}
-
-//fjord:soak CI has this for whole clusters in test/interop
-func TestInteropKill(t *testing.T) {
-	eachBEAM(t, nil, func(t *testing.T, w *world) {
-		heard := record(w.n)
-		w.connect(t)
-		box := mailbox(t, w.n, "")
-		if _, err := box.Monitor(short(t), tuple(atom("net_kernel"), atom(w.b.Node))); err != nil {
-			t.Fatal(err)
-		}
-		w.b.Signal(t, syscall.SIGKILL)
-		testkit.Deadline(t, time.Second, "nodedown of a killed erl", func() bool { _, ok := heard.down(w.b.Node); return ok })
-		if d := receive[DownSignal](t, box); d.Reason != any(atomNoconnection) {
-			t.Errorf("monitor %+v", d)
-		}
-		again := w.beam(t, "beam")
-		again.Expect(t, w.expr(`net_adm:ping(GO).`), "pong")
-	})
-}
-
-// TestInteropOwnRestart: our node ends without a farewell and comes back with a
-// new creation, while erl believes in the old connection or not any more.
-//
-//fjord:soak CI has this for whole clusters in test/interop
-func TestInteropOwnRestart(t *testing.T) {
-	eachBEAM(t, nil, func(t *testing.T, w *world) {
-		w.connect(t)
-		for range 3 {
-			stop(t, w.n)
-			wait.For(t, "EPMD has only erl's name", func() bool { return len(w.server.Names()) == 1 })
-			w.n = w.start(t, w.kind.name("go"), w.kind.set)
-			if err := w.n.Ping(short(t), w.b.Node); err != nil {
-				t.Error(err)
-			}
-			w.ask(t, `nodes() =:= [GO].`, "true")
-		}
-	})
-}
-
-// TestInteropTicks: with a net_ticktime of 4 an idle link must live on.
-//
-//fjord:soak CI has this for whole clusters in test/interop
-func TestInteropTicks(t *testing.T) {
-	stay := 12 * time.Second
-	if testkit.Soak() {
-		stay = time.Minute
-	}
-	for _, otp := range testkit.OTPs(t) {
-		l := newLab(t)
-		w := &world{lab: l, otp: otp, kind: kind{host: "localhost"}}
-		w.n = l.start(t, "go@localhost", func(o *Options) { o.NetTickTime = 4 * time.Second })
-		w.b = w.beam(t, "beam", "-kernel", "net_ticktime", "4")
-		heard := record(w.n)
-		w.connect(t)
-		testkit.During(t, stay, "link stays up", func() bool { return len(heard.all()) == 1 })
-		w.ask(t, `nodes() =:= [GO].`, "true")
-		w.b.Signal(t, syscall.SIGSTOP)
-		testkit.Deadline(t, 7*time.Second, "a frozen erl is ticked out", func() bool {
-			e, ok := heard.down(w.b.Node)
-			return ok && ReasonOf(e.Reason) == "ticked_out"
-		})
-		w.b.Signal(t, syscall.SIGCONT)
-		testkit.Within(t, 5*time.Second, "it can be reached again", func() bool {
-			return w.n.Ping(short(t), w.b.Node) == nil
-		})
 	}
 }

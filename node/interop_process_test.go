@@ -49,7 +49,7 @@ func spawnEcho(t *testing.T, n *Node, name string) *Process {
 	return p
 }
 
-//fjord:soak CI has this for whole clusters in test/interop
+//fjord:soak CI has TestMonitorsAndLinks in test/interop; this adds ExitProcess of a BEAM process
 func TestInteropMonitorsAndLinks(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		w.connect(t)
@@ -106,21 +106,6 @@ func TestInteropMonitorsAndLinks(t *testing.T) {
 	})
 }
 
-// terms are what an echo must give back unchanged, in Erlang.
-const terms = `[a, '', 'ünï', 0, -1, 255, 256, -134217729, 1 bsl 59, 1 bsl 64, -(1 bsl 64), 1 bsl 3000, 1.5, -0.0, 1.0e300,
-	<<>>, <<1,2,3>>, <<5:3>>, <<1,2,3:7>>, [], [1,2,3], "string", lists:seq(1, 70000), [a|b], [[a|b]|c], {}, {a}, {a,{b}},
-	#{}, #{a => 1, "k" => [2], #{} => #{}}, self(), make_ref(), fun lists:map/2, fun(X) -> X end, hd(erlang:ports()),
-	list_to_atom(lists:duplicate(255, $x)), binary:copy(<<7>>, 100000), list_to_tuple(lists:seq(1, 300))]`
-
-//fjord:soak CI has this for whole clusters in test/interop
-func TestInteropEchoOfTerms(t *testing.T) {
-	eachBEAM(t, nil, func(t *testing.T, w *world) {
-		handleSamples(w.n)
-		w.connect(t)
-		w.ask(t, `[T || T <- `+terms+`, erpc:call(GO, m, echo, [T]) =/= T].`, "[]")
-	})
-}
-
 // counter counts numbered messages and tells the one that was not the next.
 const counter = `
 -module(counter).
@@ -172,7 +157,7 @@ func TestInteropBigMessages(t *testing.T) {
 
 // TestInteropMesh: what a Fishjam cluster of three sees of us.
 //
-//fjord:soak CI has this for whole clusters in test/interop
+//fjord:soak CI has TestGracefulLeave in test/interop; this adds a node that does not run global
 func TestInteropMesh(t *testing.T) {
 	eachBEAM(t, nil, func(t *testing.T, w *world) {
 		other := w.beam(t, "other")

@@ -193,7 +193,7 @@ func (l *runningLink) message(t *testing.T) etf.Term {
 	return s.Message
 }
 
-//fjord:soak CI tests whole nodes against the BEAM
+//fjord:soak CI tests whole nodes against the BEAM; this adds other sets of flags
 func TestBeam(t *testing.T) {
 	b := startBeam(t)
 	for name, flags := range map[string]Flags{
@@ -469,7 +469,7 @@ func TestBeamHuge(t *testing.T) {
 	}
 }
 
-//fjord:soak CI tests whole nodes against the BEAM
+//fjord:soak CI has TestTicks in test/interop; this counts the ticks
 func TestBeamTicks(t *testing.T) {
 	b := startBeam(t, "-kernel", "net_ticktime", "4")
 	l := b.connect(t, "tick@127.0.0.1", fullFlags, LinkOptions{TickTime: 4 * time.Second})
@@ -483,7 +483,7 @@ func TestBeamTicks(t *testing.T) {
 	}
 }
 
-//fjord:soak CI tests whole nodes against the BEAM
+//fjord:soak CI has TestWrongCookie in test/interop; this adds a wrong name and a missing flag
 func TestBeamCookie(t *testing.T) {
 	b := startBeam(t)
 	conn := b.dial(t)
@@ -509,7 +509,7 @@ func TestBeamCookie(t *testing.T) {
 
 // TestBeamAlive connects a second time under the same name.
 //
-//fjord:soak CI tests whole nodes against the BEAM
+//fjord:soak CI tests whole nodes against the BEAM; this adds both responses to the status alive
 func TestBeamAlive(t *testing.T) {
 	b := startBeam(t)
 	first := b.connect(t, "twin@127.0.0.1", fullFlags, LinkOptions{})

@@ -12,7 +12,6 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
-	"github.com/fjord-media/fjord/node/internal/lab"
 )
 
 // cluster starts BEAM nodes and two of ours, all joined.
@@ -147,37 +146,4 @@ func (w *world) together(without ...string) {
 			}
 		}
 	}
-}
-
-// TestInteropLeave stops nodes of ours gracefully: the others keep their mesh, and
-// no line about overlapping partitions names another node.
-//
-//fjord:soak many BEAM nodes; CI has joins, leaves and freezes in test/interop
-func TestInteropLeave(t *testing.T) {
-	worlds(t, 3, func(t *testing.T, w *world, otps []testkit.OTP) {
-		one, two := w.cluster(otps)
-		for _, n := range []*testNode{one, two} {
-			lab.Stop(t, "global", n.global.Stop)
-			lab.Stop(t, "node", n.Stop)
-			testkit.Within(t, 2*time.Second, "it is gone", func() bool {
-				for _, b := range w.beams {
-					if b.Eval(t, fmt.Sprintf("lists:member('%s', nodes()).", n.Name())) == "true" {
-						return false
-					}
-				}
-				return true
-			})
-		}
-		w.gos = nil
-		time.Sleep(time.Second)
-		w.complete(syncLimit)
-		w.beams[0].Expect(t, "global:register_name(after_all, self()).", "yes")
-		for _, b := range w.beams {
-			for _, line := range overlapping(b) {
-				if !strings.Contains(line, "node 'a1@") && !strings.Contains(line, "node a1@") && !strings.Contains(line, "node z2@") {
-					t.Errorf("%s: %s", b.Node, line)
-				}
-			}
-		}
-	})
 }

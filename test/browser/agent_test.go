@@ -9,7 +9,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/agentlab"
 )
 
-//fjord:soak TestSpanningDeploy has an agent
+//fjord:soak TestSpanningDeploy has an agent; this adds the published SDKs
 func TestBrowsersTalkToAnAgent(t *testing.T) {
 	eachSDK(t, bothSDKs, func(t *testing.T, with client) {
 		m := meet(t, with, "")

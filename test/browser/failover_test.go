@@ -61,7 +61,7 @@ func (p *page) usesGCM(v view) {
 // The published SDK without reconnect outlives its media node, if its websocket is on another. Its
 // simulcast layers no longer carry their names by then.
 //
-//fjord:soak TestRandomMeeting kills nodes
+//fjord:soak TestRandomMeeting kills nodes; this adds simulcast and an unplugged node
 func TestSpanningFailoverOfPublishedSDK(t *testing.T) {
 	overlap(t, heavy)
 	c := newSignalingOnlyCall(t, newest, lossyPath())
@@ -109,7 +109,7 @@ func TestRollingRestartOfReconnectingSDK(t *testing.T) {
 // All peers of a killed node join again, and the first finds an empty room. Only the peer that does not
 // reconnect has left.
 //
-//fjord:soak TestRandomMeeting kills nodes
+//fjord:soak TestRandomMeeting kills nodes; this adds the events that the other peers get
 func TestSpanningCrashKeepsTheRoster(t *testing.T) {
 	provokes(t, sessionLost, mediaFailed)
 	overlap(t, light)

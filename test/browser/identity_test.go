@@ -109,7 +109,7 @@ func signedCaller(d *dashboard, node *testkit.Fjord, name, page string) *caller 
 	return c
 }
 
-//fjord:soak TestPackages checks identities in the client
+//fjord:soak TestPackages checks identities in the client; this adds changes of attributes, and refusals
 func TestIdentityInTheClient(t *testing.T) {
 	overlap(t, light)
 	node, page := startNode(t, map[string]string{"FJ_JOIN_KEY": testkit.JoinKey}), emptyPage(t)

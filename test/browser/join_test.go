@@ -37,7 +37,7 @@ func twoPeers(t *testing.T, with client) {
 
 // All SDKs meet in one room.
 //
-//fjord:soak TestRandomMeeting mixes clients
+//fjord:soak TestRandomMeeting mixes clients; this adds older SDKs
 func TestAllSDKsInOneRoom(t *testing.T) {
 	overlap(t, heavy)
 	m := meet(t, newest, "")

@@ -12,7 +12,7 @@ import (
 
 // A peer leaves and comes back with the same token.
 //
-//fjord:soak TestRandomMeeting leaves and joins again
+//fjord:soak TestRandomMeeting leaves and joins again; this adds the events, and older SDKs
 func TestRejoinWithTheSameToken(t *testing.T) {
 	overlap(t, light)
 	eachClient(t, bothSDKs, func(t *testing.T, with client) {

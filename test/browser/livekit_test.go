@@ -316,7 +316,7 @@ func TestLiveKitRecovery(t *testing.T) {
 
 // Two pages with the VideoConference component show each other's camera and chat.
 //
-//fjord:soak TestLiveKitMeeting has the SDK of these components
+//fjord:soak TestLiveKitMeeting has the SDK; this adds LiveKit's React components
 func TestLiveKitVideoConference(t *testing.T) {
 	overlap(t, light)
 	l := startLiveKit(t, lkSetup{nodes: 2, path: lossyPath()})

@@ -76,7 +76,7 @@ func peerOfIdentity(n *spanlab.Node, room, identity string) listedPeer {
 // LiveKit's participants meet Fjord's client and files in a room that REST has created. REST lists,
 // records and removes them. This test has no control.
 //
-//fjord:soak TestRandomMeeting mixes the protocols
+//fjord:soak TestRandomMeeting mixes the protocols; this adds REST and a recording
 func TestLiveKitAmongOtherPeers(t *testing.T) {
 	overlap(t, heavy)
 	testkit.NeedTools(t, "ffmpeg")

@@ -107,7 +107,7 @@ func (c *movingCall) mediaNode() *spanlab.Node {
 // Each restart hits the node that has the media. With a drain timeout, a move that a busy machine
 // has delayed is retried.
 //
-//fjord:soak TestSpanningDeploy has a rolling restart
+//fjord:soak TestSpanningDeploy has a rolling restart; this adds Firefox and a muted track
 func TestRollingRestart(t *testing.T) {
 	overlap(t, heavy)
 	for browser, restarts := range map[string]int{"chromium": 3, "firefox": 1} {

@@ -44,7 +44,7 @@ func TestCodecs(t *testing.T) {
 // A Firefox that has not loaded its H264 yet keeps its sound in a room that takes
 // nothing else, and stays; only its camera is refused.
 //
-//fjord:soak TestCodecsThatASubscriberLacks has a Firefox without H.264
+//fjord:soak TestCodecsThatASubscriberLacks has a Firefox without H.264; this one also publishes
 func TestWithoutTheRoomsCodec(t *testing.T) {
 	overlap(t, light)
 	m := meet(t, firefox, `{"videoCodec":"h264"}`)
@@ -220,7 +220,7 @@ func TestManyRounds(t *testing.T) {
 // A room may be on another node than the one asked: peers join there, by the
 // address that was answered.
 //
-//fjord:soak TestDashboard joins a room of a cluster
+//fjord:soak TestDashboard joins a room of a cluster; this joins on both nodes, with the published SDK
 func TestRoomOfAnotherNode(t *testing.T) {
 	overlap(t, light)
 	const secret = "shared by the nodes of this cluster, and long enough for that: 64 octets"

@@ -17,7 +17,7 @@ import (
 // still for nobody who joins, come back when their connection breaks, and end
 // when their peer is removed.
 //
-//fjord:soak TestDemoCall decodes the test pattern
+//fjord:soak TestDemoCall decodes the test pattern; this adds its reconnection and removal
 func TestTestPicture(t *testing.T) {
 	port := testkit.FreePorts(t, 1)[0]
 	link := throughLink(t, "http://127.0.0.1:"+strconv.Itoa(port))

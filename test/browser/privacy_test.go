@@ -88,7 +88,7 @@ func (m *meeting) hidesInEveryWay(publisher *caller, viewers ...*visitor) {
 	}
 }
 
-//fjord:soak TestPackages mutes in the same ways
+//fjord:soak TestPackages mutes in the same ways; this adds Firefox and the call page
 func TestMutedVideoLeavesNoFrame(t *testing.T) {
 	overlap(t, heavy)
 	m, page := meet(t, newest, ""), emptyPage(t)

@@ -57,7 +57,7 @@ func TestChangesReachOthers(t *testing.T) {
 // All publish everything at the same time: negotiations that cross each other
 // lose nothing.
 //
-//fjord:soak TestRandomMeeting has concurrent negotiations
+//fjord:soak TestRandomMeeting has concurrent negotiations; this adds older SDKs
 func TestPublishAtOnce(t *testing.T) {
 	overlap(t, heavy)
 	eachClient(t, bothSDKs, func(t *testing.T, with client) {

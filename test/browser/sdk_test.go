@@ -167,7 +167,7 @@ func TestClientIsToldOfModeration(t *testing.T) {
 
 // The published SDK knows no permissions, and goes on sending.
 //
-//fjord:soak TestRandomMeeting changes permissions
+//fjord:soak TestRandomMeeting changes the permissions of this SDK only with some seeds
 func TestPermissionsHoldAgainstThePublishedSDK(t *testing.T) {
 	overlap(t, light)
 	m := meet(t, newest, "")

@@ -69,7 +69,7 @@ func TestSpanningDoors(t *testing.T) {
 
 // Clients of a lost home come back through the balancer with their tokens; the others go on.
 //
-//fjord:soak TestSpanningDeploy kills the owner
+//fjord:soak TestSpanningDeploy kills the owner; this adds an unplugged owner, time limits and the published SDK
 func TestSpanningLostHome(t *testing.T) {
 	provokes(t, unreported, sessionLost, mediaFailed)
 	overlap(t, heavy)
@@ -147,7 +147,7 @@ func TestSpanningListOfAddresses(t *testing.T) {
 
 // Components run on the home, and get the media of all nodes.
 //
-//fjord:soak TestSpanningDeploy records
+//fjord:soak TestSpanningDeploy records; this adds the published SDK in another region
 func TestSpanningRecording(t *testing.T) {
 	overlap(t, light)
 	terminal := testkit.Terminal{Dir: t.TempDir()}

@@ -10,7 +10,7 @@ import (
 
 // A hidden viewer chooses its tracks, within what the backend allows.
 //
-//fjord:soak TestRandomMeeting changes subscriptions
+//fjord:soak TestRandomMeeting changes subscriptions; this adds a hidden viewer that starts with audio only
 func TestSelectiveViewer(t *testing.T) {
 	overlap(t, light)
 	page := emptyPage(t)

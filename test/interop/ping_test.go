@@ -17,6 +17,10 @@ func TestShellPingsFjord(t *testing.T) {
 		if names := b.Eval(t, `element(1, net_adm:names("127.0.0.1")).`); names != "ok" {
 			t.Errorf("net_adm:names says %s", names)
 		}
+		other := p.erl(t, "other")
+		p.expect(t, other, `erlang:set_cookie($F, wrong), net_adm:ping($F).`, `pang`)
+		p.fjord.WaitLog(t, 2*time.Second, `cookie`)
+		p.expect(t, other, `erlang:set_cookie($F, fishjam_cookie), net_adm:ping($F).`, `pong`)
 	})
 }
 
@@ -42,18 +46,9 @@ func TestFjordDialsShell(t *testing.T) {
 	}
 }
 
-//fjord:soak CI has TestWrongCookie
-func TestWrongCookieOfTheShell(t *testing.T) {
-	p := newPair(t, testkit.OTPs(t)[0], bothKinds()[0])
-	b := p.erl(t, "erl")
-	p.expect(t, b, `erlang:set_cookie($F, wrong), net_adm:ping($F).`, `pang`)
-	p.fjord.WaitLog(t, 2*time.Second, `cookie`)
-	p.expect(t, b, `erlang:set_cookie($F, fishjam_cookie), net_adm:ping($F).`, `pong`)
-}
-
 // Three BEAMs of which Fjord lists one: it learns and dials the others.
 //
-//fjord:soak CI has TestTransitiveConnect
+//fjord:soak CI has TestTransitiveConnect for the library; this runs the server
 func TestFjordLearnsTheNodesOfABEAM(t *testing.T) {
 	p := newPair(t, testkit.OTPs(t)[0], bothKinds()[0], "FJ_DIST_NODES", "b1@localhost")
 	b1, b2, b3 := p.erl(t, "b1"), p.erl(t, "b2"), p.erl(t, "b3")

@@ -93,7 +93,7 @@ func TestTerms(t *testing.T) {
 // TestTermsFromGo: the other way round. Terms of a seeded generator in Go come
 // back from a BEAM node, and, through a Fjord process, from there, as they were.
 //
-//fjord:soak CI has TestTerms
+//fjord:soak CI has TestTerms; this generates the terms in Go
 func TestTermsFromGo(t *testing.T) {
 	parallel(t, 2, func(t *testing.T, w *world) {
 		w.cluster(t)

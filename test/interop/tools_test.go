@@ -32,7 +32,7 @@ func (w *world) tool(t *testing.T, args ...string) (status int, stdout, stderr s
 
 // TestTools: names, ping, nodes and rpc against real nodes, which hardly notice.
 //
-//fjord:soak CI has TestInteropTools in internal/cli
+//fjord:soak CI has TestInteropTools in internal/cli; this adds names, ping and random terms
 func TestTools(t *testing.T) {
 	parallel(t, 2, func(t *testing.T, w *world) {
 		w.cluster(t)
