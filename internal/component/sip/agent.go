@@ -17,6 +17,7 @@ import (
 
 	"github.com/emiago/sipgo/sip"
 
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
 )
 
@@ -36,6 +37,8 @@ type Agent struct {
 	Logger *slog.Logger
 	// FirstPort and LastPort are for audio. Zero means 21000 to 21101.
 	FirstPort, LastPort int
+	// Machine has the sockets. nil is the system.
+	Machine machine.Machine
 
 	listener atomic.Pointer[answerer] // nil: it takes no calls
 
@@ -57,10 +60,10 @@ func (a *Agent) open() (err error) {
 		return nil
 	}
 	if a.socket == nil {
-		if a.socket, err = net.ListenPacket("udp4", fmt.Sprintf("0.0.0.0:%d", a.Port)); err != nil {
+		if a.socket, err = a.listenUDP(netip.IPv4Unspecified(), a.Port); err != nil {
 			return fmt.Errorf("SIP port %d: %w", a.Port, err)
 		}
-		a.dns, a.dial = net.DefaultResolver, (&net.Dialer{}).DialContext
+		a.dns, a.dial = machineResolver{a.machine()}, a.dialTCP
 	}
 	a.providers, a.exchanges, a.contacted = map[account]*provider{}, map[string]*exchange{}, map[netip.Addr]time.Time{}
 	a.tasks = run.NewGroup(context.Background(), "sip", a.Logger)

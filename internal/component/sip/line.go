@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"net/netip"
 	"os"
 	"sync"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/pion/rtp"
 
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/roommix"
 	"github.com/fjord-media/fjord/internal/component/media/sound"
@@ -34,7 +34,7 @@ const (
 // line carries the audio of a call. The call's signaling configures it.
 type line struct {
 	port         int
-	rtp, rtcp    *net.UDPConn
+	rtp, rtcp    machine.UDPConn
 	negotiated   chan struct{} // closed with the first SDP of the far end
 	negotiateOne sync.Once
 
@@ -75,10 +75,10 @@ func (a *Agent) openLine() (*line, error) {
 	for i, first := 0, rand.N(count); i < count; i++ {
 		l := newLine(firstPort + (first+i)%count*2)
 		var err error
-		if l.rtp, err = net.ListenUDP("udp4", &net.UDPAddr{Port: l.port}); err != nil {
+		if l.rtp, err = a.listenUDP(netip.IPv4Unspecified(), l.port); err != nil {
 			continue
 		}
-		if l.rtcp, err = net.ListenUDP("udp4", &net.UDPAddr{Port: l.port + 1}); err == nil {
+		if l.rtcp, err = a.listenUDP(netip.IPv4Unspecified(), l.port+1); err == nil {
 			return l, nil
 		}
 		_ = l.rtp.Close()
@@ -169,7 +169,7 @@ func (l *line) receive(r *receiver) {
 	buffer := make([]byte, 1500)
 	_ = l.rtp.SetReadDeadline(time.Now().Add(5 * time.Millisecond))
 	for err := error(nil); err == nil; { // what arrived before the SDP is stale
-		_, err = l.rtp.Read(buffer)
+		_, _, err = l.rtp.ReadFromUDPAddrPort(buffer)
 	}
 	var previous remote
 	for {

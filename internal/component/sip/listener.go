@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,9 +38,6 @@ const (
 	nonceLife = time.Minute
 )
 
-// notNumber matches what is dropped from a caller's number, which becomes part of names and logs.
-var notNumber = regexp.MustCompile(`[^\w+.*-]`)
-
 // answerer takes incoming calls.
 type answerer struct {
 	decide func(*Invite) (status int)
@@ -61,6 +56,8 @@ type Invite struct {
 	From   string
 	To     []string
 	Source netip.Addr
+	// Withheld says that From is a placeholder, which many callers share.
+	Withheld bool
 
 	agent   *Agent
 	request *sip.Request
@@ -76,7 +73,7 @@ func (a *Agent) Listen(decide func(*Invite) (status int)) error {
 	if err := a.open(); err != nil {
 		return err
 	}
-	socket, err := net.Listen("tcp4", fmt.Sprintf("0.0.0.0:%d", a.Port))
+	socket, err := a.machine().Listen(a.tasks.Context(), &net.ListenConfig{}, "tcp4", fmt.Sprintf("0.0.0.0:%d", a.Port))
 	if err != nil {
 		return fmt.Errorf("SIP port %d: %w", a.Port, err)
 	}
@@ -146,22 +143,10 @@ func (l *answerer) hold(s *stream) (release func()) {
 	}
 }
 
-// numberOf returns the user part of a URI, without its parameters.
-func numberOf(uri sip.Uri) string {
-	user := uri.User
-	if uri.Scheme == "tel" {
-		user = uri.Host
-	}
-	user, _, _ = strings.Cut(user, ";")
-	if unescaped, err := url.PathUnescape(user); err == nil {
-		user = unescaped
-	}
-	return fmt.Sprintf("%.64s", notNumber.ReplaceAllString(strings.ToValidUTF8(user, ""), ""))
-}
-
 // invite keeps no state for a call that it refuses.
 func (l *answerer) invite(a *Agent, m *sip.Request, from link, size int) {
 	i := &Invite{From: numberOf(m.From().Address), To: []string{numberOf(m.Recipient), numberOf(m.To().Address)}, Source: from.address.Addr(), agent: a, request: m, link: from}
+	i.Withheld = isWithheld(m.From().Address)
 	r, unusable := refusalOfOffer(m)
 	switch {
 	case size > maxStreamPart:

@@ -26,3 +26,16 @@ func TestTargetsOfTransfers(t *testing.T) {
 		}
 	}
 }
+
+func TestWithheldNumbers(t *testing.T) {
+	for text, want := range map[string]bool{
+		"sip:anonymous@a.example": true, "sip:Restricted@a.example": true, "sip:+266696687@a.example": true, "sip:0000@a.example": true,
+		"sip:a.example": true, "sip:x@anonymous.invalid": true, "sip:%E5%8C%BF@a.example": true,
+		"sip:+15550111@a.example": false, "tel:+1-555-0111;ext=1": false, "sip:alice@a.example": false, "sip:100@a.example": false,
+	} {
+		var uri sip.Uri
+		if err := sip.ParseUri(text, &uri); err != nil || isWithheld(uri) != want {
+			t.Errorf("%s is withheld: %t, %v", text, !want, err)
+		}
+	}
+}

@@ -26,6 +26,7 @@ import (
 const reasonLead = 250 * time.Millisecond
 
 // ErrClosed is wrapped, with the close reason of a websocket, when the room has ended a participant.
+// If the peer has connected at another node, the error is also room.ErrPeerConnected.
 var ErrClosed = errors.New("disconnected by the room")
 
 // Participant is one connection of a peer. Its methods may be called from any goroutine.
@@ -161,7 +162,13 @@ func (s sink) TakeSeat(ctx context.Context, seat *component.Seat) { s.place.Stor
 
 func (s sink) Ticket() admit.Ticket { return admit.Ticket{Replace: s.options.Replaces} }
 
-func (s sink) Close(_ int, reason string) { s.end(fmt.Errorf("%w: %s", ErrClosed, reason)) }
+func (s sink) Close(_ int, reason string) {
+	cause := errors.New(reason)
+	if reason == room.ErrPeerConnected.Error() {
+		cause = room.ErrPeerConnected
+	}
+	s.end(fmt.Errorf("%w: %w", ErrClosed, cause))
+}
 
 func (s sink) Send(frame []byte) {
 	if s.life.Err() != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/services/participant"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -27,6 +28,8 @@ const (
 	waitingLimit = 10 * time.Minute
 	waitingRetry = time.Second
 	agentLimit   = time.Minute
+	// identityRace is how long after a join the nodes may find that another call has the same identity.
+	identityRace = 10 * time.Second
 	// toneTime is how long the tone of a refusal lasts before the call ends.
 	toneTime = 1200 * time.Millisecond
 	// maxRoomSuffix is the length of what follows a rule's prefix, at most.
@@ -44,6 +47,8 @@ type caller struct {
 	*call
 	trunk  Trunk
 	invite *sip.Invite
+	// namesakes counts the other calls from its number that it has met in the room.
+	namesakes int
 }
 
 // accept lets calls without a room take half of the lines, so that they cannot keep the node from dialing.
@@ -62,7 +67,7 @@ func (s *Service) accept(trunk Trunk, i *sip.Invite) (status int, cause string) 
 		s.countOutside(-1)
 		return statusUnavailable, err.Error()
 	}
-	c := caller{s.newCall(Call{Direction: Inbound, TrunkID: trunk.ID, PhoneNumber: cmp.Or(i.From, "anonymous"), State: component.CallRinging}), trunk, i}
+	c := &caller{call: s.newCall(Call{Direction: Inbound, TrunkID: trunk.ID, PhoneNumber: cmp.Or(i.From, "anonymous"), State: component.CallRinging}), trunk: trunk, invite: i}
 	c.phone, c.ringing, c.duration = phone, agentLimit, seconds(float64(trunk.MaxCallSeconds))
 	c.start(func() component.CallStatus { return c.run(rules) })
 	return 0, ""
@@ -77,20 +82,28 @@ func (s *Service) countOutside(delta int) (allowed bool) {
 	return allowed
 }
 
-func (c caller) run(rules []Rule) component.CallStatus {
+func (c *caller) run(rules []Rule) component.CallStatus {
 	rule, end := c.enter(rules)
-	if end != nil {
-		return *end
+	for end == nil {
+		joined := time.Now()
+		status := c.talk(func(ctx context.Context, s *component.Seat) {
+			if rule.RoomPrefix != nil && rule.RoomConfig != nil {
+				c.phone.Ring()
+				awaitAudio(ctx, s)
+			}
+			if ctx.Err() == nil {
+				c.phone.Answer()
+			}
+		})
+		// Two nodes can give one identity to two calls at the same time. The room then keeps only one of them.
+		if status.Reason != component.CallRemoved || !errors.Is(context.Cause(c.member.Context()), room.ErrPeerConnected) || time.Since(joined) > identityRace {
+			return status
+		}
+		c.member.Leave(lkpb.DisconnectReason_DUPLICATE_IDENTITY)
+		c.namesakes++
+		end = c.joinRoom(rule)
 	}
-	return c.talk(func(ctx context.Context, s *component.Seat) {
-		if rule.RoomPrefix != nil && rule.RoomConfig != nil {
-			c.phone.Ring()
-			awaitAudio(ctx, s)
-		}
-		if ctx.Err() == nil {
-			c.phone.Answer()
-		}
-	})
+	return *end
 }
 
 // awaitAudio lets the phone ring until the room's agent can speak.
@@ -108,7 +121,7 @@ func awaitAudio(ctx context.Context, s *component.Seat) {
 }
 
 // enter takes the caller into a room, or else returns the call's end.
-func (c caller) enter(rules []Rule) (rule Rule, end *component.CallStatus) {
+func (c *caller) enter(rules []Rule) (rule Rule, end *component.CallStatus) {
 	defer c.service.countOutside(-1)
 	defer c.service.options.Participants.Expect("callers who wait for a PIN or a host")()
 	if rule = rules[0]; slices.ContainsFunc(rules, func(r Rule) bool { return r.PIN != "" }) {
@@ -116,25 +129,32 @@ func (c caller) enter(rules []Rule) (rule Rule, end *component.CallStatus) {
 			return rule, end
 		}
 	}
+	return rule, c.joinRoom(rule)
+}
+
+// joinRoom returns nil when the caller is a participant.
+func (c *caller) joinRoom(rule Rule) (end *component.CallStatus) {
 	o, err := c.prepare(rule)
 	identity, limit, waits := o.Identity, time.Now().Add(waitingLimit), false
-	for n := 2; err == nil; {
+	for err == nil {
+		if c.namesakes > 0 {
+			o.Identity = fmt.Sprint(identity, "_", c.namesakes+1)
+		}
 		if c.read().Answered {
 			o.Profile.Attributes[statusAttribute] = "active"
 		}
 		switch err = c.join(c.life, o); {
 		case err == nil:
-			return rule, nil
+			return nil
 		case errors.Is(err, room.ErrPeerConnected): // the phones of an office may share a number
-			o.Identity, err = fmt.Sprint(identity, "_", n), nil
-			n++
+			c.namesakes, err = c.namesakes+1, nil
 		case errors.Is(err, admit.ErrWaiting) && time.Now().Before(limit):
 			if !waits {
 				c.phone.Answer()
 				c.phone.Play(waitingTone())
 			}
 			if waits, err, end = true, nil, c.pause(waitingRetry); end != nil {
-				return rule, end
+				return end
 			}
 		}
 	}
@@ -144,20 +164,24 @@ func (c caller) enter(rules []Rule) (rule Rule, end *component.CallStatus) {
 	} else if errors.Is(err, admit.ErrLocked) || errors.Is(err, admit.ErrDenied) || errors.Is(err, room.ErrPeerLimit) {
 		status = statusBusy
 	}
-	return rule, c.refuse(status, err.Error())
+	return c.refuse(status, err.Error())
 }
 
 // prepare creates the room if the rule says so, and describes the participant.
-func (c caller) prepare(rule Rule) (o participant.Options, err error) {
+func (c *caller) prepare(rule Rule) (o participant.Options, err error) {
 	label := c.status.PhoneNumber
 	if rule.HidePhoneNumber {
 		label = fmt.Sprintf("%.8x", sha256.Sum256([]byte(rule.Salt+label)))
+	}
+	identity := "sip_" + label
+	if c.invite.Withheld { // the room remembers identities for its lock, its waiting room, mutes and removals
+		identity += "_" + strings.TrimPrefix(c.status.ID, "SCL_")
 	}
 	name, rooms := rule.Room, c.service.options.Rooms
 	if rule.RoomPrefix != nil {
 		name = strings.Join([]string{*rule.RoomPrefix, label, rand.Text()[:12]}, "_")
 	}
-	o = participant.Options{Room: rooms.ID(name), Identity: "sip_" + label, Profile: c.describe(rule.Attributes, "ringing", c.invite.To[0], rule.HidePhoneNumber)}
+	o = participant.Options{Room: rooms.ID(name), Identity: identity, Profile: c.describe(rule.Attributes, "ringing", c.invite.To[0], rule.HidePhoneNumber)}
 	o.Profile.Metadata, o.Profile.Attributes["sip.ruleID"] = rule.Metadata, rule.ID
 	if rule.CreateRoom || rule.RoomPrefix != nil {
 		err = rooms.Ensure(c.life, name, rule.RoomConfig)
@@ -166,7 +190,7 @@ func (c caller) prepare(rule Rule) (o participant.Options, err error) {
 }
 
 // askPIN answers, and reads keys up to #. An empty PIN chooses a rule without one, and * starts over.
-func (c caller) askPIN() (rule Rule, end *component.CallStatus) {
+func (c *caller) askPIN() (rule Rule, end *component.CallStatus) {
 	c.phone.Answer()
 	limit, pin := time.After(pinLimit), ""
 	for attempts := 0; attempts < maxAttempts; {
@@ -195,7 +219,7 @@ func (c caller) askPIN() (rule Rule, end *component.CallStatus) {
 
 // checkPIN waits while the trunk is at its limit of wrong PINs, also with a right one. A limit for each
 // caller would not do, because callers choose their own numbers.
-func (c caller) checkPIN(pin string) (rule Rule, end *component.CallStatus) {
+func (c *caller) checkPIN(pin string) (rule Rule, end *component.CallStatus) {
 	check := func() (failed bool) {
 		rules := c.service.rulesOf(c.trunk.ID, c.invite)
 		if at := slices.IndexFunc(rules, func(r Rule) bool { return r.PIN == pin }); at >= 0 {
@@ -212,7 +236,7 @@ func (c caller) checkPIN(pin string) (rule Rule, end *component.CallStatus) {
 }
 
 // next waits for a key, for the limit, which gives 0, or for the call's end. It plays a prompt from the answer on.
-func (c caller) next(limit <-chan time.Time, prompt sip.Prompt) (key byte, end *component.CallStatus) {
+func (c *caller) next(limit <-chan time.Time, prompt sip.Prompt) (key byte, end *component.CallStatus) {
 	for {
 		select {
 		case key = <-c.phone.Keys:
@@ -233,7 +257,7 @@ func (c caller) next(limit <-chan time.Time, prompt sip.Prompt) (key byte, end *
 }
 
 // pause ignores keys.
-func (c caller) pause(d time.Duration) *component.CallStatus {
+func (c *caller) pause(d time.Duration) *component.CallStatus {
 	for limit := time.After(d); ; {
 		if key, end := c.next(limit, nil); key == 0 {
 			return end
@@ -242,7 +266,7 @@ func (c caller) pause(d time.Duration) *component.CallStatus {
 }
 
 // refuse ends the call with a status, or after its answer with a tone.
-func (c caller) refuse(status int, cause string) *component.CallStatus {
+func (c *caller) refuse(status int, cause string) *component.CallStatus {
 	end := ended(component.CallRejected, cause)
 	if c.read().Answered {
 		c.phone.Play(refusalTone())

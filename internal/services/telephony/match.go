@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 )
 
 // Statuses of SIP.
@@ -56,20 +57,43 @@ func (f *failures) attempt(key string, try func() (failed bool)) (allowed bool) 
 	return limit.Allow()
 }
 
-func (t Trunk) matches(i *sip.Invite) bool {
-	return t.Direction == Inbound && t.HasNumber(i.To) && allows(t.AllowedCallers, i.From) &&
+func (t Trunk) matches(i *sip.Invite, called string) bool {
+	return t.HasNumber([]string{called}) && allows(t.AllowedCallers, i.From) &&
 		(len(t.AllowedAddresses) == 0 || slices.ContainsFunc(t.AllowedAddresses, func(text string) bool {
 			prefix, _ := prefixOf(text) // it was checked
 			return prefix.Contains(i.Source)
 		}))
 }
 
+// oldestFirst orders records by their last change, so that their random ids never decide about a call.
+func oldestFirst[V any](table sharedrecord.Table[V]) (values []V) {
+	rows := table.Local(sharedrecord.Selection{})
+	slices.SortStableFunc(rows, func(a, b sharedrecord.Row[V]) int { return cmp.Compare(a.At, b.At) })
+	for _, row := range rows {
+		if !row.Deleted {
+			values = append(values, row.Value)
+		}
+	}
+	return values
+}
+
+// calledNumber is that of the Request-URI, unless only that of the To header is in one of the records.
+// They differ in a forwarded call, whose To header has the number that was dialed first.
+func calledNumber[R any](i *sip.Invite, records []R, numbers func(R) []string) (called string, named bool) {
+	for _, called := range i.To {
+		if slices.ContainsFunc(records, func(r R) bool { return sharesNumber(numbers(r), []string{called}) }) {
+			return called, true
+		}
+	}
+	return i.To[0], false
+}
+
 // trunkOf returns the trunk of a call, or the status and the cause of its refusal. A trunk without
 // numbers takes only those that no other has, so that it cannot replace another one's password.
 func (s *Service) trunkOf(i *sip.Invite) (_ Trunk, status int, cause string) {
-	trunks := s.trunks.Values()
-	named := slices.ContainsFunc(trunks, func(t Trunk) bool { return t.Direction == Inbound && sharesNumber(t.Numbers, i.To) })
-	trunks = slices.DeleteFunc(trunks, func(t Trunk) bool { return named && len(t.Numbers) == 0 || !t.matches(i) })
+	trunks := slices.DeleteFunc(oldestFirst(s.trunks), func(t Trunk) bool { return t.Direction != Inbound })
+	called, named := calledNumber(i, trunks, func(t Trunk) []string { return t.Numbers })
+	trunks = slices.DeleteFunc(trunks, func(t Trunk) bool { return named && len(t.Numbers) == 0 || !t.matches(i, called) })
 	if len(trunks) == 0 {
 		return Trunk{}, statusNotFound, "no trunk matches its numbers and its address"
 	}
@@ -77,8 +101,11 @@ func (s *Service) trunkOf(i *sip.Invite) (_ Trunk, status int, cause string) {
 	allowed := s.failures.attempt(i.Source.String(), func() bool {
 		at = slices.IndexFunc(trunks, func(t Trunk) (proven bool) {
 			proven, tried = i.Proves(t.Username, t.Password)
-			return proven || t.Password == ""
+			return proven && t.Password != ""
 		})
+		if at < 0 {
+			at = slices.IndexFunc(trunks, func(t Trunk) bool { return t.Password == "" })
+		}
 		return at < 0 && tried
 	})
 	switch {
@@ -94,9 +121,11 @@ func (s *Service) trunkOf(i *sip.Invite) (_ Trunk, status int, cause string) {
 
 // rulesOf lists the rules that a call matches, the most specific first.
 func (s *Service) rulesOf(trunk string, i *sip.Invite) []Rule {
-	rules := slices.DeleteFunc(s.rules.Values(), func(r Rule) bool {
-		return len(r.TrunkIDs) > 0 && !slices.Contains(r.TrunkIDs, trunk) || !allows(r.Numbers, i.To...) || !allows(r.Callers, i.From)
+	rules := slices.DeleteFunc(oldestFirst(s.rules), func(r Rule) bool {
+		return len(r.TrunkIDs) > 0 && !slices.Contains(r.TrunkIDs, trunk) || !allows(r.Callers, i.From)
 	})
+	called, _ := calledNumber(i, rules, func(r Rule) []string { return r.Numbers })
+	rules = slices.DeleteFunc(rules, func(r Rule) bool { return !allows(r.Numbers, called) })
 	rank := func(r Rule) int { return 4*min(1, len(r.TrunkIDs)) + 2*min(1, len(r.Callers)) + min(1, len(r.Numbers)) }
 	slices.SortStableFunc(rules, func(a, b Rule) int { return cmp.Compare(rank(b), rank(a)) })
 	return rules

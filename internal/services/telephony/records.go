@@ -169,7 +169,7 @@ func (t Trunk) conflicts(o Trunk) bool {
 }
 
 // PutTrunk creates a trunk, or replaces the one with its id. If two requests add conflicting trunks at
-// the same time, calls follow the one with the lower id.
+// the same time, calls follow the older one.
 func (s *Service) PutTrunk(ctx context.Context, t Trunk) (Trunk, error) {
 	if err := t.check(); err != nil {
 		return t, err
@@ -263,7 +263,7 @@ func (s *Service) CheckTrunks(ctx context.Context, r Rule) error {
 }
 
 // AddRule refuses a rule with the trunk, the numbers and the PIN of another. If two nodes accept such
-// rules at the same time, calls follow the one with the lower id.
+// rules at the same time, calls follow the older one.
 func (s *Service) AddRule(ctx context.Context, r Rule) (Rule, error) {
 	if err := s.checkRule(r); err != nil {
 		return r, err

@@ -73,8 +73,8 @@ func usesRealNetwork(cfg config.Config) string {
 		return "a list or a name in FJ_WEBRTC_TURN_IP"
 	case cfg.WebRTC.TurnTLSPort != 0, cfg.WebRTC.TurnSharedPort != 0:
 		return "TURN over TLS"
-	case slices.ContainsFunc(cfg.ComponentsUsed, func(kind string) bool { return kind != "file" }):
-		return "another component than file in FJ_COMPONENTS_USED"
+	case slices.ContainsFunc(cfg.ComponentsUsed, func(kind string) bool { return kind != "file" && kind != "sip" }):
+		return "another component than file or sip in FJ_COMPONENTS_USED"
 	}
 	return ""
 }

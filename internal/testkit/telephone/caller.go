@@ -1,6 +1,7 @@
 package telephone
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"net"
@@ -11,6 +12,9 @@ import (
 
 // Caller makes one call to a server, over UDP.
 type Caller struct {
+	// Target replaces the Request-URI, as in a forwarded call.
+	Target string
+
 	t            testing.TB
 	conn         net.Conn
 	id, from, to string
@@ -24,8 +28,13 @@ func NewCaller(t testing.TB, server, from, to string) *Caller {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return NewCallerOn(t, conn, "sip:"+from+"@127.0.0.1", to)
+}
+
+// NewCallerOn is NewCaller for a connected datagram socket, which may be simulated. from is a URI.
+func NewCallerOn(t testing.TB, conn net.Conn, from, to string) *Caller {
 	t.Cleanup(func() { _ = conn.Close() })
-	return &Caller{t: t, conn: conn, id: rand.Text(), from: fmt.Sprintf("<sip:%s@127.0.0.1>;tag=caller", from), to: fmt.Sprintf("<sip:%s@%s>", to, server)}
+	return &Caller{t: t, conn: conn, id: rand.Text(), from: "<" + from + ">;tag=caller", to: fmt.Sprintf("<sip:%s@%s>", to, conn.RemoteAddr())}
 }
 
 // Send sends a request. ACK and CANCEL belong to the previous one.
@@ -36,7 +45,7 @@ func (c *Caller) Send(method, body string, headers ...string) {
 	target, _, _ := strings.Cut(c.to[1:], ">")
 	_, _ = fmt.Fprintf(c.conn, "%s %s SIP/2.0\r\nVia: SIP/2.0/UDP %s;rport;branch=z9hG4bK%s%d\r\nFrom: %s\r\nTo: %s\r\nCall-ID: %[4]s\r\nCSeq: %[5]d %[1]s\r\n"+
 		"Contact: <sip:%[3]s>\r\n%[8]sContent-Length: %[9]d\r\n\r\n%[10]s",
-		method, target, c.conn.LocalAddr(), c.id, c.sequence, c.from, c.to, strings.Join(append(headers, ""), "\r\n"), len(body), body)
+		method, cmp.Or(c.Target, target), c.conn.LocalAddr(), c.id, c.sequence, c.from, c.to, strings.Join(append(headers, ""), "\r\n"), len(body), body)
 }
 
 // Await returns the next message that matches.
@@ -58,6 +67,12 @@ func (c *Caller) Await(matches func(Message) bool) Message {
 func (c *Caller) Request(method, body string, headers ...string) Message {
 	c.t.Helper()
 	c.Send(method, body, headers...)
+	return c.Final(method)
+}
+
+// Final is the part of Request that follows Send.
+func (c *Caller) Final(method string) Message {
+	c.t.Helper()
 	response := c.Await(func(m Message) bool {
 		return m.Status() >= 200 && m.Header("CSeq") == fmt.Sprint(c.sequence, " ", method)
 	})
