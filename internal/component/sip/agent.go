@@ -157,8 +157,11 @@ func (a *Agent) receive(data []byte, from link) {
 		}
 	case *sip.Request:
 		m.SetSource(from.address.String())
-		if !m.Via().Params.Has("rport") { // RFC 3261 §18.2.2, RFC 3581 §4
-			from.address = netip.AddrPortFrom(from.address.Addr(), uint16(cmp.Or(m.Via().Port, defaultPort)))
+		if from.stream == nil && !m.Via().Params.Has("rport") { // RFC 3261 §18.2.2, RFC 3581 §4
+			from.address = netip.AddrPortFrom(from.address.Addr(), portOf(m.Via(), from.transport))
+		}
+		if m.Method == sip.OPTIONS && from.stream != nil {
+			from.stream.probed()
 		}
 		if l := a.listener.Load(); l != nil && !known && m.IsInvite() && tagOf(m.To().Params) == "" {
 			l.invite(a, m, from, len(data))
@@ -186,6 +189,17 @@ func statusOutsideCall(m *sip.Request) int {
 type link struct {
 	hop
 	stream *stream // nil for UDP
+}
+
+// isOpen is always true for UDP.
+func (l link) isOpen() bool { return l.stream == nil || l.stream.ctx.Err() == nil }
+
+// portOf is the port at which the sender of a request listens.
+func portOf(via *sip.ViaHeader, transport string) uint16 {
+	if transport == overTLS {
+		return uint16(cmp.Or(via.Port, defaultTLSPort))
+	}
+	return uint16(cmp.Or(via.Port, defaultPort))
 }
 
 func (a *Agent) send(to link, data []byte) error {

@@ -30,7 +30,7 @@ const (
 // call is the signaling of one call. This file takes an outgoing one to the answer or to its end.
 type call struct {
 	*exchange
-	provider *provider // nil for an incoming call
+	provider *provider
 	incoming *incoming // nil for an outgoing one
 	line     *line
 	sdp      negotiation
@@ -51,6 +51,7 @@ type call struct {
 	ringEnd *timer
 
 	dialog   *dialog // nil until it is answered
+	release  func()  // of the connection that it holds, or nil
 	session  session
 	server   server
 	transfer *transfer
@@ -92,7 +93,7 @@ func (c *call) begin(number string) error {
 	c.exchange = p.agent.newExchange(p.account, c.serve)
 	started := p.agent.tasks.Go("call", func(ctx context.Context) error {
 		defer c.close()
-		c.runToEnd(ctx, number)
+		c.runToEnd(ctx, func() { c.dialNumber(number) })
 		c.linger(ctx)
 		return nil
 	})
@@ -112,17 +113,22 @@ func (c *call) linger(ctx context.Context) {
 }
 
 // runToEnd returns when the call has ended, and the far end has confirmed that or timed out.
-func (c *call) runToEnd(ctx context.Context, number string) {
+func (c *call) runToEnd(ctx context.Context, start func()) {
 	defer c.provider.release()
+	defer c.hold(link{})
 	defer c.end(component.CallFailed, errAgentClosed) // also after a panic
 	defer c.when(c.wanted, func() { c.end(component.CallLocalHangup, nil) }).stop()
+	start()
+	c.run(ctx, func() bool { return c.ended && c.pending == 0 })
+}
+
+func (c *call) dialNumber(number string) {
 	c.ringEnd = c.after(ringTimeout, func() { c.end(component.CallNoAnswer, fmt.Errorf("not answered within %s", ringTimeout)) })
 	hops, err := c.provider.servers(c.wanted)
 	for _, h := range hops {
 		c.targets = append(c.targets, target{c.account.uri(number), h})
 	}
 	c.dial(err)
-	c.run(ctx, func() bool { return c.ended && c.pending == 0 })
 }
 
 // dial sends an INVITE to the first target that can be connected. Without one it ends the call
@@ -204,7 +210,7 @@ func (c *call) onAnswer(t *transaction, r *sip.Response) {
 	if len(c.acks) == maxDialogs {
 		return
 	}
-	d := c.newDialog(t, r)
+	d := newDialog(r, t.request.target, t.link)
 	c.acks[key] = c.acknowledge(d, t)
 	if c.ended || c.dialog != nil || t.abandoned {
 		c.bye(d)

@@ -1,6 +1,7 @@
 package sip
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"time"
@@ -24,6 +25,7 @@ type exchange struct {
 	account   account
 	key, id   string                   // in Agent.exchanges, and the Call-ID
 	onRequest func(*sip.Request, link) // nil: it has no dialog
+	home      string                   // the Contact of a call that has reached the listener
 
 	inbox  chan func()
 	closed chan struct{}
@@ -47,6 +49,11 @@ func (a *Agent) addExchange(key, id string, account account, onRequest func(*sip
 	defer a.mu.Unlock()
 	a.exchanges[key] = e
 	return e
+}
+
+// contact is where the far end of a link sends its requests.
+func (e *exchange) contact(l link) string {
+	return cmp.Or(e.home, e.agent.contact(e.account.user(), l))
 }
 
 func (e *exchange) close() {

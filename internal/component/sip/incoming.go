@@ -4,12 +4,16 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"net/netip"
 	"slices"
 
 	"github.com/emiago/sipgo/sip"
 
 	"github.com/fjord-media/fjord/internal/component"
 )
+
+// widestProvider is the shortest prefix that counts as one provider's. A wider one, such as 0.0.0.0/0, includes third parties.
+const widestProvider = 16
 
 // incoming is a call's state for the INVITE that began it (RFC 3261 §13.3).
 type incoming struct {
@@ -18,7 +22,7 @@ type incoming struct {
 	latest    []byte // response
 	refusal   int    // the status if the call ends before its answer
 	confirmed bool   // the answer has its ACK
-	release   func() // of the connection
+	networks  []netip.Prefix
 }
 
 // incomingKey differs from a Call-ID of this node, which may be calling itself.
@@ -26,22 +30,59 @@ func incomingKey(m sip.Message, caller sip.HeaderParams) string {
 	return "from " + tagOf(caller) + " " + m.CallID().Value()
 }
 
+// Inbound describes the trunk of an incoming call.
+type Inbound struct {
+	// Username and Password answer the challenges to this end's requests.
+	Username, Password string
+	// Networks have the provider's other servers, to which the call's requests may go.
+	Networks []netip.Prefix
+}
+
+// permits reports whether requests may go to a host. A caller writes Contact and Record-Route as it likes,
+// so they may lead only to its own host and to its provider's. An outgoing call, which is nil, permits all.
+func (in *incoming) permits(ip netip.Addr) bool {
+	switch {
+	case in == nil:
+		return true
+	case ip == in.link.address.Addr(): // over UDP, a NAT passes only what goes to the source port
+		via := in.invite.Via()
+		return in.link.stream != nil || via.Host == ip.String() && portOf(via, overUDP) == in.link.address.Port()
+	}
+	return slices.ContainsFunc(in.networks, func(p netip.Prefix) bool { return p.Contains(ip) })
+}
+
+// mayResolve keeps a caller without such a provider from causing DNS queries.
+func (in *incoming) mayResolve(host string) bool {
+	_, err := netip.ParseAddr(host)
+	return in == nil || err == nil || len(in.networks) > 0
+}
+
 // Accept reserves a line. The caller waits until Phone.Answer or Phone.Close. component.ErrCallLimit.
-func (i *Invite) Accept() (*Phone, error) {
+func (i *Invite) Accept(trunk Inbound) (*Phone, error) {
 	a, m, l := i.agent, i.request, i.agent.listener.Load()
 	p, report, err := a.newPhone()
 	if err != nil {
 		return nil, err
 	}
+	provider, err := a.acquire(account{host: i.Source.String(), transport: i.link.transport, username: trunk.Username, password: trunk.Password})
+	if err != nil {
+		p.Close()
+		return nil, err
+	}
+	networks := slices.DeleteFunc(slices.Clone(trunk.Networks), func(p netip.Prefix) bool { return p.Bits() < widestProvider })
 	c := &call{
-		line: p.line, sdp: newNegotiation(a.IP, p.line.port), wanted: p.life, report: report, tag: rand.Text(), to: m.From().Value(),
+		provider: provider, line: p.line, sdp: newNegotiation(a.IP, p.line.port), wanted: p.life, report: report, tag: rand.Text(),
 		session:  session{interval: sessionInterval, minimum: minSessionInterval},
-		incoming: &incoming{invite: m, link: i.link, refusal: sip.StatusTemporarilyUnavailable, release: l.hold(i.link.stream)},
+		incoming: &incoming{invite: m, link: i.link, refusal: sip.StatusTemporarilyUnavailable, networks: networks},
+		release:  l.hold(i.link.stream),
 	}
 	m.To().Params.Add("tag", c.tag)
 	c.from, p.call = m.To().Value(), c
 	c.server.inOrder(m)
-	c.exchange = a.addExchange(incomingKey(m, m.From().Params), m.CallID().Value(), account{host: i.Source.String()}, c.serve)
+	c.exchange = a.addExchange(incomingKey(m, m.From().Params), m.CallID().Value(), provider.account, c.serve)
+	if s := i.link.stream; s != nil && s.accepted() {
+		c.home = c.contact(i.link)
+	}
 	l.kept.Add(1)
 	l.active.Add(1)
 	if !a.tasks.Go("call", func(ctx context.Context) error {
@@ -51,6 +92,7 @@ func (i *Invite) Accept() (*Phone, error) {
 		c.linger(ctx)
 		return nil
 	}) {
+		provider.release()
 		p.Close()
 		return nil, errAgentClosed
 	}
@@ -60,17 +102,13 @@ func (i *Invite) Accept() (*Phone, error) {
 
 func (c *call) runIncoming(ctx context.Context, l *answerer) {
 	defer l.active.Add(-1)
-	defer func() { c.incoming.release() }()
-	defer c.end(component.CallFailed, errAgentClosed) // also after a panic
-	defer c.when(c.wanted, func() { c.end(component.CallLocalHangup, nil) }).stop()
-	c.respondToInvite(reply{status: sip.StatusTrying})
-	c.run(ctx, func() bool { return c.ended && c.pending == 0 })
+	c.runToEnd(ctx, func() { c.respondToInvite(reply{status: sip.StatusTrying}) })
 }
 
 func (c *call) respondToInvite(r reply) {
 	in := c.incoming
 	if r.status > sip.StatusTrying && r.status < 300 {
-		r.headers = append(r.headers, sip.NewHeader("Contact", c.agent.contact("", in.link)))
+		r.headers = append(r.headers, sip.NewHeader("Contact", c.contact(in.link)))
 	}
 	in.latest = encodeResponse(in.invite, r.status, r.sdp, r.headers...)
 	_ = c.agent.send(in.link, in.latest) // a failure is like a lost packet
@@ -105,13 +143,7 @@ func (c *call) answer() {
 		return
 	}
 	in := c.incoming
-	c.dialog = &dialog{to: c.to, tag: tagOf(in.invite.From().Params), target: in.invite.From().Address, first: in.link.hop, link: in.link}
-	for _, h := range in.invite.GetHeaders("Record-Route") {
-		if route, ok := h.(*sip.RecordRouteHeader); ok {
-			c.dialog.routes = append(c.dialog.routes, route.Address)
-		}
-	}
-	c.retarget(c.dialog, in.invite.Contact())
+	c.dialog = newDialog(in.invite, in.invite.From().Address, in.link)
 	c.session.useUpdate = slices.Contains(values(in.invite, "Allow"), "update")
 	r := reply{status: sip.StatusOK, headers: c.sessionRequested(in.invite)}
 	if offer, err := parseDescription(sdpOf(in.invite)); err == nil {
@@ -135,6 +167,7 @@ func (c *call) confirm() {
 	c.line.answer()
 	c.report(component.CallStatus{State: component.CallAnswered})
 	c.watchMedia()
+	c.watchConnection()
 }
 
 // serveInitial handles the requests that have no tag of this end: the INVITE again, and its CANCEL.
@@ -156,13 +189,5 @@ func (c *call) serveInitial(m *sip.Request, from link) {
 		_ = c.agent.send(from, encodeResponse(m, sip.StatusLoopDetected, nil))
 	default:
 		_ = c.agent.send(from, encodeResponse(m, sip.StatusCallTransactionDoesNotExists, nil))
-	}
-}
-
-// follow moves the dialog to the connection on which a caller has continued it.
-func (c *call) follow(from link) {
-	if in, d := c.incoming, c.dialog; in != nil && d != nil && !c.ended && d.link.stream != nil && d.link.stream.ctx.Err() != nil {
-		in.release()
-		d.link, in.release = from, c.agent.listener.Load().hold(from.stream)
 	}
 }

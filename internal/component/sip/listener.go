@@ -24,7 +24,7 @@ import (
 
 const (
 	// maxStrangers bounds the TCP connections that have not carried an accepted call. The oldest
-	// makes room for a new one, and each closes after strangerLife.
+	// makes room for a new one, and each closes after strangerLife unless it sends probes.
 	maxStrangers = 256
 	strangerLife = 30 * time.Second
 	// streamIdle closes a connection without a call.
@@ -118,6 +118,7 @@ func (l *answerer) serve(ctx context.Context, a *Agent, conn net.Conn) {
 	l.strangers, l.streams = append(l.strangers, s), l.streams+1
 	from := conn.RemoteAddr().(*net.TCPAddr).AddrPort()
 	to := link{hop{transport: overTCP, address: netip.AddrPortFrom(from.Addr().Unmap(), from.Port())}, s}
+	a.tasks.Go("keep-alive", s.keepAlive)
 	a.tasks.Go("stream", func(context.Context) error {
 		s.close(s.read(func(data []byte) { a.receive(data, to) }))
 		s.idle.Stop()
@@ -130,7 +131,7 @@ func (l *answerer) serve(ctx context.Context, a *Agent, conn net.Conn) {
 
 // hold keeps a caller's connection open until release.
 func (l *answerer) hold(s *stream) (release func()) {
-	if s == nil || s.idle == nil {
+	if s == nil || !s.accepted() {
 		return func() {}
 	}
 	l.mu.Lock()

@@ -45,7 +45,7 @@ func (c *call) serve(m *sip.Request, from link) {
 		return
 	}
 	if c.owns(m) && m.Method != sip.BYE {
-		c.follow(from)
+		c.adopt(from)
 		c.confirm()
 	}
 	if m.IsAck() {
@@ -175,12 +175,12 @@ func (c *call) modify(m *sip.Request, from link) reply {
 		r.sdp = c.sdp.offer()
 	}
 	if c.dialog != nil {
-		c.retarget(c.dialog, m.Contact())
+		c.dialog.retarget(m.Contact())
 		r.headers, from = c.sessionRequested(m), c.dialog.link
 	} else if hasOffer && len(c.early) < maxDialogs {
 		c.early[tagOf(m.From().Params)] = offer
 	}
-	r.headers = append(r.headers, sip.NewHeader("Contact", c.agent.contact(c.account.user(), from)))
+	r.headers = append(r.headers, sip.NewHeader("Contact", c.contact(from)))
 	return r
 }
 

@@ -120,7 +120,7 @@ func (c *call) refreshLater(delay time.Duration) {
 // refreshSession sends an UPDATE, or a re-INVITE with unchanged SDP. Both also update the Contact.
 func (c *call) refreshSession() {
 	s, d := &c.session, c.dialog
-	if s.refresh != nil || c.server.offered || c.reconnect(d) != nil {
+	if s.refresh != nil || c.server.offered || c.connect(d) != nil {
 		c.refreshLater(reconnectDelay)
 		return
 	}
@@ -145,7 +145,7 @@ func (c *call) refreshSession() {
 			resendAck()
 			return
 		case err == nil && response.IsSuccess():
-			c.retarget(d, response.Contact())
+			d.retarget(response.Contact())
 			if t.isInvite() {
 				resendAck = c.acknowledge(d, t)
 			}
@@ -205,7 +205,7 @@ func (c *call) watchMedia() {
 	case !held:
 		c.end(component.CallMediaTimeout, fmt.Errorf("no RTP or RTCP for %s", mediaTimeout))
 	default:
-		_ = c.reconnect(c.dialog) // else the transaction fails
+		_ = c.connect(c.dialog) // else the transaction fails
 		c.start(c.dialog.link, c.requestIn(c.dialog, sip.OPTIONS), func(r *sip.Response, err error) {
 			if silence, _ := c.line.silence(); dialogLost(r, err) != nil && silence >= mediaTimeout {
 				c.end(component.CallSessionTimeout, fmt.Errorf("check of a call on hold: %w", dialogLost(r, err)))
@@ -219,12 +219,12 @@ func (c *call) watchMedia() {
 // end could not hang up. Audio continues meanwhile.
 func (c *call) watchConnection() {
 	s, current := &c.session, c.dialog.link.stream
-	if current == nil {
+	if current == nil || c.dialog.accepted {
 		return
 	}
 	s.connection = c.when(current.ctx, func() {
 		s.connection = c.after(reconnectDelay, func() {
-			if c.reconnect(c.dialog) == nil {
+			if c.connect(c.dialog) == nil {
 				c.refreshSession()
 			}
 			c.watchConnection()

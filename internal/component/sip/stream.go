@@ -26,6 +26,8 @@ const (
 	connectTimeout  = 10 * time.Second
 	writeTimeout    = 10 * time.Second
 	keepAlivePeriod = 30 * time.Second
+	// pingGap separates two pongs, which have one line break each, from the two line breaks of a ping.
+	pingGap = time.Second
 	// maxStreamPart limits the headers of a message on a stream, and also its body.
 	maxStreamPart = 16 << 10
 )
@@ -73,17 +75,31 @@ func (a *Agent) openStream(ctx, lifetime context.Context, to hop, fingerprint st
 		s.close(fmt.Errorf("the connection to %s has closed: %w", to.address, err))
 		return nil
 	})
-	a.tasks.Go("keep-alive", func(context.Context) error {
-		for {
-			select {
-			case <-s.ctx.Done():
-				return nil
-			case <-time.After(keepAlivePeriod):
-				_ = s.write([]byte("\r\n\r\n")) // RFC 5626 §3.5.1; a failure closes the stream
+	a.tasks.Go("keep-alive", s.keepAlive)
+	return s, nil
+}
+
+func (s *stream) accepted() bool { return s.idle != nil }
+
+// keepAlive sends the pings of RFC 5626 §3.5.1, on an accepted connection only while it has a call.
+func (s *stream) keepAlive(context.Context) error {
+	for {
+		select {
+		case <-s.ctx.Done():
+			return nil
+		case <-time.After(keepAlivePeriod):
+			if !s.accepted() || s.calls.Load() > 0 {
+				_ = s.write([]byte("\r\n\r\n")) // a failure closes the stream
 			}
 		}
-	})
-	return s, nil
+	}
+}
+
+// probed follows a ping or an OPTIONS request, with which a provider keeps its connection between calls.
+func (s *stream) probed() {
+	if s.accepted() {
+		s.idle.Reset(streamIdle)
+	}
 }
 
 // tlsConfig verifies the server by the system's authorities, or by a fingerprint if there is one.
@@ -113,13 +129,24 @@ func (s *stream) write(data []byte) error {
 // read has no deadline between messages: keep-alives detect a dead connection.
 func (s *stream) read(receive func([]byte)) error {
 	r := bufio.NewReaderSize(s.conn, maxStreamPart)
+	var lineBreak time.Time // of one that may begin a ping
 	for {
 		_ = s.conn.SetReadDeadline(time.Time{})
 		b, err := r.ReadByte()
 		if err != nil {
 			return err
 		}
-		if b == '\r' || b == '\n' {
+		switch {
+		case b == '\r':
+			continue
+		case b == '\n' && time.Since(lineBreak) > pingGap:
+			lineBreak = time.Now()
+			continue
+		}
+		lineBreak = time.Time{}
+		if b == '\n' {
+			s.probed()
+			_ = s.write([]byte("\r\n")) // a failure closes the stream
 			continue
 		}
 		_ = r.UnreadByte()
@@ -157,7 +184,7 @@ func readMessage(r *bufio.Reader) (data []byte, err error) {
 
 // learnAddress takes the connection's address behind a NAT from a response (RFC 3581).
 func (s *stream) learnAddress(via *sip.ViaHeader) {
-	if address, err := netip.ParseAddrPort(via.Params.GetOr("received", via.Host) + ":" + via.Params.GetOr("rport", "")); err == nil && s.idle == nil {
+	if address, err := netip.ParseAddrPort(via.Params.GetOr("received", via.Host) + ":" + via.Params.GetOr("rport", "")); err == nil && !s.accepted() {
 		s.local.Store(new(address.String()))
 	}
 }

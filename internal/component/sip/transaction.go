@@ -87,7 +87,7 @@ func (t *transaction) send() {
 func (t *transaction) encode() []byte {
 	r := t.request
 	if t.isInvite() || r.method == sip.UPDATE {
-		r.headers = append([]sip.Header{sip.NewHeader("Contact", t.agent.contact(t.account.user(), t.link))}, r.headers...)
+		r.headers = append([]sip.Header{sip.NewHeader("Contact", t.contact(t.link))}, r.headers...)
 	}
 	return r.encode(t.id)
 }

@@ -68,9 +68,9 @@ func (c *call) refer(headers []sip.Header, limit time.Duration, done func(Transf
 	t.timeout = c.after(limit, func() {
 		c.endTransfer(TransferResult{fmt.Errorf("no result within %s", limit), sip.StatusRequestTimeout})
 	})
-	_ = c.reconnect(c.dialog) // else the transaction fails
+	_ = c.connect(c.dialog) // else the transaction fails
 	r := c.requestIn(c.dialog, sip.REFER)
-	r.headers = append(headers, sip.NewHeader("Contact", c.agent.contact(c.account.user(), c.dialog.link)))
+	r.headers = append(headers, sip.NewHeader("Contact", c.contact(c.dialog.link)))
 	c.start(c.dialog.link, r, func(response *sip.Response, err error) {
 		switch {
 		case c.transfer != t:

@@ -62,7 +62,7 @@ func (s *Service) accept(trunk Trunk, i *sip.Invite) (status int, cause string) 
 	case !s.countOutside(1):
 		return statusUnavailable, "too many calls wait for a PIN or a host"
 	}
-	phone, err := i.Accept()
+	phone, err := i.Accept(trunk.inbound())
 	if err != nil {
 		s.countOutside(-1)
 		return statusUnavailable, err.Error()

@@ -3,7 +3,9 @@ package telephony_test
 import (
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -60,13 +62,47 @@ func (l lab) create(kind, format string, args ...any) string {
 	return created.ID
 }
 
-// caller takes a number or a URI.
-func (l lab) caller(node int, from, to string) *telephone.Caller {
+func (l lab) connect(network, address string) net.Conn {
 	l.Helper()
-	conn, err := l.Clients.Dial(l.Context(), "udp", l.Nodes[node].Host.Addr()+":5060")
+	conn, err := l.Clients.Dial(l.Context(), network, address)
 	if err != nil {
 		l.Fatal(err)
 	}
+	l.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// server listens on the port 5070 of a host.
+func (l lab) server(host *testkit.Host, transport string) *telephone.Provider {
+	l.Helper()
+	if transport == "udp" {
+		conn, err := host.Simulated.NewProcess().ListenUDP(netip.MustParseAddrPort(host.Addr() + ":5070"))
+		if err != nil {
+			l.Fatal(err)
+		}
+		return telephone.ServePackets(l.T, conn)
+	}
+	listener, err := host.Listen("tcp", host.Addr()+":5070")
+	if err != nil {
+		l.Fatal(err)
+	}
+	return telephone.ServeStreams(l.T, listener, "TCP")
+}
+
+// has checks that a text contains parts, or lacks those that begin with "!".
+func (l lab) has(text string, parts ...string) {
+	l.Helper()
+	for _, part := range parts {
+		if absent, negated := strings.CutPrefix(part, "!"); strings.Contains(text, absent) == negated {
+			l.Errorf("want %q in:\n%s", part, text)
+		}
+	}
+}
+
+// caller takes a number or a URI.
+func (l lab) caller(node int, from, to string) *telephone.Caller {
+	l.Helper()
+	conn := l.connect("udp", l.Nodes[node].Host.Addr()+":5060")
 	if !strings.Contains(from, ":") {
 		from = "sip:" + from + "@carrier.example"
 	}

@@ -3,6 +3,7 @@ package telephony
 import (
 	"cmp"
 	"log/slog"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -59,10 +60,7 @@ func (f *failures) attempt(key string, try func() (failed bool)) (allowed bool) 
 
 func (t Trunk) matches(i *sip.Invite, called string) bool {
 	return t.HasNumber([]string{called}) && allows(t.AllowedCallers, i.From) &&
-		(len(t.AllowedAddresses) == 0 || slices.ContainsFunc(t.AllowedAddresses, func(text string) bool {
-			prefix, _ := prefixOf(text) // it was checked
-			return prefix.Contains(i.Source)
-		}))
+		(len(t.AllowedAddresses) == 0 || slices.ContainsFunc(t.networks(), func(p netip.Prefix) bool { return p.Contains(i.Source) }))
 }
 
 // oldestFirst orders records by their last change, so that their random ids never decide about a call.

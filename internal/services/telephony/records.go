@@ -124,6 +124,18 @@ func (t Trunk) outgoing() sip.Outgoing {
 	return sip.Outgoing{Address: t.Address, Transport: t.Transport, Username: t.Username, Password: t.Password, Headers: t.Headers}
 }
 
+func (t Trunk) inbound() sip.Inbound {
+	return sip.Inbound{Username: t.Username, Password: t.Password, Networks: t.networks()}
+}
+
+func (t Trunk) networks() (networks []netip.Prefix) {
+	for _, text := range t.AllowedAddresses {
+		prefix, _ := prefixOf(text) // it was checked
+		networks = append(networks, prefix)
+	}
+	return networks
+}
+
 func (t Trunk) check() error {
 	switch {
 	case t.Direction == Outbound && len(t.Numbers) == 0:
