@@ -27,7 +27,7 @@ func TestCallStatesAreOptIn(t *testing.T) {
 					return len(b.matching("call_state_changed r c ended +1 busy 486 486 Busy")) > 0
 				})
 			}
-			nodes[0].frontend.hooks.Deliver(url, room.HLSUploaded{ID: "r"})
+			nodes[0].delivery.Hooks.Deliver(url, room.HLSUploaded{ID: "r"})
 			for _, b := range append(usual, hook) {
 				wait.For(t, "a later event arrives", func() bool {
 					nodes[0].bus.Publish(room.HLSUploaded{ID: "r"})

@@ -16,7 +16,7 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 	spec := s.rooms.SupervisorSpec()
 	d := s.cfg.Dist
 	opts := cluster.Options{
-		Node: s.node, System: s.system, Local: s.rooms, Rooms: &spec, Bus: s.bus, Orphan: s.frontend.sendLostRoom, Signer: s.frontend, Questions: s.questions(),
+		Node: s.node, System: s.system, Local: s.rooms, Rooms: &spec, Bus: s.bus, Orphan: s.delivery.SendLostRoom, Signer: s.frontend, Questions: s.questions(),
 		Metrics: s.frontend.report, Listening: s.frontend.sockets.Reported, Address: s.cfg.Host, Version: s.version, Keys: s.keys.marks(),
 		UsageLimit: d.RPCTimeout, Grace: d.GracePeriod, NoConnectAll: d.NoConnectAll, CordonFile: filepath.Join(s.cfg.ResourcesBasePath, cordonFile),
 		PlainRule: s.cfg.RoomPlacement == config.PlacementPlain, DisconnectReasons: s.cfg.DisconnectReasons,
@@ -25,7 +25,7 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 	}
 	opts.Region = s.cfg.Region
 	opts.Store = s.state
-	opts.OrphanWithoutWebhook = func(e room.Event) { s.frontend.sendLostRoom("", e) }
+	opts.OrphanWithoutWebhook = func(e room.Event) { s.delivery.SendLostRoom("", e) }
 	opts.Missed = s.frontend.sockets.ReportGap
 	opts.WebhookURL = string(s.cfg.WebhookURL)
 	if s.frontend.media != nil {

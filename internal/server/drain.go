@@ -10,6 +10,7 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -88,7 +89,7 @@ func (d *drainer) beginFor(what awaited, wait time.Duration, final bool) {
 	text := "Draining: no new rooms are taken"
 	if final && wait > 0 {
 		text += fmt.Sprintf(". Whoever stops this process must wait %s before killing it "+
-			"(Docker: stop_grace_period, Kubernetes: terminationGracePeriodSeconds, systemd: TimeoutStopSec)", wait+d.handOver+stopTime+hookTime+drainedUploadTime)
+			"(Docker: stop_grace_period, Kubernetes: terminationGracePeriodSeconds, systemd: TimeoutStopSec)", wait+d.handOver+stopTime+delivery.HookTime+drainedUploadTime)
 	}
 	d.start(text, what, wait, d.finish)
 }

@@ -41,7 +41,7 @@ func (f *frontend) openIngress() (err error) {
 			Records:      f.recordOptions(s.log.Slog("http")),
 			Participants: &f.participants, AutoCreate: !s.cfg.LiveKit.NoAutoCreate,
 			RTMPURL: diagnostics.RTMPURL(s.cfg), WHIPURL: diagnostics.PublicURL(s.cfg, cmp.Or(s.cfg.PeerHost, s.cfg.Host)) + "/whip",
-			WebhookURL: string(s.cfg.LiveKit.WebhookURL), Append: f.hooks.Append,
+			WebhookURL: string(s.cfg.LiveKit.WebhookURL), Append: f.delivery.Hooks.Append,
 		})
 	}
 	return err

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -23,6 +22,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/internal/server/listener"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/services/telephony"
@@ -40,7 +40,7 @@ type frontend struct {
 	early        earlyRevocations
 	pages        httpapi.Origins
 	sockets      *httpapi.Sockets
-	hooks        *httpapi.Webhooks
+	delivery     *delivery.Service
 	meter        *httpapi.Meter
 	traffic      *httpapi.Traffic
 	media        *sfu.Engine // nil: FJ_WEBRTC_USED=false, and no components
@@ -60,16 +60,12 @@ type frontend struct {
 	counts       componentMetrics
 	reports      *httpapi.Reporter
 	group        *run.Group
-
-	lostRoomMu sync.Mutex // lets one lost room at a time read the logs of all nodes
-	stoppingMu sync.RWMutex
-	stopping   bool // the node stops
 }
 
 // openFrontend comes before the rooms: their events need somewhere to go.
 func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 	f := &frontend{
-		server: s, pages: origins(s.cfg).Told(s.log.Slog("http")), group: run.NewGroup(context.WithoutCancel(ctx), "frontend", s.main),
+		server: s, pages: origins(s.cfg).Told(s.log.Slog("http")), group: s.group, delivery: s.delivery,
 		counts: newComponentMetrics(), meter: httpapi.NewMeter(), traffic: httpapi.NewTraffic(), reports: httpapi.NewReporter(nil),
 	}
 	f.uploads, f.recordings = f.newUploads(ctx), &recording.Library{Root: s.cfg.ResourcesBasePath, AwaitsJoin: f.ledger.AwaitsJoin}
@@ -94,14 +90,6 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		Origins: f.pages, Logger: s.log.Slog("http"), Traffic: f.traffic, DisconnectReasons: s.cfg.DisconnectReasons,
 		PeerTypes: s.cfg.PeerTypes, RestartedAt: s.restartedAt,
 	})
-	allow := s.cfg.WebhookAllow
-	f.hooks = httpapi.NewWebhooks(ctx, s.withLiveKitWebhooks(httpapi.WebhookOptions{
-		Logger:  s.log.Slog("webhook"),
-		Allow:   httpapi.AddressRule{Public: allow.Public, Prefixes: allow.Prefixes, Hosts: allow.Hosts},
-		Secrets: s.webhookSecrets(), Topics: s.cfg.WebhookTopics, JSON: s.cfg.WebhookJSON, DisconnectReasons: s.cfg.DisconnectReasons,
-		PeerTypes: s.cfg.PeerTypes, Log: s.events.log, RetryFor: s.cfg.WebhookRetryTime,
-		DefaultURL: string(s.cfg.WebhookURL), OldURL: string(s.cfg.OldWebhookURL),
-	}))
 	if err := errors.Join(f.openEgress(), f.openIngress(), f.openTelephony()); err != nil {
 		return nil, errors.Join(err, f.sockets.Close(ctx))
 	}
@@ -178,12 +166,7 @@ func (f *frontend) roomOptions() room.LocalOptions {
 // event takes the events of this node's rooms, in the rooms' goroutines.
 func (f *frontend) event(e room.Event) {
 	f.sockets.Notify(e)
-	if !room.OutlivesRoom(e) { // recordingOutcome posts those to the URL that the recording stored
-		f.hooks.Notify(e)
-	} else if call, ok := e.(room.CallStateChanged); ok {
-		f.hooks.Deliver(call.Webhook, e)
-	}
-	f.translate(e, true)
+	f.delivery.Notify(e)
 	f.count(e)
 }
 
@@ -195,10 +178,9 @@ func (f *frontend) count(e room.Event) {
 
 // collectors are the metrics of the frontend.
 func (f *frontend) collectors() []prometheus.Collector {
-	list := []prometheus.Collector{f.meter, f.traffic, f.hooks, spanningMetrics{f.server}, budgetMetrics{f}}
-	list = append(list, f.server.events.collectors()...)
+	list := []prometheus.Collector{f.meter, f.traffic, spanningMetrics{f.server}, budgetMetrics{f}}
+	list = append(list, f.delivery.Collectors()...)
 	list = append(list, stateMetrics(f.server.state)...)
-	list = append(list, reportMetrics(f.server.calls)...)
 	list = append(list, f.server.domain.certificate.Collectors()...)
 	if f.server.agents != nil {
 		list = append(list, f.server.agents)
@@ -230,14 +212,14 @@ func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	}
 	o.Recorder = f.recorder()
 	o.LiveKit, o.Telephony = f.server.liveKit(), f.telephony
-	o.RetryWebhooks = f.server.retryWebhooks
+	o.RetryWebhooks = f.delivery.RetryWebhooks
 	o.Tokens, o.Sockets, o.Traffic, o.LogLevel = f.tokens, f.sockets, f.traffic, f.server.log
 	return o
 }
 
-// close ends sockets and media. Webhooks go on, see endWebhooks.
+// close ends sockets and media. Webhooks go on, see delivery.Service.EndEvents.
 func (f *frontend) close(ctx context.Context) error {
-	f.refuseLostRooms()
+	f.delivery.RefuseLostRooms()
 	errs := []error{f.sockets.Close(ctx), f.uploads.Close(ctx), f.group.StopAndWait(ctx)}
 	f.streams.Close()
 	if f.phones != nil {

@@ -8,7 +8,7 @@ import (
 // openAgents comes before the cluster, whose nodes send their workers at once.
 func (s *server) openAgents() {
 	if len(s.cfg.LiveKit.Keys) > 0 {
-		s.agents = httpapi.NewLiveKitAgents(s.liveKitKeys(), s.frontend.group, s.log.Slog("agents"))
+		s.agents = httpapi.NewLiveKitAgents(s.liveKitKeys(), s.group, s.log.Slog("agents"))
 		s.bus.Subscribe(func(n cluster.Notification) { s.agents.Notify(n.Event) })
 	}
 }

@@ -19,54 +19,22 @@ func (f *frontend) subscribe(bus *cluster.Bus) {
 		f.admission.Notify(n.Event)
 		f.early.notify(n.Event)
 		if report, ok := n.Event.(room.PeerReport); ok && !n.Own {
-			f.server.calls.EndedElsewhere(report)
+			f.delivery.Calls.EndedElsewhere(report)
 		}
 		switch {
 		case n.Event == nil:
 			f.sockets.Report(n.Metrics)
 		case n.Quiet:
-			f.hooks.Skip(n.Event)
-			f.translate(n.Event, false)
+			f.delivery.Skip(n.Event)
 			f.count(n.Event)
 		case n.Own:
-			if !f.server.cfg.Dist.Enabled { // restoring a room may end it
-				f.server.previous.Precede(n.Event, f.server.began)
-			}
+			f.delivery.Precede(n.Event)
 			f.event(n.Event)
 		default:
-			f.hooks.Observe(n.Event)
+			f.delivery.Hooks.Observe(n.Event)
 			f.sockets.Notify(n.Event)
 		}
 	})
-}
-
-// sendLostRoom logs and posts an event of a room whose node died. It reports false if this node
-// stops, and leaves that to others.
-func (f *frontend) sendLostRoom(url string, e room.Event) bool {
-	f.stoppingMu.RLock()
-	defer f.stoppingMu.RUnlock()
-	taken := !f.stopping && f.hooks.Offer(url, e)
-	if taken {
-		f.translateLostRoom(e)
-	}
-	return taken
-}
-
-// refuseLostRooms has orphan take no more.
-func (f *frontend) refuseLostRooms() {
-	f.stoppingMu.Lock()
-	defer f.stoppingMu.Unlock()
-	f.stopping = true
-}
-
-// endWebhooks sends what waits, as long as receivers take it and for flushTime at most.
-func (f *frontend) endWebhooks(ctx context.Context, flushTime time.Duration) error {
-	limit, cancel := context.WithTimeout(ctx, flushTime)
-	defer cancel()
-	f.hooks.Flush(limit, hookQuiet)
-	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopShare)
-	defer cancel()
-	return f.hooks.Close(ending, 0)
 }
 
 // peerAddress is where the peers of a room connect.

@@ -42,13 +42,3 @@ var _ interface {
 	OpenStored(ctx context.Context, room, name string) (httpapi.StreamFile, int)
 	OpenAnywhere(ctx context.Context, room, name string, query url.Values) (httpapi.StreamFile, int)
 } = (*streams)(nil)
-
-// Package span finds these methods by type assertions to its closer, translator and follower.
-var _ interface {
-	Expired([]room.ID)
-	Precede(e room.Event, since time.Time)
-	Stopped(last bool)
-	PrepareTranslated(e room.Event, in room.Room, send bool) []room.Webhook
-	Follow(ctx context.Context, w room.Webhook, report func(room.WebhookState)) bool
-	Note(room.Webhook, room.WebhookState)
-} = spanningWebhooks{}

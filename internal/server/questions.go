@@ -6,7 +6,6 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
-	"github.com/fjord-media/fjord/internal/events/eventcluster"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
@@ -18,7 +17,6 @@ func (s *server) questions() cluster.Questions {
 	questions[questionInvitation] = s.signInvitation
 	questions[questionViewerInvitation] = s.signInvitation
 	questions[questionPermanentInvitation] = s.signInvitation
-	questions[questionRetryWebhooks] = s.serveWebhookRetry
 	questions[questionStreams] = s.answerStreams
 	questions[hls.QuestionFile] = s.frontend.streams.Answer
 	questions[hls.QuestionLeftovers] = s.frontend.streams.Leftovers.Answer
@@ -27,8 +25,6 @@ func (s *server) questions() cluster.Questions {
 	questions[questionRecentRevocations] = s.revocations.serveRecent
 	questions[questionRemovals] = s.revocations.serveRemovals
 	questions[nodes.RequestCatchUp] = s.catchUp.Serve
-	questions[eventcluster.RequestCopy] = s.events.copier.Receive
-	questions[eventcluster.RequestRead] = s.events.replay.Serve
 	questions[ledger.Request] = s.frontend.ledger.Serve
 	questions[questionSigningKeys] = s.serveSigningKeys
 	questions[questionRetiredKeys] = s.serveRetiredKeys
@@ -41,7 +37,7 @@ func (s *server) questions() cluster.Questions {
 	maps.Copy(questions, s.frontend.records.Handlers())
 	maps.Copy(questions, s.archive.Own.Handlers())
 	maps.Copy(questions, s.remover.disk.Handlers())
-	maps.Copy(questions, s.calls.Handlers())
+	maps.Copy(questions, s.delivery.Handlers())
 	if s.domain.certificate != nil && s.node != nil {
 		maps.Copy(questions, s.domain.certificate.Share(&s.nodes, s.cfg.Dist.TLS.Used()))
 	}

@@ -11,8 +11,7 @@ import (
 // recordingOutcome notifies backends that a recording is complete or has failed. It does not block.
 func (f *frontend) recordingOutcome(o store.Outcome) {
 	for _, e := range outcomeEvents(o, cmp.Or(o.Address, f.server.cfg.Host)) {
-		f.server.bus.Publish(e)
-		f.hooks.Deliver(o.Webhook, e)
+		f.delivery.Publish(o.Webhook, e)
 		f.noteHostRecording(e)
 	}
 }

@@ -270,7 +270,7 @@ func (r *removal) flushUploads(ctx context.Context) {
 
 // awaitEvents reports whether other nodes still lack events after eventsLimit.
 func (r *removal) awaitEvents(ctx context.Context) (behind bool) {
-	for began := time.Now(); r.s.node != nil && r.s.events.copier.Behind() > 0; time.Sleep(drainLook / 4) {
+	for began := time.Now(); r.s.delivery.Behind(); time.Sleep(drainLook / 4) {
 		if time.Since(began) > eventsLimit || ctx.Err() != nil {
 			return true
 		} else if time.Since(began) > time.Second {

@@ -78,7 +78,7 @@ func (s *server) keepDecision(ctx context.Context, d admit.Decided) {
 		send(ctx)
 		_ = s.state.Flush(ctx) // the store logs the cause
 	default:
-		s.frontend.group.Go("send a decision", func(ctx context.Context) error {
+		s.group.Go("send a decision", func(ctx context.Context) error {
 			send(ctx)
 			return nil
 		})

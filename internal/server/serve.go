@@ -17,9 +17,10 @@ import (
 	"github.com/fjord-media/fjord/internal/base/diskspace"
 	"github.com/fjord-media/fjord/internal/base/hugepage"
 	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/events/callreport"
 	"github.com/fjord-media/fjord/internal/rules/devmode"
+	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/server/domain"
 	"github.com/fjord-media/fjord/internal/server/listener"
@@ -37,13 +38,6 @@ const APIVersion = "0.6.3"
 // stopTime bounds the end of a server, but for its webhooks: `docker stop` and
 // Ctrl-C wait for it.
 const stopTime = 2 * time.Second
-
-// Webhooks tell backends of the rooms that end with the server. With stopTime and
-// store.FlushIdle they stay below the 10 s after which `docker stop` kills.
-const (
-	hookTime  = 5 * time.Second // for all that wait, and for the handover of the event log
-	hookQuiet = time.Second     // without a delivery that succeeds
-)
 
 // componentTime is added to the time for rooms to end, in which a recording finishes its files.
 const componentTime = component.Grace + time.Second
@@ -78,9 +72,8 @@ type server struct {
 	reporter  *diagnostics.Reporter
 	offers    httpapi.OfferSessions
 	archive   *archive.Archive
-	calls     *callreport.Service
-	events    *events
-	previous  *previousRun
+	delivery  *delivery.Service
+	group     *run.Group             // of the frontend and the subsystems; frontend.close ends it
 	agents    *httpapi.LiveKitAgents // nil without FJ_LIVEKIT_KEYS
 
 	catchUp     nodes.CatchUp
@@ -180,12 +173,13 @@ func (s *server) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	s.bus, s.group = cluster.NewBus(), run.NewGroup(context.WithoutCancel(ctx), "frontend", s.main)
 	err = s.openState(ctx, nodeName)
 	if err == nil {
 		err = s.settleSecret(ctx)
 	}
 	if err == nil {
-		err = s.openEvents(ctx)
+		s.delivery, err = s.openDelivery(ctx)
 	}
 	if err != nil {
 		return err
@@ -196,15 +190,13 @@ func (s *server) start(ctx context.Context) (err error) {
 	if s.frontend, err = s.openFrontend(ctx); err != nil {
 		return err
 	}
-	s.bus, s.calls = cluster.NewBus(), s.newCallReports()
 	s.frontend.subscribe(s.bus)
 	s.openAgents()
-	s.previous, err = s.readEventLog()
-	if err != nil {
+	if err := s.delivery.ReadEventLog(); err != nil {
 		return err
 	}
 	rooms := s.frontend.roomOptions()
-	rooms.Events, rooms.Reports = s.bus.Publish, s.calls.Ended
+	rooms.Events, rooms.Reports = s.bus.Publish, s.delivery.Calls.Ended
 	s.keepRooms(&rooms)
 	s.rooms = room.NewLocal(rooms)
 	s.drainer = newDrainer(ctx, drainedRooms{s.rooms, s}, s.frontend.uploads, s.main)
@@ -215,7 +207,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.nodes.node.Store(s.node)
-	s.events.log.SetRun(s.nodes.Self())
+	s.delivery.SetRun()
 	s.frontend.resumeUploads()
 	s.archive, s.reporter = s.newArchive(), s.newReporter()
 	s.remover = &remover{s: s, disk: s.newDisk()}
@@ -224,8 +216,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	}
 	s.nodes.cluster.Store(s.cluster)
 	s.cluster.AwaitRestored(ctx)
-	s.previous.close()
-	s.exchangeEvents()
+	s.delivery.Start()
 	s.startCatchUp()
 	s.startAgents()
 	s.waitForNodes(ctx, nodeName) // other nodes can request tokens meanwhile, and signing needs s.cluster
@@ -236,29 +227,29 @@ func (s *server) start(ctx context.Context) (err error) {
 		Cluster: view, Nodes: nodeRooms{s},
 		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere, Offers: &s.offers, EndSessionElsewhere: s.endOfferElsewhere,
 		Archive: s.archive, RequireSignedURLs: s.cfg.RequireSignedURLs,
-		BindsInvitations: s.cluster.BindsInvitations, CallReports: s.calls, OpenBackup: s.backup(),
-		Events: s.events.replay, PeerTypes: s.cfg.PeerTypes,
+		BindsInvitations: s.cluster.BindsInvitations, CallReports: s.delivery.Calls, OpenBackup: s.backup(),
+		Events: s.delivery.Replay(), PeerTypes: s.cfg.PeerTypes,
 	})))
 	if err := s.serveOperations(api); err != nil {
 		return err
 	}
-	s.frontend.group.Go("measurements", s.reporter.Run)
+	s.group.Go("measurements", s.reporter.Run)
 	s.frontend.startEgress()
 	if err := s.frontend.startTelephony(); err != nil {
 		return err
 	}
-	s.frontend.group.Go("recording parts", func(ctx context.Context) error { return s.frontend.ledger.Run(ctx, &s.nodes) })
-	s.frontend.group.Go("clock corrections", s.frontend.early.run)
+	s.group.Go("recording parts", func(ctx context.Context) error { return s.frontend.ledger.Run(ctx, &s.nodes) })
+	s.group.Go("clock corrections", s.frontend.early.run)
 	s.frontend.serveEncoders()
-	s.frontend.group.Go("huge pages", func(ctx context.Context) error {
+	s.group.Go("huge pages", func(ctx context.Context) error {
 		return hugepage.Run(ctx, func() bool { return s.rooms.Usage().ForwardedTracks > 0 })
 	})
-	s.frontend.group.Go("call reports", s.calls.Run)
-	s.frontend.group.Go("open connections", s.calls.RunStoring)
+	s.group.Go("call reports", s.delivery.Calls.Run)
+	s.group.Go("open connections", s.delivery.Calls.RunStoring)
 	if s.cfg.Development {
 		api = devmode.Guard(api, diagnostics.PublicKey(s.cfg), s.log.Slog("http"))
 	}
-	s.serve(s.previous.noteRequests(api), httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(view))...))
+	s.serve(s.delivery.NoteRequests(api), httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(view))...))
 	s.main.Info(diagnostics.PortsLine(view.Ports(ctx).Ports))
 	if text := s.cfg.DevelopmentLine(); text != "" { // last, where it is seen, and once the page is served
 		s.main.Info(text)
@@ -275,7 +266,7 @@ func (s *server) stop(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
 	if s.cluster != nil {
 		if s.spans() && s.state != nil {
-			s.frontend.hooks.AwaitBacklog()
+			s.delivery.Hooks.AwaitBacklog()
 		}
 		s.cluster.HandOver(true, !s.drainer.drained())
 		if s.cfg.RoomRouting == config.RoutingSpanning && balancer(s.cfg) == "" {
@@ -301,13 +292,15 @@ func (s *server) stop(ctx context.Context) error {
 	}
 	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })
 	try(s.listeners != nil, func(ctx context.Context) error { return s.listeners.Close(ctx) })
-	errs = append(errs, s.endEvents(ctx))
+	if s.frontend != nil {
+		errs = append(errs, s.delivery.EndEvents(ctx, stopShare))
+	}
 	try(s.cluster != nil, func(ctx context.Context) error { return s.cluster.Stop(ctx) })
 	try(s.drainer != nil, func(ctx context.Context) error { return s.drainer.stop(ctx) })
 	try(s.node != nil, func(ctx context.Context) error { return s.node.Stop(ctx) })
 	try(s.system != nil, func(ctx context.Context) error { return s.system.Stop(ctx) })
 	left = stopShare // whatever the other steps have taken
-	try(s.events != nil, func(ctx context.Context) error { return s.events.close(ctx) })
+	try(s.delivery != nil, func(ctx context.Context) error { return s.delivery.Close(ctx) })
 	try(s.state != nil, s.closeState)
 	return errors.Join(errs...)
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
-	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/wire/overview"
@@ -26,15 +25,9 @@ func (s *server) spanning(ctx context.Context) *cluster.Spanning {
 	s.forwardTURN(own)
 	f := s.frontend
 	return &cluster.Spanning{
-		Relay: f.media.NewRelay(own...), PeerHost: balancer(s.cfg), Webhooks: spanningWebhooks{f.hooks, s.previous}, Hosted: f.count,
+		Relay: f.media.NewRelay(own...), PeerHost: balancer(s.cfg), Webhooks: s.delivery.SpanningWebhooks(), Hosted: f.count,
 		TokenKeys: diagnostics.TokenKeyMarks(s.cfg, s.keys.derived(fromClusterSecret, fromCookie)),
 	}
-}
-
-// spanningWebhooks adds the methods with which spanning rooms order the closing events of earlier runs.
-type spanningWebhooks struct {
-	*httpapi.Webhooks
-	*previousRun
 }
 
 // balancer is the address that leads a client past this node once it drains, or "". The name of

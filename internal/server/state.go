@@ -80,7 +80,7 @@ func (s *server) keepRooms(o *room.LocalOptions) {
 		return
 	}
 	o.Store = s.state
-	o.WebhookChanged = s.frontend.hooks.SetURL
+	o.WebhookChanged = s.delivery.Hooks.SetURL
 	if !s.cfg.Dist.Enabled {
 		o.QuietEvents = s.bus.PublishQuietly
 	}

@@ -20,7 +20,7 @@ const sourcesFolder = "file_component_sources"
 func (s *server) newDisk() *diskcopy.Disk {
 	d := &diskcopy.Disk{
 		Root: s.cfg.ResourcesBasePath, Sources: filepath.Join(s.cfg.ResourcesBasePath, sourcesFolder), Address: s.cfg.Host, Space: s.spaceForCopies,
-		Library: s.frontend.recordings, Archive: s.archive, Cluster: &s.nodes, Draining: s.rooms.Draining, Group: s.frontend.group, Logger: s.main,
+		Library: s.frontend.recordings, Archive: s.archive, Cluster: &s.nodes, Draining: s.rooms.Draining, Group: s.group, Logger: s.main,
 	}
 	s.archive.Own.OpenAny = d.Open
 	d.Clean()
@@ -52,7 +52,7 @@ func (r *remover) takeInventory(ctx context.Context, drained bool) (inventory, e
 			staying = append(staying, n.Name)
 		}
 	}
-	inv.list = slices.Concat(s.unsharedKeys(ctx, staying), s.unsharedEvents(staying), s.unsharedRecords(ctx, staying), s.unsharedUploads(drained))
+	inv.list = slices.Concat(s.unsharedKeys(ctx, staying), s.delivery.Unshared(ctx, staying), s.unsharedRecords(ctx, staying), s.unsharedUploads(drained))
 	for _, id := range s.frontend.ledger.Owed() {
 		text := "the meeting file or final notification of a recording of room " + id
 		inv.list = append(inv.list, overview.Unshared{Kind: overview.UnsharedNotification, Text: text, Pending: !drained})
@@ -86,15 +86,6 @@ func (s *server) unsharedUploads(drained bool) (list []overview.Unshared) {
 		list = append(list, overview.Unshared{Kind: overview.UnsharedUpload, Text: text, Pending: !drained && !up.Refused})
 	}
 	return list
-}
-
-// unsharedEvents covers a log that no node which stays copies. remover.awaitEvents covers a copy that is behind.
-func (s *server) unsharedEvents(staying []string) []overview.Unshared {
-	bytes := int64(s.events.log.Usage().Bytes)
-	if bytes == 0 || s.node != nil && slices.ContainsFunc(s.events.copier.Receivers(), func(name string) bool { return slices.Contains(staying, name) }) {
-		return nil
-	}
-	return []overview.Unshared{{Kind: overview.UnsharedEvents, Text: "the event log, with call reports and undelivered webhooks", Bytes: bytes}}
 }
 
 // unsharedKeys are the signing keys that no setting gives, and that no node which stays accepts.

@@ -76,7 +76,7 @@ func TestOrphanSaysWhenItIsNotTaken(t *testing.T) {
 	b := startBackend(t, func() {})
 	r := startServer(t, nil)
 	dead := room.RoomCrashed{ID: "dead"}
-	if !r.frontend.sendLostRoom(b.URL, dead) {
+	if !r.delivery.SendLostRoom(b.URL, dead) {
 		t.Error("not taken by a running node")
 	}
 	wait.For(t, "told", func() bool {
@@ -86,7 +86,7 @@ func TestOrphanSaysWhenItIsNotTaken(t *testing.T) {
 	})
 	r.stop()
 	r.over(t)
-	if r.frontend.sendLostRoom(b.URL, dead) {
+	if r.delivery.SendLostRoom(b.URL, dead) {
 		t.Error("taken by a node that has stopped")
 	}
 }

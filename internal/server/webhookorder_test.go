@@ -83,7 +83,7 @@ func TestDeployKeepsTheOrderBetweenSpanningNodes(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 		for _, r := range pair {
-			wait.For(t, "nothing waits", func() bool { n, _ := r.frontend.hooks.Waiting(); return n == 0 })
+			wait.For(t, "nothing waits", func() bool { n, _ := r.delivery.Hooks.Waiting(); return n == 0 })
 		}
 	})
 }

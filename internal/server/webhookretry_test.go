@@ -26,7 +26,7 @@ func TestOneNodeShowsAndRetriesAllBacklogs(t *testing.T) {
 		t.Cleanup(receiver.Close)
 		pair := startPair(t, "transparent")
 		for i, r := range pair {
-			r.frontend.hooks.Deliver(receiver.URL+"/private-path", room.HLSUploaded{ID: room.ID(fmt.Sprint(i))})
+			r.delivery.Hooks.Deliver(receiver.URL+"/private-path", room.HLSUploaded{ID: room.ID(fmt.Sprint(i))})
 		}
 		backlogs := func() []overview.Backlog {
 			var view struct{ Data overview.View }

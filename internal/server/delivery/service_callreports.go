@@ -1,4 +1,4 @@
-package server
+package delivery
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
@@ -8,14 +8,11 @@ import (
 )
 
 // newCallReports comes before the rooms and the cluster, which it uses only once they report or ask.
-func (s *server) newCallReports() *callreport.Service {
+func (s *Service) newCallReports() *callreport.Service {
 	return callreport.New(callreport.Options{
-		Limit: s.cfg.ReportMemory << 20, Erase: s.cfg.EventRetention, Cluster: &s.nodes, Store: s.state, Logger: s.log.Slog("report"),
-		Connections: func() []room.PeerReport { return s.rooms.Connections() },
-		Publish: func(r room.PeerReport) {
-			s.bus.Publish(r)
-			s.frontend.hooks.Deliver(r.Webhook, r)
-		},
+		Limit: s.opts.Config.ReportMemory << 20, Erase: s.opts.Config.EventRetention, Cluster: s.opts.Nodes, Store: s.opts.Store, Logger: s.opts.Logger.Slog("report"),
+		Connections: func() []room.PeerReport { return s.opts.Rooms().Connections() },
+		Publish:     func(r room.PeerReport) { s.Publish(r.Webhook, r) },
 	})
 }
 

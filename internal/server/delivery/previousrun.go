@@ -1,4 +1,4 @@
-package server
+package delivery
 
 import (
 	"context"
@@ -28,7 +28,11 @@ const (
 // A single server does that before its first client. In a cluster, closeInCluster first reads the logs of
 // the other nodes, and Precede covers the rooms that are used before then.
 type previousRun struct {
-	s           *server
+	opts   *Options
+	events *events
+	hooks  *httpapi.Webhooks
+	calls  *callreport.Service
+
 	connections callreport.Interrupted
 	end         time.Time
 	local       map[eventlog.StreamID]bool
@@ -46,14 +50,15 @@ type previousRun struct {
 }
 
 // readEventLog restores the call reports and the pending webhooks. It precedes the first event.
-func (s *server) readEventLog() (*previousRun, error) {
-	connections, err := s.calls.ReadInterrupted()
+func readEventLog(o *Options, events *events, hooks *httpapi.Webhooks, calls *callreport.Service, resumeWebhooks func()) (*previousRun, error) {
+	connections, err := calls.ReadInterrupted()
 	if err != nil {
 		return nil, err
 	}
-	log := s.events.log
+	log := events.log
 	p := &previousRun{
-		s: s, connections: connections, end: connections.Alive, local: map[eventlog.StreamID]bool{}, origins: map[string]bool{},
+		opts: o, events: events, hooks: hooks, calls: calls,
+		connections: connections, end: connections.Alive, local: map[eventlog.StreamID]bool{}, origins: map[string]bool{},
 		suspended: map[string]bool{}, expired: map[string]bool{}, appended: map[string]bool{},
 		rooms: notification.Unfinished{}, translated: httpapi.LiveKitUnfinished{},
 	}
@@ -66,11 +71,11 @@ func (s *server) readEventLog() (*previousRun, error) {
 	open, inspects := notification.Unfinished{}, p.mayHaveLeftRooms()
 	crashed := notification.Crashed{}
 	for r := range log.Read(eventlog.Query{Essential: true}) {
-		if s.spans() || !s.cfg.Dist.Enabled {
+		if p.opts.Spans || !p.opts.Config.Dist.Enabled {
 			crashed.Add(r, p.local[r.Stream])
 		}
 		if report, ok := notification.ReportOf(r); ok {
-			s.calls.Restore(report, p.local[r.Stream])
+			p.calls.Restore(report, p.local[r.Stream])
 			delete(connections.Reports, report.Connection.ID)
 		} else if inspects {
 			open.Add(r)
@@ -82,16 +87,16 @@ func (s *server) readEventLog() (*previousRun, error) {
 	for id := range open {
 		p.suspended[id] = true
 	}
-	if log.Crashed() || s.spans() { // connections may be open too
+	if log.Crashed() || p.opts.Spans { // connections may be open too
 		p.load(p.suspended)
 		clear(p.suspended)
 	}
 	p.end = log.CrashTime(p.end)
-	s.calls.NoteEviction(log.Usage().EvictedUntil)
+	p.calls.NoteEviction(log.Usage().EvictedUntil)
 	if !log.Crashed() { // a stop has reported them, but the log may no longer have those reports
 		clear(connections.Reports)
 	}
-	s.resumeWebhooks()
+	resumeWebhooks()
 	return p, p.findReturned(crashed)
 }
 
@@ -101,7 +106,7 @@ func (p *previousRun) findReturned(crashed notification.Crashed) error {
 	if len(crashed) == 0 {
 		return nil
 	}
-	rooms, err := roomstore.Rooms{Store: p.s.state}.LocalAmong(func(id room.ID) bool { _, found := crashed[string(id)]; return found })
+	rooms, err := roomstore.Rooms{Store: p.opts.Store}.LocalAmong(func(id room.ID) bool { _, found := crashed[string(id)]; return found })
 	for _, r := range rooms {
 		var peers []room.PeerAdded
 		for _, peer := range r.Peers {
@@ -110,7 +115,7 @@ func (p *previousRun) findReturned(crashed notification.Crashed) error {
 				peers = append(peers, room.PeerAdded{ID: r.ID, Peer: peer.ID, Identity: shown.Identity, Metadata: shown.Metadata})
 			}
 		}
-		if r.Persistent(p.s.state.ExpiryTime()) {
+		if r.Persistent(p.opts.Store.ExpiryTime()) {
 			p.returned = append(p.returned, crashed.Return(r.ID, peers)...)
 		}
 	}
@@ -120,14 +125,14 @@ func (p *previousRun) findReturned(crashed notification.Crashed) error {
 // mayHaveLeftRooms is false if the previous run has closed its rooms, or other nodes continue them. After
 // the last stop of a spanning cluster, a node in another mode finds out which rooms have returned.
 func (p *previousRun) mayHaveLeftRooms() bool {
-	log := p.s.events.log
+	log := p.events.log
 	switch {
 	case log.Crashed():
 		return true
 	case log.StopNote() == "": // also after a spanning node of release 24202af3, which closed no connection
-		return p.s.spans() || len(p.origins) == 0
+		return p.opts.Spans || len(p.origins) == 0
 	}
-	return log.StopNote() == stopLast && !p.s.spans()
+	return log.StopNote() == stopLast && !p.opts.Spans
 }
 
 // load reads what is open in some rooms, with their tracks and their webhooks in LiveKit's format.
@@ -135,7 +140,7 @@ func (p *previousRun) load(ids map[string]bool) {
 	if len(ids) == 0 {
 		return
 	}
-	log := p.s.events.log
+	log := p.events.log
 	rooms, translated := notification.Unfinished{}, httpapi.LiveKitUnfinished{}
 	for r := range log.Read(eventlog.Query{}) {
 		if ids[r.Room] {
@@ -158,25 +163,24 @@ func noJoin(eventlog.Record, string) bool { return false }
 
 // close follows the restoration of persistent rooms, and precedes the first client.
 func (p *previousRun) close() {
-	s := p.s
-	s.events.log.SetStopNote("")
-	s.calls.ReportInterrupted(p.connections, s.events.log.Flush)
+	p.events.log.SetStopNote("")
+	p.calls.ReportInterrupted(p.connections, p.events.log.Flush)
 	for _, r := range p.returned {
-		s.frontend.hooks.Append(r)
+		p.hooks.Append(r)
 	}
 	p.returned = nil
-	maps.DeleteFunc(p.suspended, func(id string, _ bool) bool { return s.rooms.Has(room.ID(id)) })
+	maps.DeleteFunc(p.suspended, func(id string, _ bool) bool { return p.opts.Rooms().Has(room.ID(id)) })
 	p.load(p.suspended)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	undecided := map[string]bool{}
 	for id, open := range p.rooms {
-		restored := !s.spans() && s.rooms.Has(room.ID(id))
-		if s.node != nil && !restored {
+		restored := !p.opts.Spans && p.opts.Rooms().Has(room.ID(id))
+		if p.opts.distributed() && !restored {
 			undecided[id] = true
 			continue
 		}
-		open.KeepJoins(func(r eventlog.Record, _ string) bool { return s.node == nil || p.local[r.Stream] })
+		open.KeepJoins(func(r eventlog.Record, _ string) bool { return !p.opts.distributed() || p.local[r.Stream] })
 		p.report(open, p.translated, restored)
 		delete(p.rooms, id)
 	}
@@ -184,7 +188,7 @@ func (p *previousRun) close() {
 		p.finish()
 		return
 	}
-	s.frontend.group.Go("closing events", func(ctx context.Context) error {
+	p.opts.Group.Go("closing events", func(ctx context.Context) error {
 		p.closeInCluster(ctx, undecided)
 		return nil
 	})
@@ -194,22 +198,22 @@ func (p *previousRun) close() {
 func (p *previousRun) finish() {
 	p.rooms, p.translated, p.appended = nil, nil, nil
 	p.pending.Store(false)
-	p.s.events.log.CrashReported()
+	p.events.log.CrashReported()
 }
 
 // report closes the connections of a room, and the room unless it continues. p.mu is held.
 func (p *previousRun) report(open *notification.UnfinishedRoom, translated httpapi.LiveKitUnfinished, continues bool) {
 	id := open.Last.Room
-	records := append(translated.Close(id, p.s.began, continues, open.Connected), open.Disconnects(p.end)...)
+	records := append(translated.Close(id, p.opts.Began, continues, open.Connected), open.Disconnects(p.end)...)
 	if !continues && p.expired[id] {
-		records = append(records, open.Finish(p.s.began, false)...)
+		records = append(records, open.Finish(p.opts.Began, false)...)
 	} else if !continues {
 		records = append(records, open.Finish(p.end, true)...)
 	}
 	for _, r := range records {
 		if !p.appended[r.ID] {
 			p.appended[r.ID] = true
-			p.s.frontend.hooks.Append(r)
+			p.hooks.Append(r)
 		}
 	}
 }
@@ -268,5 +272,5 @@ func (p *previousRun) Stopped(last bool) {
 	if last {
 		note = stopLast
 	}
-	p.s.events.log.SetStopNote(note)
+	p.events.log.SetStopNote(note)
 }

@@ -1,4 +1,4 @@
-package server
+package delivery
 
 import (
 	"context"
@@ -26,7 +26,7 @@ func (noOtherNodes) AskAll(context.Context, string, []byte) []nodes.Reply { retu
 // The sample is the backup of a node whose backend was down. One peer has left and one is connected.
 // The cursor is from after the first event. A whole server would let the events expire.
 func TestFormatEvents1(t *testing.T) {
-	const sample = "../../testdata/formats/events-1"
+	const sample = "../../../testdata/formats/events-1"
 	check := func(err error) {
 		t.Helper()
 		if err != nil {

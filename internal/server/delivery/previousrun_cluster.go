@@ -1,4 +1,4 @@
-package server
+package delivery
 
 import (
 	"context"
@@ -8,9 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/events/eventcluster"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
-	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -23,49 +21,16 @@ const (
 	closingRounds = 30
 )
 
-// closingView is what decides whether a node may close rooms now.
-type closingView struct {
-	self       string
-	origins    map[string]bool   // see previousRun
-	responding map[string]uint32 // by name
-	reached    bool
-	running    time.Duration
-}
-
-// decides is false while an absent node may have closed the rooms, or may still serve them. A node
-// that neither nodes nor clients reach is more likely cut off itself.
-func (v closingView) decides() bool {
-	for name := range v.origins {
-		if _, responds := v.responding[name]; !responds && name != v.self {
-			return v.running >= absenceWait && (v.reached || len(v.responding) > 0)
-		}
-	}
-	return true
-}
-
-// turn is the first round in which this node closes what another node has logged. The nodes take
-// turns by name, and each finds the events of the earlier ones in the log.
-func (v closingView) turn() int {
-	turn := 1
-	for name := range v.responding {
-		if name < v.self {
-			turn++
-		}
-	}
-	return turn
-}
-
 // closeInCluster covers the end of all nodes. Otherwise a survivor has reported the rooms, or serves them.
 func (p *previousRun) closeInCluster(ctx context.Context, ids map[string]bool) {
-	s := p.s
 	for round, turn := 0, 0; len(ids) > 0 && round < turn+closingRounds; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(survivorWait):
 		}
-		view := closingView{s.name(), p.origins, s.cluster.RespondingRuns(), p.reached.Load(), time.Since(s.began)}
-		if s.cluster.CatchingUp() || !view.decides() {
+		view := closingView{p.opts.Nodes.Self().Node, p.origins, p.opts.Cluster().RespondingRuns(), p.reached.Load(), time.Since(p.opts.Began)}
+		if p.opts.Cluster().CatchingUp() || !view.decides() {
 			continue
 		}
 		turn = view.turn()
@@ -76,7 +41,7 @@ func (p *previousRun) closeInCluster(ctx context.Context, ids map[string]bool) {
 		return
 	}
 	if len(ids) > 0 {
-		s.main.Warn("Some nodes have no event log or do not respond, so rooms that ended in the crash may lack room_crashed", "rooms", len(ids))
+		p.opts.Logger.Slog("main").Warn("Some nodes have no event log or do not respond, so rooms that ended in the crash may lack room_crashed", "rooms", len(ids))
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -85,14 +50,14 @@ func (p *previousRun) closeInCluster(ctx context.Context, ids map[string]bool) {
 
 // closeRoom reports false if it cannot decide yet. With forOthers it also closes what other nodes have logged.
 func (p *previousRun) closeRoom(ctx context.Context, id string, forOthers bool) bool {
-	now, err := p.s.cluster.Anywhere().Get(ctx, room.ID(id))
+	now, err := p.opts.Cluster().Anywhere().Get(ctx, room.ID(id))
 	exists := err == nil
 	if !exists && !errors.Is(err, room.ErrNotFound) {
 		return false
 	}
 	// A later room may have the same id. Only a spanning room continues on another node.
 	earlier := func(r eventlog.Record) bool {
-		return p.local[r.Stream] || r.At < p.s.began.UnixMilli() && (p.s.spans() || !exists)
+		return p.local[r.Stream] || r.At < p.opts.Began.UnixMilli() && (p.opts.Spans || !exists)
 	}
 	ended := func(r eventlog.Record, peer string) bool {
 		return earlier(r) && !slices.ContainsFunc(now.Peers, func(x room.Peer) bool { return x.ID == peer && x.Status == room.Connected })
@@ -101,7 +66,7 @@ func (p *previousRun) closeRoom(ctx context.Context, id string, forOthers bool) 
 		p.forget(id)
 		return true
 	}
-	open, complete := p.s.unfinishedRoom(ctx, id)
+	open, complete := p.events.unfinishedRoom(ctx, id)
 	if !complete {
 		return false
 	}
@@ -117,7 +82,7 @@ func (p *previousRun) closeRoom(ctx context.Context, id string, forOthers bool) 
 		p.forget(id)
 		return true
 	}
-	translated := p.s.unfinishedTranslations(ctx, id)
+	translated := p.events.unfinishedTranslations(ctx, id)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.report(open, translated, continues)
@@ -141,21 +106,6 @@ func (p *previousRun) forget(id string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.rooms, id)
-}
-
-// unfinishedRoom reads the logs of all nodes. open is nil if they have the room's end.
-func (s *server) unfinishedRoom(ctx context.Context, id string) (open *notification.UnfinishedRoom, complete bool) {
-	rooms := notification.Unfinished{}
-	for page := (eventcluster.Page{More: true}); page.More; {
-		page = s.events.replay.Read(ctx, page.Next, id, eventcluster.MaxPage)
-		if len(page.Missing) > 0 {
-			return nil, false
-		}
-		for _, r := range page.Records {
-			rooms.Add(r)
-		}
-	}
-	return rooms[id], true
 }
 
 // noteRequests ignores health checks, which also come from the node's own machine.

@@ -1,4 +1,4 @@
-package server
+package delivery
 
 import (
 	"context"
@@ -11,18 +11,18 @@ import (
 // questionRetryWebhooks takes a receiver's origin as a JSON string, and returns how many webhooks waited.
 const questionRetryWebhooks = "retry_webhooks"
 
-// retryWebhooks is an httpapi.WebhookRetrier.
-func (s *server) retryWebhooks(ctx context.Context, origin string) httpapi.WebhookRetry {
+// RetryWebhooks is an httpapi.WebhookRetrier.
+func (s *Service) RetryWebhooks(ctx context.Context, origin string) httpapi.WebhookRetry {
 	waiting := s.retryOwnWebhooks(origin)
 	args, _ := json.Marshal(origin) // a string always encodes
-	counts, missing := nodes.Gather[int](ctx, &s.nodes, questionRetryWebhooks, args, "the node's release cannot retry on request")
+	counts, missing := nodes.Gather[int](ctx, s.opts.Nodes, questionRetryWebhooks, args, "the node's release cannot retry on request")
 	for _, n := range counts {
 		waiting += n
 	}
 	return httpapi.WebhookRetry{Waiting: waiting, MissingNodes: missing}
 }
 
-func (s *server) serveWebhookRetry(_ context.Context, args []byte) ([]byte, error) {
+func (s *Service) serveWebhookRetry(_ context.Context, args []byte) ([]byte, error) {
 	var origin string
 	if err := json.Unmarshal(args, &origin); err != nil {
 		return nil, err
@@ -30,12 +30,12 @@ func (s *server) serveWebhookRetry(_ context.Context, args []byte) ([]byte, erro
 	return json.Marshal(s.retryOwnWebhooks(origin))
 }
 
-func (s *server) retryOwnWebhooks(origin string) (waiting int) {
-	for _, b := range s.frontend.hooks.Backlogs() {
+func (s *Service) retryOwnWebhooks(origin string) (waiting int) {
+	for _, b := range s.Hooks.Backlogs() {
 		if origin == "" || b.Origin == origin {
 			waiting += b.Waiting
 		}
 	}
-	s.frontend.hooks.Retry(origin)
+	s.Hooks.Retry(origin)
 	return waiting
 }
