@@ -52,7 +52,6 @@ func largeTypes() map[string]int {
 		"cluster.Cluster":                  96,
 		"cluster/internal/replica.Replica": 90,
 		"internal/rooms/roomrecord.Edit":   80,
-		"internal/server.server":           61,
 		"node.Node":                        134,
 		"node/global.core":                 84,
 		"room.Local":                       83,

@@ -19,8 +19,8 @@ import (
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
-	"github.com/fjord-media/fjord/internal/server"
 	"github.com/fjord-media/fjord/internal/server/listener"
+	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
@@ -318,7 +318,7 @@ func printStartObstacle(out io.Writer, cfg config.Config, asked error) {
 
 // printPendingUploads lists what a node that is not running has left to upload.
 func printPendingUploads(out io.Writer, resources string) {
-	journals, err := store.FindJournals(resources, server.UploadFolders()...)
+	journals, err := store.FindJournals(resources, recordings.UploadFolders()...)
 	for _, journal := range journals {
 		_, _ = fmt.Fprintf(out, "fjord check: a recording is pending in %s; the node continues with it at its next start\n", filepath.Dir(journal))
 	}

@@ -2,14 +2,10 @@ package server
 
 import (
 	"context"
-	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/fjord-media/fjord/config"
-	"github.com/fjord-media/fjord/internal/base/diskspace"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -55,17 +51,6 @@ func (c counted) Run(ctx context.Context, s *component.Seat, o component.Options
 	return c.Kind.Run(ctx, s, o)
 }
 
-// collectors are those of the components, and of what they have stored.
-func (m componentMetrics) collectors(uploads *store.Uploads, disk diskspace.Disk, cfg config.Config) []prometheus.Collector {
-	free := func() float64 { return float64(disk.Space().Free) }
-	records := slices.Contains(cfg.ComponentsUsed, room.ComponentHLS) || slices.Contains(cfg.ComponentsUsed, room.ComponentRecording)
-	minFree := func() float64 {
-		if !records {
-			return 0
-		}
-		return float64(disk.Space().Limit(diskspace.Low))
-	}
-	return append(uploadCollectors(uploads), m.running, m.crashed, m.outOfSpace,
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_disk_min_free_bytes", Help: "Free space below which no recording starts; 0 on a node that does not record"}, minFree),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_disk_free_bytes", Help: "Space left at FJ_RESOURCES_BASE_PATH"}, free))
+func (m componentMetrics) collectors() []prometheus.Collector {
+	return []prometheus.Collector{m.running, m.crashed, m.outOfSpace}
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/fjord-media/fjord/internal/component/rtmp"
 	"github.com/fjord-media/fjord/internal/component/rtsp"
 	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/server/recordings"
+	"github.com/fjord-media/fjord/internal/services/hostrec"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -32,18 +34,17 @@ func (f *frontend) components() map[string]component.Kind {
 	for _, name := range cfg.ComponentsUsed {
 		switch name {
 		case room.ComponentFile:
-			kinds[name] = file.Kind{Folder: filepath.Join(cfg.ResourcesBasePath, sourcesFolder), Transcoders: transcoders()}
+			kinds[name] = file.Kind{Folder: filepath.Join(cfg.ResourcesBasePath, recordings.SourcesFolder), Transcoders: transcoders()}
 		case room.ComponentRTSP:
 			kinds[name] = rtsp.Kind{Transcoders: transcoders()}
 		case room.ComponentHLS:
-			f.streams.Nodes = &f.server.nodes
-			kinds[name] = hls.Kind{Resources: cfg.ResourcesBasePath, Streams: &f.streams, Uploads: f.uploads, HasSpace: hasSpace, FFmpeg: program()}
+			kinds[name] = hls.Kind{Resources: cfg.ResourcesBasePath, Streams: &f.recordings.Streams, Uploads: f.recordings.Uploads, HasSpace: hasSpace, FFmpeg: program()}
 			kinds[name] = spaceLimited{kinds[name], disk, hls.Stores, f.counts.outOfSpace}
 		case room.ComponentSIP:
 			kinds[name] = sip.Kind{Agent: f.phones}
 		case room.ComponentRecording:
 			kinds[name] = recording.Kind{
-				Library: f.recordings, Ledger: &f.ledger, Environment: cfg.S3.Used(), Prefix: cfg.S3.PathPrefix, Uploads: f.uploads, HasSpace: hasSpace, FFmpeg: program(),
+				Library: f.recordings.Library, Ledger: &f.recordings.Ledger, Environment: cfg.S3.Used(), Prefix: cfg.S3.PathPrefix, Uploads: f.recordings.Uploads, HasSpace: hasSpace, FFmpeg: program(),
 				Progress: f.reportProgress,
 			}
 			kinds[name] = spaceLimited{kinds[name], disk, func(component.Options) bool { return true }, f.counts.outOfSpace}
@@ -71,4 +72,9 @@ func findFFmpeg(setting string) (string, error) {
 		return "", nil
 	}
 	return exec.LookPath(cmp.Or(setting, "ffmpeg"))
+}
+
+func (f *frontend) recorder() hostrec.Recorder {
+	program, _ := findFFmpeg(f.server.cfg.FFmpeg) // components has logged the error
+	return hostrec.Recorder{Bucket: f.recordings.Uploads, NoFFmpeg: program == ""}
 }

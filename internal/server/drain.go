@@ -11,6 +11,7 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/server/delivery"
+	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -89,7 +90,7 @@ func (d *drainer) beginFor(what awaited, wait time.Duration, final bool) {
 	text := "Draining: no new rooms are taken"
 	if final && wait > 0 {
 		text += fmt.Sprintf(". Whoever stops this process must wait %s before killing it "+
-			"(Docker: stop_grace_period, Kubernetes: terminationGracePeriodSeconds, systemd: TimeoutStopSec)", wait+d.handOver+stopTime+delivery.HookTime+drainedUploadTime)
+			"(Docker: stop_grace_period, Kubernetes: terminationGracePeriodSeconds, systemd: TimeoutStopSec)", wait+d.handOver+stopTime+delivery.HookTime+recordings.DrainedUploadTime)
 	}
 	d.start(text, what, wait, d.finish)
 }

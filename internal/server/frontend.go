@@ -17,13 +17,10 @@ import (
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/base/unexported"
-	"github.com/fjord-media/fjord/internal/component/hls"
-	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/sip"
-	"github.com/fjord-media/fjord/internal/component/storage/ledger"
-	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/internal/server/listener"
+	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
@@ -46,11 +43,7 @@ type frontend struct {
 	media        *sfu.Engine // nil: FJ_WEBRTC_USED=false, and no components
 	tlsName      string      // host that is advertised for media over TLS; "": the address
 	monitor      *sfu.Monitor
-	streams      hls.Streams
-	served       *streams
-	uploads      *store.Uploads
-	recordings   *recording.Library
-	ledger       ledger.Ledger
+	recordings   *recordings.Service
 	egress       *httpapi.LiveKitEgress // nil: no FJ_LIVEKIT_KEYS
 	phones       *sip.Agent             // nil: no SIP
 	telephony    *telephony.Service     // likewise
@@ -65,11 +58,9 @@ type frontend struct {
 // openFrontend comes before the rooms: their events need somewhere to go.
 func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 	f := &frontend{
-		server: s, pages: origins(s.cfg).Told(s.log.Slog("http")), group: s.group, delivery: s.delivery,
+		server: s, pages: origins(s.cfg).Told(s.log.Slog("http")), group: s.group, delivery: s.delivery, recordings: s.recordings,
 		counts: newComponentMetrics(), meter: httpapi.NewMeter(), traffic: httpapi.NewTraffic(), reports: httpapi.NewReporter(nil),
 	}
-	f.uploads, f.recordings = f.newUploads(ctx), &recording.Library{Root: s.cfg.ResourcesBasePath, AwaitsJoin: f.ledger.AwaitsJoin}
-	f.streams.Resources = s.cfg.ResourcesBasePath // also without the component, a node serves the streams that it has
 	f.tokens, f.records.CatchUp = s.keys.signer, &s.catchUp
 	f.admission = &httpapi.Admission{
 		Policy: httpapi.JoinPolicy{Audience: s.cfg.JoinAudience, Strict: s.cfg.JoinStrict, Warnings: logx.NewRepeats(s.log.Slog("http"))},
@@ -188,7 +179,7 @@ func (f *frontend) collectors() []prometheus.Collector {
 	if f.monitor != nil {
 		list = append(list, httpapi.NewMediaMetrics(f.monitor.Read))
 	}
-	return append(list, f.counts.collectors(f.uploads, f.server.disk, f.server.cfg)...)
+	return slices.Concat(list, f.recordings.Collectors(), f.counts.collectors())
 }
 
 // report is this node's metrics report; the cluster asks for it each second.
@@ -202,10 +193,8 @@ func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	if cfg.RESTChecksOrigin() {
 		o.Pages = &f.pages
 	}
-	served := &streams{Streams: &f.streams, server: f.server, rooms: o.Rooms, relay: hls.Relay{Nodes: &f.server.nodes}}
-	f.served = served
-	f.group.Go("streams", served.sweep)
-	o.Host, o.Resources, o.Streams, o.PastStreams = cfg.Host, cfg.ResourcesBasePath, served, served
+	o.Streams, o.PastStreams = f.recordings.ServeStreams()
+	o.Host, o.Resources = cfg.Host, cfg.ResourcesBasePath
 	o.Admission, o.NodeOfRoom = f.admission, f.server.cluster.NodeOf
 	if cfg.Dist.Enabled && cfg.RoomRouting == config.RoutingOff && !cfg.FeatureRequestRouting {
 		unexported.Set[room.Service](&o, f.server.cluster.Anywhere())
@@ -220,8 +209,8 @@ func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 // close ends sockets and media. Webhooks go on, see delivery.Service.EndEvents.
 func (f *frontend) close(ctx context.Context) error {
 	f.delivery.RefuseLostRooms()
-	errs := []error{f.sockets.Close(ctx), f.uploads.Close(ctx), f.group.StopAndWait(ctx)}
-	f.streams.Close()
+	errs := []error{f.sockets.Close(ctx), f.recordings.Uploads.Close(ctx), f.group.StopAndWait(ctx)}
+	f.recordings.Streams.Close()
 	if f.phones != nil {
 		errs = append(errs, f.phones.Close(ctx))
 	}

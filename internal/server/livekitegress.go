@@ -26,6 +26,12 @@ func (f *frontend) startEgress() {
 	}
 }
 
+func (f *frontend) flushEgress(ctx context.Context) {
+	if f.egress != nil {
+		f.egress.Flush(ctx)
+	}
+}
+
 // reportProgress is a component.Reporter.
 func (f *frontend) reportProgress(p component.Progress) {
 	if f.egress == nil {

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"net"
-	"net/url"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
@@ -36,9 +35,3 @@ var (
 	_ cluster.BindingSigner = (*frontend)(nil)
 	_ cluster.HidingSigner  = (*frontend)(nil)
 )
-
-// Package http finds these methods by a type assertion to its clusterStreams.
-var _ interface {
-	OpenStored(ctx context.Context, room, name string) (httpapi.StreamFile, int)
-	OpenAnywhere(ctx context.Context, room, name string, query url.Values) (httpapi.StreamFile, int)
-} = (*streams)(nil)

@@ -4,8 +4,6 @@ import (
 	"maps"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/internal/component/hls"
-	"github.com/fjord-media/fjord/internal/component/storage/ledger"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
@@ -17,15 +15,11 @@ func (s *server) questions() cluster.Questions {
 	questions[questionInvitation] = s.signInvitation
 	questions[questionViewerInvitation] = s.signInvitation
 	questions[questionPermanentInvitation] = s.signInvitation
-	questions[questionStreams] = s.answerStreams
-	questions[hls.QuestionFile] = s.frontend.streams.Answer
-	questions[hls.QuestionLeftovers] = s.frontend.streams.Leftovers.Answer
 	questions[admit.DeletionRequest] = s.frontend.admission.Deletions.Handle
 	questions[questionRevocations] = s.revocations.serveRevocations
 	questions[questionRecentRevocations] = s.revocations.serveRecent
 	questions[questionRemovals] = s.revocations.serveRemovals
 	questions[nodes.RequestCatchUp] = s.catchUp.Serve
-	questions[ledger.Request] = s.frontend.ledger.Serve
 	questions[questionSigningKeys] = s.serveSigningKeys
 	questions[questionRetiredKeys] = s.serveRetiredKeys
 	if s.agents != nil {
@@ -35,8 +29,7 @@ func (s *server) questions() cluster.Questions {
 		maps.Copy(questions, s.frontend.telephony.Handlers())
 	}
 	maps.Copy(questions, s.frontend.records.Handlers())
-	maps.Copy(questions, s.archive.Own.Handlers())
-	maps.Copy(questions, s.remover.disk.Handlers())
+	maps.Copy(questions, s.recordings.Handlers())
 	maps.Copy(questions, s.delivery.Handlers())
 	if s.domain.certificate != nil && s.node != nil {
 		maps.Copy(questions, s.domain.certificate.Share(&s.nodes, s.cfg.Dist.TLS.Used()))

@@ -192,7 +192,7 @@ func TestRecordingOutcomesReachBackends(t *testing.T) {
 				{Room: "r", Kind: "hls", Location: "s3://b/r", Uploaded: true},
 			} {
 				o.Component, o.Webhook = "c", firstURL
-				nodes[0].frontend.recordingOutcome(o)
+				nodes[0].recordings.RecordingOutcome(o)
 			}
 			all := []string{
 				"hls_upload_crashed r",
@@ -214,8 +214,8 @@ func TestRecordingOutcomesReachBackends(t *testing.T) {
 			later.await(t, "room_deleted r")
 			later.expectOutcomes(t, "the later room's webhook")
 
-			nodes[1].frontend.recordingOutcome(store.Outcome{Room: "gone", Kind: "recording", Webhook: plainURL})
-			nodes[1].frontend.recordingOutcome(store.Outcome{Room: "gone", Kind: "hls", Uploaded: true, Webhook: plainURL})
+			nodes[1].recordings.RecordingOutcome(store.Outcome{Room: "gone", Kind: "recording", Webhook: plainURL})
+			nodes[1].recordings.RecordingOutcome(store.Outcome{Room: "gone", Kind: "hls", Uploaded: true, Webhook: plainURL})
 			plain.expectOutcomes(t, "a webhook of the node that has not opted in", "hls_uploaded gone")
 			usual[0].await(t, "hls_uploaded gone")
 			opted[0].await(t, "recording_finished gone recording n1:1")

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/services/diskcopy"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
@@ -23,8 +24,6 @@ const (
 	eventsLimit = 2 * time.Minute
 	// owedLimit outlasts the 20 s after which a recording that no node continues counts as ended.
 	owedLimit = 30 * time.Second
-	// collectRate, in bytes per second, is the least that a removal expects of a stream's next run.
-	collectRate = 500_000
 	// maxListed bounds the lists in a response.
 	maxListed = 10_000
 )
@@ -34,7 +33,6 @@ const (
 // the next removal finds the finished copies on the other nodes.
 type remover struct {
 	s       *server
-	disk    *diskcopy.Disk
 	current atomic.Pointer[removal]
 	ends    endWatchers
 }
@@ -90,7 +88,7 @@ func (r *remover) progress() overview.Removal {
 	if attempt := r.current.Load(); attempt != nil {
 		attempt.update(func(s *overview.Removal) { status = *s })
 	}
-	if n := r.s.frontend.uploads.Waiting(); n > 0 && status.State == overview.RemovalDraining && status.Detail == "" {
+	if n := r.s.recordings.Uploads.Waiting(); n > 0 && status.State == overview.RemovalDraining && status.Detail == "" {
 		status.Detail = "waiting for " + overview.Count(n, "upload")
 	}
 	status.Unshared, status.Copies = append([]overview.Unshared{}, status.Unshared...), append([]string{}, status.Copies...)
@@ -136,7 +134,7 @@ func remedyFor(kind string) string {
 	case overview.UnsharedRecord:
 		return "SIP trunks and rules stay with a connected node that has sip in FJ_COMPONENTS_USED, and egresses and ingresses with one that has FJ_LIVEKIT_KEYS."
 	case overview.UnsharedSource:
-		return "Copy the source files to another server's " + sourcesFolder + "."
+		return "Copy the source files to another server's " + recordings.SourcesFolder + "."
 	case overview.UnsharedRecording, overview.UnsharedStream:
 		return "Add --copy to copy the recordings and streams to another node."
 	}
@@ -222,10 +220,7 @@ func (r *removal) secure(ctx context.Context) ([]overview.Unshared, error) {
 		if err := r.objection(inv); err != nil {
 			return nil, err
 		}
-		for _, h := range inv.Held {
-			r.s.frontend.ledger.Relocate(h.Room, h.Part, h.By.Name, h.By.Address)
-		}
-		r.s.frontend.ledger.Sync(ctx, &r.s.nodes, time.Now())
+		r.s.recordings.Relocate(ctx, inv.Survey)
 		return inv.list, nil
 	}
 }
@@ -241,20 +236,16 @@ func (r *removal) closeFiles(ctx context.Context) error {
 			return err
 		}
 	}
-	served := s.frontend.served
-	if moved := served.Leftovers.Rooms(); len(moved) > 0 {
+	if moved := s.recordings.Streams.Leftovers.Rooms(); len(moved) > 0 {
 		r.report(overview.RemovalDraining, "waiting for other nodes to collect the streams that have moved")
-		served.awaitCollection(ctx, collectTime+time.Duration(served.Leftovers.Size()/collectRate)*time.Second)
-		if ctx.Err() == nil {
-			served.Leftovers.Sweep(0, func(string, string) bool { return true })
-		}
+		s.recordings.AwaitCollection(ctx)
 		r.report(overview.RemovalDraining, "")
 	}
 	r.flushUploads(ctx)
-	if ledger := &s.frontend.ledger; len(ledger.Owed()) > 0 {
+	if ledger := &s.recordings.Ledger; len(ledger.Owed()) > 0 {
 		r.report(overview.RemovalDraining, "waiting for the meeting files and notifications of recordings")
 		for idle := time.Now(); len(ledger.Owed()) > 0 && time.Since(idle) < owedLimit && ctx.Err() == nil; time.Sleep(drainLook) {
-			if ledger.Joining() > 0 || s.frontend.uploads.Waiting() > s.frontend.uploads.Failing() {
+			if ledger.Joining() > 0 || s.recordings.Uploads.Waiting() > s.recordings.Uploads.Failing() {
 				idle = time.Now()
 			}
 		}
@@ -263,9 +254,9 @@ func (r *removal) closeFiles(ctx context.Context) error {
 }
 
 func (r *removal) flushUploads(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, drainedUploadTime)
+	ctx, cancel := context.WithTimeout(ctx, recordings.DrainedUploadTime)
 	defer cancel()
-	r.s.frontend.uploads.Flush(ctx)
+	r.s.recordings.Uploads.Flush(ctx)
 }
 
 // awaitEvents reports whether other nodes still lack events after eventsLimit.
@@ -290,7 +281,7 @@ func (r *removal) copyAll(ctx context.Context, inv inventory) error {
 			r.report(overview.RemovalCopying, fmt.Sprintf("copying to %s: %s of %s", target, overview.Size(done+bytes), overview.Size(total)))
 		}
 		progress(0)
-		id, failure := r.disk.Send(ctx, item, target, progress)
+		id, failure := r.s.recordings.Disk.Send(ctx, item, target, progress)
 		switch {
 		case failure == nil:
 			r.noteCopy(item, target, id)

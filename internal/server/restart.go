@@ -27,7 +27,7 @@ type loneStop struct {
 
 // drainAfterSignal begins the drain that FJ_DRAIN_TIMEOUT asks for.
 func (s *server) drainAfterSignal() {
-	stop := &loneStop{drainedRooms: drainedRooms{s.rooms, s}, Uploads: s.frontend.uploads}
+	stop := &loneStop{drainedRooms: drainedRooms{s.rooms, s}, Uploads: s.recordings.Uploads}
 	if n := len(s.persistentRooms()); n > 0 && stop.applies() {
 		s.main.Info("Not waiting for calls that reconnect after a restart", "persistent rooms", n)
 	}

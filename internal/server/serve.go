@@ -24,7 +24,7 @@ import (
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/server/domain"
 	"github.com/fjord-media/fjord/internal/server/listener"
-	"github.com/fjord-media/fjord/internal/services/archive"
+	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/node"
@@ -50,31 +50,31 @@ const stopShare = stopTime / 2
 type server struct {
 	mediaAddresses *domain.Media // nil without WebRTC
 
-	version   string
-	cfg       config.Config
-	log       *logx.Logger
-	main      *slog.Logger
-	listeners *listener.Listeners
-	domain    publicName
-	system    *actor.System
-	frontend  *frontend
-	rooms     *room.Local
-	node      *node.Node // nil: not distributed
-	bus       *cluster.Bus
-	cluster   *cluster.Cluster
-	drainer   *drainer
-	remover   *remover
-	keys      *keyring
-	nodes     otherNodes
-	waitedFor atomic.Bool // FJ_DIST_WAIT_FOR nodes have been linked
-	began     time.Time   // when it was started
-	oldToken  diagnostics.OldTokenUse
-	reporter  *diagnostics.Reporter
-	offers    httpapi.OfferSessions
-	archive   *archive.Archive
-	delivery  *delivery.Service
-	group     *run.Group             // of the frontend and the subsystems; frontend.close ends it
-	agents    *httpapi.LiveKitAgents // nil without FJ_LIVEKIT_KEYS
+	version    string
+	cfg        config.Config
+	log        *logx.Logger
+	main       *slog.Logger
+	listeners  *listener.Listeners
+	domain     publicName
+	system     *actor.System
+	frontend   *frontend
+	rooms      *room.Local
+	node       *node.Node // nil: not distributed
+	bus        *cluster.Bus
+	cluster    *cluster.Cluster
+	drainer    *drainer
+	remover    *remover
+	keys       *keyring
+	nodes      otherNodes
+	waitedFor  atomic.Bool // FJ_DIST_WAIT_FOR nodes have been linked
+	began      time.Time   // when it was started
+	oldToken   diagnostics.OldTokenUse
+	reporter   *diagnostics.Reporter
+	offers     httpapi.OfferSessions
+	recordings *recordings.Service
+	delivery   *delivery.Service
+	group      *run.Group             // of the frontend and the subsystems; frontend.close ends it
+	agents     *httpapi.LiveKitAgents // nil without FJ_LIVEKIT_KEYS
 
 	catchUp     nodes.CatchUp
 	revocations *revocationCopier
@@ -187,6 +187,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	if s.system, err = actor.Start(ctx, "fjord", s.log.Slog("actor")); err != nil {
 		return fmt.Errorf("start actors: %w", err)
 	}
+	s.recordings = s.newRecordings(ctx)
 	if s.frontend, err = s.openFrontend(ctx); err != nil {
 		return err
 	}
@@ -199,7 +200,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	rooms.Events, rooms.Reports = s.bus.Publish, s.delivery.Calls.Ended
 	s.keepRooms(&rooms)
 	s.rooms = room.NewLocal(rooms)
-	s.drainer = newDrainer(ctx, drainedRooms{s.rooms, s}, s.frontend.uploads, s.main)
+	s.drainer = newDrainer(ctx, drainedRooms{s.rooms, s}, s.recordings.Uploads, s.main)
 	if s.cfg.RoomRouting == config.RoutingSpanning {
 		s.drainer.handOver = cluster.HandOverLimit
 	}
@@ -208,9 +209,9 @@ func (s *server) start(ctx context.Context) (err error) {
 	}
 	s.nodes.node.Store(s.node)
 	s.delivery.SetRun()
-	s.frontend.resumeUploads()
-	s.archive, s.reporter = s.newArchive(), s.newReporter()
-	s.remover = &remover{s: s, disk: s.newDisk()}
+	s.recordings.Resume()
+	s.reporter = s.newReporter()
+	s.remover = &remover{s: s}
 	if s.cluster, err = s.startCluster(ctx, nodeName); err != nil {
 		return err
 	}
@@ -226,7 +227,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		Version: APIVersion, Release: s.version, GitCommit: s.cfg.GitCommit, Logger: s.log.Slog("http"), Ready: s.ready,
 		Cluster: view, Nodes: nodeRooms{s},
 		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere, Offers: &s.offers, EndSessionElsewhere: s.endOfferElsewhere,
-		Archive: s.archive, RequireSignedURLs: s.cfg.RequireSignedURLs,
+		Archive: s.recordings.Archive, RequireSignedURLs: s.cfg.RequireSignedURLs,
 		BindsInvitations: s.cluster.BindsInvitations, CallReports: s.delivery.Calls, OpenBackup: s.backup(),
 		Events: s.delivery.Replay(), PeerTypes: s.cfg.PeerTypes,
 	})))
@@ -238,7 +239,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	if err := s.frontend.startTelephony(); err != nil {
 		return err
 	}
-	s.group.Go("recording parts", func(ctx context.Context) error { return s.frontend.ledger.Run(ctx, &s.nodes) })
+	s.recordings.StartLedger()
 	s.group.Go("clock corrections", s.frontend.early.run)
 	s.frontend.serveEncoders()
 	s.group.Go("huge pages", func(ctx context.Context) error {
@@ -288,7 +289,7 @@ func (s *server) stop(ctx context.Context) error {
 		rooms, cancel := context.WithTimeout(ctx, stopShare+componentTime)
 		errs = append(errs, s.rooms.StopAll(rooms, !s.drainer.drained()))
 		cancel()
-		s.flushUploads(ctx)
+		s.recordings.FlushUploads(ctx, s.drainer.drained)
 	}
 	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })
 	try(s.listeners != nil, func(ctx context.Context) error { return s.listeners.Close(ctx) })

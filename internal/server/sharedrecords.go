@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/state/statestore"
@@ -16,7 +17,7 @@ const sealingKeysGroup = "sealing"
 
 func (f *frontend) recordOptions(log *slog.Logger) sharedrecord.Options {
 	s := f.server
-	return sharedrecord.Options{Store: s.state, Sealer: &recordSealer{Uploads: f.uploads, state: s.state}, Nodes: &s.nodes, Registry: &f.records, Logger: log}
+	return sharedrecord.Options{Store: s.state, Sealer: &recordSealer{Uploads: f.recordings.Uploads, state: s.state}, Nodes: &s.nodes, Registry: &f.records, Logger: log}
 }
 
 // recordSealer copies a generated key into the state file before the first record that needs it, because
@@ -57,4 +58,21 @@ func (s *server) unsharedRecords(ctx context.Context, staying []string) (list []
 		list = append(list, overview.Unshared{Kind: overview.UnsharedRecord, Text: "the stored records of the kind " + kind})
 	}
 	return list
+}
+
+// oldUploadKeys are the keys with which earlier runs may have sealed uploads and shared records.
+func (s *server) oldUploadKeys() [][]byte {
+	cfg := s.cfg
+	// Without a configured key, journals of version 1 were sealed with the derived one.
+	derived, _ := cluster.ChooseSecret(cluster.SecretInput{
+		Clustered: true, Development: true, APIToken: string(cfg.ServerAPIToken), Cookie: string(cfg.Dist.Cookie),
+	})
+	keys := append(s.sealingKeys(), []byte(derived))
+	if key := clusterKey(cfg.Dist.Secret); key != "" { // release 0.4.0 sealed with it, and did not store it
+		keys = append(keys, []byte(key))
+	}
+	for _, key := range s.keys.all() {
+		keys = append(keys, []byte(key.secret))
+	}
+	return keys
 }

@@ -3,7 +3,9 @@ package server
 import (
 	"context"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/server/delivery"
+	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -12,5 +14,14 @@ func (s *server) openDelivery(ctx context.Context) (*delivery.Service, error) {
 		Config: s.cfg, Spans: s.spans(), Began: s.began, Logger: s.log, Store: s.state, Nodes: &s.nodes, Margin: s.nodes.margin,
 		Bus: s.bus, Group: s.group, WebhookSecrets: s.webhookSecrets(), LiveKitKeys: s.liveKitKeys(),
 		Rooms: func() *room.Local { return s.rooms }, Cluster: s.nodes.cluster.Load,
+	})
+}
+
+func (s *server) newRecordings(ctx context.Context) *recordings.Service {
+	return recordings.New(ctx, recordings.Options{
+		Config: s.cfg, Spans: s.spans(), Logger: s.log, Disk: s.disk, Nodes: &s.nodes, Group: s.group, OldKeys: s.oldUploadKeys(),
+		Cluster: s.nodes.cluster.Load, Draining: func() bool { return s.rooms.Draining() }, Publish: s.delivery.Publish,
+		Progress:      func(p component.Progress) { s.frontend.reportProgress(p) },
+		FlushProgress: func(ctx context.Context) { s.frontend.flushEgress(ctx) },
 	})
 }

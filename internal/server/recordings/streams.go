@@ -1,8 +1,9 @@
-package server
+package recordings
 
 import (
 	"context"
 	"encoding/json"
+	"log/slog"
 	"net/url"
 	"sync"
 	"sync/atomic"
@@ -11,7 +12,6 @@ import (
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/component/hls"
-	"github.com/fjord-media/fjord/room"
 )
 
 // questionStreams asks a node for its nodeStreams.
@@ -29,15 +29,11 @@ type nodeStreams struct {
 	name    string
 }
 
-func (s *server) answerStreams(context.Context, []byte) ([]byte, error) {
-	return json.Marshal(nodeStreams{Address: s.cfg.Host, Rooms: s.frontend.streams.Rooms(), Relays: true})
-}
-
 // streams are HLS streams as the API wants them.
 type streams struct {
 	*hls.Streams
-	server   *server
-	rooms    room.Service
+	opts     *Options
+	main     *slog.Logger
 	relay    hls.Relay
 	holders  storedHolders
 	stopping atomic.Bool
@@ -45,6 +41,16 @@ type streams struct {
 	others atomic.Pointer[[]nodeStreams]
 	mu     sync.Mutex // is held while they are asked
 	asked  time.Time
+}
+
+// Package http finds these methods by a type assertion to its clusterStreams.
+var _ interface {
+	OpenStored(ctx context.Context, room, name string) (httpapi.StreamFile, int)
+	OpenAnywhere(ctx context.Context, room, name string, query url.Values) (httpapi.StreamFile, int)
+} = (*streams)(nil)
+
+func (s *streams) answerStreams(context.Context, []byte) ([]byte, error) {
+	return json.Marshal(nodeStreams{Address: s.opts.Config.Host, Rooms: s.Rooms(), Relays: true})
 }
 
 // Open implements httpapi.Streams.
@@ -73,10 +79,10 @@ func (s *streams) Locate(ctx context.Context, room string) (address string, live
 // locate uses responses of up to a given age. With streamsFresh, it uses any that names a live stream
 // to relay: that node reports a move itself, so viewers need not wait for the slowest node.
 func (s *streams) locate(ctx context.Context, id string, fresh time.Duration) (nodeStreams, bool) {
-	if s.server.cfg.RoomRouting == config.RoutingOff {
+	if s.opts.Config.RoomRouting == config.RoutingOff {
 		return nodeStreams{}, false
 	}
-	if known := s.others.Load(); known != nil && fresh == streamsFresh && s.server.cfg.RoomRouting == config.RoutingSpanning {
+	if known := s.others.Load(); known != nil && fresh == streamsFresh && s.opts.Config.RoomRouting == config.RoutingSpanning {
 		if node, live := holderOf(*known, id); live && node.Relays {
 			return node, true
 		}
@@ -100,7 +106,7 @@ func (s *streams) ofOthers(ctx context.Context, fresh time.Duration) (others []n
 	if time.Since(s.asked) < fresh {
 		return *s.others.Load()
 	}
-	for _, answer := range s.server.nodes.AskAll(context.WithoutCancel(ctx), questionStreams, []byte("{}")) {
+	for _, answer := range s.opts.Nodes.AskAll(context.WithoutCancel(ctx), questionStreams, []byte("{}")) {
 		node := nodeStreams{name: answer.Node}
 		if answer.Err == nil && json.Unmarshal(answer.Body, &node) == nil {
 			others = append(others, node)

@@ -1,4 +1,4 @@
-package server
+package recordings
 
 import (
 	"context"
@@ -13,30 +13,29 @@ import (
 )
 
 // openLedger must precede the first outcome of an upload.
-func (f *frontend) openLedger() {
-	s := f.server
-	f.ledger.Open(ledger.Options{
-		Root: s.cfg.ResourcesBasePath, Node: s.name(), Address: s.cfg.Host, Uploads: f.uploads,
-		Stored: f.recordings.Has, Report: f.recordingOutcome, Logger: s.log.Slog("room"),
+func (s *Service) openLedger() {
+	s.Ledger.Open(ledger.Options{
+		Root: s.opts.Config.ResourcesBasePath, Node: s.opts.Nodes.Self().Node, Address: s.opts.Config.Host, Uploads: s.Uploads,
+		Stored: s.Library.Has, Report: s.RecordingOutcome, Logger: s.opts.Logger.Slog("room"),
 		Joiner: recording.Joiner{
-			Library: f.recordings, Uploads: f.uploads, Progress: f.reportProgress, Logger: s.log.Slog("room"),
+			Library: s.Library, Uploads: s.Uploads, Progress: s.opts.Progress, Logger: s.opts.Logger.Slog("room"),
 			Open: func(ctx context.Context, room, part, name string) (io.ReadSeekCloser, error) {
-				return s.archive.Open(ctx, room, part, name)
+				return s.Archive.Open(ctx, room, part, name)
 			},
 			Space: func() (spare, free uint64) {
-				space := s.disk.Space()
+				space := s.opts.Disk.Space()
 				return space.Spare(diskspace.Critical), space.Free
 			},
 			Responds: func(node string) bool {
-				return node == "" || node == s.name() || slices.ContainsFunc(s.nodes.Others(), func(r nodes.Run) bool { return r.Node == node })
+				return node == "" || node == s.opts.Nodes.Self().Node || slices.ContainsFunc(s.opts.Nodes.Others(), func(r nodes.Run) bool { return r.Node == node })
 			},
 		},
 	})
 }
 
 // continuedRecordings implements archive.Node.Continued.
-func (f *frontend) continuedRecordings(room string) (list []archive.Recording) {
-	for _, m := range f.ledger.Manifests(room) {
+func (s *Service) continuedRecordings(room string) (list []archive.Recording) {
+	for _, m := range s.Ledger.Manifests(room) {
 		first := m.Parts[0].Name
 		r := archive.Recording{Room: m.Room, Component: m.Component, Part: first, Started: recording.Started(first), State: archive.Running}
 		if m.Ended() {

@@ -1,18 +1,20 @@
-package server
+package recordings
 
 import (
 	"cmp"
+	"context"
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/services/hostrec"
 	"github.com/fjord-media/fjord/room"
 )
 
-// recordingOutcome notifies backends that a recording is complete or has failed. It does not block.
-func (f *frontend) recordingOutcome(o store.Outcome) {
-	for _, e := range outcomeEvents(o, cmp.Or(o.Address, f.server.cfg.Host)) {
-		f.delivery.Publish(o.Webhook, e)
-		f.noteHostRecording(e)
+// RecordingOutcome notifies backends that a recording is complete or has failed. It does not block.
+func (s *Service) RecordingOutcome(o store.Outcome) {
+	for _, e := range outcomeEvents(o, cmp.Or(o.Address, s.opts.Config.Host)) {
+		s.opts.Publish(o.Webhook, e)
+		s.noteHostRecording(e)
 	}
 }
 
@@ -31,4 +33,18 @@ func outcomeEvents(o store.Outcome, address string) (events []room.Event) {
 		return append(events, room.RecordingFailed{Recording: r, Reason: valid(o.Err.Error()), Retrying: o.Retrying})
 	}
 	return append(events, room.RecordingFinished{Recording: r})
+}
+
+// noteHostRecording does not block. It need not succeed, because a host's request also reads the event log.
+func (s *Service) noteHostRecording(e room.Event) {
+	c := s.opts.Cluster()
+	if c == nil {
+		return
+	}
+	s.opts.Group.Go("host recording", func(ctx context.Context) error {
+		if err := hostrec.Note(ctx, c.Anywhere(), e); err != nil {
+			s.main.Debug("cannot store the outcome of a recording with its room", "room_id", e.Room(), "error", err)
+		}
+		return nil
+	})
 }

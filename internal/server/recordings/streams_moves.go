@@ -1,4 +1,4 @@
-package server
+package recordings
 
 import (
 	"context"
@@ -49,7 +49,7 @@ func (s *streams) openOnce(ctx context.Context, id, name string, query url.Value
 		}
 		return file, status
 	}
-	cfg := &s.server.cfg
+	cfg := &s.opts.Config
 	spanning := cfg.RoomRouting == config.RoutingSpanning
 	node, live := s.locate(ctx, id, fresh)
 	switch {
@@ -73,10 +73,10 @@ func (s *streams) expected(ctx context.Context, id string) bool {
 	if slices.Contains(s.Leftovers.Rooms(), id) && !s.Serves(id) {
 		return true
 	}
-	if s.server.cfg.RoomRouting != config.RoutingSpanning {
+	if s.opts.Config.RoomRouting != config.RoutingSpanning {
 		return false
 	}
-	r, err := s.server.cluster.Hosted().Get(ctx, room.ID(id)) // asks no other node
+	r, err := s.opts.Cluster().Hosted().Get(ctx, room.ID(id)) // asks no other node
 	return errors.Is(err, room.ErrUnreachable) || slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.Type == room.ComponentHLS })
 }
 
@@ -90,7 +90,7 @@ func (s *streams) sweep(ctx context.Context) error {
 		}
 		s.relay.Expire()
 		s.Leftovers.Sweep(sweepTolerance, func(id, component string) bool {
-			r, err := s.rooms.Get(ctx, room.ID(id))
+			r, err := s.opts.Cluster().Service().Get(ctx, room.ID(id))
 			known := err == nil || errors.Is(err, room.ErrNotFound)
 			return known && !s.stopping.Load() && !slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.ID == component })
 		})
@@ -115,6 +115,6 @@ func (s *streams) awaitCollection(ctx context.Context, limit time.Duration) {
 			return
 		}
 	}
-	s.server.main.Warn("Other nodes have not collected all segments of streams in time, so those are stored apart", "rooms", s.Leftovers.Rooms(), "limit", limit)
+	s.main.Warn("Other nodes have not collected all segments of streams in time, so those are stored apart", "rooms", s.Leftovers.Rooms(), "limit", limit)
 	s.Leftovers.Sweep(0, func(id, _ string) bool { return moved(id) })
 }
