@@ -17,7 +17,7 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 	d := s.cfg.Dist
 	opts := cluster.Options{
 		Node: s.node, System: s.system, Local: s.rooms, Rooms: &spec, Bus: s.bus, Orphan: s.delivery.SendLostRoom, Signer: s.frontend, Questions: s.questions(),
-		Metrics: s.frontend.report, Listening: s.frontend.sockets.Reported, Address: s.cfg.Host, Version: s.version, Keys: s.keys.marks(),
+		Metrics: s.frontend.report, Listening: s.frontend.sockets.Reported, Address: s.cfg.Host, Version: s.version, Keys: s.keys.Marks(),
 		UsageLimit: d.RPCTimeout, Grace: d.GracePeriod, NoConnectAll: d.NoConnectAll, CordonFile: filepath.Join(s.cfg.ResourcesBasePath, cordonFile),
 		PlainRule: s.cfg.RoomPlacement == config.PlacementPlain, DisconnectReasons: s.cfg.DisconnectReasons,
 		Limits: cluster.Limits{Rooms: s.cfg.MaxRooms, ForwardedTracks: s.cfg.MaxForwardedTracks},

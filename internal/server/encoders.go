@@ -38,7 +38,7 @@ func (f *frontend) openIngress() (err error) {
 	s := f.server
 	if len(s.cfg.LiveKit.Keys) > 0 {
 		f.encoders.ingress, err = httpapi.OpenLiveKitIngress(httpapi.LiveKitIngressOptions{
-			Records:      f.recordOptions(s.log.Slog("http")),
+			Records:      f.keys.RecordOptions(f.recordings.Uploads, s.log.Slog("http")),
 			Participants: &f.participants, AutoCreate: !s.cfg.LiveKit.NoAutoCreate,
 			RTMPURL: diagnostics.RTMPURL(s.cfg), WHIPURL: diagnostics.PublicURL(s.cfg, cmp.Or(s.cfg.PeerHost, s.cfg.Host)) + "/whip",
 			WebhookURL: string(s.cfg.LiveKit.WebhookURL), Append: f.delivery.Hooks.Append,

@@ -19,11 +19,11 @@ import (
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/server/delivery"
+	"github.com/fjord-media/fjord/internal/server/keyring"
 	"github.com/fjord-media/fjord/internal/server/listener"
 	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/services/telephony"
-	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -48,7 +48,7 @@ type frontend struct {
 	phones       *sip.Agent             // nil: no SIP
 	telephony    *telephony.Service     // likewise
 	participants participant.Host
-	records      sharedrecord.Registry
+	keys         *keyring.Service
 	encoders     encoders
 	counts       componentMetrics
 	reports      *httpapi.Reporter
@@ -61,7 +61,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		server: s, pages: origins(s.cfg).Told(s.log.Slog("http")), group: s.group, delivery: s.delivery, recordings: s.recordings,
 		counts: newComponentMetrics(), meter: httpapi.NewMeter(), traffic: httpapi.NewTraffic(), reports: httpapi.NewReporter(nil),
 	}
-	f.tokens, f.records.CatchUp = s.keys.signer, &s.catchUp
+	f.keys, f.tokens = s.keys, s.keys.Signer()
 	f.admission = &httpapi.Admission{
 		Policy: httpapi.JoinPolicy{Audience: s.cfg.JoinAudience, Strict: s.cfg.JoinStrict, Warnings: logx.NewRepeats(s.log.Slog("http"))},
 
@@ -76,10 +76,14 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 	if err != nil {
 		return nil, err
 	}
+	var restartedAt int64 // see httpapi.SocketOptions
+	if s.keys.Generated {
+		restartedAt = s.began.UnixMilli()
+	}
 	f.sockets = httpapi.NewSockets(ctx, httpapi.SocketOptions{
 		Join: f.join, Admitter: f.admission, Tokens: f.tokens, Token: string(s.cfg.ServerAPIToken), Old: s.oldAPIToken(),
 		Origins: f.pages, Logger: s.log.Slog("http"), Traffic: f.traffic, DisconnectReasons: s.cfg.DisconnectReasons,
-		PeerTypes: s.cfg.PeerTypes, RestartedAt: s.restartedAt,
+		PeerTypes: s.cfg.PeerTypes, RestartedAt: restartedAt,
 	})
 	if err := errors.Join(f.openEgress(), f.openIngress(), f.openTelephony()); err != nil {
 		return nil, errors.Join(err, f.sockets.Close(ctx))

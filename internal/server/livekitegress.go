@@ -13,7 +13,7 @@ func (f *frontend) openEgress() (err error) {
 	s := f.server
 	if len(s.cfg.LiveKit.Keys) > 0 {
 		f.egress, err = httpapi.OpenLiveKitEgress(httpapi.LiveKitEgressOptions{
-			Records: f.recordOptions(s.log.Slog("http")),
+			Records: f.keys.RecordOptions(f.recordings.Uploads, s.log.Slog("http")),
 			URL:     string(s.cfg.LiveKit.WebhookURL), Allow: addressrule.Rule(s.cfg.WebhookAllow), Append: f.delivery.Hooks.Append,
 		})
 	}

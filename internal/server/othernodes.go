@@ -82,7 +82,7 @@ func unsupported(err error) error {
 
 // startCatchUp follows the start of the cluster, and the opening of all replicated kinds.
 func (s *server) startCatchUp() {
-	s.group.Go("shared records", s.frontend.records.Run)
+	s.group.Go("shared records", s.keys.RunRecords)
 	if s.node == nil {
 		return
 	}

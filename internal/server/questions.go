@@ -20,15 +20,13 @@ func (s *server) questions() cluster.Questions {
 	questions[questionRecentRevocations] = s.revocations.serveRecent
 	questions[questionRemovals] = s.revocations.serveRemovals
 	questions[nodes.RequestCatchUp] = s.catchUp.Serve
-	questions[questionSigningKeys] = s.serveSigningKeys
-	questions[questionRetiredKeys] = s.serveRetiredKeys
 	if s.agents != nil {
 		maps.Copy(questions, s.agents.Handlers())
 	}
 	if s.frontend.telephony != nil {
 		maps.Copy(questions, s.frontend.telephony.Handlers())
 	}
-	maps.Copy(questions, s.frontend.records.Handlers())
+	maps.Copy(questions, s.keys.Handlers())
 	maps.Copy(questions, s.recordings.Handlers())
 	maps.Copy(questions, s.delivery.Handlers())
 	if s.domain.certificate != nil && s.node != nil {

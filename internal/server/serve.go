@@ -23,6 +23,7 @@ import (
 	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/server/domain"
+	"github.com/fjord-media/fjord/internal/server/keyring"
 	"github.com/fjord-media/fjord/internal/server/listener"
 	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/state/nodes"
@@ -64,7 +65,7 @@ type server struct {
 	cluster    *cluster.Cluster
 	drainer    *drainer
 	remover    *remover
-	keys       *keyring
+	keys       *keyring.Service
 	nodes      otherNodes
 	waitedFor  atomic.Bool // FJ_DIST_WAIT_FOR nodes have been linked
 	began      time.Time   // when it was started
@@ -79,10 +80,9 @@ type server struct {
 	catchUp     nodes.CatchUp
 	revocations *revocationCopier
 
-	state       *statestore.Store // nil: the node runs in memory
-	stateless   error             // why it does
-	disk        diskspace.Disk    // of FJ_RESOURCES_BASE_PATH
-	restartedAt int64             // see httpapi.SocketOptions
+	state     *statestore.Store // nil: the node runs in memory
+	stateless error             // why it does
+	disk      diskspace.Disk    // of FJ_RESOURCES_BASE_PATH
 }
 
 // Serve runs the server until signals stop it, a listener fails or the
@@ -176,7 +176,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.bus, s.group = cluster.NewBus(), run.NewGroup(context.WithoutCancel(ctx), "frontend", s.main)
 	err = s.openState(ctx, nodeName)
 	if err == nil {
-		err = s.settleSecret(ctx)
+		err = s.openKeyring(ctx)
 	}
 	if err == nil {
 		s.delivery, err = s.openDelivery(ctx)

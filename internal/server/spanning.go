@@ -26,7 +26,7 @@ func (s *server) spanning(ctx context.Context) *cluster.Spanning {
 	f := s.frontend
 	return &cluster.Spanning{
 		Relay: f.media.NewRelay(own...), PeerHost: balancer(s.cfg), Webhooks: s.delivery.SpanningWebhooks(), Hosted: f.count,
-		TokenKeys: diagnostics.TokenKeyMarks(s.cfg, s.keys.derived(fromClusterSecret, fromCookie)),
+		TokenKeys: diagnostics.TokenKeyMarks(s.cfg, s.keys.Derived()),
 	}
 }
 

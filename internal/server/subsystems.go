@@ -5,9 +5,21 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/server/delivery"
+	"github.com/fjord-media/fjord/internal/server/keyring"
 	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/room"
 )
+
+// openKeyring completes the configuration with the signing key, before anything uses that.
+func (s *server) openKeyring(ctx context.Context) (err error) {
+	s.keys, err = keyring.Open(ctx, keyring.Options{
+		Config: s.cfg, Logger: s.main, Store: s.state, Nodes: &s.nodes, CatchUp: &s.catchUp, Cluster: s.nodes.cluster.Load,
+	})
+	if err == nil {
+		s.cfg.SecretKeyBase = s.keys.SecretKeyBase
+	}
+	return err
+}
 
 func (s *server) openDelivery(ctx context.Context) (*delivery.Service, error) {
 	return delivery.Open(ctx, delivery.Options{
@@ -19,7 +31,7 @@ func (s *server) openDelivery(ctx context.Context) (*delivery.Service, error) {
 
 func (s *server) newRecordings(ctx context.Context) *recordings.Service {
 	return recordings.New(ctx, recordings.Options{
-		Config: s.cfg, Spans: s.spans(), Logger: s.log, Disk: s.disk, Nodes: &s.nodes, Group: s.group, OldKeys: s.oldUploadKeys(),
+		Config: s.cfg, Spans: s.spans(), Logger: s.log, Disk: s.disk, Nodes: &s.nodes, Group: s.group, OldKeys: s.keys.OldUploadKeys(),
 		Cluster: s.nodes.cluster.Load, Draining: func() bool { return s.rooms.Draining() }, Publish: s.delivery.Publish,
 		Progress:      func(p component.Progress) { s.frontend.reportProgress(p) },
 		FlushProgress: func(ctx context.Context) { s.frontend.flushEgress(ctx) },

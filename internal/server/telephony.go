@@ -18,7 +18,7 @@ func (f *frontend) openTelephony() (err error) {
 	f.phones = &sip.Agent{IP: s.cfg.SIPIP, Port: s.cfg.SIPPort, FirstPort: s.cfg.SIP.FirstPort, LastPort: s.cfg.SIP.LastPort, Machine: s.disk.Machine, Logger: log}
 	f.telephony, err = telephony.Open(telephony.Options{
 		Agent: f.phones, Participants: &f.participants, Rooms: f.admission.PhoneRooms(), Group: f.group, Logger: log,
-		Records:  f.recordOptions(log),
+		Records:  f.keys.RecordOptions(f.recordings.Uploads, log),
 		Draining: func() bool { return s.rooms.Draining() },
 	})
 	return err

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -30,7 +29,7 @@ func (r *remover) takeInventory(ctx context.Context, drained bool) (inventory, e
 			staying = append(staying, n.Name)
 		}
 	}
-	inv.list = slices.Concat(s.unsharedKeys(ctx, staying), s.delivery.Unshared(ctx, staying), s.unsharedRecords(ctx, staying), s.recordings.Unshared(survey, staying, drained))
+	inv.list = slices.Concat(s.keys.Unshared(ctx, staying), s.delivery.Unshared(ctx, staying), s.recordings.Unshared(survey, staying, drained))
 	for _, id := range slices.Sorted(slices.Values(s.persistentRooms())) {
 		inv.list = append(inv.list, overview.Unshared{Kind: overview.UnsharedRoom, Text: fmt.Sprintf("persistent room %s, with its invitations and stream keys", id)})
 	}
@@ -47,29 +46,4 @@ func placeInList(kind string) int {
 		return at
 	}
 	return len(first)
-}
-
-// unsharedKeys are the signing keys that no setting gives, and that no node which stays accepts.
-func (s *server) unsharedKeys(ctx context.Context, staying []string) (list []overview.Unshared) {
-	stored := s.keys.marks()
-	if s.restartedAt == 0 { // otherwise the key in use is a generated one
-		stored = stored[s.keys.inUse:]
-	}
-	for _, node := range staying {
-		if len(stored) == 0 {
-			break
-		}
-		offer, advertised := keyOffer{}, s.cluster.KeysOf(node)
-		if response, err := s.cluster.AskNode(ctx, node, questionSigningKeys, nil); err == nil {
-			_ = json.Unmarshal(response, &offer) // without it, the advertised keys count
-		}
-		stored = slices.DeleteFunc(stored, func(mark string) bool {
-			_, offered := offer[mark]
-			return offered || slices.Contains(advertised, mark)
-		})
-	}
-	for range stored {
-		list = append(list, overview.Unshared{Kind: overview.UnsharedKey, Text: "a signing key that Fjord has generated or derived, without which its links and tokens are invalid"})
-	}
-	return list
 }

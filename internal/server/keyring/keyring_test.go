@@ -1,4 +1,4 @@
-package server
+package keyring
 
 import (
 	"crypto/rand"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
@@ -62,8 +63,8 @@ func startKeys(t *testing.T, state *statestore.Store, settings string) *keyring 
 	if err := state.Sync(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	s := &server{cfg: cfg, state: state, main: slog.New(slog.DiscardHandler)}
-	if err := s.settleSecret(t.Context()); err != nil {
+	s, err := Open(t.Context(), Options{Config: cfg, Store: state, Logger: slog.New(slog.DiscardHandler), CatchUp: &nodes.CatchUp{}})
+	if err != nil {
 		t.Fatal(err)
 	}
 	s.keys.allAccept = func(string, bool) bool { return true }
@@ -168,7 +169,7 @@ func TestUnusedDerivedKeyIsRefused(t *testing.T) {
 func TestStoredKeys(t *testing.T) {
 	t.Parallel()
 	var sample map[string]map[string]json.RawMessage
-	text, err := os.ReadFile("../../testdata/formats/keys-1/keys.json")
+	text, err := os.ReadFile("../../../testdata/formats/keys-1/keys.json")
 	if err != nil || json.Unmarshal(text, &sample) != nil {
 		t.Fatal("cannot read the sample", err)
 	}

@@ -1,4 +1,4 @@
-package server
+package keyring
 
 import (
 	"encoding/json"

@@ -1,4 +1,4 @@
-package server
+package keyring
 
 import (
 	"strings"
@@ -7,6 +7,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // TestLevelOfAMissingKey: what is logged of FJ_SECRET_KEY_BASE is an error only where
@@ -38,7 +39,7 @@ func TestLevelOfAMissingKey(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := (&server{cfg: cfg, log: log, main: log.Slog("main")}).settleSecret(t.Context()); err != nil {
+		if _, err := Open(t.Context(), Options{Config: cfg, Logger: log.Slog("main"), CatchUp: &nodes.CatchUp{}}); err != nil {
 			t.Fatal(err)
 		}
 		if err := log.Close(); err != nil {

@@ -1,0 +1,54 @@
+package keyring
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
+	"github.com/fjord-media/fjord/internal/state/statestore"
+	"github.com/fjord-media/fjord/internal/wire/overview"
+)
+
+// RecordOptions are those of a set of shared records, whose secrets are sealed with the key of the uploads.
+func (s *Service) RecordOptions(uploads *store.Uploads, log *slog.Logger) sharedrecord.Options {
+	return sharedrecord.Options{Store: s.opts.Store, Sealer: &recordSealer{Uploads: uploads, state: s.opts.Store}, Nodes: s.opts.Nodes, Registry: &s.records, Logger: log}
+}
+
+// RunRecords keeps the shared records equal to those of the other nodes, until ctx is done.
+func (s *Service) RunRecords(ctx context.Context) error { return s.records.Run(ctx) }
+
+// sealingKeys are the copies of recordSealer.
+func (s *Service) sealingKeys() (keys [][]byte) {
+	_ = s.opts.Store.Group(statestore.Keys, sealingKeysGroup, func(r statestore.Record) error { // openKeyring has read this table
+		keys = append(keys, append([]byte(nil), r.Value...))
+		return nil
+	})
+	return keys
+}
+
+// unsharedRecords offers the records to the other nodes, and lists those that no node which stays has taken.
+func (s *Service) unsharedRecords(ctx context.Context, staying []string) (list []overview.Unshared) {
+	for _, kind := range s.records.SendAll(ctx, staying) {
+		list = append(list, overview.Unshared{Kind: overview.UnsharedRecord, Text: "the stored records of the kind " + kind})
+	}
+	return list
+}
+
+// OldUploadKeys are the keys with which earlier runs may have sealed uploads and shared records.
+func (s *Service) OldUploadKeys() [][]byte {
+	cfg := s.opts.Config
+	// Without a configured key, journals of version 1 were sealed with the derived one.
+	derived, _ := cluster.ChooseSecret(cluster.SecretInput{
+		Clustered: true, Development: true, APIToken: string(cfg.ServerAPIToken), Cookie: string(cfg.Dist.Cookie),
+	})
+	keys := append(s.sealingKeys(), []byte(derived))
+	if key := clusterKey(cfg.Dist.Secret); key != "" { // release 0.4.0 sealed with it, and did not store it
+		keys = append(keys, []byte(key))
+	}
+	for _, key := range s.keys.all() {
+		keys = append(keys, []byte(key.secret))
+	}
+	return keys
+}

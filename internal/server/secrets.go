@@ -1,0 +1,30 @@
+package server
+
+import (
+	"github.com/fjord-media/fjord/config"
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/http/token"
+)
+
+// webhookSecrets are the keys that sign webhooks: none, one, or two while one replaces
+// the other.
+func (s *server) webhookSecrets() [][]byte {
+	return keysOf(s.cfg.WebhookSecret, s.cfg.OldWebhookSecret)
+}
+
+// joinKeys verify join tokens: none, one, or two while one replaces the other.
+func (s *server) joinKeys() token.JoinKeys { return keysOf(s.cfg.JoinKey, s.cfg.OldJoinKey) }
+
+func keysOf(secrets ...config.Secret) (keys [][]byte) {
+	for _, key := range secrets {
+		if key != "" {
+			keys = append(keys, []byte(key))
+		}
+	}
+	return keys
+}
+
+// oldAPIToken is the one that is accepted beside FJ_SERVER_API_TOKEN.
+func (s *server) oldAPIToken() httpapi.OldToken {
+	return httpapi.OldToken{Token: string(s.cfg.OldAPIToken), Used: s.oldToken.Note}
+}
