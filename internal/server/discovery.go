@@ -32,7 +32,7 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 		opts.Dialects, opts.OwnCalls = append(s.frontend.media.Dialects(), endpoint.Dialect), s.frontend.participants.Each
 	}
 	if s.revokesTokens() {
-		opts.Revoke, opts.Decide = s.revokeRoom, s.keepDecision
+		opts.Revoke, opts.Decide = s.revocations.RevokeRoom, s.revocations.KeepDecision
 	}
 	switch {
 	case s.cfg.FeatureRequestRouting:

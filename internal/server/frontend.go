@@ -13,7 +13,6 @@ import (
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/base/unexported"
@@ -22,6 +21,7 @@ import (
 	"github.com/fjord-media/fjord/internal/server/keyring"
 	"github.com/fjord-media/fjord/internal/server/listener"
 	"github.com/fjord-media/fjord/internal/server/recordings"
+	"github.com/fjord-media/fjord/internal/server/revocation"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/room"
@@ -34,7 +34,7 @@ type frontend struct {
 	server       *server
 	tokens       *token.Signer
 	admission    *httpapi.Admission
-	early        earlyRevocations
+	revocations  *revocation.Service
 	pages        httpapi.Origins
 	sockets      *httpapi.Sockets
 	delivery     *delivery.Service
@@ -62,20 +62,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 		counts: newComponentMetrics(), meter: httpapi.NewMeter(), traffic: httpapi.NewTraffic(), reports: httpapi.NewReporter(nil),
 	}
 	f.keys, f.tokens = s.keys, s.keys.Signer()
-	f.admission = &httpapi.Admission{
-		Policy: httpapi.JoinPolicy{Audience: s.cfg.JoinAudience, Strict: s.cfg.JoinStrict, Warnings: logx.NewRepeats(s.log.Slog("http"))},
-
-		Keys: s.joinKeys(), OtherTokens: s.revokesTokens(), ServerIDs: s.cfg.FeatureRequestRouting && s.cfg.Dist.Enabled, NoPeers: !s.cfg.WebRTC.Used,
-		Rooms: func() httpapi.AdmissionRooms { return s.cluster.Anywhere() },
-	}
-	f.admission.Deletions.Ask, f.admission.Deletions.Margin = s.exchangeDeletion, s.nodes.margin
-	err := s.keepRevocations(f.admission)
-	if err == nil {
-		err = f.early.restore(s, &f.admission.Deletions)
-	}
-	if err != nil {
-		return nil, err
-	}
+	f.admission, f.revocations = s.admission, s.revocations
 	var restartedAt int64 // see httpapi.SocketOptions
 	if s.keys.Generated {
 		restartedAt = s.began.UnixMilli()

@@ -17,7 +17,7 @@ const addressWait = 2 * time.Second
 func (f *frontend) subscribe(bus *cluster.Bus) {
 	bus.Subscribe(func(n cluster.Notification) {
 		f.admission.Notify(n.Event)
-		f.early.notify(n.Event)
+		f.revocations.Notify(n.Event)
 		if report, ok := n.Event.(room.PeerReport); ok && !n.Own {
 			f.delivery.Calls.EndedElsewhere(report)
 		}

@@ -4,7 +4,6 @@ import (
 	"maps"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
@@ -15,10 +14,6 @@ func (s *server) questions() cluster.Questions {
 	questions[questionInvitation] = s.signInvitation
 	questions[questionViewerInvitation] = s.signInvitation
 	questions[questionPermanentInvitation] = s.signInvitation
-	questions[admit.DeletionRequest] = s.frontend.admission.Deletions.Handle
-	questions[questionRevocations] = s.revocations.serveRevocations
-	questions[questionRecentRevocations] = s.revocations.serveRecent
-	questions[questionRemovals] = s.revocations.serveRemovals
 	questions[nodes.RequestCatchUp] = s.catchUp.Serve
 	if s.agents != nil {
 		maps.Copy(questions, s.agents.Handlers())
@@ -26,6 +21,7 @@ func (s *server) questions() cluster.Questions {
 	if s.frontend.telephony != nil {
 		maps.Copy(questions, s.frontend.telephony.Handlers())
 	}
+	maps.Copy(questions, s.revocations.Handlers())
 	maps.Copy(questions, s.keys.Handlers())
 	maps.Copy(questions, s.recordings.Handlers())
 	maps.Copy(questions, s.delivery.Handlers())

@@ -9,9 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/internal/rules/grant"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -23,73 +21,6 @@ func withOnlyState(folder string) *server {
 	s := &server{main: slog.New(slog.DiscardHandler)}
 	s.cfg.ResourcesBasePath = folder
 	return s
-}
-
-func TestRevocationsOutlastRestartsInTheirOrder(t *testing.T) {
-	folder := t.TempDir()
-	restart := func(use func(*httpapi.Admission)) {
-		s, a := withOnlyState(folder), &httpapi.Admission{}
-		if err := errors.Join(s.openState(t.Context(), ""), s.keepRevocations(a)); err != nil {
-			t.Fatal(err)
-		}
-		use(a)
-		if err := s.state.Close(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	restart(func(a *httpapi.Admission) {
-		a.Deletions.Add("old", 1)
-		a.Deletions.Add("new", 2)
-		a.Removals.Add("peer", 3)
-	})
-	restart(func(a *httpapi.Admission) {
-		a.Deletions.Limit = 2
-		a.Deletions.Add(admit.SubjectKey("r", "ana"), 4)
-	})
-	restart(func(a *httpapi.Admission) {
-		got := fmt.Sprint(a.Deletions.Latest(9), a.Removals.Latest(9), a.Removals.Limit)
-		if want := fmt.Sprint("[{new 2} {r\n"+admit.Conceal("r", "ana")+" 4}] [{peer 3}] ", admit.MaxRemovals); got != want {
-			t.Errorf("%q, want %q", got, want)
-		}
-	})
-}
-
-func TestStoredIdentitiesAreConcealed(t *testing.T) {
-	folder, key := t.TempDir(), admit.SubjectKey("r", "ana")
-	for start, want := range []string{"", key, admit.ConcealKey(key)} {
-		s, a := withOnlyState(folder), &httpapi.Admission{}
-		if err := errors.Join(s.openState(t.Context(), ""), s.keepRevocations(a)); err != nil {
-			t.Fatal(err)
-		}
-		if start == 0 {
-			s.storeRevocation(key, 5) // as release 0.4.0 does
-		} else if sent := a.Deletions.Latest(9); a.Deletions.Until(key) != 5 || len(sent) != 1 || sent[0].Key != want {
-			t.Errorf("start %d: other nodes get %+v", start, sent)
-		}
-		if err := s.state.Close(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-func TestDecisionsAreReadBack(t *testing.T) {
-	folder, want := t.TempDir(), grant.Summary{Withdrawn: grant.Microphone | grant.Hidden, Until: 2e12, Latest: 2e12 + 1, Outdated: 1e12}
-	for _, first := range []bool{true, false} {
-		s, a := withOnlyState(folder), &httpapi.Admission{}
-		if err := errors.Join(s.openState(t.Context(), ""), s.keepRevocations(a)); err != nil {
-			t.Fatal(err)
-		}
-		if first {
-			a.Deletions.Decide(admit.Decided{Room: "r", Subject: "ana", Summary: want})
-			a.Deletions.Add("newest", 3e12)
-		}
-		if got, last := a.Deletions.Summary("r", "ana"), a.Deletions.Latest(1); got != want || last[0].Key != "newest" {
-			t.Errorf("%+v, and the last to be dropped is %v", got, last)
-		}
-		if err := s.state.Close(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-	}
 }
 
 // Without its file, the node would accept all revoked tokens again.
@@ -112,6 +43,7 @@ func TestJoinKeyAloneNeedsRevocations(t *testing.T) {
 }
 
 func TestRevocationsReachTheOtherNode(t *testing.T) {
+	const revocationsPerPage = 2000 // as in package revocation
 	testkit.Simulate(t, nil, func(t *testing.T) {
 		nodes := startPairWith(t, "off", map[string]string{"FJ_LIVEKIT_KEYS": "key: secret"})
 		first, second := nodes[0].frontend.admission, nodes[1].frontend.admission

@@ -28,3 +28,6 @@ func keysOf(secrets ...config.Secret) (keys [][]byte) {
 func (s *server) oldAPIToken() httpapi.OldToken {
 	return httpapi.OldToken{Token: string(s.cfg.OldAPIToken), Used: s.oldToken.Note}
 }
+
+// revokesTokens reports whether backends sign tokens, which outlast their rooms.
+func (s *server) revokesTokens() bool { return len(s.joinKeys())+len(s.cfg.LiveKit.Keys) > 0 }

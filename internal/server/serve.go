@@ -26,6 +26,7 @@ import (
 	"github.com/fjord-media/fjord/internal/server/keyring"
 	"github.com/fjord-media/fjord/internal/server/listener"
 	"github.com/fjord-media/fjord/internal/server/recordings"
+	"github.com/fjord-media/fjord/internal/server/revocation"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/node"
@@ -78,7 +79,8 @@ type server struct {
 	agents     *httpapi.LiveKitAgents // nil without FJ_LIVEKIT_KEYS
 
 	catchUp     nodes.CatchUp
-	revocations *revocationCopier
+	revocations *revocation.Service
+	admission   *httpapi.Admission
 
 	state     *statestore.Store // nil: the node runs in memory
 	stateless error             // why it does
@@ -188,6 +190,9 @@ func (s *server) start(ctx context.Context) (err error) {
 		return fmt.Errorf("start actors: %w", err)
 	}
 	s.recordings = s.newRecordings(ctx)
+	if err := s.openRevocations(); err != nil {
+		return err
+	}
 	if s.frontend, err = s.openFrontend(ctx); err != nil {
 		return err
 	}
@@ -240,7 +245,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.recordings.StartLedger()
-	s.group.Go("clock corrections", s.frontend.early.run)
+	s.group.Go("clock corrections", s.revocations.Run)
 	s.frontend.serveEncoders()
 	s.group.Go("huge pages", func(ctx context.Context) error {
 		return hugepage.Run(ctx, func() bool { return s.rooms.Usage().ForwardedTracks > 0 })

@@ -3,10 +3,13 @@ package server
 import (
 	"context"
 
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/internal/server/keyring"
 	"github.com/fjord-media/fjord/internal/server/recordings"
+	"github.com/fjord-media/fjord/internal/server/revocation"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -36,4 +39,19 @@ func (s *server) newRecordings(ctx context.Context) *recordings.Service {
 		Progress:      func(p component.Progress) { s.frontend.reportProgress(p) },
 		FlushProgress: func(ctx context.Context) { s.frontend.flushEgress(ctx) },
 	})
+}
+
+// openRevocations comes before the sockets, which admit clients.
+func (s *server) openRevocations() (err error) {
+	s.admission = &httpapi.Admission{
+		Policy: httpapi.JoinPolicy{Audience: s.cfg.JoinAudience, Strict: s.cfg.JoinStrict, Warnings: logx.NewRepeats(s.log.Slog("http"))},
+
+		Keys: s.joinKeys(), OtherTokens: s.revokesTokens(), ServerIDs: s.cfg.FeatureRequestRouting && s.cfg.Dist.Enabled, NoPeers: !s.cfg.WebRTC.Used,
+		Rooms: func() httpapi.AdmissionRooms { return s.cluster.Anywhere() },
+	}
+	s.revocations, err = revocation.Open(revocation.Options{
+		Admission: s.admission, RevokesTokens: s.revokesTokens(), Logger: s.main, Store: s.state,
+		Nodes: &s.nodes, Margin: s.nodes.margin, CatchUp: &s.catchUp, Group: s.group,
+	})
+	return err
 }

@@ -1,7 +1,8 @@
-package server
+package revocation
 
 import (
 	"context"
+	"log/slog"
 	"strconv"
 	"strings"
 	"sync"
@@ -10,7 +11,6 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/state/statestore"
-	"github.com/fjord-media/fjord/room"
 )
 
 // The groups of the table statestore.Clock that an earlyRevocations has. A name is a concealed key of
@@ -24,16 +24,18 @@ const (
 // times were too early to cover all tokens. They cannot get a later time at once, because a clock that
 // has gone back may be the corrected one.
 type earlyRevocations struct {
-	s  *server
+	state *statestore.Store
+	log   *slog.Logger
+
 	mu sync.Mutex
 	// kept mirrors the table, by group and key.
 	kept map[[2]string]int64
 }
 
 // restore also applies a correction that has happened during the stop, before any client connects.
-func (r *earlyRevocations) restore(s *server, d *admit.Deletions) error {
-	r.s, r.kept = s, map[[2]string]int64{}
-	err := s.state.Groups(statestore.Clock, func(group string, records []statestore.Record) (err error) {
+func (r *earlyRevocations) restore(d *admit.Deletions) error {
+	r.kept = map[[2]string]int64{}
+	err := r.state.Groups(statestore.Clock, func(group string, records []statestore.Record) (err error) {
 		for i := 0; i < len(records) && err == nil && (group == earlyRemovals || group == earlyRestrictions); i++ {
 			r.kept[[2]string{group, records[i].Name}], err = strconv.ParseInt(string(records[i].Value), 10, 64)
 		}
@@ -45,7 +47,7 @@ func (r *earlyRevocations) restore(s *server, d *admit.Deletions) error {
 
 // note takes a revocation of this moment.
 func (r *earlyRevocations) note(group, key string) {
-	if !r.s.state.ClockBehind() {
+	if !r.state.ClockBehind() {
 		return
 	}
 	key, now := admit.ConcealKey(key), time.Now().UnixMilli()
@@ -53,14 +55,7 @@ func (r *earlyRevocations) note(group, key string) {
 	defer r.mu.Unlock()
 	if len(r.kept) < admit.MaxRevocations {
 		r.kept[[2]string{group, key}] = now
-		r.s.state.Put(statestore.Clock, group, key, strconv.AppendInt(nil, now, 10))
-	}
-}
-
-// notify takes the events of all nodes' rooms.
-func (r *earlyRevocations) notify(e room.Event) {
-	if deleted, ok := e.(room.PeerDeleted); ok && deleted.Requested && deleted.Revoked != 0 && r.s.revokesTokens() {
-		r.note(earlyRemovals, admit.SubjectKey(string(deleted.ID), deleted.Identity.Subject))
+		r.state.Put(statestore.Clock, group, key, strconv.AppendInt(nil, now, 10))
 	}
 }
 
@@ -68,8 +63,8 @@ func (r *earlyRevocations) notify(e room.Event) {
 func (r *earlyRevocations) settle(d *admit.Deletions) (sends []func(context.Context)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	behind := r.s.state.ClockBehind() // first, so that a correction between the two calls is not missed
-	step := r.s.state.TakeCorrection()
+	behind := r.state.ClockBehind() // first, so that a correction between the two calls is not missed
+	step := r.state.TakeCorrection()
 	if behind && step == 0 || len(r.kept) == 0 {
 		return nil
 	}
@@ -87,24 +82,24 @@ func (r *earlyRevocations) settle(d *admit.Deletions) (sends []func(context.Cont
 				sends = append(sends, send)
 			}
 		}
-		r.s.state.Delete(statestore.Clock, group, key)
+		r.state.Delete(statestore.Clock, group, key)
 	}
 	if step != 0 {
-		r.s.main.Warn("The clock was behind, so the deletions and restrictions of that time now also revoke later join tokens", "count", len(r.kept), "by", step.Truncate(time.Second))
+		r.log.Warn("The clock was behind, so the deletions and restrictions of that time now also revoke later join tokens", "count", len(r.kept), "by", step.Truncate(time.Second))
 	}
 	clear(r.kept)
 	return sends
 }
 
 // run applies a correction that happens while the node runs.
-func (r *earlyRevocations) run(ctx context.Context) error {
-	for r.s.state != nil {
+func (r *earlyRevocations) run(ctx context.Context, d *admit.Deletions) error {
+	for r.state != nil {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-time.After(run.UntilAligned(time.Second)):
 		}
-		for _, send := range r.settle(&r.s.frontend.admission.Deletions) {
+		for _, send := range r.settle(d) {
 			send(ctx)
 		}
 	}

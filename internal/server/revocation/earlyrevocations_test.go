@@ -1,4 +1,4 @@
-package server
+package revocation
 
 import (
 	"log/slog"
@@ -17,7 +17,7 @@ import (
 // ada and restricted bob.
 func TestClockSampleRepeatsItsRevocations(t *testing.T) {
 	base := t.TempDir()
-	if err := os.CopyFS(filepath.Join(base, statestore.Folder), os.DirFS("../../testdata/formats/clock-1")); err != nil {
+	if err := os.CopyFS(filepath.Join(base, statestore.Folder), os.DirFS("../../../testdata/formats/clock-1")); err != nil {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
@@ -30,7 +30,8 @@ func TestClockSampleRepeatsItsRevocations(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer func() { _ = state.Close(t.Context()) }()
-		if err := new(earlyRevocations).restore(&server{state: state, main: log}, &revoked); err != nil {
+		early := earlyRevocations{state: state, log: log}
+		if err := early.restore(&revoked); err != nil {
 			t.Fatal(err)
 		}
 		now := time.Now().UnixMilli()
